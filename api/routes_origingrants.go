@@ -16,25 +16,26 @@ func (h *Handler) originGrantRoutes() []*route {
 		out := client.OriginGrants{OldNodes: st.OldNodes}
 		for _, g := range st.Grants {
 			out.Grants = append(out.Grants, client.OriginGrant{
-				Range: g.Range.String(), Workspace: g.WorkspaceName, WorkspaceID: g.Workspace, GrantedAt: g.At.UTC(), Allowed: grants.Allows(g.Range),
+				Range: g.Subject(), Workspace: g.WorkspaceName, WorkspaceID: g.Workspace, GrantedAt: g.At.UTC(),
+				Allowed: g.Directory != "" || grants.Allows(g.Range),
 			})
 		}
 		return out, err
 	}
 	return []*route{
 		read(route{
-			pattern: "/v1/origin-grants", access: forOperators, summary: "List the private ranges that are reserved for workspaces",
+			pattern: "/v1/origin-grants", access: forOperators, summary: "List the private ranges and directories that are reserved for workspaces",
 		}, func(c *call) (client.OriginGrants, error) {
 			return respond(grants.Status(c.r.Context(), c.principal))
 		}),
 		write(route{
 			method: http.MethodPost, pattern: "/v1/origin-grants", access: forOperators, slow: true,
-			summary: "Grant a private range to workspaces, and close it to all others",
+			summary: "Grant a private range or a directory to workspaces, and close it to all others",
 		}, func(c *call, in client.NewOriginGrant) (client.OriginGrants, error) {
 			return respond(grants.Add(c.r.Context(), c.principal, in.Range, in.Workspaces))
 		}),
 		write(route{
-			method: http.MethodPost, pattern: "/v1/origin-grants/revoke", access: forOperators, summary: "Revoke a workspace's grant of a range",
+			method: http.MethodPost, pattern: "/v1/origin-grants/revoke", access: forOperators, summary: "Revoke a workspace's grant of a range or directory",
 		}, func(c *call, in client.OriginRevocation) (client.OriginGrants, error) {
 			return respond(grants.Remove(c.r.Context(), c.principal, in.Range, in.Workspace))
 		}),

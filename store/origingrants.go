@@ -14,7 +14,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// originGrants implements fleet.GrantStore.
+// originGrants implements fleet.GrantStore and fleet.DirectoryGrantStore. The column prefix holds a
+// range or a directory.
 type originGrants struct{ db *DB }
 
 // forever is the lifetime of a managed record that must never expire.
@@ -29,7 +30,12 @@ func (q querier) originGrants(ctx context.Context) (all []origingrant.Grant, err
 	err = q.each(ctx, func(rows *sql.Rows) (err error) {
 		var g origingrant.Grant
 		var prefix string
-		if err = rows.Scan(&prefix, &g.Workspace, textColumn{&g.WorkspaceName}, timeColumn{&g.At}); err == nil {
+		if err = rows.Scan(&prefix, &g.Workspace, textColumn{&g.WorkspaceName}, timeColumn{&g.At}); err != nil {
+			return err
+		}
+		if origingrant.IsDirectory(prefix) {
+			g.Directory = prefix
+		} else {
 			g.Range, err = netip.ParsePrefix(prefix)
 		}
 		all = append(all, g)
@@ -40,6 +46,10 @@ func (q querier) originGrants(ctx context.Context) (all []origingrant.Grant, err
 }
 
 func (s originGrants) AddGrants(ctx context.Context, p netip.Prefix, workspaces []string, a control.AuditEntry) error {
+	return s.AddSubject(ctx, p.String(), workspaces, a)
+}
+
+func (s originGrants) AddSubject(ctx context.Context, subject string, workspaces []string, a control.AuditEntry) error {
 	// Nodes must know a zone's workspace before the grant, or they would refuse its rightful user.
 	if err := zoneowners.Publish(ctx, ownerRecords{db: s.db, always: true}); err != nil {
 		return err
@@ -47,7 +57,7 @@ func (s originGrants) AddGrants(ctx context.Context, p netip.Prefix, workspaces 
 	return s.change(ctx, a, func(q querier) error {
 		for _, ws := range workspaces {
 			_, err := q.exec(ctx, `INSERT INTO edge.origin_grant (prefix, workspace_id, granted_at) VALUES ($1, $2, $3)
-				ON CONFLICT (prefix, workspace_id) DO NOTHING`, p.String(), ws, timeArg(a.At))
+				ON CONFLICT (prefix, workspace_id) DO NOTHING`, subject, ws, timeArg(a.At))
 			if err != nil {
 				return err
 			}
@@ -57,8 +67,17 @@ func (s originGrants) AddGrants(ctx context.Context, p netip.Prefix, workspaces 
 }
 
 func (s originGrants) RemoveGrant(ctx context.Context, p netip.Prefix, workspace string, a control.AuditEntry) error {
+	return s.RemoveSubject(ctx, p.String(), workspace, a)
+}
+
+func (s originGrants) HasSeveralWorkspaces(ctx context.Context) (several bool, err error) {
+	err = s.db.single().row(ctx, `SELECT count(*) > 1 FROM (SELECT 1 FROM edge.workspace LIMIT 2) AS w`).Scan(&several)
+	return several, during("count workspaces", err)
+}
+
+func (s originGrants) RemoveSubject(ctx context.Context, subject, workspace string, a control.AuditEntry) error {
 	return s.change(ctx, a, func(q querier) error {
-		return q.execFound(ctx, `DELETE FROM edge.origin_grant WHERE prefix = $1 AND workspace_id = $2`, p.String(), workspace)
+		return q.execFound(ctx, `DELETE FROM edge.origin_grant WHERE prefix = $1 AND workspace_id = $2`, subject, workspace)
 	})
 }
 
@@ -89,8 +108,9 @@ func (s originGrants) change(ctx context.Context, a control.AuditEntry, edit fun
 		if err != nil {
 			return err
 		}
-		if len(all) > origingrant.MaxGrants {
-			return origingrant.ErrLimit
+		value, err := origingrant.EncodeAll(all)
+		if err != nil {
+			return err
 		}
 		now, err := q.now(ctx)
 		if err != nil {
@@ -98,7 +118,7 @@ func (s originGrants) change(ctx context.Context, a control.AuditEntry, edit fun
 		}
 		_, err = q.putManaged(ctx, []seal.ManagedRecord{{
 			Kind: managed.KindOriginGrants, Zone: managed.NoZone, Name: managed.OwnerName,
-			Expires: now.Add(forever), Value: origingrant.NewTable(all).Encode(),
+			Expires: now.Add(forever), Value: value,
 		}}, now)
 		return err
 	}, a)

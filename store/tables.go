@@ -8,7 +8,7 @@ func (db *DB) Tables() controlplane.Tables {
 	return controlplane.Tables{
 		Certificates: certificateStore{db}, Consents: consents{db}, Archive: archiveStore{db}, ZoneOwners: ownerRecords{db: db},
 		Index: index{db}, RequestKeys: requestKeys{db}, Queue: queue{db}, Undo: queue{db}, Outcomes: queue{db}, Problems: problemStore{db},
-		Events: eventStore{db}, People: people{db}, OriginGrants: originGrants{db},
+		Events: eventStore{db}, People: people{db}, OriginGrants: originGrants{db}, DirectoryGrants: originGrants{db},
 		Admins: adminPublish{db}, Versions: versionZones{db}, Names: nameStore{db}, DNS: zoneDNS{db}, Finder: zoneFinder{db},
 		Timeline: timelineStore{db}, Activations: activations{db}, Webhook: webhookQueue{db},
 		Delegations: delegations{db}, NameServers: nameServers{db}, Retention: retention{db}, Updates: zoneDNS{db}, Requests: eventStore{db},

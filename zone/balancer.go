@@ -3,6 +3,7 @@ package zone
 // LoadBalancer configures a site: it routes a host's requests to the first of its pools that has a
 // healthy origin, and holds the options that apply to that host alone.
 type LoadBalancer struct {
+	// Pools is empty if Files serves every request.
 	Pools []string `json:"pools"`
 	// Fallback names the pool used, regardless of its health, when none of Pools has a healthy
 	// origin.
@@ -36,6 +37,13 @@ type LoadBalancer struct {
 	Paths map[string]PathOptions `json:"paths,omitempty" doc:"Options by path prefix. The key /api covers /api and /api/users, but not /apis."`
 	// Responses holds fixed responses by exact path.
 	Responses map[string]FixedResponse `json:"responses,omitempty" doc:"Fixed responses by exact path."`
+	// Files, if not nil, serves a directory instead of the pools or before them.
+	Files *Files `json:"files,omitzero" doc:"A directory that nodes serve instead of the pools, or before them."`
+	// Headers edits the headers of requests and responses if not nil.
+	Headers *Headers `json:"headers,omitzero" doc:"Changes to the headers of requests and responses."`
+	// OriginTimeout replaces the pools' response_header timeout, and their stream_idle timeout if it
+	// is longer. It ranges from 1s to 24h.
+	OriginTimeout Duration `json:"origin_timeout,omitzero" doc:"How long to wait for an origin's response. It replaces the pools' response_header timeout, and a shorter stream_idle."`
 }
 
 // Sticky configures cookie-based session affinity.
@@ -60,7 +68,7 @@ type ClientTimeouts struct {
 type PathOptions struct {
 	// Pool names the pool that serves the prefix.
 	Pool string `json:"pool,omitempty" doc:"The pool that serves the prefix."`
-	// Strip removes the prefix from requests to Pool, and restores it in redirects and cookie paths.
+	// Strip removes the prefix from requests to Pool or Files, and restores it in redirects and cookie paths.
 	Strip bool `json:"strip,omitzero" doc:"Whether the prefix is removed from requests to the pool, and restored in redirects and cookie paths."`
 	// Auth replaces the inherited authentication, and Public removes it.
 	Auth   *Auth `json:"auth,omitzero" doc:"The authentication that the prefix requires instead of the inherited one."`
@@ -68,6 +76,10 @@ type PathOptions struct {
 	// Buffer and BodyLimit are as in LoadBalancer.
 	Buffer    *bool `json:"buffer,omitzero" doc:"Whether nodes hold request and response bodies."`
 	BodyLimit Size  `json:"body_limit,omitzero" doc:"The largest request body."`
+	// Files, Headers and OriginTimeout are as in LoadBalancer. A prefix with a Pool inherits no Files.
+	Files         *Files   `json:"files,omitzero" doc:"A directory that nodes serve for the prefix."`
+	Headers       *Headers `json:"headers,omitzero" doc:"Changes to headers, in addition to the inherited ones."`
+	OriginTimeout Duration `json:"origin_timeout,omitzero" doc:"How long to wait for an origin's response."`
 }
 
 // Auth requires either basic authentication (RFC 7617) or the consent of an authentication service.

@@ -19,8 +19,11 @@ const maxBalancerPools = 16
 // Normalize returns b in normal form, or an error listing every problem.
 func (b LoadBalancer) Normalize() (LoadBalancer, error) {
 	var bad problems
-	if len(b.Pools) == 0 {
+	if len(b.Pools) == 0 && b.Files.reachesOrigins() {
 		bad.addf("at least one pool is required")
+	}
+	if !b.Files.reachesOrigins() && (b.Fallback != "" || b.Sticky != nil) {
+		bad.addf("a fallback pool and sticky sessions need pools, but files serve every request; remove them")
 	}
 	if len(b.Pools) > maxBalancerPools {
 		bad.addf("%d pools are listed, but the limit is %d", len(b.Pools), maxBalancerPools)
@@ -32,7 +35,7 @@ func (b LoadBalancer) Normalize() (LoadBalancer, error) {
 			bad.addf("pool %d: %s is named twice", i+1, quote(name))
 		}
 	}
-	b.Pools = slices.Clone(b.Pools)
+	b.Pools = append([]string(nil), b.Pools...) // nil if it is empty
 	if b.Fallback != "" {
 		_, err := ParseObjectName(b.Fallback)
 		bad.in("fallback", err)
@@ -110,6 +113,10 @@ func (b *LoadBalancer) normalizeSite(bad *problems) {
 	b.Auth = normalAuth(bad, b.Auth)
 	b.Paths = normalByPath(bad, "paths", b.Paths, parsePathPrefix, PathOptions.normalize)
 	b.Responses = normalByPath(bad, "responses", b.Responses, parseSitePath, FixedResponse.normalize)
+	b.Files = normalFiles(bad, b.Files, len(b.Pools) > 0)
+	b.Headers = normalHeaders(bad, b.Headers)
+	checkOriginTimeout(bad, b.OriginTimeout)
+	b.checkFallbackOrigins(bad)
 }
 
 func checkBodyLimit(bad *problems, limit Size) {
@@ -176,14 +183,17 @@ func parsePathPrefix(s string) (string, error) {
 
 func (p PathOptions) normalize() (PathOptions, error) {
 	var bad problems
+	p.Files = normalFiles(&bad, p.Files, p.Pool != "")
+	p.Headers = normalHeaders(&bad, p.Headers)
+	checkOriginTimeout(&bad, p.OriginTimeout)
 	switch {
 	case p == PathOptions{}:
 		bad.addf("the prefix has no option; add one or remove the prefix")
 	case p.Pool != "":
 		_, err := ParseObjectName(p.Pool)
 		bad.in("pool", err)
-	case p.Strip:
-		bad.addf("strip requires the prefix to have its own origins")
+	case p.Strip && p.Files == nil:
+		bad.addf("strip requires the prefix to have its own origins or files")
 	}
 	if p.Public && p.Auth != nil {
 		bad.addf("public and auth cannot be combined; remove one")

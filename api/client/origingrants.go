@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// OriginGrant lets a workspace use origins in a private range. Workspaces without a grant cannot use
-// that range.
+// OriginGrant lets a workspace use origins in a private range, or the files in a directory.
+// Workspaces without a grant cannot use them.
 type OriginGrant struct {
-	Range       string    `json:"range" doc:"The range in CIDR notation."`
+	Range       string    `json:"range" doc:"The range in CIDR notation, or the absolute path of a directory."`
 	Workspace   string    `json:"workspace,omitempty" doc:"The workspace's name. It is omitted if the workspace was deleted."`
 	WorkspaceID string    `json:"workspace_id" doc:"The workspace's ID."`
 	GrantedAt   time.Time `json:"granted_at" doc:"When the range was granted."`
-	Allowed     bool      `json:"allowed" doc:"Whether the control plane's GUARDYN_ALLOWED_ORIGINS includes any of the range. A grant does not widen it."`
+	Allowed     bool      `json:"allowed" doc:"Whether the control plane's GUARDYN_ALLOWED_ORIGINS includes any of the range. A grant does not widen it. True for a directory, which only nodes allow."`
 }
 
 // OriginGrants lists all grants by range.
@@ -24,13 +24,13 @@ type OriginGrants struct {
 
 // NewOriginGrant is a request to grant a range.
 type NewOriginGrant struct {
-	Range      string   `json:"range" doc:"A private or loopback range in CIDR notation, or one address."`
+	Range      string   `json:"range" doc:"A private or loopback range in CIDR notation, one address, or the absolute path of a directory on the nodes."`
 	Workspaces []string `json:"workspaces" doc:"The names or IDs of the workspaces to add."`
 }
 
 // OriginRevocation is a request to revoke a grant.
 type OriginRevocation struct {
-	Range     string `json:"range" doc:"The range of the grant."`
+	Range     string `json:"range" doc:"The range or directory of the grant."`
 	Workspace string `json:"workspace" doc:"The name or ID of the workspace."`
 }
 

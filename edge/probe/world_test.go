@@ -304,3 +304,5 @@ func (w *world) withNoise() *world {
 	}
 	return w
 }
+
+func (*world) CheckFiles(*edge.Zone, zone.Files) error { return nil }

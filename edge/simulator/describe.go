@@ -100,6 +100,13 @@ func (s *simulation) siteEffects() (effects []string) {
 	if d.Prefix != "" {
 		effects = append(effects, "the prefix "+d.Prefix+" is stripped")
 	}
+	if d.Files != nil {
+		effects = append(effects, "the files in "+d.Files.Directory+" are served")
+	}
+	request, response := d.HeaderRules()
+	for _, rule := range slices.Concat(request, response) {
+		effects = append(effects, decision.RuleName(rule)+" "+s.describe(rule))
+	}
 	return effects
 }
 

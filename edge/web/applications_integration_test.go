@@ -26,13 +26,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/testing/testport"
 )
 
-func noError(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func reservedAddress(t *testing.T) string {
 	address, release, err := testport.Reserve()
 	noError(t, err)

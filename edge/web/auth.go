@@ -75,7 +75,7 @@ func (a *authCall) run(identity *http.Header) (admitted bool) {
 	defer call.Close()
 	call.Request = originclient.Request{
 		Target: &a.target, Method: http.MethodGet, Scheme: r.Scheme, Host: r.Authority, URI: p.Path,
-		Header: decision.AuthHeader(r), Zone: r.Zone, Client: r.Client, Chain: x.chain,
+		Header: decision.AuthHeader(r), Zone: r.Zone, Client: r.Client, Chain: x.chain, Timeout: x.decision.OriginTimeout,
 	}
 	if x.proxyAuthorization != nil {
 		call.Request.Header["Proxy-Authorization"] = x.proxyAuthorization

@@ -47,6 +47,9 @@ func (p cacheProxy) WriteStoredHead(o *cache.Object, now time.Time) bool {
 	if w.client == nil || len(w.Header()) > 0 || len(p.x.authCookies) > 0 || len(p.x.zone.Config.Rulesets[zone.PhaseTransformResponse]) > 0 {
 		return false
 	}
+	if p.x.decision.EditsResponse() {
+		return false
+	}
 	wire, ok := o.Wire(now)
 	if !ok || wire.HSTS && w.hsts != "" || w.altSvc != nil && slices.ContainsFunc(o.Fields, isAltSvc) {
 		return false

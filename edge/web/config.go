@@ -17,6 +17,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
 	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/sys/staticfiles"
 )
 
 // Config configures a Server. Zero or negative values select the documented defaults.
@@ -35,6 +36,8 @@ type Config struct {
 	AllowedOrigins []netip.Prefix
 	// OriginGrants limits some of those ranges to workspaces. It may be nil.
 	OriginGrants *origingrant.Gate
+	// Files opens the directories of sites. If it is nil, none is allowed.
+	Files *staticfiles.Store
 	// ProxyProtocolFrom lists the peers that must begin each connection with a PROXY protocol
 	// header, which supplies the client address. Other peers cannot use the protocol.
 	ProxyProtocolFrom []netip.Prefix

@@ -140,6 +140,9 @@ func (x *exchange) handle(start time.Time, admitted bool) {
 	if len(r.Header["Upgrade"]) > 0 && !x.admitTunnel() {
 		return
 	}
+	if x.decision.Files != nil && x.serveFiles() {
+		return
+	}
 	if len(x.decision.Auth) > 0 {
 		start = s.config.Now() // cached responses have aged during the check
 	}

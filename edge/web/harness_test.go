@@ -292,3 +292,10 @@ func (n *node) ask(method, host, path string, lines ...string) reply {
 	}
 	return got[0]
 }
+
+func noError(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

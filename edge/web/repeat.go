@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -18,6 +19,8 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/edge/pool"
+	"github.com/guardyn-edge/guardyn/internal/sys/staticfiles"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // repeater implements traffic.Proxy.
@@ -164,4 +167,17 @@ func (p repeater) Connect(ctx context.Context, z *edge.Zone, host string, origin
 		t = originclient.PoolTarget(z.Config, origin, host, nil)
 	}
 	return p.server.origins.Connect(ctx, &t)
+}
+
+func (p repeater) CheckFiles(z *edge.Zone, files zone.Files) error {
+	store, id := p.server.config.Files, string(z.Config.ID)
+	if files.Fallback == "" || files.Fallback == zone.FallbackOrigin {
+		return store.Check(id, files.Directory)
+	}
+	f, err := store.Open(id, files.Directory, files.Fallback)
+	f.Close()
+	if _, unusable := errors.AsType[*staticfiles.DirectoryError](err); err == nil || unusable {
+		return err
+	}
+	return fmt.Errorf("directory %s has no readable file %s", files.Directory, files.Fallback)
 }

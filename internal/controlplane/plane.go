@@ -134,6 +134,8 @@ type Tables struct {
 	Index    Index
 	// OriginGrants may be nil. Every workspace can then use all of AllowedOrigins.
 	OriginGrants fleet.GrantStore
+	// DirectoryGrants is needed with OriginGrants.
+	DirectoryGrants fleet.DirectoryGrantStore
 	// People may be nil. Admins then add any user without an invitation.
 	People access.People
 	// Persons may be nil, and needs People. There are then no sign-in links for people, and no passkeys.
@@ -271,7 +273,8 @@ func New(cfg Config) (*Plane, error) {
 	p.edit = edit.New(cfg.Stores.Edit, cfg.Tables.Index, nameServers, clock, p.access)
 	p.fleet = fleet.New(fleet.Config{
 		Store: cfg.Stores.Fleet, Index: cfg.Tables.Index, Certificates: cfg.Tables.Certificates, Cohort: cfg.Cohort, Reports: reports,
-		Problems: cfg.Tables.Problems, Grants: cfg.Tables.OriginGrants, TrafficHistory: cfg.Tables.TrafficHistory,
+		TrafficHistory: cfg.Tables.TrafficHistory,
+		Problems:       cfg.Tables.Problems, Grants: cfg.Tables.OriginGrants, DirectoryGrants: cfg.Tables.DirectoryGrants,
 		Events: cfg.Tables.Events, Requests: cfg.Tables.Requests, Clock: clock, Log: log, Counters: &p.count,
 		AllowedOrigins: cfg.AllowedOrigins, SecretRecipient: cfg.SecretRecipient, ACMEDirectory: cfg.ACMEDirectory,
 	}, p.access, p.live, p.edit.Zones)

@@ -157,6 +157,20 @@ func TestIntegrationMixedFleetSignsAndUpdates(t *testing.T) {
 	})
 }
 
+func TestIntegrationReleasedNodesRefuseNewSiteOptions(t *testing.T) {
+	each(t, liveReleases, func(t *testing.T, r release) {
+		g, nodes, _ := mixedFleet(t, r, current(t), current(t))
+		g.run("site add app.example.com --no-tls --files /srv/www --response-header X-A:1 --origin-timeout 5m")
+		_, err := g.try(applyDirect)
+		for _, want := range []string{"site_files", "site_headers", "origin_timeout", "old-node"} {
+			if !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("the apply does not fail for %s: %v", want, err)
+			}
+		}
+		nodes[0].expectPage(t, "www.example.com", "0")
+	})
+}
+
 func TestIntegrationMixedBridge(t *testing.T) {
 	each(t, liveReleases, func(t *testing.T, r release) {
 		var urls []string

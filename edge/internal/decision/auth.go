@@ -76,6 +76,7 @@ func (d *Decision) Authenticated(r *Request, identity http.Header) {
 		d.distinguish("auth", rule.Parameters.Pool, rule.Parameters.Path)
 	}
 	maps.Copy(r.Header, identity)
+	defer d.editAuthenticatedRequest(r) // after the visitor's own credentials have entered the cache key
 	if d.Cache.Bypass != "" {
 		return
 	}

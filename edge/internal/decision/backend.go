@@ -43,9 +43,20 @@ func (d *Decision) Pools(z *edge.Zone, host string) (pools []string, record edge
 	return nil, record
 }
 
-// ReachesOrigin reports whether a forwarded request needs an origin, as opposed to a function or a
-// fixed response.
-func (d *Decision) ReachesOrigin() bool { return d.Function == "" && d.Fixed == nil }
+// ReachesOrigin reports whether a forwarded request may need an origin, as opposed to a function, a
+// fixed response or only files.
+func (d *Decision) ReachesOrigin() bool {
+	onlyFiles := d.Files != nil && d.Files.Fallback != zone.FallbackOrigin
+	return d.Function == "" && d.Fixed == nil && !onlyFiles
+}
+
+// ServedFiles returns the value of d.Files, or zero.
+func (d *Decision) ServedFiles() zone.Files {
+	if d.Files == nil {
+		return zone.Files{}
+	}
+	return *d.Files
+}
 
 // balancerOf returns the load balancer of host, or of the closest wildcard above it.
 func balancerOf(z *zone.Zone, host string) zone.LoadBalancer {
@@ -66,8 +77,9 @@ type Forwarding struct {
 	Request  *Request
 }
 
-// SameBackend reports whether both reach the same function or fixed response, or the same enabled origins in the same
-// way. It ignores the names, weights, health checks and timeouts of pools.
+// SameBackend reports whether both reach the same function, fixed response or files, or the same
+// enabled origins in the same way.
+// It ignores the names, weights, health checks and timeouts of pools.
 func SameBackend(a, b Forwarding) bool {
 	if x, y := a.Decision.Fixed, b.Decision.Fixed; x != nil || y != nil {
 		return x != nil && y != nil && reflect.DeepEqual(x.Parameters, y.Parameters)
@@ -75,6 +87,12 @@ func SameBackend(a, b Forwarding) bool {
 	if a.Decision.Function != "" || b.Decision.Function != "" {
 		f, g := a.Zone.Functions[a.Decision.Function], b.Zone.Functions[b.Decision.Function]
 		return f != nil && g != nil && f.Identity() == g.Identity()
+	}
+	if a.Decision.ServedFiles() != b.Decision.ServedFiles() {
+		return false
+	}
+	if !a.Decision.ReachesOrigin() {
+		return true
 	}
 	was, wasRecord := a.Decision.Pools(a.Zone, a.Request.Host)
 	now, nowRecord := b.Decision.Pools(b.Zone, b.Request.Host)

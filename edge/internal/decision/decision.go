@@ -83,6 +83,8 @@ type Decision struct {
 	Pool, Function string
 	// Fixed, if not nil, holds the successful response that the site sends in place of a backend's.
 	Fixed *rules.Rule
+	// Files, if not nil, is searched before any origin.
+	Files *zone.Files
 	// Prefix is the path prefix that was removed from the forwarded target, if any.
 	Prefix string
 	Cache  Cache
@@ -91,11 +93,17 @@ type Decision struct {
 	Buffer   bool
 	MaxBody  int64
 	Timeouts zone.ClientTimeouts
+	// OriginTimeout, if not 0, replaces the pool's response header timeout.
+	OriginTimeout time.Duration
+	// Failed reports that the backend responded with an error. Set it before TransformResponse.
+	Failed bool
 
-	site      *sites.Site // nil unless a load balancer of the zone has options
-	route     *sites.Route
-	limitedBy *sites.Route // nil if MaxBody is the zone's ceiling
-	setting   string       // the site option behind the node's own response, if it has no rule
+	site          *sites.Site // nil unless a load balancer of the zone has options
+	route         *sites.Route
+	responseRoute *sites.Route // see RespondAs
+	webOrigin     string       // the visitor's Origin header, if the route has CORS
+	limitedBy     *sites.Route // nil if MaxBody is the zone's ceiling
+	setting       string       // the site option behind the node's own response, if it has no rule
 
 	skipped, skippedBeforeCache, ended phaseSet
 	// ruleCredentials names the credential headers that rules set. They are part of the cache key.
@@ -149,6 +157,9 @@ func Decide(d *Decision, z *edge.Zone, r *Request, o Observer) {
 	}
 	if d.site != nil {
 		d.selectSiteBackend()
+		if d.Fixed == nil {
+			d.editRequest(r)
+		}
 	}
 	if d.Cache.Bypass == "" {
 		d.planCache(z, r)
@@ -160,15 +171,17 @@ func Decide(d *Decision, z *edge.Zone, r *Request, o Observer) {
 
 // TransformResponse applies the response phase to h, the response headers of a forwarded request.
 func (d *Decision) TransformResponse(z *edge.Zone, r *Request, h http.Header, o Observer) {
+	d.editResponse(r, h, !d.Failed)
 	if z.Rules != nil {
 		d.run(zone.PhaseTransformResponse, z, r, h, o)
 	}
 }
 
 // TransformOwnResponse is like TransformResponse for a redirect or error from the node. It applies
-// only the header rules that are marked always.
+// the site's options, but only the header rules that are marked always.
 func (d *Decision) TransformOwnResponse(z *edge.Zone, r *Request, h http.Header, o Observer) {
 	const phase = zone.PhaseTransformResponse
+	d.editResponse(r, h, false)
 	if d.Skipped(phase) || !slices.ContainsFunc(z.Config.Rulesets[phase], func(r zone.Rule) bool { return r.Parameters.Always }) {
 		return
 	}

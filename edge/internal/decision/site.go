@@ -64,7 +64,8 @@ func (r *Request) certified(z *edge.Zone, host string) bool {
 func (d *Decision) enterSite(r *Request) {
 	s := d.site
 	d.route = s.Route(r.Path)
-	d.Buffer, d.Timeouts = d.route.Buffer, s.Config.Timeouts
+	d.responseRoute = d.route
+	d.Buffer, d.Timeouts, d.OriginTimeout = d.route.Buffer, s.Config.Timeouts, d.route.OriginTimeout
 	sent, _ := r.ForwardedParts()
 	readings := s.Readings(r.Path, sent)
 	d.limitBody(d.route)
@@ -72,6 +73,19 @@ func (d *Decision) enterSite(r *Request) {
 		d.limitBody(s.Route(reading))
 	}
 	removeHeaders(r.Header, s.IdentityHeaders)
+	if c := d.route.Headers.CORS; c != nil {
+		d.webOrigin = r.Header.Get("Origin")
+		if sites.IsPreflight(r.Method, r.Header) {
+			d.Fixed = c.Preflight // browsers send it without credentials, so it needs no authentication
+			return
+		}
+	}
+	if d.route.Files != nil && len(s.Config.Paths) > 0 && strings.HasSuffix(r.Path, "/") {
+		// A password on an index file also protects its other address.
+		for _, index := range sites.IndexFiles {
+			readings = append(readings, r.Path+index)
+		}
+	}
 	for _, g := range s.Guards(make([]*sites.Guard, 0, maxAuthRules), r.Path, readings) {
 		d.requireAuth(g.Rule(r.Header))
 	}
@@ -94,6 +108,10 @@ func (d *Decision) selectSiteBackend() {
 		d.Pool, d.Function = "", ""
 	case d.Pool == "" && d.Function == "":
 		d.Pool, d.Cache.Policy.Pool, d.Prefix = d.route.Pool, d.route.Pool, d.route.Strip
+		d.Files = d.route.Files
+		if !d.ReachesOrigin() {
+			d.Cache.Bypass = BypassDisabled // a changed file must be served at once
+		}
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/http1"
 	"github.com/guardyn-edge/guardyn/edge/internal/flow"
@@ -26,6 +27,8 @@ type Request struct {
 	Spellings http1.Spellings
 	// Windows pays for the wide window of a distant HTTP/2 origin.
 	Windows flow.Account
+	// Timeout, if not 0, replaces the response header timeout, and a shorter stream idle timeout.
+	Timeout time.Duration
 }
 
 // replayable reports whether r may be sent again although the origin may have received it. That

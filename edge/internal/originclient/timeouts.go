@@ -28,7 +28,15 @@ func (c *Client) timeouts(key *connKey) timeouts {
 	}
 }
 
-func (c *Call) timeouts() timeouts { return c.client.timeouts(&c.Request.Target.key) }
+func (c *Call) timeouts() timeouts {
+	return c.client.timeouts(&c.Request.Target.key).with(c.Request.Timeout)
+}
+
+// with applies Request.Timeout.
+func (t timeouts) with(timeout time.Duration) timeouts {
+	t.header, t.stream = cmp.Or(timeout, t.header), max(timeout, t.stream)
+	return t
+}
 
 // idleTime returns how long the connection may be reused after this response, at most limit. It
 // ends before the timeout in a Keep-Alive header, so that a request does not cross the origin's

@@ -16,9 +16,10 @@ type Tunnel struct {
 	// Buffered holds data that arrived with the response headers. Join does not send it.
 	Buffered []byte
 	// OnData, if not nil, is called concurrently whenever either side sends data.
-	OnData func()
-	client *Client
-	conn   *conn
+	OnData  func()
+	client  *Client
+	conn    *conn
+	timeout time.Duration // see Request.Timeout
 }
 
 // Tunnel takes over the connection of a 101 response. ok is false if the call was cancelled or
@@ -31,7 +32,7 @@ func (c *Call) Tunnel() (t Tunnel, ok bool) {
 		<-u.done
 		sent, c.upload = u.whole, nil
 	}
-	t = Tunnel{Buffered: append([]byte(nil), c.body.in...), client: c.client, conn: c.conn}
+	t = Tunnel{Buffered: append([]byte(nil), c.body.in...), client: c.client, conn: c.conn, timeout: c.Request.Timeout}
 	c.conn, c.in, c.out, c.body = nil, nil, nil, bodyReader{} // a tunnel does not need the buffers
 	return t, c.canceller.Unwatch() && sent
 }
@@ -45,7 +46,7 @@ func (t Tunnel) Close() { t.conn.Close() }
 func (t Tunnel) Join(client net.Conn) int64 {
 	c := t.conn
 	var half atomic.Bool // one side has half-closed
-	timeout := t.client.timeouts(&c.key).stream
+	timeout := t.client.timeouts(&c.key).with(t.timeout).stream
 	idle := newIdleClock(timeout)
 	c.idle = nil // the shared clock covers both directions
 	end := func() {

@@ -26,6 +26,8 @@ type upload struct {
 	answered bool  // the response headers have arrived
 	err      error // sending the body failed
 
+	timeout time.Duration // see Request.Timeout
+
 	whole bool // the whole body was sent; valid after done is closed
 }
 
@@ -34,7 +36,7 @@ const expectWait = time.Second
 
 func startUpload(client *Client, to *conn, r *Request) *upload {
 	u := &upload{
-		client: client, body: r.Body, conn: to, chunked: r.ContentLength < 0,
+		client: client, body: r.Body, conn: to, chunked: r.ContentLength < 0, timeout: r.Timeout,
 		stop: make(chan struct{}), done: make(chan struct{}),
 	}
 	if http1.Lists(r.Header["Expect"], "100-continue") {
@@ -122,7 +124,7 @@ func (u *upload) startHeaderTimeout() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if !u.answered {
-		u.conn.SetReadDeadline(time.Now().Add(u.client.timeouts(&u.conn.key).header)) //nolint:errcheck // a closed connection ends the read too
+		u.conn.SetReadDeadline(time.Now().Add(u.client.timeouts(&u.conn.key).with(u.timeout).header)) //nolint:errcheck // a closed connection ends the read too
 	}
 }
 

@@ -105,3 +105,6 @@ func (tx *Transaction) releaseEncoder() {
 		tx.encoder = nil
 	}
 }
+
+// Encodes reports whether the body is being compressed, so that all of it must pass through Write.
+func (tx *Transaction) Encodes() bool { return tx.encoder != nil }

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
@@ -45,6 +46,10 @@ type Route struct {
 	// MaxBody is 0 if the site sets no limit. LimitPrefix is the prefix that sets it.
 	MaxBody     int64
 	LimitPrefix string
+	// Files is nil if origins serve every request.
+	Files         *zone.Files
+	Headers       Headers
+	OriginTimeout time.Duration // 0 for the pool's
 
 	guard *Guard // nil if the route is public
 }
@@ -79,15 +84,15 @@ func Compile(z *zone.Zone) *Set {
 func compileSite(host string, b zone.LoadBalancer) *Site {
 	s := &Site{Host: host, Config: b}
 	s.root = Route{Buffer: b.Buffer, MaxBody: int64(b.BodyLimit), guard: s.compileGuard("", b.Auth)}
+	s.root.Files, s.root.OriginTimeout = b.Files, time.Duration(b.OriginTimeout)
+	s.root.Headers = Headers{}.with(host, b.Headers)
 	// Shorter prefixes come first, so that each route can inherit from a complete one.
 	for _, prefix := range slices.SortedFunc(maps.Keys(b.Paths), func(a, b string) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) }) {
 		o, r := b.Paths[prefix], *s.Route(prefix)
 		r.Prefix = prefix
-		if o.Pool != "" {
-			if r.Pool, r.Strip = o.Pool, ""; o.Strip {
-				r.Strip = prefix
-			}
-		}
+		r.setBackend(o)
+		r.Headers = r.Headers.with(host+prefix, o.Headers)
+		r.OriginTimeout = cmp.Or(time.Duration(o.OriginTimeout), r.OriginTimeout)
 		if o.Buffer != nil {
 			r.Buffer = *o.Buffer
 		}
@@ -107,6 +112,25 @@ func compileSite(host string, b zone.LoadBalancer) *Site {
 	return s
 }
 
+// setBackend applies the pool and the files of r's own prefix.
+func (r *Route) setBackend(o zone.PathOptions) {
+	switch {
+	case o.Pool != "":
+		r.Pool, r.Files, r.Strip = o.Pool, o.Files, ""
+	case o.Files == nil:
+	case o.Files.Fallback == zone.FallbackOrigin: // the inherited origins expect the inherited paths
+		r.Files = o.Files
+	default:
+		r.Pool, r.Files, r.Strip = "", o.Files, ""
+	}
+	if o.Strip {
+		r.Strip = r.Prefix
+	}
+}
+
+// IndexFiles lists the files that stand for their directory, in order of preference.
+var IndexFiles = [...]string{"index.html", "index.htm"}
+
 // actionRespond is the action of the rules that stand for fixed responses.
 const actionRespond zone.Action = "respond"
 
@@ -117,7 +141,12 @@ func optionRule(name string, action zone.Action, p zone.Parameters) *rules.Rule 
 }
 
 // OptionName returns the name of the site option that r stands for. ok is false for a zone's rule.
-func OptionName(r *rules.Rule) (name string, ok bool) { return string(r.Phase), r.Index < 0 }
+func OptionName(r *rules.Rule) (name string, ok bool) {
+	if r.Action == zone.ActionSetHeader || r.Action == zone.ActionRemoveHeader {
+		return r.Parameters.Key, r.Index < 0
+	}
+	return string(r.Phase), r.Index < 0
+}
 
 // Site returns the site of host, or of the closest wildcard above it, or nil.
 func (set *Set) Site(host string) *Site {

@@ -30,6 +30,9 @@ const Compression = settings.FeatureCompression
 // SiteOptions is the feature of nodes that apply a load balancer's options for its host and paths.
 const SiteOptions = "site_options"
 
+// SiteFiles is the feature of nodes that serve directories, and enforce their grants.
+const SiteFiles = "site_files"
+
 // OriginGrants is the feature of nodes that enforce grants of private ranges. No zone needs it.
 const OriginGrants = "origin_grants"
 
@@ -61,6 +64,9 @@ func All() []Feature {
 		{"dns_load_balancers", func(z *zone.Zone) bool { return len(balancer.DNSOnly(z)) > 0 }},
 		{"always_header_rules", anyRule(func(_ zone.Phase, r *zone.Rule) bool { return r.Parameters.Always })},
 		{"copy_header_prefixes", anyRule(copiesPrefix)},
+		{SiteFiles, anyRoute(func(o zone.PathOptions) bool { return o.Files != nil })},
+		{"site_headers", anyRoute(func(o zone.PathOptions) bool { return o.Headers != nil })},
+		{"origin_timeout", anyRoute(func(o zone.PathOptions) bool { return o.OriginTimeout != 0 })},
 	}, settingFeatures()...)
 }
 
@@ -95,6 +101,23 @@ func hasSiteOptions(z *zone.Zone) bool {
 		}
 	}
 	return false
+}
+
+// anyRoute applies uses to each prefix, and to the files, headers and origin timeout of each site.
+func anyRoute(uses func(zone.PathOptions) bool) func(*zone.Zone) bool {
+	return func(z *zone.Zone) bool {
+		for _, b := range z.LoadBalancers {
+			if uses(zone.PathOptions{Files: b.Files, Headers: b.Headers, OriginTimeout: b.OriginTimeout}) {
+				return true
+			}
+			for _, o := range b.Paths {
+				if uses(o) {
+					return true
+				}
+			}
+		}
+		return false
+	}
 }
 
 func hasFunctionSecrets(z *zone.Zone) bool {

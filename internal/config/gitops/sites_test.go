@@ -73,7 +73,7 @@ func TestSiteProblemsHaveLines(t *testing.T) {
 		www + "    redirect_from: example.org":                               "5: site www: redirect_from: example.org is outside the zone",
 		www + "    auth: {users: {alice: secret}}":                           `5: site www: auth: user "alice": the password must be a bcrypt hash`,
 		www + "    https: true":                                              `5: unknown field "https"`,
-		www + "    paths:\n      /a: {origins: ./public}":                    "6: site www: paths: /a: origin 1: a directory is not supported",
+		www + "    paths:\n      /a: {origins: ./public}":                    "6: site www: paths: /a: origin 1: a directory is not an origin",
 		www + "    paths: {/a: {pool: x}}":                                   `5: unknown field "paths./a.pool"`,
 		www + "    tls: false":                                               "5: site www: tls: write tls: none",
 		www + "    https-only: true":                                         `5: unknown field "https-only"; did you mean https_only?`,

@@ -105,6 +105,9 @@ var (
 
 func describeBalancer(b zone.LoadBalancer) string {
 	text := "pools " + strings.Join(b.Pools, ", ")
+	if len(b.Pools) == 0 && b.Files != nil {
+		text = "files in " + b.Files.Directory
+	}
 	if b.DNSOnly {
 		text += " (DNS only)"
 	}

@@ -14,7 +14,10 @@ func Add(z *zone.Zone, host zone.Name, origins []zone.Origin, managedTLS bool, o
 	w := &writer{z: z, host: host, Options: o}
 	own := PoolName(z.Name, host)
 	c, exists := Read(z, host)
-	if b := z.LoadBalancers[host]; exists && !slices.Equal(b.Pools, []string{own}) {
+	if c.Files != "" && c.Fallback != zone.FallbackOrigin {
+		w.overwrote("the files in " + c.Files)
+		c.Files, c.Fallback = "", ""
+	} else if b := z.LoadBalancers[host]; exists && !slices.Equal(b.Pools, []string{own}) {
 		w.overwrote("a load balancer with other pools")
 		b.Pools = []string{own}
 		z.LoadBalancers[host] = b

@@ -19,7 +19,7 @@ const (
 // Config describes a site. Package api/client aliases the types in this file, so their fields are
 // permanent, and they have no exported methods.
 type Config struct {
-	Origins  []string `json:"origins" doc:"Up to 64 URLs with scheme http, https or h2c, and no path: the enabled origins of the first pool."`
+	Origins  []string `json:"origins" doc:"Up to 64 URLs with scheme http, https or h2c, and no path: the enabled origins of the first pool. A site with files needs none."`
 	OriginCA string   `json:"origin_ca,omitempty" doc:"PEM certificates to trust for https origins: a private CA, or the origin's own."`
 	// TLS, Cache and Buffer keep their saved values if they are omitted.
 	TLS    string `json:"tls,omitempty" enum:"managed,uploaded,none" doc:"The host's own certificate. Omit it to keep the saved one, or to get a managed one for a new site."`
@@ -34,6 +34,13 @@ type Config struct {
 	Auth         *Auth                         `json:"auth,omitzero" doc:"The authentication that every path requires."`
 	Paths        map[string]Path               `json:"paths,omitempty" doc:"Options by path prefix. The key /api covers /api and /api/users, but not /apis."`
 	Responses    map[string]zone.FixedResponse `json:"responses,omitempty" doc:"Fixed responses by exact path."`
+
+	Files           string            `json:"files,omitempty" doc:"The absolute path of a directory on the nodes, to serve instead of origins."`
+	Fallback        string            `json:"fallback,omitempty" doc:"What serves the requests that match no file: a file in the directory, such as /index.html, or the word origin."`
+	RequestHeaders  map[string]string `json:"request_headers,omitempty" doc:"Request headers to set, by name. An empty value removes the header."`
+	ResponseHeaders map[string]string `json:"response_headers,omitempty" doc:"Response headers to set, by name. An empty value removes the header."`
+	CORS            []string          `json:"cors,omitempty" doc:"The web origins whose scripts may read responses, or *. Nodes respond to their preflight requests."`
+	OriginTimeout   zone.Duration     `json:"origin_timeout,omitzero" doc:"How long to wait for an origin's response, from 1s to 24h."`
 }
 
 // Path holds the options of a path prefix. A zero field inherits from the next shorter prefix, or
@@ -41,11 +48,18 @@ type Config struct {
 type Path struct {
 	Origins   []string  `json:"origins,omitempty" doc:"The URLs of the prefix's own origins."`
 	OriginCA  string    `json:"origin_ca,omitempty" doc:"PEM certificates to trust for these origins."`
-	Strip     bool      `json:"strip,omitzero" doc:"Whether the prefix is removed from requests to these origins, and restored in redirects and cookie paths."`
+	Strip     bool      `json:"strip,omitzero" doc:"Whether the prefix is removed from requests to these origins or files, and restored in redirects and cookie paths."`
 	Auth      *Auth     `json:"auth,omitzero" doc:"The authentication that the prefix requires instead of the inherited one."`
 	Public    bool      `json:"public,omitzero" doc:"Whether the prefix is exempt from the inherited authentication."`
 	Buffer    *bool     `json:"buffer,omitzero" doc:"Whether nodes hold request and response bodies."`
 	BodyLimit zone.Size `json:"body_limit,omitzero" doc:"The largest request body."`
+
+	Files           string            `json:"files,omitempty" doc:"The absolute path of a directory on the nodes, to serve instead of origins."`
+	Fallback        string            `json:"fallback,omitempty" doc:"What serves the requests that match no file: a file in the directory, such as /index.html, or the word origin."`
+	RequestHeaders  map[string]string `json:"request_headers,omitempty" doc:"Request headers to set, by name. An empty value removes the header."`
+	ResponseHeaders map[string]string `json:"response_headers,omitempty" doc:"Response headers to set, by name. An empty value removes the header."`
+	CORS            []string          `json:"cors,omitempty" doc:"The web origins whose scripts may read responses, or *. Nodes respond to their preflight requests."`
+	OriginTimeout   zone.Duration     `json:"origin_timeout,omitzero" doc:"How long to wait for an origin's response, from 1s to 24h."`
 }
 
 // Auth requires either a user's password or the consent of an authentication service.
@@ -86,6 +100,29 @@ func WithoutDefaults(c Config) Config {
 		c.Buffer = nil
 	}
 	return c
+}
+
+// Root returns the options of the whole site that a prefix can have too.
+func Root(c Config) Path {
+	return Path{
+		Origins: c.Origins, OriginCA: c.OriginCA, Auth: c.Auth, Buffer: c.Buffer, BodyLimit: c.BodyLimit, Files: c.Files, Fallback: c.Fallback,
+		RequestHeaders: c.RequestHeaders, ResponseHeaders: c.ResponseHeaders, CORS: c.CORS, OriginTimeout: c.OriginTimeout,
+	}
+}
+
+// SetRoot replaces the options that Root returns.
+func SetRoot(c *Config, p Path) {
+	c.Origins, c.OriginCA, c.Auth, c.Buffer, c.BodyLimit = p.Origins, p.OriginCA, p.Auth, p.Buffer, p.BodyLimit
+	c.Files, c.Fallback, c.OriginTimeout = p.Files, p.Fallback, p.OriginTimeout
+	c.RequestHeaders, c.ResponseHeaders, c.CORS = p.RequestHeaders, p.ResponseHeaders, p.CORS
+}
+
+// Backends returns the directory and the origins of p, in the order in which nodes try them.
+func Backends(p Path) []string {
+	if p.Files == "" {
+		return p.Origins
+	}
+	return append([]string{p.Files}, p.Origins...)
 }
 
 // URLs returns the URLs of every server that c names.

@@ -27,9 +27,16 @@ func allProxied(records []zone.Record) bool {
 	return len(records) > 0 && !slices.ContainsFunc(records, func(r zone.Record) bool { return !r.Proxied })
 }
 
+// placeholderAddress is in the record of a site without origins. It is not routed (RFC 5737).
+const placeholderAddress = "192.0.2.1"
+
 // hostRecord returns the proxied record of a site. DNS never reveals its content, and the load
 // balancer takes precedence over it.
-func (w *writer) hostRecord(urls []string) (zone.Record, error) {
+func (w *writer) hostRecord(root Path) (zone.Record, error) {
+	urls := root.Origins
+	if len(urls) == 0 && root.Files != "" {
+		urls = []string{placeholderAddress}
+	}
 	if len(urls) == 0 {
 		return zone.Record{}, errors.New("the site has no enabled origin")
 	}
@@ -69,9 +76,9 @@ func (w *writer) setRecord(r zone.Record) (replaced []zone.Record) {
 
 // writeHostRecord gives a new site its record. That of an existing site follows the origins, unless
 // somebody has changed it.
-func (w *writer) writeHostRecord(exists bool, formerURLs []string) {
+func (w *writer) writeHostRecord(exists bool, before Path) {
 	saved := addressRecords(w.z, w.host)
-	former, _ := w.hostRecord(formerURLs)
+	former, _ := w.hostRecord(before)
 	follows := len(saved) == 1 && sameAddress(saved[0], former)
 	if exists && !follows && (!w.Replace || allProxied(saved)) {
 		return
@@ -81,8 +88,8 @@ func (w *writer) writeHostRecord(exists bool, formerURLs []string) {
 
 // claimHost saves the site's record, and optionally reports the records that it replaces.
 func (w *writer) claimHost(report bool) {
-	urls, _ := readPool(w.z, firstPool(w.z.LoadBalancers[w.host]))
-	r, err := w.hostRecord(urls)
+	c, _ := Read(w.z, w.host)
+	r, err := w.hostRecord(Root(c))
 	if w.reject("host", err); err != nil {
 		return
 	}

@@ -74,7 +74,7 @@ func parseOrigin(text string) (zone.Origin, error) {
 	case socketOrigin.MatchString(text):
 		return zone.Origin{}, errors.New("a Unix socket is not supported as an origin; make the application listen on a TCP port, such as localhost:3000")
 	case directoryOrigin.MatchString(text):
-		return zone.Origin{}, errors.New("a directory is not supported as an origin; run a web server for the files, and give its URL")
+		return zone.Origin{}, errors.New("a directory is not an origin; serve it with the option files (--files DIR)")
 	case !strings.Contains(text, "://"):
 		text = "http://" + text
 	}

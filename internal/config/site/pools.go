@@ -63,7 +63,11 @@ func (w *writer) pool(field, caField, current, own string, before, wanted server
 // removeUnusedPools removes the pools that were made for the former load balancer, unless something
 // still uses them.
 func (w *writer) removeUnusedPools(former zone.LoadBalancer) {
-	for _, name := range partPools(w.z.Name, w.host, former) {
+	made := partPools(w.z.Name, w.host, former)
+	if len(w.z.LoadBalancers[w.host].Pools) == 0 {
+		made = append(made, PoolName(w.z.Name, w.host))
+	}
+	for _, name := range made {
 		if slices.Contains(poolsUsedBy(former), name) && len(usersOf(w.z, name)) == 0 {
 			delete(w.z.Pools, name)
 		}

@@ -27,6 +27,9 @@ func Read(z *zone.Zone, host zone.Name) (c Config, ok bool) {
 		Timeouts: b.Timeouts, ErrorPages: maps.Clone(b.ErrorPages), Auth: readAuth(z, b.Auth), Responses: maps.Clone(b.Responses),
 	}
 	c.Origins, c.OriginCA = readPool(z, firstPool(b))
+	c.Files, c.Fallback = readFiles(b.Files)
+	c.RequestHeaders, c.ResponseHeaders, c.CORS = readHeaders(b.Headers)
+	c.OriginTimeout = b.OriginTimeout
 	for _, name := range b.RedirectFrom {
 		c.RedirectFrom = append(c.RedirectFrom, name.String())
 	}
@@ -36,6 +39,9 @@ func Read(z *zone.Zone, host zone.Name) (c Config, ok bool) {
 			p.Buffer = new(*o.Buffer)
 		}
 		p.Origins, p.OriginCA = readPool(z, o.Pool)
+		p.Files, p.Fallback = readFiles(o.Files)
+		p.RequestHeaders, p.ResponseHeaders, p.CORS = readHeaders(o.Headers)
+		p.OriginTimeout = o.OriginTimeout
 		put(&c.Paths, prefix, p)
 	}
 	return c, true
@@ -56,6 +62,20 @@ func Describe(z *zone.Zone, host zone.Name) (Saved, bool) {
 
 func readPool(z *zone.Zone, name string) (urls []string, ca string) {
 	return urlsOf(z.Pools[name].Origins), z.Pools[name].TLS.CA
+}
+
+func readFiles(f *zone.Files) (directory, fallback string) {
+	if f == nil {
+		return "", ""
+	}
+	return f.Directory, f.Fallback
+}
+
+func readHeaders(h *zone.Headers) (request, response map[string]string, cors []string) {
+	if h == nil {
+		return nil, nil, nil
+	}
+	return maps.Clone(h.Request), maps.Clone(h.Response), slices.Clone(h.CORS)
 }
 
 func readAuth(z *zone.Zone, saved *zone.Auth) *Auth {

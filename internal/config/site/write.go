@@ -76,8 +76,8 @@ func (w *writer) write(c Config) {
 		Pools: slices.Clone(saved.Pools), Fallback: saved.Fallback, Sticky: saved.Sticky, NoCache: saved.NoCache, Buffer: saved.Buffer,
 		HTTPSOnly: c.HTTPSOnly, BodyLimit: c.BodyLimit, Timeouts: c.Timeouts, ErrorPages: c.ErrorPages, Responses: c.Responses,
 	}
+	b.Files, b.Headers, b.OriginTimeout = w.files(Whole, Root(c)), headersOf(Root(c)), c.OriginTimeout
 	if !exists {
-		b.Pools = []string{""}
 		w.setDefaults(&b, c)
 	}
 	if c.Cache != nil {
@@ -86,7 +86,7 @@ func (w *writer) write(c Config) {
 	if c.Buffer != nil {
 		b.Buffer = *c.Buffer
 	}
-	b.Pools[0] = w.pool("origins", "origin_ca", b.Pools[0], PoolName(w.z.Name, w.host), servers{before.Origins, before.OriginCA}, servers{c.Origins, c.OriginCA})
+	w.sitePools(&b, before, c)
 	b.Auth = w.auth("", saved.Auth, before.Auth, c.Auth)
 	b.Paths = w.paths(saved.Paths, before.Paths, c.Paths)
 	b.RedirectFrom = w.redirectNames(c.RedirectFrom)
@@ -101,9 +101,38 @@ func (w *writer) write(c Config) {
 	}
 	put(&w.z.LoadBalancers, w.host, b)
 	w.removeUnusedPools(saved)
-	w.writeHostRecord(exists, before.Origins)
+	w.writeHostRecord(exists, Root(before))
 	w.writeTLS(c.TLS, exists)
 	w.writeRedirects(saved.RedirectFrom, b.RedirectFrom, cmp.Or(before.TLS, TLSNone))
+}
+
+// sitePools saves the origins of the whole site. A site that serves only files has no pools.
+func (w *writer) sitePools(b *zone.LoadBalancer, before, c Config) {
+	if c.Files != "" && len(c.Origins) == 0 && c.Fallback != zone.FallbackOrigin {
+		b.Pools, b.Fallback, b.Sticky = nil, "", nil
+		if c.OriginCA != "" {
+			w.reject("origin_ca", errors.New("the site has no origins; remove origin_ca"))
+		}
+		return
+	}
+	if len(b.Pools) == 0 {
+		b.Pools = []string{""}
+	}
+	b.Pools[0] = w.pool("origins", "origin_ca", b.Pools[0], PoolName(w.z.Name, w.host), servers{before.Origins, before.OriginCA}, servers{c.Origins, c.OriginCA})
+}
+
+func (w *writer) files(field string, p Path) *zone.Files {
+	if p.Files != "" {
+		return &zone.Files{Directory: p.Files, Fallback: p.Fallback}
+	}
+	if p.Fallback != "" {
+		w.reject(field, errors.New("fallback needs a directory at the same place; set files too"))
+	}
+	return nil
+}
+
+func headersOf(p Path) *zone.Headers {
+	return &zone.Headers{Request: p.RequestHeaders, Response: p.ResponseHeaders, CORS: p.CORS}
 }
 
 // setDefaults sets the options of a new site. A host that is already proxied keeps its behaviour.
@@ -128,8 +157,10 @@ func (w *writer) paths(saved map[string]zone.PathOptions, before, wanted map[str
 		}
 		p, old, field := wanted[key], before[prefix], "paths: "+prefix
 		o := zone.PathOptions{Strip: p.Strip, Public: p.Public, Buffer: p.Buffer, BodyLimit: p.BodyLimit}
+		o.Files, o.Headers, o.OriginTimeout = w.files(field, p), headersOf(p), p.OriginTimeout
 		// A pool without enabled origins is described by no URLs, but the prefix still uses it.
-		if len(p.Origins) > 0 || saved[prefix].Pool != "" && len(old.Origins) == 0 {
+		keepsEmptyPool := saved[prefix].Pool != "" && len(old.Origins) == 0 && p.Files == old.Files
+		if len(p.Origins) > 0 || keepsEmptyPool {
 			own := partPoolName(w.z.Name, w.host, prefix, rolePath)
 			o.Pool = w.pool(field, field+": origin_ca", saved[prefix].Pool, own, servers{old.Origins, old.OriginCA}, servers{p.Origins, p.OriginCA})
 		} else if p.OriginCA != "" {

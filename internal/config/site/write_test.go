@@ -170,7 +170,7 @@ func TestUnsupportedOrigins(t *testing.T) {
 		"":            {"unix:8080", "file:8080", "unix.example.net", "http://app.sock", "http://app.socket"},
 	} {
 		for _, origin := range origins {
-			if _, err := parseOrigin(origin); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want+" is not supported") {
+			if _, err := parseOrigin(origin); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want+" is not ") {
 				t.Errorf("%s: got %v, want %q", origin, err, want)
 			}
 		}

@@ -64,6 +64,9 @@ func (s *siteDiff) site(o, n *zone.LoadBalancer) {
 		}
 	})
 	s.auth("", o.Auth, n.Auth)
+	s.files("", o.Files, n.Files)
+	s.headers("", o.Headers, n.Headers)
+	s.value("", Option, "origin timeout", optional(o.OriginTimeout), optional(n.OriginTimeout))
 	pair.Maps(o.Paths, n.Paths, strings.Compare, func(prefix string, a, b *zone.PathOptions) {
 		s.prefix(prefix, cmp.Or(a, new(zone.PathOptions)), cmp.Or(b, new(zone.PathOptions)))
 	})
@@ -87,6 +90,41 @@ func (s *siteDiff) prefix(prefix string, o, n *zone.PathOptions) {
 	s.auth(prefix, o.Auth, n.Auth)
 	s.value(prefix, Option, "buffering", buffering(o.Buffer), buffering(n.Buffer))
 	s.bodyLimit(prefix, o.BodyLimit, n.BodyLimit)
+	s.files(prefix, o.Files, n.Files)
+	s.headers(prefix, o.Headers, n.Headers)
+	s.value(prefix, Option, "origin timeout", optional(o.OriginTimeout), optional(n.OriginTimeout))
+}
+
+func (s *siteDiff) files(path string, o, n *zone.Files) {
+	o, n = cmp.Or(o, new(zone.Files)), cmp.Or(n, new(zone.Files))
+	s.value(path, Response, "files", o.Directory, n.Directory)
+	s.value(path, Response, "fallback", o.Fallback, n.Fallback)
+}
+
+// maxShownValue limits a header's value in a plan, in bytes.
+const maxShownValue = 120
+
+func (s *siteDiff) headers(path string, o, n *zone.Headers) {
+	o, n = cmp.Or(o, new(zone.Headers)), cmp.Or(n, new(zone.Headers))
+	describe := func(label string, showsValue bool) func(string, *string, *string) {
+		return func(name string, a, b *string) {
+			switch {
+			case a != nil && b != nil && *a == *b:
+			case b == nil:
+				s.add(path, Option, label+name+" no longer changed")
+			case *b == "":
+				s.add(path, Option, label+name+" removed")
+			case showsValue:
+				s.add(path, Option, label+name+": "+safetext.Clip(*b, maxShownValue))
+			default:
+				s.add(path, Option, label+name+" set")
+			}
+		}
+	}
+	// The value of a request header may be the origin's credential.
+	pair.Maps(o.Request, n.Request, strings.Compare, describe("request header ", false))
+	pair.Maps(o.Response, n.Response, strings.Compare, describe("response header ", true))
+	s.value(path, Option, "CORS", strings.Join(o.CORS, ", "), strings.Join(n.CORS, ", "))
 }
 
 func (s *siteDiff) bodyLimit(path string, o, n zone.Size) {

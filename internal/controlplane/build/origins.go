@@ -19,13 +19,15 @@ const (
 	codeGrantsUnenforced = "grants_unenforced"
 )
 
-// Ungranted warns of the addresses in z, which may be nil, that are granted only to other workspaces.
+// Ungranted warns of the addresses and directories in z, which may be nil, that are granted only to
+// other workspaces.
 func (r *Saved) Ungranted(z *zone.Zone, workspace string) (warnings []snapshot.Problem) {
-	if len(r.Grants) == 0 {
-		return nil
+	warnings = r.deniedDirectories(z, workspace)
+	if len(r.Grants.Ranges) == 0 {
+		return warnings
 	}
 	for _, o := range origingrant.PrivateOrigins(z) {
-		if r.Grants.Denies(o.Addr, workspace) {
+		if r.Grants.Ranges.Denies(o.Addr, workspace) {
 			warnings = append(warnings, snapshot.Problem{Zone: z.Name, ID: z.ID, Object: o.Object, Code: codeOriginNotGranted, Message: fmt.Sprintf(
 				"nodes refuse origin %s, because it is reserved for other workspaces; use another address, or have an operator run gdn origin-grant add",
 				o.Endpoint)})
@@ -36,13 +38,13 @@ func (r *Saved) Ungranted(z *zone.Zone, workspace string) (warnings []snapshot.P
 
 // grantWarnings warns of the selected zones that grants cut off, and of nodes that ignore grants.
 func (r *Saved) grantWarnings(c *snapshot.Composition) (warnings []snapshot.Problem) {
-	if len(r.Grants) == 0 {
+	if len(r.Grants.Ranges)+len(r.Grants.Directories) == 0 {
 		return nil
 	}
 	for z := range c.Selected() {
 		warnings = append(warnings, r.Ungranted(z.Saved, z.Workspace)...)
 	}
-	if old := r.Nodes.Lacking(feature.OriginGrants); old != nil && !r.ForTenant {
+	if old := r.Nodes.Lacking(feature.OriginGrants); old != nil && !r.ForTenant && len(r.Grants.Ranges) > 0 {
 		warnings = append(warnings, snapshot.Problem{
 			Code: codeGrantsUnenforced, Message: "Origin grants are not enforced by " + fleet.NameNodes(old) + "; upgrade gdn there.",
 		})
@@ -87,7 +89,7 @@ func (pre *Preview) sharedOrigins() map[zone.ID][]origingrant.Origin {
 		}
 		workspace := pre.Find(z.ID).Workspace
 		if origins = slices.DeleteFunc(origins, func(o origingrant.Origin) bool {
-			return live[o.Endpoint] || slices.Contains(pre.Grants.Holders(o.Addr), workspace)
+			return live[o.Endpoint] || slices.Contains(pre.Grants.Ranges.Holders(o.Addr), workspace)
 		}); len(origins) > 0 {
 			added[z.ID] = origins
 		}

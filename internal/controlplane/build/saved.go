@@ -15,7 +15,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
-	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -38,7 +37,7 @@ type Saved struct {
 	Unconsented []consent.Child
 	Nodes       fleet.Active
 	checks      []fleet.ZoneCheck
-	Grants      origingrant.Table
+	Grants      fleet.Reservations
 	ForTenant   bool // see Scope
 	vouched     bool // see Scope
 	ForRollback bool // the build is admitted whatever its size
@@ -98,7 +97,7 @@ func (s *Builder) readFleet(ctx context.Context, r *Saved) (err error) {
 		return err
 	}
 	if r.checks, err = s.nodes.ReadChecks(ctx); err == nil {
-		r.Grants, err = s.grants.Table(ctx)
+		r.Grants, err = s.grants.Reservations(ctx)
 	}
 	return err
 }
@@ -187,7 +186,7 @@ func (s *Builder) Compose(r *Saved, src snapshot.Sources, forOperator bool) *sna
 
 // compose is like Compose. refused holds problems to report for some zones.
 func (s *Builder) compose(r *Saved, src snapshot.Sources, forOperator bool, refused map[zone.ID]snapshot.Problem) *snapshot.Composition {
-	check := withProblems(s.nodes.ZoneCheck(r.Nodes, r.checks, forOperator), r.memoryProblems(src, refused))
+	check := withProblems(r.withDirectories(s.nodes.ZoneCheck(r.Nodes, r.checks, forOperator)), r.memoryProblems(src, refused))
 	began := time.Now()
 	if src.Owners == nil {
 		src.Owners = r.Deleted

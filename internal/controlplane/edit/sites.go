@@ -270,7 +270,10 @@ func (s *Sites) write(ctx context.Context, p model.Principal, row model.ZoneRow,
 				"upgrade the nodes, then run gdn settings set %s compression=on", z.Name)
 		}
 	}
-	out.Host, out.Zone, out.Pool, out.Origins = host.String(), row.Name.String(), out.Saved.Pools[0], after.Origins
+	out.Host, out.Zone, out.Origins = host.String(), row.Name.String(), after.Origins
+	if len(out.Saved.Pools) > 0 {
+		out.Pool = out.Saved.Pools[0]
+	}
 	var problems []model.Problem
 	out.Changed, problems, err = s.save(ctx, p, d, w.DryRun)
 	for _, problem := range problems {

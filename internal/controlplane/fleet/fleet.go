@@ -26,6 +26,7 @@ type Config struct {
 	Requests        RequestCounts       // needed with Events
 	Grants          GrantStore          // may be nil
 	TrafficHistory  TrafficHistoryStore // may be nil
+	DirectoryGrants DirectoryGrantStore // needed with Grants
 	Cohort          model.Cohort        // may be nil
 	Reports         *Reports
 	Clock           *model.Clock
@@ -89,7 +90,7 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones) Servic
 		history: c.TrafficHistory, writer: model.NewID(),
 	}
 	if c.Grants != nil {
-		s.Grants = &Grants{store: c.Grants, audit: a.Audit, workspaces: a.Workspaces, nodes: s.Nodes}
+		s.Grants = &Grants{store: c.Grants, directories: c.DirectoryGrants, audit: a.Audit, workspaces: a.Workspaces, nodes: s.Nodes}
 	}
 	if c.Events != nil {
 		s.Events = newEvents(c, a.Resolver, zones)

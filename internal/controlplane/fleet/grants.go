@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
+	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -27,12 +28,22 @@ type GrantStore interface {
 	SendOwners(ctx context.Context, zones []zone.ID) error
 }
 
-// Grants lets operators reserve private ranges for workspaces.
+// DirectoryGrantStore extends GrantStore, whose methods are fixed because a release exposed them.
+type DirectoryGrantStore interface {
+	// AddSubject and RemoveSubject are like AddGrants and RemoveGrant for a directory. AddSubject can
+	// also return origingrant.ErrPathsTooLong.
+	AddSubject(ctx context.Context, subject string, workspaces []string, a model.AuditEntry) error
+	RemoveSubject(ctx context.Context, subject, workspace string, a model.AuditEntry) error
+	HasSeveralWorkspaces(ctx context.Context) (bool, error)
+}
+
+// Grants lets operators reserve private ranges and directories for workspaces.
 type Grants struct {
-	store      GrantStore
-	audit      *access.AuditLog
-	workspaces *access.Workspaces
-	nodes      *Nodes
+	store       GrantStore
+	directories DirectoryGrantStore
+	audit       *access.AuditLog
+	workspaces  *access.Workspaces
+	nodes       *Nodes
 }
 
 // GrantStatus lists the grants, and the active nodes that are too old to enforce them.
@@ -48,6 +59,28 @@ func (s *Grants) Table(ctx context.Context) (origingrant.Table, error) {
 	}
 	all, err := s.store.Grants(ctx)
 	return origingrant.NewTable(all), err
+}
+
+// Reservations holds what decides whether a workspace may use a range or a directory.
+type Reservations struct {
+	Ranges      origingrant.Table
+	Directories origingrant.Directories
+	// SeveralWorkspaces means that a directory needs a grant before a site begins to serve it.
+	SeveralWorkspaces bool
+}
+
+// Reservations returns the current grants. s may be nil.
+func (s *Grants) Reservations(ctx context.Context) (r Reservations, _ error) {
+	if s == nil {
+		return Reservations{SeveralWorkspaces: true}, nil // nothing could separate their files
+	}
+	all, err := s.store.Grants(ctx)
+	if err != nil {
+		return r, err
+	}
+	r.Ranges, r.Directories = origingrant.NewTable(all), origingrant.NewDirectories(all)
+	r.SeveralWorkspaces, err = s.directories.HasSeveralWorkspaces(ctx)
+	return r, err
 }
 
 // SendOwners sends nodes the workspaces of zones that are about to be published. Nodes refuse granted
@@ -85,29 +118,35 @@ func (s *Grants) Allows(p netip.Prefix) bool {
 	return slices.ContainsFunc(s.nodes.allowedOrigins, p.Overlaps)
 }
 
-func parseRange(text string) (netip.Prefix, error) {
-	p, err := origingrant.ParseRange(text)
-	if err != nil {
-		return p, model.Malformed("", fmt.Sprintf("range %.80q", text), "range_invalid", "%v", err)
+// parseSubject returns a grant with only its range or directory, and the name of that in problems.
+func parseSubject(text string) (g origingrant.Grant, object string, err error) {
+	noun := "range"
+	if origingrant.IsDirectory(text) {
+		noun = "directory"
+		g.Directory, err = filename.ParseDirectory(text)
+	} else {
+		g.Range, err = origingrant.ParseRange(text)
 	}
-	return p, nil
+	if err != nil {
+		return g, "", model.Malformed("", fmt.Sprintf("%s %.80q", noun, text), "range_invalid", "%v", err)
+	}
+	return g, noun + " " + g.Subject(), nil
 }
 
-// Add grants a range to workspaces, given by name or ID, and so closes it to all others. It fails
+// Add grants a range or a directory to workspaces, given by name or ID, and so closes it to all others. It fails
 // if an active node would not enforce that. The caller must be an operator.
 func (s *Grants) Add(ctx context.Context, p model.Principal, text string, workspaces []string) (GrantStatus, error) {
 	st, err := s.Status(ctx, p)
 	if err != nil {
 		return st, err
 	}
-	prefix, err := parseRange(text)
-	object := "range " + prefix.String()
+	g, object, err := parseSubject(text)
 	switch {
 	case err != nil:
 		return st, err
 	case len(workspaces) == 0 || len(workspaces) > origingrant.MaxGrants:
 		return st, model.Malformed("", object, "workspace_missing", "name between 1 and %d workspaces", origingrant.MaxGrants)
-	case len(st.OldNodes) > 0:
+	case len(st.OldNodes) > 0 && g.Directory == "": // such a node serves no files
 		return st, model.Malformed("", object, "feature_unsupported",
 			"%s would not enforce the grant; upgrade gdn there, or remove the node", NameNodes(st.OldNodes))
 	}
@@ -119,37 +158,46 @@ func (s *Grants) Add(ctx context.Context, p model.Principal, text string, worksp
 		}
 		ids, names = append(ids, w.ID), append(names, w.Name)
 	}
-	a := s.audit.Entry(p, "", "origin_grant.add", prefix.String())
+	a := s.audit.Entry(p, "", "origin_grant.add", g.Subject())
 	a.Detail = model.AuditDetail(map[string]any{"workspaces": names})
-	if err := s.store.AddGrants(ctx, prefix, ids, a); errors.Is(err, origingrant.ErrLimit) {
+	if g.Directory != "" {
+		err = s.directories.AddSubject(ctx, g.Directory, ids, a)
+	} else {
+		err = s.store.AddGrants(ctx, g.Range, ids, a)
+	}
+	if errors.Is(err, origingrant.ErrLimit) || errors.Is(err, origingrant.ErrPathsTooLong) {
 		return st, model.Malformed("", object, "ceiling_exceeded", "%v", err)
 	} else if err != nil {
-		return st, fmt.Errorf("granting %s: %w", prefix, err)
+		return st, fmt.Errorf("granting %s: %w", g.Subject(), err)
 	}
 	return s.Status(ctx, p)
 }
 
-// Remove revokes the grant of a range to a workspace, given by name or ID. The caller must be an
-// operator.
+// Remove revokes the grant of a range or a directory to a workspace, given by name or ID. The caller
+// must be an operator.
 func (s *Grants) Remove(ctx context.Context, p model.Principal, text, workspace string) (GrantStatus, error) {
 	st, err := s.Status(ctx, p)
 	if err != nil {
 		return st, err
 	}
-	prefix, err := parseRange(text)
+	revoked, _, err := parseSubject(text)
 	if err != nil {
 		return st, err
 	}
 	err = model.ErrNotFound
 	if i := slices.IndexFunc(st.Grants, func(g origingrant.Grant) bool {
-		return g.Range == prefix && workspace != "" && (g.Workspace == workspace || g.WorkspaceName == workspace)
+		return g.Subject() == revoked.Subject() && workspace != "" && (g.Workspace == workspace || g.WorkspaceName == workspace)
 	}); i >= 0 {
-		a := s.audit.Entry(p, "", "origin_grant.remove", prefix.String())
+		a := s.audit.Entry(p, "", "origin_grant.remove", revoked.Subject())
 		a.Detail = model.AuditDetail(map[string]any{"workspace": workspace})
-		err = s.store.RemoveGrant(ctx, prefix, st.Grants[i].Workspace, a)
+		if revoked.Directory != "" {
+			err = s.directories.RemoveSubject(ctx, revoked.Directory, st.Grants[i].Workspace, a)
+		} else {
+			err = s.store.RemoveGrant(ctx, revoked.Range, st.Grants[i].Workspace, a)
+		}
 	}
 	if err != nil {
-		return st, fmt.Errorf("grant of %s to workspace %.80q: %w", prefix, workspace, err)
+		return st, fmt.Errorf("grant of %s to workspace %.80q: %w", revoked.Subject(), workspace, err)
 	}
 	return s.Status(ctx, p)
 }

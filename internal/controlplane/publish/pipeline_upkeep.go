@@ -15,12 +15,12 @@ import (
 // sendOwners lets nodes apply the grants to the zones of a plan as soon as they serve them. A failure
 // must not stop a rollback, and the periodic pass repairs it.
 func (s *pipeline) sendOwners(ctx context.Context, pre *build.Preview) {
-	if len(pre.Grants) == 0 {
+	if len(pre.Grants.Ranges)+len(pre.Grants.Directories) == 0 {
 		return
 	}
 	var proxying []zone.ID
 	for _, c := range pre.Plan.Zones {
-		if z := pre.Snap.Zone(c.ID); z != nil && (len(z.Pools) > 0 || slices.ContainsFunc(z.Records, func(r zone.Record) bool { return r.Proxied })) {
+		if z := pre.Snap.Zone(c.ID); z != nil && (len(z.Pools)+len(z.LoadBalancers) > 0 || slices.ContainsFunc(z.Records, func(r zone.Record) bool { return r.Proxied })) {
 			proxying = append(proxying, z.ID)
 		}
 	}

@@ -51,8 +51,9 @@ type Gate struct {
 }
 
 type gateState struct {
-	table   Table
-	unknown bool
+	table       Table
+	directories Directories
+	unknown     bool
 }
 
 type openConn struct {
@@ -67,7 +68,7 @@ func NewGate(owners *fair.Owners) *Gate {
 	return g
 }
 
-// Await refuses all private addresses until the next Set.
+// Await refuses all private addresses and directories until the next Set.
 func (g *Gate) Await() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -77,14 +78,19 @@ func (g *Gate) Await() {
 // Awaiting reports whether Await is in effect.
 func (g *Gate) Awaiting() bool { return g.state.Load().unknown }
 
-// HasGrants reports whether any range is granted.
-func (g *Gate) HasGrants() bool { return len(g.state.Load().table) > 0 }
+// HasGrants reports whether any range or directory is granted.
+func (g *Gate) HasGrants() bool {
+	s := g.state.Load()
+	return len(s.table)+len(s.directories) > 0
+}
 
 // Set replaces the grants, and closes the connections that they deny.
-func (g *Gate) Set(t Table) {
+func (g *Gate) Set(t Table) { g.set(&gateState{table: t}) }
+
+func (g *Gate) set(s *gateState) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.state.Store(&gateState{table: t})
+	g.state.Store(s)
 	for id := range g.conns {
 		g.closeDenied(id)
 	}

@@ -1,5 +1,6 @@
-// Package origingrant reserves private address ranges for workspaces. A [Table] decides who may use
-// an address, and a node's [Gate] enforces it. Grants only narrow what package originguard allows.
+// Package origingrant reserves private address ranges and directories for workspaces. A [Table] and
+// [Directories] decide who may use them, and a node's [Gate] enforces that. Grants only narrow what
+// the node allows.
 package origingrant
 
 import (
@@ -19,9 +20,10 @@ const MaxGrants = 500
 // ErrLimit means that there would be more than MaxGrants grants.
 var ErrLimit = fmt.Errorf("there can be at most %d origin grants; merge ranges, or remove unused grants", MaxGrants)
 
-// Grant lets a workspace use a range.
+// Grant lets a workspace use a range or, if Directory is set, a directory.
 type Grant struct {
 	Range     netip.Prefix
+	Directory string
 	Workspace string // ID
 	// WorkspaceName is empty if the workspace was deleted. Its grant still closes the range.
 	WorkspaceName string
@@ -54,7 +56,9 @@ type Table map[netip.Prefix][]string
 func NewTable(grants []Grant) Table {
 	t := Table{}
 	for _, g := range grants {
-		t[g.Range] = append(t[g.Range], g.Workspace)
+		if g.Directory == "" {
+			t[g.Range] = append(t[g.Range], g.Workspace)
+		}
 	}
 	return t
 }

@@ -41,6 +41,13 @@ const (
 	NotRenewed        Code = "certificate_not_renewed"
 )
 
+// The problems of directories.
+const (
+	DirectoryNotAllowed Code = "directory_not_allowed"
+	DirectoryNotGranted Code = "directory_not_granted"
+	DirectoryUnusable   Code = "directory_unusable"
+)
+
 // The problems of signing and transfers, which the control plane finds.
 const (
 	DSMismatch      Code = "ds_mismatch"
@@ -71,7 +78,7 @@ var fixes = map[Code]string{
 	WrongName:         "pin its certificate with gdn site set --origin-ca, or set the origin's sni in its pool to a name in the certificate",
 	PeerExpired:       "renew the server's certificate",
 	HandshakeFailed:   "check the server's TLS settings; if it requires a client certificate, add one with gdn pool tls",
-	TimedOut:          "find out why the server is slow, or raise the pool's timeouts.response_header",
+	TimedOut:          "find out why the server is slow, or wait longer with gdn site set HOST --origin-timeout DURATION",
 	NoResponse:        "read the server's log; it may have crashed, or expect another scheme (http, https or h2c)",
 	InvalidResponse:   "check that the port serves HTTP, and use https:// if it expects TLS",
 	ServerError:       "read the server's log",
@@ -90,6 +97,10 @@ var fixes = map[Code]string{
 	Unusable:          "remove the cause, upload a certificate with gdn tls add, or do without HTTPS with gdn site set --no-tls",
 	ChallengeUnserved: "confirm the trial that adds the host, or have an operator repair or remove the nodes",
 	NotRenewed:        "remove the cause, then run gdn tls renew; gdn doctor checks the name's DNS records",
+
+	DirectoryNotAllowed: "use another directory, or have an operator allow it with --allow-files (GUARDYN_ALLOWED_FILES) on every node",
+	DirectoryNotGranted: "use another directory, or have an operator grant it to the workspace with gdn origin-grant add",
+	DirectoryUnusable:   "copy the files to every node and let its user read them, or correct the path with gdn site set --files",
 
 	DSMismatch:      "if the domain is moving here, run gdn dnssec enable --provider-key; otherwise remove the DS records at the registrar, or enter the one that gdn dnssec status shows",
 	DSUnknown:       "check the zone's delegation, or have an operator check the control plane's resolver (GUARDYN_ALIAS_RESOLVERS)",

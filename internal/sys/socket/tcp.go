@@ -11,6 +11,10 @@ import (
 // could thus time out although the peer never stops reading.
 func LimitUnsent(c net.Conn) { control(c, limitUnsent) }
 
+// AllowUnsent reverses LimitUnsent. A bulk transfer then needs far fewer system calls and wake-ups, but
+// the caller must measure its progress itself.
+func AllowUnsent(c net.Conn) { control(c, allowUnsent) }
+
 // RoundTrip returns the shortest round trip that the kernel has measured for c, or 0 if that is unknown.
 func RoundTrip(c net.Conn) (d time.Duration) {
 	if simulated, ok := c.(interface{ RoundTrip() time.Duration }); ok {

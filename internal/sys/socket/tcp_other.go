@@ -6,4 +6,6 @@ import "time"
 
 func limitUnsent(uintptr) {}
 
+func allowUnsent(uintptr) {}
+
 func roundTrip(uintptr) time.Duration { return 0 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -14,13 +15,14 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 	"github.com/guardyn-edge/guardyn/edge/perzone"
+	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 	"github.com/guardyn-edge/guardyn/internal/sys/localhost"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 func (a *app) edgeCommand() *cobra.Command {
-	var resolvers string
+	var resolvers, files string
 	cmd := &cobra.Command{
 		Use:   "edge",
 		Short: "Run an edge node that serves DNS and HTTP",
@@ -41,6 +43,7 @@ environment variables:
   GUARDYN_EDGE_ADDRESSES       comma-separated IP addresses that proxied names resolve to
                                (default: none, so proxied names have no addresses)
   GUARDYN_ALLOWED_ORIGINS      private IP ranges allowed for origins (default: none)
+  GUARDYN_ALLOWED_FILES        directories in which sites may serve files (default: none)
   GUARDYN_HTTP2                off limits HTTPS over TCP to HTTP/1.1 (default on)
   GUARDYN_PROXY_PROTOCOL_FROM  IP ranges of load balancers that must send a PROXY header (default: none)
   GUARDYN_MAX_CONNECTIONS      limit on HTTP and HTTPS connections, excluding tunnels (default 16384)
@@ -68,6 +71,9 @@ environment variables:
 			if resolvers != "" {
 				a.setenv(envAliasResolvers, resolvers)
 			}
+			if files != "" {
+				a.setenv(envAllowedFiles, files)
+			}
 			cfg, err := a.edgeConfig()
 			token, tokenErr := a.nodeToken()
 			if err := errors.Join(err, tokenErr); err != nil {
@@ -88,7 +94,26 @@ environment variables:
 		},
 	}
 	cmd.Flags().StringVar(&resolvers, "alias-resolvers", "", aliasResolversUsage+" ($"+envAliasResolvers+")")
+	cmd.Flags().StringVar(&files, "allow-files", "", allowFilesUsage+" ($"+envAllowedFiles+")")
 	return a.envFileFlag(cmd)
+}
+
+const allowFilesUsage = "comma-separated `DIRECTORIES` in which sites may serve files"
+
+// allowedFiles parses the value of --allow-files or, if that is empty, of its variable. A directory
+// need not exist yet, because its disk may be mounted later.
+func (a *app) allowedFiles(flag string) (roots []string, _ error) {
+	for _, text := range splitList(a.setting(flag, envAllowedFiles, "")) {
+		root, err := filepath.Abs(text)
+		if err == nil {
+			root, err = filename.ParseDirectory(root)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("--allow-files or %s: %w", envAllowedFiles, err)
+		}
+		roots = append(roots, root)
+	}
+	return roots, nil
 }
 
 const aliasResolversUsage = "comma-separated `ADDRESSES` of the resolvers for alias targets, instead of /etc/resolv.conf"
@@ -156,6 +181,8 @@ func (a *app) edgeConfig() (edgehost.EdgeConfig, error) {
 		note(err)
 	}
 	cfg.AliasResolvers, err = a.aliasResolvers("")
+	note(err)
+	cfg.AllowedFiles, err = a.allowedFiles("")
 	note(err)
 	cfg.DNSRateLimit, err = a.dnsRateLimit()
 	note(err)

@@ -42,6 +42,7 @@ const (
 	envAdminListen    = "GUARDYN_ADMIN_LISTEN"
 	envEdgeAddresses  = "GUARDYN_EDGE_ADDRESSES"
 	envAllowedOrigins = "GUARDYN_ALLOWED_ORIGINS"
+	envAllowedFiles   = "GUARDYN_ALLOWED_FILES"
 	envRateExempt     = "GUARDYN_RATE_LIMIT_EXEMPT"
 	envDNSRate        = "GUARDYN_DNS_RATE_LIMIT"
 	envNSID           = "GUARDYN_DNS_NSID"
@@ -85,7 +86,7 @@ func serverEnviron() []string {
 		envDNSListen, envHTTPListen, envAdminListen, envEdgeAddresses, envRateExempt, envDNSRate,
 		envNSID, envVersionClients, envHTTPSListen, envIdentities, envAccessLog, envMetricsZones,
 		envProxyProtocol, envHTTP2, envHTTP3Port, envMaxConnections, envMaxRequests, envMaxZoneRequests, envMaxTunnels, envMaxZoneTunnels,
-		envCacheMemory, envBufferDisk, envFunctionMemory, envShutdownDelay, envDrainTimeout)
+		envCacheMemory, envBufferDisk, envFunctionMemory, envShutdownDelay, envDrainTimeout, envAllowedFiles)
 }
 
 // controlEnviron returns the variables that configure the control plane of a standalone server.

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"path"
 	"slices"
 	"strings"
 
@@ -11,10 +12,11 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
+	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 )
 
 func (a *app) originGrantCommand() *cobra.Command {
-	list := a.jsonFlag(a.apiCommand("list", "List the granted ranges", 0, func(ctx context.Context, c *api.Client, _ []string) error {
+	list := a.jsonFlag(a.apiCommand("list", "List the granted ranges and directories", 0, func(ctx context.Context, c *api.Client, _ []string) error {
 		all, err := c.OriginGrants(ctx)
 		if err != nil {
 			return err
@@ -26,7 +28,7 @@ func (a *app) originGrantCommand() *cobra.Command {
 		a.warnOfGrants(all)
 		return a.printTable(t, all)
 	}))
-	add := a.apiCommand("add RANGE WORKSPACE...", "Grant a private range to workspaces, and close it to all others", 2,
+	add := a.apiCommand("add RANGE WORKSPACE...", "Grant a private range or a directory to workspaces, and close it to all others", 2,
 		func(ctx context.Context, c *api.Client, args []string) error {
 			all, err := c.GrantOrigins(ctx, client.NewOriginGrant{Range: args[0], Workspaces: args[1:]})
 			if err != nil {
@@ -37,23 +39,35 @@ func (a *app) originGrantCommand() *cobra.Command {
 			return a.confirm(nil, "granted %s to %s", args[0], strings.Join(args[1:], ", "))
 		})
 	add.Args = args(2, 1+origingrant.MaxGrants)
-	remove := a.apiCommand("rm RANGE WORKSPACE", "Revoke a workspace's grant of a range", 2,
+	remove := a.apiCommand("rm RANGE WORKSPACE", "Revoke a workspace's grant of a range or a directory", 2,
 		func(ctx context.Context, c *api.Client, args []string) error {
 			all, err := c.RevokeOrigins(ctx, client.OriginRevocation{Range: args[0], Workspace: args[1]})
 			if err != nil {
 				return err
 			}
 			a.warnOfGrants(all)
-			revoked, _ := origingrant.ParseRange(args[0]) // the control plane has accepted it
-			if !slices.ContainsFunc(all.Grants, func(g client.OriginGrant) bool {
-				p, _ := origingrant.ParseRange(g.Range)
-				return p.Bits() <= revoked.Bits() && p.Overlaps(revoked)
-			}) {
-				a.notef("warning: that was the last grant of %s, so every workspace can use it again\n", revoked)
-			}
+			a.warnOfLastGrant(args[0], all.Grants)
 			return a.confirm(nil, "revoked the grant of %s to %s", args[0], args[1])
 		})
-	return group("origin-grant", "Reserve private origin addresses for workspaces (operators)", list, add, remove)
+	return group("origin-grant", "Reserve private origin addresses and directories for workspaces (operators)", list, add, remove)
+}
+
+// warnOfLastGrant warns if no grant covers a range or directory, which the control plane has accepted.
+func (a *app) warnOfLastGrant(subject string, left []client.OriginGrant) {
+	if origingrant.IsDirectory(subject) {
+		dir := path.Clean(subject)
+		if !slices.ContainsFunc(left, func(g client.OriginGrant) bool { return filename.Within(dir, g.Range) }) {
+			a.notef("warning: that was the last grant of %s, so the sites that serve it now keep doing so; to stop them, grant it to another workspace\n", dir)
+		}
+		return
+	}
+	revoked, _ := origingrant.ParseRange(subject)
+	if !slices.ContainsFunc(left, func(g client.OriginGrant) bool {
+		p, _ := origingrant.ParseRange(g.Range)
+		return p.Bits() <= revoked.Bits() && p.Overlaps(revoked)
+	}) {
+		a.notef("warning: that was the last grant of %s, so every workspace can use it again\n", revoked)
+	}
 }
 
 func (a *app) warnOfGrants(all *client.OriginGrants) {

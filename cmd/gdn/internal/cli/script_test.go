@@ -40,7 +40,7 @@ func startDev(t testing.TB, data string) []string {
 	ended := make(chan int, 1)
 	var stderr strings.Builder
 	go func() {
-		args := []string{"dev", "--data", data}
+		args := []string{"dev", "--data", data, "--allow-files", filepath.Dir(data)}
 		for _, flag := range strings.Fields("api demo-origin demo-origin2 node1-dns node1-http node1-https node1-admin node2-dns node2-http node2-https node2-admin") {
 			args = append(args, "--"+flag, "127.0.0.1:0")
 		}

@@ -22,17 +22,19 @@ func (a *app) siteCommand() *cobra.Command {
 
 const siteOptionsHelp = `Options that follow --path PATH apply to that path, up to the next --path. Options before the first
 --path apply to the whole site. --unset OPTION removes an option, and --unset OPTION=KEY removes one
-redirect-from name, error-page status, user, copy-header or path.`
+redirect-from name, error-page status, user, header, cors origin or path.`
 
 func (a *app) siteAddCommand() *cobra.Command {
 	var flags siteFlags
 	var o client.SiteWriteOptions
 	var noTLS bool
+	var publishing sitePublishFlags
 	cmd := a.jsonFlag(&cobra.Command{
-		Use:   "add HOST --origin URL",
-		Short: "Proxy a host to its origins, with an automatic certificate",
-		Long: `Proxy a host to its origins, with an automatic certificate. This saves a proxied record, a pool, a
-load balancer and a managed TLS host in one transaction. Run gdn apply --safe to publish them.
+		Use:   "add HOST {--origin URL | --files DIR}",
+		Short: "Proxy a host to its origins or serve its files, with an automatic certificate",
+		Long: `Proxy a host to its origins or serve its files, with an automatic certificate. This saves a proxied
+record, a pool, a load balancer and a managed TLS host in one transaction. Run gdn apply --safe to
+publish them.
 
 A new site is not cached unless you pass --cache, and buffers bodies unless you pass --stream. A host
 that is already proxied keeps its behaviour, and an existing site keeps its other options.
@@ -44,12 +46,13 @@ A zone's first proxied host also turns on its compression setting, if all active
 
 ` + siteOptionsHelp,
 		Example: `  gdn site add www.example.com --origin http://192.0.2.10:3000 --https-only
-  gdn site add app.example.com --origin localhost:3000 --path /api --origin localhost:8080 --strip`,
+  gdn site add app.example.com --origin localhost:3000 --path /api --origin localhost:8080 --strip
+  gdn site add docs.example.com --files /srv/www/docs --fallback /index.html --publish`,
 		Args: args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			origins := flags.siteOrigins()
-			if len(origins) == 0 {
-				return usagef(cmd, "--origin is required")
+			origins := flags.siteValues("origin")
+			if len(origins)+len(flags.siteValues("files")) == 0 {
+				return usagef(cmd, "--origin is required, or --files for a directory")
 			}
 			c, err := a.client()
 			if err != nil {
@@ -57,19 +60,23 @@ A zone's first proxied host also turns on its compression setting, if all active
 			}
 			request := client.NewSite{Host: args[0], Origins: origins, Zone: o.Zone, NoTLS: noTLS, Replace: o.Replace}
 			var added *client.Site
-			if len(flags) == len(origins) {
+			if len(flags) == len(origins) && !o.DryRun {
 				added, err = c.AddSite(cmd.Context(), request)
 			} else {
-				added, err = a.addSiteWithOptions(cmd, c, request, flags)
+				added, err = a.addSiteWithOptions(cmd, c, request, flags, o.DryRun)
 			}
 			if err != nil {
 				return err
 			}
-			if err := a.printSavedSite(added, !noTLS, false); err != nil || a.json {
+			output := publishing.output(o.DryRun)
+			if err := a.printSavedSite(added, !noTLS, output); err != nil || o.DryRun {
 				return err
 			}
-			if added.ZoneCreated {
+			if added.ZoneCreated && !a.json {
 				a.noteUnverified(cmd.Context(), c, added.Zone)
+			}
+			if err := a.publishSite(cmd.Context(), c, added.Zone, &publishing, output); err != nil || a.json {
+				return err
 			}
 			a.printf("once it is live, gdn doctor %s checks it and shows the DNS records to set\n", shellHost(added.Host))
 			return nil
@@ -79,12 +86,13 @@ A zone's first proxied host also turns on its compression setting, if all active
 	cmd.Flags().StringVar(&o.Zone, "zone", "", "use or create this `ZONE`")
 	cmd.Flags().BoolVar(&noTLS, "no-tls", false, "do not request a certificate")
 	cmd.Flags().BoolVar(&o.Replace, "replace", false, "replace the host's address records and origins")
+	publishing.add(cmd, &o.DryRun)
 	return cmd
 }
 
 // addSiteWithOptions saves a site with its options in one request, so that it never exists without
 // its protection.
-func (a *app) addSiteWithOptions(cmd *cobra.Command, c *api.Client, s client.NewSite, flags siteFlags) (*client.Site, error) {
+func (a *app) addSiteWithOptions(cmd *cobra.Command, c *api.Client, s client.NewSite, flags siteFlags, dryRun bool) (*client.Site, error) {
 	host, err := parseSiteHost(cmd, s.Host)
 	if err != nil {
 		return nil, err
@@ -93,11 +101,14 @@ func (a *app) addSiteWithOptions(cmd *cobra.Command, c *api.Client, s client.New
 	if err != nil {
 		return nil, err
 	}
-	o := client.SiteWriteOptions{Zone: s.Zone, Replace: s.Replace}
+	o := client.SiteWriteOptions{Zone: s.Zone, Replace: s.Replace, DryRun: dryRun}
 	return editSite(cmd.Context(), c, host, o, true, func(saved *client.SavedSite) error {
 		exists, config := saved.Revision != 0, &saved.Config
 		if exists && !s.Replace && !site.SameOrigins(config.Origins, s.Origins) {
 			return hint(fmt.Errorf("site %s already exists with other origins", host), "use --replace, or gdn site set")
+		}
+		if !s.Replace && replacesFiles(config, flags.siteValues("files")) {
+			return hint(fmt.Errorf("site %s already exists with the files in %s", host, config.Files), "use --replace, or gdn site set")
 		}
 		switch {
 		case s.NoTLS && !exists:
@@ -112,6 +123,7 @@ func (a *app) addSiteWithOptions(cmd *cobra.Command, c *api.Client, s client.New
 func (a *app) siteSetCommand() *cobra.Command {
 	var flags siteFlags
 	var o client.SiteWriteOptions
+	var publishing sitePublishFlags
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "set HOST OPTION...",
 		Short: "Change a site's origins, redirects, protection and other options",
@@ -123,6 +135,7 @@ Everything else is kept, including health checks, weights, further pools and sti
 		Example: `  gdn site set www.example.com --https-only --redirect-from example.com
   gdn site set www.example.com --path /api --origin http://192.0.2.11:8080 --strip
   gdn site set www.example.com --path /admin --user alice
+  gdn site set www.example.com --response-header 'X-Frame-Options: DENY' --publish
   gdn site set www.example.com --path /robots.txt --respond-file robots.txt
   gdn site set www.example.com --unset redirect-from=example.com --unset path=/api`,
 		Args: args(1, 1),
@@ -146,12 +159,16 @@ Everything else is kept, including health checks, weights, further pools and sti
 			if err != nil {
 				return err
 			}
-			return a.printSavedSite(saved, false, o.DryRun)
+			output := publishing.output(o.DryRun)
+			if err := a.printSavedSite(saved, false, output); err != nil {
+				return err
+			}
+			return a.publishSite(cmd.Context(), c, saved.Zone, &publishing, output)
 		},
 	})
 	flags.register(cmd, append(siteOptions(), noTLSOption()))
 	cmd.Flags().BoolVar(&o.Replace, "replace", false, "replace the address records of the host and of the names that redirect to it")
-	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "check the changes without saving them")
+	publishing.add(cmd, &o.DryRun)
 	return cmd
 }
 
@@ -202,18 +219,27 @@ func explainSite(err error, host zone.Name) error {
 	return err
 }
 
-func (a *app) printSavedSite(s *client.Site, awaitsCertificate, dryRun bool) error {
+func (a *app) printSavedSite(s *client.Site, awaitsCertificate bool, o siteOutput) error {
 	if a.json {
-		return a.printJSON(s)
+		return a.printSiteJSON(s, o)
 	}
-	if s.ZoneCreated {
+	if s.ZoneCreated && o.dryRun {
+		a.printf("would create zone %s\n", s.Zone)
+	} else if s.ZoneCreated {
 		a.printf("created zone %s\n", s.Zone)
 	}
-	a.printf("%s → %s (pool %s)\n", s.Host, strings.Join(s.Origins, ", "), s.Pool)
+	if s.Pool == "" {
+		a.printf("%s → files on the nodes\n", s.Host)
+	} else {
+		a.printf("%s → %s (pool %s)\n", s.Host, strings.Join(s.Origins, ", "), s.Pool)
+	}
 	if s.Saved != nil {
 		for _, row := range optionRows(s.Saved.Config) {
 			a.printf("  %s: %s\n", safetext.Terminal(row[0]), safetext.Terminal(row[1]))
 		}
+		a.noteUnstripped(s.Saved.Config)
+	}
+	if s.Saved != nil && s.Pool != "" { // files are never cached
 		if isOn(s.Saved.Config.Cache) {
 			a.printf("responses are cached as the zone's policy allows; to stop that: gdn site set %s --cache=false\n", shellHost(s.Host))
 		} else {
@@ -227,18 +253,29 @@ func (a *app) printSavedSite(s *client.Site, awaitsCertificate, dryRun bool) err
 		a.notef("warning: %s\n", safetext.Terminal(w.Message))
 	}
 	if s.Changed {
-		a.printNotLive(dryRun)
+		a.printNotLive(o)
 	}
-	if s.Changed && awaitsCertificate {
+	if s.Changed && awaitsCertificate && !o.dryRun && !o.publishes {
 		a.printf("then gdn tls status shows whether its certificate was issued\n")
 	}
 	return nil
 }
 
-func (a *app) printNotLive(dryRun bool) {
-	if dryRun {
+// printSiteJSON prints the result of an edit, unless the result of publishing it follows.
+func (a *app) printSiteJSON(result any, o siteOutput) error {
+	if o.publishes {
+		return nil
+	}
+	return a.printJSON(result)
+}
+
+func (a *app) printNotLive(o siteOutput) {
+	switch {
+	case o.dryRun:
 		a.notef("dry run: nothing was changed\n")
-	} else {
+	case o.publishes:
+		a.printf("\n")
+	default:
 		a.printf("not live yet: gdn apply --safe publishes it, if your token may publish\n")
 	}
 }

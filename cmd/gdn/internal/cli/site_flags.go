@@ -72,17 +72,17 @@ func (f *siteFlags) register(cmd *cobra.Command, options []*siteOption) {
 	}}, "unset", "remove an `OPTION`, such as body-limit, or one of its values, such as user=alice")
 }
 
-// siteOrigins returns the values of --origin that precede any --path.
-func (f siteFlags) siteOrigins() (urls []string) {
+// siteValues returns the values of an option that precede any --path.
+func (f siteFlags) siteValues(option string) (values []string) {
 	for _, flag := range f {
 		if flag.startsPath() {
 			break
 		}
-		if flag.option.name == "origin" && !flag.unset {
-			urls = append(urls, flag.value)
+		if flag.option.name == option && !flag.unset {
+			values = append(values, flag.value)
 		}
 	}
-	return urls
+	return values
 }
 
 // checkScopes rejects an option on the wrong side of --path.
@@ -137,6 +137,7 @@ func (f siteFlags) load(a *app, cmd *cobra.Command) (func(*client.SavedSite) err
 				return fmt.Errorf("%s: %w", flag, err)
 			}
 		}
+		replaceBackends(&s.Config, seen)
 		return nil
 	}, nil
 }
@@ -178,7 +179,7 @@ func (t *siteTarget) edit(path string, o *siteOption, edit siteEdit) (err error)
 	case o.scope == responseOnly:
 		return t.editResponse(path, edit)
 	case path == "":
-		t.path = client.SitePath{Origins: c.Origins, OriginCA: c.OriginCA, Auth: c.Auth, Buffer: c.Buffer, BodyLimit: c.BodyLimit}
+		t.path = site.Root(*c)
 	default:
 		if t.prefix, err = site.ParsePrefix(path); err != nil {
 			return err
@@ -194,7 +195,7 @@ func (t *siteTarget) edit(path string, o *siteOption, edit siteEdit) (err error)
 	}
 	switch {
 	case path == "":
-		c.Origins, c.OriginCA, c.Auth, c.Buffer, c.BodyLimit = p.Origins, p.OriginCA, p.Auth, p.Buffer, p.BodyLimit
+		site.SetRoot(c, p)
 	case reflect.ValueOf(p).IsZero():
 		delete(c.Paths, t.prefix)
 	default:

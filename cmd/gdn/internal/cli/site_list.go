@@ -47,7 +47,7 @@ func (a *app) siteListCommand() *cobra.Command {
 				for _, p := range listed[i].Problems {
 					codes = append(codes, p.Code)
 				}
-				t.row(s.Host, s.Zone, siteTLS(s), onOrOff(s.Config.Cache), join(s.Config.Origins),
+				t.row(s.Host, s.Zone, siteTLS(s), onOrOff(s.Config.Cache), join(site.Backends(site.Root(s.Config))),
 					stateText(item.State), stateText(item.Health.State), join(slices.Compact(slices.Sorted(slices.Values(codes)))))
 			}
 			if err := a.printTable(t, listed); err != nil || a.json {
@@ -172,11 +172,13 @@ func optionRows(c client.SiteConfig) (rows labelled) {
 	rows.add(c.Timeouts.Write != 0, "write timeout", c.Timeouts.Write)
 	rows.add(len(c.ErrorPages) > 0, "error pages", join(slices.Sorted(maps.Keys(c.ErrorPages))))
 	rows.addAuth(c.Auth)
+	rows.addContent(site.Root(c))
 	for _, prefix := range slices.Sorted(maps.Keys(c.Paths)) {
 		p := c.Paths[prefix]
 		var own labelled
 		own.add(len(p.Origins) > 0, "origins", join(p.Origins))
 		own.add(p.OriginCA != "", "origin CA", certificateCount(p.OriginCA))
+		own.addContent(p)
 		own.add(p.Strip, "strip", "on")
 		own.add(p.Public, "public", "on")
 		own.addAuth(p.Auth)

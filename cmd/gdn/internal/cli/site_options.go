@@ -63,7 +63,7 @@ func (in *optionInput) file(path string) (string, error) {
 func (in *optionInput) ca(path string) (string, error) { return readCA(path) }
 
 func siteOptions() []*siteOption {
-	return slices.Concat(wholeSiteOptions(), routingOptions(), authOptions(), responseOptions())
+	return slices.Concat(wholeSiteOptions(), routingOptions(), fileOptions(), headerOptions(), authOptions(), responseOptions())
 }
 
 func noTLSOption() *siteOption {
@@ -92,7 +92,7 @@ func wholeSiteOptions() []*siteOption {
 			}
 			return removeItem(&t.config.RedirectFrom, name)
 		}),
-		valueOption("read-timeout", siteOnly, "the longest pause in a client's request body, as a `DURATION` (default 30s)",
+		valueOption("read-timeout", siteOnly, "the longest pause in a client's request body, as a `DURATION` (default 30s); see also --origin-timeout",
 			parsedBy(zone.ParseDuration), func(t *siteTarget, d zone.Duration) { t.config.Timeouts.Read = d }),
 		valueOption("write-timeout", siteOnly, "the longest blocked write to a client, as a `DURATION` (default 60s)",
 			parsedBy(zone.ParseDuration), func(t *siteTarget, d zone.Duration) { t.config.Timeouts.Write = d }),
@@ -123,15 +123,18 @@ func routingOptions() []*siteOption {
 				t.path.Origins = append(t.path.Origins, url)
 			},
 		).unsetBy(false, func(t *siteTarget, _ string) error {
-			if t.prefix == "" {
-				return errors.New("a site needs an origin; replace it with --origin, or remove the site with gdn site rm")
+			if t.prefix == "" && t.path.Files == "" {
+				return errors.New("a site needs an origin; replace it with --origin or --files, or remove the site with gdn site rm")
 			}
-			t.path.Origins, t.path.OriginCA, t.path.Strip = nil, "", false
+			t.path.Origins, t.path.OriginCA = nil, ""
+			t.path.Strip = t.path.Strip && t.path.Files != ""
 			return nil
 		}),
 		valueOption("origin-ca", siteOrPrefix, "trust only the certificates in `FILE` for https origins: a private CA, or the origin's own",
 			(*optionInput).ca, func(t *siteTarget, pem string) { t.path.OriginCA = pem }),
-		switchOption("strip", prefixOnly, "remove the path's prefix from requests to its origins", func(t *siteTarget, on bool) { t.path.Strip = on }),
+		valueOption("origin-timeout", siteOrPrefix, "wait this `DURATION` for an origin's response (default 60s)",
+			parsedBy(zone.ParseDuration), func(t *siteTarget, d zone.Duration) { t.path.OriginTimeout = d }),
+		switchOption("strip", prefixOnly, "remove the path's prefix from requests to its origins or files", func(t *siteTarget, on bool) { t.path.Strip = on }),
 		switchOption("stream", siteOrPrefix, "relay bodies as they arrive instead of buffering them",
 			func(t *siteTarget, on bool) { t.path.Buffer = new(!on) },
 		).unsetBy(false, func(t *siteTarget, _ string) error {
@@ -240,6 +243,9 @@ func removeItem(items *[]string, item string) error {
 		return notSet(item, slices.Clone(*items))
 	}
 	*items = slices.DeleteFunc(*items, func(s string) bool { return item == "" || s == item })
+	if len(*items) == 0 {
+		*items = nil // a prefix without options is removed
+	}
 	return nil
 }
 

@@ -14,13 +14,18 @@ import (
 
 func (a *app) siteRemoveCommand() *cobra.Command {
 	var o client.SiteWriteOptions
+	var publishing sitePublishFlags
 	cmd := a.siteHostCommand("rm", "Remove a site's records, pools, load balancer and managed certificates",
 		func(ctx context.Context, c *api.Client, host string) error {
 			removal, err := c.DeleteSite(ctx, host, o)
 			if err != nil {
 				return err
 			}
-			return a.printSiteRemoval(removal, o.DryRun)
+			output := publishing.output(o.DryRun)
+			if err := a.printSiteRemoval(removal, output); err != nil {
+				return err
+			}
+			return a.publishSite(ctx, c, removal.Zone, &publishing, output)
 		})
 	cmd.Long = `Remove a site in one transaction: its load balancer and pools, and the proxied records and managed TLS
 hosts of the host and of the names that redirect to it. gdn apply --safe publishes the removal.
@@ -30,16 +35,16 @@ The command lists what it keeps: a pool with another name, a pool or wildcard ce
 in use, and an uploaded certificate. The zone, its settings, its rules and the host's other records are
 unchanged.`
 	cmd.Example = "  gdn site rm www.example.com"
-	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "print the changes without saving them")
+	publishing.add(cmd, &o.DryRun)
 	return cmd
 }
 
-func (a *app) printSiteRemoval(r *client.SiteRemoval, dryRun bool) error {
+func (a *app) printSiteRemoval(r *client.SiteRemoval, o siteOutput) error {
 	if a.json {
-		return a.printJSON(r)
+		return a.printSiteJSON(r, o)
 	}
 	removed, kept := "removed", "kept"
-	if dryRun {
+	if o.dryRun {
 		removed, kept = "would remove", "would keep"
 	}
 	for _, p := range r.Removed {
@@ -51,7 +56,7 @@ func (a *app) printSiteRemoval(r *client.SiteRemoval, dryRun bool) error {
 	for _, p := range r.Problems {
 		a.notef("warning: %s cannot be published without this site: %s\n", r.Zone, safetext.Terminal(strings.TrimPrefix(p.Object+": "+p.Message, ": ")))
 	}
-	a.printNotLive(dryRun)
+	a.printNotLive(o)
 	return nil
 }
 

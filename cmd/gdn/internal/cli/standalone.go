@@ -30,6 +30,7 @@ var standaloneFlags = []struct{ name, variable, fallback, usage string }{
 	{"acme-directory", "GUARDYN_ACME_DIRECTORY", "", "directory `URL` of a CA other than Let's Encrypt"},
 	{"alias-resolvers", envAliasResolvers, "", aliasResolversUsage},
 	{"allow-origins", envAllowedOrigins, "", "comma-separated private or loopback `RANGES` that origins may use"},
+	{"allow-files", envAllowedFiles, "", allowFilesUsage},
 	{"http", envHTTPListen, ":80", "`HOST:PORT` for HTTP"},
 	{"https", envHTTPSListen, ":443", "`HOST:PORT` for HTTPS, or off"},
 	{"proxy-protocol-from", envProxyProtocol, "", "comma-separated `RANGES` of load balancers that must send a PROXY header"},

@@ -57,6 +57,10 @@ func (b *Backends) Compare(ctx context.Context, c *replay.Comparison, recorder *
 	var pending []*plan
 	pages := replay.NewPages(c, recorder)
 	for _, change := range traffic.Changes(c.Before, c.After) {
+		if unusable := checkDirectories(ctx, change, recorder); unusable != nil {
+			results = append(results, unusable)
+			continue // each URL would only repeat the fault, and be remembered after it is repaired
+		}
 		if !mayChangeForwarding(change) {
 			continue
 		}

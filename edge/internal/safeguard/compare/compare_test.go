@@ -451,3 +451,5 @@ func TestRequestsAreBounded(t *testing.T) {
 		}
 	})
 }
+
+func (*node) CheckFiles(*edge.Zone, zone.Files) error { return nil }

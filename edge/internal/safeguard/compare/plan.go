@@ -169,6 +169,7 @@ func (p *plan) routeOf(r *traffic.Request) *route {
 	was, now := before.Forwarding, after.Forwarding
 	if !decision.SameBackend(was, now) {
 		out.fresh, out.backend = freshOrigins(was, now)
+		out.backend = out.backend || was.Decision.ServedFiles() != now.Decision.ServedFiles()
 	}
 	if !out.backend && decision.SameRequest(was, now) {
 		return nil
@@ -247,6 +248,9 @@ func backendText(f decision.Forwarding) string {
 		return function.Identity()
 	}
 	var texts []string
+	if files := f.Decision.Files; files != nil {
+		texts = append(texts, files.Directory, files.Fallback)
+	}
 	for _, o := range primaryOrigins(f) {
 		texts = append(texts, originText(f.Zone, o))
 	}

@@ -207,7 +207,7 @@ func (c *editCounts) addSite(host string, was, now zone.LoadBalancer) {
 // replay does not evaluate.
 func optionMatcher(option string) matcher {
 	switch option {
-	case "pools", "pool", "strip", "auth", "public", "no_cache":
+	case "pools", "pool", "strip", "auth", "public", "no_cache", "files", "headers":
 		return anyRequest
 	case "https_only":
 		return overPlainHTTP

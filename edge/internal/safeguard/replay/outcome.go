@@ -112,7 +112,12 @@ func respond(v *edge.View, r *traffic.Request, backend http.Header) *outcome {
 	maps.Copy(response, backend) // rules replace values and never modify them
 	z, in, began := o.zone, &o.request, time.Now()
 	decision.Decide(&o.Decision, z, in, o)
-	if o.served = o.Outcome == decision.Forward && o.HasBackend(z, r.Host); o.served {
+	if o.Outcome == decision.Forward && o.HasBackend(z, r.Host) {
+		requestRules, responseRules := o.HeaderRules()
+		for _, rule := range requestRules {
+			o.Matched(rule)
+		}
+		o.served, o.matched = true, append(o.matched, responseRules...)
 		if len(o.Auth) > 0 {
 			o.Authenticated(in, nil)
 		}
@@ -139,7 +144,7 @@ func (o *outcome) unserved() bool {
 // same reports whether o and p look the same to the client and the origin. It ignores rule numbers.
 func (o *outcome) same(p *outcome) bool {
 	if o.served && p.served {
-		return o.Pool == p.Pool && o.Function == p.Function && o.fixedBody() == p.fixedBody() &&
+		return o.Pool == p.Pool && o.Function == p.Function && o.ServedFiles() == p.ServedFiles() && o.fixedBody() == p.fixedBody() &&
 			o.request.Target == p.request.Target && o.request.Authority == p.request.Authority &&
 			o.AddedAuth(&p.Decision) == nil && p.AddedAuth(&o.Decision) == nil
 	}
@@ -169,6 +174,8 @@ func (o *outcome) describe(r *traffic.Request) string {
 		return "answered by " + decision.RuleName(o.Fixed)
 	case o.Function != "":
 		return "handled by function " + o.Function
+	case o.Files != nil:
+		return "served from " + shorten(o.Files.Directory)
 	case o.Pool != "":
 		return "routed to pool " + o.Pool
 	case o.computedBy != nil:

@@ -4,7 +4,11 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/restrictive"
+	"github.com/guardyn-edge/guardyn/edge/internal/sites"
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -33,10 +37,46 @@ func (z *zoneRun) reportRestrictions() {
 			contents = append(contents, configuredContent(now.Config, zone.PhaseTransformResponse, &rule))
 			restricts = restricts || tightens(h, rule, rulesSetting(was.Config, h.Name))
 		}
-		if restricts {
+		siteValues, stricter := siteRestrictions(h, was, now)
+		contents = append(contents, siteValues...)
+		if restricts || stricter {
 			z.out.Effects = append(z.out.Effects, Restriction(z.change.Name(), h, digest(contents)))
 		}
 	}
+}
+
+// siteRestrictions returns the values that the sites of now give a header, and whether one is stricter
+// than before. A new host has no visitors who depend on the old value.
+func siteRestrictions(h *restrictive.Header, was, now *edge.Zone) (values []string, stricter bool) {
+	for host, b := range now.Config.LoadBalancers {
+		if !new(decision.Decision).HasBackend(was, host.String()) {
+			continue
+		}
+		for prefix, options := range balancer.ResponseHeaders(b) {
+			value := options.Response[h.Name]
+			if value == "" {
+				continue
+			}
+			values = append(values, host.String()+prefix+" "+value)
+			old := siteValue(decision.SiteOf(was, host.String()), prefix, h.Name)
+			stricter = stricter || h.Tightens([]string{old}, []string{value})
+		}
+	}
+	slices.Sort(values)
+	return values, stricter
+}
+
+// siteValue returns the value that s, which may be nil, gives a response header for a path.
+func siteValue(s *sites.Site, path, name string) string {
+	if s == nil {
+		return ""
+	}
+	for _, rule := range s.Route(path).Headers.Response {
+		if rule.Parameters.Name == name {
+			return rule.Parameters.Value
+		}
+	}
+	return ""
 }
 
 // rulesSetting returns the rules that set a response header.

@@ -98,7 +98,13 @@ func (c Change) changesResponses() bool {
 	relevant := func(z *zone.Zone) []any {
 		s := z.Settings
 		s.SOA, s.Checks = zone.SOA{}, nil
-		return []any{s, z.Rulesets[zone.PhaseTransformResponse]}
+		siteHeaders := map[zone.Name]any{}
+		for host, b := range z.LoadBalancers {
+			if headers := balancer.ResponseHeaders(b); len(headers) > 0 {
+				siteHeaders[host] = headers
+			}
+		}
+		return []any{s, z.Rulesets[zone.PhaseTransformResponse], siteHeaders}
 	}
 	return !reflect.DeepEqual(relevant(c.Before.Config), relevant(c.After.Config))
 }

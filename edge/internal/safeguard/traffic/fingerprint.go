@@ -140,6 +140,28 @@ func (f *Fingerprint) write(p []byte) {
 	f.size += int64(len(p))
 }
 
+// Unhashed returns how many more bytes of the body f must see. f may be nil.
+func Unhashed(f *Fingerprint) int64 {
+	if f == nil {
+		return 0
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return max(0, hashedBody-f.size)
+}
+
+// SkipBody records that n further bytes go to the client without passing through Body. The time that
+// this takes is not idle. f may be nil.
+func SkipBody(f *Fingerprint, n int64) {
+	if f == nil {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.endIdle()
+	f.size += n
+}
+
 // Await starts an idle period, and ends the previous one. Time spent on writing to a slow client is
 // not idle, so call it after each write.
 func (f *Fingerprint) Await() {

@@ -135,7 +135,7 @@ func (h *Handling) differsFrom(r *decision.Request, now decision.Forwarding) boo
 		return false
 	case !decision.SameBackend(was, now) || !decision.SameRequest(was, now) || a.Cache.Bypass != b.Cache.Bypass || a.Cache.Policy != b.Cache.Policy:
 		return true
-	case a.Buffer != b.Buffer || a.Timeouts != b.Timeouts || a.MaxBody != b.MaxBody && r.ContentLength < 0:
+	case a.Buffer != b.Buffer || a.OriginTimeout != b.OriginTimeout || a.Timeouts != b.Timeouts || (a.MaxBody != b.MaxBody && r.ContentLength < 0):
 		return true
 	case !slices.EqualFunc(a.Auth, b.Auth, func(x, y *rules.Rule) bool {
 		return !h.pools[y.Parameters.Pool] && reflect.DeepEqual(x.Parameters, y.Parameters)

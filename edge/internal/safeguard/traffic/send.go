@@ -9,6 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/pool"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // RepeatHeader marks the requests of Send for origins and functions. Its value is "1". Visitors
@@ -45,6 +46,8 @@ type Proxy interface {
 	Send(ctx context.Context, view *edge.View, r *Request, origin *pool.Origin) (Reply, error)
 	// Connect implements Connect.
 	Connect(ctx context.Context, z *edge.Zone, host string, origin *pool.Origin, record edge.Origin) error
+	// CheckFiles implements CheckFiles.
+	CheckFiles(z *edge.Zone, files zone.Files) error
 }
 
 // ErrNotSent is wrapped by errors that say nothing about a backend, because the node did not
@@ -94,4 +97,21 @@ func Connect(ctx context.Context, r *Recorder, z *edge.Zone, host string, origin
 		return err
 	}
 	return p.Connect(ctx, z, host, origin, record)
+}
+
+// CheckFiles returns an error unless the node can serve a directory and its fallback for z.
+func CheckFiles(ctx context.Context, r *Recorder, z *edge.Zone, files zone.Files) error {
+	p, err := r.loadProxy()
+	if err != nil {
+		return err
+	}
+	// A call to a file system cannot be interrupted.
+	result := make(chan error, 1)
+	go func() { result <- p.CheckFiles(z, files) }()
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return errors.New("directory " + files.Directory + " could not be opened in time")
+	}
 }

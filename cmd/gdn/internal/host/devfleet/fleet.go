@@ -43,6 +43,8 @@ type Addresses struct {
 	Nodes   [2]NodeAddresses
 	// AliasResolvers is as in edgehost.EdgeConfig. The control plane uses them too.
 	AliasResolvers []netip.AddrPort
+	// AllowedFiles is as in edgehost.EdgeConfig.
+	AllowedFiles []string
 }
 
 // NodeAddresses holds the listen addresses of one node.
@@ -130,7 +132,7 @@ func Start(ctx context.Context, dir *durable.Dir, f Addresses, log io.Writer) (_
 		}
 	}
 	for i, addresses := range f.Nodes {
-		if err := fl.startNode(ctx, dir, devNodeName(i), addresses, f.AliasResolvers, logger); err != nil {
+		if err := fl.startNode(ctx, dir, devNodeName(i), addresses, f, logger); err != nil {
 			return nil, fmt.Errorf("%s: %w", devNodeName(i), err)
 		}
 	}
@@ -168,7 +170,7 @@ func (fl *Fleet) readSecrets(ctx context.Context, dir *durable.Dir) (err error) 
 	return nil
 }
 
-func (fl *Fleet) startNode(ctx context.Context, dir *durable.Dir, name string, addresses NodeAddresses, resolvers []netip.AddrPort, logger *slog.Logger) error {
+func (fl *Fleet) startNode(ctx context.Context, dir *durable.Dir, name string, addresses NodeAddresses, f Addresses, logger *slog.Logger) error {
 	node, err := edgehost.StartEdge(ctx, edgehost.EdgeConfig{
 		APIURL:           "http://" + fl.control.Addr(),
 		Token:            fl.secrets.Nodes[name],
@@ -181,7 +183,9 @@ func (fl *Fleet) startNode(ctx context.Context, dir *durable.Dir, name string, a
 		AdminAddr:        addresses.Admin,
 		ServiceAddresses: []netip.Addr{localhost.Addr()},
 		AllowedOrigins:   devLoopback(),
-		AliasResolvers:   resolvers,
+		AliasResolvers:   f.AliasResolvers,
+		AllowedFiles:     f.AllowedFiles,
+		DataDir:          dir.Path(),
 		RateLimitExempt:  devLoopback(),
 		NSID:             name,
 		VersionClients:   devLoopback(),

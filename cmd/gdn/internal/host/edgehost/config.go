@@ -64,6 +64,11 @@ type EdgeConfig struct {
 	// AllowedOrigins (GUARDYN_ALLOWED_ORIGINS) lists the private or loopback ranges allowed for
 	// origins and for the addresses of external alias targets.
 	AllowedOrigins []netip.Prefix
+	// AllowedFiles (GUARDYN_ALLOWED_FILES) lists the directories in which sites may serve files, as
+	// absolute paths in normal form.
+	AllowedFiles []string
+	// DataDir, if set, contains StateDir and other private data. Neither is ever served.
+	DataDir string
 	// AliasResolvers (GUARDYN_ALIAS_RESOLVERS) resolve external alias targets. If empty, the name
 	// servers in /etc/resolv.conf are used.
 	AliasResolvers []netip.AddrPort

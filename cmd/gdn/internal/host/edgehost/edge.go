@@ -66,6 +66,7 @@ type Edge struct {
 	checks     *health.Checker // checks the live view's origins
 	// problems reports and logs the published objects that do not work.
 	problems *problemReporter
+	files    *siteFiles
 	// reportedOverdue is what the last acknowledgement said about the checks.
 	reportedOverdue atomic.Pointer[[]health.Overdue]
 	// functions compiles and runs WebAssembly functions for all views.
@@ -122,6 +123,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 	e.managed, e.http3 = e.newManagedState(), newHTTP3Listener()
 	e.dnsReports = &dnsReporter{e: e, wake: make(chan struct{}, 1)}
 	e.owners = e.managed.state.Owners()
+	e.files = newSiteFiles(&e.cfg, e.managed.grants.Gate)
 	e.watchPools()
 	e.problems = newProblemReporter(e)
 	e.aliases = alias.New(alias.Config{Servers: e.cfg.AliasResolvers, Allowed: e.cfg.AllowedOrigins, Dir: e.state, Logger: e.cfg.Logger, Owners: e.owners})
@@ -171,7 +173,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 		MaxConnections: e.cfg.Limits.Connections, MaxRequests: e.cfg.Limits.Requests, MaxRequestsPerZone: e.cfg.Limits.RequestsPerZone,
 		MaxTunnels: e.cfg.Limits.Tunnels, MaxTunnelsPerZone: e.cfg.Limits.TunnelsPerZone, MaxOpenFiles: openFileLimit(),
 		ProxyProtocolFrom: e.cfg.ProxyProtocolFrom, BufferDir: filepath.Join(e.cfg.StateDir, "buffers"), BufferDisk: int64(e.cfg.BufferDisk),
-		DisableHTTP2:  e.cfg.DisableHTTP2,
+		DisableHTTP2: e.cfg.DisableHTTP2, Files: e.files.store,
 		HTTPChallenge: e.cfg.HTTPChallenge, Events: e.events, Owners: e.owners, OriginGrants: e.managed.grants.Gate,
 		AccessLog: e.access.logger(), Grace: e.cfg.Restart.Grace, Trace: e.requestTraces(), Zones: e.webZones, Traffic: e.traffic,
 		Problems: e.problems.board, Cache: e.cache, View: e.live.Load, Addr: e.cfg.HTTPAddr, TLSAddr: e.cfg.HTTPSAddr, AllowedOrigins: e.cfg.AllowedOrigins, Logger: e.cfg.Logger, Now: e.cfg.Now,
@@ -277,6 +279,7 @@ func (c compiled) Swap() {
 	c.e.checks.Swapped(before, c.view)
 	c.e.managed.swapped(before, c.view)
 	c.e.dnsReports.swapped(before, c.view)
+	c.e.files.swapped(before, c.view)
 	c.e.expiry.swapped(before, c.view)
 	c.e.http3.swapped(before, c.view)
 	c.e.forgetZones(before, c.view)

@@ -25,7 +25,9 @@ type originGrants struct {
 func (g *originGrants) boot() {
 	_, err := g.e.state.Read(grantsMarker, 1)
 	g.marked = !errors.Is(err, fs.ErrNotExist)
-	if isNew := g.e.live.Load() == nil; g.marked || isNew && len(g.e.cfg.AllowedOrigins) > 0 {
+	isNew := g.e.live.Load() == nil
+	allowsAny := len(g.e.cfg.AllowedOrigins)+len(g.e.cfg.AllowedFiles) > 0
+	if g.marked || (isNew && allowsAny) {
 		g.Await()
 	}
 }
@@ -41,7 +43,7 @@ func (g *originGrants) mark() {
 }
 
 func (g *originGrants) put(value map[string]string) {
-	g.Set(origingrant.Decode(value))
+	origingrant.Load(g.Gate, value)
 	if g.HasGrants() {
 		g.mark()
 	}

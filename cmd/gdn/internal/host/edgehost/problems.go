@@ -114,6 +114,7 @@ func (s reportingSource) Ack(ctx context.Context, a nodeproto.Ack) error {
 func (e *Edge) collectProblems() *problem.Report {
 	r := &problem.Report{At: e.cfg.Now(), Listen: problem.Listen{DNS: e.DNSAddr(), HTTP: e.HTTPAddr(), HTTPS: e.HTTPSAddr()}}
 	e.problems.board.Collect(r)
+	e.files.addProblems(r)
 	addPoolProblems(r, e.pools, e.checks)
 	if v := e.live.Load(); v != nil {
 		if addCertificateProblems(r, v, e.expiry.first()); e.cfg.DNSAddr != Off {

@@ -202,6 +202,15 @@ func namesInputFile(name, value string) bool {
 
 // absolute resolves a setting's value against dir if it is a relative path.
 func absolute(dir, name, value string) string {
+	if name == "GUARDYN_ALLOWED_FILES" && value != "" {
+		roots := strings.Split(value, ",")
+		for i, root := range roots {
+			if root = strings.TrimSpace(root); root != "" && !filepath.IsAbs(root) {
+				roots[i] = filepath.Join(dir, root)
+			}
+		}
+		return strings.Join(roots, ",")
+	}
 	isLog := name == "GUARDYN_ACCESS_LOG" && value != "" && value != "stdout"
 	if (isLog || namesInputFile(name, value)) && !filepath.IsAbs(value) {
 		return filepath.Join(dir, value)

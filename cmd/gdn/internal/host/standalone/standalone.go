@@ -113,6 +113,7 @@ func Start(ctx context.Context, cfg Config, o restart.Options) (_ *Server, err e
 		return nil, err
 	}
 	cfg.Edge.APIURL, cfg.Edge.Token = endpoint.URL, secrets.Nodes[nodeName]
+	cfg.Edge.DataDir = cfg.Dir
 	cfg.Edge.StateDir, cfg.Edge.Interval = filepath.Join(cfg.Dir, "node"), time.Second
 	if s.Control != nil { // the control plane holds the zones too
 		cfg.Edge.Memory = memory.HeapLimit() / 2

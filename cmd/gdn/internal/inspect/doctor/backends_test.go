@@ -128,7 +128,7 @@ func originFaults() []fault {
 			s.respond(func(http.ResponseWriter, *http.Request) { s.wait(3 * time.Second) })
 			s.pool(s.originAddress(), "", "timeouts: {response_header: 2s}")
 		},
-		code: problem.TimedOut, says: []string{"504", "timeouts.response_header"},
+		code: problem.TimedOut, says: []string{"504", "--origin-timeout"},
 		byHand: doing(func(s *site) { s.pool(s.originAddress(), "", "timeouts: {response_header: 10s}") }),
 	}, {
 		name:   "origin crashes",

@@ -8,6 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
+	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
@@ -187,6 +188,8 @@ func (h *host) checkSaved() Step {
 		return h.addSite(Failed.saying("the zone %s has no record or site for this name", h.zone))
 	case h.unpublished():
 		return h.publish(Failed.saying("%s is saved, but not published", h.owner).fix("publish the zone"))
+	case h.site != nil && h.site.Config.Files != "":
+		return OK.saying("served from %s", list(site.Backends(site.Root(h.site.Config)), ", "))
 	case h.site != nil:
 		return OK.saying("proxied to %s", list(h.site.Config.Origins, ", "))
 	case h.proxied():

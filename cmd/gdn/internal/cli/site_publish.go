@@ -1,0 +1,77 @@
+package cli
+
+import (
+	"context"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/guardyn-edge/guardyn/api"
+)
+
+const sitePublishHelp = `
+
+With --publish, the command then runs gdn apply --safe for the site's zone, and has its exit codes. That
+includes the zone's other saved edits, which the plan shows. If it is refused, the edit stays saved.`
+
+// sitePublishFlags are the flags with which a site command previews or publishes its edit.
+type sitePublishFlags struct {
+	publish bool
+	apply   applyFlags
+}
+
+func (f *sitePublishFlags) add(cmd *cobra.Command, dryRun *bool) {
+	flags := cmd.Flags()
+	flags.BoolVar(dryRun, "dry-run", false, "check and print the changes without saving them")
+	flags.BoolVar(&f.publish, "publish", false, "publish the site's zone safely, and wait until the nodes serve it")
+	flags.StringVarP(&f.apply.Message, "message", "m", "", "with --publish, `TEXT` to record in the history as the reason for this change")
+	acceptFlag(cmd, &f.apply.accept, acceptHelp)
+	f.apply.how.timeout = nodesTimeout
+	cmd.Long += sitePublishHelp
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		for _, name := range []string{"message", "accept"} {
+			if !f.publish && flags.Changed(name) {
+				return usagef(cmd, "--%s needs --publish", name)
+			}
+		}
+		return nil
+	}
+}
+
+// siteOutput says how a site command ends.
+type siteOutput struct {
+	dryRun, publishes bool
+}
+
+func (f *sitePublishFlags) output(dryRun bool) siteOutput {
+	return siteOutput{dryRun: dryRun, publishes: f.publish && !dryRun}
+}
+
+// publishSite publishes a zone if the flags ask for that.
+func (a *app) publishSite(ctx context.Context, c *api.Client, zoneName string, f *sitePublishFlags, o siteOutput) error {
+	if !o.publishes {
+		return nil
+	}
+	apply := f.apply
+	apply.Scope = &api.Scope{Zones: []string{zoneName}}
+	apply.takeSafePath()
+	a.continueAsApply(zoneName)
+	return a.apply(ctx, c, apply)
+}
+
+// continueAsApply makes later hints repeat an apply of the zone instead of this command. The edit is
+// saved, so repeating a removal would fail.
+func (a *app) continueAsApply(zoneName string) {
+	sharedWithApply := func(name string) bool {
+		return a.command.InheritedFlags().Lookup(name) != nil || slices.Contains([]string{"message", "accept", "json"}, name)
+	}
+	args := []string{"apply", "--safe", "--zone", zoneName}
+	for rest := a.args; len(rest) > 0 && rest[0] != "--"; {
+		flag, length := flagAt(a.command.Flags(), rest)
+		if flag != nil && sharedWithApply(flag.Name) {
+			args = append(args, rest[:length]...)
+		}
+		rest = rest[length:]
+	}
+	a.args = args
+}

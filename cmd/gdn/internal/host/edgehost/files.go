@@ -1,0 +1,109 @@
+package edgehost
+
+import (
+	"cmp"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
+	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/sys/staticfiles"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// directoryScanWait is how long a report waits for the directories to be checked. A file system that
+// hangs must not delay acknowledgements.
+const directoryScanWait = 250 * time.Millisecond
+
+// siteFiles finds the directories of the live view that the node cannot serve.
+type siteFiles struct {
+	store *staticfiles.Store
+
+	mu       sync.Mutex
+	served   map[zone.ID][]balancer.Directory
+	problems map[zone.ID][]problem.Problem // from the last scan that ended
+	scanning chan struct{}                 // closed when the current scan ends; nil without one
+}
+
+func newSiteFiles(cfg *EdgeConfig, gate *origingrant.Gate) *siteFiles {
+	return &siteFiles{served: map[zone.ID][]balancer.Directory{}, store: staticfiles.New(staticfiles.Config{
+		Roots: cfg.AllowedFiles, Private: []string{cmp.Or(cfg.DataDir, cfg.StateDir)},
+		Permit: func(id, dir, resolved string) error {
+			return origingrant.CheckDirectory(gate, zone.ID(id), dir, resolved)
+		},
+	})}
+}
+
+// swapped follows the live view. before may be nil.
+func (f *siteFiles) swapped(before, after *edge.View) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	added := map[zone.ID][]balancer.Directory{} // a renamed zone is both removed and added, in any order
+	after.Changed(before, func(was, is *edge.Zone) {
+		if was != nil {
+			delete(f.served, was.Config.ID)
+		}
+		if is == nil {
+			return
+		}
+		if all := balancer.Directories(is.Config); all != nil {
+			added[is.Config.ID] = all
+		}
+	})
+	maps.Copy(f.served, added)
+}
+
+func (f *siteFiles) addProblems(r *problem.Report) {
+	f.mu.Lock()
+	if len(f.served) == 0 {
+		f.problems = nil
+		f.mu.Unlock()
+		return
+	}
+	if f.scanning == nil {
+		f.scanning = make(chan struct{})
+		go f.scan(maps.Clone(f.served), f.problems, r.At)
+	}
+	done := f.scanning
+	f.mu.Unlock()
+	select {
+	case <-done:
+	case <-time.After(directoryScanWait):
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for id, problems := range f.problems {
+		for _, p := range problems {
+			r.Add(string(id), p)
+		}
+	}
+}
+
+func (f *siteFiles) scan(served map[zone.ID][]balancer.Directory, earlier map[zone.ID][]problem.Problem, now time.Time) {
+	found := map[zone.ID][]problem.Problem{}
+	for id, directories := range served {
+		for _, d := range directories {
+			err := f.store.Check(string(id), d.Directory)
+			if err == nil {
+				continue
+			}
+			p := problem.Problem{
+				Object: problem.Object{Kind: problem.Directory, Name: d.Host.String() + d.Prefix},
+				Code:   problem.OfDirectory(err), Cause: err.Error(), Host: d.Host.String(), Since: now,
+			}
+			for _, old := range earlier[id] {
+				if old.Object == p.Object {
+					p.Since = old.Since
+				}
+			}
+			found[id] = append(found[id], p)
+		}
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	close(f.scanning)
+	f.problems, f.scanning = found, nil
+}

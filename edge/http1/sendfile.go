@@ -1,0 +1,36 @@
+package http1
+
+import (
+	"errors"
+	"io"
+	"os"
+)
+
+// minProgress is how much of a file a client must accept within each write timeout.
+const minProgress = 256 << 10
+
+// SendFile sends the next n bytes of f as part of the body, without copying them into the process. It
+// sends fewer only with an error or if the file ends. It returns [errors.ErrUnsupported], having sent
+// nothing, unless the connection is plain TCP and the response has declared its length.
+func (w *Response) SendFile(f *os.File, n int64) (sent int64, err error) {
+	socket, ok := w.conn.tcp.(io.ReaderFrom)
+	if !ok || w.status == 0 || w.bodyless || n > w.length-w.written {
+		return 0, errors.ErrUnsupported
+	}
+	w.Flush()
+	for rest := (&io.LimitedReader{R: f, N: n}); w.err == nil; {
+		if w.err = w.conn.stall(); w.err != nil {
+			break
+		}
+		part, err := socket.ReadFrom(rest)
+		sent += part
+		if errors.Is(err, os.ErrDeadlineExceeded) && part >= minProgress {
+			w.conn.writeUntil.Store(0) // the timeout limits a pause, not the whole download
+			continue
+		}
+		w.failed(err)
+		break
+	}
+	w.written += sent
+	return sent, w.err
+}

@@ -1,0 +1,57 @@
+package compare
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+)
+
+// checkDirectories reports the directories that a change adds and this node cannot serve. It contacts
+// no server, so it needs no budget and covers new zones too. It returns nil if it finds nothing.
+func checkDirectories(ctx context.Context, change traffic.Change, recorder *traffic.Recorder) *evidence.Impact {
+	if change.After == nil {
+		return nil
+	}
+	var known []balancer.Directory
+	if change.Before != nil {
+		known = balancer.Directories(change.Before.Config)
+	}
+	var effects []evidence.ImpactEffect
+	for _, d := range balancer.Directories(change.After.Config) {
+		if slices.Contains(known, d) {
+			continue
+		}
+		err := traffic.CheckFiles(ctx, recorder, change.After, d.Files)
+		code := problem.OfDirectory(err)
+		// A node may learn a new zone's workspace only when the zone is published.
+		if err == nil || errors.Is(err, traffic.ErrNotSent) || code == problem.GrantsUnknown {
+			continue
+		}
+		effects = append(effects, evidence.ImpactEffect{
+			ID:   evidence.EffectID(harmConnect, change.Name(), d.Host.String(), d.Prefix, d.Directory, d.Fallback),
+			Kind: evidence.KindRequest, Zone: change.Name(), Name: d.Host.String(), Harmful: true,
+			Before: "requests for " + d.Prefix + "/", After: err.Error() + remedy(code),
+		})
+	}
+	if effects == nil {
+		return nil
+	}
+	// The zone's backends are not compared, so accepting these effects must not publish it untried.
+	coverage := evidence.ZoneCoverage{Zone: change.Name(), NeedsTrial: mayChangeForwarding(change)}
+	return &evidence.Impact{Effects: effects, Zones: []evidence.ZoneCoverage{coverage}}
+}
+
+func remedy(code problem.Code) string {
+	switch code {
+	case problem.DirectoryNotAllowed:
+		return " (see --allow-files)"
+	case problem.DirectoryNotGranted:
+		return " (see gdn origin-grant)"
+	}
+	return ""
+}

@@ -1,0 +1,4 @@
+rules:
+  - expression: http.path.matches("\\.(css|js|png|jpg|svg|woff2)$")
+    action: set_header
+    parameters: {name: Cache-Control, value: "public, max-age=31536000, immutable"}

@@ -1,0 +1,58 @@
+package build
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// withDirectories returns a check that also refuses the directories that a zone begins to serve
+// without the grant that it needs. Those that it already serves remain, so that creating a second
+// workspace stops no site.
+func (r *Saved) withDirectories(check fleet.ZoneCheck) fleet.ZoneCheck {
+	if r.ForRollback { // its directories were admitted before, and nodes still enforce the grants
+		return check
+	}
+	return func(z *zone.Zone) []snapshot.Problem {
+		problems := slices.Clip(check(z))
+		for _, d := range balancer.Directories(z) {
+			if r.mayBeginToServe(d.Directory, r.Find(z.ID).Workspace) || r.servesDirectory(z.ID, d.Directory) {
+				continue
+			}
+			problems = append(problems, directoryProblem(z, d, fmt.Sprintf("directory %s is not granted to the workspace, or contains "+
+				"another workspace's directory; use another, or have an operator run gdn origin-grant add DIRECTORY WORKSPACE", d.Directory)))
+		}
+		return problems
+	}
+}
+
+func (r *Saved) mayBeginToServe(dir, workspace string) bool {
+	granted := r.Grants.Directories.Holders(dir) != nil
+	return !r.Grants.Directories.Denies(dir, workspace) && (granted || !r.Grants.SeveralWorkspaces)
+}
+
+func (r *Saved) servesDirectory(id zone.ID, dir string) bool {
+	live := balancer.Directories(model.ZoneIn(r.Old, id))
+	return slices.ContainsFunc(live, func(d balancer.Directory) bool { return d.Directory == dir })
+}
+
+// deniedDirectories warns of the published directories of z that a later grant has closed.
+func (r *Saved) deniedDirectories(z *zone.Zone, workspace string) (warnings []snapshot.Problem) {
+	for _, d := range balancer.Directories(z) {
+		if r.Grants.Directories.Denies(d.Directory, workspace) && r.servesDirectory(z.ID, d.Directory) {
+			warnings = append(warnings, directoryProblem(z, d, fmt.Sprintf(
+				"nodes refuse directory %s, because it is reserved for other workspaces; %s", d.Directory, problem.DirectoryNotGranted.Fix())))
+		}
+	}
+	return warnings
+}
+
+func directoryProblem(z *zone.Zone, d balancer.Directory, message string) snapshot.Problem {
+	return snapshot.Problem{Zone: z.Name, ID: z.ID, Object: "site " + d.Host.String() + d.Prefix, Code: string(problem.DirectoryNotGranted), Message: message}
+}

@@ -1,0 +1,21 @@
+package problem
+
+import (
+	"errors"
+
+	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
+	"github.com/guardyn-edge/guardyn/internal/sys/staticfiles"
+)
+
+// OfDirectory returns the code for a *staticfiles.DirectoryError.
+func OfDirectory(err error) Code {
+	switch {
+	case errors.Is(err, staticfiles.ErrNotAllowed), errors.Is(err, staticfiles.ErrPrivate):
+		return DirectoryNotAllowed
+	case errors.Is(err, origingrant.ErrDirectoryDenied):
+		return DirectoryNotGranted
+	case errors.Is(err, origingrant.ErrDirectoryUndecided):
+		return GrantsUnknown
+	}
+	return DirectoryUnusable
+}

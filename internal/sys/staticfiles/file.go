@@ -1,0 +1,98 @@
+package staticfiles
+
+import (
+	"bytes"
+	"io"
+	"io/fs"
+	"net/http"
+	"os"
+	"path"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// File is a regular file. Its content is in Disk if that is not nil, and otherwise in Data, which must
+// not be modified.
+type File struct {
+	*Metadata
+	Data []byte
+	Disk *os.File
+}
+
+// Content returns a reader for the whole file.
+func (f File) Content() io.ReadSeeker {
+	if f.Disk != nil {
+		return f.Disk
+	}
+	return bytes.NewReader(f.Data)
+}
+
+// Close releases the file.
+func (f File) Close() {
+	if f.Disk != nil {
+		f.Disk.Close()
+	}
+}
+
+// Metadata describes a file. Responses share it, so it must not be modified.
+type Metadata struct {
+	Size int64
+	// Modified is zero if the file has no usable time.
+	Modified time.Time
+	// These are header values. ETag and LastModified are nil if Modified is zero.
+	ContentType, ContentLength, ETag, LastModified []string
+}
+
+func describe(name string, info fs.FileInfo) *Metadata {
+	m := &Metadata{Size: info.Size(), ContentType: []string{"application/octet-stream"}}
+	m.ContentLength = []string{strconv.FormatInt(m.Size, 10)}
+	if known := TypeOf(name); known != "" {
+		m.ContentType[0] = known
+	}
+	// Reproducible builds give every version of a file the time 0 or 1, which cannot validate it.
+	if info.ModTime().Unix() <= 1 {
+		return m
+	}
+	m.Modified = info.ModTime()
+	m.LastModified = []string{m.Modified.UTC().Format(http.TimeFormat)}
+	// The tag has no inode number, so that it is the same on every node.
+	m.ETag = []string{`"` + strconv.FormatInt(m.Modified.UnixNano(), 36) + "-" + strconv.FormatInt(m.Size, 36) + `"`}
+	return m
+}
+
+// TypeOf returns the media type for a file's extension, or "". It ignores the system's tables, so that
+// all nodes agree.
+func TypeOf(name string) string { return mediaTypes[strings.ToLower(path.Ext(name))] }
+
+var mediaTypes = func() map[string]string {
+	byExtension := map[string]string{}
+	for media, extensions := range map[string]string{
+		"application/atom+xml": "atom", "application/epub+zip": "epub", "application/gzip": "gz tgz",
+		"application/java-archive": "jar", "application/json": "json map", "application/ld+json": "jsonld",
+		"application/manifest+json": "webmanifest", "application/msword": "doc", "application/pdf": "pdf",
+		"application/rss+xml": "rss", "application/rtf": "rtf", "application/vnd.android.package-archive": "apk",
+		"application/vnd.apple.mpegurl": "m3u8", "application/dash+xml": "mpd", "application/vnd.ms-excel": "xls",
+		"application/vnd.ms-fontobject": "eot", "application/vnd.ms-powerpoint": "ppt",
+		"application/vnd.oasis.opendocument.text":                                   "odt",
+		"application/vnd.openxmlformats-officedocument.presentationml.presentation": "pptx",
+		"application/vnd.openxmlformats-officedocument.spreadsheetml.sheet":         "xlsx",
+		"application/vnd.openxmlformats-officedocument.wordprocessingml.document":   "docx",
+		"application/wasm": "wasm", "application/x-7z-compressed": "7z", "application/x-tar": "tar",
+		"application/xhtml+xml": "xhtml", "application/xslt+xml": "xsl xslt", "application/yaml": "yaml yml", "application/zip": "zip",
+		"audio/aac": "aac", "audio/flac": "flac", "audio/mp4": "m4a", "audio/mpeg": "mp3", "audio/ogg": "ogg oga opus", "audio/wav": "wav",
+		"font/otf": "otf", "font/ttf": "ttf", "font/woff": "woff", "font/woff2": "woff2",
+		"image/apng": "apng", "image/avif": "avif", "image/bmp": "bmp", "image/gif": "gif", "image/jpeg": "jpg jpeg", "image/jxl": "jxl",
+		"image/png": "png", "image/svg+xml": "svg", "image/tiff": "tif tiff", "image/webp": "webp", "image/x-icon": "ico",
+		"model/gltf+json": "gltf", "model/gltf-binary": "glb",
+		"text/calendar; charset=utf-8": "ics", "text/css; charset=utf-8": "css", "text/csv; charset=utf-8": "csv",
+		"text/html; charset=utf-8": "html htm", "text/javascript; charset=utf-8": "js mjs cjs", "text/markdown; charset=utf-8": "md",
+		"text/plain; charset=utf-8": "txt", "text/vtt; charset=utf-8": "vtt", "text/xml": "xml",
+		"video/mp2t": "ts", "video/mp4": "mp4 m4v m4s", "video/mpeg": "mpg mpeg", "video/ogg": "ogv", "video/quicktime": "mov", "video/webm": "webm",
+	} {
+		for extension := range strings.FieldsSeq(extensions) {
+			byExtension["."+extension] = media
+		}
+	}
+	return byExtension
+}()

@@ -1,0 +1,187 @@
+// Package staticfiles opens the files that sites serve. It confines each site to its directory, and
+// each directory to the roots that the node's operator allows.
+package staticfiles
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/sys/filename"
+)
+
+// Limits of the memory for small files.
+const (
+	maxSmallFile = 64 << 10
+	maxCached    = 16 << 20
+	// entryCost is charged for each cached file, besides its content and path.
+	entryCost = 512
+	// retention is how long open directories and cached files are reused. Each use also compares
+	// them with the file system, so this bounds only a change that preserves size and time.
+	retention = time.Second
+)
+
+// Config configures a Store.
+type Config struct {
+	// Roots lists the allowed directories as absolute paths.
+	Roots []string
+	// Private lists directories that must not be served, even if they are in a root.
+	Private []string
+	// Permit returns an error unless a zone may use dir, whose links lead to resolved.
+	Permit func(zoneID, dir, resolved string) error
+}
+
+// Store opens files. A nil Store allows no directory. It is safe for concurrent use.
+type Store struct {
+	config Config
+
+	mu          sync.RWMutex
+	directories map[string]*directory // by configured path; nil while nothing is retained
+	small       map[fileKey]*smallFile
+	cached      int
+}
+
+type fileKey struct{ dir, name string }
+
+type smallFile struct {
+	File
+	path     string // absolute
+	resolved string // see directory
+	info     fs.FileInfo
+}
+
+// New returns a Store, or nil if c has no root.
+func New(c Config) *Store {
+	if len(c.Roots) == 0 {
+		return nil
+	}
+	return &Store{config: c}
+}
+
+// ErrIsDirectory is returned by Open for a directory.
+var ErrIsDirectory = errors.New("the path is a directory")
+
+// Open opens a regular file in dir for a zone. name begins with a slash, and is not percent-encoded.
+// The caller must close the result.
+//
+// The error is a *DirectoryError if dir itself cannot be used. It matches fs.ErrNotExist for
+// everything that is never served: dotfiles, devices, and links that lead out of dir.
+func (s *Store) Open(zoneID, dir, name string) (File, error) {
+	if s == nil {
+		return File{}, &DirectoryError{dir, ErrNotAllowed}
+	}
+	if f := s.recall(dir, name); f != nil {
+		if err := s.permit(zoneID, dir, f.resolved); err != nil {
+			return File{}, err
+		}
+		return f.File, nil
+	}
+	for {
+		d, err := s.directory(zoneID, dir)
+		if err != nil {
+			return File{}, err
+		}
+		f, err := s.open(d, dir, name)
+		if !errors.Is(err, fs.ErrClosed) { // otherwise its retention has just ended
+			return f, err
+		}
+	}
+}
+
+// recall returns a cached file if its path still leads to the same, unchanged file.
+func (s *Store) recall(dir, name string) *smallFile {
+	s.mu.RLock()
+	f := s.small[fileKey{dir, name}]
+	s.mu.RUnlock()
+	if f == nil {
+		return nil
+	}
+	// This call follows any link, but its result only confirms a file that was opened in the root.
+	info, err := os.Stat(f.path)
+	if err != nil || !os.SameFile(info, f.info) {
+		return nil
+	}
+	if info.Size() != f.Size || info.Mode() != f.info.Mode() || !info.ModTime().Equal(f.info.ModTime()) {
+		return nil
+	}
+	return f
+}
+
+func (s *Store) open(d *directory, dir, name string) (File, error) {
+	if !filename.Public(name) {
+		return File{}, fs.ErrNotExist
+	}
+	// Without O_NONBLOCK, opening a named pipe would wait for its writer.
+	file, err := d.root.OpenFile("./"+strings.TrimLeft(name, "/"), os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return File{}, classify(err)
+	}
+	info, err := file.Stat()
+	if err == nil && info.Mode().IsRegular() && info.Size() > maxSmallFile {
+		return File{Metadata: describe(name, info), Disk: file}, nil
+	}
+	defer file.Close()
+	switch {
+	case err != nil:
+		return File{}, err
+	case info.IsDir():
+		return File{}, ErrIsDirectory
+	case !info.Mode().IsRegular():
+		return File{}, fs.ErrNotExist
+	}
+	f := File{Metadata: describe(name, info), Data: make([]byte, info.Size())}
+	if _, err := io.ReadFull(file, f.Data); err != nil {
+		return File{}, err
+	}
+	s.remember(fileKey{dir, strings.Clone(name)}, &smallFile{File: f, path: dir + name, resolved: d.resolved, info: info})
+	return f, nil
+}
+
+// classify returns fs.ErrNotExist for the errors that the requested path causes.
+func classify(err error) error {
+	errno, fromSystem := errors.AsType[syscall.Errno](err)
+	switch {
+	case errors.Is(err, fs.ErrClosed):
+		return err
+	case !fromSystem: // os.Root refused to leave the directory
+		return fs.ErrNotExist
+	}
+	switch errno {
+	case syscall.ENOENT, syscall.ENOTDIR, syscall.ELOOP, syscall.ENAMETOOLONG, syscall.EINVAL, syscall.EILSEQ, syscall.ENXIO:
+		return fs.ErrNotExist
+	}
+	return err
+}
+
+func (s *Store) remember(key fileKey, f *smallFile) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	cost := len(f.Data) + 2*len(f.path) + entryCost
+	if s.cached+cost > maxCached {
+		return
+	}
+	s.beginRetention()
+	s.small[key] = f
+	s.cached += cost
+}
+
+// beginRetention schedules the release of everything that is retained. s.mu must be held.
+func (s *Store) beginRetention() {
+	if s.directories != nil {
+		return
+	}
+	s.directories, s.small = map[string]*directory{}, map[fileKey]*smallFile{}
+	time.AfterFunc(retention, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		for _, d := range s.directories {
+			d.root.Close()
+		}
+		s.directories, s.small, s.cached = nil, nil, 0
+	})
+}

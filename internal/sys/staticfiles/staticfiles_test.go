@@ -1,0 +1,191 @@
+package staticfiles
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/sys/filename"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func write(t *testing.T, name, content string) {
+	t.Helper()
+	must(t, os.MkdirAll(filepath.Dir(name), 0o755))
+	must(t, os.WriteFile(name, []byte(content), 0o644))
+}
+
+var errDenied = errors.New("is not granted")
+
+// tenants returns a store for the root base/www, in which each zone may use only its own directory.
+func tenants(t *testing.T) (s *Store, base string) {
+	base = t.TempDir()
+	must(t, os.MkdirAll(base+"/www/a/state", 0o755))
+	return New(Config{Roots: []string{base + "/www"}, Private: []string{base + "/www/a/state"}, Permit: func(zoneID, _, resolved string) error {
+		if !filename.Within(resolved, base+"/www/"+zoneID) {
+			return errDenied
+		}
+		return nil
+	}}), base
+}
+
+func read(s *Store, zoneID, dir, name string) (string, error) {
+	f, err := s.Open(zoneID, dir, name)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	content, err := io.ReadAll(f.Content())
+	return string(content), err
+}
+
+// Each round builds a tree with random links, and requests random paths of it.
+func TestNoPathLeavesTheDirectory(t *testing.T) {
+	served := 0
+	for seed := range uint64(20) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		s, base := tenants(t)
+		dir := base + "/www/a/site"
+		for _, name := range []string{"/f", "/www/f", "/www/a/f", "/www/b/f", "/www/a/site2/f", "/www/a/site/.env", "/www/a/site/.git/f"} {
+			write(t, base+name, "secret "+name)
+		}
+		for _, name := range []string{"/f", "/d/f", "/d/d/f", "/.well-known/f"} {
+			write(t, dir+name, "public")
+		}
+		join := func(segments string, most int) (path string) {
+			all := strings.Split(segments, " ")
+			for range 1 + random.IntN(most) {
+				path += "/" + all[random.IntN(len(all))]
+			}
+			return path
+		}
+		for _, link := range []string{"/l", "/m", "/d/l", "/d/m", "/d/d/l"} {
+			target := join(".. .. .. . d f l m b site site2", 4)[1:]
+			if random.IntN(5) == 0 {
+				target = base + join("www a b f", 3)
+			}
+			must(t, os.Symlink(target, dir+link))
+		}
+		for range 400 {
+			name := join("f f f d d l l m .. .  .env .git .well-known b site site2 \\ ..\\f \x00 "+base, 4)
+			content, err := read(s, "a", dir, name)
+			switch {
+			case err == nil && content != "public":
+				t.Fatalf("seed %d: %q has the content %q", seed, name, content)
+			case err == nil:
+				served++
+			case !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, ErrIsDirectory):
+				t.Fatalf("seed %d: %q: %v", seed, name, err)
+			}
+		}
+	}
+	if served < 200 {
+		t.Errorf("only %d requests found a file", served)
+	}
+}
+
+func TestDirectoriesThatAZoneCannotUse(t *testing.T) {
+	s, base := tenants(t)
+	a := base + "/www/a"
+	for _, name := range []string{"/outside/f", "/www/b/f", "/www/a/v1/f", "/www/a/.git/f", "/www/a/state/keys/f", "/wwwx/f"} {
+		write(t, base+name, name)
+	}
+	for link, target := range map[string]string{"current": a + "/v1", "theirs": "../b", "out": "../../outside", "git": ".git", "loop": "loop"} {
+		must(t, os.Symlink(target, a+"/"+link))
+	}
+	must(t, syscall.Mkfifo(a+"/pipe", 0o644))
+	if _, err := read(s, "b", base+"/www/b", "/f"); err != nil { // a cached file must be refused too
+		t.Fatal(err)
+	}
+	for dir, want := range map[string]error{
+		a + "/v1": nil, a + "/current": nil, a + "/theirs": errDenied, base + "/www/b": errDenied, base + "/www/b/none": errDenied,
+		a + "/out": ErrNotAllowed, base + "/outside": ErrNotAllowed, base + "/wwwx": ErrNotAllowed, base + "/none": ErrNotAllowed,
+		a: ErrPrivate, a + "/state/keys": ErrPrivate, a + "/.git": ErrPrivate, a + "/git": ErrPrivate,
+		a + "/none": ErrMissing, a + "/v1/f": ErrMissing, a + "/loop": ErrMissing, a + "/pipe": ErrMissing,
+	} {
+		for range 2 {
+			if content, err := read(s, "a", dir, "/f"); !errors.Is(err, want) {
+				t.Errorf("%s: got %q and %v, want %v", dir, content, err, want)
+			}
+		}
+	}
+	if err := New(Config{}).Check("a", a); !errors.Is(err, ErrNotAllowed) {
+		t.Errorf("without roots: %v", err)
+	}
+}
+
+func TestAPipeIsNotAFile(t *testing.T) {
+	s, base := tenants(t)
+	write(t, base+"/www/b/f", "")
+	must(t, syscall.Mkfifo(base+"/www/b/pipe", 0o644))
+	for _, name := range []string{"/pipe", "/pipe/f"} {
+		if _, err := read(s, "b", base+"/www/b", name); !errors.Is(err, fs.ErrNotExist) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestChangesAreServedAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, base := tenants(t)
+		b := base + "/www/b"
+		want := func(after, content string) {
+			t.Helper()
+			if got, _ := read(s, "b", b+"/current", "/f"); got != content {
+				t.Errorf("after %s: got %.20q, want %.20q", after, got, content)
+			}
+		}
+		large := strings.Repeat("x", maxSmallFile+1)
+		write(t, b+"/v1/f", "one")
+		write(t, b+"/v2/f", "two")
+		must(t, os.Symlink("v1", b+"/current"))
+		want("the start", "one")
+		must(t, os.Symlink("v2", b+"/next"))
+		must(t, os.Rename(b+"/next", b+"/current"))
+		want("switching the link", "two")
+		write(t, b+"/v2/f", large)
+		want("growing", large)
+		write(t, b+"/v2/f", "three")
+		want("shrinking", "three")
+
+		info, err := os.Stat(b + "/v2/f")
+		must(t, err)
+		write(t, b+"/v2/f", "THREE")
+		must(t, os.Chtimes(b+"/v2/f", time.Time{}, info.ModTime()))
+		time.Sleep(retention)
+		synctest.Wait()
+		want("a change with the same size and time", "THREE")
+		must(t, os.Remove(b+"/v2/f"))
+		want("removing", "")
+	})
+}
+
+func TestMemoryForSmallFilesIsLimited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, base := tenants(t)
+		content := strings.Repeat("x", maxSmallFile)
+		write(t, base+"/www/b/f", content)
+		for i := range 2 * maxCached / maxSmallFile {
+			if got, err := read(s, "b", base+"/www/b", strings.Repeat("/", i+1)+"f"); got != content {
+				t.Fatalf("got %d bytes and %v", len(got), err)
+			}
+		}
+		if held := len(s.small) * maxSmallFile; held > maxCached || held < maxCached/2 {
+			t.Errorf("the store holds %d bytes", held)
+		}
+	})
+}
