@@ -44,6 +44,14 @@ func originsField(name string, urls *[]string) *form.Field {
 	return form.Bind(name, "Origins", urls).Example("http://192.0.2.10:3000")
 }
 
+func filesField(name string, directory *string) *form.Field {
+	return form.Bind(name, "Directory of files", directory).Example("/srv/www/site").Hint("A path on the nodes, to serve instead of origins.")
+}
+
+func fallbackField(name string, fallback *string) *form.Field {
+	return form.Bind(name, "If no file matches", fallback).Example("404").Hint("A file such as /index.html, or the word origin.")
+}
+
 func httpsOnlyField(on *bool) *form.Field {
 	return form.Bind("https_only", "HTTPS only", on).Hint("Redirects plain HTTP once the site has a certificate.")
 }
@@ -62,7 +70,8 @@ func newSiteForm(c client.SiteConfig, posted url.Values) *siteForm {
 		tls.Choose(site.TLSUploaded, "Uploaded")
 	}
 	f.Form = form.New("site", "Save site",
-		originsField("origins", &c.Origins).Hint("One URL on each line."), tls, httpsOnlyField(&c.HTTPSOnly),
+		originsField("origins", &c.Origins).Hint("One URL on each line. Leave it empty to serve only files."),
+		filesField("files", &c.Files), fallbackField("fallback", &c.Fallback), tls, httpsOnlyField(&c.HTTPSOnly),
 		form.Bind("cache", "Cache responses", &cache).Hint("Applies the zone's cache policy and cache rules."),
 		form.Bind("buffer", "Buffer requests and responses", &buffer).Hint("Keeps slow clients from holding an origin. gRPC, WebSockets and event streams always stream."),
 		form.Bind("redirect_from", "Names that redirect here", &c.RedirectFrom).Hint("One on each line, such as the zone's own name."),
@@ -70,7 +79,10 @@ func newSiteForm(c client.SiteConfig, posted url.Values) *siteForm {
 	f.Unshown = fingerprint() // bindAuth adds the users
 	f.Section("Authentication", "")
 	auth := f.bindAuth("auth.", c.Auth, nil)
+	f.Section("Headers", "").Folded = true
+	headers := f.bindHeaders("", site.Root(c))
 	f.Section("Limits and timeouts", "",
+		form.Bind("origin_timeout", "Wait for an origin's response", &c.OriginTimeout).Example("60s"),
 		form.Bind("body_limit", "Largest request body", &c.BodyLimit).Example("the workspace's quota"),
 		form.Bind("read_timeout", "Pause in a request body", &c.Timeouts.Read).Example("30s"),
 		form.Bind("write_timeout", "Blocked write to a client", &c.Timeouts.Write).Example("60s"),
@@ -81,6 +93,7 @@ func newSiteForm(c client.SiteConfig, posted url.Values) *siteForm {
 	pages := bindKeyed(f, "page", keyed{"Error page", "Add an error page", "Status", "502"}, c.ErrorPages, site.ParseStatus, f.bindErrorPage)
 	f.config = func() client.SiteConfig {
 		c.Cache, c.Buffer, c.Auth, c.Paths, c.Responses, c.ErrorPages = &cache, &buffer, auth(), paths(), responses(), pages()
+		c.RequestHeaders, c.ResponseHeaders, c.CORS = headers()
 		// The field of an empty page is rejected, or else Blame is trying the form without it.
 		maps.DeleteFunc(c.ErrorPages, func(_, page string) bool { return page == "" })
 		return c
@@ -156,12 +169,50 @@ func (f *siteForm) bindPath(id string, p client.SitePath) func() client.SitePath
 	f.Add(form.Bind(id+"buffer", "Buffering", &buffer).Choose("", "Inherited", "on", "Buffer", "off", "Stream"),
 		form.Bind(id+"body_limit", "Largest request body", &p.BodyLimit).Example("inherited"),
 		originsField(id+"origins", &p.Origins).Hint("One URL on each line. Leave it empty to inherit the origins."),
-		form.Bind(id+"strip", "Remove the prefix from requests to these origins", &p.Strip),
+		filesField(id+"files", &p.Files), fallbackField(id+"fallback", &p.Fallback),
+		form.Bind(id+"strip", "Remove the prefix from requests to these origins or files", &p.Strip),
+		form.Bind(id+"origin_timeout", "Wait for an origin's response", &p.OriginTimeout).Example("inherited"),
 		caField(id+"origin_ca", "Trusted certificates", &p.OriginCA))
+	headers := f.bindHeaders(id, p)
 	auth := f.bindAuth(id+"auth.", p.Auth, &p.Public)
 	return func() client.SitePath {
 		p.Auth, p.Buffer = auth(), pick(buffer == "", nil, new(buffer == "on"))
+		p.RequestHeaders, p.ResponseHeaders, p.CORS = headers()
 		return p
+	}
+}
+
+// bindHeaders adds the fields for the header options of a site or prefix.
+func (f *siteForm) bindHeaders(id string, saved client.SitePath) func() (request, response map[string]string, cors []string) {
+	response := f.bindHeaderLines(id+"response_headers", "Response headers", "X-Frame-Options: DENY", saved.ResponseHeaders)
+	request := f.bindHeaderLines(id+"request_headers", "Request headers", "X-Tier: edge", saved.RequestHeaders)
+	f.Add(form.Bind(id+"cors", "Web origins that may read responses (CORS)", &saved.CORS).Example("https://app.example.com").Hint("One on each line, or *."))
+	return func() (map[string]string, map[string]string, []string) { return request(), response(), saved.CORS }
+}
+
+func (f *siteForm) bindHeaderLines(name, label, example string, saved map[string]string) func() map[string]string {
+	text := strings.Join(site.HeaderLines(saved), "\n")
+	// A value may be an origin's credential.
+	f.Add(form.Bind(name, label, &text).As(form.Area).Secret().Example(example).Hint("One on each line. A name and a colon alone remove the header."))
+	return func() (headers map[string]string) {
+		for line := range strings.Lines(text) {
+			if strings.TrimSpace(line) == "" {
+				continue
+			}
+			header, value, err := site.ParseHeader(line)
+			if _, twice := headers[header]; twice {
+				err = fmt.Errorf("%s is listed twice; join its values with a comma", header)
+			}
+			if err != nil {
+				f.Reject(name, err)
+				continue
+			}
+			if headers == nil {
+				headers = map[string]string{}
+			}
+			headers[header] = value
+		}
+		return headers
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
 	"github.com/guardyn-edge/guardyn/internal/config/site"
+	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -37,7 +38,7 @@ func siteCertificate(s client.SavedSite) string {
 
 // siteSummary names the options that change what a visitor of the site gets.
 func siteSummary(c client.SiteConfig) string {
-	parts := []string{pick(enabled(c.Cache), "Cached", "Not cached")}
+	parts := []string{pick(c.Files != "", "Files", pick(enabled(c.Cache), "Cached", "Not cached"))}
 	add := func(present bool, text string) {
 		if present {
 			parts = append(parts, text)
@@ -51,6 +52,9 @@ func siteSummary(c client.SiteConfig) string {
 	return strings.Join(parts, ", ")
 }
 
+// siteBackends names the directory and the origins of a site.
+func siteBackends(c client.SiteConfig) string { return some(site.Backends(site.Root(c))) }
+
 func addSite(r *request) error {
 	var (
 		host         string
@@ -62,19 +66,27 @@ func addSite(r *request) error {
 	f := form.New("site", "Add site",
 		form.Bind("host", "Host name", &host).Require().Example("www."+cmp.Or(o.Zone, "example.com")),
 		form.Bind("zone", "Zone", &o.Zone).Example("automatic"),
-		originsField("origins", &c.Origins).Require().Hint("The servers that run the site, one URL on each line."),
+		originsField("origins", &c.Origins).Hint("The servers that run the site, one URL on each line."),
+		filesField("files", &c.Files), fallbackField("fallback", &c.Fallback),
 		httpsOnlyField(&c.HTTPSOnly),
 		form.Bind("cache", "Cache responses", &cache).Hint("A new site is not cached unless you select this. A host that is already proxied stays cached."),
 		form.Bind("no_tls", "Do not request a certificate", &noTLS),
 		form.Bind("replace", "Replace the host's existing addresses and origins", &o.Replace))
 	checkNames := func() {
 		f.Reject("host", errorOf(site.ParseHost(host)))
+		if isBlank(f.Field("origins")) && isBlank(f.Field("files")) {
+			f.Reject("origins", form.ErrRequired)
+		}
 		if o.Zone != "" {
 			f.Reject("zone", errorOf(zone.ParseName(o.Zone)))
 		}
 	}
 	f.Diagnose = func() {
-		if checkNames(); f.Field("origins").Error == nil {
+		if c.Files != "" {
+			f.Reject("files", errorOf(filename.ParseDirectory(c.Files)))
+		}
+		checkNames()
+		if f.Field("origins").Error == nil && len(c.Origins) > 0 {
 			// The API checks the origins only for a valid host.
 			_, err := r.api.PutSite(r.ctx, "site.invalid", client.SiteConfig{Origins: c.Origins}, client.SiteWriteOptions{DryRun: true})
 			f.Reject("origins", problemsOf(err, "origins"))
@@ -155,6 +167,9 @@ func editSite(r *request) error {
 		return r.siteRemoved(removal)
 	}
 	help := "Pools: " + strings.Join(s.Pools, ", ") + ". Their health checks, weights and timeouts are on the Origins page."
+	if len(s.Pools) == 0 {
+		help = "The nodes serve this site from their own disks."
+	}
 	remove := destroy(r, "Remove site", "Remove "+s.Host+" with its records, pools and managed certificates?", "revision", s.Revision)
 	return r.page(s.Host, formCard(r, s.Host, help, f.Form, remove))
 }

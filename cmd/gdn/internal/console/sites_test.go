@@ -59,6 +59,22 @@ func TestNewSiteIsHTTPSOnlyAndNotCached(t *testing.T) {
 	opened.submit("delete").want(200, "This site was removed", "!Someone else", "!Pools:", "!Remove site")
 }
 
+func TestSiteWithOnlyFiles(t *testing.T) {
+	p := newPlane(t)
+	v := p.signIn("editor")
+	add := v.get("/new/site")
+	add.submit("site", "host", "app.example.com").want(200, `id="site-origins-note"`)
+	add.submit("site", "host", "app.example.com", "files", "dist").want(200, "not an absolute path")
+	add.submit("site", "host", "app.example.com", "files", "/srv/www", "fallback", "/index.html").stored()
+	v.get("/sites").want(200, "/srv/www")
+	v.get(appSite).submit("site", "response_headers", "X-A").want(200, "to set a header")
+	v.get(appSite).submit("site", "origins", "127.0.0.1:1").want(200, "can be combined only")
+	v.get(appSite).submit("site", "origins", "127.0.0.1:1", "files", "", "fallback", "").stored()
+	if c := p.appConfig(); c.Files != "" || len(c.Origins) != 1 {
+		t.Errorf("got %+v", c)
+	}
+}
+
 func TestSiteFormSetsEveryOptionAndLosesNone(t *testing.T) {
 	p := newPlane(t)
 	p.addApp(client.SiteConfig{})
@@ -70,6 +86,10 @@ func TestSiteFormSetsEveryOptionAndLosesNone(t *testing.T) {
 		"path.key", "/api/", "path.origins", "https://127.0.0.1:3", "path.origin_ca", ca, "path.strip", "on", "path.buffer", "on",
 		"path.body_limit", "2MiB", "path.auth.mode", "public",
 		"response.key", "/gone", "response.status", "410", "response.content_type", "text/html", "response.body", markup,
+		"files", "/srv/www", "fallback", "origin", "origin_timeout", "5m", "cors", "*",
+		"request_headers", "x-tier: edge", "response_headers", "X-A: "+markup+"\r\n\r\nServer:",
+		"path.files", "/srv/api", "path.fallback", "origin", "path.origin_timeout", "10m", "path.cors", "https://a.example",
+		"path.request_headers", "X-B:", "path.response_headers", "X-C: a:b",
 		"page.key", "502", "page.html", markup).stored()
 	want := client.SiteConfig{
 		Origins: []string{"https://127.0.0.1:1"}, OriginCA: ca, TLS: "none", Cache: new(true), Buffer: new(false), HTTPSOnly: true,
@@ -77,8 +97,14 @@ func TestSiteFormSetsEveryOptionAndLosesNone(t *testing.T) {
 		Timeouts: zone.ClientTimeouts{Read: zone.Duration(5 * time.Second), Write: zone.Duration(6 * time.Second)},
 		Auth:     &client.SiteAuth{Forward: "https://127.0.0.1:2/check", ForwardCA: ca, CopyHeaders: []string{"remote-user"}, SignIn: "/login"},
 		Paths: map[string]client.SitePath{
-			"/api": {Origins: []string{"https://127.0.0.1:3"}, OriginCA: ca, Strip: true, Public: true, Buffer: new(true), BodyLimit: 2 << 20},
+			"/api": {
+				Origins: []string{"https://127.0.0.1:3"}, OriginCA: ca, Strip: true, Public: true, Buffer: new(true), BodyLimit: 2 << 20,
+				Files: "/srv/api", Fallback: "origin", OriginTimeout: zone.Duration(10 * time.Minute), CORS: []string{"https://a.example"},
+				RequestHeaders: map[string]string{"X-B": ""}, ResponseHeaders: map[string]string{"X-C": "a:b"},
+			},
 		},
+		Files: "/srv/www", Fallback: "origin", OriginTimeout: zone.Duration(5 * time.Minute), CORS: []string{"*"},
+		RequestHeaders: map[string]string{"X-Tier": "edge"}, ResponseHeaders: map[string]string{"X-A": markup, "Server": ""},
 		Responses: map[string]zone.FixedResponse{"/gone": {Status: 410, ContentType: "text/html", Body: markup}},
 	}
 	for field, value := range reflect.ValueOf(want).Fields() {
