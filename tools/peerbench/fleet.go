@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -177,7 +178,7 @@ func (b *bench) startFleet() (err error) {
 	b.nodeEnv = append(toOpen,
 		"GUARDYN_API_URL=http://"+b.api, "GUARDYN_NODE_TOKEN="+token, keys, allowed, "GUARDYN_STATE_DIR="+filepath.Join(b.dir, "node"),
 		"GUARDYN_DNS_LISTEN="+b.dns, "GUARDYN_HTTP_LISTEN="+b.http, "GUARDYN_ADMIN_LISTEN="+b.admin,
-		"GUARDYN_EDGE_ADDRESSES=192.0.2.53", "GUARDYN_RATE_LIMIT_EXEMPT=127.0.0.0/8",
+		"GUARDYN_EDGE_ADDRESSES=192.0.2.53", "GUARDYN_RATE_LIMIT_EXEMPT=127.0.0.0/8", "GUARDYN_ALLOWED_FILES="+b.filesDir(""),
 	)
 	return b.launchNode()
 }
@@ -233,7 +234,11 @@ func (b *bench) publish() error {
 	if err != nil {
 		return err
 	}
-	for _, args := range append(append(commands, sites...), []string{"apply", "-m", "bench", "--wait"}) {
+	fileSites, err := b.fileCommands()
+	if err != nil {
+		return err
+	}
+	for _, args := range append(slices.Concat(commands, sites, fileSites), []string{"apply", "-m", "bench", "--wait"}) {
 		if _, err := b.gdn(args...); err != nil {
 			return err
 		}

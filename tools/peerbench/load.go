@@ -64,8 +64,8 @@ func (b *bench) runWrk(s server, args ...string) (load, error) {
 	if s.authorization != "" {
 		args = append(args, "-H", "Authorization: "+s.authorization)
 	}
-	args = append(browserFlags(), args...)
-	out, err := generate("wrk", append(args, "-t2", "-c64", "-d"+b.length.String(), "--latency", "-H", "Host: "+s.host, "http://"+s.addr+"/")...)
+	args = slices.Concat(browserFlags(), []string{"-t2", "-c64"}, args) // a later flag takes precedence
+	out, err := generate("wrk", append(args, "-d"+b.length.String(), "--latency", "-H", "Host: "+s.host, "http://"+s.addr+s.path())...)
 	if err != nil {
 		return load{}, err
 	}

@@ -104,6 +104,8 @@ var rows = []struct {
 	{"function", (*bench).functionRow},
 	{"cache", (*bench).cacheRow},
 	{"h2-cache", (*bench).http2CacheRow},
+	{"file", (*bench).smallFileRow},
+	{"large-file", (*bench).largeFileRow},
 	{"upload", (*bench).uploadRow},
 	{"h3", (*bench).http3Row}, // after the other HTTPS rows, whose responses would gain Alt-Svc
 	{"h3-upload", (*bench).http3UploadRow},

@@ -21,8 +21,11 @@ var body = strings.Repeat("0123456789abcdef", 64)
 
 // page returns the origin's response body for host.
 func page(host string) string {
-	if host == largeHost {
+	switch host {
+	case largeHost:
 		return strings.Repeat(body, 1024)
+	case largeFileHost:
+		return strings.Repeat(body, largeFileSize/len(body)+1)[:largeFileSize]
 	}
 	return body
 }
@@ -252,7 +255,7 @@ func fetch(scheme string, s server) (*http.Response, []byte, error) {
 		// The certificate was made for this run.
 		TLSClientConfig: &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"http/1.1"}}, //nolint:gosec // on loopback
 	}}
-	req, err := http.NewRequest(http.MethodGet, scheme+"://"+s.host+"/", nil)
+	req, err := http.NewRequest(http.MethodGet, scheme+"://"+s.host+s.path(), nil)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -265,7 +268,7 @@ func fetch(scheme string, s server) (*http.Response, []byte, error) {
 		return nil, nil, err
 	}
 	defer resp.Body.Close()
-	got, err := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
+	got, err := io.ReadAll(io.LimitReader(resp.Body, largeFileSize))
 	return resp, got, err
 }
 
