@@ -81,17 +81,18 @@ type fleet struct {
 	t       testing.TB
 	process *testproc.Process
 	env     map[string]string
+	files   string         // a directory that sites may serve
 	api     *client.Client // of the operator
 }
 
 func startFleet(t testing.TB) *fleet {
-	dir := filepath.Join(t.TempDir(), "fleet")
+	dir, files := filepath.Join(t.TempDir(), "fleet"), t.TempDir()
 	// The resolver is the discard port, so that no lookup of a DS record leaves the machine.
-	args := []string{"dev", "--data", dir, "--alias-resolvers", "127.0.0.1:9"}
+	args := []string{"dev", "--data", dir, "--alias-resolvers", "127.0.0.1:9", "--allow-files", files}
 	for _, flag := range strings.Fields("api demo-origin demo-origin2 node1-admin node1-dns node1-http node1-https node2-admin node2-dns node2-http node2-https") {
 		args = append(args, "--"+flag, "127.0.0.1:0")
 	}
-	f := &fleet{t: t, env: map[string]string{}, process: testproc.Start(t, "gdn dev", testproc.Command(gdn, nil, args...))}
+	f := &fleet{t: t, files: files, env: map[string]string{}, process: testproc.Start(t, "gdn dev", testproc.Command(gdn, nil, args...))}
 	check(t, f.process.Await(func() error {
 		text, err := os.ReadFile(filepath.Join(dir, "dev.env"))
 		if err != nil {
