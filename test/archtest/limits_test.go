@@ -284,6 +284,9 @@ var inOrder = []struct {
 	{"Rolled-back zones for which a plan names the version that made the change", limit{"internal/controlplane/build maxTracedZones", "n", "internal/controlplane TestPlanNamesTheVersionOfARolledBackChange"}},
 	{"Zones listed in a status", limit{"internal/controlplane/status MaxZoneStates", "n", "internal/controlplane TestStatusListsProblemsFirst"}},
 	{"Origins in `gdn site add`", limit{"internal/config/site maxOrigins", "n", "api TestRejectedSiteSavesNothing"}},
+	{"Request headers, response headers and CORS origins of a site or path, each", limit{"zone maxSiteHeaders", "n", "internal/config/site TestFilesAndHeadersAreLimited"}},
+	{"Path of a site's directory", limit{"internal/sys/filename MaxDirectory", "n", "internal/config/site TestFilesAndHeadersAreLimited"}},
+	{"A node's memory for the small files of sites", limit{"internal/sys/staticfiles maxCached", "b", "internal/sys/staticfiles TestMemoryForSmallFilesIsLimited"}},
 	{"Password of a site's user", limit{"internal/config/password maxLength", "n", "internal/config/password TestHashUsesTheWholePassword"}},
 	{"Files per sync", limit{"internal/config/gitops MaxFiles", "n", "api TestSyncLimits"}},
 	{"YAML file size in `gdn sync`", limit{"cmd/gdn/internal/cli maxZoneYAML", "b", "cmd/gdn/internal/cli TestFilesHaveASizeLimit"}},
@@ -332,6 +335,7 @@ var inOrder = []struct {
 	// Accounts and review.
 	{"Members and invitations per workspace", limit{"internal/controlplane/access maxWorkspaceMembers", "n", "api TestAccountAndReviewLimits"}},
 	{"Origin grants, each one range for one workspace", limit{"internal/protocol/origingrant MaxGrants", "n", "api TestOriginGrantsAreLimited"}},
+	{"Paths of all granted directories", limit{"internal/protocol/origingrant maxDirectoryBytes", "b", "internal/protocol/origingrant TestDirectoryPathsAreLimited"}},
 	{"Consents per parent zone", limit{"internal/controlplane/consent MaxPerZone", "n", "api TestConsentsAreLimited"}},
 	{"Valid tokens up to which a viewer or editor can create more", limit{"internal/controlplane/access maxOwnTokens", "n", "cmd/gdn/internal/console TestMembersManageTheirOwnTokens"}},
 	{"Zones per scoped token", limit{"internal/controlplane/access maxTokenZones", "n", "api TestAccountAndReviewLimits"}},
