@@ -73,6 +73,10 @@ var (
 		problem.Unusable:        {"remove the cause, upload a certificate, or turn off the site's HTTPS", EditTLS},
 		problem.ServerBogus:     {"make the server transfer the zone, or remove it from the delegation at the registrar", ShowDNSSEC},
 		problem.SecondaryBehind: {"read the secondary's log, and check its key and its list of primaries", ShowSecondaries},
+		problem.TimedOut:        {"find out why the server is slow, or raise the site's origin timeout", EditSite},
+
+		problem.DirectoryNotGranted: {"use another directory, or have an operator grant it to the workspace", GrantOrigin},
+		problem.DirectoryUnusable:   {"copy the files to every node and let its user read them, or correct the site's directory", EditSite},
 		problem.DSMismatch: {
 			"if the domain is moving here, add the other provider's keys; otherwise remove the DS records at the registrar, or enter the zone's own", ShowDNSSEC,
 		},
