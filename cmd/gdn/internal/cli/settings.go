@@ -51,7 +51,8 @@ func (a *app) settingsCommand() *cobra.Command {
 	// A key without its value must not be taken for a file.
 	acceptArgumentFor(set, "file", 1, func(word string) bool {
 		named := slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(word))
-		return word == "-" || named && !strings.Contains(word, "=")
+		isSetting := strings.Contains(word, "=")
+		return word == "-" || (named && !isSetting)
 	})
 	show := a.jsonFlag(&cobra.Command{
 		Use:   "show ZONE",
