@@ -8,7 +8,7 @@ import (
 
 func (h *Handler) trafficHistoryRoutes() []*route {
 	traffic := h.plane.Fleet().Traffic
-	if !traffic.HasHistory() {
+	if traffic == nil || !traffic.HasHistory() {
 		return nil
 	}
 	history := func(c *call, zone string) (client.TrafficHistory, error) {
