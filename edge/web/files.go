@@ -35,7 +35,9 @@ func (x *exchange) serveFiles() bool {
 		x.repetition.forwarded = time.Now()
 	}
 	f, err := x.findFile()
-	defer f.Close()
+	if err == nil {
+		defer f.Close()
+	}
 	_, unusable := errors.AsType[*staticfiles.DirectoryError](err)
 	switch {
 	case unusable:

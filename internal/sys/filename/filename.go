@@ -23,7 +23,7 @@ func ParseDirectory(text string) (string, error) {
 	case !strings.HasPrefix(text, "/"):
 		return "", fmt.Errorf("%q is not an absolute path; write the directory's path on the nodes, such as /srv/www", text)
 	case strings.Contains(text+"/", "/../"):
-		return "", fmt.Errorf("%q must not contain ..", text)
+		return "", fmt.Errorf("%q must not contain .. as a segment", text)
 	}
 	dir := path.Clean(text)
 	if dir == "/" {

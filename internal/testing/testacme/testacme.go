@@ -99,13 +99,17 @@ func Start(t testing.TB, o Options) *CA {
 		// Set to 0%, Pebble still reuses one authorization in 100, and it rejects a negative setting.
 		*(*int)(reflect.ValueOf(&frontEnd).Elem().FieldByName("authzReusePercent").Addr().UnsafePointer()) = -1
 	}
-	// Two new orders at once can deadlock Pebble, and a busy machine defeats the issuer's own guard.
-	var placing sync.Mutex
+	// A new order locks Pebble's store and then its authorizations. Other requests use the opposite order,
+	// so they can deadlock with it.
+	var placing sync.RWMutex
 	handler := frontEnd.Handler()
 	pebble := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == NewOrder {
 			placing.Lock()
 			defer placing.Unlock()
+		} else {
+			placing.RLock()
+			defer placing.RUnlock()
 		}
 		handler.ServeHTTP(w, r)
 	})
