@@ -19,16 +19,16 @@ type Headers struct {
 }
 
 // with returns h after the options of a site or prefix, which where names. o may be nil.
-func (h Headers) with(where string, o *zone.Headers) Headers {
+func (h Headers) with(where string, o *zone.Headers) *Headers {
 	if o == nil {
-		return h
+		return &h
 	}
 	h.Request = withHeaderRules(h.Request, zone.PhaseTransformRequest, "request_headers of "+where, o.Request)
 	h.Response = withHeaderRules(h.Response, zone.PhaseTransformResponse, "response_headers of "+where, o.Response)
 	if len(o.CORS) > 0 {
 		h.CORS = &CORS{o.CORS, optionRule("cors of "+where, actionRespond, zone.Parameters{Status: http.StatusNoContent})}
 	}
-	return h
+	return &h
 }
 
 func withHeaderRules(inherited []*rules.Rule, phase zone.Phase, option string, values map[string]string) []*rules.Rule {

@@ -48,7 +48,7 @@ type Route struct {
 	LimitPrefix string
 	// Files is nil if origins serve every request.
 	Files         *zone.Files
-	Headers       Headers
+	Headers       *Headers      // never nil
 	OriginTimeout time.Duration // 0 for the pool's
 
 	guard *Guard // nil if the route is public
