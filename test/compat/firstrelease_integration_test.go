@@ -12,7 +12,10 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
-var liveReleases = releases
+var (
+	liveReleases     = releases
+	withoutSiteFiles = []release{firstRelease, secondRelease, thirdRelease}
+)
 
 // The old node is named as giving no traffic evidence, and is never sent a zone with checks.
 func TestIntegrationPartialEvidence(t *testing.T) {

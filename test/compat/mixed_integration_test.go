@@ -158,7 +158,7 @@ func TestIntegrationMixedFleetSignsAndUpdates(t *testing.T) {
 }
 
 func TestIntegrationReleasedNodesRefuseNewSiteOptions(t *testing.T) {
-	each(t, liveReleases, func(t *testing.T, r release) {
+	each(t, withoutSiteFiles, func(t *testing.T, r release) {
 		g, nodes, _ := mixedFleet(t, r, current(t), current(t))
 		g.run("site add app.example.com --no-tls --files /srv/www --response-header X-A:1 --origin-timeout 5m --rewrite-redirects")
 		_, err := g.try(applyDirect)

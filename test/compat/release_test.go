@@ -13,11 +13,12 @@ const (
 	firstRelease  release = "40c81020549a62917a8de9fca8f7ad3c7afef459"
 	secondRelease release = "4857706026d4ae1813fcf2c502df8238878824f5"
 	thirdRelease  release = "4d88fc83f39dcac348d597a472e8d3bf2906a2f3"
+	fourthRelease release = "34916722e0843ec446bea395611fdeb141d69c78"
 
-	lastRelease = thirdRelease
+	lastRelease = fourthRelease
 )
 
-var releases = []release{firstRelease, secondRelease, thirdRelease}
+var releases = []release{firstRelease, secondRelease, thirdRelease, fourthRelease}
 
 // since returns r and the releases after it.
 func since(r release) []release { return releases[slices.Index(releases, r):] }
