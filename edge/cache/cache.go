@@ -34,7 +34,7 @@ const (
 // objects requested only once do not displace others. It is safe for concurrent use.
 type Cache struct {
 	seed      maphash.Seed
-	objects   *otter.Cache[uint64, *entry]
+	objects   table
 	memory    int64
 	maxObject int64
 	fills     fair.Budget // bytes of in-flight responses
