@@ -80,7 +80,7 @@ func (r *request) findings(all []client.Problem) (found []finding) {
 		if r.zone != "" {
 			p.Zone = ""
 		}
-		found = append(found, finding{capitalize(p.String()), a.Action, zoneName})
+		found = append(found, finding{Capitalize(p.String()), a.Action, zoneName})
 	}
 	return found
 }
@@ -105,7 +105,7 @@ func (r *request) runtimeFindings(list *client.RuntimeProblems) (found []finding
 			seen += ", since " + p.Since.In(r.timeZone()).Format("2006-01-02 15:04 MST")
 		}
 		a := advice.ForRuntimeProblem(p.Code, p.Fix)
-		found = append(found, finding{fmt.Sprintf("%s: %s (%s). Fix: %s.", capitalize(p.Object), p.Cause, seen, a.Text), a.Action, p.Zone})
+		found = append(found, finding{fmt.Sprintf("%s: %s (%s). Fix: %s.", Capitalize(p.Object), p.Cause, seen, a.Text), a.Action, p.Zone})
 	}
 	if more := len(list.Items) + list.Omitted - len(found); more > 0 {
 		found = append(found, finding{text: "And " + number(more) + " more."})
@@ -115,7 +115,7 @@ func (r *request) runtimeFindings(list *client.RuntimeProblems) (found []finding
 
 // reasonText formats the reason of a waiting or failed change.
 func reasonText(code, message string) string {
-	return excerpt(capitalize(advice.ForChange(code).For(message)))
+	return excerpt(Capitalize(advice.ForChange(code).For(message)))
 }
 
 // unverified reports whether the zone's workspace has yet to prove that it owns the name.
@@ -130,6 +130,6 @@ func (z zoneStatus) unverified() bool {
 
 // whoPublishes tells a user who cannot publish who does.
 func (r *request) whoPublishes() string {
-	text := capitalize(r.rights().Performer(advice.Publish)) + " reviews and publishes pending changes"
+	text := Capitalize(r.rights().Performer(advice.Publish)) + " reviews and publishes pending changes"
 	return text + pick(r.can(admin), ", and can let this workspace's admins publish.", ".")
 }

@@ -80,7 +80,7 @@ func actionLink(r *request, a advice.Action, zoneName string) templ.Component {
 					return templ_7745c5c3_Err
 				}
 				var templ_7745c5c3_Var5 string
-				templ_7745c5c3_Var5, templ_7745c5c3_Err = templ.JoinStringErrs(capitalize(actionPages[a].verb))
+				templ_7745c5c3_Var5, templ_7745c5c3_Err = templ.JoinStringErrs(Capitalize(actionPages[a].verb))
 				if templ_7745c5c3_Err != nil {
 					return templ.Error{Err: templ_7745c5c3_Err, FileName: `advice.templ`, Line: 11, Col: 70}
 				}

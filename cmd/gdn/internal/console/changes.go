@@ -86,7 +86,7 @@ func methodText(c *client.Change) string {
 		client.MethodDirect: "direct", client.MethodCoordinated: "coordinated rollout", client.MethodTrial: "trial",
 		client.MethodWatched: "direct, then watched and rolled back on harm",
 	}[c.Method]
-	return pick(c.Safe, strings.TrimSuffix("Safe: "+text, ": "), capitalize(text))
+	return pick(c.Safe, strings.TrimSuffix("Safe: "+text, ": "), Capitalize(text))
 }
 
 func changeTitle(c *client.Change) string {

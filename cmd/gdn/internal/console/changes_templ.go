@@ -865,7 +865,7 @@ func changeFacts(c *client.Change) templ.Component {
 		if templ_7745c5c3_Err != nil {
 			return templ_7745c5c3_Err
 		}
-		templ_7745c5c3_Err = fact("Traffic check", capitalize(c.Replay)).Render(ctx, templ_7745c5c3_Buffer)
+		templ_7745c5c3_Err = fact("Traffic check", Capitalize(c.Replay)).Render(ctx, templ_7745c5c3_Buffer)
 		if templ_7745c5c3_Err != nil {
 			return templ_7745c5c3_Err
 		}

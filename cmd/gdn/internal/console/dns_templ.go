@@ -461,7 +461,7 @@ func recordCells(r *request, apex string, record client.Record, pending bool) te
 			return templ_7745c5c3_Err
 		}
 		if pending {
-			templ_7745c5c3_Err = badge(active, capitalize(r.unpublished())).Render(ctx, templ_7745c5c3_Buffer)
+			templ_7745c5c3_Err = badge(active, Capitalize(r.unpublished())).Render(ctx, templ_7745c5c3_Buffer)
 			if templ_7745c5c3_Err != nil {
 				return templ_7745c5c3_Err
 			}

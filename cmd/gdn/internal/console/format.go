@@ -47,8 +47,8 @@ var (
 	leadingName    = regexp.MustCompile(`^[\w-]+([._]\w|://)`)
 )
 
-// capitalize starts a sentence. It leaves a leading domain name, URL or identifier as it is.
-func capitalize(s string) string {
+// Capitalize starts a sentence. It leaves a leading domain name, URL or identifier as it is.
+func Capitalize(s string) string {
 	if leadingName.MatchString(s) {
 		return s
 	}
@@ -60,7 +60,7 @@ func capitalize(s string) string {
 }
 
 // label turns an identifier such as rolled_back into words.
-func label[S ~string](id S) string { return capitalize(strings.ReplaceAll(string(id), "_", " ")) }
+func label[S ~string](id S) string { return Capitalize(strings.ReplaceAll(string(id), "_", " ")) }
 
 // excerpt shortens user text for a table and makes its control characters visible.
 func excerpt(s string) string {

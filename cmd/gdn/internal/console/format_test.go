@@ -1,14 +1,18 @@
-package console
+package console_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console"
+)
 
 func TestCapitalize(t *testing.T) {
 	for text, want := range map[string]string{
 		"": "", "tls host www": "TLS host www", "soak time": "Soak time", "dns.example is taken": "dns.example is taken",
 		"tls_ciphers: unknown": "tls_ciphers: unknown", "http://a is down": "http://a is down",
 	} {
-		if got := capitalize(text); got != want {
-			t.Errorf("capitalize(%q) = %q, want %q", text, got, want)
+		if got := console.Capitalize(text); got != want {
+			t.Errorf("Capitalize(%q) = %q, want %q", text, got, want)
 		}
 	}
 }

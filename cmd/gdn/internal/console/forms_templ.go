@@ -728,7 +728,7 @@ func formSection(r *request, f *form.Form, s *form.Section) templ.Component {
 						return templ_7745c5c3_Err
 					}
 					var templ_7745c5c3_Var32 string
-					templ_7745c5c3_Var32, templ_7745c5c3_Err = templ.JoinStringErrs(capitalize(err.Error()))
+					templ_7745c5c3_Var32, templ_7745c5c3_Err = templ.JoinStringErrs(Capitalize(err.Error()))
 					if templ_7745c5c3_Err != nil {
 						return templ.Error{Err: templ_7745c5c3_Err, FileName: `forms.templ`, Line: 107, Col: 35}
 					}

@@ -1141,7 +1141,7 @@ func errorPage(r *request, e *client.Error) templ.Component {
 		}
 		ctx = templ.InitializeContext(ctx)
 		ctx = templ.ClearChildren(ctx)
-		title := pick(e.Status == http.StatusUnprocessableEntity, "This cannot be done yet", capitalize(strings.ToLower(http.StatusText(e.Status))))
+		title := pick(e.Status == http.StatusUnprocessableEntity, "This cannot be done yet", Capitalize(strings.ToLower(http.StatusText(e.Status))))
 		if r.can(signedIn) {
 			templ_7745c5c3_Err = frame(r, title, templ.Join(heading(title, ""), errorBody(r, e))).Render(ctx, templ_7745c5c3_Buffer)
 			if templ_7745c5c3_Err != nil {

@@ -729,7 +729,7 @@ func editsView(r *request, result *client.RestoreResult) templ.Component {
 			}
 			ctx = templ.InitializeContext(ctx)
 			for _, note := range first(result.Notes, pageSize) {
-				templ_7745c5c3_Err = alert(warning, capitalize(note)).Render(ctx, templ_7745c5c3_Buffer)
+				templ_7745c5c3_Err = alert(warning, Capitalize(note)).Render(ctx, templ_7745c5c3_Buffer)
 				if templ_7745c5c3_Err != nil {
 					return templ_7745c5c3_Err
 				}

@@ -56,7 +56,7 @@ func impactSummary(i *client.Impact) string {
 
 // effectText describes an effect with its size and its clients.
 func effectText(e client.ImpactEffect) string {
-	parts := []string{excerpt(capitalize(e.Text()))}
+	parts := []string{excerpt(Capitalize(e.Text()))}
 	if e.Clients > 0 {
 		parts = append(parts, count(e.Clients, "client"))
 	}

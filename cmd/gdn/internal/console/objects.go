@@ -30,7 +30,7 @@ func editObject[T any](r *request, k kinds.Of[T], back, help string, bind func(*
 		if err != nil && (r.Method != http.MethodPost || !isStatus(err, http.StatusNotFound)) {
 			return err
 		}
-		value, revision, title = cmp.Or(found, value), n, capitalize(k.Title(name))
+		value, revision, title = cmp.Or(found, value), n, Capitalize(k.Title(name))
 		actions = append(actions, destroy(r, "Delete", "Delete "+k.Title(name)+"?", "revision", revision))
 	}
 	f.Revision, f.Cancel = fmt.Sprint(revision), r.zoneURL(back)

@@ -17,7 +17,7 @@ func plainMessage(p client.Problem) string { return advice.ForProblem(p.Code).Fo
 func withinZone(all []client.Problem) (lines []string) {
 	for _, p := range all {
 		p.Zone, p.Message = "", plainMessage(p)
-		lines = append(lines, capitalize(p.String()))
+		lines = append(lines, Capitalize(p.String()))
 	}
 	return lines
 }

@@ -454,7 +454,7 @@ func originRow(r *request, p client.PoolStatus, o client.OriginStatus) templ.Com
 			}
 		}
 		if o.Unpublished {
-			templ_7745c5c3_Err = badge(neutral, capitalize(r.unpublished())).Render(ctx, templ_7745c5c3_Buffer)
+			templ_7745c5c3_Err = badge(neutral, Capitalize(r.unpublished())).Render(ctx, templ_7745c5c3_Buffer)
 			if templ_7745c5c3_Err != nil {
 				return templ_7745c5c3_Err
 			}

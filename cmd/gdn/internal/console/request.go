@@ -164,11 +164,11 @@ func (r *request) explain(err error) *client.Error {
 	case ok:
 		return e
 	case isInvalid:
-		return problem(http.StatusUnprocessableEntity, capitalize(invalid.Problems[0].Message)+".")
+		return problem(http.StatusUnprocessableEntity, Capitalize(invalid.Problems[0].Message)+".")
 	case errors.Is(err, control.ErrUnauthenticated):
 		return problem(http.StatusUnauthorized, "Your session has ended. Sign in again.")
 	case errors.Is(err, control.ErrForbidden):
-		return problem(http.StatusForbidden, capitalize(err.Error())+".")
+		return problem(http.StatusForbidden, Capitalize(err.Error())+".")
 	}
 	r.server.log.Error("console request failed", "page", r.route.pattern, "error", err)
 	return problem(http.StatusInternalServerError, "The control plane could not complete the request. Try again, or see its log.")

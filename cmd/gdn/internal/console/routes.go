@@ -179,3 +179,15 @@ func home(r *request) error {
 	}
 	return r.redirect(root+pick(r.can(viewer), "/zones", "/review"), "")
 }
+
+// Routes returns who may use each route, by method and pattern. It is exported for the tests, which
+// are all external: one inside the package would make Go compile the console a second time.
+func Routes() map[string]string {
+	all := map[string]string{}
+	for _, rt := range routes() {
+		for _, method := range []string{"GET", "POST", "DELETE"} {
+			all[method+" "+rt.pattern] = string(rt.access(method))
+		}
+	}
+	return all
+}

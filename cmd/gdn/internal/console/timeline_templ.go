@@ -488,7 +488,7 @@ func entryDiff(r *request, e *client.TimelineEntry) templ.Component {
 						return templ_7745c5c3_Err
 					}
 				} else {
-					templ_7745c5c3_Err = empty("review", pick(e.NoDiff != "", "No diff", "No differences"), pick(e.NoDiff != "", capitalize(e.NoDiff)+".", "")).Render(ctx, templ_7745c5c3_Buffer)
+					templ_7745c5c3_Err = empty("review", pick(e.NoDiff != "", "No diff", "No differences"), pick(e.NoDiff != "", Capitalize(e.NoDiff)+".", "")).Render(ctx, templ_7745c5c3_Buffer)
 					if templ_7745c5c3_Err != nil {
 						return templ_7745c5c3_Err
 					}

@@ -119,5 +119,5 @@ func undoNotice(result *client.UndoResult) string {
 	if detail != "" && result.Action != client.UndoNothing { // the change's edits are still saved
 		detail = advice.Advice{Text: "correct them, or discard them"}.For(detail)
 	}
-	return notice + pick(detail != "", " "+capitalize(detail)+".", "")
+	return notice + pick(detail != "", " "+Capitalize(detail)+".", "")
 }

@@ -167,7 +167,7 @@ func scopeText(s *client.TokenScope) string {
 	if s == nil {
 		return "All rights of its user"
 	}
-	text := capitalize(some(s.Actions)) + " in " + cmp.Or(some(s.Zones), "all zones")
+	text := Capitalize(some(s.Actions)) + " in " + cmp.Or(some(s.Zones), "all zones")
 	if limits := slices.Concat(s.RecordNames, s.RecordTypes); len(limits) > 0 {
 		text += ", limited to records: " + some(limits)
 	}

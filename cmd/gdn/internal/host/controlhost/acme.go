@@ -52,7 +52,8 @@ type ACMEConfig struct {
 // Enabled reports whether the operator has enabled ACME, and so accepted the CA's terms of service.
 func (c ACMEConfig) Enabled() bool { return c.Email != "" || c.Directory != "" }
 
-func (c ACMEConfig) withDefaults(recipient string) (ACMEConfig, error) {
+// WithDefaults fills in defaults and validates c. Private keys will be encrypted to recipient.
+func (c ACMEConfig) WithDefaults(recipient string) (ACMEConfig, error) {
 	if c == (ACMEConfig{}) {
 		return c, nil
 	}
@@ -81,8 +82,8 @@ func (c ACMEConfig) withDefaults(recipient string) (ACMEConfig, error) {
 	return c, errors.Join(append(errs, err)...)
 }
 
-// hasExampleContact reports whether the address is copied from an example, and the CA rejects that.
-func (c ACMEConfig) hasExampleContact() bool {
+// HasExampleContact reports whether the address is copied from an example, and the CA rejects that.
+func (c ACMEConfig) HasExampleContact() bool {
 	_, domain, _ := strings.Cut(strings.ToLower(c.Email), "@")
 	return caa.Issuer(c.Directory) == "letsencrypt.org" && slices.Contains([]string{"example.com", "example.net", "example.org"}, domain)
 }
@@ -135,7 +136,7 @@ func (c *Control) newIssuer() (*issuer.Issuer, error) {
 	if now == nil {
 		now = time.Now
 	}
-	if acme.hasExampleContact() {
+	if acme.HasExampleContact() {
 		c.cfg.Logger.Warn("Let's Encrypt rejects example addresses, so the ACME account gets no contact; set GUARDYN_ACME_EMAIL to your own", "email", acme.Email)
 		acme.Email = ""
 	}

@@ -140,7 +140,7 @@ func (c ControlConfig) withDefaults() (ControlConfig, error) {
 	if c.APIHost, err = c.checkAPIHost(); err != nil {
 		return c, err
 	}
-	if c.ACME, err = c.ACME.withDefaults(c.SecretRecipient); err == nil && c.ACME.Resolvers != "" {
+	if c.ACME, err = c.ACME.WithDefaults(c.SecretRecipient); err == nil && c.ACME.Resolvers != "" {
 		c.Console.Resolvers, err = c.ACME.resolvers()
 	}
 	c.Console.Network = c.Network
