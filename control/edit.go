@@ -41,7 +41,7 @@ type FunctionSecrets struct{ s *Service }
 func NewFunctionSecrets(s *Service) FunctionSecrets { return FunctionSecrets{s} }
 
 // Objects reads and edits the objects of one kind.
-type Objects[T any] struct{ objects edit.Objects[T] }
+type Objects[T any] struct{ objects edit.Accessor[T] }
 
 // ObjectsOf returns the accessor for a kind. Other modules use methods such as [Service.Lists].
 func ObjectsOf[T any](s *Service, kind kinds.Of[T]) Objects[T] {

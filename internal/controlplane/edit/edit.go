@@ -5,7 +5,6 @@ package edit
 import (
 	"context"
 
-	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -35,7 +34,7 @@ func New(store Store, index Index, nameServers *NameServers, clock *model.Clock,
 		Zones:   zones,
 		Records: &Records{store: store, guard: guard, index: index, audit: a.Audit, resolver: a.Resolver},
 		Syncer:  &Syncer{store: store, zones: zones},
-		Secrets: FunctionSecrets{ObjectsOf(zones, kinds.Function)},
+		Secrets: FunctionSecrets{zones},
 
 		NameServers: nameServers,
 	}

@@ -9,17 +9,18 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // FunctionSecrets manages the write-only environment variables of functions.
-type FunctionSecrets struct{ functions Objects[zone.Function] }
+type FunctionSecrets struct{ zones *Zones }
 
 func (f FunctionSecrets) resolve(ctx context.Context, p model.Principal, role model.Role, ref, function string) (model.ZoneRow, string, error) {
-	z, err := f.functions.zones.resolver.ZoneFor(ctx, p, role, ref)
+	z, err := f.zones.resolver.ZoneFor(ctx, p, role, ref)
 	if err == nil {
-		function, err = f.functions.named(z.Name, function)
+		function, err = ObjectsOf(f.zones, kinds.Function).named(z.Name, function)
 	}
 	return z, function, err
 }
@@ -40,7 +41,7 @@ func (f FunctionSecrets) Names(ctx context.Context, p model.Principal, ref, func
 	if err != nil {
 		return nil, err
 	}
-	row, err := f.functions.zones.store.Object(ctx, p.Workspace, z.ID, model.KindFunction, function)
+	row, err := f.zones.store.Object(ctx, p.Workspace, z.ID, model.KindFunction, function)
 	if err != nil && !errors.Is(err, model.ErrNotFound) {
 		return nil, err
 	}
@@ -76,7 +77,7 @@ func (f FunctionSecrets) edit(ctx context.Context, p model.Principal, ref, funct
 	if err != nil {
 		return err
 	}
-	_, err = f.functions.update(ctx, p, z, function, model.Any, func(stored []byte) ([]byte, error) {
+	_, err = ObjectsOf(f.zones, kinds.Function).update(ctx, p, z, function, model.Any, func(stored []byte) ([]byte, error) {
 		fn, err := decodeFunction(function, stored)
 		if err != nil {
 			return nil, err

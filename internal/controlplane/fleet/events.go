@@ -42,8 +42,8 @@ type Events struct {
 	clock    *model.Clock
 	log      *slog.Logger
 	resolver *access.Resolver
-	rulesets edit.Objects[[]zone.Rule]
-	settings edit.Objects[zone.Settings]
+	rulesets edit.Accessor[[]zone.Rule]
+	settings edit.Accessor[zone.Settings]
 	writer   string
 
 	// The queue needs the owners of zones only when it overflows, so they are read only then.

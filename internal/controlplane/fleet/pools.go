@@ -72,7 +72,7 @@ type Pools struct {
 	state    *live.State
 	versions *live.Versions
 
-	saved edit.Objects[zone.Pool]
+	saved edit.Accessor[zone.Pool]
 }
 
 // PoolStatus returns the health of a pool. It requires the viewer role.
