@@ -60,6 +60,11 @@ func Migrate(ctx context.Context, rawURL string) (err error) {
 	if err := checkSchema(have, schema.Latest()); err != nil {
 		return err
 	}
+	return db.convertData(ctx)
+}
+
+// convertData is the part of a migration that follows the last schema change. It can be resumed.
+func (db *DB) convertData(ctx context.Context) error {
 	if err := db.migratePayloads(ctx); err != nil {
 		return err
 	}

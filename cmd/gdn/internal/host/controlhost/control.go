@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"strings"
 	"sync"
 	"time"
 
@@ -72,12 +71,7 @@ func StartControl(ctx context.Context, cfg ControlConfig) (*Control, error) {
 	c := &Control{ended: make(chan struct{}), failed: make(chan struct{})}
 	cfg.Logger = slog.New(c.rollouts.Logs(cfg.Logger.Handler()))
 	c.cfg = cfg
-	if cfg.Migrate || strings.HasPrefix(cfg.DatabaseURL, "sqlite:") {
-		if err := migrateAtStart(ctx, cfg.DatabaseURL); err != nil {
-			return nil, err
-		}
-	}
-	if c.db, err = store.Open(ctx, cfg.DatabaseURL, store.RequirePrimary()); err != nil {
+	if c.db, err = openDatabase(ctx, cfg); err != nil {
 		return nil, err
 	}
 	// The service and the rollout store depend on each other. This callback cannot run before start

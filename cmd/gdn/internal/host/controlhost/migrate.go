@@ -3,7 +3,6 @@ package controlhost
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -38,14 +37,6 @@ const (
 // running control plane.
 func MigrateAlone(ctx context.Context, rawURL string) error {
 	return migrateAlone(ctx, rawURL, takeoverWait)
-}
-
-// migrateAtStart is MigrateAlone for a control plane that is starting.
-func migrateAtStart(ctx context.Context, rawURL string) error {
-	if strings.HasPrefix(rawURL, "sqlite:") { // waiting would prolong the outage of a standalone server
-		return migrateAlone(ctx, rawURL, 0)
-	}
-	return MigrateAlone(ctx, rawURL)
 }
 
 func migrateAlone(ctx context.Context, rawURL string, mustStayFree time.Duration) error {
