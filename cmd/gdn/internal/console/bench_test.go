@@ -14,9 +14,11 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -24,7 +26,10 @@ import (
 // their build, keys, purge position and ten failing origins. 100 zones have pending changes, and a
 // rollout is waiting for votes.
 func largePlane(b *testing.B) (p *plane, rollout string) {
-	p, ctx := newPlane(b), b.Context()
+	ctx := b.Context()
+	p := newPlane(b, func(c *controlhost.ControlConfig) {
+		c.DatabaseURL = suite.Pick(sqlite.URL, postgres.URL)(b)
+	})
 	syncZones := func(n, address int) {
 		var files []client.SyncFile
 		for i := range n {

@@ -22,7 +22,6 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/control"
-	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/internal/testing/testdns"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/internal/testing/testport"
@@ -59,10 +58,19 @@ type plane struct {
 	outside *testdns.Registry
 }
 
+// newDatabase returns the URL of a migrated database. The console has no SQL, so only the browser
+// tests and the wrappers in variants_integration_test.go use PostgreSQL.
+func newDatabase(t testing.TB) string {
+	if strings.HasPrefix(t.Name(), "TestIntegration") {
+		return postgres.URL(t)
+	}
+	return sqlite.URL(t)
+}
+
 func newPlane(t testing.TB, configure ...func(*controlhost.ControlConfig)) *plane {
 	ahead := new(atomic.Int64)
 	config := controlhost.ControlConfig{
-		DatabaseURL: suite.Pick(sqlite.URL, postgres.URL)(t), Listen: "127.0.0.1:0", AllowedOrigins: loopback,
+		DatabaseURL: newDatabase(t), Listen: "127.0.0.1:0", AllowedOrigins: loopback,
 		SigningKey: must(seal.ParseSigningKey(strings.Repeat("5a", 32))),
 		Now:        func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) },
 	}
