@@ -27,8 +27,9 @@ WITH_DYNAMO   := go run -tags integration ./internal/testing/testdynamo/with-dyn
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
+# The compiler is faster with more memory. Set GOGC=100 on a small machine.
 build: ## build bin/gdn
-	go build -o bin/gdn ./cmd/gdn
+	GOGC=$(or $(GOGC),400) go build -o bin/gdn ./cmd/gdn
 
 provider: ## build the Terraform provider into the mirror bin/terraform-mirror
 	VERSION='$(VERSION)' hack/provider.sh bin/terraform-mirror "$$(go env GOOS)/$$(go env GOARCH)"
@@ -53,7 +54,10 @@ demo: build ## run a local fleet until Ctrl-C (CHECK=1: verify the output and ex
 demo-bridge: build ## run a three-member bridge until Ctrl-C (CHECK=1: verify the output and exit)
 	@CHECK='$(CHECK)' examples/demo-bridge.sh bin/gdn
 
-test: ## run the tests that need only Go (PKG=./store: one package; COUNT=1: ignore cached results)
+test: ## run the quick tests (PKG=./api: all tests of one package; COUNT=1: ignore cached results)
+	@hack/test.sh $(if $(PKG),unit process,quick)
+
+test-all: ## run all tests that need only Go
 	@hack/test.sh unit process
 
 test-unit: ## run the unit and simulated tests (COUNT=20: twenty times; STALL=1: with pauses of 1 s)

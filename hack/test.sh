@@ -2,8 +2,8 @@
 # Runs test suites with "go test", in the given order. See docs/internals/testing.md.
 #
 # Usage: [PKG=PATTERN] [COUNT=N] [STALL=SECONDS] test.sh SUITE...
-# Suites: unit, process, integration, race; and for .ci/run, unraced, race_build, and the two halves
-# of the integration suite, untimed and timed.
+# Suites: quick, unit, process, integration and race. The other suite_ functions are parts of these,
+# which .ci/run schedules.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -12,19 +12,25 @@ cd "$(dirname "$0")/.."
 # Packages whose tests have real deadlines. They run after the others, at most two at a time.
 realtime='test/.*|examples|cmd/gdn/internal/cli'
 
-# Packages that run all their tests in the integration suite, and none in "make test".
+# Packages that are too slow to build or run for the quick suite. CI tests those in raced_only with
+# the race detector alone, because a race build has the same code.
+raced_only='api|internal/controlplane|bridge/(mqtt|nats|run)'
+slow="$raced_only|cmd/.*|internal/testing/testnats"
+
+# The only process test of the quick suite, in test/e2e. It checks the real binary.
+quick_start='^TestQuickStart$'
+
+# Packages that run all their tests in the integration suite, and none in "make test-all".
 integration_only='test/(compat|delivery)'
 
 # The slowest packages of the integration suite. They start first, so that they do not run alone at
 # the end.
 slowest='cmd/gdn/internal/console|internal/controlplane'
 
-# Packages that are tested with the race detector. CI does not repeat the tests of raced_only
-# without it: they are slow, and a race build has the same code.
-raced_only='api|node|internal/controlplane(/.*)?|barrier/remote'
-raced_only+='|bridge/(host|mqtt|nats|run)|edge/(function|probe|simulator)'
-raced="$raced_only|edge(/.*)?|api/.*|barrier(/memory|/slotfile)?"
-raced+='|bridge/(lease|route|session|webhook)|internal/sys/(durable|socket|watch)'
+# Packages that are tested with the race detector.
+raced="$raced_only|node|edge(/.*)?|api/.*|internal/controlplane/.*"
+raced+='|barrier(/memory|/remote|/slotfile)?'
+raced+='|bridge/(host|lease|route|session|webhook)|internal/sys/(durable|socket|watch)'
 raced+='|cmd/gdn/internal/host(/bridgehost|/controlhost|/edgehost)?'
 
 # The detector makes the simulated fleets several times slower, so it sees only those of their tests
@@ -37,9 +43,16 @@ read -ra patterns <<<"${PKG:-./...}"
 module=$(go list -m)
 fast_tmp=(env "TMPDIR=$(hack/tmpdir.sh)")
 
-# Many tests wait for a server, so run more of them at once than a small machine has cores. The
-# compiler is faster with more memory. "make lint" runs vet.
-gotest=("${fast_tmp[@]}" go test -p 4 -parallel 8 -toolexec 'env GOGC=400' -vet=off -timeout 15m)
+# The compiler is faster with more memory. The environment also reaches the builds that tests start.
+GOFLAGS="'-toolexec=env GOGC=400' $(go env GOFLAGS)"
+export GOFLAGS
+
+# Many tests wait for a server, so run more of them at once than a small machine has cores.
+# "make lint" runs vet.
+gotest=("${fast_tmp[@]}" go test -p 4 -parallel 8 -vet=off -timeout 15m)
+
+# Go's cache does not see the inputs of the programs that a test builds or starts, hence -count=1.
+process_test=("${gotest[@]}" -short -count=1 -p 2)
 
 # Without COUNT, Go reuses the results of unchanged packages.
 short=("${gotest[@]}" -short)
@@ -62,6 +75,16 @@ only() { awk -v set="^[.]/($1)\$" '$1 ~ set'; }
 except() { awk -v set="^[.]/($1)\$" '$1 !~ set'; }
 run() { xargs -r "$@"; }
 
+# with_tests_containing keeps the directories in which a test file contains the given text.
+with_tests_containing() {
+	local dir
+	while read -r dir; do
+		if grep -qsF "$1" "$dir"/*_test.go; then
+			echo "$dir"
+		fi
+	done
+}
+
 # The Terraform provider is a module of its own, so no pattern matches it.
 in_provider() {
 	if [[ ${patterns[*]} == ./... ]]; then
@@ -74,19 +97,39 @@ suite_unit() {
 	in_provider "${short[@]}" ./...
 }
 
-# The unit suite without the slow tests that the race suite runs.
-suite_unraced() {
-	packages | except "$realtime|$raced_only" | run "${short[@]}"
-	packages | only "$raced_only" | run "${short[@]}" -run '^TestNoRace'
-	in_provider "${short[@]}" ./...
-}
-
-# Go's cache does not see the inputs of the programs that a test builds or starts, hence -count=1.
 # "make builds" runs test/builds, which keeps every core busy.
 suite_process() {
 	packages | only "$realtime" | except "$integration_only|test/builds" |
-		run "${gotest[@]}" -short -count=1 -p 2
+		run "${process_test[@]}" "$@"
 }
+
+suite_quick() {
+	packages | except "$realtime|$slow" | run env GUARDYN_TEST_QUICK=1 "${short[@]}"
+	packages | only test/e2e | run "${process_test[@]}" -run "$quick_start"
+	cat <<-'END'
+
+		The quick tests passed. "make test-all" also runs:
+		  ./cmd/... (commands, console, hosts and simulated fleets), ./api and ./internal/controlplane
+		  ./bridge/mqtt, ./bridge/nats and ./bridge/run
+		  ./examples, ./test/archtest, the rest of ./test/e2e, and the Terraform provider
+		  five times as many seeds in the simulations of rollouts and trials
+		For all tests of one package, run for example "make test PKG=./api".
+	END
+}
+
+# What the quick and race suites leave of the unit suite.
+suite_remaining_unit() {
+	{
+		packages | only "$slow"
+		packages | except "$slow" | with_tests_containing testing/testseeds
+	} | except "$realtime|$raced_only" | run "${short[@]}"
+	packages | only "$raced_only" | with_tests_containing 'func TestNoRace' |
+		run "${short[@]}" -run '^TestNoRace'
+	in_provider "${short[@]}" ./...
+}
+
+# What the quick suite leaves of the process suite.
+suite_remaining_process() { suite_process -skip "$quick_start"; }
 
 suite_race() {
 	hack/need.sh gcc
@@ -131,14 +174,14 @@ integrate() {
 # pipeline does not ignore Ctrl-C.
 together() { "$1" >&2 | "$2"; }
 
-whole_packages() {
-	{
-		all | only "$slowest"
-		all | except "$realtime|$slowest"
-	} | integrate -p 2
+# slowest_first prints the output of all or named, with the slowest packages first.
+slowest_first() {
+	"$1" | only "$slowest"
+	"$1" | except "$slowest"
 }
 
-named_tests() { named | except "$realtime" | integrate -p 2 -run '^TestIntegration'; }
+whole_packages() { slowest_first all | except "$realtime" | integrate -p 2; }
+named_tests() { slowest_first named | except "$realtime" | integrate -p 2 -run '^TestIntegration'; }
 
 busy_processes() {
 	named | only test/e2e | integrate -run '^TestIntegration' -skip '^TestIntegrationTimed'
@@ -164,23 +207,28 @@ prepare_integration() {
 		npm nsd openssl pgbouncer php-fpm postgresql skopeo unbound
 }
 
-suite_untimed() {
+suite_integration_packages() {
 	prepare_integration
 	together whole_packages named_tests
-	# One package that needs much CPU runs beside one that mostly waits.
+}
+
+# One package that needs much CPU runs beside one that mostly waits.
+suite_integration_processes() {
+	prepare_integration
 	together busy_processes waiting_processes
 }
 
 # These tests mostly wait for real leases and confirm windows. A busy CPU can make them miss a
 # deadline, so they start together and nothing of the same priority runs beside them.
-suite_timed() {
+suite_integration_timed() {
 	prepare_integration
 	named | only test/e2e | integrate -run '^TestIntegrationTimed'
 }
 
 suite_integration() {
-	suite_untimed
-	suite_timed
+	suite_integration_packages
+	suite_integration_processes
+	suite_integration_timed
 }
 
 for suite; do

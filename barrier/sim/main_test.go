@@ -4,6 +4,8 @@ import (
 	"os"
 	"runtime/debug"
 	"testing"
+
+	"github.com/guardyn-edge/guardyn/internal/testing/testseeds"
 )
 
 // A world is small and gone in a moment: collecting less often halves the time that a million of them take.
@@ -15,7 +17,7 @@ func TestMain(m *testing.M) {
 // searchSize is the number of schedules in a search that must find no violation.
 func searchSize() int {
 	if testing.Short() {
-		return 250
+		return testseeds.Count(250)
 	}
 	return 1000
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/testing/testseeds"
 )
 
 var realCount = flag.Int("sim.real", 150, "how many schedules TestRealDrivers runs")
@@ -26,8 +27,9 @@ func TestRealDrivers(t *testing.T) {
 		}
 		return
 	}
+	schedules := testseeds.Count(*realCount)
 	var reached Coverage
-	for i := range uint64(*realCount) {
+	for i := range uint64(schedules) {
 		n := *from + i
 		r := runReal(t, Options{Seed: n})
 		if r.Violation != nil {
@@ -35,9 +37,9 @@ func TestRealDrivers(t *testing.T) {
 		}
 		reached.Add(r.Coverage)
 	}
-	t.Logf("reached in %d schedules:\n%v", *realCount, reached)
+	t.Logf("reached in %d schedules:\n%v", schedules, reached)
 	for _, c := range []Case{ConfirmedCase, RevertedCase, AbortedByNack, RestartInWindow, LeaseLost, Guess, Superseded} {
-		if *realCount >= 150 && reached[c] == 0 {
+		if schedules >= 150 && reached[c] == 0 {
 			t.Errorf("never reached: %v", c)
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/guardyn-edge/guardyn/internal/testing/testseeds"
 )
 
 var (
@@ -28,7 +30,7 @@ func TestSchedules(t *testing.T) {
 	}
 	n := *count
 	if testing.Short() {
-		n = min(n, 2000)
+		n = min(n, testseeds.Count(2000))
 	}
 	const batch, maxFailures = 20_000, 50
 	var cov Coverage

@@ -83,7 +83,7 @@ func runPlanted() error {
 	if err != nil {
 		return err
 	}
-	// The simulator runs as many schedules as in "make test".
+	// The simulator runs as many schedules as in "make test-all".
 	tiers := []struct {
 		name  string
 		tests []test

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
+	"github.com/guardyn-edge/guardyn/internal/testing/testseeds"
 )
 
 // trialModel is a cohort whose changed host fails 2% of requests before a trial.
@@ -49,7 +50,7 @@ func (m trialModel) reverts(seed uint64) bool {
 }
 
 func TestSimulatedTrials(t *testing.T) {
-	const runs = 1000
+	runs := testseeds.Count(1000)
 	for _, timing := range [][3]time.Duration{
 		{70 * time.Second, 10 * time.Second, 90 * time.Second},
 		{10 * time.Second, 5 * time.Second, 12 * time.Second},
@@ -77,7 +78,7 @@ func TestSimulatedTrials(t *testing.T) {
 
 // A tenth of the requests fail, which one short soak seldom shows.
 func TestPartialOutageOutlastsTheSoak(t *testing.T) {
-	const runs = 1000
+	runs := testseeds.Count(1000)
 	m := trialModel{2, 10, 0.12, 70 * time.Second, 3 * time.Second, 90 * time.Second}
 	reverted := 0
 	for seed := range uint64(runs) {

@@ -1,4 +1,4 @@
-// Package suite divides the tests between "make test", which needs only Go, and "make
+// Package suite divides the tests between "make test-all", which needs only Go, and "make
 // test-integration", which builds with the integration tag and may use other programs.
 //
 // A test that refers to this package, directly or through helpers in its own directory, has one
