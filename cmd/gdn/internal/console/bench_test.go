@@ -27,7 +27,7 @@ import (
 // rollout is waiting for votes.
 func largePlane(b *testing.B) (p *plane, rollout string) {
 	ctx := b.Context()
-	p := newPlane(b, func(c *controlhost.ControlConfig) {
+	p = newPlane(b, func(c *controlhost.ControlConfig) {
 		c.DatabaseURL = suite.Pick(sqlite.URL, postgres.URL)(b)
 	})
 	syncZones := func(n, address int) {
