@@ -133,7 +133,7 @@ var disruptions = append([]disruption{
 }, disruptiveSettings()...)
 
 func disruptiveSettings() (rows []disruption) {
-	for _, s := range settings.All() {
+	for s := range settings.In(settings.Zone) {
 		if s.Disruptive {
 			rows = append(rows, disruption{kindSettings, s.PlanLabel(), changed, true})
 		}

@@ -18,13 +18,13 @@ const byDefault = "default"
 
 // setting is a row of the table in package settings, bound to its field.
 type setting struct {
-	settings.Setting
+	*settings.Setting
 	index []int
 }
 
 // textSettings returns the settings that have a text form, in field order.
 var textSettings = sync.OnceValue(func() (all []setting) {
-	for _, s := range settings.All() {
+	for s := range settings.In(settings.Zone) {
 		if !s.FormOnly {
 			all = append(all, setting{s, s.Index(reflect.TypeFor[Settings]())})
 		}

@@ -1,25 +1,84 @@
 package zone
 
 import (
+	"cmp"
+	"encoding"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 )
 
-func TestEveryFieldOfSettingsHasOneRow(t *testing.T) {
-	rows := map[string]int{}
-	for _, s := range settings.All() {
-		rows[s.Key]++
-	}
-	for prefix, of := range map[string]reflect.Type{"": reflect.TypeFor[Settings](), "soa.": reflect.TypeFor[SOA]()} {
-		for f := range of.Fields() {
-			name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-			if key := prefix + name; key != "soa" && rows[key] != 1 {
-				t.Errorf("internal/syntax/settings/table.go has %d rows for %s", rows[key], key)
-			}
+var scopeOfType = map[reflect.Type]settings.Scope{
+	reflect.TypeFor[Settings]():      settings.Zone,
+	reflect.TypeFor[LoadBalancer]():  settings.Site,
+	reflect.TypeFor[PathOptions]():   settings.Prefix,
+	reflect.TypeFor[FixedResponse](): settings.FixedResponse,
+	reflect.TypeFor[Pool]():          settings.Pool,
+	reflect.TypeFor[Origin]():        settings.Origin,
+}
+
+// neverEmpty lists the optional structs that have some field set in normal form. Their presence
+// therefore needs no row.
+var neverEmpty = []string{"auth", "files", "headers", "outlier_detection"}
+
+// optionKeys returns the keys of the fields that need a row, in t and in the structs nested in it.
+func optionKeys(t reflect.Type, parent string) (keys []string) {
+	for f := range t.Fields() {
+		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		key, inner := parent+cmp.Or(name, f.Name), f.Type
+		optional := inner.Kind() == reflect.Pointer
+		if optional {
+			inner = inner.Elem()
 		}
+		if inner.Kind() != reflect.Struct || inner.Implements(reflect.TypeFor[encoding.TextMarshaler]()) {
+			keys = append(keys, key)
+			continue
+		}
+		if optional && !slices.Contains(neverEmpty, key) {
+			keys = append(keys, key)
+		}
+		keys = append(keys, optionKeys(inner, key+".")...)
+	}
+	return keys
+}
+
+func TestEveryFieldOfSettingsHasOneRow(t *testing.T) {
+	for of, scope := range scopeOfType {
+		rows := map[string]int{}
+		for s := range settings.In(scope) {
+			rows[s.Key]++
+		}
+		for _, key := range optionKeys(of, "") {
+			if rows[key] != 1 {
+				t.Errorf("the field %s of %s has %d rows in internal/syntax/settings, want 1", key, of, rows[key])
+			}
+			delete(rows, key)
+		}
+		for key := range rows {
+			t.Errorf("the row %s has no field in %s", key, of)
+		}
+	}
+}
+
+func TestEveryRowIsComplete(t *testing.T) {
+	const optionsOfFirstRelease = 47
+	var withoutFeature []string
+	for s := range settings.All() {
+		if s.Scope == 0 || s.Affects == 0 || s.Replay == 0 {
+			t.Errorf("the row %s must set Scope, Affects and Replay", s.Key)
+		}
+		if s.Affects.Any(settings.Nothing) && s.Affects != settings.Nothing {
+			t.Errorf("the row %s affects both nothing and something", s.Key)
+		}
+		if s.Feature == "" {
+			withoutFeature = append(withoutFeature, s.Key)
+		}
+	}
+	if len(withoutFeature) != optionsOfFirstRelease {
+		t.Errorf("a new row needs a new Feature; these %d have none: %s", len(withoutFeature), withoutFeature)
 	}
 }
 

@@ -76,7 +76,7 @@ func All() []Feature {
 // settingFeatures returns the features that the table of settings names. Settings can share one.
 func settingFeatures() (features []Feature) {
 	fields := map[string][][]int{}
-	for _, s := range settings.All() {
+	for s := range settings.In(settings.Zone) {
 		if s.Feature != "" {
 			fields[s.Feature] = append(fields[s.Feature], s.Index(reflect.TypeFor[zone.Settings]()))
 		}
