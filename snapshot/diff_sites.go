@@ -7,13 +7,6 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// The classes of site options in disruptions.
-const (
-	siteOption   = sitediff.Option
-	siteAccess   = sitediff.Access
-	siteResponse = sitediff.Response
-)
-
 // siteOptions adds a line for each changed option of a host in the zone that was old. served is false
 // for a host that had no visitors to disrupt.
 func (d *zoneDiff) siteOptions(old *zone.Zone, sign string, host zone.Name, served bool, changes []sitediff.Change) {
@@ -22,6 +15,6 @@ func (d *zoneDiff) siteOptions(old *zone.Zone, sign string, host zone.Name, serv
 		if !c.Takes.IsZero() {
 			visited = slices.ContainsFunc(old.Records, func(r zone.Record) bool { return r.Name == c.Takes && directsTraffic(&r) })
 		}
-		d.line(kindBalancers, visited && disruptive(kindBalancers, c.Class, changed), "%s %s%s  %s", sign, host, c.Path, c.Text)
+		d.line(kindBalancers, visited && c.Disruptive, "%s %s%s  %s", sign, host, c.Path, c.Text)
 	}
 }

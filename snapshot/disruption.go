@@ -112,9 +112,6 @@ var disruptions = append([]disruption{
 	{kindBalancers, "served name", added, true}, // replaces the host's existing origin
 	{kindBalancers, "", removed, true},
 	{kindBalancers, "", changed, true},
-	{kindBalancers, siteOption, changed, false},
-	{kindBalancers, siteAccess, changed, true},
-	{kindBalancers, siteResponse, changed, true},
 
 	{kindCache, "", changed, false},
 

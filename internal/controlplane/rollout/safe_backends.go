@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
+	"github.com/guardyn-edge/guardyn/internal/config/optiondiff"
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -32,10 +34,25 @@ func changesBackends(live, next *zone.Zone) bool {
 		}
 		servesHTTP = servesHTTP || proxied(records)
 	}
+	if !servesHTTP {
+		return false
+	}
 	selects := func(phase zone.Phase) bool { return !reflect.DeepEqual(live.Rulesets[phase], next.Rulesets[phase]) }
-	return servesHTTP && (edited(live.Pools, next.Pools) || edited(live.LoadBalancers, next.LoadBalancers) || edited(live.Functions, next.Functions) ||
-		!reflect.DeepEqual(live.Pools[zone.DefaultPool], next.Pools[zone.DefaultPool]) ||
-		live.Settings.OriginHTTPS != next.Settings.OriginHTTPS || selects(zone.PhaseOrigin) || selects(zone.PhaseFunction))
+	if selects(zone.PhaseOrigin) || selects(zone.PhaseFunction) || edited(live.Functions, next.Functions) {
+		return true
+	}
+	return slices.ContainsFunc(optiondiff.Between(live, next), optionNeedsTrial)
+}
+
+func optionNeedsTrial(e optiondiff.Edit) bool {
+	switch {
+	case e.Scope == settings.Zone:
+		return e.Row.Affects.Any(settings.Backend)
+	case e.AddedOrRemoved:
+		return e.Pool == zone.DefaultPool // it serves hosts that do not name it
+	}
+	// Any option of an existing site or pool can interact with the application behind it.
+	return e.Row.Affects != settings.Nothing
 }
 
 func hasDefaultPool(z *zone.Zone) bool { return len(z.Pools[zone.DefaultPool].Origins) > 0 }

@@ -17,6 +17,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/replay"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -94,6 +95,9 @@ func mayChangeForwarding(c traffic.Change) bool {
 	if c.Before == nil || c.After == nil || c.Before.Config.ID != c.After.Config.ID {
 		return false
 	}
+	if c.Edits().Affect(settings.Forwarding) {
+		return true
+	}
 	relevant := func(z *zone.Zone) []any {
 		rules := maps.Clone(z.Rulesets)
 		maps.DeleteFunc(rules, func(p zone.Phase, _ []zone.Rule) bool {
@@ -108,8 +112,7 @@ func mayChangeForwarding(c traffic.Change) bool {
 				proxied = append(proxied, r)
 			}
 		}
-		s := &z.Settings
-		return []any{rules, proxied, z.Lists, z.Pools, z.LoadBalancers, z.Functions, s.AlwaysHTTPS, s.OriginHTTPS, s.NormalizeURLs, s.TrustedProxies}
+		return []any{rules, proxied, z.Lists, z.Functions}
 	}
 	return !reflect.DeepEqual(relevant(c.Before.Config), relevant(c.After.Config))
 }

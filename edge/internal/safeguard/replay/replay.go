@@ -64,11 +64,12 @@ type zoneRun struct {
 	rewritten  []rewritten
 
 	// These are computed on first use.
-	past          *history
-	asked         *demand
-	contents      map[*rules.Rule]string
-	blankets      map[hostRule]bool
-	addedRefusals map[*edge.Zone]string
+	past           *history
+	asked          *demand
+	contents       map[*rules.Rule]string
+	blankets       map[hostRule]bool
+	addedRefusals  map[*edge.Zone]string
+	editedBackends map[traffic.Change]bool
 }
 
 // Run replays the samples of the changed zones. The zones take turns, with one request and one

@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 )
 
 // Arrival is a request as it reaches a backend, after the node's own redirects.
@@ -89,12 +90,17 @@ func (z *zoneRun) knownMissing(r *traffic.Request) bool {
 		return false
 	}
 	before, after := evaluate(z.Before, r), evaluate(z.After, r)
-	return before.same(after) && after.headerChange(before) == "" && reflect.DeepEqual(backends(was, r.Host), backends(now, r.Host))
+	return before.same(after) && after.headerChange(before) == "" && z.sameBackends(traffic.Change{Before: was, After: now}, r.Host)
 }
 
-func backends(z *edge.Zone, host string) []any {
-	origin, _ := z.ProxiedOrigin(host)
-	return []any{origin, z.Config.Pools, z.Config.LoadBalancers, z.Config.Functions, z.Config.Settings.OriginHTTPS}
+// sameBackends reports whether c leaves everything that can respond for host as it was.
+func (z *zoneRun) sameBackends(c traffic.Change, host string) bool {
+	edited := memo(&z.editedBackends, c, func() bool {
+		return c.Edits().Affect(settings.Backend) || !reflect.DeepEqual(c.Before.Config.Functions, c.After.Config.Functions)
+	})
+	was, _ := c.Before.ProxiedOrigin(host)
+	now, _ := c.After.ProxiedOrigin(host)
+	return !edited && reflect.DeepEqual(was, now)
 }
 
 // pageStatuses caches the lowest status that origins returned for each sampled page of a zone.

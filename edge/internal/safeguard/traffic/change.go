@@ -12,6 +12,8 @@ import (
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/rrset"
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
+	"github.com/guardyn-edge/guardyn/internal/config/optiondiff"
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -38,24 +40,32 @@ func (c Change) replacesZone() bool {
 	return c.Before != nil && c.After != nil && c.Before.Config.ID != c.After.Config.ID
 }
 
-// changesObjects reports whether the zone was added or removed, or differs in anything other than
-// its records, SOA, checks, and settings for replay, comparisons and events.
-func (c Change) changesObjects() bool {
+// Edits returns the options that differ, or none if the zone was added or removed.
+func (c Change) Edits() optiondiff.Edits {
 	if c.Before == nil || c.After == nil {
+		return nil
+	}
+	return optiondiff.Between(c.Before.Config, c.After.Config)
+}
+
+// changesObjects reports whether the zone was added or removed, or differs in anything other than
+// its records and the options that HTTP visitors do not notice.
+func (c Change) changesObjects(edits optiondiff.Edits) bool {
+	if c.Before == nil || c.After == nil || edits.Affect(settings.HTTP) {
 		return true
 	}
-	strip := func(z zone.Zone) zone.Zone {
-		z.Records, z.Settings.SOA, z.Settings.Checks, z.Settings.NoReplay = nil, zone.SOA{}, nil, false
-		z.Settings.NoCompare, z.Settings.NoEvents, z.Settings.EventClientAddresses = false, false, false
+	others := func(z zone.Zone) zone.Zone {
+		z.Records, z.Pools, z.LoadBalancers = nil, nil, nil
+		z.Settings = zone.Settings{}
 		return z
 	}
-	return !reflect.DeepEqual(strip(*c.Before.Config), strip(*c.After.Config))
+	return !reflect.DeepEqual(others(*c.Before.Config), others(*c.After.Config))
 }
 
 // affectedHosts returns the hosts whose requests need a comparison by Handling. If that applies to
 // every host of the zone, hosts is nil and all is true.
-func (c Change) affectedHosts() (hosts map[string]bool, all bool) {
-	if c.changesObjects() {
+func (c Change) affectedHosts(edits optiondiff.Edits) (hosts map[string]bool, all bool) {
+	if c.changesObjects(edits) {
 		return nil, true
 	}
 	moved := c.movedNames()
@@ -84,29 +94,20 @@ func (c Change) servesHTTP() bool {
 }
 
 // changesTLS reports whether the change can affect a handshake.
-func (c Change) changesTLS() bool {
-	a, b := c.Before, c.After
-	return a == nil || b == nil || a.TLS.MinVersion != b.TLS.MinVersion || !slices.Equal(a.TLS.Ciphers, b.TLS.Ciphers) ||
-		!maps.Equal(a.Config.TLSHosts, b.Config.TLSHosts)
-}
-
-// changesResponses reports whether the change edits the settings or the rules that apply to responses.
-func (c Change) changesResponses() bool {
-	if c.Before == nil || c.After == nil {
+func (c Change) changesTLS(edits optiondiff.Edits) bool {
+	if c.Before == nil || c.After == nil || edits.Affect(settings.Handshake) {
 		return true
 	}
-	relevant := func(z *zone.Zone) []any {
-		s := z.Settings
-		s.SOA, s.Checks = zone.SOA{}, nil
-		siteHeaders := map[zone.Name]any{}
-		for host, b := range z.LoadBalancers {
-			if headers := balancer.ResponseHeaders(b); len(headers) > 0 {
-				siteHeaders[host] = headers
-			}
-		}
-		return []any{s, z.Rulesets[zone.PhaseTransformResponse], siteHeaders}
+	return !maps.Equal(c.Before.Config.TLSHosts, c.After.Config.TLSHosts)
+}
+
+// changesResponses reports whether the change edits the options or the rules that apply to responses.
+func (c Change) changesResponses(edits optiondiff.Edits) bool {
+	if c.Before == nil || c.After == nil || edits.Affect(settings.Response) {
+		return true
 	}
-	return !reflect.DeepEqual(relevant(c.Before.Config), relevant(c.After.Config))
+	const phase = zone.PhaseTransformResponse
+	return !reflect.DeepEqual(c.Before.Config.Rulesets[phase], c.After.Config.Rulesets[phase])
 }
 
 func sameZone(a, b *edge.Zone) bool {

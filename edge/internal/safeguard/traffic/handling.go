@@ -11,6 +11,8 @@ import (
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/config/optiondiff"
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -18,9 +20,11 @@ import (
 type Handling struct {
 	change Change
 	all    bool // the change affects requests before any rule runs
+	tls    bool // it can affect a handshake
 	// The names of the pools and load balancers that differ, and of the addresses that can.
 	pools            map[string]bool
 	balancers, moved nameSet
+	sites            siteEdits
 }
 
 // nameSet holds domain names. A wildcard stands for all names below its parent.
@@ -42,17 +46,41 @@ func HandlingOf(c Change) *Handling {
 		return &Handling{change: c, all: true}
 	}
 	was, now := c.Before.Config, c.After.Config
-	h := &Handling{change: c, pools: map[string]bool{}, balancers: nameSet{}, moved: c.movedNames()}
-	h.all = !reflect.DeepEqual(was.Ceilings, now.Ceilings) || !slices.Equal(was.Settings.TrustedProxies, now.Settings.TrustedProxies)
+	edits := c.Edits()
+	h := &Handling{change: c, pools: map[string]bool{}, balancers: nameSet{}, moved: c.movedNames(), sites: siteEdits{}}
+	h.all = !reflect.DeepEqual(was.Ceilings, now.Ceilings)
+	h.tls = c.changesTLS(edits)
 	for name, p := range now.Pools {
-		h.pools[name] = !reflect.DeepEqual(was.Pools[name], p) || resolvesThrough(p, h.moved)
+		h.pools[name] = resolvesThrough(p, h.moved)
 	}
-	for name, b := range now.LoadBalancers {
-		if old := was.LoadBalancers[name]; !slices.Equal(old.Pools, b.Pools) || old.Fallback != b.Fallback || !reflect.DeepEqual(old.Sticky, b.Sticky) {
-			h.balancers[name.String()] = true
+	for _, e := range edits {
+		if e.Row.Affects.Any(settings.Forwarding) {
+			h.addEdit(e)
 		}
 	}
 	return h
+}
+
+// addEdit records which requests an edit affects.
+func (h *Handling) addEdit(e optiondiff.Edit) {
+	switch row := e.Row; {
+	case e.Pool != "":
+		h.pools[e.Pool] = true
+	case row.Concerns == settings.Balanced:
+		h.balancers[e.Site.String()] = true
+	case showsInDecision(row):
+		// differsFrom finds exactly the requests that it affects.
+	case e.Scope == settings.Zone:
+		h.all = true
+	default:
+		h.sites.add(e, h.change.After.Config.LoadBalancers[e.Site])
+	}
+}
+
+// showsInDecision reports whether the results of decision.Decide show the effect of an option. Replay
+// evaluates only those results, the client's identity and sampled durations.
+func showsInDecision(row *settings.Setting) bool {
+	return row.Replay == settings.Evaluated && row.Concerns != settings.Timed && !row.Affects.Any(settings.Client)
 }
 
 // resolvesThrough reports whether the address of one of p's origins has one of the names.
@@ -95,7 +123,7 @@ const maxAliasHops = 16
 
 // Affects reports whether the change can affect the node's own request r, or its handshake.
 func (h *Handling) Affects(r *Request) bool {
-	if h.all || r.TLSVersion != 0 && h.change.changesTLS() {
+	if h.all || r.TLSVersion != 0 && h.tls {
 		return true
 	}
 	request := decision.Request{Request: rules.Request{
@@ -135,7 +163,7 @@ func (h *Handling) differsFrom(r *decision.Request, now decision.Forwarding) boo
 		return false
 	case !decision.SameBackend(was, now) || !decision.SameRequest(was, now) || a.Cache.Bypass != b.Cache.Bypass || a.Cache.Policy != b.Cache.Policy:
 		return true
-	case a.Buffer != b.Buffer || a.OriginTimeout != b.OriginTimeout || a.Timeouts != b.Timeouts || (a.MaxBody != b.MaxBody && r.ContentLength < 0):
+	case h.sites.affect(h.change, r), a.MaxBody != b.MaxBody && r.ContentLength < 0:
 		return true
 	case !slices.EqualFunc(a.Auth, b.Auth, func(x, y *rules.Rule) bool {
 		return !h.pools[y.Parameters.Pool] && reflect.DeepEqual(x.Parameters, y.Parameters)

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/config/optiondiff"
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -32,8 +34,9 @@ func (all newRules) isOld(r *rules.Rule) bool {
 // after returns the rules that are new once a zone has changed from was to now at the given time.
 func (all newRules) after(was, now *zone.Zone, at time.Time) newRules {
 	next := newRules{}
-	sameRequests := slices.Equal(was.Settings.TrustedProxies, now.Settings.TrustedProxies) &&
-		was.Settings.NormalizeURLs == now.Settings.NormalizeURLs &&
+	// Rules see a request before the options of its site edit it.
+	zoneEdits := optiondiff.Between(was, now).In(settings.Zone)
+	sameRequests := !zoneEdits.Affect(settings.Client|settings.Request) &&
 		reflect.DeepEqual(was.Rulesets[zone.PhaseTransformRequest], now.Rulesets[zone.PhaseTransformRequest])
 	sameReach := sameRequests && sameExemptions(was, now)
 	for phase, list := range now.Rulesets {

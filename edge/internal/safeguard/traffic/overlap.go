@@ -17,8 +17,9 @@ type reach struct {
 }
 
 func (c Change) reach() reach {
-	only, all := c.affectedHosts()
-	return reach{http: all || len(only) > 0, only: only, tls: c.changesTLS(), responses: c.changesResponses()}
+	edits := c.Edits()
+	only, all := c.affectedHosts(edits)
+	return reach{http: all || len(only) > 0, only: only, tls: c.changesTLS(edits), responses: c.changesResponses(edits)}
 }
 
 // covers reports whether the responses of a host can be affected. An empty host is any host.

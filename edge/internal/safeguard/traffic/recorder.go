@@ -159,7 +159,7 @@ func (r *Recorder) changeState(c Change) *zoneState {
 	s.removed, s.optedOut = c.After == nil, c.After != nil && c.After.Config.Settings.NoReplay
 	r.expire(s)
 	s.mu.Unlock()
-	if c.changesObjects() {
+	if c.changesObjects(c.Edits()) {
 		r.hosts.Add(-int64(len(sliceAt(s.history.hosts.Swap(nil)))))
 	}
 	return s

@@ -248,7 +248,8 @@ func TestRecordEditsAffectOnlyTheirHosts(t *testing.T) {
 			addHost(z, label)
 			z.Records[1].Proxied = label == "shop"
 		})
-		if got := fmt.Sprint(Changes(before, after)[0].affectedHosts()); got != want {
+		c := Changes(before, after)[0]
+		if got := fmt.Sprint(c.affectedHosts(c.Edits())); got != want {
 			t.Errorf("adding %s: %s, want %s", label, got, want)
 		}
 	}

@@ -1,0 +1,60 @@
+package traffic
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/internal/sites"
+	"github.com/guardyn-edge/guardyn/internal/config/optiondiff"
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// EditedPaths holds the paths of a site to which an edited option applies.
+type EditedPaths struct {
+	prefix     string
+	overridden []string // the longer prefixes that have a value of their own
+}
+
+// PathsOf returns the paths of an edit. now is its site after the change.
+func PathsOf(e optiondiff.Edit, now zone.LoadBalancer) EditedPaths {
+	paths := EditedPaths{prefix: e.Path}
+	if e.Row.Scope&settings.Prefix == 0 {
+		return paths
+	}
+	for prefix, options := range now.Paths {
+		own := e.Row.Of(&options)
+		replaces := !own.IsZero() && own.Kind() != reflect.Map // a map, as of headers, can add to the inherited one
+		if len(prefix) > len(e.Path) && replaces {
+			paths.overridden = append(paths.overridden, prefix)
+		}
+	}
+	return paths
+}
+
+// Has reports whether the edit applies to a path in normal form.
+func (p EditedPaths) Has(path string) bool {
+	under := func(prefix string) bool { return sites.Under(path, prefix) }
+	return under(p.prefix) && !slices.ContainsFunc(p.overridden, under)
+}
+
+// siteEdits holds the paths of edited options by the host of their site.
+type siteEdits map[string][]EditedPaths
+
+func (all siteEdits) add(e optiondiff.Edit, now zone.LoadBalancer) {
+	host := e.Site.String()
+	all[host] = append(all[host], PathsOf(e, now))
+}
+
+// affect reports whether one of the edits applies to r, or whether r moves to another site.
+func (all siteEdits) affect(c Change, r *decision.Request) bool {
+	was, now := decision.SiteOf(c.Before, r.Host), decision.SiteOf(c.After, r.Host)
+	site := cmp.Or(now, was)
+	if site == nil {
+		return false
+	}
+	moved := was != nil && was.Host != site.Host
+	return moved || slices.ContainsFunc(all[site.Host], func(p EditedPaths) bool { return p.Has(r.Path) })
+}
