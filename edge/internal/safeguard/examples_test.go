@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -15,17 +16,18 @@ type object = map[string]any
 
 // A place is a struct in the example zone whose fields are options.
 type place struct {
-	name string
-	of   reflect.Type
+	name  string
+	scope settings.Scope
+	of    reflect.Type
 }
 
 var places = []place{
-	{"zone", reflect.TypeFor[zone.Settings]()},
-	{"site", reflect.TypeFor[zone.LoadBalancer]()},
-	{"prefix", reflect.TypeFor[zone.PathOptions]()},
-	{"response", reflect.TypeFor[zone.FixedResponse]()},
-	{"pool", reflect.TypeFor[zone.Pool]()},
-	{"origin", reflect.TypeFor[zone.Origin]()},
+	{"zone", settings.Zone, reflect.TypeFor[zone.Settings]()},
+	{"site", settings.Site, reflect.TypeFor[zone.LoadBalancer]()},
+	{"prefix", settings.Prefix, reflect.TypeFor[zone.PathOptions]()},
+	{"response", settings.FixedResponse, reflect.TypeFor[zone.FixedResponse]()},
+	{"pool", settings.Pool, reflect.TypeFor[zone.Pool]()},
+	{"origin", settings.Origin, reflect.TypeFor[zone.Origin]()},
 }
 
 // A field is named by its JSON key, with a dot before a nested field.
@@ -172,10 +174,11 @@ func originAt(name, address string) object { return object{"name": name, "addres
 // document returns the JSON form of the example zone's options, in which one field has a value or is
 // unset.
 func (w *world) document(p place, key string, given object, value any) object {
-	origin, prefix, response, settings := originAt("b", app), object{}, object{}, object{}
+	origin := originAt("b", app)
+	prefix, response, ofZone := object{}, object{}, object{}
 	pool := object{"origins": []any{originAt("a", app)}}
 	site := object{"pools": []string{"main"}}
-	target := map[string]object{"zone": settings, "site": site, "prefix": prefix, "response": response, "pool": pool, "origin": origin}[p.name]
+	target := map[string]object{"zone": ofZone, "site": site, "prefix": prefix, "response": response, "pool": pool, "origin": origin}[p.name]
 	for _, other := range slices.Sorted(maps.Keys(given)) {
 		assign(target, other, given[other])
 	}
@@ -195,7 +198,7 @@ func (w *world) document(p place, key string, given object, value any) object {
 	for name, address := range map[string]string{"spare": spare, "broken": broken, "down": down} {
 		pools[name] = object{"origins": []any{originAt("a", address)}}
 	}
-	return object{"settings": settings, "pools": pools, "load_balancers": object{www: site}}
+	return object{"settings": ofZone, "pools": pools, "load_balancers": object{www: site}}
 }
 
 // assign sets a field, or removes it if value is nil. It modifies no nested object.

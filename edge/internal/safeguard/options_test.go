@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
@@ -46,6 +47,36 @@ func TestNoRaceEveryOption(t *testing.T) {
 		}
 	})
 	t.Run("golden file", func(t *testing.T) { checkGoldenFile(t, results) })
+	for _, p := range places {
+		for row := range settings.In(p.scope) {
+			own := slices.DeleteFunc(slices.Clone(results), func(r result) bool { return r.place != p.name || r.key != row.Key })
+			t.Run(p.name+" "+row.Key, func(t *testing.T) { checkRow(t, row, own) })
+		}
+	}
+}
+
+// checkRow compares what a row claims with the results of editing only its field.
+func checkRow(t *testing.T, row *settings.Setting, results []result) {
+	if len(results) == 0 {
+		t.Fatal("the row has no example")
+	}
+	evaluated := row.Replay == settings.Evaluated
+	if found := slices.ContainsFunc(results, func(r result) bool { return r.differs }); found != evaluated {
+		t.Errorf("the row is Evaluated: %t, but an example shows a difference: %t", evaluated, found)
+	}
+	wantGap := !evaluated && row.Affects.Any(settings.HTTP)
+	for _, r := range results {
+		named := slices.ContainsFunc(r.unchecked, func(line string) bool {
+			return strings.Contains(line, row.Key) && strings.HasSuffix(line, "was not checked: replay cannot evaluate it")
+		})
+		if named != wantGap {
+			t.Errorf("named as not checked: %t, want %t:\n%s", named, wantGap, r)
+		}
+		needsBody := row.Concerns == settings.LimitedBodies // Handling.Affects assumes that there is none
+		if row.Affects.Any(settings.Forwarding) && r.affected == 0 && !needsBody {
+			t.Errorf("a trial would blame no request on the edit:\n%s", r)
+		}
+	}
 }
 
 func (w *world) editField(p place, f field) (results []result) {

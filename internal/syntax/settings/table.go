@@ -56,7 +56,7 @@ func Sections() []Section {
 		{Title: "Observability", Settings: []Setting{
 			{Key: "log_sampling", Label: "Requests logged", Default: "100.00%", Affects: Nothing, Replay: NotEvaluated},
 			{Key: "trace_sampling", Label: "Requests traced", Default: "1.00%", Affects: Nothing, Replay: NotEvaluated},
-			{Key: "version_header", Label: "Add X-Guardyn-Version to responses", Affects: Nothing, Replay: NotEvaluated},
+			{Key: "version_header", Label: "Add X-Guardyn-Version to responses", Affects: Response, Replay: NotEvaluated},
 			{
 				Key: "no_events", Label: "Do not record blocked, logged and failed requests as events", Feature: "request_events",
 				Affects: Nothing, Replay: NotEvaluated,

@@ -45,21 +45,19 @@ func reachesVisitors(change traffic.Change, e optiondiff.Edit) bool {
 }
 
 func optionName(e optiondiff.Edit) string {
-	key, _, _ := strings.Cut(e.Row.Key, ".")
+	key := e.Row.Key
 	switch {
 	case e.Scope == settings.Zone:
 		return key
 	case e.Scope == settings.FixedResponse:
 		key = "fixed response"
-	case key == "dns_only":
-		key = "pools"
-	case key == "redirect_from":
-		return key + " of " + e.Site.String()
+	case e.Row.Scope == settings.Origin:
+		key = "origin " + key
 	case key == "no_cache": // the field is the opposite of the option that users set
 		key = "caching"
 	}
 	if e.Pool != "" {
-		return "pool " + e.Pool
+		return "the " + key + " of pool " + e.Pool
 	}
 	return "the " + key + " of " + e.Site.String() + e.Path
 }
