@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/config/pair"
 	"github.com/guardyn-edge/guardyn/internal/config/sitediff"
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -144,28 +145,22 @@ func (d *zoneDiff) pools(old, new *zone.Zone) {
 					what.value(at+"address", a.Address, b.Address)
 					what.value(at+"scheme", orDefault(a.Scheme, zone.SchemeHTTP), orDefault(b.Scheme, zone.SchemeHTTP))
 					what.value(at+"weight", fmt.Sprint(max(1, a.Weight)), fmt.Sprint(max(1, b.Weight)))
-					what.value(at+"host header", a.HostHeader, b.HostHeader)
-					what.value(at+"sni", a.SNI, b.SNI)
+					what.option(at, settings.Row(settings.Origin, "host_header"), a, b)
+					what.option(at, settings.Row(settings.Origin, "sni"), a, b)
 				}
 			})
 			what.value("policy", orDefault(o.Policy, zone.PolicyRoundRobin), orDefault(n.Policy, zone.PolicyRoundRobin))
 			if !sameHealth(o.Health, n.Health) {
 				what.add("health check " + pair.Change(o.Health, n.Health))
 			}
-			what.value("slow start", durationOrNone(o.SlowStart), durationOrNone(n.SlowStart))
-			what.value("max requests", countOrDefault(o.MaxRequests), countOrDefault(n.MaxRequests))
+			for row := range settings.Plain(settings.Pool) {
+				what.option("", row, o, n)
+			}
 			what.value("outlier detection", outlierText(o.OutlierDetection), outlierText(n.OutlierDetection))
-			what.transport(o, n)
+			what.originTLS(o, n)
 			d.objectChanged(kindPools, name, what)
 		}
 	})
-}
-
-func countOrDefault(n int) string {
-	if n == 0 {
-		return "default"
-	}
-	return fmt.Sprint(n)
 }
 
 // outlierText formats the effective outlier detection settings.
@@ -382,5 +377,12 @@ func (c *changeList) add(phrase string) { *c = append(*c, phrase) }
 func (c *changeList) value(label, old, new string) {
 	if old != new {
 		c.add(fmt.Sprintf("%s %s → %s", label, orNone(old), orNone(new)))
+	}
+}
+
+// option describes a row's field in the pools or origins that old and new point to.
+func (c *changeList) option(at string, row *settings.Setting, old, new any) {
+	if !row.Of(old).Equal(row.Of(new)) {
+		c.value(at+row.PlanLabel(), row.Text(row.Scope, old), row.Text(row.Scope, new))
 	}
 }

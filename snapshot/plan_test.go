@@ -269,7 +269,7 @@ func TestPlanLines(t *testing.T) {
 		"origins": {
 			pool(zone.Pool{Origins: []zone.Origin{originA, {Name: "b", Address: "192.0.2.2:80"}}}),
 			pool(zone.Pool{Origins: []zone.Origin{{Name: "a", Address: "192.0.2.9:443", Scheme: zone.SchemeHTTPS, Weight: 5, HostHeader: "h.example", SNI: "s.example"}, {Name: "c", Address: "192.0.2.3:80"}}}),
-			"! pools ~ main  origin a address 192.0.2.1:80 → 192.0.2.9:443; origin a scheme http → https; origin a weight 1 → 5; origin a host header none → h.example; origin a sni none → s.example; - origin b at 192.0.2.2:80; + origin c at 192.0.2.3:80",
+			"! pools ~ main  origin a address 192.0.2.1:80 → 192.0.2.9:443; origin a scheme http → https; origin a weight 1 → 5; origin a host header the request's host → h.example; origin a sni the Host header → s.example; - origin b at 192.0.2.2:80; + origin c at 192.0.2.3:80",
 		},
 		"balancer added":         {balanced(zone.LoadBalancer{}), balanced(zone.LoadBalancer{Pools: []string{"main"}}), "balancers + lb.example.com  to main"},
 		"balancer over a served": {balanced(zone.LoadBalancer{}, rec("lb", "A", "192.0.2.1", 0, true)), balanced(zone.LoadBalancer{Pools: []string{"main"}}, rec("lb", "A", "192.0.2.1", 0, true)), "! balancers + lb.example.com  to main"},

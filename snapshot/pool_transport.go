@@ -35,15 +35,8 @@ func (j *judge) originTLS(name string, p *zone.Pool) {
 	j.certificateDates(object, chain[0], j.live != nil && j.live.Pools[name].TLS.Certificate == p.TLS.Certificate)
 }
 
-// transport describes the changes to a pool's timeouts and TLS options.
-func (l *changeList) transport(before, after *zone.Pool) {
-	a, b := before.Timeouts.Effective(), after.Timeouts.Effective()
-	l.value("connect timeout", a.Connect.String(), b.Connect.String())
-	l.value("write timeout", a.Write.String(), b.Write.String())
-	l.value("response header timeout", a.ResponseHeader.String(), b.ResponseHeader.String())
-	l.value("stream idle timeout", a.StreamIdle.String(), b.StreamIdle.String())
-	l.value("keep-alive timeout", a.KeepAlive.String(), b.KeepAlive.String())
-	l.value("retry timeout", durationOrNone(a.Retry), durationOrNone(b.Retry))
+// originTLS describes the changes to a pool's TLS options.
+func (l *changeList) originTLS(before, after *zone.Pool) {
 	l.value("CA", describeChain(before.TLS.CA), describeChain(after.TLS.CA))
 	l.value("client certificate", describeChain(before.TLS.Certificate), describeChain(after.TLS.Certificate))
 	if before.TLS.Certificate == after.TLS.Certificate && before.TLS.SealedKey != after.TLS.SealedKey {

@@ -69,10 +69,6 @@ func checkFallbackFile(name string) error {
 	return nil
 }
 
-func checkOriginTimeout(bad *problems, timeout Duration) {
-	inRange(bad, "origin_timeout", timeout, second, day, Duration.String)
-}
-
 // normalHeaders returns nil if in has no option.
 func normalHeaders(bad *problems, in *Headers) *Headers {
 	if in == nil || len(in.Request)+len(in.Response)+len(in.CORS) == 0 {

@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 )
 
 // maxBalancerPools is how many pools one load balancer may try.
@@ -107,23 +108,16 @@ func (b *LoadBalancer) normalizeSite(bad *problems) {
 	if slices.ContainsFunc(b.RedirectFrom, func(n Name) bool { return n.IsZero() || n.IsWildcard() }) {
 		bad.addf("redirect_from must list host names, without wildcards")
 	}
-	checkBodyLimit(bad, b.BodyLimit)
-	inRange(bad, "timeouts: read", b.Timeouts.Read, second, hour, Duration.String)
-	inRange(bad, "timeouts: write", b.Timeouts.Write, second, hour, Duration.String)
+	checkRanges(bad, settings.Site, b)
 	b.ErrorPages = normalErrorPages(bad, b.ErrorPages)
 	b.Auth = normalAuth(bad, b.Auth)
 	b.Paths = normalByPath(bad, "paths", b.Paths, parsePathPrefix, PathOptions.normalize)
 	b.Responses = normalByPath(bad, "responses", b.Responses, parseSitePath, FixedResponse.normalize)
 	b.Files = normalFiles(bad, b.Files, len(b.Pools) > 0)
 	b.Headers = normalHeaders(bad, b.Headers)
-	checkOriginTimeout(bad, b.OriginTimeout)
 	b.checkFallbackOrigins(bad)
 	b.Redirect = normalRedirect(bad, b.Redirect, len(b.Pools) > 0 || b.Files != nil)
 	b.checkRedirectLoops(bad)
-}
-
-func checkBodyLimit(bad *problems, limit Size) {
-	inRange(bad, "body_limit", limit, 1, 1<<40, Size.String)
 }
 
 // normalByPath normalises the keys and values of m into a new map, which is nil if m is empty.
@@ -188,7 +182,6 @@ func (p PathOptions) normalize() (PathOptions, error) {
 	var bad problems
 	p.Files = normalFiles(&bad, p.Files, p.Pool != "")
 	p.Headers = normalHeaders(&bad, p.Headers)
-	checkOriginTimeout(&bad, p.OriginTimeout)
 	p.Redirect = normalRedirect(&bad, p.Redirect, p.Pool != "" || p.Files != nil)
 	switch {
 	case p == PathOptions{}:
@@ -203,7 +196,7 @@ func (p PathOptions) normalize() (PathOptions, error) {
 		bad.addf("public and auth cannot be combined; remove one")
 	}
 	p.Auth = normalAuth(&bad, p.Auth)
-	checkBodyLimit(&bad, p.BodyLimit)
+	checkRanges(&bad, settings.Prefix, &p)
 	return p, bad.err()
 }
 

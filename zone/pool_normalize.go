@@ -20,7 +20,8 @@ const (
 // every problem. It does not modify p.Origins.
 func (p Pool) Normalize() (Pool, error) {
 	var bad problems
-	out := Pool{Policy: p.Policy}
+	out := p
+	out.Origins, out.OutlierDetection = nil, nil
 	seen := make(map[string]bool, len(p.Origins))
 	for i, o := range p.Origins {
 		label := fmt.Sprintf("origin %d", i+1)
@@ -41,9 +42,7 @@ func (p Pool) Normalize() (Pool, error) {
 		bad.in("health", err)
 		out.Health = &h
 	}
-	inRange(&bad, "slow_start", p.SlowStart, second, hour, Duration.String)
-	inRange(&bad, "max_requests", p.MaxRequests, 1, 1_000_000, decimal)
-	out.SlowStart, out.MaxRequests = p.SlowStart, p.MaxRequests
+	out.normalizeOptions(&bad, "")
 	if p.OutlierDetection != nil {
 		d, err := p.OutlierDetection.Normalize()
 		bad.in("outlier_detection", err)
@@ -52,8 +51,6 @@ func (p Pool) Normalize() (Pool, error) {
 		}
 	}
 	var err error
-	out.Timeouts, err = p.Timeouts.Normalize()
-	bad.in("timeouts", err)
 	out.TLS, err = p.TLS.Normalize()
 	bad.in("tls", err)
 	switch p.Policy {

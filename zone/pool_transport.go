@@ -1,5 +1,9 @@
 package zone
 
+import (
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
+)
+
 // PoolTimeouts holds the timeouts of a pool. Zero fields select the defaults.
 type PoolTimeouts struct {
 	// Connect limits connecting and, separately, the TLS handshake (default 5s).
@@ -17,39 +21,24 @@ type PoolTimeouts struct {
 	Retry Duration `json:"retry,omitzero" doc:"How long a request waits for an origin that refuses connections, if no other remains."`
 }
 
-type timeoutField struct {
-	name          string
-	value         *Duration
-	standard, max Duration
-}
-
-func (t *PoolTimeouts) fields() []timeoutField {
-	return []timeoutField{
-		{"connect", &t.Connect, 5 * second, 120 * second},
-		{"write", &t.Write, 60 * second, hour},
-		{"response_header", &t.ResponseHeader, 60 * second, day},
-		{"stream_idle", &t.StreamIdle, 300 * second, day},
-		{"keep_alive", &t.KeepAlive, 90 * second, hour},
-		{"retry", &t.Retry, 0, 120 * second},
-	}
-}
-
 // Normalize returns t with defaults set to zero, or an error listing every problem.
 func (t PoolTimeouts) Normalize() (PoolTimeouts, error) {
 	var bad problems
-	for _, f := range t.fields() {
-		inRange(&bad, f.name, *f.value, second/10, f.max, Duration.String)
-		zeroDefault(f.value, f.standard)
-	}
-	return t, bad.err()
+	p := Pool{Timeouts: t}
+	p.normalizeOptions(&bad, "timeouts.")
+	return p.Timeouts, bad.err()
 }
 
 // Effective returns t with each zero field replaced by its default.
 func (t PoolTimeouts) Effective() PoolTimeouts {
-	for _, f := range t.fields() {
-		or(f.value, f.standard)
+	p := Pool{Timeouts: t}
+	for row := range settings.Plain(settings.Pool) {
+		if timeout, ok := row.Of(&p).Addr().Interface().(*Duration); ok {
+			standard, _ := ParseDuration(row.Default) // zero if there is none
+			or(timeout, standard)
+		}
 	}
-	return t
+	return p.Timeouts
 }
 
 // OriginTLS holds the TLS options for a pool's https origins.

@@ -97,3 +97,32 @@ func TestTheTableOfSettingsHasTheRealDefaults(t *testing.T) {
 		}
 	}
 }
+
+func TestPlainOptionsHaveTextsAndLimits(t *testing.T) {
+	for of, scope := range scopeOfType {
+		for row := range settings.Plain(scope) {
+			needsUsage := scope != settings.Pool
+			if row.Label == "" || (needsUsage && row.Usage == "") {
+				t.Errorf("%s needs a Label for its form, and a Usage if it has a flag", row.Key)
+			}
+			owner := reflect.New(of).Interface()
+			v := row.Of(owner)
+			if v.Kind() == reflect.Bool {
+				continue
+			}
+			if !v.CanInt() || !v.CanSet() {
+				t.Fatalf("%s: a plain option is a bool, int, Duration or Size outside optional structs", row.Key)
+			}
+			for name, text := range map[string]string{"Min": row.Min, "Max": row.Max, "Default": row.Default} {
+				n, err := settings.Parse(v.Type(), text)
+				if err != nil && name == "Default" {
+					continue // it is a description
+				}
+				v.SetInt(n)
+				if err != nil || row.Text(scope, owner) != text || !row.InRange(v) {
+					t.Errorf("%s: %s is %q, want a value within the limits and in normal form (%v)", row.Key, name, text, v)
+				}
+			}
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -34,16 +35,14 @@ func (w *writer) checkErrorPages(pages map[string]string) {
 	}
 }
 
-// checkTimeouts reports the timeouts that package zone refuses, in words that suit a form as well as
-// a file.
-func (w *writer) checkTimeouts(t zone.ClientTimeouts) {
-	check := func(name string, value zone.Duration, alone zone.ClientTimeouts) {
-		if !isValid(zone.LoadBalancer{Timeouts: alone}) {
-			w.reject(Whole, fmt.Errorf("the %s timeout must be between 1s and 1h, got %s", name, value))
+// checkRanges reports the values that package zone refuses, in words that suit a form as well as a file.
+func (w *writer) checkRanges(c *Config) {
+	for row := range settings.Plain(settings.Site) {
+		keyDiffersFromName := row.Name != ""
+		if v := row.Of(c); keyDiffersFromName && !row.InRange(v) {
+			w.reject(Whole, fmt.Errorf("the %s must be between %s and %s, got %v", row.Name, row.Min, row.Max, v))
 		}
 	}
-	check("read", t.Read, zone.ClientTimeouts{Read: t.Read})
-	check("write", t.Write, zone.ClientTimeouts{Write: t.Write})
 }
 
 // isValid reports whether a load balancer can have the options that are set in b.

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -112,19 +113,23 @@ func WithoutDefaults(c Config) Config {
 
 // Root returns the options of the whole site that a prefix can have too.
 func Root(c Config) Path {
-	return Path{
-		Origins: c.Origins, OriginCA: c.OriginCA, Auth: c.Auth, Buffer: c.Buffer, BodyLimit: c.BodyLimit, Files: c.Files, Fallback: c.Fallback,
-		RequestHeaders: c.RequestHeaders, ResponseHeaders: c.ResponseHeaders, CORS: c.CORS, OriginTimeout: c.OriginTimeout,
+	p := Path{
+		Origins: c.Origins, OriginCA: c.OriginCA, Auth: c.Auth, Buffer: c.Buffer, Files: c.Files, Fallback: c.Fallback,
+		RequestHeaders: c.RequestHeaders, ResponseHeaders: c.ResponseHeaders, CORS: c.CORS,
 		CleanURLs: c.CleanURLs, Redirect: c.Redirect,
 	}
+	settings.Copy(settings.Site|settings.Prefix, &p, &c)
+	return p
 }
 
 // SetRoot replaces the options that Root returns.
 func SetRoot(c *Config, p Path) {
-	c.Origins, c.OriginCA, c.Auth, c.Buffer, c.BodyLimit = p.Origins, p.OriginCA, p.Auth, p.Buffer, p.BodyLimit
-	c.Files, c.Fallback, c.OriginTimeout = p.Files, p.Fallback, p.OriginTimeout
+	c.Origins, c.OriginCA = p.Origins, p.OriginCA
+	c.Auth, c.Buffer = p.Auth, p.Buffer
+	c.Files, c.Fallback = p.Files, p.Fallback
 	c.CleanURLs, c.Redirect = p.CleanURLs, p.Redirect
 	c.RequestHeaders, c.ResponseHeaders, c.CORS = p.RequestHeaders, p.ResponseHeaders, p.CORS
+	settings.Copy(settings.Site|settings.Prefix, c, &p)
 }
 
 // Backends returns the directory and the origins of p, in the order in which nodes try them, or

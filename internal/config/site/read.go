@@ -9,6 +9,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -23,25 +24,25 @@ func Read(z *zone.Zone, host zone.Name) (c Config, ok bool) {
 		return c, false
 	}
 	c = Config{
-		TLS: tlsOf(z, host), Cache: new(!b.NoCache), Buffer: new(b.Buffer), HTTPSOnly: b.HTTPSOnly, BodyLimit: b.BodyLimit,
-		Timeouts: b.Timeouts, ErrorPages: maps.Clone(b.ErrorPages), Auth: readAuth(z, b.Auth), Responses: maps.Clone(b.Responses),
+		TLS: tlsOf(z, host), Cache: new(!b.NoCache), Buffer: new(b.Buffer), Redirect: b.Redirect,
+		ErrorPages: maps.Clone(b.ErrorPages), Auth: readAuth(z, b.Auth), Responses: maps.Clone(b.Responses),
 	}
 	c.Origins, c.OriginCA = readPool(z, firstPool(b))
 	c.Files, c.Fallback, c.CleanURLs = readFiles(b.Files)
 	c.RequestHeaders, c.ResponseHeaders, c.CORS = readHeaders(b.Headers)
-	c.OriginTimeout, c.Redirect, c.RewriteRedirects = b.OriginTimeout, b.Redirect, b.RewriteRedirects
+	settings.Copy(settings.Site, &c, &b)
 	for _, name := range b.RedirectFrom {
 		c.RedirectFrom = append(c.RedirectFrom, name.String())
 	}
 	for prefix, o := range b.Paths {
-		p := Path{Strip: o.Strip, Auth: readAuth(z, o.Auth), Public: o.Public, BodyLimit: o.BodyLimit}
+		p := Path{Auth: readAuth(z, o.Auth), Public: o.Public, Redirect: o.Redirect}
 		if o.Buffer != nil {
 			p.Buffer = new(*o.Buffer)
 		}
 		p.Origins, p.OriginCA = readPool(z, o.Pool)
 		p.Files, p.Fallback, p.CleanURLs = readFiles(o.Files)
 		p.RequestHeaders, p.ResponseHeaders, p.CORS = readHeaders(o.Headers)
-		p.OriginTimeout, p.Redirect = o.OriginTimeout, o.Redirect
+		settings.Copy(settings.Prefix, &p, &o)
 		put(&c.Paths, prefix, p)
 	}
 	return c, true

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -74,10 +75,10 @@ func (w *writer) write(c Config) {
 	before, _ := Read(w.z, w.host)
 	b := zone.LoadBalancer{
 		Pools: slices.Clone(saved.Pools), Fallback: saved.Fallback, Sticky: saved.Sticky, NoCache: saved.NoCache, Buffer: saved.Buffer,
-		HTTPSOnly: c.HTTPSOnly, BodyLimit: c.BodyLimit, Timeouts: c.Timeouts, ErrorPages: c.ErrorPages, Responses: c.Responses,
+		ErrorPages: c.ErrorPages, Responses: c.Responses, Redirect: c.Redirect,
+		Files: w.files(Whole, Root(c)), Headers: headersOf(Root(c)),
 	}
-	b.Files, b.Headers, b.OriginTimeout = w.files(Whole, Root(c)), headersOf(Root(c)), c.OriginTimeout
-	b.Redirect, b.RewriteRedirects = c.Redirect, c.RewriteRedirects
+	settings.Copy(settings.Site, &b, &c)
 	if !exists {
 		w.setDefaults(&b, c)
 	}
@@ -91,7 +92,7 @@ func (w *writer) write(c Config) {
 	b.Auth = w.auth("", saved.Auth, before.Auth, c.Auth)
 	b.Paths = w.paths(saved.Paths, before.Paths, c.Paths)
 	b.RedirectFrom = w.redirectNames(c.RedirectFrom)
-	w.checkTimeouts(c.Timeouts)
+	w.checkRanges(&c)
 	w.checkErrorPages(c.ErrorPages)
 	if w.problems != nil {
 		return
@@ -161,8 +162,8 @@ func (w *writer) paths(saved map[string]zone.PathOptions, before, wanted map[str
 			continue
 		}
 		p, old, field := wanted[key], before[prefix], "paths: "+prefix
-		o := zone.PathOptions{Strip: p.Strip, Public: p.Public, Buffer: p.Buffer, BodyLimit: p.BodyLimit, Redirect: p.Redirect}
-		o.Files, o.Headers, o.OriginTimeout = w.files(field, p), headersOf(p), p.OriginTimeout
+		o := zone.PathOptions{Public: p.Public, Buffer: p.Buffer, Redirect: p.Redirect, Files: w.files(field, p), Headers: headersOf(p)}
+		settings.Copy(settings.Prefix, &o, &p)
 		// A pool without enabled origins is described by no URLs, but the prefix still uses it.
 		keepsEmptyPool := saved[prefix].Pool != "" && len(old.Origins) == 0 && p.Files == old.Files && p.Redirect == ""
 		if len(p.Origins) > 0 || keepsEmptyPool {

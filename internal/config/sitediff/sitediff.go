@@ -51,12 +51,9 @@ func (s *siteDiff) site(o, n *zone.LoadBalancer) {
 			s.add("", row("redirect_from").Disruptive, "redirect from "+name.String()+" removed")
 		}
 	}
-	s.option("", "https_only", onOff(o.HTTPSOnly), onOff(n.HTTPSOnly))
+	s.plain("", settings.Site, o, n)
 	s.option("", "no_cache", onOff(!o.NoCache), onOff(!n.NoCache))
 	s.option("", "buffer", onOff(o.Buffer), onOff(n.Buffer))
-	s.bodyLimit("", o.BodyLimit, n.BodyLimit)
-	s.option("", "timeouts.read", optional(o.Timeouts.Read), optional(n.Timeouts.Read))
-	s.option("", "timeouts.write", optional(o.Timeouts.Write), optional(n.Timeouts.Write))
 	pair.Maps(o.ErrorPages, n.ErrorPages, strings.Compare, func(status string, a, b *string) {
 		if a == nil || b == nil || *a != *b {
 			s.add("", row("error_pages").Disruptive, "error page "+status+" "+pair.Change(a, b))
@@ -65,9 +62,7 @@ func (s *siteDiff) site(o, n *zone.LoadBalancer) {
 	s.auth("", o.Auth, n.Auth)
 	s.files("", o.Files, n.Files)
 	s.option("", "redirect", o.Redirect, n.Redirect)
-	s.option("", "rewrite_redirects", onOff(o.RewriteRedirects), onOff(n.RewriteRedirects))
 	s.headers("", o.Headers, n.Headers)
-	s.option("", "origin_timeout", optional(o.OriginTimeout), optional(n.OriginTimeout))
 	pair.Maps(o.Paths, n.Paths, strings.Compare, func(prefix string, a, b *zone.PathOptions) {
 		s.prefix(prefix, cmp.Or(a, new(zone.PathOptions)), cmp.Or(b, new(zone.PathOptions)))
 	})
@@ -86,15 +81,13 @@ func (s *siteDiff) prefix(prefix string, o, n *zone.PathOptions) {
 		return onOff(*b)
 	}
 	s.option(prefix, "pool", o.Pool, n.Pool)
-	s.option(prefix, "strip", onOff(o.Strip), onOff(n.Strip))
+	s.plain(prefix, settings.Prefix, o, n)
 	s.option(prefix, "public", onOff(o.Public), onOff(n.Public))
 	s.auth(prefix, o.Auth, n.Auth)
 	s.option(prefix, "buffer", buffering(o.Buffer), buffering(n.Buffer))
-	s.bodyLimit(prefix, o.BodyLimit, n.BodyLimit)
 	s.files(prefix, o.Files, n.Files)
 	s.option(prefix, "redirect", o.Redirect, n.Redirect)
 	s.headers(prefix, o.Headers, n.Headers)
-	s.option(prefix, "origin_timeout", optional(o.OriginTimeout), optional(n.OriginTimeout))
 }
 
 func (s *siteDiff) files(path string, o, n *zone.Files) {
@@ -131,12 +124,31 @@ func (s *siteDiff) headers(path string, o, n *zone.Headers) {
 	s.option(path, "headers.cors", strings.Join(o.CORS, ", "), strings.Join(n.CORS, ", "))
 }
 
-func (s *siteDiff) bodyLimit(path string, o, n zone.Size) {
-	disruptive := false
-	if n != 0 && (o == 0 || n < o) || n == 0 && path != "" { // a prefix may inherit a lower limit
-		disruptive = row("body_limit").DisruptiveIfLower
+// plain describes the plain options of the sites or prefixes that o and n point to.
+func (s *siteDiff) plain(path string, scope settings.Scope, o, n any) {
+	for row := range settings.Plain(scope) {
+		was, now := row.Of(o), row.Of(n)
+		if was.Equal(now) {
+			continue
+		}
+		old, next := row.Text(scope, o), row.Text(scope, n)
+		switch { // a site can spell out a default
+		case old == next && was.IsZero():
+			old += " (default)"
+		case old == next:
+			next += " (default)"
+		}
+		lowered := row.DisruptiveIfLower && mayBeLower(scope, was.Int(), now.Int())
+		s.value(path, row.Disruptive || lowered, row.PlanLabel(), old, next)
 	}
-	s.value(path, disruptive, "body limit", optional(o), optional(n))
+}
+
+// mayBeLower compares two limits, which are zero if they are unset.
+func mayBeLower(scope settings.Scope, was, now int64) bool {
+	if now == 0 {
+		return scope == settings.Prefix // it may inherit a lower limit
+	}
+	return was == 0 || now < was
 }
 
 // auth names users but never their hashes.
@@ -222,15 +234,4 @@ func (s *siteDiff) value(path string, disruptive bool, label, old, new string) {
 
 func (s *siteDiff) add(path string, disruptive bool, text string) {
 	s.changes = append(s.changes, Change{Path: path, Disruptive: disruptive, Text: text})
-}
-
-// optional returns the text of v, or "" if it is not set.
-func optional[T interface {
-	~int64
-	fmt.Stringer
-}](v T) string {
-	if v == 0 {
-		return ""
-	}
-	return v.String()
 }

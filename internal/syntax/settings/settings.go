@@ -36,7 +36,7 @@ type Setting struct {
 	Name string
 	// Label and Hint describe the setting in the console and in help.
 	Label, Hint string
-	// Usage is the help of a site's flag, if Label does not suit.
+	// Usage is the help of a site's flag. A word in back quotes names its value.
 	Usage string
 	// Default describes the zero value. A percentage, a setting with Choices and a pool's option parse it.
 	Default string

@@ -151,13 +151,12 @@ func headerOption(name, usage string, headers func(*client.SitePath) *map[string
 	return &siteOption{name: name, usage: usage, scope: siteOrPrefix, keyed: true, load: load, unset: unset}
 }
 
-// addContent describes the files, redirect, headers and origin timeout of a site or prefix.
+// addContent describes the files, redirect and headers of a site or prefix.
 func (l *labelled) addContent(p client.SitePath) {
 	l.add(p.Files != "", "files", p.Files)
 	l.add(p.Fallback != "", "fallback", p.Fallback)
 	l.add(p.CleanURLs, "clean URLs", "on")
 	l.add(p.Redirect != "", "redirect", p.Redirect)
-	l.add(p.OriginTimeout != 0, "origin timeout", p.OriginTimeout)
 	l.add(len(p.CORS) > 0, "CORS", join(p.CORS))
 	request := maps.Clone(p.RequestHeaders)
 	for name, value := range request {

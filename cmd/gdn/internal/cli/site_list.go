@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/config/site"
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -167,12 +168,8 @@ func certificateCount(pem string) string {
 // optionRows describes the options that not every site has. It omits password hashes.
 func optionRows(c client.SiteConfig) (rows labelled) {
 	rows.add(c.OriginCA != "", "origin CA", certificateCount(c.OriginCA))
-	rows.add(c.HTTPSOnly, "https only", "on")
+	rows.addPlain(settings.Site, &c)
 	rows.add(len(c.RedirectFrom) > 0, "redirect from", join(c.RedirectFrom))
-	rows.add(c.RewriteRedirects, "rewrite redirects", "on")
-	rows.add(c.BodyLimit != 0, "body limit", c.BodyLimit)
-	rows.add(c.Timeouts.Read != 0, "read timeout", c.Timeouts.Read)
-	rows.add(c.Timeouts.Write != 0, "write timeout", c.Timeouts.Write)
 	rows.add(len(c.ErrorPages) > 0, "error pages", join(slices.Sorted(maps.Keys(c.ErrorPages))))
 	rows.addAuth(c.Auth)
 	rows.addContent(site.Root(c))
@@ -182,11 +179,10 @@ func optionRows(c client.SiteConfig) (rows labelled) {
 		own.add(len(p.Origins) > 0, "origins", join(p.Origins))
 		own.add(p.OriginCA != "", "origin CA", certificateCount(p.OriginCA))
 		own.addContent(p)
-		own.add(p.Strip, "strip", "on")
+		own.addPlain(settings.Prefix, &p)
 		own.add(p.Public, "public", "on")
 		own.addAuth(p.Auth)
 		own.add(p.Buffer != nil, "buffer", onOrOff(p.Buffer))
-		own.add(p.BodyLimit != 0, "body limit", p.BodyLimit)
 		for _, row := range own {
 			rows.add(true, prefix+" "+row[0], row[1])
 		}

@@ -63,7 +63,7 @@ func (in *optionInput) file(path string) (string, error) {
 func (in *optionInput) ca(path string) (string, error) { return readCA(path) }
 
 func siteOptions() []*siteOption {
-	return slices.Concat(wholeSiteOptions(), routingOptions(), fileOptions(), headerOptions(), authOptions(), responseOptions())
+	return slices.Concat(plainOptions(), wholeSiteOptions(), routingOptions(), fileOptions(), headerOptions(), authOptions(), responseOptions())
 }
 
 func noTLSOption() *siteOption {
@@ -78,10 +78,6 @@ func noTLSOption() *siteOption {
 
 func wholeSiteOptions() []*siteOption {
 	return []*siteOption{
-		switchOption("https-only", siteOnly, "redirect HTTP to HTTPS once the site has a usable certificate",
-			func(t *siteTarget, on bool) { t.config.HTTPSOnly = on }),
-		switchOption("rewrite-redirects", siteOnly, "make an origin's redirects to its own address lead to the site, on all paths",
-			func(t *siteTarget, on bool) { t.config.RewriteRedirects = on }),
 		switchOption("cache", siteOnly, "cache responses as the zone's cache policy and cache rules allow",
 			func(t *siteTarget, on bool) { t.config.Cache = &on }),
 		valueOption("redirect-from", siteOnly, "redirect another `NAME` in the zone to this host; repeatable", (*optionInput).required,
@@ -94,10 +90,6 @@ func wholeSiteOptions() []*siteOption {
 			}
 			return removeItem(&t.config.RedirectFrom, name)
 		}),
-		valueOption("read-timeout", siteOnly, "the longest pause in a client's request body, as a `DURATION` (default 30s); see also --origin-timeout",
-			parsedBy(zone.ParseDuration), func(t *siteTarget, d zone.Duration) { t.config.Timeouts.Read = d }),
-		valueOption("write-timeout", siteOnly, "the longest blocked write to a client, as a `DURATION` (default 60s)",
-			parsedBy(zone.ParseDuration), func(t *siteTarget, d zone.Duration) { t.config.Timeouts.Write = d }),
 		valueOption("error-page", siteOnly, "replace one of the node's error pages with HTML, as `STATUS=FILE`; repeatable", (*optionInput).errorPage,
 			func(t *siteTarget, page [2]string) { putKey(&t.config.ErrorPages, page[0], page[1]) },
 		).unsetBy(true, func(t *siteTarget, status string) error { return removeKey(t.config.ErrorPages, status) }),
@@ -134,14 +126,11 @@ func routingOptions() []*siteOption {
 		}),
 		valueOption("origin-ca", siteOrPrefix, "trust only the certificates in `FILE` for https origins: a private CA, or the origin's own",
 			(*optionInput).ca, func(t *siteTarget, pem string) { t.path.OriginCA = pem }),
-		valueOption("origin-timeout", siteOrPrefix, "wait this `DURATION` for an origin's response (default 60s)",
-			parsedBy(zone.ParseDuration), func(t *siteTarget, d zone.Duration) { t.path.OriginTimeout = d }),
 		valueOption("redirect", siteOrPrefix, "redirect to `URL`, with the query and the path after any prefix appended", (*optionInput).required,
 			func(t *siteTarget, url string) {
 				t.first()
 				t.path.Redirect = url
 			}),
-		switchOption("strip", prefixOnly, "remove the path's prefix from requests to its origins or files", func(t *siteTarget, on bool) { t.path.Strip = on }),
 		switchOption("stream", siteOrPrefix, "relay bodies as they arrive instead of buffering them",
 			func(t *siteTarget, on bool) { t.path.Buffer = new(!on) },
 		).unsetBy(false, func(t *siteTarget, _ string) error {
@@ -150,8 +139,6 @@ func routingOptions() []*siteOption {
 			}
 			return nil
 		}),
-		valueOption("body-limit", siteOrPrefix, "reject request bodies larger than `SIZE`, such as 10MiB",
-			parsedBy(zone.ParseSize), func(t *siteTarget, limit zone.Size) { t.path.BodyLimit = limit }),
 	}
 }
 

@@ -53,11 +53,11 @@ func editPool(r *request) error {
 	const help = `The pool named "default" serves every proxied name that has no load balancer.`
 	return editObject(r, kinds.Pool, "/origins", help, func(f *form.Form, p *zone.Pool) func() error {
 		f.Add(form.Bind("policy", "Balancing", &p.Policy).Choose("", "Round robin", "least_connections", "Least connections",
-			"random_two_choices", "Best of two random", "client_ip_hash", "Client address hash"),
-			form.Bind("slow_start", "Slow start", &p.SlowStart).Example("off"),
-			form.Bind("max_requests", "Concurrent requests per node", &p.MaxRequests).Example("automatic"))
+			"random_two_choices", "Best of two random", "client_ip_hash", "Client address hash"))
+		general, timeouts := poolOptionFields(p)
+		f.Add(general...)
 		origins, health, outliers := bindOrigins(f, p.Origins), bindHealthCheck(f, p.Health), bindOutliers(f, p.OutlierDetection)
-		bindTimeouts(f, &p.Timeouts)
+		f.Section("Timeouts", "", timeouts...).Folded = true
 		bindOriginTLS(f, &p.TLS, fleet.Recipient)
 		return func() error {
 			p.Origins, p.Health, p.OutlierDetection = origins(), health(), outliers()
@@ -135,18 +135,6 @@ func bindOutliers(f *form.Form, existing *zone.OutlierDetection) func() *zone.Ou
 		form.Bind("statuses", "Failing statuses", &o.FailureStatus).Hint("One on each line. The default is 502 and 504."),
 	).Folded = true
 	return func() *zone.OutlierDetection { return o }
-}
-
-func bindTimeouts(f *form.Form, t *zone.PoolTimeouts) {
-	standard := zone.PoolTimeouts{}.Effective()
-	f.Section("Timeouts", "",
-		form.Bind("connect", "Connecting", &t.Connect).Example(standard.Connect.String()),
-		form.Bind("write", "Blocked write", &t.Write).Example(standard.Write.String()),
-		form.Bind("response_header", "Response headers", &t.ResponseHeader).Example(standard.ResponseHeader.String()),
-		form.Bind("stream_idle", "Idle stream or tunnel", &t.StreamIdle).Example(standard.StreamIdle.String()),
-		form.Bind("keep_alive", "Idle connection", &t.KeepAlive).Example(standard.KeepAlive.String()),
-		form.Bind("retry", "Waiting for a restarting origin", &t.Retry).Example("none"),
-	).Folded = true
 }
 
 func bindOriginTLS(f *form.Form, t *zone.OriginTLS, recipient string) {

@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
 	"github.com/guardyn-edge/guardyn/internal/config/password"
 	"github.com/guardyn-edge/guardyn/internal/config/site"
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -63,8 +64,9 @@ func redirectField(name string, to *string) *form.Field {
 	return form.Bind(name, "Redirect to", to).Stretch().Hint("A URL or path, instead of origins or files. The rest of the request's path is appended.")
 }
 
-func httpsOnlyField(on *bool) *form.Field {
-	return form.Bind("https_only", "HTTPS only", on).Hint("Redirects plain HTTP once the site has a certificate.")
+func httpsOnlyField(c *client.SiteConfig) *form.Field {
+	row := settings.Row(settings.Site, "https_only")
+	return optionField(row.Key, row, settings.Site, c)
 }
 
 func caField(name, label string, pem *string) *form.Field {
@@ -85,10 +87,11 @@ func newSiteForm(c client.SiteConfig, posted url.Values) *siteForm {
 		filesField("files", &c.Files), fallbackField("fallback", &c.Fallback), cleanURLsField("clean_urls", &c.CleanURLs),
 		redirectField("redirect", &c.Redirect),
 	).Folded = c.Files == "" && c.Redirect == ""
-	f.Section("HTTPS and delivery", "", tls, httpsOnlyField(&c.HTTPSOnly),
-		form.Bind("cache", "Cache responses", &cache).Hint("Applies the zone's cache policy and cache rules."),
+	switches, limits := siteOptionFields("", settings.Site, &c)
+	f.Section("HTTPS and delivery", "", tls)
+	f.Add(switches...)
+	f.Add(form.Bind("cache", "Cache responses", &cache).Hint("Applies the zone's cache policy and cache rules."),
 		form.Bind("buffer", "Buffer requests and responses", &buffer).Hint("Keeps slow clients from holding an origin. gRPC, WebSockets and event streams always stream."),
-		form.Bind("rewrite_redirects", "Rewrite the origins' redirects", &c.RewriteRedirects).Hint("A redirect to an origin's own address then leads to the site."),
 		form.Bind("redirect_from", "Names that redirect here", &c.RedirectFrom).Hint("One on each line, such as the zone's own name."),
 		form.Bind("replace", "Replace addresses and pools that are in the way", &f.replace))
 	f.Unshown = fingerprint() // bindAuth adds the users
@@ -96,12 +99,7 @@ func newSiteForm(c client.SiteConfig, posted url.Values) *siteForm {
 	auth := f.bindAuth("auth.", c.Auth, nil)
 	f.Section("Headers", "").Folded = len(c.RequestHeaders)+len(c.ResponseHeaders)+len(c.CORS) == 0
 	headers := f.bindHeaders("", site.Root(c))
-	f.Section("Limits and timeouts", "",
-		form.Bind("origin_timeout", "Wait for an origin's response", &c.OriginTimeout).Example("60s"),
-		form.Bind("body_limit", "Largest request body", &c.BodyLimit).Example("the workspace's quota"),
-		form.Bind("read_timeout", "Pause in a request body", &c.Timeouts.Read).Example("30s"),
-		form.Bind("write_timeout", "Blocked write to a client", &c.Timeouts.Write).Example("60s"),
-	).Folded = true
+	f.Section("Limits and timeouts", "", limits...).Folded = true
 	f.Section("Origin TLS", "", caField("origin_ca", "Trusted certificates", &c.OriginCA)).Folded = true
 	paths := bindKeyed(f, "path", keyed{"Path", "Add a path", "Prefix", "/api"}, c.Paths, site.ParsePrefix, f.bindPath)
 	responses := bindKeyed(f, "response", keyed{"Fixed response", "Add a fixed response", "Exact path", "/robots.txt"}, c.Responses, site.ParsePath, f.bindResponse)
@@ -181,14 +179,14 @@ func bindKeyed[T any](f *siteForm, name string, texts keyed, saved map[string]T,
 
 func (f *siteForm) bindPath(id string, p client.SitePath) func() client.SitePath {
 	buffer := pick(p.Buffer == nil, "", pick(enabled(p.Buffer), "on", "off"))
+	switches, limits := siteOptionFields(id, settings.Prefix, &p)
 	f.Add(originsField(id+"origins", &p.Origins).Hint("One URL on each line. Leave it empty to inherit the origins."),
-		filesField(id+"files", &p.Files), fallbackField(id+"fallback", &p.Fallback), cleanURLsField(id+"clean_urls", &p.CleanURLs),
-		form.Bind(id+"strip", "Remove the prefix from requests to these origins or files", &p.Strip),
-		redirectField(id+"redirect", &p.Redirect),
-		form.Bind(id+"buffer", "Buffering", &buffer).Choose("", "Inherited", "on", "Buffer", "off", "Stream"),
-		form.Bind(id+"body_limit", "Largest request body", &p.BodyLimit).Example("inherited"),
-		form.Bind(id+"origin_timeout", "Wait for an origin's response", &p.OriginTimeout).Example("inherited"),
-		caField(id+"origin_ca", "Trusted certificates", &p.OriginCA))
+		filesField(id+"files", &p.Files), fallbackField(id+"fallback", &p.Fallback), cleanURLsField(id+"clean_urls", &p.CleanURLs))
+	f.Add(switches...)
+	f.Add(redirectField(id+"redirect", &p.Redirect),
+		form.Bind(id+"buffer", "Buffering", &buffer).Choose("", "Inherited", "on", "Buffer", "off", "Stream"))
+	f.Add(limits...)
+	f.Add(caField(id+"origin_ca", "Trusted certificates", &p.OriginCA))
 	headers := f.bindHeaders(id, p)
 	auth := f.bindAuth(id+"auth.", p.Auth, &p.Public)
 	return func() client.SitePath {

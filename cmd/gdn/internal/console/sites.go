@@ -76,7 +76,7 @@ func addSite(r *request) error {
 		originsField("origins", &c.Origins).Hint("The servers that run the site, one URL on each line."))
 	f.Section(withoutOrigins, "", filesField("files", &c.Files), fallbackField("fallback", &c.Fallback), redirectField("redirect", &c.Redirect)).Folded = true
 	f.Section("HTTPS and delivery", "",
-		httpsOnlyField(&c.HTTPSOnly),
+		httpsOnlyField(&c),
 		form.Bind("cache", "Cache responses", &cache).Hint("A new site is not cached unless you select this. A host that is already proxied stays cached."),
 		form.Bind("no_tls", "Do not request a certificate", &noTLS),
 		form.Bind("replace", "Replace the host's existing addresses and origins", &o.Replace))
