@@ -110,8 +110,9 @@ type QueueStore interface {
 	Append(ctx context.Context, c *change.Change, after string) error
 }
 
-// Tables holds the stores that are not methods of *store.DB, and so are not public API. The store
-// of a new table is a field here.
+// Tables holds the stores that are not methods of *store.DB. Other modules reach it through
+// DB.Tables, so its exported fields and their types are frozen. The store of a new table goes behind
+// an unexported field; see docs/internals/extending.md.
 type Tables struct {
 	Certificates fleet.CertificateStore
 	// Consents may be nil. Builds then do not check that child zones have consent.

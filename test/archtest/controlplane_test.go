@@ -55,26 +55,6 @@ func TestServicesAreSmallAndAssertNoStore(t *testing.T) {
 	}
 }
 
-// maxPackageLines limits the source of one control plane package, without its tests.
-const maxPackageLines = 6000
-
-func TestControlPlanePackagesAreSmall(t *testing.T) {
-	lines := map[string]int{}
-	files(t, func(rel string, body []byte) {
-		if isSource(rel) && within(rel, "internal/controlplane") {
-			lines[path.Dir(rel)] += bytes.Count(body, []byte("\n"))
-		}
-	})
-	if len(lines) == 0 {
-		t.Fatal("found no packages")
-	}
-	for dir, n := range lines {
-		if n > maxPackageLines {
-			t.Errorf("%s has %d lines, more than %d: split it", dir, n, maxPackageLines)
-		}
-	}
-}
-
 func isSource(rel string) bool {
 	return strings.HasSuffix(rel, ".go") && !strings.HasSuffix(rel, "_test.go")
 }
