@@ -52,6 +52,35 @@ func TestHandling(t *testing.T) {
 	}
 }
 
+func TestHandlingOfInheritedOptions(t *testing.T) {
+	const www, wildcard = "www.z0.example", "*.z0.example"
+	site := func(host string, timeout time.Duration) func(*zone.Zone) {
+		return func(z *zone.Zone) {
+			z.Pools = map[string]zone.Pool{"main": {Origins: []zone.Origin{{Name: "a", Address: "origin.example:80"}}}}
+			z.LoadBalancers = map[zone.Name]zone.LoadBalancer{zone.MustName(host): {
+				Pools: []string{"main"}, OriginTimeout: zone.Duration(timeout),
+				Paths: map[string]zone.PathOptions{"/own": {OriginTimeout: zone.Duration(time.Hour)}, "/other": {Pool: "main"}},
+			}}
+		}
+	}
+	for _, c := range []struct {
+		was, now, path string
+		want           bool
+	}{
+		{www, www, "/", true},
+		{www, www, "/other", true},
+		{www, www, "/own/page", false},
+		{wildcard, wildcard, "/", true},
+		{wildcard, www, "/other", true},
+	} {
+		before := viewOf(t, nil, 1, 1, site(c.was, time.Minute))
+		after := viewOf(t, before, 2, 1, site(c.now, 0))
+		if got := HandlingOf(Changes(before, after)[0]).Affects(requestFor(www, c.path)); got != c.want {
+			t.Errorf("%+v: affected %t", c, got)
+		}
+	}
+}
+
 func TestWorkExcludesTheHeaviestClient(t *testing.T) {
 	r, before := NewRecorder(time.Now), viewOf(t, nil, 1, 1, nil)
 	w := r.confirm(before, viewOf(t, before, 2, 1, func(z *zone.Zone) { z.Settings.VersionHeader = true }))
