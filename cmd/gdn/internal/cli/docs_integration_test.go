@@ -34,6 +34,9 @@ func (b block) steps() []step {
 	return steps
 }
 
+// pagesWithManyTrials run with a short soak. The pages do not show that, because readers copy them.
+var pagesWithManyTrials = []string{"sites.md", "nginx-caddy.md"}
+
 // TestIntegrationDocumentsTellTheTruth runs the commands of every document against a fleet of its own and compares what
 // they print with what the document shows. A page that links to the example zone starts with the commands that create it.
 func TestIntegrationDocumentsTellTheTruth(t *testing.T) {
@@ -77,6 +80,9 @@ func TestIntegrationDocumentsTellTheTruth(t *testing.T) {
 			environ := append(os.Environ(), pageServices(t, page, dir)...)
 			environ = append(environ, "XDG_CONFIG_HOME="+filepath.Join(dir, "config"))
 			environ = append(environ, "no_proxy=*") // everything is on this machine
+			if slices.Contains(pagesWithManyTrials, filepath.Base(page)) {
+				runStep(t, page, dir, environ, step{command: "gdn cluster set soak=100ms", output: "…\n"})
+			}
 			for _, b := range blocks {
 				if b.language != "console" {
 					continue
