@@ -14,6 +14,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -304,6 +305,8 @@ func headerParameters() map[string]string {
 			"when the log advances. Nodes without a cache omit this header.",
 		headerDictionary: "The SHA-256 of the node's current payload (RFC 9842). With Accept-Encoding: dcz, the " +
 			"response may use that payload as a compression dictionary.",
+		httpapi.HeaderKnownFields: "The fields that the client knows, such as origins,auth.users. " +
+			"Other fields keep their saved values if the body omits them.",
 	}
 }
 

@@ -67,6 +67,7 @@ func (h *Handler) workspaceRoutes() []*route {
 		}),
 		write(route{
 			method: http.MethodPut, pattern: "/v1/plans/{name}", access: forOperators, summary: "Create or replace a workspace plan",
+			headers: replacementHeaders,
 		}, func(c *call, in zone.Plan) (zone.Plan, error) {
 			if in.Name == "" {
 				in.Name = c.param("name")
@@ -76,7 +77,7 @@ func (h *Handler) workspaceRoutes() []*route {
 					Object: "body /name", Code: "name_mismatch", Message: "the name in the body differs from the name in the path; omit it",
 				}}}
 			}
-			return h.plane.Access().Workspaces.PutPlan(c.r.Context(), c.principal, in)
+			return h.replacePlan(c, in)
 		}),
 	}
 }
@@ -304,4 +305,22 @@ func nodeOf(n control.NodeStatus) Node {
 		out.AckedAt = n.AckedAt.UTC()
 	}
 	return out
+}
+
+// replacePlan saves a workspace plan. Plans have no revisions, so the last write wins.
+func (h *Handler) replacePlan(c *call, sent zone.Plan) (zone.Plan, error) {
+	workspaces := h.plane.Access().Workspaces
+	var result zone.Plan
+	_, err := replacement[zone.Plan]{
+		kind: "plan",
+		get: func() (zone.Plan, int64, error) {
+			saved, err := workspaces.PlanByName(c.r.Context(), c.principal, sent.Name)
+			return saved, control.Any, err
+		},
+		put: func(p zone.Plan, _ int64) (err error) {
+			result, err = workspaces.PutPlan(c.r.Context(), c.principal, p)
+			return err
+		},
+	}.run(c, sent)
+	return result, err
 }

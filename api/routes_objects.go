@@ -87,9 +87,9 @@ func kindRoutes[T, W, L any](h *Handler, k kinds.Of[T], out func(T) W, in func(W
 		}),
 		write(route{
 			method: http.MethodPut, pattern: one, access: forUsers, role: "editor", scope: scopeEdit, conditional: true, limit: int64(k.MaxBytes),
-			summary: "Create or replace a " + k.Noun,
+			summary: "Create or replace a " + k.Noun, headers: replacementHeaders,
 		}, func(c *call, v W) (W, error) {
-			o, err := objects.Put(c.r.Context(), c.principal, c.param("zone"), c.param(param), in(v), c.condition.revision)
+			o, err := replaceObject(c, k, c.param(param), v, out, in)
 			if err != nil {
 				return out(o.Value), err
 			}
@@ -122,13 +122,33 @@ func singleRoutes[T any](h *Handler, k kinds.Of[T]) []*route {
 		}),
 		write(route{
 			method: http.MethodPut, pattern: pattern, access: forUsers, role: "editor", scope: scopeEdit, conditional: true,
-			summary: "Replace a zone's " + k.Noun, limit: int64(k.MaxBytes),
+			summary: "Replace a zone's " + k.Noun, limit: int64(k.MaxBytes), headers: replacementHeaders,
 		}, func(c *call, v T) (T, error) {
-			o, err := objects.Put(c.r.Context(), c.principal, c.param("zone"), "zone", v, c.condition.revision)
+			o, err := replaceObject(c, k, kinds.SingletonName, v, keep[T], keep[T])
 			if err == nil {
 				c.setRevision(o.Revision)
 			}
 			return o.Value, err
 		}),
 	}
+}
+
+// replaceObject saves the body of a PUT. out and in are as in kindRoutes.
+func replaceObject[T, W any](c *call, k kinds.Of[T], name string, sent W, out func(T) W, in func(W) T) (edit.Object[T], error) {
+	ctx, zoneName := c.r.Context(), c.param("zone")
+	objects := edit.ObjectsOf(c.h.plane.Edit().Zones, k)
+	var result edit.Object[T]
+	// The response is the saved object, which has no place for warnings.
+	_, err := replacement[W]{
+		kind: k.ID,
+		get: func() (W, int64, error) {
+			saved, err := objects.Get(ctx, c.principal, zoneName, name)
+			return out(saved.Value), saved.Revision, err
+		},
+		put: func(v W, ifRevision int64) (err error) {
+			result, err = objects.Put(ctx, c.principal, zoneName, name, in(v), ifRevision)
+			return err
+		},
+	}.run(c, sent)
+	return result, err
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 func (h *Handler) siteRoutes() []*route {
@@ -57,6 +58,7 @@ func (h *Handler) siteRoutes() []*route {
 		write(route{
 			method: http.MethodPut, pattern: one, access: forUsers, role: "editor", scope: scopeEdit, conditional: true,
 			query: []string{"zone", "replace", "dry_run", "check_files"}, summary: "Create a site, or replace its origins and options",
+			headers: replacementHeaders,
 		}, func(c *call, in client.SiteConfig) (client.Site, error) {
 			w, err := c.siteWrite()
 			if err != nil {
@@ -66,7 +68,7 @@ func (h *Handler) siteRoutes() []*route {
 			if err != nil {
 				return client.Site{}, err
 			}
-			s, err := sites.Put(c.r.Context(), c.principal, c.param("host"), in, w)
+			s, err := replaceSite(c, sites, in, w)
 			switch {
 			case err != nil:
 			case !w.DryRun:
@@ -80,6 +82,30 @@ func (h *Handler) siteRoutes() []*route {
 		}),
 		removal,
 	}
+}
+
+func replaceSite(c *call, sites *edit.Sites, sent client.SiteConfig, w edit.SiteWrite) (edit.SiteOutcome, error) {
+	ctx, host := c.r.Context(), c.param("host")
+	var out edit.SiteOutcome
+	warnings, err := replacement[client.SiteConfig]{
+		kind: "site",
+		get: func() (client.SiteConfig, int64, error) {
+			saved, err := sites.Get(ctx, c.principal, host)
+			requested, _ := zone.ParseName(w.Zone) // Put reports an invalid name
+			inOtherZone := w.Zone != "" && requested.String() != saved.Zone
+			if err == nil && inOtherZone {
+				err = model.ErrNotFound
+			}
+			return saved.Config, saved.Revision, err
+		},
+		put: func(config client.SiteConfig, ifRevision int64) (err error) {
+			w.IfRevision = ifRevision
+			out, err = sites.Put(ctx, c.principal, host, config, w)
+			return err
+		},
+	}.run(c, sent)
+	out.Warnings = append(out.Warnings, warnings...)
+	return out, err
 }
 
 func (c *call) siteWrite() (w edit.SiteWrite, err error) {

@@ -10,6 +10,7 @@ import (
 	"iter"
 	"net/http"
 	"net/url"
+	"reflect"
 	"strconv"
 	"strings"
 	"time"
@@ -19,6 +20,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/internal/syntax/gateway"
+	"github.com/guardyn-edge/guardyn/internal/syntax/knownfields"
 )
 
 // maxProblem is the largest error response that a Client reads, in bytes.
@@ -123,6 +125,15 @@ func (o WriteOptions) header() http.Header {
 		h.Set("If-None-Match", "*")
 	}
 	return h
+}
+
+// replacement returns a request that replaces an object with v. The control plane keeps the fields
+// that a later release has added to T.
+func replacement[T any](r httpapi.Request, v T) httpapi.Request {
+	known := knownfields.Of(reflect.TypeFor[T]())
+	r.Header.Set(httpapi.HeaderKnownFields, known.String())
+	r.Body = v
+	return r
 }
 
 // All iterates over every item of a listing, fetching pages as needed. It stops after the first

@@ -42,7 +42,8 @@ func (c *Client) GetPlan(ctx context.Context, name string) (*zone.Plan, error) {
 
 // PutPlan creates or replaces the workspace plan named p.Name. Operators only.
 func (c *Client) PutPlan(ctx context.Context, p zone.Plan) (*zone.Plan, error) {
-	return exchange[zone.Plan](ctx, c, http.MethodPut, path("v1", "plans", p.Name), p)
+	saved, _, err := putObject(ctx, c, path("v1", "plans", p.Name), p, WriteOptions{})
+	return saved, err
 }
 
 // Users lists users by email. Operators only.

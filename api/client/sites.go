@@ -64,10 +64,11 @@ func (c *Client) Site(ctx context.Context, host string) (*SavedSite, error) {
 }
 
 // PutSite creates a site, or replaces its origins and options, in one transaction. It preserves what
-// a SiteConfig cannot express, such as health checks, weights and fallback pools.
+// a SiteConfig cannot express, such as health checks, weights, fallback pools and the options of
+// later releases.
 func (c *Client) PutSite(ctx context.Context, host string, config SiteConfig, o SiteWriteOptions) (*Site, error) {
 	r := o.request(http.MethodPut, host)
-	if r.Body = config; o.Zone != "" {
+	if o.Zone != "" {
 		r.Query.Set("zone", o.Zone)
 	}
 	if o.Replace {
@@ -76,7 +77,7 @@ func (c *Client) PutSite(ctx context.Context, host string, config SiteConfig, o 
 	if o.CheckFiles {
 		r.Query.Set("check_files", "true")
 	}
-	return send[Site](ctx, c, r)
+	return send[Site](ctx, c, replacement(r, config))
 }
 
 // DeleteSite removes a site with the parts that nothing else uses, in one transaction.

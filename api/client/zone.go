@@ -121,7 +121,8 @@ func getObject[T any](ctx context.Context, c *Client, path string) (*T, int64, e
 
 func putObject[T any](ctx context.Context, c *Client, path string, v T, o WriteOptions) (*T, int64, error) {
 	out := new(T)
-	rev, err := c.conn.Do(ctx, httpapi.Request{Method: http.MethodPut, Path: path, Body: v, Header: o.header()}, out)
+	r := httpapi.Request{Method: http.MethodPut, Path: path, Header: o.header()}
+	rev, err := c.conn.Do(ctx, replacement(r, v), out)
 	if err != nil {
 		return nil, 0, err
 	}

@@ -14,6 +14,13 @@ const HeaderIdempotencyKey = "Idempotency-Key"
 // HeaderViewWorkspace holds the ID of the workspace that an operator reads as a viewer.
 const HeaderViewWorkspace = "X-Guardyn-View-Workspace"
 
+// HeaderKnownFields lists the fields that the client of a PUT knows. See package knownfields.
+const HeaderKnownFields = "X-Guardyn-Known-Fields"
+
+// UserAgent is the same in every release. The server relies on it to recognise the released clients
+// that do not send HeaderKnownFields.
+const UserAgent = "gdn"
+
 // FormatETag formats a revision as a quoted decimal entity tag (RFC 9110 §8.8.3).
 func FormatETag(revision int64) string { return `"` + strconv.FormatInt(revision, 10) + `"` }
 
