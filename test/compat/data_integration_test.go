@@ -43,7 +43,7 @@ func TestIntegrationReleasedQueuePostgres(t *testing.T) {
 		g := r.unpack(t, "queue-postgres")
 		url := loadPostgres(g)
 		renewPostgresChanges(g, url)
-		checkQueue(g, url)
+		checkQueue(g, r, url)
 	})
 }
 
@@ -52,7 +52,7 @@ func TestIntegrationReleasedQueuePostgresBackup(t *testing.T) {
 		g, url := r.unpack(t, "queue-postgres"), testpg.URL(t)
 		g.with("GUARDYN_DATABASE_URL=" + url).run("restore backup")
 		renewPostgresChanges(g, url)
-		checkQueue(g, url)
+		checkQueue(g, r, url)
 	})
 }
 

@@ -88,6 +88,9 @@ func checkFleet(g gdn, r release, database string) {
 		}
 		check(t, contains(command, decode[any](t, g.run(command+" --json")), want))
 	}
+	if r.atLeast(fourthRelease) {
+		checkPasskey(g)
+	}
 	before := decode[object](t, g.run("plan --json"))
 	check(t, contains("plan", before, object{"changes": 0.0}))
 	g.run("export -o exported")

@@ -3,7 +3,7 @@
 // The plain tests need only Go. They compare the current build with the interface and the data
 // that each released build wrote to testdata/released. The integration tests also use PostgreSQL,
 // DynamoDB Local, apidiff and the released binaries, which they build from the Git history.
-// The tag allreleases adds the slow tests that CI leaves out: those that build earlier releases or
+// The tag allreleases adds the slow tests that CI leaves out: most that build earlier releases or
 // restore their backups, and the one that runs OpenTofu.
 //
 // "make compat-fixtures" rewrites testdata/released by running the last release on

@@ -4,7 +4,6 @@ package compat
 
 import (
 	"archive/zip"
-	"crypto/x509"
 	"encoding/pem"
 	"fmt"
 	"os"
@@ -17,21 +16,22 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
 	"github.com/guardyn-edge/guardyn/internal/testing/testdynamo"
+	"github.com/guardyn-edge/guardyn/internal/testing/testpasskey"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 	"github.com/guardyn-edge/guardyn/internal/testing/wat"
 )
 
-// TestGenerate rewrites the interface of each release, and the stored data of the last one. The
-// stored data of older releases never changes.
+// TestGenerate rewrites the interface and the stored data of the last release. The fixtures of older
+// releases never change.
 func TestGenerate(t *testing.T) {
 	fixtures := lastRelease.fixtures()
 	check(t, os.MkdirAll(fixtures, 0o755))
 	writeFile(t, fixtures, "bridge.yaml", readFile(t, "testdata/input", "bridge.yaml"))
 	t.Run("interface", func(t *testing.T) {
-		each(t, releases, func(t *testing.T, r release) { generateInterface(newGDN(t, r.binary(t)), r) })
+		t.Parallel()
+		generateInterface(newGDN(t, lastRelease.binary(t)), lastRelease)
 	})
 	for name, generate := range map[string]func(gdn){
 		"openapi":       func(g gdn) { writeFile(g.t, g.dir, "openapi.json", g.openAPI()) },
@@ -170,7 +170,7 @@ func generateFleet(g gdn, database string) {
 		"pool tls example.com web --ca cert.pem --cert cert.pem --key key.pem",
 		"function secret set example.com hello PASSWORD -f password",
 		"node label format2 role=canary",
-		"workspace create other", "user create viewer@example.com",
+		"workspace create other", "origin-grant add /srv/fixture main", "user create viewer@example.com",
 		"user grant viewer@example.com other viewer", "token create deploy --expires 876000h",
 		applyDirect + " -m first", "purge example.com --tag news --wait",
 		"record add example.com trial TXT confirmed", applyTrial + " -m second",
@@ -178,6 +178,7 @@ func generateFleet(g gdn, database string) {
 		setup.run(command)
 	}
 	generateTenants(g)
+	generatePasskey(g)
 	g.run("cluster set rollout=coordinated confirm_window=60s soak=1s deadline=2m margin=2% on_inconclusive=confirm")
 	testwait.Eventually(t, "the nodes", func() error {
 		served := object{"version": 4.0, "generations_behind": 0.0}
@@ -198,6 +199,9 @@ func generateFleet(g gdn, database string) {
 		outputs[command] = decode[any](t, g.run(command+" --json"))
 	}
 	delete(outputs["plan"].(object), "warnings") // derived, and free to change
+	// These describe the running nodes, and not the stored data.
+	deleteFields(outputs["zone list"], "health", "delegation")
+	deleteFields(outputs["zone show example.com"], "health", "delegation")
 	writeFile(t, g.dir, "outputs.json", encode(t, outputs))
 	g.run("export -o zones")
 	g.run("export example.com --version 1 -o zones1")
@@ -218,6 +222,32 @@ func generateTenants(g gdn) {
 	for _, text := range []string{"first", "second"} {
 		g.with("GUARDYN_TOKEN=" + scoped).run("record set child.example.com @ TXT " + text)
 		g.run(applyDirect)
+	}
+}
+
+// generatePasskey registers a passkey through a sign-in link, and uses it once.
+func generatePasskey(g gdn) {
+	link := decode[struct{ URL string }](g.t, g.run("user link --json "+passkeyOwner))
+	_, path, _ := strings.Cut(link.URL, "/console")
+	b := newBrowser(g)
+	b.submit(path, "link", "")
+	key := testpasskey.New()
+	b.submit("/account", "passkey", key.Create(b.origin, b.passkeyOptions("/account")))
+	key.Counter++
+	if !g.signsIn(key) {
+		g.t.Fatal("the new passkey does not sign in")
+	}
+	writeFile(g.t, g.dir, "passkey.json", encode(g.t, key))
+}
+
+// generateFileSites saves three sites, whose directories generateQueue leaves without a grant,
+// grants to their workspace and grants to another.
+func generateFileSites(g gdn) {
+	for _, name := range []string{"open", "granted", "taken"} {
+		dir := filepath.Join(g.dir, "www", name)
+		check(g.t, os.MkdirAll(dir, 0o755))
+		writeFile(g.t, dir, "index.html", name)
+		g.run(fmt.Sprintf("site add %s.example.com --no-tls --files %s/%[1]s", name, fixtureFiles))
 	}
 }
 
@@ -259,10 +289,11 @@ func generateStandalone(g gdn) {
 // publishing, and leaves a change set, a dynamic update and an apply in the queue.
 func generateQueue(g gdn, database string) {
 	t := g.t
-	g = g.bootstrapFixture(database)
+	g = g.bootstrapFixture(database).with(allowFiles)
 	defer g.serve(database)()
-	nodes := []node{g.addNode("a", "--cohort"), g.addNode("b", "--cohort")}
 	g.run("zone create example.com")
+	generateFileSites(g)
+	nodes := []node{g.addNode("a", "--cohort"), g.addNode("b", "--cohort")}
 	g.run("zone create deleted.example")
 	g.run("record add example.com @ NS ns.example.net.")
 	g.run(applyDirect)
@@ -279,9 +310,16 @@ func generateQueue(g gdn, database string) {
 		n.expectDNS(t, "published.dyn.example.com", dns.TypeTXT, quotedMarker)
 	}
 
+	// Nodes serve an update before it is published, and the freeze must not catch this one.
+	testwait.Until(t, "the update is published", func() bool {
+		return len(decode[[]any](t, g.run("change list --open --json"))) == 0
+	})
+
 	for _, command := range []string{
 		"workspace create other", "workspace admin-publish other on",
 		"origin-grant add 10.1.0.0/16 other", "user create tenant@example.com",
+		"origin-grant add " + fixtureFiles + "/granted main",
+		"origin-grant add " + fixtureFiles + "/taken other --accept-disruption",
 		"user grant tenant@example.com other admin", "change freeze -m upgrade",
 		"record add example.com set TXT " + marker + " --publish",
 		"record add example.com applied TXT " + marker,
@@ -295,6 +333,7 @@ func generateQueue(g gdn, database string) {
 		t.Fatalf("open changes: %v; the apply ended with: %v", open, timedOut)
 	}
 
+	nodes[0].expectFileSites(t)
 	nodes[0].stop()
 	nodes[1].stop()
 	g.keepNodeState("a", 3)
@@ -303,6 +342,7 @@ func generateQueue(g gdn, database string) {
 	for _, command := range []string{
 		"change list --open", "tsig list example.com", "record list example.com", "rollout history",
 		"rollout status", "origin-grant list", "workspace admin-publish other", "zone claims",
+		"site show granted.example.com",
 	} {
 		outputs[command] = decode[any](t, g.run(command+" --json"))
 	}
@@ -377,15 +417,6 @@ func generateTerraform(g gdn) {
 	n.stop()
 	// The lock file has the checksum of the released provider.
 	g.remove("node", ".terraform.lock.hcl", "terraform.tfstate.backup")
-}
-
-func writeCertificate(t testing.TB, dir string) {
-	pair := testcert.New(&x509.Certificate{
-		DNSNames:  []string{"www.example.com"},
-		NotBefore: time.Unix(0, 0), NotAfter: time.Now().AddDate(200, 0, 0),
-	}, nil)
-	writeFile(t, dir, "cert.pem", string(pair.CertPEM))
-	writeFile(t, dir, "key.pem", string(pair.KeyPEM))
 }
 
 func generateBridge(g gdn, source, store string) {

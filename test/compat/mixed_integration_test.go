@@ -50,14 +50,6 @@ func mixedFleet(t *testing.T, r release, control, cli string) (g gdn, nodes []no
 	return g, nodes, page
 }
 
-func (n node) expectPage(t *testing.T, host, want string) {
-	t.Helper()
-	got, err := request("GET", "http://"+n.http, "", http.Header{"Host": {host}})
-	if err != nil || got != want {
-		t.Errorf("GET %s = %q, %v; want %q", host, got, err, want)
-	}
-}
-
 func TestIntegrationMixedVersions(t *testing.T) {
 	each(t, liveReleases, func(t *testing.T, r release) {
 		for name, binaries := range map[string][2]string{

@@ -15,17 +15,27 @@ import (
 var waitingNames = []string{"set.example.com", "waiting.dyn.example.com", "applied.example.com"}
 
 // checkQueue opens a frozen queue with waiting changes, and a zone with DNSSEC and TSIG keys.
-func checkQueue(g gdn, database string) {
+func checkQueue(g gdn, r release, database string) {
 	t := g.t
 	g = g.upgrade(database)
 	record, err := dns.NewRR(readFile(t, g.dir, "dnskey"))
 	check(t, err)
 	dnskey := record.(*dns.DNSKEY)
 	tsig := decode[tsigKey](t, readFile(t, g.dir, "tsig.json"))
+	// Since the fourth release, nodes also serve files, and the updates that wait behind a freeze.
+	expectFilesAndUpdate := func(node) {}
+	if r.atLeast(fourthRelease) {
+		g = g.with(allowFiles)
+		expectFilesAndUpdate = func(n node) {
+			n.expectSigned(t, "waiting.dyn.example.com", dnskey)
+			n.expectFileSites(t)
+		}
+	}
 
 	// With the control plane down, the key can only come from the node's state.
 	a := g.startNode("a")
 	a.expectSigned(t, "published.dyn.example.com", dnskey)
+	expectFilesAndUpdate(a)
 	a.stop()
 	g.expectIntactState("a")
 
@@ -41,6 +51,7 @@ func checkQueue(g gdn, database string) {
 	b.expectSigned(t, "staged.example.com", dnskey)
 	b.expectUpdate(t, tsig, "new.dyn.example.com", dns.RcodeSuccess)
 	b.expectUpdate(t, tsig, "outside-the-grant.example.com", dns.RcodeRefused)
+	expectFilesAndUpdate(b)
 
 	a = g.startNode("a")
 	waiting := decode[[]any](t, g.run("change list --open --json"))
@@ -53,6 +64,7 @@ func checkQueue(g gdn, database string) {
 			n.expectSigned(t, name, dnskey)
 		}
 		n.expectSigned(t, "new.dyn.example.com", dnskey)
+		expectFilesAndUpdate(n)
 	}
 }
 
@@ -69,7 +81,7 @@ func TestReleasedQueueSQLite(t *testing.T) {
 	each(t, since(thirdRelease), func(t *testing.T, r release) {
 		g := r.unpack(t, "queue-sqlite")
 		renewSQLiteChanges(g, "control.db")
-		checkQueue(g, sqliteURL)
+		checkQueue(g, r, sqliteURL)
 	})
 }
 
@@ -78,6 +90,6 @@ func TestReleasedQueueSQLiteBackup(t *testing.T) {
 		g := r.unpack(t, "queue-sqlite")
 		g.with("GUARDYN_DATABASE_URL=sqlite:restored.db").run("restore backup")
 		renewSQLiteChanges(g, "restored.db")
-		checkQueue(g, "sqlite:restored.db")
+		checkQueue(g, r, "sqlite:restored.db")
 	})
 }

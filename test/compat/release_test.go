@@ -23,6 +23,8 @@ var releases = []release{firstRelease, secondRelease, thirdRelease, fourthReleas
 // since returns r and the releases after it.
 func since(r release) []release { return releases[slices.Index(releases, r):] }
 
+func (r release) atLeast(first release) bool { return slices.Contains(since(first), r) }
+
 func (r release) String() string { return string(r[:7]) }
 
 // fixtures returns the directory that holds what the release's binary wrote.

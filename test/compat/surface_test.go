@@ -28,7 +28,8 @@ var validValues = strings.NewReplacer("--expect=0", "--expect="+strings.Repeat("
 func withValidValues(line string) string {
 	line = validValues.Replace(line)
 	// Only these commands reject a timeout of 0. The others must continue to accept it.
-	waitsForChange := strings.HasPrefix(line, "gdn change ") || strings.HasPrefix(line, "gdn record ")
+	command := strings.Fields(line)[1]
+	waitsForChange := slices.Contains([]string{"change", "record", "sync", "undo"}, command)
 	if waitsForChange {
 		return strings.Replace(line, "--timeout=0", "--timeout=1s", 1)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	accounts "github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/testing/testpasskey"
 )
 
 const ann = "ann@example.com"
@@ -243,9 +244,9 @@ func TestInvalidPasskeyResponsesAreRefused(t *testing.T) {
 	}
 	for _, alter := range []func(*authenticator){
 		func(a *authenticator) { a.origin = "http://localhost:1" },
-		func(a *authenticator) { a.flags = userPresent },
-		func(a *authenticator) { a.key = newAuthenticator().key },
-		func(a *authenticator) { a.user = base64URL([]byte("another user")) },
+		func(a *authenticator) { a.Flags = testpasskey.UserPresent },
+		func(a *authenticator) { a.Key = newAuthenticator().Key },
+		func(a *authenticator) { a.User = base64URL([]byte("another user")) },
 	} {
 		altered := *key
 		alter(&altered)
@@ -258,11 +259,11 @@ func TestInvalidPasskeyResponsesAreRefused(t *testing.T) {
 	entrance.submit("passkey", "credential", response).want(303)
 	refused(response, "too old or was already used")
 
-	key.counter = 5
+	key.Counter = 5
 	v.usePasskey(key).want(303)
 	v.usePasskey(key).want(200, "may have been copied")
 
-	key.counter++
+	key.Counter++
 	response = key.sign(entrance, entrance.passkeyOptions().Challenge)
 	p.ahead.Store(int64(accounts.ChallengeLifetime + time.Second))
 	refused(response, "too old or was already used")

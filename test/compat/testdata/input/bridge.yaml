@@ -13,7 +13,7 @@ sessions:
     credentials: file:plant.cred
     tls: {ca: 'file:ca.pem', certificate: 'file:cert.pem', key: 'file:key.pem', server_name: broker.example.com, alpn: [mqtt]}
     failover_urls: ['mqtts://spare.example.com:8883']
-    will: {topic: 'bridges/{member}', payload: offline, qos: 2, retain: true}
+    will: {topic: 'bridges/{member}', payload: offline, online: online, qos: 2, retain: true}
     no_local: true
     client_id: plant
     clean_start: false

@@ -57,7 +57,7 @@ pools:
     policy: least_connections
     slow_start: 45s
     max_requests: 321
-    timeouts: {connect: 9s, write: 2m, response_header: 3m, stream_idle: 4m, keep_alive: 5m}
+    timeouts: {connect: 9s, write: 2m, response_header: 3m, stream_idle: 4m, keep_alive: 5m, retry: 6s}
     outlier_detection: {consecutive_failures: 7, failure_status: [500], base_ejection_time: 11s, max_ejection_percent: 33}
   spare:
     origins: [{name: c, address: '127.0.0.1:3'}]
@@ -75,11 +75,18 @@ load_balancers:
     body_limit: 2MiB
     timeouts: {read: 41s, write: 42s}
     error_pages: {'502': <p>Closed</p>}
-    auth: {users: {ann: $2a$04$abcdefghijklmnopqrstuuJ1oVzlAvKXFZ0r1QvXqkqJ6s9sQ9F2e}}
+    auth: {users: {ann: $2a$04$abcdefghijklmnopqrstuuJ1oVzlAvKXFZ0r1QvXqkqJ6s9sQ9F2e}, keep_authorization: true}
+    headers: {request: {X-Tier: shop}, response: {X-Powered-By: ''}, cors: ['https://www.example.com']}
+    origin_timeout: 7m
+    rewrite_redirects: true
     paths:
       /api: {pool: spare, strip: true, buffer: false, body_limit: 1MiB, public: true}
       /staff: {auth: {pool: spare, path: /auth, copy_headers: [Remote-User], location: 'https://www.example.com/login?to={url}'}}
-    responses: {/ping: {status: 202, content_type: text/plain, body: pong}}
+      /static: {files: {directory: /srv/fixture/static, fallback: origin}, headers: {cors: ['*']}, origin_timeout: 8m}
+      /blog: {redirect: 'https://blog.example.net'}
+    responses: {/ping: {status: 202, content_type: text/plain, body: pong}, /home: {status: 301, body: /}}
+  docs.example.com: {files: {directory: /srv/fixture/docs, fallback: /index.html, clean_urls: true}}
+  old.example.com: {redirect: 'https://www.example.com'}
 cache_policy:
   disabled: true
   default_ttl: 5m

@@ -41,6 +41,9 @@ resource "guardyn_site" "it" {
   cache      = false
   body_limit = "1024KiB"
   paths      = { "/admin/" = { auth = { users = { ann = "$2a$04$abcdefghijklmnopqrstuuJ1oVzlAvKXFZ0r1QvXqkqJ6s9sQ9F2e" } } } }
+
+  request_headers = { x-tier = "edge" }
+  origin_timeout  = "300s"
 }
 
 resource "guardyn_list" "it" {
