@@ -27,7 +27,7 @@ func OpenCandidate(s Sealed, t TrustedKeys, prev *snapshot.Snapshot) (*Candidate
 
 func (o opener) candidate(s Sealed, t TrustedKeys, prev *snapshot.Snapshot) (*Candidate, error) {
 	hash := payloadHash(s.Payload)
-	key, err := o.signature(s, hash, t)
+	key, err := o.signature(s, t)
 	if err != nil {
 		return nil, err
 	}

@@ -134,7 +134,7 @@ func DecodeCandidateWithID(c Coding, s Sealed, dictionary []byte, id DictionaryI
 		s.Payload, err = undo(frame, dictionary, int64(min(h.FrameContentSize, uint64(window))), window)
 	}
 	if err == nil {
-		_, err = newOpener().signature(s, "", t)
+		_, err = newOpener().signature(s, t)
 	}
 	if err != nil {
 		return nil, deltaError("%w", err)

@@ -13,19 +13,18 @@ import (
 // still checks the signature over the whole payload and the content hash over all zones.
 type Opener struct {
 	Base *Candidate // the earlier payload; may be nil
-	// Sealer may be nil. The last signature that it made is known to be valid, so a signer that reads
-	// back its own payload only compares the key, the signature and the payload's hash with those.
+	// Sealer is ignored. Even its own signatures are verified, because signing can be faulty.
 	Sealer *Sealer
 }
 
 // Open is like the function Open.
 func (o Opener) Open(a Artefact, t TrustedKeys, prev *snapshot.Snapshot) (*Verified, error) {
-	return opener{newOpener().unpack, o.Base, o.Sealer}.open(a, t, prev)
+	return opener{newOpener().unpack, o.Base}.open(a, t, prev)
 }
 
 // OpenCandidate is like the function OpenCandidate.
 func (o Opener) OpenCandidate(s Sealed, t TrustedKeys, prev *snapshot.Snapshot) (*Candidate, error) {
-	return opener{newOpener().unpack, o.Base, o.Sealer}.candidate(s, t, prev)
+	return opener{newOpener().unpack, o.Base}.candidate(s, t, prev)
 }
 
 // layout maps the compressed runs of a payload to their zones. It is only a hint: a wrong match

@@ -53,7 +53,21 @@ func TestOpenerAgreesWithFullParse(t *testing.T) {
 	}
 }
 
-func TestOpenerTrustsOnlyTheSealersOwnSignature(t *testing.T) {
+func TestOpenerRejectsAFaultySignatureOfItsSealer(t *testing.T) {
+	k := key(t, 1)
+	faulty := func(payload []byte) string { return k.sign(flip(payload, 0)) }
+	var sealer Sealer
+	own, err := sealer.seal(k, texts(t, 1, many(3)), faulty)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = Opener{Sealer: &sealer}.OpenCandidate(own, trust(t, k), nil)
+	if code(err) != CodeSignatureInvalid {
+		t.Errorf("got %v, want %s", err, CodeSignatureInvalid)
+	}
+}
+
+func TestOpenerRejectsChangesAfterSealing(t *testing.T) {
 	k, other := key(t, 1), key(t, 2)
 	var sealer Sealer
 	own, err := sealer.Seal(k, texts(t, 1, many(3)))

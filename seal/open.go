@@ -37,7 +37,7 @@ func Open(a Artefact, t TrustedKeys, prev *snapshot.Snapshot) (*Verified, error)
 // uses it for its own stored snapshots. Any error is a *Refusal.
 func OpenSealed(s Sealed, t TrustedKeys) (*snapshot.Snapshot, error) {
 	o := newOpener()
-	if _, err := o.signature(s, "", t); err != nil {
+	if _, err := o.signature(s, t); err != nil {
 		return nil, err
 	}
 	return o.content(s, nil)
@@ -54,7 +54,6 @@ func ReadUnverified(s Sealed, prev *snapshot.Snapshot) (*snapshot.Snapshot, erro
 type opener struct {
 	unpack func(payload []byte) ([]byte, error)
 	base   *Candidate // see Opener
-	sealer *Sealer    // see Opener
 }
 
 func newOpener() opener {
@@ -63,7 +62,7 @@ func newOpener() opener {
 
 func (o opener) open(a Artefact, t TrustedKeys, prev *snapshot.Snapshot) (*Verified, error) {
 	hash := payloadHash(a.Payload)
-	key, err := o.signature(a.Sealed, hash, t)
+	key, err := o.signature(a.Sealed, t)
 	if err != nil {
 		return nil, err
 	}
@@ -79,8 +78,7 @@ func (o opener) open(a Artefact, t TrustedKeys, prev *snapshot.Snapshot) (*Verif
 }
 
 // signature checks the payload's size and signature and returns the trusted key that signed it.
-// hash is the result of payloadHash. If it is empty, even the Sealer's own signature is verified.
-func (o opener) signature(s Sealed, hash string, t TrustedKeys) (PublicKey, error) {
+func (o opener) signature(s Sealed, t TrustedKeys) (PublicKey, error) {
 	if strings.TrimSpace(s.Signature) == "" {
 		return PublicKey{}, errUnsigned()
 	}
@@ -95,8 +93,7 @@ func (o opener) signature(s Sealed, hash string, t TrustedKeys) (PublicKey, erro
 	if err != nil {
 		return PublicKey{}, refuse(CodeSignatureMalformed, "the signature %v", err)
 	}
-	own := o.sealer.madeLast(signedPayload{key, hash, s.Signature})
-	if !own && !key.verify(s.Payload, sig) {
+	if !key.verify(s.Payload, sig) {
 		return PublicKey{}, refuse(CodeSignatureInvalid, "the signature does not verify over the payload with key %s", key.ID())
 	}
 	return key, nil

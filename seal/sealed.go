@@ -37,6 +37,11 @@ func Seal(k SigningKey, s *snapshot.Snapshot) (Sealed, error) { return new(Seale
 // Seal compresses and signs s. It fails if s has no version or exceeds MaxDocument or MaxPayload.
 // The caller should verify the result with Open before storing it.
 func (c *Sealer) Seal(k SigningKey, s *snapshot.Snapshot) (Sealed, error) {
+	return c.seal(k, s, k.sign)
+}
+
+// seal makes signing replaceable, so that tests can check that a faulty signature is detected.
+func (c *Sealer) seal(k SigningKey, s *snapshot.Snapshot, sign func([]byte) string) (Sealed, error) {
 	m := s.Meta()
 	fail := func(err error) (Sealed, error) {
 		return Sealed{}, fmt.Errorf("signing version %d: %w", m.Version, err)
@@ -57,25 +62,8 @@ func (c *Sealer) Seal(k SigningKey, s *snapshot.Snapshot) (Sealed, error) {
 	if len(payload) > MaxPayload {
 		return fail(fmt.Errorf("the payload has %d bytes, the limit is %d", len(payload), int64(MaxPayload)))
 	}
-	sealed := Sealed{
+	return Sealed{
 		Payload: payload, PayloadBLAKE3: payloadHash(payload), Version: m.Version, ContentHash: s.ContentHash(),
-		Signature: k.sign(payload), KeyID: k.ID(),
-	}
-	c.signed.Store(&signedPayload{k.Public(), sealed.PayloadBLAKE3, sealed.Signature})
-	return sealed, nil
-}
-
-// signedPayload is a signature with its key and the hash of what it signs.
-type signedPayload struct {
-	key             PublicKey
-	hash, signature string
-}
-
-// madeLast reports whether s is the last signature that c has made. c may be nil.
-func (c *Sealer) madeLast(s signedPayload) bool {
-	if c == nil {
-		return false
-	}
-	last := c.signed.Load()
-	return last != nil && *last == s
+		Signature: sign(payload), KeyID: k.ID(),
+	}, nil
 }

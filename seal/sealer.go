@@ -31,9 +31,8 @@ const (
 // Its cache is about the size of the last payload. The zero value is ready to use and is safe for
 // concurrent use.
 type Sealer struct {
-	mu     sync.Mutex
-	kept   map[runKey][]byte // immutable blocks from the last payload
-	signed atomic.Pointer[signedPayload]
+	mu   sync.Mutex
+	kept map[runKey][]byte // immutable blocks from the last payload
 }
 
 // runKey identifies a run's content by a 128-bit hash of the digests of its zones. The seeds are

@@ -199,5 +199,5 @@ func (s *Versions) VerifyCandidate(sealed seal.Sealed, built *snapshot.Snapshot)
 }
 
 func (s *Versions) opener() seal.Opener {
-	return seal.Opener{Base: s.verified.Load(), Sealer: &s.sealer}
+	return seal.Opener{Base: s.verified.Load()}
 }
