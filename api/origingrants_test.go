@@ -130,13 +130,13 @@ func TestOwnersReachNodesBeforeGrantsAndZones(t *testing.T) {
 	p.publish("first")
 	p.expect("editor", putOrigin("example.com", "10.0.0.5:80"), 200)
 	p.publish("second")
-	want("")
+	want("directory_rule")
 	p.expect("operator", `POST /v1/origin-grants {"range":"10.0.0.0/24","workspaces":["Acme"]}`, 200)
-	want("owner origin_grants")
+	want("directory_rule owner origin_grants")
 	p.expect("editor", `POST /v1/zones {"name":"example.net"}`, 201)
 	p.expect("editor", putOrigin("example.net", "app.example.org:80"), 200)
 	p.publish("third")
-	want("owner origin_grants owner")
+	want("directory_rule owner origin_grants owner")
 }
 
 func TestGrantsNameWhatTheyCutOff(t *testing.T) {
@@ -153,7 +153,7 @@ func TestGrantsNameWhatTheyCutOff(t *testing.T) {
 	p.expect("operator", `POST /v1/origin-grants {"range":"10.1.0.0/16","workspaces":["Other"]}`, 200, "loses origin 10.1.0.5:80")
 }
 
-func TestUndoReturnsToADirectoryThatNoOtherWorkspaceServes(t *testing.T) {
+func TestUndoReturnsOnlyToAGrantedDirectory(t *testing.T) {
 	p := newPrivatePlane(t)
 	p.expect("stranger", `POST /v1/zones {"name":"example.net"}`, 201)
 	grant := func(workspace string) {
@@ -174,7 +174,10 @@ func TestUndoReturnsToADirectoryThatNoOtherWorkspaceServes(t *testing.T) {
 	p.expect("deploy", setSite(`{"pools":[],"redirect":"https://example.org"}`), 200)
 	p.expect("deploy", setSite(`{"pools":[],"files":{"directory":"/srv/a"}}`), 422, "directory_not_granted")
 	const undo = `POST /v1/undo {"dry_run":true}`
+	p.expect("deploy", undo, 422, "directory_not_granted")
+	grant("Acme")
 	p.expect("deploy", undo, 200, "/srv/a")
+	revoke("Acme")
 
 	grant("Other")
 	p.expect("deploy", undo, 422, "directory_not_granted")

@@ -63,7 +63,7 @@ func (h *Handler) claimRoutes() []*route {
 			return claimOf(claim), err
 		}),
 		write(route{
-			method: http.MethodPost, pattern: "/v1/claims/{domain}/transfer", access: forOperators,
+			method: http.MethodPost, pattern: "/v1/claims/{domain}/transfer", access: forOperators, slow: true,
 			summary: "Move a zone and its history to another workspace",
 		}, func(c *call, in client.Transfer) (client.Claim, error) {
 			claim, err := names.Transfer(c.r.Context(), c.principal, c.param("domain"), in.From, in.To)

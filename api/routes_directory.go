@@ -32,7 +32,7 @@ func (h *Handler) workspaceRoutes() []*route {
 		}),
 		write(route{
 			method: http.MethodPost, pattern: "/v1/workspaces", access: forOperators, status: http.StatusCreated,
-			summary: "Create a workspace",
+			summary: "Create a workspace", slow: true, // the second one reads the published versions
 		}, func(c *call, in NewWorkspace) (Workspace, error) {
 			w, err := h.plane.Access().Workspaces.CreateWorkspace(c.r.Context(), c.principal, in.Name, in.Plan)
 			return workspaceOf(w), err

@@ -5,6 +5,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
 )
 
 func (h *Handler) originGrantRoutes() []*route {
@@ -15,9 +16,16 @@ func (h *Handler) originGrantRoutes() []*route {
 	respond := func(st fleet.GrantStatus, err error) (client.OriginGrants, error) {
 		out := client.OriginGrants{OldNodes: st.OldNodes}
 		for _, g := range st.Grants {
+			terms := origingrant.TermsOf(g)
+			if terms.Revoked {
+				if terms.Zone == "" { // an inherited grant closes nothing to other zones
+					out.Closed = append(out.Closed, g.Directory)
+				}
+				continue
+			}
 			out.Grants = append(out.Grants, client.OriginGrant{
 				Range: g.Subject(), Workspace: g.WorkspaceName, WorkspaceID: g.Workspace, GrantedAt: g.At.UTC(),
-				Allowed: g.Directory != "" || grants.Allows(g.Range),
+				Allowed: g.Directory != "" || grants.Allows(g.Range), Zone: terms.ZoneName,
 			})
 		}
 		for _, p := range st.CutOff {
@@ -40,7 +48,8 @@ func (h *Handler) originGrantRoutes() []*route {
 			}))
 		}),
 		write(route{
-			method: http.MethodPost, pattern: "/v1/origin-grants/revoke", access: forOperators, summary: "Revoke a workspace's grant of a range or directory",
+			method: http.MethodPost, pattern: "/v1/origin-grants/revoke", access: forOperators, slow: true,
+			summary: "Revoke a workspace's grant of a range or directory",
 		}, func(c *call, in client.OriginRevocation) (client.OriginGrants, error) {
 			return respond(grants.Remove(c.r.Context(), c.principal, in.Range, in.Workspace))
 		}),

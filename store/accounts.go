@@ -111,7 +111,10 @@ func (db *DB) DeleteWorkspace(ctx context.Context, ws string, zones []control.Zo
 		if q.dialect.fault(err) == faultReference {
 			return fmt.Errorf("the workspace is %w: it has zones; delete them first, or pass --delete-zones", control.ErrInUse)
 		}
-		return err
+		if err != nil {
+			return err
+		}
+		return q.waiveGrants(ctx)
 	}, append(entries, a)...)
 }
 

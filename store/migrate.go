@@ -68,7 +68,10 @@ func (db *DB) convertData(ctx context.Context) error {
 	if err := db.migratePayloads(ctx); err != nil {
 		return err
 	}
-	return db.markRollbacks(ctx)
+	if err := db.markRollbacks(ctx); err != nil {
+		return err
+	}
+	return during("grant sites the directories that they serve", db.migrateDirectories(ctx))
 }
 
 // SchemaVersion returns the version of the database's schema, 0 when it was never migrated.

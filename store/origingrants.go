@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
@@ -27,22 +28,32 @@ func (s originGrants) Grants(ctx context.Context) ([]origingrant.Grant, error) {
 }
 
 func (q querier) originGrants(ctx context.Context) (all []origingrant.Grant, err error) {
+	const holder = `coalesce(z.workspace_id, d.workspace_id, g.workspace_id)`
 	err = q.each(ctx, func(rows *sql.Rows) (err error) {
-		var g origingrant.Grant
-		var prefix string
-		if err = rows.Scan(&prefix, &g.Workspace, textColumn{&g.WorkspaceName}, timeColumn{&g.At}); err != nil {
+		var prefix, workspace, name string
+		var at time.Time
+		var terms origingrant.Terms
+		err = rows.Scan(&prefix, &workspace, textColumn{&name}, timeColumn{&at}, &terms.Zone, textColumn{&terms.ZoneName}, &terms.Revoked)
+		if err != nil {
 			return err
 		}
-		if origingrant.IsDirectory(prefix) {
-			g.Directory = prefix
-		} else {
-			g.Range, err = netip.ParsePrefix(prefix)
-		}
-		all = append(all, g)
+		g, err := grantOf(prefix)
+		g.Workspace, g.WorkspaceName, g.At = workspace, name, at
+		all = append(all, origingrant.WithTerms(g, terms))
 		return err
-	}, `SELECT g.prefix, g.workspace_id, w.name, g.granted_at FROM edge.origin_grant g
-		LEFT JOIN edge.workspace w ON w.id = g.workspace_id ORDER BY g.prefix, g.workspace_id`)
+	}, `SELECT g.prefix, `+holder+`, w.name, g.granted_at, g.zone_id, coalesce(z.name, d.name), g.revoked FROM edge.origin_grant g
+		LEFT JOIN edge.zone z ON z.id = g.zone_id LEFT JOIN edge.deleted_zone d ON d.id = g.zone_id
+		LEFT JOIN edge.workspace w ON w.id = `+holder+` ORDER BY g.prefix, g.workspace_id, g.zone_id`)
 	return all, err
+}
+
+// grantOf returns a grant with only its range or directory.
+func grantOf(subject string) (origingrant.Grant, error) {
+	if origingrant.IsDirectory(subject) {
+		return origingrant.Grant{Directory: subject}, nil
+	}
+	p, err := netip.ParsePrefix(subject)
+	return origingrant.Grant{Range: p}, err
 }
 
 func (s originGrants) AddGrants(ctx context.Context, p netip.Prefix, workspaces []string, a control.AuditEntry) error {
@@ -50,19 +61,20 @@ func (s originGrants) AddGrants(ctx context.Context, p netip.Prefix, workspaces 
 }
 
 func (s originGrants) AddSubject(ctx context.Context, subject string, workspaces []string, a control.AuditEntry) error {
+	g, err := grantOf(subject)
+	if err != nil {
+		return err
+	}
 	// Nodes must know a zone's workspace before the grant, or they would refuse its rightful user.
 	if err := zoneowners.Publish(ctx, ownerRecords{db: s.db, always: true}); err != nil {
 		return err
 	}
-	return s.change(ctx, a, func(q querier) error {
+	return s.change(ctx, a, func(all []origingrant.Grant) ([]origingrant.Grant, error) {
 		for _, ws := range workspaces {
-			_, err := q.exec(ctx, `INSERT INTO edge.origin_grant (prefix, workspace_id, granted_at) VALUES ($1, $2, $3)
-				ON CONFLICT (prefix, workspace_id) DO NOTHING`, subject, ws, timeArg(a.At))
-			if err != nil {
-				return err
-			}
+			g.Workspace, g.At = ws, a.At
+			all = origingrant.Add(all, g)
 		}
-		return nil
+		return all, nil
 	})
 }
 
@@ -70,14 +82,22 @@ func (s originGrants) RemoveGrant(ctx context.Context, p netip.Prefix, workspace
 	return s.RemoveSubject(ctx, p.String(), workspace, a)
 }
 
-func (s originGrants) HasSeveralWorkspaces(ctx context.Context) (several bool, err error) {
-	err = s.db.single().row(ctx, `SELECT count(*) > 1 FROM (SELECT 1 FROM edge.workspace LIMIT 2) AS w`).Scan(&several)
-	return several, during("count workspaces", err)
+func (s originGrants) HasSeveralWorkspaces(ctx context.Context) (bool, error) {
+	n, err := s.db.single().workspacesUpToTwo(ctx)
+	return n > 1, during("count workspaces", err)
+}
+
+func (q querier) workspacesUpToTwo(ctx context.Context) (int, error) {
+	return q.countRows(ctx, `(SELECT 1 FROM edge.workspace LIMIT 2) AS w`)
 }
 
 func (s originGrants) RemoveSubject(ctx context.Context, subject, workspace string, a control.AuditEntry) error {
-	return s.change(ctx, a, func(q querier) error {
-		return q.execFound(ctx, `DELETE FROM edge.origin_grant WHERE prefix = $1 AND workspace_id = $2`, subject, workspace)
+	return s.change(ctx, a, func(all []origingrant.Grant) ([]origingrant.Grant, error) {
+		left, found := origingrant.Revoke(all, subject, workspace)
+		if !found {
+			return nil, control.ErrNotFound
+		}
+		return left, nil
 	})
 }
 
@@ -99,27 +119,83 @@ func (s originGrants) SendOwners(ctx context.Context, zones []zone.ID) error {
 }
 
 // change edits the grants under the directory's lock, and sends the result to nodes.
-func (s originGrants) change(ctx context.Context, a control.AuditEntry, edit func(querier) error) error {
+func (s originGrants) change(ctx context.Context, a control.AuditEntry, edit func([]origingrant.Grant) ([]origingrant.Grant, error)) error {
 	return s.db.writeDirectory(ctx, func(q querier) error {
-		if err := edit(q); err != nil {
-			return err
-		}
-		all, err := q.originGrants(ctx)
+		before, err := q.originGrants(ctx)
 		if err != nil {
 			return err
 		}
-		value, err := origingrant.EncodeAll(all)
+		after, err := edit(before)
 		if err != nil {
 			return err
 		}
-		now, err := q.now(ctx)
+		value, err := origingrant.EncodeAll(after)
 		if err != nil {
 			return err
 		}
-		_, err = q.putManaged(ctx, []seal.ManagedRecord{{
-			Kind: managed.KindOriginGrants, Zone: managed.NoZone, Name: managed.OwnerName,
-			Expires: now.Add(forever), Value: value,
-		}}, now)
-		return err
+		if err := q.replaceGrants(ctx, before, after); err != nil {
+			return err
+		}
+		return q.putPermanent(ctx, seal.ManagedRecord{Kind: managed.KindOriginGrants, Zone: managed.NoZone, Name: managed.OwnerName, Value: value})
 	}, a)
+}
+
+// replaceGrants stores the difference between two lists of grants.
+func (q querier) replaceGrants(ctx context.Context, before, after []origingrant.Grant) error {
+	for _, g := range grantsNotIn(after, before) {
+		_, err := q.exec(ctx, `DELETE FROM edge.origin_grant WHERE prefix = $1 AND workspace_id = $2 AND zone_id = $3`, grantKey(g)...)
+		if err != nil {
+			return err
+		}
+	}
+	return q.insertGrants(ctx, grantsNotIn(before, after))
+}
+
+// grantsNotIn returns the grants that others lacks.
+func grantsNotIn(others, grants []origingrant.Grant) []origingrant.Grant {
+	known := map[origingrant.Grant]bool{}
+	for _, g := range others {
+		known[g] = true
+	}
+	return slices.DeleteFunc(slices.Clone(grants), func(g origingrant.Grant) bool { return known[g] })
+}
+
+// grantKey returns the prefix, workspace_id and zone_id of a grant's row.
+func grantKey(g origingrant.Grant) []any {
+	if id := origingrant.TermsOf(g).Zone; id != "" {
+		return []any{g.Directory, "", string(id)}
+	}
+	return []any{g.Subject(), g.Workspace, ""}
+}
+
+// insertGrants stores new grants, and sends the inherited ones to nodes.
+func (q querier) insertGrants(ctx context.Context, grants []origingrant.Grant) error {
+	var rows [][]any
+	var records []seal.ManagedRecord
+	for _, g := range grants {
+		terms := origingrant.TermsOf(g)
+		rows = append(rows, append(grantKey(g), timeArg(g.At), terms.Revoked))
+		if terms.Zone != "" {
+			name, value := origingrant.EncodeInherited(g)
+			records = append(records, seal.ManagedRecord{Kind: managed.KindInheritedGrant, Zone: terms.Zone, Name: name, Value: value})
+		}
+	}
+	err := q.insertAll(ctx, `edge.origin_grant (prefix, workspace_id, zone_id, granted_at, revoked)`, rows)
+	if err != nil || records == nil {
+		return err
+	}
+	return q.putPermanent(ctx, records...)
+}
+
+// putPermanent writes managed records that never expire.
+func (q querier) putPermanent(ctx context.Context, records ...seal.ManagedRecord) error {
+	now, err := q.now(ctx)
+	if err != nil {
+		return err
+	}
+	for i := range records {
+		records[i].Expires = now.Add(forever)
+	}
+	_, err = q.putManaged(ctx, records, now)
+	return err
 }

@@ -108,7 +108,16 @@ func (s nameStore) Release(ctx context.Context, c ownership.Claim, a control.Aud
 }
 
 func (s nameStore) Transfer(ctx context.Context, c ownership.Claim, to string, entries ...control.AuditEntry) error {
-	return s.change(ctx, c, func(q querier) error { return q.transferZone(ctx, c, to, entries[0].At) }, entries...)
+	left, err := s.db.grantsLeftBehind(ctx, c, to)
+	if err != nil {
+		return during("read the zone's inherited grants", err)
+	}
+	return s.change(ctx, c, func(q querier) error {
+		if err := q.transferZone(ctx, c, to, entries[0].At); err != nil {
+			return err
+		}
+		return q.revokeInherited(ctx, left)
+	}, entries...)
 }
 
 func (q querier) transferZone(ctx context.Context, c ownership.Claim, to string, at time.Time) error {

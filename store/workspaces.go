@@ -21,13 +21,20 @@ func scanWorkspace(scan func(...any) error) (w control.Workspace, err error) {
 // CreateWorkspace implements control.DirectoryStore. It returns ErrExists if the name is taken and
 // ErrNotFound if the plan does not exist.
 func (db *DB) CreateWorkspace(ctx context.Context, w control.Workspace, a control.AuditEntry) error {
-	err := db.write(ctx, func(q querier) error {
+	inherited, err := db.findInheritance(ctx, 1)
+	if err != nil {
+		return fmt.Errorf("create workspace %q: find the directories that sites serve: %w", w.Name, err)
+	}
+	err = db.writeDirectory(ctx, func(q querier) error {
 		_, err := q.exec(ctx, `INSERT INTO edge.workspace (id, name, plan, created_at) VALUES ($1, $2, $3, $4)`,
 			w.ID, w.Name, w.Plan, timeArg(w.CreatedAt))
 		if err != nil {
 			return q.workspaceIdentity(err, w)
 		}
-		return q.touchDirectory(ctx)
+		if inherited == nil {
+			return nil
+		}
+		return q.requireGrants(ctx, inherited)
 	}, a)
 	if err != nil {
 		return fmt.Errorf("create workspace %q: %w", w.Name, err)

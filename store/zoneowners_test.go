@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -71,6 +72,7 @@ func TestOwnersOfZonesThatShareResourcesArePublished(t *testing.T) {
 	must(err)
 	publish(time.Hour, 9, 1)
 	page, err := db.Certificates().RecordsAfter(ctx, 0, 10)
+	page.Records = slices.DeleteFunc(page.Records, func(r seal.ManagedRecord) bool { return r.Kind != managed.KindOwner })
 	if err != nil || len(page.Records) != 4 || page.Records[0].Value[managed.FieldWorkspace] != p.Workspace ||
 		page.Records[3].Value[managed.FieldWorkspace] != beta.ID {
 		t.Errorf("got %+v, %v", page, err)

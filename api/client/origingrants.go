@@ -14,13 +14,15 @@ type OriginGrant struct {
 	WorkspaceID string    `json:"workspace_id" doc:"The workspace's ID."`
 	GrantedAt   time.Time `json:"granted_at" doc:"When the range was granted."`
 	Allowed     bool      `json:"allowed" doc:"Whether the control plane's GUARDYN_ALLOWED_ORIGINS includes any of the range. A grant does not widen it. True for a directory, which only nodes allow."`
+	Zone        string    `json:"zone,omitempty" doc:"Set in an inherited grant: the only zone that it is for, which served the directory before that needed a grant."`
 }
 
 // OriginGrants lists all grants by range.
 type OriginGrants struct {
 	Grants   []OriginGrant `json:"grants" doc:"The grants, by range."`
 	OldNodes []string      `json:"old_nodes,omitempty" doc:"The active nodes that are too old to enforce grants."`
-	CutOff   []Problem     `json:"cut_off,omitempty" doc:"After a request to grant: the published origins and directories of other workspaces that lose access."`
+	CutOff   []Problem     `json:"cut_off,omitempty" doc:"After a request to grant or revoke: the published origins and directories that lose access."`
+	Closed   []string      `json:"closed,omitempty" doc:"The directories that no workspace can serve, because their last grant was revoked."`
 }
 
 // NewOriginGrant is a request to grant a range.

@@ -297,7 +297,7 @@ func New(cfg Config) (*Plane, error) {
 		builder.UseSignedZones(p.authority.Keeper)
 	}
 	if cfg.Tables.Names != nil {
-		p.names = edit.NewNames(cfg.Tables.Names, p.access, p.edit.Zones, p.fleet.Grants.Table)
+		p.names = edit.NewNames(cfg.Tables.Names, p.access, p.edit.Zones, p.fleet.Grants)
 	}
 
 	// These edits ask later packages what their effect would be.

@@ -38,7 +38,7 @@ func (r *Saved) Ungranted(z *zone.Zone, workspace string) (warnings []snapshot.P
 
 // grantWarnings warns of the selected zones that grants cut off, and of nodes that ignore grants.
 func (r *Saved) grantWarnings(c *snapshot.Composition) (warnings []snapshot.Problem) {
-	if len(r.Grants.Ranges)+len(r.Grants.Directories) == 0 {
+	if r.Grants.IsEmpty() {
 		return nil
 	}
 	for z := range c.Selected() {

@@ -41,9 +41,7 @@ type Saved struct {
 	ForTenant   bool // see Scope
 	vouched     bool // see Scope
 	ForRollback bool // the build is admitted whatever its size
-	// Restored holds the directories that a revert brings back. Their zones have served them before.
-	Restored map[zone.ID][]Restoration
-	unloaded map[zone.ID]unloadedZone
+	unloaded    map[zone.ID]unloadedZone
 
 	// Only, if not nil, holds the sorted IDs of the zones that readRelated found. Of the fields above,
 	// only old then contains other zones.

@@ -11,7 +11,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/ownership"
-	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -42,14 +41,14 @@ type LookupTXT func(ctx context.Context, name string) ([]string, error)
 type Names struct {
 	store      NameStore
 	zones      *Zones
-	grants     func(context.Context) (origingrant.Table, error)
+	grants     TransferChecker
 	audit      *access.AuditLog
 	workspaces *access.Workspaces
 	proving    sync.Map // a chan struct{} for each workspace, which allows it one DNS query at a time
 }
 
-// NewNames returns the service for a store. grants reads the origin grants.
-func NewNames(store NameStore, a access.Services, zones *Zones, grants func(context.Context) (origingrant.Table, error)) *Names {
+// NewNames returns the service for a store.
+func NewNames(store NameStore, a access.Services, zones *Zones, grants TransferChecker) *Names {
 	return &Names{store: store, zones: zones, grants: grants, audit: a.Audit, workspaces: a.Workspaces}
 }
 

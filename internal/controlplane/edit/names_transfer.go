@@ -6,8 +6,13 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/ownership"
-	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
+	"github.com/guardyn-edge/guardyn/zone"
 )
+
+// A TransferChecker refuses a transfer after which nodes would deny the zone an origin or a directory.
+type TransferChecker interface {
+	CheckTransfer(ctx context.Context, from string, to model.Workspace, readSaved func() (*zone.Zone, error)) error
+}
 
 // Transfer moves a zone to the workspace to. from may be empty if the zone is verified or only one
 // workspace has it. The caller must be an operator.
@@ -20,7 +25,8 @@ func (s *Names) Transfer(ctx context.Context, p model.Principal, name, from, to 
 	if err != nil || target.ID == c.Workspace {
 		return c, err
 	}
-	if err := s.checkOrigins(ctx, c, target); err != nil {
+	readSaved := func() (*zone.Zone, error) { return s.savedConfig(ctx, c) }
+	if err := s.grants.CheckTransfer(ctx, c.Workspace, target, readSaved); err != nil {
 		return c, err
 	}
 	out, in := s.audit.Entry(p, c.Workspace, "zone.transfer", c.Name.String()), s.audit.Entry(p, target.ID, "zone.transfer", c.Name.String())
@@ -36,29 +42,14 @@ func (s *Names) Transfer(ctx context.Context, p model.Principal, name, from, to 
 	return c, nil
 }
 
-// checkOrigins refuses a transfer after which nodes would stop connecting to an origin of the zone.
-func (s *Names) checkOrigins(ctx context.Context, c ownership.Claim, to model.Workspace) error {
-	grants, err := s.grants(ctx)
-	if err != nil || len(grants) == 0 {
-		return err
-	}
+func (s *Names) savedConfig(ctx context.Context, c ownership.Claim) (*zone.Zone, error) {
 	content, err := s.zones.store.ReadZone(ctx, c.Workspace, c.Zone)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	file, err := SavedZone(model.ZoneRow{ID: c.Zone, Name: c.Name}, content)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	z, err := file.Config()
-	if err != nil {
-		return err
-	}
-	for _, o := range origingrant.PrivateOrigins(z) {
-		if grants.Denies(o.Addr, to.ID) && !grants.Denies(o.Addr, c.Workspace) {
-			return model.Malformed(c.Name.String(), o.Object, "origin_not_granted",
-				"origin %s is not granted to workspace %s, so the transfer would cut it off; run gdn origin-grant add first", o.Endpoint, to.Name)
-		}
-	}
-	return nil
+	return file.Config()
 }

@@ -18,7 +18,7 @@ import (
 // GrantStore holds the grants of private ranges. Each write also records its audit entry and the
 // managed state that nodes enforce, in one transaction.
 type GrantStore interface {
-	// Grants lists the grants by range.
+	// Grants lists the grants by range, including the revoked ones that deny a directory.
 	Grants(ctx context.Context) ([]origingrant.Grant, error)
 	// AddGrants ignores existing grants. It returns origingrant.ErrLimit if there would be too many.
 	AddGrants(ctx context.Context, p netip.Prefix, workspaces []string, a model.AuditEntry) error
@@ -51,7 +51,7 @@ type Grants struct {
 type GrantStatus struct {
 	Grants   []origingrant.Grant
 	OldNodes []string
-	// CutOff is set by Add. It lists what other workspaces have published and lose.
+	// CutOff is set by Add and Remove. It lists what workspaces have published and lose.
 	CutOff []model.Problem
 }
 
@@ -76,23 +76,26 @@ func (s *Grants) Table(ctx context.Context) (origingrant.Table, error) {
 // Reservations holds what decides whether a workspace may use a range or a directory.
 type Reservations struct {
 	Ranges      origingrant.Table
-	Directories origingrant.Directories
-	// SeveralWorkspaces means that a directory needs a grant before a site begins to serve it.
-	SeveralWorkspaces bool
+	Directories origingrant.DirectoryRule
+}
+
+// IsEmpty reports whether there are no grants.
+func (r Reservations) IsEmpty() bool {
+	return len(r.Ranges)+len(r.Directories.Reserved)+len(r.Directories.Inherited) == 0
 }
 
 // Reservations returns the current grants. s may be nil.
-func (s *Grants) Reservations(ctx context.Context) (r Reservations, _ error) {
+func (s *Grants) Reservations(ctx context.Context) (Reservations, error) {
 	if s == nil {
-		return Reservations{SeveralWorkspaces: true}, nil // nothing could separate their files
+		return reservationsOf(nil, true), nil // nothing could separate the files of workspaces
+	}
+	// This comes first, because the second workspace is stored together with inherited grants.
+	several, err := s.directories.HasSeveralWorkspaces(ctx)
+	if err != nil {
+		return Reservations{}, err
 	}
 	all, err := s.store.Grants(ctx)
-	if err != nil {
-		return r, err
-	}
-	r = reservationsOf(all)
-	r.SeveralWorkspaces, err = s.directories.HasSeveralWorkspaces(ctx)
-	return r, err
+	return reservationsOf(all, several), err
 }
 
 // SendOwners sends nodes the workspaces of zones that are about to be published. Nodes refuse granted
@@ -163,7 +166,7 @@ func (s *Grants) Add(ctx context.Context, p model.Principal, r GrantRequest) (Gr
 			"%s would not enforce the grant; upgrade gdn there, or remove the node", NameNodes(st.OldNodes))
 	}
 	var ids, names []string
-	var added []origingrant.Grant
+	next := st.Grants
 	for _, ref := range r.Workspaces {
 		w, err := s.workspaces.Find(ctx, ref)
 		if err != nil {
@@ -171,9 +174,9 @@ func (s *Grants) Add(ctx context.Context, p model.Principal, r GrantRequest) (Gr
 		}
 		ids, names = append(ids, w.ID), append(names, w.Name)
 		g.Workspace = w.ID
-		added = append(added, g)
+		next = origingrant.Add(next, g)
 	}
-	st.CutOff, err = s.cutOff(ctx, st.Grants, added)
+	st.CutOff, err = s.cutOff(ctx, st.Grants, next)
 	if err != nil || r.DryRun {
 		return st, err
 	}
@@ -222,5 +225,11 @@ func (s *Grants) Remove(ctx context.Context, p model.Principal, text, workspace 
 	if err != nil {
 		return st, fmt.Errorf("grant of %s to workspace %.80q: %w", revoked.Subject(), workspace, err)
 	}
-	return s.Status(ctx, p)
+	before := st.Grants
+	st.Grants, err = s.store.Grants(ctx)
+	if err != nil {
+		return st, err
+	}
+	st.CutOff, _ = s.cutOff(ctx, before, st.Grants) // the revocation has succeeded even without this list
+	return st, nil
 }

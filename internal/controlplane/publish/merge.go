@@ -27,10 +27,9 @@ type merged struct {
 // mergedZone is one zone of merged. Live is also nil if it comes from an earlier version.
 type mergedZone struct {
 	change.Zone
-	changes  []*change.Change
-	earlier  *snapshot.Snapshot
-	from     uint64              // the version that a rollback restores, at least in part
-	restored []build.Restoration // by reverts
+	changes []*change.Change
+	earlier *snapshot.Snapshot
+	from    uint64 // the version that a rollback restores, at least in part
 }
 
 // merge applies changes in order to the live version, and sets their resolved content. It leaves out
@@ -79,7 +78,7 @@ func (m *merger) add(ctx context.Context, mg *merged, c *change.Change) error {
 		z := m.zoneOf(ctx, mg, ref)
 		z.changes = append(slices.Clip(z.changes), c)
 		zones[i] = z
-		content, before := &c.Content.Zones[i], z.Live
+		content := &c.Content.Zones[i]
 		if c.Kind == change.KindRollback {
 			err = m.rollBack(ctx, z, earlier[content.From], content)
 		} else {
@@ -88,7 +87,6 @@ func (m *merger) add(ctx context.Context, mg *merged, c *change.Change) error {
 		if err != nil {
 			return err
 		}
-		z.restored = slices.Concat(z.restored, build.Restorations(c, before, z.Live))
 		content.Audit = nil
 		if len(content.Saves) > 0 {
 			content.Audit = new(m.savesEntry(c, ref, content.Saves))
@@ -202,7 +200,6 @@ func (m *merger) build(ctx context.Context, mg *merged) (err error) {
 	rows := *mg.Saved
 	rows.Zones = slices.Clone(rows.Zones)
 	rows.ForRollback = mg.changes[0].Kind == change.KindRollback // it shares its version with no other change
-	rows.Restored = map[zone.ID][]build.Restoration{}
 	src := snapshot.Sources{Owners: map[zone.ID]string{}}
 	maps.Copy(src.Owners, rows.Deleted)
 	sel := &build.Selection{Ids: map[zone.ID]string{}}
@@ -210,7 +207,6 @@ func (m *merger) build(ctx context.Context, mg *merged) (err error) {
 		for _, ref := range c.Zones {
 			z := mg.zones[ref.ID]
 			at, isSaved := rows.Index(ref.ID)
-			rows.Restored[ref.ID] = z.restored
 			switch src.Owners[ref.ID] = ref.Workspace; {
 			case z.earlier != nil:
 				if src.Earlier == nil {

@@ -15,7 +15,7 @@ import (
 // sendOwners lets nodes apply the grants to the zones of a plan as soon as they serve them. A failure
 // must not stop a rollback, and the periodic pass repairs it.
 func (s *pipeline) sendOwners(ctx context.Context, pre *build.Preview) {
-	if len(pre.Grants.Ranges)+len(pre.Grants.Directories) == 0 {
+	if pre.Grants.IsEmpty() {
 		return
 	}
 	var proxying []zone.ID

@@ -32,6 +32,12 @@ const (
 	KindOriginGrants         = "origin_grants"
 	NoZone           zone.ID = "00000000-0000-0000-0000-000000000000"
 
+	// KindInheritedGrant has an item for each directory of a zone. Package origingrant encodes it.
+	KindInheritedGrant = "inherited_grant"
+	// KindDirectoryRule has one item, which belongs to no zone.
+	KindDirectoryRule = "directory_rule"
+	FieldNeedsGrant   = "needs_grant"
+
 	// These kinds belong to no zone ID either. Package zonedns encodes their values. KindZoneDNS has
 	// an item for each zone name, and KindFleetDNS has one.
 	KindZoneDNS  = "zone_dns"

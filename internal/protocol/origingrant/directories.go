@@ -14,7 +14,7 @@ import (
 const maxDirectoryBytes = 16 << 10
 
 // ErrPathsTooLong means that the granted directories exceed maxDirectoryBytes.
-var ErrPathsTooLong = errors.New("the paths of the granted directories exceed 16 KiB; use shorter paths, or remove unused grants")
+var ErrPathsTooLong = errors.New("the paths of the granted directories exceed 16 KiB; use shorter paths, or remove unused grants and grant a directory above them")
 
 // IsDirectory reports whether the subject of a grant is written as a directory, and not as a range.
 func IsDirectory(subject string) bool { return strings.HasPrefix(subject, "/") }
@@ -30,20 +30,30 @@ func (g Grant) Subject() string {
 // Directories holds the workspaces of each granted directory. It may be nil.
 type Directories map[string][]string
 
-// NewDirectories returns the grants of directories.
+// nobody holds a closed directory. It is no workspace's ID, so nodes of every release deny them all.
+const nobody = "-"
+
+// NewDirectories returns the directories that grants reserve or close.
 func NewDirectories(grants []Grant) Directories {
 	d := Directories{}
 	for _, g := range grants {
-		if g.Directory != "" {
-			d[g.Directory] = append(d[g.Directory], g.Workspace)
+		if g.Directory == "" || g.inherited() {
+			continue
 		}
+		holder := g.Workspace
+		if g.terms.Revoked {
+			holder = nobody
+		}
+		d[g.Directory] = append(d[g.Directory], holder)
 	}
 	return d
 }
 
+func parentOf(dir string) string { return dir[:max(0, strings.LastIndexByte(dir, '/'))] }
+
 // Holders returns the workspaces of the closest granted directory that contains dir, or nil.
 func (d Directories) Holders(dir string) []string {
-	for ; dir != ""; dir = dir[:max(0, strings.LastIndexByte(dir, '/'))] {
+	for ; dir != ""; dir = parentOf(dir) {
 		if holders := d[dir]; holders != nil {
 			return holders
 		}
@@ -67,46 +77,59 @@ func (d Directories) Denies(dir, workspace string) bool {
 	return false
 }
 
-// deniesLink reports whether a link leads where workspace may not go. The control plane cannot see
-// links, so one in a granted directory must not reach a directory without a grant.
-func (d Directories) deniesLink(dir, resolved, workspace string) bool {
-	if dir == resolved {
-		return false
-	}
-	leavesGrants := d.Holders(dir) != nil && d.Holders(resolved) == nil
-	return leavesGrants || d.Denies(resolved, workspace)
+// A Use is a directory as a zone's configuration names it.
+type Use struct {
+	Zone      zone.ID
+	Directory string
 }
 
-// EncodeAll returns the value of the managed record that holds the grants.
-func EncodeAll(grants []Grant) (map[string]string, error) {
-	if len(grants) > MaxGrants {
-		return nil, ErrLimit
-	}
-	value, size := NewTable(grants).Encode(), 0
-	for dir, holders := range NewDirectories(grants) {
-		value[dir] = strings.Join(holders, " ")
-		size += len(dir)
-	}
-	if size > maxDirectoryBytes {
-		return nil, ErrPathsTooLong
-	}
-	return value, nil
+// DirectoryRule decides who may serve a directory, on control planes and nodes alike.
+type DirectoryRule struct {
+	Reserved Directories
+	// Inherited holds true for each inherited grant, and false for a revoked one.
+	Inherited map[Use]bool
+	// NeedsGrant is set if there are several workspaces.
+	NeedsGrant bool
 }
 
-// DecodeDirectories returns the directories in a result of EncodeAll.
-func DecodeDirectories(value map[string]string) Directories {
-	d := Directories{}
-	for key, holders := range value {
-		if IsDirectory(key) {
-			d[key] = strings.Split(holders, " ")
+// NewDirectoryRule returns the rule that follows from grants.
+func NewDirectoryRule(grants []Grant, needsGrant bool) DirectoryRule {
+	r := DirectoryRule{Reserved: NewDirectories(grants), Inherited: map[Use]bool{}, NeedsGrant: needsGrant}
+	for _, g := range grants {
+		if g.inherited() {
+			r.Inherited[Use{g.terms.Zone, g.Directory}] = !g.terms.Revoked
 		}
 	}
-	return d
+	return r
+}
+
+// Allows reports whether a zone of workspace may serve dir.
+func (r DirectoryRule) Allows(id zone.ID, workspace, dir string) bool {
+	if r.Reserved.Denies(dir, workspace) {
+		return false
+	}
+	if r.Reserved.Holders(dir) != nil {
+		return true
+	}
+	if valid, inherited := r.Inherited[Use{id, dir}]; inherited {
+		return valid
+	}
+	return !r.NeedsGrant
+}
+
+// allowsLink reports whether a directory that r allows may lead to resolved. Only nodes see links.
+func (r DirectoryRule) allowsLink(workspace, dir, resolved string) bool {
+	if dir == resolved {
+		return true
+	}
+	// An inherited grant cannot name its link's target, which changes with each deployment.
+	leavesGrants := r.Reserved.Holders(dir) != nil && r.Reserved.Holders(resolved) == nil
+	return !leavesGrants && !r.Reserved.Denies(resolved, workspace)
 }
 
 // The errors of CheckDirectory. They follow the directory's path in a message.
 var (
-	ErrDirectoryDenied    = errors.New("is not granted to the workspace, or contains another workspace's directory")
+	ErrDirectoryDenied    = errors.New("is not granted to the workspace, or contains a directory that is closed to it")
 	ErrDirectoryUndecided = errors.New("is refused until the node knows whether the workspace may use it")
 )
 
@@ -116,12 +139,13 @@ func CheckDirectory(g *Gate, id zone.ID, dir, resolved string) error {
 	if s.unknown {
 		return ErrDirectoryUndecided
 	}
-	if len(s.directories) == 0 {
-		return nil
-	}
 	workspace := g.owners.Of(id).Workspace()
+
+	g.inheritedMu.RLock()
+	defer g.inheritedMu.RUnlock()
+	rule := DirectoryRule{Reserved: s.directories, Inherited: g.inherited, NeedsGrant: g.needsGrant.Load()}
 	switch {
-	case !s.directories.Denies(dir, workspace) && !s.directories.deniesLink(dir, resolved, workspace):
+	case rule.Allows(id, workspace, dir) && rule.allowsLink(workspace, dir, resolved):
 		return nil
 	case workspace == "":
 		return ErrDirectoryUndecided
@@ -129,7 +153,5 @@ func CheckDirectory(g *Gate, id zone.ID, dir, resolved string) error {
 	return ErrDirectoryDenied
 }
 
-// Load replaces all grants of g with those in the value of a managed record.
-func Load(g *Gate, value map[string]string) {
-	g.set(&gateState{table: Decode(value), directories: DecodeDirectories(value)})
-}
+// SetNeedsGrant sets whether g denies the directories that have no grant.
+func SetNeedsGrant(g *Gate, needed bool) { g.needsGrant.Store(needed) }

@@ -62,3 +62,58 @@ func TestDirectoryPathsAreLimited(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestGateNeedsAGrantWithSeveralWorkspaces(t *testing.T) {
+	owners := new(fair.Owners)
+	owners.Set("a", "A")
+	owners.Set("b", "A")
+	g := NewGate(owners)
+	_, value := EncodeInherited(Grant{Directory: "/srv/a"})
+	LoadInherited(g, "a", value)
+	SetNeedsGrant(g, true)
+	for use, want := range map[Use]error{
+		{"a", "/srv/a"}:      nil,
+		{"a", "/srv/a/link"}: ErrDirectoryDenied,
+		{"a", "/srv/b"}:      ErrDirectoryDenied,
+		{"b", "/srv/a"}:      ErrDirectoryDenied,
+	} {
+		if err := CheckDirectory(g, use.Zone, use.Directory, use.Directory); !errors.Is(err, want) {
+			t.Errorf("%v: got %v, want %v", use, err, want)
+		}
+	}
+}
+
+func TestClosedDirectories(t *testing.T) {
+	for steps, want := range map[string]string{
+		"+A/w -A/w":                     "map[/w:[-]]",
+		"+A/w +B/w -A/w":                "map[/w:[B]]",
+		"+A/w -A/w +B/w":                "map[/w:[B]]",
+		"+A/w +A/w/x -A/w/x":            "map[/w:[A]]",
+		"+A/w +B/w/x -B/w/x":            "map[/w:[A] /w/x:[-]]",
+		"+A/w +B/w/x -B/w/x +A/w":       "map[/w:[A]]",
+		"+A/w/x +B/w/x/y -B/w/x/y +C/w": "map[/w:[C] /w/x:[A] /w/x/y:[-]]",
+	} {
+		var grants []Grant
+		for step := range strings.FieldsSeq(steps) {
+			workspace, dir := step[1:2], step[2:]
+			if step[0] == '+' {
+				grants = Add(grants, Grant{Directory: dir, Workspace: workspace})
+			} else {
+				grants, _ = Revoke(grants, dir, workspace)
+			}
+		}
+		if got := fmt.Sprint(NewDirectories(grants)); got != want {
+			t.Errorf("%s: got %s, want %s", steps, got, want)
+		}
+	}
+}
+
+func TestInheritedGrantsCountTowardsNoLimit(t *testing.T) {
+	var grants []Grant
+	for i := range 10 * MaxGrants {
+		grants = append(grants, WithTerms(Grant{Directory: fmt.Sprint("/srv/", i)}, Terms{Zone: "a"}))
+	}
+	if value, err := EncodeAll(grants); err != nil || len(value) > 0 {
+		t.Errorf("got %d keys and %v", len(value), err)
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -48,11 +49,17 @@ type Gate struct {
 
 	mu    sync.Mutex // orders changes with the registration of connections
 	conns map[zone.ID]map[*openConn]struct{}
+
+	// These parts of the DirectoryRule arrive in records of their own.
+	needsGrant  atomic.Bool
+	inheritedMu sync.RWMutex
+	inherited   map[Use]bool
 }
 
 type gateState struct {
 	table       Table
 	directories Directories
+	revocations bool
 	unknown     bool
 }
 
@@ -63,7 +70,7 @@ type openConn struct {
 
 // NewGate returns a gate without grants. Call OwnerChanged after each change to owners.
 func NewGate(owners *fair.Owners) *Gate {
-	g := &Gate{owners: owners, conns: map[zone.ID]map[*openConn]struct{}{}}
+	g := &Gate{owners: owners, conns: map[zone.ID]map[*openConn]struct{}{}, inherited: map[Use]bool{}}
 	g.state.Store(new(gateState))
 	return g
 }
@@ -78,10 +85,10 @@ func (g *Gate) Await() {
 // Awaiting reports whether Await is in effect.
 func (g *Gate) Awaiting() bool { return g.state.Load().unknown }
 
-// HasGrants reports whether any range or directory is granted.
+// HasGrants reports whether any range or directory is granted, or denied by a revocation.
 func (g *Gate) HasGrants() bool {
 	s := g.state.Load()
-	return len(s.table)+len(s.directories) > 0
+	return len(s.table)+len(s.directories) > 0 || s.revocations
 }
 
 // Set replaces the grants, and closes the connections that they deny.

@@ -1,6 +1,6 @@
 // Package origingrant reserves private address ranges and directories for workspaces. A [Table] and
-// [Directories] decide who may use them, and a node's [Gate] enforces that. Grants only narrow what
-// the node allows.
+// a [DirectoryRule] decide who may use them, and a node's [Gate] enforces that. Grants only narrow
+// what the node allows.
 package origingrant
 
 import (
@@ -12,13 +12,14 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/sys/originguard"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // MaxGrants is the number of grants that fit in one record of managed state.
 const MaxGrants = 500
 
 // ErrLimit means that there would be more than MaxGrants grants.
-var ErrLimit = fmt.Errorf("there can be at most %d origin grants; merge ranges, or remove unused grants", MaxGrants)
+var ErrLimit = fmt.Errorf("there can be at most %d origin grants; merge ranges, remove unused grants, or grant a directory above the closed ones", MaxGrants)
 
 // Grant lets a workspace use a range or, if Directory is set, a directory.
 type Grant struct {
@@ -28,7 +29,31 @@ type Grant struct {
 	// WorkspaceName is empty if the workspace was deleted. Its grant still closes the range.
 	WorkspaceName string
 	At            time.Time
+
+	terms Terms
 }
+
+// Terms qualify the grant of a directory. They are apart from Grant, whose exported members are fixed
+// because a release exposed them.
+type Terms struct {
+	// Zone is set in an inherited grant, which records that the zone served the directory before that
+	// needed a grant. It reserves nothing, and its workspace is the zone's current one.
+	Zone     zone.ID
+	ZoneName string
+	// Revoked marks a grant that is stored only to deny access.
+	Revoked bool
+}
+
+// TermsOf returns the terms of g.
+func TermsOf(g Grant) Terms { return g.terms }
+
+// WithTerms returns g with other terms.
+func WithTerms(g Grant, t Terms) Grant {
+	g.terms = t
+	return g
+}
+
+func (g Grant) inherited() bool { return g.terms.Zone != "" }
 
 // ParseRange parses a private range in CIDR notation, or a single address.
 func ParseRange(text string) (netip.Prefix, error) {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
 	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
-	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
@@ -23,21 +23,25 @@ func (a *app) originGrantCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		t := &table{head: []string{"RANGE", "WORKSPACE", "GRANTED"}}
+		t := &table{head: []string{"RANGE", "WORKSPACE", "GRANTED", "ZONES"}}
 		for _, g := range all.Grants {
-			t.row(g.Range, cmp.Or(g.Workspace, g.WorkspaceID+" (deleted)"), moment(g.GrantedAt))
+			t.row(g.Range, cmp.Or(g.Workspace, g.WorkspaceID+" (deleted)"), moment(g.GrantedAt), cmp.Or(g.Zone, "all"))
+		}
+		for _, dir := range all.Closed {
+			t.row(dir, "(closed)", "-", "none")
 		}
 		a.warnOfGrants(all)
 		return a.printTable(t, all)
 	}))
 	remove := a.apiCommand("rm RANGE WORKSPACE", "Revoke a workspace's grant of a range or a directory", 2,
 		func(ctx context.Context, c *api.Client, args []string) error {
-			all, err := c.RevokeOrigins(ctx, client.OriginRevocation{Range: args[0], Workspace: args[1]})
+			revocation := client.OriginRevocation{Range: args[0], Workspace: args[1]}
+			all, err := c.RevokeOrigins(ctx, revocation)
 			if err != nil {
 				return err
 			}
 			a.warnOfGrants(all)
-			a.warnOfLastGrant(args[0], all.Grants)
+			a.explainRevocation(revocation, all)
 			return a.confirm(nil, "revoked the grant of %s to %s", args[0], args[1])
 		})
 	return group("origin-grant", "Reserve private origin addresses and directories for workspaces (operators)", list, a.originGrantAddCommand(), remove)
@@ -104,21 +108,14 @@ func (a *app) warnOfCutOff(lost []client.Problem) {
 	}
 }
 
-// warnOfLastGrant warns if no grant covers a range or directory, which the control plane has accepted.
-func (a *app) warnOfLastGrant(subject string, left []client.OriginGrant) {
-	if origingrant.IsDirectory(subject) {
-		dir := path.Clean(subject)
-		if !slices.ContainsFunc(left, func(g client.OriginGrant) bool { return filename.Within(dir, g.Range) }) {
-			a.notef("warning: that was the last grant of %s, so the sites that serve it now keep doing so; to stop them, grant it to another workspace\n", dir)
-		}
-		return
+// explainRevocation prints who loses or gains access through a revocation that has succeeded.
+func (a *app) explainRevocation(r client.OriginRevocation, left *client.OriginGrants) {
+	a.warnOfCutOff(left.CutOff)
+	if reopened := advice.Reopened(r, left.Grants); reopened != "" {
+		a.notef("warning: %s\n", safetext.Terminal(reopened))
 	}
-	revoked, _ := origingrant.ParseRange(subject)
-	if !slices.ContainsFunc(left, func(g client.OriginGrant) bool {
-		p, _ := origingrant.ParseRange(g.Range)
-		return p.Bits() <= revoked.Bits() && p.Overlaps(revoked)
-	}) {
-		a.notef("warning: that was the last grant of %s, so every workspace can use it again\n", revoked)
+	if dir := path.Clean(r.Range); slices.Contains(left.Closed, dir) {
+		a.notef("%s is closed to every workspace until you grant it again.\n", dir)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
 	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
 )
 
@@ -30,11 +31,19 @@ func listOriginGrants(r *request) error {
 	}) {
 		return r.redirect(r.self(), "The grant is added.")
 	}
+	notice := "The grant is revoked."
 	if r.act("delete", func() error {
-		_, err := r.api.RevokeOrigins(r.ctx, client.OriginRevocation{Range: r.PostForm.Get("range"), Workspace: r.PostForm.Get("workspace")})
-		return err
+		revocation := client.OriginRevocation{Range: r.PostForm.Get("range"), Workspace: r.PostForm.Get("workspace")}
+		left, err := r.api.RevokeOrigins(r.ctx, revocation)
+		if err != nil {
+			return err
+		}
+		if reopened := advice.Reopened(revocation, left.Grants); reopened != "" {
+			notice += " " + reopened + "."
+		}
+		return nil
 	}) {
-		return r.redirect(r.self(), "The grant is revoked.")
+		return r.redirect(r.self(), notice)
 	}
 	all, err := r.api.OriginGrants(r.ctx)
 	if err != nil {
@@ -60,7 +69,7 @@ func cutOffError(lost []client.Problem) error {
 func revocationQuestion(g client.OriginGrant) string {
 	consequence := "A range without grants is open to every workspace."
 	if origingrant.IsDirectory(g.Range) {
-		consequence = "A directory without grants stays open to the sites that serve it now."
+		consequence = "The sites that depend on it stop."
 	}
 	return "Revoke this grant of " + g.Range + "? " + consequence
 }

@@ -18,6 +18,8 @@ type originGrants struct {
 	*origingrant.Gate
 	e      *Edge
 	marked bool
+	// needsGrant is the rule as received. See applyRule.
+	needsGrant bool
 }
 
 // boot closes the gate if the node may lack grants. Call it before the journal is loaded. It writes
@@ -49,8 +51,13 @@ func (g *originGrants) put(value map[string]string) {
 	}
 }
 
+// applyRule puts the received rule for directories into effect. The records of a batch are installed
+// in any order, so doing that at once could stop a site whose inherited grant is in the same batch.
+func (g *originGrants) applyRule() { origingrant.SetNeedsGrant(g.Gate, g.needsGrant) }
+
 // current is called when the node has every record of the control plane.
 func (g *originGrants) current() {
+	g.applyRule()
 	if g.Awaiting() {
 		g.Set(nil)
 	}

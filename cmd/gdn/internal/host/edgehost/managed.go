@@ -55,6 +55,7 @@ func (m *managedState) Activation() seal.Activation { return m.e.agent.Activatio
 func (m *managedState) boot() {
 	m.grants.boot()
 	m.Boot()
+	m.grants.applyRule()
 	m.dns.boot()
 	m.booted = true
 }
@@ -122,6 +123,10 @@ func (m *managedState) Put(k managed.Key, value map[string]string) error {
 		m.grants.OwnerChanged(k.Zone)
 	case managed.KindOriginGrants:
 		m.grants.put(value)
+	case managed.KindInheritedGrant:
+		origingrant.LoadInherited(m.grants.Gate, k.Zone, value)
+	case managed.KindDirectoryRule:
+		m.grants.needsGrant = value[managed.FieldNeedsGrant] == "true"
 	case managed.KindZoneDNS, managed.KindFleetDNS:
 		return m.dns.put(k, value)
 	}
