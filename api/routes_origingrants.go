@@ -17,16 +17,20 @@ func (h *Handler) originGrantRoutes() []*route {
 		out := client.OriginGrants{OldNodes: st.OldNodes}
 		for _, g := range st.Grants {
 			terms := origingrant.TermsOf(g)
-			if terms.Revoked {
-				if terms.Zone == "" { // an inherited grant closes nothing to other zones
-					out.Closed = append(out.Closed, g.Directory)
-				}
-				continue
-			}
-			out.Grants = append(out.Grants, client.OriginGrant{
+			grant := client.OriginGrant{
 				Range: g.Subject(), Workspace: g.WorkspaceName, WorkspaceID: g.Workspace, GrantedAt: g.At.UTC(),
 				Allowed: g.Directory != "" || grants.Allows(g.Range), Zone: terms.ZoneName,
-			})
+			}
+			inherited := terms.Zone != ""
+			switch {
+			case inherited && terms.Revoked: // it closes nothing to other zones
+			case inherited:
+				out.Inherited = append(out.Inherited, grant)
+			case terms.Revoked:
+				out.Closed = append(out.Closed, g.Directory)
+			default:
+				out.Grants = append(out.Grants, grant)
+			}
 		}
 		for _, p := range st.CutOff {
 			out.CutOff = append(out.CutOff, Problem(p))

@@ -19,10 +19,11 @@ type OriginGrant struct {
 
 // OriginGrants lists all grants by range.
 type OriginGrants struct {
-	Grants   []OriginGrant `json:"grants" doc:"The grants, by range."`
-	OldNodes []string      `json:"old_nodes,omitempty" doc:"The active nodes that are too old to enforce grants."`
-	CutOff   []Problem     `json:"cut_off,omitempty" doc:"After a request to grant or revoke: the published origins and directories that lose access."`
-	Closed   []string      `json:"closed,omitempty" doc:"The directories that no workspace can serve, because their last grant was revoked."`
+	Grants    []OriginGrant `json:"grants" doc:"The grants, by range."`
+	Inherited []OriginGrant `json:"inherited,omitempty" doc:"The inherited grants of directories, which are for one zone and reserve nothing."`
+	OldNodes  []string      `json:"old_nodes,omitempty" doc:"The active nodes that are too old to enforce grants."`
+	CutOff    []Problem     `json:"cut_off,omitempty" doc:"After a request to grant or revoke: the published origins and directories that lose access."`
+	Closed    []string      `json:"closed,omitempty" doc:"The directories that no workspace can serve, because their last grant was revoked."`
 }
 
 // NewOriginGrant is a request to grant a range.

@@ -24,7 +24,7 @@ func (a *app) originGrantCommand() *cobra.Command {
 			return err
 		}
 		t := &table{head: []string{"RANGE", "WORKSPACE", "GRANTED", "ZONES"}}
-		for _, g := range all.Grants {
+		for _, g := range slices.Concat(all.Grants, all.Inherited) {
 			t.row(g.Range, cmp.Or(g.Workspace, g.WorkspaceID+" (deleted)"), moment(g.GrantedAt), cmp.Or(g.Zone, "all"))
 		}
 		for _, dir := range all.Closed {

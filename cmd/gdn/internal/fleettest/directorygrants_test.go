@@ -76,7 +76,7 @@ func (f *fileFleet) revoke(dir, workspace string) {
 func (f *fileFleet) grants() []client.OriginGrant {
 	all, err := f.API.OriginGrants(f.t.Context())
 	f.Must(nil, err)
-	return all.Grants
+	return slices.Concat(all.Grants, all.Inherited)
 }
 
 // transfer reports whether the zone has moved. Only a missing grant may prevent that.
