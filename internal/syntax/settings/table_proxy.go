@@ -30,7 +30,7 @@ var plainOptions = []*Setting{
 	{
 		Key: "timeouts.read", Scope: Site, Name: "read timeout",
 		Label: "Pause in a request body", Default: "30s", Min: "1s", Max: "1h",
-		Usage:   "the longest pause in a client's request body, as a `DURATION`; see also --origin-timeout",
+		Usage:   "the longest pause in a client's request body (unlike --origin-timeout), as a `DURATION`",
 		Feature: FeatureSiteOptions, Affects: Admission, Replay: NotEvaluated,
 	},
 	{

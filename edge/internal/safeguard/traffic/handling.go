@@ -123,7 +123,7 @@ const maxAliasHops = 16
 
 // Affects reports whether the change can affect the node's own request r, or its handshake.
 func (h *Handling) Affects(r *Request) bool {
-	if h.all || r.TLSVersion != 0 && h.tls {
+	if h.all || (r.TLSVersion != 0 && h.tls) {
 		return true
 	}
 	request := decision.Request{Request: rules.Request{
