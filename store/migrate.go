@@ -63,6 +63,11 @@ func Migrate(ctx context.Context, rawURL string) (err error) {
 	return db.convertData(ctx)
 }
 
+// dataMigrations implements controlplane.Migrations.
+type dataMigrations struct{ db *DB }
+
+func (m dataMigrations) Resume(ctx context.Context) error { return m.db.convertData(ctx) }
+
 // convertData is the part of a migration that follows the last schema change. It can be resumed.
 func (db *DB) convertData(ctx context.Context) error {
 	if err := db.migratePayloads(ctx); err != nil {

@@ -49,26 +49,13 @@ var _ control.Store = (*DB)(nil)
 type Option func(*options)
 
 type options struct {
-	maxConns        int
-	requirePrimary  bool
-	resumeMigration bool
-}
-
-func optionsOf(opts []Option) options {
-	o := options{maxConns: DefaultMaxConns}
-	for _, opt := range opts {
-		opt(&o)
-	}
-	return o
+	maxConns       int
+	requirePrimary bool
 }
 
 // RequirePrimary makes Open fail if the PostgreSQL URL names no server that accepts writes. Without
 // it, Open falls back to a read-only server, which is enough for a backup.
 func RequirePrimary() Option { return func(o *options) { o.requirePrimary = true } }
-
-// ResumeMigration makes Open finish converting the stored data, if [Migrate] was interrupted after
-// it had upgraded the schema. If Open succeeds with it, Migrate has nothing left to do.
-func ResumeMigration() Option { return func(o *options) { o.resumeMigration = true } }
 
 // MaxConns overrides DefaultMaxConns. n must be at least 2.
 func MaxConns(n int) Option { return func(o *options) { o.maxConns = n } }
@@ -84,9 +71,6 @@ func Open(ctx context.Context, rawURL string, opts ...Option) (*DB, error) {
 	have, err := db.SchemaVersion(ctx)
 	if err == nil {
 		err = checkSchema(have, db.dialect.schema().Latest())
-	}
-	if err == nil && optionsOf(opts).resumeMigration {
-		err = db.convertData(ctx)
 	}
 	if err != nil {
 		return nil, errors.Join(err, db.Close())
@@ -107,7 +91,10 @@ func (db *DB) Close() error {
 // connect opens a database without checking its schema. If create is set, it creates a missing
 // SQLite file.
 func connect(ctx context.Context, rawURL string, create bool, opts ...Option) (*DB, error) {
-	o := optionsOf(opts)
+	o := options{maxConns: DefaultMaxConns}
+	for _, opt := range opts {
+		opt(&o)
+	}
 	if o.maxConns < 2 {
 		return nil, fmt.Errorf("open database: at least 2 connections are needed, not %d", o.maxConns)
 	}

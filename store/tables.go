@@ -3,9 +3,9 @@ package store
 import "github.com/guardyn-edge/guardyn/internal/controlplane"
 
 // Tables returns the stores that only the control plane's internal packages can use. A new table
-// gets an unexported type and a field there, instead of methods on DB, which are public API.
+// gets an unexported type and a field in controlplane.PrivateTables: methods on DB are public.
 func (db *DB) Tables() controlplane.Tables {
-	return controlplane.Tables{
+	released := controlplane.Tables{
 		Certificates: certificateStore{db}, Consents: consents{db}, Archive: archiveStore{db}, ZoneOwners: ownerRecords{db: db},
 		Index: index{db}, RequestKeys: requestKeys{db}, Queue: queue{db}, Undo: queue{db}, Outcomes: queue{db}, Problems: problemStore{db},
 		Events: eventStore{db}, People: people{db}, OriginGrants: originGrants{db}, DirectoryGrants: originGrants{db},
@@ -14,8 +14,9 @@ func (db *DB) Tables() controlplane.Tables {
 		Delegations: delegations{db}, NameServers: nameServers{db}, Retention: retention{db}, Updates: zoneDNS{db}, Requests: eventStore{db},
 		Persons: persons{db}, TrafficHistory: trafficHistory{db},
 	}
+	return controlplane.WithPrivate(released, controlplane.PrivateTables{Migrations: dataMigrations{db}})
 }
 
-var _ = controlplane.Stores{
+var _ = controlplane.PrivateTables{
 	Access: (*DB)(nil), Live: (*DB)(nil), Edit: (*DB)(nil), Fleet: (*DB)(nil), Publish: (*DB)(nil), Changes: (*DB)(nil),
 }

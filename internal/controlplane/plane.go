@@ -111,8 +111,8 @@ type QueueStore interface {
 }
 
 // Tables holds the stores that are not methods of *store.DB. Other modules reach it through
-// DB.Tables, so its exported fields and their types are frozen. The store of a new table goes behind
-// an unexported field; see docs/internals/extending.md.
+// DB.Tables, so its exported fields and their types are frozen. The store of a new table goes in
+// PrivateTables.
 type Tables struct {
 	Certificates fleet.CertificateStore
 	// Consents may be nil. Builds then do not check that child zones have consent.
@@ -168,6 +168,8 @@ type Tables struct {
 	Timeline timeline.Store
 	// Webhook is needed with Timeline.
 	Webhook regression.EventQueue
+
+	private PrivateTables
 }
 
 // Index reads pages by sort key, and single rows without their collection.

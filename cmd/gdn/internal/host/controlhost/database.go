@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
+	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/store"
 )
 
@@ -43,9 +44,12 @@ func openCurrentSQLite(ctx context.Context, path string) (*store.DB, error) {
 	if err := file.Close(); err != nil {
 		return nil, err
 	}
-	db, err := store.Open(ctx, "sqlite:"+path, store.ResumeMigration())
+	db, err := store.Open(ctx, "sqlite:"+path)
 	if err != nil {
 		return nil, err
+	}
+	if err := controlplane.PrivateOf(db.Tables()).Migrations.Resume(ctx); err != nil {
+		return nil, errors.Join(err, db.Close())
 	}
 	writer, _ := db.Pools()
 	if err := sqlstore.Migrate(ctx, writer, sqlstore.SQLite); err != nil {

@@ -1,0 +1,24 @@
+package controlplane
+
+import "context"
+
+// PrivateTables holds the stores that are not public API. Other modules cannot call WithPrivate or PrivateOf,
+// so these interfaces can change. Each is nil with a custom store.
+type PrivateTables struct {
+	Migrations Migrations
+}
+
+// Migrations converts the data of a database whose schema is current.
+type Migrations interface {
+	// Resume finishes a migration that was interrupted after its last schema change, if there is one.
+	Resume(ctx context.Context) error
+}
+
+// WithPrivate returns t with the given stores.
+func WithPrivate(t Tables, s PrivateTables) Tables {
+	t.private = s
+	return t
+}
+
+// PrivateOf returns the stores that WithPrivate has set.
+func PrivateOf(t Tables) PrivateTables { return t.private }
