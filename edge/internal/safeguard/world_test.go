@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -161,7 +162,7 @@ func (w *world) preview(live, next *snapshot.Snapshot) (impact *evidence.Impact,
 		wire, _ := rrset.AppendWire(nil, name)
 		recorder.Query(z, 0, wire, qtype)
 	}
-	time.Sleep(time.Second) // the proxy completes a sample after the response
+	synctest.Wait() // the proxy completes a sample after the response
 
 	c := &replay.Comparison{Before: before, After: after, Now: time.Now(), Roots: roots}
 	compared := new(compare.Backends).Compare(ctx, c, recorder, func() int { return 20 })
