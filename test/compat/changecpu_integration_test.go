@@ -59,8 +59,7 @@ func (f *costFleet) measureChange() cpuTimes {
 	return cpuTimes{f.cpu(f.control) - control, f.cpu(f.node) - node}
 }
 
-// floor hashes as many bytes as one change does. It also signs them for the control plane, and verifies
-// them for the node.
+// floor hashes and verifies as many bytes as one change does. For the control plane, it also signs them.
 type floor struct {
 	key               ed25519.PrivateKey
 	payload, document []byte
@@ -92,7 +91,6 @@ func (f floor) measure() cpuTimes {
 	sha256.Sum256(f.payload) // the ID of the next delta's dictionary
 	blake3.Sum256(f.payload)
 	blake3.Sum256(f.document)
-	hashed := time.Now()
 	ed25519.Verify(f.key.Public().(ed25519.PublicKey), f.payload, signature)
-	return cpuTimes{control: hashed.Sub(began).Seconds() * 1000, node: time.Since(signed).Seconds() * 1000}
+	return cpuTimes{control: time.Since(began).Seconds() * 1000, node: time.Since(signed).Seconds() * 1000}
 }
