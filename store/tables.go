@@ -17,6 +17,6 @@ func (db *DB) Tables() controlplane.Tables {
 	return controlplane.WithPrivate(released, controlplane.PrivateTables{Migrations: dataMigrations{db}})
 }
 
-var _ = controlplane.PrivateTables{
+var _ = controlplane.Stores{
 	Access: (*DB)(nil), Live: (*DB)(nil), Edit: (*DB)(nil), Fleet: (*DB)(nil), Publish: (*DB)(nil), Changes: (*DB)(nil),
 }
