@@ -109,7 +109,7 @@ func concerns(requests settings.Requests, v *exchange, before, after *outcome) b
 	case settings.Balanced:
 		return before.Pool == "" || after.Pool == ""
 	case settings.Timed:
-		return after.served && after.ReachesOrigin()
+		return before.served && after.served && !sameTimeouts(before, after)
 	}
 	return true
 }

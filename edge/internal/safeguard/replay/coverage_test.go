@@ -18,6 +18,10 @@ func TestCoverageOfEdits(t *testing.T) {
 		return edits{pool, func(z *zone.Zone) { z.LoadBalancers = map[zone.Name]zone.LoadBalancer{zone.MustName(www): b} }}
 	}
 	plain := withSite(zone.LoadBalancer{})
+	patient := withSite(zone.LoadBalancer{OriginTimeout: zone.Duration(time.Hour)})
+	shortenTimeout := func(z *zone.Zone) {
+		z.Pools["p"] = zone.Pool{Origins: z.Pools["p"].Origins, Timeouts: zone.PoolTimeouts{ResponseHeader: zone.Duration(time.Second)}}
+	}
 	readers := hits{{line: "/"}, {line: "/cart", sent: alice}, {line: "POST /comment", sent: "Content-Length: 100"}}
 	for name, c := range map[string]scenario{
 		"no match":     {nil, edits{api}, readers, "! custom rule 1 matched none of 3 samples"},
@@ -32,6 +36,9 @@ func TestCoverageOfEdits(t *testing.T) {
 		"prefix": {
 			plain, withSite(zone.LoadBalancer{Paths: map[string]zone.PathOptions{"/cart": {Pool: "p"}, "/api": {Pool: "p"}}}), readers,
 			"! the pool of www.example.com/api matched none of 3 samples & the pool of www.example.com/cart matched 1 of 3 samples",
+		},
+		"overridden timeout": {
+			patient, append(slices.Clone(patient), shortenTimeout), readers, "! the timeouts.response_header of pool p matched none of 3 samples",
 		},
 		"not evaluated": {plain, withSite(zone.LoadBalancer{Buffer: true}), readers, "! the buffer of www.example.com was not checked: replay cannot evaluate it"},
 		"setting":       {nil, edits{set("tls_min_version", "1.3")}, readers, "! tls_min_version matched none of 3 samples"},

@@ -29,6 +29,12 @@ func (o *outcome) timeouts() (header, idle time.Duration) {
 	return slices.Min(headers), slices.Min(idles)
 }
 
+func sameTimeouts(before, after *outcome) bool {
+	oldHeader, oldIdle := before.timeouts()
+	header, idle := after.timeouts()
+	return header == oldHeader && idle == oldIdle
+}
+
 // checkTimeouts reports the timeouts that would now end a successful request.
 func (z *zoneRun) checkTimeouts(f sampleEffect, before, after *outcome) {
 	check := func(name string, needed, was, now time.Duration) {
