@@ -96,7 +96,7 @@ func impactNotes(i *evidence.Impact) (notes []string) {
 			notes = append(notes, fmt.Sprintf("%s: compared the old and the new backend on %s", z.Zone, count(int(z.Compared), "URL")))
 		}
 		if z.NeedsTrial {
-			const remark = "replay cannot judge all of this change, so --safe adds a trial"
+			const remark = "replay cannot judge all of this change, so --safe adds a trial, or a bake without a cohort"
 			zones[remark] = append(zones[remark], z.Zone)
 		}
 	}
