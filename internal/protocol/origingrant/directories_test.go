@@ -90,7 +90,8 @@ func TestClosedDirectories(t *testing.T) {
 		"+A/w -A/w +B/w":                "map[/w:[B]]",
 		"+A/w +A/w/x -A/w/x":            "map[/w:[A]]",
 		"+A/w +B/w/x -B/w/x":            "map[/w:[A] /w/x:[-]]",
-		"+A/w +B/w/x -B/w/x +A/w":       "map[/w:[A]]",
+		"+A/w +B/w/x -B/w/x +A/w":       "map[/w:[A] /w/x:[-]]",
+		"+B/w/x -B/w/x +A/w":            "map[/w:[A]]",
 		"+A/w/x +B/w/x/y -B/w/x/y +C/w": "map[/w:[C] /w/x:[A] /w/x/y:[-]]",
 	} {
 		var grants []Grant

@@ -9,10 +9,11 @@ import (
 // Add returns grants with g, which reserves a range or a directory. It reopens the closed directories
 // for which g becomes the closest grant, and replaces the inherited grants that g covers.
 func Add(grants []Grant, g Grant) []Grant {
-	next := slices.Clone(grants)
-	if !slices.ContainsFunc(next, func(old Grant) bool { return old.gives(g.Subject(), g.Workspace) && !old.inherited() }) {
-		next = append(next, g)
+	// A script that runs again must not reopen what has been closed since.
+	if slices.ContainsFunc(grants, func(old Grant) bool { return old.gives(g.Subject(), g.Workspace) && !old.inherited() }) {
+		return grants
 	}
+	next := append(slices.Clone(grants), g)
 	if g.Directory == "" {
 		return next
 	}

@@ -97,7 +97,7 @@ one, they are published as usual.`,
 			}
 			a.printf("restored %s\n", filepath.Base(args[0]))
 			a.notef("%s\n", restoreNextStep(url))
-			if err := a.warnOfQueue(cmd.Context(), url); err != nil {
+			if err := a.warnOfRestoredState(cmd.Context(), url); err != nil {
 				return err
 			}
 			live, err := a.warnOfDamage(cmd.Context(), url)
@@ -143,8 +143,9 @@ func (a *app) restore(ctx context.Context, file, data string) (url string, err e
 	return url, controlhost.Migrate(ctx, url)
 }
 
-// warnOfQueue prints what the queue of the restored and migrated database at url will do.
-func (a *app) warnOfQueue(ctx context.Context, url string) (err error) {
+// warnOfRestoredState prints what the queue and the grants of the restored and migrated
+// database at url will do.
+func (a *app) warnOfRestoredState(ctx context.Context, url string) (err error) {
 	db, err := store.Open(ctx, url)
 	if err != nil {
 		return err
@@ -161,6 +162,13 @@ func (a *app) warnOfQueue(ctx context.Context, url string) (err error) {
 	}
 	if queue.Freeze.Active() {
 		a.notef("warning: publishing was frozen when the backup was taken, and stays frozen until you run gdn change resume\n")
+	}
+	grants, err := db.Tables().OriginGrants.Grants(ctx)
+	if err != nil {
+		return err
+	}
+	if len(grants) > 0 {
+		a.notef("warning: origin grants are as in the backup. Check gdn origin-grant list, and repeat any later grant or revocation.\n")
 	}
 	return nil
 }

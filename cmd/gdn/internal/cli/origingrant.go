@@ -56,6 +56,10 @@ func (a *app) originGrantAddCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			existing, err := c.OriginGrants(ctx)
+			if err != nil {
+				return err
+			}
 			all, err := c.GrantOrigins(ctx, g)
 			if err != nil {
 				return err
@@ -63,6 +67,9 @@ func (a *app) originGrantAddCommand() *cobra.Command {
 			a.warnOfGrants(all)
 			if !named {
 				a.warnOfCutOff(all.CutOff)
+			}
+			for _, note := range advice.GrantNotes(g, existing) {
+				a.notef("%s\n", safetext.Terminal(note))
 			}
 			if g.DryRun {
 				a.notef("dry run: nothing was changed\n")

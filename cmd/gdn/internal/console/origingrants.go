@@ -16,6 +16,10 @@ func listOriginGrants(r *request) error {
 		form.Bind("range", "Range or directory", &in.Range).Require().Stretch().Example("10.1.0.0/16 or /srv/www/shop"),
 		form.Bind("workspaces", "Workspaces", &in.Workspaces).Require().Hint("One name on each line."),
 		form.Bind("accept_disruption", "Grant it even if sites of other workspaces stop", &in.AcceptDisruption))
+	all, err := r.api.OriginGrants(r.ctx)
+	if err != nil {
+		return err
+	}
 	if r.submit(f, func() error {
 		trial := in
 		trial.DryRun = !in.AcceptDisruption
@@ -29,7 +33,13 @@ func listOriginGrants(r *request) error {
 		}
 		return placeError(f, err, map[string]string{"range_invalid": "range", "not_found": "workspaces"})
 	}) {
-		return r.redirect(r.self(), "The grant is added.")
+		const shown = 3
+		notes := advice.GrantNotes(in, all)
+		sentences := append([]string{"The grant is added."}, first(notes, shown)...)
+		if len(notes) > shown {
+			sentences = append(sentences, fmt.Sprintf("It reopens or replaces %d more.", len(notes)-shown))
+		}
+		return r.redirect(r.self(), strings.Join(sentences, " "))
 	}
 	notice := "The grant is revoked."
 	if r.act("delete", func() error {
@@ -44,10 +54,6 @@ func listOriginGrants(r *request) error {
 		return nil
 	}) {
 		return r.redirect(r.self(), notice)
-	}
-	all, err := r.api.OriginGrants(r.ctx)
-	if err != nil {
-		return err
 	}
 	return r.page("Origin grants", originGrantsPage(r, f, all))
 }

@@ -2,11 +2,13 @@ package advice
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
+	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 )
 
 // Reopened says who gains access to a range through the revocation of a workspace's grant. left holds
@@ -45,4 +47,37 @@ func Reopened(r client.OriginRevocation, left []client.OriginGrant) string {
 	slices.Sort(gainers)
 	return fmt.Sprintf("%s has no grant left, so the grant of %s opens it to %s; to close it, grant it to another workspace",
 		revoked, deciding[0].Range, strings.Join(gainers, ", "))
+}
+
+// GrantNotes says which other directories a valid request reopens, and which inherited grants it replaces.
+func GrantNotes(r client.NewOriginGrant, existing *client.OriginGrants) (notes []string) {
+	if !origingrant.IsDirectory(r.Range) {
+		return nil
+	}
+	dir := path.Clean(r.Range)
+	var grants []origingrant.Grant
+	for _, g := range existing.Grants {
+		if origingrant.IsDirectory(g.Range) { // the request can have the workspace's name or its ID
+			grants = append(grants, origingrant.Grant{Directory: g.Range, Workspace: g.Workspace})
+			grants = append(grants, origingrant.Grant{Directory: g.Range, Workspace: g.WorkspaceID})
+		}
+	}
+	for _, closed := range existing.Closed {
+		grants = append(grants, origingrant.WithTerms(origingrant.Grant{Directory: closed}, origingrant.Terms{Revoked: true}))
+	}
+	for _, workspace := range r.Workspaces {
+		grants = origingrant.Add(grants, origingrant.Grant{Directory: dir, Workspace: workspace})
+	}
+	reserved := origingrant.NewDirectories(grants)
+	for _, closed := range existing.Closed {
+		if reserved[closed] == nil {
+			notes = append(notes, "The grant reopens "+closed+", which was closed. Move any files that its new holders must not serve.")
+		}
+	}
+	for _, g := range existing.Inherited {
+		if filename.Within(g.Range, dir) {
+			notes = append(notes, fmt.Sprintf("The grant replaces the inherited one of %s. If %s is a link, its target needs a grant too.", g.Zone, g.Range))
+		}
+	}
+	return notes
 }
