@@ -27,6 +27,7 @@ func TestIntegrationReleasedNodeNeverServesASignedZone(t *testing.T) {
 		nodes[0].stop()
 		g.run("node rm old-node")
 		g.run("dnssec enable example.com")
+		g.run("dnssec vouch example.com") // the zone has no delegation to observe
 		testwait.Until(t, "the node confirms the key", func() bool {
 			return decode[object](t, g.run("dnssec status example.com --json"))["waits_until"] != nil
 		})

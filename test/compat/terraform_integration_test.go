@@ -2,7 +2,11 @@
 
 package compat
 
-import "testing"
+import (
+	"reflect"
+	"strings"
+	"testing"
+)
 
 func TestIntegrationReleasedTerraformState(t *testing.T) {
 	each(t, since(thirdRelease), func(t *testing.T, r release) {
@@ -11,7 +15,11 @@ func TestIntegrationReleasedTerraformState(t *testing.T) {
 		g.startNode("node")
 		tofu := g.openTofu(moduleRoot)
 		// A plan that is not empty exits with 2. Without a refresh, it depends on the state alone.
-		tofu.run("plan -detailed-exitcode -refresh=false")
+		if r == thirdRelease {
+			checkOnlySensitivityChanges(t, tofu)
+		} else {
+			tofu.run("plan -detailed-exitcode -refresh=false")
+		}
 		tofu.run("plan -detailed-exitcode")
 
 		// The provider can also change what the release created.
@@ -20,4 +28,31 @@ func TestIntegrationReleasedTerraformState(t *testing.T) {
 		records := decode[any](t, g.run("record list example.com --name mail --json"))
 		check(t, contains("records", records, []any{object{"ttl": 77.0}}))
 	})
+}
+
+// checkOnlySensitivityChanges plans without a refresh, for a state from before a site's request_headers.
+// OpenTofu calls it an update to mark that attribute as sensitive, and a provider cannot add the mark.
+func checkOnlySensitivityChanges(t *testing.T, tofu gdn) {
+	type plan struct {
+		Resources []struct {
+			Type   string `json:"type"`
+			Change struct {
+				Actions []string `json:"actions"`
+				Before  object   `json:"before"`
+				After   object   `json:"after"`
+			} `json:"change"`
+		} `json:"resource_changes"`
+	}
+	tofu.run("plan -refresh=false -out=plan.out")
+	resources := decode[plan](t, tofu.run("show -json plan.out")).Resources
+	if len(resources) == 0 {
+		t.Fatal("the plan has no resources")
+	}
+	for _, r := range resources {
+		action := strings.Join(r.Change.Actions, ", ")
+		expected := action == "no-op" || (action == "update" && r.Type == "guardyn_site")
+		if !expected || !reflect.DeepEqual(r.Change.Before, r.Change.After) {
+			t.Errorf("%s: %s from %v to %v", r.Type, action, r.Change.Before, r.Change.After)
+		}
+	}
 }
