@@ -129,7 +129,7 @@ func (r DirectoryRule) allowsLink(workspace, dir, resolved string) bool {
 
 // The errors of CheckDirectory. They follow the directory's path in a message.
 var (
-	ErrDirectoryDenied    = errors.New("is not granted to the workspace, or contains a directory that is closed to it")
+	ErrDirectoryDenied    = errors.New("is not granted to the workspace, or contains or links to a directory that is not")
 	ErrDirectoryUndecided = errors.New("is refused until the node knows whether the workspace may use it")
 )
 

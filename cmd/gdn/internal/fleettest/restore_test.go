@@ -24,6 +24,9 @@ func startBehindNodes(t *testing.T) (f fleet, restored string) {
 	var cfg controlhost.ControlConfig
 	f = startFleet(t, 2, rig.WithControl(func(c *controlhost.ControlConfig) { cfg = *c }))
 	p := f.pipelines(1)[0]
+	workspaces, err := f.API.Workspaces(t.Context(), client.PageOptions{})
+	f.Must(workspaces, err)
+	f.Must(f.API.GrantOrigins(t.Context(), client.NewOriginGrant{Range: "/srv/www", Workspaces: []string{workspaces.Items[0].ID}}))
 	backup := filepath.Join(t.TempDir(), "backup")
 	var waiting *client.Change
 	f.together(func() {
@@ -51,7 +54,7 @@ func startBehindNodes(t *testing.T) (f fleet, restored string) {
 func TestRestoreAndPlanCountUnfinishedChanges(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f, restored := startBehindNodes(t)
-		for _, want := range []string{"the backup has 1 unfinished change", "gdn recover ends", "stays frozen"} {
+		for _, want := range []string{"the backup has 1 unfinished change", "gdn recover ends", "stays frozen", "origin grants are as in the backup"} {
 			if !strings.Contains(restored, want) {
 				t.Errorf("gdn restore does not print %q:\n%s", want, restored)
 			}

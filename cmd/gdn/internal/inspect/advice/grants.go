@@ -71,7 +71,7 @@ func GrantNotes(r client.NewOriginGrant, existing *client.OriginGrants) (notes [
 	reserved := origingrant.NewDirectories(grants)
 	for _, closed := range existing.Closed {
 		if reserved[closed] == nil {
-			notes = append(notes, "The grant reopens "+closed+", which was closed. Move any files that its new holders must not serve.")
+			notes = append(notes, fmt.Sprintf("The grant reopens %s to every holder of %s. Move any files that they must not serve.", closed, dir))
 		}
 	}
 	for _, g := range existing.Inherited {
