@@ -93,7 +93,7 @@ func (r replacement[T]) putFirstValid(readings []knownfields.Reading[T], ifRevis
 
 func isMalformed(p model.Problem) bool { return p.Code == "malformed" }
 
-// outdatedClient says what a reading does with the fields that its client may not know.
+// outdatedClient names the kept or removed fields that its client may not know.
 func outdatedClient[T any](r knownfields.Reading[T]) model.Problem {
 	message := fmt.Sprintf("the edit keeps %.500s, which this client may not know; "+
 		"to change or remove that, upgrade the client", strings.Join(r.Kept, ", "))

@@ -75,7 +75,7 @@ func (db *DB) findInheritance(ctx context.Context, added int) (*inheritance, err
 		return nil, err
 	}
 	if workspaces == 1 {
-		// Its saved sites may be on their way to the nodes. With several, nobody has checked them.
+		// Its saved sites may be about to be published. With several workspaces, those are unchecked.
 		if err := q.addSavedSites(ctx, in); err != nil {
 			return nil, err
 		}

@@ -34,7 +34,7 @@ func (t PoolTimeouts) Effective() PoolTimeouts {
 	p := Pool{Timeouts: t}
 	for row := range settings.Plain(settings.Pool) {
 		if timeout, ok := row.Of(&p).Addr().Interface().(*Duration); ok {
-			standard, _ := ParseDuration(row.Default) // zero if there is none
+			standard, _ := ParseDuration(row.Default) // zero without a default
 			or(timeout, standard)
 		}
 	}

@@ -2,8 +2,8 @@ package controlplane
 
 import "context"
 
-// PrivateTables holds the stores that are not public API. Other modules cannot call WithPrivate or PrivateOf,
-// so these interfaces can change. Each is nil with a custom store.
+// PrivateTables holds the stores that are not public API. Other modules cannot call WithPrivate
+// or PrivateOf, so these interfaces can change. Each is nil with a custom store.
 type PrivateTables struct {
 	Migrations Migrations
 }

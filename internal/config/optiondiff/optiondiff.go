@@ -112,7 +112,7 @@ func (all *Edits) addOrigins(at Edit, was, now []zone.Origin) {
 }
 
 // addFields compares two pointers to the struct of at.Scope. The caller compares the entries of lists
-// and maps that have rows of their own.
+// and maps that have separate rows.
 func (all *Edits) addFields(at Edit, was, now any) {
 	if reflect.DeepEqual(was, now) {
 		return

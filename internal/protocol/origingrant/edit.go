@@ -9,7 +9,7 @@ import (
 // Add returns grants with g, which reserves a range or a directory. It reopens the closed directories
 // for which g becomes the closest grant, and replaces the inherited grants that g covers.
 func Add(grants []Grant, g Grant) []Grant {
-	// A script that runs again must not reopen what has been closed since.
+	// A script that runs again must not reopen a directory that was closed in between.
 	if slices.ContainsFunc(grants, func(old Grant) bool { return old.gives(g.Subject(), g.Workspace) && !old.inherited() }) {
 		return grants
 	}

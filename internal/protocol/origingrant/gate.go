@@ -50,7 +50,7 @@ type Gate struct {
 	mu    sync.Mutex // orders changes with the registration of connections
 	conns map[zone.ID]map[*openConn]struct{}
 
-	// These parts of the DirectoryRule arrive in records of their own.
+	// These parts of the DirectoryRule arrive in separate records.
 	needsGrant  atomic.Bool
 	inheritedMu sync.RWMutex
 	inherited   map[Use]bool

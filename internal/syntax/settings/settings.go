@@ -17,7 +17,7 @@ type Setting struct {
 	// Key is the JSON name, with a dot before a nested field.
 	Key   string
 	Scope Scope
-	// Holds is the scope of the entries of a list or map, if they have rows of their own. The row then
+	// Holds is the scope of the entries of a list or map, if they have separate rows. The row then
 	// stands for adding or removing an entry. Likewise, that of an optional struct stands for its presence.
 	Holds Scope
 

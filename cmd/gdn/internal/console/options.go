@@ -17,7 +17,8 @@ func optionField(name string, row *settings.Setting, scope settings.Scope, owner
 	return field
 }
 
-// siteOptionFields returns the fields of the plain options of a site or prefix. Their names start with id.
+// siteOptionFields returns the fields of the plain options of a site or prefix. Their names start
+// with id.
 func siteOptionFields(id string, scope settings.Scope, owner any) (switches, limits []*form.Field) {
 	for row := range settings.Plain(scope) {
 		field := optionField(id+strings.ReplaceAll(row.PlanLabel(), " ", "_"), row, scope, owner)

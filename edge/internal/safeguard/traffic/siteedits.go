@@ -15,7 +15,7 @@ import (
 // EditedPaths holds the paths of a site to which an edited option applies.
 type EditedPaths struct {
 	prefix     string
-	overridden []string // the longer prefixes that have a value of their own
+	overridden []string // the longer prefixes that set the option too
 }
 
 // PathsOf returns the paths of an edit. now is its site after the change.

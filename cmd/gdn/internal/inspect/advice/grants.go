@@ -49,7 +49,8 @@ func Reopened(r client.OriginRevocation, left []client.OriginGrant) string {
 		revoked, deciding[0].Range, strings.Join(gainers, ", "))
 }
 
-// GrantNotes says which other directories a valid request reopens, and which inherited grants it replaces.
+// GrantNotes names the other directories that a valid request reopens, and the inherited grants
+// that it replaces.
 func GrantNotes(r client.NewOriginGrant, existing *client.OriginGrants) (notes []string) {
 	if !origingrant.IsDirectory(r.Range) {
 		return nil
