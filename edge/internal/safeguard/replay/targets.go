@@ -93,7 +93,7 @@ func (z *zoneRun) knownMissing(r *traffic.Request) bool {
 	return before.same(after) && after.headerChange(before) == "" && z.sameBackends(traffic.Change{Before: was, After: now}, r.Host)
 }
 
-// sameBackends reports whether c leaves everything that can respond for host as it was.
+// sameBackends reports whether c leaves the zone's backends and the origin of host unchanged.
 func (z *zoneRun) sameBackends(c traffic.Change, host string) bool {
 	edited := memo(&z.editedBackends, c, func() bool {
 		return c.Edits().Affect(settings.Backend) || !reflect.DeepEqual(c.Before.Config.Functions, c.After.Config.Functions)

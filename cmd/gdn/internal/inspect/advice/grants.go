@@ -12,7 +12,7 @@ import (
 )
 
 // Reopened says who gains access to a range through the revocation of a workspace's grant. left holds
-// the remaining grants. The result is empty if nobody does, as for every directory.
+// the remaining grants. The result is empty for a directory, or if no workspace gains access.
 func Reopened(r client.OriginRevocation, left []client.OriginGrant) string {
 	revoked, err := origingrant.ParseRange(r.Range)
 	if err != nil {
