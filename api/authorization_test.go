@@ -40,6 +40,10 @@ func routeTable() map[string]routeRow {
 		"GET /v1/installation":           {who: "operator"},
 		"GET /v1/zones/{zone}/endpoints": {who: "viewer"},
 
+		"GET /v1/join-tokens":         {who: "operator"},
+		"POST /v1/join-tokens":        {who: "operator", body: `{"uses":-1}`},
+		"DELETE /v1/join-tokens/{id}": {who: "operator"},
+
 		"POST /v1/config/history/verify": {who: "operator"},
 		"PUT /v1/node/served":            {who: "node"},
 

@@ -18,27 +18,29 @@ import (
 // CreateNode implements control.DirectoryStore. It returns ErrExists if the name is taken. The
 // token is assigned to the node, regardless of its owner fields.
 func (db *DB) CreateNode(ctx context.Context, n control.Node, t control.Token, a control.AuditEntry) error {
-	t.NodeID, t.UserID, t.Workspace = n.ID, "", ""
-	err := db.write(ctx, func(q querier) error {
-		if n.Cohort {
-			if _, err := q.changeRoster(ctx, n.ID, true); err != nil {
-				return err
-			}
-		}
-		_, err := q.exec(ctx, `INSERT INTO edge.node (id, name, address, created_at) VALUES ($1, $2, $3, $4)`,
-			n.ID, n.Name, n.Address, timeArg(n.CreatedAt))
-		if err != nil {
-			return q.identity(err)
-		}
-		if err := q.insertToken(ctx, t); err != nil {
-			return fmt.Errorf("create token: %w", err)
-		}
-		return q.touchDirectory(ctx)
-	}, a)
+	err := db.write(ctx, func(q querier) error { return q.createNode(ctx, n, t) }, a)
 	if err != nil {
 		return fmt.Errorf("create node %q: %w", n.Name, err)
 	}
 	return nil
+}
+
+func (q querier) createNode(ctx context.Context, n control.Node, t control.Token) error {
+	t.NodeID, t.UserID, t.Workspace = n.ID, "", ""
+	if n.Cohort {
+		if _, err := q.changeRoster(ctx, n.ID, true); err != nil {
+			return err
+		}
+	}
+	_, err := q.exec(ctx, `INSERT INTO edge.node (id, name, address, created_at) VALUES ($1, $2, $3, $4)`,
+		n.ID, n.Name, n.Address, timeArg(n.CreatedAt))
+	if err != nil {
+		return q.identity(err)
+	}
+	if err := q.insertToken(ctx, t); err != nil {
+		return fmt.Errorf("create token: %w", err)
+	}
+	return q.touchDirectory(ctx)
 }
 
 // decodedAck is a stored status report and its JSON. It is immutable.

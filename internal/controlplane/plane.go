@@ -8,6 +8,7 @@
 //	dnsupdate  the translation of dynamic updates into changes
 //	edit       zones, records, objects, imports and syncs
 //	fleet      polls, acknowledgements, purges, certificates and traffic
+//	joining    join tokens
 //	rollout    rollout settings, replay, trials and bakes
 //	build      snapshots and plans of the saved zones
 //	history    earlier versions, reviews and restores
@@ -48,6 +49,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/idempotency"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/joining"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
@@ -199,6 +201,8 @@ type Config struct {
 	NameServers []string
 	// Internet may be zero. No delegation or DS record can then be checked.
 	Internet delegation.Internet
+	// NodeListener may be nil. Nodes then cannot join with a token.
+	NodeListener joining.Listener
 
 	Now          func() time.Time // defaults to time.Now
 	Logger       *slog.Logger     // defaults to discarding
@@ -225,6 +229,7 @@ type Plane struct {
 	timeline  *timeline.Timeline
 	authority *authority.Services
 	observer  *delegation.Observer
+	joining   *joining.Service // may be nil
 
 	importer *edit.Importer
 	checker  *edit.RecordChecker
@@ -281,6 +286,12 @@ func New(cfg Config) (*Plane, error) {
 		Events: cfg.Tables.Events, Requests: cfg.Tables.Requests, Clock: clock, Log: log, Counters: &p.count,
 		AllowedOrigins: cfg.AllowedOrigins, SecretRecipient: cfg.SecretRecipient, ACMEDirectory: cfg.ACMEDirectory,
 	}, p.access, p.live, p.edit.Zones)
+	if tokens := cfg.Tables.private.JoinTokens; tokens != nil {
+		p.joining = joining.New(joining.Config{
+			Store: tokens, Listener: cfg.NodeListener, Signer: cfg.SigningKey.Public(),
+			Nodes: p.fleet.Nodes, State: p.live.State, Audit: p.access.Audit, Clock: clock, Log: log,
+		})
+	}
 	if cfg.Tables.DNS != nil {
 		p.observer = delegation.New(delegation.Config{
 			Store: cfg.Tables.Delegations, Platform: delegation.NewPlatform(cfg.Tables.DNS, p.live, p.fleet),
@@ -370,6 +381,9 @@ func (p *Plane) Edit() *edit.Services { return &p.edit }
 
 // Fleet returns the services for nodes.
 func (p *Plane) Fleet() *fleet.Services { return &p.fleet }
+
+// Joining returns the service for join tokens, or nil if the database stores none.
+func (p *Plane) Joining() *joining.Service { return p.joining }
 
 // Rollout returns the services that configure and observe rollouts.
 func (p *Plane) Rollout() *rollout.Services { return &p.rollout }

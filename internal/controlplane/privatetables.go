@@ -1,11 +1,16 @@
 package controlplane
 
-import "context"
+import (
+	"context"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/joining"
+)
 
 // PrivateTables holds the stores that are not public API. Other modules cannot call WithPrivate
 // or PrivateOf, so these interfaces can change. Each is nil with a custom store.
 type PrivateTables struct {
 	Migrations Migrations
+	JoinTokens joining.Store
 }
 
 // Migrations converts the data of a database whose schema is current.

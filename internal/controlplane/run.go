@@ -123,7 +123,11 @@ func (p *Plane) follow(ctx context.Context) error {
 	if err := p.fleet.PurgeLog.Follow(ctx, rev.Purges); err != nil {
 		return err
 	}
-	return errors.Join(p.live.State.Follow(ctx, rev), p.access.Auth.LoadNodes(ctx))
+	err = errors.Join(p.live.State.Follow(ctx, rev), p.access.Auth.LoadNodes(ctx))
+	if p.joining != nil {
+		err = errors.Join(err, p.joining.Follow(ctx, rev.Directory))
+	}
+	return err
 }
 
 // maxRefreshDelay is how long a refresh may be overdue before the service is not ready.

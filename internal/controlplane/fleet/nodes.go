@@ -191,6 +191,14 @@ func (s *Nodes) createNode(ctx context.Context, p model.Principal, name string, 
 	if err := model.RequireOperator(p); err != nil {
 		return NewNode{}, err
 	}
+	return s.Register(ctx, p, name, cohort, s.store.CreateNode)
+}
+
+// SaveNode stores a new node, its token and the audit entry in one transaction.
+type SaveNode func(context.Context, model.Node, model.Token, model.AuditEntry) error
+
+// Register creates a node with save. It does not check the permissions of p.
+func (s *Nodes) Register(ctx context.Context, p model.Principal, name string, cohort bool, save SaveNode) (NewNode, error) {
 	name = strings.TrimSpace(name)
 	if msg := model.BadTitle(name); msg != "" {
 		return NewNode{}, model.Malformed("", "node", "name_invalid", "%s", msg)
@@ -208,7 +216,7 @@ func (s *Nodes) createNode(ctx context.Context, p model.Principal, name string, 
 	if cohort {
 		a.Detail = model.AuditDetail(map[string]any{"cohort": true})
 	}
-	if err := s.store.CreateNode(ctx, n.Node, t, a); err != nil {
+	if err := save(ctx, n.Node, t, a); err != nil {
 		return NewNode{}, fmt.Errorf("node %q: %w", name, rosterRefused(model.Unrepeated(err)))
 	}
 	s.auth.AddNode(t, name)

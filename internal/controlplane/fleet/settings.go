@@ -14,6 +14,11 @@ func (s *Nodes) NodeSettings(p model.Principal) (NodeSettings, error) {
 	if err := model.RequireOperator(p); err != nil {
 		return NodeSettings{}, err
 	}
+	return s.Settings(), nil
+}
+
+// Settings is like NodeSettings, for a caller that is already authorised.
+func (s *Nodes) Settings() NodeSettings {
 	out := NodeSettings{SecretRecipient: s.secretRecipient}
 	for _, key := range s.keys.Trusted.Keys() {
 		out.PublicKeys = append(out.PublicKeys, key.String())
@@ -21,5 +26,5 @@ func (s *Nodes) NodeSettings(p model.Principal) (NodeSettings, error) {
 	for _, prefix := range s.allowedOrigins {
 		out.AllowedOrigins = append(out.AllowedOrigins, prefix.String())
 	}
-	return out, nil
+	return out
 }

@@ -113,7 +113,7 @@ Edits are saved first. Three commands publish them and take them back:
 	section("More for the proxy", a.listCommand(), a.poolCommand(), a.balancerCommand(),
 		a.cacheCommand(), a.purgeCommand(), a.tlsCommand(), a.functionCommand(), a.eventsCommand())
 	section("Run other servers", a.devCommand(), a.serveCommand(), a.edgeCommand(), a.restartCommand(), a.healthCommand(), a.bridgeCommand())
-	section("Manage the fleet", a.nodeCommand(), a.clusterCommand(), a.keysCommand())
+	section("Manage the fleet", a.nodeCommand(), a.joinTokenCommand(), a.joinCommand(), a.clusterCommand(), a.keysCommand())
 	section("Choose a control plane", a.loginCommand(), a.logoutCommand(), a.contextCommand())
 	section("Manage access", a.workspaceCommand(), a.userCommand(), a.memberCommand(), a.invitationCommand(), a.tokenCommand(), a.originGrantCommand(), a.auditCommand())
 	section("Maintain the database", a.migrateCommand(), a.backupCommand(), a.restoreCommand(), a.recoverCommand())

@@ -31,6 +31,7 @@ func (a *app) edgeCommand() *cobra.Command {
 environment variables:
 
   GUARDYN_API_URL              control plane URL (default ` + defaultAPIURL + `)
+  GUARDYN_API_TRUST            who issues that URL's certificate: system (default), or signing-key after gdn join
   GUARDYN_NODE_TOKEN           node token from gdn node add (or use --token-file)
   GUARDYN_CONFIG_PUBLIC_KEYS   comma-separated public keys trusted to sign snapshots
   GUARDYN_STATE_DIR            directory for the stored snapshot (default ./guardyn-node)
@@ -79,29 +80,47 @@ environment variables:
 			}
 			a.setenv(envDefaultSite, a.setting(sites.defaultSite, envDefaultSite, ""))
 			a.setenv(envSitePorts, a.setting(sites.ports, envSitePorts, ""))
-			cfg, err := a.edgeConfig()
-			token, tokenErr := a.nodeToken()
-			if err := errors.Join(err, tokenErr); err != nil {
-				return err
-			}
-			return a.runServer(cmd.Context(), restart.Config{
-				Dir: cfg.StateDir,
-				Start: func(ctx context.Context, o restart.Options) (restart.Server, error) {
-					cfg.Token, cfg.Restart = token, o
-					edge, err := edgehost.StartEdge(ctx, cfg)
-					if err != nil {
-						return nil, err
-					}
-					logListening(cfg, edge)
-					return edge, nil
-				},
-			})
+			return a.runEdge(cmd.Context(), nil)
 		},
 	}
 	cmd.Flags().StringVar(&resolvers, "alias-resolvers", "", aliasResolversUsage+" ($"+envAliasResolvers+")")
 	cmd.Flags().StringVar(&files, "allow-files", "", allowFilesUsage+" ($"+envAllowedFiles+")")
 	sites.add(cmd)
 	return a.envFileFlag(cmd)
+}
+
+// runEdge runs a node until ctx is done. ready is that of restart.Config.
+func (a *app) runEdge(ctx context.Context, ready func()) error {
+	cfg, err := a.edgeConfig()
+	token, tokenErr := a.nodeToken()
+	if err := errors.Join(err, tokenErr); err != nil {
+		return err
+	}
+	return a.runServer(ctx, restart.Config{
+		Dir:   cfg.StateDir,
+		Ready: ready,
+		Start: func(ctx context.Context, o restart.Options) (restart.Server, error) {
+			cfg.Token, cfg.Restart = token, o
+			edge, err := edgehost.StartEdge(ctx, cfg)
+			if err != nil {
+				return nil, err
+			}
+			logListening(cfg, edge)
+			return edge, nil
+		},
+	})
+}
+
+// trustSigningKey is the value of GUARDYN_API_TRUST for a node that connects to a node listener.
+const trustSigningKey = "signing-key"
+
+// pinsAPI parses GUARDYN_API_TRUST.
+func (a *app) pinsAPI() (bool, error) {
+	trust := a.setting("", envAPITrust, "system")
+	if trust != "system" && trust != trustSigningKey {
+		return false, fmt.Errorf("%s must be system or %s, got %q", envAPITrust, trustSigningKey, trust)
+	}
+	return trust == trustSigningKey, nil
 }
 
 const allowFilesUsage = "comma-separated `DIRECTORIES` in which sites may serve files"
@@ -186,6 +205,8 @@ func (a *app) edgeConfig() (edgehost.EdgeConfig, error) {
 		*to, err = a.prefixes(name)
 		note(err)
 	}
+	cfg.PinAPI, err = a.pinsAPI()
+	note(err)
 	cfg.AliasResolvers, err = a.aliasResolvers("")
 	note(err)
 	cfg.AllowedFiles, err = a.allowedFiles("")

@@ -29,6 +29,8 @@ const (
 	envDatabaseURL    = "GUARDYN_DATABASE_URL"
 	envListen         = "GUARDYN_LISTEN"
 	envMetricsListen  = "GUARDYN_METRICS_LISTEN"
+	envNodeListen     = "GUARDYN_NODE_LISTEN"
+	envAPITrust       = "GUARDYN_API_TRUST"
 	envTLSCert        = "GUARDYN_TLS_CERT"
 	envTLSKey         = "GUARDYN_TLS_KEY"
 	envAPIHost        = "GUARDYN_API_HOST"
@@ -73,7 +75,7 @@ const (
 // dev exports.
 func knownEnviron() []string {
 	known := append(serverEnviron(),
-		envAPIURL, envToken, envContext, envTSIGKey, envNodeToken, envDatabaseURL, envStateDir, envAPIChallenge, restart.EnvHandover,
+		envAPIURL, envAPITrust, envToken, envContext, envTSIGKey, envNodeToken, envDatabaseURL, envStateDir, envAPIChallenge, restart.EnvHandover,
 		envBridgeSource, envBridgeRollouts, envBridgeLeases, envBridgeToken, envBridgeURL,
 		devfleet.EnvOrigin, devfleet.EnvOrigin2, devfleet.EnvCA)
 	for _, node := range []string{"GUARDYN_NODE1_", "GUARDYN_NODE2_"} {
@@ -95,7 +97,7 @@ func serverEnviron() []string {
 // controlEnviron returns the variables that configure the control plane of a standalone server.
 func controlEnviron() []string {
 	known := []string{
-		envSigningKey, envPublicKeys, envRetiredKeys, envListen, envTLSCert, envTLSKey, envAPIHost, envAllowedOrigins,
+		envSigningKey, envPublicKeys, envRetiredKeys, envListen, envNodeListen, envTLSCert, envTLSKey, envAPIHost, envAllowedOrigins,
 		envOTLPEndpoint, envRecipient, envTrustedProxies, envWebhookURL, envWebhookSecret, envMetricsListen, envAliasResolvers, envNameServers,
 		envConsole, envConsoleURL, envOIDCIssuer, envOIDCClientID, envOIDCClientSecret, envOIDCScopes, envOIDCGroupsClaim, envOIDCRoles, envOIDCTrustEmail,
 	}

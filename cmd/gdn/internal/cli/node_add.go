@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
@@ -28,7 +29,7 @@ func (a *app) nodeAddCommand() *cobra.Command {
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "add NAME",
 		Short: "Register an edge node and print its token once",
-		Long: `Register an edge node and print its token once.
+		Long: `Register an edge node and print its token once. gdn join-token create is the shorter way to add a server.
 
 With --env, print a complete environment file for gdn edge instead. It contains secrets. The identity
 that decrypts TLS keys comes from --identity-file, or from the standalone server on this machine.
@@ -101,16 +102,12 @@ func (a *app) nodeEnviron(ctx context.Context, c *api.Client, target apiTarget, 
 	if err != nil {
 		return "", err
 	}
-	var identities edgehost.Identities
-	if source := a.setting(f.identityFile, envIdentities, target.identity); source != "" {
-		if identities, err = edgehost.ParseIdentities(source); err != nil {
-			return "", fmt.Errorf("read the identity: %w", err)
-		}
-		if settings.SecretRecipient != "" && !identities.Has(settings.SecretRecipient) {
-			return "", hint(fmt.Errorf("the identity does not match the fleet's recipient %s", settings.SecretRecipient),
-				"pass the fleet's identity with --identity-file")
-		}
-	} else if settings.SecretRecipient != "" {
+	source := a.setting(f.identityFile, envIdentities, target.identity)
+	identities, err := fleetIdentities(source, settings)
+	if err != nil {
+		return "", err
+	}
+	if source == "" && settings.SecretRecipient != "" {
 		a.notef("warning: the control plane does not hold the identity that decrypts TLS keys; fill in %s\n", envIdentities)
 	}
 	if len(addresses) == 0 && !settings.DNSOff {
@@ -122,6 +119,22 @@ func (a *app) nodeEnviron(ctx context.Context, c *api.Client, target apiTarget, 
 		return "", err
 	}
 	return file + a.allowedFilesLine(target), nil
+}
+
+// fleetIdentities reads the identities in source, which may be empty, and checks that they can decrypt
+// the fleet's TLS keys.
+func fleetIdentities(source string, fleet *client.NodeSettings) (identities edgehost.Identities, err error) {
+	if source == "" {
+		return identities, nil
+	}
+	if identities, err = edgehost.ParseIdentities(source); err != nil {
+		return identities, fmt.Errorf("read the identity: %w", err)
+	}
+	if fleet.SecretRecipient != "" && !identities.Has(fleet.SecretRecipient) {
+		return identities, hint(fmt.Errorf("the identity does not match the fleet's recipient %s", fleet.SecretRecipient),
+			"pass the fleet's identity with --identity-file")
+	}
+	return identities, nil
 }
 
 // allowedFilesLine returns the line that allows a new node the same directories as a standalone

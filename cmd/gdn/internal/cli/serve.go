@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/netip"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodejoin"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -25,6 +27,8 @@ func (a *app) serveCommand() *cobra.Command {
   GUARDYN_DATABASE_URL         sqlite:PATH or postgres://… (default ` + controlhost.DefaultDatabaseURL + `); SQLite is
                                created and migrated at startup, but PostgreSQL needs gdn migrate
   GUARDYN_LISTEN               API listen address (default ` + controlhost.DefaultListen + `)
+  GUARDYN_NODE_LISTEN          address for the nodes that use gdn join, or off; it stays closed until
+                               gdn join-token create (default :` + nodejoin.DefaultPort + `)
   GUARDYN_METRICS_LISTEN       separate plain HTTP address for /metrics; on the API's address, /metrics
                                then needs an operator's token (default: none)
   GUARDYN_TLS_CERT, _KEY       PEM certificate and key files for the API, reloaded when they change
@@ -104,11 +108,27 @@ func (a *app) controlConfig() (controlhost.ControlConfig, error) {
 	if cfg.TrustedProxies, err = a.prefixes(envTrustedProxies); err != nil {
 		return cfg, err
 	}
+	if cfg.NodeListen, err = a.nodeListen(); err != nil {
+		return cfg, err
+	}
 	if cfg.Console, err = a.consoleConfig(); err != nil {
 		return cfg, err
 	}
 	cfg.AllowedOrigins, err = a.prefixes(envAllowedOrigins)
 	return cfg, err
+}
+
+// nodeListen returns the address of the node listener, or "" if it is off. The listener opens long after
+// the start, so this is the time to reject a malformed address.
+func (a *app) nodeListen() (string, error) {
+	address := a.setting("", envNodeListen, ":"+nodejoin.DefaultPort)
+	if address == "off" {
+		return "", nil
+	}
+	if _, _, err := net.SplitHostPort(address); err != nil {
+		return "", fmt.Errorf("%s must be HOST:PORT, :PORT or off, got %q", envNodeListen, address)
+	}
+	return address, nil
 }
 
 // logger returns a text logger that writes to standard error and quotes control characters.

@@ -107,7 +107,7 @@ func (a *app) runStandalone(ctx context.Context, dir, operator string, given map
 			return fmt.Errorf("%s: %w", envControlURL, err)
 		}
 		if !existed {
-			return hint(fmt.Errorf("%s is set, but %s holds no standalone server", envControlURL, dir), "to run a new node, use gdn node add --env and gdn edge")
+			return hint(fmt.Errorf("%s is set, but %s holds no standalone server", envControlURL, dir), "to run a new node, use gdn join-token create")
 		}
 		a.logger().Info("running only the node; the database in the data directory is not used", "control_plane", url)
 	}

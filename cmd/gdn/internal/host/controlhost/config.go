@@ -55,6 +55,9 @@ type ControlConfig struct {
 	// Listen (GUARDYN_LISTEN) is the API's host:port, or DefaultListen if empty. Port 0 picks a
 	// free port.
 	Listen string
+	// NodeListen (GUARDYN_NODE_LISTEN) is the host:port of the node listener, which stays closed until
+	// an operator creates a join token. Empty disables it.
+	NodeListen string
 	// MetricsListen (GUARDYN_METRICS_LISTEN) is an optional host:port that serves only /metrics. If it
 	// is set, the API serves metrics only to operators.
 	MetricsListen string

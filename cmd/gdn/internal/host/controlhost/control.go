@@ -46,6 +46,7 @@ type Control struct {
 	server       *http.Server
 	local        *http.Server // nil unless ServeLocal added a listener
 	localRunning sync.WaitGroup
+	nodes        nodeListener
 	metrics      *sideServer       // nil without MetricsListen
 	challenges   *sideServer       // nil without ChallengeListen
 	certificate  certificateSource // nil for plain HTTP
@@ -114,6 +115,7 @@ func (c *Control) start(ctx context.Context) (err error) {
 		ACMEDirectory: c.cfg.ACME.Directory, NameServers: c.cfg.NameServers, Internet: doctor.Internet(c.cfg.Console.Resolvers, c.cfg.Network),
 		Cohort: c.cohort, SigningKey: c.cfg.SigningKey, TrustedKeys: c.cfg.TrustedKeys, AllowedOrigins: c.cfg.AllowedOrigins,
 		Now: c.cfg.Now, Logger: c.cfg.Logger, RetiredKeys: c.cfg.RetiredKeys, SecretRecipient: c.cfg.SecretRecipient,
+		NodeListener: c.newNodeListener(),
 	})
 	if err != nil {
 		return err
@@ -237,6 +239,7 @@ func (c *Control) Close(ctx context.Context) error {
 	c.close.Do(func() {
 		c.drain()
 		c.closeLocal(ctx)
+		c.nodes.stop(ctx)
 		err := c.server.Shutdown(ctx)
 		if err != nil {
 			err = errors.Join(fmt.Errorf("shutdown interrupted active requests: %w", err), c.server.Close())

@@ -13,3 +13,7 @@ func TestIntegrationNoNameIsServedWithoutARight(t *testing.T) {
 func TestIntegrationRolloutsAreRestored(t *testing.T) {
 	TestRolloutsAreRestored(t)
 }
+
+func TestIntegrationControlPlanesShareAJoinToken(t *testing.T) {
+	TestControlPlanesShareAJoinToken(t)
+}

@@ -68,6 +68,7 @@ func (e *Edge) adminServer() (*http.Server, error) {
 		_ = json.MarshalWrite(w, e.deepHealth(), jsontext.WithIndent("  "))
 	})
 	mux.Handle("GET /metrics", promhttp.HandlerFor(reg, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes}))
+	mux.Handle("POST "+siteCheckPath, siteChecker{e})
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
 	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)

@@ -41,6 +41,9 @@ type EdgeConfig struct {
 	// APIURL (GUARDYN_API_URL) is the control plane's URL. Token (GUARDYN_NODE_TOKEN) authenticates
 	// the node.
 	APIURL, Token string
+	// PinAPI (GUARDYN_API_TRUST=signing-key) means that APIURL is a node listener, whose certificate
+	// must be issued by one of PublicKeys.
+	PinAPI bool
 	// PublicKeys (GUARDYN_CONFIG_PUBLIC_KEYS) are the keys that a configuration may be signed with.
 	PublicKeys seal.TrustedKeys
 	// StateDir (GUARDYN_STATE_DIR) stores the installed configuration and replay protection state.

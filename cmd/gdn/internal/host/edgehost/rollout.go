@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/remote"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodejoin"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/internal/sys/telemetry"
 	"github.com/guardyn-edge/guardyn/node"
@@ -25,6 +26,9 @@ func (e *Edge) connect() (err error) {
 	t.MaxResponseHeaderBytes = 64 << 10
 	if e.cfg.Network != nil {
 		t.DialContext = e.cfg.Network.DialContext
+	}
+	if e.cfg.PinAPI {
+		t.TLSClientConfig = nodejoin.ClientTLS(e.cfg.PublicKeys.Keys()...)
 	}
 	hc := &http.Client{Transport: t}
 	if e.source, err = api.NewNodeClient(e.cfg.APIURL, e.cfg.Token, hc); err != nil {

@@ -1,0 +1,53 @@
+package joining
+
+import (
+	"context"
+	"time"
+)
+
+// Listener is the node listener of this process. Open and Close may be repeated.
+type Listener interface {
+	Open() error
+	Close()
+	// Addresses returns each host:port at which other machines may reach the open listener.
+	Addresses() []string
+}
+
+// linger is how long the listener stays open after the last token has expired. A late node then learns
+// why it cannot join, instead of finding a closed port.
+const linger = 24 * time.Hour
+
+// Demand summarises all tokens.
+type Demand struct {
+	// Joined stays true when a node is removed, because it needs the listener to learn of that.
+	Joined     bool
+	LastExpiry time.Time // of the tokens that are not revoked
+}
+
+// Follow opens the listener while a token or a node needs it, and otherwise closes it. It reads the
+// database only if the revision of the directory has changed.
+func (s *Service) Follow(ctx context.Context, directory uint64) error {
+	// Create holds the lock during a write, which must not delay the refresh.
+	if s.cfg.Listener == nil || !s.mu.TryLock() {
+		return nil
+	}
+	defer s.mu.Unlock()
+	if s.demand == nil || s.directory != directory {
+		demand, err := s.cfg.Store.Demand(ctx)
+		if err != nil {
+			return err
+		}
+		s.demand, s.directory = &demand, directory
+	}
+	expectsNode := s.cfg.Clock.DatabaseNow().Before(s.demand.LastExpiry.Add(linger))
+	if !s.demand.Joined && !expectsNode {
+		s.cfg.Listener.Close()
+		return nil
+	}
+	err := s.cfg.Listener.Open()
+	if err != nil && !s.failing {
+		s.cfg.Log.Error("nodes that use gdn join cannot reach this control plane", "error", err)
+	}
+	s.failing = err != nil
+	return nil
+}
