@@ -82,7 +82,7 @@ func (h *Handler) changeZone(c *call, in client.ChangeSet) (*client.ChangeSetRes
 	set := publish.ChangeSet{
 		ChangeOptions: publish.ChangeOptions{
 			Message: in.Message, AcceptDisruption: in.AcceptDisruption, Accept: in.Accept, AcceptRolledBack: in.AcceptRolledBack,
-			DryRun: in.DryRun, IdempotencyKey: key,
+			Override: in.Override, DryRun: in.DryRun, IdempotencyKey: key,
 		},
 		SaveOnly: !model.Given(in.Publish, true),
 	}

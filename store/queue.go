@@ -156,6 +156,18 @@ func (s queue) Get(ctx context.Context, id string) (*change.Change, error) {
 	return c, during("read a change", missing(err))
 }
 
+func (s queue) Between(ctx context.Context, workspace, first, last string, limit int) ([]*change.Change, error) {
+	var w where
+	w.and(`id >= ?`, first)
+	w.and(`id <= ?`, last)
+	if workspace != "" {
+		w.and(`workspace = ?`, workspace)
+	}
+	condition := w.String() + ` LIMIT ` + w.arg(limit)
+	found, err := s.db.single().changes(ctx, condition, w.args...)
+	return found, during("look up a change", err)
+}
+
 func (s queue) ByKey(ctx context.Context, userID, key string, since time.Time) (*change.Change, error) {
 	c, err := scanChange(s.db.single().row(ctx, `SELECT `+changeColumns+` FROM edge.change WHERE user_id = $1 AND key = $2 AND created_at > $3`,
 		userID, key, timeArg(since)).Scan)

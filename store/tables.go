@@ -14,7 +14,11 @@ func (db *DB) Tables() controlplane.Tables {
 		Delegations: delegations{db}, NameServers: nameServers{db}, Retention: retention{db}, Updates: zoneDNS{db}, Requests: eventStore{db},
 		Persons: persons{db}, TrafficHistory: trafficHistory{db},
 	}
-	return controlplane.WithPrivate(released, controlplane.PrivateTables{Migrations: dataMigrations{db}, JoinTokens: joinTokens{db}})
+	return controlplane.WithPrivate(released, controlplane.PrivateTables{
+		Migrations: dataMigrations{db},
+		JoinTokens: joinTokens{db},
+		ChangeIDs:  queue{db},
+	})
 }
 
 var _ = controlplane.Stores{

@@ -19,6 +19,7 @@ type ChangeSet struct {
 	AcceptDisruption bool        `json:"accept_disruption,omitzero" doc:"Publish these operations with the cluster's rollout settings, whatever replay predicts. By default they take the safe path."`
 	Accept           []string    `json:"accept,omitempty" doc:"The accept values of the effects that are intended."`
 	AcceptRolledBack bool        `json:"accept_rolled_back,omitzero" doc:"Publish these operations even if they repeat an edit that was rolled back. A scoped token needs the action republish."`
+	Override         string      `json:"override,omitempty" doc:"An operator's reason to publish during a freeze."`
 }
 
 // Operation changes one record set or object.

@@ -31,9 +31,10 @@ type SyncRequest struct {
 	// KeepZones stops Prune from deleting the zones that have no file.
 	KeepZones bool `json:"keep_zones,omitzero"`
 
-	Publish bool     `json:"publish,omitzero" doc:"Compare the files with the live zones, and send the differences as one change on the safe path. They are saved when they go live."`
-	Message string   `json:"message,omitempty" doc:"With publish, the reason to record in the history."`
-	Accept  []string `json:"accept,omitempty" doc:"With publish, the accept values of the effects that are intended."`
+	Publish  bool     `json:"publish,omitzero" doc:"Compare the files with the live zones, and send the differences as one change on the safe path. They are saved when they go live."`
+	Message  string   `json:"message,omitempty" doc:"With publish, the reason to record in the history."`
+	Accept   []string `json:"accept,omitempty" doc:"With publish, the accept values of the effects that are intended."`
+	Override string   `json:"override,omitempty" doc:"An operator's reason to publish during a freeze."`
 }
 
 // SyncResult describes the changes of a sync or its dry run.

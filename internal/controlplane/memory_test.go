@@ -9,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/undo"
 	"github.com/guardyn-edge/guardyn/internal/protocol/footprint"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/sys/memory"
@@ -89,6 +90,27 @@ func TestShrinkingAndRollingBackNeedNoMemory(t *testing.T) {
 		for _, r := range []control.RollbackRequest{{Scope: only("example.com")}, {Version: 1}, {Version: 2}} {
 			r.AcceptDisruption = true
 			got(w.svc.Rollback(ctx, w.operator, r))(t)
+		}
+	})
+}
+
+func TestUndoOfADeletionNeedsMemoryOnlyForItsResult(t *testing.T) {
+	databases(t, func(t *testing.T, w *world) {
+		ctx, names := t.Context(), []string{"a.example", "b.example"}
+		w.published(t)
+		for _, name := range names {
+			w.zone(t, w.editor, name)
+			w.saveList(t, w.editor, name, 150)
+		}
+		before := w.apply(t, control.ApplyRequest{})
+		for _, name := range names {
+			succeeds(t, w.svc.DeleteZone(ctx, w.operator, name))
+		}
+		w.apply(t, control.ApplyRequest{AcceptDisruption: true})
+		w.withMemory(t, 8)
+		got((*controlplane.Plane)(w.svc).Undo().Undo(ctx, w.operator, undo.Request{}))(t)
+		if w.liveRow(t).ContentHash != before.ContentHash {
+			t.Error("the zones are not back")
 		}
 	})
 }

@@ -147,6 +147,7 @@ func (s *simulation) followPublications(changes []publish.ChangeView) {
 		s.logf("  %s is published in v%d", p.id, p.version)
 		s.publish(p.request, p.version)
 		s.release(p.request)
+		s.checkNotRepublished(p.request)
 		if !p.alters { // another change of its batch has cancelled it out
 			p.edits = nil
 		}

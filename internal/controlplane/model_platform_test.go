@@ -48,6 +48,7 @@ type simulation struct {
 	stop      func()
 	dice      *dice
 	calm      atomic.Bool
+	aged      atomic.Bool // see agingQueue
 	tenants   map[string]tenant
 	recipient string // of the keys' secrets
 
@@ -113,7 +114,7 @@ func (s *simulation) addTenant(name string, person control.Principal) {
 func (s *simulation) connect() {
 	s.stop()
 	s.svc, s.store, s.cohort = s.process(s.t, func(c *controlplane.Config) {
-		c.Tables.Queue = &faultyQueue{QueueStore: c.Tables.Queue, dice: s.dice, calm: &s.calm}
+		c.Tables.Queue = &faultyQueue{QueueStore: agingQueue{c.Tables.Queue, &s.aged}, dice: s.dice, calm: &s.calm}
 		c.Now, c.Refresh, c.SecretRecipient = time.Now, modelRefresh, s.recipient
 	})
 	s.plane = (*controlplane.Plane)(s.svc)

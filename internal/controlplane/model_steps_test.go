@@ -1,6 +1,7 @@
 package controlplane_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -38,6 +39,8 @@ var steps = map[string]step{
 	"trials":   {1, (*simulation).toggleTrials},
 	"decide":   {4, (*simulation).decide},
 	"bake":     {1, (*simulation).failBake},
+	"respond":  {1, (*simulation).respond},
+	"outage":   {1, (*simulation).outage},
 	"crash":    {1, (*simulation).crash},
 	"prune":    {1, (*simulation).prune},
 	"backup":   {2, (*simulation).backUp},
@@ -164,19 +167,26 @@ func (s *simulation) rollBack(m choice) {
 	if m.b%3 == 2 {
 		r.Scope = only(modelZones[m.b/3%2])
 	}
-	live := s.liveRow(s.t).Version
-	res, c, err := s.plane.Publish().Rollbacks.Submit(s.t.Context(), s.operator, publish.RollbackOptions{}, r)
-	s.logf("the operator rolls %v back to v%d, emergency %t, discard %t: v%d %v", r.Scope, r.Version, r.Emergency, r.Discard, res.Version, err)
+	err := s.sendRollback(r)
 	if _, noTarget := errors.AsType[*control.TargetError](err); !noTarget && !errors.Is(err, control.ErrRolloutOpen) {
 		s.must("the rollback", err)
 	}
-	if err == nil && c == nil {
-		from := map[string]uint64{modelZones[0]: r.Version, modelZones[1]: r.Version}
-		s.add(&request{id: fmt.Sprintf("v%d-v%d", live, res.Version), zones: modelZones, from: from, version: res.Version, generation: res.Generation})
-	}
 }
 
-// undo undoes a recent request by its ID, or the last one of the operator or of a pipeline.
+func (s *simulation) sendRollback(r control.RollbackRequest) error {
+	live := s.liveRow(s.t).Version
+	res, c, err := s.plane.Publish().Rollbacks.Submit(s.t.Context(), s.operator, publish.RollbackOptions{}, r)
+	s.logf("the operator rolls %v back to v%d, emergency %t, discard %t: v%d %v", r.Scope, r.Version, r.Emergency, r.Discard, res.Version, err)
+	if err == nil && c == nil {
+		target := cmp.Or(r.Version, res.RestoredFrom, res.Version)
+		from := map[string]uint64{modelZones[0]: target, modelZones[1]: target}
+		s.add(&request{id: fmt.Sprintf("v%d-v%d", live, res.Version), zones: modelZones, from: from, version: res.Version, generation: res.Generation})
+	}
+	return err
+}
+
+// undo undoes a recent request by its ID, or the last one of the operator or of a pipeline. Half of
+// the changes are too old for the urgent path.
 func (s *simulation) undo(m choice) {
 	if len(s.requests) == 0 {
 		return
@@ -195,7 +205,9 @@ func (s *simulation) undo(m choice) {
 		}
 	}
 	idle := s.openRollout() == nil
+	s.aged.Store(m.c >= 6)
 	res, err := s.plane.Undo().Undo(s.t.Context(), by, r)
+	s.aged.Store(false)
 	s.logf("%s undoes %q: %s %v", by.Email, r.Change, res.Action, err)
 	if res.Target.Change == nil {
 		return // there is no last change, or its version was pruned

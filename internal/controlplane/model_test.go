@@ -14,6 +14,7 @@ import (
 // with a reference after each step:
 //
 //   - model_steps_test.go has the steps, and model_platform_test.go the platform that they act on.
+//   - model_incident_test.go adds a second responder, and origins that fail for a while.
 //   - model_reference_test.go says what each publication must do.
 //   - model_check_test.go compares the two.
 //   - model_updates_test.go checks that nodes serve each acknowledged dynamic update.
@@ -123,6 +124,10 @@ var knownHistories = map[string]string{
 	"an update on trial is undone":         "trials:0:0:0 update:0:0:0 decide:3:0:0 undo:0:0:0",
 	"a bake keeps an update":               "trials:0:0:0 update:0:0:0 decide:0:0:0 bake:0:0:0",
 	"an undone change returns":             "crash:3:3:9 update:3:11:6 undo:7:8:4 rollback:6:3:2",
+	"an emergency after an undo":           "set:0:0:2 respond:0:6:0 set:0:0:2 respond:0:8:0",
+	"an emergency during an undo":          "trials:0:0:0 respond:0:6:6 respond:0:5:6",
+	"the restored origin fails":            "outage:0:0:0 outage:0:0:6",
+	"a retry after a bake":                 "outage:0:1:0",
 	"a rollback past an update":            "update:1:4:11 apply:2:4:7 rollback:3:1:9",
 	"an update repeats what was undone":    "update:1:0:0 undo:0:0:0 decide:0:0:0 update:1:2:0",
 	"a rolled-back deletion of a set":      "set:0:4:2 undo:0:0:0 decide:0:0:0 rollback:1:0:0",

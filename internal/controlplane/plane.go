@@ -343,6 +343,7 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 	}, p.access, p.live, p.edit.Zones, p.rollout.Previews, builder)
 	p.publish = publish.New(publish.Config{
 		Store: store, Cohort: cfg.Cohort, Archive: p.archive, Queue: queue, Refusals: cfg.Tables.Undo, Admins: cfg.Tables.Admins,
+		IDs:   cfg.Tables.private.ChangeIDs,
 		Clock: clock, Log: p.log, Counters: &p.count, Zones: p.edit.Zones, Builder: builder, Restorer: p.history.Restorer,
 	}, p.access, p.live, p.fleet, p.rollout)
 	p.rollout.AddBakes(builder, p.publish.Queue)

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/joining"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 )
 
 // PrivateTables holds the stores that are not public API. Other modules cannot call WithPrivate
@@ -11,6 +12,7 @@ import (
 type PrivateTables struct {
 	Migrations Migrations
 	JoinTokens joining.Store
+	ChangeIDs  publish.IDStore
 }
 
 // Migrations converts the data of a database whose schema is current.

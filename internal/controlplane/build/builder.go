@@ -77,6 +77,8 @@ type Preview struct {
 	Plan    *snapshot.Plan
 	Undone  map[zone.ID]Undone
 	Repairs bool // the live version is damaged
+	// These fields are those of rollout.Sides.
+	urgent, tooLarge bool
 	// takeovers holds the zones that take their name from another workspace.
 	takeovers []zone.ID
 	// OperatorOnly says why zones of the plan must not be published unattended.
@@ -84,7 +86,9 @@ type Preview struct {
 }
 
 // Sides returns what nodes serve and what would replace it.
-func (pre *Preview) Sides() rollout.Sides { return rollout.Sides{Live: pre.Baseline(), Next: pre.Snap} }
+func (pre *Preview) Sides() rollout.Sides {
+	return rollout.Sides{Live: pre.Baseline(), Next: pre.Snap, Urgent: pre.urgent, TooLarge: pre.tooLarge}
+}
 
 // BeyondReplay reports whether the zones are disruptive in a way that no traffic can show, so that
 // even a safe change needs blanket consent.
@@ -168,6 +172,8 @@ func (s *Builder) PreviewFrom(ctx context.Context, saved *Saved, src snapshot.So
 		pre.Plan.Warnings = append(pre.Plan.Warnings, snapshot.Problem{Zone: e.Zone.Name, ID: e.Zone.ID, Code: e.Problem.Code, Message: e.Problem.Message})
 	}
 	pre.Plan.Held = pre.Built.Held()
+	pre.urgent = pre.ForUndo
+	pre.tooLarge = s.tooLargeToReplay(pre.Saved, pre.Snap)
 	labelUndone(pre.Plan, pre.Undone)
 	pre.MarkUnseenChanges()
 	pre.markOperatorOnly()

@@ -79,7 +79,10 @@ func (s *Builder) growingBeyondMemory(r *Saved, next *snapshot.Snapshot) map[zon
 func (s *Builder) memoryLimits(r *Saved, next *snapshot.Snapshot, total footprint.Size) []memoryLimit {
 	// The zones are loaded by now, so they are part of what the process holds.
 	remaining := func(size footprint.Size) int64 { return size.Publishing() - size.Serving() }
-	limits := []memoryLimit{{free: s.budget.Free(remaining(total)), cost: remaining, of: ofControlPlane}}
+	var limits []memoryLimit
+	if !r.ForUndo {
+		limits = append(limits, memoryLimit{free: s.budget.Free(remaining(total)), cost: remaining, of: ofControlPlane})
+	}
 
 	// That limit is on the work of publishing. This one is on what remains in memory.
 	smallest, of := s.budget.Limit(), ofControlPlane
@@ -92,7 +95,22 @@ func (s *Builder) memoryLimits(r *Saved, next *snapshot.Snapshot, total footprin
 	if footprint.SurelyFits(next.Size(), smallest) {
 		return limits
 	}
-	return append(limits, memoryLimit{free: footprint.Room(smallest, footprint.Of(r.Old).Serving()), cost: footprint.Size.Serving, of: of})
+	served := footprint.Of(r.Old).Serving()
+	free := footprint.Room(smallest, served)
+	if r.ForUndo { // it can do without the copy for replay
+		free = max(free, footprint.Usable(smallest)-served)
+	}
+	return append(limits, memoryLimit{free: free, cost: footprint.Size.Serving, of: of})
+}
+
+// tooLargeToReplay reports whether an urgent undo fits in memory only if nodes do not replay it.
+func (s *Builder) tooLargeToReplay(r *Saved, next *snapshot.Snapshot) bool {
+	if !r.ForUndo {
+		return false
+	}
+	ordinary := *r
+	ordinary.ForUndo = false
+	return len(s.growingBeyondMemory(&ordinary, next)) > 0
 }
 
 // smallestNode returns the node with the least memory. memory is 0 if none has reported its own.

@@ -124,17 +124,20 @@ func ConcealLive(live *model.SnapshotRow) *model.SnapshotRow {
 	return &row
 }
 
-// HideRepeats removes from a plan the IDs of the repetitions, unless p may accept them. It returns the
+// HideRepeats removes from the plan the IDs of the repetitions that p may not accept. It returns the
 // first zone whose ID it has removed, or the zero name.
-func HideRepeats(plan *snapshot.Plan, p model.Principal) (first zone.Name) {
+func (pre *Preview) HideRepeats(p model.Principal) (first zone.Name) {
 	if model.Republishes(p) {
 		return first
 	}
-	for i, z := range plan.Zones {
-		if z.Repeat != "" && first.IsZero() {
+	for i, z := range pre.Plan.Zones {
+		if !pre.Undone[z.ID].ByOperator {
+			continue
+		}
+		if first.IsZero() {
 			first = z.Name
 		}
-		plan.Zones[i].Repeat = ""
+		pre.Plan.Zones[i].Repeat = ""
 	}
 	return first
 }

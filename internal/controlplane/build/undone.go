@@ -22,15 +22,16 @@ import (
 type Undone struct {
 	Attempts []string // their IDs
 	// Rest holds what remains rolled back of those attempts if the pending edits are published.
-	Rest      []model.ZoneAttempt
-	How       string // rolled_back or reverted, if one was served and then undone
-	version   uint64 // the version that was undone
-	reason    string // why it was undone, if known
-	Rejection string // why nodes or automatic publishing refused the zone, if they did
-	Code      string // the problem code of the rejection
-	OnTrial   bool   // an open rollout contains some of the edits
-	Vetoed    bool   // they were rolled back, or an operator reverted their trial
-	Cancelled bool   // an operator aborted the rollout
+	Rest       []model.ZoneAttempt
+	How        string // rolled_back or reverted, if one was served and then undone
+	version    uint64 // the version that was undone
+	reason     string // why it was undone, if known
+	Rejection  string // why nodes or automatic publishing refused the zone, if they did
+	Code       string // the problem code of the rejection
+	OnTrial    bool   // an open rollout contains some of the edits
+	Vetoed     bool   // they were rolled back, or an operator reverted their trial
+	ByOperator bool   // the veto is an operator's, and not only a bake's
+	Cancelled  bool   // an operator aborted the rollout, or their author undid it
 }
 
 // Values of Undone.How.
@@ -185,15 +186,18 @@ func (s *Builder) findUndone(ctx context.Context, zones []snapshot.SelectedZone,
 		case a.Rollout == "":
 			u.How, u.version, u.reason = undoneRolledBack, a.Version, a.Reason
 			u.Vetoed = true
+			u.ByOperator = u.ByOperator || a.Reason == "" // only a bake records a reason
 			if rest := a; !all {
 				rest.ID, rest.Edits = model.NewID(), z.edits.Rest(a.Edits)
 				u.Rest = append(u.Rest, rest)
 			}
 		case ro.EndedBySystem():
+			u.Cancelled = u.Cancelled || rollout.EndedByUndo(ro.Rollout)
 		case revertedFor(ro, cmp.Or(z.served, z.live).Name):
 			u.How, u.version, u.reason = undoneReverted, a.Version, ro.RevertReason(cmp.Or(z.served, z.live).Name)
 			_, byOperator := ro.DecidedByOperator()
 			u.Vetoed = u.Vetoed || byOperator
+			u.ByOperator = u.ByOperator || byOperator
 		case ro.State == barrier.Aborted:
 			_, byOperator := ro.DecidedByOperator()
 			u.Cancelled = u.Cancelled || byOperator

@@ -66,7 +66,7 @@ func Settle(changes []*Change, e Ending, now time.Time) (guilty []string) {
 			}
 			guilty = append(guilty, c.Workspace)
 		case c.Interrupted:
-			retry(c, string(c.Rollout), "a rollback interrupted its rollout")
+			retry(c, string(c.Rollout), "an undo or a rollback interrupted its rollout")
 		case e.ByOperator:
 			why := Because(CodeCancelled, "an operator ended its rollout")
 			if e.ByAuthor {

@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -24,7 +25,7 @@ const (
 	MaxContents      = 5000 // record values in the operations of one change
 	// MaxBatchBytes limits the content of the changes that share a version.
 	MaxBatchBytes = 16 << 20
-	// MaxWait is how long a change may stay in the queue, unless it is urgent.
+	// MaxWait is how long a change may stay in the queue, unless it is an urgent rollback.
 	MaxWait = 24 * time.Hour
 	// Retention is how long a finished change is stored.
 	Retention = 30 * 24 * time.Hour
@@ -80,7 +81,7 @@ type Change struct {
 // New returns a queued change without zones.
 func New(now time.Time, p model.Principal, kind Kind, message string) *Change {
 	return &Change{
-		ID: model.NewID(), CreatedAt: now, Content: new(Content),
+		ID: shortid.New(), CreatedAt: now, Content: new(Content),
 		Request:  Request{Kind: kind, Author: AuthorOf(p), Message: message},
 		Progress: Progress{State: Queued, UpdatedAt: now},
 	}
@@ -138,7 +139,7 @@ type Request struct {
 	// equal, so an accepted impact or an override never covers another change.
 	Method string `json:"method,omitempty"`
 
-	// Urgent marks a rollback that ends an open rollout.
+	// Urgent marks a rollback or revert that is published directly, and ends an open rollout.
 	Urgent bool `json:"urgent,omitzero"`
 	// Immediate marks a change whose author waits for the result and does not follow the queue. It
 	// fails instead of waiting for a rollout, and has a rollout of its own that is not retried.
@@ -257,6 +258,15 @@ func (r *Request) Confidential() bool {
 
 // IsUndo reports whether the change is a rollback or a revert.
 func (r *Request) IsUndo() bool { return r.Kind == KindRollback || r.Kind == KindRevert }
+
+// Restores reports whether the change is a person's undo, and does not bring an undone change back.
+func (r *Request) Restores() bool { return r.Kind == KindRevert && !r.Redo }
+
+// IsUrgentUndo reports whether the change is a person's return to recently served content.
+func (r *Request) IsUrgentUndo() bool { return r.Kind == KindRevert && r.Urgent }
+
+// IsUrgentRollback reports whether the change is an emergency rollback, or that of a bake.
+func (r *Request) IsUrgentRollback() bool { return r.Kind == KindRollback && r.Urgent }
 
 // EditsSavedZones reports whether the saved zones follow the change when it goes live.
 func (r *Request) EditsSavedZones() bool { return r.Kind == KindOps || r.Kind == KindRevert }

@@ -58,12 +58,15 @@ const (
 	PriorityRetry    // it has already waited for its turn once
 	PriorityOperator // an operator's apply
 	PriorityUndo     // an operator's rollback or revert
+	PriorityUrgentUndo
 	PriorityUrgent
 )
 
 // Priority returns the change's priority.
 func (c *Change) Priority() int {
 	switch {
+	case c.IsUrgentUndo():
+		return PriorityUrgentUndo
 	case c.Urgent:
 		return PriorityUrgent
 	case c.Author.Operator && c.IsUndo():
@@ -78,7 +81,7 @@ func (c *Change) Priority() int {
 
 // Alone reports whether the change needs a version of its own with every rollout method.
 func (c *Change) Alone() bool {
-	return c.Kind == KindRollback || c.Reseal || c.IfContentHash != ""
+	return c.Kind == KindRollback || c.Restores() || c.Reseal || c.IfContentHash != ""
 }
 
 // Paused reports whether the change must wait because its workspace keeps failing. Operators and

@@ -76,7 +76,7 @@ func (r *Reviewer) Plan(ctx context.Context, p model.Principal, req PlanRequest)
 	}
 	if model.IsTenant(p) {
 		build.ConcealPlan(pre.Plan)
-		build.HideRepeats(pre.Plan, p)
+		pre.HideRepeats(p)
 		return PlanReport{Plan: pre.Plan, Live: build.ConcealLive(pre.Live), live: pre.Baseline(), candidate: pre.Snap}, nil
 	}
 	return PlanReport{Plan: pre.Plan, Live: pre.Live, Ahead: pre.Platform.Ahead, live: pre.Baseline(), candidate: pre.Snap}, nil

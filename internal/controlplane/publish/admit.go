@@ -32,6 +32,8 @@ type terms struct {
 	safe bool
 	// priority is that of a queued change.
 	priority int
+	// urgentUndo means that a queued change returns to recently served content.
+	urgentUndo bool
 	// immediate means that a queued change's request waits for it.
 	immediate bool
 
@@ -115,8 +117,10 @@ func tenantWaitsForOperator(d *draft, _ terms) *refusal {
 // own change can complete a recovery or a key rotation, and no change can build on a damaged version.
 func queueWaitsForOperator(d *draft, t terms) *refusal {
 	affectsAllZones := !d.ForTenant
+	undoByTenant := t.urgentUndo && !t.author.Operator
+	mayAffectAll := t.priority >= change.PriorityOperator && !undoByTenant
 	switch {
-	case platformCanSign(d, t) != nil, d.Unverified != nil, affectsAllZones && t.priority < change.PriorityOperator:
+	case platformCanSign(d, t) != nil, d.Unverified != nil, affectsAllZones && !mayAffectAll:
 		return refuseFor(change.CodeOperator, model.NewProblem("", change.CodeOperator,
 			"the platform is recovering or changing its signing key; an operator must publish first"))
 	}
@@ -187,17 +191,23 @@ func disruptionHasConsent(d *draft, t terms) *refusal {
 	return &refusal{code: change.CodeDisruptive, zones: t.zones}
 }
 
-// repetitionHasConsent keeps a pipeline from publishing again what an operator has rolled back. A
-// dynamic update is exempt, because it states a fact and its client cannot consent.
-func repetitionHasConsent(_ *draft, t terms) *refusal {
+// repetitionHasConsent keeps a pipeline from publishing again what an operator has rolled back. Any
+// author can accept what a bake has rolled back, on the safe path. A dynamic update is exempt, because
+// it states a fact and its client cannot consent.
+func repetitionHasConsent(d *draft, t terms) *refusal {
 	repeats := evidence.Repetitions(t.zones)
 	if len(repeats) == 0 || t.consent.RolledBack || t.author.Key != nil {
 		return nil
 	}
-	if !t.author.Republishes {
+	byOperator := slices.ContainsFunc(t.zones, func(z snapshot.ZoneChange) bool { return d.Undone[z.ID].ByOperator })
+	if byOperator && !t.author.Republishes {
 		return &refusal{code: change.CodeRolledBack}
 	}
-	if missing := rollout.Unaccepted(repeats, t.accept); len(missing) > 0 {
+	missing := repeats
+	if t.safe || t.author.Republishes {
+		missing = rollout.Unaccepted(repeats, t.accept)
+	}
+	if len(missing) > 0 {
 		return &refusal{code: change.CodeRolledBack, zones: t.zones, effects: missing}
 	}
 	return nil
@@ -260,7 +270,7 @@ func ReviewReason(pre *build.Preview, z snapshot.ZoneChange) *change.Reason {
 	case line >= 0:
 		return change.Because(change.CodeDisruptive, "the edits can interrupt traffic (%s: %s)", z.Lines[line].Kind, z.Lines[line].Text)
 	case earlier.Cancelled:
-		return change.Because(change.CodeCancelled, "an operator aborted an earlier rollout of these edits")
+		return change.Because(change.CodeCancelled, "an earlier rollout of these edits was aborted or undone")
 	case z.Disruptive, z.Warning != "", earlier.Rejection != "":
 		return change.Because(change.CodeDisruptive, "the edits can interrupt traffic")
 	}
@@ -306,6 +316,9 @@ func admitCoverage(method *rollout.Method, t terms, impact *rollout.Impact) *ref
 	required := harmCode(method, t) == change.CodeHarmful
 	if t.safe { // its rollout does not replay again
 		required = method.Policy.RequiresReplay() && t.kind != change.KindRollback
+	}
+	if t.urgentUndo { // it must not depend on nodes
+		required = false
 	}
 	switch {
 	case required && impact.Nodes == 0 && len(impact.Missing) > 0:

@@ -216,6 +216,9 @@ func (s *Applier) apply(ctx context.Context, p model.Principal, r *Submission, w
 			return ApplyResult{}, nil, err
 		}
 	}
+	if model.IsTenant(p) {
+		d.HideRepeats(p)
+	}
 	switch {
 	case r.DryRun:
 		res.Reason = ReasonDryRun

@@ -44,7 +44,6 @@ func (s *Applier) applyAsTenant(ctx context.Context, p model.Principal, r Submis
 		return ApplyResult{}, nil, build.ConcealError(err)
 	}
 	build.ConcealPlan(res.Plan)
-	build.HideRepeats(res.Plan, p)
 	if res.Zones = len(res.Plan.Zones); res.Rollout != nil {
 		res.Rollout.By = model.Actor(p) // it may contain the changes of others too
 		res.Rollout = new(rollout.ConcealRollout(*res.Rollout))

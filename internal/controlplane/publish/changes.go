@@ -2,7 +2,6 @@ package publish
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -24,6 +23,7 @@ import (
 // their workspace, and scoped tokens those of their zones.
 type Changes struct {
 	store      QueueStore
+	ids        IDStore      // may be nil
 	cohort     model.Cohort // may be nil
 	clock      *model.Clock
 	audit      *access.AuditLog
@@ -238,22 +238,6 @@ func (s *Changes) List(ctx context.Context, p model.Principal, q ChangeQuery, pa
 		l.Items = append(l.Items, v)
 	}
 	return l, nil
-}
-
-// find returns a change that p may see, or ErrNotFound.
-func (s *Changes) find(ctx context.Context, p model.Principal, id string) (*change.Change, error) {
-	if err := mayViewChanges(p); err != nil {
-		return nil, err
-	}
-	if parsed, invalid := zone.ParseID(id); invalid == nil {
-		switch c, err := s.store.Get(ctx, string(parsed)); {
-		case err == nil && c.VisibleTo(p):
-			return c, nil
-		case err != nil && !errors.Is(err, model.ErrNotFound):
-			return nil, err
-		}
-	}
-	return nil, fmt.Errorf("change %.80q: %w", id, model.ErrNotFound)
 }
 
 // Await reads a waiting change every queuedPoll, and counts the nodes of a published one every

@@ -8,13 +8,14 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 )
 
 // mayCancel reports whether p, who may see c, has the right that Changes.Cancel describes.
 func mayCancel(p model.Principal, c *change.Change) bool {
 	own := c.Author.UserID == p.UserID && (p.Scope == nil || c.Author.TokenID == p.TokenID)
 	asAdmin := p.Scope == nil && model.Require(p, model.RoleAdmin) == nil
-	return p.Operator || !c.Author.Operator && !c.Urgent && (own || asAdmin)
+	return p.Operator || !c.Author.Operator && !c.IsUrgentRollback() && (own || asAdmin)
 }
 
 // CanCancel reports whether to offer p to cancel the change.
@@ -36,7 +37,9 @@ func MayRevert(p model.Principal, c *change.Change) error {
 	if err := cmp.Or(model.Require(p, model.RoleEditor), MayChange(p)); err != nil {
 		return err
 	}
-	if c.Kind == change.KindRollback {
+	// A rollback need not record its edits, so the limits of a token cannot be checked against them.
+	mayRetryBake := c.IsUrgentRollback() && !c.Author.Operator && !model.LimitsRecords(p)
+	if c.Kind == change.KindRollback && !mayRetryBake {
 		return change.Because(change.CodeState, "change %s is a rollback, which only an operator can undo", c.ID)
 	}
 	for i, content := range c.Content.Zones {
@@ -79,7 +82,7 @@ func (s *Changes) EndRollout(ctx context.Context, p model.Principal, id string) 
 		if err := q.spareExcept(ctx, open, func(other *change.Change) bool { return other.ID == c.ID }); err != nil {
 			return err
 		}
-		reason := fmt.Sprintf("%s undid change %s", model.Actor(p), c.ID)
+		reason := rollout.UndoReason(p, "change "+c.ID)
 		// Only an operator's decision keeps others from repeating the edits.
 		if model.IsTenant(p) {
 			p = model.Principal{}

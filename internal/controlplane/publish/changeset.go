@@ -23,8 +23,10 @@ type ChangeOptions struct {
 	AcceptDisruption bool
 	Accept           []string
 	AcceptRolledBack bool
-	DryRun           bool
-	IdempotencyKey   string
+	// Override is an operator's reason to publish during a freeze.
+	Override       string
+	DryRun         bool
+	IdempotencyKey string
 }
 
 // ChangeSet is a request to run operations on one zone.
@@ -102,7 +104,11 @@ func MayChange(p model.Principal) error {
 // Check verifies that p may edit and publish with the options, and that they are valid.
 func (o ChangeOptions) Check(p model.Principal) error {
 	consent := change.Consent{Disruption: o.AcceptDisruption, RolledBack: o.AcceptRolledBack}
-	return cmp.Or(MayChange(p), mayConsent(p, nil, consent), model.JoinProblems(model.CheckMessage(o.Message), rollout.CheckAccepted(o.Accept), checkKey(o.IdempotencyKey)))
+	if o.Override != "" && model.RequireOperator(p) != nil {
+		return fmt.Errorf("%w: only an operator can override a freeze", model.ErrForbidden)
+	}
+	invalid := model.JoinProblems(model.CheckMessage(o.Message), model.CheckMessage(o.Override), rollout.CheckAccepted(o.Accept), checkKey(o.IdempotencyKey))
+	return cmp.Or(MayChange(p), mayConsent(p, nil, consent), invalid)
 }
 
 // Send submits c, or only checks it in a dry run. The caller must have checked the options, and that p
@@ -110,6 +116,7 @@ func (o ChangeOptions) Check(p model.Principal) error {
 func (s *Changes) Send(ctx context.Context, p model.Principal, c *change.Change, o ChangeOptions) (res ChangeResult, err error) {
 	c.Consent = change.Consent{Disruption: o.AcceptDisruption, RolledBack: o.AcceptRolledBack}
 	c.Safe, c.Accept = !o.AcceptDisruption || len(o.Accept) > 0, o.Accept
+	c.Method = rollout.EncodeRequest(&rollout.RolloutRequest{Override: o.Override})
 	if o.DryRun {
 		return s.dryRun(ctx, p, c)
 	}
@@ -146,10 +153,10 @@ func (s *Changes) dryRun(ctx context.Context, p model.Principal, c *change.Chang
 	res.Plan = mg.Plan
 	if !p.Operator {
 		build.ConcealPlan(res.Plan)
-		res.Repeats = build.HideRepeats(res.Plan, p)
+		res.Repeats = mg.HideRepeats(p)
 	}
 	if c.Priority() >= change.PriorityOperator { // it will not wait for older changes
-		if err := s.queue.overtake(ctx, &mg.draft); err != nil {
+		if err := s.queue.overtakeFor(ctx, p, &mg.draft); err != nil {
 			return res, err
 		}
 	}

@@ -48,7 +48,8 @@ type draft struct {
 func termsOf(c *change.Change, rules []rule, zones []snapshot.ZoneChange) terms {
 	return terms{
 		rules: rules, stage: atTurn, kind: c.Kind, zones: zones,
-		author: c.Author, consent: c.Consent, accept: c.Accept, safe: c.Safe, priority: c.Priority(), immediate: c.Immediate,
+		author: c.Author, consent: c.Consent, accept: c.Accept, safe: c.Safe, priority: c.Priority(), urgentUndo: c.IsUrgentUndo(),
+		immediate:    c.Immediate,
 		expectedHash: c.IfContentHash, reviewed: c.Content.Reviewed,
 	}
 }

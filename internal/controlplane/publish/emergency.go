@@ -49,7 +49,7 @@ func (s *Rollbacks) aimPastRollout(ctx context.Context, p model.Principal, r Rol
 		return t, nil
 	}
 	changed := build.ChangedIDs(t.Old, t.Snap)
-	undoesRollout := t.row.Version == t.Live.Version
+	undoesRollout := t.row.Version == t.Live.Version && !r.sparesRollout
 	if err := s.scheduler.spare(ctx, open, func(z change.ZoneRef) bool { return undoesRollout || changed[z.ID] }); err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -15,15 +16,21 @@ import (
 // a response to the same incident.
 const lateEmergency = 2 * time.Minute
 
-// justUndone returns the version whose change a trial or bake has just undone, or 0. Any later
-// activation ends this state, so a repeated emergency rollback goes further back. It ignores
-// errors, because this check must not prevent a rollback.
+// justUndone returns the version whose change a trial, a bake or a person has just undone, or 0. After
+// a published undo, it returns the live version. Any later activation ends this state, so a repeated
+// emergency rollback goes further back. It ignores errors, which must not prevent a rollback.
 func (s *Rollbacks) justUndone(ctx context.Context, live *model.SnapshotRow) (version uint64, what string) {
+	if len(live.Generations) == 1 {
+		newest, _ := s.builder.SkipUpdates(ctx, live.Version)
+		if what := s.freshUndo(ctx, newest); what != "" {
+			return live.Version, what
+		}
+	}
 	switch {
 	case s.cohort == nil || s.clock.Now().Sub(live.ActivatedAt) > lateEmergency:
 		return 0, ""
 	case live.Kind == seal.KindRollback && live.CreatedBy == model.Actor((model.Principal{})) && len(live.Generations) == 1:
-		return live.ParentVersion, "A bake rolled back a harmful change"
+		return live.ParentVersion, "A bake rolled back a harmful change automatically"
 	case live.Kind != seal.KindReverted:
 		return 0, ""
 	}
@@ -32,16 +39,21 @@ func (s *Rollbacks) justUndone(ctx context.Context, live *model.SnapshotRow) (ve
 	if i < 0 {
 		return 0, ""
 	}
-	// The revert of a rollback restores the faulty version.
+	// The revert of a rollback or an undo restores the faulty version.
 	isRollback, err := s.rollouts.IsRollback(ctx, recent[i].ID)
-	if _, byOperator := recent[i].DecidedByOperator(); byOperator || isRollback || err != nil {
+	if err != nil || isRollback || s.undoIn(ctx, recent[i].Version) != nil {
 		return 0, ""
 	}
-	return recent[i].Version, fmt.Sprintf("The trial of version %d was reverted", recent[i].Version)
+	if rollout.EndedByUndo(recent[i]) {
+		return recent[i].Version, fmt.Sprintf("An undo ended the trial of version %d", recent[i].Version)
+	}
+	if _, byOperator := recent[i].DecidedByOperator(); byOperator {
+		return 0, ""
+	}
+	return recent[i].Version, fmt.Sprintf("The trial of version %d was reverted automatically", recent[i].Version)
 }
 
-// afterUndo returns r as it would have been resolved before the automatic undo of a version's
-// change.
+// afterUndo returns r as it would have been resolved before the undo of a version's change.
 func (r RollbackRequest) afterUndo(live, undone uint64, what string) RollbackRequest {
 	if r.Scope == nil {
 		r.Version = live
@@ -51,6 +63,6 @@ func (r RollbackRequest) afterUndo(live, undone uint64, what string) RollbackReq
 	if r.ExpectedContentHash != "" { // the undo may have raised the generation since the dry run
 		r.ExpectedGeneration = 0
 	}
-	r.alreadyUndone = what + " automatically just before this command. To go further back, repeat the command or name a version."
+	r.alreadyUndone = what
 	return r
 }

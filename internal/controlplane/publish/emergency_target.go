@@ -25,8 +25,16 @@ func (s *Rollbacks) withEmergencyTarget(ctx context.Context, r RollbackRequest) 
 	if err != nil {
 		return r, err
 	}
+	if open != nil {
+		if undo := s.undoIn(ctx, open.Version); undo != nil {
+			return s.completing(ctx, r, undo)
+		}
+	}
 	onTrial := open != nil && open.OnTrial() && !isRollback && !s.madeByUpdates(ctx, open.Version)
 	undone, what := s.justUndone(ctx, live)
+	// An undo lets the rollout that it has interrupted start again.
+	r.sparesRollout = undone == live.Version && open != nil && s.predates(ctx, open, live)
+	onTrial = onTrial && !r.sparesRollout
 	switch {
 	case r.Scope != nil && onTrial:
 		r.undone = open.Version
@@ -46,8 +54,8 @@ func (s *Rollbacks) withEmergencyTarget(ctx context.Context, r RollbackRequest) 
 	return r, err
 }
 
-// lastServedApply finds the newest apply that has not been undone, and returns its parent. If zone
-// rollbacks have followed it, the scope selects its remaining zones, so that they stay in effect.
+// lastServedApply finds the newest apply that has not been undone, and returns its parent. If undos or
+// zone rollbacks have followed it, the scope selects its remaining zones, so that they stay in effect.
 func (s *Rollbacks) lastServedApply(ctx context.Context, live *model.SnapshotRow) (parent uint64, scope *build.Scope, err error) {
 	current, err := s.versions.OpenLive(ctx, live)
 	if err != nil {
@@ -72,6 +80,7 @@ func (s *Rollbacks) lastServedApply(ctx context.Context, live *model.SnapshotRow
 		changed := model.ChangedZones(before.Snap, v.Snap)
 		switch {
 		case len(changed) > 0 && s.isZoneRollback(ctx, changed[0].Zone, newest.Version):
+		case s.undoIn(ctx, newest.Version) != nil:
 		case n == 0:
 			return newest.ParentVersion, nil, s.requireTarget(ctx, newest.Version)
 		default:
@@ -92,12 +101,15 @@ func (s *Rollbacks) stillServed(ctx context.Context, changed []model.ChangedZone
 	var ids []zone.ID
 	for _, c := range changed {
 		if changedSince[c.Zone] {
-			last, err := s.builder.LastEditByUser(ctx, []zone.ID{c.Zone}, current.Meta().Version)
+			last, tainted, err := s.lastStandingEdit(ctx, []zone.ID{c.Zone}, current.Meta().Version)
 			if err != nil {
 				return nil, err
 			}
 			if last.Version != version.Meta().Version {
 				continue
+			}
+			if tainted {
+				return nil, errRestoresUndone(last.Version)
 			}
 		}
 		ids = append(ids, c.Zone)

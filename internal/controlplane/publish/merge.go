@@ -200,6 +200,7 @@ func (m *merger) build(ctx context.Context, mg *merged) (err error) {
 	rows := *mg.Saved
 	rows.Zones = slices.Clone(rows.Zones)
 	rows.ForRollback = mg.changes[0].Kind == change.KindRollback // it shares its version with no other change
+	rows.ForUndo = mg.changes[0].IsUrgentUndo()                  // likewise
 	src := snapshot.Sources{Owners: map[zone.ID]string{}}
 	maps.Copy(src.Owners, rows.Deleted)
 	sel := &build.Selection{Ids: map[zone.ID]string{}}

@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -106,7 +107,7 @@ func (m *merger) prepare(ctx context.Context, batch []*change.Change) (*attempt,
 		a.merged = mg
 		break
 	}
-	if mg := a.merged; mg != nil && mg.ChangesNothing() && !batch[0].Reseal && !(batch[0].Urgent && batch[0].Author.Operator) {
+	if mg := a.merged; mg != nil && mg.ChangesNothing() && !batch[0].Reseal && !(batch[0].IsUrgentRollback() && batch[0].Author.Operator) {
 		for _, c := range batch {
 			c.Progress = change.Progress{
 				State: change.Published, UpdatedAt: now, Version: mg.Live.Version, Epoch: mg.Live.Epoch, Generation: mg.Platform.Generation,
@@ -121,7 +122,8 @@ func (m *merger) prepare(ctx context.Context, batch []*change.Change) (*attempt,
 // strengthen replaces a.method with the one that the safe change c needs. It returns the reason if the
 // platform cannot use that method now.
 func (m *merger) strengthen(ctx context.Context, a *attempt, c *change.Change, need rollout.Scrutiny) (*change.Reason, error) {
-	if !c.Safe {
+	if !c.Safe || c.Urgent {
+		a.method.Safe = c.Safe
 		return nil, nil
 	}
 	method, err := m.settings.Strengthen(ctx, a.method, rollout.RequestOf(c), need)
@@ -145,6 +147,9 @@ func (m *merger) readFor(ctx context.Context, a *attempt, c *change.Change) (sav
 	options := rollout.RequestOf(c)
 	if c.Safe {
 		options = rollout.Floor(options)
+	}
+	if c.IsUrgentUndo() {
+		options = &rollout.RolloutRequest{Mode: rollout.RolloutDirect, Override: cmp.Or(options.Override, "undo")}
 	}
 	a.method, err = m.settings.Resolve(ctx, options)
 	if e, ok := errors.AsType[*model.ProblemsError](err); ok {

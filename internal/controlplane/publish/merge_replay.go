@@ -113,6 +113,10 @@ func (mg *merged) scrutiny(floor *rollout.Method) (need rollout.Scrutiny, apart 
 		own := rollout.ReplayOnly
 		for _, z := range planned[c] {
 			own = max(own, mg.Sides().ScrutinyOf(z, mg.impact))
+			retriesBake := z.Repeat != "" && !c.Author.Republishes && c.Author.Key == nil
+			if retriesBake {
+				own = rollout.NeedsTrial
+			}
 		}
 		need = max(need, own)
 		if own == rollout.NeedsTrial {

@@ -24,6 +24,7 @@ type Config struct {
 	Archive  *archive.Keeper   // may be nil
 	Queue    QueueStore        // may be nil
 	Refusals RefusalStore      // needed with Queue
+	IDs      IDStore           // may be nil
 	Admins   access.AdminStore // may be nil
 	Clock    *model.Clock
 	Log      *slog.Logger
@@ -61,12 +62,12 @@ func New(c Config, a access.Services, l live.Services, f fleet.Services, r rollo
 		s.Queue = immediate{builder: c.Builder, merger: merger, rollouts: r.Rollouts}
 	} else {
 		queue := &Queue{
-			store: c.Queue, refusals: c.Refusals, clock: c.Clock, log: c.Log, state: l.State, versions: l.Versions, settings: r.Settings,
+			store: c.Queue, cohort: c.Cohort, refusals: c.Refusals, clock: c.Clock, log: c.Log, state: l.State, versions: l.Versions, settings: r.Settings,
 			rollouts: r.Rollouts, builder: c.Builder, merger: merger, turns: turn.NewTurns(c.Queue), wake: make(chan struct{}, 1),
 		}
 		s.Queue = queue
 		s.Changes = &Changes{
-			store: c.Queue, cohort: c.Cohort, clock: c.Clock, audit: a.Audit, resolver: a.Resolver, workspaces: a.Workspaces,
+			store: c.Queue, ids: c.IDs, cohort: c.Cohort, clock: c.Clock, audit: a.Audit, resolver: a.Resolver, workspaces: a.Workspaces,
 			state: l.State, waiters: l.Waiters, zones: c.Zones, nodes: f.Nodes, presence: f.Presence, queue: queue,
 		}
 		s.Updates = &UpdateQueue{s.Changes}

@@ -25,6 +25,7 @@ import (
 // A request that waits for its change drives the queue too.
 type Queue struct {
 	store    QueueStore
+	cohort   model.Cohort // may be nil
 	refusals RefusalStore
 	clock    *model.Clock
 	log      *slog.Logger
@@ -108,7 +109,9 @@ func (q *Queue) step(ctx context.Context) (round, error) {
 	}
 	batch := next.batch
 	r := round{queued: map[string]bool{}, moving: len(batch) > 0}
-	if r.moving {
+	// An urgent undo that has to wait is no reason to take the turn from another publisher.
+	onlyUrgentMayTake := r.moving && sum.Urgent && !batch[0].Urgent && !q.watch.MayTake("", sum.Turn, false)
+	if r.moving && !onlyUrgentMayTake {
 		if failure := q.publish(ctx, sum.Turn, next, open, urgent); failure != nil {
 			if err := q.setAside(ctx, batch, failure); err != nil {
 				return round{}, errors.Join(failure, err)
@@ -140,12 +143,16 @@ func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (next *choice,
 		return nil, nil, err
 	}
 	now := q.clock.DatabaseNow()
+	delays, err := q.undoDelays(ctx, b, open, isRollback)
+	if err != nil {
+		return nil, nil, err
+	}
 	// A bake does not interrupt a rollback, because that would bring a faulty version back.
 	blocked := func(c *change.Change) bool { return open != nil && (!c.Urgent || isRollback && !c.Author.Operator) }
 	frozen := func(c *change.Change) bool { return heldByFreeze(b.Freeze, &c.Request, rollout.RequestOf(c).Override) }
 	var updated []*change.Change
 	for _, c := range b.Changes {
-		if c.State == change.Queued && reconsider(c, b, now, blocked(c), frozen(c)) {
+		if c.State == change.Queued && reconsider(c, b, now, blocked(c), frozen(c), delays[c.ID]) {
 			c.UpdatedAt, updated = now, append(updated, c)
 		}
 	}
@@ -165,19 +172,20 @@ func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (next *choice,
 	}
 	held := func(c *change.Change) bool {
 		waitsForVerdict := settling && !c.Urgent && !awaited(c)
-		mayBeFromBackup := c.CreatedAt.Before(started) && !c.Urgent
+		mayBeFromBackup := c.CreatedAt.Before(started) && !c.IsUrgentRollback()
 		mayMatchBackup := c.Logged && !started.IsZero() // it would end as needless, and leave the log
 		return blocked(c) || waitsForVerdict || mayBeFromBackup || mayMatchBackup
 	}
 	choose := func(b *change.Backlog) *choice {
-		// A frozen change does not hold back the later ones of its zone that may pass the freeze.
+		// A frozen change does not hold back the later ones of its zone that may pass the freeze. Nor
+		// does a delayed undo, which may be waiting for one of them.
 		thawed := *b
-		thawed.Changes = slices.DeleteFunc(slices.Clone(b.Changes), frozen)
+		thawed.Changes = slices.DeleteFunc(slices.Clone(b.Changes), func(c *change.Change) bool { return frozen(c) || delays[c.ID] != nil })
 		return &choice{backlog: b, batch: thawed.Next(now, held, coordinated)}
 	}
 	next = choose(b)
 	everyVersionHasTrial := settings.Rollout == rollout.RolloutCoordinated && settings.ConfirmWindow > 0
-	if !everyVersionHasTrial || len(next.batch) == 0 {
+	if !everyVersionHasTrial || len(next.batch) == 0 || next.batch[0].Urgent {
 		return next, open, nil
 	}
 	if waiving := b.Waiving(); waiving != nil {
@@ -188,9 +196,12 @@ func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (next *choice,
 	return next, open, nil
 }
 
+// passingReasons are the codes that reconsider removes when their cause has ended.
+var passingReasons = []string{change.CodeFrozen, change.CodeFailing, change.CodeRolloutOpen}
+
 // reconsider ends a queued change that cannot wait, or records why it waits. It reports whether it
-// changed c.
-func reconsider(c *change.Change, b *change.Backlog, now time.Time, blocked, frozen bool) bool {
+// changed c. delay is set for an urgent undo that must wait.
+func reconsider(c *change.Change, b *change.Backlog, now time.Time, blocked, frozen bool, delay *change.Reason) bool {
 	var why *change.Reason
 	switch {
 	case c.Revoked:
@@ -199,11 +210,13 @@ func reconsider(c *change.Change, b *change.Backlog, now time.Time, blocked, fro
 	case c.Overtaken:
 		refuse(c, change.OvertakenIn("the same records or objects"))
 		return true
-	case now.Sub(c.CreatedAt) > change.MaxWait && !c.Urgent && !c.Logged:
+	case now.Sub(c.CreatedAt) > change.MaxWait && !c.IsUrgentRollback() && !c.Logged:
 		refuse(c, change.Because(change.CodeExpired, "it waited for more than %.0f hours; send it again if it is still wanted", change.MaxWait.Hours()))
 		return true
 	case frozen:
-		why = errFrozen()
+		why = frozenReason(c)
+	case delay != nil:
+		why = delay
 	case c.Paused(b.Workspaces[c.Workspace], now):
 		why = change.Because(change.CodeFailing, "the workspace's last rollouts failed, so its next one starts after %s",
 			b.Workspaces[c.Workspace].PausedUntil().UTC().Format(time.RFC3339))
@@ -214,7 +227,7 @@ func reconsider(c *change.Change, b *change.Backlog, now time.Time, blocked, fro
 	switch {
 	case why != nil && awaited(c):
 		refuse(c, why)
-	case why != nil && why.Code != had, why == nil && (had == change.CodeFrozen || had == change.CodeFailing):
+	case why != nil && why.Code != had, why == nil && slices.Contains(passingReasons, had):
 		c.Reason = why
 	default:
 		return false
@@ -268,6 +281,9 @@ func (q *Queue) publish(ctx context.Context, seen change.Turn, next *choice, ope
 	if errors.Is(err, model.ErrConflict) || errors.Is(err, model.ErrRolloutOpen) {
 		return nil
 	}
+	if err == nil {
+		q.finishDuplicates(ctx, next.backlog, a.merged.changes[0])
+	}
 	return err
 }
 
@@ -313,9 +329,12 @@ func (q *Queue) setAside(ctx context.Context, batch []*change.Change, failure er
 	return q.update(ctx, batch)
 }
 
-// interrupt ends the open rollout for an urgent rollback. Its changes return to the queue, except
+// interrupt ends the open rollout for an urgent change. Its changes return to the queue, except
 // those that an operator is rolling back.
 func (q *Queue) interrupt(ctx context.Context, open *barrier.Rollout, by *change.Change) error {
+	if by.IsUrgentUndo() {
+		return q.interruptForUndo(ctx, open, by)
+	}
 	reason := emergencyReason
 	if !by.Author.Operator {
 		reason = "superseded by the rollback of a bake"

@@ -7,11 +7,12 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
-// Operators' requests do not wait for older changes. One of those that writes the same items would
-// undo the hotfix or the rollback at its turn, so the publication that overtakes it also ends it.
+// Operators' requests and urgent undos do not wait for older changes. One of those that writes the same
+// items would undo the repair at its turn, so the publication that overtakes it also ends it.
 
 // CodeOvertakes is the code of a plan's warning about a waiting change that it ends.
 const CodeOvertakes = "ends_change"
@@ -31,6 +32,18 @@ func (q *Queue) overtake(ctx context.Context, d *draft) error {
 		d.commitTo = q.store.Committer(d.overtaken)
 	}
 	return nil
+}
+
+// overtakeFor lists in the plan of a dry run the overtaken changes whose authors and zones p may see.
+func (q *Queue) overtakeFor(ctx context.Context, p model.Principal, d *draft) error {
+	b, err := q.store.Backlog(ctx)
+	if err != nil {
+		return err
+	}
+	if !p.Operator {
+		b.Changes = slices.DeleteFunc(b.Changes, func(c *change.Change) bool { return !c.VisibleTo(p) || c.Confidential() })
+	}
+	return q.findOvertaken(ctx, d, b.Changes)
 }
 
 // findOvertaken sets d.overtaken to the failed form of those older changes that would overwrite d.

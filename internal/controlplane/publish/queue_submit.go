@@ -53,11 +53,8 @@ func (q *Queue) rejoin(ctx context.Context, request model.Replay) (*change.Chang
 	return now, nil
 }
 
-func (q *Queue) answerOf(ctx context.Context, c *change.Change) ([]byte, error) {
-	if err := q.store.LoadContent(ctx, []*change.Change{c}); err != nil {
-		return nil, err
-	}
-	return c.Content.Answer, nil
+func (q *Queue) loadContent(ctx context.Context, c *change.Change) error {
+	return q.store.LoadContent(ctx, []*change.Change{c})
 }
 
 // Submit adds c to the queue and follows it. If the request was made before, the result is the

@@ -92,6 +92,18 @@ func errFrozen() *change.Reason {
 	return change.Because(change.CodeFrozen, "publishing is frozen until an operator resumes it")
 }
 
+// frozenReason returns why a freeze holds c, with the command that passes the freeze.
+func frozenReason(c *change.Change) *change.Reason {
+	why := errFrozen()
+	switch {
+	case c.Kind == change.KindRevert:
+		why.Message += askOperator(c)
+	case c.Author.Operator:
+		why.Message += "; to publish now, repeat the command with --override REASON"
+	}
+	return why
+}
+
 // disruptiveBy returns the error for a plan that replay has shown to be disruptive.
 func disruptiveBy(plan *snapshot.Plan, why *change.Reason) error {
 	rollout.MarkHarm(plan, why.Effects)

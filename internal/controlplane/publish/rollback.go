@@ -52,13 +52,15 @@ type RollbackRequest struct {
 	AllowExpired bool
 	// Emergency aborts or reverts any open rollout, accepts disruption and publishes directly.
 	// Without a Version, it undoes only the newest change that nodes serve, which may be a trial.
-	// Just after a trial or bake has undone a change, it undoes nothing more unless it is repeated.
-	// Operators only.
+	// Just after a change has been undone, it undoes nothing more unless it is repeated. It completes
+	// an undo whose rollout is open. Operators only.
 	Emergency bool `json:",omitzero"`
 
 	options       *RollbackOptions
-	undone        uint64 // the version that an emergency rollback of single zones undoes, or 0
-	alreadyUndone string // explains an empty plan; see afterUndo
+	undone        uint64         // the version that an emergency rollback of single zones undoes, or 0
+	alreadyUndone string         // explains an empty plan; see afterUndo
+	completes     *change.Change // the undo whose rollout an emergency rollback cuts short, or nil
+	sparesRollout bool           // the open rollout is not what an emergency rollback is meant for
 }
 
 // RollbackOptions holds the options that RollbackRequest lacks.
@@ -241,7 +243,7 @@ func (s *Rollbacks) aim(ctx context.Context, p model.Principal, r RollbackReques
 			return nil, err
 		}
 	}
-	if open := method.OpenRollout(); open != nil && open.OnTrial() && r.Emergency {
+	if open := method.OpenRollout(); open != nil && open.OnTrial() && r.Emergency && r.completes == nil {
 		t.revertedTrial = open.Version
 	}
 	return t, nil
@@ -282,6 +284,8 @@ func (s *Rollbacks) rollback(ctx context.Context, p model.Principal, r RollbackR
 	switch {
 	case r.DryRun:
 		return t.result(t.Platform.Generation), nil, nil
+	case r.completes != nil:
+		return t.result(0), s.completionOf(p, r), nil
 	case way.merge:
 		return t.result(0), s.changeOf(p, t, r), nil
 	}

@@ -27,6 +27,7 @@ type target struct {
 	owners  map[zone.ID]string // the workspaces of the zones in restoredFrom
 	discard *history.Restoration
 
+	alreadyUndone string                     // describes an undo that leaves nothing to do in one of the zones
 	revertedTrial uint64                     // see RollbackResult
 	liveHosts     map[zone.Name]zone.TLSHost // see servesValidCertificate
 }
@@ -84,8 +85,9 @@ func (s *Rollbacks) findTarget(ctx context.Context, r RollbackRequest) (*target,
 		}
 		t = s.skipUnbaked(ctx, t)
 	}
-	if r.alreadyUndone != "" && t.Plan.Changes == 0 {
-		t.Plan.Warnings = append(t.Plan.Warnings, snapshot.Problem{Code: "already_undone", Message: r.alreadyUndone})
+	if what := cmp.Or(r.alreadyUndone, t.alreadyUndone); what != "" && t.Plan.Changes == 0 {
+		text := what + " just before this command. To go further back, repeat the command or name a version."
+		t.Plan.Warnings = append(t.Plan.Warnings, snapshot.Problem{Code: "already_undone", Message: text})
 	}
 	t.checkCertificates(s.clock.Now())
 	return t, nil
@@ -208,7 +210,8 @@ func (s *Rollbacks) zonesTarget(ctx context.Context, r RollbackRequest) (*target
 	for i, zones := range sel.Named {
 		ids, version := slices.Collect(maps.Keys(zones)), r.Version
 		if version == 0 {
-			if version, err = s.previousVersion(ctx, ids, saved.Live.Version, r.undone); err != nil {
+			version, err = s.previousVersion(ctx, t, r, ids, saved.Live.Version)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -254,9 +257,21 @@ func (s *Rollbacks) zonesTarget(ctx context.Context, r RollbackRequest) (*target
 
 // previousVersion returns the version before a zone's last change, or 0 if there is none. It skips
 // dynamic updates, and earlier rollbacks of the zone, so that repeating one goes further back instead
-// of undoing it. If undone is not 0, the changes of that version count too.
-func (s *Rollbacks) previousVersion(ctx context.Context, ids []zone.ID, live, undone uint64) (uint64, error) {
-	last, err := s.builder.LastEditByUser(ctx, ids, cmp.Or(undone, live))
+// of undoing it. An emergency skips undos too, and notes a fresh one in t. If r.undone is not 0, the
+// changes of that version count too.
+func (s *Rollbacks) previousVersion(ctx context.Context, t *target, r RollbackRequest, ids []zone.ID, live uint64) (uint64, error) {
+	last, err := s.builder.LastEditByUser(ctx, ids, cmp.Or(r.undone, live))
+	if err != nil || !r.Emergency {
+		return last.ParentVersion, err
+	}
+	if what := s.freshUndo(ctx, last.Version); what != "" {
+		t.alreadyUndone = what
+		return live, nil
+	}
+	last, tainted, err := s.lastStandingEdit(ctx, ids, last.Version)
+	if tainted {
+		return 0, errRestoresUndone(last.Version)
+	}
 	return last.ParentVersion, err
 }
 

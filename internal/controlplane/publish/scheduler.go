@@ -36,11 +36,11 @@ type Scheduler interface {
 	// rejoin follows the change that an earlier attempt of a request made. It returns nil if there is
 	// none, and ErrKeyReused if the key belongs to another request.
 	rejoin(ctx context.Context, request model.Replay) (*change.Change, error)
-	// answerOf returns the response that was stored with the change of an earlier attempt.
-	answerOf(ctx context.Context, c *change.Change) ([]byte, error)
 
 	// recent returns the newest changes that match f.
 	recent(ctx context.Context, f change.Filter) ([]*change.Change, error)
+	// loadContent sets the content of a stored change.
+	loadContent(ctx context.Context, c *change.Change) error
 	// BusyZones returns the zones that have an unfinished change.
 	BusyZones(ctx context.Context) (map[zone.ID]bool, error)
 	// spare makes the changes of a rollout wait again when it is ended, unless one of their zones is
@@ -109,9 +109,7 @@ func (s immediate) SubmitAutomatic(ctx context.Context, changes []*change.Change
 
 func (immediate) rejoin(context.Context, model.Replay) (*change.Change, error) { return nil, nil }
 
-func (immediate) answerOf(_ context.Context, c *change.Change) ([]byte, error) {
-	return c.Content.Answer, nil
-}
+func (immediate) loadContent(context.Context, *change.Change) error { return nil }
 
 func (immediate) recent(context.Context, change.Filter) ([]*change.Change, error) { return nil, nil }
 

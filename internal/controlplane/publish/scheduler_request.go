@@ -57,11 +57,10 @@ func submitOnce[T answered](ctx context.Context, s Scheduler, keep keeper[T], ev
 		if err != nil {
 			return none, nil, err
 		}
-		answer, err := s.answerOf(ctx, first)
-		if err != nil {
+		if err := s.loadContent(ctx, first); err != nil {
 			return none, nil, err
 		}
-		res, err := keep.replay(answer)
+		res, err := keep.replay(first.Content.Answer)
 		return res, first, err
 	}
 	if first, err := s.rejoin(ctx, keep.first); first != nil || err != nil {

@@ -33,7 +33,11 @@ func (f *finding) text() string {
 	if len(others) > 0 {
 		fmt.Fprintf(&b, ", but %s can be the cause too", strings.Join(others, " or "))
 	}
-	fmt.Fprintf(&b, "; to undo it: gdn undo %s", f.suspects[0].ID)
+	action := "to undo it"
+	if c := f.suspects[0].Change; c != nil && c.Restores() {
+		action = "that was an undo, so the restored content fails too; publish a fix, or to bring back what was undone"
+	}
+	fmt.Fprintf(&b, "; %s: gdn undo %s", action, f.suspects[0].ID)
 	return b.String()
 }
 

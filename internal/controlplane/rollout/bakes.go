@@ -45,6 +45,7 @@ type Bakes struct {
 	evidence *Evidence
 	previews *Previews
 	queue    Submitter
+	changes  ChangeReader // may be nil
 	events   *events
 
 	wake     chan struct{}
@@ -73,6 +74,8 @@ type bake struct {
 	zones      map[string][]*bakedZone // the changed zones by name
 	generation uint64                  // of the version with which they were last compared
 	warnings   map[zone.ID]model.Problem
+	// ofUndo means that the rollout published an undo. Harm is then only reported.
+	ofUndo bool
 	// dueAt is when the evidence is read even if no report arrives and none of the zones changes.
 	dueAt   time.Time
 	retryAt time.Time
@@ -261,7 +264,8 @@ func (b *Bakes) start(ctx context.Context, o *observed) (*bake, error) {
 		}
 		state.zones[z.Name.String()] = append(state.zones[z.Name.String()], baked)
 	}
-	return state, nil
+	state.ofUndo, err = b.isUndo(ctx, o.rollout.Version)
+	return state, err
 }
 
 // watch evaluates a bake once.

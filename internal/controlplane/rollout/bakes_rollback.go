@@ -1,9 +1,11 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -51,9 +53,20 @@ func (b *Bakes) rollBack(ctx context.Context, o *observed, state *bake, i int) e
 	return stored
 }
 
-// bakeHarm describes the harm to a zone, with the flags that would accept it.
+// isUndo reports whether a person's undo made a version. It shares that with no other change.
+func (b *Bakes) isUndo(ctx context.Context, version uint64) (bool, error) {
+	if b.changes == nil {
+		return false, nil
+	}
+	changes, err := b.changes.List(ctx, change.Filter{Version: version}, model.Page{Limit: model.MaxPage})
+	changes = slices.DeleteFunc(changes, func(c *change.Change) bool { return !c.HadEffect() })
+	return len(changes) == 1 && changes[0].Restores(), err
+}
+
+// bakeHarm describes the harm to a zone, with the flags that would accept it. The result is never
+// empty, because it tells the rollback of a bake from an operator's.
 func bakeHarm(zoneName string, findings []evidence.HealthFinding) string {
-	text := evidence.HarmTo(zoneName, findings)
+	text := cmp.Or(evidence.HarmTo(zoneName, findings), "its bake found harm to a node")
 	for i, e := range FindingsFor(zoneName, &evidence.HealthAssessment{Findings: findings}) {
 		if i == 0 {
 			text += "; if that is intended, publish it again with"
@@ -88,6 +101,10 @@ func (b *Bakes) submitRollback(ctx context.Context, o *observed, state *bake, i 
 			c.AddZone(change.ZoneRef{ID: id, Name: name, Workspace: owners[id]},
 				change.ZoneContent{From: o.Base, Undoes: o.rollout.Version, Harm: bakeHarm(text, r.Findings)})
 		}
+	}
+	if state.ofUndo { // the refused change shows in the history what the bake has found
+		c.State = change.Failed
+		c.Reason = change.Because(change.CodeState, "the restored content fails too, but a rollback would publish what was undone")
 	}
 	return b.queue.Submit(ctx, c, model.Replay{Key: fmt.Sprintf("bake/%s/%d", o.ID, i)})
 }

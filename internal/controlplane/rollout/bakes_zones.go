@@ -40,9 +40,10 @@ func (z *bakedZone) follow(live *zone.Zone) {
 		return
 	}
 	// If the zone cannot be compared, it stays watched.
-	if left, _, err := change.Fit(z.undo, change.ItemsOf(live), change.Edit.Merge); err == nil {
+	if left, conflict, err := change.Fit(z.undo, change.ItemsOf(live), change.Edit.Merge); err == nil {
 		z.replaced = live == nil || len(left) == 0
-		z.undone = wasUndone && z.replaced
+		hasEarlierValues := live != nil && conflict == nil
+		z.undone = z.replaced && (wasUndone || hasEarlierValues)
 		z.dnsOnly = slices.ContainsFunc(z.undo, change.Edit.AffectsHTTP) && !slices.ContainsFunc(left, change.Edit.AffectsHTTP)
 	}
 }
@@ -101,14 +102,19 @@ func (s *bake) warn(version uint64, stored *RolloutEvidence, late bool) {
 	if late {
 		add(s.watched(status), "bake_incomplete", "lacks the reports of at least one node, so it can miss harm until it ends at "+status.Until.Format(time.RFC3339))
 	}
-	// Nothing remains to be watched of a change that was undone.
+	// Nothing remains to be watched of a change that was undone. If its replacement was undone instead, a
+	// person has chosen it again.
 	replaced := slices.DeleteFunc(slices.Clone(status.Republished), func(name string) bool {
-		return !slices.ContainsFunc(s.zones[name], func(z *bakedZone) bool { return !z.undone })
+		return !slices.ContainsFunc(s.zones[name], func(z *bakedZone) bool { return z.replaced && !z.undone })
 	})
 	add(replaced, "bake_stopped", "stopped early, because a later publication replaced its change to this zone")
+	failure := "found harm, but could not roll this zone back; fix the zone, or ask an operator"
+	if s.ofUndo {
+		failure = "found that the content that an undo restored fails too; it stays live, so repair its origin or publish a fix"
+	}
 	for _, r := range status.Rollbacks {
 		if r.Done && r.Error != "" && len(r.Zones) == 1 { // a refused rollback of several zones is split
-			add(r.Zones, "bake_failed", "found harm, but could not roll this zone back; fix the zone, or ask an operator")
+			add(r.Zones, "bake_failed", failure)
 		}
 	}
 }

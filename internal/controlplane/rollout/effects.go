@@ -13,7 +13,13 @@ import (
 )
 
 // Sides holds the live snapshot, which may be nil, and the one that would replace it.
-type Sides struct{ Live, Next *snapshot.Snapshot }
+type Sides struct {
+	Live, Next *snapshot.Snapshot
+	// Urgent means that Next is an urgent undo, whose replay waits only briefly.
+	Urgent bool
+	// TooLarge means that there is no memory to replay an urgent undo.
+	TooLarge bool
+}
 
 // EffectsOf returns the effects of changing the given zones, harmful ones first.
 func EffectsOf(effects []evidence.ImpactEffect, zones []snapshot.ZoneChange) []evidence.ImpactEffect {
@@ -104,6 +110,8 @@ func (s Sides) ScrutinyOf(z snapshot.ZoneChange, impact *Impact) Scrutiny {
 	blind := impact.Nodes == 0 || seen.OptedOut || slices.Contains(impact.Unreplayed, name)
 	beyondDNS := slices.ContainsFunc(z.Lines, func(l snapshot.Line) bool { return l.Kind != "dns" })
 	switch {
+	case s.Urgent:
+		return ReplayOnly
 	case seen.NeedsTrial, changesBackends(live, s.Next.Zone(z.ID)), blind && live != nil && (z.Disruptive || beyondDNS):
 		return NeedsTrial
 	case z.Disruptive && seen.Samples == 0, live != nil && beyondDNS && evidence.MayHaveUncheckedEdit(impact, name):

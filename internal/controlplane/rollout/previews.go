@@ -51,6 +51,7 @@ type Previews struct {
 	workspaces sync.Map      // the semaphore of each workspace
 	replayers  replayers
 	laggards   laggards
+	lastUrgent atomic.Pointer[urgentReplay]
 }
 
 // refresh reads the open observations and wakes the nodes that wait for previews.
@@ -147,6 +148,10 @@ func (s *Previews) Replay(ctx context.Context, workspace string, change Sides) (
 		own, _ := s.workspaces.LoadOrStore(workspace, make(chan struct{}, 1))
 		turns = []chan struct{}{own.(chan struct{}), s.slots}
 	}
+	if change.Urgent {
+		turns = []chan struct{}{s.urgentSlot(workspace)}
+		s.lastUrgent.Store(nil) // a dry run always sees the newest traffic
+	}
 	for _, turn := range turns {
 		select {
 		case turn <- struct{}{}:
@@ -177,6 +182,9 @@ func (s *Previews) ReplayIfPossible(ctx context.Context, change Sides) (*Impact,
 func (s *Previews) replayNow(ctx context.Context, change Sides) (*Impact, error) {
 	if change.Live == nil || change.Live.ContentHash() == change.Next.ContentHash() {
 		return new(Impact), nil
+	}
+	if change.Urgent {
+		return s.replayUrgently(ctx, change)
 	}
 	members, err := s.ask(ctx, Observation{ID: model.NewID()}, change, maxPreviewNodes)
 	if err != nil {
@@ -247,6 +255,9 @@ func (s *Previews) collect(ctx context.Context, o Observation, signed string, li
 		_, reports, err := s.store.ObservedEvidence(ctx, o.ID)
 		if err != nil {
 			return nil, err
+		}
+		if o.Rollback && enoughForUndo(len(reports), time.Since(began)) {
+			return reports, nil
 		}
 		if time.Since(stoppedAt) >= stoppedPoll { // a node may stop after it was asked
 			nodes, err = s.nodes.Active(ctx)

@@ -66,7 +66,7 @@ func (s *Services) AddBakes(slots Slots, queue Submitter) {
 	c := s.config
 	s.Bakes = &Bakes{
 		store: c.Store, cohort: c.Cohort, clock: c.Clock, log: c.Log, state: s.live.State, versions: s.live.Versions,
-		presence: s.fleet.Presence, slots: slots, queue: queue, evidence: s.Evidence, previews: s.Previews,
+		presence: s.fleet.Presence, slots: slots, queue: queue, changes: c.Changes, evidence: s.Evidence, previews: s.Previews,
 		events: s.Decider.events, wake: make(chan struct{}, 1),
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -35,7 +36,12 @@ func (s *Undo) Revert(ctx context.Context, p model.Principal, id string, o publi
 	case v.Undone && !s.isRetry(ctx, p, o):
 		return none, change.Because(change.CodeState, "change %s has already been undone", v.ID)
 	}
-	return s.revert(ctx, p, &target{ChangeView: v}, o)
+	t := &target{ChangeView: v}
+	t.notUrgent, err = s.whyNotUrgent(ctx, p, t)
+	if err != nil {
+		return none, err
+	}
+	return s.revert(ctx, p, t, o)
 }
 
 // revert sends the inverse of a published target.
@@ -43,10 +49,11 @@ func (s *Undo) revert(ctx context.Context, p model.Principal, t *target, o publi
 	if err := cmp.Or(o.Check(p), publish.MayRevert(p, t.Change)); err != nil {
 		return none, err
 	}
-	c := change.New(s.clock.DatabaseNow(), p, change.KindRevert, cmp.Or(o.Message, "revert change "+t.ID))
+	c := change.New(s.clock.DatabaseNow(), p, change.KindRevert, cmp.Or(o.Message, "revert change "+shortid.Of(t.ID)))
 	c.Reverts, c.RevertsVersion = t.ID, t.wholeVersion
 	c.TargetVersion = t.Version
-	c.Redo = t.IsUndo() && !t.Redo
+	c.Redo = t.isRedo()
+	c.Urgent = t.notUrgent == ""
 	c.Scope = t.ZoneNames()
 	for i, ref := range t.Zones {
 		inverse, err := s.inverseOf(ctx, t, i)

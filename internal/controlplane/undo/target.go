@@ -24,6 +24,7 @@ import (
 // zones, is described as if it had one.
 type target struct {
 	publish.ChangeView
+	notUrgent string // why its revert is an ordinary safe change, if it is
 	// These fields are set only for such a publication.
 	wholeVersion uint64           // the version, unless it is a rollback
 	replaced     uint64           // the version that was live before
@@ -35,6 +36,9 @@ func (t *target) isLive() bool {
 	changedNothing := len(t.Zones) == 0 || (t.Reason != nil && t.Reason.Code == change.CodeNoChanges)
 	return t.State == change.Published && !t.Undone && !changedNothing && !wasRedundant(t.Change)
 }
+
+// isRedo reports whether reverting the target brings back a change that was undone.
+func (t *target) isRedo() bool { return t.IsUndo() && !t.Redo }
 
 // wasRedundant reports whether published operations altered nothing, because an earlier change of the same
 // version had done the same. c must have its content.
@@ -51,6 +55,9 @@ func (s *Undo) choose(ctx context.Context, p model.Principal, r Request) (string
 	// For a retry, the caller's last change is the request's own.
 	if first := s.firstAttempt(ctx, p, r.IdempotencyKey); first != nil && first.Reverts != "" && !r.DryRun {
 		return first.Reverts, nil
+	}
+	if err := s.checkHistory(ctx, p); err != nil {
+		return "", err
 	}
 	last, err := s.lastChange(ctx, p)
 	if err != nil {
@@ -177,7 +184,8 @@ func (s *Undo) find(ctx context.Context, p model.Principal, id string) (*target,
 	if m == nil {
 		v, err := s.changes.Await(ctx, p, id, "", 0, nil)
 		if errors.Is(err, model.ErrNotFound) {
-			err = fmt.Errorf("%w; give the whole ID of a change, or a version such as v12", err)
+			err = fmt.Errorf("%w; changes are stored for %.0f days, and gdn zone restore ZONE --version N loads older content",
+				err, change.Retention.Hours()/24)
 		}
 		return &target{ChangeView: v}, err
 	}

@@ -162,6 +162,16 @@ func (s *Undo) Undo(ctx context.Context, p model.Principal, r Request) (res Resu
 		res.Detail = savedEditsNote(t)
 		return res, nil
 	case t.isLive() || (t.Undone && s.isRetry(ctx, p, o)):
+		if err := s.checkHistory(ctx, p); err != nil {
+			return res, err
+		}
+		t.notUrgent, err = s.whyNotUrgent(ctx, p, t)
+		if err != nil {
+			return res, err
+		}
+		if t.notUrgent != "" {
+			res.Detail = s.ordinaryNote(ctx, t, t.notUrgent)
+		}
 		res.Action = Revert
 		res.ChangeResult, err = s.revert(ctx, p, t, o)
 		return res, err
@@ -195,7 +205,7 @@ func (s *Undo) withdraw(ctx context.Context, p model.Principal, t *target, dryRu
 	var err error
 	switch {
 	case t.open != nil:
-		_, err = s.rollouts.Supersede(ctx, p, t.open, model.Actor(p)+" undid "+t.ID)
+		_, err = s.rollouts.Supersede(ctx, p, t.open, rollout.UndoReason(p, t.ID))
 	case action == EndTrial:
 		err = s.changes.EndRollout(ctx, p, t.ID)
 	default:

@@ -9,7 +9,7 @@ import (
 
 // changeFlags are the flags of the commands that add a change to the queue.
 type changeFlags struct {
-	message                            string
+	message, override                  string
 	acceptDisruption, acceptRolledBack bool
 	accept                             []string
 	wait                               bool
@@ -17,6 +17,8 @@ type changeFlags struct {
 }
 
 const messageHelp = "`TEXT` to record in the history as the reason for this change"
+
+const overrideFreezeHelp = "publish during a freeze, and record this `REASON`; operators only"
 
 const acceptRolledBackHelp = "publish edits that were rolled back before; a scoped token needs the action republish"
 

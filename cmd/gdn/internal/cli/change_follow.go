@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
 
 const (
@@ -162,7 +163,7 @@ func (w *changeWait) finish(ctx context.Context, result any, err error) error {
 // announce prints the ID of a change that may take a while, so that the user can cancel it.
 func (a *app) announce(ch *client.Change) {
 	if !a.json && (ch.State == client.ChangeQueued || ch.State == client.ChangeOnTrial) {
-		a.printf("accepted change %s — not live yet\n", ch.ID)
+		a.printf("accepted change %s — not live yet\n", shortid.Of(ch.ID))
 	}
 }
 
@@ -175,10 +176,10 @@ func (a *app) finishChange(ch *client.Change, result any, err error) error {
 		return errors.Join(a.printJSON(result), err)
 	case err != nil:
 	case ch.State == client.ChangeQueued || ch.State == client.ChangeOnTrial:
-		a.printf("change %s is %s\n  gdn change wait %[1]s follows it\n", ch.ID, changeState(ch))
+		a.printf("change %s is %s\n  gdn change wait %[1]s follows it\n", shortid.Of(ch.ID), changeState(ch))
 		a.printHowToUndo()
 	default:
-		a.printf("✓ change %s is %s\n", ch.ID, changeState(ch))
+		a.printf("✓ change %s is %s\n", shortid.Of(ch.ID), changeState(ch))
 		if methodText(ch) != "" {
 			a.printf("  %s\n", methodText(ch))
 		}

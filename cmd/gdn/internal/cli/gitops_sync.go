@@ -28,10 +28,11 @@ type syncFlags struct {
 	detailed  bool
 	markdown  bool
 
-	publish bool
-	message string
-	accept  []string
-	limit   waitLimit
+	publish  bool
+	message  string
+	override string
+	accept   []string
+	limit    waitLimit
 }
 
 func (a *app) syncCommand() *cobra.Command {
@@ -85,6 +86,8 @@ gdn change wait.`,
 	flags.BoolVar(&f.markdown, "markdown", false, "print the dry run as a comment for a pull request")
 	flags.BoolVar(&f.publish, "publish", false, "publish the changes on the safe path, and save them only if that succeeds")
 	flags.StringVarP(&f.message, "message", "m", "", messageHelp)
+	flags.StringVar(&f.override, "override", "", overrideFreezeHelp)
+	markAdvanced(cmd, "override")
 	acceptFlag(cmd, &f.accept, acceptHelp)
 	f.limit.add(cmd)
 	return cmd
@@ -99,7 +102,7 @@ func (f syncFlags) check(cmd *cobra.Command, json bool) error {
 	case f.markdown && json:
 		return usagef(cmd, "pass either --markdown or --json")
 	}
-	return needPublish(cmd, f.publish, "message", "accept", "timeout")
+	return needPublish(cmd, f.publish, "message", "accept", "override", "timeout")
 }
 
 // exitCodeFor implements --detailed-exitcode.
@@ -127,6 +130,7 @@ func (a *app) syncRequest(f syncFlags) (request api.SyncRequest, _ error) {
 	}
 	request = api.SyncRequest{
 		Prune: f.prune, YesDelete: f.yesDelete, KeepZones: isFile(f.dir), Publish: f.publish, Message: f.message, Accept: f.accept,
+		Override: f.override,
 	}
 	for _, z := range wanted {
 		document, err := z.Document(nil)

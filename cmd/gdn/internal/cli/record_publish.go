@@ -18,6 +18,8 @@ type recordPublishFlags struct {
 func (f *recordPublishFlags) add(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.publish, "publish", false, "change the live zone too, and leave other saved edits unpublished")
 	f.changeFlags.add(cmd)
+	cmd.Flags().StringVar(&f.override, "override", "", overrideFreezeHelp)
+	markAdvanced(cmd, "override")
 	cmd.Long = cmd.Short + `.
 
 The edit is saved, and gdn apply --safe publishes it. With --publish, it joins the queue of changes
@@ -25,7 +27,7 @@ instead, is checked in the same way, and is saved when it goes live. That needs 
 who may publish, or a token with the actions edit and publish. With --wait, the exit codes are those
 of gdn change wait.`
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		return needPublish(cmd, f.publish, "message", "accept", "accept-disruption", "accept-rolled-back", "wait", "timeout")
+		return needPublish(cmd, f.publish, "message", "accept", "accept-disruption", "accept-rolled-back", "override", "wait", "timeout")
 	}
 }
 
@@ -53,7 +55,7 @@ func (a *app) publishRecords(ctx context.Context, c *api.Client, zoneName string
 	if err := w.submit(ctx, f.wait, func() (err error) {
 		result, err = c.ChangeZone(ctx, zoneName, client.ChangeSet{
 			Operations: []client.Operation{op}, Message: f.message,
-			Accept: f.accept, AcceptDisruption: f.acceptDisruption, AcceptRolledBack: f.acceptRolledBack,
+			Accept: f.accept, AcceptDisruption: f.acceptDisruption, AcceptRolledBack: f.acceptRolledBack, Override: f.override,
 		})
 		return err
 	}); err != nil {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -66,6 +67,7 @@ It also shows the size and growth of the database.`,
 			} else {
 				a.printf("live       nothing was published yet\n")
 			}
+			a.printFreeze(cmd.Context(), c)
 			a.printDatabase(s.Database)
 			a.printCertificateSummary(s.Certificates)
 			if !s.HasUnpublishedChanges && s.NotServed == nil && s.Zones != nil && s.Zones.Counts["held"] > 0 {
@@ -119,6 +121,13 @@ func (a *app) printActivation(l *api.LiveVersion) {
 		a.printf("           activated %s by %s\n", moment(l.ActivatedAt), l.ReactivatedBy)
 	}
 	a.printf("           created %s by %s\n", moment(l.CreatedAt), author)
+}
+
+// printFreeze says whether publishing is frozen. An older control plane has no freeze to report.
+func (a *app) printFreeze(ctx context.Context, c *api.Client) {
+	if f, err := c.Freeze(ctx); err == nil && f.Frozen {
+		a.printf("frozen     since %s; an operator can run gdn change resume, or publish with --override REASON\n", moment(f.Since))
+	}
 }
 
 // printDatabase prints the size, growth and retention of the database, unless d is nil.

@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
 
 // verboseFlag adds -v to a command that can wait for the trial of its own change.
@@ -75,7 +76,7 @@ func (a *app) printOutcome(r *api.Rollout) {
 		line += ", with an inconclusive verdict (" + safetext.Terminal(trial.Summary) + ")"
 	}
 	if a.undoID != "" {
-		line += "; to undo it: gdn undo " + a.undoID
+		line += "; to undo it: gdn undo " + shortid.Of(a.undoID)
 	}
 	a.printf("%s\n", line)
 	for _, finding := range trial.Findings {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
 
 // undoFlags are the flags of gdn undo.
@@ -31,8 +32,12 @@ The command cancels a waiting change, ends a trial, or reverts a published chang
 saved zones. It prints the change and the plan, and waits until the nodes serve the result. A revert
 is a change too, so running gdn undo twice restores the original change.
 
+The undo of a change from the last 24 hours reaches every working node at once, without a trial. That
+of an older change, an undo or a rollback is an ordinary safe change.
+
 CHANGE is printed after each publication, and gdn history --zone ZONE lists it. It is the ID of a
-change. An operator can also name a version as v12, or a rollback from v12 to v10 as v12-v10.
+change, or a unique prefix. An operator can also name a version as v12, or a rollback from v12 to v10
+as v12-v10.
 
 Nodes first replay recent traffic against a revert. Each harmful effect needs --accept, or your answer
 on a terminal. If a later change has replaced the same record set or object, the error names it.
@@ -88,7 +93,7 @@ func (a *app) undo(ctx context.Context, c *api.Client, f undoFlags) error {
 	// The caller's last change can be another one by the time that a hint's command is run.
 	if f.Change == "" {
 		f.Change = preview.Target.ID
-		a.impliedArgs = []string{f.Change}
+		a.impliedArgs = []string{shortid.Of(f.Change)}
 	}
 	if preview.Plan != nil {
 		f.Accept, err = a.consentTo(ctx, "undo", neededConsent(preview.Plan, false), f.Accept)
@@ -132,6 +137,9 @@ func (a *app) printUndoPlan(preview *client.UndoResult) error {
 	case client.UndoEndTrial:
 		a.printf("\nIt is still in its rollout, so undoing it returns the nodes to the live version.\n")
 	case client.UndoRevert:
+		if preview.Detail != "" {
+			a.notef("note: %s\n", preview.Detail)
+		}
 		a.printf("\nPlan to undo it:\n")
 		return a.printPlan(preview.Plan, false)
 	}
@@ -140,7 +148,7 @@ func (a *app) printUndoPlan(preview *client.UndoResult) error {
 
 // changeHeading identifies a change by its ID, author, age and message.
 func changeHeading(ch *client.Change) string {
-	text := fmt.Sprintf("change %s by %s", ch.ID, ch.Author)
+	text := fmt.Sprintf("change %s by %s", shortid.Of(ch.ID), ch.Author)
 	if !ch.CreatedAt.IsZero() { // the time of another operator's rollback is unknown
 		text += fmt.Sprintf(", %s ago", roughly(time.Since(ch.CreatedAt)))
 	}
@@ -186,7 +194,7 @@ func (a *app) printWithdrawn(result *client.UndoResult) error {
 	if result.Action == client.UndoEndTrial {
 		done = "ended the rollout of"
 	}
-	a.printf("✓ %s change %s\n", done, result.Target.ID)
+	a.printf("✓ %s change %s\n", done, shortid.Of(result.Target.ID))
 	if result.Detail != "" {
 		a.printf("  %s\n", result.Detail)
 	}
@@ -222,7 +230,7 @@ func explainUndo(err error) error {
 // printHowToUndo says how to undo what this command has published, if it has published anything.
 func (a *app) printHowToUndo() {
 	if a.undoID != "" && !a.json {
-		a.printf("  to undo it: gdn undo %s\n", a.undoID)
+		a.printf("  to undo it: gdn undo %s\n", shortid.Of(a.undoID))
 	}
 }
 

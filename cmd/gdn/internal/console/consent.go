@@ -35,7 +35,7 @@ var (
 	errEffectGone = problem(http.StatusConflict, "Nothing was published, because you did not accept a harmful effect. The latest replay no longer shows it.")
 
 	errNeedsOperator       = problem(http.StatusForbidden, "Nothing was published. Replay cannot evaluate this disruption, so ask an operator to publish it.")
-	errRepeatNeedsOperator = problem(http.StatusForbidden, "Nothing was published. Only an operator can repeat an edit that was rolled back.")
+	errRepeatNeedsOperator = problem(http.StatusForbidden, "Nothing was published. Only an operator can repeat an edit that an operator has undone or rolled back.")
 )
 
 // consent collects what a user must accept before a plan is published, and what they have accepted.
@@ -223,7 +223,7 @@ func (c *consent) noteRefusal(safe bool, err error) error {
 	disruptive := e.Code == "disruptive" && (safe || len(e.Effects) == 0)
 	if model.PublishesAsAdmin(c.r.user) {
 		switch {
-		case e.Code == "rolled_back":
+		case e.Code == "rolled_back" && len(e.Effects) == 0: // otherwise the admin can accept them
 			return errRepeatNeedsOperator
 		case disruptive:
 			return errNeedsOperator

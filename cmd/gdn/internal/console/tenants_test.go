@@ -3,12 +3,16 @@ package console_test
 import (
 	"fmt"
 	"html"
+	"net/http"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
 // addTenant creates a workspace with one zone, in which the operator has no role. It returns the
@@ -166,15 +170,44 @@ func TestZonesWithTheSameNameStayApart(t *testing.T) {
 	p.signIn("Hillside").get("/review").want(200, "the zone is unverified", "Nothing to publish", "!Riverside")
 }
 
+// becomeAdmin replaces the operator at the console with an admin of the same workspace.
+func (s *site) becomeAdmin(t *testing.T) *visitor {
+	must(s.API.SetMember(t.Context(), "admin@example.com", "admin"))
+	token := must(s.API.CreateMemberToken(t.Context(), "admin@example.com", client.NewMemberToken{Name: "admin"})).Secret
+	s.visitor = newVisitor(t, strings.TrimSuffix(s.base, "/console"), s.HTTP.Transport)
+	s.get("/sign-in").submit("token", "token", token).want(303)
+	return s.visitor
+}
+
+func TestAdminRetriesWhatABakeRolledBack(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		ctx, admin := t.Context(), s.becomeAdmin(t)
+		must(s.API.PutAdminPublish(ctx, must(s.API.Whoami(ctx)).Workspace, client.AdminPublish{Enabled: true}))
+		var restarting atomic.Bool
+		s.setOrigin(s.Serve(":0", func(w http.ResponseWriter, _ *http.Request) {
+			if restarting.Load() {
+				w.WriteHeader(http.StatusInternalServerError)
+			}
+			fmt.Fprint(w, "page")
+		}))
+		s.outcome(admin.get("/review").submit("publish"))
+		restarting.Store(true)
+		for range 30 {
+			s.crowd(5, "GET", "/")
+			wait.Sleep(ctx, time.Second)
+		}
+		s.wantLive(3)
+		restarting.Store(false)
+		review := admin.get("/review").submit("publish").want(200, "Nothing was published", "!Only an operator")
+		s.outcome(review.accept("publish", 1)).want(200, ">Served<", "Safe: trial")
+	})
+}
+
 func TestAdminPublishesFromTheConsole(t *testing.T) {
 	withSite(t, func(t *testing.T, s *site) {
 		ctx, operator := t.Context(), s.visitor
 		workspace := must(s.API.Whoami(ctx)).Workspace
-		must(s.API.SetMember(ctx, "admin@example.com", "admin"))
-		token := must(s.API.CreateMemberToken(ctx, "admin@example.com", client.NewMemberToken{Name: "admin"})).Secret
-		admin := newVisitor(t, strings.TrimSuffix(s.base, "/console"), s.HTTP.Transport)
-		admin.get("/sign-in").submit("token", "token", token).want(303)
-		s.visitor = admin
+		admin := s.becomeAdmin(t)
 		s.block("true")
 		admin.get(example+"/dns").want(200, "can let this workspace", "!Publish…", "!Review and publish")
 		operator.get("/workspaces/"+workspace).submit("workspace", "admin_publish", "on").want(303)

@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"net/http"
+	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
@@ -103,12 +104,16 @@ func undoConsent(r *request, preview *client.UndoResult) (*consent, error) {
 }
 
 // undoEffect says what confirming an undo will do.
-func undoEffect(action string) string {
+func undoEffect(preview *client.UndoResult) string {
+	if preview.Action == client.UndoRevert {
+		why, _, _ := strings.Cut(preview.Detail, ";") // the rest names a command
+		pace := cmp.Or(why, "it needs no trial")
+		return "This publishes a change that reverses the edits in the live and the saved zone. Later changes stay. " + Capitalize(pace) + "."
+	}
 	return map[string]string{
 		client.UndoCancel:   "The change is still waiting. This takes it out of the queue.",
 		client.UndoEndTrial: "The change is in a rollout. This ends it, and nodes return to the live version. Other changes of the rollout go back to the queue.",
-		client.UndoRevert:   "This publishes a change that reverses the edits in the live and the saved zone. Later changes stay.",
-	}[action]
+	}[preview.Action]
 }
 
 func undoNotice(result *client.UndoResult) string {

@@ -149,7 +149,7 @@ func undoPage(r *request, e *client.TimelineEntry, preview *client.UndoResult, a
 				}
 				return nil
 			})
-			templ_7745c5c3_Err = card(r.entryTitle(e), undoEffect(preview.Action)).Render(templ.WithChildren(ctx, templ_7745c5c3_Var5), templ_7745c5c3_Buffer)
+			templ_7745c5c3_Err = card(r.entryTitle(e), undoEffect(preview)).Render(templ.WithChildren(ctx, templ_7745c5c3_Var5), templ_7745c5c3_Buffer)
 			if templ_7745c5c3_Err != nil {
 				return templ_7745c5c3_Err
 			}

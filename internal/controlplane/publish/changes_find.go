@@ -1,0 +1,60 @@
+package publish
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
+)
+
+// IDStore finds changes by the start of their ID.
+type IDStore interface {
+	// Between returns up to limit changes whose IDs are from first to last. An empty workspace matches all.
+	Between(ctx context.Context, workspace, first, last string, limit int) ([]*change.Change, error)
+}
+
+// maxMatches limits the changes that are read for one prefix.
+const maxMatches = 100
+
+// find returns the only change that p may see and whose ID starts with id, or ErrNotFound.
+func (s *Changes) find(ctx context.Context, p model.Principal, id string) (*change.Change, error) {
+	if err := mayViewChanges(p); err != nil {
+		return nil, err
+	}
+	matches, err := s.startingWith(ctx, p, id)
+	if err != nil {
+		return nil, err
+	}
+	mayBeMore := len(matches) == maxMatches
+	matches = slices.DeleteFunc(matches, func(c *change.Change) bool { return !c.VisibleTo(p) })
+	switch {
+	case mayBeMore, len(matches) > 1:
+		return nil, change.Because(change.CodeTarget, "the IDs of several changes start with %s; give more of the ID", id)
+	case len(matches) == 0:
+		return nil, fmt.Errorf("change %.80q: %w", id, model.ErrNotFound)
+	}
+	return matches[0], nil
+}
+
+func (s *Changes) startingWith(ctx context.Context, p model.Principal, prefix string) ([]*change.Change, error) {
+	first, last, valid := shortid.Range(prefix)
+	switch {
+	case !valid:
+		return nil, nil
+	case first == last:
+		c, err := s.store.Get(ctx, first)
+		if errors.Is(err, model.ErrNotFound) {
+			return nil, nil
+		}
+		return []*change.Change{c}, err
+	case s.ids == nil:
+		return nil, nil
+	case p.Operator:
+		return s.ids.Between(ctx, "", first, last, maxMatches)
+	}
+	return s.ids.Between(ctx, p.Workspace, first, last, maxMatches)
+}

@@ -1,0 +1,114 @@
+package undo
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+const (
+	// recentlyServed is how long after its replacement content can return without a trial.
+	recentlyServed = 24 * time.Hour
+	// An urgent undo delays all other changes, even if it is refused, and the limits of the queue do not
+	// apply to it. So a workspace gets maxUrgent a minute, counted among its last countedChanges.
+	maxUrgent      = 30
+	countedChanges = 200
+)
+
+// whyNotUrgent returns why the revert of t is an ordinary safe change, or "".
+func (s *Undo) whyNotUrgent(ctx context.Context, p model.Principal, t *target) (string, error) {
+	if t.isRedo() {
+		return "it brings back a change that was undone", nil
+	}
+	if s.clock.DatabaseNow().Sub(t.UpdatedAt) >= recentlyServed {
+		return "the earlier content has not been served for a day", nil
+	}
+	served, err := s.replacedServedValues(ctx, t)
+	if err != nil || !served {
+		return "the earlier content was replaced before it was served", err
+	}
+	if !model.IsTenant(p) {
+		return "", nil
+	}
+	recent, err := s.queue.List(ctx, change.Filter{Workspace: p.Workspace}, model.Page{Limit: countedChanges})
+	since := s.clock.DatabaseNow().Add(-time.Minute)
+	recent = slices.DeleteFunc(recent, func(c *change.Change) bool { return !c.IsUrgentUndo() || c.CreatedAt.Before(since) })
+	if len(recent) >= maxUrgent {
+		return fmt.Sprintf("the workspace has made %d undos in a minute", maxUrgent), nil
+	}
+	return "", err
+}
+
+// replacedServedValues reports whether nodes have served what t replaced. They have not if an earlier
+// change of the same version wrote it.
+func (s *Undo) replacedServedValues(ctx context.Context, t *target) (bool, error) {
+	if !t.HadEffect() {
+		return false, nil
+	}
+	if t.Kind != change.KindOps { // no other kind shares a zone in a version
+		return true, nil
+	}
+	earlier, err := s.queue.List(ctx, change.Filter{Workspace: t.Workspace, Version: t.Version}, model.Page{After: t.ID, Limit: model.MaxPage})
+	if err != nil {
+		return false, err
+	}
+	if err := s.queue.LoadContent(ctx, earlier); err != nil {
+		return false, err
+	}
+	for _, other := range earlier {
+		for i, content := range t.Content.Zones {
+			for _, e := range content.Edits {
+				if first, shared := other.EditOf(t.Zones[i].ID, e.Item); shared && restoresValueOf(first, e) {
+					return false, nil
+				}
+			}
+		}
+	}
+	return true, nil
+}
+
+// restoresValueOf reports whether undoing second brings back something that first wrote to the same item.
+func restoresValueOf(first, second change.Edit) bool {
+	if !first.IsRecords() {
+		return true
+	}
+	return slices.ContainsFunc(first.After.Records, func(r zone.Record) bool {
+		return !slices.Contains(first.Before.Records, r) && !slices.Contains(second.After.Records, r)
+	})
+}
+
+// ordinaryNote explains a revert that is not urgent, and names the command that does not wait.
+func (s *Undo) ordinaryNote(ctx context.Context, t *target, why string) string {
+	note := "this is an ordinary safe change, because " + why
+	row, err := s.store.SnapshotByVersion(ctx, t.Version)
+	if err != nil || t.isRedo() || row.ParentVersion == 0 {
+		return note
+	}
+	command := fmt.Sprintf("gdn rollback v%d --emergency", row.ParentVersion)
+	if len(t.Zones) <= maxNamedZones {
+		for _, z := range t.Zones {
+			command += " --zone " + z.Name.String()
+		}
+	}
+	return note + "; to go back at once and lose the later changes too, an operator can run: " + command
+}
+
+// maxNamedZones limits the zones in a suggested command.
+const maxNamedZones = 20
+
+// checkHistory refuses to rely on a database that lacks what nodes serve.
+func (s *Undo) checkHistory(ctx context.Context, p model.Principal) error {
+	platform, err := s.state.CheckedPlatform(ctx)
+	switch {
+	case err != nil, platform.Ahead == nil:
+		return err
+	case model.IsTenant(p):
+		return change.Because(change.CodeOperator, "nodes serve changes that the database has lost; first, an operator must run: gdn recover --adopt")
+	}
+	return &model.AheadNodeError{Ahead: *platform.Ahead}
+}
