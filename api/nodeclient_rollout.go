@@ -26,7 +26,7 @@ func (n *NodeClient) Self(ctx context.Context) (nodeproto.Self, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerSlack)
 	defer cancel()
 	var self nodeproto.Self
-	_, err := n.c.Do(ctx, httpapi.Request{Method: http.MethodGet, Path: "/v1/node/self"}, &self)
+	_, err := n.c.Do(ctx, httpapi.Request{Method: http.MethodGet, Path: selfPath}, &self)
 	return self, err
 }
 

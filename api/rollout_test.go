@@ -133,7 +133,7 @@ func testCoordinatedApply(t *testing.T) {
 	first := p.publish("one")
 	one := p.voter("node")
 	self, err := one.node.Self(ctx)
-	if want := (nodeproto.Self{ID: p.nodes["node"], Name: "node", Cohort: true}); err != nil || self != want {
+	if want := (nodeproto.Self{ID: p.nodes["node"], Name: "node", Cohort: true, Heartbeat: true}); err != nil || self != want {
 		t.Errorf("self %+v, %v", self, err)
 	}
 	if self, err := p.nodeClient("node2").Self(ctx); err != nil || self.Cohort {
@@ -336,9 +336,7 @@ func testTrial(t *testing.T) {
 			t.Errorf("%s: %d %s", name, a.status, a.body)
 		}
 	}
-	// Who drains, publishes or aborts is told what is in the way.
-	_, err = op.DrainNode(ctx, "node")
-	wantProblem(t, err, http.StatusConflict, "rollout_open")
+	// A request to publish or abort is told what is in the way.
 	_, err = op.Rollback(ctx, api.RollbackRequest{Version: first.Version})
 	wantProblem(t, err, http.StatusConflict, "rollout_open")
 	_, err = op.AbortRollout(ctx, ro.ID, "")

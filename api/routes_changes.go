@@ -194,7 +194,7 @@ func changeOf(v *publish.ChangeView) *client.Change {
 		AcceptDisruption: v.Consent.Disruption, AcceptRolledBack: v.Consent.RolledBack, Reverts: v.Reverts,
 		Safe: v.Safe, Accept: v.Accept, Method: v.Checks.Method, Replay: v.Checks.Replay,
 		Version: v.Version, Generation: v.Generation, Rollout: string(v.Rollout), Undone: v.Undone, Nodes: v.Nodes, Serving: v.Serving,
-		CreatedAt: v.CreatedAt.UTC(), UpdatedAt: v.UpdatedAt.UTC(), Seen: v.Seen(),
+		CreatedAt: v.CreatedAt.UTC(), UpdatedAt: v.UpdatedAt.UTC(), Seen: v.Seen(), Absent: absenceOf(v.Absent),
 	}
 	if v.Served() {
 		out.State = client.ChangeServed

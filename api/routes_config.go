@@ -104,7 +104,7 @@ func (h *Handler) whoami(c *call) (Whoami, error) {
 }
 
 func (h *Handler) configStatus(c *call) (ConfigStatus, error) {
-	status, err := configStatusOf(h.plane.Status().ZoneStatus(c.r.Context(), c.principal, ""))
+	status, err := c.configStatusOf(h.plane.Status().ZoneStatus(c.r.Context(), c.principal, ""))
 	if err == nil {
 		status.Certificates, err = c.certificateSummary()
 	}
@@ -116,14 +116,15 @@ func (h *Handler) configStatus(c *call) (ConfigStatus, error) {
 	return status, err
 }
 
-func configStatusOf(st status.StatusReport, err error) (ConfigStatus, error) {
+func (c *call) configStatusOf(st status.StatusReport, err error) (ConfigStatus, error) {
 	if err != nil {
 		return ConfigStatus{}, err
 	}
 	out := ConfigStatus{
 		Live: liveVersion(st.Live), HasUnpublishedChanges: st.HasUnpublishedChanges,
 		Message: st.Message, Workspace: st.Workspace, Zones: zoneStatesOf(st.Zones, st.Progress, st.Observations),
-		Delivery: &client.Delivery{Nodes: st.Delivery.Nodes, Serving: st.Delivery.Serving}, Problems: runtimeProblemsOf(st.Problems),
+		Delivery: &client.Delivery{Nodes: st.Delivery.Nodes, Serving: st.Delivery.Serving, Absent: c.absence()},
+		Problems: runtimeProblemsOf(st.Problems),
 	}
 	if r := st.Reactivation; r != nil {
 		out.Live.Reactivated, out.Live.ReactivatedBy = true, r.By
@@ -190,7 +191,7 @@ func (h *Handler) apply(c *call, in ApplyRequest) (*ApplyResult, error) {
 	}
 	out := &ApplyResult{
 		Applied: res.Applied, Reason: res.Reason, Version: res.Version, Generation: res.Generation,
-		ContentHash: res.ContentHash, Zones: res.Zones, Plan: planOf(res.Plan, nil), Rollout: c.proposed(res.Rollout),
+		ContentHash: res.ContentHash, Zones: res.Zones, Plan: planOf(res.Plan, nil), Rollout: c.proposed(res.Rollout), Absent: c.absence(),
 	}
 	if queued != nil {
 		c.accepted, out.Change = c.accepted || res.Reason == publish.ReasonQueued, changeOf(h.plane.Publish().Changes.Receipt(ctx, c.principal, queued))
@@ -235,7 +236,7 @@ func (h *Handler) rollback(c *call, in RollbackRequest) (*RollbackResult, error)
 	out := &RollbackResult{
 		RolledBack: res.RolledBack, Version: res.Version, Generation: res.Generation, ContentHash: res.ContentHash,
 		Discarded: restoreResultOf(res.Discarded), RevertedTrial: res.RevertedTrial, RestoredFrom: res.RestoredFrom,
-		Zones: res.Zones, Resealed: res.Resealed, Plan: planOf(res.Plan, nil), Rollout: c.proposed(res.Rollout),
+		Zones: res.Zones, Resealed: res.Resealed, Plan: planOf(res.Plan, nil), Rollout: c.proposed(res.Rollout), Absent: c.absence(),
 	}
 	if out.Plan != nil {
 		out.Plan.Impact = publish.ImpactOf(res)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -281,8 +282,8 @@ func tokenOf(t control.Token) Token {
 func nodeOf(n control.NodeStatus) Node {
 	out := Node{
 		ID: n.ID, Name: n.Name, Labels: n.Labels, Cohort: n.Cohort, Address: n.Address, VersionsBehind: n.VersionsBehind, GenerationsBehind: n.GenerationsBehind,
-		Unreachable: n.Unreachable,
-		LastError:   n.LastError, Freshness: n.Freshness, FreshnessStale: n.FreshnessStale, TrustedKeys: n.TrustedKeys, CreatedAt: n.CreatedAt.UTC(),
+		Unreachable: n.Unreachable, Presence: string(fleet.PresenceOf(n)),
+		LastError: n.LastError, Freshness: n.Freshness, FreshnessStale: n.FreshnessStale, TrustedKeys: n.TrustedKeys, CreatedAt: n.CreatedAt.UTC(),
 		Duplicated: n.Duplicated,
 	}
 	if out.TrustedKeys == nil {

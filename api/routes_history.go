@@ -26,7 +26,7 @@ func (h *Handler) historyRoutes() []*route {
 			pattern: "/v1/zones/{zone}/status", access: forUsers, role: "viewer", scope: scopeStatus, slow: true,
 			summary: "Return a zone's workspace and whether its saved configuration is being served",
 		}, func(c *call) (ConfigStatus, error) {
-			return configStatusOf(h.plane.Status().ZoneStatus(c.r.Context(), c.principal, c.param("zone")))
+			return c.configStatusOf(h.plane.Status().ZoneStatus(c.r.Context(), c.principal, c.param("zone")))
 		}),
 		read(route{
 			pattern: "/v1/zones/{zone}/versions", access: forUsers, role: "viewer", scope: scopeRead, query: []string{"limit", "cursor", "all"},

@@ -73,7 +73,7 @@ func (h *Handler) purgeRoutes() []*route {
 func (c *call) purge(st control.PurgeStatus) Purge {
 	out := Purge{
 		ID: st.ID, Kind: string(st.Kind), Values: st.Values, At: st.At.UTC(), By: st.By,
-		Nodes: st.Nodes, Done: st.Done, Silent: st.Silent, Waiting: st.Waiting,
+		Nodes: st.Nodes, Done: st.Done, Silent: st.Silent, Waiting: st.Waiting, Absent: c.absence(),
 	}
 	if out.Values == nil {
 		out.Values = []string{}

@@ -24,7 +24,7 @@ const (
 func (h *Handler) selfRoutes() []*route {
 	return []*route{
 		read(route{
-			pattern: "/v1/node/self", access: forNodes, summary: "Return the node's identity and cohort membership",
+			pattern: selfPath, access: forNodes, summary: "Return the node's identity and cohort membership",
 		}, func(c *call) (nodeproto.Self, error) {
 			return h.plane.Fleet().Nodes.NodeSelf(c.r.Context(), c.principal)
 		}),

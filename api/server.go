@@ -255,7 +255,7 @@ func (h *Handler) authenticate(r *http.Request) (control.Principal, error) {
 	}
 	p, err := h.plane.Access().Auth.Authenticate(r.Context(), token)
 	if err != nil {
-		return control.Principal{}, err
+		return control.Principal{}, h.explainRemoval(r, token, err)
 	}
 	p.From = remoteHost(r.RemoteAddr)
 	return p, nil

@@ -96,7 +96,7 @@ type AuditStore interface {
 //     generation is greater than the cohort's.
 //   - Publish and BumpEpoch return a *RolloutOpenError while a rollout is open.
 //   - DeleteNode removes the node from the roster, and CreateNode adds it if Node.Cohort is set.
-//     These roster changes return a *RolloutOpenError during a trial.
+//     During a trial, they leave the roster as it is, and may return a *RolloutOpenError.
 type RolloutStore interface {
 	ClusterSettings(ctx context.Context) (ClusterSettings, error)
 	PutClusterSettings(ctx context.Context, c ClusterSettings, a AuditEntry) (int64, error)

@@ -176,7 +176,7 @@ func crashed(payload string) error {
 func refusal(err error, version uint64) *nodeproto.AckError {
 	var disk *diskError
 	if errors.As(err, &disk) {
-		return &nodeproto.AckError{Code: "disk_failed", Message: err.Error(), Version: version}
+		return &nodeproto.AckError{Code: nodeproto.CodeDiskFailed, Message: err.Error(), Version: version}
 	}
 	var r *seal.Refusal
 	if errors.As(err, &r) {

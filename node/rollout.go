@@ -35,10 +35,12 @@ func (a *Agent) RunRollouts(ctx context.Context, cfg RolloutConfig) error {
 		return errors.New("node: Store and Source must both be set to take part in rollouts")
 	}
 	cfg.Timing.CallTimeout = cmp.Or(cfg.Timing.CallTimeout, barrier.DefaultTiming.CallTimeout)
-	failures := 0
+	failures, heartbeat := 0, false
 	for ctx.Err() == nil {
-		pause := a.askAgain()
 		self, err := cfg.Source.Self(ctx)
+		if err == nil {
+			heartbeat = self.Heartbeat
+		}
 		if err == nil && (self.Cohort || a.remembersTrial()) {
 			if err = a.takePart(ctx, cfg, self); err == nil {
 				failures = 0
@@ -48,10 +50,18 @@ func (a *Agent) RunRollouts(ctx context.Context, cfg RolloutConfig) error {
 		}
 		if err != nil {
 			failures++
-			pause = a.backoff(failures)
 			a.log.Debug("could not determine whether this node is in the cohort", "error", err)
-		} else {
+		} else if failures > 0 {
 			failures = 0
+			signal(a.wake) // reconnected: catch up without finishing the poll's back-off
+		}
+		pause := a.cfg.Interval
+		switch {
+		case heartbeat:
+		case failures > 0:
+			pause = a.backoff(failures)
+		default:
+			pause = a.askAgain()
 		}
 		a.waitForNews(ctx, pause)
 	}
@@ -95,7 +105,7 @@ func (a *Agent) takePart(ctx context.Context, cfg RolloutConfig, self nodeproto.
 	running := a.running()
 	a.work.Unlock()
 	m, err := barrier.NewMember(ctx, barrier.MemberOptions{
-		ID: barrier.MemberID(self.ID), Store: look{cfg.Store, c}, Artefacts: c, Host: c, Slots: c, Running: running,
+		ID: barrier.MemberID(self.ID), Store: look{cfg.Store, c}, Artefacts: c, Host: diskReporter{c}, Slots: diskReporter{c}, Running: running,
 		Timing: cfg.Timing, Logger: a.log, Boot: barrier.BootID(a.boot), Clock: cfg.Clock,
 	})
 	if err != nil {

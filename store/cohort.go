@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/control"
@@ -75,41 +74,11 @@ func cohortError(err error) error {
 	return err
 }
 
-// changeRoster adds a node to the roster or removes it, and reports whether membership changed.
-func (q querier) changeRoster(ctx context.Context, id string, member bool) (changed bool, err error) {
-	err = q.withCohort(ctx, func(c CohortTx) error {
-		row, err := c.Current(ctx)
-		if err != nil {
-			return err
-		}
-		node, roster := barrier.MemberID(id), row.Roster
-		if changed = roster.Contains(node) != member; !changed {
-			return nil
-		}
-		members := append(slices.Clone(roster.Members), node)
-		if !member {
-			members = slices.DeleteFunc(members, func(m barrier.MemberID) bool { return m == node })
-		}
-		if len(members) == 0 {
-			_, err = c.EmptyRoster(ctx, roster.Revision)
-		} else {
-			_, err = c.SetRoster(ctx, roster.Revision, members)
-		}
-		if err != nil {
-			return err
-		}
-		return failpoint.Hit(failpoint.RosterChanged)
-	})
-	if err == nil && changed {
-		err = q.countRollouts(ctx)
-	}
-	return changed, err
-}
-
 // SetCohort implements control.RolloutStore.
 func (db *DB) SetCohort(ctx context.Context, nodeID string, member bool, a control.AuditEntry) (changed bool, err error) {
 	err = db.write(ctx, func(q querier) error {
-		if changed, err = q.changeRoster(ctx, nodeID, member); err != nil {
+		changed, err = q.changeMembership(ctx, nodeID, member)
+		if err != nil {
 			return err
 		}
 		var one int

@@ -28,7 +28,7 @@ func (db *DB) CreateNode(ctx context.Context, n control.Node, t control.Token, a
 func (q querier) createNode(ctx context.Context, n control.Node, t control.Token) error {
 	t.NodeID, t.UserID, t.Workspace = n.ID, "", ""
 	if n.Cohort {
-		if _, err := q.changeRoster(ctx, n.ID, true); err != nil {
+		if _, err := q.changeMembership(ctx, n.ID, true); err != nil {
 			return err
 		}
 	}
@@ -36,6 +36,11 @@ func (q querier) createNode(ctx context.Context, n control.Node, t control.Token
 		n.ID, n.Name, n.Address, timeArg(n.CreatedAt))
 	if err != nil {
 		return q.identity(err)
+	}
+	if n.Cohort { // the cohort had to be locked before the node existed
+		if err := q.putMembership(ctx, n.ID, true); err != nil {
+			return err
+		}
 	}
 	if err := q.insertToken(ctx, t); err != nil {
 		return fmt.Errorf("create token: %w", err)
@@ -105,9 +110,13 @@ func (db *DB) ListNodes(ctx context.Context) ([]control.Node, error) {
 func (db *DB) DeleteNode(ctx context.Context, id string, a control.AuditEntry) error {
 	err := db.write(ctx, func(q querier) error {
 		if q.cohort != nil {
-			if _, err := q.changeRoster(ctx, id, false); err != nil {
+			if _, err := q.changeMembership(ctx, id, false); err != nil {
 				return err
 			}
+		}
+		_, err := q.exec(ctx, `INSERT INTO edge.removed_node (hash) SELECT hash FROM edge.token WHERE node_id = $1 ON CONFLICT DO NOTHING`, id)
+		if err != nil {
+			return err
 		}
 		n, err := q.exec(ctx, `DELETE FROM edge.node WHERE id = $1`, id)
 		if err != nil {

@@ -52,6 +52,9 @@ func (b batch) ProposeRollout(ctx context.Context, n control.NewRollout) (barrie
 				}
 				p.Seen = after.Generation
 			}
+			if err := q.seat(ctx, c, before, &p, rollout.RosterOf(n)); err != nil {
+				return err
+			}
 			ro, err = c.Propose(ctx, p)
 			return err
 		})

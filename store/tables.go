@@ -18,6 +18,7 @@ func (db *DB) Tables() controlplane.Tables {
 		Migrations: dataMigrations{db},
 		JoinTokens: joinTokens{db},
 		ChangeIDs:  queue{db},
+		Members:    memberships{db},
 	})
 }
 

@@ -104,6 +104,8 @@ type Change struct {
 	CreatedAt time.Time `json:"created_at" doc:"When the change joined the queue."`
 	UpdatedAt time.Time `json:"updated_at" doc:"When its state last changed."`
 	Seen      string    `json:"seen" doc:"Pass it as seen to wait until the change differs."`
+	// Absent is nil if every node is present.
+	Absent *Absence `json:"absent,omitzero"`
 }
 
 // Done reports whether waiting longer cannot improve the outcome.

@@ -178,6 +178,8 @@ type ApplyResult struct {
 	Rollout *Rollout `json:"rollout,omitempty"`
 	// Change is set if the apply went through the queue.
 	Change *Change `json:"change,omitzero" doc:"The apply's change, if it went through the queue."`
+	// Absent is nil if every node is present.
+	Absent *Absence `json:"absent,omitzero"`
 }
 
 // RollbackRequest makes an older snapshot live again.
@@ -234,6 +236,8 @@ type RollbackResult struct {
 	RestoredFrom  uint64 `json:"restored_from,omitzero" doc:"The version that a rollback of single zones returns to, if it is the same for all of them."`
 
 	Change *Change `json:"change,omitzero" doc:"The rollback's change, if it went through the queue."`
+	// Absent is nil if every node is present.
+	Absent *Absence `json:"absent,omitzero"`
 }
 
 // RecoverRequest is a request to resume publishing after restoring an old database backup.

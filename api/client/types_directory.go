@@ -118,6 +118,22 @@ type Node struct {
 	FailedHosts *FailedHosts `json:"failed_hosts,omitempty"`
 	// Duplicated reports that several processes use this node's token.
 	Duplicated bool `json:"duplicated,omitzero"`
+	// Presence is "present", "unknown" just after an outage of the control plane, or why the node is absent:
+	// "not_started", "stopped", "silent", "outdated" or "held". Older control planes omit it.
+	Presence string `json:"presence,omitempty"`
+}
+
+// Absence describes the nodes that publications do not wait for. They catch up when they return.
+type Absence struct {
+	Count int          `json:"count" doc:"The number of absent nodes."`
+	Nodes []AbsentNode `json:"nodes" doc:"Up to 100 of them, starting with those that were seen last."`
+}
+
+// AbsentNode is a node in an Absence.
+type AbsentNode struct {
+	Name     string `json:"name,omitempty" doc:"The node's name. Only operators get it."`
+	Presence string `json:"presence"` // as in Node
+	Version  uint64 `json:"version" doc:"The version that the node last reported, or 0."`
 }
 
 // NodeAhead describes an activation that is missing from the database. Proven means that the

@@ -59,6 +59,8 @@ type ZoneProgress struct {
 type Delivery struct {
 	Nodes   int `json:"nodes" doc:"The number of nodes that should serve the zones."`
 	Serving int `json:"serving" doc:"The number of nodes that have reported a version with the zones' last published edits."`
+	// Absent is nil if every node is present.
+	Absent *Absence `json:"absent,omitzero"`
 }
 
 // ZoneVersion is a version that changed a zone.

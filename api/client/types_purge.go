@@ -17,10 +17,12 @@ type Purge struct {
 	Values   []string  `json:"values"` // normalized
 	At       time.Time `json:"at"`
 	By       string    `json:"by"`
-	// Nodes counts the caching nodes expected to apply the purge, and Done those that have. Nodes
-	// outside the cohort that have not been seen for a minute count as Silent instead.
+	// Nodes counts the caching nodes expected to apply the purge, and Done those that have. Absent
+	// nodes that lack it count as Silent instead.
 	Nodes   int      `json:"nodes"`
 	Done    int      `json:"done"`
 	Silent  int      `json:"silent"`
 	Waiting []string `json:"waiting,omitempty"` // up to 100 pending nodes; operators only, not in listings
+	// Absent is nil if every node is present.
+	Absent *Absence `json:"absent,omitzero"`
 }

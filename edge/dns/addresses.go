@@ -35,8 +35,11 @@ func (r *responder) service(v *edge.View, z *edge.Zone, rrtype uint16) (rrset.Se
 	if !z.Config.Settings.FleetAddresses || rrtype != mdns.TypeA && rrtype != mdns.TypeAAAA {
 		return own, ok
 	}
-	// The node's own addresses are always included, because it is evidently running.
+	// The node's own addresses are included, because it is evidently running.
 	set := withTTL(r.fleetBuf, own, fleetTTL)
+	if r.states.Fenced() {
+		set.Data, set.Count = set.Data[:0], 0
+	}
 	if fleet := r.states.Fleet(); fleet != nil {
 		for _, a := range fleet.Addresses {
 			address := a.As16()
@@ -48,6 +51,9 @@ func (r *responder) service(v *edge.View, z *edge.Zone, rrtype uint16) (rrset.Se
 				set = appendRecord(set, rrtype, fleetTTL, data)
 			}
 		}
+	}
+	if set.Count == 0 { // a fenced node is better than none
+		set = withTTL(set.Data, own, fleetTTL)
 	}
 	r.fleetBuf = set.Data
 	return set, set.Count > 0

@@ -281,8 +281,8 @@ func New(cfg Config) (*Plane, error) {
 	p.edit = edit.New(cfg.Stores.Edit, cfg.Tables.Index, nameServers, clock, p.access)
 	p.fleet = fleet.New(fleet.Config{
 		Store: cfg.Stores.Fleet, Index: cfg.Tables.Index, Certificates: cfg.Tables.Certificates, Cohort: cfg.Cohort, Reports: reports,
-		TrafficHistory: cfg.Tables.TrafficHistory,
-		Problems:       cfg.Tables.Problems, Grants: cfg.Tables.OriginGrants, DirectoryGrants: cfg.Tables.DirectoryGrants,
+		TrafficHistory: cfg.Tables.TrafficHistory, Members: PrivateOf(cfg.Tables).Members,
+		Problems: cfg.Tables.Problems, Grants: cfg.Tables.OriginGrants, DirectoryGrants: cfg.Tables.DirectoryGrants,
 		Events: cfg.Tables.Events, Requests: cfg.Tables.Requests, Clock: clock, Log: log, Counters: &p.count,
 		AllowedOrigins: cfg.AllowedOrigins, SecretRecipient: cfg.SecretRecipient, ACMEDirectory: cfg.ACMEDirectory,
 	}, p.access, p.live, p.edit.Zones)
@@ -302,7 +302,7 @@ func New(cfg Config) (*Plane, error) {
 
 	if cfg.Tables.DNS != nil {
 		p.authority = authority.New(authority.Config{
-			Store: cfg.Tables.DNS, Directory: cfg.Stores.Fleet, Outside: p.observer, SecretRecipient: cfg.SecretRecipient, Clock: clock, Log: log,
+			Store: cfg.Tables.DNS, Directory: cfg.Stores.Fleet, Presence: p.fleet.Presence, Outside: p.observer, SecretRecipient: cfg.SecretRecipient, Clock: clock, Log: log,
 			Updates: cfg.Tables.Updates, Queue: p.publish.Updates, Changes: cfg.Tables.Queue,
 		}, p.access, p.live, p.fleet.Nodes)
 		p.fleet.Nodes.AddZoneCheck(p.authority.Keeper.DelegationCheck)
@@ -349,7 +349,7 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 	p.rollout.AddBakes(builder, p.publish.Queue)
 	p.auto = autopublish.Config{Store: store, Clock: clock, Log: p.log, Builder: builder, Scheduler: p.publish.Queue}
 	statusConfig := status.Config{
-		Store: store, Cohort: cfg.Cohort, Queue: queue, Activations: cfg.Tables.Activations, Clock: clock, Outcomes: cfg.Tables.Outcomes,
+		Store: store, Queue: queue, Activations: cfg.Tables.Activations, Clock: clock, Outcomes: cfg.Tables.Outcomes,
 	}
 	var warnings undo.Warnings
 	if cfg.Tables.Timeline != nil && queue != nil {

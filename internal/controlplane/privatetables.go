@@ -3,6 +3,7 @@ package controlplane
 import (
 	"context"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/joining"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 )
@@ -13,6 +14,7 @@ type PrivateTables struct {
 	Migrations Migrations
 	JoinTokens joining.Store
 	ChangeIDs  publish.IDStore
+	Members    fleet.MemberStore
 }
 
 // Migrations converts the data of a database whose schema is current.

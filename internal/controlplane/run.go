@@ -32,6 +32,7 @@ func (p *Plane) Run(ctx context.Context) error {
 	observing.Go(func() { p.rollout.Bakes.Run(ctx) })
 	observing.Go(func() { p.publish.Queue.Run(ctx) })
 	observing.Go(func() { p.access.TokenUses.Run(ctx) })
+	observing.Go(func() { p.fleet.Presence.Run(ctx) })
 	observing.Go(func() { p.fleet.Traffic.Run(ctx) })
 	if p.fleet.Events != nil {
 		observing.Go(func() { p.fleet.Events.Run(ctx) })
@@ -73,6 +74,7 @@ func (p *Plane) Run(ctx context.Context) error {
 		}
 		if !hinted {
 			err = errors.Join(err, p.fleet.Reports.Flush(ctx))
+			p.fleet.Presence.Listened(err == nil || errors.Is(err, archive.ErrDamaged), p.refresh)
 		}
 		switch {
 		case err != nil && ctx.Err() == nil && !failing:

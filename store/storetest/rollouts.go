@@ -361,11 +361,13 @@ var joinedClauses = []struct {
 			return control.Decision{Rollout: f.Row.ID, Provisional: "signed"}, nil
 		}
 		j.ok(j.cohort.Commit(j.ctx, ro.Ref, j.token))
-		j.nothing("deleting a node during a trial", control.ErrRolloutOpen, func() error { return j.store.DeleteNode(j.ctx, string(one), j.entry("node.delete")) })
-		j.nothing("draining a node during a trial", control.ErrRolloutOpen, func() error {
-			_, err := j.store.SetCohort(j.ctx, string(one), false, j.entry("cohort.change"))
-			return err
-		})
+		// A store may refuse a new member during a trial, or keep it for the next rollout.
+		err = j.store.CreateNode(j.ctx, control.Node{ID: id(), Name: "late", CreatedAt: j.now(), Cohort: true},
+			control.Token{ID: id(), CreatedAt: j.now()}, j.entry("node.create"))
+		if !errors.Is(err, control.ErrRolloutOpen) {
+			j.ok(err)
+		}
+		j.same("roster during a trial", j.row().Roster.Members, []barrier.MemberID{one})
 		j.says = nil
 		j.ok(j.cohort.Revert(j.ctx, ro.Ref, barrier.ByOperator("ada"), "no"))
 		changed, err = j.store.SetCohort(j.ctx, string(one), false, j.entry("cohort.change"))

@@ -40,6 +40,9 @@ const ZoneDNS = "zone_dns"
 // UpdateLog is the feature of nodes that serve dynamic updates before they are published.
 const UpdateLog = "update_log"
 
+// Heartbeat is the feature of nodes that make contact every few seconds if they are asked to.
+const Heartbeat = "heartbeat"
+
 // All returns the features that this build supports.
 func All() []Feature {
 	return withOptions([]Feature{
@@ -106,7 +109,7 @@ func hasManagedHosts(z *zone.Zone) bool {
 
 // Names returns the names of all features that this build supports.
 func Names() []string {
-	names := []string{OriginGrants, ZoneDNS, UpdateLog}
+	names := []string{OriginGrants, ZoneDNS, UpdateLog, Heartbeat}
 	for _, f := range All() {
 		names = append(names, f.Name)
 	}

@@ -31,6 +31,7 @@ type Config struct {
 	Store           Store
 	Updates         UpdateStore
 	Directory       Directory
+	Presence        *fleet.Presence
 	Outside         Outside
 	Queue           *publish.UpdateQueue // may be nil
 	Changes         ChangeStore          // needed with Queue
@@ -54,7 +55,7 @@ type Services struct {
 // New connects the parts of this package. It does not access the store.
 func New(c Config, a access.Services, l live.Services, nodes *fleet.Nodes) *Services {
 	states := &States{
-		store: c.Store, updates: c.Updates, directory: c.Directory, clock: c.Clock,
+		store: c.Store, updates: c.Updates, directory: c.Directory, presence: c.Presence, clock: c.Clock,
 		state: l.State, versions: l.Versions, nodes: nodes, recipient: c.SecretRecipient,
 	}
 	keeper := &Keeper{states: states, outside: c.Outside, log: c.Log, wake: make(chan struct{}, 1)}

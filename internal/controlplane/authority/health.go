@@ -8,44 +8,44 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 )
 
 const (
-	// unhealthyAfter is how long after its last report a node's addresses are withdrawn.
-	unhealthyAfter = 3 * zonedns.ReportInterval
-	// fleetInterval is the time between comparisons of the fleet's addresses.
-	fleetInterval = 5 * time.Second
+	// fleetInterval is the time between comparisons of the fleet's addresses. It grows by
+	// intervalPerNode, because each comparison reads all nodes.
+	fleetInterval   = time.Second
+	intervalPerNode = time.Millisecond
+	// demandTime is how long a node's report shows that the addresses are in use.
+	demandTime = 3 * zonedns.ReportInterval
 )
 
-// health tracks whether this process receives reports. Silence proves nothing while it does not.
+// health schedules the comparisons of the fleet's addresses.
 type health struct {
-	mu          sync.Mutex
-	since, last time.Time // the first and last report of an unbroken series
-	wanted      time.Time // the last report of a node that serves the fleet's addresses
-	compared    time.Time
+	mu     sync.Mutex
+	last   time.Time // the last report of any node
+	wanted time.Time // the last report of a node that serves the fleet's addresses
+	next   time.Time // of the next comparison; only followFleet uses it
 }
 
 func (h *health) heard(now time.Time, wantsFleet bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if now.Sub(h.last) > 2*zonedns.ReportInterval {
-		h.since = now
-	}
 	if h.last = now; wantsFleet {
 		h.wanted = now
 	}
 }
 
-// due reports whether to compare the addresses now, and whether silent nodes count as unhealthy.
-func (h *health) due(now time.Time, inUse bool) (due, listening bool) {
+// due reports whether to compare the addresses now.
+func (h *health) due(now time.Time, inUse bool) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if now.Sub(h.last) > unhealthyAfter || now.Sub(h.compared) < fleetInterval || !inUse && now.Sub(h.wanted) > unhealthyAfter {
-		return false, false
+	demand := h.wanted
+	if inUse {
+		demand = h.last
 	}
-	h.compared = now
-	return true, h.last.Sub(h.since) >= 2*zonedns.ReportInterval
+	return now.Sub(demand) <= demandTime && !now.Before(h.next)
 }
 
 // followFleet publishes the addresses of the healthy nodes, and returns them if it has compared them.
@@ -53,11 +53,15 @@ func (h *health) due(now time.Time, inUse bool) (due, listening bool) {
 func (k *Keeper) followFleet(ctx context.Context, inUse bool) ([]netip.Addr, error) {
 	s := k.states
 	now := s.clock.DatabaseNow()
-	due, listening := k.health.due(now, inUse)
-	if !due {
+	if !k.health.due(now, inUse) {
 		return nil, nil
 	}
-	c, err := s.census(ctx)
+	c, err := s.presence.Census(ctx)
+	if err != nil {
+		return nil, err
+	}
+	k.health.next = now.Add(fleetInterval + time.Duration(len(c.Nodes))*intervalPerNode)
+	holdings, err := s.store.Holdings(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -65,15 +69,20 @@ func (k *Keeper) followFleet(ctx context.Context, inUse bool) ([]netip.Addr, err
 	if err != nil {
 		return nil, err
 	}
+	if !c.Reliable() { // nodes may hold a better list than this database could make
+		return before, nil
+	}
 	var addresses []netip.Addr
-	for i := range c.nodes {
-		b, h := model.BuildOf(&c.nodes[i]), c.holdings[c.nodes[i].ID]
-		if b == nil {
+	for i := range c.Nodes {
+		n := &c.Nodes[i]
+		b, inContact := model.BuildOf(&n.Node), n.Presence.InContact()
+		if b == nil || n.Presence == nodeproto.Stopped || inContact && n.Fenced || c.Lost(n) {
 			continue
 		}
-		fresh := now.Sub(h.At) <= unhealthyAfter
 		for _, a := range b.Addresses {
-			if fresh && h.Ready || !fresh && !listening && slices.Contains(before, a) {
+			ready := inContact && holdings[n.ID].Ready
+			mayBeReconnecting := !inContact && slices.Contains(before, a)
+			if ready || mayBeReconnecting {
 				addresses = append(addresses, a)
 			}
 		}

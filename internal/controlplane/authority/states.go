@@ -30,6 +30,7 @@ type States struct {
 	state     *live.State
 	versions  *live.Versions
 	nodes     *fleet.Nodes
+	presence  *fleet.Presence
 	recipient string
 }
 

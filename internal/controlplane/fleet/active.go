@@ -7,22 +7,20 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// silentAfter is how long after its last contact a node counts as inactive, and its reports expire.
-// It allows for one long poll and a few failed ones.
-const silentAfter = 5 * time.Minute
+// returnTime is how long new versions must suit a node outside the cohort after its last contact,
+// because it may be rebooting. Nothing waits for it meanwhile.
+const returnTime = 5 * time.Minute
 
-// Active holds the active nodes, ordered by name.
+// Active holds the nodes that must be able to install a new version, ordered by name.
 type Active []model.Node
 
-// Active returns the nodes that were seen within silentAfter, and the cohort members that
-// were ever seen.
+// Active returns the nodes that are running or are expected to return.
 func (s *Nodes) Active(ctx context.Context) (Active, error) {
 	nodes, err := s.store.ListNodes(ctx)
 	if err != nil {
@@ -30,15 +28,23 @@ func (s *Nodes) Active(ctx context.Context) (Active, error) {
 	}
 	nodes = slices.DeleteFunc(nodes, func(n model.Node) bool { return n.LastSeen.IsZero() })
 	now := s.clock.DatabaseNow()
-	silent := func(n model.Node) bool { return now.Sub(n.LastSeen) > silentAfter }
-	if !slices.ContainsFunc(nodes, silent) {
+	overdue := func(n model.Node) bool { return now.Sub(n.LastSeen) > returnTime }
+	if !slices.ContainsFunc(nodes, overdue) {
 		return nodes, nil
 	}
-	roster, err := s.readRoster(ctx)
+	census, err := s.presence.Census(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(nodes, func(n model.Node) bool { return silent(n) && !roster.Contains(barrier.MemberID(n.ID)) }), nil
+	// Unless other nodes have taken over, even a member that left long ago is expected back.
+	othersServe := len(census.inContact()) > 0
+	return slices.DeleteFunc(nodes, func(node model.Node) bool {
+		n := census.Node(node.ID)
+		if n == nil || !n.Cohort {
+			return overdue(node)
+		}
+		return othersServe && n.Gone() && n.silence > goneAfter
+	}), nil
 }
 
 // maxNamedNodes limits the nodes that one message names.

@@ -16,6 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -91,13 +92,17 @@ func (c *Certificates) Poll(ctx context.Context, p model.Principal, q managed.Po
 // Nodes returns the nodes that must serve a challenge before it is validated. It omits unresponsive
 // nodes even if they are in the cohort, so that a dead node cannot make certificates expire.
 func (c *Certificates) Nodes(ctx context.Context) (active []certstate.Node, err error) {
-	nodes, err := c.store.ListNodes(ctx)
-	for _, n := range nodes {
-		if c.presence.connected(&n) {
-			active = append(active, issuerNode(&n))
+	census, err := c.presence.Census(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range census.Nodes {
+		// A held node still gets visitors, so the CA may reach it.
+		if !n.Presence.Absent() || n.Presence == nodeproto.Held {
+			active = append(active, issuerNode(&n.Node))
 		}
 	}
-	return active, err
+	return active, nil
 }
 
 func issuerNode(n *model.Node) certstate.Node {

@@ -28,6 +28,7 @@ type Config struct {
 	TrafficHistory  TrafficHistoryStore // may be nil
 	DirectoryGrants DirectoryGrantStore // needed with Grants
 	Cohort          model.Cohort        // may be nil
+	Members         MemberStore         // may be nil
 	Reports         *Reports
 	Clock           *model.Clock
 	Log             *slog.Logger
@@ -57,11 +58,13 @@ type Services struct {
 // New connects the parts of this package. It does not access the store.
 func New(c Config, a access.Services, l live.Services, zones *edit.Zones) Services {
 	s := Services{Reports: c.Reports}
-	s.Presence = &Presence{store: c.Store, cohort: c.Cohort, clock: c.Clock, reports: c.Reports}
+	s.Presence = &Presence{
+		store: c.Store, membership: &membership{cohort: c.Cohort, store: c.Members}, clock: c.Clock, state: l.State, reports: c.Reports,
+	}
 	s.Nodes = &Nodes{
 		store: c.Store, cohort: c.Cohort, clock: c.Clock, log: c.Log, audit: a.Audit, auth: a.Auth,
 		keys: l.Keys, state: l.State, reports: c.Reports, presence: s.Presence,
-		allowedOrigins: c.AllowedOrigins, secretRecipient: c.SecretRecipient,
+		allowedOrigins: c.AllowedOrigins, secretRecipient: c.SecretRecipient, removalLookup: make(chan struct{}, 1),
 	}
 	s.PurgeLog = &PurgeLog{store: c.Store, clock: c.Clock, count: c.Counters, keys: l.Keys, state: l.State}
 	s.Delivery = &Delivery{
@@ -70,11 +73,11 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones) Servic
 	}
 	s.Purges = &Purges{
 		store: c.Store, index: c.Index, clock: c.Clock, log: c.Log, count: c.Counters, audit: a.Audit, resolver: a.Resolver,
-		state: l.State, versions: l.Versions, nodes: s.Nodes,
+		state: l.State, versions: l.Versions, presence: s.Presence,
 	}
 	s.Pools = &Pools{
-		store: c.Store, clock: c.Clock, resolver: a.Resolver, state: l.State, versions: l.Versions,
-		saved: edit.ObjectsOf(zones, kinds.Pool),
+		resolver: a.Resolver, state: l.State, versions: l.Versions,
+		saved: edit.ObjectsOf(zones, kinds.Pool), presence: s.Presence,
 	}
 	s.Certificates = &Certificates{
 		store: c.Store, clock: c.Clock, audit: a.Audit, resolver: a.Resolver, state: l.State, versions: l.Versions,

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 )
@@ -13,15 +14,15 @@ import (
 // actionCohort is the audit log action for a node joining or leaving the cohort.
 const actionCohort = "cohort.change"
 
-// CreateMember is like CreateNode but also adds the node to the cohort. This aborts any rollout
-// that is collecting votes. It returns a *RolloutOpenError during a trial.
+// CreateMember is like CreateNode but also adds the node to the cohort. It takes part from the next
+// rollout on. A vote that needs the whole cohort is aborted.
 func (s *Nodes) CreateMember(ctx context.Context, p model.Principal, name string) (NewNode, error) {
 	return s.createNode(ctx, p, name, true)
 }
 
 // DrainNode removes a node, identified by ID or name, from the cohort. It does nothing if the node
-// is not a member. Draining aborts any rollout that is collecting votes, and returns a
-// *RolloutOpenError during a trial. The caller must be an operator.
+// is not a member. Draining aborts a vote in which the node takes part, but the node finishes a
+// trial. The caller must be an operator.
 func (s *Nodes) DrainNode(ctx context.Context, p model.Principal, ref string) (model.Node, error) {
 	return s.setCohort(ctx, p, ref, false)
 }
@@ -50,7 +51,7 @@ func (s *Nodes) setCohort(ctx context.Context, p model.Principal, ref string, me
 		return model.Node{}, fmt.Errorf("node %q: %w", ref, rosterRefused(err))
 	}
 	if n.Cohort = member; member {
-		s.awaitJoin(ctx, n)
+		s.awaitJoin(ctx, n.ID)
 	}
 	return n, nil
 }
@@ -63,30 +64,47 @@ func rosterRefused(err error) error {
 	return err
 }
 
-// readRoster returns the current cohort members. Concurrent callers share one read.
-func (s *Nodes) readRoster(ctx context.Context) (barrier.Roster, error) {
-	if s.cohort == nil {
-		return barrier.Roster{}, nil
-	}
-	return s.rosters.Do(ctx, func(ctx context.Context) (barrier.Roster, error) {
-		row, err := s.cohort.Current(ctx)
-		if err != nil {
-			return barrier.Roster{}, fmt.Errorf("reading the cohort: %w", err)
-		}
-		return row.Roster, nil
-	})
-}
-
-// NodeSelf returns the calling node's ID, name and cohort membership, and the fleet's recipient.
+// NodeSelf tells the calling node who it is, and what is expected of it. It is also its heartbeat.
 func (s *Nodes) NodeSelf(ctx context.Context, p model.Principal) (nodeproto.Self, error) {
 	if err := model.RequireNode(p); err != nil {
 		return nodeproto.Self{}, err
 	}
-	roster, err := s.readRoster(ctx)
+	census, err := s.presence.lastCensus(ctx)
 	if err != nil {
 		return nodeproto.Self{}, err
 	}
-	return nodeproto.Self{
-		ID: p.NodeID, Name: p.NodeName, Cohort: roster.Contains(barrier.MemberID(p.NodeID)), SecretRecipient: s.secretRecipient,
-	}, nil
+	member, err := s.presence.membership.has(ctx, p.NodeID, census.cohort)
+	if err != nil {
+		return nodeproto.Self{}, err
+	}
+	// A node that is drained during a trial finishes it.
+	t := s.state.Trial()
+	onTrial := t.Concerns(p.NodeID) && t.Rollout.OnTrial()
+	self := nodeproto.Self{
+		ID: p.NodeID, Name: p.NodeName, Cohort: member || onTrial, SecretRecipient: s.secretRecipient,
+		Heartbeat: len(census.Nodes) <= heartbeatFleet+heartbeatMargin,
+	}
+	if self.Heartbeat {
+		s.presence.Contact(p)
+	}
+	if n := census.Node(p.NodeID); n != nil && n.Fenced {
+		self.Outdated = n.Acked.ContentHash
+	}
+	return self, nil
+}
+
+// WasRemoved reports whether a token that failed authentication belonged to a removed node.
+func (s *Nodes) WasRemoved(ctx context.Context, token string) (bool, error) {
+	store := s.presence.membership.store
+	if store == nil {
+		return false, nil
+	}
+	// The caller is not authenticated, so all such callers share one database connection.
+	select {
+	case s.removalLookup <- struct{}{}:
+		defer func() { <-s.removalLookup }()
+	case <-ctx.Done():
+		return false, ctx.Err()
+	}
+	return store.WasRemoved(ctx, access.HashSecret(token))
 }

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -40,7 +39,13 @@ type NodeStatus struct {
 	// Ahead is non-nil if the node reports an activation newer than any in the database.
 	Ahead  *NodeAhead
 	Labels map[string]string
+
+	presence nodeproto.Presence
 }
+
+// PresenceOf returns the presence of a node from ListNodes. It is not a field, because package control
+// exports the type.
+func PresenceOf(n NodeStatus) nodeproto.Presence { return cmp.Or(n.presence, nodeproto.NotStarted) }
 
 // NodeAhead identifies an activation that this database never issued. Proven means that it is
 // signed by the control plane's own key, in which case signing stops until the epoch is raised. An
@@ -72,7 +77,7 @@ type Nodes struct {
 	secretRecipient string
 	checks          []CheckSource
 
-	rosters model.SharedCall[barrier.Roster]
+	removalLookup chan struct{} // semaphore of capacity 1
 }
 
 // ListNodes lists nodes by name, after flushing the node reports buffered in this process. The
@@ -88,15 +93,11 @@ func (s *Nodes) ListNodes(ctx context.Context, p model.Principal) ([]NodeStatus,
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := s.store.ListNodes(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("listing nodes: %w", err)
-	}
 	platform, err := s.store.Platform(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("reading the platform state: %w", err)
 	}
-	roster, err := s.readRoster(ctx)
+	census, err := s.presence.Census(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -113,10 +114,9 @@ func (s *Nodes) ListNodes(ctx context.Context, p model.Principal) ([]NodeStatus,
 		newest = rows[0].Version
 	}
 	now := s.clock.DatabaseNow()
-	out := make([]NodeStatus, len(nodes))
-	for i, n := range nodes {
-		n.Cohort = roster.Contains(barrier.MemberID(n.ID))
-		st := NodeStatus{Node: n, TrustedKeys: n.TrustedKeys, Labels: labels[n.ID]}
+	out := make([]NodeStatus, len(census.Nodes))
+	for i, n := range census.Nodes {
+		st := NodeStatus{Node: n.Node, TrustedKeys: n.TrustedKeys, Labels: labels[n.ID], presence: n.Presence}
 		s.markAhead(&st, platform)
 		if a := st.Acked; a != nil {
 			// Nodes without a snapshot also send acks, for purges.
@@ -132,7 +132,7 @@ func (s *Nodes) ListNodes(ctx context.Context, p model.Principal) ([]NodeStatus,
 		if n.LastSeen.After(now) {
 			n.LastSeen, st.LastSeen = now, now // recorded by a clock that ran fast
 		}
-		st.Unreachable = s.presence.Unreachable(&n)
+		st.Unreachable = n.Presence != nodeproto.NotStarted && census.Unreachable(&n)
 		st.FreshnessStale = st.Freshness == "stale" || n.LastSeen.Sub(cmp.Or(n.FreshAt, n.CreatedAt)) > MaxFreshnessAge ||
 			!n.FreshAt.IsZero() && now.Sub(n.FreshAt) > MaxFreshnessAge
 		out[i] = st
@@ -223,9 +223,8 @@ func (s *Nodes) Register(ctx context.Context, p model.Principal, name string, co
 	return n, nil
 }
 
-// DeleteNode deletes a node, identified by ID or name, and its tokens. Deleting a cohort member
-// aborts any rollout that is collecting votes, and returns a *RolloutOpenError during a trial. The
-// caller must be an operator.
+// DeleteNode deletes a node, identified by ID or name, and its tokens. A rollout in which the node
+// takes part ends without blaming its changes. The caller must be an operator.
 func (s *Nodes) DeleteNode(ctx context.Context, p model.Principal, ref string) error {
 	if err := model.RequireOperator(p); err != nil {
 		return err

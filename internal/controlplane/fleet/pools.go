@@ -66,11 +66,10 @@ type OriginStatus struct {
 
 // Pools reports the health of origins.
 type Pools struct {
-	store    Store
-	clock    *model.Clock
 	resolver *access.Resolver
 	state    *live.State
 	versions *live.Versions
+	presence *Presence
 
 	saved edit.Accessor[zone.Pool]
 }
@@ -157,7 +156,7 @@ type poolOrigin struct{ pool, origin string }
 // addHealth adds the nodes' health reports to the live origins of the given pools of z, in one
 // pass.
 func (s *Pools) addHealth(ctx context.Context, p model.Principal, z model.ZoneRow, all []PoolStatus) ([]PoolStatus, error) {
-	nodes, err := s.store.ListNodes(ctx)
+	census, err := s.presence.Census(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("listing nodes: %w", err)
 	}
@@ -172,9 +171,8 @@ func (s *Pools) addHealth(ctx context.Context, p model.Principal, z model.ZoneRo
 		}
 	}
 	var told, unknown int
-	now := s.clock.DatabaseNow()
-	for _, n := range nodes {
-		if n.Acked == nil || n.Acked.Pools == nil || mayOmit(n.Acked.Pools, z.Workspace) || now.Sub(n.LastSeen) > silentAfter {
+	for _, n := range census.Nodes {
+		if n.Acked == nil || n.Acked.Pools == nil || mayOmit(n.Acked.Pools, z.Workspace) || !n.Presence.InContact() {
 			unknown++
 			continue
 		}

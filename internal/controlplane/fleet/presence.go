@@ -3,139 +3,175 @@ package fleet
 import (
 	"context"
 	"fmt"
-	"iter"
-	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
 const (
-	// unreachableAfter is longer than any long poll or retry delay of a node.
-	unreachableAfter = nodeproto.MaxBackoff + 10*time.Second
-	// contactInterval limits how often a member's rollout requests update its last contact.
-	contactInterval = 20 * time.Second
-	// reconnectTime is how long members get to reach a control plane that has just started.
-	reconnectTime = 10 * time.Second
+	// contactSlack is how late a contact may be. It is also the time that nodes get to reach a control
+	// plane that has just started.
+	contactSlack = 10 * time.Second
+	// Patience is how long a cohort member, or another node that sends heartbeats, may be silent.
+	Patience = nodeproto.DefaultInterval + contactSlack
+	// longPatience applies to the other nodes. It exceeds any long poll or retry delay.
+	longPatience = nodeproto.MaxBackoff + contactSlack
+	// contactPrecision limits how often a node's requests update its last contact.
+	contactPrecision = 3 * time.Second
+
+	// heartbeatFleet is the largest fleet in which nodes outside the cohort must send heartbeats. They
+	// are asked to in a somewhat larger one, so that none seems silent when the fleet shrinks.
+	heartbeatFleet  = 1000
+	heartbeatMargin = 100
+	// censusTimePerNode spaces the periodic censuses, so that they cost the same in a fleet of any size.
+	censusTimePerNode = 10 * time.Millisecond
 )
 
-// Presence decides which nodes are unreachable.
+// Presence decides which nodes are present. No other code judges a node's silence.
 type Presence struct {
-	store   Store
-	cohort  model.Cohort // may be nil
-	clock   *model.Clock
-	reports *Reports
+	store      Store
+	membership *membership
+	clock      *model.Clock
+	state      *live.State
+	reports    *Reports
 
-	// listening is the time since which this process has been able to record contact with nodes.
-	listening atomic.Pointer[time.Time]
+	listening streak // of the attempts to follow the database and to store contacts in it
+	trends    trends
+	latest    atomic.Pointer[Census]
+	reads     model.SharedCall[*Census]
 }
 
-// SetListening records whether this process can record contact with nodes. Silence proves nothing
-// while it cannot.
-func (s *Presence) SetListening(ok bool) {
+// Listened records whether this process could follow the database and store contacts in it. Silence
+// proves nothing while it cannot. The next call is due after interval.
+func (s *Presence) Listened(ok bool, interval time.Duration) {
 	if ok {
-		s.listening.CompareAndSwap(nil, new(s.clock.Now()))
+		s.listening.extend(s.clock.DatabaseNow(), interval+contactSlack/2)
 	} else {
-		s.listening.Store(nil)
+		s.listening.end()
 	}
 }
 
-// Unreachable reports whether a node that was seen before is known to have gone silent.
-func (s *Presence) Unreachable(n *model.Node) bool {
-	return !n.LastSeen.IsZero() && s.silentSince(n.LastSeen)
-}
-
-// connected reports whether a node has made contact recently, and is not known to have gone silent.
-func (s *Presence) connected(n *model.Node) bool {
-	return s.clock.DatabaseNow().Sub(n.LastSeen) <= silentAfter && !s.Unreachable(n)
-}
-
-// silentSince reports whether a running node would have made contact after t.
-func (s *Presence) silentSince(t time.Time) bool {
-	since := s.listening.Load()
-	return since != nil && s.clock.Now().Sub(*since) > reconnectTime && s.clock.DatabaseNow().Sub(t) > unreachableAfter
-}
-
-// neverConnected reports whether a member has had time to start, but has not. Joining the barrier
-// is a node's first write that every control plane sees at once, so it takes precedence over
-// LastSeen.
-func (s *Presence) neverConnected(ctx context.Context, n *model.Node) (bool, error) {
-	if !n.LastSeen.IsZero() || !s.silentSince(n.CreatedAt) {
-		return false, nil
-	}
-	view, err := s.cohort.Look(ctx, barrier.MemberID(n.ID))
-	if err != nil {
-		return false, fmt.Errorf("reading the registration of node %s: %w", n.Name, err)
-	}
-	return view.Registration.Incarnation == 0, nil
-}
-
-// Contact records a request from a cohort member, which may poll for configuration only rarely.
+// Contact records a request from a node, which may poll for configuration only rarely.
 func (s *Presence) Contact(p model.Principal) {
 	r, now := s.reports, s.clock.DatabaseNow()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if h := r.node(p.NodeID); h != nil && now.Sub(h.seenAt) > contactInterval {
+	if h := r.node(p.NodeID); h != nil && now.Sub(h.seenAt) > contactPrecision {
 		r.touch(h, p.From, now)
 	}
 }
 
-// CheckReachable returns a problem if a member of the roster cannot be expected to vote.
-func (s *Presence) CheckReachable(ctx context.Context, roster barrier.Roster) (*model.Problem, error) {
-	if err := s.reports.Flush(ctx); err != nil {
+// Run takes a census every few seconds until ctx is done. Lag and restarts show only over time.
+func (s *Presence) Run(ctx context.Context) {
+	for pause := nodeproto.DefaultInterval; wait.Sleep(ctx, pause); {
+		c, err := s.Census(ctx)
+		if err != nil {
+			continue // the plane logs outages of the store
+		}
+		pause = max(nodeproto.DefaultInterval, time.Duration(len(c.Nodes))*censusTimePerNode)
+	}
+}
+
+// Census returns the standing of every node. Concurrent callers share the result.
+func (s *Presence) Census(ctx context.Context) (*Census, error) { return s.reads.Do(ctx, s.takeCensus) }
+
+// recentTime is the age up to which RecentCensus reuses a census.
+const recentTime = 100 * time.Millisecond
+
+// RecentCensus is Census for the requests that wait for nodes, of which there can be many.
+func (s *Presence) RecentCensus(ctx context.Context) (*Census, error) {
+	if c := s.latest.Load(); c != nil && time.Since(c.takenAt) < recentTime {
+		return c, nil
+	}
+	return s.Census(ctx)
+}
+
+// lastCensus returns the newest census of any age. It reads the store only if there is none.
+func (s *Presence) lastCensus(ctx context.Context) (*Census, error) {
+	if c := s.latest.Load(); c != nil {
+		return c, nil
+	}
+	return s.Census(ctx)
+}
+
+func (s *Presence) takeCensus(ctx context.Context) (*Census, error) {
+	// A slow read must not count as silence, so the time is taken first.
+	now := s.clock.DatabaseNow()
+	c := &Census{now: now, listened: s.listening.length(now), heard: s.reports.contacts.length(now)}
+	var err error
+	c.cohort, err = s.membership.read(ctx)
+	if err != nil {
 		return nil, err
 	}
 	nodes, err := s.store.ListNodes(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("listing nodes: %w", err)
 	}
-	var names []string
-	for _, n := range nodes {
-		if !roster.Contains(barrier.MemberID(n.ID)) {
-			continue
-		}
-		absent, err := s.neverConnected(ctx, &n)
-		if err != nil {
-			return nil, err
-		}
-		if absent || s.Unreachable(&n) {
-			names = append(names, n.Name)
-		}
+	s.reports.addUnwritten(nodes)
+	c.classify(nodes)
+	s.trends.noteRestarts(c)
+	if err := s.compareWithLive(ctx, c); err != nil {
+		return nil, err
 	}
-	if names == nil {
-		return nil, nil
-	}
-	return model.NewProblem("rollout", "cohort_unreachable", "the rollout needs the vote of unreachable %s (not seen for over %s): "+
-		"restore contact, or run gdn node drain %s", NameNodes(names), unreachableAfter, names[0]), nil
+	c.takenAt = time.Now()
+	s.latest.Store(c)
+	return c, nil
 }
 
-// Expected returns the active nodes, except unreachable ones outside the cohort, which may be nil.
-func (s *Presence) Expected(ctx context.Context, cohort model.Cohort, active []model.Node) (_ []model.Node, err error) {
-	unreachable := func(n model.Node) bool { return s.Unreachable(&n) }
-	if !slices.ContainsFunc(active, unreachable) {
-		return active, nil
+// compareWithLive marks the outdated nodes in c.
+func (s *Presence) compareWithLive(ctx context.Context, c *Census) error {
+	l := s.state.Loaded()
+	if l == nil || l.Row == nil {
+		return nil
 	}
-	var row barrier.Row
-	if cohort != nil {
-		if row, err = cohort.Current(ctx); err != nil {
-			return nil, err
-		}
+	platform, err := s.store.Platform(ctx)
+	if err != nil {
+		return err
 	}
-	return slices.DeleteFunc(slices.Clone(active), func(n model.Node) bool {
-		return unreachable(n) && !row.Roster.Contains(barrier.MemberID(n.ID))
-	}), nil
+	c.restored = platform.Ahead != nil || s.state.HistoryLost(l.EpochNow)
+	if c.restored { // the stored acknowledgements do not show what nodes serve
+		return nil
+	}
+	c.markRejections(liveTarget(l))
+	s.trends.noteLag(c, liveTarget(l), s.clock.ToDatabase(l.Row.ActivatedAt))
+	return nil
 }
 
-// LastReports yields the last report of each reachable node that has sent one.
-func (s *Presence) LastReports(nodes []model.Node) iter.Seq[*nodeproto.Ack] {
-	return func(yield func(*nodeproto.Ack) bool) {
-		for _, n := range nodes {
-			if n.Acked != nil && !s.Unreachable(&n) && !yield(n.Acked) {
-				return
-			}
-		}
+// A streak is a series of events without a long gap.
+type streak struct {
+	mu      sync.Mutex
+	since   time.Time // by the database's clock
+	expires time.Time // by the monotonic clock
+}
+
+// extend adds an event. The streak ends unless another follows within gap.
+func (s *streak) extend(now time.Time, gap time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	local := time.Now()
+	if local.After(s.expires) {
+		s.since = now
 	}
+	s.expires = local.Add(gap)
+}
+
+func (s *streak) end() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.expires = time.Time{}
+}
+
+// length returns how long the streak has lasted, or 0 if it has ended.
+func (s *streak) length(now time.Time) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Now().After(s.expires) {
+		return 0
+	}
+	return now.Sub(s.since)
 }

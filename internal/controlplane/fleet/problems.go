@@ -97,9 +97,9 @@ func (s *Problems) Nodes(ctx context.Context, workspace string) ([]NodeReport, e
 
 // nodes is like Nodes, and also counts the nodes that were connected once but are silent now.
 func (s *Problems) nodes(ctx context.Context, workspace string) (all []NodeReport, silent int, err error) {
-	nodes, err := s.store.ListNodes(ctx)
+	census, err := s.presence.Census(ctx)
 	if err != nil {
-		return nil, 0, fmt.Errorf("listing nodes: %w", err)
+		return nil, 0, err
 	}
 	var stored map[string]StoredReport
 	if s.reports != nil {
@@ -108,8 +108,9 @@ func (s *Problems) nodes(ctx context.Context, workspace string) (all []NodeRepor
 		}
 	}
 	now := s.clock.DatabaseNow()
-	for _, n := range nodes {
-		if !s.presence.connected(&n) {
+	for _, standing := range census.Nodes {
+		n := standing.Node
+		if !standing.Presence.InContact() {
 			if !n.LastSeen.IsZero() {
 				silent++
 			}

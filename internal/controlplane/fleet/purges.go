@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -29,10 +28,6 @@ const (
 	KeepPurges = 7 * 24 * time.Hour
 	MaxPurges  = 100_000
 )
-
-// quietAfter is how long a purge waits for an unresponsive node outside the cohort. A healthy node
-// polls at least once in this time.
-const quietAfter = time.Minute
 
 // maxPurgeWaiting limits the length of PurgeStatus.Waiting.
 const maxPurgeWaiting = 100
@@ -66,7 +61,7 @@ type Purges struct {
 	resolver *access.Resolver
 	state    *live.State
 	versions *live.Versions
-	nodes    *Nodes
+	presence *Presence
 }
 
 // Purge makes every node invalidate cached responses of a zone, without changing the configuration.
@@ -262,14 +257,11 @@ type purgedNodes struct{ heard, quiet []purgedNode }
 
 func (s *Purges) purgedNodes(ctx context.Context) (purgedNodes, error) {
 	var fleet purgedNodes
-	nodes, err := s.store.ListNodes(ctx)
-	if err != nil {
-		return fleet, fmt.Errorf("listing nodes: %w", err)
-	}
-	roster, err := s.nodes.readRoster(ctx)
+	census, err := s.presence.Census(ctx)
 	if err != nil {
 		return fleet, err
 	}
+	nodes := census.Nodes
 	numbers := map[uint64]bool{}
 	for _, n := range nodes {
 		if n.Acked != nil && n.Acked.Purged != nil {
@@ -280,7 +272,8 @@ func (s *Purges) purgedNodes(ctx context.Context) (purgedNodes, error) {
 	if err != nil {
 		return fleet, err
 	}
-	now := s.clock.DatabaseNow()
+	// A purge that no node has applied is not done.
+	anyAwaited := len(census.Awaited()) > 0
 	for _, n := range nodes {
 		if n.Acked == nil || n.Acked.Purged == nil {
 			continue // the node has no cache
@@ -290,7 +283,7 @@ func (s *Purges) purgedNodes(ctx context.Context) (purgedNodes, error) {
 		if m := *n.Acked.Purged; m.ID == ids[m.Sequence] {
 			at.sequence = m.Sequence
 		}
-		if now.Sub(n.LastSeen) > quietAfter && !roster.Contains(barrier.MemberID(n.ID)) {
+		if n.Presence.Absent() && anyAwaited {
 			fleet.quiet = append(fleet.quiet, at)
 		} else {
 			fleet.heard = append(fleet.heard, at)

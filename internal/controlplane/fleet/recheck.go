@@ -58,8 +58,13 @@ func (r *Reports) replacesProcess(id, boot string, now time.Time) bool {
 // awaitJoin waits until a running node has registered as a voter, because it cannot vote on a
 // rollout that is proposed before then. It does not wait for older nodes, which do not support
 // rechecks.
-func (s *Nodes) awaitJoin(ctx context.Context, n model.Node) {
-	if model.BuildOf(&n) == nil || s.clock.DatabaseNow().Sub(n.LastSeen) > silentAfter {
+func (s *Nodes) awaitJoin(ctx context.Context, id string) {
+	census, err := s.presence.Census(ctx)
+	if err != nil {
+		return // the node is a member all the same
+	}
+	n := census.Node(id)
+	if n == nil || model.BuildOf(&n.Node) == nil || n.Gone() || census.Unreachable(n) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)

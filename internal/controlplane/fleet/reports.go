@@ -61,6 +61,8 @@ type Reports struct {
 	audits []model.AuditEntry
 	batch  *batch // acks awaiting the next write, or nil
 
+	contacts streak // from any node
+
 	writing chan struct{} // semaphore of capacity 1, held while writing
 }
 
@@ -91,10 +93,25 @@ func (r *Reports) node(id string) *heard {
 
 // touch records contact from a node. r.mu must be held.
 func (r *Reports) touch(h *heard, from string, at time.Time) {
+	if at.After(h.seenAt) { // not a contact whose write is repeated
+		r.contacts.extend(at, outageGap)
+	}
 	h.address, h.seenAt = from, at
 	if !h.dirty {
 		h.dirty = true
 		r.dirty = append(r.dirty, h)
+	}
+}
+
+// addUnwritten updates the nodes' last contact with what this process has not stored yet.
+func (r *Reports) addUnwritten(nodes []model.Node) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for i := range nodes {
+		n := &nodes[i]
+		if h := r.nodes[n.ID]; h != nil && h.dirty && h.seenAt.After(n.LastSeen) {
+			n.LastSeen = h.seenAt
+		}
 	}
 }
 

@@ -27,9 +27,9 @@ type Store interface {
 	// deleted nodes.
 	RecordNodes(ctx context.Context, seen []model.NodeReport, a []model.AuditEntry) error
 
-	// SetCohort adds a node to the roster or removes it. It writes the audit entry only if
-	// membership changed. It returns ErrNotFound for an unknown node, a *RolloutOpenError during a
-	// trial, and barrier.ErrInvalid if the roster is full.
+	// SetCohort adds a node to the cohort or removes it. It writes the audit entry only if
+	// membership changed. It returns ErrNotFound for an unknown node, and barrier.ErrInvalid if the
+	// cohort is full. A store that is no MemberStore returns a *RolloutOpenError during a trial.
 	SetCohort(ctx context.Context, nodeID string, member bool, a model.AuditEntry) (changed bool, err error)
 
 	ZoneOwners(ctx context.Context, ids []zone.ID) (map[zone.ID]string, error)

@@ -60,8 +60,5 @@ func refuseNode(name string, err error) error {
 	if invalid, ok := errors.AsType[*model.ProblemsError](err); ok {
 		return &nodejoin.Refusal{Code: nodejoin.CodeNodeRefused, Detail: invalid.Problems[0].Message}
 	}
-	if open, ok := errors.AsType[*model.RolloutOpenError](err); ok {
-		return &nodejoin.Refusal{Code: nodejoin.CodeNodeRefused, Detail: open.Error()}
-	}
 	return err
 }

@@ -23,8 +23,7 @@ import (
 // their workspace, and scoped tokens those of their zones.
 type Changes struct {
 	store      QueueStore
-	ids        IDStore      // may be nil
-	cohort     model.Cohort // may be nil
+	ids        IDStore // may be nil
 	clock      *model.Clock
 	audit      *access.AuditLog
 	resolver   *access.Resolver
@@ -32,11 +31,9 @@ type Changes struct {
 	state      *live.State
 	waiters    *live.Waiters
 	zones      *edit.Zones
-	nodes      *fleet.Nodes
 	presence   *fleet.Presence
 	queue      *Queue
 
-	fleet    fleetCache
 	checking sync.Mutex // see refuseEarly
 }
 
@@ -46,6 +43,7 @@ type ChangeView struct {
 	WorkspaceName string
 	// Serving counts the nodes that have reported that they serve the change, out of Nodes.
 	Serving, Nodes int
+	Absent         fleet.Absence // the nodes that are not counted
 	// Undone replaces the stored flag. It means that a rollback or revert has removed the change, and that
 	// the live version has none of it.
 	Undone bool
@@ -66,44 +64,9 @@ func (v ChangeView) done() bool {
 	return v.State.Final() && (v.State != change.Published || v.Undone || v.Served())
 }
 
-// fleetCache holds the nodes that should serve a change. Many requests wait at once, and older
-// reports can only make a change look less far along.
-type fleetCache struct {
-	mu     sync.Mutex
-	nodes  []model.Node
-	readAt time.Time
-	reads  model.SharedCall[[]model.Node]
-}
-
-const fleetCacheTime = 100 * time.Millisecond
-
-// expectedNodes caches the result of Presence.Expected.
-func (s *Changes) expectedNodes(ctx context.Context) ([]model.Node, error) {
-	c := &s.fleet
-	c.mu.Lock()
-	nodes, fresh := c.nodes, time.Since(c.readAt) < fleetCacheTime
-	c.mu.Unlock()
-	if fresh {
-		return nodes, nil
-	}
-	return c.reads.Do(ctx, func(ctx context.Context) ([]model.Node, error) {
-		nodes, err := s.nodes.Active(ctx)
-		if err == nil {
-			nodes, err = s.presence.Expected(ctx, s.cohort, nodes)
-		}
-		if err != nil {
-			return nil, err
-		}
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.nodes, c.readAt = nodes, time.Now()
-		return nodes, nil
-	})
-}
-
 // view describes a change that p may see.
 func (s *Changes) view(ctx context.Context, p model.Principal, c *change.Change) (ChangeView, error) {
-	nodes, err := s.expectedNodes(ctx)
+	nodes, err := s.presence.RecentCensus(ctx)
 	if err != nil {
 		return ChangeView{}, err
 	}
@@ -111,8 +74,9 @@ func (s *Changes) view(ctx context.Context, p model.Principal, c *change.Change)
 }
 
 // viewOf returns the stored state of c if it cannot read the live version, together with the error.
-func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Change, nodes []model.Node) (v ChangeView, err error) {
-	v = ChangeView{Change: new(*c), WorkspaceName: p.WorkspaceName, Nodes: len(nodes), Undone: c.Undone}
+func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Change, nodes *fleet.Census) (v ChangeView, err error) {
+	awaited := nodes.Awaited()
+	v = ChangeView{Change: new(*c), WorkspaceName: p.WorkspaceName, Nodes: len(awaited), Absent: nodes.AbsenceFor(p), Undone: c.Undone}
 	since := live.Position{Epoch: c.Epoch, Generation: c.Generation}
 	if c.Undone {
 		since, err = s.compareWithLive(ctx, &v)
@@ -120,8 +84,8 @@ func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Chang
 		v.Reason, err = s.queue.rollouts.WhyQueued(ctx, c)
 		v.Reason = c.ExplainUpdate(v.Reason)
 	}
-	for ack := range s.presence.LastReports(nodes) {
-		if v.servedBy(ack, since) {
+	for _, n := range awaited {
+		if n.Acked != nil && v.servedBy(n.Acked, since) {
 			v.Serving++
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -169,7 +170,10 @@ func (s *Changes) dryRun(ctx context.Context, p model.Principal, c *change.Chang
 // Receipt describes a change that p has just made. The change is accepted, so if the nodes cannot be
 // counted, the result only lacks their numbers.
 func (s *Changes) Receipt(ctx context.Context, p model.Principal, c *change.Change) *ChangeView {
-	nodes, _ := s.expectedNodes(ctx)
+	nodes, err := s.presence.RecentCensus(ctx)
+	if err != nil {
+		nodes = new(fleet.Census)
+	}
 	v, _ := s.viewOf(ctx, p, c, nodes)
 	return &v
 }

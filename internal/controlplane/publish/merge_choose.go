@@ -127,6 +127,9 @@ func (m *merger) strengthen(ctx context.Context, a *attempt, c *change.Change, n
 		return nil, nil
 	}
 	method, err := m.settings.Strengthen(ctx, a.method, rollout.RequestOf(c), need)
+	if short, ok := errors.AsType[*fleet.Shortage](err); ok {
+		return change.Because(fleet.CodeUnreachable, "%v", short), nil
+	}
 	if e, ok := errors.AsType[*model.ProblemsError](err); ok {
 		return errNodesNotReady(e), nil
 	}

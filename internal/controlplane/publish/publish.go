@@ -67,8 +67,8 @@ func New(c Config, a access.Services, l live.Services, f fleet.Services, r rollo
 		}
 		s.Queue = queue
 		s.Changes = &Changes{
-			store: c.Queue, ids: c.IDs, cohort: c.Cohort, clock: c.Clock, audit: a.Audit, resolver: a.Resolver, workspaces: a.Workspaces,
-			state: l.State, waiters: l.Waiters, zones: c.Zones, nodes: f.Nodes, presence: f.Presence, queue: queue,
+			store: c.Queue, ids: c.IDs, clock: c.Clock, audit: a.Audit, resolver: a.Resolver, workspaces: a.Workspaces,
+			state: l.State, waiters: l.Waiters, zones: c.Zones, presence: f.Presence, queue: queue,
 		}
 		s.Updates = &UpdateQueue{s.Changes}
 		if c.Admins != nil {

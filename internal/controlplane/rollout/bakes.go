@@ -12,7 +12,6 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
@@ -40,7 +39,6 @@ type Bakes struct {
 	log      *slog.Logger
 	state    *live.State
 	versions *live.Versions
-	presence *fleet.Presence
 	slots    Slots
 	evidence *Evidence
 	previews *Previews
@@ -128,7 +126,7 @@ func (b *Bakes) Run(ctx context.Context) {
 		case <-tick.C:
 		}
 		open, err := b.previews.refresh(ctx)
-		if b.presence.SetListening(err == nil); err != nil {
+		if err != nil {
 			continue // the plane logs outages of the store
 		}
 		if err = b.step(ctx, open); err != nil && !failing && ctx.Err() == nil {

@@ -45,6 +45,8 @@ type Observation struct {
 	// RequireReplay aborts the rollout if no member can replay.
 	RequireReplay bool `json:"require_replay,omitzero"`
 	Rollback      bool `json:"rollback,omitzero"`
+	// PresentOnly ends the rollout when a member becomes absent, so that it is repeated without it.
+	PresentOnly bool `json:"present_only,omitzero"`
 	// Base is the version that was live before the rollout.
 	Base uint64 `json:"base,omitzero"`
 	// Event, if a change sets it, is queued in the transaction of UpdateObservation.
@@ -63,13 +65,14 @@ const MaxObservations = 1000
 // Evidence collects what nodes observe about changes. All state that decides an outcome is in the
 // store, so nodes may report to any control plane.
 type Evidence struct {
-	store Store
-	clock *model.Clock
-	nodes *fleet.Nodes
+	store    Store
+	clock    *model.Clock
+	nodes    *fleet.Nodes
+	presence *fleet.Presence
 
-	harm, silence lasting
-	arrivals      arrivals
-	acceptances   acceptances
+	harm, reporting lasting
+	arrivals        arrivals
+	acceptances     acceptances
 }
 
 // NewRollout returns the proposal of a version with the given method. generation is the live one.
@@ -77,7 +80,7 @@ func (e *Evidence) NewRollout(h *Method, row model.RolloutRow, generation uint64
 	row.Margin = h.Margin
 	row.Trial = h.Policy.Trial
 	n := NewRollout{
-		Row: row, SeenGeneration: generation, Stages: h.stages, Observation: e.observe(h, &row),
+		Row: row, SeenGeneration: generation, Stages: h.stages, Observation: e.observe(h, &row), roster: h.roster.Members,
 		Proposal: barrier.Proposal{
 			ID: row.ID, Proposer: safetext.Clip(row.By, barrier.MaxNameBytes),
 			Digest: barrier.Digest(nodeproto.CandidateDigest(row.ContentHash)), Version: row.Version,
@@ -102,6 +105,7 @@ func (e *Evidence) observe(h *Method, row *model.RolloutRow) *Observation {
 		ID: string(row.ID), CreatedAt: e.clock.DatabaseNow(), Open: true, Margin: row.Margin, Base: h.head.Committed.Version,
 		Terms:              TrialTerms{Replay: !h.Safe, AcceptImpact: h.AcceptImpact || rollback, BakeMS: row.Trial.BakeTime().Milliseconds()},
 		RevertInconclusive: row.Trial.RevertsInconclusive(), RequireReplay: h.Policy.RequiresReplay() && !h.Safe, Rollback: rollback,
+		PresentOnly: h.presentOnly,
 	}
 	for _, m := range h.roster.Members {
 		o.Nodes = append(o.Nodes, string(m))

@@ -1,45 +1,95 @@
 package rollout
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
 )
 
 const (
-	// maxSilence is how long a trial waits for a member that has stopped reporting. It allows for a
-	// restart.
-	maxSilence = 30 * time.Second
-	// maxSilenceToVote replaces maxSilence once the member has restarted and builds the change again.
-	maxSilenceToVote = 2 * time.Minute
+	// reportTimeout is how long a trial waits for a member's evidence. It ends the trials of the whole
+	// cohort, which allow for a restart, and those of a member that is present but stuck.
+	reportTimeout = 2 * fleet.Patience
+	// revoteTimeout replaces reportTimeout once the member has restarted and builds the change again.
+	revoteTimeout = 2 * time.Minute
 )
 
-// silentMembers returns the members that have sent nothing for too long. It returns nil if no
-// member is reporting, because the control plane is then the likely cause. Older nodes send no
+// reviewVote aborts a vote among the present members once one of them is no longer present.
+func (e *Evidence) reviewVote(ctx context.Context, row barrier.Row) (barrier.Review, error) {
+	o, err := e.store.Observation(ctx, string(row.Rollout.ID))
+	if errors.Is(err, model.ErrNotFound) {
+		return barrier.Review{}, nil
+	}
+	if err != nil || !o.PresentOnly {
+		return barrier.Review{}, err
+	}
+	census, err := e.presence.RecentCensus(ctx)
+	if err != nil {
+		return barrier.Review{}, err
+	}
+	for _, seat := range row.Seats {
+		if n := census.Node(string(seat.Member)); n != nil && n.DroppedOut() {
+			return barrier.Review{Fail: n.Name + " can no longer take part", Cause: barrier.ReasonDeadline}, nil
+		}
+	}
+	return barrier.Review{}, nil
+}
+
+// findAbsent sets the members for which a trial must end.
+func (e *Evidence) findAbsent(ctx context.Context, o *observed, now time.Time) error {
+	ro := o.rollout
+	// While no member reports, the control plane is the likely cause. After such an outage, members do
+	// not all reconnect at the same moment.
+	lifetime := reportLifetime(ro, false)
+	someReport := slices.ContainsFunc(o.heard, func(at time.Time) bool { return now.Sub(at) <= lifetime })
+	silenceCounts := e.reporting.holds(someReport, ro.ID, now, 2*lifetime)
+	if silenceCounts || someReport && now.After(ro.ConfirmDeadline) {
+		o.unreachable = o.overdueMembers(now)
+	}
+	census, err := e.presence.RecentCensus(ctx)
+	if err != nil {
+		return err
+	}
+	o.departed = map[barrier.MemberID]string{}
+	for _, seat := range o.seats {
+		switch n := census.Node(string(seat.Member)); {
+		case n == nil:
+			o.departed[seat.Member] = "was removed"
+		case !o.PresentOnly || !n.DroppedOut():
+		case n.Presence == nodeproto.Stopped:
+			o.departed[seat.Member] = "was stopped"
+		case silenceCounts:
+			o.unreachable = append(o.unreachable, seat.Member)
+		}
+	}
+	return nil
+}
+
+// overdueMembers returns the members that have sent no evidence for too long. Older nodes send no
 // reports, so only the confirm deadline limits the wait for them.
-func (o *observed) silentMembers(now time.Time) (silent []barrier.MemberID) {
-	lifetime, othersReport := reportLifetime(o.rollout, false), false
+func (o *observed) overdueMembers(now time.Time) (silent []barrier.MemberID) {
+	lifetime := reportLifetime(o.rollout, false)
 	for i, seat := range o.seats {
-		limit := maxSilence
+		limit := reportTimeout
 		if now.After(o.rollout.ConfirmDeadline) {
 			limit = o.rollout.EvidenceTTL
 		} else if !seat.Counts() {
-			limit = maxSilenceToVote
+			limit = revoteTimeout
 		}
 		switch age := now.Sub(o.heard[i]); {
-		case o.heard[i].IsZero():
-		case age <= lifetime:
-			othersReport = true
+		case o.heard[i].IsZero(), age <= lifetime:
 		case min(age, now.Sub(seat.Ballot.RenewedAt), now.Sub(seat.Ballot.VotedAt)) > limit:
 			silent = append(silent, seat.Member)
 		}
-	}
-	if !othersReport {
-		return nil
 	}
 	return silent
 }
@@ -64,6 +114,8 @@ func (o *observed) addNodeFailures(a *evidence.HealthAssessment) {
 			blameless = waiting || unswitched && b.WithdrawnAt.Sub(o.heard[i]) <= reportLifetime(o.rollout, false)
 		case b.Vote == barrier.Nacked:
 			f.Message, blameless = "restarted, and then refused the change: "+b.Reason, true
+		case o.departed[seat.Member] != "":
+			f.Verdict, f.Message = verdict.Inconclusive, o.departed[seat.Member]
 		case slices.Contains(o.unreachable, seat.Member):
 			f.Message = fmt.Sprintf("unreachable since %s", o.heard[i].UTC().Format(time.RFC3339))
 		case !seat.Counts() && !waiting && o.rollout.State != barrier.Confirmed:

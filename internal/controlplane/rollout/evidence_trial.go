@@ -34,7 +34,10 @@ type observed struct {
 	// dnsOnly holds the baking zones in which later changes have replaced all that can affect HTTP.
 	dnsOnly map[string]bool
 
-	unreachable []barrier.MemberID // the members for which the review ends the trial
+	// The review ends the trial for these members. Those in departed have left on purpose, for the
+	// given reason.
+	unreachable []barrier.MemberID
+	departed    map[barrier.MemberID]string
 }
 
 func (e *Evidence) read(ctx context.Context, ro barrier.Rollout, seats []barrier.Seat, stages barrier.Stages) (*observed, error) {
@@ -184,7 +187,7 @@ const lastLook = 2 * time.Second
 func (e *Evidence) review(ctx context.Context, row barrier.Row, stages barrier.Stages, next barrier.Verb) (barrier.Review, error) {
 	ro := *row.Rollout
 	if !ro.OnTrial() && next != barrier.Commit {
-		return barrier.Review{}, nil
+		return e.reviewVote(ctx, row)
 	}
 	o, err := e.read(ctx, ro, row.Seats, stages)
 	if errors.Is(err, model.ErrNotFound) {
@@ -212,9 +215,8 @@ func (e *Evidence) reviewTrial(ctx context.Context, o *observed, now time.Time, 
 	if soaked && !mustConclude && !o.awaitsMember() {
 		final = final || o.outOfTime(now, int(laterStages)) || (o.outOfPatience(now) && !o.awaitsProbe())
 	}
-	// After an outage, members do not all reconnect at the same moment.
-	if silent := o.silentMembers(now); e.silence.holds(silent != nil, ro.ID, now, 2*reportLifetime(ro, false)) || now.After(ro.ConfirmDeadline) {
-		o.unreachable = silent
+	if err := e.findAbsent(ctx, o, now); err != nil {
+		return barrier.Review{}, err
 	}
 	a := o.assessTrial(final)
 	strict := a.Verdict == verdict.Inconclusive && mustConclude && !evidence.Tolerable(a)
@@ -230,6 +232,8 @@ func (e *Evidence) reviewTrial(ctx context.Context, o *observed, now time.Time, 
 	switch {
 	case o.unreachable != nil:
 		r.Fail, r.Cause = stage+a.Summary, barrier.ReasonDeadline
+	case len(o.departed) > 0:
+		r.Fail, r.Cause = stage+a.Summary, barrier.ReasonRoster
 	case a.Verdict == verdict.Harmful && (leftToMembers(a) || laterStages > 0 && !harmPersists):
 		r.Hold = a.Summary
 	case a.Verdict == verdict.Harmful:

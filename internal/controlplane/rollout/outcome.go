@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -16,10 +17,11 @@ import (
 // Outcome is a rollout with what the nodes reported against it, if it failed.
 type Outcome struct {
 	barrier.Rollout
-	Blame []nodeproto.Blame
-	Harm  *Impact                    // set if replay predicted harm that was not accepted
-	Trial *evidence.HealthAssessment // of a reverted rollout
-	acked bool                       // some member accepted the change
+	Blame      []nodeproto.Blame
+	Harm       *Impact                    // set if replay predicted harm that was not accepted
+	Trial      *evidence.HealthAssessment // of a reverted rollout
+	acked      bool                       // some member accepted the change
+	diskFailed bool                       // every member that refused the change cannot write its state
 }
 
 // Outcome returns the zero value if id is empty or unknown.
@@ -45,6 +47,10 @@ func (s *Rollouts) Outcome(ctx context.Context, id barrier.RolloutID) (out Outco
 	if !failed(ro) {
 		return out, nil
 	}
+	out.diskFailed, err = s.onlyDisksRefused(ctx, seats)
+	if err != nil {
+		return out, err
+	}
 	e, err := s.evidence.results(ctx, ro, seats, barrier.Stages{})
 	if e == nil || err != nil {
 		return out, err
@@ -54,6 +60,23 @@ func (s *Rollouts) Outcome(ctx context.Context, id barrier.RolloutID) (out Outco
 		out.Harm = e.Impact
 	}
 	return out, nil
+}
+
+func (s *Rollouts) onlyDisksRefused(ctx context.Context, seats []barrier.Seat) (bool, error) {
+	refusers := slices.DeleteFunc(slices.Clone(seats), func(s barrier.Seat) bool { return s.Ballot.Vote != barrier.Nacked })
+	if len(refusers) == 0 {
+		return false, nil
+	}
+	census, err := s.evidence.presence.Census(ctx)
+	if err != nil {
+		return false, err
+	}
+	for _, seat := range refusers {
+		if n := census.Node(string(seat.Member)); n == nil || !n.DiskFailed() {
+			return false, nil
+		}
+	}
+	return true, nil
 }
 
 // NodeFailure reports whether the rollout ended because of nodes, the control plane or the store.
@@ -69,7 +92,8 @@ func (o Outcome) NodeFailure() bool {
 	case barrier.ReasonRestarted, barrier.ReasonDeadline, barrier.ReasonDeadman, barrier.ReasonRoster, barrier.ReasonBuild:
 		return true
 	case barrier.ReasonNack:
-		return o.acked // the refusal names no zone, and another node could build the change
+		// The refusal names no zone. A full disk can end the vote before another node has built the change.
+		return o.acked || o.diskFailed
 	case barrier.ReasonFailed:
 		return restsOnNodeFailure(o.Trial) // otherwise on_inconclusive reverted it
 	}

@@ -29,7 +29,7 @@ const (
 	previewTimeout  = 6 * time.Second
 	previewLifetime = 2 * time.Minute
 	previewPoll     = 50 * time.Millisecond
-	stoppedPoll     = 500 * time.Millisecond
+	censusPoll      = 500 * time.Millisecond
 )
 
 // Previews has nodes replay recent traffic against a change that is not published.
@@ -199,6 +199,11 @@ func (s *Previews) ask(ctx context.Context, o Observation, change Sides, limit i
 	if err != nil {
 		return nil, err
 	}
+	census, err := s.presence.Census(ctx)
+	if err != nil {
+		return nil, err
+	}
+	absent := absentNodes(census)
 	o.CreatedAt, o.Open, o.Preview = s.clock.DatabaseNow(), true, true
 	members := make([]evidence.Member, len(nodes))
 	for i, n := range nodes {
@@ -207,14 +212,14 @@ func (s *Previews) ask(ctx context.Context, o Observation, change Sides, limit i
 			members[i].Missing = "has not connected yet"
 		case !fleet.HasFeature(&n, feature.TrafficEvidence):
 			members[i].Missing = olderNode
-		case s.presence.Unreachable(&n):
-			members[i].Missing = "is unreachable"
+		case absent[n.ID] != nil && !mayReply(census, absent[n.ID]):
+			members[i].Missing = absent[n.ID].Presence.Phrase()
 		case i >= maxPreviewNodes || len(o.Nodes) == limit:
 			members[i].Missing = fmt.Sprintf("was not asked: the limit is %d nodes", limit)
 		default:
 			o.Nodes, members[i].Missing = append(o.Nodes, n.ID), "did not respond in time"
-			if n.Acked.Stopping {
-				members[i].Missing = "has stopped"
+			if away := absent[n.ID]; away != nil {
+				members[i].Missing = away.Presence.Phrase()
 			}
 		}
 	}
@@ -222,7 +227,7 @@ func (s *Previews) ask(ctx context.Context, o Observation, change Sides, limit i
 	if err != nil {
 		return nil, err
 	}
-	reports, err := s.collect(ctx, o, signed, previewTimeout+time.Duration(size>>20)*time.Second, nodes)
+	reports, err := s.collect(ctx, o, signed, previewTimeout+time.Duration(size>>20)*time.Second, absent)
 	if err != nil {
 		return nil, err
 	}
@@ -235,7 +240,7 @@ func (s *Previews) ask(ctx context.Context, o Observation, change Sides, limit i
 }
 
 // collect stores a preview until its nodes have reported or time runs out. One with a bake stays.
-func (s *Previews) collect(ctx context.Context, o Observation, signed string, limit time.Duration, nodes []model.Node) (map[string]EvidenceReport, error) {
+func (s *Previews) collect(ctx context.Context, o Observation, signed string, limit time.Duration, absent map[string]*fleet.Standing) (map[string]EvidenceReport, error) {
 	if err := s.store.AddPreview(ctx, o, signed); err != nil {
 		return nil, err
 	}
@@ -250,7 +255,7 @@ func (s *Previews) collect(ctx context.Context, o Observation, signed string, li
 		return nil, err
 	}
 	began := time.Now()
-	stopped, stoppedAt := stoppedNodes(nodes), began
+	countedAt := began
 	for pause := previewPoll / 8; wait.Sleep(ctx, pause); pause = min(pause*3/2, previewPoll) {
 		_, reports, err := s.store.ObservedEvidence(ctx, o.ID)
 		if err != nil {
@@ -259,14 +264,14 @@ func (s *Previews) collect(ctx context.Context, o Observation, signed string, li
 		if o.Rollback && enoughForUndo(len(reports), time.Since(began)) {
 			return reports, nil
 		}
-		if time.Since(stoppedAt) >= stoppedPoll { // a node may stop after it was asked
-			nodes, err = s.nodes.Active(ctx)
+		if time.Since(countedAt) >= censusPoll { // a node may leave after it was asked
+			census, err := s.presence.RecentCensus(ctx)
 			if err != nil {
 				return nil, err
 			}
-			stopped, stoppedAt = stoppedNodes(nodes), time.Now()
+			absent, countedAt = absentNodes(census), time.Now()
 		}
-		if s.laggards.enough(o.Nodes, stopped, reports, time.Since(began), limit) {
+		if s.laggards.enough(o.Nodes, absent, reports, time.Since(began), limit) {
 			return reports, nil
 		}
 	}

@@ -4,41 +4,48 @@ import (
 	"sync"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 )
 
 // laggardWait is how long a preview waits for a node that missed the last one.
 const laggardWait = 250 * time.Millisecond
 
-// laggards remembers the nodes that missed a preview. A node that has died counts as reachable for a
+// laggards remembers the nodes that missed a preview. A node that has died counts as present for a
 // while, and would otherwise delay every publication until then.
 type laggards struct{ ids sync.Map }
 
 // forgive notes that a node is asking for previews again.
 func (l *laggards) forgive(nodeID string) { l.ids.Delete(nodeID) }
 
-// stoppedNodes returns the IDs of the nodes whose last process announced that it was stopping.
-func stoppedNodes(nodes []model.Node) map[string]bool {
-	stopped := map[string]bool{}
-	for _, n := range nodes {
-		if n.Acked != nil && n.Acked.Stopping {
-			stopped[n.ID] = true
-		}
+// absentNodes returns the absent nodes by ID.
+func absentNodes(c *fleet.Census) map[string]*fleet.Standing {
+	absent := map[string]*fleet.Standing{}
+	for _, n := range c.Absent() {
+		absent[n.ID] = n
 	}
-	return stopped
+	return absent
+}
+
+// mayReply reports whether to ask an absent node all the same. One that is in contact would compare
+// the change with other content than the live version, so it is asked only if there is no better one.
+func mayReply(c *fleet.Census, n *fleet.Standing) bool {
+	if n.Presence.InContact() {
+		return len(c.Awaited()) == 0
+	}
+	return !c.Unreachable(n)
 }
 
 // enough reports whether a preview has waited long enough for the nodes that were asked. It waits for
-// a stopped node only while no other has reported, because the node may be restarting, and a change
+// an absent node only while no other has reported, because the node may be restarting, and a change
 // that no node replays is published unchecked.
-func (l *laggards) enough(asked []string, stopped map[string]bool, reports map[string]EvidenceReport, waited, limit time.Duration) bool {
+func (l *laggards) enough(asked []string, absent map[string]*fleet.Standing, reports map[string]EvidenceReport, waited, limit time.Duration) bool {
 	done := true
 	for _, id := range asked {
 		_, lags := l.ids.Load(id)
 		switch _, reported := reports[id]; {
 		case reported:
 			l.ids.Delete(id)
-		case stopped[id] && len(reports) > 0:
+		case absent[id] != nil && len(reports) > 0:
 		case waited >= limit:
 			l.ids.Store(id, true)
 		case !lags || waited < laggardWait:

@@ -3,7 +3,6 @@ package rollout
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -115,8 +114,10 @@ func (s *Settings) Strengthen(ctx context.Context, floor *Method, r *RolloutRequ
 		return nil, err
 	}
 	trial := settings.trialFor(*r)
+	// A cluster that is set to coordinate every change promises all of the cohort or none.
+	presentOnly := !floor.Coordinated() && s.presence.SelectsRosters()
 	resolveTrial := func(options *RolloutRequest) (*Method, error) {
-		h, err := s.Resolve(ctx, options)
+		h, err := s.resolve(ctx, options, presentOnly)
 		defaultSoak := r.Soak == nil && settings.leavesSoakOpen()
 		if h != nil && defaultSoak && len(h.stages) == shortStages {
 			h.Soak = shortSoak
@@ -131,11 +132,11 @@ func (s *Settings) Strengthen(ctx context.Context, floor *Method, r *RolloutRequ
 	case floor.Coordinated():
 		return resolveTrial(trial)
 	case need == NeedsTrial && s.cohort != nil:
-		row, err := s.cohort.Current(ctx)
+		census, err := s.presence.Census(ctx)
 		if err != nil {
-			return nil, fmt.Errorf("reading the cohort: %w", err)
+			return nil, err
 		}
-		if len(row.Roster.Members) > 0 {
+		if len(census.Members()) > 0 {
 			return resolveTrial(trial)
 		}
 	}

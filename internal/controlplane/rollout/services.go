@@ -43,7 +43,7 @@ func New(c Config, a access.Services, l live.Services, f fleet.Services) Service
 	s := Services{config: c, live: l, fleet: f}
 	stages := &stages{store: c.Store, audit: a.Audit}
 	s.Settings = &Settings{store: c.Store, cohort: c.Cohort, audit: a.Audit, presence: f.Presence, stages: stages}
-	s.Evidence = &Evidence{store: c.Store, clock: c.Clock, nodes: f.Nodes, acceptances: acceptances{queue: c.Changes}}
+	s.Evidence = &Evidence{store: c.Store, clock: c.Clock, nodes: f.Nodes, presence: f.Presence, acceptances: acceptances{queue: c.Changes}}
 	s.Previews = &Previews{
 		store: c.Store, clock: c.Clock, keys: l.Keys, state: l.State, versions: l.Versions, waiters: l.Waiters,
 		nodes: f.Nodes, presence: f.Presence,
@@ -66,7 +66,7 @@ func (s *Services) AddBakes(slots Slots, queue Submitter) {
 	c := s.config
 	s.Bakes = &Bakes{
 		store: c.Store, cohort: c.Cohort, clock: c.Clock, log: c.Log, state: s.live.State, versions: s.live.Versions,
-		presence: s.fleet.Presence, slots: slots, queue: queue, changes: c.Changes, evidence: s.Evidence, previews: s.Previews,
+		slots: slots, queue: queue, changes: c.Changes, evidence: s.Evidence, previews: s.Previews,
 		events: s.Decider.events, wake: make(chan struct{}, 1),
 	}
 }

@@ -138,6 +138,7 @@ type Method struct {
 	ClusterSettings
 	head         barrier.Head
 	roster       barrier.Roster
+	presentOnly  bool // the roster omits absent members
 	AcceptImpact bool
 	stages       [][]barrier.MemberID // nil unless the trial has several stages
 
@@ -184,11 +185,16 @@ func (h *Method) HighestGeneration(platform model.Platform) uint64 {
 // yield a *ProblemsError. If another rollout is in progress, resolve returns both the settings and a
 // *RolloutOpenError.
 func (s *Settings) Resolve(ctx context.Context, r *RolloutRequest) (*Method, error) {
+	return s.resolve(ctx, r, false)
+}
+
+// resolve implements Resolve. With presentOnly, it can also return a *fleet.Shortage.
+func (s *Settings) resolve(ctx context.Context, r *RolloutRequest, presentOnly bool) (*Method, error) {
 	settings, err := s.Cluster(ctx)
 	if err != nil {
 		return nil, err
 	}
-	h := &Method{ClusterSettings: settings}
+	h := &Method{ClusterSettings: settings, presentOnly: presentOnly}
 	problems := h.take(r)
 	if h.ConfirmWindow == 0 {
 		h.Policy.Trial = TrialSettings{}
@@ -245,7 +251,25 @@ func (s *Settings) ready(ctx context.Context, h *Method) (problems []*model.Prob
 	if err != nil {
 		return nil, fmt.Errorf("reading the cohort: %w", err)
 	}
-	h.head, h.roster = row.Head, row.Roster
+	census, err := s.presence.Census(ctx)
+	if err != nil {
+		return nil, err
+	}
+	members := census.Members()
+	var unreachable *model.Problem
+	if h.presentOnly {
+		members, err = census.TrialRoster()
+	} else {
+		unreachable, err = s.presence.CheckReachable(ctx, census)
+	}
+	if err != nil {
+		return nil, err
+	}
+	h.head, h.roster = row.Head, barrier.Roster{Revision: row.Roster.Revision}
+	for _, n := range members {
+		h.roster.Members = append(h.roster.Members, barrier.MemberID(n.ID))
+	}
+	slices.Sort(h.roster.Members)
 	if len(h.roster.Members) == 0 {
 		problems = append(problems, model.NewProblem("rollout", "cohort_empty",
 			"the cohort has no nodes to vote on the rollout: add nodes (gdn node undrain NAME), or publish directly"))
@@ -253,11 +277,10 @@ func (s *Settings) ready(ctx context.Context, h *Method) (problems []*model.Prob
 	if row.Committed.IsZero() {
 		problems = append(problems, WithoutLive())
 	}
-	unreachable, err := s.presence.CheckReachable(ctx, h.roster)
 	if unreachable != nil {
 		problems = append(problems, unreachable)
 	}
-	return problems, err
+	return problems, nil
 }
 
 // take overrides the cluster settings with those in r and validates the result.

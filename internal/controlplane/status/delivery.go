@@ -8,6 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -29,14 +30,21 @@ func (d Delivery) message() string {
 // delivery counts the nodes that serve the live content of p's zones, or of those among them in
 // only. A node on another version counts if that differs only in other zones.
 func (s *Status) delivery(ctx context.Context, p model.Principal, saved *build.Saved, only *build.Selection) (Delivery, error) {
-	nodes, err := s.presence.Expected(ctx, s.cohort, saved.Nodes)
-	d, live := Delivery{Nodes: len(nodes)}, saved.Live
-	if err != nil || live == nil {
-		return d, err
+	census, err := s.presence.Census(ctx)
+	if err != nil {
+		return Delivery{}, err
 	}
+	var d Delivery
+	live := saved.Live
 	others := map[uint64]int{} // nodes by version
-	for ack := range s.presence.LastReports(nodes) {
-		switch {
+	for _, n := range census.Nodes {
+		if n.Gone() || n.Presence == nodeproto.NotStarted {
+			continue
+		}
+		d.Nodes++
+		switch ack := n.Acked; {
+		case live == nil, ack == nil:
+		case !n.Presence.InContact(): // it may still get visitors, so it counts as behind
 		case ack.ContentHash == live.ContentHash:
 			d.Serving++
 		case s.queue != nil && ack.Version != 0 && ack.Version != live.Version && ack.Epoch == live.Epoch && !saved.Recovering():

@@ -31,12 +31,11 @@ type Health struct{ State, Reason string }
 // evidence is what has been observed of a zone or site.
 type evidence struct {
 	published bool
-	// nodes counts the connected nodes, unreported those of them whose problems are not fully known,
-	// and silent those that are no longer connected.
-	nodes, unreported, silent int
-	problems                  int
-	regressed                 bool // requests have been failing since a change
-	staleDS                   bool
+	// nodes counts the connected nodes, and unreported those of them whose problems are not fully known.
+	nodes, unreported int
+	problems          int
+	regressed         bool // requests have been failing since a change
+	staleDS           bool
 	// doubt describes a fault that may or may not affect it.
 	doubt string
 	// dnsOnly is set for a zone without proxied hosts, and delegated if every name server has its data.
@@ -72,8 +71,8 @@ func (e evidence) health() Health {
 		return Health{Failing, "its parent has a DS record, but it is not signed, so validating resolvers reject it"}
 	case e.nodes == 0:
 		return Health{Unknown, "no node is connected"}
-	case e.silent+e.unreported > 0:
-		return Health{Unknown, "there is no complete report from " + plural.Count(e.silent+e.unreported, "node")}
+	case e.unreported > 0:
+		return Health{Unknown, "there is no complete report from " + plural.Count(e.unreported, "node")}
 	case e.doubt != "":
 		return Health{Unknown, e.doubt}
 	case erratic != nil:

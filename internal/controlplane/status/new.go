@@ -42,10 +42,9 @@ type OutcomeCounter interface {
 
 // Config holds what a Status needs.
 type Config struct {
-	Store  Store
-	Cohort model.Cohort // may be nil
-	Queue  QueueReader  // may be nil
-	Clock  *model.Clock
+	Store Store
+	Queue QueueReader // may be nil
+	Clock *model.Clock
 
 	Activations ActivationReader // may be nil
 	Outcomes    OutcomeCounter   // may be nil
@@ -61,7 +60,7 @@ type RegressionWarner interface {
 // New returns a Status. It does not access the store.
 func New(c Config, a access.Services, f fleet.Services, r rollout.Services, builder *build.Builder, auto *autopublish.Publisher) *Status {
 	return &Status{
-		store: c.Store, cohort: c.Cohort, queue: c.Queue, clock: c.Clock, resolver: a.Resolver, workspaces: a.Workspaces,
+		store: c.Store, queue: c.Queue, clock: c.Clock, resolver: a.Resolver, workspaces: a.Workspaces,
 		presence: f.Presence, problems: f.Problems, rollouts: r.Rollouts, bakes: r.Bakes, builder: builder, auto: auto,
 		activations: c.Activations, outcomes: c.Outcomes, regressions: c.Regressions, delegations: c.Delegations, events: f.Events,
 	}

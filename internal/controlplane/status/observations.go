@@ -95,7 +95,7 @@ func (o *Observations) evidenceOf(live *zone.Zone, requests events.Minutes) evid
 		}
 	}
 	e := evidence{
-		published: true, nodes: o.Problems.Nodes, unreported: o.Problems.Unreported, silent: o.Problems.Silent,
+		published: true, nodes: o.Problems.Nodes, unreported: o.Problems.Unreported,
 		problems: o.Problems.ByZone[live.ID], regressed: len(o.failing[live.ID]) > 0, staleDS: o.Delegations[live.ID].StaleDS,
 		dnsOnly: len(proxied) == 0, delegated: o.Delegations[live.ID].State() == zonedns.Delegated,
 		requests: latestResponses(requests),

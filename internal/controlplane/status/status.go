@@ -60,7 +60,6 @@ type StatusReport struct {
 // Status reports whether saved zones are valid, published and served.
 type Status struct {
 	store      Store
-	cohort     model.Cohort // may be nil
 	clock      *model.Clock
 	resolver   *access.Resolver
 	workspaces *access.Workspaces

@@ -118,6 +118,10 @@ type Self struct {
 	Cohort bool   `json:"cohort"` // whether it takes part in rollouts
 	// SecretRecipient is the age recipient of the fleet's TLS private keys, if one is configured.
 	SecretRecipient string `json:"secret_recipient,omitempty"`
+	// Heartbeat asks a node outside the cohort to repeat this request at its poll interval.
+	Heartbeat bool `json:"heartbeat,omitzero" doc:"Whether the node should repeat this request every 5 seconds, even outside the cohort."`
+	// Outdated, if set, is a content hash. The node must not ask for traffic while it serves that content.
+	Outdated string `json:"outdated,omitempty" doc:"A content hash. The node must not report itself ready while it serves that content."`
 }
 
 // Candidate is the signed snapshot proposed by a rollout. It has no activation yet.

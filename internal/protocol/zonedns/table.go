@@ -108,6 +108,7 @@ type Table struct {
 	used     atomic.Bool
 	awaiting atomic.Bool
 	fleet    atomic.Pointer[Fleet]
+	fenced   atomic.Bool
 	cookies  atomic.Pointer[CookieSecrets]
 	version  watch.Value[int]
 	observed watch.Value[int]
@@ -252,6 +253,12 @@ func (t *Table) Fleet() *Fleet {
 	}
 	return t.fleet.Load()
 }
+
+// Fenced reports whether this node must leave its own addresses out of the fleet's. t may be nil.
+func (t *Table) Fenced() bool { return t != nil && t.fenced.Load() }
+
+// SetFenced sets the result of Fenced.
+func (t *Table) SetFenced(fenced bool) { t.fenced.Store(fenced) }
 
 // SetFleet replaces the state of the fleet.
 func (t *Table) SetFleet(f *Fleet) { t.fleet.Store(f) }

@@ -124,6 +124,7 @@ func updateResult(result *api.ApplyResult, ch *client.Change) {
 		result.ContentHash = "" // it described another version
 	}
 	result.Change, result.Version, result.Generation = ch, ch.Version, ch.Generation
+	result.Absent = ch.Absent
 	switch {
 	case reasonOf(ch).Code == "no_changes":
 		result.Reason = "no_changes"

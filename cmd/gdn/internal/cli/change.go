@@ -11,6 +11,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 )
 
 func (a *app) changeCommand() *cobra.Command {
@@ -243,6 +244,11 @@ func changeState(ch *client.Change) string {
 	if ch.Reason != nil {
 		summary, _, _ := strings.Cut(ch.Reason.Message, "\n") // the other lines repeat Errors
 		text += ": " + summary
+	}
+	countsNodes := !ch.Undone && (ch.State == client.ChangeServed || ch.State == client.ChangePublished)
+	lacksNodes := ch.State == client.ChangeQueued && reasonOf(ch).Code == "cohort_unreachable"
+	if ch.Absent != nil && (countsNodes || lacksNodes) {
+		text += " (absent: " + describe.Absence(ch.Absent) + ")"
 	}
 	return text
 }

@@ -21,7 +21,8 @@ func (a *app) nodeCommand() *cobra.Command {
                       or the node used another control plane
   FRESHNESS           STALE if the node has not proved for three hours that it serves the live version
                       and UNREACHABLE if it has been silent for over 70 seconds
-  COHORT              whether the node votes in coordinated rollouts
+  COHORT              whether the node takes part in trials and coordinated rollouts
+  PRESENCE            present, or why publications continue without the node
 
 The --json output also lists the keys that each node trusts.`,
 		Args: args(0, 0),
@@ -66,11 +67,12 @@ The --json output also lists the keys that each node trusts.`,
 		`Remove a node from the cohort so that rollouts do not wait for it. The node keeps serving traffic
 and still picks up each live version.
 
-This aborts a rollout that is collecting votes. The command fails while a trial is in progress.`, (*api.Client).DrainNode)
+Safe changes skip an absent node without this. Draining aborts a vote in which the node takes part,
+but the node finishes a trial in progress.`, (*api.Client).DrainNode)
 	undrain := a.cohortCommand("undrain", "Add a node to the cohort so that it votes in rollouts",
 		`Add a node to the cohort so that it votes in the next rollout.
 
-This aborts a rollout that is collecting votes. The command fails while a trial is in progress.`, (*api.Client).UndrainNode)
+This aborts a vote that needs the whole cohort. A trial in progress continues without the node.`, (*api.Client).UndrainNode)
 	return group("node", "Manage edge nodes (requires an operator token)", a.nodeAddCommand(), list, a.nodeShowCommand(), a.nodeLabelCommand(), drain, undrain, remove)
 }
 

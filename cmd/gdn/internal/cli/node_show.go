@@ -11,10 +11,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 )
 
 // nodeColumns names the cells of nodeCells.
-var nodeColumns = []string{"NAME", "VERSION", "BEHIND", "GENERATIONS BEHIND", "FRESHNESS", "COHORT", "LAST SEEN", "ADDRESS", "BUILD", "LAST ERROR"}
+var nodeColumns = []string{"NAME", "VERSION", "BEHIND", "GENERATIONS BEHIND", "FRESHNESS", "COHORT", "LAST SEEN", "ADDRESS", "BUILD", "PRESENCE", "LAST ERROR"}
 
 func nodeCells(n api.Node) []string {
 	version, behind, generations, problem := "", "", "", ""
@@ -40,7 +41,7 @@ func nodeCells(n api.Node) []string {
 	if n.LastError != nil {
 		problem = n.LastError.Code + ": " + n.LastError.Message
 	}
-	return []string{n.Name, version, behind, generations, freshness, yes(n.Cohort), moment(n.LastSeen), n.Address, n.Build, problem}
+	return []string{n.Name, version, behind, generations, freshness, yes(n.Cohort), moment(n.LastSeen), n.Address, n.Build, string(describe.Presence(n)), problem}
 }
 
 // findNode returns the node with the given name or ID.

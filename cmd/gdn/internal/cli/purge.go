@@ -132,6 +132,7 @@ func (a *app) waitForPurge(ctx context.Context, c *api.Client, zone string, p *a
 		if p.Done == p.Nodes {
 			a.waitProgress("")
 			a.notef("%s\n", purgeDone(p))
+			a.noteAbsent(p.Absent)
 			return p, nil
 		}
 		a.waitProgress(purgeLine(p, time.Since(began)))
@@ -165,7 +166,7 @@ func purgeDone(p *api.Purge) string {
 	case p.Nodes == 0 && p.Silent == 0:
 		line = "✓ no node has a cache enabled"
 	case p.Silent > 0:
-		line += fmt.Sprintf("; nodes that have been offline for at least a minute: %d", p.Silent)
+		line += fmt.Sprintf("; nodes that will apply it when they return: %d", p.Silent)
 	}
 	return line
 }
@@ -189,8 +190,8 @@ func (a *app) purgeListCommand() *cobra.Command {
 		Short: "List a zone's purges from the last week and their progress",
 		Long: `List a zone's purges from the last week, newest first.
 
-DONE is "2/3" when two of three expected nodes have applied the purge. SILENT counts nodes that have
-not been seen for a minute. They apply the purge when they reconnect.`,
+DONE is "2/3" when two of three expected nodes have applied the purge. SILENT counts absent nodes
+that have not. They apply the purge when they reconnect.`,
 		Args: args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := a.client()

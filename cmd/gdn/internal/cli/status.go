@@ -85,6 +85,9 @@ It also shows the size and growth of the database.`,
 					a.printf("  ! %s\n", p.Message)
 				}
 			}
+			if s.Delivery != nil {
+				a.noteAbsent(s.Delivery.Absent)
+			}
 			a.printZoneStates(s.Zones, zone != "")
 			if s.Zones != nil {
 				a.printUnconsented(s.Zones.Unconsented)

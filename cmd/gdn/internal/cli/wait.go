@@ -4,10 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
@@ -17,33 +21,51 @@ const waitEvery = 500 * time.Millisecond
 // published identifies the activation that the nodes are expected to serve.
 type published struct{ version, generation uint64 }
 
-// quietAfter is how long to wait for an unresponsive node outside the cohort. A healthy node polls
-// at least once in this time.
-const quietAfter = time.Minute
-
-// patience selects the nodes to wait for. For a rollout, these are its members. Otherwise they are
-// all nodes ever seen, except unresponsive nodes outside the cohort, which may have been drained.
-type patience struct {
-	members map[string]bool      // member IDs; nil for a direct apply
-	heard   map[string]time.Time // each node's LastSeen at the first poll
+// arrival sorts the nodes by whether they serve a publication.
+type arrival struct {
+	serving int
+	behind  []string  // the nodes to wait for
+	skipped []string  // present nodes that are behind, but not in the rollout
+	refuser *api.Node // a node whose refusal fails the wait
 }
 
-// waits reports whether to keep waiting for n, given the elapsed time took.
-func (p *patience) waits(n *api.Node, took time.Duration) bool {
-	if p.members != nil {
-		return p.members[n.ID]
+// arrivalOf compares the nodes with p. ro is nil for a direct apply.
+func arrivalOf(nodes []api.Node, p published, ro *api.Rollout) (r arrival) {
+	members := map[string]bool{}
+	if ro != nil {
+		for _, m := range ro.Members {
+			members[m.ID] = true
+		}
 	}
-	first, known := p.heard[n.ID]
-	if !known {
-		p.heard[n.ID] = n.LastSeen
+	anyPresent := slices.ContainsFunc(nodes, func(n api.Node) bool { return !describe.Presence(n).Absent() })
+	for i, n := range nodes {
+		presence := describe.Presence(n)
+		excused := presence == nodeproto.NotStarted || presence.Absent() && anyPresent
+		inRollout := ro == nil || members[n.ID]
+		// Except for a disk failure, a refusal may be the fault of the version.
+		refuses := n.LastError != nil && n.LastError.Version == p.version
+		diskExcused := excused && refuses && n.LastError.Code == nodeproto.CodeDiskFailed
+		switch {
+		case n.Generation < p.generation && inRollout && refuses && !diskExcused:
+			r.refuser = &nodes[i]
+			return r
+		case excused:
+		case n.Generation >= p.generation:
+			r.serving++
+		case inRollout:
+			r.behind = append(r.behind, n.Name)
+		default:
+			r.skipped = append(r.skipped, n.Name)
+		}
 	}
-	switch {
-	case n.LastSeen.IsZero():
-		return false
-	case n.Cohort || !known || !n.LastSeen.Equal(first):
-		return true
+	return r
+}
+
+// noteAbsent names the nodes that a result does not cover. absent may be nil.
+func (a *app) noteAbsent(absent *client.Absence) {
+	if absent != nil {
+		a.notef("  absent: %s\n", safetext.Terminal(describe.Absence(absent)))
 	}
-	return took < quietAfter
 }
 
 // servedError reports that some nodes do not serve the live version.
@@ -54,7 +76,7 @@ type servedError struct {
 
 func (e *servedError) Error() string { return e.message }
 
-// waitForNodes waits until the nodes selected by patience acknowledge p, and fails as soon as one
+// waitForNodes waits until the present nodes acknowledge p, and fails as soon as one
 // rejects it. On success it lists any skipped nodes that are still behind. ro is nil for a direct
 // apply.
 func (a *app) waitForNodes(ctx context.Context, c *api.Client, p published, ro *api.Rollout, timeout time.Duration) error {
@@ -63,14 +85,7 @@ func (a *app) waitForNodes(ctx context.Context, c *api.Client, p published, ro *
 	defer cancel()
 	tick := time.NewTicker(waitEvery)
 	defer tick.Stop()
-	who := patience{heard: map[string]time.Time{}}
-	if ro != nil {
-		who.members = map[string]bool{}
-		for _, m := range ro.Members {
-			who.members[m.ID] = true
-		}
-	}
-	var behind, others []string
+	var behind []string
 	for {
 		nodes, err := collect(deadline, 0, c.Nodes)
 		if problem, ok := errors.AsType[*api.Error](err); ok && problem.NothingHere() {
@@ -79,39 +94,30 @@ func (a *app) waitForNodes(ctx context.Context, c *api.Client, p published, ro *
 			return nil
 		}
 		if err == nil {
-			took := time.Since(began)
-			behind, others = behind[:0], others[:0]
-			for _, n := range nodes {
-				if n.Generation >= p.generation {
-					continue
+			state := arrivalOf(nodes, p, ro)
+			if n := state.refuser; n != nil {
+				a.waitProgress("")
+				return &servedError{
+					message: fmt.Sprintf("node %s refused version %d: %s", n.Name, p.version, n.LastError.Message),
+					hint:    "the node still serves its previous version; gdn node list shows all nodes", code: "node_refused", rollout: ro,
 				}
-				if !who.waits(&n, took) {
-					others = append(others, n.Name)
-					continue
-				}
-				if n.LastError != nil && n.LastError.Version == p.version {
-					a.waitProgress("")
-					return &servedError{
-						message: fmt.Sprintf("node %s refused version %d: %s", n.Name, p.version, n.LastError.Message),
-						hint:    "the node still serves its previous version; gdn node list shows all nodes", code: "node_refused", rollout: ro,
-					}
-				}
-				behind = append(behind, n.Name)
 			}
+			behind = state.behind
 			if len(behind) == 0 {
 				a.waitProgress("")
 				if !a.isBrief(ro) { // the result of a trial has counted the nodes
-					a.notef("✓ %s on version %d\n", count(len(nodes)-len(others), "node"), p.version)
+					a.notef("✓ %s on version %d\n", count(state.serving, "node"), p.version)
 				}
+				a.noteAbsent(describe.AbsentAmong(nodes))
 				a.warnDuplicated(nodes)
-				if len(others) > 0 {
+				if len(state.skipped) > 0 {
 					a.notef("  did not wait for these nodes, which are not yet on this version: %s\n",
-						safetext.Terminal(strings.Join(others, ", ")))
+						safetext.Terminal(strings.Join(state.skipped, ", ")))
 				}
 				a.warnProblems(ctx, c.AllProblems, nil)
 				return nil
 			}
-			a.waitProgress(waitLine(len(nodes)-len(others), behind, p.version, took))
+			a.waitProgress(waitLine(state.serving+len(behind), behind, p.version, time.Since(began)))
 		}
 		select {
 		case <-tick.C:

@@ -26,6 +26,8 @@ func TestWaitForNodes(t *testing.T) {
 	}
 	refuses := node("e", 6, false, true)
 	refuses.LastError = &nodeproto.AckError{Code: "x", Version: 3, Message: "no"}
+	silent := node("f", 6, true, true)
+	silent.Presence, silent.Version = "silent", 2
 	members := &api.Rollout{ID: "r1", Members: []api.RolloutMember{{ID: "id-a"}, {ID: "id-b"}}}
 	for _, tt := range []struct {
 		name    string
@@ -34,9 +36,11 @@ func TestWaitForNodes(t *testing.T) {
 		code    string // "": success
 		says    string
 	}{
-		{"members serve it, others are away or refuse it", members, []api.Node{node("a", 7, true, true), node("b", 7, true, true), node("c", 6, false, true), node("d", 0, false, false), refuses}, "", "✓ 2 nodes on version 3\n  did not wait for these nodes, which are not yet on this version: c, d, e\n"},
+		{"members serve it, others are away or refuse it", members, []api.Node{node("a", 7, true, true), node("b", 7, true, true), node("c", 6, false, true), node("d", 0, false, false), refuses}, "", "✓ 2 nodes on version 3\n  absent: d has never connected\n  did not wait for these nodes, which are not yet on this version: c, e\n"},
 		{"a member does not serve it", members, []api.Node{node("a", 7, true, true), node("b", 6, true, true)}, "nodes_behind", ""},
-		{"direct, one was never heard", nil, []api.Node{node("a", 7, false, true), node("d", 0, true, false)}, "", "✓ 1 node on version 3\n  did not wait for these nodes, which are not yet on this version: d\n"},
+		{"direct, one was never heard", nil, []api.Node{node("a", 7, false, true), node("d", 0, true, false)}, "", "✓ 1 node on version 3\n  absent: d has never connected\n"},
+		{"a member is silent", nil, []api.Node{node("a", 7, true, true), silent}, "", "✓ 1 node on version 3\n  absent: f is silent and last served v2\n"},
+		{"no node is present", nil, []api.Node{silent}, "nodes_behind", ""},
 		{"direct, one was heard", nil, []api.Node{node("a", 7, false, true), node("c", 6, false, true)}, "nodes_behind", ""},
 		{"direct, one refuses it", nil, []api.Node{node("a", 7, false, true), refuses}, "node_refused", ""},
 	} {
@@ -65,15 +69,6 @@ func TestWaitForNodes(t *testing.T) {
 				t.Errorf("said %q, want %q", &out, tt.says)
 			}
 		})
-	}
-	// A node outside of the cohort that is silent for long is not waited for.
-	who, c, d := patience{heard: map[string]time.Time{}}, node("c", 6, false, true), node("d", 6, true, true)
-	if !who.waits(&c, 0) || !who.waits(&c, quietAfter-1) || who.waits(&c, quietAfter) || !who.waits(&d, 0) || !who.waits(&d, quietAfter) {
-		t.Error("patience with those that are silent")
-	}
-	c.LastSeen = c.LastSeen.Add(time.Second)
-	if !who.waits(&c, quietAfter) {
-		t.Error("one that was heard is not waited for")
 	}
 }
 

@@ -20,7 +20,7 @@ func nodeState(n client.Node) (tone, string) {
 	switch {
 	case n.LastSeen.IsZero():
 		return neutral, "never_seen"
-	case n.Unreachable:
+	case !describe.Presence(n).InContact():
 		return bad, "unreachable"
 	case nodeProblems(n) != nil:
 		return bad, "error"

@@ -300,12 +300,12 @@ func TestChangeIsServedOnlyWhenNodesServeIt(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startFleet(t, 2)
 		p := f.pipelines(1)[0]
-		f.Nodes[1].Stop()
+		f.Nodes[1].Crash()
 		c := p.send(changeSet(op("add", "k", "TXT", "text")))
 		elapse(soak)
 		c, err := p.Change(t.Context(), c.ID)
 		if f.Must(c, err); c.State != client.ChangePublished || c.Serving != 1 || c.Nodes != 2 {
-			t.Errorf("with one node stopped: %+v", c)
+			t.Errorf("just after a crash: %+v", c)
 		}
 		f.Nodes[1].Start()
 		p.await(c, client.ChangeServed)

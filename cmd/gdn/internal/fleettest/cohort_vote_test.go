@@ -78,14 +78,9 @@ func TestChangesOfTheRoster(t *testing.T) {
 		trial := c.propose("--confirm-window", "1m", "--soak", "30s")
 		c.AwaitGeneration(trial.Generation, c.Node("edge-1"), c.Node("edge-2"), c.Node("edge-5"))
 		time.Sleep(time.Second)
-		for _, args := range [][]string{
-			{"node", "drain", "edge-1"}, {"node", "undrain", drained.Name}, {"node", "rm", "edge-2"}, {"node", "add", "edge-9", "--cohort"},
-		} {
-			c.rejects(args, trial.ID)
-		}
+		c.gdn(exitGood, "node", "undrain", drained.Name)
 		c.gdn(exitGood, "rollout", "revert", "-m", "enough seen")
 		c.ends(trial, exitReverted)
-		c.gdn(exitGood, "node", "undrain", drained.Name)
 
 		replacement := c.AddNode(api.NewNode{Name: dead.Name, Cohort: true})
 		c.settlesOn(1)

@@ -2,6 +2,8 @@ package fleettest_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -25,7 +27,7 @@ func (f fleet) status(c *api.Client) *api.ConfigStatus {
 func (f fleet) wantDelivery(c *api.Client, serving, nodes int) {
 	f.t.Helper()
 	s := f.status(c)
-	if *s.Delivery != (client.Delivery{Nodes: nodes, Serving: serving}) || (s.Message == control.MessagePublished) != (nodes > 0 && serving == nodes) {
+	if s.Delivery.Nodes != nodes || s.Delivery.Serving != serving || (s.Message == control.MessagePublished) != (nodes > 0 && serving == nodes) {
 		f.t.Errorf("workspace %s: %+v and %q, want %d of %d nodes", s.Workspace, s.Delivery, s.Message, serving, nodes)
 	}
 }
@@ -48,7 +50,7 @@ func TestStatusCountsNodesThatServeTheCallersZones(t *testing.T) {
 		delivered(leaving.admin, 2)
 		first := f.status(quiet.Client).Live.Version
 
-		f.Nodes[1].Stop()
+		f.Must(nil, os.Rename(f.Nodes[1].StateDir(), filepath.Join(t.TempDir(), "gone"))) // it stays in contact, but installs nothing
 		busy.send(changeSet(op("add", "k", "TXT", "text")))
 		f.Must(nil, leaving.admin.DeleteZone(ctx, "old.example"))
 		f.Must(f.API.Apply(ctx, api.ApplyRequest{AcceptDisruption: true}))
@@ -59,7 +61,7 @@ func TestStatusCountsNodesThatServeTheCallersZones(t *testing.T) {
 		f.wantDelivery(busy.Client, 1, 2)
 
 		// After a rollback, the remaining node's version is newer than the live one.
-		f.Nodes[0].Stop()
+		f.Must(nil, os.Rename(f.Nodes[0].StateDir(), filepath.Join(t.TempDir(), "gone")))
 		f.Must(f.API.Rollback(ctx, api.RollbackRequest{Version: first, AcceptDisruption: true, Discard: true}))
 		quiet.send(changeSet(op("add", "k", "TXT", "text")))
 		f.wantDelivery(busy.Client, 1, 2)
@@ -73,7 +75,7 @@ func TestStatusWithoutReachableNodes(t *testing.T) {
 		p := f.pipelines(1)[0]
 		p.publish(changeSet(op("add", "k", "TXT", "text")))
 		f.wantDelivery(p.Client, 1, 1)
-		f.Nodes[0].Stop()
+		f.Nodes[0].Crash()
 		elapse(2 * time.Minute)
 		f.wantDelivery(p.Client, 0, 1)
 		if out, _ := f.gdn(exitGood, "status"); !strings.Contains(out, "Nodes that serve it: 0 of 1.") {

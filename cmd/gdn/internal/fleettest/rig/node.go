@@ -2,7 +2,6 @@ package rig
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -41,8 +40,7 @@ func (f *Fleet) AddNode(node api.NewNode) *Node {
 // the node to f.Nodes.
 func (f *Fleet) StartNode(token string) *Node {
 	f.t.Helper()
-	f.started++
-	n := &Node{Token: token, Host: f.Net.Host(fmt.Sprintf("127.0.2.%d", f.started)), fleet: f}
+	n := &Node{Token: token, Host: f.newNodeHost(), fleet: f}
 	plane := f.options.control
 	trusted, err := seal.Trust(plane.SigningKey.Public())
 	f.Must(trusted, err)

@@ -57,6 +57,7 @@ func (e *Edge) adminServer() (*http.Server, error) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { plain(w, http.StatusOK, "ok") })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+		e.fence.awaitCheck()
 		if why := unreadiness(e); why != "" {
 			plain(w, http.StatusServiceUnavailable, why)
 			return
@@ -92,7 +93,7 @@ func unreadiness(e *Edge) string {
 	case e.managed.dns.table.Awaiting() && e.cfg.DNSAddr != Off:
 		return "downloading DNS keys"
 	}
-	return ""
+	return e.fence.reason()
 }
 
 func plain(w http.ResponseWriter, status int, text string) {

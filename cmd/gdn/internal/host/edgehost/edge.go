@@ -84,6 +84,7 @@ type Edge struct {
 	adminListener net.Listener
 	adminEnded    chan struct{}
 	unready       atomic.Bool
+	fence         *fence
 	unlock        func() error // closes state once
 	stopUpdates   func()       // stops the goroutines that use state, and waits for them
 	stop          context.CancelFunc
@@ -122,6 +123,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 	}
 	e.managed, e.http3 = e.newManagedState(), newHTTP3Listener()
 	e.dnsReports = &dnsReporter{e: e, wake: make(chan struct{}, 1)}
+	e.fence = newFence(e)
 	e.owners = e.managed.state.Owners()
 	e.files = newSiteFiles(&e.cfg, e.managed.grants.Gate)
 	e.watchPools()
@@ -137,7 +139,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 		e.cache.ShareBetween(e.owners)
 	}
 	agent := node.Config{
-		Source: reportingSource{e.source, e.problems}, Host: e, Keys: e.cfg.PublicKeys, Dir: e.state, Interval: e.cfg.Interval, Wait: e.cfg.Wait,
+		Source: newFencedSource(e), Host: e, Keys: e.cfg.PublicKeys, Dir: e.state, Interval: e.cfg.Interval, Wait: e.cfg.Wait,
 		Logger: e.cfg.Logger, Now: e.cfg.Now, Pools: e.poolReport, SendBack: e.source.SendBack, MaxPreviews: maxPreviews,
 		Build: &nodeproto.Build{
 			Version: host.Version(), Features: feature.Names(), Recipients: e.cfg.SecretIdentities.recipients,
@@ -210,6 +212,7 @@ func (e *Edge) run() {
 	}
 	part(&running, "agent", func() error { return e.agent.Run(work) })
 	part(&running, "rollouts", func() error { return e.takePart(work) })
+	running.Go(func() { e.fence.run(work) })
 	running.Go(func() { e.monitor.Run(work) })
 	running.Go(func() { e.agent.RunPreviews(work, previewSource{e.source, e}, e.replayPreview) })
 	serving.Go(func() { e.checks.Run(traffic) })

@@ -150,7 +150,10 @@ func (e *Edge) matchCoverage(ctx context.Context, previous restart.Coverage) err
 }
 
 // SetUnready implements restart.Server.
-func (e *Edge) SetUnready() { e.unready.Store(true) }
+func (e *Edge) SetUnready() {
+	e.unready.Store(true)
+	e.dnsReports.nudge()
+}
 
 // ReopenLogs implements restart.Server.
 func (e *Edge) ReopenLogs() {

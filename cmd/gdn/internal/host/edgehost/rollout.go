@@ -51,7 +51,7 @@ func (e *Edge) connect() (err error) {
 
 // takePart participates in rollouts until ctx is done.
 func (e *Edge) takePart(ctx context.Context) error {
-	return e.agent.RunRollouts(ctx, node.RolloutConfig{Store: e.voter, Source: e.source, Prober: trialProber{e.monitor}})
+	return e.agent.RunRollouts(ctx, node.RolloutConfig{Store: e.voter, Source: newFencedSource(e), Prober: trialProber{e.monitor}})
 }
 
 // rolloutHealth is the rollout section of /deephealth. It describes the node's state in the latest

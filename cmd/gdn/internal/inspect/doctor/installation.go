@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
@@ -167,7 +169,9 @@ func (c *Checker) checkNodes(ctx context.Context, state *client.Installation) St
 		}
 		total++
 		lacksAddresses := slices.ContainsFunc(state.Nodes, func(i client.InstallationNode) bool { return i.Name == n.Name && i.LacksAddresses })
-		if fault := faultOf(n); fault != "" {
+		if presence := describe.Presence(n); presence == nodeproto.Unheard {
+			behind = append(behind, n.Name+" "+presence.Phrase())
+		} else if fault := faultOf(n); fault != "" {
 			if faults = append(faults, n.Name+" "+fault); first == "" {
 				first = n.Name
 			}
@@ -199,11 +203,11 @@ func (c *Checker) checkNodes(ctx context.Context, state *client.Installation) St
 }
 
 func faultOf(n client.Node) string {
-	switch {
-	case n.LastSeen.IsZero():
-		return "has never connected"
-	case n.Unreachable:
-		return "was last seen at " + n.LastSeen.UTC().Format(time.RFC3339)
+	switch presence := describe.Presence(n); {
+	case presence == nodeproto.NotStarted:
+		return presence.Phrase()
+	case !presence.InContact():
+		return presence.Phrase() + ", and was last seen at " + n.LastSeen.UTC().Format(time.RFC3339)
 	case n.Duplicated:
 		return "runs more than once with the same token"
 	case n.Ahead != nil:

@@ -1,0 +1,50 @@
+package api
+
+import (
+	"errors"
+	"net/http"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+)
+
+// selfPath is the route that tells a node what is expected of it.
+const selfPath = "/v1/node/self"
+
+// absence returns the absent nodes for the result of a request, or nil. The request may have taken
+// effect, so a failure to read them does not fail it.
+func (c *call) absence() *client.Absence {
+	census, err := c.h.plane.Fleet().Presence.RecentCensus(c.r.Context())
+	if err != nil {
+		return nil
+	}
+	return absenceOf(census.AbsenceFor(c.principal))
+}
+
+func absenceOf(a fleet.Absence) *client.Absence {
+	if a.Count == 0 {
+		return nil
+	}
+	out := &client.Absence{Count: a.Count}
+	for _, n := range a.Nodes {
+		out.Nodes = append(out.Nodes, client.AbsentNode{Name: n.Name, Presence: string(n.Presence), Version: n.Version})
+	}
+	return out
+}
+
+// explainRemoval replaces the authentication error of a removed node's heartbeat with one that says so.
+func (h *Handler) explainRemoval(r *http.Request, token string, refusal error) error {
+	if r.URL.Path != selfPath || !errors.Is(refusal, control.ErrUnauthenticated) {
+		return refusal
+	}
+	removed, err := h.plane.Fleet().Nodes.WasRemoved(r.Context(), token)
+	if err != nil || !removed {
+		return refusal
+	}
+	return &Error{
+		Type: "about:blank", Status: http.StatusUnauthorized, Code: "unauthenticated", Detail: "The token is revoked.",
+		Errors: []Problem{{Code: nodeproto.CodeRemoved, Message: "an operator has removed this node"}},
+	}
+}

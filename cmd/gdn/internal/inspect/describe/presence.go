@@ -1,0 +1,61 @@
+package describe
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+)
+
+// Presence returns a node's presence. For an older control plane, it derives it from other fields.
+func Presence(n client.Node) nodeproto.Presence {
+	switch {
+	case n.Presence != "":
+		return nodeproto.Presence(n.Presence)
+	case n.LastSeen.IsZero():
+		return nodeproto.NotStarted
+	case n.Unreachable:
+		return nodeproto.Silent
+	}
+	return nodeproto.Present
+}
+
+// AbsentAmong returns the absent ones of the given nodes, or nil.
+func AbsentAmong(nodes []client.Node) *client.Absence {
+	var absent []client.AbsentNode
+	lastSeenFirst := func(a, b client.Node) int { return b.LastSeen.Compare(a.LastSeen) }
+	for _, n := range slices.SortedStableFunc(slices.Values(nodes), lastSeenFirst) {
+		if p := Presence(n); p.Absent() {
+			absent = append(absent, client.AbsentNode{Name: n.Name, Presence: string(p), Version: n.Version})
+		}
+	}
+	if absent == nil {
+		return nil
+	}
+	return &client.Absence{Count: len(absent), Nodes: absent}
+}
+
+// maxNamedAbsent limits the nodes that Absence describes.
+const maxNamedAbsent = 5
+
+// Absence returns a text such as "n3 is silent and last served v3", or "" if a is nil.
+func Absence(a *client.Absence) string {
+	if a == nil {
+		return ""
+	}
+	var parts []string
+	for _, n := range a.Nodes[:min(len(a.Nodes), maxNamedAbsent)] {
+		text := cmp.Or(n.Name, "one node") + " " + nodeproto.Presence(n.Presence).Phrase()
+		if n.Version != 0 {
+			text += fmt.Sprintf(" and last served v%d", n.Version)
+		}
+		parts = append(parts, text)
+	}
+	if more := a.Count - len(parts); more > 0 {
+		parts = append(parts, fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(parts, "; ")
+}

@@ -1,0 +1,101 @@
+package fleet
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
+)
+
+// CodeUnreachable is the code of the problem that a rollout lacks the nodes that it needs.
+const CodeUnreachable = "cohort_unreachable"
+
+// restartGrace is how long a rollout waits for the next process of a member that has stopped.
+const restartGrace = 2 * time.Second
+
+// Members returns the whole cohort.
+func (c *Census) Members() []*Standing {
+	return c.filter(func(n *Standing) bool { return n.Cohort })
+}
+
+// A Shortage is the error that fewer than half of the cohort could take part in a trial. Its text
+// names no node, because tenants can read it.
+type Shortage struct{ Able, Needed int }
+
+func (s *Shortage) Error() string {
+	return fmt.Sprintf("its trial needs %s, and %d can take part; an operator must start, repair or drain the others",
+		plural.Count(s.Needed, "node"), s.Able)
+}
+
+// TrialRoster returns the members on which to try a safe change, or a *Shortage.
+func (c *Census) TrialRoster() ([]*Standing, error) {
+	var able, steady []*Standing
+	counted := 0
+	for _, n := range c.Members() {
+		if !n.Gone() {
+			counted++
+		}
+		if !n.canVote() {
+			continue
+		}
+		able = append(able, n)
+		if n.Version() != 0 && !n.restless && !n.DiskFailed() {
+			steady = append(steady, n)
+		}
+	}
+	needed := max(1, (counted+1)/2)
+	switch {
+	case len(steady) >= needed:
+		return steady, nil
+	case len(able) >= needed: // the others may fail the trial, but without them there would be none
+		return able, nil
+	}
+	return nil, &Shortage{Able: len(able), Needed: needed}
+}
+
+func (n *Standing) canVote() bool {
+	mayBeStarting := n.Presence == nodeproto.NotStarted && n.silence <= n.patience
+	return mayBeStarting || !n.Presence.Absent() && !n.rejects
+}
+
+// DroppedOut reports whether a safe rollout should stop waiting for the member.
+func (n *Standing) DroppedOut() bool {
+	if n.Presence == nodeproto.Stopped {
+		return n.silence > restartGrace
+	}
+	return !n.canVote()
+}
+
+// SelectsRosters reports whether the store can keep a roster that differs from the cohort.
+func (s *Presence) SelectsRosters() bool { return s.membership.store != nil }
+
+// CheckReachable returns a problem if a member cannot be expected to vote on a rollout that needs the
+// whole cohort. Such a rollout has its own deadline, so it is proposed unless that is hopeless.
+func (s *Presence) CheckReachable(ctx context.Context, c *Census) (*model.Problem, error) {
+	var names []string
+	for _, n := range c.Members() {
+		if !c.Unreachable(n) {
+			continue
+		}
+		if n.Presence == nodeproto.NotStarted {
+			// Joining the barrier is a node's first write that every control plane sees at once.
+			view, err := s.membership.cohort.Look(ctx, barrier.MemberID(n.ID))
+			if err != nil {
+				return nil, fmt.Errorf("reading the registration of node %s: %w", n.Name, err)
+			}
+			if view.Registration.Incarnation != 0 {
+				continue
+			}
+		}
+		names = append(names, n.Name)
+	}
+	if names == nil {
+		return nil, nil
+	}
+	return model.NewProblem("rollout", CodeUnreachable, "the rollout needs the vote of unreachable %s (not seen for over %s): "+
+		"restore contact, or run gdn node drain %s", NameNodes(names), longPatience, names[0]), nil
+}
