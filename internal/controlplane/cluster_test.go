@@ -160,21 +160,17 @@ func TestMembership(t *testing.T) {
 			f.t.Fatal(err)
 		}
 
-		// On trial it is refused, whichever way.
+		// During a trial, the cohort changes and the roster stays.
 		ro = f.propose(time.Minute)
 		f.commit(ro.Ref)
-		for name, do := range map[string]func() error{
-			"drain":   func() error { _, err := f.svc.DrainNode(ctx, f.operator, "edge-1"); return err },
-			"undrain": func() error { _, err := f.svc.UndrainNode(ctx, f.operator, "outside"); return err },
-			"delete":  func() error { return f.svc.DeleteNode(ctx, f.operator, "edge-1") },
-			"add":     func() error { _, err := f.svc.CreateMember(ctx, f.operator, "edge-3"); return err },
-		} {
-			f.openError(name, do(), ro.ID)
+		_, err = f.svc.DrainNode(ctx, f.operator, "edge-1")
+		f.ok(err)
+		_, err = f.svc.UndrainNode(ctx, f.operator, "outside")
+		f.ok(err)
+		if !slices.Equal(cohort(), []string{"edge-2", "outside"}) || f.row().Roster.Revision != ro.RosterRevision {
+			f.t.Errorf("the cohort is %v, and the roster %+v", cohort(), f.row().Roster)
 		}
-		f.ok(f.svc.DeleteNode(ctx, f.operator, "outside")) // that is none of it
-		if !slices.Equal(cohort(), []string{"edge-1", "edge-2"}) {
-			f.t.Errorf("the cohort is %v", cohort())
-		}
+		f.ok(f.svc.DeleteNode(ctx, f.operator, "outside"))
 		_, err = f.svc.RevertRollout(ctx, f.operator, "current", "")
 		f.ok(err)
 

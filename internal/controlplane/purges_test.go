@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -380,7 +381,8 @@ func TestPurgeProgress(t *testing.T) {
 		want("of the second", two.ID, 2, 1, 0, "ams")
 		ackAs(3, &seal.PurgeMark{Sequence: 2, ID: one.ID})
 		want("a place in a log that was lost", one.ID, 3, 2, 0, "par")
-		w.clock.advance(time.Minute + time.Second)
+		(*controlplane.Plane)(w.svc).Fleet().Presence.Listened(true, time.Hour)
+		w.clock.advance(71 * time.Second)
 		ackAs(0, &mark)
 		want("one fell silent", two.ID, 2, 1, 1, "ams")
 		want("one that was done stays so", one.ID, 2, 2, 1)

@@ -39,7 +39,6 @@ func TestHealthNeedsAnObservation(t *testing.T) {
 		{"stale DS record", func(e *evidence) { e.staleDS = true }, Failing},
 		{"unpublished", func(e *evidence) { e.published = false }, Unknown},
 		{"no node", func(e *evidence) { e.nodes = 0 }, Unknown},
-		{"silent node", func(e *evidence) { e.silent = 1 }, Unknown},
 		{"node of an earlier release", func(e *evidence) { e.unreported = 1 }, Unknown},
 		{"DNS elsewhere", func(e *evidence) { e.dnsOnly = true }, Unknown},
 		{"delegated DNS", func(e *evidence) { e.dnsOnly, e.delegated, e.requests = true, true, nil }, Serving},

@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
@@ -115,8 +114,11 @@ func (c *cohort) settled() {
 		}
 		config, err := c.API.Config(c.t.Context())
 		c.Must(config, err)
+		listed, err := c.API.Nodes(c.t.Context(), api.PageOptions{})
+		c.Must(listed, err)
 		for _, n := range c.Nodes {
-			s, member := n.Status(), slices.Contains(row.Roster.Members, barrier.MemberID(n.ID))
+			s := n.Status()
+			member := slices.ContainsFunc(listed.Items, func(l api.Node) bool { return l.ID == n.ID && l.Cohort })
 			r := s.Rollout
 			if s.Generation != config.Live.Generation || s.Version != config.Live.Version || s.Cohort != member ||
 				member && (r.Observed == 0 || r.Stale || !r.Applied || r.ConfirmPending || r.TakenBack != "") {

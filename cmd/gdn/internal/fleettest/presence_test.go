@@ -3,6 +3,7 @@ package fleettest_test
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -53,14 +54,11 @@ func (f fleet) awaitTrialOn(n *rig.Node) {
 
 // breakDisk makes every write of a running node fail. The repair restarts it.
 func (f fleet) breakDisk(n *rig.Node) (repair func()) {
-	saved := f.t.TempDir()
-	elapse(time.Second)
-	f.Must(nil, os.CopyFS(saved, os.DirFS(n.StateDir())))
-	f.Must(nil, os.RemoveAll(n.StateDir()))
+	away := filepath.Join(f.t.TempDir(), "state")
+	f.Must(nil, os.Rename(n.StateDir(), away))
 	return func() {
 		n.Stop()
-		f.Must(nil, os.RemoveAll(n.StateDir()))
-		f.Must(nil, os.Rename(saved, n.StateDir()))
+		f.Must(nil, os.Rename(away, n.StateDir()))
 		n.Start()
 	}
 }

@@ -2,8 +2,6 @@ package fleettest_test
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -27,7 +25,7 @@ func (f fleet) status(c *api.Client) *api.ConfigStatus {
 func (f fleet) wantDelivery(c *api.Client, serving, nodes int) {
 	f.t.Helper()
 	s := f.status(c)
-	if s.Delivery.Nodes != nodes || s.Delivery.Serving != serving || (s.Message == control.MessagePublished) != (nodes > 0 && serving == nodes) {
+	if s.Delivery.Nodes != nodes || s.Delivery.Serving != serving || (s.Message == control.MessagePublished) != (nodes > 0 && serving == nodes && s.NotServed == nil) {
 		f.t.Errorf("workspace %s: %+v and %q, want %d of %d nodes", s.Workspace, s.Delivery, s.Message, serving, nodes)
 	}
 }
@@ -50,7 +48,7 @@ func TestStatusCountsNodesThatServeTheCallersZones(t *testing.T) {
 		delivered(leaving.admin, 2)
 		first := f.status(quiet.Client).Live.Version
 
-		f.Must(nil, os.Rename(f.Nodes[1].StateDir(), filepath.Join(t.TempDir(), "gone"))) // it stays in contact, but installs nothing
+		f.breakDisk(f.Nodes[1]) // it stays in contact, but installs nothing
 		busy.send(changeSet(op("add", "k", "TXT", "text")))
 		f.Must(nil, leaving.admin.DeleteZone(ctx, "old.example"))
 		f.Must(f.API.Apply(ctx, api.ApplyRequest{AcceptDisruption: true}))
@@ -61,7 +59,7 @@ func TestStatusCountsNodesThatServeTheCallersZones(t *testing.T) {
 		f.wantDelivery(busy.Client, 1, 2)
 
 		// After a rollback, the remaining node's version is newer than the live one.
-		f.Must(nil, os.Rename(f.Nodes[0].StateDir(), filepath.Join(t.TempDir(), "gone")))
+		f.breakDisk(f.Nodes[0])
 		f.Must(f.API.Rollback(ctx, api.RollbackRequest{Version: first, AcceptDisruption: true, Discard: true}))
 		quiet.send(changeSet(op("add", "k", "TXT", "text")))
 		f.wantDelivery(busy.Client, 1, 2)
