@@ -25,6 +25,7 @@ type Census struct {
 	now, takenAt time.Time // by the database's clock, and by the monotonic one
 	// For so long, this process has been able to store contacts, and has been receiving some.
 	listened, heard time.Duration
+	allAbsent       bool
 	restored        bool // nodes are ahead of the database
 	cohort          cohortState
 	index           map[string]int // of Nodes, by ID
@@ -99,10 +100,20 @@ func (c *Census) Absent() []*Standing {
 	return c.filter(func(n *Standing) bool { return n.Presence.Absent() })
 }
 
-// Awaited returns the nodes that publications wait for.
-func (c *Census) Awaited() []*Standing {
-	return c.filter(func(n *Standing) bool { return !n.Presence.Absent() })
+// AllAbsent reports whether there is no node that a publication can count on.
+func (c *Census) AllAbsent() bool { return c.allAbsent }
+
+// Awaits reports whether publications wait for n. If all nodes are absent, they wait for the members
+// that have ever connected, so that no wait succeeds on a dead cohort.
+func (c *Census) Awaits(n *Standing) bool {
+	if c.allAbsent {
+		return n.Cohort && n.Presence != nodeproto.NotStarted
+	}
+	return !n.Presence.Absent()
 }
+
+// Awaited returns the nodes that publications wait for.
+func (c *Census) Awaited() []*Standing { return c.filter(c.Awaits) }
 
 // Unreachable reports whether n has been silent for longer than any poll or retry delay.
 func (c *Census) Unreachable(n *Standing) bool {

@@ -43,6 +43,7 @@ type Presence struct {
 	listening streak // of the attempts to follow the database and to store contacts in it
 	trends    trends
 	latest    atomic.Pointer[Census]
+	recent    atomic.Pointer[Census] // the last that RecentCensus took
 	reads     model.SharedCall[*Census]
 }
 
@@ -85,10 +86,15 @@ const recentTime = 100 * time.Millisecond
 
 // RecentCensus is Census for the requests that wait for nodes, of which there can be many.
 func (s *Presence) RecentCensus(ctx context.Context) (*Census, error) {
-	if c := s.latest.Load(); c != nil && time.Since(c.takenAt) < recentTime {
+	if c := s.recent.Load(); c != nil && time.Since(c.takenAt) < recentTime {
 		return c, nil
 	}
-	return s.Census(ctx)
+	c, err := s.Census(ctx)
+	// A census without nodes can end a wait, so it must not outlive the arrival of the first one.
+	if err == nil && len(c.Awaited()) > 0 {
+		s.recent.Store(c)
+	}
+	return c, err
 }
 
 // lastCensus returns the newest census of any age. It reads the store only if there is none.
@@ -118,6 +124,7 @@ func (s *Presence) takeCensus(ctx context.Context) (*Census, error) {
 	if err := s.compareWithLive(ctx, c); err != nil {
 		return nil, err
 	}
+	c.allAbsent = len(c.Absent()) == len(c.Nodes)
 	c.takenAt = time.Now()
 	s.latest.Store(c)
 	return c, nil

@@ -272,8 +272,6 @@ func (s *Purges) purgedNodes(ctx context.Context) (purgedNodes, error) {
 	if err != nil {
 		return fleet, err
 	}
-	// A purge that no node has applied is not done.
-	anyAwaited := len(census.Awaited()) > 0
 	for _, n := range nodes {
 		if n.Acked == nil || n.Acked.Purged == nil {
 			continue // the node has no cache
@@ -283,7 +281,7 @@ func (s *Purges) purgedNodes(ctx context.Context) (purgedNodes, error) {
 		if m := *n.Acked.Purged; m.ID == ids[m.Sequence] {
 			at.sequence = m.Sequence
 		}
-		if n.Presence.Absent() && anyAwaited {
+		if !census.Awaits(&n) {
 			fleet.quiet = append(fleet.quiet, at)
 		} else {
 			fleet.heard = append(fleet.heard, at)

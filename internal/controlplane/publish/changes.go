@@ -85,7 +85,7 @@ func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Chang
 		v.Reason = c.ExplainUpdate(v.Reason)
 	}
 	for _, n := range awaited {
-		if n.Acked != nil && v.servedBy(n.Acked, since) {
+		if n.Acked != nil && !n.Presence.Absent() && v.servedBy(n.Acked, since) {
 			v.Serving++
 		}
 	}

@@ -30,7 +30,7 @@ func absentNodes(c *fleet.Census) map[string]*fleet.Standing {
 // the change with other content than the live version, so it is asked only if there is no better one.
 func mayReply(c *fleet.Census, n *fleet.Standing) bool {
 	if n.Presence.InContact() {
-		return len(c.Awaited()) == 0
+		return c.AllAbsent()
 	}
 	return !c.Unreachable(n)
 }

@@ -37,10 +37,11 @@ func arrivalOf(nodes []api.Node, p published, ro *api.Rollout) (r arrival) {
 			members[m.ID] = true
 		}
 	}
+	// A wait does not succeed on a dead cohort.
 	anyPresent := slices.ContainsFunc(nodes, func(n api.Node) bool { return !describe.Presence(n).Absent() })
 	for i, n := range nodes {
 		presence := describe.Presence(n)
-		excused := presence == nodeproto.NotStarted || presence.Absent() && anyPresent
+		excused := presence == nodeproto.NotStarted || presence.Absent() && (anyPresent || !n.Cohort)
 		inRollout := ro == nil || members[n.ID]
 		// Except for a disk failure, a refusal may be the fault of the version.
 		refuses := n.LastError != nil && n.LastError.Version == p.version

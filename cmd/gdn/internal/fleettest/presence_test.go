@@ -212,5 +212,6 @@ func TestNodeOutsideTheCohortIsSoonAbsent(t *testing.T) {
 
 		f.Nodes[0].Stop()
 		f.rejects([]string{"cache", "purge", rig.Zone, "--all", "--wait", "--timeout", "2s"}, "have not applied the purge")
+		f.rejects([]string{"record", "add", rig.Zone, "b", "TXT", "text", "--publish", "--wait", "--timeout", "20s"}, "0 of 1")
 	})
 }
