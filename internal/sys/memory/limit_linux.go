@@ -2,13 +2,12 @@ package memory
 
 import (
 	"math"
-	"os"
-	"strconv"
-	"strings"
 	"syscall"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
-// Limit returns the bytes that the machine, ulimit -d and the container allow this process to use.
+// Limit returns the bytes that the machine, ulimit -d and its cgroups allow this process to use.
 func Limit() uint64 { return min(residentLimit(), dataLimit()) }
 
 // HeapLimit returns the part of Limit that the Go runtime can use.
@@ -40,8 +39,7 @@ func residentLimit() uint64 {
 	if syscall.Sysinfo(&machine) == nil {
 		limit = (uint64(machine.Totalram) + uint64(machine.Totalswap)) * uint64(machine.Unit)
 	}
-	text, _ := os.ReadFile("/sys/fs/cgroup/memory.max") // absent or "max" without a limit
-	if n, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64); err == nil {
+	if n, err := memlimit.FromCgroup(); err == nil { // an error also stands for no limit
 		limit = min(limit, n)
 	}
 	return limit
