@@ -45,27 +45,38 @@ func (a *Agent) install(ctx context.Context, o offer) error {
 	if err := a.fresh.allows(a, act); err != nil {
 		return err
 	}
-	prepared, err := a.compiled(ctx, v)
-	if err != nil {
-		return err
-	}
-	name := slotName(act)
 	sealed.PayloadBLAKE3 = act.PayloadBLAKE3
-	if err := a.files.write(name, envelopeOf(seal.Artefact{Sealed: sealed, Activation: o.art.Activation}, 0), sealed.Payload); err != nil {
-		return &diskError{err}
+	next := newInstalled(v, o.art.Activation, sealed)
+	prepared, err := a.compiled(ctx, v)
+	if err == nil {
+		err = a.store(next)
 	}
-	if err := a.save(a.installing(v, name)); err != nil {
-		return err
+	if err != nil {
+		return a.installUnstored(ctx, next, err)
 	}
 	if o.order != nil && o.order.begin != nil {
 		o.order.begin(a.served.snapshot(), v.Snapshot())
 	}
-	a.swap(newInstalled(v, o.art.Activation, sealed), prepared)
+	a.swap(next, prepared)
 	a.distrust, a.returned, a.whole = false, false, false
 	if a.held != nil && a.held.c == v.Candidate() {
 		a.held = nil
 	}
-	a.files.sweep(a.state.files())
+	a.sweep()
+	return nil
+}
+
+// store writes i's file, and then the state that names it.
+func (a *Agent) store(i *installed) error {
+	if err := a.files.write(i.slot(), envelopeOf(seal.Artefact{Sealed: i.sealed, Activation: i.proof}, 0), i.sealed.Payload); err != nil {
+		return &diskError{err}
+	}
+	if err := a.save(a.installing(i.Verified, i.slot())); err != nil {
+		return err
+	}
+	if !i.provisional() {
+		a.unstored = nil
+	}
 	return nil
 }
 
@@ -90,7 +101,7 @@ func (a *Agent) installing(v *seal.Verified, name string) state {
 	if name != next.Current {
 		// Use the snapshot that is known to work as the fallback. It differs from Current if the
 		// last boot had to use the previous slot.
-		if a.home != nil {
+		if a.home != nil && a.unstored == nil {
 			next.Previous = a.home.slot()
 		}
 		next.Current = name
@@ -117,7 +128,7 @@ func (a *Agent) admit(act seal.Activation) error {
 // returns nil if v only changes the kind of the served activation.
 func (a *Agent) compiled(ctx context.Context, v *seal.Verified) (Prepared, error) {
 	act := v.Activation()
-	if s := a.served; s != nil && s.Candidate() == v.Candidate() && s.Activation().Epoch == act.Epoch && s.Activation().Generation == act.Generation {
+	if s := a.visible(); s != nil && s.Candidate() == v.Candidate() && compareActivations(s.Activation(), act) == 0 {
 		return nil, nil
 	}
 	if h := a.held; h != nil && h.c == v.Candidate() && h.epoch == act.Epoch && h.pointer.Generation == act.Generation {

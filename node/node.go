@@ -74,7 +74,7 @@ type Agent struct {
 	// new state.
 	unsaved bool
 	// served is the snapshot in use. home is the last non-provisional snapshot, which a revert or
-	// restart returns to. They differ only during a trial.
+	// restart returns to. They differ only during a trial. A hold hides both from the host.
 	served, home *installed
 	held         *held  // compiled rollout candidate
 	rejected     string // fingerprint of the last refused offer
@@ -94,6 +94,11 @@ type Agent struct {
 	wake      chan struct{}           // ends the pause between polls; capacity 1
 	news      chan struct{}           // signals an installation; capacity 1
 
+	hold        *hold                 // nil unless the node is held
+	holdUnsaved bool                  // the state directory disagrees with hold
+	unstored    error                 // why home exists only in memory, or nil
+	notUndo     seal.SignedActivation // the last offer for which isUndo searched in vain
+
 	mu     sync.Mutex
 	status Status
 	member *barrier.Member // non-nil while the node takes part in rollouts
@@ -111,6 +116,8 @@ type Status struct {
 	// Ahead is true if the control plane has no record of the activation that this node serves.
 	Ahead     bool
 	LastError *AckError
+	// Held is true during a hold, when Version and the fields after it describe the held snapshot.
+	Held bool
 	// Codings counts payloads received as deltas, and CodingSaved the bytes that this saved.
 	// CodingFailures counts unusable deltas that forced a full download.
 	Codings, CodingSaved, CodingFailures uint64
@@ -181,8 +188,8 @@ func (a *Agent) Status() Status {
 	return s
 }
 
-// Activation returns the activation being served, or the zero value. It waits for an installation in
-// progress, so a Host must not call it.
+// Activation returns the activation being served, or the zero value. It ignores a hold. It waits for an
+// installation in progress, so a Host must not call it.
 func (a *Agent) Activation() seal.Activation {
 	a.work.Lock()
 	defer a.work.Unlock()
@@ -207,6 +214,10 @@ func (a *Agent) update(f func(*Status)) {
 func (a *Agent) Boot(ctx context.Context) (bool, error) {
 	a.work.Lock()
 	defer a.work.Unlock()
+	if err := a.resumeHold(ctx); err != nil {
+		a.log.Error("cannot resume the hold; serving the newest stored snapshot", "error", err)
+		a.holdUnsaved = true
+	}
 	var failed *AckError
 	for _, name := range []string{a.state.Current, a.state.Previous} {
 		if name == "" {
@@ -233,20 +244,15 @@ func (a *Agent) Boot(ctx context.Context) (bool, error) {
 	if failed != nil {
 		a.report(failed)
 	}
-	return false, nil
+	return a.hold != nil, nil
 }
 
 // bootSlot loads and serves the named slot. unsaved is a non-fatal error from writing the state
 // file.
 func (a *Agent) bootSlot(ctx context.Context, name string) (unsaved, err error) {
-	e, payload, err := a.files.read(name)
+	v, err := a.openStored(name, a.visible())
 	if err != nil {
 		return nil, err
-	}
-	art := e.artefact(payload)
-	v, err := seal.Open(art, a.cfg.Keys, nil)
-	if err != nil {
-		return nil, fmt.Errorf("slot %s: %w", name, err)
 	}
 	act := v.Activation()
 	if act.Kind == seal.KindProvisional {
@@ -264,37 +270,70 @@ func (a *Agent) bootSlot(ctx context.Context, name string) (unsaved, err error) 
 	if unsaved == nil {
 		unsaved = a.save(a.state)
 	}
-	a.swap(newInstalled(v, art.Activation, art.Sealed), prepared)
+	a.swap(v, prepared)
 	return unsaved, nil
 }
 
-// swap starts serving i. p is nil if the host already serves the snapshot and only the activation
-// kind changes.
+// swap starts serving i, unless a hold keeps it back. p is nil if the host already serves the snapshot
+// and only the activation kind changes.
 func (a *Agent) swap(i *installed, p Prepared) {
+	a.served = i
+	if !i.provisional() {
+		a.home = i
+	}
+	version := i.Activation().Version
+	switch {
+	case a.hold == nil:
+		a.show(i, p)
+	case a.hold.endsWith(i):
+		a.log.Info("the hold has ended, because its edits were undone", "version", version)
+		// The marker stays until i is stored, so that a restart cannot bring the edits back.
+		a.hold, a.holdUnsaved = nil, true
+		a.show(i, p)
+	default:
+		a.log.Warn("not serving a version, because this node is held; gdn node release ends the hold", "version", version)
+		a.publishStatus()
+	}
+	signal(a.news)
+}
+
+// show makes the host serve i. p is as for swap.
+func (a *Agent) show(i *installed, p Prepared) {
 	if p != nil {
 		a.failedHosts, _ = failedHosts(p)
 		p.Swap()
 	}
-	partial := hostsError(a.failedHosts)
-	if partial != nil {
+	if partial := hostsError(a.failedHosts); partial != nil {
 		a.log.Error("cannot load a TLS host; serving the rest of the configuration", "error", partial.Message)
 	}
-	a.served = i
-	if !i.provisional() {
-		a.home = i
-		if h, ok := a.cfg.Host.(TrialHost); ok {
-			h.Settled()
-		}
+	if h, ok := a.cfg.Host.(TrialHost); ok && !i.provisional() {
+		h.Settled()
 	}
+	a.publishStatus()
 	act := i.Activation()
-	a.update(func(s *Status) {
-		s.Version, s.Generation, s.Epoch, s.ContentHash = act.Version, act.Generation, act.Epoch, act.ContentHash
-		s.LastError, s.Trial = partial, a.trialID()
-	})
 	a.log.Info("serving configuration",
 		"version", act.Version, "generation", act.Generation, "kind", act.Kind, "content_hash", act.ContentHash,
-		"zones", i.Snapshot().Len())
-	signal(a.news)
+		"zones", i.Snapshot().Len(), "held", a.hold != nil)
+}
+
+// publishStatus makes Status describe what the host serves, and clears the last refusal.
+func (a *Agent) publishStatus() {
+	act := a.visible().Activation()
+	a.update(func(s *Status) {
+		s.Version, s.Generation, s.Epoch, s.ContentHash = act.Version, act.Generation, act.Epoch, act.ContentHash
+		s.LastError, s.Trial, s.Held = a.standingError(), a.trialID(), a.hold != nil
+	})
+}
+
+// standingError returns what the node reports when it has refused nothing, or nil.
+func (a *Agent) standingError() *AckError {
+	switch {
+	case a.hold != nil:
+		return a.holdError()
+	case a.unstored != nil:
+		return refusal(a.unstored, a.home.Activation().Version)
+	}
+	return hostsError(a.failedHosts)
 }
 
 // signal sends on c without blocking.

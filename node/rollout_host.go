@@ -186,6 +186,9 @@ func (c *cohort) Prepare(ctx context.Context, p barrier.Pointer, raw []byte) (ba
 		}
 		return &wayBack{c, p, h, back}, nil
 	}
+	if a.hold != nil {
+		return nil, errHeld
+	}
 	o, err := c.candidate(ctx, p, raw)
 	if err != nil {
 		return nil, err
@@ -310,6 +313,9 @@ func (c *cohort) Converged(ctx context.Context) (barrier.Health, error) {
 	c.a.work.Lock()
 	onTrial := c.a.served.provisional()
 	c.a.work.Unlock()
+	if c.a.Status().Held {
+		return barrier.Health{Detail: errHeld.Error()}, nil
+	}
 	if !onTrial {
 		return barrier.Health{Detail: "this node is no longer serving the trial: a newer configuration went live"}, nil
 	}

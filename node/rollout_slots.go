@@ -25,6 +25,9 @@ func (c *cohort) Load(context.Context) (barrier.Memory, error) {
 			return barrier.Memory{}, err
 		}
 		c.a.state = s
+		if c.a.unstored != nil {
+			c.a.raiseMark(c.a.home)
+		}
 	}
 	return c.a.state.Rollout, nil
 }
@@ -48,7 +51,7 @@ func (c *cohort) Save(_ context.Context, m barrier.Memory) error {
 	if a.served.provisional() && m.Trial == nil && m.Confirmed.Generation == a.served.Activation().Generation {
 		a.nudge() // fetch the confirmed activation
 	}
-	a.files.sweep(a.state.files())
+	a.sweep()
 	return nil
 }
 

@@ -84,7 +84,7 @@ func (b *built) Discard() {
 		a.log.Warn("could not remove a discarded rollout snapshot from the node state", "error", err)
 		return
 	}
-	a.files.sweep(a.state.files())
+	a.sweep()
 }
 
 // Swap fetches and installs the activation that was signed when the rollout committed. It retries

@@ -115,7 +115,7 @@ func TestCoordinatedWithoutWindow(t *testing.T) {
 		}
 		c.propose(3, 0)
 		c.serves(3, nodes...)
-		if got := nodes[0].files(); !slices.Equal(got, []string{"slot-1-2", "slot-1-3"}) {
+		if got := nodes[0].files(); !slices.Equal(got, []string{"slot-1-1", "slot-1-2", "slot-1-3"}) {
 			t.Errorf("files %v", got)
 		}
 	})

@@ -56,6 +56,7 @@ func (a *Agent) Run(ctx context.Context) error {
 			pause = min(pause, max(0, purgePause-a.cfg.Now().Sub(begun)))
 		}
 		a.tellStale(failures)
+		a.retryWrites()
 		a.sendBack(ctx)
 		a.sendAck(ctx) // before the pause
 		if pause == 0 {
@@ -259,7 +260,7 @@ func (a *Agent) take(ctx context.Context, o offer) outcome {
 // report queues an acknowledgement, replacing any unsent one.
 func (a *Agent) report(why *nodeproto.AckError) {
 	if why == nil {
-		why = hostsError(a.failedHosts)
+		why = a.standingError()
 	}
 	ack := &nodeproto.Ack{
 		Boot: a.boot, TrustedKeys: a.cfg.Keys.IDs(), Error: why,
@@ -315,6 +316,7 @@ func (a *Agent) deliverAck(ctx context.Context, stopping bool) error {
 	ack.Freshness = a.fresh.word(a.cfg.Now())
 	ack.Purged = a.purged()
 	ack.Stopping = stopping
+	a.describeHold(&ack)
 	a.work.Unlock()
 	if a.cfg.Pools != nil {
 		ack.Pools = a.cfg.Pools()

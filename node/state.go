@@ -2,7 +2,6 @@ package node
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -169,9 +168,7 @@ func rebuildState(files *slotFiles, keys seal.TrustedKeys, damaged *damagedState
 		return state{}, fmt.Errorf("%w, and there is no valid snapshot to rebuild it from; give the node an "+
 			"empty directory to start afresh", damaged)
 	}
-	slices.SortFunc(slots, func(a, b slot) int {
-		return cmp.Or(cmp.Compare(b.act.Epoch, a.act.Epoch), cmp.Compare(b.act.Generation, a.act.Generation))
-	})
+	slices.SortFunc(slots, func(a, b slot) int { return compareActivations(b.act, a.act) })
 	s.Current = slots[0].name
 	if len(slots) > 1 {
 		s.Previous = slots[1].name

@@ -283,7 +283,7 @@ func (m *trustMachine) DamageSlot(rt *rapid.T) {
 		raw[0] ^= 0x10
 		f.head = false
 	case "gone":
-		raw, f.head = nil, false
+		raw, f.head, f.deleted = nil, false, true
 	}
 	if raw == nil {
 		err = os.Remove(name)

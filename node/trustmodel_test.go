@@ -26,6 +26,7 @@ type file struct {
 	claim
 	// head: its activation can be read; whole: all of it can.
 	head, whole bool
+	deleted     bool
 }
 
 // rules is the specification of a node's trust (activation and freshness, installing and booting), for one state
@@ -36,7 +37,7 @@ type rules struct {
 	marks map[seal.KeyID]claim
 	// current and previous are what a process boots from.
 	current, previous *file
-	// others lie in the directory until the next install.
+	// others are the remaining files, which only a rebuild of the state uses.
 	others []*file
 	served *claim
 	// damaged: the file of the marks makes no sense.
@@ -109,6 +110,7 @@ func (r *rules) offer(o claim, genuine bool, proof *claim) bool {
 	}
 	r.raise(o)
 	f := &file{claim: o, head: true, whole: true}
+	retained := r.lastBefore(o)
 	switch {
 	case r.current != nil && r.current.order(o) == 0:
 	case r.served != nil:
@@ -116,8 +118,17 @@ func (r *rules) offer(o claim, genuine bool, proof *claim) bool {
 	case r.previous != nil && r.previous.order(o) == 0:
 		r.previous = nil // one file of that name
 	}
-	r.current, r.served, r.others, r.damaged, r.doubtful = f, &f.claim, nil, false, false
+	r.others = slices.DeleteFunc(retained, func(f *file) bool { return r.previous != nil && f.order(r.previous.claim) == 0 })
+	r.current, r.served, r.damaged, r.doubtful = f, &f.claim, false, false
 	return true
+}
+
+// lastBefore returns the four newest files that precede o.
+func (r *rules) lastBefore(o claim) []*file {
+	files := append([]*file{r.current, r.previous}, r.others...)
+	files = slices.DeleteFunc(files, func(f *file) bool { return f == nil || f.deleted || f.order(o) >= 0 })
+	slices.SortFunc(files, func(a, b *file) int { return b.order(a.claim) })
+	return files[:min(len(files), 4)]
 }
 
 func (r *rules) admits(o claim, proof *claim) bool {

@@ -65,6 +65,13 @@ func (r *Saved) nodeProblems(p model.Principal, n *model.Node) []model.Problem {
 	if ack == nil {
 		return nil
 	}
+	if ack.Held {
+		fix := "contact an operator"
+		if p.Operator {
+			fix = "undo the held-back edits with gdn undo, or run gdn node release there"
+		}
+		return []model.Problem{{Code: "node_held", Message: fmt.Sprintf("cannot serve changes while held on version %d; %s", ack.Version, fix)}}
+	}
 	current := ack.Version == r.Live.Version && ack.ContentHash == r.Live.ContentHash
 	if e := n.LastError; e != nil && e.Code != nodeproto.CodeHostFailed && !current {
 		cause := "; contact an operator"

@@ -102,6 +102,8 @@ type Ack struct {
 	FailedHosts *FailedHosts `json:"failed_hosts,omitempty"`
 	// Stopping is set in the last acknowledgement of a process that stops or hands over.
 	Stopping bool `json:"stopping,omitzero" doc:"Whether the process is stopping. Previews then do not wait for the node."`
+	// Held is set while the node's administrator holds it on an earlier snapshot.
+	Held bool `json:"held,omitzero" doc:"Whether gdn node hold keeps the node on an earlier version."`
 }
 
 // Fingerprint identifies an artefact by its envelope, without reading the payload.

@@ -19,7 +19,7 @@ type (
 // node sends its Ack again when the control plane starts to announce a newer format.
 const (
 	AckFormatBasic = 1 // without Build and FailedHosts
-	AckFormat      = 4 // format 3 lacks Build.Memory, and format 2 also Build.ServesDNS and Build.Addresses
+	AckFormat      = 5 // format 4 lacks Held, 3 also Build.Memory, and 2 also Build.ServesDNS and Build.Addresses
 )
 
 // Build describes a node's software and the configuration that it can serve.
@@ -40,6 +40,9 @@ type Build struct {
 
 // CodeHostFailed is the AckError code of a node that serves the snapshot except for FailedHosts.
 const CodeHostFailed = "tls_host_failed"
+
+// CodeHeld is the AckError code of a node that sets Ack.Held and has no other error.
+const CodeHeld = "held"
 
 // MaxFailedHostsBytes limits the JSON size of FailedHosts.Hosts, so that an Ack fits in 64 KiB.
 const MaxFailedHostsBytes = 6 << 10

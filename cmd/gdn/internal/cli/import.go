@@ -142,6 +142,12 @@ func (a *app) confirmRemoval(ctx context.Context, name string, src *zoneimport.S
 	fmt.Fprint(a.Stderr, importEdits(name, r))
 	a.printFindings(src, r)
 	a.notef("Remove %d of the %s of %s? [y/N] ", r.Removed, count(r.Removed+r.Updated+r.Unchanged, "record"), name)
+	declined := hint(errors.New("the removal was not confirmed; nothing was imported"), "check that the file is complete, or omit --replace")
+	return a.awaitYes(ctx, declined)
+}
+
+// awaitYes reads the reply to a question, and returns declined unless it is yes.
+func (a *app) awaitYes(ctx context.Context, declined error) error {
 	reply := make(chan string, 1)
 	go func() {
 		// The read cannot be interrupted. After a cancellation it ends with the process.
@@ -156,5 +162,5 @@ func (a *app) confirmRemoval(ctx context.Context, name string, src *zoneimport.S
 			return nil
 		}
 	}
-	return hint(errors.New("the removal was not confirmed; nothing was imported"), "check that the file is complete, or omit --replace")
+	return declined
 }

@@ -73,7 +73,8 @@ but the node finishes a trial in progress.`, (*api.Client).DrainNode)
 		`Add a node to the cohort so that it votes in the next rollout.
 
 This aborts a vote that needs the whole cohort. A trial in progress continues without the node.`, (*api.Client).UndrainNode)
-	return group("node", "Manage edge nodes (requires an operator token)", a.nodeAddCommand(), list, a.nodeShowCommand(), a.nodeLabelCommand(), drain, undrain, remove)
+	return group("node", "Manage edge nodes (requires an operator token)", a.nodeAddCommand(), list, a.nodeShowCommand(), a.nodeLabelCommand(), drain, undrain, remove,
+		a.nodeHoldCommand(), a.nodeReleaseCommand())
 }
 
 // cohortCommand changes whether a node belongs to the cohort.

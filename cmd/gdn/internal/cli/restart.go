@@ -41,12 +41,8 @@ With the packaged systemd units, run systemctl reload instead.`,
 			}
 			pid, err := restart.Request(cmd.Context(), args[0], environ)
 			switch {
-			case errors.Is(err, restart.ErrNotRunning):
-				return hint(err, "pass the %s of gdn edge, or the --data of gdn standalone", envStateDir)
-			case errors.Is(err, fs.ErrPermission):
-				return hint(err, "run the command as root or as the server's user")
 			case err != nil:
-				return err
+				return explainLocalServer(err)
 			case a.json:
 				return a.printJSON(map[string]int{"pid": pid})
 			}
@@ -56,6 +52,17 @@ With the packaged systemd units, run systemctl reload instead.`,
 	})
 	cmd.Flags().BoolVar(&updateEnv, "update-env", false, "give the new process this command's environment variables instead of the old ones")
 	return cmd
+}
+
+// explainLocalServer adds a hint if err is a failure to reach a server through its directory.
+func explainLocalServer(err error) error {
+	switch {
+	case errors.Is(err, restart.ErrNotRunning):
+		return hint(err, "pass the %s of gdn edge, or the --data of gdn standalone", envStateDir)
+	case errors.Is(err, fs.ErrPermission):
+		return hint(err, "run the command as root or as the server's user")
+	}
+	return err
 }
 
 // runServer runs a server that gdn restart can replace.

@@ -42,6 +42,8 @@ import (
 // Edge is a running edge node: the configuration agent, rollout member, health checks and DNS, HTTP
 // and admin servers. Close stops all of their goroutines.
 type Edge struct {
+	localCommands
+
 	cfg       EdgeConfig
 	live      edge.Live
 	confirmed edge.Live // the last live view that was not a trial
@@ -151,6 +153,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	e.localCommands = localCommands{e.agent}
 	// Load the stored configuration before listening, so that the first queries do not reach an
 	// empty node.
 	if _, err := e.agent.Boot(ctx); err != nil {

@@ -13,12 +13,14 @@ const maxChannelBytes = 4 << 20
 
 var errDisconnected = errors.New("the process ended the restart without a result; see its log")
 
-// message is one step of a restart.
+// message is one step of a restart or a command.
 type message struct {
 	Environ  []string `json:"environ,omitempty"`
 	Coverage Coverage `json:"coverage,omitzero"`
 	PID      int      `json:"pid,omitzero"`
 	Error    string   `json:"error,omitempty"`
+	// Body is a command or its result.
+	Body jsontext.Value `json:"body,omitzero"`
 }
 
 func result(pid int, err error) message {

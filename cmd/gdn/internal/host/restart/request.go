@@ -21,13 +21,16 @@ const (
 	socketName = "restart.sock"
 )
 
+// clientTimeout limits the transfer of a request and of its reply.
+const clientTimeout = 5 * time.Second
+
 // ErrNotRunning means that no server is using a directory.
 var ErrNotRunning = errors.New("no server is running")
 
 // Request replaces the process that uses dir, and returns the ID of the new process once it is
 // serving. A non-empty environ replaces the environment.
 func Request(ctx context.Context, dir string, environ []string) (pid int, err error) {
-	conn, err := dial(dir)
+	conn, err := dial(dir, socketName)
 	if err != nil {
 		return 0, err
 	}
@@ -39,15 +42,15 @@ func Request(ctx context.Context, dir string, environ []string) (pid int, err er
 
 // Ping returns nil if a server is using dir, and ErrNotRunning if it is certain that none is.
 func Ping(dir string) error {
-	conn, err := dial(dir)
+	conn, err := dial(dir, socketName)
 	if err == nil {
 		_ = conn.Close()
 	}
 	return err
 }
 
-func dial(dir string) (conn net.Conn, err error) {
-	err = withSocketPath(dir, func(path string) error {
+func dial(dir, name string) (conn net.Conn, err error) {
+	err = withSocketPath(dir, name, func(path string) error {
 		conn, err = net.Dial("unix", path)
 		return err
 	})
@@ -59,15 +62,15 @@ func dial(dir string) (conn net.Conn, err error) {
 
 // withSocketPath calls use with the path of the socket in dir. A socket address holds only about 100
 // bytes, so on Linux a long path is replaced with one through a descriptor.
-func withSocketPath(dir string, use func(path string) error) error {
+func withSocketPath(dir, name string, use func(path string) error) error {
 	parent, err := os.Open(filepath.Join(dir, socketDir))
 	if err != nil {
 		return err
 	}
 	defer parent.Close()
-	path := filepath.Join(parent.Name(), socketName)
+	path := filepath.Join(parent.Name(), name)
 	if len(path) > 90 && runtime.GOOS == "linux" {
-		path = fmt.Sprintf("/proc/self/fd/%d/%s", parent.Fd(), socketName)
+		path = fmt.Sprintf("/proc/self/fd/%d/%s", parent.Fd(), name)
 	}
 	if len(path) > 99 {
 		return fmt.Errorf("%s is too long for a socket; use a shorter directory name", path)
@@ -75,22 +78,28 @@ func withSocketPath(dir string, use func(path string) error) error {
 	return use(path)
 }
 
-// request is a pending restart. The zero value stands for a signal.
+// request is a pending restart or command. The zero value stands for a signal.
 type request struct {
 	environ []string
+	body    []byte
 	client  *channel
 }
 
-func (r request) reply(pid int, err error) {
+func (r request) reply(pid int, err error) { r.send(result(pid, err)) }
+
+func (r request) send(m message) {
 	if r.client != nil {
-		_ = r.client.send(result(pid, err)) // the client may have left
+		// A client that stops reading must not block the process.
+		defer time.AfterFunc(clientTimeout, func() { _ = r.client.Close() }).Stop()
+		_ = r.client.send(m) // the client may have left
 		_ = r.client.Close()
 	}
 }
 
-// requestListener receives restart requests.
+// requestListener receives the requests of one socket.
 type requestListener struct {
 	dir      string
+	name     string
 	listener *net.UnixListener
 	next     chan request
 	closed   chan struct{}
@@ -99,12 +108,12 @@ type requestListener struct {
 
 // listenForRequests takes over the socket in dir, which the caller must have locked. After an error,
 // the listener is valid but receives nothing.
-func listenForRequests(dir string) (*requestListener, error) {
-	l := &requestListener{dir: filepath.Join(dir, socketDir), next: make(chan request), closed: make(chan struct{})}
+func listenForRequests(dir, name string) (*requestListener, error) {
+	l := &requestListener{dir: filepath.Join(dir, socketDir), name: name, next: make(chan request), closed: make(chan struct{})}
 	if err := cmp.Or(os.MkdirAll(l.dir, 0o700), os.Chmod(l.dir, 0o700)); err != nil {
 		return l, err
 	}
-	err := withSocketPath(dir, func(path string) (err error) {
+	err := withSocketPath(dir, name, func(path string) (err error) {
 		// Rename the socket into place, so that the server never appears to be stopped.
 		temp := path + ".new"
 		_ = os.Remove(temp) // left by a crash
@@ -134,10 +143,10 @@ func (l *requestListener) accept() {
 }
 
 func (l *requestListener) read(conn net.Conn) {
-	_ = conn.SetReadDeadline(time.Now().Add(5 * time.Second))
+	_ = conn.SetReadDeadline(time.Now().Add(clientTimeout))
 	client := newChannel(conn)
 	m, err := client.receive()
-	req := request{m.Environ, client}
+	req := request{m.Environ, m.Body, client}
 	if err != nil {
 		_ = conn.Close()
 		return
@@ -160,5 +169,5 @@ func (l *requestListener) close() {
 // remove closes the listener and deletes its socket.
 func (l *requestListener) remove() {
 	l.close()
-	_ = os.Remove(filepath.Join(l.dir, socketName)) // a leftover socket refuses connections
+	_ = os.Remove(filepath.Join(l.dir, l.name)) // a leftover socket refuses connections
 }

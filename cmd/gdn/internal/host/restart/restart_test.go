@@ -84,7 +84,7 @@ func TestCheckSupervisor(t *testing.T) {
 func TestRequestInLongDirectory(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), strings.Repeat("d", 200))
 	must(t, os.MkdirAll(filepath.Join(dir, socketDir), 0o755))
-	l, err := listenForRequests(dir)
+	l, err := listenForRequests(dir, socketName)
 	must(t, err)
 	if info, err := os.Stat(l.dir); err != nil || info.Mode().Perm() != 0o700 {
 		t.Errorf("the socket's directory is not private: %v, %v", info, err)

@@ -36,6 +36,9 @@ const (
 	closeTimeout = 15 * time.Second
 )
 
+// ErrStartAgain, returned by [Server.Wait], replaces the server within this process.
+var ErrStartAgain = errors.New("the server must be started again")
+
 // Server is the part of a process that serves traffic.
 type Server interface {
 	// Wait blocks until the server fails or is closed, and returns the failure, if any.
@@ -50,6 +53,8 @@ type Server interface {
 	SetUnready()
 	// ReopenLogs reopens log files after rotation.
 	ReopenLogs()
+	// Command handles a request from [Command]. Both it and the result are JSON.
+	Command(ctx context.Context, request []byte) ([]byte, error)
 	Close(ctx context.Context) error
 }
 
@@ -65,6 +70,8 @@ type Options struct {
 	// Previous is the coverage of the server being replaced. A server that cannot match it must fail
 	// before it accepts a connection.
 	Previous Coverage
+	// Replacing means that another process is serving, and continues if this start fails.
+	Replacing bool
 	// Grace is how long Close waits for requests.
 	Grace time.Duration
 }
@@ -115,7 +122,11 @@ func (p *Process) Run(ctx context.Context, cfg Config) error {
 		return err
 	}
 	p.sockets.closeUnused(r.Logger)
-	requests, err := listenForRequests(r.Dir)
+	commands, err := listenForRequests(r.Dir, commandSocket)
+	if err != nil {
+		r.Logger.Warn("gdn node hold is unavailable", "error", err)
+	}
+	requests, err := listenForRequests(r.Dir, socketName)
 	if err != nil {
 		r.Logger.Warn("gdn restart is unavailable; send SIGUSR2 instead", "error", err)
 	}
@@ -124,12 +135,21 @@ func (p *Process) Run(ctx context.Context, cfg Config) error {
 		var req request
 		select {
 		case err := <-r.failed:
+			if errors.Is(err, ErrStartAgain) {
+				r.startAgain(ctx)
+				continue
+			}
 			cancel()
 			requests.remove()
+			commands.remove()
 			return errors.Join(err, r.close(ctx, r.server))
 		case <-ctx.Done():
 			requests.remove()
+			commands.remove()
 			return r.stop(ctx)
+		case command := <-commands.next:
+			r.runCommand(ctx, command)
+			continue
 		case <-upgrade:
 		case req = <-requests.next:
 		}
@@ -138,6 +158,7 @@ func (p *Process) Run(ctx context.Context, cfg Config) error {
 		if err == nil {
 			r.Logger.Info("replaced by a new process; draining connections", "pid", pid)
 			requests.close()
+			commands.close()
 			p.sockets.close()
 			return r.retire(ctx, r.server, restartDrain)
 		}
@@ -146,7 +167,7 @@ func (p *Process) Run(ctx context.Context, cfg Config) error {
 }
 
 func (r *runner) start(ctx context.Context, previous Coverage) error {
-	server, err := r.Start(ctx, Options{Sockets: &r.sockets, Previous: previous, Grace: cmp.Or(r.DrainTimeout, stopDrain)})
+	server, err := r.Start(ctx, Options{Sockets: &r.sockets, Previous: previous, Replacing: r.previous != nil, Grace: cmp.Or(r.DrainTimeout, stopDrain)})
 	if err != nil {
 		return err
 	}
@@ -215,6 +236,15 @@ func (r *runner) replace(ctx context.Context, environ []string) (pid int, err er
 		err = errors.Join(err, r.resume(ctx))
 	}
 	return 0, err
+}
+
+func (r *runner) startAgain(ctx context.Context) {
+	if err := r.server.Release(ctx); err != nil {
+		r.Logger.Warn("state was not released cleanly", "error", err)
+	}
+	if err := r.resume(ctx); err != nil {
+		r.Logger.Error("could not start the server again", "error", err)
+	}
 }
 
 // resume replaces the released server within this process. That server cannot simply continue,
