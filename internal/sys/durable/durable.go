@@ -140,6 +140,14 @@ func CreateFileFrom(path string, mode fs.FileMode, write func(io.Writer) error) 
 	}, nil, write)
 }
 
+// Rename durably moves a file that is already on disk.
+func Rename(from, to string) error {
+	if err := os.Rename(from, to); err != nil {
+		return err
+	}
+	return syncDir(filepath.Dir(to))
+}
+
 func writeParts(parts ...[]byte) func(io.Writer) error {
 	return func(w io.Writer) error {
 		for _, p := range parts {

@@ -83,7 +83,8 @@ the archive of a standalone server.
 A SQLite file is created if needed. The schema is then migrated to this build's version.
 
 The archive of a standalone server becomes the data directory in --data, which must be missing or
-empty. The server then starts without flags.
+empty. The server then starts without flags. If the directory holds the same server without its
+database, only the database is restored, and the server can keep serving its sites.
 
 If nodes serve a version published after the backup, run gdn recover next.
 
@@ -108,7 +109,7 @@ one, they are published as usual.`,
 		},
 	}
 	cmd.Flags().StringVar(&data, "data", "", "restore into the standalone data directory `DIR` (default for an archive: "+defaultDataDir+")")
-	return cmd
+	return a.envFileFlag(cmd)
 }
 
 // restore restores an archive or a database backup, and returns the URL of the database.

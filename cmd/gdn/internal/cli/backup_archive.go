@@ -12,6 +12,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
 )
 
@@ -77,6 +78,10 @@ func (a *app) restoreArchive(ctx context.Context, file, data string) (string, er
 	}
 	redirected, err := standalone.Restore(ctx, file, dir, serverEnviron())
 	switch {
+	case errors.Is(err, standalone.ErrHasDatabase):
+		return "", hint(fmt.Errorf("%w; nothing was restored", err),
+			"to replace only the database, stop the server if its control plane is running, move %s* elsewhere and repeat this command; "+
+				"otherwise pass --data with a new directory", filepath.Join(dir, datadir.DatabaseFile))
 	case errors.Is(err, standalone.ErrNotEmpty):
 		return "", hint(fmt.Errorf("%w; nothing was restored", err), "pass --data with a new directory, or stop the server and move this one away")
 	case err != nil:
@@ -91,11 +96,17 @@ func (a *app) restoreArchive(ctx context.Context, file, data string) (string, er
 // restoreNextStep describes how to start the server of the restored database at url.
 func restoreNextStep(url string) string {
 	const check = "; gdn plan warns if a node is ahead of the backup"
+	const resumes = "the running server now starts its control plane; once gdn status works, run gdn recover --adopt to keep what was published after the backup"
 	path, isSQLite := strings.CutPrefix(url, "sqlite:")
 	dir, err := filepath.Abs(filepath.Dir(path))
+	running := isSQLite && restart.Ping(dir) == nil
 	switch {
 	case !isSQLite || err != nil || filepath.Base(path) != datadir.DatabaseFile || !datadir.Exists(dir):
 		return "start gdn serve with the same signing key" + check
+	case running && dir == standalone.SystemDir:
+		return "run chown -R guardyn: " + dir + "; " + resumes
+	case running:
+		return resumes
 	case dir == standalone.SystemDir:
 		return "run chown -R guardyn: " + dir + " and systemctl start guardyn-standalone" + check
 	}

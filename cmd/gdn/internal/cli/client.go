@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
 	"github.com/guardyn-edge/guardyn/internal/syntax/gateway"
 )
 
@@ -93,6 +94,8 @@ func explainAPI(err error) (message, next string) {
 	case e.Code == "unexpected_answer":
 		return "", "check the host and port in GUARDYN_API_URL (or --api-url), and use https:// if the control " +
 			"plane serves TLS"
+	case e.Code == standalone.CodeOutage:
+		return "", "the control plane starts by itself after the repair; until then, gdn node hold on each node takes back the last change"
 	case e.Code == "plan_changed":
 		return "", "the saved or live configuration has changed since the plan; run gdn plan to see the new plan"
 	case e.Code == "conflict":

@@ -11,7 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
 )
 
-// envFileFlag adds --env-file to a server command.
+// envFileFlag adds --env-file to a command that reads a server's variables.
 func (a *app) envFileFlag(cmd *cobra.Command) *cobra.Command {
 	path, run := cmd.Flags().String("env-file", "", "read the variables that are not set from `FILE`"), cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

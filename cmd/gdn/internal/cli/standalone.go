@@ -175,6 +175,10 @@ func (a *app) announceStandalone(cfg standalone.Config, s *standalone.Server) {
 			a.notef("warning: other gdn commands will not use this server: %s\n", err.Error())
 		}
 	}
+	if outage := s.Outage(); outage != "" {
+		a.notef("warning: %s\n", outage)
+		return
+	}
 	apiAddr := cfg.ControlURL
 	switch {
 	case s.Control == nil:

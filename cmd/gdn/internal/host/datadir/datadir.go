@@ -31,6 +31,9 @@ const (
 	DatabaseFile = "guardyn.db"
 )
 
+// ErrNoDatabase means that a server's database is missing or empty.
+var ErrNoDatabase = errors.New("no " + DatabaseFile)
+
 // unfinishedDatabase is the database's temporary name until the first operator's token has been
 // saved.
 const unfinishedDatabase = "first-start.db"
@@ -141,10 +144,17 @@ func Open(ctx context.Context, dir *durable.Dir) (Secrets, error) {
 			return s, err
 		}
 	}
-	if !exists(dir, DatabaseFile) {
-		return s, fmt.Errorf("%s has %s but no %s; restore the database or remove the directory", dir.Path(), SecretsFile, DatabaseFile)
+	// SQLite would take an empty file for a new database.
+	if !HasContent(filepath.Join(dir.Path(), DatabaseFile)) {
+		return s, fmt.Errorf("%s has %s but %w; restore the database or remove the directory", dir.Path(), SecretsFile, ErrNoDatabase)
 	}
 	return s, controlhost.Migrate(ctx, DatabaseURL(dir.Path()))
+}
+
+// HasContent reports whether the file at path exists and is not empty.
+func HasContent(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Size() > 0
 }
 
 func exists(dir *durable.Dir, name string) bool {

@@ -127,12 +127,16 @@ func IsArchive(path string) bool {
 	return err == nil && string(head) == gzipMagic
 }
 
-// Restore turns an archive into the data directory dir, which must be missing or empty. It verifies
-// everything first, and a failure leaves dir as it was. known lists the valid settings.
+// Restore turns an archive into the data directory dir, which must be missing or empty, or hold
+// the same server without its database. A node's state in dir is kept. Restore verifies everything
+// first, and a failure leaves dir as it was. known lists the valid settings.
 //
 // A setting whose file is missing on this machine is pointed at the archive's copy. Restore returns
 // the names of those settings.
 func Restore(ctx context.Context, archive, dir string, known []string) (redirected []string, err error) {
+	if datadir.Exists(dir) {
+		return nil, restoreInPlace(ctx, archive, dir, known)
+	}
 	entries, err := os.ReadDir(dir)
 	created := errors.Is(err, fs.ErrNotExist)
 	if err != nil && !created {
@@ -140,7 +144,7 @@ func Restore(ctx context.Context, archive, dir string, known []string) (redirect
 	}
 	for _, e := range entries {
 		// The directory may be a new file system, or hold the remains of an interrupted restore.
-		if !slices.Contains([]string{"lost+found", "lock", stagingDir}, e.Name()) {
+		if !slices.Contains([]string{"lost+found", "lock", stagingDir, nodeDir}, e.Name()) {
 			return nil, fmt.Errorf("%s %w", dir, ErrNotEmpty)
 		}
 	}

@@ -126,3 +126,24 @@ func TestRestoreUsesCopiesOfMissingFiles(t *testing.T) {
 		t.Errorf("restored %q", got)
 	}
 }
+
+func TestRestoreReplacesOnlyTheServersOwnMissingDatabase(t *testing.T) {
+	own, foreign, dir := backedUp(t, ""), backedUp(t, ""), t.TempDir()
+	restore := func(archive string) error {
+		_, err := Restore(t.Context(), archive, dir, knownSettings)
+		return err
+	}
+	must(t, os.Mkdir(filepath.Join(dir, nodeDir), 0o700))
+	must(t, restore(own))
+	must(t, os.Truncate(filepath.Join(dir, "guardyn.db"), 0))
+	if err := restore(foreign); !errors.Is(err, ErrNotEmpty) {
+		t.Errorf("with another server's archive: %v", err)
+	}
+	must(t, restore(own))
+	if err := restore(own); !errors.Is(err, ErrHasDatabase) {
+		t.Errorf("over a database: %v", err)
+	}
+	if got := listDir(t, dir); got != "guardyn.db node secrets.json settings.env" {
+		t.Errorf("restored %q", got)
+	}
+}

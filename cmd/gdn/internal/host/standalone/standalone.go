@@ -31,6 +31,7 @@ const SystemDir = "/var/lib/guardyn"
 
 const (
 	nodeName     = "local"
+	nodeDir      = "node"
 	workspace    = "default"
 	endpointFile = "endpoint.json"
 )
@@ -74,11 +75,13 @@ type Config struct {
 // Server is a running standalone server.
 type Server struct {
 	*edgehost.Edge
-	Control *controlhost.Control // nil with Config.ControlURL
+	Control *controlhost.Control // nil with Config.ControlURL, and during an outage
+	outage  *outage              // nil unless the control plane could not start
 	unlock  func() error
 }
 
-// Start starts the server in a directory that Prepare has set up.
+// Start starts the server in a directory that Prepare has set up. If the database or its disk has
+// failed, the node serves alone, and Wait returns restart.ErrStartAgain after the repair.
 func Start(ctx context.Context, cfg Config, o restart.Options) (_ *Server, err error) {
 	dir, err := durable.Open(cfg.Dir)
 	if err != nil {
@@ -103,6 +106,13 @@ func Start(ctx context.Context, cfg Config, o restart.Options) (_ *Server, err e
 	} else {
 		secrets, err = datadir.ReadSecrets(cfg.Dir)
 	}
+	controlErr := err
+	// During a restart, the previous process is the better fallback: it may have a control plane.
+	if _, ok := storageFaultOf(controlErr); ok && !o.Replacing && secrets.Nodes[nodeName] != "" {
+		_ = s.stopControl(ctx) // fails for the same reason, if at all
+		s.Control = nil
+		s.outage, endpoint, err = startOutage(dir, cfg.Control, o.Sockets, controlErr)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -110,11 +120,13 @@ func Start(ctx context.Context, cfg Config, o restart.Options) (_ *Server, err e
 		cfg.Edge.HTTPChallenge = s.Control.HTTPChallenge
 	}
 	if err := endpoint.save(dir); err != nil {
-		return nil, err
+		// Local commands must not send the operator's token to an earlier address.
+		err = errors.Join(err, dir.Remove(endpointFile))
+		cmp.Or(cfg.Edge.Logger, slog.Default()).Error("local commands cannot find this server; repair the disk, then run gdn restart", "error", err)
 	}
 	cfg.Edge.APIURL, cfg.Edge.Token = endpoint.URL, secrets.Nodes[nodeName]
 	cfg.Edge.DataDir = cfg.Dir
-	cfg.Edge.StateDir, cfg.Edge.Interval = filepath.Join(cfg.Dir, "node"), time.Second
+	cfg.Edge.StateDir, cfg.Edge.Interval = filepath.Join(cfg.Dir, nodeDir), time.Second
 	if s.Control != nil { // the control plane holds the zones too
 		cfg.Edge.Memory = memory.HeapLimit() / 2
 	}
@@ -124,7 +136,18 @@ func Start(ctx context.Context, cfg Config, o restart.Options) (_ *Server, err e
 	if s.Control != nil {
 		s.Control.ChallengesServed()
 	}
+	if s.outage != nil && !s.Coverage().Serving { // neither part is of any use
+		return nil, errors.Join(controlErr, s.Edge.Close(ctx))
+	}
 	return s, nil
+}
+
+// Outage explains why the built-in control plane is not running, or returns "".
+func (s *Server) Outage() string {
+	if s.outage == nil {
+		return ""
+	}
+	return s.outage.String()
 }
 
 // startControl starts the built-in control plane, and registers the node if necessary.
@@ -158,11 +181,15 @@ func (s *Server) startControl(ctx context.Context, dir *durable.Dir, cfg control
 
 // Wait implements restart.Server.
 func (s *Server) Wait() error {
-	if s.Control == nil {
+	ended := make(chan error, 2)
+	switch {
+	case s.outage != nil:
+		go func() { ended <- s.outage.wait() }()
+	case s.Control != nil:
+		go func() { ended <- s.Control.Wait() }()
+	default:
 		return s.Edge.Wait()
 	}
-	ended := make(chan error, 2)
-	go func() { ended <- s.Control.Wait() }()
 	go func() { ended <- s.Edge.Wait() }()
 	if err := <-ended; err != nil {
 		return err
@@ -181,13 +208,20 @@ func (s *Server) Close(ctx context.Context) error {
 	return errors.Join(s.Edge.Close(ctx), s.closeControl(ctx))
 }
 
-func (s *Server) closeControl(ctx context.Context) (err error) {
-	if s.Control != nil {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), host.StopTimeout)
-		defer cancel()
-		err = s.Control.Close(ctx)
+func (s *Server) closeControl(ctx context.Context) error {
+	return errors.Join(s.stopControl(ctx), s.unlock())
+}
+
+func (s *Server) stopControl(ctx context.Context) error {
+	switch {
+	case s.outage != nil:
+		return s.outage.close()
+	case s.Control == nil:
+		return nil
 	}
-	return errors.Join(err, s.unlock())
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), host.StopTimeout)
+	defer cancel()
+	return s.Control.Close(ctx)
 }
 
 // Endpoint is the API address for clients on the server's machine.
@@ -203,13 +237,23 @@ type Endpoint struct {
 
 func (e Endpoint) save(dir *durable.Dir) error {
 	if saved, err := ReadEndpoint(dir.Path()); err == nil && saved == e {
-		return nil // also lets the server start on a full disk
+		return nil
 	}
 	text, err := json.Marshal(e)
 	if err != nil {
 		return err
 	}
-	return dir.Write(endpointFile, text, []byte("\n"))
+	text = append(text, '\n')
+	if dir.Write(endpointFile, text) == nil {
+		return nil
+	}
+	// A full disk has no block for a new file, but the old file's block can be overwritten.
+	f, err := os.OpenFile(filepath.Join(dir.Path(), endpointFile), os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(text)
+	return errors.Join(err, f.Truncate(int64(len(text))), f.Close())
 }
 
 // ReadEndpoint returns the address of the server that last ran in dir.
