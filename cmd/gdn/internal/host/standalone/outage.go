@@ -122,7 +122,8 @@ func (o *outage) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // awaitRepair returns restart.ErrStartAgain once the control plane can start, or nil when ctx is done.
 func (o *outage) awaitRepair(ctx context.Context, dir *durable.Dir, cfg controlhost.ControlConfig) error {
 	// Damage can show at any step of a start, so try all of them, at an address that no client uses.
-	cfg.Listen, cfg.MetricsListen = localhost.Default("127.0.0.1:0"), ""
+	cfg.Listen = localhost.Default("127.0.0.1:0")
+	cfg.MetricsListen, cfg.NodeListen = "", ""
 	cfg.Logger = slog.New(slog.DiscardHandler)
 	for wait.Sleep(ctx, retryInterval) {
 		var probe Server
