@@ -34,7 +34,7 @@ func (h *hold) endsWith(i *installed) bool {
 }
 
 // errHeld is why a held node takes no part in replays and trials.
-var errHeld = errors.New("this node is held on an earlier version and takes no part in trials; run gdn rollback --emergency, or gdn node release on the node")
+var errHeld = errors.New("this node is held on an earlier version")
 
 // HoldRequest begins, moves or ends a hold.
 type HoldRequest struct {

@@ -187,7 +187,7 @@ func (c *cohort) Prepare(ctx context.Context, p barrier.Pointer, raw []byte) (ba
 		return &wayBack{c, p, h, back}, nil
 	}
 	if a.hold != nil {
-		return nil, errHeld
+		return nil, fmt.Errorf("%w; run gdn rollback --emergency, or gdn node release on the node", errHeld)
 	}
 	o, err := c.candidate(ctx, p, raw)
 	if err != nil {
