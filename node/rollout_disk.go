@@ -8,7 +8,7 @@ import (
 )
 
 // diskReporter is the member's Host and Slots. It tells the control plane when the disk keeps the node
-// from voting, because the vote's text cannot show that the change is not the cause.
+// out of a rollout, because neither a vote nor its absence can show that the change is not the cause.
 type diskReporter struct{ *cohort }
 
 func (r diskReporter) Prepare(ctx context.Context, p barrier.Pointer, raw []byte) (barrier.Prepared, error) {
@@ -23,14 +23,29 @@ func (r diskReporter) Keep(ctx context.Context, d barrier.Digest, raw []byte) er
 	return err
 }
 
-// report sends the acknowledgement before it returns, so that it arrives before the vote.
+func (r diskReporter) Save(ctx context.Context, m barrier.Memory) error {
+	err := r.cohort.Save(ctx, m)
+	r.report(ctx, err)
+	return err
+}
+
+// report acknowledges a disk failure once for each rollout. It does so before it returns, so that the
+// acknowledgement arrives before a vote.
 func (r diskReporter) report(ctx context.Context, err error) {
-	ro := r.voting()
-	if _, isDisk := errors.AsType[*diskError](err); !isDisk || ro == nil {
+	if _, isDisk := errors.AsType[*diskError](err); !isDisk {
+		return
+	}
+	why := refusal(err, 0)
+	if v := r.view.Load(); v != nil && v.Rollout != nil && v.Rollout.Open() {
+		why.Version = v.Rollout.Version
+	}
+	last := r.a.Status().LastError
+	reported := last != nil && last.Code == why.Code && (why.Version == 0 || why.Version == last.Version)
+	if reported {
 		return
 	}
 	r.a.work.Lock()
-	r.a.report(refusal(err, ro.Version))
+	r.a.report(why)
 	r.a.work.Unlock()
 	r.a.sendAck(ctx)
 }

@@ -70,6 +70,11 @@ func (n *Standing) DroppedOut() bool {
 	return !n.canVote()
 }
 
+// CannotStore reports whether the member's disk has kept it from serving a version.
+func (n *Standing) CannotStore(version uint64) bool {
+	return n.DiskFailed() && n.LastError.Version == version && n.Version() != version
+}
+
 // SelectsRosters reports whether the store can keep a roster that differs from the cohort.
 func (s *Presence) SelectsRosters() bool { return s.membership.store != nil }
 

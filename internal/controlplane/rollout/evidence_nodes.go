@@ -37,7 +37,8 @@ func (e *Evidence) reviewVote(ctx context.Context, row barrier.Row) (barrier.Rev
 		return barrier.Review{}, err
 	}
 	for _, seat := range row.Seats {
-		if n := census.Node(string(seat.Member)); n != nil && n.DroppedOut() {
+		n := census.Node(string(seat.Member))
+		if n != nil && (n.DroppedOut() || n.CannotStore(row.Rollout.Version)) {
 			return barrier.Review{Fail: n.Name + " can no longer take part", Cause: barrier.ReasonDeadline}, nil
 		}
 	}
@@ -64,7 +65,10 @@ func (e *Evidence) findAbsent(ctx context.Context, o *observed, now time.Time) e
 		switch n := census.Node(string(seat.Member)); {
 		case n == nil:
 			o.departed[seat.Member] = "was removed"
-		case !o.PresentOnly || !n.DroppedOut():
+		case !o.PresentOnly:
+		case n.CannotStore(ro.Version):
+			o.departed[seat.Member] = "cannot write its state"
+		case !n.DroppedOut():
 		case n.Presence == nodeproto.Stopped:
 			o.departed[seat.Member] = "was stopped"
 		case silenceCounts:

@@ -34,8 +34,8 @@ type observed struct {
 	// dnsOnly holds the baking zones in which later changes have replaced all that can affect HTTP.
 	dnsOnly map[string]bool
 
-	// The review ends the trial for these members. Those in departed have left on purpose, for the
-	// given reason.
+	// The review ends the trial for these members. Those in departed have left for the given reason,
+	// which is not the change.
 	unreachable []barrier.MemberID
 	departed    map[barrier.MemberID]string
 }

@@ -145,6 +145,17 @@ func TestTrialOmitsNodesThatKeepRestartingOrNeverStarted(t *testing.T) {
 	})
 }
 
+func TestDiskThatFailsAfterTheVoteOnlyRepeatsTheTrial(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startSite(t, 2)
+		move := f.sendMove("2")
+		f.awaitTrialOn(f.Nodes[0])
+		f.breakDisk(f.Nodes[1])
+		f.within(45*time.Second, "the move", func() { f.gdn(exitGood, "change", "wait", move.ID) })
+		f.serves("2", "page", f.Nodes[0])
+	})
+}
+
 func TestTrialNeedsHalfOfTheCohort(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startSite(t, 4)
