@@ -70,6 +70,8 @@ func (c *Census) presenceOf(n *Standing) nodeproto.Presence {
 		return nodeproto.NotStarted
 	case stopped:
 		return nodeproto.Stopped
+	case n.silence <= n.patience && n.held():
+		return nodeproto.Held
 	case n.silence <= n.patience:
 		return nodeproto.Present
 	case c.listened <= contactSlack:
@@ -135,6 +137,8 @@ func (c *Census) Lost(n *Standing) bool {
 func (n *Standing) Gone() bool {
 	return n.Presence == nodeproto.Stopped || n.Presence.Absent() && n.silence > goneAfter
 }
+
+func (n *Standing) held() bool { return n.Acked != nil && n.Acked.Held }
 
 // Version returns the version that the node last reported, or 0.
 func (n *Standing) Version() uint64 {

@@ -122,7 +122,7 @@ func (t *trends) noteLag(c *Census, current target, activatedAt time.Time) {
 	majority := c.majorityTarget(current)
 	lags := map[string]lag{}
 	for _, n := range c.filter(func(n *Standing) bool { return n.lacks(majority) && n.lacks(current) }) {
-		if n.Presence == nodeproto.Held {
+		if n.held() {
 			continue // its administrator has chosen that content
 		}
 		l, known := t.lags[n.ID]

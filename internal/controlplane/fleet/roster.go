@@ -3,6 +3,7 @@ package fleet
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -33,26 +34,16 @@ func (s *Shortage) Error() string {
 
 // TrialRoster returns the members on which to try a safe change, or a *Shortage.
 func (c *Census) TrialRoster() ([]*Standing, error) {
-	var able, steady []*Standing
-	counted := 0
-	for _, n := range c.Members() {
-		if !n.Gone() {
-			counted++
+	counted := c.filter(func(n *Standing) bool { return n.Cohort && !n.Gone() })
+	needed := max(1, (len(counted)+1)/2)
+	// Members that may well fail the trial take part only if there would be none without them.
+	able := c.filter(func(n *Standing) bool { return n.Cohort && n.canVote() })
+	writable := slices.DeleteFunc(slices.Clone(able), (*Standing).DiskFailed)
+	steady := slices.DeleteFunc(slices.Clone(writable), func(n *Standing) bool { return n.restless || n.Version() == 0 })
+	for _, roster := range [][]*Standing{steady, writable, able} {
+		if len(roster) >= needed {
+			return roster, nil
 		}
-		if !n.canVote() {
-			continue
-		}
-		able = append(able, n)
-		if n.Version() != 0 && !n.restless && !n.DiskFailed() {
-			steady = append(steady, n)
-		}
-	}
-	needed := max(1, (counted+1)/2)
-	switch {
-	case len(steady) >= needed:
-		return steady, nil
-	case len(able) >= needed: // the others may fail the trial, but without them there would be none
-		return able, nil
 	}
 	return nil, &Shortage{Able: len(able), Needed: needed}
 }

@@ -38,7 +38,11 @@ func (e *Evidence) reviewVote(ctx context.Context, row barrier.Row) (barrier.Rev
 	}
 	for _, seat := range row.Seats {
 		n := census.Node(string(seat.Member))
-		if n != nil && (n.DroppedOut() || n.CannotStore(row.Rollout.Version)) {
+		if n == nil {
+			continue // its removal aborts the vote
+		}
+		late := !seat.Counts() && row.Now.Sub(row.Rollout.ProposedAt) > fleet.Patience
+		if n.DroppedOut() || late && n.DiskFailed() {
 			return barrier.Review{Fail: n.Name + " can no longer take part", Cause: barrier.ReasonDeadline}, nil
 		}
 	}

@@ -37,7 +37,7 @@ type fence struct {
 	mu            sync.Mutex
 	polled, asked bool // the first poll and the first heartbeat are over
 	installing    bool // the first poll has brought a newer version
-	removed       bool
+	removed, held bool
 	served        string // content hash
 	outdated      string // content hash
 	expiry        *time.Timer
@@ -114,7 +114,11 @@ func (f *fence) update(change func()) {
 
 func (f *fence) checking() bool { return !f.polled || !f.asked || f.installing }
 
-func (f *fence) fenced() bool { return f.removed || f.outdated != "" && f.outdated == f.served }
+func (f *fence) fenced() bool {
+	// The control plane may not know of a hold yet.
+	lags := f.outdated != "" && f.outdated == f.served && !f.held
+	return f.removed || lags
+}
 
 // heard takes the result of a heartbeat.
 func (f *fence) heard(self nodeproto.Self, err error) {
@@ -139,10 +143,13 @@ func saysRemoved(err error) bool {
 	return ok && slices.ContainsFunc(refusal.Errors, func(p api.Problem) bool { return p.Code == nodeproto.CodeRemoved })
 }
 
-// serves notes the served content. The agent reports it after each attempt to install a version.
-func (f *fence) serves(contentHash string) {
-	f.update(func() { f.served, f.installing = contentHash, false })
+// serves takes an acknowledgement. The agent sends one after each attempt to install a version.
+func (f *fence) serves(a nodeproto.Ack) {
+	f.update(func() { f.served, f.held, f.installing = a.ContentHash, a.Held, false })
 }
+
+// polls notes the start of a poll, which follows an offer that needed no acknowledgement.
+func (f *fence) polls() { f.update(func() { f.installing = false }) }
 
 // answered takes the result of a poll.
 func (f *fence) answered(offered bool) {
@@ -172,7 +179,7 @@ func (s fencedSource) Self(ctx context.Context) (nodeproto.Self, error) {
 }
 
 func (s fencedSource) Poll(ctx context.Context, p nodeproto.Poll) (nodeproto.Answer, error) {
-	s.fence.serves(p.ContentHash)
+	s.fence.polls()
 	answer, err := s.reportingSource.Poll(ctx, p)
 	if ctx.Err() == nil { // the agent repeats a poll that it has interrupted
 		s.fence.answered(answer.Artefact != nil)
@@ -181,7 +188,7 @@ func (s fencedSource) Poll(ctx context.Context, p nodeproto.Poll) (nodeproto.Ans
 }
 
 func (s fencedSource) Ack(ctx context.Context, a nodeproto.Ack) error {
-	s.fence.serves(a.ContentHash)
+	s.fence.serves(a)
 	select {
 	case <-s.failed:
 		a.Stopping = false // a change may be the cause, and a normal stop would excuse it
