@@ -18,6 +18,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/idempotency"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/internal/sys/dberr"
@@ -66,10 +67,12 @@ var sentinels = []struct {
 	{memory.ErrBusy, http.StatusServiceUnavailable, "busy", "The control plane is busy: other imports or syncs are using its memory. " +
 		"Try again when they finish."},
 	{control.ErrBusy, http.StatusServiceUnavailable, "busy", "The control plane is busy; try again."},
+	{live.ErrUnreported, http.StatusServiceUnavailable, live.CodeUnreported, ""},
+	{dberr.ErrDisk, http.StatusServiceUnavailable, "database_disk_failed", "The database's disk is full or failing. " +
+		"Free some space on it, or repair it. Changes that are already queued are published then."},
 	{dberr.ErrReadOnly, http.StatusServiceUnavailable, "database_read_only", "The database is a standby or is read-only; try again when its primary is available."},
 	{context.DeadlineExceeded, http.StatusServiceUnavailable, "timeout", "The request took too long; try again."},
-	{dberr.ErrUnavailable, http.StatusServiceUnavailable, "database_unavailable", "The connection to the database failed; try again. " +
-		"A write may have taken effect, so repeat it with the same Idempotency-Key, or check its result first."},
+	{dberr.ErrUnavailable, http.StatusServiceUnavailable, "database_unavailable", "The connection to the database failed; try again."},
 }
 
 // failure converts err to a problem document. An unrecognized error becomes a generic 500 that does
@@ -188,6 +191,9 @@ func (c *call) failure(err error) *Error {
 				break
 			}
 		}
+	}
+	if e.Code == "database_unavailable" && c.r.Method != http.MethodGet {
+		e.Detail += " A write may have taken effect, so repeat it with the same Idempotency-Key, or check its result first."
 	}
 	if e.Title == "" {
 		e.Title = http.StatusText(e.Status)

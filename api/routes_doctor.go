@@ -60,7 +60,7 @@ func (h *Handler) installation(c *call) (out client.Installation, err error) {
 	for _, n := range nodes {
 		out.Nodes = append(out.Nodes, client.InstallationNode(n))
 	}
-	out.Problems = h.readiness(ctx)
+	out.Problems = append(h.readiness(ctx), problemsOf(h.plane.Obstacles())...)
 	out.Queue = h.installationQueue(ctx, c.principal)
 	if h.checkACME != nil {
 		ctx, cancel := context.WithTimeout(ctx, acmeCheckTimeout)

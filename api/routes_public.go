@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"time"
 
@@ -85,7 +86,13 @@ func (h *Handler) serveReady(c *call) error {
 			Detail: "The control plane is not ready.", Errors: problems,
 		}
 	}
-	c.answer(http.StatusOK, "text/plain; charset=utf-8", []byte("ready\n"))
+	// Every control plane may have the same obstacle. With a 503, a load balancer would then cut the
+	// nodes off, and the operator too.
+	body := []byte("ready\n")
+	for _, p := range h.plane.Obstacles() {
+		body = fmt.Appendf(body, "cannot publish: %s: %s\n", p.Code, p.Message)
+	}
+	c.answer(http.StatusOK, "text/plain; charset=utf-8", body)
 	return nil
 }
 

@@ -246,7 +246,11 @@ func (a *Agent) take(ctx context.Context, o offer) outcome {
 		return outcomeFailed
 	}
 	why := refusal(err, o.art.Version)
-	a.log.Error("configuration refused; still serving the previous one", "code", why.Code, "error", why.Message, "version", why.Version)
+	message := "configuration refused; still serving the previous one"
+	if a.served == nil {
+		message = "configuration refused; this node has no other, and serves nothing"
+	}
+	a.log.Error(message, "code", why.Code, "error", why.Message, "version", why.Version)
 	a.report(why)
 	a.missed = why.Code == seal.CodeEquivocation
 	var disk *diskError

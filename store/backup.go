@@ -189,6 +189,9 @@ func restoreSQLite(ctx context.Context, path, rawURL, backup string) error {
 		if err := checkSQLite(ctx, temporary); err != nil {
 			return fmt.Errorf("%s: %w", backup, err)
 		}
+		if err := markRestoredSQLite(ctx, temporary); err != nil {
+			return err
+		}
 		if empty {
 			// Remove the empty database and its write-ahead log, which must not be applied to the
 			// copy.

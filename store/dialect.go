@@ -24,6 +24,7 @@ const (
 	faultUnique          // unique constraint violation
 	faultReference       // foreign key violation
 	faultTransient       // serialization failure or deadlock; safe to retry
+	faultDisk            // the storage is full or failing
 )
 
 // A dialect abstracts the differences between Postgres and SQLite.
@@ -49,6 +50,8 @@ type dialect interface {
 	chunkCheck() (expression string, of func(data []byte) []byte)
 	// size returns the query for the bytes that the tables and their indexes take.
 	size() string
+	// copyIdentity returns a text that differs between a database and its restored backup.
+	copyIdentity(ctx context.Context, q querier) (string, error)
 	// kind returns the database's URL scheme.
 	kind() string
 	// clock returns the SQL expression for the server's time, or NULL if the database uses the
@@ -76,6 +79,8 @@ func (postgresDialect) fault(err error) fault {
 		return faultUnique
 	case "23503":
 		return faultReference
+	case "53100", "58030":
+		return faultDisk
 	case "40001", "40P01", sqlconn.CodeReadOnly: // after the last, the pool reconnects
 		return faultTransient
 	}
@@ -173,6 +178,9 @@ func (sqliteDialect) fault(err error) fault {
 	lite, ok := errors.AsType[*sqlite.Error](err)
 	if !ok {
 		return faultOther
+	}
+	if primary := lite.Code() & 0xff; primary == sqlite3.SQLITE_FULL || primary == sqlite3.SQLITE_IOERR {
+		return faultDisk
 	}
 	switch lite.Code() {
 	case sqlite3.SQLITE_CONSTRAINT_UNIQUE, sqlite3.SQLITE_CONSTRAINT_PRIMARYKEY:

@@ -39,6 +39,7 @@ type DB struct {
 	oversized  sync.Map // the measuredZone of each zone.ID that the last read of it omitted
 	lastChunks chunkMemo
 	outcomes   outcomes
+	diskFailed atomic.Bool // see noteDiskFault
 	// lastAcks caches the status reports from the last ListNodes call, by node ID.
 	lastAcks atomic.Pointer[map[string]*decodedAck]
 }

@@ -17,7 +17,7 @@ type queue struct{ db *DB }
 
 const (
 	changeColumns = `id, workspace, key, digest, created_at, request, state, updated_at, version, epoch, generation,
-		rollout, interrupted, overtaken, undone, retry`
+		rollout, interrupted, overtaken, undone, retry, (SELECT t.name FROM edge.token t WHERE t.id = token_id)`
 	// isOpen is the condition of the index change_open.
 	isOpen = `state IN ('queued', 'on_trial')`
 	// isUpdate matches the dynamic updates. Only they have a token and no user.
@@ -27,6 +27,7 @@ const (
 func scanChange(scan func(...any) error, more ...any) (*change.Change, error) {
 	c := new(change.Change)
 	var digest []byte
+	var tokenName string
 	err := scan(append([]any{
 		&c.ID, &c.Workspace,
 		textColumn{&c.Key},
@@ -37,8 +38,10 @@ func scanChange(scan func(...any) error, more ...any) (*change.Change, error) {
 		timeColumn{&c.UpdatedAt},
 		&c.Version, &c.Epoch, &c.Generation, &c.Rollout, &c.Interrupted, &c.Overtaken, &c.Undone,
 		jsonColumn{&c.Retry},
+		textColumn{&tokenName},
 	}, more...)...)
 	copy(c.Digest[:], digest)
+	c.Author = change.WithTokenName(c.Author, tokenName)
 	return c, err
 }
 

@@ -19,6 +19,8 @@ func (db *DB) Tables() controlplane.Tables {
 		JoinTokens: joinTokens{db},
 		ChangeIDs:  queue{db},
 		Members:    memberships{db},
+		Restores:   restores{db},
+		Disk:       disk{db},
 	})
 }
 

@@ -150,7 +150,7 @@ func (db *DB) write(ctx context.Context, f func(querier) error, entries ...contr
 	for attempt := 1; ; attempt++ {
 		err := db.writeOnce(ctx, f, entries)
 		if err == nil || db.dialect.fault(err) != faultTransient {
-			return err
+			return db.noteDiskFault(err)
 		}
 		if attempt == maxAttempts {
 			return fmt.Errorf("%w: the transaction conflicted with others %d times: %w", control.ErrConflict, maxAttempts, err)

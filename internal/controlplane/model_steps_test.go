@@ -45,6 +45,7 @@ var steps = map[string]step{
 	"prune":    {1, (*simulation).prune},
 	"backup":   {2, (*simulation).backUp},
 	"restore":  {2, (*simulation).restore},
+	"stray":    {1, (*simulation).restoreUnreachable},
 }
 
 func stepNames() []string { return slices.Sorted(maps.Keys(steps)) }

@@ -15,6 +15,7 @@ import (
 //
 //   - model_steps_test.go has the steps, and model_platform_test.go the platform that they act on.
 //   - model_incident_test.go adds a second responder, and origins that fail for a while.
+//   - model_restore_test.go adds a restore that the nodes cannot reach.
 //   - model_reference_test.go says what each publication must do.
 //   - model_check_test.go compares the two.
 //   - model_updates_test.go checks that nodes serve each acknowledged dynamic update.
@@ -115,6 +116,7 @@ func checkHistory(t *testing.T, history []choice) {
 var knownHistories = map[string]string{
 	"a new value after a rollback":         "set:1:6:2 rollback:3:9:4",
 	"a waiting change in a backup":         "set:11:2:0 set:9:2:2 backup:11:8:4 restore:1:11:4 set:6:1:6",
+	"a restore that nodes cannot reach":    "backup:0:0:0 set:0:0:0 stray:0:4:0",
 	"a hotfix passes a waiting change":     "freeze:11:6:3 apply:4:11:7 set:10:11:5 apply:9:10:0",
 	"an undo during a freeze":              "update:5:5:6 freeze:4:9:2 undo:0:0:0",
 	"the trial of an update is reverted":   "trials:0:0:0 update:0:0:0 decide:3:0:0 decide:3:0:0",

@@ -240,6 +240,7 @@ type Plane struct {
 	keys     idempotency.Store
 
 	store     ChangeStore
+	disk      Disk // may be nil
 	cohort    model.Cohort
 	log       *slog.Logger
 	refresh   time.Duration
@@ -261,7 +262,7 @@ func New(cfg Config) (*Plane, error) {
 	clock, log := model.NewClock(cfg.Now), cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	p := &Plane{
 		store: cfg.Stores.Changes, cohort: cfg.Cohort, consents: cfg.Tables.Consents, keys: cfg.Tables.RequestKeys,
-		log: log, refresh: cmp.Or(cfg.Refresh, DefaultRefresh),
+		log: log, refresh: cmp.Or(cfg.Refresh, DefaultRefresh), disk: cfg.Tables.private.Disk,
 	}
 	keys, err := live.NewKeys(cfg.Stores.Live, cfg.SigningKey, cfg.TrustedKeys, cfg.RetiredKeys)
 	if err == nil && cfg.Tables.Archive != nil {
@@ -275,7 +276,7 @@ func New(cfg Config) (*Plane, error) {
 	p.access = access.New(cfg.Stores.Access, cfg.Tables.Index, cfg.Tables.People, cfg.Tables.Persons, clock, log)
 	p.live = live.New(live.Config{
 		Store: cfg.Stores.Live, Cohort: cfg.Cohort, Archive: p.archive, Keys: keys, Clock: clock, Log: log,
-		MaxLongPolls: cmp.Or(cfg.MaxLongPolls, DefaultMaxLongPolls), OnJoin: reports.RequestRecheck,
+		MaxLongPolls: cmp.Or(cfg.MaxLongPolls, DefaultMaxLongPolls), OnJoin: reports.RequestRecheck, Restores: cfg.Tables.private.Restores,
 	}, p.access)
 	nameServers := edit.NewNameServers(cfg.Tables.NameServers, cfg.NameServers, p.access.Audit)
 	p.edit = edit.New(cfg.Stores.Edit, cfg.Tables.Index, nameServers, clock, p.access)

@@ -5,12 +5,15 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/joining"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 )
 
 // PrivateTables holds the stores that are not public API. Other modules cannot call WithPrivate
 // or PrivateOf, so these interfaces can change. Each is nil with a custom store.
 type PrivateTables struct {
+	Restores   live.RestoreStore
+	Disk       Disk
 	Migrations Migrations
 	JoinTokens joining.Store
 	ChangeIDs  publish.IDStore

@@ -34,6 +34,9 @@ func (p *Plane) Run(ctx context.Context) error {
 	observing.Go(func() { p.access.TokenUses.Run(ctx) })
 	observing.Go(func() { p.fleet.Presence.Run(ctx) })
 	observing.Go(func() { p.fleet.Traffic.Run(ctx) })
+	if p.disk != nil {
+		observing.Go(func() { p.watchDisk(ctx) })
+	}
 	if p.fleet.Events != nil {
 		observing.Go(func() { p.fleet.Events.Run(ctx) })
 	}
@@ -73,7 +76,7 @@ func (p *Plane) Run(ctx context.Context) error {
 			p.rollout.Bakes.Wake()
 		}
 		if !hinted {
-			err = errors.Join(err, p.fleet.Reports.Flush(ctx))
+			err = errors.Join(err, p.fleet.Reports.Flush(ctx), p.live.State.Restore.Follow(ctx))
 			p.fleet.Presence.Listened(err == nil || errors.Is(err, archive.ErrDamaged), p.refresh)
 		}
 		switch {

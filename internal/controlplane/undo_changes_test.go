@@ -305,7 +305,7 @@ func TestConflictOfAnUndoNamesCommandsThatWork(t *testing.T) {
 		u.put(u.a.pipeline, www, "second")
 		u.undo(u.a.pipeline, u.put(u.a.pipeline, www, "dropped").ID, undo.Revert)
 		_, err := u.plane.Undo().Undo(ctx, u.operator, undo.Request{Change: first.ID, DryRun: true})
-		if why := reasonIn(u.t, err, change.CodeConflict); !strings.Contains(why.Message, u.a.pipeline.Email+" (scoped token)") {
+		if why := reasonIn(u.t, err, change.CodeConflict); !strings.Contains(why.Message, u.a.pipeline.Email+" (token ") {
 			u.t.Errorf("the conflict does not name the pipeline: %v", why)
 		}
 		u.save(www, "third")

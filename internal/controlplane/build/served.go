@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -17,8 +18,9 @@ import (
 
 // served describes how the nodes differ from the database's live version.
 type served struct {
-	Lost    *archive.Copy // the version that nodes serve, if the history lacks it
-	Unknown string        // why a plan cannot be compared with what nodes serve, or ""
+	Lost       *archive.Copy // the version that nodes serve, if the history lacks it
+	Unknown    string        // why a plan cannot be compared with what nodes serve, or ""
+	unreported bool          // the database was restored, and waits for the nodes
 }
 
 // Recovering reports whether nothing has been published since the database lost history.
@@ -34,6 +36,7 @@ func (r *Saved) Baseline() *snapshot.Snapshot {
 
 // FindServed sets r.served during a recovery.
 func (s *Builder) FindServed(ctx context.Context, r *Saved) error {
+	r.unreported = r.Platform.Ahead == nil && s.state.Restore.Holding()
 	if s.archive == nil || !r.Recovering() {
 		return nil
 	}
@@ -80,6 +83,11 @@ func (s *Builder) FindServed(ctx context.Context, r *Saved) error {
 // undoes lost changes, or that its effect is unknown.
 func (pre *Preview) MarkUnseenChanges() {
 	plan := pre.Plan
+	if pre.unreported {
+		plan.Warnings = append(plan.Warnings, snapshot.Problem{
+			Code: live.CodeUnreported, Message: "Nodes may serve a newer version: " + live.ErrUnreported.Error() + ".",
+		})
+	}
 	if pre.ForTenant {
 		return
 	}

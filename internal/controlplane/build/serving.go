@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
@@ -23,6 +24,9 @@ func (r *Saved) ServingProblems(p model.Principal) []model.Problem {
 	if r.Platform.Ahead != nil {
 		return []model.Problem{{Code: "history_lost", Message: "the database has lost published changes, so nodes may serve " +
 			"another configuration; an operator must run gdn recover --adopt to keep it, or gdn recover --bump-epoch and then gdn apply"}}
+	}
+	if r.unreported {
+		return []model.Problem{{Code: live.CodeUnreported, Message: live.ErrUnreported.Error()}}
 	}
 	if r.Live == nil {
 		return nil

@@ -195,6 +195,14 @@ type Author struct {
 	Republishes bool `json:"republishes,omitzero"`
 	// Key is set for a dynamic update, which has no user.
 	Key *Key `json:"key,omitzero"`
+
+	tokenName string // not stored, and empty once the token is deleted
+}
+
+// WithTokenName returns a with the name of its token, for Label.
+func WithTokenName(a Author, name string) Author {
+	a.tokenName = name
+	return a
 }
 
 // Key identifies the TSIG key of a dynamic update, and holds its grant.
@@ -232,6 +240,9 @@ func (a Author) String() string { return model.Actor(a.Principal()) }
 // Label is like String, but tells a pipeline's token from the person that it belongs to.
 func (a Author) Label() string {
 	isScopedToken := a.UserID != "" && !a.Operator && !a.Admin
+	if isScopedToken && a.tokenName != "" {
+		return fmt.Sprintf("%s (token %s)", a, a.tokenName)
+	}
 	if isScopedToken {
 		return a.String() + " (scoped token)"
 	}

@@ -36,7 +36,7 @@ func (s *Nodes) KeysCheck(ctx context.Context, p model.Principal) (KeysReport, e
 	if err := model.RequireOperator(p); err != nil {
 		return KeysReport{}, err
 	}
-	if err := s.reports.Flush(ctx); err != nil {
+	if err := s.reports.flushForReading(ctx); err != nil {
 		return KeysReport{}, err
 	}
 	_, live, err := s.state.ReadLive(ctx)

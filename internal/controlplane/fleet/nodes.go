@@ -86,7 +86,7 @@ func (s *Nodes) ListNodes(ctx context.Context, p model.Principal) ([]NodeStatus,
 	if err := model.RequireOperator(p); err != nil {
 		return nil, err
 	}
-	if err := s.reports.Flush(ctx); err != nil {
+	if err := s.reports.flushForReading(ctx); err != nil {
 		return nil, err
 	}
 	l, err := s.state.Refresh(ctx)
@@ -118,7 +118,8 @@ func (s *Nodes) ListNodes(ctx context.Context, p model.Principal) ([]NodeStatus,
 	for i, n := range census.Nodes {
 		st := NodeStatus{Node: n.Node, TrustedKeys: n.TrustedKeys, Labels: labels[n.ID], presence: n.Presence}
 		s.markAhead(&st, platform)
-		if a := st.Acked; a != nil {
+		fromBackup := st.Ahead == nil && s.state.Restore.Unreported(n.ID)
+		if a := st.Acked; a != nil && !fromBackup {
 			// Nodes without a snapshot also send acks, for purges.
 			if a.Version != 0 && !s.mayBeAhead(&st, platform) {
 				st.VersionsBehind = behind(newest, a.Version)

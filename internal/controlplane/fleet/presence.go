@@ -120,6 +120,7 @@ func (s *Presence) takeCensus(ctx context.Context) (*Census, error) {
 	}
 	s.reports.addUnwritten(nodes)
 	c.classify(nodes)
+	s.markUnreported(c)
 	s.trends.noteRestarts(c)
 	if err := s.compareWithLive(ctx, c); err != nil {
 		return nil, err
@@ -128,6 +129,18 @@ func (s *Presence) takeCensus(ctx context.Context) (*Census, error) {
 	c.takenAt = time.Now()
 	s.latest.Store(c)
 	return c, nil
+}
+
+// markUnreported discards what a backup says about the presence of nodes.
+func (s *Presence) markUnreported(c *Census) {
+	if !s.state.Restore.Holding() {
+		return
+	}
+	for i := range c.Nodes {
+		if n := &c.Nodes[i]; s.state.Restore.Unreported(n.ID) {
+			n.Presence = nodeproto.Unheard
+		}
+	}
 }
 
 // compareWithLive marks the outdated nodes in c.
@@ -140,7 +153,7 @@ func (s *Presence) compareWithLive(ctx context.Context, c *Census) error {
 	if err != nil {
 		return err
 	}
-	c.restored = platform.Ahead != nil || s.state.HistoryLost(l.EpochNow)
+	c.restored = platform.Ahead != nil || s.state.HistoryLost(l.EpochNow) || s.state.Restore.Holding()
 	if c.restored { // the stored acknowledgements do not show what nodes serve
 		return nil
 	}

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -10,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/sys/dberr"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -323,6 +325,14 @@ func (r *Reports) putBack(reports []model.NodeReport, audits []model.AuditEntry)
 
 // Flush writes all pending node reports.
 func (r *Reports) Flush(ctx context.Context) error { return r.flushAck(ctx, nil) }
+
+// flushForReading is Flush before a listing, which must still work when the disk is full.
+func (r *Reports) flushForReading(ctx context.Context) error {
+	if err := r.Flush(ctx); !errors.Is(err, dberr.ErrDisk) {
+		return err
+	}
+	return nil
+}
 
 // flushAck waits until b is written and returns the write's error. If b is nil, it writes all
 // pending reports. Callers that arrive during a write share the next one (group commit).

@@ -140,6 +140,9 @@ func (s *Retention) Run(ctx context.Context) {
 // Upkeep deletes the expired versions if that is due, and records the size of the database. It must
 // not be called concurrently.
 func (s *Retention) Upkeep(ctx context.Context) error {
+	if err := s.clock.CheckSkew(); err != nil {
+		return err
+	}
 	now := s.clock.DatabaseNow().UTC()
 	expireErr := s.expire(ctx, now)
 	s.failed = expireErr != nil

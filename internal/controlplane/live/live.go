@@ -13,6 +13,7 @@ import (
 // Config holds what this package needs.
 type Config struct {
 	Store        Store
+	Restores     RestoreStore    // may be nil
 	Cohort       model.Cohort    // may be nil
 	Archive      *archive.Keeper // may be nil
 	Keys         *Keys
@@ -36,6 +37,7 @@ func New(c Config, a access.Services) Services {
 	state := &State{
 		store: c.Store, cohort: c.Cohort, archive: c.Archive, clock: c.Clock, log: c.Log,
 		audit: a.Audit, auth: a.Auth, keys: c.Keys, onJoin: c.OnJoin,
+		Restore: RestoreGuard{store: c.Restores, clock: c.Clock, log: c.Log},
 	}
 	return Services{
 		Keys: c.Keys, State: state,

@@ -54,6 +54,8 @@ type State struct {
 
 	// Outcomes counts the rollouts that this process has ended.
 	Outcomes Outcomes
+	// Restore holds signing back after a restore.
+	Restore RestoreGuard
 
 	view       watch.Value[View] // only ever replaced by a newer one
 	advancing  sync.Mutex        // serializes updates to view

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"fmt"
 	"sync/atomic"
 	"time"
 )
@@ -36,6 +37,17 @@ func (c *Clock) ToDatabase(t time.Time) time.Time {
 		return t.UTC()
 	}
 	return r.database.Add(t.Sub(r.own))
+}
+
+// maxSkew is the largest difference between the clocks at which history is deleted by age.
+const maxSkew = time.Hour
+
+// CheckSkew returns an error if the database's clock is so far ahead that recent rows may look old.
+func (c *Clock) CheckSkew() error {
+	if skew := c.DatabaseNow().Sub(c.now()); skew > maxSkew {
+		return fmt.Errorf("the database's clock is %s ahead of this machine's; synchronise them", skew.Round(time.Minute))
+	}
+	return nil
 }
 
 // Observe records the database time returned by a query that started at the local time began and

@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -120,6 +121,12 @@ func queueWaitsForOperator(d *draft, t terms) *refusal {
 	undoByTenant := t.urgentUndo && !t.author.Operator
 	mayAffectAll := t.priority >= change.PriorityOperator && !undoByTenant
 	switch {
+	case d.untrusted != nil:
+		return refuseFor(change.CodeOperator, model.NewProblem("", change.CodeOperator,
+			"the signing key matches no public key; an operator must correct GUARDYN_CONFIG_SIGNING_KEY or GUARDYN_CONFIG_PUBLIC_KEYS"))
+	case d.Unverified != nil && !errors.Is(d.Unverified, archive.ErrDamaged):
+		return refuseFor(change.CodeOperator, model.NewProblem("", change.CodeOperator,
+			"an unknown key signed the live version; an operator must add the old public key to GUARDYN_CONFIG_PUBLIC_KEYS and restart"))
 	case platformCanSign(d, t) != nil, d.Unverified != nil, affectsAllZones && !mayAffectAll:
 		return refuseFor(change.CodeOperator, model.NewProblem("", change.CodeOperator,
 			"the platform is recovering or changing its signing key; an operator must publish first"))

@@ -145,6 +145,9 @@ func (s *Applier) applyAs(ctx context.Context, p model.Principal, r Submission) 
 	if r.DryRun {
 		return s.apply(ctx, p, &r, way, keeper[ApplyResult]{})
 	}
+	if err := s.pipeline.state.Restore.Await(ctx); err != nil {
+		return res, nil, err
+	}
 	res, err = once(ctx, s.store, s.clock, p, actionApply, r.IdempotencyKey, r.identity(), func(keep keeper[ApplyResult]) (res ApplyResult, err error) {
 		res, c, err = s.applyAndFollow(ctx, p, &r, way, keep)
 		return res, err

@@ -151,6 +151,9 @@ func (c *candidate) kind() seal.ActivationKind {
 
 // sign signs d as a new version, or its stored version again if another key signed that.
 func (s *pipeline) sign(ctx context.Context, d *draft) (*candidate, error) {
+	if err := s.state.Restore.Check(ctx); err != nil {
+		return nil, err
+	}
 	if err := s.keys.Endorse(ctx, d.Live); err != nil {
 		return nil, err
 	}

@@ -74,7 +74,9 @@ func (q *Queue) Run(ctx context.Context) {
 			return
 		case <-prune.C:
 			q.failures.Store(nil)
-			err = q.store.Prune(ctx, q.clock.DatabaseNow().Add(-change.Retention))
+			if q.clock.CheckSkew() == nil { // the retention of versions logs it
+				err = q.store.Prune(ctx, q.clock.DatabaseNow().Add(-change.Retention))
+			}
 		case <-q.wake:
 			var r round
 			if r, err = q.rounds.Do(ctx, q.step); r.moving {
@@ -94,6 +96,10 @@ func (q *Queue) step(ctx context.Context) (round, error) {
 	sum, err := q.store.Summary(ctx)
 	if err != nil || sum.Open == 0 {
 		return round{}, err
+	}
+	// The lost history may have decided these changes, so they are not even settled.
+	if err := q.state.Restore.Update(ctx); err != nil || q.state.Restore.Holding() {
+		return round{queued: sum.Queued}, err
 	}
 	if !q.watch.MayTake("", sum.Turn, sum.Urgent) {
 		wait.Sleep(ctx, turn.Poll)

@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/sys/dberr"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -113,7 +114,11 @@ func (q *Queue) follow(ctx context.Context, c *change.Change) (*change.Change, e
 	defer cancel()
 	var stalled *change.Reason
 	now, err := q.store.Get(ctx, c.ID)
+	isRepair := c.Author.UserID != "" && (c.Kind == change.KindRevert || c.Kind == change.KindRollback)
+	staysQueued := err == nil && now.State == change.Queued && !awaited(now)
 	switch {
+	case isRepair && staysQueued && errors.Is(failure, dberr.ErrDisk): // its author needs another way now
+		return nil, errors.Join(failure, q.giveUp(ctx, now))
 	case err != nil && !awaited(c):
 		return c, nil // it was accepted, and nothing more is known
 	case err == nil && (now.State != change.Queued || !awaited(now)):
@@ -137,6 +142,14 @@ func (q *Queue) follow(ctx context.Context, c *change.Change) (*change.Change, e
 		failure = &change.LimitError{Code: "zone_busy", RetryAfter: holdTime, Message: "an earlier change of the zone is still waiting; try again later"}
 	}
 	return nil, failure
+}
+
+// giveUp ends a change that the database has no space for. If it kept waiting, a repeated undo would
+// cancel it, or later redo what it had undone.
+func (q *Queue) giveUp(ctx context.Context, c *change.Change) error {
+	refuse(c, change.Because(change.CodeInternal, "%v; send it again after the repair", dberr.ErrDisk))
+	c.Refused = true
+	return q.update(ctx, []*change.Change{c})
 }
 
 func (q *Queue) failureOf(c *change.Change) error {

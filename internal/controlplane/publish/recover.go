@@ -2,6 +2,7 @@ package publish
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 
@@ -83,7 +84,8 @@ func (s *Recovery) Recover(ctx context.Context, p model.Principal, r RecoverRequ
 	s.log.Warn("database recovery recorded: the epoch was raised, so publishing can resume",
 		"from", res.EpochBefore, "to", res.Epoch, "by", model.Actor(p))
 	// Refresh the cached state. Plane.Run retries if this fails.
-	if _, err := s.state.Refresh(ctx); err != nil {
+	_, err = s.state.Refresh(ctx)
+	if err := errors.Join(err, s.state.Restore.Update(ctx)); err != nil {
 		s.log.Warn("could not reload the live snapshot after recovery", "error", err)
 	}
 	return res, nil
@@ -103,6 +105,10 @@ func (s *Recovery) RecoverAndList(ctx context.Context, p model.Principal, r Reco
 }
 
 func (s *Recovery) recoverEpoch(ctx context.Context, p model.Principal, r RecoverRequest) (RecoverResult, error) {
+	// A restore that is noticed only afterwards would hold the new epoch.
+	if err := s.state.Restore.Update(ctx); err != nil {
+		return RecoverResult{}, err
+	}
 	platform, err := s.state.CheckedPlatform(ctx)
 	if err != nil {
 		return RecoverResult{}, fmt.Errorf("reading the platform state: %w", err)

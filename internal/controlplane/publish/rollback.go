@@ -155,6 +155,9 @@ func (s *Rollbacks) Submit(ctx context.Context, p model.Principal, o RollbackOpt
 	if r.DryRun {
 		return s.rollback(ctx, p, r, keeper[RollbackResult]{})
 	}
+	if err := s.state.Restore.Await(ctx); err != nil {
+		return RollbackResult{}, nil, err
+	}
 	res, err := once(ctx, s.store, s.clock, p, actionRollback, r.IdempotencyKey, identity, func(keep keeper[RollbackResult]) (RollbackResult, error) {
 		res, out, err := throughQueue(ctx, s.scheduler, s.store, keep, func() (res RollbackResult, c *change.Change, err error) {
 			// An emergency may take the turn from a publisher that then commits first.

@@ -135,6 +135,8 @@ func (s *Decider) sign(f DecisionFacts, kind seal.ActivationKind, what StoredSea
 	switch {
 	case f.Platform.Ahead != nil, l != nil && live.Newer(l.EpochNow, l.Generation, f.Platform.Epoch, f.Platform.Generation):
 		return act, "", fmt.Errorf("%w: signing is disabled until you run gdn recover --bump-epoch", model.ErrNodeAhead)
+	case s.state.Restore.Holding():
+		return act, "", live.ErrUnreported
 	case f.Row.Epoch != f.Platform.Epoch:
 		return act, "", fmt.Errorf("%w: the database was recovered during the rollout: "+
 			"it was proposed in epoch %d, but the current epoch is %d", model.ErrConflict, f.Row.Epoch, f.Platform.Epoch)

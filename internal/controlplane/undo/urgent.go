@@ -103,6 +103,9 @@ const maxNamedZones = 20
 
 // checkHistory refuses to rely on a database that lacks what nodes serve.
 func (s *Undo) checkHistory(ctx context.Context, p model.Principal) error {
+	if err := s.state.Restore.Await(ctx); err != nil {
+		return err
+	}
 	platform, err := s.state.CheckedPlatform(ctx)
 	switch {
 	case err != nil, platform.Ahead == nil:

@@ -304,6 +304,11 @@ func (a *app) applyError(err error) error {
 	if !errors.As(err, &problem) || problem.Status != http.StatusConflict || problem.Plan == nil || a.json {
 		return err
 	}
+	if problem.Code == "disruptive" && beyondReplay(problem.Plan) { // the plan has been printed
+		refused := *problem
+		refused.Detail = "The plan can interrupt traffic; nothing was published."
+		return hint(&refused, "%s", a.disruptiveHint(problem.Plan, nil))
+	}
 	a.printf("\nUpdated plan:\n")
 	return errors.Join(err, a.printPlan(problem.Plan, problem.Plan.Disruptive))
 }

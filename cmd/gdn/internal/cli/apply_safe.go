@@ -47,13 +47,21 @@ func (a *app) consent(ctx context.Context, plan *api.Plan, disruptive bool, f *a
 	return nil
 }
 
+// beyondReplay reports whether the safe path refuses the plan if it is disruptive. Replay needs the
+// version that nodes serve.
+func beyondReplay(plan *api.Plan) bool {
+	for _, w := range plan.Warnings {
+		if w.Code == "version_lost" || w.Code == "served_unknown" || w.Code == "version_damaged" {
+			return true
+		}
+	}
+	return false
+}
+
 // disruptiveHint is the advice for a disruptive plan that did not take the safe path.
 func (a *app) disruptiveHint(plan *api.Plan, needed []client.ImpactEffect) string {
-	for _, w := range plan.Warnings {
-		// Replay needs the version that nodes serve, so the safe path would refuse the plan too.
-		if w.Code == "version_lost" || w.Code == "served_unknown" || w.Code == "version_damaged" {
-			return "replay cannot judge this plan; if it is intended, run: " + a.commandWith([]string{"--accept-disruption"}, nil)
-		}
+	if beyondReplay(plan) {
+		return "replay cannot judge this plan; if it is intended, run: " + a.commandWith([]string{"--accept-disruption"}, nil)
 	}
 	if len(needed) == 0 {
 		return "to check it against real traffic first, run: " + a.safeCommand("--safe")

@@ -132,7 +132,9 @@ func explainAPI(err error) (message, next string) {
 		return "", "check the name, and the token's workspace and zones (see gdn token show); some commands need an operator's token"
 	case e.Status == http.StatusPreconditionFailed:
 		return "", "the object changed after it was read; review it and try again"
-	case e.Code == "busy": // the log has no more details
+	case e.Code == "database_unavailable":
+		return "", "nodes keep serving; check that the database runs, and see the control plane's log for details"
+	case e.Code == "busy", e.Code == "nodes_unreported": // the log has no more details
 		return "", ""
 	case e.Status >= http.StatusInternalServerError:
 		return "", "see the control plane's log for details"

@@ -15,7 +15,7 @@ func (a *app) nodeCommand() *cobra.Command {
 		Short: "List nodes and the version each one serves",
 		Long: `List nodes and the version each one serves.
 
-  BEHIND              the newest version minus the node's version; stays above zero after a rollback
+  BEHIND              versions that the node has missed; 0 if it is up to date, also after a rollback
   GENERATIONS BEHIND  activations behind the live one; 0 means up to date. AHEAD means this database
                       never published the node's version: the database was restored from a backup,
                       or the node used another control plane

@@ -20,7 +20,7 @@ var nodeColumns = []string{"NAME", "VERSION", "BEHIND", "GENERATIONS BEHIND", "F
 func nodeCells(n api.Node) []string {
 	version, behind, generations, problem := "", "", "", ""
 	if n.VersionsBehind != nil {
-		version, behind = "v"+strconv.FormatUint(n.Version, 10), strconv.FormatUint(*n.VersionsBehind, 10)
+		version, behind = "v"+strconv.FormatUint(n.Version, 10), strconv.FormatUint(lagOf(n), 10)
 	}
 	if n.GenerationsBehind != nil {
 		generations = strconv.FormatUint(*n.GenerationsBehind, 10)
@@ -42,6 +42,15 @@ func nodeCells(n api.Node) []string {
 		problem = n.LastError.Code + ": " + n.LastError.Message
 	}
 	return []string{n.Name, version, behind, generations, freshness, yes(n.Cohort), moment(n.LastSeen), n.Address, n.Build, string(describe.Presence(n)), problem}
+}
+
+// lagOf returns the column BEHIND. The API counts from the newest version, which is not live after a
+// rollback or a failed trial.
+func lagOf(n api.Node) uint64 {
+	if n.GenerationsBehind == nil {
+		return *n.VersionsBehind
+	}
+	return min(max(*n.VersionsBehind, 1), *n.GenerationsBehind)
 }
 
 // findNode returns the node with the given name or ID.

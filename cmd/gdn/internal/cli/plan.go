@@ -78,7 +78,9 @@ func (a *app) printPlan(p *api.Plan, advice bool) error {
 	if p.Impact != nil && len(p.Zones) > 0 && p.LiveVersion != 0 {
 		text += impactText(p.Impact)
 	}
-	if advice && p.Disruptive {
+	if advice && p.Disruptive && beyondReplay(p) {
+		text += "Pass --accept-disruption to apply this.\n"
+	} else if advice && p.Disruptive {
 		flags := strings.Join(acceptFlags(neededConsent(p, false)), " ")
 		text += "Pass " + strings.TrimSpace("--safe "+safetext.Terminal(flags)) + " to apply this.\n"
 	}

@@ -74,9 +74,10 @@ With --dry-run, the command prints and validates the plan without publishing, li
 			if err != nil {
 				return err
 			}
-			err = a.rollback(cmd.Context(), c, f)
+			rollBack := func() error { return a.rollback(cmd.Context(), c, f) }
+			err = a.repair(cmd.Context(), c, rollBack)
 			if f.Queue = f.how.wait && f.Scope != nil && refusalOf(err).Code == "rollout_open"; f.Queue {
-				if queued := a.rollback(cmd.Context(), c, f); !hasUnknownField(queued) {
+				if queued := a.repair(cmd.Context(), c, rollBack); !hasUnknownField(queued) {
 					return queued
 				}
 			}

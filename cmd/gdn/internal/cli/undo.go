@@ -62,7 +62,7 @@ of gdn change wait for the revert.`,
 			if err != nil {
 				return err
 			}
-			return a.undo(cmd.Context(), c, f)
+			return a.repair(cmd.Context(), c, func() error { return a.undo(cmd.Context(), c, f) })
 		},
 	})
 	flags := cmd.Flags()

@@ -61,7 +61,7 @@ func (r *readiness) problems(ctx context.Context) []api.Problem {
 	if refused != "" {
 		return []api.Problem{{
 			Object: "live artefact", Code: "signing_key_mismatch",
-			Message: refused + "; check GUARDYN_CONFIG_SIGNING_KEY, add the old public key to GUARDYN_CONFIG_PUBLIC_KEYS, or run gdn keys reseal",
+			Message: refused + "; check GUARDYN_CONFIG_SIGNING_KEY, or keep the old public key in GUARDYN_CONFIG_PUBLIC_KEYS until you have run gdn keys reseal",
 		}}
 	}
 	return nil

@@ -45,8 +45,8 @@ func (c *Checker) Installation(ctx context.Context) (*Report, error) {
 	}
 	clocks := checkClocks(state, began, time.Now())
 	r.add("control_plane", OK.saying("the API responds, and accepts the token of %s", me.Email))
-	r.add("database", checkReadiness(state.Problems))
-	r.add("signing_key", c.checkSigningKey(ctx))
+	r.add("database", checkReadiness(filter(state.Problems, func(p client.Problem) bool { return !isKeyProblem(p) })))
+	r.add("signing_key", c.checkSigningKey(ctx, filter(state.Problems, isKeyProblem)))
 	r.add("secret_key", c.checkSecretKey(ctx))
 	r.add("clocks", clocks)
 	r.add("nodes", c.checkNodes(ctx, state))
@@ -83,7 +83,15 @@ func checkReadiness(problems []client.Problem) Step {
 	return step.fix("do as the message says; the control plane's log has details")
 }
 
-func (c *Checker) checkSigningKey(ctx context.Context) Step {
+func isKeyProblem(p client.Problem) bool {
+	return p.Code == "key_mismatch" || p.Code == "signing_key_mismatch"
+}
+
+func (c *Checker) checkSigningKey(ctx context.Context, problems []client.Problem) Step {
+	if len(problems) > 0 { // gdn keys reseal would fail
+		return Failed.saying("%s", messages(problems)).
+			fix("restore the right signing key, or list both the old and the new public key on every node and control plane; then restart them")
+	}
 	keys, err := c.API.Keys(ctx)
 	if err != nil {
 		return unchecked(err)

@@ -1,0 +1,178 @@
+package live
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+)
+
+// CodeUnreported is the problem code of ErrUnreported.
+const CodeUnreported = "nodes_unreported"
+
+// ErrUnreported means that nothing can be published, because nodes may be ahead of a restored database.
+var ErrUnreported = errors.New("the database was restored, so publishing waits until the nodes have reported what they serve; " +
+	"let them connect, which takes up to two minutes, or if they are lost, have an operator run gdn recover --bump-epoch")
+
+const (
+	// stragglerTime is how long the other nodes are awaited once the first has shown that the control
+	// plane is reachable. It exceeds their longest retry delay.
+	stragglerTime = nodeproto.MaxBackoff + 10*time.Second
+	// A request waits for reportWait, and looks for new reports every reportPoll.
+	reportWait = 15 * time.Second
+	reportPoll = 200 * time.Millisecond
+	// identityInterval is how often the database is identified while no node is unreported.
+	identityInterval = 10 * time.Second
+)
+
+// RestoreStore records which nodes have reported since the database was restored.
+type RestoreStore interface {
+	// Identify records which copy of the database this is. If it was another one before, every node that
+	// has ever connected becomes unreported, unless the caller has verified the history itself.
+	Identify(ctx context.Context, verified bool) error
+	// Progress returns an empty result if no node is unreported.
+	Progress(ctx context.Context) (RestoreProgress, error)
+	MarkReported(ctx context.Context, nodes []string, at time.Time) error
+}
+
+// RestoreProgress describes the wait for nodes after a restore.
+type RestoreProgress struct {
+	Unreported  map[string]bool // by node ID
+	FirstReport time.Time
+	// Held ends when the epoch is raised, or when a node proves a loss, which stops signing by itself.
+	Held bool
+}
+
+// RestoreGuard keeps a restored database from signing activations before nodes have reported. A loss
+// can be detected only until the database's generation passes that of the nodes.
+type RestoreGuard struct {
+	store RestoreStore // may be nil
+	clock *model.Clock
+	log   *slog.Logger
+
+	heard    sync.Map                        // the IDs of nodes that are not ahead, until that is stored
+	progress atomic.Pointer[RestoreProgress] // nil before the first read
+	reads    model.SharedCall[struct{}]
+	followed time.Time // only Follow uses it
+}
+
+// Heard records that a node serves nothing that the database lacks.
+func (g *RestoreGuard) Heard(nodeID string) {
+	if p := g.progress.Load(); p == nil || p.Unreported[nodeID] {
+		g.heard.Store(nodeID, true)
+	}
+}
+
+// Unreported reports whether the node's stored reports come from a backup.
+func (g *RestoreGuard) Unreported(nodeID string) bool {
+	p := g.progress.Load()
+	return p != nil && p.Unreported[nodeID]
+}
+
+// Holding reports whether signing was held at the last read.
+func (g *RestoreGuard) Holding() bool {
+	p := g.progress.Load()
+	return p != nil && p.Held
+}
+
+// Update brings Holding up to date. It reads the store only the first time, and during a hold.
+func (g *RestoreGuard) Update(ctx context.Context) error {
+	if g.settled() {
+		return nil
+	}
+	return g.refresh(ctx)
+}
+
+func (g *RestoreGuard) settled() bool { return g.progress.Load() != nil && !g.Holding() }
+
+// Check returns ErrUnreported while signing is held.
+func (g *RestoreGuard) Check(ctx context.Context) error {
+	err := g.Update(ctx)
+	if err == nil && g.Holding() {
+		return ErrUnreported
+	}
+	return err
+}
+
+// Await is like Check, but first gives the nodes some time.
+func (g *RestoreGuard) Await(ctx context.Context) error {
+	deadline := time.Now().Add(reportWait)
+	for {
+		err := g.Check(ctx)
+		mayPass := errors.Is(err, ErrUnreported) && time.Now().Before(deadline)
+		if !mayPass || !wait.Sleep(ctx, reportPoll) {
+			return err
+		}
+	}
+}
+
+// Follow stores the nodes' reports, and notices a new identity. It must not be called concurrently.
+func (g *RestoreGuard) Follow(ctx context.Context) error {
+	p := g.progress.Load()
+	allReported := p != nil && len(p.Unreported) == 0
+	if allReported && time.Since(g.followed) < identityInterval {
+		return nil
+	}
+	g.followed = time.Now()
+	return g.refresh(ctx)
+}
+
+func (g *RestoreGuard) refresh(ctx context.Context) error {
+	if g.store == nil {
+		return nil
+	}
+	_, err := g.reads.Do(ctx, func(ctx context.Context) (struct{}, error) { return struct{}{}, g.read(ctx) })
+	if err != nil {
+		return fmt.Errorf("checking whether the database was restored: %w", err)
+	}
+	return nil
+}
+
+func (g *RestoreGuard) read(ctx context.Context) error {
+	// A process that runs through a failover compares the database with its memory, and needs no nodes.
+	if err := g.store.Identify(ctx, g.settled()); err != nil {
+		return err
+	}
+	p, err := g.store.Progress(ctx)
+	if err != nil {
+		return err
+	}
+	if err := g.storeReports(ctx, &p); err != nil {
+		return err
+	}
+	othersAreDown := !p.FirstReport.IsZero() && g.clock.DatabaseNow().Sub(p.FirstReport) > stragglerTime
+	if othersAreDown || len(p.Unreported) == 0 {
+		p.Held = false
+	}
+	switch {
+	case p.Held && !g.Holding():
+		g.log.Warn(ErrUnreported.Error(), "nodes", len(p.Unreported))
+	case !p.Held && g.Holding():
+		g.log.Info("no longer waiting for nodes after the restore", "unreported", len(p.Unreported))
+	}
+	g.progress.Store(&p)
+	return nil
+}
+
+// storeReports removes the nodes that this process has heard from the store's list, and from p.
+func (g *RestoreGuard) storeReports(ctx context.Context, p *RestoreProgress) error {
+	var reported []string
+	for id := range p.Unreported {
+		// If the write fails, the node's next poll adds it again.
+		if _, heard := g.heard.LoadAndDelete(id); heard {
+			reported = append(reported, id)
+			delete(p.Unreported, id)
+		}
+	}
+	if reported == nil {
+		return nil
+	}
+	return g.store.MarkReported(ctx, reported, g.clock.DatabaseNow())
+}
