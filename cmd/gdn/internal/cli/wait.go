@@ -43,11 +43,11 @@ func arrivalOf(nodes []api.Node, p published, ro *api.Rollout) (r arrival) {
 		presence := describe.Presence(n)
 		excused := presence == nodeproto.NotStarted || presence.Absent() && (anyPresent || !n.Cohort)
 		inRollout := ro == nil || members[n.ID]
-		// Except for a disk failure, a refusal may be the fault of the version.
+		// Unless the node's disk or a hold explains it, a refusal may be the fault of the version.
 		refuses := n.LastError != nil && n.LastError.Version == p.version
-		diskExcused := excused && refuses && n.LastError.Code == nodeproto.CodeDiskFailed
+		explained := excused && refuses && (n.LastError.Code == nodeproto.CodeDiskFailed || presence == nodeproto.Held)
 		switch {
-		case n.Generation < p.generation && inRollout && refuses && !diskExcused:
+		case n.Generation < p.generation && inRollout && refuses && !explained:
 			r.refuser = &nodes[i]
 			return r
 		case excused:

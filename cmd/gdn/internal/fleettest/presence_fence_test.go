@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
+	"github.com/guardyn-edge/guardyn/node"
 	"github.com/guardyn-edge/guardyn/store"
 )
 
@@ -99,6 +100,22 @@ func TestOutdatedNodeAsksForNoTraffic(t *testing.T) {
 		repair()
 		elapse(5 * time.Second)
 		f.wantUndisturbed(time.Second)
+	})
+}
+
+func TestHeldNodeIsNeitherAwaitedNorFenced(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startAdvertised(t)
+		f.gdn(exitGood, "change", "wait", f.sendMove("mistake").ID)
+		elapse(time.Second)
+		f.Must(f.Nodes[0].Hold(t.Context(), node.HoldRequest{}))
+		f.wantUndisturbed(45 * time.Second)
+		f.edit("mistake", f.Origin("page"))
+		_, notes := f.gdn(exitGood, "apply", "--safe")
+		wantText(t, notes, "on 2 nodes", "absent: edge-1 is held and last served v1")
+		f.gdn(exitGood, "record", "add", rig.Zone, "other", "TXT", "text")
+		f.gdn(exitGood, "apply", "--direct", "--wait")
+		f.serves("1", "page", f.Nodes[0])
 	})
 }
 
