@@ -97,14 +97,18 @@ func (q querier) changeMembership(ctx context.Context, id string, member bool) (
 // can do without the change, it is left to the next proposal.
 func (q querier) updateRoster(ctx context.Context, c CohortTx, row barrier.Row, node barrier.MemberID, member bool) error {
 	ro, roster := row.Rollout, row.Roster
-	if roster.Contains(node) == member || ro != nil && ro.OnTrial() {
+	onTrial := ro != nil && ro.OnTrial()
+	if roster.Contains(node) == member || onTrial {
 		return nil
 	}
 	if member && ro != nil && ro.Voting() {
 		var o control.Observation
 		err := q.row(ctx, `SELECT `+observationColumns+` FROM edge.observation WHERE id = $1`, string(ro.ID)).Scan(observationFields(&o)...)
-		if o.PresentOnly || err != nil && !errors.Is(err, sql.ErrNoRows) {
+		if err != nil && !errors.Is(err, sql.ErrNoRows) {
 			return err
+		}
+		if o.PresentOnly {
+			return nil
 		}
 	}
 	next := slices.DeleteFunc(slices.Clone(roster.Members), func(m barrier.MemberID) bool { return m == node })
@@ -122,7 +126,8 @@ func (q querier) updateRoster(ctx context.Context, c CohortTx, row barrier.Row, 
 // seat makes the chosen members the roster of p, and updates p to match. The others stay in the cohort.
 func (q querier) seat(ctx context.Context, c CohortTx, row barrier.Row, p *barrier.Proposal, chosen []barrier.MemberID) error {
 	// The barrier refuses such a proposal, or recognises its repetition.
-	outOfDate := row.Rollout != nil && row.Rollout.Open() || p.RosterRevision != row.Roster.Revision
+	open := row.Rollout != nil && row.Rollout.Open()
+	outOfDate := open || p.RosterRevision != row.Roster.Revision
 	if chosen == nil || outOfDate {
 		return nil
 	}

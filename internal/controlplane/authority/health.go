@@ -76,7 +76,8 @@ func (k *Keeper) followFleet(ctx context.Context, inUse bool) ([]netip.Addr, err
 	for i := range c.Nodes {
 		n := &c.Nodes[i]
 		b, inContact := model.BuildOf(&n.Node), n.Presence.InContact()
-		if b == nil || n.Presence == nodeproto.Stopped || inContact && n.Fenced || c.Lost(n) {
+		fenced := inContact && n.Fenced // a fence for lag ends with the contact
+		if b == nil || n.Presence == nodeproto.Stopped || fenced || c.Lost(n) {
 			continue
 		}
 		for _, a := range b.Addresses {

@@ -135,7 +135,8 @@ func (c *Census) Lost(n *Standing) bool {
 
 // Gone reports whether the node no longer counts as part of the fleet.
 func (n *Standing) Gone() bool {
-	return n.Presence == nodeproto.Stopped || n.Presence.Absent() && n.silence > goneAfter
+	leftLongAgo := n.Presence.Absent() && n.silence > goneAfter
+	return n.Presence == nodeproto.Stopped || leftLongAgo
 }
 
 func (n *Standing) held() bool { return n.Acked != nil && n.Acked.Held }

@@ -50,7 +50,8 @@ func (c *Census) TrialRoster() ([]*Standing, error) {
 
 func (n *Standing) canVote() bool {
 	mayBeStarting := n.Presence == nodeproto.NotStarted && n.silence <= n.patience
-	return mayBeStarting || !n.Presence.Absent() && !n.rejects
+	followsLive := !n.Presence.Absent() && !n.rejects
+	return mayBeStarting || followsLive
 }
 
 // DroppedOut reports whether a safe rollout should stop waiting for the member.

@@ -42,7 +42,8 @@ func (e *Evidence) reviewVote(ctx context.Context, row barrier.Row) (barrier.Rev
 			continue // its removal aborts the vote
 		}
 		late := !seat.Counts() && row.Now.Sub(row.Rollout.ProposedAt) > fleet.Patience
-		if n.DroppedOut() || late && n.DiskFailed() {
+		stuckOnDisk := late && n.DiskFailed()
+		if n.DroppedOut() || stuckOnDisk {
 			return barrier.Review{Fail: n.Name + " can no longer take part", Cause: barrier.ReasonDeadline}, nil
 		}
 	}
@@ -57,7 +58,8 @@ func (e *Evidence) findAbsent(ctx context.Context, o *observed, now time.Time) e
 	lifetime := reportLifetime(ro, false)
 	someReport := slices.ContainsFunc(o.heard, func(at time.Time) bool { return now.Sub(at) <= lifetime })
 	silenceCounts := e.reporting.holds(someReport, ro.ID, now, 2*lifetime)
-	if silenceCounts || someReport && now.After(ro.ConfirmDeadline) {
+	lastReview := someReport && now.After(ro.ConfirmDeadline)
+	if silenceCounts || lastReview {
 		o.unreachable = o.overdueMembers(now)
 	}
 	census, err := e.presence.RecentCensus(ctx)

@@ -41,7 +41,8 @@ func arrivalOf(nodes []api.Node, p published, ro *api.Rollout) (r arrival) {
 	anyPresent := slices.ContainsFunc(nodes, func(n api.Node) bool { return !describe.Presence(n).Absent() })
 	for i, n := range nodes {
 		presence := describe.Presence(n)
-		excused := presence == nodeproto.NotStarted || presence.Absent() && (anyPresent || !n.Cohort)
+		dispensable := anyPresent || !n.Cohort || presence == nodeproto.NotStarted
+		excused := presence.Absent() && dispensable
 		inRollout := ro == nil || members[n.ID]
 		// Unless the node's disk or a hold explains it, a refusal may be the fault of the version.
 		refuses := n.LastError != nil && n.LastError.Version == p.version
