@@ -1,6 +1,7 @@
 package controlplane_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -94,7 +95,7 @@ func TestShrinkingAndRollingBackNeedNoMemory(t *testing.T) {
 	})
 }
 
-func TestUndoOfADeletionNeedsMemoryOnlyForItsResult(t *testing.T) {
+func TestUndoOfADeletionFitsOrNamesARollback(t *testing.T) {
 	databases(t, func(t *testing.T, w *world) {
 		ctx, names := t.Context(), []string{"a.example", "b.example"}
 		w.published(t)
@@ -108,6 +109,16 @@ func TestUndoOfADeletionNeedsMemoryOnlyForItsResult(t *testing.T) {
 		}
 		w.apply(t, control.ApplyRequest{AcceptDisruption: true})
 		w.withMemory(t, 8)
+		_, err := (*controlplane.Plane)(w.svc).Undo().Undo(ctx, w.operator, undo.Request{DryRun: true})
+		why, refused := errors.AsType[*change.Reason](err)
+		if !refused || !strings.Contains(why.Problems[0].Message, "gdn rollback v2 --emergency --zone") {
+			t.Fatalf("got %v, want a refusal that names the rollback", err)
+		}
+
+		// A node has room for the zones, but not for a second copy to replay.
+		w.withMemory(t, 16)
+		ack := nodeproto.Ack{Boot: strings.Repeat("a", 32), Build: &nodeproto.Build{Memory: 8 << 20}}
+		succeeds(t, w.svc.Ack(ctx, w.node(t, "small"), ack))
 		got((*controlplane.Plane)(w.svc).Undo().Undo(ctx, w.operator, undo.Request{}))(t)
 		if w.liveRow(t).ContentHash != before.ContentHash {
 			t.Error("the zones are not back")

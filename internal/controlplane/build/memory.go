@@ -79,10 +79,7 @@ func (s *Builder) growingBeyondMemory(r *Saved, next *snapshot.Snapshot) map[zon
 func (s *Builder) memoryLimits(r *Saved, next *snapshot.Snapshot, total footprint.Size) []memoryLimit {
 	// The zones are loaded by now, so they are part of what the process holds.
 	remaining := func(size footprint.Size) int64 { return size.Publishing() - size.Serving() }
-	var limits []memoryLimit
-	if !r.ForUndo {
-		limits = append(limits, memoryLimit{free: s.budget.Free(remaining(total)), cost: remaining, of: ofControlPlane})
-	}
+	limits := []memoryLimit{{free: s.budget.Free(remaining(total)), cost: remaining, of: ofControlPlane}}
 
 	// That limit is on the work of publishing. This one is on what remains in memory.
 	smallest, of := s.budget.Limit(), ofControlPlane

@@ -40,7 +40,7 @@ type Saved struct {
 	Grants      fleet.Reservations
 	ForTenant   bool // see Scope
 	vouched     bool // see Scope
-	ForUndo     bool // the build returns to recently served content, so only the result must fit in memory
+	ForUndo     bool // the build is an urgent undo, which needs no memory for replay
 	ForRollback bool // the build is admitted whatever its size
 	unloaded    map[zone.ID]unloadedZone
 

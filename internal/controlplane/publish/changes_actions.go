@@ -15,7 +15,8 @@ import (
 func mayCancel(p model.Principal, c *change.Change) bool {
 	own := c.Author.UserID == p.UserID && (p.Scope == nil || c.Author.TokenID == p.TokenID)
 	asAdmin := p.Scope == nil && model.Require(p, model.RoleAdmin) == nil
-	return p.Operator || !c.Author.Operator && !c.IsUrgentRollback() && (own || asAdmin)
+	forPlatform := c.Author.Operator || c.IsUrgentRollback()
+	return p.Operator || (!forPlatform && (own || asAdmin))
 }
 
 // CanCancel reports whether to offer p to cancel the change.

@@ -90,8 +90,12 @@ func (s *Undo) revert(ctx context.Context, p model.Principal, t *target, o publi
 			res.Plan.Zones[i].Repeat = ""
 		}
 	}
-	if why, refused := errors.AsType[*change.Reason](err); refused && why.Code == change.CodeConflict {
+	why, refused := errors.AsType[*change.Reason](err)
+	switch {
+	case refused && why.Code == change.CodeConflict:
 		return res, cmp.Or(s.explainConflict(ctx, p, t, c), why)
+	case refused && why.Code == change.CodeProblems:
+		return res, s.withRollbackAdvice(ctx, t, why)
 	}
 	return res, err
 }

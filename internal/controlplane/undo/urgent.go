@@ -8,6 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/footprint"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -84,10 +85,26 @@ func restoresValueOf(first, second change.Edit) bool {
 
 // ordinaryNote explains a revert that is not urgent, and names the command that does not wait.
 func (s *Undo) ordinaryNote(ctx context.Context, t *target, why string) string {
-	note := "this is an ordinary safe change, because " + why
+	return "this is an ordinary safe change, because " + why + s.rollbackAdvice(ctx, t)
+}
+
+// withRollbackAdvice adds the command that works to a refusal for lack of memory. A rollback needs less,
+// because it takes the zones from a stored version.
+func (s *Undo) withRollbackAdvice(ctx context.Context, t *target, why *change.Reason) *change.Reason {
+	lacksMemory := slices.ContainsFunc(why.Problems, func(p model.Problem) bool { return p.Code == footprint.Code })
+	advice := s.rollbackAdvice(ctx, t)
+	if !lacksMemory || advice == "" {
+		return why
+	}
+	problem := model.Problem{Code: footprint.Code, Message: "the undo does not fit in memory" + advice}
+	return &change.Reason{Code: why.Code, Message: "the undo is too large", Problems: []model.Problem{problem}}
+}
+
+// rollbackAdvice returns a clause with the emergency rollback that removes t, or "" if there is none.
+func (s *Undo) rollbackAdvice(ctx context.Context, t *target) string {
 	row, err := s.store.SnapshotByVersion(ctx, t.Version)
 	if err != nil || t.isRedo() || row.ParentVersion == 0 {
-		return note
+		return ""
 	}
 	command := fmt.Sprintf("gdn rollback v%d --emergency", row.ParentVersion)
 	if len(t.Zones) <= maxNamedZones {
@@ -95,7 +112,7 @@ func (s *Undo) ordinaryNote(ctx context.Context, t *target, why string) string {
 			command += " --zone " + z.Name.String()
 		}
 	}
-	return note + "; to go back at once and lose the later changes too, an operator can run: " + command
+	return "; to go back at once and lose the later changes too, an operator can run: " + command
 }
 
 // maxNamedZones limits the zones in a suggested command.

@@ -135,7 +135,7 @@ func TestUndoTakesTwoSecondsWhateverElseIsWrong(t *testing.T) {
 			in.startTrial()
 			in.f.Disconnect("edge-2")
 		},
-		"the control plane has restarted": func(in *incident) { in.restartControl(func() {}) },
+		"the control plane has restarted": func(in *incident) { in.restartControl(func() { elapse(time.Second) }) },
 		"the workspace's queue is full":   (*incident).fillQueue,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -229,6 +229,19 @@ func TestUndosCannotStarveATrial(t *testing.T) {
 		}
 		in.tenant.prints([]string{"undo", in.mistake}, "only an operator may interrupt", "published directly")
 		in.f.gdn(exitGood, "change", "wait", move.ID, "--timeout", "1s")
+	})
+}
+
+func TestRefusedUndosUseUpAWorkspacesUrgency(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		in := startIncident(t, 1)
+		later := in.publish(site(in.f.Origin("page")))
+		for range 30 {
+			_, err := in.Undo(t.Context(), client.UndoRequest{Change: in.mistake})
+			wantCode(t, err, "conflict")
+		}
+		in.tenant.prints([]string{"undo", later.ID, "--dry-run"}, "30 undos in a minute")
+		in.f.prints([]string{"undo", later.ID}, "published directly")
 	})
 }
 
