@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 )
 
-// selfPath is the route that tells a node what is expected of it.
+// selfPath is the route of a node's heartbeat.
 const selfPath = "/v1/node/self"
 
 // absence returns the absent nodes for the result of a request, or nil. The request may have taken
@@ -34,7 +34,7 @@ func absenceOf(a fleet.Absence) *client.Absence {
 	return out
 }
 
-// explainRemoval replaces the authentication error of a removed node's heartbeat with one that says so.
+// explainRemoval adds the cause to the authentication error of a removed node's heartbeat.
 func (h *Handler) explainRemoval(r *http.Request, token string, refusal error) error {
 	if r.URL.Path != selfPath || !errors.Is(refusal, control.ErrUnauthenticated) {
 		return refusal

@@ -336,7 +336,7 @@ func testTrial(t *testing.T) {
 			t.Errorf("%s: %d %s", name, a.status, a.body)
 		}
 	}
-	// A request to publish or abort is told what is in the way.
+	// Refusals name the open rollout.
 	_, err = op.Rollback(ctx, api.RollbackRequest{Version: first.Version})
 	wantProblem(t, err, http.StatusConflict, "rollout_open")
 	_, err = op.AbortRollout(ctx, ro.ID, "")

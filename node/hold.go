@@ -170,7 +170,7 @@ func (a *Agent) holdError() *AckError {
 		a.hold.on.Activation().Version, a.hold.over.Version)}
 }
 
-// describeHold makes ack name what visitors get instead of what is installed.
+// describeHold makes ack name the held snapshot instead of the installed one.
 func (a *Agent) describeHold(ack *Ack) {
 	if a.hold == nil {
 		return

@@ -19,6 +19,7 @@ func (db *DB) Tables() controlplane.Tables {
 		JoinTokens: joinTokens{db},
 		ChangeIDs:  queue{db},
 		Members:    memberships{db},
+		Undone:     undoneRollouts{db},
 		Restores:   restores{db},
 		Disk:       disk{db},
 	})

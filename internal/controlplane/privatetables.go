@@ -7,6 +7,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/joining"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 )
 
 // PrivateTables holds the stores that are not public API. Other modules cannot call WithPrivate
@@ -18,6 +19,7 @@ type PrivateTables struct {
 	JoinTokens joining.Store
 	ChangeIDs  publish.IDStore
 	Members    fleet.MemberStore
+	Undone     rollout.UndoStore
 }
 
 // Migrations converts the data of a database whose schema is current.

@@ -192,7 +192,7 @@ func (s *Builder) findUndone(ctx context.Context, zones []snapshot.SelectedZone,
 				u.Rest = append(u.Rest, rest)
 			}
 		case ro.EndedBySystem():
-			u.Cancelled = u.Cancelled || rollout.EndedByUndo(ro.Rollout)
+			u.Cancelled = u.Cancelled || ro.Undone
 		case revertedFor(ro, cmp.Or(z.served, z.live).Name):
 			u.How, u.version, u.reason = undoneReverted, a.Version, ro.RevertReason(cmp.Or(z.served, z.live).Name)
 			_, byOperator := ro.DecidedByOperator()

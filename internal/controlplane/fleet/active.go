@@ -14,7 +14,7 @@ import (
 )
 
 // returnTime is how long new versions must suit a node outside the cohort after its last contact,
-// because it may be rebooting. Nothing waits for it meanwhile.
+// because it may be rebooting. Publications do not wait for it.
 const returnTime = 5 * time.Minute
 
 // Active holds the nodes that must be able to install a new version, ordered by name.

@@ -80,7 +80,7 @@ func (c *Census) presenceOf(n *Standing) nodeproto.Presence {
 	return nodeproto.Silent
 }
 
-// Node returns the node with the given ID, or nil if there is none.
+// Node returns the node with the given ID, or nil.
 func (c *Census) Node(id string) *Standing {
 	if i, ok := c.index[id]; ok {
 		return &c.Nodes[i]

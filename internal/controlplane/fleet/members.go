@@ -64,7 +64,7 @@ func rosterRefused(err error) error {
 	return err
 }
 
-// NodeSelf tells the calling node who it is, and what is expected of it. It is also its heartbeat.
+// NodeSelf records the calling node's heartbeat, and returns its identity and standing.
 func (s *Nodes) NodeSelf(ctx context.Context, p model.Principal) (nodeproto.Self, error) {
 	if err := model.RequireNode(p); err != nil {
 		return nodeproto.Self{}, err

@@ -32,7 +32,7 @@ const (
 	censusTimePerNode = 10 * time.Millisecond
 )
 
-// Presence decides which nodes are present. No other code judges a node's silence.
+// Presence decides which nodes are present.
 type Presence struct {
 	store      Store
 	membership *membership
@@ -97,7 +97,7 @@ func (s *Presence) RecentCensus(ctx context.Context) (*Census, error) {
 	return c, err
 }
 
-// lastCensus returns the newest census of any age. It reads the store only if there is none.
+// lastCensus returns the newest census of any age. It reads the store only the first time.
 func (s *Presence) lastCensus(ctx context.Context) (*Census, error) {
 	if c := s.latest.Load(); c != nil {
 		return c, nil

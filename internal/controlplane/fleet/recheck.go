@@ -61,7 +61,7 @@ func (r *Reports) replacesProcess(id, boot string, now time.Time) bool {
 func (s *Nodes) awaitJoin(ctx context.Context, id string) {
 	census, err := s.presence.Census(ctx)
 	if err != nil {
-		return // the node is a member all the same
+		return // the membership is already stored
 	}
 	n := census.Node(id)
 	if n == nil || model.BuildOf(&n.Node) == nil || n.Gone() || census.Unreachable(n) {

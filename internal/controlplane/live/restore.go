@@ -46,7 +46,7 @@ type RestoreStore interface {
 type RestoreProgress struct {
 	Unreported  map[string]bool // by node ID
 	FirstReport time.Time
-	// Held ends when the epoch is raised, or when a node proves a loss, which stops signing by itself.
+	// Held ends when the epoch is raised, or when a node proves a loss, which also stops signing.
 	Held bool
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 )
 
 // mayCancel reports whether p, who may see c, has the right that Changes.Cancel describes.
@@ -83,12 +82,12 @@ func (s *Changes) EndRollout(ctx context.Context, p model.Principal, id string) 
 		if err := q.spareExcept(ctx, open, func(other *change.Change) bool { return other.ID == c.ID }); err != nil {
 			return err
 		}
-		reason := rollout.UndoReason(p, "change "+c.ID)
+		reason := fmt.Sprintf("%s undid change %s", model.Actor(p), c.ID)
 		// Only an operator's decision keeps others from repeating the edits.
 		if model.IsTenant(p) {
 			p = model.Principal{}
 		}
-		if _, err := q.rollouts.Supersede(ctx, p, open, reason); err != nil {
+		if err := q.rollouts.Undo(ctx, p, open, reason); err != nil {
 			return err
 		}
 	}

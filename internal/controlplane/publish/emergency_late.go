@@ -8,7 +8,6 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -44,7 +43,7 @@ func (s *Rollbacks) justUndone(ctx context.Context, live *model.SnapshotRow) (ve
 	if err != nil || isRollback || s.undoIn(ctx, recent[i].Version) != nil {
 		return 0, ""
 	}
-	if rollout.EndedByUndo(recent[i]) {
+	if undone, _ := s.rollouts.EndedByUndo(ctx, recent[i]); undone {
 		return recent[i].Version, fmt.Sprintf("An undo ended the trial of version %d", recent[i].Version)
 	}
 	if _, byOperator := recent[i].DecidedByOperator(); byOperator {

@@ -53,7 +53,7 @@ func (q *Queue) undoDelays(ctx context.Context, b *change.Backlog, open *barrier
 	return delays, nil
 }
 
-// mustFinish reports whether there is an open rollout that would not run again by itself, or that has
+// mustFinish reports whether there is an open rollout that would not be retried, or that has
 // given way too often.
 func (q *Queue) mustFinish(ctx context.Context, b *change.Backlog, open *barrier.Rollout) (bool, error) {
 	if open == nil {

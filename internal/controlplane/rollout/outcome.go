@@ -20,6 +20,7 @@ type Outcome struct {
 	Blame      []nodeproto.Blame
 	Harm       *Impact                    // set if replay predicted harm that was not accepted
 	Trial      *evidence.HealthAssessment // of a reverted rollout
+	Undone     bool                       // an undo ended it
 	acked      bool                       // some member accepted the change
 	diskFailed bool                       // every member that refused the change cannot write its state
 }
@@ -46,6 +47,10 @@ func (s *Rollouts) Outcome(ctx context.Context, id barrier.RolloutID) (out Outco
 	}
 	if !failed(ro) {
 		return out, nil
+	}
+	out.Undone, err = s.EndedByUndo(ctx, ro)
+	if err != nil {
+		return out, err
 	}
 	out.diskFailed, err = s.onlyDisksRefused(ctx, seats)
 	if err != nil {

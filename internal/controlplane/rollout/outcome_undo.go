@@ -1,23 +1,34 @@
 package rollout
 
 import (
-	"strings"
+	"context"
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
-// undoTag starts the stored reason of a rollout whose change was undone. The barrier stores nothing else
-// that tells an undo from gdn rollout revert, so the tag must not change.
-const undoTag = "undo: "
-
-// UndoReason returns the reason with which p ends a rollout in order to undo target.
-func UndoReason(p model.Principal, target string) string {
-	return undoTag + model.Actor(p) + " undid " + target
+// UndoStore records the rollouts that an undo has asked to end. The barrier cannot tell that from
+// gdn rollout revert.
+type UndoStore interface {
+	MarkUndone(ctx context.Context, id barrier.RolloutID) error
+	IsUndone(ctx context.Context, id barrier.RolloutID) (bool, error)
 }
 
-// EndedByUndo reports whether a rollout was ended with an UndoReason.
-func EndedByUndo(ro barrier.Rollout) bool {
-	_, onRequest := ro.DecidedByOperator()
-	return onRequest && strings.HasPrefix(ro.Reason, undoTag)
+// Undo is like Supersede, for a rollout whose change is being undone.
+func (s *Rollouts) Undo(ctx context.Context, p model.Principal, open *barrier.Rollout, reason string) error {
+	if s.undone != nil {
+		if err := s.undone.MarkUndone(ctx, open.ID); err != nil {
+			return err
+		}
+	}
+	_, err := s.Supersede(ctx, p, open, reason)
+	return err
+}
+
+// EndedByUndo reports whether Undo has ended a rollout.
+func (s *Rollouts) EndedByUndo(ctx context.Context, ro barrier.Rollout) (bool, error) {
+	if _, onRequest := ro.DecidedByOperator(); !onRequest || s.undone == nil {
+		return false, nil
+	}
+	return s.undone.IsUndone(ctx, ro.ID)
 }

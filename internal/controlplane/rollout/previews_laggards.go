@@ -26,7 +26,7 @@ func absentNodes(c *fleet.Census) map[string]*fleet.Standing {
 	return absent
 }
 
-// mayReply reports whether to ask an absent node all the same. One that is in contact would compare
+// mayReply reports whether an absent node is still worth asking. One that is in contact would compare
 // the change with other content than the live version, so it is asked only if there is no better one.
 func mayReply(c *fleet.Census, n *fleet.Standing) bool {
 	if n.Presence.InContact() {

@@ -18,6 +18,7 @@ type Config struct {
 	Store   Store
 	Cohort  model.Cohort // may be nil
 	Changes ChangeReader // may be nil
+	Undone  UndoStore    // may be nil
 	Clock   *model.Clock
 	Log     *slog.Logger
 	// Refresh is how often a Notifier looks for events.
@@ -52,7 +53,7 @@ func New(c Config, a access.Services, l live.Services, f fleet.Services) Service
 	s.Previews.open.Store(new([]Observation))
 	s.Rollouts = &Rollouts{
 		store: c.Store, changes: c.Changes, cohort: c.Cohort, log: c.Log, audit: a.Audit, state: l.State, waiters: l.Waiters,
-		nodes: f.Nodes, stages: stages, evidence: s.Evidence,
+		undone: c.Undone, nodes: f.Nodes, stages: stages, evidence: s.Evidence,
 	}
 	s.Decider = &Decider{
 		clock: c.Clock, log: c.Log, audit: a.Audit, keys: l.Keys, state: l.State,

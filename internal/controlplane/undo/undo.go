@@ -205,7 +205,7 @@ func (s *Undo) withdraw(ctx context.Context, p model.Principal, t *target, dryRu
 	var err error
 	switch {
 	case t.open != nil:
-		_, err = s.rollouts.Supersede(ctx, p, t.open, rollout.UndoReason(p, t.ID))
+		err = s.rollouts.Undo(ctx, p, t.open, model.Actor(p)+" undid "+t.ID)
 	case action == EndTrial:
 		err = s.changes.EndRollout(ctx, p, t.ID)
 	default:

@@ -106,7 +106,7 @@ func (j *joiner) parseArguments(cmd *cobra.Command, args []string) (err error) {
 	return err
 }
 
-// nodeHome chooses the packaged service, unless there is none or the user has named a directory.
+// nodeHome chooses the packaged service, unless it is not installed or the user has named a directory.
 func nodeHome(dir string) (joinhost.Home, error) {
 	if home, ok := joinhost.Packaged(); ok && dir == "" {
 		return home, nil

@@ -156,7 +156,7 @@ func (c *Control) start(ctx context.Context) (err error) {
 		return fmt.Errorf("listen for the API: %w", err)
 	}
 	c.listener = netutil.LimitListener(listener, c.cfg.MaxConns)
-	if err := c.plane.NoticeRestore(ctx); err != nil { // nodes can be served all the same
+	if err := c.plane.NoticeRestore(ctx); err != nil { // nodes can still be served
 		c.cfg.Logger.Warn("cannot publish yet; will retry", "error", err)
 	}
 	work, stopWork := context.WithCancel(context.Background())
