@@ -79,7 +79,7 @@ func Settle(changes []*Change, e Ending, now time.Time) (guilty []string) {
 		case i < 0 && len(e.Blamed) > 0:
 			retry(c, string(c.Rollout), "its rollout failed for a reason outside this change")
 		case i < 0 && e.NodeFailure && !c.Immediate && c.NodeFailures < maxNodeFailures:
-			retry(c, string(c.Rollout), "a node failed during its rollout")
+			retry(c, string(c.Rollout), "the change was interrupted because a node failed or left")
 			c.NotBefore = now.Add(nodeFailurePause << c.NodeFailures)
 			c.NodeFailures++
 		case i < 0 && e.NodeFailure:

@@ -42,10 +42,18 @@ func (e *Evidence) reviewVote(ctx context.Context, row barrier.Row) (barrier.Rev
 			continue // its removal aborts the vote
 		}
 		late := !seat.Counts() && row.Now.Sub(row.Rollout.ProposedAt) > fleet.Patience
-		stuckOnDisk := late && n.DiskFailed()
-		if n.DroppedOut() || stuckOnDisk {
-			return barrier.Review{Fail: n.Name + " can no longer take part", Cause: barrier.ReasonDeadline}, nil
+		var why string
+		switch {
+		case late && n.DiskFailed():
+			why = "cannot write its state"
+		case !n.DroppedOut():
+			continue
+		case n.Presence.Absent():
+			why = n.Presence.Phrase()
+		default:
+			why = "cannot install the live version"
 		}
+		return barrier.Review{Fail: n.Name + " " + why, Cause: barrier.ReasonDeadline}, nil
 	}
 	return barrier.Review{}, nil
 }

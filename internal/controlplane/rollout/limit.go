@@ -9,8 +9,10 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
 
 // An open rollout holds up every other change, so a safe trial has a time limit that does not depend
@@ -71,12 +73,43 @@ type holdupCache struct {
 	reads  model.SharedCall[*change.Reason]
 }
 
-// WhyQueued returns the reason why a queued change waits: its own, or else the open rollout. It
-// returns nil if there is neither. The result names no zone or author, and must not be modified.
+// WhyQueued returns the reason why a queued change waits: its own, the open rollout, or an earlier
+// change that lacks nodes. It can return nil. The result names no zone or author, and must not be modified.
 func (s *Rollouts) WhyQueued(ctx context.Context, c *change.Change) (*change.Reason, error) {
 	if c.State != change.Queued || c.Reason != nil || c.Urgent {
 		return c.Reason, nil
 	}
+	why, err := s.cachedHoldup(ctx)
+	if why != nil || err != nil {
+		return why, err
+	}
+	return s.behindShortage(ctx, c)
+}
+
+// behindShortage returns a reason if an earlier change of c's zones waits for nodes.
+func (s *Rollouts) behindShortage(ctx context.Context, c *change.Change) (*change.Reason, error) {
+	census, err := s.evidence.presence.RecentCensus(ctx)
+	if err != nil || s.changes == nil || len(census.Absent()) == 0 {
+		return nil, err
+	}
+	filter := change.Filter{Workspace: c.Workspace, Open: true}
+	for _, z := range c.Zones {
+		filter.Zones = append(filter.Zones, string(z.ID))
+	}
+	earlier, err := s.changes.List(ctx, filter, model.Page{After: c.ID, Limit: maxEarlier})
+	for _, other := range earlier {
+		lacksNodes := other.Reason != nil && other.Reason.Code == fleet.CodeUnreachable
+		if lacksNodes && slices.ContainsFunc(c.Zones, func(z change.ZoneRef) bool { return other.Touches(z.ID) }) {
+			return change.Because(fleet.CodeUnreachable, "it follows change %s, which waits for nodes", shortid.Of(other.ID)), nil
+		}
+	}
+	return nil, err
+}
+
+// maxEarlier limits the changes that behindShortage reads.
+const maxEarlier = 20
+
+func (s *Rollouts) cachedHoldup(ctx context.Context) (*change.Reason, error) {
 	cache := &s.holdup
 	cache.mu.Lock()
 	why, fresh := cache.why, time.Since(cache.readAt) < holdupCacheTime

@@ -84,11 +84,15 @@ func (h *Host) setCut(other *Host, cut bool) {
 	l.changed.Broadcast()
 }
 
-func (n *Net) pickPort() uint16 {
-	if n.lastPort++; n.lastPort == 0 {
-		panic("memnet: out of ports")
+// pickPort returns a port on which h does not listen. Connections are not looked up by their
+// address, so a long test can use their ports again.
+func (n *Net) pickPort(h *Host) uint16 {
+	for {
+		n.lastPort = max(n.lastPort+1, firstPort)
+		if h.listeners[n.lastPort] == nil {
+			return n.lastPort
+		}
 	}
-	return n.lastPort
 }
 
 // Listen binds the port of address on the host's own IP address.
@@ -104,7 +108,7 @@ func (h *Host) Listen(address string) (network.Listener, error) {
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
 	if addr.Port() == 0 {
-		addr = netip.AddrPortFrom(h.ip, h.net.pickPort())
+		addr = netip.AddrPortFrom(h.ip, h.net.pickPort(h))
 	}
 	if h.listeners[addr.Port()] != nil {
 		return nil, opError("listen", addr, os.NewSyscallError("bind", syscall.EADDRINUSE))
@@ -136,7 +140,7 @@ func (h *Host) DialContext(ctx context.Context, _, address string) (net.Conn, er
 	if l == nil {
 		return nil, opError("dial", to, os.NewSyscallError("connect", syscall.ECONNREFUSED))
 	}
-	client, server := newConns(path, n.bufferSize, netip.AddrPortFrom(h.ip, n.pickPort()), to)
+	client, server := newConns(path, n.bufferSize, netip.AddrPortFrom(h.ip, n.pickPort(h)), to)
 	l.backlog = append(l.backlog, server)
 	l.changed.Signal()
 	return client, nil

@@ -23,6 +23,7 @@ const (
 	defaultNodeAdmin       = "127.0.0.1:9090"
 	defaultStandaloneAdmin = "127.0.0.1:7090"
 	healthTimeout          = 4 * time.Second
+	readyTimeout           = 750 * time.Millisecond
 )
 
 func (a *app) healthCommand() *cobra.Command {
@@ -30,7 +31,8 @@ func (a *app) healthCommand() *cobra.Command {
 		Use:   "health [HOST:PORT]",
 		Short: "Exit with 0 if the server on this machine responds",
 		Long: `Request /healthz from the server on this machine, as the health check of a container does. It needs no
-token. A server that has no configuration yet is healthy.
+token. A server that asks for no traffic is healthy too, because a restart would not help it. The
+command then prints the reason from /readyz.
 
 Without an argument, the command uses the first of these that accepts a connection: ` + envAdminListen + `,
 the default admin addresses of gdn standalone and gdn edge, and the API address of gdn serve.`,
@@ -47,13 +49,26 @@ the default admin addresses of gdn standalone and gdn edge, and the API address 
 			ctx, cancel := context.WithTimeout(cmd.Context(), healthTimeout)
 			defer cancel()
 			for _, address := range addresses {
-				err := checkHealth(ctx, reachable(address))
+				err := checkHealth(ctx, reachable(address), "/healthz", "healthy")
+				if err == nil {
+					a.noteUnready(ctx, reachable(address))
+				}
 				if e, ok := errors.AsType[*net.OpError](err); !ok || e.Op != "dial" {
 					return a.confirm(err, "healthy")
 				}
 			}
 			return hint(fmt.Errorf("no server listens on %s", strings.Join(addresses, " or ")), "pass the admin address of a node, or the API address of a control plane")
 		},
+	}
+}
+
+// noteUnready prints why a running server asks for no traffic, if it responds in time.
+func (a *app) noteUnready(ctx context.Context, address string) {
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	err := checkHealth(ctx, address, "/readyz", "ready")
+	if err != nil && ctx.Err() == nil {
+		a.notef("note: %s\n", err.Error())
 	}
 }
 
@@ -67,11 +82,11 @@ func reachable(listen string) string {
 }
 
 // checkHealth tries HTTPS first, because a plain server rejects that without logging an error.
-func checkHealth(ctx context.Context, address string) error {
+func checkHealth(ctx context.Context, address, path, state string) error {
 	// The certificate names the public host, and the request carries nothing secret.
 	c := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}}
 	get := func(scheme string) (*http.Response, error) {
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, scheme+"://"+address+"/healthz", nil)
+		req, err := http.NewRequestWithContext(ctx, http.MethodGet, scheme+"://"+address+path, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -89,5 +104,5 @@ func checkHealth(ctx context.Context, address string) error {
 		return nil
 	}
 	reason, _ := io.ReadAll(io.LimitReader(resp.Body, 1024))
-	return fmt.Errorf("the server on %s is not healthy: %s", address, safetext.Terminal(strings.TrimSpace(string(reason))))
+	return fmt.Errorf("the server on %s is not %s: %s", address, state, safetext.Terminal(strings.TrimSpace(string(reason))))
 }

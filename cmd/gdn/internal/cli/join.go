@@ -134,7 +134,7 @@ func (j *joiner) run(ctx context.Context) error {
 		j.printf("this server has already joined; its settings are in %s\n", j.home.EnvFile)
 	default:
 		return hint(fmt.Errorf("this server is already a node, with the settings in %s", j.home.EnvFile),
-			"to join again, stop the node, run gdn node rm on the control plane, and delete that file and %s", j.home.StateDir)
+			"to join again, stop the node and delete that file and %s; if gdn node list still shows the node, run gdn node rm too", j.home.StateDir)
 	}
 	j.use(values)
 	return j.start(ctx)
@@ -207,7 +207,7 @@ func (j *joiner) findControlPlane(ctx context.Context) (string, nodejoin.Respons
 	if errors.Is(err, nodejoin.ErrOtherServer) {
 		return "", nodejoin.Response{}, hint(err, "check the address, and that no proxy terminates TLS; after a rotation of the signing key, get a new token")
 	}
-	return "", nodejoin.Response{}, hint(err, "check the address and the firewall; the port may also be closed because the token has expired or was revoked")
+	return "", nodejoin.Response{}, hint(err, "check the address, its port (7443 by default) and the firewall; the port may also be closed because the token has expired or was revoked")
 }
 
 // checkSettings returns the error with which a node with these variables would fail to start.

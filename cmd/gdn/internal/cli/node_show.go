@@ -26,6 +26,9 @@ func nodeCells(n api.Node) []string {
 		generations = strconv.FormatUint(*n.GenerationsBehind, 10)
 	}
 	freshness := n.Freshness
+	if !describe.Presence(n).InContact() { // its last report is out of date
+		freshness = ""
+	}
 	if n.FreshnessStale {
 		freshness = "STALE"
 	}

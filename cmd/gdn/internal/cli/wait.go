@@ -26,6 +26,7 @@ type arrival struct {
 	serving int
 	behind  []string  // the nodes to wait for
 	skipped []string  // present nodes that are behind, but not in the rollout
+	untried []string  // present members that the rollout has left out
 	refuser *api.Node // a node whose refusal fails the wait
 }
 
@@ -47,6 +48,9 @@ func arrivalOf(nodes []api.Node, p published, ro *api.Rollout) (r arrival) {
 		// Unless the node's disk or a hold explains it, a refusal may be the fault of the version.
 		refuses := n.LastError != nil && n.LastError.Version == p.version
 		explained := excused && refuses && (n.LastError.Code == nodeproto.CodeDiskFailed || presence == nodeproto.Held)
+		if n.Cohort && !inRollout && !excused {
+			r.untried = append(r.untried, n.Name)
+		}
 		switch {
 		case n.Generation < p.generation && inRollout && refuses && !explained:
 			r.refuser = &nodes[i]
@@ -66,7 +70,7 @@ func arrivalOf(nodes []api.Node, p published, ro *api.Rollout) (r arrival) {
 // noteAbsent names the nodes that a result does not cover. absent may be nil.
 func (a *app) noteAbsent(absent *client.Absence) {
 	if absent != nil {
-		a.notef("  absent: %s\n", safetext.Terminal(describe.Absence(absent)))
+		a.notef("  absent: %s\n", describe.Absence(absent))
 	}
 }
 
@@ -111,6 +115,9 @@ func (a *app) waitForNodes(ctx context.Context, c *api.Client, p published, ro *
 					a.notef("✓ %s on version %d\n", count(state.serving, "node"), p.version)
 				}
 				a.noteAbsent(describe.AbsentAmong(nodes))
+				if state.untried != nil {
+					a.notef("  not in the rollout because of a recent start or a disk failure: %s\n", firstNames(state.untried))
+				}
 				a.warnDuplicated(nodes)
 				if len(state.skipped) > 0 {
 					a.notef("  did not wait for these nodes, which are not yet on this version: %s\n",

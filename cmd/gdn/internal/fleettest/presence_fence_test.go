@@ -127,7 +127,9 @@ func TestRemovedAndStoppedNodesLeaveDNS(t *testing.T) {
 		f.wantReady(false, f.Nodes[0])
 		f.wantAddresses(2, f.Nodes...)
 		f.Nodes[0].Stop()
+		f.Disconnect("edge-1")
 		f.Nodes[0].Start()
+		elapse(5 * time.Second)
 		f.wantReady(false, f.Nodes[0])
 
 		f.Nodes[1].Stop()

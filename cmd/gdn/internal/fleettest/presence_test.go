@@ -140,7 +140,7 @@ func TestTrialOmitsNodesThatKeepRestartingOrNeverStarted(t *testing.T) {
 		f.gdn(exitGood, "node", "add", "spare", "--cohort")
 		f.edit("2", f.Origin("page"))
 		_, notes := f.gdn(exitGood, "apply", "--safe")
-		wantText(t, notes, "trying v2 on 2 nodes", "absent: spare has never connected")
+		wantText(t, notes, "trying v2 on 2 nodes", "absent: spare has never connected", "recent start or a disk failure: edge-1")
 		f.serves("2", "page")
 	})
 }
@@ -169,6 +169,8 @@ func TestTrialNeedsHalfOfTheCohort(t *testing.T) {
 		elapse(20 * time.Second)
 		out, _ := f.gdn(exitGood, "change", "show", move.ID)
 		wantText(t, out, "queued: its trial needs 2 nodes", "edge-3 is silent and last served v1")
+		out, _ = f.gdn(exitGood, "record", "add", rig.Zone, "later", "TXT", "text", "--publish")
+		wantText(t, out, "which waits for nodes")
 
 		f.Nodes[1].Start()
 		f.gdn(exitGood, "change", "wait", move.ID)

@@ -29,7 +29,8 @@ const (
 // still serves every request that arrives. Silence never raises the fence, because the fleet must
 // work without a control plane.
 type fence struct {
-	log *slog.Logger
+	log  *slog.Logger
+	mark removalMark
 	// changed is called with whether the node is fenced, whenever the result of reason changes.
 	changed func(fenced bool)
 	checked chan struct{} // closed at the end of the check at startup
@@ -57,6 +58,8 @@ func newFence(e *Edge) *fence {
 		e.dnsReports.nudge()
 	}
 	f := &fence{log: e.cfg.Logger, changed: changed, checked: make(chan struct{}), why: whyChecking}
+	f.mark = removalMark{e.state, e.cfg.Token}
+	f.update(func() { f.removed = f.mark.isSet() })
 	if e.cfg.Restart.Previous.Serving { // the old process has kept the state current
 		f.endCheck()
 	}
@@ -126,7 +129,11 @@ func (f *fence) heard(self nodeproto.Self, err error) {
 		f.asked = true
 		f.outdated = self.Outdated // empty after a failure
 		// A removal holds until the token works again, as it can after a restore.
-		f.removed = err != nil && (f.removed || saysRemoved(err))
+		removed := err != nil && (f.removed || saysRemoved(err))
+		if removed != f.removed {
+			f.removed = removed
+			_ = f.mark.set(removed) // otherwise the next process learns it from the control plane
+		}
 		if f.expiry != nil {
 			f.expiry.Stop()
 		}
