@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
 )
 
@@ -102,13 +102,9 @@ func (q querier) updateRoster(ctx context.Context, c CohortTx, row barrier.Row, 
 		return nil
 	}
 	if member && ro != nil && ro.Voting() {
-		var o control.Observation
-		err := q.row(ctx, `SELECT `+observationColumns+` FROM edge.observation WHERE id = $1`, string(ro.ID)).Scan(observationFields(&o)...)
-		if err != nil && !errors.Is(err, sql.ErrNoRows) {
+		presentOnly, err := q.rolloutHas(ctx, ro.ID, rollout.PresentOnly)
+		if presentOnly || err != nil {
 			return err
-		}
-		if o.PresentOnly {
-			return nil
 		}
 	}
 	next := slices.DeleteFunc(slices.Clone(roster.Members), func(m barrier.MemberID) bool { return m == node })

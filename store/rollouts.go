@@ -67,6 +67,11 @@ func (b batch) ProposeRollout(ctx context.Context, n control.NewRollout) (barrie
 		if err := q.keepCandidate(ctx, n, ro); err != nil {
 			return err
 		}
+		if rollout.IsPresentOnly(n) {
+			if err := q.flagRollout(ctx, ro.ID, rollout.PresentOnly); err != nil {
+				return err
+			}
+		}
 		request := change.Publication{
 			Epoch: n.Row.Epoch, Generation: ro.Generation, To: ro.Version, Rollback: n.Row.Kind == seal.KindRollback,
 			Rollout: ro.ID, At: n.Row.CreatedAt,

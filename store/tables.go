@@ -19,7 +19,7 @@ func (db *DB) Tables() controlplane.Tables {
 		JoinTokens: joinTokens{db},
 		ChangeIDs:  queue{db},
 		Members:    memberships{db},
-		Undone:     undoneRollouts{db},
+		Rollouts:   rolloutFlags{db},
 		Restores:   restores{db},
 		Disk:       disk{db},
 	})

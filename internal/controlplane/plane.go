@@ -332,7 +332,7 @@ func New(cfg Config) (*Plane, error) {
 func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder {
 	store, queue := cfg.Stores.Publish, cfg.Tables.Queue
 	p.rollout = rollout.New(rollout.Config{
-		Store: store, Cohort: cfg.Cohort, Changes: queue, Undone: cfg.Tables.private.Undone, Clock: clock, Log: p.log, Refresh: p.refresh,
+		Store: store, Cohort: cfg.Cohort, Changes: queue, Flags: cfg.Tables.private.Rollouts, Clock: clock, Log: p.log, Refresh: p.refresh,
 	}, p.access, p.live, p.fleet)
 	builder := build.New(build.Config{
 		Store: store, Consents: p.consents, Names: cfg.Tables.Names, Archive: p.archive, Finder: cfg.Tables.Finder, Updates: cfg.Tables.Undo,

@@ -19,7 +19,7 @@ type PrivateTables struct {
 	JoinTokens joining.Store
 	ChangeIDs  publish.IDStore
 	Members    fleet.MemberStore
-	Undone     rollout.UndoStore
+	Rollouts   rollout.FlagStore
 }
 
 // Migrations converts the data of a database whose schema is current.

@@ -45,8 +45,6 @@ type Observation struct {
 	// RequireReplay aborts the rollout if no member can replay.
 	RequireReplay bool `json:"require_replay,omitzero"`
 	Rollback      bool `json:"rollback,omitzero"`
-	// PresentOnly ends the rollout when a member becomes absent, so that it is repeated without it.
-	PresentOnly bool `json:"present_only,omitzero"`
 	// Base is the version that was live before the rollout.
 	Base uint64 `json:"base,omitzero"`
 	// Event, if a change sets it, is queued in the transaction of UpdateObservation.
@@ -66,6 +64,7 @@ const MaxObservations = 1000
 // store, so nodes may report to any control plane.
 type Evidence struct {
 	store    Store
+	flags    FlagStore // may be nil
 	clock    *model.Clock
 	nodes    *fleet.Nodes
 	presence *fleet.Presence
@@ -80,7 +79,8 @@ func (e *Evidence) NewRollout(h *Method, row model.RolloutRow, generation uint64
 	row.Margin = h.Margin
 	row.Trial = h.Policy.Trial
 	n := NewRollout{
-		Row: row, SeenGeneration: generation, Stages: h.stages, Observation: e.observe(h, &row), roster: h.roster.Members,
+		Row: row, SeenGeneration: generation, Stages: h.stages, Observation: e.observe(h, &row),
+		roster: h.roster.Members, presentOnly: h.presentOnly,
 		Proposal: barrier.Proposal{
 			ID: row.ID, Proposer: safetext.Clip(row.By, barrier.MaxNameBytes),
 			Digest: barrier.Digest(nodeproto.CandidateDigest(row.ContentHash)), Version: row.Version,
@@ -105,7 +105,6 @@ func (e *Evidence) observe(h *Method, row *model.RolloutRow) *Observation {
 		ID: string(row.ID), CreatedAt: e.clock.DatabaseNow(), Open: true, Margin: row.Margin, Base: h.head.Committed.Version,
 		Terms:              TrialTerms{Replay: !h.Safe, AcceptImpact: h.AcceptImpact || rollback, BakeMS: row.Trial.BakeTime().Milliseconds()},
 		RevertInconclusive: row.Trial.RevertsInconclusive(), RequireReplay: h.Policy.RequiresReplay() && !h.Safe, Rollback: rollback,
-		PresentOnly: h.presentOnly,
 	}
 	for _, m := range h.roster.Members {
 		o.Nodes = append(o.Nodes, string(m))

@@ -2,14 +2,12 @@ package rollout
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
@@ -25,11 +23,8 @@ const (
 
 // reviewVote aborts a vote among the present members once one of them is no longer present.
 func (e *Evidence) reviewVote(ctx context.Context, row barrier.Row) (barrier.Review, error) {
-	o, err := e.store.Observation(ctx, string(row.Rollout.ID))
-	if errors.Is(err, model.ErrNotFound) {
-		return barrier.Review{}, nil
-	}
-	if err != nil || !o.PresentOnly {
+	presentOnly, err := hasFlag(ctx, e.flags, row.Rollout.ID, PresentOnly)
+	if err != nil || !presentOnly {
 		return barrier.Review{}, err
 	}
 	census, err := e.presence.RecentCensus(ctx)
@@ -74,12 +69,16 @@ func (e *Evidence) findAbsent(ctx context.Context, o *observed, now time.Time) e
 	if err != nil {
 		return err
 	}
+	presentOnly, err := hasFlag(ctx, e.flags, ro.ID, PresentOnly)
+	if err != nil {
+		return err
+	}
 	o.departed = map[barrier.MemberID]string{}
 	for _, seat := range o.seats {
 		switch n := census.Node(string(seat.Member)); {
 		case n == nil:
 			o.departed[seat.Member] = "was removed"
-		case !o.PresentOnly:
+		case !presentOnly:
 		case n.CannotStore(ro.Version):
 			o.departed[seat.Member] = "cannot write its state"
 		case !n.DroppedOut():

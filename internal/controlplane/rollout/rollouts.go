@@ -26,7 +26,7 @@ import (
 type Rollouts struct {
 	store    Store
 	changes  ChangeReader // may be nil
-	undone   UndoStore    // may be nil
+	flags    FlagStore    // may be nil
 	cohort   model.Cohort // may be nil
 	log      *slog.Logger
 	audit    *access.AuditLog

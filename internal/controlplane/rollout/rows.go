@@ -23,13 +23,17 @@ type NewRollout struct {
 	Complete func(barrier.Rollout) (model.AuditEntry, *model.Replay, error)
 	Zones    *model.ZoneRecord // may be nil
 
-	queue  Committer // see WithQueuedProposal
-	roster []barrier.MemberID
+	queue       Committer // see WithQueuedProposal
+	roster      []barrier.MemberID
+	presentOnly bool
 }
 
 // RosterOf returns the sorted members that the store must put on the roster before it proposes n. It
 // returns nil if the roster is to stay.
 func RosterOf(n NewRollout) []barrier.MemberID { return n.roster }
+
+// IsPresentOnly reports whether the store must give n the flag PresentOnly.
+func IsPresentOnly(n NewRollout) bool { return n.presentOnly }
 
 // StoredSeal holds the fields of a stored snapshot that are needed to sign an activation.
 type StoredSeal struct {

@@ -18,7 +18,7 @@ type Config struct {
 	Store   Store
 	Cohort  model.Cohort // may be nil
 	Changes ChangeReader // may be nil
-	Undone  UndoStore    // may be nil
+	Flags   FlagStore    // may be nil
 	Clock   *model.Clock
 	Log     *slog.Logger
 	// Refresh is how often a Notifier looks for events.
@@ -44,7 +44,7 @@ func New(c Config, a access.Services, l live.Services, f fleet.Services) Service
 	s := Services{config: c, live: l, fleet: f}
 	stages := &stages{store: c.Store, audit: a.Audit}
 	s.Settings = &Settings{store: c.Store, cohort: c.Cohort, audit: a.Audit, presence: f.Presence, stages: stages}
-	s.Evidence = &Evidence{store: c.Store, clock: c.Clock, nodes: f.Nodes, presence: f.Presence, acceptances: acceptances{queue: c.Changes}}
+	s.Evidence = &Evidence{store: c.Store, flags: c.Flags, clock: c.Clock, nodes: f.Nodes, presence: f.Presence, acceptances: acceptances{queue: c.Changes}}
 	s.Previews = &Previews{
 		store: c.Store, clock: c.Clock, keys: l.Keys, state: l.State, versions: l.Versions, waiters: l.Waiters,
 		nodes: f.Nodes, presence: f.Presence,
@@ -53,7 +53,7 @@ func New(c Config, a access.Services, l live.Services, f fleet.Services) Service
 	s.Previews.open.Store(new([]Observation))
 	s.Rollouts = &Rollouts{
 		store: c.Store, changes: c.Changes, cohort: c.Cohort, log: c.Log, audit: a.Audit, state: l.State, waiters: l.Waiters,
-		undone: c.Undone, nodes: f.Nodes, stages: stages, evidence: s.Evidence,
+		flags: c.Flags, nodes: f.Nodes, stages: stages, evidence: s.Evidence,
 	}
 	s.Decider = &Decider{
 		clock: c.Clock, log: c.Log, audit: a.Audit, keys: l.Keys, state: l.State,
