@@ -64,7 +64,7 @@ func (f *fleet) restartNodes() {
 	}
 }
 
-// A control plane that starts on an old backup, before any node reaches it, cannot know of the loss.
+// A control plane that starts on a copied file, before any node reaches it, cannot know of the loss.
 func TestIntegrationGenerationSignedTwiceIsDetected(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, "", 1)
@@ -75,8 +75,7 @@ func TestIntegrationGenerationSignedTwiceIsDetected(t *testing.T) {
 	f.publishTXT("lost")
 
 	restored := *f
-	restored.apiAddr, restored.database = freeAddr(t), "sqlite:"+filepath.Join(f.dir, "restored.db")
-	f.run([]string{"GUARDYN_DATABASE_URL=" + restored.database}, "restore", backup)
+	restored.apiAddr, restored.database = freeAddr(t), "sqlite:"+backup
 	restored.startControl()
 	restored.gdn("record", "add", "example.com", "after", "TXT", "after")
 	f.wantOutput(restored.gdn("apply"), "applied v2")
