@@ -47,8 +47,11 @@ func TestRequestHeader(t *testing.T) {
 		{"cookies in their one form", []string{"Cookie: a = 1;b\t=2", "Cookie: c=3 ;; flag"}, map[string]string{"Cookie": "a=1; b=2; c=3; flag"}},
 		{
 			"names of the API",
-			[]string{"X-Guardyn-Purges: none", "X_Guardyn_Ack_Format: 1", "X-Guardyn-Config-Other: 1", "X-Guardyn-Repeat: 1"},
-			map[string]string{"X-Guardyn-Purges": "none"},
+			[]string{
+				"X-Guardyn-Purges: none", "X-Guardyn-Config-Rejected: 1", "X-Guardyn-Known-Fields: name",
+				"X_Guardyn_Ack_Format: 1", "X-Guardyn-Config-Other: 1", "X-Guardyn-Repeat: 1",
+			},
+			map[string]string{"X-Guardyn-Purges": "none", "X-Guardyn-Config-Rejected": "1", "X-Guardyn-Known-Fields": "name"},
 		},
 		{"names of the node", []string{"X-Guardyn-Zone: other.example", "x-guardyn-version: 9", "X-GUARDYN-Anything: 1"}, nil},
 		{"aliases of the node's names", []string{

@@ -38,8 +38,8 @@ func API(name string) bool {
 	}
 	switch rest {
 	case "Config-Version", "Config-Hash", "Config-Signature", "Config-Key-Id", "Config-Activation", "Config-Generation",
-		"Config-Freshness", "Config-Coding-Signature", "Config-Trusted-Keys", "Config-Have-Hash",
-		"Ack-Format", "Signs-Zones", "Recheck", "Rollout-Margin", "Purges", "Revision", "View-Workspace":
+		"Config-Freshness", "Config-Coding-Signature", "Config-Trusted-Keys", "Config-Have-Hash", "Config-Rejected",
+		"Ack-Format", "Signs-Zones", "Recheck", "Rollout-Margin", "Purges", "Revision", "View-Workspace", "Known-Fields":
 		return true
 	}
 	return false
