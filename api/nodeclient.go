@@ -38,9 +38,13 @@ const (
 // poll.
 const headerTrustedKeys = "x-guardyn-config-trusted-keys"
 
+// maxRejectedBytes keeps a forged, oversized envelope from making every later poll too large.
+const maxRejectedBytes = 2048
+
 // These poll fields are headers because older control planes reject unknown query parameters.
 const (
 	headerHaveHash  = "X-Guardyn-Config-Have-Hash"
+	headerRejected  = "X-Guardyn-Config-Rejected"
 	headerAckFormat = "X-Guardyn-Ack-Format"
 	// headerSignsZones is absent from the polls of releases that would serve a signed zone unsigned.
 	headerSignsZones = "X-Guardyn-Signs-Zones"
@@ -150,6 +154,9 @@ func (n *NodeClient) poll(ctx context.Context, p nodeproto.Poll) (nodeproto.Answ
 
 	if p.ContentHash != "" {
 		h.Set(headerHaveHash, p.ContentHash)
+	}
+	if p.Rejected != "" && len(p.Rejected) <= maxRejectedBytes {
+		h.Set(headerRejected, p.Rejected)
 	}
 	h.Set(headerSignsZones, "1")
 	if p.AckFormat != 0 {

@@ -295,6 +295,7 @@ func pathParameters() map[string]string {
 func headerParameters() map[string]string {
 	return map[string]string{
 		headerHaveHash:    "The content hash of the snapshot that the node serves.",
+		headerRejected:    "The envelope of an offer that the node cannot install. A long poll waits for another offer.",
 		headerSignsZones:  "1 if the node supports DNSSEC. Required while any zone is signed.",
 		headerAckFormat:   "The acknowledgement format that the control plane last announced to the node.",
 		"If-Match":        "Return 412 unless the object has this ETag.",

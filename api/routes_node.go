@@ -29,7 +29,7 @@ func (h *Handler) nodeRoutes() []*route {
 		{
 			method: http.MethodGet, pattern: pollPath, access: forNodes,
 			query:   []string{"have", "generation", "epoch", "nonce", "wait", "held", "trial"},
-			headers: []string{headerTrustedKeys, headerDictionary, headerPurges, headerHaveHash, headerAckFormat, headerSignsZones},
+			headers: []string{headerTrustedKeys, headerDictionary, headerPurges, headerHaveHash, headerRejected, headerAckFormat, headerSignsZones},
 			summary: "Poll for configuration: 200 with a newer snapshot, 204 if unchanged, 409 if the node is ahead",
 			outType: "application/octet-stream", status: http.StatusOK,
 			// Polls bypass the router. Only a non-canonical spelling of the path gets here.
@@ -248,6 +248,7 @@ func parsePoll(r *http.Request) (nodeproto.Poll, error) {
 	if len(problems) > 0 {
 		return q, badQuery(problems)
 	}
+	q.Rejected = r.Header.Get(headerRejected)
 	q.Dictionary = heldDictionary(r.Header)
 	q.ContentHash, q.AckFormat = r.Header.Get(headerHaveHash), ackFormat(r.Header)
 	return q, nil

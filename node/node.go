@@ -73,6 +73,10 @@ type Agent struct {
 	// unsaved is set if the last state write failed. The file may then hold either the old or the
 	// new state.
 	unsaved bool
+
+	deferred    deferral       // only Run uses it
+	undelivered *nodeproto.Ack // the last pending acknowledgement whose request failed
+
 	// served is the snapshot in use. home is the last non-provisional snapshot, which a revert or
 	// restart returns to. They differ only during a trial. A hold hides both from the host.
 	served, home *installed

@@ -169,6 +169,17 @@ func TestBackoff(t *testing.T) {
 	})
 }
 
+func TestNodeKeepsListeningWhileAcknowledgementsFail(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s := testSigner(1)
+		src := &source{answers: []answer{offers(s, s.artefact(1, 1))}, ackErr: errors.New("disk full"), wait: nodeproto.MaxWait}
+		run(t, t.TempDir(), s.trust(), &host{}, src)
+		if got := src.polls[1].Wait; got != time.Second {
+			t.Errorf("the poll waits for %v, want the interval", got)
+		}
+	})
+}
+
 func TestAnImmediate204IsPaced(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		s, h := testSigner(1), &host{}

@@ -39,26 +39,47 @@ type Replayer func(context.Context, seal.Preview) (*Impact, error)
 const previewPause = 250 * time.Millisecond
 
 // RunPreviews replays previews, up to Config.MaxPreviews at a time, until ctx is done. It holds none of
-// the agent's locks, so a preview never delays an installation or a vote.
+// the agent's locks, so a preview never delays an installation or a vote. After an outage, it ends the
+// back-off of Run as soon as the control plane responds.
 func (a *Agent) RunPreviews(ctx context.Context, source PreviewSource, replay Replayer) {
 	var last PendingPreviews
 	var running errgroup.Group
 	running.SetLimit(max(a.cfg.MaxPreviews, 1))
 	defer running.Wait() //nolint:errcheck // no goroutine returns an error
-	for retry := previewPause; ctx.Err() == nil; {
-		began := time.Now()
-		pending, err := source.PendingPreviews(ctx, last.Seen, a.cfg.Wait)
+	var lostAt time.Time // zero while the control plane responds
+	standby := false
+	for ctx.Err() == nil {
+		began, limit := time.Now(), a.cfg.Wait
+		reconnecting := !lostAt.IsZero()
+		if reconnecting {
+			limit = 0 // a long poll would not show that it has succeeded
+		}
+		pending, err := source.PendingPreviews(ctx, last.Seen, limit)
+		if err == nil {
+			lostAt, standby = time.Time{}, pending.Standby
+		}
+		if err == nil && reconnecting {
+			signal(a.wake)
+		}
+		unchanged := pending.Seen == last.Seen
+		endedEarly := unchanged && time.Since(began) < limit.Truncate(time.Second) // as at a shutdown
 		var pause time.Duration
 		switch {
 		case errors.Is(err, evidence.ErrUnsupported), pending.Standby:
 			pause = max(a.cfg.Interval, a.cfg.Wait)
-		case err != nil:
-			pause, retry = retry, min(2*retry, a.cfg.Interval)
-		case pending.Seen == last.Seen:
-			pause, retry = min(a.cfg.Interval, 2*time.Second)-time.Since(began), previewPause
+		case err != nil, endedEarly:
+			if !reconnecting {
+				lostAt = time.Now()
+			}
+			pause = a.reconnectPause(time.Since(lostAt), standby)
+		case unchanged && reconnecting:
+			pause = previewPause
+		case unchanged:
+			pause = min(a.cfg.Interval, 2*time.Second) - time.Since(began)
 		default:
 			for _, id := range pending.IDs {
 				if !slices.Contains(last.IDs, id) {
+					signal(a.wake) // a publication may follow, and only a waiting poll gets it at once
 					running.Go(func() error {
 						a.answerPreview(ctx, source, replay, id)
 						return nil
@@ -69,6 +90,19 @@ func (a *Agent) RunPreviews(ctx context.Context, source PreviewSource, replay Re
 		}
 		wait.Sleep(ctx, pause)
 	}
+}
+
+// briefOutage is how long a node looks for the control plane every second.
+const briefOutage = 5 * time.Minute
+
+// reconnectPause doubles with the outage, up to a limit. The number of nodes on standby is not limited,
+// so those try less often.
+func (a *Agent) reconnectPause(outage time.Duration, standby bool) time.Duration {
+	limit := a.cfg.Interval
+	if outage < briefOutage && !standby {
+		limit = min(limit, time.Second)
+	}
+	return min(previewPause+outage, limit)
 }
 
 func (a *Agent) answerPreview(ctx context.Context, source PreviewSource, replay Replayer, id string) {

@@ -19,9 +19,20 @@ const (
 	outcomeInstalled                // installed a new activation
 	outcomeSkipped                  // the offer was refused earlier
 	outcomeRejected                 // refused the offer
-	outcomeFailed                   // the request or a disk write failed
+	outcomeUnstored                 // could not write the offer to disk
+	outcomeFailed                   // the request failed
 	outcomeNudged                   // interrupted; poll again immediately
 )
+
+// A deferral is the back-off after an offer that could not be stored. The node spends it in a long poll
+// for any other offer, because it can serve an undo without its disk.
+type deferral struct {
+	fingerprint string
+	until       time.Time // zero unless the next poll is that long poll
+}
+
+// deferralPause limits the rate of attempts when each poll brings another offer.
+const deferralPause = 250 * time.Millisecond
 
 // errNudged is the cancellation cause of a long poll interrupted by nudge.
 var errNudged = errors.New("poll interrupted by a local state change")
@@ -39,14 +50,25 @@ func (a *Agent) Run(ctx context.Context) error {
 		begun := a.cfg.Now()
 		a.sendAck(ctx)
 		var pause time.Duration
-		switch a.poll(ctx) {
+		result := a.poll(ctx)
+		deferredUntil := a.deferred.until
+		a.deferred.until = time.Time{}
+		switch result {
 		case outcomeInstalled:
 			failures = 0
 		case outcomeCurrent, outcomeSkipped:
+			if result == outcomeSkipped && !deferredUntil.IsZero() {
+				pause = max(0, deferredUntil.Sub(a.cfg.Now())) // an older control plane does not wait
+				break
+			}
 			failures = 0
 			// Pause only for the rest of the interval, so that polls that return early cannot flood
 			// the control plane.
 			pause = max(0, a.cfg.Interval-a.cfg.Now().Sub(begun))
+		case outcomeUnstored:
+			failures++
+			a.deferred.until = a.cfg.Now().Add(min(a.backoff(failures), a.cfg.Wait))
+			pause = deferralPause
 		case outcomeRejected, outcomeFailed:
 			failures++
 			pause = a.backoff(failures)
@@ -144,10 +166,19 @@ func (a *Agent) question(ctx context.Context) (nodeproto.Poll, context.Context, 
 	case <-a.wake: // this poll satisfies any pending wake-up
 	default:
 	}
-	// Do not long-poll while an acknowledgement is pending.
-	if a.pending == nil && a.cfg.Wait > 0 {
+	// A new acknowledgement must not wait for a long poll. A failed one is repeated at the interval.
+	switch a.pending {
+	case nil:
 		ask.Wait = a.cfg.Wait
+	case a.undelivered:
+		ask.Wait = min(a.cfg.Wait, a.cfg.Interval)
+	}
+	if ask.Wait > 0 {
 		ctx, a.interrupt = context.WithCancelCause(ctx)
+	}
+	if left := a.deferred.until.Sub(a.cfg.Now()); left > 0 {
+		ask.Rejected = a.deferred.fingerprint
+		ask.Wait = min(ask.Wait, left.Truncate(time.Second)+time.Second)
 	}
 	a.askPurges(&ask)
 	return ask, ctx, a.served
@@ -255,10 +286,21 @@ func (a *Agent) take(ctx context.Context, o offer) outcome {
 	a.missed = why.Code == seal.CodeEquivocation
 	var disk *diskError
 	if errors.As(err, &disk) {
-		return outcomeFailed
+		return a.deferOffer(o)
 	}
 	a.reject(o, err)
 	return outcomeRejected
+}
+
+// deferOffer prepares a deferral, unless the source cannot wait for another offer.
+func (a *Agent) deferOffer(o offer) outcome {
+	fingerprint := nodeproto.Fingerprint(o.art)
+	repeated := !a.deferred.until.IsZero() && a.deferred.fingerprint == fingerprint
+	if a.cfg.Wait == 0 || repeated {
+		return outcomeFailed
+	}
+	a.deferred.fingerprint = fingerprint
+	return outcomeUnstored
 }
 
 // report queues an acknowledgement, replacing any unsent one.
@@ -328,6 +370,7 @@ func (a *Agent) deliverAck(ctx context.Context, stopping bool) error {
 	err := a.cfg.Source.Ack(ctx, ack)
 	a.work.Lock()
 	if err != nil {
+		a.undelivered = pending
 		return err
 	}
 	if a.pending == pending {

@@ -96,6 +96,7 @@ type source struct {
 	onAck   func(nodeproto.Ack)
 	// interval between polls, default one second: for tests inside a bubble of virtual time.
 	interval time.Duration
+	wait     time.Duration // of a long poll
 }
 
 func (s *source) Poll(_ context.Context, p nodeproto.Poll) (nodeproto.Answer, error) {
@@ -211,6 +212,7 @@ func runIn(t *testing.T, d *durable.Dir, keys seal.TrustedKeys, h *host, src *so
 	src.end = cancel
 	a, err := node.New(node.Config{
 		Source: src, Host: h, Keys: keys, Dir: d, Interval: cmp.Or(src.interval, time.Second), Jitter: func() float64 { return 0 },
+		Wait: src.wait,
 	})
 	if err != nil {
 		t.Fatal(err)

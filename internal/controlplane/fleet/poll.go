@@ -44,7 +44,7 @@ type Delivery struct {
 //
 // Poll waits up to q.Wait for a newer activation or, if q.Purged is set, a new purge. It reports no
 // change if ctx is done or Plane.Run returns first. If Config.MaxLongPolls polls are already
-// waiting, it returns immediately.
+// waiting, it returns immediately. An artefact that matches q.Rejected is offered only after the wait.
 //
 // The artefact is shared and must not be modified. Its payload is omitted if it matches q.Held. If
 // this process has the payload identified by q.Dictionary and a delta is worthwhile, Answer.Coding
@@ -96,7 +96,7 @@ func (s *Delivery) Poll(ctx context.Context, p model.Principal, q nodeproto.Poll
 	}
 	purges := s.purgeLog.purgesFor(ctx, &q)
 	recheck := false
-	if place == nodeCurrent && q.Wait > 0 {
+	if nothingNew(place, o, &q) && q.Wait > 0 {
 		place, o, purges, recheck = s.wait(ctx, l, t, purges, &p, &q)
 	}
 	a := PollAnswer{Answer: nodeproto.Answer{Version: o.version, Recheck: recheck}, Generation: o.generation}
@@ -246,6 +246,14 @@ func pollHas(q *nodeproto.Poll, version uint64, hash string) bool {
 	return q.Have == version && (q.ContentHash == "" || q.ContentHash == hash)
 }
 
+// nothingNew reports whether the node serves o, or has said that it cannot install it.
+func nothingNew(place nodePlace, o offer, q *nodeproto.Poll) bool {
+	if place == nodeBehind && q.Rejected != "" {
+		return q.Rejected == nodeproto.Fingerprint((*seal.Artefact)(o.artefact))
+	}
+	return place == nodeCurrent
+}
+
 // wait blocks until there is a newer activation or purge for q, or the wait ends.
 func (s *Delivery) wait(ctx context.Context, l *live.View, t *live.Trial, h *purgeHead, p *model.Principal, q *nodeproto.Poll) (place nodePlace, o offer, _ *purgeHead, recheck bool) {
 	place, o = placeOf(l, t, p, q)
@@ -259,7 +267,7 @@ func (s *Delivery) wait(ctx context.Context, l *live.View, t *live.Trial, h *pur
 	if q.AckFormat != 0 { // older nodes would only pause
 		rechecks = s.reports.rechecks(p.NodeID)
 	}
-	for place == nodeCurrent && (h == nil || h.text == q.Purged) {
+	for nothingNew(place, o, q) && (h == nil || h.text == q.Purged) {
 		var purged <-chan struct{}
 		if h != nil {
 			purged = s.purgeLog.head.Changed(h)

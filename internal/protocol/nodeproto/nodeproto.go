@@ -43,7 +43,7 @@ type Poll struct {
 	// position. The poll returns when the log advances. It is empty if the node has no cache.
 	Purged string
 	// Rejected is the Fingerprint of a previously rejected artefact. If the response headers match
-	// it, the client skips downloading the payload.
+	// it, the client skips downloading the payload. A long poll waits for another artefact.
 	Rejected string
 	// ContentHash is the hash of the served snapshot, or empty. It lets the control plane detect a
 	// node that serves other content under the live generation.

@@ -12,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 )
 
 func (a *app) changeCommand() *cobra.Command {
@@ -250,7 +251,19 @@ func changeState(ch *client.Change) string {
 	if ch.Absent != nil && (countsNodes || lacksNodes) {
 		text += " (absent: " + describe.Absence(ch.Absent) + ")"
 	}
+	if countsNodes && undoMissesHeldNode(ch) {
+		text += "; if a node stays held, run gdn node release on it"
+	}
 	return text
+}
+
+// undoMissesHeldNode reports whether ch is an undo that has not ended every hold. It never ends one that
+// holds back other changes too.
+func undoMissesHeldNode(ch *client.Change) bool {
+	if ch.Kind != "revert" || ch.Absent == nil {
+		return false
+	}
+	return slices.ContainsFunc(ch.Absent.Nodes, func(n client.AbsentNode) bool { return n.Presence == string(nodeproto.Held) })
 }
 
 // reasonOf returns the reason of a change, which is zero if it has none.
