@@ -114,6 +114,11 @@ bench-peers: ## compare gdn with other servers (ONLY=dns,proxy,h2,cache,bridge,.
 
 drills: ## publish harmful and ordinary changes under traffic, and print the outcomes (ONLY=regexp)
 	@hack/drills.sh '$(ONLY)' $(DRILLS)
+	@$(MAKE) --no-print-directory drills-undo
+
+drills-undo: ## time the undo of five mistakes under each fault (ONLY=regexp)
+	@hack/need.sh postgresql
+	go test -C test/e2e -tags integration -vet=off -timeout 30m -run 'UndoDrills/($(value ONLY))' -drills
 
 drills-real: ## the same in front of WordPress, DokuWiki and the Django admin (ONLY=regexp)
 	@hack/need.sh django gunicorn mariadb nginx php-apps php-fpm

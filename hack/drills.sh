@@ -13,4 +13,4 @@ TMPDIR=$(hack/tmpdir.sh) go test -C cmd/gdn/internal/fleettest/drill -vet=off -t
 hack/need.sh postgresql
 cd test/e2e
 go run -tags integration ../../internal/testing/testpg/with-postgres \
-	go test -tags integration -vet=off -parallel 4 -timeout 30m -run "$cases" -drills
+	go test -tags integration -vet=off -parallel 4 -timeout 30m -run "Integration$cases" -drills

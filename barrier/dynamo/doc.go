@@ -73,5 +73,5 @@
 // Use a single region. Open rejects a global table; do not convert the table to one later. The
 // store needs the permissions DescribeTable, GetItem, BatchGetItem, Query, PutItem, DeleteItem,
 // BatchWriteItem and ConditionCheckItem. Creating the table also needs CreateTable.
-// A bridge document in the table needs UpdateItem; docs/operations/dynamodb.md has a full policy.
+// A bridge document in the table needs UpdateItem; docs/operations/bridge.md has a full policy.
 package dynamo

@@ -66,7 +66,8 @@ func TestIntegrationDocumentedPolicy(t *testing.T) {
 	slices.Sort(used)
 	used = slices.Compact(used)
 
-	_, block, _ := bytes.Cut(must(os.ReadFile("../../docs/operations/dynamodb.md"))(t), []byte("```text"))
+	_, section, _ := bytes.Cut(must(os.ReadFile("../../docs/operations/bridge.md"))(t), []byte("## DynamoDB"))
+	_, block, _ := bytes.Cut(section, []byte("```text"))
 	var policy struct{ Statement [1]struct{ Action []string } }
 	ok(t, json.NewDecoder(bytes.NewReader(block)).Decode(&policy))
 	if allowed := policy.Statement[0].Action; !slices.Equal(allowed, used) {

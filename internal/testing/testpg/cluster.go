@@ -46,6 +46,7 @@ type Cluster struct {
 	server *os.Process
 	exited chan struct{} // closed when the server is gone
 	log    *tail
+	start  func(context.Context) error // runs the server on the existing data
 }
 
 // Start creates a cluster in a temporary directory and waits until it accepts connections. If the
@@ -92,7 +93,23 @@ func Start(ctx context.Context, o Options) (_ *Cluster, err error) {
 	if out, err := initdb.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("%s: %w\n%s", filepath.Base(initdb.Path), err, out)
 	}
-	return c, c.serve(ctx, filepath.Join(bin, "postgres"), as, o)
+	c.start = func(ctx context.Context) error { return c.serve(ctx, filepath.Join(bin, "postgres"), as, o) }
+	return c, c.start(ctx)
+}
+
+// Halt shuts the server down and keeps its data for Resume.
+func (c *Cluster) Halt() error {
+	if err := c.server.Signal(syscall.SIGINT); err != nil {
+		return err
+	}
+	<-c.exited
+	return nil
+}
+
+// Resume starts a halted server, and waits until it accepts connections.
+func (c *Cluster) Resume(ctx context.Context) error {
+	c.exited = make(chan struct{})
+	return c.start(ctx)
 }
 
 func (c *Cluster) prepare(cmd *exec.Cmd, as *syscall.Credential) {
