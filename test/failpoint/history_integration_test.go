@@ -78,6 +78,12 @@ func migrateAndPrune(t *testing.T, newURL func(testing.TB) string, reached map[f
 		})))
 	}
 	w.start("")
+	// The restored database would wait for the backup's nodes, which do not run here.
+	nodes, err := w.client.Nodes(ctx, api.PageOptions{})
+	must(t, "list the nodes", err)
+	for _, n := range nodes.Items {
+		must(t, "remove a node", w.client.DeleteNode(ctx, n.ID))
+	}
 	// Released versions lack descriptions and disabled objects, but a discard must not delete them.
 	if res, err := w.client.Discard(ctx, "example.com", api.DiscardRequest{}); err != nil || len(res.Zones) != 0 || len(res.Notes) != 1 {
 		t.Errorf("discard: %+v, %v", res, err)

@@ -16,6 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -160,6 +161,9 @@ func (s *Undo) Undo(ctx context.Context, p model.Principal, r Request) (res Resu
 	switch {
 	case res.Action != "" && !t.isLive():
 		res.Detail = savedEditsNote(t)
+		if t.Restores() { // its author may only have meant to repeat the command
+			res.Detail = fmt.Sprintf("that was an undo, so change %s stays live; to remove it, run gdn undo %[1]s", shortid.Of(t.Reverts))
+		}
 		return res, nil
 	case t.isLive() || (t.Undone && s.isRetry(ctx, p, o)):
 		if err := s.checkHistory(ctx, p); err != nil {

@@ -92,6 +92,9 @@ func (a *app) undo(ctx context.Context, c *api.Client, f undoFlags) error {
 	}
 	// The caller's last change can be another one by the time that a hint's command is run.
 	if f.Change == "" {
+		if err := a.confirmReversal(ctx, preview.Target); err != nil {
+			return err
+		}
 		f.Change = preview.Target.ID
 		a.impliedArgs = []string{shortid.Of(f.Change)}
 	}
@@ -122,6 +125,19 @@ func (a *app) undo(ctx context.Context, c *api.Client, f undoFlags) error {
 		return err
 	}
 	return a.waitForLive(ctx, c, cmp.Or(time.Duration(f.limit), nodesTimeout))
+}
+
+// confirmReversal asks before an undo without an argument reverses an earlier undo. Responders may
+// share an account, and each may think that they are the first. Scripts are not asked.
+func (a *app) confirmReversal(ctx context.Context, target *client.Change) error {
+	if target.Reverts == "" || !a.interactive() {
+		return nil
+	}
+	question := fmt.Sprintf("\nThis account's last change is already an undo, of %s. Reverse that undo?", shortid.Of(target.Reverts))
+	if !a.prompter(ctx)(question) {
+		return errors.New("the earlier undo stays; nothing was changed")
+	}
+	return nil
 }
 
 // printUndoPlan prints the change that a dry run has selected, and what undoes it.
