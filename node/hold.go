@@ -33,7 +33,7 @@ func (h *hold) endsWith(i *installed) bool {
 	return !h.edits.AnyIn(i.Snapshot())
 }
 
-// errHeld is why a held node takes no part in replays and trials.
+// errHeld is why a held node takes no part in trials.
 var errHeld = errors.New("this node is held on an earlier version")
 
 // HoldRequest begins, moves or ends a hold.
@@ -159,6 +159,24 @@ func (a *Agent) visible() *installed {
 	return a.served
 }
 
+// HeldBack returns the snapshot that the node would serve without its hold, or nil if there is none.
+// A Replayer applies previews to it, or the held-back edits would count as effects of each change.
+func (a *Agent) HeldBack() *snapshot.Snapshot { return a.heldBack.Load() }
+
+// holdRemedy says how to take back the held-back edits. A plain gdn undo would choose a later change.
+func (a *Agent) holdRemedy() string {
+	on, over := a.hold.on.Activation(), a.hold.over
+	recovered := a.served != nil && a.served.Activation().Epoch > over.Epoch
+	switch {
+	case recovered, a.Status().Ahead, over.Kind == seal.KindRollback:
+		// The database may have lost the version, and a rollback has no version of its own.
+		return "reverse the edits that gdn node release --dry-run lists and run gdn apply --direct"
+	case over.Version > on.Version+1:
+		return fmt.Sprintf("run gdn undo v%d and likewise for each published version after v%d", over.Version, on.Version)
+	}
+	return fmt.Sprintf("run gdn undo v%d", over.Version)
+}
+
 // holdError describes the hold in a form that control planes of every release display.
 func (a *Agent) holdError() *AckError {
 	newest := a.hold.over.Version
@@ -166,8 +184,8 @@ func (a *Agent) holdError() *AckError {
 		newest = a.served.Activation().Version
 	}
 	return &AckError{Code: nodeproto.CodeHeld, Version: newest, Message: fmt.Sprintf(
-		"held on version %d until the later edits up to version %d are undone; run gdn undo, or gdn node release on the node",
-		a.hold.on.Activation().Version, a.hold.over.Version)}
+		"held on version %d until the later edits up to version %d are undone; %s, or run gdn node release on the node",
+		a.hold.on.Activation().Version, a.hold.over.Version, a.holdRemedy())}
 }
 
 // describeHold makes ack name the held snapshot instead of the installed one.
@@ -176,6 +194,9 @@ func (a *Agent) describeHold(ack *Ack) {
 		return
 	}
 	ack.Held = true
+	if ack.Error != nil && ack.Error.Code == nodeproto.CodeHeld {
+		ack.Error = a.holdError() // the remedy changes when the control plane loses history
+	}
 	equivocation := ack.Error != nil && ack.Error.Code == seal.CodeEquivocation
 	if a.Status().Ahead || equivocation {
 		return // the control plane needs the newest activation as proof that it has lost history

@@ -17,11 +17,13 @@ import (
 	"log/slog"
 	mrand "math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
 // Config configures an Agent. Source, Host, Keys and Dir are required.
@@ -106,6 +108,8 @@ type Agent struct {
 	mu     sync.Mutex
 	status Status
 	member *barrier.Member // non-nil while the node takes part in rollouts
+
+	heldBack atomic.Pointer[snapshot.Snapshot] // read by previews, which take no lock
 }
 
 // Status describes an agent's current state.
@@ -322,10 +326,16 @@ func (a *Agent) show(i *installed, p Prepared) {
 
 // publishStatus makes Status describe what the host serves, and clears the last refusal.
 func (a *Agent) publishStatus() {
+	var heldBack *snapshot.Snapshot
+	if a.hold != nil && a.served != nil {
+		heldBack = a.served.Snapshot()
+	}
+	a.heldBack.Store(heldBack)
 	act := a.visible().Activation()
+	standing := a.standingError()
 	a.update(func(s *Status) {
 		s.Version, s.Generation, s.Epoch, s.ContentHash = act.Version, act.Generation, act.Epoch, act.ContentHash
-		s.LastError, s.Trial, s.Held = a.standingError(), a.trialID(), a.hold != nil
+		s.LastError, s.Trial, s.Held = standing, a.trialID(), a.hold != nil
 	})
 }
 

@@ -122,9 +122,6 @@ func (a *Agent) replayPreview(ctx context.Context, source PreviewSource, replay 
 			err = fmt.Errorf("replaying the preview panicked: %v", r)
 		}
 	}()
-	if a.Status().Held { // the held-back edits would count as effects of the change
-		return nil, errHeld
-	}
 	signed, err := source.Preview(ctx, id)
 	if err != nil {
 		return nil, err

@@ -53,6 +53,7 @@ func TestQuickStart(t *testing.T) {
 	m.must(last.Kill())
 	<-m.server.Ended
 	m.fails("is not running", nil, "status")
+	m.fails("gdn node hold", nil, "undo")
 
 	for _, dir := range []string{m.data, filepath.Join(m.home, ".config")} {
 		m.must(filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {

@@ -72,7 +72,7 @@ func (r *Saved) nodeProblems(p model.Principal, n *model.Node) []model.Problem {
 	if ack.Held {
 		fix := "contact an operator"
 		if p.Operator {
-			fix = "undo the held-back edits with gdn undo, or run gdn node release there"
+			fix = "gdn node list names the version to undo, or run gdn node release there"
 		}
 		return []model.Problem{{Code: "node_held", Message: fmt.Sprintf("cannot serve changes while held on version %d; %s", ack.Version, fix)}}
 	}

@@ -42,6 +42,7 @@ func (s *Delivery) Ack(ctx context.Context, p model.Principal, a nodeproto.Ack) 
 	if err != nil {
 		return err
 	}
+	s.reports.noteHold(&p, a)
 	if err := s.wasIssued(ctx, &p, a); err != nil {
 		return err
 	}

@@ -159,6 +159,9 @@ func (s *Nodes) markAhead(st *NodeStatus, platform model.Platform) {
 		return // resolved by raising the epoch
 	}
 	st.Ahead = ahead
+	if hold := s.reports.holdOf(st.ID); hold != nil && st.presence.InContact() {
+		st.presence, st.LastError = nodeproto.Held, hold
+	}
 	if !ahead.Proven {
 		return
 	}

@@ -46,9 +46,10 @@ type heard struct {
 	aheadEpoch   uint64 // reported epoch when found to be ahead
 	aheadGen     uint64
 	aheadVersion uint64
-	polled       live.Position // the activation named in the last poll
-	recheck      chan struct{} // holds a pending request for nodeproto.Answer.Recheck
-	boots        []string      // processes that acknowledged since bootsSince
+	aheadHold    *nodeproto.AckError // describes the hold of a node that is ahead, if it has one
+	polled       live.Position       // the activation named in the last poll
+	recheck      chan struct{}       // holds a pending request for nodeproto.Answer.Recheck
+	boots        []string            // processes that acknowledged since bootsSince
 	bootsSince   time.Time
 }
 
@@ -238,6 +239,31 @@ func (r *Reports) setAhead(p *model.Principal, epoch, generation, version uint64
 	if h := r.node(p.NodeID); h != nil {
 		h.aheadEpoch, h.aheadGen, h.aheadVersion = epoch, generation, version
 	}
+}
+
+// noteHold remembers whether a reports a hold, because the acknowledgement of a node that is ahead is
+// not stored.
+func (r *Reports) noteHold(p *model.Principal, a nodeproto.Ack) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	h := r.node(p.NodeID)
+	if h == nil {
+		return
+	}
+	h.aheadHold = nil
+	if a.Held {
+		h.aheadHold = a.Error
+	}
+}
+
+// holdOf returns what noteHold has remembered, or nil.
+func (r *Reports) holdOf(id string) *nodeproto.AckError {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if h := r.nodes[id]; h != nil {
+		return h.aheadHold
+	}
+	return nil
 }
 
 // wasBelieved reports whether this proof from the node has already been processed.

@@ -26,7 +26,7 @@ func absentNodes(c *fleet.Census) map[string]*fleet.Standing {
 	return absent
 }
 
-// mayReply reports whether an absent node is still worth asking. One that is in contact would compare
+// mayReply reports whether an absent node is still worth asking. One that is in contact may compare
 // the change with other content than the live version, so it is asked only if there is no better one.
 func mayReply(c *fleet.Census, n *fleet.Standing) bool {
 	if n.Presence.InContact() {
@@ -36,16 +36,18 @@ func mayReply(c *fleet.Census, n *fleet.Standing) bool {
 }
 
 // enough reports whether a preview has waited long enough for the nodes that were asked. It waits for
-// an absent node only while no other has reported, because the node may be restarting, and a change
+// a silent node only while no other has reported, because the node may be restarting, and a change
 // that no node replays is published unchecked.
 func (l *laggards) enough(asked []string, absent map[string]*fleet.Standing, reports map[string]EvidenceReport, waited, limit time.Duration) bool {
 	done := true
 	for _, id := range asked {
 		_, lags := l.ids.Load(id)
+		// A held node replies promptly, and may have the only sample that shows the harm.
+		outOfContact := absent[id] != nil && !absent[id].Presence.InContact()
 		switch _, reported := reports[id]; {
 		case reported:
 			l.ids.Delete(id)
-		case absent[id] != nil && len(reports) > 0:
+		case outOfContact && len(reports) > 0:
 		case waited >= limit:
 			l.ids.Store(id, true)
 		case !lags || waited < laggardWait:

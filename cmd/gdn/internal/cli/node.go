@@ -129,7 +129,7 @@ func (a *app) warnAhead(nodes []api.Node) {
 	switch {
 	case proven:
 		a.notef("warning: these nodes have a newer configuration than the database: %s; "+
-			"publishing is blocked until you run gdn recover --bump-epoch, or --adopt to keep what they serve\n", strings.Join(names, ", "))
+			"publishing is blocked until you run gdn recover --bump-epoch, or --adopt to keep that configuration\n", strings.Join(names, ", "))
 	case names != nil:
 		a.notef("warning: these nodes report a newer configuration than the database: %s; "+
 			"they sent no proof that this control plane signed it, so check whether they used another control plane",

@@ -11,8 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/node"
 )
 
@@ -150,4 +152,27 @@ func storedVersions(res node.HoldResult) string {
 		versions = append(versions, fmt.Sprint(v))
 	}
 	return strings.Join(versions, ", ")
+}
+
+// heldNodes returns the names of the held nodes. A failure to list them must not stop a recovery.
+func heldNodes(ctx context.Context, c *api.Client) (names []string) {
+	for n, err := range api.All(ctx, c.Nodes) {
+		if err == nil && describe.IsHeld(n) {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+// warnOfHeldBackEdits explains that an adoption has merged a mistake with the other lost changes.
+func (a *app) warnOfHeldBackEdits(held []string, adopted uint64) {
+	if len(held) == 0 {
+		return
+	}
+	a.notef(`warning: v%d includes the edits that these nodes hold back: %s
+  gdn undo would also take back the other adopted changes. To remove only the held-back edits:
+  1. list them on one of those nodes: gdn node release --dry-run
+  2. reverse them in the saved configuration, for example with gdn site set or gdn record set
+  3. publish, which ends the holds: gdn apply --direct --accept-disruption
+`, adopted, strings.Join(held, ", "))
 }

@@ -41,6 +41,9 @@ func nodeCells(n api.Node) []string {
 	if n.Ahead != nil && !n.Ahead.Proven { // the version is that of an earlier report
 		version = ""
 	}
+	if n.Ahead != nil && describe.IsHeld(n) { // it has proved a version that it does not serve
+		version = ""
+	}
 	if n.LastError != nil {
 		problem = n.LastError.Code + ": " + n.LastError.Message
 	}

@@ -28,7 +28,15 @@ func (a *app) repair(ctx context.Context, c *api.Client, run func() error) error
 	err := run()
 	cancel()
 	watching.Wait()
-	if ctx.Err() != nil || !isOutage(err) {
+	if ctx.Err() != nil {
+		return err
+	}
+	return a.adviseHold(err)
+}
+
+// adviseHold adds holdAdvice to an error that an outage has caused.
+func (a *app) adviseHold(err error) error {
+	if !isOutage(err) {
 		return err
 	}
 	if _, usual := a.explain(err); usual != "" {
@@ -53,5 +61,13 @@ func (a *app) warnOfOutage(ctx context.Context, c *api.Client) {
 // isOutage reports whether the control plane has failed or is unreachable, as opposed to refusing.
 func isOutage(err error) bool {
 	_, unreachable := errors.AsType[net.Error](err)
-	return unreachable || refusalOf(err).Status >= http.StatusInternalServerError
+	_, stopped := errors.AsType[*stoppedError](err)
+	return unreachable || stopped || refusalOf(err).Status >= http.StatusInternalServerError
+}
+
+// stoppedError reports that the selected standalone server is not running.
+type stoppedError struct{ dir string }
+
+func (e *stoppedError) Error() string {
+	return "the standalone server in " + e.dir + " is not running"
 }

@@ -72,7 +72,7 @@ With --dry-run, the command prints and validates the plan without publishing, li
 			}
 			c, err := a.client()
 			if err != nil {
-				return err
+				return a.adviseHold(err)
 			}
 			rollBack := func() error { return a.rollback(cmd.Context(), c, f) }
 			err = a.repair(cmd.Context(), c, rollBack)
@@ -317,10 +317,15 @@ Then run gdn apply, even if the configuration is unchanged.`,
 			if err != nil {
 				return err
 			}
+			var held []string
+			if r.Adopt { // right after the recovery, nodes have yet to report again
+				held = heldNodes(cmd.Context(), c)
+			}
 			res, err := c.Recover(cmd.Context(), r)
 			if err != nil {
 				return err
 			}
+			defer a.warnOfHeldBackEdits(held, res.Version)
 			if a.json {
 				return a.printJSON(res)
 			}

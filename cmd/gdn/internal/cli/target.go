@@ -97,7 +97,7 @@ func standaloneTarget(dir string) (apiTarget, error) {
 	// Another program may now own the port, so do not send it the operator's token.
 	running := restart.Ping(dir)
 	if errors.Is(running, restart.ErrNotRunning) {
-		return apiTarget{}, hint(fmt.Errorf("the standalone server in %s is not running", dir),
+		return apiTarget{}, hint(&stoppedError{dir},
 			"start it, select another server with gdn context use, or forget it with gdn logout")
 	}
 	endpoint, err := standalone.ReadEndpoint(dir)

@@ -60,7 +60,7 @@ of gdn change wait for the revert.`,
 			}
 			c, err := a.client()
 			if err != nil {
-				return err
+				return a.adviseHold(err)
 			}
 			return a.repair(cmd.Context(), c, func() error { return a.undo(cmd.Context(), c, f) })
 		},

@@ -61,3 +61,74 @@ func TestLocalHoldLastsUntilTheMistakeIsUndone(t *testing.T) {
 		f.AwaitEnd(f.Propose(right), barrier.Committed)
 	})
 }
+
+func (f fleet) holdAll() {
+	f.t.Helper()
+	for _, n := range f.Nodes {
+		f.Must(n.Hold(f.t.Context(), node.HoldRequest{}))
+	}
+	elapse(5 * time.Second)
+}
+
+func TestHeldNodesReplay(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startSite(t, 2)
+		f.crowd(20, "GET", homePage)
+		f.block(`http.path == "/"`)
+		f.Publish()
+		mistake := fmt.Sprintf("v%d", f.Nodes[0].Status().Version)
+		f.holdAll()
+
+		out, _ := f.gdn(exitGood, "undo", "--dry-run")
+		wantText(t, out, "(2 of 2 nodes")
+
+		// The held-back rule is not an effect of an unrelated change.
+		f.gdn(exitGood, "record", "add", rig.Zone, "unrelated", "TXT", "text")
+		out, _ = f.gdn(exitGood, "plan", "--impact")
+		wantText(t, out, "(2 of 2 nodes", "no effect found")
+		f.gdn(exitGood, "apply", "--direct")
+		elapse(5 * time.Second)
+		f.rejects([]string{"doctor"}, "run gdn undo "+mistake, "take back the held-back edits")
+
+		out, _ = f.gdn(exitGood, "undo", mistake)
+		wantText(t, out, "blocked by custom rule 1 → forwarded", "is served by 2 nodes")
+	})
+}
+
+func TestAdoptionNamesHeldBackEdits(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f, _ := startBehindNodes(t)
+		n := f.Nodes[0]
+		f.Must(n.Hold(t.Context(), node.HoldRequest{}))
+		elapse(time.Minute)
+		f.matches("node list", `edge-1 +- +AHEAD .* held +held: held on version 1 .*release --dry-run`)
+		_, warning := f.gdn(exitGood, "recover", "--adopt")
+		wantText(t, warning, "v3 includes the edits that these nodes hold back: edge-1")
+
+		token, err := f.API.CreateToken(t.Context(), api.NewToken{Name: "repair", User: "ci@t0.example", Workspace: "t0.example"})
+		f.Must(token, err)
+		tenant := f
+		tenant.token = token.Secret
+		tenant.gdn(exitGood, "record", "rm", "t0.example", "k", "TXT")
+		f.gdn(exitGood, "apply", "--direct", "--accept-disruption", "--override", "the backup was frozen")
+		elapse(time.Minute)
+		if s := n.Status(); s.Held || s.Version != 4 {
+			t.Errorf("after the advice was followed, the node has the status %+v", s)
+		}
+	})
+}
+
+func TestExposureNeedsConsentWhileAllNodesAreHeld(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startSite(t, 2)
+		f.block(`http.path == "/admin"`)
+		f.Publish()
+		protection := fmt.Sprintf("v%d", f.Nodes[0].Status().Version)
+		f.crowd(4, "GET", homePage+"admin")
+		f.setText("v", "mistake")
+		f.holdAll()
+		f.rejects([]string{"undo", protection}, "served to anyone", "nothing was published")
+		out, _ := f.gdn(exitGood, "undo")
+		wantText(t, out, "is served by 2 nodes")
+	})
+}

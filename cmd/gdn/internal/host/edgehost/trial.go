@@ -76,13 +76,17 @@ const (
 	previewTime      = 5 * time.Second
 )
 
-// replayPreview compiles a preview on top of the live view, replays traffic against it and drops it.
+// replayPreview compiles a preview on top of its base, replays traffic against it and drops it.
 func (e *Edge) replayPreview(ctx context.Context, p seal.Preview) (*probe.Impact, error) {
 	live := e.live.Load()
 	if live == nil {
 		return nil, errors.New("the node has no configuration yet")
 	}
-	view, err := edge.Compile(live, live.Snapshot().Overlay(p.Changed, p.Removed), 0, e.compileOptions(0))
+	base, err := previewBase(live, e.agent.HeldBack(), p, e.compileOptions(0))
+	if err != nil {
+		return nil, err
+	}
+	view, err := edge.Compile(base, base.Snapshot().Overlay(p.Changed, p.Removed), 0, e.compileOptions(0))
 	if err != nil {
 		return nil, err
 	}
@@ -90,6 +94,22 @@ func (e *Edge) replayPreview(ctx context.Context, p seal.Preview) (*probe.Impact
 	defer stop()
 	resolving, cancel := context.WithTimeout(ctx, previewAliasTime)
 	defer cancel()
+	if base != live {
+		e.prepareAliases(resolving, base)
+	}
 	e.prepareAliases(resolving, view)
-	return e.monitor.Preview(ctx, p.ID, live, view), nil
+	return e.monitor.Preview(ctx, p.ID, base, view), nil
+}
+
+// previewBase returns the view with which p is compared. A held node uses the version that it holds
+// back, so that a change needs the same consent as without the hold.
+func previewBase(live *edge.View, heldBack *snapshot.Snapshot, p seal.Preview, o edge.Options) (*edge.View, error) {
+	if heldBack == nil {
+		return live, nil
+	}
+	delta := heldBack.Overlay(p.Changed, p.Removed).Delta(live.Snapshot())
+	if len(delta.Changed) == 0 && len(delta.Removed) == 0 {
+		return live, nil // p publishes what visitors already get
+	}
+	return edge.Compile(live, heldBack, 0, o)
 }

@@ -59,3 +59,6 @@ func Absence(a *client.Absence) string {
 	}
 	return strings.Join(parts, "; ")
 }
+
+// IsHeld reports whether gdn node hold keeps n on an earlier version.
+func IsHeld(n client.Node) bool { return Presence(n) == nodeproto.Held }

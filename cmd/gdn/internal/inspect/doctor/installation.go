@@ -78,7 +78,8 @@ func checkReadiness(problems []client.Problem) Step {
 	}
 	step := Failed.saying("%s", messages(problems))
 	if problems[0].Code == "database_unavailable" {
-		return step.fix("check that the database runs and that GUARDYN_DATABASE_URL is correct; the control plane's log has the error")
+		return step.fix("read the error in the control plane's log; restart gdn standalone, which then names the repair; " +
+			"for gdn serve, check that the database runs and that GUARDYN_DATABASE_URL is correct")
 	}
 	return step.fix("do as the message says; the control plane's log has details")
 }
@@ -168,7 +169,7 @@ func checkClocks(state *client.Installation, began, ended time.Time) Step {
 }
 
 func (c *Checker) checkNodes(ctx context.Context, state *client.Installation) Step {
-	var faults, behind, empty []string
+	var faults, held, behind, empty []string
 	var first string
 	total := 0
 	for n, err := range client.All(ctx, c.API.Nodes) {
@@ -179,6 +180,8 @@ func (c *Checker) checkNodes(ctx context.Context, state *client.Installation) St
 		lacksAddresses := slices.ContainsFunc(state.Nodes, func(i client.InstallationNode) bool { return i.Name == n.Name && i.LacksAddresses })
 		if presence := describe.Presence(n); presence == nodeproto.Unheard {
 			behind = append(behind, n.Name+" "+presence.Phrase())
+		} else if presence == nodeproto.Held && n.Ahead == nil {
+			held = append(held, n.Name+" "+faultOf(n))
 		} else if fault := faultOf(n); fault != "" {
 			if faults = append(faults, n.Name+" "+fault); first == "" {
 				first = n.Name
@@ -199,8 +202,11 @@ func (c *Checker) checkNodes(ctx context.Context, state *client.Installation) St
 	case total == 0:
 		return Failed.saying("no node is registered").fix("register one, and start gdn edge with the settings that this prints").run("gdn node add edge-1 --env")
 	case faults != nil:
-		return Failed.saying("%s", list(append(faults, behind...), "; ")).
+		return Failed.saying("%s", list(slices.Concat(faults, held, behind), "; ")).
 			fix("start or repair each of them, or remove it with gdn node rm").run("gdn node show %s", quote(first))
+	case held != nil:
+		return Failed.saying("%s", list(append(held, behind...), "; ")).
+			fix("take back the held-back edits as each node says; if they are wanted, run gdn node release there").run("gdn node list")
 	case behind != nil:
 		return Warning.saying("%s", list(behind, "; ")).
 			fix("set GUARDYN_EDGE_ADDRESSES (--addresses for gdn standalone) where it is missing, and wait for nodes that are behind").run("gdn node list")
