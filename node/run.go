@@ -233,6 +233,7 @@ func (a *Agent) poll(ctx context.Context) outcome {
 		// An older control plane may have dropped fields of the last acknowledgement.
 		a.reportAgain()
 		signal(a.wake)
+		signal(a.news) // this one may expect heartbeats
 	}
 	a.ackFormat = answer.AckFormat
 	if answer.Recheck {

@@ -21,7 +21,7 @@ func loadPostgres(g gdn) string {
 func TestIntegrationReleasedPostgres(t *testing.T) {
 	each(t, releases, func(t *testing.T, r release) {
 		g := r.unpack(t, "fleet-postgres")
-		checkFleet(g, r, loadPostgres(g))
+		checkFleet(g, r, loadPostgres(g), inPlace)
 	})
 }
 
@@ -29,7 +29,7 @@ func TestIntegrationReleasedPostgresBackup(t *testing.T) {
 	each(t, liveReleases, func(t *testing.T, r release) {
 		g, url := r.unpack(t, "fleet-postgres"), testpg.URL(t)
 		g.with("GUARDYN_DATABASE_URL=" + url).run("restore backup")
-		checkFleet(g, r, url)
+		checkFleet(g, r, url, fromBackup)
 	})
 }
 

@@ -74,8 +74,25 @@ func (g gdn) expectIntactState(name string) {
 	}
 }
 
+// provenance is where a released database comes from.
+type provenance int
+
+const (
+	inPlace provenance = iota
+	fromBackup
+)
+
+// forgetFreshness corrects a released node list for a backup, which cannot show that a node is current.
+func forgetFreshness(nodes []any) {
+	for _, n := range nodes {
+		for _, field := range []string{"freshness", "versions_behind", "generations_behind"} {
+			n.(object)[field] = nil
+		}
+	}
+}
+
 // checkFleet upgrades a released database and its nodes, compares their data and publishes again.
-func checkFleet(g gdn, r release, database string) {
+func checkFleet(g gdn, r release, database string, from provenance) {
 	t := g.t
 	g = g.upgrade(database)
 	stop := g.serve(database)
@@ -85,6 +102,9 @@ func checkFleet(g gdn, r release, database string) {
 			// The nodes are not running, so a rollout would be refused once they count as unreachable.
 			g.run(fmt.Sprint("apply --direct --dry-run --expect ", plan["plan_hash"]))
 			delete(plan, "plan_hash")
+		}
+		if command == "node list" && from == fromBackup {
+			forgetFreshness(want.([]any))
 		}
 		check(t, contains(command, decode[any](t, g.run(command+" --json")), want))
 	}
@@ -160,14 +180,14 @@ func checkTenants(g gdn, r release, n node) {
 
 func TestReleasedSQLite(t *testing.T) {
 	each(t, releases, func(t *testing.T, r release) {
-		checkFleet(r.unpack(t, "fleet-sqlite"), r, sqliteURL)
+		checkFleet(r.unpack(t, "fleet-sqlite"), r, sqliteURL, inPlace)
 	})
 }
 
 func checkSQLiteBackup(t *testing.T, r release) {
 	g := r.unpack(t, "fleet-sqlite")
 	g.with("GUARDYN_DATABASE_URL=sqlite:restored.db").run("restore backup")
-	checkFleet(g, r, "sqlite:restored.db")
+	checkFleet(g, r, "sqlite:restored.db", fromBackup)
 }
 
 // TestIntegrationEarlySQLiteBackups covers the releases before these.
