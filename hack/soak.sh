@@ -18,4 +18,5 @@ soak ./test/delivery -parallel 6 -run 'IntegrationRandomTopologies|IntegrationSl
 hack/need.sh rabbitmq
 soak -v -parallel 8 ./test/delivery -run IntegrationBrokers
 go test -count=1 -timeout 0 ./internal/controlplane -run TestNoRaceHistories -model.histories 2000
+go test -count=1 -timeout 0 ./cmd/gdn/internal/fleettest -run TestHistoriesOfAbsence -absence.histories 100
 go test -count=1 -timeout 0 -p 1 ./...
