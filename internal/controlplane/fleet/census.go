@@ -38,10 +38,11 @@ type Standing struct {
 	// Fenced means that the node is known to serve outdated content, and must not ask for traffic.
 	Fenced bool
 
-	silence  time.Duration // since the last contact, or else since the registration
-	patience time.Duration
-	rejects  bool // it lacks the live version, and has reported an error
-	restless bool // it keeps restarting
+	silence    time.Duration // since the last contact, or else since the registration
+	patience   time.Duration
+	rejects    bool // it lacks the live version, and has reported an error
+	restless   bool // it keeps restarting
+	mayRelease bool // it is held, and has yet to see the live version, which may end the hold
 }
 
 // classify fills c with the presence that follows from each node's own reports.
@@ -111,7 +112,7 @@ func (c *Census) Awaits(n *Standing) bool {
 	if c.allAbsent {
 		return n.Cohort && n.Presence != nodeproto.NotStarted
 	}
-	return !n.Presence.Absent()
+	return !n.Presence.Absent() || n.mayRelease
 }
 
 // Awaited returns the nodes that publications wait for.

@@ -63,6 +63,16 @@ func (c *Census) markRejections(current target) {
 	}
 }
 
+// markReleases finds the held nodes that have not yet reported on a new live version.
+func (c *Census) markReleases(version uint64, activatedAt time.Time) {
+	if c.now.Sub(activatedAt) > Patience {
+		return
+	}
+	for _, n := range c.filter(func(n *Standing) bool { return n.Presence == nodeproto.Held }) {
+		n.mayRelease = n.LastError != nil && n.LastError.Version != version
+	}
+}
+
 // majorityTarget returns the newest activation, up to the live one, that more than half of the nodes
 // in contact have reached.
 func (c *Census) majorityTarget(current target) target {

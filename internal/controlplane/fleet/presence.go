@@ -158,7 +158,9 @@ func (s *Presence) compareWithLive(ctx context.Context, c *Census) error {
 		return nil
 	}
 	c.markRejections(liveTarget(l))
-	s.trends.noteLag(c, liveTarget(l), s.clock.ToDatabase(l.Row.ActivatedAt))
+	activatedAt := s.clock.ToDatabase(l.Row.ActivatedAt)
+	c.markReleases(l.Version, activatedAt)
+	s.trends.noteLag(c, liveTarget(l), activatedAt)
 	return nil
 }
 
