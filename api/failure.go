@@ -113,12 +113,12 @@ func (c *call) failure(err error) *Error {
 	case errors.As(err, &problems):
 		set(http.StatusUnprocessableEntity, "problems", "")
 		for _, p := range problems.Problems {
-			e.Errors = append(e.Errors, Problem(p))
+			e.Errors = append(e.Errors, problemOf(p))
 		}
 	case errors.As(err, &build):
 		set(http.StatusUnprocessableEntity, "problems", "")
 		for _, p := range build {
-			e.Errors = append(e.Errors, Problem{Zone: p.Zone.String(), Object: p.Object, Code: p.Code, Message: p.Message})
+			e.Errors = append(e.Errors, Problem{Zone: p.Zone.String(), Object: p.Object, Code: p.Code, Message: p.Message, Cause: p.Cause})
 		}
 	case errors.As(err, &lines):
 		set(http.StatusUnprocessableEntity, "problems", "")
@@ -132,6 +132,7 @@ func (c *call) failure(err error) *Error {
 		}
 	case errors.As(err, &reason):
 		set(reasonStatus(reason), reason.Code, upper(reason.Message))
+		e.Cause = httpapi.Inert(reason.Cause)
 		if e.Errors, e.Effects = problemsOf(reason.Problems), reason.Effects; reason.Code == change.CodeProblems {
 			e.Detail = ""
 		}
@@ -188,6 +189,9 @@ func (c *call) failure(err error) *Error {
 					detail = upper(err.Error())
 				}
 				set(s.status, s.code, detail)
+				if fixable, ok := errors.AsType[*model.FixableError](err); ok {
+					e.Cause = httpapi.Inert(fixable.Cause.Error())
+				}
 				break
 			}
 		}
@@ -207,6 +211,7 @@ func (c *call) failure(err error) *Error {
 	for i := range e.Errors {
 		p := &e.Errors[i]
 		p.Zone, p.Object, p.Message = httpapi.Inert(p.Zone), httpapi.Inert(p.Object), httpapi.Inert(p.Message)
+		p.Cause = httpapi.Inert(p.Cause)
 	}
 	return e
 }

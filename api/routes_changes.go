@@ -134,7 +134,7 @@ func (h *Handler) undo(c *call, in client.UndoRequest) (*client.UndoResult, erro
 	target := changeOf(&res.Target)
 	target.Edits = res.Target.Describe()
 	return &client.UndoResult{
-		Target: target, Action: string(res.Action), Detail: res.Detail,
+		Target: target, Action: string(res.Action), Detail: res.Detail, Cause: res.Cause,
 		Plan: dryRunOf(res.ChangeResult), Change: c.submitted(res.ChangeResult),
 	}, nil
 }
@@ -212,7 +212,7 @@ func reasonOf(r *change.Reason) *client.ChangeReason {
 	if r == nil {
 		return nil
 	}
-	return &client.ChangeReason{Code: r.Code, Message: r.Message, Errors: problemsOf(r.Problems), Effects: r.Effects}
+	return &client.ChangeReason{Code: r.Code, Message: r.Message, Cause: r.Cause, Errors: problemsOf(r.Problems), Effects: r.Effects}
 }
 
 // operationOf returns an operation in normal form, without its precondition and secrets.

@@ -122,9 +122,10 @@ func (c *call) configStatusOf(st status.StatusReport, err error) (ConfigStatus, 
 	}
 	out := ConfigStatus{
 		Live: liveVersion(st.Live), HasUnpublishedChanges: st.HasUnpublishedChanges,
-		Message: st.Message, Workspace: st.Workspace, Zones: zoneStatesOf(st.Zones, st.Progress, st.Observations),
+		Message: st.Message, Workspace: st.Workspace,
+		Zones:    zoneStatesOf(c.principal, st.Zones, st.Workspace == c.principal.WorkspaceName, st.Progress, st.Observations),
 		Delivery: &client.Delivery{Nodes: st.Delivery.Nodes, Serving: st.Delivery.Serving, Absent: c.absence()},
-		Problems: runtimeProblemsOf(st.Problems),
+		Problems: c.runtimeProblemsOf(st.Problems),
 	}
 	if r := st.Reactivation; r != nil {
 		out.Live.Reactivated, out.Live.ReactivatedBy = true, r.By

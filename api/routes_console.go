@@ -76,7 +76,7 @@ func (h *Handler) searchZones(c *call) (client.ZoneStatePage, error) {
 	}
 	// The page key includes the ID, because a deleted zone and its replacement share a name.
 	l := cut(found.Items, func(z control.ZoneState) string { return z.Name.String() + " " + string(z.ID) }, page)
-	states := zoneStatesOf(&control.ZoneStates{Items: l.Items}, found.Progress, found.Observations)
+	states := zoneStatesOf(c.principal, &control.ZoneStates{Items: l.Items}, true, found.Progress, found.Observations)
 	out := client.ZoneStatePage{Items: states.Items, Counts: found.Counts, HealthCounts: found.HealthCounts, Next: cursor(l.Next)}
 	out.Certificates, err = c.urgentCertificates(l.Items)
 	return out, err

@@ -161,11 +161,13 @@ func restoreResultOf(r *control.Restored) *RestoreResult {
 	return &RestoreResult{Version: r.Version, Zones: edits.Zones, Notes: r.Notes, Saved: r.Saved, Fingerprint: r.Fingerprint()}
 }
 
-func zoneStatesOf(s *control.ZoneStates, progress status.Progress, seen status.Observations) *ZoneStates {
+// zoneStatesOf converts the states of one workspace's zones. own says whether that is the reader's.
+func zoneStatesOf(reader control.Principal, s *control.ZoneStates, own bool, progress status.Progress, seen status.Observations) *ZoneStates {
 	out := &ZoneStates{Counts: s.Counts, Unconsented: problemsOf(s.Unconsented)}
 	for _, z := range s.Items {
 		state := ZoneState{
-			Name: z.Name.String(), State: z.State, Deleted: z.Deleted, Problems: problemsOf(z.Problems), Warnings: problemsOf(z.Warnings),
+			Name: z.Name.String(), State: z.State, Deleted: z.Deleted,
+			Problems: withRemedies(reader, z.Problems, own), Warnings: withRemedies(reader, z.Warnings, own),
 			RuntimeProblems: seen.Problems.ByZone[z.ID], Health: client.Health(seen.Health[z.ID]), Delegation: delegationSummary(seen, z.ID),
 		}
 		if p, ok := progress[z.ID]; ok {
@@ -186,7 +188,14 @@ func delegationSummary(seen status.Observations, id zone.ID) client.DelegationSu
 
 func problemsOf(found []control.Problem) (out []Problem) {
 	for _, p := range found {
-		out = append(out, Problem(p))
+		out = append(out, problemOf(p))
 	}
 	return out
+}
+
+func problemOf(p control.Problem) Problem {
+	return Problem{
+		Zone: p.Zone, Object: p.Object, Code: p.Code, Message: p.Message, Line: p.Line, Column: p.Column,
+		Workspace: p.Workspace, EditedBy: p.EditedBy, Cause: p.Cause, Host: p.Host,
+	}
 }

@@ -33,7 +33,7 @@ func (h *Handler) originGrantRoutes() []*route {
 			}
 		}
 		for _, p := range st.CutOff {
-			out.CutOff = append(out.CutOff, Problem(p))
+			out.CutOff = append(out.CutOff, problemOf(p))
 		}
 		return out, err
 	}

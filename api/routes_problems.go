@@ -8,7 +8,9 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 )
 
 const problemsPath = "/v1/node/problems"
@@ -24,7 +26,7 @@ func (h *Handler) problemRoutes() []*route {
 				return nil, err
 			}
 			list, err := c.runtimeProblems(fleet.ProblemQuery{Zone: c.args["zone"], All: all})
-			return runtimeProblemsOf(list), err
+			return c.runtimeProblemsOf(list), err
 		}),
 	}
 	if !h.plane.Fleet().Problems.Stored() {
@@ -40,13 +42,38 @@ func (c *call) runtimeProblems(q fleet.ProblemQuery) (fleet.ProblemList, error) 
 	return c.h.plane.Fleet().Problems.List(c.r.Context(), c.principal, q)
 }
 
-func runtimeProblemsOf(list fleet.ProblemList) *client.RuntimeProblems {
+func (c *call) runtimeProblemsOf(list fleet.ProblemList) *client.RuntimeProblems {
 	out := &client.RuntimeProblems{Items: []client.RuntimeProblem{}, Omitted: list.Omitted, Nodes: list.Nodes, Unreported: list.Unreported, Silent: list.Silent}
 	for _, p := range list.Items {
-		out.Items = append(out.Items, client.RuntimeProblem{
+		offer := offerTo(c.principal, p.Code, p.Target, p.Workspace == c.principal.Workspace)
+		item := client.RuntimeProblem{
 			Zone: p.Zone.String(), Kind: string(p.Object.Kind), Code: string(p.Code), Object: p.Object.String(), Pool: p.Object.Pool, Hosts: p.Hosts,
-			Cause: p.Cause, Detail: p.Detail, Fix: p.Code.Fix(), Since: utc(p.Since), Nodes: p.Nodes, NodeNames: p.NodeNames,
-		})
+			Cause: p.Cause, Detail: p.Detail, Fix: offer.String(), Since: utc(p.Since), Nodes: p.Nodes, NodeNames: p.NodeNames,
+			Severity: string(p.Code.Declaration().Severity), Summary: p.Summary(), Remedy: new(client.Remedy(offer)),
+		}
+		if p.InSeveralPools {
+			item.Pool = ""
+		}
+		out.Items = append(out.Items, item)
+	}
+	return out
+}
+
+// offerTo returns the fix that suits a reader. own says whether the zone is in their workspace.
+func offerTo(reader model.Principal, code problem.Code, target remedy.Target, own bool) remedy.Offer {
+	if own {
+		target.Workspace = reader.WorkspaceName
+	}
+	return code.Offer(target, model.RightsOf(reader, own))
+}
+
+// withRemedies is like problemsOf, and adds the fix of each problem that has a declaration.
+func withRemedies(reader model.Principal, found []model.Problem, own bool) []Problem {
+	out := problemsOf(found)
+	for i, p := range found {
+		if code := problem.Code(p.Code); code.Declared() {
+			out[i].Remedy = new(client.Remedy(offerTo(reader, code, model.TargetOf(p), own)))
+		}
 	}
 	return out
 }

@@ -24,7 +24,7 @@ func (h *Handler) siteRoutes() []*route {
 		r, err := sites.Remove(c.r.Context(), c.principal, c.param("host"), w)
 		out := client.SiteRemoval{Host: r.Host, Zone: r.Zone, Removed: r.Removed, Kept: r.Kept, Changed: !w.DryRun}
 		for _, p := range r.Problems {
-			out.Problems = append(out.Problems, Problem(p))
+			out.Problems = append(out.Problems, problemOf(p))
 		}
 		return out, err
 	})
@@ -119,7 +119,7 @@ func (c *call) siteWrite() (w edit.SiteWrite, err error) {
 func siteOf(s edit.SiteOutcome) client.Site {
 	out := client.Site{Host: s.Host, Zone: s.Zone, Pool: s.Pool, Origins: s.Origins, ZoneCreated: s.ZoneCreated, Changed: s.Changed, Saved: &s.Saved}
 	for _, w := range s.Warnings {
-		out.Warnings = append(out.Warnings, Problem(w))
+		out.Warnings = append(out.Warnings, problemOf(w))
 	}
 	return out
 }

@@ -134,7 +134,7 @@ func (s *syncHandler) sync(ctx context.Context, p control.Principal, wanted []*g
 	if err != nil {
 		return out, err
 	}
-	out.States = zoneStatesOf(states, nil, status.Observations{})
+	out.States = zoneStatesOf(p, states, true, nil, status.Observations{})
 	return out, nil
 }
 

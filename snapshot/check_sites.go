@@ -11,7 +11,7 @@ import (
 // siteOptions warns about maintenance, and about the options of a load balancer that cannot take effect.
 func (j *judge) siteOptions(object string, host zone.Name, b *zone.LoadBalancer) {
 	if b.HTTPSOnly && !balancer.DeclaresTLS(j.z, host.String()) {
-		j.warn(object, "tls_missing", "the option https_only has no effect, because %s has no TLS host; add one with gdn tls add", host)
+		j.warnOfMissingTLS(object, "the option https_only has no effect, because "+host.String()+" has no TLS host")
 	}
 	if b.Maintenance {
 		j.warn(object, "maintenance", "the site is in maintenance, so visitors get 503; end that with gdn site set %s --maintenance=false --publish", host)
@@ -38,8 +38,15 @@ func (j *judge) siteOptions(object string, host zone.Name, b *zone.LoadBalancer)
 // alwaysHTTPS warns if that setting applies to no host.
 func (j *judge) alwaysHTTPS() {
 	if j.z.Settings.AlwaysHTTPS && len(j.z.TLSHosts) == 0 && !balancer.ProxyTerminatesTLS(j.z) && slices.ContainsFunc(j.z.Records, isProxied) {
-		j.warn("settings", "tls_missing", "the setting always_https has no effect, because the zone has no TLS host; add one with gdn tls add")
+		j.warnOfMissingTLS("settings", "the setting always_https has no effect, because the zone has no TLS host")
 	}
+}
+
+// warnOfMissingTLS also gives the cause alone, for a front end that has no commands.
+func (j *judge) warnOfMissingTLS(object, cause string) {
+	warning := j.out.about(object, "tls_missing", "%s; add one with gdn tls add", cause)
+	warning.Cause = cause
+	j.out.warnings = append(j.out.warnings, warning)
 }
 
 // redirectsToSite reports whether a load balancer of z lists name in redirect_from.

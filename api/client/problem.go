@@ -22,6 +22,10 @@ type Problem struct {
 	Workspace string `json:"workspace,omitempty"`
 	// EditedBy lists who has edited the zone since it was last published, separated by commas.
 	EditedBy string `json:"edited_by,omitempty"`
+
+	Cause  string  `json:"cause,omitempty" doc:"The message without its fix, if the two are known apart."`
+	Host   string  `json:"host,omitempty" doc:"The host that a zone's warning concerns, if any."`
+	Remedy *Remedy `json:"remedy,omitzero" doc:"The fix that suits the caller. It is set only in a zone's state."`
 }
 
 // Error is the problem document (RFC 9457) sent with every error response. If an error response has
@@ -31,6 +35,7 @@ type Error struct {
 	Title  string    `json:"title"`
 	Status int       `json:"status"`
 	Detail string    `json:"detail,omitempty"`
+	Cause  string    `json:"cause,omitempty" doc:"The detail without its fix, if the two are known apart."`
 	Code   string    `json:"code"`
 	Errors []Problem `json:"errors,omitempty"`
 	// Plan is set when an apply is rejected because of its plan (409).

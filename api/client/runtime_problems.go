@@ -21,6 +21,20 @@ type RuntimeProblem struct {
 
 	Nodes     int      `json:"nodes" doc:"The number of nodes that have the problem."`
 	NodeNames []string `json:"node_names,omitempty" doc:"The names of the nodes that report it. Only operators see them."`
+
+	Severity string  `json:"severity,omitempty" doc:"failing, if the problem makes its zone's health failing, or warning."`
+	Summary  string  `json:"summary,omitempty" doc:"The hosts, the object and the cause on one line."`
+	Remedy   *Remedy `json:"remedy,omitzero" doc:"The fix that suits the caller."`
+}
+
+// Remedy is the fix of a problem, chosen for the caller's permissions.
+type Remedy struct {
+	Text     string   `json:"text" doc:"What to do. It names no command."`
+	Action   string   `json:"action" doc:"The kind of step, such as edit_site."`
+	Needs    string   `json:"needs" doc:"The permission that the step needs: read, edit, publish or operate."`
+	Ask      string   `json:"ask,omitempty" doc:"Who can apply the fix if the caller cannot, such as an editor. There is then no command or link."`
+	Commands []string `json:"commands,omitempty" doc:"The commands to run, in order. A word in capitals, such as URL, is to be filled in."`
+	Link     string   `json:"link,omitempty" doc:"The path of the console's page for the step."`
 }
 
 // RuntimeProblems lists the published objects of some zones that do not work.

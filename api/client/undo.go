@@ -23,6 +23,7 @@ type UndoResult struct {
 	Target *Change `json:"target" doc:"The change to undo, with its edits, as it was before the request. Pass its ID to carry out a dry run."`
 	Action string  `json:"action" enum:"cancel,end_trial,revert,nothing" doc:"What undoes it: leaving the queue, ending its rollout, a new change, or nothing because it is not live."`
 	Detail string  `json:"detail,omitempty" doc:"What else the caller should know, such as why there is nothing to undo, or why a revert is not published at once."`
+	Cause  string  `json:"cause,omitempty" doc:"The detail without the commands that it suggests, if it suggests any."`
 	Plan   *Plan   `json:"plan,omitzero" doc:"What the dry run of a revert would publish."`
 	Change *Change `json:"change,omitzero" doc:"The new change of a revert. It is absent for a dry run."`
 }

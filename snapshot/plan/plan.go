@@ -101,6 +101,8 @@ type Problem struct {
 	Object  string    `json:"object,omitempty"` // "rule 3 of custom", "pool main", "record www.example.com A"
 	Code    string    `json:"code"`             // snake_case, stable: list_unknown, pool_without_origin
 	Message string    `json:"message"`          // explains how to fix the problem
+	// Cause is Message without its fix, if the two are known apart.
+	Cause string `json:"cause,omitempty"`
 	// ID identifies the zone unambiguously, since two zones may have the same name.
 	ID zone.ID `json:"-"`
 }

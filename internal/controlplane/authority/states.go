@@ -121,7 +121,8 @@ func (s *States) changeWith(ctx context.Context, z model.ZoneRow, f edit, write 
 			follow(r, served, z.Workspace, now)
 		}
 		if r.Zone != z.ID {
-			return model.Malformed(z.Name.String(), "", "zone_unpublished", "the zone is not published yet; run gdn apply --safe first")
+			unpublished := model.Problem{Zone: z.Name.String(), Code: "zone_unpublished", Message: "the zone is not published yet"}
+			return &model.ProblemsError{Problems: []model.Problem{model.WithFix(unpublished, "run gdn apply --safe first")}}
 		}
 		r.SetOwner(z.Workspace, now)
 		if err := f(r, now); err != nil {

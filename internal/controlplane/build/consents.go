@@ -38,14 +38,15 @@ func (r *Saved) checkConsents(ctx context.Context, store consent.Reader, withdra
 		return err
 	}
 	for id := range withdrawn {
-		r.exclude(id, model.CodeConsentWithdrawn, "consent for this zone was withdrawn, so it cannot be published; "+
-			"ask the owner of the parent zone to run gdn zone consent add, or run gdn zone prove if the parent has changed hands")
+		withdrawn := model.Problem{Code: model.CodeConsentWithdrawn, Message: "consent for this zone was withdrawn, so it cannot be published"}
+		r.excludeFor(id, model.WithFix(withdrawn,
+			"ask the owner of the parent zone to run gdn zone consent add, or run gdn zone prove if the parent has changed hands"))
 	}
 	for _, c := range missing {
 		if model.ZoneIn(r.Old, c.ID) != nil {
 			r.Unconsented = append(r.Unconsented, c)
 		} else {
-			r.exclude(c.ID, model.CodeConsentMissing, model.ConsentAdvice(c.Name, c.Parent.Name))
+			r.excludeFor(c.ID, model.ConsentMissing(c.Name, c.Parent.Name))
 		}
 	}
 	r.dropExcluded()
@@ -60,6 +61,10 @@ func (r *Saved) checkConsents(ctx context.Context, store consent.Reader, withdra
 }
 
 func (r *Saved) exclude(id zone.ID, code, message string) {
+	r.excludeFor(id, model.Problem{Code: code, Message: message})
+}
+
+func (r *Saved) excludeFor(id zone.ID, why model.Problem) {
 	in := r.Find(id)
 	if in.Zone == nil {
 		return
@@ -67,7 +72,8 @@ func (r *Saved) exclude(id zone.ID, code, message string) {
 	if r.Excluded == nil {
 		r.Excluded = map[zone.ID]*ExcludedZone{}
 	}
-	r.Excluded[id] = &ExcludedZone{in, model.Problem{Zone: in.Zone.Name.String(), Code: code, Message: message}}
+	why.Zone = in.Zone.Name.String()
+	r.Excluded[id] = &ExcludedZone{in, why}
 	if model.ZoneIn(r.Old, id) != nil {
 		r.Deleted[id] = in.Workspace
 	}

@@ -47,8 +47,10 @@ func (r *Saved) isPublished(id zone.ID, p origingrant.Path) bool {
 func (r *Saved) deniedDirectories(z *zone.Zone, workspace string) (warnings []snapshot.Problem) {
 	for _, p := range origingrant.Paths(z) {
 		if !r.Grants.Directories.Allows(z.ID, workspace, p.Name) && r.isPublished(z.ID, p) {
-			warnings = append(warnings, pathProblem(z, p, fmt.Sprintf(
-				"nodes refuse %s, because it is not granted to the workspace; %s", p, problem.NotGrantedPath(p).Fix())))
+			cause := fmt.Sprintf("nodes refuse %s, because it is not granted to the workspace", p)
+			warning := pathProblem(z, p, cause+"; "+problem.NotGrantedPath(p).Fix()+" with gdn origin-grant add")
+			warning.Cause = cause
+			warnings = append(warnings, warning)
 		}
 	}
 	return warnings

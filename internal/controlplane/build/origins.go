@@ -19,6 +19,8 @@ const (
 	codeGrantsUnenforced = "grants_unenforced"
 )
 
+const grantAdvice = "use another address, or have an operator run gdn origin-grant add"
+
 // Ungranted warns of the addresses and directories in z, which may be nil, that are granted only to
 // other workspaces.
 func (r *Saved) Ungranted(z *zone.Zone, workspace string) (warnings []snapshot.Problem) {
@@ -28,9 +30,10 @@ func (r *Saved) Ungranted(z *zone.Zone, workspace string) (warnings []snapshot.P
 	}
 	for _, o := range origingrant.PrivateOrigins(z) {
 		if r.Grants.Ranges.Denies(o.Addr, workspace) {
-			warnings = append(warnings, snapshot.Problem{Zone: z.Name, ID: z.ID, Object: o.Object, Code: codeOriginNotGranted, Message: fmt.Sprintf(
-				"nodes refuse origin %s, because it is reserved for other workspaces; use another address, or have an operator run gdn origin-grant add",
-				o.Endpoint)})
+			cause := fmt.Sprintf("nodes refuse origin %s, because it is reserved for other workspaces", o.Endpoint)
+			warnings = append(warnings, snapshot.Problem{
+				Zone: z.Name, ID: z.ID, Object: o.Object, Code: codeOriginNotGranted, Cause: cause, Message: cause + "; " + grantAdvice,
+			})
 		}
 	}
 	return warnings
@@ -67,10 +70,9 @@ func (pre *Preview) markSharedOrigins() {
 			text += fmt.Sprintf(" and %d more", len(origins)-1)
 		}
 		z.Lines = append(z.Lines, snapshot.Line{Kind: "origin", Text: text})
-		pre.OperatorOnly[z.ID] = model.Problem{
-			Zone: z.Name.String(), Object: origins[0].Object, Code: codeOriginShared,
-			Message: text + ", so only an operator can publish the zone; use another address, or have an operator run gdn origin-grant add",
-		}
+		pre.OperatorOnly[z.ID] = model.WithFix(model.Problem{
+			Zone: z.Name.String(), Object: origins[0].Object, Code: codeOriginShared, Message: text + ", so only an operator can publish the zone",
+		}, grantAdvice)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -94,12 +95,12 @@ func (r *Saved) nodeProblems(p model.Principal, n *model.Node) []model.Problem {
 	var problems []model.Problem
 	for _, h := range ack.FailedHosts.Hosts {
 		if in := r.Find(zone.ID(h.Zone)); in.Zone != nil && in.Zone.UsesPrivateKeys() && in.Workspace == p.Workspace && model.ScopeCovers(p.Scope, in.Zone.Name) {
-			message := "cannot load the host: " + h.Message + "; upload it again with gdn tls add " +
-				"(a previous certificate works only until nodes restart)"
+			fix := "upload it again with gdn tls add (a previous certificate works only until nodes restart)"
 			if h.Pool != "" {
-				message = "cannot load the client certificate: " + h.Message + "; upload it again with gdn pool tls"
+				fix = "upload it again with gdn pool tls"
 			}
-			problems = append(problems, model.Problem{Zone: in.Zone.Name.String(), Object: h.Title(), Code: nodeproto.CodeHostFailed, Message: message})
+			failed := model.Problem{Zone: in.Zone.Name.String(), Object: h.Title(), Code: nodeproto.CodeHostFailed, Message: problem.NotLoaded(h).Cause}
+			problems = append(problems, model.WithFix(failed, fix))
 		}
 	}
 	hasTLS := func(in snapshot.ZoneInput) bool {

@@ -60,37 +60,45 @@ func ConcealPlan(plan *snapshot.Plan) {
 	}
 	for i, w := range plan.Warnings {
 		if w.Code == CodeImpactHarmful {
-			plan.Warnings[i].Message = ConcealMessage(w.Code, w.Message)
+			plan.Warnings[i].Message, plan.Warnings[i].Cause = conceal(w.Code, w.Message, w.Cause)
 		}
 	}
 	for h := range plan.Held {
 		held := &plan.Held[h]
 		held.Problems = slices.Clone(held.Problems) // the build may have cached them
 		for i, p := range held.Problems {
-			held.Problems[i].Message = ConcealMessage(p.Code, p.Message)
+			held.Problems[i].Message, held.Problems[i].Cause = conceal(p.Code, p.Message, p.Cause)
 		}
 	}
 }
 
 // ConcealMessage returns the message of a problem as a tenant may see it.
 func ConcealMessage(code, message string) string {
+	concealed, _ := conceal(code, message, "")
+	return concealed
+}
+
+// conceal is like ConcealMessage, and replaces the cause too.
+func conceal(code, message, cause string) (string, string) {
 	switch code {
 	case CodeImpactHarmful:
-		return "replay of recent traffic predicts harm; gdn apply --safe shows the effects and how to accept them"
+		cause = "replay of recent traffic predicts harm"
+		return cause + "; gdn apply --safe shows the effects and how to accept them", cause
 	case rollout.CodeImpactUnknown, "cohort_unreachable", "canary_unmatched":
-		return "the nodes are not ready for this change; retry later or ask an operator"
+		return "the nodes are not ready for this change; retry later or ask an operator", ""
 	case "host_duplicate":
-		return "another published zone serves this name; if that zone was deleted, ask an operator to publish its removal"
+		return "another published zone serves this name; if that zone was deleted, ask an operator to publish its removal", ""
 	case "zone_not_delegated", model.CodeConsentMissing:
-		return "the zone conflicts with a parent or child zone; a workspace member can see the details with gdn status"
+		cause = "the zone conflicts with a parent or child zone"
+		return cause + "; a workspace member can see the details with gdn status", cause
 	}
-	return message
+	return message, cause
 }
 
 // ConcealProblems applies ConcealMessage to each problem.
 func ConcealProblems(problems []model.Problem) {
 	for i, p := range problems {
-		problems[i].Message = ConcealMessage(p.Code, p.Message)
+		problems[i].Message, problems[i].Cause = conceal(p.Code, p.Message, p.Cause)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/internal/edits"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -28,6 +29,7 @@ type Undone struct {
 	reason     string // why it was undone, if known
 	Rejection  string // why nodes or automatic publishing refused the zone, if they did
 	Code       string // the problem code of the rejection
+	withheld   bool   // automatic publishing has refused it
 	OnTrial    bool   // an open rollout contains some of the edits
 	Vetoed     bool   // they were rolled back, or an operator reverted their trial
 	ByOperator bool   // the veto is an operator's, and not only a bake's
@@ -59,13 +61,26 @@ func (u Undone) effectID() string {
 	return fmt.Sprintf("%.4x", blake3.Sum256(fmt.Appendln(nil, u.Attempts)))
 }
 
-// Problem is message with the reason and the remedy.
-func (u Undone) Problem() string {
+// Problem describes the repetition, with its reason and its fix.
+func (u Undone) Problem() model.Problem {
 	text := "the saved zone " + u.message()
 	if u.reason != "" {
 		text += " (" + u.reason + ")"
 	}
-	return text + "; fix the change or discard it, or accept the repetition when you apply it"
+	repeated := model.Problem{Code: string(problem.ChangeRolledBack), Message: text}
+	if u.How == undoneReverted {
+		repeated.Code = string(problem.ChangeReverted)
+	}
+	return model.WithFix(repeated, "fix the change or discard it, or accept the repetition when you apply it")
+}
+
+// Rejected describes the rejection.
+func (u Undone) Rejected() model.Problem {
+	rejected := model.Problem{Code: u.Code, Message: u.Rejection}
+	if u.withheld {
+		return model.WithFix(rejected, "edit the zone, or ask an operator to publish it")
+	}
+	return rejected
 }
 
 // AttemptsOf returns an attempt for each zone that differs between before and after.
@@ -178,8 +193,8 @@ func (s *Builder) findUndone(ctx context.Context, zones []snapshot.SelectedZone,
 		switch {
 		case a.Withheld:
 			if exact {
-				u.Code, u.Rejection = CodeImpactHarmful, "not published automatically because replay of recent traffic predicts harm: "+
-					a.Reason+"; edit the zone, or ask an operator to publish it"
+				u.Code, u.Rejection = CodeImpactHarmful, "not published automatically because replay of recent traffic predicts harm: "+a.Reason
+				u.withheld = true
 			}
 		case ro.Open():
 			u.OnTrial = true
@@ -250,7 +265,8 @@ func labelUndone(plan *snapshot.Plan, found map[zone.ID]Undone) {
 			z.Repeat = u.effectID()
 		}
 		if u.Rejection != "" {
-			plan.Warnings = append(plan.Warnings, snapshot.Problem{Zone: z.Name, ID: z.ID, Code: u.Code, Message: u.Rejection})
+			p := u.Rejected()
+			plan.Warnings = append(plan.Warnings, snapshot.Problem{Zone: z.Name, ID: z.ID, Code: p.Code, Message: p.Message, Cause: p.Cause})
 		}
 	}
 }

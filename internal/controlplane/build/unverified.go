@@ -3,6 +3,7 @@ package build
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -94,10 +95,12 @@ func (r *Saved) checkOwnership(ctx context.Context, store ownership.Reader, with
 
 // UnverifiedProblem explains why only an operator can publish z.
 func UnverifiedProblem(z *zone.Zone) model.Problem {
-	return model.Problem{
-		Zone: z.Name.String(), Code: codeUnverified,
-		Message: "the zone is unverified, so only an operator can publish it; " + ownership.Advice(z.Name, z.ID),
+	owner, text := ownership.Proof(z.Name, z.ID)
+	unverified := model.Problem{
+		Zone: z.Name.String(), Code: codeUnverified, Subject: fmt.Sprintf("%s TXT %q", owner, text),
+		Message: "the zone is unverified, so only an operator can publish it",
 	}
+	return model.WithFix(unverified, ownership.Advice(z.Name, z.ID))
 }
 
 // markOperatorOnly finds the zones of the plan that must not be published unattended.
@@ -153,7 +156,7 @@ func (s *Builder) previewAllowed(ctx context.Context, saved *Saved, sel *Selecti
 		maps.Copy(warnings, omitted)
 		for _, id := range slices.Sorted(maps.Keys(warnings)) {
 			p := warnings[id]
-			pre.Plan.Warnings = append(pre.Plan.Warnings, snapshot.Problem{Zone: saved.Find(id).Zone.Name, ID: id, Code: p.Code, Message: p.Message})
+			pre.Plan.Warnings = append(pre.Plan.Warnings, snapshot.Problem{Zone: saved.Find(id).Zone.Name, ID: id, Code: p.Code, Message: p.Message, Cause: p.Cause})
 		}
 		return pre, nil
 	}

@@ -393,9 +393,17 @@ type Reason struct {
 	Problems []model.Problem `json:"problems,omitempty"`
 	// Effects holds the harm that the author can accept. Only those who may publish may see it.
 	Effects []evidence.ImpactEffect `json:"effects,omitempty"`
+	// Cause is Message without its fix, if the two are known apart.
+	Cause string `json:"cause,omitempty"`
 }
 
 func (r *Reason) Error() string { return r.Message }
+
+// WithFix appends a formatted fix to the message of r, and returns r.
+func WithFix(r *Reason, format string, a ...any) *Reason {
+	r.Cause, r.Message = r.Message, r.Message+"; "+fmt.Sprintf(format, a...)
+	return r
+}
 
 // Because returns a Reason with a formatted message.
 func Because(code, format string, a ...any) *Reason {

@@ -79,8 +79,8 @@ func (z *Zone) runOps(content *ZoneContent, accepted bool) error {
 		return err
 	}
 	if conflict != nil && !accepted {
-		return Because(CodeDraft, "%s has a saved edit that is unpublished; "+
-			"publish it with gdn apply --safe, or drop it with gdn discard %s", conflict, z.Ref.Name)
+		return WithFix(Because(CodeDraft, "%s has a saved edit that is unpublished", conflict),
+			"publish it with gdn apply --safe, or drop it with gdn discard %s", z.Ref.Name)
 	}
 	content.Add = z.Live == nil
 	content.Saves = saves

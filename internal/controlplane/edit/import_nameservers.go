@@ -86,9 +86,8 @@ func (r *importRun) warnOfNameServers(saved []string) []model.Problem {
 	if added == nil {
 		return nil
 	}
-	message := fmt.Sprintf("the NS records name %s; if that is the old provider, name the nodes with gdn record set %s @ NS NAME...",
-		listNames(added), apex)
-	return []model.Problem{{Zone: apex.String(), Code: "ns_imported", Line: line, Message: message}}
+	imported := model.Problem{Zone: apex.String(), Code: "ns_imported", Line: line, Message: "the NS records name " + listNames(added)}
+	return []model.Problem{model.WithFix(imported, fmt.Sprintf("if that is the old provider, name the nodes with gdn record set %s @ NS NAME...", apex))}
 }
 
 // listNames joins the first names of a list from a file, which can have any length.

@@ -147,8 +147,9 @@ func (s *Names) checkProof(ctx context.Context, c ownership.Claim, lookup Lookup
 	matches := func(text string) bool { return strings.EqualFold(strings.Trim(text, `" `), want) }
 	switch {
 	case err != nil:
-		return fail("proof_lookup_failed", "could not look up %s: %v; try again later, or ask an operator to run gdn zone approve %s "+
-			"if the domain is delegated to this platform already", owner, err, c.Name)
+		failed := model.Problem{Zone: c.Name.String(), Code: "proof_lookup_failed", Message: fmt.Sprintf("could not look up %s: %v", owner, err)}
+		fix := fmt.Sprintf("try again later, or ask an operator to run gdn zone approve %s if the domain is delegated to this platform already", c.Name)
+		return &model.ProblemsError{Problems: []model.Problem{model.WithFix(failed, fix)}}
 	case len(texts) == 0:
 		return fail("proof_missing", "%s has no TXT record; add one with the text %q at the domain's current DNS provider, "+
 			"and allow resolvers a few minutes to see it", owner, want)

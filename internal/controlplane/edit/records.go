@@ -207,7 +207,10 @@ func (s *Records) changeRecord(ctx context.Context, p model.Principal, z model.Z
 	err := s.store.ChangeRecords(ctx, p.Workspace, z.ID, ch, ifRevision, a)
 	switch {
 	case errors.Is(err, model.ErrExists):
-		return fmt.Errorf("record %s with this content %w; to change its TTL or proxying, use gdn record set, or update it by its id", title, model.ErrExists)
+		return &model.FixableError{
+			Cause: fmt.Errorf("record %s with this content %w", title, model.ErrExists),
+			Fix:   "to change its TTL or proxying, use gdn record set, or update it by its id",
+		}
 	case err != nil:
 		return fmt.Errorf("%s of %s: %w", title, z.Name, err)
 	}

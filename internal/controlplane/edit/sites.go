@@ -215,9 +215,9 @@ func (s *Sites) checkOrigin(text string) []model.Problem {
 	if first == nil {
 		return nil
 	}
-	return []model.Problem{{Object: "origins", Code: "origin_refused", Message: fmt.Sprintf(
-		"the address of %s is %s; to allow it, start gdn standalone with --allow-origins %s, or add it to "+
-			"GUARDYN_ALLOWED_ORIGINS on the control plane and every node", url, first.Reason, first.Addr)}}
+	refused := model.Problem{Object: "origins", Code: "origin_refused", Message: fmt.Sprintf("the address of %s is %s", url, first.Reason)}
+	return []model.Problem{model.WithFix(refused, fmt.Sprintf("to allow it, start gdn standalone with --allow-origins %s, or add it to "+
+		"GUARDYN_ALLOWED_ORIGINS on the control plane and every node", first.Addr))}
 }
 
 // write runs an edit that creates or changes a site, checks the result and saves it.
@@ -245,7 +245,7 @@ func (s *Sites) write(ctx context.Context, p model.Principal, row model.ZoneRow,
 		return out, err
 	}
 	if len(res.Overwritten) > 0 && !w.Replace {
-		return out, &SiteOverwriteError{Host: host, What: res.Overwritten}
+		return out, &model.FixableError{Cause: &SiteOverwriteError{Host: host, What: res.Overwritten}, Fix: "use --replace to overwrite that"}
 	}
 	warn := func(code, format string, args ...any) {
 		out.Warnings = append(out.Warnings, model.Problem{Code: code, Message: fmt.Sprintf(format, args...)})
@@ -307,8 +307,8 @@ func (s *Sites) certificateWarnings(z *zone.Zone, host zone.Name) []model.Proble
 	if names == nil {
 		return nil
 	}
-	return []model.Problem{{Code: code, Message: fmt.Sprintf("HTTPS will fail for %s, because each name needs a certificate; run %s%s",
-		strings.Join(names, ", "), strings.Join(commands, " and "), otherwise)}}
+	missing := model.Problem{Code: code, Message: fmt.Sprintf("HTTPS will fail for %s, because each name needs a certificate", strings.Join(names, ", "))}
+	return []model.Problem{model.WithFix(missing, "run "+strings.Join(commands, " and ")+otherwise)}
 }
 
 // SiteOverwriteError means that saving a site would destroy other configuration. It matches ErrExists.
@@ -318,7 +318,7 @@ type SiteOverwriteError struct {
 }
 
 func (e *SiteOverwriteError) Error() string {
-	return fmt.Sprintf("host %s %v with %s; use --replace to overwrite that", e.Host, model.ErrExists, strings.Join(e.What, " and "))
+	return fmt.Sprintf("host %s %v with %s", e.Host, model.ErrExists, strings.Join(e.What, " and "))
 }
 
 func (e *SiteOverwriteError) Unwrap() error { return model.ErrExists }

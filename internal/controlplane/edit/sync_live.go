@@ -50,8 +50,8 @@ func (y *Syncer) CompareLive(ctx context.Context, p model.Principal, wanted []*g
 	for _, row := range published.Deleted {
 		hasFile := slices.ContainsFunc(wanted, func(file *gitops.Zone) bool { return file.Name == row.Name })
 		if hasFile {
-			return nil, change.Because(change.CodeDraft, "zone %s has a saved deletion that is unpublished; "+
-				"publish it with gdn apply --safe, or drop it with gdn discard %[1]s", row.Name)
+			return nil, change.WithFix(change.Because(change.CodeDraft, "zone %s has a saved deletion that is unpublished", row.Name),
+				"publish it with gdn apply --safe, or drop it with gdn discard %s", row.Name)
 		}
 		run.rows[row.Name.String()] = row
 	}

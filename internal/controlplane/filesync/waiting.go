@@ -36,8 +36,8 @@ func (s *Publisher) checkWaiting(ctx context.Context, p model.Principal, targets
 				return err
 			}
 			if what != "" {
-				return change.Because(change.CodeConflict, "change %s is not published yet, and would make %s differ from the files; "+
-					"wait for it with gdn change wait %[1]s, or cancel it with gdn undo %[1]s", c.ID, what)
+				why := change.Because(change.CodeConflict, "change %s is not published yet, and would make %s differ from the files", c.ID, what)
+				return change.WithFix(why, "wait for it with gdn change wait %s, or cancel it with gdn undo %[1]s", c.ID)
 			}
 		}
 	}

@@ -155,11 +155,26 @@ func (s *Problems) List(ctx context.Context, p model.Principal, q ProblemQuery) 
 			return ProblemList{}, fmt.Errorf("zone %q: %w", q.Zone, model.ErrNotFound)
 		}
 	}
+	list, _, err := s.collect(ctx, workspace, p.Operator && p.Scope == nil, func(id zone.ID, name zone.Name) bool {
+		return (only == nil || only[id] != "") && model.ScopeCovers(p.Scope, name)
+	})
+	list.limit()
+	return list, err
+}
+
+// All returns the problems of every zone without a limit, and the reports of the nodes. It checks no
+// permission, and leaves out what only operators may see.
+func (s *Problems) All(ctx context.Context) (ProblemList, []NodeReport, error) {
+	return s.collect(ctx, "", false, func(zone.ID, zone.Name) bool { return true })
+}
+
+// collect merges the problems of the selected zones of a workspace, or of all if that is empty.
+func (s *Problems) collect(ctx context.Context, workspace string, operator bool, selects func(zone.ID, zone.Name) bool) (ProblemList, []NodeReport, error) {
 	nodes, silent, err := s.nodes(ctx, workspace)
 	if err != nil {
-		return ProblemList{}, err
+		return ProblemList{}, nil, err
 	}
-	m := merger{operator: p.Operator && p.Scope == nil, silent: silent}
+	m := merger{operator: operator, silent: silent}
 	for i := range nodes {
 		m.addNode(&nodes[i])
 	}
@@ -184,9 +199,12 @@ func (s *Problems) List(ctx context.Context, p model.Principal, q ProblemQuery) 
 	}
 	owners, err := s.store.ZoneOwners(ctx, slices.Collect(maps.Keys(m.zones)))
 	if err != nil {
-		return ProblemList{}, err
+		return ProblemList{}, nil, err
 	}
-	return m.list(current.Snap, func(id zone.ID, name zone.Name) bool {
-		return (workspace == "" || owners[id] == workspace) && (only == nil || only[id] != "") && model.ScopeCovers(p.Scope, name)
-	}), nil
+	list := m.list(current.Snap, owners, func(id zone.ID, name zone.Name) bool {
+		return (workspace == "" || owners[id] == workspace) && selects(id, name)
+	})
+	// A source can have failed, and without the live version the problems of nodes have no zone.
+	list.Partial = m.incomplete || len(m.zones) > 0 && current.Snap == nil
+	return list, nodes, nil
 }

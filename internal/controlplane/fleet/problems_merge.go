@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -24,6 +26,16 @@ type Problem struct {
 	Hosts     []string // the sites that depend on the object
 	Nodes     int
 	NodeNames []string // for operators
+	NodeIDs   []string // empty for a problem that the control plane has found
+	Workspace string   // the ID of the zone's owner
+	Target    remedy.Target
+	// Hides holds the keys of the problems that are consequences of this one.
+	Hides []string
+	// InSeveralPools means that other pools than that of Object have the same server.
+	InSeveralPools bool
+
+	subject string // the object in the user's terms
+	server  string // the address of an origin or an authentication service
 }
 
 // ProblemList holds the problems of some zones.
@@ -32,11 +44,15 @@ type ProblemList struct {
 	Omitted int
 	// ByZone counts the problems of each zone, including omitted ones.
 	ByZone map[zone.ID]int
+	// Failing holds each zone's oldest problem of that severity, even if Items omits it.
+	Failing map[zone.ID]*Problem
 	// Regressions holds the regressions of all nodes by zone. They do not count as problems.
 	Regressions map[zone.ID][]problem.Regression
 	// Nodes counts the connected nodes, and Unreported those whose problems are not fully known.
 	Nodes, Unreported int
 	Silent            int // nodes that are no longer connected
+	// Partial means that the control plane could not read some problems.
+	Partial bool
 }
 
 type problemKey struct {
@@ -96,6 +112,7 @@ func (m *merger) addNode(n *NodeReport) {
 				continue
 			}
 			counted[merged] = true
+			merged.NodeIDs = append(merged.NodeIDs, n.Node.ID)
 			if merged.Nodes++; m.operator {
 				merged.NodeNames = append(merged.NodeNames, n.Node.Name)
 			}
@@ -112,10 +129,11 @@ func (m *merger) addShared(c Problem) {
 	merged.Nodes, merged.NodeNames, m.zones[c.ZoneID].name = m.nodes, nil, c.Zone
 }
 
-// list returns the problems of the selected zones. live may be nil.
-func (m *merger) list(live *snapshot.Snapshot, selects func(zone.ID, zone.Name) bool) ProblemList {
+// list returns all problems of the selected zones. live may be nil.
+func (m *merger) list(live *snapshot.Snapshot, owners map[zone.ID]string, selects func(zone.ID, zone.Name) bool) ProblemList {
 	out := ProblemList{Nodes: m.nodes, Unreported: m.unreported, Silent: m.silent, ByZone: map[zone.ID]int{}}
 	out.Regressions = map[zone.ID][]problem.Regression{}
+	out.Failing = map[zone.ID]*Problem{}
 	if m.incomplete {
 		out.Unreported = m.nodes
 	}
@@ -127,22 +145,35 @@ func (m *merger) list(live *snapshot.Snapshot, selects func(zone.ID, zone.Name) 
 		if z.name.IsZero() || !selects(id, z.name) { // a zone that is not live has no name
 			continue
 		}
-		out.Omitted, out.ByZone[id] = out.Omitted+z.omitted, len(z.found)+z.omitted
 		if len(z.regressions) > 0 {
 			out.Regressions[id] = z.regressions
 		}
+		describer := newDescriber(config)
 		for _, p := range z.found {
-			p.Zone, p.Hosts = z.name, affectedHosts(config, &p.Problem)
+			p.Zone, p.Workspace = z.name, owners[id]
+			describer.describe(p)
+		}
+		causes := keepCauses(slices.Collect(maps.Values(z.found)))
+		out.Omitted, out.ByZone[id] = out.Omitted+z.omitted, len(causes)+z.omitted
+		for _, p := range causes {
 			out.Items = append(out.Items, *p)
+			isOldest := out.Failing[id] == nil || p.Since.Before(out.Failing[id].Since)
+			if p.Code.Declaration().Severity == problem.Failing && isOldest {
+				out.Failing[id] = p
+			}
 		}
 	}
 	slices.SortFunc(out.Items, func(a, b Problem) int {
 		return cmp.Or(b.Since.Compare(a.Since), a.Zone.Compare(b.Zone), a.Object.Compare(b.Object), cmp.Compare(a.Code, b.Code))
 	})
-	if more := len(out.Items) - maxProblems; more > 0 {
-		out.Items, out.Omitted = out.Items[:maxProblems], out.Omitted+more
-	}
 	return out
+}
+
+// limit drops the oldest items if there are too many.
+func (l *ProblemList) limit() {
+	if more := len(l.Items) - maxProblems; more > 0 {
+		l.Items, l.Omitted = l.Items[:maxProblems], l.Omitted+more
+	}
 }
 
 // affectedHosts returns the sites that use the pool of p, and the host that p names. z may be nil.

@@ -21,7 +21,8 @@ func TestProblemListIsBounded(t *testing.T) {
 		object := problem.Object{Kind: problem.Certificate, Name: strconv.Itoa(i)}
 		m.addShared(Problem{Zone: name, ZoneID: "id", Problem: problem.Problem{Object: object, Since: time.Unix(int64(i), 0)}})
 	}
-	list := m.list(nil, func(zone.ID, zone.Name) bool { return true })
+	list := m.list(nil, nil, func(zone.ID, zone.Name) bool { return true })
+	list.limit()
 	if len(list.Items) != maxProblems || list.Omitted != 5 || list.ByZone["id"] != maxProblems+5 || list.Items[0].Object.Name != strconv.Itoa(maxProblems+4) {
 		t.Errorf("%d items starting with %s, %d omitted, by zone %v", len(list.Items), list.Items[0].Object, list.Omitted, list.ByZone)
 	}

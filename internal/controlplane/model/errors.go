@@ -48,6 +48,11 @@ type Problem struct {
 	Workspace string `json:"workspace,omitempty"`
 	// EditedBy lists who has edited the zone since it was last published, separated by commas.
 	EditedBy string `json:"edited_by,omitempty"`
+	// Cause is Message without its fix, if the two are known apart.
+	Cause string `json:"cause,omitempty"`
+	// Host and Subject are what the fix of a zone's warning acts on, such as the ID of a change.
+	Host    string `json:"-"`
+	Subject string `json:"-"`
 }
 
 // ProblemsError lists all validation errors of a request (HTTP 422). Nothing was changed.
@@ -102,7 +107,7 @@ func MalformedBy(zn zone.Name, object string, err error) error {
 // ProblemsOf converts the problems or warnings of a build.
 func ProblemsOf(found []snapshot.Problem) (out []Problem) {
 	for _, p := range found {
-		out = append(out, Problem{Zone: p.Zone.String(), Object: p.Object, Code: p.Code, Message: p.Message})
+		out = append(out, Problem{Zone: p.Zone.String(), Object: p.Object, Code: p.Code, Message: p.Message, Cause: p.Cause})
 	}
 	return out
 }
@@ -170,7 +175,8 @@ func ClashProblem(e *ZoneClashError) Problem {
 		p.Message = fmt.Sprintf("parent zone %s belongs to another workspace and does not delegate this zone: "+
 			"ask its owner to add NS records for %s and to run gdn zone consent add", e.Above, e.Name)
 	case ClashConsent:
-		p.Code, p.Message = CodeConsentMissing, ConsentAdvice(e.Name, e.Above)
+		missing := ConsentMissing(e.Name, e.Above)
+		p.Code, p.Message, p.Cause = missing.Code, missing.Message, missing.Cause
 	case ClashAbove:
 		p.Message = "a child zone belongs to another workspace: ask its owner to delete it, create this zone " +
 			"with NS records for the child, then have the child created again"
@@ -191,10 +197,11 @@ const (
 	CodeConsentWithdrawn = "zone_consent_withdrawn"
 )
 
-// ConsentAdvice explains how a child zone gets its parent's consent.
-func ConsentAdvice(child, parent zone.Name) string {
-	return fmt.Sprintf("parent zone %s belongs to another workspace, which has not consented to this zone; "+
-		"its owner or an operator can run gdn zone consent add %s WORKSPACE, with the name of this zone's workspace", parent, child)
+// ConsentMissing explains how a child zone gets its parent's consent.
+func ConsentMissing(child, parent zone.Name) Problem {
+	cause := fmt.Sprintf("parent zone %s belongs to another workspace, which has not consented to this zone", parent)
+	fix := fmt.Sprintf("its owner or an operator can run gdn zone consent add %s WORKSPACE, with the name of this zone's workspace", child)
+	return WithFix(Problem{Code: CodeConsentMissing, Message: cause}, fix)
 }
 
 // ErrHistoryUnsupported means that a custom store cannot keep or prune the history of zones.

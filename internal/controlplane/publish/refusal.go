@@ -44,8 +44,9 @@ func (r *refusal) asError(d *draft) error {
 	case r.code == change.CodeConsent:
 		return harmReason(r.code, r.effects)
 	case r.code == change.CodeHarmful:
-		return model.Malformed("", "impact", build.CodeImpactHarmful, "replay of recent traffic predicts harm: %s; "+
-			"see gdn plan --impact, and use --accept-impact if this is intended", d.impact.Harm())
+		harmful := model.Problem{Object: "impact", Code: build.CodeImpactHarmful, Message: "replay of recent traffic predicts harm: " + d.impact.Harm()}
+		harmful = model.WithFix(harmful, "see gdn plan --impact, and use --accept-impact if this is intended")
+		return &model.ProblemsError{Problems: []model.Problem{harmful}}
 	case r.effects != nil:
 		return disruptiveBy(d.Plan, harmReason(r.code, r.effects))
 	}

@@ -93,7 +93,7 @@ func (s *Regressions) newEvent(ctx context.Context, id zone.ID, f *finding, anno
 	}
 	return &rollout.RolloutEvent{ID: eventID, Type: "change.failing", Timestamp: s.clock.Now().UTC(), Data: rollout.RolloutOutcome{
 		Rollout: barrier.RolloutID(suspect.ID), Kind: kindOf(suspect), Version: suspect.Version, Generation: suspect.Position.Generation,
-		Message: suspect.Message, ProposedBy: suspect.Author, ReasonCode: problem.FailingAfterChange, Reason: f.text(),
+		Message: suspect.Message, ProposedBy: suspect.Author, ReasonCode: string(problem.FailingAfterChange), Reason: f.warning().Message,
 	}}, nil
 }
 

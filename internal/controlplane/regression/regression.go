@@ -150,7 +150,7 @@ func (s *Regressions) Warnings(ctx context.Context, reported map[zone.ID][]probl
 			return nil, err
 		}
 		for _, f := range found {
-			warnings[id] = append(warnings[id], model.Problem{Zone: f.suspects[0].Zone.String(), Code: problem.FailingAfterChange, Message: f.text()})
+			warnings[id] = append(warnings[id], f.warning())
 		}
 	}
 	return warnings, nil

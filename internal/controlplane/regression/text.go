@@ -5,13 +5,28 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
 
 // statusAbandoned is the status of a request whose client left before the response.
 const statusAbandoned = 499
 
-// text describes f, and ends with the command that undoes its newest suspect.
-func (f *finding) text() string {
+// warning describes f. Its message ends with the command that undoes the newest suspect.
+func (f *finding) warning() model.Problem {
+	suspect := f.suspects[0]
+	w := model.Problem{Zone: suspect.Zone.String(), Code: string(problem.FailingAfterChange), Host: f.Host, Message: f.cause()}
+	if suspect.Change != nil && suspect.Change.Restores() {
+		w.Message += "; that was an undo, so the restored content fails too"
+		return model.WithFix(w, "publish a fix, or to bring back what was undone: gdn undo "+suspect.ID)
+	}
+	w.Subject = shortid.Of(suspect.ID)
+	return model.WithFix(w, "to undo it: gdn undo "+suspect.ID)
+}
+
+func (f *finding) cause() string {
 	var b strings.Builder
 	requests, example := f.Group+" requests", ""
 	switch {
@@ -36,11 +51,6 @@ func (f *finding) text() string {
 	if len(others) > 0 {
 		fmt.Fprintf(&b, ", but %s can be the cause too", strings.Join(others, " or "))
 	}
-	action := "to undo it"
-	if c := f.suspects[0].Change; c != nil && c.Restores() {
-		action = "that was an undo, so the restored content fails too; publish a fix, or to bring back what was undone"
-	}
-	fmt.Fprintf(&b, "; %s: gdn undo %s", action, f.suspects[0].ID)
 	return b.String()
 }
 

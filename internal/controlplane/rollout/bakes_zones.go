@@ -8,12 +8,11 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
-
-const codeBakeStopped = "bake_stopped"
 
 // bakedZone tracks how much of a baking change is still live in one zone.
 type bakedZone struct {
@@ -102,36 +101,36 @@ func (s *bake) replaced() (whole []string, http map[string]bool) {
 func (s *bake) warn(version uint64, stored *RolloutEvidence, late bool) {
 	status := stored.Bake
 	s.warnings = map[zone.ID]model.Problem{}
-	add := func(names []string, code, text string) {
+	add := func(names []string, code problem.Code, text string) {
 		for _, name := range names {
+			warning := model.Problem{Zone: name, Code: string(code), Subject: fmt.Sprint("v", version), Message: fmt.Sprintf("the bake of version %d %s", version, text)}
 			for _, z := range s.zones[name] {
-				s.warnings[z.id] = model.Problem{Zone: name, Code: code, Message: fmt.Sprintf("the bake of version %d %s", version, text)}
+				s.warnings[z.id] = model.WithDeclaredFix(warning)
 			}
 		}
 	}
 	for _, e := range evidence.Unobservable(stored.Impact) {
 		if status.Watches(e.Zone) {
-			const text = "cannot see whether users of %s stay signed in, now that their requests are split between origins; " +
-				"if they do not, turn on sticky sessions or run gdn undo v%d"
-			add([]string{e.Zone}, "bake_blind", fmt.Sprintf(text, e.Name, version))
+			const text = "cannot see whether users of %s stay signed in, now that their requests are split between origins"
+			add([]string{e.Zone}, problem.BakeBlind, fmt.Sprintf(text, e.Name))
 		}
 	}
 	if late {
-		add(s.watched(status), "bake_incomplete", "lacks the reports of at least one node, so it can miss harm until it ends at "+status.Until.Format(time.RFC3339))
+		add(s.watched(status), problem.BakeIncomplete, "lacks the reports of at least one node, so it can miss harm until it ends at "+status.Until.Format(time.RFC3339))
 	}
 	// Nothing remains to be watched of a change that was undone. If its replacement was undone instead, a
 	// person has chosen it again.
 	replaced := slices.DeleteFunc(slices.Clone(status.Republished), func(name string) bool {
 		return !slices.ContainsFunc(s.zones[name], func(z *bakedZone) bool { return z.replaced && !z.undone })
 	})
-	add(replaced, codeBakeStopped, "stopped early, because a later publication replaced its change to this zone")
-	failure := "found harm, but could not roll this zone back; fix the zone, or ask an operator"
+	add(replaced, problem.BakeStopped, "stopped early, because a later publication replaced its change to this zone")
+	failure := "found harm, but could not roll this zone back"
 	if s.ofUndo {
-		failure = "found that the content that an undo restored fails too; it stays live, so repair its origin or publish a fix"
+		failure = "found that the content that an undo restored fails too; it stays live"
 	}
 	for _, r := range status.Rollbacks {
 		if r.Done && r.Error != "" && len(r.Zones) == 1 { // a refused rollback of several zones is split
-			add(r.Zones, "bake_failed", failure)
+			add(r.Zones, problem.BakeFailed, failure)
 		}
 	}
 }
@@ -141,7 +140,7 @@ func (s *bake) warn(version uint64, stored *RolloutEvidence, late bool) {
 func (s *bake) addWarningsTo(older map[zone.ID]model.Problem) {
 	for _, zones := range s.zones {
 		for _, z := range zones {
-			if older[z.id].Code == codeBakeStopped {
+			if older[z.id].Code == string(problem.BakeStopped) {
 				delete(older, z.id)
 			}
 		}

@@ -36,9 +36,11 @@ type evidence struct {
 	published bool
 	// nodes counts the connected nodes, and unreported those of them whose problems are not fully known.
 	nodes, unreported int
-	problems          int
-	regressed         bool // requests have been failing since a change
-	staleDS           bool
+	// failure is the summary of a runtime problem, and regressed the host whose requests have been failing
+	// since a change. others counts the further problems.
+	failure, regressed string
+	others             int
+	staleDS            bool
 	// doubt describes a fault that may or may not affect it.
 	doubt string
 	// dnsOnly is set for a zone without proxied hosts, and delegated if every name server has its data.
@@ -78,10 +80,12 @@ func (e evidence) health() Health {
 	switch {
 	case !e.published:
 		return Health{Unknown, "it is not published"}
-	case e.problems > 0:
-		return Health{Failing, "it has " + plural.Count(e.problems, "runtime problem")}
-	case e.regressed:
-		return Health{Failing, "requests have been failing since a change"}
+	case e.failure != "" && e.others > 0:
+		return Health{Failing, e.failure + " (and " + plural.Count(e.others, "more problem") + ")"}
+	case e.failure != "":
+		return Health{Failing, e.failure}
+	case e.regressed != "":
+		return Health{Failing, e.regressed + ": requests have been failing since a change"}
 	case e.staleDS:
 		return Health{Failing, "its parent has a DS record, but it is not signed, so validating resolvers reject it"}
 	case e.nodes == 0:

@@ -39,8 +39,8 @@ func TestHealthNeedsAnObservation(t *testing.T) {
 		{"errors have begun", minutes(statuses{200: 999}, statuses{503: 5}), Unknown},
 		{"errors have ended", minutes(statuses{503: 999}, statuses{200: 1}, statuses{308: 1, 499: 1}), Serving},
 		{"another host is down", func(e *evidence) { e.requests["app"] = responses{serverErrors: 5} }, Unknown},
-		{"runtime problem", func(e *evidence) { e.problems = 1 }, Failing},
-		{"failures since a change", func(e *evidence) { e.regressed = true }, Failing},
+		{"runtime problem", func(e *evidence) { e.failure = "www: origin: connection refused" }, Failing},
+		{"failures since a change", func(e *evidence) { e.regressed = "www" }, Failing},
 		{"stale DS record", func(e *evidence) { e.staleDS = true }, Failing},
 		{"unpublished", func(e *evidence) { e.published = false }, Unknown},
 		{"no node", func(e *evidence) { e.nodes = 0 }, Unknown},
@@ -57,7 +57,7 @@ func TestHealthNeedsAnObservation(t *testing.T) {
 }
 
 func TestSiteGetsOnlyItsOwnFaults(t *testing.T) {
-	ofZone := evidence{published: true, nodes: 1, regressed: true, requests: map[string]responses{"www": {succeeded: 1}, "app": {succeeded: 1}}}
+	ofZone := evidence{published: true, nodes: 1, regressed: "www", requests: map[string]responses{"www": {succeeded: 1}, "app": {succeeded: 1}}}
 	var o Observations
 	o.Problems.Regressions = map[zone.ID][]problem.Regression{"z": {{Host: "www"}}}
 	want := func(host, state string) {
@@ -69,6 +69,6 @@ func TestSiteGetsOnlyItsOwnFaults(t *testing.T) {
 	}
 	want("www", Failing)
 	want("app", Serving)
-	ofZone.problems = 1 // one that names no host, such as a name server's
+	o.Problems.ByZone = map[zone.ID]int{"z": 1} // one that names no host, such as a name server's
 	want("app", Unknown)
 }

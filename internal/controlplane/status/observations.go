@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"maps"
 
@@ -96,9 +97,15 @@ func (o *Observations) evidenceOf(live *zone.Zone, requests events.Minutes) evid
 	}
 	e := evidence{
 		published: true, nodes: o.Problems.Nodes, unreported: o.Problems.Unreported,
-		problems: o.Problems.ByZone[live.ID], regressed: len(o.failing[live.ID]) > 0, staleDS: o.Delegations[live.ID].StaleDS,
+		staleDS: o.Delegations[live.ID].StaleDS,
 		dnsOnly: len(proxied) == 0, delegated: o.Delegations[live.ID].State() == zonedns.Delegated,
 		requests: latestResponses(requests),
+	}
+	if p := o.Problems.Failing[live.ID]; p != nil {
+		e.failure, e.others = p.Summary(), o.Problems.ByZone[live.ID]-1
+	}
+	if warnings := o.failing[live.ID]; len(warnings) > 0 {
+		e.regressed = cmp.Or(warnings[0].Host, live.Name.String())
 	}
 	// A site that has been removed no longer counts.
 	maps.DeleteFunc(e.requests, func(host string, _ responses) bool { return !proxied[host] })

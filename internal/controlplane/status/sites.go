@@ -105,20 +105,26 @@ func (o *Observations) siteEvidence(id zone.ID, s site.Saved) evidence {
 	belongs := func(host string) bool { return site.DependsOn(s, host) }
 	ofZone := o.evidence[id]
 	e := ofZone
-	e.problems = 0
+	e.failure, e.regressed, e.others = "", "", 0
 	e.requests = map[string]responses{s.Host: ofZone.requests[s.Host]}
-	e.regressed = ofZone.regressed && slices.ContainsFunc(o.Problems.Regressions[id], func(r problem.Regression) bool { return belongs(r.Host) })
+	if ofZone.regressed != "" && slices.ContainsFunc(o.Problems.Regressions[id], func(r problem.Regression) bool { return belongs(r.Host) }) {
+		e.regressed = s.Host
+	}
 	attributed := 0
 	for _, p := range o.Problems.Items {
 		if p.ZoneID != id || len(p.Hosts) == 0 {
 			continue
 		}
 		attributed++
-		if slices.ContainsFunc(p.Hosts, belongs) {
-			e.problems++
+		if !slices.ContainsFunc(p.Hosts, belongs) || p.Code.Declaration().Severity != problem.Failing {
+			continue
 		}
+		if e.failure != "" {
+			e.others++
+		}
+		e.failure = p.Summary() // the last is the oldest
 	}
-	if attributed < ofZone.problems {
+	if attributed < o.Problems.ByZone[id] {
 		e.doubt = "its zone has a runtime problem that may affect it"
 	}
 	return e

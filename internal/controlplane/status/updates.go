@@ -7,6 +7,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -21,8 +22,10 @@ func (s *Status) failedUpdates(ctx context.Context, own *build.Selection) (map[z
 	failed, err := s.queue.FailedUpdates(ctx, model.Given(own, build.Selection{}).Workspace, s.clock.DatabaseNow().Add(-updateWarningAge))
 	warnings := map[zone.ID][]model.Problem{}
 	for _, c := range failed {
-		warnings[c.Zones[0].ID] = []model.Problem{{Zone: c.Zones[0].Name.String(), Code: "update_failed", Message: fmt.Sprintf(
-			"a dynamic update by key %s failed at %s, as change %s: %s", c.Author.Key.Name, c.UpdatedAt.UTC().Format(time.RFC3339), c.ID, c.Reason.Message)}}
+		cause := fmt.Sprintf("a dynamic update by key %s failed at %s, as change %s: %s",
+			c.Author.Key.Name, c.UpdatedAt.UTC().Format(time.RFC3339), c.ID, c.Reason.Message)
+		warning := model.Problem{Zone: c.Zones[0].Name.String(), Code: string(problem.UpdateFailed), Subject: c.ID, Message: cause}
+		warnings[c.Zones[0].ID] = []model.Problem{model.WithDeclaredFix(warning)}
 	}
 	return warnings, err
 }

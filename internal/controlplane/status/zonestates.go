@@ -123,21 +123,22 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *bu
 			st.Warnings = append(st.Warnings, build.UnverifiedProblem(z.Saved))
 		}
 		st.Warnings = append(st.Warnings, model.ProblemsOf(saved.Ungranted(z.Saved, z.Workspace))...)
-		set := func(state, code, message string) {
-			st.State, st.Problems = state, []model.Problem{{Zone: st.Name.String(), Code: code, Message: message}}
+		set := func(state string, why model.Problem) {
+			why.Zone = st.Name.String()
+			st.State, st.Problems = state, []model.Problem{why}
 		}
 		switch u := attempted[z.ID]; {
 		case z.Held:
 			st.State, st.Problems = model.ZoneHeld, model.ProblemsOf(held[z.ID])
 		case u.Rejection != "":
-			set(model.ZoneRejected, u.Code, u.Rejection)
+			set(model.ZoneRejected, u.Rejected())
 		case u.How != "":
-			set(model.ZoneRolledBack, "change_"+u.How, u.Problem())
+			set(model.ZoneRolledBack, u.Problem())
 		case z.Pending:
 			st.State = model.ZonePending
 		default:
 			if why := rollout.BlameFor(refusals, z.Live); why != "" {
-				set(model.ZoneRejected, build.CodeZoneRejected, "nodes cannot load the published zone: "+why)
+				set(model.ZoneRejected, model.Problem{Code: build.CodeZoneRejected, Message: "nodes cannot load the published zone: " + why})
 			}
 		}
 		if p.Scope != nil {

@@ -81,13 +81,13 @@ func (k *conflict) add(later []*target) {
 
 func (k *conflict) reason(p model.Principal, t *target) *change.Reason {
 	if k.removesZone {
-		return change.Because(change.CodeConflict, "undoing %s would remove zone %s, but a later change has edited its %s; "+
-			"to remove the zone all the same, run gdn zone delete %[2]s and publish that", t.ID, k.zone, k.item)
+		why := change.Because(change.CodeConflict, "undoing %s would remove zone %s, but a later change has edited its %s", t.ID, k.zone, k.item)
+		return change.WithFix(why, "to remove the zone all the same, run gdn zone delete %s and publish that", k.zone)
 	}
 	const otherwise = "publish the value that you want"
 	if len(k.later) == 0 {
-		return change.Because(change.CodeConflict, "change %s cannot be undone, because a later change has replaced %s; "+
-			"%s, or find that change with gdn history --zone %s", t.ID, k.item, otherwise, k.zone)
+		why := change.Because(change.CodeConflict, "change %s cannot be undone, because a later change has replaced %s", t.ID, k.item)
+		return change.WithFix(why, "%s, or find that change with gdn history --zone %s", otherwise, k.zone)
 	}
 	cause := fmt.Sprintf("change %s cannot be undone, because %s by %s has replaced %s", t.ID, k.later[0].ID, k.later[0].Author.Label(), k.item)
 	if k.incomplete {
@@ -103,7 +103,7 @@ func (k *conflict) reason(p model.Principal, t *target) *change.Reason {
 		commands = append(commands, "gdn undo "+l.ID)
 	}
 	commands = append(commands, "gdn undo "+t.ID)
-	return change.Because(change.CodeConflict, "%s; %s, or undo the later changes too: %s", cause, otherwise, strings.Join(commands, " && "))
+	return change.WithFix(change.Because(change.CodeConflict, "%s", cause), "%s, or undo the later changes too: %s", otherwise, strings.Join(commands, " && "))
 }
 
 // maxTracedVersions limits the versions of a zone that laterWrites opens.

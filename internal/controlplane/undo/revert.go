@@ -163,7 +163,8 @@ func (s *Undo) recreateZones(ctx context.Context, p model.Principal, t *target, 
 		}
 		err = s.restorer.Recreate(ctx, p, ref.Workspace, z, cmp.Or(t.replaced, t.Version))
 		if errors.Is(err, model.ErrExists) {
-			return change.Because(change.CodeConflict, "zone %s has been created again; delete it, or load its earlier content with gdn zone restore", ref.Name)
+			why := change.Because(change.CodeConflict, "zone %s has been created again", ref.Name)
+			return change.WithFix(why, "delete it, or load its earlier content with gdn zone restore")
 		}
 		if err != nil {
 			return err

@@ -121,6 +121,15 @@ type Result struct {
 	Target publish.ChangeView // with its content, as it was before the request
 	Action Action
 	Detail string
+	Cause  string // Detail without its advice, if it has any
+}
+
+// explain sets the detail. advice, which may be empty, is a clause that names a command.
+func (r *Result) explain(cause, advice string) {
+	r.Detail, r.Cause = cause+advice, ""
+	if advice != "" {
+		r.Cause = cause
+	}
 }
 
 // A change whose rollout has failed stays on trial until the nodes' last reports are in. Undo checks
@@ -168,9 +177,11 @@ func (s *Undo) Undo(ctx context.Context, p model.Principal, r Request) (res Resu
 	}
 	switch {
 	case res.Action != "" && !t.isLive():
-		res.Detail = savedEditsNote(t)
 		if t.Restores() { // its author may only have meant to repeat the command
-			res.Detail = fmt.Sprintf("that was an undo, so change %s stays live; to remove it, run gdn undo %[1]s", shortid.Of(t.Reverts))
+			id := shortid.Of(t.Reverts)
+			res.explain("that was an undo, so change "+id+" stays live", "; to remove it, run gdn undo "+id)
+		} else if t.Kind == change.KindApply || t.Kind == change.KindAutomatic {
+			res.explain("its edits are still saved", "; correct them, or drop them with gdn discard ZONE")
 		}
 		return res, nil
 	case t.isLive() || (t.Undone && s.isRetry(ctx, p, o)):
@@ -182,7 +193,7 @@ func (s *Undo) Undo(ctx context.Context, p model.Principal, r Request) (res Resu
 			return res, err
 		}
 		if t.notUrgent != "" {
-			res.Detail = s.ordinaryNote(ctx, t, t.notUrgent)
+			res.explain("this is an ordinary safe change, because "+t.notUrgent, s.rollbackAdvice(ctx, t))
 		}
 		res.Action = Revert
 		res.ChangeResult, err = s.revert(ctx, p, t, o)
@@ -227,14 +238,6 @@ func (s *Undo) withdraw(ctx context.Context, p model.Principal, t *target, dryRu
 		}
 	}
 	return action, err
-}
-
-// savedEditsNote says what remains of a change that was withdrawn, if anything.
-func savedEditsNote(t *target) string {
-	if t.Kind != change.KindApply && t.Kind != change.KindAutomatic {
-		return ""
-	}
-	return "its edits are still saved; correct them, or drop them with gdn discard ZONE"
 }
 
 // whyNotLive explains why there is nothing to undo.

@@ -83,11 +83,6 @@ func restoresValueOf(first, second change.Edit) bool {
 	})
 }
 
-// ordinaryNote explains a revert that is not urgent, and names the command that does not wait.
-func (s *Undo) ordinaryNote(ctx context.Context, t *target, why string) string {
-	return "this is an ordinary safe change, because " + why + s.rollbackAdvice(ctx, t)
-}
-
 // withRollbackAdvice adds the command that works to a refusal for lack of memory. A rollback needs less,
 // because it takes the zones from a stored version.
 func (s *Undo) withRollbackAdvice(ctx context.Context, t *target, why *change.Reason) *change.Reason {

@@ -24,6 +24,8 @@ const (
 	Check       Kind = "check"
 	DNSKeys     Kind = "dns_keys"
 	Secondary   Kind = "secondary"
+	Change      Kind = "change"
+	Zone        Kind = "zone"
 )
 
 // Kinds lists the kinds that nodes report.

@@ -7,9 +7,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
-// FailingAfterChange is the code of a zone's warning about a Regression.
-const FailingAfterChange = "failing_after_change"
-
 // Limits on regressions.
 const (
 	MaxRegressions = 8 // of one zone in a Report

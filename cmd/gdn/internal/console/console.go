@@ -16,11 +16,12 @@ import (
 	"sync"
 
 	accounts "github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 )
 
 // root is the path under which the console is served.
-const root = "/console"
+const root = remedy.ConsoleRoot
 
 // Config configures the console. The zero value serves it with sign-in by token and by link.
 type Config struct {

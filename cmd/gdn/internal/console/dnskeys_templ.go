@@ -16,7 +16,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 )
 
 func dnssecPage(r *request, f *form.Form, d *client.DNSSEC) templ.Component {
@@ -122,7 +122,7 @@ func dnssecPage(r *request, f *form.Form, d *client.DNSSEC) templ.Component {
 					return templ_7745c5c3_Err
 				}
 				var templ_7745c5c3_Var4 string
-				templ_7745c5c3_Var4, templ_7745c5c3_Err = templ.JoinStringErrs(cmp.Or(r.rights().Performer(advice.EditDNSSEC), "an editor"))
+				templ_7745c5c3_Var4, templ_7745c5c3_Err = templ.JoinStringErrs(cmp.Or(r.rights().Performer(remedy.EditDNSSEC), "an editor"))
 				if templ_7745c5c3_Err != nil {
 					return templ.Error{Err: templ_7745c5c3_Err, FileName: `dnskeys.templ`, Line: 38, Col: 129}
 				}

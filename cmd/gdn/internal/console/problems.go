@@ -11,7 +11,7 @@ import (
 )
 
 // plainMessage returns a problem's message with a fix that names no command.
-func plainMessage(p client.Problem) string { return advice.ForProblem(p.Code).For(p.Message) }
+func plainMessage(p client.Problem) string { return advice.ForProblem(p.Code).For(p.Message, p.Cause) }
 
 // withinZone formats problems for a page that already names their zone.
 func withinZone(all []client.Problem) (lines []string) {
@@ -25,7 +25,7 @@ func withinZone(all []client.Problem) (lines []string) {
 // rejectExisting shows err beside a field if it reports that the object already exists.
 func rejectExisting(f *form.Form, name string, err error, fix string) {
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Code == "exists" {
-		f.Reject(name, errors.New(advice.Advice{Text: fix}.For(e.Detail)))
+		f.Reject(name, errors.New(advice.Advice{Text: fix}.For(e.Detail, e.Cause)))
 	}
 }
 
@@ -69,7 +69,7 @@ func placeError(f *form.Form, err error, fields map[string]string) error {
 		return err
 	}
 	byField := map[string][]error{}
-	for _, p := range pick(len(e.Errors) > 0, e.Errors, []client.Problem{{Code: e.Code, Message: e.Detail}}) {
+	for _, p := range pick(len(e.Errors) > 0, e.Errors, []client.Problem{{Code: e.Code, Message: e.Detail, Cause: e.Cause}}) {
 		field := f.Field(cmp.Or(fields[p.Code], fields[p.Object], p.Object))
 		if field == nil || !f.Applies(field) {
 			return err

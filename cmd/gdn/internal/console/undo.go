@@ -3,7 +3,6 @@ package console
 import (
 	"cmp"
 	"net/http"
-	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
@@ -22,7 +21,7 @@ func undoEntry(r *request) error {
 	preview, err := r.undo(e, client.UndoRequest{DryRun: true})
 	if err != nil {
 		refused := *r.explain(err)
-		refused.Detail = advice.ForChange(refused.Code).For(refused.Detail)
+		refused.Detail = Capitalize(advice.ForChange(refused.Code).For(refused.Detail, refused.Cause))
 		return r.page(title, undoPage(r, e, nil, nil, nil, &refused))
 	}
 	if preview.Action == client.UndoNothing {
@@ -106,8 +105,7 @@ func undoConsent(r *request, preview *client.UndoResult) (*consent, error) {
 // undoEffect says what confirming an undo will do.
 func undoEffect(preview *client.UndoResult) string {
 	if preview.Action == client.UndoRevert {
-		why, _, _ := strings.Cut(preview.Detail, ";") // the rest names a command
-		pace := cmp.Or(why, "it needs no trial")
+		pace := cmp.Or(preview.Cause, preview.Detail, "it needs no trial")
 		return "This publishes a change that reverses the edits in the live and the saved zone. Later changes stay. " + Capitalize(pace) + "."
 	}
 	return map[string]string{
@@ -120,9 +118,6 @@ func undoNotice(result *client.UndoResult) string {
 	notice := cmp.Or(map[string]string{
 		client.UndoCancel: "The change is cancelled.", client.UndoEndTrial: "The rollout of the change has ended.",
 	}[result.Action], "There was nothing to undo.")
-	detail := result.Detail
-	if detail != "" && result.Action != client.UndoNothing { // the change's edits are still saved
-		detail = advice.Advice{Text: "correct them, or discard them"}.For(detail)
-	}
+	detail := cmp.Or(result.Cause, result.Detail)
 	return notice + pick(detail != "", " "+Capitalize(detail)+".", "")
 }

@@ -57,7 +57,7 @@ func TestListsShowHealthApartFromPublication(t *testing.T) {
 			"2 live, 1 pending; health: 1 failing, 1 serving, 1 unknown")
 		shop.matches("site list --zone shop.example --health serving --json", `"state": "pending"`, "!api.shop")
 		shop.matches("zone list --health failing", "shop.example .* pending +failing +not checked", "!new.example", "1 failing, 1 unknown")
-		shop.matches("zone show shop.example", "health +failing: it has 1 runtime problem", "delegation +not checked: ")
+		shop.matches("zone show shop.example", "health +failing: .*shop.example: origin: .*connection refused", "delegation +not checked: ")
 		shop.matches("status", "^workspace", "pending +shop.example +health: failing", "!example.com")
 		shop.rejects([]string{"site", "list", "--health", "good"}, "failing, serving or unknown")
 		f.matches("status", `^platform +1 zone failing, 1 waiting, 1 unverified\n  failing +shop.example \(Shop\)`, "unverified +new.example",

@@ -32,4 +32,4 @@ func ZoneProgress(z client.ZoneState) (text string) {
 }
 
 // IsRegression reports whether a zone's warning is about requests that fail since a change.
-func IsRegression(w client.Problem) bool { return w.Code == problem.FailingAfterChange }
+func IsRegression(w client.Problem) bool { return w.Code == string(problem.FailingAfterChange) }

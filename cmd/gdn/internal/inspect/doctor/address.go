@@ -11,7 +11,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/sys/originguard"
 )
 
@@ -175,7 +175,7 @@ func (h *host) point(s Step) Step {
 	case len(h.nodes.Addresses) == 0:
 		return s.fix("at the DNS provider, add an A record for %s with the public address of a node", h.owner)
 	case h.delegated && !h.hasProxiedRecord() && len(h.site.Config.Origins) > 0:
-		return h.publish(s.fix("give the site a proxied record").by(advice.EditSite).run("gdn site set %s%s --replace", quote(h.owner), originFlags(h.site.Config.Origins)))
+		return h.publish(s.fix("give the site a proxied record").by(remedy.EditSite).run("gdn site set %s%s --replace", quote(h.owner), originFlags(h.site.Config.Origins)))
 	case h.delegated:
 		return s.fix("the zone is delegated to the nodes, so wait until the resolver's cached answer expires")
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/syntax/caa"
 )
 
@@ -44,7 +44,7 @@ func (h *host) checkCAA(ctx context.Context, order *client.Certificate) Step {
 		s := Failed.saying("the CAA records of %s (%s) do not allow %s to issue with %s", owner, list(values, ", "), issuer, order.Challenge)
 		record := fmt.Sprintf("0 %s %q", tag, issuer)
 		if h.delegated && dns.IsSubDomain(h.zone.String(), owner) {
-			return h.publish(s.fix("allow the CA").plainly("add the record %s CAA %s", owner, record).by(advice.EditRecords).
+			return h.publish(s.fix("allow the CA").plainly("add the record %s CAA %s", owner, record).by(remedy.EditRecords).
 				run("gdn record add %s %s CAA %s", h.zone, quote(owner+"."), quote(record)))
 		}
 		return s.fix("at the DNS provider of %s, add the record: %[1]s. CAA %s", owner, record)

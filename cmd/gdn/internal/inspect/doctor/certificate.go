@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 )
 
 // expiryWarning is how long before its expiry an uploaded certificate gets a warning.
@@ -158,17 +158,17 @@ func (h *host) judgeOrder(c *client.Certificate, observed string, status Status)
 		}
 		return status.saying("%s; ACME is not enabled", observed).
 			fix("an operator sets GUARDYN_ACME_EMAIL on the control plane; or upload a certificate with gdn tls add").
-			plainly("upload a certificate, or ask an operator to enable ACME").by(advice.EditTLS)
+			plainly("upload a certificate, or ask an operator to enable ACME").by(remedy.EditTLS)
 	case c.Warning != "":
 		return status.saying("%s", observed).fix("%s", c.Warning)
 	case c.LastError != "" && c.ErrorCode != certstate.CodeWaiting:
 		return status.saying("%s; the order failed: %s", observed, c.LastError).
-			fix("remove that cause, then order again").by(advice.EditTLS).run("gdn tls renew %s %s", h.zone, quote(c.Host))
+			fix("remove that cause, then order again").by(remedy.EditTLS).run("gdn tls renew %s %s", h.zone, quote(c.Host))
 	case c.State == certstate.Pending:
 		status = Warning
 	}
 	return status.saying("%s; the order is waiting for %s", observed, cmp.Or(c.WaitingFor, "the next attempt")).
-		fix("follow the order").by(advice.ShowTLS).run("gdn tls status")
+		fix("follow the order").by(remedy.ShowTLS).run("gdn tls status")
 }
 
 // manage sets the fix that replaces a missing or unusable certificate.
@@ -177,7 +177,7 @@ func (h *host) manage(s Step) Step {
 	if h.tls != nil {
 		name = h.tlsName
 	}
-	s = s.by(advice.EditTLS)
+	s = s.by(remedy.EditTLS)
 	if !h.nodes.ManagedCertificates {
 		return h.publish(s.fix("upload a valid certificate with its chain").run("gdn tls add %s %s --cert fullchain.pem --key privkey.pem", h.zone, quote(name)))
 	}

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -84,7 +84,7 @@ func (z *zoneRun) judgeList(items []client.CheckItem) (steps []Step) {
 	for _, item := range failed(evidence.SourceDeclared) {
 		z.explained.Store(problem.Object{Kind: problem.Check, Name: item.Name}.String(), true)
 		s := Failed.saying("check %s fails: %s", item.Name, showItem(item))
-		steps = append(steps, s.by(advice.EditSettings).
+		steps = append(steps, s.by(remedy.EditSettings).
 			fix("repair what it tests; if the check is out of date, replace it with gdn check add %s %s CHECK, or remove it", z.zone, item.Name).
 			plainly("repair what it tests; if the check is out of date, correct or remove it"))
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 )
 
@@ -196,7 +196,7 @@ func (z *zoneRun) setNS(s Step, names []string) Step {
 	for _, name := range names {
 		targets = append(targets, quote(name+"."))
 	}
-	return z.publish(s.by(advice.EditRecords).run("gdn record set %s @ NS %s", z.zone, strings.Join(targets, " ")))
+	return z.publish(s.by(remedy.EditRecords).run("gdn record set %s @ NS %s", z.zone, strings.Join(targets, " ")))
 }
 
 // RecordType returns A or AAAA.

@@ -8,7 +8,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 )
 
@@ -49,7 +49,7 @@ func (z *zoneRun) checkDNSSEC(ctx context.Context) Step {
 	const signedElsewhere = "another provider signs the zone; before you delegate it to the nodes, "
 	s := OK.saying(signedElsewhere + "run gdn dnssec enable --provider-key or delete its DS records")
 	s.plainObserved = signedElsewhere + "add its keys or delete its DS records"
-	return s.by(advice.ShowDNSSEC)
+	return s.by(remedy.ShowDNSSEC)
 }
 
 // hasOwnDS reports whether a DS set covers one of the nodes' keys.
@@ -67,17 +67,17 @@ func (z *zoneRun) checkSigned(ctx context.Context, d *client.DNSSEC, set []*dns.
 		return unchecked(err)
 	} else if missing != "" && set != nil {
 		return Failed.saying("the zone's other provider has a key that the nodes do not publish, so resolvers would reject some answers during a move").
-			fix("add every key of that provider").plainly("add the key %s", missing).by(advice.EditDNSSEC).
+			fix("add every key of that provider").plainly("add the key %s", missing).by(remedy.EditDNSSEC).
 			run("gdn dnssec enable %s --provider-key %s", z.zone, quote(missing))
 	}
 	status := func(s Step) Step {
-		return s.fix("%s", d.Next).plainly("%s", d.NextPlain).by(advice.ShowDNSSEC).run("gdn dnssec status %s", z.zone)
+		return s.fix("%s", d.Next).plainly("%s", d.NextPlain).by(remedy.ShowDNSSEC).run("gdn dnssec status %s", z.zone)
 	}
 	switch phase := zonedns.Phase(d.Phase); {
 	case set != nil && !matches && z.delegated:
 		return Failed.saying("the parent zone's DS records match none of the zone's keys, so validating resolvers return SERVFAIL").
 			fix("at the registrar, delete them, or replace them with the one that this command shows").
-			plainly("at the registrar, delete them, or replace them with the zone's own").by(advice.ShowDNSSEC).run("gdn dnssec status %s", z.zone)
+			plainly("at the registrar, delete them, or replace them with the zone's own").by(remedy.ShowDNSSEC).run("gdn dnssec status %s", z.zone)
 	case matches && len(d.BogusNameServers) > 0:
 		return status(Failed.saying("validating resolvers reject answers from %s", list(d.BogusNameServers, ", ")))
 	case phase == zonedns.MovingOut:
@@ -102,7 +102,7 @@ func (z *zoneRun) checkSigned(ctx context.Context, d *client.DNSSEC, set []*dns.
 	}
 	s := OK.saying("the zone's keys are changing (%s); gdn dnssec status shows when the next step follows", d.Phase)
 	s.plainObserved = "the zone's keys are changing (" + d.Phase + ")"
-	return s.by(advice.ShowDNSSEC)
+	return s.by(remedy.ShowDNSSEC)
 }
 
 // missingKey returns a DNSKEY that another provider serves for the zone, and that the nodes lack.

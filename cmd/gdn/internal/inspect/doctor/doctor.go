@@ -20,7 +20,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 )
 
@@ -61,7 +62,7 @@ type Step struct {
 	Commands []string `json:"commands,omitempty"`
 
 	// Actions names what the fix and its commands do, for a front end that has no commands.
-	Actions []advice.Action `json:"-"`
+	Actions []remedy.Action `json:"-"`
 	// These replace Observed and Fix in such a front end, unless they are empty.
 	plainObserved, plainFix string
 }
@@ -118,8 +119,8 @@ func (s Step) otherwise(format string, args ...any) Step {
 }
 
 // by names an action of the fix.
-func (s Step) by(a advice.Action) Step {
-	if a != advice.None && !slices.Contains(s.Actions, a) {
+func (s Step) by(a remedy.Action) Step {
+	if a != remedy.None && !slices.Contains(s.Actions, a) {
 		s.Actions = append(slices.Clip(s.Actions), a)
 	}
 	return s
@@ -127,8 +128,13 @@ func (s Step) by(a advice.Action) Step {
 
 // fixProblem sets the fix of a runtime problem.
 func (s Step) fixProblem(p client.RuntimeProblem) Step {
-	a := advice.ForRuntimeProblem(p.Code, p.Fix)
-	return s.fix("%s", p.Fix).plainly("%s", a.Text).by(a.Action)
+	return s.remedy(describe.RemedyOf(p))
+}
+
+// remedy sets a declared fix. Its commands are part of the text, because they are only one of the ways
+// to apply it.
+func (s Step) remedy(fix remedy.Offer) Step {
+	return s.fix("%s", fix).plainly("%s", fix.Text).by(remedy.Action(fix.Action))
 }
 
 func (s Step) run(format string, args ...any) Step {
@@ -213,9 +219,5 @@ func messages(problems []client.Problem) string {
 
 // quote protects a word of a command from the shell.
 func quote(word any) string {
-	text := fmt.Sprint(word)
-	if strings.Trim(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@_-.:/") == "" {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	return remedy.Quote(fmt.Sprint(word))
 }

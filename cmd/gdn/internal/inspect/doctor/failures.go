@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
 	"github.com/guardyn-edge/guardyn/internal/protocol/events"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
@@ -127,11 +127,11 @@ func (h *host) checkWrite(ctx context.Context, f failure, via *entrance, u *url.
 	}
 	b := h.backendOf(u.Path)
 	if f.Status == http.StatusRequestEntityTooLarge {
-		return Warning.saying("%s", f.Reason).optional().by(advice.EditSite).
+		return Warning.saying("%s", f.Reason).optional().by(remedy.EditSite).
 			fix("if those uploads are wanted, raise the limit with %s --body-limit SIZE", h.setCommand(b)).plainly("if those uploads are wanted, raise the limit")
 	}
 	if f.Status == http.StatusMethodNotAllowed && b.onlyFiles() && u.Path != "/" {
-		return Warning.saying("the path is served from files, which can only be read").optional().by(advice.EditSite).
+		return Warning.saying("the path is served from files, which can only be read").optional().by(remedy.EditSite).
 			fix("if it belongs to an API, send its prefix to that server with gdn site set %s --path PREFIX --origin URL", quote(h.owner)).
 			plainly("if it belongs to an API, give its prefix that server as its origin")
 	}
@@ -184,5 +184,5 @@ func (h *host) publicScheme() string {
 }
 
 func (h *host) listEvents(s Step) Step {
-	return s.by(advice.ShowEvents).run("gdn events %s --host %s", h.zone, quote(h.name))
+	return s.by(remedy.ShowEvents).run("gdn events %s --host %s", h.zone, quote(h.name))
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 )
 
 const indexFile = "index.html"
@@ -21,7 +21,7 @@ func (h *host) explainMissingFile(ctx context.Context, v visit, b backend, forwa
 	if wantsIndex {
 		file = path.Join(file, indexFile)
 	}
-	s := v.outcome.Status.saying("GET %s returned 404, because the node has no file %s", show(v.last().url), file).by(advice.EditSite)
+	s := v.outcome.Status.saying("GET %s returned 404, because the node has no file %s", show(v.last().url), file).by(remedy.EditSite)
 	// Nodes report only one link of a site, so it counts as the cause only of a URL that the user asks about.
 	if h.requested != nil {
 		isLink := func(p client.RuntimeProblem) bool { return problem.Code(p.Code) == problem.LinkRefused }

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
 	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -214,5 +214,5 @@ func (h *host) addSite(s Step) Step {
 	if len(h.records) > 0 {
 		replace = " --replace"
 	}
-	return h.publish(s.fix("check the name, or add the site with its origin's URL").by(advice.AddSite).run("gdn site add %s --origin URL%s", quote(h.owner), replace))
+	return h.publish(s.fix("check the name, or add the site with its origin's URL").by(remedy.AddSite).run("gdn site add %s --origin URL%s", quote(h.owner), replace))
 }

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 )
 
 // nodeRedirectLifetime is the Cache-Control header of a node's permanent redirects. It distinguishes
@@ -22,7 +22,7 @@ func (h *host) explainLoop(ctx context.Context, loop []hop) Step {
 	for _, hop := range loop {
 		result, err := h.simulate(ctx, hop.url)
 		if err != nil {
-			return Failed.saying("redirect loop: %s", path).fix("find the redirect's source").by(advice.TestRules).run("gdn rules test %s %s", h.zone, quote(hop.url))
+			return Failed.saying("redirect loop: %s", path).fix("find the redirect's source").by(remedy.TestRules).run("gdn rules test %s %s", h.zone, quote(hop.url))
 		}
 		if rule := decidingRule(result); rule != nil {
 			return h.removeRule(Failed.saying("rule %d of %s causes a redirect loop: %s", rule.Rule, rule.Phase, path), result, rule)
@@ -39,14 +39,14 @@ func (h *host) explainLoop(ctx context.Context, loop []hop) Step {
 	}
 	switch {
 	case fromOrigin == nil:
-		return Failed.saying("the sites' options cause a redirect loop: %s", path).fix("review their redirects").by(advice.EditSite).run("gdn site show %s", quote(h.owner))
+		return Failed.saying("the sites' options cause a redirect loop: %s", path).fix("review their redirects").by(remedy.EditSite).run("gdn site show %s", quote(h.owner))
 	case fromOrigin.url.Scheme == "https" && fromOrigin.location.String() == fromOrigin.url.String():
 		s := Failed.saying("redirect loop: the origin redirects %s to itself, as one does that requires HTTPS but is reached over HTTP", show(fromOrigin.url))
 		if h.site == nil {
-			return h.publish(s.fix("make the origin trust X-Forwarded-Proto, or connect to it over HTTPS").by(advice.EditSettings).run("gdn settings set %s origin_https=true", h.zone))
+			return h.publish(s.fix("make the origin trust X-Forwarded-Proto, or connect to it over HTTPS").by(remedy.EditSettings).run("gdn settings set %s origin_https=true", h.zone))
 		}
 		return s.fix("make the origin trust X-Forwarded-Proto, or give its https URL with gdn site set %s --origin", quote(h.owner)).
-			plainly("make the origin trust X-Forwarded-Proto, or give its https URL").by(advice.EditSite)
+			plainly("make the origin trust X-Forwarded-Proto, or give its https URL").by(remedy.EditSite)
 	}
 	return Failed.saying("redirect loop: %s", path).fix("remove the origin's redirect from %s to %s", show(fromOrigin.url), show(fromOrigin.location))
 }
@@ -74,7 +74,7 @@ func (h *host) trustProxies(s Step) Step {
 	for _, proxy := range h.settings.TrustedProxies {
 		trusted += fmt.Sprint(proxy, ",")
 	}
-	return h.publish(s.by(advice.EditSettings).run("gdn settings set %s trusted_proxies=%sRANGES", h.zone, trusted))
+	return h.publish(s.by(remedy.EditSettings).run("gdn settings set %s trusted_proxies=%sRANGES", h.zone, trusted))
 }
 
 // exemptSignIn explains the loop of a sign-in page that is behind forward authentication.
@@ -89,10 +89,10 @@ func (h *host) exemptSignIn(ctx context.Context, page *url.URL) Step {
 	isService := slices.ContainsFunc(site.Config.Origins, func(origin string) bool { return strings.HasPrefix(site.Config.Auth.Forward+"/", origin+"/") })
 	if isService || strings.Trim(page.Path, "/") == "" {
 		s = s.fix("if %s only signs visitors in, remove its --forward-auth"+consent, site.Host).
-			plainly("if %s only signs visitors in, remove its authentication", site.Host).by(advice.EditSite)
+			plainly("if %s only signs visitors in, remove its authentication", site.Host).by(remedy.EditSite)
 		return h.publish(s.run("gdn site set %s --unset forward-auth", quote(site.Host)))
 	}
 	s = s.fix("exempt the page from the --forward-auth of %s"+consent, site.Host).
-		plainly("make the path %s of %s public", page.Path, site.Host).by(advice.EditSite)
+		plainly("make the path %s of %s public", page.Path, site.Host).by(remedy.EditSite)
 	return h.publish(s.run("gdn site set %s --path %s --public", quote(site.Host), quote(strings.TrimSuffix(page.Path, "/"))))
 }

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
 	"github.com/guardyn-edge/guardyn/internal/config/site"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
@@ -63,18 +63,18 @@ func (h *host) checkOrigin(ctx context.Context, v visit) Step {
 	switch {
 	case fromSite && h.site.Config.Maintenance && last.status == http.StatusServiceUnavailable:
 		return h.publish(Warning.saying("%s, because the site is in maintenance", last).fix("end it when the work is done").
-			by(advice.EditSite).run("gdn site set %s --maintenance=false", quote(h.owner)))
+			by(remedy.EditSite).run("gdn site set %s --maintenance=false", quote(h.owner)))
 	case fromSite && last.status == http.StatusNotFound && len(site.Backends(h.backendOf(last.url.Path).Path)) == 0:
 		return Skipped.saying("%s, because the site serves only its paths", last).optional()
 	case fromConfiguration(route, last) && route.Fixed:
 		return Warning.saying("%s, which is a fixed response of the site", last).
 			fix("unless that is intended, remove it with gdn site set %s --path %s --unset respond", quote(last.url.Hostname()), quote(last.url.Path)).
-			plainly("unless that is intended, remove it").by(advice.EditSite)
+			plainly("unless that is intended, remove it").by(remedy.EditSite)
 	case fromConfiguration(route, last):
 		return Skipped.saying("%s from a rule, so the origin was not contacted", last)
 	case last.status == http.StatusLoopDetected:
 		return Failed.saying("%s: the origin leads back to a node", last).fix("give the origin's own address with gdn site set %s --origin", quote(h.owner)).
-			plainly("give the origin's own address").by(advice.EditSite)
+			plainly("give the origin's own address").by(remedy.EditSite)
 	case last.err != nil, last.status >= http.StatusInternalServerError:
 		return h.explainFailure(ctx, s, last, route)
 	case last.status < http.StatusBadRequest:
@@ -175,17 +175,17 @@ func (h *host) explainClientError(ctx context.Context, v visit, route *client.Ru
 	case fromFiles:
 		return s.fix("let the user of every node read the files in %s", final.Files)
 	case route.Function != "":
-		return s.fix("if this page should exist, correct the function %s, or its origin", route.Function).by(advice.EditFunctions)
+		return s.fix("if this page should exist, correct the function %s, or its origin", route.Function).by(remedy.EditFunctions)
 	case wantsTLS && secureOrigins != plainOrigins:
 		s = s.fix("the origin expects TLS, so use its https URL; add --origin-ca FILE if its CA is private").
 			plainly("the origin expects TLS, so use its https URL, and add its CA if that is private")
-		return h.publish(s.by(advice.EditSite).run("%s%s", h.setCommand(b), secureOrigins))
+		return h.publish(s.by(remedy.EditSite).run("%s%s", h.setCommand(b), secureOrigins))
 	case notFound && prefixHasOrigins && (h.requested == nil || !h.visitorsReach(b.prefix)):
 		return h.explainPrefix(v, b)
 	case notFound && v.start.Path != "/":
 		return s.fix("the origin has no such page; check the path, and read the origin's log")
 	case last.status == http.StatusMisdirectedRequest:
-		return s.fix("the origin wants the same name in TLS and in the Host header, so set its sni to %s in its pool", last.url.Host).by(advice.EditPools)
+		return s.fix("the origin wants the same name in TLS and in the Host header, so set its sni to %s in its pool", last.url.Host).by(remedy.EditPools)
 	case last.status == http.StatusBadRequest:
 		return s.fix("read the origin's log; it may have to allow the host %s, or trust the nodes as proxies that send X-Forwarded-For", last.url.Host)
 	}
@@ -203,7 +203,7 @@ func (h *host) explainPrefix(v visit, b backend) Step {
 	if !isUnder(v.last().url.Path, b.prefix) {
 		return s.fix("the origin redirects out of %s, so set the application's base URL to %s", b.prefix, show(h.url(v.start.Scheme, b.prefix)))
 	}
-	s = s.by(advice.EditSite)
+	s = s.by(remedy.EditSite)
 	if b.Strip {
 		s = s.fix("if this page should exist and the origin expects %s in its paths, keep the prefix", b.prefix)
 		return h.publish(s.run("%s --unset strip", h.setCommand(b)))

@@ -7,7 +7,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 )
 
@@ -39,5 +39,5 @@ func (z *zoneRun) checkOwnership(ctx context.Context) (_ Step, failed bool) {
 	}
 	return Failed.saying("the workspace has not shown that it owns %s, so only an operator can publish the zone", z.zone).
 		fix("add the record %s TXT %q at the domain's current DNS provider, or ask an operator to approve the zone", claim.Proof.Name, claim.Proof.Text).
-		by(advice.Prove).run("gdn zone prove %s", z.zone), true
+		by(remedy.Prove).run("gdn zone prove %s", z.zone), true
 }

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/events"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -23,11 +23,18 @@ const (
 )
 
 func showProblem(p client.RuntimeProblem) string {
-	text := p.Object + ": " + p.Cause
+	text := describe.SummaryOf(p)
 	if p.Detail != "" {
 		text += " (" + p.Detail + ")"
 	}
 	return text
+}
+
+func statusOf(p client.RuntimeProblem) Status {
+	if problem.Severity(p.Severity) == problem.Warning {
+		return Warning
+	}
+	return Failed
 }
 
 // explainFailure adds the cause of a failed request, as the nodes report it.
@@ -50,7 +57,7 @@ func (h *host) explainFailure(ctx context.Context, s Step, failed hop, route *cl
 		return s.fix("read the log of the origin %s", e.Origin)
 	}
 	return s.fix("the nodes report no cause; read the origin's log, and list the failed requests").
-		by(advice.ShowEvents).run("gdn events %s --host %s", h.zone, quote(requested))
+		by(remedy.ShowEvents).run("gdn events %s --host %s", h.zone, quote(requested))
 }
 
 // awaitProblem returns a runtime problem of the requested host that explains a failure, and gives the
@@ -136,7 +143,7 @@ func (z *zoneRun) addProblems(ctx context.Context, r *Report, name zone.Name) {
 			more++
 		default:
 			listed++
-			r.add("problems", Failed.saying("%s", showProblem(p)).fixProblem(p))
+			r.add("problems", statusOf(p).saying("%s", showProblem(p)).fixProblem(p))
 		}
 	}
 	switch {
@@ -154,9 +161,8 @@ func (z *zoneRun) addProblems(ctx context.Context, r *Report, name zone.Name) {
 // it added a step. They do not fail the check, because the change may not be the cause.
 func (z *zoneRun) addRegressions(r *Report) (added bool) {
 	for _, w := range filter(z.state.Warnings, describe.IsRegression) {
-		s := Warning.saying("%s", w.Message).fix("if the change is the cause, undo it").by(advice.Undo)
-		s.plainObserved = advice.ForProblem(w.Code).For(w.Message)
-		r.add("problems", s)
+		f := describe.FindingOf(w)
+		r.add("problems", Warning.saying("%s", f.Summary).remedy(f.Fix))
 		added = true
 	}
 	return added

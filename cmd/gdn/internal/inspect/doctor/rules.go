@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -81,7 +81,7 @@ func (h *host) checkRules(ctx context.Context, v visit) Step {
 }
 
 func (h *host) removeRule(s Step, result *client.RuleTestResult, rule *client.RuleOutcome) Step {
-	s = s.by(advice.EditRules)
+	s = s.by(remedy.EditRules)
 	if !slices.ContainsFunc(result.Rules, func(o client.RuleOutcome) bool { return o.Phase == rule.Phase && o.Rule != rule.Rule }) {
 		return h.publish(s.fix("unless that is intended, narrow the rule's expression, or remove the rule").run("gdn rules rm %s %s", h.zone, rule.Phase))
 	}

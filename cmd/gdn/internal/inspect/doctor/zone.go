@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
@@ -29,7 +29,7 @@ type zoneRun struct {
 	zoneID   string
 	state    client.ZoneState // set by checkPublished
 	operator bool
-	rights   advice.Rights
+	rights   remedy.Rights
 	nodes    *client.ZoneEndpoints
 	settings *zone.Settings
 	pending  []plan.ObjectChange
@@ -124,7 +124,7 @@ func (c *Checker) locate(ctx context.Context, name zone.Name) (*zoneRun, error) 
 	}
 	z := &zoneRun{Checker: c, began: time.Now(), operator: me.Operator, simulated: map[string]*client.RuleTestResult{}}
 	publishesAsAdmin := me.AdminPublish && me.Role == "admin" && me.Scope == nil
-	z.rights = advice.Rights{Publish: me.Operator || publishesAsAdmin, AdminsPublish: me.AdminPublish}
+	z.rights = remedy.Rights{Publish: me.Operator || publishesAsAdmin, AdminsPublish: me.AdminPublish}
 	for z.zone = name; ; z.zone = z.zone.Parent() {
 		if z.zone.IsZero() {
 			return nil, nil
@@ -246,8 +246,8 @@ func (z *zoneRun) appendSites(ctx context.Context, names []zone.Name) (_ []zone.
 
 // publish completes a fix that consists of saved edits.
 func (z *zoneRun) publish(s Step) Step {
-	s = s.by(advice.Publish)
-	performer := z.rights.Performer(advice.Publish)
+	s = s.by(remedy.Publish)
+	performer := z.rights.Performer(remedy.Publish)
 	if performer == "" {
 		return s.run("gdn apply --zone %s --safe", z.zone)
 	}
@@ -270,13 +270,13 @@ func (z *zoneRun) checkPublished(ctx context.Context) Step {
 	switch {
 	case state.State != "live" && state.State != "pending":
 		return Failed.saying("the zone is %s: %s", strings.ReplaceAll(state.State, "_", " "), messages(state.Problems)).
-			fix("correct the saved edits, or discard all of them").by(advice.Discard).run("gdn discard %s", z.zone)
+			fix("correct the saved edits, or discard all of them").by(remedy.Discard).run("gdn discard %s", z.zone)
 	case d.Nodes == 0:
 		return z.askOperator(Failed.saying("no node is connected"), "start a node")
 	case state.Progress != nil && state.Progress.State == "queued" && state.Progress.Reason != nil:
-		return Warning.saying("a change is waiting: %s", state.Progress.Reason.Message).fix("check the queue").by(advice.ShowChanges).run("gdn change list --open")
+		return Warning.saying("a change is waiting: %s", state.Progress.Reason.Message).fix("check the queue").by(remedy.ShowChanges).run("gdn change list --open")
 	case state.Progress != nil && state.Progress.State != "review":
-		return Warning.saying("saved edits are being published").fix("wait, and follow their progress").by(advice.ShowChanges).run("gdn status")
+		return Warning.saying("saved edits are being published").fix("wait, and follow their progress").by(remedy.ShowChanges).run("gdn status")
 	case state.State == "pending":
 		return z.publish(Warning.saying("the zone has saved edits that are not published").fix("publish them"))
 	case status.NotServed != nil:
@@ -290,7 +290,7 @@ func (z *zoneRun) checkPublished(ctx context.Context) Step {
 // askOperator sets the fix for a fault of the installation.
 func (z *zoneRun) askOperator(s Step, task string) Step {
 	if z.operator {
-		return s.fix("%s", task).by(advice.ShowNodes).run("gdn doctor")
+		return s.fix("%s", task).by(remedy.ShowNodes).run("gdn doctor")
 	}
 	return s.fix("ask an operator to %s", task)
 }

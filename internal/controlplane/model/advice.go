@@ -1,0 +1,42 @@
+package model
+
+import (
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
+)
+
+// WithFix appends a fix to the message of p. A front end that has its own fix shows only the cause.
+func WithFix(p Problem, fix string) Problem {
+	p.Cause, p.Message = p.Message, p.Message+"; "+fix
+	return p
+}
+
+// WithDeclaredFix is like WithFix for the fix that is declared for p's code. It suits a publisher.
+func WithDeclaredFix(p Problem) Problem {
+	offer := problem.Code(p.Code).Offer(TargetOf(p), remedy.Rights{Edit: true, Publish: true})
+	return WithFix(p, offer.String())
+}
+
+// TargetOf returns what the fix of a zone's warning acts on.
+func TargetOf(p Problem) remedy.Target {
+	return remedy.Target{Zone: p.Zone, Host: p.Host, Name: p.Subject}
+}
+
+// FixableError is like WithFix for an error.
+type FixableError struct {
+	Cause error
+	Fix   string
+}
+
+func (e *FixableError) Error() string { return e.Cause.Error() + "; " + e.Fix }
+func (e *FixableError) Unwrap() error { return e.Cause }
+
+// RightsOf returns what p may do about the problems of a zone. own says whether that is in p's
+// workspace.
+func RightsOf(p Principal, own bool) remedy.Rights {
+	return remedy.Rights{
+		Edit:     RoleRank(p.Role) >= RoleRank(RoleEditor) && ScopeAllows(p.Scope, TokenEdit),
+		Publish:  p.Operator || PublishesAsAdmin(p) || p.Scope != nil && ScopeAllows(p.Scope, TokenPublish),
+		Operator: p.Operator, AdminsPublish: AdminsPublish(p), Outsider: !own,
+	}
+}

@@ -1,0 +1,89 @@
+// Package remedy describes the fix of a problem as data, and says who may apply it. The CLI shows a
+// fix as a command, and the web console as a link to a page.
+package remedy
+
+import "net/url"
+
+// Action is something that a user can do with both the CLI and the console.
+type Action string
+
+// The actions.
+const (
+	None Action = ""
+
+	Publish Action = "publish"
+	Discard Action = "discard"
+	Undo    Action = "undo"
+	Prove   Action = "prove"
+
+	AddSite       Action = "add_site"
+	EditSite      Action = "edit_site"
+	EditRecords   Action = "edit_records"
+	EditRules     Action = "edit_rules"
+	EditPools     Action = "edit_pools"
+	EditFunctions Action = "edit_functions"
+	EditSettings  Action = "edit_settings"
+	EditTLS       Action = "edit_tls"
+	EditDNSSEC    Action = "edit_dnssec"
+	EditConsents  Action = "edit_consents"
+
+	Diagnose        Action = "diagnose"
+	ShowChanges     Action = "show_changes"
+	ShowDNSSEC      Action = "show_dnssec"
+	ShowEvents      Action = "show_events"
+	ShowSecondaries Action = "show_secondaries"
+	ShowTLS         Action = "show_tls"
+	TestRules       Action = "test_rules"
+
+	GrantOrigin Action = "grant_origin"
+	ShowNodes   Action = "show_nodes"
+)
+
+// Page is where the console performs an action.
+type Page struct {
+	Verb   string // completes "Ask an editor to …"
+	Path   string
+	InZone bool // Path is below a zone
+	Needs  Permission
+}
+
+var pages = map[Action]Page{
+	Publish:         {"review and publish", "/review", false, MayPublish},
+	Discard:         {"discard the changes", "/history/restore", true, MayEdit},
+	Undo:            {"review and undo the change", "/history", true, MayPublish},
+	Prove:           {"check the proof", "/overview", true, MayEdit},
+	AddSite:         {"add the site", "/new/site", false, MayEdit},
+	EditSite:        {"change the site", "/sites", true, MayEdit},
+	EditRecords:     {"edit the records", "/dns", true, MayEdit},
+	EditRules:       {"edit the rules", "/rules", true, MayEdit},
+	EditPools:       {"change the origins", "/origins", true, MayEdit},
+	EditFunctions:   {"change the function", "/functions", true, MayEdit},
+	EditSettings:    {"change the settings", "/settings", true, MayEdit},
+	EditTLS:         {"manage the certificates", "/tls", true, MayEdit},
+	EditDNSSEC:      {"manage DNSSEC", "/dns/dnssec", true, MayPublish},
+	EditConsents:    {"manage consent to child zones", "/claims", false, MayEdit},
+	ShowChanges:     {"follow the changes", "/changes", false, MayRead},
+	ShowDNSSEC:      {"open DNSSEC", "/dns/dnssec", true, MayRead},
+	ShowEvents:      {"list the failed requests", "/events", true, MayRead},
+	ShowSecondaries: {"open the secondaries", "/dns/keys", true, MayRead},
+	ShowTLS:         {"open the certificates", "/tls", true, MayRead},
+	TestRules:       {"test a request", "/rules/test", true, MayRead},
+	GrantOrigin:     {"grant the address", "/origin-grants", false, MayOperate},
+	ShowNodes:       {"check the fleet", "/fleet", false, MayOperate},
+	Diagnose:        {"check the zone", "/overview", true, MayEdit},
+}
+
+// Page returns the zero value for None, and for an action of a newer release.
+func (a Action) Page() Page { return pages[a] }
+
+// ConsoleRoot is the path below which the control plane serves the console.
+const ConsoleRoot = "/console"
+
+// link returns the path of the action's page for a member of the zone's workspace.
+func (a Action) link(zone string) string {
+	page := a.Page()
+	if page.InZone {
+		return ConsoleRoot + "/zones/" + url.PathEscape(zone) + page.Path
+	}
+	return ConsoleRoot + page.Path
+}
