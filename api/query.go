@@ -40,6 +40,7 @@ func queryParameters() map[string]parameter {
 		"check_files": {"With dry_run, fail if a node cannot serve a directory that the site would gain.", yes},
 		"zones":       {"Only these zones, as comma-separated names or IDs.", text},
 		"workspace":   {"Only the zones of this workspace, by name or ID.", text},
+		"site":        {"With zones, leave out the saved edits for which replay has predicted harm, except those of this host.", text},
 		"hold_broken": {"Keep the published content of zones that fail validation.", yes},
 		"all":         {"Include every workspace and platform-level entries. Operators only.", yes},
 		"have":        {"The version that the node serves, 0 for none.", counter},

@@ -9,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -135,7 +136,7 @@ func invalidVersion() error {
 func (c *call) zoneScope() *control.Scope {
 	workspace, byWorkspace := c.args["workspace"]
 	if zones, ok := c.args["zones"]; ok {
-		return &control.Scope{Zones: strings.Split(zones, ","), Workspace: workspace}
+		return build.ForSite(&control.Scope{Zones: strings.Split(zones, ","), Workspace: workspace}, c.args["site"])
 	}
 	if byWorkspace {
 		return &control.Scope{Workspace: workspace}
@@ -147,7 +148,7 @@ func scopeOf(s *Scope) *control.Scope {
 	if s == nil {
 		return nil
 	}
-	return &control.Scope{Zones: s.Zones, Workspace: s.Workspace}
+	return build.ForSite(&control.Scope{Zones: s.Zones, Workspace: s.Workspace}, s.Site)
 }
 
 func restoreResultOf(r *control.Restored) *RestoreResult {

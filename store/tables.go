@@ -23,6 +23,7 @@ func (db *DB) Tables() controlplane.Tables {
 		Restores:   restores{db},
 		Disk:       disk{db},
 		Edits:      editLog{db},
+		Refused:    refusedEdits{db},
 	})
 }
 

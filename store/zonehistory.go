@@ -28,10 +28,13 @@ func (q querier) recordZones(ctx context.Context, version uint64, rollout barrie
 		return err
 	}
 	var changed [][]any
-	var added []zone.ID
+	var added, removed []zone.ID
 	for _, c := range r.Changed {
 		if c.Action == snapshot.ActionAdd {
 			added = append(added, c.Zone)
+		}
+		if c.Action == snapshot.ActionRemove {
+			removed = append(removed, c.Zone)
 		}
 		changed = append(changed, []any{string(c.Zone), int64(version), c.Action, int64(c.RestoredFrom)})
 	}
@@ -39,6 +42,9 @@ func (q querier) recordZones(ctx context.Context, version uint64, rollout barrie
 		return err
 	}
 	if err := q.verifyPublished(ctx, added); err != nil {
+		return err
+	}
+	if err := q.eachIn(ctx, nil, `DELETE FROM edge.refused_edit WHERE zone_id IN (?)`, textArgs(removed)); err != nil {
 		return err
 	}
 	if err := q.recordAttempts(ctx, rollout, r); err != nil {

@@ -333,11 +333,12 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 	store, queue := cfg.Stores.Publish, cfg.Tables.Queue
 	p.rollout = rollout.New(rollout.Config{
 		Store: store, Cohort: cfg.Cohort, Changes: queue, Flags: cfg.Tables.private.Rollouts, Clock: clock, Log: p.log, Refresh: p.refresh,
+		Refused: cfg.Tables.private.Refused,
 	}, p.access, p.live, p.fleet)
 	builder := build.New(build.Config{
 		Store: store, Consents: p.consents, Names: cfg.Tables.Names, Archive: p.archive, Finder: cfg.Tables.Finder, Updates: cfg.Tables.Undo,
 		Clock: clock, Counters: &p.count, AllowedOrigins: cfg.AllowedOrigins, MaxBuilds: cmp.Or(cfg.MaxBuilds, DefaultMaxBuilds),
-		Memory: cmp.Or(cfg.Memory, memory.Process()),
+		Memory: cmp.Or(cfg.Memory, memory.Process()), Refused: cfg.Tables.private.Refused,
 	}, p.access, p.live, p.fleet, p.rollout.Rollouts)
 	p.history = history.New(history.Config{
 		Store: store, Versions: cfg.Tables.Versions, Retention: cfg.Tables.Retention, Clock: clock, Log: p.log,

@@ -7,6 +7,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/joining"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/refused"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/undo"
 )
@@ -22,6 +23,7 @@ type PrivateTables struct {
 	Members    fleet.MemberStore
 	Rollouts   rollout.FlagStore
 	Edits      undo.EditLog
+	Refused    refused.Store
 }
 
 // Migrations converts the data of a database whose schema is current.

@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/ownership"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/refused"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
@@ -25,6 +26,7 @@ type Config struct {
 	Archive        *archive.Keeper  // may be nil
 	Finder         ZoneFinder       // may be nil
 	Updates        UpdateReader     // may be nil
+	Refused        refused.Store    // may be nil
 	Clock          *model.Clock
 	Counters       *model.Counters
 	AllowedOrigins []netip.Prefix
@@ -36,7 +38,7 @@ type Config struct {
 func New(c Config, a access.Services, l live.Services, f fleet.Services, rollouts *rollout.Rollouts) *Builder {
 	return &Builder{
 		store: c.Store, consents: c.Consents, names: c.Names, archive: c.Archive, finder: c.Finder, updates: c.Updates,
-		clock: c.Clock, count: c.Counters, budget: c.Memory,
+		refused: c.Refused, clock: c.Clock, count: c.Counters, budget: c.Memory,
 		resolver: a.Resolver, workspaces: a.Workspaces, keys: l.Keys, state: l.State, versions: l.Versions,
 		nodes: f.Nodes, grants: f.Grants, certificates: f.Certificates, rollouts: rollouts,
 		allowedOrigins: c.AllowedOrigins, started: c.Clock.Now(), slots: fair.NewTurns[string](c.MaxBuilds),

@@ -17,6 +17,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/ownership"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/refused"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
@@ -34,6 +35,7 @@ type Builder struct {
 	finder         ZoneFinder       // may be nil
 	updates        UpdateReader     // may be nil
 	signed         SignedZones      // may be nil
+	refused        refused.Store    // may be nil
 	clock          *model.Clock
 	count          *model.Counters
 	budget         *memory.Budget
@@ -87,7 +89,7 @@ type Preview struct {
 
 // Sides returns what nodes serve and what would replace it.
 func (pre *Preview) Sides() rollout.Sides {
-	return rollout.Sides{Live: pre.Baseline(), Next: pre.Snap, Urgent: pre.urgent, TooLarge: pre.tooLarge}
+	return rollout.Sides{Live: pre.Baseline(), Next: pre.Snap, Saved: pre.savedZone, Urgent: pre.urgent, TooLarge: pre.tooLarge}
 }
 
 // BeyondReplay reports whether the zones are disruptive in a way that no traffic can show, so that
@@ -137,7 +139,11 @@ func (s *Builder) Preview(ctx context.Context, r Options) (Preview, error) {
 			}
 		}
 	}
-	pre, err := s.previewAllowed(ctx, saved, sel, r)
+	preview := s.previewAllowed
+	if forSite := r.Scope != nil && r.Scope.site != ""; forSite && s.refused != nil {
+		preview = s.previewForSite
+	}
+	pre, err := preview(ctx, saved, sel, r)
 	if err == nil && sel == nil {
 		err = s.checkStored(ctx, &pre)
 	}

@@ -48,7 +48,7 @@ type PlanReport struct {
 	// Impact is set only by PlanImpact.
 	Impact *rollout.Impact
 
-	live, candidate *snapshot.Snapshot
+	sides *rollout.Sides
 }
 
 // Plan builds the saved configuration and compares it with the live snapshot. It returns a
@@ -77,9 +77,9 @@ func (r *Reviewer) Plan(ctx context.Context, p model.Principal, req PlanRequest)
 	if model.IsTenant(p) {
 		build.ConcealPlan(pre.Plan)
 		pre.HideRepeats(p)
-		return PlanReport{Plan: pre.Plan, Live: build.ConcealLive(pre.Live), live: pre.Baseline(), candidate: pre.Snap}, nil
+		return PlanReport{Plan: pre.Plan, Live: build.ConcealLive(pre.Live), sides: new(pre.Sides())}, nil
 	}
-	return PlanReport{Plan: pre.Plan, Live: pre.Live, Ahead: pre.Platform.Ahead, live: pre.Baseline(), candidate: pre.Snap}, nil
+	return PlanReport{Plan: pre.Plan, Live: pre.Live, Ahead: pre.Platform.Ahead, sides: new(pre.Sides())}, nil
 }
 
 // Diff returns the verbose plan from one version to another. If ref is empty, it covers all zones
@@ -246,7 +246,7 @@ func (r *Reviewer) PlanImpact(ctx context.Context, p model.Principal, req PlanRe
 	if err != nil {
 		return report, err
 	}
-	change := rollout.Sides{Live: report.live, Next: report.candidate}
+	change := rollout.Sides{Live: report.sides.Live, Next: report.sides.Next, Saved: report.sides.Saved}
 	if report.Impact, err = r.previews.ReplayFor(ctx, p, change, report.Plan); err != nil {
 		return PlanReport{}, err
 	}

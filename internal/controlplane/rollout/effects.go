@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/refused"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
@@ -15,6 +16,8 @@ import (
 // Sides holds the live snapshot, which may be nil, and the one that would replace it.
 type Sides struct {
 	Live, Next *snapshot.Snapshot
+	// Saved, if set, lets a replay remember its harm for the saved edits, and recall earlier harm.
+	Saved refused.SavedZones
 	// Urgent means that Next is an urgent undo, whose replay waits only briefly.
 	Urgent bool
 	// TooLarge means that there is no memory to replay an urgent undo.

@@ -16,6 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/refused"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/sys/watch"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -45,6 +46,7 @@ type Previews struct {
 	presence *fleet.Presence
 	evidence *Evidence
 	resolver *access.Resolver
+	refused  refused.Memory
 
 	open       watch.Value[[]Observation] // never nil
 	refreshing sync.Mutex
@@ -197,7 +199,7 @@ func (s *Previews) ReplayIfPossible(ctx context.Context, change Sides) (*Impact,
 	impact, err := s.replayNow(ctx, change)
 	for _, cause := range []error{seal.ErrPreviewTooLarge, model.ErrStoreUnsupported} {
 		if errors.Is(err, cause) {
-			return &Impact{Missing: []evidence.MissingNode{{Node: "every node", Reason: "was not asked: " + cause.Error()}}}, nil
+			return s.withRefused(ctx, change, &Impact{Missing: []evidence.MissingNode{{Node: "every node", Reason: "was not asked: " + cause.Error()}}})
 		}
 	}
 	return impact, err
@@ -215,7 +217,16 @@ func (s *Previews) replayNow(ctx context.Context, change Sides) (*Impact, error)
 	if err != nil {
 		return nil, fmt.Errorf("replaying traffic: %w", err)
 	}
-	return mergeImpact(members), nil
+	return s.withRefused(ctx, change, mergeImpact(members))
+}
+
+// withRefused adds the harm that earlier replays predicted for the same saved edits. An urgent undo
+// must not wait for the database, or for consent that no traffic calls for.
+func (s *Previews) withRefused(ctx context.Context, change Sides, impact *Impact) (*Impact, error) {
+	if change.Saved == nil || change.Urgent {
+		return impact, nil
+	}
+	return s.refused.Complete(ctx, change.Live, change.Next, change.Saved, impact)
 }
 
 // ask sends a preview to up to limit nodes, and returns every active node with its report.

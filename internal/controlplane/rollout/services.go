@@ -11,14 +11,16 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/refused"
 )
 
 // Config holds what this package needs.
 type Config struct {
 	Store   Store
-	Cohort  model.Cohort // may be nil
-	Changes ChangeReader // may be nil
-	Flags   FlagStore    // may be nil
+	Cohort  model.Cohort  // may be nil
+	Changes ChangeReader  // may be nil
+	Flags   FlagStore     // may be nil
+	Refused refused.Store // may be nil
 	Clock   *model.Clock
 	Log     *slog.Logger
 	// Refresh is how often a Notifier looks for events.
@@ -51,7 +53,7 @@ func New(c Config, a access.Services, l live.Services, f fleet.Services) Service
 	s.Previews = &Previews{
 		store: c.Store, clock: c.Clock, keys: l.Keys, state: l.State, versions: l.Versions, waiters: l.Waiters,
 		nodes: f.Nodes, presence: f.Presence,
-		evidence: s.Evidence, resolver: a.Resolver,
+		evidence: s.Evidence, resolver: a.Resolver, refused: refused.Memory{Store: c.Refused},
 		slots: make(chan struct{}, maxPreviews), listSlots: make(chan struct{}, maxLists),
 	}
 	s.Previews.open.Store(new([]Observation))

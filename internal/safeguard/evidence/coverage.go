@@ -143,6 +143,12 @@ func PassedChecks(i *Impact) string {
 	return firstFew(lines)
 }
 
+// ComparedBackends reports whether a replay has sent requests to the old and the new backend of a host.
+func ComparedBackends(i *Impact, host string) bool {
+	isCompared := func(c EditCoverage) bool { return c.Kind == CoverageURLs && c.Name == host && c.Checked > 0 }
+	return slices.ContainsFunc(i.Zones, func(z ZoneCoverage) bool { return slices.ContainsFunc(z.details().Items, isCompared) })
+}
+
 // MayHaveUncheckedEdit reports whether a zone has an edit that no sample matched, or whether the
 // result does not rule that out.
 func MayHaveUncheckedEdit(i *Impact, zone string) bool {

@@ -82,6 +82,9 @@ its members. A direct apply waits for the nodes that are present, and names the 
   gdn apply --safe --accept=3f9a2c1b`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if cmd.Flags().Changed("site") && !cmd.Flags().Changed("zone") {
+				return usagef(cmd, "--site needs --zone")
+			}
 			if f.Rollout, err = f.how.options(cmd); err != nil {
 				return err
 			}
@@ -114,9 +117,14 @@ its members. A direct apply waits for the nodes that are present, and names the 
 		return nil
 	})
 	publishScopeFlags(cmd, &f.Scope)
+	scopeFlag(cmd, &f.Scope, "site", "with --zone, leave out the saved edits that need consent, except those of this `HOST`",
+		func(s *api.Scope, host string) error {
+			s.Site = host
+			return nil
+		})
 	f.how.add(cmd)
 	a.verboseFlag(cmd)
-	markAdvanced(cmd, "accept-disruption", "accept-rolled-back", "reseal")
+	markAdvanced(cmd, "accept-disruption", "accept-rolled-back", "reseal", "site")
 	return cmd
 }
 
@@ -125,6 +133,10 @@ its members. A direct apply waits for the nodes that are present, and names the 
 func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 	options := api.PlanOptions{HoldBroken: f.HoldBroken, Scope: f.Scope}
 	plan, skipped, err := replayedPlan(ctx, c, options)
+	if namesSite := f.Scope != nil && f.Scope.Site != ""; namesSite && refusalOf(err).Code == "bad_query" {
+		f.Scope.Site = "" // an earlier control plane remembers no refusal
+		plan, skipped, err = replayedPlan(ctx, c, options)
+	}
 	safeOnly := err == nil && plan.SafeOnly
 	if safeOnly {
 		f.takeSafePath()
@@ -143,6 +155,7 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 	if err != nil {
 		return err
 	}
+	a.keepOmitting(plan, f.Scope)
 	if f.ExpectedContentHash != "" && !hasHash(plan, f.ExpectedContentHash) {
 		return a.applyError(&api.Error{
 			Status: http.StatusConflict, Code: "plan_changed", Plan: plan,

@@ -116,6 +116,11 @@ func (a *app) editCheck(ctx context.Context, zoneRef, name string, check zone.Ch
 	if zoneName, _ := zone.ParseName(z.Name); !removes && !check.Host().Under(zoneName) {
 		return fmt.Errorf("check %s: %s is not in the zone %s", name, check.Host(), z.Name)
 	}
+	output := edit.publishing.output(edit.dryRun)
+	before, err := a.zoneBeforeEdit(ctx, c, z.Name, z.Name, output)
+	if err != nil {
+		return err
+	}
 	previous, err := saveCheck(ctx, c, z.Name, name, check, edit.dryRun)
 	if hasUnknownField(err) {
 		return hint(err, "this control plane does not support headers in checks; upgrade it, or leave them out")
@@ -123,11 +128,10 @@ func (a *app) editCheck(ctx context.Context, zoneRef, name string, check zone.Ch
 	if err != nil {
 		return err
 	}
-	output := edit.publishing.output(edit.dryRun)
 	if err := a.printCheckEdit(name, previous, check, output); err != nil {
 		return err
 	}
-	return a.publishSite(ctx, c, z.Name, &edit.publishing, output)
+	return a.publishSite(ctx, c, savedEdit{zone: z.Name, before: before}, &edit.publishing, output)
 }
 
 // saveCheck reads, edits and writes a zone's settings, and starts again if somebody else changed them

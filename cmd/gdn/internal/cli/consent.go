@@ -34,9 +34,10 @@ func acceptFlag(cmd *cobra.Command, accepted *[]string, usage string) {
 // effectsError reports the effects that have stopped a change.
 type effectsError struct {
 	error
-	effects []client.ImpactEffect
-	accept  []client.ImpactEffect // the effects that the command line lacks flags for
-	shown   bool                  // the printed plan already lists the effects
+	effects  []client.ImpactEffect
+	accept   []client.ImpactEffect // the effects that the command line lacks flags for
+	shown    bool                  // the printed plan already lists the effects
+	declined bool                  // the user was asked, and did not agree
 }
 
 func (e *effectsError) Unwrap() error { return e.error }
@@ -100,10 +101,11 @@ func (a *app) consentTo(ctx context.Context, operation string, needed []client.I
 		return accepted, nil
 	}
 	return nil, &effectsError{
-		error:   consentRefusal(operation, needed, missing, accepted),
-		effects: missing,
-		accept:  notInFlags, // answers at the terminal do not carry over to the next command
-		shown:   !slices.ContainsFunc(missing, isRepetition),
+		error:    consentRefusal(operation, needed, missing, accepted),
+		effects:  missing,
+		accept:   notInFlags, // answers at the terminal do not carry over to the next command
+		declined: a.interactive(),
+		shown:    !slices.ContainsFunc(missing, isRepetition),
 	}
 }
 

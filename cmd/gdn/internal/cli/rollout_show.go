@@ -162,8 +162,8 @@ func (a *app) printRollout(r *api.Rollout) {
 	}
 }
 
-// change describes a rollout event. Its time comes from the database clock and is zero if unknown.
-type change struct {
+// rolloutEvent is one step of a rollout. Its time comes from the database clock and is zero if unknown.
+type rolloutEvent struct {
 	at   time.Time
 	text string
 	// For a failure, text ends with ": " and the cause. node is empty if the whole rollout failed.
@@ -172,7 +172,7 @@ type change struct {
 
 // rolloutChanges returns the events between two states of a rollout in chronological order. On the
 // first call, before is nil.
-func rolloutChanges(before, now *api.Rollout) []change {
+func rolloutChanges(before, now *api.Rollout) []rolloutEvent {
 	was := map[string]api.RolloutMember{}
 	state, trial := "", false
 	// Events without a timestamp get the time of this response. On the first response their age is
@@ -184,12 +184,12 @@ func rolloutChanges(before, now *api.Rollout) []change {
 			was[m.ID] = m
 		}
 	}
-	var lines []change
+	var lines []rolloutEvent
 	say := func(at time.Time, format string, args ...any) {
-		lines = append(lines, change{at: at, text: safetext.Terminal(fmt.Sprintf(format, args...))})
+		lines = append(lines, rolloutEvent{at: at, text: safetext.Terminal(fmt.Sprintf(format, args...))})
 	}
 	fail := func(at time.Time, node, event, cause string) {
-		lines = append(lines, change{at, safetext.Terminal(event + ": " + cause), safetext.Terminal(node), safetext.Terminal(cause)})
+		lines = append(lines, rolloutEvent{at, safetext.Terminal(event + ": " + cause), safetext.Terminal(node), safetext.Terminal(cause)})
 	}
 	if before == nil {
 		text := fmt.Sprintf("v%d is proposed to %s, which must vote by %s",
@@ -252,7 +252,7 @@ func rolloutChanges(before, now *api.Rollout) []change {
 }
 
 // inOrder sorts events by time. An event without a time stays after its predecessor.
-func inOrder(lines []change) []change {
+func inOrder(lines []rolloutEvent) []rolloutEvent {
 	by := make([]time.Time, len(lines))
 	order := make([]int, len(lines))
 	var last time.Time
@@ -263,7 +263,7 @@ func inOrder(lines []change) []change {
 		by[i], order[i] = last, i
 	}
 	slices.SortStableFunc(order, func(i, j int) int { return by[i].Compare(by[j]) })
-	sorted := make([]change, len(lines))
+	sorted := make([]rolloutEvent, len(lines))
 	for i, from := range order {
 		sorted[i] = lines[from]
 	}

@@ -98,7 +98,7 @@ func TestRolloutChanges(t *testing.T) {
 	}
 }
 
-func texts(lines []change) (out []string) {
+func texts(lines []rolloutEvent) (out []string) {
 	for _, line := range lines {
 		out = append(out, line.text)
 	}

@@ -61,6 +61,11 @@ A zone's first proxied host also turns on its compression setting, if all active
 			if err != nil {
 				return err
 			}
+			output := publishing.output(o.DryRun)
+			before, err := a.zoneBeforeEdit(cmd.Context(), c, args[0], o.Zone, output)
+			if err != nil {
+				return err
+			}
 			request := client.NewSite{Host: args[0], Origins: origins, Zone: o.Zone, NoTLS: noTLS, Replace: o.Replace}
 			var added *client.Site
 			if len(flags) == len(origins) && !o.DryRun {
@@ -71,14 +76,14 @@ A zone's first proxied host also turns on its compression setting, if all active
 			if err != nil {
 				return err
 			}
-			output := publishing.output(o.DryRun)
 			if err := a.printSavedSite(added, !noTLS, output); err != nil || o.DryRun {
 				return err
 			}
 			if added.ZoneCreated && !a.json {
 				a.noteUnverified(cmd.Context(), c, added.Zone)
 			}
-			if err := a.publishSite(cmd.Context(), c, added.Zone, &publishing, output); err != nil || a.json {
+			edit := savedEdit{host: added.Host, zone: added.Zone, created: added.ZoneCreated, before: before}
+			if err := a.publishSite(cmd.Context(), c, edit, &publishing, output); err != nil || a.json {
 				return err
 			}
 			a.printf("once it is live, gdn doctor %s checks it and shows the DNS records to set\n", shellHost(added.Host))
@@ -162,15 +167,19 @@ Everything else is kept, including health checks, weights, further pools and sti
 			if err != nil {
 				return err
 			}
+			output := publishing.output(o.DryRun)
+			before, err := a.zoneBeforeEdit(cmd.Context(), c, args[0], "", output)
+			if err != nil {
+				return err
+			}
 			saved, err := editSite(cmd.Context(), c, host, o, false, edit)
 			if err != nil {
 				return err
 			}
-			output := publishing.output(o.DryRun)
 			if err := a.printSavedSite(saved, false, output); err != nil {
 				return err
 			}
-			return a.publishSite(cmd.Context(), c, saved.Zone, &publishing, output)
+			return a.publishSite(cmd.Context(), c, savedEdit{host: saved.Host, zone: saved.Zone, before: before}, &publishing, output)
 		},
 	})
 	flags.register(cmd, append(siteOptions(), noTLSOption()))

@@ -7,12 +7,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
 
 const sitePublishHelp = `
 
 With --publish, the command then runs gdn apply --safe for the zone, and has its exit codes. That
-includes the zone's other saved edits, which the plan shows. If it is refused, the edit stays saved.`
+includes the zone's other saved edits, except those that still need consent. If you decline an effect on
+a terminal, the edit is taken back. After any other refusal, it stays saved.`
 
 // sitePublishFlags are the flags with which a site command previews or publishes its edit.
 type sitePublishFlags struct {
@@ -47,16 +50,34 @@ func (f *sitePublishFlags) output(dryRun bool) siteOutput {
 	return siteOutput{dryRun: dryRun, publishes: f.publish && !dryRun}
 }
 
-// publishSite publishes a zone if the flags ask for that.
-func (a *app) publishSite(ctx context.Context, c *api.Client, zoneName string, f *sitePublishFlags, o siteOutput) error {
+// publishSite publishes the zone of an edit if the flags ask for that.
+func (a *app) publishSite(ctx context.Context, c *api.Client, edit savedEdit, f *sitePublishFlags, o siteOutput) (err error) {
 	if !o.publishes {
 		return nil
 	}
+	if a.interactive() {
+		edit.after, err = a.readZone(ctx, c, edit.zone)
+		if err != nil {
+			return err
+		}
+	}
 	apply := f.apply
-	apply.Scope = &api.Scope{Zones: []string{zoneName}}
+	apply.Scope = &api.Scope{Zones: []string{edit.zone}, Site: edit.host}
 	apply.takeSafePath()
-	a.continueAsApply(zoneName)
-	return a.apply(ctx, c, apply)
+	a.continueAsApply(edit.zone)
+	err = a.apply(ctx, c, apply)
+	if stoppingEffects(err).declined {
+		return edit.takeBack(ctx, c)
+	}
+	return err
+}
+
+// keepOmitting makes later hints leave out the same edits as the plan of a site command.
+func (a *app) keepOmitting(p *api.Plan, scope *api.Scope) {
+	isOmission := func(w plan.Problem) bool { return w.Code == model.CodeEditLeftOut }
+	if slices.ContainsFunc(p.Warnings, isOmission) && !a.command.Flags().Changed("site") {
+		a.impliedArgs = []string{"--site", scope.Site}
+	}
 }
 
 // continueAsApply makes later hints repeat an apply of the zone instead of this command. The edit is

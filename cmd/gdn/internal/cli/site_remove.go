@@ -17,15 +17,19 @@ func (a *app) siteRemoveCommand() *cobra.Command {
 	var publishing sitePublishFlags
 	cmd := a.siteHostCommand("rm", "Remove a site's records, pools, load balancer and managed certificates",
 		func(ctx context.Context, c *api.Client, host string) error {
+			output := publishing.output(o.DryRun)
+			before, err := a.zoneBeforeEdit(ctx, c, host, "", output)
+			if err != nil {
+				return err
+			}
 			removal, err := c.DeleteSite(ctx, host, o)
 			if err != nil {
 				return err
 			}
-			output := publishing.output(o.DryRun)
 			if err := a.printSiteRemoval(removal, output); err != nil {
 				return err
 			}
-			return a.publishSite(ctx, c, removal.Zone, &publishing, output)
+			return a.publishSite(ctx, c, savedEdit{host: removal.Host, zone: removal.Zone, before: before}, &publishing, output)
 		})
 	cmd.Long = `Remove a site in one transaction: its load balancer and pools, and the proxied records and managed TLS
 hosts of the host and of the names that redirect to it. gdn apply --safe publishes the removal.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
 )
 
@@ -29,4 +30,16 @@ func (n *Node) Ready() bool {
 func (f *Fleet) newNodeHost() *memnet.Host {
 	f.started++
 	return f.Net.Host(fmt.Sprintf("127.%d.2.%d", f.started/256, f.started%256))
+}
+
+// RestartControl replaces the control plane with a new one that has the same database and address.
+func (f *Fleet) RestartControl() {
+	f.t.Helper()
+	config := f.options.control
+	config.Listen = f.Control.Addr()
+	f.Must(nil, f.Control.Close(f.t.Context()))
+	restarted, err := controlhost.StartControl(f.t.Context(), config)
+	f.Must(nil, err)
+	f.Control = restarted
+	f.HTTP.CloseIdleConnections()
 }
