@@ -36,6 +36,8 @@ type Conn struct {
 	tls    *tls.ConnectionState // nil without TLS
 	peer   netip.Addr
 	remote string
+	// unsentAllowed is set while the socket has the larger queue of SendFileAt.
+	unsentAllowed atomic.Bool
 
 	in         []byte // read buffer
 	start, end int    // in[start:end] is unread
@@ -379,8 +381,14 @@ func (c *Conn) Write(p []byte) (int, error) {
 // SetWriteStall replaces Config.WriteStall until the end of the current request.
 func (c *Conn) SetWriteStall(d time.Duration) { c.writeStall.Store(int64(d)) }
 
-// stall extends the write deadline if less than half of the write timeout remains.
+// stall prepares a write, so that it fails only if the client stops reading.
 func (c *Conn) stall() error {
+	c.limitUnsent()
+	return c.extendWriteDeadline()
+}
+
+// extendWriteDeadline moves the deadline if less than half of the write timeout remains.
+func (c *Conn) extendWriteDeadline() error {
 	now, timeout := c.server.now.Load(), c.writeStall.Load()
 	if c.writeUntil.Load()-now >= timeout/2 && c.deadlineStall.Load() == timeout {
 		return nil

@@ -16,21 +16,40 @@ const minProgress = 256 << 10
 // sends fewer only with an error or if the file ends. It returns [errors.ErrUnsupported], having sent
 // nothing, unless the connection is plain TCP and the response has declared its length.
 func (w *Response) SendFile(f *os.File, n int64) (sent int64, err error) {
-	tcp, ok := w.conn.tcp.(io.ReaderFrom)
+	return w.sendFile(n, func(conn net.Conn, done int64) (int64, error) {
+		return io.Copy(conn, io.LimitReader(f, n-done))
+	})
+}
+
+// SendFileAt is like SendFile for the bytes from offset on. On Linux it does not use the position of f,
+// and lets the kernel queue up to 4 MiB. Any other write limits that queue to 128 KiB.
+func (w *Response) SendFileAt(f *os.File, offset, n int64) (sent int64, err error) {
+	return w.sendFile(n, func(conn net.Conn, done int64) (int64, error) {
+		// The kernel queues only references to the file's pages, and the limit would double the CPU time.
+		if !w.conn.unsentAllowed.Swap(true) {
+			socket.AllowUnsent(conn)
+		}
+		return socket.SendFile(conn, f, offset+done, n-done)
+	})
+}
+
+// sendFile calls send until it has written n bytes, or stops making progress.
+func (w *Response) sendFile(n int64, send func(conn net.Conn, done int64) (int64, error)) (sent int64, err error) {
+	conn, ok := w.conn.tcp.(fileConn)
 	if !ok || w.status == 0 || w.bodyless || n > w.length-w.written {
 		return 0, errors.ErrUnsupported
 	}
 	// The headers share a packet with the file, which saves waking the client twice.
-	if conn, ok := w.conn.tcp.(net.Conn); ok && w.err == nil && n > 0 && len(w.out) > 0 {
+	if w.err == nil && n > 0 && len(w.out) > 0 {
 		queued := socket.WriteAhead(conn, w.out)
 		w.out = append(w.mem[:0], w.out[queued:]...)
 	}
 	w.Flush()
-	for rest := (&io.LimitedReader{R: f, N: n}); w.err == nil; {
-		if w.err = w.conn.stall(); w.err != nil {
+	for w.err == nil {
+		if w.err = w.conn.extendWriteDeadline(); w.err != nil {
 			break
 		}
-		part, err := tcp.ReadFrom(rest)
+		part, err := send(conn, sent)
 		sent += part
 		if errors.Is(err, os.ErrDeadlineExceeded) && part >= minProgress {
 			w.conn.writeUntil.Store(0) // the timeout limits a pause, not the whole download
@@ -41,4 +60,19 @@ func (w *Response) SendFile(f *os.File, n int64) (sent int64, err error) {
 	}
 	w.written += sent
 	return sent, w.err
+}
+
+// fileConn is a connection to which the kernel can send files.
+type fileConn interface {
+	net.Conn
+	io.ReaderFrom
+}
+
+// limitUnsent restores the limit that SendFileAt has lifted. Doing that only before another kind of write
+// saves two system calls for each file on a connection.
+func (c *Conn) limitUnsent() {
+	if c.unsentAllowed.Load() {
+		c.unsentAllowed.Store(false)
+		socket.LimitUnsent(c.tcp.(net.Conn))
+	}
 }

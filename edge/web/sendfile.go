@@ -11,7 +11,6 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/http1"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
-	"github.com/guardyn-edge/guardyn/internal/sys/socket"
 	"github.com/guardyn-edge/guardyn/internal/sys/staticfiles"
 )
 
@@ -69,8 +68,8 @@ func (x *exchange) sendWhole(f staticfiles.File) {
 		return
 	}
 	file := body.Disk
-	if file == nil && w.kernelResponse() != nil {
-		// Data is either small, or a compressed body from the cache.
+	isCompressed := body.Metadata != f.Metadata
+	if file == nil && isCompressed && w.kernelResponse() != nil {
 		if mirror, release := x.server.mirrors.Open(body.Data); mirror != nil {
 			defer release()
 			file = mirror
@@ -80,7 +79,8 @@ func (x *exchange) sendWhole(f staticfiles.File) {
 		w.Write(body.Data) //nolint:errcheck // fails only if the client disconnected
 		return
 	}
-	w.ReadFrom(io.LimitReader(file, body.Size)) //nolint:errcheck // it aborts the handler instead
+	content := io.NewSectionReader(file, 0, body.Size)
+	w.ReadFrom(io.LimitReader(content, body.Size)) //nolint:errcheck // it aborts the handler instead
 }
 
 func isConditional(h http.Header) bool {
@@ -154,8 +154,8 @@ func (w fileWriter) kernelResponse() *http1.Response {
 // send lets the kernel copy a file, if it can.
 func (w fileWriter) send(body *io.LimitedReader) (int64, error) {
 	x, response := w.x, w.kernelResponse()
-	file, onDisk := body.R.(*os.File)
-	if !onDisk || response == nil {
+	file, offset := positionInFile(body.R)
+	if file == nil || response == nil {
 		return w.copy(body)
 	}
 	var hashed int64
@@ -166,12 +166,7 @@ func (w fileWriter) send(body *io.LimitedReader) (int64, error) {
 		}
 	}
 	traffic.SkipBody(x.cache.Fingerprint, 0) // waiting for the client is no pause of the backend
-	if c := clientConnOf(x.w.conn.NetConn()); c != nil {
-		// The kernel queues only references to the file's pages, and the limit would double the CPU time.
-		socket.AllowUnsent(c.Conn)
-		defer socket.LimitUnsent(c.Conn)
-	}
-	sent, err := response.SendFile(file, body.N)
+	sent, err := response.SendFileAt(file, offset+hashed, body.N)
 	if errors.Is(err, errors.ErrUnsupported) {
 		sent, err = w.copy(body)
 		return hashed + sent, err
@@ -180,6 +175,19 @@ func (w fileWriter) send(body *io.LimitedReader) (int64, error) {
 	x.w.bytes += sent
 	x.w.failed = err != nil
 	return hashed + sent, err
+}
+
+// positionInFile returns the file that r reads, and the offset of its next byte. It returns nil unless r
+// is a section of an open file.
+func positionInFile(r io.Reader) (file *os.File, offset int64) {
+	section, ok := r.(*io.SectionReader)
+	if !ok {
+		return nil, 0
+	}
+	whole, start, _ := section.Outer()
+	file, _ = whole.(*os.File)
+	read, _ := section.Seek(0, io.SeekCurrent) // it fails only for a position before the start
+	return file, start + read
 }
 
 func (w fileWriter) copy(body io.Reader) (int64, error) {

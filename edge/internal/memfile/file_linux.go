@@ -2,7 +2,6 @@ package memfile
 
 import (
 	"os"
-	"strconv"
 
 	"golang.org/x/sys/unix"
 )
@@ -20,13 +19,4 @@ func create(body []byte) *os.File {
 		return nil
 	}
 	return file
-}
-
-// reopen returns a descriptor with its own offset, which dup would share. It returns nil if it fails.
-func reopen(file *os.File) *os.File {
-	other, err := os.Open("/proc/self/fd/" + strconv.Itoa(int(file.Fd())))
-	if err != nil {
-		return nil
-	}
-	return other
 }

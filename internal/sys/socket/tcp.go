@@ -1,7 +1,10 @@
 package socket
 
 import (
+	"errors"
+	"io"
 	"net"
+	"os"
 	"syscall"
 	"time"
 )
@@ -40,4 +43,15 @@ func control(c net.Conn, f func(fd uintptr)) {
 	if raw, err := s.SyscallConn(); err == nil {
 		_ = raw.Control(f)
 	}
+}
+
+// SendFile writes n bytes of f, from offset on, to c. It writes fewer only with an error or if the file
+// ends. On Linux it leaves the position of f alone, so concurrent calls can share a file.
+func SendFile(c net.Conn, f *os.File, offset, n int64) (sent int64, err error) {
+	sent, err = sendFile(c, f, offset, n)
+	if !errors.Is(err, errors.ErrUnsupported) {
+		return sent, err
+	}
+	copied, err := io.Copy(c, io.NewSectionReader(f, offset+sent, n-sent))
+	return sent + copied, err
 }

@@ -2,7 +2,12 @@
 
 package socket
 
-import "time"
+import (
+	"io"
+	"net"
+	"os"
+	"time"
+)
 
 func limitUnsent(uintptr) {}
 
@@ -11,3 +16,10 @@ func allowUnsent(uintptr) {}
 func writeAhead(uintptr, []byte) int { return 0 }
 
 func roundTrip(uintptr) time.Duration { return 0 }
+
+func sendFile(c net.Conn, f *os.File, offset, n int64) (int64, error) {
+	if _, err := f.Seek(offset, io.SeekStart); err != nil {
+		return 0, err
+	}
+	return io.Copy(c, io.LimitReader(f, n))
+}

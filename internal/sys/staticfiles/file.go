@@ -13,7 +13,7 @@ import (
 )
 
 // File is a regular file. Its content is in Disk if that is not nil, and otherwise in Data, which must
-// not be modified.
+// not be modified. The position of Disk is undefined.
 type File struct {
 	*Metadata
 	Data    []byte
@@ -23,7 +23,7 @@ type File struct {
 	name    string
 }
 
-// Reader returns a reader for the whole of f. Unlike Content, it leaves the offset of Disk alone.
+// Reader returns a reader for the whole of f.
 func Reader(f File) *io.SectionReader {
 	if f.Disk != nil {
 		return io.NewSectionReader(f.Disk, 0, f.Size)
@@ -32,12 +32,7 @@ func Reader(f File) *io.SectionReader {
 }
 
 // Content returns a reader for the whole file.
-func (f File) Content() io.ReadSeeker {
-	if f.Disk != nil {
-		return f.Disk
-	}
-	return bytes.NewReader(f.Data)
-}
+func (f File) Content() io.ReadSeeker { return Reader(f) }
 
 // Close releases the file.
 func (f File) Close() {

@@ -1,7 +1,6 @@
 package staticfiles
 
 import (
-	"io"
 	"io/fs"
 	"os"
 	"time"
@@ -55,7 +54,7 @@ func (s *Store) recall(dir, name string) *knownFile {
 	if large == nil {
 		return nil
 	}
-	if _, err := large.Disk.Seek(0, io.SeekStart); err != nil || !large.unchanged() {
+	if !large.unchanged() {
 		large.Disk.Close()
 		return nil
 	}
