@@ -10,6 +10,8 @@ import (
 type Health struct {
 	State  string `json:"state" enum:"failing,serving,unknown" doc:"It is serving only if the nodes were seen to serve it."`
 	Reason string `json:"reason" doc:"What was observed."`
+
+	Maintenance bool `json:"maintenance,omitzero" doc:"Whether the state is unknown because the published site is in maintenance."`
 }
 
 // DelegationSummary is the result of the last check of a zone's name servers.

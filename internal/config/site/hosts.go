@@ -27,7 +27,8 @@ func allProxied(records []zone.Record) bool {
 	return len(records) > 0 && !slices.ContainsFunc(records, func(r zone.Record) bool { return !r.Proxied })
 }
 
-// placeholderAddress is in the record of a site without origins. It is not routed (RFC 5737).
+// placeholderAddress is in the record of a site without an origin on the network. It is not routed
+// (RFC 5737).
 const placeholderAddress = "192.0.2.1"
 
 // hostRecord returns the proxied record of a site. DNS never reveals its content, and the load
@@ -45,6 +46,9 @@ func (w *writer) hostRecord(c Config) (zone.Record, error) {
 		return zone.Record{}, err
 	}
 	rrtype, content := "CNAME", hostOf(o)+"."
+	if hostOf(o) == "" { // a Unix socket
+		rrtype, content = "A", placeholderAddress
+	}
 	if known := addressesOf(o); known != nil {
 		if rrtype, content = "A", known[0].String(); known[0].Is6() {
 			rrtype = "AAAA"

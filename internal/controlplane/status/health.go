@@ -29,7 +29,11 @@ const (
 )
 
 // Health says whether the published version of a zone or site works, whatever is saved for it.
-type Health struct{ State, Reason string }
+type Health struct {
+	State, Reason string
+	// Maintenance is set if a site's State is Unknown because it turns visitors away.
+	Maintenance bool
+}
 
 // evidence is what has been observed of a zone or site.
 type evidence struct {
@@ -41,6 +45,7 @@ type evidence struct {
 	failure, regressed string
 	others             int
 	staleDS            bool
+	maintenance        bool
 	// doubt describes a fault that may or may not affect it.
 	doubt string
 	// dnsOnly is set for a zone without proxied hosts, and delegated if every name server has its data.
@@ -79,34 +84,36 @@ func (e evidence) health() Health {
 	}
 	switch {
 	case !e.published:
-		return Health{Unknown, "it is not published"}
+		return Health{State: Unknown, Reason: "it is not published"}
 	case e.failure != "" && e.others > 0:
-		return Health{Failing, e.failure + " (and " + plural.Count(e.others, "more problem") + ")"}
+		return Health{State: Failing, Reason: e.failure + " (and " + plural.Count(e.others, "more problem") + ")"}
 	case e.failure != "":
-		return Health{Failing, e.failure}
+		return Health{State: Failing, Reason: e.failure}
 	case e.regressed != "":
-		return Health{Failing, e.regressed + ": requests have been failing since a change"}
+		return Health{State: Failing, Reason: e.regressed + ": requests have been failing since a change"}
 	case e.staleDS:
-		return Health{Failing, "its parent has a DS record, but it is not signed, so validating resolvers reject it"}
+		return Health{State: Failing, Reason: "its parent has a DS record, but it is not signed, so validating resolvers reject it"}
 	case e.nodes == 0:
-		return Health{Unknown, "no node is connected"}
+		return Health{State: Unknown, Reason: "no node is connected"}
 	case e.unreported > 0:
-		return Health{Unknown, "there is no complete report from " + plural.Count(e.unreported, "node")}
+		return Health{State: Unknown, Reason: "there is no complete report from " + plural.Count(e.unreported, "node")}
+	case e.maintenance:
+		return Health{State: Unknown, Reason: "it is in maintenance", Maintenance: true}
 	case e.doubt != "":
-		return Health{Unknown, e.doubt}
+		return Health{State: Unknown, Reason: e.doubt}
 	case erratic != nil:
 		// Counts outlast a repair, so only the nodes' reports can show that it fails now.
-		return Health{Unknown, "recent requests for " + firstOf(erratic) + " got server errors"}
+		return Health{State: Unknown, Reason: "recent requests for " + firstOf(erratic) + " got server errors"}
 	case rejecting != nil:
-		return Health{Unknown, "most recent requests for " + firstOf(rejecting) + " got a 4xx response"}
+		return Health{State: Unknown, Reason: "most recent requests for " + firstOf(rejecting) + " got a 4xx response"}
 	case e.dnsOnly && e.delegated:
-		return Health{Serving, "every delegated name server has the current records"}
+		return Health{State: Serving, Reason: "every delegated name server has the current records"}
 	case e.dnsOnly:
-		return Health{Unknown, "it has no site, and is not known to be delegated to the nodes"}
+		return Health{State: Unknown, Reason: "it has no site, and is not known to be delegated to the nodes"}
 	case !working:
-		return Health{Unknown, "no recent success was observed"}
+		return Health{State: Unknown, Reason: "no recent success was observed"}
 	}
-	return Health{Serving, "recent requests succeeded at the nodes"}
+	return Health{State: Serving, Reason: "recent requests succeeded at the nodes"}
 }
 
 func firstOf(hosts []string) string {

@@ -42,6 +42,7 @@ func TestHealthNeedsAnObservation(t *testing.T) {
 		{"runtime problem", func(e *evidence) { e.failure = "www: origin: connection refused" }, Failing},
 		{"failures since a change", func(e *evidence) { e.regressed = "www" }, Failing},
 		{"stale DS record", func(e *evidence) { e.staleDS = true }, Failing},
+		{"exempt clients during maintenance", func(e *evidence) { e.maintenance = true }, Unknown},
 		{"unpublished", func(e *evidence) { e.published = false }, Unknown},
 		{"no node", func(e *evidence) { e.nodes = 0 }, Unknown},
 		{"node of an earlier release", func(e *evidence) { e.unreported = 1 }, Unknown},

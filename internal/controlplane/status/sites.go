@@ -106,6 +106,7 @@ func (o *Observations) siteEvidence(id zone.ID, s site.Saved) evidence {
 	ofZone := o.evidence[id]
 	e := ofZone
 	e.failure, e.regressed, e.others = "", "", 0
+	e.maintenance = s.Config.Maintenance
 	e.requests = map[string]responses{s.Host: ofZone.requests[s.Host]}
 	if ofZone.regressed != "" && slices.ContainsFunc(o.Problems.Regressions[id], func(r problem.Regression) bool { return belongs(r.Host) }) {
 		e.regressed = s.Host

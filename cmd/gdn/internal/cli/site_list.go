@@ -49,8 +49,12 @@ func (a *app) siteListCommand() *cobra.Command {
 				for _, p := range listed[i].Problems {
 					codes = append(codes, p.Code)
 				}
+				health := stateText(item.Health.State)
+				if item.Health.Maintenance {
+					health = "maintenance"
+				}
 				t.row(s.Host, s.Zone, siteTLS(s), onOrOff(s.Config.Cache), join(site.Backends(site.Root(s.Config))),
-					stateText(item.State), stateText(item.Health.State), join(slices.Compact(slices.Sorted(slices.Values(codes)))))
+					stateText(item.State), health, join(slices.Compact(slices.Sorted(slices.Values(codes)))))
 			}
 			if err := a.printTable(t, listed); err != nil || a.json {
 				return err
@@ -63,7 +67,8 @@ func (a *app) siteListCommand() *cobra.Command {
 
 TLS is managed, uploaded, none, or the name of the wildcard certificate that covers the host.
 PUBLICATION is live if the site is published as it is saved. HEALTH says whether the published site
-was seen to work, and PROBLEMS has the codes of what does not.`
+was seen to work, and PROBLEMS has the codes of what does not. For --health and the totals, a site in
+maintenance counts as unknown.`
 	flags.register(cmd)
 	cmd.Flags().StringVar(&only, "zone", "", "list only the sites of this `ZONE`")
 	return cmd

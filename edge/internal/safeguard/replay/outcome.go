@@ -151,6 +151,11 @@ func (o *outcome) same(p *outcome) bool {
 	return o.unserved() && p.unserved() || o.served == p.served && o.Outcome == p.Outcome && o.Status == p.Status && o.Location == p.Location
 }
 
+// movesFiles reports whether a request for a file goes to another directory.
+func movesFiles(before, after *outcome) bool {
+	return before.Files != nil && after.Files != nil && before.Files.Directory != after.Files.Directory
+}
+
 // fixedBody identifies the site's fixed response, and is empty if a backend responds.
 func (o *outcome) fixedBody() string {
 	if o.Fixed == nil {

@@ -266,6 +266,9 @@ func (c *Comparison) compare(e *evidence.ImpactEffect, change traffic.Change, r 
 		e.Cause = decision.RuleName(added)
 	case after.served:
 		e.Cause, e.Harmful = "", false
+		if movesFiles(before, after) {
+			e.Before = before.describe(r) // the sample's status may be that of an even earlier release
+		}
 	case after.unserved():
 		e.Cause = change.LossCause(c.Before, r.Host)
 	case after.redirects():

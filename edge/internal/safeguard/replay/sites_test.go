@@ -59,3 +59,14 @@ func TestSiteOptions(t *testing.T) {
 		"buffering, no cache":     {plain, withOptions(options{Buffer: true, NoCache: true}), public, ""},
 	})
 }
+
+func TestAnotherDirectoryIsNotComparedWithAnOldStatus(t *testing.T) {
+	release := func(dir string) edits {
+		return withOptions(zone.LoadBalancer{Files: &zone.Files{Directory: dir, Fallback: zone.FallbackOrigin}})
+	}
+	// The 404 was sampled before v2 brought the file.
+	impact := scenario{before: release("/srv/v2"), after: release("/srv/v1"), hits: hits{{line: "/a.js", status: 404}, {line: "/a.js"}}}.replay(t)
+	if len(impact.Effects) != 1 || impact.Effects[0].Change() != "served from /srv/v2 → served from /srv/v1" {
+		t.Errorf("got %+v", impact.Effects)
+	}
+}
