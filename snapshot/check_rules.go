@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -79,13 +80,14 @@ func (j *judge) numbers(phase zone.Phase) func(i int) int {
 
 func (j *judge) rule(phase zone.Phase, r *zone.Rule, object string) {
 	j.expression(object, "expression", r.Expression, expr.Bool)
-	readsStatus := expr.UsesStatus(r.Expression)
+	ofResponse := expr.ResponseVariable(r.Expression)
 	for name, text := range r.Parameters.Expressions() {
 		j.expression(object, name, text, expr.String)
-		readsStatus = readsStatus || expr.UsesStatus(text)
+		ofResponse = cmp.Or(ofResponse, expr.ResponseVariable(text))
 	}
-	if readsStatus && phase != zone.PhaseTransformResponse {
-		j.problem(object, "expression_invalid", "the rule reads http.status, but there is no response yet; move it to the phase %s", zone.PhaseTransformResponse)
+	if ofResponse != "" && phase != zone.PhaseTransformResponse {
+		j.problem(object, "expression_invalid", "the rule reads %s, but there is no response yet; move it to the phase %s",
+			ofResponse, zone.PhaseTransformResponse)
 	}
 	if p := r.Parameters.Pool; p != "" {
 		j.usedPools[p] = true

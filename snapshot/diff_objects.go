@@ -240,7 +240,11 @@ func (d *zoneDiff) cache(o, n zone.CachePolicy) {
 	var what changeList
 	what.value("disabled", fmt.Sprint(o.Disabled), fmt.Sprint(n.Disabled))
 	what.value("default ttl", durationOrNone(o.DefaultTTL), durationOrNone(n.DefaultTTL))
+	pair.Maps(o.StatusTTL, n.StatusTTL, strings.Compare, func(status string, _, _ *zone.Duration) {
+		what.value("ttl of status "+status, durationOrNone(o.StatusTTL[status]), durationOrNone(n.StatusTTL[status]))
+	})
 	what.value("heuristic freshness", fmt.Sprint(o.HeuristicFreshness), fmt.Sprint(n.HeuristicFreshness))
+	what.value("fill on head", fmt.Sprint(o.FillOnHead), fmt.Sprint(n.FillOnHead))
 	what.value("max ttl", durationOrNone(o.MaxTTL), durationOrNone(n.MaxTTL))
 	what.value("stale while revalidate", durationOrNone(o.StaleWhileRevalidate), durationOrNone(n.StaleWhileRevalidate))
 	what.value("stale if error", durationOrNone(o.StaleIfError), durationOrNone(n.StaleIfError))

@@ -49,6 +49,9 @@ type LoadBalancer struct {
 	Redirect string `json:"redirect,omitempty" doc:"A URL or path to which every request is redirected, with its own path and query appended."`
 	// RewriteRedirects makes the Location and Refresh headers that name an origin lead to this host.
 	RewriteRedirects bool `json:"rewrite_redirects,omitzero" doc:"Whether Location and Refresh headers that name an origin are changed to lead to this host."`
+	// SSI expands the include and echo directives in the HTML and JavaScript files of the site and its
+	// prefixes.
+	SSI bool `json:"ssi,omitzero" doc:"Whether nodes expand server-side includes in the site's pages and scripts."`
 
 	// Maintenance makes nodes respond with 503 instead of forwarding requests.
 	Maintenance bool `json:"maintenance,omitzero" doc:"Whether visitors get status 503 with Retry-After."`
@@ -102,6 +105,8 @@ type Auth struct {
 	Users map[string]string `json:"users,omitempty" doc:"Password hashes by user name, for basic authentication."`
 	// KeepAuthorization forwards the Authorization header, and so a user's password, to the origin.
 	KeepAuthorization bool `json:"keep_authorization,omitzero" doc:"Whether the origin receives the Authorization header with a user's password."`
+	// Realm names the password to clients (RFC 9110 §11.5). It defaults to the host and the prefix.
+	Realm string `json:"realm,omitempty" doc:"The realm of basic authentication, by default the host and the prefix."`
 	// Pool, Path, CopyHeaders and Location are the [Parameters] of the forward_auth action. In
 	// Location, {url} stands for the escaped URL that the visitor requested.
 	Pool        string   `json:"pool,omitempty" doc:"The pool of the authentication service."`

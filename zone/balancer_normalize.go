@@ -263,9 +263,21 @@ func normalAuth(all *problems, in *Auth) *Auth {
 	if a.KeepAuthorization && len(a.Users) == 0 {
 		bad.addf("keep_authorization needs users; with an authentication service, the origin already receives the header")
 	}
+	if a.Realm != "" && len(a.Users) == 0 {
+		bad.addf("realm needs users; an authentication service sends its own")
+	}
+	if len(a.Realm) > maxRealm || strings.ContainsFunc(a.Realm, needsEscape) {
+		bad.addf("realm %s: use at most %d printable ASCII characters, without quotation marks or backslashes", quote(a.Realm), maxRealm)
+	}
 	all.in("auth", bad.err())
 	return &a
 }
+
+// maxRealm limits the length of a realm.
+const maxRealm = 128
+
+// needsEscape reports whether c cannot appear as it is in a header's quoted string.
+func needsEscape(c rune) bool { return c < ' ' || c > '~' || c == '"' || c == '\\' }
 
 // checkUser never quotes the hash, which may be a password by mistake.
 func checkUser(name, hash string) error {

@@ -1,6 +1,10 @@
 package zone
 
-import "slices"
+import (
+	"maps"
+	"slices"
+	"strings"
+)
 
 // maxQueryParameters is how many query parameters a cache policy may name.
 const maxQueryParameters = 64
@@ -26,6 +30,34 @@ type CachePolicy struct {
 	// HeuristicFreshness derives a lifetime from Last-Modified for responses that state none
 	// (RFC 9111 §4.2.2). Like DefaultTTL, it never applies to credentials or event streams.
 	HeuristicFreshness bool `json:"heuristic_freshness,omitzero"`
+	// StatusTTL replaces DefaultTTL for the statuses that it lists, which can include 302, 307, 404
+	// and 410.
+	StatusTTL map[string]Duration `json:"status_ttl,omitempty" doc:"Lifetimes by status, such as 404, that replace default_ttl."`
+	// FillOnHead makes a HEAD request that misses the cache also fetch the response for later requests.
+	FillOnHead bool `json:"fill_on_head,omitzero" doc:"Whether a HEAD request that misses the cache also fills it, with a GET in the background."`
+}
+
+// ttlStatuses lists the keys of StatusTTL. Other errors depend on the request, or pass.
+var ttlStatuses = []string{"200", "203", "204", "300", "301", "302", "307", "308", "404", "410"}
+
+// normalStatusTTL validates the lifetimes by status and returns a copy, which is nil if there are none.
+func (c CachePolicy) normalStatusTTL(bad *problems) map[string]Duration {
+	if len(c.StatusTTL) == 0 {
+		return nil
+	}
+	for _, status := range sortedKeys(c.StatusTTL) {
+		switch ttl := c.StatusTTL[status]; {
+		case !slices.Contains(ttlStatuses, status):
+			bad.addf("status_ttl: status %s cannot be given a lifetime; use one of %s", quote(status), strings.Join(ttlStatuses, ", "))
+		case ttl == 0:
+			bad.addf("status_ttl: the lifetime of %s must be at least 1s", status)
+		case c.MaxTTL != 0 && ttl > c.MaxTTL:
+			bad.addf("status_ttl: the lifetime of %s is %s, which is over max_ttl %s", status, ttl, c.MaxTTL)
+		default:
+			checkAge(bad, "status_ttl of "+status, ttl)
+		}
+	}
+	return maps.Clone(c.StatusTTL)
 }
 
 // Normalize returns c in normal form, or an error listing every problem. Durations must be whole
@@ -39,6 +71,7 @@ func (c CachePolicy) Normalize() (CachePolicy, error) {
 	if c.MaxTTL != 0 && c.DefaultTTL > c.MaxTTL {
 		bad.addf("default_ttl %s is over max_ttl %s", c.DefaultTTL, c.MaxTTL)
 	}
+	c.StatusTTL = c.normalStatusTTL(&bad)
 	names := len(c.QueryParameters)
 	switch c.QueryMode {
 	case "", "all", "none":

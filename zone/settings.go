@@ -28,6 +28,9 @@ type Settings struct {
 	OriginHTTPS bool `json:"origin_https,omitzero" doc:"Whether proxied records without a pool are reached over HTTPS on port 443."`
 	// TrustedProxies is the sorted list of IP prefixes whose forwarding headers are trusted.
 	TrustedProxies []string `json:"trusted_proxies,omitempty"`
+	// ClientIPHeaders lists the headers in which trusted proxies name the client. The first that a
+	// request has is used. The default is X-Forwarded-For.
+	ClientIPHeaders []string `json:"client_ip_headers,omitempty" doc:"The headers in which trusted proxies name the client, in order of preference. The default is X-Forwarded-For."`
 	// ErrorPages maps statuses from 400 to 599 to HTML that replaces the node's error pages. Each
 	// page is at most 64 KiB.
 	ErrorPages map[string]string `json:"error_pages,omitempty"`

@@ -4,7 +4,10 @@ import (
 	"crypto/tls"
 	"fmt"
 	"maps"
+	"net/textproto"
 	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/syntax/fieldname"
 )
 
 // Defaults of settings.
@@ -45,6 +48,7 @@ func (s Settings) Normalize() (Settings, error) {
 	var err error
 	s.TrustedProxies, err = normalPrefixes(s.TrustedProxies, "trusted_proxies")
 	bad.add(err)
+	s.ClientIPHeaders = s.normalClientIPHeaders(&bad)
 	s.ErrorPages = normalErrorPages(&bad, s.ErrorPages)
 	s.SOA, err = s.SOA.Normalize()
 	bad.in("soa", err)
@@ -53,6 +57,29 @@ func (s Settings) Normalize() (Settings, error) {
 		return Settings{}, err
 	}
 	return s, nil
+}
+
+// maxClientIPHeaders limits Settings.ClientIPHeaders.
+const maxClientIPHeaders = 4
+
+// normalClientIPHeaders returns canonical names in their order, or nil for the default.
+func (s Settings) normalClientIPHeaders(bad *problems) (names []string) {
+	for _, text := range s.ClientIPHeaders {
+		name := textproto.CanonicalMIMEHeaderKey(text)
+		if !fieldname.NamesClient(name) {
+			bad.addf("client_ip_headers: %s is not a known header for a client's address; use one such as X-Real-IP or CF-Connecting-IP", quote(text))
+		}
+		if !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	if slices.Equal(names, fieldname.ClientHeaders(nil)) {
+		return nil
+	}
+	if len(names) > maxClientIPHeaders {
+		bad.addf("client_ip_headers has %d entries, but the limit is %d", len(names), maxClientIPHeaders)
+	}
+	return names
 }
 
 // normalErrorPages validates pages and returns a copy, which is nil if there are none.

@@ -22,8 +22,8 @@ func byHeuristic(status int) bool {
 	return false
 }
 
-// succeeded reports whether a policy's TTL applies to status. A policy never extends the lifetime
-// of an error response.
+// succeeded reports whether a policy's TTL applies to status. Only status_ttl gives an error
+// response a lifetime.
 func succeeded(status int) bool {
 	switch status {
 	case 200, 203, 204, 300, 301, 308:
@@ -86,7 +86,7 @@ type timing struct {
 
 // offersLifetime reports whether the policy or the response has any source of a freshness lifetime.
 func (p *Policy) offersLifetime(h *Head, d *directives) bool {
-	return p.TTL > 0 || p.DefaultTTL > 0 || p.HeuristicFreshness ||
+	return p.TTL > 0 || p.DefaultTTL > 0 || p.HeuristicFreshness || p.defaultTTL(h.Status) > 0 ||
 		d.sharedMaxAge.set || d.maxAge.set || len(h.Header["Expires"]) > 0
 }
 
@@ -121,8 +121,8 @@ func (p *Policy) times(h *Head, d *directives, targeted, statedOnly bool) (t tim
 		if at, ok := expiryDate(expires[0]); ok && len(expires) == 1 {
 			t.lifetime = max(0, at.Sub(t.date))
 		}
-	case p.DefaultTTL > 0 && !statedOnly && succeeded(h.Status) && !d.noCache:
-		t.lifetime, t.implied = p.DefaultTTL, true
+	case p.defaultTTL(h.Status) > 0 && !statedOnly && !d.noCache:
+		t.lifetime, t.implied = p.defaultTTL(h.Status), true
 	default:
 		t.explicit = false
 		if p.HeuristicFreshness && !statedOnly && !t.lastModified.IsZero() && (byHeuristic(h.Status) || d.public) {

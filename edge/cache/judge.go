@@ -92,7 +92,8 @@ func (p *Policy) Judge(a *Asked, h *Head) (*Object, string) {
 	validated := h.Status == http.StatusOK && !isEventStream(h.Header) && (o.etag != "" || o.lastModified != "")
 	lasting := !o.strict && max(o.revalidate, o.onError) > 0 && o.timing.explicit
 	if o.TTL(h.Received) <= 0 && !lasting && !(validated && (o.timing.explicit || d.noCache)) {
-		if o.personal && !o.timing.explicit && (p.DefaultTTL > 0 || p.HeuristicFreshness) {
+		hasDefault := p.DefaultTTL > 0 || p.HeuristicFreshness || p.defaultTTL(h.Status) > 0
+		if o.personal && !o.timing.explicit && hasDefault {
 			return nil, reasonCredentials
 		}
 		return nil, reasonStale

@@ -1,9 +1,13 @@
 package cache
 
 import (
+	"maps"
 	"net/url"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
+	"unique"
 
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -38,6 +42,42 @@ type Policy struct {
 	Variant [32]byte
 	// Query selects the query parameters included in the cache key.
 	Query QueryRule
+
+	statusTTL unique.Handle[statusLifetimes] // zero if the zone lists no status
+}
+
+// statusLifetimes holds the zone's status_ttl, sorted by status. It is an array, so that policies can be
+// compared.
+type statusLifetimes [10]struct {
+	status int
+	ttl    time.Duration
+}
+
+func compileStatusTTL(byStatus map[string]zone.Duration) (compiled unique.Handle[statusLifetimes]) {
+	var all statusLifetimes
+	if len(byStatus) == 0 || len(byStatus) > len(all) { // a valid policy has no more
+		return compiled
+	}
+	for i, status := range slices.Sorted(maps.Keys(byStatus)) {
+		all[i].status, _ = strconv.Atoi(status) // an invalid key matches no response
+		all[i].ttl = time.Duration(byStatus[status])
+	}
+	return unique.Make(all)
+}
+
+// defaultTTL returns the lifetime of a response with status that states none, or 0.
+func (p *Policy) defaultTTL(status int) time.Duration {
+	if p.statusTTL != (unique.Handle[statusLifetimes]{}) {
+		for _, listed := range p.statusTTL.Value() {
+			if listed.status == status {
+				return listed.ttl
+			}
+		}
+	}
+	if succeeded(status) {
+		return p.DefaultTTL
+	}
+	return 0
 }
 
 // Changes is an FNV-1a hash of the sequence of header changes made by rules, or zero for none. Its
@@ -83,7 +123,7 @@ func NewPolicy(c zone.CachePolicy) *Policy {
 		DefaultTTL: time.Duration(c.DefaultTTL), MaxTTL: time.Duration(c.MaxTTL),
 		StaleWhileRevalidate: time.Duration(c.StaleWhileRevalidate), StaleIfError: time.Duration(c.StaleIfError),
 		StoreSetCookie: c.StoreSetCookie, Query: QueryRule{mode: c.QueryMode},
-		HeuristicFreshness: c.HeuristicFreshness,
+		HeuristicFreshness: c.HeuristicFreshness, statusTTL: compileStatusTTL(c.StatusTTL),
 	}
 	if c.QueryMode == "include" || c.QueryMode == "exclude" {
 		p.Query.names = strings.Join(c.QueryParameters, "\x00") + "\x00"

@@ -127,7 +127,7 @@ func (c *Conn) next() (status int, err error) {
 		}
 	}
 	c.headUntil = 0
-	scan := headScan{}
+	scan := headScan{limit: c.server.config.MaxHead}
 	for {
 		n, status := scan.scan(c.in[c.start:c.end])
 		if status != 0 {
@@ -141,7 +141,7 @@ func (c *Conn) next() (status int, err error) {
 			c.fresh = false
 			return c.parse(head), nil
 		}
-		if c.end-c.start >= MaxHead {
+		if c.end-c.start >= scan.limit {
 			return http.StatusRequestHeaderFieldsTooLarge, nil
 		}
 		begun := c.end-c.start > scan.skip
@@ -189,7 +189,7 @@ func (c *Conn) await(until int64) error {
 			c.end = copy(c.in, c.in[c.start:c.end])
 			c.start = 0
 		} else {
-			c.in = append(c.in, make([]byte, min(len(c.in), MaxHead-len(c.in)))...)
+			c.in = append(c.in, make([]byte, min(len(c.in), c.server.config.MaxHead-len(c.in)))...)
 		}
 	}
 	c.wait.Store(until)

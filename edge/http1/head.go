@@ -11,6 +11,7 @@ import (
 
 // headScan incrementally finds the end of a request's header section.
 type headScan struct {
+	limit  int // of the whole section
 	skip   int // length of a leading empty line
 	line   int // where the current line begins
 	at     int // bytes scanned
@@ -31,7 +32,7 @@ func (s *headScan) scan(b []byte) (n, status int) {
 		if end == s.line || b[end-1] != '\r' {
 			return 0, http.StatusBadRequest
 		}
-		if end+1 > MaxHead {
+		if end+1 > s.limit {
 			return 0, http.StatusRequestHeaderFieldsTooLarge
 		}
 		switch line := b[s.line : end-1]; {

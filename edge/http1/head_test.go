@@ -150,7 +150,7 @@ func FuzzRequest(f *testing.F) {
 	}
 	s := NewServer(f.Context(), Config{})
 	f.Fuzz(func(t *testing.T, sent []byte) {
-		var scan headScan
+		scan := headScan{limit: MaxHead}
 		n, status := scan.scan(sent)
 		if status != 0 || n == 0 {
 			return

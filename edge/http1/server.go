@@ -1,6 +1,7 @@
 package http1
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net"
@@ -13,8 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
-// MaxHead is the maximum size of the request line and headers, including the final empty line.
-// Larger requests get 431.
+// MaxHead is the default for Config.MaxHead.
 const MaxHead = 64 << 10
 
 // MaxFields is the maximum number of request headers. Requests with more get 431. The count matters
@@ -33,7 +33,7 @@ const (
 	farewell = 50 * time.Millisecond
 )
 
-// Config configures a Server. All fields except Logger, Refused and RefusalID are required.
+// Config configures a Server. All fields except Logger, MaxHead, Refused and RefusalID are required.
 type Config struct {
 	// Handler serves a request. It must not retain w, r or their header maps, but may retain header
 	// values. It can panic with [http.ErrAbortHandler] to abort the response.
@@ -54,6 +54,9 @@ type Config struct {
 	WriteStall time.Duration
 	// Linger limits the time spent discarding an unread body or input on a closing connection.
 	Linger time.Duration
+	// MaxHead limits the size of the request line and headers, including the final empty line. Larger
+	// requests get 431.
+	MaxHead int
 	// Logger, if not nil, records handler panics.
 	Logger *slog.Logger
 }
@@ -80,6 +83,7 @@ type Server struct {
 
 // NewServer returns a Server that uses ctx as the context of every request.
 func NewServer(ctx context.Context, c Config) *Server {
+	c.MaxHead = cmp.Or(c.MaxHead, MaxHead)
 	return &Server{config: c, base: *(&http.Request{}).WithContext(ctx), epoch: time.Now(), conns: make(map[*Conn]struct{})}
 }
 

@@ -28,8 +28,11 @@ type Request struct {
 	SNI, TLSVersion string
 	// Zone is the apex.
 	Zone string
-	// Status is that of the response. Unlike the other fields, it is read at each evaluation.
-	Status int
+	// Status, CacheStatus and FromFile describe the response. Unlike the other fields, they are read at
+	// each evaluation.
+	Status      int
+	CacheStatus string
+	FromFile    bool
 	// Errors counts evaluation errors.
 	Errors int
 	// FirstFailed is the rule of the first one, or nil.
@@ -96,8 +99,8 @@ func (r *Request) ResolveName(name string) (any, bool) {
 		v = varCookies
 	case "ip.src":
 		v = varSource
-	case "http.status":
-		r.seen.Status = r.Status
+	case "http.status", "http.cache_status", "http.from_file":
+		r.seen.Status, r.seen.CacheStatus, r.seen.FromFile = r.Status, r.CacheStatus, r.FromFile
 		return r.seen.ResolveName(name)
 	default:
 		if name[0] != '@' {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/cache"
+	"github.com/guardyn-edge/guardyn/edge/http1"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/edge/perzone"
@@ -109,6 +110,8 @@ type Config struct {
 	// HeaderTimeout limits the time to read request headers (default 10s). IdleTimeout limits the
 	// time between requests (default 75s).
 	HeaderTimeout, IdleTimeout time.Duration
+	// MaxHeaderSize limits the bytes of a request's line and headers (default 64 KiB).
+	MaxHeaderSize int
 	// BodyStall is how long a request body read may block before a 408 (default 30s). WriteStall is
 	// how long a write to a client or origin may block (default 60s). A stalled origin causes a
 	// 504. A site's client timeouts take precedence.
@@ -157,6 +160,7 @@ func (c Config) withDefaults() Config {
 	}{
 		{&c.MaxConnections, 16384},
 		{&c.MaxRequests, 8192},
+		{&c.MaxHeaderSize, http1.MaxHead},
 		{&c.MaxTunnels, 32768},
 		{&c.MaxHandshakes, defaultHandshakes},
 		{&c.MaxIdleOriginConns, 4096},

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -120,5 +121,106 @@ func TestRedirectWithCapturedPath(t *testing.T) {
 		if got := n.get(path); got.header.Get("Location") != want {
 			t.Errorf("%s: got %+v, want %q", path, got, want)
 		}
+	}
+}
+
+func TestResponseRulesSeeWhereTheResponseComesFrom(t *testing.T) {
+	dir := t.TempDir()
+	writeTree(t, dir, "/a.txt")
+	o, n := startOrigin(t, cacheableEcho), startNode(t, withSmallCache, allowFiles(dir))
+	source := zone.Parameters{Name: "X-Source", ValueExpression: `(http.from_file ? "file" : "origin") + "/" + http.cache_status`}
+	n.publish(site(o.address(), servesFiles(dir, zone.FallbackOrigin), rule(zone.PhaseTransformResponse, "true", zone.ActionSetHeader, source)))
+	for _, turn := range [][3]string{
+		{"GET", "/a.txt", "file/"}, {"GET", "/b.txt", "origin/miss"}, {"GET", "/b.txt", "origin/hit"}, {"POST", "/a.txt", "origin/"},
+	} {
+		if got := n.ask(turn[0], "www.example.com", turn[1]).header.Get("X-Source"); got != turn[2] {
+			t.Errorf("%s: got %q", turn, got)
+		}
+	}
+}
+
+func TestRealmReplacesTheHostAndPrefix(t *testing.T) {
+	n, auth := startNode(t), users(t, "ann")
+	auth.Realm = "Registry realm"
+	n.publish(site("192.0.2.1:80", options(func(b *zone.LoadBalancer) { b.Paths = pathOptions{"/v2": {Auth: auth}} })))
+	for _, lines := range [][]string{nil, {basic("ann", "wrong")}} {
+		if got := n.get("/v2/", lines...).header.Get("WWW-Authenticate"); got != `Basic realm="Registry realm", charset="UTF-8"` {
+			t.Errorf("got %q", got)
+		}
+	}
+}
+
+func TestTheFirstListedHeaderNamesTheClient(t *testing.T) {
+	o, n := startOrigin(t), startNode(t)
+	const cloudflare, realIP, forwarded = "CF-Connecting-IP: 203.0.113.1", "X-Real-IP: 203.0.113.2", "X-Forwarded-For: 203.0.113.3"
+	for _, tc := range []struct {
+		trusted, want string
+		lines         []string
+	}{
+		{"127.0.0.1", "203.0.113.2", []string{cloudflare, realIP, forwarded}},
+		{"127.0.0.1", "203.0.113.1", []string{cloudflare, forwarded}},
+		{"127.0.0.1", "127.0.0.1", []string{forwarded}},
+		{"192.0.2.1", "127.0.0.1", []string{cloudflare, realIP}},
+	} {
+		n.publish(site(o.address(), func(z *zone.Zone) {
+			z.Settings.TrustedProxies, z.Settings.ClientIPHeaders = []string{tc.trusted}, []string{"X-Real-Ip", "Cf-Connecting-Ip"}
+		}))
+		n.get("/", tc.lines...)
+		if got := o.take()[0].header.Get("X-Real-Ip"); got != tc.want {
+			t.Errorf("%+v: the client is %s", tc, got)
+		}
+	}
+}
+
+func TestHeaderSizeIsAdjustable(t *testing.T) {
+	o, n := startOrigin(t), startNode(t, func(c *Config) { c.MaxHeaderSize = 200 << 10 })
+	n.publish(site(o.address()))
+	for size, want := range map[int]int{199 << 10: 200, 200 << 10: 431} {
+		if got := n.get("/", "X-Large: "+strings.Repeat("a", size)); got.status != want {
+			t.Errorf("%d bytes: got status %d, want %d", size, got.status, want)
+		}
+	}
+}
+
+func TestStatusesHaveTheirOwnLifetimes(t *testing.T) {
+	byStatus := policy(zone.CachePolicy{DefaultTTL: 60 * seconds, StatusTTL: map[string]zone.Duration{"301": 20 * seconds, "302": 5 * seconds, "410": 30 * seconds}})
+	runCacheCases(t, []cacheCase{
+		fresh("an error", "410", 30, byStatus),
+		fresh("a temporary redirect", "302 | Location: /a", 5, byStatus),
+		fresh("instead of the default", "301 | Location: /a", 20, byStatus),
+		fresh("an unlisted success", "200", 60, byStatus),
+		fresh("the origin's lifetime", "410 | Cache-Control: max-age=10", 10, byStatus),
+		notStored("an unlisted error", "404", byStatus),
+		{"a request with a cookie", []func(*zone.Zone){byStatus}, []turn{
+			{ask: "GET / | Cookie: session=1", origin: "410", want: "uri-miss"}, {origin: "410", want: "uri-miss"},
+		}},
+	})
+}
+
+func TestHeadCanFillTheCache(t *testing.T) {
+	o, n := startOrigin(t, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Cache-Control", strings.TrimPrefix(r.URL.Path, "/"))
+		io.WriteString(w, "body")
+	}), startNode(t, withSmallCache)
+	n.publish(site(o.address(), policy(zone.CachePolicy{FillOnHead: true})))
+	for _, tc := range []struct {
+		path  string
+		lines []string
+		want  int // requests at the origin
+	}{
+		{"/max-age=60", []string{"Cookie: session=1"}, 1},
+		{"/max-age=60", nil, 2},
+		{"/max-age=60", nil, 0},
+		{"/private", nil, 2},
+		{"/private", nil, 1},
+	} {
+		got := n.ask("HEAD", "www.example.com", tc.path, tc.lines...)
+		n.fetching.Wait()
+		if requests := o.take(); got.status != 200 || len(requests) != tc.want {
+			t.Errorf("%+v: got status %d, and the origin got %+v", tc, got.status, requests)
+		}
+	}
+	if got := n.get("/max-age=60"); got.body != "body" || len(o.take()) > 0 {
+		t.Errorf("a GET got %+v", got)
 	}
 }

@@ -47,6 +47,8 @@ func (x *exchange) sendErrorFile(status int, files *zone.Files, name string) boo
 		return false
 	}
 	defer f.Close()
+	// The error may be a refusal, so no authentication counts. A page without its includes is better than none.
+	f, _ = x.expandIncludes(f, "", nil)
 	if !x.writeHead(status, htmlType, noStore, f.Size) {
 		return true
 	}

@@ -55,9 +55,19 @@ func (x *exchange) serveFiles() bool {
 		x.w.Header().Set("Allow", "GET, HEAD")
 		x.fail(http.StatusMethodNotAllowed, "Files can only be read.")
 	default:
-		x.sendFile(f)
+		x.sendExpanded(f)
 	}
 	return true
+}
+
+func (x *exchange) sendExpanded(f staticfiles.File) {
+	expanded, err := x.expandIncludes(f, x.decision.Prefix, x.decision.Auth)
+	if err != nil {
+		x.originErr = err
+		x.fail(http.StatusInternalServerError, "This page cannot be assembled.")
+		return
+	}
+	x.sendFile(expanded)
 }
 
 func (x *exchange) filesFailed(err error, fix string) {
@@ -74,10 +84,9 @@ func (x *exchange) findFile() (staticfiles.File, error) {
 	if path == "" {
 		return staticfiles.File{}, staticfiles.ErrIsDirectory
 	}
-	name, err := url.PathUnescape(path)
-	hidesSlash := strings.Count(name, "/") != strings.Count(path, "/")
+	name, servable := fileName(d.Files, path)
 	missing := fs.ErrNotExist
-	if err == nil && !hidesSlash && filename.Public(name) && !x.belongsToPHP(name) {
+	if servable {
 		f, err := x.openInRelease(name)
 		if !errors.Is(err, fs.ErrNotExist) {
 			return f, err
@@ -111,9 +120,12 @@ func (x *exchange) openInRelease(name string) (staticfiles.File, error) {
 	return f, err
 }
 
-// belongsToPHP reports whether a file is a program for the origins, whose source must not be sent.
-func (x *exchange) belongsToPHP(name string) bool {
-	return x.decision.Files.Fallback == zone.FallbackOrigin && filename.IsPHP(name)
+// fileName decodes a path within a site's directory, and reports whether a file with that name may be sent.
+func fileName(files *zone.Files, path string) (name string, servable bool) {
+	name, err := url.PathUnescape(path)
+	hidesSlash := strings.Count(name, "/") != strings.Count(path, "/")
+	runsAtOrigin := files.Fallback == zone.FallbackOrigin && filename.IsPHP(name)
+	return name, err == nil && !hidesSlash && filename.Public(name) && !runsAtOrigin
 }
 
 // namesFile reports whether a path is more likely to be that of a file than a route of an application.

@@ -15,7 +15,6 @@ import (
 	"github.com/quic-go/quic-go"
 	"github.com/quic-go/quic-go/http3"
 
-	"github.com/guardyn-edge/guardyn/edge/http1"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 )
 
@@ -70,7 +69,7 @@ func (c *quicConn) serve(conn *quic.Conn) {
 	c.leaving, c.goAway = context.WithCancel(s.http3.draining)
 	// quic-go sends GOAWAY only to all connections of a server, so each connection has its own.
 	server := &http3.Server{
-		Handler: c, MaxHeaderBytes: http1.MaxHead, ReadHeaderTimeout: s.config.HeaderTimeout,
+		Handler: c, MaxHeaderBytes: s.config.MaxHeaderSize, ReadHeaderTimeout: s.config.HeaderTimeout,
 		Logger: slog.New(errorsOnly{cmp.Or(s.config.Logger, slog.New(slog.DiscardHandler)).Handler()}),
 	}
 	hangUp := func() { _ = conn.CloseWithError(quic.ApplicationErrorCode(http3.ErrCodeNoError), "") }

@@ -186,7 +186,7 @@ func sameHost(a, b string) bool {
 func (x *exchange) receive(start time.Time) {
 	r, z := x.r, x.zone.Config
 	x.peer = x.peerOf()
-	client, trustedPeer := x.believe()
+	client, trustedPeer := x.believe(&z.Settings)
 	x.proxyAuthorization = r.Header["Proxy-Authorization"]
 	cleanRequestHeader(r, trustedPeer)
 	x.rule.Method, x.rule.Scheme, x.rule.Header = r.Method, x.scheme, r.Header

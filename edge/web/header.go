@@ -27,16 +27,16 @@ const maxLoops = 4
 const maxChain = 32
 
 // believe returns the client address and whether the peer is a trusted proxy. If it is, the client
-// is the nearest untrusted address in X-Forwarded-For. believe also records the forwarding chain
-// and the scheme reported by a trusted peer.
-func (x *exchange) believe() (client netip.Addr, trustedPeer bool) {
+// is the nearest untrusted address in X-Forwarded-For, or in one of s.ClientIPHeaders. believe also
+// records the forwarding chain and the scheme reported by a trusted peer.
+func (x *exchange) believe(s *zone.Settings) (client netip.Addr, trustedPeer bool) {
 	x.chain = append(x.chain, x.peer)
 	trusted := x.zone.TrustedProxies
 	if trusted == nil || !trusted.Contains(x.peer) {
 		return x.peer, false
 	}
 	client = x.peer
-	for entry := range gateway.NearestFirst(x.r.Header["X-Forwarded-For"]) {
+	for entry := range gateway.NearestFirst(firstPresent(x.r.Header, fieldname.ClientHeaders(s.ClientIPHeaders))) {
 		a, ok := gateway.ParseAddr(entry)
 		if !ok || len(x.chain) == maxChain {
 			break
@@ -49,6 +49,16 @@ func (x *exchange) believe() (client netip.Addr, trustedPeer bool) {
 	}
 	x.believeScheme()
 	return client, true
+}
+
+// firstPresent returns the values of the first of the named headers that h has.
+func firstPresent(h http.Header, names []string) []string {
+	for _, name := range names {
+		if values := h[name]; len(values) > 0 {
+			return values
+		}
+	}
+	return nil
 }
 
 // believeScheme sets the scheme from X-Forwarded-Proto. If every proxy appended an entry, it uses
@@ -119,7 +129,7 @@ func Receive(r *http.Request, s *zone.Settings, peer netip.Addr, scheme string) 
 		return netip.Addr{}, "", fmt.Errorf("trusted_proxies: %w", err)
 	}
 	x := exchange{r: r, zone: &edge.Zone{TrustedProxies: trusted}, peer: peer, scheme: scheme}
-	client, trustedPeer := x.believe()
+	client, trustedPeer := x.believe(s)
 	cleanRequestHeader(r, trustedPeer)
 	return client, x.scheme, nil
 }

@@ -124,7 +124,7 @@ func (x *exchange) refuse(rule *rules.Rule, text string) {
 // that were refused before their headers were read get none.
 func (x *exchange) transformOwnResponse(status int) {
 	if x.zone != nil && x.rule.Header != nil {
-		x.rule.Status = status
+		x.rule.Status, x.rule.CacheStatus, x.rule.FromFile = status, x.cache.Outcome(), false
 		x.decision.TransformOwnResponse(x.zone, &x.rule, x.w.Header(), x)
 		_, options := x.decision.HeaderRules()
 		x.fillRequestID(options, x.w.Header())
@@ -134,7 +134,7 @@ func (x *exchange) transformOwnResponse(status int) {
 // runResponsePhases applies rules to the response headers and adds the session cookies.
 func (x *exchange) runResponsePhases(status int) {
 	h := x.w.Header()
-	x.rule.Status = status
+	x.rule.Status, x.rule.CacheStatus = status, x.cache.Outcome()
 	x.decision.TransformResponse(x.zone, &x.rule, h, x)
 	_, options := x.decision.HeaderRules()
 	x.fillRequestID(options, h)

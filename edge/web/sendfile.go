@@ -22,6 +22,7 @@ var (
 // sendFile sends f through the response rules and compression.
 func (x *exchange) sendFile(f staticfiles.File) {
 	x.decision.Cache.Bypass = decision.BypassDisabled
+	x.rule.FromFile = true
 	x.initCache()
 	defer x.cache.Close()
 	h := x.w.Header()

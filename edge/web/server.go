@@ -104,13 +104,13 @@ func NewServer(c Config) *Server {
 		Handler:       func(w *http1.Response, r *http.Request) { s.serve(w, r, w.Conn()) },
 		RefusalID:     s.refusedHead,
 		HeaderTimeout: s.config.HeaderTimeout, IdleTimeout: s.config.IdleTimeout, WriteStall: s.config.WriteStall,
-		Linger: lingerTime, Logger: s.config.Logger,
+		MaxHead: s.config.MaxHeaderSize, Linger: lingerTime, Logger: s.config.Logger,
 	})
 	s.http2 = h2server.NewServer(h2server.Config{
 		Handler:       func(w *h2server.Stream, r *http.Request) { s.serve(w, r, nil) },
 		Failed:        s.http2Failed,
 		HeaderTimeout: s.config.HeaderTimeout, IdleTimeout: s.config.IdleTimeout, WriteStall: s.config.WriteStall,
-		Linger: lingerTime, Logger: s.config.Logger,
+		MaxHead: s.config.MaxHeaderSize, Linger: lingerTime, Logger: s.config.Logger,
 	})
 	return s
 }

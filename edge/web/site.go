@@ -36,7 +36,7 @@ func (x *exchange) checkPassword(rule *rules.Rule) bool {
 		x.fail(http.StatusTooManyRequests, "There are too many attempts to sign in.")
 		return false
 	}
-	// A realm is a host and a path in normal form, so it has no quotes or backslashes.
+	// A valid realm has no quotes or backslashes, and neither do a host and a path in normal form.
 	x.w.Header().Set("WWW-Authenticate", `Basic realm="`+rule.Parameters.Key+`", charset="UTF-8"`)
 	x.fail(http.StatusUnauthorized, "This page requires a user name and password.")
 	return false

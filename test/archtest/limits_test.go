@@ -28,6 +28,7 @@ var inOrder = []struct {
 	{"Concurrent requests per zone", limit{"", "", "edge/web TestRequestsOfOneZoneAreBounded TestMostOfTheSlots"}},
 	{"Tunnels, such as WebSockets", limit{"edge/web .MaxTunnels", "n", "edge/web TestTunnelLimits"}},
 	{"Tunnels per zone", limit{"", "", "edge/web TestTunnelLimits"}},
+	{"Request header size", limit{"edge/http1 MaxHead", "b", "edge/web TestHeaderSizeIsAdjustable"}},
 	{"Shutdown grace period", limit{"edge/web .Grace", "t", "edge/web TestStopWithTLSConnections"}},
 	{"Temporary files per node", limit{"edge/internal/spool DefaultDisk", "b", "edge/web TestFullBufferRefusesOnlyItsZone TestResponseBeyondTheBufferIsWhole"}},
 	{"Buffered request body", limit{"", "", "edge/internal/spool TestDeclaredLengthReservesNothing"}},
@@ -133,7 +134,6 @@ var inOrder = []struct {
 	// HTTP: clients.
 	{"PROXY version 1 header", limit{"edge/internal/proxyheader maxV1Size", "b", "edge/internal/proxyheader TestRead"}},
 	{"PROXY version 2 payload", limit{"edge/internal/proxyheader maxV2Payload", "b", "edge/internal/proxyheader TestRead"}},
-	{"Request header size", limit{"edge/http1 MaxHead", "b", "edge/http1 TestRequests"}},
 	{"Request header count", limit{"edge/http1 MaxFields", "n", "edge/http1 TestRequests"}},
 	{"Request header timeout", limit{"edge/web .HeaderTimeout", "t", "edge/web TestClientsThatStall"}},
 	{"Keep-alive timeout", limit{"edge/web .IdleTimeout", "t", "edge/web TestClientsThatStall"}},
@@ -155,7 +155,7 @@ var inOrder = []struct {
 	{"Bodies of the HTTP/2 requests that wait on a connection", limit{"edge/internal/h2server maxWaitingBodies", "b", "edge/internal/h2server TestBodiesWithoutAHandlerAreBounded"}},
 	{"Settings in an HTTP/2 frame", limit{"edge/internal/h2server maxSettings", "n", "edge/web TestRepeatedHTTP2Settings"}},
 	{"HPACK table size", limit{"edge/internal/h2server headerTable", "b", "edge/web TestBoundsOfHTTP2"}},
-	{"Encoded headers of an HTTP/2 request", limit{"edge/internal/h2server maxHeaderBlock", "b", "edge/internal/h2server TestFloodsAreCutOff"}},
+	{"Encoded headers of an HTTP/2 request", limit{"", "", "edge/internal/h2server TestFloodsAreCutOff"}},
 	{"Decoded headers of all requests on an HTTP/2 connection", limit{"edge/internal/h2server maxHeaderMemory", "b", "edge/internal/h2server TestHeadersCannotExpandWithoutBound"}},
 	{"HTTP/2 control frames in a burst", limit{"edge/internal/h2server initialBudget", "n", "edge/internal/h2server TestFloodsAreCutOff TestBusyClientsAreNotCutOff"}},
 	{"Unread HTTP/2 acknowledgements", limit{"edge/internal/h2server maxReplies", "n", "edge/internal/h2server TestUnreadAcknowledgementsAreBounded"}},
@@ -299,6 +299,8 @@ var inOrder = []struct {
 	{"A node's memory for sending compressed files without copying them, besides the cache", limit{"edge/internal/memfile maxBytes", "b", "edge/internal/memfile TestMirrorsAreLimited"}},
 	{"Versions of files whose hash a node remembers", limit{"internal/sys/staticfiles maxResults", "n", "internal/sys/staticfiles TestMemoIsLimited"}},
 	{"Time for which the previous release supplies assets", limit{"cmd/gdn/internal/host/releases overlap", "t", "cmd/gdn/internal/host/releases TestTheOverlapIsLimited"}},
+	{"Server-side includes of a page, at any depth", limit{"edge/internal/ssi maxIncludes", "n", "edge/internal/ssi TestAPageThatCannotBeCompletedFails"}},
+	{"Size of a page with its server-side includes", limit{"edge/internal/ssi MaxSize", "b", "edge/internal/ssi TestAPageThatCannotBeCompletedFails"}},
 	{"Password of a site's user", limit{"internal/config/password maxLength", "n", "internal/config/password TestHashUsesTheWholePassword"}},
 	{"Files per sync", limit{"internal/config/gitops MaxFiles", "n", "api TestSyncLimits"}},
 	{"YAML file size in `gdn sync`", limit{"cmd/gdn/internal/cli maxZoneYAML", "b", "cmd/gdn/internal/cli TestFilesHaveASizeLimit"}},
@@ -483,7 +485,7 @@ var elsewhere = map[string]string{
 	"edge/web":   "maxFetches maxTold maxWrite",
 
 	"edge/internal/safeguard/compare": "maxConnects", // docs/reference/safeguards.md
-	"edge/internal/h2server":          "maxBudget maxHeaderList maxIdleWorkers",
+	"edge/internal/h2server":          "maxBudget maxIdleWorkers",
 	"edge/internal/password":          "maxRest",
 	"internal/safeguard/shape":        "maxDepth maxName",
 	"edge/internal/compress":          "maxBodies maxStreams maxZstdWindow", // docs/reference/limits.md, under Compression
@@ -492,7 +494,6 @@ var elsewhere = map[string]string{
 	"edge/internal/safeguard/traffic": "MaxBodyTime MaxReplyBody MaxRepeated maxAliasHops maxGroupLength maxHeaderBytes maxIdleDecays maxOpen " +
 		"maxPressure maxRemembered maxSharedLimits maxShift maxStanding maxWatchGroups", // docs/reference/safeguards.md
 	"edge/internal/originclient": "MaxInlineBody maxSweep",
-	"edge/internal/memfile":      "maxIdle",
 	"edge/internal/proxycache":   "maxDiscard maxRounds",
 }
 

@@ -173,9 +173,11 @@ func Decide(d *Decision, z *edge.Zone, r *Request, o Observer) {
 }
 
 // TransformResponse applies the response phase to h, the response headers of a forwarded request.
-// Unless the caller has set r.Status, it assumes 200.
+// Unless the caller has set r.Status, it assumes 200, and that a requested file exists.
 func (d *Decision) TransformResponse(z *edge.Zone, r *Request, h http.Header, o Observer) {
-	r.Status = cmp.Or(r.Status, http.StatusOK)
+	if r.Status == 0 {
+		r.Status, r.FromFile = http.StatusOK, d.Files != nil
+	}
 	succeeded := !d.Failed && r.Status < http.StatusBadRequest
 	d.editResponse(r, h, succeeded)
 	if z.Rules != nil {

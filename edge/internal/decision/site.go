@@ -125,6 +125,9 @@ func (d *Decision) RedirectsToSite() bool { return d.BySite() && d.route == nil 
 // RewritesRedirects reports whether the site has the option rewrite_redirects.
 func (d *Decision) RewritesRedirects() bool { return d.site != nil && d.site.Config.RewriteRedirects }
 
+// ExpandsIncludes reports whether the site of d has the option ssi.
+func ExpandsIncludes(d *Decision) bool { return d.site != nil && d.site.Config.SSI }
+
 func (d *Decision) limitBody(r *sites.Route) {
 	if r.MaxBody != 0 && r.MaxBody <= d.MaxBody {
 		d.MaxBody, d.limitedBy = r.MaxBody, r

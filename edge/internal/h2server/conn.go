@@ -87,7 +87,7 @@ func newConn(s *Server, nc net.Conn) *conn {
 	c.framer = http2.NewFramer(&c.out, nc)
 	c.framer.SetMaxReadFrameSize(maxFrame)
 	c.framer.SetReuseFrames()
-	c.head.init()
+	c.head.init(headLimit(s.config.MaxHead))
 	c.encoder = hpack.NewEncoder(&c.block)
 	c.sendWindow, c.initialWindow = defaultWindow, defaultWindow
 	c.writeBegan, c.writeStall = never, s.config.WriteStall
@@ -97,7 +97,7 @@ func newConn(s *Server, nc net.Conn) *conn {
 	_ = c.framer.WriteSettings(
 		http2.Setting{ID: http2.SettingMaxConcurrentStreams, Val: maxStreams},
 		http2.Setting{ID: http2.SettingInitialWindowSize, Val: streamWindow},
-		http2.Setting{ID: http2.SettingMaxHeaderListSize, Val: maxHeaderList},
+		http2.Setting{ID: http2.SettingMaxHeaderListSize, Val: uint32(c.head.limit.decoded())},
 	)
 	_ = c.framer.WriteWindowUpdate(0, connWindow-defaultWindow)
 	return c

@@ -198,7 +198,7 @@ func (c *conn) onHeaders(s *Stream) error {
 		return nil
 	case s == nil:
 		return c.streamError(id, http2.ErrCodeProtocol)
-	case len(c.streams) >= maxStreams || c.headerMemory+s.headerSize > maxHeaderMemory:
+	case len(c.streams) >= maxStreams || c.headerMemory+s.headerSize > max(maxHeaderMemory, c.head.limit.decoded()):
 		return c.streamError(id, http2.ErrCodeRefusedStream)
 	case s.oversized:
 		c.budget.spend(2 * streamCost) // its response earns half of this back

@@ -3,7 +3,6 @@ package h2server
 import (
 	"time"
 
-	"github.com/guardyn-edge/guardyn/edge/http1"
 	"github.com/guardyn-edge/guardyn/edge/internal/flow"
 )
 
@@ -22,15 +21,20 @@ const (
 	maxWaitingBodies = 1 << 20
 
 	headerTable = 4 << 10
-	// maxHeaderList limits a request's decoded headers, counted as in RFC 9113 §6.5.2. That adds 32
-	// bytes for each header, so there is slack for ten.
-	maxHeaderList = http1.MaxHead + 10*32
-	// maxHeaderBlock limits the encoded headers that are read in order to reject a request.
-	maxHeaderBlock = 2 * http1.MaxHead
 	// maxHeaderMemory limits the decoded headers of all requests on a connection, because HPACK lets
-	// one byte stand for a whole table entry.
+	// one byte stand for a whole table entry. One request of the largest size always fits.
 	maxHeaderMemory = 2 << 20
 )
+
+// headLimit is the value of Config.MaxHead.
+type headLimit int
+
+// decoded limits a request's decoded headers, counted as in RFC 9113 §6.5.2. That adds 32 bytes for each
+// header, so there is slack for ten.
+func (l headLimit) decoded() int { return int(l) + 10*32 }
+
+// encoded limits the header block that is read in order to reject a request.
+func (l headLimit) encoded() int { return 2 * int(l) }
 
 // Limits on output that a client has not read.
 const (

@@ -43,7 +43,7 @@ func TestFloodsAreCutOff(t *testing.T) {
 		{"empty DATA", frames, func(c *client, _ int) { c.WriteData(1, false, nil) }},
 		{"padding", frames, func(c *client, _ int) { c.WriteDataPadded(1, false, nil, make([]byte, 8)) }},
 		{"empty CONTINUATION", frames, func(c *client, i int) { continueHeaders(c, i, 0) }},
-		{"full CONTINUATION", maxHeaderBlock/maxFrame + 2, func(c *client, i int) { continueHeaders(c, i, maxFrame) }},
+		{"full CONTINUATION", headLimit(http1.MaxHead).encoded()/maxFrame + 2, func(c *client, i int) { continueHeaders(c, i, maxFrame) }},
 		{"a long SETTINGS frame", 1, func(c *client, _ int) { c.WriteSettings(slices.Repeat([]http2.Setting{window(1)}, maxSettings+1)...) }},
 	} {
 		t.Run(flood.name, func(t *testing.T) {
@@ -175,7 +175,7 @@ func TestHeadersCannotExpandWithoutBound(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := connect(t, newServer(t, func(w *Stream, r *http.Request) {
 					var size countingWriter
-					if r.Header.Write(&size); size > maxHeaderList {
+					if r.Header.Write(&size); int(size) > headLimit(http1.MaxHead).decoded() {
 						t.Errorf("the handler got %d bytes of headers", size)
 					}
 					if w.Oversized() {

@@ -3,6 +3,7 @@ package h2server
 import (
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -24,6 +25,7 @@ type pseudoHeaders struct {
 // headReader decodes header blocks on the connection's goroutine.
 type headReader struct {
 	decoder *hpack.Decoder
+	limit   headLimit
 	*head   // nil between blocks, so that an idle connection holds none
 }
 
@@ -43,9 +45,10 @@ type head struct {
 	malformed, oversized bool
 }
 
-func (h *headReader) init() {
+func (h *headReader) init(limit headLimit) {
+	h.limit = limit
 	h.decoder = hpack.NewDecoder(headerTable, h.add)
-	h.decoder.SetMaxStringLength(2 * maxHeaderBlock) // Huffman coding expands less than that
+	h.decoder.SetMaxStringLength(2 * limit.encoded()) // Huffman coding expands less than that
 }
 
 // take adds a HEADERS or CONTINUATION frame to the current block, and decodes the block if that
@@ -65,8 +68,8 @@ func (h *headReader) take(f http2.Frame) error {
 	}
 	// The decoder would copy an incomplete field again for each fragment.
 	if !last || h.fragments != nil {
-		if len(h.fragments)+len(fragment) > maxHeaderBlock {
-			return overLimit("header block larger than 128 KiB")
+		if len(h.fragments)+len(fragment) > h.limit.encoded() {
+			return overLimit("header block larger than " + strconv.Itoa(h.limit.encoded()>>10) + " KiB")
 		}
 		h.fragments = append(h.fragments, fragment...)
 		fragment = h.fragments
@@ -85,7 +88,7 @@ func (h *headReader) take(f http2.Frame) error {
 func (h *headReader) add(f hpack.HeaderField) {
 	h.size += int(f.Size())
 	switch {
-	case h.size > maxHeaderList:
+	case h.size > h.limit.decoded():
 		h.oversized = true
 	case !fieldtext.ValidValue(f.Value):
 		h.malformed = true
@@ -161,7 +164,7 @@ func (c *conn) newRequest() *Stream {
 	s := c.newStream(h.stream)
 	fields := len(h.fields) + min(len(h.cookies), 1) // cookies are joined below
 	s.oversized = h.oversized || fields > http1.MaxFields
-	s.headerSize, s.receiving = min(h.size, maxHeaderList), !h.endsStream
+	s.headerSize, s.receiving = min(h.size, c.head.limit.decoded()), !h.endsStream
 	header := s.requestHeader
 	values := make([]string, len(h.fields)+1)
 	for i, f := range h.fields {

@@ -1,6 +1,7 @@
 package h2server
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net"
@@ -12,6 +13,7 @@ import (
 
 	"golang.org/x/net/http2"
 
+	"github.com/guardyn-edge/guardyn/edge/http1"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
@@ -30,6 +32,8 @@ type Config struct {
 	WriteStall time.Duration
 	// Linger limits the wait for the client to close, once it has had time to read every response.
 	Linger time.Duration
+	// MaxHead is like http1.Config.MaxHead.
+	MaxHead int
 	// Logger, if not nil, records handler panics.
 	Logger *slog.Logger
 }
@@ -60,6 +64,7 @@ type Server struct {
 
 // NewServer returns a Server without connections.
 func NewServer(c Config) *Server {
+	c.MaxHead = cmp.Or(c.MaxHead, http1.MaxHead)
 	return &Server{config: c, epoch: time.Now(), conns: make(map[*conn]struct{})}
 }
 

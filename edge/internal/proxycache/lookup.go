@@ -76,6 +76,9 @@ func (tx *Transaction) lookup(now time.Time) (answered bool) {
 			return true
 		}
 		if tx.Request.Method == http.MethodHead {
+			if tx.fillsOnHead() {
+				tx.refresh()
+			}
 			tx.setStatus("miss", cacheStatus{forwarded: tx.forwarded})
 			return false
 		}
@@ -108,6 +111,15 @@ func (tx *Transaction) lookup(now time.Time) (answered bool) {
 // personal reports whether the request has cookies or credentials.
 func (tx *Transaction) personal() bool {
 	return tx.asked.Authorized || tx.asked.Cookies || tx.asked.Credentials
+}
+
+// fillsOnHead reports whether a HEAD request that has missed should fetch the whole response too. It does
+// not if that is unlikely to be stored.
+func (tx *Transaction) fillsOnHead() bool {
+	c := &tx.conditions
+	conditional := len(c.IfNoneMatch)+len(c.IfModifiedSince) > 0
+	knownUncacheable := tx.found.Outcome == cache.Unshared || tx.found.Outcome == cache.Passing
+	return tx.Zone.Config.CachePolicy.FillOnHead && !tx.personal() && !conditional && !knownUncacheable
 }
 
 // joinOrFetch returns another request's flight to wait for. If there is none to share, it prepares
@@ -154,8 +166,8 @@ func (tx *Transaction) countMiss() {
 	tx.outcome = "miss"
 }
 
-// refresh revalidates the stale object in the background, unless that is already in progress or
-// the proxy has no capacity.
+// refresh fetches the object, or revalidates a stale one, in the background. It does nothing if that is
+// already in progress or the proxy has no capacity.
 func (tx *Transaction) refresh() {
 	f, leads := tx.Config.Store.Join(&tx.Decision.Cache.Key, &tx.Decision.Cache.Policy, &tx.found)
 	switch {

@@ -99,8 +99,10 @@ func (w *world) examples() map[string]example {
 	secure := list(object{"name": "a", "address": "192.0.2.10:443", "scheme": "https"})
 	one, other := string(w.certificates[0].CertPEM), string(w.certificates[1].CertPEM)
 	identified := object{"origins": secure, "tls.certificate": one, "tls.sealed_key": sealedKeys[0]}
+	behindProxies := object{"always_https": true, "trusted_proxies": list("203.0.113.0/24")}
 	return map[string]example{
 		"checks":                  {first: object{"home": object{"url": "http://" + www + "/"}}},
+		"client_ip_headers":       {given: behindProxies, first: list("X-Real-IP"), second: list("CF-Connecting-IP")},
 		"error_pages":             {first: object{"502": "Sorry"}, second: object{"502": "Later"}},
 		"hsts_include_subdomains": {given: hsts},
 		"hsts_preload":            {given: object{"hsts": "400d", "hsts_include_subdomains": true}},
@@ -116,6 +118,7 @@ func (w *world) examples() map[string]example {
 		"auth.location":           {given: service, first: "/login", second: "/start"},
 		"auth.path":               {given: service, first: "/check", second: "/verify", required: true},
 		"auth.pool":               {given: service, first: "spare", second: "broken", required: true},
+		"auth.realm":              {given: users, first: "Staff", second: "Registry"},
 		"auth.users":              {first: object{"ann": w.hashes[0]}, second: object{"ann": w.hashes[1]}},
 		"dns_ttl":                 {given: object{"dns_only": true}},
 		"fallback":                {first: "spare", second: "down"},

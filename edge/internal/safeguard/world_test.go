@@ -194,7 +194,7 @@ func (w *world) browse() {
 	for _, visit := range []struct{ method, url, header, body string }{
 		{url: site + "/"},
 		{url: site + "/robots.txt"},
-		{url: site + "/%7Eann", header: "X-Forwarded-Proto: https"},
+		{url: site + "/%7Eann", header: "X-Forwarded-Proto: https, http|X-Forwarded-For: 192.0.2.1, 203.0.113.2"},
 		{url: site + "/api/items", header: "Origin: https://app.example.net"},
 		{url: site + "/api/me", header: "Authorization: Basic YW5uOnNlY3JldA=="},
 		{url: site + "/api/slow"},
@@ -204,8 +204,10 @@ func (w *world) browse() {
 		{url: "http://old.example.com/"},
 	} {
 		r := must(http.NewRequest(visit.method, visit.url, strings.NewReader(visit.body)))
-		if name, value, ok := strings.Cut(visit.header, ": "); ok {
-			r.Header.Set(name, value)
+		for line := range strings.SplitSeq(visit.header, "|") {
+			if name, value, ok := strings.Cut(line, ": "); ok {
+				r.Header.Set(name, value)
+			}
 		}
 		response, err := transport.RoundTrip(r)
 		if err != nil {

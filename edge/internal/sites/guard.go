@@ -37,8 +37,8 @@ func (s *Site) compileGuard(prefix string, a *zone.Auth) *Guard {
 		return nil
 	}
 	s.protected = true
-	realm := s.Host + prefix
-	name, g := "the auth of "+realm, &Guard{}
+	realm := cmp.Or(a.Realm, s.Host+prefix)
+	name, g := "the auth of "+s.Host+prefix, &Guard{}
 	if a.Pool != "" {
 		s.reserve(a.CopyHeaders...)
 		g.rule = optionRule(name, zone.ActionForwardAuth, zone.Parameters{Pool: a.Pool, Path: a.Path, CopyHeaders: a.CopyHeaders, Location: a.Location})

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/edge/internal/ssi"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
@@ -28,7 +29,8 @@ type Set struct {
 type Site struct {
 	Host   string
 	Config zone.LoadBalancer
-	// IdentityHeaders lists the request headers that only the site's authentication may supply.
+	// IdentityHeaders lists the request headers that only the site's authentication, options or rules may
+	// supply.
 	IdentityHeaders []string
 	// Maintenance is nil unless the site is in maintenance.
 	Maintenance *Maintenance
@@ -93,6 +95,9 @@ func compileSite(host string, b zone.LoadBalancer) *Site {
 	s := &Site{Host: host, Config: b, Maintenance: compileMaintenance(host, b)}
 	if balancer.HasOnlyPaths(b) {
 		s.Unrouted = optionRule("the paths of "+host, zone.ActionBlock, zone.Parameters{Status: http.StatusNotFound})
+	}
+	if b.SSI {
+		s.reserve(ssi.VariablePrefix + "*")
 	}
 	s.root = Route{Buffer: b.Buffer, MaxBody: int64(b.BodyLimit), guard: s.compileGuard("", b.Auth)}
 	s.root.Files, s.root.OriginTimeout = b.Files, time.Duration(b.OriginTimeout)

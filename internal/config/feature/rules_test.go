@@ -21,6 +21,8 @@ func TestRuleFeatures(t *testing.T) {
 		{zone.Rule{Expression: `http.query.contains("query_params=/ü")`}, ""},
 		{zone.Rule{Expression: `regex_replace(http.path, "a", "b") == "/b"`}, "regex_replace"},
 		{zone.Rule{Expression: `http.status < 400`}, "response_status"},
+		{zone.Rule{Expression: `http.from_file`}, "response_source"},
+		{zone.Rule{Expression: `http.cache_status == "hit"`}, "response_source"},
 		{zone.Rule{Expression: `http.path == "/status" && http.cookies.status == ""`}, ""},
 		{zone.Rule{Action: zone.ActionForwardAuth}, "forward_auth"},
 	} {

@@ -46,6 +46,7 @@ type Config struct {
 	Redirect        string            `json:"redirect,omitempty" doc:"A URL or path to which every request is redirected, with its own path and query appended."`
 
 	RewriteRedirects bool `json:"rewrite_redirects,omitzero" doc:"Whether Location and Refresh headers that name an origin are changed to lead to this host."`
+	SSI              bool `json:"ssi,omitzero" doc:"Whether nodes expand server-side includes in the site's pages and scripts."`
 
 	FileLinks []string `json:"file_links,omitempty" doc:"The absolute paths of other directories that symbolic links in the directory may lead to."`
 
@@ -86,6 +87,8 @@ type Auth struct {
 	SignIn      string            `json:"sign_in,omitempty" doc:"Where to redirect if the service returns 401. {url} stands for the escaped URL of the request."`
 
 	KeepAuthorization bool `json:"keep_authorization,omitzero" doc:"Whether the origin receives the Authorization header with a user's password."`
+
+	Realm string `json:"realm,omitempty" doc:"The realm of basic authentication, by default the host and the prefix."`
 }
 
 // Saved is a site as it is saved.

@@ -85,7 +85,7 @@ func readAuth(z *zone.Zone, saved *zone.Auth) *Auth {
 		return nil
 	}
 	a := &Auth{Users: maps.Clone(saved.Users), Forward: saved.Path, CopyHeaders: slices.Clone(saved.CopyHeaders), SignIn: saved.Location}
-	a.KeepAuthorization = saved.KeepAuthorization
+	a.KeepAuthorization, a.Realm = saved.KeepAuthorization, saved.Realm
 	if urls, ca := readPool(z, saved.Pool); len(urls) > 0 {
 		a.Forward, a.ForwardCA = joinURL(urls[0], saved.Path), ca
 	}

@@ -198,7 +198,7 @@ func (w *writer) auth(prefix string, saved *zone.Auth, before, wanted *Auth) *zo
 	if prefix != "" {
 		field = "paths: " + prefix + ": auth"
 	}
-	a := &zone.Auth{CopyHeaders: wanted.CopyHeaders, Location: wanted.SignIn, KeepAuthorization: wanted.KeepAuthorization}
+	a := &zone.Auth{CopyHeaders: wanted.CopyHeaders, Location: wanted.SignIn, KeepAuthorization: wanted.KeepAuthorization, Realm: wanted.Realm}
 	for name, hash := range wanted.Users {
 		put(&a.Users, name, cmp.Or(hash, saved.Users[name]))
 	}

@@ -157,6 +157,7 @@ func mayBeLower(scope settings.Scope, was, now int64) bool {
 func (s *siteDiff) auth(path string, o, n *zone.Auth) {
 	if n != nil {
 		s.option(path, "auth.keep_authorization", onOff(o != nil && o.KeepAuthorization), onOff(n.KeepAuthorization))
+		s.option(path, "auth.realm", cmp.Or(o, new(zone.Auth)).Realm, n.Realm)
 	}
 	if o == nil || n == nil || o.Pool != "" || n.Pool != "" {
 		s.value(path, s.disrupts(path, "auth."), "authentication", authText(o), authText(n))

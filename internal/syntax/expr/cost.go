@@ -22,6 +22,7 @@ var largest = map[string]uint64{
 	"http.raw_query":           8192,
 	"http.raw_uri":             16385,
 	"http.scheme":              5,
+	"http.cache_status":        11,
 	"http.version":             3,
 	"http.headers":             100,
 	"http.headers.@keys":       64,

@@ -72,7 +72,7 @@ func options() []cel.EnvOption {
 		cel.Variable("zone.name", str), cel.Variable(listsVariable, listsType),
 		cel.Variable("http.raw_host", str), cel.Variable("http.raw_path", str),
 		cel.Variable("http.raw_query", str), cel.Variable("http.raw_uri", str), cel.Variable("http.query_params", fields),
-		cel.Variable("http.status", cel.IntType),
+		cel.Variable("http.status", cel.IntType), cel.Variable("http.cache_status", str), cel.Variable("http.from_file", boolean),
 
 		cel.Function("ip", cel.Overload("ip_string", []*cel.Type{str}, addrType,
 			cel.UnaryBinding(func(v ref.Val) ref.Val {

@@ -76,6 +76,19 @@ func UsesReplace(src string) bool { return usesAny(src, []string{replaceFunction
 // UsesStatus reports whether src reads http.status.
 func UsesStatus(src string) bool { return usesAny(src, []string{"status"}) }
 
+// UsesSource reports whether src reads a variable that tells where the response comes from.
+func UsesSource(src string) bool { return usesAny(src, []string{"cache_status", "from_file"}) }
+
+// ResponseVariable returns a variable in src that describes the response, or "" if there is none.
+func ResponseVariable(src string) string {
+	for _, field := range []string{"status", "cache_status", "from_file"} {
+		if usesAny(src, []string{field}) {
+			return "http." + field
+		}
+	}
+	return ""
+}
+
 // usesAny reports whether src uses a function or a field of http with one of these names.
 func usesAny(src string, names []string) (uses bool) {
 	if !slices.ContainsFunc(names, func(name string) bool { return strings.Contains(src, name) }) {

@@ -30,6 +30,11 @@ var (
 		{"http.cookies", "map(string, string)", "Cookies by name; a repeated cookie has its first value", `"session" in http.cookies`},
 		{"http.status", "int", "Status of the response, only in the phase `transform_response`. Replay and `gdn rules test` " +
 			"assume that a backend responds with 200.", `http.status < 400`},
+		{"http.cache_status", "string", `What the cache did: "hit", "stale", "revalidated", "collapsed", "miss" or "bypass". It is empty for a file, ` +
+			`a POST or a site without a cache. ` +
+			"It exists only in `transform_response`, and is empty in replay and `gdn rules test`.", `http.cache_status != "hit"`},
+		{"http.from_file", "bool", "Whether the response is one of the site's files, and not that of a fallback origin. It exists only in " +
+			"`transform_response`. Replay and `gdn rules test` assume that the file exists.", `!http.from_file`},
 		{"ip.src", "ip", "Client IP address; IPv4-mapped addresses are converted to IPv4", `ip.src == ip("192.0.2.1")`},
 		{"tls.sni", "string", "TLS server name (SNI), or empty without TLS", `tls.sni != ""`},
 		{"tls.version", "string", `TLS version: "1.2", "1.3", or empty without TLS`, `tls.version == "1.2"`},

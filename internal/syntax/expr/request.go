@@ -22,8 +22,10 @@ type Request struct {
 	Source           netip.Addr
 	SNI, TLSVersion  string
 	Zone             string
-	// Status is that of the response, for the rules that transform it.
-	Status int
+	// Status, CacheStatus and FromFile describe the response, for the rules that transform it.
+	Status      int
+	CacheStatus string
+	FromFile    bool
 	// Lists holds the zone's lists. If nil, every in_list call fails.
 	Lists Lists
 	// Spellings, if not nil, extends Lists.
@@ -93,6 +95,10 @@ func (r *Request) ResolveName(name string) (any, bool) {
 		return types.String(query), true
 	case "http.status":
 		return types.Int(r.Status), true
+	case "http.cache_status":
+		return types.String(r.CacheStatus), true
+	case "http.from_file":
+		return types.Bool(r.FromFile), true
 	case "http.scheme":
 		return types.String(r.Scheme), true
 	case "http.version":

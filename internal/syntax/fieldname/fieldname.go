@@ -85,6 +85,22 @@ func fixed(name string) bool {
 	return HopByHop(name) || name == "Host" || name == "Content-Length" || name == "Cdn-Loop"
 }
 
+// NamesClient reports whether a canonical name is that of a header with a list of client addresses.
+// Nodes remove all of these from the requests of untrusted peers.
+func NamesClient(name string) bool {
+	return name == "X-Forwarded-For" || name == "X-Real-Ip" || AddressClaim(name)
+}
+
+var defaultClientHeaders = []string{"X-Forwarded-For"}
+
+// ClientHeaders returns the effective value of the setting client_ip_headers. It must not be modified.
+func ClientHeaders(configured []string) []string {
+	if len(configured) == 0 {
+		return defaultClientHeaders
+	}
+	return configured
+}
+
 // AddressClaim reports whether a canonical name, or its CGI-style alias, is a header that other
 // proxies use to pass the client's IP address.
 func AddressClaim(name string) bool {

@@ -79,6 +79,11 @@ func Sections() []Section {
 				Key: "trusted_proxies", Label: "Trusted proxies", Hint: "IP prefixes whose forwarding headers are trusted.",
 				Affects: Client, Replay: Evaluated,
 			},
+			{
+				Key: "client_ip_headers", Label: "Headers with the client's address", Default: "X-Forwarded-For",
+				Hint:    "The first one that a trusted proxy sends is used.",
+				Feature: "client_ip_headers", Affects: Client, Replay: Evaluated,
+			},
 			{Key: "tls_ciphers", Label: "TLS 1.2 cipher suites", Affects: Handshake, Replay: NotEvaluated},
 		}},
 		{Title: "SOA record", Help: "Times are in seconds.", Folded: true, Settings: []Setting{

@@ -16,6 +16,12 @@ var plainOptions = []*Setting{
 		Feature: FeatureSiteRedirects, Affects: Response, Replay: NotEvaluated,
 	},
 	{
+		Key: "ssi", Scope: Site,
+		Label: "Server-side includes", Hint: "Expands include and echo directives in the site's pages and scripts.",
+		Usage:   "expand server-side includes in the HTML and JavaScript files of all paths",
+		Feature: "server_side_includes", Affects: Backend, Replay: NotEvaluated,
+	},
+	{
 		Key: "maintenance", Scope: Site,
 		Label: "Maintenance", Hint: "Visitors get status 503 and the site's error page.",
 		Usage:   "respond with 503 and Retry-After; --maintenance=false ends that",
@@ -132,6 +138,10 @@ var otherOptions = []*Setting{
 	{
 		Key: "auth.keep_authorization", Scope: Site | Prefix, Name: "keep authorization",
 		Feature: "keep_authorization", Affects: Request, Replay: Evaluated,
+	},
+	{
+		Key: "auth.realm", Scope: Site | Prefix, Name: "realm", Default: "the host and prefix",
+		Feature: "auth_realm", Affects: Response, Replay: NotEvaluated,
 	},
 
 	{

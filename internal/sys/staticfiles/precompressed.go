@@ -20,7 +20,8 @@ type filePair struct{ original, compressed stamp }
 // times do not show whether such a copy is current, so each version is decompressed once and compared.
 func OpenPrecompressed(s *Store, original File, extension string, decode Decoder) (File, error) {
 	key := fileKey{original.site.Directory, original.name + extension}
-	if s.isAbsent(key) {
+	isDerived := original.name == ""
+	if isDerived || s.isAbsent(key) {
 		return File{}, fs.ErrNotExist
 	}
 	compressed, err := Open(s, original.site, key.name)

@@ -37,8 +37,9 @@ type Store struct {
 	idleCount   int
 	absent      map[fileKey]bool // precompressed copies that could not be opened
 
-	hashes memo[stamp, string]
-	copies memo[filePair, bool] // whether a precompressed copy has the content of its file
+	hashes   memo[stamp, string]
+	copies   memo[filePair, bool] // whether a precompressed copy has the content of its file
+	searches memo[search, bool]
 }
 
 // New returns a Store, or nil if c has no root.

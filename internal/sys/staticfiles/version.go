@@ -45,12 +45,16 @@ func Hash(f File) string { return f.hash }
 func (s *Store) hashOf(f File) (string, error) {
 	switch {
 	case f.Disk == nil:
-		sum := blake3.Sum256(f.Data)
-		return formatHash(sum[:]), nil
+		return hashBytes(f.Data), nil
 	case f.Size > maxHashed:
 		return "", nil
 	}
 	return s.hashes.get(f.stamp, func() (string, error) { return copyAndHash(io.Discard, f) })
+}
+
+func hashBytes(content []byte) string {
+	sum := blake3.Sum256(content)
+	return formatHash(sum[:])
 }
 
 func formatHash(sum []byte) string { return hex.EncodeToString(sum[:16]) }

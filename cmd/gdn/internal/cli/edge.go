@@ -55,6 +55,7 @@ environment variables:
   GUARDYN_MAX_ZONE_REQUESTS    the same for each zone (default: three quarters of the node's limit)
   GUARDYN_MAX_TUNNELS          limit on WebSockets and other upgraded connections (default 32768)
   GUARDYN_MAX_ZONE_TUNNELS     the same for each zone (default: three quarters of the node's limit)
+  GUARDYN_MAX_HEADER_SIZE      limit on the size of a request's line and headers (default 64KiB)
   GUARDYN_DNS_RATE_LIMIT       UDP answers per second for one name and network, or 0 for no limit (default 200)
   GUARDYN_RATE_LIMIT_EXEMPT    resolver IP ranges exempt from DNS response rate limiting (default: none)
   GUARDYN_DNS_NSID             name server identifier for this node (RFC 5001; default: none)

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // Variables for the node's HTTP listeners.
@@ -15,6 +16,7 @@ const (
 	envMaxConnections  = "GUARDYN_MAX_CONNECTIONS"
 	envMaxRequests     = "GUARDYN_MAX_REQUESTS"
 	envMaxZoneRequests = "GUARDYN_MAX_ZONE_REQUESTS"
+	envMaxHeaderSize   = "GUARDYN_MAX_HEADER_SIZE"
 	envHTTP2           = "GUARDYN_HTTP2"
 	envMaxTunnels      = "GUARDYN_MAX_TUNNELS"
 	envMaxZoneTunnels  = "GUARDYN_MAX_ZONE_TUNNELS"
@@ -23,7 +25,7 @@ const (
 // maxHTTPLimit is the highest value of a connection, request or tunnel limit.
 const maxHTTPLimit = 1_000_000
 
-// httpLimits reads the node's connection, request and tunnel limits.
+// httpLimits reads the node's connection, request, tunnel and header limits.
 func (a *app) httpLimits() (limits edgehost.HTTPLimits, err error) {
 	for _, v := range []struct {
 		name  string
@@ -46,7 +48,23 @@ func (a *app) httpLimits() (limits edgehost.HTTPLimits, err error) {
 		}
 		*v.value = n
 	}
-	return limits, err
+	headerSize, sizeErr := a.headerSizeLimit()
+	limits.HeaderSize = int(headerSize)
+	return limits, errors.Join(err, sizeErr)
+}
+
+// headerSizeLimit returns 0 for the default.
+func (a *app) headerSizeLimit() (zone.Size, error) {
+	const least, most zone.Size = 8 << 10, 32 << 20
+	text := a.Getenv(envMaxHeaderSize)
+	if text == "" {
+		return 0, nil
+	}
+	size, err := zone.ParseSize(text)
+	if err != nil || size < least || size > most {
+		return 0, fmt.Errorf("%s must be a size from %s to %s, got %q", envMaxHeaderSize, least, most, text)
+	}
+	return size, nil
 }
 
 // http3Port reads the port to advertise for HTTP/3. It returns 0 for the default, and -1 for off.

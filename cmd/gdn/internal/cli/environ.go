@@ -91,7 +91,7 @@ func serverEnviron() []string {
 		envDNSListen, envHTTPListen, envAdminListen, envEdgeAddresses, envRateExempt, envDNSRate,
 		envNSID, envVersionClients, envHTTPSListen, envIdentities, envAccessLog, envLogFormat, envMetricsZones,
 		envProxyProtocol, envHTTP2, envHTTP3Port, envMaxConnections, envMaxRequests, envMaxZoneRequests, envMaxTunnels, envMaxZoneTunnels,
-		envCacheMemory, envBufferDisk, envFunctionMemory, envShutdownDelay, envDrainTimeout, envAllowedFiles,
+		envMaxHeaderSize, envCacheMemory, envBufferDisk, envFunctionMemory, envShutdownDelay, envDrainTimeout, envAllowedFiles,
 		envDefaultSite, envSitePorts)
 }
 

@@ -231,7 +231,7 @@ func (t *siteTarget) edit(path string, o *siteOption, edit siteEdit) (err error)
 		return err
 	}
 	p := t.path
-	if a := p.Auth; a != nil && !a.KeepAuthorization && len(a.Users)+len(a.Forward)+len(a.ForwardCA)+len(a.CopyHeaders)+len(a.SignIn) == 0 {
+	if a := p.Auth; a != nil && !a.KeepAuthorization && len(a.Users)+len(a.Forward)+len(a.ForwardCA)+len(a.CopyHeaders)+len(a.SignIn)+len(a.Realm) == 0 {
 		p.Auth = nil
 	}
 	switch {

@@ -159,6 +159,7 @@ func (l *labelled) addAuth(a *client.SiteAuth) {
 	if a != nil {
 		l.add(len(a.Users) > 0, "users", join(slices.Sorted(maps.Keys(a.Users))))
 		l.add(a.KeepAuthorization, "keep authorization", "on")
+		l.add(a.Realm != "", "realm", a.Realm)
 		l.add(a.Forward != "", "forward auth", a.Forward)
 		l.add(a.ForwardCA != "", "forward auth CA", certificateCount(a.ForwardCA))
 		l.add(len(a.CopyHeaders) > 0, "copy headers", join(a.CopyHeaders))

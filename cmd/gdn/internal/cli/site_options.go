@@ -180,7 +180,7 @@ func authOptions() []*siteOption {
 			return fmt.Errorf("%s is the last user; add another first, or remove the protection with --unset user", name)
 		}
 		if name == "" {
-			t.auth().KeepAuthorization = false
+			t.auth().KeepAuthorization, t.auth().Realm = false, ""
 		}
 		return removeKey(t.auth().Users, name)
 	}
@@ -196,6 +196,8 @@ func authOptions() []*siteOption {
 			(*optionInput).htpasswd, func(t *siteTarget, users map[string]string) { t.auth().Users = maps.Clone(users) }),
 		switchOption("keep-authorization", siteOrPrefix, "with a password, also send the visitor's Authorization header to the origins",
 			func(t *siteTarget, on bool) { t.auth().KeepAuthorization = on }),
+		valueOption("realm", siteOrPrefix, "with a password, send clients this `NAME` as its realm, instead of the host and path",
+			(*optionInput).required, func(t *siteTarget, realm string) { t.auth().Realm = realm }),
 		valueOption("forward-auth", siteOrPrefix, "let the authentication service at `URL` decide on each request",
 			(*optionInput).required, func(t *siteTarget, url string) {
 				a := t.auth()

@@ -37,6 +37,7 @@ func editCachePolicy(r *request) error {
 		form.Bind("default_ttl", "Default lifetime", &p.DefaultTTL).Example("none"), form.Bind("max_ttl", "Longest lifetime", &p.MaxTTL).Example("no limit"),
 		form.Bind("swr", "Stale while revalidating", &p.StaleWhileRevalidate).Example("none"), form.Bind("sie", "Stale on errors", &p.StaleIfError).Example("none"),
 		form.Bind("heuristic", "Derive a missing lifetime from Last-Modified", &p.HeuristicFreshness),
+		form.Bind("fill_on_head", "Fill the cache for HEAD requests too", &p.FillOnHead),
 		form.Bind("cookies", "Cache responses that set a cookie, without the cookie", &p.StoreSetCookie))
 	f.Section("Cache key", "",
 		form.Bind("query_mode", "Query parameters", &p.QueryMode).Choose("", "All", "none", "None", "include", "Only these", "exclude", "All except these"),

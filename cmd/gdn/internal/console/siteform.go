@@ -273,6 +273,7 @@ func (f *siteForm) bindAuth(id string, saved *client.SiteAuth, public *bool) fun
 	f.Add(choice.Choose(authPassword, "A password", authForward, "Approval by a service"),
 		form.Bind(id+"user", "User to add or change", &user).When(mode, authPassword), secretField)
 	f.Add(form.Bind(id+"keep_authorization", "Send the password to the origins too", &a.KeepAuthorization).When(mode, authPassword))
+	f.Add(form.Bind(id+"realm", "Realm", &a.Realm).Example("the host and path").When(mode, authPassword))
 	if len(a.Users) > 0 {
 		users := form.Bind(id+"removed", "Users (select to remove)", &removed).When(mode, authPassword)
 		for _, name := range sortedKeys(a.Users) {
@@ -312,7 +313,7 @@ func (f *siteForm) bindAuth(id string, saved *client.SiteAuth, public *bool) fun
 					delete(users, user)
 				}
 			}
-			return pick(len(users) == 0, nil, &client.SiteAuth{Users: users, KeepAuthorization: a.KeepAuthorization}) // without users, a field is rejected
+			return pick(len(users) == 0, nil, &client.SiteAuth{Users: users, KeepAuthorization: a.KeepAuthorization, Realm: a.Realm}) // without users, a field is rejected
 		}
 		return nil
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
+	"github.com/guardyn-edge/guardyn/internal/syntax/fieldname"
 )
 
 // severalClients is the number of clients from which a URL, or a header's value, is not private.
@@ -188,20 +189,24 @@ func (p *plan) commonRequest(g *group, visits []*visit, model *visit, query stri
 	if path, _, _ := strings.Cut(model.RawTarget, "?"); path != "" {
 		r.RawTarget = strings.TrimSuffix(path+"?"+query, "?")
 	}
+	clientHeaders := fieldname.ClientHeaders(p.change.Before.Config.Settings.ClientIPHeaders)
 	for name, values := range model.Header {
 		alike := slices.DeleteFunc(slices.Clone(visits), func(v *visit) bool { return !slices.Equal(v.Header[name], values) })
 		describesClient := name == "Accept" || name == "Accept-Language" || name == "User-Agent" || name == "X-Forwarded-Proto"
-		if describesClient || !credential.Header(name) && name != "X-Forwarded-For" && countClients(alike) >= severalClients {
+		identifies := credential.Header(name) || name == "X-Forwarded-For" || slices.Contains(clientHeaders, name)
+		if describesClient || !identifies && countClients(alike) >= severalClients {
 			r.Header[name] = values
 		}
 	}
 	identified := r
-	if chain := model.Header["X-Forwarded-For"]; chain != nil {
-		identified.Header = r.Header.Clone()
-		identified.Header["X-Forwarded-For"] = chain
+	for _, name := range clientHeaders {
+		if chain := model.Header[name]; chain != nil {
+			identified.Header = identified.Header.Clone()
+			identified.Header[name] = chain
+		}
 	}
 	if trusted := p.change.Before.TrustedProxies; trusted != nil && trusted.Contains(r.Peer) {
-		r.Header.Set("X-Forwarded-For", anonymousClient.String())
+		r.Header.Set(clientHeaders[0], anonymousClient.String())
 	} else {
 		r.Peer = anonymousClient
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/internal/syntax/fieldname"
 )
 
 // strangers are client addresses that a rule is unlikely to name, and that no plausible range has in
@@ -23,7 +24,8 @@ func asStranger(v *edge.View, r traffic.Request, client netip.Addr) *outcome {
 		"Accept":     {"text/html"}, "Accept-Language": {"en"},
 	}
 	if z := v.Host(r.Host); z != nil && z.TrustedProxies != nil && z.TrustedProxies.Contains(r.Peer) {
-		h["X-Forwarded-For"], h["X-Forwarded-Proto"] = []string{client.String()}, r.Header["X-Forwarded-Proto"]
+		clientHeader := fieldname.ClientHeaders(z.Config.Settings.ClientIPHeaders)[0]
+		h[clientHeader], h["X-Forwarded-Proto"] = []string{client.String()}, r.Header["X-Forwarded-Proto"]
 	} else {
 		r.Peer = client
 	}

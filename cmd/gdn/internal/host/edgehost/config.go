@@ -34,7 +34,7 @@ const (
 const Off = "off"
 
 // HTTPLimits holds the concurrency limits of the proxy. Zero selects the default of web.Config.
-type HTTPLimits struct{ Connections, Requests, RequestsPerZone, Tunnels, TunnelsPerZone int }
+type HTTPLimits struct{ Connections, Requests, RequestsPerZone, Tunnels, TunnelsPerZone, HeaderSize int }
 
 // EdgeConfig configures an edge node. APIURL, Token, PublicKeys and StateDir are required.
 type EdgeConfig struct {

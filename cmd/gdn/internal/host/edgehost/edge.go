@@ -178,7 +178,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 		MaxConnections: e.cfg.Limits.Connections, MaxRequests: e.cfg.Limits.Requests, MaxRequestsPerZone: e.cfg.Limits.RequestsPerZone,
 		MaxTunnels: e.cfg.Limits.Tunnels, MaxTunnelsPerZone: e.cfg.Limits.TunnelsPerZone, MaxOpenFiles: openFileLimit(),
 		ProxyProtocolFrom: e.cfg.ProxyProtocolFrom, BufferDir: filepath.Join(e.cfg.StateDir, "buffers"), BufferDisk: int64(e.cfg.BufferDisk),
-		DisableHTTP2: e.cfg.DisableHTTP2, Files: e.files.store, DefaultSite: e.cfg.Sites.Default,
+		MaxHeaderSize: e.cfg.Limits.HeaderSize, DisableHTTP2: e.cfg.DisableHTTP2, Files: e.files.store, DefaultSite: e.cfg.Sites.Default,
 		HTTPChallenge: e.cfg.HTTPChallenge, Events: e.events, Owners: e.owners, OriginGrants: e.managed.grants.Gate,
 		AccessLog: e.access.logger(e.cfg.AccessLogFormat), Grace: e.cfg.Restart.Grace, Trace: e.requestTraces(), Zones: e.webZones, Traffic: e.traffic,
 		Problems: e.problems.board, Cache: e.cache, View: e.live.Load, Addr: e.cfg.HTTPAddr, TLSAddr: e.cfg.HTTPSAddr, AllowedOrigins: e.cfg.AllowedOrigins, Logger: e.cfg.Logger, Now: e.cfg.Now,
