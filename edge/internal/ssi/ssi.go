@@ -70,7 +70,8 @@ func (p *Page) expand(path string, text []byte) error {
 }
 
 func (p *Page) count(size int) error {
-	if p.size += size; p.size > MaxSize {
+	p.size += size
+	if p.size > MaxSize {
 		return fmt.Errorf("the page and its includes exceed %d KiB", MaxSize>>10)
 	}
 	return nil
@@ -107,7 +108,8 @@ func parseAttributes(text []byte) (attributes map[string]string, wellFormed bool
 }
 
 func (p *Page) include(path, target string) error {
-	if p.includes++; p.includes > maxIncludes {
+	p.includes++
+	if p.includes > maxIncludes {
 		return fmt.Errorf("the page has more than %d includes, or %s includes itself", maxIncludes, path)
 	}
 	base, baseErr := url.ParseRequestURI(path)

@@ -194,7 +194,7 @@ func (p *plan) commonRequest(g *group, visits []*visit, model *visit, query stri
 		alike := slices.DeleteFunc(slices.Clone(visits), func(v *visit) bool { return !slices.Equal(v.Header[name], values) })
 		describesClient := name == "Accept" || name == "Accept-Language" || name == "User-Agent" || name == "X-Forwarded-Proto"
 		identifies := credential.Header(name) || name == "X-Forwarded-For" || slices.Contains(clientHeaders, name)
-		if describesClient || !identifies && countClients(alike) >= severalClients {
+		if describesClient || (!identifies && countClients(alike) >= severalClients) {
 			r.Header[name] = values
 		}
 	}
