@@ -105,7 +105,7 @@ func TestSiteFormSetsEveryOptionAndLosesNone(t *testing.T) {
 		"path.request_headers", "X-B:", "path.response_headers", "X-C: a:b",
 		"maintenance", "on", "maintenance_exempt", "192.0.2.0/24", "maintenance_retry_after", "1m",
 		"file_links", "/srv/shared", "path.file_links", "/srv/uploads",
-		"clean_urls", "on", "path.clean_urls", "on", "rewrite_redirects", "on",
+		"clean_urls", "on", "path.clean_urls", "on", "rewrite_redirects", "on", "ssi", "on",
 		"page.key", "502", "page.html", markup).stored()
 	want := client.SiteConfig{
 		Origins: []string{"https://127.0.0.1:1"}, OriginCA: ca, TLS: "none", Cache: new(true), Buffer: new(false), HTTPSOnly: true,
@@ -121,7 +121,7 @@ func TestSiteFormSetsEveryOptionAndLosesNone(t *testing.T) {
 			},
 		},
 		Maintenance: true, MaintenanceExempt: []string{"192.0.2.0/24"}, MaintenanceRetryAfter: zone.Duration(time.Minute),
-		FileLinks: []string{"/srv/shared"},
+		FileLinks: []string{"/srv/shared"}, SSI: true,
 		CleanURLs: true, RewriteRedirects: true, Files: "/srv/www", Fallback: "origin", OriginTimeout: zone.Duration(5 * time.Minute), CORS: []string{"*"},
 		RequestHeaders: map[string]string{"X-Tier": "edge"}, ResponseHeaders: map[string]string{"X-A": markup, "Server": ""},
 		Responses: map[string]zone.FixedResponse{"/gone": {Status: 410, ContentType: "text/html", Body: markup}},
