@@ -52,6 +52,7 @@ func (w *world) edit(matches func(call) bool, f func(changed bool, r *traffic.Re
 
 func upload(c call) bool    { return c.method == http.MethodPut }
 func newUpload(c call) bool { return c.path == "/files/new" }
+func inbox(c call) bool     { return c.path == "/inbox" }
 func search(c call) bool    { return c.path == "/search" }
 
 func everyOther(matches func(call) bool) func(call) bool {
@@ -67,6 +68,26 @@ func everyOther(matches func(call) bool) func(call) bool {
 
 func rejecting(status int, matches func(call) bool) func(*world) {
 	return func(w *world) { w.origin = failing(response{status: status}, matches) }
+}
+
+// readingInbox lets the editors read a page with their credentials. After the change, the requests that
+// match get the status.
+func readingInbox(status int, matches func(call) bool) func(*world) {
+	return func(w *world) {
+		uploads := w.also
+		w.also = func() []call {
+			calls := uploads()
+			if calls == nil {
+				return nil
+			}
+			return append(calls, call{calls[0].client, http.MethodGet, "/inbox"})
+		}
+		w.edit(inbox, func(_ bool, r *traffic.Request) http.Header {
+			r.Header.Set("Authorization", "Bearer token")
+			return nil
+		})
+		rejecting(status, matches)(w)
+	}
 }
 
 func sendingWeakTags(tag string) func(*world) {
@@ -99,6 +120,9 @@ func TestKnownFailuresAfterARestart(t *testing.T) {
 	}{
 		"a rare page is rejected":    {nil, rejecting(400, search), evidence.ClientErrors},
 		"uploads are not found":      {nil, rejecting(404, upload), evidence.ClientErrors},
+		"uploads crash":              {nil, rejecting(500, upload), evidence.ServerErrors},
+		"tokens are rejected":        {nil, readingInbox(401, inbox), evidence.ClientErrors},
+		"sessions are ignored":       {nil, readingInbox(302, inbox), evidence.OriginRedirects},
 		"uploads lose their session": {nil, rejecting(401, upload), evidence.ClientErrors},
 		"only an upload in progress succeeds": {nil, func(w *world) {
 			settled := w.now.Add(2*time.Minute + 3*time.Second)
@@ -124,6 +148,7 @@ func TestKnownFailuresAfterARestart(t *testing.T) {
 		}, evidence.RepeatedCORS},
 
 		"nothing fails":                      {nil, func(*world) {}, ""},
+		"some sessions have expired":         {nil, readingInbox(302, everyOther(inbox)), ""},
 		"editors have conflicts":             {nil, sendingWeakTags(`"1"`), ""},
 		"some uploads are invalid":           {nil, rejecting(400, everyOther(upload)), ""},
 		"a release has dropped a script":     {nil, rejecting(404, func(c call) bool { return c.path == "/static/app.js" }), ""},

@@ -22,7 +22,9 @@ var originFailures = []struct {
 	signal          Signal
 	phrase, outcome string
 }{
+	{ServerErrors, "requests returned 5xx", "5xx"},
 	{ClientErrors, "requests returned 4xx", "4xx"},
+	{OriginRedirects, "requests with credentials were redirected", "redirected by the origin"},
 	{OriginLocation, "responses sent the client to an internal address", "Location names an internal address"},
 	{RepeatedCORS, "responses had Access-Control-Allow-Origin twice, which browsers reject", "Access-Control-Allow-Origin is repeated"},
 }
@@ -117,10 +119,12 @@ func (a *assessor) confirmKnown(f *HealthFinding, g *pooledGroup, key string) {
 
 // knownRises returns the known failures that a node should repeat with the previous configuration.
 func knownRises(s *TrafficSubject) (all []Rise) {
-	key := KnownKey(string(ClientErrors))
-	for _, g := range s.Groups {
-		if _, failed := g.Trends[key]; failed && knownShare*g.After.Blame[key].Examined >= g.After.Requests {
-			all = append(all, Rise{g.Name, key, ClientErrors, 0})
+	for _, signal := range [...]Signal{ServerErrors, ClientErrors, OriginRedirects} {
+		key := KnownKey(string(signal))
+		for _, g := range s.Groups {
+			if _, failed := g.Trends[key]; failed && knownShare*g.After.Blame[key].Examined >= g.After.Requests {
+				all = append(all, Rise{g.Name, key, signal, 0})
+			}
 		}
 	}
 	return all

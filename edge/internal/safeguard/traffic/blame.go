@@ -170,7 +170,7 @@ func (z *ZoneWatch) finish(r *watchedRequest, status int, c class, waited time.D
 			g.add(o.ofGroup())
 		}
 	}
-	switch blamed := o != nil && o.blamed(); {
+	switch blamed := o != nil && (o.blamed() || o.known != ""); {
 	case c == refused && blamed:
 		if !w.of(s).regular {
 			w.lower(s.client, 1)

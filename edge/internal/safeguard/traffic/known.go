@@ -18,6 +18,7 @@ type knownRequest struct {
 	host, method, path string
 	pattern            bool
 	hasOrigin          bool
+	signedIn           bool
 	bodySize           int64 // the largest
 }
 
@@ -30,7 +31,10 @@ func knownRequestsOf(entries []learned.Entry) (known knownRequests) {
 		// These patterns also cover the paths that scanners try.
 		isVague := e.Pattern && (e.Reads() || strings.HasPrefix(e.Path, "/*"))
 		if isPage && !isVague {
-			known = append(known, knownRequest{e.Name, e.Method, e.Path, e.Pattern, e.Header.Header()["Origin"] != nil, e.BodySize})
+			known = append(known, knownRequest{
+				host: e.Name, method: e.Method, path: e.Path, pattern: e.Pattern,
+				hasOrigin: e.Header.Header()["Origin"] != nil, signedIn: e.SignedIn, bodySize: e.BodySize,
+			})
 		}
 	}
 	return known
@@ -77,6 +81,14 @@ func (z *ZoneWatch) knownFailure(r *watchedRequest, status int, c class, t testi
 		if z.rejectsKnown(r, status, t) {
 			key = string(evidence.ClientErrors)
 		}
+	case c == serverError:
+		if !z.wasSampled(r) && z.known.has(&r.subject, nil) {
+			key = string(evidence.ServerErrors)
+		}
+	case c == redirected:
+		if !r.local && z.shutsOutMembers(r, t) {
+			key = string(evidence.OriginRedirects)
+		}
 	}
 	if key == "" {
 		return ""
@@ -92,6 +104,15 @@ func (z *ZoneWatch) refusesVisitor(r *watchedRequest, t testimony) bool {
 		return false
 	}
 	return hasCredentialHeader(r.original.Header) || z.known.has(&r.subject, nil)
+}
+
+// shutsOutMembers reports whether r, which did not get its page, is a read that has worked with
+// credentials and that has worked for nobody since the change. After an expired session, a client signs
+// in again, and the page works.
+func (z *ZoneWatch) shutsOutMembers(r *watchedRequest, t testimony) bool {
+	isMember := r.subject.reads() && hasCredentialHeader(r.original.Header)
+	workedForMembers := z.known.has(&r.subject, func(k knownRequest) bool { return k.signedIn })
+	return isMember && workedForMembers && !t.workedSince && !z.wasSampled(r)
 }
 
 // settleTime is how long the exchanges that began before a change can take, such as an upload in steps.
@@ -124,11 +145,14 @@ func (z *ZoneWatch) rejectsKnown(r *watchedRequest, status int, t testimony) boo
 	switch {
 	case status == http.StatusTooManyRequests, !z.known.has(s, nil):
 		return false
+	case s.reads() && ScriptOrStyle(s.path):
+		return false // open tabs still ask for the scripts of an earlier release
+	case s.reads() && anonymous(r.original):
+		// The node verifies these requests with the previous configuration. A group with samples has a
+		// baseline.
+		return !t.workedSince && !z.wasSampled(r)
 	case s.reads():
-		// The node verifies anonymous requests with the previous configuration. Open tabs still ask for the
-		// scripts of an earlier release, and a group with samples has a baseline.
-		mayBeRetired := ScriptOrStyle(s.path)
-		return anonymous(r.original) && !t.workedSince && !mayBeRetired && !z.wasSampled(r)
+		return z.shutsOutMembers(r, t)
 	case t.standing <= 0:
 		return false
 	case status == http.StatusRequestEntityTooLarge:
