@@ -2,6 +2,7 @@ package traffic
 
 import (
 	"cmp"
+	"hash/maphash"
 	"maps"
 	"math"
 	"net/netip"
@@ -68,6 +69,7 @@ type ZoneWatch struct {
 	firstServed time.Time              // the start of the first request that the change served
 	ledgers     map[string]*hostLedger // by the name of the counters; nil until learn has run
 	lost        ledger                 // of queries
+	lostNames   recent[uint64, struct{}]
 	work        *evidence.ClientCounts // in workUnits, since Subjects was last called
 }
 
@@ -230,13 +232,25 @@ func (z *ZoneWatch) CountQuery(name []byte, from netip.Addr, lost bool) {
 	if z.queries.Add(1); !lost {
 		return
 	}
-	k := changedKey{nil, evidence.LostAnswers, z.LossCause(z.watch.Before, NameOf(name))}
+	asked := NameOf(name)
+	k := changedKey{nil, evidence.LostAnswers, z.LossCause(z.watch.Before, asked)}
 	z.mu.Lock()
 	defer z.mu.Unlock()
 	if z.countChanged(k) {
-		failures := []failure{{key: evidence.DecisionKey(k.signal, k.cause), blamed: true}}
+		// A wildcard also answers random names. As in a replay, nobody misses one that is asked only once.
+		isConfigured := k.cause == asked || z.After == nil
+		failures := []failure{{key: evidence.DecisionKey(k.signal, k.cause), blamed: isConfigured || z.askedAgain(asked)}}
 		z.lost.add(&outcome{began: z.watch.recorder.now(), bucket: bucketOf(ClientOf(from)), failures: failures})
 	}
+}
+
+// askedAgain records a query that lost its answer, and reports whether an earlier one had the same name.
+// The caller holds z.mu.
+func (z *ZoneWatch) askedAgain(name string) bool {
+	hash := maphash.String(pageSeed, name)
+	_, again := z.lostNames.get(hash)
+	z.lostNames.set(hash, struct{}{})
+	return again
 }
 
 // countChanged reports whether there was room to count k. The caller holds z.mu.
