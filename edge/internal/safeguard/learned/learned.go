@@ -21,7 +21,7 @@ const (
 	// MaxAge is how long an entry lasts after a client last used it.
 	MaxAge = 7 * 24 * time.Hour
 	// These are the memory of an entry without its texts, and of a list without its entries.
-	entryOverhead, listOverhead = 288, 384
+	entryOverhead, listOverhead = 304, 384
 )
 
 // PublicClients is the number of clients from which a URL is not private, and may be requested again.
@@ -39,7 +39,10 @@ type Entry struct {
 	Pattern bool `json:"pattern,omitzero"`
 	// HadQuery means that no client is known to have requested the path without a query.
 	HadQuery bool `json:"had_query,omitzero"`
-	SignedIn bool `json:"signed_in,omitzero"`
+	// Parameters holds the names, without values, of query parameters that several clients have sent.
+	// They are sorted and separated by spaces.
+	Parameters string `json:"parameters,omitempty"`
+	SignedIn   bool   `json:"signed_in,omitzero"`
 	// Program is the first word of the User-Agent header.
 	Program    string `json:"program,omitempty"`
 	TLSVersion uint16 `json:"tls_version,omitzero"` // the lowest; 0 for plain HTTP
@@ -61,6 +64,21 @@ type Entry struct {
 	Restored bool `json:"-"`
 	// From is a hash of the path that the entry was made from, or 0 if there were several.
 	From uint64 `json:"-"`
+}
+
+// maxParameters limits the names in Entry.Parameters.
+const maxParameters = 6
+
+// JoinParameters returns the value of Entry.Parameters for the first few distinct names.
+func JoinParameters(names []string) string {
+	var kept []string
+	for _, name := range names {
+		if len(kept) < maxParameters && !slices.Contains(kept, name) {
+			kept = append(kept, name)
+		}
+	}
+	slices.Sort(kept)
+	return strings.Clone(strings.Join(kept, " "))
 }
 
 // Lines holds headers, as one line "Name: value" for each.
@@ -107,7 +125,7 @@ func (e *Entry) Repeatable() bool {
 func (e *Entry) Reads() bool { return e.Method == http.MethodGet || e.Method == http.MethodHead }
 
 func (e *Entry) size() int64 {
-	return entryOverhead + int64(len(e.Name)+len(e.Method)+len(e.Path)+len(e.Program)+len(e.Header)+len(e.Response))
+	return entryOverhead + int64(len(e.Name)+len(e.Method)+len(e.Path)+len(e.Parameters)+len(e.Program)+len(e.Header)+len(e.Response))
 }
 
 var seed = maphash.MakeSeed()
@@ -175,7 +193,7 @@ func (l *List) Put(e Entry) (changed bool) {
 	changed = old == nil
 	if old != nil {
 		e.merge(old)
-		changed = e.Clients != old.Clients || !e.Seen.Equal(old.Seen) || e.BodySize != old.BodySize
+		changed = e.Clients != old.Clients || !e.Seen.Equal(old.Seen) || e.BodySize != old.BodySize || e.Parameters != old.Parameters
 		l.remove(old)
 	} else if !e.Pattern && e.From != 0 {
 		l.removePatternsOf(&e)
@@ -210,6 +228,7 @@ func (e *Entry) merge(old *Entry) {
 		e.From = 0
 	}
 	e.HadQuery = e.HadQuery && old.HadQuery
+	e.Parameters = JoinParameters(strings.Fields(old.Parameters + " " + e.Parameters))
 	e.Clients = max(e.Clients, old.Clients)
 	e.BodySize = max(e.BodySize, old.BodySize)
 	e.WaitMS = max(e.WaitMS, old.WaitMS)

@@ -202,11 +202,16 @@ func (z *zoneRun) reportCollapses() {
 		}
 	}
 	for _, group := range byTarget {
+		hasSamples := slices.ContainsFunc(group, func(r *rewritten) bool { return r.changed && r.visit.Learned == nil })
 		for _, r := range group {
-			if r.changed && slices.ContainsFunc(group[:min(len(group), maxPartners)], func(other *rewritten) bool {
-				return r.backend == other.backend && r.from != other.from && r.visit.request.Path != other.visit.request.Path &&
-					z.history().distinct(r.visit, other.visit)
-			}) {
+			// Without bodies to compare, the many pages of a pattern are taken to differ from a page with
+			// another name.
+			isManyPages := !hasSamples && r.visit.Learned != nil && r.visit.Learned.Pattern
+			collides := func(other *rewritten) bool {
+				isAnotherURL := r.backend == other.backend && r.from != other.from && r.visit.request.Path != other.visit.request.Path
+				return isAnotherURL && ((isManyPages && !other.changed) || z.history().distinct(r.visit, other.visit))
+			}
+			if r.changed && slices.ContainsFunc(group[:min(len(group), maxPartners)], collides) {
 				z.add(r.harm(evidence.KindRequest, "rewritten to the same URL as a different page", "collapse", r.source))
 			}
 		}

@@ -35,6 +35,10 @@ func TestFrontPagesNeedNoSamples(t *testing.T) {
 func TestReplayAfterARestart(t *testing.T) {
 	const admin = `http.path == "/admin" && `
 	admins := times(3, hit{line: "/admin", sent: "Cookie: login=secret"})
+	searches := append(times(2, hit{line: "/search"}), times(3, hit{line: "/search?q=boots"})...)
+	rewrites := func(expression string, to zone.Parameters) edits {
+		return edits{rule(zone.PhaseTransformRequest, expression, zone.ActionRewrite, to)}
+	}
 	members := times(3, hit{line: "/", sent: "Cookie: login=secret", got: html + "|Cache-Control: private"})
 	for name, c := range map[string]struct {
 		scenario
@@ -44,6 +48,9 @@ func TestReplayAfterARestart(t *testing.T) {
 		"method":               {scenario{nil, blocks(`http.method == "PROPFIND"`), hits{{line: "PROPFIND /ann/"}}, "PROPFIND /*"}, false},
 		"public page":          {scenario{nil, blocks(admin + outsideOffice), times(3, hit{line: "/admin"}), "GET /admin"}, false},
 		"members' page cached": {scenario{nil, edits{cacheFor("true", time.Minute)}, append(times(3, hit{line: "/", got: html}), members...), "signed-in users get the anonymous page"}, true},
+		"query dropped":        {scenario{nil, rewrites(`http.path == "/search"`, zone.Parameters{Query: new("")}), searches, "without query parameters"}, true},
+		"tracking dropped":     {scenario{nil, rewrites(`http.path == "/"`, zone.Parameters{Query: new("")}), times(3, hit{line: "/?utm_source=a"}), ""}, true},
+		"pages rewritten to /": {scenario{nil, rewrites(`http.path != "/"`, zone.Parameters{Path: "/"}), hits{{line: "/"}, {line: "/a"}, {line: "/b"}}, "same URL as a different page"}, true},
 		"unknown address":      {scenario{nil, blocks(admin + outsideOffice), admins, ""}, true},
 		"unknown cookie":       {scenario{nil, blocks(admin + `!("login" in http.cookies)`), admins, ""}, true},
 		"unknown query":        {scenario{nil, blocks(admin + `http.query == ""`), times(3, hit{line: "/admin?a"}), ""}, true},

@@ -28,7 +28,7 @@ const (
 	longestLearnedPath = 200
 	learnedDirectories = 4
 	longestLearnedText = 200 // of a header's value
-	learnedNames       = 6   // the headers of an entry that have only their name
+	learnedNames       = 6   // the headers of a request that keep only their name, and its parameters
 )
 
 // lesson is a sampled request that an entry is made from.
@@ -91,8 +91,27 @@ func (l *lesson) describe(e *learned.Entry) {
 	e.Name, e.Method = strings.Clone(r.Host), strings.Clone(r.Method)
 	e.HadQuery, e.TLSVersion, e.BodySize = r.Query != "", r.TLSVersion, max(r.ContentLength, 0)
 	e.Program = strings.Clone(redactText(programName.FindString(r.Header.Get("User-Agent"))))
+	e.Parameters = l.parameters()
 	e.Header, e.Response = l.requestHeader(), l.responseHeader()
 	e.WaitMS, e.IdleMS = l.response.Wait.Milliseconds(), l.response.Idle.Milliseconds()
+}
+
+var parameterName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]{0,23}$`)
+
+// parameters returns the names of the query parameters that may select the page, if other clients have
+// sent them too.
+func (l *lesson) parameters() string {
+	var names []string
+	for pair := range strings.SplitSeq(l.request.Query, "&") {
+		// A parameter without a value is the query itself.
+		name, _, hasValue := strings.Cut(pair, "=")
+		isPlain := hasValue && parameterName.MatchString(name) && redactText(name) == name
+		selectsPage := !Tracking(name) && !credential.InRequest(nil, name, nil)
+		if isPlain && selectsPage && len(names) < learnedNames && l.isShared("parameter", name) {
+			names = append(names, name)
+		}
+	}
+	return learned.JoinParameters(names)
 }
 
 // locate sets the path of e, or a pattern if the path may be private. It reports whether e is worth

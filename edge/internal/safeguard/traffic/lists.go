@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/http"
 	"net/netip"
+	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
@@ -193,7 +194,16 @@ func RequestOf(e *learned.Entry) Request {
 	return r
 }
 
-// SampleOf returns an entry as an exemplar.
+// placeholderQuery returns a query with the parameters of an entry. Each has a value of its own.
+func placeholderQuery(e *learned.Entry) string {
+	var pairs []string
+	for name := range strings.FieldsSeq(e.Parameters) {
+		pairs = append(pairs, name+"=some-"+name)
+	}
+	return strings.Join(pairs, "&")
+}
+
+// SampleOf returns an entry as an exemplar. It has a query if all of the entry's requests had one.
 func SampleOf(e *learned.Entry) Sample {
 	s := Sample{At: e.Seen, Every: 1, Volume: exemplarVolume, Status: e.Status, Local: e.Local, Exemplar: true, Learned: e}
 	if e.Type != 0 {
@@ -207,6 +217,9 @@ func SampleOf(e *learned.Entry) Sample {
 		packed = appendHeader(packed, name, values)
 	}
 	request := RequestOf(e)
+	if e.HadQuery {
+		request.Query = placeholderQuery(e)
+	}
 	s.data = request.pack() + string(packed)
 	return s
 }
@@ -236,13 +249,28 @@ func learnedSamples(entries []learned.Entry, requests, queries []Sample) (web, d
 		// Exemplars stand in for private requests, until a restart loses them.
 		hasExemplar := e.Type == 0 && e.Outcome() == learned.Worked && !e.Restored && !e.Repeatable()
 		isStale := e.Outcome() == learned.Missing // the page may have been created since
-		switch {
-		case hasExemplar, isStale, sampled[subject{e.Name, e.Method, e.Path, e.Type, e.Outcome() != learned.Worked, e.SignedIn, e.HadQuery}]:
-		case e.Type != 0:
-			dns = append(dns, SampleOf(e))
-		default:
-			web = append(web, SampleOf(e))
+		if hasExemplar || isStale {
+			continue
+		}
+		for _, form := range formsOf(e) {
+			switch {
+			case sampled[subject{e.Name, e.Method, e.Path, e.Type, e.Outcome() != learned.Worked, e.SignedIn, form.HadQuery}]:
+			case e.Type != 0:
+				dns = append(dns, SampleOf(form))
+			default:
+				web = append(web, SampleOf(form))
+			}
 		}
 	}
 	return web, dns
+}
+
+// formsOf returns e and, if only some of its clients send parameters, an entry for those.
+func formsOf(e *learned.Entry) []*learned.Entry {
+	if e.HadQuery || e.Parameters == "" {
+		return []*learned.Entry{e}
+	}
+	withQuery := *e
+	withQuery.HadQuery = true
+	return []*learned.Entry{e, &withQuery}
 }

@@ -34,6 +34,9 @@ func (s *agedSite) listed() (all []string) {
 		if e.Type != 0 {
 			text = e.Name + " " + dns.TypeToString[e.Type]
 		}
+		if e.Parameters != "" {
+			text += " with " + e.Parameters
+		}
 		if e.Repeatable() {
 			text += " public"
 		}
@@ -49,7 +52,8 @@ func TestWhatIsLearned(t *testing.T) {
 	}{
 		"one client":      {func(s *agedSite) { s.sendFrom(1, "GET /mine/a.ics", 200) }, "GET /*.ics 200"},
 		"two clients":     {func(s *agedSite) { s.sendFrom(2, "GET /a", 200) }, "GET /a 200"},
-		"three clients":   {func(s *agedSite) { s.sendFrom(3, "GET /a?q={}", 200) }, "GET /a 200 public"},
+		"three clients":   {func(s *agedSite) { s.sendFrom(3, "GET /a?q={}", 200) }, "GET /a 200 with q public"},
+		"private names":   {func(s *agedSite) { s.sendFrom(3, "GET /a?p{}=1&shared&utm_source=a", 200) }, "GET /a 200 public"},
 		"shared folder":   {func(s *agedSite) { s.sendFrom(3, "PUT /dav/user{}", 201) }, "PUT /* 201, PUT /dav/* 201"},
 		"shared secret":   {func(s *agedSite) { s.sendFrom(3, "GET /A1b2C3d4E5f6G7h8", 200) }, "GET /* 200"},
 		"signed URL":      {func(s *agedSite) { s.sendFrom(3, "GET /a?token=t", 200) }, "GET /a 200"},
