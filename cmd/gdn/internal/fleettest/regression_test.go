@@ -329,6 +329,20 @@ func TestRulesThatDoTheirWorkDoNotWarn(t *testing.T) {
 	})
 }
 
+func TestOneRefusedEditIsReportedAfterARestart(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startSite(t, 1)
+		f.Nodes[0].Stop()
+		f.Nodes[0].Start()
+		f.block(`http.path == "/admin/save"`)
+		f.gdn(exitGood, "apply", "--safe")
+		f.crowd(1, "POST", savePage)
+		f.wantNoFailure()
+		f.crowd(1, "POST", savePage, "Cookie", "session=editor")
+		f.wantFailure("POST /admin requests have been refused with 403 by custom rule 1")
+	})
+}
+
 func TestRefusalOfEditorsWhoWereNeverSeenIsReported(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startSite(t, 1)

@@ -53,7 +53,7 @@ func ReportEnding(v *Visit, e *Ending) {
 	result.signedIn = credential.InRequest(e.Request.Header, "", nil)
 	switch d := e.Decision; {
 	case e.Status < http.StatusBadRequest:
-	case d.Outcome != decision.Forward && f.rules.isOld(d.Rule):
+	case d.Outcome != decision.Forward && f.rules.isOld(d.Rule, e.Client):
 		return
 	case d.Outcome != decision.Forward:
 		result.cause, result.byRule = d.Cause(), d.Outcome == decision.Block || d.Outcome == decision.RateLimited
@@ -68,6 +68,9 @@ func ReportEnding(v *Visit, e *Ending) {
 	if earlyServerError || e.Status == http.StatusRequestEntityTooLarge || result.byRule {
 		result.telling = result.signedIn
 	}
+	// An editor does not try again. Replay has asked about the rule, unless the node had no samples.
+	isEdit := result.signedIn && writes(s.method) && !ProbePath(v.path)
+	result.decisive = f.blind && isEdit && e.Decision.Outcome == decision.Block
 	// The origin refuses scanners all the time. A new rule is suspect unless it refuses only their paths.
 	isVisitor := result.signedIn || FromBrowser(e.Request.Header)
 	result.plausible = !optionalPath(v.path) && (isVisitor || (result.byRule && !ProbePath(v.path)))

@@ -30,6 +30,7 @@ const (
 	maxZoneFollowed = 128
 	maxFollowed     = 50_000
 	maxUnseen       = 32 // further groups of a zone, which had no samples
+	maxServed       = 64 // each of the two generations of followUp.served
 )
 
 // followUp holds the hosts and path groups of a zone that used to succeed.
@@ -53,6 +54,8 @@ type followUp struct {
 	mu      sync.Mutex
 	streaks map[streakKey]*streak
 	unseen  int // the streaks of groups that had no samples
+	// served holds the hashes of pages that have succeeded since the change, if the node is blind.
+	served recent[uint32, struct{}]
 }
 
 // streakKey names a path group of a host, or the whole host if group is empty. host is empty for the
@@ -74,6 +77,8 @@ type ending struct {
 	byRule bool   // a rule has blocked or limited the request
 	// telling is set for a failure that counts even if no such request has been seen before.
 	telling bool
+	// decisive is set for a failure that needs no others to raise an alarm.
+	decisive bool
 	// plausible is set if the request is that of a visitor, as opposed to a scanner.
 	plausible bool
 	signedIn  bool
@@ -288,8 +293,12 @@ func (f *followUp) inherit(earlier *followUp) {
 // count adds a request for a host, and reports whether that has raised an alarm.
 func (f *followUp) count(host string, e *ending) (alarmed bool) {
 	failed, counts := f.judge(e)
+	isLearning := f.blind && e.at.Sub(f.change.at) < followTime
+	if isLearning && f.losesServedPage(e) {
+		counts = true
+	}
 	// Without a baseline, a group counts as failing if none of its requests has succeeded.
-	exploring := f.blind && e.plausible && e.at.Sub(f.change.at) < followTime
+	exploring := isLearning && e.plausible
 	// So does one in which no client gets past a challenge any more.
 	unanswered := e.isChallenge() && f.hasWorked(e)
 	if !counts && !unanswered && (!exploring || f.wasRefused(e)) {
@@ -318,6 +327,18 @@ func (f *followUp) count(host string, e *ending) (alarmed bool) {
 		alarmed = alarmed || (!wasAlarmed && !s.alarmedAt.IsZero())
 	}
 	return alarmed
+}
+
+// losesServedPage remembers the pages that work, and reports whether e finds one of them missing.
+func (f *followUp) losesServedPage(e *ending) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if e.worked() {
+		f.served.setWithin(e.pageHash(), struct{}{}, maxServed)
+		return false
+	}
+	_, served := f.served.get(e.pageHash())
+	return served && classOf(e.status, false) == notFound
 }
 
 // noteFailing updates f.failing after a change of s.

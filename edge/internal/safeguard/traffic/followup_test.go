@@ -2,10 +2,12 @@ package traffic
 
 import (
 	"fmt"
+	"net/netip"
 	"net/url"
 	"testing"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -61,6 +63,27 @@ func TestRedirectChains(t *testing.T) {
 		}
 		if loops != c.loops {
 			t.Errorf("%s: loops is %t", name, loops)
+		}
+	}
+}
+
+func TestAnEditedListAffectsOnlyItsClients(t *testing.T) {
+	withOffice := func(expression string, items ...string) *zone.Zone {
+		return &zone.Zone{
+			Lists:    map[string]zone.List{"office": {Kind: zone.ListIP, Items: items}},
+			Rulesets: map[zone.Phase][]zone.Rule{zone.PhaseCustom: {{Expression: expression, Action: zone.ActionBlock}}},
+		}
+	}
+	rule := &rules.Rule{Phase: zone.PhaseCustom}
+	removed, scanner := netip.MustParseAddr("198.51.100.7"), netip.MustParseAddr("203.0.113.1")
+	for expression, scannerIsOld := range map[string]bool{
+		`!in_list(ip.src, "office")`:                        true,
+		`!in_list(ip(http.headers["x-real-ip"]), "office")`: false,
+	} {
+		was, now := withOffice(expression, "192.0.2.0/24", "198.51.100.0/24"), withOffice(expression, "192.0.2.0/24")
+		changed := newRules{}.after(was, now, time.Now())
+		if changed.isOld(rule, removed) || changed.isOld(rule, scanner) != scannerIsOld {
+			t.Errorf("%s: got %v", expression, changed)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"net/netip"
 	"reflect"
 	"slices"
 	"strings"
@@ -18,16 +19,26 @@ type ruleSlot struct {
 	index int
 }
 
-// newRules holds the rules that can turn away other requests than they did before, with the time of
-// their change. Any other rule only does its usual work, however often it does that.
-type newRules map[ruleSlot]time.Time
+// newRules holds the rules that can turn away other requests than they did before. Any other rule only
+// does its usual work, however often it does that.
+type newRules map[ruleSlot]ruleChange
 
-// isOld reports whether r, which may be nil, is a rule of the zone that no recent change has affected.
-func (all newRules) isOld(r *rules.Rule) bool {
+type ruleChange struct {
+	at time.Time
+	// clients, if not nil, holds the only addresses that the rule treats differently.
+	clients []netip.Prefix
+}
+
+// isOld reports whether r, which may be nil, is a rule of the zone that no recent change has affected
+// for a client.
+func (all newRules) isOld(r *rules.Rule, client netip.Addr) bool {
 	if r == nil || r.Index < 0 { // a site's option has no index
 		return false
 	}
-	_, isNew := all[ruleSlot{r.Phase, r.Index}]
+	change, isNew := all[ruleSlot{r.Phase, r.Index}]
+	if isNew && change.clients != nil {
+		return !slices.ContainsFunc(change.clients, func(p netip.Prefix) bool { return p.Contains(client.Unmap()) })
+	}
 	return !isNew
 }
 
@@ -42,12 +53,17 @@ func (all newRules) after(was, now *zone.Zone, at time.Time) newRules {
 	for phase, list := range now.Rulesets {
 		for i, r := range list {
 			twin := slices.IndexFunc(was.Rulesets[phase], func(old zone.Rule) bool { return reflect.DeepEqual(old, r) })
-			since, wasNew := all[ruleSlot{phase, twin}]
+			earlier, wasNew := all[ruleSlot{phase, twin}]
+			wasNew = wasNew && at.Sub(earlier.at) < longestFollow
 			switch {
-			case !sameReach || twin < 0 || usesEditedList(&r, was, now):
-				next[ruleSlot{phase, i}] = at
-			case wasNew && at.Sub(since) < longestFollow:
-				next[ruleSlot{phase, i}] = since
+			case !sameReach || twin < 0:
+				next[ruleSlot{phase, i}] = ruleChange{at: at}
+			case usesEditedList(&r, was, now) && wasNew:
+				next[ruleSlot{phase, i}] = ruleChange{at: at} // both changes count
+			case usesEditedList(&r, was, now):
+				next[ruleSlot{phase, i}] = ruleChange{at, movedClients(&r, was, now)}
+			case wasNew:
+				next[ruleSlot{phase, i}] = earlier
 			}
 		}
 	}
@@ -80,4 +96,35 @@ func usesEditedList(r *zone.Rule, was, now *zone.Zone) bool {
 		}
 	}
 	return false
+}
+
+// maxMoved limits the result of movedClients, which each refused request searches.
+const maxMoved = 64
+
+// movedClients returns the ranges that have joined or left the lists that r uses. It returns nil if the
+// edits can affect other clients too, or are too many.
+func movedClients(r *zone.Rule, was, now *zone.Zone) (moved []netip.Prefix) {
+	for name, list := range now.Lists {
+		old := was.Lists[name]
+		if !strings.Contains(r.Expression, name) || reflect.DeepEqual(old, list) {
+			continue
+		}
+		testsOnlyClient := strings.Count(r.Expression, name) == strings.Count(r.Expression, `in_list(ip.src, "`+name+`")`)
+		if list.Kind != zone.ListIP || old.Kind != zone.ListIP || !testsOnlyClient {
+			return nil
+		}
+		uses := map[string]int{}
+		for _, item := range slices.Concat(old.Items, list.Items) {
+			uses[item]++
+		}
+		for item, n := range uses {
+			if prefix, err := zone.ParsePrefix(item); n == 1 && err == nil {
+				moved = append(moved, prefix)
+			}
+		}
+	}
+	if len(moved) > maxMoved {
+		return nil
+	}
+	return moved
 }

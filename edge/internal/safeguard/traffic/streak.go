@@ -88,7 +88,8 @@ func (s *streak) fail(e *ending, group string) {
 		s.status = 0
 	}
 	s.test.Fail()
-	if s.test.Alarming() && s.now.Failed >= minFailures && s.alarmedAt.IsZero() {
+	isPattern := s.test.Alarming() && s.now.Failed >= minFailures
+	if (isPattern || e.decisive) && s.alarmedAt.IsZero() {
 		s.alarmedAt = e.at
 	}
 }
