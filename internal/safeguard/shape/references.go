@@ -81,3 +81,16 @@ func attribute(tag html.Token, name string) (value string, found bool) {
 	}
 	return "", false
 }
+
+// Images returns the sources of the img elements of an HTML document, as the page has them.
+func Images(body []byte) (sources []string) {
+	t := html.NewTokenizer(bytes.NewReader(body))
+	for t.Next() != html.ErrorToken {
+		if tag := t.Token(); tag.Data == "img" {
+			if source, _ := attribute(tag, "src"); source != "" {
+				sources = append(sources, source)
+			}
+		}
+	}
+	return sources
+}

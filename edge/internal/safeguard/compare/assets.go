@@ -3,10 +3,13 @@ package compare
 import (
 	"context"
 	"errors"
+	"maps"
+	"net/url"
 	"path"
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"unicode"
 
 	"golang.org/x/sync/errgroup"
@@ -16,6 +19,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/internal/config/optiondiff"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/shape"
 	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
@@ -152,13 +156,55 @@ func (p *plan) excuseRetiredFiles(pages []*namingPage) {
 			}
 		}
 	}
+	replaced := sync.OnceValue(p.replacedImages)
 	for _, c := range p.cases {
+		if !c.isMissingFile() {
+			continue
+		}
 		isNamed := !(&runner.Asset{Request: c.request}).Introduced(named)
 		belongs := slices.ContainsFunc(retired, func(old runner.Asset) bool { return c.belongsToReleaseOf(&old.Request, named) })
-		if c.isMissingFile() && !isNamed && belongs {
+		if (belongs && !isNamed) || replaced()[c.request.Host+c.request.Path] {
 			c.harm, c.judged, c.gap = nil, false, gapRetired
 		}
 	}
+}
+
+// replacedImages returns the host and path of each image that the old pages show, and the new ones have
+// exchanged for another. A page that only shows fewer images may have lost its uploads.
+func (p *plan) replacedImages() map[string]bool {
+	replaced, shown := map[string]bool{}, map[string]bool{}
+	for _, c := range p.cases {
+		if len(c.old) == 0 || len(c.now) == 0 || c.harm != nil {
+			continue
+		}
+		before, after := imagesOf(c.old[0]), imagesOf(c.now[0])
+		for _, image := range after {
+			shown[image] = true
+		}
+		// A page that picks its images at random says nothing about a release.
+		isSteady := slices.Equal(before, imagesOf(c.old[len(c.old)-1]))
+		if isSteady && len(after) >= len(before) {
+			for _, image := range before {
+				replaced[image] = true
+			}
+		}
+	}
+	maps.DeleteFunc(replaced, func(image string, _ bool) bool { return shown[image] })
+	return replaced
+}
+
+// imagesOf returns the host and path of each image in a page.
+func imagesOf(page *fetched) (images []string) {
+	if page.shape.Type != "text/html" {
+		return nil
+	}
+	address := &url.URL{Host: page.Request.Host, Path: page.Request.Path}
+	for _, source := range shape.Images(page.Body) {
+		if u, err := address.Parse(source); err == nil {
+			images = append(images, u.Hostname()+u.Path)
+		}
+	}
+	return images
 }
 
 // isMissingFile reports whether the new backend returns something else in place of a file.
