@@ -24,6 +24,8 @@ type frontPage struct {
 	host    string
 	zone    string
 	schemes []schemeProbe
+	// probedHosts holds the hosts that have a frontPage in the same rollout.
+	probedHosts []string
 	// visited holds the requests that worked before the change, including the targets of redirects.
 	visited []traffic.Request
 
@@ -53,6 +55,10 @@ func (s *session) planFrontPage(ctx context.Context, p *recurring, page *frontPa
 			continue
 		}
 		request := s.m.frontPageOf(scheme, page.host)
+		// The probe of the target covers a redirect by the node that stays as it is.
+		if !p.isNew && !handling.Affects(&request) && page.leadsToOtherProbe(candidate, &request) {
+			continue
+		}
 		probe := schemeProbe{scheme: scheme, anyStatus: hasCheck(p.zone, page.host, "/")}
 		if !p.isNew && s.m.offers(live, scheme, page.host) {
 			var visited []traffic.Request
@@ -85,6 +91,17 @@ func (s *session) planFrontPage(ctx context.Context, p *recurring, page *frontPa
 	if len(p.requests) == 0 {
 		p.requests = []traffic.Request{s.m.frontPageOf("http", page.host)}
 	}
+}
+
+// leadsToOtherProbe reports whether the node itself redirects r to a front page that is probed.
+func (p *frontPage) leadsToOtherProbe(v *edge.View, r *traffic.Request) bool {
+	arrival := replay.Arrive(v, r)
+	if arrival == nil {
+		return false
+	}
+	last := arrival.Last
+	isOther := last.Host != r.Host || runner.Scheme(last) != runner.Scheme(r)
+	return isOther && last.Target() == "/" && slices.Contains(p.probedHosts, last.Host)
 }
 
 // canAskAuthor reports whether an effect that a probe finds can be matched against the author's

@@ -122,7 +122,7 @@ func (s *session) planProbes(ctx context.Context, live, candidate *edge.View) {
 		add("zones", "zone "+apex, apex, func(ctx context.Context) error { return m.client.askZone(ctx, apex) })
 	}
 	for _, host := range subjects.hosts {
-		page := &frontPage{m: m, host: host, zone: candidate.ZoneFor(host).Config.Name.String()}
+		page := &frontPage{m: m, host: host, zone: candidate.ZoneFor(host).Config.Name.String(), probedHosts: subjects.hosts}
 		p := add("hosts", "host "+host, host, page.ask)
 		p.host, p.applies, p.unvisited = host, s.whileAffected(p), !visitors.reachesHost(host)
 		p.isNew = !hasBackend(live, host)
