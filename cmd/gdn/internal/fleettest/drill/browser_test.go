@@ -164,7 +164,7 @@ func (v *visit) fetch(method, url, body string, headers ...string) *response {
 		if v.require(err == nil, "%s %s: %v", method, url, err); err != nil {
 			break
 		}
-		v.require(time.Since(began) < cmp.Or(v.timeout, tooSlow), "%s %s took %s", method, url, time.Since(began))
+		v.require(time.Since(began) < cmp.Or(v.timeout, v.d.slowPageLimit, tooSlow), "%s %s took %s", method, url, time.Since(began))
 		next, err := resp.Location()
 		if err != nil || resp.StatusCode/100 != 3 {
 			return resp

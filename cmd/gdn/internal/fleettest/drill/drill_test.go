@@ -58,7 +58,8 @@ type drill struct {
 	audiences      []audience // in addition to the usual ones
 	visitors       sync.WaitGroup
 	sessions       map[*rig.Node]tls.ClientSessionCache
-	modernTLS      bool // browsers use TLS 1.3
+	modernTLS      bool          // browsers use TLS 1.3
+	slowPageLimit  time.Duration // replaces tooSlow
 	verified       sync.Map
 	tally          tally
 	sent, received requestCounts // by visitors and by origins

@@ -99,7 +99,7 @@ var harmful = []drillCase{
 	{name: "move to an origin that hides from search engines", change: moveTo("default", shop.sending("X-Robots-Tag", "noindex")), shows: "X-Robots-Tag"},
 	{
 		name: "slow pages: move to an origin without articles", shows: "404", unnoticed: true,
-		before: moveTo("default", slow(shop)), change: moveTo("default", slow(shop.except(" /(products|blog)/", status(404)))),
+		before: withSlowPages, change: moveTo("default", slow(shop.except(" /(products|blog)/", status(404)))),
 	},
 	{
 		name: "move to an origin that fails a zone check", shows: "check company", unnoticed: true,

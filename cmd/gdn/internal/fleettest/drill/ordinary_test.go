@@ -86,7 +86,7 @@ var ordinary = []drillCase{
 	{name: "move the API", change: moveTo("api", service)},
 	{name: "move the site to a release with a banner", change: moveTo("default", shopWith("<aside><p>Free delivery this week</p></aside>"))},
 	{name: "move the quiet site", change: moveTo("docs", brochure), quiet: true},
-	{name: "move a site with slow pages", before: moveTo("default", slow(shop)), change: moveTo("default", slow(shop))},
+	{name: "move a site with slow pages", before: withSlowPages, change: moveTo("default", slow(shop))},
 	{
 		name: "move to a release that renames a file", before: withUploads, change: moveTo("default", illustrated("/static/uploads/2027/mark.png", true)),
 		failing: []string{"viewers"}, // those whose page came from the old origin

@@ -26,6 +26,13 @@ const slowPageTime = 1100 * time.Millisecond
 // slow returns app with slow pages and fast files.
 func slow(app application) application { return app.slowerBy(slowPageTime).except(" /static/", app) }
 
+// withSlowPages moves the site to a slow origin. Its visitors wait for twice that time, because a node
+// holds back a request until it knows whether the response to an equal one can be cached.
+func withSlowPages(d *drill) {
+	d.slowPageLimit = tooSlow + slowPageTime
+	moveTo("default", slow(shop))(d)
+}
+
 const (
 	logo      = "/static/uploads/2026/logo.png"
 	typeImage = "image/png"
