@@ -329,6 +329,27 @@ func TestRulesThatDoTheirWorkDoNotWarn(t *testing.T) {
 	})
 }
 
+func TestAChangeOfOneSiteIsNoSuspectForAnother(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startFleet(t, 1)
+		var lost atomic.Bool
+		docs := f.Serve(":0", func(w http.ResponseWriter, _ *http.Request) {
+			if lost.Load() {
+				w.WriteHeader(http.StatusNotFound)
+			}
+		})
+		f.gdn(exitGood, "site", "add", "docs.example.com", "--origin", docs, "--no-tls")
+		f.gdn(exitGood, "site", "add", "shop.example.com", "--origin", f.Origin("page"), "--no-tls")
+		f.Publish()
+		f.crowd(10, "GET", "http://docs.example.com/")
+		f.gdn(exitGood, "site", "set", "shop.example.com", "--origin", f.Origin("page"))
+		f.Publish()
+		lost.Store(true)
+		f.crowd(20, "GET", "http://docs.example.com/")
+		f.wantNoFailure()
+	})
+}
+
 func TestOneRefusedEditIsReportedAfterARestart(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startSite(t, 1)

@@ -65,7 +65,14 @@ type streakKey struct{ host, group string }
 // swap is a change as the node has seen it.
 type swap struct {
 	problem.Swap
-	at time.Time
+	at    time.Time
+	sites map[string]bool // see Change.editedSites
+}
+
+// spares reports whether the change has left a host's site as it was.
+func (s swap) spares(host string) bool {
+	edited, isSite := s.sites[host]
+	return isSite && !edited
 }
 
 // ending is a finished request.
@@ -97,7 +104,7 @@ func (r *Recorder) follow(c Change, before, after *edge.View) {
 	s := r.state(c.Before)
 	samples, _ := r.Samples(c.Before)
 	f := &followUp{zone: c.After.Config.ID, name: c.Name(), streaks: map[streakKey]*streak{}}
-	f.change = swap{problem.Swap{Epoch: after.Epoch(), From: before.Generation(), To: after.Generation()}, r.now()}
+	f.change = swap{problem.Swap{Epoch: after.Epoch(), From: before.Generation(), To: after.Generation()}, r.now(), c.editedSites()}
 	f.recent = []swap{f.change}
 	earlier := s.followUp.Load()
 	f.learn(c, samples, s.entries(), s.history.all())
@@ -277,7 +284,9 @@ func (f *followUp) inherit(earlier *followUp) {
 		case s != nil:
 			for _, c := range old.changes {
 				untested := !old.tested && !old.worked.After(c.at) && f.change.at.Sub(c.at) < longestFollow
-				if untested && len(s.changes) < problem.MaxSwaps {
+				// A change of another site does not take the place of this one.
+				isStillFollowed := f.change.spares(key.host) && f.change.at.Sub(c.at) < followTime
+				if (untested || isStillFollowed) && !c.spares(key.host) && len(s.changes) < problem.MaxSwaps {
 					s.changes = append(s.changes, c)
 				}
 			}
@@ -361,7 +370,7 @@ func (f *followUp) regressions(now time.Time) (all []problem.Regression) {
 		wasFailing := s.now.Failed > 0
 		s.expire(now)
 		f.noteFailing(wasFailing, s)
-		if r, due := s.regression(now); due {
+		if r, due := s.regression(key.host, now); due {
 			r.Host, r.WholeHost = cmp.Or(key.host, "*."+f.name), key.group == ""
 			hasGroup[r.Host] = hasGroup[r.Host] || !r.WholeHost
 			all = append(all, r)

@@ -2,6 +2,7 @@ package traffic
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -133,8 +134,12 @@ func (s *streak) isExplained() bool {
 }
 
 // regression describes the run without its host, and reports whether that is due to be reported.
-func (s *streak) regression(now time.Time) (_ problem.Regression, due bool) {
+func (s *streak) regression(host string, now time.Time) (_ problem.Regression, due bool) {
 	if s.alarmedAt.IsZero() || now.Sub(s.alarmedAt) < alarmDelay || s.isExplained() {
+		return problem.Regression{}, false
+	}
+	suspects := slices.DeleteFunc(slices.Clone(s.changes), func(c swap) bool { return c.spares(host) })
+	if len(suspects) == 0 {
 		return problem.Regression{}, false
 	}
 	if now.Sub(s.reportedAt) < recountInterval {
@@ -145,7 +150,7 @@ func (s *streak) regression(now time.Time) (_ problem.Regression, due bool) {
 		Group: s.group, Status: s.status, Cause: s.cause, OneAddress: !s.otherClients, Since: s.since,
 		Failed: s.now.Failed, Requests: s.now.Total, FailedBefore: s.before.Failed, Before: s.before.Total,
 	}
-	for i, c := range s.changes {
+	for i, c := range suspects {
 		s.reported.Swaps[i] = c.Swap
 	}
 	return s.reported, true
