@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
@@ -25,6 +26,7 @@ const (
 // summary describes an entry. An empty field leaves the entry's default.
 type summary struct {
 	text, action string
+	harm         string // why a bake has rolled the zone back
 	traces       []trace
 }
 
@@ -91,6 +93,7 @@ func (r *reader) summarize(ctx context.Context, entries []*Entry) error {
 // describe gives an entry the summary of what reader.differences returned for it, and caches that.
 func (r *reader) describe(e *Entry, zones []plan.ZoneChange, unknown string) (err error) {
 	s := r.summaryOf(e, zones)
+	s.harm = r.harmOf(e)
 	if unknown != "" { // a version that cannot be read may be repaired, and another caller may read more
 		e.setSummary(s)
 		return nil
@@ -104,6 +107,21 @@ func (r *reader) describe(e *Entry, zones []plan.ZoneChange, unknown string) (er
 	e.setSummary(s)
 	r.summaries.put(r.cacheKey(e), s)
 	return nil
+}
+
+// harmOf returns what a bake has found, if e is its rollback. Unlike the change's message, that concerns
+// only one zone, so its workspace may read it.
+func (r *reader) harmOf(e *Entry) string {
+	if e.Change == nil {
+		return ""
+	}
+	for i, content := range e.Change.Content.Zones {
+		isSelected := r.ids == nil || slices.Contains(r.ids, e.Change.Zones[i].ID)
+		if isSelected && content.Harm != "" {
+			return content.Harm
+		}
+	}
+	return ""
 }
 
 func changesOf(entries []*Entry) (changes []*change.Change) {
@@ -164,6 +182,7 @@ func (r *reader) summaryOf(e *Entry, zones []plan.ZoneChange) summary {
 // setSummary applies s. If s has no text, it uses what is known without the content.
 func (e *Entry) setSummary(s summary) {
 	e.Action, e.traces = cmp.Or(s.action, e.Action), s.traces
+	e.Message = cmp.Or(e.Message, s.harm)
 	switch {
 	case s.text != "":
 		e.Summary = s.text
