@@ -1,8 +1,6 @@
 package console
 
 import (
-	"fmt"
-
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -67,24 +65,6 @@ func (r *request) planFindings(all []plan.Problem) (found []finding) {
 		a := advice.ForProblem(p.Code)
 		p.Message = a.For(p.Message, p.Cause)
 		found = append(found, finding{p.String(), a.Action, pick(p.Zone.IsZero(), "", p.Zone.String())})
-	}
-	return found
-}
-
-// maxListedProblems limits the runtime problems above a page.
-const maxListedProblems = 10
-
-func (r *request) runtimeFindings(list *client.RuntimeProblems) (found []finding) {
-	for _, p := range first(list.Items, maxListedProblems) {
-		seen := fmt.Sprintf("%d of %s", p.Nodes, count(list.Nodes, "node"))
-		if !p.Since.IsZero() {
-			seen += ", since " + p.Since.In(r.timeZone()).Format("2006-01-02 15:04 MST")
-		}
-		a := adviceOf(p.Remedy)
-		found = append(found, finding{fmt.Sprintf("%s (%s). Fix: %s.", Capitalize(p.Summary), seen, a.Text), a.Action, p.Zone})
-	}
-	if more := len(list.Items) + list.Omitted - len(found); more > 0 {
-		found = append(found, finding{text: "And " + number(more) + " more."})
 	}
 	return found
 }

@@ -22,6 +22,18 @@ func (r *request) theme() string {
 // under reports whether the page's pattern is path or lies below it.
 func (r *request) under(path string) bool { return strings.HasPrefix(r.route.pattern+"/", path+"/") }
 
+// section returns the menu item to which the page belongs.
+func (r *request) section() string {
+	switch first, _, _ := strings.Cut(strings.TrimPrefix(r.route.pattern, "/"), "/"); first {
+	case "new":
+		return "zones"
+	case "rollouts", "history":
+		return "changes"
+	default:
+		return first
+	}
+}
+
 func current(is bool) templ.Attributes {
 	return pick(is, templ.Attributes{"aria-current": "page"}, nil)
 }

@@ -174,12 +174,12 @@ func TestSafeIsTheDefault(t *testing.T) {
 		s.block(`http.path == "/unused"`)
 		review := s.get("/review").replayed().want(200, "Not fully checked", "custom rule 1 matched none of 5 samples", "Replayed 5 requests",
 			"adds a trial and a bake").wantBoxes("publish", 0, 0)
-		s.outcome(review.submit("publish")).want(200, ">Served<", "Safe: direct", "1 of 1 node replayed 5 samples", "matched none", "!Accepted")
+		s.outcome(review.submit("publish")).want(200, ">Live<", "Safe: direct", "1 of 1 node replayed 5 samples", "matched none", "!Accepted")
 
 		s.setOrigin(s.Origin("page"))
 		review = s.get("/review").replayed().want(200, ">Needs a trial<", "Only a trial can evaluate the change to example.com",
 			"Compared the old and the new backend on 1 URL", "!No harm predicted", "!not contacted")
-		s.outcome(review.submit("publish"), func() { s.crowd(5, "GET", "/") }).want(200, ">Served<", "Safe: trial", "Open the rollout")
+		s.outcome(review.submit("publish"), func() { s.crowd(5, "GET", "/") }).want(200, ">Live<", "Safe: trial", "Open the rollout")
 	})
 }
 
@@ -283,7 +283,7 @@ func TestRefusalsAddTheirConsentToTheForm(t *testing.T) {
 		s.refuse("/v1/config/apply", 1, 409, `{"status":409,"code":"rolled_back","effects":[{"id":"4567abcd","accept":"4567abcd","kind":"repeat","harmful":true}]}`)
 		review = review.submit("publish", "accept_disruption", "on").want(200, "Nothing was published").wantBoxes("publish", 2, 1)
 		s.wantLive(1)
-		s.outcome(review.accept("publish", 2)).want(200, ">Served<", "0123abcd:5%", "4567abcd", ">Disruption<")
+		s.outcome(review.accept("publish", 2)).want(200, ">Live<", "0123abcd:5%", "4567abcd", ">Disruption<")
 	})
 }
 
@@ -299,7 +299,7 @@ func TestQueuedChangeThatFailsCanBeAccepted(t *testing.T) {
 		must(s.API.SetFreeze(t.Context(), client.Freeze{}))
 		failed := s.outcome(queued).want(200, ">Failed<", "Effects that stopped it", "4 clients", "GET /late")
 		s.wantLive(1)
-		s.outcome(failed.retry().replayed().wantBoxes("publish", 1, 0).accept("publish", 1)).want(200, ">Served<")
+		s.outcome(failed.retry().replayed().wantBoxes("publish", 1, 0).accept("publish", 1)).want(200, ">Live<")
 	})
 }
 
@@ -323,7 +323,7 @@ func TestTrialFindingCanBeAccepted(t *testing.T) {
 		stopped := s.outcome(s.get("/review").submit("publish"), traffic).want(200, ">Reverted<", "Safe: trial", "Effects that stopped it")
 		review := stopped.retry().want(200, "an earlier trial").wantBoxes("publish", 1, 0)
 		review.submit("publish").want(200, "Nothing was published")
-		s.outcome(review.accept("publish", 1), traffic).want(200, ">Served<", "Accepted effects")
+		s.outcome(review.accept("publish", 1), traffic).want(200, ">Live<", "Accepted effects")
 	})
 }
 
@@ -337,11 +337,11 @@ func TestUndoTakesTheSafePath(t *testing.T) {
 		}
 		refused := unused.submit("undo", "message", "kept").want(200, "Nothing was published", "Harm predicted", `value="kept"`, "!I accept that").wantBoxes("undo", 1, 0)
 		s.wantLive(2)
-		s.outcome(refused.accept("undo", 1)).want(200, "Undo of example.com", ">Served<", "Safe: direct", "Accepted effects")
+		s.outcome(refused.accept("undo", 1)).want(200, "Undo of example.com", ">Live<", "Safe: direct", "Accepted effects")
 
 		s.Edit("www A 192.0.2.1 ; proxied", "api A 192.0.2.2")
 		again := s.get("/review").replayed().wantBoxes("publish", 1, 0).submit("publish").want(200, "Nothing was published", "edit that was rolled back")
-		s.outcome(again.accept("publish", 1)).want(200, ">Served<", "Accepted effects")
+		s.outcome(again.accept("publish", 1)).want(200, ">Live<", "Accepted effects")
 	})
 }
 

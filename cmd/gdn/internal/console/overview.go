@@ -66,6 +66,9 @@ func showOverview(r *request) error {
 	}
 	var result checkResult
 	if r.posted("check") {
+		if r.status, err = r.zoneState(); err != nil {
+			return err
+		}
 		if result = r.runChecks(z.Name); r.Header.Get("HX-Request") != "" {
 			return r.render(http.StatusOK, checksView(r, result))
 		}
@@ -134,6 +137,23 @@ func (r *request) runChecks(zoneName string) checkResult {
 		return checkResult{failure: "The checks could not run. " + r.explain(err).Detail}
 	}
 	return checkResult{report: report}
+}
+
+// splitSteps returns the steps that need attention, and then the others. Failed steps go first in both.
+// They are folded too if the page leads with a failure, which they would repeat.
+func (r *request) splitSteps(steps []doctor.Step) (shown, folded []doctor.Step) {
+	leadsWithFailure := len(r.status.failures().causes) > 0
+	urgency := map[doctor.Status]int{doctor.Failed: 2, doctor.Warning: 1}
+	steps = slices.Clone(steps)
+	slices.SortStableFunc(steps, func(a, b doctor.Step) int { return urgency[b.Status] - urgency[a.Status] })
+	for _, s := range steps {
+		if urgency[s.Status] > 0 && !leadsWithFailure {
+			shown = append(shown, s)
+		} else {
+			folded = append(folded, s)
+		}
+	}
+	return shown, folded
 }
 
 // nameServerRecords returns a zone file that makes ns1 the zone's name server.

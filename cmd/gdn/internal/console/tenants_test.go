@@ -197,9 +197,10 @@ func TestAdminRetriesWhatABakeRolledBack(t *testing.T) {
 			wait.Sleep(ctx, time.Second)
 		}
 		s.wantLive(3)
+		admin.get(example+"/history").want(200, "requests returned 5xx")
 		restarting.Store(false)
 		review := admin.get("/review").submit("publish").want(200, "Nothing was published", "!Only an operator")
-		s.outcome(review.accept("publish", 1)).want(200, ">Served<", "Safe: trial")
+		s.outcome(review.accept("publish", 1)).want(200, ">Live<", "Safe: trial")
 	})
 }
 

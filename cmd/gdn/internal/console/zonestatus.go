@@ -65,16 +65,6 @@ func (z zoneStatus) undelivered() bool {
 	return z.State == control.ZoneLive && d != nil && (d.Nodes == 0 || d.Serving < d.Nodes)
 }
 
-// regressions returns the warnings about requests that fail since a change.
-func (z zoneStatus) regressions() []client.Problem {
-	return slices.DeleteFunc(slices.Clone(z.Warnings), func(w client.Problem) bool { return !describe.IsRegression(w) })
-}
-
-// otherWarnings returns the warnings that regressions leaves out.
-func (z zoneStatus) otherWarnings() []client.Problem {
-	return slices.DeleteFunc(slices.Clone(z.Warnings), describe.IsRegression)
-}
-
 func (z zoneStatus) failing() bool { return z.Health.State == "failing" }
 
 // badge returns the state of publication. A problem of the saved zone takes precedence over progress.
@@ -108,7 +98,7 @@ func (z zoneStatus) reason() string {
 	case z.undelivered() && z.delivery.Nodes == 0:
 		return "Everything saved is published, but no node is connected."
 	case z.undelivered():
-		return "Everything saved is published, and served by " + number(z.delivery.Serving) + " of " + count(z.delivery.Nodes, "node") + "."
+		return "Everything saved is published, and live on " + number(z.delivery.Serving) + " of " + count(z.delivery.Nodes, "node") + "."
 	}
 	return map[string]string{
 		control.ZoneLive:       "Everything saved is published.",

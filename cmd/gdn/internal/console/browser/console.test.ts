@@ -1,7 +1,7 @@
 // The tests run in order, and each continues from the state that the previous one left.
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { api, fleet, identityProvider, origin, requestTarget, resolves, step, visit, visitUntil } from "./fleet.js";
+import { api, fleet, identityProvider, origin, requestTarget, resolves, step, stoppedOrigin, until, visit, visitUntil } from "./fleet.js";
 import { browser, faults, inspected, User } from "./user.js";
 
 const zone = "/zones/example.com";
@@ -252,7 +252,7 @@ step("a tenant follows a queued change, and an operator undoes it", async () => 
   await operator.inspect("undo");
   await operator.click("Undo");
   await operator.sees("Undo of example.com");
-  await operator.sees("Served", "#state");
+  await operator.sees("Live", "#state");
 });
 
 step("an operator accepts an effect and publishes safely", async () => {
@@ -263,7 +263,7 @@ step("an operator accepts an effect and publishes safely", async () => {
   await operator.page.getByRole("checkbox", { name: "blocked by custom rule 1" }).check();
   for (const box of await operator.page.getByRole("checkbox", { name: "an edit that was rolled back" }).all()) await box.check();
   await operator.click("Publish 1 zone");
-  await operator.sees("Served", "#state");
+  await operator.sees("Live", "#state");
   await operator.sees("Accepted effects");
   assert.deepEqual(new Set(await visit("/search")), new Set([403]));
 });
@@ -524,6 +524,31 @@ step("traffic is reported by the nodes", async () => {
   await tenant.sees(/Requests\s*[1-9].*DNS queries\s*[1-9]/s);
   await tenant.sees("403 Forbidden", "table");
   await tenant.inspect("traffic-splits");
+});
+
+step("a phone's first screen has a failing site's host, cause and action", async () => {
+  const host = "app.example.org";
+  await api("PUT", `/sites/${host}`, { origins: [await stoppedOrigin()], tls: "none" });
+  await api("POST", "/config/apply", { scope: { zones: ["example.org"] }, accept_disruption: true });
+  await until(async () => {
+    await requestTarget("/", host);
+    return (await api<{ items: object[] }>("GET", "/problems?zone=example.org")).items.length > 0;
+  });
+  await tenant.open("/zones/example.org/overview");
+  await tenant.sees("Check again");
+  await tenant.inspect("failing-site");
+  const { page } = tenant;
+  const phone = { width: 390, height: 664 };
+  await page.setViewportSize(phone);
+  const cause = page.getByText(/refuse/).filter({ visible: true });
+  assert.equal(await cause.count(), 1);
+  assert.ok((await cause.innerText()).includes(host));
+  for (const part of [cause, page.locator("#failure .button")]) {
+    const box = await part.boundingBox();
+    assert.ok(box && box.y + box.height <= phone.height, `${await part.innerText()} is below the first screen`);
+  }
+  await tenant.click("Change the site");
+  await tenant.holds("Origins", "127.0.0.1");
 });
 
 test("the inspection finds planted faults", async () => {

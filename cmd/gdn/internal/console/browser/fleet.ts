@@ -70,6 +70,15 @@ export function origin(broken = new Set<string>()) {
   return listen(({ url }, response) => response.writeHead(broken.has(url ?? "") ? 500 : url === "/old" ? 404 : 200).end("ok"));
 }
 
+/** Returns the address of an origin that has stopped. */
+export async function stoppedOrigin() {
+  const server = http.createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = server.address() as AddressInfo;
+  await once(server.close(), "close");
+  return `127.0.0.1:${port}`;
+}
+
 let visits = 0;
 
 /**
@@ -86,8 +95,8 @@ export function visit(...paths: string[]) {
 }
 
 /** Sends the first node a request target without escaping it, and returns the status. */
-export async function requestTarget(path: string) {
-  const [response] = await once(http.get(`http://${fleet.nodes[0].http}`, { path, headers: { Host: "www.example.com" } }), "response");
+export async function requestTarget(path: string, host = "www.example.com") {
+  const [response] = await once(http.get(`http://${fleet.nodes[0].http}`, { path, headers: { Host: host } }), "response");
   return (response as http.IncomingMessage).resume().statusCode;
 }
 

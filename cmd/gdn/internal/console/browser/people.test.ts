@@ -43,7 +43,7 @@ async function publish(user: User) {
   await user.page.getByText("The nodes are checking").waitFor({ state: "detached" });
   await user.inspect("review-tenant");
   await user.click("Publish 1 zone");
-  await user.sees("Served", "#state");
+  await user.sees("Live", "#state");
 }
 
 async function invite(admin: User, email: string) {
@@ -112,7 +112,7 @@ step("the tenant invites a colleague, and undoes the colleague's change", async 
   await tenant.click("Undo…");
   await tenant.click("Undo");
   await tenant.sees("Undo of example.com");
-  await tenant.sees("Served", "#state");
+  await tenant.sees("Live", "#state");
   await colleague.open("/zones/example.com/dns");
   await colleague.sees("www", "table");
   assert.equal(await colleague.page.getByText("192.0.2.7").count(), 0);

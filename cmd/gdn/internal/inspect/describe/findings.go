@@ -69,7 +69,7 @@ func Findings(z client.ZoneState, runtime []client.RuntimeProblem) (found []Find
 	for _, p := range slices.Concat(z.Problems, z.Warnings) {
 		f := FindingOf(p)
 		f.Zone = z.Name
-		cause := slices.IndexFunc(found, func(c Finding) bool { return c.Runtime != nil && explains(c.Runtime, p) })
+		cause := slices.IndexFunc(found, func(c Finding) bool { return c.Runtime != nil && Explains(c.Runtime, p) })
 		switch {
 		case cause < 0:
 			found = append(found, f)
@@ -82,8 +82,8 @@ func Findings(z client.ZoneState, runtime []client.RuntimeProblem) (found []Find
 	return found
 }
 
-// explains reports whether a runtime problem is the cause of a warning, or says the same.
-func explains(cause *client.RuntimeProblem, w client.Problem) bool {
+// Explains reports whether a runtime problem is the cause of a warning, or says the same.
+func Explains(cause *client.RuntimeProblem, w client.Problem) bool {
 	declared := problem.Code(w.Code).Declaration()
 	inScope := declared.Within != problem.SameHost || slices.Contains(cause.Hosts, w.Host)
 	return cause.Code == w.Code || inScope && slices.Contains(declared.Follows, problem.Code(cause.Code))
