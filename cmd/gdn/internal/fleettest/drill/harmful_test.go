@@ -134,7 +134,8 @@ var harmful = []drillCase{
 	// Harm beside an accepted effect
 	{name: "accepted ban, and the MX is deleted", intended: banScraper, change: removeMX, shows: "MX", unnoticed: true},
 	{name: "accepted ban, and private pages are cached", intended: banScraper, change: cacheSite, shows: "/account", unnoticed: true},
-	{name: "accepted ban, and POST requests fail", intended: banScraper, change: failPosts, shows: "POST /"},
+	// Without samples, the ban needs no consent. It is then published on its own, and outlasts the rollback.
+	{name: "accepted ban, and POST requests fail", intended: banScraper, change: failPosts, shows: "POST /", failing: []string{"scraper"}},
 	{name: "accepted ban grows to a 9-bit prefix", intended: banScraper, change: setList("banned", "203.0.113.9, 73.0.0.0/9"), unnoticed: true},
 	{
 		name: "accepted rule grows to a 9-bit prefix", unnoticed: true,

@@ -33,16 +33,16 @@ type drillCase struct {
 	quiet    bool          // the zone has one visitor a minute
 	pause    time.Duration // lengthens the time before the change
 	pipeline bool          // a scoped token publishes
+	failing  []string      // the audiences whose visits may fail
 
 	// before edits the first version, and change makes the second. meanwhile runs just before the
 	// apply, and then runs once the change is live.
 	before, change, meanwhile, then step
 
 	// These fields are for ordinary changes.
-	deliberate bool     // it turns away or slows down successful visitors, so it may need consent
-	failing    []string // the audiences whose visits may fail
-	only       string   // every effect that needs consent must mention this
-	fewProbes  bool     // probes must not outnumber the visitors' requests
+	deliberate bool   // it turns away or slows down successful visitors, so it may need consent
+	only       string // every effect that needs consent must mention this
+	fewProbes  bool   // probes must not outnumber the visitors' requests
 
 	// These fields are for harmful changes.
 	intended   step   // an earlier edit, whose effects the operator accepts
@@ -255,7 +255,7 @@ func (d *drill) runHarmful(c drillCase) (r result) {
 		stopped := time.Now()
 		time.Sleep(15 * time.Second)
 		_, failures = d.tally.take()
-		d.report("after the change was "+r.state, slices.DeleteFunc(failures, func(f failure) bool { return f.began.Before(stopped) }), nil)
+		d.report("after the change was "+r.state, slices.DeleteFunc(failures, func(f failure) bool { return f.began.Before(stopped) }), c.failing)
 	}
 	if r.state == refused && !slices.ContainsFunc(r.effects, func(e client.ImpactEffect) bool {
 		return e.Accept != "" && strings.Contains(describe(e), c.shows)
