@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -195,8 +196,9 @@ func problemsOf(found []control.Problem) (out []Problem) {
 }
 
 func problemOf(p control.Problem) Problem {
+	detail := model.DetailOf(p)
 	return Problem{
 		Zone: p.Zone, Object: p.Object, Code: p.Code, Message: p.Message, Line: p.Line, Column: p.Column,
-		Workspace: p.Workspace, EditedBy: p.EditedBy, Cause: p.Cause, Host: p.Host,
+		Workspace: p.Workspace, EditedBy: p.EditedBy, Cause: detail.Cause, Host: detail.Host,
 	}
 }

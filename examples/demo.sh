@@ -169,7 +169,7 @@ say 'Nodes, history and status'
 run gdn node list
 run gdn history
 run gdn status
-want 'Everything you have saved is being served.'
+want 'Everything you have saved is live.'
 
 say 'The web console shows the same zones, history and nodes'
 run gdn console

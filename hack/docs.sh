@@ -5,4 +5,5 @@ cd "$(dirname "$0")/.."
 
 go run ./cmd/gdn/internal/cli/commandref >docs/reference/commands.md
 go run ./tools/exprref >docs/reference/expressions.md
+go run ./tools/problemref >docs/reference/problems.md
 go run -C terraform-provider-guardyn ./internal/reference >docs/reference/terraform.md

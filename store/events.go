@@ -5,11 +5,12 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 )
 
 func (q querier) queueEvent(ctx context.Context, e control.RolloutEvent) error {
 	_, err := q.exec(ctx, `INSERT INTO edge.rollout_event (id, event, attempts, due_at) VALUES ($1, $2, 0, $3) ON CONFLICT (id) DO NOTHING`,
-		e.ID, jsonColumn{&e}, timeArg(e.Timestamp))
+		e.ID, jsonColumn{new(rollout.DocumentOf(e))}, timeArg(e.Timestamp))
 	return err
 }
 
@@ -22,8 +23,10 @@ func (s webhookQueue) QueueEvent(ctx context.Context, e control.RolloutEvent) er
 
 // ClaimEvent implements control.EventStore.
 func (db *DB) ClaimEvent(ctx context.Context, now, until time.Time) (e control.RolloutEvent, attempt int, err error) {
+	var stored rollout.EventDocument
 	err = db.single().row(ctx, `SELECT event FROM edge.rollout_event WHERE due_at <= $1 ORDER BY due_at, id LIMIT 1`, timeArg(now)).
-		Scan(jsonColumn{&e})
+		Scan(jsonColumn{&stored})
+	e = stored.Event()
 	if err == nil {
 		err = db.write(ctx, func(q querier) error {
 			return q.row(ctx, `UPDATE edge.rollout_event SET due_at = $1, attempts = attempts + 1

@@ -24,6 +24,7 @@ func (db *DB) Tables() controlplane.Tables {
 		Disk:       disk{db},
 		Edits:      editLog{db},
 		Refused:    refusedEdits{db},
+		Alerts:     alertLedger{db},
 	})
 }
 

@@ -17,6 +17,7 @@
 //	status     the state of each zone
 //	timeline   what happened to each zone
 //	regression requests that fail since a change
+//	alert      webhook events for runtime problems
 //	delegation the name servers of zones, as resolvers see them
 //	authority  serials, DNSSEC and TSIG keys
 //
@@ -37,6 +38,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/alert"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/authority"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/autopublish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
@@ -227,6 +229,7 @@ type Plane struct {
 	undo      *undo.Undo          // may be nil
 	fileSync  *filesync.Publisher // may be nil
 	timeline  *timeline.Timeline
+	alerter   *alert.Alerter // may be nil
 	authority *authority.Services
 	observer  *delegation.Observer
 	joining   *joining.Service // may be nil
@@ -363,6 +366,9 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 		p.fleet.Problems.OnReport(regressions.Announce)
 		p.fleet.Problems.AddRegressions(p.rollout.Bakes.Regressions)
 		p.rollout.Bakes.OnRegression(regressions.EventForBake)
+	}
+	if ledger := cfg.Tables.private.Alerts; ledger != nil {
+		p.alerter = &alert.Alerter{Store: ledger, Source: p.fleet.Problems, Now: clock.DatabaseNow, Log: p.log}
 	}
 	if p.observer != nil {
 		statusConfig.Delegations = p.observer

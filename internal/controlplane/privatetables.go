@@ -3,6 +3,7 @@ package controlplane
 import (
 	"context"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/alert"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/joining"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
@@ -24,6 +25,7 @@ type PrivateTables struct {
 	Rollouts   rollout.FlagStore
 	Edits      undo.EditLog
 	Refused    refused.Store
+	Alerts     alert.Store
 }
 
 // Migrations converts the data of a database whose schema is current.

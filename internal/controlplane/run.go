@@ -34,6 +34,9 @@ func (p *Plane) Run(ctx context.Context) error {
 	observing.Go(func() { p.access.TokenUses.Run(ctx) })
 	observing.Go(func() { p.fleet.Presence.Run(ctx) })
 	observing.Go(func() { p.fleet.Traffic.Run(ctx) })
+	if p.alerter != nil && p.rollout.SendsEvents() {
+		observing.Go(func() { p.alerter.Run(ctx) })
+	}
 	if p.disk != nil {
 		observing.Go(func() { p.watchDisk(ctx) })
 	}

@@ -143,7 +143,8 @@ func TestClientCertificateLifecycle(t *testing.T) {
 	m.must(armored.Close())
 	m.gdn(setPool(map[string]string{"certificate": string(other), "sealed_key": sealed.String()})...)
 	apply("502")
-	if out, _ := m.try(nil, "status"); !strings.Contains(out, "example.com: pool web: cannot load the client certificate") || strings.Contains(out, "handshake_failed") {
+	out, _ := m.try(nil, "status")
+	if !strings.Contains(out, "example.com: pool web: cannot load the client certificate") || strings.Contains(m.gdn("status", "--json"), "handshake_failed") {
 		t.Errorf("the status does not name the pool:\n%s", out)
 	}
 }

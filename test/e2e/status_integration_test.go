@@ -13,7 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-const allServed = "Everything you have saved is being served."
+const allServed = "Everything you have saved is live."
 
 func (f *fleet) wantOutput(got string, want ...string) {
 	f.t.Helper()

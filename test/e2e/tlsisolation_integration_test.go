@@ -106,7 +106,7 @@ func TestIntegrationBadTLSKeyFailsAlone(t *testing.T) {
 	f.wantOutput(f.gdn("node", "list", "--json"), `"versions_behind": 1`)
 
 	// After a direct apply, the host keeps its previous certificate.
-	f.wantOutput(f.gdnBoth("apply", "--accept-disruption", "--wait"), "certificate good.example.net: cannot load", "affects good.example.net on 2 of 2 nodes")
+	f.wantOutput(f.gdnBoth("apply", "--accept-disruption", "--wait"), "certificate good.example.net: cannot load", "on 2 of 2 nodes")
 	f.wantCertificate("good.example.net", good)
 
 	good = tenant.putTLSHost("good.example.net", id.Recipient())

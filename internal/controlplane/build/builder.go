@@ -175,7 +175,7 @@ func (s *Builder) PreviewFrom(ctx context.Context, saved *Saved, src snapshot.So
 	pre.Plan.Warnings = append(pre.Plan.Warnings, saved.grantWarnings(pre.Built)...)
 	pre.Plan.Warnings = append(pre.Plan.Warnings, s.childWarnings(pre.Built, pre.Snap)...)
 	for _, e := range saved.ExcludedIn(src.Saved) {
-		pre.Plan.Warnings = append(pre.Plan.Warnings, snapshot.Problem{Zone: e.Zone.Name, ID: e.Zone.ID, Code: e.Problem.Code, Message: e.Problem.Message, Cause: e.Problem.Cause})
+		pre.Plan.Warnings = append(pre.Plan.Warnings, snapshot.Problem{Zone: e.Zone.Name, ID: e.Zone.ID, Code: e.Problem.Code, Message: e.Problem.Message, Cause: model.DetailOf(e.Problem).Cause})
 	}
 	pre.Plan.Held = pre.Built.Held()
 	pre.urgent = pre.ForUndo

@@ -99,7 +99,9 @@ func conceal(code, message, cause string) (string, string) {
 // ConcealProblems applies ConcealMessage to each problem.
 func ConcealProblems(problems []model.Problem) {
 	for i, p := range problems {
-		problems[i].Message, problems[i].Cause = conceal(p.Code, p.Message, p.Cause)
+		message, cause := conceal(p.Code, p.Message, model.DetailOf(p).Cause)
+		p.Message = message
+		problems[i] = model.WithCause(p, cause)
 	}
 }
 

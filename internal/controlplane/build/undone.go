@@ -266,7 +266,7 @@ func labelUndone(plan *snapshot.Plan, found map[zone.ID]Undone) {
 		}
 		if u.Rejection != "" {
 			p := u.Rejected()
-			plan.Warnings = append(plan.Warnings, snapshot.Problem{Zone: z.Name, ID: z.ID, Code: p.Code, Message: p.Message, Cause: p.Cause})
+			plan.Warnings = append(plan.Warnings, snapshot.Problem{Zone: z.Name, ID: z.ID, Code: p.Code, Message: p.Message, Cause: model.DetailOf(p).Cause})
 		}
 	}
 }

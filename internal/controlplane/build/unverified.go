@@ -97,9 +97,10 @@ func (r *Saved) checkOwnership(ctx context.Context, store ownership.Reader, with
 func UnverifiedProblem(z *zone.Zone) model.Problem {
 	owner, text := ownership.Proof(z.Name, z.ID)
 	unverified := model.Problem{
-		Zone: z.Name.String(), Code: codeUnverified, Subject: fmt.Sprintf("%s TXT %q", owner, text),
+		Zone: z.Name.String(), Code: codeUnverified,
 		Message: "the zone is unverified, so only an operator can publish it",
 	}
+	unverified = model.About(unverified, "", fmt.Sprintf("%s TXT %q", owner, text))
 	return model.WithFix(unverified, ownership.Advice(z.Name, z.ID))
 }
 
@@ -156,7 +157,7 @@ func (s *Builder) previewAllowed(ctx context.Context, saved *Saved, sel *Selecti
 		maps.Copy(warnings, omitted)
 		for _, id := range slices.Sorted(maps.Keys(warnings)) {
 			p := warnings[id]
-			pre.Plan.Warnings = append(pre.Plan.Warnings, snapshot.Problem{Zone: saved.Find(id).Zone.Name, ID: id, Code: p.Code, Message: p.Message, Cause: p.Cause})
+			pre.Plan.Warnings = append(pre.Plan.Warnings, snapshot.Problem{Zone: saved.Find(id).Zone.Name, ID: id, Code: p.Code, Message: p.Message, Cause: model.DetailOf(p).Cause})
 		}
 		return pre, nil
 	}

@@ -205,6 +205,6 @@ func (s *Problems) collect(ctx context.Context, workspace string, operator bool,
 		return (workspace == "" || owners[id] == workspace) && selects(id, name)
 	})
 	// A source can have failed, and without the live version the problems of nodes have no zone.
-	list.Partial = m.incomplete || len(m.zones) > 0 && current.Snap == nil
+	list.Partial = m.incomplete || (len(m.zones) > 0 && current.Snap == nil)
 	return list, nodes, nil
 }

@@ -5,9 +5,32 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 )
 
+// ProblemDetail holds the parts of a Problem from which a front end builds its own fix.
+type ProblemDetail struct {
+	// Cause is the message without its fix, if the two are known apart.
+	Cause string
+	// Host and Subject are what the fix of a zone's warning acts on, such as the ID of a change.
+	Host, Subject string
+}
+
+// DetailOf returns the detail of p.
+func DetailOf(p Problem) ProblemDetail { return p.detail }
+
+// WithCause sets the cause of p.
+func WithCause(p Problem, cause string) Problem {
+	p.detail.Cause = cause
+	return p
+}
+
+// About sets the host and the subject of p.
+func About(p Problem, host, subject string) Problem {
+	p.detail.Host, p.detail.Subject = host, subject
+	return p
+}
+
 // WithFix appends a fix to the message of p. A front end that has its own fix shows only the cause.
 func WithFix(p Problem, fix string) Problem {
-	p.Cause, p.Message = p.Message, p.Message+"; "+fix
+	p.detail.Cause, p.Message = p.Message, p.Message+"; "+fix
 	return p
 }
 
@@ -19,7 +42,7 @@ func WithDeclaredFix(p Problem) Problem {
 
 // TargetOf returns what the fix of a zone's warning acts on.
 func TargetOf(p Problem) remedy.Target {
-	return remedy.Target{Zone: p.Zone, Host: p.Host, Name: p.Subject}
+	return remedy.Target{Zone: p.Zone, Host: p.detail.Host, Name: p.detail.Subject}
 }
 
 // FixableError is like WithFix for an error.

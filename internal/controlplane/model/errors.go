@@ -48,11 +48,9 @@ type Problem struct {
 	Workspace string `json:"workspace,omitempty"`
 	// EditedBy lists who has edited the zone since it was last published, separated by commas.
 	EditedBy string `json:"edited_by,omitempty"`
-	// Cause is Message without its fix, if the two are known apart.
-	Cause string `json:"cause,omitempty"`
-	// Host and Subject are what the fix of a zone's warning acts on, such as the ID of a change.
-	Host    string `json:"-"`
-	Subject string `json:"-"`
+
+	// This field is unexported because package control, which gains no names, aliases this type.
+	detail ProblemDetail
 }
 
 // ProblemsError lists all validation errors of a request (HTTP 422). Nothing was changed.
@@ -107,7 +105,7 @@ func MalformedBy(zn zone.Name, object string, err error) error {
 // ProblemsOf converts the problems or warnings of a build.
 func ProblemsOf(found []snapshot.Problem) (out []Problem) {
 	for _, p := range found {
-		out = append(out, Problem{Zone: p.Zone.String(), Object: p.Object, Code: p.Code, Message: p.Message, Cause: p.Cause})
+		out = append(out, Problem{Zone: p.Zone.String(), Object: p.Object, Code: p.Code, Message: p.Message, detail: ProblemDetail{Cause: p.Cause}})
 	}
 	return out
 }
@@ -176,7 +174,7 @@ func ClashProblem(e *ZoneClashError) Problem {
 			"ask its owner to add NS records for %s and to run gdn zone consent add", e.Above, e.Name)
 	case ClashConsent:
 		missing := ConsentMissing(e.Name, e.Above)
-		p.Code, p.Message, p.Cause = missing.Code, missing.Message, missing.Cause
+		p.Code, p.Message, p.detail = missing.Code, missing.Message, missing.detail
 	case ClashAbove:
 		p.Message = "a child zone belongs to another workspace: ask its owner to delete it, create this zone " +
 			"with NS records for the child, then have the child created again"

@@ -17,12 +17,12 @@ const statusAbandoned = 499
 // warning describes f. Its message ends with the command that undoes the newest suspect.
 func (f *finding) warning() model.Problem {
 	suspect := f.suspects[0]
-	w := model.Problem{Zone: suspect.Zone.String(), Code: string(problem.FailingAfterChange), Host: f.Host, Message: f.cause()}
+	w := model.Problem{Zone: suspect.Zone.String(), Code: string(problem.FailingAfterChange), Message: f.cause()}
 	if suspect.Change != nil && suspect.Change.Restores() {
 		w.Message += "; that was an undo, so the restored content fails too"
-		return model.WithFix(w, "publish a fix, or to bring back what was undone: gdn undo "+suspect.ID)
+		return model.WithFix(model.About(w, f.Host, ""), "publish a fix, or to bring back what was undone: gdn undo "+suspect.ID)
 	}
-	w.Subject = shortid.Of(suspect.ID)
+	w = model.About(w, f.Host, shortid.Of(suspect.ID))
 	return model.WithFix(w, "to undo it: gdn undo "+suspect.ID)
 }
 

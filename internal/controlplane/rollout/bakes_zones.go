@@ -103,9 +103,9 @@ func (s *bake) warn(version uint64, stored *RolloutEvidence, late bool) {
 	s.warnings = map[zone.ID]model.Problem{}
 	add := func(names []string, code problem.Code, text string) {
 		for _, name := range names {
-			warning := model.Problem{Zone: name, Code: string(code), Subject: fmt.Sprint("v", version), Message: fmt.Sprintf("the bake of version %d %s", version, text)}
+			warning := model.Problem{Zone: name, Code: string(code), Message: fmt.Sprintf("the bake of version %d %s", version, text)}
 			for _, z := range s.zones[name] {
-				s.warnings[z.id] = model.WithDeclaredFix(warning)
+				s.warnings[z.id] = model.WithDeclaredFix(model.About(warning, "", fmt.Sprint("v", version)))
 			}
 		}
 	}

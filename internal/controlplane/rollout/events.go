@@ -12,12 +12,16 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
-// RolloutEvent reports the outcome of a rollout.
+// RolloutEvent reports the outcome of a rollout, a failing change, or the start or end of problems.
 type RolloutEvent struct {
 	ID        string         `json:"id"`   // the same in every delivery attempt
-	Type      string         `json:"type"` // "rollout." and the outcome, or "change.failing"
+	Type      string         `json:"type"` // "rollout." and the outcome, "change.failing", "problem.started" or "problem.ended"
 	Timestamp time.Time      `json:"timestamp"`
 	Data      RolloutOutcome `json:"data"`
+
+	// This field is unexported because package control, which gains no names, aliases this type. It is
+	// a pointer so that events stay comparable.
+	problems *[]EventProblem
 }
 
 // RolloutOutcome describes the rollout in a RolloutEvent.

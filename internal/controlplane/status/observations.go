@@ -105,7 +105,7 @@ func (o *Observations) evidenceOf(live *zone.Zone, requests events.Minutes) evid
 		e.failure, e.others = p.Summary(), o.Problems.ByZone[live.ID]-1
 	}
 	if warnings := o.failing[live.ID]; len(warnings) > 0 {
-		e.regressed = cmp.Or(warnings[0].Host, live.Name.String())
+		e.regressed = cmp.Or(model.DetailOf(warnings[0]).Host, live.Name.String())
 	}
 	// A site that has been removed no longer counts.
 	maps.DeleteFunc(e.requests, func(host string, _ responses) bool { return !proxied[host] })

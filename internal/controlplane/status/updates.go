@@ -8,6 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -24,8 +25,8 @@ func (s *Status) failedUpdates(ctx context.Context, own *build.Selection) (map[z
 	for _, c := range failed {
 		cause := fmt.Sprintf("a dynamic update by key %s failed at %s, as change %s: %s",
 			c.Author.Key.Name, c.UpdatedAt.UTC().Format(time.RFC3339), c.ID, c.Reason.Message)
-		warning := model.Problem{Zone: c.Zones[0].Name.String(), Code: string(problem.UpdateFailed), Subject: c.ID, Message: cause}
-		warnings[c.Zones[0].ID] = []model.Problem{model.WithDeclaredFix(warning)}
+		warning := model.Problem{Zone: c.Zones[0].Name.String(), Code: string(problem.UpdateFailed), Message: cause}
+		warnings[c.Zones[0].ID] = []model.Problem{model.WithDeclaredFix(model.About(warning, "", shortid.Of(c.ID)))}
 	}
 	return warnings, err
 }

@@ -106,14 +106,18 @@ func platformAttention(ctx context.Context, c *api.Client) (*client.Attention, e
 	return &page.Attention, nil
 }
 
-func (a *app) printAttention(all client.Attention) {
+func (a *app) printAttention(all client.Attention, own string) {
 	a.printf("platform   %s failing, %d waiting, %d unverified\n", count(all.Failing.Count, "zone"), all.Waiting.Count, all.Unverified.Count)
 	if all.SilentNodes > 0 {
 		a.printf("  no contact with %s; see gdn node list\n", count(all.SilentNodes, "node"))
 	}
 	for _, g := range describe.AttentionGroups(all) {
 		for _, z := range g.Zones {
-			a.printf("  %-11s %s (%s): %s\n", g.Name, z.Name, cmp.Or(z.Workspace, "deleted workspace"), g.Reason(z))
+			reason := g.Reason(z)
+			if z.Workspace == own && g.Name == "failing" {
+				reason = "see above"
+			}
+			a.printf("  %-11s %s (%s): %s\n", g.Name, z.Name, cmp.Or(z.Workspace, "deleted workspace"), reason)
 		}
 		if more := g.Count - len(g.Zones); more > 0 {
 			a.printf("  %-11s and %d more; the console's All zones page lists them\n", g.Name, more)

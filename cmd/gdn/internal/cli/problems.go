@@ -7,6 +7,9 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
@@ -18,31 +21,62 @@ func printProblems(printf func(string, ...any), list *client.RuntimeProblems, li
 	if list == nil || len(list.Items) == 0 {
 		return
 	}
-	total := len(list.Items) + list.Omitted
-	printf("\n%s:\n", count(total, "problem"))
-	shown := list.Items[:min(len(list.Items), limit)]
-	for _, p := range shown {
-		seen := fmt.Sprintf("on %d of %s", p.Nodes, count(list.Nodes, "node"))
+	var all []describe.Finding
+	for _, p := range list.Items {
+		all = append(all, describe.RuntimeFinding(p))
+	}
+	printf("\n")
+	printFindings(printf, all, list, limit)
+}
+
+// printFindings prints up to limit findings, each with its fix. list has the counts of nodes.
+func printFindings(printf func(string, ...any), all []describe.Finding, list *client.RuntimeProblems, limit int) {
+	shown := all[:min(len(all), limit)]
+	for _, f := range shown {
+		for _, line := range findingLines(f, list.Nodes) {
+			printf("%s\n", safetext.Terminal(line))
+		}
+	}
+	if more := len(all) + list.Omitted - len(shown); more > 0 {
+		printf("and %s; gdn status --zone ZONE shows those of a zone\n", count(more, "more problem"))
+	}
+}
+
+func findingLines(f describe.Finding, nodes int) []string {
+	mark := "! "
+	if f.Severity == problem.Warning {
+		mark = "warning: "
+	}
+	lines := []string{mark + f.Title()}
+	if p := f.Runtime; p != nil {
+		seen := fmt.Sprintf("  on %d of %s", p.Nodes, count(nodes, "node"))
 		if len(p.NodeNames) > 0 {
 			seen += " (" + firstNames(p.NodeNames) + ")"
 		}
 		if !p.Since.IsZero() {
 			seen += " since " + moment(p.Since)
 		}
-		if len(p.Hosts) > 0 {
-			seen = "affects " + firstNames(p.Hosts) + " " + seen
-		}
-		lines := []string{fmt.Sprintf("  ! %s: %s: %s [%s]", p.Zone, p.Object, p.Cause, p.Code), "    " + seen}
+		lines = append(lines, seen)
 		if p.Detail != "" {
-			lines = append(lines, "    error: "+p.Detail)
-		}
-		for _, line := range append(lines, "    fix: "+p.Fix) {
-			printf("%s\n", safetext.Terminal(line))
+			lines = append(lines, "  error: "+p.Detail)
 		}
 	}
-	if more := total - len(shown); more > 0 {
-		printf("  and %d more; see gdn status --zone ZONE\n", more)
+	lines = append(lines, fixLines(f.Fix)...)
+	for _, related := range f.Related {
+		lines = append(lines, "  "+related.Summary)
+		lines = append(lines, fixLines(related.Fix)...)
 	}
+	return lines
+}
+
+func fixLines(fix remedy.Offer) (lines []string) {
+	if fix.Text != "" {
+		lines = append(lines, "  fix: "+fix.Sentence())
+	}
+	for _, command := range fix.Commands {
+		lines = append(lines, "    "+command)
+	}
+	return lines
 }
 
 // warnProblems prints the runtime problems of some zones, or of all that the caller may see. The

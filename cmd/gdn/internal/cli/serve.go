@@ -48,7 +48,7 @@ func (a *app) serveCommand() *cobra.Command {
   GUARDYN_CONSOLE_URL          scheme and host at which browsers reach the console
   GUARDYN_OIDC_ISSUER          OpenID Connect provider for the console; also set _CLIENT_ID, _CLIENT_SECRET
                                and _ROLES, and optionally _SCOPES, _GROUPS_CLAIM and _TRUST_EMAIL
-  GUARDYN_WEBHOOK_URL          URL that receives rollout outcomes (default: none)
+  GUARDYN_WEBHOOK_URL          URL for rollout outcomes and problems (default: none)
   GUARDYN_WEBHOOK_SECRET       base64 key that signs the webhook requests
   GUARDYN_OTLP_ENDPOINT        base URL of an OTLP/HTTP collector for rollout traces, such as
                                http://127.0.0.1:4318 (default: OTEL_EXPORTER_OTLP_ENDPOINT, if set)` + acmeHelp,

@@ -1,16 +1,16 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
-	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
-	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
 func (a *app) statusCommand() *cobra.Command {
@@ -22,11 +22,13 @@ func (a *app) statusCommand() *cobra.Command {
 The configuration counts as being served once every node has reported a version that contains the
 last published edits. Until then, the output gives the number of nodes that have.
 
-Each zone has a publication state, a health and a delegation. It is failing if an origin, alias,
-certificate or function does not work, or if requests have been failing since a change. The cause
-and the fix are listed. It is serving only if the nodes were seen to serve it. The exit code is 0 in each case.
+The output begins with what needs attention, each with its cause and a fix that you may use.
 
-An operator's status begins with the zones of all workspaces that are failing, waiting or unverified.
+Each zone has a publication state, a health and a delegation. It is failing if an origin, alias,
+certificate or function does not work, or if requests have been failing since a change. It is serving
+only if the nodes were seen to serve it. A long list of zones is summarised. The exit code is 0 in each case.
+
+An operator's status includes the zones of all workspaces that are failing, waiting or unverified.
 It also shows the size and growth of the database.`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -55,57 +57,62 @@ It also shows the size and growth of the database.`,
 					Platform *client.Attention `json:"platform,omitzero"`
 				}{s, platform})
 			}
-			if platform != nil && describe.StartsWithPlatform(*platform) {
-				a.printAttention(*platform)
-			}
-			a.printf("workspace  %s\n", s.Workspace)
-			if l := s.Live; l != nil && l.Bytes == 0 { // details that concern other workspaces are hidden
-				a.printf("live       version %d\n", l.Version)
-			} else if l != nil {
-				a.printf("live       version %d — %d zone(s), %d bytes, key %s\n", l.Version, l.Zones, l.Bytes, string(l.KeyID))
-				a.printActivation(l)
-			} else {
-				a.printf("live       nothing was published yet\n")
-			}
-			a.printFreeze(cmd.Context(), c)
-			a.printDatabase(s.Database)
-			a.printCertificateSummary(s.Certificates)
-			if !s.HasUnpublishedChanges && s.NotServed == nil && s.Zones != nil && s.Zones.Counts["held"] > 0 {
-				s.Message = "The other zones are published, but the held zones have problems and may not work as they are saved."
-			}
-			a.printf("%s\n", s.Message)
-			if s.NotServed != nil {
-				for _, p := range s.NotServed.Problems {
-					if p.Code == string(problem.HostFailed) && s.Problems != nil {
-						continue // listed with the runtime problems
-					}
-					if p.Object != "" {
-						p.Message = p.Object + ": " + p.Message
-					}
-					a.printf("  ! %s\n", p.Message)
-				}
-			}
-			if s.Delivery != nil {
-				a.noteAbsent(s.Delivery.Absent)
-			}
-			a.printZoneStates(s.Zones, zone != "")
-			if s.Zones != nil {
-				a.printUnconsented(s.Zones.Unconsented)
-			}
-			if p := s.Problems; p != nil {
-				printProblems(a.printf, p, len(p.Items))
-				if p.Silent > 0 {
-					a.notef("warning: no contact with %d of %s; an operator can check that with gdn doctor\n", p.Silent, count(p.Silent+p.Nodes, "node"))
-				}
-				if p.Unreported > 0 {
-					a.notef("the problems of %s are not fully known: they run an earlier release, or have too many to list\n", count(p.Unreported, "node"))
-				}
-			}
+			a.printStatus(cmd.Context(), c, s, platform, zone != "")
 			return nil
 		},
 	})
 	cmd.Flags().StringVar(&zone, "zone", "", "show only this `ZONE`; operators can name a zone of any workspace")
 	return cmd
+}
+
+// printStatus prints what needs attention, then the live version, and then the zones. platform may be nil.
+func (a *app) printStatus(ctx context.Context, c *api.Client, s *api.ConfigStatus, platform *client.Attention, oneZone bool) {
+	// A control plane of an earlier release can omit these.
+	s.Zones = cmp.Or(s.Zones, new(api.ZoneStates))
+	s.Problems = cmp.Or(s.Problems, new(client.RuntimeProblems))
+
+	a.printNeedsAttention(s, oneZone)
+	if platform != nil && platform.OtherZones > 0 {
+		a.printAttention(*platform, s.Workspace)
+	}
+	a.printf("workspace  %s\n", s.Workspace)
+	if l := s.Live; l != nil && l.Bytes == 0 { // details that concern other workspaces are hidden
+		a.printf("live       version %d\n", l.Version)
+	} else if l != nil {
+		a.printf("live       version %d — %d zone(s), %d bytes, key %s\n", l.Version, l.Zones, l.Bytes, string(l.KeyID))
+		a.printActivation(l)
+	} else {
+		a.printf("live       nothing was published yet\n")
+	}
+	a.printFreeze(ctx, c)
+	a.printDatabase(s.Database)
+	a.printCertificateSummary(s.Certificates, s.Problems.Items)
+	a.printf("%s\n", statusSentence(s))
+	if s.Delivery != nil {
+		a.noteAbsent(s.Delivery.Absent)
+	}
+	a.printZoneStates(s.Zones, oneZone)
+	if n := s.Problems.Unreported; n > 0 {
+		a.notef("the problems of %s are not fully known: they run an earlier release, or have too many to list\n", count(n, "node"))
+	}
+}
+
+// statusSentence sums up the status.
+func statusSentence(s *api.ConfigStatus) string {
+	if s.HasUnpublishedChanges || s.NotServed != nil {
+		return s.Message
+	}
+	if s.Zones.Counts["held"] > 0 {
+		return "The other zones are published, but the held zones have problems and may not work as they are saved."
+	}
+	isUnsettled := func(z api.ZoneState) bool {
+		return z.Progress != nil || slices.ContainsFunc(z.Warnings, describe.IsRegression)
+	}
+	onEveryNode := s.Live != nil && s.Delivery != nil && s.Delivery.Nodes > 0 && s.Delivery.Serving == s.Delivery.Nodes
+	if onEveryNode && len(s.Problems.Items) == 0 && !slices.ContainsFunc(s.Zones.Items, isUnsettled) {
+		return "Everything you have saved is live."
+	}
+	return s.Message
 }
 
 // printActivation prints when the live version was activated, and by whom.
@@ -148,60 +155,6 @@ func (a *app) printDatabase(d *client.DatabaseStatus) {
 	}
 }
 
-// printZoneState prints a zone's state with its problems and warnings. It pads the name to width.
-func printZoneState(printf func(string, ...any), z api.ZoneState, width int) {
-	if z.Deleted {
-		z.Name += " (deleted)"
-	}
-	if z.Health.State == "" { // after a sync, or from an earlier release
-		printf("%-12s %s\n", stateText(z.State), z.Name)
-	} else {
-		name := fmt.Sprintf("%-*s", width, z.Name)
-		printf("%-12s %s  health: %-7s  delegation: %s\n", stateText(z.State), name, z.Health.State, stateText(z.Delegation.State))
-	}
-	if p := z.Progress; p != nil {
-		printf("  %s\n", safetext.Visible(describe.ZoneProgress(z)))
-		if p.Change != "" {
-			printf("  follow it with gdn change wait %s\n", p.Change)
-		}
-	}
-	for _, p := range z.Problems {
-		p.Zone = ""
-		printf("  ! %s\n", p.String())
-	}
-	for _, p := range z.Warnings {
-		p.Zone = ""
-		printf("  warning: %s\n", p.String())
-	}
-}
-
-func (a *app) printZoneStates(s *api.ZoneStates, withReasons bool) {
-	if s == nil || len(s.Items) == 0 {
-		return
-	}
-	a.printf("\n")
-	width := 0
-	for _, z := range s.Items {
-		width = max(width, len(z.Name))
-	}
-	for _, z := range s.Items {
-		printZoneState(a.printf, z, width)
-		if h := z.Health; h.State == "failing" || (withReasons && h.Reason != "") {
-			a.printf("  health: %s\n", h.Reason)
-		}
-		if d := z.Delegation; d.State == "partly_delegated" || (withReasons && d.Reason != "") {
-			a.printf("  delegation: %s\n", d.Reason)
-		}
-	}
-	omitted := -len(s.Items)
-	for _, n := range s.Counts {
-		omitted += n
-	}
-	if omitted > 0 {
-		a.printf("and %d more; gdn status --zone ZONE shows any of them\n", omitted)
-	}
-}
-
 // reportSyncStates prints the problems that zones have after a sync. It also prints the warnings of
 // the zones that are edited, or of all in a dry run. A dry run fails if a zone would be held.
 func (a *app) reportSyncStates(s *api.ZoneStates, edits []api.SyncZone, dryRun bool) error {
@@ -214,11 +167,20 @@ func (a *app) reportSyncStates(s *api.ZoneStates, edits []api.SyncZone, dryRun b
 	}
 	for _, z := range s.Items {
 		if !a.json && (len(z.Problems) > 0 || len(z.Warnings) > 0 && (dryRun || edited[z.Name])) {
-			printZoneState(a.notef, z, 0)
+			a.notef("%-12s %s\n", stateText(z.State), zoneLabel(z))
+			a.noteIndented("!", z.Problems)
+			a.noteIndented("warning:", z.Warnings)
 		}
 	}
 	if n := s.Counts["held"]; n > 0 && dryRun {
 		return hint(fmt.Errorf("%s could not be published; nothing was changed", count(n, "zone")), "fix the problems in the files")
 	}
 	return nil
+}
+
+func (a *app) noteIndented(mark string, ofZone []api.Problem) {
+	for _, p := range ofZone {
+		p.Zone = ""
+		a.notef("  %s %s\n", mark, p.String())
+	}
 }

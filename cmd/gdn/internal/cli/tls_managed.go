@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -193,13 +194,18 @@ func certificateProblems(s client.Certificate) (parts []string) {
 	return parts
 }
 
-func (a *app) printCertificateSummary(s *client.CertificateSummary) {
+func (a *app) printCertificateSummary(s *client.CertificateSummary, printed []client.RuntimeProblem) {
 	if s == nil {
 		return
 	}
 	a.printf("tls        %d of %s valid\n", s.Valid, count(s.Total, "managed certificate"))
 	for _, c := range s.Attention {
-		a.printf("           %s: %s\n", c.Host, describeCertificate(c))
+		hasProblem := slices.ContainsFunc(printed, func(p client.RuntimeProblem) bool {
+			return problem.Kind(p.Kind) == problem.Certificate && slices.Contains(p.Hosts, c.Host)
+		})
+		if !hasProblem {
+			a.printf("           %s: %s\n", c.Host, describeCertificate(c))
+		}
 	}
 	if more := s.Total - s.Valid - len(s.Attention); more > 0 {
 		a.printf("           and %d more; see gdn tls status\n", more)

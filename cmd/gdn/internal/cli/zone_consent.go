@@ -50,14 +50,3 @@ func (a *app) consentCommand() *cobra.Command {
 		}))
 	return group("consent", "Manage which workspaces may have zones below yours", add, list, remove)
 }
-
-// printUnconsented lists the published child zones whose parents have not consented to them.
-func (a *app) printUnconsented(zones []api.Problem) {
-	if len(zones) == 0 {
-		return
-	}
-	a.printf("\n")
-	for _, p := range zones {
-		a.printf("! %s, a zone of workspace %s, %s\n", p.Zone, p.Workspace, p.Message)
-	}
-}

@@ -58,9 +58,9 @@ func TestListsShowHealthApartFromPublication(t *testing.T) {
 		shop.matches("site list --zone shop.example --health serving --json", `"state": "pending"`, "!api.shop")
 		shop.matches("zone list --health failing", "shop.example .* pending +failing +not checked", "!new.example", "1 failing, 1 unknown")
 		shop.matches("zone show shop.example", "health +failing: .*shop.example: origin: .*connection refused", "delegation +not checked: ")
-		shop.matches("status", "^workspace", "pending +shop.example +health: failing", "!example.com")
+		shop.matches("status", "(?s)^! .*api.shop.example: origin.*\nworkspace", "pending +shop.example +health: failing", "!example.com")
 		shop.rejects([]string{"site", "list", "--health", "good"}, "failing, serving or unknown")
-		f.matches("status", `^platform +1 zone failing, 1 waiting, 1 unverified\n  failing +shop.example \(Shop\)`, "unverified +new.example",
+		f.matches("status", `(?m)^platform +1 zone failing, 1 waiting, 1 unverified\n  failing +shop.example \(Shop\)`, "unverified +new.example",
 			"live +example.com +health: serving")
 		f.matches("status --json", `"platform"`, `"workspace": "Acme"`)
 

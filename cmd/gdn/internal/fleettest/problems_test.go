@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
@@ -71,7 +72,7 @@ func TestDeadOriginIsReportedEverywhere(t *testing.T) {
 			f.visit(site, http.StatusBadGateway, f.Nodes[:2]...)
 		}
 		f.awaitProblems(f.API, "connection_refused on 2")
-		explanation := []string{origin + ": connection refused", "affects www.example.com on 2 of 3 nodes (edge-1, edge-2) since", "fix: start the server"}
+		explanation := []string{origin + ": connection refused", "! www.example.com: origin: ", "on 2 of 3 nodes (edge-1, edge-2) since", "fix: start the server"}
 		f.prints([]string{"status"}, append(explanation, "live         example.com  health: failing", "some of it does not work")...)
 		f.prints([]string{"site", "list"}, explanation...)
 		f.prints([]string{"site", "list", "--json"}, `"code": "connection_refused"`)
@@ -109,7 +110,7 @@ func TestApplyEndsWithTheProblemsOfItsVersion(t *testing.T) {
 		f.gdn(exitGood, "zone", "add", "example.net")
 		f.gdn(exitGood, "record", "add", "example.com", "shop", "ALIAS", "typo.example.net")
 		out, errs := f.gdn(exitGood, "apply", "--wait", "--accept-disruption")
-		if !strings.Contains(errs, "alias shop.example.com: it gets SERVFAIL, because its target typo.example.net") || strings.Contains(errs, "connection_refused") {
+		if !strings.Contains(errs, "alias shop.example.com: it gets SERVFAIL, because its target typo.example.net") || strings.Contains(errs, "connection refused") {
 			t.Errorf("want only the alias as a problem:\n%s%s", out, errs)
 		}
 	})
@@ -166,5 +167,47 @@ func TestProblemsSurviveALostConnection(t *testing.T) {
 		f.Reconnect("edge-1")
 		time.Sleep(time.Minute)
 		f.awaitProblems(f.API, "connection_refused on 1")
+	})
+}
+
+func TestOneDeadOriginIsOneProblemAndTwoEvents(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		const origin = "127.0.0.1:3999"
+		f := startFleet(t, 1, rig.WithControl(func(c *controlhost.ControlConfig) {
+			c.WebhookURL, c.WebhookSecret = "http://"+webhookAddress, webhookSecret
+		}))
+		events := receiveEvents(t, f)
+		for _, host := range []string{"api.example.com", "www.example.com"} {
+			f.gdn(exitGood, "site", "add", host, "--origin", origin, "--no-tls")
+		}
+		f.gdn(exitGood, "check", "add", "example.com", "home", "http://www.example.com/")
+		f.Publish()
+		f.visit("http://api.example.com/", http.StatusBadGateway, f.Nodes...)
+		f.visit("http://www.example.com/", http.StatusBadGateway, f.Nodes...)
+		time.Sleep(70 * time.Second)
+		const summary = "api.example.com, www.example.com: origin: " + origin + ": connection refused"
+		f.awaitProblems(f.API, "connection_refused on 1")
+		f.matches("status", "(?m)^! "+summary, "gdn site set api.example.com --origin URL --publish", "!check home")
+		f.matches("zone show example.com", "failing: "+summary)
+
+		reader, err := f.API.CreateToken(t.Context(), api.NewToken{Name: "reader", Scope: &client.TokenScope{Actions: []string{"read"}}})
+		f.Must(reader, err)
+		viewer := f
+		viewer.token = reader.Secret
+		viewer.matches("status", `fix: start the server.* \(ask an editor\)`, "!gdn site set")
+
+		f.Serve(origin, func(http.ResponseWriter, *http.Request) {})
+		time.Sleep(7 * time.Minute)
+		var texts []string
+		for len(events) > 0 {
+			e := <-events
+			texts = append(texts, e.Text)
+			if len(e.Problems) != 1 || e.Problems[0].Code != string(problem.ConnectionRefused) {
+				t.Errorf("the event is %+v", e)
+			}
+		}
+		if len(texts) != 2 || !strings.HasPrefix(texts[0], "Problem started: "+summary) || !strings.HasPrefix(texts[1], "Problem ended: "+summary) {
+			t.Errorf("the webhook got %q", texts)
+		}
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -120,7 +121,7 @@ func TestNoRaceEveryPathIsWatched(t *testing.T) {
 				f.save(1)
 				warning := f.wantFailure("www.example.com: 6 of 6 POST /admin requests have failed with 413", "(before: 0 of 2)")
 				out, _ := f.gdn(exitGood, "status")
-				wantText(t, out, warning)
+				wantText(t, out, "! www.example.com: 6 of 6 POST /admin requests", "gdn undo "+shortid.Of(undoInWarning.FindStringSubmatch(warning)[1]))
 				listed, err := f.API.SearchZones(t.Context(), "example.com", "", api.PageOptions{})
 				f.Must(listed, err)
 				wantText(t, fmt.Sprint(listed.Items[0].Warnings), warning)

@@ -13,7 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -21,7 +21,7 @@ import (
 // blames that on the change, because the URL has never worked.
 type badRelease struct {
 	fleet
-	events <-chan control.RolloutEvent
+	events <-chan rollout.EventDocument
 	second *api.Client // of another control plane, to which no node reports
 	// repaired makes the URL work, and down makes the whole origin fail.
 	repaired, down atomic.Bool

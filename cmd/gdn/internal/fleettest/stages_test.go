@@ -19,6 +19,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -27,15 +28,15 @@ const webhookAddress = "127.0.0.1:8443"
 var webhookSecret = "whsec_" + strings.Repeat("dGVz", 8)
 
 // receiveEvents runs a webhook that verifies signatures and rejects the first request.
-func receiveEvents(t *testing.T, f fleet) <-chan control.RolloutEvent {
+func receiveEvents(t *testing.T, f fleet) <-chan rollout.EventDocument {
 	verifier, err := standardwebhooks.NewWebhook(webhookSecret)
 	if err != nil {
 		t.Fatal(err)
 	}
-	events := make(chan control.RolloutEvent, 16)
+	events := make(chan rollout.EventDocument, 16)
 	var requests atomic.Int32
 	f.Serve(webhookAddress, func(w http.ResponseWriter, r *http.Request) {
-		var e control.RolloutEvent
+		var e rollout.EventDocument
 		body, err := io.ReadAll(r.Body)
 		if err := errors.Join(err, verifier.Verify(body, r.Header), json.Unmarshal(body, &e)); err != nil {
 			t.Error(err)

@@ -16,6 +16,7 @@ import (
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 )
 
 // minWebhookKey is the shortest key that the Standard Webhooks specification allows, in bytes.
@@ -46,7 +47,7 @@ func newWebhook(target, secret string, transport http.RoundTripper) (*webhook, e
 }
 
 func (w *webhook) send(ctx context.Context, e control.RolloutEvent) error {
-	body, err := json.Marshal(e)
+	body, err := json.Marshal(rollout.DocumentOf(e))
 	if err != nil {
 		return err
 	}

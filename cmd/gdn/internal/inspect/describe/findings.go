@@ -2,11 +2,13 @@ package describe
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // Finding is a runtime problem, or a problem or warning in a zone's state.
@@ -21,6 +23,16 @@ type Finding struct {
 	// Related holds the consequences that have a fix of their own, such as undoing the change after
 	// which the problem began.
 	Related []Finding
+
+	namesHost bool
+}
+
+// Title returns the summary for a list that covers several zones.
+func (f Finding) Title() string {
+	if f.Runtime != nil || f.namesHost {
+		return f.Summary
+	}
+	return f.Zone + ": " + f.Summary
 }
 
 // SummaryOf returns the summary of p, which a control plane of an earlier release does not send.
@@ -44,7 +56,7 @@ func RuntimeFinding(p client.RuntimeProblem) Finding {
 
 // FindingOf converts a problem or warning of a zone's state. Its summary leaves out the zone.
 func FindingOf(p client.Problem) Finding {
-	f := Finding{Zone: p.Zone, Severity: problem.Warning}
+	f := Finding{Zone: p.Zone, Severity: problem.Warning, namesHost: p.Host != ""}
 	p.Zone = ""
 	if p.Remedy == nil {
 		f.Summary = p.String()
@@ -66,9 +78,12 @@ func Findings(z client.ZoneState, runtime []client.RuntimeProblem) (found []Find
 			found = append(found, RuntimeFinding(p))
 		}
 	}
-	for _, p := range slices.Concat(z.Problems, z.Warnings) {
+	for i, p := range slices.Concat(z.Problems, z.Warnings) {
 		f := FindingOf(p)
 		f.Zone = z.Name
+		if blocksPublishing := i < len(z.Problems); blocksPublishing {
+			f.Severity = problem.Failing
+		}
 		cause := slices.IndexFunc(found, func(c Finding) bool { return c.Runtime != nil && Explains(c.Runtime, p) })
 		switch {
 		case cause < 0:
@@ -77,8 +92,27 @@ func Findings(z client.ZoneState, runtime []client.RuntimeProblem) (found []Find
 			found[cause].Related = append(found[cause].Related, f)
 		}
 	}
+	found = append(found, delegationFindings(z)...)
+	SortFindings(found)
+	return found
+}
+
+// SortFindings puts the warnings last.
+func SortFindings(all []Finding) {
 	rank := map[problem.Severity]int{problem.Warning: 1}
-	slices.SortStableFunc(found, func(a, b Finding) int { return cmp.Compare(rank[a.Severity], rank[b.Severity]) })
+	slices.SortStableFunc(all, func(a, b Finding) int { return cmp.Compare(rank[a.Severity], rank[b.Severity]) })
+}
+
+// delegationFindings returns the faults that only the zone's health and delegation show.
+func delegationFindings(z client.ZoneState) (found []Finding) {
+	fix := remedy.Offer{Text: "find out what to change at the registrar", Action: string(remedy.Diagnose), Commands: []string{"gdn doctor " + z.Name}}
+	isExplained := z.RuntimeProblems > 0 || slices.ContainsFunc(z.Warnings, IsRegression)
+	if z.Health.State == "failing" && !isExplained {
+		found = append(found, Finding{Zone: z.Name, Severity: problem.Failing, Summary: z.Health.Reason, Fix: fix})
+	}
+	if z.Delegation.State == "partly_delegated" {
+		found = append(found, Finding{Zone: z.Name, Severity: problem.Warning, Summary: "it is partly delegated: " + z.Delegation.Reason, Fix: fix})
+	}
 	return found
 }
 
@@ -86,5 +120,23 @@ func Findings(z client.ZoneState, runtime []client.RuntimeProblem) (found []Find
 func Explains(cause *client.RuntimeProblem, w client.Problem) bool {
 	declared := problem.Code(w.Code).Declaration()
 	inScope := declared.Within != problem.SameHost || slices.Contains(cause.Hosts, w.Host)
-	return cause.Code == w.Code || inScope && slices.Contains(declared.Follows, problem.Code(cause.Code))
+	isConsequence := inScope && slices.Contains(declared.Follows, problem.Code(cause.Code))
+	return isConsequence || cause.Code == w.Code || repeats(w, cause)
+}
+
+// validationTwins holds the code and the object of the validation warning that finds the fault of a
+// runtime problem in the saved zone.
+var validationTwins = map[problem.Code]struct{ code, object string }{
+	problem.Expired:         {"tls_expired", "TLS host %s"},
+	problem.AliasUnresolved: {"alias_dangling", "record %s ALIAS"},
+}
+
+func repeats(w client.Problem, p *client.RuntimeProblem) bool {
+	twin, ok := validationTwins[problem.Code(p.Code)]
+	if !ok || w.Code != twin.code || len(p.Hosts) == 0 {
+		return false
+	}
+	apex, _ := zone.ParseOwner(p.Zone)
+	host, err := zone.ParseOwner(p.Hosts[0])
+	return err == nil && w.Object == fmt.Sprintf(twin.object, host.In(apex))
 }

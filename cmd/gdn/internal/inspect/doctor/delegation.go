@@ -123,7 +123,7 @@ func (z *zoneRun) checkUnconfirmed(ctx context.Context, listed []*dns.NS, dnsOnl
 	case dnsOnly:
 		return z.delegate(ctx, Failed.saying(unused, provider))
 	}
-	s := OK.saying("not delegated: DNS is served by %s, so the records there must point to the nodes", provider)
+	s := OK.saying("DNS is served by %s, so the records there must point to the nodes", provider)
 	if ours := NameServers(z.nodes); z.nodes.ServesDNS && len(ours) > 0 {
 		s.Observed += "; the zone's name servers here are " + strings.Join(ours, ", ")
 	}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/doctor"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
 )
@@ -279,7 +278,7 @@ func (f fault) check(s *site) {
 	if report.Verdict() == doctor.Passed {
 		s.t.Fatalf("the run passed:\n%s", format(report))
 	}
-	if status := s.gdn("status"); f.code != "" && (!strings.Contains(status, "["+string(f.code)+"]") || !strings.Contains(status, "health: failing")) {
+	if status := s.gdn("status") + s.gdn("status --json"); f.code != "" && (!strings.Contains(status, `"`+string(f.code)+`"`) || !strings.Contains(status, "health: failing")) {
 		s.t.Fatalf("gdn status lacks the problem %s:\n%s", f.code, status)
 	}
 	if f.byHand != nil {
@@ -292,7 +291,7 @@ func (f fault) check(s *site) {
 	s.want(report, f.step, doctor.OK)
 	report.Steps = slices.DeleteFunc(report.Steps, func(step doctor.Step) bool { return step.Name == f.remains && step.Status == doctor.Warning })
 	s.wantHealthy(report)
-	if s.wait(2 * time.Second); f.code != "" && !strings.Contains(s.gdn("status"), control.MessagePublished) {
+	if s.wait(2 * time.Second); f.code != "" && !strings.Contains(s.gdn("status"), "Everything you have saved is live.") {
 		s.t.Errorf("gdn status after the fix:\n%s", s.gdn("status"))
 	}
 }

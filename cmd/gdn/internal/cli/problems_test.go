@@ -1,0 +1,67 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
+)
+
+func TestCommandOfEveryDeclaredFixParses(t *testing.T) {
+	target := remedy.Target{
+		Zone: "example.com", Workspace: "Shop", Host: "www.example.com", Name: "name", Pool: "app",
+		Site: []string{"www.example.com", "--path", "/api"}, Backend: []string{"--origin", "URL"},
+	}
+	checked := map[string]bool{}
+	for _, d := range problem.Declarations() {
+		for _, fix := range d.Fixes {
+			offer := remedy.Choose([]remedy.Fix{fix}, target, remedy.Rights{Edit: true, Publish: true, Operator: true})
+			if fix.Command != "" && offer.Commands == nil {
+				t.Errorf("%s: %s has an unknown variable", d.Code, fix.Command)
+			}
+			for _, command := range offer.Commands {
+				if checked[command] {
+					continue
+				}
+				checked[command] = true
+				if err := parseCommand(strings.ReplaceAll(command, "DURATION", "5s")); err != nil {
+					t.Errorf("%s: %s: %v", d.Code, command, err)
+				}
+			}
+		}
+	}
+}
+
+func parseCommand(line string) error {
+	cmd, rest, err := (&app{}).root().Find(strings.Fields(line)[1:])
+	if err != nil {
+		return err
+	}
+	if err := cmd.ParseFlags(rest); err != nil {
+		return err
+	}
+	if cmd.HasSubCommands() {
+		return fmt.Errorf("%s is only a group", cmd.CommandPath())
+	}
+	return cmd.ValidateArgs(cmd.Flags().Args())
+}
+
+func TestStatusSummarisesManyZones(t *testing.T) {
+	zones := &api.ZoneStates{Counts: map[string]int{"live": 4999, "pending": 1}}
+	for i := range 1000 {
+		zones.Items = append(zones.Items, api.ZoneState{Name: fmt.Sprintf("z%d.example", i), State: "live", Health: client.Health{State: "unknown"}})
+	}
+	zones.Items[0].State = "pending"
+	zones.Items[1].RuntimeProblems = 1
+	var out strings.Builder
+	a := &app{Env: Env{Stdout: &out}}
+	a.printZoneStates(zones, false)
+	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
+	if len(lines) != 3 || !strings.Contains(lines[1], "z1.example") || !strings.Contains(lines[2], "other zones: 4998 live") {
+		t.Errorf("got %d lines:\n%.1000s", len(lines), &out)
+	}
+}
