@@ -276,6 +276,35 @@ step("purges are reported by the nodes", async () => {
   await tenant.inspect("cache");
 });
 
+step("a phone's first screen has a failing site's host, cause and action", async () => {
+  const host = "app.example.org";
+  await api("PUT", `/sites/${host}`, { origins: [await stoppedOrigin()], tls: "none" });
+  const publish = () => api("POST", "/config/apply", { scope: { zones: ["example.org"] }, accept_disruption: true });
+  await publish();
+  await until(async () => {
+    await requestTarget("/", host);
+    return (await api<{ items: object[] }>("GET", "/problems?zone=example.org")).items.length > 0;
+  });
+  await tenant.open("/zones/example.org/overview");
+  await tenant.sees("Check again");
+  await tenant.inspect("failing-site");
+  const { page } = tenant;
+  const phone = { width: 390, height: 664 };
+  await page.setViewportSize(phone);
+  const cause = page.getByText(/refuse/).filter({ visible: true });
+  assert.equal(await cause.count(), 1);
+  assert.ok((await cause.innerText()).includes(host));
+  for (const part of [cause, page.locator("#failure .button")]) {
+    const box = await part.boundingBox();
+    assert.ok(box && box.y + box.height <= phone.height, `${await part.innerText()} is below the first screen`);
+  }
+  await tenant.click("Change the site");
+  await tenant.holds("Origins", "127.0.0.1");
+  await page.setViewportSize({ width: 1440, height: 900 });
+  await api("DELETE", `/sites/${host}`);
+  await publish();
+});
+
 step("a tenant protects a site, adds a path and removes the site", async () => {
   await tenant.open("/sites");
   await tenant.click("Add site");
@@ -524,31 +553,6 @@ step("traffic is reported by the nodes", async () => {
   await tenant.sees(/Requests\s*[1-9].*DNS queries\s*[1-9]/s);
   await tenant.sees("403 Forbidden", "table");
   await tenant.inspect("traffic-splits");
-});
-
-step("a phone's first screen has a failing site's host, cause and action", async () => {
-  const host = "app.example.org";
-  await api("PUT", `/sites/${host}`, { origins: [await stoppedOrigin()], tls: "none" });
-  await api("POST", "/config/apply", { scope: { zones: ["example.org"] }, accept_disruption: true });
-  await until(async () => {
-    await requestTarget("/", host);
-    return (await api<{ items: object[] }>("GET", "/problems?zone=example.org")).items.length > 0;
-  });
-  await tenant.open("/zones/example.org/overview");
-  await tenant.sees("Check again");
-  await tenant.inspect("failing-site");
-  const { page } = tenant;
-  const phone = { width: 390, height: 664 };
-  await page.setViewportSize(phone);
-  const cause = page.getByText(/refuse/).filter({ visible: true });
-  assert.equal(await cause.count(), 1);
-  assert.ok((await cause.innerText()).includes(host));
-  for (const part of [cause, page.locator("#failure .button")]) {
-    const box = await part.boundingBox();
-    assert.ok(box && box.y + box.height <= phone.height, `${await part.innerText()} is below the first screen`);
-  }
-  await tenant.click("Change the site");
-  await tenant.holds("Origins", "127.0.0.1");
 });
 
 test("the inspection finds planted faults", async () => {
