@@ -1,5 +1,6 @@
 // The tests run in order, and each continues from the state that the previous one left.
 import assert from "node:assert/strict";
+import { generateKeyPairSync } from "node:crypto";
 import { after, test } from "node:test";
 import { api, fleet, identityProvider, origin, requestTarget, resolves, step, stoppedOrigin, until, visit, visitUntil } from "./fleet.js";
 import { browser, faults, inspected, User } from "./user.js";
@@ -41,7 +42,8 @@ step("a tenant signs in with a token, and an operator with a link", async () => 
 });
 
 step("a tenant imports a zone, edits a record and adds a site", async () => {
-  const file = `$TTL 300\n@ NS ns1.example.net.\n@ MX 10 mail\nmail._domainkey TXT "v=DKIM1; p=${"MIIB".repeat(55)}"\nmail 3600 A 192.0.2.25
+  const key = generateKeyPairSync("rsa", { modulusLength: 1024 }).publicKey.export({ type: "spki", format: "der" }).toString("base64");
+  const file = `$TTL 300\n@ NS ns1.example.net.\n@ MX 10 mail\nmail._domainkey TXT "v=DKIM1; p=${key}"\nmail 3600 A 192.0.2.25
 api A 192.0.2.1 ; not proxied yet\ndocs CNAME xn--bcher-kva.example.\nnote TXT "${markup}"\n`;
   await tenant.fill({ Domain: "example.com" });
   await tenant.field("Load from a file: Zone file").setInputFiles({ name: "zone.txt", mimeType: "text/plain", buffer: Buffer.from(file) });

@@ -36,6 +36,7 @@ var (
 	}
 	ofChanges = map[string]Advice{
 		"conflict":       {"make the edit that you want, or first undo the later changes", remedy.None},
+		"frozen":         {"the change waits until then", remedy.None},
 		"draft_conflict": {"publish that edit, or discard it", remedy.Discard},
 	}
 )
