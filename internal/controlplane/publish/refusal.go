@@ -100,8 +100,7 @@ func frozenReason(c *change.Change) *change.Reason {
 	case c.Kind == change.KindRevert:
 		why.Message += askOperator(c)
 	case c.Author.Operator:
-		why.Cause = why.Message
-		why.Message += "; to publish now, repeat the command with --override REASON"
+		return change.WithFix(why, "to publish now, repeat the command with --override REASON")
 	}
 	return why
 }

@@ -35,9 +35,9 @@ var (
 		"tls_missing":            {"add a certificate", remedy.EditTLS},
 	}
 	ofChanges = map[string]Advice{
-		"conflict":       {"make the edit that you want, or first undo the later changes", remedy.None},
-		"frozen":         {"the change waits until then", remedy.None},
-		"draft_conflict": {"publish that edit, or discard it", remedy.Discard},
+		"conflict":          {"make the edit that you want, or first undo the later changes", remedy.None},
+		"publishing_frozen": {"the change waits until then", remedy.None},
+		"draft_conflict":    {"publish that edit, or discard it", remedy.Discard},
 	}
 )
 
