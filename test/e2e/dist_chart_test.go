@@ -199,7 +199,8 @@ func installChart(t *testing.T, s *apiServer) map[string]podSpec {
 	writeText(t, values, podSettings)
 	s.helm("install")
 	s.helm("upgrade", "-f", values,
-		"--set", "allowedOrigins={127.0.0.0/8},node.addresses={192.0.2.53},control.tlsSecret=api,serviceMonitor.enabled=true,serviceMonitor.labels.team=edge")
+		"--set", "allowedOrigins={127.0.0.0/8},node.addresses={192.0.2.53},control.tlsSecret=api,serviceMonitor.enabled=true,serviceMonitor.labels.team=edge",
+		"--set", "enabled=true,node.service.ipFamilyPolicy=PreferDualStack,node.podSecurityContext.runAsUser=1000")
 	migrations := s.jobNames()
 	if len(migrations) != 1 || !strings.HasPrefix(migrations[0], "edge-migrate-2") {
 		t.Fatalf("after the upgrade, the Jobs are %v", migrations)

@@ -1,3 +1,6 @@
+# Only a parent chart reads this, with "condition: guardyn.enabled".
+enabled: true
+
 image:
   # Required: the registry that you have pushed the image of "make dist" to.
   repository: ""
@@ -43,6 +46,8 @@ control:
   serviceAccountName: ""
   podAnnotations: {}
   podLabels: {}
+  # These fields replace those of the default, which runs as user 65532. An empty string removes a field.
+  podSecurityContext: {}
   # Further volumes, such as one with the database's private CA, and where to mount them.
   extraVolumes: []
   extraVolumeMounts: []
@@ -69,6 +74,7 @@ node:
   serviceAccountName: ""
   podAnnotations: {}
   podLabels: {}
+  podSecurityContext: {}
   extraVolumes: []
   extraVolumeMounts: []
   storage:
@@ -82,6 +88,9 @@ node:
     annotations: {}
     # Local preserves the client's address, which rules and rate limits need.
     externalTrafficPolicy: Local
+    # These are as in a Service. The defaults are the cluster's.
+    loadBalancerClass: ""
+    ipFamilyPolicy: ""
 
 serviceMonitor:
   # This needs the Prometheus Operator.

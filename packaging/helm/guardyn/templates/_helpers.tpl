@@ -32,6 +32,19 @@ annotations: {{ toJson . }}
 {{- end }}
 {{- end }}
 
+{{- define "guardyn.podSecurity" -}}
+runAsNonRoot: true
+runAsUser: 65532
+runAsGroup: 65532
+fsGroup: 65532
+fsGroupChangePolicy: OnRootMismatch
+seccompProfile: {type: RuntimeDefault}
+{{- if eq (last .) "node" }}
+sysctls:
+  - {name: net.ipv4.ip_unprivileged_port_start, value: "0"}
+{{- end }}
+{{- end }}
+
 {{- define "guardyn.pod" -}}
 {{- $root := first . }}
 {{- $values := get $root.Values (include "guardyn.section" .) }}
@@ -42,17 +55,14 @@ annotations: {{ toJson . }}
 {{- end -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
-  fsGroup: 65532
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: {type: RuntimeDefault}
-  {{- if eq (last .) "node" }}
-  sysctls:
-    - {name: net.ipv4.ip_unprivileged_port_start, value: "0"}
-  {{- end }}
+{{- $security := include "guardyn.podSecurity" . | fromYaml }}
+{{- range $field, $value := $values.podSecurityContext }}
+{{- $_ := set $security $field $value }}
+{{- if eq (toString $value) "" }}
+{{- $_ = unset $security $field }}
+{{- end }}
+{{- end }}
+securityContext: {{ toJson $security }}
 imagePullSecrets:
   {{- range $root.Values.image.pullSecrets }}
   - name: {{ quote . }}

@@ -114,6 +114,12 @@ spec:
   {{- if ne .Values.node.service.type "ClusterIP" }}
   externalTrafficPolicy: {{ .Values.node.service.externalTrafficPolicy }}
   {{- end }}
+  {{- if and .Values.node.service.loadBalancerClass (eq .Values.node.service.type "LoadBalancer") }}
+  loadBalancerClass: {{ quote .Values.node.service.loadBalancerClass }}
+  {{- end }}
+  {{- with .Values.node.service.ipFamilyPolicy }}
+  ipFamilyPolicy: {{ . }}
+  {{- end }}
   selector: {{- include "guardyn.selector" $this | nindent 4 }}
   ports:
     - {name: http, port: 80, targetPort: http}
