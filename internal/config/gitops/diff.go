@@ -78,7 +78,7 @@ func Compare(have, want *Zone) *Diff {
 	}
 	for _, p := range z.Puts {
 		// A hash of a secret would let a viewer test guesses.
-		public, _ := p.Kind.JSON.WithSecrets(p.After, nil)
+		public, _ := p.Kind.JSON.ForViewer(p.After)
 		fmt.Fprintf(h, "%s", public)
 	}
 	z.Fingerprint = hex.EncodeToString(h.Sum(nil)[:16])

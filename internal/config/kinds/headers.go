@@ -1,6 +1,7 @@
 package kinds
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -82,4 +83,13 @@ func checkCredentials(stored, next zone.LoadBalancer) error {
 		return value
 	})
 	return errors.Join(bad...)
+}
+
+// KeepCredentials returns the JSON of a load balancer with the stored value of each credential that both
+// have, so that comparing the two says nothing about those values.
+func KeepCredentials(body, stored []byte) ([]byte, error) {
+	keep := func(b, stored zone.LoadBalancer) zone.LoadBalancer {
+		return mapCredentials(b, func(h requestHeader, value string) string { return cmp.Or(h.valueIn(&stored), value) })
+	}
+	return codec[zone.LoadBalancer]{of: LoadBalancer}.merge(keep, body, stored)
 }

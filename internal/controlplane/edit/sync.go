@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 )
@@ -177,8 +178,29 @@ func (r *syncRun) completeFile(ctx context.Context, row model.ZoneRow, have, wan
 		if err := want.KeepUnmanaged(have); err != nil {
 			return err
 		}
+		if err := r.ignoreHiddenValues(have, want); err != nil {
+			return err
+		}
 	}
 	completeNameServers(want, have, r.nameServers)
+	return nil
+}
+
+// ignoreHiddenValues stops a caller who may not read credentials from testing guesses with dry runs.
+// Such a caller cannot save a site.
+func (r *syncRun) ignoreHiddenValues(have, want *gitops.Zone) (err error) {
+	if model.ReadsKeys(r.p) {
+		return nil
+	}
+	for key, body := range want.Objects {
+		if key.Kind.ID != kinds.LoadBalancer.ID || have.Objects[key] == nil {
+			continue
+		}
+		want.Objects[key], err = kinds.KeepCredentials(body, have.Objects[key])
+		if err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
