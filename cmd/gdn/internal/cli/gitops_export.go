@@ -13,6 +13,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
+	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
 	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
 
@@ -26,7 +27,8 @@ func (a *app) exportAllCommand() *cobra.Command {
 
 Each file contains the zone's sites, records, rulesets, lists, pools, load balancers, cache policy, TLS
 hosts, functions and settings. Function modules are written to DIR/modules and named by their
-BLAKE3-256 hash. The output is deterministic, and unchanged files are not rewritten.`,
+BLAKE3-256 hash. The output is deterministic, and unchanged files are not rewritten. A file with
+comments is first copied to NAME.yaml.orig.`,
 		Example: `  gdn export -o zones
   gdn export example.com -o zones`,
 		Args: args(0, -1),
@@ -96,6 +98,9 @@ func (a *app) exportZones(ctx context.Context, c *api.Client, zones []string, di
 	}
 	written := 0
 	for _, path := range order {
+		if err := a.keepComments(filepath.Join(dir, path), files[path]); err != nil {
+			return err
+		}
 		changed, err := writeChanged(filepath.Join(dir, path), files[path])
 		if err != nil {
 			return err
@@ -106,6 +111,23 @@ func (a *app) exportZones(ctx context.Context, c *api.Client, zones []string, di
 	}
 	a.printf("%s in %s, %s written\n", count(len(zones), "zone"), dir, count(written, "file"))
 	return a.noteStrangers(dir, files)
+}
+
+// keepComments copies a zone file that is about to be replaced by next, if it has comments. An export
+// cannot reproduce them.
+func (a *app) keepComments(path string, next []byte) error {
+	if filepath.Ext(path) != ".yaml" {
+		return nil
+	}
+	old, err := os.ReadFile(path)
+	if err != nil || bytes.Equal(old, next) || !strictyaml.HasComments(old) {
+		return nil // writing the file reports any problem with its path
+	}
+	if _, err := writeChanged(path+".orig", old); err != nil {
+		return err
+	}
+	a.notef("warning: the comments of %s are not in the export; copy them back from %[1]s.orig\n", path)
+	return nil
 }
 
 // formatZone returns a zone's YAML and the modules that it references, keyed by path.
