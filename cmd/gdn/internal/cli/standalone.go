@@ -135,7 +135,12 @@ func (a *app) runStandalone(ctx context.Context, dir, operator string, given map
 			logListening(cfg.Edge, server.Edge)
 			return server, nil
 		},
-		Ready: func() { a.announceStandalone(cfg, server) },
+		Ready: func() {
+			if !server.AwaitSites(ctx) {
+				a.notef("warning: the server is still loading its sites and certificates; gdn status shows when it has them\n")
+			}
+			a.announceStandalone(cfg, server)
+		},
 	})
 }
 

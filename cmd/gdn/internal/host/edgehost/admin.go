@@ -96,6 +96,12 @@ func unreadiness(e *Edge) string {
 	return e.fence.reason()
 }
 
+// Starting reports whether the node has yet to get its first configuration, or the grants and certificates
+// that it needs.
+func Starting(e *Edge) bool {
+	return !e.managed.examined.Load() || e.managed.awaitsGrants() || e.managed.downloading()
+}
+
 func plain(w http.ResponseWriter, status int, text string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.WriteHeader(status)

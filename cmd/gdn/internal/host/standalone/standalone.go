@@ -23,6 +23,7 @@ import (
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/sys/durable"
 	"github.com/guardyn-edge/guardyn/internal/sys/memory"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -140,6 +141,26 @@ func Start(ctx context.Context, cfg Config, o restart.Options) (_ *Server, err e
 		return nil, errors.Join(controlErr, s.Edge.Close(ctx))
 	}
 	return s, nil
+}
+
+// AwaitSites waits briefly until the node serves what the built-in control plane has published. After a
+// restore, it has to fetch all of that first. The result is false if it is still doing so.
+func (s *Server) AwaitSites(ctx context.Context) bool {
+	const limit, poll = 5 * time.Second, 10 * time.Millisecond
+	if s.Control == nil {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	if _, err := s.Control.Store().Live(ctx); err != nil { // nothing is published
+		return true
+	}
+	for edgehost.Starting(s.Edge) {
+		if !wait.Sleep(ctx, poll) {
+			return false
+		}
+	}
+	return true
 }
 
 // Outage explains why the built-in control plane is not running, or returns "".
