@@ -39,7 +39,7 @@ run gdn list set $zone office examples/office.yaml
 say 'gdn plan shows the pending changes, and gdn apply publishes them as one signed snapshot'
 run gdn plan
 run gdn apply -m 'first zone' --safe
-want '2 nodes on version 1'
+want 'v1 is live on 2 nodes'
 
 for dns in "$GUARDYN_NODE1_DNS" "$GUARDYN_NODE2_DNS"; do
 	say "DNS answers from the node at $dns"

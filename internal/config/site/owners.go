@@ -2,7 +2,9 @@ package site
 
 import (
 	"cmp"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -22,7 +24,7 @@ func OwnersIn(versions ...*zone.Zone) Owners {
 			continue
 		}
 		for host, b := range z.LoadBalancers {
-			for _, pool := range slices.Concat(partPools(z.Name, host, b), []string{PoolName(z.Name, host)}) {
+			for pool := range OwnPools(z.Name, host, slices.Collect(maps.Keys(b.Paths))) {
 				o.Pools[pool] = host.String()
 			}
 			for _, name := range b.RedirectFrom {
@@ -35,3 +37,17 @@ func OwnersIn(versions ...*zone.Zone) Owners {
 
 // Of returns the site that name redirects to, or else name.
 func (o Owners) Of(name string) string { return cmp.Or(o.Names[name], name) }
+
+// OwnPools returns the names of the pools that a site makes for itself and for its prefixes, each with its
+// prefix, or with "".
+func OwnPools(apex, host zone.Name, prefixes []string) map[string]string {
+	pools := map[string]string{PoolName(apex, host): "", partPoolName(apex, host, "", roleAuth): ""}
+	for _, prefix := range prefixes {
+		pools[partPoolName(apex, host, prefix, rolePath)] = prefix
+		pools[partPoolName(apex, host, prefix, roleAuth)] = prefix
+	}
+	return pools
+}
+
+// IsHashedPool reports whether a pool can be one of OwnPools although HostOfPool does not know its site.
+func IsHashedPool(pool string) bool { return strings.HasPrefix(pool, "site_") }

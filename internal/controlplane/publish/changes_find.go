@@ -32,7 +32,13 @@ func (s *Changes) find(ctx context.Context, p model.Principal, id string) (*chan
 	mayBeMore := len(matches) == maxMatches
 	matches = slices.DeleteFunc(matches, func(c *change.Change) bool { return !c.VisibleTo(p) })
 	switch {
-	case mayBeMore, len(matches) > 1:
+	case len(matches) > 1:
+		var ids []string
+		for _, c := range matches {
+			ids = append(ids, c.ID)
+		}
+		return nil, change.Because(change.CodeTarget, "%s", shortid.Ambiguity("change", id, ids))
+	case mayBeMore: // the caller may not see the others
 		return nil, change.Because(change.CodeTarget, "the IDs of several changes start with %s; give more of the ID", id)
 	case len(matches) == 0:
 		return nil, fmt.Errorf("change %.80q: %w", id, model.ErrNotFound)

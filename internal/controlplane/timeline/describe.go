@@ -12,7 +12,6 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
-	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
@@ -48,12 +47,17 @@ func (o *outline) add(subject string, phrases ...string) {
 	o.phrases[subject] = append(o.phrases[subject], phrases...)
 }
 
-func (o *outline) String() string {
-	var parts []string
+// lines returns a line for each subject, which title names.
+func (o *outline) lines(title func(subject string) string) (lines []string) {
 	for _, subject := range o.subjects {
-		parts = append(parts, subject+": "+cmp.Or(some(o.phrases[subject], shownPhrases, ", "), "changed"))
+		lines = append(lines, safetext.Visible(title(subject)+": "+cmp.Or(some(o.phrases[subject], shownPhrases, ", "), "changed")))
 	}
-	return safetext.Visible(some(parts, shownSubjects, "; "))
+	return lines
+}
+
+// summary joins the first lines, in which names are relative to apex.
+func (o *outline) summary(apex zone.Name) string {
+	return some(o.lines(func(subject string) string { return relative(apex, subject) }), shownSubjects, "; ")
 }
 
 // some joins the first n items, and counts the others.
@@ -80,23 +84,43 @@ func describeZone(z plan.ZoneChange) string {
 	case snapshot.ActionRemove:
 		return "removed zone " + z.Name.String() + inventory(z.Objects)
 	}
-	var o outline
-	// A site that comes or goes takes its record, pool and certificate with it.
-	sites := map[string]bool{}
-	for _, c := range z.Objects {
-		if c.Kind == kinds.LoadBalancer.ID && (c.Before == nil || c.After == nil) {
-			subject := subjectOf(z.Name, c.Kind, c.Name)
-			sites[subject] = true
-			o.add(subject, presence(c)+" site")
+	return outlineOf(z, nil).summary(z.Name)
+}
+
+// Lines describes the objects of z with a line for each site, name or other object. known may be nil.
+func Lines(z plan.ZoneChange, known Prefixes) []string {
+	apex := z.Name.String()
+	title := func(subject string) string {
+		if subject == apex || strings.HasSuffix(subject, "."+apex) {
+			return subject
+		}
+		return apex + " " + subject
+	}
+	if z.Action == snapshot.ActionChange {
+		return outlineOf(z, known).lines(title)
+	}
+	// A whole zone can have thousands of records, so only its sites get their own lines.
+	lines := []string{describeZone(z)}
+	sites := outlineOf(z, known)
+	hosts := indexSites(z, known).edited
+	sites.subjects = slices.DeleteFunc(sites.subjects, func(subject string) bool { return !hosts[subject] })
+	return append(lines, sites.lines(title)...)
+}
+
+func outlineOf(z plan.ZoneChange, known Prefixes) *outline {
+	o, sites := new(outline), indexSites(z, known)
+	// That a site comes or goes is the first thing to say about it.
+	comesOrGoes := func(c plan.ObjectChange) bool {
+		return c.Kind == kinds.LoadBalancer.ID && (c.Before == nil || c.After == nil)
+	}
+	for _, first := range []bool{true, false} {
+		for _, c := range z.Objects {
+			if comesOrGoes(c) == first {
+				sites.add(o, c)
+			}
 		}
 	}
-	for _, c := range z.Objects {
-		subject := subjectOf(z.Name, c.Kind, c.Name)
-		if !sites[subject] || c.Kind == kinds.Pool.ID {
-			o.add(subject, phrasesOf(c)...)
-		}
-	}
-	return o.String()
+	return o
 }
 
 // inventory counts the record sets and sites of a whole zone.
@@ -134,28 +158,24 @@ func describeOps(apex zone.Name, ops []change.Op) string {
 		for _, r := range op.Value.Records {
 			contents = append(contents, r.Content)
 		}
-		o.add(relative(apex, op.Item.Name), strings.TrimSpace(fmt.Sprint(op.Action, " ", op.Item.Type, " ", values(contents))))
+		o.add(op.Item.Name, strings.TrimSpace(fmt.Sprint(op.Action, " ", op.Item.Type, " ", values(contents))))
 	}
-	return o.String()
+	return o.summary(apex)
 }
 
 // relative shortens the names below the apex.
 func relative(apex zone.Name, name string) string { return strings.TrimSuffix(name, "."+apex.String()) }
 
 // subjectOf returns the name that an object belongs to, or else its title.
-func subjectOf(apex zone.Name, kind, name string) string {
+func subjectOf(kind, name string) string {
 	switch kind {
 	case change.RecordsKind:
 		owner, _, _ := strings.Cut(name, " ")
-		return relative(apex, owner)
-	case kinds.LoadBalancer.ID, kinds.TLSHost.ID:
-		return relative(apex, name)
+		return owner
+	case kinds.TLSHost.ID:
+		return name
 	case kinds.Ruleset.ID:
 		return name + " rules"
-	case kinds.Pool.ID:
-		if host, ok := site.HostOfPool(apex, name); ok {
-			return relative(apex, host.String())
-		}
 	}
 	k, err := kinds.Lookup(kind)
 	if err != nil {

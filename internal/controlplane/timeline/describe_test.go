@@ -50,7 +50,7 @@ func TestSummaries(t *testing.T) {
 		{pool("site-www", `"a:80"`), pool("site-www", `"b:80"`), "www: origin a:80 → b:80"},
 		{pool("site", `"a:80"`), pool("site", `"b:80"`), "example.com: origin a:80 → b:80"},
 		{pool("web", `"a:80"`), pool("web", `"a:80","weight":5`), "pool web: origin a:80 weight unset → 5"},
-		{records(), records("www.example.com A 192.0.2.1") + "," + pool("site-www", `"a:80"`) + "," + balancer(""), "www: added site, added origin a:80"},
+		{records(), records("www.example.com A 192.0.2.1") + "," + pool("site-www", `"a:80"`) + "," + balancer(""), "www: added site, added A 192.0.2.1, origin a:80"},
 		{balancer(`,"buffer":true`), balancer(`,"no_cache":true`), "www: buffer off, no_cache on"},
 		{
 			balancer(`,"auth":{"users":{"ada":"secret1"}}`), balancer(`,"auth":{"users":{"ada":"secret2"}}`),

@@ -2,6 +2,7 @@
 package shortid
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/google/uuid"
@@ -37,4 +38,14 @@ func Range(prefix string) (first, last string, ok bool) {
 	prefix = strings.ToLower(prefix)
 	first, last = prefix+lowest[n:], prefix+highest[n:]
 	return first, last, uuid.Validate(first) == nil
+}
+
+// Ambiguity explains that a prefix matches the IDs of several things, and lists the first of them.
+func Ambiguity(noun, prefix string, matches []string) string {
+	const shown = 10
+	list := strings.Join(matches[:min(len(matches), shown)], ", ")
+	if len(matches) > shown {
+		list += " and more"
+	}
+	return fmt.Sprintf("the IDs of several %ss start with %s: %s; give more of the ID", noun, prefix, list)
 }

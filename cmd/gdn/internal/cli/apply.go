@@ -51,6 +51,7 @@ exactly that plan. If one of its zones changes in between, nothing is published.
 With --safe, the command refuses each harmful effect that --accept does not name, and prints the
 command that accepts them. It publishes directly if replay can judge the change, and otherwise with a
 staged trial and a bake. Then it waits until the nodes serve the change. gdn undo takes it back.
+It prints one line for each edited site or record, what was checked, and the result; -v adds the details.
 
 On a terminal, --safe is the default unless an advanced flag chooses another method, and the command
 asks about each effect. Scripts should always pass --safe. For a workspace's admin whom an operator
@@ -93,6 +94,7 @@ its members. A direct apply waits for the nodes that are present, and names the 
 			if f.Safe || f.safeByDefault || len(f.accept) > 0 {
 				f.takeSafePath()
 			}
+			a.detailed = !f.Safe || f.safeByDefault
 			c, err := a.client()
 			if err != nil {
 				return err
@@ -131,7 +133,7 @@ its members. A direct apply waits for the nodes that are present, and names the 
 // apply prints the plan and publishes it. With --json it prints only the result, or only the plan
 // if it stops before publishing.
 func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
-	options := api.PlanOptions{HoldBroken: f.HoldBroken, Scope: f.Scope}
+	options := api.PlanOptions{HoldBroken: f.HoldBroken, Scope: f.Scope, Verbose: a.isBrief() && !f.dryRun}
 	plan, skipped, err := replayedPlan(ctx, c, options)
 	if namesSite := f.Scope != nil && f.Scope.Site != ""; namesSite && refusalOf(err).Code == "bad_query" {
 		f.Scope.Site = "" // an earlier control plane remembers no refusal
@@ -171,17 +173,11 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 		}
 		disruptive = unmarked.Disruptive
 	}
-	if !a.json {
-		shown := plan
-		if f.Safe {
-			shown = withoutCheckedMarks(plan)
-		}
-		if err := a.printPlan(shown, f.dryRun && disruptive && !f.AcceptDisruption && !f.Safe); err != nil {
-			return err
-		}
-		if skipped != "" && plan.Live != nil && len(plan.Zones) > 0 {
-			a.notef("warning: the plan was not replayed: %s\n", skipped)
-		}
+	if err := a.printApplyPlan(ctx, c, plan, disruptive, &f); err != nil {
+		return err
+	}
+	if skipped != "" && plan.Live != nil && len(plan.Zones) > 0 && !a.json {
+		a.notef("warning: the plan was not replayed: %s; try the change yourself once it is live\n", skipped)
 	}
 	a.warnOfUnprovedNames(plan)
 	if f.dryRun {
@@ -202,6 +198,27 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 	}
 	f.ExpectedContentHash = cmp.Or(f.ExpectedContentHash, plan.PlanHash, plan.ContentHash)
 	return a.publish(ctx, c, f, plan)
+}
+
+// printApplyPlan prints the plan of an apply, briefly if it can. disruptive is as for consent.
+func (a *app) printApplyPlan(ctx context.Context, c *api.Client, plan *api.Plan, disruptive bool, f *applyFlags) error {
+	if a.json {
+		return nil
+	}
+	if !f.Safe {
+		a.reviewed = plan
+		return a.printPlan(plan, f.dryRun && disruptive && !f.AcceptDisruption)
+	}
+	a.reviewed = withoutCheckedMarks(plan)
+	if !a.isBrief() || f.dryRun || !canSummarise(plan) {
+		return a.printPlan(a.reviewed, false)
+	}
+	a.printBriefPlan(ctx, c, plan)
+	// A terminal shows each effect with its question.
+	if missing := unaccepted(harmOf(plan), f.accept); len(missing) > 0 && !a.interactive() {
+		a.write(a.paintPlan(impactHeading(plan.Impact) + effectLines(missing)))
+	}
+	return nil
 }
 
 // warnOfUnprovedNames follows the plan, in which one line about each such zone is easy to miss.
@@ -258,12 +275,20 @@ func (a *app) publish(ctx context.Context, c *api.Client, f applyFlags, plan *ap
 			return a.printJSON(result)
 		})
 	}
+	if a.isBrief() && result.Applied {
+		res := liveResult{version: result.Version, change: result.Change}
+		if f.how.wait {
+			return a.waitAndConclude(ctx, c, res, result.Generation, f.how.timeout)
+		}
+		a.printLive(res, "")
+		return nil
+	}
 	if a.json {
 		if err := a.printJSON(result); err != nil {
 			return err
 		}
 	} else if result.Reason == "queued" {
-		return a.finishChange(result.Change, result, nil)
+		return a.finishChange(ctx, c, result.Change, result, nil)
 	} else if result.Rollout != nil {
 		a.printProposed(result.Rollout, false)
 	} else if result.Applied {
@@ -324,6 +349,9 @@ func (a *app) applyError(err error) error {
 		refused := *problem
 		refused.Detail = "The plan can interrupt traffic; nothing was published."
 		return hint(&refused, "%s", a.disruptiveHint(problem.Plan, nil))
+	}
+	if a.isBrief() && problem.Code != "plan_changed" { // the plan is the one that has been printed
+		return err
 	}
 	a.printf("\nUpdated plan:\n")
 	return errors.Join(err, a.printPlan(problem.Plan, problem.Plan.Disruptive))

@@ -37,7 +37,7 @@ func (w *changeWait) followApply(ctx context.Context, result *api.ApplyResult, h
 	a := w.a
 	w.change = result.Change
 	if who, err := w.c.Whoami(ctx); err != nil || !who.Operator {
-		if !a.json && result.Applied {
+		if !a.json && !a.isBrief() && result.Applied {
 			a.printAppliedVersion(result) // finish prints the rest
 		}
 		a.announce(w.change)
@@ -54,6 +54,9 @@ func (w *changeWait) followApply(ctx context.Context, result *api.ApplyResult, h
 	r, err := w.followRollouts(ctx, result.Rollout)
 	result.Rollout = r
 	updateResult(result, w.change)
+	if concludes := err == nil && result.Applied && (a.isBrief() || a.isBriefTrial(r)); concludes {
+		return a.waitAndConclude(ctx, w.c, liveResult{version: result.Version, change: w.change, rollout: r}, result.Generation, how.timeout)
+	}
 	switch {
 	case a.json:
 		err = errors.Join(a.printJSON(result), err)

@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
 
 func (a *app) changeCommand() *cobra.Command {
@@ -43,7 +44,7 @@ func (a *app) changeListCommand() (cmd *cobra.Command) {
 		}
 		t := &table{head: []string{"ID", "STATE", "VERSION", "KIND", "ZONES", "CREATED", "BY", "MESSAGE", "REASON"}}
 		for _, ch := range changes {
-			state, version, reason := ch.State, "", ""
+			state, version, reason := stateName(ch.State), "", ""
 			if ch.Undone {
 				state = "undone"
 			}
@@ -53,7 +54,7 @@ func (a *app) changeListCommand() (cmd *cobra.Command) {
 			if ch.Reason != nil {
 				reason = ch.Reason.Code
 			}
-			t.row(ch.ID, state, version, ch.Kind, firstNames(ch.Zones), moment(ch.CreatedAt), ch.Author, ch.Message, reason)
+			t.row(shortid.Of(ch.ID), state, version, ch.Kind, firstNames(ch.Zones), moment(ch.CreatedAt), ch.Author, ch.Message, reason)
 		}
 		return a.printTable(t, changes)
 	}))
@@ -170,7 +171,7 @@ func (a *app) changeRevertCommand() *cobra.Command {
 			if a.json {
 				return a.printJSON(preview)
 			}
-			if err := a.printPlan(preview.Plan, false); err != nil || dryRun {
+			if err := a.previewChange(preview.Plan, f.accept, dryRun); err != nil || dryRun {
 				return err
 			}
 		}
@@ -190,7 +191,7 @@ func (a *app) changeRevertCommand() *cobra.Command {
 The command prints the plan, then adds a new change to the queue. It fails if a later change has
 replaced the same record set or object. gdn undo does the same for a change in any state, and waits.` + changeExitHelp
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "print the plan without publishing")
-	f.add(cmd)
+	f.add(a, cmd)
 	return cmd
 }
 
@@ -231,6 +232,14 @@ func freezeLine(f *client.Freeze) string {
 	return line
 }
 
+// stateName returns the word for a state of the API. What nodes serve is called live.
+func stateName(state string) string {
+	if state == client.ChangeServed {
+		return "live"
+	}
+	return state
+}
+
 // changeState describes the state of a change and its reason in one line.
 func changeState(ch *client.Change) string {
 	text, serving := ch.State, fmt.Sprintf("%d of %s", ch.Serving, count(ch.Nodes, "node"))
@@ -240,7 +249,7 @@ func changeState(ch *client.Change) string {
 	case ch.State == client.ChangeOnTrial:
 		text = fmt.Sprintf("on trial in v%d, on %s", ch.Version, serving)
 	case ch.State == client.ChangeServed:
-		text = fmt.Sprintf("served by %s, in v%d", count(ch.Nodes, "node"), ch.Version)
+		text = fmt.Sprintf("live on %s, in v%d", count(ch.Nodes, "node"), ch.Version)
 	case ch.State == client.ChangePublished && ch.Nodes == 0:
 		text = fmt.Sprintf("published in v%d, but no node is connected", ch.Version)
 	case ch.State == client.ChangePublished:

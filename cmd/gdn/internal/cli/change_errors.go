@@ -9,6 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
 
 // changeError reports that a wait ended before the nodes served a change.
@@ -39,7 +40,7 @@ func changeOutcome(ch *client.Change) error {
 	case ch.State == client.ChangeCancelled:
 		what, e.exit = "was cancelled", exitAborted
 	}
-	e.message = fmt.Sprintf("change %s %s: %s", ch.ID, what, why.Message)
+	e.message = fmt.Sprintf("change %s %s: %s", shortid.Of(ch.ID), what, why.Message)
 	for _, p := range why.Errors {
 		if why.Code != "problems" { // whose message lists them
 			e.message += "\n  " + p.String()
@@ -57,14 +58,14 @@ func endedWithRollout(ch *client.Change) bool {
 // changeUnfinished returns the error for a wait that timed out.
 func changeUnfinished(ch *client.Change, after time.Duration) error {
 	e := &changeError{change: ch, code: "rollout_unfinished", exit: exitOpen, hint: stillWaitingHint(ch)}
-	e.message = fmt.Sprintf("after %s, change %s is still %s", waited(after), ch.ID, changeState(ch))
+	e.message = fmt.Sprintf("after %s, change %s is still %s", waited(after), shortid.Of(ch.ID), changeState(ch))
 	switch ch.State {
 	case client.ChangeQueued:
 		e.code = "change_queued"
 	case client.ChangePublished:
 		e.code, e.exit = "nodes_behind", exitError
 		e.message = fmt.Sprintf("change %s is published in v%d, but after %s it has reached only %d of %s",
-			ch.ID, ch.Version, waited(after), ch.Serving, count(ch.Nodes, "node"))
+			shortid.Of(ch.ID), ch.Version, waited(after), ch.Serving, count(ch.Nodes, "node"))
 	}
 	return e
 }
@@ -73,11 +74,11 @@ func changeUnfinished(ch *client.Change, after time.Duration) error {
 func stillWaitingHint(ch *client.Change) string {
 	switch ch.State {
 	case client.ChangeQueued:
-		return fmt.Sprintf("the change stays queued; run gdn change wait %s to follow it, or gdn undo %[1]s to cancel it", ch.ID)
+		return fmt.Sprintf("the change stays queued; run gdn change wait %s to follow it, or gdn undo %[1]s to cancel it", shortid.Of(ch.ID))
 	case client.ChangePublished:
-		return fmt.Sprintf("run gdn change wait %s to follow it; an operator can see each node with gdn node list", ch.ID)
+		return fmt.Sprintf("run gdn change wait %s to follow it; an operator can see each node with gdn node list", shortid.Of(ch.ID))
 	}
-	return fmt.Sprintf("its rollout continues; run gdn change wait %s to follow it, or gdn undo %[1]s to end it", ch.ID)
+	return fmt.Sprintf("its rollout continues; run gdn change wait %s to follow it, or gdn undo %[1]s to end it", shortid.Of(ch.ID))
 }
 
 // codeSafeOnly refuses an option with which an admin would bypass the safe path.

@@ -22,7 +22,8 @@ const overrideFreezeHelp = "publish during a freeze, and record this `REASON`; o
 
 const acceptRolledBackHelp = "publish edits that were rolled back before; a scoped token needs the action republish"
 
-func (f *changeFlags) add(cmd *cobra.Command) {
+func (f *changeFlags) add(a *app, cmd *cobra.Command) {
+	a.verboseFlag(cmd)
 	flags := cmd.Flags()
 	flags.StringVarP(&f.message, "message", "m", "", messageHelp)
 	acceptFlag(cmd, &f.accept, acceptHelp)

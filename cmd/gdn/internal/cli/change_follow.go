@@ -71,6 +71,10 @@ func (w *changeWait) progress(line string) {
 
 // showState prints the state of a change. Without -v, a trial gets one line however many nodes join it.
 func (w *changeWait) showState(ch *client.Change) {
+	if w.a.isBrief() {
+		w.showBriefly(ch)
+		return
+	}
 	sameTrial := w.tried != 0 && w.tried == ch.Version && ch.State != client.ChangeQueued
 	if sameTrial && !w.a.verbose {
 		return
@@ -79,6 +83,17 @@ func (w *changeWait) showState(ch *client.Change) {
 		w.tried = ch.Version
 	}
 	w.progress(changeState(ch))
+}
+
+// showBriefly prints why a change waits, and that its trial has begun. Other steps take only a moment.
+func (w *changeWait) showBriefly(ch *client.Change) {
+	switch {
+	case ch.State == client.ChangeQueued && ch.Reason != nil, ch.State == client.ChangePublished && ch.Absent != nil:
+		w.progress(fmt.Sprintf("change %s is %s", shortid.Of(ch.ID), changeState(ch)))
+	case ch.State == client.ChangeOnTrial && w.tried != ch.Version:
+		w.tried = ch.Version
+		w.a.notef("trying v%d on %s\n", ch.Version, count(ch.Nodes, "node"))
+	}
 }
 
 // until polls a change and shows its progress until stop accepts its state. Network and server errors
@@ -117,9 +132,9 @@ func (w *changeWait) until(ctx context.Context, id string, stop func(*client.Cha
 		case w.change == nil:
 			return cmp.Or(ctx.Err(), err)
 		case ctx.Err() != nil:
-			return hint(fmt.Errorf("interrupted; change %s continues", id), "%s", stillWaitingHint(w.change))
+			return hint(fmt.Errorf("interrupted; change %s continues", shortid.Of(id)), "%s", stillWaitingHint(w.change))
 		case err != nil && !expired || w.deadline.IsZero():
-			return hint(fmt.Errorf("the outcome of change %s is unknown: %w", id, err), "run gdn change wait %s to follow it", id)
+			return hint(fmt.Errorf("the outcome of change %s is unknown: %w", shortid.Of(id), err), "run gdn change wait %s to follow it", shortid.Of(id))
 		}
 		return changeUnfinished(w.change, time.Since(w.began))
 	}
@@ -150,8 +165,7 @@ func (w *changeWait) conclude(ctx context.Context, follow bool, ch **client.Chan
 	}
 	*ch = w.change
 	err = w.finish(ctx, result, err)
-	if err == nil && !w.a.json {
-		// These commands print no plan, which would have the warnings.
+	if err == nil && w.a.verbose && !w.a.json && !w.a.warningsShown {
 		for _, warning := range w.change.Warnings {
 			w.a.notef("warning: %s\n", warning)
 		}
@@ -161,7 +175,7 @@ func (w *changeWait) conclude(ctx context.Context, follow bool, ch **client.Chan
 
 // finish is like finishChange. If nodes serve the change, it also prints the problems of its zones.
 func (w *changeWait) finish(ctx context.Context, result any, err error) error {
-	if err = w.a.finishChange(w.change, result, err); err == nil && w.change != nil && w.change.State == client.ChangeServed {
+	if err = w.a.finishChange(ctx, w.c, w.change, result, err); err == nil && w.change != nil && w.change.State == client.ChangeServed {
 		w.a.warnProblems(ctx, ownProblems(w.c), w.change.Zones)
 	}
 	return err
@@ -169,14 +183,15 @@ func (w *changeWait) finish(ctx context.Context, result any, err error) error {
 
 // announce prints the ID of a change that may take a while, so that the user can cancel it.
 func (a *app) announce(ch *client.Change) {
-	if !a.json && (ch.State == client.ChangeQueued || ch.State == client.ChangeOnTrial) {
+	mayTakeLong := ch.State == client.ChangeQueued || (ch.State == client.ChangeOnTrial && !a.isBrief())
+	if mayTakeLong && !a.json {
 		a.printf("accepted change %s — not live yet\n", shortid.Of(ch.ID))
 	}
 }
 
 // finishChange prints the last known state of a change, or result with --json, and returns err. ch
 // may be nil.
-func (a *app) finishChange(ch *client.Change, result any, err error) error {
+func (a *app) finishChange(ctx context.Context, c *api.Client, ch *client.Change, result any, err error) error {
 	switch {
 	case ch == nil:
 	case a.json:
@@ -185,6 +200,11 @@ func (a *app) finishChange(ch *client.Change, result any, err error) error {
 	case ch.State == client.ChangeQueued || ch.State == client.ChangeOnTrial:
 		a.printf("change %s is %s\n  gdn change wait %[1]s follows it\n", shortid.Of(ch.ID), changeState(ch))
 		a.printHowToUndo()
+	case a.isBrief() && reasonOf(ch).Code != "no_changes":
+		if ch.CanRevert || ch.FailuresRose != "" {
+			a.undoID = ch.ID // a command that only waits has not set it
+		}
+		a.concludeChange(ctx, c, ch)
 	default:
 		outcome := fmt.Sprintf("change %s is %s", shortid.Of(ch.ID), changeState(ch))
 		if ch.FailuresRose != "" {

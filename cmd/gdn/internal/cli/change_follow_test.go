@@ -49,7 +49,7 @@ func TestPublishHonoursRetryAfter(t *testing.T) {
 		says string
 	}{
 		"":                     {1, 0, "wait with --wait"},
-		"--wait":               {0, 14 * time.Second, "is served by 1 node"},
+		"--wait":               {0, 14 * time.Second, "is live on 1 node"},
 		"--wait --timeout 10s": {1, 7 * time.Second, "nothing was queued"},
 	} {
 		refusals := 2
@@ -81,7 +81,7 @@ func TestChangeWait(t *testing.T) {
 		exit        int
 		says        string
 	}{
-		{"a long queue and an outage", "", []string{queued, queued, down, trial, queued, behind, served}, 0, "on trial in v4, on 1 of 2 nodes"},
+		{"a long queue and an outage", "-v", []string{queued, queued, down, trial, queued, behind, served}, 0, "on trial in v4, on 1 of 2 nodes"},
 		{"a lasting outage", "", []string{queued, down}, 1, "the outcome of change c is unknown"},
 		{"a node stays behind", "", []string{behind}, 1, "reached only 1 of 2 nodes"},
 		{"timeout in the queue", "--timeout 1m", []string{queued}, 5, "gdn undo c"},
@@ -101,7 +101,7 @@ func TestChangeWait(t *testing.T) {
 			}
 			respond(w, 200, fmt.Sprintf(`{"id":"c","seen":"%d",%s}`, i, tt.states[i]))
 		})
-		if exit != tt.exit || !strings.Contains(output, tt.says) || strings.Contains(output, "served") != (exit == 0) {
+		if exit != tt.exit || !strings.Contains(output, tt.says) || strings.Contains(output, "is live") != (exit == 0) {
 			t.Errorf("%s: exit %d, want %d and %q\n%s", tt.name, exit, tt.exit, tt.says, output)
 		}
 	}

@@ -54,7 +54,7 @@ Checks are anonymous, and do not follow redirects. To keep a page closed, expect
 	})
 	cmd.Flags().StringArrayVar(&sent, "request-header", nil, "send this `HEADER`, written as 'Name: value' (repeatable)")
 	cmd.Flags().StringArrayVar(&expected, "response-header", nil, "expect this `HEADER`, written as 'Name' or 'Name: part of its value' (repeatable)")
-	edit.publishing.add(cmd, &edit.dryRun)
+	edit.publishing.add(a, cmd, &edit.dryRun)
 	return cmd
 }
 
@@ -69,7 +69,7 @@ func (a *app) checkRemoveCommand() *cobra.Command {
 			return a.editCheck(cmd.Context(), args[0], args[1], zone.Check{}, &edit)
 		},
 	})
-	edit.publishing.add(cmd, &edit.dryRun)
+	edit.publishing.add(a, cmd, &edit.dryRun)
 	return cmd
 }
 
@@ -183,6 +183,9 @@ func (a *app) printCheckEdit(name string, previous, now zone.Check, o siteOutput
 			Check    zone.Check `json:"check,omitzero"`
 			Previous zone.Check `json:"previous,omitzero"`
 		}{name, now, previous}, o)
+	}
+	if o.publishes && a.isBrief() { // the plan describes the edit
+		return nil
 	}
 	verb, wouldVerb, text := "added", "would add", now.String()
 	switch {

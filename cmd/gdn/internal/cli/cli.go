@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 )
 
@@ -89,6 +90,15 @@ type app struct {
 	impliedArgs []string
 	// undoID is what gdn undo takes to undo the command's publication. It is empty until there is one.
 	undoID string
+
+	// detailed selects the output of -v for plans and results, but not for trials.
+	detailed bool
+	// reviewed is the plan that the command publishes, if it has read one.
+	reviewed *api.Plan
+	// editsShown and warningsShown mean that the output already has these parts of the change.
+	editsShown, warningsShown bool
+	// asksOnce means that one answer accepts or declines all effects, because they have one cause.
+	asksOnce bool
 }
 
 func (a *app) root() *cobra.Command {
@@ -174,6 +184,8 @@ func unknownCommand(cmd *cobra.Command, name string) error {
 	err := usagef(cmd, "unknown command %q for %s", name, cmd.CommandPath())
 	if name == "ls" && !cmd.HasParent() { // the closest name is gdn list, which manages the lists of rules
 		err.hint = "did you mean gdn zone ls or gdn site ls?"
+	} else if (name == "logs" || name == "log") && !cmd.HasParent() { // the closest name is gdn login
+		err.hint = "gdn events ZONE lists failed and blocked requests, and a server's --access-log records all of them"
 	} else if near := cmd.SuggestionsFor(name); len(near) > 0 {
 		err.hint = "did you mean " + cmd.CommandPath() + " " + near[0] + "?"
 	} else if cmd.HasParent() && cmd.HasAvailableSubCommands() {

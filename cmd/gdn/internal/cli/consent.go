@@ -85,16 +85,26 @@ func unaccepted(effects []client.ImpactEffect, accepted []string) []client.Impac
 // consentTo returns accepted with the needed effects that the user accepts at a terminal, or an error
 // that lists all those that remain. The control plane checks the same again.
 func (a *app) consentTo(ctx context.Context, operation string, needed []client.ImpactEffect, accepted []string) ([]string, error) {
-	if i := slices.IndexFunc(needed, func(e client.ImpactEffect) bool { return e.Kind == evidence.KindDirectory }); i >= 0 {
-		return nil, directoryRefusal(needed[i])
+	if err := directoryRefusal(needed); err != nil {
+		return nil, err
 	}
 	ask := a.prompter(ctx)
 	notInFlags := unaccepted(needed, accepted)
-	for _, e := range notInFlags {
-		if !ask("\n" + effectLines([]client.ImpactEffect{e}) + "Is this effect intended?") {
+	perQuestion := 1
+	if a.asksOnce {
+		perQuestion = max(len(notInFlags), 1)
+	}
+	for effects := range slices.Chunk(notInFlags, perQuestion) {
+		question := "Is this effect intended?"
+		if len(effects) > 1 {
+			question = "Are these effects intended?"
+		}
+		if !ask("\n" + effectLines(effects) + question) {
 			break
 		}
-		accepted = append(accepted, e.Accept)
+		for _, e := range effects {
+			accepted = append(accepted, e.Accept)
+		}
 	}
 	missing := unaccepted(needed, accepted)
 	if len(missing) == 0 {
@@ -109,8 +119,14 @@ func (a *app) consentTo(ctx context.Context, operation string, needed []client.I
 	}
 }
 
-// directoryRefusal is like consentRefusal for a directory that a node cannot serve.
-func directoryRefusal(e client.ImpactEffect) error {
+// directoryRefusal is like consentRefusal for a directory that a node cannot serve. It returns nil if
+// the effects have none.
+func directoryRefusal(effects []client.ImpactEffect) error {
+	i := slices.IndexFunc(effects, func(e client.ImpactEffect) bool { return e.Kind == evidence.KindDirectory })
+	if i < 0 {
+		return nil
+	}
+	e := effects[i]
 	detail := fmt.Sprintf("A node cannot serve the files of %s: %s; nothing was published.", e.Name, e.After)
 	refusal := &api.Error{Status: http.StatusUnprocessableEntity, Code: string(problem.DirectoryUnusable), Detail: detail}
 	return hint(refusal, "name another directory, or have an operator correct this on every node; then publish again")

@@ -38,6 +38,9 @@ func syncHeadline(result *syncResult, err error) string {
 	if result.Plan == nil {
 		return edits + ", not checked against traffic"
 	}
+	if unusableDirectory(result.Plan) != nil {
+		return edits + ", which cannot be published"
+	}
 	if needed := neededConsent(result.Plan, false); len(needed) > 0 {
 		return edits + ", with " + count(len(needed), "effect") + " to accept"
 	}

@@ -55,7 +55,8 @@ func (a *app) printImpact(diff *api.SyncResult, dryRun bool) {
 			a.notef("warning: %s\n", w.String())
 		}
 	}
-	if plan.Impact != nil && len(plan.Zones) > 0 && plan.LiveVersion != 0 {
+	if a.editsShown && plan.Impact != nil && len(plan.Zones) > 0 && plan.LiveVersion != 0 {
+		a.warningsShown = true
 		a.write(a.paintPlan(impactText(plan.Impact)))
 	}
 	if !dryRun {
@@ -67,9 +68,17 @@ func (a *app) printImpact(diff *api.SyncResult, dryRun bool) {
 			a.write(a.paintPlan(effectLines([]client.ImpactEffect{e})))
 		}
 	}
-	if len(needed) > 0 {
-		a.write("Publishing this needs " + safetext.Terminal(strings.Join(acceptFlags(needed), " ")) + "\n")
+	if flags := acceptFlags(needed); len(flags) > 0 {
+		a.write("Publishing this needs " + safetext.Terminal(strings.Join(flags, " ")) + "\n")
 	}
+}
+
+// unusableDirectory returns the refusal of a plan, which may be nil, if no consent could publish it.
+func unusableDirectory(p *api.Plan) error {
+	if p == nil {
+		return nil
+	}
+	return directoryRefusal(harmOf(p))
 }
 
 // publishSync sends the edits of a dry run as one change, and waits until the nodes serve it.

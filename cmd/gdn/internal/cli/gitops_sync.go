@@ -90,6 +90,7 @@ gdn change wait.`,
 	markAdvanced(cmd, "override")
 	acceptFlag(cmd, &f.accept, acceptHelp)
 	f.limit.add(cmd)
+	a.verboseFlag(cmd)
 	return cmd
 }
 
@@ -184,8 +185,12 @@ func (a *app) sync(ctx context.Context, f syncFlags) (*syncResult, error) {
 // a real sync, because pre-merge checks rely on its exit code.
 func (a *app) reviewSync(ctx context.Context, c *api.Client, request api.SyncRequest, diff *api.SyncResult, f syncFlags) error {
 	mustBeValid := f.dryRun || f.publish
+	mayGoOn := refuseSync(diff) == nil && diff.Refusal == nil
+	// The edits of a brief output follow with the result.
+	brief := f.publish && !f.dryRun && mayGoOn && diff.Plan != nil && a.goesAheadBriefly(diff.Plan, f.accept)
+	a.reviewed, a.editsShown = diff.Plan, !brief
 	for _, z := range diff.Zones {
-		if a.json {
+		if a.json || brief {
 			break
 		}
 		a.write(a.paintPlan(safetext.TerminalLines(formatEdits(z))))
@@ -210,6 +215,10 @@ func (a *app) reviewSync(ctx context.Context, c *api.Client, request api.SyncReq
 		a.addImpact(ctx, c, request, diff)
 	case diff.Plan == nil:
 		a.noteUnknownImpact(mayNotReplay)
+	}
+	if err := unusableDirectory(diff.Plan); err != nil && f.publish {
+		a.printImpact(diff, false)
+		return err
 	}
 	a.printImpact(diff, f.dryRun)
 	return nil

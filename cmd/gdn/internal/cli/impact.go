@@ -24,10 +24,14 @@ func coverageText(i *evidence.Impact) string {
 	return fmt.Sprintf("%d of %s, %s", i.Nodes, count(i.Nodes+len(i.Missing), "node"), traffic)
 }
 
+func impactHeading(i *evidence.Impact) string {
+	return fmt.Sprintf("\nImpact on recent traffic (%s)\n", coverageText(i))
+}
+
 // impactText formats the effects and the coverage of a replay.
 func impactText(i *evidence.Impact) string {
 	isWarning := func(e evidence.ImpactEffect) bool { return e.Kind == evidence.KindWarning }
-	text := fmt.Sprintf("\nImpact on recent traffic (%s)\n", coverageText(i))
+	text := impactHeading(i)
 	text += effectLines(slices.DeleteFunc(slices.Clone(i.Effects), isWarning))
 	for _, note := range impactNotes(i) {
 		text += "    " + safetext.Terminal(note) + "\n"

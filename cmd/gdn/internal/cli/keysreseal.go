@@ -25,6 +25,7 @@ change the signing key and before you remove the old public key from the nodes.`
 			if err != nil {
 				return err
 			}
+			a.detailed = true
 			return a.publish(cmd.Context(), c, f, nil)
 		},
 	})

@@ -67,6 +67,7 @@ With --detailed-exitcode, the exit code is 0 for no changes, 2 for changes and 1
 
 // printPlan prints a plan as text. If advice is true, it says how to publish a disruptive one.
 func (a *app) printPlan(p *api.Plan, advice bool) error {
+	a.editsShown = true
 	if n := p.Ahead; n != nil {
 		a.notef("warning: %s; publishing is blocked until you run gdn recover --bump-epoch, or --adopt to keep that version\n", lostActivation(n))
 		if n.UnfinishedChanges > 0 {
@@ -77,6 +78,7 @@ func (a *app) printPlan(p *api.Plan, advice bool) error {
 	text := safetext.TerminalLines(p.Plan.Text(false))
 	if p.Impact != nil && len(p.Zones) > 0 && p.LiveVersion != 0 {
 		text += impactText(p.Impact)
+		a.warningsShown = true
 	}
 	if advice && p.Disruptive && beyondReplay(p) {
 		text += "Pass --accept-disruption to apply this.\n"

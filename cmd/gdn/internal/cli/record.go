@@ -75,7 +75,7 @@ func (a *app) recordAddCommand() *cobra.Command {
 	})
 	cmd.Flags().StringVar(&ttl, "ttl", "", "time to live in `SECONDS`, a duration such as 1h, or auto (default: that of the record set, or auto)")
 	cmd.Flags().BoolVar(&proxied, "proxied", false, "proxy HTTP traffic for this name through the nodes (A, AAAA, CNAME, ALIAS)")
-	f.add(cmd)
+	f.add(a, cmd)
 	cmd.SetFlagErrorFunc(contentFlagError)
 	return cmd
 }
@@ -130,7 +130,7 @@ func (a *app) recordSetCommand() (cmd *cobra.Command) {
   gdn record set example.com www A 192.0.2.10 --ttl 60 --proxied=false`
 	cmd.Flags().StringVar(&ttl, "ttl", "", "time to live in `SECONDS`, a duration such as 1h, or auto (default: unchanged)")
 	cmd.Flags().BoolVar(&proxied, "proxied", false, "proxy HTTP traffic for this name through the nodes (default: unchanged)")
-	f.add(cmd)
+	f.add(a, cmd)
 	cmd.SetFlagErrorFunc(contentFlagError)
 	return cmd
 }
@@ -247,7 +247,7 @@ func (a *app) recordRemoveCommand() *cobra.Command {
 		},
 	})
 	cmd.Flags().StringVar(&id, "id", "", "the record's `ID`, as gdn record list prints it")
-	f.add(cmd)
+	f.add(a, cmd)
 	return cmd
 }
 
@@ -255,6 +255,11 @@ func (a *app) recordRemoveCommand() *cobra.Command {
 // a name, a type and optional content.
 func (a *app) selectRecord(ctx context.Context, c *api.Client, zoneName, id string, what []string) (*api.Record, error) {
 	if id != "" {
+		list := func() ([]api.Record, error) { return a.records(ctx, c, zoneName, api.RecordFilter{}) }
+		id, err := completeID("record", id, list, func(r api.Record) string { return r.ID })
+		if err != nil {
+			return nil, err
+		}
 		r, _, err := c.Record(ctx, zoneName, id)
 		return r, err
 	}

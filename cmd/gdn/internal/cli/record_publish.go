@@ -15,9 +15,9 @@ type recordPublishFlags struct {
 	publish bool
 }
 
-func (f *recordPublishFlags) add(cmd *cobra.Command) {
+func (f *recordPublishFlags) add(a *app, cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.publish, "publish", false, "change the live zone too, and leave other saved edits unpublished")
-	f.changeFlags.add(cmd)
+	f.changeFlags.add(a, cmd)
 	cmd.Flags().StringVar(&f.override, "override", "", overrideFreezeHelp)
 	markAdvanced(cmd, "override")
 	cmd.Long = cmd.Short + `.

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
 // rollbackFlags are the flags of gdn rollback.
@@ -113,8 +114,11 @@ func (a *app) rollback(ctx context.Context, c *api.Client, f rollbackFlags) erro
 		return err
 	}
 	refused := target.Plan.Disruptive && !f.Safe && !f.AcceptDisruption && !f.Emergency
+	choosesMethod := f.Emergency || f.Rollout != nil || f.AcceptDisruption
+	isUnusual := !isRoutine(target.Plan) || target.Resealed || keepsDynamic(target)
+	a.detailed = choosesMethod || isUnusual || refused
 	if !a.json {
-		if err := a.printPlan(target.Plan, false); err != nil {
+		if err := a.previewChange(target.Plan, f.accept, f.DryRun); err != nil {
 			return err
 		}
 		if refused {
@@ -151,6 +155,12 @@ func (a *app) rollback(ctx context.Context, c *api.Client, f rollbackFlags) erro
 	if f.Queue && result.Change != nil {
 		return a.followRollback(ctx, c, target, result, f)
 	}
+	if a.isBrief() && result.RolledBack {
+		return a.concludeRollback(ctx, c, target, result, f)
+	}
+	if a.isBrief() && result.Rollout != nil {
+		a.printRollbackEdits(ctx, c, target, result)
+	}
 	if result.Rollout != nil && f.how.wait {
 		return a.waitForRollout(ctx, c, result.Rollout, f.how, func(r *api.Rollout) error {
 			result.Rollout, result.RolledBack = r, wentLive(r)
@@ -183,8 +193,8 @@ func (a *app) consentToRollback(ctx context.Context, target *api.RollbackResult,
 		f.Accept = &accepted
 	}
 	replayed := target.Plan.Impact != nil && target.Plan.Impact.Nodes > 0
-	if !replayed && !leavesLive(target) && !a.json {
-		a.notef("warning: no node has replayed this rollback, so its effect on traffic is unknown\n")
+	if !replayed && !leavesLive(target) && !a.json && !a.isBrief() { // a brief result has its own warning
+		a.notef("warning: no node has replayed this rollback, so its effect on traffic is unknown; watch gdn status\n")
 	}
 	return nil
 }
@@ -199,6 +209,9 @@ func (a *app) followRollback(ctx context.Context, c *api.Client, target, result 
 		result.ContentHash = "" // it described another version
 	}
 	result.Change, result.Version, result.Generation, result.RolledBack = w.change, w.change.Version, w.change.Generation, err == nil
+	if a.isBrief() && err == nil {
+		return a.concludeRollback(ctx, c, target, result, f)
+	}
 	if a.json {
 		err = errors.Join(a.printJSON(result), err)
 	} else if err == nil {
@@ -208,6 +221,42 @@ func (a *app) followRollback(ctx context.Context, c *api.Client, target, result 
 		return err
 	}
 	return a.waitForNodes(ctx, c, published{result.Version, result.Generation}, result.Rollout, f.how.timeout)
+}
+
+// concludeRollback prints the brief output of a rollback that is live, and waits for the nodes if f says so.
+func (a *app) concludeRollback(ctx context.Context, c *api.Client, target, result *api.RollbackResult, f rollbackFlags) (err error) {
+	a.printRollbackEdits(ctx, c, target, result)
+	res := liveResult{version: result.Version, change: result.Change, rollout: result.Rollout}
+	if f.how.wait {
+		err = a.waitAndConclude(ctx, c, res, result.Generation, f.how.timeout)
+	} else {
+		a.printLive(res, "")
+	}
+	if !f.Discard {
+		a.printf("%s\n", savedZonesUnchanged)
+	}
+	return err
+}
+
+const savedZonesUnchanged = "  the saved zones are unchanged; correct the undone edits there, or drop them with gdn discard"
+
+// printRollbackEdits prints what a rollback does, unless its plan has been shown.
+func (a *app) printRollbackEdits(ctx context.Context, c *api.Client, target, result *api.RollbackResult) {
+	if a.editsShown {
+		return
+	}
+	if result.Change != nil { // other zones may have been published while it waited
+		a.printEditsOf(ctx, c, result.Change)
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
+	defer cancel()
+	diff, err := c.Diff(ctx, result.Plan.LiveVersion, result.Version, "")
+	if err != nil { // the rollback has succeeded, and its plan says the same at more length
+		a.write(a.paintPlan(safetext.TerminalLines(target.Plan.Text)))
+		return
+	}
+	a.printEditedZones(ctx, c, diff.Zones)
 }
 
 // rollBackTo carries out the rollback whose dry run returned target. Publications of other zones in
@@ -286,7 +335,7 @@ func (a *app) printRolledBack(target, result *api.RollbackResult, f rollbackFlag
 		a.printf("  re-signed with the current key\n")
 	}
 	if !f.Discard && !leavesLive(target) {
-		a.printf("  the saved zones are unchanged; correct the undone edits there, or drop them with gdn discard\n")
+		a.printf("%s\n", savedZonesUnchanged)
 	}
 	a.printHowToUndo()
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
 
 func (a *app) rolloutCommand() *cobra.Command {
@@ -20,14 +21,6 @@ func (a *app) rolloutCommand() *cobra.Command {
 		a.rolloutStatusCommand(), a.rolloutHistoryCommand(), a.rolloutWaitCommand(),
 		a.rolloutEndCommand("abort", "Cancel a rollout before it commits, leaving every node unchanged", (*api.Client).AbortRollout),
 		a.rolloutEndCommand("revert", "Undo a trial, returning every node to the live version", (*api.Client).RevertRollout))
-}
-
-// rolloutID returns the ID argument, defaulting to the newest rollout.
-func rolloutID(args []string) string {
-	if len(args) == 1 {
-		return args[0]
-	}
-	return api.CurrentRollout
 }
 
 // unknownRollout adds a hint if err means that no rollout has the requested ID.
@@ -68,14 +61,18 @@ With --json, each line is a JSON object.`,
 			if err != nil {
 				return err
 			}
+			id, err := rolloutID(cmd.Context(), c, args)
+			if err != nil {
+				return err
+			}
 			if watch {
-				r, err := a.follow(cmd.Context(), c, rolloutID(args), 0, a.watchView())
+				r, err := a.follow(cmd.Context(), c, id, 0, a.watchView())
 				if err != nil {
 					return unknownRollout(err)
 				}
 				return outcome(r)
 			}
-			r, err := c.Rollout(cmd.Context(), rolloutID(args))
+			r, err := c.Rollout(cmd.Context(), id)
 			if err != nil {
 				return unknownRollout(err)
 			}
@@ -113,7 +110,11 @@ Exit codes:
 			if err != nil {
 				return err
 			}
-			r, err := a.follow(cmd.Context(), c, rolloutID(args), timeout, a.progressView())
+			id, err := rolloutID(cmd.Context(), c, args)
+			if err != nil {
+				return err
+			}
+			r, err := a.follow(cmd.Context(), c, id, timeout, a.progressView())
 			if r != nil && a.json {
 				if err := a.printJSON(r); err != nil {
 					return err
@@ -149,7 +150,11 @@ func (a *app) rolloutEndCommand(verb, short string, end func(*api.Client, contex
 			if err != nil {
 				return err
 			}
-			before, err := c.Rollout(cmd.Context(), rolloutID(args))
+			id, err := rolloutID(cmd.Context(), c, args)
+			if err != nil {
+				return err
+			}
+			before, err := c.Rollout(cmd.Context(), id)
 			if err != nil {
 				return unknownRollout(err)
 			}
@@ -162,10 +167,10 @@ func (a *app) rolloutEndCommand(verb, short string, end func(*api.Client, contex
 			}
 			if !before.Open {
 				a.printf("rollout %s of v%d was already %s at %s, by %s: %s\n",
-					r.ID, r.Version, r.State, moment(r.DecidedAt), safetext.Terminal(r.DecidedBy), safetext.Terminal(r.Reason))
+					shortid.Of(r.ID), r.Version, r.State, moment(r.DecidedAt), safetext.Terminal(r.DecidedBy), safetext.Terminal(r.Reason))
 				return nil
 			}
-			a.printf("%s rollout %s of v%d\n", r.State, r.ID, r.Version)
+			a.printf("%s rollout %s of v%d\n", r.State, shortid.Of(r.ID), r.Version)
 			return nil
 		},
 	})
@@ -201,7 +206,7 @@ func (a *app) rolloutHistoryCommand() *cobra.Command {
 				if r.ConfirmWindow > 0 {
 					trial = r.ConfirmWindow.String()
 				}
-				t.row(strconv.FormatUint(r.Generation, 10), stateWord(&r), fmt.Sprintf("v%d", r.Version), r.ID, r.Kind, moment(r.ProposedAt), took,
+				t.row(strconv.FormatUint(r.Generation, 10), stateWord(&r), fmt.Sprintf("v%d", r.Version), shortid.Of(r.ID), r.Kind, moment(r.ProposedAt), took,
 					strconv.Itoa(r.EpochSize), trial, r.ProposedBy, r.Message, describe.RolloutReason(&r))
 			}
 			return a.printTable(t, all)
@@ -218,7 +223,7 @@ func (a *app) printProposed(r *api.Rollout, waits bool) {
 		trial = fmt.Sprintf(", then up to %s to pass health checks", r.ConfirmWindow)
 	}
 	a.printf("\n✓ proposed v%d to %s — not live yet\n  rollout %s, generation %d: nodes have %s to vote%s\n",
-		r.Version, count(r.EpochSize, "node"), r.ID, r.Generation, r.Deadline.Sub(r.ProposedAt).Round(time.Millisecond), trial)
+		r.Version, count(r.EpochSize, "node"), shortid.Of(r.ID), r.Generation, r.Deadline.Sub(r.ProposedAt).Round(time.Millisecond), trial)
 	if !waits {
 		a.printf("  gdn rollout status --watch shows its progress\n")
 		a.printHowToUndo()
@@ -240,6 +245,9 @@ func (a *app) waitForRollout(ctx context.Context, c *api.Client, proposed *api.R
 	}
 	if err := outcome(r); err != nil {
 		return err
+	}
+	if a.isBrief() || a.isBriefTrial(r) {
+		return a.waitAndConclude(ctx, c, liveResult{version: r.Version, rollout: r}, r.Generation, how.timeout)
 	}
 	if !a.json {
 		a.printOutcome(r)

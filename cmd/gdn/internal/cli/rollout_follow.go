@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
 
 // Timing for following a rollout.
@@ -101,20 +102,21 @@ func (a *app) interrupted(err error, r *api.Rollout) error {
 	if r == nil {
 		return err
 	}
-	return hint(fmt.Errorf("interrupted; rollout %s continues", r.ID), "run gdn rollout wait %s to wait for the rollout to finish, or %s",
-		r.ID, endVerb(r, a.undoID))
+	id := shortid.Of(r.ID)
+	return hint(fmt.Errorf("interrupted; rollout %s continues", id), "run gdn rollout wait %s to wait for the rollout to finish, or %s",
+		id, endVerb(r, a.undoID))
 }
 
 // endVerb returns a hint naming the command that stops r. undoID is empty unless r publishes the
 // caller's own change.
 func endVerb(r *api.Rollout, undoID string) string {
 	if undoID != "" {
-		return fmt.Sprintf("gdn undo %s to undo it", undoID)
+		return fmt.Sprintf("gdn undo %s to undo it", shortid.Of(undoID))
 	}
 	if r.OnTrial {
-		return fmt.Sprintf("gdn rollout revert %s to undo it", r.ID)
+		return fmt.Sprintf("gdn rollout revert %s to undo it", shortid.Of(r.ID))
 	}
-	return fmt.Sprintf("gdn rollout abort %s to cancel it", r.ID)
+	return fmt.Sprintf("gdn rollout abort %s to cancel it", shortid.Of(r.ID))
 }
 
 // Exit codes of commands that wait for a rollout.
@@ -149,7 +151,7 @@ func outcome(r *api.Rollout) error {
 
 func (e *endedError) Error() string {
 	r := e.rollout
-	what := fmt.Sprintf("rollout %s of version %d", r.ID, r.Version)
+	what := fmt.Sprintf("rollout %s of version %d", shortid.Of(r.ID), r.Version)
 	switch e.exit {
 	case exitAborted:
 		return fmt.Sprintf("%s was aborted: %s", what, describe.RolloutReason(r))
@@ -167,11 +169,11 @@ func (e *endedError) hint(undoID string) string {
 		if stoppedByReplay(r) {
 			return "no node served the change; gdn apply --safe shows its effects and how to accept them"
 		}
-		return fmt.Sprintf("nothing changed on any node; gdn rollout status %s shows each node's vote", r.ID)
+		return fmt.Sprintf("nothing changed on any node; gdn rollout status %s shows each node's vote", shortid.Of(r.ID))
 	case exitReverted:
-		return fmt.Sprintf("every node returns to the live version; gdn rollout status %s shows each node's health checks", r.ID)
+		return fmt.Sprintf("every node returns to the live version; gdn rollout status %s shows each node's health checks", shortid.Of(r.ID))
 	}
-	return fmt.Sprintf("run gdn rollout wait %s to keep waiting, or %s", r.ID, endVerb(r, undoID))
+	return fmt.Sprintf("run gdn rollout wait %s to keep waiting, or %s", shortid.Of(r.ID), endVerb(r, undoID))
 }
 
 // code returns the error code for JSON output.

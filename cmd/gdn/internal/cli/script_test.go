@@ -142,7 +142,7 @@ var commands = map[string]func(ts *testscript.TestScript, neg bool, args []strin
 
 // remember NAME: sets a variable to the first ID of a change in the last command's standard output.
 func remember(ts *testscript.TestScript, neg bool, args []string) {
-	found := regexp.MustCompile(`change ([-0-9a-f]{13,36})`).FindStringSubmatch(ts.ReadFile("stdout"))
+	found := regexp.MustCompile(`(?:change|gdn undo) ([-0-9a-f]{13,36})`).FindStringSubmatch(ts.ReadFile("stdout"))
 	if neg || len(args) != 1 || found == nil {
 		ts.Fatalf("usage: remember NAME, after a command that prints the ID of a change")
 	}

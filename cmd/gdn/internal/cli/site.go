@@ -86,6 +86,10 @@ A zone's first proxied host also turns on its compression setting, if all active
 			if err := a.publishSite(cmd.Context(), c, edit, &publishing, output); err != nil || a.json {
 				return err
 			}
+			if output.publishes {
+				a.printf("next: gdn doctor %s checks it and shows the DNS records to set\n", shellHost(added.Host))
+				return nil
+			}
 			a.printf("once it is live, gdn doctor %s checks it and shows the DNS records to set\n", shellHost(added.Host))
 			return nil
 		},
@@ -94,7 +98,7 @@ A zone's first proxied host also turns on its compression setting, if all active
 	cmd.Flags().StringVar(&o.Zone, "zone", "", "use or create this `ZONE`")
 	cmd.Flags().BoolVar(&noTLS, "no-tls", false, "do not request a certificate")
 	cmd.Flags().BoolVar(&o.Replace, "replace", false, "replace the host's address records and origins")
-	publishing.add(cmd, &o.DryRun)
+	publishing.add(a, cmd, &o.DryRun)
 	return cmd
 }
 
@@ -184,7 +188,7 @@ Everything else is kept, including health checks, weights, further pools and sti
 	})
 	flags.register(cmd, append(siteOptions(), noTLSOption()))
 	cmd.Flags().BoolVar(&o.Replace, "replace", false, "replace the address records of the host and of the names that redirect to it")
-	publishing.add(cmd, &o.DryRun)
+	publishing.add(a, cmd, &o.DryRun)
 	return cmd
 }
 
@@ -240,6 +244,14 @@ func (a *app) printSavedSite(s *client.Site, awaitsCertificate bool, o siteOutpu
 	if a.json {
 		return a.printSiteJSON(s, o)
 	}
+	if o.publishes && a.isBrief() { // the plan describes the edit
+		if s.Saved != nil {
+			a.noteUnstripped(s.Saved.Config)
+			a.warnOfPHP(s.Saved.Config)
+		}
+		a.warnOfSite(s, o)
+		return nil
+	}
 	if s.ZoneCreated && o.dryRun {
 		a.printf("would create zone %s\n", s.Zone)
 	} else if s.ZoneCreated {
@@ -272,12 +284,7 @@ func (a *app) printSavedSite(s *client.Site, awaitsCertificate bool, o siteOutpu
 	if !s.Changed {
 		a.printf("the site was already saved; nothing changed\n")
 	}
-	for _, w := range s.Warnings {
-		if o.publishes && sitecheck.IsCode(w.Code) {
-			continue // the plan repeats it
-		}
-		a.notef("warning: %s\n", safetext.Terminal(w.Message))
-	}
+	a.warnOfSite(s, o)
 	if s.Changed {
 		a.printNotLive(o)
 	}
@@ -285,6 +292,15 @@ func (a *app) printSavedSite(s *client.Site, awaitsCertificate bool, o siteOutpu
 		a.printf("then gdn tls status shows whether its certificate was issued\n")
 	}
 	return nil
+}
+
+func (a *app) warnOfSite(s *client.Site, o siteOutput) {
+	for _, w := range s.Warnings {
+		if o.publishes && sitecheck.IsCode(w.Code) {
+			continue // the plan repeats it
+		}
+		a.notef("warning: %s\n", safetext.Terminal(w.Message))
+	}
 }
 
 // printSiteJSON prints the result of an edit, unless the result of publishing it follows.

@@ -23,7 +23,8 @@ type sitePublishFlags struct {
 	apply   applyFlags
 }
 
-func (f *sitePublishFlags) add(cmd *cobra.Command, dryRun *bool) {
+func (f *sitePublishFlags) add(a *app, cmd *cobra.Command, dryRun *bool) {
+	a.verboseFlag(cmd)
 	flags := cmd.Flags()
 	flags.BoolVar(dryRun, "dry-run", false, "check and print the changes without saving them")
 	flags.BoolVar(&f.publish, "publish", false, "publish the zone safely, and wait until the nodes serve it")
@@ -84,7 +85,7 @@ func (a *app) keepOmitting(p *api.Plan, scope *api.Scope) {
 // saved, so repeating a removal would fail.
 func (a *app) continueAsApply(zoneName string) {
 	sharedWithApply := func(name string) bool {
-		return a.command.InheritedFlags().Lookup(name) != nil || slices.Contains([]string{"message", "accept", "json"}, name)
+		return a.command.InheritedFlags().Lookup(name) != nil || slices.Contains([]string{"message", "accept", "json", "verbose"}, name)
 	}
 	args := []string{"apply", "--safe", "--zone", zoneName}
 	for rest := a.args; len(rest) > 0 && rest[0] != "--"; {

@@ -29,6 +29,7 @@ func (a *app) siteRemoveCommand() *cobra.Command {
 			if err := a.printSiteRemoval(removal, output); err != nil {
 				return err
 			}
+			a.asksOnce = true
 			return a.publishSite(ctx, c, savedEdit{host: removal.Host, zone: removal.Zone, before: before}, &publishing, output)
 		})
 	cmd.Long = `Remove a site in one transaction: its load balancer and pools, and the proxied records and managed TLS
@@ -39,13 +40,16 @@ The command lists what it keeps: a pool with another name, a pool or wildcard ce
 in use, and an uploaded certificate. The zone, its settings, its rules and the host's other records are
 unchanged.`
 	cmd.Example = "  gdn site rm www.example.com"
-	publishing.add(cmd, &o.DryRun)
+	publishing.add(a, cmd, &o.DryRun)
 	return cmd
 }
 
 func (a *app) printSiteRemoval(r *client.SiteRemoval, o siteOutput) error {
 	if a.json {
 		return a.printSiteJSON(r, o)
+	}
+	if o.publishes && a.isBrief() { // the plan describes the edit, or fails with its problems
+		return nil
 	}
 	removed, kept := "removed", "kept"
 	if o.dryRun {

@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
 
 func (a *app) timeline(ctx context.Context, c *api.Client, zone string, limit int) error {
@@ -37,7 +38,7 @@ func (a *app) timeline(ctx context.Context, c *api.Client, zone string, limit in
 		if e.Message != "" {
 			summary += " (" + e.Message + ")"
 		}
-		t.row(version, moment(e.At), entryAction(e), entryState(e), e.ID, e.Author, summary)
+		t.row(version, moment(e.At), entryAction(e), entryState(e), shortid.Of(e.ID), e.Author, summary)
 	}
 	return a.printTable(t, entries)
 }
@@ -90,7 +91,7 @@ func (a *app) showEntry(ctx context.Context, c *api.Client, zone, id string) err
 	}
 	fact("no diff", e.NoDiff)
 	if e.CanUndo {
-		fact("undo", "gdn undo "+e.ID)
+		fact("undo", "gdn undo "+shortid.Of(e.ID))
 	}
 	if len(e.Diff) == 0 {
 		return nil

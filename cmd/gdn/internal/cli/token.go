@@ -63,7 +63,7 @@ func (a *app) tokenCommand() *cobra.Command {
 	return group("token", "Manage your API tokens or, as an admin, the workspace's", list, create, a.tokenShowCommand(), remove)
 }
 
-// tokenNamed returns the ID of the only token with a name that is not revoked, or else notFound.
+// tokenNamed returns the ID of the only token that is not revoked and has a name or an ID prefix, or else notFound.
 func tokenNamed(ctx context.Context, c *api.Client, name string, notFound error) (string, error) {
 	all, err := collect(ctx, 0, func(ctx context.Context, o api.PageOptions) (*api.Page[api.Token], error) {
 		return c.Tokens(ctx, api.TokenOptions{PageOptions: o})
@@ -71,7 +71,14 @@ func tokenNamed(ctx context.Context, c *api.Client, name string, notFound error)
 	if err != nil {
 		return "", err
 	}
-	all = slices.DeleteFunc(all, func(k api.Token) bool { return k.Name != name || !k.RevokedAt.IsZero() })
+	all = slices.DeleteFunc(all, func(k api.Token) bool { return !k.RevokedAt.IsZero() })
+	if !slices.ContainsFunc(all, func(k api.Token) bool { return k.Name == name }) {
+		id, err := completeID("token", name, func() ([]api.Token, error) { return all, nil }, func(k api.Token) string { return k.ID })
+		if err != nil || id != name {
+			return id, err
+		}
+	}
+	all = slices.DeleteFunc(all, func(k api.Token) bool { return k.Name != name })
 	switch len(all) {
 	case 0:
 		return "", hint(notFound, "pass the ID or name of a token that gdn token list shows")

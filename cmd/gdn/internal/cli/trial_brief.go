@@ -2,30 +2,30 @@ package cli
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
-	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
 
-// verboseFlag adds -v to a command that can wait for the trial of its own change.
+// verboseFlag adds -v to a command that publishes or undoes.
 func (a *app) verboseFlag(cmd *cobra.Command) {
-	cmd.Flags().BoolVarP(&a.verbose, "verbose", "v", false, "show each step of a trial, and its evidence")
+	cmd.Flags().BoolVarP(&a.verbose, "verbose", "v", false, "show the whole plan, all that was and was not checked, and each step of a trial")
 }
 
-// isBrief reports whether r gets only one line of progress and one of result. r may be nil.
-func (a *app) isBrief(r *api.Rollout) bool {
+// isBrief reports whether a change is shown as its edits, what was checked, and one line of result.
+func (a *app) isBrief() bool { return !a.verbose && !a.json && !a.detailed }
+
+// isBriefTrial reports whether r is a trial that gets only one line of progress. r may be nil.
+func (a *app) isBriefTrial(r *api.Rollout) bool {
 	return r != nil && r.ConfirmWindow > 0 && !a.verbose && !a.json
 }
 
 // introduce starts the display of a rollout that this command has caused. r may be nil.
 func (a *app) introduce(r *api.Rollout) rolloutView {
-	if a.isBrief(r) {
+	if a.isBrief() || a.isBriefTrial(r) {
 		return &briefView{a: a, lineView: lineView{w: a.Stderr}}
 	}
 	if r != nil && !a.json {
@@ -59,38 +59,10 @@ func (v *briefView) lost(err error) {
 
 func (v *briefView) end() { v.a.waitProgress("") }
 
-// printOutcome prints the result of a successful rollout that this command has caused.
+// printOutcome prints the result of a successful rollout that this command has caused, in detail.
 func (a *app) printOutcome(r *api.Rollout) {
-	if !a.isBrief(r) {
-		a.printWentLive(r)
-		a.printHowToUndo()
-		return
-	}
-	result := fmt.Sprintf("confirmed v%d on %s", r.Version, count(r.EpochSize, "node"))
-	trial := trialOf(r)
-	if rises := evidence.RiseText(trial, nil); rises != "" {
-		a.printRises(result, rises)
-		a.printHowToUndo()
-	} else {
-		a.printf("✓ %s\n", result+a.caveatAndUndo(trial))
-	}
-	for _, finding := range trial.Findings {
-		if !strings.Contains(trial.Summary, finding.Message) {
-			a.notef("warning: %s\n", finding.Message)
-		}
-	}
-}
-
-// caveatAndUndo returns the end of the line for a confirmed trial in which failures did not rise.
-func (a *app) caveatAndUndo(trial *evidence.HealthAssessment) (text string) {
-	// A trial can pass without evidence that the change is healthy, and despite findings.
-	if trial.Verdict == verdict.Inconclusive {
-		text += ", with an inconclusive verdict (" + safetext.Terminal(trial.Summary) + ")"
-	}
-	if a.undoID != "" {
-		text += "; to undo it: gdn undo " + shortid.Of(a.undoID)
-	}
-	return text
+	a.printWentLive(r)
+	a.printHowToUndo()
 }
 
 // trialOf returns the verdict on r, which is empty if there is none or the caller may not see it.

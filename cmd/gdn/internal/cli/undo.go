@@ -29,7 +29,7 @@ func (a *app) undoCommand() *cobra.Command {
 		Long: `Undo your last change, or the named one, and leave all other changes alone.
 
 The command cancels a waiting change, ends a trial, or reverts a published change in the live and the
-saved zones. It prints the change and the plan, and waits until the nodes serve the result. A revert
+saved zones. It prints the change and the edits, and waits until the nodes serve the result. A revert
 is a change too, so running gdn undo twice restores the original change.
 
 The undo of a change from the last 24 hours reaches every working node at once, without a trial. That
@@ -71,6 +71,7 @@ of gdn change wait for the revert.`,
 	flags.BoolVar(&f.DryRun, "dry-run", false, "print the change and the plan without undoing anything")
 	flags.BoolVar(&f.wait, "wait", true, "wait until the nodes serve the result")
 	f.limit.add(cmd)
+	a.verboseFlag(cmd)
 	return cmd
 }
 
@@ -83,7 +84,7 @@ func (a *app) undo(ctx context.Context, c *api.Client, f undoFlags) error {
 		return explainUndo(err)
 	}
 	if !a.json {
-		if err := a.printUndoPlan(preview); err != nil {
+		if err := a.printUndoPlan(ctx, c, preview, f); err != nil {
 			return err
 		}
 	}
@@ -141,11 +142,22 @@ func (a *app) confirmReversal(ctx context.Context, target *client.Change) error 
 }
 
 // printUndoPlan prints the change that a dry run has selected, and what undoes it.
-func (a *app) printUndoPlan(preview *client.UndoResult) error {
+func (a *app) printUndoPlan(ctx context.Context, c *api.Client, preview *client.UndoResult, f undoFlags) error {
 	ch := preview.Target
+	if reverts := preview.Action == client.UndoRevert && !f.DryRun; reverts && a.goesAheadBriefly(preview.Plan, f.Accept) {
+		a.printf("undoing %s\n", changeHeading(ch))
+		if preview.Detail != "" {
+			a.notef("note: %s\n", preview.Detail)
+		}
+		return a.previewChange(preview.Plan, f.Accept, false)
+	}
 	a.printf("%s\n", changeHeading(ch))
-	for _, line := range ch.Edits {
-		a.printf("  %s\n", line)
+	if withdraws := preview.Action == client.UndoCancel || preview.Action == client.UndoEndTrial; withdraws && a.isBrief() {
+		a.printEditsOf(ctx, c, ch)
+	} else {
+		for _, line := range ch.Edits {
+			a.printf("  %s\n", line)
+		}
 	}
 	switch preview.Action {
 	case client.UndoCancel:
@@ -157,7 +169,7 @@ func (a *app) printUndoPlan(preview *client.UndoResult) error {
 			a.notef("note: %s\n", preview.Detail)
 		}
 		a.printf("\nPlan to undo it:\n")
-		return a.printPlan(preview.Plan, false)
+		return a.previewChange(preview.Plan, f.Accept, f.DryRun)
 	}
 	return nil
 }

@@ -86,6 +86,36 @@ func (e *servedError) Error() string { return e.message }
 // rejects it. On success it lists any skipped nodes that are still behind. ro is nil for a direct
 // apply.
 func (a *app) waitForNodes(ctx context.Context, c *api.Client, p published, ro *api.Rollout, timeout time.Duration) error {
+	return a.awaitArrival(ctx, c, p, ro, timeout, func(serving int) {
+		switch {
+		case serving == uncounted:
+			a.notef("version %d is live; only an operator's token can check that each node serves it\n", p.version)
+		case ro == nil || len(trialOf(ro).Rises) == 0: // a trial with failures must not end in a tick
+			a.notef("✓ %s on version %d\n", count(serving, "node"), p.version)
+		}
+	})
+}
+
+// waitAndConclude is like waitForNodes, and then prints the brief result.
+func (a *app) waitAndConclude(ctx context.Context, c *api.Client, res liveResult, generation uint64, timeout time.Duration) error {
+	err := a.awaitArrival(ctx, c, published{res.version, generation}, res.rollout, timeout, func(serving int) {
+		if serving == uncounted {
+			a.printLive(res, "")
+		} else {
+			a.printLive(res, onNodes(serving, serving))
+		}
+	})
+	if err != nil { // the version is live all the same
+		a.printHowToUndo()
+	}
+	return err
+}
+
+// uncounted is the number of serving nodes if the caller may not list them.
+const uncounted = -1
+
+// awaitArrival implements waitForNodes. It calls arrived to print the success.
+func (a *app) awaitArrival(ctx context.Context, c *api.Client, p published, ro *api.Rollout, timeout time.Duration, arrived func(serving int)) error {
 	began := time.Now()
 	deadline, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -95,8 +125,8 @@ func (a *app) waitForNodes(ctx context.Context, c *api.Client, p published, ro *
 	for {
 		nodes, err := collect(deadline, 0, c.Nodes)
 		if problem, ok := errors.AsType[*api.Error](err); ok && problem.NothingHere() {
-			a.notef("version %d is live; only an operator's token can check that each node serves it\n", p.version)
-			a.warnProblems(ctx, ownProblems(c), nil)
+			arrived(uncounted)
+			a.warnProblems(ctx, ownProblems(c), a.zonesOfConcern())
 			return nil
 		}
 		if err == nil {
@@ -111,10 +141,7 @@ func (a *app) waitForNodes(ctx context.Context, c *api.Client, p published, ro *
 			behind = state.behind
 			if len(behind) == 0 {
 				a.waitProgress("")
-				// The result of a trial has counted the nodes, and one with failures must not end in a tick.
-				if !a.isBrief(ro) && (ro == nil || len(trialOf(ro).Rises) == 0) {
-					a.notef("✓ %s on version %d\n", count(state.serving, "node"), p.version)
-				}
+				arrived(state.serving)
 				a.noteAbsent(describe.AbsentAmong(nodes))
 				if state.untried != nil {
 					a.notef("  not in the rollout because of a recent start or a disk failure: %s\n", firstNames(state.untried))
@@ -124,7 +151,7 @@ func (a *app) waitForNodes(ctx context.Context, c *api.Client, p published, ro *
 					a.notef("  did not wait for these nodes, which are not yet on this version: %s\n",
 						safetext.Terminal(strings.Join(state.skipped, ", ")))
 				}
-				a.warnProblems(ctx, c.AllProblems, nil)
+				a.warnProblems(ctx, c.AllProblems, a.zonesOfConcern())
 				return nil
 			}
 			a.waitProgress(waitLine(state.serving+len(behind), behind, p.version, time.Since(began)))
@@ -145,6 +172,17 @@ func (a *app) waitForNodes(ctx context.Context, c *api.Client, p published, ro *
 			}
 		}
 	}
+}
+
+// zonesOfConcern returns the zones whose problems follow the result, or nil for all zones.
+func (a *app) zonesOfConcern() (zones []string) {
+	if !a.isBrief() || a.reviewed == nil {
+		return nil
+	}
+	for _, z := range a.reviewed.Zones {
+		zones = append(zones, z.Name.String())
+	}
+	return zones
 }
 
 // waitNames is the maximum number of names in a progress line or table cell.

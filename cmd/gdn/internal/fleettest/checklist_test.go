@@ -24,7 +24,7 @@ func TestLearnedEntryBecomesACheckByCopyingIt(t *testing.T) {
 		}
 		f.gdn(exitGood, "check", "add", rig.Zone, "about", entry[1])
 		f.prints([]string{"check", "list", rig.Zone}, "Saved, but not live yet: about")
-		out, _ = f.gdn(exitGood, "apply", "--safe")
+		out, _ = f.gdn(exitGood, "apply", "--safe", "-v")
 		_, result, _ := strings.Cut(out, "✓")
 		wantText(t, result, "example.com: 1 check passed")
 		out, _ = f.gdn(exitGood, "check", "list", rig.Zone)

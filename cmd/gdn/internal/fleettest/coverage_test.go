@@ -14,7 +14,7 @@ func TestUncheckedEditIsReportedAndBaked(t *testing.T) {
 		f.block(`http.path.startsWith("/wp-json")`)
 		out, _ := f.gdn(exitGood, "plan", "--impact")
 		wantText(t, out, "no effect found, but not everything was checked", gap)
-		out, _ = f.gdn(exitGood, "apply", "--safe")
+		out, _ = f.gdn(exitGood, "apply", "--safe", "-v")
 		_, result, _ := strings.Cut(out, "✓")
 		wantText(t, result, gap)
 		if c := f.lastChange(); c.Method != client.MethodWatched || !strings.Contains(c.Replay, gap) {

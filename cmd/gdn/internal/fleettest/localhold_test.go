@@ -90,8 +90,8 @@ func TestHeldNodesReplay(t *testing.T) {
 		elapse(5 * time.Second)
 		f.rejects([]string{"doctor"}, "run gdn undo "+mistake, "take back the held-back edits")
 
-		out, _ = f.gdn(exitGood, "undo", mistake)
-		wantText(t, out, "blocked by custom rule 1 → forwarded", "is served by 2 nodes")
+		out, _ = f.gdn(exitGood, "undo", mistake, "-v")
+		wantText(t, out, "blocked by custom rule 1 → forwarded", "is live on 2 nodes")
 	})
 }
 
@@ -129,6 +129,6 @@ func TestExposureNeedsConsentWhileAllNodesAreHeld(t *testing.T) {
 		f.holdAll()
 		f.rejects([]string{"undo", protection}, "served to anyone", "nothing was published")
 		out, _ := f.gdn(exitGood, "undo")
-		wantText(t, out, "is served by 2 nodes")
+		wantText(t, out, "is live on 2 nodes")
 	})
 }

@@ -99,7 +99,7 @@ func TestChangesContinueWithoutAnAbsentNode(t *testing.T) {
 					move := f.sendMove("2")
 					f.within(25*time.Second, "another zone's record", func() { other.publish(changeSet(op("add", "b", "TXT", "text"))) })
 					out, _ := f.gdn(exitGood, "change", "wait", move.ID)
-					wantText(t, out, "served by 4 nodes", "absent: edge-1 ", "last served v3")
+					wantText(t, out, "live on 4 nodes", "absent: edge-1 ", "last served v3")
 				})
 				if ro := f.WantState(api.CurrentRollout, barrier.Confirmed); ro.EpochSize != 4 {
 					t.Errorf("the trial had %d members, want 4", ro.EpochSize)

@@ -381,7 +381,7 @@ func TestRefusalOfEditorsWhoWereNeverSeenIsReported(t *testing.T) {
 		f.wantNoFailure()
 		request("Cookie", "session=editor")
 		f.wantFailure("3 of 3 GET /api requests have been refused with 403 by custom rule 1", "no earlier traffic to compare", f.lastChange().ID)
-		out, _ := f.gdn(exitGood, "undo", f.lastChange().ID)
+		out, _ := f.gdn(exitGood, "undo", f.lastChange().ID, "-v")
 		wantText(t, out, "served to anyone")
 		if strings.Contains(out, "harmful effect") {
 			t.Errorf("got:\n%s", out)

@@ -98,7 +98,7 @@ func TestNoRaceUnblamedRiseIsReportedUntilItEnds(t *testing.T) {
 		r := saveBadRelease(t)
 		began := time.Now()
 		out, notes := r.gdn(exitGood, "apply", "--safe")
-		wantText(t, out, "! confirmed v2 on 1 node, but failures rose during its trial", "requests now fail (before: 0 of", "to undo it: gdn undo")
+		wantText(t, out, "! v2 is live on 1 node, but failures rose during its trial", "requests now fail (before: 0 of", "to undo it: gdn undo")
 		changes, err := r.API.Changes(t.Context(), client.ChangeOptions{})
 		r.Must(changes, err)
 		waited, _ := r.gdn(exitGood, "change", "wait", changes.Items[0].ID)

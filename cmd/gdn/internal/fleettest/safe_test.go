@@ -114,7 +114,7 @@ func TestSafeApplyNeedsConsentToEachEffect(t *testing.T) {
 		f := startSite(t, 2)
 		f.block(`http.path == "/unused"`)
 		began := time.Now()
-		out, _ := f.gdn(exitGood, "apply", "--safe")
+		out, _ := f.gdn(exitGood, "apply", "--safe", "-v")
 		if wantText(t, out, "published directly"); time.Since(began) > 2*time.Second {
 			t.Errorf("a harmless rule took %s of virtual time", time.Since(began))
 		}
@@ -283,7 +283,7 @@ func TestFleetWithoutCohortIsWatched(t *testing.T) {
 		f.crowd(20, "GET", "http://www.example.com/")
 		origin, failing := f.flakyOrigin()
 		f.edit("1", origin)
-		out, _ := f.gdn(exitGood, "apply", "--safe")
+		out, _ := f.gdn(exitGood, "apply", "--safe", "-v")
 		wantText(t, out, "nodes roll it back if its bake finds harm")
 		move := f.lastChange()
 		f.gdn(exitGood, "record", "add", rig.Zone, "later", "TXT", "kept", "--publish", "--wait")

@@ -131,7 +131,7 @@ func TestUndoTakesWhatAPublicationPrints(t *testing.T) {
 		wantText(t, out, "change "+undo[1]+" by ", ", 5 minutes ago: set v", "Plan to undo it")
 		f.serves("2", "page")
 		out, _ = f.gdn(exitGood, undo...)
-		wantText(t, out, "is served by 2 nodes")
+		wantText(t, out, "is live on 2 nodes")
 		f.serves("1", "page")
 		f.answers("later.example.com", dns.TypeTXT, "kept")
 		again, _ := f.gdn(exitGood, undo...)
@@ -179,7 +179,7 @@ func TestTenantFollowsAndUndoesItsTrial(t *testing.T) {
 		f.useTrials()
 		tenant, _ := p.as("deploy", "editor", &client.TokenScope{Actions: []string{"edit", "publish"}})
 		_, progress := tenant.gdn(exitGood, "record", "set", p.zone, "www", "A", "192.0.2.2", "--publish", "--wait")
-		if strings.Count(progress, "\n") != 1 || !strings.Contains(progress, "on trial") {
+		if strings.Count(progress, "\n") != 1 || !strings.Contains(progress, "trying v2 on 3 nodes") {
 			t.Errorf("want one line of progress, got:\n%s", progress)
 		}
 
@@ -222,7 +222,7 @@ func TestUndoAndHotfixDuringAFreeze(t *testing.T) {
 		f.answers("cancelled."+p.zone, dns.TypeA)
 
 		tenant.gdn(exitGood, "record", "set", p.zone, "last", "TXT", "text")
-		if out, _ = tenant.gdn(exitGood, "apply", "--safe"); strings.Count(out, "published directly") != 1 {
+		if out, _ = tenant.gdn(exitGood, "apply", "--safe", "-v"); strings.Count(out, "published directly") != 1 {
 			t.Errorf("want the method once in:\n%s", out)
 		}
 	})
@@ -243,7 +243,7 @@ func TestSafeRollbackNeedsConsentToHarmOnly(t *testing.T) {
 		f.gdn(exitGood, "discard", rig.Zone)
 		f.setText("other", "unused")
 		f.Disconnect("edge-1")
-		f.prints([]string{"rollback", "--safe", "--wait=false"}, "no node has replayed this rollback", "✓ rolled back")
+		f.prints([]string{"rollback", "--safe", "--wait=false"}, "no node has replayed this change", " is live; to undo it")
 	})
 }
 
@@ -264,13 +264,13 @@ func TestRollbackSaysThatItKeepsDynamicUpdates(t *testing.T) {
 	})
 }
 
-func TestTrialPrintsTwoLinesUnlessVerbose(t *testing.T) {
+func TestTrialPrintsOneLineOfProgressUnlessVerbose(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startSite(t, 2)
 		f.reports(map[string]any{"cohort": true, "stale": false})
 		f.edit("2", f.Origin("page"))
 		out, notes := f.gdn(exitGood, "apply", "--safe")
-		brief := regexp.MustCompile(`^trying v2 on 2 nodes.*\n✓ confirmed v2 on 2 nodes.*; to undo it: gdn undo \S+\n$`)
+		brief := regexp.MustCompile(`^trying v2 on 2 nodes\n✓ v2 is live on 2 nodes; to undo it: gdn undo \S+\n$`)
 		if !brief.MatchString(notes + out[strings.Index(out, "✓"):]) {
 			t.Errorf("got:\n%s%s", out, notes)
 		}

@@ -173,7 +173,7 @@ func TestUndoOnAHealthyFleetWaitsForNoTimer(t *testing.T) {
 		elapse(10 * time.Millisecond)
 		in.wantOrigin(true)
 		in.wantPending(false)
-		in.tenant.prints([]string{"undo"}, "brings back a change", "published with a trial")
+		in.tenant.prints([]string{"undo", "-v"}, "brings back a change", "published with a trial")
 	})
 }
 
@@ -186,7 +186,7 @@ func TestUrgentUndoNeedsConsentToHarm(t *testing.T) {
 		_, err := f.API.Undo(t.Context(), client.UndoRequest{})
 		wantCode(t, err, "consent_required")
 		_, refusal := f.gdn(exitError, "undo", "--wait=false")
-		f.prints(commandIn(t, hintedCommand, refusal), "published directly")
+		f.prints(append(commandIn(t, hintedCommand, refusal), "-v"), "published directly")
 	})
 }
 
@@ -224,10 +224,10 @@ func TestUndosCannotStarveATrial(t *testing.T) {
 		}
 		move := in.startTrial()
 		for _, id := range texts {
-			in.tenant.prints([]string{"undo", id, "--timeout", "2s"}, "published directly")
+			in.tenant.prints([]string{"undo", id, "--timeout", "2s", "-v"}, "published directly")
 			in.awaitTrial()
 		}
-		in.tenant.prints([]string{"undo", in.mistake}, "only an operator may interrupt", "published directly")
+		in.tenant.prints([]string{"undo", in.mistake, "-v"}, "only an operator may interrupt", "published directly")
 		in.f.gdn(exitGood, "change", "wait", move.ID, "--timeout", "1s")
 	})
 }
@@ -241,7 +241,7 @@ func TestRefusedUndosUseUpAWorkspacesUrgency(t *testing.T) {
 			wantCode(t, err, "conflict")
 		}
 		in.tenant.prints([]string{"undo", later.ID, "--dry-run"}, "30 undos in a minute")
-		in.f.prints([]string{"undo", later.ID}, "published directly")
+		in.f.prints([]string{"undo", later.ID, "-v"}, "published directly")
 	})
 }
 
@@ -254,7 +254,7 @@ func TestUndoToAValueThatWasNeverServedHasATrial(t *testing.T) {
 			second = in.send(site(in.f.Origin("page")))
 		})
 		in.await(second, client.ChangeServed)
-		in.tenant.prints([]string{"undo", second.ID}, "before it was served", "published with a trial")
+		in.tenant.prints([]string{"undo", second.ID, "-v"}, "before it was served", "published with a trial")
 	})
 }
 

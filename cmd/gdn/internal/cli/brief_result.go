@@ -1,0 +1,193 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
+)
+
+// This file prints the end of a brief output: what was checked, and the result with its undo.
+
+// A liveResult is a publication that has succeeded.
+type liveResult struct {
+	version uint64
+	change  *client.Change // nil if it did not go through the queue
+	rollout *api.Rollout   // nil if it had none, or the caller may not read it
+}
+
+// printLive prints the result. where says which nodes are known to serve it, and starts with a separator.
+func (a *app) printLive(res liveResult, where string) {
+	a.printf("checked: %s\n", a.checkedText(res))
+	for _, warning := range a.cautions(res) {
+		a.notef("warning: %s\n", warning)
+	}
+	result := fmt.Sprintf("v%d is live%s", res.version, where)
+	if rises := res.rises(); rises != "" {
+		a.printRises(result, rises)
+		a.printHowToUndo()
+		return
+	}
+	if a.undoID != "" {
+		result += "; to undo it: gdn undo " + shortid.Of(a.undoID)
+	}
+	a.printf("✓ %s\n", result)
+}
+
+// onNodes is the second argument of printLive for a version that serving of all nodes have reported.
+func onNodes(serving, all int) string {
+	switch {
+	case all == 0:
+		return ", but no node is connected"
+	case serving < all:
+		return fmt.Sprintf(", on %d of %s so far", serving, count(all, "node"))
+	}
+	return " on " + count(all, "node")
+}
+
+// concludeChange prints the brief output of a change that is live.
+func (a *app) concludeChange(ctx context.Context, c *api.Client, ch *client.Change) {
+	a.printEditsOf(ctx, c, ch)
+	res := liveResult{version: ch.Version, change: ch}
+	if ch.Method == client.MethodTrial && ch.Rollout != "" {
+		ctx, cancel := context.WithTimeout(ctx, describeTimeout)
+		defer cancel()
+		res.rollout, _ = c.Rollout(ctx, ch.Rollout) // without it, the trial only counts for less
+	}
+	a.printLive(res, onNodes(ch.Serving, ch.Nodes))
+	if ch.Absent != nil {
+		a.printf("  absent: %s\n", describe.Absence(ch.Absent))
+	}
+	if undoMissesHeldNode(ch) {
+		a.printf("  if a node stays held, run gdn node release on it\n")
+	}
+}
+
+func (res liveResult) trial() *evidence.HealthAssessment {
+	if res.rollout == nil {
+		return new(evidence.HealthAssessment)
+	}
+	return trialOf(res.rollout)
+}
+
+func (res liveResult) method() string {
+	switch {
+	case res.rollout != nil && res.rollout.ConfirmWindow > 0:
+		return client.MethodTrial
+	case res.change != nil:
+		return res.change.Method
+	}
+	return ""
+}
+
+func (res liveResult) rises() string {
+	if res.change != nil && res.change.FailuresRose != "" {
+		return res.change.FailuresRose
+	}
+	return evidence.RiseText(res.trial(), nil)
+}
+
+// checkedText says what the publication was checked against.
+func (a *app) checkedText(res liveResult) string {
+	var parts []string
+	switch {
+	case a.reviewed != nil && a.reviewed.Impact != nil:
+		parts = evidence.Examined(a.reviewed.Impact)
+	case res.change != nil && res.change.Replay != "":
+		parts = []string{res.change.Replay}
+	}
+	if requests := res.trial().Requests; requests > 0 {
+		parts = append(parts, "a trial with "+count(int(requests), "request"))
+	} else if res.method() == client.MethodTrial {
+		parts = append(parts, "health probes in a trial")
+	}
+	text := strings.Join(parts, ", ")
+	if text == "" {
+		text = "only that the configuration is valid"
+	}
+	if a.reviewed != nil && len(harmOf(a.reviewed)) > 0 {
+		text += "; accepted " + count(len(harmOf(a.reviewed)), "effect")
+	}
+	if res.method() == client.MethodWatched {
+		text += "; nodes keep watching it"
+	}
+	return text
+}
+
+// cautions returns what the author should look into, each with the way to do so.
+func (a *app) cautions(res liveResult) (warnings []string) {
+	if res.change != nil && !a.warningsShown {
+		warnings = slices.Clone(res.change.Warnings)
+	}
+	trial := res.trial()
+	for _, f := range trial.Findings {
+		// A failed probe means that a host does not work, even if the change is not to blame.
+		if f.Shared && f.Signal != evidence.ProbeFailed {
+			continue
+		}
+		action := "gdn status shows the state of the nodes"
+		if f.Zone != "" {
+			action = "gdn events " + f.Zone + " lists the failed requests"
+		}
+		warnings = append(warnings, f.Message+"; "+action)
+	}
+	// An urgent undo returns to content that visitors have just used.
+	restores := res.change != nil && res.change.Reverts != "" && res.change.Method == client.MethodDirect
+	if a.reviewed != nil && a.reviewed.Impact != nil && !restores {
+		warnings = append(warnings, gapWarnings(a.reviewed, trial.Verdict == verdict.Healthy)...)
+	}
+	return warnings
+}
+
+// gapWarnings describes the edits that can interrupt traffic and that nothing has tested. tried means that
+// a trial has seen enough traffic to call the change healthy.
+func gapWarnings(p *api.Plan, tried bool) (warnings []string) {
+	impact := p.Impact
+	if couldReplay := p.LiveVersion != 0 && len(p.Zones) > 0; couldReplay && impact.Nodes == 0 && !tried {
+		return []string{"no node has replayed this change; try it yourself, and see gdn status for the state of the nodes"}
+	}
+	for _, z := range p.Zones {
+		name := z.Name.String()
+		coverage := &evidence.ZoneCoverage{Zone: name}
+		if at := slices.IndexFunc(impact.Zones, func(c evidence.ZoneCoverage) bool { return c.Zone == name }); at >= 0 {
+			coverage = &impact.Zones[at]
+		}
+		if skipped := evidence.SkippedChecks(coverage); skipped != "" {
+			warnings = append(warnings, fmt.Sprintf("%s; correct that, or drop the check with gdn check rm %s NAME", skipped, name))
+		}
+		if tried || !z.Disruptive || z.Action == plan.ActionAdd {
+			continue
+		}
+		if gap := zoneGap(impact, coverage); gap != "" {
+			warnings = append(warnings, gap)
+		}
+	}
+	if more := len(warnings) - problemsAfterChange; more > 0 {
+		warnings = append(warnings[:problemsAfterChange], fmt.Sprintf("and %d more; publish fewer zones at a time to see them", more))
+	}
+	return warnings
+}
+
+// zoneGap returns why the edits of a zone were not tested and what to do about it, or "".
+func zoneGap(impact *evidence.Impact, z *evidence.ZoneCoverage) string {
+	declare := fmt.Sprintf("try it yourself, and declare what must keep working with gdn check add %s NAME URL", z.Zone)
+	switch untested := evidence.Untested(z); {
+	case z.OptedOut:
+		return fmt.Sprintf("%s was not checked; to check later changes, run gdn settings set %[1]s no_replay=off", z.Zone)
+	case slices.Contains(impact.Unreplayed, z.Zone):
+		return z.Zone + " was not checked in time; try it yourself, and publish fewer zones at a time"
+	case untested != "" && impact.Requests > 0:
+		return untested + "; " + declare
+	case untested != "", z.Samples == 0 && z.Details == nil && z.Compared == 0:
+		return z.Zone + " has no recent traffic to check this against; " + declare
+	}
+	return ""
+}

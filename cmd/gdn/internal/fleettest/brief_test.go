@@ -1,0 +1,98 @@
+package fleettest_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
+)
+
+var withoutDNS = rig.WithNodes(func(c *edgehost.EdgeConfig) { c.DNSAddr = edgehost.Off })
+
+// wantLines checks all lines that a successful command prints. In a pattern, * stands for any text.
+func (f fleet) wantLines(command string, patterns ...string) {
+	f.t.Helper()
+	out := f.atTerminal(exitGood, strings.NewReader("y\n"), strings.Fields(command)...)
+	pattern := strings.ReplaceAll(regexp.QuoteMeta(strings.Join(patterns, "\n")), `\*`, ".*")
+	if !regexp.MustCompile(`\A` + pattern + `\n\z`).MatchString(out) {
+		f.t.Errorf("gdn %s printed\n%s\nwant\n%s", command, out, strings.Join(patterns, "\n"))
+	}
+}
+
+func TestChangesPrintEditsChecksAndOneResult(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startFleet(t, 1, withoutDNS)
+		first, second := f.Origin("page"), f.Origin("page")
+		f.gdn(exitGood, "site", "add", "www.example.com", "--origin", first, "--no-tls", "--path", "/api", "--origin", first)
+		f.gdn(exitGood, "apply", "--wait")
+		f.reports(map[string]any{"cohort": true, "stale": false})
+		f.crowd(5, "GET", "http://www.example.com/api/")
+		const result = " is live on 1 node; to undo it: gdn undo *"
+
+		f.wantLines("site set www.example.com --path /api --origin "+second+" --publish",
+			"www.example.com: /api origin "+first+" → "+second,
+			"trying v2 on 1 node",
+			"checked: 5 recent requests, * on the old and the new backend, health probes in a trial",
+			"✓ v2"+result)
+		f.wantLines("undo",
+			"undoing change * by operator@example.com, * ago",
+			"www.example.com: /api origin "+second+" → "+first,
+			"checked: *",
+			"✓ v3"+result)
+		f.wantLines("record add example.com mail A 192.0.2.25 --publish --wait",
+			"mail.example.com: added A 192.0.2.25",
+			"checked: *",
+			"✓ v4"+result)
+		f.wantLines("rollback --safe",
+			"mail.example.com: removed A 192.0.2.25",
+			"checked: *",
+			"✓ v3"+result,
+			"  the saved zones are unchanged; *")
+		f.gdn(exitGood, "discard", rig.Zone)
+
+		// The site's record holds a placeholder, and its redirect is a second effect of one removal.
+		out := f.atTerminal(exitGood, strings.NewReader(""),
+			strings.Fields("site add old.example.com --redirect http://www.example.com --redirect-from o.example.com --no-tls --publish")...)
+		for range 5 {
+			for _, host := range []string{"old.example.com", "o.example.com"} {
+				_, _, _ = f.Nodes[0].Request("http://" + host + "/") // it cannot follow the redirect
+			}
+		}
+		out += f.atTerminal(exitGood, strings.NewReader("y\n"), "site", "rm", "old.example.com", "--publish")
+		wantText(t, out, "old.example.com: added site, redirect to http://www.example.com, redirect from o.example.com\n",
+			"old.example.com: removed site", "Are these effects intended?")
+		if strings.Contains(out, "192.0.2.1") || strings.Contains(out, "warning") {
+			t.Errorf("the output has a placeholder or a warning:\n%s", out)
+		}
+	})
+}
+
+func TestOnlyAnUntestedEditGetsAWarning(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startWiki(t)
+		f.crowd(5, "GET", wikiURL+"search")
+		f.block(`http.path == "/unused"`)
+		_, notes := f.gdn(exitGood, "apply", "--safe")
+		wantText(t, notes, "warning: example.com: custom rule 1 matched none of", "gdn check add example.com NAME URL")
+
+		f.gdn(exitGood, "record", "add", rig.Zone, "_dmarc", "TXT", "v=DMARC1; p=maybe")
+		out, _ := f.gdn(exitGood, "apply", "--safe")
+		wantText(t, out, "warning: example.com: record _dmarc TXT")
+
+		f.gdn(exitGood, "record", "add", rig.Zone, "note", "TXT", "1")
+		if out, notes := f.gdn(exitGood, "apply", "--safe"); strings.Contains(out+notes, "warning: example.com") {
+			t.Errorf("an unrelated record gets a warning:\n%s%s", out, notes)
+		}
+	})
+}
+
+func TestPrefixNamesARollout(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startSite(t, 1)
+		id := f.Propose("v TXT 2", "www A 192.0.2.1 ; proxied")
+		out, _ := f.gdn(exitGood, "rollout", "status", id[:6])
+		wantText(t, out, id)
+	})
+}

@@ -1,0 +1,61 @@
+package evidence
+
+import (
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
+)
+
+// Examined names what a replay was able to use, such as "267 recent requests".
+func Examined(i *Impact) (parts []string) {
+	var urls, checks uint64
+	for _, z := range i.Zones {
+		urls += z.Compared
+		for _, c := range z.details().Items {
+			if c.Kind == CoverageChecks {
+				checks += c.Checked
+			}
+		}
+	}
+	if i.Requests > 0 {
+		parts = append(parts, plural.Count(int(i.Requests), "recent request"))
+	}
+	if i.Queries > 0 {
+		parts = append(parts, plural.Count(int(i.Queries), "DNS lookup"))
+	}
+	if urls > 0 {
+		parts = append(parts, plural.Count(int(urls), "URL")+" on the old and the new backend")
+	}
+	if checks > 0 {
+		parts = append(parts, plural.Count(int(checks), "declared check"))
+	}
+	return parts
+}
+
+// Untested describes the edits of a zone that no sample, comparison or declared check has exercised, or
+// returns "". Unlike Unchecked, it ignores the requests that a replay merely lacked.
+func Untested(z *ZoneCoverage) string {
+	items := z.details().Items
+	hasPassedCheck := slices.ContainsFunc(items, func(c EditCoverage) bool { return c.Kind == CoverageChecks && c.Checked > 0 })
+	if hasPassedCheck {
+		return ""
+	}
+	var lines []string
+	for _, c := range items {
+		isEdit := c.Kind == CoverageEdit || c.Kind == CoverageURLs
+		if isEdit && c.Checked == 0 && c.isGap() {
+			lines = append(lines, c.text(z.Zone))
+		}
+	}
+	return firstFew(lines)
+}
+
+// SkippedChecks describes the declared checks of a zone that could not protect a change, or returns "".
+func SkippedChecks(z *ZoneCoverage) string {
+	for _, c := range z.details().Items {
+		if c.Kind == CoverageChecks && c.isGap() {
+			return c.text(z.Zone)
+		}
+	}
+	return ""
+}
