@@ -113,7 +113,7 @@ func (d *drill) warmUp() {
 
 // publishChange brings the server into the drill's state, and applies the change. Visitors who have
 // left return when the command has ended.
-func (d *drill) publishChange() *api.ApplyResult {
+func (d *drill) publishChange() *client.Change {
 	if d.state != withTraffic {
 		resume := d.traffic.suspend()
 		defer resume()
@@ -130,24 +130,23 @@ func (d *drill) publishChange() *api.ApplyResult {
 
 // apply publishes the change, and returns nil if it was stopped. Like the author of an ordinary change,
 // it then accepts the reported effects and tries again.
-func (d *drill) apply() *api.ApplyResult {
-	args := []string{"apply", "--safe", "--json"}
+func (d *drill) apply() *client.Change {
+	args := []string{"apply", "--safe"}
 	for {
 		began := time.Now()
 		out := d.try(args...)
 		d.applyTime = time.Since(began)
 		if out.exit == 0 {
-			applied := decode[api.ApplyResult](d.t, out.stdout)
-			d.outcome = published
-			d.claims = claimsOf(applied)
-			return applied
+			d.outcome, d.printed = published, out.text()
+			// Nobody else publishes on this server, so the newest change is this one.
+			changes := *decode[[]client.Change](d.t, d.gdn("change", "list", "--limit", "1", "--json"))
+			return &changes[0]
 		}
-		failure := decode[applyFailure](d.t, out.stderr)
-		d.reason, d.outcome = failure.Error, failure.outcome()
+		d.reason, d.outcome = string(out.stderr), out.stoppedAs()
 		if d.outcome == unfinished {
 			d.t.Fatalf("gdn apply failed: %s", out.stderr)
 		}
-		flags := d.newFlags(failure.Effects, args)
+		flags := d.newFlags(out.offeredEffects(), args)
 		if d.harmful || d.outcome == reverted || len(flags) == 0 {
 			return nil
 		}
@@ -155,7 +154,7 @@ func (d *drill) apply() *api.ApplyResult {
 	}
 }
 
-// applyFailure is what gdn apply prints if it does not publish the change.
+// applyFailure is what gdn apply --json prints if it does not publish the change.
 type applyFailure struct {
 	Code, Error string
 	Effects     []client.ImpactEffect
@@ -173,12 +172,11 @@ func (f *applyFailure) outcome() outcome {
 }
 
 // newFlags records the harmful effects that args does not accept, and returns their flags.
-func (d *drill) newFlags(effects []client.ImpactEffect, args []string) (flags []string) {
+func (d *drill) newFlags(effects []offeredEffect, args []string) (flags []string) {
 	for _, e := range effects {
-		accept := "--accept=" + e.Accept
-		if e.Accept != "" && !slices.Contains(args, accept) {
-			flags = append(flags, accept)
-			d.effects = append(d.effects, e.Text())
+		if !slices.Contains(args, e.flag) && !slices.Contains(flags, e.flag) {
+			flags = append(flags, e.flag)
+			d.effects = append(d.effects, e.text)
 		}
 	}
 	return flags
@@ -186,7 +184,7 @@ func (d *drill) newFlags(effects []client.ImpactEffect, args []string) (flags []
 
 // watch polls gdn status until the outcome of a published change is known. It continues after a
 // warning, because a rollback may follow.
-func (d *drill) watch(applied *api.ApplyResult) {
+func (d *drill) watch(applied *client.Change) {
 	live, poll := time.Now(), ordinaryPoll
 	if d.harmful {
 		poll = harmfulPoll
@@ -233,10 +231,6 @@ func (d *drill) watch(applied *api.ApplyResult) {
 		d.outcome = named
 	} else if isBlind {
 		d.outcome = blind
-	}
-	if applied.Rollout != nil {
-		rollout := decode[api.Rollout](d.t, d.gdn("rollout", "status", applied.Rollout.ID, "--json"))
-		d.claims.addBake(rollout)
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"text/tabwriter"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/testing/testoutput"
 )
 
 type outcome string
@@ -32,11 +34,11 @@ type result struct {
 	state   state
 
 	outcome   outcome
-	applyTime time.Duration // of the last attempt
-	reason    string        // the error of the last apply that failed
-	effects   []string      // one for each --accept flag that the change needed
-	claims    claims
-	visits    int // from the first apply until the outcome was known
+	applyTime time.Duration     // of the last attempt
+	reason    string            // the error of the last apply that failed
+	effects   []string          // one for each --accept flag that the change needed
+	printed   testoutput.Output // by the apply that published the change
+	visits    int               // from the first apply until the outcome was known
 	failed    []visit
 	// warning is the last failing_after_change message. warnedAfter is the time from the third failed
 	// visit to the first such message, or nil if either is missing.
@@ -50,6 +52,11 @@ func (r *result) is(outcomes ...outcome) bool { return slices.Contains(outcomes,
 // needlessConsent reports whether an ordinary change needed consent although it turns nobody away.
 func (r *result) needlessConsent() bool { return !r.harmful && !r.turnsAway && len(r.effects) > 0 }
 
+// silent reports whether a harmful change is live without a warning in the output or the status.
+func (r *result) silent() bool {
+	return r.harmful && r.is(published) && !r.printed.Warns() && r.warning == ""
+}
+
 // problems returns the requirements that the result violates.
 func (r *result) problems() (problems []string) {
 	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
@@ -57,8 +64,8 @@ func (r *result) problems() (problems []string) {
 		if r.is(published) {
 			add("the change was neither stopped nor named in time; %d of %d visits failed", len(r.failed), r.visits)
 		}
-		if r.claims.unqualified() {
-			add("the change was reported as safe (%s) without a statement of what was not checked", &r.claims)
+		if r.silent() {
+			add("the change was published, and neither the command nor the status warned:\n%s", r.printed)
 		}
 		return problems
 	}
@@ -97,7 +104,7 @@ func report(t *testing.T, s state, results []*result) {
 	printCount(harmful, "published, with a warning that its harm cannot be seen", func(r *result) bool { return r.is(blind) })
 	printCount(harmful, "neither stopped nor named in time", func(r *result) bool { return r.is(published) })
 	printCount(harmful, "without a result, because the drill failed", func(r *result) bool { return r.is(unfinished) })
-	printCount(harmful, "reported as safe without a statement of what was not checked", func(r *result) bool { return r.claims.unqualified() })
+	printCount(harmful, "published without any warning", (*result).silent)
 	printCount(harmful, "repaired by the printed undo command", func(r *result) bool { return r.repaired })
 
 	fmt.Printf("%d ordinary changes (%s)\n", len(ordinary), s)
@@ -106,6 +113,15 @@ func report(t *testing.T, s state, results []*result) {
 	needless := printCount(ordinary, "needed consent although nobody is turned away", (*result).needlessConsent)
 	printCount(ordinary, "got a false failing_after_change warning", func(r *result) bool { return r.warning != "" })
 
+	var outputs []testoutput.Output
+	for _, r := range ordinary {
+		outputs = append(outputs, r.printed)
+	}
+	figures := testoutput.Measure(outputs)
+	fmt.Printf("  %s\n", figures)
+	if err := figures.Check(s == withTraffic); err != nil {
+		t.Errorf("%s: %v", s, err)
+	}
 	if stopped*10 < len(harmful)*9 {
 		t.Errorf("%s: %d of %d harmful changes were stopped, want at least 90%%", s, stopped, len(harmful))
 	}
@@ -117,7 +133,7 @@ func report(t *testing.T, s state, results []*result) {
 
 func printTable(title string, results []*result) {
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(table, "\n%s\tSITE\tOUTCOME\tFLAGS\tAPPLY\tFAILED VISITS\tWARNING\tREPORTED\n", title)
+	fmt.Fprintf(table, "\n%s\tSITE\tOUTCOME\tFLAGS\tAPPLY\tFAILED VISITS\tWARNING\tLINES\n", title)
 	for _, r := range results {
 		warning := "-"
 		if r.warnedAfter != nil {
@@ -125,8 +141,8 @@ func printTable(title string, results []*result) {
 		} else if r.warning != "" {
 			warning = "yes"
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%.1f s\t%d of %d\t%s\t%s\n", r.name, r.origin.App.name, r.outcome,
-			len(r.effects), r.applyTime.Seconds(), len(r.failed), r.visits, warning, cmp.Or(r.claims.String(), "-"))
+		fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%.1f s\t%d of %d\t%s\t%d\n", r.name, r.origin.App.name, r.outcome,
+			len(r.effects), r.applyTime.Seconds(), len(r.failed), r.visits, warning, r.printed.Lines())
 	}
 	_ = table.Flush() // there is nowhere to report a failure of standard output
 }
@@ -136,8 +152,8 @@ func printDetails(r *result) {
 	if r.needlessConsent() {
 		fmt.Printf("%s: needed consent: %q\n", r.name, r.effects)
 	}
-	if r.harmful && len(r.claims.unchecked) > 0 {
-		fmt.Printf("%s: not checked: %q\n", r.name, r.claims.unchecked)
+	if r.printed.Warns() {
+		fmt.Printf("%s: printed:\n%s", r.name, r.printed)
 	}
 	if r.warning != "" {
 		fmt.Printf("%s: warning: %s\n", r.name, r.warning)

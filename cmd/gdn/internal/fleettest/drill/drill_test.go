@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"hash/fnv"
 	"math/rand/v2"
@@ -24,6 +23,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
+	"github.com/guardyn-edge/guardyn/internal/testing/testoutput"
 )
 
 // fleet describes the nodes of a drill. The zero value is a cohort of two.
@@ -50,6 +50,7 @@ type drill struct {
 	rules     map[string][]string // by phase
 	origins   map[string]string   // by pool
 	neighbour *api.Client
+	tokens    sync.Map       // the secret of each *api.Client but the operator's
 	others    sync.WaitGroup // publications by the neighbour
 
 	situation      situation
@@ -123,6 +124,7 @@ type outcome struct {
 	state, reason string
 	effects       []client.ImpactEffect
 	change        *client.Change
+	output        testoutput.Output // of the command, if the change went live
 	// warning is the first one in the status about requests that fail since a change.
 	warning  string
 	warnedAt time.Time
@@ -137,7 +139,7 @@ func (o outcome) String() string {
 	for _, e := range o.effects {
 		text += fmt.Sprintf("\n  --accept=%s %s", e.Accept, describe(e))
 	}
-	return text
+	return text + "\n" + string(o.output)
 }
 
 func describe(e client.ImpactEffect) string {
@@ -158,15 +160,16 @@ func (o outcome) acceptances(except string) (values []string) {
 func (d *drill) publish(as *api.Client, zone string, accept []string) outcome {
 	ctx, cancel := context.WithTimeout(d.ctx, 15*time.Minute)
 	defer cancel()
-	res, err := as.Apply(ctx, api.ApplyRequest{Safe: true, Accept: &accept, Scope: &client.Scope{Zones: []string{zone}}})
-	if e, ok := errors.AsType[*api.Error](err); ok && e.Code == "consent_required" {
-		return outcome{state: refused, reason: e.Error(), effects: e.Effects}
+	command := d.apply(ctx, as, zone, accept)
+	c := command.result.Change
+	if missing := command.missingConsent(accept); c == nil && len(missing) > 0 {
+		return outcome{state: refused, reason: string(command.output), effects: missing}
 	}
-	if err != nil || res.Change == nil {
-		return outcome{state: broken, reason: fmt.Sprintf("%+v, %v", res, err)}
+	if c == nil {
+		return outcome{state: broken, reason: string(command.output)}
 	}
-	c := res.Change
 	for !c.Done() {
+		var err error
 		if c, err = as.AwaitChange(ctx, c.ID, c.Seen, 30*time.Second); err != nil {
 			return outcome{state: broken, reason: err.Error()}
 		}
@@ -179,7 +182,7 @@ func (d *drill) publish(as *api.Client, zone string, accept []string) outcome {
 	case c.Undone:
 		o.state = rolledBack
 	case c.State == client.ChangeServed:
-		o.state = published
+		o.state, o.output = published, command.output
 	case c.State == client.ChangeReverted:
 		o.state = reverted
 	case len(o.effects) > 0:

@@ -93,6 +93,7 @@ func (d *drill) login(t api.NewToken) *api.Client {
 	d.Must(token, err)
 	c, err := api.NewClient(d.URL, token.Secret, d.HTTP)
 	d.Must(c, err)
+	d.tokens.Store(c, token.Secret)
 	return c
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
+	"github.com/guardyn-edge/guardyn/internal/testing/testoutput"
 )
 
 var (
@@ -89,6 +90,9 @@ func runTable(t *testing.T, table table, s situation) {
 			if err := table.checkLimit(ran); err != nil && !*unguarded {
 				t.Errorf("%s: %v", s, err)
 			}
+			if table.name == "ordinary" && len(ran) > 0 && !*unguarded {
+				checkOutputs(t, s, ran)
+			}
 		})
 	}
 	for i, c := range table.cases {
@@ -115,6 +119,22 @@ func runTable(t *testing.T, table table, s situation) {
 				}
 			})
 		})
+	}
+}
+
+// checkOutputs prints and checks the figures of what the ordinary changes have printed.
+func checkOutputs(t *testing.T, s situation, results []result) {
+	var outputs []testoutput.Output
+	for _, r := range results {
+		outputs = append(outputs, r.output)
+		if r.output.Warns() {
+			fmt.Printf("\n%s:\n%s", s.label(r.name), r.output)
+		}
+	}
+	figures := testoutput.Measure(outputs)
+	fmt.Printf("\n%s: %s\n", s.label("ordinary"), figures)
+	if err := figures.Check(s == withTraffic); err != nil {
+		t.Errorf("%s: %v", s, err)
 	}
 }
 
@@ -243,6 +263,9 @@ func (d *drill) runHarmful(c drillCase) (r result) {
 	r.outcome, r.accepted = d.publish(d.API, rig.Zone, accept), len(accept)
 	r.took = time.Since(began)
 	failures := d.finish(c, &r, 5*time.Minute)
+	if r.state == published && !r.output.Warns() && r.warning == "" {
+		d.t.Errorf("the change was published, and neither the command nor the status warned:\n%s", r.output)
+	}
 	switch {
 	case r.state == published && (warning || (c.named && r.namedInTime(failures))):
 		r.state = warned
@@ -287,7 +310,7 @@ func printResults(table string, results []result) {
 	}
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	defer w.Flush()
-	fmt.Fprintf(w, "\nCHANGE: %s\tOUTCOME\tBY\tACCEPTED\tAPPLY TOOK\tFAILED VISITS\tAS EXPECTED\n", table)
+	fmt.Fprintf(w, "\nCHANGE: %s\tOUTCOME\tBY\tACCEPTED\tLINES\tAPPLY TOOK\tFAILED VISITS\tAS EXPECTED\n", table)
 	var passed, accepting int
 	states := map[string]int{}
 	for _, r := range results {
@@ -301,8 +324,8 @@ func printResults(table string, results []result) {
 		if by == "" && r.change != nil {
 			by = r.change.Method
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%.0f s\t%d of %d\t%s\n",
-			r.name, cmp.Or(r.state, broken), cmp.Or(by, "-"), r.accepted, r.took.Seconds(), r.failed, r.visits, expected)
+		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%.0f s\t%d of %d\t%s\n",
+			r.name, cmp.Or(r.state, broken), cmp.Or(by, "-"), r.accepted, r.output.Lines(), r.took.Seconds(), r.failed, r.visits, expected)
 	}
 	fmt.Fprintf(w, "\n%s: %d of %d changes as expected; %d with --accept", table, passed, len(results), accepting)
 	for _, state := range []string{published, warned, refused, reverted, rolledBack, broken} {
