@@ -9,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
@@ -163,7 +164,9 @@ func gapWarnings(p *api.Plan, tried bool) (warnings []string) {
 		if skipped := evidence.SkippedChecks(coverage); skipped != "" {
 			warnings = append(warnings, fmt.Sprintf("%s; correct that, or drop the check with gdn check rm %s NAME", skipped, name))
 		}
-		if tried || !z.Disruptive || z.Action == plan.ActionAdd {
+		// The options of a site that is gone do not matter. Replay has shown whether it had visitors.
+		judgedAsAWhole := impact.Requests > 0 && onlyRemovesSites(z)
+		if tried || judgedAsAWhole || !z.Disruptive || z.Action == plan.ActionAdd {
 			continue
 		}
 		if gap := zoneGap(impact, coverage); gap != "" {
@@ -174,6 +177,12 @@ func gapWarnings(p *api.Plan, tried bool) (warnings []string) {
 		warnings = append(warnings[:problemsAfterChange], fmt.Sprintf("and %d more; publish fewer zones at a time to see them", more))
 	}
 	return warnings
+}
+
+func onlyRemovesSites(z plan.ZoneChange) bool {
+	isSite := func(c plan.ObjectChange) bool { return c.Kind == kinds.LoadBalancer.ID }
+	remains := func(c plan.ObjectChange) bool { return c.After != nil }
+	return slices.ContainsFunc(z.Objects, isSite) && !slices.ContainsFunc(z.Objects, remains)
 }
 
 // zoneGap returns why the edits of a zone were not tested and what to do about it, or "".
