@@ -69,3 +69,7 @@ func TestIntegrationUpdateIsAChange(t *testing.T) {
 func TestIntegrationCopyOfAnUpdateIsNotAppliedAgain(t *testing.T) {
 	TestCopyOfAnUpdateIsNotAppliedAgain(t)
 }
+
+func TestIntegrationAnotherSiteIsPublishedWithoutARefusedEdit(t *testing.T) {
+	TestAnotherSiteIsPublishedWithoutARefusedEdit(t)
+}
