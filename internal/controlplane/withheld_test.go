@@ -50,7 +50,7 @@ func TestAutoPublishReportsAWithheldZone(t *testing.T) {
 				t.Errorf("%d replays for %d edits", nodes.previews, edits+1)
 			}
 		}
-		nodes.report.Impact = new(control.Impact)
+		nodes.report.Impact = &control.Impact{Queries: 1} // a replay without samples would prove nothing
 		w.record(t, w.editor, "example.com", "third", "TXT", "text")
 		settle()
 		z := w.wantState(t, w.viewer, "example.com", control.ZoneLive)
