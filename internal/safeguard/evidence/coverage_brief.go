@@ -40,9 +40,17 @@ func Untested(z *ZoneCoverage) string {
 	if hasPassedCheck {
 		return ""
 	}
+	edits := 0
+	for _, c := range items {
+		if c.Kind == CoverageEdit {
+			edits++
+		}
+	}
+	// One edit can reach several hosts. A comparison on any of them has exercised it.
+	isCompared := edits == 1 && z.Compared > 0
 	var lines []string
 	for _, c := range items {
-		isEdit := c.Kind == CoverageEdit || c.Kind == CoverageURLs
+		isEdit := c.Kind == CoverageEdit || (c.Kind == CoverageURLs && !isCompared)
 		if isEdit && c.Checked == 0 && c.isGap() {
 			lines = append(lines, c.text(z.Zone))
 		}

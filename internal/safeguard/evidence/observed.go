@@ -64,14 +64,26 @@ func (a *assessor) observe(s *pooled) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.groups)) {
 		g := s.groups[name]
-		was := g.before.failureRate()
+		was, after := g.before.failureRate(), withoutUsualRefusals(g.after, &s.After)
 		usedToSucceed := was.Total > was.Failed
 		// A group has few requests, so a steep rise is often chance.
 		test := verdict.Test{Margin: max(a.Margin, clientMargin)}
-		if usedToSucceed && test.Compare(was.PresumeHealthy(), g.after.failureRate()) >= verdict.Suspicious {
-			a.addRise(s, name+": "+riseText(was, &g.after))
+		if usedToSucceed && test.Compare(was.PresumeHealthy(), after.failureRate()) >= verdict.Suspicious {
+			a.addRise(s, name+": "+riseText(was, &after))
 		}
 	}
+}
+
+// withoutUsualRefusals returns the counts of a path group without the node's refusals that the change
+// cannot have caused. The group's baseline lacks those too.
+func withoutUsualRefusals(c TrafficCounts, host *TrafficCounts) TrafficCounts {
+	var changed uint64
+	for _, d := range host.Changed {
+		changed += d.Count
+	}
+	usual := minus(c.Refused, changed)
+	c.Requests, c.Refused = minus(c.Requests, usual), c.Refused-usual
+	return c
 }
 
 func (a *assessor) addRise(s *pooled, text string) {

@@ -104,3 +104,19 @@ func TestHealthyVerdictNamesWhatItDidNotSee(t *testing.T) {
 		t.Errorf("got %s: %s\nwant %s", a.Verdict, a.Summary, want)
 	}
 }
+
+func TestRefusalsByAnUnchangedRuleAreNoRise(t *testing.T) {
+	for changed, wantRise := range map[uint64]bool{0: false, 2: true} {
+		admin := func(_ *NodeEvidence, s *TrafficSubject) {
+			s.Groups = []TrafficGroup{{Name: "GET /admin", Before: counts{Requests: 3}, After: counts{Requests: 3, Refused: 2}}}
+		}
+		after := counts{Requests: 300, Refused: 2}
+		if changed > 0 {
+			after.Changed = []ChangedDecision{{Signal: Blocked, Cause: "custom rule 1", Count: changed}}
+		}
+		a := Assess(Criteria{Margin: 0.01}, []Member{switched(counts{Requests: 300, Refused: 2}, after, admin)})
+		if (a.Rises != nil) != wantRise {
+			t.Errorf("with %d changed decisions, got the rises %q", changed, a.Rises)
+		}
+	}
+}
