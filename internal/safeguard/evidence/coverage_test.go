@@ -66,8 +66,8 @@ func TestSizesAreSharesOfPageLoadsOrClients(t *testing.T) {
 }
 
 func TestAnEditThatWasComparedOnAnotherHostIsTested(t *testing.T) {
-	edit := EditCoverage{Kind: CoverageEdit, Subject: "redirect rule 1", Checked: 5, Total: 100}
-	skipped := EditCoverage{Kind: CoverageURLs, Subject: "example.com", Total: 1}
+	edit := EditCoverage{Kind: CoverageEdit, Name: "redirect rule 1", Checked: 5, Total: 100}
+	skipped := EditCoverage{Kind: CoverageURLs, Name: "example.com", Total: 1}
 	z := ZoneCoverage{Zone: "example.com", Compared: 2, Details: &CoverageDetails{Items: []EditCoverage{edit, skipped}}}
 	if got := Untested(&z); got != "" {
 		t.Errorf("one edit: got %q", got)
