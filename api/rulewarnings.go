@@ -16,11 +16,13 @@ import (
 const maxSyncWarnings = 1000
 
 func ruleWarning(name zone.Name, f rulecheck.Finding) Problem {
-	return Problem{Zone: name.String(), Object: f.Object(), Code: f.Code, Message: f.Message}
+	return Problem{Zone: name.String(), Object: f.Object(), Code: f.Code, Message: f.Message, Cause: f.Cause}
 }
 
 // uncheckedRules replaces an error that occurs after saving, which must not fail the request.
-var uncheckedRules = Problem{Code: rulecheck.NotChecked, Message: "could not check whether the rules can match; run gdn status"}
+var uncheckedRules = Problem{Code: rulecheck.NotChecked, Message: uncheckedCause + "; run gdn status", Cause: uncheckedCause}
+
+const uncheckedCause = "could not check whether the rules can match"
 
 // withRuleWarnings returns saved with warnings about its rules and about the rules that its
 // rewrites keep from matching. Unlike a plan, it works while the zone has other problems.

@@ -56,7 +56,9 @@ func (j *judge) rules() {
 	}
 	if len(j.z.Rulesets) > 0 {
 		for _, f := range rulecheck.Check(j.source, j.exprs.check) {
-			j.warn(f.Object(), f.Code, "%s", f.Message)
+			warning := j.out.about(f.Object(), f.Code, "%s", f.Message)
+			warning.Cause = f.Cause
+			j.out.warnings = append(j.out.warnings, warning)
 		}
 	}
 }

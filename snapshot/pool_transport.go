@@ -25,7 +25,10 @@ func (j *judge) originTLS(name string, p *zone.Pool) {
 		return
 	}
 	if p.TLS.SealedKey == "" {
-		j.problem(object, "tls_key_missing", "the client certificate has no private key; upload both with gdn pool tls")
+		const cause = "the client certificate has no private key"
+		missing := j.out.about(object, "tls_key_missing", "%s; upload both with gdn pool tls", cause)
+		missing.Cause = cause
+		j.out.problems = append(j.out.problems, missing)
 	}
 	chain, err := parseChain(p.TLS.Certificate)
 	if err != nil {

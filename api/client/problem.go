@@ -25,7 +25,7 @@ type Problem struct {
 
 	Cause  string  `json:"cause,omitempty" doc:"The message without its fix, if the two are known apart."`
 	Host   string  `json:"host,omitempty" doc:"The host that a zone's warning concerns, if any."`
-	Remedy *Remedy `json:"remedy,omitzero" doc:"The fix that suits the caller. It is set only in a zone's state."`
+	Remedy *Remedy `json:"remedy,omitzero" doc:"The fix that suits the caller. It is set only in a zone's state, and for the problems of nodes."`
 }
 
 // Error is the problem document (RFC 9457) sent with every error response. If an error response has

@@ -17,7 +17,7 @@
 //	status     the state of each zone
 //	timeline   what happened to each zone
 //	regression requests that fail since a change
-//	alert      webhook events for runtime problems
+//	alert      the open problems of all zones and nodes, and their webhook events
 //	delegation the name servers of zones, as resolvers see them
 //	authority  serials, DNSSEC and TSIG keys
 //
@@ -229,6 +229,7 @@ type Plane struct {
 	undo      *undo.Undo          // may be nil
 	fileSync  *filesync.Publisher // may be nil
 	timeline  *timeline.Timeline
+	surveyor  *alert.Surveyor
 	alerter   *alert.Alerter // may be nil
 	authority *authority.Services
 	observer  *delegation.Observer
@@ -356,6 +357,7 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 	statusConfig := status.Config{
 		Store: store, Queue: queue, Activations: cfg.Tables.Activations, Clock: clock, Outcomes: cfg.Tables.Outcomes,
 	}
+	p.surveyor = &alert.Surveyor{Fleet: p.fleet, Live: p.live, Bakes: p.rollout.Bakes, Now: clock.DatabaseNow}
 	var warnings undo.Warnings
 	if cfg.Tables.Timeline != nil && queue != nil {
 		p.timeline = timeline.New(timeline.Config{
@@ -363,17 +365,19 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 		}, p.access, p.live)
 		regressions := regression.New(p.timeline, cfg.Tables.Webhook, clock, p.live, p.fleet, p.rollout)
 		statusConfig.Regressions, warnings = regressions, regressions
+		p.surveyor.Regressions = regressions
 		p.fleet.Problems.OnReport(regressions.Announce)
 		p.fleet.Problems.AddRegressions(p.rollout.Bakes.Regressions)
 		p.rollout.Bakes.OnRegression(regressions.EventForBake)
-	}
-	if ledger := cfg.Tables.private.Alerts; ledger != nil {
-		p.alerter = &alert.Alerter{Store: ledger, Source: p.fleet.Problems, Now: clock.DatabaseNow, Log: p.log}
 	}
 	if p.observer != nil {
 		statusConfig.Delegations = p.observer
 	}
 	p.status = status.New(statusConfig, p.access, p.fleet, p.rollout, builder, p.NewAutoPublisher())
+	p.surveyor.Status, p.surveyor.Delegations = p.status, statusConfig.Delegations
+	if ledger := cfg.Tables.private.Alerts; ledger != nil {
+		p.alerter = &alert.Alerter{Store: ledger, Source: p.surveyor, Now: clock.DatabaseNow, Log: p.log}
+	}
 	if queue != nil {
 		p.undo = undo.New(undo.Config{
 			Store: store, Queue: queue, Past: cfg.Tables.Undo, Edits: cfg.Tables.private.Edits, Clock: clock,
@@ -448,3 +452,6 @@ func (p *Plane) RequestKeys() idempotency.Store { return p.keys }
 
 // Archive returns the keeper of lost and damaged versions, or nil if the database has none.
 func (p *Plane) Archive() *archive.Keeper { return p.archive }
+
+// Surveyor returns the service that lists the open problems of all zones and nodes.
+func (p *Plane) Surveyor() *alert.Surveyor { return p.surveyor }

@@ -151,7 +151,7 @@ func TestIntegrationNodeWithoutFleetIdentityRejectsSnapshot(t *testing.T) {
 	tenant := f.tenant()
 	f.putTLSHost("www.example.com", id.Recipient())
 	f.gdn("apply")
-	out := tenant.awaitOutput("2 of 2 nodes rejected the published configuration (compile_failed)", "status")
+	out := tenant.awaitOutput("2 of 2 nodes rejected the published configuration", "status")
 	if strings.Contains(out, allServed) || strings.Contains(out, "www.example.com") || strings.Contains(out, "edge-1") {
 		t.Errorf("status reports success or reveals another workspace:\n%s", out)
 	}

@@ -39,6 +39,8 @@ type Finding struct {
 	Code, Message string
 	// Rewritten is set if a rewrite rule is the cause.
 	Rewritten bool
+	// Cause is Message without its fix, if that names a command.
+	Cause string
 }
 
 // Object names the rule, as in "rule 3 of custom".
@@ -131,11 +133,13 @@ func (c *checker) rule(r *rule) {
 		return
 	}
 	if message := c.lostInRewrite(r); message != "" {
-		c.found = append(c.found, Finding{r.phase, r.index, NeverMatches, message, true})
+		c.found = append(c.found, Finding{Phase: r.phase, Index: r.index, Code: NeverMatches, Message: message, Rewritten: true})
 	}
 	if c.budget <= 0 {
-		c.found = append(c.found, Finding{r.phase, r.index, NotChecked, "the zone has too many rewrites to check whether they defeat " +
-			"this rule and later ones; use gdn rules test", true})
+		const cause = "the zone has too many rewrites to check whether they defeat this rule and later ones"
+		c.found = append(c.found, Finding{
+			Phase: r.phase, Index: r.index, Code: NotChecked, Message: cause + "; use gdn rules test", Cause: cause, Rewritten: true,
+		})
 	}
 }
 

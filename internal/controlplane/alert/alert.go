@@ -1,10 +1,9 @@
-// Package alert sends the start and the end of each runtime problem to the webhook.
+// Package alert sends the start and the end of each problem and warning to the webhook.
 package alert
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"reflect"
@@ -14,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
@@ -33,9 +33,9 @@ type Store interface {
 	SaveLedger(ctx context.Context, l Ledger, revision int64, events []rollout.RolloutEvent) error
 }
 
-// Source lists the problems of all zones.
+// Source lists the problems of all zones and nodes.
 type Source interface {
-	All(ctx context.Context) (fleet.ProblemList, []fleet.NodeReport, error)
+	Survey(ctx context.Context) (*Survey, error)
 }
 
 // Alerter turns problems into webhook events. Each control plane on a database may run one.
@@ -64,31 +64,34 @@ func (a *Alerter) scan(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	list, nodes, err := a.Source.All(ctx)
+	survey, err := a.Source.Survey(ctx)
 	if err != nil {
-		return fmt.Errorf("list the problems: %w", err)
+		return err
 	}
 	now, before := a.Now().UTC(), maps.Clone(ledger.Entries)
-	started, finished := ledger.Advance(observe(now, &list, nodes))
+	started, finished := ledger.Advance(observe(now, survey))
 	if maps.EqualFunc(before, ledger.Entries, func(a, b Entry) bool { return reflect.DeepEqual(a, b) }) {
-		return nil
+		return survey.Incomplete
 	}
-	return a.Store.SaveLedger(ctx, ledger, revision, eventsOf(now, started, finished))
+	err = a.Store.SaveLedger(ctx, ledger, revision, eventsOf(now, started, finished))
+	return errors.Join(err, survey.Incomplete)
 }
 
-func observe(now time.Time, list *fleet.ProblemList, nodes []fleet.NodeReport) Observation {
+func observe(now time.Time, survey *Survey) Observation {
 	present, hidden := map[string]Sighting{}, map[string]bool{}
-	for _, p := range list.Items {
+	maps.Copy(present, survey.uncounted)
+	maps.Copy(present, survey.found)
+	for _, p := range survey.Runtime.Items {
 		present[p.Key()] = sightingOf(&p)
 		for _, key := range p.Hides {
 			hidden[key] = true
 		}
 	}
 	gone := func(key string, s Sighting) bool {
-		if list.Partial || hidden[key] {
+		if survey.Incomplete != nil || survey.unobserved[key] || hidden[key] {
 			return false
 		}
-		return s.Nodes == nil || nodesHaveCleared(s, nodes, list.Silent)
+		return s.Nodes == nil || nodesHaveCleared(s, survey.Reports, survey.Runtime.Silent)
 	}
 	return Observation{At: now, Present: present, Gone: gone}
 }
@@ -105,13 +108,17 @@ func nodesHaveCleared(s Sighting, nodes []fleet.NodeReport, silent int) bool {
 }
 
 func sightingOf(p *fleet.Problem) Sighting {
-	// Those who run the platform read the webhook.
-	fix := p.Code.Offer(p.Target, remedy.Rights{Edit: true, Publish: true, Operator: true})
 	return Sighting{
 		ZoneID: string(p.ZoneID), Nodes: p.NodeIDs[:min(len(p.NodeIDs), maxWitnesses)],
-		Problem: Problem{
-			ID: model.NewID(), Zone: p.Zone.String(), Code: string(p.Code), Severity: string(p.Code.Declaration().Severity),
-			Summary: p.Summary(), Fix: fix.String(), Since: p.Since.UTC(),
-		},
+		Problem: newProblem(p.Code, p.Target, p.Summary(), p.Since),
+	}
+}
+
+func newProblem(code problem.Code, target remedy.Target, summary string, since time.Time) Problem {
+	// Those who run the platform read the webhook.
+	fix := code.Offer(target, remedy.Rights{Edit: true, Publish: true, Operator: true})
+	return Problem{
+		ID: model.NewID(), Zone: target.Zone, Code: string(code), Severity: string(code.Declaration().Severity),
+		Summary: summary, Fix: fix.String(), Since: since.UTC(),
 	}
 }

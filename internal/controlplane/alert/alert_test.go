@@ -2,6 +2,7 @@ package alert
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -11,8 +12,11 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/regression"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -26,6 +30,9 @@ type world struct {
 
 	list  fleet.ProblemList
 	nodes []fleet.NodeReport
+	// add, if not nil, adds what is not a runtime problem.
+	add        func(*Survey)
+	incomplete error
 	// duringRead, if not nil, runs once while a control plane reads the problems.
 	duringRead func()
 }
@@ -49,18 +56,23 @@ func (w *world) SaveLedger(_ context.Context, l Ledger, revision int64, events [
 	return err
 }
 
-func (w *world) All(context.Context) (fleet.ProblemList, []fleet.NodeReport, error) {
+func (w *world) Survey(context.Context) (*Survey, error) {
 	if other := w.duringRead; other != nil {
 		w.duringRead = nil
 		other()
 	}
-	return w.list, w.nodes, nil
+	s := newSurvey(w.list, w.nodes)
+	s.Incomplete = w.incomplete
+	if w.add != nil {
+		w.add(s)
+	}
+	return s, nil
 }
 
 // scan uses a new Alerter, as a control plane that has just restarted would.
 func (w *world) scan() {
 	a := Alerter{Store: w, Source: w, Now: func() time.Time { return w.now }}
-	if err := a.scan(w.t.Context()); err != nil && err != model.ErrConflict {
+	if err := a.scan(w.t.Context()); err != nil && !errors.Is(err, model.ErrConflict) && !errors.Is(err, w.incomplete) {
 		w.t.Fatal(err)
 	}
 }
@@ -152,7 +164,7 @@ func TestEndMustBeObserved(t *testing.T) {
 		"no node":             func(w *world) { w.nodes = nil },
 		"its node is silent":  func(w *world) { w.nodes[0].Node.ID, w.list.Silent = "b", 1 },
 		"a report is cut off": func(w *world) { w.nodes[0].OmittedZones = 1 },
-		"a source fails":      func(w *world) { w.list.Partial = true },
+		"a source fails":      func(w *world) { w.incomplete = errors.New("unreadable") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
@@ -166,7 +178,65 @@ func TestEndMustBeObserved(t *testing.T) {
 
 func TestHiddenConsequenceHasNotEnded(t *testing.T) {
 	list := fleet.ProblemList{Items: []fleet.Problem{{Hides: []string{"check"}}}}
-	if o := observe(time.Time{}, &list, nil); o.Gone("check", Sighting{}) || !o.Gone("other", Sighting{}) {
+	if o := observe(time.Time{}, newSurvey(list, nil)); o.Gone("check", Sighting{}) || !o.Gone("other", Sighting{}) {
 		t.Error("want only the problem that is not hidden to be gone")
+	}
+}
+
+func TestFailureAfterAChangeGetsAnEndButNoSecondStart(t *testing.T) {
+	w := newWorld(t)
+	fail := func(s *Survey) { s.found["event"] = s.sightingOfFailure(regression.Failure{EventID: "event"}) }
+	w.add = fail
+	w.last(time.Hour, 0)
+	w.want()
+	w.add = nil
+	w.last(time.Hour, 0)
+	w.want("problem.ended 1")
+	if id := rollout.DocumentOf(w.events[0]).Problems[0].ID; id != "event" {
+		t.Errorf("the end has the ID %s, want that of change.failing", id)
+	}
+	// A change gets change.failing only once.
+	w.add = fail
+	w.last(time.Hour, 0)
+	w.want("problem.ended 1", "problem.started 1")
+}
+
+func TestStaleDSEndsOnlyAfterACheck(t *testing.T) {
+	w := newWorld(t)
+	observed := func(d zonedns.Delegation) {
+		w.add = func(s *Survey) { s.addDelegation(&zone.Zone{ID: "z"}, d) }
+		w.last(time.Hour, 0)
+	}
+	observed(zonedns.Delegation{At: w.now, StaleDS: true})
+	observed(zonedns.Delegation{At: w.now, Error: "timeout"})
+	w.want("problem.started 1")
+	observed(zonedns.Delegation{At: w.now})
+	w.want("problem.started 1", "problem.ended 1")
+}
+
+func TestNodeThatLacksTheLiveVersion(t *testing.T) {
+	row := &model.SnapshotRow{Version: 2, ContentHash: "live", Generations: []uint64{2}}
+	old := &nodeproto.Ack{Version: 1, Generation: 1}
+	for name, c := range map[string]struct {
+		node model.Node
+		age  time.Duration
+		want problem.Code
+	}{
+		"current":  {model.Node{Acked: &nodeproto.Ack{Version: 2, Generation: 2, ContentHash: "live"}}, time.Hour, ""},
+		"on trial": {model.Node{Acked: &nodeproto.Ack{Version: 3, Generation: 3}}, time.Hour, ""},
+		"loading":  {model.Node{Acked: old}, time.Minute, ""},
+		"behind":   {model.Node{Acked: old}, time.Hour, problem.NodeBehind},
+		"held":     {model.Node{Acked: &nodeproto.Ack{Version: 1, Held: true}}, time.Hour, problem.NodeHeld},
+		"rejects":  {model.Node{Acked: old, LastError: &nodeproto.AckError{Version: 2}}, 0, problem.VersionRejected},
+	} {
+		s := newSurvey(fleet.ProblemList{}, nil)
+		s.addConnectedNode(&c.node, row, row.ActivatedAt.Add(c.age))
+		var got problem.Code
+		for code := range s.Count() {
+			got += code
+		}
+		if got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
 	}
 }

@@ -21,7 +21,7 @@ const (
 
 // Ledger records which problems the webhook has been told about. Control planes share it.
 type Ledger struct {
-	Entries map[string]Entry `json:"entries,omitempty"` // by fleet.Problem.Key
+	Entries map[string]Entry `json:"entries,omitempty"` // by a key that lasts as long as the problem
 	// RefilledAt is when a whole burst of batches can be sent again.
 	RefilledAt time.Time `json:"refilled_at,omitzero"`
 }
@@ -52,6 +52,8 @@ type Sighting struct {
 	Problem Problem  `json:"problem"`
 	ZoneID  string   `json:"zone_id"`
 	Nodes   []string `json:"nodes,omitempty"` // the IDs of some nodes that have reported it
+	// Announced means that its first start has an event of another type, whose ID is that of Problem.
+	Announced bool `json:"announced,omitzero"`
 }
 
 // Observation is the state of the fleet at one time.
@@ -85,6 +87,9 @@ func (l *Ledger) Advance(o Observation) (started, finished []Problem) {
 }
 
 func (e Entry) present(s Sighting, now time.Time) Entry {
+	if e.Phase == "" && s.Announced {
+		return Entry{Sighting: s, Phase: open, Seen: now}
+	}
 	e.Gone = time.Time{}
 	switch e.Phase {
 	case "", ended:

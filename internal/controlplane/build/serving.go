@@ -12,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -51,12 +52,15 @@ func (r *Saved) ServingProblems(p model.Principal) []model.Problem {
 			nodes[problem] = append(nodes[problem], n.Name)
 		}
 	}
-	for i, problem := range problems {
-		where := fmt.Sprintf("%d of %d nodes", len(nodes[problem]), len(r.Nodes))
+	for i, found := range problems {
+		where := fmt.Sprintf("%d of %d nodes", len(nodes[found]), len(r.Nodes))
 		if p.Operator {
-			where = fleet.NameNodes(nodes[problem])
+			where = fleet.NameNodes(nodes[found])
 		}
-		problems[i].Message = where + " " + problem.Message
+		problems[i].Message = where + " " + found.Message
+		if code := problem.Code(found.Code); code.Declaration().Subject == problem.Node {
+			problems[i] = model.WithFix(problems[i], code.Offer(remedy.Target{}, model.RightsOf(p, true)).String())
+		}
 	}
 	if r.damage != nil && (p.Operator || r.Unverified != nil) {
 		problems = append(problems, model.Problem{Code: archive.CodeDamaged, Message: r.damage.Error()})
@@ -70,24 +74,8 @@ func (r *Saved) nodeProblems(p model.Principal, n *model.Node) []model.Problem {
 	if ack == nil {
 		return nil
 	}
-	if ack.Held {
-		fix := "contact an operator"
-		if p.Operator {
-			fix = "gdn node list names the version to undo, or run gdn node release there"
-		}
-		return []model.Problem{{Code: "node_held", Message: fmt.Sprintf("cannot serve changes while held on version %d; %s", ack.Version, fix)}}
-	}
-	current := ack.Version == r.Live.Version && ack.ContentHash == r.Live.ContentHash
-	if e := n.LastError; e != nil && e.Code != nodeproto.CodeHostFailed && !current {
-		cause := "; contact an operator"
-		if p.Operator {
-			cause = ": " + e.Message
-		}
-		what := "the published configuration"
-		if e.Version != 0 && e.Version != r.Live.Version {
-			what = fmt.Sprintf("version %d and sent no status report afterwards", e.Version)
-		}
-		return []model.Problem{{Code: "version_rejected", Message: fmt.Sprintf("rejected %s (%s)%s", what, e.Code, cause)}}
+	if why, found := fleet.WhyNotServing(n, r.Live, p.Operator); found {
+		return []model.Problem{why}
 	}
 	if ack.FailedHosts == nil {
 		return nil

@@ -246,7 +246,8 @@ func (r *importRun) review(ctx context.Context, report *ImportReport, records []
 		return err
 	} else if err != nil {
 		// Editing must stay possible while, for example, the live snapshot is unreadable.
-		warnings.Add(0, "not_validated", "could not check whether the zone can be published; run gdn status")
+		unchecked := model.Problem{Zone: r.zone.Name.String(), Code: "not_validated", Message: "could not check whether the zone can be published"}
+		report.Warnings = append(report.Warnings, model.WithFix(unchecked, "run gdn status"))
 	}
 	if state.State == model.ZoneHeld {
 		report.Problems = state.Problems[:min(len(state.Problems), zone.MaxLineErrors)]

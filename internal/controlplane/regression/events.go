@@ -2,10 +2,7 @@ package regression
 
 import (
 	"context"
-	"fmt"
 	"slices"
-
-	"github.com/zeebo/blake3"
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
@@ -80,9 +77,9 @@ func (s *Regressions) EventForBake(ctx context.Context, id zone.ID, r problem.Re
 // if that change is named by one of the regressions that were announced in another way.
 func (s *Regressions) newEvent(ctx context.Context, id zone.ID, f *finding, announced []problem.Regression) (*rollout.RolloutEvent, error) {
 	suspect := f.suspects[0]
-	eventID := fmt.Sprintf("%.16x", blake3.Sum256(fmt.Appendln(nil, string(id), suspect.ID, suspect.Position)))
+	failure := f.failure(id)
 	s.mu.Lock()
-	known := s.announced[eventID]
+	known := s.announced[failure.EventID]
 	s.mu.Unlock()
 	if known {
 		return nil, nil
@@ -91,9 +88,10 @@ func (s *Regressions) newEvent(ctx context.Context, id zone.ID, f *finding, anno
 	if err != nil || slices.ContainsFunc(others, func(other finding) bool { return other.suspects[0].ID == suspect.ID }) {
 		return nil, err
 	}
-	return &rollout.RolloutEvent{ID: eventID, Type: "change.failing", Timestamp: s.clock.Now().UTC(), Data: rollout.RolloutOutcome{
+	s.remember(failure)
+	return &rollout.RolloutEvent{ID: failure.EventID, Type: "change.failing", Timestamp: s.clock.Now().UTC(), Data: rollout.RolloutOutcome{
 		Rollout: barrier.RolloutID(suspect.ID), Kind: kindOf(suspect), Version: suspect.Version, Generation: suspect.Position.Generation,
-		Message: suspect.Message, ProposedBy: suspect.Author, ReasonCode: string(problem.FailingAfterChange), Reason: f.warning().Message,
+		Message: suspect.Message, ProposedBy: suspect.Author, ReasonCode: string(problem.FailingAfterChange), Reason: failure.Warning.Message,
 	}}, nil
 }
 

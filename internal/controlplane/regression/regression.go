@@ -45,6 +45,7 @@ type Regressions struct {
 	suspects   map[suspectKey][]*timeline.Entry
 	generation uint64          // that was live when suspects was emptied
 	announced  map[string]bool // by event ID
+	recent     []announcement  // oldest first
 }
 
 type suspectKey struct {

@@ -16,10 +16,10 @@ type EventDocument struct {
 	Problems []EventProblem `json:"problems,omitempty"`
 }
 
-// EventProblem is a runtime problem in an event.
+// EventProblem is a problem or warning in an event.
 type EventProblem struct {
-	ID       string    `json:"id"` // the same at its start and its end
-	Zone     string    `json:"zone"`
+	ID       string    `json:"id"`   // the same at its start and its end
+	Zone     string    `json:"zone"` // empty for the problem of a node
 	Code     string    `json:"code"`
 	Severity string    `json:"severity"`
 	Summary  string    `json:"summary"`

@@ -15,8 +15,8 @@ import (
 // updateWarningAge is how long a zone's status shows a failed update.
 const updateWarningAge = 24 * time.Hour
 
-// failedUpdates returns a warning about the last failed update of each zone in own, which may be nil.
-func (s *Status) failedUpdates(ctx context.Context, own *build.Selection) (map[zone.ID][]model.Problem, error) {
+// FailedUpdates returns a warning about the last failed update of each zone in own, which may be nil.
+func (s *Status) FailedUpdates(ctx context.Context, own *build.Selection) (map[zone.ID][]model.Problem, error) {
 	if s.queue == nil {
 		return nil, nil
 	}

@@ -86,7 +86,7 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *bu
 	if err != nil {
 		return err
 	}
-	updates, err := s.failedUpdates(ctx, own)
+	updates, err := s.FailedUpdates(ctx, own)
 	if err != nil {
 		return err
 	}

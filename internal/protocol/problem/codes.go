@@ -85,3 +85,17 @@ const (
 	Unverified         Code = "zone_unverified"
 	OriginNotGranted   Code = "origin_not_granted"
 )
+
+// The problems of a zone's delegation.
+const (
+	StaleDS         Code = "ds_stale"
+	PartlyDelegated Code = "partly_delegated"
+)
+
+// The problems of nodes, which belong to no zone.
+const (
+	NodeSilent      Code = "node_silent"
+	NodeBehind      Code = "node_behind"
+	NodeHeld        Code = "node_held"
+	VersionRejected Code = "version_rejected"
+)

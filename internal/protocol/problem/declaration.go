@@ -11,7 +11,7 @@ type Severity string
 
 // The severities.
 const (
-	Failing Severity = "failing" // it makes the health of its zone failing
+	Failing Severity = "failing" // it makes the health of its zone failing, if it has a zone
 	Warning Severity = "warning"
 )
 
@@ -43,7 +43,7 @@ const (
 
 // Declarations returns every class of problem.
 func Declarations() []Declaration {
-	return slices.Concat(ofOrigins, ofPaths, ofOtherObjects, ofCertificates, ofSigning, ofZones)
+	return slices.Concat(ofOrigins, ofPaths, ofOtherObjects, ofCertificates, ofSigning, ofZones, ofDelegations, ofNodes)
 }
 
 var byCode = func() map[Code]Declaration {

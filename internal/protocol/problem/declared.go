@@ -318,3 +318,25 @@ var ofZones = []Declaration{{
 	Fixes:   grant("address", "RANGE", editPool),
 	Follows: []Code{NotGranted}, Within: SameZone,
 }}
+
+var ofDelegations = []Declaration{{
+	Code: StaleDS, Severity: Failing, Subject: Zone, Cause: "The parent has a DS record, but the zone is not signed, so validating resolvers reject it.",
+	Fixes: diagnose("remove the DS record at the registrar"),
+}, {
+	Code: PartlyDelegated, Severity: Warning, Subject: Zone, Cause: "Some delegated name servers do not serve the zone's current records.",
+	Fixes: diagnose("find out what to change at the registrar"),
+}}
+
+var ofNodes = []Declaration{{
+	Code: NodeSilent, Severity: Warning, Subject: Node, Cause: "The control plane has no contact with a node.",
+	Fixes: checkNodes("start or reconnect the node, or remove it if it is gone"),
+}, {
+	Code: NodeBehind, Severity: Warning, Subject: Node, Cause: "A connected node lacks the live version after two minutes, and reports no error.",
+	Fixes: checkNodes("read the node's log, and check its connection to the control plane"),
+}, {
+	Code: NodeHeld, Severity: Failing, Subject: Node, Cause: "A node is held on an earlier version, so it serves no changes.",
+	Fixes: checkNodes("undo the version that the list of nodes names, or release the hold on the node"),
+}, {
+	Code: VersionRejected, Severity: Failing, Subject: Node, Cause: "A node has rejected a published version.",
+	Fixes: checkNodes("remove the cause, then publish again or restart the node"),
+}}

@@ -26,6 +26,7 @@ const (
 	Secondary   Kind = "secondary"
 	Change      Kind = "change"
 	Zone        Kind = "zone"
+	Node        Kind = "node"
 )
 
 // Kinds lists the kinds that nodes report.

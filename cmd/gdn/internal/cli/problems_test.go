@@ -65,3 +65,13 @@ func TestStatusSummarisesManyZones(t *testing.T) {
 		t.Errorf("got %d lines:\n%.1000s", len(lines), &out)
 	}
 }
+
+func TestStatusGivesTheFixOfANodeProblem(t *testing.T) {
+	fix := client.Remedy(problem.VersionRejected.Offer(remedy.Target{}, remedy.Rights{}))
+	rejected := api.Problem{Code: "version_rejected", Message: "with its fix", Cause: "1 of 2 nodes rejected it", Remedy: &fix}
+	s := &api.ConfigStatus{NotServed: &api.NotServed{Problems: []api.Problem{rejected}}, Problems: new(client.RuntimeProblems)}
+	got := strings.Join(findingLines(nodeFindings(s)[0], 2), "\n")
+	if want := "! 1 of 2 nodes rejected it\n  fix: " + fix.Text + " (ask an operator)"; got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}

@@ -166,8 +166,15 @@ func (a *app) printRollout(r *api.Rollout) {
 type rolloutEvent struct {
 	at   time.Time
 	text string
-	// For a failure, text ends with ": " and the cause. node is empty if the whole rollout failed.
+	// cause is set for a failure. node is empty if the whole rollout failed.
 	node, cause string
+}
+
+func (e rolloutEvent) String() string {
+	if e.cause == "" {
+		return e.text
+	}
+	return e.text + ": " + e.cause
 }
 
 // rolloutChanges returns the events between two states of a rollout in chronological order. On the
@@ -189,7 +196,7 @@ func rolloutChanges(before, now *api.Rollout) []rolloutEvent {
 		lines = append(lines, rolloutEvent{at: at, text: safetext.Terminal(fmt.Sprintf(format, args...))})
 	}
 	fail := func(at time.Time, node, event, cause string) {
-		lines = append(lines, rolloutEvent{at, safetext.Terminal(event + ": " + cause), safetext.Terminal(node), safetext.Terminal(cause)})
+		lines = append(lines, rolloutEvent{at, safetext.Terminal(event), safetext.Terminal(node), safetext.Terminal(cause)})
 	}
 	if before == nil {
 		text := fmt.Sprintf("v%d is proposed to %s, which must vote by %s",
@@ -286,16 +293,16 @@ func (v *lineView) show(now *api.Rollout) {
 		v.shown = shownCauses{}
 	}
 	for _, c := range rolloutChanges(v.before, now) {
-		if event, ok := strings.CutSuffix(c.text, ": "+c.cause); ok && v.brief {
-			c.text = event
+		if v.brief {
+			c.cause = ""
 		} else if c.node != "" {
-			c.text = event + ": " + v.shown.once(c.node, c.cause)
+			c.cause = v.shown.once(c.node, c.cause)
 		}
 		after := ""
 		if !c.at.IsZero() {
 			after = fmt.Sprintf("%.1fs", c.at.Sub(now.ProposedAt).Seconds())
 		}
-		fmt.Fprintf(v.w, "%7s  %s\n", after, c.text)
+		fmt.Fprintf(v.w, "%7s  %s\n", after, c)
 	}
 	v.before = now
 }

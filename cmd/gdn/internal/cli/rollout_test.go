@@ -100,7 +100,7 @@ func TestRolloutChanges(t *testing.T) {
 
 func texts(lines []rolloutEvent) (out []string) {
 	for _, line := range lines {
-		out = append(out, line.text)
+		out = append(out, line.String())
 	}
 	return out
 }

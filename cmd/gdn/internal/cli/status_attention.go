@@ -1,10 +1,13 @@
 package cli
 
 import (
+	"fmt"
+
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 )
 
 // maxStatusFindings limits the problems and warnings in the status of a workspace.
@@ -17,15 +20,8 @@ func (a *app) printNeedsAttention(s *api.ConfigStatus, oneZone bool) {
 		printed = true
 		a.printf(format, args...)
 	}
-	if s.NotServed != nil {
-		for _, p := range s.NotServed.Problems {
-			if p.Code == string(problem.HostFailed) && len(s.Problems.Items) > 0 {
-				continue // listed with the runtime problems
-			}
-			p.Zone = ""
-			printf("! %s\n", p.String())
-		}
-	}
+	ofNodes := nodeFindings(s)
+	printFindings(printf, ofNodes, new(client.RuntimeProblems), len(ofNodes))
 	all, limit := statusFindings(s), maxStatusFindings
 	if oneZone {
 		limit = len(all)
@@ -34,12 +30,35 @@ func (a *app) printNeedsAttention(s *api.ConfigStatus, oneZone bool) {
 	for _, p := range s.Zones.Unconsented {
 		printf("! %s, a zone of workspace %s, %s\n", p.Zone, p.Workspace, p.Message)
 	}
-	if p := s.Problems; p.Silent > 0 {
-		printf("warning: no contact with %d of %s; an operator can check that with gdn doctor\n", p.Silent, count(p.Silent+p.Nodes, "node"))
-	}
 	if printed {
 		a.printf("\n")
 	}
+}
+
+// nodeFindings returns the reasons why nodes do not serve the live version, or may not.
+func nodeFindings(s *api.ConfigStatus) (all []describe.Finding) {
+	if s.NotServed != nil {
+		for _, p := range s.NotServed.Problems {
+			if p.Code == string(problem.HostFailed) && len(s.Problems.Items) > 0 {
+				continue // listed with the runtime problems
+			}
+			f := describe.FindingOf(p)
+			f.Zone = ""
+			if p.Remedy == nil { // it has no declaration, or comes from an earlier release
+				f.Severity = problem.Failing
+			}
+			all = append(all, f)
+		}
+	}
+	if p := s.Problems; p.Silent > 0 {
+		reader := remedy.Rights{Operator: s.Database != nil} // only operators get that part of a status
+		all = append(all, describe.Finding{
+			Severity: problem.NodeSilent.Declaration().Severity,
+			Summary:  fmt.Sprintf("no contact with %d of %s", p.Silent, count(p.Silent+p.Nodes, "node")),
+			Fix:      problem.NodeSilent.Offer(remedy.Target{}, reader),
+		})
+	}
+	return all
 }
 
 // statusFindings returns the findings of all zones, most urgent first.

@@ -94,7 +94,9 @@ func TestDeadOriginIsReportedEverywhere(t *testing.T) {
 		f.Serve(origin, func(http.ResponseWriter, *http.Request) {})
 		time.Sleep(time.Minute)
 		f.awaitProblems(f.API)
-		f.prints([]string{"status"}, "live         example.com", "no contact with 2 of 3 nodes")
+		f.prints([]string{"status"}, "live         example.com", "no contact with 2 of 3 nodes", "fix: start or reconnect", "    gdn node list")
+		wantText(t, f.Get(f.URL+"/metrics"),
+			`guardyn_open_problems{code="node_silent",severity="warning"} 2`, `guardyn_open_problems{code="connection_refused",severity="failing"} 0`)
 	})
 }
 

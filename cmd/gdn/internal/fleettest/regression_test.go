@@ -159,6 +159,20 @@ func TestNoRaceEveryPathIsWatched(t *testing.T) {
 				f.wantNoFailure()
 				f.save(5)
 				f.wantNoFailure()
+
+				if flags != nil {
+					return // the end does not depend on the path, and waiting for it is costly
+				}
+				elapse(9 * time.Minute)
+				var later []string
+				for len(events) > 0 {
+					if e := <-events; e.Data.ReasonCode == "failing_after_change" {
+						later = append(later, e.Type)
+					}
+				}
+				if got := fmt.Sprint(later); got != "[problem.ended]" {
+					t.Errorf("after the undo, the webhook got %s", got)
+				}
 			})
 		})
 	}

@@ -123,7 +123,7 @@ func (c *Control) start(ctx context.Context) (err error) {
 	if c.issuer, err = c.newIssuer(); err != nil {
 		return err
 	}
-	reg.MustRegister(host.BuildInfo("guardyn_build_info"), resolvedCollector{c.plane}, certificateCollector{c}, dnsCollector{c}, metrics.NewRow(c.cohort, time.Now))
+	reg.MustRegister(host.BuildInfo("guardyn_build_info"), resolvedCollector{c.plane}, certificateCollector{c}, dnsCollector{c}, problemCollector{c}, metrics.NewRow(c.cohort, time.Now))
 	schema, err := schemasOf(ctx, c.db)
 	if err != nil {
 		return err

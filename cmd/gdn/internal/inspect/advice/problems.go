@@ -33,6 +33,8 @@ var (
 		"ns_imported":            {"if that is the old provider, replace them with the nodes' names", remedy.None},
 		"acme_disabled":          {"managed certificates are turned off, so upload one, or ask an operator to enable ACME", remedy.EditTLS},
 		"tls_missing":            {"add a certificate", remedy.EditTLS},
+		"tls_key_missing":        {"upload the pool's client certificate again, with its private key", remedy.EditPools},
+		"not_validated":          {"review the zone before you publish it, and test its rules with a request", remedy.TestRules},
 	}
 	ofChanges = map[string]Advice{
 		"conflict":          {"make the edit that you want, or first undo the later changes", remedy.None},

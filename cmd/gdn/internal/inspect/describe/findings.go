@@ -29,7 +29,7 @@ type Finding struct {
 
 // Title returns the summary for a list that covers several zones.
 func (f Finding) Title() string {
-	if f.Runtime != nil || f.namesHost {
+	if f.Runtime != nil || f.namesHost || f.Zone == "" {
 		return f.Summary
 	}
 	return f.Zone + ": " + f.Summary
@@ -105,13 +105,16 @@ func SortFindings(all []Finding) {
 
 // delegationFindings returns the faults that only the zone's health and delegation show.
 func delegationFindings(z client.ZoneState) (found []Finding) {
-	fix := remedy.Offer{Text: "find out what to change at the registrar", Action: string(remedy.Diagnose), Commands: []string{"gdn doctor " + z.Name}}
+	add := func(code problem.Code, summary string) {
+		fix := code.Offer(remedy.Target{Zone: z.Name}, remedy.Rights{Edit: true})
+		found = append(found, Finding{Zone: z.Name, Severity: code.Declaration().Severity, Summary: summary, Fix: fix})
+	}
 	isExplained := z.RuntimeProblems > 0 || slices.ContainsFunc(z.Warnings, IsRegression)
 	if z.Health.State == "failing" && !isExplained {
-		found = append(found, Finding{Zone: z.Name, Severity: problem.Failing, Summary: z.Health.Reason, Fix: fix})
+		add(problem.StaleDS, z.Health.Reason)
 	}
 	if z.Delegation.State == "partly_delegated" {
-		found = append(found, Finding{Zone: z.Name, Severity: problem.Warning, Summary: "it is partly delegated: " + z.Delegation.Reason, Fix: fix})
+		add(problem.PartlyDelegated, "it is partly delegated: "+z.Delegation.Reason)
 	}
 	return found
 }

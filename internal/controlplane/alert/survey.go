@@ -1,0 +1,216 @@
+package alert
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/regression"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// catchUpTime is how long a node may take to load the live version.
+const catchUpTime = 2 * time.Minute
+
+// Survey holds the open problems and warnings of all published zones and all nodes. It leaves out
+// those of unpublished edits, which affect no visitor.
+type Survey struct {
+	Runtime fleet.ProblemList
+	Reports []fleet.NodeReport
+	// Incomplete says why some problems may be missing, if any may.
+	Incomplete error
+
+	// The maps are by key. found has all but the runtime problems.
+	found map[string]Sighting
+	// uncounted has the failures that need an end, although they are over or their cause hides them.
+	uncounted map[string]Sighting
+	// unobserved has the problems that can neither be seen nor ruled out now.
+	unobserved map[string]bool
+}
+
+func newSurvey(runtime fleet.ProblemList, reports []fleet.NodeReport) *Survey {
+	return &Survey{
+		Runtime: runtime, Reports: reports,
+		found: map[string]Sighting{}, uncounted: map[string]Sighting{}, unobserved: map[string]bool{},
+	}
+}
+
+// Count returns the number of open problems by code.
+func (s *Survey) Count() map[problem.Code]int {
+	counts := map[problem.Code]int{}
+	for _, p := range s.Runtime.Items {
+		counts[p.Code]++
+	}
+	for _, found := range s.found {
+		counts[problem.Code(found.Problem.Code)]++
+	}
+	return counts
+}
+
+// Surveyor makes a Survey. It checks no permission, and reads no saved zone.
+type Surveyor struct {
+	Fleet       fleet.Services
+	Live        live.Services
+	Bakes       *rollout.Bakes
+	Status      *status.Status
+	Regressions *regression.Regressions // may be nil
+	Delegations status.DelegationReader // may be nil
+	Now         func() time.Time        // the database's clock
+}
+
+// Survey implements Source.
+func (v *Surveyor) Survey(ctx context.Context) (*Survey, error) {
+	runtime, reports, err := v.Fleet.Problems.All(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list the problems: %w", err)
+	}
+	s := newSurvey(runtime, reports)
+	_, row, liveErr := v.Live.State.ReadLive(ctx)
+	// One source that fails must not keep the others from the webhook.
+	s.Incomplete = errors.Join(liveErr, v.surveyNodes(ctx, s, row), v.surveyZones(ctx, s, row), v.surveyFailures(ctx, s))
+	if runtime.Partial {
+		s.Incomplete = errors.Join(s.Incomplete, errors.New("some runtime problems could not be read"))
+	}
+	return s, nil
+}
+
+// keyOf identifies a problem of which a zone or node has at most one.
+func keyOf(id string, code problem.Code) string { return id + " " + string(code) }
+
+// surveyNodes adds the problems of nodes. row is nil before the first publication.
+func (v *Surveyor) surveyNodes(ctx context.Context, s *Survey, row *model.SnapshotRow) error {
+	census, err := v.Fleet.Presence.Census(ctx)
+	if err != nil {
+		return err
+	}
+	for i := range census.Nodes {
+		n := &census.Nodes[i]
+		if n.Presence.InContact() {
+			s.addConnectedNode(&n.Node, row, v.Now())
+			continue
+		}
+		for _, code := range []problem.Code{problem.NodeSilent, problem.NodeBehind, problem.NodeHeld, problem.VersionRejected} {
+			s.unobserved[keyOf(n.ID, code)] = true
+		}
+		if hasConnected := !n.LastSeen.IsZero(); hasConnected && census.Unreachable(n) {
+			s.addOfNode(&n.Node, problem.NodeSilent, "has no contact with the control plane", n.LastSeen)
+		}
+	}
+	return nil
+}
+
+func (s *Survey) addConnectedNode(n *model.Node, row *model.SnapshotRow, now time.Time) {
+	if row == nil || len(row.Generations) == 0 || n.Acked == nil {
+		return
+	}
+	if why, found := fleet.WhyNotServing(n, row, true); found {
+		s.addOfNode(n, problem.Code(why.Code), why.Message, time.Time{})
+		return
+	}
+	// A node that serves a trial differs from the live version too, but is ahead of it.
+	isOlder := live.Newer(row.Epoch, slices.Max(row.Generations), n.Acked.Epoch, n.Acked.Generation)
+	switch {
+	case !isOlder || n.Acked.ContentHash == row.ContentHash:
+	case now.Sub(row.ActivatedAt) < catchUpTime:
+		s.unobserved[keyOf(n.ID, problem.NodeBehind)] = true
+	default:
+		s.addOfNode(n, problem.NodeBehind, fmt.Sprintf("does not serve version %d", row.Version), row.ActivatedAt)
+	}
+}
+
+func (s *Survey) addOfNode(n *model.Node, code problem.Code, predicate string, since time.Time) {
+	summary := "node " + n.Name + " " + predicate
+	s.found[keyOf(n.ID, code)] = Sighting{Problem: newProblem(code, remedy.Target{}, summary, since)}
+}
+
+// surveyZones adds the warnings of bakes and dynamic updates, and the faults of delegations.
+func (v *Surveyor) surveyZones(ctx context.Context, s *Survey, row *model.SnapshotRow) error {
+	current, err := v.Live.Versions.OpenLive(ctx, row)
+	if err != nil || current.Snap == nil {
+		return err
+	}
+	updates, err := v.Status.FailedUpdates(ctx, nil)
+	if err != nil {
+		return err
+	}
+	var ids []zone.ID
+	for z := range current.Snap.Zones() {
+		ids = append(ids, z.ID)
+		for _, w := range slices.Concat(v.Bakes.WarningsOf(z.ID), updates[z.ID]) {
+			s.addOfZone(z, problem.Code(w.Code), model.TargetOf(w), model.DetailOf(w).Cause)
+		}
+	}
+	if v.Delegations == nil {
+		return nil
+	}
+	delegations, err := v.Delegations.Last(ctx, ids)
+	if err != nil {
+		return err
+	}
+	for z := range current.Snap.Zones() {
+		s.addDelegation(z, delegations[z.ID])
+	}
+	return nil
+}
+
+func (s *Survey) addDelegation(z *zone.Zone, d zonedns.Delegation) {
+	faults := map[problem.Code]bool{problem.StaleDS: d.StaleDS, problem.PartlyDelegated: d.State() == zonedns.PartlyDelegated}
+	for code, isPresent := range faults {
+		if isPresent {
+			s.addOfZone(z, code, remedy.Target{Zone: z.Name.String()}, code.Declaration().Cause)
+		} else if d.State() == zonedns.NotChecked {
+			s.unobserved[keyOf(string(z.ID), code)] = true
+		}
+	}
+}
+
+func (s *Survey) addOfZone(z *zone.Zone, code problem.Code, target remedy.Target, cause string) {
+	p := newProblem(code, target, z.Name.String()+": "+cause, time.Time{})
+	s.found[keyOf(string(z.ID), code)] = Sighting{ZoneID: string(z.ID), Problem: p}
+}
+
+// surveyFailures adds the requests that fail since a change.
+func (v *Surveyor) surveyFailures(ctx context.Context, s *Survey) error {
+	if v.Regressions == nil {
+		return nil
+	}
+	// A change can be undone between two surveys.
+	for _, f := range v.Regressions.Recent() {
+		s.uncounted[f.EventID] = s.sightingOfFailure(f)
+	}
+	failures, err := v.Regressions.Failures(ctx, s.Runtime.Regressions)
+	causes := problem.FailingAfterChange.Declaration().Follows
+	for _, f := range slices.Backward(failures) { // the most urgent one of a change remains
+		explains := func(p fleet.Problem) bool {
+			return p.ZoneID == f.Zone && slices.Contains(causes, p.Code) && slices.Contains(p.Hosts, model.DetailOf(f.Warning).Host)
+		}
+		if slices.ContainsFunc(s.Runtime.Items, explains) {
+			s.uncounted[f.EventID] = s.sightingOfFailure(f)
+		} else {
+			s.found[f.EventID] = s.sightingOfFailure(f)
+		}
+	}
+	return err
+}
+
+func (s *Survey) sightingOfFailure(f regression.Failure) Sighting {
+	p := newProblem(problem.FailingAfterChange, model.TargetOf(f.Warning), model.DetailOf(f.Warning).Cause, f.Since)
+	p.ID = f.EventID
+	seen := Sighting{ZoneID: string(f.Zone), Problem: p, Announced: true}
+	for _, n := range s.Reports {
+		if isWitness := len(n.Zones[seen.ZoneID].Regressions) > 0; isWitness && len(seen.Nodes) < maxWitnesses {
+			seen.Nodes = append(seen.Nodes, n.Node.ID)
+		}
+	}
+	return seen
+}
