@@ -86,13 +86,13 @@ const (
 	OriginNotGranted   Code = "origin_not_granted"
 )
 
-// The problems of a zone's delegation.
+// Codes of the problems of a zone's delegation.
 const (
 	StaleDS         Code = "ds_stale"
 	PartlyDelegated Code = "partly_delegated"
 )
 
-// The problems of nodes, which belong to no zone.
+// Codes of the problems of nodes, which belong to no zone.
 const (
 	NodeSilent      Code = "node_silent"
 	NodeBehind      Code = "node_behind"
