@@ -37,7 +37,12 @@ func commonProblems(files string) map[problem.Code]commonProblem {
 			return []string{"FILE", "origin.pem"}
 		},
 		problem.TimedOut: func(s *site) []string {
-			s.respond(func(http.ResponseWriter, *http.Request) { s.wait(2 * time.Second) })
+			s.respond(func(_ http.ResponseWriter, r *http.Request) {
+				select {
+				case <-time.After(2 * time.Second):
+				case <-r.Context().Done(): // a handler must not outlive the test
+				}
+			})
 			s.set("--origin-timeout 1s")
 			return []string{"DURATION", "10s"}
 		},
