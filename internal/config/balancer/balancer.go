@@ -64,3 +64,22 @@ func For(z *zone.Zone, host zone.Name) (zone.LoadBalancer, bool) {
 	}
 	return zone.LoadBalancer{}, false
 }
+
+// SitePoolPrefix starts the name of each pool that a site generates.
+const SitePoolPrefix = "site"
+
+// SiteOfPool returns the only site that uses a generated pool. Its user knows the host, not the pool.
+func SiteOfPool(z *zone.Zone, pool string) (host zone.Name, ok bool) {
+	isGenerated := pool == SitePoolPrefix || strings.HasPrefix(pool, SitePoolPrefix+"-") || strings.HasPrefix(pool, SitePoolPrefix+"_")
+	if !isGenerated {
+		return host, false
+	}
+	users := 0
+	for name, b := range z.LoadBalancers {
+		if slices.Contains(Pools(&b), pool) {
+			host = name
+			users++
+		}
+	}
+	return host, users == 1
+}

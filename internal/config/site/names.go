@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -55,10 +56,10 @@ func onlyKey[V any](m map[string]V) (key string) {
 // PoolName returns the name of a site's own pool, which differs for each host in the zone.
 func PoolName(apex, host zone.Name) string {
 	if host == apex {
-		return "site"
+		return balancer.SitePoolPrefix
 	}
 	relative := strings.TrimSuffix(host.String(), "."+apex.String())
-	if name, err := zone.ParseObjectName("site-" + relative); err == nil {
+	if name, err := zone.ParseObjectName(balancer.SitePoolPrefix + "-" + relative); err == nil {
 		return name
 	}
 	return hashedName(strings.NewReplacer(".", "-", "*", "wildcard").Replace(relative), relative)
@@ -70,7 +71,7 @@ func HostOfPool(apex zone.Name, pool string) (zone.Name, bool) {
 	if pool == PoolName(apex, apex) {
 		return apex, true
 	}
-	host, err := zone.ParseName(strings.TrimPrefix(pool, "site-") + "." + apex.String())
+	host, err := zone.ParseName(strings.TrimPrefix(pool, balancer.SitePoolPrefix+"-") + "." + apex.String())
 	return host, err == nil && PoolName(apex, host) == pool
 }
 
@@ -91,7 +92,7 @@ func partPoolName(apex, host zone.Name, prefix, role string) string {
 
 func hashedName(readable, key string) string {
 	sum := sha256.Sum256([]byte(key))
-	return fmt.Sprintf("site_%.48s-%x", readable, sum[:4])
+	return fmt.Sprintf("%s_%.48s-%x", balancer.SitePoolPrefix, readable, sum[:4])
 }
 
 // wildcardOf returns the wildcard beside host, or zero if that name would be too long.

@@ -265,7 +265,7 @@ func (a *app) printSavedSite(s *client.Site, awaitsCertificate bool, o siteOutpu
 	case s.Pool == "":
 		a.printf("%s → files on the nodes\n", s.Host)
 	default:
-		a.printf("%s → %s (pool %s)\n", s.Host, strings.Join(s.Origins, ", "), s.Pool)
+		a.printf("%s → %s\n", s.Host, strings.Join(s.Origins, ", "))
 	}
 	if s.Saved != nil {
 		for _, row := range optionRows(s.Saved.Config) {

@@ -57,7 +57,11 @@ func entryState(e client.TimelineEntry) string {
 	if e.Undone {
 		return "undone"
 	}
-	return strings.ReplaceAll(e.State, "_", " ")
+	// Only a change is ever served. Other entries end as published.
+	if e.Change == nil && e.State == client.ChangePublished {
+		return stateName(client.ChangeServed)
+	}
+	return strings.ReplaceAll(stateName(e.State), "_", " ")
 }
 
 // showEntry prints one entry of a timeline. zone may be empty for a change.

@@ -47,10 +47,13 @@ type connectCase struct {
 
 func poolEndpoints(z *edge.Zone, pools ...string) (all []endpoint) {
 	for _, name := range pools {
+		_, isGenerated := balancer.SiteOfPool(z.Config, name)
 		for _, o := range z.Pools.Pool(name) {
-			all = append(all, endpoint{
-				origin: o, name: "origin " + o.Name + " of pool " + name, text: originText(z, o), secure: o.Scheme == zone.SchemeHTTPS,
-			})
+			e := endpoint{origin: o, name: "origin " + o.Name + " of pool " + name, text: originText(z, o), secure: o.Scheme == zone.SchemeHTTPS}
+			if isGenerated {
+				e.name = "origin " + o.Address
+			}
+			all = append(all, e)
 		}
 	}
 	return all

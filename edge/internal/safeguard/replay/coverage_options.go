@@ -7,6 +7,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/config/optiondiff"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -16,7 +17,7 @@ import (
 func (c *editCounts) addOptions(change traffic.Change) {
 	added := map[string]bool{} // the origins of a pool share names, as do the fields of a fixed response
 	for _, e := range change.Edits() {
-		name := optionName(e)
+		name := optionName(change.After.Config, e)
 		if added[name] || !reachesVisitors(change, e) {
 			continue
 		}
@@ -44,7 +45,7 @@ func reachesVisitors(change traffic.Change, e optiondiff.Edit) bool {
 	return new(decision.Decision).HasBackend(change.Before, host)
 }
 
-func optionName(e optiondiff.Edit) string {
+func optionName(z *zone.Zone, e optiondiff.Edit) string {
 	key := e.Row.Key + " option"
 	switch {
 	case e.Scope == settings.Zone:
@@ -55,6 +56,9 @@ func optionName(e optiondiff.Edit) string {
 		key = "origin " + key
 	case e.Row.Key == "no_cache": // the field is the opposite of the option that users set
 		key = "caching"
+	}
+	if host, ok := balancer.SiteOfPool(z, e.Pool); ok {
+		return "the " + key + " of " + host.String()
 	}
 	if e.Pool != "" {
 		return "the " + key + " of pool " + e.Pool
