@@ -186,7 +186,7 @@ func (s *session) whileAffected(p *recurring) func(*edge.Zone, bool) bool {
 	}
 }
 
-// planPool lets the probe of a changed pool ask the previous origins, if they work now.
+// planPool lets the probe of a changed pool ask the previous origins.
 func (s *session) planPool(ctx context.Context, p *recurring, r poolRef, live *edge.View) {
 	was := live.Host(r.apex)
 	if was == nil || was.Config.ID != r.zone || was.Config.Settings.NoCompare || p.zone.Config.Settings.NoCompare {
@@ -194,12 +194,18 @@ func (s *session) planPool(ctx context.Context, p *recurring, r poolRef, live *e
 	}
 	r.pool, r.transport, r.serverName = was.Config.Pools[r.name], was.Pools.Transport(r.name), health.DefaultHost(was.Config, r.name)
 	ask := func(ctx context.Context) error { return s.m.client.origin.check(ctx, r) }
-	if len(r.pool.Origins) > 0 && s.m.limited(ctx, ask) == nil {
-		p.failsWithout = func(ctx context.Context) bool {
-			ctx, cancel := context.WithTimeout(ctx, repeatTimeout)
-			defer cancel()
-			return ask(ctx) != nil
+	if len(r.pool.Origins) == 0 {
+		return
+	}
+	worked := s.m.limited(ctx, ask) == nil
+	p.failsWithout = func(ctx context.Context) bool {
+		// A trial requires a repair to work. A bake must not return to origins that are still down.
+		if !worked && s.watch.Phase() != traffic.Confirmed {
+			return false
 		}
+		ctx, cancel := context.WithTimeout(ctx, repeatTimeout)
+		defer cancel()
+		return ask(ctx) != nil
 	}
 }
 
