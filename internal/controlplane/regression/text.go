@@ -20,10 +20,10 @@ func (f *finding) warning() model.Problem {
 	w := model.Problem{Zone: suspect.Zone.String(), Code: string(problem.FailingAfterChange), Message: f.cause()}
 	if suspect.Change != nil && suspect.Change.Restores() {
 		w.Message += "; that was an undo, so the restored content fails too"
-		return model.WithFix(model.About(w, f.Host, ""), "publish a fix, or to bring back what was undone: gdn undo "+suspect.ID)
+		return model.WithFix(model.About(w, f.Host, ""), "publish a fix, or to bring back what was undone: gdn undo "+shortid.Of(suspect.ID))
 	}
 	w = model.About(w, f.Host, shortid.Of(suspect.ID))
-	return model.WithFix(w, "to undo it: gdn undo "+suspect.ID)
+	return model.WithFix(w, "to undo it: gdn undo "+shortid.Of(suspect.ID))
 }
 
 func (f *finding) cause() string {
@@ -43,10 +43,10 @@ func (f *finding) cause() string {
 	if f.Before == 0 {
 		before = "no earlier traffic to compare"
 	}
-	fmt.Fprintf(&b, " (%s). That began after change %s", before, f.suspects[0].ID)
+	fmt.Fprintf(&b, " (%s). That began after change %s", before, shortid.Of(f.suspects[0].ID))
 	var others []string
 	for _, e := range f.suspects[1:] {
-		others = append(others, e.ID)
+		others = append(others, shortid.Of(e.ID))
 	}
 	if len(others) > 0 {
 		fmt.Fprintf(&b, ", but %s can be the cause too", strings.Join(others, " or "))

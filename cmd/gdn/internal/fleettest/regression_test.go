@@ -257,7 +257,7 @@ func TestAcceptedRefusalsDoNotWarnButOthersDo(t *testing.T) {
 			f.Must(resp, err)
 			resp.Body.Close()
 		}
-		f.wantFailure("POST /admin requests have been refused with 403 by custom rule 1", f.lastChange().ID)
+		f.wantFailure("POST /admin requests have been refused with 403 by custom rule 1", shortid.Of(f.lastChange().ID))
 	})
 }
 
@@ -358,6 +358,7 @@ func TestAChangeOfOneSiteIsNoSuspectForAnother(t *testing.T) {
 		f.Publish()
 		f.crowd(10, "GET", "http://docs.example.com/")
 		f.gdn(exitGood, "site", "set", "shop.example.com", "--origin", f.Origin("page"))
+		f.gdn(exitGood, "site", "add", "blog.example.com", "--origin", f.Origin("page"), "--no-tls")
 		f.Publish()
 		lost.Store(true)
 		f.crowd(20, "GET", "http://docs.example.com/")
@@ -394,7 +395,7 @@ func TestRefusalOfEditorsWhoWereNeverSeenIsReported(t *testing.T) {
 		request()
 		f.wantNoFailure()
 		request("Cookie", "session=editor")
-		f.wantFailure("3 of 3 GET /api requests have been refused with 403 by custom rule 1", "no earlier traffic to compare", f.lastChange().ID)
+		f.wantFailure("3 of 3 GET /api requests have been refused with 403 by custom rule 1", "no earlier traffic to compare", shortid.Of(f.lastChange().ID))
 		out, _ := f.gdn(exitGood, "undo", f.lastChange().ID, "-v")
 		wantText(t, out, "served to anyone")
 		if strings.Contains(out, "harmful effect") {

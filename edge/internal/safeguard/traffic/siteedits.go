@@ -41,12 +41,12 @@ func (p EditedPaths) Has(path string) bool {
 	return under(p.prefix) && !slices.ContainsFunc(p.overridden, under)
 }
 
-// editedSites reports for each site whether the change edits it or its pools. It returns nil if the
+// editedSites reports for each site whether the change edits it or its parts. It returns nil if the
 // change can also affect a site in another way.
 func (c Change) editedSites() map[string]bool {
 	was, now := c.Before.Config, c.After.Config
 	shared := func(z zone.Zone) zone.Zone {
-		z.LoadBalancers, z.Pools = nil, nil
+		z.LoadBalancers, z.Pools, z.Records, z.TLSHosts = nil, nil, nil, nil
 		return z
 	}
 	// A rule can lead any host to a pool.
@@ -55,12 +55,19 @@ func (c Change) editedSites() map[string]bool {
 	if hasRoutes || len(now.LoadBalancers) > maxZoneFollowed || !reflect.DeepEqual(shared(*was), shared(*now)) {
 		return nil
 	}
+	moved, certified := c.movedNames(), nameSet{}
+	for _, z := range []*zone.Zone{was, now} {
+		for host := range z.TLSHosts {
+			certified[host.String()] = was.TLSHosts[host] != now.TLSHosts[host]
+		}
+	}
 	hosts := map[string]bool{}
 	for host, site := range now.LoadBalancers {
 		usesEditedPool := slices.ContainsFunc(balancer.Pools(&site), func(name string) bool {
-			return !reflect.DeepEqual(was.Pools[name], now.Pools[name])
+			return !reflect.DeepEqual(was.Pools[name], now.Pools[name]) || resolvesThrough(now.Pools[name], moved)
 		})
-		hosts[host.String()] = usesEditedPool || !reflect.DeepEqual(was.LoadBalancers[host], site)
+		name := host.String()
+		hosts[name] = usesEditedPool || moved.has(name) || certified.has(name) || !reflect.DeepEqual(was.LoadBalancers[host], site)
 	}
 	return hosts
 }
