@@ -48,6 +48,8 @@ func onNodes(serving, all int) string {
 	switch {
 	case all == 0:
 		return ", but no node is connected"
+	case serving == 0:
+		return ", and reaches the nodes at their next poll"
 	case serving < all:
 		return fmt.Sprintf(", on %d of %s so far", serving, count(all, "node"))
 	}

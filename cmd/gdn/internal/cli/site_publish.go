@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -30,10 +31,12 @@ func (f *sitePublishFlags) add(a *app, cmd *cobra.Command, dryRun *bool) {
 	flags.BoolVar(&f.publish, "publish", false, "publish the zone safely, and wait until the nodes serve it")
 	flags.StringVarP(&f.apply.Message, "message", "m", "", "with --publish, `TEXT` to record in the history as the reason for this change")
 	acceptFlag(cmd, &f.apply.accept, acceptHelp)
+	flags.StringVar(&f.apply.how.override, "override", "", overrideFreezeHelp)
+	markAdvanced(cmd, "override")
 	f.apply.how.timeout = nodesTimeout
 	cmd.Long += sitePublishHelp
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		for _, name := range []string{"message", "accept"} {
+		for _, name := range []string{"message", "accept", "override"} {
 			if !f.publish && flags.Changed(name) {
 				return usagef(cmd, "--%s needs --publish", name)
 			}
@@ -64,11 +67,18 @@ func (a *app) publishSite(ctx context.Context, c *api.Client, edit savedEdit, f 
 	}
 	apply := f.apply
 	apply.Scope = &api.Scope{Zones: []string{edit.zone}, Site: edit.host}
+	if apply.how.override != "" {
+		apply.Rollout = &api.RolloutOptions{Override: apply.how.override}
+	}
 	apply.takeSafePath()
 	a.continueAsApply(edit.zone)
 	err = a.apply(ctx, c, apply)
 	if stoppingEffects(err).declined {
 		return edit.takeBack(ctx, c)
+	}
+	// The error speaks only of the publication.
+	if isRefused := len(stoppingEffects(err).effects) > 0 || hasProblems(err); isRefused && !a.json {
+		a.notef("note: the edit of %s stays saved; gdn discard %s drops the zone's saved edits\n", cmp.Or(edit.host, edit.zone), edit.zone)
 	}
 	return err
 }
@@ -85,7 +95,7 @@ func (a *app) keepOmitting(p *api.Plan, scope *api.Scope) {
 // saved, so repeating a removal would fail.
 func (a *app) continueAsApply(zoneName string) {
 	sharedWithApply := func(name string) bool {
-		return a.command.InheritedFlags().Lookup(name) != nil || slices.Contains([]string{"message", "accept", "json", "verbose"}, name)
+		return a.command.InheritedFlags().Lookup(name) != nil || slices.Contains([]string{"message", "accept", "override", "json", "verbose"}, name)
 	}
 	args := []string{"apply", "--safe", "--zone", zoneName}
 	for rest := a.args; len(rest) > 0 && rest[0] != "--"; {
