@@ -19,7 +19,7 @@ const (
 	batchInterval = 5 * time.Minute
 )
 
-// Ledger records which problems the webhook has been told about. Control planes share it.
+// Ledger records the problems that were sent to the webhook. Control planes share it.
 type Ledger struct {
 	Entries map[string]Entry `json:"entries,omitempty"` // by a key that lasts as long as the problem
 	// RefilledAt is when a whole burst of batches can be sent again.

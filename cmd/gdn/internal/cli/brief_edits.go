@@ -120,7 +120,7 @@ func (a *app) warnOfPlan(p *api.Plan) {
 	a.warningsShown = true
 }
 
-// localWarnings holds the codes of the warnings that only an edit of their own object makes relevant.
+// localWarnings holds the codes of the warnings that matter only if their object is edited.
 var localWarnings = []string{"mail_policy_invalid", "mail_policy_duplicate", "ttl_differs", "origin_without_tls", "list_unused", "pool_unused"}
 
 // predates reports whether a warning is about something that z leaves as it is.

@@ -16,7 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
 
-// This file prints the end of a brief output: what was checked, and the result with its undo.
+// This file prints the end of a brief output: the checks, and the result with its undo.
 
 // A liveResult is a publication that has succeeded.
 type liveResult struct {
@@ -25,7 +25,7 @@ type liveResult struct {
 	rollout *api.Rollout   // nil if it had none, or the caller may not read it
 }
 
-// printLive prints the result. where says which nodes are known to serve it, and starts with a separator.
+// printLive prints the result. where counts the nodes that are known to serve it, and starts with a separator.
 func (a *app) printLive(res liveResult, where string) {
 	a.printf("checked: %s\n", a.checkedText(res))
 	for _, warning := range a.cautions(res) {
@@ -56,7 +56,7 @@ func onNodes(serving, all int) string {
 	return " on " + count(all, "node")
 }
 
-// concludeChange prints the brief output of a change that is live.
+// concludeChange prints the brief output of a live change.
 func (a *app) concludeChange(ctx context.Context, c *api.Client, ch *client.Change) {
 	a.printEditsOf(ctx, c, ch)
 	res := liveResult{version: ch.Version, change: ch}
@@ -98,7 +98,7 @@ func (res liveResult) rises() string {
 	return evidence.RiseText(res.trial(), nil)
 }
 
-// checkedText says what the publication was checked against.
+// checkedText lists the evidence for the publication.
 func (a *app) checkedText(res liveResult) string {
 	var parts []string
 	switch {
@@ -166,7 +166,7 @@ func gapWarnings(p *api.Plan, tried bool) (warnings []string) {
 		if skipped := evidence.SkippedChecks(coverage); skipped != "" {
 			warnings = append(warnings, fmt.Sprintf("%s; correct that, or drop the check with gdn check rm %s NAME", skipped, name))
 		}
-		// The options of a site that is gone do not matter. Replay has shown whether it had visitors.
+		// The options of a removed site do not matter. Replay has shown whether it had visitors.
 		judgedAsAWhole := impact.Requests > 0 && onlyRemovesSites(z)
 		if tried || judgedAsAWhole || !z.Disruptive || z.Action == plan.ActionAdd {
 			continue

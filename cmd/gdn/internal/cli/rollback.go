@@ -223,7 +223,7 @@ func (a *app) followRollback(ctx context.Context, c *api.Client, target, result 
 	return a.waitForNodes(ctx, c, published{result.Version, result.Generation}, result.Rollout, f.how.timeout)
 }
 
-// concludeRollback prints the brief output of a rollback that is live, and waits for the nodes if f says so.
+// concludeRollback prints the brief output of a live rollback, and waits for the nodes if f requests that.
 func (a *app) concludeRollback(ctx context.Context, c *api.Client, target, result *api.RollbackResult, f rollbackFlags) (err error) {
 	a.printRollbackEdits(ctx, c, target, result)
 	res := liveResult{version: result.Version, change: result.Change, rollout: result.Rollout}

@@ -15,7 +15,7 @@ func (a *app) verboseFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolVarP(&a.verbose, "verbose", "v", false, "show the whole plan, all that was and was not checked, and each step of a trial")
 }
 
-// isBrief reports whether a change is shown as its edits, what was checked, and one line of result.
+// isBrief reports whether a change is shown as its edits, its checks, and one line of result.
 func (a *app) isBrief() bool { return !a.verbose && !a.json && !a.detailed }
 
 // isBriefTrial reports whether r is a trial that gets only one line of progress. r may be nil.

@@ -105,7 +105,7 @@ func (a *app) waitAndConclude(ctx context.Context, c *api.Client, res liveResult
 			a.printLive(res, onNodes(serving, serving))
 		}
 	})
-	if err != nil { // the version is live all the same
+	if err != nil { // the version is still live
 		a.printHowToUndo()
 	}
 	return err

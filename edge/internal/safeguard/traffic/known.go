@@ -107,7 +107,7 @@ func (z *ZoneWatch) refusesVisitor(r *watchedRequest, t testimony) bool {
 }
 
 // shutsOutMembers reports whether r, which did not get its page, is a read that has worked with
-// credentials and that has worked for nobody since the change. After an expired session, a client signs
+// credentials and that has not worked since the change. After an expired session, a client signs
 // in again, and the page works.
 func (z *ZoneWatch) shutsOutMembers(r *watchedRequest, t testimony) bool {
 	isMember := r.subject.reads() && hasCredentialHeader(r.original.Header)

@@ -194,7 +194,7 @@ func RequestOf(e *learned.Entry) Request {
 	return r
 }
 
-// placeholderQuery returns a query with the parameters of an entry. Each has a value of its own.
+// placeholderQuery returns a query with the parameters of an entry. Their values differ.
 func placeholderQuery(e *learned.Entry) string {
 	var pairs []string
 	for name := range strings.FieldsSeq(e.Parameters) {

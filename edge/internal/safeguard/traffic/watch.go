@@ -237,7 +237,7 @@ func (z *ZoneWatch) CountQuery(name []byte, from netip.Addr, lost bool) {
 	z.mu.Lock()
 	defer z.mu.Unlock()
 	if z.countChanged(k) {
-		// A wildcard also answers random names. As in a replay, nobody misses one that is asked only once.
+		// A wildcard also answers random names. As in a replay, one that is queried only once is no loss.
 		isConfigured := k.cause == asked || z.After == nil
 		failures := []failure{{key: evidence.DecisionKey(k.signal, k.cause), blamed: isConfigured || z.askedAgain(asked)}}
 		z.lost.add(&outcome{began: z.watch.recorder.now(), bucket: bucketOf(ClientOf(from)), failures: failures})

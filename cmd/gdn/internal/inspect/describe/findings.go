@@ -20,7 +20,7 @@ type Finding struct {
 	Fix remedy.Offer
 	// Runtime has the nodes and the time. It is nil for the problems and warnings in a zone's state.
 	Runtime *client.RuntimeProblem
-	// Related holds the consequences that have a fix of their own, such as undoing the change after
+	// Related holds the consequences that have a separate fix, such as undoing the change after
 	// which the problem began.
 	Related []Finding
 
