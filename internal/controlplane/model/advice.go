@@ -59,7 +59,7 @@ func (e *FixableError) Unwrap() error { return e.Cause }
 func RightsOf(p Principal, own bool) remedy.Rights {
 	return remedy.Rights{
 		Edit:     RoleRank(p.Role) >= RoleRank(RoleEditor) && ScopeAllows(p.Scope, TokenEdit),
-		Publish:  p.Operator || PublishesAsAdmin(p) || p.Scope != nil && ScopeAllows(p.Scope, TokenPublish),
+		Publish:  p.Operator || PublishesAsAdmin(p) || (p.Scope != nil && ScopeAllows(p.Scope, TokenPublish)),
 		Operator: p.Operator, AdminsPublish: AdminsPublish(p), Outsider: !own,
 	}
 }
