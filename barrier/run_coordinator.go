@@ -62,8 +62,8 @@ func NewCoordinator(o CoordinatorOptions) *Coordinator {
 }
 
 // Run calls Look at least once per poll interval, and after each store notification while it holds
-// the lease. When ctx ends, it releases the lease and returns. It spends at most half its time in
-// Look, however many notifications arrive.
+// the lease. When ctx ends, it releases the lease and returns. However many notifications arrive,
+// it rests for as long as each Look took, up to the length of a lease.
 func (c *Coordinator) Run(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -76,7 +76,8 @@ func (c *Coordinator) Run(ctx context.Context) {
 			c.o.Logger.WarnContext(ctx, "coordinator could not advance the rollout; will retry", "error", err)
 		}
 		took := c.o.Clock() - began
-		if !pause(ctx, took) {
+		// took includes any time for which the process was suspended.
+		if !pause(ctx, min(took, c.o.Lease)) {
 			return
 		}
 		wait := max(min(again, c.o.Poll)-took, time.Millisecond)

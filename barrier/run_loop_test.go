@@ -238,3 +238,23 @@ func TestCoordinatorForgetsALeaseThatItLacks(t *testing.T) {
 		expectAtExit("as a standby")
 	})
 }
+
+func TestCoordinatorDecidesSoonAfterASuspension(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t, 1)
+		var suspend atomic.Bool
+		c := &caller{Store: g.store, step: func(call string) error {
+			if call == "current" && suspend.Swap(false) {
+				time.Sleep(time.Hour)
+			}
+			return nil
+		}}
+		defer endAll(t, append(g.runMembers(), g.coordinate(c))...)
+		time.Sleep(15 * time.Second)
+		suspend.Store(true)
+		time.Sleep(time.Hour + time.Minute)
+		g.propose("d1", 0)
+		time.Sleep(2 * time.Second)
+		g.is(barrier.Committed)
+	})
+}

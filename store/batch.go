@@ -58,7 +58,8 @@ func (db *DB) writeAndYield(ctx context.Context, f func(querier) error) error {
 	if err := db.write(ctx, f); err != nil {
 		return err
 	}
-	wait.Sleep(ctx, time.Since(began))
+	const longestYield = time.Minute // the step's time includes any for which the process was suspended
+	wait.Sleep(ctx, min(time.Since(began), longestYield))
 	return nil
 }
 
