@@ -32,7 +32,11 @@ func loseProductsLater(code int) step {
 // clients for a rollback.
 var unforeseen = []drillCase{
 	{name: "one address: origin returns 404 except for /", quiet: true, before: behindTunnel, change: moveTo("default", shop.except(" /.", status(404)))},
-	{name: "one address: origin fails a quarter of pages", quiet: true, before: behindTunnel, change: moveTo("default", shop.except(" /.", shop.failing(0.25)))},
+	{
+		// The trial sees too few failures to be sure, and a bake counts one address as one client.
+		name: "one address: origin fails a quarter of pages", quiet: true, named: true,
+		before: behindTunnel, change: moveTo("default", shop.except(" /.", shop.failing(0.25))),
+	},
 	{name: "one address: products fail later", quiet: true, before: behindTunnel, change: loseProductsLater(500), named: true},
 	{name: "one address: products go missing later", quiet: true, before: behindTunnel, change: loseProductsLater(404)},
 	{name: "one editor: writes get 413", quiet: true, before: oneEditor, change: moveTo("default", shop.except("^POST ", status(413))), named: true},
