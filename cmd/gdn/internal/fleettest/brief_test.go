@@ -96,3 +96,19 @@ func TestPrefixNamesARollout(t *testing.T) {
 		wantText(t, out, id)
 	})
 }
+
+func TestANewPageNeedsNoWarningButANewRefusalDoes(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startFleet(t, 1, withoutDNS)
+		f.gdn(exitGood, "site", "add", "www.example.com", "--origin", f.Origin("page"), "--no-tls")
+		f.Publish()
+		f.crowd(5, "GET", "http://www.example.com/")
+		for path, status := range map[string]string{"/robots.txt": "200", "/admin": "403"} {
+			out := f.atTerminal(exitGood, strings.NewReader(""),
+				"site", "set", "www.example.com", "--path", path, "--respond", "text", "--status", status, "--publish")
+			if warns := strings.Contains(out, "warning:"); warns != (status == "403") {
+				t.Errorf("status %s:\n%s", status, out)
+			}
+		}
+	})
+}
