@@ -152,7 +152,10 @@ func TestBlockedStreamDelaysNoOther(t *testing.T) {
 		c.WriteWindowUpdate(1, 2)
 		c.expect("settings, 1: data 1")
 		c.WriteSettings(window(100))
-		c.expect("settings, 1: data 2 end")
+		// The acknowledgement of the settings can flush the data before the handler has returned.
+		if got := c.take(); got != "settings, 1: data 2 end" && got != "settings, 1: data 2, 1: data 0 end" {
+			t.Errorf("got %s, want the last two bytes and the end", got)
+		}
 	})
 }
 
