@@ -114,8 +114,12 @@ func TestIntegrationManagedCertificatesOfTenant(t *testing.T) {
 	})
 	f.gdn("apply")
 	f.awaitState("www.example.net", "failing")
-	for _, out := range []string{tenant.gdn("status"), tenant.gdn("tls", "show", "example.net", "www"), f.gdn("tls", "status", "--all")} {
-		if f.wantOutput(out, "the CA reports caa: issuance is forbidden", "next attempt"); strings.Contains(out, "\x1b") {
+	for out, next := range map[string]string{
+		tenant.gdn("status"):                            "gdn tls renew example.net www.example.net",
+		tenant.gdn("tls", "show", "example.net", "www"): "next attempt",
+		f.gdn("tls", "status", "--all"):                 "next attempt",
+	} {
+		if f.wantOutput(out, "the CA reports caa: issuance is forbidden", next); strings.Contains(out, "\x1b") {
 			t.Errorf("the output has a terminal escape: %q", out)
 		}
 	}
@@ -123,7 +127,8 @@ func TestIntegrationManagedCertificatesOfTenant(t *testing.T) {
 	scoped.token = must(newClient(t, f.apiAddr, tenant.token, false).CreateToken(t.Context(), client.NewToken{
 		Name: "scoped", Scope: &client.TokenScope{Zones: []string{"example.org"}, Actions: []string{"read"}},
 	})).Secret
-	if out := f.gdn("tls", "status") + scoped.gdn("tls", "status") + f.gdn("status") + getFrom(f.apiAddr, "", "/metrics"); strings.Contains(out, "www.example.net") {
+	f.wantOutput(f.gdn("status"), "example.net (Tenant): certificate www.example.net") // an operator sees the platform
+	if out := f.gdn("tls", "status") + scoped.gdn("tls", "status") + scoped.gdn("status") + getFrom(f.apiAddr, "", "/metrics"); strings.Contains(out, "www.example.net") {
 		t.Errorf("the host is visible outside its workspace or scope:\n%s", out)
 	}
 	tenant.refused("tls", "status", "--all")
