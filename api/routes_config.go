@@ -131,7 +131,7 @@ func (c *call) configStatusOf(st status.StatusReport, err error) (ConfigStatus, 
 		out.Live.Reactivated, out.Live.ReactivatedBy = true, r.By
 	}
 	if st.NotServed != nil {
-		out.NotServed = &NotServed{Problems: withNodeRemedies(c.principal, st.NotServed.Problems)}
+		out.NotServed = &NotServed{Problems: withPlatformRemedies(c.principal, st.NotServed.Problems)}
 	}
 	return out, nil
 }

@@ -78,12 +78,12 @@ func withRemedies(reader model.Principal, found []model.Problem, own bool) []Pro
 	return out
 }
 
-// withNodeRemedies is like withRemedies for the problems of nodes only. The message of a certificate
-// that nodes cannot load has a more exact fix than its code.
-func withNodeRemedies(reader model.Principal, found []model.Problem) []Problem {
+// withPlatformRemedies is like withRemedies for the problems of nodes and the database only. The message
+// of a certificate that nodes cannot load has a more exact fix than its code.
+func withPlatformRemedies(reader model.Principal, found []model.Problem) []Problem {
 	out := problemsOf(found)
 	for i, p := range found {
-		if code := problem.Code(p.Code); code.Declaration().Subject == problem.Node {
+		if code := problem.Code(p.Code); code.OfPlatform() {
 			out[i].Remedy = new(client.Remedy(offerTo(reader, code, remedy.Target{}, true)))
 		}
 	}

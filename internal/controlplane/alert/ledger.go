@@ -104,12 +104,13 @@ func (e Entry) present(s Sighting, now time.Time) Entry {
 	return e
 }
 
-// absent returns the entry of a problem that is not reported, and whether it is still needed.
-func (e Entry) absent(observed bool, now time.Time) (_ Entry, keep bool) {
+// absent updates the entry of a problem that the survey lacks. isOver is false if the survey could not
+// have seen it. keep is false once the ledger can forget the problem.
+func (e Entry) absent(isOver bool, now time.Time) (_ Entry, keep bool) {
 	switch {
 	case e.Phase == ended:
 		return e, now.Sub(e.Gone) < remembered
-	case !observed && e.Phase != suspected:
+	case !isOver && e.Phase != suspected:
 		e.Gone = time.Time{}
 	case e.Gone.IsZero():
 		e.Gone = now

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
@@ -13,9 +14,11 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/regression"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
+	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -75,9 +78,12 @@ func (v *Surveyor) Survey(ctx context.Context) (*Survey, error) {
 		return nil, fmt.Errorf("list the problems: %w", err)
 	}
 	s := newSurvey(runtime, reports)
-	_, row, liveErr := v.Live.State.ReadLive(ctx)
+	platform, row, liveErr := v.Live.State.ReadLive(ctx)
+	current, openErr := v.Live.Versions.OpenLive(ctx, row)
+	s.addDatabase(platform, row, current, v.Live.State.Restore.Holding())
 	// One source that fails must not keep the others from the webhook.
-	s.Incomplete = errors.Join(liveErr, v.surveyNodes(ctx, s, row), v.surveyZones(ctx, s, row), v.surveyFailures(ctx, s))
+	s.Incomplete = errors.Join(
+		liveErr, openErr, v.surveyNodes(ctx, s, row, current.Snap), v.surveyZones(ctx, s, current.Snap), v.surveyFailures(ctx, s))
 	if runtime.Partial {
 		s.Incomplete = errors.Join(s.Incomplete, errors.New("some runtime problems could not be read"))
 	}
@@ -87,8 +93,23 @@ func (v *Surveyor) Survey(ctx context.Context) (*Survey, error) {
 // keyOf identifies a problem of which a zone or node has at most one.
 func keyOf(id string, code problem.Code) string { return id + " " + string(code) }
 
-// surveyNodes adds the problems of nodes. row is nil before the first publication.
-func (v *Surveyor) surveyNodes(ctx context.Context, s *Survey, row *model.SnapshotRow) error {
+func (s *Survey) addDatabase(platform model.Platform, row *model.SnapshotRow, current live.Version, holding bool) {
+	add := func(code problem.Code) {
+		s.found[keyOf("database", code)] = Sighting{Problem: newProblem(code, remedy.Target{}, code.Clause(), time.Time{})}
+	}
+	if code, found := live.RecoveryProblem(platform, row, holding); found {
+		add(code)
+	}
+	if _, isDamaged := errors.AsType[*archive.DamageError](current.Unverified); isDamaged {
+		add(problem.VersionDamaged)
+	}
+}
+
+// surveyNodes adds the problems of nodes. row and snap are nil before the first publication.
+func (v *Surveyor) surveyNodes(ctx context.Context, s *Survey, row *model.SnapshotRow, snap *snapshot.Snapshot) error {
+	needsAddresses := sync.OnceValue(func() bool {
+		return snap != nil && slices.ContainsFunc(slices.Collect(snap.Zones()), fleet.NeedsAddresses)
+	})
 	census, err := v.Fleet.Presence.Census(ctx)
 	if err != nil {
 		return err
@@ -97,9 +118,12 @@ func (v *Surveyor) surveyNodes(ctx context.Context, s *Survey, row *model.Snapsh
 		n := &census.Nodes[i]
 		if n.Presence.InContact() {
 			s.addConnectedNode(&n.Node, row, v.Now())
+			if fleet.LacksAddresses(&n.Node) && needsAddresses() {
+				s.addOfNode(&n.Node, problem.NoAddresses, fleet.WithoutAddresses, time.Time{})
+			}
 			continue
 		}
-		for _, code := range []problem.Code{problem.NodeSilent, problem.NodeBehind, problem.NodeHeld, problem.VersionRejected} {
+		for _, code := range problem.NodeCodes() {
 			s.unobserved[keyOf(n.ID, code)] = true
 		}
 		if hasConnected := !n.LastSeen.IsZero(); hasConnected && census.Unreachable(n) {
@@ -112,6 +136,9 @@ func (v *Surveyor) surveyNodes(ctx context.Context, s *Survey, row *model.Snapsh
 func (s *Survey) addConnectedNode(n *model.Node, row *model.SnapshotRow, now time.Time) {
 	if row == nil || len(row.Generations) == 0 || n.Acked == nil {
 		return
+	}
+	if failed := n.Acked.FailedHosts; failed != nil && failed.OmittedZones > 0 {
+		s.addOfNode(n, problem.HostsUnknown, fleet.OmitsHosts, time.Time{})
 	}
 	if why, found := fleet.WhyNotServing(n, row, true); found {
 		s.addOfNode(n, problem.Code(why.Code), why.Message, time.Time{})
@@ -134,17 +161,16 @@ func (s *Survey) addOfNode(n *model.Node, code problem.Code, predicate string, s
 }
 
 // surveyZones adds the warnings of bakes and dynamic updates, and the faults of delegations.
-func (v *Surveyor) surveyZones(ctx context.Context, s *Survey, row *model.SnapshotRow) error {
-	current, err := v.Live.Versions.OpenLive(ctx, row)
-	if err != nil || current.Snap == nil {
-		return err
+func (v *Surveyor) surveyZones(ctx context.Context, s *Survey, snap *snapshot.Snapshot) error {
+	if snap == nil {
+		return nil
 	}
 	updates, err := v.Status.FailedUpdates(ctx, nil)
 	if err != nil {
 		return err
 	}
 	var ids []zone.ID
-	for z := range current.Snap.Zones() {
+	for z := range snap.Zones() {
 		ids = append(ids, z.ID)
 		for _, w := range slices.Concat(v.Bakes.WarningsOf(z.ID), updates[z.ID]) {
 			s.addOfZone(z, problem.Code(w.Code), model.TargetOf(w), model.DetailOf(w).Cause)
@@ -157,7 +183,7 @@ func (v *Surveyor) surveyZones(ctx context.Context, s *Survey, row *model.Snapsh
 	if err != nil {
 		return err
 	}
-	for z := range current.Snap.Zones() {
+	for z := range snap.Zones() {
 		s.addDelegation(z, delegations[z.ID])
 	}
 	return nil

@@ -6,20 +6,10 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
-
-const (
-	codeNoAddresses = "node_addresses_missing"
-	// noAddresses follows the nodes that it concerns.
-	noAddresses = "cannot answer DNS queries for proxied names, which get SERVFAIL there; " +
-		"an operator must set GUARDYN_EDGE_ADDRESSES (--addresses for gdn standalone) or turn DNS off"
-)
-
-func hasProxiedName(z *zone.Zone) bool {
-	return z != nil && slices.ContainsFunc(z.Records, func(r zone.Record) bool { return r.Proxied })
-}
 
 // addressWarnings warns if a zone that the plan covers has proxied names that some nodes cannot
 // resolve.
@@ -38,8 +28,9 @@ func (r *Saved) addressWarnings(built *snapshot.Composition) []snapshot.Problem 
 		where = fmt.Sprintf("%d of %d nodes", len(names), len(r.Nodes))
 	}
 	for z := range built.Selected() {
-		if hasProxiedName(z.Served) {
-			return []snapshot.Problem{{Code: codeNoAddresses, Message: where + " " + noAddresses + "."}}
+		if fleet.NeedsAddresses(z.Served) {
+			message := where + " " + fleet.WithoutAddresses + "; an operator must " + problem.NoAddresses.Fix() + "."
+			return []snapshot.Problem{{Code: string(problem.NoAddresses), Message: message}}
 		}
 	}
 	return nil
@@ -52,7 +43,7 @@ func (r *Saved) publishesProxiedName(p model.Principal) bool {
 			return false
 		}
 		z := r.Old.Zone(id)
-		return hasProxiedName(z) && model.ScopeCovers(p.Scope, z.Name)
+		return fleet.NeedsAddresses(z) && model.ScopeCovers(p.Scope, z.Name)
 	}
 	for id, workspace := range r.Deleted {
 		if publishes(id, workspace) {

@@ -9,7 +9,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
@@ -23,19 +22,15 @@ type NotServed struct{ Problems []model.Problem }
 // ServingProblems returns the reasons why p's published zones are not fully served. Only operators
 // see node names and rejection messages, which can mention the zones of other workspaces.
 func (r *Saved) ServingProblems(p model.Principal) []model.Problem {
-	if r.Platform.Ahead != nil {
-		return []model.Problem{{Code: "history_lost", Message: "the database has lost published changes, so nodes may serve " +
-			"another configuration; an operator must run gdn recover --adopt to keep it, or gdn recover --bump-epoch and then gdn apply"}}
+	withFix := func(found model.Problem) model.Problem {
+		offer := problem.Code(found.Code).Offer(remedy.Target{}, model.RightsOf(p, true))
+		return model.WithFix(found, offer.String())
 	}
-	if r.unreported {
-		return []model.Problem{{Code: live.CodeUnreported, Message: live.ErrUnreported.Error()}}
+	if code, found := live.RecoveryProblem(r.Platform, r.Live, r.unreported); found {
+		return []model.Problem{withFix(model.Problem{Code: string(code), Message: code.Clause()})}
 	}
 	if r.Live == nil {
 		return nil
-	}
-	if r.Live.Epoch != r.Platform.Epoch {
-		return []model.Problem{{Code: "recovery_incomplete", Message: "nothing has been published since the database was " +
-			"recovered, so nodes may serve another configuration; an operator must run gdn apply"}}
 	}
 	var problems []model.Problem
 	nodes := make(map[model.Problem][]string)
@@ -43,7 +38,7 @@ func (r *Saved) ServingProblems(p model.Principal) []model.Problem {
 	for _, n := range r.Nodes {
 		found := r.nodeProblems(p, &n)
 		if fleet.LacksAddresses(&n) && needsAddresses() {
-			found = append(found, model.Problem{Code: codeNoAddresses, Message: noAddresses})
+			found = append(found, model.Problem{Code: string(problem.NoAddresses), Message: fleet.WithoutAddresses})
 		}
 		for _, problem := range found {
 			if nodes[problem] == nil {
@@ -58,12 +53,13 @@ func (r *Saved) ServingProblems(p model.Principal) []model.Problem {
 			where = fleet.NameNodes(nodes[found])
 		}
 		problems[i].Message = where + " " + found.Message
-		if code := problem.Code(found.Code); code.Declaration().Subject == problem.Node {
-			problems[i] = model.WithFix(problems[i], code.Offer(remedy.Target{}, model.RightsOf(p, true)).String())
+		if problem.Code(found.Code).OfPlatform() {
+			problems[i] = withFix(problems[i])
 		}
 	}
 	if r.damage != nil && (p.Operator || r.Unverified != nil) {
-		problems = append(problems, model.Problem{Code: archive.CodeDamaged, Message: r.damage.Error()})
+		damage := model.Problem{Code: string(problem.VersionDamaged), Message: r.damage.Error()}
+		problems = append(problems, model.WithCause(damage, r.damage.Summary()))
 	}
 	return problems
 }
@@ -95,9 +91,7 @@ func (r *Saved) nodeProblems(p model.Principal, n *model.Node) []model.Problem {
 		return in.Workspace == p.Workspace && model.ScopeCovers(p.Scope, in.Zone.Name) && in.Zone.UsesPrivateKeys()
 	}
 	if ack.FailedHosts.OmittedZones > 0 && slices.ContainsFunc(r.Zones, hasTLS) {
-		problems = append(problems, model.Problem{
-			Code: "tls_hosts_unknown", Message: "could not report the state of every TLS host; contact an operator",
-		})
+		problems = append(problems, model.Problem{Code: string(problem.HostsUnknown), Message: fleet.OmitsHosts})
 	}
 	return problems
 }

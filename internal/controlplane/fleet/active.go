@@ -163,6 +163,17 @@ func LacksAddresses(n *model.Node) bool {
 	return b != nil && b.ServesDNS && len(b.Addresses) == 0
 }
 
+// NeedsAddresses reports whether a zone, which may be nil, has a name that resolves to the nodes' addresses.
+func NeedsAddresses(z *zone.Zone) bool {
+	return z != nil && slices.ContainsFunc(z.Records, func(r zone.Record) bool { return r.Proxied })
+}
+
+// These describe a problem after the nodes that have it.
+const (
+	WithoutAddresses = "cannot answer DNS queries for proxied names, which get SERVFAIL there"
+	OmitsHosts       = "could not report the state of every TLS host"
+)
+
 // Supports reports whether every active node has a feature.
 func (s *Nodes) Supports(ctx context.Context, feature string) (bool, error) {
 	nodes, err := s.Active(ctx)

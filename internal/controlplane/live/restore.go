@@ -11,11 +11,12 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
 // CodeUnreported is the problem code of ErrUnreported.
-const CodeUnreported = "nodes_unreported"
+const CodeUnreported = string(problem.NodesUnreported)
 
 // ErrUnreported means that nothing can be published, because nodes may be ahead of a restored database.
 var ErrUnreported = errors.New("the database was restored, so publishing waits until the nodes have reported what they serve; " +
@@ -31,6 +32,20 @@ const (
 	// identityInterval is how often the database is identified while no node is unreported.
 	identityInterval = 10 * time.Second
 )
+
+// RecoveryProblem returns the step of a recovery from a restore that is still open, if any. row is the
+// live version, or nil. holding is the result of [RestoreGuard.Holding].
+func RecoveryProblem(platform model.Platform, row *model.SnapshotRow, holding bool) (_ problem.Code, found bool) {
+	switch {
+	case platform.Ahead != nil:
+		return problem.HistoryLost, true
+	case holding:
+		return problem.NodesUnreported, true
+	case row != nil && row.Epoch != platform.Epoch:
+		return problem.RecoveryIncomplete, true
+	}
+	return "", false
+}
 
 // RestoreStore records which nodes have reported since the database was restored.
 type RestoreStore interface {

@@ -26,11 +26,18 @@ type DamageError struct {
 
 func (e *DamageError) Error() string {
 	if e.Live {
-		return fmt.Sprintf("live version %d is damaged in the database: %s; an operator repairs it by running gdn apply "+
-			"for all zones, and then gdn history verify", e.Version, e.Cause)
+		return e.Summary() + "; an operator repairs it by running gdn apply for all zones, and then gdn history verify"
 	}
-	return fmt.Sprintf("version %d is damaged in the database: %s; use another version, and remove this one with "+
-		"gdn history prune", e.Version, e.Cause)
+	return e.Summary() + "; use another version, and remove this one with gdn history prune"
+}
+
+// Summary is the error without its fix.
+func (e *DamageError) Summary() string {
+	text := fmt.Sprintf("version %d is damaged in the database: %s", e.Version, e.Cause)
+	if e.Live {
+		return "live " + text
+	}
+	return text
 }
 
 // Is reports whether target is ErrDamaged.

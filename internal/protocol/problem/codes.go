@@ -98,4 +98,14 @@ const (
 	NodeBehind      Code = "node_behind"
 	NodeHeld        Code = "node_held"
 	VersionRejected Code = "version_rejected"
+	NoAddresses     Code = "node_addresses_missing"
+	HostsUnknown    Code = "tls_hosts_unknown"
+)
+
+// Codes of the problems of the control plane's database.
+const (
+	HistoryLost        Code = "history_lost"
+	NodesUnreported    Code = "nodes_unreported"
+	RecoveryIncomplete Code = "recovery_incomplete"
+	VersionDamaged     Code = "version_damaged"
 )

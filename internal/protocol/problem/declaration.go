@@ -2,6 +2,7 @@ package problem
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 )
@@ -43,7 +44,7 @@ const (
 
 // Declarations returns every class of problem.
 func Declarations() []Declaration {
-	return slices.Concat(ofOrigins, ofPaths, ofOtherObjects, ofCertificates, ofSigning, ofZones, ofDelegations, ofNodes)
+	return slices.Concat(ofOrigins, ofPaths, ofOtherObjects, ofCertificates, ofSigning, ofZones, ofDelegations, ofNodes, ofDatabase)
 }
 
 var byCode = func() map[Code]Declaration {
@@ -66,7 +67,19 @@ func (c Code) Declaration() Declaration {
 	if d, ok := byCode[c]; ok {
 		return d
 	}
-	return Declaration{Code: c, Severity: Failing, Fixes: diagnose("check the zone")}
+	return Declaration{Code: c, Severity: Failing, Cause: "The problem is unknown to this release.", Fixes: diagnose("check the zone")}
+}
+
+// Clause returns the general cause as a part of a message.
+func (c Code) Clause() string {
+	sentence := strings.TrimSuffix(c.Declaration().Cause, ".")
+	return strings.ToLower(sentence[:1]) + sentence[1:]
+}
+
+// OfPlatform reports whether the problem concerns a node or the database, and therefore no zone.
+func (c Code) OfPlatform() bool {
+	subject := c.Declaration().Subject
+	return subject == Node || subject == Database
 }
 
 // Offer returns the fix for a target that the reader may use.
@@ -84,8 +97,13 @@ func (c Code) General() remedy.Fix {
 func (c Code) Fix() string { return c.General().Text }
 
 // DNSCodes lists the problems of signing and transfers.
-func DNSCodes() (codes []Code) {
-	for _, d := range ofSigning {
+func DNSCodes() []Code { return codesOf(ofSigning) }
+
+// NodeCodes lists the problems of nodes.
+func NodeCodes() []Code { return codesOf(ofNodes) }
+
+func codesOf(declared []Declaration) (codes []Code) {
+	for _, d := range declared {
 		codes = append(codes, d.Code)
 	}
 	return codes

@@ -238,7 +238,7 @@ var ofCertificates = []Declaration{{
 	Code: NotRenewed, Severity: Failing, Subject: Certificate, Cause: "The renewal of a managed certificate fails.", Fixes: orderAgain,
 }, {
 	Code: Unusable, Severity: Failing, Subject: Certificate, Cause: "A managed certificate cannot be ordered or served.",
-	Fixes: uploadCertificate("remove the cause, upload a certificate, or turn off the site's HTTPS"),
+	Fixes: uploadCertificate("remove the cause, upload a certificate, or turn off the site's HTTPS (--no-tls)"),
 }, {
 	Code: ChallengeUnserved, Severity: Failing, Subject: Certificate, Cause: "Some nodes do not serve the CA's challenge.",
 	Fixes: fixes{{Text: "confirm the trial that adds the host, or have an operator repair or remove the nodes", Action: remedy.ShowTLS, Command: "gdn tls status {zone}"}},
@@ -339,4 +339,30 @@ var ofNodes = []Declaration{{
 }, {
 	Code: VersionRejected, Severity: Failing, Subject: Node, Cause: "A node has rejected a published version.",
 	Fixes: checkNodes("remove the cause, then publish again or restart the node"),
+}, {
+	Code: NoAddresses, Severity: Failing, Subject: Node, Cause: "A node has no address to return for proxied names, so queries get SERVFAIL.",
+	Fixes: checkNodes("set GUARDYN_EDGE_ADDRESSES (--addresses) on the nodes, or turn their DNS off"),
+}, {
+	Code: HostsUnknown, Severity: Warning, Subject: Node, Cause: "A node cannot load so many certificates that it does not list them all.",
+	Fixes: checkNodes("read the node's log, and check GUARDYN_SECRET_IDENTITIES there"),
+}}
+
+var ofDatabase = []Declaration{{
+	Code: NodesUnreported, Severity: Failing, Subject: Database,
+	Cause: "The database was restored, so publishing waits until the nodes have reported what they serve.",
+	Fixes: checkNodes("let the nodes connect, which takes up to two minutes; if they are lost, recover with --bump-epoch"),
+}, {
+	Code: HistoryLost, Severity: Failing, Subject: Database,
+	Cause: "The database has lost published changes, so nodes may serve another configuration.",
+	Fixes: fixes{{
+		Text:   "keep what the nodes serve, or use --bump-epoch instead and then publish the saved zones",
+		Action: remedy.ShowNodes, Command: "gdn recover --adopt",
+	}},
+}, {
+	Code: RecoveryIncomplete, Severity: Failing, Subject: Database,
+	Cause: "Nothing has been published since the database was recovered, so nodes may serve another configuration.",
+	Fixes: fixes{{Text: "review the plan, and publish it", Action: remedy.PublishAll, Command: "gdn apply"}},
+}, {
+	Code: VersionDamaged, Severity: Failing, Subject: Database, Cause: "The live version is damaged in the database.",
+	Fixes: fixes{{Text: "publish again, which stores an intact version", Action: remedy.PublishAll, Command: "gdn apply"}},
 }}

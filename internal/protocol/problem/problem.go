@@ -27,6 +27,7 @@ const (
 	Change      Kind = "change"
 	Zone        Kind = "zone"
 	Node        Kind = "node"
+	Database    Kind = "database"
 )
 
 // Kinds lists the kinds that nodes report.

@@ -37,6 +37,7 @@ const (
 
 	GrantOrigin Action = "grant_origin"
 	ShowNodes   Action = "show_nodes"
+	PublishAll  Action = "publish_all"
 )
 
 // Page is where the console performs an action.
@@ -70,6 +71,7 @@ var pages = map[Action]Page{
 	TestRules:       {"test a request", "/rules/test", true, MayRead},
 	GrantOrigin:     {"grant the address", "/origin-grants", false, MayOperate},
 	ShowNodes:       {"check the fleet", "/fleet", false, MayOperate},
+	PublishAll:      {"review and publish all zones", "/review", false, MayOperate},
 	Diagnose:        {"check the zone", "/overview", true, MayEdit},
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/store"
 )
@@ -82,6 +83,7 @@ func TestRestoredDatabaseKeepsNewerChanges(t *testing.T) {
 		f.matches("node list", "edge-1 .* unknown", "! fresh ", `! v\d+ +0 `)
 		f.matches("plan", "the database was restored")
 		f.matches("status", "the database was restored")
+		f.wantOpenProblem(problem.NodesUnreported)
 		f.rejects([]string{"doctor"}, "the database was restored", "edge-1 has not reconnected")
 		elapse(2 * time.Minute)
 		f.restart()
@@ -93,7 +95,10 @@ func TestRestoredDatabaseKeepsNewerChanges(t *testing.T) {
 			n.Start()
 		}
 		elapse(10 * time.Second)
+		f.matches("status", "(?m)^! the database has lost published changes", "(?m)^    gdn recover --adopt$")
+		f.wantOpenProblem(problem.HistoryLost)
 		f.gdn(exitGood, "recover", "--bump-epoch")
+		f.wantOpenProblem(problem.RecoveryIncomplete)
 		out, errs := f.gdn(exitError, "apply", "--safe")
 		if strings.Contains(out, "Updated plan") || !strings.Contains(errs, "run: gdn apply --safe --accept-disruption") {
 			t.Errorf("a safe apply that undoes the lost version prints:\n%s%s", out, errs)
@@ -101,6 +106,7 @@ func TestRestoredDatabaseKeepsNewerChanges(t *testing.T) {
 		f.gdn(exitGood, "recover", "--adopt")
 		f.gdn(exitGood, "apply", "--direct", "--wait")
 		f.answers("www.own.example", dns.TypeTXT, "text")
+		f.wantMetrics(`guardyn_open_problems{code="recovery_incomplete",severity="failing"} 0`)
 	})
 }
 

@@ -175,7 +175,7 @@ func TestProblemsSurviveALostConnection(t *testing.T) {
 func TestOneDeadOriginIsOneProblemAndTwoEvents(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		const origin = "127.0.0.1:3999"
-		f := startFleet(t, 1, rig.WithControl(func(c *controlhost.ControlConfig) {
+		f := startFleet(t, 1, withoutDNS, rig.WithControl(func(c *controlhost.ControlConfig) {
 			c.WebhookURL, c.WebhookSecret = "http://"+webhookAddress, webhookSecret
 		}))
 		events := receiveEvents(t, f)
@@ -211,5 +211,24 @@ func TestOneDeadOriginIsOneProblemAndTwoEvents(t *testing.T) {
 		if len(texts) != 2 || !strings.HasPrefix(texts[0], "Problem started: "+summary) || !strings.HasPrefix(texts[1], "Problem ended: "+summary) {
 			t.Errorf("the webhook got %q", texts)
 		}
+	})
+}
+
+// wantOpenProblem checks that the metrics count one problem with this code. The webhook has the same source.
+func (f fleet) wantOpenProblem(code problem.Code) {
+	f.t.Helper()
+	f.wantMetrics(fmt.Sprintf(`guardyn_open_problems{code=%q,severity=%q} 1`, code, code.Declaration().Severity))
+}
+
+func TestNodeWithoutAddressesIsAProblemOnceANameIsProxied(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startFleet(t, 1, rig.WithNodes(func(c *edgehost.EdgeConfig) { c.ServiceAddresses = nil }))
+		f.Edit("v TXT 1")
+		f.Publish()
+		f.wantMetrics(`guardyn_open_problems{code="node_addresses_missing",severity="failing"} 0`)
+		f.gdn(exitGood, "site", "add", "www.example.com", "--origin", f.Origin("page"), "--no-tls")
+		f.Publish()
+		f.wantOpenProblem(problem.NoAddresses)
+		f.matches("status", "(?m)^! .* cannot answer DNS queries for proxied names", "fix: set GUARDYN_EDGE_ADDRESSES")
 	})
 }
