@@ -17,7 +17,7 @@ func (r *Saved) savedZone(id zone.ID) (z *zone.Zone, known bool) {
 	return r.Find(id).Zone, r.Excluded[id] == nil && r.Unloaded(id) == nil
 }
 
-// previewForSite is like previewAllowed, but leaves out the refused edits that are not of one site.
+// previewForSite is like previewAllowed, but leaves out the refused and undone edits that are not of one site.
 func (s *Builder) previewForSite(ctx context.Context, saved *Saved, sel *Selection, r Options) (Preview, error) {
 	ids := slices.Sorted(maps.Keys(sel.Ids))
 	stored, err := s.refused.Of(ctx, ids)
@@ -31,21 +31,32 @@ func (s *Builder) previewForSite(ctx context.Context, saved *Saved, sel *Selecti
 		live := model.ZoneIn(saved.Old, id)
 		at, isSaved := rows.Index(id)
 		// A whole zone that comes or goes cannot be left out. It still needs its consent.
-		if len(stored[id]) == 0 || live == nil || !isSaved {
+		if live == nil || !isSaved {
+			continue
+		}
+		undone, err := s.undoneAttempts(ctx, id, live.Name)
+		if err != nil {
+			return Preview{}, err
+		}
+		stopped := refused.Stopped{Refused: stored[id]}
+		for _, a := range undone {
+			stopped.Undone = append(stopped.Undone, a.Edits)
+		}
+		if stopped.IsEmpty() {
 			continue
 		}
 		live, _, err = SavedForm(ctx, s.store, live, saved.Live.Version)
 		if err != nil {
 			return Preview{}, err
 		}
-		rest, subjects, err := refused.Omit(live, rows.Zones[at].Zone, stored[id], r.Scope.site)
+		rest, subjects, err := refused.Omit(live, rows.Zones[at].Zone, stopped, r.Scope.site)
 		if err != nil {
 			return Preview{}, err
 		}
 		rows.Zones[at].Zone = rest
 		for _, subject := range subjects {
 			warnings = append(warnings, snapshot.Problem{Zone: live.Name, ID: id, Code: model.CodeEditLeftOut, Message: fmt.Sprintf(
-				"left out the saved edit of %s, which needs consent; review it with gdn apply --safe --zone %s, or drop it with gdn discard %[2]s",
+				"left out the saved edit of %s, which was refused or rolled back; review it with gdn apply --safe --zone %s, or drop it with gdn discard %[2]s",
 				subject, live.Name)})
 		}
 	}
@@ -56,4 +67,40 @@ func (s *Builder) previewForSite(ctx context.Context, saved *Saved, sel *Selecti
 	pre.Saved = saved
 	pre.Plan.Warnings = append(pre.Plan.Warnings, warnings...)
 	return pre, nil
+}
+
+// FindRefused warns of each selected zone of c whose saved edits replay has predicted harm for.
+func (s *Builder) FindRefused(ctx context.Context, c *snapshot.Composition) (map[zone.ID]model.Problem, error) {
+	zones := pendingIn(c)
+	if s.refused == nil || len(zones) == 0 {
+		return nil, nil
+	}
+	var ids []zone.ID
+	for _, z := range zones {
+		ids = append(ids, z.ID)
+	}
+	stored, err := s.refused.Of(ctx, ids)
+	if err != nil {
+		return nil, err
+	}
+	found := map[zone.ID]model.Problem{}
+	for _, z := range zones {
+		if len(stored[z.ID]) == 0 || z.Held {
+			continue
+		}
+		subjects, err := refused.Saved(z.Live, z.Served, stored[z.ID])
+		if err != nil {
+			return nil, err
+		}
+		if len(subjects) == 0 {
+			continue
+		}
+		what := subjects[0]
+		if more := len(subjects) - 1; more > 0 {
+			what += fmt.Sprintf(" and %d more", more)
+		}
+		warning := model.Problem{Zone: z.Name().String(), Code: CodeImpactHarmful, Message: "the saved edit of " + what + " needs consent, because replay predicts harm"}
+		found[z.ID] = model.WithDeclaredFix(warning)
+	}
+	return found, nil
 }

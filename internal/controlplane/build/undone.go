@@ -108,21 +108,33 @@ func valuesAfter(before, after *zone.Zone) ([]byte, error) {
 
 // Leftovers returns the values of a zone that were rolled back, or served in a trial that failed.
 func (s *Builder) Leftovers(ctx context.Context, ref change.ZoneRef) (change.Leftovers, error) {
-	attempts, err := s.store.ZoneAttempts(ctx, []zone.ID{ref.ID})
+	attempts, err := s.undoneAttempts(ctx, ref.ID, ref.Name)
 	if err != nil {
 		return nil, err
 	}
 	leftovers := change.Leftovers{}
 	for _, a := range attempts {
+		leftovers.Add(*model.AttemptValues(&a))
+	}
+	return leftovers, nil
+}
+
+// undoneAttempts returns the changes of a zone that were rolled back, or served in a trial that failed.
+func (s *Builder) undoneAttempts(ctx context.Context, id zone.ID, name zone.Name) (undone []model.ZoneAttempt, _ error) {
+	attempts, err := s.store.ZoneAttempts(ctx, []zone.ID{id})
+	if err != nil {
+		return nil, err
+	}
+	for _, a := range attempts {
 		ro, err := s.rollouts.Outcome(ctx, a.Rollout)
 		if err != nil {
 			return nil, err
 		}
-		if a.Rollout == "" || revertedFor(ro, ref.Name) {
-			leftovers.Add(*model.AttemptValues(&a))
+		if a.Rollout == "" || revertedFor(ro, name) {
+			undone = append(undone, a)
 		}
 	}
-	return leftovers, nil
+	return undone, nil
 }
 
 // revertedFor reports whether a trial was reverted for a reason that may lie in the named zone.

@@ -15,6 +15,7 @@ import (
 
 // pending holds some of the edits from a live zone to its successor.
 type pending struct {
+	apex   zone.Name
 	edits  []change.Edit
 	owners site.Owners
 }
@@ -22,7 +23,8 @@ type pending struct {
 // between returns all edits from live to next. Either may be nil.
 func between(live, next *zone.Zone) (*pending, error) {
 	all, err := change.Between(live, next)
-	return &pending{edits: all, owners: site.OwnersIn(live, next)}, err
+	apex := cmp.Or(next, live, new(zone.Zone)).Name
+	return &pending{apex: apex, edits: all, owners: site.OwnersIn(live, next)}, err
 }
 
 // hostOf returns the site or other host that an item belongs to, or "" if it has none.
@@ -50,7 +52,7 @@ func (p *pending) subjects() (all []string) {
 // where returns the edits whose items match.
 func (p *pending) where(matches func(change.Item) bool) *pending {
 	others := func(e change.Edit) bool { return !matches(e.Item) }
-	return &pending{edits: slices.DeleteFunc(slices.Clone(p.edits), others), owners: p.owners}
+	return &pending{apex: p.apex, edits: slices.DeleteFunc(slices.Clone(p.edits), others), owners: p.owners}
 }
 
 func (p *pending) about(subjects []string) *pending {
@@ -88,11 +90,12 @@ func covers(owner, name string) bool {
 
 // sides returns two zones that have only the edited items.
 func (p *pending) sides() (before, after *zone.Zone, err error) {
-	before, err = change.ItemsOf(nil).With(change.Inverse(p.edits))
+	empty := &zone.Zone{Name: p.apex}
+	before, err = change.ItemsOf(empty).With(change.Inverse(p.edits))
 	if err != nil {
 		return nil, nil, err
 	}
-	after, err = change.ItemsOf(nil).With(p.edits)
+	after, err = change.ItemsOf(empty).With(p.edits)
 	return before, after, err
 }
 
@@ -106,11 +109,16 @@ func (p *pending) fingerprints() ([]byte, error) {
 
 // includes reports whether p contains any of a refused edit.
 func (p *pending) includes(e Edit) (bool, error) {
-	before, after, err := p.about(e.Subjects).sides()
+	return p.about(e.Subjects).repeats(e.Fingerprints)
+}
+
+// repeats reports whether p has an edit with one of the fingerprints.
+func (p *pending) repeats(fingerprints []byte) (bool, error) {
+	before, after, err := p.sides()
 	if err != nil {
 		return false, err
 	}
 	set, err := edits.Between(before, after)
-	some, _ := set.Repeats(e.Fingerprints)
+	some, _ := set.Repeats(fingerprints)
 	return some, err
 }

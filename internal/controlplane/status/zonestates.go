@@ -34,6 +34,7 @@ type zoneDraft struct {
 	workspace string
 	pending   bool // there are some
 	valid     bool // nothing is known against them
+	disputed  bool // they are valid, but need consent or a grant
 	onTrial   bool // an open rollout contains some of them
 }
 
@@ -58,7 +59,7 @@ func (s *Status) zoneStates(ctx context.Context, p model.Principal, saved *build
 	err := s.eachZoneState(ctx, p, saved, &build.Selection{Workspace: p.Workspace}, only, func(st model.ZoneState, d zoneDraft) {
 		st.Warnings = slices.Concat(seen.failing[st.ID], st.Warnings)
 		if states.Counts[st.State]++; d.pending {
-			states.drafts[st.ID], states.blocked = d, states.blocked || !d.valid
+			states.drafts[st.ID], states.blocked = d, states.blocked || !d.valid || d.disputed
 		}
 		if group := &ranked[urgency(&st, seen)]; len(*group) < MaxZoneStates {
 			*group = append(*group, st)
@@ -83,6 +84,10 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *bu
 	}
 	built := s.builder.Compose(saved, snapshot.Sources{Saved: uncontested, HoldBroken: true}, p.Operator)
 	attempted, err := s.builder.FindUndone(ctx, built, only)
+	if err != nil {
+		return err
+	}
+	refused, err := s.builder.FindRefused(ctx, built)
 	if err != nil {
 		return err
 	}
@@ -122,7 +127,9 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *bu
 		if unverified[z.ID] {
 			st.Warnings = append(st.Warnings, build.UnverifiedProblem(z.Saved))
 		}
-		st.Warnings = append(st.Warnings, model.ProblemsOf(saved.Ungranted(z.Saved, z.Workspace))...)
+		ungranted := saved.Ungranted(z.Saved, z.Workspace)
+		st.Warnings = append(st.Warnings, model.ProblemsOf(ungranted)...)
+		draft := zoneDraft{workspace: z.Workspace, pending: z.Pending, onTrial: attempted[z.ID].OnTrial}
 		set := func(state string, why model.Problem) {
 			why.Zone = st.Name.String()
 			st.State, st.Problems = state, []model.Problem{why}
@@ -136,6 +143,14 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *bu
 			set(model.ZoneRolledBack, u.Problem())
 		case z.Pending:
 			st.State = model.ZonePending
+			warning, isRefused := refused[z.ID]
+			// The edits of a trial have their consent.
+			needsConsent := isRefused && !draft.onTrial
+			if needsConsent {
+				st.Warnings = append(st.Warnings, warning)
+			}
+			needsGrant := len(ungranted) > len(saved.Ungranted(z.Live, z.Workspace))
+			draft.valid, draft.disputed = true, needsConsent || needsGrant
 		default:
 			if why := rollout.BlameFor(refusals, z.Live); why != "" {
 				set(model.ZoneRejected, model.Problem{Code: build.CodeZoneRejected, Message: "nodes cannot load the published zone: " + why})
@@ -144,7 +159,7 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *bu
 		if p.Scope != nil {
 			build.ConcealProblems(st.Problems)
 		}
-		visit(st, zoneDraft{workspace: z.Workspace, pending: z.Pending, valid: st.State == model.ZonePending, onTrial: attempted[z.ID].OnTrial})
+		visit(st, draft)
 	}
 	return nil
 }

@@ -139,6 +139,7 @@ func TestAnotherSiteIsPublishedWithoutARefusedEdit(t *testing.T) {
 		command, _, _ = strings.Cut(command, "\n")
 		f.RestartControl()
 		f.loseSamples()
+		f.matches("status", "the saved edit of wiki.example.com needs consent", "!goes live on the next apply")
 
 		f.gdn(exitGood, "record", "add", rig.Zone, "draft", "TXT", "included")
 		out, notes := f.gdn(exitGood, "site", "add", "docs.example.com", "--origin", f.Origin("docs"), "--no-tls", "--publish")
@@ -152,6 +153,24 @@ func TestAnotherSiteIsPublishedWithoutARefusedEdit(t *testing.T) {
 		if f.crowd(1, "GET", wikiURL) == "wiki" {
 			t.Errorf("gdn %s did not remove the wiki", command)
 		}
+	})
+}
+
+func TestAnotherSiteIsPublishedWithoutARolledBackEdit(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startWiki(t)
+		f.gdn(exitGood, "site", "set", "wiki.example.com", "--origin", f.Origin("moved"))
+		f.gdn(exitGood, "record", "set", rig.Zone, "v", "TXT", "2")
+		f.gdn(exitGood, "apply", "--direct", "--accept-disruption", "--wait")
+		f.gdn(exitGood, "rollback", "--accept-disruption", "--wait")
+
+		out, notes := f.gdn(exitGood, "site", "add", "docs.example.com", "--origin", f.Origin("docs"), "--no-tls", "--publish")
+		wantText(t, out+notes, "left out the saved edit of wiki.example.com")
+		f.answers("v.example.com", dns.TypeTXT, "1")
+		if wiki, docs := f.crowd(1, "GET", wikiURL), f.crowd(1, "GET", "http://docs.example.com/"); wiki != "wiki" || docs != "docs" {
+			t.Fatalf("the wiki responds with %q, and the docs with %q", wiki, docs)
+		}
+		f.rejects([]string{"apply", "--safe"}, "rolled back")
 	})
 }
 
