@@ -196,7 +196,7 @@ func phrasesOf(c plan.ObjectChange) []string {
 	case c.Kind == change.RecordsKind:
 		return recordPhrases(c)
 	case c.Kind == kinds.Pool.ID:
-		return poolPhrases(c)
+		return poolPhrases(c, namedByUser)
 	case c.Kind == kinds.Ruleset.ID:
 		return rulePhrases(c)
 	case c.Kind == kinds.TLSHost.ID:
@@ -271,7 +271,15 @@ func recordPhrases(c plan.ObjectChange) []string {
 	return append(phrases, fieldPhrases(rrtype+" ", before[0], after[0])...)
 }
 
-func poolPhrases(c plan.ObjectChange) []string {
+// naming says who has chosen the names of a pool's origins.
+type naming int
+
+const (
+	namedByUser naming = iota
+	namedBySite        // it numbers them, so a new origin can rename the others
+)
+
+func poolPhrases(c plan.ObjectChange, names naming) []string {
 	before, after := sides[fields](c)
 	old, next := sides[struct {
 		Origins []fields `json:"origins"`
@@ -280,6 +288,9 @@ func poolPhrases(c plan.ObjectChange) []string {
 	phrases := replaced("origin ", oldAddresses, nextAddresses)
 	if c.Before == nil || c.After == nil {
 		return phrases
+	}
+	if names == namedBySite {
+		take(slices.Concat(old.Origins, next.Origins), "name")
 	}
 	for i, address := range nextAddresses {
 		if j := slices.Index(oldAddresses, address); j >= 0 {

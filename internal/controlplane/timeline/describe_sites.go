@@ -41,7 +41,8 @@ type siteIndex struct {
 	whole map[string]bool
 }
 
-// indexSites finds the sites of z. known adds those whose load balancer does not change, and may be nil.
+// indexSites finds the site of each object in z. A change names only the load balancers that it edits,
+// so known, which may be nil, supplies the prefixes of the others.
 func indexSites(z plan.ZoneChange, known Prefixes) *siteIndex {
 	s := &siteIndex{apex: z.Name, pools: map[string]poolOwner{}, edited: map[string]bool{}, whole: map[string]bool{}}
 	for host, prefixes := range known {
@@ -87,6 +88,9 @@ func (s *siteIndex) ownerOf(pool string) (poolOwner, bool) {
 	return poolOwner{host: host.String()}, ok
 }
 
+// EditsSite reports whether z changes the load balancer of a site, or a pool that a site has made.
+func EditsSite(z plan.ZoneChange) bool { return len(indexSites(z, nil).edited) > 0 || NeedsPrefixes(z) }
+
 // NeedsPrefixes reports whether z changes a pool that may belong to a site whose prefixes are unknown.
 func NeedsPrefixes(z plan.ZoneChange) bool {
 	s := indexSites(z, nil)
@@ -118,7 +122,7 @@ func (s *siteIndex) add(o *outline, c plan.ObjectChange) {
 	case c.Kind == kinds.LoadBalancer.ID:
 		o.add(c.Name, s.sitePhrases(c)...)
 	case c.Kind == kinds.Pool.ID && owned:
-		for _, phrase := range poolPhrases(c) {
+		for _, phrase := range poolPhrases(c, namedBySite) {
 			if s.whole[owner.host] { // "added site" has the verb
 				phrase = "origin " + values(originsOf(c))
 			}

@@ -82,7 +82,7 @@ func TestSummaries(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		edited, editErr := objectsOf(edits)
+		edited, editErr := ObjectsOf(edits)
 		compared, err := review.Objects(&before, &after)
 		if editErr != nil || err != nil {
 			t.Fatal(editErr, err)

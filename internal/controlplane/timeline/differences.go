@@ -30,7 +30,7 @@ func (r *reader) differences(ctx context.Context, e *Entry) (zones []plan.ZoneCh
 	for i, content := range r.contents(e.Change.Change) {
 		ref := e.Change.Zones[i]
 		z := plan.ZoneChange{ID: ref.ID, Name: ref.Name, Action: actionOf(content)}
-		z.Objects, err = objectsOf(content.Edits)
+		z.Objects, err = ObjectsOf(content.Edits)
 		if err != nil {
 			return nil, "", fmt.Errorf("describing change %s: %w", e.ID, err)
 		}
@@ -66,8 +66,8 @@ func actionOf(content change.ZoneContent) string {
 	return snapshot.ActionChange
 }
 
-// objectsOf returns edits as a verbose plan shows them.
-func objectsOf(edits []change.Edit) ([]plan.ObjectChange, error) {
+// ObjectsOf returns edits as a verbose plan shows them.
+func ObjectsOf(edits []change.Edit) ([]plan.ObjectChange, error) {
 	var before, after zone.Zone
 	var objects []plan.ObjectChange
 	for _, e := range edits {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
@@ -41,7 +43,13 @@ func isRoutine(p *api.Plan) bool {
 // printEditedZones prints the edits of zones that have their objects.
 func (a *app) printEditedZones(ctx context.Context, c *api.Client, zones []plan.ZoneChange) {
 	a.editsShown = true
-	var lines []string
+	for _, line := range editLines(ctx, c, zones) {
+		a.printf("%s\n", line)
+	}
+}
+
+// editLines describes the first edited sites and records of zones, and counts the rest.
+func editLines(ctx context.Context, c *api.Client, zones []plan.ZoneChange) (lines []string) {
 	for _, z := range zones {
 		var prefixes timeline.Prefixes
 		if len(lines) < maxEditLines && timeline.NeedsPrefixes(z) {
@@ -49,12 +57,10 @@ func (a *app) printEditedZones(ctx context.Context, c *api.Client, zones []plan.
 		}
 		lines = append(lines, timeline.Lines(z, prefixes)...)
 	}
-	for _, line := range lines[:min(len(lines), maxEditLines)] {
-		a.printf("%s\n", line)
-	}
 	if more := len(lines) - maxEditLines; more > 0 {
-		a.printf("and %s\n", count(more, "more edit"))
+		return append(lines[:maxEditLines], "and "+count(more, "more edit"))
 	}
+	return lines
 }
 
 // sitePrefixes returns the path prefixes of a zone's sites, or nil if the caller cannot list them.
@@ -77,17 +83,42 @@ func (a *app) printEditsOf(ctx context.Context, c *api.Client, ch *client.Change
 	if a.editsShown {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
-	defer cancel()
-	page, err := c.Timeline(ctx, client.TimelineOptions{Entry: ch.ID})
-	if err == nil && len(page.Items) == 1 && len(page.Items[0].Diff) > 0 {
-		a.printEditedZones(ctx, c, page.Items[0].Diff)
+	if diff := diffOf(ctx, c, ch); len(diff) > 0 {
+		a.printEditedZones(ctx, c, diff)
 		return
 	}
 	// A waiting change set has no diff yet, and some tokens may not read one.
 	for _, line := range ch.Edits {
 		a.printf("%s\n", line)
 	}
+}
+
+// diffOf returns the objects that a change edits, or nil if they cannot be read.
+func diffOf(ctx context.Context, c *api.Client, ch *client.Change) []plan.ZoneChange {
+	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
+	defer cancel()
+	page, err := c.Timeline(ctx, client.TimelineOptions{Entry: ch.ID})
+	if err != nil || len(page.Items) != 1 {
+		return nil
+	}
+	return page.Items[0].Diff
+}
+
+// itemsFlag adds -v to a command that lists edits.
+func (a *app) itemsFlag(cmd *cobra.Command) {
+	cmd.Flags().BoolVarP(&a.verbose, "verbose", "v", false, "list the records, pools and other objects of each site")
+}
+
+// itemsOf returns the edits of a change that was read by its ID. Without -v, a site stands for the
+// records and pools that it has made.
+func (a *app) itemsOf(ctx context.Context, c *api.Client, ch *client.Change) []string {
+	if a.verbose || len(ch.Edits) == 0 {
+		return ch.Edits
+	}
+	if diff := diffOf(ctx, c, ch); slices.ContainsFunc(diff, timeline.EditsSite) {
+		return editLines(ctx, c, diff)
+	}
+	return ch.Edits
 }
 
 // printBriefPlan prints the edits of a plan that canSummarise, and its warnings.

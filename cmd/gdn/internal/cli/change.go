@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
 
@@ -20,6 +21,9 @@ func (a *app) changeCommand() *cobra.Command {
 	return group("change", "Follow and manage the queue of changes", a.changeListCommand(), a.changeShowCommand(), a.changeWaitCommand(),
 		a.changeCancelCommand(), a.changeRevertCommand(), a.freezeCommand(), a.resumeCommand())
 }
+
+// maxListedReason limits the bytes of a reason in a table. gdn change show prints all of it.
+const maxListedReason = 80
 
 func (a *app) changeListCommand() (cmd *cobra.Command) {
 	var o client.ChangeOptions
@@ -52,7 +56,7 @@ func (a *app) changeListCommand() (cmd *cobra.Command) {
 				version = fmt.Sprintf("v%d", ch.Version)
 			}
 			if ch.Reason != nil {
-				reason = ch.Reason.Code
+				reason = safetext.Shorten(cmp.Or(ch.Reason.Cause, ch.Reason.Message), maxListedReason)
 			}
 			t.row(shortid.Of(ch.ID), state, version, ch.Kind, firstNames(ch.Zones), moment(ch.CreatedAt), ch.Author, ch.Message, reason)
 		}
@@ -86,7 +90,7 @@ func (a *app) changeIDCommand(verb, short string, run func(ctx context.Context, 
 }
 
 func (a *app) changeShowCommand() *cobra.Command {
-	return a.changeIDCommand("show", "Show a change, its state and its edits", func(ctx context.Context, c *api.Client, id string) error {
+	cmd := a.changeIDCommand("show", "Show a change, its state and its edits", func(ctx context.Context, c *api.Client, id string) error {
 		ch, err := c.Change(ctx, id)
 		if err != nil {
 			return err
@@ -128,11 +132,13 @@ func (a *app) changeShowCommand() *cobra.Command {
 			a.printf("%-10s %s\n", "warning", warning)
 		}
 		a.write(effectLines(reasonOf(ch).Effects))
-		for _, line := range ch.Edits {
+		for _, line := range a.itemsOf(ctx, c, ch) {
 			a.printf("  %s\n", line)
 		}
 		return nil
 	})
+	a.itemsFlag(cmd)
+	return cmd
 }
 
 func (a *app) changeWaitCommand() *cobra.Command {

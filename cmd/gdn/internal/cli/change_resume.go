@@ -25,7 +25,7 @@ func (a *app) resumeCommand() *cobra.Command {
 			if a.json {
 				return a.printJSON(waiting)
 			}
-			a.printWaiting(waiting)
+			a.printWaiting(ctx, c, waiting)
 			if dryRun {
 				a.notef("dry run: nothing was changed\n")
 				return nil
@@ -35,6 +35,7 @@ func (a *app) resumeCommand() *cobra.Command {
 	cmd.Long = `List the waiting changes, and resume publishing after a freeze. Each change is checked again at
 its turn. Look first with --dry-run, and cancel any that you do not want with gdn undo CHANGE.`
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "list the waiting changes without resuming")
+	a.itemsFlag(cmd)
 	return cmd
 }
 
@@ -62,23 +63,23 @@ func waitingChanges(ctx context.Context, c *api.Client) ([]client.Change, error)
 	return changes, nil
 }
 
-func (a *app) printWaiting(changes []client.Change) {
+func (a *app) printWaiting(ctx context.Context, c *api.Client, changes []client.Change) {
 	if len(changes) == 0 {
 		a.printf("No change is waiting.\n")
 		return
 	}
 	a.printf("Resuming publishes %s:\n", count(len(changes), "waiting change"))
-	a.printChanges(changes)
+	a.printChanges(ctx, c, changes)
 }
 
 // printChanges lists changes with their edits, or with their zones if the edits are unknown.
-func (a *app) printChanges(changes []client.Change) {
+func (a *app) printChanges(ctx context.Context, c *api.Client, changes []client.Change) {
 	for _, ch := range changes {
 		a.printf("  %s\n", changeHeading(&ch))
 		if len(ch.Edits) == 0 {
 			a.printf("    in %s\n", firstNames(ch.Zones))
 		}
-		for _, line := range ch.Edits {
+		for _, line := range a.itemsOf(ctx, c, &ch) {
 			a.printf("    %s\n", line)
 		}
 	}

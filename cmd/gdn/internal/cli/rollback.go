@@ -383,7 +383,7 @@ Then run gdn apply, even if the configuration is unchanged.`,
 			}
 			if res.Ended != nil {
 				a.printf("The recovery has ended the changes that were unfinished in the restored database:\n")
-				a.printChanges(*res.Ended)
+				a.printChanges(cmd.Context(), c, *res.Ended)
 			}
 			if adopted := res.Adopted; adopted != nil {
 				a.printEdits(adopted)

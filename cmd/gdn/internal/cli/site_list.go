@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/config/site"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -45,16 +46,16 @@ func (a *app) siteListCommand() *cobra.Command {
 			for i, item := range found.Items {
 				s := item.Site
 				listed[i] = listedSite{s, item.State, item.Health, describe.SiteProblems(problems, s)}
-				var codes []string
+				var parts []string
 				for _, p := range listed[i].Problems {
-					codes = append(codes, p.Code)
+					parts = append(parts, stateText(string(cmp.Or(problem.Code(p.Code).Declaration().Subject, "other"))))
 				}
 				health := stateText(item.Health.State)
 				if item.Health.Maintenance {
 					health = "maintenance"
 				}
 				t.row(s.Host, s.Zone, siteTLS(s), onOrOff(s.Config.Cache), join(site.Backends(site.Root(s.Config))),
-					stateText(item.State), health, join(slices.Compact(slices.Sorted(slices.Values(codes)))))
+					stateText(item.State), health, join(slices.Compact(slices.Sorted(slices.Values(parts)))))
 			}
 			if err := a.printTable(t, listed); err != nil || a.json {
 				return err
@@ -67,7 +68,7 @@ func (a *app) siteListCommand() *cobra.Command {
 
 TLS is managed, uploaded, none, or the name of the wildcard certificate that covers the host.
 PUBLICATION is live if the site is published as it is saved. HEALTH says whether the published site
-was seen to work, and PROBLEMS has the codes of what does not. For --health and the totals, a site in
+was seen to work, and PROBLEMS names the parts that do not. For --health and the totals, a site in
 maintenance counts as unknown.`
 	flags.register(cmd)
 	cmd.Flags().StringVar(&only, "zone", "", "list only the sites of this `ZONE`")

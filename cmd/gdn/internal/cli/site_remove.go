@@ -55,8 +55,12 @@ func (a *app) printSiteRemoval(r *client.SiteRemoval, o siteOutput) error {
 	if o.dryRun {
 		removed, kept = "would remove", "would keep"
 	}
-	for _, p := range r.Removed {
-		a.printf("%s %s\n", removed, partTitle(p))
+	if a.isBrief() {
+		a.printf("%s site %s\n", removed, r.Host)
+	} else {
+		for _, p := range r.Removed {
+			a.printf("%s %s\n", removed, partTitle(p))
+		}
 	}
 	for _, p := range r.Kept {
 		a.printf("%s %s: %s\n", kept, partTitle(p), p.Reason)

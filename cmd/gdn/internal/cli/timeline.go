@@ -5,10 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
@@ -38,7 +38,7 @@ func (a *app) timeline(ctx context.Context, c *api.Client, zone string, limit in
 		if e.Message != "" {
 			summary += " (" + e.Message + ")"
 		}
-		t.row(version, moment(e.At), entryAction(e), entryState(e), shortid.Of(e.ID), e.Author, summary)
+		t.row(version, moment(e.At), entryAction(e), stateText(describe.EntryState(&e)), shortid.Of(e.ID), e.Author, summary)
 	}
 	return a.printTable(t, entries)
 }
@@ -51,17 +51,6 @@ func entryAction(e client.TimelineEntry) string {
 		return "undo"
 	}
 	return e.Action
-}
-
-func entryState(e client.TimelineEntry) string {
-	if e.Undone {
-		return "undone"
-	}
-	// Only a change is ever served. Other entries end as published.
-	if e.Change == nil && e.State == client.ChangePublished {
-		return stateName(client.ChangeServed)
-	}
-	return strings.ReplaceAll(stateName(e.State), "_", " ")
 }
 
 // showEntry prints one entry of a timeline. zone may be empty for a change.
@@ -83,7 +72,7 @@ func (a *app) showEntry(ctx context.Context, c *api.Client, zone, id string) err
 		}
 	}
 	fact("summary", e.Summary)
-	fact("state", entryState(e))
+	fact("state", stateText(describe.EntryState(&e)))
 	if e.Change != nil && e.Change.Reason != nil {
 		fact("reason", e.Change.Reason.Message)
 	}

@@ -155,7 +155,7 @@ func (a *app) printUndoPlan(ctx context.Context, c *api.Client, preview *client.
 	if withdraws := preview.Action == client.UndoCancel || preview.Action == client.UndoEndTrial; withdraws && a.isBrief() {
 		a.printEditsOf(ctx, c, ch)
 	} else {
-		for _, line := range ch.Edits {
+		for _, line := range a.itemsOf(ctx, c, ch) {
 			a.printf("  %s\n", line)
 		}
 	}

@@ -103,19 +103,6 @@ func wasPublished(e *client.TimelineEntry) bool {
 	return e.State == client.ChangePublished || e.State == client.ChangeServed
 }
 
-// entryState calls every entry that has reached the nodes live, as the CLI does.
-func entryState(e *client.TimelineEntry) string {
-	// Only a change is ever served. Other entries end as published.
-	isLive := e.State == client.ChangeServed || (e.Change == nil && e.State == client.ChangePublished)
-	switch {
-	case e.Undone:
-		return "undone"
-	case isLive:
-		return "live"
-	}
-	return e.State
-}
-
 func awaitsOutcome(e client.TimelineEntry) bool {
 	return e.State == client.ChangeQueued || e.State == client.ChangeOnTrial
 }

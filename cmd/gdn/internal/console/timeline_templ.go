@@ -294,7 +294,7 @@ func timelineRow(r *request, e *client.TimelineEntry, ro *client.Rollout) templ.
 				return templ_7745c5c3_Err
 			}
 		} else {
-			templ_7745c5c3_Err = stateBadge(pick(e.Live, "live", entryState(e))).Render(ctx, templ_7745c5c3_Buffer)
+			templ_7745c5c3_Err = stateBadge(pick(e.Live, "live", describe.EntryState(e))).Render(ctx, templ_7745c5c3_Buffer)
 			if templ_7745c5c3_Err != nil {
 				return templ_7745c5c3_Err
 			}

@@ -112,3 +112,24 @@ func TestANewPageNeedsNoWarningButANewRefusalDoes(t *testing.T) {
 		}
 	})
 }
+
+func TestListsOfEditsHideThePartsOfASite(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startWiki(t)
+		plain := []string{"!192.0.2.1", "!site-", "!origin-01"}
+		f.matches("site rm wiki.example.com", append(plain, "removed site wiki.example.com")...)
+		f.matches("discard example.com --dry-run -v", "site-wiki")
+		f.matches("discard example.com", append(plain, "wiki.example.com: added site")...)
+
+		first := f.Origin("docs")
+		f.matches("site add docs.example.com --no-tls --origin "+first, plain...)
+		f.gdn(exitGood, "apply", "--safe")
+		id := f.lastChange().ID
+		f.matches("change show "+id, append(plain, "docs.example.com: added site")...)
+		f.matches("change show -v "+id, "site-docs")
+
+		later := f.Origin("docs")
+		f.matches("site add replicas.example.com --no-tls --publish --origin " + later)
+		f.matches("site set replicas.example.com --publish --origin "+first+" --origin "+later, append(plain, "added origin "+first+"\n")...)
+	})
+}

@@ -196,5 +196,7 @@ func (c *Checker) countProblems(ctx context.Context) Step {
 	}
 	slices.Sort(zones)
 	observed := fmt.Sprint(plural.Count(len(all.Items)+all.Omitted, "runtime problem"), " in ", list(slices.Compact(zones), ", "))
-	return Warning.saying("%s", observed).fix("check each zone, with a token of its workspace").run("gdn doctor %s", zones[0])
+	first := all.Items[0]
+	return Warning.saying("%s, such as %s", observed, describe.SummaryOf(first)).
+		fix("check each zone, with a token of its workspace").run("gdn doctor %s", first.Zone)
 }
