@@ -105,6 +105,29 @@ func TestSuccessorWaitsOutLeaseAndLockDelay(t *testing.T) {
 	})
 }
 
+func TestCoordinatorWaitsOutTheLockDelayInEachTerm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t, 1)
+		first := g.coordinator(g.direct())
+		for _, c := range []*barrier.Coordinator{first, g.coordinator(g.direct())} {
+			if _, err := c.Look(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(11 * time.Second) // its lease expires
+		}
+		m, again := run(g.member(g.machines[0], g.direct()).Run), run(func(ctx context.Context) error {
+			first.Run(ctx)
+			return nil
+		})
+		synctest.Wait()
+		g.propose("d1", 0)
+		if after := g.committedAfter(); after < 10*time.Second {
+			t.Errorf("committed %v into its second term, want the lock delay of 10 s", after)
+		}
+		endAll(t, m, again)
+	})
+}
+
 func TestGracefulStopGivesTheLeaseBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t, 1)
