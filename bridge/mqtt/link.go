@@ -3,6 +3,7 @@ package mqtt
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -88,6 +89,19 @@ func (l *link) closed() bool {
 	default:
 		return false
 	}
+}
+
+// whileOpen returns a context that also ends with the connection.
+func (l *link) whileOpen(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		select {
+		case <-l.done:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, cancel
 }
 
 // write flushes the buffer in batches until the connection is lost or closed. A write has no

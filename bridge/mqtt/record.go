@@ -15,6 +15,9 @@ type brokerState struct {
 	Filters     []string `json:"filters,omitempty"` // that the broker may have, with any $share prefix
 	Established bool     `json:"established,omitzero"`
 	Unrestored  []string `json:"unrestored,omitempty"` // routes whose restore is unfinished
+	Edited      []string `json:"edited,omitempty"`     // those of them that an edit has requested
+
+	Routes []routeState `json:"routes,omitempty"`
 }
 
 // loadRecord returns the state that an earlier process saved. Later calls return nothing.
@@ -41,7 +44,12 @@ func (s *Session) saveRecord() {
 	s.mu.Lock()
 	state := brokerState{
 		Filters: slices.Collect(maps.Keys(s.subs.unwanted)), Established: s.established,
-		Unrestored: slices.Sorted(maps.Keys(s.restores.wanted)),
+		Unrestored: slices.Sorted(maps.Keys(s.restores.wanted)), Routes: s.subs.states,
+	}
+	for _, id := range state.Unrestored {
+		if s.restores.wanted[id].edited {
+			state.Edited = append(state.Edited, id)
+		}
 	}
 	for _, r := range s.subs.reading {
 		state.Filters = append(state.Filters, wireOf(r))

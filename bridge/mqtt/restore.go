@@ -9,31 +9,36 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/internal/retained"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
 // A restore passes a snapshot of the broker's retained messages to some routes. It runs when their
-// target may have lost its copies, and when a new subscription may have overflowed the broker's queue.
+// target may have lost its copies, after an edit, and when a new subscription may have overflowed the
+// broker's queue. Package retained selects the messages that the targets need.
 const (
 	// usualQueue is Mosquitto's default max_queued_messages. Fewer messages cannot overflow it.
 	usualQueue = 1000
 	// maxFreshTopics ends the observation of new subscriptions whose retained messages never pause.
 	maxFreshTopics = 100_000
-	// maxDisplacements is how many restores in a row may end the session's own connection.
-	maxDisplacements = 2
 	// The pause after a failed restore doubles between these bounds.
 	minRestorePause, maxRestorePause = 2 * time.Second, time.Minute
 )
 
 // restores tracks the restores from a session. Session.mu guards it.
 type restores struct {
-	wanted        map[string]time.Time // when each unfinished route was requested
-	displacements int                  // only runRestore uses it, without the lock
-	pause         time.Duration        // after the latest restore, if that failed
-	retryAt       time.Time
+	targets retained.Targets          // nil to forward every message; set before the session runs
+	wanted  map[string]restoreRequest // by the ID of each unfinished route
+	pause   time.Duration             // after the latest restore, if that failed
+	retryAt time.Time
 
 	// newer holds the topics that the running restore must skip, and is nil between restores.
 	newer map[string]bool
+	// arrivals lists the topics that have joined newer, until the running restore has seen them.
+	arrivals []string
+	order    retained.Order
+	// setsRetain means that a route retains messages that do not have the flag.
+	setsRetain bool
 	// anyIsNewer means that a message without the retain flag may replace a retained one.
 	anyIsNewer bool
 	// witness is a topic that the broker is known to retain, so a complete snapshot has it.
@@ -44,12 +49,26 @@ type restores struct {
 	freshCount int             // len(fresh) at the latest check
 }
 
+// restoreRequest is a route's need for a restore.
+type restoreRequest struct {
+	at     time.Time
+	edited bool // the route is new or has changed
+}
+
+func (r *restores) request(route string, edited bool) {
+	r.wanted[route] = restoreRequest{time.Now(), edited || r.wanted[route].edited}
+}
+
 // restore is one run for some routes.
 type restore struct {
 	routes  []document.Route
+	edited  map[string]bool // by the ID of each of them
 	began   time.Time
 	witness string
 	verify  bool // it only adds what new subscriptions have missed
+
+	selection retained.Selection            // zero to forward every message
+	replaced  map[retained.Destination]bool // by live messages since it began
 
 	forwarded, skipped int
 	dropped            int    // how many of forwarded a route did not deliver
@@ -67,6 +86,9 @@ func (r *restores) subscribed(sub *subscription) {
 // received records a message from the session's own connection.
 func (r *restores) received(m *session.Message) {
 	r.supersede(m)
+	if m.Retain || r.setsRetain {
+		r.order.Add(m)
+	}
 	if !m.Retain {
 		return
 	}
@@ -81,13 +103,17 @@ func (r *restores) received(m *session.Message) {
 // supersede records a message that the session receives or publishes. A snapshot can only be older,
 // or else the broker will also deliver its value as a live message.
 func (r *restores) supersede(m *session.Message) {
-	if r.newer != nil && (m.Retain || r.anyIsNewer) {
+	if r.newer != nil && (m.Retain || r.anyIsNewer) && !r.newer[m.Topic] {
 		r.newer[m.Topic] = true
+		r.arrivals = append(r.arrivals, m.Topic)
 	}
 	if m.Topic == r.witness {
 		r.witness = ""
 	}
 }
+
+// SetTargets lets a restore leave out the messages that the targets have. Call it before Run.
+func (s *Session) SetTargets(t retained.Targets) { s.restores.targets = t }
 
 // RequestRetained passes the broker's retained messages to the routes again, unless it has sent them
 // after the given time. Routes with shared subscriptions receive none.
@@ -96,7 +122,7 @@ func (s *Session) RequestRetained(routes []string, since time.Time) {
 	defer s.mu.Unlock()
 	for _, id := range routes {
 		if sub := s.subs.find(id); sub != nil && !sub.createdAt.After(since) {
-			s.restores.wanted[id] = time.Now()
+			s.restores.request(id, false)
 		}
 	}
 }
@@ -106,7 +132,7 @@ func (s *Session) runRestores(l *link) {
 	for check := time.Tick(watchInterval); ; {
 		select {
 		case <-check:
-			if job := s.nextRestore(); job != nil {
+			if job := s.nextRestore(s.unreadyRoutes()); job != nil {
 				s.runRestore(l, job)
 			}
 		case <-l.done:
@@ -115,8 +141,21 @@ func (s *Session) runRestores(l *link) {
 	}
 }
 
-// nextRestore begins a restore, or returns nil if none is due.
-func (s *Session) nextRestore() *restore {
+// unreadyRoutes returns the routes whose requested restore must wait, for example for their target.
+func (s *Session) unreadyRoutes() map[string]bool {
+	s.mu.Lock()
+	wanted := slices.Collect(maps.Keys(s.restores.wanted))
+	s.mu.Unlock()
+	unready := map[string]bool{}
+	for _, id := range wanted {
+		unready[id] = s.restores.targets != nil && !s.restores.targets.Ready(id)
+	}
+	return unready
+}
+
+// nextRestore begins a restore, or returns nil if none is due. A request that unready does not list
+// is too recent to have been checked.
+func (s *Session) nextRestore(unready map[string]bool) *restore {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := &s.restores
@@ -124,28 +163,55 @@ func (s *Session) nextRestore() *restore {
 		s.checkFresh() // the next attempt then reads everything for those routes too
 		return nil
 	}
+	job := &restore{witness: r.witness, edited: map[string]bool{}, replaced: map[retained.Destination]bool{}}
+	job.routes = s.wantedRoutes(func(id string) bool {
+		waits, checked := unready[id]
+		return checked && !waits
+	})
 	var known map[string]bool
-	if len(r.wanted) == 0 {
+	if len(job.routes) == 0 {
 		known = s.checkFresh()
 	}
-	if len(r.wanted) == 0 {
-		return nil
-	}
-	job := &restore{began: time.Now(), witness: r.witness, verify: known != nil}
-	r.anyIsNewer = s.cfg.Session.Protocol == document.MQTT311
-	for _, route := range s.subs.reading {
-		if _, wanted := r.wanted[route.ID]; wanted && route.From.Share == "" {
-			job.routes = append(job.routes, route)
-			r.anyIsNewer = r.anyIsNewer || route.To.Retain == document.RetainSet
-		}
+	if known != nil {
+		job.verify = true
+		job.routes = s.wantedRoutes(func(id string) bool {
+			_, requestedEarlier := unready[id]
+			return !requestedEarlier
+		})
 	}
 	if len(job.routes) == 0 {
-		clear(r.wanted)
 		return nil
 	}
-	r.newer = map[string]bool{}
+	job.began = time.Now()
+	r.anyIsNewer = s.cfg.Session.Protocol == document.MQTT311
+	for _, route := range job.routes {
+		job.edited[route.ID] = r.wanted[route.ID].edited
+		r.anyIsNewer = r.anyIsNewer || route.To.Retain == document.RetainSet
+	}
+	r.newer, r.arrivals = map[string]bool{}, nil
 	maps.Copy(r.newer, known)
 	return job
+}
+
+// wantedRoutes returns the due routes that have requested a restore, and forgets the requests that
+// none can serve. mu is held.
+func (s *Session) wantedRoutes(due func(id string) bool) (routes []document.Route) {
+	if len(s.restores.wanted) == 0 {
+		return nil
+	}
+	possible := map[string]restoreRequest{}
+	for _, route := range s.subs.reading {
+		request, wanted := s.restores.wanted[route.ID]
+		if !wanted || route.From.Share != "" {
+			continue
+		}
+		possible[route.ID] = request
+		if due(route.ID) {
+			routes = append(routes, route)
+		}
+	}
+	s.restores.wanted = possible
+	return routes
 }
 
 // checkFresh waits for the retained messages of new subscriptions to pause. If the broker may have
@@ -164,7 +230,7 @@ func (s *Session) checkFresh() map[string]bool {
 	}
 	for _, route := range s.subs.reading {
 		if sub := s.subs.find(route.ID); sub != nil && !sub.createdAt.Before(r.freshSince) {
-			r.wanted[route.ID] = time.Now()
+			r.request(route.ID, false)
 		}
 	}
 	return topics
@@ -172,30 +238,20 @@ func (s *Session) checkFresh() map[string]bool {
 
 // runRestore reads a snapshot and forwards it. If the connection ends first, the next one repeats that.
 func (s *Session) runRestore(l *link, job *restore) {
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := l.whileOpen(context.Background())
 	defer cancel()
-	go func() {
-		select {
-		case <-l.done:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
 	var filters []string
 	for _, route := range job.routes {
 		filters = append(filters, route.From.Topic.String())
 	}
 	slices.Sort(filters)
-	snap, err := &snapshot{topics: map[string]bool{}}, errDisplaced
+	snap, err := s.takeSnapshot(ctx, slices.Compact(filters))
 	r := &s.restores
-	if r.displacements < maxDisplacements {
-		err = s.readSnapshot(ctx, slices.Compact(filters), snap)
-		closedAtOnce := l.closed() && len(snap.packets) == 0
-		if closedAtOnce || errors.Is(err, errDisplaced) {
-			r.displacements++
-		} else {
-			r.displacements = 0
-		}
+	if r.targets != nil && !job.verify {
+		s.mu.Lock()
+		order := r.order.Clone()
+		s.mu.Unlock()
+		job.selection = r.targets.Select(ctx, retained.Snapshot{Edited: job.edited, Messages: snap.messages(), Order: order})
 	}
 	for _, route := range job.routes {
 		s.forwardSnapshot(ctx, job, route, snap)
@@ -212,10 +268,13 @@ func (s *Session) runRestore(l *link, job *restore) {
 		s.reportRestore(job, snap, fmt.Errorf("%w; the bridge keeps trying, so let the broker accept client IDs that begin with %s-", err, s.clientID))
 	default:
 		r.pause = 0
-		maps.DeleteFunc(r.wanted, func(_ string, requested time.Time) bool { return !requested.After(job.began) })
+		maps.DeleteFunc(r.wanted, func(id string, request restoreRequest) bool {
+			_, served := job.edited[id]
+			return served && !request.at.After(job.began)
+		})
 		s.reportRestore(job, snap, err)
 	}
-	r.newer = nil
+	r.newer, r.arrivals = nil, nil
 }
 
 // forwardSnapshot passes a route its messages, and waits until they are settled or ctx ends. It
@@ -253,7 +312,7 @@ func (s *Session) forwardRetained(job *restore, route document.Route, p packet, 
 	s.mu.Lock()
 	sub := s.subs.find(route.ID)
 	unchanged := sub != nil && sub.wire == wireOf(route) // a new filter brings its own retained messages
-	if !unchanged || s.restores.newer[p.msg.Topic] {
+	if !unchanged || !s.stillNeeded(job, route, p.msg.Topic) {
 		job.skipped++
 		s.mu.Unlock()
 		done()
@@ -277,6 +336,26 @@ func (s *Session) forwardRetained(job *restore, route document.Route, p packet, 
 	sink(d)
 }
 
+// stillNeeded reports whether the target needs a message of the snapshot, and no live message has
+// replaced it since, even one on another source topic. mu is held.
+func (s *Session) stillNeeded(job *restore, route document.Route, name string) bool {
+	r := &s.restores
+	selected := job.selection.Forward == nil || job.selection.Forward[retained.Pick{Route: route.ID, SourceTopic: name}]
+	if !selected || r.newer[name] {
+		return false
+	}
+	for _, arrived := range r.arrivals {
+		for _, other := range s.subs.reading {
+			if to, retains := retained.DestinationOf(other, arrived); retains {
+				job.replaced[to] = true
+			}
+		}
+	}
+	r.arrivals = nil
+	to, retains := retained.DestinationOf(route, name)
+	return !retains || !job.replaced[to]
+}
+
 // reportRestore logs a finished restore, and degrades the session if it may be incomplete. mu is held.
 func (s *Session) reportRestore(job *restore, snap *snapshot, err error) {
 	const advice = "check its log and queue limit, such as max_queued_messages"
@@ -298,13 +377,16 @@ func (s *Session) reportRestore(job *restore, snap *snapshot, err error) {
 			"but live messages may be lost: %s", job.forwarded, advice)
 	case job.dropped > 0:
 		problem = fmt.Sprintf("%d of %d retained messages were not restored: %s", job.dropped, job.forwarded, job.dropReason)
-	case len(snap.packets) >= usualQueue:
+	case len(job.selection.Ambiguous) > 0:
+		problem = fmt.Sprintf("did not restore %d retained values, such as that of %.100q, because several source topics map "+
+			"to each and the newest is not known; publish them again", len(job.selection.Ambiguous), job.selection.Ambiguous[0])
+	case len(snap.packets) >= usualQueue && job.forwarded > job.skipped: // otherwise the target has not lost its own
 		problem = fmt.Sprintf("restored %d retained messages, but cannot confirm that the broker sent all of them: %s",
 			job.forwarded, advice)
 	}
 	if err == nil {
 		s.cfg.Log.Info("finished restoring retained messages", "session", s.cfg.Session.ID,
-			"forwarded", job.forwarded-job.dropped, "superseded", job.skipped)
+			"forwarded", job.forwarded-job.dropped, "skipped", job.skipped)
 	}
 	if problem != "" {
 		s.loss.Note(s.cfg.Now(), problem)

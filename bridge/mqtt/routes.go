@@ -1,7 +1,7 @@
 package mqtt
 
 import (
-	"time"
+	"slices"
 
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
@@ -21,9 +21,11 @@ type echoes struct {
 func (s *Session) Fit(d *document.Document) {
 	qos, widest, e := 0, 0, echoes{}
 	var reading []document.Route
+	var states []routeState
 	for _, r := range d.Routes {
 		if r.From.Session == s.cfg.Session.ID {
 			reading, widest = append(reading, r), max(widest, r.InFlight)
+			states = append(states, routeStateOf(d, r))
 		}
 		if r.To.Session == s.cfg.Session.ID {
 			qos = max(qos, r.To.QoS)
@@ -44,8 +46,10 @@ func (s *Session) Fit(d *document.Document) {
 		s.retire(wire)
 	}
 	for _, id := range previous.Unrestored {
-		s.restores.wanted[id] = time.Now()
+		s.restores.request(id, slices.Contains(previous.Edited, id))
 	}
+	s.noteEdits(slices.Concat(previous.Routes, s.subs.states), states)
+	s.restores.setsRetain = slices.ContainsFunc(reading, func(r document.Route) bool { return r.To.Retain == document.RetainSet })
 	s.widen()
 	s.in.wakeReader()
 	for _, sub := range s.subs.all {

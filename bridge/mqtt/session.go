@@ -17,6 +17,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/internal/loss"
 	"github.com/guardyn-edge/guardyn/bridge/internal/pace"
+	"github.com/guardyn-edge/guardyn/bridge/internal/retained"
 	"github.com/guardyn-edge/guardyn/bridge/internal/secretfiles"
 	"github.com/guardyn-edge/guardyn/bridge/internal/statefile"
 	"github.com/guardyn-edge/guardyn/bridge/session"
@@ -35,7 +36,11 @@ type Session struct {
 	recording sync.Mutex                   // lock it before mu
 	record    *statefile.File[brokerState] // nil if nothing is recorded
 
-	// Only Run's goroutine uses these, or runRestores while that is connected.
+	// aside is held while a snapshot is read. Lock it before mu.
+	aside         sync.Mutex
+	displacements int // consecutive snapshots that ended the session's own connection
+
+	// Only Run's goroutine uses these, or the holder of aside while that is connected.
 	attempts   pace.Attempts
 	secrets    *secretfiles.Secrets // of the current attempt
 	discarding bool                 // the next connection must discard the broker's session; see open
@@ -84,7 +89,7 @@ func New(cfg session.Config) (*Session, error) {
 		files: files, state: bridge.Connecting, since: cfg.Now(), out: newOutbox(), in: newInbox(), subs: newSubscriptions(),
 	}
 	s.attempts.Interval, s.retention.offlineAt = d.ConnectInterval, time.Now()
-	s.restores.wanted = map[string]time.Time{}
+	s.restores.wanted = map[string]restoreRequest{}
 	s.pace = pace.New(d.PublishRate, func() { s.thenPump(func() {}) })
 	for _, address := range d.URLs() {
 		u, err := url.Parse(address)
@@ -111,6 +116,7 @@ func (s *Session) Run(ctx context.Context) {
 	s.mu.Lock()
 	s.in.run, s.in.held = s.in.run+1, 0 // routes may never settle the previous run's messages
 	s.interruptedSource = false         // another member has run the session since
+	s.restores.order = retained.Order{}
 	s.mu.Unlock()
 	s.cfg.Keep(ctx, s.connection, s.note)
 }
@@ -160,6 +166,7 @@ func (s *Session) connection(ctx context.Context) (held time.Duration, err error
 	l.close()
 	leave()
 	work.Wait()
+	s.awaitSnapshot()
 	held = s.cfg.Now().Sub(began)
 	err = s.noteTakeover(l, held, cmp.Or(l.overdue, err))
 	s.lose(l, err)

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
 // A broker queues all retained messages of a subscription at once, and drops what exceeds the client's
@@ -18,9 +20,12 @@ const (
 	// maxSnapshotBytes limits the memory for one snapshot. Each message counts snapshotOverhead more.
 	maxSnapshotBytes = 64 << 20
 	snapshotOverhead = 256
+	// maxDisplacements is how many snapshots in a row may end the session's own connection.
+	maxDisplacements = 2
 )
 
 var (
+	errNotConnected = errors.New("the session is not connected")
 	errDisplaced    = errors.New("the broker closes the session's connection when a second one opens")
 	errSnapshotSize = fmt.Errorf("they exceed %d MiB", maxSnapshotBytes>>20)
 )
@@ -43,6 +48,56 @@ func (snap *snapshot) add(p packet) error {
 	snap.topics[p.msg.Topic] = true
 	snap.packets = append(snap.packets, p)
 	return nil
+}
+
+func (snap *snapshot) messages() []session.Message {
+	all := make([]session.Message, len(snap.packets))
+	for i, p := range snap.packets {
+		all[i] = p.msg
+	}
+	return all
+}
+
+// ReadRetained returns the broker's retained messages that match the filters. It reads them over a
+// second connection, and only while the session is connected. With an error it returns those that it
+// has read.
+func (s *Session) ReadRetained(ctx context.Context, filters []string) ([]session.Message, error) {
+	snap, err := s.takeSnapshot(ctx, filters)
+	return snap.messages(), err
+}
+
+// takeSnapshot is ReadRetained. It stops trying if the broker keeps closing the session's own
+// connection.
+func (s *Session) takeSnapshot(ctx context.Context, filters []string) (*snapshot, error) {
+	s.aside.Lock()
+	defer s.aside.Unlock()
+	s.mu.Lock()
+	l := s.link
+	s.mu.Unlock()
+	snap := &snapshot{topics: map[string]bool{}}
+	switch {
+	case l == nil || l.closed():
+		return snap, errNotConnected
+	case s.displacements >= maxDisplacements:
+		return snap, errDisplaced
+	}
+	ctx, cancel := l.whileOpen(ctx)
+	defer cancel()
+	err := s.readSnapshot(ctx, filters, snap)
+	closedAtOnce := l.closed() && len(snap.packets) == 0
+	if closedAtOnce || errors.Is(err, errDisplaced) {
+		s.displacements++
+	} else {
+		s.displacements = 0
+	}
+	return snap, err
+}
+
+// awaitSnapshot waits until a snapshot has noticed that the session's connection is closed. The next
+// connection may then use what the two share.
+func (s *Session) awaitSnapshot() {
+	s.aside.Lock()
+	defer s.aside.Unlock()
 }
 
 // connectAside opens a temporary connection with another client ID and no will.

@@ -29,6 +29,7 @@ type subscriptions struct {
 	unwanted map[string]bool
 	traced   map[int]bool     // unknown identifiers whose filter was searched for
 	reading  []document.Route // the document's routes from this session
+	states   []routeState     // of those routes
 	echoes   echoes
 	// noIdentifiers is set when a broker rejects subscription identifiers without announcing that.
 	noIdentifiers bool

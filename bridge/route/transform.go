@@ -92,6 +92,13 @@ func (r *Route) prepare(w *work) (action, error) {
 	return act, err
 }
 
+// Preview returns what the route would send for m, and whether it would send anything. It has no
+// effect on the route.
+func (r *Route) Preview(m *session.Message) (session.Message, bool) {
+	act, out, _ := r.rules.evaluate(m)
+	return out, act == send
+}
+
 // evaluate returns what the rules would do with m. Nil rules match nothing.
 func (r *rules) evaluate(m *session.Message) (act action, out session.Message, err error) {
 	if r == nil {

@@ -1,11 +1,15 @@
 package run
 
 import (
+	"context"
 	"fmt"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/internal/retained"
 	"github.com/guardyn-edge/guardyn/bridge/mqtt"
+	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
 // restoreRetained requests the retained messages of the routes to a target, and reports the routes
@@ -34,4 +38,79 @@ func (r *Runner) restoreRetained(target string, since time.Time, published bool)
 	for source, ids := range routes {
 		source.RequestRetained(ids, since)
 	}
+}
+
+// targets implements retained.Targets for one source session.
+type targets struct {
+	r      *Runner
+	source string
+}
+
+// Ready implements retained.Targets. A restore waits for the end of a trial, so that a revert leaves
+// none of its values behind, and so that its second connections cannot disturb the trial.
+func (t targets) Ready(id string) bool {
+	r := t.r
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.doc == nil || r.onTrial.Load() {
+		return false
+	}
+	d, running := r.doc.Route(id)
+	return running && r.mayTake(d) && r.sessions[d.To.Session].s.Status().State == bridge.Connected
+}
+
+// Select implements retained.Targets.
+func (t targets) Select(ctx context.Context, s retained.Snapshot) retained.Selection {
+	selection := retained.Selection{Forward: map[retained.Pick]bool{}}
+	doc, retaining, others := t.routes()
+	for _, d := range others {
+		if _, wanted := s.Edited[d.ID]; !wanted {
+			continue
+		}
+		for _, m := range s.Messages { // its target has nothing to compare them with
+			selection.Forward[retained.Pick{Route: d.ID, SourceTopic: m.Topic}] = true
+		}
+	}
+	writer := func(m *session.Message) string {
+		d, _ := doc.Route(t.r.loops.LastRoute(m.Properties))
+		return d.ID
+	}
+	for target, routes := range retaining {
+		c := retained.NewComparison(s, routes)
+		filters := c.Filters()
+		if len(filters) == 0 {
+			continue
+		}
+		held, err := target.ReadRetained(ctx, filters)
+		if err != nil && ctx.Err() == nil {
+			t.r.o.Logger.Warn("cannot read the target's retained messages over a second connection, so it may receive some again",
+				"session", routes[0].To.Session, "error", err)
+		}
+		c.Select(&selection, held, writer)
+	}
+	return selection
+}
+
+// routes returns the running document and the source's routes: those whose messages an MQTT target
+// retains, by target, and the others.
+func (t targets) routes() (doc *document.Document, retaining map[*mqtt.Session][]retained.Route, others []document.Route) {
+	r := t.r
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.doc == nil {
+		return nil, nil, nil
+	}
+	retaining = map[*mqtt.Session][]retained.Route{}
+	for _, d := range r.doc.Routes {
+		if d.From.Session != t.source {
+			continue
+		}
+		target, isMQTT := r.sessions[d.To.Session].s.(*mqtt.Session)
+		if !isMQTT || d.To.Retain == document.RetainClear {
+			others = append(others, d)
+			continue
+		}
+		retaining[target] = append(retaining[target], retained.Route{Route: d, Preview: r.routes[d.ID].Preview, Path: r.loops.Path(r.doc, d)})
+	}
+	return r.doc, retaining, others
 }

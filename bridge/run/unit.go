@@ -44,6 +44,9 @@ func (r *Runner) build(d document.Session, mode document.Mode) (*unit, error) {
 	if u.s, err = r.newSession(cfg); err != nil {
 		return nil, err
 	}
+	if m, ok := u.s.(*mqtt.Session); ok {
+		m.SetTargets(targets{r, d.ID})
+	}
 	if d.Exclusive && r.o.Leases != nil {
 		u.claim = &claim{session: d.ID, all: &r.claims, changed: r.wake}
 		u.claim.keeper = &lease.Keeper{

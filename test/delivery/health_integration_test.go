@@ -416,6 +416,12 @@ func (f *logFile) Write(p []byte) (int, error) {
 	return f.text.Write(p)
 }
 
+func (f *logFile) clear() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.text.Reset()
+}
+
 func (f *logFile) has(text string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

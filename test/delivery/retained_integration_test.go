@@ -5,10 +5,14 @@ package delivery
 import (
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
+
+	"github.com/eclipse/paho.golang/paho"
 
 	"github.com/guardyn-edge/guardyn/bridge/run"
 	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
@@ -142,4 +146,122 @@ func TestIntegrationFailedRestoreIsRepeated(t *testing.T) {
 	l.degrades("cannot read the retained messages")
 	publisherLink.Cut()
 	testmosquitto.Dial(t, b.Addr, "state/#").AwaitCount(3)
+}
+
+// retainedAt returns the values that a broker retains below a prefix. It ends the list with a message
+// of its own.
+func retainedAt(t *testing.T, addr, prefix string) map[string]string {
+	c := testmosquitto.Dial(t, addr, prefix+"/#", "end-of-list")
+	c.Publish("end-of-list", "")
+	values := map[string]string{}
+	for _, p := range c.Await("the end of the list", func(got []*paho.Publish) bool {
+		return slices.ContainsFunc(got, func(p *paho.Publish) bool { return p.Topic == "end-of-list" })
+	}) {
+		if p.Retain {
+			values[p.Topic] = string(p.Payload)
+		}
+	}
+	return values
+}
+
+// restoring is a bridge with a durable source and a default target, whose restores a test can await.
+type restoring struct {
+	*ledger
+	source, target *testmosquitto.Broker
+	link           *testmosquitto.Proxy // to the target
+	publisher      *testmosquitto.Client
+	log            *logFile
+}
+
+func newRestoring(t *testing.T) *restoring {
+	r := &restoring{ledger: newLedger(t), source: mosquitto(t), target: mosquitto(t), log: new(logFile)}
+	r.link, r.publisher = testmosquitto.NewProxy(t, r.target.Addr), testmosquitto.Dial(t, r.source.Addr)
+	r.newProcess()
+	return r
+}
+
+func (r *restoring) newProcess() {
+	r.restart(run.Options{Logger: slog.New(slog.NewTextHandler(r.log, nil))})
+}
+
+func (r *restoring) run(routes string) {
+	r.apply("sessions: [{id: a, %s}, {id: b, %s}]\nroutes: [%s]", durableAt(r.source.Addr, "a"), mqttAt(r.link.Addr), routes).connect()
+}
+
+// after runs f, and waits for the end of the restore that it causes.
+func (r *restoring) after(f func()) {
+	r.t.Helper()
+	r.log.clear()
+	f()
+	until(r.t, "a restore ends", func() bool { return r.log.has("finished restoring") })
+}
+
+func (r *restoring) loseTarget() {
+	r.target.Kill()
+	r.target.Restart(r.t)
+}
+
+func (r *restoring) expect(prefix string, want map[string]string) {
+	r.t.Helper()
+	if got := retainedAt(r.t, r.target.Addr, prefix); !maps.Equal(got, want) {
+		r.t.Fatalf("the target retains %v, want %v", got, want)
+	}
+}
+
+func TestIntegrationRestoreKeepsTheNewestOfMergedTopics(t *testing.T) {
+	t.Parallel()
+	const route = `{id: r, from: {session: a, topic: panel/+/set}, to: {session: b, topic: boiler/set}}`
+	r, newest := newRestoring(t), map[string]string{"boiler/set": "16"}
+	r.run(route)
+	retain(r.publisher, "panel/hall/set", "19")
+	retain(r.publisher, "panel/office/set", "25")
+	retain(r.publisher, "panel/hall/set", "16")
+	until(t, "all are forwarded", func() bool { return r.route().Delivered == 3 })
+	r.after(r.link.Cut)
+	r.expect("boiler", newest)
+	r.after(r.loseTarget)
+	r.expect("boiler", newest)
+
+	// A new process does not know the order, so it can only leave the value, or report its lack.
+	r.newProcess()
+	r.after(func() { r.run(route) })
+	r.expect("boiler", newest)
+	r.recovers()
+	r.after(r.loseTarget)
+	r.expect("boiler", nil)
+	r.degrades("the newest is not known")
+}
+
+func TestIntegrationReconnectRepeatsNothingThatTheTargetHas(t *testing.T) {
+	t.Parallel()
+	const topics = 1200
+	const route = `{id: r, from: {session: a, topic: "state/#"}, to: {session: b, topic: "{topic}"}}`
+	r := newRestoring(t)
+	retainMany(r.publisher, topics)
+	r.after(func() { r.run(route) })
+	retain(testmosquitto.Dial(t, r.target.Addr), "state/7", "set at the target")
+	r.newProcess()
+	r.after(func() { r.run(route) })
+	r.after(r.link.Cut)
+	if n, problems := r.route().Taken, r.problems(); n > 0 || problems != "" {
+		t.Errorf("%d messages were repeated, and the problems are %q", n, problems)
+	}
+}
+
+func TestIntegrationEditedRoutesGetRetainedMessages(t *testing.T) {
+	t.Parallel()
+	route := func(id, to, more string) string {
+		return fmt.Sprintf(`{id: %s, from: {session: a, topic: state/+}, to: {session: b, topic: "%s/{1}"}, %s},`, id, to, more)
+	}
+	r := newRestoring(t)
+	retainMany(r.publisher, 2)
+	r.run(route("r", "out", ""))
+	r.after(func() { r.run(route("r", "new", "") + route("second", "copy", "")) })
+	r.expect("new", map[string]string{"new/0": "0", "new/1": "1"})
+	r.expect("copy", map[string]string{"copy/0": "0", "copy/1": "1"})
+
+	r.newProcess() // the document changes while the bridge is stopped
+	r.after(func() { r.run(route("r", "new", `transform: {payload: 'text + "!"'}`)) })
+	r.expect("new", map[string]string{"new/0": "0!", "new/1": "1!"})
+	r.recovers()
 }

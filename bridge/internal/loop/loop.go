@@ -164,6 +164,22 @@ func (m *marker) mark(in Fingerprint, message *session.Message) session.Property
 // IsMark reports whether p is a mark. HTTP changes the case of its name.
 func IsMark(p session.Property) bool { return strings.EqualFold(p.Name, document.OriginProperty) }
 
+// LastRoute returns the ID of the route that published a message, or "" if that was not this bridge.
+func (b *Bridge) LastRoute(properties []session.Property) string {
+	for _, p := range slices.Backward(properties) {
+		if !IsMark(p) {
+			continue
+		}
+		rest, ours := strings.CutPrefix(p.Value, b.name+"/")
+		if !ours {
+			return ""
+		}
+		route, _, _ := strings.Cut(rest, "@")
+		return route
+	}
+	return ""
+}
+
 // Verdict is the result of Path.Check.
 type Verdict int
 
