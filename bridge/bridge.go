@@ -71,11 +71,14 @@ const (
 
 // SessionStatus describes the state and health of one session.
 type SessionStatus struct {
-	ID            string               `json:"id"`
-	Kind          document.Kind        `json:"kind"`
-	State         SessionState         `json:"state"`
-	Since         time.Time            `json:"since"` // when State last changed
-	LastError     string               `json:"last_error,omitzero"`
+	ID        string        `json:"id"`
+	Kind      document.Kind `json:"kind"`
+	State     SessionState  `json:"state"`
+	Since     time.Time     `json:"since"` // when State last changed
+	LastError string        `json:"last_error,omitzero"`
+	// Refused is true if the latest attempt to connect failed in a way that a retry cannot fix, such as
+	// a wrong password or an untrusted certificate.
+	Refused       bool                 `json:"refused,omitzero"`
 	Connects      uint64               `json:"connects"` // since the session started
 	Exclusive     bool                 `json:"exclusive,omitzero"`
 	Holder        string               `json:"holder,omitzero"` // the member that holds an exclusive session, if known
@@ -99,6 +102,7 @@ type SubscriptionStatus struct {
 	Asked   int    `json:"asked_qos"`
 	Granted int    `json:"granted_qos"` // -1 if pending or rejected
 	Error   string `json:"error,omitzero"`
+	Refused bool   `json:"refused,omitzero"` // the broker does not permit or support it
 
 	// Route and Backlog are set for a JetStream consumer that is being read. Backlog counts the
 	// messages that the server has not delivered yet.

@@ -7,6 +7,8 @@
 //	GET  /v1/bridge/config  the current document, with its version as the ETag
 //	PUT  /v1/bridge/config  save a document
 //	POST /v1/bridge/plan    preview the effect of saving a document (host.Plan)
+//	POST /v1/bridge/abort   end the open rollout, with an optional ?reason=TEXT (barrier.Outcome)
+//	POST /v1/bridge/undo    undo the last change, and respond as PUT does
 //	POST /v1/bridge/resend  send one line of a dead-letter file through its route
 //
 // GET /v1/bridge/config?of=running returns the running document in normal form. PUT requires
@@ -91,6 +93,8 @@ func NewServer(h *host.Host, o Options) (*http.Server, error) {
 	mux.HandleFunc("GET /v1/bridge/config", a.authorized(a.get))
 	mux.HandleFunc("PUT /v1/bridge/config", a.authorized(a.put))
 	mux.HandleFunc("POST /v1/bridge/plan", a.authorized(a.plan))
+	mux.HandleFunc("POST /v1/bridge/abort", a.authorized(a.abort))
+	mux.HandleFunc("POST /v1/bridge/undo", a.authorized(a.undo))
 	if o.Resend != nil {
 		mux.HandleFunc("POST /v1/bridge/resend", a.authorized(resendHandler(o.Resend)))
 	}
@@ -240,6 +244,11 @@ func (a *api) put(w http.ResponseWriter, r *http.Request) {
 		fail(w, err)
 		return
 	}
+	writeOutcome(w, out)
+}
+
+// writeOutcome responds to a request that has saved a document.
+func writeOutcome(w http.ResponseWriter, out host.Outcome) {
 	w.Header().Set("ETag", etag(out.Version))
 	status := http.StatusAccepted
 	if out.Reason == "" {
@@ -287,6 +296,8 @@ func fail(w http.ResponseWriter, err error) {
 		p.Status, p.Code, p.Rollout = http.StatusConflict, "rollout_open", &open.Rollout.Ref
 	case errors.As(err, &version):
 		p.Status, p.Code, p.Version = http.StatusPreconditionFailed, "version_changed", &version.Have
+	case errors.Is(err, host.ErrNoRollout):
+		p.Status, p.Code = http.StatusConflict, "no_rollout"
 	case errors.Is(err, source.ErrExists):
 		p.Status, p.Code = http.StatusPreconditionFailed, "exists"
 	case errors.Is(err, source.ErrMissing):

@@ -11,7 +11,9 @@ import (
 	"strings"
 
 	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/host"
 	"github.com/guardyn-edge/guardyn/internal/syntax/gateway"
@@ -60,6 +62,27 @@ func (c *Client) Config(ctx context.Context) (doc []byte, etag string, err error
 	// A proxy that compressed the response would also change its ETag.
 	h, err := c.do(ctx, http.MethodGet, "/v1/bridge/config", nil, http.Header{"Accept-Encoding": {"identity"}}, &doc)
 	return doc, h.Get("ETag"), err
+}
+
+// Running returns the running document in normal form, which has no version.
+func (c *Client) Running(ctx context.Context) (doc []byte, err error) {
+	var normal jsontext.Value // it can be larger than the document as written
+	_, err = c.do(ctx, http.MethodGet, "/v1/bridge/config?of=running", nil, nil, &normal)
+	return normal, err
+}
+
+// Abort ends the open rollout, as host.Host.Abort does.
+func (c *Client) Abort(ctx context.Context, reason string) (barrier.Outcome, error) {
+	var ended barrier.Outcome
+	_, err := c.do(ctx, http.MethodPost, "/v1/bridge/abort?reason="+url.QueryEscape(reason), nil, nil, &ended)
+	return ended, err
+}
+
+// Undo takes back the last change, as host.Host.Undo does.
+func (c *Client) Undo(ctx context.Context) (host.Outcome, error) {
+	var out host.Outcome
+	_, err := c.do(ctx, http.MethodPost, "/v1/bridge/undo", nil, nil, &out)
+	return out, err
 }
 
 // Put saves doc if the stored document matches etag. The etag "*" matches any existing document,

@@ -65,7 +65,7 @@ func Compare(old, next *Document) Change {
 	c := Change{Class: NoChange}
 	was, is := flatten(old), flatten(next)
 	restart := map[unit]bool{}
-	j := newJudge(old, next)
+	j := judge{old, next}
 	all := maps.Clone(was)
 	maps.Copy(all, is)
 	for u := range all {
@@ -73,9 +73,7 @@ func Compare(old, next *Document) Change {
 		switch {
 		case before == nil || after == nil:
 			f := FieldChange{Path: u.path(""), Class: LiveSafe, From: whole(before), To: whole(after)}
-			if f.Why = j.wholly(u); f.Why != "" {
-				f.Class = Replacement
-			} else if u.section == "routes" && before == nil {
+			if u.section == "routes" && before == nil {
 				f.Why = j.renameWarning(u.id)
 			}
 			c.Fields = append(c.Fields, f)

@@ -32,11 +32,11 @@ func TestClasses(t *testing.T) {
 
 		{"url of a durable session", []string{"mqtts://broker:8883", "mqtts://other:8883"}, "sessions.plant.url!", replace, "plant temps"},
 		{"client id of a durable session", []string{"gdn-plant", "gdn-plant2"}, "sessions.plant.client_id!", replace, "plant temps"},
-		{"protocol of a durable session", []string{`"5.0"`, `"3.1.1"`, "    session_expiry: 1h\n", "", `{set: {site: "{1}", kind: temp}, remove`, `{remove`}, "routes.temps.transform.properties.set sessions.plant.protocol! sessions.plant.session_expiry!", replace, "plant temps"},
-		{"session expiry", []string{"session_expiry: 1h", "session_expiry: 2h"}, "sessions.plant.session_expiry!", replace, "plant temps"},
-		{"no durable session any more", []string{"    clean_start: false\n    session_expiry: 1h\n", ""}, "sessions.plant.clean_start! sessions.plant.session_expiry!", replace, "plant temps"},
-		{"exclusive of a durable session", []string{"exclusive: true", "exclusive: false", "gdn-plant", "gdn-{member}", "plant/+/temp, qos: 2", "plant/+/temp, qos: 2, share: g"}, "routes.temps.from.share! sessions.plant.client_id! sessions.plant.exclusive!", replace, "plant temps"},
-		{"kind of a durable session", []string{"kind: mqtt\n    url: mqtts://broker:8883", "kind: nats\n    url: tls://broker:8883", "    protocol: \"5.0\"\n    clean_start: false\n    session_expiry: 1h\n    keep_alive: 20s\n", "", "topic: plant/+/temp, qos: 2", "topic: plant.*.temp"}, "routes.temps.from.qos! routes.temps.from.topic! sessions.plant.clean_start! sessions.plant.keep_alive sessions.plant.kind! sessions.plant.protocol! sessions.plant.session_expiry! sessions.plant.url!", replace, "plant temps"},
+		{"protocol of a durable session", []string{`"5.0"`, `"3.1.1"`, "    session_expiry: 1h\n", "", `{set: {site: "{1}", kind: temp}, remove`, `{remove`}, "routes.temps.transform.properties.set sessions.plant.protocol sessions.plant.session_expiry", live, "plant temps"},
+		{"session expiry", []string{"session_expiry: 1h", "session_expiry: 2h"}, "sessions.plant.session_expiry", live, "plant temps"},
+		{"no durable session any more", []string{"    clean_start: false\n    session_expiry: 1h\n", ""}, "sessions.plant.clean_start! sessions.plant.session_expiry", replace, "plant temps"},
+		{"exclusive of a durable session", []string{"exclusive: true", "exclusive: false", "gdn-plant", "gdn-{member}", "plant/+/temp, qos: 2", "plant/+/temp, qos: 2, share: g"}, "routes.temps.from.share sessions.plant.client_id! sessions.plant.exclusive", replace, "plant temps"},
+		{"kind of a durable session", []string{"kind: mqtt\n    url: mqtts://broker:8883", "kind: nats\n    url: tls://broker:8883", "    protocol: \"5.0\"\n    clean_start: false\n    session_expiry: 1h\n    keep_alive: 20s\n", "", "topic: plant/+/temp, qos: 2", "topic: plant.*.temp"}, "routes.temps.from.qos routes.temps.from.topic sessions.plant.clean_start! sessions.plant.keep_alive sessions.plant.kind! sessions.plant.protocol sessions.plant.session_expiry sessions.plant.url!", replace, "plant temps"},
 		{"keep alive", []string{"keep_alive: 20s", "keep_alive: 21s"}, "sessions.plant.keep_alive", live, "plant temps"},
 		{"credentials", []string{"plant.cred", "other.cred"}, "sessions.plant.credentials", live, "plant temps"},
 		{"authorities", []string{"file:ca.pem", "file:ca2.pem"}, "sessions.plant.tls.ca", live, "plant temps"},
@@ -46,14 +46,14 @@ func TestClasses(t *testing.T) {
 		{"url of another session", []string{"mqtt://cloud:1883", "mqtt://cloud2:1883"}, "sessions.cloud.url", live, "cloud posts shared temps"},
 		{"client id of another session", []string{`"gdn-{member}"`, `"gdn2-{member}"`}, "sessions.cloud.client_id", live, "cloud posts shared temps"},
 		{"exclusive of another session", []string{"exclusive: false", "exclusive: true"}, "sessions.stream.exclusive", live, "stream events shared"},
-		{"made durable", []string{`client_id: "gdn-{member}"`, `client_id: "gdn-{member}", clean_start: false, session_expiry: 1h`}, "sessions.cloud.clean_start! sessions.cloud.session_expiry!", replace, "cloud posts shared temps"},
+		{"made durable", []string{`client_id: "gdn-{member}"`, `client_id: "gdn-{member}", clean_start: false, session_expiry: 1h`}, "sessions.cloud.clean_start! sessions.cloud.session_expiry", replace, "cloud posts shared temps"},
 		{"address", []string{"127.0.0.1:8088", "127.0.0.1:8089"}, "sessions.door.listen", live, "door posts"},
 		{"hook", []string{"in?x=1", "in?x=2"}, "sessions.hook.url", live, "hook events"},
 		{"a session that comes", []string{"sessions:\n", "sessions:\n  - {id: more, kind: http, url: \"http://h\"}\n"}, "sessions.more", live, ""},
-		{"a durable session that comes", []string{"sessions:\n", "sessions:\n  - {id: more, kind: mqtt, url: \"mqtt://h\", clean_start: false, session_expiry: never}\n"}, "sessions.more!", replace, ""},
+		{"a durable session that comes", []string{"sessions:\n", "sessions:\n  - {id: more, kind: mqtt, url: \"mqtt://h\", clean_start: false, session_expiry: never}\n"}, "sessions.more", live, ""},
 
-		{"a durable session's subscription", []string{"plant/+/temp", "plant/+/heat"}, "routes.temps.from.topic!", replace, "temps"},
-		{"its quality", []string{"qos: 2", "qos: 1"}, "routes.temps.from.qos!", replace, "temps"},
+		{"a durable session's subscription", []string{"plant/+/temp", "plant/+/heat"}, "routes.temps.from.topic", live, "temps"},
+		{"its quality", []string{"qos: 2", "qos: 1"}, "routes.temps.from.qos", live, "temps"},
 		{"a route more by a subscription that it has", []string{"routes:\n", "routes:\n  - {id: more, from: {session: plant, topic: plant/+/temp, qos: 2}, to: {session: hook}}\n"}, "routes.more", live, ""},
 		{"a subscription of another session", []string{"in/#", "inn/#"}, "routes.shared.from.topic", live, "shared"},
 		{"group", []string{"share: bridge", "share: bridge2"}, "routes.shared.from.share", live, "shared"},
@@ -129,18 +129,24 @@ func TestEveryFieldHasItsRow(t *testing.T) {
 	}
 }
 
-func TestDurableSessionMayGainSubscriptions(t *testing.T) {
-	const text = `sessions: [{id: a, kind: mqtt, url: "mqtt://a", clean_start: false, session_expiry: 1h}, {id: b, kind: http, url: "http://b"}]
+func TestDurableSessionsChangeLiveInBothDirections(t *testing.T) {
+	const text = `sessions:
+  - {id: a, kind: mqtt, url: "mqtt://a", clean_start: false, session_expiry: 1h}
+  - {id: b, kind: mqtt, url: "mqtt://b", client_id: out, clean_start: false, session_expiry: 1h}
 routes:
-  - {id: r, from: {session: a, topic: x}, to: {session: b}}
+  - {id: r, from: {session: a, topic: x}, to: {session: b, topic: x}}
 `
-	one, err := document.Parse([]byte(text))
-	two, again := document.Parse([]byte(text + "  - {id: s, from: {session: a, topic: z}, to: {session: b}}"))
-	if err != nil || again != nil {
-		t.Fatal(err, again)
-	}
-	if add, remove := document.Compare(one, two), document.Compare(two, one); add.Class != document.LiveSafe || remove.Class != document.Replacement {
-		t.Errorf("adding a topic is %s, and removing it is %s", add.Class, remove.Class)
+	const route = "routes:\n  - {id: s, from: {session: a, topic: z}, to: {session: b, topic: z}}"
+	for name, edits := range map[string][]string{
+		"another topic":        {"routes:", route},
+		"a target with TLS":    {"mqtt://b", "mqtts://b"},
+		"a target's client ID": {"client_id: out", "client_id: other"},
+		"another source":       {"id: a,", "id: c,", "mqtt://a", "mqtt://c", "session: a", "session: c"},
+	} {
+		one, other := parse(t, text), parse(t, edit(t, text, edits...))
+		if there, back := document.Compare(one, other), document.Compare(other, one); there.Class != document.LiveSafe || back.Class != document.LiveSafe {
+			t.Errorf("%s is %s, and its reverse is %s", name, there.Class, back.Class)
+		}
 	}
 }
 

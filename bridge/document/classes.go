@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -65,37 +64,9 @@ func flattenInto(out map[string]jsontext.Value, path string, v jsontext.Value) {
 	}
 }
 
-// judge decides whether each changed field can be applied while the bridge runs.
-type judge struct {
-	old, next *Document
-	// resubscribed holds the durable sessions that exist in both documents and lose a
-	// subscription. Gaining one strands nothing.
-	resubscribed map[string]bool
-}
-
-func newJudge(old, next *Document) judge {
-	j := judge{old, next, map[string]bool{}}
-	for _, s := range old.Sessions {
-		n, both := next.Session(s.ID)
-		if both && (s.Durable() || n.Durable()) {
-			kept := subscriptions(next, s.ID)
-			j.resubscribed[s.ID] = slices.ContainsFunc(subscriptions(old, s.ID), func(sub string) bool { return !slices.Contains(kept, sub) })
-		}
-	}
-	return j
-}
-
-// subscriptions returns the session's subscriptions, sorted and deduplicated.
-func subscriptions(d *Document, session string) []string {
-	var all []string
-	for _, r := range d.Routes {
-		if f := r.From; f.Session == session {
-			all = append(all, fmt.Sprintf("%s\x00%s\x00%d", f.Share, f.Topic, f.QoS))
-		}
-	}
-	slices.Sort(all)
-	return slices.Compact(all)
-}
+// judge decides whether each changed field can be applied while the bridge runs. Its result is the
+// same in both directions, so that every live change can be undone.
+type judge struct{ old, next *Document }
 
 // fields returns the changed fields of u.
 func (j judge) fields(u unit, before, after map[string]jsontext.Value) []FieldChange {
@@ -112,8 +83,6 @@ func (j judge) fields(u unit, before, after map[string]jsontext.Value) []FieldCh
 			f.Why = bridgeWhy(name)
 		case "sessions":
 			f.Why = j.sessionWhy(u.id, name)
-		case "routes":
-			f.Why = j.routeWhy(u.id, name)
 		}
 		if f.Why != "" {
 			f.Class = Replacement
@@ -121,25 +90,6 @@ func (j judge) fields(u unit, before, after map[string]jsontext.Value) []FieldCh
 		out = append(out, f)
 	}
 	return out
-}
-
-// wholly returns why u cannot be added or removed while the bridge runs, or "" if it can.
-func (j judge) wholly(u unit) string {
-	if u.section == "routes" {
-		return j.routeWhy(u.id, "from.topic")
-	}
-	if j.durable(u.id) {
-		return "the broker queues messages for a durable session, so adding or removing one can strand messages " +
-			"or pick up an existing queue"
-	}
-	return ""
-}
-
-// durable reports whether the session is durable in either document.
-func (j judge) durable(session string) bool {
-	a, _ := j.old.Session(session)
-	b, _ := j.next.Session(session)
-	return a.Durable() || b.Durable()
 }
 
 func bridgeWhy(field string) string {
@@ -154,30 +104,28 @@ func bridgeWhy(field string) string {
 	return ""
 }
 
-// durableIdentity lists the fields that identify a durable session or control which state its
-// broker retains.
-var durableIdentity = []string{"kind", "url", "protocol", "client_id", "clean_start", "session_expiry", "exclusive"}
-
+// sessionWhy protects the queue of a durable source that stays. A removed source can be emptied first,
+// but its replacement would miss what is published in between.
 func (j judge) sessionWhy(session, field string) string {
-	if j.durable(session) && slices.Contains(durableIdentity, field) {
-		return "this field defines a durable session, so changing it would strand the messages queued at the broker"
+	a, _ := j.old.Session(session)
+	b, _ := j.next.Session(session)
+	durable := a.Durable() || b.Durable()
+	if !durable || !j.old.readsFrom(session) || !j.next.readsFrom(session) {
+		return ""
+	}
+	const advice = "to change it live, add a session with another id and client_id, and move the routes to it"
+	switch field {
+	case "kind", "url", "client_id":
+		return "this field identifies a durable source, so changing it would strand the messages queued at the broker; " + advice
+	case "clean_start":
+		return "a clean start discards the messages queued for a durable source; " + advice
 	}
 	return ""
 }
 
-func (j judge) routeWhy(route, field string) string {
-	if !strings.HasPrefix(field, "from.") {
-		return ""
-	}
-	a, _ := j.old.Route(route)
-	b, _ := j.next.Route(route)
-	for _, session := range []string{a.From.Session, b.From.Session} {
-		if j.resubscribed[session] {
-			return fmt.Sprintf("the change alters the subscriptions of the durable session %s, for which the "+
-				"broker queues messages", session)
-		}
-	}
-	return ""
+// readsFrom reports whether a session is the source of a route.
+func (d *Document) readsFrom(session string) bool {
+	return slices.ContainsFunc(d.Routes, func(r Route) bool { return r.From.Session == session })
 }
 
 // renameWarning describes the effect of an added route that reads a removed route's JetStream

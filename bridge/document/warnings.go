@@ -33,12 +33,20 @@ func (d *Document) Warnings() []Warning {
 			"not set, so the retained will stays at the broker after the bridge has reconnected")
 	}
 	detours := d.detours()
+	firstFrom := map[string]Route{} // by source session
 	for _, r := range d.Routes {
 		from, _ := d.Session(r.From.Session)
 		to, _ := d.Session(r.To.Session)
 		route := "routes." + r.ID
 		warn(from.Kind == MQTT && !from.Durable(), "sessions."+from.ID,
 			"this source is not durable, so a disconnect or restart loses messages; set clean_start: false and session_expiry")
+		if first, shared := firstFrom[from.ID]; !shared {
+			firstFrom[from.ID] = r
+		} else if from.Kind == MQTT && first.To.Session != to.ID {
+			warn(true, route+".from.session", fmt.Sprintf("routes %s and %s read from session %s, so an outage of either target "+
+				"(%s or %s) blocks both until the broker drops messages; to separate them, copy session %s with another id and "+
+				"client_id, and use the copy here", first.ID, r.ID, from.ID, first.To.Session, to.ID, from.ID))
+		}
 		literal := foreignWildcard(r.From.Topic)
 		warn(literal != "", route+".from.topic", literal)
 		warn(from.Kind == MQTT && r.From.QoS == 0, route+".from.qos",

@@ -33,6 +33,7 @@ routes:
 		"routes.r.to.session":      {`mqtt, url: "mqtt://b"`, `http, listen: "127.0.0.1:80"`},
 		"sessions.b.will.online":   {`//b"`, `//b", will: {topic: w, retain: true}`},
 		"routes.r.dead_letter":     {`, dead_letter: {file: "file:x"}`, ""},
+		"routes.r.from.session":    {"routes:", "routes:\n" + `  - {id: q, from: {session: a, topic: x}, to: {session: c, topic: x}, dead_letter: {file: "file:x"}}`},
 		"routes.r.health_margin":   {"id: r", "id: r, health_margin: 100%"},
 	} {
 		d, err := document.Parse([]byte(strings.NewReplacer(edits...).Replace(safe)))

@@ -57,7 +57,9 @@ func (h *Host) join(ctx context.Context, d *document.Document) error {
 	id := barrier.MemberID(h.cfg.Process.MemberID)
 	c := &cohort{h: h, ended: make(chan error, 1), startup: startup{doc: d, found: time.Now()}}
 	var voter barrier.Host = c
-	slots := r.Slots
+	noting := notingSlots{r.Slots, h}
+	noting.note(ctx, memory.Confirmed)
+	var slots barrier.Slots = noting
 	if runner, ok := h.cfg.Runner.(bridge.TrialRunner); ok {
 		t := &trialHost{cohort: c, Slots: slots, runner: runner}
 		voter, slots = t, t
@@ -268,7 +270,7 @@ func converged(want document.Digest, s bridge.Status) barrier.Health {
 	if len(missing) > 0 {
 		return barrier.Health{Detail: firstFew(missing)}
 	}
-	return barrier.Health{Converged: true, Detail: fmt.Sprintf("sessions: %d, routes: %d", len(s.Sessions), len(s.Routes))}
+	return barrier.Health{Converged: true}
 }
 
 // firstFew joins the first five problems and counts the rest.

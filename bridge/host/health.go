@@ -26,7 +26,11 @@ func (h *Host) logHealth(ctx context.Context) {
 		health := converged(status.Digest, status)
 		switch {
 		case health.Converged && !warned.IsZero():
-			h.cfg.Logger.Info("sessions and routes have recovered")
+			if lost := losses(status); len(lost) > 0 {
+				h.cfg.Logger.Warn("sessions and routes work again, but messages may be lost", "problem", firstFew(lost))
+			} else {
+				h.cfg.Logger.Info("sessions and routes have recovered")
+			}
 			warned = time.Time{}
 		case health.Converged, wasConverged: // a start or a reconnect is usually over by the next check
 		case time.Since(warned) >= healthReminder:

@@ -23,6 +23,9 @@ type Config struct {
 	Runner  bridge.Runner
 	Process document.Process // RolloutStore is set from Rollouts
 	Name    string           // cohort name, used in messages
+	// StateDir is where the member keeps the previous document for Undo. If it is empty, a restart
+	// forgets that.
+	StateDir string
 
 	// Rollouts is required to run documents that use coordinated rollouts. Otherwise it may be nil.
 	Rollouts *Rollouts
@@ -57,10 +60,11 @@ type Rollouts struct {
 
 // Host is one bridge member. Call Run once. All other methods are safe for concurrent use.
 type Host struct {
-	cfg      Config
-	observer *source.Observer
-	watched  *watched // the rollout store, or nil
-	outcomes outcomes
+	cfg       Config
+	observer  *source.Observer
+	watched   *watched // the rollout store, or nil
+	outcomes  outcomes
+	revisions revisionLog
 
 	historyFile *statefile.File[sourceHistory] // nil without Rollouts.StateDir; only Run uses it
 
@@ -122,6 +126,7 @@ func New(cfg Config) (*Host, error) {
 	}
 	h.outcomes.init()
 	h.loadHistory()
+	h.loadRevisions()
 	return h, nil
 }
 
@@ -178,6 +183,7 @@ func (h *Host) again(ctx context.Context) error {
 	h.mu.Unlock()
 	switch {
 	case c != nil:
+		h.followRollout(ctx, c)
 		h.reconsider(ctx)
 	case running == nil && (seen.verb == activate || seen.verb == resume || seen.verb == create):
 		return h.act(ctx, seen)

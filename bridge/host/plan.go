@@ -12,13 +12,15 @@ type Plan struct {
 	Takes  bool            `json:"takes"` // the change can be applied while running
 	How    string          `json:"how"`   // how it would be applied, or why not and what to do
 	Change document.Change `json:"change"`
+	// Warnings lists the new document's settings that can lose, delay or duplicate messages.
+	Warnings []document.Warning `json:"warnings,omitempty"`
 }
 
 // PlanChange returns the plan for changing from old to next. A nil old means that the bridge is
 // idle.
 func PlanChange(old, next *document.Document) Plan {
 	rung := RungOf(old)
-	p := Plan{Rung: rung, Takes: true, Change: document.Compare(old, next)}
+	p := Plan{Rung: rung, Takes: true, Change: document.Compare(old, next), Warnings: next.Warnings()}
 	modes := old != nil && old.Bridge.Mode != next.Bridge.Mode
 	switch {
 	case rung == NoRung:
@@ -28,8 +30,7 @@ func PlanChange(old, next *document.Document) Plan {
 	case rung == Standalone && !modes:
 		p.How = "applied without restarting the bridge"
 		if p.Change.Class == document.Replacement {
-			p.How += "; waiting messages are lost with a removed route or a replaced durable session, " +
-				"and those outside a new from.topic go to dead_letter, if it is set"
+			p.How += "; the replaced source can miss messages"
 		}
 	case rung == Standalone:
 		p.Takes, p.How = false, standaloneMode

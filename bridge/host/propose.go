@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -56,9 +57,9 @@ func consider(c considered) (judgement, string) {
 		return waiting, "this member is not running the committed document yet"
 	}
 	if ended := ending(c.head, digest, want.Version); ended != nil && !c.retry {
-		return rejected, fmt.Sprintf("the cohort has %s version %d (generation %d): %s: to retry, save it again "+
-			"as a new version",
-			ended.State, ended.Version, ended.Generation, ended.Reason)
+		return rejected, fmt.Sprintf("the cohort has %s version %d (generation %d): %s: %sto retry, save it again "+
+			"as a new version; to drop it, run gdn bridge undo",
+			ended.State, ended.Version, ended.Generation, ended.Reason, upgradeAdvice(c))
 	}
 	if !c.shared {
 		switch {
@@ -72,6 +73,37 @@ func consider(c considered) (judgement, string) {
 		return rejected, class.Name + ": " + class.Reason
 	}
 	return due, ""
+}
+
+// upgradeAdvice explains a refusal that may come from an earlier release, or returns "". Those
+// releases require a new cohort for most changes to a durable session or its subscriptions.
+func upgradeAdvice(c considered) string {
+	if ro := c.head.Rollout; ro == nil || ro.Resolution().Reason != barrier.ReasonNack {
+		return ""
+	}
+	for _, f := range document.Compare(c.running, c.want).Fields {
+		if concernsDurable(c.running, f.Path) || concernsDurable(c.want, f.Path) {
+			return "if that member requires a new cohort, it runs an earlier release: upgrade it instead, and the change is live; "
+		}
+	}
+	return ""
+}
+
+// concernsDurable reports whether a changed field belongs to a durable session of d, or to one of its
+// subscriptions.
+func concernsDurable(d *document.Document, path string) bool {
+	for _, s := range d.Sessions {
+		if s.Durable() && strings.HasPrefix(path+".", "sessions."+s.ID+".") {
+			return true
+		}
+	}
+	for _, r := range d.Routes {
+		from, _ := d.Session(r.From.Session)
+		if from.Durable() && (path == "routes."+r.ID || strings.HasPrefix(path, "routes."+r.ID+".from.")) {
+			return true
+		}
+	}
+	return false
 }
 
 // ending returns the outcome of the current or previous rollout if it aborted or reverted the given

@@ -17,6 +17,7 @@ type watched struct {
 	empty  bool              // nothing was committed when the row was last read
 	last   barrier.RolloutID // last finished rollout that was counted or predates this process
 	counts map[barrier.Resolution]uint64
+	newest progress // from the latest read of the whole row
 }
 
 // Look implements barrier.Reader.
@@ -33,8 +34,17 @@ func (w *watched) Current(ctx context.Context) (barrier.Row, error) {
 	row, err := w.Store.Current(ctx)
 	if err == nil {
 		w.note(row.Head)
+		w.mu.Lock()
+		w.newest = progressOf(row)
+		w.mu.Unlock()
 	}
 	return row, err
+}
+
+func (w *watched) progress() progress {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.newest
 }
 
 func (w *watched) note(h barrier.Head) {

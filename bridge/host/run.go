@@ -60,6 +60,7 @@ func (h *Host) install(ctx context.Context, d *document.Document) string {
 	if err := h.swap(ctx, p, d, false); err != nil {
 		return fmt.Sprintf("the document cannot be applied: %v", err)
 	}
+	h.noteFinal(d.Canonical())
 	return ""
 }
 

@@ -68,6 +68,10 @@ type RolloutStatus struct {
 	Diverged           string                  `json:"diverged,omitzero"`
 	Superseded         bool                    `json:"superseded"`
 	Waiting            string                  `json:"waiting,omitzero"`
+
+	WaitingFor []string `json:"waiting_for,omitzero"` // members whose vote or health report is outstanding
+	Reason     string   `json:"reason,omitzero"`      // why the rollout was aborted or reverted
+	Notes      []string `json:"notes,omitzero"`       // from the members' health reports, such as what a trial ignores
 }
 
 // Running returns the running document, or nil if the host is idle.
@@ -118,6 +122,7 @@ func (h *Host) Status() Status {
 				nothingCommitted, s.Rollout.Confirmed)
 		}
 		s.Degraded = append(s.Degraded, s.Rollout.degraded()...)
+		s.Degraded = append(s.Degraded, h.watched.progress().addTo(s.Rollout)...)
 	}
 	r := h.cfg.Runner.Status()
 	s.Sessions, s.Routes = r.Sessions, r.Routes
@@ -126,15 +131,21 @@ func (h *Host) Status() Status {
 			s.Degraded = append(s.Degraded, health.Detail)
 		}
 	}
-	for _, x := range r.Sessions {
+	s.Degraded = append(s.Degraded, losses(r)...)
+	return s
+}
+
+// losses describes the recent losses that do not affect convergence.
+func losses(s bridge.Status) (all []string) {
+	for _, x := range s.Sessions {
 		if x.Loss != "" {
-			s.Degraded = append(s.Degraded, fmt.Sprintf("session %s: %s", x.ID, x.Loss))
+			all = append(all, fmt.Sprintf("session %s: %s", x.ID, x.Loss))
 		}
 	}
-	if r.Loss != "" {
-		s.Degraded = append(s.Degraded, r.Loss)
+	if s.Loss != "" {
+		all = append(all, s.Loss)
 	}
-	return s
+	return all
 }
 
 func (h *Host) rolloutStatus(m barrier.Status, b baseline) *RolloutStatus {

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"time"
 
@@ -21,6 +22,7 @@ type trialHost struct {
 	mu           sync.Mutex
 	trial        barrier.Pointer // the latest trial, until it is confirmed
 	soak         time.Duration
+	scope        *scope
 	healthySince time.Time // when the trial first converged on this member
 }
 
@@ -30,7 +32,9 @@ func (t *trialHost) Save(ctx context.Context, m barrier.Memory) error {
 	switch {
 	case m.Trial != nil && m.Trial.Pointer != t.trial:
 		t.trial, t.healthySince = m.Trial.Pointer, time.Time{}
-		if running := t.h.Running(); running != nil {
+		running := t.h.Running()
+		t.scope = newScope(running, t.runner.Status())
+		if running != nil {
 			t.soak = running.Bridge.Cluster.Soak
 		}
 	case m.Confirmed == t.trial:
@@ -67,28 +71,37 @@ func (t *trialHost) Prepare(ctx context.Context, p barrier.Pointer, artefact []b
 	})
 }
 
-// Converged implements barrier.Host. Routes count only if the trial has harmed them, so that one
-// which was already degraded does not block every change.
+// Converged implements barrier.Host. It judges what the change did: routes count only if the trial has
+// harmed them, and unchanged sessions only if they worked before. The detail of a healthy result names
+// what it ignores.
 func (t *trialHost) Converged(context.Context) (barrier.Health, error) {
-	status := t.runner.Status()
-	for i := range status.Routes {
-		status.Routes[i].Converged = true
-	}
-	health := t.health(status)
+	status, running := t.runner.Status(), t.h.Running()
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	var found findings
+	if t.scope != nil && running != nil {
+		found = t.scope.evaluate(running, status.Sessions, time.Now())
+		status.Sessions = found.counted
+	}
+	status.Routes = nil
+	health := t.health(status)
+	if len(found.failed) > 0 {
+		return barrier.Health{Failed: true, Detail: firstFew(found.failed)}, nil
+	}
 	var healthyFor time.Duration
 	if !t.healthySince.IsZero() {
 		healthyFor = time.Since(t.healthySince)
 	} else if health.Converged {
 		t.healthySince = time.Now()
 	}
-	harm := t.runner.Harm(t.soak, healthyFor)
-	if len(harm) == 0 {
-		return health, nil
+	if harm := t.runner.Harm(t.soak, healthyFor); len(harm) > 0 {
+		if !health.Converged {
+			harm = append([]string{health.Detail}, harm...) // the likely cause
+		}
+		return barrier.Health{Failed: true, Detail: firstFew(harm)}, nil
 	}
-	if !health.Converged {
-		harm = append([]string{health.Detail}, harm...) // the likely cause
+	if health.Converged && len(found.ignored) > 0 {
+		health.Detail = "the trial ignores unchanged sessions that were already down: " + strings.Join(found.ignored, ", ")
 	}
-	return barrier.Health{Failed: true, Detail: firstFew(harm)}, nil
+	return health, nil
 }

@@ -246,7 +246,7 @@ func (m *member) start(with ...func(*recorder)) {
 		m.rec.set(set)
 	}
 	cfg := m.cfg
-	cfg.Source, cfg.Runner = m.home, m.rec
+	cfg.Source, cfg.Runner, cfg.StateDir = m.home, m.rec, m.dir
 	cfg.Logger = slog.New(slog.DiscardHandler)
 	if cfg.Rollouts != nil {
 		r := *cfg.Rollouts

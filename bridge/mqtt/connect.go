@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"github.com/eclipse/paho.golang/packets"
+	packets311 "github.com/eclipse/paho.mqtt.golang/packets"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/internal/denial"
 )
 
 // handshake connects to the current address. A broker refuses a will that exceeds its limits before
@@ -82,7 +84,7 @@ func (s *Session) introduce(l *link) (packet, error) {
 		return packet{}, fmt.Errorf("read CONNACK from the broker: %w", err)
 	case first[0] != connack<<4 && first[0] != disconnect<<4:
 		start, _ := l.r.Peek(min(l.r.Buffered(), 16))
-		return packet{}, fmt.Errorf("the response is not MQTT: it begins with %q: check the URL's scheme and port", start)
+		return packet{}, denial.Mark(fmt.Errorf("the response is not MQTT: it begins with %q: check the URL's scheme and port", start))
 	}
 	ack, err := s.codec.read(l.r, s.cfg.Now)
 	switch {
@@ -91,11 +93,28 @@ func (s *Session) introduce(l *link) (packet, error) {
 	case ack.kind != connack:
 		return ack, fmt.Errorf("%w: the first packet is not CONNACK", errMalformed)
 	case ack.reason == packets.ConnackUnsupportedProtocolVersion && !l.old:
-		return ack, errors.New(`the broker does not support MQTT 5: set protocol: "3.1.1"`)
+		return ack, denial.Mark(errors.New(`the broker does not support MQTT 5: set protocol: "3.1.1"`))
 	case ack.reason != 0:
-		return ack, fmt.Errorf("the broker refused the connection: %s", s.codec.why(ack.kind, ack.reason, ack.text))
+		err := fmt.Errorf("the broker refused the connection: %s", s.codec.why(ack.kind, ack.reason, ack.text))
+		if deniesClient(ack.reason) {
+			err = denial.Mark(err)
+		}
+		return ack, err
 	}
 	return ack, nil
+}
+
+// deniesClient reports whether a CONNACK's code concerns the client's settings instead of the broker's
+// state. The codes of the two versions do not overlap.
+func deniesClient(code byte) bool {
+	switch code {
+	case packets311.ErrRefusedBadProtocolVersion, packets311.ErrRefusedIDRejected,
+		packets311.ErrRefusedBadUsernameOrPassword, packets311.ErrRefusedNotAuthorised,
+		packets.ConnackInvalidClientID, packets.ConnackBadUsernameOrPassword, packets.ConnackNotAuthorized,
+		packets.ConnackBanned, packets.ConnackBadAuthenticationMethod:
+		return true
+	}
+	return false
 }
 
 // hangUpAdvice lists the likely reasons why a server closed the connection instead of sending

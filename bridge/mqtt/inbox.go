@@ -104,6 +104,7 @@ func (s *Session) take(l *link, p packet) {
 		}
 		if m = s.in.again(p); m != nil {
 			s.in.order = append(s.in.order, m)
+			s.countQueued()
 			s.acknowledge()
 			s.mu.Unlock()
 			return
@@ -111,6 +112,7 @@ func (s *Session) take(l *link, p packet) {
 		m = &incoming{id: p.id, qos: p.msg.QoS, topic: p.msg.Topic, payload: p.msg.Payload}
 		s.in.byID[p.id] = m
 		s.in.order = append(s.in.order, m)
+		s.countQueued()
 	}
 	s.retention.received = s.retention.received || p.msg.Retain
 	s.restores.received(&p.msg)
@@ -182,5 +184,6 @@ func (s *Session) acknowledge() {
 	}
 	clear(s.in.order[:n])
 	s.in.order = s.in.order[n:]
+	s.probeQueue()
 	s.link.signal()
 }

@@ -85,7 +85,8 @@ func (s *Session) open(ctx context.Context) (*link, packet, error) {
 func (s *Session) mayDiscard() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.out.orphans.inherited == int(s.out.maxID) && len(s.subs.all) == 0 && len(s.out.byID) == 0 && s.cfg.IsTarget()
+	mayHaveQueue := len(s.subs.all)+len(s.subs.unwanted) > 0
+	return s.out.orphans.inherited == int(s.out.maxID) && !mayHaveQueue && len(s.out.byID) == 0 && s.cfg.IsTarget()
 }
 
 // hangUp ends a connection that has only completed its handshake. It waits briefly for the broker

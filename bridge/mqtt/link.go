@@ -179,6 +179,7 @@ func (s *Session) handle(l *link, p packet) error {
 	case pingresp:
 		s.mu.Lock()
 		l.pings.answered()
+		s.queueProbed(l)
 		s.mu.Unlock()
 	case disconnect:
 		if p.reason == identifiersNotSupported {

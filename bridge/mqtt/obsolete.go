@@ -23,8 +23,48 @@ func wireOf(r document.Route) string {
 	return wire(session.Subscription{Filter: r.From.Topic, Share: r.From.Share})
 }
 
-// retire removes a subscription from the broker, unless it is in use. mu is held.
-func (s *Session) retire(wire string) {
+// endedSubscription is a subscription for which the broker may still have queued messages.
+type endedSubscription struct {
+	filter topic.Filter
+	route  string // that had it; empty if that is not known
+}
+
+// noteEnded records the end of a subscription. It remembers as many as a document has routes.
+func (b *subscriptions) noteEnded(wire, route string) {
+	if shared, ok := strings.CutPrefix(wire, "$share/"); ok {
+		_, wire, _ = strings.Cut(shared, "/")
+	}
+	filter, err := topic.ParseFilter(topic.MQTT, wire)
+	known := slices.ContainsFunc(b.ended, func(e endedSubscription) bool { return e.filter.String() == wire })
+	if err != nil || (known && route == "") {
+		return
+	}
+	b.ended = append(b.ended, endedSubscription{filter, route})
+	b.ended = b.ended[max(len(b.ended)-document.MaxRoutes, 0):]
+}
+
+// sinkOfEnded returns the sink that keeps a message of an ended subscription as a dead letter, or nil
+// if it has none. That is its route, if that still exists and has a place for them. mu is held.
+func (s *Session) sinkOfEnded(name string) session.Sink {
+	b := &s.subs
+	for _, e := range slices.Backward(b.ended) {
+		if _, matches := e.filter.Match(name); !matches {
+			continue
+		}
+		keeps := slices.ContainsFunc(b.reading, func(r document.Route) bool { return r.ID == e.route && !r.DeadLetter.IsZero() })
+		if sub := b.find(e.route); keeps && sub != nil {
+			return sub.sinkOf(e.route)
+		}
+		if s.cfg.Orphaned != nil {
+			return func(d *session.Delivery) { s.cfg.Orphaned(e.route, d) }
+		}
+	}
+	return nil
+}
+
+// retire removes a subscription from the broker, unless it is in use. route had it, and is empty if
+// that is not known. mu is held.
+func (s *Session) retire(wire, route string) {
 	b := &s.subs
 	if b.unwanted[wire] || slices.ContainsFunc(b.reading, func(r document.Route) bool { return wireOf(r) == wire }) ||
 		slices.ContainsFunc(b.all, func(sub *subscription) bool { return sub.wire == wire }) {
@@ -32,6 +72,7 @@ func (s *Session) retire(wire string) {
 	}
 	s.cfg.Log.Info("removing a subscription that the document no longer has", "session", s.cfg.Session.ID, "filter", wire)
 	b.unwanted[wire] = true
+	b.noteEnded(wire, route)
 	if s.link != nil {
 		s.cancel(wire)
 	}
@@ -52,7 +93,7 @@ func (s *Session) trace(identifier int, name string) {
 	for _, filter := range filtersMatching(name) {
 		for prefix := range prefixes {
 			if identifierOf(prefix+filter) == identifier {
-				s.retire(prefix + filter)
+				s.retire(prefix+filter, "")
 			}
 		}
 	}

@@ -94,6 +94,7 @@ func (s *Session) watch(l *link) {
 				s.leave(l)
 				return
 			}
+			s.checkQueue()
 			s.saveRecord()
 			s.reportForgotten()
 		case <-l.done:

@@ -42,8 +42,11 @@ func (s *Session) Fit(d *document.Document) {
 	defer s.mu.Unlock()
 	s.publishQoS, s.widestRoute, s.subs.echoes, s.subs.reading = qos, widest, e, reading
 	s.established = s.established || previous.Established
+	for _, r := range previous.Routes {
+		s.retire(r.Filter, r.ID)
+	}
 	for _, wire := range previous.Filters {
-		s.retire(wire)
+		s.retire(wire, "")
 	}
 	for _, id := range previous.Unrestored {
 		s.restores.request(id, slices.Contains(previous.Edited, id))

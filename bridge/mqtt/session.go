@@ -15,6 +15,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/internal/denial"
 	"github.com/guardyn-edge/guardyn/bridge/internal/loss"
 	"github.com/guardyn-edge/guardyn/bridge/internal/pace"
 	"github.com/guardyn-edge/guardyn/bridge/internal/retained"
@@ -54,6 +55,7 @@ type Session struct {
 	state    bridge.SessionState
 	since    time.Time
 	err      string
+	refused  bool // err is a denial
 	connects uint64
 	closed   bool
 	out      outbox
@@ -70,6 +72,8 @@ type Session struct {
 	interruptedSource bool // the last connection had QoS 1 or 2 subscriptions that ended with it
 	lost, unmatched   uint64
 	loss              loss.Latest
+	interruptedAt     time.Time // when this run's latest connection ended; zero before the first
+	queue             queueGauge
 	retention         retention
 	restores          restores
 }
@@ -116,7 +120,7 @@ func (s *Session) Run(ctx context.Context) {
 	s.mu.Lock()
 	s.in.run, s.in.held = s.in.run+1, 0 // routes may never settle the previous run's messages
 	s.interruptedSource = false         // another member has run the session since
-	s.restores.order = retained.Order{}
+	s.restores.order, s.queue, s.interruptedAt = retained.Order{}, queueGauge{}, time.Time{}
 	s.mu.Unlock()
 	s.cfg.Keep(ctx, s.connection, s.note)
 }
@@ -129,7 +133,7 @@ func (s *Session) note(state bridge.SessionState, err error) {
 		s.state, s.since = state, s.cfg.Now()
 	}
 	if err != nil {
-		s.err = err.Error()
+		s.err, s.refused = err.Error(), denial.Is(err)
 	}
 }
 
@@ -187,12 +191,14 @@ func (s *Session) resume(l *link, ack packet) {
 	present := ack.present && !s.cfg.Session.CleanStart
 	s.link, s.state, s.since, s.err = l, bridge.Connected, s.cfg.Now(), ""
 	s.connects++
+	s.refused = false
 	if text, _ := s.shortfall(); text != "" {
 		s.cfg.Log.Warn("the broker limits the session", "session", s.cfg.Session.ID, "detail", text)
 	}
 	s.checkPresent(present)
 	s.retention.connected(present)
 	s.in.resume(present)
+	s.queue.resume(present, s.interruptedAt)
 	s.out.resume(present)
 	if !present {
 		s.out.orphans.inherited = int(s.reservedIDs())
@@ -232,8 +238,8 @@ func (s *Session) resume(l *link, ack packet) {
 // caller must hold s.mu.
 func (s *Session) checkPresent(present bool) {
 	if s.established && !present && len(s.subs.all) > 0 {
-		const detail = "the broker no longer had the durable session, so any messages queued for it are lost; " +
-			"check session_expiry, and the broker's persistence and queue limits"
+		detail := "the broker no longer had the durable session, so any messages queued for it " +
+			loss.Period(s.interruptedAt, time.Now()) + " are lost; check session_expiry, and the broker's persistence and queue limits"
 		s.lost++
 		s.loss.Note(s.cfg.Now(), detail)
 		s.cfg.Log.Warn(detail, "session", s.cfg.Session.ID)
@@ -256,7 +262,7 @@ func (s *Session) lose(l *link, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.link = nil
-	s.retention.offlineAt = time.Now()
+	s.retention.offlineAt, s.interruptedAt = time.Now(), time.Now()
 	s.interruptedSource = !s.cfg.Session.Durable() &&
 		slices.ContainsFunc(s.subs.all, func(sub *subscription) bool { return sub.granted > 0 })
 	if l.leaving && l.overdue == nil {
@@ -314,6 +320,7 @@ func (s *Session) Status() bridge.SessionStatus {
 	st := bridge.SessionStatus{
 		ID: s.cfg.Session.ID, Kind: document.MQTT, State: s.state, Since: s.since, LastError: s.err, Connects: s.connects,
 		Subscriptions: s.subs.status(), Unmatched: s.unmatched, Lost: s.lost, Loss: s.loss.Detail(s.cfg.Now()),
+		Refused: s.refused && s.state == bridge.Connecting,
 	}
 	st.Converged = s.state == bridge.Connected
 	if !st.Converged {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eclipse/paho.golang/packets"
+
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/session"
@@ -27,9 +29,10 @@ type subscriptions struct {
 	leaving map[uint16]*departure
 	// unwanted holds the filters that the broker may still have, until it confirms an UNSUBSCRIBE.
 	unwanted map[string]bool
-	traced   map[int]bool     // unknown identifiers whose filter was searched for
-	reading  []document.Route // the document's routes from this session
-	states   []routeState     // of those routes
+	ended    []endedSubscription // the latest last
+	traced   map[int]bool        // unknown identifiers whose filter was searched for
+	reading  []document.Route    // the document's routes from this session
+	states   []routeState        // of those routes
 	echoes   echoes
 	// noIdentifiers is set when a broker rejects subscription identifiers without announcing that.
 	noIdentifiers bool
@@ -44,6 +47,7 @@ type subscription struct {
 	requested  int // QoS, within the broker's maximum
 	granted    int // granted QoS; -1 if pending or rejected
 	err        string
+	denied     bool // err cannot pass by itself
 	refusals   int  // consecutive rejections on this connection
 	noLocal    bool // as last requested
 	ending     bool // UNSUBSCRIBE was sent
@@ -143,7 +147,7 @@ func identifierOf(wire string) int {
 // hold s.mu.
 func (s *Session) ask(sub *subscription) {
 	l, wasGranted := s.link, sub.granted >= 0
-	sub.requested, sub.granted, sub.err = sub.QoS, -1, ""
+	sub.requested, sub.granted, sub.err, sub.denied = sub.QoS, -1, "", false
 	delete(s.subs.unwanted, sub.wire)
 	delete(s.subs.traced, sub.identifier)
 	if l != nil && sub.Leaving {
@@ -166,6 +170,7 @@ func (s *Session) ask(sub *subscription) {
 	s.codec.subscribe(&l.buf, id, sub.wire, options)
 	if sub.err = l.forbids(sub, l.buf.Len()-start); sub.err != "" {
 		l.buf.Truncate(start)
+		sub.denied = true
 		s.cfg.Log.Warn("cannot subscribe", "session", s.cfg.Session.ID, "filter", sub.wire, "error", sub.err)
 	} else {
 		s.subs.asked[id], sub.noLocal = sub, options.noLocal
@@ -198,14 +203,26 @@ func (s *Session) granted(l *link, p packet) {
 	code := p.granted[0]
 	if code >= 0x80 {
 		s.subs.noIdentifiers = s.subs.noIdentifiers || code == identifiersNotSupported
+		sub.denied = deniesSubscription(code, l.old)
 		s.retrySubscription(sub, s.codec.why(p.kind, code, p.text))
 		return
 	}
-	sub.granted, sub.err, sub.refusals = int(code), "", 0
+	sub.granted, sub.err, sub.denied, sub.refusals = int(code), "", false, 0
 	s.established = s.cfg.Session.Durable()
 	if sub.granted != sub.requested {
 		sub.err = fmt.Sprintf("requested QoS %d, but the broker granted %d", sub.requested, sub.granted)
 	}
+}
+
+// deniesSubscription reports whether a SUBACK's code concerns permissions or features instead of the
+// broker's state. MQTT 3.1.1 has only one code for a failure.
+func deniesSubscription(code byte, old bool) bool {
+	switch code {
+	case packets.SubackNotauthorized, packets.SubackTopicFilterinvalid,
+		packets.SubackSharedSubscriptionnotsupported, packets.SubackWildcardsubscriptionsnotsupported:
+		return true
+	}
+	return old
 }
 
 // retrySubscription repeats a rejected request after a back-off. No reason is final, because quotas
@@ -219,8 +236,9 @@ func (s *Session) retrySubscription(sub *subscription, reason string) {
 	l, refusals := s.link, sub.refusals
 	s.afterBackoff(refusals, func() {
 		if s.link == l && !l.leaving && sub.refusals == refusals && !sub.ending && len(sub.routes) > 0 {
+			denied := sub.denied
 			s.ask(sub)
-			sub.err = reason
+			sub.err, sub.denied = reason, denied
 		}
 	})
 }
@@ -233,6 +251,7 @@ func (s *Session) Unsubscribe(ctx context.Context, route string) {
 	last := sub != nil && len(sub.routes) == 1 && (s.link == nil || s.link.forbids(sub, 0) == "")
 	if last {
 		s.subs.unwanted[sub.wire] = true
+		s.subs.noteEnded(sub.wire, route)
 	}
 	if !last || s.link == nil {
 		s.subs.remove(route)
@@ -330,10 +349,16 @@ func (s *Session) sinksOf(p packet) []session.Sink {
 			add(sub)
 		}
 	}
-	if len(sinks) == 0 && len(b.all) > 0 {
+	if len(sinks) > 0 {
+		return sinks
+	}
+	if sink := s.sinkOfEnded(p.msg.Topic); sink != nil {
+		return []session.Sink{sink}
+	}
+	if len(b.all) > 0 {
 		return []session.Sink{b.fallback()}
 	}
-	return sinks
+	return nil
 }
 
 // fallback returns the sink of the first route that has a dead-letter destination, or else of any.
@@ -354,7 +379,7 @@ func (b *subscriptions) status() []bridge.SubscriptionStatus {
 	out := make([]bridge.SubscriptionStatus, 0, len(b.all))
 	for _, sub := range b.all {
 		if !sub.Passive {
-			out = append(out, bridge.SubscriptionStatus{Filter: sub.wire, Asked: sub.requested, Granted: sub.granted, Error: sub.err})
+			out = append(out, bridge.SubscriptionStatus{Filter: sub.wire, Asked: sub.requested, Granted: sub.granted, Error: sub.err, Refused: sub.denied})
 		}
 	}
 	return out

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/guardyn-edge/guardyn/bridge/session"
@@ -28,18 +29,21 @@ type consumer struct {
 	name   string                    // likewise
 	others []*jetstream.ConsumerInfo // the rest of the route's family
 
+	reportedFirst uint64 // the stream's first sequence at the latest report of discarded messages
+
 	inboxPrefix string // of the reply subjects of pull requests
 	pulls       int    // calls to Session.pull; completes the reply subject
 
 	// Guarded by Session.mu.
-	ready     bool
-	backlog   backlog
-	err       string
-	open      map[place]*taken
-	ackWait   time.Duration // the shortest redelivery delay; 0 if not known yet
-	lastReply string        // reply subject of the latest message
-	subject   string        // of the current subscription
-	rejected  chan error
+	ready      bool
+	backlog    backlog
+	deliveries deliveries
+	err        string
+	open       map[place]*taken
+	ackWait    time.Duration // the shortest redelivery delay; 0 if not known yet
+	lastReply  string        // reply subject of the latest message
+	subject    string        // of the current subscription
+	rejected   chan error
 
 	delivering sync.Mutex // held while calling sink
 	sink       session.Sink
@@ -190,6 +194,7 @@ func (s *Session) consume(ctx context.Context, on *connection, c *consumer) erro
 		return err
 	}
 	s.setBacklog(c, info)
+	s.checkDiscarded(ctx, on, c, info, false)
 	s.consumes(c, true, nil)
 	if !s.cfg.Shared {
 		if err := s.recoverLost(ctx, on, c, info); err != nil {
@@ -200,14 +205,16 @@ func (s *Session) consume(ctx context.Context, on *connection, c *consumer) erro
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
 	defer interrupt(nil)
-	if ownerOf(info) != (owner{}) || c.sub.Consumer != "" { // otherwise the user may not be allowed to query it
+	restricted := errors.Is(on.nc.LastError(), nats.ErrPermissionViolation)
+	if mayQuery := ownerOf(info) != (owner{}) || c.sub.Consumer != "" || !restricted; mayQuery {
 		watcher.Go(func() { s.watchConsumer(reading, on, c, interrupt) })
 	}
 	return cmp.Or(s.pull(reading, on, c, info), context.Cause(reading))
 }
 
 // Two bridges that start together can both claim a consumer, so watchConsumer checks early, and
-// then at doubling intervals.
+// then at doubling intervals. While the route is behind, it keeps the first interval, so that
+// it notices discarded messages.
 const (
 	firstConsumerCheck = time.Second
 	lastConsumerCheck  = 15 * time.Second
@@ -216,7 +223,12 @@ const (
 // watchConsumer updates the backlog, which no delivery reveals while the window is full. It
 // interrupts the route's reading if another bridge claims its consumer, and returns when ctx ends.
 func (s *Session) watchConsumer(ctx context.Context, on *connection, c *consumer, interrupt context.CancelCauseFunc) {
-	for pause := firstConsumerCheck; wait.Sleep(ctx, pause); pause = min(2*pause, lastConsumerCheck) {
+	pause, waited := firstConsumerCheck, time.Duration(0)
+	for wait.Sleep(ctx, firstConsumerCheck) {
+		if waited += firstConsumerCheck; waited < pause && !s.isBehind(c) {
+			continue
+		}
+		pause, waited = min(2*pause, lastConsumerCheck), 0
 		switch info, err := on.consumerInfo(ctx, c.stream, c.name); {
 		case err != nil:
 		case c.sub.Consumer == "" && c.taken(info):
@@ -224,8 +236,16 @@ func (s *Session) watchConsumer(ctx context.Context, on *connection, c *consumer
 			return
 		default:
 			s.setBacklog(c, info)
+			s.checkDiscarded(ctx, on, c, info, true)
 		}
 	}
+}
+
+// isBehind reports whether messages may be waiting in the route's stream.
+func (s *Session) isBehind(c *consumer) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(c.open) > 0 || c.backlog.messages > 0 || c.deliveries.gap > 0
 }
 
 func (s *Session) setBacklog(c *consumer, info *jetstream.ConsumerInfo) {

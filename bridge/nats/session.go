@@ -24,13 +24,19 @@ package nats
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/nats-io/nats.go"
 
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/internal/denial"
+	"github.com/guardyn-edge/guardyn/bridge/internal/loss"
 	"github.com/guardyn-edge/guardyn/bridge/internal/pace"
 	"github.com/guardyn-edge/guardyn/bridge/internal/secretfiles"
 	"github.com/guardyn-edge/guardyn/bridge/session"
@@ -56,11 +62,14 @@ type Session struct {
 
 	redeliveryRange   uint64
 	unansweredTimeout time.Duration
+	streamsHidden     atomic.Bool // the user may not query streams
 
 	mu       sync.Mutex
 	state    bridge.SessionState
 	since    time.Time
 	err      string
+	refused  bool // the latest attempt to connect was denied
+	loss     loss.Latest
 	connects uint64
 	closed   bool
 	conn     *connection // nil while disconnected
@@ -109,6 +118,7 @@ func (s *Session) begins(c *connection) {
 	defer s.mu.Unlock()
 	s.conn, s.state, s.since, s.err = c, bridge.Connected, s.cfg.Now(), ""
 	s.connects++
+	s.refused = false
 	for _, sub := range s.subs {
 		s.begin(sub)
 	}
@@ -122,7 +132,7 @@ func (s *Session) becomes(state bridge.SessionState, err error) {
 		s.state, s.since = state, s.cfg.Now()
 	}
 	if err != nil {
-		s.err = err.Error()
+		s.err, s.refused = err.Error(), denial.Is(err) || errors.Is(err, nats.ErrAuthorization)
 	}
 }
 
@@ -152,7 +162,7 @@ func (s *Session) Status() bridge.SessionStatus {
 	defer s.mu.Unlock()
 	st := bridge.SessionStatus{
 		ID: s.cfg.Session.ID, Kind: document.NATS, State: s.state, Since: s.since, LastError: s.err, Connects: s.connects,
-		Subscriptions: []bridge.SubscriptionStatus{},
+		Subscriptions: []bridge.SubscriptionStatus{}, Refused: s.refused && s.state == bridge.Connecting, Loss: s.loss.Detail(s.cfg.Now()),
 	}
 	st.Converged = s.state == bridge.Connected
 	if !st.Converged {

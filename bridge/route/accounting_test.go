@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge/route"
 	"github.com/guardyn-edge/guardyn/bridge/session"
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
 func TestOneLossAmongManyDegrades(t *testing.T) {
@@ -148,5 +151,33 @@ func TestResendReportsOnlyConfirmedLetters(t *testing.T) {
 	b.SetActive(t.Context(), false)
 	if err := resend(t.Context()); err == nil || !strings.Contains(err.Error(), "exclusive") {
 		t.Errorf("on standby: %v", err)
+	}
+}
+
+func TestResendKeepsExpiryAndPayloadFormat(t *testing.T) {
+	dir, clock := t.TempDir(), time.Now()
+	b := newBench(t, true, `{id: r, from: {session: a, topic: x}, to: {session: b, topic: x}, dead_letter: {file: "file:dead"}}`,
+		func(c *route.Config) { c.Secrets, c.Now = session.Secrets(dir), func() time.Time { return clock } })
+	defer b.Route.Stop()
+	expires, stored := clock.Add(time.Minute), make(chan struct{})
+	b.from.sink(session.NewDelivery(session.Message{Topic: "x", QoS: 1, Text: true, Expires: expires}, func() { close(stored) }))
+	b.to.sent[0].Done(&session.Refusal{Reason: "no"})
+	<-stored
+	line, err := os.ReadFile(filepath.Join(dir, "dead"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	routes := map[string]*route.Route{"r": b.Route}
+	impatient, cancel := context.WithCancel(t.Context())
+	cancel()
+	_ = route.Resend(impatient, routes, line) // the target does not confirm it
+	testwait.Until(t, "the letter is sent", func() bool { return len(b.to.payloads()) == 2 })
+	if m := b.to.sent[1]; !m.Text || !m.Expires.Equal(expires) {
+		t.Errorf("the letter was sent as %+v", m.Message)
+	}
+	b.Route.Stop()
+	clock = expires.Add(time.Second)
+	if refusal, ok := errors.AsType[*session.Refusal](route.Resend(impatient, routes, line)); !ok || !strings.Contains(refusal.Reason, "expired") {
+		t.Errorf("an expired letter gives %v", refusal)
 	}
 }

@@ -1,19 +1,14 @@
 package route
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 	"unicode/utf8"
 
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
-
+	"github.com/guardyn-edge/guardyn/bridge/internal/letters"
 	"github.com/guardyn-edge/guardyn/bridge/internal/loop"
-	"github.com/guardyn-edge/guardyn/bridge/internal/writable"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/bridge/topic"
 	"github.com/guardyn-edge/guardyn/internal/sys/durable"
@@ -25,55 +20,6 @@ const (
 	RouteProperty  = "gdn-route"
 	TopicProperty  = "gdn-topic" // the original topic
 )
-
-// letter is a line of a dead-letter file.
-type letter struct {
-	Time       time.Time   `json:"time"`
-	Route      string      `json:"route"`
-	Reason     string      `json:"reason"`
-	Topic      string      `json:"topic"`
-	QoS        int         `json:"qos"`
-	Retain     bool        `json:"retain,omitzero"`
-	Properties [][2]string `json:"properties,omitzero"`
-	Content    string      `json:"content_type,omitzero"`
-	Text       *string     `json:"text,omitzero"`
-	Base64     []byte      `json:"base64,omitzero"`
-
-	ResponseTopic string `json:"response_topic,omitzero"`
-	Correlation   []byte `json:"correlation,omitempty"`
-	Oversized     int32  `json:"oversized,omitzero"` // size of a message whose payload was skipped
-
-	// Escaped means that Topic, Properties and Content were passed through session.Escape, because
-	// one of them is not valid UTF-8.
-	Escaped bool   `json:"escaped,omitzero"`
-	done    func() // called once the letter is on disk
-}
-
-// letterOf builds a dead letter that can be encoded as JSON whatever bytes the message contains.
-func (r *Route) letterOf(d *session.Delivery, reason string) letter {
-	l := letter{
-		Time: r.cfg.Now().UTC(), Route: r.cfg.Route.ID, Reason: strings.ToValidUTF8(reason, "\uFFFD"), Topic: d.Topic, QoS: d.QoS, Retain: d.Retain, Content: d.ContentType,
-		ResponseTopic: strings.ToValidUTF8(d.ResponseTopic, "\uFFFD"), Correlation: d.Correlation, Oversized: d.Oversized,
-	}
-	l.Escaped = !utf8.ValidString(d.Topic) || !utf8.ValidString(d.ContentType)
-	for _, p := range d.Properties {
-		l.Properties = append(l.Properties, [2]string{p.Name, p.Value})
-		l.Escaped = l.Escaped || !utf8.ValidString(p.Name) || !utf8.ValidString(p.Value)
-	}
-	if l.Escaped {
-		l.Topic, l.Content = session.Escape(l.Topic), session.Escape(l.Content)
-		for i, p := range l.Properties {
-			l.Properties[i] = [2]string{session.Escape(p[0]), session.Escape(p[1])}
-		}
-	}
-	if utf8.Valid(d.Payload) {
-		text := string(d.Payload)
-		l.Text = &text
-	} else {
-		l.Base64 = d.Payload
-	}
-	return l
-}
 
 // refuse counts a permanently rejected message and dead-letters it.
 func (r *Route) refuse(w *work, why error) {
@@ -93,9 +39,7 @@ func (r *Route) bury(w *work, why error) {
 	case d.Resent:
 		r.drop(w, reason)
 	case r.letter != nil:
-		l := r.letterOf(d, reason)
-		l.done = func() { r.settle(w); r.pump() }
-		r.letter.add(l)
+		r.letter.Add(letters.Of(d, r.cfg.Route.ID, reason, r.cfg.Now()), func() { r.settle(w); r.pump() })
 	case r.cfg.Dead != nil:
 		out := &session.Outgoing{Message: d.Message, Retries: &r.retry, NoDeadLetter: true, Withdrawn: &w.tenure.withdrawn, Fenced: w.tenure.fenced}
 		var err error
@@ -163,20 +107,20 @@ func isRefusal(err error) bool {
 }
 
 // unwritten records a failure to write dead letters, or the recovery if err is nil.
-func (r *Route) unwritten(letters int, err error) {
+func (r *Route) unwritten(waiting int, err error) {
 	r.mu.Lock()
 	if r.stuck = ""; err != nil {
-		r.stuck = fmt.Sprintf("%d dead letters cannot be written yet: %v", letters, err)
-		if letters == 0 {
+		r.stuck = fmt.Sprintf("%d dead letters cannot be written yet: %v", waiting, err)
+		if waiting == 0 {
 			r.stuck = "dead letters cannot be written: " + err.Error()
 		}
 	}
 	r.mu.Unlock()
 	if err == nil {
-		r.cfg.Log.Info("resumed writing dead letters", "route", r.cfg.Route.ID, "letters", letters)
+		r.cfg.Log.Info("resumed writing dead letters", "route", r.cfg.Route.ID, "letters", waiting)
 		return
 	}
-	r.cfg.Log.Warn("cannot write dead letters; retrying", "route", r.cfg.Route.ID, "letters", letters, "error", err)
+	r.cfg.Log.Warn("cannot write dead letters; retrying", "route", r.cfg.Route.ID, "letters", waiting, "error", err)
 }
 
 // mended logs the repair of an incomplete last line in the dead-letter file. A crash, power failure
@@ -203,115 +147,4 @@ func (r *Route) Abandon(left []*session.Delivery) {
 		r.cfg.Log.Warn("dropping an unconfirmed message because a change removed its route or source", "route", r.cfg.Route.ID, "topic", d.Topic)
 		d.Drop("a change removed its route or source")
 	}
-}
-
-// letterMark is the prefix of every record in a dead-letter file.
-const letterMark = `{"time":"`
-
-// letterFile appends dead letters to a file, and syncs each before its message is settled. Call
-// close to stop its goroutine.
-type letterFile struct {
-	lines   durable.Lines
-	backoff session.Backoff
-	failed  func(letters int, err error) // called on each failure, and with nil on recovery
-	torn    func(durable.Torn)           // called after repairing an incomplete line
-	stop    context.CancelFunc
-	work    sync.WaitGroup
-
-	mu      sync.Mutex
-	waiting []letter // at most in_flight
-	wake    chan struct{}
-}
-
-func newLetterFile(path string, b session.Backoff, failed func(letters int, err error), torn func(durable.Torn)) *letterFile {
-	ctx, stop := context.WithCancel(context.Background())
-	f := &letterFile{
-		lines:   durable.Lines{Path: path, Mark: letterMark, Whole: func(line []byte) bool { return jsontext.Value(line).IsValid() }},
-		backoff: b, failed: failed, torn: torn, stop: stop, wake: make(chan struct{}, 1),
-	}
-	f.work.Go(func() { f.run(ctx) })
-	return f
-}
-
-func (f *letterFile) add(l letter) {
-	f.mu.Lock()
-	f.waiting = append(f.waiting, l)
-	f.mu.Unlock()
-	select {
-	case f.wake <- struct{}{}:
-	default:
-	}
-}
-
-func (f *letterFile) run(ctx context.Context) {
-	if !f.persist(ctx, 0, func() error { return writable.File(f.lines.Path) }) {
-		return
-	}
-	// Repair the file now, so that readers see only complete records. Errors, including a missing
-	// file, are left to the next append.
-	if torn, err := f.lines.Mend(ctx); err == nil {
-		f.tell(torn)
-	}
-	for {
-		select {
-		case <-f.wake:
-		case <-ctx.Done():
-			return
-		}
-		f.mu.Lock()
-		batch := f.waiting
-		f.waiting = nil
-		f.mu.Unlock()
-		if !f.persist(ctx, len(batch), func() error { return f.append(ctx, batch) }) {
-			return // unsettled: the source delivers them again
-		}
-		for _, l := range batch {
-			l.done()
-		}
-	}
-}
-
-// persist repeats try until it succeeds, and returns false if ctx ends first.
-func (f *letterFile) persist(ctx context.Context, letters int, try func() error) bool {
-	for attempt := 1; ; attempt++ {
-		err := try()
-		if err == nil {
-			if attempt > 1 {
-				f.failed(letters, nil)
-			}
-			return true
-		}
-		if ctx.Err() == nil {
-			f.failed(letters, err)
-		}
-		if !f.backoff.Wait(ctx, attempt) {
-			return false
-		}
-	}
-}
-
-func (f *letterFile) tell(torn durable.Torn) {
-	if torn != (durable.Torn{}) {
-		f.torn(torn)
-	}
-}
-
-// append writes the batch as complete lines and syncs the file.
-func (f *letterFile) append(ctx context.Context, batch []letter) error {
-	var lines []byte
-	for _, l := range batch {
-		line, err := json.Marshal(l) // letterOf escaped any invalid UTF-8
-		if err != nil {
-			return fmt.Errorf("dead letter: %w", err)
-		}
-		lines = append(append(lines, line...), '\n')
-	}
-	torn, err := f.lines.Append(ctx, lines)
-	f.tell(torn)
-	return err
-}
-
-func (f *letterFile) close() {
-	f.stop()
-	f.work.Wait()
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/internal/letters"
 	"github.com/guardyn-edge/guardyn/bridge/internal/loop"
 	"github.com/guardyn-edge/guardyn/bridge/internal/loss"
 	"github.com/guardyn-edge/guardyn/bridge/session"
@@ -51,7 +52,7 @@ type Route struct {
 	rules  *rules
 	since  time.Time
 	retry  atomic.Uint64
-	letter *letterFile
+	letter *letters.File
 
 	discards   bool // a refused message would be lost
 	reports    bool // the source tells its client of a dropped message, so that is no loss
@@ -135,7 +136,7 @@ func New(cfg Config) *Route {
 		r.lanes = map[string]*lane{}
 	}
 	if cfg.Route.DeadLetter.File != "" {
-		r.letter = newLetterFile(cfg.Secrets.Path(document.File(cfg.Route.DeadLetter.File)), cfg.Backoff, r.unwritten, r.mended)
+		r.letter = letters.Open(cfg.Secrets.Path(document.File(cfg.Route.DeadLetter.File)), cfg.Backoff, r.unwritten, r.mended)
 	}
 	return r
 }
@@ -513,7 +514,7 @@ func (r *Route) Stop() []*session.Delivery {
 	letter := r.letter
 	r.mu.Unlock()
 	if letter != nil {
-		letter.close()
+		letter.Close()
 	}
 	for _, s := range []session.Session{r.cfg.Target, r.cfg.Dead} {
 		if p, ok := s.(session.Purger); ok {

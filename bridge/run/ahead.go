@@ -34,9 +34,10 @@ func (p *prepared) subscribeAhead(leaving []going) {
 		if continued[id] || !staysConnected || from.doc.Kind == document.NATS || !r.holdsAll(needs[id]) {
 			continue
 		}
+		source := p.sourceOf(d)
 		d.ID, d.DeadLetter = id+"+next", document.DeadLetter{} // no route's ID has a plus sign
 		placeholder := route.New(route.Config{
-			Document: p.next, Route: d, Source: from.s, Target: from.s, Origin: r.o.Origin, Loops: r.loops,
+			Document: p.next, Route: d, Source: source, Target: from.s, Origin: r.o.Origin, Loops: r.loops,
 			Log: r.o.Logger, Now: r.o.Now, SourceTerm: from.term(),
 		})
 		placeholder.Pause()
@@ -52,6 +53,7 @@ func (p *prepared) inheritance(ctx context.Context, id string, previous predeces
 		if previous.handOver != nil {
 			all = previous.handOver()
 		}
+		all = append(all, p.bequests[id]...)
 		placeholder := p.placeholders[id]
 		if placeholder == nil {
 			return all

@@ -46,6 +46,14 @@ routes:
 
 // startCohort waits until all members are healthy. If sessions is nil, they use real connections.
 func startCohort(t *testing.T, text string, sessions func(session.Config) (session.Session, error)) *cohort {
+	c := runCohort(t, text, sessions)
+	c.await("healthy members", func() bool {
+		return !slices.ContainsFunc(c.hosts, func(h *host.Host) bool { return len(h.Status().Degraded) > 0 })
+	})
+	return c
+}
+
+func runCohort(t *testing.T, text string, sessions func(session.Config) (session.Session, error)) *cohort {
 	c := &cohort{t: t, text: text, store: memory.New(memory.Options{})}
 	sessionLeases := &leases{store: memory.New(memory.Options{})}
 	for _, id := range []string{"m0", "m1", "m2"} {
@@ -74,9 +82,6 @@ func startCohort(t *testing.T, text string, sessions func(session.Config) (sessi
 		})
 		c.hosts = append(c.hosts, h)
 	}
-	c.await("healthy members", func() bool {
-		return !slices.ContainsFunc(c.hosts, func(h *host.Host) bool { return len(h.Status().Degraded) > 0 })
-	})
 	return c
 }
 
@@ -137,5 +142,39 @@ func TestAnyMemberAcceptsTheNextChange(t *testing.T) {
 			}
 			c.decided(barrier.Confirmed, "")
 		}
+	})
+}
+
+func TestUndoWithAFileOnEachMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startCohort(t, cohortDocument("mqtt://source", "mqtt://target"), newNetwork().session)
+		must := func(_ host.Outcome, err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		settlesOn := func(topic string) {
+			t.Helper()
+			<-time.After(time.Minute)
+			for _, h := range c.hosts {
+				if got, s := h.Running().Routes[0].To.Topic.String(), h.Status(); got != topic || len(s.Degraded) > 0 {
+					t.Fatalf("%s publishes to %s, want %s; its problems are %q", s.Member, got, topic, s.Degraded)
+				}
+			}
+		}
+		must(c.put(0, 1, "out/", "second/"))
+		settlesOn("second/{1}")
+		must(c.put(0, 2, "target", "wrong"))
+		c.decided(barrier.Reverted, "session b")
+		if _, err := c.hosts[1].Undo(t.Context()); err == nil || !strings.Contains(err.Error(), "on member m0") {
+			t.Fatalf("a member without the reverted document gives %v", err)
+		}
+		must(c.hosts[0].Undo(t.Context()))
+		settlesOn("second/{1}")
+		must(c.put(1, 2, "out/", "third/")) // the restored file must not compete with it
+		settlesOn("third/{1}")
+		must(c.hosts[2].Undo(t.Context()))
+		settlesOn("second/{1}")
 	})
 }

@@ -15,7 +15,8 @@ import (
 
 // network simulates a source broker and its targets in virtual time. Like MQTT, the source limits
 // unacknowledged messages and accepts acknowledgements only in order. Words in a target's URL or
-// topic select its behaviour: "denied", "silent", "slow" and "unreachable".
+// topic select its behaviour: "denied", "silent", "slow" and "unreachable". So do "wrong" and
+// "unreachable" in the name of a credentials file.
 type network struct {
 	mu          sync.Mutex
 	source      *simulated // the connected source session
@@ -81,12 +82,17 @@ func (*simulated) Close()        {}
 func (*simulated) Ordered() bool { return true }
 
 func (s *simulated) Run(ctx context.Context) {
-	if !s.cfg.IsTarget() && !strings.Contains(s.cfg.Session.URL, "target") {
+	if !s.cfg.IsTarget() && !strings.Contains(s.cfg.Session.URL, "target") && s.Status().Converged {
 		s.n.mu.Lock()
 		s.n.source, s.n.next = s, s.n.acked
 		s.n.mu.Unlock()
 	}
 	<-ctx.Done()
+	s.n.mu.Lock()
+	if s.n.source == s {
+		s.n.source = nil
+	}
+	s.n.mu.Unlock()
 	if strings.Contains(s.cfg.Session.URL, "silent") {
 		<-time.After(3 * time.Second)
 	}
@@ -105,7 +111,12 @@ func (s *simulated) Unsubscribe(_ context.Context, route string) {
 }
 
 func (s *simulated) Status() bridge.SessionStatus {
-	return bridge.SessionStatus{ID: s.cfg.Session.ID, Converged: !strings.Contains(s.cfg.Session.URL, "unreachable")}
+	status := bridge.SessionStatus{ID: s.cfg.Session.ID, State: bridge.Connected, Converged: true}
+	settings := s.cfg.Session.URL + string(s.cfg.Session.Credentials)
+	if status.Refused = strings.Contains(settings, "wrong"); status.Refused || strings.Contains(settings, "unreachable") {
+		status.State, status.Converged, status.LastError, status.Detail = bridge.Connecting, false, "failed", "not connected"
+	}
+	return status
 }
 
 func (s *simulated) Send(o *session.Outgoing) {

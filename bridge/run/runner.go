@@ -9,9 +9,11 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/internal/letters"
 	"github.com/guardyn-edge/guardyn/bridge/internal/loop"
 	"github.com/guardyn-edge/guardyn/bridge/internal/loss"
 	"github.com/guardyn-edge/guardyn/bridge/route"
@@ -26,18 +28,26 @@ type Runner struct {
 	onTrial    atomic.Bool // the running document is not confirmed yet
 	loops      *loop.Bridge
 
-	losing sync.Mutex // guards loss; lock it last
-	loss   loss.Latest
+	losing     sync.Mutex // guards the next two fields; lock it last
+	loss       loss.Latest
+	lossLogged time.Time
 
+	orphans orphans
+
+	// swapping serializes swaps, including the one that ends an interim document. Lock it first.
+	swapping sync.Mutex
 	// balancing serializes activating and deactivating routes. Lock it before mu.
 	balancing sync.Mutex
 	turns     sync.WaitGroup // background balance calls and session shutdowns
 
 	claims claims // lock it after mu
 
-	mu       sync.Mutex
-	doc      *document.Document // nil if idle
-	digest   document.Digest
+	mu     sync.Mutex
+	doc    *document.Document // nil if idle
+	final  *document.Document // nil unless doc is an interim document; see addLingering
+	digest document.Digest
+	// excused holds the routes on trial whose unchanged destinations were down before it.
+	excused  map[string]bool
 	sessions map[string]*unit
 	routes   map[string]*route.Route
 	// destinations holds the result of the function of that name for doc.
@@ -53,6 +63,7 @@ var _ bridge.Runner = (*Runner)(nil)
 func New(o Options) *Runner {
 	r := &Runner{o: o.withDefaults(), process: rand.Text(), newSession: newSession, sessions: map[string]*unit{}, routes: map[string]*route.Route{}}
 	r.loops = loop.New(r.o.Origin, r.o.Member)
+	r.orphans.pathOf, r.orphans.files, r.orphans.kept = map[string]string{}, map[string]*letters.File{}, map[string]int{}
 	r.claims.changed = make(chan struct{})
 	r.ctx, r.stop = context.WithCancel(context.Background())
 	return r
@@ -60,6 +71,7 @@ func New(o Options) *Runner {
 
 // Prepare implements bridge.Runner.
 func (r *Runner) Prepare(ctx context.Context, d *document.Document) (bridge.Prepared, error) {
+	r.finish(ctx)
 	r.mu.Lock()
 	old := r.doc
 	r.mu.Unlock()
@@ -115,6 +127,7 @@ func (r *Runner) Status() bridge.Status {
 		}
 		s.Routes = append(s.Routes, st)
 	}
+	markBlocked(r.doc.Routes, s.Routes, byID)
 	return s
 }
 
@@ -122,8 +135,10 @@ func (r *Runner) Status() bridge.Status {
 func (r *Runner) noteLoss(detail string) {
 	r.losing.Lock()
 	defer r.losing.Unlock()
-	r.loss.Note(r.o.Now(), detail)
-	r.o.Logger.Warn(detail)
+	if r.loss.Note(r.o.Now(), detail) || r.o.Now().Sub(r.lossLogged) >= time.Second { // there can be one for each message
+		r.lossLogged = r.o.Now()
+		r.o.Logger.Warn(detail)
+	}
 }
 
 // noteUnsettled reports the messages of a stopped route that its source will not deliver again.
@@ -183,6 +198,7 @@ func (r *Runner) balance(ctx context.Context) {
 
 // Drain implements bridge.Runner.
 func (r *Runner) Drain(ctx context.Context) error {
+	r.finish(ctx)
 	r.mu.Lock()
 	r.paused = true
 	all := slices.Collect(maps.Values(r.routes))
@@ -213,13 +229,16 @@ func (r *Runner) Stop(ctx context.Context) error {
 	r.onTrial.Store(false)
 	r.mu.Lock()
 	doc, routes, sessions := r.doc, r.routes, slices.Collect(maps.Values(r.sessions))
-	r.doc, r.digest, r.paused = nil, "", false
+	r.doc, r.final, r.digest, r.paused = nil, nil, "", false
 	r.sessions, r.routes = map[string]*unit{}, map[string]*route.Route{}
 	r.mu.Unlock()
 	for id, x := range routes {
 		d, _ := doc.Route(id)
 		from, _ := doc.Session(d.From.Session)
 		r.noteUnsettled(id, from.Redelivers(), x.Stop())
+	}
+	if n := r.orphans.close(ctx); n > 0 {
+		r.o.Logger.Warn("stopping before the dead letters of a removed route were written", "letters", n)
 	}
 	err := endAll(ctx, sessions)
 	r.mu.Lock()

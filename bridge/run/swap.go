@@ -1,14 +1,15 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/mqtt"
 	"github.com/guardyn-edge/guardyn/bridge/route"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
@@ -16,8 +17,6 @@ import (
 const (
 	// revertWait is how long a revert waits for in-flight messages, and again for sessions to stop.
 	revertWait = 250 * time.Millisecond
-	// drainCheck is how often a draining route's target is checked.
-	drainCheck = 100 * time.Millisecond
 	// sessionStopTimeout limits the shutdown of a session that a revert does not wait for.
 	sessionStopTimeout = 10 * time.Second
 )
@@ -27,10 +26,14 @@ type prepared struct {
 	r      *Runner
 	old    *document.Document // nil if the runner is idle
 	next   *document.Document
+	final  *document.Document // nil unless next has become an interim document
 	change document.Change
 	units  map[string]*unit // new and replacement sessions, by ID
 
 	placeholders map[string]*route.Route // by the ID of the new route; see subscribeAhead
+	// bequests holds, by the ID of a new route, the messages of a removed one with its subscription.
+	bequests map[string][]*session.Delivery
+	excused  map[string]bool // see Runner.excused
 
 	onTrial   bool // next starts on trial
 	reverting bool // old is a trial that was not confirmed
@@ -58,16 +61,30 @@ type going struct {
 	stays bool
 	// redelivers is true if the source delivers unsettled messages again after its session ends.
 	redelivers bool
+	// emptying is the source session, if the change ends it for good and must empty its queue.
+	emptying *mqtt.Session
+	// keepsOrphans is true if there is a file for the messages that no route takes over.
+	keepsOrphans bool
 }
 
 // Swap implements bridge.Prepared. It drains the outgoing routes within the old document's drain
 // timeout and then stops them. It always returns nil: only connecting can fail, and Swap does not
 // wait for that.
 func (p *prepared) Swap(ctx context.Context) error {
+	p.r.swapping.Lock()
+	defer p.r.swapping.Unlock()
+	p.reverting = p.r.onTrial.Swap(p.onTrial)
+	p.addLingering()
+	p.swap(ctx)
+	return nil
+}
+
+// swap replaces p.old with p.next. The caller must hold r.swapping.
+func (p *prepared) swap(ctx context.Context) {
 	r := p.r
 	r.balancing.Lock()
 	defer r.balancing.Unlock()
-	p.reverting = r.onTrial.Swap(p.onTrial)
+	p.bequests, p.excused = map[string][]*session.Delivery{}, p.excusedRoutes()
 	leaving := p.leaving()
 	p.subscribeAhead(leaving)
 	p.drain(ctx, leaving)
@@ -77,13 +94,13 @@ func (p *prepared) Swap(ctx context.Context) error {
 			replaced[g.next.ID] = predecessor{g, handOver}
 		}
 	}
+	p.emptyQueues(ctx, leaving)
 	if err := p.endSessions(ctx); err != nil {
 		// Continuing is safe. The broker allows one connection per client ID, and a lease that is
 		// still held makes the new session wait.
 		r.o.Logger.Warn("an old session has not stopped; starting its replacement anyway", "error", err)
 	}
 	p.install(ctx, replaced)
-	return nil
 }
 
 // predecessor is a route that is being replaced. handOver is the argument for Route.Start.
@@ -103,19 +120,20 @@ func (p *prepared) retire(ctx context.Context, g going) func() []*session.Delive
 		if g.next != nil && (p.reverting || g.next.From.Session == g.was.From.Session) {
 			taken, rest = divide(rest, *g.next)
 		}
-		if p.reverting || g.next != nil { // leave them for the next attempt, if the source can
-			rest = slices.DeleteFunc(rest, (*session.Delivery).Return)
-		}
+		rest = slices.DeleteFunc(rest, (*session.Delivery).Return) // a stream keeps them for the route
 		if g.next != nil && p.adopts(g) {
 			return append(taken, rest...) // the replacement forwards them or stores dead letters
 		}
-		g.route.Abandon(rest)
-		if len(rest) > 0 {
-			p.r.noteLoss(fmt.Sprintf("a change removed route %s or its source, and dropped %d unconfirmed messages", g.was.ID, len(rest)))
-		}
+		p.dispose(g, rest)
 		return taken
 	}
-	switch {
+	switch heir := p.heirOf(g); {
+	case g.emptying != nil:
+		p.dispose(g, g.route.Stop())
+		return nil
+	case heir != "":
+		p.bequests[heir] = append(p.bequests[heir], g.route.Stop()...)
+		return nil
 	case !g.stays && g.redelivers:
 		p.r.noteUnsettled(g.was.ID, !p.abandons(g.was.From.Session), g.route.Stop())
 		return nil
@@ -133,21 +151,54 @@ func (p *prepared) retire(ctx context.Context, g going) func() []*session.Delive
 	}
 }
 
+// heirOf returns the ID of a changed route that takes over the subscription of a removed one, or "".
+// That happens when a revert ends a lingering route.
+func (p *prepared) heirOf(g going) string {
+	if g.next != nil || !g.stays {
+		return ""
+	}
+	for _, id := range p.change.Routes.Restart {
+		if is, _ := p.next.Route(id); id+lingerSuffix == g.was.ID && sameSource(g.was, is) {
+			return id
+		}
+	}
+	return ""
+}
+
+// dispose settles the messages that no route takes over. They become dead letters, unless their sender
+// is waiting for the result.
+func (p *prepared) dispose(g going, left []*session.Delivery) {
+	from, _ := p.old.Session(g.was.From.Session)
+	var dropped []*session.Delivery
+	for _, d := range left {
+		if senderWaits := from.Kind == document.HTTP || d.Resent; senderWaits || !g.keepsOrphans {
+			dropped = append(dropped, d)
+		} else {
+			p.r.keepOrphan(g.was.ID, d)
+		}
+	}
+	g.route.Abandon(dropped)
+	if len(dropped) > 0 {
+		p.r.noteLoss(fmt.Sprintf("a change removed route %s or its source, and dropped %d unconfirmed messages", g.was.ID, len(dropped)))
+	}
+}
+
 // adopts reports whether the replacement of a route can account for all of its messages. A route from
-// JetStream ignores those outside its filter, and one that waits for a new lease forgets them.
+// JetStream ignores those outside its filter, and one that waits for a new lease forgets them. One
+// without a dead-letter destination would drop them.
 func (p *prepared) adopts(g going) bool {
 	from, _ := p.next.Session(g.next.From.Session)
 	jetStream := from.Kind == document.NATS && !from.Core
 	keepsLease := g.stays && from.ID == g.was.From.Session
-	return !jetStream && (keepsLease || !from.Exclusive)
+	wouldDrop := g.next.DeadLetter.IsZero() && g.keepsOrphans && from.ID == g.was.From.Session
+	return !jetStream && !wouldDrop && (keepsLease || !from.Exclusive)
 }
 
 // abandons reports whether the change leaves a durable MQTT session behind at its broker.
 func (p *prepared) abandons(id string) bool {
 	was, _ := p.old.Session(id)
-	return was.Durable() && !slices.ContainsFunc(p.next.Sessions, func(is document.Session) bool {
-		return is.Durable() && is.Endpoint() == was.Endpoint() && is.ClientID == was.ClientID
-	})
+	_, continues := p.continuation(id)
+	return was.Durable() && !continues
 }
 
 // successors maps the ID of each route that a change replaces to its replacement. A removed and an
@@ -204,6 +255,7 @@ func (p *prepared) leaving() []going {
 		g := going{
 			was: was, route: p.r.routes[id], target: p.r.sessions[was.To.Session].s, next: next[id],
 			stays: !slices.Contains(ending, from.ID), redelivers: from.Redelivers(),
+			emptying: p.emptying(from.ID), keepsOrphans: p.r.rememberRoute(was),
 		}
 		g.moved = g.stays && (g.next == nil || !sameSource(was, *g.next))
 		all = append(all, g)
@@ -216,51 +268,6 @@ func sameSource(a, b document.Route) bool {
 	x, y := a.From, b.From
 	return x.Session == y.Session && x.Topic.String() == y.Topic.String() && x.QoS == y.QoS && x.Share == y.Share && x.Stream == y.Stream &&
 		x.Consumer == y.Consumer
-}
-
-// drain stops intake on the outgoing routes and waits for their in-flight messages, up to the old
-// document's drain timeout.
-func (p *prepared) drain(ctx context.Context, leaving []going) {
-	if len(leaving) == 0 {
-		return
-	}
-	timeout := p.old.Bridge.DrainTimeout
-	if p.reverting {
-		timeout = min(timeout, revertWait)
-	}
-	limited, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	var work sync.WaitGroup
-	for _, g := range leaving {
-		work.Go(func() {
-			if g.moved {
-				g.route.Unsubscribe(limited)
-			} else {
-				g.route.Pause()
-			}
-			if err := g.wait(limited); err != nil {
-				p.r.o.Logger.Warn("a changed route still has unconfirmed messages after draining", "error", err)
-			}
-		})
-	}
-	work.Wait()
-}
-
-// wait waits for the route's in-flight messages. It gives up on a failing target, unless the
-// messages have nowhere else to go.
-func (g going) wait(ctx context.Context) error {
-	passedOn := g.next != nil && sameSource(g.was, *g.next) || !g.stays && g.redelivers
-	if !passedOn {
-		return g.route.Wait(ctx)
-	}
-	for {
-		step, cancel := context.WithTimeout(ctx, drainCheck)
-		err := g.route.Wait(step)
-		cancel()
-		if err == nil || ctx.Err() != nil || !g.target.Status().Converged || g.route.Status().Stalled > 0 {
-			return err
-		}
-	}
 }
 
 // endSessions stops the sessions that the new document removes or changes.
@@ -305,7 +312,8 @@ func (p *prepared) install(ctx context.Context, replaced map[string]predecessor)
 	for _, u := range r.sessions {
 		u.fit(p.next)
 	}
-	r.doc, r.digest, r.paused = p.next, p.next.Digest(), false
+	r.doc, r.final, r.excused, r.paused = p.next, p.final, p.excused, false
+	r.digest = cmp.Or(p.final, p.next).Digest()
 	r.regroup()
 	r.loops.Add(p.next)
 	fresh := slices.Concat(p.change.Routes.Start, p.change.Routes.Restart)
@@ -324,6 +332,9 @@ func (p *prepared) install(ctx context.Context, replaced map[string]predecessor)
 	for _, u := range p.units {
 		u.start()
 	}
+	if !p.onTrial {
+		r.finishLater(slices.Collect(maps.Values(p.units)))
+	}
 	p.units = nil
 	r.turns.Go(func() { r.balance(r.ctx) }) // leases may have changed during the swap
 }
@@ -333,7 +344,7 @@ func (p *prepared) route(d document.Route, previous predecessor) *route.Route {
 	r := p.r
 	from, to := r.sessions[d.From.Session], r.sessions[d.To.Session]
 	c := route.Config{
-		Document: p.next, Route: d, Source: from.s, Target: to.s, Secrets: r.o.Secrets, Origin: r.o.Origin,
+		Document: p.next, Route: d, Source: p.sourceOf(d), Target: to.s, Secrets: r.o.Secrets, Origin: r.o.Origin,
 		Owner: r.owner(p.next, d), Inactive: !r.mayTake(d), Backoff: r.o.Backoff, Log: r.o.Logger, Now: r.o.Now,
 		Previous: previous.route, Trial: p.trialOf(previous.was, d), SourceTerm: from.term(), TargetTerm: to.term(),
 		Loops: r.loops,

@@ -1,10 +1,12 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -41,7 +43,9 @@ func (r *Runner) Replay(ctx context.Context, d *document.Document) error {
 
 // Harm implements bridge.TrialRunner.
 func (r *Runner) Harm(soak, healthyFor time.Duration) []string {
-	doc, routes := r.running()
+	r.mu.Lock()
+	doc, routes, excused := cmp.Or(r.final, r.doc), maps.Clone(r.routes), r.excused
+	r.mu.Unlock()
 	if doc == nil {
 		return nil
 	}
@@ -52,7 +56,11 @@ func (r *Runner) Harm(soak, healthyFor time.Duration) []string {
 	}
 	var all []string
 	for _, d := range doc.Routes {
-		if harm := routes[d.ID].Harm(c); harm != "" {
+		own := c
+		if excused[d.ID] {
+			own.StallAfter = math.MaxInt64
+		}
+		if harm := routes[d.ID].Harm(own); harm != "" {
 			all = append(all, fmt.Sprintf("route %s: %s", d.ID, harm))
 		}
 	}
@@ -66,6 +74,30 @@ func (r *Runner) Confirm() {
 	for _, x := range routes {
 		x.Confirm()
 	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.finishLater(nil)
+}
+
+// excusedRoutes returns the changed routes that would stall without the change too, because it keeps
+// a destination that is down.
+func (p *prepared) excusedRoutes() map[string]bool {
+	if !p.onTrial || p.old == nil {
+		return nil
+	}
+	unchanged := map[string]bridge.SessionStatus{}
+	for _, s := range p.r.Status().Sessions {
+		if p.units[s.ID] == nil {
+			unchanged[s.ID] = s
+		}
+	}
+	excused := map[string]bool{}
+	for id, is := range successors(p.old, p.next, p.change) {
+		was, _ := p.old.Route(id)
+		sameDestinations := was.To.Session == is.To.Session && was.DeadLetter.Session == is.DeadLetter.Session
+		excused[is.ID] = sameDestinations && destinationDown(*is, unchanged)
+	}
+	return excused
 }
 
 // SwapOnTrial implements bridge.TrialPrepared.
@@ -77,7 +109,7 @@ func (p *prepared) SwapOnTrial(ctx context.Context) error {
 // trialOf describes the trial of the route is, or returns nil outside a trial. was is the route
 // that it replaces, and is zero if there is none.
 func (p *prepared) trialOf(was, is document.Route) *route.Trial {
-	if !p.onTrial {
+	if onlyLingers := was.ID == "" && p.isLingering(is.ID); !p.onTrial || onlyLingers {
 		return nil
 	}
 	unchanged := func(before, after string) bool { return before == after && p.units[after] == nil }

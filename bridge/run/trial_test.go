@@ -26,6 +26,7 @@ func TestTrialProtectsMessages(t *testing.T) {
 		drops  bool // the change is meant to exclude messages
 		want   barrier.State
 		reason string
+		within time.Duration // of the commit, if it is limited
 	}{
 		"typo":                          {edits: typo, want: barrier.Aborted, reason: "no such key"},
 		"typo on a noisy route":         {edits: typo, noisy: true, want: barrier.Aborted, reason: "no such key"},
@@ -41,6 +42,8 @@ func TestTrialProtectsMessages(t *testing.T) {
 		"denied after a source restart": {edits: append([]string{"id: a", "id: a, keep_alive: 9s"}, denied...), want: barrier.Reverted},
 		"stalled":                       {edits: []string{"target", "silent"}, want: barrier.Reverted, reason: "stalled"},
 		"unreachable":                   {edits: []string{"target", "unreachable"}, want: barrier.Reverted, reason: "session b"},
+		"wrong password":                {edits: []string{"id: a", "id: a, credentials: file:wrong"}, want: barrier.Reverted, reason: "session a", within: 2 * time.Second},
+		"unreachable source":            {edits: []string{"id: a", "id: a, credentials: file:unreachable"}, want: barrier.Reverted, reason: "session a", within: 7 * time.Second},
 		"harmless":                      {edits: harmless, want: barrier.Confirmed},
 		"harmless on a noisy route":     {edits: harmless, noisy: true, want: barrier.Confirmed},
 		"noisy without a baseline":      {edits: harmless, noisy: true, cold: true, want: barrier.Confirmed},
@@ -81,6 +84,9 @@ func TestTrialProtectsMessages(t *testing.T) {
 					traffic(1)
 				}
 				c.decided(tt.want, tt.reason)
+				if took := c.rollout().DecidedAt.Sub(c.rollout().CommittedAt); tt.within > 0 && took > tt.within {
+					t.Errorf("the trial ran for %s", took)
+				}
 				traffic(int(2*time.Second/interval) - 1)
 				if got := firsts(n.delivered()); !tt.drops && !slices.Equal(got, want) {
 					t.Errorf("2s after the decision, the target has %d of %d messages: %v", len(got), len(want), got)
@@ -89,6 +95,44 @@ func TestTrialProtectsMessages(t *testing.T) {
 					n.flush()
 					return n.acked == len(n.published)
 				})
+			})
+		})
+	}
+}
+
+func TestTrialIgnoresWhatWasAlreadyDown(t *testing.T) {
+	const dead = `  - {id: site, kind: mqtt, url: "mqtt://unreachable-site", clean_start: false, session_expiry: 1h}` + "\n"
+	for name, tt := range map[string]struct {
+		target string
+		edits  []string
+		want   barrier.State
+		note   string
+	}{
+		"unrelated edit":          {"target", []string{">= 0.0", "> -1.0"}, barrier.Confirmed, "already down: site"},
+		"without the window":      {"target", []string{", confirm_window: 90s, soak: 10s", ""}, barrier.Confirmed, "already down: site"},
+		"removal":                 {"target", []string{dead, ""}, barrier.Confirmed, ""},
+		"route to a dead target":  {"unreachable", []string{">= 0.0", "> -1.0"}, barrier.Confirmed, "already down: b, site"},
+		"change of a dead one":    {"target", []string{"id: site", "id: site, keep_alive: 9s"}, barrier.Reverted, ""},
+		"route moved to dead one": {"target", []string{"to: {session: b", "to: {session: site"}, barrier.Reverted, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := newNetwork()
+				c := runCohort(t, strings.Replace(cohortDocument("mqtt://source", "mqtt://"+tt.target), "routes:", dead+"routes:", 1), n.session)
+				<-time.After(time.Minute)
+				n.publish("in/x", numbered(0))
+				n.flush()
+				if _, err := c.put(0, 1, tt.edits...); err != nil {
+					t.Fatal(err)
+				}
+				<-time.After(3 * time.Second)
+				n.publish("in/x", numbered(1))
+				n.flush()
+				c.decided(tt.want, "")
+				<-time.After(3 * time.Second)
+				if notes := strings.Join(c.hosts[2].Status().Rollout.Notes, "\n"); tt.want == barrier.Confirmed && (!strings.Contains(notes, tt.note) || tt.note == "" && notes != "") {
+					t.Errorf("the notes are %q, want %q", notes, tt.note)
+				}
 			})
 		})
 	}

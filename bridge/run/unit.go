@@ -39,6 +39,7 @@ func (r *Runner) build(d document.Session, mode document.Mode) (*unit, error) {
 		Shared: mode == document.Clustered && !d.Exclusive,
 		Window: func() int { return int(max(u.window.Load(), 1)) }, IsTarget: u.target.Load, SendsQoS2: u.qos2.Load,
 		Forgotten: func(since time.Time, published bool) { r.restoreRetained(d.ID, since, published) },
+		Orphaned:  r.keepOrphan,
 	}
 	var err error
 	if u.s, err = r.newSession(cfg); err != nil {

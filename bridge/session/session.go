@@ -238,6 +238,10 @@ type Config struct {
 	// lost its retained messages after the given time. published is true if this session had sent
 	// it any. Forgotten may be nil.
 	Forgotten func(since time.Time, published bool)
+	// Orphaned receives a message that an MQTT broker had queued for the subscription of a route that has
+	// been removed or changed. route is empty if it is not known. Like a Sink, it must not block. It may
+	// be nil.
+	Orphaned func(route string, d *Delivery)
 	// Reconnect cuts short the wait between connections in Keep. It may be nil.
 	Reconnect chan struct{}
 	Backoff   Backoff

@@ -73,3 +73,42 @@ sessions: [{id: plant, kind: mqtt, url: %q, clean_start: false, session_expiry: 
 		}
 	})
 }
+
+func TestIntegrationReleasedMemberRefusesNewlyLiveEdits(t *testing.T) {
+	t.Parallel()
+	broker, g := testmosquitto.Start(t, "persistence false"), newGDN(t, current(t)).with("GUARDYN_BRIDGE_TOKEN=secret")
+	const stores = "--rollout-store sqlite:store.db --lease-store sqlite:store.db"
+	g.run("bridge migrate " + stores)
+	document := fmt.Sprintf(`version: 1
+bridge: {deployment_mode: clustered, cluster: {rollout: coordinated, members: [m0, m1, old]}}
+sessions:
+  - {id: a, kind: mqtt, url: %q, clean_start: false, session_expiry: 1h, exclusive: true}
+  - {id: b, kind: mqtt, url: %[1]q}
+routes:
+  - {id: r, from: {session: a, topic: in}, to: {session: b, topic: out}}
+`, broker.URL())
+	writeFile(t, g.dir, "first.yaml", document)
+	writeFile(t, g.dir, "next.yaml", strings.Replace(document, "topic: in", "topic: other", 1))
+	url := ""
+	for _, id := range []string{"old", "m1", "m0"} {
+		member, addr := g, freeAddr(t)
+		if id == "old" {
+			member.binary = fourthRelease.binary(t)
+		}
+		url = "http://" + addr
+		member.start(fmt.Sprintf("bridge --member-id %s --source file:%[1]s.yaml --initial first.yaml --state-dir %[1]s --listen %s %s",
+			id, addr, stores), url+"/readyz")
+	}
+	_, err := g.try("bridge put next.yaml --wait --url " + url)
+	for _, want := range []string{"exit status 3", "refused by old", "routes.r.from.topic", "runs an earlier release"} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Fatalf("the refusal lacks %q: %v", want, err)
+		}
+	}
+	t.Log(err)
+	g.run("bridge undo --wait --url " + url)
+	broker.Await(t, 0, "Sending SUBACK to gdn-a")
+	client := testmosquitto.Dial(t, broker.Addr, "out")
+	client.Publish("in", "still forwarded")
+	client.AwaitCount(1)
+}

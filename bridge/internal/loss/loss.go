@@ -26,3 +26,12 @@ func (l *Latest) Detail(now time.Time) string {
 	}
 	return l.detail
 }
+
+// Period describes when messages may have been lost. A zero from means that the start is not known.
+func Period(from, until time.Time) string {
+	end := until.Truncate(time.Second).Add(time.Second).UTC().Format(time.RFC3339)
+	if from.IsZero() {
+		return "before " + end
+	}
+	return "between " + from.UTC().Format(time.RFC3339) + " and " + end
+}

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -21,7 +20,7 @@ const defaultBridgeURL = "http://127.0.0.1:9190"
 func (a *app) bridgeCommand() *cobra.Command {
 	cmd := a.bridgeRunCommand()
 	cmd.AddCommand(a.bridgeValidateCommand(), a.bridgePlanCommand(), a.bridgePutCommand(), a.bridgeStatusCommand(), a.bridgeMigrateCommand())
-	cmd.AddCommand(a.bridgeResendCommand())
+	cmd.AddCommand(a.bridgeResendCommand(), a.bridgeExportCommand(), a.bridgeAbortCommand(), a.bridgeUndoCommand())
 	return cmd
 }
 
@@ -159,8 +158,8 @@ FILE is compared with a member's running configuration, or with the file given b
 	return cmd
 }
 
-func (a *app) printBridgePlan(p host.Plan) {
-	for _, f := range p.Change.Fields {
+func (a *app) printBridgeFields(fields []document.FieldChange) {
+	for _, f := range fields {
 		mark := "~"
 		switch {
 		case f.Class == document.Replacement:
@@ -179,9 +178,13 @@ func (a *app) printBridgePlan(p host.Plan) {
 			a.printf("      %s\n", f.Why)
 		}
 	}
-	if len(p.Change.Fields) > 0 {
+	if len(fields) > 0 {
 		a.printf("\n")
 	}
+}
+
+func (a *app) printBridgePlan(p host.Plan) {
+	a.printBridgeFields(p.Change.Fields)
 	for _, u := range []struct {
 		name string
 		of   document.Units
@@ -204,6 +207,9 @@ func (a *app) printBridgePlan(p host.Plan) {
 	}
 	a.printf("%-9s  %s\n", "class", string(p.Change.Class))
 	a.printf("%-9s  %s\n", "then", p.How)
+	for _, w := range p.Warnings {
+		a.notef("warning: %s: %s\n", w.Path, w.Message)
+	}
 }
 
 func (a *app) bridgePutCommand() *cobra.Command {
@@ -248,28 +254,7 @@ Use --for-replacement for changes that require a new cohort. gdn bridge plan ide
 			if err != nil {
 				return fileVersionError(err, d.Version)
 			}
-			var refused error
-			if waiting {
-				a.notef("waiting for the outcome of version %d\n", int64(out.Version))
-				refused = awaitBridge(cmd.Context(), c, &out, timeout)
-			} else if out.Refused() && !replacement {
-				refused = fmt.Errorf("version %d was saved, but will not be applied", out.Version)
-			}
-			if a.json {
-				return cmp.Or(a.printJSON(out), refused)
-			}
-			if waiting {
-				if refused == nil {
-					a.printf("applied version %d\n", int64(out.Version))
-				}
-				return refused
-			}
-			a.printf("saved version %d: %s", int64(out.Version), out.Verb)
-			if out.Reason != "" {
-				a.printf(": %s", out.Reason)
-			}
-			a.printf("\n")
-			return refused
+			return a.reportSaved(cmd.Context(), c, out, savedOptions{wait: waiting, timeout: timeout, forReplacement: replacement})
 		},
 	}), &url)
 	cmd.Flags().StringVar(&match, "if-match", "", "require the stored document to have this `ETAG`, or * for any "+
@@ -277,8 +262,7 @@ Use --for-replacement for changes that require a new cohort. gdn bridge plan ide
 	cmd.Flags().BoolVar(&create, "create", false, "create the first document, at version 1")
 	cmd.Flags().BoolVar(&replacement, "for-replacement", false, "save a change that cannot be applied live, "+
 		"for a new cohort to load at startup")
-	cmd.Flags().BoolVar(&waiting, "wait", false, "wait until the change is applied, aborted or reverted")
-	cmd.Flags().Var(durationFlag(&timeout, 0), "timeout", "time limit for --wait; 0 means none")
+	bridgeWaitFlags(cmd, &waiting, &timeout)
 	return cmd
 }
 
@@ -306,7 +290,9 @@ func bridgeError(err error) error {
 	case "missing":
 		return hint(err, "run gdn bridge put --create to save the first document")
 	case "rollout_open":
-		return hint(err, "try again when the rollout has finished; gdn bridge status shows its progress")
+		return hint(err, "try again when the rollout has finished; gdn bridge status shows its progress, and gdn bridge abort ends it")
+	case "no_rollout":
+		return hint(err, "gdn bridge undo takes back a change that has finished")
 	}
 	return err
 }

@@ -136,6 +136,15 @@ func (a *app) printBridgeRollout(line func(name, format string, args ...any), r 
 		}
 		line("rollout", "%s", strings.Join(parts, "; "))
 	}
+	if len(r.WaitingFor) > 0 {
+		line("waits for", "%s", strings.Join(r.WaitingFor, ", "))
+	}
+	if r.Reason != "" {
+		line("reason", "%s", r.Reason)
+	}
+	for _, note := range r.Notes {
+		line("note", "%s", note)
+	}
 	if r.BaselineOutcome != "" {
 		line("baseline", "%s: %s", r.BaselineOutcome, r.BaselineReason)
 	}

@@ -106,6 +106,21 @@ func TestBridge(t *testing.T) {
 	if out, code := gdn("status", "--json"); code != 0 || !strings.Contains(out, `"baseline_outcome": "skipped"`) {
 		t.Errorf("status ended with %d: %s", code, out)
 	}
+	if out, code := gdn("abort"); code != 1 || !strings.Contains(out, "no rollout is in progress") {
+		t.Errorf("abort ended with %d: %s", code, out)
+	}
+	if out, code := gdn("undo", "--wait"); code != 0 || !strings.Contains(out, "- sessions.b") || !strings.Contains(out, "applied version 3") {
+		t.Errorf("undo ended with %d: %s", code, out)
+	}
+	if out, code := gdn("export"); code != 0 || out != document("3", "a") {
+		t.Errorf("export ended with %d: %s", code, out)
+	}
+	write("bridge.yaml", "version: 4\nsessions: oops\n")
+	status(`source .*\n +refuse`)
+	exported, _ := gdn("export")
+	if out, code := gdn("put", write("exported.json", exported), "--wait"); code != 0 || !strings.Contains(out, "applied version 5") {
+		t.Errorf("put of the exported document ended with %d: %s\n%s", code, out, exported)
+	}
 	// The document is taken away: the process ends, to be replaced.
 	if err := os.Remove(file); err != nil {
 		t.Fatal(err)

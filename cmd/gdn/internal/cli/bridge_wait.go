@@ -1,9 +1,13 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"time"
+
+	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/bridge/admin"
@@ -15,6 +19,8 @@ const (
 	bridgePoll = 250 * time.Millisecond
 	// bridgeOutage is how long a wait tolerates a member that does not respond.
 	bridgeOutage = time.Minute
+	// bridgeSlowVote is how long a wait lasts before it names the members that have not voted.
+	bridgeSlowVote = 5 * time.Second
 )
 
 const bridgeExitHelp = `
@@ -35,15 +41,67 @@ type bridgeWaitError struct {
 
 func (e *bridgeWaitError) Error() string { return e.message }
 
+func bridgeWaitFlags(cmd *cobra.Command, waiting *bool, timeout *time.Duration) {
+	cmd.Flags().BoolVar(waiting, "wait", false, "wait until the change is applied, aborted or reverted")
+	cmd.Flags().Var(durationFlag(timeout, 0), "timeout", "time limit for --wait; 0 means none")
+}
+
+// savedOptions holds the flags that affect reportSaved.
+type savedOptions struct {
+	wait, forReplacement bool
+	timeout              time.Duration
+}
+
+// reportSaved prints the outcome of a saved document, after waiting for the final one if o requests that.
+func (a *app) reportSaved(ctx context.Context, c *admin.Client, out host.Outcome, o savedOptions) error {
+	var refused error
+	if o.wait {
+		a.notef("waiting for the outcome of version %d\n", int64(out.Version))
+		refused = a.awaitBridge(ctx, c, &out, o.timeout)
+	} else if out.Refused() && !o.forReplacement {
+		refused = fmt.Errorf("version %d was saved, but will not be applied", out.Version)
+	}
+	switch {
+	case a.json:
+		return cmp.Or(a.printJSON(out), refused)
+	case !o.wait && out.Reason != "":
+		a.printf("saved version %d: %s: %s\n", int64(out.Version), out.Verb, out.Reason)
+	case !o.wait:
+		a.printf("saved version %d: %s\n", int64(out.Version), out.Verb)
+	case refused == nil:
+		a.printf("applied version %d\n", int64(out.Version))
+	}
+	return refused
+}
+
+// rolloutRemarks returns what a waiting operator should know of the saved document's rollout.
+func rolloutRemarks(r *host.RolloutStatus, saved *host.Outcome, elapsed time.Duration) []string {
+	if r == nil || r.Version != saved.Version {
+		return nil
+	}
+	voting := r.State == barrier.Proposed || r.State == barrier.Staging
+	if voting && len(r.WaitingFor) > 0 && elapsed >= bridgeSlowVote {
+		return []string{"waits for " + strings.Join(r.WaitingFor, ", ") + "; gdn bridge abort ends the rollout"}
+	}
+	return r.Notes
+}
+
 // awaitBridge polls a member until the saved document's outcome is final, and updates saved.
-func awaitBridge(ctx context.Context, c *admin.Client, saved *host.Outcome, limit time.Duration) error {
+func (a *app) awaitBridge(ctx context.Context, c *admin.Client, saved *host.Outcome, limit time.Duration) error {
 	began, answered := time.Now(), time.Now()
+	printed := map[string]bool{}
 	for {
 		call, cancel := context.WithTimeout(ctx, bridgeOutage/6)
 		s, err := c.Status(call)
 		cancel()
 		if err == nil {
 			answered = time.Now()
+			for _, remark := range rolloutRemarks(s.Rollout, saved, time.Since(began)) {
+				if !printed[remark] {
+					printed[remark] = true
+					a.notef("%s\n", remark)
+				}
+			}
 			if final, err := bridgeOutcome(s, saved); final {
 				return err
 			}

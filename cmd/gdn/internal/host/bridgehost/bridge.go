@@ -152,7 +152,7 @@ func StartBridge(ctx context.Context, cfg BridgeConfig) (_ *Bridge, err error) {
 		}
 	}()
 	hc := member.Config{
-		Process: cfg.process(), Name: cfg.Cohort,
+		Process: cfg.process(), Name: cfg.Cohort, StateDir: cfg.StateDir,
 		Initial: cfg.Initial, Baseline: cfg.Baseline, Poll: cfg.Poll, Logger: cfg.Logger, LogLevel: cfg.LogLevel, Now: cfg.Now,
 	}
 	resume := hasConfirmed(ctx, cfg)

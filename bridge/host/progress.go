@@ -1,0 +1,113 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/barrier"
+)
+
+// slowVote is how long a vote may wait for a member before that degrades health.
+const slowVote = 10 * time.Second
+
+// ErrNoRollout is returned by Abort if no rollout is open.
+var ErrNoRollout = errors.New("no rollout is in progress")
+
+// progress is what the whole row shows of the newest rollout. A member's own view lacks the others.
+type progress struct {
+	generation uint64
+	state      barrier.State
+	reason     string
+	waitingFor []string
+	overdue    bool     // the vote has waited for slowVote
+	notes      []string // from the members' health reports
+}
+
+func progressOf(row barrier.Row) progress {
+	if row.Rollout == nil {
+		return progress{}
+	}
+	ro := *row.Rollout
+	p := progress{generation: ro.Generation, state: ro.State, reason: ro.Reason}
+	if ro.State == barrier.Proposed {
+		ro.State = barrier.Staging // votes count before a coordinator has claimed the rollout
+	}
+	row.Rollout = &ro
+	for _, m := range barrier.Decide(row, barrier.Term{Token: row.Claim}).Waiting {
+		p.waitingFor = append(p.waitingFor, string(m))
+	}
+	p.overdue = ro.Voting() && len(p.waitingFor) > 0 && row.Now.Sub(ro.ProposedAt) >= slowVote
+	for _, seat := range row.Seats {
+		if note := seat.Ballot.Detail; note != "" {
+			p.notes = append(p.notes, fmt.Sprintf("%s: %s", seat.Member, note))
+		}
+	}
+	return p
+}
+
+// followRollout reads the row while a rollout is open, and once after it has ended.
+func (h *Host) followRollout(ctx context.Context, c *cohort) {
+	own, known := c.member.Status(), h.watched.progress()
+	upToDate := known.generation == own.Generation && known.state == own.State && len(known.waitingFor) == 0
+	if upToDate || own.Stale {
+		return
+	}
+	call, cancel := context.WithTimeout(ctx, h.cfg.Rollouts.callTimeout())
+	defer cancel()
+	_, _ = h.watched.Current(call) // it records the row, and Status reports a store that does not respond
+}
+
+// addTo completes the status of the same rollout, and returns its problems.
+func (p progress) addTo(r *RolloutStatus) (degraded []string) {
+	if p.generation != r.Generation {
+		return nil
+	}
+	r.Reason, r.Notes = p.reason, p.notes
+	voting := r.State == barrier.Proposed || r.State == barrier.Staging
+	if !r.Stale && (voting || r.State == p.state) {
+		r.WaitingFor = p.waitingFor
+	}
+	if !voting || !p.overdue || r.Stale {
+		return nil
+	}
+	return []string{fmt.Sprintf("the rollout of version %d waits for %s; check that each is running, or run gdn bridge abort",
+		r.Version, strings.Join(p.waitingFor, ", "))}
+}
+
+// Abort ends the open rollout, so that every member runs the previous document. It aborts a vote and
+// reverts a trial. reason may be empty.
+func (h *Host) Abort(ctx context.Context, reason string) (barrier.Outcome, error) {
+	r := h.cfg.Rollouts
+	if r == nil {
+		return barrier.Outcome{}, ErrNoRollout
+	}
+	call, cancel := context.WithTimeout(ctx, 5*r.callTimeout())
+	defer cancel()
+	by := barrier.ByOperator("through " + h.cfg.Process.MemberID)
+	if reason == "" {
+		reason = "ended by an operator"
+	}
+	for {
+		row, err := r.Store.Current(call)
+		if err != nil {
+			return barrier.Outcome{}, fmt.Errorf("cannot read the rollout store: %w", err)
+		}
+		ro := row.Rollout
+		if ro == nil || !ro.Open() {
+			return barrier.Outcome{}, ErrNoRollout
+		}
+		end, state := r.Store.Abort, barrier.Aborted
+		if ro.OnTrial() {
+			end, state = r.Store.Revert, barrier.Reverted
+		}
+		switch err := end(call, ro.Ref, by, reason); {
+		case err == nil:
+			return barrier.Outcome{Ref: ro.Ref, Digest: ro.Digest, Version: ro.Version, State: state, Reason: reason}, nil
+		case !errors.Is(err, barrier.ErrDecided): // otherwise the vote may just have become a trial
+			return barrier.Outcome{}, fmt.Errorf("end the rollout of version %d: %w", ro.Version, err)
+		}
+	}
+}

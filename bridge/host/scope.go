@@ -1,0 +1,89 @@
+package host
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/bridge"
+	"github.com/guardyn-edge/guardyn/bridge/document"
+)
+
+// failureGrace is how long a changed session or a new subscription may keep failing for a reason that
+// could pass. It is short, because a source's queue fills meanwhile.
+const failureGrace = 5 * time.Second
+
+// scope is the state before a trial, which tells the change's effects from earlier problems.
+type scope struct {
+	doc          *document.Document
+	sessions     map[string]bridge.SessionStatus
+	failingSince map[string]time.Time // by session
+}
+
+func newScope(doc *document.Document, status bridge.Status) *scope {
+	s := &scope{doc: cmp.Or(doc, new(document.Document)), sessions: map[string]bridge.SessionStatus{}, failingSince: map[string]time.Time{}}
+	for _, x := range status.Sessions {
+		s.sessions[x.ID] = x
+	}
+	return s
+}
+
+// findings is the result of evaluating a trial's sessions.
+type findings struct {
+	counted []bridge.SessionStatus // must converge
+	ignored []string               // IDs of unchanged sessions that were already down
+	failed  []string               // describes the sessions that the change has broken
+}
+
+// evaluate sorts the sessions of the trial's document by what their state says about the change.
+func (s *scope) evaluate(trial *document.Document, sessions []bridge.SessionStatus, now time.Time) (f findings) {
+	for _, x := range sessions {
+		is, stays := trial.Session(x.ID)
+		if !stays {
+			continue // it serves a removed route until the trial is confirmed
+		}
+		was, _ := s.doc.Session(x.ID)
+		changed := was != is
+		problem, definite := s.failure(x, changed)
+		if problem == "" {
+			delete(s.failingSince, x.ID)
+		} else if s.failingSince[x.ID].IsZero() {
+			s.failingSince[x.ID] = now
+		}
+		switch {
+		case problem != "" && (definite || now.Sub(s.failingSince[x.ID]) >= failureGrace+is.ConnectInterval):
+			f.failed = append(f.failed, fmt.Sprintf("session %s: %s", x.ID, problem))
+		case problem == "" && !changed && !x.Converged && s.wasDown(x):
+			f.ignored = append(f.ignored, x.ID)
+		default:
+			f.counted = append(f.counted, x)
+		}
+	}
+	return f
+}
+
+// failure describes an error of something that the change has added or altered in a session, or
+// returns "". definite means that a retry cannot fix it.
+func (s *scope) failure(x bridge.SessionStatus, changed bool) (problem string, definite bool) {
+	if changed && x.State == bridge.Connecting && x.LastError != "" {
+		return x.Detail, x.Refused
+	}
+	for _, sub := range x.Subscriptions {
+		existed := slices.ContainsFunc(s.sessions[x.ID].Subscriptions, func(o bridge.SubscriptionStatus) bool {
+			return o.Filter == sub.Filter && o.Asked == sub.Asked
+		})
+		if x.State == bridge.Connected && sub.Error != "" && sub.Granted != sub.Asked && (changed || !existed) {
+			return fmt.Sprintf("the subscription %s is not granted: %s", sub.Filter, sub.Error), sub.Refused
+		}
+	}
+	return "", false
+}
+
+// wasDown reports whether a session had a problem before the trial. If another member ran it then,
+// this member has no sign that it worked, until it has connected itself.
+func (s *scope) wasDown(x bridge.SessionStatus) bool {
+	before := s.sessions[x.ID]
+	unreachableSinceHandOver := before.State == bridge.Standby && x.State == bridge.Connecting && x.Connects == before.Connects
+	return !before.Converged || unreachableSinceHandOver
+}

@@ -1,0 +1,176 @@
+package mqtt
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/bridge/internal/loss"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+)
+
+// A broker queues messages while a session is disconnected or does not acknowledge, and silently drops
+// those beyond its limit. The session cannot see that, but it can see how long the queue was: after
+// such a pause, it counts the messages until the queue is empty.
+//
+// A broker with a queue keeps the session's window full. It reads packets in order, so it has refilled
+// the window before it answers a ping that follows some acknowledgements. If clearly fewer messages
+// are then unacknowledged than there were at most, the queue is empty.
+
+const (
+	// fullQueue is the count from which a queue may have been full. It is below usualQueue, because
+	// unfinished exchanges take part of that.
+	fullQueue = usualQueue * 9 / 10
+	// drainPoll is how often DrainQueue checks its progress.
+	drainPoll = 10 * time.Millisecond
+)
+
+// queueGauge measures the broker's queue. Its positions count the QoS 1 and 2 messages that the session
+// has received. Session.mu guards it.
+type queueGauge struct {
+	received uint64
+	idleAt   uint64    // the position at which every message was last acknowledged
+	checks   [2]uint64 // the positions at the latest check and the one before
+
+	measuring  bool
+	since      time.Time // when the pause began; zero if that is not known
+	from       uint64    // the position at which the count began
+	overflowed bool      // the measurement has reported a possible loss
+	window     int       // the most unacknowledged messages during the measurement
+
+	ping        uint64 // the number of the ping that tests for an empty queue; 0 if there is none
+	pingedAt    uint64 // the position when it was sent
+	pingUnacked int
+}
+
+func (q *queueGauge) begin(since time.Time, from uint64) {
+	if !q.measuring {
+		q.measuring, q.since, q.from = true, since, from
+	}
+}
+
+// resume prepares for a new connection. A session that is present has a queue from its time offline.
+func (q *queueGauge) resume(present bool, offlineAt time.Time) {
+	q.measuring, q.window, q.ping = q.measuring && present, 0, 0
+	if present {
+		q.begin(offlineAt, q.received)
+	}
+}
+
+// checkQueue begins a measurement if a message has been unacknowledged since the previous check.
+func (s *Session) checkQueue() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	q, unacked := &s.queue, len(s.in.order)
+	if acked := q.received - uint64(unacked); unacked > 0 && acked < q.checks[0] {
+		q.begin(time.Now().Add(-2*watchInterval), max(q.checks[1], q.idleAt))
+		q.window = max(q.window, unacked)
+	}
+	q.checks = [2]uint64{q.received, q.checks[0]}
+}
+
+// countQueued counts a message that was added to the inbox, and reports a queue that may have
+// overflowed. mu is held.
+func (s *Session) countQueued() {
+	q := &s.queue
+	q.received++
+	if !q.measuring {
+		return
+	}
+	q.window = max(q.window, len(s.in.order))
+	if q.received-q.from < fullQueue {
+		return
+	}
+	q.from, q.overflowed = q.received, true
+	detail := fmt.Sprintf("messages may have been lost %s: while the session was blocked or disconnected, the broker queued "+
+		"at least %d, and by default it drops those beyond %d; check its log and its queue limit, such as max_queued_messages",
+		loss.Period(q.since, time.Now()), fullQueue, usualQueue)
+	if s.loss.Note(s.cfg.Now(), detail) {
+		s.cfg.Log.Warn(detail, "session", s.cfg.Session.ID)
+	}
+}
+
+// probeQueue follows the acknowledgements of a measurement with a ping. mu is held.
+func (s *Session) probeQueue() {
+	q, l := &s.queue, s.link
+	if len(s.in.order) == 0 {
+		q.idleAt = q.received
+	}
+	if !q.measuring || q.ping != 0 || l.leaving {
+		return
+	}
+	l.sendPing()
+	q.ping, q.pingedAt = l.pings.sent, q.received
+	q.pingUnacked = len(s.in.order) + len(s.in.received) // QoS 2 occupies the window until PUBCOMP
+}
+
+// queueProbed ends the measurement if the response to its ping shows an empty queue. mu is held.
+func (s *Session) queueProbed(l *link) {
+	q := &s.queue
+	if q.ping == 0 || !l.pings.hasResponse(q.ping) {
+		return
+	}
+	q.ping = 0
+	unacked := q.pingUnacked + int(q.received-q.pingedAt)
+	q.window = max(q.window, unacked)
+	if unacked*4 < q.window*3 {
+		s.endMeasurement()
+	} else if len(s.in.order)+len(s.in.received) == 0 {
+		s.probeQueue() // no acknowledgement is left that would send the next ping
+	}
+}
+
+// endMeasurement restores the retained values that an overflow may have dropped. Earlier, the rest of
+// the queue would replace them with older ones. mu is held.
+func (s *Session) endMeasurement() {
+	q := &s.queue
+	for _, r := range s.subs.states {
+		if q.overflowed && r.retains {
+			s.restores.request(r.ID, false)
+		}
+	}
+	q.measuring, q.overflowed, q.window = false, false, 0
+}
+
+// DrainQueue ends the session's subscriptions at the broker, and waits until the routes have settled
+// every message that it had queued. It fails if the session is not connected, or if ctx ends first.
+func (s *Session) DrainQueue(ctx context.Context) error {
+	l := s.endSubscriptions()
+	var ping, pingedAt uint64
+	for {
+		s.mu.Lock()
+		connected := l != nil && s.link == l
+		settled := len(s.in.order)+len(s.in.received)+len(s.subs.leaving) == 0
+		switch {
+		case !connected:
+			s.mu.Unlock()
+			return errNotConnected
+		case !settled:
+		case ping == 0 || pingedAt != s.queue.received:
+			l.sendPing()
+			ping, pingedAt = l.pings.sent, s.queue.received
+		case l.pings.hasResponse(ping):
+			s.established = false // the session can expire without a loss
+			s.mu.Unlock()
+			return nil
+		}
+		s.mu.Unlock()
+		if !wait.Sleep(ctx, drainPoll) {
+			return fmt.Errorf("its queue is not empty yet: %w", ctx.Err())
+		}
+	}
+}
+
+// endSubscriptions unsubscribes at the broker, but leaves the routes their messages. It returns the
+// connection, or nil.
+func (s *Session) endSubscriptions() *link {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, sub := range s.subs.all {
+		if s.link != nil && !sub.ending && s.link.forbids(sub, 0) == "" {
+			sub.ending, s.subs.unwanted[sub.wire] = true, true
+			s.cancel(sub.wire)
+		}
+	}
+	return s.link
+}
