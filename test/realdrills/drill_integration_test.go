@@ -138,9 +138,10 @@ func (d *drill) apply() *client.Change {
 		d.applyTime = time.Since(began)
 		if out.exit == 0 {
 			d.outcome, d.printed = published, out.text()
-			// Nobody else publishes on this server, so the newest change is this one.
-			changes := *decode[[]client.Change](d.t, d.gdn("change", "list", "--limit", "1", "--json"))
-			return &changes[0]
+			// Only a bake publishes on this server too, and it may have rolled the change back already.
+			changes := *decode[[]client.Change](d.t, d.gdn("change", "list", "--limit", "2", "--json"))
+			own := slices.IndexFunc(changes, func(c client.Change) bool { return c.Kind == "apply" })
+			return &changes[own]
 		}
 		d.reason, d.outcome = string(out.stderr), out.stoppedAs()
 		if d.outcome == unfinished {
