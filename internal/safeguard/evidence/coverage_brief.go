@@ -32,18 +32,21 @@ func Examined(i *Impact) (parts []string) {
 	return parts
 }
 
-// Untested describes the edits of a zone that no sample, comparison or declared check has exercised, or
-// returns "". Unlike Unchecked, it ignores the requests that a replay merely lacked.
+// Untested describes the edits of a zone that no sample, learned entry, comparison or declared check has
+// exercised, or returns "". Unlike Unchecked, it ignores the requests that a replay merely lacked.
 func Untested(z *ZoneCoverage) string {
 	items := z.details().Items
 	hasPassedCheck := slices.ContainsFunc(items, func(c EditCoverage) bool { return c.Kind == CoverageChecks && c.Checked > 0 })
 	if hasPassedCheck {
 		return ""
 	}
-	edits := 0
+	edits, matchedLearned := 0, map[string]bool{}
 	for _, c := range items {
-		if c.Kind == CoverageEdit {
+		switch c.Kind {
+		case CoverageEdit:
 			edits++
+		case CoverageLearned:
+			matchedLearned[c.Name] = true
 		}
 	}
 	// One edit can reach several hosts. A comparison on any of them has exercised it.
@@ -51,7 +54,7 @@ func Untested(z *ZoneCoverage) string {
 	var lines []string
 	for _, c := range items {
 		isEdit := c.Kind == CoverageEdit || (c.Kind == CoverageURLs && !isCompared)
-		if isEdit && c.Checked == 0 && c.isGap() {
+		if isEdit && c.Checked == 0 && c.isGap() && !matchedLearned[c.Name] {
 			lines = append(lines, c.text(z.Zone))
 		}
 	}

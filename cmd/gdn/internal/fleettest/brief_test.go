@@ -133,3 +133,14 @@ func TestListsOfEditsHideThePartsOfASite(t *testing.T) {
 		f.matches("site set replicas.example.com --publish --origin "+first+" --origin "+later, append(plain, "added origin "+first+"\n")...)
 	})
 }
+
+func TestLearnedURLsSpareAWarningAfterARestart(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startWiki(t)
+		f.restartNodes()
+		f.matches("site set wiki.example.com --publish --origin "+f.Origin("wiki"), "on the old and the new backend", "!was not checked")
+		f.restartNodes()
+		f.block(`http.path == "/unused"`)
+		f.matches("apply --safe", "warning: .*custom rule 1")
+	})
+}

@@ -22,6 +22,7 @@ type editedPart struct {
 	name    string
 	matches matcher // nil if replay does not evaluate it
 	matched uint64
+	learned uint64 // the learned entries that it matches
 }
 
 // editCounts holds the coverage of one zone.
@@ -46,6 +47,15 @@ func (c *editCounts) count(v *exchange, before, after *outcome) {
 	}
 }
 
+// countLearned is like count for a learned entry. Its matches spare the user a warning, but not a bake.
+func (c *editCounts) countLearned(v *exchange, before, after *outcome) {
+	for i := range c.parts {
+		if p := &c.parts[i]; p.matches != nil && p.matches(v, before, after) {
+			p.learned++
+		}
+	}
+}
+
 func (c *editCounts) report() (all []evidence.EditCoverage) {
 	if len(c.parts) == 0 {
 		return nil
@@ -53,6 +63,9 @@ func (c *editCounts) report() (all []evidence.EditCoverage) {
 	for _, p := range c.parts {
 		reason := when(p.matches == nil, "replay cannot evaluate it")
 		all = append(all, evidence.EditCoverage{Kind: evidence.CoverageEdit, Name: p.name, Checked: p.matched, Total: c.samples, Reason: reason})
+		if p.matched == 0 && p.learned > 0 {
+			all = append(all, evidence.EditCoverage{Kind: evidence.CoverageLearned, Name: p.name, Checked: p.learned, Total: p.learned})
+		}
 	}
 	return append(all, evidence.EditCoverage{Kind: evidence.CoverageSignedIn, Checked: c.signedIn, Total: c.samples})
 }

@@ -79,6 +79,8 @@ func (z *zoneRun) nextRequest() bool {
 	}
 	if s.Learned == nil || (f.Harmful && !after.served) {
 		z.edits.count(v, before, after)
+	} else {
+		z.edits.countLearned(v, before, after)
 	}
 	z.measure(f, before, after)
 	z.countBlocked(&f, before)
