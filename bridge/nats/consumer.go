@@ -194,7 +194,7 @@ func (s *Session) consume(ctx context.Context, on *connection, c *consumer) erro
 		return err
 	}
 	s.setBacklog(c, info)
-	s.checkDiscarded(ctx, on, c, info, false)
+	s.checkBeforeReading(ctx, on, c, info)
 	s.consumes(c, true, nil)
 	if !s.cfg.Shared {
 		if err := s.recoverLost(ctx, on, c, info); err != nil {
@@ -236,7 +236,7 @@ func (s *Session) watchConsumer(ctx context.Context, on *connection, c *consumer
 			return
 		default:
 			s.setBacklog(c, info)
-			s.checkDiscarded(ctx, on, c, info, true)
+			s.checkWhileReading(ctx, on, c, info)
 		}
 	}
 }
@@ -245,7 +245,7 @@ func (s *Session) watchConsumer(ctx context.Context, on *connection, c *consumer
 func (s *Session) isBehind(c *consumer) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(c.open) > 0 || c.backlog.messages > 0 || c.deliveries.gap > 0
+	return len(c.open) > 0 || c.backlog.messages > 0 || c.deliveries.gap != gap{}
 }
 
 func (s *Session) setBacklog(c *consumer, info *jetstream.ConsumerInfo) {

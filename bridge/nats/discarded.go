@@ -16,9 +16,13 @@ import (
 // deliveries follows the sequence numbers of a consumer's messages. Session.mu guards it.
 type deliveries struct {
 	latest nats.SequencePair
-	behind bool   // further messages were waiting at the latest one, or the window was full
-	gap    uint64 // the first sequence that the consumer skipped while behind since the latest check, or 0
+	behind bool // further messages were waiting at the latest one, or the window was full
+	gap    gap  // the first since the latest check
 }
+
+// gap is a part of a stream that a consumer has skipped. With a filter that is normal, so it suggests a
+// loss only if the stream no longer has the sequence evidence. The zero value is no gap.
+type gap struct{ first, evidence uint64 }
 
 func (d *deliveries) observe(m *nats.MsgMetadata, windowFull bool) {
 	at := m.Sequence
@@ -27,42 +31,75 @@ func (d *deliveries) observe(m *nats.MsgMetadata, windowFull bool) {
 	}
 	// Other members may have received the messages in between.
 	skipped := at.Stream > d.latest.Stream && at.Stream-d.latest.Stream > at.Consumer-d.latest.Consumer
-	if d.behind && skipped && d.gap == 0 {
-		d.gap = d.latest.Stream + 1
+	switch first := d.latest.Stream + 1; {
+	case !skipped || d.gap != gap{}:
+	case d.behind:
+		d.gap = gap{first, first}
+	case m.NumPending > 0: // a burst, which may have pushed its own beginning out of the stream
+		d.gap = gap{first, at.Stream - 1}
 	}
 	d.latest, d.behind = at, m.NumPending > 0 || windowFull
 }
 
-// checkDiscarded reports messages that the stream has discarded before the route could read them. It
-// can only say that they may be lost, because they need not have matched the route's filter. If
-// reading is true, a consumer without a backlog is not behind, whatever its position.
-func (s *Session) checkDiscarded(ctx context.Context, on *connection, c *consumer, info *jetstream.ConsumerInfo, reading bool) {
-	s.mu.Lock()
-	first := c.deliveries.gap
-	c.deliveries.gap = 0
-	s.mu.Unlock()
-	if reading && info.NumPending == 0 && first == 0 {
-		return
-	}
+// checkBeforeReading reports messages that the stream has discarded while nobody read the consumer.
+func (s *Session) checkBeforeReading(ctx context.Context, on *connection, c *consumer, info *jetstream.ConsumerInfo) {
 	stream := s.streamInfo(ctx, on, info.Stream)
-	if stream == nil || stream.State.FirstSeq == c.reportedFirst {
+	if stream == nil {
 		return
 	}
-	gapIsGone := first > 0 && first < stream.State.FirstSeq && stream.Config.Retention == jetstream.LimitsPolicy
-	if !gapIsGone {
-		if !passedOver(stream, info) {
-			return
-		}
-		// The consumer may have advanced since, and a work queue removes what it acknowledges.
-		again, err := on.consumerInfo(ctx, info.Stream, info.Name)
-		if err != nil || !passedOver(stream, again) {
-			return
-		}
-		first = again.Delivered.Stream + 1
+	position := max(info.Delivered.Stream+1, stream.State.FirstSeq) - 1
+	s.mu.Lock()
+	c.deliveries = deliveries{latest: nats.SequencePair{Consumer: info.Delivered.Consumer, Stream: position}, gap: c.deliveries.gap}
+	s.mu.Unlock()
+	if movedToStart(stream, info) {
+		s.reportDiscarded(c, stream, info.AckFloor.Stream+1)
+	} else {
+		s.checkPosition(ctx, on, c, stream, info)
+	}
+}
+
+// checkWhileReading reports messages that the stream has discarded while the route was behind.
+func (s *Session) checkWhileReading(ctx context.Context, on *connection, c *consumer, info *jetstream.ConsumerInfo) {
+	s.mu.Lock()
+	skipped := c.deliveries.gap
+	c.deliveries.gap = gap{}
+	if at := info.Delivered; info.NumPending == 0 && at.Stream > c.deliveries.latest.Stream {
+		c.deliveries.latest = nats.SequencePair{Consumer: at.Consumer, Stream: at.Stream} // it has passed other subjects
+	}
+	s.mu.Unlock()
+	if info.NumPending == 0 && skipped == (gap{}) {
+		return
+	}
+	switch stream := s.streamInfo(ctx, on, info.Stream); {
+	case stream == nil:
+	case skipped != gap{} && skipped.evidence < stream.State.FirstSeq && stream.Config.Retention == jetstream.LimitsPolicy:
+		s.reportDiscarded(c, stream, skipped.first)
+	case info.NumPending > 0:
+		s.checkPosition(ctx, on, c, stream, info)
+	}
+}
+
+// checkPosition reports a stream that begins beyond its consumer's position.
+func (s *Session) checkPosition(ctx context.Context, on *connection, c *consumer, stream *jetstream.StreamInfo, info *jetstream.ConsumerInfo) {
+	if !passedOver(stream, info) {
+		return
+	}
+	// The consumer may have advanced since, and a work queue removes what it acknowledges.
+	info, err := on.consumerInfo(ctx, info.Stream, info.Name)
+	if err == nil && passedOver(stream, info) {
+		s.reportDiscarded(c, stream, info.Delivered.Stream+1)
+	}
+}
+
+// reportDiscarded can only say that messages may be lost, because they need not have matched the
+// route's filter.
+func (s *Session) reportDiscarded(c *consumer, stream *jetstream.StreamInfo, first uint64) {
+	if stream.State.FirstSeq == c.reportedFirst {
+		return
 	}
 	c.reportedFirst = stream.State.FirstSeq
 	detail := fmt.Sprintf("messages may have been lost: stream %s discarded sequences %d to %d before route %s had read them all; "+
-		"raise the stream's limits", info.Stream, first, stream.State.FirstSeq-1, c.route)
+		"raise the stream's limits", stream.Config.Name, first, stream.State.FirstSeq-1, c.route)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.loss.Note(s.cfg.Now(), detail) {
@@ -72,18 +109,32 @@ func (s *Session) checkDiscarded(ctx context.Context, on *connection, c *consume
 
 // passedOver reports whether a stream's limits have removed messages beyond a consumer's position.
 func passedOver(stream *jetstream.StreamInfo, consumer *jetstream.ConsumerInfo) bool {
-	config, state := stream.Config, stream.State
+	config := stream.Config
 	limited := config.MaxMsgs > 0 || config.MaxBytes > 0 || config.MaxAge > 0
 	if config.Retention != jetstream.LimitsPolicy && !limited {
 		return false // other consumers' acknowledgements have removed them
 	}
-	oldest := state.FirstTime
-	if state.Msgs == 0 {
-		oldest = state.LastTime
-	}
 	// Some servers report no position until the first delivery, even if the stream began later.
-	startsLater := consumer.Delivered.Stream == 0 && consumer.Created.After(oldest)
-	return !startsLater && state.FirstSeq > consumer.Delivered.Stream+1
+	startsLater := consumer.Delivered.Stream == 0 && isYounger(consumer, stream)
+	return !startsLater && stream.State.FirstSeq > consumer.Delivered.Stream+1
+}
+
+// movedToStart reports whether the server has moved an idle consumer to the start of a full stream
+// without delivering anything. A burst does that while a stopped reader's pull request is still open.
+func movedToStart(stream *jetstream.StreamInfo, consumer *jetstream.ConsumerInfo) bool {
+	config, position := stream.Config, consumer.Delivered.Stream
+	full := config.MaxBytes > 0 || (config.MaxMsgs > 0 && stream.State.Msgs >= uint64(config.MaxMsgs))
+	skipped := consumer.NumAckPending == 0 && consumer.AckFloor.Stream < position
+	atStart := consumer.NumPending > 0 && stream.State.FirstSeq == position+1
+	return config.Retention == jetstream.LimitsPolicy && full && skipped && atStart && !isYounger(consumer, stream)
+}
+
+// isYounger reports whether a consumer was created after the stream's oldest message.
+func isYounger(consumer *jetstream.ConsumerInfo, stream *jetstream.StreamInfo) bool {
+	if stream.State.Msgs == 0 {
+		return consumer.Created.After(stream.State.LastTime)
+	}
+	return consumer.Created.After(stream.State.FirstTime)
 }
 
 // streamInfo returns a stream's state, or nil. It stops asking once the server has denied that.

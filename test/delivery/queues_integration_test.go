@@ -109,7 +109,7 @@ func TestIntegrationOverflowWhileTheBridgeIsStopped(t *testing.T) {
 
 func TestIntegrationStreamDiscardsUnreadMessages(t *testing.T) {
 	t.Parallel()
-	for _, cause := range []string{"stopped", "blocked", "purged", "other subjects"} {
+	for _, cause := range []string{"stopped", "burst", "burst while stopped", "blocked", "purged", "other subjects"} {
 		t.Run(cause, func(t *testing.T) {
 			t.Parallel()
 			s, b, l := startNATS(t, "jetstream {}"), mosquitto(t), newLedger(t)
@@ -134,6 +134,22 @@ func TestIntegrationStreamDiscardsUnreadMessages(t *testing.T) {
 				l.send(120)
 				start()
 				l.degrades("discarded sequences 1 to 70 before route r")
+			case "burst", "burst while stopped":
+				start()
+				l.send(1)
+				l.balance(outcome{})
+				if cause != "burst" {
+					l.restart(run.Options{})
+				}
+				for range 2000 {
+					check(t, js.Conn().Publish("in.x", []byte("burst")))
+				}
+				l.send(1)
+				start()
+				until(t, "the last message arrives", func() bool { return slices.Contains(l.arrivals(), l.sent[1]) })
+				if len(l.arrivals()) < 2000 {
+					l.degrades("before route r")
+				}
 			case "blocked":
 				start()
 				link.Refuse(true)
