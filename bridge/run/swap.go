@@ -95,6 +95,7 @@ func (p *prepared) swap(ctx context.Context) {
 		}
 	}
 	p.emptyQueues(ctx, leaving)
+	p.noteInterrupted(leaving)
 	if err := p.endSessions(ctx); err != nil {
 		// Continuing is safe. The broker allows one connection per client ID, and a lease that is
 		// still held makes the new session wait.

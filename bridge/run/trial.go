@@ -79,6 +79,21 @@ func (r *Runner) Confirm() {
 	r.finishLater(nil)
 }
 
+// noteInterrupted reports the sources that a reverted trial had replaced, and that queue nothing. The
+// restored sessions are new, so they cannot know of the gap.
+func (p *prepared) noteInterrupted(leaving []going) {
+	for _, g := range leaving {
+		id := g.was.From.Session
+		p.r.mu.Lock()
+		held := p.r.holdsAll([]string{id})
+		p.r.mu.Unlock()
+		if restored := p.units[id] != nil; p.reverting && restored && held && !g.redelivers {
+			p.r.noteLoss(fmt.Sprintf("a reverted trial interrupted session %s, which is not durable, "+
+				"so any messages published while it was disconnected are lost", id))
+		}
+	}
+}
+
 // excusedRoutes returns the changed routes that would stall without the change too, because it keeps
 // a destination that is down.
 func (p *prepared) excusedRoutes() map[string]bool {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/bridge/host"
 	"github.com/guardyn-edge/guardyn/bridge/run"
 )
 
@@ -134,6 +135,30 @@ func TestTrialIgnoresWhatWasAlreadyDown(t *testing.T) {
 					t.Errorf("the notes are %q, want %q", notes, tt.note)
 				}
 			})
+		})
+	}
+}
+
+func TestRevertReportsTheGapOfASourceThatIsNotDurable(t *testing.T) {
+	for _, durable := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			text := cohortDocument("mqtt://source", "mqtt://target")
+			if !durable {
+				text = strings.Replace(text, "clean_start: false, session_expiry: 1h, exclusive: true", `client_id: "{member}"`, 1)
+				text = strings.NewReplacer("client_id: in, ", "", "topic: in/+", "topic: in/+, share: g").Replace(text)
+			}
+			c := startCohort(t, text, newNetwork().session)
+			if _, err := c.put(0, 1, "id: a", "id: a, credentials: file:wrong"); err != nil {
+				t.Fatal(err)
+			}
+			c.decided(barrier.Reverted, "session a")
+			<-time.After(time.Minute)
+			reported := slices.ContainsFunc(c.hosts, func(h *host.Host) bool {
+				return strings.Contains(strings.Join(h.Status().Degraded, "\n"), "interrupted session a")
+			})
+			if reported == durable {
+				t.Errorf("durable: %v, loss reported: %v", durable, reported)
+			}
 		})
 	}
 }
