@@ -4,6 +4,8 @@ package e2e_test
 
 import (
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -31,6 +33,11 @@ func TestIntegrationBridgeLadder(t *testing.T) {
 	}
 }
 
+// withoutSnapshots removes the log lines of the connections that read retained messages after an edit.
+func withoutSnapshots(lines []string) []string {
+	return slices.DeleteFunc(lines, regexp.MustCompile(`gdn-plant-[A-Z2-7]{6} `).MatchString)
+}
+
 // reloads: what a change does not touch stays connected, by the brokers' word.
 func (c *bridgeCohort) reloads() {
 	c.t.Helper()
@@ -48,7 +55,7 @@ func (c *bridgeCohort) reloads() {
 	}
 	d.sessions, d.routes, d.window = "", "", trial
 	c.roll(c.members[2], d, barrier.Committed) // on the terms of what ran before
-	for _, line := range append(c.plant.Lines(plant, "isconnect"), c.plant.Lines(plant, "New client connected")...) {
+	for _, line := range withoutSnapshots(append(c.plant.Lines(plant, "isconnect"), c.plant.Lines(plant, "New client connected")...)) {
 		c.t.Errorf("the plant's broker saw %q", line)
 	}
 	for _, what := range []string{"isconnect", "New client connected"} {
@@ -135,7 +142,7 @@ func (c *bridgeCohort) windows() {
 			c.t.Errorf("%s runs version %d, %d routes, and %v is committed", m.id, s.Version, len(s.Routes), c.row().Committed)
 		}
 	}
-	if lines := c.plant.Lines(plant, "isconnect"); len(lines) > 0 {
+	if lines := withoutSnapshots(c.plant.Lines(plant, "isconnect")); len(lines) > 0 {
 		c.t.Errorf("the other broker saw %q", lines)
 	}
 	c.allow()
