@@ -133,7 +133,8 @@ func (r *zoneReader) record(name, rrtype string, at jsontext.Pointer, item jsont
 	}.Parse(r.state.Name)
 	if err != nil {
 		for _, e := range kinds.Unjoin(err) {
-			r.problem(at, "record %s %s: %s", name, rrtype, e)
+			// One error lists all faults of the content, each on its own line.
+			r.problem(at, "record %s %s: %s", name, rrtype, strings.ReplaceAll(e.Error(), "\n", "; "))
 		}
 		return
 	}

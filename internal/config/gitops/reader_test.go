@@ -29,6 +29,14 @@ func TestRecordLimit(t *testing.T) {
 	}
 }
 
+func TestFaultsOfOneRecordShareALine(t *testing.T) {
+	var r Reader
+	r.AddYAML("bad.yaml", []byte("zone: example.com\nrecords: {a: {MX: [x a..b.]}}\n"))
+	if _, p := r.Zones(); len(p) != 1 || strings.Contains(p[0].Message, "\n") || !strings.Contains(p[0].Message, "; ") {
+		t.Errorf("got %v", p)
+	}
+}
+
 func TestProblemLimit(t *testing.T) {
 	r := Reader{MaxProblems: 2}
 	r.AddYAML("bad.yaml", []byte("zone: example.com\nrecords: {a: {A: [x, y, z]}}\n"))

@@ -59,6 +59,14 @@ func TestAliasExpansionIsLimited(t *testing.T) {
 	}
 }
 
+func TestNoBreakSpaceIsNamed(t *testing.T) {
+	for _, text := range []string{"zone:\u00a0example.com\nrecords: {}\n", "records:\u00a0\n  www:\n    A: [192.0.2.1]\n"} {
+		if p := strictyaml.Read([]byte(text)).Problems(); len(p) != 1 || p[0].Line != 1 || !strings.Contains(p[0].Message, "no-break") {
+			t.Errorf("%q: got %v", text, p)
+		}
+	}
+}
+
 func TestSpellingsDependOnTheField(t *testing.T) {
 	type fields struct {
 		On      bool          `json:"on"`

@@ -13,6 +13,7 @@ const (
 	aliasMessage = `"*" starts an alias, which needs an earlier anchor (&NAME)` + quoteAdvice
 	alignMessage = "this line does not fit the lines above; align it with its siblings, write fields as NAME: VALUE " +
 		"and items as - ITEM, and close any open quote or bracket"
+	noBreakMessage = "this line has a no-break space; replace it with an ordinary space"
 	// tokenStart matches the text before a key or value.
 	tokenStart = `(^\s*|[:-]\s+|[,\[{]\s*)`
 )
@@ -23,7 +24,7 @@ var causes = []struct {
 	message string
 }{
 	{regexp.MustCompile(`^[ -]*\t`), "YAML does not allow a tab in indentation; use spaces"},
-	{regexp.MustCompile(`^ *\x{a0}|:\x{a0}`), "this line has a no-break space; replace it with an ordinary space"},
+	{regexp.MustCompile(`^ *\x{a0}|:\x{a0}`), noBreakMessage},
 	{regexp.MustCompile(`^(<{7}|={7}|>{7})`), "this is a merge conflict marker; resolve the conflict"},
 	{regexp.MustCompile(`^%`), "unsupported directive; remove it, or write %YAML 1.2 followed by a line with ---"},
 	{regexp.MustCompile(`(^|[{,])\s*[@*]\S*:(\s|$)`), `a key that starts with @ or * needs quotes, as in "@": or "*.dev":`},
@@ -40,6 +41,12 @@ var causes = []struct {
 	{regexp.MustCompile(`: .*:( |$)`), `a second ": " on a line cannot start a field` + quoteAdvice},
 	{regexp.MustCompile(`^[\s-]*\w+(:\S|\s*=)`), "a key needs a colon and a space after it; write NAME: VALUE"},
 }
+
+// keyWithNoBreakSpace matches a key that the parser takes for text, so that it fails only on a later line.
+var keyWithNoBreakSpace = regexp.MustCompile(`^[ -]*[^\s#:]+:\x{a0}`)
+
+// maxLookBack limits the lines above an error that are searched for such a key.
+const maxLookBack = 5
 
 // maxExplained limits the bytes of a line that are matched against causes.
 const maxExplained = 16 << 10
@@ -87,6 +94,11 @@ func syntaxProblem(source []byte, unread int, err error) Problem {
 			line, step = line-step, step*2
 		} else {
 			step /= 2
+		}
+	}
+	for earlier := max(line-maxLookBack, 1); earlier < line; earlier++ {
+		if keyWithNoBreakSpace.Match(lineAt(earlier).restOfLine()) {
+			return Problem{earlier, noBreakMessage}
 		}
 	}
 	text := lineAt(line).restOfLine()
