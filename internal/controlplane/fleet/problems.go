@@ -190,6 +190,8 @@ func (s *Problems) collect(ctx context.Context, workspace string, operator bool,
 			current, _ = s.versions.OpenLive(ctx, row)
 		}
 	}
+	// Without the live version, the problems of nodes have no zone. Those of the sources name theirs.
+	lacksZones := len(m.zones) > 0 && current.Snap == nil
 	for _, source := range s.sources {
 		shared, err := source(ctx, workspace)
 		for _, p := range shared {
@@ -204,7 +206,6 @@ func (s *Problems) collect(ctx context.Context, workspace string, operator bool,
 	list := m.list(current.Snap, owners, func(id zone.ID, name zone.Name) bool {
 		return (workspace == "" || owners[id] == workspace) && selects(id, name)
 	})
-	// A source can have failed, and without the live version the problems of nodes have no zone.
-	list.Partial = m.incomplete || (len(m.zones) > 0 && current.Snap == nil)
+	list.Partial = m.incomplete || lacksZones
 	return list, nodes, nil
 }
