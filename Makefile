@@ -125,6 +125,10 @@ drills-real: ## the same in front of six real applications, and Vite releases (O
 	$(FAST_TMP) go test -C test/realdrills -tags integration,realdrills -vet=off -timeout 0 \
 		-run 'RealDrills/($(value ONLY))' $(if $(STATES),-drills.states=$(STATES)) $(DRILLS)
 
+test-alerts: ## check the shipped alerts with promtool
+	@hack/need.sh prometheus-web
+	"$${XDG_CACHE_HOME:-$$HOME/.cache}/guardyn/prometheus-web/usr/bin/promtool" test rules test/monitoring/alerts_test.yml
+
 soak: ## run the load, crash and randomised tests at full size (SOAK=10m for each timed test)
 	@hack/soak.sh $(or $(SOAK),10m)
 

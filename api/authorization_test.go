@@ -132,6 +132,7 @@ func routeTable() map[string]routeRow {
 
 		"POST /v1/zones/{zone}/dnssec/remove-provider-keys": {who: "publisher"},
 		"POST /v1/dnssec/{name}/vouch":                      {who: "operator"},
+		"POST /v1/zones/{zone}/delegation/accept":           {who: "editor"},
 		"GET /v1/zones/{zone}/delegation":                   {who: "viewer"},
 
 		"GET /v1/zones/{zone}/serial":  {who: "viewer"},

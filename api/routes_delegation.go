@@ -35,9 +35,12 @@ func (h *Handler) addDelegation(c *call, out *client.ZoneEndpoints) (err error) 
 
 func delegationOf(d zonedns.Delegation, p model.Principal) *client.Delegation {
 	out := &client.Delegation{State: string(d.State()), Reason: d.Reason(), CheckedAt: d.At.UTC()}
+	for _, f := range d.Faults {
+		out.Problems = append(out.Problems, f.Code)
+	}
 	operator := p.Operator && p.Scope == nil
 	for _, s := range d.Servers {
-		server := client.DelegatedServer{Name: s.Name, Finding: string(s.Finding), Serial: s.Serial}
+		server := client.DelegatedServer{Name: s.Name, Finding: string(s.Finding), Serial: s.Serial, OnlyInZone: s.OnlyInZone}
 		public := originguard.Check(s.Address, nil) == nil
 		if s.Address.IsValid() && (public || operator) {
 			server.Address = s.Address.String()

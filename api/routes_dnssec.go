@@ -42,6 +42,10 @@ func (h *Handler) dnssecRoutes() []*route {
 			return dnssecOf(s.Vouch(c.r.Context(), c.principal, c.param("name")))
 		}),
 		read(view("delegation", "Check the name servers that a zone's parent delegates to"), h.checkDelegation),
+		act(change("delegation/accept", "End the problems of a zone that has lost its delegation, a name server or its DS on purpose"), func(c *call) (*client.Delegation, error) {
+			d, err := s.AcceptDelegation(c.r.Context(), c.principal, c.param("zone"))
+			return delegationOf(d, c.principal), err
+		}),
 		read(view("serial", "Show a zone's serial, and those of its secondaries"), func(c *call) (client.ZoneSerial, error) {
 			return serialOf(s.Serial(c.r.Context(), c.principal, c.param("zone")))
 		}),

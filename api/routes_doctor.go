@@ -7,7 +7,6 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/control"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -87,9 +86,6 @@ func (h *Handler) installationQueue(ctx context.Context, p control.Principal) *c
 	}
 	if len(q.Queued) > 0 {
 		out.WaitingSince = q.Queued[0].CreatedAt
-	}
-	if len(q.Updates) > 0 {
-		out.UpdatesExpireAt = q.Updates[0].CreatedAt.Add(change.MaxWait)
 	}
 	return out
 }

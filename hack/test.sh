@@ -203,7 +203,7 @@ prepare_integration() {
 		return 1
 	fi
 	hack/need.sh apache2 bind9-utils certbot chromium clang curl dig docker-registry git gitweb \
-		gtlsclient gunicorn h2load ip java knot ldnsutils lego minio mosquitto mosquitto_pub nginx \
+		gtlsclient gunicorn h2load ip java knot ldnsutils lego minio mosquitto mosquitto_pub named nginx \
 		npm nsd openssl pgbouncer php-fpm postgresql skopeo unbound
 }
 

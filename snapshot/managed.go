@@ -20,7 +20,8 @@ func (j *judge) managedHost(object string, host zone.Name, h zone.TLSHost) {
 		return
 	}
 	for _, r := range j.z.Records {
-		if r.Type == zone.TypeCNAME && r.Name == owner || r.Type == zone.TypeNS && r.Name != j.z.Name && owner.Under(r.Name) {
+		// A CNAME does no harm. The issuer follows it, and on the nodes the challenge replaces it.
+		if r.Type == zone.TypeNS && r.Name != j.z.Name && owner.Under(r.Name) {
 			j.warn(object, "tls_challenge_delegated", "the %s record of %s can direct the CA away from the dns-01 challenge; remove the record", r.Type, r.Name)
 			return
 		}

@@ -125,6 +125,8 @@ func (q querier) checkQueueLimits(ctx context.Context, c *change.Change) error {
 		return &change.LimitError{Code: "queue_full", RetryAfter: 10 * time.Second, Message: "the queue is full; try again later"}
 	case c.Author.Operator || c.Author.TokenID == "" && !c.Author.Admin:
 		return nil
+	case c.Author.Key != nil: // its rate was limited before it was evaluated
+		return nil
 	}
 	var oldest time.Time // an admin's sessions without a token count as one token
 	err = q.row(ctx, `SELECT created_at FROM edge.change WHERE token_id = $1 AND user_id = $2 AND created_at > $3 ORDER BY created_at DESC LIMIT 1 OFFSET $4`,
@@ -136,7 +138,7 @@ func (q querier) checkQueueLimits(ctx context.Context, c *change.Change) error {
 		return err
 	}
 	return &change.LimitError{Code: "change_rate", RetryAfter: oldest.Add(time.Minute).Sub(c.CreatedAt), Message: fmt.Sprintf(
-		"a token or key can make at most %d changes a minute; wait, or send several operations in one change", change.MaxPerMinute)}
+		"a token can make at most %d changes a minute; wait, or send several operations in one change", change.MaxPerMinute)}
 }
 
 // claimKeys checks the sealed keys of a change's operations before any node can receive them.

@@ -25,6 +25,9 @@ func (db *DB) Tables() controlplane.Tables {
 		Edits:      editLog{db},
 		Refused:    refusedEdits{db},
 		Alerts:     alertLedger{db},
+
+		Delegations: delegations{db},
+		Merges:      zoneDNS{db},
 	})
 }
 

@@ -30,13 +30,55 @@ func (s zoneDNS) Accept(ctx context.Context, name zone.Name, in authority.Intake
 	return r, during("accept updates of "+name.String(), err)
 }
 
-func (q querier) appendUpdates(ctx context.Context, in authority.Intake) error {
-	newest, err := q.newestChange(ctx, in.Zone)
-	if err != nil {
+func (s zoneDNS) Merge(ctx context.Context, name zone.Name, in authority.Intake, replaced []*change.Change,
+	f func(*zonedns.Row, time.Time) (bool, error),
+) (r zonedns.Row, err error) {
+	err = s.db.write(ctx, func(q querier) error {
+		r, err = q.updateZoneDNS(ctx, name, func(r *zonedns.Row, now time.Time) (bool, error) {
+			if err := q.replaceUpdates(ctx, in, replaced); err != nil {
+				return false, err
+			}
+			return f(r, now)
+		})
+		return err
+	})
+	return r, during("merge updates of "+name.String(), err)
+}
+
+func (q querier) replaceUpdates(ctx context.Context, in authority.Intake, replaced []*change.Change) error {
+	if err := q.checkNewest(ctx, in); err != nil {
 		return err
 	}
-	if newest.ID != in.After {
+	for _, c := range replaced {
+		// It is not counted as finished, because another change continues it.
+		n, err := q.writeProgress(ctx, c, `state = 'queued'`)
+		if err != nil {
+			return err
+		}
+		if n == 0 {
+			return control.ErrConflict
+		}
+	}
+	for _, c := range in.Changes {
+		if err := q.insertChange(ctx, c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkNewest returns ErrConflict if the zone has had a change that the updates have not seen.
+func (q querier) checkNewest(ctx context.Context, in authority.Intake) error {
+	newest, err := q.newestChange(ctx, in.Zone)
+	if err == nil && newest.ID != in.After {
 		return control.ErrConflict
+	}
+	return err
+}
+
+func (q querier) appendUpdates(ctx context.Context, in authority.Intake) error {
+	if err := q.checkNewest(ctx, in); err != nil {
+		return err
 	}
 	last := map[string]*change.Change{}
 	for _, c := range in.Changes {

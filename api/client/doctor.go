@@ -54,7 +54,7 @@ type InstallationQueue struct {
 	Unfinished      map[string]int `json:"unfinished" doc:"The number of unfinished changes, by what they wait for."`
 	WaitingSince    time.Time      `json:"waiting_since,omitzero" doc:"When the oldest change that is not on trial was made."`
 	Updates         int            `json:"updates" doc:"The number of acknowledged dynamic updates that wait and are not on trial."`
-	UpdatesExpireAt time.Time      `json:"updates_expire_at,omitzero" doc:"When the first of those updates expires."`
+	UpdatesExpireAt time.Time      `json:"updates_expire_at,omitzero" doc:"Only an earlier release sets it, because updates no longer expire."`
 }
 
 // InstallationNode is what a connected node has reported about itself.

@@ -3,7 +3,6 @@ package dns
 import (
 	"bytes"
 	"slices"
-	"strings"
 
 	mdns "github.com/miekg/dns"
 
@@ -24,7 +23,7 @@ func indexChallenges(s *zonedns.State) map[string][]zonedns.Challenge {
 	index, apex := map[string][]zonedns.Challenge{}, zonedns.Apex(s.Name)
 	for _, c := range s.Challenges {
 		name := zonedns.Apex(c.Name)
-		if c.Name == s.Name || !c.Name.Under(s.Name) || !strings.HasPrefix(name, challengeLabel) {
+		if !c.Name.Under(s.Name) {
 			continue
 		}
 		index[name] = append(index[name], c)
@@ -41,15 +40,24 @@ func indexChallenges(s *zonedns.State) map[string][]zonedns.Challenge {
 // challenge, its name and that name's ancestors exist. Otherwise, a resolver that minimises query
 // names would stop at NXDOMAIN (RFC 8020) or cache a wildcard's CNAME.
 func (r *responder) answerChallenge(v *edge.View, z *edge.Zone, match rrset.Match, offset int) bool {
+	// The target of a challenge's CNAME can have any name, and keeps its other types.
 	owner := isChallengeName(r.name)
-	if match.Kind != rrset.NXDomain && (!owner || match.Kind != rrset.Exact && match.Kind != rrset.Wildcard) {
+	mayHaveText := owner || r.query.qtype == mdns.TypeTXT
+	hasRecords := match.Kind == rrset.Exact || match.Kind == rrset.Wildcard
+	if match.Kind != rrset.NXDomain && (!mayHaveText || !hasRecords) {
 		return false
 	}
 	managed := z.TLS.DNSChallenges(r.name)
 	values, exists := challengesOf(z, r.state)[string(r.name)]
-	hasText := owner && len(managed)+len(values) > 0
-	wantsText := hasText && r.query.qtype == mdns.TypeTXT
-	if len(managed) == 0 && !exists || match.Kind == rrset.Exact && !wantsText {
+	if len(managed) == 0 && !exists {
+		return false
+	}
+	if !owner {
+		managed = nil // they are below the name
+	}
+	wantsText := len(managed)+len(values) > 0 && r.query.qtype == mdns.TypeTXT
+	keepsAnswer := match.Kind == rrset.Exact || (match.Kind == rrset.Wildcard && !owner)
+	if keepsAnswer && !wantsText {
 		return false
 	}
 	r.message.authoritative, r.match = true, rrset.Match{Kind: rrset.Exact, Node: noNode}

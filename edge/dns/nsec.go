@@ -24,7 +24,7 @@ func (r *responder) compactNSEC(z *edge.Zone, owner int, denied uint16) rrset.Se
 	case rrset.Referral: // the record is sent only if there is no DS
 		types = append(types, mdns.TypeNS)
 	default:
-		if isChallengeName(name) {
+		if isChallengeName(name) || len(challengesOf(z, r.state)[string(name)]) > 0 {
 			types = append(types, mdns.TypeTXT)
 		}
 		types = slices.DeleteFunc(appendServedTypes(types, z, r.keys, m), func(t uint16) bool { return t == denied })

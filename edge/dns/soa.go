@@ -10,7 +10,7 @@ import (
 // Limits on the SOA timers of a signed zone that is transferred, in seconds.
 const (
 	// maxSignedExpire makes a secondary that is cut off drop the zone before its signatures expire
-	// (RFC 6781 §4.4.1). They have at least 20 days left while their serial is current.
+	// (RFC 6781 §4.4.1). They have at least 18 days left while their serial is current.
 	maxSignedExpire = 14 * day
 	// maxSignedRefresh also limits the retry interval, and leaves several attempts before that.
 	maxSignedRefresh = 3 * day

@@ -19,7 +19,7 @@ const (
 	// maxRecentUpdates and maxRecentZoneUpdates limit the updates that are remembered until their
 	// signatures expire.
 	maxRecentUpdates     = 131_072
-	maxRecentZoneUpdates = 8192
+	maxRecentZoneUpdates = 16_384
 	// maxRetransmissions limits the copies of one update that wait for its result.
 	maxRetransmissions = 4
 )

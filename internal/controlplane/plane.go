@@ -301,6 +301,7 @@ func New(cfg Config) (*Plane, error) {
 		p.observer = delegation.New(delegation.Config{
 			Store: cfg.Tables.Delegations, Platform: delegation.NewPlatform(cfg.Tables.DNS, p.live, p.fleet),
 			Internet: cfg.Internet, Allowed: cfg.AllowedOrigins, Now: clock.DatabaseNow, Log: log,
+			Index: cfg.Tables.private.Delegations, Directory: cfg.Stores.Edit, Owners: cfg.Stores.Fleet, NameServers: nameServers.Get,
 		})
 	}
 	builder := p.connectPublishing(cfg, clock)
@@ -308,10 +309,12 @@ func New(cfg Config) (*Plane, error) {
 	if cfg.Tables.DNS != nil {
 		p.authority = authority.New(authority.Config{
 			Store: cfg.Tables.DNS, Directory: cfg.Stores.Fleet, Presence: p.fleet.Presence, Outside: p.observer, SecretRecipient: cfg.SecretRecipient, Clock: clock, Log: log,
-			Updates: cfg.Tables.Updates, Queue: p.publish.Updates, Changes: cfg.Tables.Queue,
+			Updates: cfg.Tables.Updates, Queue: p.publish.Updates, Changes: cfg.Tables.Queue, Merges: PrivateOf(cfg.Tables).Merges,
 		}, p.access, p.live, p.fleet.Nodes)
 		p.fleet.Nodes.AddZoneCheck(p.authority.Keeper.DelegationCheck)
 		p.fleet.Problems.AddSource(p.authority.Keeper.Problems)
+		p.fleet.Problems.AddSource(p.observer.Problems)
+		p.rollout.Previews.UsePredictor(p.observer)
 		builder.UseSignedZones(p.authority.Keeper)
 	}
 	if cfg.Tables.Names != nil {
@@ -323,7 +326,7 @@ func New(cfg Config) (*Plane, error) {
 	p.checker = edit.NewRecordChecker(p.edit.Zones, p.status)
 	p.sites = edit.NewSites(p.edit.Zones, edit.SiteConfig{
 		AllowedOrigins: cfg.AllowedOrigins, ACMEEnabled: cfg.ACMEDirectory != "", Consents: p.consents,
-		FleetSupports: p.fleet.Nodes.Supports, Validator: p.status,
+		FleetSupports: p.fleet.Nodes.Supports, Validator: p.status, IssuedUntil: p.fleet.Certificates.IssuedUntil,
 		Obstacles: func(ctx context.Context, z *zone.Zone) ([]certstate.Obstacle, error) {
 			nodes, err := p.fleet.Nodes.Active(ctx)
 			return p.fleet.Certificates.Obstacles(nodes)(z), err
@@ -374,7 +377,7 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 		statusConfig.Delegations = p.observer
 	}
 	p.status = status.New(statusConfig, p.access, p.fleet, p.rollout, builder, p.NewAutoPublisher())
-	p.surveyor.Status, p.surveyor.Delegations = p.status, statusConfig.Delegations
+	p.surveyor.Status = p.status
 	if ledger := cfg.Tables.private.Alerts; ledger != nil {
 		p.alerter = &alert.Alerter{Store: ledger, Source: p.surveyor, Now: clock.DatabaseNow, Log: p.log}
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/alert"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/authority"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/delegation"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/joining"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
@@ -26,6 +28,9 @@ type PrivateTables struct {
 	Edits      undo.EditLog
 	Refused    refused.Store
 	Alerts     alert.Store
+
+	Delegations delegation.Index
+	Merges      authority.MergeStore
 }
 
 // Migrations converts the data of a database whose schema is current.

@@ -243,12 +243,30 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $value }} managed certificates are {{ $labels.state }}."
+      - alert: GuardynServedCertificateEnds
+        expr: max by (instance, state) (guardyn_edge_managed_certificates) > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} serves {{ $value }} managed certificates that are {{ $labels.state }}."
       - alert: GuardynCertificateNotDelivered
         expr: guardyn_edge_managed_failures + guardyn_edge_managed_unusable > 0
         for: 15m
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} cannot fetch, store or load managed certificates."
+      - alert: GuardynZoneUnreachable
+        expr: max by (code) (guardyn_open_problems{code=~"delegation_lost|ds_stale"}) > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "Resolvers cannot resolve {{ $value }} zones ({{ $labels.code }}). Run gdn status."
+      - alert: GuardynZonePartlyDelegated
+        expr: max(guardyn_open_problems{code="partly_delegated"}) > 0
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "Some name servers of {{ $value }} zones do not serve their records. Run gdn status."
       - alert: GuardynZoneBogus
         expr: max(guardyn_dns_problems{code=~"ds_mismatch|name_server_bogus"}) > 0
         for: 5m
@@ -262,7 +280,7 @@ groups:
         annotations:
           summary: "{{ $value }} problems with the code {{ $labels.code }}. Run gdn status."
       - alert: GuardynTransferSignaturesEnd
-        expr: min(guardyn_transfer_signatures_expire_seconds) - time() < 14 * 86400
+        expr: min(guardyn_transfer_signatures_expire_seconds or guardyn_edge_transfer_signatures_expire_seconds) - time() < 14 * 86400
         for: 1h
         labels: {severity: ticket}
         annotations:
@@ -321,11 +339,6 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Publishing in {{ $labels.job }} has been frozen for four hours."
-      - alert: GuardynUpdatesExpiring
-        expr: max by (job) (guardyn_queue_oldest_update_seconds) > 12 * 3600
-        labels: {severity: page}
-        annotations:
-          summary: "An acknowledged dynamic update has waited for {{ $value | humanizeDuration }}, and is dropped after 24 hours."
       - alert: GuardynChangesExpired
         expr: sum by (job) (increase(guardyn_queue_finished_total{outcome="expired"}[1h])) > 0
         labels: {severity: ticket}

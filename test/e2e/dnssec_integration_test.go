@@ -26,7 +26,9 @@ type signedFleet struct {
 	api      *client.Client
 	root     *privateRoot
 	resolver string
-	servers  []string
+	// otherResolvers are watched too.
+	otherResolvers []string
+	servers        []string
 }
 
 func newSignedFleet(t *testing.T) (*signedFleet, *process) {
@@ -129,13 +131,15 @@ func (s *signedFleet) watch() (stop func() (secure int)) {
 				"www": dns.TypeA, "flat": dns.TypeA, "link": dns.TypeAAAA, "empty": dns.TypeA,
 				strconv.Itoa(round) + ".wild": dns.TypeTXT, "missing" + strconv.Itoa(round): dns.TypeA,
 			} {
-				reply, err := askDO(s.resolver, name+".example.com.", qtype)
-				if err != nil || reply.Rcode != dns.RcodeSuccess && reply.Rcode != dns.RcodeNameError {
-					s.t.Errorf("%s: %v\n%s", name, err, reply)
-					return
-				}
-				if reply.AuthenticatedData {
-					secure++
+				for _, resolver := range append([]string{s.resolver}, s.otherResolvers...) {
+					reply, err := askDO(resolver, name+".example.com.", qtype)
+					if err != nil || reply.Rcode != dns.RcodeSuccess && reply.Rcode != dns.RcodeNameError {
+						s.t.Errorf("%s from %s: %v\n%s", name, resolver, err, reply)
+						return
+					}
+					if reply.AuthenticatedData {
+						secure++
+					}
 				}
 			}
 			for _, server := range s.servers {

@@ -43,6 +43,9 @@ node1.servers. A 192.0.2.21
 node2.servers. A 192.0.2.22
 notified.servers. A 192.0.2.31
 polling.servers. A 192.0.2.32
+lame.servers. A 192.0.2.40
+bind.servers. A 192.0.2.50
+example.net. NS bind.servers.
 `
 
 // movingZone takes the name server and the serial. A secondary that polls lags by up to five seconds.
@@ -157,9 +160,12 @@ type movingDomain struct {
 	target []string
 	// taken lists the advice that the user has followed.
 	taken []string
+	// lame lists further name servers that the user has entered at the registrar, until told to remove them.
+	lame []string
 }
 
-func newMovingDomain(t *testing.T, signed bool) (*movingDomain, *process) {
+// newMovingDomain takes further variables for the control plane.
+func newMovingDomain(t *testing.T, signed bool, environ ...string) (*movingDomain, *process) {
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)
@@ -167,7 +173,7 @@ func newMovingDomain(t *testing.T, signed bool) (*movingDomain, *process) {
 	s := &signedFleet{resolver: "127.0.0.1:53", servers: []string{"192.0.2.21:53", "192.0.2.22:53", "192.0.2.31:53", "192.0.2.32:53"}}
 	s.fleet = newFleet(t, "", 2, func(f *fleet) {
 		f.identity, f.recipient, f.nodeDNS = identity.String(), identity.Recipient().String(), s.servers
-		f.acme = []string{"GUARDYN_ALIAS_RESOLVERS=" + s.resolver}
+		f.acme = append(environ, "GUARDYN_ALIAS_RESOLVERS="+s.resolver)
 	})
 	if s.api, err = client.New("http://"+s.apiAddr, s.token, nil); err != nil {
 		t.Fatal(err)
@@ -187,13 +193,17 @@ func newMovingDomain(t *testing.T, signed bool) (*movingDomain, *process) {
 
 	s.gdn("cluster", "set", "name_servers="+strings.Join(m.target, ","))
 	s.gdn("zone", "import", signedApex, "--create", s.file("export.zone", fmt.Sprintf(movingZone, "old.servers.", 1)))
-	s.gdn("record", "set", signedApex, "@", "NS", "--ttl", "1", m.target[0], m.target[1], m.target[2], m.target[3])
-	s.gdn("apply", "--direct", "--wait")
+	m.setNSRecords(m.target...)
 	m.wantDelegation("not_delegated")
 	startKnotSecondary(t, s.fleet, m.addKey("notified", "--notify", s.servers[2]), s.servers[2])
 	startKnotSecondary(t, s.fleet, m.addKey("polling"), s.servers[3])
 	s.everyServerHas("192.0.2.1")
 	return m, unbound
+}
+
+func (m *movingDomain) setNSRecords(names ...string) {
+	m.gdn(append([]string{"record", "set", signedApex, "@", "NS", "--ttl", "1"}, names...)...)
+	m.gdn("apply", "--direct", "--wait", "--accept-disruption")
 }
 
 func (m *movingDomain) addKey(args ...string) (key tsigKey) {
@@ -216,6 +226,7 @@ func (m *movingDomain) wantDelegation(state string) {
 }
 
 // follow runs a gdn dnssec command, and takes each advised step until there is none in the given phase.
+// If steps are given, the advice must be those.
 func (m *movingDomain) follow(command []string, phase string, steps ...string) {
 	m.t.Helper()
 	m.taken = nil
@@ -241,7 +252,7 @@ func (m *movingDomain) follow(command []string, phase string, steps ...string) {
 		m.taken = append(m.taken, d.Action)
 		m.take(d)
 	}
-	if !slices.Equal(m.taken, steps) {
+	if steps != nil && !slices.Equal(m.taken, steps) {
 		m.t.Errorf("the advice was %v, want %v", m.taken, steps)
 	}
 	m.resolves(true)
@@ -251,7 +262,12 @@ func (m *movingDomain) take(d *client.DNSSEC) {
 	ownKey := "@ DNSKEY " + d.Keys[0].DNSKEY + "\n"
 	switch d.Action {
 	case "change_name_servers":
+		m.root.set(dns.TypeNS, delegationTTL, slices.Concat(m.target, m.lame)...)
+	case "repair_name_servers":
+		m.lame = nil
 		m.root.set(dns.TypeNS, delegationTTL, m.target...)
+	case "correct_ns_records":
+		m.setNSRecords(m.target...)
 	case "add_provider_keys":
 		m.gdn(append([]string{"dnssec", "enable", signedApex}, m.other.keyFlags()...)...)
 	case "share_key":
@@ -279,9 +295,14 @@ func (m *movingDomain) take(d *client.DNSSEC) {
 // and moves out. Each way to move in has its own namespace.
 func TestIntegrationTimedDomainMoves(t *testing.T) {
 	ways := []string{"delegate_first", "sign_first", "already_signed"}
+	runIsolated(t, ways, moveDomain)
+}
+
+// runIsolated runs each way in its own namespace, all at once.
+func runIsolated(t *testing.T, ways []string, run func(t *testing.T, way string)) {
 	if os.Getenv(envIsolated) != "" {
 		for _, way := range ways {
-			t.Run(way, func(t *testing.T) { moveDomain(t, way) })
+			t.Run(way, func(t *testing.T) { run(t, way) })
 		}
 		return
 	}
@@ -289,7 +310,7 @@ func TestIntegrationTimedDomainMoves(t *testing.T) {
 	var running sync.WaitGroup
 	for _, way := range ways {
 		running.Go(func() {
-			out, err := isolated("-test.v", "-test.run=^"+t.Name()+"$/"+way).CombinedOutput()
+			out, err := isolated("-test.v", "-test.run=^"+t.Name()+"$/^"+way+"$").CombinedOutput()
 			t.Logf("%s", out)
 			if err != nil {
 				t.Errorf("%s: %v", way, err)
@@ -297,6 +318,11 @@ func TestIntegrationTimedDomainMoves(t *testing.T) {
 		})
 	}
 	running.Wait()
+}
+
+func (m *movingDomain) moveOut(t *testing.T) {
+	m.other, m.target = startDNSProvider(t, m.fleet, "new.servers.", "192.0.2.11", true), []string{"new.servers."}
+	m.follow(append([]string{"enable"}, m.other.keyFlags()...), "off", "add_provider_ds", "change_name_servers", "remove_ds", "disable")
 }
 
 func moveDomain(t *testing.T, way string) {
@@ -316,8 +342,7 @@ func moveDomain(t *testing.T, way string) {
 	// A domain that arrives signed is then like any other, and it has taken the longest.
 	if way != "already_signed" {
 		m.follow([]string{"roll"}, "secure", "replace_ds")
-		m.other, m.target = startDNSProvider(t, m.fleet, "new.servers.", "192.0.2.11", true), []string{"new.servers."}
-		m.follow(append(enable, m.other.keyFlags()...), "off", "add_provider_ds", "change_name_servers", "remove_ds", "disable")
+		m.moveOut(t)
 	}
 	if secure := stop(); secure == 0 || strings.Contains(unbound.Output.String(), "validation failure") {
 		t.Errorf("%d answers were authenticated; Unbound logged:\n%s", secure, unbound.Output.String())

@@ -27,14 +27,21 @@ const (
 // BenchmarkUpdateRate counts the updates a second that 50 clients get from one zone. Every server
 // writes an update to disk before it responds.
 func BenchmarkUpdateRate(b *testing.B) {
-	f := newUpdateFleet(b)
-	var keys []client.TSIGKeyChange
-	for i := range updateKeys {
-		keys = append(keys, f.addTSIGKey(fmt.Sprint("key", i), "--allow", "update"))
+	keyed := func(b *testing.B, nodes int) (f *fleet, keys []client.TSIGKeyChange) {
+		f = newUpdateFleetOf(b, nodes)
+		for i := range updateKeys {
+			keys = append(keys, f.addTSIGKey(fmt.Sprint("key", i), "--allow", "update"))
+		}
+		return f, keys
 	}
+	f, keys := keyed(b, 1)
 	b.Run("bind", func(b *testing.B) { sendUpdates(b, startBINDPrimary(b, f, keys), keys) })
 	b.Run("knot", func(b *testing.B) { sendUpdates(b, startKnotPrimary(b, f, keys), keys) })
-	b.Run("guardyn", func(b *testing.B) { sendUpdates(b, f.nodes[0].dns, keys) })
+	b.Run("one_node", func(b *testing.B) { sendUpdates(b, f.nodes[0].dns, keys) })
+	b.Run("three_nodes", func(b *testing.B) {
+		f, keys := keyed(b, 3)
+		sendUpdates(b, f.nodes[0].dns, keys)
+	})
 }
 
 // sendUpdates sends b.N updates, and reads each one back.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/text/certfile"
 	"github.com/guardyn-edge/guardyn/internal/text/textfile"
@@ -113,6 +114,14 @@ func publicKey(h zone.TLSHost) []byte {
 		return leaf.RawSubjectPublicKeyInfo
 	}
 	return nil
+}
+
+// UploadedUntil returns when the uploaded certificate of h expires, or zero if it has none.
+func UploadedUntil(h zone.TLSHost) time.Time {
+	if leaf := parseLeaf(h); leaf != nil {
+		return leaf.NotAfter
+	}
+	return time.Time{}
 }
 
 // parseLeaf returns the leaf certificate, or nil if it does not parse.

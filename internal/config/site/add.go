@@ -35,7 +35,8 @@ func Add(z *zone.Zone, host zone.Name, origins []zone.Origin, managedTLS bool, o
 	case hasPool && !slices.Equal(saved, c.Origins):
 		w.overwrote("other origins in pool " + own)
 	}
-	if c.TLS = tlsOf(z, host); managedTLS && c.TLS == TLSNone {
+	c.TLS = tlsOf(z, host)
+	if managedTLS && c.TLS == TLSNone && !w.covered(host) {
 		c.TLS = TLSManaged
 	}
 	if w.write(c); w.problems == nil {

@@ -133,6 +133,11 @@ func (w *writer) writeTLS(wanted string, exists bool) {
 	}
 }
 
+// covered reports whether a valid wildcard certificate covers a name.
+func (w *writer) covered(name zone.Name) bool {
+	return !name.IsWildcard() && w.ValidWildcards[wildcardOf(name)]
+}
+
 func (w *writer) manage(field string, name zone.Name) {
 	h := w.z.TLSHosts[name]
 	h.Managed = true
@@ -142,13 +147,12 @@ func (w *writer) manage(field string, name zone.Name) {
 
 // writeRedirects gives each new redirecting name a record and, if the site has a certificate, a TLS
 // host. It removes those of the former names.
-func (w *writer) writeRedirects(former, names []zone.Name, formerTLS string) {
+func (w *writer) writeRedirects(former, names []zone.Name, secure, wasSecure bool) {
 	for _, name := range former {
 		if !slices.Contains(names, name) {
 			new(Removal).removeName(w.z, name)
 		}
 	}
-	secure, wasSecure := tlsOf(w.z, w.host) != TLSNone, formerTLS != TLSNone
 	for _, name := range names {
 		added := !slices.Contains(former, name)
 		if added && !allProxied(addressRecords(w.z, name)) {
@@ -159,7 +163,7 @@ func (w *writer) writeRedirects(former, names []zone.Name, formerTLS string) {
 			}
 		}
 		switch {
-		case secure && (added || !wasSecure) && tlsOf(w.z, name) == TLSNone:
+		case secure && (added || !wasSecure) && tlsOf(w.z, name) == TLSNone && !w.covered(name):
 			w.manage("redirect_from", name)
 		case !secure && wasSecure:
 			new(Removal).removeTLSHost(w.z, name)

@@ -22,6 +22,9 @@ type Options struct {
 	// OldNodes means that a node lacks site options. A new site then gets no default that needs them,
 	// and localhost becomes 127.0.0.1.
 	OldNodes bool
+	// ValidWildcards holds the zone's wildcard TLS hosts that have a valid certificate. The names that
+	// they cover get no certificate of their own by default, because CAs limit how many a domain gets.
+	ValidWildcards map[zone.Name]bool
 }
 
 // Result describes a write.
@@ -104,8 +107,12 @@ func (w *writer) write(c Config) {
 	put(&w.z.LoadBalancers, w.host, kinds.InheritCredentials(b, saved))
 	w.removeUnusedPools(saved)
 	w.writeHostRecord(exists, before)
-	w.writeTLS(c.TLS, exists)
-	w.writeRedirects(saved.RedirectFrom, b.RedirectFrom, cmp.Or(before.TLS, TLSNone))
+	usesWildcard := !exists && c.TLS == "" && w.covered(w.host)
+	if !usesWildcard {
+		w.writeTLS(c.TLS, exists)
+	}
+	secure := usesWildcard || tlsOf(w.z, w.host) != TLSNone
+	w.writeRedirects(saved.RedirectFrom, b.RedirectFrom, secure, cmp.Or(before.TLS, TLSNone) != TLSNone)
 }
 
 // sitePools saves the origins of the whole site. A site that only serves files or paths, or

@@ -16,7 +16,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -199,19 +198,6 @@ func TestFailureAfterAChangeGetsAnEndButNoSecondStart(t *testing.T) {
 	w.add = fail
 	w.last(time.Hour, 0)
 	w.want("problem.ended 1", "problem.started 1")
-}
-
-func TestStaleDSEndsOnlyAfterACheck(t *testing.T) {
-	w := newWorld(t)
-	observed := func(d zonedns.Delegation) {
-		w.add = func(s *Survey) { s.addDelegation(&zone.Zone{ID: "z"}, d) }
-		w.last(time.Hour, 0)
-	}
-	observed(zonedns.Delegation{At: w.now, StaleDS: true})
-	observed(zonedns.Delegation{At: w.now, Error: "timeout"})
-	w.want("problem.started 1")
-	observed(zonedns.Delegation{At: w.now})
-	w.want("problem.started 1", "problem.ended 1")
 }
 
 func TestNodeThatLacksTheLiveVersion(t *testing.T) {

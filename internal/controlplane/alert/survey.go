@@ -17,7 +17,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -67,7 +66,6 @@ type Surveyor struct {
 	Bakes       *rollout.Bakes
 	Status      *status.Status
 	Regressions *regression.Regressions // may be nil
-	Delegations status.DelegationReader // may be nil
 	Now         func() time.Time        // the database's clock
 }
 
@@ -160,7 +158,7 @@ func (s *Survey) addOfNode(n *model.Node, code problem.Code, predicate string, s
 	s.found[keyOf(n.ID, code)] = Sighting{Problem: newProblem(code, remedy.Target{}, summary, since)}
 }
 
-// surveyZones adds the warnings of bakes and dynamic updates, and the faults of delegations.
+// surveyZones adds the warnings of bakes and dynamic updates.
 func (v *Surveyor) surveyZones(ctx context.Context, s *Survey, snap *snapshot.Snapshot) error {
 	if snap == nil {
 		return nil
@@ -169,35 +167,12 @@ func (v *Surveyor) surveyZones(ctx context.Context, s *Survey, snap *snapshot.Sn
 	if err != nil {
 		return err
 	}
-	var ids []zone.ID
 	for z := range snap.Zones() {
-		ids = append(ids, z.ID)
 		for _, w := range slices.Concat(v.Bakes.WarningsOf(z.ID), updates[z.ID]) {
 			s.addOfZone(z, problem.Code(w.Code), model.TargetOf(w), model.DetailOf(w).Cause)
 		}
 	}
-	if v.Delegations == nil {
-		return nil
-	}
-	delegations, err := v.Delegations.Last(ctx, ids)
-	if err != nil {
-		return err
-	}
-	for z := range snap.Zones() {
-		s.addDelegation(z, delegations[z.ID])
-	}
 	return nil
-}
-
-func (s *Survey) addDelegation(z *zone.Zone, d zonedns.Delegation) {
-	faults := map[problem.Code]bool{problem.StaleDS: d.StaleDS, problem.PartlyDelegated: d.State() == zonedns.PartlyDelegated}
-	for code, isPresent := range faults {
-		if isPresent {
-			s.addOfZone(z, code, remedy.Target{Zone: z.Name.String()}, code.Declaration().Cause)
-		} else if d.State() == zonedns.NotChecked {
-			s.unobserved[keyOf(string(z.ID), code)] = true
-		}
-	}
 }
 
 func (s *Survey) addOfZone(z *zone.Zone, code problem.Code, target remedy.Target, cause string) {

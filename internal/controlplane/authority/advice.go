@@ -22,6 +22,7 @@ const (
 	Vouch              Action = "vouch"
 	RepairNameServers  Action = "repair_name_servers"
 	ChangeNameServers  Action = "change_name_servers"
+	CorrectNSRecords   Action = "correct_ns_records"
 	AddProviderKeys    Action = "add_provider_keys"
 	ShareKey           Action = "share_key"
 	AddDS              Action = "add_ds"
@@ -134,8 +135,11 @@ func (st *Status) phaseAdvice() Advice {
 
 func (st *Status) secureAdvice() Advice {
 	gap := st.Progress.Delegation.Gap()
+	bogus := st.Bogus()
 	switch {
-	case st.Bogus() != nil:
+	case st.onlyInZone(bogus):
+		return st.nsRecordAdvice(bogus)
+	case bogus != nil:
 		return RepairNameServers.saying("Make each such server transfer the zone, or remove it from the delegation.")
 	case len(st.DNSSEC.ProviderKeys) > 0:
 		return RemoveProviderKeys.saying("The move is complete. Remove the old provider's keys%s. "+
@@ -155,10 +159,14 @@ func (st *Status) waitAdvice(then string) Advice {
 	case !st.Lag.None() && st.WaitsUntil().IsZero():
 		// Nodes come first, because nothing should be delegated to one that lacks the keys.
 		return st.cacheAdvice(then)
+	case lacking != nil && st.onlyInZone(foreign) && !preparesMove:
+		return st.orSecondary(st.nsRecordAdvice(foreign))
 	case lacking != nil && foreign != nil && !preparesMove:
 		return st.foreignAdvice(strings.Join(foreign, ", "))
 	case lacking != nil:
 		return Wait.saying("Wait for %s to serve the zone's current keys, and for resolvers' caches to expire. Then %s.", strings.Join(lacking, ", "), then)
+	case st.Unchecked() != "" && st.lame() != nil:
+		return st.lameAdvice()
 	case st.Unchecked() != "":
 		return Vouch.saying("The phase waits until every delegated name server is seen with the zone's keys, but %s. "+
 			"Correct the delegation or the servers. If they are only out of the control plane's reach, "+
@@ -182,12 +190,19 @@ func (st *Status) foreignAdvice(servers string) Advice {
 	case len(parent.DS) == 0 && st.Now.Before(st.ParentSettledAt()):
 		return waitUntil(st.ParentSettledAt(), "resolvers to forget the removed DS record", "change the name servers")
 	}
-	advice := ChangeNameServers.saying("The zone is still delegated to %s, whose answers lack its keys. "+
-		"At the registrar, set only the name servers that %s shows. Do not enter a DS record yet.", servers, st.nameServerList())
-	if st.Transferred() {
-		advice = advice.between("", " For a secondary of the nodes, wait for its next transfer instead.")
+	if st.Progress.Delegation.StaleNS != nil {
+		return st.staleNSAdvice()
 	}
-	return advice
+	return st.orSecondary(ChangeNameServers.saying("The zone is still delegated to %s, whose answers lack its keys. "+
+		"At the registrar, set only the name servers that %s shows. Do not enter a DS record yet.", servers, st.nameServerList()))
+}
+
+// orSecondary completes advice about a server that may be a secondary which was never seen up to date.
+func (st *Status) orSecondary(advice Advice) Advice {
+	if !st.Transferred() {
+		return advice
+	}
+	return advice.between("", " For a secondary of the nodes, wait for its next transfer instead.")
 }
 
 // cacheAdvice describes the wait for nodes, notified secondaries and resolvers' caches.
@@ -230,7 +245,13 @@ func describeLag(l Lag) string {
 func (st *Status) moveAdvice() Advice {
 	step, until := st.NextMove(st.Now)
 	leaving := st.DNSSEC.Leaving()
+	handingOver := st.Progress.Delegation.Names(zonedns.Server.Foreign)
+	if leaving {
+		handingOver = st.Progress.Delegation.Names(zonedns.Server.Own)
+	}
 	switch {
+	case step == zonedns.MoveUnobserved && st.lame() != nil:
+		return st.lameAdvice()
 	case step == zonedns.MoveUnobserved:
 		gap := cmp.Or(st.Progress.Parent.Error, st.Progress.Delegation.Gap(), "the DS records were not looked up yet")
 		return NoAction.saying("The move cannot be checked: %s. Its steps are: add the DNSKEY record at the other provider, "+
@@ -248,8 +269,12 @@ func (st *Status) moveAdvice() Advice {
 		return AddDS.saying("Add the DS record at the registrar, beside the old one.")
 	case step == zonedns.AwaitKeys:
 		return waitUntil(until, "resolvers to learn both providers' keys", "change the name servers")
+	case step == zonedns.ChangeNameServers && st.onlyInZone(handingOver):
+		return st.nsRecordAdvice(handingOver)
+	case step == zonedns.ChangeNameServers && st.Progress.Delegation.StaleNS != nil:
+		return st.staleNSAdvice()
 	case step == zonedns.ChangeNameServers && leaving:
-		return ChangeNameServers.saying("Check that the new provider's servers return the DNSKEY record, " +
+		return ChangeNameServers.saying("Check that the new provider's servers return the DNSKEY record and name themselves in the NS records, " +
 			"because they are only queried once they are delegated. Then set only those name servers at the registrar.")
 	case step == zonedns.ChangeNameServers:
 		return ChangeNameServers.saying("At the registrar, set only the name servers that %s shows.", st.nameServerList())

@@ -8,8 +8,11 @@ package authority
 import (
 	"context"
 	"log/slog"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/delegation"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -24,6 +27,15 @@ type Outside interface {
 	LookupDS(ctx context.Context, apex zone.Name) (set []zonedns.DS, ttl uint32, err error)
 	// Check returns a check of the zone's delegation, which is an earlier one if a limit is reached.
 	Check(ctx context.Context, z model.ZoneRow) (zonedns.Delegation, error)
+	// Accept ends the reported faults of the zone's delegation that a user may have intended.
+	Accept(ctx context.Context, z model.ZoneRow, a model.AuditEntry) (zonedns.Delegation, error)
+
+	// Follow returns where the CNAME records of a challenge's name lead within its workspace.
+	Follow(ctx context.Context, from delegation.Place) (delegation.Place, error)
+	// AwaitChallenge returns the name servers that still lack a value after the timeout.
+	AwaitChallenge(ctx context.Context, from, to delegation.Place, value string, timeout time.Duration) ([]string, error)
+	// Reach reports whether queries for a challenge would reach the nodes.
+	Reach(ctx context.Context, from delegation.Place) (certstate.Reach, error)
 }
 
 // Config holds what this package needs.
@@ -35,6 +47,7 @@ type Config struct {
 	Outside         Outside
 	Queue           *publish.UpdateQueue // may be nil
 	Changes         ChangeStore          // needed with Queue
+	Merges          MergeStore           // may be nil
 	SecretRecipient string
 	Clock           *model.Clock
 	Log             *slog.Logger
@@ -61,11 +74,14 @@ func New(c Config, a access.Services, l live.Services, nodes *fleet.Nodes) *Serv
 	keeper := &Keeper{states: states, outside: c.Outside, log: c.Log, wake: make(chan struct{}, 1)}
 	var updates *Updates
 	if c.Queue != nil {
-		updates = &Updates{states: states, queue: c.Queue, changes: c.Changes, audit: a.Audit, log: c.Log, waiting: map[zone.Name][]*update{}}
+		updates = &Updates{
+			states: states, queue: c.Queue, changes: c.Changes, merges: c.Merges, audit: a.Audit, log: c.Log,
+			waiting: map[zone.Name][]*update{}, usage: map[keyID]*keyUsage{},
+		}
 		keeper.updates = updates
 	}
 	return &Services{
-		States: states, Keeper: keeper, Updates: updates, Challenges: &Challenges{states},
+		States: states, Keeper: keeper, Updates: updates, Challenges: &Challenges{states, c.Outside},
 		TSIG:    &TSIG{states: states, resolver: a.Resolver, audit: a.Audit},
 		Reports: &Reports{states: states, keeper: keeper, keys: l.Keys, audit: a.Audit, log: c.Log},
 		DNSSEC:  &DNSSEC{states: states, keeper: keeper, resolver: a.Resolver, audit: a.Audit},

@@ -187,6 +187,30 @@ func (s *DNSSEC) Disable(ctx context.Context, p model.Principal, ref string) (St
 	})
 }
 
+// AcceptDelegation ends the problems of a zone that has lost its delegation, a name server or its DS.
+func (s *DNSSEC) AcceptDelegation(ctx context.Context, p model.Principal, ref string) (d zonedns.Delegation, _ error) {
+	z, err := s.resolver.ZoneFor(ctx, p, model.RoleEditor, ref)
+	if err != nil {
+		return d, err
+	}
+	d, err = s.keeper.outside.Accept(ctx, z, s.audit.Entry(p, z.Workspace, "zone.accept_delegation", z.Name.String()))
+	if err != nil {
+		return d, err
+	}
+	r, err := s.states.Get(ctx, z)
+	if errors.Is(err, model.ErrNotFound) {
+		return d, nil
+	}
+	if err != nil || !r.LostDS() {
+		return d, err
+	}
+	_, err = s.states.update(ctx, z.Name, zonedns.MaxSize, func(r *zonedns.Row, _ time.Time) error {
+		r.Progress.Secured = false
+		return nil
+	})
+	return d, err
+}
+
 // RaiseSerial makes a zone's serial greater than another provider's.
 func (s *DNSSEC) RaiseSerial(ctx context.Context, p model.Principal, ref string, after uint32) (Status, error) {
 	return s.change(ctx, p, ref, "zone.serial", false, func(r *zonedns.Row, _ func() (zonedns.Key, error), _ time.Time) error {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -54,7 +55,7 @@ func (k *Keeper) ProblemsOf(ctx context.Context, rows []zonedns.Row) (found []fl
 	now := k.states.clock.DatabaseNow()
 	for i := range rows {
 		r := &rows[i]
-		for _, p := range append(signingProblems(r, c, now), transferProblems(r, k.zone(r.Name), now)...) {
+		for _, p := range slices.Concat(signingProblems(r, c, now), transferProblems(r, k.zone(r.Name), now), tsigProblems(r, now)) {
 			found = append(found, fleet.Problem{Problem: p, Zone: r.Name, ZoneID: r.Zone})
 		}
 	}
@@ -89,10 +90,37 @@ func signingProblems(r *zonedns.Row, c census, now time.Time) (found []problem.P
 	if r.Mismatched() && !r.DNSSEC.Moving() {
 		add(problem.DSMismatch, since, "", "the parent zone's DS records match none of the zone's keys, so validating resolvers reject the nodes' answers")
 	} else if bogus := r.Bogus(); bogus != nil {
-		add(problem.ServerBogus, r.Progress.Delegation.At, "", "validating resolvers reject answers from %s, which the parent zone delegates to", strings.Join(bogus, ", "))
+		add(problem.ServerBogus, r.Progress.Delegation.At, "", "validating resolvers reject answers from its name server %s", strings.Join(bogus, ", "))
+	}
+	if r.LostDS() {
+		add(problem.DSLost, r.Progress.Parent.ChangedAt, "", "the parent zone no longer has a DS record, so resolvers do not validate the zone")
 	}
 	if parent := r.Progress.Parent; parent.Error != "" && now.Sub(cmp.Or(parent.At, since)) > patience {
 		add(problem.DSUnknown, cmp.Or(parent.At, since), "", "cannot look up the parent zone's DS records: %s", parent.Error)
+	}
+	return found
+}
+
+// keyNotice is how long before its expiry a TSIG key is reported, unless that is most of its life.
+const keyNotice = 14 * 24 * time.Hour
+
+func tsigProblems(r *zonedns.Row, now time.Time) (found []problem.Problem) {
+	for _, k := range r.Access {
+		if k.Expires.IsZero() {
+			continue
+		}
+		since := k.Expires.Add(-min(keyNotice, k.Expires.Sub(k.Created.Time())/4))
+		if now.Before(since) {
+			continue
+		}
+		cause := "it expires at "
+		if k.Expired(now) {
+			cause = "it expired at "
+		}
+		found = append(found, problem.Problem{
+			Object: problem.Object{Kind: problem.TSIGKey, Name: k.Name.String()}, Code: problem.TSIGKeyEnds, Since: since,
+			Cause: cause + k.Expires.UTC().Format(time.RFC3339),
+		})
 	}
 	return found
 }

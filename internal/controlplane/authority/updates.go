@@ -6,11 +6,13 @@ import (
 	"encoding/hex"
 	"errors"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/miekg/dns"
+	"golang.org/x/time/rate"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
@@ -21,8 +23,11 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// maxKeyUpdates limits the updates that one control plane evaluates for one key in a minute.
-const maxKeyUpdates = 1200
+// One control plane evaluates maxKeyBurst updates of a key at once, and then maxKeyUpdates a minute.
+const (
+	maxKeyBurst   = 12_000
+	maxKeyUpdates = 1200
+)
 
 // maxUpdateBatch limits the updates that share a transaction.
 const maxUpdateBatch = 100
@@ -45,14 +50,20 @@ type Updates struct {
 	states  *States
 	queue   *publish.UpdateQueue
 	changes ChangeStore
+	merges  MergeStore
 	audit   *access.AuditLog
 	log     *slog.Logger
 
 	mu sync.Mutex
 	// waiting holds the updates for the next batch. A zone has an entry while a goroutine works on it.
 	waiting map[zone.Name][]*update
-	usage   map[keyID]int // in the minute from since
-	since   time.Time
+	usage   map[keyID]*keyUsage
+	pruned  time.Time // when usage lost its idle keys
+}
+
+type keyUsage struct {
+	allowance *rate.Limiter
+	refused   time.Time // when a refusal was last recorded
 }
 
 type keyID struct {
@@ -91,17 +102,24 @@ type outcome struct {
 func (s *Updates) admit(key keyID) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if time.Since(s.since) >= time.Minute {
-		s.usage, s.since = map[keyID]int{}, time.Now()
+	if time.Since(s.pruned) >= time.Minute {
+		maps.DeleteFunc(s.usage, func(_ keyID, u *keyUsage) bool { return u.allowance.Tokens() >= maxKeyBurst })
+		s.pruned = time.Now()
 	}
-	s.usage[key]++
-	switch {
-	case s.usage[key] > maxKeyUpdates+1:
+	u := s.usage[key]
+	if u == nil {
+		u = &keyUsage{allowance: rate.NewLimiter(rate.Every(time.Minute/maxKeyUpdates), maxKeyBurst)}
+		s.usage[key] = u
+	}
+	if u.allowance.Allow() {
+		return nil
+	}
+	if time.Since(u.refused) < time.Minute {
 		return errFlood
-	case s.usage[key] > maxKeyUpdates:
-		return change.Because("change_rate", "a key can send at most %d updates a minute; wait, or send several records in one update", maxKeyUpdates)
 	}
-	return nil
+	u.refused = time.Now()
+	return change.Because("change_rate", "a key can send %d updates at once, and then %d a minute; wait, or send several records in one update",
+		maxKeyBurst, maxKeyUpdates)
 }
 
 // Run evaluates an update and stores its effect. The caller must be a node. An error means that the

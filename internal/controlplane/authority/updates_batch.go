@@ -23,7 +23,7 @@ import (
 // The reasons why nodes serve an update only once its change is published.
 const (
 	delayOldNode  = "a node runs an older release"
-	delayFull     = "the zone has too many unpublished updates"
+	delayFull     = publish.DelayLogFull
 	delayReplay   = "the nodes did not replay it in time"
 	delayFollower = "it depends on an earlier change that is still waiting"
 )
@@ -78,6 +78,13 @@ func (b *batch) run(ctx context.Context, name zone.Name) error {
 	if err := b.read(ctx, name); err != nil {
 		return err
 	}
+	merged, err := b.mergeWaiting(ctx)
+	if err != nil {
+		return err
+	}
+	if merged { // what has been read is outdated
+		return model.ErrConflict
+	}
 	seen := map[string]bool{}
 	for _, u := range b.updates {
 		if seen[u.mac] { // the copy must find the receipt of the first
@@ -87,7 +94,7 @@ func (b *batch) run(ctx context.Context, name zone.Name) error {
 		u.outcome = outcome{}
 		u.err = b.evaluate(u)
 	}
-	err := b.check(ctx)
+	err = b.check(ctx)
 	if err == nil {
 		err = b.commit(ctx)
 	}

@@ -14,9 +14,9 @@ import (
 
 func TestUpdatesAreLimitedByKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := new(Updates)
+		s := &Updates{usage: map[keyID]*keyUsage{}}
 		admit := func(name string) error { return s.admit(keyID{zone: zone.MustName(name + ".example")}) }
-		for i := range maxKeyUpdates {
+		for i := range maxKeyBurst {
 			if err := admit("busy"); err != nil {
 				t.Fatalf("update %d: %v", i, err)
 			}
@@ -24,8 +24,13 @@ func TestUpdatesAreLimitedByKey(t *testing.T) {
 		if _, recorded := admit("busy").(*change.Reason); !recorded || admit("busy") != errFlood || admit("quiet") != nil {
 			t.Error("want one refusal with a reason, then one without, and none for another key")
 		}
-		if time.Sleep(time.Minute); admit("busy") != nil {
-			t.Error("the limit lasts longer than a minute")
+		time.Sleep(time.Minute)
+		admitted := 0
+		for admit("busy") == nil {
+			admitted++
+		}
+		if admitted != maxKeyUpdates {
+			t.Errorf("admitted %d updates after a minute, want %d", admitted, maxKeyUpdates)
 		}
 	})
 }

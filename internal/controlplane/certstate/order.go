@@ -1,6 +1,10 @@
 package certstate
 
-import "time"
+import (
+	"time"
+
+	"github.com/guardyn-edge/guardyn/zone"
+)
 
 // OrderPatience is how long a host's first order may make no progress before it is replaced.
 const OrderPatience = 3 * time.Minute
@@ -28,6 +32,10 @@ type Order struct {
 	Since time.Time `json:"since,omitzero"`
 	// ChargedAt is the order's entry in Host.Rejections while its validation has no result.
 	ChargedAt time.Time `json:"charged_at,omitzero"`
+	// SharedAt is when the order began to wait for name servers. Alias is the zone that also has its
+	// challenge, because a CNAME leads there.
+	SharedAt time.Time `json:"shared_at,omitzero"`
+	Alias    zone.ID   `json:"alias,omitempty"`
 }
 
 // Advance records progress, unless the order has reached the stage before.

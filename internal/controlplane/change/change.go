@@ -25,7 +25,8 @@ const (
 	MaxContents      = 5000 // record values in the operations of one change
 	// MaxBatchBytes limits the content of the changes that share a version.
 	MaxBatchBytes = 16 << 20
-	// MaxWait is how long a change may stay in the queue, unless it is an urgent rollback.
+	// MaxWait is how long a change may stay in the queue, unless it is an urgent rollback or a
+	// dynamic update.
 	MaxWait = 24 * time.Hour
 	// Retention is how long a finished change is stored.
 	Retention = 30 * 24 * time.Hour
@@ -424,6 +425,7 @@ const (
 	CodeNodes         = "nodes_failed"
 	CodeOperator      = "operator_required"
 	CodeCancelled     = "cancelled"
+	CodeMerged        = "merged"
 	CodeExpired       = "expired"
 	CodeRevoked       = "revoked"
 	CodeRetrying      = "retrying"

@@ -1,6 +1,6 @@
 // Package delegation observes zones from outside, as a resolver would. It reads a zone's NS set from
-// a server of the parent zone, and queries every server in that set. DNSSEC phases, gdn doctor, the
-// status and the console all use its observations.
+// a server of the parent zone, and queries every server in that set and in the zone's own. Plans,
+// DNSSEC phases, the issuer, runtime problems and gdn doctor all use its observations.
 package delegation
 
 import (
@@ -8,6 +8,7 @@ import (
 	"errors"
 	"log/slog"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,12 +16,13 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 const (
 	// checkInterval separates the scheduled checks of a zone. A zone that is partly delegated or has a
-	// stale DS record is usually about to change, so it gets recheckInterval.
+	// recent fault is usually about to change, so it gets recheckInterval.
 	checkInterval   = time.Hour
 	recheckInterval = 5 * time.Minute
 	// maxAge is how long a check counts as the state of a zone.
@@ -44,11 +46,53 @@ type Store interface {
 	Due(ctx context.Context, now time.Time, after zone.ID, limit int) ([]model.ZoneRow, error)
 }
 
+// Index searches the checks of a Store.
+type Index interface {
+	// Faulty returns the zones of a workspace, or of all if it is empty, whose checks have faults.
+	Faulty(ctx context.Context, workspace string) ([]Checked, error)
+	// Accept is like Store.Put, and also appends to the audit log.
+	Accept(ctx context.Context, id zone.ID, d zonedns.Delegation, due time.Time, a model.AuditEntry) error
+	// Dependents returns, by name, the name servers at or below any of the domains that have led to a
+	// node or secondary of some zone.
+	Dependents(ctx context.Context, domains []zone.Name) (map[string]Dependents, error)
+	// Expedite makes some zones due, and those that depend on some name servers.
+	Expedite(ctx context.Context, ids []zone.ID, nameServers []string) error
+}
+
+// Checked is a zone with its last check.
+type Checked struct {
+	ID   zone.ID
+	Name zone.Name
+	zonedns.Delegation
+}
+
+// Dependents describes the zones that are delegated to a name server.
+type Dependents struct {
+	Zones   int
+	Example zone.ID
+}
+
+// Directory finds the zones of a workspace.
+type Directory interface {
+	ZoneByName(ctx context.Context, workspace string, name zone.Name) (model.ZoneRow, error)
+}
+
+// Owners finds the workspaces of zones.
+type Owners interface {
+	ZoneOwners(ctx context.Context, ids []zone.ID) (map[zone.ID]string, error)
+}
+
 // Config holds what an Observer needs.
 type Config struct {
-	Store    Store
-	Platform Platform
-	Internet Internet
+	Store Store
+	// Index may be nil. Faults are then not reported, and no change is compared with the delegations.
+	Index     Index
+	Directory Directory
+	Owners    Owners
+	// NameServers returns the cluster setting name_servers.
+	NameServers func(context.Context) ([]string, error)
+	Platform    Platform
+	Internet    Internet
 	// Allowed lists the private ranges in which name servers may be queried.
 	Allowed []netip.Prefix
 	Now     func() time.Time
@@ -61,6 +105,10 @@ type Observer struct {
 	budget budget
 	// fleet is the last result of Platform.Fleet.
 	fleet atomic.Pointer[datedFleet]
+
+	// Only Run uses the remaining fields. seen is the version that followChanges last compared.
+	seen     *snapshot.Snapshot
+	rechecks []recheck
 }
 
 type datedFleet struct {
@@ -127,11 +175,11 @@ func (o *Observer) check(ctx context.Context, z model.ZoneRow, reuse time.Durati
 		return zonedns.Delegation{}, err
 	}
 	defer release()
-	stored, err := o.cfg.Store.Get(ctx, []zone.ID{z.ID})
+	before, err := o.stored(ctx, z.ID)
 	if err != nil {
 		return zonedns.Delegation{}, err
 	}
-	before, began := stored[z.ID], o.cfg.Now()
+	began := o.cfg.Now()
 	if age := began.Sub(before.At); age >= 0 && age < max(reuse, minPause) {
 		return before, nil
 	}
@@ -149,7 +197,7 @@ func (o *Observer) check(ctx context.Context, z model.ZoneRow, reuse time.Durati
 	if !o.budget.spend(z.Workspace) {
 		return before, errLimited
 	}
-	s := survey{Internet: o.cfg.Internet, zone: z, want: *want, fleet: fleet, allowed: o.cfg.Allowed, before: before}
+	s := survey{Internet: o.cfg.Internet, zone: z, want: *want, fleet: fleet, allowed: o.cfg.Allowed, before: before, began: began}
 	s.run(ctx)
 	newest := want.Serial
 	if want.Transferred {
@@ -159,13 +207,27 @@ func (o *Observer) check(ctx context.Context, z model.ZoneRow, reuse time.Durati
 		}
 	}
 	d := s.result(newest)
-	d.At = began
 	d.Continue(before)
-	interval := checkInterval
-	if d.State() == zonedns.PartlyDelegated || d.StaleDS {
-		interval = recheckInterval
+	findFaults(&d, before, want.Leaving)
+	if err := o.cfg.Store.Put(ctx, z.ID, d, o.nextCheck(d)); err != nil {
+		return d, err
 	}
-	return d, o.cfg.Store.Put(ctx, z.ID, d, o.cfg.Now().Add(interval))
+	o.logFaults(z, before, d)
+	return d, nil
+}
+
+func (o *Observer) stored(ctx context.Context, id zone.ID) (zonedns.Delegation, error) {
+	checks, err := o.cfg.Store.Get(ctx, []zone.ID{id})
+	return checks[id], err
+}
+
+func (o *Observer) nextCheck(d zonedns.Delegation) time.Time {
+	now := o.cfg.Now()
+	recentFault := slices.ContainsFunc(d.Faults, func(f zonedns.Fault) bool { return now.Sub(f.Since) < maxAge })
+	if d.State() == zonedns.PartlyDelegated || d.StaleDS || recentFault {
+		return now.Add(recheckInterval)
+	}
+	return now.Add(checkInterval)
 }
 
 func (o *Observer) readFleet(ctx context.Context) (Fleet, error) {
@@ -200,6 +262,7 @@ func (o *Observer) whyIdle(ctx context.Context) (string, error) {
 
 // Run checks the zones that are due until ctx is done. Control planes share the work through the store.
 func (o *Observer) Run(ctx context.Context) {
+	_, _ = o.prepare(ctx) // notes the live version; a sweep reports a failure that lasts
 	for failing := false; wait.Sleep(ctx, sweepPause); {
 		err := o.sweep(ctx)
 		if err != nil && !failing && ctx.Err() == nil {
@@ -209,9 +272,23 @@ func (o *Observer) Run(ctx context.Context) {
 	}
 }
 
+// prepare makes the zones due that a publication may have affected. It returns false if no checks
+// are to be scheduled.
+func (o *Observer) prepare(ctx context.Context) (bool, error) {
+	why, err := o.whyIdle(ctx)
+	if err != nil {
+		return false, err
+	}
+	if why != "" {
+		o.seen = nil
+		return false, nil
+	}
+	return true, o.followChanges(ctx)
+}
+
 // sweep visits the zones in the order of their random IDs, which favours no workspace.
 func (o *Observer) sweep(ctx context.Context) error {
-	if why, err := o.whyIdle(ctx); err != nil || why != "" {
+	if active, err := o.prepare(ctx); err != nil || !active {
 		return err
 	}
 	ctx, fail := context.WithCancelCause(ctx)

@@ -21,6 +21,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
 	"github.com/guardyn-edge/guardyn/internal/testing/testdns"
+	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -120,6 +121,7 @@ func (w *world) wantChecks(want int64) {
 	}
 }
 
+func (w *world) Live(context.Context) (*snapshot.Snapshot, error)         { return nil, nil }
 func (w *world) Published(context.Context, zone.ID) (bool, error)         { return true, nil }
 func (w *world) Expect(context.Context, model.ZoneRow) (*Expected, error) { return &w.want, nil }
 func (w *world) Fleet(context.Context) (Fleet, error)                     { return w.nodes, nil }

@@ -4,17 +4,22 @@ import (
 	"context"
 	"errors"
 	"net/netip"
+	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/config/zonelookup"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // Platform is the inside view, with which observations are compared.
 type Platform interface {
+	// Live returns the confirmed configuration, or nil if there is none.
+	Live(ctx context.Context) (*snapshot.Snapshot, error)
 	Published(ctx context.Context, id zone.ID) (bool, error)
 	// Expect returns nil if the zone is not published.
 	Expect(ctx context.Context, z model.ZoneRow) (*Expected, error)
@@ -29,6 +34,12 @@ type Expected struct {
 	// Transferred is set if the zone can have secondaries. Notified lists some of them.
 	Transferred bool
 	Notified    []netip.AddrPort
+	// Poll is how long a secondary may take to find a new serial by itself.
+	Poll time.Duration
+	// NameServers has the targets of the zone's NS records.
+	NameServers []string
+	// Leaving is set while the signed zone moves to another provider.
+	Leaving bool
 }
 
 // Fleet describes the connected nodes that serve DNS.
@@ -58,37 +69,56 @@ func NewPlatform(states StateReader, l live.Services, f fleet.Services) Platform
 	return platform{states: states, state: l.State, versions: l.Versions, problems: f.Problems, grants: f.Grants.Table}
 }
 
-// viewWith returns the confirmed configuration, or nil if it lacks the zone.
-func (p platform) viewWith(ctx context.Context, id zone.ID) (*live.View, error) {
+func (p platform) open(ctx context.Context) (*live.View, *snapshot.Snapshot, error) {
 	view, err := p.state.Current(ctx)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	version, err := p.versions.OpenLive(ctx, view.Row)
-	if err != nil || model.ZoneIn(version.Snap, id) == nil {
-		return nil, err
-	}
-	return view, nil
+	return view, version.Snap, err
+}
+
+func (p platform) Live(ctx context.Context) (*snapshot.Snapshot, error) {
+	_, snap, err := p.open(ctx)
+	return snap, err
 }
 
 func (p platform) Published(ctx context.Context, id zone.ID) (bool, error) {
-	view, err := p.viewWith(ctx, id)
-	return view != nil, err
+	snap, err := p.Live(ctx)
+	return model.ZoneIn(snap, id) != nil, err
 }
 
 func (p platform) Expect(ctx context.Context, z model.ZoneRow) (*Expected, error) {
-	view, err := p.viewWith(ctx, z.ID)
-	if view == nil {
+	view, snap, err := p.open(ctx)
+	served := model.ZoneIn(snap, z.ID)
+	if err != nil || served == nil {
 		return nil, err
+	}
+	soa := served.EffectiveSOA()
+	want := &Expected{
+		Serial: zonedns.GenerationSerial(view.Epoch, view.Generation), NameServers: nameServersOf(served),
+		Poll: (time.Duration(soa.Refresh) + time.Duration(soa.Retry)) * time.Second,
 	}
 	r, err := p.states.Get(ctx, z.Name)
 	if errors.Is(err, model.ErrNotFound) {
-		return &Expected{Serial: zonedns.GenerationSerial(view.Epoch, view.Generation)}, nil
+		return want, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &Expected{Serial: r.Head.Serial, Keys: r.DNSSEC.Keys, Transferred: r.Transferred(), Notified: r.Secondaries()}, nil
+	want.Serial, want.Keys, want.Leaving = r.Head.Serial, r.DNSSEC.Keys, r.DNSSEC.Leaving()
+	want.Transferred, want.Notified = r.Transferred(), r.Secondaries()
+	return want, nil
+}
+
+// nameServersOf returns the targets of a zone's apex NS records.
+func nameServersOf(z *zone.Zone) (names []string) {
+	for _, r := range zonelookup.New(z).Saved(z.Name) {
+		if r.Type == zone.TypeNS {
+			names = append(names, r.Target().String())
+		}
+	}
+	return names
 }
 
 // noWorkspace selects the nodes' reports without the problems of any zone.

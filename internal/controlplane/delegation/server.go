@@ -26,12 +26,14 @@ const (
 // answer is what one address of a name server has returned.
 type answer struct {
 	zonedns.Server
-	// responded is set once a query has got a response, and silent once one has not.
-	responded, silent bool
-	// proved is set if the server has identified itself as a node, or has a signature of the nodes.
-	proved bool
-	// nsTTL is the TTL of the server's own NS set, which many resolvers prefer to the parent's.
-	nsTTL uint32
+	// responded is set once a query has got a response.
+	responded bool
+	// node is set if the server has identified itself as one. proved is also set if it has a signature
+	// of the nodes.
+	node, proved bool
+	// nameServers is the server's own NS set, which many resolvers prefer to the parent's.
+	nameServers []string
+	nsTTL       uint32
 }
 
 func (a *answer) fail(finding zonedns.Finding, detail string) { a.Finding, a.Detail = finding, detail }
@@ -49,13 +51,15 @@ func (s *survey) query(ctx context.Context, a *answer) {
 	if ns == nil {
 		return
 	}
-	_, a.nsTTL = nameServersIn(ns.Answer, s.apex())
-	if a.proved {
+	a.nameServers, a.nsTTL = nameServersIn(ns.Answer, s.apex())
+	older := zonedns.SerialAfter(s.want.Serial, a.Serial)
+	if a.proved && !older {
 		return
 	}
-	a.proved = s.isNode(ctx, a)
+	a.node = s.isNode(ctx, a)
+	a.proved = a.proved || a.node
 	// The serial of a zone without keys rises with every version of the platform.
-	if a.proved && zonedns.SerialAfter(s.want.Serial, a.Serial) && wait.Sleep(ctx, catchUp) {
+	if a.node && older && wait.Sleep(ctx, catchUp) {
 		s.readSOA(ctx, a)
 	}
 }
@@ -65,7 +69,9 @@ func (s *survey) askApex(ctx context.Context, a *answer, qtype uint16) *dns.Msg 
 	signatures := len(s.want.Keys) > 0 && qtype != dns.TypeNS
 	m, err := s.exchange(ctx, a.Address, question(s.apex(), qtype, signatures))
 	if err != nil {
-		a.silent = true
+		// A slow resolver may have used up the time of the check.
+		end, limited := ctx.Deadline()
+		a.Silent = ctx.Err() == nil && (!limited || time.Now().Before(end))
 		a.fail(zonedns.Unreachable, "did not respond")
 		return nil
 	}

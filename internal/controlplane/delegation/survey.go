@@ -33,12 +33,14 @@ type survey struct {
 	fleet   Fleet
 	allowed []netip.Prefix
 	before  zonedns.Delegation
+	began   time.Time
 
 	// run sets the remaining fields.
 	err     error
 	ttl     uint32
 	hasDS   bool
 	answers []answer
+	staleNS []string
 }
 
 func (s *survey) apex() string { return s.zone.Name.String() }
@@ -60,44 +62,98 @@ func (s *survey) run(ctx context.Context) {
 		s.err = err
 		return
 	}
-	if len(r.names) > maxNames {
-		s.err = fmt.Errorf("the delegation has %d name servers, and at most %d are checked", len(r.names), maxNames)
-		return
-	}
-	var running sync.WaitGroup
-	located := make([][]answer, len(r.names))
-	for i, name := range r.names {
-		running.Go(func() { located[i] = s.locate(ctx, name, r.glue) })
-	}
-	running.Wait()
-	s.ttl, s.hasDS, s.answers = r.ttl, r.hasDS, slices.Concat(located...)
-	if len(s.answers) > maxAddresses {
-		s.err = fmt.Errorf("the name servers have %d addresses, and at most %d are checked", len(s.answers), maxAddresses)
-		return
+	s.ttl, s.hasDS = r.ttl, r.hasDS
+	// Resolvers replace the parent's NS set with the one that any of these servers returns.
+	names := r.names
+	for added := names; len(added) > 0; {
+		if len(names) > maxNames {
+			s.err = fmt.Errorf("the delegation has %d name servers, and at most %d are checked", len(names), maxNames)
+			return
+		}
+		found := s.locateAll(ctx, added, r.glue)
+		if n := len(s.answers) + len(found); n > maxAddresses {
+			s.err = fmt.Errorf("the name servers have %d addresses, and at most %d are checked", n, maxAddresses)
+			return
+		}
+		s.queryAll(ctx, found)
+		s.answers = append(s.answers, found...)
+		added = namedBy(found, names)
+		names = slices.Concat(names, added)
 	}
 	for i := range s.answers {
-		if s.answers[i].Finding == "" {
-			running.Go(func() { s.query(ctx, &s.answers[i]) })
+		s.answers[i].OnlyInZone = !slices.Contains(r.names, s.answers[i].Name)
+	}
+	s.findStaleNS(ctx)
+}
+
+// namedBy returns the names in the NS sets of the answers, except the known ones.
+func namedBy(answers []answer, known []string) (names []string) {
+	for _, a := range answers {
+		names = append(names, a.nameServers...)
+	}
+	slices.Sort(names)
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return slices.Contains(known, name) })
+}
+
+func (s *survey) locateAll(ctx context.Context, names []string, glue []dns.RR) []answer {
+	var running sync.WaitGroup
+	located := make([][]answer, len(names))
+	for i, name := range names {
+		running.Go(func() { located[i] = s.locate(ctx, name, glue) })
+	}
+	running.Wait()
+	return slices.Concat(located...)
+}
+
+func (s *survey) queryAll(ctx context.Context, all []answer) {
+	var running sync.WaitGroup
+	for i := range all {
+		if all[i].Finding == "" {
+			running.Go(func() { s.query(ctx, &all[i]) })
 		}
 	}
 	running.Wait()
 }
 
+// findStaleNS looks at the NS records of a signed zone that is yet to be delegated to the nodes. They
+// take effect with that delegation, so the advice to make it must wait for their correction.
+func (s *survey) findStaleNS(ctx context.Context) {
+	reachesNodes := slices.ContainsFunc(s.answers, func(a answer) bool { return a.proved })
+	if len(s.want.Keys) == 0 || s.want.Leaving || reachesNodes || len(s.want.NameServers) > maxNames {
+		return
+	}
+	var unseen []string
+	for _, name := range s.want.NameServers {
+		isProvider := slices.ContainsFunc(s.answers, func(a answer) bool { return a.Name == name && a.responded })
+		switch {
+		case dns.IsSubDomain(s.apex(), name):
+			// The nodes may give it other addresses than the present provider does.
+		case isProvider:
+			s.staleNS = append(s.staleNS, name)
+		default:
+			unseen = append(unseen, name)
+		}
+	}
+	found := s.locateAll(ctx, unseen, nil)
+	if len(found) > maxAddresses {
+		return
+	}
+	s.queryAll(ctx, found)
+	for _, name := range unseen {
+		mayServe := slices.ContainsFunc(found, func(a answer) bool { return a.Name == name && a.Finding != zonedns.Lame })
+		if !mayServe {
+			s.staleNS = append(s.staleNS, name)
+		}
+	}
+}
+
 // locate returns an entry for each address of a name server. Those to query have no finding yet.
-func (s *survey) locate(ctx context.Context, name string, glue []dns.RR) (all []answer) {
+func (s *survey) locate(ctx context.Context, name string, glue []dns.RR) []answer {
 	addresses, err := s.addresses(ctx, name)
 	// Resolvers use the parent's glue too, even if it is stale.
 	addresses = append(addresses, addressesIn(owned[dns.RR](glue, name))...)
-	slices.SortFunc(addresses, netip.Addr.Compare)
-	for _, address := range slices.Compact(addresses) {
-		a := answer{Server: zonedns.Server{Name: name, Address: address}}
-		if !s.permits(address) {
-			a.fail(zonedns.Unreachable, privateAddress)
-		}
-		all = append(all, a)
-	}
-	if all != nil {
-		return all
+	if addresses != nil {
+		return s.at(name, addresses)
 	}
 	a := answer{Server: zonedns.Server{Name: name}}
 	if err != nil {
@@ -108,12 +164,25 @@ func (s *survey) locate(ctx context.Context, name string, glue []dns.RR) (all []
 	return []answer{a}
 }
 
+// at is like locate for known addresses.
+func (s *survey) at(name string, addresses []netip.Addr) (all []answer) {
+	slices.SortFunc(addresses, netip.Addr.Compare)
+	for _, address := range slices.Compact(addresses) {
+		a := answer{Server: zonedns.Server{Name: name, Address: address}}
+		if !s.permits(address) {
+			a.fail(zonedns.Unreachable, privateAddress)
+		}
+		all = append(all, a)
+	}
+	return all
+}
+
 // result classifies the answers. newest is the zone's serial after the queries.
 func (s *survey) result(newest uint32) (d zonedns.Delegation) {
 	if s.err != nil {
-		return zonedns.Delegation{Error: s.err.Error()}
+		return zonedns.Delegation{At: s.began, Error: s.err.Error()}
 	}
-	d.TTL = s.ttl
+	d.At, d.TTL = s.began, s.ttl
 	for _, a := range s.answers {
 		if s.lacksFamilyOf(a) {
 			d.Omitted = "no server could be reached over IPv6"
@@ -128,14 +197,17 @@ func (s *survey) result(newest uint32) (d zonedns.Delegation) {
 		d.TTL = max(d.TTL, a.nsTTL)
 		d.Servers = append(d.Servers, a.Server)
 	}
-	d.StaleDS = s.hasDS && len(s.want.Keys) == 0 && slices.ContainsFunc(d.Servers, zonedns.Server.Own)
+	d.StaleDS = s.hasDS && len(s.want.Keys) == 0 && d.Any(zonedns.Server.Own)
+	if !d.Any(zonedns.Server.Own) {
+		d.StaleNS = s.staleNS
+	}
 	return d
 }
 
 // lacksFamilyOf reports whether an address is silent only because the control plane seems to lack
 // its IP family, and the server has responded over the other one.
 func (s *survey) lacksFamilyOf(a answer) bool {
-	if !a.silent {
+	if !a.Silent {
 		return false
 	}
 	familyWorks := slices.ContainsFunc(s.answers, func(o answer) bool { return o.responded && o.Address.Is4() == a.Address.Is4() })
@@ -158,6 +230,7 @@ func (s *survey) classify(a *answer, newest uint32) {
 		a.fail(zonedns.Foreign, "serves another copy of the zone")
 	case older:
 		a.fail(zonedns.Behind, fmt.Sprintf("still serves serial %d instead of %d", a.Serial, s.want.Serial))
+		a.ExpectedBy = s.expectedBy(a)
 	default:
 		a.Finding = zonedns.Current
 	}
@@ -168,4 +241,23 @@ func (s *survey) wasOwn(server zonedns.Server) bool {
 	sameAddress := slices.ContainsFunc(s.before.Servers, func(o zonedns.Server) bool { return o.Address == server.Address && !o.Foreign() })
 	knownName := slices.Contains(s.before.Known, zonedns.KnownServer{Name: server.Name, Own: true})
 	return knownName && (sameAddress || s.before.Error != "")
+}
+
+// nodeGrace is how long a connected node may take to load a version.
+const nodeGrace = 2 * time.Minute
+
+// expectedBy returns when a server that is behind should have caught up.
+func (s *survey) expectedBy(a *answer) time.Time {
+	for _, was := range s.before.Servers {
+		if was.Address == a.Address && was.Serial == a.Serial && !was.ExpectedBy.IsZero() {
+			return was.ExpectedBy
+		}
+	}
+	switch {
+	case slices.Contains(s.fleet.Addresses, a.Address):
+		return s.began.Add(nodeGrace)
+	case a.node || !s.want.Transferred:
+		return s.began // nothing will update it
+	}
+	return s.began.Add(s.want.Poll)
 }

@@ -8,9 +8,11 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/internal/config/sitecheck"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
@@ -40,7 +42,9 @@ type SiteConfig struct {
 	FleetSupports func(ctx context.Context, feature string) (bool, error)
 	// Obstacles returns what would keep the managed hosts of a zone from getting their certificates.
 	Obstacles func(context.Context, *zone.Zone) ([]certstate.Obstacle, error)
-	Validator Validator
+	// IssuedUntil returns when the issued certificates of a zone's managed hosts expire, by host.
+	IssuedUntil func(ctx context.Context, workspace string, id zone.ID) (map[string]time.Time, error)
+	Validator   Validator
 }
 
 // NewSites returns a Sites for the zones of z.
@@ -235,7 +239,11 @@ func (s *Sites) write(ctx context.Context, p model.Principal, row model.ZoneRow,
 	z := d.zone
 	before, exists := site.Read(z, host)
 	first, saved := site.IsFirst(z.Records), z.LoadBalancers[host]
-	res, err := edit(z, site.Options{Replace: w.Replace, OldNodes: !supported})
+	wildcards, err := s.validWildcards(ctx, row, z)
+	if err != nil {
+		return out, err
+	}
+	res, err := edit(z, site.Options{Replace: w.Replace, OldNodes: !supported, ValidWildcards: wildcards})
 	if err != nil {
 		return out, model.MalformedBy(row.Name, "site", err)
 	}
@@ -287,6 +295,25 @@ func (s *Sites) write(ctx context.Context, p model.Principal, row model.ZoneRow,
 	}
 	out.ZoneCreated, out.File = d.saved == nil, d.next
 	return out, err
+}
+
+// validWildcards returns the wildcard TLS hosts of z that have an unexpired certificate.
+func (s *Sites) validWildcards(ctx context.Context, row model.ZoneRow, z *zone.Zone) (_ map[zone.Name]bool, err error) {
+	valid := map[zone.Name]bool{}
+	var issued map[string]time.Time
+	for name, h := range z.TLSHosts {
+		if !name.IsWildcard() {
+			continue
+		}
+		if h.Managed && issued == nil && s.IssuedUntil != nil {
+			if issued, err = s.IssuedUntil(ctx, row.Workspace, row.ID); err != nil {
+				return nil, err
+			}
+		}
+		isIssued := h.Managed && time.Now().Before(issued[name.String()])
+		valid[name] = isIssued || time.Now().Before(kinds.UploadedUntil(h))
+	}
+	return valid, nil
 }
 
 // certificateWarnings returns a warning if HTTPS will fail for any name of a site.

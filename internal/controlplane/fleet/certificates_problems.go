@@ -46,15 +46,38 @@ func (s *issuance) problem(d certstate.Declaration) (p problem.Problem, ok bool)
 	default:
 		p.Cause = cause
 	}
+	overdue := s.serversAreOverdue(d)
+	if overdue {
+		p.Cause = cmp.Or(p.Cause, cause)
+	}
 	switch {
 	case hindrance != "":
 		p.Code = problem.Unusable
 	case s.awaitsNodes(d):
 		p.Code, p.Detail = problem.ChallengeUnserved, "not served by "+retry.Nodes
+	case overdue && st.State != certstate.Expired:
+		p.Code, p.Since = problem.ChallengeUnserved, s.hosts[d.Key].Order.SharedAt
 	case st.Serial == "":
 		p.Code = problem.NotIssued
 	}
 	return p, p.Cause != ""
+}
+
+// How long an order may wait for name servers. A renewal has time for a secondary's default refresh
+// and retry intervals.
+const (
+	firstOrderPatience = 5 * time.Minute
+	renewalPatience    = 3 * time.Hour
+)
+
+// serversAreOverdue reports whether the host's order has waited too long for name servers.
+func (s *issuance) serversAreOverdue(d certstate.Declaration) bool {
+	h, patience := s.hosts[d.Key], firstOrderPatience
+	if s.now.Before(h.Issued.NotAfter) {
+		patience = renewalPatience
+	}
+	waiting := h.Retry.Code == certstate.CodeWaiting && h.Order.Stage == 0 && !h.Order.SharedAt.IsZero()
+	return waiting && s.now.Sub(h.Order.SharedAt) > patience
 }
 
 // uploadExpiries holds the expiry of each uploaded certificate of a zone, by the name of its TLS host.

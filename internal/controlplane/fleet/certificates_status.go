@@ -56,6 +56,17 @@ func (c *Certificates) OfZone(ctx context.Context, p model.Principal, ref string
 	return c.statuses(ctx, p.Workspace, p.Operator, func(d certstate.Declaration) bool { return d.Zone == z.ID })
 }
 
+// IssuedUntil returns when the certificates of a zone's published managed hosts expire, by host. Its
+// callers must check permissions.
+func (c *Certificates) IssuedUntil(ctx context.Context, workspace string, id zone.ID) (map[string]time.Time, error) {
+	all, err := c.statuses(ctx, workspace, false, func(d certstate.Declaration) bool { return d.Zone == id })
+	until := map[string]time.Time{}
+	for _, cert := range all {
+		until[cert.Host] = cert.NotAfter
+	}
+	return until, err
+}
+
 // ForMetrics returns all certificates. It reads nothing if ACME has never been used.
 func (c *Certificates) ForMetrics(ctx context.Context) ([]Certificate, error) {
 	if c.target.Directory == "" && c.feed.Sequence() == 0 {

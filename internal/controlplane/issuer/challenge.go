@@ -1,6 +1,7 @@
 package issuer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,7 +48,7 @@ func (a *attempt) authorize(ctx context.Context, url string, solve bool) error {
 	shared, isShared := a.sharedChallenge(authz) // polling drops the key authorization
 	authz, err = a.ca.PollAuthorization(ctx, a.account, authz)
 	if isShared && authz.Status != acme.StatusPending {
-		_ = a.cfg.Secondaries.Withdraw(a.storage, a.host.Zone, shared) // otherwise it expires
+		a.withdraw(shared.Value)
 	}
 	if err != nil && authz.Status != acme.StatusPending {
 		return rejection{err}
@@ -81,7 +82,9 @@ func (a *attempt) solve(ctx context.Context, authz acme.Authorization) error {
 	if err := a.awaitNodes(ctx, sequence); err != nil {
 		return err
 	}
-	a.share(ctx, authz)
+	if err := a.share(ctx, authz); err != nil {
+		return err
+	}
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -93,24 +96,57 @@ func (a *attempt) solve(ctx context.Context, authz acme.Authorization) error {
 	return err
 }
 
-// sharedChallenge returns the TXT value of an authorization, if secondaries may need it.
+// sharedChallenge returns the TXT value of an authorization, if other name servers may need it.
 func (a *attempt) sharedChallenge(authz acme.Authorization) (_ zonedns.Challenge, ok bool) {
 	i := slices.IndexFunc(authz.Challenges, func(c acme.Challenge) bool { return c.Type == zone.ChallengeDNS })
-	name, err := zone.ParseName("_acme-challenge." + strings.TrimPrefix(a.host.Name, "*."))
-	if i < 0 || err != nil || a.challenge != zone.ChallengeDNS || a.cfg.Secondaries == nil {
+	name, err := challengeName(a.host.Name)
+	if i < 0 || err != nil || a.challenge != zone.ChallengeDNS || a.cfg.NameServers == nil {
 		return zonedns.Challenge{}, false
 	}
 	return zonedns.Challenge{Name: name, Value: authz.Challenges[i].DNS01KeyAuthorization(), Expires: a.cfg.Now().Add(challengeLifetime)}, true
 }
 
-// share waits for the zone's secondaries to serve the challenge. Validation goes ahead without them
-// after a timeout, because the CA cannot query a secondary that is down either.
-func (a *attempt) share(ctx context.Context, authz acme.Authorization) {
-	if c, ok := a.sharedChallenge(authz); ok {
-		if lagging, err := a.cfg.Secondaries.Share(ctx, a.host.Zone, c, a.deliveryTimeout()); err != nil || len(lagging) > 0 {
-			a.cfg.Logger.Warn("secondaries may not serve an ACME challenge", "host", a.host.Name, "secondaries", lagging, "error", err)
+func challengeName(host string) (zone.Name, error) {
+	return zone.ParseName("_acme-challenge." + strings.TrimPrefix(host, "*."))
+}
+
+// share waits until every name server that answers has the challenge. The CA cannot query one that is
+// down either.
+func (a *attempt) share(ctx context.Context, authz acme.Authorization) error {
+	c, ok := a.sharedChallenge(authz)
+	if !ok {
+		return nil
+	}
+	order := &a.host.Order
+	order.SharedAt = cmp.Or(order.SharedAt, a.cfg.Now())
+	alias, lacking, err := a.cfg.NameServers.Share(ctx, a.host.Zone, c, a.deliveryTimeout())
+	order.Alias = cmp.Or(alias, order.Alias)
+	switch {
+	case err == nil && len(lacking) == 0:
+		return nil
+	case a.mustHurry(a.cfg.Now()):
+		a.cfg.Logger.Warn("validating although name servers may lack the ACME challenge", "host", a.host.Name, "servers", lacking, "error", err)
+		return nil
+	case err != nil:
+		a.cfg.Logger.Warn("could not pass an ACME challenge to the name servers", "host", a.host.Name, "error", err)
+		return fmt.Errorf("%w check, which could not be made", errServers)
+	}
+	return fmt.Errorf("%w %s to serve the challenge (a secondary without NOTIFY takes up to soa.refresh)", errServers, strings.Join(lacking, ", "))
+}
+
+func (a *attempt) withdraw(value string) {
+	for _, id := range []zone.ID{a.host.Zone, a.host.Order.Alias} {
+		if id != "" {
+			_ = a.cfg.NameServers.Withdraw(a.storage, id, value) // otherwise it expires
 		}
 	}
+}
+
+// mustHurry reports whether the current certificate is in the last quarter of its lifetime. A
+// validation that may fail is then better than a certain expiry.
+func (a *attempt) mustHurry(now time.Time) bool {
+	current := &a.host.Issued
+	return current.Lifetime() > 0 && current.NotAfter.Sub(now) < current.Lifetime()/4
 }
 
 func (a *attempt) deliveryTimeout() time.Duration {
@@ -134,14 +170,13 @@ type lagging struct {
 
 func (l lagging) Unwrap() error { return l.error }
 
-// awaitNodes waits until every node with a configuration reports that it serves the challenge. In the
-// last quarter of a certificate's lifetime, one node is enough after the timeout: a validation that
-// may fail is better than a certain expiry.
+// awaitNodes waits until every node with a configuration reports that it serves the challenge. If the
+// attempt must hurry, one node is enough after the timeout.
 func (a *attempt) awaitNodes(ctx context.Context, sequence uint64) error {
 	if a.isAPI(a.host.Key) {
 		return nil
 	}
-	deadline, current := a.cfg.Now().Add(a.deliveryTimeout()), &a.host.Issued
+	deadline := a.cfg.Now().Add(a.deliveryTimeout())
 	for pause := 50 * time.Millisecond; wait.Sleep(ctx, pause); pause = min(pause*3/2, time.Second) {
 		nodes, nodesErr := a.cfg.Fleet.Nodes(a.storage)
 		served, err := a.cfg.Store.ServedChallenges(a.storage)
@@ -162,7 +197,7 @@ func (a *attempt) awaitNodes(ctx context.Context, sequence uint64) error {
 		if a.cfg.Now().After(deadline) {
 			names := missing[:min(len(missing), 10)]
 			a.cfg.Logger.Warn("nodes do not serve an ACME challenge yet", "host", a.host.Name, "nodes", names)
-			if current.Lifetime() > 0 && current.NotAfter.Sub(deadline) < current.Lifetime()/4 && len(missing) < len(nodes) {
+			if a.mustHurry(deadline) && len(missing) < len(nodes) {
 				return nil
 			}
 			// Tenants can read the message, so it does not name the nodes.

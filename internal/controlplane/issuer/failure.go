@@ -24,6 +24,7 @@ const (
 	rejectionsPerDay      = 24
 	maxRejectedBackoff    = 24 * time.Hour
 	maxInterruptedBackoff = 10 * time.Minute
+	maxServerBackoff      = time.Minute
 	maxWaitingBackoff     = 5 * time.Second
 	// maxErrorText limits stored text from the CA, in bytes. It can quote a tenant's server.
 	maxErrorText = 1000
@@ -32,6 +33,7 @@ const (
 var (
 	errWaiting    = errors.New("waiting")
 	errProcessing = fmt.Errorf("%w for the CA to process the order", errWaiting)
+	errServers    = fmt.Errorf("%w for the name server", errWaiting)
 	errAccount    = errors.New("cannot use the ACME account")
 )
 
@@ -71,6 +73,9 @@ func (a *attempt) recordFailure(err error) {
 			delay = max(delay, now.Sub(h.Order.Since)/10)
 		} else if h.Order.URL != "" {
 			h.Order.Since = now // a new order would wait for the same thing
+		}
+		if errors.Is(err, errServers) { // a secondary may poll only every few hours
+			delay = max(delay, min(now.Sub(h.Order.SharedAt)/10, maxServerBackoff))
 		}
 	case status == http.StatusTooManyRequests && now.Before(h.Issued.NotAfter) && !errors.Is(err, errAccount):
 		// Another workspace may have reached the account's limit, so a renewal is not charged for it.

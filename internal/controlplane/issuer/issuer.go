@@ -10,7 +10,6 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -29,14 +28,19 @@ type Fleet interface {
 	Nodes(context.Context) ([]certstate.Node, error)
 }
 
-// Secondaries passes DNS-01 values to the other name servers of a zone. authority.Challenges
+// NameServers passes DNS-01 values to the name servers that a CA may query. authority.Challenges
 // implements it.
-type Secondaries interface {
-	Share(ctx context.Context, id zone.ID, c zonedns.Challenge, timeout time.Duration) (lagging []netip.AddrPort, err error)
-	Withdraw(ctx context.Context, id zone.ID, c zonedns.Challenge) error
+type NameServers interface {
+	// Share publishes c for a host of the zone, and waits for the servers. alias is the zone that a CNAME
+	// leads to, if any. lacking names the servers that answer without the value.
+	Share(ctx context.Context, id zone.ID, c zonedns.Challenge, timeout time.Duration) (alias zone.ID, lacking []string, err error)
+	// Withdraw removes a value from a zone.
+	Withdraw(ctx context.Context, id zone.ID, value string) error
+	// Reach reports whether queries for a challenge's name would reach the nodes.
+	Reach(ctx context.Context, id zone.ID, name zone.Name) (certstate.Reach, error)
 }
 
-// Config configures an Issuer. Email, Profile, APIHost, Secondaries and the EAB fields are optional.
+// Config configures an Issuer. Email, Profile, APIHost, NameServers and the EAB fields are optional.
 type Config struct {
 	certstate.Target
 	Email, Profile   string
@@ -52,7 +56,7 @@ type Config struct {
 
 	Store       certstate.Store
 	Fleet       Fleet
-	Secondaries Secondaries
+	NameServers NameServers
 	// Lease is how long a successor waits after the issuer dies.
 	Lease  time.Duration
 	Logger *slog.Logger

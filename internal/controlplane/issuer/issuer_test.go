@@ -261,9 +261,9 @@ func TestRenewalInfoAdvancesRenewal(t *testing.T) {
 
 func TestRenewalUsesShareOfLifetime(t *testing.T) {
 	now := time.Now()
-	for _, life := range []time.Duration{2 * time.Minute, 6 * day, 90 * day} {
+	for life, want := range map[time.Duration]time.Duration{2 * time.Minute: time.Minute, 6 * day: 3 * day, 90 * day: 60 * day} {
 		c := certstate.Issued{At: now, NotBefore: now, NotAfter: now.Add(life)}
-		if scheduleRenewal(&c, nil, now); c.RenewAt.Sub(now) != life*2/3 {
+		if scheduleRenewal(&c, nil, now); c.RenewAt.Sub(now) != want {
 			t.Errorf("%s without ARI: renewal after %s", life, c.RenewAt.Sub(now))
 		}
 		late := &acme.RenewalInfo{SelectedTime: c.NotAfter}

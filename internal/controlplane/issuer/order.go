@@ -105,7 +105,9 @@ func (a *attempt) obtain(ctx context.Context) (none seal.ManagedRecord, err erro
 	ctx, cancel := context.WithTimeout(ctx, min(orderTimeout, a.host.Patience()))
 	defer cancel()
 	certificate, err := a.advance(ctx, order)
-	if _, final := errors.AsType[rejection](err); err != nil && !final && ctx.Err() != nil {
+	_, final := errors.AsType[rejection](err)
+	hasOwnCause := final || errors.Is(err, errServers)
+	if err != nil && !hasOwnCause && ctx.Err() != nil {
 		err = errProcessing
 	}
 	return certificate, err

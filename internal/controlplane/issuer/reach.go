@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,7 +31,6 @@ const (
 // Resolver looks up fully qualified names. net.Resolver implements it.
 type Resolver interface {
 	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
-	LookupNS(ctx context.Context, name string) ([]*net.NS, error)
 }
 
 // NewResolver returns a resolver that queries servers in turn, or the system's if there are none.
@@ -54,14 +52,14 @@ func NewCheckTransport() http.RoundTripper {
 // checkReach tests whether the CA would reach a node when it validates d. It never connects to a
 // private address, and its details name none, because tenants choose the name and read the result.
 func (i *Issuer) checkReach(ctx context.Context, d certstate.Declaration, nodes []certstate.Node) certstate.Reach {
+	if d.Challenge == zone.ChallengeDNS {
+		return i.checkNameServers(ctx, d)
+	}
 	lookup, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	if d.Challenge == zone.ChallengeDNS {
-		return i.checkDelegation(lookup, d)
-	}
 	addresses, err := i.cfg.Resolver.LookupNetIP(lookup, "ip", d.Name+".")
 	if err != nil || len(addresses) == 0 {
-		return unresolved(err, "address")
+		return unresolved(err)
 	}
 	targets := make([]string, len(addresses))
 	for n, a := range addresses {
@@ -89,9 +87,9 @@ func sortTargets(targets []string) []string {
 	return slices.Clone(targets[:min(len(targets), maxStoredTargets)])
 }
 
-func unresolved(err error, what string) certstate.Reach {
+func unresolved(err error) certstate.Reach {
 	if e, ok := errors.AsType[*net.DNSError](err); err == nil || ok && e.IsNotFound {
-		return certstate.Reach{Verdict: certstate.Unknown, Detail: "the control plane's resolver finds no " + what + " for it"}
+		return certstate.Reach{Verdict: certstate.Unknown, Detail: "the control plane's resolver finds no address for it"}
 	}
 	return certstate.Reach{Verdict: certstate.Unknown, Detail: "the control plane cannot resolve it"}
 }
@@ -134,22 +132,16 @@ func (i *Issuer) fetchCheck(ctx context.Context, host string, a netip.Addr) (str
 	return string(body), err
 }
 
-// checkDelegation compares the name servers of the dns-01 name with the zone's NS records. Other
-// servers are not conclusive, because they may be other names of the nodes.
-func (i *Issuer) checkDelegation(ctx context.Context, d certstate.Declaration) certstate.Reach {
-	servers, err := i.cfg.Resolver.LookupNS(ctx, "_acme-challenge."+strings.TrimPrefix(d.Name, "*.")+".")
-	if len(servers) == 0 {
-		servers, err = i.cfg.Resolver.LookupNS(ctx, d.ZoneName.String()+".")
+// checkNameServers is checkReach for dns-01.
+func (i *Issuer) checkNameServers(ctx context.Context, d certstate.Declaration) certstate.Reach {
+	unknown := certstate.Reach{Verdict: certstate.Unknown, Detail: "the control plane cannot check its name servers"}
+	name, err := challengeName(d.Name)
+	if err != nil || i.cfg.NameServers == nil {
+		return unknown
 	}
-	if len(servers) == 0 {
-		return unresolved(err, "name server")
-	}
-	reach, own := certstate.Reach{Verdict: certstate.Reached}, strings.Fields(d.NameServers)
-	for _, ns := range servers {
-		name := strings.ToLower(strings.TrimSuffix(ns.Host, "."))
-		if reach.Targets = append(reach.Targets, name); !slices.Contains(own, name) {
-			reach.Verdict, reach.Detail = certstate.Unknown, "it is delegated to other name servers than the zone's NS records list"
-		}
+	reach, err := i.cfg.NameServers.Reach(ctx, d.Zone, name)
+	if err != nil {
+		return unknown
 	}
 	reach.Targets = sortTargets(reach.Targets)
 	return reach

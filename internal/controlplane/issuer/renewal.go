@@ -16,6 +16,9 @@ import (
 // defaultCheckInterval separates ARI queries if the CA sets no Retry-After.
 const defaultCheckInterval = 6 * time.Hour
 
+// shortLifetime is the one below which Let's Encrypt recommends a renewal after half of it.
+const shortLifetime = 10 * 24 * time.Hour
+
 // ariSubject returns the fields that identify a certificate in ARI (RFC 9773 §4.1).
 func ariSubject(c *certstate.Issued) *x509.Certificate {
 	return &x509.Certificate{SerialNumber: new(big.Int).SetBytes(c.Serial), AuthorityKeyId: c.AuthorityKeyID}
@@ -36,11 +39,14 @@ func (a *attempt) checkRenewalInfo(ctx context.Context) {
 	}
 }
 
-// scheduleRenewal sets the renewal time to two thirds of the lifetime, or to a random time in the
-// CA's window. A quarter of the lifetime always remains for retries. info may be nil or empty.
+// scheduleRenewal sets the renewal time to two thirds of the lifetime, to half of a short one, or to
+// a random time in the CA's window. A quarter always remains for retries. info may be nil or empty.
 func scheduleRenewal(c *certstate.Issued, info *acme.RenewalInfo, now time.Time) {
 	if c.RenewAt.IsZero() {
 		c.RenewAt = c.NotAfter.Add(-c.Lifetime() / 3)
+		if c.Lifetime() < shortLifetime {
+			c.RenewAt = c.NotAfter.Add(-c.Lifetime() / 2)
+		}
 	}
 	c.CheckAt = now.Add(defaultCheckInterval)
 	if info != nil && info.RetryAfter != nil {

@@ -90,12 +90,31 @@ func TestWrongViewDoesNotWithholdCertificates(t *testing.T) {
 func TestOrderFollowsTheDelegation(t *testing.T) {
 	inWorld(t, func(_ *testing.T, w *world) {
 		d := declare("w", "*.example.com")
-		d.ZoneName, d.Challenge, d.NameServers = zone.MustName("example.com"), zone.ChallengeDNS, "ns1.example.net ns2.example.net"
+		d.ZoneName, d.Challenge = zone.MustName("example.com"), zone.ChallengeDNS
 		w.do(func() { w.declared = append(w.declared, d) })
 		w.pass(30 * time.Minute)
 		w.point(d.Name)
 		w.pass(time.Minute)
 		w.wantValid(d.Name)
+	})
+}
+
+func TestValidationWaitsForEveryNameServer(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		d := declare("w", "*.example.com")
+		d.ZoneName, d.Challenge = zone.MustName("example.com"), zone.ChallengeDNS
+		w.point(d.Name)
+		w.do(func() { w.declared, w.lagging = append(w.declared, d), []string{"ns2.example.net"} })
+		w.pass(20 * time.Minute)
+		if h := w.host(d.Name); !strings.Contains(h.Retry.Error, "ns2.example.net") || h.Issued.Lifetime() > 0 {
+			t.Errorf("while a server lacks the challenge: %+v", h)
+		}
+		w.do(func() { w.lagging = nil })
+		w.pass(5 * time.Minute)
+		w.wantValid(d.Name)
+		if n := w.placed(); n != 1 {
+			t.Errorf("%d orders were placed", n)
+		}
 	})
 }
 

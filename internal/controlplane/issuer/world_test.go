@@ -30,6 +30,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
 	"github.com/guardyn-edge/guardyn/internal/protocol/reachcheck"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // Addresses in a world. Nothing connects to them.
@@ -55,6 +57,7 @@ type world struct {
 	view    func(pointed bool) []string
 	respond func(address, host string) (body string, ok bool)
 	fetched []string // addresses
+	lagging []string // name servers that lack the challenges
 
 	lifetime time.Duration
 	orders   []*simOrder
@@ -88,7 +91,7 @@ func inWorld(t *testing.T, f func(*testing.T, *world)) {
 		}
 		w.cfg = Config{
 			Target: certstate.Target{Directory: "https://ca.test/directory/0", Recipient: must(age.GenerateX25519Identity()).Recipient().String()},
-			Store:  w, Fleet: w, Resolver: w, Transport: roundTripper(w.serveCA), CheckTransport: roundTripper(w.serveCheck),
+			Store:  w, Fleet: w, NameServers: w, Resolver: w, Transport: roundTripper(w.serveCA), CheckTransport: roundTripper(w.serveCheck),
 			Lease: time.Hour, Logger: slog.New(slog.DiscardHandler), Now: time.Now,
 		}
 		w.restart()
@@ -243,13 +246,20 @@ func (w *world) LookupNetIP(_ context.Context, _, host string) (all []netip.Addr
 	return all, nil
 }
 
-func (w *world) LookupNS(_ context.Context, name string) ([]*net.NS, error) {
+func (w *world) Share(context.Context, zone.ID, zonedns.Challenge, time.Duration) (alias zone.ID, lacking []string, _ error) {
+	w.do(func() { lacking = w.lagging })
+	return "", lacking, nil
+}
+
+func (w *world) Withdraw(context.Context, zone.ID, string) error { return nil }
+
+func (w *world) Reach(context.Context, zone.ID, zone.Name) (certstate.Reach, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if name != "example.com." {
-		return nil, &net.DNSError{IsNotFound: true}
+	if len(w.pointed) == 0 {
+		return certstate.Reach{Verdict: certstate.Unknown, Targets: []string{"ns.example.org"}}, nil
 	}
-	return []*net.NS{{Host: map[bool]string{false: "ns.example.org.", true: "NS1.example.net."}[len(w.pointed) > 0]}}, nil
+	return certstate.Reach{Verdict: certstate.Reached, Targets: []string{"ns1.example.net"}}, nil
 }
 
 // roundTripper responds in the caller's goroutine. If it returns false, the request hangs.

@@ -155,7 +155,9 @@ func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (next *choice,
 	}
 	// A bake does not interrupt a rollback, because that would bring a faulty version back.
 	blocked := func(c *change.Change) bool { return open != nil && (!c.Urgent || isRollback && !c.Author.Operator) }
-	frozen := func(c *change.Change) bool { return heldByFreeze(b.Freeze, &c.Request, rollout.RequestOf(c).Override) }
+	underFreeze := func(c *change.Change) bool { return heldByFreeze(b.Freeze, &c.Request, rollout.RequestOf(c).Override) }
+	passing := updatesThatPass(b, underFreeze)
+	frozen := func(c *change.Change) bool { return underFreeze(c) && !passing[c] }
 	var updated []*change.Change
 	for _, c := range b.Changes {
 		if c.State == change.Queued && reconsider(c, b, now, blocked(c), frozen(c), delays[c.ID]) {
@@ -208,6 +210,8 @@ var passingReasons = []string{change.CodeFrozen, change.CodeFailing, change.Code
 // reconsider ends a queued change that cannot wait, or records why it waits. It reports whether it
 // changed c. delay is set for an urgent undo that must wait.
 func reconsider(c *change.Change, b *change.Backlog, now time.Time, blocked, frozen bool, delay *change.Reason) bool {
+	// The client of a dynamic update has been told that it succeeded, and will not send it again.
+	mayExpire := !c.IsUrgentRollback() && c.Author.Key == nil
 	var why *change.Reason
 	switch {
 	case c.Revoked:
@@ -216,7 +220,7 @@ func reconsider(c *change.Change, b *change.Backlog, now time.Time, blocked, fro
 	case c.Overtaken:
 		refuse(c, change.OvertakenIn("the same records or objects"))
 		return true
-	case now.Sub(c.CreatedAt) > change.MaxWait && !c.IsUrgentRollback() && !c.Logged:
+	case now.Sub(c.CreatedAt) > change.MaxWait && mayExpire:
 		refuse(c, change.Because(change.CodeExpired, "it waited for more than %.0f hours; send it again if it is still wanted", change.MaxWait.Hours()))
 		return true
 	case frozen:

@@ -23,6 +23,18 @@ func (u *UpdateQueue) RolloutOpen(ctx context.Context) (bool, error) {
 	return open != nil, err
 }
 
+// Held reports whether a freeze or a rollout keeps updates in the queue.
+func (u *UpdateQueue) Held(ctx context.Context) (bool, error) {
+	sum, err := u.changes.queue.store.Summary(ctx)
+	if err != nil {
+		return false, err
+	}
+	if sum.Freeze.Active() {
+		return true, nil
+	}
+	return u.RolloutOpen(ctx)
+}
+
 // Follow drives the queue until a change has left it or has to wait, or ctx is done. It returns the
 // last known state of the change.
 func (u *UpdateQueue) Follow(ctx context.Context, id string) *change.Change {

@@ -39,7 +39,7 @@ func (p *platform) forward(key zonedns.AccessKey, op change.Op) error {
 	return err
 }
 
-func TestOnlyUpdatesThatWaitForAnOlderNodeExpire(t *testing.T) {
+func TestUpdatesOutlastAFreeze(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, ctx, apex := newPlatform(t), t.Context(), zone.MustName(ownZone)
 		key := must(p.Authority().TSIG.Add(ctx, p.operator, ownZone, authority.KeyRequest{Name: "router", Allow: []string{"update"}}))(p).Key
@@ -61,7 +61,7 @@ func TestOnlyUpdatesThatWaitForAnOlderNodeExpire(t *testing.T) {
 		}
 		time.Sleep(change.MaxWait + time.Minute)
 		p.runQueue(time.Second)
-		if changes := list(); changes[0].State != change.Failed || changes[1].State != change.Queued {
+		if changes := list(); changes[0].State != change.Queued || changes[1].State != change.Queued {
 			t.Errorf("the delayed update is %s, and the logged one %s", changes[0].State, changes[1].State)
 		}
 	})

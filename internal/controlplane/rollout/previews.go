@@ -36,17 +36,18 @@ const (
 
 // Previews has nodes replay recent traffic against a change that is not published.
 type Previews struct {
-	store    Store
-	clock    *model.Clock
-	keys     *live.Keys
-	state    *live.State
-	versions *live.Versions
-	waiters  *live.Waiters
-	nodes    *fleet.Nodes
-	presence *fleet.Presence
-	evidence *Evidence
-	resolver *access.Resolver
-	refused  refused.Memory
+	store     Store
+	clock     *model.Clock
+	keys      *live.Keys
+	state     *live.State
+	versions  *live.Versions
+	waiters   *live.Waiters
+	nodes     *fleet.Nodes
+	presence  *fleet.Presence
+	evidence  *Evidence
+	resolver  *access.Resolver
+	refused   refused.Memory
+	predictor Predictor // may be nil
 
 	open       watch.Value[[]Observation] // never nil
 	refreshing sync.Mutex
@@ -199,7 +200,7 @@ func (s *Previews) ReplayIfPossible(ctx context.Context, change Sides) (*Impact,
 	impact, err := s.replayNow(ctx, change)
 	for _, cause := range []error{seal.ErrPreviewTooLarge, model.ErrStoreUnsupported} {
 		if errors.Is(err, cause) {
-			return s.withRefused(ctx, change, &Impact{Missing: []evidence.MissingNode{{Node: "every node", Reason: "was not asked: " + cause.Error()}}})
+			return s.complete(ctx, change, &Impact{Missing: []evidence.MissingNode{{Node: "every node", Reason: "was not asked: " + cause.Error()}}})
 		}
 	}
 	return impact, err
@@ -217,16 +218,44 @@ func (s *Previews) replayNow(ctx context.Context, change Sides) (*Impact, error)
 	if err != nil {
 		return nil, fmt.Errorf("replaying traffic: %w", err)
 	}
-	return s.withRefused(ctx, change, mergeImpact(members))
+	return s.complete(ctx, change, mergeImpact(members))
 }
 
-// withRefused adds the harm that earlier replays predicted for the same saved edits. An urgent undo
-// must not wait for the database, or for consent that no traffic calls for.
-func (s *Previews) withRefused(ctx context.Context, change Sides, impact *Impact) (*Impact, error) {
-	if change.Saved == nil || change.Urgent {
+// A Predictor finds effects of a change that nodes cannot see.
+type Predictor interface {
+	Effects(ctx context.Context, live, next *snapshot.Snapshot) ([]evidence.ImpactEffect, error)
+}
+
+// UsePredictor adds to the effects of each replay. Call it before any other method.
+func (s *Previews) UsePredictor(p Predictor) { s.predictor = p }
+
+// complete adds the harm that earlier replays predicted for the same saved edits, and the effects
+// that the predictor finds. An urgent undo must not wait for the database, or for consent that no
+// traffic calls for.
+func (s *Previews) complete(ctx context.Context, change Sides, impact *Impact) (_ *Impact, err error) {
+	if change.Urgent {
 		return impact, nil
 	}
-	return s.refused.Complete(ctx, change.Live, change.Next, change.Saved, impact)
+	if change.Saved != nil {
+		impact, err = s.refused.Complete(ctx, change.Live, change.Next, change.Saved, impact)
+	}
+	if err != nil || s.predictor == nil {
+		return impact, err
+	}
+	// These effects need no samples, so they are not remembered.
+	predicted, err := s.predictor.Effects(ctx, change.Live, change.Next)
+	if err != nil || len(predicted) == 0 {
+		return impact, err
+	}
+	harmful := Unaccepted(predicted, nil)
+	harmless := slices.DeleteFunc(predicted, func(e evidence.ImpactEffect) bool { return e.Harmful })
+	completed := *impact
+	completed.Harmful = impact.Harmful || len(harmful) > 0
+	completed.Effects = slices.Concat(harmful, impact.Effects)
+	if impact.OmittedEffects == 0 { // otherwise the last effect shows whether harm was omitted
+		completed.Effects = append(completed.Effects, harmless...)
+	}
+	return &completed, nil
 }
 
 // ask sends a preview to up to limit nodes, and returns every active node with its report.

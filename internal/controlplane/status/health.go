@@ -44,7 +44,6 @@ type evidence struct {
 	// since a change. others counts the further problems.
 	failure, regressed string
 	others             int
-	staleDS            bool
 	maintenance        bool
 	// doubt describes a fault that may or may not affect it.
 	doubt string
@@ -91,8 +90,6 @@ func (e evidence) health() Health {
 		return Health{State: Failing, Reason: e.failure}
 	case e.regressed != "":
 		return Health{State: Failing, Reason: e.regressed + ": requests have been failing since a change"}
-	case e.staleDS:
-		return Health{State: Failing, Reason: "its parent has a DS record, but it is not signed, so validating resolvers reject it"}
 	case e.nodes == 0:
 		return Health{State: Unknown, Reason: "no node is connected"}
 	case e.unreported > 0:

@@ -41,7 +41,6 @@ func TestHealthNeedsAnObservation(t *testing.T) {
 		{"another host is down", func(e *evidence) { e.requests["app"] = responses{serverErrors: 5} }, Unknown},
 		{"runtime problem", func(e *evidence) { e.failure = "www: origin: connection refused" }, Failing},
 		{"failures since a change", func(e *evidence) { e.regressed = "www" }, Failing},
-		{"stale DS record", func(e *evidence) { e.staleDS = true }, Failing},
 		{"exempt clients during maintenance", func(e *evidence) { e.maintenance = true }, Unknown},
 		{"unpublished", func(e *evidence) { e.published = false }, Unknown},
 		{"no node", func(e *evidence) { e.nodes = 0 }, Unknown},

@@ -97,7 +97,6 @@ func (o *Observations) evidenceOf(live *zone.Zone, requests events.Minutes) evid
 	}
 	e := evidence{
 		published: true, nodes: o.Problems.Nodes, unreported: o.Problems.Unreported,
-		staleDS: o.Delegations[live.ID].StaleDS,
 		dnsOnly: len(proxied) == 0, delegated: o.Delegations[live.ID].State() == zonedns.Delegated,
 		requests: latestResponses(requests),
 	}

@@ -39,6 +39,7 @@ const (
 	Unusable          Code = "certificate_unmanageable"
 	ChallengeUnserved Code = "challenge_not_served"
 	NotRenewed        Code = "certificate_not_renewed"
+	Outdated          Code = "certificate_outdated"
 	CheckFailed       Code = "check_failed"
 )
 
@@ -61,6 +62,8 @@ const (
 // The problems of signing and transfers, which the control plane finds.
 const (
 	DSMismatch      Code = "ds_mismatch"
+	DSLost          Code = "ds_lost"
+	TSIGKeyEnds     Code = "tsig_key_ends"
 	DSUnknown       Code = "ds_unknown"
 	ServerBogus     Code = "name_server_bogus"
 	KeysUnusable    Code = "dns_keys_unusable"
@@ -88,6 +91,7 @@ const (
 
 // Codes of the problems of a zone's delegation.
 const (
+	DelegationLost  Code = "delegation_lost"
 	StaleDS         Code = "ds_stale"
 	PartlyDelegated Code = "partly_delegated"
 )

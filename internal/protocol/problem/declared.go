@@ -240,25 +240,37 @@ var ofCertificates = []Declaration{{
 	Code: Unusable, Severity: Failing, Subject: Certificate, Cause: "A managed certificate cannot be ordered or served.",
 	Fixes: uploadCertificate("remove the cause, upload a certificate, or turn off the site's HTTPS (--no-tls)"),
 }, {
-	Code: ChallengeUnserved, Severity: Failing, Subject: Certificate, Cause: "Some nodes do not serve the CA's challenge.",
-	Fixes: fixes{{Text: "confirm the trial that adds the host, or have an operator repair or remove the nodes", Action: remedy.ShowTLS, Command: "gdn tls status {zone}"}},
+	Code: ChallengeUnserved, Severity: Failing, Subject: Certificate, Cause: "Some nodes or name servers do not serve the CA's challenge.",
+	Fixes: fixes{{Text: "confirm the trial that adds the host, or have the nodes or name servers repaired or removed", Action: remedy.ShowTLS, Command: "gdn tls status {zone}"}},
+}, {
+	Code: Outdated, Severity: Failing, Subject: Certificate, Cause: "A node serves an expired certificate for a managed host.",
+	Fixes:   checkNodes("check the node's connection to the control plane, and read its log"),
+	Follows: []Code{NotIssued, NotRenewed, Unusable, ChallengeUnserved},
 }}
 
 var ofSigning = []Declaration{{
 	Code: DSMismatch, Severity: Failing, Subject: DNSKeys, Cause: "The parent's DS records match none of the zone's keys.",
 	Fixes: showDNSSEC("if the domain is moving here, add the other provider's keys; otherwise remove the DS records at the registrar, or enter the zone's own"),
 }, {
-	Code: DSUnknown, Severity: Failing, Subject: DNSKeys, Cause: "The control plane cannot look up the parent's DS records.",
+	Code: DSLost, Severity: Warning, Subject: DNSKeys, Cause: "The parent has dropped the zone's DS record, so resolvers no longer validate it.",
+	Fixes:   showDNSSEC("enter the DS record at the registrar again, or disable DNSSEC"),
+	Follows: []Code{DelegationLost}, Within: SameZone,
+}, {
+	Code: DSUnknown, Severity: Warning, Subject: DNSKeys, Cause: "The control plane cannot look up the parent's DS records.",
 	Fixes: diagnose("check the zone's delegation, or have an operator check the control plane's resolver (GUARDYN_ALIAS_RESOLVERS)"),
 }, {
 	Code: ServerBogus, Severity: Failing, Subject: DNSKeys, Cause: "A delegated name server gives answers that do not validate.",
-	Fixes: showDNSSEC("make the server transfer the zone, or remove it from the delegation at the registrar"),
+	Fixes:   showDNSSEC("make the server transfer the zone, or remove it from the delegation and the zone's NS records"),
+	Follows: []Code{DelegationLost}, Within: SameZone,
 }, {
 	Code: KeysUnusable, Severity: Failing, Subject: DNSKeys, Cause: "Some nodes cannot use the zone's newest keys.",
 	Fixes: checkNodes("check GUARDYN_SECRET_IDENTITIES on the nodes; after a restore, wait a minute"),
 }, {
 	Code: KeysUndelivered, Severity: Failing, Subject: DNSKeys, Cause: "Some nodes have not confirmed the zone's newest keys.",
 	Fixes: checkNodes("reconnect, upgrade or remove the nodes"),
+}, {
+	Code: TSIGKeyEnds, Severity: Warning, Subject: TSIGKey, Cause: "A TSIG key expires soon, or has expired.",
+	Fixes: fixes{{Text: "give its clients a new key, and revoke this one", Action: remedy.ShowSecondaries, Command: "gdn tsig list {zone}"}},
 }, {
 	Code: SecondaryBehind, Severity: Failing, Subject: Secondary, Cause: "A secondary lacks the zone's current serial.",
 	Fixes:   fixes{{Text: "read the secondary's log, and check its key and its list of primaries", Action: remedy.ShowSecondaries, Command: "gdn zone serial {zone}"}},
@@ -320,12 +332,20 @@ var ofZones = []Declaration{{
 }}
 
 var ofDelegations = []Declaration{{
+	Code: DelegationLost, Severity: Failing, Subject: Zone, Cause: "The zone was delegated to the nodes, but resolvers no longer reach a node or secondary.",
+	Fixes: showDelegation("check the domain's registration, its name servers and their addresses; if it has moved on purpose, accept that"),
+}, {
 	Code: StaleDS, Severity: Failing, Subject: Zone, Cause: "The parent has a DS record, but the zone is not signed, so validating resolvers reject it.",
 	Fixes: diagnose("remove the DS record at the registrar"),
 }, {
 	Code: PartlyDelegated, Severity: Warning, Subject: Zone, Cause: "Some delegated name servers do not serve the zone's current records.",
-	Fixes: diagnose("find out what to change at the registrar"),
+	Fixes:   showDelegation("repair the servers, or remove them at the registrar and from the zone's NS records; if they are intended, accept that"),
+	Follows: []Code{ServerBogus, SecondaryBehind, TooManyAliases, TransferBlocked}, Within: SameZone,
 }}
+
+func showDelegation(text string) fixes {
+	return fixes{{Text: text, Action: remedy.Diagnose, Command: "gdn zone delegation {zone}"}}
+}
 
 var ofNodes = []Declaration{{
 	Code: NodeSilent, Severity: Warning, Subject: Node, Cause: "The control plane has no contact with a node.",

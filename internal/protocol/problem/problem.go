@@ -23,6 +23,7 @@ const (
 	Directory   Kind = "directory"
 	Check       Kind = "check"
 	DNSKeys     Kind = "dns_keys"
+	TSIGKey     Kind = "tsig_key"
 	Secondary   Kind = "secondary"
 	Change      Kind = "change"
 	Zone        Kind = "zone"
@@ -57,6 +58,8 @@ func (o Object) String() string {
 		return "files of " + name
 	case o.Kind == DNSKeys:
 		return "DNS keys of " + name
+	case o.Kind == TSIGKey:
+		return "TSIG key " + name
 	case o.Kind == AuthService:
 		return "authentication service " + name
 	}

@@ -9,19 +9,23 @@ import (
 	"time"
 )
 
-// Delegation is what a control plane has observed of the servers that a zone's parent names. Its
-// texts contain no address, so tenants may read them.
+// Delegation is what a control plane has observed of the servers that resolvers can use for a zone.
+// Its texts contain no address, so tenants may read them.
 type Delegation struct {
 	// At is when the last check began. It is zero if there was none.
 	At time.Time `json:"at,omitzero"`
 	// Error is why the parent's NS set is unknown. Servers is then empty.
 	Error string `json:"error,omitempty"`
-	// Servers has an entry for each address of each name in the parent's NS set.
+	// Servers has an entry for each address of each name in the parent's NS set, and in the NS sets
+	// that those servers return.
 	Servers []Server `json:"servers,omitempty"`
 	// Omitted says which addresses the check had to leave out.
 	Omitted string `json:"omitted,omitempty"`
 	// StaleDS is set if the parent has a DS record, and a node or secondary serves the zone unsigned.
 	StaleDS bool `json:"stale_ds,omitzero"`
+	// StaleNS lists the NS records of a signed zone that would lead resolvers astray once it is
+	// delegated to the nodes. It is empty if it already is.
+	StaleNS []string `json:"stale_ns,omitempty"`
 
 	// The remaining fields outlast a failed check. See Continue.
 
@@ -31,6 +35,19 @@ type Delegation struct {
 	TTL uint32 `json:"ttl,omitzero"`
 	// SettledAt is when resolvers will have forgotten every server that has left the delegation.
 	SettledAt time.Time `json:"settled_at,omitzero"`
+	// Faults lists what is broken. A fault ends only when a check shows its repair, or a user accepts it.
+	Faults []Fault `json:"faults,omitempty"`
+	// Accepted names the faulty servers that a user has accepted, until they work or leave.
+	Accepted []string `json:"accepted,omitempty"`
+}
+
+// Fault is a problem of a delegation.
+type Fault struct {
+	Code  string    `json:"code"`
+	Since time.Time `json:"since"`
+	Cause string    `json:"cause"`
+	// Servers names those that are at fault, if others still work.
+	Servers []string `json:"servers,omitempty"`
 }
 
 // KnownServer is a name in a delegation, and whether it led to a node or a secondary.
@@ -59,6 +76,12 @@ type Server struct {
 	// Detail completes a sentence that starts with the name, unless the finding is Current.
 	Detail string `json:"detail,omitempty"`
 	Serial uint32 `json:"serial,omitzero"`
+	// OnlyInZone is set if the zone's own NS records name the server, but the parent's do not.
+	OnlyInZone bool `json:"only_in_zone,omitzero"`
+	// Silent is set if an Unreachable server was queried, and had the time to respond.
+	Silent bool `json:"silent,omitzero"`
+	// ExpectedBy is when a server that is Behind should have caught up.
+	ExpectedBy time.Time `json:"expected_by,omitzero"`
 
 	// The remaining fields are set only while the nodes sign the zone.
 
@@ -78,6 +101,10 @@ func (s Server) Foreign() bool { return s.Finding == Foreign }
 
 // Answered reports whether the server returned the zone's SOA record.
 func (s Server) Answered() bool { return s.Own() || s.Foreign() }
+
+// Observed reports whether the finding is a fact about the server, and not about the control plane's
+// resolver or permissions.
+func (s Server) Observed() bool { return s.Finding != Unreachable || s.Silent }
 
 // DelegationState summarises a Delegation.
 type DelegationState string
@@ -100,18 +127,19 @@ func (d Delegation) Names(match func(Server) bool) (names []string) {
 	return names
 }
 
-func (d Delegation) any(match func(Server) bool) bool { return slices.ContainsFunc(d.Servers, match) }
+// Any reports whether a server matches.
+func (d Delegation) Any(match func(Server) bool) bool { return slices.ContainsFunc(d.Servers, match) }
 
 // State is Delegated only if every server was seen with the zone's current data.
 func (d Delegation) State() DelegationState {
-	someNotCurrent := d.any(func(s Server) bool { return s.Finding != Current })
-	someUnreachable := d.any(func(s Server) bool { return s.Finding == Unreachable })
+	someNotCurrent := d.Any(func(s Server) bool { return s.Finding != Current })
+	someUnreachable := d.Any(func(s Server) bool { return s.Finding == Unreachable })
 	switch {
 	case d.At.IsZero() || d.Error != "":
 		return NotChecked
-	case d.any(Server.Own) && someNotCurrent:
+	case d.Any(Server.Own) && someNotCurrent:
 		return PartlyDelegated
-	case d.any(Server.Own):
+	case d.Any(Server.Own):
 		return Delegated
 	case someUnreachable:
 		return NotChecked
@@ -134,8 +162,11 @@ func (d Delegation) Reason() string {
 	if names := d.Names(Server.Foreign); names != nil {
 		parts = append(parts, "another copy of the zone is served by "+strings.Join(names, ", "))
 	}
-	if faults := d.describe(func(s Server) bool { return s.Finding != Current && !s.Foreign() }); faults != "" {
+	if faults := d.Describe(func(s Server) bool { return s.Finding != Current && !s.Foreign() }); faults != "" {
 		parts = append(parts, faults)
+	}
+	if names := d.Names(func(s Server) bool { return s.OnlyInZone && s.Finding != Current }); names != nil {
+		parts = append(parts, "only the zone's own NS records name "+strings.Join(names, ", "))
 	}
 	if d.Omitted != "" {
 		parts = append(parts, d.Omitted)
@@ -143,8 +174,8 @@ func (d Delegation) Reason() string {
 	return strings.Join(parts, "; ")
 }
 
-// describe joins the details of the servers that match.
-func (d Delegation) describe(match func(Server) bool) string {
+// Describe joins the details of the servers that match.
+func (d Delegation) Describe(match func(Server) bool) string {
 	var parts []string
 	for _, s := range d.Servers {
 		text := fmt.Sprintf("%s %s", s.Name, s.Detail)
@@ -160,7 +191,7 @@ func (d Delegation) Gap() string {
 	if len(d.Servers) == 0 {
 		return d.Reason()
 	}
-	return d.describe(func(s Server) bool { return !s.Answered() })
+	return d.Describe(func(s Server) bool { return !s.Answered() })
 }
 
 // Continue adds the history in before to a new check, whose TTL must be set.

@@ -93,7 +93,8 @@ func (s *State) Maintain(addresses []netip.Addr, now time.Time) {
 	s.Challenges = slices.DeleteFunc(s.Challenges, func(c Challenge) bool { return !now.Before(c.Expires) })
 	h := &s.Head
 	if !s.Transferred() {
-		h.SignedAt, h.Addresses, h.Aliases, h.ResolvedAt = time.Time{}, nil, nil, time.Time{}
+		h.setSignedAt(time.Time{}, now)
+		h.Addresses, h.Aliases, h.ResolvedAt = nil, nil, time.Time{}
 		return
 	}
 	if addresses != nil {
@@ -101,9 +102,9 @@ func (s *State) Maintain(addresses []netip.Addr, now time.Time) {
 	}
 	switch {
 	case !s.DNSSEC.Signed():
-		h.SignedAt = time.Time{}
+		h.setSignedAt(time.Time{}, now)
 	case now.Sub(h.SignedAt) >= SignatureRenewal:
-		h.SignedAt = now.UTC().Truncate(time.Second)
+		h.setSignedAt(now.UTC().Truncate(time.Second), now)
 	}
 }
 

@@ -67,11 +67,18 @@ func (s *State) Descends(old *State) bool {
 // signing keys win, because resolvers have seen them. A TSIG key that either side revoked stays revoked.
 // A key of both sides is taken from the node, whose copy may have been encrypted again.
 func (s *State) Adopt(held *State, now time.Time) bool {
-	if s.Descends(held) && s.Head.Epoch != 0 && !SerialAfter(held.Head.Serial, s.Head.Serial) {
+	announced, own := held.Head.highestSerial(now), s.Head.highestSerial(now)
+	// A node also rejects a later state that has only caught up with its renewals.
+	caughtUp := announced == own && announced != held.Head.Serial && s.Head.Serial != held.Head.Serial
+	behind := s.Head.Epoch == 0 || SerialAfter(announced, own) || caughtUp
+	if s.Descends(held) && !behind {
 		return false
 	}
-	if s.Head.Epoch == 0 || SerialAfter(held.Head.Serial, s.Head.Serial) {
-		s.Head.Serial = held.Head.Serial
+	if behind {
+		s.Head.Serial = announced
+	}
+	if caughtUp {
+		s.Head.Serial++
 	}
 	if held.Head.After(s.Head.Epoch, s.Head.Generation) {
 		serial := s.Head.Serial

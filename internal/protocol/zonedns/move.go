@@ -33,7 +33,7 @@ func (d *DNSSEC) Shown() Phase {
 
 // direction returns the move that adding keys of another provider starts or continues.
 func (r *Row) direction() Move {
-	servedElsewhere := r.Progress.Delegation.any(Server.Foreign) && !r.Progress.Delegation.any(Server.Own)
+	servedElsewhere := r.Progress.Delegation.Any(Server.Foreign) && !r.Progress.Delegation.Any(Server.Own)
 	// This includes Secure, and a zone whose earlier move is only waiting for caches.
 	onlyOwnDS := r.DNSSEC.Classify(r.Name, r.Progress.Parent.DS) == ParentKeys{Active: true}
 	established := (r.DNSSEC.Phase == Secure || onlyOwnDS) && !servedElsewhere
@@ -54,9 +54,9 @@ func (r *Row) RemoveProviderKeys(now time.Time) error {
 		return nil
 	case d.Moving():
 		d.Move = Withdrawn
-	case r.Progress.Delegation.any(Server.Foreign) && len(d.Keys) > 1:
+	case r.Progress.Delegation.Any(Server.Foreign) && len(d.Keys) > 1:
 		return ErrBusy
-	case r.Progress.Delegation.any(Server.Foreign) && d.Phase == Secure:
+	case r.Progress.Delegation.Any(Server.Foreign) && d.Phase == Secure:
 		// The provider has been delegated again since the zone arrived.
 		d.Move, d.Phase = Withdrawn, MovingIn
 	default:
@@ -87,19 +87,19 @@ const (
 func (r *Row) NextMove(now time.Time) (step MoveStep, until time.Time) {
 	d, p := &r.DNSSEC, &r.Progress
 	oldDS, newDS := r.hasProviderDS(), d.Classify(r.Name, p.Parent.DS).Active
-	oldDelegated := p.Delegation.any(Server.Foreign)
+	oldDelegated := p.Delegation.Any(Server.Foreign)
 	if d.Leaving() {
 		oldDS, newDS = newDS, oldDS
-		oldDelegated = p.Delegation.any(Server.Own)
+		oldDelegated = p.Delegation.Any(Server.Own)
 	}
 	keysKnown := latest(p.SharedUntil, r.ParentSettledAt())
 	forgotten := p.Delegation.SettledAt.Add(seconds(max(r.Head.MaxTTL, p.ProviderTTL)))
 	switch {
 	case p.Parent.At.IsZero() || p.Parent.Error != "" || p.Delegation.Gap() != "":
 		return MoveUnobserved, time.Time{}
-	case p.Delegation.any(d.signsWithUnknownKey):
+	case p.Delegation.Any(d.signsWithUnknownKey):
 		return AddProviderKey, time.Time{}
-	case p.Delegation.any(d.lacksActiveKey) && (oldDS || !d.Leaving()):
+	case p.Delegation.Any(d.lacksActiveKey) && (oldDS || !d.Leaving()):
 		return ShareKey, time.Time{}
 	case !newDS && len(p.Parent.DS) > 0:
 		return AddDS, time.Time{}
@@ -155,7 +155,7 @@ func (r *Row) followProvider() {
 		}
 	}
 	switch {
-	case p.Delegation.any(d.lacksActiveKey):
+	case p.Delegation.Any(d.lacksActiveKey):
 		p.SharedUntil = time.Time{}
 	case p.SharedUntil.IsZero() && p.Delegation.Gap() == "":
 		p.SharedUntil = p.Delegation.At.Add(seconds(p.ProviderTTL))

@@ -168,10 +168,34 @@ func (r *Row) Mismatched() bool {
 	return r.DNSSEC.Signed() && r.DNSSEC.Classify(r.Name, r.Progress.Parent.DS) == ParentKeys{Alien: true}
 }
 
+// followDS notes whether the zone relies on a DS record.
+func (r *Row) followDS() {
+	d, p := &r.DNSSEC, &r.Progress
+	keys := d.Classify(r.Name, p.Parent.DS)
+	switch {
+	case !d.wantsDS():
+		p.Secured = false
+	case d.Phase == Secure, keys.Active, keys.Other:
+		p.Secured = true
+	}
+}
+
+func (d *DNSSEC) wantsDS() bool {
+	return d.Signed() && d.Phase != RemovingDS && d.Phase != Unsigning && !d.Leaving()
+}
+
+// LostDS reports whether the parent has dropped the zone's DS records, although nobody asked for that.
+func (r *Row) LostDS() bool {
+	p := &r.Progress
+	seenWithout := !p.Parent.At.IsZero() && len(p.Parent.DS) == 0
+	return p.Secured && r.DNSSEC.wantsDS() && seenWithout
+}
+
 // Advance moves to the next phase if the observations in Progress allow it.
 func (r *Row) Advance(now time.Time) {
 	d, parent := &r.DNSSEC, &r.Progress.Parent
 	r.followProvider()
+	r.followDS()
 	until := r.WaitsUntil()
 	expired := !until.IsZero() && !now.Before(until)
 	waited := expired && r.serversReady(until)

@@ -35,6 +35,8 @@ type Progress struct {
 	Secondaries map[netip.AddrPort]Observation `json:"secondaries,omitempty"`
 	// Delegation is the last check that began while the zone was signed.
 	Delegation Delegation `json:"delegation,omitzero"`
+	// Secured is set once the parent has had a DS of the zone's keys, until a user gives that up.
+	Secured bool `json:"secured,omitzero"`
 	// Vouched is the beginning of the last phase that an operator has vouched for.
 	Vouched Stamp `json:"vouched,omitzero"`
 	// SharedUntil is when resolvers will have forgotten another provider's DNSKEY set without the

@@ -130,7 +130,7 @@ func (r *Row) Bogus() []string {
 	}
 	return delegation.Names(func(s Server) bool {
 		// A resolver can get the DNSKEY set from one server, and records from another.
-		lacksSigner := delegation.any(func(other Server) bool { return valid(other) && !overlap(other.Signers, s.Keys) })
+		lacksSigner := delegation.Any(func(other Server) bool { return valid(other) && !overlap(other.Signers, s.Keys) })
 		return s.Answered() && (!valid(s) || lacksSigner)
 	})
 }

@@ -80,6 +80,9 @@ type Alias struct {
 const (
 	SignatureLifetime = 21 * 24 * time.Hour
 	SignatureRenewal  = 24 * time.Hour
+	// nodeRenewal is how often nodes renew the signatures by themselves if no control plane does. See
+	// Head.Renewed.
+	nodeRenewal = 3 * SignatureRenewal
 	// clockSkew is how far the clock of a validator may be behind.
 	clockSkew = time.Hour
 )
@@ -87,6 +90,34 @@ const (
 // Validity returns the inception and expiration of transferred signatures.
 func (h *Head) Validity() (from, until time.Time) {
 	return h.SignedAt.Add(-clockSkew), h.SignedAt.Add(SignatureLifetime)
+}
+
+// renewals returns how often nodes have renewed the transferred signatures by themselves.
+func (h *Head) renewals(now time.Time) uint32 {
+	if h.SignedAt.IsZero() {
+		return 0
+	}
+	return uint32(max(now.Sub(h.SignedAt), 0) / nodeRenewal)
+}
+
+// Renewed returns the head that nodes serve at a time. While no control plane renews the signatures,
+// all nodes derive the same later validity and higher serial from the clock. A control plane raises
+// the serial faster, so a node that is cut off never gets ahead of the others.
+func (h Head) Renewed(now time.Time) Head {
+	n := h.renewals(now)
+	h.Serial += n
+	h.SignedAt = h.SignedAt.Add(time.Duration(n) * nodeRenewal)
+	return h
+}
+
+// highestSerial returns the highest serial that a node may have derived from h.
+func (h *Head) highestSerial(now time.Time) uint32 {
+	return h.Serial + h.renewals(now.Add(clockSkew))
+}
+
+// setSignedAt also moves the serial past those that nodes have derived from the earlier time.
+func (h *Head) setSignedAt(at, now time.Time) {
+	h.Serial, h.SignedAt = h.highestSerial(now), at
 }
 
 // SerialAt returns the serial that a node announces while it serves the given activation. A node

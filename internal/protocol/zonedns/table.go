@@ -12,6 +12,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/miekg/dns"
 
@@ -32,7 +33,9 @@ type Served struct {
 	// Prepared is where the DNS server keeps what it derives from this value.
 	Prepared atomic.Value
 
-	holds atomic.Pointer[heldZone]
+	// received is the Head before the node's own renewals.
+	received Head
+	holds    atomic.Pointer[heldZone]
 }
 
 // Signer is a key that the node can sign with. A key keeps its Private pointer from one Served to the
@@ -62,7 +65,7 @@ func open(s *State, old *Served, secrets Secrets) *Served {
 	if old == nil {
 		old = new(Served)
 	}
-	out := &Served{State: *s, Secrets: map[zone.Name][]byte{}}
+	out := &Served{State: *s, received: s.Head, Secrets: map[zone.Name][]byte{}}
 	for _, k := range s.DNSSEC.Keys {
 		signer := Signer{DNSKEY: k.DNSKEY}
 		var err error
@@ -116,6 +119,7 @@ type Table struct {
 	mu     sync.Mutex // held while writing
 	shards [256]atomic.Pointer[map[string]*Served]
 	seen   map[secondary]Observation // not yet taken
+	now    time.Time                 // of the last Renew
 }
 
 var shardSeed = maphash.MakeSeed()
@@ -150,13 +154,36 @@ var ErrDiverged = errors.New("the control plane has lost the newer DNS state tha
 // Served.Err.
 func (t *Table) Put(s *State, secrets Secrets) error {
 	apex := Apex(s.Name)
-	old := t.Get(apex)
-	if old != nil && (!s.Descends(&old.State) || !SerialAfter(s.Head.Serial, old.Head.Serial)) {
-		return ErrDiverged
-	}
-	served := open(s, old, secrets)
+	served := open(s, t.Get(apex), secrets)
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	served.Head = s.Head.Renewed(t.now)
+	old := t.Get(apex)
+	if old != nil && (!s.Descends(&old.State) || !SerialAfter(served.Head.Serial, old.Head.Serial)) {
+		return ErrDiverged
+	}
+	t.store(apex, served)
+	return nil
+}
+
+// Renew brings the heads to a time (see Head.Renewed), also those of later calls of Put.
+func (t *Table) Renew(now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.now = now
+	for s := range t.All() {
+		head := s.received.Renewed(now)
+		if head.Serial == s.Head.Serial {
+			continue
+		}
+		renewed := &Served{State: s.State, Signers: s.Signers, Secrets: s.Secrets, Err: s.Err, received: s.received}
+		renewed.Head = head
+		t.store(Apex(s.Name), renewed)
+	}
+}
+
+// store needs t.mu.
+func (t *Table) store(apex string, served *Served) {
 	m := map[string]*Served{}
 	if was := t.shard(apex).Load(); was != nil {
 		m = maps.Clone(*was)
@@ -165,7 +192,6 @@ func (t *Table) Put(s *State, secrets Secrets) error {
 	t.shard(apex).Store(&m)
 	t.used.Store(true)
 	t.version.Store(new(int))
-	return nil
 }
 
 // All returns every state, in no particular order.

@@ -93,6 +93,9 @@ func (r *Registry) ServeDNS(w dns.ResponseWriter, query *dns.Msg) {
 		for _, ns := range found {
 			reply.Extra = append(reply.Extra, r.Glue.get(dns.Field(ns, 1), dns.TypeA)...)
 		}
+		if q.Qtype == dns.TypeNS {
+			reply.Ns = append(reply.Ns, r.get(q.Name, dns.TypeDS)...)
+		}
 	}
 	_ = w.WriteMsg(reply)
 }

@@ -43,7 +43,8 @@ A new site is not cached unless you pass --cache, and buffers bodies unless you 
 that is already proxied keeps its behaviour, and an existing site keeps its other options.
 
 The site goes into your closest zone. If there is none, a zone is created for the registrable domain,
-such as example.com for www.example.com. An existing TLS host for the name is left unchanged.
+such as example.com for www.example.com. An existing TLS host for the name is left unchanged. If a
+valid wildcard certificate covers the host, the site uses that and orders none.
 
 A zone's first proxied host also turns on its compression setting, if all active nodes support it.
 
@@ -128,7 +129,7 @@ func (a *app) addSiteWithOptions(cmd *cobra.Command, c *api.Client, s client.New
 		switch {
 		case s.NoTLS && !exists:
 			config.TLS = site.TLSNone
-		case !s.NoTLS && config.TLS == site.TLSNone:
+		case !s.NoTLS && config.TLS == site.TLSNone && saved.TLSHost == "":
 			config.TLS = site.TLSManaged
 		}
 		return edit(saved)
@@ -288,7 +289,11 @@ func (a *app) printSavedSite(s *client.Site, awaitsCertificate bool, o siteOutpu
 	if s.Changed {
 		a.printNotLive(o)
 	}
-	if s.Changed && awaitsCertificate && !o.dryRun && !o.publishes {
+	usesWildcard := s.Saved != nil && s.Saved.TLSHost != "" && s.Saved.TLSHost != s.Host
+	if awaitsCertificate && usesWildcard {
+		a.printf("HTTPS uses the certificate of %s; to order one for this host: gdn tls add %s %s --managed\n",
+			s.Saved.TLSHost, s.Zone, shellHost(s.Host))
+	} else if s.Changed && awaitsCertificate && !o.dryRun && !o.publishes {
 		a.printf("then gdn tls status shows whether its certificate was issued\n")
 	}
 	return nil

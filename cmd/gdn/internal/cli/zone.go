@@ -63,7 +63,7 @@ func (a *app) zoneCommand() *cobra.Command {
 		},
 	}
 	cmd := group("zone", "Manage zones and zone files", create, a.zoneListCommand(), show, remove, a.zoneRestoreCommand(), a.importCommand(), a.verifyCommand(), a.exportCommand(),
-		a.consentCommand(), a.serialCommand())
+		a.consentCommand(), a.serialCommand(), a.delegationCommand())
 	cmd.AddCommand(a.claimCommands()...)
 	return cmd
 }

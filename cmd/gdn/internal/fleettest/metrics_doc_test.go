@@ -113,7 +113,7 @@ func TestMetricsAreDocumented(t *testing.T) {
 		// What this fleet gives no occasion for; other tests have it.
 		rare := []string{
 			"guardyn_edge_http3_up", "guardyn_database_growth_bytes_per_day",
-			"guardyn_certificate_expires_seconds", "guardyn_api_certificate_expires_seconds",
+			"guardyn_certificate_expires_seconds", "guardyn_api_certificate_expires_seconds", "guardyn_edge_managed_certificate_expires_seconds",
 			"guardyn_edge_config_refused", "guardyn_edge_tls_certificate_expires_seconds", "guardyn_rollbacks_total",
 			"guardyn_edge_zone_function_calls_total", "guardyn_edge_zone_function_seconds_total", "guardyn_edge_zone_function_memory_peak_bytes",
 		}

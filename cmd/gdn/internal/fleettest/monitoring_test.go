@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/miekg/dns"
+
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
@@ -94,14 +96,13 @@ func TestForgottenFreezeIsReported(t *testing.T) {
 		if oldest < 3600 || oldest > 3700 || update < 10 || update > 100 {
 			t.Errorf("the oldest change is %.0f s old, and the oldest update %.0f s", oldest, update)
 		}
-		f.wantQueueStep("warning", "publishing_frozen: 3", "waiting for 1h0m", "1 acknowledged dynamic update will be dropped")
+		f.wantQueueStep("warning", "publishing_frozen: 3", "waiting for 1h0m", "not yet serve 1 acknowledged dynamic update")
 
-		f.ageQueue(13 * time.Hour)
-		f.wantQueueStep("failed", "the first in 11h0m")
-
-		f.ageQueue(12 * time.Hour)
-		f.wantMetrics(`guardyn_queue_finished_total{outcome="expired"} 2`, `guardyn_queue_finished_total{outcome="failed"} 0`,
+		// Only the pipeline's change expires. The delayed update then passes the freeze.
+		f.ageQueue(25 * time.Hour)
+		f.wantMetrics(`guardyn_queue_finished_total{outcome="expired"} 1`, `guardyn_queue_finished_total{outcome="failed"} 0`,
 			"guardyn_queue_oldest_update_seconds 0")
+		router.serves("n0", dns.TypeTXT, 1)
 	})
 }
 

@@ -217,6 +217,8 @@ func TestUpdateWaitsWhileTheLogIsFull(t *testing.T) {
 		f := startKeyedFleet(t, 1)
 		u := f.pipelines(1)[0].addKey(client.NewTSIGKey{Name: "ddns"})
 		f.gdn(exitGood, "change", "freeze")
+		// No update passes a freeze ahead of an earlier change.
+		u.send(changeSet(op("set", "frozen", "TXT", "x")))
 		u.want("NOERROR", append(beyondTheLog(), "add host TXT first")...)
 		f.prints([]string{"change", "show", u.last().ID}, "too many unpublished updates")
 		u.want("NOERROR", "delete host TXT", "add host TXT second")

@@ -73,3 +73,7 @@ func TestIntegrationCopyOfAnUpdateIsNotAppliedAgain(t *testing.T) {
 func TestIntegrationAnotherSiteIsPublishedWithoutARefusedEdit(t *testing.T) {
 	TestAnotherSiteIsPublishedWithoutARefusedEdit(t)
 }
+
+func TestIntegrationMergedUpdatesKeepTheirKeys(t *testing.T) {
+	TestMergedUpdatesKeepTheirKeys(t)
+}

@@ -222,6 +222,7 @@ func (e *Edge) run() {
 	running.Go(func() { e.agent.RunPreviews(work, previewSource{e.source, e}, e.replayPreview) })
 	serving.Go(func() { e.checks.Run(traffic) })
 	running.Go(func() { e.managed.Run(work) })
+	running.Go(func() { e.managed.dns.renew(work) })
 	running.Go(func() { e.dnsReports.run(work) })
 	running.Go(func() { e.aliases.Run(work) })
 	running.Go(func() { e.reportTraffic(work) })

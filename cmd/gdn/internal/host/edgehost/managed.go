@@ -27,6 +27,7 @@ type managedState struct {
 	state  edge.Managed
 	grants originGrants
 	dns    *dnsState
+	expiry managedExpiry
 	booted bool         // the stored snapshot and records have been loaded
 	hosts  atomic.Int64 // managed hosts in the live view
 	// sharing counts the zones of the live view for which sharesResources is true.
@@ -114,6 +115,7 @@ func (m *managedState) Put(k managed.Key, value map[string]string) error {
 	switch k.Kind {
 	case managed.KindCertificate:
 		pair := zone.TLSHost{Certificate: value[managed.FieldChain], SealedKey: value[managed.FieldSealedKey]}
+		defer m.expiry.forget()
 		return m.state.SetCertificate(k.Zone, k.Name, pair, m.e.cfg.SecretIdentities)
 	case managed.KindChallenge:
 		m.state.SetChallenge(k.Zone, k.Name, value[managed.FieldType], value[managed.FieldKeyAuthorization])
@@ -151,6 +153,7 @@ func (m *managedState) swapped(before, after *edge.View) {
 		if sharesResources(was) {
 			m.sharing.Add(-1)
 		}
+		m.expiry.swapped(was, is)
 		if was != nil {
 			removed += was.TLS.ManagedHosts()
 		}
@@ -182,6 +185,9 @@ var (
 	descManagedReceived = desc("managed_records_total", "Records of managed state received, such as certificates and challenges.")
 	descManagedFailures = desc("managed_failures", "Consecutive failures to fetch, verify or store managed certificates.")
 	descManagedUnusable = desc("managed_unusable", "Managed hosts whose newest certificate the node could not load.")
+	descManagedEnd      = desc("managed_certificate_expires_seconds", "Earliest expiry of a certificate that the node serves for a managed host, as a Unix time; absent if there is none.")
+	descManagedEnding   = desc("managed_certificates", "Managed hosts whose served certificate is about to expire or has expired.", "state")
+	descSignaturesEnd   = desc("transfer_signatures_expire_seconds", "Earliest expiry of the signatures in a zone transfer, as a Unix time; +Inf if no signed zone is transferred.")
 )
 
 func (m *managedState) collect(gauge func(*prometheus.Desc, float64, ...string), count func(*prometheus.Desc, uint64, ...string)) {
@@ -194,4 +200,11 @@ func (m *managedState) collect(gauge func(*prometheus.Desc, float64, ...string),
 	count(descManagedReceived, s.Received)
 	gauge(descManagedFailures, float64(s.Failures))
 	gauge(descManagedUnusable, unusable)
+	served := m.expiry.survey(time.Now())
+	gauge(descManagedEnding, float64(served.expiring), "expiring")
+	gauge(descManagedEnding, float64(len(served.expired)), "expired")
+	if !served.first.IsZero() {
+		gauge(descManagedEnd, float64(served.first.Unix()))
+	}
+	gauge(descSignaturesEnd, m.dns.signaturesEnd())
 }

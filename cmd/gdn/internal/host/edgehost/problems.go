@@ -116,6 +116,7 @@ func (e *Edge) collectProblems() *problem.Report {
 	e.problems.board.Collect(r)
 	e.files.addProblems(r)
 	addPoolProblems(r, e.pools, e.checks)
+	e.managed.expiry.addProblems(r)
 	if v := e.live.Load(); v != nil {
 		if addCertificateProblems(r, v, e.expiry.first()); e.cfg.DNSAddr != Off {
 			addAliasProblems(r, v, e.aliases.Failures())

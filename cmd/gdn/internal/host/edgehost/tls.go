@@ -68,7 +68,7 @@ func failedHost(f edge.TLSFailure) nodeproto.FailedHost {
 }
 
 // addCertificateProblems adds the uploaded certificates of v that cannot be loaded or have expired.
-// The control plane knows the state of managed ones.
+// managedExpiry watches the managed ones.
 func addCertificateProblems(r *problem.Report, v *edge.View, firstExpiry time.Time) {
 	for _, f := range v.TLSFailures() {
 		id := string(f.Zone.ID)

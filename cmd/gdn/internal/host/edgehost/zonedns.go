@@ -1,14 +1,18 @@
 package edgehost
 
 import (
+	"context"
 	"errors"
 	"io/fs"
+	"math"
 	"strconv"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -47,6 +51,7 @@ func newDNSState(e *Edge) *dnsState {
 
 // boot stops DNS answers if the node may lack a state. Call it after the journal is loaded.
 func (d *dnsState) boot() {
+	d.table.Renew(d.e.cfg.Now())
 	d.compileUpdates()
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -57,6 +62,28 @@ func (d *dnsState) boot() {
 		}
 	}
 	d.table.SetAwaiting(d.marked < 0 && !d.e.managed.Status().Settled || d.marked > len(d.held))
+}
+
+// renewalCheck is the time between checks of whether transferred signatures need a renewal.
+const renewalCheck = time.Minute
+
+// renew keeps the signatures of transfers valid without a control plane, until ctx is done.
+func (d *dnsState) renew(ctx context.Context) {
+	for wait.Sleep(ctx, renewalCheck) {
+		d.table.Renew(d.e.cfg.Now())
+	}
+}
+
+// signaturesEnd returns the earliest expiry of the signatures that the node would transfer, in Unix time.
+func (d *dnsState) signaturesEnd() float64 {
+	first := math.Inf(1)
+	for s := range d.table.All() {
+		if !s.Head.SignedAt.IsZero() {
+			_, until := s.Head.Validity()
+			first = min(first, float64(until.Unix()))
+		}
+	}
+	return first
 }
 
 // await stops DNS answers until current is called, also after a restart.

@@ -92,7 +92,7 @@ func Findings(z client.ZoneState, runtime []client.RuntimeProblem) (found []Find
 			found[cause].Related = append(found[cause].Related, f)
 		}
 	}
-	found = append(found, delegationFindings(z)...)
+	found = append(found, delegationFindings(z, runtime)...)
 	SortFindings(found)
 	return found
 }
@@ -104,7 +104,7 @@ func SortFindings(all []Finding) {
 }
 
 // delegationFindings returns the faults that only the zone's health and delegation show.
-func delegationFindings(z client.ZoneState) (found []Finding) {
+func delegationFindings(z client.ZoneState, runtime []client.RuntimeProblem) (found []Finding) {
 	add := func(code problem.Code, summary string) {
 		fix := code.Offer(remedy.Target{Zone: z.Name}, remedy.Rights{Edit: true})
 		found = append(found, Finding{Zone: z.Name, Severity: code.Declaration().Severity, Summary: summary, Fix: fix})
@@ -113,7 +113,10 @@ func delegationFindings(z client.ZoneState) (found []Finding) {
 	if z.Health.State == "failing" && !isExplained {
 		add(problem.StaleDS, z.Health.Reason)
 	}
-	if z.Delegation.State == "partly_delegated" {
+	isReported := slices.ContainsFunc(runtime, func(p client.RuntimeProblem) bool {
+		return p.Zone == z.Name && Explains(&p, client.Problem{Code: string(problem.PartlyDelegated)})
+	})
+	if z.Delegation.State == "partly_delegated" && !isReported {
 		add(problem.PartlyDelegated, "it is partly delegated: "+z.Delegation.Reason)
 	}
 	return found

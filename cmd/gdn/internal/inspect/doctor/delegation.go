@@ -11,6 +11,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 )
@@ -25,21 +26,27 @@ func (z *zoneRun) checkDelegation(ctx context.Context, dnsOnly bool) Step {
 		_, err = z.resolver.lookup(ctx, z.zone.Parent().String(), dns.TypeSOA)
 		broken = err == nil
 	}
-	if err != nil {
-		return unchecked(err)
-	}
 	d := z.observeDelegation(ctx)
 	state, foreign := zonedns.DelegationState(d.State), serversWith(d, zonedns.Foreign)
+	lost := slices.Contains(d.Problems, string(problem.DelegationLost))
 	switch {
 	case broken:
 		return z.explainSilence(ctx, d)
+	case lost:
+		return Failed.saying("resolvers no longer reach a node or secondary: %s", d.Reason).
+			fix("%s", problem.DelegationLost.Fix()).run("gdn zone delegation %s", z.zone)
+	case err != nil:
+		return unchecked(err)
 	case m.Rcode == dns.RcodeNameError:
 		return z.delegate(ctx, Failed.saying("%s does not exist in DNS (NXDOMAIN): it is not registered or not delegated", apex))
 	case owned[*dns.SOA](m.Ns, apex) != nil:
 		return z.delegate(ctx, Warning.saying("the zone's name servers answer, but return no NS records"))
 	case state == zonedns.Delegated:
 		z.delegated = true
-		return z.checkOwnNS(d)
+		return OK.saying("delegated: %s", d.Reason)
+	case state == zonedns.PartlyDelegated && onlyOwnNSIsWrong(d):
+		z.delegated = true
+		return z.correctOwnNS(d)
 	case state == zonedns.PartlyDelegated && foreign != nil:
 		return z.delegate(ctx, Warning.saying("partly delegated: %s", d.Reason))
 	case state == zonedns.PartlyDelegated:
@@ -72,14 +79,16 @@ func (z *zoneRun) observeDelegation(ctx context.Context) *client.Delegation {
 	return d
 }
 
-// checkOwnNS compares the NS records of a delegated zone with its parent's. Many resolvers prefer
-// the zone's own, so those of an import would lead them back to the old provider.
-func (z *zoneRun) checkOwnNS(d *client.Delegation) Step {
-	delegated := serversWith(d, zonedns.Current)
-	others := filter(z.nodes.NameServers, func(name string) bool { return !slices.Contains(delegated, name) })
-	if len(others) == 0 {
-		return OK.saying("delegated: %s", d.Reason)
-	}
+// onlyOwnNSIsWrong reports whether every server that the parent names is current, and another server
+// is neither a node nor a secondary.
+func onlyOwnNSIsWrong(d *client.Delegation) bool {
+	parentIsWrong := slices.ContainsFunc(d.Servers, func(s client.DelegatedServer) bool { return !s.OnlyInZone && s.Finding != string(zonedns.Current) })
+	return !parentIsWrong && serversWith(d, zonedns.Foreign, zonedns.Lame, zonedns.Unreachable) != nil
+}
+
+// correctOwnNS describes NS records that lead resolvers astray, as those of an import do.
+func (z *zoneRun) correctOwnNS(d *client.Delegation) Step {
+	delegated, others := serversWith(d, zonedns.Current), serversWith(d, zonedns.Foreign, zonedns.Lame, zonedns.Unreachable)
 	s := Warning.saying("delegated to %s, but the zone's NS records also send resolvers to %s", list(delegated, ", "), list(others, ", "))
 	return z.setNS(s.fix("make the NS records match the delegation"), delegated)
 }

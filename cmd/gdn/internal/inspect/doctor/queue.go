@@ -11,13 +11,9 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
-// The alert rules have the same thresholds.
-const (
-	// stalledAfter is how long a change may wait before the queue counts as stalled.
-	stalledAfter = 30 * time.Minute
-	// expiryMargin is the time that is left to an operator when waiting updates fail the check.
-	expiryMargin = 12 * time.Hour
-)
+// stalledAfter is how long a change may wait before the queue counts as stalled. The alert rule has the
+// same threshold.
+const stalledAfter = 30 * time.Minute
 
 // waitsForOperator is the reason of the changes that a recovery or a key rotation holds.
 const waitsForOperator = "operator_required"
@@ -46,14 +42,8 @@ func checkQueue(q *client.InstallationQueue, now time.Time) Step {
 	default:
 		return OK.saying("publishing is not frozen; %s", waiting)
 	}
-	if q.Updates == 0 {
-		return step
-	}
-	left := max(0, q.UpdatesExpireAt.Sub(now))
-	step.Observed += fmt.Sprintf("; %s will be dropped unless published, the first in %s",
-		plural.Count(q.Updates, "acknowledged dynamic update"), roughly(left))
-	if left < expiryMargin {
-		step.Status = Failed
+	if q.Updates > 0 {
+		step.Observed += fmt.Sprintf("; nodes do not yet serve %s", plural.Count(q.Updates, "acknowledged dynamic update"))
 	}
 	return step
 }

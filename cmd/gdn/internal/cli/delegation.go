@@ -1,0 +1,62 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+)
+
+func (a *app) delegationCommand() *cobra.Command {
+	var accept bool
+	cmd := a.jsonFlag(a.apiCommand("delegation ZONE", "Check the name servers that resolvers use for a zone, or accept their loss", 1,
+		func(ctx context.Context, c *api.Client, args []string) error {
+			call := c.CheckDelegation
+			if accept {
+				call = c.AcceptDelegation
+			}
+			d, err := call(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			if a.json {
+				return a.printJSON(d)
+			}
+			if accept {
+				a.printf("accepted the delegation of %s as it was last checked\n", safetext.Terminal(args[0]))
+			}
+			return a.printDelegation(args[0], d)
+		}))
+	cmd.Flags().BoolVar(&accept, "accept", false, "end the problems of a zone that has lost its delegation, a name server or its DS record on purpose")
+	return cmd
+}
+
+func (a *app) printDelegation(zone string, d *client.Delegation) error {
+	a.printf("%s: %s\n", strings.ReplaceAll(d.State, "_", " "), safetext.Terminal(d.Reason))
+	if slices.Contains(d.Problems, string(problem.StaleDS)) {
+		a.printf("! the parent has a DS record, but the zone is not signed; %s\n", problem.StaleDS.Fix())
+	}
+	if slices.ContainsFunc(d.Problems, func(code string) bool { return code != string(problem.StaleDS) }) {
+		a.printf("! this is a problem until it is repaired; if it is intended, run gdn zone delegation %s --accept\n", safetext.Terminal(zone))
+	}
+	if len(d.Servers) == 0 {
+		return nil
+	}
+	a.printf("\n")
+	t := &table{head: []string{"SERVER", "ADDRESS", "NAMED BY", "FINDING"}}
+	for _, s := range d.Servers {
+		namedBy := "parent"
+		if s.OnlyInZone {
+			namedBy = "zone only"
+		}
+		t.row(s.Name, cmp.Or(s.Address, "-"), namedBy, s.Finding)
+	}
+	return a.printTable(t, d)
+}

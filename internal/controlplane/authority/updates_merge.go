@@ -1,0 +1,80 @@
+package authority
+
+import (
+	"context"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/dnsupdate"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+const (
+	// minMergeSaving is the size of the replaced updates that a log may keep, in bytes. Merging fewer
+	// would cost more than it saves.
+	minMergeSaving = 8 << 10
+	// stuckAfter is how long a change waits before the queue counts as held, whatever the cause.
+	stuckAfter = 30 * time.Second
+)
+
+// MergeStore stores the merging of updates.
+type MergeStore interface {
+	// Merge is like UpdateStore.Accept, and also stores the end of the replaced changes. It returns
+	// ErrConflict if one of them has left the queue. The limits of the queue do not apply.
+	Merge(ctx context.Context, name zone.Name, in Intake, replaced []*change.Change, f func(*zonedns.Row, time.Time) (publish bool, err error)) (zonedns.Row, error)
+}
+
+// mergeWaiting replaces the zone's waiting updates with their net effect, so that the log and the queue
+// grow with the record sets and not with their history. It reports whether it has done so.
+func (b *batch) mergeWaiting(ctx context.Context) (merged bool, _ error) {
+	log := b.row.Updates.Entries
+	if b.merges == nil || b.outlook.Recovering || dnsupdate.PendingSize(log) < minMergeSaving {
+		return false, nil
+	}
+	// While the queue moves, merging would only compete with publishing.
+	if held, err := b.queueIsHeld(ctx); !held {
+		return false, err
+	}
+	waiting := dnsupdate.Waiting{Published: b.outlook.Live, Outdated: b.before.Outdated, Log: log, Changes: b.outlook.Unfinished}
+	merges := waiting.Merges(minMergeSaving)
+	if len(merges) == 0 {
+		return false, nil
+	}
+
+	in := Intake{Zone: b.row.Zone, After: b.outlook.Newest}
+	var replaced []*change.Change
+	for _, m := range merges {
+		ids := []string{}
+		for _, u := range m.Net {
+			c := b.newChange(b.outlook.Zone, u.Author, dnsupdate.OpsOf(u.Edits))
+			c.Message = "merged dynamic updates"
+			c.Log()
+			ids = append(ids, c.ID)
+			in.Changes = append(in.Changes, c)
+		}
+		log = m.ApplyTo(log, ids)
+		replaced = append(replaced, m.Replaced...)
+	}
+	for _, c := range replaced {
+		c.State, c.UpdatedAt = change.Cancelled, b.states.clock.DatabaseNow()
+		c.Reason = change.Because(change.CodeMerged, "it was merged with later updates of the same names")
+	}
+	err := b.states.merge(ctx, b.merges, b.outlook.Zone, in, replaced, func(r *zonedns.Row, now time.Time) error {
+		if r.Updates.Lineage.Last() != b.row.Updates.Lineage.Last() {
+			return model.ErrConflict
+		}
+		r.Updates.Replace(log, now)
+		return nil
+	})
+	return err == nil, err
+}
+
+func (b *batch) queueIsHeld(ctx context.Context) (bool, error) {
+	unfinished := b.outlook.Unfinished
+	if len(unfinished) > 0 && b.states.clock.DatabaseNow().Sub(unfinished[0].CreatedAt) > stuckAfter {
+		return true, nil
+	}
+	return b.queue.Held(ctx)
+}

@@ -1,0 +1,46 @@
+package publish
+
+import (
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// maxFrozenUpdates limits the dynamic updates of one workspace that a freeze holds back.
+const maxFrozenUpdates = 300
+
+// DelayLogFull is the Delay of an update that did not fit in its zone's log.
+const DelayLogFull = "the zone has too many unpublished updates"
+
+// updatesThatPass returns the dynamic updates that are published in spite of a freeze. A freeze does not
+// stop updates from being served, so it must not fill their log or the queue either. Until that is
+// near, they wait, because a frozen platform should not get new versions.
+func updatesThatPass(b *change.Backlog, frozen func(*change.Change) bool) map[*change.Change]bool {
+	if !b.Freeze.Active() {
+		return nil
+	}
+	byWorkspace := map[string][]*change.Change{}
+	behindOthers := map[zone.ID]bool{}
+	for _, c := range b.Changes {
+		switch {
+		case c.State != change.Queued:
+		case c.Author.Key == nil:
+			for _, z := range c.Zones {
+				behindOthers[z.ID] = behindOthers[z.ID] || frozen(c)
+			}
+		case !behindOthers[c.Zones[0].ID]: // otherwise the earlier change would undo it later
+			byWorkspace[c.Workspace] = append(byWorkspace[c.Workspace], c)
+		}
+	}
+
+	passing := map[*change.Change]bool{}
+	queueIsFilling := len(b.Changes) > change.MaxOpen/2
+	for _, updates := range byWorkspace {
+		logIsFull := slices.ContainsFunc(updates, func(c *change.Change) bool { return c.Delay == DelayLogFull })
+		for _, c := range updates {
+			passing[c] = logIsFull || queueIsFilling || len(updates) > maxFrozenUpdates
+		}
+	}
+	return passing
+}
