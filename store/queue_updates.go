@@ -34,10 +34,12 @@ func (s queue) Append(ctx context.Context, c *change.Change, after string) error
 
 func (s queue) Since(ctx context.Context, id zone.ID, version uint64) ([]*change.Change, error) {
 	q := s.db.single()
+	// SQLite would scan all changes in order for a plain UNION. The expression avoids the index of all
+	// the zone's changes.
 	found, err := q.changes(ctx, ` WHERE position IN (
 			SELECT position FROM edge.change WHERE `+isOpen+`
-			UNION SELECT position FROM edge.change WHERE version > $2 AND state = 'published' AND NOT undone
-		) AND zone_id IN ($1, '') ORDER BY position`, string(id), int64(version))
+			UNION ALL SELECT position FROM edge.change WHERE version > $2 AND state = 'published' AND NOT undone
+		) AND zone_id || '' IN ($1, '') ORDER BY position`, string(id), int64(version))
 	if found = slices.DeleteFunc(found, func(c *change.Change) bool { return !c.Touches(id) }); err == nil {
 		err = q.loadContent(ctx, found)
 	}
