@@ -33,6 +33,7 @@ func (z *zoneRun) checkDelegation(ctx context.Context, dnsOnly bool) Step {
 	case broken:
 		return z.explainSilence(ctx, d)
 	case lost:
+		z.elsewhere = foreign != nil
 		return Failed.saying("resolvers no longer reach a node or secondary: %s", d.Reason).
 			fix("%s", problem.DelegationLost.Fix()).run("gdn zone delegation %s", z.zone)
 	case err != nil:

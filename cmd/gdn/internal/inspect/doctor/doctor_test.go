@@ -67,6 +67,8 @@ func TestHealthySetupsHaveNoProblem(t *testing.T) {
 
 		s.set("--unset redirect-from")
 		s.dns.useProvider(www+". CNAME edge.test.", "edge.test. A "+nodeAddress, ds, dnskey)
+		s.want(s.doctor(www), "delegation", doctor.Failed, "no longer reach a node")
+		s.gdn("zone delegation example.com --accept")
 		s.wantOutline(www, healthy)
 	})
 }
@@ -169,7 +171,7 @@ func TestTextOutputEndsWithTheFirstFix(t *testing.T) {
 		s.dns.add(ds)
 		s.rules("custom", blockAll)
 		exit, out, _ := s.try("doctor example.com --resolver " + resolverAddress)
-		const end = "\n2 failed, 1 with a warning, 8 ok, 1 skipped\nfix (dnssec): delete the DS records of example.com at the registrar (turn DNSSEC off there)\n"
+		const end = "\n3 failed, 1 with a warning, 7 ok, 1 skipped\nfix (dnssec): delete the DS records of example.com at the registrar (turn DNSSEC off there)\n"
 		if exit != 1 || !strings.HasPrefix(out, "zone example.com\n  ok       published") || !strings.HasSuffix(out, end) {
 			t.Errorf("exit code %d:\n%s", exit, out)
 		}
