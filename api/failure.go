@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
+	accounts "github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/idempotency"
@@ -49,6 +50,9 @@ var sentinels = []struct {
 	{control.ErrOutOfScope, http.StatusForbidden, "out_of_scope", ""},
 	{control.ErrInUse, http.StatusConflict, "in_use", ""},
 	{control.ErrStoreUnsupported, http.StatusNotImplemented, "store_unsupported", ""},
+	{accounts.ErrSSORequired, http.StatusForbidden, "sso_required", ""},
+	{accounts.ErrSignedUp, http.StatusForbidden, "signed_up", ""},
+	{accounts.ErrOperatorRecovers, http.StatusForbidden, "operator_recovers", ""},
 	{control.ErrForbidden, http.StatusForbidden, "forbidden", ""},
 	{control.ErrExists, http.StatusConflict, "exists", ""},
 	{control.ErrNodeAhead, http.StatusConflict, "node_ahead", "This node has a newer configuration than the " +

@@ -286,6 +286,7 @@ func pathParameters() map[string]string {
 		"type":      "The record type.",
 		"host":      "The host name.",
 		"workspace": "The workspace's name or id.",
+		"issuer":    "A person's email address, or a token's ID.",
 		"email":     "The user's email address.",
 		"node":      "The node's name or id.",
 	}

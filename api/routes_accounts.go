@@ -68,15 +68,21 @@ func (h *Handler) workspaceMemberRoutes() []*route {
 			pattern: "/v1/members", access: forUsers, role: "admin", query: []string{"limit", "cursor"},
 			summary: "List the workspace's members by email",
 		}, func(c *call) (Page[client.Member], error) {
-			p, err := c.page()
+			all, err := accounts.Members(c.r.Context(), c.principal)
 			if err != nil {
 				return Page[client.Member]{}, err
 			}
-			all, err := accounts.Members(c.r.Context(), c.principal)
-			l := cut(all, func(m control.WorkspaceMember) string { return m.Email }, p)
-			return pageOf(l, func(m control.WorkspaceMember) client.Member {
-				return client.Member{Email: m.Email, Role: string(m.Role)}
-			}), err
+			return c.memberPage(c.principal.Workspace, all)
+		}),
+		read(route{
+			pattern: "/v1/workspaces/{workspace}/members", access: forOperators, query: []string{"limit", "cursor"},
+			summary: "List any workspace's members by email",
+		}, func(c *call) (Page[client.Member], error) {
+			w, all, err := accounts.MembersOf(c.r.Context(), c.principal, c.param("workspace"))
+			if err != nil {
+				return Page[client.Member]{}, err
+			}
+			return c.memberPage(w.ID, all)
 		}),
 		read(route{
 			pattern: "/v1/members/{email}", access: forUsers, role: "admin", summary: "Return a member",
@@ -108,4 +114,21 @@ func (h *Handler) workspaceMemberRoutes() []*route {
 			return CreatedToken{Token: tokenOf(t.Token), Secret: t.Secret}, err
 		}),
 	}
+}
+
+// memberPage returns the requested page of a workspace's members, and how they sign in.
+func (c *call) memberPage(workspace string, all []control.WorkspaceMember) (Page[client.Member], error) {
+	p, err := c.page()
+	if err != nil {
+		return Page[client.Member]{}, err
+	}
+	activity, err := c.h.plane.Access().Credentials.Activity(c.r.Context(), workspace)
+	l := cut(all, func(m control.WorkspaceMember) string { return m.Email }, p)
+	return pageOf(l, func(m control.WorkspaceMember) client.Member {
+		a := activity[m.ID]
+		return client.Member{
+			Email: m.Email, Role: string(m.Role), Passkeys: a.Passkeys, Sessions: a.Sessions, Links: a.Links,
+			SignedInAt: a.SignedInAt.UTC(), NeedsInvitation: a.NeedsInvitation,
+		}
+	}), err
 }

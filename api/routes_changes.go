@@ -195,6 +195,7 @@ func changeOf(v *publish.ChangeView) *client.Change {
 		Safe: v.Safe, Accept: v.Accept, Method: v.Checks.Method, Replay: v.Checks.Replay, FailuresRose: v.FailuresRose,
 		Version: v.Version, Generation: v.Generation, Rollout: string(v.Rollout), Undone: v.Undone, Nodes: v.Nodes, Serving: v.Serving,
 		CreatedAt: v.CreatedAt.UTC(), UpdatedAt: v.UpdatedAt.UTC(), Seen: v.Seen(), Absent: absenceOf(v.Absent),
+		Editors: v.Editors, AgreedWith: v.AgreedWith,
 	}
 	if v.Served() {
 		out.State = client.ChangeServed

@@ -99,7 +99,7 @@ func (h *Handler) whoami(c *call) (Whoami, error) {
 	return Whoami{
 		TokenID: p.TokenID, Email: p.Email, Operator: p.Operator,
 		Workspace: p.Workspace, WorkspaceName: p.WorkspaceName, Role: string(p.Role), Scope: tokenScopeOf(p.Scope),
-		AdminPublish: model.AdminsPublish(p),
+		AdminPublish: model.AdminsPublish(p), RequireReview: model.ReviewRequired(p),
 	}, nil
 }
 

@@ -39,6 +39,12 @@ func (h *Handler) originGrantRoutes() []*route {
 	}
 	return []*route{
 		read(route{
+			pattern: "/v1/directories", access: forUsers, role: "viewer", summary: "List the directories that are granted to the workspace",
+		}, func(c *call) (out client.Directories, err error) {
+			out.Granted, out.NeedsGrant, err = grants.Directories(c.r.Context(), c.principal)
+			return out, err
+		}),
+		read(route{
 			pattern: "/v1/origin-grants", access: forOperators, summary: "List the private ranges and directories that are reserved for workspaces",
 		}, func(c *call) (client.OriginGrants, error) {
 			return respond(grants.Status(c.r.Context(), c.principal))

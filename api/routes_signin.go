@@ -19,12 +19,20 @@ func (h *Handler) signInRoutes() []*route {
 	return []*route{
 		act(route{
 			pattern: "/v1/users/{email}/sign-in-link", access: forOperators,
-			summary: "Create a one-time link that signs a user in to the web console and replaces their passkeys",
-		}, h.signInLink(links.ForUser)),
+			summary: "Create a one-time link that recovers a user's account and replaces their passkeys",
+		}, h.signInLink(links.ForUser, accounts.ViaRecovery)),
 		act(route{
 			pattern: "/v1/members/{email}/sign-in-link", access: forUsers, role: "admin",
-			summary: "Create a one-time sign-in link for a member who has no access outside the workspace",
-		}, h.signInLink(links.ForMember)),
+			summary: "Create a one-time link that recovers the account of a member who has no access outside the workspace",
+		}, h.signInLink(links.ForMember, accounts.ViaRecovery)),
+		act(route{
+			pattern: "/v1/users/{email}/invitation-link", access: forOperators,
+			summary: "Create a one-time link that gives a new or an existing passkey all of a user's rights",
+		}, h.signInLink(links.ForUser, accounts.ViaInvitation)),
+		act(route{
+			pattern: "/v1/members/{email}/invitation-link", access: forUsers, role: "admin",
+			summary: "Create a one-time link that lets a new or an existing passkey open the workspace",
+		}, h.signInLink(links.ForMember, accounts.ViaInvitation)),
 		act(route{
 			pattern: "/v1/sent-invitations/{email}/code", access: forUsers, role: "admin",
 			summary: "Create the code with which a user who signs in through another workspace accepts an invitation",
@@ -35,7 +43,10 @@ func (h *Handler) signInRoutes() []*route {
 	}
 }
 
-func (h *Handler) signInLink(issue func(context.Context, control.Principal, string) (accounts.NewLink, error)) func(*call) (client.ConsoleLink, error) {
+// linkIssuer is Links.ForUser or Links.ForMember.
+type linkIssuer func(context.Context, control.Principal, string, accounts.Via) (accounts.NewLink, error)
+
+func (h *Handler) signInLink(issue linkIssuer, via accounts.Via) func(*call) (client.ConsoleLink, error) {
 	return func(c *call) (none client.ConsoleLink, _ error) {
 		if err := model.Require(c.principal, control.RoleAdmin); err != nil && !c.principal.Operator {
 			return none, err
@@ -43,7 +54,7 @@ func (h *Handler) signInLink(issue func(context.Context, control.Principal, stri
 		if h.signInURL == "" {
 			return none, consoleDisabled()
 		}
-		link, err := issue(c.r.Context(), c.principal, c.param("email"))
+		link, err := issue(c.r.Context(), c.principal, c.param("email"), via)
 		if errors.Is(err, accounts.ErrAccessElsewhere) {
 			return none, &Error{
 				Type: "about:blank", Status: http.StatusForbidden, Code: "access_elsewhere",

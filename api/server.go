@@ -156,6 +156,7 @@ func (h *Handler) allRoutes() []*route {
 		h.recordSetRoutes(), h.changeRoutes(), h.timelineRoutes(), h.consentRoutes(), h.claimRoutes(), h.archiveRoutes(), h.siteRoutes(), h.problemRoutes(),
 		h.zoneDNSRoutes(), h.checkRoutes(), h.dnssecRoutes(), h.joinTokenRoutes(),
 		h.originGrantRoutes(), h.tsigRoutes(), h.updateRoutes(), h.signInRoutes(), h.trafficHistoryRoutes(),
+		h.credentialRoutes(), h.reviewPolicyRoutes(), h.reviewRoutes(),
 	} {
 		all = append(all, group...)
 	}

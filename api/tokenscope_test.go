@@ -19,6 +19,8 @@ func scopeRow(route string, row routeRow) string {
 	case path == "/v1/config", path == "/v1/zone-states", path == "/v1/problems", path == "/v1/zones/{zone}/status",
 		strings.HasPrefix(route, "GET /v1/changes"), route == "GET /v1/freeze", route == "GET /v1/timeline":
 		return "read edit plan publish"
+	case path == "/v1/zones/{zone}/reject":
+		return ""
 	case strings.HasPrefix(route, "POST /v1/changes"), route == "POST /v1/undo", row.who == "publisher":
 		return "publish"
 	case path == "/v1/config/plan":

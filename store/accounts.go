@@ -33,6 +33,15 @@ func (q querier) countRows(ctx context.Context, from string, args ...any) (n int
 	return n, err
 }
 
+// texts returns the result of a query for one text column.
+func (q querier) texts(ctx context.Context, query string, args ...any) (all []string, err error) {
+	err = q.each(ctx, func(rows *sql.Rows) error {
+		all = append(all, "")
+		return rows.Scan(&all[len(all)-1])
+	}, query, args...)
+	return all, err
+}
+
 // execFound is like exec, but returns ErrNotFound if no row is affected.
 func (q querier) execFound(ctx context.Context, statement string, args ...any) error {
 	n, err := q.exec(ctx, statement, args...)
@@ -75,7 +84,7 @@ func (q querier) setOperator(ctx context.Context, userID string, operator bool) 
 	if _, err := q.exec(ctx, `UPDATE edge.token SET granted_by = NULL WHERE granted_by = $1`, userID); err != nil {
 		return err
 	}
-	if err := q.endSessionsWithoutAccess(ctx, userID); err != nil {
+	if err := q.endCredentialsWithoutAccess(ctx, userID); err != nil {
 		return err
 	}
 	n, err := q.countRows(ctx, `edge.app_user WHERE operator`)
@@ -107,12 +116,21 @@ func (db *DB) DeleteWorkspace(ctx context.Context, ws string, zones []control.Zo
 				return err
 			}
 		}
-		err := q.execFound(ctx, `DELETE FROM edge.workspace WHERE id = $1`, ws)
+		members, err := q.texts(ctx, `SELECT user_id FROM `+members, ws)
+		if err != nil {
+			return err
+		}
+		err = q.execFound(ctx, `DELETE FROM edge.workspace WHERE id = $1`, ws)
 		if q.dialect.fault(err) == faultReference {
 			return fmt.Errorf("the workspace is %w: it has zones; delete them first, or pass --delete-zones", control.ErrInUse)
 		}
 		if err != nil {
 			return err
+		}
+		for _, userID := range members {
+			if err := q.endCredentialsWithoutAccess(ctx, userID); err != nil {
+				return err
+			}
 		}
 		return q.waiveGrants(ctx)
 	}, append(entries, a)...)
@@ -231,7 +249,7 @@ func (q querier) removeMember(ctx context.Context, ws, userID string, now time.T
 	if err != nil {
 		return err
 	}
-	return q.endSessionsWithoutAccess(ctx, userID)
+	return q.endCredentialsWithoutAccess(ctx, userID)
 }
 
 // RecoverOperator implements control.AccountStore.

@@ -98,7 +98,8 @@ func (x index) AuditPage(ctx context.Context, ws string, f control.AuditFilter, 
 }
 
 // notEdits lists the actions on a zone that make no draft.
-const notEdits = `'cache.purge', 'zone.discard', 'zone.verify', 'zone.release', 'zone.transfer'`
+const notEdits = `'cache.purge', 'zone.discard', 'zone.verify', 'zone.release', 'zone.transfer', 'zone.publish', 'zone.rollback',
+	'review.request', 'review.approve', 'review.reject'`
 
 // ZoneEditors implements control.AuditSearchStore.
 func (db *DB) ZoneEditors(ctx context.Context, ws string, name zone.Name, since time.Time) (actors []string, err error) {

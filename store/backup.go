@@ -65,7 +65,7 @@ func (db *DB) copyTo(ctx context.Context, rawURL, path string) error {
 
 // Restore loads a file written by Backup into the database at rawURL, which must be of the same
 // kind unless it is PostgreSQL. It creates a missing SQLite file, and returns ErrNotEmpty unless the database is empty. On
-// error, nothing is restored.
+// error, nothing is restored. Console sessions, links and the codes of invitations are not restored.
 //
 // The database gets the backup's schema version; call Migrate to upgrade it. A backup from a newer
 // schema returns a *SchemaError. A SQLite backup is migrated on its way into PostgreSQL.

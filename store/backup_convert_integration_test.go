@@ -61,6 +61,9 @@ func TestIntegrationRestoreConvertsEveryTable(t *testing.T) {
 	for _, query := range queries {
 		var want, got int
 		err := errors.Join(source.QueryRowContext(t.Context(), strings.Replace(query, "edge.", "", 1)).Scan(&want), target.QueryRowContext(t.Context(), query).Scan(&got))
+		if strings.HasSuffix(query, "edge.session") || strings.HasSuffix(query, "edge.challenge_key") {
+			want = 0 // a restore signs everyone out
+		}
 		if counts = append(counts, got); err != nil || got != want {
 			t.Errorf("%s: got %d, want %d: %v", query, got, want, err)
 		}

@@ -41,7 +41,7 @@ func loadArchive(ctx context.Context, cfg *pgx.ConnConfig, args []string) error 
 	if err := runScript(ctx, conn.PgConn(), bufio.NewReaderSize(script, 64<<10), settings); err != nil {
 		return fmt.Errorf("load the backup: %w", err)
 	}
-	_, err = conn.Exec(sqlconn.WithStatementTimeout(ctx, sqlconn.MigrationTimeout), markRestoredPostgres+`; RESET ALL; COMMIT`)
+	_, err = conn.Exec(sqlconn.WithStatementTimeout(ctx, sqlconn.MigrationTimeout), markRestoredPostgres()+`; RESET ALL; COMMIT`)
 	return err
 }
 

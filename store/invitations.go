@@ -68,10 +68,7 @@ func (s people) PendingInvitations(ctx context.Context, ws, userID string) (all 
 func (s people) EndInvitation(ctx context.Context, ws, userID string, accepted bool, a control.AuditEntry) error {
 	return s.db.writeDirectory(ctx, func(q querier) error {
 		if accepted {
-			_, err := q.exec(ctx, `INSERT INTO edge.membership (user_id, workspace_id, role)
-				SELECT user_id, workspace_id, role FROM edge.invitation WHERE user_id = $1 AND workspace_id = $2
-				ON CONFLICT (user_id, workspace_id) DO NOTHING`, userID, ws)
-			if err != nil {
+			if err := q.takeInvitedRole(ctx, ws, userID); err != nil {
 				return err
 			}
 		}
@@ -86,6 +83,14 @@ func (s people) EndInvitation(ctx context.Context, ws, userID string, accepted b
 		// Even the last admin can decline. Otherwise an admin could trap the user by leaving.
 		return q.removeMember(ctx, ws, userID, a.At)
 	}, a)
+}
+
+// takeInvitedRole gives a user the role of their invitation, if they have one and no role yet.
+func (q querier) takeInvitedRole(ctx context.Context, ws, userID string) error {
+	_, err := q.exec(ctx, `INSERT INTO edge.membership (user_id, workspace_id, role)
+		SELECT user_id, workspace_id, role FROM edge.invitation WHERE user_id = $1 AND workspace_id = $2
+		ON CONFLICT (user_id, workspace_id) DO NOTHING`, userID, ws)
+	return err
 }
 
 func (q querier) deleteInvitation(ctx context.Context, ws, userID string) (found bool, err error) {

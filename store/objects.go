@@ -63,6 +63,9 @@ func (db *DB) PutObject(ctx context.Context, ws string, id zone.ID, o control.Ob
 		if err := q.claimKey(ctx, ws, o); err != nil {
 			return err
 		}
+		if err := q.noteEdits(ctx, id, revision, a, objectKey(o.Kind, o.Name)); err != nil {
+			return err
+		}
 		return q.upsertObject(ctx, id, o, revision)
 	}, a)
 	if err != nil {
@@ -75,11 +78,12 @@ func (db *DB) PutObject(ctx context.Context, ws string, id zone.ID, o control.Ob
 // regardless of ifRevision.
 func (db *DB) DeleteObject(ctx context.Context, ws string, id zone.ID, kind control.ObjectKind, name string, ifRevision int64, a control.AuditEntry) error {
 	err := db.write(ctx, func(q querier) error {
-		if _, err := q.editZone(ctx, ws, id, 0); err != nil {
+		edited, err := q.editZone(ctx, ws, id, 0)
+		if err != nil {
 			return err
 		}
 		var revision int64
-		err := q.row(ctx, `DELETE FROM edge.object WHERE zone_id = $1 AND kind = $2 AND name = $3 RETURNING revision`,
+		err = q.row(ctx, `DELETE FROM edge.object WHERE zone_id = $1 AND kind = $2 AND name = $3 RETURNING revision`,
 			string(id), string(kind), name).Scan(&revision)
 		if err != nil {
 			return missing(err)
@@ -87,7 +91,7 @@ func (db *DB) DeleteObject(ctx context.Context, ws string, id zone.ID, kind cont
 		if ifRevision != 0 && ifRevision != revision {
 			return fmt.Errorf("%w: the object is at revision %d, expected %d", control.ErrConflict, revision, ifRevision)
 		}
-		return nil
+		return q.noteEdits(ctx, id, edited, a, objectKey(kind, name))
 	}, a)
 	if err != nil {
 		return fmt.Errorf("delete %s %s of zone %s: %w", kind, name, id, err)

@@ -43,7 +43,8 @@ func (s persons) Passkey(ctx context.Context, id string) (access.Passkey, error)
 
 func (s persons) AddPasskey(ctx context.Context, session [32]byte, k access.Passkey, a control.AuditEntry) error {
 	return s.db.write(ctx, func(q querier) error {
-		if err := q.lockSession(ctx, session, k.UserID); err != nil {
+		login, err := q.lockSession(ctx, session, k.UserID)
+		if err != nil {
 			return err
 		}
 		n, err := q.countRows(ctx, `edge.passkey WHERE user_id = $1`, k.UserID)
@@ -53,23 +54,32 @@ func (s persons) AddPasskey(ctx context.Context, session [32]byte, k access.Pass
 		if n >= access.MaxPasskeys {
 			return access.ErrPasskeyLimit
 		}
-		_, err = q.exec(ctx, `INSERT INTO edge.passkey (id, user_id, name, host, credential, created_at) VALUES ($1, $2, $3, $4, $5, $6)`,
-			k.ID, k.UserID, k.Name, k.Host, k.Credential, timeArg(k.CreatedAt))
+		_, err = q.exec(ctx, `INSERT INTO edge.passkey (id, user_id, name, host, credential, created_at, address, login_id, via)
+			VALUES ($1, $2, $3, $4, $5, $6, $7, $8, (SELECT via FROM edge.session WHERE hash = $9))`,
+			k.ID, k.UserID, k.Name, k.Host, k.Credential, timeArg(k.CreatedAt), a.From, login, session[:])
 		return q.identity(err)
 	}, a)
 }
 
 func (s persons) DeletePasskey(ctx context.Context, session [32]byte, userID, id string, a control.AuditEntry) error {
 	return s.db.write(ctx, func(q querier) error {
-		if err := q.lockSession(ctx, session, userID); err != nil {
+		if _, err := q.lockSession(ctx, session, userID); err != nil {
 			return err
 		}
-		if err := q.execFound(ctx, `DELETE FROM edge.passkey WHERE id = $1 AND user_id = $2`, id, userID); err != nil {
-			return err
-		}
-		_, err := q.exec(ctx, `DELETE FROM edge.session WHERE user_id = $1 AND personal AND NOT link AND hash <> $2`, userID, session[:])
-		return err
+		return q.deletePasskey(ctx, userID, id, session)
 	}, a)
+}
+
+// deletePasskey also ends what the passkey may have begun: the sessions of its login, except spared, and
+// the unused links that they have issued. The user must be locked.
+func (q querier) deletePasskey(ctx context.Context, userID, id string, spared [32]byte) error {
+	var login string
+	if err := q.row(ctx, `DELETE FROM edge.passkey WHERE id = $1 AND user_id = $2 RETURNING login_id`, id, userID).Scan(&login); err != nil {
+		return missing(err)
+	}
+	_, err := q.exec(ctx, `DELETE FROM edge.session WHERE hash <> $2
+		AND (login_id = $1 OR link AND origin_id IN (SELECT id FROM edge.credential_origin WHERE parent = $1))`, login, spared[:])
+	return err
 }
 
 func (s persons) UsePasskey(ctx context.Context, k access.Passkey, session control.Session, a control.AuditEntry) error {
@@ -77,15 +87,16 @@ func (s persons) UsePasskey(ctx context.Context, k access.Passkey, session contr
 		if err := q.lockUser(ctx, k.UserID); err != nil {
 			return err
 		}
-		n, err := q.exec(ctx, `UPDATE edge.passkey SET credential = $1, used_at = $2
-			WHERE id = $3 AND user_id = $4 AND created_at = $5 AND (used_at IS NULL OR used_at < $2)`,
-			k.Credential, timeArg(k.UsedAt), k.ID, k.UserID, timeArg(k.CreatedAt))
+		row := sessionRow{Session: session, via: access.ViaPasskey, address: a.From, personal: true}
+		err := q.row(ctx, `UPDATE edge.passkey SET credential = $1, used_at = $2
+			WHERE id = $3 AND user_id = $4 AND created_at = $5 AND (used_at IS NULL OR used_at < $2) RETURNING login_id`,
+			k.Credential, timeArg(k.UsedAt), k.ID, k.UserID, timeArg(k.CreatedAt)).Scan(&row.login)
+		if errors.Is(err, sql.ErrNoRows) {
+			return access.ErrChallenge
+		}
 		if err != nil {
 			return err
 		}
-		if n == 0 {
-			return access.ErrChallenge
-		}
-		return q.insertSession(ctx, session, true, "")
+		return q.insertSession(ctx, row)
 	}, a)
 }

@@ -170,6 +170,9 @@ func (q querier) publish(ctx context.Context, p control.Publication) error {
 	if _, err := q.exec(bulk(ctx), `DELETE FROM edge.zone_attempt WHERE cleared_by = $1`, int64(act.Version)); err != nil {
 		return err
 	}
+	if err := q.settleDrafts(ctx, act.Version); err != nil {
+		return err
+	}
 	if err := q.undoChangesAfter(ctx, act.Version); err != nil {
 		return err
 	}

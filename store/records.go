@@ -189,10 +189,14 @@ func (db *DB) ChangeRecords(ctx context.Context, ws string, id zone.ID, ch contr
 		}
 		var was []control.RecordRow
 		keep := &was
-		if ch.Tell == nil {
+		edited := control.ZoneChange{Records: ch}
+		if ch.Tell == nil && isBulk(edited) {
 			keep = nil
 		}
 		if err := q.changeRecords(ctx, id, ch, revision, keep); err != nil {
+			return err
+		}
+		if err := q.noteEdits(ctx, id, revision, a, itemsOf(edited, was)...); err != nil {
 			return err
 		}
 		a := a

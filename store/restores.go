@@ -16,7 +16,10 @@ import (
 
 // restores implements live.RestoreStore. A restore changes the identity of the database, but not the
 // row that records it.
-type restores struct{ db *DB }
+type restores struct {
+	db     *DB
+	opened time.Time // sessions that began since then are not from a backup
+}
 
 func (s restores) Identify(ctx context.Context, verified bool) error {
 	var recorded string
@@ -31,6 +34,11 @@ func (s restores) Identify(ctx context.Context, verified bool) error {
 	return s.db.write(ctx, func(q querier) error {
 		changed, err := q.exec(ctx, `UPDATE edge.database_copy SET identity = $1 WHERE identity = $2`, actual, recorded)
 		if err != nil || changed == 0 || !restored {
+			return err
+		}
+		// Restore has done this, unless another tool restored the database.
+		_, err = q.exec(ctx, `DELETE FROM edge.session WHERE created_at IS NULL OR created_at < $1`, timeArg(s.opened))
+		if err != nil {
 			return err
 		}
 		_, err = q.exec(ctx, `UPDATE edge.database_copy SET held_epoch = (SELECT epoch FROM edge.platform), first_report_at = NULL`)
@@ -93,13 +101,31 @@ func (sqliteDialect) copyIdentity(ctx context.Context, q querier) (identity stri
 	return identity, err
 }
 
-// markRestoredSQLite gives a SQLite file of any schema version a new identity.
+// signInSecrets lists what a restore deletes, because it may have been used up or ended since the backup.
+// Each statement needs a table that a backup of an earlier schema lacks.
+var signInSecrets = []struct{ needs, statement string }{
+	{"session", `DELETE FROM edge.session`},
+	{"challenge_key", `DELETE FROM edge.challenge_key`},
+	{"challenge_key", `UPDATE edge.invitation SET code = NULL`},
+}
+
+// markRestoredSQLite gives a SQLite file of any schema version a new identity, and deletes signInSecrets.
 func markRestoredSQLite(ctx context.Context, path string) (err error) {
 	pool, err := sql.Open("sqlite", "file:"+(&url.URL{Path: path}).EscapedPath())
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, pool.Close()) }()
+	for _, secrets := range signInSecrets {
+		var exists bool
+		err := pool.QueryRowContext(ctx, `SELECT count(*) FROM sqlite_master WHERE name = ?`, secrets.needs).Scan(&exists)
+		if err == nil && exists {
+			_, err = pool.ExecContext(ctx, sqliteDialect{}.rewrite(secrets.statement))
+		}
+		if err != nil {
+			return err
+		}
+	}
 	var identity int32
 	if err := pool.QueryRowContext(ctx, `PRAGMA user_version`).Scan(&identity); err != nil {
 		return err
@@ -108,12 +134,18 @@ func markRestoredSQLite(ctx context.Context, path string) (err error) {
 	return err
 }
 
-// markRestoredPostgres marks a restored database that has not recorded an identity yet. If it lacks the
-// table, the migration that adds it reads the comment.
-const markRestoredPostgres = `DO $$ BEGIN
-	IF to_regclass('edge.database_copy') IS NULL THEN
-		COMMENT ON TABLE edge.platform IS 'restored';
-	ELSE
-		UPDATE edge.database_copy SET identity = 'restored';
-	END IF;
-END $$`
+// markRestoredPostgres returns SQL that deletes signInSecrets, and marks a restored database that has not
+// recorded an identity yet. If it lacks the table, the migration that adds it reads the comment.
+func markRestoredPostgres() string {
+	var deletions string
+	for _, secrets := range signInSecrets {
+		deletions += fmt.Sprintf(`IF to_regclass('edge.%s') IS NOT NULL THEN %s; END IF;`, secrets.needs, secrets.statement)
+	}
+	return `DO $$ BEGIN ` + deletions + `
+		IF to_regclass('edge.database_copy') IS NULL THEN
+			COMMENT ON TABLE edge.platform IS 'restored';
+		ELSE
+			UPDATE edge.database_copy SET identity = 'restored';
+		END IF;
+	END $$`
+}

@@ -289,6 +289,9 @@ func (q querier) decide(ctx context.Context, before, after barrier.Head,
 			return err
 		}
 	}
+	if err := q.announceOutcome(ctx, after.Rollout); err != nil {
+		return err
+	}
 	if d.Event != nil {
 		if err := q.queueEvent(ctx, *d.Event); err != nil {
 			return err

@@ -16,22 +16,50 @@ var _ control.SessionStore = (*DB)(nil)
 
 // CreateSession implements control.SessionStore.
 func (db *DB) CreateSession(ctx context.Context, s control.Session, a control.AuditEntry) error {
-	return db.write(ctx, func(q querier) error { return q.insertSession(ctx, s, false, "") }, a)
+	row := sessionRow{Session: s, via: access.ViaToken, address: a.From}
+	if s.TokenID == "" {
+		row.via = access.ViaOIDC
+	}
+	return db.write(ctx, func(q querier) error { return q.insertSession(ctx, row) }, a)
+}
+
+// sessionRow is a session or a link, with where it came from.
+type sessionRow struct {
+	control.Session
+	via      access.Via
+	address  string
+	personal bool
+	login    string // of a personal session or a device link
+	// These two fields are set for a person's link.
+	issuerID, originID string
 }
 
 // insertSession also deletes expired sessions and those beyond MaxSessions.
-func (q querier) insertSession(ctx context.Context, s control.Session, personal bool, issuerID string) error {
+func (q querier) insertSession(ctx context.Context, s sessionRow) error {
+	if err := q.noteSignIn(ctx, s); err != nil {
+		return err
+	}
 	const siblings = `user_id = $2 AND coalesce(token_id, '') = $3 AND link = $4 AND personal = $5`
 	_, err := q.exec(ctx, `DELETE FROM edge.session WHERE expires_at <= $1 OR `+siblings+`
 		AND hash NOT IN (SELECT hash FROM edge.session WHERE `+siblings+` ORDER BY expires_at DESC LIMIT $6)`,
-		timeArg(s.CreatedAt), s.UserID, s.TokenID, s.Link, personal, control.MaxSessions-1)
+		timeArg(s.CreatedAt), s.UserID, s.TokenID, s.Link, s.personal, control.MaxSessions-1)
 	if err != nil {
 		return err
 	}
-	_, err = q.exec(ctx, `INSERT INTO edge.session (hash, link, user_id, token_id, workspace_id, expires_at, personal, issuer_id)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8)`,
-		s.Hash[:], s.Link, s.UserID, textArg(s.TokenID), textArg(s.Workspace), timeArg(s.ExpiresAt), personal, textArg(issuerID))
+	_, err = q.exec(ctx, `INSERT INTO edge.session (hash, link, user_id, token_id, workspace_id, expires_at, personal, issuer_id,
+		login_id, origin_id, via, address, created_at) VALUES (`+places(13, 1)+`)`,
+		s.Hash[:], s.Link, s.UserID, textArg(s.TokenID), textArg(s.Workspace), timeArg(s.ExpiresAt), s.personal, textArg(s.issuerID),
+		textArg(s.login), s.originID, string(s.via), s.address, timeArg(s.CreatedAt))
 	return q.identity(err)
+}
+
+// noteSignIn records a person's last sign-in. Someone else may be using a token.
+func (q querier) noteSignIn(ctx context.Context, s sessionRow) error {
+	if s.Link || s.TokenID != "" {
+		return nil
+	}
+	_, err := q.exec(ctx, `UPDATE edge.app_user SET signed_in_at = $1 WHERE id = $2`, timeArg(s.CreatedAt), s.UserID)
+	return err
 }
 
 // SessionOwner implements control.SessionStore.
@@ -39,14 +67,15 @@ func (db *DB) SessionOwner(ctx context.Context, hash [32]byte, link bool, now ti
 	var token []byte
 	var adminPublish sql.NullBool
 	err = db.single().row(ctx, `
-		SELECT t.hash, u.id, u.email, u.operator, w.id, w.name, coalesce(m.role, ''), w.admin_publish
+		SELECT t.hash, u.id, u.email, u.operator, w.id, w.name, coalesce(m.role, ''), w.admin_publish, coalesce(w.require_review, false)
 		FROM edge.session s
 		JOIN edge.app_user u ON u.id = s.user_id
 		LEFT JOIN edge.token t ON t.id = s.token_id
 		LEFT JOIN edge.workspace w ON w.id = s.workspace_id
 		LEFT JOIN edge.membership m ON m.user_id = s.user_id AND m.workspace_id = s.workspace_id
 		WHERE s.hash = $1 AND s.link = $2 AND NOT s.personal AND s.expires_at > $3 AND (s.token_id IS NULL OR t.id IS NOT NULL)`, hash[:], link, timeArg(now)).
-		Scan(&token, &p.UserID, &p.Email, &p.Operator, textColumn{&p.Workspace}, textColumn{&p.WorkspaceName}, &p.Role, &adminPublish)
+		Scan(&token, &p.UserID, &p.Email, &p.Operator, textColumn{&p.Workspace}, textColumn{&p.WorkspaceName}, &p.Role, &adminPublish,
+			&model.SourceOf(&p).ReviewRequired)
 	if err == nil && token != nil {
 		return db.TokenByHash(ctx, [32]byte(token))
 	}
@@ -63,13 +92,26 @@ func (db *DB) DeleteSession(ctx context.Context, hash [32]byte, a ...control.Aud
 // SetSessionWorkspace implements control.SessionStore.
 func (db *DB) SetSessionWorkspace(ctx context.Context, hash [32]byte, ws string) error {
 	return db.write(ctx, func(q querier) error {
-		return q.identity(q.execFound(ctx, `UPDATE edge.session SET workspace_id = $1 WHERE hash = $2`, ws, hash[:]))
+		return q.moveSession(ctx, hash, ws)
 	})
 }
 
+// moveSession also makes the next session of the same login open ws.
+func (q querier) moveSession(ctx context.Context, hash [32]byte, ws string) error {
+	_, err := q.exec(ctx, `UPDATE edge.login SET workspace_id = $1 WHERE id = (SELECT login_id FROM edge.session WHERE hash = $2)`, ws, hash[:])
+	if err != nil {
+		return err
+	}
+	return q.identity(q.execFound(ctx, `UPDATE edge.session SET workspace_id = $1 WHERE hash = $2`, ws, hash[:]))
+}
+
 // UserWorkspaces implements control.SessionStore.
-func (db *DB) UserWorkspaces(ctx context.Context, userID string) (all []control.SessionWorkspace, err error) {
-	err = db.single().each(ctx, func(rows *sql.Rows) error {
+func (db *DB) UserWorkspaces(ctx context.Context, userID string) ([]control.SessionWorkspace, error) {
+	return db.single().userWorkspaces(ctx, userID)
+}
+
+func (q querier) userWorkspaces(ctx context.Context, userID string) (all []control.SessionWorkspace, err error) {
+	err = q.each(ctx, func(rows *sql.Rows) error {
 		var w control.SessionWorkspace
 		err := rows.Scan(&w.ID, &w.Name)
 		all = append(all, w)
@@ -169,21 +211,7 @@ func (q querier) applyGrants(ctx context.Context, u *control.User, before, after
 			ON CONFLICT (user_id, workspace_id) DO UPDATE SET role = excluded.role WHERE m.role <> excluded.role`, u.ID, ws, string(role))
 	}
 	if err == nil && changed {
-		err = q.endSessionsWithoutAccess(ctx, u.ID)
+		err = q.endCredentialsWithoutAccess(ctx, u.ID)
 	}
 	return changed, err
-}
-
-// endSessionsWithoutAccess deletes the sessions and links of a user that no longer have any rights.
-// They would otherwise work again if the user regained access. An operator's sign-in link names no
-// workspace, and lasts while the user has any.
-func (q querier) endSessionsWithoutAccess(ctx context.Context, userID string) error {
-	_, err := q.exec(ctx, `DELETE FROM edge.session WHERE hash IN (
-		SELECT s.hash FROM edge.session s
-		JOIN edge.app_user u ON u.id = s.user_id
-		LEFT JOIN edge.token t ON t.id = s.token_id
-		LEFT JOIN edge.membership m ON m.user_id = s.user_id AND m.workspace_id = coalesce(s.workspace_id, t.workspace_id)
-		WHERE s.user_id = $1 AND (NOT u.operator OR t.delegated OR s.personal AND NOT s.link AND u.confined) AND m.role IS NULL
-			AND NOT (s.personal AND s.link AND s.workspace_id IS NULL AND EXISTS (SELECT 1 FROM edge.membership WHERE user_id = $1)))`, userID)
-	return err
 }

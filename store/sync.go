@@ -75,9 +75,17 @@ func (q querier) changeZone(ctx context.Context, ws string, ch control.ZoneChang
 	case err != nil:
 		return err
 	case ch.Delete:
-		return q.deleteZone(ctx, ws, id)
+		if err := q.deleteZone(ctx, ws, id); err != nil {
+			return err
+		}
+		return q.noteChange(ctx, ch, revision, nil)
 	}
-	if err := q.changeRecords(ctx, id, ch.Records, revision, nil); err != nil {
+	var was []control.RecordRow
+	keep := &was
+	if isBulk(ch) {
+		keep = nil
+	}
+	if err := q.changeRecords(ctx, id, ch.Records, revision, keep); err != nil {
 		return err
 	}
 	for _, o := range ch.PutObjects {
@@ -95,5 +103,5 @@ func (q querier) changeZone(ctx context.Context, ws string, ch control.ZoneChang
 			return err
 		}
 	}
-	return nil
+	return q.noteChange(ctx, ch, revision, was)
 }

@@ -1,6 +1,10 @@
 package store
 
-import "github.com/guardyn-edge/guardyn/internal/controlplane"
+import (
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane"
+)
 
 // Tables returns the stores that only the control plane's internal packages can use. A new table
 // gets an unexported type and a field in controlplane.PrivateTables: methods on DB are public.
@@ -20,7 +24,7 @@ func (db *DB) Tables() controlplane.Tables {
 		ChangeIDs:  queue{db},
 		Members:    memberships{db},
 		Rollouts:   rolloutFlags{db},
-		Restores:   restores{db},
+		Restores:   restores{db: db, opened: time.Now()},
 		Disk:       disk{db},
 		Edits:      editLog{db},
 		Refused:    refusedEdits{db},
@@ -28,6 +32,9 @@ func (db *DB) Tables() controlplane.Tables {
 
 		Delegations: delegations{db},
 		Merges:      zoneDNS{db},
+		Logins:      logins{db},
+		Drafts:      drafts{db},
+		Approvals:   approvals{db},
 	})
 }
 

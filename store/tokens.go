@@ -73,7 +73,10 @@ func (q querier) insertToken(ctx context.Context, t control.Token) error {
 		t.ID, t.Name, t.Hash[:], textArg(t.UserID), textArg(t.NodeID), textArg(t.Workspace),
 		timeArg(t.CreatedAt), timeArg(t.ExpiresAt), timeArg(t.RevokedAt),
 		jsonColumn{t.Scope}, t.GrantedBy, textArg(t.Parent), t.Delegated, textArg(issuer.Email), textArg(issuer.First))
-	return q.identity(err)
+	if err != nil {
+		return q.identity(err)
+	}
+	return q.insertOrigin(ctx, t.ID, t.UserID, *model.TokenOrigin(&t))
 }
 
 // ListTokens implements control.DirectoryStore. It includes revoked tokens and returns ErrNotFound
@@ -194,11 +197,15 @@ func (db *DB) TokenByHash(ctx context.Context, hash [32]byte) (control.Token, co
 
 		adminPublish sql.NullBool
 	)
+	source := model.SourceOf(&p)
 	targets := append(tokenTargets(&t, &sum),
-		textColumn{&p.Email}, &oper, textColumn{&p.WorkspaceName}, textColumn{&role}, textColumn{&p.NodeName}, &adminPublish)
+		textColumn{&p.Email}, &oper, textColumn{&p.WorkspaceName}, textColumn{&role}, textColumn{&p.NodeName}, &adminPublish,
+		textColumn{&source.Issuers}, textColumn{&source.Operators}, &source.ReviewRequired, &source.ReviewExempt)
 	err := db.single().row(ctx, `
-		SELECT `+tokenColumns+`, u.email, u.operator, w.name, m.role, n.name, w.admin_publish
+		SELECT `+tokenColumns+`, u.email, u.operator, w.name, m.role, n.name, w.admin_publish,
+			o.issuers, o.operators, coalesce(w.require_review, false), t.review_exempt
 		FROM edge.token t
+		LEFT JOIN edge.credential_origin o ON o.id = t.id
 		LEFT JOIN edge.app_user u ON u.id = t.user_id
 		LEFT JOIN edge.workspace w ON w.id = t.workspace_id
 		LEFT JOIN edge.membership m ON m.user_id = t.user_id AND m.workspace_id = t.workspace_id

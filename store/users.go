@@ -81,10 +81,17 @@ func (db *DB) SetMembership(ctx context.Context, m control.Membership, a control
 }
 
 func (q querier) upsertMembership(ctx context.Context, m control.Membership) error {
-	_, err := q.exec(ctx, `
+	wasAdmin, err := q.countRows(ctx, members+` AND user_id = $2 AND role = 'admin'`, m.Workspace, m.UserID)
+	if err != nil {
+		return err
+	}
+	_, err = q.exec(ctx, `
 		INSERT INTO edge.membership (user_id, workspace_id, role) VALUES ($1, $2, $3)
 		ON CONFLICT (user_id, workspace_id) DO UPDATE SET role = excluded.role`, m.UserID, m.Workspace, string(m.Role))
-	return q.identity(err)
+	if err != nil || wasAdmin == 0 {
+		return q.identity(err)
+	}
+	return q.endForbiddenLinks(ctx, m.UserID)
 }
 
 func (q querier) deleteMembership(ctx context.Context, m control.Membership) error {
@@ -99,7 +106,7 @@ func (q querier) deleteMembership(ctx context.Context, m control.Membership) err
 		if err := q.touchDirectory(ctx); err != nil {
 			return err
 		}
-		return q.endSessionsWithoutAccess(ctx, m.UserID)
+		return q.endCredentialsWithoutAccess(ctx, m.UserID)
 	}
 	var one int
 	return missing(q.row(ctx, `SELECT 1 FROM edge.app_user, edge.workspace WHERE app_user.id = $1 AND workspace.id = $2`,

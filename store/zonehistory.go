@@ -41,6 +41,9 @@ func (q querier) recordZones(ctx context.Context, version uint64, rollout barrie
 	if err := q.insertAll(ctx, `edge.zone_version (zone_id, version, action, restored_from)`, changed); err != nil {
 		return err
 	}
+	if err := q.recordCredits(ctx, version, rollout, model.CreditsOf(r)); err != nil {
+		return err
+	}
 	if err := q.verifyPublished(ctx, added); err != nil {
 		return err
 	}

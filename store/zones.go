@@ -32,7 +32,11 @@ func scanZone(scan func(...any) error) (control.ZoneRow, error) {
 // It returns ErrNotFound if the workspace does not exist.
 func (db *DB) CreateZone(ctx context.Context, ws string, z control.ZoneRow, a control.AuditEntry) error {
 	err := db.write(ctx, func(q querier) error {
-		if _, err := q.createZone(ctx, ws, z); err != nil {
+		revision, err := q.createZone(ctx, ws, z)
+		if err != nil {
+			return err
+		}
+		if err := q.noteEdits(ctx, z.ID, revision, a, model.ItemZone); err != nil {
 			return err
 		}
 		return q.checkZoneCeiling(ctx, ws)
@@ -81,7 +85,12 @@ func (q querier) createZone(ctx context.Context, ws string, z control.ZoneRow) (
 
 // DeleteZone implements control.EditStore. It also deletes the zone's records and objects.
 func (db *DB) DeleteZone(ctx context.Context, ws string, id zone.ID, a control.AuditEntry) error {
-	err := db.write(ctx, func(q querier) error { return q.deleteZone(ctx, ws, id) }, a)
+	err := db.write(ctx, func(q querier) error {
+		if err := q.deleteZone(ctx, ws, id); err != nil {
+			return err
+		}
+		return q.noteDeletion(ctx, id, a)
+	}, a)
 	if err != nil {
 		return fmt.Errorf("delete zone %s: %w", id, err)
 	}

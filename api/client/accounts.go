@@ -49,6 +49,13 @@ type Member struct {
 	Role  string `json:"role"`
 	// Invited is set by SetMember if the user gets the role only once they accept it.
 	Invited bool `json:"invited,omitzero" doc:"The user has access elsewhere, and gets the role only after accepting an invitation."`
+
+	// Only listings have these fields.
+	Passkeys        int       `json:"passkeys,omitzero" doc:"The number of their passkeys that open the workspace."`
+	Sessions        int       `json:"sessions,omitzero" doc:"The number of their sessions in the workspace, without those of tokens."`
+	Links           int       `json:"links,omitzero" doc:"The number of unused invitations and recovery links that open the workspace."`
+	SignedInAt      time.Time `json:"signed_in_at,omitzero" doc:"When they last signed in to the web console."`
+	NeedsInvitation bool      `json:"needs_invitation,omitzero" doc:"They have passkeys, but none opens the workspace until they accept an invitation."`
 }
 
 // MemberEdit is a request to set a member's role: viewer, editor or admin.

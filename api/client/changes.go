@@ -82,6 +82,9 @@ type Change struct {
 	Workspace string        `json:"workspace,omitempty" doc:"The name of the zones' workspace. It is absent if they belong to several."`
 	Zones     []string      `json:"zones" doc:"The names of the zones."`
 
+	Editors    []string `json:"editors,omitempty" doc:"Up to 20 of those who saved the edits that an apply publishes."`
+	AgreedWith string   `json:"agreed_with,omitempty" doc:"The second person who agreed to an undo, if it needed one."`
+
 	AcceptDisruption bool     `json:"accept_disruption,omitzero" doc:"The author accepted that it can interrupt traffic."`
 	AcceptRolledBack bool     `json:"accept_rolled_back,omitzero" doc:"The author accepted that it repeats a rolled-back edit."`
 	Safe             bool     `json:"safe,omitzero" doc:"The change takes the safe path: replay, and a trial and a bake if replay cannot judge it."`

@@ -52,8 +52,8 @@ func (c *Client) ConsoleLink(ctx context.Context) (*ConsoleLink, error) {
 	return c.createLink(ctx, "/v1/console/links")
 }
 
-// CreateUserLink returns an absolute link that signs a user in with all of their rights. It replaces
-// their previous link, and using it removes their passkeys. Operators only.
+// CreateUserLink returns an absolute link that recovers an account with all of its rights. It replaces
+// their previous one, and using it removes their passkeys. Operators only.
 func (c *Client) CreateUserLink(ctx context.Context, email string) (*ConsoleLink, error) {
 	return c.createLink(ctx, path("v1", "users", email, "sign-in-link"))
 }

@@ -56,3 +56,14 @@ func (c *Client) GrantOrigins(ctx context.Context, g NewOriginGrant) (*OriginGra
 func (c *Client) RevokeOrigins(ctx context.Context, r OriginRevocation) (*OriginGrants, error) {
 	return exchange[OriginGrants](ctx, c, http.MethodPost, "/v1/origin-grants/revoke", r)
 }
+
+// Directories says from where a workspace may serve files.
+type Directories struct {
+	Granted    []string `json:"granted" doc:"The directories that are granted to the workspace or to one of its zones."`
+	NeedsGrant bool     `json:"needs_grant" doc:"The workspace can use no others."`
+}
+
+// Directories returns the directories that are granted to the token's workspace.
+func (c *Client) Directories(ctx context.Context) (*Directories, error) {
+	return get[Directories](ctx, c, "/v1/directories", nil)
+}

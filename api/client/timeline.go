@@ -23,6 +23,8 @@ type TimelineEntry struct {
 	Rollout string    `json:"rollout,omitempty" doc:"The ID of its rollout, if the caller may see one."`
 	Change  *Change   `json:"change,omitzero" doc:"The change, if that is the source."`
 
+	Editors []string `json:"editors,omitempty" doc:"Who saved the edits that the author published, if that is known."`
+
 	Version  uint64 `json:"version,omitzero" doc:"The version that contains it, or that a rollback made live."`
 	Previous uint64 `json:"previous,omitzero" doc:"The version that this one replaced. It is absent without a zone."`
 	Restores uint64 `json:"restores,omitzero" doc:"The version that introduced the content that a rollback restored. It is absent without a zone."`

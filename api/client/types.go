@@ -38,7 +38,8 @@ type Whoami struct {
 	Role          string      `json:"role,omitempty"` // viewer, editor or admin, in Workspace
 	Scope         *TokenScope `json:"scope,omitzero"` // nil if unscoped
 
-	AdminPublish bool `json:"admin_publish,omitzero" doc:"Whether the workspace's admins may publish."`
+	AdminPublish  bool `json:"admin_publish,omitzero" doc:"Whether the workspace's admins may publish."`
+	RequireReview bool `json:"require_review,omitzero" doc:"Whether the workspace requires a second person to publish."`
 }
 
 // LiveVersion describes the live snapshot.

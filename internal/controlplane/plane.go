@@ -12,6 +12,7 @@
 //	rollout    rollout settings, replay, trials and bakes
 //	build      snapshots and plans of the saved zones
 //	history    earlier versions, reviews and restores
+//	approval   the requirement of a second person, and the requests for one
 //	turn       the turn to publish
 //	publish    the pipeline, its requests and the queue
 //	status     the state of each zone
@@ -39,6 +40,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/alert"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/approval"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/authority"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/autopublish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
@@ -205,6 +207,8 @@ type Config struct {
 	Internet delegation.Internet
 	// NodeListener may be nil. Nodes then cannot join with a token.
 	NodeListener joining.Listener
+	// RequireSSO lets only operators sign in to the console without the identity provider.
+	RequireSSO bool
 
 	Now          func() time.Time // defaults to time.Now
 	Logger       *slog.Logger     // defaults to discarding
@@ -223,6 +227,7 @@ type Plane struct {
 	fleet     fleet.Services
 	rollout   rollout.Services
 	history   history.Services
+	approval  *approval.Services // may be nil
 	publish   publish.Services
 	status    *status.Status
 	auto      autopublish.Config
@@ -277,7 +282,10 @@ func New(cfg Config) (*Plane, error) {
 	}
 
 	reports := fleet.NewReports(cfg.Stores.Fleet, clock)
-	p.access = access.New(cfg.Stores.Access, cfg.Tables.Index, cfg.Tables.People, cfg.Tables.Persons, clock, log)
+	p.access = access.New(access.Config{
+		Store: cfg.Stores.Access, Index: cfg.Tables.Index, People: cfg.Tables.People, Persons: cfg.Tables.Persons,
+		Logins: cfg.Tables.private.Logins, RequireSSO: cfg.RequireSSO, Clock: clock, Log: log,
+	})
 	p.live = live.New(live.Config{
 		Store: cfg.Stores.Live, Cohort: cfg.Cohort, Archive: p.archive, Keys: keys, Clock: clock, Log: log,
 		MaxLongPolls: cmp.Or(cfg.MaxLongPolls, DefaultMaxLongPolls), OnJoin: reports.RequestRecheck, Restores: cfg.Tables.private.Restores,
@@ -310,6 +318,7 @@ func New(cfg Config) (*Plane, error) {
 		p.authority = authority.New(authority.Config{
 			Store: cfg.Tables.DNS, Directory: cfg.Stores.Fleet, Presence: p.fleet.Presence, Outside: p.observer, SecretRecipient: cfg.SecretRecipient, Clock: clock, Log: log,
 			Updates: cfg.Tables.Updates, Queue: p.publish.Updates, Changes: cfg.Tables.Queue, Merges: PrivateOf(cfg.Tables).Merges,
+			Gate: p.gate(),
 		}, p.access, p.live, p.fleet.Nodes)
 		p.fleet.Nodes.AddZoneCheck(p.authority.Keeper.DelegationCheck)
 		p.fleet.Problems.AddSource(p.authority.Keeper.Problems)
@@ -345,11 +354,14 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 	builder := build.New(build.Config{
 		Store: store, Consents: p.consents, Names: cfg.Tables.Names, Archive: p.archive, Finder: cfg.Tables.Finder, Updates: cfg.Tables.Undo,
 		Clock: clock, Counters: &p.count, AllowedOrigins: cfg.AllowedOrigins, MaxBuilds: cmp.Or(cfg.MaxBuilds, DefaultMaxBuilds),
-		Memory: cmp.Or(cfg.Memory, memory.Process()), Refused: cfg.Tables.private.Refused,
+		Memory: cmp.Or(cfg.Memory, memory.Process()), Refused: cfg.Tables.private.Refused, Drafts: cfg.Tables.private.Drafts,
 	}, p.access, p.live, p.fleet, p.rollout.Rollouts)
 	p.history = history.New(history.Config{
 		Store: store, Versions: cfg.Tables.Versions, Retention: cfg.Tables.Retention, Clock: clock, Log: p.log,
 	}, p.access, p.live, p.edit.Zones, p.rollout.Previews, builder)
+	if approvals := cfg.Tables.private.Approvals; approvals != nil {
+		p.approval = approval.New(approvals, clock, p.access, builder, p.history.ZoneHistory)
+	}
 	p.publish = publish.New(publish.Config{
 		Store: store, Cohort: cfg.Cohort, Archive: p.archive, Queue: queue, Refusals: cfg.Tables.Undo, Admins: cfg.Tables.Admins,
 		IDs:   cfg.Tables.private.ChangeIDs,
@@ -364,7 +376,7 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 	var warnings undo.Warnings
 	if cfg.Tables.Timeline != nil && queue != nil {
 		p.timeline = timeline.New(timeline.Config{
-			Store: cfg.Tables.Timeline, Cohort: cfg.Cohort, Builder: builder, Changes: p.publish.Changes,
+			Store: cfg.Tables.Timeline, Cohort: cfg.Cohort, Builder: builder, Changes: p.publish.Changes, Editors: cfg.Tables.private.Drafts,
 		}, p.access, p.live)
 		regressions := regression.New(p.timeline, cfg.Tables.Webhook, clock, p.live, p.fleet, p.rollout)
 		statusConfig.Regressions, warnings = regressions, regressions
@@ -384,7 +396,7 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 	if queue != nil {
 		p.undo = undo.New(undo.Config{
 			Store: store, Queue: queue, Past: cfg.Tables.Undo, Edits: cfg.Tables.private.Edits, Clock: clock,
-			Changes: p.publish.Changes, Restorer: p.history.Restorer, Status: p.status, Warnings: warnings,
+			Changes: p.publish.Changes, Restorer: p.history.Restorer, Status: p.status, Warnings: warnings, Gate: p.gate(),
 		}, p.live, p.rollout.Rollouts)
 		p.fileSync = &filesync.Publisher{Queue: queue, Clock: clock, Syncer: p.edit.Syncer, Builder: builder, Changes: p.publish.Changes}
 	}
@@ -408,6 +420,11 @@ func (p *Plane) Rollout() *rollout.Services { return &p.rollout }
 
 // History returns the services that review and restore versions.
 func (p *Plane) History() *history.Services { return &p.history }
+
+// Approval returns the services for reviews by a second person, or nil if the database has none.
+func (p *Plane) Approval() *approval.Services { return p.approval }
+
+func (p *Plane) gate() *approval.Gate { return model.Given(p.approval, approval.Services{}).Gate }
 
 // Status returns the service that reports the state of zones.
 func (p *Plane) Status() *status.Status { return p.status }

@@ -3,8 +3,11 @@ package controlplane
 import (
 	"context"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/alert"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/approval"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/authority"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/delegation"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/joining"
@@ -12,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/refused"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/undo"
 )
 
@@ -31,6 +35,15 @@ type PrivateTables struct {
 
 	Delegations delegation.Index
 	Merges      authority.MergeStore
+	Logins      access.LoginStore
+	Drafts      DraftStore
+	Approvals   approval.Store // needs Drafts
+}
+
+// DraftStore records who has edited the saved zones.
+type DraftStore interface {
+	build.DraftStore
+	timeline.EditorStore
 }
 
 // Migrations converts the data of a database whose schema is current.

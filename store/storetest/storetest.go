@@ -125,7 +125,7 @@ func (f *fixture) fails(err, want error) {
 
 func (f *fixture) same(what string, got, want any) {
 	f.Helper()
-	if diff := cmp.Diff(want, got, cmp.AllowUnexported(zone.Name{}, zone.Mailbox{}, control.Token{}, control.Principal{})); diff != "" {
+	if diff := cmp.Diff(want, got, cmp.AllowUnexported(zone.Name{}, zone.Mailbox{}, control.Token{}, control.Principal{}, control.AuditEntry{})); diff != "" {
 		f.Fatalf("%s (-want +got):\n%s", what, diff)
 	}
 }

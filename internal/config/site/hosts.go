@@ -27,16 +27,16 @@ func allProxied(records []zone.Record) bool {
 	return len(records) > 0 && !slices.ContainsFunc(records, func(r zone.Record) bool { return !r.Proxied })
 }
 
-// placeholderAddress is in the record of a site without an origin on the network. It is not routed
+// PlaceholderAddress is in the record of a site without an origin on the network. It is not routed
 // (RFC 5737).
-const placeholderAddress = "192.0.2.1"
+const PlaceholderAddress = "192.0.2.1"
 
 // hostRecord returns the proxied record of a site. DNS never reveals its content, and the load
 // balancer takes precedence over it.
 func (w *writer) hostRecord(c Config) (zone.Record, error) {
 	urls := c.Origins
 	if len(urls) == 0 && (c.Files != "" || c.Redirect != "" || HasOnlyPaths(c)) {
-		urls = []string{placeholderAddress}
+		urls = []string{PlaceholderAddress}
 	}
 	if len(urls) == 0 {
 		return zone.Record{}, errors.New("the site has no enabled origin")
@@ -47,7 +47,7 @@ func (w *writer) hostRecord(c Config) (zone.Record, error) {
 	}
 	rrtype, content := "CNAME", hostOf(o)+"."
 	if hostOf(o) == "" { // a Unix socket
-		rrtype, content = "A", placeholderAddress
+		rrtype, content = "A", PlaceholderAddress
 	}
 	if known := addressesOf(o); known != nil {
 		if rrtype, content = "A", known[0].String(); known[0].Is6() {

@@ -21,31 +21,50 @@ type Services struct {
 	Sessions   *Sessions
 	// Invitations is nil if the database stores none.
 	Invitations *Invitations
-	// Links is nil if the database stores no personal sessions.
-	Links *Links
+	// Links and Credentials are nil if the database stores no personal sessions.
+	Links       *Links
+	Credentials *Credentials
 }
 
-// New connects the parts of this package. It does not access the store. people and persons may
-// be nil, but persons needs people.
-func New(store Store, index Index, people People, persons PersonStore, clock *model.Clock, log *slog.Logger) Services {
+// Config holds what this package needs.
+type Config struct {
+	Store   Store
+	Index   Index
+	People  People      // may be nil
+	Persons PersonStore // may be nil, and needs People and Logins
+	Logins  LoginStore
+	// RequireSSO leaves the console's other ways of signing in to operators.
+	RequireSSO bool
+	Clock      *model.Clock
+	Log        *slog.Logger
+}
+
+// New connects the parts of this package. It does not access the store.
+func New(c Config) Services {
+	store, index, people, clock, log := c.Store, c.Index, c.People, c.Clock, c.Log
 	audit := &AuditLog{store: store, index: index, clock: clock, log: log}
 	uses := &TokenUses{index: index, clock: clock, log: log, unsaved: map[string]time.Time{}}
 	auth := &Authenticator{store: store, clock: clock, uses: uses, lookups: make(chan struct{}, maxLookups)}
 	workspaces := &Workspaces{store: store, clock: clock, audit: audit}
-	users := &Users{store: store, clock: clock, audit: audit, auth: auth, workspaces: workspaces}
+	users := &Users{store: store, logins: c.Logins, clock: clock, audit: audit, auth: auth, workspaces: workspaces}
 	tokens := &Tokens{store: store, index: index, clock: clock, audit: audit, auth: auth, users: users, workspaces: workspaces}
-	var invitations *Invitations
-	if people != nil {
-		invitations = &Invitations{people: people, audit: audit, auth: auth}
-	}
-	accounts := &Accounts{store: store, people: people, audit: audit, auth: auth, tokens: tokens, users: users, workspaces: workspaces}
-	var links *Links
-	if persons != nil {
-		links = &Links{persons: persons, audit: audit, users: users, accounts: accounts, invitations: invitations}
-	}
-	return Services{
+	s := Services{
 		Audit: audit, Auth: auth, Resolver: &Resolver{store: store}, Workspaces: workspaces, Users: users, Tokens: tokens, TokenUses: uses,
-		Sessions: &Sessions{store: store, people: people, persons: persons, clock: clock, log: log, audit: audit, auth: auth, workspaces: workspaces},
-		Accounts: accounts, Invitations: invitations, Links: links,
+		Sessions: &Sessions{
+			store: store, people: people, persons: c.Persons, logins: c.Logins, requireSSO: c.RequireSSO,
+			clock: clock, log: log, audit: audit, auth: auth, workspaces: workspaces,
+		},
+		Accounts: &Accounts{store: store, people: people, audit: audit, auth: auth, tokens: tokens, users: users, workspaces: workspaces},
 	}
+	if people != nil {
+		s.Invitations = &Invitations{people: people, audit: audit, auth: auth}
+	}
+	if c.Persons != nil {
+		s.Links = &Links{
+			persons: c.Persons, logins: c.Logins, index: index, audit: audit,
+			users: users, accounts: s.Accounts, invitations: s.Invitations, requireSSO: c.RequireSSO,
+		}
+		s.Credentials = &Credentials{logins: c.Logins, clock: clock, audit: audit, uses: uses, users: users, accounts: s.Accounts, tokens: tokens}
+	}
+	return s
 }

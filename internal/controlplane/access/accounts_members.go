@@ -25,6 +25,16 @@ func (c *Accounts) Members(ctx context.Context, p model.Principal) ([]WorkspaceM
 	return c.store.WorkspaceMembers(ctx, p.Workspace)
 }
 
+// MembersOf is like Members for any workspace, which it also returns. The caller must be an operator.
+func (c *Accounts) MembersOf(ctx context.Context, p model.Principal, workspace string) (model.Workspace, []WorkspaceMember, error) {
+	w, err := c.workspaces.Workspace(ctx, p, workspace)
+	if err != nil {
+		return w, nil, err
+	}
+	members, err := c.store.WorkspaceMembers(ctx, w.ID)
+	return w, members, err
+}
+
 // member returns a member of the caller's workspace. For any other address, only Email is set.
 func (c *Accounts) member(ctx context.Context, p model.Principal, email string) (m WorkspaceMember, err error) {
 	members, err := c.Members(ctx, p)

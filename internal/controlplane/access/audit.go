@@ -57,10 +57,12 @@ func (s *AuditLog) SearchAudit(ctx context.Context, p model.Principal, all bool,
 // Entry returns the audit entry for a successful action by p in workspace ws, which is empty for
 // platform actions. The store writes it in the same transaction as the action.
 func (s *AuditLog) Entry(p model.Principal, ws, action, target string) model.AuditEntry {
-	return model.AuditEntry{
+	a := model.AuditEntry{
 		ID: model.NewID(), At: s.clock.Now().UTC(), Workspace: ws, Actor: model.Actor(p), From: p.From,
 		Action: action, Target: target, Outcome: model.OutcomeOf(nil),
 	}
+	*model.EntryHolders(&a) = model.HoldersOf(p)
+	return a
 }
 
 func (s *AuditLog) membershipEntry(p model.Principal, ws, email string, before, after model.Role) model.AuditEntry {
@@ -74,12 +76,16 @@ const auditTimeout = 5 * time.Second
 
 // RecordRefusal records a refused operation in the audit log, even if ctx is cancelled.
 func (s *AuditLog) RecordRefusal(ctx context.Context, p model.Principal, action, target string, why error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), auditTimeout)
-	defer cancel()
 	a := s.Entry(p, "", action, target)
 	a.Outcome = model.OutcomeOf(why)
+	s.record(ctx, a)
+}
+
+func (s *AuditLog) record(ctx context.Context, a model.AuditEntry) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), auditTimeout)
+	defer cancel()
 	if err := s.store.Append(ctx, a); err != nil {
-		s.log.LogAttrs(ctx, slog.LevelError, "audit entry lost: could not write it to the database", slog.String("action", action),
+		s.log.LogAttrs(ctx, slog.LevelError, "audit entry lost: could not write it to the database", slog.String("action", a.Action),
 			slog.String("outcome", a.Outcome), slog.Any("error", err))
 	}
 }

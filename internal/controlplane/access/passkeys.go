@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/rand"
@@ -8,6 +9,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -24,8 +26,10 @@ const (
 
 // Reasons for refusing a passkey. They wrap ErrForbidden.
 var (
-	ErrUnknownPasskey = fmt.Errorf("sign-in %w: this passkey was removed, or belongs to another server; use another one, or ask for a new sign-in link", model.ErrForbidden)
-	ErrChallenge      = fmt.Errorf("the passkey's response is %w, because it is too old or was already used; try again", model.ErrForbidden)
+	ErrUnknownPasskey = fmt.Errorf("sign-in %w: this passkey was removed, or belongs to another server; use another one, or ask for a recovery link", model.ErrForbidden)
+	ErrChallenge      = fmt.Errorf("the passkey's response is %w, because it is too old, was already used or was requested in another browser; try again", model.ErrForbidden)
+	ErrBadPasskey     = fmt.Errorf("the passkey's response could not be verified, so it is %w; try again, or use another passkey", model.ErrForbidden)
+	ErrClonedPasskey  = fmt.Errorf("sign-in %w: the passkey's counter has not advanced, so it may have been copied; use another one, or ask for a recovery link", model.ErrForbidden)
 	ErrPasskeyLimit   = fmt.Errorf("more than %d passkeys are %w; remove one first", MaxPasskeys, model.ErrForbidden)
 )
 
@@ -49,7 +53,7 @@ type PasskeyStore interface {
 	Passkey(ctx context.Context, id string) (Passkey, error)
 	// AddPasskey returns ErrExists or ErrPasskeyLimit.
 	AddPasskey(ctx context.Context, session [32]byte, k Passkey, a model.AuditEntry) error
-	// DeletePasskey also ends the user's other personal sessions, which the passkey may have begun.
+	// DeletePasskey is LoginStore.EndCredential for a passkey. It remains because a release exposed it.
 	DeletePasskey(ctx context.Context, session [32]byte, userID, id string, a model.AuditEntry) error
 	// UsePasskey saves the Credential and UsedAt of k, and creates s. It returns ErrChallenge unless the
 	// passkey exists and UsedAt has advanced.
@@ -60,8 +64,8 @@ type PasskeyStore interface {
 // not signed in cause no writes.
 const challengeBodySize = 8 + 16
 
-// Challenge returns a WebAuthn challenge. session is the secret of the session that registers a
-// passkey, or empty for a sign-in.
+// Challenge returns a WebAuthn challenge that only one browser can answer. session is a secret of that
+// browser: its session for a registration, and a cookie for a sign-in.
 func (c *Sessions) Challenge(ctx context.Context, session string) ([]byte, error) {
 	body := make([]byte, challengeBodySize)
 	rand.Read(body) // never fails
@@ -91,7 +95,7 @@ func (c *Sessions) challengeMAC(ctx context.Context, body []byte, session string
 
 // checkChallenge returns the time at which Challenge returned challenge for session, or ErrChallenge.
 func (c *Sessions) checkChallenge(ctx context.Context, challenge []byte, session string) (time.Time, error) {
-	if len(challenge) <= challengeBodySize {
+	if len(challenge) <= challengeBodySize || session == "" {
 		return time.Time{}, ErrChallenge
 	}
 	body, mac := challenge[:challengeBodySize], challenge[challengeBodySize:]
@@ -106,7 +110,7 @@ func (c *Sessions) checkChallenge(ctx context.Context, challenge []byte, session
 	return issued, nil
 }
 
-// Passkeys lists the passkeys of a session's or link's owner, oldest first.
+// Passkeys lists the passkeys of a session's owner, oldest first.
 func (c *Sessions) Passkeys(ctx context.Context, owner model.Principal) ([]Passkey, error) {
 	if c.persons == nil {
 		return nil, nil
@@ -135,50 +139,65 @@ func (c *Sessions) AddPasskey(ctx context.Context, secret string, challenge []by
 	return c.persons.AddPasskey(ctx, HashSecret(secret), k, a)
 }
 
-// DeletePasskey removes a passkey of the user of a personal session, and ends their other sessions.
-func (c *Sessions) DeletePasskey(ctx context.Context, secret, id, from string) error {
-	p, err := c.personOf(ctx, secret, from)
-	if err != nil {
-		return err
-	}
-	k, err := c.persons.Passkey(ctx, id)
-	if err != nil {
-		return err
-	}
-	return c.persons.DeletePasskey(ctx, HashSecret(secret), p.UserID, id, c.audit.Entry(p, p.Workspace, "passkey.delete", k.Name))
+// Assertion is a passkey's response at a sign-in.
+type Assertion struct {
+	PasskeyID string
+	Challenge []byte
+	Browser   string // as passed to Challenge
+	// Verify must check that the passkey has signed Challenge, and return its new Credential.
+	Verify func(Passkey) (string, error)
+	From   string
 }
 
-// SignInPasskey returns the secret of a new personal session. verify must check that the passkey has
-// signed challenge, and return its new Credential.
-func (c *Sessions) SignInPasskey(ctx context.Context, id string, challenge []byte, verify func(Passkey) (string, error), from string) (string, error) {
-	issued, err := c.checkChallenge(ctx, challenge, "")
-	if err != nil {
-		return "", err
+// SignInPasskey returns the secret of a new personal session. It records refusals in the audit log.
+func (c *Sessions) SignInPasskey(ctx context.Context, response Assertion) (string, error) {
+	issued, challengeErr := c.checkChallenge(ctx, response.Challenge, response.Browser)
+	if challengeErr != nil && !errors.Is(challengeErr, ErrChallenge) {
+		return "", challengeErr
 	}
+	k, account, err := c.findPasskey(ctx, response.PasskeyID)
+	login := account.findLogin(func(l Login) bool { return slices.Contains(l.Passkeys, k.ID) })
+	var secret string
+	if err = cmp.Or(challengeErr, err); err == nil {
+		// Each sign-in needs a later challenge than the last one, so no response works twice.
+		k.UsedAt = issued
+		secret, err = c.usePasskey(ctx, k, account, login, response)
+	}
+	if errors.Is(err, model.ErrForbidden) {
+		c.recordRefusal(ctx, k, account.Email, login, response.From, err)
+	}
+	return secret, err
+}
+
+func (c *Sessions) findPasskey(ctx context.Context, id string) (Passkey, Account, error) {
+	release, err := c.auth.lookupSlot(ctx)
+	if err != nil {
+		return Passkey{}, Account{}, err
+	}
+	defer release()
 	k, err := c.persons.Passkey(ctx, id)
 	if errors.Is(err, model.ErrNotFound) {
-		return "", ErrUnknownPasskey
+		return Passkey{}, Account{}, ErrUnknownPasskey
 	}
+	if err != nil {
+		return Passkey{}, Account{}, err
+	}
+	account, err := c.logins.Account(ctx, k.UserID)
+	return k, account, unauthenticatedIfMissing(err)
+}
+
+func (c *Sessions) usePasskey(ctx context.Context, k Passkey, account Account, login Login, response Assertion) (_ string, err error) {
+	if k.Credential, err = response.Verify(k); err != nil {
+		return "", err
+	}
+	p, err := c.arrival(ctx, account, login)
 	if err != nil {
 		return "", err
 	}
-	if k.Credential, err = verify(k); err != nil {
-		return "", err
-	}
-	person, err := c.persons.Person(ctx, k.UserID)
-	if err != nil {
-		return "", unauthenticatedIfMissing(err)
-	}
-	p, err := c.arrival(ctx, person)
-	if err != nil {
-		return "", err
-	}
-	p.From = from
+	p.From = response.From
 	a := c.audit.Entry(p, p.Workspace, "session.create", p.Email)
 	a.Detail = model.AuditDetail(map[string]any{"method": "passkey", "passkey": k.Name})
 	s, secret := newPersonalSession(p.UserID, p.Workspace, a.At, SessionLifetime)
-	// Each sign-in needs a later challenge than the last one, so no response works twice.
-	k.UsedAt = issued
 	if err := c.persons.UsePasskey(ctx, k, s, a); err != nil {
 		return "", unauthenticatedIfMissing(err)
 	}

@@ -4,33 +4,25 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
-// A personal session belongs to a person instead of a token. It begins with a sign-in link or a
-// passkey. Using a link ends all of the person's earlier sessions and passkeys, so those that exist
-// are held by whoever used the last link.
-//
-// That can be the admin who issued it. After an admin's link the person is therefore confined: their
-// personal sessions have no operator rights, and open only the workspaces that are unlocked. The link
-// unlocks the admin's workspace, and the code of an invitation unlocks the one that issued the code.
+// A personal session belongs to a person instead of a token. It begins with a link or a passkey, and is
+// part of a Login.
 
-const (
-	signInLinkLifetime = 7 * 24 * time.Hour
-	// personalSuffix ends the secret of a personal session or link. Releases that would ignore the
-	// confinement reject it because of its length.
-	personalSuffix = "_p"
-)
+// personalSuffix ends the secret of a personal session or link. Releases that would ignore the confinement
+// reject it because of its length.
+const personalSuffix = "_p"
 
 // Errors of personal sessions. They wrap ErrForbidden.
 var (
-	ErrAccessElsewhere = fmt.Errorf("a sign-in link is %w for a user who has access outside this workspace; ask an operator for one", model.ErrForbidden)
-	ErrNoWorkspace     = fmt.Errorf("sign-in %w: the account has no workspace to open; ask an admin for a role and a new sign-in link", model.ErrForbidden)
-	ErrNotPersonal     = fmt.Errorf("this is %w in a session from a token or single sign-on; sign in with a sign-in link or a passkey", model.ErrForbidden)
-	ErrConfined        = fmt.Errorf("accepting is %w, because you have access that this sign-in does not open; ask an operator for a new sign-in link", model.ErrForbidden)
+	ErrNoWorkspace = fmt.Errorf("sign-in %w: the account has no workspace to open; ask an admin for a role and an invitation", model.ErrForbidden)
+	ErrNotPersonal = fmt.Errorf("this is %w in a session from a token or single sign-on; sign in with a link or a passkey", model.ErrForbidden)
+	ErrSSORequired = fmt.Errorf("only operators can use links, passkeys or tokens to sign in, so this is %w; use single sign-on", model.ErrForbidden)
 )
 
 // SignInLink is a one-time link that starts a personal session.
@@ -41,7 +33,7 @@ type SignInLink struct {
 	IssuerID string
 }
 
-// Person is a user as their personal sessions see them.
+// Person is a user as all their logins together see them.
 type Person struct {
 	model.User
 
@@ -50,31 +42,29 @@ type Person struct {
 	Workspaces []SessionWorkspace
 }
 
-// PersonStore holds personal sessions, sign-in links and passkeys. Its writes are transactions, like
+// PersonStore holds personal sessions, recovery links and passkeys. Its writes are transactions, like
 // those of Store. Methods that take a session's hash return ErrUnauthenticated if it has ended.
 type PersonStore interface {
 	PasskeyStore
 
+	// These four methods remain because a release exposed them. LoginStore has their general forms.
 	Person(ctx context.Context, userID string) (Person, error)
-	// CreateLink replaces the user's link. It returns ErrAccessElsewhere for an admin's link if the
-	// user is an operator or belongs to another workspace.
 	CreateLink(ctx context.Context, l SignInLink, a model.AuditEntry) error
-	// Link returns an unexpired link that its issuer could still create, or else ErrNotFound.
 	Link(ctx context.Context, hash [32]byte, now time.Time) (SignInLink, error)
-	// RedeemLink replaces the user's link, personal sessions and passkeys with s. It fails as Link does.
 	RedeemLink(ctx context.Context, link [32]byte, s Session, a model.AuditEntry) error
-	// SessionOwner returns the principal of an unexpired personal session, or ErrNotFound. The
-	// principal of a confined user is delegated, and has no role in a workspace that is locked.
+
+	// SessionOwner returns the principal of an unexpired personal session, or ErrNotFound. The principal
+	// of a confined login is delegated, and has no role in a workspace that the login does not open.
 	SessionOwner(ctx context.Context, hash [32]byte, now time.Time) (model.Principal, error)
 
 	// SetInvitationCode replaces the code of an invitation, or returns ErrNotFound.
 	SetInvitationCode(ctx context.Context, ws, userID string, code [32]byte, a model.AuditEntry) error
-	// AcceptByCode accepts the user's invitation that has this code, and unlocks its workspace, whose ID it
-	// returns. It returns ErrNotFound, or ErrConfined if the user has access that stays locked.
+	// AcceptByCode accepts the user's invitation that has this code, and lets the session's login open its
+	// workspace. It returns the workspace's ID, or ErrNotFound.
 	AcceptByCode(ctx context.Context, session [32]byte, userID string, code [32]byte, a model.AuditEntry) (string, error)
 }
 
-// IsPersonal reports whether secret has the form of a personal session or sign-in link.
+// IsPersonal reports whether secret has the form of a personal session or link.
 func IsPersonal(secret string) bool {
 	return len(secret) == sessionSecretLen+len(personalSuffix) && strings.HasSuffix(secret, personalSuffix)
 }
@@ -85,122 +75,128 @@ func newPersonalSession(userID, ws string, now time.Time, lifetime time.Duration
 	return Session{Hash: HashSecret(secret), UserID: userID, Workspace: ws, CreatedAt: now, ExpiresAt: now.Add(lifetime)}, secret
 }
 
-// NewLink is the code of a new sign-in link, which cannot be retrieved later.
-type NewLink struct {
-	Code      string
-	ExpiresAt time.Time
+// LinkOffer is what a person's link would do.
+type LinkOffer struct {
+	Link
+	// Owner is the link's user, in the workspace that a new session would open.
+	Owner model.Principal
+	// Passkeys counts the user's passkeys, and HasIdentity is that of Account.
+	Passkeys    int
+	HasIdentity bool
 }
 
-// Links issues sign-in links and the codes of invitations.
-type Links struct {
-	persons     PersonStore
-	audit       *AuditLog
-	users       *Users
-	accounts    *Accounts
-	invitations *Invitations
-}
-
-// ForUser issues a sign-in link with all of a user's rights. The caller must be an operator.
-func (s *Links) ForUser(ctx context.Context, p model.Principal, email string) (NewLink, error) {
-	u, err := s.users.User(ctx, p, email)
-	if err != nil {
-		return NewLink{}, err
+// Offer describes a person's link without using it up.
+func (c *Sessions) Offer(ctx context.Context, code string) (none LinkOffer, _ error) {
+	if !c.isPersonal(code) {
+		return none, model.ErrUnauthenticated
 	}
-	return s.issue(ctx, p, u, "")
-}
-
-// ForMember issues a sign-in link for a member of the caller's workspace. It requires the admin role.
-// Unless the caller is an operator, the link opens only that workspace.
-func (s *Links) ForMember(ctx context.Context, p model.Principal, email string) (NewLink, error) {
-	m, err := s.accounts.Member(ctx, p, email)
-	if err != nil {
-		return NewLink{}, err
-	}
-	return s.issue(ctx, p, m.User, p.Workspace)
-}
-
-// issue records the link in the audit log of ws, or of the platform if that is empty.
-func (s *Links) issue(ctx context.Context, p model.Principal, u model.User, ws string) (NewLink, error) {
-	a := s.audit.Entry(p, ws, "user.link", u.Email)
-	confinedTo := ws
-	if p.Operator {
-		confinedTo = ""
-	}
-	session, code := newPersonalSession(u.ID, confinedTo, a.At, signInLinkLifetime)
-	session.Link = true
-	if err := s.persons.CreateLink(ctx, SignInLink{Session: session, IssuerID: p.UserID}, a); err != nil {
-		return NewLink{}, err
-	}
-	return NewLink{Code: code, ExpiresAt: session.ExpiresAt}, nil
-}
-
-// InvitationCode issues the code with which a confined user accepts an invitation of the caller's
-// workspace. The code starts no session. It requires the admin role.
-func (s *Links) InvitationCode(ctx context.Context, p model.Principal, email string) (string, error) {
-	v, err := s.invitations.sentTo(ctx, p, email)
-	if err != nil {
-		return "", err
-	}
-	code := newSessionSecret()
-	a := s.audit.Entry(p, v.Workspace, "invitation.code", v.Email)
-	if err := s.persons.SetInvitationCode(ctx, v.Workspace, v.UserID, HashSecret(code), a); err != nil {
-		return "", fmt.Errorf("invitation of %s: %w", v.Email, err)
-	}
-	return code, nil
-}
-
-// signInLinkOwner returns the user of a sign-in link, in the workspace that it opens.
-func (c *Sessions) signInLinkOwner(ctx context.Context, code string) (model.Principal, error) {
 	release, err := c.auth.lookupSlot(ctx)
 	if err != nil {
-		return model.Principal{}, err
+		return none, err
 	}
 	defer release()
-	l, err := c.persons.Link(ctx, HashSecret(code), c.clock.Now())
+	l, err := c.logins.FindLink(ctx, HashSecret(code), c.clock.Now())
 	if err != nil {
-		return model.Principal{}, unauthenticatedIfMissing(err)
+		return none, unauthenticatedIfMissing(err)
 	}
-	person, err := c.persons.Person(ctx, l.UserID)
+	account, err := c.logins.Account(ctx, l.UserID)
 	if err != nil {
-		return model.Principal{}, unauthenticatedIfMissing(err)
+		return none, unauthenticatedIfMissing(err)
 	}
-	// The link replaces the user's confinement. An admin's link exists only while they have one workspace.
-	person.Confined = l.Workspace != ""
-	if person.Workspaces, err = c.store.UserWorkspaces(ctx, l.UserID); err != nil {
-		return model.Principal{}, err
+	login := Login{Everywhere: true, Workspaces: account.Workspaces}
+	if l.Via == ViaDevice {
+		login = account.login(l.OriginID)
+	} else if l.Workspace != "" {
+		login = Login{Workspaces: []SessionWorkspace{{ID: l.Workspace, Name: l.WorkspaceName}}}
 	}
-	return c.arrival(ctx, person)
+	owner, err := c.arrival(ctx, account, login)
+	return LinkOffer{Link: l, Owner: owner, Passkeys: account.passkeys(), HasIdentity: account.HasIdentity}, err
 }
 
-// arrival returns a person's name and the workspace in which their new session opens.
-func (c *Sessions) arrival(ctx context.Context, person Person) (model.Principal, error) {
-	u := person.User
-	u.Operator = u.Operator && !person.Confined
-	if len(person.Workspaces) == 0 && !u.Operator {
-		return model.Principal{}, ErrNoWorkspace
+// arrival returns a person's name and the workspace in which a new session of their login opens.
+func (c *Sessions) arrival(ctx context.Context, account Account, login Login) (none model.Principal, _ error) {
+	u := account.User
+	u.Operator = u.Operator && login.Everywhere
+	if c.requireSSO && !u.Operator {
+		return none, ErrSSORequired
 	}
-	pending, err := pendingInvitations(ctx, c.people, "", u.ID)
-	if err != nil {
-		return model.Principal{}, err
+	if len(login.Workspaces) == 0 && !u.Operator {
+		return none, ErrNoWorkspace
 	}
-	p := model.Principal{UserID: u.ID, Email: u.Email, Workspace: firstWorkspace(u, person.Workspaces, Grants{}, pending)}
-	for _, w := range person.Workspaces {
-		if w.ID == p.Workspace {
-			p.WorkspaceName = w.Name
+	p := model.Principal{UserID: u.ID, Email: u.Email, Workspace: login.Last}
+	if !login.opens(login.Last) {
+		pending, err := c.unaccepted(ctx, u.ID)
+		if err != nil {
+			return none, err
 		}
+		p.Workspace = firstWorkspace(u, login.Workspaces, Grants{}, pending)
+	}
+	if i := slices.IndexFunc(login.Workspaces, func(w SessionWorkspace) bool { return w.ID == p.Workspace }); i >= 0 {
+		p.WorkspaceName = login.Workspaces[i].Name
 	}
 	return p, nil
 }
 
-// redeemSignInLink starts the session of p, whom signInLinkOwner has returned for code.
-func (c *Sessions) redeemSignInLink(ctx context.Context, p model.Principal, code string) (string, error) {
+// usePersonalLink starts the session that a person's link offers.
+func (c *Sessions) usePersonalLink(ctx context.Context, code, from string) (string, error) {
+	offer, err := c.Offer(ctx, code)
+	if err != nil {
+		return "", err
+	}
+	p := offer.Owner
+	p.From = from
 	a := c.audit.Entry(p, p.Workspace, "session.create", p.Email)
-	a.Detail = model.AuditDetail(map[string]any{"method": "sign-in link"})
+	detail := map[string]any{"method": "sign-in link", "link": string(offer.Via), "link_from": offer.Origin.Issuer}
+	if offer.Via == ViaRecovery {
+		detail["removed_passkeys"] = offer.Passkeys
+	}
+	a.Detail = model.AuditDetail(detail)
 	s, secret := newPersonalSession(p.UserID, p.Workspace, a.At, SessionLifetime)
-	if err := c.persons.RedeemLink(ctx, HashSecret(code), s, a); err != nil {
-		return "", fmt.Errorf("signing in: %w", unauthenticatedIfMissing(err))
+	defer c.auth.Forget()
+	if err := c.logins.UseLink(ctx, HashSecret(code), s, a); err != nil {
+		return "", unauthenticatedIfMissing(err)
 	}
 	return secret, nil
+}
+
+// AcceptLink accepts an invitation in an existing session of its user, and moves the session to the
+// invitation's workspace, if it has one.
+func (c *Sessions) AcceptLink(ctx context.Context, secret, code, from string) error {
+	p, err := c.Authenticate(ctx, secret)
+	if err != nil {
+		return err
+	}
+	offer, err := c.Offer(ctx, code)
+	switch {
+	case err != nil:
+		return err
+	case offer.Via != ViaInvitation || offer.UserID != p.UserID:
+		return ErrOtherAccount
+	case p.TokenID != "": // an admin may hold it
+		return ErrNotPersonal
+	}
+	p.From = from
+	a := c.audit.Entry(p, offer.Workspace, "invitation.accept", p.Email)
+	a.Detail = model.AuditDetail(map[string]any{"role": string(offer.Role), "link_from": offer.Origin.Issuer})
+	defer c.auth.Forget()
+	return unauthenticatedIfMissing(c.logins.AcceptLink(ctx, HashSecret(code), p, a))
+}
+
+// DeviceLink issues a link with which the user of a personal session adds another device. It removes
+// nothing.
+func (c *Sessions) DeviceLink(ctx context.Context, secret, from string) (NewLink, error) {
+	p, err := c.personOf(ctx, secret, from)
+	if err != nil {
+		return NewLink{}, err
+	}
+	a := c.audit.Entry(p, p.Workspace, "device.link", p.Email)
+	session, code := newPersonalSession(p.UserID, "", a.At, linkLifetime)
+	session.Link = true
+	l := Link{SignInLink: SignInLink{Session: session, IssuerID: p.UserID}, Via: ViaDevice, OriginID: model.SourceOf(&p).Login}
+	if err := c.logins.IssueLink(ctx, l, a); err != nil {
+		return NewLink{}, unauthenticatedIfMissing(err)
+	}
+	return NewLink{Code: code, ExpiresAt: session.ExpiresAt}, nil
 }
 
 // personOf returns the principal of a personal session.
@@ -211,6 +207,12 @@ func (c *Sessions) personOf(ctx context.Context, secret, from string) (model.Pri
 	}
 	p.From = from
 	return p, nil
+}
+
+// AwaitsCode reports whether p's user has an invitation with a code.
+func (c *Sessions) AwaitsCode(ctx context.Context, p model.Principal) (bool, error) {
+	account, err := c.logins.Account(ctx, p.UserID)
+	return account.HasCode, err
 }
 
 // AcceptInvitation accepts the invitation with this code for the user of a personal session, and

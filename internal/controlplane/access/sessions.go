@@ -47,6 +47,9 @@ type Sessions struct {
 	store      Store
 	people     People      // may be nil
 	persons    PersonStore // may be nil
+	logins     LoginStore  // needed with persons
+	requireSSO bool
+	refusals   refusalLimiter
 	clock      *model.Clock
 	log        *slog.Logger
 	audit      *AuditLog
@@ -78,21 +81,22 @@ func (c *Sessions) CreateLink(ctx context.Context, p model.Principal) (code stri
 // LinkOwner returns the user that a link signs in, without using it up.
 func (c *Sessions) LinkOwner(ctx context.Context, code string) (model.Principal, error) {
 	if c.isPersonal(code) {
-		return c.signInLinkOwner(ctx, code)
+		offer, err := c.Offer(ctx, code)
+		return offer.Owner, err
 	}
 	return c.owner(ctx, code, true)
 }
 
 // RedeemLink uses up a link and returns the secret of a new session.
 func (c *Sessions) RedeemLink(ctx context.Context, code, from string) (string, error) {
-	p, err := c.LinkOwner(ctx, code)
+	if c.isPersonal(code) {
+		return c.usePersonalLink(ctx, code, from)
+	}
+	p, err := c.owner(ctx, code, true)
 	if err != nil {
 		return "", err
 	}
 	p.From = from
-	if c.isPersonal(code) {
-		return c.redeemSignInLink(ctx, p, code)
-	}
 	if err := c.store.DeleteSession(ctx, HashSecret(code)); err != nil {
 		return "", unauthenticatedIfMissing(err)
 	}
@@ -100,6 +104,9 @@ func (c *Sessions) RedeemLink(ctx context.Context, code, from string) (string, e
 }
 
 func (c *Sessions) create(ctx context.Context, p model.Principal, method string, link bool) (string, error) {
+	if p.TokenID != "" && c.needsProvider(p) {
+		return "", ErrSSORequired
+	}
 	secret := newSessionSecret()
 	a := c.audit.Entry(p, p.Workspace, "session.create", p.Email)
 	a.Detail = model.AuditDetail(map[string]any{"method": method, "token": p.TokenID})
@@ -138,9 +145,18 @@ func (c *Sessions) owner(ctx context.Context, secret string, link bool) (model.P
 	if p.Role == "" && !p.Operator {
 		return model.Principal{}, model.ErrUnauthenticated
 	}
+	isLocal := p.TokenID != "" || c.isPersonal(secret)
+	if isLocal && c.needsProvider(p) { // it began before the provider was required, or its user was demoted
+		return model.Principal{}, model.ErrUnauthenticated
+	}
+	model.SourceOf(&p).Session = HashSecret(secret)
 	c.auth.uses.note(p)
 	return p, nil
 }
+
+// needsProvider reports whether p may sign in only with the identity provider. Operators keep the other
+// ways, for when it fails.
+func (c *Sessions) needsProvider(p model.Principal) bool { return c.requireSSO && !p.Operator }
 
 func (c *Sessions) isPersonal(secret string) bool { return c.persons != nil && IsPersonal(secret) }
 
@@ -179,9 +195,9 @@ func (c *Sessions) Workspaces(ctx context.Context, p model.Principal) ([]Session
 	if p.TokenID != "" {
 		return nil, nil
 	}
-	if p.Delegated && c.persons != nil { // the user is confined
-		person, err := c.persons.Person(ctx, p.UserID)
-		return person.Workspaces, err
+	if p.Delegated && c.persons != nil { // its login is confined
+		account, err := c.logins.Account(ctx, p.UserID)
+		return account.login(model.SourceOf(&p).Login).Workspaces, err
 	}
 	return c.store.UserWorkspaces(ctx, p.UserID)
 }
@@ -193,8 +209,19 @@ func (c *Sessions) SwitchWorkspace(ctx context.Context, secret, id string) error
 		return err
 	}
 	all, err := c.Workspaces(ctx, p)
-	if !slices.ContainsFunc(all, func(w SessionWorkspace) bool { return w.ID == id }) {
+	if !hasWorkspace(all, id) {
 		return cmp.Or(err, model.ErrNotFound)
 	}
 	return c.store.SetSessionWorkspace(ctx, HashSecret(secret), id)
+}
+
+// Locate returns the IDs of the workspaces that have the zone, change or review request that ref names,
+// as far as a session's principal can open them. An operator can read them all.
+func (c *Sessions) Locate(ctx context.Context, p model.Principal, ref string) ([]string, error) {
+	open, err := c.Workspaces(ctx, p)
+	if err != nil || c.logins == nil {
+		return nil, err
+	}
+	found, err := c.logins.WorkspacesWith(ctx, ref)
+	return slices.DeleteFunc(found, func(id string) bool { return !p.Operator && id != p.Workspace && !hasWorkspace(open, id) }), err
 }

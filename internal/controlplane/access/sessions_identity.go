@@ -109,21 +109,38 @@ func (c *Sessions) signInIdentity(ctx context.Context, id Identity, mapping []Gr
 	if err != nil || len(workspaces) == 0 && !u.Operator {
 		return "", cmp.Or(err, ErrIdentityNoRole)
 	}
-	pending, err := pendingInvitations(ctx, c.people, "", u.ID)
+	pending, err := c.unaccepted(ctx, u.ID)
 	if err != nil {
 		return "", err
 	}
 	return c.create(ctx, model.Principal{UserID: u.ID, Email: u.Email, From: from, Workspace: firstWorkspace(u, workspaces, grants, pending)}, "oidc", false)
 }
 
+// unaccepted returns the IDs of the workspaces that a user may never have agreed to. Their admins may have
+// accepted the invitation themselves.
+func (c *Sessions) unaccepted(ctx context.Context, userID string) (ids []string, _ error) {
+	pending, err := pendingInvitations(ctx, c.people, "", userID)
+	for _, v := range pending {
+		ids = append(ids, v.Workspace)
+	}
+	if err != nil || c.logins == nil {
+		return ids, err
+	}
+	account, err := c.logins.Account(ctx, userID)
+	for _, w := range account.Workspaces {
+		if slices.ContainsFunc(account.Logins, func(l Login) bool { return !l.Everywhere && l.opens(w.ID) }) {
+			ids = append(ids, w.ID)
+		}
+	}
+	return ids, err
+}
+
 // firstWorkspace chooses the workspace that a session opens in. Any admin can enrol an unused
 // address, so it avoids a workspace that the user has not accepted.
-func firstWorkspace(u model.User, all []SessionWorkspace, g Grants, pending []Invitation) string {
+func firstWorkspace(u model.User, all []SessionWorkspace, g Grants, unaccepted []string) string {
 	i := slices.IndexFunc(all, func(w SessionWorkspace) bool { return g.Roles[w.ID] != "" })
 	if i < 0 {
-		i = slices.IndexFunc(all, func(w SessionWorkspace) bool {
-			return !slices.ContainsFunc(pending, func(v Invitation) bool { return v.Workspace == w.ID })
-		})
+		i = slices.IndexFunc(all, func(w SessionWorkspace) bool { return !slices.Contains(unaccepted, w.ID) })
 	}
 	if i < 0 && u.Operator {
 		return ""

@@ -141,6 +141,9 @@ func (s *Tokens) checkOwnToken(ctx context.Context, p model.Principal, r TokenRe
 	return nil
 }
 
+// maxHolders limits the people in a chain of tokens that are issued for others.
+const maxHolders = 20
+
 // issueToken completes and stores a token for the user and workspace in owner.
 func (s *Tokens) issueToken(ctx context.Context, p model.Principal, owner model.Token, email string, r TokenRequest) (NewToken, error) {
 	t := NewToken{Secret: NewSecret(), Token: owner}
@@ -151,6 +154,12 @@ func (s *Tokens) issueToken(ctx context.Context, p model.Principal, owner model.
 	if t.Delegated {
 		*model.TokenIssuer(&t.Token) = model.NextIssuer(p, email)
 	}
+	origin := model.SharedOriginFrom(p, email)
+	if len(origin.All()) > maxHolders {
+		return NewToken{}, model.Malformed("", "token", "too_many_issuers",
+			"the token would count as more than %d people; create it after signing in with a passkey or single sign-on", maxHolders)
+	}
+	*model.TokenOrigin(&t.Token) = origin
 	if restricted(&t.Token) {
 		t.Secret += restrictedSuffix
 	}
@@ -223,6 +232,11 @@ func (s *Tokens) RevokeToken(ctx context.Context, p model.Principal, id string) 
 	if err != nil {
 		return err
 	}
+	return s.revoke(ctx, p, ws, id)
+}
+
+// revoke revokes a token of workspace ws, or of any if that is empty.
+func (s *Tokens) revoke(ctx context.Context, p model.Principal, ws, id string) error {
 	a := s.audit.Entry(p, p.Workspace, "token.revoke", id)
 	if err := s.store.RevokeToken(ctx, ws, id, s.clock.Now().UTC(), a); err != nil {
 		return fmt.Errorf("token %s: %w", id, model.Unrepeated(err))

@@ -14,6 +14,7 @@ import (
 // Users lets an operator manage users and their roles.
 type Users struct {
 	store      Store
+	logins     LoginStore // may be nil
 	clock      *model.Clock
 	audit      *AuditLog
 	auth       *Authenticator
@@ -86,7 +87,7 @@ func (s *Users) Memberships(ctx context.Context, p model.Principal, email string
 }
 
 // SetMembership sets a user's role in a workspace, identified by ID or name. An empty role removes
-// the membership. The caller must be an operator.
+// the membership, and revokes the tokens for it. The caller must be an operator.
 func (s *Users) SetMembership(ctx context.Context, p model.Principal, email, workspace string, role model.Role) (model.Membership, error) {
 	if err := model.RequireOperator(p); err != nil {
 		return model.Membership{}, err
@@ -108,7 +109,12 @@ func (s *Users) SetMembership(ctx context.Context, p model.Principal, email, wor
 		return model.Membership{}, err
 	}
 	a := s.audit.membershipEntry(p, w.ID, u.Email, before, role)
-	if err := s.store.SetMembership(ctx, m, a); err != nil {
+	if role == "" && before != "" && s.logins != nil {
+		err = s.logins.RemoveRole(ctx, w.ID, u.ID, a)
+	} else {
+		err = s.store.SetMembership(ctx, m, a)
+	}
+	if err != nil {
 		return model.Membership{}, fmt.Errorf("setting the role of %s in workspace %q: %w", u.Email, w.Name, err)
 	}
 	s.auth.Forget()

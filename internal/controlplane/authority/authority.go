@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/approval"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/delegation"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
@@ -48,6 +49,7 @@ type Config struct {
 	Queue           *publish.UpdateQueue // may be nil
 	Changes         ChangeStore          // needed with Queue
 	Merges          MergeStore           // may be nil
+	Gate            *approval.Gate       // may be nil
 	SecretRecipient string
 	Clock           *model.Clock
 	Log             *slog.Logger
@@ -82,8 +84,8 @@ func New(c Config, a access.Services, l live.Services, nodes *fleet.Nodes) *Serv
 	}
 	return &Services{
 		States: states, Keeper: keeper, Updates: updates, Challenges: &Challenges{states, c.Outside},
-		TSIG:    &TSIG{states: states, resolver: a.Resolver, audit: a.Audit},
+		TSIG:    &TSIG{states: states, gate: c.Gate, resolver: a.Resolver, audit: a.Audit},
 		Reports: &Reports{states: states, keeper: keeper, keys: l.Keys, audit: a.Audit, log: c.Log},
-		DNSSEC:  &DNSSEC{states: states, keeper: keeper, resolver: a.Resolver, audit: a.Audit},
+		DNSSEC:  &DNSSEC{states: states, gate: c.Gate, keeper: keeper, resolver: a.Resolver, audit: a.Audit},
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/approval"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
@@ -20,6 +21,7 @@ type DNSSEC struct {
 	keeper   *Keeper
 	resolver *access.Resolver
 	audit    *access.AuditLog
+	gate     *approval.Gate
 }
 
 // Status is the state of a zone, and what it waits for. Sequence is 0 if the zone has no state.
@@ -73,8 +75,8 @@ func (s *DNSSEC) status(ctx context.Context, p model.Principal, r zonedns.Row, r
 	return st, err
 }
 
-// change authorises and makes a change of a zone's state.
-func (s *DNSSEC) change(ctx context.Context, p model.Principal, ref, action string, needsKey bool,
+// change authorises and makes a change of a zone's state. summary tells a reviewer all that it does.
+func (s *DNSSEC) change(ctx context.Context, p model.Principal, ref, action, summary string, needsKey bool,
 	f func(r *zonedns.Row, newKey func() (zonedns.Key, error), now time.Time) error,
 ) (Status, error) {
 	z, err := s.resolver.ZoneFor(ctx, p, model.RoleEditor, ref)
@@ -92,8 +94,12 @@ func (s *DNSSEC) change(ctx context.Context, p model.Principal, ref, action stri
 		}
 		newKey = func() (zonedns.Key, error) { return zonedns.NewKey(to) }
 	}
-	r, err := s.states.change(ctx, z, zonedns.MaxSize, func(r *zonedns.Row, now time.Time) error { return f(r, newKey, now) },
-		s.audit.Entry(p, z.Workspace, action, z.Name.String()))
+	var r zonedns.Row
+	err = s.gate.Run(ctx, p, actionOn(z, approval.KindDNSSEC, summary, ""), func(string) (err error) {
+		r, err = s.states.change(ctx, z, zonedns.MaxSize, func(r *zonedns.Row, now time.Time) error { return f(r, newKey, now) },
+			s.audit.Entry(p, z.Workspace, action, z.Name.String()))
+		return err
+	})
 	if err != nil {
 		return Status{}, asRefusal(z.Name, err)
 	}
@@ -121,7 +127,7 @@ func asRefusal(apex zone.Name, err error) error {
 // Enable starts signing a zone. providerKeys holds the DNSKEY records of the provider that the zone
 // moves from or to, if any.
 func (s *DNSSEC) Enable(ctx context.Context, p model.Principal, ref string, providerKeys []string) (Status, error) {
-	return s.change(ctx, p, ref, "dnssec.enable", true, func(r *zonedns.Row, newKey func() (zonedns.Key, error), now time.Time) error {
+	return s.change(ctx, p, ref, "dnssec.enable", enableSummary(providerKeys), true, func(r *zonedns.Row, newKey func() (zonedns.Key, error), now time.Time) error {
 		keys := make([]zonedns.DNSKEY, len(providerKeys))
 		for i, text := range providerKeys {
 			var err error
@@ -135,7 +141,7 @@ func (s *DNSSEC) Enable(ctx context.Context, p model.Principal, ref string, prov
 
 // Roll starts to replace a zone's signing key.
 func (s *DNSSEC) Roll(ctx context.Context, p model.Principal, ref string) (Status, error) {
-	return s.change(ctx, p, ref, "dnssec.roll", true, (*zonedns.Row).Roll)
+	return s.change(ctx, p, ref, "dnssec.roll", "roll the DNSSEC key", true, (*zonedns.Row).Roll)
 }
 
 // RemoveProviderKeys drops the keys of another provider once no resolver can need them.
@@ -144,7 +150,7 @@ func (s *DNSSEC) RemoveProviderKeys(ctx context.Context, p model.Principal, ref 
 	if _, err := s.Status(ctx, p, ref); err != nil {
 		return Status{}, err
 	}
-	return s.change(ctx, p, ref, "dnssec.remove_provider_keys", false, func(r *zonedns.Row, _ func() (zonedns.Key, error), now time.Time) error {
+	return s.change(ctx, p, ref, "dnssec.remove_provider_keys", "remove the other provider's keys", false, func(r *zonedns.Row, _ func() (zonedns.Key, error), now time.Time) error {
 		return r.RemoveProviderKeys(now)
 	})
 }
@@ -181,7 +187,7 @@ func (s *DNSSEC) Disable(ctx context.Context, p model.Principal, ref string) (St
 	if r, err := s.Serial(ctx, p, ref); err != nil || r.Sequence == 0 && publish.MayChange(p) == nil {
 		return Status{Row: r}, err // do not create a state
 	}
-	return s.change(ctx, p, ref, "dnssec.disable", false, func(r *zonedns.Row, _ func() (zonedns.Key, error), now time.Time) error {
+	return s.change(ctx, p, ref, "dnssec.disable", "disable DNSSEC", false, func(r *zonedns.Row, _ func() (zonedns.Key, error), now time.Time) error {
 		r.Disable(now)
 		return nil
 	})
@@ -213,7 +219,7 @@ func (s *DNSSEC) AcceptDelegation(ctx context.Context, p model.Principal, ref st
 
 // RaiseSerial makes a zone's serial greater than another provider's.
 func (s *DNSSEC) RaiseSerial(ctx context.Context, p model.Principal, ref string, after uint32) (Status, error) {
-	return s.change(ctx, p, ref, "zone.serial", false, func(r *zonedns.Row, _ func() (zonedns.Key, error), _ time.Time) error {
+	return s.change(ctx, p, ref, "zone.serial", fmt.Sprint("raise the serial above ", after), false, func(r *zonedns.Row, _ func() (zonedns.Key, error), _ time.Time) error {
 		// A node that lags announces the serial before the one that this write stores.
 		if !zonedns.SerialAfter(r.Head.Serial, after) {
 			r.Head.Serial = after + 1

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/approval"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/dnsupdate"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
@@ -45,6 +46,7 @@ type TSIG struct {
 	states   *States
 	resolver *access.Resolver
 	audit    *access.AuditLog
+	gate     *approval.Gate
 }
 
 // KeyRequest describes a new TSIG key.
@@ -174,7 +176,7 @@ func (s *TSIG) Add(ctx context.Context, p model.Principal, ref string, r KeyRequ
 	if k.Sealed, err = zonedns.Seal(secret, recipient); err != nil {
 		return res, err
 	}
-	row, err := s.states.Change(ctx, z, func(r *zonedns.Row, now time.Time) error {
+	add := func(r *zonedns.Row, now time.Time) error {
 		if r.AccessKey(k.Name) != nil {
 			return fmt.Errorf("TSIG key %s of zone %s %w; revoke it first, or choose another name", k.Name, z.Name, model.ErrExists)
 		}
@@ -184,7 +186,12 @@ func (s *TSIG) Add(ctx context.Context, p model.Principal, ref string, r KeyRequ
 				"revoke a key with gdn tsig rm", zonedns.MaxAccessKeys, zonedns.MaxSecondaries)
 		}
 		return nil
-	}, s.entry(p, z, "tsig.add", &k))
+	}
+	var row zonedns.Row
+	err = s.reviewed(ctx, p, z, k, r.Secret, func(string) (err error) {
+		row, err = s.states.Change(ctx, z, add, s.entry(p, z, "tsig.add", &k))
+		return err
+	})
 	if err != nil {
 		return res, err
 	}

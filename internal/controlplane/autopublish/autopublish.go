@@ -135,6 +135,13 @@ func (a *Publisher) Step(ctx context.Context) error {
 			return err
 		}
 	}
+	drafts, err := a.builder.Drafts(ctx, pre)
+	if err != nil {
+		return err
+	}
+	for _, c := range changes {
+		change.AddDrafts(c, drafts)
+	}
 	return a.scheduler.SubmitAutomatic(ctx, slices.Collect(maps.Values(changes)))
 }
 
@@ -193,7 +200,7 @@ func (a *Publisher) choose(ctx context.Context, enabled func(*zone.Zone, string)
 		return nil, nil
 	}
 	verified := func(z *zone.Zone, workspace string) bool {
-		return enabled(z, workspace) && !saved.Find(z.ID).Unverified
+		return enabled(z, workspace) && !saved.Find(z.ID).Unverified && !saved.NeedsReview(z.ID)
 	}
 	sel := &build.Selection{Ids: a.settled(a.builder.Compose(saved, snapshot.Sources{Saved: verified}, true))}
 	maps.DeleteFunc(sel.Ids, func(id zone.ID, _ string) bool { return busy[id] })

@@ -36,6 +36,7 @@ type Builder struct {
 	updates        UpdateReader     // may be nil
 	signed         SignedZones      // may be nil
 	refused        refused.Store    // may be nil
+	drafts         DraftStore       // may be nil
 	clock          *model.Clock
 	count          *model.Counters
 	budget         *memory.Budget
@@ -129,7 +130,7 @@ func (s *Builder) Preview(ctx context.Context, r Options) (Preview, error) {
 	case sel != nil:
 		saved.ForTenant, saved.vouched = r.Scope.forTenant, r.Scope.vouched
 		for i, zones := range sel.Named {
-			if !saved.hasAny(zones) {
+			if !saved.hasAny(zones) && r.Scope.ids == nil {
 				return Preview{}, unknownZone(r.Scope.Zones[i])
 			}
 			for id := range zones {

@@ -32,8 +32,10 @@ func (r *Saved) checkDirectories(z *zone.Zone) (problems []snapshot.Problem) {
 		case r.Grants.Directories.NeedsGrant:
 			why = ", and a platform with several workspaces needs a grant for each " + p.Noun()
 		}
-		problems = append(problems, pathProblem(z, p, fmt.Sprintf("%s is not granted to the workspace%s; "+
-			"use another, or have an operator run gdn origin-grant add %s WORKSPACE", p, why, strings.ToUpper(p.Noun()))))
+		cause := fmt.Sprintf("%s is not granted to the workspace%s", p, why)
+		refusal := pathProblem(z, p, cause+"; use another, or have an operator run gdn origin-grant add "+strings.ToUpper(p.Noun())+" WORKSPACE")
+		refusal.Cause = cause
+		problems = append(problems, refusal)
 	}
 	return problems
 }

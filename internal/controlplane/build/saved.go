@@ -43,6 +43,7 @@ type Saved struct {
 	ForUndo     bool // the build is an urgent undo, which needs no memory for replay
 	ForRollback bool // the build is admitted whatever its size
 	unloaded    map[zone.ID]unloadedZone
+	reviewed    map[string]bool // the workspaces that require a second person
 
 	// Only, if not nil, holds the sorted IDs of the zones that readRelated found. Of the fields above,
 	// only old then contains other zones.
@@ -77,6 +78,11 @@ func (s *Builder) readSaved(ctx context.Context, first map[zone.ID]string) (r *S
 	}
 	if err := s.readFleet(ctx, r); err != nil {
 		return nil, err
+	}
+	if s.drafts != nil {
+		if r.reviewed, err = s.drafts.ReviewedWorkspaces(ctx); err != nil {
+			return nil, err
+		}
 	}
 	if r.Live != nil {
 		if err := s.addLive(ctx, r, published); err != nil {

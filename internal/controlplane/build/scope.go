@@ -28,6 +28,16 @@ type Scope struct {
 // ScopeOfIDs returns the scope of the zones in ids, which holds their workspaces.
 func ScopeOfIDs(ids map[zone.ID]string) *Scope { return &Scope{ids: ids} }
 
+// ScopeForEditor returns the scope of some zones of a workspace, for a member who may not be able to
+// publish them. It includes unverified zones, which an operator can publish.
+func ScopeForEditor(ids []zone.ID, workspace string) *Scope {
+	sc := &Scope{ids: map[zone.ID]string{}, forTenant: true, vouched: true}
+	for _, id := range ids {
+		sc.ids[id] = workspace
+	}
+	return sc
+}
+
 // ForSite makes sc leave out the saved edits that need consent, except those of the site host. It does
 // nothing if host is empty.
 func ForSite(sc *Scope, host string) *Scope {

@@ -166,6 +166,10 @@ type Request struct {
 	// Reopens means that a KindRevert lifts refusals that nodes have warned of. It needs no consent to
 	// serving those requests again.
 	Reopens bool `json:"reopens,omitzero"`
+	// Editors holds the first editors of the saved edits that an apply publishes.
+	Editors []string `json:"editors,omitempty"`
+	// AgreedWith is the second person who has agreed to a KindRevert, if it needed one.
+	AgreedWith string `json:"agreed_with,omitempty"`
 	// DryRun means that the change is only checked, and never stored.
 	DryRun bool `json:"-"`
 
@@ -194,6 +198,11 @@ type Author struct {
 	Vouches bool         `json:"vouches,omitzero"` // see model.Vouches
 	// Republishes means that the author may consent to repeating an edit that was rolled back.
 	Republishes bool `json:"republishes,omitzero"`
+	// Issuers and Operators are those of model.Holders.
+	Issuers   string `json:"issuers,omitempty"`
+	Operators string `json:"operators,omitempty"`
+	// Exempt means that an operator has exempted the author's token from review.
+	Exempt bool `json:"exempt,omitzero"`
 	// Key is set for a dynamic update, which has no user.
 	Key *Key `json:"key,omitzero"`
 
@@ -224,10 +233,32 @@ func KeyAuthor(id zone.ID, k *zonedns.AccessKey, from string) Author {
 
 // AuthorOf returns p as an author.
 func AuthorOf(p model.Principal) Author {
+	source := model.SourceOf(&p)
 	return Author{
 		UserID: p.UserID, TokenID: p.TokenID, Email: p.Email, From: p.From, Operator: p.Operator,
 		Admin: model.PublishesAsAdmin(p), Issuer: model.IssuerOf(p), Vouches: model.Vouches(p), Republishes: model.Republishes(p),
+		Issuers: source.Issuers, Operators: source.Operators, Exempt: source.ReviewExempt,
 	}
+}
+
+// HoldersOf returns everyone who may have made a request as a.
+func HoldersOf(a Author) model.Holders {
+	return model.Holders{User: a.Email, Issuers: a.Issuers, Operators: a.Operators}
+}
+
+// maxEditors limits Request.Editors.
+const maxEditors = 20
+
+// AddDrafts records who made the saved edits that c publishes.
+func AddDrafts(c *Change, drafts map[zone.ID]model.Draft) {
+	for i, ref := range c.Zones {
+		if d, known := drafts[ref.ID]; known {
+			c.Content.Zones[i].Draft = &d
+			c.Editors = append(c.Editors, d.Editors...)
+		}
+	}
+	c.Editors = slices.Compact(slices.Sorted(slices.Values(c.Editors)))
+	c.Editors = c.Editors[:min(len(c.Editors), maxEditors)]
 }
 
 // Principal returns the author for use in audit entries. It has no rights.
@@ -362,6 +393,8 @@ type ZoneContent struct {
 	Edits  []Edit `json:"edits,omitempty"`
 	Add    bool   `json:"add,omitzero"`
 	Remove bool   `json:"remove,omitzero"`
+	// Draft says who saved the edits of an apply.
+	Draft *model.Draft `json:"draft,omitzero"`
 
 	// From is the version that a rollback restores.
 	From uint64 `json:"from,omitzero"`
@@ -420,6 +453,7 @@ const (
 	CodePlanChanged   = "plan_changed"
 	CodeDisruptive    = "disruptive"
 	CodeConsent       = "consent_required"
+	CodeReview        = "review_required"
 	CodeRolledBack    = "rolled_back"
 	CodeHarmful       = "harmful"
 	CodeNodes         = "nodes_failed"

@@ -49,6 +49,17 @@ func (i Item) compare(o Item) int {
 	return cmp.Or(strings.Compare(i.Kind, o.Kind), strings.Compare(i.Name, o.Name), cmp.Compare(i.Type, o.Type))
 }
 
+// KeyOf identifies an item by the kind and the name that it has in a verbose plan.
+func KeyOf(i Item) string {
+	if i.IsRecords() {
+		return fmt.Sprintf("%s %s %s", RecordsKind, i.Name, i.Type)
+	}
+	if k, err := kinds.Lookup(i.Kind); err == nil && k.Singleton() {
+		return i.Kind
+	}
+	return i.Kind + " " + i.Name
+}
+
 // SetOf returns the record set of r.
 func SetOf(r zone.Record) Item { return Item{Name: r.Name.String(), Type: r.Type} }
 

@@ -98,6 +98,25 @@ func (s *Grants) Reservations(ctx context.Context) (Reservations, error) {
 	return reservationsOf(all, several), err
 }
 
+// Directories returns the directories that are granted to the caller's workspace, and whether it can use
+// only those. It requires the viewer role.
+func (s *Grants) Directories(ctx context.Context, p model.Principal) (granted []string, onlyThose bool, _ error) {
+	if err := model.Require(p, model.RoleViewer); err != nil {
+		return nil, false, err
+	}
+	several, err := s.directories.HasSeveralWorkspaces(ctx)
+	if err != nil {
+		return nil, false, err
+	}
+	all, err := s.store.Grants(ctx)
+	for _, g := range all {
+		if g.Directory != "" && g.Workspace == p.Workspace && !origingrant.TermsOf(g).Revoked {
+			granted = append(granted, g.Directory)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(granted))), several, err
+}
+
 // SendOwners sends nodes the workspaces of zones that are about to be published. Nodes refuse granted
 // ranges to a zone without one, and the periodic pass can lag behind in a large installation.
 func (s *Grants) SendOwners(ctx context.Context, zones []zone.ID) error {

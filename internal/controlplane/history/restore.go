@@ -22,7 +22,7 @@ import (
 
 // Audit log actions for loading published content into the saved rows.
 const (
-	actionDiscard = "zone.discard"
+	actionDiscard = model.ActionDiscard
 	actionRestore = "zone.restore"
 )
 

@@ -3,7 +3,6 @@ package history
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -69,7 +68,10 @@ func (r *Reviewer) Plan(ctx context.Context, p model.Principal, req PlanRequest)
 		err = build.ConcealError(err)
 	}
 	if err == nil && req.Verbose {
-		err = errors.Join(addObjects(pre.Plan, pre.Baseline(), pre.Snap, r.liveSource(ctx, pre.Saved), savedSource(pre.Built)), r.addEditors(ctx, pre))
+		err = addObjects(pre.Plan, pre.Baseline(), pre.Snap, r.liveSource(ctx, pre.Saved), savedSource(pre.Built))
+	}
+	if err == nil && (req.Verbose || pre.AnyReview()) {
+		err = r.addEditors(ctx, p, &pre, req.Verbose)
 	}
 	if err != nil {
 		return PlanReport{}, err
@@ -222,9 +224,19 @@ func addObjects(plan *snapshot.Plan, old, next *snapshot.Snapshot, oldSource, ne
 	return nil
 }
 
-func (r *Reviewer) addEditors(ctx context.Context, pre build.Preview) (err error) {
-	for i := range min(len(pre.Plan.Zones), maxReviewZones) {
+// addEditors warns of the zones that p needs a second person for. If verbose is set, it also names the editors.
+func (r *Reviewer) addEditors(ctx context.Context, p model.Principal, pre *build.Preview, verbose bool) error {
+	drafts, err := r.builder.Drafts(ctx, pre)
+	if err != nil {
+		return err
+	}
+	pre.Plan.Warnings = append(pre.Plan.Warnings, pre.ReviewWarnings(p, drafts)...)
+	for i := 0; verbose && i < min(len(pre.Plan.Zones), maxReviewZones); i++ {
 		z := &pre.Plan.Zones[i]
+		if drafts != nil {
+			z.EditedBy = slices.Compact(drafts[z.ID].Editors)
+			continue
+		}
 		if z.EditedBy, err = r.builder.Editors(ctx, pre.Saved, z.ID, z.Name); err != nil {
 			return fmt.Errorf("finding the editors of %s: %w", z.Name, err)
 		}

@@ -70,6 +70,8 @@ type AuditEntry struct {
 	Target    string
 	Outcome   string // ok, or the error's code
 	Detail    string // JSON object, or empty
+
+	holders Holders
 }
 
 // The audit entry for a zone deletion identifies the zone, whose name may be reused.

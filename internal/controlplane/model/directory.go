@@ -64,6 +64,7 @@ type Token struct {
 	Delegated bool
 
 	issuer Issuer
+	origin Origin
 }
 
 // Principal is the authenticated user or node behind a request.
@@ -89,6 +90,7 @@ type Principal struct {
 
 	// These fields are unexported because package control, which gains no names, aliases this type.
 	issuer        Issuer
+	source        Source
 	vouches       bool // see Vouches
 	adminsPublish bool // see PublishesAsAdmin
 }

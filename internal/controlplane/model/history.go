@@ -18,6 +18,8 @@ type ZoneRecord struct {
 	// Retried holds the IDs of attempts to delete when this version goes live.
 	Retried []string
 	Edits   []ZoneChange // changes to saved rows, each in its Zone.Workspace
+
+	credits Credits
 }
 
 // ChangedZone is a zone in which a version differs from its parent.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -12,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // This file decides whether a draft may go live. Nothing in it performs I/O. The table in
@@ -44,6 +46,12 @@ type terms struct {
 	expectedGeneration uint64
 	// reviewed lists the disruptions that a queued apply had when it was requested.
 	reviewed []string
+
+	// drafts says who made the saved edits of an apply. agreed means that a second person wants an undo too.
+	drafts map[zone.ID]model.Draft
+	agreed bool
+	// dryRun means that the request only shows what it would do.
+	dryRun bool
 }
 
 // A stage is the point at which a request is admitted. A queued change is admitted twice, because
@@ -64,7 +72,7 @@ type rule func(*draft, terms) *refusal
 var (
 	applyRules = []rule{
 		tenantWaitsForOperator, consentCannotHelp, rolloutNeedsIntactVersion,
-		planIsAsReviewed, disruptionHasConsent, repetitionHasConsent, methodIsStrongEnough, platformCanSign,
+		planIsAsReviewed, secondPersonAgrees, disruptionHasConsent, repetitionHasConsent, methodIsStrongEnough, platformCanSign,
 	}
 	// A rollback needs no consent to repeat anything, and only an operator can request one. Its stored
 	// target is not built, so it is checked for what the build of an apply would refuse.
@@ -80,7 +88,7 @@ var (
 	batchRules = []rule{queueWaitsForOperator, methodIsStrongEnough}
 	// changeRules run for each change of a merged batch.
 	changeRules = []rule{
-		certificatesAreValid, authorMayPublishZones, planIsAsReviewed, automaticChangeIsRoutine,
+		certificatesAreValid, authorMayPublishZones, planIsAsReviewed, secondPersonAgrees, automaticChangeIsRoutine,
 		repetitionHasConsent, disruptionHasConsent,
 	}
 )
@@ -184,6 +192,66 @@ func isSubset(some, sorted []string) bool {
 	})
 }
 
+// secondPersonAgrees refuses what one person alone would publish in a workspace that requires review. A
+// dynamic update needs none, because its key did. Neither does a rollback, which is the work of an operator
+// or a bake.
+func secondPersonAgrees(d *draft, t terms) *refusal {
+	if t.dryRun || t.author.Key != nil || t.kind == change.KindRollback {
+		return nil
+	}
+	for _, z := range t.zones {
+		if !d.NeedsReview(z.ID) {
+			continue
+		}
+		if why := whySecondPerson(d, t, z); why != nil {
+			return &refusal{code: change.CodeReview, reason: why}
+		}
+	}
+	return nil
+}
+
+func whySecondPerson(d *draft, t terms, z snapshot.ZoneChange) *change.Reason {
+	switch {
+	case t.kind == change.KindAutomatic:
+		return errAutomaticNeedsReview()
+	case t.kind == change.KindApply:
+		why := build.WhyNotReviewer(t.author, z.Name, t.drafts[z.ID])
+		// A queued apply holds the edits that its plan had.
+		unbound := t.stage != atTurn && t.expectedHash == "" && !t.author.Exempt
+		if why == nil && unbound {
+			why = change.Because(change.CodeReview, "the workspace of %s requires review, so an apply must name the plan that was reviewed", z.Name)
+			return change.WithFix(why, "pass its plan_hash as expected_content_hash")
+		}
+		return why
+	case t.kind == change.KindRevert:
+		why := WhyUndoNeedsReview(t.author, t.urgentUndo, model.ZoneIn(d.Old, z.ID), d.Snap.Zone(z.ID))
+		if why == "" || t.agreed {
+			return nil
+		}
+		return change.WithFix(change.Because(change.CodeReview, "the undo needs a second person, because %s", why), "repeat it to request a review")
+	case t.author.Exempt:
+		return nil
+	}
+	why := change.Because(change.CodeReview, "the workspace of %s requires a second person, so edits cannot be published as they are made", z.Name)
+	return change.WithFix(why, "save them without publishing and run gdn review request %s; an operator can exempt a pipeline with gdn review exempt", z.Name)
+}
+
+// WhyUndoNeedsReview returns why an undo that turns live into next needs a second person in a workspace that
+// requires review, or "". An operator needs none, as for a rollback.
+func WhyUndoNeedsReview(author change.Author, urgent bool, live, next *zone.Zone) string {
+	switch {
+	case author.Operator, author.Exempt:
+		return ""
+	case !urgent:
+		return "it does not return to content that was served just before"
+	}
+	return exposure.Widening(live, next)
+}
+
+func errAutomaticNeedsReview() *change.Reason {
+	return change.Because(change.CodeReview, "the workspace requires a second person to publish")
+}
+
 // disruptionHasConsent refuses a plan that can interrupt traffic, unless the author accepts that or
 // replay will judge it.
 func disruptionHasConsent(d *draft, t terms) *refusal {
@@ -272,6 +340,8 @@ func ReviewReason(pre *build.Preview, z snapshot.ZoneChange) *change.Reason {
 	earlier := pre.Undone[z.ID]
 	line := slices.IndexFunc(z.Lines, func(l snapshot.Line) bool { return l.Disruptive })
 	switch {
+	case pre.NeedsReview(z.ID):
+		return errAutomaticNeedsReview()
 	case operatorOnly:
 		return change.Because(problem.Code, "%s", problem.Message)
 	case line >= 0:

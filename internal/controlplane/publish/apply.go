@@ -228,6 +228,9 @@ func (s *Applier) apply(ctx context.Context, p model.Principal, r *Submission, w
 		return res, nil, nil
 	case queued:
 		c, err := s.changeOf(p, &d.Preview, r)
+		if err == nil {
+			change.AddDrafts(c, d.drafts)
+		}
 		return res, c, err
 	}
 	res, err = s.publish(ctx, d, r, res, keep)
@@ -238,7 +241,7 @@ func (s *Applier) apply(ctx context.Context, p model.Principal, r *Submission, w
 func (r *Submission) terms(d *draft, queued bool) terms {
 	t := terms{
 		rules: applyRules, kind: change.KindApply, zones: d.Plan.Zones, author: change.AuthorOf(d.author), accept: r.Accept,
-		safe: r.Safe && queued, expectedHash: r.ExpectedContentHash,
+		safe: r.Safe && queued, expectedHash: r.ExpectedContentHash, drafts: d.drafts, dryRun: r.DryRun,
 	}
 	if queued {
 		t.stage = onSubmission
@@ -325,7 +328,8 @@ func (s *Applier) draftOf(ctx context.Context, p model.Principal, r *Submission)
 		method.Unmet = nil // the first version can only be published directly
 	}
 	d := &draft{Preview: pre, method: method, author: p, message: r.Message, scope: r.Scope.String()}
-	return d, obstacle != nil, nil
+	d.drafts, err = s.builder.Drafts(ctx, &d.Preview)
+	return d, obstacle != nil, err
 }
 
 // methodFor resolves the rollout options of a request. obstacle is an open rollout or a freeze, for

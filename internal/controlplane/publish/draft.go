@@ -29,6 +29,7 @@ type draft struct {
 	author   model.Principal
 	message  string
 	scope    string
+	drafts   map[zone.ID]model.Draft // of an apply
 	rollback bool
 	// adoption means that nodes already serve the content, so it does not count as an apply.
 	adoption bool
@@ -46,7 +47,14 @@ type draft struct {
 
 // termsOf returns the terms of a queued change at its turn. zones is its part of the plan.
 func termsOf(c *change.Change, rules []rule, zones []snapshot.ZoneChange) terms {
+	drafts := map[zone.ID]model.Draft{}
+	for i, content := range c.Content.Zones {
+		if content.Draft != nil {
+			drafts[c.Zones[i].ID] = *content.Draft
+		}
+	}
 	return terms{
+		drafts: drafts, agreed: c.AgreedWith != "", dryRun: c.DryRun,
 		rules: rules, stage: atTurn, kind: c.Kind, zones: zones,
 		author: c.Author, consent: c.Consent, accept: c.Accept, safe: c.Safe, priority: c.Priority(), urgentUndo: c.IsUrgentUndo(),
 		immediate:    c.Immediate,

@@ -117,6 +117,9 @@ func (s *pipeline) publish(ctx context.Context, d *draft, keep receipt) (ro *rol
 	if err := c.recordZones(); err != nil {
 		return nil, err
 	}
+	if err := s.credit(ctx, c); err != nil {
+		return nil, err
+	}
 	if err := s.startWatch(ctx, c); err != nil {
 		return nil, err
 	}

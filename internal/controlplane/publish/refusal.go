@@ -20,6 +20,7 @@ type refusal struct {
 	zones    []snapshot.ZoneChange   // those that are disruptive or harmful
 	effects  []evidence.ImpactEffect // the harm that replay predicts
 	cause    error                   // why the platform cannot sign
+	reason   *change.Reason          // the same for a request and a queued change
 }
 
 // refuseFor returns a refusal that consists of problems, or nil if there are none.
@@ -33,6 +34,8 @@ func refuseFor(code string, problems ...*model.Problem) *refusal {
 // asError returns the error for the request that made d. It may name any zone or node.
 func (r *refusal) asError(d *draft) error {
 	switch {
+	case r.reason != nil:
+		return r.reason
 	case r.cause != nil:
 		return r.cause
 	case r.problems != nil:
@@ -57,6 +60,8 @@ func (r *refusal) asError(d *draft) error {
 // read it, so it names no node and no other zone.
 func (r *refusal) asReason(d *draft, c *change.Change) *change.Reason {
 	switch {
+	case r.reason != nil:
+		return r.reason
 	case r.code == change.CodeProblems:
 		problems := make([]model.Problem, len(r.problems))
 		for i, p := range r.problems {

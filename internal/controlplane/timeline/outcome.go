@@ -16,7 +16,7 @@ func (r *reader) complete(ctx context.Context, entries []*Entry) error {
 	if r.ids == nil || len(entries) == 0 {
 		return nil
 	}
-	steps := []func(context.Context, []*Entry) error{r.addVersions, r.notePruning, r.noteOpenRollout, r.conceal}
+	steps := []func(context.Context, []*Entry) error{r.addVersions, r.addEditors, r.notePruning, r.noteOpenRollout, r.conceal}
 	for _, step := range steps {
 		if err := step(ctx, entries); err != nil {
 			return err
@@ -56,6 +56,25 @@ func (r *reader) addVersions(ctx context.Context, entries []*Entry) error {
 		}
 	}
 	return nil
+}
+
+// addEditors names the editors of this zone, where a change has those of all its zones.
+func (r *reader) addEditors(ctx context.Context, entries []*Entry) error {
+	if r.editors == nil {
+		return nil
+	}
+	numbers := make([]uint64, len(entries))
+	for i, e := range entries {
+		numbers[i] = e.Version
+	}
+	editors, err := r.editors.VersionEditors(ctx, r.ids, numbers)
+	for _, e := range entries {
+		publishesDrafts := e.Source == FromVersion || len(e.Editors) > 0
+		if known, ok := editors[e.Version]; ok && publishesDrafts {
+			e.Editors = known
+		}
+	}
+	return err
 }
 
 // notePruning adds what remains of the two versions of each entry.
@@ -108,13 +127,21 @@ func (r *reader) conceal(ctx context.Context, entries []*Entry) error {
 	var emails []string
 	for _, e := range others {
 		emails = append(emails, emailOf(e))
+		for _, editor := range e.Editors {
+			emails = append(emails, model.HoldersOfActor(editor).User)
+		}
 	}
-	users, err := r.store.Users(ctx, r.p.Workspace, emails)
+	users, err := r.store.Users(ctx, r.p.Workspace, slices.Compact(slices.Sorted(slices.Values(emails))))
 	if err != nil {
 		return err
 	}
 	for _, e := range others {
 		e.Message, e.Rollout = "", ""
+		// The zone may have belonged to another workspace.
+		e.Editors = slices.DeleteFunc(slices.Clone(e.Editors), func(editor string) bool {
+			_, known := users[model.HoldersOfActor(editor).User]
+			return !known
+		})
 		switch isOperator, known := users[emailOf(e)]; {
 		case e.Author == model.Actor(model.Principal{}):
 		case isOperator || e.Source == FromRollback:

@@ -32,7 +32,7 @@ func (r *reader) readChanges(ctx context.Context, after string) (l model.Listing
 func changeEntry(v publish.ChangeView) *Entry {
 	e := &Entry{
 		ID: v.ID, Source: FromChange, Change: &v, Action: snapshot.ActionChange, Author: v.Author.Label(), Message: v.Message,
-		At: v.CreatedAt, State: v.State, Undone: v.Undone, Rollout: v.Rollout,
+		At: v.CreatedAt, State: v.State, Undone: v.Undone, Rollout: v.Rollout, Editors: v.Editors,
 	}
 	if madeVersion(v.Change) {
 		e.Version = v.Version

@@ -37,6 +37,12 @@ type Store interface {
 	Users(ctx context.Context, workspace string, emails []string) (map[string]bool, error)
 }
 
+// EditorStore knows who made the saved edits that a version published.
+type EditorStore interface {
+	// VersionEditors returns the editors of some zones in each of at most model.MaxPage versions.
+	VersionEditors(ctx context.Context, ids []zone.ID, versions []uint64) (map[uint64][]string, error)
+}
+
 // Position is a place in the order of activations and rollouts. The zero value is none.
 type Position struct{ Epoch, Generation uint64 }
 

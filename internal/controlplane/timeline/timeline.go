@@ -43,6 +43,7 @@ type Entry struct {
 	Action          string // add, change or remove, of the zone
 	Summary         string
 	Author, Message string
+	Editors         []string // of the saved edits that it published, if they are known
 	At              time.Time
 	State           change.State
 	Undone          bool
@@ -70,6 +71,7 @@ type Entry struct {
 type Config struct {
 	Store   Store
 	Cohort  model.Cohort // may be nil
+	Editors EditorStore  // may be nil
 	Builder *build.Builder
 	Changes *publish.Changes
 }
@@ -79,6 +81,7 @@ type Config struct {
 type Timeline struct {
 	store     Store
 	cohort    model.Cohort // may be nil
+	editors   EditorStore  // may be nil
 	resolver  *access.Resolver
 	state     *live.State
 	versions  *live.Versions
@@ -90,7 +93,7 @@ type Timeline struct {
 // New returns a Timeline. It does not access the store.
 func New(c Config, a access.Services, l live.Services) *Timeline {
 	return &Timeline{
-		store: c.Store, cohort: c.Cohort, builder: c.Builder, changes: c.Changes,
+		store: c.Store, cohort: c.Cohort, editors: c.Editors, builder: c.Builder, changes: c.Changes,
 		resolver: a.Resolver, state: l.State, versions: l.Versions,
 	}
 }

@@ -81,7 +81,7 @@ func (s *Undo) revert(ctx context.Context, p model.Principal, t *target, o publi
 			return none, err
 		}
 	}
-	res, err := s.changes.Send(ctx, p, c, o)
+	res, err := s.send(ctx, p, c, o)
 	if res.Impact != nil && c.Reopens {
 		excuseExposures(&res)
 	}

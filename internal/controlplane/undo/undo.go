@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/approval"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
@@ -66,7 +67,8 @@ type Config struct {
 	Changes  *publish.Changes
 	Restorer *history.Restorer
 	Status   *status.Status
-	Warnings Warnings // may be nil
+	Warnings Warnings       // may be nil
+	Gate     *approval.Gate // may be nil
 }
 
 // Undo undoes changes.
@@ -80,6 +82,7 @@ type Undo struct {
 	restorer *history.Restorer
 	status   *status.Status
 	warnings Warnings // may be nil
+	gate     *approval.Gate
 	state    *live.State
 	versions *live.Versions
 	rollouts *rollout.Rollouts
@@ -89,7 +92,7 @@ type Undo struct {
 func New(c Config, l live.Services, rollouts *rollout.Rollouts) *Undo {
 	return &Undo{
 		store: c.Store, queue: c.Queue, past: c.Past, clock: c.Clock, changes: c.Changes, restorer: c.Restorer, status: c.Status,
-		state: l.State, versions: l.Versions, rollouts: rollouts, warnings: c.Warnings, edits: c.Edits,
+		state: l.State, versions: l.Versions, rollouts: rollouts, warnings: c.Warnings, edits: c.Edits, gate: c.Gate,
 	}
 }
 

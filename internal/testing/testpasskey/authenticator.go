@@ -17,9 +17,10 @@ import (
 
 // Flags of authenticator data.
 const (
-	UserPresent  = 0x01
-	userVerified = 0x04
-	hasKey       = 0x40
+	UserPresent    = 0x01
+	userVerified   = 0x04
+	BackupEligible = 0x08
+	hasKey         = 0x40
 )
 
 // Authenticator holds one passkey. It can be stored as JSON.

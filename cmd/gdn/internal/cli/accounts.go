@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/user"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -26,9 +27,9 @@ func (a *app) memberCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			t := &table{head: []string{"EMAIL", "ROLE"}}
+			t := &table{head: []string{"EMAIL", "ROLE", "PASSKEYS", "SESSIONS", "LINKS", "SIGNED IN"}}
 			for _, m := range all {
-				t.row(m.Email, m.Role)
+				t.row(m.Email, m.Role, strconv.Itoa(m.Passkeys), strconv.Itoa(m.Sessions), strconv.Itoa(m.Links), moment(m.SignedInAt))
 			}
 			return a.printTable(t, all)
 		}))
@@ -41,12 +42,12 @@ func (a *app) memberCommand() *cobra.Command {
 			}
 			if m.Invited {
 				a.printf("invited %s as %s; they can accept in the web console or with gdn invitation accept\n", args[0], args[1])
-				a.notef("if the console asks them for a code, run gdn invitation code %s\n", m.Email)
+				a.offerLink(ctx, c, (*api.Client).InviteMember, "member", m.Email)
 				return nil
 			}
 			a.printf("%s is now %s\n", args[0], args[1])
 			if refusalOf(lookupErr).Status == http.StatusNotFound {
-				a.offerLink(ctx, c, (*api.Client).CreateMemberLink, "member", m.Email)
+				a.offerLink(ctx, c, (*api.Client).InviteMember, "member", m.Email)
 			}
 			return nil
 		})
@@ -57,9 +58,11 @@ func (a *app) memberCommand() *cobra.Command {
 		})
 	remove := a.apiCommand("rm EMAIL", "Remove a member and revoke their tokens for the workspace", 1,
 		func(ctx context.Context, c *api.Client, args []string) error {
-			return a.confirm(c.RemoveMember(ctx, args[0]), "removed member %s", args[0])
+			return a.removeIssuer(ctx, c, args[0], func() error {
+				return a.confirm(c.RemoveMember(ctx, args[0]), "removed member %s", args[0])
+			})
 		})
-	return group("member", "Manage the workspace's members (admins)", list, set, a.memberLinkCommand(), token, remove)
+	return group("member", "Manage the workspace's members (admins)", list, set, a.memberInviteCommand(), a.memberLinkCommand(), token, remove)
 }
 
 func (a *app) userShowCommand() *cobra.Command {
@@ -108,11 +111,18 @@ func (a *app) userSetCommand() (cmd *cobra.Command) {
 			if !cmd.Flags().Changed("operator") {
 				return usagef(cmd, "%s needs --operator=true or --operator=false", cmd.CommandPath())
 			}
-			_, err := c.UpdateUser(ctx, args[0], client.UserPatch{Operator: &operator})
-			if operator {
-				return a.confirm(err, "%s is an operator", args[0])
+			update := func(result string) error {
+				_, err := c.UpdateUser(ctx, args[0], client.UserPatch{Operator: &operator})
+				return a.confirm(err, "%s is %s", args[0], result)
 			}
-			return a.confirm(err, "%s is not an operator", args[0])
+			if !operator {
+				return a.removeIssuer(ctx, c, args[0], func() error { return update("not an operator") })
+			}
+			if err := update("an operator"); err != nil {
+				return err
+			}
+			a.offerInvitation(ctx, c, args[0])
+			return nil
 		})
 	cmd.Flags().BoolVar(&operator, "operator", false, "whether the user can publish and administer the platform")
 	return cmd
@@ -121,7 +131,9 @@ func (a *app) userSetCommand() (cmd *cobra.Command) {
 func (a *app) userRemoveCommand() *cobra.Command {
 	return a.apiCommand("rm EMAIL", "Delete a user with their roles and tokens", 1,
 		func(ctx context.Context, c *api.Client, args []string) error {
-			return a.confirm(c.DeleteUser(ctx, args[0]), "removed user %s; their tokens no longer work", args[0])
+			return a.removeIssuer(ctx, c, args[0], func() error {
+				return a.confirm(c.DeleteUser(ctx, args[0]), "removed user %s; their tokens no longer work", args[0])
+			})
 		})
 }
 

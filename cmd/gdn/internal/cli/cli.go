@@ -125,7 +125,8 @@ Edits are saved first. Three commands publish them and take them back:
 	section("Run other servers", a.devCommand(), a.serveCommand(), a.edgeCommand(), a.restartCommand(), a.healthCommand(), a.bridgeCommand())
 	section("Manage the fleet", a.nodeCommand(), a.joinTokenCommand(), a.joinCommand(), a.clusterCommand(), a.keysCommand())
 	section("Choose a control plane", a.loginCommand(), a.logoutCommand(), a.contextCommand())
-	section("Manage access", a.workspaceCommand(), a.userCommand(), a.memberCommand(), a.invitationCommand(), a.tokenCommand(), a.originGrantCommand(), a.auditCommand())
+	section("Manage access", a.workspaceCommand(), a.userCommand(), a.memberCommand(), a.invitationCommand(), a.tokenCommand(), a.accessCommand(),
+		a.reviewCommand(), a.originGrantCommand(), a.auditCommand())
 	section("Maintain the database", a.migrateCommand(), a.backupCommand(), a.restoreCommand(), a.recoverCommand())
 	section("Advanced publishing and other ways to undo", a.changeCommand(), a.rolloutCommand(), a.rollbackCommand(), a.discardCommand())
 	root.AddCommand(a.versionCommand())

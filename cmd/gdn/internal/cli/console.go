@@ -23,6 +23,7 @@ const (
 	envOIDCGroupsClaim  = "GUARDYN_OIDC_GROUPS_CLAIM"
 	envOIDCRoles        = "GUARDYN_OIDC_ROLES"
 	envOIDCTrustEmail   = "GUARDYN_OIDC_TRUST_EMAIL"
+	envOIDCRequired     = "GUARDYN_OIDC_REQUIRED"
 )
 
 func (a *app) consoleCommand() *cobra.Command {
@@ -48,7 +49,7 @@ session has the rights of your token, and ends after 12 hours or when the token 
 }
 
 func (a *app) consoleConfig() (c console.Config, err error) {
-	for _, name := range []string{envConsole, envOIDCTrustEmail} {
+	for _, name := range []string{envConsole, envOIDCTrustEmail, envOIDCRequired} {
 		if v := a.Getenv(name); v != "" && v != "on" && v != "off" {
 			return c, fmt.Errorf("%s must be on or off, got %q", name, v)
 		}
@@ -56,6 +57,7 @@ func (a *app) consoleConfig() (c console.Config, err error) {
 	c = console.Config{Disabled: a.Getenv(envConsole) == "off", URL: a.Getenv(envConsoleURL), OIDC: console.OIDCConfig{
 		Issuer: a.Getenv(envOIDCIssuer), ClientID: a.Getenv(envOIDCClientID), ClientSecret: a.Getenv(envOIDCClientSecret),
 		Scopes: splitList(a.Getenv(envOIDCScopes)), GroupsClaim: a.Getenv(envOIDCGroupsClaim), TrustEmail: a.Getenv(envOIDCTrustEmail) == "on",
+		Required: a.Getenv(envOIDCRequired) == "on",
 	}}
 	if c.OIDC.Roles, err = control.ParseGroupRoles(a.Getenv(envOIDCRoles)); err != nil {
 		return c, fmt.Errorf("%s: %w", envOIDCRoles, err)

@@ -122,7 +122,7 @@ func (a *app) userCommand() *cobra.Command {
 				return a.printJSON(u)
 			}
 			a.printf("created user %s (%s)\n", u.Email, u.ID)
-			a.offerLink(cmd.Context(), c, (*api.Client).CreateUserLink, "user", u.Email)
+			a.offerLink(cmd.Context(), c, (*api.Client).InviteUser, "user", u.Email)
 			return nil
 		},
 	})
@@ -144,13 +144,20 @@ func (a *app) userCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := c.SetMembership(cmd.Context(), args[0], api.Membership{Workspace: args[1], Role: role}); err != nil {
+			set := func() error {
+				err := c.SetMembership(cmd.Context(), args[0], api.Membership{Workspace: args[1], Role: role})
+				return a.confirm(err, "%s is now %s in %s", args[0], args[2], args[1])
+			}
+			if role == "" {
+				return a.removeIssuer(cmd.Context(), c, args[0], set)
+			}
+			if err := set(); err != nil {
 				return err
 			}
-			a.printf("%s is now %s in %s\n", args[0], args[2], args[1])
+			a.offerInvitation(cmd.Context(), c, args[0])
 			return nil
 		},
 	}
-	return group("user", "Manage users and their roles (requires an operator token)", list, create, grant, a.userLinkCommand(),
+	return group("user", "Manage users and their roles (requires an operator token)", list, create, grant, a.userInviteCommand(), a.userLinkCommand(),
 		a.userShowCommand(), a.userSetCommand(), a.userRemoveCommand(), a.userRecoverCommand())
 }

@@ -101,6 +101,7 @@ func controlEnviron() []string {
 		envSigningKey, envPublicKeys, envRetiredKeys, envListen, envNodeListen, envTLSCert, envTLSKey, envAPIHost, envAllowedOrigins,
 		envOTLPEndpoint, envRecipient, envTrustedProxies, envWebhookURL, envWebhookSecret, envMetricsListen, envAliasResolvers, envNameServers,
 		envConsole, envConsoleURL, envOIDCIssuer, envOIDCClientID, envOIDCClientSecret, envOIDCScopes, envOIDCGroupsClaim, envOIDCRoles, envOIDCTrustEmail,
+		envOIDCRequired,
 	}
 	return slices.AppendSeq(known, maps.Keys(acmeVariables(new(controlhost.ACMEConfig))))
 }

@@ -45,9 +45,14 @@ func (a *app) invitationCommand() *cobra.Command {
 		})
 	withdraw := a.apiCommand("withdraw EMAIL", "Withdraw a pending invitation of the workspace (admins)", 1,
 		func(ctx context.Context, c *api.Client, args []string) error {
-			return a.confirm(c.WithdrawInvitation(ctx, args[0]), "withdrew the invitation of %s", args[0])
+			_, lookupErr := c.Member(ctx, args[0])
+			err := a.confirm(c.WithdrawInvitation(ctx, args[0]), "withdrew the invitation of %s", args[0])
+			if err == nil && lookupErr == nil {
+				a.notef("they already had its role, which is removed too\n")
+			}
+			return err
 		})
-	code := a.apiCommand("code EMAIL", "Print the code that an invited user may need to accept in the web console (admins)", 1,
+	code := a.apiCommand("code EMAIL", "Print a code that accepts an invitation in the web console, like the link of gdn member invite (admins)", 1,
 		func(ctx context.Context, c *api.Client, args []string) error {
 			v, err := c.CreateInvitationCode(ctx, args[0])
 			if err != nil {

@@ -11,29 +11,37 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 )
 
-// createLink is Client.CreateUserLink or Client.CreateMemberLink.
+// createLink is a method of the client that issues an invitation or a recovery link.
 type createLink func(c *api.Client, ctx context.Context, email string) (*client.ConsoleLink, error)
 
-const signInLinkHelp = `The link works once, within seven days, and replaces the person's previous link. Using it removes
-their passkeys and ends the sessions that began with those, so it also recovers an account.`
+const (
+	recoveryHelp = `The link works once, within seven days, and replaces the person's previous one. Using it removes
+their passkeys and ends the sessions that began with those.`
+	invitationHelp = `The link works once, within seven days, and replaces the person's previous one. They accept with a
+new passkey or one that they have. It removes nothing.`
+)
 
 func (a *app) userLinkCommand() *cobra.Command {
-	cmd := a.linkCommand("Print a one-time link that signs a user in to the web console", (*api.Client).CreateUserLink)
-	cmd.Long = cmd.Short + ".\n\n" + signInLinkHelp
-	return cmd
+	return a.linkCommand("link", "Print a one-time link that recovers a user's account", recoveryHelp, (*api.Client).CreateUserLink)
 }
 
 func (a *app) memberLinkCommand() *cobra.Command {
-	cmd := a.linkCommand("Print a one-time link that signs a member in to the web console", (*api.Client).CreateMemberLink)
-	cmd.Long = cmd.Short + ".\n\n" + signInLinkHelp + `
+	return a.linkCommand("link", "Print a one-time link that recovers a member's account", recoveryHelp+`
 
-An admin's link opens only this workspace. For a member who has access elsewhere, an operator must
-run gdn user link.`
-	return cmd
+An admin's link opens only this workspace. For a member who has access elsewhere, or in a workspace
+that requires review, an operator must run gdn user link.`, (*api.Client).CreateMemberLink)
 }
 
-func (a *app) linkCommand(short string, create createLink) *cobra.Command {
-	return a.jsonFlag(a.apiCommand("link EMAIL", short, 1, func(ctx context.Context, c *api.Client, args []string) error {
+func (a *app) userInviteCommand() *cobra.Command {
+	return a.linkCommand("invite", "Print a one-time link that opens all of a user's roles in the web console", invitationHelp, (*api.Client).InviteUser)
+}
+
+func (a *app) memberInviteCommand() *cobra.Command {
+	return a.linkCommand("invite", "Print a one-time link that opens this workspace in the web console", invitationHelp, (*api.Client).InviteMember)
+}
+
+func (a *app) linkCommand(name, short, help string, create createLink) *cobra.Command {
+	cmd := a.jsonFlag(a.apiCommand(name+" EMAIL", short, 1, func(ctx context.Context, c *api.Client, args []string) error {
 		link, err := create(c, ctx, args[0])
 		if err != nil {
 			return err
@@ -46,21 +54,35 @@ func (a *app) linkCommand(short string, create createLink) *cobra.Command {
 		a.notef("Send this link to %s. It works once, until %s.\n", args[0], moment(link.ExpiresAt))
 		return nil
 	}))
+	cmd.Long = short + ".\n\n" + help
+	return cmd
 }
 
 // offerLink follows the addition of a person. It prints their link only on a terminal, because a
-// pipeline's log must not gain a credential. command is the parent of the link command.
+// pipeline's log must not gain a credential. command is the parent of the invite command.
 func (a *app) offerLink(ctx context.Context, c *api.Client, create createLink, command, email string) {
 	if !a.StderrIsTerminal {
-		a.notef("for a link that signs them in to the web console, run gdn %s link %s\n", command, email)
+		a.notef("for a link that signs them in to the web console, run gdn %s invite %s\n", command, email)
 		return
 	}
 	link, err := create(c, ctx, email)
+	if code := refusalOf(err).Code; code == "sso_required" || code == "signed_up" {
+		return
+	}
 	if err != nil {
-		a.notef("warning: could not create a sign-in link: %s\n", err.Error())
+		a.notef("warning: could not create an invitation: %s\n", err.Error())
 		return
 	}
 	a.notef("Send them this link to the web console. It works once, until %s.\n  %s\n", moment(link.ExpiresAt), describe.PasskeyURL(a.browserURL(link.URL)))
+}
+
+// offerInvitation follows an operator's grant. A passkey from an admin's link does not gain it unasked,
+// because that admin may hold the passkey.
+func (a *app) offerInvitation(ctx context.Context, c *api.Client, email string) {
+	if account, err := c.Account(ctx, email); err == nil && account.AwaitsInvitation() {
+		a.notef("their passkey came from a workspace's admin, so it gains this access once they accept an invitation\n")
+		a.offerLink(ctx, c, (*api.Client).InviteUser, "user", email)
+	}
 }
 
 // browserURL replaces a standalone server's temporary port, which suits neither a browser nor an SSH

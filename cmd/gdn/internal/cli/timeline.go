@@ -38,6 +38,9 @@ func (a *app) timeline(ctx context.Context, c *api.Client, zone string, limit in
 		if e.Message != "" {
 			summary += " (" + e.Message + ")"
 		}
+		if describe.HasOtherEditors(&e) {
+			summary += ", edited by " + join(e.Editors)
+		}
 		t.row(version, moment(e.At), entryAction(e), stateText(describe.EntryState(&e)), shortid.Of(e.ID), e.Author, summary)
 	}
 	return a.printTable(t, entries)
@@ -77,6 +80,12 @@ func (a *app) showEntry(ctx context.Context, c *api.Client, zone, id string) err
 		fact("reason", e.Change.Reason.Message)
 	}
 	fact("by", e.Author)
+	if describe.HasOtherEditors(&e) {
+		fact("editors", join(e.Editors))
+	}
+	if e.Change != nil {
+		fact("with", e.Change.AgreedWith)
+	}
 	fact("message", e.Message)
 	fact("created", moment(e.At))
 	if e.Version != 0 {

@@ -51,14 +51,18 @@ func (a *app) tokenCommand() *cobra.Command {
 	create.Flags().StringVar(&user, "user", "", "`EMAIL` of the user who owns the token (operators)")
 	create.Flags().StringVar(&workspace, "workspace", "", "`WORKSPACE` that the token can access (operators)")
 	remove := a.apiCommand("rm {ID | NAME}", "Revoke a token", 1, func(ctx context.Context, c *api.Client, args []string) error {
-		id := args[0]
-		err := c.RevokeToken(ctx, id)
-		if e, ok := errors.AsType[*api.Error](err); ok && e.Status == http.StatusNotFound {
-			if id, err = tokenNamed(ctx, c, args[0], err); err == nil {
-				err = c.RevokeToken(ctx, id)
-			}
+		revoke := func(id string) error {
+			return a.removeIssuer(ctx, c, id, func() error { return a.confirm(c.RevokeToken(ctx, id), "revoked token %s", id) })
 		}
-		return a.confirm(err, "revoked token %s", id)
+		err := revoke(args[0])
+		if e, ok := errors.AsType[*api.Error](err); ok && e.Status == http.StatusNotFound {
+			id, err := tokenNamed(ctx, c, args[0], err)
+			if err != nil {
+				return err
+			}
+			return revoke(id)
+		}
+		return err
 	})
 	return group("token", "Manage your API tokens or, as an admin, the workspace's", list, create, a.tokenShowCommand(), remove)
 }

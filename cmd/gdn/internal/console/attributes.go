@@ -125,6 +125,7 @@ var icons = map[string]string{
 	"quotas":        "M5 20v-6m7 6V4m7 16V9",
 	"audit":         "M5 3h14v18H5zm4 5h6m-6 4h6m-6 4h3",
 	"review":        "M4 3h16v18H4zm8 4v6m-3-3h6m-6 7h6",
+	"reviews":       "M4 4h16v12H9l-5 4zm4 6 3 3 5-5",
 	"rollouts":      "M3 6l6 6-6 6m8-12 6 6-6 6M21 6v12",
 	"history":       "M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18m0 4v5l4 2",
 	"fleet":         "M3 4h18v6H3zm0 10h18v6H3zm4-7h1M7 17h1",

@@ -16,7 +16,12 @@ func expectedAccess(method, pattern string) string {
 		return "anonymous"
 	case "members", "audit":
 		return "admin"
-	case "session", "{$}", "quotas", "sites", "tokens", "invitations", "account", "traffic":
+	case "session", "{$}", "quotas", "sites", "tokens", "invitations", "account", "traffic", "issued":
+		return "viewer"
+	case "reviews":
+		if method == "POST" && pattern == "/reviews" {
+			return "admin"
+		}
 		return "viewer"
 	case "changes", "claims":
 		if method == "POST" && pattern == "/changes" {
@@ -39,7 +44,7 @@ func wire(p *page) string {
 
 // planeObjects fills in the wildcards for which every test plane has an object.
 var planeObjects = strings.NewReplacer("{$}", "", "{zone}", "example.com", "{workspace}", "Northwind",
-	"{email}", "viewer@example.com", "rules/edit", "rules/edit?phase=custom")
+	"{email}", "viewer@example.com", "{issuer}", "viewer@example.com", "rules/edit", "rules/edit?phase=custom")
 
 // pathOf returns a path that matches a route's pattern. A wildcard without a value fails the test,
 // because its page would only report that the object does not exist.
@@ -60,7 +65,9 @@ func TestAuthorizationMatrix(t *testing.T) {
 	must(p.client.CreateNode(t.Context(), client.NewNode{Name: "fra-1"}))
 	p.tokens["scoped"] = must(p.client.CreateToken(t.Context(), client.NewToken{Name: "ci", Scope: &client.TokenScope{Actions: []string{"read", "publish"}}})).Secret
 	change := must(p.client.ChangeZone(t.Context(), "example.com", addText("note", "text"))).Change
-	fill := strings.NewReplacer("{change}", change.ID, "{node}", "fra-1", "{id}", "current", "secrets", "secrets?name=none",
+	p.saveText("editor", "draft", "text")
+	request := must(p.as("editor").RequestReview(t.Context(), "example.com", client.NewReview{}))
+	fill := strings.NewReplacer("{request}", request.ID, "{change}", change.ID, "{node}", "fra-1", "{id}", "current", "secrets", "secrets?name=none",
 		"sites/edit", "sites/edit?host=app.example.com", "sites/copy", "sites/copy?host=app.example.com",
 		"sites/pause", "sites/pause?host=app.example.com")
 	rank := map[string]int{"anonymous": 0, "viewer": 1, "scoped": 1, "editor": 2, "admin": 3, "operator": 4, "person": 3}
@@ -88,11 +95,12 @@ func TestAuthorizationMatrix(t *testing.T) {
 				ok = got.StatusCode == 200 || got.StatusCode == 404 // OIDC is not configured
 			case role == "anonymous":
 				ok = strings.HasPrefix(got.Header.Get("Location"), "/console/sign-in")
-			case offered != "" && rank[role] == rank["admin"] && strings.HasPrefix(pattern, "/review"):
+			case offered != "" && rank[role] == rank["admin"] && strings.Split(pattern, "/")[1] == "review":
 				ok = got.StatusCode == 403 && strings.Contains(got.body, "An operator can turn that on")
 			case offered == "", need == "operator" && role != need:
 				ok = hidden
-			case rank[role] < rank[need], role == "scoped" && (pattern == "/quotas" || pattern == "/tokens" || pattern == "/traffic"):
+			case rank[role] < rank[need], role == "scoped" && (pattern == "/quotas" || pattern == "/tokens" || pattern == "/traffic"),
+				role == "scoped" && (strings.HasPrefix(pattern, "/reviews") || strings.HasPrefix(pattern, "/issued")):
 				ok = got.StatusCode == 403
 			default:
 				ok = got.StatusCode < 400 || got.StatusCode == 404 && !strings.Contains(got.body, "This page does not exist")

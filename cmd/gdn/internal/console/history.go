@@ -129,11 +129,22 @@ func compareVersions(r *request) error {
 }
 
 func showPending(r *request) error {
+	var in client.NewReview
+	var request *client.Review
+	f := form.New("request", "Request a review", form.Bind("message", "Message", &in.Message).Stretch().Example("Why this change is needed"))
+	if r.submit(f, func() (err error) { request, err = r.api.RequestReview(r.ctx, r.zone, in); return err }) {
+		return r.redirect(requestURL(request.ID), "")
+	}
 	pending, err := r.api.PendingChanges(r.ctx, r.zone)
 	if err != nil {
 		return err
 	}
-	return r.page("Pending changes", pendingPage(objectLines(r, "line", pending.Objects, planLines)))
+	changes := pendingPage(objectLines(r, "line", pending.Objects, planLines))
+	canAsk := r.can(editor) && r.can(member) && (len(pending.Objects) > 0 || r.requiresReview())
+	if !canAsk {
+		return r.page("Pending changes", changes)
+	}
+	return r.page("Pending changes", changes, formCard(r, "Ask a colleague to publish", "You get a URL to share. It is valid for exactly these changes.", f))
 }
 
 func rollBack(r *request) error {

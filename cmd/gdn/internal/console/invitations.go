@@ -12,8 +12,12 @@ import (
 
 // hasInvitations reports whether to offer the Invitations page. A failure only hides the link.
 func (r *request) hasInvitations() bool {
+	if r.confined() { // the session cannot list invitations, but its user may have a code
+		awaits, _ := r.server.sessions.AwaitsCode(r.ctx, r.user)
+		return awaits
+	}
 	if r.user.Delegated || r.user.Scope != nil {
-		return r.confined() // the session cannot list invitations, but its user may have a code
+		return false
 	}
 	page, err := r.api.Invitations(r.ctx, client.PageOptions{Limit: 1})
 	return err == nil && len(page.Items) > 0
@@ -52,7 +56,7 @@ func acceptByCode(r *request) error {
 	}) {
 		return r.joined(workspace)
 	}
-	return r.page("Invitations", invitationsHeading(), formCard(r, "Join another workspace", "The admin who invites you sends you a code.", f))
+	return r.page("Invitations", invitationsHeading(), formCard(r, "Join another workspace", "An admin sends you a link or a code. Open a link directly.", f))
 }
 
 // joined opens the workspace whose invitation the user has accepted, if the session can.

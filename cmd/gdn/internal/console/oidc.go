@@ -33,10 +33,12 @@ type OIDCConfig struct {
 	// TrustEmail accepts an address if the provider does not report whether it is verified. Such an
 	// address never leads to operator rights.
 	TrustEmail bool
+	// Required leaves links, passkeys and tokens as ways to sign in only to operators.
+	Required bool
 }
 
 func (c OIDCConfig) check(consoleURL string) error {
-	if c.Issuer == "" && c.ClientID == "" && c.Roles == nil {
+	if c.Issuer == "" && c.ClientID == "" && c.Roles == nil && !c.Required {
 		return nil
 	}
 	if c.Issuer == "" || c.ClientID == "" || consoleURL == "" {

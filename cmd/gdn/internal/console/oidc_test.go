@@ -266,6 +266,6 @@ func TestInvitationsDoNotAffectSignIn(t *testing.T) {
 	must(p.client.SetMember(t.Context(), "new@example.com", "editor"))
 	v = signIn(claims{"sub": "2", "email": "new@example.com", "groups": "none"}).visitor
 	v.get("/new/zone").want(200, "Add to workspace Northwind")
-	v.get("/invitations").want(200, "Added by admin@example.com").submit("delete").want(303)
+	v.get("/invitations").want(200, "Invited by admin@example.com").submit("delete").want(303)
 	beta.get("/members").want(200, "!new@example.com")
 }

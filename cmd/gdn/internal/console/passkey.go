@@ -18,12 +18,8 @@ import (
 	accounts "github.com/guardyn-edge/guardyn/internal/controlplane/access"
 )
 
-var (
-	errNoPasskeys = problem(http.StatusConflict, "Passkeys need HTTPS and a host name, or the address localhost. "+
-		"Ask an operator to give the console such an address, and to set GUARDYN_CONSOLE_URL.")
-	errBadPasskey    = problem(http.StatusForbidden, "The passkey's response could not be verified. Try again, or use another passkey.")
-	errClonedPasskey = problem(http.StatusForbidden, "The passkey's counter has not advanced, so it may have been copied. Use another one, or ask for a new sign-in link.")
-)
+var errNoPasskeys = problem(http.StatusConflict, "Passkeys need HTTPS and a host name with a dot, such as edge.example.com, or the address localhost. "+
+	"Ask an operator to give the console such an address, and to set GUARDYN_CONSOLE_URL.")
 
 // origin returns the scheme and host at which browsers reach the console.
 func (r *request) origin() string {
@@ -44,6 +40,8 @@ func (r *request) relyingParty() (*webauthn.WebAuthn, error) {
 	}
 	rp, err := webauthn.New(&webauthn.Config{
 		RPID: host, RPDisplayName: "Guardyn", RPOrigins: []string{r.origin()},
+		// Some clients report extensions that nobody has asked for, and nothing here depends on any.
+		ExtensionsUnsolicitedOutputPolicy: protocol.UnsolicitedOutputPolicyIgnore,
 		// A passkey is the only factor, so the authenticator must verify its user.
 		AuthenticatorSelection: protocol.AuthenticatorSelection{
 			ResidentKey: protocol.ResidentKeyRequirementRequired, RequireResidentKey: new(true), UserVerification: protocol.VerificationRequired,
@@ -118,9 +116,10 @@ func (r *request) login(challenge []byte) (c ceremony, err error) {
 	return c, err
 }
 
-// sendPasskeyOptions responds with what the browser needs to begin a ceremony.
-func (r *request) sendPasskeyOptions(begin func(challenge []byte) (ceremony, error)) error {
-	challenge, err := r.server.sessions.Challenge(r.ctx, r.secret)
+// sendPasskeyOptions responds with what the browser needs to begin a ceremony. Only a request with the same
+// secret can complete it.
+func (r *request) sendPasskeyOptions(begin func(challenge []byte) (ceremony, error), secret string) error {
+	challenge, err := r.server.sessions.Challenge(r.ctx, secret)
 	if err != nil {
 		return err
 	}
@@ -137,7 +136,7 @@ func (r *request) sendPasskeyOptions(begin func(challenge []byte) (ceremony, err
 func signedChallenge(data protocol.CollectedClientData) ([]byte, error) {
 	challenge, err := base64.RawURLEncoding.DecodeString(data.Challenge)
 	if err != nil || len(challenge) < protocol.MinimumChallengeLength {
-		return nil, errBadPasskey
+		return nil, accounts.ErrBadPasskey
 	}
 	return challenge, nil
 }
@@ -149,7 +148,7 @@ func (r *request) refusePasskey(cause error) error {
 		detail = e.DevInfo
 	}
 	r.server.log.Info("refused a passkey's response", "origin", excerpt(r.origin()), "error", excerpt(cause.Error()), "detail", excerpt(detail))
-	return errBadPasskey
+	return accounts.ErrBadPasskey
 }
 
 // addPasskey completes a registration.
@@ -197,8 +196,7 @@ func (r *request) passkeySession() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	id := base64.RawURLEncoding.EncodeToString(response.RawID)
-	return r.server.sessions.SignInPasskey(r.ctx, id, challenge, func(k accounts.Passkey) (string, error) {
+	verify := func(k accounts.Passkey) (string, error) {
 		// Without GUARDYN_CONSOLE_URL, the client chooses the host.
 		if k.Host != c.rp.Config.RPID {
 			return "", accounts.ErrUnknownPasskey
@@ -207,15 +205,21 @@ func (r *request) passkeySession() (string, error) {
 		if err := json.Unmarshal([]byte(k.Credential), &user.credentials[0]); err != nil {
 			return "", err
 		}
+		// This changes when a passkey starts to sync. WebAuthn compares it only for a policy that uses it.
+		user.credentials[0].Flags.BackupEligible = response.Response.AuthenticatorData.Flags.HasBackupEligible()
 		owner := func(_, _ []byte) (webauthn.User, error) { return user, nil }
 		credential, err := c.rp.ValidateDiscoverableLogin(owner, *c.session, response)
 		if err != nil {
 			return "", r.refusePasskey(err)
 		}
 		if credential.Authenticator.CloneWarning {
-			return "", errClonedPasskey
+			return "", accounts.ErrClonedPasskey
 		}
 		updated, err := json.Marshal(credential)
 		return string(updated), err
-	}, r.remoteHost())
+	}
+	return r.server.sessions.SignInPasskey(r.ctx, accounts.Assertion{
+		PasskeyID: base64.RawURLEncoding.EncodeToString(response.RawID), Challenge: challenge,
+		Browser: r.cookie(browserCookie), Verify: verify, From: r.remoteHost(),
+	})
 }

@@ -76,7 +76,7 @@ var (
 
 func (s *server) serve(w http.ResponseWriter, in *http.Request, rt route) {
 	r := &request{Request: in, server: s, w: w, ctx: in.Context(), query: in.URL.Query()}
-	if err := r.run(rt); err != nil && r.ctx.Err() == nil {
+	if err := r.run(rt); err != nil && r.ctx.Err() == nil && !r.openedElsewhere(rt, err) {
 		r.fail(err)
 	}
 }

@@ -123,6 +123,13 @@ func review(r *request) error {
 	if err != nil {
 		return err
 	}
+	second, err := newSecondLook(r, p)
+	if err != nil {
+		return err
+	}
+	if v := second.rejected(r, p); v != nil {
+		return r.redirect(requestURL(v.ID), "The plan is rejected.")
+	}
 	c := &consent{r: r, plan: p, requireReplay: cluster.RequireReplay != ""}
 	c.run = func() (*client.Impact, error) { return c.replaySelected(p.PlanHash) }
 	if err := c.loadFindings(); err != nil {
@@ -136,7 +143,10 @@ func review(r *request) error {
 		method = bindMethod(f, cluster)
 	}
 	var result *client.ApplyResult
-	if r.submitPlan(f, p.PlanHash, func() error {
+	if v := second.request; v != nil {
+		in.Message, f.Field("message").Value, f.Field("message").Saved = v.Message, v.Message, v.Message
+	}
+	if !second.isStale && r.submitPlan(f, p.PlanHash, func() error {
 		if !givesNames() {
 			return nil
 		}
@@ -166,7 +176,7 @@ func review(r *request) error {
 		c.replay() // a later result would replace the boxes that the user has ticked
 	}
 	c.addBoxes(f)
-	return r.page("Review and publish", reviewPage(r, all, c, f, latest.Items))
+	return r.page("Review and publish", reviewPage(r, all, c, f, second, latest.Items))
 }
 
 // apply sends in with the user's consent. It sets in.Queue if a rollout has only just started.
@@ -204,6 +214,9 @@ func splitPlanWarnings(p *client.Plan) (relevant, unchanged []plan.Problem) {
 		changed[z.Name] = true
 	}
 	for _, w := range p.Warnings {
+		if w.Code == client.CodeReviewRequired { // see ownEditsCard
+			continue
+		}
 		if w.Zone.IsZero() || changed[w.Zone] {
 			relevant = append(relevant, w)
 		} else if !omitsZone(w) { // the page lists those at its top

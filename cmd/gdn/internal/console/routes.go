@@ -76,7 +76,7 @@ func routes() []route {
 		{"/zones/{zone}/functions/secrets", viewer, editor, editSecrets},
 		{"/zones/{zone}/traffic", viewer, nobody, showTraffic},
 		{"/zones/{zone}/events", viewer, nobody, listEvents},
-		{"/zones/{zone}/pending", viewer, nobody, showPending},
+		{"/zones/{zone}/pending", viewer, editor, showPending},
 		{"/zones/{zone}/history", viewer, nobody, zoneHistory},
 		{"/zones/{zone}/history/compare", viewer, nobody, compareVersions},
 		{"/zones/{zone}/history/restore", editor, editor, restoreZone},
@@ -87,7 +87,12 @@ func routes() []route {
 		{"/changes/{change}/undo", signedIn, signedIn, undoEntry},
 		{"/changes/{change}/revert", signedIn, signedIn, undoEntry}, // its URL in earlier releases
 
+		{"/reviews", signedIn, admin, listReviewRequests},
+		{"/reviews/{request}", signedIn, signedIn, showReviewRequest},
+
 		{"/members", admin, admin, listMembers},
+		{"/members/{email}", admin, admin, showMember},
+		{"/issued/{issuer}", signedIn, signedIn, listIssued},
 		{"/invitations", signedIn, signedIn, listInvitations},
 		{"/tokens", member, member, listTokens},
 		{"/quotas", member, nobody, showQuotas},

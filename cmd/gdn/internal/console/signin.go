@@ -1,6 +1,8 @@
 package console
 
 import (
+	"cmp"
+	"crypto/rand"
 	"errors"
 	"net/http"
 	"net/url"
@@ -16,6 +18,8 @@ const (
 	sessionCookie = "gdn_session"
 	noticeCookie  = "gdn_notice"
 	oidcCookie    = "gdn_oidc"
+	// browserCookie ties the challenge of a sign-in to the browser that asked for it.
+	browserCookie = "gdn_browser"
 	// idTokenCookie holds the ID token, which identifies the provider's session at sign-out.
 	idTokenCookie   = "gdn_id_token"
 	signedOutCookie = "gdn_signed_out"
@@ -47,11 +51,15 @@ func (r *request) cookie(name string) (value string) {
 }
 
 func signIn(r *request) error {
-	if code := r.param("code"); code != "" {
-		return signInByLink(r, code)
-	}
 	if r.posted("passkey-options") {
-		return r.sendPasskeyOptions(r.login)
+		browser := cmp.Or(r.cookie(browserCookie), rand.Text()) // another tab may be waiting too
+		r.setCookie(browserCookie, browser, accounts.ChallengeLifetime)
+		return r.sendPasskeyOptions(r.login, browser)
+	}
+	if code := r.param("code"); accounts.IsPersonal(code) {
+		return usePersonalLink(r, code)
+	} else if code != "" {
+		return signInByLink(r, code)
 	}
 	if r.posted("passkey") {
 		secret, err := r.passkeySession()
@@ -92,26 +100,52 @@ const (
 func signInByLink(r *request, code string) error {
 	owner, err := r.server.sessions.LinkOwner(r.ctx, code)
 	if err == nil && !r.posted("link") {
-		passkeys, err := r.passkeysOfLink(code, owner)
-		if err != nil {
-			return err
-		}
-		return r.render(http.StatusOK, linkPage(r, owner.Email, owner.WorkspaceName, passkeys))
+		return r.render(http.StatusOK, linkPage(r, owner.Email, owner.WorkspaceName))
 	}
 	var secret string
 	if err == nil {
 		secret, err = r.server.sessions.RedeemLink(r.ctx, code, r.remoteHost())
 	}
-	if errors.Is(err, control.ErrUnauthenticated) {
-		err = problem(http.StatusGone, pick(accounts.IsPersonal(code), personalLinkGone, tokenLinkGone))
-	}
 	if err != nil {
-		return r.signInFailed(err)
-	}
-	if accounts.IsPersonal(code) { // the person has no passkey now
-		return r.startSession(secret, link("/account"))
+		return r.linkFailed(err, tokenLinkGone)
 	}
 	return r.startSession(secret, r.param("next"))
+}
+
+// usePersonalLink is like signInByLink for an invitation, a device link or a recovery link.
+func usePersonalLink(r *request, code string) error {
+	sessions, secret := r.server.sessions, r.cookie(sessionCookie)
+	offer, err := sessions.Offer(r.ctx, code)
+	if err != nil {
+		return r.linkFailed(err, personalLinkGone)
+	}
+	switch {
+	case r.act("link", func() (err error) { secret, err = sessions.RedeemLink(r.ctx, code, r.remoteHost()); return err }):
+		return r.startSession(secret, link("/account")) // this device has no passkey yet
+	case r.act("accept", func() error { return sessions.AcceptLink(r.ctx, secret, code, r.remoteHost()) }):
+		return r.redirect(link("/"), "The invitation is accepted.")
+	case r.act("passkey", func() (err error) { secret, err = r.acceptWithPasskey(code); return err }):
+		return r.startSession(secret, "")
+	}
+	user, err := sessions.Authenticate(r.ctx, r.cookie(sessionCookie))
+	return r.render(http.StatusOK, offerPage(r, offer, err == nil && user.UserID == offer.UserID && user.TokenID == ""))
+}
+
+// acceptWithPasskey signs in, accepts an invitation in the new session, and returns that session's secret.
+func (r *request) acceptWithPasskey(code string) (string, error) {
+	secret, err := r.passkeySession()
+	if err != nil {
+		return "", err
+	}
+	if err := r.server.sessions.AcceptLink(r.ctx, secret, code, r.remoteHost()); err != nil {
+		_ = r.server.sessions.SignOut(r.ctx, secret, r.remoteHost()) // nobody has its secret
+		return "", err
+	}
+	return secret, nil
+}
+
+func (r *request) linkFailed(err error, gone string) error {
+	return r.signInFailed(pick[error](errors.Is(err, control.ErrUnauthenticated), problem(http.StatusGone, gone), err))
 }
 
 func (r *request) signInFailed(err error) error {

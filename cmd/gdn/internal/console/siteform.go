@@ -48,8 +48,10 @@ func originsField(name string, urls *[]string) *form.Field {
 	return form.Bind(name, "Origins", urls).Example("http://192.0.2.10:3000")
 }
 
+const filesLabel = "Directory of files"
+
 func filesField(name string, directory *string) *form.Field {
-	return form.Bind(name, "Directory of files", directory).Example("/srv/www/site").Hint("A path on the nodes, to serve instead of origins.")
+	return form.Bind(name, filesLabel, directory).Example("/srv/www/site").Hint("A path on the nodes, to serve instead of origins.")
 }
 
 func fallbackField(name string, fallback *string) *form.Field {

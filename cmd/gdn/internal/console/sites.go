@@ -83,7 +83,12 @@ func addSite(r *request) error {
 		form.Bind("cache", "Cache responses", &cache).Hint("A new site is not cached unless you select this. A host that is already proxied stays cached."),
 		form.Bind("no_tls", "Do not request a certificate", &noTLS),
 		form.Bind("replace", "Replace the host's existing addresses and origins", &o.Replace))
+	checkDirectory, err := r.offerDirectories(f)
+	if err != nil {
+		return err
+	}
 	checkNames := func() {
+		checkDirectory()
 		f.Reject("host", errorOf(site.ParseHost(host)))
 		if isBlank(f.Field("origins")) && isBlank(f.Field("files")) && isBlank(f.Field("redirect")) {
 			f.Reject("origins", errors.New("enter an origin, or files or a redirect below"))
@@ -158,9 +163,14 @@ func editSite(r *request) error {
 			return problemsOf(err, "")
 		})
 	}
+	checkDirectories, err := r.offerDirectories(f.Form)
+	if err != nil {
+		return err
+	}
 	var result *client.Site
 	if r.submit(f.Form, func() error {
 		c := f.config()
+		checkDirectories()
 		if !f.Valid() {
 			return nil
 		}

@@ -34,6 +34,17 @@ func (p *page) stored() {
 	}
 }
 
+func TestFilesNeedAGrantedDirectory(t *testing.T) {
+	p, ctx := newPlane(t), t.Context()
+	p.addTenant("Other", "example.org")
+	must(p.client.GrantOrigins(ctx, client.NewOriginGrant{Range: "/srv/northwind", Workspaces: []string{"Northwind"}}))
+	add := p.signIn("operator").get("/new/site").want(200, "Granted to the workspace: /srv/northwind.")
+	add.submit("site", "host", "docs.example.com", "files", "/srv/other").want(200, "grant it on the page Origin grants", "!gdn origin-grant")
+	add.submit("site", "host", "docs.example.com", "files", "/srv/northwind/docs", "no_tls", "on", "https_only", "")
+	add.visitor.get(example+"/pending").want(200, "/srv/northwind/docs", "!192.0.2.1", "!pools: []")
+	p.signIn("Other").get("/new/site").want(200, "!/srv/northwind")
+}
+
 func TestNewSiteIsHTTPSOnlyAndNotCached(t *testing.T) {
 	p := newPlane(t)
 	v := p.signIn("editor")

@@ -54,6 +54,7 @@ type workspaceSettings struct {
 	name, plan string
 	auto       client.AutoPublish
 	admins     client.AdminPublish
+	review     bool
 }
 
 // save stores the settings that differ from old, so that the audit log has only real changes.
@@ -65,6 +66,9 @@ func (s workspaceSettings) save(r *request, id string, old workspaceSettings) er
 	if err == nil && s.admins != old.admins {
 		_, err = r.api.PutAdminPublish(r.ctx, id, s.admins)
 	}
+	if err == nil && s.review != old.review {
+		_, err = r.api.RequireReview(r.ctx, id, s.review)
+	}
 	return err
 }
 
@@ -74,11 +78,13 @@ func editWorkspace(r *request) error {
 		return err
 	}
 	auto, autoErr := r.api.AutoPublish(r.ctx, w.ID)
+	policy, policyErr := r.api.ReviewPolicy(r.ctx, w.ID)
+	members, membersErr := r.api.WorkspaceMembers(r.ctx, w.ID, r.pageOptions())
 	admins, err := r.api.AdminPublish(r.ctx, w.ID)
-	if err := cmp.Or(autoErr, err); err != nil {
+	if err := cmp.Or(autoErr, policyErr, membersErr, err); err != nil {
 		return err
 	}
-	old := workspaceSettings{w.Name, w.Plan, *auto, *admins}
+	old := workspaceSettings{w.Name, w.Plan, *auto, *admins, policy.Required}
 	in := old
 	f, err := workspaceForm(r, "Save workspace", &in.name, &in.plan)
 	if err != nil {
@@ -90,7 +96,9 @@ func editWorkspace(r *request) error {
 		form.Bind("auto_publish", "Automatic publishing", &in.auto.Mode).
 			Choose("inherit", "As in the cluster policy", "off", "Off", "safe", "Non-disruptive changes").Stretch(),
 		form.Bind("admin_publish", "Admins can publish", &in.admins.Enabled).
-			Hint("Only their own zones, and only by the safe path. Turning this off revokes their waiting changes."))
+			Hint("Only their own zones, and only by the safe path. Turning this off revokes their waiting changes."),
+		form.Bind("require_review", "Require a second person", &in.review).
+			Hint("A change needs a publisher who edited no part of it. This also stops automatic publishing."))
 	if r.submit(f, func() error { return placeError(f, in.save(r, w.ID, old), workspaceFields) }) {
 		return r.redirect(workspaceURL(w.ID), "The workspace is saved.")
 	}
@@ -101,19 +109,15 @@ func editWorkspace(r *request) error {
 	person := newcomer{role: client.Membership{Workspace: w.ID, Role: "admin"}}
 	add := person.form()
 	if r.submit(add, func() error { return placeError(add, person.save(r), map[string]string{"email_invalid": "email"}) }) {
-		if !person.created {
-			return r.redirect(userURL(person.email), knownUserAdded)
-		}
-		return r.showSignInLink(r.api.CreateUserLink, person.email, onward{workspaceURL(w.ID), "Back to " + w.Name})
+		return r.welcome(r.api.InviteUser, person.email, onward{workspaceURL(w.ID), "Back to " + w.Name})
 	}
-	return r.page(w.Name, workspacePage(r, w, f, add, removal))
+	return r.page(w.Name, workspacePage(r, w, members, f, add, removal))
 }
 
 // newcomer is a person whom an operator adds to a workspace.
 type newcomer struct {
-	email   string
-	role    client.Membership
-	created bool // the user did not exist
+	email string
+	role  client.Membership
 }
 
 func (n *newcomer) form() *form.Form {
@@ -123,7 +127,7 @@ func (n *newcomer) form() *form.Form {
 
 func (n *newcomer) save(r *request) error {
 	_, err := r.api.CreateUser(r.ctx, client.NewUser{Email: n.email})
-	if n.created = err == nil; !n.created && !hasCode(err, "exists") {
+	if err != nil && !hasCode(err, "exists") {
 		return err
 	}
 	return r.api.SetMembership(r.ctx, n.email, n.role)
@@ -164,7 +168,7 @@ func listUsers(r *request) error {
 		created, err = r.api.CreateUser(r.ctx, in)
 		return placeError(f, err, map[string]string{"email_invalid": "email", "exists": "email"})
 	}) {
-		return r.showSignInLink(r.api.CreateUserLink, created.Email, onward{userURL(created.Email), "Give them a role"})
+		return r.welcome(r.api.InviteUser, created.Email, onward{userURL(created.Email), "Give them a role"})
 	}
 	page, err := r.api.Users(r.ctx, r.pageOptions())
 	if err != nil {
@@ -198,25 +202,31 @@ func editUser(r *request) error {
 	case r.submit(rights, func() error {
 		return errorOf(r.api.UpdateUser(r.ctx, u.Email, client.UserPatch{Operator: &isOperator}))
 	}):
+		if u.Operator && !isOperator && !self {
+			return r.afterRemoval(u.Email, r.self(), "The rights are saved.")
+		}
 		return r.redirect(pick(self && !isOperator, link("/"), r.self()), "The rights are saved.")
 	case r.submit(grant, func() error {
 		return placeError(grant, r.api.SetMembership(r.ctx, u.Email, role), map[string]string{"not_found": "workspace"})
-	}), r.act("delete", func() error {
-		return r.api.SetMembership(r.ctx, u.Email, client.Membership{Workspace: r.PostForm.Get("workspace")})
 	}):
 		return r.redirect(r.self(), "The roles are updated."+pick(self && r.user.TokenID != "", " To switch workspaces, open Your account.", ""))
-	case r.act("link", func() error {
-		return r.showSignInLink(r.api.CreateUserLink, u.Email, onward{r.self(), "Back to the user"})
+	case r.act("delete", func() error {
+		return r.api.SetMembership(r.ctx, u.Email, client.Membership{Workspace: r.PostForm.Get("workspace")})
 	}):
+		return r.afterRemoval(u.Email, r.self(), "The roles are updated.")
+	case r.endedCredential():
+		return r.redirect(r.self(), credentialEnded)
+	case r.showedLink(r.api.InviteUser, r.api.CreateUserLink, u.Email, onward{r.self(), "Back to the user"}):
 		return nil
 	case r.act("remove", func() error { return r.api.DeleteUser(r.ctx, u.Email) }):
-		return r.redirect(link(pick(self, "/sign-in", "/users")), "The user is deleted.")
+		return r.afterRemoval(u.Email, link(pick(self, "/sign-in", "/users")), "The user is deleted.")
 	}
+	account, accountErr := r.api.Account(r.ctx, u.Email)
 	roles, next, err := rolesOf(r, u.Email)
-	if err != nil {
+	if err := cmp.Or(accountErr, err); err != nil {
 		return err
 	}
-	return r.page(u.Email, userPage(r, u, roles, next, grant, rights))
+	return r.page(u.Email, userPage(r, account, roles, next, grant, rights))
 }
 
 // rolesOf returns a page of a user's roles, and the cursor of the next.

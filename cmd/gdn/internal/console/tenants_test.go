@@ -56,7 +56,7 @@ func TestOperatorManagesTenants(t *testing.T) {
 	v.get("/users").submit("user", "email", "viewer@example.com").want(200, `id="user-email-note"`)
 	v.get("/users").submit("user", "email", "a/b+c@example.com").want(200, "Send this link", `href="/console/users/a%2Fb+c@example.com"`)
 	user := v.get("/users/a%2Fb+c@example.com").want(200, "No roles")
-	user = user.submit("role", "workspace", w.ID, "role", "editor").follow().want(200, ">Riverside</a>", "<td>Editor</td>")
+	user = user.submit("role", "workspace", w.ID, "role", "editor").follow().want(200, ">Riverside</a>", "<td>Editor")
 	user.submit("rights", "operator", "on").want(303)
 	if !must(p.client.User(ctx, "a/b+c@example.com")).Operator {
 		t.Error("the user is no operator")
@@ -88,7 +88,7 @@ func TestOperatorReadsZonesWithoutARole(t *testing.T) {
 	outsider, insider, viewer := p.signIn("Riverside"), p.signIn("admin"), p.signIn("viewer")
 	view := "/workspaces/" + must(p.client.Workspace(ctx, "Northwind")).ID
 
-	outsider.get(example + "/dns").want(404)
+	outsider.get(example+"/dns").follow().want(200, "Read-only")
 	outsider.get("/all-zones").want(200, view+example+"/dns", `"/console/zones/river.example/dns"`, ">Live<", ">Pending<")
 	outsider.get("/all-zones?workspace=Northwind").want(200, ">example.com<", "!>river.example<")
 	outsider.get("/all-zones?q=river&state=pending").want(200, "!>example.com<", ">river.example<")

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/control"
 )
 
@@ -121,7 +122,7 @@ func entryFacts(e *client.TimelineEntry) string {
 		pick(e.Version != 0 && e.Source != "rollback", fmt.Sprint("Version ", e.Version), ""),
 		pick(e.Restores != 0, fmt.Sprint("Rolled back to version ", e.Restores), ""),
 		pick(e.Change != nil && e.Change.Reverts != "", "Undo of an earlier change", ""),
-		e.Author,
+		pick(describe.HasOtherEditors(e), "Edited by "+some(e.Editors)+", published by ", "") + e.Author,
 	}, func(fact string) bool { return fact == "" })
 	return strings.Join(append(facts, ""), " · ")
 }

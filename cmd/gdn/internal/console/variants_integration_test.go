@@ -62,3 +62,31 @@ func TestIntegrationOIDCUnverifiedAddressNeverBecomesOperator(t *testing.T) {
 func TestIntegrationTrafficIsSummedAcrossControlPlanes(t *testing.T) {
 	TestTrafficIsSummedAcrossControlPlanes(t)
 }
+
+func TestIntegrationNothingOutlivesARemovalUnlisted(t *testing.T) {
+	TestNothingOutlivesARemovalUnlisted(t)
+}
+
+func TestIntegrationSecondDeviceAndWorkspaceKeepTheAccount(t *testing.T) {
+	TestSecondDeviceAndWorkspaceKeepTheAccount(t)
+}
+
+func TestIntegrationRemovalListsWhatThePersonIssued(t *testing.T) {
+	TestRemovalListsWhatThePersonIssued(t)
+}
+
+func TestIntegrationOneAdminPublishesNoOwnEdit(t *testing.T) {
+	TestOneAdminPublishesNoOwnEdit(t)
+}
+
+func TestIntegrationReviewIsBoundToItsPlan(t *testing.T) {
+	TestReviewIsBoundToItsPlan(t)
+}
+
+func TestIntegrationUpdateKeysAndTheSettingNeedASecondPerson(t *testing.T) {
+	TestUpdateKeysAndTheSettingNeedASecondPerson(t)
+}
+
+func TestIntegrationRolledBackEditKeepsItsEditor(t *testing.T) {
+	TestRolledBackEditKeepsItsEditor(t)
+}

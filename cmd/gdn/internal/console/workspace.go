@@ -15,9 +15,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
-// knownUserAdded confirms a role for an existing user, whose passkeys a new link would remove.
-const knownUserAdded = "The user now has the role. If they cannot open the workspace, create a sign-in link for them."
-
 func listMembers(r *request) error {
 	email, role := r.param("email"), ""
 	if email != "" {
@@ -35,7 +32,6 @@ func listMembers(r *request) error {
 			Hint("Viewers read. Editors also change zones. Admins also manage members and tokens."))
 	f.Revision, f.Field("role").Focus = role, email != ""
 	var added *client.Member
-	var knownUser bool // only an operator can tell
 	save := func() error {
 		// SetMember also changes a role, which must not happen to a member that the form did not show.
 		m, err := r.api.Member(r.ctx, email)
@@ -46,25 +42,19 @@ func listMembers(r *request) error {
 		if err == nil {
 			_, err = r.api.SetMember(r.ctx, email, role)
 		} else if isStatus(err, http.StatusNotFound) {
-			knownUser = r.can(operator) && errorOf(r.api.User(r.ctx, email)) == nil
 			added, err = r.api.SetMember(r.ctx, email, role)
 		}
 		return placeError(f, err, map[string]string{"email_invalid": "email", "in_use": "role"})
 	}
 	submitted, named, back := r.submit(f, save), r.PostForm.Get("email"), onward{link("/members"), "Back to members"}
 	switch {
-	case submitted && added != nil && added.Invited:
-		return r.showInvitationCode(added.Email)
-	case submitted && added != nil && !knownUser:
-		return r.showSignInLink(r.api.CreateMemberLink, added.Email, back)
 	case submitted && added != nil:
-		return r.redirect(link("/members"), knownUserAdded)
-	case r.act("link", func() error { return r.showSignInLink(r.api.CreateMemberLink, named, back) }),
-		r.act("code", func() error { return r.showInvitationCode(named) }):
+		return r.welcome(r.api.InviteMember, added.Email, back)
+	case r.showedLink(r.api.InviteMember, r.api.CreateMemberLink, named, back):
 		return nil
-	case submitted,
-		r.act("withdraw", func() error { return r.api.WithdrawInvitation(r.ctx, named) }),
-		r.act("delete", func() error { return r.api.RemoveMember(r.ctx, named) }):
+	case r.act("delete", func() error { return r.api.RemoveMember(r.ctx, named) }):
+		return r.afterRemoval(named, r.self("email", ""), "The member is removed.")
+	case submitted, r.act("withdraw", func() error { return r.api.WithdrawInvitation(r.ctx, named) }):
 		return r.redirect(r.self("email", ""), "The members are updated.")
 	}
 	members, err := r.api.Members(r.ctx, r.pageOptions())
@@ -75,6 +65,7 @@ func listMembers(r *request) error {
 	if err != nil {
 		return err
 	}
+	sent = slices.DeleteFunc(sent, func(v client.Invitation) bool { return v.Enrolled }) // those are members
 	return r.page("Members", membersPage(r, f, members), sentInvitations(r, sent))
 }
 
@@ -138,7 +129,7 @@ func listTokens(r *request) error {
 		_, f = newTokenDraft(r)
 	}
 	if r.act("delete", func() error { return r.api.RevokeToken(r.ctx, r.PostForm.Get("id")) }) {
-		return r.redirect(r.self(), "The token is revoked.")
+		return r.afterRemoval(r.PostForm.Get("id"), r.self(), "The token is revoked.")
 	}
 	tokens, err := r.api.Tokens(r.ctx, client.TokenOptions{PageOptions: r.pageOptions()})
 	if err != nil {

@@ -180,6 +180,26 @@ func TestBakeRollsBackPromptly(t *testing.T) {
 	}
 }
 
+func TestBakeRollsBackWithoutReviewAndTellsTheWorkspace(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		b, ctx := startBake(t, "30m", 2), t.Context()
+		me, err := b.admin.Whoami(ctx)
+		b.f.Must(me, err)
+		b.f.Must(b.admin.RequireReview(ctx, me.Workspace, true))
+		b.wantRollback(rollbackSeconds)
+		elapse(10 * time.Second)
+		log, err := b.admin.Audit(ctx, client.AuditOptions{})
+		b.f.Must(log, err)
+		var actions []string
+		for _, e := range log.Items[:3] {
+			actions = append(actions, e.Action+" "+e.Target)
+		}
+		if actions[0] != "zone.rollback "+b.zone || actions[2] != "zone.publish "+b.zone {
+			t.Errorf("the workspace's log ends with %q", actions)
+		}
+	})
+}
+
 // Neither later change handles the failing requests differently. The second replaces the first, whose
 // rollout is still watched for another zone.
 func TestBakeUndoesOnlyTheResponsibleChange(t *testing.T) {

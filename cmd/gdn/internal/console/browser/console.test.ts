@@ -537,13 +537,14 @@ step("every page is inspected", async () => {
   const remaining = `/zones /sites /new/zone /quotas /audit /rollouts /history /history/compare?from=1&to=2 /fleet /policy /origin-grants
     ${zone}/rules/list ${zone}/origins/balancer?name=www ${zone}/cache/policy /zones/example.org/traffic
     ${zone}/history ${zone}/history/compare?from=1&to=3 ${zone}/history/restore ${zone}/dns/dnssec ${zone}/dns/keys /claims /account
-    /traffic?period=week ${zone}/sites/copy?host=www.example.com ${zone}/sites/pause?host=www.example.com /no-such-page`;
+    /reviews /members/viewer@example.com /issued/viewer@example.com /traffic?period=week ${zone}/sites/copy?host=www.example.com ${zone}/sites/pause?host=www.example.com /no-such-page`;
   for (const path of remaining.split(/\s+/)) {
     assert.equal((await operator.open(path))?.status(), path === "/no-such-page" ? 404 : 200, path);
     await operator.inspect(path.slice(1).replace(/s\/example\.\w+|\?.*/g, "").replaceAll("/", "-"));
   }
+  // The tests of people inspect a review request.
   for (const [route, offered] of Object.entries(fleet.routes)) {
-    if (!offered || !route.startsWith("GET") || /oidc|export|\/state$|\{\$\}|\{zone\}$/.test(route)) continue;
+    if (!offered || !route.startsWith("GET") || /oidc|export|\{request\}|\/state$|\{\$\}|\{zone\}$/.test(route)) continue;
     const pattern = new RegExp(`^/console${route.slice(4).replace(/\{\w+\}/g, "[^/]+")}$`);
     assert.ok([...inspected].some((path) => pattern.test(path)), `${route} was not inspected`);
   }

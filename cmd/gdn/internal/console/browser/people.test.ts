@@ -1,10 +1,10 @@
 // A team's first day, in the console alone. Each step continues from the previous one.
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { fleet, origin, step, until, visit } from "./fleet.js";
+import { fleet, origin, resolves, step, until, visit } from "./fleet.js";
 import { browser, faults, User } from "./user.js";
 
-const [operator, tenant, colleague] = [await User.create(), await User.create(), await User.create()];
+const [operator, tenant, colleague, phone] = [await User.create(), await User.create(), await User.create(), await User.create()];
 after(() => browser.close());
 
 async function addAuthenticator({ page }: User) {
@@ -21,8 +21,8 @@ async function redeem(user: User, link: string) {
   await user.sees("You have no passkey yet");
 }
 
-async function addPasskey(user: User) {
-  await user.fill({ Name: "Laptop" });
+async function addPasskey(user: User, name = "Laptop") {
+  await user.fill({ Name: name });
   await user.click("Add a passkey");
   await user.notified("The passkey is added");
 }
@@ -59,7 +59,7 @@ step("an operator adds a tenant, who registers a passkey and signs in with it", 
   await operator.fill({ "API token": fleet.tokens.operator });
   await operator.click("Sign in");
   await addWorkspace("Riverside", "ann@example.com");
-  await operator.inspect("sign-in-link");
+  await operator.inspect("invitation");
 
   await addAuthenticator(tenant);
   await redeem(tenant, await operator.page.innerText(".secret"));
@@ -121,22 +121,107 @@ step("the tenant invites a colleague, and undoes the colleague's change", async 
   await colleague.inspect("overview-published");
 });
 
-step("the colleague joins a second workspace, and switches between both", async () => {
-  const code = await invite(await signInToNorthwind(), "bob@example.com");
-  await colleague.click("Invitations");
-  await colleague.fill({ "Invitation code": code });
-  await colleague.inspect("invitation-code");
-  await colleague.click("Accept");
-  await colleague.sees("No zones yet");
-  await colleague.page.locator("nav summary").click();
-  await colleague.inspect("switch-workspace");
-  await colleague.click("Riverside");
-  await colleague.sees("example.com");
+step("the colleague adds a phone, whose password manager imitates credentials", async () => {
+  await addAuthenticator(phone);
+  await phone.page.addInitScript(imitateCredentials);
+  await colleague.open("/account");
+  await colleague.click("Create a device link");
+  await colleague.inspect("device-link");
+  await phone.page.goto(await colleague.page.innerText(".secret"));
+  await phone.click("Continue");
+  await addPasskey(phone, "Phone");
+  await phone.sees("Laptop", "table");
+  await phone.inspect("account-two-devices");
+  await phone.click("Sign out");
+});
+
+/** Runs in the page. The browser's own toJSON throws for such a credential. */
+function imitateCredentials() {
+  for (const name of ["create", "get"] as const) {
+    const original = navigator.credentials[name].bind(navigator.credentials);
+    navigator.credentials[name] = async (options: CredentialCreationOptions & CredentialRequestOptions) => {
+      const { id, rawId, type, response } = (await original(options)) as PublicKeyCredential;
+      const fields = { id, rawId, type, response, authenticatorAttachment: "platform" };
+      return Object.setPrototypeOf(fields, PublicKeyCredential.prototype);
+    };
+  }
+}
+
+step("the colleague joins a second workspace, and opens its URLs on both devices", async () => {
+  const admin = await signInToNorthwind();
+  await phone.page.goto(await invite(admin, "bob@example.com"));
+  await phone.inspect("invitation-existing");
+  await phone.click("Accept with your passkey");
+  await phone.sees("No zones yet");
+  await phone.page.locator("nav summary").click();
+  await phone.inspect("switch-workspace");
+  await admin.open("/new/zone");
+  await admin.fill({ Domain: "example.org" });
+  await admin.click("Create zone");
+
+  for (const [device, name, workspace] of [
+    [colleague, "example.org", "Northwind"], [phone, "example.com", "Riverside"],
+    [colleague, "example.com", "Riverside"], [phone, "example.org", "Northwind"],
+  ] as const) {
+    await device.open(`/zones/${name}/dns`);
+    await device.sees(name, "h1");
+    await device.sees(workspace, "nav summary");
+  }
 
   await tenant.open("/members");
-  await tenant.click("Sign-in link for bob@example.com");
+  await tenant.inspect("members-activity");
+  await tenant.click("bob@example.com");
+  await tenant.click("Recover the account…");
   await tenant.sees("only an operator can create");
-  await tenant.inspect("members-refused");
+  await tenant.inspect("member-refused");
+});
+
+async function requestReview(name: string, address: string) {
+  await colleague.open("/zones/example.com/dns?edit=new");
+  await colleague.fill({ Name: name, Content: address });
+  await colleague.click("Save");
+  await colleague.open("/zones/example.com/dns");
+  await colleague.click("Request a review…");
+  await colleague.fill({ Message: `Add ${name}` });
+  await colleague.inspect("request-review");
+  await colleague.click("Request a review");
+  await colleague.inspect("review-request");
+  return colleague.page.innerText(".copyable code");
+}
+
+step("a second person reviews and publishes, and a later edit voids the review", async () => {
+  await tenant.open("/members");
+  await tenant.click("Require review…");
+  await tenant.click("Require review");
+  await tenant.sees("A second person is required");
+
+  await tenant.page.goto(await requestReview("mail", "192.0.2.8"));
+  await tenant.sees("bob@example.com asks you");
+  await tenant.page.getByText("The nodes are checking").waitFor({ state: "detached" });
+  await tenant.inspect("review-requested");
+  const renewed = await requestReview("ftp", "192.0.2.9");
+  await tenant.click("Publish 1 zone");
+  await tenant.sees("The request is void");
+  await tenant.inspect("review-void");
+
+  await tenant.page.goto(renewed);
+  await tenant.page.getByText("The nodes are checking").waitFor({ state: "detached" });
+  await tenant.click("Publish 1 zone");
+  await tenant.sees("Live", "#state");
+  await tenant.sees("bob@example.com", ".facts");
+  await resolves("ftp.example.com", "192.0.2.9");
+  await phone.page.goto(tenant.page.url());
+  await phone.sees("Published by", ".facts");
+  await phone.inspect("change-reviewed");
+  await phone.click("Review requests");
+  await phone.inspect("review-requests");
+
+  await tenant.open("/zones/example.com/dns?edit=new");
+  await tenant.fill({ Name: "own", Content: "192.0.2.10" });
+  await tenant.click("Save");
+  await tenant.open("/review");
+  await tenant.sees("A second person must publish");
+  await tenant.inspect("review-own");
 });
 
 async function signInToNorthwind() {
@@ -149,18 +234,23 @@ async function signInToNorthwind() {
 
 step("a new link recovers an account, and removal ends a session", async () => {
   await operator.open("/users/ann@example.com");
-  await operator.click("Create a sign-in link");
-  const phone = await User.create();
-  await phone.page.goto(await operator.page.innerText(".secret"));
-  await phone.inspect("link-recovery");
-  await phone.click("Continue");
+  await operator.inspect("user-credentials");
+  await operator.click("Recover the account…");
+  const replacement = await User.create();
+  await replacement.page.goto(await operator.page.innerText(".secret"));
+  await replacement.inspect("link-recovery");
+  await replacement.click("Continue");
   await tenant.open("/zones");
   await tenant.click("Sign in with a passkey");
   await tenant.sees("this passkey was removed");
 
-  await phone.open("/members");
-  await phone.page.locator("tr", { hasText: "bob@" }).getByText("Remove").click();
-  await phone.notified("The members are updated");
+  await operator.open("/issued/ann@example.com");
+  await operator.sees("Phone of bob@example.com");
+  await operator.inspect("issued");
+
+  await replacement.open("/members");
+  await replacement.page.locator("tr", { hasText: "bob@" }).getByText("Remove").click();
+  await replacement.notified("The member is removed");
   await until(async () => (await colleague.open("/zones"))?.url().includes("/sign-in") === true);
   await colleague.click("Sign in with a passkey");
   await colleague.sees("Northwind", "nav");

@@ -12,6 +12,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
@@ -51,6 +52,9 @@ func Objects(objects []plan.ObjectChange, limit int) (lines []Line) {
 		if len(lines) > limit {
 			break
 		}
+		if isPlaceholder(o, objects) {
+			continue
+		}
 		heading, text := strings.TrimSpace(kindWords.Replace(o.Kind)+" "+o.Name), Outline
 		if o.Kind == "records" {
 			heading, text = "DNS records", func(v jsontext.Value) []string { return records(o.Name, v) }
@@ -66,9 +70,31 @@ func Objects(objects []plan.ObjectChange, limit int) (lines []Line) {
 	return lines
 }
 
-// hostOptions is like Outline, but names the cache option as a site does.
+// isPlaceholder reports whether o only adds or removes the record of a host without an origin. Nobody has
+// entered its address, and nobody is sent there.
+func isPlaceholder(o plan.ObjectChange, all []plan.ObjectChange) bool {
+	host, isAddress := strings.CutSuffix(o.Name, " A")
+	if o.Kind != "records" || !isAddress || !bytes.Contains(slices.Concat(o.Before, o.After), []byte(site.PlaceholderAddress)) {
+		return false
+	}
+	set := slices.Concat(records(o.Name, o.Before), records(o.Name, o.After))
+	if len(set) != 1 || !strings.HasSuffix(set[0], "(proxied) "+site.PlaceholderAddress) {
+		return false
+	}
+	return slices.ContainsFunc(all, func(h plan.ObjectChange) bool {
+		options := h.After
+		if len(o.After) == 0 {
+			options = h.Before
+		}
+		return h.Kind == "load_balancer" && h.Name == host && slices.Contains(Outline(options), noPools)
+	})
+}
+
+const noPools = "pools: []"
+
+// hostOptions is like Outline, but shows the options as a site has them.
 func hostOptions(v jsontext.Value) []string {
-	lines := Outline(v)
+	lines := slices.DeleteFunc(Outline(v), func(line string) bool { return line == noPools })
 	if i := slices.Index(lines, "no_cache: true"); i >= 0 {
 		lines[i] = "cache: false"
 	}

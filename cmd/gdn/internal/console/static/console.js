@@ -125,7 +125,7 @@ on("submit", "[data-passkey]", HTMLFormElement, async (form, event) => {
   const alert = form.querySelector("[role=alert]") ?? {};
   Object.assign(alert, { hidden: true });
   try {
-    Object.assign(form.elements.namedItem("credential") ?? {}, { value: JSON.stringify(await usePasskey(form)) });
+    Object.assign(form.elements.namedItem("credential") ?? {}, { value: credentialJSON(await usePasskey(form)) });
     form.submit();
   } catch (error) {
     Object.assign(alert, { textContent: passkeyFailure(error), hidden: false });
@@ -144,6 +144,32 @@ async function usePasskey(form) {
   return form.dataset.passkey === "create"
     ? navigator.credentials.create({ publicKey: PublicKeyCredential.parseCreationOptionsFromJSON(publicKey) })
     : navigator.credentials.get({ publicKey: PublicKeyCredential.parseRequestOptionsFromJSON(publicKey) });
+}
+
+/**
+ * Some password managers return an imitation of a credential, on which the browser's toJSON throws.
+ * @param {Credential | null} result
+ */
+function credentialJSON(result) {
+  const { id, rawId, type, authenticatorAttachment, response } = /** @type {PublicKeyCredential} */ (result);
+  const parts = /** @type {AuthenticatorAttestationResponse & AuthenticatorAssertionResponse} */ (response);
+  /** @type {Record<string, unknown>} */
+  const fields = {};
+  for (const name of /** @type {const} */ (["clientDataJSON", "attestationObject", "authenticatorData", "signature", "userHandle"])) {
+    const value = parts[name];
+    if (value) fields[name] = base64url(value);
+  }
+  try {
+    fields.transports = parts.getTransports?.();
+  } catch {
+    // They are only a hint.
+  }
+  return JSON.stringify({ id, rawId: base64url(rawId), type, authenticatorAttachment, response: fields });
+}
+
+/** @param {ArrayBuffer} bytes */
+function base64url(bytes) {
+  return btoa(String.fromCharCode(...new Uint8Array(bytes))).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 }
 
 /** @param {unknown} error */

@@ -39,6 +39,7 @@ var (
 	ofChanges = map[string]Advice{
 		"conflict":          {"make the edit that you want, or first undo the later changes", remedy.None},
 		"publishing_frozen": {"the change waits until then", remedy.None},
+		"review_required":   {"a colleague must answer a request on the page Review requests", remedy.None},
 		"draft_conflict":    {"publish that edit, or discard it", remedy.Discard},
 	}
 )

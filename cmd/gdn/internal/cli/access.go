@@ -1,0 +1,116 @@
+package cli
+
+import (
+	"context"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+)
+
+func (a *app) accessCommand() *cobra.Command {
+	list := a.jsonFlag(a.apiCommand("list [EMAIL]", "List everything that can act as a person, by default you", 1, a.listAccess))
+	list.Args = args(0, 1)
+	end := a.apiCommand("end EMAIL ID", "End one of a person's passkeys, sessions, links or tokens", 2,
+		func(ctx context.Context, c *api.Client, args []string) error {
+			return a.confirm(c.EndCredential(ctx, args[0], args[1]), "ended credential %s of %s", args[1], args[0])
+		})
+	return group("access", "List and end the passkeys, sessions, links and tokens of people", list, end, a.issuedCommand())
+}
+
+func (a *app) listAccess(ctx context.Context, c *api.Client, args []string) error {
+	if len(args) == 0 {
+		me, err := c.Whoami(ctx)
+		if err != nil {
+			return err
+		}
+		args = []string{me.Email}
+	}
+	account, err := c.Account(ctx, args[0])
+	if err != nil {
+		return err
+	}
+	if err := a.printTable(credentialTable(account.Credentials), account); err != nil {
+		return err
+	}
+	if !a.json && account.AwaitsInvitation() {
+		a.notef("their passkeys do not open all their roles yet; run gdn member invite %s or gdn user invite %[1]s\n", account.Email)
+	}
+	return nil
+}
+
+func (a *app) issuedCommand() *cobra.Command {
+	var end bool
+	cmd := a.jsonFlag(a.apiCommand("issued {EMAIL | TOKEN_ID}", "List or end the credentials that follow from a person or a token", 1,
+		func(ctx context.Context, c *api.Client, args []string) error {
+			request := c.Issued
+			if end {
+				request = c.EndIssued
+			}
+			found, err := request(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			switch {
+			case a.json:
+			case len(found.Items) == 0:
+				return a.confirm(nil, "nothing that follows from %s works", args[0])
+			case end:
+				a.notef("These remain. End your own with gdn access end and a TSIG key with gdn tsig rm, and ask an operator about the others.\n")
+			}
+			return a.printTable(credentialTable(found.Items), found.Items)
+		}))
+	cmd.Long = cmd.Short + `.
+
+Whoever issues a link or a token sees its secret, and may have kept what came of it. The list also
+works after the person was removed or the token revoked. People whose passkeys end need a new
+invitation.`
+	cmd.Flags().BoolVar(&end, "end", false, "end them, except the token in use")
+	return cmd
+}
+
+func credentialTable(all []client.Credential) *table {
+	t := &table{head: []string{"ID", "KIND", "NAME", "USER", "ACTS IN", "CREATED", "USED", "EXPIRES", "ORIGIN"}}
+	for _, c := range all {
+		t.row(c.ID, c.Kind, c.Name, c.Email, describe.CredentialReach(c), moment(c.CreatedAt), moment(c.UsedAt), moment(c.ExpiresAt),
+			describe.CredentialOrigin(c))
+	}
+	return t
+}
+
+// removeIssuer calls remove, which removes a person or revokes a token and says so. It then warns of what
+// they issued that still works.
+func (a *app) removeIssuer(ctx context.Context, c *api.Client, issuer string, remove func() error) error {
+	before, _ := c.Issued(ctx, issuer) // the removal may end the caller's own access
+	if err := remove(); err != nil {
+		return err
+	}
+	left, err := c.Issued(ctx, issuer)
+	if err != nil && before != nil {
+		left, err = before, nil
+	}
+	if err != nil {
+		if !refusalOf(err).NothingHere() {
+			a.notef("warning: could not list what they issued; run gdn access issued %s\n", issuer)
+		}
+		return nil
+	}
+	if len(left.Items) == 0 {
+		return nil
+	}
+	a.notef("warning: whoever held that access may also hold these, which still work:\n")
+	for _, k := range left.Items {
+		name := k.Kind
+		if k.Name != "" {
+			name += " " + k.Name
+		}
+		a.notef("  %s of %s (%s)\n", name, k.Email, describe.CredentialOrigin(k))
+	}
+	if slices.ContainsFunc(left.Items, func(k client.Credential) bool { return k.CanEnd }) {
+		a.notef("to end them, run gdn access issued %s --end\n", issuer)
+	}
+	return nil
+}
