@@ -52,8 +52,8 @@ func (u updater) ask(n *rig.Node, m *dns.Msg, signed time.Time) (*dns.Msg, error
 	return reply, err
 }
 
-// wantPublished waits until the zone has no unfinished change, and checks a saved TXT set.
-func (u updater) wantPublished(name string, want ...string) {
+// wantSettledAs waits until the zone has no unfinished change, and checks a saved TXT set.
+func (u updater) wantSettledAs(name string, want ...string) {
 	u.f.t.Helper()
 	u.settled()
 	set, _, err := u.RecordSet(u.f.t.Context(), u.zone, name, "TXT")
@@ -61,6 +61,12 @@ func (u updater) wantPublished(name string, want ...string) {
 	if !slices.Equal(set.Contents, want) {
 		u.f.t.Errorf("%s is saved as %q, want %q", name, set.Contents, want)
 	}
+}
+
+// wantPublished is like wantSettledAs, and also checks the nodes. It needs a simulated clock.
+func (u updater) wantPublished(name string, want ...string) {
+	u.f.t.Helper()
+	u.wantSettledAs(name, want...)
 	u.everyNodeHas(name, want...)
 }
 

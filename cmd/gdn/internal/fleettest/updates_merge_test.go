@@ -106,7 +106,7 @@ func TestMergedUpdatesKeepTheirKeys(t *testing.T) {
 		kept.serves("shared", dns.TypeTXT, 2)
 		f.Must(p.admin.RevokeTSIGKey(t.Context(), p.zone, "leaked"))
 		f.gdn(exitGood, "change", "resume")
-		kept.wantPublished("shared", value(13))
+		kept.wantSettledAs("shared", value(13))
 	})
 }
 
