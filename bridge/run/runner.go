@@ -35,9 +35,9 @@ type Runner struct {
 	orphans orphans
 
 	// swapping serializes swaps, including the one that ends an interim document. Lock it first.
-	swapping sync.Mutex
+	swapping longLock
 	// balancing serializes activating and deactivating routes. Lock it before mu.
-	balancing sync.Mutex
+	balancing longLock
 	turns     sync.WaitGroup // background balance calls and session shutdowns
 
 	claims claims // lock it after mu
@@ -59,11 +59,19 @@ type Runner struct {
 
 var _ bridge.Runner = (*Runner)(nil)
 
+// longLock is a mutex whose holder may wait for timers. A goroutine that waited for a sync.Mutex
+// meanwhile would stop the virtual clock of a test.
+type longLock chan struct{}
+
+func (l longLock) Lock()   { l <- struct{}{} }
+func (l longLock) Unlock() { <-l }
+
 // New returns an idle Runner.
 func New(o Options) *Runner {
 	r := &Runner{o: o.withDefaults(), process: rand.Text(), newSession: newSession, sessions: map[string]*unit{}, routes: map[string]*route.Route{}}
 	r.loops = loop.New(r.o.Origin, r.o.Member)
 	r.orphans.pathOf, r.orphans.files, r.orphans.kept = map[string]string{}, map[string]*letters.File{}, map[string]int{}
+	r.swapping, r.balancing = make(longLock, 1), make(longLock, 1)
 	r.claims.changed = make(chan struct{})
 	r.ctx, r.stop = context.WithCancel(context.Background())
 	return r
