@@ -103,7 +103,12 @@ func TestIntegrationTimedCarelessMoves(t *testing.T) {
 
 // servedEverywhere returns the TXT values that a CA finds whichever name server it asks.
 func (m *movingDomain) servedEverywhere(name string) (values []string) {
-	if reply, err := askDO(m.resolver, name, dns.TypeCNAME); err == nil && strings.HasSuffix(name, ".example.net.") && len(reply.Answer) > 0 {
+	// Pebble waits only briefly, so this avoids the resolver.
+	if strings.HasSuffix(name, ".example.net.") {
+		reply, err := askDO("192.0.2.50:53", name, dns.TypeCNAME)
+		if err != nil || len(reply.Answer) == 0 {
+			return nil
+		}
 		name = dns.Field(reply.Answer[0], 1)
 	}
 	for i, server := range m.servers {
