@@ -187,7 +187,7 @@ func (q querier) appendAll(ctx context.Context, entries []control.AuditEntry) er
 	return q.insertAll(ctx, auditTable, rows)
 }
 
-// announceOutcome writes the entries that have waited for a rollout, if that has ended.
+// announceOutcome writes the entries that depend on a rollout, if that has ended.
 func (q querier) announceOutcome(ctx context.Context, ro *barrier.Rollout) error {
 	if ro.Open() {
 		return nil

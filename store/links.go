@@ -166,7 +166,7 @@ func (q querier) startLogin(ctx context.Context, l access.Link, s control.Sessio
 	if l.OnlyExisting != nil {
 		return l.OnlyExisting
 	}
-	// An invitation only clears away the logins that nobody can use any more.
+	// An invitation only clears away the logins that can no longer be used.
 	ending := []string{`DELETE FROM edge.login WHERE user_id = $1 AND id NOT IN (SELECT login_id FROM edge.passkey WHERE user_id = $1)
 		AND id NOT IN (SELECT login_id FROM edge.session WHERE user_id = $1 AND login_id IS NOT NULL)`}
 	if l.Via == access.ViaRecovery {
@@ -196,7 +196,7 @@ func (s logins) AcceptLink(ctx context.Context, link [32]byte, p control.Princip
 		if err != nil {
 			return err
 		}
-		if l.Workspace == "" { // an operator has vouched for whoever got the link
+		if l.Workspace == "" { // an operator has vouched for the recipient of the link
 			_, err = q.exec(ctx, `UPDATE edge.login SET everywhere = TRUE WHERE id = $1`, login)
 			return err
 		}

@@ -78,7 +78,7 @@ func (c *Client) Abort(ctx context.Context, reason string) (barrier.Outcome, err
 	return ended, err
 }
 
-// Undo takes back the last change, as host.Host.Undo does.
+// Undo reverses the last change, as host.Host.Undo does.
 func (c *Client) Undo(ctx context.Context) (host.Outcome, error) {
 	var out host.Outcome
 	_, err := c.do(ctx, http.MethodPost, "/v1/bridge/undo", nil, nil, &out)

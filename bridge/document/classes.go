@@ -105,7 +105,7 @@ func bridgeWhy(field string) string {
 }
 
 // sessionWhy protects the queue of a durable source that stays. A removed source can be emptied first,
-// but its replacement would miss what is published in between.
+// but its replacement would miss the messages that are published in between.
 func (j judge) sessionWhy(session, field string) string {
 	a, _ := j.old.Session(session)
 	b, _ := j.next.Session(session)

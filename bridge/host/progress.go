@@ -22,7 +22,7 @@ type progress struct {
 	state      barrier.State
 	reason     string
 	waitingFor []string
-	overdue    bool     // the vote has waited for slowVote
+	overdue    bool     // the vote has lasted at least slowVote
 	notes      []string // from the members' health reports
 }
 

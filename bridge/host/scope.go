@@ -11,7 +11,7 @@ import (
 )
 
 // failureGrace is how long a changed session or a new subscription may keep failing for a reason that
-// could pass. It is short, because a source's queue fills meanwhile.
+// could pass. It is short, because a source's queue fills during that time.
 const failureGrace = 5 * time.Second
 
 // scope is the state before a trial, which tells the change's effects from earlier problems.

@@ -71,7 +71,7 @@ func (t *trialHost) Prepare(ctx context.Context, p barrier.Pointer, artefact []b
 	})
 }
 
-// Converged implements barrier.Host. It judges what the change did: routes count only if the trial has
+// Converged implements barrier.Host. It evaluates only the effects of the change: routes count only if the trial has
 // harmed them, and unchanged sessions only if they worked before. The detail of a healthy result names
 // what it ignores.
 func (t *trialHost) Converged(context.Context) (barrier.Health, error) {

@@ -87,7 +87,7 @@ func (s notingSlots) note(ctx context.Context, confirmed barrier.Pointer) {
 	}
 }
 
-// Undo takes back the last change, and waits for the outcome as Put does.
+// Undo reverses the last change, and waits for the outcome as Put does.
 //
 // If the source holds a document that has not become final, Undo ends its rollout and restores the
 // document that keeps running. Otherwise it saves the one that ran before, as a new change. Errors

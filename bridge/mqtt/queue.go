@@ -38,7 +38,7 @@ type queueGauge struct {
 	overflowed bool      // the measurement has reported a possible loss
 	window     int       // the most unacknowledged messages during the measurement
 
-	ping        uint64 // the number of the ping that tests for an empty queue; 0 if there is none
+	ping        uint64 // the number of the ping that tests for an empty queue; 0 if no such ping is pending
 	pingedAt    uint64 // the position when it was sent
 	pingUnacked int
 }

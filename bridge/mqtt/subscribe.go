@@ -47,7 +47,7 @@ type subscription struct {
 	requested  int // QoS, within the broker's maximum
 	granted    int // granted QoS; -1 if pending or rejected
 	err        string
-	denied     bool // err cannot pass by itself
+	denied     bool // a retry cannot fix err
 	refusals   int  // consecutive rejections on this connection
 	noLocal    bool // as last requested
 	ending     bool // UNSUBSCRIBE was sent

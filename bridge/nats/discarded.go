@@ -41,7 +41,7 @@ func (d *deliveries) observe(m *nats.MsgMetadata, windowFull bool) {
 	d.latest, d.behind = at, m.NumPending > 0 || windowFull
 }
 
-// checkBeforeReading reports messages that the stream has discarded while nobody read the consumer.
+// checkBeforeReading reports messages that the stream has discarded while the consumer had no reader.
 func (s *Session) checkBeforeReading(ctx context.Context, on *connection, c *consumer, info *jetstream.ConsumerInfo) {
 	stream := s.streamInfo(ctx, on, info.Stream)
 	if stream == nil {

@@ -62,7 +62,7 @@ func (r *Runner) keepOrphan(route string, d *session.Delivery) {
 		return
 	}
 	if path == "" {
-		// Nobody watches this file, so health points to it.
+		// Users do not expect this file, so health points to it.
 		path = filepath.Join(r.o.StateDir, orphanFile)
 		o.kept[name]++
 		r.noteLoss(fmt.Sprintf("a change left %d unconfirmed messages of route %s, which are dead letters in %s; "+

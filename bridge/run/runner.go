@@ -59,8 +59,8 @@ type Runner struct {
 
 var _ bridge.Runner = (*Runner)(nil)
 
-// longLock is a mutex whose holder may wait for timers. A goroutine that waited for a sync.Mutex
-// meanwhile would stop the virtual clock of a test.
+// longLock is a mutex whose holder may wait for timers. A goroutine that is blocked on a sync.Mutex
+// would stop the virtual clock of a test.
 type longLock chan struct{}
 
 func (l longLock) Lock()   { l <- struct{}{} }

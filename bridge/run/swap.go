@@ -61,7 +61,7 @@ type going struct {
 	stays bool
 	// redelivers is true if the source delivers unsettled messages again after its session ends.
 	redelivers bool
-	// emptying is the source session, if the change ends it for good and must empty its queue.
+	// emptying is the source session, if the change ends it permanently and must empty its queue.
 	emptying *mqtt.Session
 	// keepsOrphans is true if there is a file for the messages that no route takes over.
 	keepsOrphans bool

@@ -198,7 +198,7 @@ func (x candidate) equals(have *session.Message) bool {
 }
 
 // mayReplace reports whether the candidate belongs in place of another value, or of none if have is
-// nil. A value that somebody else has published may be newer, so a mere reconnect leaves it.
+// nil. A value that another client has published may be newer, so a mere reconnect leaves it.
 func (x candidate) mayReplace(have *session.Message, writer func(*session.Message) string) bool {
 	switch {
 	case x.echo:

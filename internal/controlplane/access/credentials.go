@@ -195,8 +195,8 @@ func (s *Credentials) Of(ctx context.Context, p model.Principal, email string) (
 	return inventory, nil
 }
 
-// Issued lists the credentials that follow from an issuer, and the TSIG keys that any of them added. Whoever
-// held the issuer may still hold those. It is the address of a present or former user, whose own credentials
+// Issued lists the credentials that follow from an issuer, and the TSIG keys that any of them added. The
+// former holder may still have those. The issuer is the address of a present or former user, whose own credentials
 // are left out, or the ID of a token that the caller could revoke.
 func (s *Credentials) Issued(ctx context.Context, p model.Principal, issuer string) ([]Credential, error) {
 	m, err := s.managerOf(ctx, p)

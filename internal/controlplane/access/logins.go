@@ -8,7 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
-// A Login consists of the passkeys and personal sessions that follow from one link. Whoever used the link
+// A Login consists of the passkeys and personal sessions that follow from one link. The user of the link
 // holds them all, and that can be the admin who issued it. A login from an admin's link is therefore
 // confined: it has no operator rights, and opens only the workspaces whose invitations it has accepted.
 type Login struct {
@@ -69,7 +69,7 @@ type Via string
 
 // The values of Via. Only the first three are purposes of a person's link.
 const (
-	// ViaInvitation starts a login beside the existing ones, or lets an existing one open more.
+	// ViaInvitation starts a login in addition to the existing ones, or lets an existing one open more.
 	ViaInvitation Via = "invitation"
 	// ViaRecovery starts a login, and ends all others.
 	ViaRecovery Via = "recovery"

@@ -21,7 +21,7 @@ const (
 	actionLifetime = 24 * time.Hour
 )
 
-// Kind says what a request asks for.
+// Kind is the action that a request is for.
 type Kind string
 
 // The kinds of requests.
@@ -49,7 +49,7 @@ const (
 type Action struct {
 	Workspace string
 	Kind      Kind
-	// Subject identifies exactly what is to be done. For a plan, it is the plan hash.
+	// Subject identifies the exact action. For a plan, it is the plan hash.
 	Subject  string
 	Zone     zone.ID
 	ZoneName string

@@ -76,7 +76,7 @@ func (g *Gate) use(ctx context.Context, p model.Principal, r Request, do func() 
 	return err
 }
 
-// latest returns the zero value if nobody has requested a.
+// latest returns the zero value if there is no request for a.
 func (g *Gate) latest(ctx context.Context, a Action) (Request, error) {
 	r, err := g.store.Latest(ctx, a)
 	if errors.Is(err, model.ErrNotFound) {

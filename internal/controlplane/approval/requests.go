@@ -207,7 +207,7 @@ type Rejection struct {
 	Drop []string
 }
 
-// RejectPlan rejects the current plan of a zone, even if nobody has requested a review, and takes some of
+// RejectPlan rejects the current plan of a zone, even without a request for a review, and takes some of
 // its edits out of the saved zone. The caller must be an editor who may publish it.
 func (s *Requests) RejectPlan(ctx context.Context, p model.Principal, ref string, in Rejection) (none Request, _ error) {
 	if err := model.Require(p, model.RoleEditor); err != nil {

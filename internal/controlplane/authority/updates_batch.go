@@ -82,7 +82,7 @@ func (b *batch) run(ctx context.Context, name zone.Name) error {
 	if err != nil {
 		return err
 	}
-	if merged { // what has been read is outdated
+	if merged { // the earlier read is outdated
 		return model.ErrConflict
 	}
 	seen := map[string]bool{}

@@ -129,7 +129,7 @@ func draftOf(behind, all []model.DraftEdit) model.Draft {
 }
 
 // WhyNotReviewer returns why an author is no second person for the draft of a zone, or nil. An exempt
-// pipeline publishes its own edits, but reviews nobody else's.
+// pipeline publishes its own edits, but cannot review those of others.
 func WhyNotReviewer(author change.Author, name zone.Name, d model.Draft) *change.Reason {
 	publisher := change.HoldersOf(author)
 	for i, editor := range d.Holders {

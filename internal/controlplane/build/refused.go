@@ -17,7 +17,7 @@ func (r *Saved) savedZone(id zone.ID) (z *zone.Zone, known bool) {
 	return r.Find(id).Zone, r.Excluded[id] == nil && r.Unloaded(id) == nil
 }
 
-// previewForSite is like previewAllowed, but leaves out the refused and undone edits that are not of one site.
+// previewForSite is like previewAllowed, but leaves out the refused and undone edits of other sites.
 func (s *Builder) previewForSite(ctx context.Context, saved *Saved, sel *Selection, r Options) (Preview, error) {
 	ids := slices.Sorted(maps.Keys(sel.Ids))
 	stored, err := s.refused.Of(ctx, ids)

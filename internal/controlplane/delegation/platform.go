@@ -34,7 +34,7 @@ type Expected struct {
 	// Transferred is set if the zone can have secondaries. Notified lists some of them.
 	Transferred bool
 	Notified    []netip.AddrPort
-	// Poll is how long a secondary may take to find a new serial by itself.
+	// Poll is how long a secondary may take to find a new serial without a NOTIFY.
 	Poll time.Duration
 	// NameServers has the targets of the zone's NS records.
 	NameServers []string

@@ -23,7 +23,7 @@ type NetUpdate struct {
 	Edits  []zonedns.Edit
 }
 
-// entryOverhead is roughly what an update takes in the log beside its records, in bytes.
+// entryOverhead is the approximate size of an update in the log without its records, in bytes.
 const entryOverhead = 256
 
 func sizeOf(edits []zonedns.Edit) int {

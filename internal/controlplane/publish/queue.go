@@ -210,7 +210,7 @@ var passingReasons = []string{change.CodeFrozen, change.CodeFailing, change.Code
 // reconsider ends a queued change that cannot wait, or records why it waits. It reports whether it
 // changed c. delay is set for an urgent undo that must wait.
 func reconsider(c *change.Change, b *change.Backlog, now time.Time, blocked, frozen bool, delay *change.Reason) bool {
-	// The client of a dynamic update has been told that it succeeded, and will not send it again.
+	// The client of a dynamic update has received NOERROR, and will not send it again.
 	mayExpire := !c.IsUrgentRollback() && c.Author.Key == nil
 	var why *change.Reason
 	switch {

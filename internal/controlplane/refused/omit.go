@@ -14,7 +14,7 @@ type Stopped struct {
 	Undone [][]byte
 }
 
-// IsEmpty reports whether there are none.
+// IsEmpty reports whether both lists are empty.
 func (s Stopped) IsEmpty() bool { return len(s.Refused) == 0 && len(s.Undone) == 0 }
 
 // refusedSubjects returns the subjects of those refused edits that p contains.

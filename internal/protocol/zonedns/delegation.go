@@ -35,7 +35,7 @@ type Delegation struct {
 	TTL uint32 `json:"ttl,omitzero"`
 	// SettledAt is when resolvers will have forgotten every server that has left the delegation.
 	SettledAt time.Time `json:"settled_at,omitzero"`
-	// Faults lists what is broken. A fault ends only when a check shows its repair, or a user accepts it.
+	// Faults lists the open faults. A fault ends only when a check shows its repair, or a user accepts it.
 	Faults []Fault `json:"faults,omitempty"`
 	// Accepted names the faulty servers that a user has accepted, until they work or leave.
 	Accepted []string `json:"accepted,omitempty"`

@@ -184,7 +184,7 @@ func (d *DNSSEC) wantsDS() bool {
 	return d.Signed() && d.Phase != RemovingDS && d.Phase != Unsigning && !d.Leaving()
 }
 
-// LostDS reports whether the parent has dropped the zone's DS records, although nobody asked for that.
+// LostDS reports whether the parent has dropped the zone's DS records, although no DNSSEC step required that.
 func (r *Row) LostDS() bool {
 	p := &r.Progress
 	seenWithout := !p.Parent.At.IsZero() && len(p.Parent.DS) == 0

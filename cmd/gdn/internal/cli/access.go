@@ -81,8 +81,8 @@ func credentialTable(all []client.Credential) *table {
 	return t
 }
 
-// removeIssuer calls remove, which removes a person or revokes a token and says so. It then warns of what
-// they issued that still works.
+// removeIssuer calls remove, which removes a person or revokes a token, and prints the result. It then
+// warns of the credentials that they issued and that still work.
 func (a *app) removeIssuer(ctx context.Context, c *api.Client, issuer string, remove func() error) error {
 	before, _ := c.Issued(ctx, issuer) // the removal may end the caller's own access
 	if err := remove(); err != nil {

@@ -132,7 +132,7 @@ func (a *app) readZoneAt(ctx context.Context, c *api.Client, name string, versio
 	return z, err
 }
 
-// publishedZone returns a zone of a published version. note says what that version did not keep.
+// publishedZone returns a zone of a published version. note names the details that the version lacks.
 func publishedZone(ctx context.Context, c *api.Client, name string, version uint64) (_ *gitops.Zone, note string, _ error) {
 	published, err := c.ZoneAt(ctx, name, version)
 	if err != nil {

@@ -38,7 +38,7 @@ func showMember(r *request) error {
 	return r.page(m.Email, memberPage(r, account))
 }
 
-// afterRemoval leads to what a removed person or a revoked token has issued, if any of that still works.
+// afterRemoval leads to the credentials that a removed person or a revoked token has issued, if any still work.
 func (r *request) afterRemoval(issuer, otherwise, notice string) error {
 	// This fails if the removal has ended the session.
 	if left, err := r.api.Issued(r.ctx, issuer); err == nil && len(left.Items) > 0 {
@@ -111,7 +111,7 @@ func endButton(c client.Credential) (text, question string) {
 	return "End", "End this " + c.Kind + "?"
 }
 
-// memberActivity says how a member can sign in.
+// memberActivity describes the ways in which a member can sign in.
 func memberActivity(m client.Member) string {
 	counted := func(n int, noun string) string { return pick(n == 0, "", count(n, noun)) }
 	return joinFacts(pick(m.SignedInAt.IsZero(), "No sign-in recorded", "Signed in "+relative(m.SignedInAt)),

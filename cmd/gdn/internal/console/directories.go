@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 )
 
-// offerDirectories lists the workspace's granted directories beside the fields of f that take one. It
+// offerDirectories lists the workspace's granted directories next to the fields of f that take one. It
 // returns a function that rejects any other, which could be saved but would hold the zone.
 func (r *request) offerDirectories(f *form.Form) (check func(), _ error) {
 	if !r.can(member) || r.viewed != nil {

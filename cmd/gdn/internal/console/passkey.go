@@ -40,7 +40,7 @@ func (r *request) relyingParty() (*webauthn.WebAuthn, error) {
 	}
 	rp, err := webauthn.New(&webauthn.Config{
 		RPID: host, RPDisplayName: "Guardyn", RPOrigins: []string{r.origin()},
-		// Some clients report extensions that nobody has asked for, and nothing here depends on any.
+		// Some clients report extensions that were not requested, and nothing here depends on any.
 		ExtensionsUnsolicitedOutputPolicy: protocol.UnsolicitedOutputPolicyIgnore,
 		// A passkey is the only factor, so the authenticator must verify its user.
 		AuthenticatorSelection: protocol.AuthenticatorSelection{

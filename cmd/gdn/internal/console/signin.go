@@ -18,7 +18,7 @@ const (
 	sessionCookie = "gdn_session"
 	noticeCookie  = "gdn_notice"
 	oidcCookie    = "gdn_oidc"
-	// browserCookie ties the challenge of a sign-in to the browser that asked for it.
+	// browserCookie ties the challenge of a sign-in to the browser that requested it.
 	browserCookie = "gdn_browser"
 	// idTokenCookie holds the ID token, which identifies the provider's session at sign-out.
 	idTokenCookie   = "gdn_id_token"
@@ -138,7 +138,7 @@ func (r *request) acceptWithPasskey(code string) (string, error) {
 		return "", err
 	}
 	if err := r.server.sessions.AcceptLink(r.ctx, secret, code, r.remoteHost()); err != nil {
-		_ = r.server.sessions.SignOut(r.ctx, secret, r.remoteHost()) // nobody has its secret
+		_ = r.server.sessions.SignOut(r.ctx, secret, r.remoteHost()) // its secret was never sent to the browser
 		return "", err
 	}
 	return secret, nil

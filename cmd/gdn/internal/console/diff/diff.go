@@ -70,8 +70,8 @@ func Objects(objects []plan.ObjectChange, limit int) (lines []Line) {
 	return lines
 }
 
-// isPlaceholder reports whether o only adds or removes the record of a host without an origin. Nobody has
-// entered its address, and nobody is sent there.
+// isPlaceholder reports whether o only adds or removes the record of a host without an origin. Its address
+// is generated, and gets no traffic.
 func isPlaceholder(o plan.ObjectChange, all []plan.ObjectChange) bool {
 	host, isAddress := strings.CutSuffix(o.Name, " A")
 	if o.Kind != "records" || !isAddress || !bytes.Contains(slices.Concat(o.Before, o.After), []byte(site.PlaceholderAddress)) {
