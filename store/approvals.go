@@ -7,6 +7,8 @@ import (
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/approval"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // approvals implements approval.Store.
@@ -117,6 +119,16 @@ func (s approvals) List(ctx context.Context, ws string, p control.Page) ([]appro
 		w.and(`id < ?`, p.After)
 	}
 	return s.requests(ctx, w, p.Limit)
+}
+
+func (s approvals) OpenApply(ctx context.Context, id zone.ID) (string, error) {
+	open, err := s.db.single().changes(ctx, ` WHERE `+isOpen+` ORDER BY position`)
+	for _, c := range open {
+		if c.Kind == change.KindApply && c.Touches(id) {
+			return c.ID, nil
+		}
+	}
+	return "", during("read the open changes", err)
 }
 
 func (s approvals) Decide(ctx context.Context, r approval.Request, from approval.State, a ...control.AuditEntry) error {

@@ -233,7 +233,9 @@ func (q querier) settleDrafts(ctx context.Context, version uint64) error {
 	for _, statement := range []string{
 		`DELETE FROM edge.draft_edit WHERE ` + ofVersion + `published AND revision + ` + fmt.Sprint(editHistory) + ` < ` + upTo + `draft_edit.zone_id)`,
 		`UPDATE edge.draft_edit SET published = TRUE WHERE ` + ofVersion + `NOT published AND revision <= ` + upTo + `draft_edit.zone_id)`,
-		`UPDATE edge.review_request SET state = 'done'
+		`UPDATE edge.review_request SET state = 'done', decided_by = coalesce(
+				(SELECT nullif(author, '') FROM edge.zone_version v WHERE v.version = $1 AND v.zone_id = review_request.zone_id),
+				(SELECT created_by FROM edge.snapshot WHERE version = $1), '')
 			WHERE ` + ofVersion + `state = 'open' AND kind = 'plan' AND draft_revision = ` + upTo + `review_request.zone_id)`,
 	} {
 		if _, err := q.exec(bulk(ctx), statement, int64(version)); err != nil {

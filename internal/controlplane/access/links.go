@@ -15,7 +15,7 @@ const signInLinkLifetime = 7 * 24 * time.Hour
 // Reasons for refusing a link. They wrap ErrForbidden.
 var (
 	ErrAccessElsewhere  = fmt.Errorf("a sign-in link is %w for a user who has access outside this workspace; ask an operator for one", model.ErrForbidden)
-	ErrOperatorRecovers = fmt.Errorf("recovering an account is %w in a workspace that requires review; ask an operator to run gdn user link", model.ErrForbidden)
+	ErrOperatorRecovers = fmt.Errorf("a link for an account that has been used is %w in a workspace that requires review; ask an operator to run gdn user link", model.ErrForbidden)
 	ErrSignedUp         = fmt.Errorf("an invitation is %w for a member who can already sign in; they add devices themselves, and a lost passkey needs a recovery link", model.ErrForbidden)
 	ErrOtherAccount     = fmt.Errorf("accepting is %w, because the invitation is for another account", model.ErrForbidden)
 )

@@ -91,6 +91,8 @@ type Store interface {
 	List(ctx context.Context, ws string, p model.Page) ([]Request, error)
 	// Latest returns the newest request for an action, or ErrNotFound.
 	Latest(ctx context.Context, a Action) (Request, error)
+	// OpenApply returns the ID of an apply of the zone that is queued or on trial, or "".
+	OpenApply(ctx context.Context, id zone.ID) (string, error)
 	// Decide stores the state, DecidedBy and Reason of r. It returns ErrConflict unless the state was from.
 	Decide(ctx context.Context, r Request, from State, a ...model.AuditEntry) error
 }

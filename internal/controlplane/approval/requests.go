@@ -191,7 +191,23 @@ func (s *Requests) Reject(ctx context.Context, p model.Principal, id, reason str
 	if err := model.JoinProblems(model.CheckMessage(reason)); err != nil {
 		return r, err
 	}
+	if r.Kind == KindPlan {
+		if err := s.checkNotQueued(ctx, r); err != nil {
+			return r, err
+		}
+	}
 	return s.reject(ctx, p, r, reason)
+}
+
+// checkNotQueued fails if someone has already sent the saved edits of r's zone to the queue. A rejection
+// would not keep them from going live.
+func (s *Requests) checkNotQueued(ctx context.Context, r Request) error {
+	id, err := s.store.OpenApply(ctx, r.Zone)
+	if err != nil || id == "" {
+		return err
+	}
+	why := change.Because(change.CodeState, "a change is already publishing saved edits of %s, so nothing was rejected", r.ZoneName)
+	return change.WithFix(why, "cancel it first with gdn undo %s", id)
 }
 
 func (s *Requests) reject(ctx context.Context, p model.Principal, r Request, reason string) (Request, error) {
@@ -230,10 +246,13 @@ func (s *Requests) RejectPlan(ctx context.Context, p model.Principal, ref string
 	if err != nil {
 		return none, err
 	}
-	if len(in.Drop) > 0 {
-		if err := s.zones.Drop(ctx, p, r.ZoneName, in.Drop); err != nil {
-			return none, err
-		}
+	if len(in.Drop) > 0 { // that also stops a queued change
+		err = s.zones.Drop(ctx, p, r.ZoneName, in.Drop)
+	} else {
+		err = s.checkNotQueued(ctx, r)
+	}
+	if err != nil {
+		return none, err
 	}
 	if requested.State == Open {
 		return s.reject(ctx, p, requested, in.Reason)

@@ -135,7 +135,7 @@ func WhyNotReviewer(author change.Author, name zone.Name, d model.Draft) *change
 	for i, editor := range d.Holders {
 		var cause string
 		switch shared := publisher.Shared(editor); {
-		case author.Exempt && editor.User != publisher.User:
+		case author.Exempt && !editor.Within(publisher):
 			cause = fmt.Sprintf("this token is exempt from review only for its own edits, and %s edited %s", d.Editors[i], name)
 		case author.Exempt, shared == "":
 			continue
@@ -145,7 +145,11 @@ func WhyNotReviewer(author change.Author, name zone.Name, d model.Draft) *change
 			cause = fmt.Sprintf("the workspace of %s requires a second person to publish; the credential of its editor %s and yours both "+
 				"count as %s, who holds one or issued it as a token or recovery link", name, editor.User, shared)
 		}
-		return change.WithFix(change.Because(change.CodeReview, "%s", cause), "ask a colleague with gdn review request %s", name)
+		why := change.Because(change.CodeReview, "%s", cause)
+		if author.Operator { // their token may belong to another workspace, and their apply may cover all zones
+			return change.WithFix(why, "have an admin of the workspace publish %s, and select other zones with --zone", name)
+		}
+		return change.WithFix(why, "ask a colleague with gdn review request %s", name)
 	}
 	return nil
 }

@@ -30,6 +30,13 @@ func (h Holders) Shared(other Holders) string {
 	return ""
 }
 
+// Within reports whether both credentials are of one user, and every admin who may be using h's may be
+// using other's too.
+func (h Holders) Within(other Holders) bool {
+	isOutsider := func(admin string) bool { return !slices.Contains(other.All(), admin) }
+	return h.User == other.User && !slices.ContainsFunc(strings.Fields(h.Issuers), isOutsider)
+}
+
 // All returns the user and the issuers.
 func (h Holders) All() []string { return strings.Fields(h.User + " " + h.Issuers + " " + h.Operators) }
 

@@ -210,6 +210,23 @@ func secondPersonAgrees(d *draft, t terms) *refusal {
 	return nil
 }
 
+// reviewWarnings tells the dry run of a change set what secondPersonAgrees would refuse. It does not fail,
+// because the token that checks a pull request is seldom the exempt one that publishes it.
+func reviewWarnings(d *draft, c *change.Change) (warnings []snapshot.Problem) {
+	if c.Kind != change.KindOps {
+		return nil
+	}
+	for _, z := range d.Plan.Zones {
+		if !d.NeedsReview(z.ID) {
+			continue
+		}
+		if why := whySecondPerson(d, terms{kind: c.Kind, author: c.Author}, z); why != nil {
+			warnings = append(warnings, snapshot.Problem{Zone: z.Name, ID: z.ID, Code: why.Code, Message: why.Message, Cause: why.Cause})
+		}
+	}
+	return warnings
+}
+
 func whySecondPerson(d *draft, t terms, z snapshot.ZoneChange) *change.Reason {
 	switch {
 	case t.kind == change.KindAutomatic:

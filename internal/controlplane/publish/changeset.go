@@ -159,6 +159,7 @@ func (s *Changes) dryRun(ctx context.Context, p model.Principal, c *change.Chang
 		build.ConcealPlan(res.Plan)
 		res.Repeats = mg.HideRepeats(p)
 	}
+	res.Plan.Warnings = append(res.Plan.Warnings, reviewWarnings(&mg.draft, c)...)
 	if c.Priority() >= change.PriorityOperator { // it will not wait for older changes
 		if err := s.queue.overtakeFor(ctx, p, &mg.draft); err != nil {
 			return res, err

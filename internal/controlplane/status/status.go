@@ -30,7 +30,7 @@ const (
 	messageFailing   = "Your saved configuration is published, but some requests have been failing since a change."
 	messageEmpty     = "Nothing is saved or published yet."
 	messageAutomatic = "Your saved configuration differs from what is being served. It will be published automatically."
-	messageReview    = "Some of your saved changes need an operator's review, so they are not published automatically."
+	messageReview    = "Some of your saved changes need a review, so they are not published automatically."
 	messageQueued    = "Some of your changes are queued for publishing."
 	messageOnTrial   = "Some of your changes are on trial. They are published if it succeeds."
 )

@@ -137,6 +137,9 @@ func (a *app) warnOfPlan(p *api.Plan) {
 		}
 	}
 	for _, w := range p.Warnings {
+		if w.Code == client.CodeReviewRequired { // the refusal follows
+			continue
+		}
 		z := changed[w.Zone]
 		concernsEdit := z != nil && !predates(w, z)
 		if concernsEdit || w.Zone.IsZero() || omitsZone(w) {

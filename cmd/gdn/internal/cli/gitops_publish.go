@@ -51,7 +51,8 @@ func (a *app) printImpact(diff *api.SyncResult, dryRun bool) {
 		return
 	}
 	for _, w := range plan.Warnings {
-		if diff.States == nil { // States has them
+		// States has the other warnings, and a real sync fails for lack of a review.
+		if diff.States == nil || (dryRun && w.Code == client.CodeReviewRequired) {
 			a.notef("warning: %s\n", w.String())
 		}
 	}

@@ -273,8 +273,32 @@ func TestExemptPipelinePublishesOnlyItsOwnEdits(t *testing.T) {
 	p.awaitTurn(must(p.as("ci").ChangeZone(ctx, "example.com", addText("built2", "2"))).Change.ID)
 	p.signIn("admin").get("/reviews").want(200, "exempted the token ci")
 
-	p.saveText("admin", "smuggled", "x")
-	wantCode(t, errorOf(p.publishAs("ci")), client.CodeReviewRequired)
+	p.tokens["borrowed"] = must(p.as("admin").CreateMemberToken(ctx, "ci@example.com", client.NewMemberToken{Name: "borrowed"})).Secret
+	for _, role := range []string{"borrowed", "admin"} {
+		p.saveText(role, "smuggled", role)
+		wantCode(t, errorOf(p.publishAs("ci")), client.CodeReviewRequired)
+	}
+}
+
+func TestQueuedPlanCannotBeRejected(t *testing.T) {
+	p, ctx := newReviewedPlane(t), t.Context()
+	p.saveText("admin", "note", "text")
+	request := must(p.as("admin").RequestReview(ctx, "example.com", client.NewReview{}))
+	p.expect("operator", `PUT /v1/freeze {"frozen":true}`, "200")
+	queued := must(p.as("second").Apply(ctx, client.ApplyRequest{Safe: true, Scope: exampleScope, ExpectedContentHash: request.PlanHash})).Change
+
+	p.expect("second", "POST /v1/reviews/"+request.ID+"/reject {}", "409", "gdn undo "+queued.ID)
+	p.expect("operator", `PUT /v1/freeze {"frozen":false}`, "200")
+	p.awaitTurn(queued.ID)
+	if got := must(p.client.Review(ctx, request.ID)); got.State != "done" || !strings.HasPrefix(got.DecidedBy, colleague) {
+		t.Errorf("the request is %+v", got)
+	}
+}
+
+func TestDryRunOfAChangeSetWarnsOfReview(t *testing.T) {
+	p := newReviewedPlane(t)
+	const set = `{"dry_run":true,"operations":[{"op":"add","name":"direct","type":"TXT","contents":["x"]}]}`
+	p.expect("admin", "POST /v1/zones/example.com/changes "+set, "200", client.CodeReviewRequired)
 }
 
 func TestRolledBackEditKeepsItsEditor(t *testing.T) {

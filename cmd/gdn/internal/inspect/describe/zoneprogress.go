@@ -14,7 +14,7 @@ func ZoneProgress(z client.ZoneState) (text string) {
 	case p.State == "automatic":
 		text = "Saved changes will be published automatically"
 	case p.State == "review":
-		text = "Saved changes wait for an operator's review"
+		text = "Saved changes wait for a review"
 	case p.State == client.ChangeQueued:
 		text = "A change is queued"
 	case p.Stage == 0:
