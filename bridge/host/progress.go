@@ -77,6 +77,10 @@ func (p progress) addTo(r *RolloutStatus) (degraded []string) {
 		r.Version, strings.Join(p.waitingFor, ", "))}
 }
 
+func storeUnreadable(err error) error {
+	return fmt.Errorf("nothing was changed, because the rollout store cannot be read: %w; try again when it is back", err)
+}
+
 // Abort ends the open rollout, so that every member runs the previous document. It aborts a vote and
 // reverts a trial. reason may be empty.
 func (h *Host) Abort(ctx context.Context, reason string) (barrier.Outcome, error) {
@@ -93,7 +97,7 @@ func (h *Host) Abort(ctx context.Context, reason string) (barrier.Outcome, error
 	for {
 		row, err := r.Store.Current(call)
 		if err != nil {
-			return barrier.Outcome{}, fmt.Errorf("cannot read the rollout store: %w", err)
+			return barrier.Outcome{}, storeUnreadable(err)
 		}
 		ro := row.Rollout
 		if ro == nil || !ro.Open() {

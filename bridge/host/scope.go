@@ -19,12 +19,19 @@ type scope struct {
 	doc          *document.Document
 	sessions     map[string]bridge.SessionStatus
 	failingSince map[string]time.Time // by session
+	delivered    map[string]bool      // the sessions to which this member had delivered a message
 }
 
 func newScope(doc *document.Document, status bridge.Status) *scope {
 	s := &scope{doc: cmp.Or(doc, new(document.Document)), sessions: map[string]bridge.SessionStatus{}, failingSince: map[string]time.Time{}}
 	for _, x := range status.Sessions {
 		s.sessions[x.ID] = x
+	}
+	s.delivered = map[string]bool{}
+	for _, r := range status.Routes {
+		if d, known := s.doc.Route(r.ID); known && r.Delivered > 0 {
+			s.delivered[d.To.Session] = true
+		}
 	}
 	return s
 }
@@ -81,9 +88,11 @@ func (s *scope) failure(x bridge.SessionStatus, changed bool) (problem string, d
 }
 
 // wasDown reports whether a session had a problem before the trial. If another member ran it then,
-// this member has no sign that it worked, until it has connected itself.
+// this member has no sign that it worked, until it has connected itself. A webhook has no connection, so
+// only a delivery is such a sign. A changed route that sends to it still counts.
 func (s *scope) wasDown(x bridge.SessionStatus) bool {
 	before := s.sessions[x.ID]
 	unreachableSinceHandOver := before.State == bridge.Standby && x.State == bridge.Connecting && x.Connects == before.Connects
-	return !before.Converged || unreachableSinceHandOver
+	unusedWebhook := x.Kind == document.HTTP && len(before.Subscriptions) == 0 && !s.delivered[x.ID]
+	return !before.Converged || unreachableSinceHandOver || unusedWebhook
 }

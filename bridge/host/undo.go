@@ -142,7 +142,7 @@ func (h *Host) undoHead(ctx context.Context, current revision) (barrier.Head, er
 	defer cancel()
 	row, err := h.watched.Current(call)
 	if err != nil {
-		return barrier.Head{}, fmt.Errorf("cannot read the rollout store: %w", err)
+		return barrier.Head{}, storeUnreadable(err)
 	}
 	if row.Committed.Digest != barrier.Digest(current.Digest) {
 		return barrier.Head{}, &RefusedError{Reason: "this member is not running the committed document yet: try again, or use another member"}

@@ -135,7 +135,25 @@ func (s *Session) endMeasurement() {
 // DrainQueue ends the session's subscriptions at the broker, and waits until the routes have settled
 // every message that it had queued. It fails if the session is not connected, or if ctx ends first.
 func (s *Session) DrainQueue(ctx context.Context) error {
-	l := s.endSubscriptions()
+	if err := s.awaitEmptyQueue(ctx, s.endSubscriptions()); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.established = false // the session can expire without a loss
+	return nil
+}
+
+// CatchUp is like DrainQueue, but keeps the subscriptions.
+func (s *Session) CatchUp(ctx context.Context) error {
+	s.mu.Lock()
+	l := s.link
+	s.mu.Unlock()
+	return s.awaitEmptyQueue(ctx, l)
+}
+
+// awaitEmptyQueue waits until a ping on l, which may be nil, gets its response without a message before it.
+func (s *Session) awaitEmptyQueue(ctx context.Context, l *link) error {
 	var ping, pingedAt uint64
 	for {
 		s.mu.Lock()
@@ -150,7 +168,6 @@ func (s *Session) DrainQueue(ctx context.Context) error {
 			l.sendPing()
 			ping, pingedAt = l.pings.sent, s.queue.received
 		case l.pings.hasResponse(ping):
-			s.established = false // the session can expire without a loss
 			s.mu.Unlock()
 			return nil
 		}

@@ -59,7 +59,7 @@ func (r *Route) checkRunning() error {
 	r.checkLeases()
 	switch {
 	case !r.active || !r.tenure.held():
-		return errors.New("this member does not hold its exclusive sessions: use the member that does")
+		return errors.New("this member does not hold its exclusive sessions: use the member whose gdn bridge status shows them as connected")
 	case r.trial != nil || r.paused || r.stopped:
 		return errors.New("it is being changed or stopped: try again afterwards")
 	}

@@ -61,7 +61,7 @@ func (p *prepared) addLingering() {
 	p.final, p.next, p.change = p.next, valid, document.Compare(p.old, valid)
 }
 
-// lingers reports whether the change ends the route's durable subscription too early.
+// lingers reports whether the change takes the route from its durable subscription too early.
 func (p *prepared) lingers(was document.Route) bool {
 	from, _ := p.old.Session(was.From.Session)
 	source, continues := p.continuation(from.ID)
@@ -69,12 +69,15 @@ func (p *prepared) lingers(was document.Route) bool {
 	if replacedInPlace := idStays && !continues; replacedInPlace || !from.Durable() {
 		return false
 	}
-	subscriptionStays := continues && slices.ContainsFunc(p.next.Routes, func(is document.Route) bool {
-		return is.From.Session == source.ID && filterOf(is) == filterOf(was)
+	hasSuccessor := continues && slices.ContainsFunc(p.next.Routes, func(is document.Route) bool {
+		// A route that only shares the subscription forwards nothing in place of this one.
+		_, existed := p.old.Route(is.ID)
+		takesOver := is.ID == was.ID || !existed
+		return takesOver && is.From.Session == source.ID && filterOf(is) == filterOf(was)
 	})
 	is, _ := p.next.Route(was.ID)
 	awaitsSession := is.From.Session != source.ID && p.units[is.From.Session] != nil
-	return !subscriptionStays && (p.onTrial || awaitsSession)
+	return !hasSuccessor && (p.onTrial || awaitsSession)
 }
 
 // continuation returns the session of the new document that resumes a durable one of the old.

@@ -87,6 +87,7 @@ func (p *prepared) swap(ctx context.Context) {
 	p.bequests, p.excused = map[string][]*session.Delivery{}, p.excusedRoutes()
 	leaving := p.leaving()
 	p.subscribeAhead(leaving)
+	backlogs := p.holdBacklogs(leaving)
 	p.drain(ctx, leaving)
 	replaced := map[string]predecessor{}
 	for _, g := range leaving {
@@ -95,6 +96,7 @@ func (p *prepared) swap(ctx context.Context) {
 		}
 	}
 	p.emptyQueues(ctx, leaving)
+	p.releaseBacklogs(ctx, backlogs)
 	p.noteInterrupted(leaving)
 	if err := p.endSessions(ctx); err != nil {
 		// Continuing is safe. The broker allows one connection per client ID, and a lease that is
@@ -152,10 +154,18 @@ func (p *prepared) retire(ctx context.Context, g going) func() []*session.Delive
 	}
 }
 
-// heirOf returns the ID of a changed route that takes over the subscription of a removed one, or "".
-// That happens when a revert ends a lingering route.
+// heirOf returns the ID of a route, other than its replacement, that takes over the subscription of g,
+// or "". That happens when a route begins to linger, and when a revert ends that.
 func (p *prepared) heirOf(g going) string {
-	if g.next != nil || !g.stays {
+	if !g.stays {
+		return ""
+	}
+	if g.next != nil {
+		// If the replacement took its messages to another session, they would still block this one.
+		lingering, found := p.next.Route(g.was.ID + lingerSuffix)
+		if found && g.next.From.Session != g.was.From.Session && sameSource(g.was, lingering) {
+			return lingering.ID
+		}
 		return ""
 	}
 	for _, id := range p.change.Routes.Restart {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"reflect"
 	"slices"
 	"time"
 
@@ -110,9 +111,20 @@ func (p *prepared) excusedRoutes() map[string]bool {
 	for id, is := range successors(p.old, p.next, p.change) {
 		was, _ := p.old.Route(id)
 		sameDestinations := was.To.Session == is.To.Session && was.DeadLetter.Session == is.DeadLetter.Session
-		excused[is.ID] = sameDestinations && destinationDown(*is, unchanged)
+		excused[is.ID] = sameDestinations && (destinationDown(*is, unchanged) || p.onlyChangesConnection(was, *is))
 	}
 	return excused
+}
+
+// onlyChangesConnection reports whether a route gets the same messages through another session, and sends
+// them to an unchanged webhook. The member that takes it over may never have seen that webhook fail.
+func (p *prepared) onlyChangesConnection(was, is document.Route) bool {
+	before, _ := p.old.Session(was.From.Session)
+	after, _ := p.next.Session(is.From.Session)
+	target, _ := p.next.Session(is.To.Session)
+	sameWebhook := target.Kind == document.HTTP && p.units[target.ID] == nil
+	was.From.Session = is.From.Session
+	return sameWebhook && before.Endpoint() == after.Endpoint() && reflect.DeepEqual(was, is)
 }
 
 // SwapOnTrial implements bridge.TrialPrepared.

@@ -4,6 +4,7 @@ package delivery
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -15,8 +16,11 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/guardyn-edge/guardyn/bridge"
+	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/run"
 	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
 // defaultQueue restores Mosquitto's own limit, which the test broker lifts.
@@ -255,4 +259,61 @@ func TestIntegrationRouteMovesToANewSessionWithoutAGap(t *testing.T) {
 	})
 	until(t, "only the new route is left", func() bool { return len(l.Status().Routes) == 1 })
 	l.balance(outcome{})
+}
+
+// The broker keeps one queue for two routes with the same subscription, and it outlasts the one that leaves.
+func TestIntegrationBlockedRouteLeavesASharedSubscription(t *testing.T) {
+	t.Parallel()
+	const (
+		sessions = "bridge: {drain_timeout: 100ms}\nsessions: [{id: a, %s}, {id: b, %s}, {id: hook, kind: http, url: %q}%s]\n"
+		healthy  = `routes: [{id: r, from: {session: a, topic: "in/#"}, to: {session: b, topic: out}}`
+		webhook  = `, {id: web, from: {session: %s, topic: "in/#"}, to: {session: hook}, ` + deadLetters + `}`
+	)
+	for _, change := range []string{"moved", "removed", "removed on trial"} {
+		t.Run(change, func(t *testing.T) {
+			t.Parallel()
+			var repaired atomic.Bool
+			a, b, l := mosquitto(t, defaultQueue), mosquitto(t), newLedger(t)
+			hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if !repaired.Load() {
+					w.WriteHeader(http.StatusServiceUnavailable)
+					return
+				}
+				body, _ := io.ReadAll(r.Body) // a cut request counts as lost
+				l.arrive(body)
+			}))
+			defer hook.Close()
+			text := func(moreSessions, moreRoutes string) string {
+				return fmt.Sprintf(sessions, durableAt(a.Addr, "a"), mqttAt(b.Addr), hook.URL, moreSessions) + healthy + moreRoutes + "]"
+			}
+			shared := text("", fmt.Sprintf(webhook, "a"))
+			l.apply("%s", shared).connect()
+			l.fromMQTT(a.Addr, "in/x")
+			l.send(200)
+			l.degrades("waits behind route web")
+
+			switch change {
+			case "moved":
+				l.apply("%s", text(fmt.Sprintf(", {id: copy, %s}", durableAt(a.Addr, "copy")), fmt.Sprintf(webhook, "copy")))
+			case "removed":
+				l.apply("%s", text("", ""))
+			default:
+				next, err := document.Parse([]byte(text("", "")))
+				check(t, err)
+				p, err := l.Prepare(t.Context(), next)
+				check(t, err)
+				check(t, p.(bridge.TrialPrepared).SwapOnTrial(t.Context()))
+				l.send(5)
+				l.apply("%s", shared)
+				repaired.Store(true)
+			}
+			testwait.Eventually(t, "each message reaches the webhook or is a dead letter", func() error {
+				kept := slices.Concat(l.arrivals(), l.letters())
+				if lost := slices.DeleteFunc(slices.Clone(l.sent), func(id string) bool { return slices.Contains(kept, id) }); len(lost) > 0 {
+					return fmt.Errorf("%d are missing", len(lost))
+				}
+				return nil
+			})
+		})
+	}
 }

@@ -8,8 +8,10 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/cobra"
 
+	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/bridge/admin"
 	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/host"
 )
 
 func (a *app) bridgeExportCommand() *cobra.Command {
@@ -119,9 +121,13 @@ rolls out like any change, so that a second undo redoes the first change.` + bri
 			if err != nil {
 				return err
 			}
+			before, statusErr := c.Status(cmd.Context()) // it only adds a note
 			out, err := c.Undo(cmd.Context())
 			if err != nil {
 				return bridgeError(err)
+			}
+			if statusErr == nil && wasVoting(before.Rollout) {
+				a.notef("note: this cancels version %d, which never ran; the running document stays as it is\n", int64(before.Rollout.Version))
 			}
 			if out.Change != nil && !a.json {
 				a.printBridgeFields(out.Change.Fields)
@@ -131,4 +137,9 @@ rolls out like any change, so that a second undo redoes the first change.` + bri
 	}), &url)
 	bridgeWaitFlags(cmd, &waiting, &timeout)
 	return cmd
+}
+
+// wasVoting reports whether a rollout, which may be nil, was waiting for the members' votes.
+func wasVoting(r *host.RolloutStatus) bool {
+	return r != nil && (r.State == barrier.Proposed || r.State == barrier.Staging)
 }
