@@ -42,7 +42,7 @@ func (c *originClient) check(ctx context.Context, r poolRef) error {
 			go func() {
 				err := c.ask(turn, &r, &some[i])
 				if err != nil {
-					err = fmt.Errorf("%s: %w", some[i].Name, err)
+					err = fmt.Errorf("%s: %w", r.originName(&some[i]), err)
 				}
 				errs <- err
 			}()

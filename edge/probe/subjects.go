@@ -26,12 +26,34 @@ type poolRef struct {
 	apex string
 	name string
 	pool zone.Pool
+	site zone.Name // the site that has generated the pool, if any
 	// transport and serverName come from the live view when the pool is probed.
 	transport  *pool.Transport
 	serverName string
 }
 
-func (r poolRef) String() string { return "pool " + r.name + " of " + r.apex }
+func (r poolRef) String() string {
+	if !r.site.IsZero() {
+		return "site " + r.site.String()
+	}
+	return "pool " + r.name + " of " + r.apex
+}
+
+// originName returns what the user calls an origin. A site's origins have only generated names.
+func (r poolRef) originName(o *zone.Origin) string {
+	if !r.site.IsZero() {
+		return o.Address
+	}
+	return o.Name
+}
+
+func refOf(z *zone.Zone, pool string) poolRef {
+	r := poolRef{zone: z.ID, apex: z.Name.String(), name: pool, pool: z.Pools[pool]}
+	if host, isGenerated := balancer.SiteOfPool(z, pool); isGenerated {
+		r.site = host
+	}
+	return r
+}
 
 // subjectsOf returns the zones, hosts and pools that differ between two snapshots. before may be
 // nil.
@@ -56,7 +78,7 @@ func subjectsOf(before, after *snapshot.Snapshot) subjects {
 		undialed := balancer.UndialedPools(z)
 		for name, p := range z.Pools {
 			if (old == nil || !reflect.DeepEqual(old.Pools[name], p)) && !undialed[name] {
-				s.pools = append(s.pools, poolRef{zone: z.ID, apex: z.Name.String(), name: name, pool: p})
+				s.pools = append(s.pools, refOf(z, name))
 			}
 		}
 	}

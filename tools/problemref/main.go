@@ -15,6 +15,7 @@ const introduction = `# Problems and warnings
 Generated from the source by %[1]smake docs%[1]s. %[1]sgdn status%[1]s and the console show these
 [problems](../operations/observability.md#runtime-problems) with their exact cause, and with a fix that the reader may use.
 The codes appear in %[1]s--json%[1]s, the API and the [webhook](publishing.md#webhook). A %[1]sfailing%[1]s problem of a zone makes its health failing.
+A %[1]snotice%[1]s needs no action, so only the API and the metrics have it.
 
 The table gives the usual fix, and the permission that it needs.
 

@@ -81,6 +81,7 @@ func observe(now time.Time, survey *Survey) Observation {
 	present, hidden := map[string]Sighting{}, map[string]bool{}
 	maps.Copy(present, survey.uncounted)
 	maps.Copy(present, survey.found)
+	maps.DeleteFunc(present, func(_ string, s Sighting) bool { return s.Problem.Severity == string(problem.Notice) })
 	for _, p := range survey.Runtime.Items {
 		present[p.Key()] = sightingOf(&p)
 		for _, key := range p.Hides {

@@ -64,10 +64,17 @@ func (s *Status) progress(ctx context.Context, p model.Principal, saved *build.S
 	found := Progress{}
 	for _, c := range open {
 		for _, z := range c.Zones {
-			if _, earlier := found[z.ID]; !inStatus(p, only, z) || earlier && c.State != change.OnTrial {
+			if !inStatus(p, only, z) {
 				continue
 			}
-			next := ZoneProgress{State: string(c.State), Saved: c.Kind == change.KindApply || c.Kind == change.KindAutomatic}
+			first, hasEarlier := found[z.ID]
+			hasSaved := first.Saved || c.Kind == change.KindApply || c.Kind == change.KindAutomatic
+			if hasEarlier && c.State != change.OnTrial { // only the first change of a zone is shown
+				first.Saved = hasSaved
+				found[z.ID] = first
+				continue
+			}
+			next := ZoneProgress{State: string(c.State), Saved: hasSaved}
 			if c.VisibleTo(p) {
 				next.Change = c.ID
 			}

@@ -14,6 +14,7 @@ type Severity string
 const (
 	Failing Severity = "failing" // it makes the health of its zone failing, if it has a zone
 	Warning Severity = "warning"
+	Notice  Severity = "notice" // it needs no action, so only the API and the metrics have it
 )
 
 // Declaration describes one class of problem. Status, doctor, the console, metrics, the webhook and

@@ -295,8 +295,8 @@ var ofZones = []Declaration{{
 	Code: BakeBlind, Severity: Warning, Subject: Change, Cause: "The nodes cannot see whether a change signs users out.",
 	Fixes: undoChange("if users are signed out, turn on sticky sessions or undo the change", editPool("if users are signed out, turn on sticky sessions")),
 }, {
-	Code: BakeIncomplete, Severity: Warning, Subject: Change, Cause: "A node has stopped reporting on a change.",
-	Fixes: slices.Concat(checkNodes("reconnect the node that does not report"), diagnose("check that the zone works")),
+	Code: BakeIncomplete, Severity: Notice, Subject: Change, Cause: "A node has stopped reporting on a change.",
+	Fixes: diagnose("none is needed; if in doubt, check that the zone works"),
 }, {
 	Code: BakeStopped, Severity: Warning, Subject: Change, Cause: "A publication that nothing watches has replaced a watched change.",
 	Fixes: diagnose("check that the zone works, because nothing rolls the later publication back"),
@@ -318,7 +318,7 @@ var ofZones = []Declaration{{
 	Fixes: diagnose("correct what the nodes cannot load, and publish the zone again"),
 }, {
 	Code: ImpactHarmful, Severity: Warning, Subject: Change, Cause: "Replay predicts that the saved edits do harm.",
-	Fixes: fixes{{Text: "edit the zone, or review the effects and accept them", Action: remedy.Publish, Command: "gdn apply --zone {zone} --safe"}},
+	Fixes: fixes{{Text: "correct the saved edits or discard them; if the harm is intended, accept it when you publish", Action: remedy.Discard, Command: "gdn discard {zone}"}},
 }, {
 	Code: Unverified, Severity: Warning, Subject: Zone, Cause: "The workspace has not proved that it owns the domain.",
 	Fixes: fixes{

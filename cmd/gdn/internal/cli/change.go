@@ -135,10 +135,22 @@ func (a *app) changeShowCommand() *cobra.Command {
 		for _, line := range a.itemsOf(ctx, c, ch) {
 			a.printf("  %s\n", line)
 		}
+		a.noteAftermath(ctx, c, ch)
 		return nil
 	})
 	a.itemsFlag(cmd)
 	return cmd
+}
+
+// noteAftermath points to the undo of a change, or prints the problems of the zones in which it is live.
+func (a *app) noteAftermath(ctx context.Context, c *api.Client, ch *client.Change) {
+	switch {
+	case len(ch.Zones) == 0:
+	case ch.Undone:
+		a.notef("gdn history --zone %s shows who undid it, and why\n", ch.Zones[0])
+	case ch.State == client.ChangeServed, ch.State == client.ChangePublished:
+		a.warnProblems(ctx, ownProblems(c), ch.Zones)
+	}
 }
 
 func (a *app) changeWaitCommand() *cobra.Command {

@@ -108,9 +108,6 @@ func platformAttention(ctx context.Context, c *api.Client) (*client.Attention, e
 
 func (a *app) printAttention(all client.Attention, own string) {
 	a.printf("platform   %s failing, %d waiting, %d unverified\n", count(all.Failing.Count, "zone"), all.Waiting.Count, all.Unverified.Count)
-	if all.SilentNodes > 0 {
-		a.printf("  no contact with %s; see gdn node list\n", count(all.SilentNodes, "node"))
-	}
 	for _, g := range describe.AttentionGroups(all) {
 		for _, z := range g.Zones {
 			reason := g.Reason(z)

@@ -96,6 +96,16 @@ func (a *app) warnProblems(ctx context.Context, read func(context.Context) (*cli
 	printProblems(a.notef, list, problemsAfterChange)
 }
 
+// warnOfSilentNodes says that some nodes have no contact, if so, because their problems are unknown.
+func (a *app) warnOfSilentNodes(ctx context.Context, c *api.Client, list *client.RuntimeProblems) {
+	if list.Silent == 0 {
+		return
+	}
+	me, err := c.Whoami(ctx)
+	reader := remedy.Rights{Operator: err == nil && me.Operator}
+	printFindings(a.notef, silentNodes(list, reader), new(client.RuntimeProblems), 1)
+}
+
 // ownProblems reads the runtime problems of the caller's workspace.
 func ownProblems(c *api.Client) func(context.Context) (*client.RuntimeProblems, error) {
 	return func(ctx context.Context) (*client.RuntimeProblems, error) { return c.Problems(ctx, "") }

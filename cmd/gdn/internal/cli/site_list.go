@@ -62,6 +62,7 @@ func (a *app) siteListCommand() *cobra.Command {
 			}
 			a.noteCounts(found.Counts, found.HealthCounts)
 			printProblems(a.printf, problems, problemsAfterChange)
+			a.warnOfSilentNodes(ctx, c, problems)
 			return nil
 		}))
 	cmd.Long = `List the workspace's saved sites with their origins. Every host with a load balancer is a site.

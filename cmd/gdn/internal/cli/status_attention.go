@@ -50,15 +50,25 @@ func nodeFindings(s *api.ConfigStatus) (all []describe.Finding) {
 			all = append(all, f)
 		}
 	}
-	if p := s.Problems; p.Silent > 0 {
-		reader := remedy.Rights{Operator: s.Database != nil} // only operators get that part of a status
-		all = append(all, describe.Finding{
-			Severity: problem.NodeSilent.Declaration().Severity,
-			Summary:  fmt.Sprintf("no contact with %d of %s", p.Silent, count(p.Silent+p.Nodes, "node")),
-			Fix:      problem.NodeSilent.Offer(remedy.Target{}, reader),
-		})
+	reader := remedy.Rights{Operator: s.Database != nil} // only operators get that part of a status
+	return append(all, silentNodes(s.Problems, reader)...)
+}
+
+// silentNodes returns the finding about nodes without contact, if there are any.
+func silentNodes(p *client.RuntimeProblems, reader remedy.Rights) []describe.Finding {
+	if p.Silent == 0 {
+		return nil
 	}
-	return all
+	f := describe.Finding{
+		Severity: problem.NodeSilent.Declaration().Severity,
+		Summary:  fmt.Sprintf("no contact with %d of %s", p.Silent, count(p.Silent+p.Nodes, "node")),
+		Fix:      problem.NodeSilent.Offer(remedy.Target{}, reader),
+	}
+	if p.Nodes == 0 {
+		f.Severity = problem.Failing
+		f.Summary += ", so nothing is known to be served"
+	}
+	return []describe.Finding{f}
 }
 
 // statusFindings returns the findings of all zones, most urgent first.

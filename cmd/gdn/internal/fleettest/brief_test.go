@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
@@ -142,5 +143,26 @@ func TestLearnedURLsSpareAWarningAfterARestart(t *testing.T) {
 		f.restartNodes()
 		f.block(`http.path == "/unused"`)
 		f.matches("apply --safe", "warning: .*custom rule 1")
+	})
+}
+
+func TestEveryViewShowsARefusalAndAnOutage(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startWiki(t)
+		f.gdn(exitError, "site", "set", "wiki.example.com", "--origin", closedOrigin, "--publish")
+		f.matches("doctor wiki.example.com", "needs consent", "gdn discard example.com", "!proxied to", "!gdn apply")
+		f.gdn(exitGood, "discard", rig.Zone)
+
+		f.gdn(exitGood, "change", "freeze")
+		f.gdn(exitGood, "record", "add", rig.Zone, "first", "TXT", "1", "--publish", "--wait=false")
+		f.gdn(exitGood, "record", "add", rig.Zone, "second", "TXT", "2")
+		f.gdn(exitGood, "apply", "--safe", "--wait=false")
+		f.matches("status", "queued for publishing", "!next apply", "!not part of it")
+
+		f.Nodes[0].Stop()
+		elapse(2 * time.Minute)
+		for _, command := range []string{"status", "site list"} {
+			f.matches(command, "(?m)^! no contact with 1 of 1 node", "!(?s)no contact.*no contact")
+		}
 	})
 }

@@ -81,6 +81,9 @@ func Findings(z client.ZoneState, runtime []client.RuntimeProblem) (found []Find
 	for i, p := range slices.Concat(z.Problems, z.Warnings) {
 		f := FindingOf(p)
 		f.Zone = z.Name
+		if f.Severity == problem.Notice {
+			continue
+		}
 		if blocksPublishing := i < len(z.Problems); blocksPublishing {
 			f.Severity = problem.Failing
 		}

@@ -189,6 +189,11 @@ func (h *host) unpublished() bool {
 		!slices.ContainsFunc(h.pending, func(c plan.ObjectChange) bool { return strings.HasPrefix(c.Name, owner+" ") && len(c.Before) > 0 })
 }
 
+// originsArePending reports whether a pool of the host's site has unpublished edits.
+func (h *host) originsArePending() bool {
+	return slices.ContainsFunc(h.pending, func(c plan.ObjectChange) bool { return c.Kind == "pool" && slices.Contains(h.site.Pools, c.Name) })
+}
+
 func (h *host) checkSaved() Step {
 	switch {
 	case !h.exists():
@@ -201,6 +206,8 @@ func (h *host) checkSaved() Step {
 		return OK.saying("served from %s", list(site.Backends(site.Root(h.site.Config)), ", "))
 	case h.site != nil && site.HasOnlyPaths(h.site.Config):
 		return OK.saying("only its paths are served")
+	case h.site != nil && h.originsArePending():
+		return Skipped.saying("the saved origins (%s) are not published, so the steps below test the live ones", list(h.site.Config.Origins, ", "))
 	case h.site != nil:
 		return OK.saying("proxied to %s", list(h.site.Config.Origins, ", "))
 	case h.proxied():

@@ -198,5 +198,5 @@ func (c *Checker) countProblems(ctx context.Context) Step {
 	observed := fmt.Sprint(plural.Count(len(all.Items)+all.Omitted, "runtime problem"), " in ", list(slices.Compact(zones), ", "))
 	first := all.Items[0]
 	return Warning.saying("%s, such as %s", observed, describe.SummaryOf(first)).
-		fix("check each zone, with a token of its workspace").run("gdn doctor %s", first.Zone)
+		fix("show each zone's problems and their fixes").run("gdn status --zone %s", first.Zone)
 }

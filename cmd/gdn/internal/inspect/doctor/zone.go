@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
@@ -267,6 +268,7 @@ func (z *zoneRun) checkPublished(ctx context.Context) Step {
 	state, d := status.Zones.Items[i], status.Delivery
 	z.state = state
 	served := fmt.Sprintf("%d of %s", d.Serving, plural.Count(d.Nodes, "node"))
+	refusal := slices.IndexFunc(state.Warnings, func(w client.Problem) bool { return w.Code == string(problem.ImpactHarmful) })
 	switch {
 	case state.State != "live" && state.State != "pending":
 		return Failed.saying("the zone is %s: %s", strings.ReplaceAll(state.State, "_", " "), messages(state.Problems)).
@@ -277,6 +279,9 @@ func (z *zoneRun) checkPublished(ctx context.Context) Step {
 		return Warning.saying("a change is waiting: %s", state.Progress.Reason.Message).fix("check the queue").by(remedy.ShowChanges).run("gdn change list --open")
 	case state.Progress != nil && state.Progress.State != "review":
 		return Warning.saying("saved edits are being published").fix("wait, and follow their progress").by(remedy.ShowChanges).run("gdn status")
+	case state.State == "pending" && refusal >= 0:
+		return Warning.saying("%s", cmp.Or(state.Warnings[refusal].Cause, state.Warnings[refusal].Message)).
+			fix("correct the saved edits, or discard all of them").by(remedy.Discard).run("gdn discard %s", z.zone)
 	case state.State == "pending":
 		return z.publish(Warning.saying("the zone has saved edits that are not published").fix("publish them"))
 	case status.NotServed != nil:
