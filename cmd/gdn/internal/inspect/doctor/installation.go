@@ -78,8 +78,8 @@ func checkReadiness(problems []client.Problem) Step {
 	}
 	step := Failed.saying("%s", messages(problems))
 	if problems[0].Code == "database_unavailable" {
-		return step.fix("read the error in the control plane's log; restart gdn standalone, which then names the repair; " +
-			"for gdn serve, check that the database runs and that GUARDYN_DATABASE_URL is correct")
+		return step.fix("start the database server, and check GUARDYN_DATABASE_URL; the control plane's log has the error. " +
+			"With its own database, restart gdn standalone, which then names the repair")
 	}
 	return step.fix("do as the message says; the control plane's log has details")
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
@@ -288,6 +289,8 @@ func (z *zoneRun) checkPublished(ctx context.Context) Step {
 		return z.askOperator(Warning.saying("%s", messages(status.NotServed.Problems)), "check the nodes")
 	case d.Serving < d.Nodes:
 		return z.askOperator(Warning.saying("the zone is published, but only %s serve it", served), "check the nodes")
+	case d.Absent != nil:
+		return z.askOperator(Warning.saying("everything saved is published on %s, but %s", served, describe.Absence(d.Absent)), "check the nodes")
 	}
 	return OK.saying("everything saved is published on %s", served)
 }
