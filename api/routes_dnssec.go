@@ -19,6 +19,8 @@ func (h *Handler) dnssecRoutes() []*route {
 	change := func(pattern, summary string) route {
 		return route{method: http.MethodPost, pattern: "/v1/zones/{zone}/" + pattern, access: forUsers, role: "editor", scope: scopePublish, summary: summary}
 	}
+	accept := change("delegation/accept", "End the problems of a zone that has lost its delegation, a name server or its DS on purpose")
+	accept.scope = scopeEdit // it publishes nothing
 	return []*route{
 		read(view("dnssec", "Show a zone's signing keys, its DS record and the next step"), func(c *call) (client.DNSSEC, error) {
 			return dnssecOf(s.Status(c.r.Context(), c.principal, c.param("zone")))
@@ -42,7 +44,7 @@ func (h *Handler) dnssecRoutes() []*route {
 			return dnssecOf(s.Vouch(c.r.Context(), c.principal, c.param("name")))
 		}),
 		read(view("delegation", "Check the name servers that a zone's parent delegates to"), h.checkDelegation),
-		act(change("delegation/accept", "End the problems of a zone that has lost its delegation, a name server or its DS on purpose"), func(c *call) (*client.Delegation, error) {
+		act(accept, func(c *call) (*client.Delegation, error) {
 			d, err := s.AcceptDelegation(c.r.Context(), c.principal, c.param("zone"))
 			return delegationOf(d, c.principal), err
 		}),
