@@ -88,7 +88,7 @@ func TestIntegrationGenerationSignedTwiceIsDetected(t *testing.T) {
 	f.wantOutput(f.gdn("status"), "the database has lost published changes")
 	f.wantOutput(f.refused("apply", "--reseal"), "gdn recover --bump-epoch")
 	f.gdn("recover", "--bump-epoch")
-	f.wantOutput(f.gdn("status"), "an operator must run gdn apply")
+	f.wantOutput(f.gdn("status"), "fix: review the plan, and publish it\n    gdn apply")
 	f.wantOutput(f.gdn("plan"), "- TXT    lost.example.com")
 	f.gdn("apply", "--accept-disruption")
 	f.wantTXT("after", true)
