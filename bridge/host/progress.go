@@ -60,21 +60,22 @@ func (h *Host) followRollout(ctx context.Context, c *cohort) {
 	_, _ = h.watched.Current(call) // it records the row, and Status reports a store that does not respond
 }
 
-// addTo completes the status of the same rollout, and returns its problems.
-func (p progress) addTo(r *RolloutStatus) (degraded []string) {
+// addTo completes a status whose rollout is the same.
+func (p progress) addTo(s *Status) {
+	r := s.Rollout
 	if p.generation != r.Generation {
-		return nil
+		return
 	}
-	r.Reason, r.Notes = p.reason, p.notes
+	r.Reason, s.Notes = p.reason, p.notes
 	voting := r.State == barrier.Proposed || r.State == barrier.Staging
 	if !r.Stale && (voting || r.State == p.state) {
-		r.WaitingFor = p.waitingFor
+		s.WaitingFor = p.waitingFor
 	}
 	if !voting || !p.overdue || r.Stale {
-		return nil
+		return
 	}
-	return []string{fmt.Sprintf("the rollout of version %d waits for %s; check that each is running, or run gdn bridge abort",
-		r.Version, strings.Join(p.waitingFor, ", "))}
+	s.Degraded = append(s.Degraded, fmt.Sprintf("the rollout of version %d waits for %s; check that each is running, or run gdn bridge abort",
+		r.Version, strings.Join(p.waitingFor, ", ")))
 }
 
 func storeUnreadable(err error) error {

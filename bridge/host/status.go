@@ -27,6 +27,10 @@ type Status struct {
 	Rollout  *RolloutStatus         `json:"rollout,omitzero"` // nil outside a cohort
 	Sessions []bridge.SessionStatus `json:"sessions"`
 	Routes   []bridge.RouteStatus   `json:"routes"`
+
+	// These concern Rollout, whose type must stay comparable.
+	WaitingFor []string `json:"waiting_for,omitzero"` // members whose vote or health report is outstanding
+	Notes      []string `json:"notes,omitzero"`       // from the members' health reports, such as the sessions that a trial ignores
 }
 
 // SourceStatus describes the source's document and the member's action on it.
@@ -69,9 +73,7 @@ type RolloutStatus struct {
 	Superseded         bool                    `json:"superseded"`
 	Waiting            string                  `json:"waiting,omitzero"`
 
-	WaitingFor []string `json:"waiting_for,omitzero"` // members whose vote or health report is outstanding
-	Reason     string   `json:"reason,omitzero"`      // why the rollout was aborted or reverted
-	Notes      []string `json:"notes,omitzero"`       // from the members' health reports, such as what a trial ignores
+	Reason string `json:"reason,omitzero"` // why the rollout was aborted or reverted
 }
 
 // Running returns the running document, or nil if the host is idle.
@@ -122,7 +124,7 @@ func (h *Host) Status() Status {
 				nothingCommitted, s.Rollout.Confirmed)
 		}
 		s.Degraded = append(s.Degraded, s.Rollout.degraded()...)
-		s.Degraded = append(s.Degraded, h.watched.progress().addTo(s.Rollout)...)
+		h.watched.progress().addTo(&s)
 	}
 	r := h.cfg.Runner.Status()
 	s.Sessions, s.Routes = r.Sessions, r.Routes

@@ -44,15 +44,15 @@ func TestStatusNamesTheMemberThatAVoteWaitsFor(t *testing.T) {
 		w.home.write(text(2, coordinated, "s", "x"))
 		w.rest(15 * time.Second)
 		for _, m := range living {
-			if s := m.host.Status(); fmt.Sprint(s.Rollout.WaitingFor) != "[node-c]" || !strings.Contains(fmt.Sprint(s.Degraded), "waits for node-c") {
-				t.Errorf("%s waits for %v; its problems are %q", m.id, s.Rollout.WaitingFor, s.Degraded)
+			if s := m.host.Status(); fmt.Sprint(s.WaitingFor) != "[node-c]" || !strings.Contains(fmt.Sprint(s.Degraded), "waits for node-c") {
+				t.Errorf("%s waits for %v; its problems are %q", m.id, s.WaitingFor, s.Degraded)
 			}
 		}
 		if ended, err := living[1].host.Abort(w.t.Context(), "c is dead"); err != nil || ended.State != barrier.Aborted {
 			t.Fatal(ended, err)
 		}
 		w.rest(3 * time.Second)
-		if r := living[0].host.Status().Rollout; r.Reason != "c is dead" || len(r.WaitingFor) > 0 {
+		if r := living[0].host.Status(); r.Rollout.Reason != "c is dead" || len(r.WaitingFor) > 0 {
 			t.Errorf("after the abort, the status is %+v", r)
 		}
 		w.undoes(living[0], text(3, coordinated, "s"), living...)

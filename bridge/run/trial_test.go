@@ -131,7 +131,7 @@ func TestTrialIgnoresWhatWasAlreadyDown(t *testing.T) {
 				n.flush()
 				c.decided(tt.want, "")
 				<-time.After(3 * time.Second)
-				if notes := strings.Join(c.hosts[2].Status().Rollout.Notes, "\n"); tt.want == barrier.Confirmed && (!strings.Contains(notes, tt.note) || tt.note == "" && notes != "") {
+				if notes := strings.Join(c.hosts[2].Status().Notes, "\n"); tt.want == barrier.Confirmed && (!strings.Contains(notes, tt.note) || tt.note == "" && notes != "") {
 					t.Errorf("the notes are %q, want %q", notes, tt.note)
 				}
 			})

@@ -314,7 +314,7 @@ func TestIntegrationEverydayEditsBesideADeadBroker(t *testing.T) {
 		edit()
 		c.change(f, l, barrier.Confirmed)
 		until(t, "the result names the dead session", func() bool {
-			return strings.Contains(fmt.Sprint(c.members[1].status().Rollout.Notes), "already down: dead")
+			return strings.Contains(fmt.Sprint(c.members[1].status().Notes), "already down: dead")
 		})
 	}
 	f.check(0)

@@ -58,8 +58,8 @@ func (a *app) printBridgeStatus(s host.Status) error {
 	if s.Source.Reason != "" {
 		line("", "%s: %s", s.Source.Verb, s.Source.Reason)
 	}
-	if r := s.Rollout; r != nil {
-		a.printBridgeRollout(line, *r)
+	if s.Rollout != nil {
+		a.printBridgeRollout(line, s)
 	}
 	for _, d := range s.Degraded {
 		line("degraded", "%s", d)
@@ -123,7 +123,8 @@ func undelivered(r bridge.RouteStatus) string {
 	return strings.Join(parts, ", ")
 }
 
-func (a *app) printBridgeRollout(line func(name, format string, args ...any), r host.RolloutStatus) {
+func (a *app) printBridgeRollout(line func(name, format string, args ...any), s host.Status) {
+	r := s.Rollout
 	if r.Generation > 0 {
 		parts := []string{fmt.Sprintf("generation %d, version %d, %s", r.Generation, r.Version, r.State)}
 		for _, x := range []struct {
@@ -136,13 +137,13 @@ func (a *app) printBridgeRollout(line func(name, format string, args ...any), r 
 		}
 		line("rollout", "%s", strings.Join(parts, "; "))
 	}
-	if len(r.WaitingFor) > 0 {
-		line("waits for", "%s", strings.Join(r.WaitingFor, ", "))
+	if len(s.WaitingFor) > 0 {
+		line("waits for", "%s", strings.Join(s.WaitingFor, ", "))
 	}
 	if r.Reason != "" {
 		line("reason", "%s", r.Reason)
 	}
-	for _, note := range r.Notes {
+	for _, note := range s.Notes {
 		line("note", "%s", note)
 	}
 	if r.BaselineOutcome != "" {

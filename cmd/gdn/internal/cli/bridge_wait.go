@@ -75,15 +75,16 @@ func (a *app) reportSaved(ctx context.Context, c *admin.Client, out host.Outcome
 }
 
 // rolloutRemarks returns what a waiting operator should know of the saved document's rollout.
-func rolloutRemarks(r *host.RolloutStatus, saved *host.Outcome, elapsed time.Duration) []string {
+func rolloutRemarks(s host.Status, saved *host.Outcome, elapsed time.Duration) []string {
+	r := s.Rollout
 	if r == nil || r.Version != saved.Version {
 		return nil
 	}
 	voting := r.State == barrier.Proposed || r.State == barrier.Staging
-	if voting && len(r.WaitingFor) > 0 && elapsed >= bridgeSlowVote {
-		return []string{"waits for " + strings.Join(r.WaitingFor, ", ") + "; gdn bridge abort ends the rollout"}
+	if voting && len(s.WaitingFor) > 0 && elapsed >= bridgeSlowVote {
+		return []string{"waits for " + strings.Join(s.WaitingFor, ", ") + "; gdn bridge abort ends the rollout"}
 	}
-	return r.Notes
+	return s.Notes
 }
 
 // awaitBridge polls a member until the saved document's outcome is final, and updates saved.
@@ -96,7 +97,7 @@ func (a *app) awaitBridge(ctx context.Context, c *admin.Client, saved *host.Outc
 		cancel()
 		if err == nil {
 			answered = time.Now()
-			for _, remark := range rolloutRemarks(s.Rollout, saved, time.Since(began)) {
+			for _, remark := range rolloutRemarks(s, saved, time.Since(began)) {
 				if !printed[remark] {
 					printed[remark] = true
 					a.notef("%s\n", remark)
