@@ -3,6 +3,8 @@ package run_test
 import (
 	"context"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -68,25 +70,34 @@ func testReloadTouchesOnlyWhatChanges(t *testing.T, broker startBroker) {
 	for name, broker := range map[string]*testmosquitto.Broker{"a": a, "b": b} {
 		mark := map[string]int{"a": markA, "b": markB}[name]
 		for _, what := range []string{"Received DISCONNECT from bridge-", "Client bridge-", "New client connected"} {
-			if lines := broker.Lines(mark, what, "bridge-"+name); len(lines) > 0 {
+			if lines := sessionLines(broker, mark, what, "bridge-"+name); len(lines) > 0 {
 				t.Errorf("broker %s saw %q", name, lines)
 			}
 		}
 	}
-	if n := a.Count(markA, "Received SUBSCRIBE from bridge-a"); n != 3 {
+	if n := len(sessionLines(a, markA, "Received SUBSCRIBE from bridge-a")); n != 3 {
 		t.Errorf("%d subscriptions were asked for; the other route came three times", n)
 	}
-	if n := a.Count(markA, "Received UNSUBSCRIBE from bridge-a"); n != 2 {
+	if n := len(sessionLines(a, markA, "Received UNSUBSCRIBE from bridge-a")); n != 2 {
 		t.Errorf("%d subscriptions were ended; the other route went twice", n)
 	}
 	// A session that changes is connected anew, and nothing else is.
 	markA, markB = a.Mark(), b.Mark()
 	m.swap(strings.Replace(text("true", ""), "client_id: bridge-b", "client_id: bridge-c", 1))
 	m.converge()
-	testwait.Until(t, "the broker logs the new client", func() bool { return b.Count(markB, "New client connected", "bridge-c") > 0 })
-	if b.Count(markB, "Received DISCONNECT from bridge-b") != 1 || b.Count(markB, "New client connected", "bridge-c") != 1 || a.Count(markA, "Received DISCONNECT from") != 0 {
-		t.Errorf("the brokers saw %q and %q", a.Lines(markA, "DISCONNECT"), b.Lines(markB, "bridge-"))
+	testwait.Until(t, "the broker logs the new client", func() bool { return len(sessionLines(b, markB, "New client connected", "bridge-c")) > 0 })
+	if len(sessionLines(b, markB, "Received DISCONNECT from bridge-b")) != 1 || len(sessionLines(b, markB, "New client connected", "bridge-c")) != 1 || len(sessionLines(a, markA, "Received DISCONNECT from")) != 0 {
+		t.Errorf("the brokers saw %q and %q", sessionLines(a, markA, "DISCONNECT"), sessionLines(b, markB, "bridge-"))
 	}
+}
+
+// snapshotClient matches the ID of the short connection that reads retained values. An edit of a route
+// starts one after a delay, so only a slow test sees it.
+var snapshotClient = regexp.MustCompile(`bridge-[a-z]-[0-9A-Z]{6}`)
+
+// sessionLines is like Broker.Lines, but leaves out the connections that read retained values.
+func sessionLines(b *testmosquitto.Broker, mark int, words ...string) []string {
+	return slices.DeleteFunc(b.Lines(mark, words...), snapshotClient.MatchString)
 }
 
 // testRouteIsFreedFromDeadTarget: a change takes a route off a target that does not answer; what was taken goes to the new one.
