@@ -49,21 +49,36 @@ var literalKinds = map[string]*regexp.Regexp{
 	"route:":    regexp.MustCompile(`^(GET|PUT|POST|PATCH|DELETE) /\S*$`),
 }
 
-// declarations lists the JSON objects, metrics, variables, ServeMux routes and error codes in the
-// source of gdn. Each item is a kind followed by names.
-func declarations(t testing.TB, root string) (found [][]string) {
+type sourceFile struct {
+	path   string // absolute
+	syntax *ast.File
+}
+
+// parseSource parses the module's files that gdn is built from.
+func parseSource(t testing.TB, root string) (source []sourceFile) {
 	paths, err := tool(root, "go", "list", "-deps", "-f",
 		`{{if and .Module .Module.Main}}{{range .GoFiles}}{{$.Dir}}/{{println .}}{{end}}{{end}}`,
 		"./cmd/gdn")
 	check(t, err)
+	for line := range strings.Lines(paths) {
+		path := strings.TrimSpace(line)
+		syntax, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.ParseComments)
+		check(t, err)
+		source = append(source, sourceFile{path, syntax})
+	}
+	return source
+}
+
+// declarations lists the JSON objects, metrics, variables, ServeMux routes and error codes in the
+// source of gdn. Each item is a kind followed by names.
+func declarations(t testing.TB, root string) (found [][]string) {
 	files := map[*ast.File]string{}
 	structs := map[string][]*ast.StructType{}
 	var aliases []*ast.TypeSpec
 	prefixes := map[[2]string]string{} // by directory and function that prefixes metric names
-	for path := range strings.Lines(paths) {
-		file, err := parser.ParseFile(token.NewFileSet(), strings.TrimSpace(path), nil, parser.ParseComments)
-		check(t, err)
-		files[file] = filepath.Dir(path)
+	for _, source := range parseSource(t, root) {
+		file := source.syntax
+		files[file] = filepath.Dir(source.path)
 		function := ""
 		for n := range ast.Preorder(file) {
 			switch n := n.(type) {

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -99,5 +100,32 @@ func TestRunningAFleetHasEveryVariable(t *testing.T) {
 				t.Errorf("environment.md has no row for %s, which gdn %s reads", name, command)
 			}
 		}
+	}
+}
+
+func TestSiteOptionsTableMatchesTheFlags(t *testing.T) {
+	var help, errs bytes.Buffer
+	if code := cli.Run(t.Context(), []string{"site", "set", "--help"}, cli.Env{Stdout: &help, Stderr: &errs}); code != 0 {
+		t.Fatalf("gdn site set --help: %d, %s", code, &errs)
+	}
+	_, own, _ := strings.Cut(help.String(), "\nFlags:\n")
+	own, _, _ = strings.Cut(own, "\n\n")
+	var flags []string
+	for _, match := range regexp.MustCompile(`(?m)^ {6}(--[a-z-]+)`).FindAllStringSubmatch(own, -1) {
+		flags = append(flags, match[1])
+	}
+
+	page := prose(t, "../../../../docs/reference/zone-configuration.md")
+	_, table, _ := strings.Cut(page, "| Option | Applies to |")
+	table, _, _ = strings.Cut(table, "\n\n")
+	firstCells := regexp.MustCompile(`(?m)^\|[^|]*`).FindAllString(table, -1)
+	listed := regexp.MustCompile(`--[a-z][a-z-]*`).FindAllString(strings.Join(firstCells, ""), -1)
+	// These flags control the command, and are not saved with the site.
+	listed = append(listed, "--accept", "--dry-run", "--json", "--path", "--publish", "--replace", "--unset")
+
+	slices.Sort(flags)
+	slices.Sort(listed)
+	if !slices.Equal(listed, flags) {
+		t.Errorf("the table of site options accounts for\n%v\nbut gdn site set has\n%v", listed, flags)
 	}
 }
