@@ -70,6 +70,28 @@ func (s *scope) evaluate(trial *document.Document, sessions []bridge.SessionStat
 	return f
 }
 
+// suspects names the changed routes whose target session is not working. Many brokers disconnect a client
+// over a message that they forbid, and that ends a trial before the route has enough evidence of its own.
+func (s *scope) suspects(trial *document.Document, status bridge.Status) (all []string) {
+	routes := document.Compare(s.doc, trial).Routes
+	changed := slices.Concat(routes.Start, routes.Restart)
+	for _, r := range status.Routes {
+		is, _ := trial.Route(r.ID)
+		targetDown := slices.ContainsFunc(status.Sessions, func(x bridge.SessionStatus) bool {
+			return x.ID == is.To.Session && !x.Converged
+		})
+		if !targetDown || !slices.Contains(changed, r.ID) {
+			continue
+		}
+		text := fmt.Sprintf("the changed route %s sends to session %s", r.ID, is.To.Session)
+		if r.LastError != "" {
+			text += " (last error: " + r.LastError + ")"
+		}
+		all = append(all, text)
+	}
+	return all
+}
+
 // failure describes an error of something that the change has added or altered in a session, or
 // returns "". definite means that a retry cannot fix it.
 func (s *scope) failure(x bridge.SessionStatus, changed bool) (problem string, definite bool) {

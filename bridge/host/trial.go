@@ -79,9 +79,11 @@ func (t *trialHost) Converged(context.Context) (barrier.Health, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	var found findings
+	var suspects []string
 	if t.scope != nil && running != nil {
 		found = t.scope.evaluate(running, status.Sessions, time.Now())
 		status.Sessions = found.counted
+		suspects = t.scope.suspects(running, status)
 	}
 	status.Routes = nil
 	health := t.health(status)
@@ -99,6 +101,9 @@ func (t *trialHost) Converged(context.Context) (barrier.Health, error) {
 			harm = append([]string{health.Detail}, harm...) // the likely cause
 		}
 		return barrier.Health{Failed: true, Detail: firstFew(harm)}, nil
+	}
+	if len(suspects) > 0 {
+		health.Detail += "; " + firstFew(suspects)
 	}
 	if health.Converged && len(found.ignored) > 0 {
 		health.Detail = "the trial ignores unchanged sessions that were already down: " + strings.Join(found.ignored, ", ")

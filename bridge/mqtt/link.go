@@ -56,6 +56,7 @@ type link struct {
 	requests      requests
 	pings         pings
 	confirmations int   // responses to messages
+	rejected      bool  // the latest of those responses was a rejection
 	overdue       error // why the session is replacing the connection
 
 	limits

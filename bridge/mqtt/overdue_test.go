@@ -186,3 +186,26 @@ func TestSharedClientIDIsReported(t *testing.T) {
 		}
 	})
 }
+
+// Mosquitto can close the connection after it has denied a message.
+func TestHangUpAfterARejectionIsNoTakeover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModel(t, document.MQTT5, true)
+		m.intercept = func(p packet) bool {
+			m.reply(puback<<4, 0, byte(p.id), byACL.reason)
+			return true
+		}
+		s := m.newSession()
+		s.cfg.Backoff.Max = session.DefaultBackoff.Max
+		m.run(s)
+		for range 4 {
+			m.send("x", 1, session.Outgoing{})
+			m.settle()
+			m.reset()
+		}
+		m.settle()
+		if s := m.session.Status(); !s.Converged {
+			t.Errorf("status is %+v", s)
+		}
+	})
+}

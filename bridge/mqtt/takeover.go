@@ -30,8 +30,10 @@ func (s *Session) noteTakeover(l *link, held time.Duration, err error) error {
 	}
 	d, explained := errors.AsType[*disconnectError](err)
 	closed := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
-	// A connection that answered none of its requests more likely ended over a message.
-	working := len(l.requests.open) == 0 || l.confirmations > 0
+	// A connection that answered none of its requests, or rejected the latest, more likely ended over a
+	// message.
+	answered := len(l.requests.open) == 0 || l.confirmations > 0
+	working := answered && !l.rejected
 	switch {
 	case explained && d.reason == packets.DisconnectSessionTakenOver:
 		s.takeovers++

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge"
@@ -15,8 +16,8 @@ import (
 
 // network simulates a source broker and its targets in virtual time. Like MQTT, the source limits
 // unacknowledged messages and accepts acknowledgements only in order. Words in a target's URL or
-// topic select its behaviour: "denied", "silent", "slow" and "unreachable". So do "wrong" and
-// "unreachable" in the name of a credentials file.
+// topic select its behaviour: "denied", "hangup", "silent", "slow" and "unreachable". So do "wrong"
+// and "unreachable" in the name of a credentials file.
 type network struct {
 	mu          sync.Mutex
 	source      *simulated // the connected source session
@@ -76,6 +77,8 @@ type simulated struct {
 	n     *network
 	cfg   session.Config
 	sinks map[string]session.Sink
+	// hungUp is set while the latest message is one on which the target closes the connection.
+	hungUp atomic.Bool
 }
 
 func (*simulated) Close()        {}
@@ -113,7 +116,8 @@ func (s *simulated) Unsubscribe(_ context.Context, route string) {
 func (s *simulated) Status() bridge.SessionStatus {
 	status := bridge.SessionStatus{ID: s.cfg.Session.ID, State: bridge.Connected, Converged: true}
 	settings := s.cfg.Session.URL + string(s.cfg.Session.Credentials)
-	if status.Refused = strings.Contains(settings, "wrong"); status.Refused || strings.Contains(settings, "unreachable") {
+	status.Refused = strings.Contains(settings, "wrong")
+	if status.Refused || strings.Contains(settings, "unreachable") || s.hungUp.Load() {
 		status.State, status.Converged, status.LastError, status.Detail = bridge.Connecting, false, "failed", "not connected"
 	}
 	return status
@@ -121,8 +125,9 @@ func (s *simulated) Status() bridge.SessionStatus {
 
 func (s *simulated) Send(o *session.Outgoing) {
 	is := func(word string) bool { return strings.Contains(s.cfg.Session.URL+o.Topic, word) }
+	s.hungUp.Store(is("hangup"))
 	switch {
-	case is("silent"), is("unreachable"):
+	case is("silent"), is("unreachable"), is("hangup"):
 	case is("denied"):
 		o.Done(&session.Refusal{Reason: "not authorized"})
 	default:

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"reflect"
 	"slices"
 	"time"
 
@@ -124,7 +123,15 @@ func (p *prepared) onlyChangesConnection(was, is document.Route) bool {
 	target, _ := p.next.Session(is.To.Session)
 	sameWebhook := target.Kind == document.HTTP && p.units[target.ID] == nil
 	was.From.Session = is.From.Session
-	return sameWebhook && before.Endpoint() == after.Endpoint() && reflect.DeepEqual(was, is)
+	return sameWebhook && before.Endpoint() == after.Endpoint() && sameRoute(p.next.Sessions, was, is)
+}
+
+// sameRoute compares the routes' normalised text, because compiled expressions are never equal.
+func sameRoute(sessions []document.Session, a, b document.Route) bool {
+	alone := func(r document.Route) *document.Document {
+		return &document.Document{Sessions: sessions, Routes: []document.Route{r}}
+	}
+	return document.Same(alone(a), alone(b))
 }
 
 // SwapOnTrial implements bridge.TrialPrepared.

@@ -101,6 +101,21 @@ func TestTrialProtectsMessages(t *testing.T) {
 	}
 }
 
+// A member that was healthy withdraws as soon as a session drops, before its routes have evidence.
+func TestRevertNamesTheRouteWhoseTargetHangsUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork()
+		c := startCohort(t, cohortDocument("mqtt://source", "mqtt://target"), n.session)
+		if _, err := c.put(0, 1, "out/", "hangup/"); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(3 * time.Second)
+		n.publish("in/x", numbered(0))
+		n.flush()
+		c.decided(barrier.Reverted, "session b: not connected; the changed route r sends to session b")
+	})
+}
+
 func TestTrialIgnoresWhatWasAlreadyDown(t *testing.T) {
 	const dead = `  - {id: site, kind: mqtt, url: "mqtt://unreachable-site", clean_start: false, session_expiry: 1h}` + "\n"
 	for name, tt := range map[string]struct {
