@@ -3,12 +3,14 @@
 # latency for each, and the ratio of gdn's CPU time to each peer's.
 #   ROUNDS=5 LENGTH=3s   number and length of the rounds
 #   ONLY=NAME,...        run some of dns, dns-latency, dnssec, dnssec-missing, proxy, latency, tls,
-#                        h2, large, handshake, rules, buffer, buffer-post, password, function,
-#                        cache, h2-cache, file, large-file, script, script-gz, upload, h3, h3-upload,
-#                        idle, h2-idle, slow-readers and bridge
+#                        h2, tls-fixed, h2-fixed, large, handshake, rules, buffer, buffer-post,
+#                        password, function, cache, h2-cache, file, large-file, script, script-gz,
+#                        upload, h3, h3-upload, idle, h2-idle, slow-readers and bridge
 #   PEERS=PROGRAM,...    compare only with these programs
 #   PROFILES=DIR         save a CPU profile of the node for each benchmark
 #   GDN=PATH             use an existing binary
+#   OLD=PATH             load this gdn binary at the same time instead of the peers, and count the
+#                        system calls and context switches of both (needs root)
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -19,6 +21,10 @@ peer() { # peer PROGRAM PACKAGE
 	[ "${ONLY:-}" = bridge ] || ! selected "${PEERS:-}" "$1" || programs+=("$2")
 }
 programs=()
+if [ -n "${OLD:-}" ]; then
+	PEERS=none
+	programs+=(perf)
+fi
 ! selected "${ONLY:-}" bridge || programs+=(mosquitto)
 [ "${ONLY:-}" = bridge ] || programs+=(nginx wrk h2load)
 [[ ${ONLY:-dns} != *dns* ]] || programs+=(dnsperf)
@@ -41,4 +47,4 @@ build() { # build PROGRAM PACKAGE
 gdn=${GDN:-bin/gdn}
 [ -n "${GDN:-}" ] || go build -o bin/gdn ./cmd/gdn
 exec go run ./tools/peerbench -gdn "$gdn" -bin bin -rounds "${ROUNDS:-5}" -length "${LENGTH:-3s}" -only "${ONLY:-}" \
-	-peers "${PEERS:-}" -profiles "${PROFILES:-}"
+	-peers "${PEERS:-}" -profiles "${PROFILES:-}" -old "${OLD:-}"

@@ -27,6 +27,7 @@ packages_for() {
 	mosquitto_pub) echo mosquitto-clients ;;
 	named) echo bind9 ;;
 	nginx) echo nginx-light ;;
+	perf) echo linux-perf ;;
 	php-libraries) echo "$php_libraries" ;;
 	systemd-analyze) echo systemd ;;
 	varnishd) echo varnish ;;

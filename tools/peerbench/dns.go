@@ -61,7 +61,7 @@ type peer struct {
 // arguments with the listen address.
 func (b *bench) startPeers(r *row, peers []peer, ready func(server) error) error {
 	for _, p := range peers {
-		if !selected(b.peers, p.program) {
+		if b.old != "" || !selected(b.peers, p.program) {
 			continue
 		}
 		program, err := b.find(p.program)

@@ -51,6 +51,7 @@ type bench struct {
 	node      *process
 	nginx     *process   // the origin
 	processes []*process // in start order
+	oldBuild  *bench     // nil unless two builds are compared
 	unsigned  row        // the servers of the DNS benchmarks, once started
 	signed    row        // the servers of the DNSSEC benchmarks, once started
 }
@@ -63,7 +64,16 @@ func (b *bench) stop() {
 }
 
 // start runs the origin, a control plane and a node, then publishes the benchmark zones.
-func (b *bench) start() error {
+func (b *bench) start() (err error) {
+	if b.options.gdn, err = filepath.Abs(b.options.gdn); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(b.dir, 0o700); err != nil {
+		return err
+	}
+	if slices.Equal(b.only, []string{"bridge"}) { // it needs no edge node
+		return nil
+	}
 	if err := b.writeZone(); err != nil {
 		return err
 	}

@@ -112,6 +112,12 @@ func (b *bench) paced(rate float64) func(server) (load, error) {
 		"-c", strconv.Itoa(conns), "-n", strconv.Itoa(conns*100*int(b.length.Seconds())))
 }
 
+// moderate returns a generator that sends 100 requests per second on each of 32 TLS connections.
+func (b *bench) moderate(protocolFlag string) func(server) (load, error) {
+	requests := 32 * 100 * int(b.length.Seconds())
+	return b.h2load("https", protocolFlag, "--rps=100", "-c32", "-n", strconv.Itoa(requests))
+}
+
 func (b *bench) h2load(scheme string, args ...string) func(server) (load, error) {
 	return func(s server) (load, error) { return b.runH2load(s, scheme, args) }
 }

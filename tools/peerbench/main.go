@@ -1,6 +1,6 @@
 // Command peerbench benchmarks Guardyn against comparable DNS servers, proxies, caches and MQTT
-// bridges. It loads them in turn on one machine and prints a table. Run it with
-// hack/bench-peers.sh, which installs the dependencies.
+// bridges. It loads them in turn on one machine and prints a table. It can also compare two builds of
+// Guardyn. Run it with hack/bench-peers.sh, which installs the dependencies.
 package main
 
 import (
@@ -19,6 +19,7 @@ import (
 // options holds the command-line flags.
 type options struct {
 	gdn, bin string // gdn binary and directory of locally built peers
+	old      string // gdn binary to compare with instead of the peers; empty means none
 	profiles string // directory for the node's CPU profiles; empty means none
 	rounds   int
 	length   time.Duration
@@ -37,6 +38,8 @@ type row struct {
 	unit string
 	// once is set if a second round would reuse the memory of the first.
 	once bool
+	// calibrated is set if the load depends on the node's capacity, and so differs between builds.
+	calibrated bool
 }
 
 // server is a benchmark target and the processes whose CPU time is charged to it.
@@ -63,6 +66,7 @@ func (s server) cpu() (time.Duration, error) {
 func main() {
 	var o options
 	flag.StringVar(&o.gdn, "gdn", "bin/gdn", "path of the gdn binary")
+	flag.StringVar(&o.old, "old", "", "path of a second gdn binary, to load at the same time instead of the peers")
 	flag.StringVar(&o.bin, "bin", "bin", "directory of locally built peer binaries")
 	flag.StringVar(&o.profiles, "profiles", "", "directory in which to save a CPU profile of the node for each benchmark")
 	flag.IntVar(&o.rounds, "rounds", 5, "number of rounds; the median is reported")
@@ -95,6 +99,8 @@ var rows = []struct {
 	{"latency", (*bench).latencyRow},
 	{"tls", (*bench).tlsRow},
 	{"h2", (*bench).http2Row},
+	{"tls-fixed", (*bench).fixedTLSRow},
+	{"h2-fixed", (*bench).fixedHTTP2Row},
 	{"large", (*bench).largeRow},
 	{"handshake", (*bench).handshakeRow},
 	{"rules", (*bench).rulesRow},
@@ -126,7 +132,7 @@ func selected(filter []string, name string) bool {
 	return len(filter) == 0 || slices.Contains(filter, name)
 }
 
-func run(o options) (err error) {
+func run(o options) error {
 	for _, name := range o.only {
 		if !slices.Contains(rowNames(), name) {
 			return fmt.Errorf("unknown benchmark %q: use one of %s", name, strings.Join(rowNames(), ", "))
@@ -135,9 +141,6 @@ func run(o options) (err error) {
 	if o.rounds < 1 || o.length < time.Second {
 		return errors.New("-rounds must be at least 1 and -length at least 1s")
 	}
-	if o.gdn, err = filepath.Abs(o.gdn); err != nil {
-		return err
-	}
 	dir, err := os.MkdirTemp("", "guardyn-peers-")
 	if err != nil {
 		return err
@@ -145,9 +148,15 @@ func run(o options) (err error) {
 	defer os.RemoveAll(dir)
 	b := &bench{options: o, dir: dir}
 	defer b.stop()
-	if !slices.Equal(o.only, []string{"bridge"}) { // the bridge benchmark needs no edge node
-		if err := b.start(); err != nil {
-			return err
+	if err := b.start(); err != nil {
+		return err
+	}
+	if o.old != "" {
+		b.oldBuild = &bench{options: o, dir: filepath.Join(dir, "old")}
+		b.oldBuild.options.gdn = o.old
+		defer b.oldBuild.stop()
+		if err := b.oldBuild.start(); err != nil {
+			return fmt.Errorf("%s: %w", o.old, err)
 		}
 	}
 	fmt.Printf("%d processors, load %s before, median of %d rounds of %s\n\n", runtime.NumCPU(), loadAverage(), o.rounds, o.length)
@@ -155,19 +164,29 @@ func run(o options) (err error) {
 		if !selected(o.only, entry.name) {
 			continue
 		}
-		r, err := entry.setUp(b)
-		if err == nil {
-			err = b.measure(r)
-		}
-		if err == nil {
-			err = b.profileNode(entry.name, r)
-		}
-		if err != nil {
+		if err := b.runRow(entry.name, entry.setUp); err != nil {
 			return fmt.Errorf("%s: %w", entry.name, err)
 		}
 	}
 	fmt.Printf("load %s after\n", loadAverage())
 	return nil
+}
+
+// runRow sets up a benchmark and prints its results.
+func (b *bench) runRow(name string, setUp func(*bench) (row, error)) error {
+	r, err := setUp(b)
+	if err != nil {
+		return err
+	}
+	if b.oldBuild != nil {
+		err = b.compareBuilds(r, setUp)
+	} else {
+		err = b.measure(r)
+	}
+	if err != nil {
+		return err
+	}
+	return b.profileNode(name, r)
 }
 
 // measure loads each server in turn for every round and prints the results.

@@ -94,6 +94,7 @@ func (b *bench) latencyRow() (row, error) {
 	if err != nil {
 		return row{}, err
 	}
+	r.calibrated = true
 	capacity, err := b.wrk(r.servers[0])
 	r.title, r.load = fmt.Sprintf("proxied 1 KiB at %.0f/s", capacity.perSecond/2), b.paced(capacity.perSecond/2)
 	return r, err
@@ -108,6 +109,18 @@ func (b *bench) tlsRow() (row, error) {
 // http2Row is like tlsRow with 16 HTTP/2 connections of 4 streams each.
 func (b *bench) http2Row() (row, error) {
 	r := row{title: "proxied 1 KiB, HTTP/2", load: b.saturate("-c16", "-m4")}
+	return b.httpRow(r, "https", plainHost, b.proxies(true))
+}
+
+// fixedTLSRow is like tlsRow at a moderate rate, at which threads sleep between requests.
+func (b *bench) fixedTLSRow() (row, error) {
+	r := row{title: "proxied 1 KiB at 3200/s, TLS", load: b.moderate("--h1")}
+	return b.httpRow(r, "https", plainHost, b.proxies(true))
+}
+
+// fixedHTTP2Row is like fixedTLSRow over HTTP/2.
+func (b *bench) fixedHTTP2Row() (row, error) {
+	r := row{title: "proxied 1 KiB at 3200/s, HTTP/2", load: b.moderate("-m4")}
 	return b.httpRow(r, "https", plainHost, b.proxies(true))
 }
 
