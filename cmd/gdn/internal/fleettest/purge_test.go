@@ -51,6 +51,7 @@ func TestPurgeReachesEveryNode(t *testing.T) {
 		wantFetched("without a purge")
 		for _, row := range []struct{ flags, want []string }{
 			{[]string{"--url", "HTTP://www.example.com:80/a/../a/1"}, []string{"/a/1"}},
+			{[]string{"--url", "https://www.example.com/a/1?q"}, []string{"/a/1?q"}}, // the site has no TLS
 			{[]string{"--prefix", "www.example.com/a/1"}, []string{"/a/1", "/a/1?q"}},
 			{[]string{"--tag", "a"}, []string{"/a/1", "/a/1?q", "/a/2"}},
 			{[]string{"--all"}, paths},

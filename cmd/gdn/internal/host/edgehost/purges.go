@@ -2,10 +2,13 @@ package edgehost
 
 import (
 	"context"
+	"slices"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/releases"
+	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/cache"
 	"github.com/guardyn-edge/guardyn/node"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -15,15 +18,53 @@ import (
 type purger struct {
 	cache    *cache.Cache
 	releases *releases.Tracker
+	live     *edge.Live
 }
 
 // Purge implements node.Purger.
 func (p purger) Purge(_ context.Context, ps []zone.Purge) error {
 	p.releases.Purge(ps)
 	if p.cache != nil {
-		p.cache.Purge(ps)
+		p.cache.Purge(withServedSchemes(p.live.Load(), ps))
 	}
 	return nil
+}
+
+// withServedSchemes adds the other scheme for each URL whose own scheme its site does not serve. Such a
+// URL would match no cached response.
+func withServedSchemes(view *edge.View, ps []zone.Purge) []zone.Purge {
+	if view == nil {
+		return ps
+	}
+	ps = slices.Clone(ps)
+	for i, p := range ps {
+		if p.Kind != zone.PurgeURL {
+			continue
+		}
+		ps[i].Values = slices.Clone(p.Values)
+		for _, url := range p.Values {
+			scheme, rest, _ := strings.Cut(url, "://")
+			host, _, _ := strings.Cut(rest, "/")
+			if served := onlyScheme(view, host); served != "" && served != scheme {
+				ps[i].Values = append(ps[i].Values, served+"://"+rest)
+			}
+		}
+	}
+	return ps
+}
+
+// onlyScheme returns the scheme of a host that has no certificate or redirects to HTTPS, and otherwise "".
+func onlyScheme(view *edge.View, host string) string {
+	certificate, z := view.Certificate(host)
+	if certificate == nil {
+		return "http"
+	}
+	site := z.Sites.Site(host)
+	httpsOnly := site != nil && site.Config.HTTPSOnly
+	if httpsOnly || z.Config.Settings.AlwaysHTTPS {
+		return "https"
+	}
+	return ""
 }
 
 // Floor implements node.Purger.
@@ -37,7 +78,7 @@ func (p purger) Floor(sequence uint64) {
 // followPurges configures the agent to follow the purge log if the node has a cache or serves files.
 func (e *Edge) followPurges(cfg *node.Config) {
 	if e.cache != nil || e.files.store != nil {
-		cfg.Purger, cfg.Purges = purger{e.cache, e.files.releases}, e.source
+		cfg.Purger, cfg.Purges = purger{e.cache, e.files.releases, &e.live}, e.source
 	}
 }
 
