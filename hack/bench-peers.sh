@@ -2,8 +2,8 @@
 # Benchmarks gdn and comparable servers in turn. Prints CPU time, requests per second and p99
 # latency for each, and the ratio of gdn's CPU time to each peer's.
 #   ROUNDS=5 LENGTH=3s   number and length of the rounds
-#   ONLY=NAME,...        run some of dns, dns-latency, dnssec, dnssec-missing, proxy, latency, tls,
-#                        h2, tls-fixed, h2-fixed, large, handshake, rules, buffer, buffer-post,
+#   ONLY=NAME,...        run some of dns, dns-latency, dnssec, dnssec-missing, proxy, latency, light,
+#                        tls, h2, tls-fixed, h2-fixed, large, handshake, rules, buffer, buffer-post,
 #                        password, function, cache, h2-cache, file, large-file, script, script-gz,
 #                        upload, h3, h3-upload, idle, h2-idle, slow-readers and bridge
 #   PEERS=PROGRAM,...    compare only with these programs

@@ -97,6 +97,7 @@ var rows = []struct {
 	{"dnssec-missing", (*bench).missingRow},
 	{"proxy", (*bench).proxyRow},
 	{"latency", (*bench).latencyRow},
+	{"light", (*bench).lightRow},
 	{"tls", (*bench).tlsRow},
 	{"h2", (*bench).http2Row},
 	{"tls-fixed", (*bench).fixedTLSRow},

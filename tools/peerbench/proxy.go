@@ -100,6 +100,11 @@ func (b *bench) latencyRow() (row, error) {
 	return r, err
 }
 
+// lightRow is like proxyRow at a rate at which most requests arrive alone.
+func (b *bench) lightRow() (row, error) {
+	return b.httpRow(row{title: "proxied 1 KiB at 800/s", load: b.paced(800)}, "http", plainHost, b.proxies(false))
+}
+
 // tlsRow is like proxyRow with TLS between the client and the proxy.
 func (b *bench) tlsRow() (row, error) {
 	r := row{title: "proxied 1 KiB, HTTP/1.1 over TLS", load: b.saturate("--h1", "-c64")}
