@@ -23,11 +23,6 @@ func (b *bench) compareBuilds(r row, setUp func(*bench) (row, error)) error {
 		return err
 	}
 	p := pair{r, old}
-	// Counting slows every system call, so it has a round of its own. That round also warms up.
-	counts, err := together(p, 0, countEvents)
-	if err != nil {
-		return err
-	}
 	var samples [2][]sample
 	for round := range b.rounds {
 		results, err := together(p, round%2, measure)
@@ -37,6 +32,11 @@ func (b *bench) compareBuilds(r row, setUp func(*bench) (row, error)) error {
 		for i, result := range results {
 			samples[i] = append(samples[i], result)
 		}
+	}
+	// Counting slows every system call, so it has a round of its own.
+	counts, err := together(p, 0, countEvents)
+	if err != nil {
+		return err
 	}
 	fmt.Print(pairTable(r.title, samples, counts))
 	return nil
