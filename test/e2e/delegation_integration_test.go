@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -111,19 +112,24 @@ func (m *movingDomain) servedEverywhere(name string) (values []string) {
 		}
 		name = dns.Field(reply.Answer[0], 1)
 	}
+	found := make([][]string, len(m.servers))
+	var asking sync.WaitGroup
 	for i, server := range m.servers {
-		reply, err := dns.Exchange(new(dns.Msg).SetQuestion(name, dns.TypeTXT), server)
-		if err != nil {
-			return nil
-		}
-		var found []string
-		for _, rr := range reply.Answer {
-			found = append(found, dns.Field(rr, 1))
-		}
-		if i == 0 {
-			values = found
-		}
-		values = slices.DeleteFunc(values, func(v string) bool { return !slices.Contains(found, v) })
+		asking.Go(func() {
+			reply, err := askDO(server, name, dns.TypeTXT)
+			if err != nil || len(reply.Answer) == 0 {
+				m.t.Logf("%s has no value for %s: %v, %v", server, name, reply, err)
+				return
+			}
+			for _, rr := range reply.Answer {
+				found[i] = append(found[i], dns.Field(rr, 1))
+			}
+		})
+	}
+	asking.Wait()
+	values = found[0]
+	for _, others := range found[1:] {
+		values = slices.DeleteFunc(values, func(v string) bool { return !slices.Contains(others, v) })
 	}
 	return values
 }
@@ -199,4 +205,5 @@ func TestIntegrationNodeNoticesThatItsCertificateExpires(t *testing.T) {
 		}
 		return nil
 	})
+	f.await("readiness for the other sites", func() error { return httpOK("http://" + n.admin + "/readyz") })
 }

@@ -41,6 +41,12 @@ func (o *Observer) serversOf(ctx context.Context, z model.ZoneRow) (zonedns.Dele
 		return zonedns.Delegation{}, err
 	}
 	d, err := o.check(ctx, z, challengeReuse)
+	// One timeout must not hide the servers from every order that reuses the check.
+	isUnresolved := func(s zonedns.Server) bool { return s.Finding == zonedns.Unreachable && !s.Address.IsValid() }
+	missesServers := len(d.Known) > 0 && (d.Error != "" || d.Any(isUnresolved))
+	if err == nil && missesServers {
+		d, err = o.check(ctx, z, minPause)
+	}
 	if errors.Is(err, errLimited) && !d.At.IsZero() {
 		return d, nil
 	}
@@ -90,6 +96,9 @@ func (o *Observer) Follow(ctx context.Context, from Place) (Place, error) {
 // publicAlias returns the target of a name's CNAME record, or zero if the resolver finds none.
 func (o *Observer) publicAlias(ctx context.Context, name zone.Name) (target zone.Name) {
 	m, err := o.cfg.Internet.resolve(ctx, name.String(), dns.TypeCNAME)
+	if err != nil { // missing an alias would fail the validation
+		m, err = o.cfg.Internet.resolve(ctx, name.String(), dns.TypeCNAME)
+	}
 	if err != nil {
 		return target
 	}
@@ -160,7 +169,8 @@ func (o *Observer) awaitAt(ctx context.Context, at Place, value string, aliased 
 		return nil, nil
 	}
 	d.Servers = slices.DeleteFunc(slices.Clone(d.Servers), func(s zonedns.Server) bool {
-		return s.Finding == zonedns.Unreachable || !s.Address.IsValid()
+		mayNotQuery := s.Finding == zonedns.Unreachable && !s.Silent
+		return mayNotQuery || !s.Address.IsValid()
 	})
 	for len(d.Servers) > 0 {
 		if o.budget.spend(at.Zone.Workspace + " challenges") {
@@ -184,6 +194,10 @@ func (o *Observer) lacking(ctx context.Context, servers []zonedns.Server, name, 
 	for i, s := range servers {
 		running.Go(func() {
 			m, err := o.cfg.Internet.exchange(ctx, s.Address, question(name, dns.TypeTXT, false))
+			// A server that is only busy will answer the CA, so it must be silent twice to be skipped.
+			if err != nil && !s.Silent {
+				m, err = o.cfg.Internet.exchange(ctx, s.Address, question(name, dns.TypeTXT, false))
+			}
 			if err != nil || !m.Authoritative {
 				return
 			}

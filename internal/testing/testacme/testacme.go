@@ -94,6 +94,9 @@ func Start(t testing.TB, o Options) *CA {
 	c := &CA{CAFile: filepath.Join(t.TempDir(), "acme.pem"), Roots: x509.NewCertPool(), address: netip.MustParseAddr("127.0.0.1")}
 	check(c.startResolver(t, o.TXT))
 	validator := va.New(logger, o.HTTPPort, 0, false, c.Resolver.String(), store)
+	// Pebble has no setting for this. Its default of 2 s fails validations on a busy machine.
+	resolver := (*dns.Client)(reflect.ValueOf(validator).Elem().FieldByName("dnsClient").UnsafePointer())
+	resolver.Timeout = time.Minute
 	frontEnd := wfe.New(logger, store, validator, signer, []string{"ca.test"}, false, o.EABKeyID != "", 0, 0)
 	if !o.Unreliable {
 		// Set to 0%, Pebble still reuses one authorization in 100, and it rejects a negative setting.

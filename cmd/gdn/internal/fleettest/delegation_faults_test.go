@@ -165,3 +165,24 @@ func TestTSIGKeyWarnsOfItsEnd(t *testing.T) {
 		f.hasProblems()
 	})
 }
+
+func TestLostDSIsAProblemUntilRepairedOrAccepted(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := newSigningFleet(t, 1)
+		f.Must(f.API.EnableDNSSEC(t.Context(), rig.Zone, client.EnableDNSSEC{}))
+		ds := f.reaches(rig.Zone, zonedns.AwaitingDS).DS
+		f.hasProblems() // it has never had one
+		for range 2 {
+			f.setDS(ds)
+			f.reaches(rig.Zone, zonedns.Secure)
+			f.hasProblems()
+			f.setDS()
+			f.reaches(rig.Zone, zonedns.AwaitingDS)
+			f.hasProblems("ds_lost")
+		}
+		f.RestartControl()
+		f.hasProblems("ds_lost")
+		fleet{Fleet: f.Fleet, t: t}.gdn(exitGood, "zone", "delegation", rig.Zone, "--accept")
+		f.nextCheckFinds()
+	})
+}
