@@ -73,6 +73,7 @@ type NodeClient struct {
 	maxPayload int64
 	waits      waitLimit
 	lastBudget atomic.Pointer[compareBudget] // came with the terms, and saves a second request
+	updates    *updateBundler
 }
 
 // NewNodeClient returns a client that authenticates with a node token. If hc is nil, it uses a copy
@@ -86,7 +87,7 @@ func NewNodeClient(baseURL, token string, hc *http.Client) (*NodeClient, error) 
 	if err != nil {
 		return nil, err
 	}
-	return &NodeClient{c: c, maxPayload: seal.MaxPayload}, nil
+	return &NodeClient{c: c, maxPayload: seal.MaxPayload, updates: new(updateBundler)}, nil
 }
 
 // Poll requests a configuration newer than the one described by p. It reads at most

@@ -1,11 +1,10 @@
 package api
 
 import (
-	"context"
+	"cmp"
 	"net/http"
 	"reflect"
 
-	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 )
 
@@ -13,7 +12,19 @@ const (
 	updatePath = "/v1/node/update"
 	// maxUpdateBody fits the largest DNS message in base64.
 	maxUpdateBody = 96 << 10
+	// maxBundle limits the updates of one request.
+	maxBundle = 32
 )
+
+type forwardedUpdates struct {
+	zonedns.Update
+	More []zonedns.Update `json:"more,omitempty" doc:"Further updates that arrived at the same time."`
+}
+
+type forwardedResults struct {
+	zonedns.UpdateResult
+	More []zonedns.UpdateResult `json:"more,omitempty" doc:"The results of the further updates, in order. An update without one was not run."`
+}
 
 func (h *Handler) updateRoutes() []*route {
 	if a := h.plane.Authority(); a == nil || a.Updates == nil {
@@ -22,24 +33,23 @@ func (h *Handler) updateRoutes() []*route {
 	return []*route{{
 		method: http.MethodPost, pattern: updatePath, access: forNodes, status: http.StatusOK, limit: maxUpdateBody,
 		summary: "Run a dynamic update whose signature this node has verified",
-		in:      reflect.TypeFor[zonedns.Update](), out: reflect.TypeFor[zonedns.UpdateResult](), serve: h.runUpdate,
+		in:      reflect.TypeFor[forwardedUpdates](), out: reflect.TypeFor[forwardedResults](), serve: h.runUpdate,
 	}}
 }
 
 func (h *Handler) runUpdate(c *call) error {
-	var u zonedns.Update
-	if err := c.decodeJSON(&u, maxUpdateBody); err != nil { // newer nodes may send unknown fields
+	var in forwardedUpdates
+	if err := c.decodeJSON(&in, maxUpdateBody); err != nil { // newer nodes may send unknown fields
 		return err
 	}
-	res, err := h.plane.Authority().Updates.Run(c.r.Context(), c.principal, u)
-	if h.metrics.update(res, err); err != nil {
+	updates := append([]zonedns.Update{in.Update}, in.More...)
+	updates = updates[:min(len(updates), maxBundle)] // the node sends the others again
+	results, errs := h.plane.Authority().Updates.RunAll(c.r.Context(), c.principal, updates)
+	for i := range results {
+		h.metrics.update(results[i], errs[i])
+	}
+	if err := cmp.Or(errs...); err != nil {
 		return err
 	}
-	return c.json(http.StatusOK, res)
-}
-
-// ForwardUpdate passes a dynamic update to the control plane.
-func (n *NodeClient) ForwardUpdate(ctx context.Context, u zonedns.Update) (res zonedns.UpdateResult, err error) {
-	err = n.evidenceCall(ctx, zonedns.UpdateWait, httpapi.Request{Method: http.MethodPost, Path: updatePath, Body: u}, &res)
-	return res, err
+	return c.json(http.StatusOK, forwardedResults{results[0], results[1:]})
 }

@@ -250,7 +250,7 @@ func (s queue) Backlog(ctx context.Context) (*change.Backlog, error) {
 		coalesce(turn, 0), coalesce(failures, 0), failed_at, (SELECT frozen FROM edge.queue)
 		FROM edge.change c LEFT JOIN edge.queue_standing USING (workspace) WHERE `+isOpen+` ORDER BY position`)
 	if err == nil {
-		err = s.db.single().markRevokedKeys(ctx, b.Changes)
+		err = s.db.single().markEndedUpdates(ctx, b.Changes)
 	}
 	return b, during("read the queue", err)
 }

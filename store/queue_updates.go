@@ -32,14 +32,16 @@ func (s queue) Append(ctx context.Context, c *change.Change, after string) error
 	}))
 }
 
+// whereSince selects the changes that may touch zone $1, and that version $2 lacks. SQLite would scan all
+// changes in order for a plain UNION. The expression avoids the index of all the zone's changes.
+const whereSince = ` WHERE position IN (
+		SELECT position FROM edge.change WHERE ` + isOpen + `
+		UNION ALL SELECT position FROM edge.change WHERE version > $2 AND state = 'published' AND NOT undone
+	) AND zone_id || '' IN ($1, '')`
+
 func (s queue) Since(ctx context.Context, id zone.ID, version uint64) ([]*change.Change, error) {
 	q := s.db.single()
-	// SQLite would scan all changes in order for a plain UNION. The expression avoids the index of all
-	// the zone's changes.
-	found, err := q.changes(ctx, ` WHERE position IN (
-			SELECT position FROM edge.change WHERE `+isOpen+`
-			UNION ALL SELECT position FROM edge.change WHERE version > $2 AND state = 'published' AND NOT undone
-		) AND zone_id || '' IN ($1, '') ORDER BY position`, string(id), int64(version))
+	found, err := q.changes(ctx, whereSince+` ORDER BY position`, string(id), int64(version))
 	if found = slices.DeleteFunc(found, func(c *change.Change) bool { return !c.Touches(id) }); err == nil {
 		err = q.loadContent(ctx, found)
 	}
@@ -56,9 +58,11 @@ func (s queue) FailedUpdates(ctx context.Context, workspace string, since time.T
 	return found, during("list failed updates", err)
 }
 
-// markRevokedKeys sets Revoked for the updates whose keys are gone.
-func (q querier) markRevokedKeys(ctx context.Context, changes []*change.Change) error {
+// markEndedUpdates sets Revoked for the updates whose keys are gone, and Withdrawn for those whose
+// log entries are.
+func (q querier) markEndedUpdates(ctx context.Context, changes []*change.Change) error {
 	states := map[zone.Name]*zonedns.Row{}
+	inLog := map[string]bool{}
 	for _, c := range changes {
 		if c.Author.Key == nil {
 			continue
@@ -70,8 +74,13 @@ func (q querier) markRevokedKeys(ctx context.Context, changes []*change.Change) 
 				return err
 			}
 			states[name] = &append(found, zonedns.Row{})[0]
+			for _, e := range states[name].Updates.Entries {
+				inLog[e.ID] = true
+				inLog[e.Change()] = true
+			}
 		}
 		c.Revoked = states[name].KeyCreated(c.Author.Key.Name, c.Author.Key.Created) == nil
+		c.Withdrawn = c.Logged && !inLog[c.ID]
 	}
 	return nil
 }

@@ -45,6 +45,16 @@ func (s zoneDNS) Merge(ctx context.Context, name zone.Name, in authority.Intake,
 	return r, during("merge updates of "+name.String(), err)
 }
 
+func (s zoneDNS) IDsSince(ctx context.Context, id zone.ID, version uint64) (ids []string, err error) {
+	err = s.db.single().each(ctx, func(rows *sql.Rows) error {
+		var id string
+		err := rows.Scan(&id)
+		ids = append(ids, id)
+		return err
+	}, `SELECT id FROM edge.change`+whereSince, string(id), int64(version))
+	return ids, during("list the unfinished changes of a zone", err)
+}
+
 func (q querier) replaceUpdates(ctx context.Context, in authority.Intake, replaced []*change.Change) error {
 	if err := q.checkNewest(ctx, in); err != nil {
 		return err
@@ -80,13 +90,9 @@ func (q querier) appendUpdates(ctx context.Context, in authority.Intake) error {
 	if err := q.checkNewest(ctx, in); err != nil {
 		return err
 	}
-	last := map[string]*change.Change{}
-	for _, c := range in.Changes {
-		last[c.Author.TokenID] = c
-	}
-	for _, c := range in.Changes {
+	for i, c := range in.Changes {
 		add := q.insertChange
-		if last[c.Author.TokenID] == c { // if a key's last change is within the limits, so are its others
+		if i == len(in.Changes)-1 { // if the last change is within the workspace's limits, so are the others
 			add = q.addChange
 		}
 		if err := add(ctx, c); err != nil {

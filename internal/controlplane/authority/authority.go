@@ -78,7 +78,7 @@ func New(c Config, a access.Services, l live.Services, nodes *fleet.Nodes) *Serv
 	if c.Queue != nil {
 		updates = &Updates{
 			states: states, queue: c.Queue, changes: c.Changes, merges: c.Merges, audit: a.Audit, log: c.Log,
-			waiting: map[zone.Name][]*update{}, usage: map[keyID]*keyUsage{},
+			waiting: map[zone.Name]*inbox{}, usage: map[keyID]*keyUsage{},
 		}
 		keeper.updates = updates
 	}

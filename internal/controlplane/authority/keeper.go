@@ -180,7 +180,7 @@ func (k *Keeper) moveHead(ctx context.Context, name zone.Name) error {
 	if z == nil {
 		return nil
 	}
-	served := k.live.activation(z)
+	served := k.states.activation(k.live, z)
 	if !s.Behind(served) && (!s.Transferred() || k.addresses == nil || slices.Equal(s.Head.Addresses, k.addresses)) {
 		return nil
 	}

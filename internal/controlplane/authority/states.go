@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"filippo.io/age"
@@ -32,6 +33,7 @@ type States struct {
 	nodes     *fleet.Nodes
 	presence  *fleet.Presence
 	recipient string
+	hashed    atomic.Pointer[hashedZone]
 }
 
 // Get returns the state of a zone. It returns ErrNotFound if there is none, or if it belongs to
@@ -59,8 +61,19 @@ func (s *States) open(ctx context.Context, l *live.View) (published, error) {
 	return published{l, v.Snap}, err
 }
 
-func (p published) activation(z *zone.Zone) zonedns.Activation {
-	return zonedns.Activation{Zone: z, Content: zonedns.ContentHash(z), Epoch: max(p.view.Epoch, 1), Generation: p.view.Generation}
+// hashedZone is the last zone whose content was hashed. Each batch of its updates needs the hash again.
+type hashedZone struct {
+	zone    *zone.Zone
+	content string
+}
+
+func (s *States) activation(p published, z *zone.Zone) zonedns.Activation {
+	h := s.hashed.Load()
+	if h == nil || h.zone != z {
+		h = &hashedZone{z, zonedns.ContentHash(z)}
+		s.hashed.Store(h)
+	}
+	return zonedns.Activation{Zone: z, Content: h.content, Epoch: max(p.view.Epoch, 1), Generation: p.view.Generation}
 }
 
 // Change calls f with the state of a zone, and publishes the result with a new serial if it differs.
@@ -118,7 +131,7 @@ func (s *States) changeWith(ctx context.Context, z model.ZoneRow, f edit, write 
 	}
 	var served zonedns.Activation
 	if in := model.ZoneIn(p.snap, z.ID); in != nil {
-		served = p.activation(in)
+		served = s.activation(p, in)
 	}
 	addresses, err := s.fleetAddresses(ctx)
 	if err != nil {

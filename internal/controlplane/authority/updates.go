@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 	"time"
+	"weak"
 
 	"github.com/miekg/dns"
 	"golang.org/x/time/rate"
@@ -28,9 +29,6 @@ const (
 	maxKeyBurst   = 12_000
 	maxKeyUpdates = 1200
 )
-
-// maxUpdateBatch limits the updates that share a transaction.
-const maxUpdateBatch = 100
 
 // queuedWait is how long the response waits for the change of an update that is not logged. Clients that
 // use the defaults of the Go DNS library, such as external-dns, give up after 2 s.
@@ -56,9 +54,10 @@ type Updates struct {
 
 	mu sync.Mutex
 	// waiting holds the updates for the next batch. A zone has an entry while a goroutine works on it.
-	waiting map[zone.Name][]*update
+	waiting map[zone.Name]*inbox
 	usage   map[keyID]*keyUsage
 	pruned  time.Time // when usage lost its idle keys
+	ballast weak.Pointer[ballast]
 }
 
 type keyUsage struct {
@@ -79,6 +78,8 @@ type update struct {
 	abandoned func() error // of the request's context
 	// again means that the change of an earlier attempt failed a prerequisite at its turn.
 	again bool
+	// inBurst means that at least minBurst updates of the zone are in flight.
+	inBurst bool
 
 	// The batch sets the remaining fields, and then closes decided.
 	decided chan struct{}
@@ -125,20 +126,49 @@ func (s *Updates) admit(key keyID) error {
 // Run evaluates an update and stores its effect. The caller must be a node. An error means that the
 // update may or may not take effect.
 func (s *Updates) Run(ctx context.Context, p model.Principal, in zonedns.Update) (res zonedns.UpdateResult, err error) {
+	results, errs := s.RunAll(ctx, p, []zonedns.Update{in})
+	return results[0], errs[0]
+}
+
+// RunAll is like Run for updates that may share a batch. It evaluates them in order.
+func (s *Updates) RunAll(ctx context.Context, p model.Principal, all []zonedns.Update) ([]zonedns.UpdateResult, []error) {
+	results, errs := make([]zonedns.UpdateResult, len(all)), make([]error, len(all))
+	began := time.Now()
+	updates := make([]*update, len(all))
+	for i, in := range all {
+		updates[i], errs[i] = s.newUpdate(ctx, p, in)
+	}
+	s.enqueue(ctx, slices.DeleteFunc(slices.Clone(updates), func(u *update) bool { return u == nil }))
+	var running sync.WaitGroup
+	for i, u := range updates {
+		switch {
+		case errors.Is(errs[i], errFlood):
+			results[i].Rcode, errs[i] = dns.RcodeRefused, nil
+		case errs[i] == nil:
+			running.Go(func() { results[i], errs[i] = s.await(ctx, u, began) })
+		}
+	}
+	running.Wait()
+	return results, errs
+}
+
+func (s *Updates) newUpdate(ctx context.Context, p model.Principal, in zonedns.Update) (*update, error) {
 	if err := model.RequireNode(p); err != nil {
-		return res, err
+		return nil, err
 	}
 	if len(in.MAC) > sha512.Size {
-		return res, model.Malformed("", "mac", "malformed", "a MAC has at most %d bytes, got %d", sha512.Size, len(in.MAC))
+		return nil, model.Malformed("", "mac", "malformed", "a MAC has at most %d bytes, got %d", sha512.Size, len(in.MAC))
 	}
 	overLimit := s.admit(keyID{in.Zone, in.Created})
 	if errors.Is(overLimit, errFlood) {
-		return zonedns.UpdateResult{Rcode: dns.RcodeRefused}, nil
+		return nil, errFlood
 	}
-	began := time.Now()
-	for again := false; ; again = true {
-		u := &update{in: in, mac: hex.EncodeToString(in.MAC), overLimit: overLimit, abandoned: ctx.Err, again: again, decided: make(chan struct{})}
-		s.enqueue(ctx, u)
+	return &update{in: in, mac: hex.EncodeToString(in.MAC), overLimit: overLimit, abandoned: ctx.Err, decided: make(chan struct{})}, nil
+}
+
+// await returns the result of an update that is enqueued.
+func (s *Updates) await(ctx context.Context, u *update, began time.Time) (res zonedns.UpdateResult, err error) {
+	for {
 		select {
 		case <-u.decided:
 		case <-ctx.Done():
@@ -154,41 +184,9 @@ func (s *Updates) Run(ctx context.Context, p model.Principal, in zonedns.Update)
 		if !errors.Is(err, model.ErrConflict) || time.Since(began) > zonedns.UpdateWait {
 			return res, err
 		}
+		u = &update{in: u.in, mac: u.mac, overLimit: u.overLimit, abandoned: ctx.Err, again: true, decided: make(chan struct{})}
+		s.enqueue(ctx, []*update{u})
 	}
-}
-
-// enqueue adds u to the next batch of its zone.
-func (s *Updates) enqueue(ctx context.Context, u *update) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	name := u.in.Zone
-	waiting, working := s.waiting[name]
-	s.waiting[name] = append(waiting, u)
-	if working {
-		return
-	}
-	go func() {
-		for batch := s.nextBatch(name); batch != nil; batch = s.nextBatch(name) {
-			// A batch outlives the request that started the goroutine.
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), zonedns.UpdateTimeout)
-			s.accept(ctx, name, batch)
-			cancel()
-		}
-	}()
-}
-
-func (s *Updates) nextBatch(name zone.Name) []*update {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	// An update whose node has given up must not take effect long after its client saw it fail.
-	waiting := slices.DeleteFunc(s.waiting[name], func(u *update) bool { return u.abandoned() != nil })
-	if len(waiting) == 0 {
-		delete(s.waiting, name)
-		return nil
-	}
-	n := min(len(waiting), maxUpdateBatch)
-	s.waiting[name] = waiting[n:]
-	return waiting[:n]
 }
 
 // readZone returns the state and the outlook of a zone. It returns errKey unless the zone is published
@@ -205,7 +203,7 @@ func (s *Updates) readZone(ctx context.Context, name zone.Name) (zonedns.Row, *o
 	if err != nil {
 		return r, nil, err
 	}
-	o, err := s.outlookOf(ctx, change.ZoneRef{ID: r.Zone, Name: r.Name, Workspace: r.Workspace})
+	o, err := s.outlookOf(ctx, change.ZoneRef{ID: r.Zone, Name: r.Name, Workspace: r.Workspace}, r.Updates.Entries)
 	if err == nil && (o.Live == nil || owners[r.Zone] != r.Workspace) {
 		err = errKey
 	}

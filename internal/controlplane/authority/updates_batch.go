@@ -44,6 +44,9 @@ type batch struct {
 	outcomes dnsupdate.Outcomes
 	nodes    fleet.Active
 	oldNodes bool
+	// held means that changes wait in the queue. It is only read for a large log or a burst.
+	held     bool
+	now      time.Time
 	receipts map[string]Receipt
 
 	// before is the zone without the batch, and view has the updates that are evaluated so far.
@@ -138,17 +141,34 @@ func (b *batch) read(ctx context.Context, name zone.Name) (err error) {
 	b.row.Updates.Entries, _ = b.outcomes.Settle(b.row.Updates.Entries)
 	served := b.row.Updates.Entries.Beyond(o.Epoch, o.Generation).Apply(o.Live)
 	next, err := change.Project(served, o.Unfinished)
+	if err != nil {
+		return err
+	}
 	b.before = dnsupdate.View{
 		Published: o.Live, Live: served, Next: next, State: new(b.row.State),
 		AtOnce: !b.oldNodes, Outdated: o.Recovering || b.row.Head.After(o.Epoch, o.Generation),
 	}
 	b.view = b.before
+	b.view.Live = withOwnRecords(served)
+	b.view.Next = withOwnRecords(next)
 	for _, c := range o.Unfinished {
 		if c.Author.Key != nil && !c.Logged {
 			b.delayed.Add(dnsupdate.EditsOf(c.Content.Zones[0].Ops))
 		}
 	}
+	b.now = b.states.clock.DatabaseNow()
+	if b.inBurst() || b.mayMerge() {
+		b.held, err = b.queueIsHeld(ctx)
+	}
 	return err
+}
+
+func (b *batch) inBurst() bool { return b.updates[0].inBurst }
+
+func withOwnRecords(z *zone.Zone) *zone.Zone {
+	z = new(*z)
+	z.Records = slices.Clone(z.Records)
+	return z
 }
 
 // evaluate runs u on the view, and adds its effect to the batch.
@@ -207,7 +227,6 @@ func (b *batch) addChange(u *update) {
 	u.change = c
 	b.changes = append(b.changes, c)
 	edits := dnsupdate.EditsOf(u.effect.Ops)
-	entry := zonedns.Entries{{ID: c.ID, Key: u.by.Key.Created, Edits: edits}}
 	switch {
 	case b.oldNodes:
 		c.Delay = delayOldNode
@@ -215,10 +234,10 @@ func (b *batch) addChange(u *update) {
 		c.Delay = delayFollower
 		b.delayed.Add(edits)
 	default:
-		b.entries = append(b.entries, entry...)
-		b.view.Live = entry.Apply(b.view.Live)
+		b.entries = append(b.entries, zonedns.Entry{ID: c.ID, Key: u.by.Key.Created, Edits: edits})
+		zonedns.ApplyInPlace(b.view.Live, edits)
 	}
-	b.view.Next = entry.Apply(b.view.Next)
+	zonedns.ApplyInPlace(b.view.Next, edits)
 	b.view.Unnumbered = true
 }
 
@@ -237,7 +256,13 @@ func (b *batch) check(ctx context.Context) error {
 		return b.delayAll(delayReplay)
 	case err != nil:
 		return err
-	case len(b.entries) > 0 && !b.appendTo(new(b.row.State), b.states.clock.DatabaseNow()):
+	}
+	// Updates that have to wait stay apart, so that they can be merged by name or cancelled.
+	noneWaits := !b.held && len(b.entries) == len(b.changes)
+	if noneWaits && b.inBurst() {
+		b.entries = dnsupdate.Combine(b.before.Next, b.entries, b.changes)
+	}
+	if len(b.entries) > 0 && !b.appendTo(new(b.row.State)) {
 		return b.delayAll(delayFull)
 	}
 	return nil
@@ -258,28 +283,45 @@ func (b *batch) delayAll(why string) error {
 }
 
 // appendTo adds the batch to the log of s, and reports whether it fits.
-func (b *batch) appendTo(s *zonedns.State, now time.Time) bool {
+func (b *batch) appendTo(s *zonedns.State) bool {
 	settled, _ := b.outcomes.Settle(s.Updates.Entries)
 	s.Updates.Entries = withoutDelivered(settled, b.nodes, time.Time{})
-	s.Accept(b.entries, now)
+	s.Accept(b.entries, b.now)
 	if s.LogFits() {
 		return true
 	}
-	s.Updates.Entries = withoutDelivered(s.Updates.Entries, b.nodes, now.Add(-deliveryGrace))
+	s.Updates.Entries = withoutDelivered(s.Updates.Entries, b.nodes, b.now.Add(-deliveryGrace))
 	return s.LogFits()
+}
+
+// changesToQueue returns the changes of the batch's entries and of its delayed updates, in order.
+func (b *batch) changesToQueue() (changes []*change.Change) {
+	for _, c := range b.changes {
+		if c.Delay != "" {
+			changes = append(changes, c)
+			continue
+		}
+		at := slices.IndexFunc(b.entries, func(e zonedns.Entry) bool { return e.ID == c.ID })
+		if at < 0 { // it is a part of a combined entry
+			continue
+		}
+		if e := b.entries[at]; e.Combined {
+			c.Message = "combined dynamic updates"
+			c.Content.Zones[0].Ops = dnsupdate.OpsOf(e.Edits)
+		}
+		c.Log()
+		changes = append(changes, c)
+	}
+	return changes
 }
 
 // commit stores the batch, and completes the results of its updates.
 func (b *batch) commit(ctx context.Context) error {
-	in := Intake{Zone: b.row.Zone, After: b.outlook.Newest, Changes: b.changes}
+	in := Intake{Zone: b.row.Zone, After: b.outlook.Newest, Changes: b.changesToQueue()}
 	var effects []*dnsupdate.Effect
 	for _, u := range b.updates {
-		switch c := u.change; {
-		case c == nil:
-		case c.Delay != "":
+		if c := u.change; c != nil && c.Delay != "" {
 			u.waitsFor = c.ID
-		default:
-			c.Log()
 		}
 		if u.effect != nil && u.effect.ChangesChallenges() {
 			effects = append(effects, u.effect)
@@ -290,13 +332,16 @@ func (b *batch) commit(ctx context.Context) error {
 			in.Receipts = append(in.Receipts, Receipt{MAC: u.mac, Rcode: rcodeOf(u.err), Change: u.waitsFor, Expires: expires, Replaces: u.again})
 		}
 	}
+	if b.inBurst() && !b.held {
+		b.queue.Postpone(b.entries)
+	}
 	r, err := b.states.accept(ctx, b.outlook.Zone, in, func(r *zonedns.Row, now time.Time) error {
 		sameKeys := r.Stamp() == b.row.Stamp()
 		if !sameKeys || !slices.EqualFunc(r.Challenges, b.row.Challenges, zonedns.Challenge.Same) {
 			return model.ErrConflict
 		}
 		if !b.oldNodes && len(b.entries)+len(effects) > 0 {
-			b.appendTo(&r.State, now) // check has found room, and the limit has a margin
+			b.appendTo(&r.State) // check has found room, and the limit has a margin
 		}
 		for _, e := range effects {
 			if err := e.Apply(&r.State, now); err != nil {

@@ -2,6 +2,7 @@ package authority
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
@@ -19,8 +20,10 @@ const (
 	stuckAfter = 30 * time.Second
 )
 
-// MergeStore stores the merging of updates.
+// MergeStore keeps the cost of an update from growing with the number of those that wait.
 type MergeStore interface {
+	// IDsSince returns the IDs of at least the changes that ChangeStore.Since does, in no order.
+	IDsSince(ctx context.Context, id zone.ID, version uint64) ([]string, error)
 	// Merge is like UpdateStore.Accept, and also stores the end of the replaced changes. It returns
 	// ErrConflict if one of them has left the queue. The limits of the queue do not apply.
 	Merge(ctx context.Context, name zone.Name, in Intake, replaced []*change.Change, f func(*zonedns.Row, time.Time) (publish bool, err error)) (zonedns.Row, error)
@@ -29,15 +32,16 @@ type MergeStore interface {
 // mergeWaiting replaces the zone's waiting updates with their net effect, so that the log and the queue
 // grow with the record sets and not with their history. It reports whether it has done so.
 func (b *batch) mergeWaiting(ctx context.Context) (merged bool, _ error) {
-	log := b.row.Updates.Entries
-	if b.merges == nil || b.outlook.Recovering || dnsupdate.PendingSize(log) < minMergeSaving {
+	// While the queue moves, merging would only compete with publishing.
+	if !b.held || !b.mayMerge() {
 		return false, nil
 	}
-	// While the queue moves, merging would only compete with publishing.
-	if held, err := b.queueIsHeld(ctx); !held {
+	unfinished, err := b.Updates.changes.Since(ctx, b.row.Zone, b.outlook.Version)
+	if err != nil {
 		return false, err
 	}
-	waiting := dnsupdate.Waiting{Published: b.outlook.Live, Outdated: b.before.Outdated, Log: log, Changes: b.outlook.Unfinished}
+	log := b.row.Updates.Entries
+	waiting := dnsupdate.Waiting{Published: b.outlook.Live, Outdated: b.before.Outdated, Log: log, Changes: unfinished}
 	merges := waiting.Merges(minMergeSaving)
 	if len(merges) == 0 {
 		return false, nil
@@ -61,7 +65,7 @@ func (b *batch) mergeWaiting(ctx context.Context) (merged bool, _ error) {
 		c.State, c.UpdatedAt = change.Cancelled, b.states.clock.DatabaseNow()
 		c.Reason = change.Because(change.CodeMerged, "it was merged with later updates of the same names")
 	}
-	err := b.states.merge(ctx, b.merges, b.outlook.Zone, in, replaced, func(r *zonedns.Row, now time.Time) error {
+	err = b.states.merge(ctx, b.merges, b.outlook.Zone, in, replaced, func(r *zonedns.Row, now time.Time) error {
 		if r.Updates.Lineage.Last() != b.row.Updates.Lineage.Last() {
 			return model.ErrConflict
 		}
@@ -71,9 +75,15 @@ func (b *batch) mergeWaiting(ctx context.Context) (merged bool, _ error) {
 	return err == nil, err
 }
 
+func (b *batch) mayMerge() bool {
+	return b.merges != nil && !b.outlook.Recovering && dnsupdate.PendingSize(b.row.Updates.Entries) >= minMergeSaving
+}
+
 func (b *batch) queueIsHeld(ctx context.Context) (bool, error) {
+	isStuck := func(e zonedns.Entry) bool { return e.Pending() && b.now.Sub(e.Accepted.Time()) > stuckAfter }
 	unfinished := b.outlook.Unfinished
-	if len(unfinished) > 0 && b.states.clock.DatabaseNow().Sub(unfinished[0].CreatedAt) > stuckAfter {
+	firstIsStuck := len(unfinished) > 0 && b.now.Sub(unfinished[0].CreatedAt) > stuckAfter
+	if firstIsStuck || slices.ContainsFunc(b.row.Updates.Entries, isStuck) {
 		return true, nil
 	}
 	return b.queue.Held(ctx)

@@ -2,11 +2,13 @@ package authority
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/dnsupdate"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -28,16 +30,18 @@ type outlook struct {
 	Live *zone.Zone
 	// Epoch and Generation identify the activation of Live.
 	Epoch, Generation uint64
+	Version           uint64
 	// Recovering means that nodes may serve a version that the database has lost.
 	Recovering bool
-	// Unfinished holds the changes that Live lacks, with their content.
+	// Unfinished holds the changes that Live lacks, with their content. It may be empty if the zone's
+	// log has them all.
 	Unfinished []*change.Change
 	// Newest is the ID of the zone's last change.
 	Newest string
 }
 
 // outlookOf reads the live zone and its unfinished changes.
-func (s *Updates) outlookOf(ctx context.Context, z change.ZoneRef) (*outlook, error) {
+func (s *Updates) outlookOf(ctx context.Context, z change.ZoneRef, log zonedns.Entries) (*outlook, error) {
 	// In this order, a concurrent change is either part of the result or newer than Newest.
 	newest, err := s.changes.Newest(ctx, z.ID)
 	if err != nil {
@@ -49,14 +53,33 @@ func (s *Updates) outlookOf(ctx context.Context, z change.ZoneRef) (*outlook, er
 	}
 	p, err := s.states.open(ctx, l)
 	o := &outlook{
-		Zone: z, Live: model.ZoneIn(p.snap, z.ID), Epoch: l.Epoch, Generation: l.Generation, Newest: newest.ID,
+		Zone: z, Live: model.ZoneIn(p.snap, z.ID), Epoch: l.Epoch, Generation: l.Generation, Version: l.Version, Newest: newest.ID,
 		Recovering: l.EpochNow != l.Epoch || s.states.state.HistoryLost(l.EpochNow),
 	}
 	if err != nil || o.Live == nil {
 		return o, err
 	}
+	if complete, err := s.logHasAllChanges(ctx, o, log); complete || err != nil {
+		return o, err
+	}
 	o.Unfinished, err = s.changes.Since(ctx, z.ID, l.Version)
 	return o, err
+}
+
+// logHasAllChanges reports whether each change that the live zone lacks has an entry in its log.
+func (s *Updates) logHasAllChanges(ctx context.Context, o *outlook, log zonedns.Entries) (bool, error) {
+	if s.merges == nil {
+		return false, nil
+	}
+	ids, err := s.merges.IDsSince(ctx, o.Zone.ID, o.Version)
+	if err != nil {
+		return false, err
+	}
+	logged := map[string]bool{}
+	for _, e := range log.Beyond(o.Epoch, o.Generation) {
+		logged[e.Change()] = true
+	}
+	return !slices.ContainsFunc(ids, func(id string) bool { return !logged[id] }), nil
 }
 
 // changePoll is how often awaitEnd reads a change.

@@ -97,7 +97,7 @@ func (s *Updates) record(ctx context.Context, seen *zonedns.State, outcomes dnsu
 	}
 	var served zonedns.Activation
 	if z := model.ZoneIn(p.snap, seen.Zone); z != nil {
-		served = p.activation(z)
+		served = s.states.activation(p, z)
 	}
 	_, err = s.states.update(ctx, seen.Name, zonedns.MaxSize, func(r *zonedns.Row, now time.Time) error {
 		entries, changed := outcomes.Settle(r.Updates.Entries)
@@ -141,7 +141,7 @@ func (s *Updates) requeue(ctx context.Context, name zone.Name) error {
 			if undecided { // the later change may yet be confirmed
 				return nil
 			}
-		default:
+		case c.Reason.Code == change.CodeHistoryLost:
 			if held, err := s.heldSince(ctx, &seen, c.Epoch); !held {
 				return err
 			}
@@ -150,14 +150,18 @@ func (s *Updates) requeue(ctx context.Context, name zone.Name) error {
 
 	entries, again := outcomes.Split(entries, o.Live)
 	in := Intake{Zone: seen.Zone, After: o.Newest}
-	for _, e := range again {
+	for _, e := range outcomes.Separate(again) {
 		at := slices.IndexFunc(seen.Access, func(k zonedns.AccessKey) bool { return k.Created == e.Key })
 		if at < 0 { // revoking a key withdraws its unpublished updates
 			continue
 		}
 		c := s.newChange(o.Zone, change.KeyAuthor(seen.Zone, &seen.Access[at], ""), dnsupdate.OpsOf(e.Edits))
 		c.Log()
-		e.Requeued = c.ID
+		if e.ID == "" {
+			e.ID = c.ID
+		} else {
+			e.Requeued = c.ID
+		}
 		entries = append(entries, e)
 		in.Changes = append(in.Changes, c)
 	}

@@ -73,8 +73,9 @@ type Change struct {
 
 	Content *Content // nil unless it was requested from the store
 	// Only a Backlog sets these fields.
-	Revoked bool // the author may no longer publish
-	Size    int  // of the content, in bytes
+	Revoked   bool // the author may no longer publish
+	Withdrawn bool // it is a logged update that has left its log
+	Size      int  // of the content, in bytes
 	// Waived marks a copy that is evaluated without its author's blanket consent; see Backlog.Waiving.
 	Waived bool
 }

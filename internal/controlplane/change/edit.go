@@ -214,11 +214,11 @@ func Project(z *zone.Zone, changes []*Change) (*zone.Zone, error) {
 
 // With returns a copy of the zone in which each edited item has its new value.
 func (s *Items) With(edits []Edit) (*zone.Zone, error) {
-	next, sets := new(*s.zone), map[Item][]zone.Record{}
+	next, sets := new(*s.zone), make([]Edit, 0, len(edits))
 	var objects map[Item]Value
 	for _, e := range edits {
 		if e.IsRecords() {
-			sets[e.Item] = append(sets[e.Item], e.After.Records...)
+			sets = append(sets, e)
 			continue
 		}
 		if objects == nil {
@@ -245,14 +245,19 @@ func (s *Items) With(edits []Edit) (*zone.Zone, error) {
 
 // replaceSets returns a copy of sorted records in which some sets have other values. It does not sort
 // the others again, because a version can have hundreds of changes of one zone.
-func replaceSets(records []zone.Record, sets map[Item][]zone.Record) []zone.Record {
+func replaceSets(records []zone.Record, sets []Edit) []zone.Record {
+	slices.SortFunc(sets, func(a, b Edit) int { return a.compare(b.Item) })
 	replaced := make([]zone.Record, 0, len(records)+len(sets))
-	for _, set := range slices.SortedFunc(maps.Keys(sets), Item.compare) {
-		start, end := span(records, set, set)
-		slices.SortFunc(sets[set], zone.Record.Compare)
-		replaced = append(replaced, records[:start]...)
-		replaced = append(replaced, sets[set]...)
-		records = records[end:]
+	first := 0 // of the current set in replaced
+	for i, e := range sets {
+		if i == 0 || e.Item != sets[i-1].Item {
+			start, end := span(records, e.Item, e.Item)
+			replaced = append(replaced, records[:start]...)
+			records = records[end:]
+			first = len(replaced)
+		}
+		replaced = append(replaced, e.After.Records...)
+		slices.SortFunc(replaced[first:], zone.Record.Compare)
 	}
 	return append(replaced, records...)
 }

@@ -57,13 +57,14 @@ func (o Outcomes) Settle(entries zonedns.Entries) (settled zonedns.Entries, chan
 }
 
 // Orphaned reports whether the change of e has ended without a decision about all its edits. A restore
-// has then lost it, or a later change has overtaken a part of it.
+// has then lost it, a later change has overtaken a part of it, or one of its updates was refused.
 func (o Outcomes) Orphaned(e zonedns.Entry) bool {
 	c, ended := o[e.Change()]
 	if !ended || !e.Pending() {
 		return false
 	}
-	return c == nil || c.Superseded != nil || (c.Reason != nil && c.Reason.Code == change.CodeHistoryLost)
+	isLost := c == nil || (c.Reason != nil && c.Reason.Code == change.CodeHistoryLost)
+	return isLost || c.Superseded != nil || o.refusedTogether(e)
 }
 
 // Survivors returns the edits of e, except those of the sets that a later change has replaced in live.

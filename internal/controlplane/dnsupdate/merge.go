@@ -101,7 +101,9 @@ func (w Waiting) movable(entries map[string]zonedns.Entry) (found []*change.Chan
 	pinned := Names{}
 	for _, c := range slices.Backward(w.Changes) {
 		e, isLogged := entries[c.ID]
-		if isLogged && c.State == change.Queued && !pinned.HasAny(e.Edits) {
+		// Merging a combined entry would tie its names together.
+		mayMerge := isLogged && !e.Combined && c.State == change.Queued
+		if mayMerge && !pinned.HasAny(e.Edits) {
 			found = append(found, c)
 			continue
 		}

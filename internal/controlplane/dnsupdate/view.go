@@ -141,7 +141,7 @@ func (v *View) check(prerequisites []dns.RR) (conditions []change.Op, err error)
 			return nil, Error(dns.RcodeNXRrset)
 		}
 		c := change.Condition(itemOf(s.name, s.t), len(stored) > 0)
-		c.IfValue = &change.Value{Records: stored}
+		c.IfValue = &change.Value{Records: slices.Clone(stored)} // later updates modify the view
 		conditions = append(conditions, c)
 	}
 	if soaDiffers {

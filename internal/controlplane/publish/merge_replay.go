@@ -38,8 +38,9 @@ func (m *merger) replay(ctx context.Context, method *rollout.Method, mg *merged)
 	left := verdicts{}
 	harmful := false
 	planned := mg.planned()
+	effects := mg.effectsByChange()
 	for _, c := range mg.changes {
-		c.Content.Effects = rollout.EffectsOf(mg.impact.Effects, planned[c])
+		c.Content.Effects = rollout.EffectsOf(effects[c], planned[c])
 		c.Checks.Replay = rollout.CoverageOf(mg.impact, planned[c])
 		c.Checks.Warnings = rollout.WarningsOf(mg.Sides().Conceal(c.Content.Effects, planned[c]))
 		why := admitEffects(method, termsOf(c, nil, planned[c]), mg.harmOf(c, c.Content.Effects))

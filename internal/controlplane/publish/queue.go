@@ -39,6 +39,8 @@ type Queue struct {
 
 	rounds model.SharedCall[round]
 	watch  turn.Watch // only step uses it
+	pacer  pacer
+	logs   logWait // only step uses it
 	wake   chan struct{}
 	urgent watch.Value[change.Change] // the last urgent change that this process has submitted
 	// failures maps the ID of a waiting change to the error that kept it from being published. The
@@ -97,6 +99,10 @@ func (q *Queue) step(ctx context.Context) (round, error) {
 	if err != nil || sum.Open == 0 {
 		return round{}, err
 	}
+	if q.pacer.mayWait(sum, time.Now()) {
+		return round{queued: sum.Queued}, nil
+	}
+	q.logs.sawFreeze = q.logs.sawFreeze || sum.Freeze.Active()
 	// The lost history may have decided these changes, so they are not even settled.
 	if err := q.state.Restore.Update(ctx); err != nil || q.state.Restore.Holding() {
 		return round{queued: sum.Queued}, err
@@ -182,7 +188,7 @@ func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (next *choice,
 		waitsForVerdict := settling && !c.Urgent && !awaited(c)
 		mayBeFromBackup := c.CreatedAt.Before(started) && !c.IsUrgentRollback()
 		mayMatchBackup := c.Logged && !started.IsZero() // it would end as needless, and leave the log
-		return blocked(c) || waitsForVerdict || mayBeFromBackup || mayMatchBackup
+		return blocked(c) || waitsForVerdict || mayBeFromBackup || mayMatchBackup || q.logs.holds(c, now)
 	}
 	choose := func(b *change.Backlog) *choice {
 		// A frozen change does not hold back the later ones of its zone that may pass the freeze. Nor
@@ -219,6 +225,11 @@ func reconsider(c *change.Change, b *change.Backlog, now time.Time, blocked, fro
 		return true
 	case c.Overtaken:
 		refuse(c, change.OvertakenIn("the same records or objects"))
+		return true
+	case c.Withdrawn:
+		// A restore has brought the change back, and the nodes have returned a later log.
+		c.State = change.Cancelled
+		c.Reason = change.Because(change.CodeCancelled, "the nodes no longer serve this update; it was replaced or withdrawn")
 		return true
 	case now.Sub(c.CreatedAt) > change.MaxWait && mayExpire:
 		refuse(c, change.Because(change.CodeExpired, "it waited for more than %.0f hours; send it again if it is still wanted", change.MaxWait.Hours()))

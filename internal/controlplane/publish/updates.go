@@ -117,7 +117,7 @@ func (m *merger) mergeAfter(ctx context.Context, earlier []change.Edit, c *chang
 	if z.Live == nil {
 		return nil, model.ErrConflict
 	}
-	if err := z.RunAccepted(&change.ZoneContent{Ops: change.OpsFor(earlier)}); err != nil {
+	if err := z.skipAhead(earlier); err != nil {
 		return nil, err
 	}
 	mg.zones[z.Ref.ID] = z
@@ -125,6 +125,21 @@ func (m *merger) mergeAfter(ctx context.Context, earlier []change.Edit, c *chang
 		return nil, err
 	}
 	return mg, m.build(ctx, mg)
+}
+
+// skipAhead applies the edits of records that are already accepted.
+func (z *mergedZone) skipAhead(edits []change.Edit) (err error) {
+	if z.Saved == nil || !slices.Equal(z.Saved.Records, z.Live.Records) {
+		return z.RunAccepted(&change.ZoneContent{Ops: change.OpsFor(edits)})
+	}
+	// Without a draft, there is nothing to reconcile.
+	z.Live, err = change.ItemsOf(z.Live).With(edits)
+	if err != nil {
+		return err
+	}
+	z.Saved = new(*z.Saved)
+	z.Saved.Records = z.Live.Records
+	return nil
 }
 
 // harmOf returns the harmful effects that the author of c has not accepted.
@@ -136,4 +151,34 @@ func (mg *merged) harmOf(c *change.Change, effects []evidence.ImpactEffect) []ev
 		byKey := c.Author.Key != nil && dnsupdate.Accepts(mg.Old.Zone(c.Zones[0].ID), c.Author.Key.Grant, &e)
 		return byKey || (c.Reopens && e.Kind == evidence.KindExposure)
 	})
+}
+
+// effectsByChange returns the replayed effects that each change of mg may have caused. A version can
+// have hundreds of logged updates of one zone, and none is a cause of the effects on the others' names.
+func (mg *merged) effectsByChange() map[*change.Change][]evidence.ImpactEffect {
+	effects := map[*change.Change][]evidence.ImpactEffect{}
+	var logged []*change.Change
+	updatesOf := map[string][]*change.Change{}
+	for _, c := range mg.changes {
+		if !c.Logged {
+			effects[c] = mg.impact.Effects
+			continue
+		}
+		logged = append(logged, c)
+		for _, name := range c.UpdatedNames() {
+			if !slices.Contains(updatesOf[name], c) {
+				updatesOf[name] = append(updatesOf[name], c)
+			}
+		}
+	}
+	for _, e := range mg.impact.Effects {
+		causes, isUpdated := updatesOf[e.Name]
+		if !isUpdated {
+			causes = logged
+		}
+		for _, c := range causes {
+			effects[c] = append(effects[c], e)
+		}
+	}
+	return effects
 }

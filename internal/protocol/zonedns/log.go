@@ -28,8 +28,11 @@ type Entry struct {
 	// Accepted is the change of the log that added the entry.
 	Accepted Stamp `json:"accepted"`
 	// Key is the Created stamp of the update's TSIG key.
-	Key   Stamp  `json:"key"`
+	Key Stamp `json:"key"`
+	// Edits is shared between copies of the entry, and must not be modified.
 	Edits []Edit `json:"edits"`
+	// Combined means that the edits of each name are an update of their own.
+	Combined bool `json:"combined,omitzero"`
 	// Published is set once the change is live.
 	Published Publication `json:"published,omitzero"`
 }

@@ -78,11 +78,7 @@ func (all Entries) Apply(z *zone.Zone) *zone.Zone {
 	next, rest := new(*z), z.Records
 	next.Records = make([]zone.Record, 0, len(rest)+len(byName))
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		start, _ := slices.BinarySearchFunc(rest, name, func(r zone.Record, name string) int { return strings.Compare(r.Name.String(), name) })
-		end := start
-		for end < len(rest) && rest[end].Name.String() == name {
-			end++
-		}
+		start, end := spanOf(rest, name)
 		records := slices.Clone(rest[start:end])
 		for _, e := range byName[name] {
 			records = e.apply(z, records)
@@ -94,4 +90,24 @@ func (all Entries) Apply(z *zone.Zone) *zone.Zone {
 	}
 	next.Records = append(next.Records, rest...)
 	return next
+}
+
+// ApplyInPlace is like Entries.Apply for a zone that shares its records with no other.
+func ApplyInPlace(z *zone.Zone, edits []Edit) {
+	for _, e := range edits {
+		start, end := spanOf(z.Records, e.Name)
+		records := e.apply(z, slices.Clone(z.Records[start:end]))
+		slices.SortFunc(records, zone.Record.Compare)
+		z.Records = slices.Replace(z.Records, start, end, records...)
+	}
+}
+
+// spanOf returns the range of sorted records that have a name.
+func spanOf(records []zone.Record, name string) (start, end int) {
+	start, _ = slices.BinarySearchFunc(records, name, func(r zone.Record, name string) int { return strings.Compare(r.Name.String(), name) })
+	end = start
+	for end < len(records) && records[end].Name.String() == name {
+		end++
+	}
+	return start, end
 }

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"compress/flate"
 	"io"
+	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/go-json-experiment/json"
 )
@@ -24,9 +26,55 @@ var compressors = sync.Pool{New: func() any {
 	return w
 }}
 
-// MarshalJSON encodes the entries as JSON, compressed with DEFLATE, in base64.
-func (all Entries) MarshalJSON() ([]byte, error) {
-	text, err := json.Marshal([]Entry(all))
+// encodedLog holds both forms of a log. It is immutable.
+type encodedLog struct {
+	entries Entries
+	text    []byte
+	// expanded is the size of the entries before compression.
+	expanded int
+}
+
+// recentLogs holds the last logs that were encoded. To accept one batch of updates, a
+// control plane reads, measures, compares and writes the same log about ten times.
+var recentLogs logCache
+
+type logCache struct {
+	added atomic.Uint32
+	slots [8]atomic.Pointer[encodedLog]
+}
+
+func (c *logCache) add(l *encodedLog) {
+	oldest := c.added.Add(1) % uint32(len(c.slots))
+	c.slots[oldest].Store(l)
+}
+
+func (c *logCache) find(matches func(*encodedLog) bool) *encodedLog {
+	for i := range c.slots {
+		if l := c.slots[i].Load(); l != nil && matches(l) {
+			return l
+		}
+	}
+	return nil
+}
+
+func sameEntry(a, b Entry) bool {
+	sameChange := a.ID == b.ID && a.Requeued == b.Requeued && a.Key == b.Key && a.Combined == b.Combined
+	sameProgress := a.Accepted == b.Accepted && a.Published == b.Published
+	return sameChange && sameProgress && slices.EqualFunc(a.Edits, b.Edits, sameEdit)
+}
+
+func sameEdit(a, b Edit) bool {
+	sameSet := a.Name == b.Name && a.Type == b.Type
+	sameTTL := a.TTL == b.TTL && a.ZeroTTL == b.ZeroTTL
+	return a.Action == b.Action && sameSet && sameTTL && slices.Equal(a.Contents, b.Contents)
+}
+
+func (all Entries) encode() (*encodedLog, error) {
+	known := recentLogs.find(func(l *encodedLog) bool { return slices.EqualFunc(l.entries, all, sameEntry) })
+	if known != nil {
+		return known, nil
+	}
+	expanded, err := json.Marshal([]Entry(all))
 	if err != nil {
 		return nil, err
 	}
@@ -35,13 +83,33 @@ func (all Entries) MarshalJSON() ([]byte, error) {
 	defer compressors.Put(w)
 	w.Reset(&packed)
 	// A buffer accepts every write.
-	_, _ = w.Write(text)
+	_, _ = w.Write(expanded)
 	_ = w.Close()
-	return json.Marshal(packed.Bytes())
+	text, err := json.Marshal(packed.Bytes())
+	if err != nil {
+		return nil, err
+	}
+	l := &encodedLog{entries: slices.Clone(all), text: text, expanded: len(expanded)}
+	recentLogs.add(l)
+	return l, nil
+}
+
+// MarshalJSON encodes the entries as JSON, compressed with DEFLATE, in base64.
+func (all Entries) MarshalJSON() ([]byte, error) {
+	l, err := all.encode()
+	if err != nil {
+		return nil, err
+	}
+	return bytes.Clone(l.text), nil
 }
 
 // UnmarshalJSON is the inverse of MarshalJSON.
 func (all *Entries) UnmarshalJSON(text []byte) error {
+	known := recentLogs.find(func(l *encodedLog) bool { return bytes.Equal(l.text, text) })
+	if known != nil {
+		*all = slices.Clone(known.entries)
+		return nil
+	}
 	var packed []byte
 	if err := json.Unmarshal(text, &packed); err != nil {
 		return err
@@ -51,10 +119,16 @@ func (all *Entries) UnmarshalJSON(text []byte) error {
 	return json.UnmarshalRead(expanded, (*[]Entry)(all))
 }
 
+// EncodedSize returns the bytes that a log with only these entries takes.
+func EncodedSize(entries Entries) int {
+	text, _ := entries.MarshalJSON() // entries that cannot be encoded never enter a log
+	return len(text)
+}
+
 // LogFits reports whether the log of s is within its limits.
 func (s *State) LogFits() bool {
-	expanded, err := json.Marshal([]Entry(s.Updates.Entries))
-	if err != nil || len(expanded) > maxExpandedLog {
+	l, err := s.Updates.Entries.encode()
+	if err != nil || l.expanded > maxExpandedLog {
 		return false
 	}
 	value, err := Encode(s)

@@ -246,17 +246,12 @@ func TestNodesReturnTheUpdatesThatAFailoverLost(t *testing.T) {
 				u := f.pipelines(1)[0].addKey(client.NewTSIGKey{Name: "ddns"})
 				f.gdn(exitGood, "change", "freeze")
 				u.want("NOERROR", "add host TXT old")
-				standby := filepath.Join(t.TempDir(), "standby.db")
-				f.Must(nil, store.Backup(t.Context(), cfg.DatabaseURL, standby))
+				failOver := f.backUpControl(cfg)
 				u.want("NOERROR", "delete host TXT", "add host TXT lost")
 				want := []string{"lost"}
 				u.everyNodeHas("host", want...)
 
-				cfg.Listen, cfg.DatabaseURL = f.Control.Addr(), "sqlite:"+standby
-				f.Must(nil, f.Control.Close(t.Context()))
-				plane, err := controlhost.StartControl(t.Context(), cfg)
-				f.Must(plane, err)
-				t.Cleanup(func() { f.Must(nil, plane.Close(context.Background())) })
+				failOver()
 				if updatesAtOnce {
 					u.want("NOERROR", "add host TXT new")
 					u.serves("host", dns.TypeTXT, 2)

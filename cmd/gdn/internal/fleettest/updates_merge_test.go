@@ -1,8 +1,10 @@
 package fleettest_test
 
 import (
+	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
@@ -13,6 +15,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
+	"github.com/guardyn-edge/guardyn/store"
 )
 
 // processorTime returns the CPU time of this process, which a simulated clock does not affect.
@@ -128,4 +132,44 @@ func TestFreezeDoesNotLetUpdatesFillTheQueue(t *testing.T) {
 		elapse(5 * time.Second)
 		u.everyNodeHas("large", "served")
 	})
+}
+
+func TestRestoreDoesNotBringBackAMergedOrUndoneUpdate(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		var cfg controlhost.ControlConfig
+		f := startKeyedFleet(t, 1, rig.WithControl(func(c *controlhost.ControlConfig) { cfg = *c }))
+		u := f.pipelines(1)[0].addKey(client.NewTSIGKey{Name: "ddns"})
+		f.gdn(exitGood, "change", "freeze")
+		value := func(i int) string { return fmt.Sprint(i, strings.Repeat("x", 250)) }
+		u.want("NOERROR", "add kept TXT x")
+		u.want("NOERROR", "add host TXT "+value(0))
+		u.want("NOERROR", "add undone TXT x")
+		restore := f.backUpControl(cfg)
+		f.gdn(exitGood, "undo", u.last().ID)
+		for i := range 14 {
+			u.want("NOERROR", "remove host TXT "+value(i), "add host TXT "+value(i+1))
+		}
+
+		restore()
+		elapse(time.Millisecond) // the node has yet to return its log
+		f.gdn(exitGood, "change", "resume")
+		elapse(35 * time.Second)
+		u.wantPublished("host", value(14))
+		u.wantPublished("kept", "x")
+		u.everyNodeHas("undone")
+	})
+}
+
+// backUpControl returns a function that replaces the control plane with one on the backup.
+func (f fleet) backUpControl(cfg controlhost.ControlConfig) (restore func()) {
+	ctx := f.t.Context()
+	backup := filepath.Join(f.t.TempDir(), "backup.db")
+	f.Must(nil, store.Backup(ctx, cfg.DatabaseURL, backup))
+	return func() {
+		cfg.Listen, cfg.DatabaseURL = f.Control.Addr(), "sqlite:"+backup
+		f.Must(nil, f.Control.Close(ctx))
+		plane, err := controlhost.StartControl(ctx, cfg)
+		f.Must(plane, err)
+		f.t.Cleanup(func() { f.Must(nil, plane.Close(context.Background())) })
+	}
 }

@@ -22,7 +22,8 @@ const rolloutPath = "/v1/node/rollout"
 // connect creates the configuration and rollout clients, which share a connection pool.
 func (e *Edge) connect() (err error) {
 	t := http.DefaultTransport.(*http.Transport).Clone()
-	t.MaxIdleConnsPerHost = 7 // four long polls, rollout call, evidence and acknowledgement
+	// Four long polls, rollout call, evidence and acknowledgement, and concurrent dynamic updates.
+	t.MaxIdleConnsPerHost = 7 + 16
 	t.MaxResponseHeaderBytes = 64 << 10
 	if e.cfg.Network != nil {
 		t.DialContext = e.cfg.Network.DialContext
