@@ -22,8 +22,9 @@ func startBridgeCommand(t *testing.T, environ []string, args ...string) (url str
 	ctx, cancel := context.WithCancel(context.Background())
 	r, w := io.Pipe()
 	ended := make(chan int, 1)
+	args = append([]string{"bridge", "--listen", "127.0.0.1:0", "--state-dir", t.TempDir()}, args...)
 	go func() {
-		code := cli.Run(ctx, append([]string{"bridge", "--listen", "127.0.0.1:0"}, args...), cli.Env{Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: w, Environ: environ})
+		code := cli.Run(ctx, args, cli.Env{Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: w, Environ: environ})
 		w.Close()
 		ended <- code
 	}()
