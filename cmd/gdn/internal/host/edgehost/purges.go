@@ -25,14 +25,14 @@ type purger struct {
 func (p purger) Purge(_ context.Context, ps []zone.Purge) error {
 	p.releases.Purge(ps)
 	if p.cache != nil {
-		p.cache.Purge(withServedSchemes(p.live.Load(), ps))
+		p.cache.Purge(withOtherSchemes(p.live.Load(), ps))
 	}
 	return nil
 }
 
-// withServedSchemes adds the other scheme for each URL whose own scheme its site does not serve. Such a
-// URL would match no cached response.
-func withServedSchemes(view *edge.View, ps []zone.Purge) []zone.Purge {
+// withOtherSchemes purges both schemes of each URL whose site serves only one. The other alone would
+// match nothing now, and an undo could bring back what was cached under it.
+func withOtherSchemes(view *edge.View, ps []zone.Purge) []zone.Purge {
 	if view == nil {
 		return ps
 	}
@@ -45,26 +45,25 @@ func withServedSchemes(view *edge.View, ps []zone.Purge) []zone.Purge {
 		for _, url := range p.Values {
 			scheme, rest, _ := strings.Cut(url, "://")
 			host, _, _ := strings.Cut(rest, "/")
-			if served := onlyScheme(view, host); served != "" && served != scheme {
-				ps[i].Values = append(ps[i].Values, served+"://"+rest)
+			if servesOneScheme(view, host) {
+				ps[i].Values = append(ps[i].Values, otherScheme[scheme]+"://"+rest)
 			}
 		}
 	}
 	return ps
 }
 
-// onlyScheme returns the scheme of a host that has no certificate or redirects to HTTPS, and otherwise "".
-func onlyScheme(view *edge.View, host string) string {
+var otherScheme = map[string]string{"http": "https", "https": "http"}
+
+// servesOneScheme reports whether a host has no certificate or redirects to HTTPS.
+func servesOneScheme(view *edge.View, host string) bool {
 	certificate, z := view.Certificate(host)
 	if certificate == nil {
-		return "http"
+		return true
 	}
 	site := z.Sites.Site(host)
 	httpsOnly := site != nil && site.Config.HTTPSOnly
-	if httpsOnly || z.Config.Settings.AlwaysHTTPS {
-		return "https"
-	}
-	return ""
+	return httpsOnly || z.Config.Settings.AlwaysHTTPS
 }
 
 // Floor implements node.Purger.

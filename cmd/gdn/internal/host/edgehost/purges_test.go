@@ -11,21 +11,21 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-func TestPurgeAddsTheSchemeThatASiteServes(t *testing.T) {
+func TestPurgeCoversBothSchemesIfASiteServesOne(t *testing.T) {
 	for _, tt := range []struct {
 		alwaysHTTPS bool
 		want        []string // the first is the purged URL
 	}{
 		{false, []string{"https://plain.example.com/a?b", "http://plain.example.com/a?b"}},
-		{false, []string{"http://plain.example.com/"}},
+		{false, []string{"http://plain.example.com/", "https://plain.example.com/"}},
 		{false, []string{"https://secure.example.com/"}},
 		{false, []string{"http://secure.example.com/"}},
 		{true, []string{"http://secure.example.com/", "https://secure.example.com/"}},
-		{true, []string{"https://secure.example.com/"}},
+		{true, []string{"https://secure.example.com/", "http://secure.example.com/"}},
 	} {
 		view := viewWithCertificate(t, "secure.example.com", zone.Settings{AlwaysHTTPS: tt.alwaysHTTPS})
 		purges := []zone.Purge{{Kind: zone.PurgeURL, Values: []string{tt.want[0]}}}
-		if got := withServedSchemes(view, purges)[0].Values; !slices.Equal(got, tt.want) {
+		if got := withOtherSchemes(view, purges)[0].Values; !slices.Equal(got, tt.want) {
 			t.Errorf("always_https=%v: purges %q, want %q", tt.alwaysHTTPS, got, tt.want)
 		}
 	}
