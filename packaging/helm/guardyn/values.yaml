@@ -32,6 +32,7 @@ control:
   tlsSecret: ""
   # Further variables, as in a container's env.
   env: []
+  # Enough for about 10,000 small zones. See "Memory" in docs/operations/performance.md.
   resources:
     requests: {cpu: 100m, memory: 256Mi}
   maxUnavailable: 1
@@ -62,8 +63,9 @@ node:
   # Passes UDP port 443 to the nodes, for the zones that use HTTP/3.
   http3: true
   env: []
+  # Enough for a full cache of the default size, and about 1,000 small zones.
   resources:
-    requests: {cpu: 250m, memory: 512Mi}
+    requests: {cpu: 250m, memory: 600Mi}
   maxUnavailable: 1
   # These are described under control.
   nodeSelector: {}
