@@ -72,6 +72,7 @@ type costFleet struct {
 	edge          node
 	stopControl   func()
 	costs         costs
+	backends      map[string]float64 // the last known CPU time of each PostgreSQL process, by ID
 }
 
 // seedZones creates zones of ten records with random addresses.
@@ -85,7 +86,7 @@ const seedZones = `
 	FROM edge.zone z, generate_series(1, 10) i ORDER BY z.id`
 
 func newCostFleet(b *testing.B, binary string, zones int) *costFleet {
-	f := &costFleet{gdn: newGDN(b, binary), b: b, database: testpg.URL(b), costs: costs{}}
+	f := &costFleet{gdn: newGDN(b, binary), b: b, database: testpg.URL(b), costs: costs{}, backends: map[string]float64{}}
 	f.gdn = f.with(f.bootstrap(f.database)...).with("GOGC=" + os.Getenv("GOGC")).at(freeAddr(b))
 	// Without a resolver, nodes on loopback get no hourly delegation checks, which are no part of a change.
 	f.gdn = f.with("GUARDYN_ALIAS_RESOLVERS=")
@@ -184,6 +185,28 @@ func (f *costFleet) mean(unit string, rounds int, read func() float64, round fun
 
 func (f *costFleet) controlCPU() float64 { return f.cpu(f.control) }
 
+// databaseCPU returns the milliseconds that PostgreSQL has run for the control plane's connections.
+func (f *costFleet) databaseCPU() (ms float64) {
+	pids := f.sql(`SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND backend_type = 'client backend' AND application_name <> 'psql'`)
+	for pid := range strings.FieldsSeq(pids) {
+		// A connection can close at any time.
+		if stat, err := os.ReadFile(filepath.Join("/proc", pid, "schedstat")); err == nil {
+			f.backends[pid] = f.number(string(stat)) / 1e6
+		}
+	}
+	for _, used := range f.backends {
+		ms += used
+	}
+	return ms
+}
+
+// meanCPU reports the CPU time of one round in the control plane and in the database.
+func (f *costFleet) meanCPU(name string, rounds int, round func()) {
+	before := f.databaseCPU()
+	f.mean(name+"-cpu-ms", rounds, f.controlCPU, round)
+	f.report(name+"-database-ms", (f.databaseCPU()-before)/float64(rounds))
+}
+
 func (f *costFleet) databaseKB() float64 {
 	return f.number(f.sql(`SELECT sum(pg_total_relation_size(relid)) FROM pg_stat_user_tables`)) / 1000
 }
@@ -200,8 +223,8 @@ func (f *costFleet) measure(module string) costs {
 	f.b.ReportMetric(0, "ns/op")
 	f.measureDirect()
 	// Each round edits, because a repeated plan reuses the content hash.
-	f.mean("status-cpu-ms", f.rounds/2, f.controlCPU, f.editAnd("status"))
-	f.mean("plan-cpu-ms", f.rounds/2, f.controlCPU, f.editAnd("plan"))
+	f.meanCPU("status", f.rounds/2, f.editAnd("status"))
+	f.meanCPU("plan", f.rounds/2, f.editAnd("plan"))
 	f.run(applyDirect)
 	f.report("peak-MB", f.procField(f.control, "status", "VmHWM")*1024/1e6)
 	f.report("node-peak-MB", f.procField(f.node, "status", "VmHWM")*1024/1e6)
@@ -217,7 +240,7 @@ func (f *costFleet) measureDirect() {
 	node, size, read := f.cpu(f.node), f.databaseKB(), f.procField(f.node, "io", "rchar")
 	pages := f.procField(f.node, "io", "write_bytes")
 	var total, most float64
-	f.mean("apply-cpu-ms", f.rounds, f.controlCPU, func() {
+	f.meanCPU("apply", f.rounds, func() {
 		written := f.nodeWrites(f.editAnd(applyDirect))
 		total, most = total+written, max(most, written)
 	})
@@ -245,7 +268,7 @@ func (f *costFleet) measureTenant() {
 		tenant.run(fmt.Sprintf("record add tenant.example new%d A 192.0.2.1", f.edits))
 	}
 	f.run(applyDirect)
-	f.mean("tenant-apply-cpu-ms", f.rounds/2, f.controlCPU, func() { edit(); f.run(applyDirect) })
+	f.meanCPU("tenant-apply", f.rounds/2, func() { edit(); f.run(applyDirect) })
 
 	var cpu float64
 	times := make([]float64, 41)
