@@ -3,6 +3,7 @@ package live
 import (
 	"sync"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -30,8 +31,8 @@ type Codings struct {
 
 // coding is the delta of the target against one payload, computed on first use.
 type coding struct {
-	id      seal.DictionaryID
-	payload []byte
+	id     seal.DictionaryID
+	sealed seal.Sealed
 
 	once  sync.Once
 	value *seal.Coding // nil if the delta is not worth sending
@@ -48,17 +49,17 @@ func newCodings(k seal.SigningKey, target seal.Sealed, old *Codings) *Codings {
 	if k.ID() == target.KeyID { // checked once: deriving the ID costs as much as signing
 		c.key = k
 	}
-	c.add(seal.DictionaryOf(target.Payload), target.Payload)
+	c.add(seal.DictionaryOf(target.Payload), target)
 	if old == nil {
 		return c
 	}
 	left := maxDictionaryBytes
 	for i, d := range old.with {
-		left -= len(d.payload)
+		left -= len(d.sealed.Payload)
 		if overBudget := i > 0 && left < 0; overBudget || len(c.with) == maxDictionaries {
 			break
 		}
-		c.add(d.id, d.payload)
+		c.add(d.id, d.sealed)
 	}
 	if len(old.with) > 0 {
 		c.Get(old.with[0].id)
@@ -66,10 +67,10 @@ func newCodings(k seal.SigningKey, target seal.Sealed, old *Codings) *Codings {
 	return c
 }
 
-// add registers payload as a dictionary.
-func (c *Codings) add(id seal.DictionaryID, payload []byte) {
+// add registers a payload as a dictionary.
+func (c *Codings) add(id seal.DictionaryID, sealed seal.Sealed) {
 	if id != (seal.DictionaryID{}) && c.find(id) == nil {
-		c.with = append(c.with, &coding{id: id, payload: payload})
+		c.with = append(c.with, &coding{id: id, sealed: sealed})
 	}
 }
 
@@ -85,6 +86,19 @@ func (c *Codings) find(id seal.DictionaryID) *coding {
 	return nil
 }
 
+// retained returns the payload of a version, if it is among the dictionaries. c may be nil.
+func (c *Codings) retained(row *model.SnapshotRow) (seal.Sealed, bool) {
+	if c == nil {
+		return seal.Sealed{}, false
+	}
+	for _, d := range c.with {
+		if model.Describes(row, &d.sealed) {
+			return d.sealed, true
+		}
+	}
+	return seal.Sealed{}, false
+}
+
 // Get returns the delta against dictionary id, or nil if the dictionary is unknown or the delta
 // saves nothing. Concurrent callers wait for a single computation.
 func (c *Codings) Get(id seal.DictionaryID) *seal.Coding {
@@ -96,7 +110,7 @@ func (c *Codings) Get(id seal.DictionaryID) *seal.Coding {
 		return nil
 	}
 	d.once.Do(func() {
-		if v, err := seal.EncodeWithID(c.key, c.target.Payload, d.payload, d.id); err == nil {
+		if v, err := seal.EncodeWithID(c.key, c.target.Payload, d.sealed.Payload, d.id); err == nil {
 			d.value = &v
 		}
 	})

@@ -149,6 +149,16 @@ func (s *State) sealedLive(ctx context.Context, row *model.SnapshotRow) (seal.Se
 	return sealed, err
 }
 
+// sealedRecent is like sealedLive, but also reuses the payloads of the versions that were last live.
+func (s *State) sealedRecent(ctx context.Context, row *model.SnapshotRow) (seal.Sealed, error) {
+	if l := s.Loaded(); l != nil {
+		if sealed, ok := l.Codings.retained(row); ok {
+			return sealed, nil
+		}
+	}
+	return s.sealedLive(ctx, row)
+}
+
 // liveAttempts limits how often ReadLive tries when a publication commits between its two reads.
 const liveAttempts = 5
 

@@ -80,12 +80,25 @@ func (s *Versions) OpenLive(ctx context.Context, row *model.SnapshotRow) (Versio
 	if row == nil {
 		return Version{}, nil
 	}
-	return s.openInto(ctx, &s.opened, *row)
+	return s.openInto(ctx, &s.opened, *row, s.state.sealedLive)
 }
 
 // OpenVersion returns an authenticated version, or a *TargetError if it is unknown, pruned or
 // unverified. The caller must hold a build slot.
 func (s *Versions) OpenVersion(ctx context.Context, version uint64) (Version, error) {
+	return s.openVersion(ctx, version, s.state.sealedLive)
+}
+
+// OpenRecent is like OpenVersion for a version that has just been replaced. That publication has
+// checked its stored chunks, so a payload that is still in memory is not read again.
+func (s *Versions) OpenRecent(ctx context.Context, version uint64) (Version, error) {
+	return s.openVersion(ctx, version, s.state.sealedRecent)
+}
+
+// payloadSource returns the signed payload of a version.
+type payloadSource func(context.Context, *model.SnapshotRow) (seal.Sealed, error)
+
+func (s *Versions) openVersion(ctx context.Context, version uint64, source payloadSource) (Version, error) {
 	row, err := s.store.SnapshotByVersion(ctx, version)
 	switch {
 	case errors.Is(err, model.ErrNotFound):
@@ -95,14 +108,14 @@ func (s *Versions) OpenVersion(ctx context.Context, version uint64) (Version, er
 	case !row.PrunedAt.IsZero():
 		return Version{}, &model.TargetError{Code: model.CodeVersionPruned, Version: version}
 	}
-	v, err := s.openInto(ctx, &s.state.earlier, row)
+	v, err := s.openInto(ctx, &s.state.earlier, row, source)
 	if err == nil && v.Unverified != nil {
 		return Version{}, v.Unverified
 	}
 	return v, err
 }
 
-func (s *Versions) openInto(ctx context.Context, cache *openedSnapshot, row model.SnapshotRow) (v Version, err error) {
+func (s *Versions) openInto(ctx context.Context, cache *openedSnapshot, row model.SnapshotRow, source payloadSource) (v Version, err error) {
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
 	v, ok := s.opened.get(row)
@@ -110,7 +123,7 @@ func (s *Versions) openInto(ctx context.Context, cache *openedSnapshot, row mode
 		v, ok = s.state.earlier.get(row)
 	}
 	if !ok {
-		if v, err = s.readVersion(ctx, row); err != nil {
+		if v, err = s.readVersion(ctx, row, source); err != nil {
 			return Version{}, fmt.Errorf("opening stored version %d: %w", row.Version, err)
 		}
 	}
@@ -118,9 +131,9 @@ func (s *Versions) openInto(ctx context.Context, cache *openedSnapshot, row mode
 	return v, nil
 }
 
-func (s *Versions) readVersion(ctx context.Context, row model.SnapshotRow) (v Version, err error) {
+func (s *Versions) readVersion(ctx context.Context, row model.SnapshotRow, source payloadSource) (v Version, err error) {
 	v.Row = row
-	v.Sealed, err = s.state.sealedLive(ctx, &row)
+	v.Sealed, err = source(ctx, &row)
 	if errors.Is(err, model.ErrNotFound) {
 		return v, &model.TargetError{Code: model.CodeVersionPruned, Version: row.Version}
 	}
@@ -196,6 +209,20 @@ func (s *Versions) VerifyCandidate(sealed seal.Sealed, built *snapshot.Snapshot)
 	}
 	s.verified.Store(c)
 	return nil
+}
+
+// VerifyStored verifies what the store holds for the live row with the keys that nodes trust, and
+// returns the reason for a failure, or "". It decodes only the zones that differ from those in memory.
+func (s *Versions) VerifyStored(ctx context.Context, row model.SnapshotRow) (refused string, err error) {
+	sealed, err := s.store.Sealed(ctx, row.Version)
+	if err != nil {
+		return "", err
+	}
+	known, _ := s.OpenLive(ctx, &row) // without it, every zone is decoded
+	if _, err := s.opener().OpenCandidate(sealed, s.keys.Trusted, known.Snap); err != nil {
+		return err.Error(), nil
+	}
+	return "", nil
 }
 
 func (s *Versions) opener() seal.Opener {

@@ -249,11 +249,11 @@ func (b *Bakes) start(ctx context.Context, o *observed) (*bake, error) {
 		return nil, err
 	}
 	defer done()
-	before, err := b.versions.OpenVersion(ctx, o.Base)
+	before, err := b.versions.OpenRecent(ctx, o.Base)
 	if err != nil {
 		return nil, err
 	}
-	after, err := b.versions.OpenVersion(ctx, o.rollout.Version)
+	after, err := b.versions.OpenRecent(ctx, o.rollout.Version)
 	if err != nil {
 		return nil, err
 	}
