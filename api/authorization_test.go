@@ -187,6 +187,7 @@ func routeTable() map[string]routeRow {
 		"GET /v1/workspaces/{workspace}/auto-publish": {who: "operator"},
 		"PUT /v1/workspaces/{workspace}/auto-publish": {who: "operator", body: `{"auto_publish":""}`},
 
+		"GET /v1/config/attention":                     {who: "operator"},
 		"GET /v1/config/zones":                         {who: "operator"},
 		"GET /v1/workspaces/{workspace}/admin-publish": {who: "operator"},
 		"PUT /v1/workspaces/{workspace}/admin-publish": {who: "operator", body: `{}`},

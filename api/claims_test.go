@@ -74,6 +74,7 @@ func TestUnverifiedZoneReservesNothing(t *testing.T) {
 
 	p.expect("operator", "GET /v1/config/plan?workspace=Acme", 200, "+ example.org", "another workspace also claims this name")
 	p.expect("operator", "GET /v1/config/zones", 200, "zone_contested", "!already served")
+	p.expect("operator", "GET /v1/config/attention", 200, `"unverified":{"count":4`, "zone_contested")
 
 	// An operator's apply publishes and verifies the uncontested zone.
 	p.expect("operator", applyAll, 200)

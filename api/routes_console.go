@@ -70,20 +70,19 @@ func (h *Handler) searchZones(c *call) (client.ZoneStatePage, error) {
 	if err != nil {
 		return client.ZoneStatePage{}, err
 	}
-	found, err := h.plane.Status().SearchZones(c.r.Context(), c.principal, c.stateSearch())
+	found, err := h.plane.Status().SearchZones(c.r.Context(), c.principal, c.stateSearch(page))
 	if err != nil {
 		return client.ZoneStatePage{}, err
 	}
-	// The page key includes the ID, because a deleted zone and its replacement share a name.
-	l := cut(found.Items, func(z control.ZoneState) string { return z.Name.String() + " " + string(z.ID) }, page)
+	l := cut(found.Items, status.ZoneKey, page)
 	states := zoneStatesOf(c.principal, &control.ZoneStates{Items: l.Items}, true, found.Progress, found.Observations)
 	out := client.ZoneStatePage{Items: states.Items, Counts: found.Counts, HealthCounts: found.HealthCounts, Next: cursor(l.Next)}
 	out.Certificates, err = c.urgentCertificates(l.Items)
 	return out, err
 }
 
-func (c *call) stateSearch() status.Search {
-	return status.Search{ZoneSearch: status.ZoneSearch{Text: c.args["search"], State: c.args["state"]}, Health: c.args["health"]}
+func (c *call) stateSearch(page control.Page) status.Search {
+	return status.Search{ZoneSearch: status.ZoneSearch{Text: c.args["search"], State: c.args["state"]}, Health: c.args["health"], Page: page}
 }
 
 func (h *Handler) searchSites(c *call) (out client.SiteStatePage, err error) {
@@ -91,7 +90,7 @@ func (h *Handler) searchSites(c *call) (out client.SiteStatePage, err error) {
 	if err != nil {
 		return out, err
 	}
-	found, err := h.plane.Status().SearchSites(c.r.Context(), c.principal, c.args["zone"], c.stateSearch())
+	found, err := h.plane.Status().SearchSites(c.r.Context(), c.principal, c.args["zone"], c.stateSearch(control.Page{}))
 	if err != nil {
 		return out, err
 	}

@@ -17,7 +17,10 @@ func (h *Handler) platformRoutes() []*route {
 	routes := []*route{read(route{
 		pattern: "/v1/config/zones", access: forOperators, slow: true, query: []string{"search", "state", "health", "workspace", "limit", "cursor"},
 		summary: "Search the zones of all workspaces by name, state and health",
-	}, h.allZones)}
+	}, h.allZones), read(route{
+		pattern: "/v1/config/attention", access: forOperators, slow: true,
+		summary: "Return the zones of all workspaces that need an operator",
+	}, h.attention)}
 	admins := h.plane.Publish().Admins
 	if admins == nil {
 		return routes
@@ -42,11 +45,25 @@ func (h *Handler) allZones(c *call) (none client.PlatformZonePage, err error) {
 	if err != nil {
 		return none, err
 	}
-	all, err := h.plane.Status().AllZones(c.r.Context(), c.principal, c.args["workspace"], c.stateSearch())
+	all, err := h.plane.Status().AllZones(c.r.Context(), c.principal, c.args["workspace"], c.stateSearch(page))
 	if err != nil {
 		return none, err
 	}
-	l := cut(all.Items, func(z status.PlatformZone) string { return z.Name.String() + " " + string(z.ID) }, page)
+	l := cut(all.Items, func(z status.PlatformZone) string { return status.ZoneKey(z.ZoneState) }, page)
+	return h.platformPage(c, all, l)
+}
+
+func (h *Handler) attention(c *call) (client.Attention, error) {
+	found, err := h.plane.Status().Attention(c.r.Context(), c.principal)
+	if err != nil {
+		return client.Attention{}, err
+	}
+	page, err := h.platformPage(c, status.PlatformZones{Attention: found}, control.Listing[status.PlatformZone]{})
+	return page.Attention, err
+}
+
+// platformPage converts all, with the items of l.
+func (h *Handler) platformPage(c *call, all status.PlatformZones, l control.Listing[status.PlatformZone]) (none client.PlatformZonePage, _ error) {
 	names := map[string]string{"": ""}
 	for _, z := range slices.Concat(l.Items, all.Failing.Zones, all.Waiting.Zones, all.Unverified.Zones) {
 		if _, known := names[z.Workspace]; !known {

@@ -156,6 +156,9 @@ func TestCompositionIsRepeatedOnlyForTheSameInput(t *testing.T) {
 			t.Fatal("the same input was composed again")
 		}
 		in, src := snapshot.Input{Zones: inputs(one, two), Live: live}, snapshot.Sources{}
+		if b.Compose(in, snapshot.Sources{Saved: func(*zone.Zone, string) bool { return true }}) != first {
+			t.Fatal("a selection of every zone was composed again")
+		}
 		change(&in, &src)
 		changed := b.Compose(in, src)
 		if changed == first || plain() == changed {

@@ -153,7 +153,7 @@ func (bl *Builder) Compose(in Input, src Sources) *Composition {
 	}
 	if src.Only == nil {
 		next := &buildCache{allowedOrigins: cache.allowedOrigins, zones: c.zones}
-		if takesAllSaved(src) && c.valid() {
+		if c.takesAllSaved() && c.valid() {
 			next.repeatable = c
 		}
 		bl.cache.Store(next)

@@ -6,9 +6,14 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// takesAllSaved reports whether src selects the saved rows of every zone.
-func takesAllSaved(src Sources) bool {
-	return src.Saved == nil && src.Earlier == nil && src.Only == nil
+// takesAllSaved reports whether c has selected the saved rows of every zone.
+func (c *Composition) takesAllSaved() bool {
+	for i := range c.zones {
+		if !c.zones[i].selected {
+			return false
+		}
+	}
+	return true
 }
 
 // valid reports whether c has neither problems nor held zones.
@@ -20,13 +25,19 @@ func (c *Composition) valid() bool {
 // followsFrom reports whether composing in and src would give c again. c must be valid and take all
 // saved zones. Functions cannot be compared, so it runs the checks of in.
 func (c *Composition) followsFrom(in *Input, src Sources) bool {
+	if src.Earlier != nil || src.Only != nil {
+		return false
+	}
 	// The lengths also differ if a zone was deleted, which is too rare to be worth comparing.
-	if !takesAllSaved(src) || in.Live != c.live || len(in.Zones) != len(c.zones) {
+	if in.Live != c.live || len(in.Zones) != len(c.zones) {
 		return false
 	}
 	for i := range c.zones {
 		b, saved := &c.zones[i], in.Zones[i]
 		if b.deleted || b.saved != saved.Zone || b.workspace != saved.Workspace {
+			return false
+		}
+		if src.Saved != nil && !src.Saved(b.saved, b.workspace) {
 			return false
 		}
 		expired := b.plain == nil && !b.result.context.matches(b.live, in.Now)

@@ -56,12 +56,6 @@ func chunkSize(data []byte) int {
 	return end
 }
 
-// chunk is a part of a payload's tree.
-type chunk struct {
-	data  []byte
-	check []byte // see dialect.chunkCheck
-}
-
 // chunkMemo remembers the data chunks of the last payload by their first bytes, so that the next one
 // need not scan and hash them again. It holds none of their data.
 type chunkMemo struct {
@@ -73,50 +67,43 @@ const memoKeySize = 32
 type memoChunk struct {
 	size        int
 	fingerprint uint64
-	hash, check []byte // check is nil if it is the data itself
+	hash        []byte
 }
 
 var memoSeed = maphash.MakeSeed()
 
 // split returns the root of a payload's tree, and all its chunks by hash.
-func (m *chunkMemo) split(payload []byte, checkOf func([]byte) []byte) (root []byte, chunks map[string]chunk) {
+func (m *chunkMemo) split(payload []byte) (root []byte, chunks map[string][]byte) {
 	var known map[[memoKeySize]byte]memoChunk
 	if last := m.last.Load(); last != nil {
 		known = *last
 	}
 	next := make(map[[memoKeySize]byte]memoChunk, len(known))
-	root, chunks = []byte{}, make(map[string]chunk, len(known))
+	root, chunks = []byte{}, make(map[string][]byte, len(known))
 	var index []byte
 	for len(payload) > 0 {
 		var key [memoKeySize]byte
 		copy(key[:], payload)
 		c, ok := known[key]
 		if !ok || c.size > len(payload) || c.fingerprint != maphash.Bytes(memoSeed, payload[:c.size]) {
-			c = describeChunk(payload[:chunkSize(payload)], checkOf)
+			data := payload[:chunkSize(payload)]
+			c = memoChunk{len(data), maphash.Bytes(memoSeed, data), chunkHash(dataChunk, data)}
 		}
-		data, check := payload[:c.size], c.check
-		if check == nil {
-			check = data
-		}
-		chunks[string(c.hash)], index, payload = chunk{data, check}, append(index, c.hash...), payload[c.size:]
+		chunks[string(c.hash)] = payload[:c.size]
+		index = append(index, c.hash...)
+		payload = payload[c.size:]
 		if len(payload) > 0 { // otherwise its content did not decide where it ends
 			next[key] = c
 		}
 		if c.hash[0]%meanIndexSize == 0 || len(index) >= maxChunk || len(payload) == 0 {
 			hash := chunkHash(indexChunk, index)
-			chunks[string(hash)], root, index = chunk{index, checkOf(index)}, append(root, hash...), nil
+			chunks[string(hash)] = index
+			root = append(root, hash...)
+			index = nil
 		}
 	}
 	m.last.Store(&next)
 	return root, chunks
-}
-
-func describeChunk(data []byte, checkOf func([]byte) []byte) memoChunk {
-	c := memoChunk{len(data), maphash.Bytes(memoSeed, data), chunkHash(dataChunk, data), checkOf(data)}
-	if bytes.Equal(c.check, data) {
-		c.check = nil
-	}
-	return c
 }
 
 // hashArgs returns the distinct hashes of a list as query arguments.
@@ -127,13 +114,13 @@ func hashArgs(list []byte) (args []any) {
 	return args
 }
 
-// putPayload stores the chunks of payload that are missing or damaged, and returns its root.
+// putPayload stores the chunks of payload that are missing or damaged, and returns its root. It
+// reads the stored chunks back, which costs PostgreSQL less than half as much as hashing them.
 func (q querier) putPayload(ctx context.Context, payload []byte) (root []byte, err error) {
 	if err := q.allowWork(ctx, len(payload), payloadBytesPerSecond); err != nil {
 		return nil, err
 	}
-	check, checkOf := q.dialect.chunkCheck()
-	root, chunks := cmp.Or(q.chunks, new(chunkMemo)).split(payload, checkOf)
+	root, chunks := cmp.Or(q.chunks, new(chunkMemo)).split(payload)
 	var hashes, damaged []any
 	for hash := range chunks {
 		hashes = append(hashes, []byte(hash))
@@ -141,13 +128,13 @@ func (q querier) putPayload(ctx context.Context, payload []byte) (root []byte, e
 	err = q.eachIn(bulk(ctx), func(r *sql.Rows) error {
 		var hash, stored sql.RawBytes
 		err := r.Scan(&hash, &stored)
-		if bytes.Equal(stored, chunks[string(hash)].check) {
+		if bytes.Equal(stored, chunks[string(hash)]) {
 			delete(chunks, string(hash))
 		} else {
 			damaged = append(damaged, bytes.Clone(hash))
 		}
 		return err
-	}, `SELECT hash, `+check+` FROM edge.chunk WHERE hash IN (?)`, hashes)
+	}, `SELECT hash, data FROM edge.chunk WHERE hash IN (?)`, hashes)
 	if err == nil {
 		err = q.eachIn(bulk(ctx), nil, `DELETE FROM edge.chunk WHERE hash IN (?)`, damaged)
 	}
@@ -155,8 +142,8 @@ func (q querier) putPayload(ctx context.Context, payload []byte) (root []byte, e
 		return nil, err
 	}
 	var rows [][]any
-	for hash, c := range chunks {
-		rows = append(rows, []any{[]byte(hash), c.data})
+	for hash, data := range chunks {
+		rows = append(rows, []any{[]byte(hash), data})
 	}
 	return root, q.insertAll(bulk(ctx), `edge.chunk (hash, data)`, rows)
 }

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"bytes"
 	"context"
 	"database/sql"
 	"fmt"
@@ -30,7 +29,10 @@ func (db *DB) ReadConfiguration(ctx context.Context) ([]snapshot.ZoneInput, erro
 	if before := db.lastRead.Load(); before != nil {
 		c.before = *before
 	}
-	err := db.read(ctx, func(q querier) error {
+	err := db.read(ctx, func(q querier) (err error) {
+		if c.edits, err = db.editList(ctx, q); err != nil {
+			return err
+		}
 		if err := c.readCeilings(ctx, q); err != nil {
 			return err
 		}
@@ -93,9 +95,6 @@ func (c *configuration) applyCeilings(in *snapshot.ZoneInput) (changed bool) {
 // them by ID.
 const maxSingleReads = 1024
 
-// idsPerQuery is about how many zone IDs can be listed in the time of one query.
-const idsPerQuery = 400
-
 // configuration accumulates the result of ReadConfiguration.
 type configuration struct {
 	zonesRead
@@ -114,7 +113,9 @@ func (db *DB) newConfiguration() *configuration {
 // zonesRead caches zones in ID order. The zones are shared and must not be modified.
 type zonesRead struct {
 	zones    []snapshot.ZoneInput
-	stamps   []byte                   // one for each zone; it is random and changes with every edit
+	stamps   []byte // one for each zone; it is random and changes with every edit
+	edits    editList
+	standIns map[zone.ID]string       // the stamps of the zones that did not fit in memory
 	ceilings map[string]zone.Ceilings // by workspace
 	recent   *sync.Map                // the stampedZone of each zone.ID that FindZones has loaded since
 }
@@ -153,73 +154,6 @@ func (q querier) ceilingsOf(ctx context.Context, names map[string]string) (map[s
 		ceilings[workspace] = byPlan[plan]
 	}
 	return ceilings, err
-}
-
-// readStamps takes the unchanged zones from the cache, and lists the others in c.fresh. All stamps
-// arrive as one value, which is far cheaper than a row for each zone.
-func (c *configuration) readStamps(ctx context.Context, q querier) error {
-	if err := q.row(bulk(ctx), q.dialect.zoneStamps()).Scan(&c.stamps); err != nil {
-		return err
-	}
-	if bytes.Equal(c.stamps, c.before.stamps) && maps.Equal(c.ceilings, c.before.ceilings) {
-		c.zones = c.before.zones
-		return nil
-	}
-	c.zones = make([]snapshot.ZoneInput, len(c.stamps)/stampSize)
-	var changed []int
-	next := 0 // in c.before
-	for i := range c.zones {
-		if next < len(c.before.zones) && [stampSize]byte(c.before.stamp(next)) == [stampSize]byte(c.stamp(i)) {
-			c.zones[i], next = c.before.zones[next], next+1
-		} else if at := bytes.Index(c.before.stamps[next*stampSize:], c.stamp(i)); at%stampSize == 0 {
-			next += at/stampSize + 1
-			c.zones[i] = c.before.zones[next-1]
-		} else if changed = append(changed, i); len(changed) > 1+len(c.zones)/idsPerQuery {
-			return c.matchByID(bulk(ctx), q)
-		}
-	}
-	for _, i := range changed {
-		var previous, id string
-		if i > 0 {
-			previous = string(c.zones[i-1].Zone.ID)
-		}
-		if err := q.row(ctx, `SELECT min(id) FROM edge.zone WHERE id > $1`, previous).Scan(&id); err != nil {
-			return err
-		}
-		c.markFresh(i, id)
-	}
-	return nil
-}
-
-// matchByID completes readStamps if many zones changed.
-func (c *configuration) matchByID(ctx context.Context, q querier) error {
-	i, next, old := 0, 0, c.before.zones
-	return q.each(ctx, func(rows *sql.Rows) error {
-		var id string
-		if err := rows.Scan(&id); err != nil {
-			return err
-		}
-		for next < len(old) && string(old[next].Zone.ID) < id {
-			next++
-		}
-		if next < len(old) && bytes.Equal(c.before.stamp(next), c.stamp(i)) {
-			c.zones[i] = old[next]
-		} else {
-			c.markFresh(i, id)
-		}
-		i++
-		return nil
-	}, `SELECT id FROM edge.zone ORDER BY id`)
-}
-
-// markFresh lists a zone in c.fresh, unless FindZones has already loaded it.
-func (c *configuration) markFresh(i int, id string) {
-	if in, ok := c.before.recentZone(zone.ID(id), c.stamp(i)); ok {
-		c.zones[i] = in
-		c.applyCeilings(&c.zones[i])
-		return
-	}
-	c.addFresh(zone.ID(id), c.stamp(i), &c.zones[i])
 }
 
 func (c *configuration) readZones(ctx context.Context, q querier, where string, args ...any) error {

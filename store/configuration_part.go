@@ -39,11 +39,16 @@ func (r *zonesRead) cached(id zone.ID, stamp []byte) (snapshot.ZoneInput, bool) 
 	if in, ok := r.recentZone(id, stamp); ok {
 		return in, true
 	}
-	i, ok := slices.BinarySearchFunc(r.zones, id, func(in snapshot.ZoneInput, id zone.ID) int { return cmp.Compare(in.Zone.ID, id) })
+	i, ok := r.find(id)
 	if !ok || !bytes.Equal(r.stamp(i), stamp) {
 		return snapshot.ZoneInput{}, false
 	}
 	return r.zones[i], true
+}
+
+// find returns the position that a zone has, or would have, in r.zones.
+func (r *zonesRead) find(id zone.ID) (int, bool) {
+	return slices.BinarySearchFunc(r.zones, id, func(in snapshot.ZoneInput, id zone.ID) int { return cmp.Compare(in.Zone.ID, id) })
 }
 
 // rangesPerQuery stays well below SQLite's limit on the depth of an expression.

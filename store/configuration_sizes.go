@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"database/sql"
+	"maps"
+	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -45,28 +47,45 @@ func (c *configuration) omitOversized(ctx context.Context, q querier) error {
 }
 
 // measureFresh returns the sizes of the zones in c.fresh, without reading their content.
-func (c *configuration) measureFresh(ctx context.Context, q querier) (sizes []build.SavedSize, _ error) {
-	var unknown []any
+func (c *configuration) measureFresh(ctx context.Context, q querier) (sizes []build.SavedSize, err error) {
+	unknown := map[zone.ID]bool{}
 	for id, stamp := range c.freshStamps {
 		value, _ := c.oversized.Load(id)
 		if known, ok := value.(measuredZone); ok && bytes.Equal(known.stamp, stamp) {
 			sizes = append(sizes, known.SavedSize)
 		} else {
-			unknown = append(unknown, string(id))
+			unknown[id] = true
 		}
 	}
-	// A record has about 36 bytes of JSON besides its name and content.
-	err := q.eachIn(bulk(ctx), func(r *sql.Rows) error {
+	scan := func(r *sql.Rows) error {
 		var s build.SavedSize
 		err := r.Scan(&s.ID, &s.Workspace, &s.Lists, &s.Rest)
-		sizes = append(sizes, s)
+		if unknown[s.ID] {
+			sizes = append(sizes, s)
+		}
 		return err
-	}, `SELECT id, workspace_id,
-			(SELECT coalesce(sum(octet_length(body)), 0) FROM edge.object WHERE zone_id = z.id AND kind = 'list'),
-			(SELECT coalesce(sum(octet_length(body)), 0) FROM edge.object WHERE zone_id = z.id AND kind <> 'list') +
-			(SELECT coalesce(sum(octet_length(r.name) + octet_length(content) + 36), 0) FROM edge.record r WHERE zone_id = z.id)
-		FROM edge.zone z WHERE id IN (?)`, unknown)
+	}
+	if len(unknown) > maxSingleReads {
+		err = q.each(bulk(ctx), scan, selectSizes(""))
+	} else {
+		ids := slices.Collect(maps.Keys(unknown))
+		err = q.eachIn(bulk(ctx), scan, selectSizes("WHERE zone_id IN (?)"), textArgs(ids))
+	}
 	return sizes, err
+}
+
+// selectSizes returns the query for the sizes of the zones selected by where, which may be empty. A
+// record has about 36 bytes of JSON besides its name and content.
+func selectSizes(where string) string {
+	return `SELECT zone_id, workspace_id, coalesce(o.lists, 0), coalesce(o.rest, 0) + coalesce(r.rest, 0)
+		FROM (SELECT id AS zone_id, workspace_id FROM edge.zone) z
+		LEFT JOIN (
+			SELECT zone_id, sum(octet_length(body)) FILTER (WHERE kind = 'list') AS lists, sum(octet_length(body)) FILTER (WHERE kind <> 'list') AS rest
+			FROM edge.object ` + where + ` GROUP BY zone_id
+		) o USING (zone_id)
+		LEFT JOIN (
+			SELECT zone_id, sum(octet_length(name) + octet_length(content) + 36) AS rest FROM edge.record ` + where + ` GROUP BY zone_id
+		) r USING (zone_id) ` + where + ` ORDER BY zone_id`
 }
 
 // forgetOmitted clears the stamps of the stand-ins, so that the cache never returns one.
@@ -74,8 +93,10 @@ func (c *configuration) forgetOmitted() {
 	if len(c.omitted) == 0 {
 		return
 	}
+	c.standIns = map[zone.ID]string{}
 	for i, in := range c.zones {
 		if c.omitted[in.Zone.ID] {
+			c.standIns[in.Zone.ID] = string(c.stamp(i))
 			clear(c.stamp(i))
 		}
 	}

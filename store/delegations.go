@@ -38,12 +38,14 @@ func (s delegations) Accept(ctx context.Context, id zone.ID, d zonedns.Delegatio
 
 func (s delegations) put(ctx context.Context, id zone.ID, d zonedns.Delegation, due time.Time, audit ...control.AuditEntry) error {
 	faults := len(d.Faults)
+	delegated := d.State() == zonedns.Delegated
 	err := s.db.write(ctx, func(q querier) error {
 		stored, err := q.exec(ctx, `
-			INSERT INTO edge.zone_delegation AS d (zone_id, checked_at, due, observation, faults) VALUES ($1, $2, $3, $4, $5)
+			INSERT INTO edge.zone_delegation AS d (zone_id, checked_at, due, observation, faults, delegated) VALUES ($1, $2, $3, $4, $5, $6)
 			ON CONFLICT (zone_id) DO UPDATE
-			SET checked_at = excluded.checked_at, due = excluded.due, observation = excluded.observation, faults = excluded.faults
-			WHERE d.checked_at <= excluded.checked_at`, string(id), timeArg(d.At), timeArg(due), jsonColumn{&d}, faults)
+			SET checked_at = excluded.checked_at, due = excluded.due, observation = excluded.observation, faults = excluded.faults,
+				delegated = excluded.delegated
+			WHERE d.checked_at <= excluded.checked_at`, string(id), timeArg(d.At), timeArg(due), jsonColumn{&d}, faults, delegated)
 		if err != nil || stored == 0 {
 			return q.identity(err)
 		}

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"crypto/sha256"
 	"database/sql"
 	"errors"
 	"strconv"
@@ -36,18 +35,16 @@ type dialect interface {
 	snapshotRead() *sql.TxOptions
 	// nextVersion returns the statement that allocates a snapshot version.
 	nextVersion() string
-	// zoneStamps returns a query for the concatenated stamps of all zones, in ID order.
-	zoneStamps() string
-	// zoneStamp returns the expression for the stamp of one zone, in the same form.
+	// skipLocked returns the clause with which a query locks its rows, and omits those that it
+	// would have to wait for.
+	skipLocked() string
+	// zoneStamp returns the expression for the bytes of a zone's stamp.
 	zoneStamp() string
 	// advanceVersion returns the statement that makes future versions exceed $1.
 	advanceVersion() string
 	schema() sqlconn.Schema
 	// auditZone returns the expression of the index audit_zone.
 	auditZone() string
-	// chunkCheck returns an expression that identifies the content of edge.chunk.data, and a function
-	// that computes its value for given data.
-	chunkCheck() (expression string, of func(data []byte) []byte)
 	// size returns the query for the bytes that the tables and their indexes take.
 	size() string
 	// copyIdentity returns a text that differs between a database and its restored backup.
@@ -93,9 +90,7 @@ func (postgresDialect) snapshotRead() *sql.TxOptions {
 
 func (postgresDialect) nextVersion() string { return `SELECT nextval('edge.config_version_seq')` }
 
-func (postgresDialect) zoneStamps() string {
-	return `SELECT string_agg(uuid_send(stamp), '' ORDER BY id) FROM edge.zone`
-}
+func (postgresDialect) skipLocked() string { return `FOR UPDATE SKIP LOCKED` }
 
 func (postgresDialect) zoneStamp() string { return `uuid_send(stamp)` }
 
@@ -105,14 +100,6 @@ func (postgresDialect) advanceVersion() string {
 }
 
 func (postgresDialect) auditZone() string { return `left(split_part(target, ' ', 1), 255)` }
-
-// chunkCheck hashes on the server, so that a publication does not read a whole snapshot back.
-func (postgresDialect) chunkCheck() (string, func([]byte) []byte) {
-	return `sha256(data)`, func(data []byte) []byte {
-		sum := sha256.Sum256(data)
-		return sum[:]
-	}
-}
 
 func (postgresDialect) size() string {
 	return `SELECT CAST(sum(pg_total_relation_size(c.oid)) AS bigint) FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
@@ -201,9 +188,8 @@ func (sqliteDialect) nextVersion() string {
 	return `UPDATE config_version_seq SET last = last + 1 RETURNING last`
 }
 
-func (sqliteDialect) zoneStamps() string {
-	return `SELECT unhex(group_concat(hex(stamp), '' ORDER BY id)) FROM zone`
-}
+// skipLocked needs no clause, because SQLite has one writer at a time.
+func (sqliteDialect) skipLocked() string { return "" }
 
 func (sqliteDialect) zoneStamp() string { return `stamp` }
 
@@ -212,10 +198,6 @@ func (sqliteDialect) advanceVersion() string {
 }
 
 func (sqliteDialect) auditZone() string { return `substr(target, 1, instr(target || ' ', ' ') - 1)` }
-
-func (sqliteDialect) chunkCheck() (string, func([]byte) []byte) {
-	return `data`, func(data []byte) []byte { return data }
-}
 
 func (sqliteDialect) size() string {
 	return `SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size`

@@ -26,3 +26,6 @@ func OpenAt(ctx context.Context, rawURL string, version int64) (*DB, error) {
 	}
 	return db, nil
 }
+
+// MaxEditedZones is the length beyond which the list of edited zones is emptied.
+const MaxEditedZones = maxEditedZones

@@ -34,6 +34,10 @@ type DB struct {
 	hints   hints
 	listen  *pgx.ConnConfig        // connection settings for Changes; nil on SQLite
 	cohort  func(*sql.Tx) CohortTx // set by JoinCohort; may be nil
+	// tooManyEdits is set if the last editList call found more than maxEditedZones.
+	tooManyEdits atomic.Bool
+	// lastOwners is the last search for outdated owner records that found none.
+	lastOwners atomic.Pointer[ownersPass]
 	// lastRead caches the zones from the last ReadConfiguration call.
 	lastRead   atomic.Pointer[zonesRead]
 	oversized  sync.Map // the measuredZone of each zone.ID that the last read of it omitted

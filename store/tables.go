@@ -28,6 +28,8 @@ func (db *DB) Tables() controlplane.Tables {
 		Disk:       disk{db},
 		Edits:      editLog{db},
 		Refused:    refusedEdits{db},
+		Edited:     editedZones{db},
+		Signs:      healthSigns{db},
 		Alerts:     alertLedger{db},
 
 		Delegations: delegations{db},

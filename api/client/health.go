@@ -96,3 +96,8 @@ func (c *Client) FindAllZones(ctx context.Context, workspace string, f StateFilt
 	}
 	return get[PlatformZonePage](ctx, c, "/v1/config/zones", q)
 }
+
+// Attention returns that part of [Client.FindAllZones] alone, which costs less. Operators only.
+func (c *Client) Attention(ctx context.Context) (*Attention, error) {
+	return get[Attention](ctx, c, "/v1/config/attention", nil)
+}

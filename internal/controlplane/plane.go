@@ -249,7 +249,8 @@ type Plane struct {
 	keys     idempotency.Store
 
 	store     ChangeStore
-	disk      Disk // may be nil
+	disk      Disk        // may be nil
+	edited    EditedZones // may be nil
 	cohort    model.Cohort
 	log       *slog.Logger
 	refresh   time.Duration
@@ -271,7 +272,7 @@ func New(cfg Config) (*Plane, error) {
 	clock, log := model.NewClock(cfg.Now), cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	p := &Plane{
 		store: cfg.Stores.Changes, cohort: cfg.Cohort, consents: cfg.Tables.Consents, keys: cfg.Tables.RequestKeys,
-		log: log, refresh: cmp.Or(cfg.Refresh, DefaultRefresh), disk: cfg.Tables.private.Disk,
+		log: log, refresh: cmp.Or(cfg.Refresh, DefaultRefresh), disk: cfg.Tables.private.Disk, edited: cfg.Tables.private.Edited,
 	}
 	keys, err := live.NewKeys(cfg.Stores.Live, cfg.SigningKey, cfg.TrustedKeys, cfg.RetiredKeys)
 	if err == nil && cfg.Tables.Archive != nil {
@@ -388,6 +389,7 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 	if p.observer != nil {
 		statusConfig.Delegations = p.observer
 	}
+	statusConfig.Signs = cfg.Tables.private.Signs
 	p.status = status.New(statusConfig, p.access, p.fleet, p.rollout, builder, p.NewAutoPublisher())
 	p.surveyor.Status = p.status
 	if ledger := cfg.Tables.private.Alerts; ledger != nil {
@@ -475,3 +477,6 @@ func (p *Plane) Archive() *archive.Keeper { return p.archive }
 
 // Surveyor returns the service that lists the open problems of all zones and nodes.
 func (p *Plane) Surveyor() *alert.Surveyor { return p.surveyor }
+
+// Versions returns the reader of stored versions.
+func (p *Plane) Versions() *live.Versions { return p.live.Versions }

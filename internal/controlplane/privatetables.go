@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/refused"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/undo"
 )
@@ -31,6 +32,8 @@ type PrivateTables struct {
 	Rollouts   rollout.FlagStore
 	Edits      undo.EditLog
 	Refused    refused.Store
+	Edited     EditedZones
+	Signs      status.SignStore
 	Alerts     alert.Store
 
 	Delegations delegation.Index
@@ -44,6 +47,12 @@ type PrivateTables struct {
 type DraftStore interface {
 	build.DraftStore
 	timeline.EditorStore
+}
+
+// EditedZones is the list from which a store learns which of its cached zones are outdated.
+type EditedZones interface {
+	// Trim empties the list if a read has found it too long. Otherwise it does not access the database.
+	Trim(ctx context.Context) error
 }
 
 // Migrations converts the data of a database whose schema is current.

@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
 // ChangeStore is what Run needs from the database.
@@ -39,6 +40,9 @@ func (p *Plane) Run(ctx context.Context) error {
 	}
 	if p.disk != nil {
 		observing.Go(func() { p.watchDisk(ctx) })
+	}
+	if p.edited != nil {
+		observing.Go(func() { p.trimEditedZones(ctx) })
 	}
 	if p.fleet.Events != nil {
 		observing.Go(func() { p.fleet.Events.Run(ctx) })
@@ -113,6 +117,17 @@ func (p *Plane) Run(ctx context.Context) error {
 				return fmt.Errorf("control: saving node status at shutdown: %w", err)
 			}
 			return nil
+		}
+	}
+}
+
+// trimInterval separates the calls of EditedZones.Trim.
+const trimInterval = 5 * time.Second
+
+func (p *Plane) trimEditedZones(ctx context.Context) {
+	for wait.Sleep(ctx, trimInterval) {
+		if err := p.edited.Trim(ctx); err != nil && ctx.Err() == nil {
+			p.log.Warn("could not trim the list of edited zones; plans are slower until it succeeds", "error", err)
 		}
 	}
 }

@@ -25,8 +25,7 @@ const (
 	// recent fault is usually about to change, so it gets recheckInterval.
 	checkInterval   = time.Hour
 	recheckInterval = 5 * time.Minute
-	// maxAge is how long a check counts as the state of a zone.
-	maxAge = 24 * time.Hour
+	maxAge          = zonedns.MaxCheckAge
 	// freshFor is how long a check satisfies a user's request for a new one.
 	freshFor = 5 * time.Second
 	// scheduledRate limits the scheduled checks that start each second.

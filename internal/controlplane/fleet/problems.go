@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
@@ -38,6 +39,8 @@ type Problems struct {
 	state    *live.State
 	versions *live.Versions
 	presence *Presence
+	// acknowledged holds the last results of acknowledgedProblems. They must not be modified.
+	acknowledged atomic.Pointer[map[ackedFaults]problem.Report]
 	// sources find the problems that all nodes share.
 	sources []ProblemSource
 	// pooled, if not nil, returns the regressions that show only in the counts of all nodes.
@@ -113,6 +116,8 @@ func (s *Problems) nodes(ctx context.Context, workspace string) (all []NodeRepor
 		}
 	}
 	now := s.clock.DatabaseNow()
+	before := model.Given(s.acknowledged.Load(), nil)
+	acknowledged := make(map[ackedFaults]problem.Report, len(before))
 	for _, standing := range census.Nodes {
 		n := standing.Node
 		if !standing.Presence.InContact() {
@@ -123,10 +128,17 @@ func (s *Problems) nodes(ctx context.Context, workspace string) (all []NodeRepor
 		}
 		if r, ok := stored[n.ID]; ok && now.Sub(r.Received) <= problem.Lifetime {
 			all = append(all, NodeReport{Node: n, Report: r.Report, Received: r.Received})
-		} else {
-			all = append(all, NodeReport{Node: n, Report: acknowledgedProblems(&n)})
+			continue
 		}
+		faults := faultsOf(&n)
+		report, known := before[faults]
+		if !known {
+			report = acknowledgedProblems(faults)
+		}
+		acknowledged[faults] = report
+		all = append(all, NodeReport{Node: n, Report: report})
 	}
+	s.acknowledged.Store(&acknowledged)
 	return all, silent, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -195,16 +196,28 @@ func affectedHosts(z *zone.Zone, p *problem.Problem) (hosts []string) {
 	return slices.Compact(hosts)
 }
 
-// acknowledgedProblems returns the problems that a node's acknowledgement shows.
-func acknowledgedProblems(n *model.Node) (r problem.Report) {
+// ackedFaults holds the parts of an acknowledgement that show problems. Reads of an unchanged
+// acknowledgement share them, so they compare as equal.
+type ackedFaults struct {
+	pools *nodeproto.Pools
+	hosts *nodeproto.FailedHosts
+	at    time.Time
+}
+
+func faultsOf(n *model.Node) ackedFaults {
 	if n.Acked == nil {
-		return r
+		return ackedFaults{}
 	}
+	return ackedFaults{n.Acked.Pools, n.Acked.FailedHosts, n.AckedAt}
+}
+
+// acknowledgedProblems returns the problems that a node's acknowledgement shows.
+func acknowledgedProblems(faults ackedFaults) (r problem.Report) {
 	add := func(id string, p problem.Problem) {
-		p.Since = cmp.Or(p.Since, n.AckedAt)
+		p.Since = cmp.Or(p.Since, faults.at)
 		r.Add(id, p)
 	}
-	if pools := n.Acked.Pools; pools != nil {
+	if pools := faults.pools; pools != nil {
 		for _, d := range pools.Down {
 			add(d.Zone, problem.OutOfService(d.Pool, d.Origin, d.State == nodeproto.OriginUnhealthy, d.Error, d.Since))
 		}
@@ -212,7 +225,7 @@ func acknowledgedProblems(n *model.Node) (r problem.Report) {
 			add(o.Zone, problem.Overdue(o.Pool, o.Origins))
 		}
 	}
-	if failed := n.Acked.FailedHosts; failed != nil {
+	if failed := faults.hosts; failed != nil {
 		for _, h := range failed.Hosts {
 			add(h.Zone, problem.NotLoaded(h))
 		}

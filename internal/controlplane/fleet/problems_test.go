@@ -40,7 +40,7 @@ func TestProblemsOfAnOlderNode(t *testing.T) {
 		FailedHosts: &nodeproto.FailedHosts{Hosts: []nodeproto.FailedHost{{Zone: "id", Host: "www.example.com", Message: "bad key"}}},
 	}}
 	var m merger
-	m.addNode(&NodeReport{Node: n, Report: acknowledgedProblems(&n)})
+	m.addNode(&NodeReport{Node: n, Report: acknowledgedProblems(faultsOf(&n))})
 	want := map[string]problem.Code{
 		"origin app/a": problem.Unhealthy, "origin app/b": problem.Ejected, "pool slow": problem.ChecksOverdue, "certificate www.example.com": problem.HostFailed,
 	}

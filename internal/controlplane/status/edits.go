@@ -97,6 +97,6 @@ func (s *Status) StateAfter(ctx context.Context, p model.Principal, row model.Zo
 	after := *saved
 	after.Zones = slices.Replace(slices.Clone(saved.Zones), start, end, snapshot.ZoneInput{Workspace: p.Workspace, Zone: &z, Unverified: unverified})
 	only := &build.Selection{Ids: map[zone.ID]string{z.ID: p.Workspace}}
-	err = s.eachZoneState(ctx, p, &after, &build.Selection{Workspace: p.Workspace}, only, func(st model.ZoneState, _ zoneDraft) { state = st })
+	err = s.eachZoneState(ctx, p, &after, &build.Selection{Workspace: p.Workspace}, only, func(z *surveyedZone) { state = z.ZoneState })
 	return state, err
 }

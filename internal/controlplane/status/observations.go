@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/events"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -46,12 +47,16 @@ func (o *Observations) reportsFault(id zone.ID) bool {
 	return o.Problems.ByZone[id] > 0 || len(o.failing[id]) > 0
 }
 
-// assess completes o for the given zones.
-func (s *Status) assess(ctx context.Context, o *Observations, saved *build.Saved, zones []model.ZoneState) (err error) {
+func idsOf(zones []model.ZoneState) []zone.ID {
 	ids := make([]zone.ID, len(zones))
 	for i, z := range zones {
 		ids[i] = z.ID
 	}
+	return ids
+}
+
+// assess completes o for the given zones.
+func (s *Status) assess(ctx context.Context, o *Observations, saved *build.Saved, ids []zone.ID) (err error) {
 	var requests map[zone.ID]events.Minutes
 	if s.events != nil {
 		if requests, err = s.events.RecentRequests(ctx, ids, healthMinutes); err != nil {
@@ -66,19 +71,18 @@ func (s *Status) assess(ctx context.Context, o *Observations, saved *build.Saved
 	o.Health, o.evidence = map[zone.ID]Health{}, map[zone.ID]evidence{}
 	refusals := saved.LiveRefusals()
 	for _, id := range ids {
-		var e evidence
-		if live := model.ZoneIn(saved.Old, id); live != nil {
-			e = o.evidenceOf(live, requests[id])
-			if rollout.BlameFor(refusals, live) != "" {
-				e.doubt = "some nodes cannot load the published zone"
-			}
-		}
+		delegated := o.Delegations[id].State() == zonedns.Delegated
+		e := o.evidenceOf(model.ZoneIn(saved.Old, id), requests[id], delegated, refusals)
 		o.evidence[id], o.Health[id] = e, e.health()
 	}
 	return nil
 }
 
-func (o *Observations) evidenceOf(live *zone.Zone, requests events.Minutes) evidence {
+// evidenceOf collects what is known about a zone. live is nil if it is not published.
+func (o *Observations) evidenceOf(live *zone.Zone, requests events.Minutes, delegated bool, refusals []nodeproto.Blame) evidence {
+	if live == nil {
+		return evidence{}
+	}
 	proxied := map[string]bool{}
 	addHost := func(name zone.Name) {
 		if name.IsWildcard() {
@@ -97,8 +101,11 @@ func (o *Observations) evidenceOf(live *zone.Zone, requests events.Minutes) evid
 	}
 	e := evidence{
 		published: true, nodes: o.Problems.Nodes, unreported: o.Problems.Unreported,
-		dnsOnly: len(proxied) == 0, delegated: o.Delegations[live.ID].State() == zonedns.Delegated,
+		dnsOnly: len(proxied) == 0, delegated: delegated,
 		requests: latestResponses(requests),
+	}
+	if rollout.BlameFor(refusals, live) != "" {
+		e.doubt = "some nodes cannot load the published zone"
 	}
 	if p := o.Problems.Failing[live.ID]; p != nil {
 		e.failure, e.others = p.Summary(), o.Problems.ByZone[live.ID]-1

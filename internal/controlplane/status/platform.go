@@ -3,6 +3,8 @@ package status
 import (
 	"cmp"
 	"context"
+	"maps"
+	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -24,9 +26,13 @@ type PlatformZone struct {
 type PlatformZones struct {
 	Items []PlatformZone // by name
 	Tally
+	Attention // covers the same zones as Tally
+}
+
+// Attention holds the zones that need an operator.
+type Attention struct {
 	Observations
-	// The remaining fields cover the same zones as Tally. Waiting has the verified zones with
-	// unpublished edits or changes.
+	// Waiting has the verified zones with unpublished edits or changes.
 	Failing, Waiting, Unverified AttentionGroup
 	OfOthers                     int // the zones outside the caller's workspace
 }
@@ -37,11 +43,14 @@ type AttentionGroup struct {
 	Zones []PlatformZone
 }
 
-func (g *AttentionGroup) add(z PlatformZone) {
-	g.Count++
-	if len(g.Zones) < maxAttention {
-		g.Zones = append(g.Zones, z)
+// Attention is AllZones without the list and its counts. It need not know which zones are serving, so
+// it reads requests and delegations only for the zones that it names.
+func (s *Status) Attention(ctx context.Context, p model.Principal) (Attention, error) {
+	if err := model.RequireOperator(p); err != nil {
+		return Attention{}, err
 	}
+	all, err := s.surveyPlatform(ctx, p, surveyScope{platform: true}, nil)
+	return all.Attention, err
 }
 
 // AllZones lists the zones of every workspace, or of the given one. The caller must be an operator.
@@ -55,6 +64,11 @@ func (s *Status) AllZones(ctx context.Context, p model.Principal, workspace stri
 			return all, err
 		}
 	}
+	return s.surveyPlatform(ctx, p, scope, &q)
+}
+
+// surveyPlatform finds the zones that need attention. It also lists those of q, unless that is nil.
+func (s *Status) surveyPlatform(ctx context.Context, p model.Principal, scope surveyScope, q *Search) (all PlatformZones, err error) {
 	open, err := s.openChanges(ctx)
 	if err != nil {
 		return all, err
@@ -65,34 +79,58 @@ func (s *Status) AllZones(ctx context.Context, p model.Principal, workspace stri
 			queued[z.ID] = true
 		}
 	}
+	all.Tally = newTally()
 	err = s.survey(ctx, p, scope, func(v *survey) error {
-		all.Tally, all.Observations = newTally(), v.Observations
-		for _, state := range v.zones {
-			z := PlatformZone{ZoneState: state, Workspace: v.drafts[state.ID].workspace, Queued: queued[state.ID]}
-			excluded := v.saved.Excluded[z.ID]
-			z.Unverified = v.saved.Find(z.ID).Unverified || (excluded != nil && excluded.Unverified)
-			all.count(z, p)
-			if q.selects(z.State, v.Health[z.ID]) {
-				all.Items = append(all.Items, z)
+		page := new(firstZones)
+		if q != nil {
+			page = pageOfZones(q.Page)
+			if err := v.readSigns(ctx); err != nil {
+				return err
 			}
 		}
-		return nil
+		failing := &firstZones{limit: maxAttention}
+		waiting := &firstZones{limit: maxAttention}
+		unverified := &firstZones{limit: maxAttention}
+		err := v.each(ctx, func(z *surveyedZone) {
+			if z.workspace != p.Workspace {
+				all.OfOthers++
+			}
+			health := v.healthOf(z)
+			if health == Failing {
+				failing.add(z)
+			}
+			switch {
+			case z.unverified:
+				unverified.add(z)
+			case queued[z.ID] || z.State != model.ZoneLive:
+				waiting.add(z)
+			}
+			if q == nil {
+				return
+			}
+			all.add(z.State, health)
+			if q.selects(z.State, health) {
+				page.add(z)
+			}
+		})
+		if err != nil {
+			return err
+		}
+
+		listed := map[zone.ID]bool{}
+		list := func(first *firstZones) (zones []PlatformZone) {
+			for _, z := range first.sorted() {
+				listed[z.ID] = true
+				zones = append(zones, PlatformZone{ZoneState: z.ZoneState, Workspace: z.workspace, Unverified: z.unverified, Queued: queued[z.ID]})
+			}
+			return zones
+		}
+		all.Items = list(page)
+		all.Failing = AttentionGroup{failing.added, list(failing)}
+		all.Waiting = AttentionGroup{waiting.added, list(waiting)}
+		all.Unverified = AttentionGroup{unverified.added, list(unverified)}
+		all.Observations = v.Observations
+		return s.assess(ctx, &all.Observations, v.saved, slices.Collect(maps.Keys(listed)))
 	})
 	return all, err
-}
-
-func (all *PlatformZones) count(z PlatformZone, caller model.Principal) {
-	all.add(z.State, all.Health[z.ID])
-	if z.Workspace != caller.Workspace {
-		all.OfOthers++
-	}
-	if all.Health[z.ID].State == Failing {
-		all.Failing.add(z)
-	}
-	switch {
-	case z.Unverified:
-		all.Unverified.add(z)
-	case z.Queued || z.State != model.ZoneLive:
-		all.Waiting.add(z)
-	}
 }

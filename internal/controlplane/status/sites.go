@@ -47,10 +47,24 @@ func (s *Status) SearchSites(ctx context.Context, p model.Principal, ref string,
 	}
 	found.Tally = newTally()
 	err = s.survey(ctx, p, scope, func(v *survey) error {
-		for _, z := range v.zones {
+		var withSites firstZones
+		var ids []zone.ID
+		err := v.each(ctx, func(z *surveyedZone) {
+			if z.saved != nil && len(z.saved.LoadBalancers) > 0 {
+				withSites.add(z)
+				ids = append(ids, z.ID)
+			}
+		})
+		if err != nil {
+			return err
+		}
+		if err := s.assess(ctx, &v.Observations, v.saved, ids); err != nil {
+			return err
+		}
+		for _, z := range withSites.sorted() {
 			for _, state := range v.sitesOf(p, z, q.Text) {
-				found.add(state.State, state.Health)
-				if q.selects(state.State, state.Health) {
+				found.add(state.State, state.Health.State)
+				if q.selects(state.State, state.Health.State) {
 					found.Items = append(found.Items, state)
 				}
 			}
@@ -61,14 +75,8 @@ func (s *Status) SearchSites(ctx context.Context, p model.Principal, ref string,
 }
 
 // sitesOf describes the saved sites of a zone that have text in their host.
-func (v *survey) sitesOf(p model.Principal, z model.ZoneState, text string) (all []SiteState) {
-	saved, live := v.saved.Find(z.ID).Zone, model.ZoneIn(v.saved.Old, z.ID)
-	if excluded := v.saved.Excluded[z.ID]; excluded != nil {
-		saved = excluded.Zone
-	}
-	if saved == nil {
-		return nil // the zone is deleted
-	}
+func (v *survey) sitesOf(p model.Principal, z surveyedZone, text string) (all []SiteState) {
+	saved, live := z.saved, z.live
 	for _, host := range site.Hosts(saved) {
 		if !strings.Contains(host.String(), text) {
 			continue

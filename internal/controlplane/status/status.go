@@ -75,6 +75,7 @@ type Status struct {
 	activations ActivationReader // may be nil
 	regressions RegressionWarner // may be nil
 	delegations DelegationReader // may be nil
+	signs       SignStore        // may be nil
 	events      *fleet.Events    // may be nil
 
 	rows    model.SharedCall[*build.Saved]
@@ -123,7 +124,7 @@ func (s *Status) ZoneStatus(ctx context.Context, p model.Principal, ref string) 
 	if st.Zones, err = s.zoneStates(ctx, p, saved, only, &st.Observations); err != nil {
 		return StatusReport{}, err
 	}
-	if err := s.assess(ctx, &st.Observations, saved, st.Zones.Items); err != nil {
+	if err := s.assess(ctx, &st.Observations, saved, idsOf(st.Zones.Items)); err != nil {
 		return StatusReport{}, err
 	}
 	if st.Progress, err = s.progress(ctx, p, saved, only, st.Zones.drafts, open); err != nil {

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -22,6 +21,9 @@ type ZoneSearch struct {
 type Search struct {
 	ZoneSearch
 	Health string
+	// Page limits the zones of a result to those of a page, and one more if others follow. Its key is
+	// that of ZoneKey. The zero value selects all.
+	Page model.Page
 }
 
 // normalize validates q, and converts its text to the form of stored names.
@@ -39,8 +41,8 @@ func (q *Search) normalize() error {
 	return nil
 }
 
-func (q *Search) selects(state string, h Health) bool {
-	return (q.State == "" || q.State == state) && (q.Health == "" || q.Health == h.State)
+func (q *Search) selects(state, health string) bool {
+	return (q.State == "" || q.State == state) && (q.Health == "" || q.Health == health)
 }
 
 // Tally counts the items that match the text of a Search, by state and by health.
@@ -48,9 +50,9 @@ type Tally struct{ Counts, HealthCounts map[string]int }
 
 func newTally() Tally { return Tally{map[string]int{}, map[string]int{}} }
 
-func (t Tally) add(state string, h Health) {
+func (t Tally) add(state, health string) {
 	t.Counts[state]++
-	t.HealthCounts[h.State]++
+	t.HealthCounts[health]++
 }
 
 // FoundZones is the result of a Search.
@@ -71,70 +73,36 @@ func (s *Status) SearchZones(ctx context.Context, p model.Principal, q Search) (
 		return found, err
 	}
 	found.Tally = newTally()
-	err = s.survey(ctx, p, surveyScope{own: &build.Selection{Workspace: p.Workspace}, text: q.Text}, func(v *survey) (err error) {
-		found.Observations = v.Observations
-		pending := map[zone.ID]zoneDraft{}
-		for _, z := range v.zones {
-			found.add(z.State, v.Health[z.ID])
-			if !q.selects(z.State, v.Health[z.ID]) {
-				continue
+	scope := surveyScope{own: &build.Selection{Workspace: p.Workspace}, text: q.Text}
+	err = s.survey(ctx, p, scope, func(v *survey) (err error) {
+		if err := v.readSigns(ctx); err != nil {
+			return err
+		}
+		page := pageOfZones(q.Page)
+		err = v.each(ctx, func(z *surveyedZone) {
+			health := v.healthOf(z)
+			found.add(z.State, health)
+			if q.selects(z.State, health) {
+				page.add(z)
 			}
-			found.Items = append(found.Items, z)
-			if d := v.drafts[z.ID]; d.pending {
-				pending[z.ID] = d
+		})
+		if err != nil {
+			return err
+		}
+		pending := map[zone.ID]zoneDraft{}
+		for _, z := range page.sorted() {
+			z.Warnings = slices.Concat(v.failing[z.ID], z.Warnings)
+			found.Items = append(found.Items, z.ZoneState)
+			if z.pending {
+				pending[z.ID] = z.zoneDraft
 			}
 		}
+		if err := s.assess(ctx, &v.Observations, v.saved, idsOf(found.Items)); err != nil {
+			return err
+		}
+		found.Observations = v.Observations
 		found.Progress, err = s.progress(ctx, p, v.saved, nil, pending, open)
 		return err
 	})
 	return found, err
-}
-
-// surveyScope selects the zones that are in both own and only, and have text in their name.
-type surveyScope struct {
-	own, only *build.Selection
-	text      string
-	// platform is set if own can include other workspaces than the caller's.
-	platform bool
-}
-
-// survey holds the publication and health of some zones.
-type survey struct {
-	Observations
-	saved  *build.Saved
-	zones  []model.ZoneState // by name
-	drafts map[zone.ID]zoneDraft
-}
-
-// survey passes the zones in scope to use, while it holds a build slot.
-func (s *Status) survey(ctx context.Context, p model.Principal, scope surveyScope, use func(*survey) error) (err error) {
-	v := &survey{drafts: map[zone.ID]zoneDraft{}}
-	if v.Observations, err = s.readReports(ctx, p, fleet.ProblemQuery{All: scope.platform}); err != nil {
-		return err
-	}
-	// An operator reads every zone.
-	if v.saved, err = s.readFor(ctx, p, scope.only); err != nil {
-		return err
-	}
-	done, err := s.builder.BuildSlotFor(ctx, p)
-	if err != nil {
-		return err
-	}
-	defer done()
-	err = s.eachZoneState(ctx, p, v.saved, scope.own, scope.only, func(z model.ZoneState, d zoneDraft) {
-		if strings.Contains(z.Name.String(), scope.text) {
-			z.Warnings = slices.Concat(v.failing[z.ID], z.Warnings)
-			v.zones, v.drafts[z.ID] = append(v.zones, z), d
-		}
-	})
-	if err != nil {
-		return err
-	}
-	slices.SortFunc(v.zones, func(a, b model.ZoneState) int {
-		return cmp.Or(cmp.Compare(a.Name.String(), b.Name.String()), cmp.Compare(a.ID, b.ID))
-	})
-	if err := s.assess(ctx, &v.Observations, v.saved, v.zones); err != nil {
-		return err
-	}
-	return use(v)
 }

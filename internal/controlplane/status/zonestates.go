@@ -31,11 +31,19 @@ type ZoneStates struct {
 
 // zoneDraft describes the unpublished edits of a zone.
 type zoneDraft struct {
-	workspace string
-	pending   bool // there are some
-	valid     bool // nothing is known against them
-	disputed  bool // they are valid, but need consent or a grant
-	onTrial   bool // an open rollout contains some of them
+	pending  bool // there are some
+	valid    bool // nothing is known against them
+	disputed bool // they are valid, but need consent or a grant
+	onTrial  bool // an open rollout contains some of them
+}
+
+// surveyedZone is what eachZoneState finds out about a zone.
+type surveyedZone struct {
+	model.ZoneState
+	zoneDraft
+	workspace   string
+	unverified  bool
+	saved, live *zone.Zone // either may be nil
 }
 
 func urgency(z *model.ZoneState, seen *Observations) int {
@@ -56,13 +64,15 @@ func urgency(z *model.ZoneState, seen *Observations) int {
 func (s *Status) zoneStates(ctx context.Context, p model.Principal, saved *build.Saved, only *build.Selection, seen *Observations) (*ZoneStates, error) {
 	states := &ZoneStates{Counts: map[string]int{}, drafts: map[zone.ID]zoneDraft{}, Unconsented: s.unconsentedFor(ctx, p, saved, only)}
 	var ranked [4][]model.ZoneState
-	err := s.eachZoneState(ctx, p, saved, &build.Selection{Workspace: p.Workspace}, only, func(st model.ZoneState, d zoneDraft) {
-		st.Warnings = slices.Concat(seen.failing[st.ID], st.Warnings)
-		if states.Counts[st.State]++; d.pending {
-			states.drafts[st.ID], states.blocked = d, states.blocked || !d.valid || d.disputed
+	err := s.eachZoneState(ctx, p, saved, &build.Selection{Workspace: p.Workspace}, only, func(z *surveyedZone) {
+		states.Counts[z.State]++
+		if z.pending {
+			states.drafts[z.ID] = z.zoneDraft
+			states.blocked = states.blocked || !z.valid || z.disputed
 		}
-		if group := &ranked[urgency(&st, seen)]; len(*group) < MaxZoneStates {
-			*group = append(*group, st)
+		if group := &ranked[urgency(&z.ZoneState, seen)]; len(*group) < MaxZoneStates {
+			z.Warnings = slices.Concat(seen.failing[z.ID], z.Warnings)
+			*group = append(*group, z.ZoneState)
 		}
 	})
 	if err != nil {
@@ -76,9 +86,13 @@ func (s *Status) zoneStates(ctx context.Context, p model.Principal, saved *build
 }
 
 // eachZoneState calls visit for each zone in both own and only. The other zones count as published.
-func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *build.Saved, own, only *build.Selection, visit func(model.ZoneState, zoneDraft)) error {
+// visit must not retain its argument.
+func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *build.Saved, own, only *build.Selection, visit func(*surveyedZone)) error {
 	contested := saved.Contested(own, own, "unverified zones of several workspaces claim the name") // only if own is nil
 	uncontested := func(z *zone.Zone, workspace string) bool {
+		if len(contested) == 0 {
+			return own.Includes(z, workspace) // without reading the zone
+		}
 		_, out := contested[z.ID]
 		return !out && own.Includes(z, workspace)
 	}
@@ -100,36 +114,45 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *bu
 		held[h.ID] = h.Problems
 	}
 	refusals := saved.LiveRefusals()
+	visitHeld := func(in snapshot.ZoneInput, problem model.Problem) {
+		state := model.ZoneState{ID: in.Zone.ID, Name: in.Zone.Name, State: model.ZoneHeld, Problems: []model.Problem{problem}}
+		if p.Scope != nil {
+			build.ConcealProblems(state.Problems)
+		}
+		visit(&surveyedZone{
+			ZoneState: state, zoneDraft: zoneDraft{pending: true},
+			workspace: in.Workspace, unverified: in.Unverified, saved: in.Zone, live: model.ZoneIn(saved.Old, state.ID),
+		})
+	}
 	for _, e := range saved.ExcludedIn(own.Includes) {
 		if only.Includes(e.Zone, e.Workspace) && model.ScopeCovers(p.Scope, e.Zone.Name) {
-			st := model.ZoneState{ID: e.Zone.ID, Name: e.Zone.Name, State: model.ZoneHeld, Problems: []model.Problem{e.Problem}}
-			if p.Scope != nil {
-				build.ConcealProblems(st.Problems)
-			}
-			visit(st, zoneDraft{workspace: e.Workspace, pending: true})
+			visitHeld(e.ZoneInput, e.Problem)
 		}
 	}
 	for id, problem := range contested {
 		if in := saved.Find(id); only.Includes(in.Zone, in.Workspace) {
-			visit(model.ZoneState{ID: id, Name: in.Zone.Name, State: model.ZoneHeld, Problems: []model.Problem{problem}}, zoneDraft{workspace: in.Workspace, pending: true})
+			visitHeld(in, problem)
 		}
 	}
 	unverified := map[zone.ID]bool{}
 	for _, c := range saved.UnverifiedIn(own) {
 		unverified[c.Zone] = true
 	}
+	st := new(surveyedZone)
 	for z := range built.Selected() {
 		if !only.Includes(cmp.Or(z.Saved, z.Live), z.Workspace) || !model.ScopeCovers(p.Scope, z.Name()) || saved.Excluded[z.ID] != nil {
 			continue
 		}
-		st := model.ZoneState{ID: z.ID, Name: z.Name(), State: model.ZoneLive, Deleted: z.Saved == nil, Warnings: model.ProblemsOf(z.Warnings)}
-		st.Warnings = slices.Concat(st.Warnings, s.bakes.WarningsOf(z.ID), updates[z.ID])
-		if unverified[z.ID] {
+		*st = surveyedZone{workspace: z.Workspace, unverified: unverified[z.ID], saved: z.Saved, live: z.Live}
+		st.ZoneState = model.ZoneState{ID: z.ID, Name: z.Name(), State: model.ZoneLive, Deleted: z.Saved == nil}
+		st.Warnings = append(model.ProblemsOf(z.Warnings), s.bakes.WarningsOf(z.ID)...)
+		st.Warnings = append(st.Warnings, updates[z.ID]...)
+		if st.unverified {
 			st.Warnings = append(st.Warnings, build.UnverifiedProblem(z.Saved))
 		}
 		ungranted := saved.Ungranted(z.Saved, z.Workspace)
 		st.Warnings = append(st.Warnings, model.ProblemsOf(ungranted)...)
-		draft := zoneDraft{workspace: z.Workspace, pending: z.Pending, onTrial: attempted[z.ID].OnTrial}
+		st.zoneDraft = zoneDraft{pending: z.Pending, onTrial: attempted[z.ID].OnTrial}
 		set := func(state string, why model.Problem) {
 			why.Zone = st.Name.String()
 			st.State, st.Problems = state, []model.Problem{why}
@@ -145,12 +168,12 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *bu
 			st.State = model.ZonePending
 			warning, isRefused := refused[z.ID]
 			// The edits of a trial have their consent.
-			needsConsent := isRefused && !draft.onTrial
+			needsConsent := isRefused && !st.onTrial
 			if needsConsent {
 				st.Warnings = append(st.Warnings, warning)
 			}
 			needsGrant := len(ungranted) > len(saved.Ungranted(z.Live, z.Workspace))
-			draft.valid, draft.disputed = true, needsConsent || needsGrant
+			st.valid, st.disputed = true, needsConsent || needsGrant
 		default:
 			if why := rollout.BlameFor(refusals, z.Live); why != "" {
 				set(model.ZoneRejected, model.Problem{Code: build.CodeZoneRejected, Message: "nodes cannot load the published zone: " + why})
@@ -159,7 +182,7 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *bu
 		if p.Scope != nil {
 			build.ConcealProblems(st.Problems)
 		}
-		visit(st, draft)
+		visit(st)
 	}
 	return nil
 }

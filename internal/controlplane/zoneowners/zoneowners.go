@@ -18,8 +18,8 @@ const (
 	recheck = 30 * time.Second
 	// renewal is the time between passes while nothing is edited.
 	renewal = time.Hour
-	// rest is the pause after a pass, as a multiple of its duration. A pass reads every zone that has
-	// no record, so this limits the load on a large database.
+	// rest is the pause after a pass, as a multiple of its duration. A pass may read every zone that
+	// has no record, so this limits the load on a large database.
 	rest = 20
 	// batch limits the records of one query.
 	batch = 16384

@@ -29,7 +29,7 @@ func (p Path) String() string { return p.Noun() + " " + p.Name }
 
 // Paths returns the directories of z, which may be nil, and then the sockets of its enabled origins.
 func Paths(z *zone.Zone) (all []Path) {
-	if z == nil {
+	if z == nil || len(z.LoadBalancers)+len(z.Pools) == 0 {
 		return nil
 	}
 	for _, d := range balancer.UsedDirectories(z) {

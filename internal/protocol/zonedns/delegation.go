@@ -9,6 +9,9 @@ import (
 	"time"
 )
 
+// MaxCheckAge is how long a Delegation counts as the state of a zone.
+const MaxCheckAge = 24 * time.Hour
+
 // Delegation is what a control plane has observed of the servers that resolvers can use for a zone.
 // Its texts contain no address, so tenants may read them.
 type Delegation struct {

@@ -96,6 +96,11 @@ func platformAttention(ctx context.Context, c *api.Client) (*client.Attention, e
 	if err != nil || !me.Operator || me.Scope != nil {
 		return nil, err
 	}
+	attention, err := c.Attention(ctx)
+	if !refusalOf(err).NothingHere() {
+		return attention, err
+	}
+	// An earlier release may report it with the list of zones.
 	page, err := c.FindAllZones(ctx, "", client.StateFilter{}, api.PageOptions{Limit: 1})
 	switch {
 	case refusalOf(err).NothingHere():

@@ -3,7 +3,6 @@ package console
 import (
 	"net/http"
 
-	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -177,8 +176,8 @@ func home(r *request) error {
 	}
 	if r.can(operator) {
 		// If this fails, the other pages may still work.
-		all, err := r.api.FindAllZones(r.ctx, "", client.StateFilter{}, client.PageOptions{Limit: 1})
-		if err == nil && describe.StartsWithPlatform(all.Attention) {
+		attention, err := r.api.Attention(r.ctx)
+		if err == nil && describe.StartsWithPlatform(*attention) {
 			return r.redirect(link("/all-zones"), "")
 		}
 	}

@@ -91,6 +91,11 @@ func (r *badRelease) wantHealth(state string) {
 	wantText(r.t, out, state)
 	out, _ = r.gdn(exitGood, "status")
 	wantText(r.t, out, "health: "+state)
+	found, err := r.API.FindZones(r.t.Context(), client.StateFilter{Health: state}, client.PageOptions{})
+	r.Must(found, err)
+	if len(found.Items) != 1 || found.HealthCounts[state] != 1 {
+		r.t.Errorf("a search for %s zones finds %+v", state, found)
+	}
 }
 
 func TestNoRaceUnblamedRiseIsReportedUntilItEnds(t *testing.T) {

@@ -128,7 +128,7 @@ func (c *Control) start(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	checks := readiness{db: c.db, schema: schema, own: c.cfg.SigningKey.Public(), trusted: c.cfg.TrustedKeys}
+	checks := readiness{db: c.db, schema: schema, versions: c.plane.Versions()}
 	draining, drain := context.WithCancel(context.Background())
 	handler, err := api.NewHandler(c.Service(), api.Options{
 		Logger: c.cfg.Logger, Registry: reg, Now: c.cfg.Now, Ready: checks.problems, Draining: draining,

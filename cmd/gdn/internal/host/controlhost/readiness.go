@@ -9,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/store"
@@ -16,10 +17,9 @@ import (
 
 // readiness implements the /readyz checks for schema version and signing key.
 type readiness struct {
-	db      *store.DB
-	schema  schemas // versions at startup, which this build expects
-	own     seal.PublicKey
-	trusted seal.TrustedKeys
+	db       *store.DB
+	schema   schemas // versions at startup, which this build expects
+	versions *live.Versions
 
 	mu sync.Mutex
 	// The verification result is cached per activation, because verifying a large artefact is
@@ -72,7 +72,7 @@ func (r *readiness) problems(ctx context.Context) []api.Problem {
 func (r *readiness) artefact(ctx context.Context) (refused string, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	live, err := r.db.Live(ctx)
+	row, err := r.db.Live(ctx)
 	if errors.Is(err, control.ErrNotFound) {
 		return "", nil
 	}
@@ -80,27 +80,14 @@ func (r *readiness) artefact(ctx context.Context) (refused string, err error) {
 		return "", err
 	}
 	// Version numbers can repeat after a failover, so the cache key is the signed activation.
-	if live.Activation == r.activation {
+	if row.Activation == r.activation {
 		return r.refused, nil
 	}
-	sealed, err := r.db.Sealed(ctx, live.Version)
-	if errors.Is(err, archive.ErrDamaged) {
-		// The service is ready, so it has an intact copy.
-		r.activation, r.refused = live.Activation, ""
-		return "", nil
-	}
-	if err != nil {
+	refused, err = r.versions.VerifyStored(ctx, row)
+	// Damage is no obstacle: the service is ready, so it has an intact copy.
+	if err != nil && !errors.Is(err, archive.ErrDamaged) {
 		return "", err
 	}
-	trust := r.trusted
-	if len(trust.IDs()) == 0 {
-		if trust, err = seal.Trust(r.own); err != nil {
-			return "", err
-		}
-	}
-	r.activation, r.refused = live.Activation, ""
-	if _, err := seal.OpenSealed(sealed, trust); err != nil {
-		r.refused = err.Error()
-	}
-	return r.refused, nil
+	r.activation, r.refused = row.Activation, refused
+	return refused, nil
 }
