@@ -67,18 +67,23 @@ type SigningKey struct {
 	secret *secret
 }
 
-// secret puts the seed behind a second pointer. When fmt prints a key in an unexported field, it
+// secret puts the key behind a second pointer. When fmt prints a key in an unexported field, it
 // bypasses the key's methods and may follow one pointer, which would otherwise expose the seed.
-type secret struct{ seed *[32]byte }
+type secret struct{ private *[ed25519.PrivateKeySize]byte }
 
-func newSigningKey() SigningKey { return SigningKey{&secret{new([32]byte)}} }
+// newSigningKey derives the key once, because that costs as much as a signature.
+func newSigningKey(seed []byte) SigningKey {
+	private := [ed25519.PrivateKeySize]byte(ed25519.NewKeyFromSeed(seed))
+	return SigningKey{&secret{&private}}
+}
 
 // ParseSigningKey parses a seed of 64 hex digits in either case. Errors never include the input.
 func ParseSigningKey(hexText string) (SigningKey, error) {
-	k := newSigningKey()
-	if err := parse32(k.secret.seed[:], hexText); err != nil {
+	seed := make([]byte, ed25519.SeedSize)
+	if err := parse32(seed, hexText); err != nil {
 		return SigningKey{}, fmt.Errorf("signing key: %w", err)
 	}
+	k := newSigningKey(seed)
 	if err := checkPoint(k.Public().b); err != nil {
 		return SigningKey{}, fmt.Errorf("signing key: %w", err)
 	}
@@ -87,11 +92,11 @@ func ParseSigningKey(hexText string) (SigningKey, error) {
 
 // GenerateSigningKey returns a new key generated with crypto/rand.
 func GenerateSigningKey() (SigningKey, error) {
-	k := newSigningKey()
-	if _, err := rand.Read(k.secret.seed[:]); err != nil {
+	seed := make([]byte, ed25519.SeedSize)
+	if _, err := rand.Read(seed); err != nil {
 		return SigningKey{}, fmt.Errorf("generating a signing key: %w", err)
 	}
-	return k, nil
+	return newSigningKey(seed), nil
 }
 
 // IsZero reports whether k is the zero value.
@@ -105,7 +110,7 @@ func (k SigningKey) Public() PublicKey {
 	return PublicKey{[32]byte(k.private()[32:])}
 }
 
-func (k SigningKey) private() ed25519.PrivateKey { return ed25519.NewKeyFromSeed(k.secret.seed[:]) }
+func (k SigningKey) private() ed25519.PrivateKey { return k.secret.private[:] }
 
 // sign returns the signature in hex.
 func (k SigningKey) sign(message []byte) string {
@@ -125,7 +130,7 @@ func (k SigningKey) SecretHex() string {
 	if k.IsZero() {
 		return ""
 	}
-	return hex.EncodeToString(k.secret.seed[:])
+	return hex.EncodeToString(k.private().Seed())
 }
 
 // String returns "[signing key ID]".

@@ -17,6 +17,9 @@ var special = regexp.MustCompile(`\\.|[^\w.*/+=-]`)
 
 // EscapeName returns a received name as a zone file has it.
 func EscapeName(name string) string {
+	if strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789.-_") == "" { // far cheaper than the pattern
+		return name
+	}
 	return special.ReplaceAllStringFunc(name, func(s string) string {
 		if s[0] == '\\' {
 			return s

@@ -61,8 +61,15 @@ func hides(z *zone.Zone, name zone.Name, t zone.RRType) (hidden zone.Name) {
 // shadows returns the wildcard with computed addresses that would stop matching name once the name
 // exists (RFC 4592 §3.3.1), if there is one.
 func shadows(z *zone.Zone, name zone.Name) (wildcard zone.Name) {
-	for _, r := range z.Records {
-		if !r.Name.IsWildcard() || !name.Under(r.Name.Parent()) || !computes(z, r.Name) {
+	// Records are sorted by name, so the wildcards are adjacent.
+	first, _ := slices.BinarySearchFunc(z.Records, "*.", func(r zone.Record, prefix string) int {
+		return strings.Compare(r.Name.String(), prefix)
+	})
+	for _, r := range z.Records[first:] {
+		if !r.Name.IsWildcard() {
+			break
+		}
+		if !name.Under(r.Name.Parent()) || !computes(z, r.Name) {
 			continue
 		}
 		// Any record at or below the name's ancestor beside the wildcard has already ended the match.

@@ -46,7 +46,7 @@ func newCodings(k seal.SigningKey, target seal.Sealed, old *Codings) *Codings {
 		return old // another activation of the same bytes
 	}
 	c := &Codings{target: target}
-	if k.ID() == target.KeyID { // checked once: deriving the ID costs as much as signing
+	if k.ID() == target.KeyID {
 		c.key = k
 	}
 	c.add(seal.DictionaryOf(target.Payload), target)
