@@ -96,7 +96,7 @@ type move struct {
 	edit
 	name     zone.Name
 	from, to destination
-	// Dependents is zero for a name that is only known from the setting name_servers.
+	// Dependents is zero for a name that is only known from NS records or the setting name_servers.
 	Dependents
 }
 
@@ -115,6 +115,12 @@ func (o *Observer) movesIn(ctx context.Context, edits []edit) (moves []move, _ e
 		return nil, err
 	}
 	names := slices.AppendSeq(slices.Clone(configured), maps.Keys(servers))
+	// A zone may be delegated to the servers in its own NS records before any check has seen that.
+	for _, e := range edits {
+		if e.after != nil {
+			names = append(names, nameServersOf(e.after)...)
+		}
+	}
 	slices.Sort(names)
 	for _, text := range slices.Compact(names) {
 		name, _ := zone.ParseName(text) // no zone has the zero name

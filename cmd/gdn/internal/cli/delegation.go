@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -40,11 +39,18 @@ func (a *app) delegationCommand() *cobra.Command {
 
 func (a *app) printDelegation(zone string, d *client.Delegation) error {
 	a.printf("%s: %s\n", strings.ReplaceAll(d.State, "_", " "), safetext.Terminal(d.Reason))
-	if slices.Contains(d.Problems, string(problem.StaleDS)) {
-		a.printf("! the parent has a DS record, but the zone is not signed; %s\n", problem.StaleDS.Fix())
-	}
-	if slices.ContainsFunc(d.Problems, func(code string) bool { return code != string(problem.StaleDS) }) {
-		a.printf("! this is a problem until it is repaired; if it is intended, run gdn zone delegation %s --accept\n", safetext.Terminal(zone))
+	// A problem can be older than the state above, because a failed check does not end it.
+	for _, text := range d.Problems {
+		code := problem.Code(text)
+		if code == problem.StaleDS {
+			a.printf("! the parent has a DS record, but the zone is not signed; %s\n", code.Fix())
+			continue
+		}
+		if code.Declared() {
+			text = code.Clause()
+		}
+		a.printf("! %s; repair that, or if it is intended, run gdn zone delegation %s --accept\n",
+			safetext.Terminal(text), safetext.Terminal(zone))
 	}
 	if len(d.Servers) == 0 {
 		return nil

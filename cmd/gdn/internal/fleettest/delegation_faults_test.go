@@ -2,6 +2,7 @@ package fleettest_test
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 )
 
@@ -106,6 +108,10 @@ func TestLostDelegationIsAnnouncedUntilAccepted(t *testing.T) {
 			t.Errorf("the webhook got:\n%s", &announced)
 		}
 
+		if out, _ := cli.gdn(exitGood, "zone", "delegation", rig.Zone); !strings.Contains(out, "! the zone was delegated to the nodes") {
+			t.Errorf("the output does not name the problem:\n%s", out)
+		}
+
 		if list, err := tenant.admin.Problems(t.Context(), ""); err != nil || len(list.Items) > 0 {
 			t.Errorf("another tenant sees %+v, %v", list, err)
 		}
@@ -148,6 +154,22 @@ func TestMovingANameServerAwayNeedsConsent(t *testing.T) {
 		cli.rejects([]string{"apply", "--safe"}, "leads to no node or secondary")
 		point("127.0.2.2")
 		cli.gdn(exitGood, "apply", "--safe")
+	})
+}
+
+func TestMovingAnUncheckedNameServerAwayNeedsConsent(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := newSigningFleet(t, 1, rig.WithNodes(func(c *edgehost.EdgeConfig) {
+			c.ServiceAddresses = []netip.Addr{netip.MustParseAddr("192.0.2.53")}
+		}))
+		cli := fleet{Fleet: f.Fleet, t: t}
+		f.registry.Failing.Store(true) // so that no check succeeds
+		f.Must(f.API.CreateZone(t.Context(), api.NewZone{Name: "new.test"}))
+		cli.gdn(exitGood, "record", "set", "new.test", "@", "NS", "ns.new.test.")
+		cli.gdn(exitGood, "record", "set", "new.test", "ns", "A", "192.0.2.53")
+		f.Publish()
+		cli.gdn(exitGood, "record", "set", "new.test", "ns", "A", "198.51.100.99")
+		cli.rejects([]string{"apply", "--safe"}, "in the NS records of 1 zone", "leads to no node or secondary")
 	})
 }
 
