@@ -84,6 +84,9 @@ func (v *survey) readSigns(ctx context.Context) (err error) {
 		return nil
 	}
 	workspace := model.Given(v.scope.own, build.Selection{}).Workspace
+	if v.ownsMostZones(workspace) {
+		workspace = "" // the few other rows cost less than a lookup for each zone, and go unused
+	}
 	now := s.clock.DatabaseNow()
 	if s.delegations != nil {
 		v.delegated, err = s.signs.Delegated(ctx, workspace, now.Add(-zonedns.MaxCheckAge))
@@ -97,6 +100,20 @@ func (v *survey) readSigns(ctx context.Context) (err error) {
 	}
 	v.requests, err = s.events.RecentRequests(ctx, requested, healthMinutes)
 	return err
+}
+
+// ownsMostZones reports whether a workspace is known to have more than half of the platform's zones.
+func (v *survey) ownsMostZones(workspace string) bool {
+	if v.saved.Only != nil {
+		return false
+	}
+	owned := 0
+	for _, in := range v.saved.Zones {
+		if in.Workspace == workspace {
+			owned++
+		}
+	}
+	return owned > len(v.saved.Zones)/2
 }
 
 // healthOf returns the Health.State of a zone.
