@@ -13,9 +13,8 @@ import (
 const (
 	groupSize      = 64      // writes per system call
 	smallWriteSize = 8 << 10 // larger writes gain little
-	// Yielding for a group can wake an idle thread. So each time that no other write joins, twice as
-	// many skip grouping, within these limits.
-	minSolo, maxSolo = 4, 32
+	// soloWrites is the number of writes that skip grouping after a group had only one member.
+	soloWrites = 4
 )
 
 // A sender combines small writes to different sockets into one io_submit call, which the kernel
@@ -27,8 +26,7 @@ const (
 type sender struct {
 	mu    sync.Mutex
 	queue []*transfer
-	// solo counts down the writes that go alone, from backoff.
-	solo, backoff int
+	solo  int
 
 	submitting sync.Mutex // guards the fields below; acquired before mu
 	spare      []*transfer
@@ -112,13 +110,9 @@ func (s *sender) lead() {
 	defer s.submitting.Unlock()
 	s.mu.Lock()
 	group := s.queue
-	s.queue = s.spare
-	if len(group) == 1 {
-		s.backoff = min(max(2*s.backoff, minSolo), maxSolo)
-	} else {
-		s.backoff = 0
+	if s.queue = s.spare; len(group) == 1 {
+		s.solo = soloWrites
 	}
-	s.solo = s.backoff
 	s.mu.Unlock()
 	if len(group) > 1 {
 		s.submit(group)
