@@ -27,7 +27,7 @@ const (
 
 // traits is what decides whether a request is worth keeping.
 type traits struct {
-	// kind is a hash of the host, method, path group and presence of credentials. path is a hash too.
+	// kind is a hash of the scheme, host, method, path group and presence of credentials. path is a hash too.
 	kind, path uint64
 	body       int64
 	// rarity is higher for the kinds that operators tend to forget.
@@ -60,9 +60,9 @@ func traitsOf(data string) traits {
 	}
 	type kind struct {
 		host, method, group string
-		signedIn            bool
+		secure, signedIn    bool
 	}
-	t.kind = maphash.Comparable(pageSeed, kind{r.Host, r.Method, PathGroup(r.Path), signedIn})
+	t.kind = maphash.Comparable(pageSeed, kind{r.Host, r.Method, PathGroup(r.Path), r.TLSVersion != 0, signedIn})
 	return t
 }
 

@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"crypto/tls"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/learned"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -101,6 +103,30 @@ func TestRecentSampleHidesItsExemplar(t *testing.T) {
 	s.send(Request{Method: "GET", Path: "/"}, 200)
 	if got := s.after(0); len(got) != 1 || got[0].Exemplar {
 		t.Errorf("got %+v, want only the recent sample", got)
+	}
+}
+
+// A redirect to HTTPS breaks the clients that still write over plain HTTP.
+func TestEachSchemeHasItsExemplars(t *testing.T) {
+	s := newAgedSite(t, 1)
+	secure := Request{Method: "POST", Path: "/write", TLSVersion: tls.VersionTLS13}
+	s.send(secure, 204)
+	s.send(Request{Method: "POST", Path: "/write"}, 204)
+	s.after(time.Hour)
+	s.send(secure, 204)
+	if got := s.after(0); len(got) != 2 || got[0].Request().TLSVersion == got[1].Request().TLSVersion {
+		t.Errorf("got %d samples, want one for each scheme", len(got))
+	}
+}
+
+func TestHTTPSSampleDoesNotHideAPlainEntry(t *testing.T) {
+	s := newAgedSite(t, 1)
+	s.send(Request{Method: "POST", Path: "/write", TLSVersion: tls.VersionTLS13}, 204)
+	for version, want := range map[uint16]int{0: 1, tls.VersionTLS12: 0} {
+		entry := learned.Entry{Name: agedHost, Method: "POST", Path: "/write", Status: 204, TLSVersion: version, Restored: true}
+		if got, _ := learnedSamples([]learned.Entry{entry}, s.after(0), nil); len(got) != want {
+			t.Errorf("TLS version %x: got %d samples, want %d", version, len(got), want)
+		}
 	}
 }
 

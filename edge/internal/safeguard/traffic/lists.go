@@ -233,12 +233,17 @@ func learnedSamples(entries []learned.Entry, requests, queries []Sample) (web, d
 		name, method, path         string
 		qtype                      uint16
 		failed, signedIn, hasQuery bool
+		// plain is set if only a sample of plain HTTP will do, because a redirect to HTTPS can harm it.
+		plain bool
 	}
 	sampled := map[subject]bool{}
 	for i := range requests {
 		r, _ := unpackRequest(requests[i].data)
 		failed := requests[i].Status >= http.StatusBadRequest
-		sampled[subject{r.Host, r.Method, r.Path, 0, failed, SignedIn(&requests[i]), r.Query != ""}] = true
+		key := subject{r.Host, r.Method, r.Path, 0, failed, SignedIn(&requests[i]), r.Query != "", false}
+		sampled[key] = true
+		key.plain = r.TLSVersion == 0
+		sampled[key] = true
 	}
 	for i := range queries {
 		wire, qtype := queries[i].Question()
@@ -252,9 +257,10 @@ func learnedSamples(entries []learned.Entry, requests, queries []Sample) (web, d
 		if hasExemplar || isStale {
 			continue
 		}
+		plain := e.Type == 0 && e.TLSVersion == 0
 		for _, form := range formsOf(e) {
 			switch {
-			case sampled[subject{e.Name, e.Method, e.Path, e.Type, e.Outcome() != learned.Worked, e.SignedIn, form.HadQuery}]:
+			case sampled[subject{e.Name, e.Method, e.Path, e.Type, e.Outcome() != learned.Worked, e.SignedIn, form.HadQuery, plain}]:
 			case e.Type != 0:
 				dns = append(dns, SampleOf(form))
 			default:
