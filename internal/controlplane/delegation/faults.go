@@ -28,7 +28,6 @@ func findFaults(d *zonedns.Delegation, before zonedns.Delegation, leaving bool) 
 		return !s.Observed() && slices.Contains(d.Known, zonedns.KnownServer{Name: s.Name, Own: true})
 	}
 	served := d.Any(zonedns.Server.Own)
-	wasServed := slices.ContainsFunc(before.Known, func(k zonedns.KnownServer) bool { return k.Own })
 	switch {
 	case d.Error != "", !served && d.Any(mayStillServe):
 		d.Faults, d.Accepted = before.Faults, before.Accepted
@@ -36,7 +35,7 @@ func findFaults(d *zonedns.Delegation, before zonedns.Delegation, leaving bool) 
 	case leaving:
 		return
 	case !served:
-		if wasServed || faultOf(before, problem.DelegationLost) != nil {
+		if wasServed(before) || faultOf(before, problem.DelegationLost) != nil {
 			add(problem.DelegationLost, "resolvers no longer reach a node or secondary: "+d.Reason(), nil)
 		}
 		return
@@ -57,6 +56,11 @@ func findFaults(d *zonedns.Delegation, before zonedns.Delegation, leaving bool) 
 		isCause := func(s zonedns.Server) bool { return s.Finding != zonedns.Current && slices.Contains(faulty, s.Name) }
 		add(problem.PartlyDelegated, "it is partly delegated: "+d.Describe(isCause), faulty)
 	}
+}
+
+// wasServed reports whether the delegation led to a node or secondary when it was last seen.
+func wasServed(d zonedns.Delegation) bool {
+	return slices.ContainsFunc(d.Known, func(k zonedns.KnownServer) bool { return k.Own })
 }
 
 // isFaulty reports whether a server of d gives resolvers other answers than the nodes, or none.

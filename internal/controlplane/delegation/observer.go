@@ -223,7 +223,8 @@ func (o *Observer) stored(ctx context.Context, id zone.ID) (zonedns.Delegation, 
 func (o *Observer) nextCheck(d zonedns.Delegation) time.Time {
 	now := o.cfg.Now()
 	recentFault := slices.ContainsFunc(d.Faults, func(f zonedns.Fault) bool { return now.Sub(f.Since) < maxAge })
-	if d.State() == zonedns.PartlyDelegated || d.StaleDS || recentFault {
+	outOfSight := d.State() == zonedns.NotChecked && wasServed(d) && d.Faults == nil
+	if d.State() == zonedns.PartlyDelegated || d.StaleDS || recentFault || outOfSight {
 		return now.Add(recheckInterval)
 	}
 	return now.Add(checkInterval)

@@ -198,7 +198,14 @@ func TestStates(t *testing.T) {
 		{"lame server", zonedns.NotDelegated, "no SOA record", func(w *world) { w.moveTo(provider, new(testdns.Records)) }},
 		{"name without an address", zonedns.NotDelegated, "has no address", func(w *world) { w.point() }},
 		{"silent server", zonedns.NotChecked, "did not respond", func(w *world) { w.point(provider) }},
-		{"one silent address", zonedns.PartlyDelegated, "did not respond", func(w *world) { w.point(node, provider) }},
+		{"one silent address", zonedns.PartlyDelegated, "did not respond (at one of", func(w *world) { w.point(node, provider) }},
+		{"silent glue", zonedns.PartlyDelegated, "did not respond (at the parent's glue", func(w *world) {
+			w.registry.Glue.Set("ns1.test", 60, dns.TypeA, provider)
+		}},
+		{"mistyped address", zonedns.PartlyDelegated, "did not respond (at an address record", func(w *world) {
+			w.registry.Glue.Set("ns1.test", 60, dns.TypeA, node)
+			w.point(provider)
+		}},
 		{"slow server", zonedns.Delegated, "ns1.test", func(w *world) {
 			w.moveTo(provider, dns.HandlerFunc(func(out dns.ResponseWriter, query *dns.Msg) {
 				time.Sleep(1500 * time.Millisecond)
@@ -299,6 +306,19 @@ func TestEachZoneIsCheckedHourly(t *testing.T) {
 		w.wantChecks(100)
 		time.Sleep(5 * time.Minute)
 		w.wantChecks(200)
+	})
+}
+
+func TestFailedCheckOfAWorkingZoneIsRepeatedSoon(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.checkZone(example)
+		time.Sleep(checkInterval)
+		w.registry.Failing.Store(true)
+		w.checkZone(example)
+		if got := time.Until(w.due[example.ID]); got != recheckInterval {
+			t.Errorf("the next check is due in %s, want %s", got, recheckInterval)
+		}
 	})
 }
 

@@ -26,6 +26,8 @@ const (
 // answer is what one address of a name server has returned.
 type answer struct {
 	zonedns.Server
+	// where tells the address from the name's others, without showing it. It completes Detail.
+	where string
 	// responded is set once a query has got a response.
 	responded bool
 	// node is set if the server has identified itself as one. proved is also set if it has a signature

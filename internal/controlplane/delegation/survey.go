@@ -149,11 +149,14 @@ func (s *survey) findStaleNS(ctx context.Context) {
 
 // locate returns an entry for each address of a name server. Those to query have no finding yet.
 func (s *survey) locate(ctx context.Context, name string, glue []dns.RR) []answer {
-	addresses, err := s.addresses(ctx, name)
+	resolved, err := s.addresses(ctx, name)
 	// Resolvers use the parent's glue too, even if it is stale.
-	addresses = append(addresses, addressesIn(owned[dns.RR](glue, name))...)
-	if addresses != nil {
-		return s.at(name, addresses)
+	glued := addressesIn(owned[dns.RR](glue, name))
+	if all := s.at(name, slices.Concat(resolved, glued)); all != nil {
+		for i := range all {
+			all[i].where = whichAddress(all[i].Address, resolved, glued)
+		}
+		return all
 	}
 	a := answer{Server: zonedns.Server{Name: name}}
 	if err != nil {
@@ -162,6 +165,19 @@ func (s *survey) locate(ctx context.Context, name string, glue []dns.RR) []answe
 		a.fail(zonedns.Lame, "has no address")
 	}
 	return []answer{a}
+}
+
+// whichAddress returns the value of answer.where, which is empty for a name's only address.
+func whichAddress(a netip.Addr, resolved, glued []netip.Addr) string {
+	switch {
+	case len(resolved) > 0 && !slices.Contains(resolved, a):
+		return " (at the parent's glue, which differs from its address records)"
+	case len(glued) > 0 && !slices.Contains(glued, a):
+		return " (at an address record that differs from the parent's glue)"
+	case len(resolved) > 1 || len(glued) > 1:
+		return " (at one of its addresses)"
+	}
+	return ""
 }
 
 // at is like locate for known addresses.
@@ -194,6 +210,9 @@ func (s *survey) result(newest uint32) (d zonedns.Delegation) {
 		if a.Finding == "" {
 			s.classify(&a, newest)
 		}
+		if a.Finding != zonedns.Current && s.isProvedElsewhere(a) {
+			a.Detail += a.where
+		}
 		d.TTL = max(d.TTL, a.nsTTL)
 		d.Servers = append(d.Servers, a.Server)
 	}
@@ -202,6 +221,11 @@ func (s *survey) result(newest uint32) (d zonedns.Delegation) {
 		d.StaleNS = s.staleNS
 	}
 	return d
+}
+
+// isProvedElsewhere reports whether another address of the name leads to a node or secondary, and a does not.
+func (s *survey) isProvedElsewhere(a answer) bool {
+	return !a.proved && slices.ContainsFunc(s.answers, func(o answer) bool { return o.Name == a.Name && o.proved })
 }
 
 // lacksFamilyOf reports whether an address is silent only because the control plane seems to lack

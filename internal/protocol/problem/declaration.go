@@ -23,6 +23,8 @@ type Declaration struct {
 	Code     Code
 	Severity Severity
 	Subject  Kind
+	// Outside means that the control plane finds the problem in its checks of delegations, and no node does.
+	Outside bool
 	// Cause is the general cause. Each problem has its own, more exact one.
 	Cause string
 	// Fixes holds the alternatives, best first. See [remedy.Choose].

@@ -249,17 +249,21 @@ var ofCertificates = []Declaration{{
 }}
 
 var ofSigning = []Declaration{{
-	Code: DSMismatch, Severity: Failing, Subject: DNSKeys, Cause: "The parent's DS records match none of the zone's keys.",
+	Code: DSMismatch, Severity: Failing, Subject: DNSKeys, Outside: true,
+	Cause: "The parent's DS records match none of the zone's keys.",
 	Fixes: showDNSSEC("if the domain is moving here, add the other provider's keys; otherwise remove the DS records at the registrar, or enter the zone's own"),
 }, {
-	Code: DSLost, Severity: Warning, Subject: DNSKeys, Cause: "The parent has dropped the zone's DS record, so resolvers no longer validate it.",
+	Code: DSLost, Severity: Warning, Subject: DNSKeys, Outside: true,
+	Cause:   "The parent has dropped the zone's DS record, so resolvers no longer validate it.",
 	Fixes:   showDNSSEC("enter the DS record at the registrar again, or disable DNSSEC"),
 	Follows: []Code{DelegationLost}, Within: SameZone,
 }, {
-	Code: DSUnknown, Severity: Warning, Subject: DNSKeys, Cause: "The control plane cannot look up the parent's DS records.",
+	Code: DSUnknown, Severity: Warning, Subject: DNSKeys, Outside: true,
+	Cause: "The control plane cannot look up the parent's DS records.",
 	Fixes: diagnose("check the zone's delegation, or have an operator check the control plane's resolver (GUARDYN_ALIAS_RESOLVERS)"),
 }, {
-	Code: ServerBogus, Severity: Failing, Subject: DNSKeys, Cause: "A delegated name server gives answers that do not validate.",
+	Code: ServerBogus, Severity: Failing, Subject: DNSKeys, Outside: true,
+	Cause:   "A delegated name server gives answers that do not validate.",
 	Fixes:   showDNSSEC("make the server transfer the zone, or remove it from the delegation and the zone's NS records"),
 	Follows: []Code{DelegationLost}, Within: SameZone,
 }, {
@@ -332,13 +336,16 @@ var ofZones = []Declaration{{
 }}
 
 var ofDelegations = []Declaration{{
-	Code: DelegationLost, Severity: Failing, Subject: Zone, Cause: "The zone was delegated to the nodes, but resolvers no longer reach a node or secondary.",
+	Code: DelegationLost, Severity: Failing, Subject: Zone, Outside: true,
+	Cause: "The zone was delegated to the nodes, but resolvers no longer reach a node or secondary.",
 	Fixes: showDelegation("check the domain's registration, its name servers and their addresses; if it has moved on purpose, accept that"),
 }, {
-	Code: StaleDS, Severity: Failing, Subject: Zone, Cause: "The parent has a DS record, but the zone is not signed, so validating resolvers reject it.",
+	Code: StaleDS, Severity: Failing, Subject: Zone, Outside: true,
+	Cause: "The parent has a DS record, but the zone is not signed, so validating resolvers reject it.",
 	Fixes: diagnose("remove the DS record at the registrar"),
 }, {
-	Code: PartlyDelegated, Severity: Warning, Subject: Zone, Cause: "Some delegated name servers do not serve the zone's current records.",
+	Code: PartlyDelegated, Severity: Warning, Subject: Zone, Outside: true,
+	Cause:   "Some delegated name servers do not serve the zone's current records.",
 	Fixes:   showDelegation("repair the servers, or remove them at the registrar and from the zone's NS records; if they are intended, accept that"),
 	Follows: []Code{ServerBogus, SecondaryBehind, TooManyAliases, TransferBlocked}, Within: SameZone,
 }}

@@ -228,12 +228,12 @@ func (r *Row) followParent(waited bool, now time.Time) {
 	switch {
 	case d.Phase == AwaitingDS && p.Active:
 		r.enter(Secure, now)
-	case d.Phase == AwaitingDS && r.Lacking() != nil:
-		// The DS would now make that server's answers bogus, so withdraw the offer.
+	case d.Phase == AwaitingDS && r.rulesOutDS():
+		// The DS could now make a server's answers bogus, so withdraw the offer.
 		r.enter(Publishing, now)
 	case d.Phase == MovingIn && d.Leaving():
 		// Only the user ends a move out. The new provider's DS may arrive at any time.
-	case d.Phase == Secure && !p.Active && r.Lacking() != nil:
+	case d.Phase == Secure && !p.Active && r.rulesOutDS():
 		r.enter(Publishing, now)
 	case d.Phase == Secure && !p.Active:
 		r.enter(AwaitingDS, now)

@@ -87,6 +87,24 @@ func (r *Row) Unchecked() string {
 	return r.Progress.Delegation.Gap()
 }
 
+// rulesOutDS reports whether the delegation no longer allows the first DS record. A server that does not
+// serve the zone now may return with an unsigned copy, unless it is a node or secondary that is only down.
+func (r *Row) rulesOutDS() bool {
+	if r.Lacking() != nil {
+		return true
+	}
+	// An operator has answered for the servers that the control plane cannot see.
+	if r.Progress.Vouched != 0 || !r.checkedInPhase() {
+		return false
+	}
+	d := r.Progress.Delegation
+	isDoubtful := func(s Server) bool {
+		wasOwn := slices.Contains(d.Known, KnownServer{Name: s.Name, Own: true})
+		return s.Finding == Lame || (s.Silent && !wasOwn)
+	}
+	return d.State() == NotDelegated || d.Any(isDoubtful)
+}
+
 // serversReady reports whether the delegated servers allow the phase to end, in a check that began
 // at since or later.
 func (r *Row) serversReady(since time.Time) bool {

@@ -31,15 +31,46 @@ func printProblems(printf func(string, ...any), list *client.RuntimeProblems, li
 
 // printFindings prints up to limit findings, each with its fix. list has the counts of nodes.
 func printFindings(printf func(string, ...any), all []describe.Finding, list *client.RuntimeProblems, limit int) {
-	shown := all[:min(len(all), limit)]
-	for _, f := range shown {
-		for _, line := range findingLines(f, list.Nodes) {
+	groups := groupFindings(all)
+	more := len(all) + list.Omitted
+	for _, group := range groups[:min(len(groups), limit)] {
+		for _, line := range findingLines(group[0], list.Nodes) {
 			printf("%s\n", safetext.Terminal(line))
 		}
+		var others []string
+		for _, f := range group[1:] {
+			others = append(others, f.Zone)
+		}
+		if others != nil {
+			printf("  the same applies to %s\n", safetext.Terminal(firstNames(others)))
+		}
+		more -= len(group)
 	}
-	if more := len(all) + list.Omitted - len(shown); more > 0 {
+	if more > 0 {
 		printf("and %s; gdn status --zone ZONE shows those of a zone\n", count(more, "more problem"))
 	}
+}
+
+// groupFindings joins the problems of delegations that have the same cause. One dead name server gives
+// each of its zones such a problem.
+func groupFindings(all []describe.Finding) (groups [][]describe.Finding) {
+	type fault struct{ code, cause string }
+	index := map[fault]int{}
+	for _, f := range all {
+		if p := f.Runtime; p != nil && isSeenFromOutside(p) && f.Related == nil {
+			if i, seen := index[fault{p.Code, p.Cause}]; seen {
+				groups[i] = append(groups[i], f)
+				continue
+			}
+			index[fault{p.Code, p.Cause}] = len(groups)
+		}
+		groups = append(groups, []describe.Finding{f})
+	}
+	return groups
+}
+
+func isSeenFromOutside(p *client.RuntimeProblem) bool {
+	return problem.Code(p.Code).Declaration().Outside
 }
 
 func findingLines(f describe.Finding, nodes int) []string {
@@ -50,6 +81,9 @@ func findingLines(f describe.Finding, nodes int) []string {
 	lines := []string{mark + f.Title()}
 	if p := f.Runtime; p != nil {
 		seen := fmt.Sprintf("  on %d of %s", p.Nodes, count(nodes, "node"))
+		if isSeenFromOutside(p) {
+			seen = "  found by the periodic check of the delegation"
+		}
 		if len(p.NodeNames) > 0 {
 			seen += " (" + firstNames(p.NodeNames) + ")"
 		}

@@ -75,3 +75,19 @@ func TestStatusGivesTheFixOfANodeProblem(t *testing.T) {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
+
+func TestDeadNameServerIsListedOnce(t *testing.T) {
+	list := &client.RuntimeProblems{Nodes: 2}
+	for i, server := range []string{"ns1", "ns2", "ns1", "ns1"} {
+		list.Items = append(list.Items, client.RuntimeProblem{
+			Zone: fmt.Sprintf("z%d.example", i), Code: string(problem.PartlyDelegated), Cause: server + " did not respond", Nodes: 2,
+		})
+	}
+	var out strings.Builder
+	printProblems((&app{Env: Env{Stdout: &out}}).printf, list, 2)
+	for text, want := range map[string]int{"ns1 did": 1, "ns2 did": 1, "z3.example": 1, "2 nodes": 0, "more problem": 0} {
+		if got := strings.Count(out.String(), text); got != want {
+			t.Errorf("%q appears %d times, want %d:\n%s", text, got, want, &out)
+		}
+	}
+}

@@ -129,6 +129,7 @@ func TestDSWaitsForTheZonesOwnNameServers(t *testing.T) {
 		f.Publish()
 		f.Must(f.API.EnableDNSSEC(t.Context(), rig.Zone, client.EnableDNSSEC{}))
 		f.wantNoDSOffer(f.stays(zonedns.Publishing, "correct_ns_records", "ns.provider.test"))
+		f.stays(zonedns.Publishing, "correct_ns_records", "--zone "+rig.Zone) // other zones may have drafts
 		f.Edit(shortSOA, "@ 2 NS "+nodeServer)
 		f.Publish()
 		f.setDS(f.reaches(rig.Zone, zonedns.AwaitingDS).DS)
@@ -206,5 +207,21 @@ func TestLostDSIsAProblemUntilRepairedOrAccepted(t *testing.T) {
 		f.hasProblems("ds_lost")
 		fleet{Fleet: f.Fleet, t: t}.gdn(exitGood, "zone", "delegation", rig.Zone, "--accept")
 		f.nextCheckFinds()
+	})
+}
+
+func TestBrokenDelegationWithdrawsTheDSOffer(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := newSigningFleet(t, 1)
+		f.registry.Set("ns.silent.test", 2, dns.TypeA, "198.51.100.41")
+		f.Must(f.API.EnableDNSSEC(t.Context(), rig.Zone, client.EnableDNSSEC{}))
+		for _, servers := range [][]string{nil, {nodeServer, f.startLame()}, {nodeServer, "ns.silent.test."}} {
+			f.delegate(2, nodeServer)
+			f.reaches(rig.Zone, zonedns.AwaitingDS)
+			f.delegate(2, servers...)
+			withdrawn := f.reaches(rig.Zone, zonedns.Publishing)
+			elapse(time.Second)
+			f.wantNoDSOffer(withdrawn)
+		}
 	})
 }

@@ -34,10 +34,11 @@ func (z *zoneRun) checkDelegation(ctx context.Context, dnsOnly bool) Step {
 		return z.explainSilence(ctx, d)
 	case lost:
 		z.elsewhere = foreign != nil
-		return Failed.saying("resolvers no longer reach a node or secondary: %s", d.Reason).
-			fix("%s", problem.DelegationLost.Fix()).run("gdn zone delegation %s", z.zone)
+		return z.explainLoss(d)
+	case err != nil && state == zonedns.PartlyDelegated: // the control plane has its own resolver
+		return z.explainPartial(ctx, d)
 	case err != nil:
-		return unchecked(err)
+		return withoutResolver(err, d)
 	case m.Rcode == dns.RcodeNameError:
 		return z.delegate(ctx, Failed.saying("%s does not exist in DNS (NXDOMAIN): it is not registered or not delegated", apex))
 	case owned[*dns.SOA](m.Ns, apex) != nil:
@@ -45,17 +46,40 @@ func (z *zoneRun) checkDelegation(ctx context.Context, dnsOnly bool) Step {
 	case state == zonedns.Delegated:
 		z.delegated = true
 		return OK.saying("delegated: %s", d.Reason)
-	case state == zonedns.PartlyDelegated && onlyOwnNSIsWrong(d):
-		z.delegated = true
-		return z.correctOwnNS(d)
-	case state == zonedns.PartlyDelegated && foreign != nil:
-		return z.delegate(ctx, Warning.saying("partly delegated: %s", d.Reason))
 	case state == zonedns.PartlyDelegated:
-		z.delegated = true
-		return Warning.saying("partly delegated: %s", d.Reason).
-			fix("repair each such server, or correct or remove its name at the registrar; a secondary that is behind catches up with its next transfer")
+		return z.explainPartial(ctx, d)
 	}
 	return z.checkUnconfirmed(ctx, owned[*dns.NS](m.Answer, apex), dnsOnly)
+}
+
+func (z *zoneRun) explainLoss(d *client.Delegation) Step {
+	s := Failed.saying("resolvers no longer reach a node or secondary: %s", d.Reason)
+	if ours := NameServers(z.nodes); len(ours) > 0 {
+		s.Observed += "; the zone's name servers here are " + strings.Join(ours, ", ")
+	}
+	return s.fix("%s", problem.DelegationLost.Fix()).run("gdn zone delegation %s", z.zone)
+}
+
+func withoutResolver(err error, d *client.Delegation) Step {
+	s := unchecked(err)
+	if d.State != string(zonedns.NotChecked) {
+		s.Observed += "; the control plane found that " + d.Reason
+	}
+	return s.fix("repair the resolver, or name another with --resolver ADDRESS").plainly("have an operator check the control plane's resolver")
+}
+
+// explainPartial describes a zone that is partly delegated.
+func (z *zoneRun) explainPartial(ctx context.Context, d *client.Delegation) Step {
+	if onlyOwnNSIsWrong(d) {
+		z.delegated = true
+		return z.correctOwnNS(d)
+	}
+	s := Warning.saying("partly delegated: %s", d.Reason)
+	if serversWith(d, zonedns.Foreign) != nil {
+		return z.delegate(ctx, s)
+	}
+	z.delegated = true
+	return s.fix("repair each such server, correct its address or glue, or remove its name at the registrar; a secondary that is behind catches up with its next transfer")
 }
 
 // explainSilence describes a zone for which the resolver gets no answer from any name server.

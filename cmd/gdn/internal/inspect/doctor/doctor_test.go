@@ -106,7 +106,7 @@ func TestFailingResolverIsNoFinding(t *testing.T) {
 		const want = "published:ok delegation:skipped dnssec:skipped site:ok address:skipped ipv6:skipped connection:ok certificate:ok rules:ok origin:ok checks:ok problems:ok"
 		for _, rcode := range []int{dns.RcodeServerFailure, dns.RcodeRefused} {
 			s.dns.change(func() { s.dns.rcodes["."] = rcode })
-			s.want(s.wantOutline(www, want), "delegation", doctor.Skipped, "could not check", dns.RcodeToString[rcode])
+			s.want(s.wantOutline(www, want), "delegation", doctor.Skipped, "could not check", dns.RcodeToString[rcode], "--resolver")
 		}
 		began := time.Now()
 		s.Local.Disconnect(s.Net.Host(resolverAddress))
