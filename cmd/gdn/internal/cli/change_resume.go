@@ -3,7 +3,9 @@ package cli
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -22,10 +24,9 @@ func (a *app) resumeCommand() *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("listing the waiting changes: %w", err)
 			}
-			if a.json {
-				return a.printJSON(waiting)
+			if err := a.printWaiting(ctx, c, waiting); err != nil || a.json {
+				return err
 			}
-			a.printWaiting(ctx, c, waiting)
 			if dryRun {
 				a.notef("dry run: nothing was changed\n")
 				return nil
@@ -33,7 +34,8 @@ func (a *app) resumeCommand() *cobra.Command {
 			return a.setFreeze(ctx, c, client.Freeze{})
 		}))
 	cmd.Long = `List the waiting changes, and resume publishing after a freeze. Each change is checked again at
-its turn. Look first with --dry-run, and cancel any that you do not want with gdn undo CHANGE.`
+its turn. Look first with --dry-run, and cancel any that you do not want with gdn undo CHANGE.
+Dynamic updates are only counted, unless you add --verbose.`
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "list the waiting changes without resuming")
 	a.itemsFlag(cmd)
 	return cmd
@@ -42,8 +44,7 @@ its turn. Look first with --dry-run, and cancel any that you do not want with gd
 // maxDetailedChanges limits the waiting changes whose edits are read, because each takes a request.
 const maxDetailedChanges = 50
 
-// waitingChanges returns the queued changes, oldest first. Only the first maxDetailedChanges
-// include their edits, because each takes another request.
+// waitingChanges returns the queued changes, oldest first.
 func waitingChanges(ctx context.Context, c *api.Client) ([]client.Change, error) {
 	changes, err := collect(ctx, 0, func(ctx context.Context, page api.PageOptions) (*api.Page[client.Change], error) {
 		return c.Changes(ctx, client.ChangeOptions{PageOptions: page, Open: true})
@@ -53,23 +54,48 @@ func waitingChanges(ctx context.Context, c *api.Client) ([]client.Change, error)
 	}
 	changes = slices.DeleteFunc(changes, func(ch client.Change) bool { return ch.State != client.ChangeQueued })
 	slices.Reverse(changes)
-	for i := range min(len(changes), maxDetailedChanges) {
-		detailed, err := c.Change(ctx, changes[i].ID)
-		if err != nil {
-			return nil, err
-		}
-		changes[i] = *detailed
-	}
 	return changes, nil
 }
 
-func (a *app) printWaiting(ctx context.Context, c *api.Client, changes []client.Change) {
-	if len(changes) == 0 {
-		a.printf("No change is waiting.\n")
-		return
+// addEdits reads the edits of the first maxDetailedChanges.
+func addEdits(ctx context.Context, c *api.Client, changes []client.Change) error {
+	for i := range min(len(changes), maxDetailedChanges) {
+		detailed, err := c.Change(ctx, changes[i].ID)
+		if err != nil {
+			return fmt.Errorf("reading the waiting changes: %w", err)
+		}
+		changes[i] = *detailed
 	}
-	a.printf("Resuming publishes %s:\n", count(len(changes), "waiting change"))
-	a.printChanges(ctx, c, changes)
+	return nil
+}
+
+func (a *app) printWaiting(ctx context.Context, c *api.Client, waiting []client.Change) error {
+	// Hundreds of updates can wait, and would hide the changes that need a look.
+	var listed []client.Change
+	updates := map[string]int{} // by key and zone
+	for _, ch := range waiting {
+		if isUpdate := strings.HasPrefix(ch.Author, "tsig:"); isUpdate && !a.verbose && !a.json {
+			updates[ch.Author+" in "+firstNames(ch.Zones)]++
+		} else {
+			listed = append(listed, ch)
+		}
+	}
+	if err := addEdits(ctx, c, listed); err != nil {
+		return err
+	}
+	if a.json {
+		return a.printJSON(listed)
+	}
+	if len(waiting) == 0 {
+		a.printf("No change is waiting.\n")
+		return nil
+	}
+	a.printf("Resuming publishes %s:\n", count(len(waiting), "waiting change"))
+	a.printChanges(ctx, c, listed)
+	for _, source := range slices.Sorted(maps.Keys(updates)) {
+		a.printf("  %s by %s\n", count(updates[source], "dynamic update"), source)
+	}
+	return nil
 }
 
 // printChanges lists changes with their edits, or with their zones if the edits are unknown.
