@@ -8,16 +8,14 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
-	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 const (
-	// A node bundles updates for bundlingPeriod after it has had bundlingFrom of them in flight.
-	bundlingFrom   = 16
+	// A node bundles updates for bundlingPeriod after it has had zonedns.MinBurst of them in flight.
 	bundlingPeriod = 250 * time.Millisecond
 	// bundleWait is how long the first update of a bundle waits for others.
-	bundleWait = time.Millisecond
+	bundleWait = 5 * time.Millisecond
 	// maxBundledMessage keeps a full bundle within maxUpdateBody.
 	maxBundledMessage = 1 << 10
 )
@@ -31,7 +29,10 @@ func (n *NodeClient) ForwardUpdate(ctx context.Context, u zonedns.Update) (res z
 		return n.forwardAlone(ctx, u)
 	}
 	if index == 0 {
-		wait.Sleep(ctx, bundleWait)
+		select {
+		case <-b.complete:
+		case <-time.After(bundleWait):
+		}
 		n.updates.seal(b)
 		b.results, b.err = n.forward(ctx, b.updates)
 		close(b.done)
@@ -66,17 +67,21 @@ func (n *NodeClient) forward(ctx context.Context, updates []zonedns.Update) ([]z
 // updateBundle holds the updates of one request. The caller of the first sends it, and closes done.
 type updateBundle struct {
 	updates []zonedns.Update
-	done    chan struct{}
-	results []zonedns.UpdateResult
-	err     error
+	// complete is closed if the bundle is full, or no further update is expected.
+	complete chan struct{}
+	done     chan struct{}
+	results  []zonedns.UpdateResult
+	err      error
 }
 
 // updateBundler keeps zones apart, because a response waits for the slowest of its updates.
 type updateBundler struct {
 	mu       sync.Mutex
 	inFlight int
-	until    time.Time
-	open     map[zone.Name]*updateBundle
+	// peak is the highest inFlight since it was last 0, and clients is the peak before that.
+	peak, clients int
+	until         time.Time
+	open          map[zone.Name]*updateBundle
 }
 
 // join counts u until leave is called. It returns nil if u needs a request of its own.
@@ -85,7 +90,8 @@ func (s *updateBundler) join(u zonedns.Update) (_ *updateBundle, index int) {
 	defer s.mu.Unlock()
 	now := time.Now()
 	s.inFlight++
-	if s.inFlight >= bundlingFrom {
+	s.peak = max(s.peak, s.inFlight)
+	if s.inFlight >= zonedns.MinBurst {
 		s.until = now.Add(bundlingPeriod)
 	}
 	if now.After(s.until) || len(u.Message) > maxBundledMessage {
@@ -95,11 +101,16 @@ func (s *updateBundler) join(u zonedns.Update) (_ *updateBundle, index int) {
 		s.open = map[zone.Name]*updateBundle{}
 	}
 	b := s.open[u.Zone]
-	if b == nil || len(b.updates) == maxBundle {
-		b = &updateBundle{done: make(chan struct{})}
+	if b == nil {
+		b = &updateBundle{complete: make(chan struct{}), done: make(chan struct{})}
 		s.open[u.Zone] = b
 	}
 	b.updates = append(b.updates, u)
+	allAreBack := s.inFlight == s.clients
+	if allAreBack || len(b.updates) == maxBundle {
+		delete(s.open, u.Zone)
+		close(b.complete)
+	}
 	return b, len(b.updates) - 1
 }
 
@@ -107,6 +118,9 @@ func (s *updateBundler) leave() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.inFlight--
+	if s.inFlight == 0 {
+		s.clients, s.peak = s.peak, 0
+	}
 }
 
 // seal stops further updates from joining b.

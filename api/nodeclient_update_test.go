@@ -41,7 +41,7 @@ func (e *updateEcho) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestEachBundledUpdateGetsItsOwnResult(t *testing.T) {
-	const alone = bundlingFrom - 1
+	const alone = zonedns.MinBurst - 1
 	const updates = alone + 2*maxBundle
 	for knowsBundles, want := range map[bool]int32{true: alone + 2, false: updates} {
 		synctest.Test(t, func(t *testing.T) {
@@ -65,4 +65,28 @@ func TestEachBundledUpdateGetsItsOwnResult(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestBundleWaitsOnlyForMissingClients(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var s updateBundler
+		completes := func(clients int) bool {
+			var b *updateBundle
+			for range clients {
+				b, _ = s.join(zonedns.Update{})
+				defer s.leave()
+			}
+			s.seal(b)
+			select {
+			case <-b.complete:
+				return true
+			default:
+				return false
+			}
+		}
+		got := [...]bool{completes(20), completes(20), completes(19), completes(19)}
+		if want := [...]bool{false, true, false, true}; got != want {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	})
 }

@@ -21,6 +21,7 @@ type viewUpdates struct {
 type zoneUpdates struct {
 	log     zonedns.Stamp
 	entries int
+	overlay zonedns.Overlay
 	zone    *Zone
 }
 
@@ -80,10 +81,14 @@ func (z *Zone) withEntries(s *zonedns.Served, entries zonedns.Entries) *Zone {
 		return z
 	}
 	log := s.Updates.Lineage.Last()
-	if c := z.updates.Load(); c != nil && c.log == log && c.entries == len(entries) {
-		return c.zone
+	var overlay zonedns.Overlay
+	if c := z.updates.Load(); c != nil {
+		if c.log == log && c.entries == len(entries) {
+			return c.zone
+		}
+		overlay = c.overlay
 	}
-	config := entries.Apply(z.Config)
+	config := overlay.Apply(z.Config, entries)
 	records, err := rrset.Compile(config)
 	if err != nil { // the control plane has validated each record, and the rest of the zone must be served
 		return z
@@ -92,6 +97,6 @@ func (z *Zone) withEntries(s *zonedns.Served, entries zonedns.Entries) *Zone {
 		Config: z.Config, Records: records, Pools: z.Pools, Steering: steering.Compile(config, records, z.Pools),
 		TLS: z.TLS, apex: z.apex, owners: z.owners,
 	}
-	z.updates.Store(&zoneUpdates{log, len(entries), updated})
+	z.updates.Store(&zoneUpdates{log, len(entries), overlay, updated})
 	return updated
 }

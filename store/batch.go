@@ -24,7 +24,7 @@ func (q querier) eachIn(ctx context.Context, f func(*sql.Rows) error, statement 
 // eachWith runs a statement for batches of rows, which it can read from a table of the form
 // "name (a, b)". All their values must be strings. f is as for eachIn.
 func (q querier) eachWith(ctx context.Context, f func(*sql.Rows) error, table string, rows [][]any, statement string) error {
-	for batch := range slices.Chunk(rows, chunkRows) {
+	for batch := range slices.Chunk(rows, q.dialect.valuesRows()) {
 		if err := q.each(ctx, f, `WITH `+table+` AS (VALUES `+tuples(len(batch), len(batch[0]))+`) `+statement, slices.Concat(batch...)...); err != nil {
 			return err
 		}
@@ -34,7 +34,7 @@ func (q querier) eachWith(ctx context.Context, f func(*sql.Rows) error, table st
 
 // insertAll inserts rows in batches and skips those that exist. into has the form "table (a, b)".
 func (q querier) insertAll(ctx context.Context, into string, rows [][]any) error {
-	for batch := range slices.Chunk(rows, chunkRows) {
+	for batch := range slices.Chunk(rows, q.dialect.valuesRows()) {
 		statement := `INSERT INTO ` + into + ` VALUES ` + tuples(len(batch), len(batch[0])) + ` ON CONFLICT DO NOTHING`
 		if _, err := q.exec(ctx, statement, slices.Concat(batch...)...); err != nil {
 			return err

@@ -31,6 +31,8 @@ type dialect interface {
 	// rewrite translates a statement from Postgres syntax ($1, edge.zone).
 	rewrite(statement string) string
 	fault(err error) fault
+	// valuesRows returns the best number of rows for one VALUES list.
+	valuesRows() int
 	// snapshotRead returns the options for a read transaction with snapshot isolation.
 	snapshotRead() *sql.TxOptions
 	// nextVersion returns the statement that allocates a snapshot version.
@@ -64,6 +66,8 @@ type dialect interface {
 type postgresDialect struct{}
 
 func (postgresDialect) rewrite(statement string) string { return statement }
+
+func (postgresDialect) valuesRows() int { return chunkRows }
 
 // fault classifies err by its SQLSTATE code (PostgreSQL manual, appendix A).
 func (postgresDialect) fault(err error) fault {
@@ -136,6 +140,10 @@ func (sqliteDialect) rewrite(statement string) string {
 	}
 	return strings.ReplaceAll(statement, "$", "?")
 }
+
+// SQLite has no round trips to save. Short statements stay prepared, and the driver's time to bind
+// parameters grows with the square of their number.
+func (sqliteDialect) valuesRows() int { return 32 }
 
 // unnumbered replaces $1, $2, ... with a plain "?" if each appears once and in order. The driver
 // looks up numbered parameters by linear search, which would make bulk edits quadratic.

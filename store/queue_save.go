@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -86,13 +87,15 @@ func (q querier) readRecordSets(ctx context.Context, keys []setKey) (map[setKey]
 
 // saveRecordSets applies the edits of each record set in order. The zones must be locked.
 func (q querier) saveRecordSets(ctx context.Context, edits map[setKey][]change.Edit) error {
-	sets, err := q.readRecordSets(ctx, slices.Collect(maps.Keys(edits)))
+	keys := inTableOrder(edits)
+	sets, err := q.readRecordSets(ctx, keys)
 	if err != nil {
 		return err
 	}
 	var deleted, inserted, counts [][]any
 	growth := map[zone.ID]int{}
-	for key, rows := range sets {
+	for _, key := range keys {
+		rows := sets[key]
 		var value change.Value
 		for _, row := range rows {
 			value.Records = append(value.Records, row.Record)
@@ -160,4 +163,14 @@ func (q querier) saveObject(ctx context.Context, id zone.ID, e change.Edit, revi
 
 func objectRow(i change.Item, v change.Value) control.ObjectRow {
 	return control.ObjectRow{Kind: control.ObjectKind(i.Kind), Name: i.Name, Body: v.JSON()}
+}
+
+// inTableOrder returns the keys of sets, sorted so that each statement touches few pages.
+func inTableOrder[V any](sets map[setKey]V) []setKey {
+	return slices.SortedFunc(maps.Keys(sets), func(a, b setKey) int {
+		if a.zone != b.zone {
+			return cmp.Compare(a.zone, b.zone)
+		}
+		return cmp.Compare(a.item.Name, b.item.Name)
+	})
 }

@@ -74,7 +74,9 @@ func lastWrites(changes []*change.Change) map[setKey]write {
 // restore.
 func (q querier) saveWriters(ctx context.Context, changes []*change.Change, version uint64) error {
 	var cleared, kept, written, deleted [][]any
-	for key, w := range lastWrites(changes) {
+	writes := lastWrites(changes)
+	for _, key := range inTableOrder(writes) {
+		w := writes[key]
 		set := []any{string(key.zone), key.item.Name, fmt.Sprintf("%d", key.item.Type)}
 		digest := setDigest(w.value.Records)
 		switch tsig := w.by.Author.Key; {

@@ -78,7 +78,7 @@ type update struct {
 	abandoned func() error // of the request's context
 	// again means that the change of an earlier attempt failed a prerequisite at its turn.
 	again bool
-	// inBurst means that at least minBurst updates of the zone are in flight.
+	// inBurst means that at least zonedns.MinBurst updates of the zone are in flight.
 	inBurst bool
 
 	// The batch sets the remaining fields, and then closes decided.

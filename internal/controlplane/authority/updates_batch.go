@@ -5,14 +5,14 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/internal/config/feature"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/dnsupdate"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
@@ -38,19 +38,15 @@ var errSplit = errors.New("an update of the batch is refused")
 type batch struct {
 	*Updates
 	updates []*update
+	basis
+	background sync.WaitGroup
 
-	outlook  *outlook
-	row      zonedns.Row // as it was read, with its log settled
-	outcomes dnsupdate.Outcomes
-	nodes    fleet.Active
-	oldNodes bool
-	// held means that changes wait in the queue. It is only read for a large log or a burst.
-	held     bool
 	now      time.Time
 	receipts map[string]Receipt
+	saved    func() (*build.Saved, error)
 
-	// before is the zone without the batch, and view has the updates that are evaluated so far.
-	before, view dnsupdate.View
+	// view is the zone with the updates that are evaluated so far.
+	view dnsupdate.View
 	// delayed holds the names of the updates that wait for their turn. No later update may pass those.
 	delayed dnsupdate.Names
 	changes []*change.Change
@@ -58,15 +54,15 @@ type batch struct {
 }
 
 // accept decides the updates of one zone in order, and sets their outcomes.
-func (s *Updates) accept(ctx context.Context, name zone.Name, updates []*update) {
+func (s *Updates) accept(ctx context.Context, z *zoneReader, updates []*update) {
 	err := model.ErrConflict
 	for errors.Is(err, model.ErrConflict) && ctx.Err() == nil {
 		b := &batch{Updates: s, updates: updates, delayed: dnsupdate.Names{}}
-		err = b.run(ctx, name)
+		err = b.run(ctx, z)
 	}
 	if errors.Is(err, errSplit) {
-		s.accept(ctx, name, updates[:len(updates)/2])
-		s.accept(ctx, name, updates[len(updates)/2:])
+		s.accept(ctx, z, updates[:len(updates)/2])
+		s.accept(ctx, z, updates[len(updates)/2:])
 		return
 	}
 	for _, u := range updates {
@@ -77,8 +73,9 @@ func (s *Updates) accept(ctx context.Context, name zone.Name, updates []*update)
 	}
 }
 
-func (b *batch) run(ctx context.Context, name zone.Name) error {
-	if err := b.read(ctx, name); err != nil {
+func (b *batch) run(ctx context.Context, z *zoneReader) error {
+	defer b.background.Wait()
+	if err := b.read(ctx, z); err != nil {
 		return err
 	}
 	merged, err := b.mergeWaiting(ctx)
@@ -114,53 +111,38 @@ func (b *batch) run(ctx context.Context, name zone.Name) error {
 }
 
 // read loads what the updates are evaluated against.
-func (b *batch) read(ctx context.Context, name zone.Name) (err error) {
-	b.row, b.outlook, err = b.readZone(ctx, name)
+func (b *batch) read(ctx context.Context, z *zoneReader) (err error) {
+	b.basis, err = z.take(ctx, b.inBurst())
 	if err != nil {
 		return err
 	}
-	b.outcomes, err = b.outcomesOf(ctx, &b.row.State)
-	if err != nil {
-		return err
-	}
-	b.nodes, err = b.states.nodes.Active(ctx)
-	if err != nil {
-		return err
-	}
-	var macs []string
-	for _, u := range b.updates {
-		macs = append(macs, u.mac)
-	}
-	b.receipts, err = b.states.updates.Receipts(ctx, b.row.Zone, macs)
-	if err != nil {
-		return err
-	}
-
 	o := b.outlook
-	b.oldNodes = b.nodes.Lacking(feature.UpdateLog) != nil
-	b.row.Updates.Entries, _ = b.outcomes.Settle(b.row.Updates.Entries)
-	served := b.row.Updates.Entries.Beyond(o.Epoch, o.Generation).Apply(o.Live)
-	next, err := change.Project(served, o.Unfinished)
-	if err != nil {
-		return err
-	}
-	b.before = dnsupdate.View{
-		Published: o.Live, Live: served, Next: next, State: new(b.row.State),
-		AtOnce: !b.oldNodes, Outdated: o.Recovering || b.row.Head.After(o.Epoch, o.Generation),
-	}
+	b.saved = prefetch(b, func() (*build.Saved, error) { return b.queue.ReadSaved(ctx, o.Zone.Workspace) })
 	b.view = b.before
-	b.view.Live = withOwnRecords(served)
-	b.view.Next = withOwnRecords(next)
+	b.view.Live = withOwnRecords(b.before.Live)
+	b.view.Next = withOwnRecords(b.before.Next)
 	for _, c := range o.Unfinished {
 		if c.Author.Key != nil && !c.Logged {
 			b.delayed.Add(dnsupdate.EditsOf(c.Content.Zones[0].Ops))
 		}
 	}
 	b.now = b.states.clock.DatabaseNow()
-	if b.inBurst() || b.mayMerge() {
-		b.held, err = b.queueIsHeld(ctx)
+	var macs []string
+	for _, u := range b.updates {
+		macs = append(macs, u.mac)
 	}
+	b.receipts, err = b.states.updates.Receipts(ctx, b.row.Zone, macs)
 	return err
+}
+
+// prefetch returns a function that waits for the result of f. In a burst, f starts at once, because all
+// clients wait while a batch runs. Otherwise it runs only if the result is needed.
+func prefetch[T any](b *batch, f func() (T, error)) func() (T, error) {
+	result := sync.OnceValues(f)
+	if b.inBurst() {
+		b.background.Go(func() { _, _ = result() })
+	}
+	return result
 }
 
 func (b *batch) inBurst() bool { return b.updates[0].inBurst }
@@ -246,26 +228,41 @@ func (b *batch) check(ctx context.Context) error {
 	if len(b.changes) == 0 {
 		return nil
 	}
-	err := b.checkOn(ctx, b.outlook, b.before.Live, b.changes)
-	// A waiting change may make room for the updates, or publish the draft that is in their way.
-	if refusalOf(err) != nil && !slices.Equal(b.before.Live.Records, b.before.Next.Records) {
-		err = b.checkOn(ctx, b.outlook, b.before.Next, b.changes)
+	prepared := prefetch(b, b.entriesToLog)
+	saved, err := b.saved()
+	if err != nil {
+		return err
 	}
+	err = b.checkOn(ctx, b.outlook, saved, b.before.Live, b.changes)
+	// A waiting change may make room for the updates.
+	if refusalOf(err) != nil && !slices.Equal(b.before.Live.Records, b.before.Next.Records) {
+		err = b.checkOn(ctx, b.outlook, saved, b.before.Next, b.changes)
+	}
+	entries, full := prepared()
 	switch {
 	case errors.Is(err, publish.ErrReplayTimeout):
 		return b.delayAll(delayReplay)
 	case err != nil:
 		return err
-	}
-	// Updates that have to wait stay apart, so that they can be merged by name or cancelled.
-	noneWaits := !b.held && len(b.entries) == len(b.changes)
-	if noneWaits && b.inBurst() {
-		b.entries = dnsupdate.Combine(b.before.Next, b.entries, b.changes)
-	}
-	if len(b.entries) > 0 && !b.appendTo(new(b.row.State)) {
+	case full != nil:
 		return b.delayAll(delayFull)
 	}
+	b.entries = entries
 	return nil
+}
+
+// entriesToLog returns the final form of the batch's entries, or ErrTooLarge if the log has no room.
+func (b *batch) entriesToLog() (zonedns.Entries, error) {
+	entries := b.entries
+	// Updates that have to wait stay apart, so that they can be merged by name or cancelled.
+	noneWaits := !b.held && len(entries) == len(b.changes)
+	if noneWaits && b.inBurst() {
+		entries = dnsupdate.Combine(b.before.Next, entries, b.changes)
+	}
+	if len(entries) > 0 && !b.appendTo(new(b.row.State), entries) {
+		return nil, zonedns.ErrTooLarge
+	}
+	return entries, nil
 }
 
 func (b *batch) delayAll(why string) error {
@@ -282,11 +279,11 @@ func (b *batch) delayAll(why string) error {
 	return nil
 }
 
-// appendTo adds the batch to the log of s, and reports whether it fits.
-func (b *batch) appendTo(s *zonedns.State) bool {
+// appendTo adds entries to the log of s, and reports whether they fit.
+func (b *batch) appendTo(s *zonedns.State, entries zonedns.Entries) bool {
 	settled, _ := b.outcomes.Settle(s.Updates.Entries)
 	s.Updates.Entries = withoutDelivered(settled, b.nodes, time.Time{})
-	s.Accept(b.entries, b.now)
+	s.Accept(entries, b.now)
 	if s.LogFits() {
 		return true
 	}
@@ -336,12 +333,15 @@ func (b *batch) commit(ctx context.Context) error {
 		b.queue.Postpone(b.entries)
 	}
 	r, err := b.states.accept(ctx, b.outlook.Zone, in, func(r *zonedns.Row, now time.Time) error {
+		if b.early && r.Sequence != b.row.Sequence { // a client may have seen the newer state
+			return model.ErrConflict
+		}
 		sameKeys := r.Stamp() == b.row.Stamp()
 		if !sameKeys || !slices.EqualFunc(r.Challenges, b.row.Challenges, zonedns.Challenge.Same) {
 			return model.ErrConflict
 		}
 		if !b.oldNodes && len(b.entries)+len(effects) > 0 {
-			b.appendTo(&r.State) // check has found room, and the limit has a margin
+			b.appendTo(&r.State, b.entries) // check has found room, and the limit has a margin
 		}
 		for _, e := range effects {
 			if err := e.Apply(&r.State, now); err != nil {

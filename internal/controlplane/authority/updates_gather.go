@@ -14,9 +14,6 @@ import (
 const (
 	// maxUpdateBatch limits the updates that share a transaction.
 	maxUpdateBatch = 100
-	// minBurst is the number of concurrent updates of a zone from which they share changes and versions.
-	// Those cost several times as much as the rest of an update.
-	minBurst = 16
 	// maxGathering limits how long a batch waits for more updates during a burst.
 	maxGathering = 50 * time.Millisecond
 )
@@ -45,6 +42,18 @@ func (s *Updates) sharedBallast() *ballast {
 	return b
 }
 
+// anyBurst reports whether some zone has a burst of updates.
+func (s *Updates) anyBurst() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, in := range s.waiting {
+		if in.expected >= zonedns.MinBurst {
+			return true
+		}
+	}
+	return false
+}
+
 // enqueue adds each update to the next batch of its zone.
 func (s *Updates) enqueue(ctx context.Context, updates []*update) {
 	s.mu.Lock()
@@ -67,16 +76,19 @@ func (s *Updates) enqueue(ctx context.Context, updates []*update) {
 
 // runBatches accepts the updates of a zone until none is waiting.
 func (s *Updates) runBatches(ctx context.Context, name zone.Name) {
+	z := &zoneReader{Updates: s, name: name}
 	for batch := s.nextBatch(name); batch != nil; batch = s.nextBatch(name) {
 		accepting, cancel := context.WithTimeout(ctx, zonedns.UpdateTimeout)
-		s.accept(accepting, name, batch)
-		cancel()
+		s.accept(accepting, z, batch)
 		if gathered := s.expect(name, len(batch)); gathered != nil {
+			timeout := time.After(maxGathering)
+			z.readAhead(accepting)
 			select {
 			case <-gathered:
-			case <-time.After(maxGathering):
+			case <-timeout:
 			}
 		}
+		cancel()
 	}
 }
 
@@ -88,7 +100,7 @@ func (s *Updates) expect(name zone.Name, answered int) <-chan struct{} {
 	defer s.mu.Unlock()
 	in := s.waiting[name]
 	in.expected = min(len(in.updates)+answered, maxUpdateBatch)
-	if in.expected < minBurst || len(in.updates) >= in.expected {
+	if in.expected < zonedns.MinBurst || len(in.updates) >= in.expected {
 		return nil
 	}
 	in.ballast = s.sharedBallast()
@@ -109,7 +121,7 @@ func (s *Updates) nextBatch(name zone.Name) []*update {
 	n := min(len(waiting), maxUpdateBatch)
 	in.updates = waiting[n:]
 	for _, u := range waiting[:n] {
-		u.inBurst = max(n, in.expected) >= minBurst
+		u.inBurst = max(n, in.expected) >= zonedns.MinBurst
 	}
 	return waiting[:n]
 }

@@ -18,6 +18,9 @@ const (
 	minMergeSaving = 8 << 10
 	// stuckAfter is how long a change waits before the queue counts as held, whatever the cause.
 	stuckAfter = 30 * time.Second
+	// heldPause is how long a burst may overlook that the queue is held. Its updates wait all the same,
+	// but may share their changes.
+	heldPause = 250 * time.Millisecond
 )
 
 // MergeStore keeps the cost of an update from growing with the number of those that wait.
@@ -33,7 +36,7 @@ type MergeStore interface {
 // grow with the record sets and not with their history. It reports whether it has done so.
 func (b *batch) mergeWaiting(ctx context.Context) (merged bool, _ error) {
 	// While the queue moves, merging would only compete with publishing.
-	if !b.held || !b.mayMerge() {
+	if !b.held || !b.mayMerge(&b.basis) {
 		return false, nil
 	}
 	unfinished, err := b.Updates.changes.Since(ctx, b.row.Zone, b.outlook.Version)
@@ -75,16 +78,24 @@ func (b *batch) mergeWaiting(ctx context.Context) (merged bool, _ error) {
 	return err == nil, err
 }
 
-func (b *batch) mayMerge() bool {
-	return b.merges != nil && !b.outlook.Recovering && dnsupdate.PendingSize(b.row.Updates.Entries) >= minMergeSaving
+func (s *Updates) mayMerge(b *basis) bool {
+	return s.merges != nil && !b.outlook.Recovering && dnsupdate.PendingSize(b.row.Updates.Entries) >= minMergeSaving
 }
 
-func (b *batch) queueIsHeld(ctx context.Context) (bool, error) {
-	isStuck := func(e zonedns.Entry) bool { return e.Pending() && b.now.Sub(e.Accepted.Time()) > stuckAfter }
+func (z *zoneReader) queueIsHeld(ctx context.Context, b *basis) (bool, error) {
+	now := z.states.clock.DatabaseNow()
+	isStuck := func(e zonedns.Entry) bool { return e.Pending() && now.Sub(e.Accepted.Time()) > stuckAfter }
 	unfinished := b.outlook.Unfinished
-	firstIsStuck := len(unfinished) > 0 && b.now.Sub(unfinished[0].CreatedAt) > stuckAfter
+	firstIsStuck := len(unfinished) > 0 && now.Sub(unfinished[0].CreatedAt) > stuckAfter
 	if firstIsStuck || slices.ContainsFunc(b.row.Updates.Entries, isStuck) {
 		return true, nil
 	}
-	return b.queue.Held(ctx)
+	if time.Since(z.queueMoved) < heldPause {
+		return false, nil
+	}
+	held, err := z.queue.Held(ctx)
+	if err == nil && !held {
+		z.queueMoved = time.Now()
+	}
+	return held, err
 }

@@ -5,9 +5,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/dnsupdate"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -36,8 +38,25 @@ type outlook struct {
 	// Unfinished holds the changes that Live lacks, with their content. It may be empty if the zone's
 	// log has them all.
 	Unfinished []*change.Change
+	// lacking holds the IDs of the changes that Live lacks, if the store can list them.
+	lacking map[string]bool
 	// Newest is the ID of the zone's last change.
 	Newest string
+}
+
+// appliedEdits returns the zone's saved edits that unfinished changes will publish.
+func (o *outlook) appliedEdits() (edits []change.Edit) {
+	for _, c := range o.Unfinished {
+		if c.Kind != change.KindApply && c.Kind != change.KindAutomatic {
+			continue
+		}
+		for i, content := range c.Content.Zones {
+			if c.Zones[i].ID == o.Zone.ID {
+				edits = append(edits, content.Edits...)
+			}
+		}
+	}
+	return edits
 }
 
 // outlookOf reads the live zone and its unfinished changes.
@@ -66,7 +85,8 @@ func (s *Updates) outlookOf(ctx context.Context, z change.ZoneRef, log zonedns.E
 	return o, err
 }
 
-// logHasAllChanges reports whether each change that the live zone lacks has an entry in its log.
+// logHasAllChanges reports whether each change that the live zone lacks has an entry in its log. It
+// sets o.lacking.
 func (s *Updates) logHasAllChanges(ctx context.Context, o *outlook, log zonedns.Entries) (bool, error) {
 	if s.merges == nil {
 		return false, nil
@@ -74,6 +94,10 @@ func (s *Updates) logHasAllChanges(ctx context.Context, o *outlook, log zonedns.
 	ids, err := s.merges.IDsSince(ctx, o.Zone.ID, o.Version)
 	if err != nil {
 		return false, err
+	}
+	o.lacking = make(map[string]bool, len(ids))
+	for _, id := range ids {
+		o.lacking[id] = true
 	}
 	logged := map[string]bool{}
 	for _, e := range log.Beyond(o.Epoch, o.Generation) {
@@ -130,17 +154,14 @@ func (s *Updates) newChange(z change.ZoneRef, by change.Author, ops []change.Op)
 
 // checkOn returns a refusal if the updates could not be published once the live zone has the records
 // of base. It returns ErrConflict if the outlook is outdated.
-func (s *Updates) checkOn(ctx context.Context, o *outlook, base *zone.Zone, updates []*change.Change) error {
-	ahead, err := change.Between(o.Live, base)
-	if err != nil {
-		return err
-	}
+func (s *Updates) checkOn(ctx context.Context, o *outlook, saved *build.Saved, base *zone.Zone, updates []*change.Change) error {
 	var ops []change.Op
 	for _, c := range updates {
 		ops = append(ops, dnsupdate.OpsOf(dnsupdate.EditsOf(c.Content.Zones[0].Ops))...)
 	}
+	ahead := publish.Ahead{Saved: saved, Live: o.Live, Base: base, Applied: o.appliedEdits()}
 	// The combined change has no key, because each update has been checked against its own grant.
-	err = s.queue.Check(ctx, base, ahead, s.newChange(o.Zone, change.Author{}, ops), updates)
+	err := s.queue.Check(ctx, ahead, s.newChange(o.Zone, change.Author{}, ops), updates)
 	if refusalOf(err) == nil {
 		return err
 	}

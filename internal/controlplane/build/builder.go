@@ -156,11 +156,7 @@ func (s *Builder) Preview(ctx context.Context, r Options) (Preview, error) {
 
 // PreviewFrom builds a snapshot from the given sources and compares it with the live one.
 func (s *Builder) PreviewFrom(ctx context.Context, saved *Saved, src snapshot.Sources) (pre Preview, err error) {
-	if saved.unreadable && src.Saved != nil {
-		return Preview{}, saved.Unverified // the other zones would be removed
-	}
-	pre = Preview{Saved: saved}
-	if pre.Built, pre.Snap, err = s.composeWithinMemory(ctx, saved, src); err != nil {
+	if pre, err = s.withoutPlan(ctx, saved, src); err != nil {
 		return Preview{}, err
 	}
 	pending := pendingIn(pre.Built)
@@ -179,14 +175,40 @@ func (s *Builder) PreviewFrom(ctx context.Context, saved *Saved, src snapshot.So
 		pre.Plan.Warnings = append(pre.Plan.Warnings, snapshot.Problem{Zone: e.Zone.Name, ID: e.Zone.ID, Code: e.Problem.Code, Message: e.Problem.Message, Cause: model.DetailOf(e.Problem).Cause})
 	}
 	pre.Plan.Held = pre.Built.Held()
-	pre.urgent = pre.ForUndo
-	pre.tooLarge = s.tooLargeToReplay(pre.Saved, pre.Snap)
 	labelUndone(pre.Plan, pre.Undone)
 	pre.MarkUnseenChanges()
 	pre.markOperatorOnly()
 	err = s.markTakeovers(ctx, &pre)
 	pre.Plan.PlanHash = pre.planHash()
 	return pre, err
+}
+
+// OutlineFrom is like PreviewFrom, for edits of live zones that no person reviews. It validates the same,
+// but its plan has no lines, warnings or hash, and counts every changed zone as disruptive.
+func (s *Builder) OutlineFrom(ctx context.Context, saved *Saved, src snapshot.Sources) (Preview, error) {
+	pre, err := s.withoutPlan(ctx, saved, src)
+	if err != nil {
+		return Preview{}, err
+	}
+	pre.Plan = new(snapshot.Plan)
+	for _, z := range pre.Snap.Delta(pre.Baseline()).Changed {
+		pre.Plan.Zones = append(pre.Plan.Zones, snapshot.ZoneChange{ID: z.ID, Name: z.Name, Action: snapshot.ActionChange, Disruptive: true})
+	}
+	pre.markOperatorOnly()
+	err = s.markTakeovers(ctx, &pre)
+	return pre, err
+}
+
+// withoutPlan builds and validates the snapshot of a preview.
+func (s *Builder) withoutPlan(ctx context.Context, saved *Saved, src snapshot.Sources) (Preview, error) {
+	if saved.unreadable && src.Saved != nil {
+		return Preview{}, saved.Unverified // the other zones would be removed
+	}
+	built, snap, err := s.composeWithinMemory(ctx, saved, src)
+	if err != nil {
+		return Preview{}, err
+	}
+	return Preview{Saved: saved, Built: built, Snap: snap, urgent: saved.ForUndo, tooLarge: s.tooLargeToReplay(saved, snap)}, nil
 }
 
 // composeWithinMemory composes a snapshot. The zones that make it too large are invalid.

@@ -8,6 +8,7 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/miekg/dns"
@@ -170,12 +171,19 @@ func (s *Items) between(first, last Item) []zone.Record {
 }
 
 func span(records []zone.Record, first, last Item) (start, end int) {
-	start, _ = slices.BinarySearchFunc(records, first, func(r zone.Record, i Item) int { return SetOf(r).compare(i) })
+	start = sort.Search(len(records), func(i int) bool { return compareSet(&records[i], first) >= 0 })
 	end = start
-	for end < len(records) && SetOf(records[end]).compare(last) <= 0 {
+	for end < len(records) && compareSet(&records[end], last) <= 0 {
 		end++
 	}
 	return start, end
+}
+
+func compareSet(r *zone.Record, set Item) int {
+	if c := strings.Compare(r.Name.String(), set.Name); c != 0 {
+		return c
+	}
+	return cmp.Compare(r.Type, set.Type)
 }
 
 // Project returns z with the records that it will have if the changes are published in order. It

@@ -186,11 +186,28 @@ func (z *Zone) UndoBetween(before, after *zone.Zone) error {
 func (z *Zone) advance(live *Items, content *ZoneContent) (err error) {
 	editsObject := slices.ContainsFunc(content.Edits, func(e Edit) bool { return !e.IsRecords() })
 	isNew := z.Live == nil
+	sharesRecords := !isNew && !editsObject && z.savesMirror(content)
 	z.Live, err = live.With(content.Edits)
 	if err != nil || z.Saved == nil {
 		return err
 	}
 	z.NewSource = z.NewSource || isNew || editsObject
+	if sharesRecords { // a version can have hundreds of changes of one zone, and each copies its records
+		z.Saved = new(*z.Saved)
+		z.Saved.Records = z.Live.Records
+		return nil
+	}
 	z.Saved, err = ItemsOf(z.Saved).With(content.Saves)
 	return err
+}
+
+// savesMirror reports whether both forms of the zone have the same records, and get the same edits.
+func (z *Zone) savesMirror(content *ZoneContent) bool {
+	sameEdit := func(a, b Edit) bool { return a.Item == b.Item && a.After.Equal(b.After) }
+	if z.Saved == nil || !slices.EqualFunc(content.Edits, content.Saves, sameEdit) {
+		return false
+	}
+	live, saved := z.Live.Records, z.Saved.Records
+	isShared := len(live) > 0 && len(live) == len(saved) && &live[0] == &saved[0]
+	return isShared || slices.Equal(live, saved)
 }

@@ -61,7 +61,7 @@ func (m *merger) merge(ctx context.Context, saved *build.Saved, changes []*chang
 	if len(mg.changes) == 0 {
 		return mg, left, nil
 	}
-	return mg, left, m.build(ctx, mg)
+	return mg, left, mg.build(ctx, m.builder.PreviewFrom)
 }
 
 // add applies one change to mg, or leaves mg as it is and returns an error.
@@ -195,8 +195,10 @@ func (m *merger) open(ctx context.Context, version uint64) (*snapshot.Snapshot, 
 	return v.Snap, err
 }
 
+type previewFunc func(context.Context, *build.Saved, snapshot.Sources) (build.Preview, error)
+
 // build validates the merged zones together with all other live ones, and computes the plan.
-func (m *merger) build(ctx context.Context, mg *merged) (err error) {
+func (mg *merged) build(ctx context.Context, preview previewFunc) error {
 	rows := *mg.Saved
 	rows.Zones = slices.Clone(rows.Zones)
 	rows.ForRollback = mg.changes[0].Kind == change.KindRollback // it shares its version with no other change
@@ -233,7 +235,7 @@ func (m *merger) build(ctx context.Context, mg *merged) (err error) {
 		}
 	}
 	src.Saved = sel.Includes
-	pre, err := m.builder.PreviewFrom(ctx, &rows, src)
+	pre, err := preview(ctx, &rows, src)
 	if err != nil {
 		return err
 	}

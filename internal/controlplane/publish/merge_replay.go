@@ -29,6 +29,12 @@ func (m *merger) replay(ctx context.Context, method *rollout.Method, mg *merged)
 	if mg.Live == nil || !slices.ContainsFunc(mg.changes, needsReplay) {
 		return nil, nil
 	}
+	if mg.onlyRecordsBurst(method) {
+		for _, c := range mg.changes {
+			c.Checks.Replay = "not run, because nodes already served the updates"
+		}
+		return nil, nil
+	}
 	if err := m.pipeline.replay(ctx, &mg.draft, false); err != nil {
 		return nil, err
 	}

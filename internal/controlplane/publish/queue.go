@@ -50,8 +50,9 @@ type Queue struct {
 
 // round is the result of one step of the queue.
 type round struct {
-	queued map[string]bool // the changes that are still waiting, by ID
-	moving bool            // another step may publish more at once
+	queued    map[string]bool // the changes that are still waiting, by ID
+	moving    bool            // another step may publish more at once
+	postponed bool            // only updates wait, for more of their burst
 }
 
 // pruneInterval is how often finished changes are deleted.
@@ -84,6 +85,9 @@ func (q *Queue) Run(ctx context.Context) {
 			if r, err = q.rounds.Do(ctx, q.step); r.moving {
 				q.Wake()
 			}
+			if r.postponed { // each batch of the burst would start another step
+				wait.Sleep(ctx, postponedPause)
+			}
 		}
 		if err != nil && !failing && ctx.Err() == nil {
 			q.log.Warn("could not process the queue of changes; will retry", "error", err)
@@ -100,7 +104,7 @@ func (q *Queue) step(ctx context.Context) (round, error) {
 		return round{}, err
 	}
 	if q.pacer.mayWait(sum, time.Now()) {
-		return round{queued: sum.Queued}, nil
+		return round{queued: sum.Queued, postponed: true}, nil
 	}
 	q.logs.sawFreeze = q.logs.sawFreeze || sum.Freeze.Active()
 	// The lost history may have decided these changes, so they are not even settled.

@@ -13,11 +13,13 @@ const (
 	// maxPostponement is how long a logged update may wait for others to share its version.
 	maxPostponement = time.Second
 	// maxPostponedBytes leaves room in a log for the updates that arrive while these are published.
-	maxPostponedBytes = zonedns.LogSize / 3
+	maxPostponedBytes = zonedns.LogSize * 2 / 5
+	// postponedPause separates the steps that find only postponed updates.
+	postponedPause = 100 * time.Millisecond
 )
 
 // pacer spaces out the versions of a burst of logged updates. Nodes already serve those, and each
-// version makes every node replay and compile the zone. Its state is only a hint: another process
+// version makes every node store and compile the zone. Its state is only a hint: another process
 // publishes the changes at once.
 type pacer struct {
 	mu        sync.Mutex

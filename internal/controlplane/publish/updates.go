@@ -6,10 +6,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/dnsupdate"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -51,9 +53,30 @@ const updateReplayTimeout = time.Second
 // ErrReplayTimeout means that the nodes did not replay an update in time.
 var ErrReplayTimeout = errors.New("the nodes did not replay the update in time")
 
+// ReadSaved reads the configuration against which the updates of a workspace are checked.
+func (u *UpdateQueue) ReadSaved(ctx context.Context, workspace string) (*build.Saved, error) {
+	builder := u.changes.queue.builder
+	done, err := builder.BuildSlotFor(ctx, model.Principal{Workspace: workspace})
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	return builder.ReadSaved(ctx)
+}
+
+// Ahead is what precedes some updates of a zone.
+type Ahead struct {
+	// Saved comes from ReadSaved.
+	Saved *build.Saved
+	// Base is the zone Live with the records of earlier changes.
+	Live, Base *zone.Zone
+	// Applied holds the saved edits that waiting changes will publish.
+	Applied []change.Edit
+}
+
 // Check returns the *change.Reason for which updates would be refused at their turn, because nodes serve
-// them before that. all combines them, and base is their live zone after the edits that are ahead.
-func (u *UpdateQueue) Check(ctx context.Context, base *zone.Zone, ahead []change.Edit, all *change.Change, updates []*change.Change) error {
+// them before that. all combines them.
+func (u *UpdateQueue) Check(ctx context.Context, ahead Ahead, all *change.Change, updates []*change.Change) error {
 	m := u.changes.queue.merger
 	mg, err := m.mergeAfter(ctx, ahead, all)
 	if problems, ok := errors.AsType[*model.ProblemsError](err); ok {
@@ -72,7 +95,7 @@ func (u *UpdateQueue) Check(ctx context.Context, base *zone.Zone, ahead []change
 		return err
 	}
 	required := cluster.Policy.RequiresReplay()
-	if !required && !dnsupdate.ReachesOtherNames(base, all.Content.Zones[0].Edits) {
+	if !required && !dnsupdate.ReachesOtherNames(ahead.Base, all.Content.Zones[0].Edits) {
 		return nil
 	}
 
@@ -89,8 +112,12 @@ func (u *UpdateQueue) Check(ctx context.Context, base *zone.Zone, ahead []change
 		return ErrReplayTimeout
 	}
 	// Nodes compare with their snapshot, so they also report what the earlier changes do.
+	earlier, err := change.Between(ahead.Live, ahead.Base)
+	if err != nil {
+		return err
+	}
 	effects := slices.DeleteFunc(rollout.EffectsOf(mg.impact.Effects, planned), func(e evidence.ImpactEffect) bool {
-		return slices.ContainsFunc(ahead, func(earlier change.Edit) bool { return earlier.Name == e.Name })
+		return slices.ContainsFunc(earlier, func(edit change.Edit) bool { return edit.Name == e.Name })
 	})
 	for _, c := range updates {
 		if why := admitEffects(new(rollout.Method), termsOf(c, nil, planned), mg.harmOf(c, effects)); why != nil {
@@ -100,46 +127,81 @@ func (u *UpdateQueue) Check(ctx context.Context, base *zone.Zone, ahead []change
 	return nil
 }
 
-// mergeAfter builds the version that has c after some earlier edits of its zone.
-func (m *merger) mergeAfter(ctx context.Context, earlier []change.Edit, c *change.Change) (*merged, error) {
+// mergeAfter builds the version that has c after the earlier changes of its zone.
+func (m *merger) mergeAfter(ctx context.Context, ahead Ahead, c *change.Change) (*merged, error) {
 	done, err := m.builder.BuildSlotFor(ctx, model.Principal{Workspace: c.Workspace})
 	if err != nil {
 		return nil, err
 	}
 	defer done()
 	mg := &merged{zones: map[zone.ID]*mergedZone{}}
-	mg.Saved, err = m.builder.ReadSaved(ctx)
-	if err != nil {
-		return nil, err
-	}
+	mg.Saved = ahead.Saved
 	mg.ForTenant = true
 	z := m.zoneOf(ctx, mg, c.Zones[0])
 	if z.Live == nil {
 		return nil, model.ErrConflict
 	}
-	if err := z.skipAhead(earlier); err != nil {
+	if err := z.skipAhead(ahead); err != nil {
 		return nil, err
 	}
 	mg.zones[z.Ref.ID] = z
 	if err := m.add(ctx, mg, c); err != nil {
 		return nil, err
 	}
-	return mg, m.build(ctx, mg)
+	return mg, mg.build(ctx, m.builder.OutlineFrom)
 }
 
 // skipAhead applies the edits of records that are already accepted.
-func (z *mergedZone) skipAhead(edits []change.Edit) (err error) {
-	if z.Saved == nil || !slices.Equal(z.Saved.Records, z.Live.Records) {
-		return z.RunAccepted(&change.ZoneContent{Ops: change.OpsFor(edits)})
+func (z *mergedZone) skipAhead(ahead Ahead) error {
+	if err := z.ignoreDrafts(ahead.Applied); err != nil {
+		return err
 	}
-	// Without a draft, there is nothing to reconcile.
-	z.Live, err = change.ItemsOf(z.Live).With(edits)
+	hasNoDraft := z.Saved != nil && slices.Equal(z.Saved.Records, z.Live.Records)
+	if hasNoDraft && z.Live == ahead.Live { // there is nothing to reconcile
+		z.Live = ahead.Base
+		z.Saved = new(*z.Saved)
+		z.Saved.Records = ahead.Base.Records
+		return nil
+	}
+	edits, err := change.Between(ahead.Live, ahead.Base)
 	if err != nil {
 		return err
 	}
-	z.Saved = new(*z.Saved)
-	z.Saved.Records = z.Live.Records
-	return nil
+	return z.RunAccepted(&change.ZoneContent{Ops: change.OpsFor(edits)})
+}
+
+// ignoreDrafts gives the saved record sets their live values if their drafts are among applied. Those
+// are published before the updates have their turn, and so are not in their way.
+func (z *mergedZone) ignoreDrafts(applied []change.Edit) (err error) {
+	if z.Saved == nil {
+		return nil
+	}
+	live, saved := change.ItemsOf(z.Live), change.ItemsOf(z.Saved)
+	var resets []change.Edit
+	seen := map[change.Item]bool{}
+	for _, e := range applied {
+		if !e.IsRecords() || seen[e.Item] {
+			continue
+		}
+		// Only objects can fail.
+		draft, _ := saved.Get(e.Item)
+		published, _ := live.Get(e.Item)
+		if draft.Equal(e.After) {
+			seen[e.Item] = true
+			resets = append(resets, change.Edit{Item: e.Item, After: published})
+		}
+	}
+	z.Saved, err = saved.With(resets)
+	return err
+}
+
+// onlyRecordsBurst reports whether mg has nothing but many updates that nodes already serve. Their replay
+// can neither refuse them nor choose their method, and only a rollout or the cluster's policy needs it.
+func (mg *merged) onlyRecordsBurst(method *rollout.Method) bool {
+	if method.Coordinated() || method.Policy.RequiresReplay() || len(mg.changes) < zonedns.MinBurst {
+		return false
+	}
+	return !slices.ContainsFunc(mg.changes, func(c *change.Change) bool { return !c.Logged })
 }
 
 // harmOf returns the harmful effects that the author of c has not accepted.
@@ -154,7 +216,7 @@ func (mg *merged) harmOf(c *change.Change, effects []evidence.ImpactEffect) []ev
 }
 
 // effectsByChange returns the replayed effects that each change of mg may have caused. A version can
-// have hundreds of logged updates of one zone, and none is a cause of the effects on the others' names.
+// have hundreds of logged updates, so an effect on an updated name goes only to the updates of that name.
 func (mg *merged) effectsByChange() map[*change.Change][]evidence.ImpactEffect {
 	effects := map[*change.Change][]evidence.ImpactEffect{}
 	var logged []*change.Change

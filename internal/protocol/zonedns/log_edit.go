@@ -92,6 +92,22 @@ func (all Entries) Apply(z *zone.Zone) *zone.Zone {
 	return next
 }
 
+// Overlay applies a growing log to a zone. The zero value is ready for use, and copies are independent.
+type Overlay struct {
+	base, result *zone.Zone
+	applied      Entries
+}
+
+// Apply returns entries.Apply(base). If they extend those of the last call, it applies only the new ones.
+func (o *Overlay) Apply(base *zone.Zone, entries Entries) *zone.Zone {
+	if base != o.base || !entries.hasPrefix(o.applied) {
+		*o = Overlay{base: base, result: base}
+	}
+	o.result = entries[len(o.applied):].Apply(o.result)
+	o.applied = slices.Clone(entries)
+	return o.result
+}
+
 // ApplyInPlace is like Entries.Apply for a zone that shares its records with no other.
 func ApplyInPlace(z *zone.Zone, edits []Edit) {
 	for _, e := range edits {

@@ -26,16 +26,18 @@ var compressors = sync.Pool{New: func() any {
 	return w
 }}
 
-// encodedLog holds both forms of a log. It is immutable.
+// encodedLog holds all forms of a log. It is immutable.
 type encodedLog struct {
-	entries Entries
-	text    []byte
-	// expanded is the size of the entries before compression.
-	expanded int
+	entries  Entries
+	expanded []byte // the JSON array
+	text     []byte // the same, compressed
 }
 
-// recentLogs holds the last logs that were encoded. To accept one batch of updates, a
-// control plane reads, measures, compares and writes the same log about ten times.
+// unclosed returns the array without its closing bracket.
+func (l *encodedLog) unclosed() []byte { return l.expanded[:len(l.expanded)-1] }
+
+// recentLogs holds the last logs that were encoded or decoded. To accept one batch of updates, a control
+// plane reads, measures, compares and writes the same log about ten times. The next log usually extends it.
 var recentLogs logCache
 
 type logCache struct {
@@ -44,23 +46,38 @@ type logCache struct {
 }
 
 func (c *logCache) add(l *encodedLog) {
+	if len(l.entries) == 0 || len(l.expanded) > maxExpandedLog {
+		return
+	}
 	oldest := c.added.Add(1) % uint32(len(c.slots))
 	c.slots[oldest].Store(l)
 }
 
-func (c *logCache) find(matches func(*encodedLog) bool) *encodedLog {
+// longest returns the matching log with the most entries, or nil.
+func (c *logCache) longest(matches func(*encodedLog) bool) (found *encodedLog) {
 	for i := range c.slots {
-		if l := c.slots[i].Load(); l != nil && matches(l) {
-			return l
+		l := c.slots[i].Load()
+		isLonger := l != nil && (found == nil || len(l.entries) > len(found.entries))
+		if isLonger && matches(l) {
+			found = l
 		}
 	}
-	return nil
+	return found
+}
+
+func (all Entries) hasPrefix(first Entries) bool {
+	return len(first) <= len(all) && slices.EqualFunc(first, all[:len(first)], sameEntry)
 }
 
 func sameEntry(a, b Entry) bool {
 	sameChange := a.ID == b.ID && a.Requeued == b.Requeued && a.Key == b.Key && a.Combined == b.Combined
 	sameProgress := a.Accepted == b.Accepted && a.Published == b.Published
-	return sameChange && sameProgress && slices.EqualFunc(a.Edits, b.Edits, sameEdit)
+	return sameChange && sameProgress && sameEdits(a.Edits, b.Edits)
+}
+
+func sameEdits(a, b []Edit) bool {
+	isShared := len(a) > 0 && len(a) == len(b) && &a[0] == &b[0]
+	return isShared || slices.EqualFunc(a, b, sameEdit)
 }
 
 func sameEdit(a, b Edit) bool {
@@ -70,11 +87,11 @@ func sameEdit(a, b Edit) bool {
 }
 
 func (all Entries) encode() (*encodedLog, error) {
-	known := recentLogs.find(func(l *encodedLog) bool { return slices.EqualFunc(l.entries, all, sameEntry) })
-	if known != nil {
+	known := recentLogs.longest(func(l *encodedLog) bool { return all.hasPrefix(l.entries) })
+	if known != nil && len(known.entries) == len(all) {
 		return known, nil
 	}
-	expanded, err := json.Marshal([]Entry(all))
+	expanded, err := all.marshalAfter(known)
 	if err != nil {
 		return nil, err
 	}
@@ -89,9 +106,37 @@ func (all Entries) encode() (*encodedLog, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &encodedLog{entries: slices.Clone(all), text: text, expanded: len(expanded)}
+	l := &encodedLog{entries: slices.Clone(all), text: text, expanded: expanded}
 	recentLogs.add(l)
 	return l, nil
+}
+
+// marshalAfter returns the JSON array of the entries. known is nil, or has the first of them.
+func (all Entries) marshalAfter(known *encodedLog) ([]byte, error) {
+	if known == nil {
+		return json.Marshal([]Entry(all))
+	}
+	rest, err := json.Marshal([]Entry(all[len(known.entries):]))
+	if err != nil {
+		return nil, err
+	}
+	return slices.Concat(known.unclosed(), []byte(","), rest[1:]), nil
+}
+
+// unmarshalEntries decodes a JSON array, except for the part that a recent log has.
+func unmarshalEntries(expanded []byte) (Entries, error) {
+	known := recentLogs.longest(func(l *encodedLog) bool {
+		rest, extends := bytes.CutPrefix(expanded, l.unclosed())
+		return extends && bytes.HasPrefix(rest, []byte(",{"))
+	})
+	var entries []Entry
+	if known == nil {
+		err := json.Unmarshal(expanded, &entries)
+		return entries, err
+	}
+	rest := slices.Concat([]byte("["), expanded[len(known.expanded):])
+	err := json.Unmarshal(rest, &entries)
+	return slices.Concat(known.entries, entries), err
 }
 
 // MarshalJSON encodes the entries as JSON, compressed with DEFLATE, in base64.
@@ -105,7 +150,7 @@ func (all Entries) MarshalJSON() ([]byte, error) {
 
 // UnmarshalJSON is the inverse of MarshalJSON.
 func (all *Entries) UnmarshalJSON(text []byte) error {
-	known := recentLogs.find(func(l *encodedLog) bool { return bytes.Equal(l.text, text) })
+	known := recentLogs.longest(func(l *encodedLog) bool { return bytes.Equal(l.text, text) })
 	if known != nil {
 		*all = slices.Clone(known.entries)
 		return nil
@@ -115,8 +160,18 @@ func (all *Entries) UnmarshalJSON(text []byte) error {
 		return err
 	}
 	// The margin covers the marks of published entries, and the merge of two logs after a restore.
-	expanded := io.LimitReader(flate.NewReader(bytes.NewReader(packed)), 8*maxExpandedLog)
-	return json.UnmarshalRead(expanded, (*[]Entry)(all))
+	expanded, err := io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(packed)), 8*maxExpandedLog))
+	if err != nil {
+		return err
+	}
+	expanded = bytes.TrimSpace(expanded)
+	entries, err := unmarshalEntries(expanded)
+	if err != nil {
+		return err
+	}
+	recentLogs.add(&encodedLog{entries: entries, expanded: expanded, text: bytes.Clone(text)})
+	*all = slices.Clone(entries)
+	return nil
 }
 
 // EncodedSize returns the bytes that a log with only these entries takes.
@@ -128,7 +183,7 @@ func EncodedSize(entries Entries) int {
 // LogFits reports whether the log of s is within its limits.
 func (s *State) LogFits() bool {
 	l, err := s.Updates.Entries.encode()
-	if err != nil || l.expanded > maxExpandedLog {
+	if err != nil || len(l.expanded) > maxExpandedLog {
 		return false
 	}
 	value, err := Encode(s)

@@ -1,14 +1,18 @@
 package zonedns
 
 import (
+	"bytes"
+	"compress/flate"
 	"crypto/rand"
 	"fmt"
+	mathrand "math/rand/v2"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/go-json-experiment/json"
 	"github.com/google/uuid"
 
 	"github.com/guardyn-edge/guardyn/zone"
@@ -82,5 +86,77 @@ func TestLogCapacity(t *testing.T) {
 	s.Updates.Entries = Entries{{ID: strings.Repeat("x", maxExpandedLog)}}
 	if s.LogFits() {
 		t.Error("a log that compresses well has no limit")
+	}
+}
+
+// logHistory returns logs of which each follows from the one before, in one of the ways in which logs change.
+func logHistory(steps int) (history []Entries) {
+	random := mathrand.New(mathrand.NewPCG(1, 2))
+	newEdits := func() []Edit {
+		return []Edit{{
+			Action: []string{"set", "delete", "add", "remove"}[random.IntN(4)], Name: fmt.Sprintf("h%d.example.com", random.IntN(5)),
+			Type: zone.TypeTXT, Contents: []string{fmt.Sprint(random.IntN(3), `"},{]`)},
+		}}
+	}
+	var log Entries
+	for range steps {
+		log = slices.Concat(log, Entries{{ID: rand.Text(), Edits: newEdits()}})
+		switch at := random.IntN(len(log)); random.IntN(10) {
+		case 0:
+			log = log[at:]
+		case 1:
+			log = log[:at+1]
+		case 2:
+			log[at].Published.Generation++
+		case 3:
+			log[at].Edits = newEdits()
+		}
+		history = append(history, log)
+	}
+	return history
+}
+
+func TestOverlayFollowsAnyChangeOfTheLogOrZone(t *testing.T) {
+	base := &zone.Zone{Name: zone.MustName("example.com")}
+	var overlay Overlay
+	for i, log := range logHistory(500) {
+		if i%7 == 0 {
+			base = &zone.Zone{Name: base.Name, Records: []zone.Record{{Name: base.Name, Type: zone.TypeTXT, Content: fmt.Sprint(i)}}}
+		}
+		if got, want := overlay.Apply(base, log).Records, log.Apply(base).Records; !slices.Equal(got, want) {
+			t.Fatalf("step %d: got %v, want %v", i, got, want)
+		}
+	}
+}
+
+func TestEarlierLogsDoNotAffectEncoding(t *testing.T) {
+	for i, log := range logHistory(200) {
+		want, _ := json.Marshal([]Entry(log))
+		if got, err := log.encode(); err != nil || !bytes.Equal(got.expanded, want) {
+			t.Fatalf("step %d: got %+v, %v, want %s", i, got, err, want)
+		}
+	}
+}
+
+func TestEarlierLogsDoNotAffectDecoding(t *testing.T) {
+	decode := func(expanded []byte) (log Entries, err error) {
+		var packed bytes.Buffer
+		w, _ := flate.NewWriter(&packed, flate.NoCompression)
+		_, _ = w.Write(expanded)
+		_ = w.Close()
+		text, _ := json.Marshal(packed.Bytes())
+		err = log.UnmarshalJSON(text)
+		return log, err
+	}
+	for i, log := range logHistory(100) {
+		expanded, _ := json.Marshal([]Entry(log))
+		if got, err := decode(expanded); err != nil || !reflect.DeepEqual(got, log) {
+			t.Fatalf("step %d: got %v, %v, want %v", i, got, err, log)
+		}
+		for _, end := range []string{",]", ",{"} {
+			if _, err := decode(append(expanded[:len(expanded)-1], end...)); err == nil {
+				t.Fatalf("step %d: a log that ends in %s is accepted", i, end)
+			}
+		}
 	}
 }

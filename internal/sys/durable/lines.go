@@ -181,7 +181,7 @@ func (l *Lines) mend(f *os.File) (Torn, error) {
 // lastLine returns the offset of an unterminated last line. It returns size if the file ends in a
 // newline, or -1 if the line exceeds MaxLine.
 func lastLine(f *os.File, size int64) (int64, error) {
-	block := make([]byte, 64<<10)
+	block := make([]byte, 4<<10)
 	for end := size; end > 0; {
 		begin := max(0, end-int64(len(block)))
 		part := block[:end-begin]

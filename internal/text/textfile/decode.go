@@ -82,6 +82,9 @@ func (e encoding) matches(data []byte) bool {
 		return true
 	}
 	units, ascii := min(len(data)/e.width, sampleUnits), 0
+	if bytes.IndexByte(data[:units*e.width], 0) < 0 { // every ASCII character would have one
+		return false
+	}
 	for i := range units {
 		switch r := e.unit(data[i*e.width:]); {
 		case r >= ' ' && r <= '~', r == '\t', r == '\n', r == '\r':

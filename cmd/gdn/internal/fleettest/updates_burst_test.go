@@ -132,3 +132,18 @@ func TestInvalidUpdateDoesNotWithdrawThoseCombinedWithIt(t *testing.T) {
 		}
 	})
 }
+
+// The control plane reads the zone for a burst's next batch before its updates arrive.
+func TestUpdateRightAfterABurstSeesANewVersion(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startKeyedFleet(t, 1)
+		u := f.pipelines(1)[0].addKey(client.NewTSIGKey{Name: "ddns"})
+		f.Must(u.admin.AddRecord(t.Context(), u.zone, api.RecordEdit{Name: "manual", Type: "TXT", Content: "new"}))
+		for round := range 3 {
+			u.eachName(20, func(name string) []string { return []string{fmt.Sprint("add ", name, " TXT ", round)} })
+		}
+		f.gdn(exitGood, "apply")
+		u.want("NOERROR", "present manual TXT", "add host0 TXT last")
+		u.wantPublished("host0", "0", "1", "2", "last")
+	})
+}

@@ -300,3 +300,22 @@ func TestUpdatesRightAfterARestoreAreNotLost(t *testing.T) {
 		u.everyNodeHas("lock", "second")
 	})
 }
+
+func TestDraftThatWaitsInTheQueueDoesNotBlockUpdates(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startKeyedFleet(t, 1)
+		u := f.pipelines(1)[0].addKey(client.NewTSIGKey{Name: "ddns"})
+		f.gdn(exitGood, "change", "freeze")
+		f.Must(u.admin.AddRecord(t.Context(), u.zone, api.RecordEdit{Name: "host", Type: "TXT", Content: "0"}))
+		u.want("REFUSED", "add host TXT 1")
+		f.gdn(exitGood, "apply", "--safe", "--zone", u.zone, "--wait=false")
+		for _, value := range []string{"1", "2", "3"} {
+			if took := u.want("NOERROR", "add host TXT "+value); took >= time.Second {
+				t.Errorf("the response waited for %s of simulated time", took)
+			}
+		}
+		f.gdn(exitGood, "change", "resume")
+		u.wantPublished("host", "0", "1", "2", "3")
+		u.wantPending(false)
+	})
+}

@@ -35,7 +35,9 @@ func (d *dnsState) forwardUpdate(ctx context.Context, u zonedns.Update) int {
 		if res.Served(v.Epoch(), v.Generation(), state) && !d.uncompiled.Load() {
 			return dns.RcodeSuccess
 		}
-		if !res.Logged(state) {
+		if res.Logged(state) {
+			d.compileUpdates() // while the follower waits for the disk
+		} else {
 			d.e.managed.Hurry()
 		}
 		select {
@@ -52,6 +54,14 @@ func (d *dnsState) forwardUpdate(ctx context.Context, u zonedns.Update) int {
 	}
 }
 
+// releaseUpdates lets the responses to updates go out. Call it once the table's states are stored.
+func (d *dnsState) releaseUpdates() {
+	d.compileUpdates()
+	if d.uncompiled.Swap(false) {
+		d.table.Touch()
+	}
+}
+
 // compileUpdates gives the live view the updates that have arrived, so that no query waits for that.
 func (d *dnsState) compileUpdates() {
 	if !d.uncompiled.Load() {
@@ -59,22 +69,23 @@ func (d *dnsState) compileUpdates() {
 	}
 	d.compiling.Lock()
 	defer d.compiling.Unlock()
-	if v := d.e.live.Load(); v != nil {
-		before := v.Updated()
-		if after := v.WithUpdates(&d.table); after != before {
-			d.e.aliases.Use(externalTargets(d.e, after))
-		}
+	v := d.e.live.Load()
+	if v == nil {
+		return
 	}
-	d.uncompiled.Store(false)
-	d.table.Touch()
+	if updated := v.WithUpdates(&d.table); updated != d.resolved {
+		d.resolved = updated
+		d.e.aliases.Use(externalTargets(d.e, updated))
+	}
 }
 
 // goLive makes v the live view, with the updates that it lacks. external lists the targets of its aliases.
 func (d *dnsState) goLive(v *edge.View, external []alias.Name) {
 	d.compiling.Lock()
 	defer d.compiling.Unlock()
-	if updated := v.WithUpdates(&d.table); updated != v { // an update can lead an alias elsewhere
-		external = externalTargets(d.e, updated)
+	d.resolved = v.WithUpdates(&d.table)
+	if d.resolved != v { // an update can lead an alias elsewhere
+		external = externalTargets(d.e, d.resolved)
 	}
 	d.e.live.Store(v)
 	d.e.aliases.Use(external)

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
@@ -29,6 +30,8 @@ type dnsState struct {
 	uncompiled atomic.Bool
 	// compiling keeps a view from going live with older updates than the one that it replaces.
 	compiling sync.Mutex
+	// resolved is the view whose alias targets are in use. compiling guards it.
+	resolved *edge.View
 
 	mu     sync.Mutex
 	held   map[zone.Name]heldState
@@ -52,7 +55,7 @@ func newDNSState(e *Edge) *dnsState {
 // boot stops DNS answers if the node may lack a state. Call it after the journal is loaded.
 func (d *dnsState) boot() {
 	d.table.Renew(d.e.cfg.Now())
-	d.compileUpdates()
+	d.releaseUpdates()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	text, err := d.e.state.Read(dnsMarker, 32)
@@ -96,7 +99,7 @@ func (d *dnsState) await() {
 
 // current is called when the node has every record of the control plane.
 func (d *dnsState) current() {
-	d.compileUpdates()
+	d.releaseUpdates()
 	d.mu.Lock()
 	d.mark(len(d.held))
 	signed, inUse := d.signed > 0, len(d.held)+len(d.failed) > 0
