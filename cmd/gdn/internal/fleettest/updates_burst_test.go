@@ -142,7 +142,7 @@ func TestUpdateRightAfterABurstSeesANewVersion(t *testing.T) {
 		for round := range 3 {
 			u.eachName(20, func(name string) []string { return []string{fmt.Sprint("add ", name, " TXT ", round)} })
 		}
-		f.gdn(exitGood, "apply")
+		f.Must(f.API.Apply(t.Context(), api.ApplyRequest{}))
 		u.want("NOERROR", "present manual TXT", "add host0 TXT last")
 		u.wantPublished("host0", "0", "1", "2", "last")
 	})
