@@ -228,11 +228,11 @@ func (b *batch) check(ctx context.Context) error {
 	if len(b.changes) == 0 {
 		return nil
 	}
-	prepared := prefetch(b, b.entriesToLog)
 	saved, err := b.saved()
 	if err != nil {
 		return err
 	}
+	prepared := prefetch(b, b.entriesToLog)
 	err = b.checkOn(ctx, b.outlook, saved, b.before.Live, b.changes)
 	// A waiting change may make room for the updates.
 	if refusalOf(err) != nil && !slices.Equal(b.before.Live.Records, b.before.Next.Records) {
