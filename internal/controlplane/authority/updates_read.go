@@ -28,7 +28,7 @@ type basis struct {
 	early bool
 }
 
-// zoneReader reads the basis for the successive batches of one zone.
+// zoneReader reads one zone's records and state for each batch of its updates.
 type zoneReader struct {
 	*Updates
 	name    zone.Name

@@ -14,7 +14,7 @@ const (
 	maxPostponement = time.Second
 	// maxPostponedBytes leaves room in a log for the updates that arrive while these are published.
 	maxPostponedBytes = zonedns.LogSize * 2 / 5
-	// postponedPause separates the steps that find only postponed updates.
+	// postponedPause is how long the queue waits after it has found only postponed updates.
 	postponedPause = 100 * time.Millisecond
 )
 

@@ -195,8 +195,9 @@ func (z *mergedZone) ignoreDrafts(applied []change.Edit) (err error) {
 	return err
 }
 
-// onlyRecordsBurst reports whether mg has nothing but many updates that nodes already serve. Their replay
-// can neither refuse them nor choose their method, and only a rollout or the cluster's policy needs it.
+// onlyRecordsBurst reports whether mg can skip replay because it only has a burst of updates that
+// nodes already serve. Replay cannot stop such updates. It still runs for a coordinated rollout, and
+// if the cluster requires it.
 func (mg *merged) onlyRecordsBurst(method *rollout.Method) bool {
 	if method.Coordinated() || method.Policy.RequiresReplay() || len(mg.changes) < zonedns.MinBurst {
 		return false
