@@ -31,7 +31,7 @@ func (m *merger) replay(ctx context.Context, method *rollout.Method, mg *merged)
 	}
 	if mg.onlyRecordsBurst(method) {
 		for _, c := range mg.changes {
-			c.Checks.Replay = "not run, because nodes already served the updates"
+			c.Checks.Replay = "not run, because the updates were checked when they were accepted"
 		}
 		return nil, nil
 	}
