@@ -30,10 +30,7 @@ func SignedIn(s *Sample) bool {
 
 // hasCredentials is SignedIn for a query and packed headers.
 func hasCredentials(query, headers string) bool {
-	for headers != "" {
-		var name, value string
-		name, headers = cutField(headers)
-		value, headers = cutField(headers)
+	for name, value := range packedHeaders(headers) {
 		if name != "Cookie" && credential.Header(name) {
 			return true
 		}

@@ -62,7 +62,7 @@ func traitsOf(data string) traits {
 		host, method, group string
 		secure, signedIn    bool
 	}
-	t.kind = maphash.Comparable(pageSeed, kind{r.Host, r.Method, PathGroup(r.Path), r.TLSVersion != 0, signedIn})
+	t.kind = maphash.Comparable(pageSeed, kind{r.Host, r.Method, PathGroup(r.Path), usedHTTPS(&r, headers), signedIn})
 	return t
 }
 

@@ -106,26 +106,39 @@ func TestRecentSampleHidesItsExemplar(t *testing.T) {
 	}
 }
 
+var secureWrites = map[string]Request{
+	"direct":         {Method: "POST", Path: "/write", TLSVersion: tls.VersionTLS13},
+	"behind a proxy": {Method: "POST", Path: "/write", Header: http.Header{"X-Forwarded-Proto": {"https"}}},
+}
+
 // A redirect to HTTPS breaks the clients that still write over plain HTTP.
 func TestEachSchemeHasItsExemplars(t *testing.T) {
-	s := newAgedSite(t, 1)
-	secure := Request{Method: "POST", Path: "/write", TLSVersion: tls.VersionTLS13}
-	s.send(secure, 204)
-	s.send(Request{Method: "POST", Path: "/write"}, 204)
-	s.after(time.Hour)
-	s.send(secure, 204)
-	if got := s.after(0); len(got) != 2 || got[0].Request().TLSVersion == got[1].Request().TLSVersion {
-		t.Errorf("got %d samples, want one for each scheme", len(got))
+	for name, secure := range secureWrites {
+		s := newAgedSite(t, 1)
+		s.send(secure, 204)
+		s.send(Request{Method: "POST", Path: "/write"}, 204)
+		s.after(time.Hour)
+		s.send(secure, 204)
+		got := s.after(0)
+		hasPlain := slices.ContainsFunc(got, func(sample Sample) bool {
+			r := sample.Request()
+			return r.TLSVersion == 0 && r.Header["X-Forwarded-Proto"] == nil
+		})
+		if len(got) != 2 || !hasPlain {
+			t.Errorf("%s: got %d samples, want one for each scheme", name, len(got))
+		}
 	}
 }
 
 func TestHTTPSSampleDoesNotHideAPlainEntry(t *testing.T) {
-	s := newAgedSite(t, 1)
-	s.send(Request{Method: "POST", Path: "/write", TLSVersion: tls.VersionTLS13}, 204)
-	for version, want := range map[uint16]int{0: 1, tls.VersionTLS12: 0} {
-		entry := learned.Entry{Name: agedHost, Method: "POST", Path: "/write", Status: 204, TLSVersion: version, Restored: true}
-		if got, _ := learnedSamples([]learned.Entry{entry}, s.after(0), nil); len(got) != want {
-			t.Errorf("TLS version %x: got %d samples, want %d", version, len(got), want)
+	for name, secure := range secureWrites {
+		s := newAgedSite(t, 1)
+		s.send(secure, 204)
+		for version, want := range map[uint16]int{0: 1, tls.VersionTLS12: 0} {
+			entry := learned.Entry{Name: agedHost, Method: "POST", Path: "/write", Status: 204, TLSVersion: version, Restored: true}
+			if got, _ := learnedSamples([]learned.Entry{entry}, s.after(0), nil); len(got) != want {
+				t.Errorf("%s, entry with TLS version %x: got %d samples, want %d", name, version, len(got), want)
+			}
 		}
 	}
 }

@@ -238,11 +238,11 @@ func learnedSamples(entries []learned.Entry, requests, queries []Sample) (web, d
 	}
 	sampled := map[subject]bool{}
 	for i := range requests {
-		r, _ := unpackRequest(requests[i].data)
+		r, headers := unpackRequest(requests[i].data)
 		failed := requests[i].Status >= http.StatusBadRequest
 		key := subject{r.Host, r.Method, r.Path, 0, failed, SignedIn(&requests[i]), r.Query != "", false}
 		sampled[key] = true
-		key.plain = r.TLSVersion == 0
+		key.plain = !usedHTTPS(&r, headers)
 		sampled[key] = true
 	}
 	for i := range queries {

@@ -3,6 +3,7 @@ package traffic
 import (
 	"cmp"
 	"encoding/binary"
+	"iter"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -64,12 +65,23 @@ func cutField(data string) (field, rest string) {
 	return data[2:n], data[n:]
 }
 
+// packedHeaders yields the name and value of each header in data.
+func packedHeaders(data string) iter.Seq2[string, string] {
+	return func(yield func(name, value string) bool) {
+		for rest := data; rest != ""; {
+			var name, value string
+			name, rest = cutField(rest)
+			value, rest = cutField(rest)
+			if !yield(name, value) {
+				return
+			}
+		}
+	}
+}
+
 func unpackHeader(data string) http.Header {
 	h := http.Header{}
-	for data != "" {
-		var name, value string
-		name, data = cutField(data)
-		value, data = cutField(data)
+	for name, value := range packedHeaders(data) {
 		h[name] = append(h[name], value)
 	}
 	return h
@@ -121,6 +133,20 @@ func unpackRequest(data string) (r Request, headers string) {
 	r.ContentLength, _ = strconv.ParseInt(next(), 10, 64)
 	r.Peer, _ = netip.AddrFromSlice([]byte(next()))
 	return r, data
+}
+
+// usedHTTPS reports whether the client of r used HTTPS, to the node or to a proxy in front of it.
+// Its arguments are the results of unpackRequest.
+func usedHTTPS(r *Request, headers string) bool {
+	if r.TLSVersion != 0 {
+		return true
+	}
+	for name, value := range packedHeaders(headers) {
+		if name == "X-Forwarded-Proto" {
+			return value == "https"
+		}
+	}
+	return false
 }
 
 // Question decodes a sampled query. The name is in wire format.
