@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"crypto/sha1"
 	"fmt"
+	"net/http"
 	"net/url"
 	"os"
 	"os/exec"
@@ -34,6 +35,22 @@ func installDokuWiki(t *testing.T, root string) {
 	for n := 1; n <= stories; n++ {
 		text := fmt.Sprintf("====== Story number %d ======\n%s\n", n, strings.Repeat("Some text. ", 20*n))
 		writeFile(t, fmt.Sprintf("%s/data/pages/story-%d.txt", root, n), text)
+	}
+}
+
+// warmWiki makes a wiki compile its styles and scripts, which it caches by host and port. On a busy
+// machine, a comparison would otherwise refuse a new origin for its slow first response.
+func (o *origins) warmWiki(t *testing.T, of *origin) {
+	for _, script := range []string{"css.php", "js.php", "jquery.php"} {
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, o.url(of)+"/lib/exe/"+script+"?t=dokuwiki", nil)
+		must(t, err)
+		request.Host = siteHost
+		response, err := http.DefaultClient.Do(request)
+		must(t, err)
+		response.Body.Close()
+		if response.StatusCode != http.StatusOK {
+			t.Fatalf("%s: %s", request.URL, response.Status)
+		}
 	}
 }
 

@@ -144,6 +144,11 @@ func startOrigins(t *testing.T, apps []*application) *origins {
 		o.seedURL = o.url(blog) + "/seed.php?password=" + password
 		o.seedWordPress(t, fmt.Sprintf("stories=%d", stories))
 	}
+	for each := range o.addresses {
+		if each.App == dokuWiki {
+			o.warmWiki(t, each)
+		}
+	}
 	return o
 }
 
