@@ -308,6 +308,9 @@ func certificatePhrases(c plan.ObjectChange) []string {
 	}
 	before, after := sides[fields](c)
 	if before["certificate"] != after["certificate"] && after["certificate"] != nil {
+		if before["certificate"] == nil { // the host was managed
+			return []string{"uploaded certificate"}
+		}
 		return []string{"replaced certificate"}
 	}
 	return fieldPhrases("certificate ", before, after)

@@ -159,6 +159,9 @@ func (s *siteIndex) sitePhrases(c plan.ObjectChange) (phrases []string) {
 	for _, side := range []fields{before, after} {
 		delete(side, "redirect_from")
 		s.dropOwnPools(side)
+		// The stored field is the opposite of the option that users set.
+		side["cache"] = side["no_cache"] != true
+		delete(side, "no_cache")
 	}
 	return append(replaced("redirect from ", old.RedirectFrom, next.RedirectFrom), fieldPhrases("", before, after)...)
 }

@@ -51,7 +51,8 @@ func TestSummaries(t *testing.T) {
 		{pool("site", `"a:80"`), pool("site", `"b:80"`), "example.com: origin a:80 → b:80"},
 		{pool("web", `"a:80"`), pool("web", `"a:80","weight":5`), "pool web: origin a:80 weight unset → 5"},
 		{records(), records("www.example.com A 192.0.2.1") + "," + pool("site-www", `"a:80"`) + "," + balancer(""), "www: added site, added A 192.0.2.1, origin a:80"},
-		{balancer(`,"buffer":true`), balancer(`,"no_cache":true`), "www: buffer off, no_cache on"},
+		{balancer(`,"buffer":true`), balancer(`,"no_cache":true`), "www: buffer off, cache off"},
+		{balancer(`,"no_cache":true`), balancer(""), "www: cache on"},
 		{
 			balancer(`,"auth":{"users":{"ada":"secret1"}}`), balancer(`,"auth":{"users":{"ada":"secret2"}}`),
 			"www: auth.users.ada (hidden, old) → (hidden, new)",
@@ -66,6 +67,10 @@ func TestSummaries(t *testing.T) {
 		{
 			`"tls_hosts":{"www.example.com":{"certificate":"a","sealed_key":"secret1"}}`,
 			`"tls_hosts":{"www.example.com":{"certificate":"b","sealed_key":"secret2"}}`, "www: replaced certificate",
+		},
+		{
+			`"tls_hosts":{"www.example.com":{"managed":true}}`,
+			`"tls_hosts":{"www.example.com":{"certificate":"b","sealed_key":"secret2"}}`, "www: uploaded certificate",
 		},
 		{
 			`"functions":{"f":{"module":"AA==","secrets":{"KEY":"secret1"}}}`, `"functions":{"f":{"module":"AQ==","secrets":{"KEY":"secret2"}}}`,
