@@ -21,7 +21,10 @@ func quickStart(t *testing.T, binary string) *machine {
 	m.roots = ca.Roots
 	start := time.Now()
 	m.standalone(ca.Environ(), "--acme-email", "ops@example.com", "--allow-origins", "127.0.0.1")
-	m.gdn("site", "add", siteHost, "--origin", "http://"+startOrigin(t))
+	added := m.gdn("site", "add", siteHost, "--origin", "http://"+startOrigin(t))
+	if !strings.Contains(added, "gdn tls status") {
+		t.Errorf("gdn site add does not say how to follow the certificate:\n%s", added)
+	}
 	m.gdn("apply")
 	client := m.client(true, false)
 	m.await("HTTPS", func() error { return postPage(client, "https") })

@@ -289,14 +289,22 @@ func (a *app) printSavedSite(s *client.Site, awaitsCertificate bool, o siteOutpu
 	if s.Changed {
 		a.printNotLive(o)
 	}
+	awaitsApply := s.Changed && !o.dryRun && !o.publishes
 	usesWildcard := s.Saved != nil && s.Saved.TLSHost != "" && s.Saved.TLSHost != s.Host
 	if awaitsCertificate && usesWildcard {
 		a.printf("HTTPS uses the certificate of %s; to order one for this host: gdn tls add %s %s --managed\n",
 			s.Saved.TLSHost, s.Zone, shellHost(s.Host))
-	} else if s.Changed && awaitsCertificate && !o.dryRun && !o.publishes {
+	} else if awaitsApply && awaitsCertificate && ordersCertificate(s) {
 		a.printf("then gdn tls status shows whether its certificate was issued\n")
 	}
 	return nil
+}
+
+// ordersCertificate reports whether publishing a site with TLS makes the server order its certificate.
+func ordersCertificate(s *client.Site) bool {
+	isUploaded := s.Saved != nil && s.Saved.Config.TLS == site.TLSUploaded
+	lacksACME := slices.ContainsFunc(s.Warnings, func(w client.Problem) bool { return w.Code == "acme_disabled" })
+	return !isUploaded && !lacksACME
 }
 
 func (a *app) warnOfSite(s *client.Site, o siteOutput) {
