@@ -51,7 +51,7 @@ restores a key's default.
   name_servers    comma-separated name servers that new and imported zones get (default none)
   retention       days for which old versions are retained, or off (default 30d; off after an upgrade)`,
 		Example: `  gdn cluster set rollout=coordinated confirm_window=90s
-  gdn cluster set confirm_window= margin=2%`,
+  gdn cluster set rollout= confirm_window=`,
 		Args: args(1, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			edit, err := clusterEdit(cmd, args)
