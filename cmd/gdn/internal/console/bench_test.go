@@ -92,7 +92,7 @@ func BenchmarkPages(b *testing.B) {
 	fill := strings.NewReplacer("{node}", "node-999", "{id}", rollout, "{record}", record.ID,
 		"compare", "compare?from=1&to=2", "restore", "restore?version=1", "rollback", "rollback?version=1&emergency=on")
 	patterns := []string{"/zones?q=z99", "/zones/z1.example/pending", "/zones/{zone}/dns?q=h9999", "/zones/{zone}/dns?edit={record}"}
-	notPages := regexp.MustCompile(`oidc|export|secrets|sites/|\{change\}|\{\$\}|\{zone\}$`)
+	notPages := regexp.MustCompile(`oidc|export|secrets|sites/|\{change\}|\{request\}|\{\$\}|\{zone\}$`)
 	for route, offered := range console.Routes() {
 		if pattern, ok := strings.CutPrefix(route, "GET "); ok && offered != "" && !notPages.MatchString(pattern) {
 			patterns = append(patterns, pattern)
