@@ -116,7 +116,8 @@ func (a *Agent) holdTarget(req HoldRequest, earlier []seal.Activation) (*install
 	case a.hold != nil && requested(a.hold.on.Activation()):
 		return a.hold.on, nil
 	case len(earlier) == 0:
-		return nil, fmt.Errorf("this node stores no version before %d; use gdn undo or gdn rollback", a.served.Activation().Version)
+		return nil, fmt.Errorf("this node stores no earlier version that differs from %d; run gdn undo once the control plane is back",
+			a.served.Activation().Version)
 	}
 	i := slices.IndexFunc(earlier, requested)
 	if i < 0 {

@@ -14,7 +14,12 @@ func (j *judge) siteOptions(object string, host zone.Name, b *zone.LoadBalancer)
 		j.warnOfMissingTLS(object, "the option https_only has no effect, because "+host.String()+" has no TLS host")
 	}
 	if b.Maintenance {
-		j.warn(object, "maintenance", "the site is in maintenance, so visitors get 503; end that with gdn site set %s --maintenance=false --publish", host)
+		argument := host.String()
+		if host.IsWildcard() { // a shell would expand it
+			argument = "'" + argument + "'"
+		}
+		j.warn(object, "maintenance", "the site is in maintenance, so visitors get 503 while that option is published; "+
+			"end it with gdn site set %s --maintenance=false --publish", argument)
 	}
 	for _, name := range b.RedirectFrom {
 		if !j.leadsHere(name) {

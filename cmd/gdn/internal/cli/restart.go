@@ -58,7 +58,7 @@ With the packaged systemd units, run systemctl reload instead.`,
 func explainLocalServer(err error) error {
 	switch {
 	case errors.Is(err, restart.ErrNotRunning):
-		return hint(err, "pass the %s of gdn edge, or the --data of gdn standalone", envStateDir)
+		return hint(err, "start the server, or pass its directory: the %s of gdn edge, or the --data of gdn standalone", envStateDir)
 	case errors.Is(err, fs.ErrPermission):
 		return hint(err, "run the command as root or as the server's user")
 	}
