@@ -92,6 +92,9 @@ resource "guardyn_settings" "it" {
     mail = { name = guardyn_zone.it.name, type = "soa" }
     home = { url = "http://www.${guardyn_zone.it.name}/", request_headers = "accept: text/html\n" }
   }
+
+  # The check "home" fails until the site is published.
+  depends_on = [guardyn_site.it]
 }
 
 resource "guardyn_dnssec" "it" {
