@@ -120,11 +120,11 @@ func TestEachSchemeHasItsExemplars(t *testing.T) {
 		s.after(time.Hour)
 		s.send(secure, 204)
 		got := s.after(0)
-		hasPlain := slices.ContainsFunc(got, func(sample Sample) bool {
+		isPlain := func(sample Sample) bool {
 			r := sample.Request()
 			return r.TLSVersion == 0 && r.Header["X-Forwarded-Proto"] == nil
-		})
-		if len(got) != 2 || !hasPlain {
+		}
+		if len(got) != 2 || isPlain(got[0]) == isPlain(got[1]) {
 			t.Errorf("%s: got %d samples, want one for each scheme", name, len(got))
 		}
 	}
