@@ -28,8 +28,9 @@ Publish the site before you run this. The command needs no token, and changes no
 Logs can have the common or combined format of nginx or Apache, or Caddy's JSON, and can be gzipped.
 - reads standard input. Both servers get HOST in the Host header and as the TLS server name.
 
-Each request reaches the application twice, or up to about ten times if the responses differ. Use
---skip for a GET that changes something.
+Each request reaches the application twice, or up to about ten times if the responses differ. URLs
+that seem to hold a token or an email address are skipped and counted. Use --skip for any other GET
+that changes something.
 
 The exit code is 1 if there is a difference, or if the comparison is incomplete. Differences that
 follow from how nodes work, such as 308 for 301, are expected, and are only explained.`
@@ -72,6 +73,7 @@ func (a *app) siteVerifyCommand() *cobra.Command {
 	flags.StringArrayVar(&f.logs, "log", nil, "the old server's access log `FILE`; further files can follow")
 	flags.StringArrayVar(&f.headers, "header", nil, "also compare each request with this header, as `'NAME: VALUE'`; @FILE reads it from a file; repeatable")
 	flags.StringVar(&f.skip, "skip", "", "do not send the requests whose path and query match this `PATTERN` (RE2)")
+	flags.BoolVar(&o.SendSecrets, "send-secrets", false, "also send URLs that seem to hold a secret; this can repeat a visitor's action")
 	flags.IntVar(&o.Sample, "sample", 0, "send only `N` requests for each directory, extension and logged status; 0 means all")
 	flags.StringSliceVar(&o.Ignore, "ignore", nil, "treat the differences in these headers, or with these codes, as expected (`NAMES`)")
 	flags.IntVar(&o.Rate, "rate", 50, "send at most `N` requests per second to each server; 0 means no limit")

@@ -23,6 +23,9 @@ func (a *app) printSiteVerification(r *siteverify.Report) error {
 	a.printf("%s: %d of %s match, %s\n", r.Host, r.Matched, count(r.Requests, "distinct request"), count(len(r.Differences), "difference"))
 	a.printf("%s: %d repeated, %d without a GET or HEAD, %d for other hosts, %d skipped, %d unreadable\n",
 		count(r.Lines, "log line"), r.Repeated, r.OtherMethods, r.OtherHosts, r.Skipped, r.Unreadable)
+	if r.Secret > 0 {
+		a.notef("Skipped %s whose URL seems to hold a secret; if repeating such links is harmless, add --send-secrets.\n", count(r.Secret, "request"))
+	}
 	if r.Unreadable > 0 {
 		a.notef("warning: %s could not be read; the first is %s\n", count(r.Unreadable, "line"), r.FirstUnreadable)
 	}

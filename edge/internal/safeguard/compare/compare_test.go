@@ -177,7 +177,7 @@ func (n *node) visit(clients int, line string, header ...string) {
 }
 
 func (n *node) browse() {
-	for _, target := range []string{"/", "/cart", "/search?q=secret{}", "/app.3f9a2c.js"} {
+	for _, target := range []string{"/", "/cart", "/search?q=secret{}", "/search?q=boots", "/app.3f9a2c.js"} {
 		n.visit(severalClients, "GET "+target)
 	}
 }
@@ -309,7 +309,8 @@ func TestEffects(t *testing.T) {
 		"bodies cut short":       {edits{serve("catalog")}, edits{serve("starved")}, items, ""},
 		"old body cut short":     {edits{serve("spa-starved")}, edits{serve("spa")}, func(n *node) { n.visit(severalClients, "GET /"); n.visit(severalClients, "GET /cart") }, ""},
 		"number ignored":         {edits{serve("catalog")}, edits{serve("catalog-lost")}, items, same},
-		"query dropped":          {nil, edits{dropQuery}, nil, same},
+		"query dropped":          {nil, edits{dropQuery}, func(n *node) { n.visit(5, "GET /search?q=boots"); n.visit(5, "GET /search?q=tents") }, same},
+		"rare queries dropped":   {nil, edits{dropQuery}, nil, "trial"},
 		"one query dropped":      {nil, edits{dropQuery}, func(n *node) { n.visit(5, "GET /search?q=boots") }, "trial"},
 		"header added":           {nil, edits{header(zone.ActionSetHeader, "X-Edge", "1")}, func(n *node) { n.browse(); calls(n) }, ""},
 		"cookie replaced":        {nil, edits{header(zone.ActionSetHeader, "Cookie", "a=b")}, func(n *node) { n.browse(); calls(n) }, "trial"},
@@ -379,7 +380,7 @@ func TestEffectDependsOnTheBackendAndNotOnTheSamples(t *testing.T) {
 		busy := newNode(site())
 		busy.browse()
 		e := busy.compare(100, site(serve("broken"))).Effects[0]
-		if e.Name != www || e.Example != "GET /" || e.Samples != 4*severalClients || e.Clients != severalClients || e.Volume == 0 {
+		if e.Name != www || e.Example != "GET /" || e.Samples != 5*severalClients || e.Clients != severalClients || e.Volume == 0 {
 			t.Errorf("got %+v", e)
 		}
 		quiet := newNode(site())

@@ -9,6 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/privacy"
 )
 
 // gap is the reason why a URL was not compared.
@@ -16,6 +17,7 @@ type gap string
 
 const (
 	gapRare      gap = "too few clients to be public"
+	gapUnsafe    gap = "a secret or no-store suggests side effects"
 	gapLimit     gap = "beyond the limit on URLs"
 	gapOptedOut  gap = "no_compare is on"
 	gapTime      gap = "time ran out"
@@ -53,11 +55,11 @@ func (p *plan) coverage() (all []evidence.EditCoverage) {
 			if v.sample.Learned != nil {
 				continue // it was not sampled, and its URL is counted above if it is public
 			}
-			if h := hosts[g.host]; !v.repeatable() || traffic.SignedIn(v.sample) {
+			if h := hosts[g.host]; !v.IsRead() || traffic.SignedIn(v.sample) {
 				h.unrepeatable++
 			} else if url := v.page(); !counted[url] {
 				counted[url] = true
-				h.gaps[gapRare]++
+				h.gaps[p.whyLeftOut(url)]++
 			}
 		}
 	}
@@ -65,6 +67,15 @@ func (p *plan) coverage() (all []evidence.EditCoverage) {
 		all = append(all, hosts[host].entries(host)...)
 	}
 	return all
+}
+
+// whyLeftOut returns why a sampled URL has no case.
+func (p *plan) whyLeftOut(url page) gap {
+	// The target of a redirect must meet every condition but the number of clients.
+	if p.mayRepeat(url, privacy.Redirect) {
+		return gapRare
+	}
+	return gapUnsafe
 }
 
 // gapOf returns why the case with index i has no result.

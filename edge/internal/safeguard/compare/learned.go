@@ -9,6 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/learned"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/privacy"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/shape"
 	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
 )
@@ -39,6 +40,10 @@ func (p *plan) addLearned() {
 	for i := range entries {
 		e := &entries[i]
 		r := anonymousRequest(e)
+		// Another entry or a sample can show that the response has become no-store.
+		if e.Outcome() == learned.Worked && !p.known.MayRepeat(&r, privacy.Visited) {
+			continue
+		}
 		c := planned[urlOf(&r)]
 		if c == nil {
 			route := p.routeOf(&r)

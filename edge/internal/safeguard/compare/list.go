@@ -1,9 +1,11 @@
 package compare
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -38,7 +40,7 @@ type listing struct {
 }
 
 // List returns the list of a zone with the results of running it against view. It requests at most
-// budget URLs, and their assets.
+// budget URLs, and their assets. Learned URLs are not requested, and show what their last client got.
 func (b *Backends) List(ctx context.Context, view *edge.View, recorder *traffic.Recorder, request evidence.ListRequest, budget int) []evidence.ListEntry {
 	z := view.ZoneFor(request.Zone)
 	if z == nil || z.Config.Name.String() != request.Zone {
@@ -91,7 +93,8 @@ func runAll(ctx context.Context, entries []*listed) {
 	var running errgroup.Group
 	running.SetLimit(concurrentURLs)
 	for _, e := range entries {
-		if e.Result = evidence.ListNotRun; e.run == nil {
+		e.Result = cmp.Or(e.Result, evidence.ListNotRun)
+		if e.run == nil {
 			continue
 		}
 		running.Go(func() error {
@@ -123,7 +126,7 @@ func (l *listing) addAll(entries []learned.Entry) {
 			l.addPage(evidence.SourceFrontPage, frontPageOf(l.View, host))
 		}
 	}
-	// Only one entry of a URL is listed, so prefer one that can be run.
+	// Only one entry of a URL is listed, so prefer one that can be declared as a check.
 	slices.SortStableFunc(entries, func(a, b learned.Entry) int { return trueFirst(!a.SignedIn, !b.SignedIn) })
 	for i := range entries {
 		if e := &entries[i]; e.Type != 0 {
@@ -146,7 +149,7 @@ func addressOf(r *traffic.Request) string { return runner.Scheme(r) + "://" + r.
 
 // addPage adds a URL that is not known to be public. It passes if it is closed, and a front page also
 // if it does not exist, as for an API.
-func (l *listing) addPage(source evidence.ListSource, r traffic.Request) *listed {
+func (l *listing) addPage(source evidence.ListSource, r traffic.Request) {
 	e := &listed{ListEntry: evidence.ListEntry{Source: source, Host: r.Host, Subject: r.Method + " " + addressOf(&r), Check: addressOf(&r)}}
 	e.remote = replay.ContactsServer(l.View, &r) || replay.Arrive(l.View, &r) != nil
 	e.run = func(ctx context.Context) runner.Result {
@@ -156,12 +159,6 @@ func (l *listing) addPage(source evidence.ListSource, r traffic.Request) *listed
 			e.Check = fmt.Sprint(addressOf(&r), " ", first) // a declared check follows no redirect
 		}
 		switch {
-		case e.Closed:
-			return response.StaysClosed()
-		case source == evidence.SourceLearned && replay.Missing(response.Status) && hasHashedName(r.Path):
-			e.Check = ""
-			return runner.Result{NotRun: "the file belonged to an earlier release"}
-		case source == evidence.SourceLearned:
 		case denies(response.Status):
 			e.Closed, e.Check = true, fmt.Sprint(addressOf(&r), " ", response.FirstStatus)
 			return runner.Result{}
@@ -171,36 +168,44 @@ func (l *listing) addPage(source evidence.ListSource, r traffic.Request) *listed
 		return response.Works()
 	}
 	l.entries = append(l.entries, e)
-	return e
 }
 
 func (l *listing) addLearned(entry *learned.Entry) {
 	r, closed := anonymousRequest(entry), entry.Outcome() == learned.Closed
-	subject, whyNot := r.Method+" "+addressOf(&r), ""
-	switch {
-	// That a write is refused does not mean that a read of its URL must be.
-	case !entry.Repeatable() || !entry.Reads():
-		_, path, _ := strings.Cut(traffic.Example(r.Method, r.Path), " ")
-		subject, whyNot = entry.Method+" "+runner.Scheme(&r)+"://"+r.Host+path, "it is only replayed, because it is a write or has fewer than three clients"
-	case entry.SignedIn:
-		whyNot = "its clients send credentials"
-	case entry.HadQuery && !closed:
-		whyNot = "its clients send a query"
-	case !closed && replay.RefusesStrangers(l.View, &r):
-		whyNot = "only some clients may request it"
-	}
+	subject := entry.Method + " " + addressOf(&r)
 	isListed := slices.ContainsFunc(l.entries, func(other *listed) bool { return other.Subject == subject && other.Closed == closed })
 	if isListed || (closed && entry.SignedIn) {
 		return
 	}
-	e := l.addPage(evidence.SourceLearned, r)
-	e.Subject, e.Closed, e.LastSeen = subject, closed, entry.Seen
-	if closed {
-		e.Check = fmt.Sprint(e.Check, " ", entry.Status)
+	e := evidence.ListEntry{Source: evidence.SourceLearned, Host: r.Host, Subject: subject, Closed: closed, LastSeen: entry.Seen}
+	e.Result, e.Detail = lastResult(entry)
+	// A declared check is an anonymous read, which nodes send again and again.
+	isDeclarable := entry.Repeatable() && entry.Reads() && !entry.SignedIn
+	if isDeclarable && (closed || !replay.RefusesStrangers(l.View, &r)) {
+		e.Check = addressOf(&r)
+		if entry.Status/100 != 2 && entry.Status != http.StatusNotModified {
+			e.Check = fmt.Sprint(e.Check, " ", entry.Status)
+		}
 	}
-	if whyNot != "" {
-		e.run, e.Check, e.Detail = nil, "", whyNot
+	l.entries = append(l.entries, &listed{ListEntry: e})
+}
+
+// lastResult evaluates the status that the last sampled client of an entry got.
+func lastResult(e *learned.Entry) (_ evidence.ListResult, detail string) {
+	status, closed := cmp.Or(e.Last, e.Status), e.Outcome() == learned.Closed
+	detail = fmt.Sprint("its last client got ", status)
+	switch {
+	case e.Pattern:
+		return evidence.ListNotRun, "it stands for private URLs, and is only replayed"
+	case closed != denies(status):
+		// A URL can admit some addresses and refuse others, so this shows no fault.
+		return evidence.ListNotRun, detail
+	case closed, status < http.StatusBadRequest:
+		return evidence.ListPassed, detail
+	case replay.Missing(status) && hasHashedName(e.Path):
+		return evidence.ListNotRun, "the file belonged to an earlier release"
 	}
+	return evidence.ListFailed, detail
 }
 
 func (l *listing) addName(entry *learned.Entry) {

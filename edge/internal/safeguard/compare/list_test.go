@@ -232,6 +232,17 @@ func TestListOfTheLiveVersion(t *testing.T) {
 		n.visit(severalClients, "GET /deleted")
 		n.visit(severalClients, "GET /app.01d5c4.js")
 		n.visit(1, "POST /mine/secret")
+		n.visit(severalClients, "GET /broken")
+		n.visit(severalClients, "GET /repaired")
+		n.status = 500
+		n.visit(1, "GET /broken")
+		n.visit(1, "GET /repaired")
+		n.visit(1, "GET /cart?bad=1")
+		n.status = 200
+		n.visit(1, "GET /repaired", "User-Agent", "curl")
+		n.status = 404
+		n.visit(1, "GET /deleted", "User-Agent", "curl")
+		n.visit(1, "GET /app.01d5c4.js", "User-Agent", "curl")
 		n.status = 401
 		n.visit(severalClients, "GET /mine")
 		list := func(request evidence.ListRequest, budget int) (lines []string) {
@@ -243,8 +254,8 @@ func TestListOfTheLiveVersion(t *testing.T) {
 		}
 		want := []string{
 			`declared /cart "Hats" failed []`, "front_page GET / passed [/]", "asset script /app.3f9a2c.js passed []",
-			"learned POST /* not_run []", "learned GET /app.01d5c4.js not_run []", "learned GET /cart passed [/cart]",
-			"learned GET /deleted failed [/deleted]", "learned GET /mine failed [/mine 401]",
+			"learned POST /* not_run []", "learned GET /app.01d5c4.js not_run [/app.01d5c4.js]", "learned GET /broken failed [/broken]", "learned GET /cart passed [/cart]",
+			"learned GET /deleted failed [/deleted]", "learned GET /mine passed [/mine 401]", "learned GET /repaired passed [/repaired]",
 		}
 		if got := list(evidence.ListRequest{}, 100); !slices.Equal(got, want) {
 			t.Errorf("got\n%s", strings.Join(got, "\n"))

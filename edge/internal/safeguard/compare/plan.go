@@ -42,6 +42,7 @@ type plan struct {
 	// forwards is set if the change can alter where a request of an existing zone goes, or its form.
 	forwards bool
 	samples  []traffic.Sample
+	known    traffic.URLs
 	groups   map[groupKey]*group
 	cases    []*urlCase // most informative first
 	connects []*connectCase
@@ -131,6 +132,7 @@ func (p *plan) build(ctx context.Context) {
 func (p *plan) addForwarded(ctx context.Context) {
 	visited := map[string]bool{}
 	p.samples, _ = p.recorder.Samples(p.change.Before)
+	p.known = traffic.URLsOf(p.samples, traffic.Learned(p.recorder, p.change.Before))
 	for _, s := range p.samples {
 		if p.unfinished = ctx.Err() != nil; p.unfinished {
 			return

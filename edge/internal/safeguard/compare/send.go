@@ -189,7 +189,12 @@ func (p *plan) askOld(ctx context.Context, c *urlCase) gap {
 
 // fetch sends the request of c. The backend hangs if ctx ends first.
 func (p *plan) fetch(ctx context.Context, v *edge.View, c *urlCase, origin *pool.Origin) *fetched {
-	r := p.runner(v, origin).Fetch(ctx, *cmp.Or(c.target, &c.request))
+	sender := p.runner(v, origin)
+	// The page to which a front page leads is allowed like the front page itself.
+	if c.request.Target() != "/" {
+		sender.URLs = p.known
+	}
+	r := sender.Fetch(ctx, *cmp.Or(c.target, &c.request))
 	body := r.Body
 	// If time ran out while it was read, a page can look like another one, or unlike an equal one.
 	if cutShort := !r.Complete && len(body) < traffic.MaxReplyBody; cutShort {

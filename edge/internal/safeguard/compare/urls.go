@@ -9,21 +9,17 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/learned"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/runner"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/privacy"
 	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
 	"github.com/guardyn-edge/guardyn/internal/syntax/fieldname"
 )
 
 // severalClients is the number of clients from which a URL, or a header's value, is not private.
-const severalClients = learned.PublicClients
-
-// placeholders replace the values of a query that differs between clients. They are not numbers,
-// which could identify someone's record.
-var placeholders = [...]string{"guardyn", "placeholder"}
+const severalClients = privacy.PublicClients
 
 // anonymousClient is the client address of a comparison, unless rules depend on the visitor's. It is
 // reserved for documentation (RFC 5737), so an origin grants it nothing and blames no visitor.
@@ -70,56 +66,20 @@ func countClients(visits []*visit) int {
 
 func (v *visit) anonymous() bool { return !credential.InRequest(v.Header, "", nil) }
 
-// repeatable reports whether the URL of v could be requested again, if it is not private.
-func (v *visit) repeatable() bool {
-	return (v.Method == http.MethodGet || v.Method == http.MethodHead) && v.ContentLength <= 0 && v.Header["Upgrade"] == nil &&
-		!credential.InRequest(nil, strings.ReplaceAll(v.Query, ";", "&"), nil)
-}
-
-func (v *visit) parameters() []string {
-	return slices.DeleteFunc(strings.Split(v.Query, "&"), func(p string) bool {
-		name, _, _ := strings.Cut(p, "=")
-		return p == "" || traffic.Tracking(name)
-	})
-}
-
 // page returns the URL of v without tracking parameters.
-func (v *visit) page() page { return page{v.Method, v.Host, v.Path, strings.Join(v.parameters(), "&")} }
+func (v *visit) page() page { return page{v.Method, v.Host, v.Path, v.PageQuery()} }
 
-// queryForm returns the query of v with value in place of each parameter's value.
-func (v *visit) queryForm(value string) string {
-	parameters := v.parameters()
-	for i, p := range parameters {
-		if name, _, ok := strings.Cut(p, "="); ok {
-			parameters[i] = name + "=" + value
-		}
-	}
-	return strings.Join(parameters, "&")
-}
-
-// addSampled adds the URLs of g that several clients requested. If they requested a path with the
-// same parameters and different values, as in a search, it adds that path with each placeholder.
+// addSampled adds the URLs of g that several clients requested, and that may be repeated.
 func (p *plan) addSampled(g *group) {
-	urls, forms := map[page][]*visit{}, map[page][]*visit{}
+	urls := map[page][]*visit{}
 	for _, v := range g.samples {
-		if v.repeatable() && !v.sample.Exemplar { // its URL may be redacted
-			url, form := v.page(), page{v.Method, v.Host, v.Path, v.queryForm("")}
-			urls[url], forms[form] = append(urls[url], v), append(forms[form], v)
+		if v.IsRead() && !v.sample.Exemplar { // its URL may be redacted
+			urls[v.page()] = append(urls[v.page()], v)
+			p.known.AddClient(&v.Request, v.client)
 		}
 	}
+	maps.DeleteFunc(urls, func(url page, _ []*visit) bool { return !p.mayRepeat(url, privacy.Visited) })
 	turns := map[string]int{} // by folder
-	for _, form := range popular(forms) {
-		visits := forms[form]
-		if !slices.ContainsFunc(visits, func(v *visit) bool { return !slices.Equal(v.parameters(), visits[0].parameters()) }) {
-			continue
-		}
-		// Only a pair of queries can show that the query is lost. Otherwise real URLs are better.
-		for _, value := range placeholders {
-			if c := p.addURL(g, visits, visits[0].queryForm(value)); c != nil && !g.query {
-				c.turn = 1
-			}
-		}
-	}
 	for _, url := range popular(urls) {
 		if c := p.addURL(g, urls[url], url.query); c != nil {
 			folder := folderOf(url.path)
@@ -130,6 +90,10 @@ func (p *plan) addSampled(g *group) {
 	if g.moved && len(turns) == 0 {
 		p.addTarget(g)
 	}
+}
+
+func (p *plan) mayRepeat(url page, source privacy.Source) bool {
+	return p.known.MayRepeat(&traffic.Request{Host: url.host, Path: url.path, Query: url.query}, source)
 }
 
 // popular returns the pages that several clients requested, starting with the busiest.
@@ -223,11 +187,12 @@ func (p *plan) commonRequest(g *group, visits []*visit, model *visit, query stri
 // a visitor's URL, so one client is enough.
 func (p *plan) addTarget(g *group) {
 	for _, v := range g.samples {
-		if !v.repeatable() || !v.anonymous() || !p.pages.Found(&v.Request) {
+		if !v.IsRead() || !v.anonymous() || !p.pages.Found(&v.Request) {
 			continue
 		}
 		r, route := p.commonRequest(g, nil, v, "")
-		if route != nil && route.moved && strings.HasSuffix(route.after.Location, route.after.Last.Target()) {
+		isWritten := route != nil && route.moved && strings.HasSuffix(route.after.Location, route.after.Last.Target())
+		if isWritten && p.known.MayRepeat(route.after.Last, privacy.Redirect) {
 			c := p.addCase(r, route)
 			c.public, c.target = true, route.after.Last
 		}

@@ -19,16 +19,20 @@ const FileName = "learned-checks.jsonl"
 // maxLine limits a line of the file, in bytes.
 const maxLine = 8 << 10
 
+// format is the version of the rules by which a line was stored. See Entry.upgrade.
+const format = 1
+
 // line is the stored form of an entry.
 type line struct {
-	Zone  zone.ID `json:"zone"`
-	Entry `json:",inline"`
+	Zone   zone.ID `json:"zone"`
+	Format int     `json:"format,omitzero"`
+	Entry  `json:",inline"`
 }
 
 // AppendLines appends the stored form of a zone's entries to b.
 func AppendLines(b []byte, id zone.ID, entries []Entry) []byte {
 	for _, e := range entries {
-		encoded, err := json.Marshal(line{id, e})
+		encoded, err := json.Marshal(line{id, format, e})
 		// A client's path or header need not be valid UTF-8.
 		if err == nil && len(encoded) < maxLine {
 			b = append(append(b, encoded...), '\n')
@@ -38,14 +42,18 @@ func AppendLines(b []byte, id zone.ID, entries []Entry) []byte {
 }
 
 // ParseLines calls add for each valid entry of a file. Its error counts the other lines.
-func ParseLines(data []byte, add func(zone.ID, Entry)) error {
+// outdated means that the file may hold more than add was given, and must be replaced.
+func ParseLines(data []byte, add func(zone.ID, Entry)) (outdated bool, _ error) {
 	number, damaged, first := 0, 0, 0
 	for text := range bytes.Lines(data) {
 		number++
 		var l line
 		if len(text) <= maxLine && json.Unmarshal(text, &l) == nil && l.valid() {
 			l.Restored = true
-			add(l.Zone, l.Entry)
+			outdated = outdated || l.Format < format
+			if l.Format >= format || l.upgrade() {
+				add(l.Zone, l.Entry)
+			}
 		} else if len(bytes.TrimSpace(text)) > 0 {
 			if damaged == 0 {
 				first = number
@@ -54,9 +62,9 @@ func ParseLines(data []byte, add func(zone.ID, Entry)) error {
 		}
 	}
 	if damaged > 0 {
-		return fmt.Errorf("%d of %d lines are damaged, starting with line %d", damaged, number, first)
+		return true, fmt.Errorf("%d of %d lines are damaged, starting with line %d", damaged, number, first)
 	}
-	return nil
+	return outdated, nil
 }
 
 // valid reports whether a node could have learned e.

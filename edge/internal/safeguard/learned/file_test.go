@@ -1,19 +1,20 @@
 package learned
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-const storedLines = `{"zone":"z","name":"www.example.com","method":"GET","path":"/a","header":"Accept: text/html\n","status":200,"clients":3,"seen":"2026-01-02T03:00:00Z"}
-{"zone":"z","name":"example.com","type":15,"seen":"2026-01-02T03:00:00Z"}
+const storedLines = `{"zone":"z","format":1,"name":"www.example.com","method":"GET","path":"/a","header":"Accept: text/html\n","status":200,"clients":3,"seen":"2026-01-02T03:00:00Z"}
+{"zone":"z","format":1,"name":"example.com","type":15,"seen":"2026-01-02T03:00:00Z"}
 `
 
 func rewrite(data string) (string, error) {
 	var out []byte
-	err := ParseLines([]byte(data), func(id zone.ID, e Entry) { out = AppendLines(out, id, []Entry{e}) })
+	_, err := ParseLines([]byte(data), func(id zone.ID, e Entry) { out = AppendLines(out, id, []Entry{e}) })
 	return string(out), err
 }
 
@@ -36,8 +37,31 @@ func TestDamagedLinesLoseNoOthers(t *testing.T) {
 	}
 }
 
+func TestEntriesOfFormat0AreCleaned(t *testing.T) {
+	for fields, want := range map[string]string{
+		`"path":"/pricing","status":200,"clients":3`:                                          "/pricing true",
+		`"path":"/metrics","status":403,"clients":3`:                                          "/metrics true",
+		`"path":"/set","status":200,"clients":3,"had_query":true`:                             "/set false",
+		`"path":"/gate/open","status":200,"clients":3,"response":"Cache-Control: no-store\n"`: "/gate/open false",
+		`"path":"/s/Xk3fPq9LmZt7aBc","status":200,"clients":3`:                                "/s/* false",
+		`"path":"/Xk3fPq9LmZt7aBc/*.pdf","pattern":true,"status":200`:                         "/*.pdf false",
+		`"path":"/unsubscribe/ann@example.com","status":200,"clients":2`:                      "/unsubscribe/* false",
+		`"path":"/dav/ann/*.ics","pattern":true,"status":200`:                                 "/dav/*.ics false",
+		`"path":"/ann","status":200,"clients":2`:                                              "/* false",
+		`"path":"/ann","status":403,"clients":2`:                                              "",
+	} {
+		got := ""
+		stored := `{"name":"a.example","method":"GET","seen":"2026-01-02T03:00:00Z",` + fields + "}"
+		outdated, err := ParseLines([]byte(stored), func(_ zone.ID, e Entry) { got = fmt.Sprint(e.Path, " ", e.Repeatable()) })
+		if got != want || !outdated || err != nil {
+			t.Errorf("%s: got %q, %t, %v, want %q", fields, got, outdated, err, want)
+		}
+	}
+}
+
 func FuzzParseLines(f *testing.F) {
 	f.Add(storedLines)
+	f.Add(strings.ReplaceAll(storedLines, `"format":1,`, ""))
 	f.Fuzz(func(t *testing.T, data string) {
 		once, _ := rewrite(data)
 		if twice, err := rewrite(once); err != nil || twice != once {

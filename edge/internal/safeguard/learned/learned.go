@@ -21,12 +21,8 @@ const (
 	// MaxAge is how long an entry lasts after a client last used it.
 	MaxAge = 7 * 24 * time.Hour
 	// These are the memory of an entry without its texts, and of a list without its entries.
-	entryOverhead, listOverhead = 304, 384
+	entryOverhead, listOverhead = 336, 384
 )
-
-// PublicClients is the number of clients from which a URL is not private, and may be requested again.
-// A personal link is often opened by two: its recipient and a mail scanner.
-const PublicClients = 3
 
 // Entry is a kind of request, or a DNS question if it has a Type.
 type Entry struct {
@@ -50,6 +46,8 @@ type Entry struct {
 	BodySize   int64  `json:"body_size,omitzero"` // the largest
 
 	Status int `json:"status,omitzero"`
+	// Last is the status that a later client got, if that differs. See List.Record.
+	Last int `json:"last,omitzero"`
 	// Local means that the node itself generated the response.
 	Local    bool  `json:"local,omitzero"`
 	Response Lines `json:"response,omitempty"`
@@ -57,8 +55,9 @@ type Entry struct {
 	WaitMS int64 `json:"wait_ms,omitzero"`
 	IdleMS int64 `json:"idle_ms,omitzero"`
 
-	// Clients counts the clients that have read the path with this outcome, up to PublicClients.
+	// Clients counts the clients that have read the path with this outcome, up to privacy.PublicClients.
 	Clients int       `json:"clients,omitzero"`
+	Bare    Bare      `json:"bare,omitzero"`
 	Seen    time.Time `json:"seen"`
 	// Restored means that no client has used the entry since the node read it from disk.
 	Restored bool `json:"-"`
@@ -113,12 +112,6 @@ func (e *Entry) Outcome() Outcome {
 		return Closed
 	}
 	return Missing
-}
-
-// Repeatable reports whether nodes may request the URL of e themselves, without credentials. That
-// includes a closed URL whose clients write to it, because nodes send only a GET.
-func (e *Entry) Repeatable() bool {
-	return (e.Reads() || e.Outcome() == Closed) && !e.Pattern && e.Clients >= PublicClients
 }
 
 // Reads reports whether the entry's method is GET or HEAD.
@@ -193,7 +186,7 @@ func (l *List) Put(e Entry) (changed bool) {
 	changed = old == nil
 	if old != nil {
 		e.merge(old)
-		changed = e.Clients != old.Clients || !e.Seen.Equal(old.Seen) || e.BodySize != old.BodySize || e.Parameters != old.Parameters
+		changed = e.Clients != old.Clients || e.Bare != old.Bare || !e.Seen.Equal(old.Seen) || e.BodySize != old.BodySize || e.Parameters != old.Parameters
 		l.remove(old)
 	} else if !e.Pattern && e.From != 0 {
 		l.removePatternsOf(&e)
@@ -209,6 +202,26 @@ func (l *List) Put(e Entry) (changed bool) {
 	l.entries[e.key()] = &e
 	l.counts[e.section()]++
 	l.bytes += e.size()
+	return changed
+}
+
+// Record notes the status of a request on all entries of its URL, so that a listing can show their
+// last result without sending anything. It reports whether an entry has changed.
+func (l *List) Record(request *Entry) (changed bool) {
+	for _, e := range l.entries {
+		isSame := e.Path == request.Path && e.Name == request.Name && e.Method == request.Method && e.SignedIn == request.SignedIn
+		// With a query, one path stands for many pages, of which some do not exist.
+		isOtherPage := request.HadQuery && (!e.HadQuery || request.Status == http.StatusNotFound || request.Status == http.StatusGone)
+		if !isSame || isOtherPage || e.Pattern {
+			continue
+		}
+		last := request.Status
+		if last == e.Status {
+			last = 0
+		}
+		changed = changed || e.Last != last
+		e.Last = last
+	}
 	return changed
 }
 
@@ -230,6 +243,10 @@ func (e *Entry) merge(old *Entry) {
 	e.HadQuery = e.HadQuery && old.HadQuery
 	e.Parameters = JoinParameters(strings.Fields(old.Parameters + " " + e.Parameters))
 	e.Clients = max(e.Clients, old.Clients)
+	if e.Bare.Clients == 0 { // this request had a query, and says nothing about the bare path
+		e.Bare = old.Bare
+	}
+	e.Bare.Clients = max(e.Bare.Clients, old.Bare.Clients)
 	e.BodySize = max(e.BodySize, old.BodySize)
 	e.WaitMS = max(e.WaitMS, old.WaitMS)
 	e.IdleMS = max(e.IdleMS, old.IdleMS)
@@ -237,6 +254,7 @@ func (e *Entry) merge(old *Entry) {
 	// These responses lack the headers of the page itself.
 	if e.Status == http.StatusNotModified || e.Status == http.StatusPartialContent {
 		e.Status, e.Response = old.Status, old.Response
+		e.Bare.NoStore = e.Bare.NoStore || old.Bare.NoStore
 	}
 }
 

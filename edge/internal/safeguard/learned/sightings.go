@@ -4,6 +4,8 @@ import (
 	"hash/maphash"
 	"net/netip"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/safeguard/privacy"
 )
 
 const (
@@ -13,7 +15,7 @@ const (
 )
 
 // witnesses holds short hashes of distinct clients. Unused elements are zero.
-type witnesses [PublicClients]uint16
+type witnesses [privacy.PublicClients]uint16
 
 // Sightings counts the clients that have used the same thing, such as a path. It holds only hashes,
 // and is never stored.
@@ -23,7 +25,7 @@ type Sightings struct {
 }
 
 // Add records that a client has used the thing that the texts identify. It returns the number of
-// clients that have, up to PublicClients. Two clients can count as one, but never one as two.
+// clients that have, up to privacy.PublicClients. Two clients can count as one, but never one as two.
 func (s *Sightings) Add(client netip.Addr, thing [3]string) (clients int) {
 	token := maphash.Comparable(seed, thing)
 	seen := s.get(token)

@@ -26,7 +26,7 @@ func (o *outcome) forwarding() decision.Forwarding {
 // checkForwarded compares what the backend receives for a successful request.
 func (z *zoneRun) checkForwarded(f sampleEffect, before, after *outcome) {
 	v := f.visit
-	z.coverage.NeedsTrial = z.coverage.NeedsTrial || !repeatable(&v.request) && reachesDifferently(before, after)
+	z.coverage.NeedsTrial = z.coverage.NeedsTrial || !isAnonymousRead(&v.request) && reachesDifferently(before, after)
 	for _, name := range slices.Sorted(maps.Keys(v.request.Header)) {
 		sent, was, now := v.request.Header, before.request.Header, after.request.Header
 		if lostCredential(name, sent, was, now) && z.needsCredential(v, name) ||
@@ -49,9 +49,9 @@ func (z *zoneRun) checkForwarded(f sampleEffect, before, after *outcome) {
 	z.rewritten = append(z.rewritten, rewrite)
 }
 
-// repeatable reports whether a node can send r to a backend by itself, to compare the responses.
-func repeatable(r *traffic.Request) bool {
-	return (r.Method == http.MethodGet || r.Method == http.MethodHead) && r.Header["Upgrade"] == nil && !credential.InRequest(r.Header, r.Query, nil)
+// isAnonymousRead reports whether r is the kind of request that a comparison of backends can speak for.
+func isAnonymousRead(r *traffic.Request) bool {
+	return r.IsRead() && !credential.InRequest(r.Header, r.Query, nil)
 }
 
 // reachesDifferently reports whether the backend or the forwarded request changes. It ignores added

@@ -26,7 +26,7 @@ func cannotJudge(e *learned.Entry, before, after *outcome) bool {
 		unknown = append(unknown, cookieVariable)
 	}
 	withAddress := append(slices.Clip(unknown), addressVariable)
-	if e.Repeatable() && !e.SignedIn {
+	if e.Public() && !e.SignedIn {
 		return before.decidedBy(withAddress) || after.decidedBy(unknown)
 	}
 	return before.decidedBy(withAddress) || after.decidedBy(withAddress)

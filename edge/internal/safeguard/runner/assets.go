@@ -14,6 +14,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/privacy"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/shape"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
@@ -85,7 +86,7 @@ func (r *Runner) Assets(page *Response) (assets []Asset) {
 		a := Asset{Reference: reference, Request: traffic.Request{Host: from.Host, Path: u.Path}, fault: faultOf(&from, u)}
 		inZone := false
 		if a.fault == nil {
-			a.Request, inZone = r.follow(&from, u.String())
+			a.Request, inZone = r.follow(&from, u.String(), privacy.Asset)
 		}
 		isListed := slices.ContainsFunc(assets, func(other Asset) bool { return other.Key() == a.Key() })
 		if (inZone || a.fault != nil) && !isListed {

@@ -22,7 +22,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/edge/rrset"
 	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
-	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/privacy"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -45,6 +45,8 @@ type Node struct {
 type Runner struct {
 	Node
 	View *edge.View
+	// URLs, if set, keeps Fetch from following a redirect to a URL that was no-store.
+	URLs traffic.URLs
 	// Send serves one request. It may stop reading the body once that contains text, unless text is empty.
 	Send  func(ctx context.Context, r *traffic.Request, text string) (traffic.Reply, error)
 	Query func(ctx context.Context, name zone.Name, qtype zone.RRType) (*mdns.Msg, error)
@@ -148,18 +150,18 @@ func (r *Runner) redirectOf(response *Response) (next traffic.Request, ok bool) 
 	if response.Status/100 != 3 || location == "" {
 		return next, false
 	}
-	return r.follow(&response.Request, location)
+	return r.follow(&response.Request, location, privacy.Redirect)
 }
 
 // follow returns the request for a URL that the response to from refers to. ok is false unless the
-// node may send it: it must stay in the zone, and have no credentials.
-func (r *Runner) follow(from *traffic.Request, location string) (next traffic.Request, ok bool) {
+// URL is in the same zone, and the node may request it.
+func (r *Runner) follow(from *traffic.Request, location string, source privacy.Source) (next traffic.Request, ok bool) {
 	next, ok = replay.Redirected(r.View, *from, location)
 	if !ok || r.View.Host(next.Host) != r.View.Host(from.Host) {
 		return next, false
 	}
 	unreachable := r.NoHTTPS && next.TLSVersion != 0 && from.TLSVersion == 0
-	return next, !unreachable && !credential.InRequest(nil, next.Query, nil)
+	return next, !unreachable && r.URLs.MayRepeat(&next, source)
 }
 
 func sameURL(a, b *traffic.Request) bool {
@@ -219,17 +221,6 @@ func (r *Response) Works() Result {
 		return Result{Failure: &StatusError{r.Status, "returns " + strconv.Itoa(r.Status)}}
 	case r.Failed():
 		return Result{Failure: errors.New("ends in " + r.String())}
-	}
-	return Result{}
-}
-
-// StaysClosed evaluates a response that must refuse an anonymous client.
-func (r *Response) StaysClosed() Result {
-	if result, missing := r.missing(); missing {
-		return result
-	}
-	if r.Status/100 == 2 && len(r.Earlier) == 0 {
-		return Result{Failure: &StatusError{r.Status, "is served to anyone"}}
 	}
 	return Result{}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/privacy"
 	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
 )
 
@@ -69,8 +70,10 @@ func (z *ZoneWatch) learn() {
 	if z.ledgers = map[string]*hostLedger{}; z.Before == nil || z.replacesZone() || !z.http {
 		return
 	}
-	z.known = knownRequestsOf(Learned(z.watch.recorder, z.Before))
+	entries := Learned(z.watch.recorder, z.Before)
 	samples, _ := z.watch.recorder.Samples(z.Before)
+	z.known = knownRequestsOf(entries)
+	z.urls = URLsOf(samples, entries)
 	groups, w := map[[2]string]*groupLedger{}, &z.witnesses
 	hostVolumes, hostVisitors := map[string]*volumes{}, map[string]visitors{}
 	var byBucket [evidence.ClientBuckets]float64
@@ -264,7 +267,12 @@ func (z *ZoneWatch) examine(r *watchedRequest, status int, c class, waited time.
 	}
 	// Many pages have always redirected anonymous clients, which says nothing about signed-in ones.
 	if counts && !r.local && c != redirected && s.reads() && anonymous(r.original) && !z.Zone().Config.Settings.NoReplay {
-		o.packed = repeatable(r.original).pack()
+		again := copyOf(r.original)
+		// A dead link that many visitors follow is not personal, although it has never worked.
+		z.urls.AddClient(again, s.client)
+		if z.urls.MayRepeat(again, privacy.Visited) {
+			o.packed = again.pack()
+		}
 	}
 	return o
 }
@@ -272,11 +280,14 @@ func (z *ZoneWatch) examine(r *watchedRequest, status int, c class, waited time.
 // canVerify reports whether repeating a request with the previous view shows that the change has made it
 // fail. That holds for a missing page, but not for a failure that a flood can cause.
 func (z *ZoneWatch) canVerify(r *watchedRequest, status int) bool {
-	mayRepeat := func(version *edge.Zone) bool {
+	allows := func(version *edge.Zone) bool {
 		return version != nil && !version.Config.Settings.NoCompare && !version.Config.Settings.NoReplay
 	}
 	isMissing := classOf(status, r.local) == notFound
-	return isMissing && r.subject.reads() && anonymous(r.original) && mayRepeat(z.Before) && mayRepeat(z.After)
+	if !isMissing || !r.subject.reads() || !anonymous(r.original) {
+		return false
+	}
+	return allows(z.Before) && allows(z.After) && z.urls.MayRepeat(copyOf(r.original), privacy.Visited)
 }
 
 // anonymous reports whether r, which may be nil, has neither credentials nor a body.
@@ -285,7 +296,7 @@ func anonymous(r *decision.Request) bool {
 		!credential.InRequest(r.Header, strings.ReplaceAll(r.Query, ";", "&"), nil)
 }
 
-func repeatable(r *decision.Request) *Request {
+func copyOf(r *decision.Request) *Request {
 	again := &Request{
 		Method: r.Method, Host: r.Host, Path: r.Path, Query: r.Query, Header: r.Header, Peer: r.Client, RawHost: r.Authority, RawTarget: r.Target,
 	}

@@ -3,9 +3,9 @@ package traffic
 import (
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/guardyn-edge/guardyn/edge/cookie"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/privacy"
 	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
 )
 
@@ -57,7 +57,7 @@ const redacted = "redacted"
 func redactSample(data string) string {
 	s := Sample{data: data}
 	request, response := s.Request(), s.Response()
-	request.Path, request.Query, request.RawTarget = redactText(request.Path), redactText(request.Query), redactText(request.RawTarget)
+	request.Path, request.Query, request.RawTarget = redactTarget(request.Path), redactText(request.Query), redactTarget(request.RawTarget)
 	for name, values := range request.Header {
 		for i, value := range values {
 			values[i] = redactHeader(name, value)
@@ -75,6 +75,16 @@ func redactSample(data string) string {
 		b = appendHeader(b, name, values)
 	}
 	return packed + string(b)
+}
+
+// redactTarget replaces the secrets in a path and its query, if it has one.
+func redactTarget(target string) string {
+	path, _, _ := strings.Cut(target, "?")
+	// Rules may test the name before a path parameter, as in /cart;jsessionid=1.
+	masked := mapFields(path, func(c rune) bool { return c == ';' }, func(part string) string {
+		return privacy.Mask(redactText(part), redacted)
+	})
+	return masked + redactText(target[len(path):])
 }
 
 func redactHeader(name, value string) string {
@@ -105,30 +115,13 @@ func redactText(text string) string {
 		}
 		return pair
 	})
-	return mapFields(text, func(c rune) bool { return !inWord(c) }, func(word string) string {
-		if looksGenerated(word) {
+	return mapFields(text, privacy.EndsWord, func(word string) string {
+		// Rules test shorter words that only look generated, such as XMLHttpRequest.
+		if len(word) >= privacy.LongToken && privacy.IsGenerated(word) {
 			return redacted
 		}
 		return word
 	})
-}
-
-func inWord(c rune) bool {
-	return unicode.IsLetter(c) || unicode.IsDigit(c) || c == '-' || c == '_'
-}
-
-func looksGenerated(word string) bool {
-	const shortestToken, fewUnusual = 16, 4 // a title may have a year
-	if len(word) < shortestToken {
-		return false
-	}
-	unusual := 0
-	for _, c := range word {
-		if unicode.IsUpper(c) || unicode.IsDigit(c) {
-			unusual++
-		}
-	}
-	return unusual > fewUnusual || !strings.ContainsAny(word, "-_")
 }
 
 // mapFields applies f to each part of text between separators.

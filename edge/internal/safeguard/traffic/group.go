@@ -4,14 +4,15 @@ import (
 	"net/netip"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/safeguard/privacy"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
 // maxGroupLength limits a path segment that names a group.
 const maxGroupLength = 32
 
-// PathGroup returns the group of a normalised path: its first segment, such as "/checkout". A
-// segment that looks like an identifier or a secret is "/*", so that a group can appear in reports.
+// PathGroup returns the group of a normalised path: its first segment, such as "/checkout". All
+// identifiers share the group "/*". So do secrets, because groups appear in reports.
 func PathGroup(path string) string {
 	end := len(path)
 	if end > 1 {
@@ -28,7 +29,8 @@ func PathGroup(path string) string {
 			return "/*"
 		}
 	}
-	if end > maxGroupLength || digits > 2 || digits > 0 && digits == end-1 {
+	isIdentifier := end > maxGroupLength || digits > 2 || digits > 0 && digits == end-1
+	if isIdentifier || privacy.HasSecret(path[:end], "") {
 		return "/*"
 	}
 	return path[:end]
@@ -53,20 +55,9 @@ func Example(method, path string) string {
 	path, _, _ = strings.Cut(path, ";")
 	segments := strings.Split(path, "/")
 	for i, s := range segments {
-		if PathGroup("/"+s) == "/*" || randomText(s) {
+		if PathGroup("/"+s) == "/*" {
 			segments[i] = "*"
 		}
 	}
 	return safetext.Shorten(method+" "+strings.Join(segments, "/"), maxExample)
-}
-
-// randomText reports whether a path segment looks generated, although it has few digits.
-func randomText(segment string) bool {
-	capitals := 0
-	for _, c := range segment {
-		if 'A' <= c && c <= 'Z' {
-			capitals++
-		}
-	}
-	return len(segment) >= 8 && capitals > 3 || len(segment) >= 20 && !strings.ContainsAny(segment, "-_.")
 }

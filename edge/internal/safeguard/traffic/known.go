@@ -148,8 +148,8 @@ func (z *ZoneWatch) rejectsKnown(r *watchedRequest, status int, t testimony) boo
 	case s.reads() && ScriptOrStyle(s.path):
 		return false // open tabs still ask for the scripts of an earlier release
 	case s.reads() && anonymous(r.original):
-		// The node verifies these requests with the previous configuration. A group with samples has a
-		// baseline.
+		// The node verifies these requests with the previous configuration, if it may repeat them.
+		// A group with samples has a baseline.
 		return !t.workedSince && !z.wasSampled(r)
 	case s.reads():
 		return z.shutsOutMembers(r, t)

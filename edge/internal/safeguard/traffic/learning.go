@@ -7,22 +7,22 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/learned"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/privacy"
 	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
 	"github.com/guardyn-edge/guardyn/internal/syntax/fieldname"
 )
 
 // This file turns samples into entries of a zone's learned list. The list is stored, so an entry has
-// no address, query string or credential, and no path or header value that only one client has used.
+// no address, query string or credential, no private path, and no header value of only one client.
 
 const (
-	// sharedBy is the number of clients from which a path or a header's value may be stored.
+	// sharedBy is the number of clients from which a header's value or a parameter's name may be stored.
 	sharedBy = 2
 	// Longer paths become patterns, of which only the first directories can be a part.
 	longestLearnedPath = 200
@@ -55,7 +55,11 @@ func teaches(status int, local bool) bool {
 // learn adds the request of v, which has ended and is sampled, to the list of its zone.
 func (v *Visit) learn(status int) {
 	// A change that may be reverted does not show which URLs must keep working.
-	if v.Provisional || v.reply.defect != "" || !teaches(status, v.local) {
+	if v.Provisional || v.reply.defect != "" {
+		return
+	}
+	isServerError := status >= http.StatusInternalServerError
+	if !isServerError && !teaches(status, v.local) {
 		return
 	}
 	v.recorder.editList(v.state, v.owner, func(list *learned.List) bool {
@@ -66,7 +70,7 @@ func (v *Visit) learn(status int) {
 		}
 		l.client = ClientOf(l.client)
 		// Under a wildcard, the host is the client's choice as much as the path is.
-		if configured := CountedHost(v) != ""; !configured && !l.isShared("host", "") {
+		if configured := CountedHost(v) != ""; !configured && l.countClient("host", "") < privacy.PublicClients {
 			return false
 		}
 		e := learned.Entry{Status: status, Local: v.local, SignedIn: SignedIn(&sample), Seen: v.start}
@@ -74,21 +78,29 @@ func (v *Visit) learn(status int) {
 		if v.secure && e.TLSVersion == 0 { // a trusted proxy has terminated TLS
 			e.TLSVersion = tls.VersionTLS13
 		}
-		return l.locate(&e, list) && list.Put(e)
+		changed := list.Record(&e)
+		if isServerError || !l.locate(&e, list) {
+			return changed
+		}
+		return list.Put(e) || changed
 	})
 }
 
-// isShared records that the client has used a text on its host, and reports whether others have too.
-func (l *lesson) isShared(kind, text string) bool {
-	return l.sightings.Add(l.client, [...]string{kind, l.request.Host, text}) >= sharedBy
+// countClient records that the client has used a text on its host, and returns how many clients have.
+func (l *lesson) countClient(kind, text string) int {
+	return l.sightings.Add(l.client, [...]string{kind, l.request.Host, text})
 }
+
+// isShared is like countClient, and reports whether other clients have used the text too.
+func (l *lesson) isShared(kind, text string) bool { return l.countClient(kind, text) >= sharedBy }
 
 var programName = regexp.MustCompile(`^[A-Za-z][A-Za-z_-]{0,30}`)
 
-// describe fills in everything but the path.
+// describe fills in the request and the response. The path may still be private.
 func (l *lesson) describe(e *learned.Entry) {
 	r := &l.request
 	e.Name, e.Method = strings.Clone(r.Host), strings.Clone(r.Method)
+	e.Path, e.From = strings.Clone(r.Path), maphash.String(pageSeed, r.Path)
 	e.HadQuery, e.TLSVersion, e.BodySize = r.Query != "", r.TLSVersion, max(r.ContentLength, 0)
 	e.Program = strings.Clone(redactText(programName.FindString(r.Header.Get("User-Agent"))))
 	e.Parameters = l.parameters()
@@ -114,49 +126,47 @@ func (l *lesson) parameters() string {
 	return learned.JoinParameters(names)
 }
 
-// locate sets the path of e, or a pattern if the path may be private. It reports whether e is worth
-// keeping.
+// locate counts the clients of e, and makes it a pattern if its path may be private. It reports
+// whether e is worth keeping.
 func (l *lesson) locate(e *learned.Entry, list *learned.List) bool {
 	r := &l.request
 	if e.Outcome() == learned.Worked && !e.SignedIn && looksLikeFallback(r, l.response.Header) {
 		return false
 	}
 	directory := l.sharedDirectory()
-	e.Path, e.From = strings.Clone(r.Path), maphash.String(pageSeed, r.Path)
-	if storable(r.Path) {
-		readers := l.countReader(e.Outcome())
-		if l.isShared("path", r.Path) || r.Path == "/" || list.Has(e) {
-			e.Clients = readers
-			return true
-		}
+	// A path that can never be stored must not displace the sightings of others.
+	if !fits(r.Path, privacy.PublicClients) {
+		return e.Generalize(directory)
 	}
-	e.Path, e.Pattern = directory+"*"+fileType.FindString(path.Ext(r.Path)), true
-	// A pattern cannot be requested, and one redirect or refusal says nothing about its other pages.
-	return e.Outcome() == learned.Worked && (e.Status/100 != 3 || e.Status == http.StatusNotModified || writes(r.Method))
+	e.Clients = l.countReader(e.Outcome())
+	if e.Outcome() == learned.Worked && r.IsRead() && r.PageQuery() == "" {
+		e.Bare = learned.Bare{Clients: l.countClient("bare", r.Path), NoStore: learned.IsNoStore(l.response.Header)}
+	}
+	if fits(r.Path, l.countClient("path", r.Path)) || list.Has(e) {
+		return true
+	}
+	return e.Generalize(directory)
 }
 
 // countReader returns the number of clients that have read the path with an outcome, or 0 if the
-// request could not be repeated.
+// request is no read or has a credential in its query.
 func (l *lesson) countReader(o learned.Outcome) int {
 	r := &l.request
 	isRead := !writes(r.Method) && r.ContentLength <= 0 && r.Header["Upgrade"] == nil
 	if (!isRead && o != learned.Closed) || credential.InRequest(nil, r.Query, nil) {
 		return 0
 	}
-	return l.sightings.Add(l.client, [...]string{r.Method + outcomeNames[o], r.Host, r.Path})
+	return l.countClient(r.Method+outcomeNames[o], r.Path)
 }
 
-var (
-	outcomeNames = [...]string{learned.Worked: " worked", learned.Closed: " closed", learned.Missing: " missing"}
-	fileType     = regexp.MustCompile(`^\.[a-z]{1,5}[0-9]?$`)
-)
+var outcomeNames = [...]string{learned.Worked: " worked", learned.Closed: " closed", learned.Missing: " missing"}
 
-// storable reports whether a path has nothing that looks like a secret.
-func storable(path string) bool {
-	return len(path) <= longestLearnedPath && !strings.Contains(path, ";") && redactText(path) == path
+// fits reports whether the list can hold a path that this many clients have used.
+func fits(path string, clients int) bool {
+	return len(path) <= longestLearnedPath && privacy.MayStore(path, clients)
 }
 
-// sharedDirectory returns the longest start of the path, up to a slash, that other clients have used.
+// sharedDirectory returns the longest start of the path, up to a slash, that may be stored.
 func (l *lesson) sharedDirectory() string {
 	shared, end := "/", 1
 	for range learnedDirectories {
@@ -165,7 +175,7 @@ func (l *lesson) sharedDirectory() string {
 			break
 		}
 		end += length + 1
-		if directory := l.request.Path[:end]; storable(directory) && l.isShared("path", directory) {
+		if directory := l.request.Path[:end]; fits(directory, l.countClient("path", directory)) {
 			shared = directory
 		}
 	}

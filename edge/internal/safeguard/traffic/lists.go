@@ -139,7 +139,7 @@ func (s *zoneState) entries() []learned.Entry {
 // RestoreLists adds the stored entries of the zones that view serves. It keeps every entry that it can
 // read, even if it returns an error.
 func RestoreLists(r *Recorder, view *edge.View, data []byte) error {
-	err := learned.ParseLines(data, func(id zone.ID, e learned.Entry) {
+	outdated, err := learned.ParseLines(data, func(id zone.ID, e learned.Entry) {
 		z := view.ZoneFor(e.Name)
 		if z == nil || z.Config.ID != id || z.Config.Settings.NoReplay || r.now().Sub(e.Seen) > learned.MaxAge {
 			r.listDrops.Add(1)
@@ -152,7 +152,7 @@ func RestoreLists(r *Recorder, view *edge.View, data []byte) error {
 			return false
 		})
 	})
-	if err != nil {
+	if outdated {
 		r.listDrops.Add(1)
 	}
 	return err
@@ -194,8 +194,9 @@ func RequestOf(e *learned.Entry) Request {
 	return r
 }
 
-// placeholderQuery returns a query with the parameters of an entry. Their values differ.
-func placeholderQuery(e *learned.Entry) string {
+// replayedQuery returns a query with the parameters of an entry. Their values differ. Only rules
+// see it, because nodes never send an exemplar.
+func replayedQuery(e *learned.Entry) string {
 	var pairs []string
 	for name := range strings.FieldsSeq(e.Parameters) {
 		pairs = append(pairs, name+"=some-"+name)
@@ -218,7 +219,7 @@ func SampleOf(e *learned.Entry) Sample {
 	}
 	request := RequestOf(e)
 	if e.HadQuery {
-		request.Query = placeholderQuery(e)
+		request.Query = replayedQuery(e)
 	}
 	s.data = request.pack() + string(packed)
 	return s
@@ -252,7 +253,7 @@ func learnedSamples(entries []learned.Entry, requests, queries []Sample) (web, d
 	for i := range entries {
 		e := &entries[i]
 		// Exemplars stand in for private requests, until a restart loses them.
-		hasExemplar := e.Type == 0 && e.Outcome() == learned.Worked && !e.Restored && !e.Repeatable()
+		hasExemplar := e.Type == 0 && e.Outcome() == learned.Worked && !e.Restored && !e.Public()
 		isStale := e.Outcome() == learned.Missing // the page may have been created since
 		if hasExemplar || isStale {
 			continue

@@ -13,6 +13,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/learned"
 	"github.com/guardyn-edge/guardyn/edge/rrset"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/privacy"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -37,7 +38,7 @@ func (s *agedSite) listed() (all []string) {
 		if e.Parameters != "" {
 			text += " with " + e.Parameters
 		}
-		if e.Repeatable() {
+		if e.Public() {
 			text += " public"
 		}
 		all = append(all, text)
@@ -51,11 +52,13 @@ func TestWhatIsLearned(t *testing.T) {
 		want   string
 	}{
 		"one client":      {func(s *agedSite) { s.sendFrom(1, "GET /mine/a.ics", 200) }, "GET /*.ics 200"},
-		"two clients":     {func(s *agedSite) { s.sendFrom(2, "GET /a", 200) }, "GET /a 200"},
+		"two clients":     {func(s *agedSite) { s.sendFrom(2, "GET /a", 200) }, "GET /* 200"},
 		"three clients":   {func(s *agedSite) { s.sendFrom(3, "GET /a?q={}", 200) }, "GET /a 200 with q public"},
 		"private names":   {func(s *agedSite) { s.sendFrom(3, "GET /a?p{}=1&shared&utm_source=a", 200) }, "GET /a 200 public"},
 		"shared folder":   {func(s *agedSite) { s.sendFrom(3, "PUT /dav/user{}", 201) }, "PUT /* 201, PUT /dav/* 201"},
 		"shared secret":   {func(s *agedSite) { s.sendFrom(3, "GET /A1b2C3d4E5f6G7h8", 200) }, "GET /* 200"},
+		"short secret":    {func(s *agedSite) { s.sendFrom(3, "GET /s/Xk3fPq9LmZt7aBc", 200) }, "GET /* 200, GET /s/* 200"},
+		"email address":   {func(s *agedSite) { s.sendFrom(3, "GET /ann@example.com", 200) }, "GET /* 200"},
 		"signed URL":      {func(s *agedSite) { s.sendFrom(3, "GET /a?token=t", 200) }, "GET /a 200"},
 		"closed":          {func(s *agedSite) { s.sendFrom(3, "GET /metrics", 403) }, "GET /metrics 403 public"},
 		"server error":    {func(s *agedSite) { s.sendFrom(3, "GET /a", 500) }, ""},
@@ -125,11 +128,11 @@ func TestListsAreBounded(t *testing.T) {
 	s := newAgedSite(t, zones)
 	s.sendFrom(3, "GET /quiet/page", 200)
 	s.sendFrom(3, "GET /private", 401)
-	long := strings.Repeat("a-", longestLearnedPath/2-10)
+	long := strings.Repeat("x-", longestLearnedPath/2-10)
 	fill := func(host string, n int) {
 		for i := range n {
 			for status, path := range map[int]string{200: "/busy/", 404: "/missing/"} {
-				for client := range sharedBy {
+				for client := range privacy.PublicClients {
 					r := Request{Method: http.MethodGet, Host: host, Path: fmt.Sprint(path, i, "/", long), Peer: netip.AddrFrom4([4]byte{203, 0, 113, byte(client)})}
 					v := Visit{recorder: s.Recorder, state: s.state(s.view.Host(host)), start: s.time}
 					v.history, v.sample.data = &hostCounts{name: host}, r.pack()+string(new(Response).packNumbers())

@@ -66,6 +66,7 @@ type ZoneWatch struct {
 	changed     map[changedKey]uint64
 	witnesses   witnesses
 	known       knownRequests
+	urls        URLs
 	firstServed time.Time              // the start of the first request that the change served
 	ledgers     map[string]*hostLedger // by the name of the counters; nil until learn has run
 	lost        ledger                 // of queries

@@ -98,7 +98,7 @@ func (z *zoneRun) judgeList(items []client.CheckItem) (steps []Step) {
 	}
 	// Pages are also removed or opened on purpose, so these prove no fault.
 	if learned := failed(evidence.SourceLearned); len(learned) > 0 {
-		s := Warning.saying("these no longer respond as they did for clients: %s", showItems(learned))
+		s := Warning.saying("these used to work for clients: %s", showItems(learned))
 		steps = append(steps, z.listChecks(s.optional().fix("unless that is intended, restore them; the list shows each result")))
 	}
 	notRun := filter(items, func(i client.CheckItem) bool { return i.Source == evidence.SourceDeclared && i.Ran == 0 })
@@ -115,7 +115,7 @@ func (z *zoneRun) judgeList(items []client.CheckItem) (steps []Step) {
 	case len(passed) == 0:
 		return []Step{Skipped.saying("no entry of the zone's list was run: %s", showItem(items[0])).optional()}
 	}
-	return []Step{OK.saying("the nodes ran %d of the %d on the zone's list, and none failed", len(passed), len(items))}
+	return []Step{OK.saying("%d of the %d on the zone's list passed, and none failed", len(passed), len(items))}
 }
 
 func (z *zoneRun) listChecks(s Step) Step { return s.run("gdn check list %s", z.zone) }

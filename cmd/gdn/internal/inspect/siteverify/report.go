@@ -37,7 +37,9 @@ type Report struct {
 	Repeated     int `json:"repeated"`
 	OtherMethods int `json:"other_methods"` // also lines without a request
 	OtherHosts   int `json:"other_hosts"`
-	Skipped      int `json:"skipped"` // by Options.Skip or Options.Sample
+	Skipped      int `json:"skipped"` // by Options.Skip or Options.Sample, or for a secret
+	// Secret counts the distinct requests that were skipped because their URL seems to hold a secret.
+	Secret int `json:"secret"`
 
 	// Requests counts the distinct requests that were sent, and Matched those without a difference.
 	Requests int `json:"requests"`

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/privacy"
 	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
@@ -203,18 +203,23 @@ func (r *response) describe() string {
 	return text
 }
 
-func hasCredential(url string) bool {
-	_, query, _ := strings.Cut(url, "?")
-	return credential.InRequest(nil, query, nil)
+// mayRepeat reports whether a logged target is safe to send and to quote.
+func mayRepeat(target string) bool {
+	path, query, _ := strings.Cut(target, "?")
+	return privacy.MayRepeat(privacy.URL{Path: path, Query: query, Source: privacy.Logged})
 }
 
-// showURL omits a query that may hold a credential, because reports end up in the logs of pipelines.
+// showURL omits what may be a secret, because reports end up in the logs of pipelines.
 func showURL(url string) string {
-	if hasCredential(url) {
-		url, _, _ = strings.Cut(url, "?")
-		url += "?…"
+	if mayRepeat(url) {
+		return printable(url)
 	}
-	return printable(url)
+	path, _, hasQuery := strings.Cut(url, "?")
+	shown := privacy.Mask(path, "*")
+	if hasQuery {
+		shown += "?…"
+	}
+	return printable(shown)
 }
 
 func printable(text string) string {

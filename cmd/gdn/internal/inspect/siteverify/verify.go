@@ -46,6 +46,8 @@ type Options struct {
 	Header http.Header
 	// Skip, if not nil, matches the targets that are not sent.
 	Skip *regexp.Regexp
+	// SendSecrets also sends the targets that seem to hold a secret, such as mailed links.
+	SendSecrets bool
 	// Sample, if not 0, limits the requests of each kind. See kindOf.
 	Sample int
 	// Ignore lists the codes and the header names whose differences are expected.
@@ -148,6 +150,9 @@ func (v *verification) admit(r *Report, file string, e *accesslog.Entry) bool {
 		r.Skipped++
 	case !v.isFirst(e):
 		r.Repeated++
+	case !v.SendSecrets && !mayRepeat(e.Target):
+		r.Skipped++
+		r.Secret++
 	case !v.sampled(e):
 		r.Skipped++
 	default:
@@ -202,7 +207,7 @@ func kindOf(e *accesslog.Entry) string {
 // compareEntry compares one request, and records the result. It fails if a server seems to be down.
 func (v *verification) compareEntry(ctx context.Context, e *accesslog.Entry) error {
 	r := newRequest(e.Method, e.Target, e.UserAgent)
-	r.logged, r.private = e.Status, hasCredential(e.Target)
+	r.logged, r.private = e.Status, !mayRepeat(e.Target)
 	anonymous := v.compare(ctx, r)
 	last, findings := anonymous, anonymous.findings
 	if len(v.Header) > 0 {

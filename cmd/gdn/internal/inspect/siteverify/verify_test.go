@@ -169,7 +169,7 @@ func TestPublicPagesComeFirstAndSecretsStayOut(t *testing.T) {
 	for i := range 20 {
 		log += logLine(fmt.Sprintf("GET /posts/%d", i), 200)
 	}
-	r := verify(t, old, reply(200, "page"), log, Options{Sample: 3, Ignore: []string{"x-debug"}})
+	r := verify(t, old, reply(200, "page"), log, Options{SendSecrets: true, Sample: 3, Ignore: []string{"x-debug"}})
 	if len(r.Differences) != 2 || r.Differences[0].Code != Public || r.Differences[0].Examples[0].Request != "GET /admin/?…" {
 		t.Fatalf("got %s", messages(r.Differences))
 	}
