@@ -20,7 +20,19 @@ const (
 	// nodesTimeout is the default limit for nodes to serve a version. Without --timeout, it also
 	// limits how long a wait survives failing requests or a full queue.
 	nodesTimeout = 2 * time.Minute
+	// firstPollTimeout is the least time that the first request of a wait gets.
+	firstPollTimeout = 5 * time.Second
 )
+
+// pollDeadline returns the deadline of one request in a wait that lasts until end. The first request
+// can outlast the wait, because the exit code depends on the state. For example, with --timeout 300ms
+// and a response after 1 s, a queued change still gives exit code 5 instead of a network error.
+func pollDeadline(end time.Time, first bool) time.Time {
+	if first && time.Until(end) < firstPollTimeout {
+		return time.Now().Add(firstPollTimeout)
+	}
+	return end
+}
 
 // changeWait follows one change through the queue.
 type changeWait struct {
@@ -100,10 +112,10 @@ func (w *changeWait) showBriefly(ch *client.Change) {
 // are retried, because the queue continues regardless.
 func (w *changeWait) until(ctx context.Context, id string, stop func(*client.Change) bool) error {
 	seen, heard := "", time.Now()
-	for {
+	for first := true; ; first = false {
 		asked := time.Now()
 		end := cmp.Or(w.deadline, heard.Add(nodesTimeout))
-		ask, cancel := context.WithDeadline(ctx, end)
+		ask, cancel := context.WithDeadline(ctx, pollDeadline(end, first))
 		ch, err := w.c.AwaitChange(ask, id, seen, changePoll)
 		expired := ask.Err() != nil
 		cancel()

@@ -71,6 +71,26 @@ func TestPublishHonoursRetryAfter(t *testing.T) {
 	}
 }
 
+func TestShortTimeoutStillReadsTheState(t *testing.T) {
+	for command, state := range map[string]string{
+		"change wait 01890a5d-ac96-774b-bcce-b302099a8057": `{"id":"c","state":"queued"}`,
+		"rollout wait": `{"id":"r","state":"proposed","open":true}`,
+	} {
+		for delay, want := range map[time.Duration]int{time.Second: 5, time.Hour: 1} {
+			exit, output, took := runAgainst(t, command+" --timeout 300ms", func(w http.ResponseWriter, r *http.Request) {
+				select {
+				case <-time.After(delay):
+					respond(w, 200, state)
+				case <-r.Context().Done():
+				}
+			})
+			if exit != want || took > 5*time.Second {
+				t.Errorf("%s with a delay of %s: exit %d after %s, want %d\n%s", command, delay, exit, took, want, output)
+			}
+		}
+	}
+}
+
 func TestChangeWait(t *testing.T) {
 	const down = ""
 	queued, trial := `"state":"queued"`, `"state":"on_trial","version":4,"nodes":2,"serving":1`

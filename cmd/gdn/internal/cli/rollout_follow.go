@@ -43,9 +43,9 @@ func (a *app) follow(ctx context.Context, c *api.Client, id string, timeout time
 	var last *api.Rollout
 	var lastErr error
 	seen := ""
-	for {
+	for first := true; ; first = false {
 		asked := time.Now()
-		ask, cancel := context.WithDeadline(ctx, until)
+		ask, cancel := context.WithDeadline(ctx, pollDeadline(until, first))
 		r, err := c.AwaitRollout(ask, id, seen, followWait)
 		cancel()
 		var problem *api.Error
