@@ -12,12 +12,11 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/testing/suite"
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 )
 
 // newSuitePlane starts a control plane on SQLite, or on PostgreSQL in the integration suite.
 func newSuitePlane(t *testing.T) *plane {
-	return newPlane(t, func(c *planeConfig) { c.url = suite.Pick(migratedSQLite.URL, testpg.URL)(t) })
+	return newPlane(t, func(c *planeConfig) { c.url = suite.Pick(migratedSQLite.URL, migratedPostgres.URL)(t) })
 }
 
 // expect sends "METHOD /path [BODY]" and checks the status. The response must contain each of texts,

@@ -13,12 +13,13 @@ import (
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/consent"
 	"github.com/guardyn-edge/guardyn/internal/testing/suite"
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 func onBothDatabases(t *testing.T) planeOption {
-	return func(c *planeConfig) { c.url = suite.Pick(func(testing.TB) string { return "" }, testpg.URL)(t) }
+	return func(c *planeConfig) {
+		c.url = suite.Pick(func(testing.TB) string { return "" }, migratedPostgres.URL)(t)
+	}
 }
 
 // codeOf returns the code of an API error's first problem, or else of the error.

@@ -4,10 +4,8 @@ package api_test
 
 import (
 	"testing"
-
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 )
 
 func TestIntegrationFlowPostgres(t *testing.T) {
-	flow(t, newPlane(t, func(c *planeConfig) { c.url = testpg.URL(t) }))
+	flow(t, newPlane(t, func(c *planeConfig) { c.url = migratedPostgres.URL(t) }))
 }

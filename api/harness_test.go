@@ -51,7 +51,10 @@ type plane struct {
 	nodes  map[string]string // ids by name
 }
 
-var migratedSQLite = testsqlite.NewTemplate(store.Migrate)
+var (
+	migratedSQLite   = testsqlite.NewTemplate(store.Migrate)
+	migratedPostgres = testpg.NewTemplate(store.Migrate)
+)
 
 type planeOption func(*planeConfig)
 

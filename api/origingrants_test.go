@@ -14,13 +14,12 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/testing/suite"
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 )
 
 // newPrivatePlane returns a plane that allows origins in 10.0.0.0/8.
 func newPrivatePlane(t *testing.T) *plane {
 	return newPlane(t, func(c *planeConfig) {
-		c.url, c.allowed = suite.Pick(migratedSQLite.URL, testpg.URL)(t), []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
+		c.url, c.allowed = suite.Pick(migratedSQLite.URL, migratedPostgres.URL)(t), []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
 	})
 }
 

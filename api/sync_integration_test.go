@@ -4,8 +4,6 @@ package api_test
 
 import (
 	"testing"
-
-	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 )
 
-func TestIntegrationSync(t *testing.T) { testSync(t, testpg.URL) }
+func TestIntegrationSync(t *testing.T) { testSync(t, migratedPostgres.URL) }

@@ -1,24 +1,28 @@
-package console
+package console_test
 
 import (
+	"encoding/json"
+	"net/http"
 	"strings"
 	"testing"
-
-	"github.com/a-h/templ"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 )
 
 func TestConfirmedRolloutWithRisingFailuresShowsNoSuccess(t *testing.T) {
-	trial := &client.HealthAssessment{Rises: map[string][]string{"example.com": {"5 of 10 requests now fail"}}}
-	rises := confirmedRises(&client.Rollout{State: "confirmed", Evidence: &client.RolloutEvidence{Trial: trial}})
-	var page strings.Builder
-	if err := templ.Join(outcomeBadge("confirmed", rises), risesAlert(rises, "/console/history")).Render(t.Context(), &page); err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{"badge warning", "but failures rose", "5 of 10 requests now fail", `href="/console/history">Review and undo`} {
-		if !strings.Contains(page.String(), want) {
-			t.Errorf("%q is missing from %s", want, &page)
-		}
-	}
+	withSite(t, func(t *testing.T, s *site) {
+		s.setOrigin(s.Origin("page"))
+		s.outcome(s.get("/review").submit("publish"))
+		trial := &client.HealthAssessment{Rises: map[string][]string{"example.com": {"5 of 10 requests now fail"}}}
+		s.intercept.Store(new(func(w http.ResponseWriter, r *http.Request) bool {
+			if !strings.HasSuffix(r.URL.Path, "/evidence") {
+				return false
+			}
+			w.Header().Set("Content-Type", "application/json")
+			check(json.NewEncoder(w).Encode(client.RolloutEvidence{Trial: trial}))
+			return true
+		}))
+		s.get("/rollouts/current").follow().want(200,
+			"badge warning", "but failures rose", "5 of 10 requests now fail", `href="/console/history">Review and undo`)
+	})
 }

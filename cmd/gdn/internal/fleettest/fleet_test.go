@@ -38,8 +38,10 @@ func onEachDatabase(t *testing.T, test func(t *testing.T, database rig.Option)) 
 		return
 	}
 	t.Parallel()
-	test(t, rig.WithControl(func(c *controlhost.ControlConfig) { c.DatabaseURL, c.Migrate = testpg.URL(t), true }))
+	test(t, rig.WithControl(func(c *controlhost.ControlConfig) { c.DatabaseURL = migratedPostgres.URL(t) }))
 }
+
+var migratedPostgres = testpg.NewTemplate(controlhost.Migrate)
 
 // fleet serves a TXT record that identifies the version, and a proxied host.
 type fleet struct {
