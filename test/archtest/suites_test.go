@@ -32,7 +32,7 @@ func suiteProblems(name string, body []byte) (problems []string) {
 		// "make interop" sets the tag interop.
 		constraint = strings.TrimSuffix(constraint, " && interop")
 	}
-	if name == "test/compat/generate_test.go" { // a generator, run by "make compat-fixtures"
+	if strings.HasPrefix(name, "test/compat/generate_") { // a generator, run by "make compat-fixtures"
 		return nil
 	}
 	if strings.HasPrefix(name, "test/e2e/dist_") { // run by "make test-dist"

@@ -18,6 +18,13 @@ func loadPostgres(g gdn) string {
 	return url
 }
 
+// earlyReleases have an older database schema, and lack DNSSEC.
+var earlyReleases = []release{firstRelease, secondRelease}
+
+func TestIntegrationEarlySQLiteBackups(t *testing.T) {
+	each(t, earlyReleases, checkSQLiteBackup)
+}
+
 func TestIntegrationReleasedPostgres(t *testing.T) {
 	each(t, releases, func(t *testing.T, r release) {
 		g := r.unpack(t, "fleet-postgres")
@@ -26,7 +33,7 @@ func TestIntegrationReleasedPostgres(t *testing.T) {
 }
 
 func TestIntegrationReleasedPostgresBackup(t *testing.T) {
-	each(t, liveReleases, func(t *testing.T, r release) {
+	each(t, releases, func(t *testing.T, r release) {
 		g, url := r.unpack(t, "fleet-postgres"), testpg.URL(t)
 		g.with("GUARDYN_DATABASE_URL=" + url).run("restore backup")
 		checkFleet(g, r, url, fromBackup)
@@ -56,6 +63,21 @@ func TestIntegrationReleasedQueuePostgresBackup(t *testing.T) {
 	})
 }
 
+func TestIntegrationReleasedActivityPostgres(t *testing.T) {
+	each(t, since(fifthRelease), func(t *testing.T, r release) {
+		g := r.unpack(t, "activity-postgres")
+		checkActivity(g, loadPostgres(g))
+	})
+}
+
+func TestIntegrationReleasedActivityPostgresBackup(t *testing.T) {
+	each(t, since(fifthRelease), func(t *testing.T, r release) {
+		g, url := r.unpack(t, "activity-postgres"), testpg.URL(t)
+		g.with("GUARDYN_DATABASE_URL=" + url).run("restore backup")
+		checkActivity(g, url)
+	})
+}
+
 func TestIntegrationReleasedStagesPostgres(t *testing.T) {
 	each(t, since(thirdRelease), func(t *testing.T, r release) {
 		g := r.unpack(t, "stages-postgres")
@@ -72,7 +94,7 @@ func TestIntegrationReleasedBridgePostgres(t *testing.T) {
 }
 
 func TestIntegrationReleasedBridgeDynamoDB(t *testing.T) {
-	each(t, liveReleases, func(t *testing.T, r release) {
+	each(t, releases, func(t *testing.T, r release) {
 		g, table := r.unpack(t, "bridge-dynamodb"), testdynamo.Name()
 		schema := decode[struct{ Table object }](t, readFile(t, g.dir, "table.json")).Table
 		dynamo(t, "CreateTable", object{

@@ -3,8 +3,8 @@
 // The plain tests need only Go. They compare the current build with the interface and the data
 // that each released build wrote to testdata/released. The integration tests also use PostgreSQL,
 // DynamoDB Local, apidiff and the released binaries, which they build from the Git history.
-// The tag allreleases adds the slow tests that CI leaves out: most that build earlier releases or
-// restore their backups, and the one that runs OpenTofu.
+// The tag allreleases adds the slow tests that a landing leaves out: most that build earlier
+// releases, and the one that runs OpenTofu.
 //
 // "make compat-fixtures" rewrites testdata/released by running the last release on
 // testdata/input. Run it after adding a release or changing the input, never to fix a failure.

@@ -11,13 +11,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
-// earlyReleases have an older database schema, and lack DNSSEC.
-var earlyReleases = []release{firstRelease, secondRelease}
-
-func TestIntegrationEarlySQLiteBackups(t *testing.T) {
-	each(t, earlyReleases, checkSQLiteBackup)
-}
-
 func TestIntegrationReleasedNodeNeverServesASignedZone(t *testing.T) {
 	each(t, earlyReleases, func(t *testing.T, r release) {
 		g, nodes, _ := mixedFleet(t, r, current(t), current(t))

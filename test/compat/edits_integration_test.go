@@ -31,7 +31,7 @@ func (g gdn) expectSite(host string, want object) {
 }
 
 func TestIntegrationReleasedCLIKeepsUnknownOptions(t *testing.T) {
-	each(t, since(thirdRelease), func(t *testing.T, r release) {
+	each(t, liveSince(thirdRelease), func(t *testing.T, r release) {
 		g := siteEditor(t)
 		released := g.using(r.binary(t))
 		const origin = "--origin 127.0.0.1:1 "

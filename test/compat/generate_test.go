@@ -34,14 +34,18 @@ func TestGenerate(t *testing.T) {
 		generateInterface(newGDN(t, lastRelease.binary(t)), lastRelease)
 	})
 	for name, generate := range map[string]func(gdn){
-		"openapi":       func(g gdn) { writeFile(g.t, g.dir, "openapi.json", g.openAPI()) },
-		"standalone":    generateStandalone,
-		"fleet-sqlite":  func(g gdn) { generateFleet(g, sqliteURL) },
-		"bridge-sqlite": func(g gdn) { generateBridge(g, "file:bridge.yaml", "sqlite:rollouts.db") },
-		"queue-sqlite":  func(g gdn) { generateQueue(g, sqliteURL) },
-		"stages-sqlite": func(g gdn) { generateStages(g, "sqlite:stages.db") },
-		"node-chunks":   generateChunkedNode,
-		"terraform":     generateTerraform,
+		"openapi":         func(g gdn) { writeFile(g.t, g.dir, "openapi.json", g.openAPI()) },
+		"standalone":      generateStandalone,
+		"fleet-sqlite":    func(g gdn) { generateFleet(g, sqliteURL) },
+		"bridge-sqlite":   func(g gdn) { generateBridge(g, "file:bridge.yaml", "sqlite:rollouts.db") },
+		"queue-sqlite":    func(g gdn) { generateQueue(g, sqliteURL) },
+		"stages-sqlite":   func(g gdn) { generateStages(g, "sqlite:stages.db") },
+		"node-chunks":     generateChunkedNode,
+		"terraform":       generateTerraform,
+		"activity-sqlite": func(g gdn) { generateActivity(g, sqliteURL) },
+		"activity-postgres": func(g gdn) {
+			dumpPostgres(g, func(url string) { generateActivity(g, url) })
+		},
 		"queue-postgres": func(g gdn) {
 			dumpPostgres(g, func(url string) { generateQueue(g, url) })
 		},

@@ -129,7 +129,7 @@ func TestIntegrationStagesWithAReleasedNode(t *testing.T) {
 }
 
 func TestIntegrationMixedFleetSignsAndUpdates(t *testing.T) {
-	each(t, since(thirdRelease), func(t *testing.T, r release) {
+	each(t, liveSince(thirdRelease), func(t *testing.T, r release) {
 		for name, control := range map[string]string{"current": current(t), "released": r.binary(t)} {
 			t.Run(name+" control plane", func(t *testing.T) {
 				t.Parallel()

@@ -14,11 +14,12 @@ const (
 	secondRelease release = "4857706026d4ae1813fcf2c502df8238878824f5"
 	thirdRelease  release = "4d88fc83f39dcac348d597a472e8d3bf2906a2f3"
 	fourthRelease release = "34916722e0843ec446bea395611fdeb141d69c78"
+	fifthRelease  release = "e4882ca4eee67043dbd06ec1cc5f17c5834167bd"
 
-	lastRelease = fourthRelease
+	lastRelease = fifthRelease
 )
 
-var releases = []release{firstRelease, secondRelease, thirdRelease, fourthRelease}
+var releases = []release{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease}
 
 // since returns r and the releases after it.
 func since(r release) []release { return releases[slices.Index(releases, r):] }

@@ -43,6 +43,7 @@ rulesets:
     - {expression: 'http.path == "/hello"', action: function, parameters: {function: hello}}
   transform_response:
     - {expression: 'true', action: remove_header, parameters: {name: X-Debug}}
+    - {expression: 'http.status == 404 && !http.from_file', action: set_header, parameters: {name: X-Missed, value_expression: 'regex_replace(http.cache_status, "^M", "m")'}}
     - {expression: '"cors" in http.query_params', action: set_header, parameters: {name: X-Cors, value: 'on', always: true}}
 lists:
   office: {kind: ip, items: [192.0.2.0/24, '2001:db8::/32']}
@@ -63,6 +64,8 @@ pools:
     origins: [{name: c, address: '127.0.0.1:3'}]
     health: {type: tcp}
     outlier_detection: {enabled: false}
+  socket:
+    origins: [{name: d, address: 'unix:/srv/fixture/app.sock'}]
 load_balancers:
   www.example.com: {pools: [web], fallback: spare, sticky: {cookie: server, ttl: 2h}}
   direct.example.com: {pools: [spare], dns_only: true, dns_ttl: 45}
@@ -75,17 +78,20 @@ load_balancers:
     body_limit: 2MiB
     timeouts: {read: 41s, write: 42s}
     error_pages: {'502': <p>Closed</p>}
-    auth: {users: {ann: $2a$04$abcdefghijklmnopqrstuuJ1oVzlAvKXFZ0r1QvXqkqJ6s9sQ9F2e}, keep_authorization: true}
+    auth: {users: {ann: $2a$04$abcdefghijklmnopqrstuuJ1oVzlAvKXFZ0r1QvXqkqJ6s9sQ9F2e}, keep_authorization: true, realm: Shop}
     headers: {request: {X-Tier: shop}, response: {X-Powered-By: ''}, cors: ['https://www.example.com']}
     origin_timeout: 7m
     rewrite_redirects: true
+    maintenance: true
+    maintenance_exempt: [192.0.2.0/24]
+    maintenance_retry_after: 9m
     paths:
       /api: {pool: spare, strip: true, buffer: false, body_limit: 1MiB, public: true}
       /staff: {auth: {pool: spare, path: /auth, copy_headers: [Remote-User], location: 'https://www.example.com/login?to={url}'}}
       /static: {files: {directory: /srv/fixture/static, fallback: origin}, headers: {cors: ['*']}, origin_timeout: 8m}
       /blog: {redirect: 'https://blog.example.net'}
     responses: {/ping: {status: 202, content_type: text/plain, body: pong}, /home: {status: 301, body: /}}
-  docs.example.com: {files: {directory: /srv/fixture/docs, fallback: /index.html, clean_urls: true}}
+  docs.example.com: {files: {directory: /srv/fixture/docs, fallback: /index.html, clean_urls: true, links: [/srv/fixture/shared]}, ssi: true}
   old.example.com: {redirect: 'https://www.example.com'}
 cache_policy:
   disabled: true
@@ -97,6 +103,8 @@ cache_policy:
   query_parameters: [utm_source]
   store_set_cookie: true
   heuristic_freshness: true
+  status_ttl: {'404': 12s}
+  fill_on_head: true
 functions:
   hello: {module_file: hello.wasm, memory: 16MiB, timeout: 200ms, output: 1MiB, environment: {MODE: test}}
 settings:
@@ -113,12 +121,15 @@ settings:
   event_client_addresses: true
   fleet_addresses: true
   http3: true
-  checks: {ns: {name: ns.example.com, type: A, answer: 192.0.2.1}}
+  checks:
+    ns: {name: ns.example.com, type: A, answer: 192.0.2.1}
+    moved: {url: 'http://www.example.com/old', status: 308, request_headers: 'Accept: text/html', response_headers: 'Location: /'}
   hsts: 365d
   hsts_preload: true
   hsts_include_subdomains: true
   tls_min_version: '1.3'
   tls_ciphers: [TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256]
+  client_ip_headers: [X-Real-IP]
   trusted_proxies: [198.51.100.0/24]
   error_pages: {'503': <p>Try later</p>}
   soa: {mname: primary.example.net, rname: dns.example.net, refresh: 7001, retry: 701, expire: 700001, minimum: 71, ttl: 1701}

@@ -44,6 +44,10 @@ resource "guardyn_site" "it" {
 
   request_headers = { x-tier = "edge" }
   origin_timeout  = "300s"
+
+  ssi                     = true
+  maintenance_exempt      = ["192.0.2.1/32"]
+  maintenance_retry_after = "120s"
 }
 
 resource "guardyn_list" "it" {
@@ -78,6 +82,7 @@ resource "guardyn_cache_policy" "it" {
   zone        = guardyn_zone.it.name
   default_ttl = "60s"
   query_mode  = "all"
+  status_ttl  = { "404" = "60s" }
 }
 
 resource "guardyn_tls_host" "it" {

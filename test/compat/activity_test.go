@@ -1,0 +1,164 @@
+package compat
+
+import (
+	"database/sql"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	_ "github.com/jackc/pgx/v5/stdlib"
+	"github.com/miekg/dns"
+
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+)
+
+const (
+	joinedSettings = "joined/edge.env"
+	learnedFile    = "joined/learned-checks.jsonl"
+	learnedPath    = "/pricing"
+	burstSize      = 60
+)
+
+func burstName(i int) string { return fmt.Sprintf("host%d.dyn.example.com", i) }
+
+// as returns g with the token in NAME.token.
+func (g gdn) as(name string) gdn {
+	return g.with("GUARDYN_TOKEN=" + readFile(g.t, g.dir, name+".token"))
+}
+
+// joinedPlaces maps the placeholders in the fixture's joinedSettings to the values of this run.
+func (g gdn) joinedPlaces(n node) map[string]string {
+	return map[string]string{
+		fixtureDir: g.dir, fixtureAPI: g.getenv("GUARDYN_NODE_LISTEN"),
+		"dns.invalid": n.dns, "http.invalid": n.http, "admin.invalid": n.admin,
+	}
+}
+
+// startJoined starts the joined node with nothing but its directory.
+func (g gdn) startJoined() node {
+	n := node{dns: freeAddr(g.t), http: freeAddr(g.t), admin: freeAddr(g.t)}
+	settings := readFile(g.t, g.dir, joinedSettings)
+	for placeholder, value := range g.joinedPlaces(n) {
+		settings = strings.ReplaceAll(settings, placeholder, value)
+	}
+	writeFile(g.t, g.dir, joinedSettings, settings)
+	g.env = nil
+	n.stop = g.start("edge --env-file "+joinedSettings, "http://"+n.admin+"/healthz")
+	return n
+}
+
+func (g gdn) expectBake() {
+	baking := object{"evidence": object{"bake": object{"state": "watching"}}}
+	testwait.Eventually(g.t, "the bake", func() error {
+		return contains("rollout", decode[any](g.t, g.run("rollout status --json")), baking)
+	})
+}
+
+// withTime sets every JSON field with the given name to a time.
+func withTime(text, field string, to time.Time) string {
+	value := regexp.MustCompile(`"` + field + `": ?"[^"]+"`)
+	return value.ReplaceAllString(text, fmt.Sprintf("%q:%q", field, to.Format(time.RFC3339)))
+}
+
+// renewActivity dates the bake, the changes and the learned entries to the present, because they
+// expire.
+func renewActivity(g gdn, database string) {
+	t, now := g.t, time.Now()
+	writeFile(t, g.dir, learnedFile, withTime(readFile(t, g.dir, learnedFile), "seen", now))
+
+	driver, source, schema, storedNow := "pgx", database, "edge.", any(now)
+	if file, ok := strings.CutPrefix(database, "sqlite:"); ok {
+		driver, source, schema, storedNow = "sqlite", filepath.Join(g.dir, file), "", now.UnixMicro()
+	}
+	db, err := sql.Open(driver, source)
+	check(t, err)
+	defer db.Close()
+	var id, results string
+	check(t, db.QueryRow("SELECT id, results FROM "+schema+"observation WHERE open").Scan(&id, &results))
+	results = withTime(results, "until", now.Add(time.Hour))
+	_, err = db.Exec("UPDATE "+schema+"observation SET results = $1, created_at = $2 WHERE id = $3", results, storedNow, id)
+	check(t, err)
+	_, err = db.Exec("UPDATE "+schema+"change SET created_at = $1, updated_at = $1", storedNow)
+	check(t, err)
+}
+
+// checkActivity continues the work that generateActivity left unfinished.
+func checkActivity(g gdn, database string) {
+	t := g.t
+	renewActivity(g, database)
+	g = g.upgrade(database).with("GUARDYN_NODE_LISTEN=" + freeAddr(t))
+
+	// With the control plane down, the settings and the hold can only come from the directory.
+	n := g.startJoined()
+	n.expectDNS(t, "www.example.com", dns.TypeA, savedAddress)
+	n.expectDNS(t, "baking.example.com", dns.TypeTXT, `"before"`)
+
+	g.serve(database)
+	g.expectBake()
+	checkSharedChange(g)
+
+	g.run("node release joined --yes")
+	n.expectDNS(t, "baking.example.com", dns.TypeTXT, `"after"`)
+	testwait.Eventually(t, "the joined node to report its learned entries", func() error {
+		listed, err := g.try("check list example.com")
+		if err == nil && !strings.Contains(listed, learnedPath) {
+			return fmt.Errorf("%s is missing:\n%s", learnedPath, listed)
+		}
+		return err
+	})
+	checkReviews(g, n)
+	for i := range burstSize {
+		n.expectDNS(t, burstName(i), dns.TypeTXT, quotedMarker)
+	}
+	n.stop()
+	g.expectIntactState("joined")
+}
+
+// checkSharedChange reads the change of generateBurst. Its wording is free to change.
+func checkSharedChange(g gdn) {
+	t := g.t
+	released := readFile(t, g.dir, "change.json")
+	want := decode[object](t, released)
+	shown := g.run(fmt.Sprint("change show --json ", want["id"]))
+	for i := range burstSize {
+		if name := burstName(i); strings.Contains(shown, name) != strings.Contains(released, name) {
+			t.Errorf("the shared change differs in %s:\n%s", name, shown)
+		}
+	}
+	delete(want, "edits")
+	delete(want, "replay")
+	check(t, contains("shared change", decode[any](t, shown), want))
+}
+
+// checkReviews publishes the open request, which still needs a second person.
+func checkReviews(g gdn, n node) {
+	t := g.t
+	want := decode[[]any](t, readFile(t, g.dir, "reviews.json"))
+	check(t, contains("fixture", want, []any{object{"state": "rejected"}, object{"state": "open"}}))
+	check(t, contains("reviews", decode[any](t, g.as("author").run("review list --json")), want))
+
+	apply := fmt.Sprint("apply --json --wait --zone open.example --expect ", want[1].(object)["plan_hash"])
+	if _, err := g.as("author").try(apply); !strings.Contains(fmt.Sprint(err), "review_required") {
+		t.Fatalf("the author's own apply: %v", err)
+	}
+	g.as("reviewer").run(apply)
+	n.expectDNS(t, "open.example", dns.TypeTXT, quotedMarker)
+	n.expectDNS(t, "rejected.example", dns.TypeTXT, "")
+}
+
+func TestReleasedActivitySQLite(t *testing.T) {
+	each(t, since(fifthRelease), func(t *testing.T, r release) {
+		checkActivity(r.unpack(t, "activity-sqlite"), sqliteURL)
+	})
+}
+
+func TestReleasedActivitySQLiteBackup(t *testing.T) {
+	each(t, since(fifthRelease), func(t *testing.T, r release) {
+		g := r.unpack(t, "activity-sqlite")
+		g.with("GUARDYN_DATABASE_URL=sqlite:restored.db").run("restore backup")
+		checkActivity(g, "sqlite:restored.db")
+	})
+}
