@@ -16,6 +16,9 @@ CONSOLE  := ./cmd/gdn/internal/console
 PROVIDER := terraform-provider-guardyn
 GOTEST   := go test -count=1 -parallel 8 -vet=off -timeout 15m
 
+# Runs the tests that internal/testing/testplan lists for a target.
+SUITE := go run ./tools/ci --suite
+
 # Command prefixes: put temporary files in memory; start one database for the whole command.
 FAST_TMP      := TMPDIR="$$("$(CURDIR)/hack/tmpdir.sh")"
 WITH_POSTGRES := go run -tags integration ./internal/testing/testpg/with-postgres
@@ -40,12 +43,11 @@ dist: ## build release archives and packages in dist/ (TARGETS="linux/amd64 ..."
 test-dist: ## serve a site from the deb, go install, the container image and the Helm chart
 	@hack/need.sh git kubernetes postgresql prometheus skopeo systemd-analyze
 	$(MAKE) dist TARGETS=linux/$$(go env GOARCH)
-	$(WITH_POSTGRES) $(GOTEST) -tags dist,integration -run TestDist ./test/e2e
+	@$(SUITE) $@
 	GUARDYN_TEST_MIRROR="$(CURDIR)/dist/terraform-mirror" $(MAKE) test-provider
 
 test-provider: ## run all acceptance tests of the Terraform provider with OpenTofu
-	@hack/need.sh tofu
-	cd $(PROVIDER) && $(FAST_TMP) $(GOTEST) -tags integration ./acceptance
+	@$(SUITE) $@
 
 demo: build ## run a local fleet until Ctrl-C (CHECK=1: verify the output and exit)
 	@hack/need.sh curl dig
@@ -55,37 +57,47 @@ demo-bridge: build ## run a three-member bridge until Ctrl-C (CHECK=1: verify th
 	@CHECK='$(CHECK)' examples/demo-bridge.sh bin/gdn
 
 test: ## run the quick tests (PKG=./api: all tests of one package; COUNT=1: ignore cached results)
-	@hack/test.sh $(if $(PKG),unit process,quick)
+	@$(SUITE) $(if $(PKG),test-all,$@)
+ifndef PKG
+	@echo 'The quick tests passed. "make test-all" also tests the commands, console, API, control plane,'
+	@echo 'brokers and simulated fleets. For all tests of one package, run "make test PKG=./api".'
+endif
 
 test-all: ## run all tests that need only Go
-	@hack/test.sh unit process
+	@$(SUITE) $@
 
 test-unit: ## run the unit and simulated tests (COUNT=20: twenty times; STALL=1: with pauses of 1 s)
-	@hack/test.sh unit
+	@$(SUITE) $@
 
 test-process: ## run the tests with real processes that need only Go
-	@hack/test.sh process
+	@$(SUITE) $@
 
 test-integration: ## run the tests that need other programs, and install those that are missing
-	@hack/test.sh integration
+	@$(SUITE) $@
 
 race: ## run the tests of concurrent packages with the race detector
-	@hack/test.sh race
+	@$(SUITE) $@
 
 compat: ## check interfaces, stored data and mixed fleets against every release
-	@hack/need.sh git ip java npm postgresql tofu
-	$(WITH_POSTGRES) $(WITH_DYNAMO) $(GOTEST) -tags integration,allreleases ./test/compat
+	@$(SUITE) $@
+
+release-check: ## run every check that a release needs (STEPS="compat interop": only those)
+	@.ci/run --release $(STEPS)
+
+dependencies:
+	hack/need.sh gcc
+	hack/retry.sh go mod download
+	hack/retry.sh go -C $(PROVIDER) mod download
 
 api: ## accept changes to the exported Go API
 	go test -count=1 -tags integration -run TestIntegrationAPIList ./test/compat -update-api
 
-compat-fixtures: ## regenerate the compatibility fixtures with the released builds
+compat-fixtures: ## regenerate the compatibility fixtures of the last release
 	@hack/need.sh git java npm postgresql tofu
 	$(WITH_POSTGRES) $(WITH_DYNAMO) $(GOTEST) -tags integration,fixtures -run TestGenerate ./test/compat
 
 interop: ## compare a node's answers to 5,000 DNS queries with those of Knot and NSD, and run update clients
-	@hack/need.sh certbot knot nsd kea-dhcp-ddns tofu tofu-dns
-	go test -tags integration,interop -count=1 -run TestIntegrationInterop -v ./test/e2e
+	@TESTFLAGS="-v $$TESTFLAGS" $(SUITE) $@
 
 check: analyse builds covered race ## run gofumpt, vet, staticcheck, and the build, coverage, race and vulnerability checks
 
@@ -97,8 +109,10 @@ fmt: bin/gofumpt
 lint: bin/staticcheck
 	@hack/lint.sh
 
+# The suites compile some tests only with the integration tag, so vet checks them without it.
 builds:
-	$(FAST_TMP) $(GOTEST) ./test/builds
+	@$(SUITE) $@
+	go vet ./...
 
 covered: ## check that tests cover every statement of the rollout protocol
 	@hack/covered.sh

@@ -2,15 +2,20 @@
 // test-integration", which builds with the integration tag and may use other programs.
 //
 // A test that refers to this package, directly or through helpers in its own directory, has one
-// variant for each suite, usually SQLite and PostgreSQL. The integration suite runs every test of a
-// package whose tests import this one. A package with only a few such tests can instead call each
-// from a TestIntegration function in variants_integration_test.go. test/archtest checks that file.
+// variant for each suite, usually SQLite and PostgreSQL. Package testplan finds these tests. If a
+// package has a variants_integration_test.go, only its TestIntegration functions run in the
+// integration suite, so that file must call each variant. test/archtest checks it.
 package suite
 
 import (
 	"fmt"
+	"os"
 	"strings"
 )
+
+// Integration reports whether the integration suite is running. With GUARDYN_TEST_PLAIN, a binary
+// with the integration tag runs the plain variants, so one compilation serves both suites.
+var Integration = tagged && os.Getenv("GUARDYN_TEST_PLAIN") == ""
 
 // Pick returns the argument that belongs to the current suite.
 func Pick[T any](plain, integration T) T {
@@ -21,7 +26,7 @@ func Pick[T any](plain, integration T) T {
 }
 
 // Databases returns the rows of a test table that belong to the current suite: the row named
-// "Postgres", in any letter case, with the integration tag, and all other rows without it.
+// "Postgres", in any letter case, in the integration suite, and otherwise all other rows.
 func Databases[T any](table map[string]T) map[string]T {
 	rows := map[string]T{}
 	for name, row := range table {
@@ -35,7 +40,7 @@ func Databases[T any](table map[string]T) map[string]T {
 	return rows
 }
 
-// Require returns an error without the integration tag. Rigs call it before they use an external
+// Require returns an error outside the integration suite. Rigs call it before they use an external
 // program, so that a misplaced test fails even on a machine that has the program.
 func Require(program string) error {
 	if Integration {

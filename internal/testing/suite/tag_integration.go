@@ -2,5 +2,4 @@
 
 package suite
 
-// Integration reports whether the integration build tag is set.
-const Integration = true
+const tagged = true
