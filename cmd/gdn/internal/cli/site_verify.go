@@ -25,7 +25,7 @@ const siteVerifyHelp = `Send the distinct GET and HEAD requests of an access log
 serves the site, and group the differences by cause. Pages that would become public come first.
 Publish the site before you run this. The command needs no token, and changes nothing in Guardyn.
 
-Logs can have the common or combined format of nginx or Apache, or Caddy's JSON, and can be gzipped.
+Logs can come from nginx, Apache, Caddy, Traefik or Docker, or list URLs, and can be gzipped.
 - reads standard input. Both servers get HOST in the Host header and as the TLS server name.
 
 Each request reaches the application twice, or up to about ten times if the responses differ. URLs

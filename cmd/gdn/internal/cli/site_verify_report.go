@@ -65,7 +65,7 @@ func (a *app) printDifference(g *siteverify.Group) {
 
 // siteVerdict returns an error unless the report shows that the servers agree.
 func siteVerdict(r *siteverify.Report) error {
-	const formats = "use the common or combined format of nginx or Apache, or Caddy's JSON"
+	const formats = "use the common or combined format of nginx or Apache, the JSON of nginx, Caddy or Traefik, or one URL on each line"
 	differs := slices.ContainsFunc(r.Differences, func(g *siteverify.Group) bool { return g.Code != siteverify.Unanswered })
 	switch {
 	case differs:

@@ -2,54 +2,126 @@ package accesslog
 
 import (
 	"net"
+	"net/http"
 	"net/netip"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
+	"unicode"
 
 	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 )
 
-// parse reads a line. Both formats can follow a prefix, as syslog, Docker and Caddy's console encoder add.
+// parse reads a line. An entry can follow a prefix, as syslog, Docker and Caddy's console encoder add.
 func parse(line string) Entry {
-	object, request := strings.IndexByte(line, '{'), strings.Index(line, `] "`)
-	if object >= 0 && (request < 0 || object < request) {
-		return parseCaddy(line[object:])
+	if e := parseURL(line); e.Kind == Request {
+		return e
 	}
-	if request < 0 {
-		return Entry{}
+	object, quote := strings.IndexByte(line, '{'), strings.IndexByte(line, '"')
+	if object >= 0 && object < quote {
+		// A user name can also contain a brace.
+		if fields, ok := decodeObject(line[object:]); ok {
+			return parseJSON(fields)
+		}
 	}
-	return parseCommon(line[:request], line[request+len(`] `):])
+	return parseText(line)
 }
 
-// parseCommon reads `[HOST:PORT] CLIENT IDENT USER [TIME] "REQUEST" STATUS SIZE ["REFERRER" "AGENT"]`,
-// given the parts before and after the end of the time. It ignores further fields.
-func parseCommon(before, rest string) Entry {
-	request, rest, closed := cutQuoted(rest)
-	statusText, rest, _ := strings.Cut(strings.TrimLeft(rest, " "), " ")
-	status, err := strconv.Atoi(statusText)
-	if !closed || err != nil || len(statusText) != 3 {
+// parseURL reads a line of a list: a URL, or a path.
+func parseURL(line string) Entry {
+	if unquoted, rest, ok := cutQuoted(line); ok && rest == "" { // as a spreadsheet saves it
+		line = unquoted
+	}
+	// Messages can begin with a path too, as in "/docker-entrypoint.sh: Configuration complete".
+	if strings.ContainsFunc(line, unicode.IsSpace) {
 		return Entry{}
 	}
-	method, target, _ := strings.Cut(request, " ")
+	target, _, _ := strings.Cut(line, "#")
+	authority := ""
+	if m := urlStart.FindStringSubmatch(target); m != nil {
+		authority = m[1]
+		target = "/" + strings.TrimPrefix(target[len(m[0]):], "/")
+	}
+	return newEntry(authority, http.MethodGet, target, "", 0)
+}
+
+var (
+	urlStart = regexp.MustCompile(`^(?i:https?)://(?:[^/?]*@)?([^/?]+)`)
+	// proxyManager captures the status, method and host that precede the quoted target in the formats
+	// "proxy" and "standard" of Nginx Proxy Manager.
+	proxyManager = regexp.MustCompile(` (\d{3}) - (\S+) https? (\S+) $`)
+	requestLine  = regexp.MustCompile(`^[A-Z-]+ .+ HTTP/[\d.]+$`)
+)
+
+// parseText looks for the request in each quoted field of a line.
+func parseText(line string) Entry {
+	host := virtualHost(line)
+	for rest := line; ; {
+		gap, _, _ := strings.Cut(rest, `"`)
+		field, after, closed := cutQuoted(rest[len(gap):])
+		if !closed {
+			return Entry{}
+		}
+		if m := proxyManager.FindStringSubmatch(gap); m != nil {
+			status, _ := parseStatus(m[1])
+			bracketed, _, _ := strings.Cut(after, `"`)
+			agent, _, _ := cutQuoted(after[len(bracketed):])
+			return newEntry(m[3], m[2], field, agent, status)
+		}
+		// A client can send anything, so a field in the usual place need not look like a request. Harbor
+		// has a hyphen there instead of the time.
+		inUsualPlace := strings.HasSuffix(gap, "] ") || strings.HasSuffix(gap, " - ")
+		if inUsualPlace || requestLine.MatchString(field) {
+			if e := parseCommon(host, field, after); e.Kind != Unreadable {
+				return e
+			}
+		}
+		rest = after
+	}
+}
+
+// parseCommon reads a request line, and the `STATUS SIZE ["REFERRER" "AGENT"]` that follow it. It ignores
+// further fields. nginx's error log also quotes requests, but without a status.
+func parseCommon(host, request, rest string) Entry {
+	statusText, rest := cutWord(rest)
+	status, ok := parseStatus(strings.Trim(statusText, `"`))
+	if !ok {
+		return Entry{}
+	}
+	_, rest = cutWord(rest)      // the size
+	_, rest, _ = cutQuoted(rest) // the referrer
+	agent, _, _ := cutQuoted(rest)
+	method, target := splitRequestLine(request)
+	return newEntry(host, method, target, agent, status)
+}
+
+func cutWord(s string) (word, rest string) {
+	s = strings.TrimLeft(s, blanks)
+	if end := strings.IndexAny(s, blanks); end >= 0 {
+		return s[:end], s[end:]
+	}
+	return s, ""
+}
+
+const blanks = " \t"
+
+func parseStatus(text string) (status int, ok bool) {
+	status, err := strconv.Atoi(text)
+	return status, err == nil && len(text) == 3
+}
+
+func splitRequestLine(request string) (method, target string) {
+	method, target, _ = strings.Cut(request, " ")
 	if i := strings.LastIndex(target, " HTTP/"); i >= 0 {
 		target = target[:i]
 	}
-	_, rest, _ = strings.Cut(strings.TrimLeft(rest, " "), " ") // the size
-	_, rest, _ = cutQuoted(rest)                               // the referrer
-	agent, _, _ := cutQuoted(rest)
-	if agent == "-" {
-		agent = ""
-	}
-	return newEntry(virtualHost(before), method, target, agent, status)
+	return method, target
 }
 
 // virtualHost returns the host with which Apache's vhost_combined format begins, or "".
-func virtualHost(before string) string {
-	first, rest, _ := strings.Cut(before, " ")
+func virtualHost(line string) string {
+	first, rest, _ := strings.Cut(line, " ")
 	client, _, _ := strings.Cut(rest, " ")
 	_, port, _ := net.SplitHostPort(first)
 	if _, err := strconv.Atoi(port); err != nil {
@@ -63,7 +135,7 @@ func virtualHost(before string) string {
 
 // cutQuoted decodes the quoted field at the start of s. nginx writes \xHH, and Apache also \" and \\.
 func cutQuoted(s string) (field, rest string, ok bool) {
-	s, ok = strings.CutPrefix(strings.TrimLeft(s, " "), `"`)
+	s, ok = strings.CutPrefix(strings.TrimLeft(s, blanks), `"`)
 	if !ok {
 		return "", "", false
 	}
@@ -85,42 +157,13 @@ func cutQuoted(s string) (field, rest string, ok bool) {
 	}
 }
 
-// caddyEntry holds the fields of Caddy's log that matter here.
-type caddyEntry struct {
-	Message *string `json:"msg"`
-	Status  *int    `json:"status"`
-	Request *struct {
-		Method  string `json:"method"`
-		Host    string `json:"host"`
-		URI     string `json:"uri"`
-		Headers struct {
-			UserAgent []string `json:"User-Agent"`
-		} `json:"headers"`
-	} `json:"request"`
-}
-
-func parseCaddy(object string) Entry {
-	var c caddyEntry
-	if json.Unmarshal([]byte(object), &c, jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true)) != nil {
-		return Entry{}
-	}
-	if c.Request == nil || c.Status == nil {
-		if c.Message != nil { // by default, Caddy writes its own messages to the same stream
-			return Entry{Kind: Other}
-		}
-		return Entry{}
-	}
-	r := c.Request
-	if r.Method == "" || r.URI == "" {
-		return Entry{}
-	}
-	return newEntry(r.Host, r.Method, r.URI, strings.Join(r.Headers.UserAgent, ", "), *c.Status)
-}
-
 func newEntry(authority, method, target, agent string, status int) Entry {
 	isMethod := method != "" && strings.Trim(method, "ABCDEFGHIJKLMNOPQRSTUVWXYZ-") == ""
 	if !isMethod || !strings.HasPrefix(target, "/") {
 		return Entry{Kind: Other}
+	}
+	if agent == "-" {
+		agent = ""
 	}
 	host := strings.ToLower((&url.URL{Host: authority}).Hostname())
 	return Entry{

@@ -1,5 +1,5 @@
-// Package accesslog reads the access logs of other web servers: the common and combined formats of
-// nginx and Apache, and Caddy's JSON. It uses a fixed amount of memory.
+// Package accesslog reads the access logs of other web servers, in their usual text and JSON formats,
+// and lists of URLs. It uses a fixed amount of memory.
 package accesslog
 
 import (
@@ -39,7 +39,7 @@ type Entry struct {
 	// Target is the path and query as the client sent them, with any bytes outside ASCII escaped.
 	Target    string
 	UserAgent string
-	Status    int
+	Status    int // 0 if it is unknown, as in a list of URLs
 }
 
 // Reader reads the entries of one log.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -34,8 +35,6 @@ var lines = map[string]Entry{
 	`192.0.2.1` + stamp + `"GET http://example.net/ HTTP/1.1" 400 0`:    {Kind: Other},
 	`{"level":"info","ts":1.5,"msg":"serving initial configuration"}`:   {Kind: Other},
 	`192.0.2.1` + stamp + `"GET /cut`:                                   {},
-	`192.0.2.1` + stamp + `"GET / HTTP/1.1" "200"`:                      {},
-	`{"time":"2026-12-31","request":"GET / HTTP/1.1","status":200}`:     {},
 	`2026/12/31 00:40:01 [error] 7#7: *1 open() "/srv/a" failed (2: …)`: {},
 }
 
@@ -58,6 +57,52 @@ func TestFormats(t *testing.T) {
 		want.Line = 1
 		if got, err := readAll([]byte(line)); err != nil || !slices.Equal(got, []Entry{want}) {
 			t.Errorf("%s:\n got %+v, %v\nwant %+v", line, got, err, want)
+		}
+	}
+}
+
+func TestOneRequestInEachFormat(t *testing.T) {
+	const (
+		target   = "/a?b=1&c"
+		combined = `"GET /a?b=1&c HTTP/1.1" 403 5 "-" "curl"`
+		managed  = `403 - GET https example.com "/a?b=1&c" [Client 192.0.2.1] [Length 5] [Gzip -] `
+		traefik  = `{"DownstreamStatus":403,"OriginStatus":0,"RequestHost":"example.com","RequestMethod":"GET",` +
+			`"RequestPath":"/a?b=1\u0026c","level":"info","msg":"","request_User-Agent":"curl"}`
+	)
+	docker := func(stream, line string) string {
+		return fmt.Sprintf(`{"log":%q,"stream":%q,"time":"2026-12-31T00:40:01.5Z"}`, line+"\n", stream)
+	}
+	for want, lines := range map[Entry][]string{
+		{Kind: Request, Method: "GET", Target: target, UserAgent: "curl", Status: 403}: {
+			`Dec 31 00:40:01 172.18.0.1 proxy[7]: 192.0.2.1 - ` + combined + ` 0.002 0.002 .`, // Harbor
+			`192.0.2.1 - {ann} [31/Dec/2026:00:40:01 +0000] "TLSv1.3" ` + combined,
+			"\"192.0.2.1\"\t\"GET /a?b=1&c HTTP/2.0\"\t\"403\"\t\"5\"\t\"-\"\t\"curl\"",
+			`{"request":"GET /a?b=1&c HTTP/1.1","uri":"/index.php","status":"403","http_user_agent":"curl"}`,
+			`{"method":"GET","uri":"/a","args":"b=1&c","status":403,"ua":"curl","host":"-"}`,
+			docker("stdout", "192.0.2.1"+stamp+combined),
+		},
+		{Kind: Request, Host: "example.com", Method: "GET", Target: target, UserAgent: "curl", Status: 403}: {
+			`[31/Dec/2026:00:40:01 +0000] - 502, 200 ` + managed + `[Sent-to app] "curl" "https://example.net/"`,
+			`[31/Dec/2026:00:40:01 +0000] ` + managed + `"curl" "-"`,
+			`{"host":"example.com","request_method":"GET","request_uri":"/a?b=1&c","args":"x","status":403,"http_user_agent":"curl"}`,
+			traefik, "traefik-1  | " + traefik, docker("stderr", traefik),
+		},
+		{Kind: Request, Host: "example.com", Method: "GET", Target: target}: {"HTTPS://ann@Example.com:8443/a?b=1&c#top", `"http://example.com/a?b=1&c"`},
+		{Kind: Request, Host: "example.com", Method: "GET", Target: "/"}:    {"https://example.com"},
+		{Kind: Request, Method: "GET", Target: target}:                      {target},
+		{Kind: Other}: {
+			`192.0.2.1 - "\x16\x03" 400 0 "-" "-"`, `{"request":"","status":"400"}`, `{"level":"info","message":"Starting provider"}`,
+			docker("stderr", "[notice] 1#1: start worker"), docker("stdout", "https://example.com/setup"),
+		},
+		{Kind: Unreadable}: {
+			"/docker-entrypoint.sh: Configuration complete", "example.com", `{"uri":"/a","status":200}`, docker("stdout", "GET|/a|200"),
+			`2026/12/31 00:40:01 [error] 7#7: *1 access forbidden, request: "GET /a HTTP/1.1", host: "example.com"`,
+		},
+	} {
+		for _, line := range lines {
+			if got := parse(line); got != want {
+				t.Errorf("%s:\n got %+v\nwant %+v", line, got, want)
+			}
 		}
 	}
 }
