@@ -2,8 +2,10 @@ package api
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"reflect"
+	"slices"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
@@ -11,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 const problemsPath = "/v1/node/problems"
@@ -55,6 +58,13 @@ func (c *call) runtimeProblemsOf(list fleet.ProblemList) *client.RuntimeProblems
 			item.Pool = ""
 		}
 		out.Items = append(out.Items, item)
+	}
+	for _, name := range slices.SortedFunc(maps.Keys(list.Overlaps), zone.Name.Compare) {
+		for _, o := range list.Overlaps[name] {
+			out.Overlaps = append(out.Overlaps, client.ReleaseOverlap{
+				Zone: name.String(), Host: o.Host, Prefix: o.Prefix, Directory: o.Directory, Version: o.Version, Until: utc(o.Until),
+			})
+		}
 	}
 	return out
 }

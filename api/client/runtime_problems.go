@@ -44,6 +44,18 @@ type RuntimeProblems struct {
 	Nodes      int              `json:"nodes" doc:"The number of connected nodes."`
 	Unreported int              `json:"unreported,omitzero" doc:"The number of those whose problems are not fully known, because they run an earlier release or have too many."`
 	Silent     int              `json:"silent,omitzero" doc:"The number of registered nodes that are no longer connected."`
+
+	Overlaps []ReleaseOverlap `json:"overlaps,omitempty" doc:"The previous releases whose assets nodes still serve. They are not problems."`
+}
+
+// ReleaseOverlap is a site's previous directory, from which nodes serve the assets that open tabs need.
+type ReleaseOverlap struct {
+	Zone      string    `json:"zone" doc:"The zone's name."`
+	Host      string    `json:"host" doc:"The site."`
+	Prefix    string    `json:"prefix,omitempty" doc:"The path prefix that has the directory, if any."`
+	Directory string    `json:"directory" doc:"The previous directory."`
+	Version   uint64    `json:"version,omitzero" doc:"The version that replaced it, if known."`
+	Until     time.Time `json:"until" doc:"When the overlap ends, unless the site is purged before."`
 }
 
 // Problems returns the runtime problems of a zone, or of the workspace if zone is empty. An operator

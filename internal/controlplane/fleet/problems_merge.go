@@ -49,6 +49,8 @@ type ProblemList struct {
 	Failing map[zone.ID]*Problem
 	// Regressions holds the regressions of all nodes by zone. They do not count as problems.
 	Regressions map[zone.ID][]problem.Regression
+	// Overlaps holds the previous releases that any node still serves, by zone.
+	Overlaps map[zone.Name][]problem.Overlap
 	// Nodes counts the connected nodes, and Unreported those whose problems are not fully known.
 	Nodes, Unreported int
 	Silent            int // nodes that are no longer connected
@@ -67,6 +69,7 @@ type zoneProblems struct {
 	omitted int
 
 	regressions []problem.Regression
+	overlaps    []problem.Overlap // with a copy for each node
 }
 
 // merger combines the reports of nodes.
@@ -121,6 +124,7 @@ func (m *merger) addNode(n *NodeReport) {
 		z := m.zone(zone.ID(id))
 		z.omitted = max(z.omitted, share.Omitted)
 		z.regressions = append(z.regressions, share.Regressions...)
+		z.overlaps = append(z.overlaps, share.Overlaps...)
 	}
 }
 
@@ -134,6 +138,7 @@ func (m *merger) addShared(c Problem) {
 func (m *merger) list(live *snapshot.Snapshot, owners map[zone.ID]string, selects func(zone.ID, zone.Name) bool) ProblemList {
 	out := ProblemList{Nodes: m.nodes, Unreported: m.unreported, Silent: m.silent, ByZone: map[zone.ID]int{}}
 	out.Regressions = map[zone.ID][]problem.Regression{}
+	out.Overlaps = map[zone.Name][]problem.Overlap{}
 	out.Failing = map[zone.ID]*Problem{}
 	if m.incomplete {
 		out.Unreported = m.nodes
@@ -148,6 +153,10 @@ func (m *merger) list(live *snapshot.Snapshot, owners map[zone.ID]string, select
 		}
 		if len(z.regressions) > 0 {
 			out.Regressions[id] = z.regressions
+		}
+		if len(z.overlaps) > 0 {
+			slices.SortStableFunc(z.overlaps, problem.Overlap.Compare)
+			out.Overlaps[z.name] = slices.CompactFunc(z.overlaps, func(a, b problem.Overlap) bool { return a.Compare(b) == 0 })
 		}
 		describer := newDescriber(config)
 		for _, p := range z.found {

@@ -12,7 +12,7 @@ import (
 // The limits of a Report.
 const (
 	MaxPerZone = 20
-	MaxTotal   = 500 // problems and regressions
+	MaxTotal   = 500 // problems, regressions and overlaps
 	// MaxBytes is more than MaxTotal problems need in JSON, in which a text can double in size.
 	MaxBytes = MaxTotal * (7*2*MaxText + 300)
 )
@@ -45,9 +45,10 @@ type Share struct {
 	Omitted  int       `json:"omitted,omitzero" doc:"The number of further problems."`
 	// Regressions are not problems of an object, and so do not make a zone count as failing.
 	Regressions []Regression `json:"regressions,omitempty" doc:"Up to 8 kinds of request that fail since a change."`
+	Overlaps    []Overlap    `json:"overlaps,omitempty" doc:"The previous releases whose assets are still served."`
 }
 
-// size returns the number of items of s that can be reported.
+// size returns the number of problems and regressions of s that can be reported.
 func (s Share) size() int {
 	return min(len(s.Problems), MaxPerZone) + min(len(s.Regressions), MaxRegressions)
 }
@@ -91,6 +92,7 @@ func (r *Report) Limit(owners *fair.Owners) {
 	for _, id := range turns {
 		kept[id]++
 	}
+	overlaps := r.newestOverlaps(MaxTotal-len(turns), owners) // they never displace a problem
 	r.OmittedZones = max(r.OmittedZones, 0)
 	for _, id := range ids {
 		s, n := r.Zones[id], kept[id]
@@ -100,6 +102,9 @@ func (r *Report) Limit(owners *fair.Owners) {
 			continue
 		}
 		r.Zones[id] = s.first(n)
+	}
+	for _, o := range overlaps {
+		AddOverlap(r, o.zoneID, o.Overlap)
 	}
 }
 
@@ -124,6 +129,7 @@ func (s Share) first(n int) Share {
 // SameProblems reports whether two limited reports have the same problems.
 func (r *Report) SameProblems(o *Report) bool {
 	return r.OmittedZones == o.OmittedZones && maps.EqualFunc(r.Zones, o.Zones, func(a, b Share) bool {
-		return a.Omitted == b.Omitted && slices.Equal(a.Problems, b.Problems) && slices.Equal(a.Regressions, b.Regressions)
+		return a.Omitted == b.Omitted && slices.Equal(a.Problems, b.Problems) && slices.Equal(a.Regressions, b.Regressions) &&
+			slices.Equal(a.Overlaps, b.Overlaps)
 	})
 }

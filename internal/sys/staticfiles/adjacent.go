@@ -25,7 +25,7 @@ func OpenAdjacent(s *Store, m Mount, dir, name string) (_ File, found bool) {
 		return File{}, false
 	}
 	for _, release := range s.config.Adjacent(m, dir) {
-		if release.MayBeUndone && !s.isOlder(m.ZoneID, release.Directory, dir) {
+		if !Supplies(s, m.ZoneID, release, dir) {
 			continue
 		}
 		if f, err := s.Open(m.ZoneID, release.Directory, name); err == nil {
@@ -33,6 +33,14 @@ func OpenAdjacent(s *Store, m Mount, dir, name string) (_ File, found bool) {
 		}
 	}
 	return File{}, false
+}
+
+// Supplies reports whether a zone that serves dir can take assets from an adjacent release now.
+func Supplies(s *Store, zoneID string, r Release, dir string) bool {
+	if s.Check(zoneID, r.Directory) != nil {
+		return false
+	}
+	return !r.MayBeUndone || s.isOlder(zoneID, r.Directory, dir)
 }
 
 func (s *Store) isOlder(zoneID, dir, than string) bool {
@@ -44,11 +52,13 @@ func (s *Store) isOlder(zoneID, dir, than string) bool {
 	return err == nil && first.info.ModTime().Before(second.info.ModTime())
 }
 
-// isHashedAsset reports whether a page of another release may need a file. No page needs a source map,
-// and a release often removes those on purpose.
+// isHashedAsset reports whether a page of another release may need a file. A name cannot prove that a
+// build wrote it, as IMG_4821.jpg shows, so only scripts, styles, fonts and WebAssembly qualify.
 func isHashedAsset(name string) bool {
-	media, extension := TypeOf(name), path.Ext(name)
-	if media == "" || IsPage(media) || extension == ".map" {
+	extension := path.Ext(name)
+	isCode := extension == ".js" || extension == ".mjs" || extension == ".cjs" || extension == ".css"
+	isFont := strings.HasPrefix(TypeOf(name), "font/") || extension == ".eot"
+	if !isCode && !isFont && extension != ".wasm" {
 		return false
 	}
 	hash, random := filename.HashIn(name)
@@ -57,7 +67,6 @@ func isHashedAsset(name string) bool {
 	}
 	// Some hashes look like a word or a number. That matters for scripts and styles, of which one missing
 	// chunk breaks the application, so their directory or a digit is evidence enough.
-	isCode := extension == ".js" || extension == ".mjs" || extension == ".css"
 	isViteChunk := path.Base(path.Dir(name)) == "assets" && strings.HasSuffix(name, "-"+hash+extension)
 	return isCode && (isViteChunk || strings.ContainsAny(hash, "0123456789"))
 }

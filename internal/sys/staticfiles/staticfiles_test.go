@@ -305,9 +305,10 @@ func TestLinksLeadOnlyToListedDirectories(t *testing.T) {
 func TestHashedAssetNames(t *testing.T) {
 	for want, names := range map[bool]string{
 		true: `/assets/Orders-Ds7jF-d9.js /assets/index-abcdefgh.css /static/js/787.28cb0dcd.chunk.js /_nuxt/Bx1_abcd.js
-			/main.0123456789abcdef.js /media/logo.3f9a2c.svg /chunk-ABCD2345.js`,
+			/main.0123456789abcdef.js /media/inter.3f9a2c.woff2 /app-Ds7jF-d9.wasm /chunk-ABCD2345.js`,
 		false: `/settings.js /assets/tracking.js /js/bootstrap-carousel.js /photo-1024x768.jpg /report-20240101.pdf /app.js
-			/page-Ds7jF-d9.html /assets/index-Ds7jF-d9.js.map /view.3f9a2c.php`,
+			/page-Ds7jF-d9.html /assets/index-Ds7jF-d9.js.map /view.3f9a2c.php /media/logo.3f9a2c.svg
+			/IMG_4821.jpg /assets/DSC01234.jpg /INV-0042.pdf /payroll-FY2026Q3.xlsx /userList.json /facade.jpg`,
 	} {
 		for name := range strings.FieldsSeq(names) {
 			if isHashedAsset(name) != want {

@@ -149,7 +149,7 @@ func (a *app) noteAftermath(ctx context.Context, c *api.Client, ch *client.Chang
 	case ch.Undone:
 		a.notef("gdn history --zone %s shows who undid it, and why\n", ch.Zones[0])
 	case ch.State == client.ChangeServed, ch.State == client.ChangePublished:
-		a.warnProblems(ctx, ownProblems(c), ch.Zones)
+		a.warnProblems(ctx, ownProblems(c), ch.Zones, ch.Version)
 	}
 }
 

@@ -188,7 +188,7 @@ func (w *changeWait) conclude(ctx context.Context, follow bool, ch **client.Chan
 // finish is like finishChange. If nodes serve the change, it also prints the problems of its zones.
 func (w *changeWait) finish(ctx context.Context, result any, err error) error {
 	if err = w.a.finishChange(ctx, w.c, w.change, result, err); err == nil && w.change != nil && w.change.State == client.ChangeServed {
-		w.a.warnProblems(ctx, ownProblems(w.c), w.change.Zones)
+		w.a.warnProblems(ctx, ownProblems(w.c), w.change.Zones, w.change.Version)
 	}
 	return err
 }

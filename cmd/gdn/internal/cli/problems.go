@@ -114,8 +114,9 @@ func fixLines(fix remedy.Offer) (lines []string) {
 }
 
 // warnProblems prints the runtime problems of some zones, or of all that the caller may see. The
-// change is live in any case, so an error only causes a note.
-func (a *app) warnProblems(ctx context.Context, read func(context.Context) (*client.RuntimeProblems, error), zones []string) {
+// change is live in any case, so an error only causes a note. It also prints the overlaps of releases
+// that began with version.
+func (a *app) warnProblems(ctx context.Context, read func(context.Context) (*client.RuntimeProblems, error), zones []string, version uint64) {
 	list, err := read(ctx)
 	if e := refusalOf(err); err != nil {
 		if !e.NothingHere() { // an older control plane has no such route
@@ -126,6 +127,12 @@ func (a *app) warnProblems(ctx context.Context, read func(context.Context) (*cli
 	if len(zones) > 0 {
 		list.Items = slices.DeleteFunc(list.Items, func(p client.RuntimeProblem) bool { return !slices.Contains(zones, p.Zone) })
 		list.Omitted = 0
+	}
+	for _, o := range list.Overlaps {
+		isConcerned := len(zones) == 0 || slices.Contains(zones, o.Zone)
+		if isConcerned && o.Version == version {
+			a.notef("  %s\n", describe.OverlapWithPurge(o))
+		}
 	}
 	printProblems(a.notef, list, problemsAfterChange)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -118,8 +119,26 @@ func (a *app) siteShowCommand() *cobra.Command {
 		for _, row := range optionRows(s.Config) {
 			t.row(row[:]...)
 		}
-		return a.printTable(t, s)
+		if err := a.printTable(t, s); err != nil || a.json {
+			return err
+		}
+		a.noteOverlaps(ctx, c, s)
+		return nil
 	})
+}
+
+// noteOverlaps prints the previous releases of a site that nodes still serve.
+func (a *app) noteOverlaps(ctx context.Context, c *api.Client, s *client.SavedSite) {
+	reported, err := c.Problems(ctx, s.Zone)
+	if err != nil {
+		a.notef("could not check whether nodes serve a previous release: %s\n", safetext.Terminal(err.Error()))
+		return
+	}
+	for _, o := range reported.Overlaps {
+		if o.Host == s.Host {
+			a.notef("%s\n", describe.OverlapWithPurge(o))
+		}
+	}
 }
 
 // siteHostCommand returns a command whose argument is the host of a site.

@@ -126,7 +126,7 @@ func (a *app) awaitArrival(ctx context.Context, c *api.Client, p published, ro *
 		nodes, err := collect(deadline, 0, c.Nodes)
 		if problem, ok := errors.AsType[*api.Error](err); ok && problem.NothingHere() {
 			arrived(uncounted)
-			a.warnProblems(ctx, ownProblems(c), a.zonesOfConcern())
+			a.warnProblems(ctx, ownProblems(c), a.zonesOfConcern(), p.version)
 			return nil
 		}
 		if err == nil {
@@ -151,7 +151,7 @@ func (a *app) awaitArrival(ctx context.Context, c *api.Client, p published, ro *
 					a.notef("  did not wait for these nodes, which are not yet on this version: %s\n",
 						safetext.Terminal(strings.Join(state.skipped, ", ")))
 				}
-				a.warnProblems(ctx, c.AllProblems, a.zonesOfConcern())
+				a.warnProblems(ctx, c.AllProblems, a.zonesOfConcern(), p.version)
 				return nil
 			}
 			a.waitProgress(waitLine(state.serving+len(behind), behind, p.version, time.Since(began)))

@@ -112,6 +112,36 @@ func (f releaseFleet) restart(whileDown func()) {
 	time.Sleep(3 * time.Second)
 }
 
+func TestAnOverlapIsShownUntilItEnds(t *testing.T) {
+	runReleaseFleet(t, 2, func(f releaseFleet) {
+		const purge = "purge example.com --prefix app.example.com/"
+		wantShown := func(want int, args ...string) {
+			f.t.Helper()
+			if _, notes := f.gdn(0, args...); strings.Count(notes, "run gdn "+purge) != want {
+				f.t.Errorf("gdn %s should show %d overlaps:\n%s", args, want, notes)
+			}
+		}
+		f.write(f.dir(1)+"/IMG_4821.jpg", "a photo")
+		f.set("--files", f.build(2))
+		wantShown(1, "apply", "--safe")
+		if status, _ := f.get(f.Nodes[0], "/IMG_4821.jpg"); status != http.StatusNotFound {
+			f.t.Errorf("a removed photo got %d", status)
+		}
+		f.set("--response-header", "X-Team: red")
+		wantShown(0, "apply", "--safe")
+		wantShown(1, "site", "show", releaseHost)
+		f.run(strings.Fields(purge)...)
+		f.wantChunks("after the purge", "2")
+		wantShown(0, "site", "show", releaseHost)
+
+		f.release(3)
+		wantShown(1, "site", "show", releaseHost)
+		f.Must(nil, os.RemoveAll(f.dir(2)))
+		time.Sleep(5 * time.Second)
+		wantShown(0, "site", "show", releaseHost)
+	})
+}
+
 func TestThePreviousReleaseSuppliesHashedAssets(t *testing.T) {
 	runReleaseFleet(t, 1, func(f releaseFleet) {
 		f.release(2, "--error-page", "404=/404.html")

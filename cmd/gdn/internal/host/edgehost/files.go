@@ -28,6 +28,7 @@ type siteFiles struct {
 	mu       sync.Mutex
 	served   map[zone.ID][]balancer.Directory
 	problems map[zone.ID][]problem.Problem // from the last scan that ended
+	overlaps map[string][]problem.Overlap  // likewise, by zone ID
 	scanning chan struct{}                 // closed when the current scan ends; nil without one
 }
 
@@ -75,7 +76,7 @@ func (f *siteFiles) swapped(before, after *edge.View) {
 func (f *siteFiles) addProblems(r *problem.Report) {
 	f.mu.Lock()
 	if len(f.served) == 0 {
-		f.problems = nil
+		f.problems, f.overlaps = nil, nil
 		f.mu.Unlock()
 		return
 	}
@@ -94,6 +95,11 @@ func (f *siteFiles) addProblems(r *problem.Report) {
 	for id, problems := range f.problems {
 		for _, p := range problems {
 			r.Add(string(id), p)
+		}
+	}
+	for id, overlaps := range f.overlaps {
+		for _, o := range overlaps {
+			problem.AddOverlap(r, id, o)
 		}
 	}
 }
@@ -118,8 +124,9 @@ func (f *siteFiles) scan(served map[zone.ID][]balancer.Directory, earlier map[zo
 			found[id] = append(found[id], p)
 		}
 	}
+	overlaps := f.releases.Overlaps(f.store)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	close(f.scanning)
-	f.problems, f.scanning = found, nil
+	f.problems, f.overlaps, f.scanning = found, overlaps, nil
 }

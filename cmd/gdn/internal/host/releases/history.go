@@ -19,6 +19,8 @@ type history struct {
 	// Previous is the release whose assets are served until Until, or "".
 	Previous string    `json:"previous,omitzero"`
 	Until    time.Time `json:"until,omitzero"`
+	// Version is the version that replaced Previous.
+	Version uint64 `json:"version,omitzero"`
 	// MayBeUndone is as in staticfiles.Release.
 	MayBeUndone bool `json:"may_be_undone,omitzero"`
 	// Earlier holds the hashes of the directories before Live, newest last. Complete means that the
@@ -34,6 +36,7 @@ type history struct {
 // A step describes a change of the live snapshot.
 type step struct {
 	published time.Time
+	version   uint64
 	// backwards is set if it serves an earlier version of the configuration.
 	backwards bool
 	// resumes is set if the node starts with the snapshot to which its stored histories belong.
@@ -57,6 +60,7 @@ func (h *history) advance(dir string, s step) {
 		h.Undone = h.Live
 	case !h.purgedSince(s.published):
 		h.Previous, h.Until = h.Live, s.published.Add(overlap)
+		h.Version = s.version
 		h.MayBeUndone = isRetry || !h.Complete
 	}
 	replaced := hashOf(h.Live)

@@ -127,7 +127,7 @@ func directoriesOf(z *zone.Zone) map[staticfiles.Mount]string {
 func (t *Tracker) Swapping(before, after *edge.View) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	s := step{published: after.Snapshot().Meta().CreatedAt, complete: true}
+	s := step{published: after.Snapshot().Meta().CreatedAt, version: after.Version(), complete: true}
 	// detached holds the histories of the changed zones. Those that follow does not restore are gone.
 	detached := map[staticfiles.Mount]*history{}
 	if before == nil {

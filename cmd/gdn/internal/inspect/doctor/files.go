@@ -7,8 +7,10 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 const indexFile = "index.html"
@@ -56,4 +58,20 @@ func isPageName(name string) bool { return path.Ext(name) == "" && !strings.Cont
 func (h *host) hasPage(ctx context.Context, v visit, suffix string) bool {
 	u := h.url(v.last().url.Scheme, strings.TrimSuffix(v.last().url.Path, "/")+suffix)
 	return h.visit(ctx, v.via, u).last().status == http.StatusOK
+}
+
+// addOverlaps adds the previous releases that the sites of name still serve.
+func (z *zoneRun) addOverlaps(r *Report, all []client.ReleaseOverlap, name zone.Name) {
+	for _, o := range all {
+		if z.concerns(name, o.Host) {
+			s := OK.saying("%s", describe.OverlapWithPurge(o))
+			s.plainObserved = describe.Overlap(o) + "; a purge of the site ends that"
+			r.add("release", s)
+		}
+	}
+}
+
+// concerns reports whether a run for name covers a site of the zone.
+func (z *zoneRun) concerns(name zone.Name, site string) bool {
+	return name == z.zone || site == name.String() || site == wildcardOf(name.Parent()).String()
 }

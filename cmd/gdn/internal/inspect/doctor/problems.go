@@ -128,6 +128,7 @@ func (z *zoneRun) addProblems(ctx context.Context, r *Report, name zone.Name) {
 		r.add("problems", unchecked(err))
 		return
 	}
+	z.addOverlaps(r, all.Overlaps, name)
 	failing := z.addRegressions(r)
 	listed, explained, more := 0, 0, all.Omitted
 	for _, p := range all.Items {
