@@ -137,7 +137,7 @@ for program; do
 		[ -d "$trees/$program" ] || servers+=" $program"
 		continue
 		;;
-	docker-registry | php-fpm | prometheus)
+	caddy | docker-registry | php-fpm | prometheus)
 		[ -x "$unpacked/$program" ] && continue
 		servers+=" $program"
 		[ "$program" = php-fpm ] || continue

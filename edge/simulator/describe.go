@@ -103,6 +103,9 @@ func (s *simulation) siteEffects() (effects []string) {
 	if d.Files != nil {
 		effects = append(effects, "the files in "+d.Files.Directory+" are served")
 	}
+	for _, rule := range decision.FallbackAuth(d) {
+		effects = append(effects, "if the file is missing, "+decision.RuleName(rule)+" protects the fallback "+d.Files.Fallback)
+	}
 	request, response := d.HeaderRules()
 	for _, rule := range slices.Concat(request, response) {
 		effects = append(effects, decision.RuleName(rule)+" "+s.describe(rule))

@@ -66,7 +66,7 @@ func Run(ctx context.Context, z *zone.Zone, in Request) (*Result, error) {
 				out.AuthPools = append(out.AuthPools, rule.Parameters.Pool)
 			}
 		}
-		if len(d.Auth) > 0 {
+		if decision.MayNeedAuth(d) {
 			d.Authenticated(r, nil)
 		}
 		d.TransformResponse(s.zone, r, http.Header{}, s)

@@ -25,6 +25,9 @@ const maxAuthBody = 256 << 10
 // authenticate checks the password or consults the service of each rule in the decision. It reports
 // whether all of them admit the request; if not, it has sent the response.
 func (x *exchange) authenticate() bool {
+	if len(decision.FallbackAuth(&x.decision)) > 0 && x.needsFallback() {
+		decision.RequireFallbackAuth(&x.decision)
+	}
 	var identity http.Header
 	for _, rule := range x.decision.Auth {
 		var admitted bool
@@ -75,7 +78,7 @@ func (a *authCall) run(identity *http.Header) (admitted bool) {
 	defer call.Close()
 	call.Request = originclient.Request{
 		Target: &a.target, Method: http.MethodGet, Scheme: r.Scheme, Host: r.Authority, URI: p.Path,
-		Header: decision.AuthHeader(r), Zone: r.Zone, Client: r.Client, Chain: x.chain, Timeout: x.decision.OriginTimeout,
+		Header: decision.AuthHeader(&x.decision, r), Zone: r.Zone, Client: r.Client, Chain: x.chain, Timeout: x.decision.OriginTimeout,
 	}
 	if x.proxyAuthorization != nil {
 		call.Request.Header["Proxy-Authorization"] = x.proxyAuthorization

@@ -160,3 +160,16 @@ func TestForwardAuthSharesNoAuthenticatedConnection(t *testing.T) {
 		t.Errorf("got %d and %d, want 200 and 401", first, second)
 	}
 }
+
+func TestForwardAuthGetsOnlyTheOverridesOfRules(t *testing.T) {
+	auth, o, n := startOrigin(t, admitByName), startOrigin(t), startNode(t)
+	n.publish(site(o.address(), protect(zone.Parameters{}, auth.address()),
+		rule(zone.PhaseTransformRequest, "true", zone.ActionSetHeader, zone.Parameters{Name: "X-Original-URI", ValueExpression: "http.raw_uri"}),
+		options(func(b *zone.LoadBalancer) {
+			b.Headers = &zone.Headers{Request: map[string]string{"X-Original-Url": "/site"}}
+		})))
+	n.get("/private/a?b", "X-Original-URI: /forged", "X_Original_URI: /forged", "X-Original-URL: /forged")
+	if h := auth.take()[0].header; h.Get("X-Original-URI") != "/private/a?b" || strings.Contains(fmt.Sprint(h), "forged") {
+		t.Errorf("the service got %v", h)
+	}
+}

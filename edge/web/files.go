@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/sites"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
@@ -78,34 +79,51 @@ func (x *exchange) filesFailed(err error, fix string) {
 
 // findFile opens the requested file, the index of the requested directory, or the fallback.
 func (x *exchange) findFile() (staticfiles.File, error) {
-	d := &x.decision
-	// Rules and passwords were matched against the normal form, so that also names the file.
-	path := strings.TrimPrefix(x.rule.Path, d.Prefix)
-	if path == "" {
-		return staticfiles.File{}, staticfiles.ErrIsDirectory
+	f, name, err := x.findRequested()
+	if !errors.Is(err, fs.ErrNotExist) || !x.mayFallBack(name) {
+		return f, err
 	}
-	name, servable := fileName(d.Files, path)
-	missing := fs.ErrNotExist
-	if servable {
-		f, err := x.openInRelease(name)
-		if !errors.Is(err, fs.ErrNotExist) {
-			return f, err
-		}
-		missing = err
-	}
-	fallback := d.Files.Fallback
-	if fallback == "" || fallback == zone.FallbackOrigin {
-		return staticfiles.File{}, missing
+	if len(decision.FallbackAuth(&x.decision)) > 0 {
+		return f, err // the file was removed after needsFallback had found it
 	}
 	if namesFile(name) {
-		// A missing script or image must fail, but a page's address can also end in such a name.
-		if !strings.Contains(x.r.Header.Get("Accept"), "text/html") {
-			return staticfiles.File{}, missing
-		}
 		x.w.Header().Add("Vary", "Accept")
 	}
-	return x.openInstead(fallback)
+	return x.openInstead(x.decision.Files.Fallback)
 }
+
+// needsFallback reports whether findFile would open the fallback file.
+func (x *exchange) needsFallback() bool {
+	f, name, err := x.findRequested()
+	f.Close()
+	return errors.Is(err, fs.ErrNotExist) && x.mayFallBack(name)
+}
+
+// findRequested is like findFile without the fallback. It also returns the requested name.
+func (x *exchange) findRequested() (f staticfiles.File, name string, err error) {
+	// Rules and passwords were matched against the normal form, so that also names the file.
+	path := strings.TrimPrefix(x.rule.Path, x.decision.Prefix)
+	if path == "" {
+		return f, "", staticfiles.ErrIsDirectory
+	}
+	name, servable := fileName(x.decision.Files, path)
+	if !servable {
+		return f, name, fs.ErrNotExist
+	}
+	f, err = x.openInRelease(name)
+	return f, name, err
+}
+
+// mayFallBack reports whether a fallback file replaces the missing file name.
+func (x *exchange) mayFallBack(name string) bool {
+	if fallback := x.decision.Files.Fallback; fallback == "" || fallback == zone.FallbackOrigin {
+		return false
+	}
+	// A missing script or image must fail, but a page's address can also end in such a name.
+	return !namesFile(name) || x.acceptsPage()
+}
+
+func (x *exchange) acceptsPage() bool { return strings.Contains(x.r.Header.Get("Accept"), "text/html") }
 
 // openInRelease is like openRequested, but takes a missing asset from an adjacent release. The node's own
 // requests do not, because they must find out whether a release is complete.
@@ -153,8 +171,7 @@ func (x *exchange) openRequested(name string) (staticfiles.File, error) {
 	if !errors.Is(err, staticfiles.ErrIsDirectory) {
 		return f, err
 	}
-	visited, _, _ := strings.Cut(x.rule.Original, "?")
-	if strings.HasSuffix(visited, "/") { // a rule removed the slash, so a redirect would loop
+	if decision.VisitsDirectory(&x.rule) { // a rule removed the slash, so a redirect would loop
 		return x.openIndex(name + "/")
 	}
 	if x.decision.Files.Fallback != "" {

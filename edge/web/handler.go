@@ -144,6 +144,11 @@ func (x *exchange) handle(start time.Time, admitted bool) {
 	if x.decision.Files != nil && x.serveFiles() {
 		return
 	}
+	if x.lacksFinalSlash() {
+		x.w.Header().Add("Vary", "Accept")
+		x.redirectToDirectory()
+		return
+	}
 	if len(x.decision.Auth) > 0 {
 		start = s.config.Now() // cached responses have aged during the check
 	}

@@ -5,7 +5,6 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -48,13 +47,10 @@ func mayHaveIncludes(f staticfiles.File) bool {
 // readIncluded returns the file that this client would get for target. The site's paths and rules apply,
 // so that an include cannot publish what they protect.
 func (x *exchange) readIncluded(target string, passed []*rules.Rule) ([]byte, error) {
-	r := x.rule.Clone()
-	r.Method, r.ContentLength, r.DryRun = http.MethodGet, 0, true
-	if err := r.SetTarget(r.Authority, target); err != nil {
+	d, r, err := x.decideOther(target)
+	if err != nil {
 		return nil, err
 	}
-	var d decision.Decision
-	decision.Decide(&d, x.zone, &r, nil)
 	if d.Outcome != decision.Forward || d.Files == nil {
 		return nil, errors.New("the site does not serve it from files, or a rule refuses it")
 	}

@@ -52,7 +52,7 @@ func (x *exchange) decide() bool {
 		case x.function == nil && d.Function != "":
 			// A valid snapshot contains every function that its rules name.
 			x.fail(http.StatusServiceUnavailable, "The site has no function for this request.")
-		case len(d.Auth) > 0 && !x.authenticate():
+		case decision.MayNeedAuth(d) && !x.authenticate():
 		case d.Fixed != nil:
 			x.sendFixed()
 		default:
@@ -62,6 +62,18 @@ func (x *exchange) decide() bool {
 		}
 	}
 	return false
+}
+
+// decideOther evaluates a GET request of this client for another target, without counting it.
+func (x *exchange) decideOther(target string) (*decision.Decision, *decision.Request, error) {
+	r := x.rule.Clone()
+	r.Method, r.ContentLength, r.DryRun = http.MethodGet, 0, true
+	if err := r.SetTarget(r.Authority, target); err != nil {
+		return nil, nil, err
+	}
+	d := new(decision.Decision)
+	decision.Decide(d, x.zone, &r, nil)
+	return d, &r, nil
 }
 
 // Matched implements decision.Observer. It records a match in the metrics, trace and access log.

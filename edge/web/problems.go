@@ -60,6 +60,19 @@ func (x *exchange) noteOriginFailure(kind problem.Kind, t originclient.Target, r
 	if origins := x.server.origins; originclient.FailedToConnect(r.Err) {
 		f.Retry = func(ctx context.Context) error { return origins.Connect(ctx, &t) }
 	}
+	x.reportOrigin(t, f)
+}
+
+// noteAccelRedirect reports a response that expects nginx to replace it with a file.
+func (x *exchange) noteAccelRedirect() {
+	x.reportOrigin(*x.target, problem.Failure{Problem: problem.Problem{
+		Object: originObject(problem.Origin, x.target), Host: x.rule.Host, Code: problem.AccelRedirect,
+		Cause: "it sends X-Accel-Redirect, so visitors get that header instead of the file",
+	}})
+}
+
+// reportOrigin records a failure of t, which counts only while t is configured as it is now.
+func (x *exchange) reportOrigin(t originclient.Target, f problem.Failure) {
 	if t.Origin != nil {
 		f.Cause = t.Address() + ": " + f.Cause
 		f.Current = x.whileSame(func(z *zone.Zone) any { return z.Pools[t.Origin.Pool] })

@@ -29,6 +29,9 @@ func (x *exchange) relay(call *originclient.Call) bool {
 	}
 	head := &call.Head
 	announced := x.answerHeader(head)
+	if len(x.w.Header()["X-Accel-Redirect"]) > 0 {
+		x.noteAccelRedirect()
+	}
 	x.correctLocations()
 	x.recordResponse(call)
 	x.cache.Style.Reason, x.cache.Style.Names = head.Reason, head.Spellings

@@ -11,19 +11,22 @@ import (
 	"strings"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/password"
 	"github.com/guardyn-edge/guardyn/edge/internal/sites"
 	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 )
 
 // checkPassword reports whether a request has the password of the user in rule. If not, it has sent
 // the response.
 func (x *exchange) checkPassword(rule *rules.Rule) bool {
 	err := password.ErrWrong
-	if sent := x.r.Header["Authorization"]; sent != nil && x.repetition == nil {
+	if sent := decision.Authorization(&x.decision); sent != nil && x.repetition == nil {
 		hash := cmp.Or(rule.Parameters.Value, rule.Parameters.Body)
+		site := decision.SiteOf(x.zone, x.rule.Host) // a client can invent any number of hosts for a wildcard
 		err = x.server.passwords.Check(password.Attempt{
-			Owner: x.zone.Owner(), Zone: x.rule.Zone, Client: x.rule.Client, Hash: hash, Authorization: sent[0],
+			Owner: x.zone.Owner(), Site: site.Host, Client: x.rule.Client, Hash: hash, Authorization: sent[0],
 		})
 	}
 	x.notePassword(rule, err)
@@ -60,6 +63,25 @@ func (x *exchange) sendFixed() {
 	if x.r.Method != http.MethodHead {
 		io.WriteString(x.w, p.Body) //nolint:errcheck // fails only if the client disconnected
 	}
+}
+
+// lacksFinalSlash reports whether a browser is opening a stripped prefix itself. The origin would send
+// its front page for /app, whose relative links work only from /app/. Other clients have no use for a
+// redirect, and may not follow it.
+func (x *exchange) lacksFinalSlash() bool {
+	prefix := x.decision.Prefix
+	// The node's own requests are meant to test the origin.
+	if x.rule.Path != prefix || x.repetition != nil || x.visit.Probe {
+		return false
+	}
+	visited, query, _ := strings.Cut(x.rule.Original, "?")
+	reads := x.r.Method == http.MethodGet || x.r.Method == http.MethodHead
+	if visited != prefix || !reads || x.tunnelSlot || !x.acceptsPage() {
+		return false
+	}
+	// A rule that redirects /app/ to /app would make a loop.
+	d, _, err := x.decideOther(requesttarget.Join(prefix+"/", query))
+	return err == nil && d.Outcome == decision.Forward && d.Fixed == nil
 }
 
 // correctLocations applies the options strip and rewrite_redirects to an origin's response headers.

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/testing/testport"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -315,5 +316,37 @@ func TestSiteOwnResponses(t *testing.T) {
 	}
 	if got := n.ask("GET", "a.wild.example.com", "/robots.txt"); got.body != "zone's 502" {
 		t.Errorf("another site got %+v", got)
+	}
+}
+
+func TestBrowsersGetAFinalSlashForAStrippedPrefix(t *testing.T) {
+	o, n := startOrigin(t), startNode(t)
+	n.publish(site(o.address(), rewrite("^/old$", "/app"),
+		rule(zone.PhaseRedirect, `http.path == "/bare/"`, zone.ActionRedirect, zone.Parameters{Location: "/bare"}),
+		options(func(b *zone.LoadBalancer) {
+			b.Paths = pathOptions{"/app": {Pool: "main", Strip: true}, "/bare": {Pool: "main", Strip: true}, "/whole": {Pool: "main"}}
+		})))
+	wantSummaries(t, n, map[string]string{
+		"GET /app?a=1": "301 /app/?a=1", "GET /app/": "200 origin", "POST /app": "200 origin",
+		"GET /bare": "200 origin", "GET /whole": "200 origin", "GET /old": "200 origin",
+	}, "Accept: text/html")
+	wantSummaries(t, n, map[string]string{"GET /app": "200 origin"}, "Accept: */*")
+}
+
+func TestAccelRedirectIsAProblemWhileOtherPagesWork(t *testing.T) {
+	o := startOrigin(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/download" {
+			w.Header().Set("X-Accel-Redirect", "/internal/a.pdf")
+		}
+	})
+	board := problem.NewBoard(nil)
+	n, z := startNode(t, func(c *Config) { c.Problems = board }), site(o.address())
+	n.publish(z)
+	n.get("/download")
+	n.get("/")
+	var report problem.Report
+	board.Collect(&report)
+	if got := report.Zones[string(z.ID)].Problems; len(got) != 1 || got[0].Code != "accel_redirect_ignored" {
+		t.Errorf("got %+v", got)
 	}
 }

@@ -50,11 +50,12 @@ func Copies(entries []string, header string) bool {
 }
 
 // AuthHeader returns the headers of the request to an authentication service. It omits those about
-// the body or the resource, and those with which a client could claim another URL or method.
-func AuthHeader(r *Request) http.Header {
+// the body or the resource, and those with which the client claims another URL or method.
+func AuthHeader(d *Decision, r *Request) http.Header {
 	h := maps.Clone(r.Header)
 	maps.DeleteFunc(h, func(name string, _ []string) bool {
-		return fieldname.HopByHop(name) || override(name) || name == "Expect" || name == "Range" ||
+		isClaim := override(name) && !slices.Contains(d.ruleOverrides, name)
+		return fieldname.HopByHop(name) || isClaim || name == "Expect" || name == "Range" ||
 			strings.HasPrefix(name, "Content-") || strings.HasPrefix(name, "If-")
 	})
 	h["X-Forwarded-Method"], h["X-Forwarded-Uri"] = []string{r.Method}, []string{r.Original}
@@ -93,8 +94,12 @@ func (d *Decision) Authenticated(r *Request, identity http.Header) {
 
 // AddedAuth returns the first rule in d.Auth whose service or password old does not use, or nil.
 func (d *Decision) AddedAuth(old *Decision) *rules.Rule {
+	used := old.Auth
+	if d.fallsBack {
+		used = slices.Concat(used, old.fallbackAuth)
+	}
 	for _, rule := range d.Auth {
-		if !slices.ContainsFunc(old.Auth, func(other *rules.Rule) bool {
+		if !slices.ContainsFunc(used, func(other *rules.Rule) bool {
 			was, now := &other.Parameters, &rule.Parameters
 			return was.Pool == now.Pool && was.Path == now.Path && was.Value == now.Value
 		}) {

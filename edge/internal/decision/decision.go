@@ -111,6 +111,12 @@ type Decision struct {
 	skipped, skippedBeforeCache, ended phaseSet
 	// ruleCredentials names the credential headers that rules set. They are part of the cache key.
 	ruleCredentials []string
+	// ruleOverrides names the headers such as X-Original-Url whose value comes from a rule.
+	ruleOverrides []string
+	// authorization is the visitor's header, which a rule may replace.
+	authorization []string
+	fallbackAuth  []*rules.Rule // see FallbackAuth
+	fallsBack     bool          // set by RequireFallbackAuth
 }
 
 // Decide evaluates r against z and overwrites d with the result. z is view.Host(r.Host), and may be

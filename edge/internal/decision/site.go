@@ -67,7 +67,7 @@ func (d *Decision) enterSite(r *Request) {
 	d.responseRoute = d.route
 	d.Buffer, d.Timeouts, d.OriginTimeout = d.route.Buffer, s.Config.Timeouts, d.route.OriginTimeout
 	sent, _ := r.ForwardedParts()
-	readings := s.Readings(r.Path, sent)
+	readings := s.Readings(d.route, r.Path, sent)
 	d.limitBody(d.route)
 	for _, reading := range readings {
 		d.limitBody(s.Route(reading))
@@ -83,13 +83,8 @@ func (d *Decision) enterSite(r *Request) {
 	if d.redirectPath(r) {
 		return
 	}
-	if d.route.Files != nil && len(s.Config.Paths) > 0 {
-		// A password on a file also protects its other addresses.
-		readings = appendImpliedFiles(readings, d.route.Files, r.Path)
-	}
-	for _, g := range s.Guards(make([]*sites.Guard, 0, maxAuthRules), r.Path, readings) {
-		d.requireAuth(g.Rule(r.Header))
-	}
+	d.authorization = r.Header["Authorization"]
+	d.guardTarget(r, readings, nil) // a public prefix exempts a path only if it covers every reading
 	d.Fixed = s.Response(r.Path)
 }
 
@@ -104,19 +99,6 @@ func (d *Decision) redirectPath(r *Request) bool {
 		d.Location = d.route.Destination(r.Path, r.Forwarded())
 	}
 	return d.Outcome == Redirect
-}
-
-// appendImpliedFiles appends the files that path can stand for.
-func appendImpliedFiles(paths []string, files *zone.Files, path string) []string {
-	switch {
-	case strings.HasSuffix(path, "/"):
-		for _, index := range sites.IndexFiles {
-			paths = append(paths, path+index)
-		}
-	case files.CleanURLs:
-		paths = append(paths, path+sites.PageExtension)
-	}
-	return paths
 }
 
 // RedirectsToSite reports whether a redirect comes from https_only or redirect_from.
@@ -149,6 +131,7 @@ func (d *Decision) selectSiteBackend() {
 	default:
 		d.Pool, d.Cache.Policy.Pool, d.Prefix = d.route.Pool, d.route.Pool, d.route.Strip
 		d.Files = d.route.Files
+		d.guardFallback()
 		if !d.ReachesOrigin() {
 			d.Cache.Bypass = BypassDisabled // a changed file must be served at once
 		}

@@ -36,7 +36,7 @@ func (d *Decision) editRequest(r *Request) {
 		d.distinguish("host", d.OriginHost)
 	}
 	edits, h := d.route.Headers.Request, r.Header
-	if len(edits) > 0 && len(d.Auth) > 0 {
+	if len(edits) > 0 && MayNeedAuth(d) {
 		h = http.Header{}
 	}
 	for _, rule := range edits {

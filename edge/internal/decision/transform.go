@@ -59,6 +59,7 @@ func (d *Decision) rewrite(z *edge.Zone, rule *rules.Rule, r *Request) {
 		err = r.RewriteTarget(target)
 	}
 	if err == nil {
+		d.guardRewritten(r)
 		return
 	}
 	rule.Failed(&r.Request)
@@ -93,6 +94,10 @@ func (d *Decision) changeHeader(rule *rules.Rule, r *Request, h http.Header) {
 	}
 	if !ChangeRequest(h, action, &zone.Parameters{Name: name, Value: value}) {
 		return
+	}
+	// A site's option waits for the authentication, so until then the header is still the client's.
+	if _, option := sites.OptionName(rule); !option && override(name) {
+		d.ruleOverrides = append(d.ruleOverrides, name)
 	}
 	switch sent := &d.Cache.Policy.Sent; {
 	case computed:

@@ -1,5 +1,5 @@
 // Package password checks passwords against their hashes. It remembers correct ones, and limits
-// the others to a fraction of one processor, which workspaces, zones and clients share in turn.
+// the others to a fraction of one processor, which workspaces, sites and clients share in turn.
 package password
 
 import (
@@ -26,7 +26,7 @@ const (
 	MaxWait = 10 * time.Second
 	// maxClientChecks allows for a browser that loads a page's resources at once.
 	maxClientChecks = 128
-	maxZoneChecks   = 1024
+	maxSiteChecks   = 1024
 	// maxRemembered is the size of each of the two generations of correct passwords.
 	maxRemembered = 1 << 16
 )
@@ -41,10 +41,14 @@ const maxRest = 2 * time.Second
 type Checker struct {
 	compare func(hash, password []byte) error
 	secret  [16]byte
-	// A check takes its client's turn, then its zone's, and then the processor.
-	clients   turns[zoneClient]
-	zones     turns[string]
+	// A check takes its client's turn, then its site's, and then the processor. The sites with many
+	// wrong passwords first compete for suspects, so that together they count as one. However many are
+	// flooded, a user of another site thus waits for one wrong check and its rest.
+	clients   turns[siteClient]
+	sites     turns[string]
+	suspects  *fair.Turns[fair.Owner]
 	processor *fair.Turns[fair.Owner]
+	failures  failures
 
 	mu            sync.RWMutex
 	recent, older map[fingerprint]struct{}
@@ -52,22 +56,23 @@ type Checker struct {
 
 type fingerprint [sha256.Size]byte
 
-type zoneClient struct {
-	zone    string
+type siteClient struct {
+	site    string
 	network netip.Prefix
 }
 
 // NewChecker returns a Checker that remembers nothing yet.
 func NewChecker() *Checker {
 	c := &Checker{compare: Compare, processor: fair.NewTurns[fair.Owner](1), recent: map[fingerprint]struct{}{}}
+	c.suspects = fair.NewTurns[fair.Owner](1)
 	rand.Read(c.secret[:])
 	return c
 }
 
-// Attempt is a password that a client sent to a zone.
+// Attempt is a password that a client sent to a site.
 type Attempt struct {
 	Owner  fair.Owner
-	Zone   string
+	Site   string
 	Client netip.Addr
 	Hash   string
 	// Authorization is the value of that request header. It is decoded only for a check.
@@ -85,7 +90,7 @@ func (c *Checker) Check(a Attempt) error {
 	}
 	deadline, cancel := context.WithTimeout(context.Background(), MaxWait)
 	defer cancel()
-	release, ok := c.clients.take(zoneClient{a.Zone, network}, maxClientChecks, deadline.Done())
+	release, ok := c.clients.take(siteClient{a.Site, network}, maxClientChecks, deadline.Done())
 	if !ok {
 		return ErrBusy
 	}
@@ -101,27 +106,46 @@ func (c *Checker) Check(a Attempt) error {
 	return nil
 }
 
-// verify hashes the password when it is the zone's turn.
+// verify hashes the password when it is the site's turn.
 func (c *Checker) verify(a *Attempt, deadline <-chan struct{}) error {
 	_, password, ok := (&http.Request{Header: http.Header{"Authorization": {a.Authorization}}}).BasicAuth()
 	if !ok {
 		return ErrWrong
 	}
-	releaseZone, ok := c.zones.take(a.Zone, maxZoneChecks, deadline)
+	releaseSite, ok := c.sites.take(a.Site, maxSiteChecks, deadline)
 	if !ok {
 		return ErrBusy
 	}
-	defer releaseZone()
-	if !c.processor.Acquire(a.Owner, deadline) {
+	defer releaseSite()
+	release, ok := c.takeProcessor(a, deadline)
+	if !ok {
 		return ErrBusy
 	}
 	start := time.Now()
 	if c.compare([]byte(a.Hash), []byte(password)) != nil {
-		time.AfterFunc(min(restAfterWrong*time.Since(start), maxRest), c.processor.Release)
+		time.AfterFunc(min(restAfterWrong*time.Since(start), maxRest), release)
+		c.failures.add(a.Site)
 		return ErrWrong
 	}
-	time.AfterFunc(min(restAfterCorrect*time.Since(start), maxRest), c.processor.Release)
+	time.AfterFunc(min(restAfterCorrect*time.Since(start), maxRest), release)
 	return nil
+}
+
+func (c *Checker) takeProcessor(a *Attempt, deadline <-chan struct{}) (release func(), ok bool) {
+	if !c.failures.many(a.Site) {
+		return c.processor.Release, c.processor.Acquire(a.Owner, deadline)
+	}
+	if !c.suspects.Acquire(a.Owner, deadline) {
+		return nil, false
+	}
+	if !c.processor.Acquire(a.Owner, deadline) {
+		c.suspects.Release()
+		return nil, false
+	}
+	return func() {
+		c.processor.Release()
+		c.suspects.Release()
+	}, true
 }
 
 // networkOf treats an IPv6 /64 as one client.

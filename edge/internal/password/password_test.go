@@ -37,8 +37,8 @@ func basic(password string) string {
 	return "Basic " + base64.StdEncoding.EncodeToString([]byte("ann:"+password))
 }
 
-func attempt(zone string, client int, password string) Attempt {
-	return Attempt{Zone: zone, Client: netip.AddrFrom4([4]byte{198, 18, byte(client >> 8), byte(client)}), Hash: "right " + zone, Authorization: basic(password)}
+func attempt(site string, client int, password string) Attempt {
+	return Attempt{Site: site, Client: netip.AddrFrom4([4]byte{198, 18, byte(client >> 8), byte(client)}), Hash: "right " + site, Authorization: basic(password)}
 }
 
 func TestHashesOfOtherPrograms(t *testing.T) {
@@ -77,7 +77,7 @@ func TestCorrectPasswordIsCheckedOnce(t *testing.T) {
 	})
 }
 
-// flood sends wrong passwords to zone "a" from 2,000 connections until the test ends.
+// flood sends wrong passwords to site "a" from 2,000 connections until the test ends.
 func flood(t *testing.T, c *Checker, clients int) {
 	var all sync.WaitGroup
 	t.Cleanup(all.Wait)
@@ -113,9 +113,9 @@ func TestWrongPasswordsLeaveTheProcessorToOthers(t *testing.T) {
 			}
 			within("a signed-in user", attempt("a", 1, "right a"), 0)
 			within("that user at a new address", attempt("a", 2, "right a"), 0)
-			within("a user of another zone", attempt("b", 3, "right b"), time.Second)
+			within("a user of another site", attempt("b", 3, "right b"), time.Second)
 			if clients == 1 {
-				within("another user of the zone", Attempt{Zone: "a", Hash: "own", Authorization: basic("own")}, 2*time.Second)
+				within("another user of the site", Attempt{Site: "a", Hash: "own", Authorization: basic("own")}, 2*time.Second)
 			}
 		})
 	}
@@ -156,7 +156,7 @@ func TestWorkspacesTakeTurns(t *testing.T) {
 		defer all.Wait()
 		for i := range 200 {
 			all.Go(func() {
-				a := attempt(fmt.Sprint("zone", i), i, "wrong")
+				a := attempt(fmt.Sprint("site", i), i, "wrong")
 				a.Owner = fair.ZoneOwner("alpha")
 				_ = c.Check(a)
 			})
@@ -164,7 +164,45 @@ func TestWorkspacesTakeTurns(t *testing.T) {
 		synctest.Wait()
 		start := time.Now()
 		if err := c.Check(attempt("b", 1, "right b")); err != nil || time.Since(start) > time.Second {
-			t.Errorf("beside 200 zones of one owner, another got %v after %s", err, time.Since(start))
+			t.Errorf("beside 200 sites of one owner, another got %v after %s", err, time.Since(start))
 		}
 	})
+}
+
+// With Caddy's hashes, only three wrong checks fit into MaxWait.
+func TestFloodedSitesCannotStarveAnother(t *testing.T) {
+	const slowCost = time.Second
+	for _, sites := range []int{1, 20} {
+		synctest.Test(t, func(t *testing.T) {
+			c, _ := simulated()
+			fast := c.compare
+			c.compare = func(hash, password []byte) error {
+				time.Sleep(slowCost - cost)
+				return fast(hash, password)
+			}
+			var all sync.WaitGroup
+			t.Cleanup(all.Wait)
+			for client := range 100 {
+				all.Go(func() {
+					for t.Context().Err() == nil {
+						_ = c.Check(attempt(fmt.Sprint("flooded", client%sites), client, "wrong"))
+					}
+				})
+			}
+			for user := range 5 {
+				time.Sleep(forgetFailures + time.Second)
+				own := fmt.Sprint("password", user)
+				for _, try := range []struct {
+					password string
+					want     error
+				}{{"mistyped", ErrWrong}, {own, nil}} {
+					start := time.Now()
+					err := c.Check(Attempt{Site: "other", Hash: own, Authorization: basic(try.password)})
+					if took := time.Since(start); err != try.want || took > 2*(slowCost+maxRest) {
+						t.Errorf("beside %d flooded sites, %s got %v after %s", sites, try.password, err, took)
+					}
+				}
+			}
+		})
+	}
 }

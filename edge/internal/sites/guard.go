@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/base64"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -64,10 +63,9 @@ func (s *Site) reserve(headers ...string) {
 	}
 }
 
-// Rule returns the rule that must admit a request with the headers h. Each user has a rule of their
-// own, so a new password changes the handling of that user's requests alone.
-func (g *Guard) Rule(h http.Header) *rules.Rule {
-	sent := h["Authorization"]
+// Rule returns the rule that must admit a request with an Authorization header. Each user has a rule
+// of their own, so a new password changes the handling of that user's requests alone.
+func (g *Guard) Rule(sent []string) *rules.Rule {
 	if g.users == nil || sent == nil {
 		return g.rule
 	}
@@ -79,18 +77,39 @@ func (g *Guard) Rule(h http.Header) *rules.Rule {
 	return cmp.Or(g.users[string(user)], g.rule)
 }
 
-// Guards appends the guards of a request to all. path is in normal form, and readings come from
-// [Site.Readings]. A guard applies if any origin could read the path as one that it protects, so a
-// public prefix exempts only the paths on which all origins agree.
-func (s *Site) Guards(all []*Guard, path string, readings []string) []*Guard {
-	if !s.protected {
-		return all
-	}
-	all = s.guardsOf(all, path)
-	for _, reading := range readings {
-		all = s.guardsOf(all, reading)
+// Protected reports whether the site or any of its prefixes has a guard.
+func (s *Site) Protected() bool { return s.protected }
+
+// Guards appends the guards of some paths to all, without repeating one.
+func (s *Site) Guards(all []*Guard, paths []string) []*Guard {
+	for _, path := range paths {
+		all = s.guardsOf(all, path)
 	}
 	return all
+}
+
+// setGuard applies the authentication of r's own prefix.
+func (s *Site) setGuard(r *Route, o zone.PathOptions) {
+	switch {
+	case o.Auth != nil:
+		r.guard, r.Lifted = s.compileGuard(r.Prefix, o.Auth), nil
+	case o.Public && r.guard != nil:
+		r.guard, r.Lifted = nil, r.guard
+	}
+}
+
+// fallbackPath returns the value of r.FallbackPath. All routes must be compiled.
+func (s *Site) fallbackPath(r *Route) string {
+	if !s.protected || r.Files == nil || r.Files.Fallback == "" || r.Files.Fallback == zone.FallbackOrigin {
+		return ""
+	}
+	path := r.Strip + requesttarget.SpellPath(r.Files.Fallback)
+	served := s.Route(path).Files
+	sameDirectory := served != nil && served.Directory == r.Files.Directory
+	if !Under(path, r.FilesPrefix) && !sameDirectory {
+		return "" // the site's /index.html is not the index.html in the directory of /docs
+	}
+	return path
 }
 
 // guardsOf appends the guards of one reading, both for origins that respect case and for those that

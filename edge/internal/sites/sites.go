@@ -61,6 +61,11 @@ type Route struct {
 	Redirect       *rules.Rule
 	RedirectPrefix string
 
+	// FallbackPath is the path whose authentication covers the fallback file, or "".
+	FallbackPath string
+	// Lifted is the guard that a public prefix would otherwise inherit, or nil.
+	Lifted *Guard
+
 	guard *Guard // nil if the route is public
 }
 
@@ -117,10 +122,12 @@ func compileSite(host string, b zone.LoadBalancer) *Site {
 		if o.BodyLimit != 0 {
 			r.MaxBody, r.LimitPrefix = int64(o.BodyLimit), prefix
 		}
-		if o.Auth != nil || o.Public {
-			r.guard = s.compileGuard(prefix, o.Auth)
-		}
+		s.setGuard(&r, o)
 		s.prefixes = slices.Insert(s.prefixes, 0, &r)
+	}
+	s.root.FallbackPath = s.fallbackPath(&s.root)
+	for _, r := range s.prefixes {
+		r.FallbackPath = s.fallbackPath(r)
 	}
 	s.responses = make(map[string]*rules.Rule, len(b.Responses))
 	for path, r := range b.Responses {
@@ -229,15 +236,15 @@ func (s *Site) Route(path string) *Route {
 	return &s.root
 }
 
-// Readings returns the other paths that origins could take a request to mean, if that matters to the
-// site. path is in normal form, and sent is its spelling in the request. If there are too many to
+// Readings returns the other paths that r's origins could take a request to mean, if that matters to
+// the site. path is in normal form, and sent is its spelling in the request. If there are too many to
 // list, the result includes every prefix.
-func (s *Site) Readings(path, sent string) []string {
+func (s *Site) Readings(r *Route, path, sent string) []string {
 	if len(s.prefixes) == 0 || requesttarget.Plain(sent) {
 		return nil
 	}
 	readings, complete := requesttarget.Readings(sent)
-	if prefix := s.Route(path).Strip; prefix != "" {
+	if prefix := r.Strip; prefix != "" && Under(path, prefix) {
 		stripped, listed := requesttarget.Readings(Strip(sent, prefix))
 		for _, reading := range stripped {
 			readings = append(readings, prefix+reading)

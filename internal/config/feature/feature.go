@@ -78,6 +78,7 @@ func All() []Feature {
 		{"path_sites", anySite(balancer.HasOnlyPaths)},
 		{"request_id_headers", anySite(sendsRequestID)},
 		{"password_hashes", anySite(hasLegacyHash)},
+		{"costly_password_hashes", anySite(hasCostlyHash)},
 	})
 }
 

@@ -29,8 +29,14 @@ func sendsRequestID(b zone.LoadBalancer) bool {
 }
 
 func hasLegacyHash(b zone.LoadBalancer) bool {
+	return anyHash(b, func(hash string) bool { return !passwordhash.IsBcrypt(hash) })
+}
+
+func hasCostlyHash(b zone.LoadBalancer) bool { return anyHash(b, passwordhash.IsCostly) }
+
+func anyHash(b zone.LoadBalancer, test func(hash string) bool) bool {
 	in := func(a *zone.Auth) bool {
-		return a != nil && anyValue(a.Users, func(hash string) bool { return !passwordhash.IsBcrypt(hash) })
+		return a != nil && anyValue(a.Users, test)
 	}
 	return in(b.Auth) || anyValue(b.Paths, func(p zone.PathOptions) bool { return in(p.Auth) })
 }

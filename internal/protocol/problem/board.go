@@ -36,6 +36,8 @@ type Failure struct {
 type key struct {
 	zone   string
 	object Object
+	// lasting separates a problem that a successful request does not end.
+	lasting bool
 }
 
 type entry struct {
@@ -48,7 +50,7 @@ type entry struct {
 }
 
 // Board holds the objects whose latest requests failed. Its size is limited by the configuration,
-// because it has one entry for each. It is safe for concurrent use. A nil Board records nothing.
+// because it has at most two entries for each. It is safe for concurrent use. A nil Board records nothing.
 type Board struct {
 	seed maphash.Seed
 	// hashed counts the entries by the hash of their zone, so that other zones need no lock.
@@ -93,7 +95,7 @@ func (b *Board) Succeeded(zone string, o Object) {
 	if !b.MayHold(zone) {
 		return
 	}
-	k := key{zone, o}
+	k := key{zone: zone, object: o}
 	b.mu.RLock()
 	e := b.entries[k]
 	b.mu.RUnlock()
@@ -120,7 +122,9 @@ func (b *Board) Failed(zone string, f Failure) {
 	if b == nil {
 		return
 	}
-	k, now := key{zone, f.Object}, time.Now()
+	// An application sends X-Accel-Redirect only for its downloads, while its pages work.
+	k := key{zone: zone, object: f.Object, lasting: f.Code == AccelRedirect}
+	now := time.Now()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	e := b.entries[k]

@@ -22,6 +22,7 @@ const (
 	ServerError       Code = "server_error"
 	PoolFull          Code = "pool_full"
 	Ejected           Code = "ejected"
+	AccelRedirect     Code = "accel_redirect_ignored"
 )
 
 // The problems of other objects.

@@ -164,6 +164,9 @@ var ofOrigins = []Declaration{{
 	Code: PoolFull, Severity: Failing, Subject: Origin, Cause: "The pool has reached its limit of concurrent requests.",
 	Fixes: editPool("find out why the server responds slowly, or raise the pool's max_requests"),
 }, {
+	Code: AccelRedirect, Severity: Warning, Subject: Origin, Cause: "The server has sent X-Accel-Redirect within the last hour, which nodes do not follow.",
+	Fixes: replaceServer("set the application to send files itself, or use nginx as the origin in front of it"),
+}, {
 	Code: Ejected, Severity: Failing, Subject: Origin, Cause: "The server is out of service after failed requests.",
 	Fixes:   diagnose("repair the server; nodes try it again by themselves"),
 	Follows: append([]Code{Unhealthy}, requestFailures...),

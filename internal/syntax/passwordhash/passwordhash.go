@@ -23,9 +23,9 @@ const (
 	SaltedSHA1 Scheme = "salted SHA-1"
 )
 
-// These limit a password check to about a quarter of a second.
+// These limit a password check to about a second. Caddy writes the highest cost.
 const (
-	minCost, maxCost     = 4, 12
+	minCost, maxCost     = 4, 14
 	minRounds, maxRounds = 1000, 100_000
 )
 
@@ -116,5 +116,11 @@ func parseSHA1(text string) (h Hash, ok bool) {
 
 func blank(digest string) string { return strings.Repeat(".", len(digest)) }
 
-// IsBcrypt reports whether a valid hash is one that every node can check.
+// IsBcrypt reports whether a valid hash has the scheme that every node knows.
 func IsBcrypt(text string) bool { return strings.HasPrefix(text, "$2") }
+
+// IsCostly reports whether a valid hash is bcrypt with a cost that older nodes refuse.
+func IsCostly(text string) bool {
+	m := bcryptHash.FindStringSubmatch(text)
+	return m != nil && m[2] > "12" // the cost has two digits
+}

@@ -17,7 +17,7 @@ func TestParseRefusesWithoutQuoting(t *testing.T) {
 		"$5$rounds=05000$secret$" + digest:      "must be",
 		"$5$rounds=999$secret$" + digest:        "has 999 rounds",
 		"$5$rounds=535000$secret$" + digest:     "has 535000 rounds",
-		"$2y$13$secretsecr" + digest:            "has cost 13",
+		"$2y$15$secretsecr" + digest:            "has cost 15",
 		"$argon2id$v=19$m=65536,t=3$secret$abc": "must be",
 	} {
 		if _, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {

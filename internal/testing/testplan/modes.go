@@ -21,7 +21,7 @@ type Mode struct {
 	accepts filter
 }
 
-const integrationPrograms = "apache2 bind9-utils certbot chromium clang curl dig docker-registry git " +
+const integrationPrograms = "apache2 bind9-utils caddy certbot chromium clang curl dig docker-registry git " +
 	"gitweb gtlsclient gunicorn h2load ip java knot ldnsutils lego minio mosquitto mosquitto_pub named " +
 	"nginx npm nsd openssl pgbouncer php-fpm postgresql skopeo unbound"
 

@@ -131,7 +131,7 @@ func (a *app) pinsAPI() (bool, error) {
 
 const (
 	accessLogUsage = "append a line for each request to `FILE`, or to stdout"
-	logFormatUsage = "`FORMAT` of the access log: json (the default), or combined as in nginx and Apache"
+	logFormatUsage = "`FORMAT` of the access log: json (the default), or combined as in nginx and Apache, which omits the host"
 )
 
 const allowFilesUsage = "comma-separated `DIRECTORIES` in which sites may serve files and use Unix sockets"

@@ -99,5 +99,8 @@ func (in *optionInput) htpasswd(path string) (map[string]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
+	if path != "-" {
+		in.notef("the site gets a copy of the users in %s; after you edit the file, pass --htpasswd again\n", name)
+	}
 	return users, nil
 }

@@ -118,7 +118,7 @@ func respond(v *edge.View, r *traffic.Request, backend http.Header) *outcome {
 			o.Matched(rule)
 		}
 		o.served, o.matched = true, append(o.matched, responseRules...)
-		if len(o.Auth) > 0 {
+		if decision.MayNeedAuth(&o.Decision) {
 			o.Authenticated(in, nil)
 		}
 		o.TransformResponse(z, in, response, o)

@@ -165,9 +165,7 @@ func (h *Handling) differsFrom(r *decision.Request, now decision.Forwarding) boo
 		return true
 	case h.sites.affect(h.change, r), a.MaxBody != b.MaxBody && r.ContentLength < 0:
 		return true
-	case !slices.EqualFunc(a.Auth, b.Auth, func(x, y *rules.Rule) bool {
-		return !h.pools[y.Parameters.Pool] && reflect.DeepEqual(x.Parameters, y.Parameters)
-	}):
+	case !h.sameAuth(a.Auth, b.Auth), !h.sameAuth(decision.FallbackAuth(a), decision.FallbackAuth(b)):
 		return true
 	case !b.ReachesOrigin():
 		return false
@@ -177,4 +175,10 @@ func (h *Handling) differsFrom(r *decision.Request, now decision.Forwarding) boo
 	pools, record := b.Pools(now.Zone, r.Host)
 	return !slices.Equal(old, pools) || slices.ContainsFunc(pools, func(name string) bool { return h.pools[name] }) ||
 		b.Pool == "" && h.balancers.has(r.Host) || record.Target != "" && h.moved.has(record.Target)
+}
+
+func (h *Handling) sameAuth(was, now []*rules.Rule) bool {
+	return slices.EqualFunc(was, now, func(x, y *rules.Rule) bool {
+		return !h.pools[y.Parameters.Pool] && reflect.DeepEqual(x.Parameters, y.Parameters)
+	})
 }

@@ -1,0 +1,99 @@
+package doctor
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/sys/filename"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// addIndirectAuth names each site on which a visitor may have to authenticate for another path than
+// the requested one. It sends no request, so MaxSites does not apply.
+func (z *zoneRun) addIndirectAuth(ctx context.Context, r *Report, name zone.Name) {
+	sites, err := z.sitesWithProtectedPrefixes(ctx, name)
+	rewrites := false
+	if len(sites) > 0 {
+		rewrites, err = z.rewritesPaths(ctx)
+	}
+	if err != nil {
+		r.add("auth", unchecked(err).optional())
+		return
+	}
+	for _, s := range sites {
+		var ways []string
+		if rewrites {
+			ways = append(ways, "a rewrite")
+		}
+		if mayProtectFallback(s.Config) {
+			ways = append(ways, "the fallback")
+		}
+		if len(ways) > 0 {
+			r.add("auth", OK.saying("%s may lead to a protected path of %s; a visitor then needs that path's authentication too",
+				strings.Join(ways, " or "), s.Host))
+		}
+	}
+}
+
+// sitesWithProtectedPrefixes leaves out a site that is only protected as a whole. Each of its paths
+// either needs that authentication already, or is public and lifts it.
+func (z *zoneRun) sitesWithProtectedPrefixes(ctx context.Context, name zone.Name) (sites []client.SavedSite, _ error) {
+	var options client.PageOptions
+	for {
+		page, err := z.API.Sites(ctx, z.zone.String(), options)
+		if err != nil {
+			return nil, err
+		}
+		for _, s := range page.Items {
+			if z.concerns(name, s.Host) && len(protectedPrefixes(s.Config)) > 0 {
+				sites = append(sites, s)
+			}
+		}
+		if page.Next == "" {
+			return sites, nil
+		}
+		options.Cursor = page.Next
+	}
+}
+
+func protectedPrefixes(c client.SiteConfig) (prefixes []string) {
+	for prefix, p := range c.Paths {
+		if p.Auth != nil {
+			prefixes = append(prefixes, prefix)
+		}
+	}
+	return prefixes
+}
+
+func (z *zoneRun) rewritesPaths(ctx context.Context) (bool, error) {
+	set, _, err := z.API.Ruleset(ctx, z.zone.String(), string(zone.PhaseTransformRequest))
+	if exists, err := found(err); !exists {
+		return false, err
+	}
+	return slices.ContainsFunc(set.Rules, func(r zone.Rule) bool {
+		return r.Action == zone.ActionRewrite && (r.Parameters.Path != "" || r.Parameters.PathExpression != "")
+	}), nil
+}
+
+// mayProtectFallback reports whether a fallback file lies below some authentication.
+func mayProtectFallback(c client.SiteConfig) bool {
+	protected := protectedPrefixes(c)
+	isProtected := func(stripped, fallback string) bool {
+		if fallback == "" || fallback == zone.FallbackOrigin {
+			return false
+		}
+		covers := func(prefix string) bool { return filename.Within(stripped+fallback, prefix) }
+		return c.Auth != nil || slices.ContainsFunc(protected, covers)
+	}
+	for prefix, p := range c.Paths {
+		if !p.Strip {
+			prefix = ""
+		}
+		if isProtected(prefix, p.Fallback) {
+			return true
+		}
+	}
+	return isProtected("", c.Fallback)
+}

@@ -1,0 +1,39 @@
+package doctor_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/doctor"
+)
+
+func TestNamesSitesWithIndirectAuthentication(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.gdn("site set " + www + " --path /admin --forward-auth " + s.origin + "/verify")
+		s.publish()
+		if report := format(s.doctor(www)); strings.Contains(report, "protected path") {
+			s.t.Errorf("a site without a rewrite is named:\n%s", report)
+		}
+		s.rules("transform_request", `{expression: 'http.path == "/old"', action: rewrite, parameters: {path: /admin}}`)
+		s.want(s.doctor("example.com"), "auth", doctor.OK, "a rewrite may lead to a protected path of "+www)
+		s.gdn("site set " + www + " --path /admin --files /srv/www --fallback /admin/index.html")
+		s.want(s.doctor(www), "auth", doctor.OK, "a rewrite or the fallback")
+	})
+}
+
+func TestShowsThePreviousRelease(t *testing.T) {
+	root := t.TempDir()
+	withSite(t, func(s *site) {
+		for _, release := range []string{"/1", "/2"} {
+			s.Must(nil, os.Mkdir(root+release, 0o700))
+			s.gdn("site set " + www + " --path /docs --files " + root + release)
+			s.publish()
+			s.wait(5 * time.Second)
+		}
+		s.want(s.doctor(www), "release", doctor.OK, www+"/docs", root+"/1", "gdn purge example.com --prefix "+www+"/")
+	}, rig.WithNodes(func(c *edgehost.EdgeConfig) { c.AllowedFiles = []string{root} }))
+}
