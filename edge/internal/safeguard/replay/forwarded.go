@@ -26,7 +26,7 @@ func (o *outcome) forwarding() decision.Forwarding {
 // checkForwarded compares what the backend receives for a successful request.
 func (z *zoneRun) checkForwarded(f sampleEffect, before, after *outcome) {
 	v := f.visit
-	z.coverage.NeedsTrial = z.coverage.NeedsTrial || !isAnonymousRead(&v.request) && reachesDifferently(before, after)
+	z.coverage.NeedsTrial = z.coverage.NeedsTrial || (!isAnonymousRead(&v.request) && reachesDifferently(before, after))
 	for _, name := range slices.Sorted(maps.Keys(v.request.Header)) {
 		sent, was, now := v.request.Header, before.request.Header, after.request.Header
 		if lostCredential(name, sent, was, now) && z.needsCredential(v, name) ||

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/privacy"
@@ -214,8 +213,8 @@ func (z *ZoneWatch) examine(r *watchedRequest, status int, c class, waited time.
 	w, s := &z.witnesses, &r.subject
 	o := &outcome{began: r.start, bucket: bucketOf(s.client), group: s.group()}
 	// For a shared address, the rules that keep one client from undoing a change would discard everything.
-	// A trial lasts for seconds, and does without them. A bake does only for what it can verify.
-	o.crowded = z.ledgerOf(r.counts.name).visitors.isCrowd(s.client) && (r.provisional || z.canVerify(r, status))
+	// A trial lasts for seconds, and does without them.
+	o.crowded = z.ledgerOf(r.counts.name).visitors.isCrowd(s.client) && r.provisional && !z.mayBeWrongURL(r, c)
 	if o.crowded {
 		o.bucket = r.serial % evidence.ClientBuckets
 	}
@@ -277,17 +276,12 @@ func (z *ZoneWatch) examine(r *watchedRequest, status int, c class, waited time.
 	return o
 }
 
-// canVerify reports whether repeating a request with the previous view shows that the change has made it
-// fail. That holds for a missing page, but not for a failure that a flood can cause.
-func (z *ZoneWatch) canVerify(r *watchedRequest, status int) bool {
-	allows := func(version *edge.Zone) bool {
-		return version != nil && !version.Config.Settings.NoCompare && !version.Config.Settings.NoReplay
-	}
-	isMissing := classOf(status, r.local) == notFound
-	if !isMissing || !r.subject.reads() || !anonymous(r.original) {
-		return false
-	}
-	return allows(z.Before) && allows(z.After) && z.urls.MayRepeat(copyOf(r.original), privacy.Visited)
+// mayBeWrongURL reports whether r is an anonymous read that got a 4xx, at a URL that is not known to
+// have worked. /stories/99 may never have existed, although /stories/1 does. The previous origin could
+// show that, but a URL that only one address uses must not be repeated.
+func (z *ZoneWatch) mayBeWrongURL(r *watchedRequest, c class) bool {
+	isRejected := c == notFound || c == clientError
+	return isRejected && r.subject.reads() && anonymous(r.original) && !z.urls.hasWorked(copyOf(r.original))
 }
 
 // anonymous reports whether r, which may be nil, has neither credentials nor a body.

@@ -29,7 +29,7 @@ func PathGroup(path string) string {
 			return "/*"
 		}
 	}
-	isIdentifier := end > maxGroupLength || digits > 2 || digits > 0 && digits == end-1
+	isIdentifier := end > maxGroupLength || digits > 2 || (digits > 0 && digits == end-1)
 	if isIdentifier || privacy.HasSecret(path[:end], "") {
 		return "/*"
 	}

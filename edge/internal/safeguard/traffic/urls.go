@@ -106,6 +106,12 @@ func (u *URLs) MayRepeat(r *Request, source privacy.Source) bool {
 	return privacy.MayRepeat(url)
 }
 
+// hasWorked reports whether an anonymous read of the URL of r is known to have succeeded.
+func (u *URLs) hasWorked(r *Request) bool {
+	facts, _ := u.exact.get(urlKey(r))
+	return facts.anonymous.seen
+}
+
 func pathKey(r *Request) uint64 { return maphash.Comparable(pageSeed, [...]string{r.Host, r.Path}) }
 
 func urlKey(r *Request) uint64 {

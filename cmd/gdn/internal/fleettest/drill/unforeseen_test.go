@@ -38,7 +38,7 @@ var unforeseen = []drillCase{
 		before: behindTunnel, change: moveTo("default", shop.except(" /.", shop.failing(0.25))),
 	},
 	{name: "one address: products fail later", quiet: true, before: behindTunnel, change: loseProductsLater(500), named: true},
-	{name: "one address: products go missing later", quiet: true, before: behindTunnel, change: loseProductsLater(404)},
+	{name: "one address: products go missing later", quiet: true, before: behindTunnel, change: loseProductsLater(404), named: true},
 	{name: "one editor: writes get 413", quiet: true, before: oneEditor, change: moveTo("default", shop.except("^POST ", status(413))), named: true},
 }
 
