@@ -286,7 +286,15 @@ func TestReleasesAreJudgedByTheirOwnReferences(t *testing.T) {
 
 		save("BxK_42aQ", "/", "")
 		f.gdn(exitGood, applySafely...)
-		load("BxK_42aQ", "index.js", "Orders.js", "logo.svg")
+		// Open tabs miss the images of the previous release, which is no fault of this one.
+		for range 15 {
+			load("BxK_42aQ", "index.js", "Orders.js", "logo.svg")
+			load("Ds7jF-d9", "Orders.js", "logo.svg")
+			elapse(4 * time.Second)
+		}
+		if !strings.Contains(f.crowd(1, "GET", homePage), "BxK_42aQ") {
+			t.Fatal("requests for an image of the previous release undid the change")
+		}
 		save("C9uYt1Lm", "/", "index-")
 		f.rejects(applySafely, "its script /assets/index-C9uYt1Lm.js returns 404", "1 harmful effect")
 		save("Dq8ZxW0e", "/shop/", "")
