@@ -196,6 +196,7 @@ var inOrder = []struct {
 	{"Stored origin error length", limit{"edge/pool maxReason", "b", "cmd/gdn/internal/host/edgehost TestPoolReport"}},
 	{"Down origins listed in a node's status report", limit{"internal/protocol/nodeproto MaxOriginsDown", "n", "cmd/gdn/internal/host/edgehost TestPoolReportIsBounded"}},
 	{"Runtime problems in a node's report", limit{"internal/protocol/problem MaxTotal", "n", "internal/protocol/problem TestOneZoneCannotHideAnother TestLargestReportFits"}},
+	{"Previous releases in a node's report", limit{"internal/protocol/problem MaxTotal", "n", "internal/protocol/problem TestOverlapsDoNotDisplaceProblems"}},
 	{"Runtime problems in one API response", limit{"internal/controlplane/fleet maxProblems", "n", "internal/controlplane/fleet TestProblemListIsBounded"}},
 	{"Log lines about runtime problems", limit{"cmd/gdn/internal/host/edgehost maxProblemLines", "n", "cmd/gdn/internal/host/edgehost TestProblemLogIsLimited"}},
 	// Rules, lists, rate limits.
@@ -212,8 +213,8 @@ var inOrder = []struct {
 	{"Forward authentication rules per request", limit{"edge/internal/decision maxAuthRules", "n", "edge/web TestForwardAuthFailsClosed"}},
 	{"Body of an authentication denial", limit{"edge/web maxAuthBody", "b", "edge/web TestForwardAuthFailsClosed"}},
 	{"Wait for a password check", limit{"edge/internal/password MaxWait", "t", "edge/internal/password TestGuessesCannotSkipTheQueue"}},
-	{"Waiting password checks per client and zone", limit{"edge/internal/password maxClientChecks", "n", "edge/internal/password TestGuessesCannotSkipTheQueue"}},
-	{"Clients of a zone that wait for a password check", limit{"edge/internal/password maxZoneChecks", "n", "edge/internal/password TestWrongPasswordsLeaveTheProcessorToOthers"}},
+	{"Waiting password checks per client and site", limit{"edge/internal/password maxClientChecks", "n", "edge/internal/password TestGuessesCannotSkipTheQueue"}},
+	{"Clients of a site that wait for a password check", limit{"edge/internal/password maxSiteChecks", "n", "edge/internal/password TestWrongPasswordsLeaveTheProcessorToOthers"}},
 	{"Remembered correct passwords, each with its client", limit{"edge/internal/password maxRemembered", "n", "edge/internal/password TestMemoryIsBounded"}},
 	{"Logged bytes of a user agent or referrer", limit{"edge/web maxLoggedHeader", "n", "edge/web TestAccessLogDetails"}},
 	{"Rules per access log record", limit{"edge/web maxLogged", "n", "edge/web TestRulesOfARecordAreBounded"}},
