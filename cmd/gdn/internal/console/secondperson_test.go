@@ -16,6 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/approval"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 const colleague = "second@example.com"
@@ -258,6 +259,13 @@ func TestOnlyAnUndoThatWidensAccessNeedsReview(t *testing.T) {
 	wantCode(t, undo(guard), client.CodeReviewRequired)
 	must(p.as("second").ApproveReview(ctx, p.openRequest()))
 	check(undo(guard))
+
+	config := client.SiteConfig{Origins: []string{"http://app.example.net"}, TLS: "none"}
+	must(p.as("admin").PutSite(ctx, "app.example.com", config, client.SiteWriteOptions{}))
+	must(p.publishAs("second"))
+	config.Responses = map[string]zone.FixedResponse{"/metrics": {Status: 403}}
+	must(p.as("admin").PutSite(ctx, "app.example.com", config, client.SiteWriteOptions{}))
+	wantCode(t, undo(must(p.publishAs("second")).ID), client.CodeReviewRequired)
 }
 
 func TestExemptPipelinePublishesOnlyItsOwnEdits(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"net/http"
 	"net/netip"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -13,11 +12,12 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/edge/internal/sites"
 	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// guard returns the block or authentication that keeps the request from the backend, or nil.
+// guard returns the protection that keeps the request from the backend, or nil.
 func (o *outcome) guard() *rules.Rule {
 	switch {
 	case o.Outcome == decision.Block && !o.Unrouted():
@@ -30,37 +30,13 @@ func (o *outcome) guard() *rules.Rule {
 
 func (o *outcome) open() bool { return o.served && len(o.Auth) == 0 }
 
-// mayExpose reports whether a change can lift a block or authentication.
+// mayExpose reports whether a change has a protection that it could lift.
 func mayExpose(c traffic.Change) bool {
-	if c.Before == nil || c.After == nil {
-		return false
-	}
-	was, now := c.Before.Config, c.After.Config
-	if hasSiteAuth(was) && !reflect.DeepEqual([]any{was.LoadBalancers, was.Records, was.Pools}, []any{now.LoadBalancers, now.Records, now.Pools}) {
-		return true
-	}
-	return slices.ContainsFunc(was.Rulesets[zone.PhaseCustom], func(r zone.Rule) bool {
-		return r.Action == zone.ActionBlock || r.Action == zone.ActionForwardAuth
-	}) && !reflect.DeepEqual([]any{was.Rulesets, was.Lists, was.Settings}, []any{now.Rulesets, now.Lists, now.Settings})
+	return c.Before != nil && c.After != nil && exposure.HasProtection(c.Before.Config)
 }
 
-// hasSiteAuth reports whether a site of z, or one of its prefixes, requires authentication.
-func hasSiteAuth(z *zone.Zone) bool {
-	for _, site := range z.LoadBalancers {
-		if site.Auth != nil {
-			return true
-		}
-		for _, prefix := range site.Paths {
-			if prefix.Auth != nil {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// exposure is a request that a rule guarded, and that would now reach the backend.
-type exposure struct {
+// exposedRequest is a request that a rule guarded, and that would now reach the backend.
+type exposedRequest struct {
 	sampleEffect
 	public bool // strangers would reach it too
 	exempt bool // the rule admitted this request, so it is an allow list
@@ -114,11 +90,11 @@ func (z *zoneRun) checkExposure(f sampleEffect, before, after *outcome) bool {
 	if !public {
 		f.After = "served"
 	}
-	z.exposures = append(z.exposures, exposure{f, public || len(was.Auth) > 0 && rule == was.Auth[0], before.open()})
+	z.exposures = append(z.exposures, exposedRequest{f, public || len(was.Auth) > 0 && rule == was.Auth[0], before.open()})
 	return true
 }
 
-// reportUnprotected reports the sites and prefixes that lose their authentication, although no sample
+// reportUnprotected reports the paths of sites that lose their protection, although no sample
 // shows that. A protected page is often one that is rarely visited.
 func (z *zoneRun) reportUnprotected() {
 	was := z.change.Before
@@ -126,20 +102,15 @@ func (z *zoneRun) reportUnprotected() {
 		return
 	}
 	for _, name := range slices.SortedFunc(maps.Keys(was.Config.LoadBalancers), zone.Name.Compare) {
-		host, paths := strings.Replace(name.String(), "*", "any", 1), map[string]bool{"/": true}
-		for _, b := range [...]zone.LoadBalancer{was.Config.LoadBalancers[name], z.change.After.Config.LoadBalancers[name]} {
-			for prefix := range b.Paths {
-				paths[prefix] = true
-			}
-		}
-		for _, path := range slices.Sorted(maps.Keys(paths)) {
+		host := strings.Replace(name.String(), "*", "any", 1)
+		for _, path := range exposure.OpenedPaths(was.Config.LoadBalancers[name], z.change.After.Config.LoadBalancers[name]) {
 			r := traffic.Request{Method: http.MethodGet, Host: host, Path: path, ProtoMajor: 2, SNI: host, TLSVersion: tls.VersionTLS13}
 			before, after := asStranger(z.Before, r, strangers[0]), asStranger(z.After, r, strangers[0])
-			if !before.served || before.open() || !after.open() {
+			if before.guard() == nil || !after.open() {
 				continue
 			}
-			rule, label := before.Auth[0], z.change.Label(z.Before, host)
-			if _, option := sites.OptionName(rule); !option || slices.ContainsFunc(z.exposures, func(e exposure) bool {
+			rule, label := before.guard(), z.change.Label(z.Before, host)
+			if _, option := sites.OptionName(rule); !option || slices.ContainsFunc(z.exposures, func(e exposedRequest) bool {
 				return e.Name == label && e.rule.Phase == rule.Phase
 			}) {
 				continue

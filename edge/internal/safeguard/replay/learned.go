@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/learned"
-	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -43,7 +43,7 @@ func (o *outcome) decidedBy(variables []string) bool {
 		return false
 	}
 	for i, r := range o.zone.Config.Rulesets[rule.Phase] {
-		isRelevant := i == rule.Index || (i < rule.Index && exempts(&rules.Rule{Action: r.Action}))
+		isRelevant := i == rule.Index || (i < rule.Index && exposure.Exempts(r.Action))
 		if isRelevant && reads(&r, variables) {
 			return true
 		}

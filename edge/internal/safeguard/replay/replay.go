@@ -58,7 +58,7 @@ type zoneRun struct {
 	// These are reported once the zone's samples have been replayed.
 	effects    []sampleEffect
 	restricted map[string]bool // the response headers that became restrictive for a sample
-	exposures  []exposure
+	exposures  []exposedRequest
 	blocked    map[hostRule]*blocked
 	cached     []*cached
 	rewritten  []rewritten

@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/edge/rrset"
+	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -105,6 +106,10 @@ func (s scenario) replay(t *testing.T, queries ...string) *evidence.Impact {
 	c := &Comparison{Before: before, After: compile(before, 2, site(s.after...)), Now: time.Now()}
 	impact := c.run(t.Context(), sampleOf(before, s.hits, queries...), time.Hour)
 	impact.Effects = slices.DeleteFunc(impact.Effects, func(e evidence.ImpactEffect) bool { return e.Kind == evidence.KindCost })
+	exposes := slices.ContainsFunc(impact.Effects, func(e evidence.ImpactEffect) bool { return e.Kind == evidence.KindExposure })
+	if exposes && exposure.Widening(before.Host(www).Config, c.After.Host(www).Config) == "" {
+		t.Error("replay finds an exposure, but an undo with this edit would need no review")
+	}
 	return impact
 }
 

@@ -35,6 +35,7 @@ func TestSiteOptions(t *testing.T) {
 	same := map[string]string{"ann": string(must(bcrypt.GenerateFromPassword([]byte("secret"), bcrypt.MinCost+1)))}
 	kept, stripped := &zone.Auth{Users: same, KeepAuthorization: true}, &zone.Auth{Users: same}
 	plain, admin := withOptions(options{}), withOptions(options{Paths: paths{"/admin": {Auth: ann}}})
+	refused := withOptions(options{Responses: map[string]zone.FixedResponse{"/metrics": {Status: 403}}})
 	const required, exposed = "authentication required by the auth of www.example.com", "served to anyone GET /admin/users"
 	checkAll(t, map[string]scenario{
 		"password added":          {plain, admin, public, required + "/admin GET /admin/users"},
@@ -53,6 +54,8 @@ func TestSiteOptions(t *testing.T) {
 		"idle user removed":       {withOptions(options{Auth: both}), withOptions(options{Auth: ann}), annVisits, ""},
 		"password changed":        {withOptions(options{Auth: ann}), withOptions(options{Auth: renewed}), annVisits, required},
 		"page closed":             {plain, withOptions(options{Responses: map[string]zone.FixedResponse{"/shop": {Status: 503}}}), public, "the fixed response of www.example.com/shop"},
+		"refusal lifted":          {refused, plain, hits{{line: "/metrics"}}, "served to anyone GET /metrics"},
+		"lifted without visits":   {refused, plain, nil, "served to anyone GET /metrics"},
 		"robots.txt added":        {plain, withOptions(options{Responses: map[string]zone.FixedResponse{"/robots.txt": {Body: "x"}}}), public, ""},
 		"body limit lowered":      {plain, withOptions(options{BodyLimit: 10}), hits{{line: "POST /upload", sent: "Content-Length: 11"}}, "the body_limit of www.example.com"},
 		"HTTPS, no certificate":   {plain, withOptions(options{HTTPSOnly: true}), public, ""},

@@ -12,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/edge/internal/sites"
 	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/syntax/expr"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -93,7 +94,7 @@ func newRules(c traffic.Change, selected func(*zone.Rule) bool) string {
 
 // exempts reports whether a rule lets requests bypass other rules.
 func exempts(rule *rules.Rule) bool {
-	return rule.Action == zone.ActionAllow || rule.Action == zone.ActionSkip
+	return exposure.Exempts(rule.Action)
 }
 
 // blame completes a harmful effect for a request that the new configuration does not forward as before.

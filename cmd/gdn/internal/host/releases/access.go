@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/config/optiondiff"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -14,22 +15,24 @@ import (
 // site's directories. If not, one version could expose the files that the other protects. It errs
 // towards false.
 func sameAccess(was, now *zone.Zone, host zone.Name) bool {
-	before, after := was.LoadBalancers[host], now.LoadBalancers[host]
-	if slices.ContainsFunc(optiondiff.OfSite(&before, &after), changesAccess) {
+	if !sameRoutes(was.LoadBalancers[host], now.LoadBalancers[host]) || !sameRoutingRules(was, now) {
+		return false
+	}
+	// Both directions count, because during a rollout the old version serves the next release too.
+	return !exposure.Lifts(was, now, host) && !exposure.Lifts(now, was, host)
+}
+
+// sameRoutes reports whether the same paths lead to a site's directories. A file to which no path
+// led was never published.
+func sameRoutes(was, now zone.LoadBalancer) bool {
+	reroutes := func(e optiondiff.Edit) bool {
+		return e.Scope == settings.FixedResponse || slices.Contains([]string{"pool", "redirect", "strip"}, e.Row.Key)
+	}
+	if slices.ContainsFunc(optiondiff.OfSite(&was, &now), reroutes) {
 		return false
 	}
 	// The directory of a prefix hides a part of the site's own.
-	if !slices.Equal(prefixesWithFiles(before), prefixesWithFiles(after)) {
-		return false
-	}
-	zoneEdits := optiondiff.Between(&zone.Zone{Settings: was.Settings}, &zone.Zone{Settings: now.Settings})
-	return !zoneEdits.Affect(settings.Client) && sameRequestRules(was, now)
-}
-
-func changesAccess(e optiondiff.Edit) bool {
-	hidesPaths := e.Scope == settings.FixedResponse || (e.Scope == settings.Prefix && e.Row.Key == "pool")
-	movesPaths := e.Row.Key == "strip"
-	return hidesPaths || movesPaths || e.Row.Affects.Any(settings.Admission|settings.Client)
+	return slices.Equal(prefixesWithFiles(was), prefixesWithFiles(now))
 }
 
 func prefixesWithFiles(b zone.LoadBalancer) []string {
@@ -37,19 +40,21 @@ func prefixesWithFiles(b zone.LoadBalancer) []string {
 	return slices.DeleteFunc(all, func(prefix string) bool { return b.Paths[prefix].Files == nil })
 }
 
-// sameRequestRules compares the rules that can keep a request from the files, and what those refer to.
-func sameRequestRules(was, now *zone.Zone) bool {
-	before, after := requestRules(was), requestRules(now)
+// sameRoutingRules compares the rules that can send a request elsewhere, and what those depend on.
+func sameRoutingRules(was, now *zone.Zone) bool {
+	before, after := routingRules(was), routingRules(now)
 	if len(before)+len(after) == 0 {
 		return true
+	}
+	zoneEdits := optiondiff.Between(&zone.Zone{Settings: was.Settings}, &zone.Zone{Settings: now.Settings})
+	if zoneEdits.Affect(settings.Client) {
+		return false
 	}
 	return reflect.DeepEqual([]any{before, was.Lists, was.Functions}, []any{after, now.Lists, now.Functions})
 }
 
-func requestRules(z *zone.Zone) map[zone.Phase][]zone.Rule {
-	all := maps.Clone(z.Rulesets)
-	for _, phase := range []zone.Phase{zone.PhaseRatelimit, zone.PhaseCache, zone.PhaseTransformResponse} {
-		delete(all, phase)
-	}
-	return all
+func routingRules(z *zone.Zone) []zone.Rule {
+	of := z.Rulesets
+	all := slices.Concat(of[zone.PhaseRedirect], of[zone.PhaseTransformRequest], of[zone.PhaseCustom], of[zone.PhaseOrigin], of[zone.PhaseFunction])
+	return slices.DeleteFunc(all, func(r zone.Rule) bool { return exposure.Protects(r.Action) })
 }

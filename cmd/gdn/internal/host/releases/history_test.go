@@ -51,11 +51,17 @@ func TestEditsThatChangeAccess(t *testing.T) {
 		"a prefix's directory": {prefix(zone.PathOptions{Files: files}), false},
 		"a fixed response":     {site(zone.LoadBalancer{Responses: map[string]zone.FixedResponse{"/a.js": {Status: 403}}}), false},
 		"a block rule":         {rule(zone.PhaseCustom, zone.ActionBlock), false},
+		"a redirect":           {prefix(zone.PathOptions{Redirect: "/login"}), false},
+		"a function":           {rule(zone.PhaseFunction, zone.ActionFunction), false},
+		"a rate limit":         {rule(zone.PhaseRatelimit, zone.ActionRateLimit), true},
 		"a response rule":      {rule(zone.PhaseTransformResponse, zone.ActionSetHeader), true},
 		"a response header":    {prefix(zone.PathOptions{Headers: &zone.Headers{Response: map[string]string{"A": "b"}}}), true},
 	} {
 		if got := sameAccess(c.was, public, host); got != c.same {
 			t.Errorf("removing %s: got %t, want %t", name, got, c.same)
+		}
+		if got := sameAccess(public, c.was, host); got != c.same {
+			t.Errorf("adding %s: got %t, want %t", name, got, c.same)
 		}
 	}
 }
