@@ -108,7 +108,10 @@ func NewMonitor(c MonitorConfig) *Monitor {
 		m.lists = &traffic.ListStore{Recorder: c.Traffic, Dir: c.Dir, Live: c.Live, Logger: m.c.Logger}
 		m.lists.Load()
 	}
-	c.Problems.SetSource(func(r *problem.Report) { traffic.CollectRegressions(c.Traffic, r) })
+	c.Problems.SetSource(func(r *problem.Report) {
+		traffic.CollectRegressions(c.Traffic, r)
+		traffic.CollectOpenings(c.Traffic, r)
+	})
 	return m
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/filesample"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -340,3 +341,5 @@ func (w *world) withNoise() *world {
 }
 
 func (*world) CheckFiles(*edge.Zone, zone.Files) ([]string, error) { return nil, nil }
+
+func (*world) SampleFiles(*edge.Zone, zone.Files, string) []filesample.File { return nil }

@@ -3,10 +3,13 @@ package web
 import (
 	"errors"
 	"fmt"
+	"io/fs"
+	"slices"
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/filesample"
 	"github.com/guardyn-edge/guardyn/internal/sys/staticfiles"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -32,7 +35,20 @@ func (p repeater) CheckFiles(z *edge.Zone, files zone.Files) (warnings []string,
 	if found.PHP != "" && files.Fallback != zone.FallbackOrigin {
 		warnings = append(warnings, "the source of PHP files such as "+files.Directory+found.PHP+" is public; "+phpFix)
 	}
+	if found.Htaccess != "" {
+		warnings = append(warnings, staticfiles.HtaccessWarning(files.Directory+found.Htaccess))
+	}
 	return warnings, nil
+}
+
+func (p repeater) SampleFiles(z *edge.Zone, files zone.Files, start string) []filesample.File {
+	list := func(name string, limit int) []fs.DirEntry {
+		return staticfiles.List(p.server.config.Files, siteOfFiles(z, &files), name, limit)
+	}
+	return slices.DeleteFunc(filesample.Take(list, start).Files, func(f filesample.File) bool {
+		_, servable := fileName(&files, f.Path())
+		return !servable
+	})
 }
 
 func checkFiles(store *staticfiles.Store, site staticfiles.Site, fallback string) error {

@@ -383,6 +383,7 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 		statusConfig.Regressions, warnings = regressions, regressions
 		p.surveyor.Regressions = regressions
 		p.fleet.Problems.OnReport(regressions.Announce)
+		p.fleet.Problems.JudgeOpenings(regressions.HasConsent)
 		p.fleet.Problems.AddRegressions(p.rollout.Bakes.Regressions)
 		p.rollout.Bakes.OnRegression(regressions.EventForBake)
 	}

@@ -243,6 +243,7 @@ var inOrder = []struct {
 	{"Hosts probed during a trial", limit{"edge/probe MaxHosts", "n", "edge/probe TestBounds"}},
 	{"URLs compared for one change, in the fleet", limit{"internal/controlplane/rollout maxComparedURLs", "n", "internal/controlplane/rollout TestComparisonsAreBoundedAcrossTheFleet"}},
 	{"Nodes that compare backends for one change", limit{"internal/controlplane/rollout maxComparingNodes", "n", "internal/controlplane/rollout TestComparisonsAreBoundedAcrossTheFleet"}},
+	{"Files requested from a replaced origin, per zone and node", limit{"edge/internal/safeguard/compare maxZoneFiles", "n", "edge/internal/safeguard/compare TestFilesAreBoundedAndNoScriptIsRequested"}},
 	{"URLs compared per zone and node", limit{"edge/internal/safeguard/compare maxZoneURLs", "n", "edge/internal/safeguard/compare TestRequestsAreBounded"}},
 	{"Scripts and styles requested per zone and node", limit{"edge/internal/safeguard/runner MaxAssets", "n", "edge/internal/safeguard/compare TestAssetsAreBounded"}},
 	{"Pools probed during a trial", limit{"edge/probe MaxPools", "n", "edge/probe TestBounds"}},
@@ -491,7 +492,8 @@ var elsewhere = map[string]string{
 	"edge/probe": "maxDetail maxGroupedSubjects maxRepeating",
 	"edge/web":   "maxFetches maxTold maxWrite",
 
-	"edge/internal/safeguard/compare": "maxConnects", // docs/reference/safeguards.md
+	"internal/safeguard/filesample":   "maxFiles maxDirectories maxEntries maxListed", // docs/reference/safeguards.md
+	"edge/internal/safeguard/compare": "maxConnects",                                  // docs/reference/safeguards.md
 	"edge/internal/h2server":          "maxBudget maxIdleWorkers",
 	"edge/internal/password":          "maxRest",
 	"internal/safeguard/shape":        "maxDepth maxName",

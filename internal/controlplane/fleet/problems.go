@@ -44,7 +44,8 @@ type Problems struct {
 	// sources find the problems that all nodes share.
 	sources []ProblemSource
 	// pooled, if not nil, returns the regressions that show only in the counts of all nodes.
-	pooled func() map[zone.ID][]problem.Regression
+	pooled     func() map[zone.ID][]problem.Regression
+	hasConsent ConsentLookup // may be nil
 	// reported, if not nil, is called with each report once it is stored.
 	reported func(context.Context, *problem.Report) error
 }
@@ -188,6 +189,9 @@ func (s *Problems) collect(ctx context.Context, workspace string, operator bool,
 	}
 	m := merger{operator: operator, silent: silent}
 	for i := range nodes {
+		if err := s.addOpenings(ctx, &nodes[i]); err != nil {
+			m.incomplete = true
+		}
 		m.addNode(&nodes[i])
 	}
 	if s.pooled != nil {

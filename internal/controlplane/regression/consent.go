@@ -13,7 +13,7 @@ import (
 // accepts reports whether the author of a safe change has accepted the failures in r, or has seen them
 // listed as harmless. Blanket consent accepts none, because it does not show that the author knew of them.
 func accepts(e *timeline.Entry, r *problem.Regression) bool {
-	if e.Change == nil || e.Change.Content == nil || !e.Change.Safe {
+	if !wasSafe(e) {
 		return false
 	}
 	signal := evidence.ClientErrors
@@ -32,6 +32,11 @@ func accepts(e *timeline.Entry, r *problem.Regression) bool {
 		}
 		return predicted.Cause == r.Cause && sameAudience(&predicted, r.Group)
 	})
+}
+
+// wasSafe reports whether e is a change whose author had to accept each harmful effect.
+func wasSafe(e *timeline.Entry) bool {
+	return e.Change != nil && e.Change.Content != nil && e.Change.Safe
 }
 
 // closesHost is the share of a host's requests from which a rule is taken to be meant for all of them.

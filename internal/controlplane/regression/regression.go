@@ -51,6 +51,7 @@ type Regressions struct {
 type suspectKey struct {
 	zone  zone.ID
 	swaps [problem.MaxSwaps]problem.Swap
+	limit int
 }
 
 // New returns a Regressions. It does not access the store.
@@ -69,7 +70,7 @@ type finding struct {
 func (s *Regressions) find(ctx context.Context, id zone.ID, reported []problem.Regression) ([]finding, error) {
 	var found []finding
 	for _, r := range reported {
-		suspects, err := s.suspectsOf(ctx, suspectKey{id, r.Swaps})
+		suspects, err := s.suspectsOf(ctx, suspectKey{id, r.Swaps, maxSuspects})
 		if err != nil {
 			return nil, err
 		}
@@ -126,7 +127,7 @@ func (s *Regressions) suspectsOf(ctx context.Context, key suspectKey) ([]*timeli
 		return entries, nil
 	}
 
-	entries, err := s.timeline.InEffect(ctx, key.zone, maxSuspects, func(at timeline.Position) bool {
+	entries, err := s.timeline.InEffect(ctx, key.zone, key.limit, func(at timeline.Position) bool {
 		return slices.ContainsFunc(key.swaps[:], func(swap problem.Swap) bool { return swap.Includes(at.Epoch, at.Generation) })
 	})
 	if err != nil {

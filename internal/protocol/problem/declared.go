@@ -221,6 +221,9 @@ var ofOtherObjects = []Declaration{{
 	Code: FunctionLimit, Severity: Failing, Subject: Function, Cause: "The function exceeds a limit.",
 	Fixes: testFunction("measure the function, and reduce its work or raise its limits"),
 }, {
+	Code: URLOpened, Severity: Failing, Subject: Check, Cause: "A URL that was refused is served to anyone since a change, and nobody accepted that.",
+	Fixes: fixes{{Text: "protect the URL or undo the change; if it is meant to be public, declare a check for it", Action: remedy.EditSettings, Command: "gdn check list {zone}"}},
+}, {
 	Code: CheckFailed, Severity: Failing, Subject: Check, Cause: "A declared check fails.",
 	Fixes:   fixes{{Text: "repair what the check tests, or correct or remove the check", Action: remedy.EditSettings, Command: "gdn check list {zone}"}},
 	Follows: hostFailures, Within: SameHost,

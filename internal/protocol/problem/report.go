@@ -12,7 +12,7 @@ import (
 // The limits of a Report.
 const (
 	MaxPerZone = 20
-	MaxTotal   = 500 // problems, regressions and overlaps
+	MaxTotal   = 500 // problems, regressions, openings and overlaps
 	// MaxBytes is more than MaxTotal problems need in JSON, in which a text can double in size.
 	MaxBytes = MaxTotal * (7*2*MaxText + 300)
 )
@@ -46,30 +46,37 @@ type Share struct {
 	// Regressions are not problems of an object, and so do not make a zone count as failing.
 	Regressions []Regression `json:"regressions,omitempty" doc:"Up to 8 kinds of request that fail since a change."`
 	Overlaps    []Overlap    `json:"overlaps,omitempty" doc:"The previous releases whose assets are still served."`
+	Openings    []Opening    `json:"openings,omitempty" doc:"Up to 20 URLs that were refused, and are served to anyone since a change."`
 }
 
-// size returns the number of problems and regressions of s that can be reported.
+// size returns the number of problems, regressions and openings of s that can be reported.
 func (s Share) size() int {
-	return min(len(s.Problems), MaxPerZone) + min(len(s.Regressions), MaxRegressions)
+	return min(len(s.Problems), MaxPerZone) + min(len(s.Regressions), MaxRegressions) + min(len(s.Openings), MaxPerZone)
 }
 
 // Add adds a problem of a zone.
 func (r *Report) Add(zoneID string, p Problem) {
-	if r.Zones == nil {
-		r.Zones = map[string]Share{}
-	}
-	s := r.Zones[zoneID]
-	s.Problems = append(s.Problems, p)
-	r.Zones[zoneID] = s
+	r.edit(zoneID, func(s *Share) { s.Problems = append(s.Problems, p) })
 }
 
 // AddRegression adds a regression of a zone.
 func (r *Report) AddRegression(zoneID string, found Regression) {
+	r.edit(zoneID, func(s *Share) { s.Regressions = append(s.Regressions, found) })
+}
+
+// AddOpening adds an opening of a zone, unless the report has one for its URL.
+func (r *Report) AddOpening(zoneID string, o Opening) {
+	if !slices.ContainsFunc(r.Zones[zoneID].Openings, func(known Opening) bool { return known.compare(o) == 0 }) {
+		r.edit(zoneID, func(s *Share) { s.Openings = append(s.Openings, o) })
+	}
+}
+
+func (r *Report) edit(zoneID string, change func(*Share)) {
 	if r.Zones == nil {
 		r.Zones = map[string]Share{}
 	}
 	s := r.Zones[zoneID]
-	s.Regressions = append(s.Regressions, found)
+	change(&s)
 	r.Zones[zoneID] = s
 }
 
@@ -78,7 +85,7 @@ func (r *Report) AddRegression(zoneID string, found Regression) {
 func (r *Report) Limit(owners *fair.Owners) {
 	ids, kept := slices.Sorted(maps.Keys(r.Zones)), map[string]int{}
 	var turns []string // a zone's ID for each of its items
-	for turn := range MaxPerZone + MaxRegressions {
+	for turn := range 2*MaxPerZone + MaxRegressions {
 		for _, id := range ids {
 			if turn < r.Zones[id].size() {
 				turns = append(turns, id)
@@ -108,20 +115,25 @@ func (r *Report) Limit(owners *fair.Owners) {
 	}
 }
 
-// first returns up to n sorted and cleaned items of s. Problems go before regressions.
+// first returns up to n sorted and cleaned items of s. Problems go first, and openings last.
 func (s Share) first(n int) Share {
 	slices.SortStableFunc(s.Problems, func(a, b Problem) int { return a.Object.Compare(b.Object) })
 	slices.SortStableFunc(s.Regressions, Regression.Compare)
+	slices.SortStableFunc(s.Openings, Opening.compare)
 	problems := min(n, len(s.Problems), MaxPerZone)
+	regressions := min(n-problems, len(s.Regressions), MaxRegressions)
 	out := Share{
 		Problems: slices.Clone(s.Problems[:problems]), Omitted: max(s.Omitted, 0) + len(s.Problems) - problems,
-		Regressions: slices.Clone(s.Regressions[:n-problems]),
+		Regressions: slices.Clone(s.Regressions[:regressions]), Openings: slices.Clone(s.Openings[:n-problems-regressions]),
 	}
 	for i := range out.Problems {
 		out.Problems[i].clean()
 	}
 	for i := range out.Regressions {
 		out.Regressions[i].clean()
+	}
+	for i := range out.Openings {
+		out.Openings[i].clean()
 	}
 	return out
 }
@@ -130,6 +142,7 @@ func (s Share) first(n int) Share {
 func (r *Report) SameProblems(o *Report) bool {
 	return r.OmittedZones == o.OmittedZones && maps.EqualFunc(r.Zones, o.Zones, func(a, b Share) bool {
 		return a.Omitted == b.Omitted && slices.Equal(a.Problems, b.Problems) && slices.Equal(a.Regressions, b.Regressions) &&
-			slices.Equal(a.Overlaps, b.Overlaps)
+			slices.Equal(a.Overlaps, b.Overlaps) &&
+			slices.Equal(a.Openings, b.Openings)
 	})
 }

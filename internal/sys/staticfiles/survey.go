@@ -11,12 +11,22 @@ import (
 // maxSurveyed limits the entries that Survey reads.
 const maxSurveyed = 2000
 
+// Htaccess is the name of the files that hold Apache's rules for a directory.
+const Htaccess = ".htaccess"
+
+// HtaccessWarning returns the warning about such a file.
+func HtaccessWarning(path string) string {
+	return "nodes ignore " + path + ", so the files that it denies are public; serve only directories that hold nothing private"
+}
+
 // Findings holds one example of each likely mistake in a site's directory.
 type Findings struct {
 	// Link is a link that requests cannot follow, or nil.
 	Link *LinkError
 	// PHP is the path of a PHP file, or "".
 	PHP string
+	// Htaccess is the path of a .htaccess file, or "".
+	Htaccess string
 }
 
 // Survey looks for mistakes in the first entries of a site's directory, nearest to the top first. It
@@ -24,11 +34,13 @@ type Findings struct {
 func Survey(s *Store, site Site) (found Findings) {
 	remaining := maxSurveyed
 	for queue := []string{"/"}; len(queue) > 0 && remaining > 0; queue = queue[1:] {
-		entries := s.list(site, queue[0], remaining)
+		entries := List(s, site, queue[0], remaining)
 		remaining -= len(entries)
 		for _, entry := range entries {
 			name := queue[0] + entry.Name()
 			switch {
+			case entry.Name() == Htaccess && found.Htaccess == "":
+				found.Htaccess = name
 			case !filename.Public(name):
 			case entry.IsDir():
 				queue = append(queue, name+"/")
@@ -44,7 +56,11 @@ func Survey(s *Store, site Site) (found Findings) {
 	return found
 }
 
-func (s *Store) list(site Site, name string, limit int) []os.DirEntry {
+// List returns up to limit entries of a subdirectory of a site, or none if it cannot be read.
+func List(s *Store, site Site, name string, limit int) []os.DirEntry {
+	if s == nil {
+		return nil
+	}
 	dir, _, err := s.follow(site, name)
 	if err != nil {
 		return nil

@@ -84,7 +84,7 @@ func (b *Backends) Compare(ctx context.Context, c *replay.Comparison, recorder *
 	plans, results := b.newPlans(ctx, c, recorder)
 	for _, p := range plans {
 		p.build(ctx)
-		if p.change.After.Config.Settings.NoCompare || p.requests()+len(p.connects) == 0 {
+		if p.change.After.Config.Settings.NoCompare || p.requests()+len(p.connects)+len(p.files) == 0 {
 			p.runChecks(ctx)
 			if p.forwards || len(p.checks) > 0 {
 				results = append(results, p.result())
@@ -171,6 +171,9 @@ func (b *Backends) recall(p *plan) *evidence.Impact {
 	for _, c := range p.cases {
 		groups = append(groups, c.group.String())
 	}
+	for _, c := range p.files {
+		groups = append(groups, urlOf(&c.request))
+	}
 	slices.Sort(groups)
 	p.key = blake3.Sum256(fmt.Appendf(nil, "%x %q", p.configs(), slices.Compact(groups)))
 
@@ -217,7 +220,7 @@ func (b *Backends) allot(plans []*plan, urls int) {
 	for turn := range maxConnects {
 		for i, p := range plans {
 			wantsURL := turn < wanted[i] && urls > 0
-			// The first turn also pays for the connections.
+			// The first turn also pays for the connections and the files.
 			if (wantsURL || turn == 0) && b.recentOf(p.change.After).compared.take(now, allotted[i]) {
 				p.mayContact = true
 				if wantsURL {
@@ -233,6 +236,9 @@ func (b *Backends) allot(plans []*plan, urls int) {
 	}
 	for i, p := range plans {
 		p.divide(allotted[i])
+		if !p.mayContact {
+			p.skipFiles(gapLimit)
+		}
 	}
 }
 
@@ -261,7 +267,8 @@ func (b *Backends) recentOf(z *edge.Zone) *recent {
 // remember returns the result of a finished plan, and caches it for later comparisons.
 func (b *Backends) remember(p *plan) *evidence.Impact {
 	result := p.result()
-	if p.urls+p.origins+p.checked+p.scanned == 0 {
+	testedFiles := p.mayContact && len(p.files) > 0
+	if p.urls+p.origins+p.checked+p.scanned == 0 && !testedFiles {
 		return result
 	}
 	b.mu.Lock()

@@ -22,6 +22,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/filesample"
 	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -93,6 +94,7 @@ type node struct {
 	recorder *traffic.Recorder
 	live     *edge.View
 	apps     map[string]http.HandlerFunc
+	files    []filesample.File // in appFiles
 	mu       sync.Mutex
 	sent     []traffic.Request
 	wait     time.Duration // of the sampled responses
@@ -134,6 +136,10 @@ func (n *node) Send(ctx context.Context, v *edge.View, r *traffic.Request, origi
 	a, w, began := replay.Arrive(v, r), httptest.NewRecorder(), time.Now()
 	if pageOf(a.Last) != pageOf(r) {
 		return traffic.Reply{Status: 302, Local: true, Header: http.Header{"Location": {a.Last.Target()}}}, nil
+	}
+	isFile := slices.ContainsFunc(n.files, func(f filesample.File) bool { return f.Name == r.Path })
+	if isFile && a.Decision.Files != nil && a.Decision.Files.Directory == appFiles.Directory {
+		return traffic.Reply{Status: 200, Body: []byte(fileContent), Complete: true}, nil
 	}
 	origin = cmp.Or(origin, replay.PrimaryOrigins(a.Forwarding)[0])
 	if n.apps[origin.Name] == nil {

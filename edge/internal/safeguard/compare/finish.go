@@ -30,6 +30,11 @@ func (p *plan) unfinishedPart(result *evidence.Impact) *unfinished {
 			hosts = append(hosts, c.group.host)
 		}
 	}
+	for _, c := range p.files {
+		if c.gap == gapTime && !slices.Contains(hosts, c.route.host) {
+			hosts = append(hosts, c.route.host)
+		}
+	}
 	if hosts == nil {
 		return nil
 	}
@@ -56,6 +61,7 @@ func (b *Backends) Unfinished(c *replay.Comparison, recorder *traffic.Recorder, 
 		ctx, cancel := context.WithTimeout(ctx, finishTimeout)
 		defer cancel()
 		p.addForwarded(ctx)
+		p.addFiles(ctx)
 		p.urls, p.patient, p.mayContact = min(left.urls, len(p.cases)), true, true
 		p.run(ctx)
 		return slices.DeleteFunc(p.result().Effects, func(e evidence.ImpactEffect) bool {

@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/replay"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/runner"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/shape"
 )
@@ -56,8 +57,8 @@ func (p *plan) judge(c *urlCase, now *fetched) (found *harm, judged bool) {
 	case c.group.moved:
 		return nil, c.public && class == 2 && now.Status < http.StatusBadRequest && !now.Failed()
 	case p.exposes(c, old, now):
-		return &harm{harmExposure, old.String(), "served to anyone"}, true
-	case denies(old.Status) && c.visited && replay.Missing(now.Status):
+		return &harm{harmExposure, old.String(), servedToAnyone}, true
+	case exposure.Denies(old.Status) && c.visited && replay.Missing(now.Status):
 		// Visitors reach something here with their credentials, and the new backend has nothing to protect.
 		return differs(harmStatus)
 	case class == 4:
@@ -241,6 +242,8 @@ func (p *plan) result() *evidence.Impact {
 	}
 	coverage.NeedsTrial = p.addLatency(all) || coverage.NeedsTrial
 	coverage.NeedsTrial = p.addFailedChecks(all) || coverage.NeedsTrial
+	coverage.NeedsTrial = p.addExposedFiles(all) || coverage.NeedsTrial
+	p.addOpened(all)
 	p.addBrokenAssets(all)
 	p.addHeaders(all)
 	p.addSessions(all)
@@ -269,10 +272,7 @@ func (p *plan) addHarm(all findings, c *urlCase) {
 		all.add(e, c.group)
 		return
 	}
-	// Each part of a site that becomes public needs its own consent, and it has no size.
-	e := p.effect(c.group.host, c.harm, c.group.cause+traffic.PathGroup(c.request.Path))
-	e.Kind, e.Example = evidence.KindExposure, c.example()
-	all.add(e)
+	all.add(p.exposureOf(c.group.groupKey, &c.request, c.harm.before))
 }
 
 // addWarning reports an origin of a new site that does not accept connections.

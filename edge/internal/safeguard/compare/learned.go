@@ -9,8 +9,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/learned"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/privacy"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/shape"
 	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
 )
 
@@ -59,6 +59,9 @@ func (p *plan) addLearned() {
 			c.visited, c.public = true, c.public || !e.SignedIn
 		} else if !c.closed && !e.SignedIn {
 			c.closed, c.preferred = true, closed < preferredClosed && c.turn == 0
+			if !e.Opened() {
+				c.storedStatus = e.Status
+			}
 			closed++
 		}
 	}
@@ -81,11 +84,7 @@ func anonymousRequest(e *learned.Entry) traffic.Request {
 func (p *plan) exposes(c *urlCase, old, now *fetched) bool {
 	// A front page is protected if it asks for a password. With 403 it is more often broken.
 	isProtected := c.visited || c.closed || old.Status == http.StatusUnauthorized
-	return denies(old.Status) && isProtected && now.Status/100 == 2 && !now.redirectedFrom(c) && !p.wasOpened(&c.request)
-}
-
-func denies(status int) bool {
-	return status == http.StatusUnauthorized || status == http.StatusForbidden
+	return exposure.Denies(old.Status) && isProtected && p.isNewlyServed(c, now)
 }
 
 // wasOpened reports whether anonymous clients got the page of r until the live version began to refuse
@@ -101,7 +100,7 @@ func (p *plan) wasOpened(r *traffic.Request) bool {
 		if s.Status/100 == 2 && s.At.After(lastSuccess) {
 			lastSuccess = s.At
 		}
-		if denies(s.Status) && (firstRefusal.IsZero() || s.At.Before(firstRefusal)) {
+		if exposure.Denies(s.Status) && (firstRefusal.IsZero() || s.At.Before(firstRefusal)) {
 			firstRefusal = s.At
 		}
 	}
@@ -119,8 +118,7 @@ func (p *plan) excuseFallbackPages() {
 			if front.request.Host != c.request.Host || front.request.Path != "/" || len(front.now) == 0 {
 				return false
 			}
-			now, other := shapes(c.now), shapes(front.now)
-			return now.Textual() && other.Textual() && len(shape.Distinction(now, other, func(string) bool { return true })) == 0
+			return samePage(c.now, front.now)
 		}
 		switch {
 		case !slices.ContainsFunc(p.cases, isSamePage):

@@ -17,6 +17,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/replay"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/runner"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -159,7 +160,7 @@ func (l *listing) addPage(source evidence.ListSource, r traffic.Request) {
 			e.Check = fmt.Sprint(addressOf(&r), " ", first) // a declared check follows no redirect
 		}
 		switch {
-		case denies(response.Status):
+		case exposure.Denies(response.Status):
 			e.Closed, e.Check = true, fmt.Sprint(addressOf(&r), " ", response.FirstStatus)
 			return runner.Result{}
 		case source == evidence.SourceFrontPage && replay.Missing(response.Status):
@@ -197,7 +198,9 @@ func lastResult(e *learned.Entry) (_ evidence.ListResult, detail string) {
 	switch {
 	case e.Pattern:
 		return evidence.ListNotRun, "it stands for private URLs, and is only replayed"
-	case closed != denies(status):
+	case e.Opened():
+		return evidence.ListFailed, "is " + servedToAnyone
+	case closed != exposure.Denies(status):
 		// A URL can admit some addresses and refuse others, so this shows no fault.
 		return evidence.ListNotRun, detail
 	case closed, status < http.StatusBadRequest:

@@ -49,6 +49,7 @@ type plan struct {
 	checks   []*checkCase
 	scans    []*namingPage
 	assets   []*assetCase
+	files    []*fileCase
 	// These are the numbers of cases, connects, remote checks and scans that may run.
 	urls, origins, checked, scanned int
 	mayContact                      bool // the plan may send requests to the live version's origins
@@ -121,6 +122,7 @@ type route struct {
 func (p *plan) build(ctx context.Context) {
 	if p.forwards {
 		p.addForwarded(ctx)
+		p.addFiles(ctx)
 	}
 	if p.forwards || p.change.Before == nil {
 		p.addNewSites()

@@ -50,6 +50,10 @@ func (p *plan) run(ctx context.Context) {
 		running.Go(func() { p.connect(ctx, c) })
 	}
 	running.Go(func() { p.runChecks(ctx) })
+	running.Go(func() { p.testClosed(ctx) })
+	if p.mayContact {
+		running.Go(func() { p.testFiles(ctx) })
+	}
 	for _, page := range p.scans[:p.scanned] {
 		running.Go(func() { p.scan(ctx, page) })
 	}

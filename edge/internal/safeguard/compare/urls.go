@@ -54,6 +54,10 @@ type urlCase struct {
 	gap      gap
 	judged   bool // the responses show what visitors would get
 	harm     *harm
+
+	// storedStatus is the refusal that the list has for a closed URL. opens is set by testClosed.
+	storedStatus int
+	opens        bool
 }
 
 func countClients(visits []*visit) int {

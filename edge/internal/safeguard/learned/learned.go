@@ -48,6 +48,8 @@ type Entry struct {
 	Status int `json:"status,omitzero"`
 	// Last is the status that a later client got, if that differs. See List.Record.
 	Last int `json:"last,omitzero"`
+	// Move is nil unless the entry is closed, and a change may have opened its URL.
+	Move *Move `json:"move,omitzero"`
 	// Local means that the node itself generated the response.
 	Local    bool  `json:"local,omitzero"`
 	Response Lines `json:"response,omitempty"`
@@ -165,6 +167,8 @@ type List struct {
 	entries map[uint64]*Entry
 	counts  [len(sectionLimits)]int
 	bytes   int64
+	// mayHaveMoves saves most requests a search of the entries.
+	mayHaveMoves bool
 }
 
 // Size returns the memory that l uses, in bytes.
@@ -200,6 +204,7 @@ func (l *List) Put(e Entry) (changed bool) {
 		l.entries = map[uint64]*Entry{}
 	}
 	l.entries[e.key()] = &e
+	l.mayHaveMoves = l.mayHaveMoves || e.Move != nil
 	l.counts[e.section()]++
 	l.bytes += e.size()
 	return changed

@@ -69,6 +69,10 @@ type swap struct {
 	sites map[string]bool // see Change.editedSites
 }
 
+func swapBetween(before, after *edge.View) problem.Swap {
+	return problem.Swap{Epoch: after.Epoch(), From: before.Generation(), To: after.Generation()}
+}
+
 // spares reports whether the change has left a host's site as it was.
 func (s swap) spares(host string) bool {
 	edited, isSite := s.sites[host]
@@ -104,7 +108,7 @@ func (r *Recorder) follow(c Change, before, after *edge.View) {
 	s := r.state(c.Before)
 	samples, _ := r.Samples(c.Before)
 	f := &followUp{zone: c.After.Config.ID, name: c.Name(), streaks: map[streakKey]*streak{}}
-	f.change = swap{problem.Swap{Epoch: after.Epoch(), From: before.Generation(), To: after.Generation()}, r.now(), c.editedSites()}
+	f.change = swap{swapBetween(before, after), r.now(), c.editedSites()}
 	f.recent = []swap{f.change}
 	earlier := s.followUp.Load()
 	f.learn(c, samples, s.entries(), s.history.all())

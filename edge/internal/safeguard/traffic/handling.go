@@ -126,14 +126,19 @@ func (h *Handling) Affects(r *Request) bool {
 	if h.all || (r.TLSVersion != 0 && h.tls) {
 		return true
 	}
+	return h.differs(ownRequest(r, h.change.Name()))
+}
+
+// ownRequest prepares a request that the node has made up for the rules of a zone.
+func ownRequest(r *Request, zoneName string) *decision.Request {
 	request := decision.Request{Request: rules.Request{
 		Host: r.Host, Method: r.Method, Path: r.Path, Query: r.Query, Scheme: "http", Version: "1.1", Header: r.Header, Client: r.Peer,
-		SNI: r.SNI, Zone: h.change.Name(), Authority: r.Host, Target: r.Target(), Original: r.Target(),
+		SNI: r.SNI, Zone: zoneName, Authority: r.Host, Target: r.Target(), Original: r.Target(),
 	}}
 	if r.TLSVersion != 0 {
 		request.Scheme, request.TLSVersion = "https", "1.3"
 	}
-	return h.differs(&request)
+	return &request
 }
 
 // differs reports whether the change handles r differently. It does not modify r.

@@ -78,8 +78,9 @@ func (v *Visit) learn(status int) {
 		if v.secure && e.TLSVersion == 0 { // a trusted proxy has terminated TLS
 			e.TLSVersion = tls.VersionTLS13
 		}
-		changed := list.Record(&e)
-		if isServerError || !l.locate(&e, list) {
+		withheld, changed := l.followMoves(list, &e)
+		changed = list.Record(&e) || changed
+		if withheld || isServerError || !l.locate(&e, list) {
 			return changed
 		}
 		return list.Put(e) || changed

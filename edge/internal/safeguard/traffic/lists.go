@@ -145,7 +145,11 @@ func RestoreLists(r *Recorder, view *edge.View, data []byte) error {
 			r.listDrops.Add(1)
 			return
 		}
-		r.editList(r.state(z), z.Owner(), func(list *learned.List) bool {
+		s := r.state(z)
+		r.editList(s, z.Owner(), func(list *learned.List) bool {
+			if e.Move != nil {
+				r.moved.Store(id, s)
+			}
 			if !list.Has(&e) { // otherwise a client has just used it
 				list.Put(e)
 			}

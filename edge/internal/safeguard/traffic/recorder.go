@@ -40,6 +40,7 @@ type Recorder struct {
 	hosts       atomic.Int64
 	followed    atomic.Int64 // the hosts and path groups of all followUps
 	following   sync.Map     // the zoneStates whose followUp has raised an alarm, by zone.ID
+	moved       sync.Map     // the zoneStates whose list may have a learned.Move, by zone.ID
 	redirects   redirectChains
 
 	exemplarBytes fair.Budget
@@ -147,6 +148,7 @@ func (r *Recorder) Swapping(before, after *edge.View) {
 			r.changeState(Change{Before: was})
 		}
 		r.follow(c, before, after)
+		r.markMoved(c, swapBetween(before, after))
 		s := r.changeState(c)
 		for _, w := range watches {
 			if z := w.zones[c.Zone().Apex()]; z != nil && z.replaced(now, s) && s != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/pool"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/filesample"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -48,6 +49,8 @@ type Proxy interface {
 	Connect(ctx context.Context, z *edge.Zone, host string, origin *pool.Origin, record edge.Origin) error
 	// CheckFiles implements CheckFiles.
 	CheckFiles(z *edge.Zone, files zone.Files) (warnings []string, _ error)
+	// SampleFiles implements SampleFiles.
+	SampleFiles(z *edge.Zone, files zone.Files, start string) []filesample.File
 }
 
 // ErrNotSent is wrapped by errors that say nothing about a backend, because the node did not
@@ -119,5 +122,22 @@ func CheckFiles(ctx context.Context, r *Recorder, z *edge.Zone, files zone.Files
 		return warnings, err
 	case <-ctx.Done():
 		return nil, errors.New("directory " + files.Directory + " could not be opened in time")
+	}
+}
+
+// SampleFiles returns a sample of the files below start that the node would send from a directory.
+func SampleFiles(ctx context.Context, r *Recorder, z *edge.Zone, files zone.Files, start string) ([]filesample.File, error) {
+	p, err := r.loadProxy()
+	if err != nil {
+		return nil, err
+	}
+	// A call to a file system cannot be interrupted.
+	result := make(chan []filesample.File, 1)
+	go func() { result <- p.SampleFiles(z, files, start) }()
+	select {
+	case sample := <-result:
+		return sample, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
 	}
 }

@@ -1,0 +1,84 @@
+package compare
+
+import (
+	"context"
+	"slices"
+	"strconv"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/replay"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/shape"
+)
+
+// This file tests closed URLs without the old backend, because overload is a common reason to replace
+// one. If strangers got 401 for /admin, and the old backend now takes too long to say so, the stored
+// 401 stands in for its response.
+
+const servedToAnyone = "served to anyone"
+
+// testClosed requests the closed URLs from the new backend alone. It runs beside the comparison, which
+// can spend all of its time waiting for the old backend.
+func (p *plan) testClosed(ctx context.Context) {
+	timeout := 2 * newTimeout // for a URL and the front page
+	if p.patient {
+		timeout = finishTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var running errgroup.Group
+	running.SetLimit(concurrentURLs)
+	for _, c := range p.cases[:p.urls] {
+		// If anonymous visitors also get the page, its stored refusal may be out of date.
+		if c.storedStatus != 0 && !c.public && !c.group.moved {
+			running.Go(func() error {
+				c.opens = p.servesAnyone(ctx, c)
+				return nil
+			})
+		}
+	}
+	_ = running.Wait() // no task returns an error
+}
+
+// servesAnyone reports whether the new backend has a page for c, other than its fallback page.
+func (p *plan) servesAnyone(ctx context.Context, c *urlCase) bool {
+	now := p.fetch(ctx, p.After, c, c.origin)
+	if !p.isNewlyServed(c, now) {
+		return false
+	}
+	if c.request.Path == "/" {
+		return true
+	}
+	front := p.fetch(ctx, p.After, &urlCase{request: frontPageOf(p.After, c.request.Host)}, c.origin)
+	return !samePage([]*fetched{now}, []*fetched{front})
+}
+
+// isNewlyServed reports whether now is the page of a refused URL, and serving it is not a repair.
+func (p *plan) isNewlyServed(c *urlCase, now *fetched) bool {
+	return now.Status/100 == 2 && !now.redirectedFrom(c) && !p.wasOpened(&c.request)
+}
+
+func samePage(a, b []*fetched) bool {
+	first, second := shapes(a), shapes(b)
+	return first.Textual() && second.Textual() && len(shape.Distinction(first, second, func(string) bool { return true })) == 0
+}
+
+// addOpened adds an effect for each closed URL that opens, and whose comparison has no result.
+func (p *plan) addOpened(all findings) {
+	for _, c := range p.cases {
+		oldServes := slices.ContainsFunc(c.old, func(f *fetched) bool { return f.FirstStatus/100 == 2 })
+		if c.opens && c.gap != "" && !oldServes {
+			all.add(p.exposureOf(c.group.groupKey, &c.request, strconv.Itoa(c.storedStatus)))
+		}
+	}
+}
+
+// exposureOf returns the effect that a refused URL becomes public. Each part of a site needs its own
+// consent, which does not depend on how the exposure was found, and has no size.
+func (p *plan) exposureOf(g groupKey, r *traffic.Request, before string) evidence.ImpactEffect {
+	e := p.effect(g.host, &harm{harmExposure, before, servedToAnyone}, g.cause+traffic.PathGroup(r.Path))
+	e.Kind, e.Example = evidence.KindExposure, replay.Example(r)
+	return e
+}

@@ -1,0 +1,132 @@
+package compare
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/filesample"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// fileContent is the body of each of node.files.
+const fileContent = "file"
+
+func (n *node) SampleFiles(*edge.Zone, zone.Files, string) []filesample.File { return n.files }
+
+// exposures lists the effects that concern access.
+func exposures(impact *evidence.Impact) string {
+	var all []string
+	for _, e := range impact.Effects {
+		switch e.Kind {
+		case evidence.KindExposure:
+			all = append(all, e.Example+": "+e.Before)
+		case evidence.KindWarning:
+			all = append(all, "warning")
+		}
+	}
+	slices.Sort(all)
+	return strings.Join(all, "; ")
+}
+
+func withSite(b zone.LoadBalancer) edit {
+	return func(z *zone.Zone) {
+		b.Pools = []string{zone.DefaultPool}
+		z.LoadBalancers = map[zone.Name]zone.LoadBalancer{zone.MustName(www): b}
+	}
+}
+
+var appFiles = &zone.Files{Directory: "/srv/app", Fallback: zone.FallbackOrigin}
+
+func TestDirectoryTakesOverFromAnOrigin(t *testing.T) {
+	data := func(h http.HandlerFunc) http.HandlerFunc {
+		mux := http.NewServeMux()
+		mux.Handle("/", fixed(200, fileContent))
+		mux.Handle("/data/", h)
+		return mux.ServeHTTP
+	}
+	prefix := func(o zone.PathOptions) edits {
+		return edits{withSite(zone.LoadBalancer{Files: appFiles, Paths: map[string]zone.PathOptions{"/data": o}})}
+	}
+	files, routed := edits{withSite(zone.LoadBalancer{Files: appFiles})}, prefix(zone.PathOptions{Pool: zone.DefaultPool})
+	release := edits{withSite(zone.LoadBalancer{Files: &zone.Files{Directory: "/srv/v1", Fallback: zone.FallbackOrigin}})}
+	denied := data(fixed(403, ""))
+	const database = "GET /data/app.sqlite: "
+	for name, c := range map[string]struct {
+		old           http.HandlerFunc
+		before, after edits
+		want          string
+	}{
+		"public":             {fixed(200, fileContent), nil, files, ""},
+		"denied":             {denied, nil, files, database + "403"},
+		"behind a sign-in":   {data(http.RedirectHandler("/login.php", 302).ServeHTTP), nil, files, database + "redirected to sign in"},
+		"internal":           {data(http.NotFound), nil, files, database + "404"},
+		"new files":          {http.NotFound, nil, files, ""},
+		"left to the origin": {denied, nil, routed, ""},
+		"no longer left":     {denied, routed, files, database + "403"},
+		"with a password":    {denied, nil, prefix(zone.PathOptions{Auth: &zone.Auth{Pool: zone.DefaultPool, Path: "/"}}), ""},
+		"next release":       {fixed(401, ""), release, files, database + "401"},
+		"origin hangs":       {after(time.Hour), nil, files, "warning"},
+		"no_compare":         {denied, nil, append(edits{set("no_compare")}, files...), "warning"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n := newNode(site(c.before...))
+			n.apps["old"] = c.old
+			n.files = []filesample.File{{Name: "/data/app.sqlite"}, {Name: "/a.css", Kind: filesample.Asset}}
+			if got := exposures(n.compare(100, site(c.after...))); got != c.want {
+				t.Errorf("%s: got %q, want %q", name, got, c.want)
+			}
+			if strings.Contains(fmt.Sprint(n.sent), ".php") {
+				t.Errorf("%s: sent %v", name, n.sent)
+			}
+		})
+	}
+}
+
+func TestFilesAreBoundedAndNoScriptIsRequested(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(site())
+		n.files = []filesample.File{{Name: "/config.php.bak", Kind: filesample.Script}}
+		for i := range 2 * maxZoneFiles {
+			n.files = append(n.files, filesample.File{Name: fmt.Sprint("/", i, ".txt")})
+		}
+		next := site(withSite(zone.LoadBalancer{Files: appFiles}))
+		if n.compare(0, next); n.sent != nil {
+			t.Errorf("without a budget, sent %v", n.sent)
+		}
+		got, sent := exposures(n.compare(100, next)), fmt.Sprint(n.sent)
+		if got != "GET /config.php.bak: a script's source" || strings.Contains(sent, ".php") || strings.Count(sent, ".txt") != 2*(maxZoneFiles-1) {
+			t.Errorf("got %q after %d requests", got, len(n.sent))
+		}
+	})
+}
+
+func TestStoredStatusStandsInForTheOldBackend(t *testing.T) {
+	for name, c := range map[string]struct {
+		old, next http.HandlerFunc
+		want      string
+	}{
+		"slow":              {after(4 * time.Second), oldShop, "GET /mine: 401"},
+		"down":              {nil, after(50 * time.Millisecond), "GET /mine: 401"},
+		"still closed":      {nil, fixed(401, ""), ""},
+		"only the fallback": {nil, fixed(200, shell), ""},
+		"already open":      {oldShop, oldShop, ""},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n := newNode(site())
+			n.apps["old"], n.apps["next"] = c.old, c.next
+			n.browse()
+			n.status = 401
+			n.visit(8, "GET /mine")
+			if got := exposures(n.compare(100, site(serve("next")))); got != c.want {
+				t.Errorf("%s: got %q, want %q", name, got, c.want)
+			}
+		})
+	}
+}

@@ -1,0 +1,220 @@
+package compare
+
+import (
+	"context"
+	"net/http"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/replay"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
+	"github.com/guardyn-edge/guardyn/internal/config/exposure"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/filesample"
+	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
+)
+
+// This file tests a directory that takes over paths from an origin. Say nginx denies /data, and the
+// site begins to serve nginx's root itself. No visitor has asked for /data/app.sqlite, so no sample
+// shows that it opens. The node finds the file in the directory, and requests it from the origin.
+
+const (
+	// maxZoneFiles limits the files that one comparison tests for a zone.
+	maxZoneFiles = 100
+	// filesTimeout limits the requests for all of them. A trial repeats a test that is unfinished.
+	filesTimeout = 2500 * time.Millisecond
+)
+
+// fileCase is a file that the candidate serves to anyone, at a URL that the live version forwards.
+type fileCase struct {
+	kind    filesample.Kind
+	request traffic.Request
+	route   *route
+	turn    int // the position among the files of its directory
+
+	old, now traffic.Reply // without their bodies
+	gap      gap
+}
+
+// addFiles adds a sample of each directory that takes over paths from an origin.
+func (p *plan) addFiles(ctx context.Context) {
+	for _, d := range balancer.Directories(p.change.After.Config) {
+		if p.mayTakeOver(d) {
+			p.addFilesOf(ctx, d)
+		}
+	}
+	slices.SortStableFunc(p.files, func(a, b *fileCase) int { return a.turn - b.turn })
+	p.files = p.files[:min(len(p.files), maxZoneFiles)]
+	if p.change.After.Config.Settings.NoCompare {
+		p.skipFiles(gapOptedOut)
+	}
+}
+
+// skipFiles records why no file is requested.
+func (p *plan) skipFiles(why gap) {
+	for _, c := range p.files {
+		c.gap = why
+	}
+}
+
+// mayTakeOver saves reading a directory whose site has no origin, or routes its requests as before.
+func (p *plan) mayTakeOver(d balancer.Directory) bool {
+	was, now := p.change.Before.Config, p.change.After.Config
+	site := was.LoadBalancers[d.Host]
+	hadOnlyFiles := site.Files != nil && len(was.Pools) == 0
+	if hadOnlyFiles || !new(decision.Decision).HasBackend(p.change.Before, d.Host.String()) {
+		return false
+	}
+	return !reflect.DeepEqual([]any{site, was.Rulesets, was.Lists}, []any{now.LoadBalancers[d.Host], now.Rulesets, now.Lists})
+}
+
+func (p *plan) addFilesOf(ctx context.Context, d balancer.Directory) {
+	host := strings.Replace(d.Host.String(), "*", "any", 1)
+	stripped := p.change.After.Sites.Site(host).Route(d.Prefix).Strip
+	start := requesttarget.DecodePath(strings.TrimPrefix(d.Prefix, stripped)) + "/"
+	files, err := traffic.SampleFiles(ctx, p.recorder, p.change.After, d.Files, start)
+	if err != nil {
+		p.unfinished = true
+		return
+	}
+	turn := 0
+	for _, f := range files {
+		c := &fileCase{kind: f.Kind, request: frontPageOf(p.Before, host), turn: turn}
+		c.request.Path = stripped + requesttarget.SpellPath(f.Path())
+		c.route = p.routeOf(&c.request)
+		if c.route != nil && c.isTakenOverBy(d) {
+			c.request = *c.route.before.Last // after any redirect to HTTPS
+			p.files = append(p.files, c)
+			turn++
+		}
+		if turn == maxZoneFiles {
+			return
+		}
+	}
+}
+
+// isTakenOverBy reports whether the file's URL went to an origin, and d now serves it to anyone.
+func (c *fileCase) isTakenOverBy(d balancer.Directory) bool {
+	before, after := c.route.before, c.route.after
+	was, now := before.Decision, after.Decision
+	switch {
+	case !was.ReachesOrigin() || len(was.Auth) > 0 || was.SameFiles(now):
+		return false
+	case now.Files == nil || now.Files.Directory != d.Directory:
+		return false
+	case before.Request.Path != c.request.Path || after.Request.Path != c.request.Path:
+		return false // a redirect or rewrite leads elsewhere, perhaps to a script
+	case was.Files != nil:
+		return c.kind == filesample.Data // the origin has never known the assets of a new release
+	}
+	return true
+}
+
+// testFiles requests the files from both versions.
+func (p *plan) testFiles(ctx context.Context) {
+	timeout := filesTimeout
+	if p.patient {
+		timeout = finishTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var running errgroup.Group
+	running.SetLimit(concurrentURLs)
+	for _, c := range p.files {
+		if c.kind != filesample.Script {
+			running.Go(func() error {
+				c.gap = p.testFile(ctx, c)
+				return nil
+			})
+		}
+	}
+	_ = running.Wait() // no task returns an error
+}
+
+func (p *plan) testFile(ctx context.Context, c *fileCase) (why gap) {
+	c.now, why = p.requestFile(ctx, p.After, c)
+	if why == "" && c.now.Status == http.StatusOK {
+		c.old, why = p.requestFile(ctx, p.Before, c)
+	}
+	return why
+}
+
+// requestFile follows no redirect, because that could lead to a script.
+func (p *plan) requestFile(ctx context.Context, v *edge.View, c *fileCase) (traffic.Reply, gap) {
+	if ctx.Err() != nil {
+		return traffic.Reply{}, gapTime
+	}
+	reply, err := traffic.Send(ctx, p.recorder, v, &c.request)
+	reply.Body = nil
+	switch {
+	case err != nil:
+		return reply, gapTime
+	case reply.Status == http.StatusTooManyRequests:
+		return reply, gapUnsteady
+	case reply.Status >= http.StatusInternalServerError:
+		return reply, gapOldFailed
+	}
+	return reply, ""
+}
+
+// refusal describes how the origin kept a file from visitors, or returns "" if it did not.
+func (p *plan) refusal(c *fileCase) string {
+	switch status := c.old.Status; {
+	case c.kind == filesample.Script:
+		return "a script's source"
+	case exposure.Denies(status):
+		return strconv.Itoa(status)
+	case exposure.AsksToSignIn(status, c.old.Header.Get("Location")):
+		return "redirected to sign in"
+	case replay.Missing(status) && c.kind == filesample.Data && p.originHasDirectoryOf(c):
+		return strconv.Itoa(status) // as for nginx's "internal"
+	}
+	return ""
+}
+
+// originHasDirectoryOf reports whether the origin seems to serve the very directory of a file: it has
+// each of the sampled assets that it does not deny, and at least one. Otherwise a 404 means only that
+// the file is new.
+func (p *plan) originHasDirectoryOf(c *fileCase) (has bool) {
+	for _, other := range p.files {
+		if other.kind != filesample.Asset || other.route.after.Decision.Files != c.route.after.Decision.Files {
+			continue
+		}
+		isSame := other.old.Status == http.StatusOK && other.old.Size == other.now.Size
+		if !isSame && !exposure.Denies(other.old.Status) {
+			return false
+		}
+		has = has || isSame
+	}
+	return has
+}
+
+// addExposedFiles adds an effect for the files that the origin refused, and a warning for those that
+// could not be tested. It reports whether a trial could test more of them.
+func (p *plan) addExposedFiles(all findings) (needsTrial bool) {
+	untested := map[string][]gap{}
+	for _, c := range p.files {
+		if before := p.refusal(c); before != "" {
+			all.add(p.exposureOf(c.route.groupKey, &c.request, before))
+		} else if c.gap != "" {
+			untested[c.route.host] = append(untested[c.route.host], c.gap)
+		}
+		needsTrial = needsTrial || c.gap == gapTime
+	}
+	for host, gaps := range untested {
+		text := plural.Count(len(gaps), "sampled file") + " could not be tested (" + string(gaps[0]) + "); check that the directory holds nothing private"
+		e := p.effect(host, &harm{harmExposure, "forwarded", text}, "")
+		e.Kind, e.Harmful = evidence.KindWarning, false
+		all.add(e)
+	}
+	return needsTrial
+}

@@ -1,0 +1,36 @@
+package regression
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// HasConsent reports whether one of the changes that can have opened a URL was accepted with that
+// effect. As in accepts, blanket consent does not count.
+func (s *Regressions) HasConsent(ctx context.Context, id zone.ID, o problem.Opening) (bool, error) {
+	suspects, err := s.suspectsOf(ctx, suspectKey{id, [problem.MaxSwaps]problem.Swap{o.Swap}, model.MaxPage})
+	if err != nil {
+		return false, err
+	}
+	opens := func(e evidence.ImpactEffect) bool {
+		_, example, _ := strings.Cut(e.Example, " ")
+		sameHost := e.Name == o.Host || strings.HasPrefix(e.Name, "*.")
+		return e.Kind == evidence.KindExposure && sameHost && firstSegment(example) == firstSegment(o.Path)
+	}
+	return slices.ContainsFunc(suspects, func(e *timeline.Entry) bool {
+		return wasSafe(e) && slices.ContainsFunc(e.Change.Content.Effects, opens)
+	}), nil
+}
+
+// firstSegment returns the part of a site that one consent covers.
+func firstSegment(path string) string {
+	segment, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	return segment
+}
