@@ -159,10 +159,9 @@ func (p frontProxy) uploadChunked() {
 
 func TestIntegrationPHPReceivesChunkedUploads(t *testing.T) {
 	t.Parallel()
-	dir, php, apache := t.TempDir(), freeAddr(t), freeAddr(t)
+	dir, apache := t.TempDir(), freeAddr(t)
 	writeIn(t, dir, "put.php", `<?php $body = file_get_contents('php://input'); echo strlen($body), ' ', hash('sha256', $body);`)
-	startListener(t, php, "php-fpm", "-n", "-F", "-R", "-y", writeIn(t, dir, "php.conf",
-		fmt.Sprintf("[global]\nerror_log = %s/php.log\n[www]\nlisten = %s\npm = static\npm.max_children = 2\n", dir, php)))
+	php := startPHP(t, dir)
 	var config strings.Builder
 	for _, module := range []string{"mpm_event", "authz_core", "proxy", "proxy_fcgi"} {
 		fmt.Fprintf(&config, "LoadModule %s_module /usr/lib/apache2/modules/mod_%[1]s.so\n", module)

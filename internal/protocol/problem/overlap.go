@@ -28,12 +28,7 @@ func (o Overlap) Compare(p Overlap) int {
 
 // AddOverlap adds an overlap of a zone to r.
 func AddOverlap(r *Report, zoneID string, o Overlap) {
-	if r.Zones == nil {
-		r.Zones = map[string]Share{}
-	}
-	s := r.Zones[zoneID]
-	s.Overlaps = append(s.Overlaps, o)
-	r.Zones[zoneID] = s
+	r.edit(zoneID, func(s *Share) { s.Overlaps = append(s.Overlaps, o) })
 }
 
 type zoneOverlap struct {

@@ -23,7 +23,10 @@ import (
 
 const siteVerifyHelp = `Send the distinct GET and HEAD requests of an access log to the old web server and to a node that
 serves the site, and group the differences by cause. Pages that would become public come first.
-Publish the site before you run this. The command needs no token, and changes nothing in Guardyn.
+Publish the site before you run this. The command changes nothing in Guardyn.
+
+A sample of the site's files is tested too, because private files are rarely in a log. They must be
+on this machine. Without a token, name their directories with --files.
 
 Logs can come from nginx, Apache, Caddy, Traefik or Docker, or list URLs, and can be gzipped.
 - reads standard input. Both servers get HOST in the Host header and as the TLS server name.
@@ -37,8 +40,8 @@ follow from how nodes work, such as 308 for 301, are expected, and are only expl
 
 // siteVerifyFlags holds the flags that need parsing after the command line has been read.
 type siteVerifyFlags struct {
-	old, node, skip, ca string
-	logs, headers       []string
+	old, node, skip, ca  string
+	logs, headers, files []string
 }
 
 func (a *app) siteVerifyCommand() *cobra.Command {
@@ -72,6 +75,7 @@ func (a *app) siteVerifyCommand() *cobra.Command {
 	flags.StringVar(&f.node, "node", "", "the `ADDRESS` of a node, in the same form")
 	flags.StringArrayVar(&f.logs, "log", nil, "the old server's access log `FILE`; further files can follow")
 	flags.StringArrayVar(&f.headers, "header", nil, "also compare each request with this header, as `'NAME: VALUE'`; @FILE reads it from a file; repeatable")
+	flags.StringArrayVar(&f.files, "files", nil, "test the files that the node serves from `[PREFIX=]DIR`, instead of looking up the site's directories; repeatable")
 	flags.StringVar(&f.skip, "skip", "", "do not send the requests whose path and query match this `PATTERN` (RE2)")
 	flags.BoolVar(&o.SendSecrets, "send-secrets", false, "also send URLs that seem to hold a secret; this can repeat a visitor's action")
 	flags.IntVar(&o.Sample, "sample", 0, "send only `N` requests for each directory, extension and logged status; 0 means all")
@@ -117,6 +121,13 @@ func (f *siteVerifyFlags) parse(in *optionInput, o *siteverify.Options) (err err
 		}
 		o.Header.Add(name, value)
 	}
+	for _, text := range f.files {
+		d := siteverify.ParseDirectory(text)
+		if info, err := os.Stat(d.Path); err != nil || !info.IsDir() {
+			return usagef(cmd, "--files: %q is not a directory on this machine", d.Path)
+		}
+		o.Directories = append(o.Directories, d)
+	}
 	if f.ca != "" {
 		o.Roots, err = systemRootsWith(f.ca)
 	}
@@ -160,6 +171,10 @@ func (a *app) verifySite(ctx context.Context, paths []string, o siteverify.Optio
 		logs = append(logs, siteverify.Log{Name: path, Reader: file})
 		progress.add(file)
 	}
+	var lookupErr error
+	if o.Directories == nil {
+		o.Directories, lookupErr = a.siteDirectories(ctx, &o)
+	}
 	o.Progress = progress.show
 	// The set of distinct requests is most of the heap, and holds no pointers, so collections are cheap.
 	defer debug.SetGCPercent(debug.SetGCPercent(50))
@@ -173,6 +188,10 @@ func (a *app) verifySite(ctx context.Context, paths []string, o siteverify.Optio
 	}
 	if report == nil {
 		return err
+	}
+	if lookupErr != nil {
+		const format = "no file was tested, because the site could not be looked up (%v); if it serves a directory, name that with --files"
+		report.Warnings = append(report.Warnings, fmt.Sprintf(format, lookupErr))
 	}
 	if printErr := a.printSiteVerification(report); err != nil || printErr != nil {
 		return errors.Join(err, printErr)

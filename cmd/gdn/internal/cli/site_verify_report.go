@@ -26,6 +26,12 @@ func (a *app) printSiteVerification(r *siteverify.Report) error {
 	if r.Secret > 0 {
 		a.notef("Skipped %s whose URL seems to hold a secret; if repeating such links is harmless, add --send-secrets.\n", count(r.Secret, "request"))
 	}
+	if r.Files > 0 {
+		a.printf("%s tested for exposure\n", count(r.Files, "sampled file"))
+	}
+	for _, text := range r.Warnings {
+		a.notef("warning: %s\n", text)
+	}
 	if r.Unreadable > 0 {
 		a.notef("warning: %s could not be read; the first is %s\n", count(r.Unreadable, "line"), r.FirstUnreadable)
 	}

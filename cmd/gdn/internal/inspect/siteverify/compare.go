@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
+	"github.com/guardyn-edge/guardyn/internal/sys/staticfiles"
 )
 
 // rounds is how often a request is sent before a difference counts. What the old server's own responses
@@ -54,15 +57,43 @@ func (v *verification) compare(ctx context.Context, r request) result {
 			continue
 		}
 		found = p.judge()
-		if !slices.ContainsFunc(found, func(f finding) bool { return !f.expected }) {
+		if !slices.ContainsFunc(found, isDifference) {
 			break
 		}
 	}
 	old, now := p.last()
+	if slices.ContainsFunc(found, isDifference) && now.err == nil {
+		if explained := v.explainSpelling(ctx, p); explained != nil {
+			return result{explained, old, now}
+		}
+	}
 	if slices.ContainsFunc(found, changesPage) && p.mayBeBarePrefix() && v.servesAsWithSlash(ctx, p) {
 		found = []finding{expected(Status, "a prefix also covers its path without the final slash")}
 	}
 	return result{found, old, now}
+}
+
+func isDifference(f finding) bool { return !f.expected }
+
+// explainSpelling returns the findings for a target that nodes do not forward as it is, and nil for any
+// other. Only scanners send those, and no option changes how nodes read them.
+func (v *verification) explainSpelling(ctx context.Context, p *pair) []finding {
+	_, now := p.last()
+	parsed, err := requesttarget.Parse(p.target)
+	switch {
+	case err != nil && now.status == http.StatusBadRequest:
+		return []finding{expected(Status, "nodes reject a malformed or ambiguous URL")}
+	case err != nil || parsed.Forwarded == p.target:
+		return nil
+	}
+	found := []finding{expected(Status, "nodes resolve the dot segments of a path")}
+	if v.skips(parsed.Forwarded) {
+		return found
+	}
+	// The node has served /a/../admin as /admin, so that is the page which must not differ.
+	resolved := p.request
+	resolved.target = parsed.Forwarded
+	return append(found, v.compare(ctx, resolved).findings...)
 }
 
 func (v *verification) newPair(r request) *pair {
@@ -93,13 +124,15 @@ func changesPage(f finding) bool { return !f.expected && f.code != Header && f.c
 // mayBeBarePrefix reports whether the request may be for /api, where the old server has only /api/. That
 // then redirects to the final slash, or treats the path like any that does not exist.
 func (p *pair) mayBeBarePrefix() bool {
-	old, _ := p.last()
+	old, now := p.last()
 	path, _, _ := strings.Cut(p.target, "?")
 	if p.problem() != "" || strings.HasSuffix(path, "/") {
 		return false
 	}
 	if isRedirect(old.status) {
-		return sameURL(old.location, withSlash(p.target))
+		// Without the redirect, a browser resolves the relative links of /app against / instead of /app/.
+		breaksLinks := isSuccess(now.status) && staticfiles.IsPage(now.header.Get("Content-Type"))
+		return sameURL(old.location, withSlash(p.target)) && !breaksLinks
 	}
 	return old.status == http.StatusNotFound || old.resembles(p.oldMissing, p.method)
 }

@@ -50,6 +50,9 @@ type Report struct {
 	Unreached int `json:"unreached"`
 	// Admitted counts the requests that got 403 in the log, but that both servers served now.
 	Admitted int `json:"admitted"`
+	// Files counts the files of directories that were tested. Warnings says what that test has left open.
+	Files    int      `json:"files"`
+	Warnings []string `json:"warnings,omitempty"`
 
 	Differences []*Group `json:"differences"`
 	// Expected holds the differences that follow from how nodes work, and those that Options.Ignore names.

@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/privacy"
 	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
@@ -19,7 +19,7 @@ func wasServed(status int) bool  { return isSuccess(status) || status == http.St
 func isRedirect(status int) bool { return status/100 == 3 && status != http.StatusNotModified }
 func isMissing(status int) bool  { return status == http.StatusNotFound || status == http.StatusGone }
 func isBlock(status int) bool    { return status == http.StatusForbidden || status == statusClosed }
-func isDenial(status int) bool   { return status == http.StatusUnauthorized || isBlock(status) }
+func isDenial(status int) bool   { return exposure.Denies(status) || status == statusClosed }
 
 func isUnavailable(r *response) bool { return r.status == http.StatusServiceUnavailable }
 
@@ -27,11 +27,7 @@ func isPermanent(status int) bool {
 	return status == http.StatusMovedPermanently || status == http.StatusPermanentRedirect
 }
 
-var signInPage = regexp.MustCompile(`(?i)log[_-]?in|sign[_-]?in|auth|sso`)
-
-func asksToSignIn(r *response) bool {
-	return isRedirect(r.status) && !isPermanent(r.status) && signInPage.MatchString(r.location)
-}
+func asksToSignIn(r *response) bool { return exposure.AsksToSignIn(r.status, r.location) }
 
 func expected(code, message string) finding {
 	return finding{code: code, message: message, expected: true}

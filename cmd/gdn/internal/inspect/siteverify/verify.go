@@ -50,6 +50,8 @@ type Options struct {
 	SendSecrets bool
 	// Sample, if not 0, limits the requests of each kind. See kindOf.
 	Sample int
+	// Directories holds those whose files are tested, beside the requests of the logs.
+	Directories []Directory
 	// Ignore lists the codes and the header names whose differences are expected.
 	Ignore []string
 	// Progress, if not nil, is called after each line or request, but never concurrently.
@@ -94,6 +96,11 @@ func Run(ctx context.Context, logs []Log, o Options) (*Report, error) {
 	for _, log := range logs {
 		if readErr == nil {
 			readErr = v.read(comparing, log, running)
+		}
+	}
+	for _, d := range o.Directories {
+		if readErr == nil {
+			v.testFiles(comparing, &d, running)
 		}
 	}
 	err := errors.Join(running.Wait(), readErr, ctx.Err())
@@ -146,7 +153,7 @@ func (v *verification) admit(r *Report, file string, e *accesslog.Entry) bool {
 		r.OtherMethods++
 	case e.Host != "" && e.Host != v.Host:
 		r.OtherHosts++
-	case v.Skip != nil && v.Skip.MatchString(e.Target):
+	case v.skips(e.Target):
 		r.Skipped++
 	case !v.isFirst(e):
 		r.Repeated++
@@ -160,6 +167,8 @@ func (v *verification) admit(r *Report, file string, e *accesslog.Entry) bool {
 	}
 	return false
 }
+
+func (v *verification) skips(target string) bool { return v.Skip != nil && v.Skip.MatchString(target) }
 
 func canSend(target string) bool {
 	_, err := targetURL(target)
@@ -229,6 +238,11 @@ func (v *verification) compareEntry(ctx context.Context, e *accesslog.Entry) err
 		v.record(report, e, findings)
 		report.countReach(e.Status, anonymous, last)
 	})
+	return v.checkServers(last)
+}
+
+// checkServers fails if a server seems to be down.
+func (v *verification) checkServers(last result) error {
 	for s, got := range map[*server]*response{v.old: last.old, v.node: last.now} {
 		if got.err != nil && s.failures.Load() >= maxFailures {
 			return fmt.Errorf("%s at %s has stopped responding: %w", s.name, s.address, got.err)
@@ -239,6 +253,13 @@ func (v *verification) compareEntry(ctx context.Context, e *accesslog.Entry) err
 
 func (v *verification) record(r *Report, e *accesslog.Entry, findings []finding) {
 	r.Requests++
+	if v.addFindings(r, e, findings) {
+		r.Matched++
+	}
+}
+
+// addFindings adds the findings for a request, and reports whether all are expected.
+func (v *verification) addFindings(r *Report, e *accesslog.Entry, findings []finding) bool {
 	matched := true
 	for _, f := range findings {
 		if !f.expected && v.ignores(f) {
@@ -247,9 +268,7 @@ func (v *verification) record(r *Report, e *accesslog.Entry, findings []finding)
 		matched = matched && f.expected
 		r.add(e, f)
 	}
-	if matched {
-		r.Matched++
-	}
+	return matched
 }
 
 func (v *verification) ignores(f finding) bool {

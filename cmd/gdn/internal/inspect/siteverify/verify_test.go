@@ -89,6 +89,13 @@ func TestJudgement(t *testing.T) {
 		}
 		ok()(w, r)
 	}
+	rejectsDots := func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.URL.Path, "..") {
+			w.WriteHeader(http.StatusBadRequest)
+			return
+		}
+		ok()(w, r)
+	}
 	for name, tc := range map[string]struct {
 		old, node http.HandlerFunc
 		want      string // the only difference, or "" for none
@@ -105,6 +112,9 @@ func TestJudgement(t *testing.T) {
 		"lost upgrade":        {old: to(301, "https://example.com/a"), node: to(301, "/a"), want: "redirect: the redirect leads elsewhere"},
 		"permanent redirect":  {old: to(302, "/new"), node: to(308, "/new"), want: "redirect: a temporary redirect becomes permanent"},
 		"lost slash":          {old: slash, node: reply(404, ""), want: "redirect: 301 becomes 404"},
+		"page without slash":  {old: slash, node: ok(html), want: "redirect: 301 becomes 200"},
+		"dots reach a secret": {old: reply(403, ""), node: ok(), path: "/a/%2e%2e/admin", want: "public: the old server refuses"},
+		"valid URL rejected":  {old: ok(), node: reply(400, ""), want: "status: 200 becomes 400"},
 		"wrong file":          {old: reply(200, "v = 1"), node: reply(200, "v = 2"), want: "content: the body differs"},
 		"wrong stripping":     {old: reply(200, "{n} /users"), node: reply(200, "{n} /api/users"), want: "content: the body differs"},
 		"wrong fallback":      {old: reply(404, "<p>a", html), node: reply(404, "<p>b", html), want: "content: the error page"},
@@ -119,19 +129,21 @@ func TestJudgement(t *testing.T) {
 		"stored error":        {old: reply(404, ""), node: reply(404, "", "Cache-Control: max-age=60"), want: "caching: browsers may store an error"},
 		"dead origin":         {old: reply(502, ""), node: reply(502, ""), want: "unanswered: the old server cannot reach its origin"},
 
-		"own port and 308":   {old: to(301, "http://example.com:{port}/a%7Cb"), node: to(308, "/a|b")},
-		"nonce in redirect":  {old: to(302, "/login?state={n}"), node: to(302, "/login?state=x{n}")},
-		"prefix, no slash":   {old: slash, node: reply(200, "other")},
-		"alias, no slash":    {old: reply(404, ""), node: slash},
-		"stock error page":   {old: reply(404, nginx404, html), node: reply(404, "404 Not Found\nRequest ID: {n}")},
-		"dotfile":            {old: reply(403, ""), node: reply(404, ""), path: "/.git/config"},
-		"realm":              {old: reply(401, "", `WWW-Authenticate: Basic realm="a"`), node: reply(401, "", `WWW-Authenticate: Basic realm="b"`)},
-		"changing page":      {old: reply(200, "<p>Hello at {n}", html, "X-Id: {n}"), node: reply(200, "<p>Hello at 1{n}", html, "X-Id: 1{n}")},
-		"script type":        {old: ok("Content-Type: application/javascript"), node: ok("Content-Type: text/javascript; charset=utf-8")},
-		"server's headers":   {old: ok("Server: nginx", `ETag: "1"`), node: ok("X-Content-Type-Options: nosniff", "Cache-Control: no-cache")},
-		"spelled lifetime":   {old: ok("Cache-Control: max-age=60", "Cache-Control: public"), node: ok("Cache-Control: public,max-age=60")},
-		"CORS when asked":    {old: ok(allowOrigin + ": https://a.example"), node: cors},
-		"header beside ours": {old: ok("X-Tier: app", "X-Tier: edge"), node: ok("X-Tier: edge")},
+		"own port and 308":    {old: to(301, "http://example.com:{port}/a%7Cb"), node: to(308, "/a|b")},
+		"nonce in redirect":   {old: to(302, "/login?state={n}"), node: to(302, "/login?state=x{n}")},
+		"prefix, no slash":    {old: slash, node: reply(200, "other")},
+		"alias, no slash":     {old: reply(404, ""), node: slash},
+		"stock error page":    {old: reply(404, nginx404, html), node: reply(404, "404 Not Found\nRequest ID: {n}")},
+		"dotfile":             {old: reply(403, ""), node: reply(404, ""), path: "/.git/config"},
+		"ambiguous dots":      {old: ok(), node: reply(400, ""), path: "/a/..;/b"},
+		"dots above the root": {old: rejectsDots, node: ok(), path: "/cgi-bin/.%2e/.%2e/x"},
+		"realm":               {old: reply(401, "", `WWW-Authenticate: Basic realm="a"`), node: reply(401, "", `WWW-Authenticate: Basic realm="b"`)},
+		"changing page":       {old: reply(200, "<p>Hello at {n}", html, "X-Id: {n}"), node: reply(200, "<p>Hello at 1{n}", html, "X-Id: 1{n}")},
+		"script type":         {old: ok("Content-Type: application/javascript"), node: ok("Content-Type: text/javascript; charset=utf-8")},
+		"server's headers":    {old: ok("Server: nginx", `ETag: "1"`), node: ok("X-Content-Type-Options: nosniff", "Cache-Control: no-cache")},
+		"spelled lifetime":    {old: ok("Cache-Control: max-age=60", "Cache-Control: public"), node: ok("Cache-Control: public,max-age=60")},
+		"CORS when asked":     {old: ok(allowOrigin + ": https://a.example"), node: cors},
+		"header beside ours":  {old: ok("X-Tier: app", "X-Tier: edge"), node: ok("X-Tier: edge")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := verify(t, orMissing(tc.old), orMissing(tc.node), logLine("GET "+cmp.Or(tc.path, "/api/users"), 404), Options{})
