@@ -350,8 +350,8 @@ func generateQueue(g gdn, database string) {
 	} {
 		outputs[command] = decode[any](t, g.run(command+" --json"))
 	}
-	// These fields are prose or opaque, or depend on the clock.
-	deleteFields(outputs["change list --open"], "created_at", "updated_at", "seen", "nodes", "reason")
+	// These fields are prose or opaque, or depend on the clock or the running nodes.
+	deleteFields(outputs["change list --open"], "created_at", "updated_at", "seen", "nodes", "absent", "reason")
 	deleteFields(outputs["rollout status"], "seen", "detail", "summary")
 	writeFile(t, g.dir, "outputs.json", encode(t, outputs))
 	g.with("GUARDYN_DATABASE_URL=" + database).run("backup backup")
