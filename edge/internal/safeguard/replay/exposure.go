@@ -90,7 +90,8 @@ func (z *zoneRun) checkExposure(f sampleEffect, before, after *outcome) bool {
 	if !public {
 		f.After = "served"
 	}
-	z.exposures = append(z.exposures, exposedRequest{f, public || len(was.Auth) > 0 && rule == was.Auth[0], before.open()})
+	losesAuth := len(was.Auth) > 0 && rule == was.Auth[0]
+	z.exposures = append(z.exposures, exposedRequest{f, public || losesAuth, before.open()})
 	return true
 }
 
