@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -31,10 +32,34 @@ func (z *zoneRun) addIndirectAuth(ctx context.Context, r *Report, name zone.Name
 			ways = append(ways, "the fallback")
 		}
 		if len(ways) > 0 {
-			r.add("auth", OK.saying("%s may lead to a protected path of %s; a visitor then needs that path's authentication too",
-				strings.Join(ways, " or "), s.Host))
+			r.add("auth", OK.saying("%s may lead to a protected path of %s; a visitor then needs that path's authentication too%s",
+				strings.Join(ways, " or "), s.Host, publicExceptions(s.Config)))
 		}
 	}
+}
+
+// publicExceptions names each public prefix with the authentication that it lifts, or returns "".
+func publicExceptions(c client.SiteConfig) string {
+	var exceptions []string
+	protected := protectedPrefixes(c)
+	for _, prefix := range slices.Sorted(maps.Keys(c.Paths)) {
+		lifted := ""
+		if c.Auth != nil {
+			lifted = "/"
+		}
+		for _, outer := range protected {
+			if filename.Within(prefix, outer) && len(outer) > len(lifted) {
+				lifted = outer
+			}
+		}
+		if c.Paths[prefix].Public && lifted != "" {
+			exceptions = append(exceptions, "from the public "+prefix+" into "+lifted)
+		}
+	}
+	if exceptions == nil {
+		return ""
+	}
+	return ", except that anyone can read what it reaches " + strings.Join(exceptions, " or ")
 }
 
 // sitesWithProtectedPrefixes leaves out a site that is only protected as a whole. Each of its paths

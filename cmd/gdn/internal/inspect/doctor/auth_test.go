@@ -22,6 +22,8 @@ func TestNamesSitesWithIndirectAuthentication(t *testing.T) {
 		s.want(s.doctor("example.com"), "auth", doctor.OK, "a rewrite may lead to a protected path of "+www)
 		s.gdn("site set " + www + " --path /admin --files /srv/www --fallback /admin/index.html")
 		s.want(s.doctor(www), "auth", doctor.OK, "a rewrite or the fallback")
+		s.gdn("site set " + www + " --path /admin/pub --public")
+		s.want(s.doctor(www), "auth", doctor.OK, "anyone can read", "from the public /admin/pub into /admin")
 	})
 }
 
