@@ -107,11 +107,15 @@ func (p *pair) judgeStatus() finding {
 	return p.differs(Status, change)
 }
 
-// refusesAlike reports whether two refusals mean the same. A 403 that becomes 404 may be a lost access
-// rule, unless the path is one that nodes never serve from a directory, and so is unlisted.
+// refusesAlike reports whether two refusals mean the same. A blocked URL may become a missing one.
+// Another status may show a lost access rule, unless nodes never serve the path from a directory, so
+// that it is unlisted.
 func refusesAlike(old, now int, unlisted bool) bool {
 	if now/100 != 4 {
 		return false
+	}
+	if isBlock(old) && isMissing(now) {
+		return true
 	}
 	switch old {
 	case http.StatusForbidden:

@@ -134,6 +134,8 @@ func TestJudgement(t *testing.T) {
 		"prefix, no slash":    {old: slash, node: reply(200, "other")},
 		"alias, no slash":     {old: reply(404, ""), node: slash},
 		"stock error page":    {old: reply(404, nginx404, html), node: reply(404, "404 Not Found\nRequest ID: {n}")},
+		"scanner":             {old: reply(403, ""), node: reply(404, ""), path: "/wp-login.php"},
+		"lost private page":   {old: reply(401, ""), node: reply(404, ""), want: "status: 401 becomes 404"},
 		"dotfile":             {old: reply(403, ""), node: reply(404, ""), path: "/.git/config"},
 		"ambiguous dots":      {old: ok(), node: reply(400, ""), path: "/a/..;/b"},
 		"dots above the root": {old: rejectsDots, node: ok(), path: "/cgi-bin/.%2e/.%2e/x"},
