@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -24,9 +23,22 @@ func (s *Regressions) HasConsent(ctx context.Context, id zone.ID, o problem.Open
 		sameHost := e.Name == o.Host || strings.HasPrefix(e.Name, "*.")
 		return e.Kind == evidence.KindExposure && sameHost && firstSegment(example) == firstSegment(o.Path)
 	}
-	return slices.ContainsFunc(suspects, func(e *timeline.Entry) bool {
-		return wasSafe(e) && slices.ContainsFunc(e.Change.Content.Effects, opens)
-	}), nil
+	var accepted []string
+	for _, e := range suspects {
+		if !wasSafe(e) {
+			continue
+		}
+		if slices.ContainsFunc(e.Change.Content.Effects, opens) {
+			return true, nil
+		}
+		accepted = append(accepted, e.Change.Accept...)
+	}
+	if len(accepted) == 0 {
+		return false, nil
+	}
+	// Of an effect that only a trial finds, a change has just the ID. The attempt that it stopped has the rest.
+	refused, err := s.timeline.RefusedEffects(ctx, id)
+	return slices.ContainsFunc(refused, func(e evidence.ImpactEffect) bool { return opens(e) && evidence.Accepts(accepted, &e) }), err
 }
 
 // firstSegment returns the part of a site that one consent covers.

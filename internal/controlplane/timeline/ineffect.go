@@ -6,6 +6,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -13,10 +14,7 @@ import (
 // selected. It leaves out the changes that cannot affect HTTP. The entries are among the zone's last
 // model.MaxPage, newest first, and as an operator sees them. Changes have their content.
 func (t *Timeline) InEffect(ctx context.Context, id zone.ID, limit int, selects func(Position) bool) ([]*Entry, error) {
-	r := &reader{
-		Timeline: t, p: model.Principal{UserID: "system", Operator: true}, query: Query{Zone: string(id)},
-		ids: []zone.ID{id}, zones: map[uint64]*zone.Zone{},
-	}
+	r := t.systemReader(id)
 	name, err := t.liveName(ctx, id)
 	if err != nil || name.IsZero() {
 		return nil, err
@@ -44,6 +42,28 @@ func (t *Timeline) InEffect(ctx context.Context, id zone.ID, limit int, selects 
 		e.Zone = name
 	}
 	return entries[:min(len(entries), limit)], nil
+}
+
+// RefusedEffects returns the effects for which any of a zone's last model.MaxPage changes was stopped.
+func (t *Timeline) RefusedEffects(ctx context.Context, id zone.ID) (effects []evidence.ImpactEffect, _ error) {
+	l, err := merge(ctx, []readFunc{t.systemReader(id).readChanges}, model.Page{Limit: model.MaxPage})
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range changesOf(l.Items) {
+		if c.Reason != nil {
+			effects = append(effects, c.Reason.Effects...)
+		}
+	}
+	return effects, nil
+}
+
+// systemReader reads the entries of a zone as an operator sees them.
+func (t *Timeline) systemReader(id zone.ID) *reader {
+	return &reader{
+		Timeline: t, p: model.Principal{UserID: "system", Operator: true}, query: Query{Zone: string(id)},
+		ids: []zone.ID{id}, zones: map[uint64]*zone.Zone{},
+	}
 }
 
 // liveName returns the name of a live zone, or the zero value.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
 const adminURL = "http://www.example.com/admin"
@@ -15,6 +16,10 @@ const adminURL = "http://www.example.com/admin"
 // startClosedAdmin returns a fleet whose origin has refused /admin to strangers, and with a saved move
 // to an origin that responds to it with next.
 func startClosedAdmin(t *testing.T, next http.HandlerFunc) fleet {
+	return startAdminMove(t, refuseAll, next)
+}
+
+func startAdminMove(t *testing.T, old, next http.HandlerFunc) fleet {
 	f := startFleet(t, 2)
 	origin := func(admin http.HandlerFunc) string {
 		mux := http.NewServeMux()
@@ -22,7 +27,7 @@ func startClosedAdmin(t *testing.T, next http.HandlerFunc) fleet {
 		mux.Handle("/admin", admin)
 		return f.Serve(":0", mux.ServeHTTP)
 	}
-	f.edit("1", origin(refuseAll))
+	f.edit("1", origin(old))
 	f.Publish()
 	f.crowd(8, "GET", adminURL)
 	f.edit("1", origin(next))
@@ -74,6 +79,9 @@ func TestURLThatOpensWithConsentIsNoProblem(t *testing.T) {
 			f.crowd(8, "GET", adminURL)
 			elapse(time.Minute)
 			f.awaitProblems(f.API)
+			if out, _ := f.gdn(exitGood, "check", "list", rig.Zone); regexp.MustCompile(`(?m)^failed`).MatchString(out) {
+				t.Errorf("want no failure:\n%s", out)
+			}
 		}
 		wantNoOpening()
 
@@ -81,6 +89,29 @@ func TestURLThatOpensWithConsentIsNoProblem(t *testing.T) {
 		f.edit("1", f.Serve(":0", adminPage))
 		f.gdn(exitGood, "apply", "--direct", "--accept-disruption", "--wait")
 		wantNoOpening()
+	})
+}
+
+func TestConsentToAnOpeningThatOnlyTheTrialFinds(t *testing.T) {
+	// A preview has no time for such a response.
+	slowly := func(h http.HandlerFunc) http.HandlerFunc {
+		return func(w http.ResponseWriter, r *http.Request) {
+			if r.Header.Get("X-Guardyn-Repeat") != "" {
+				wait.Sleep(r.Context(), 3*time.Second)
+			}
+			h(w, r)
+		}
+	}
+	simulate(t, func(t *testing.T) {
+		f := startAdminMove(t, slowly(refuseAll), slowly(adminPage))
+		out, errs := f.gdn(exitReverted, "apply", "--safe")
+		wantText(t, out+errs, "trying")
+		f.gdn(exitGood, "apply", "--safe", regexp.MustCompile(`--accept=\w+`).FindString(out+errs))
+		f.crowd(8, "GET", adminURL)
+		elapse(time.Minute)
+		out, _ = f.gdn(exitGood, "check", "list", rig.Zone)
+		wantText(t, out, "served to anyone")
+		f.awaitProblems(f.API)
 	})
 }
 

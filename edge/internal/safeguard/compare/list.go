@@ -199,7 +199,8 @@ func lastResult(e *learned.Entry) (_ evidence.ListResult, detail string) {
 	case e.Pattern:
 		return evidence.ListNotRun, "it stands for private URLs, and is only replayed"
 	case e.Opened():
-		return evidence.ListFailed, "is " + servedToAnyone
+		// The control plane makes this a failure, unless the change had consent.
+		return evidence.ListNotRun, "is " + servedToAnyone + " since a change"
 	case closed != exposure.Denies(status):
 		// A URL can admit some addresses and refuse others, so this shows no fault.
 		return evidence.ListNotRun, detail
