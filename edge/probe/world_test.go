@@ -342,4 +342,6 @@ func (w *world) withNoise() *world {
 
 func (*world) CheckFiles(*edge.Zone, zone.Files) ([]string, error) { return nil, nil }
 
-func (*world) SampleFiles(*edge.Zone, zone.Files, string) []filesample.File { return nil }
+func (*world) SampleFiles(*edge.Zone, zone.Files, string) filesample.Sample {
+	return filesample.Sample{}
+}

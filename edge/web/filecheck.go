@@ -41,14 +41,16 @@ func (p repeater) CheckFiles(z *edge.Zone, files zone.Files) (warnings []string,
 	return warnings, nil
 }
 
-func (p repeater) SampleFiles(z *edge.Zone, files zone.Files, start string) []filesample.File {
+func (p repeater) SampleFiles(z *edge.Zone, files zone.Files, start string) filesample.Sample {
 	list := func(name string, limit int) []fs.DirEntry {
 		return staticfiles.List(p.server.config.Files, siteOfFiles(z, &files), name, limit)
 	}
-	return slices.DeleteFunc(filesample.Take(list, start).Files, func(f filesample.File) bool {
+	sample := filesample.Take(list, start)
+	sample.Files = slices.DeleteFunc(sample.Files, func(f filesample.File) bool {
 		_, servable := fileName(&files, f.Path())
 		return !servable
 	})
+	return sample
 }
 
 func checkFiles(store *staticfiles.Store, site staticfiles.Site, fallback string) error {

@@ -2,9 +2,9 @@
 // directory replaces. Private files are rarely in a log, so only this shows what that server refused.
 //
 // Servers deny files by directory, by extension or, at the top, by name. Of /css/a.css, /css/b.css,
-// /css/print/c.css and /data/app.sqlite, the sample therefore omits b.css. It lists app.sqlite first,
-// because no page loads such a file, and c.css last, because it adds neither an extension nor a
-// top-level directory.
+// /css/print/c.css and /data/app.sqlite, the sample lists app.sqlite first, because no page loads such
+// a file. c.css follows a.css, because it adds neither an extension nor a top-level directory. b.css
+// comes last, because only a rule for that very name would treat it unlike a.css.
 package filesample
 
 import (
@@ -37,6 +37,8 @@ type File struct {
 	// Name begins with a slash, and is not percent-encoded.
 	Name string
 	Kind Kind
+	// Extra means that an earlier file represents its directory and extension.
+	Extra bool
 }
 
 // Path returns the name as it is written in a URL.
@@ -63,7 +65,9 @@ func Take(list Lister, start string) (s Sample) {
 		s.Partial = s.Partial || len(entries) == limit
 		queue = append(queue[1:], s.add(list, dir, entries, dir == start)...)
 	}
-	s.Files = spread(s.Files, start)
+	extras := slices.DeleteFunc(slices.Clone(s.Files), func(f File) bool { return !f.Extra })
+	representatives := slices.DeleteFunc(s.Files, func(f File) bool { return f.Extra })
+	s.Files = append(spread(representatives, start), spread(extras, start)...)
 	s.Partial = s.Partial || len(queue) > 0 || len(s.Files) > maxFiles
 	s.Files = s.Files[:min(len(s.Files), maxFiles)]
 	return s
@@ -89,9 +93,11 @@ func (s *Sample) add(list Lister, dir string, entries []fs.DirEntry, isTop bool)
 		case entry.Type().IsRegular(), isLink:
 			c := class{path.Ext(name), kindOf(name, entry)}
 			mayBeNamed := isTop && c.kind == Data
-			if c.kind != doubtful && (mayBeNamed || !sampled[c]) {
-				sampled[c] = true
-				s.Files = append(s.Files, File{name, c.kind})
+			extra := sampled[c] && !mayBeNamed
+			sampled[c] = true
+			// No server is asked for a script, so a second one would show nothing new.
+			if !extra || c.kind != Script {
+				s.Files = append(s.Files, File{name, c.kind, extra})
 			}
 		}
 	}

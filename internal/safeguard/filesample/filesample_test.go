@@ -25,9 +25,9 @@ func listerOf(names ...string) Lister {
 	}
 }
 
-func TestOneFileOfEachDirectoryAndExtension(t *testing.T) {
+func TestOneFileOfEachDirectoryAndExtensionComesFirst(t *testing.T) {
 	s := Take(listerOf("css/a.css", "css/b.css", "css/print/c.css", "data/app.sqlite", "data/.htaccess", ".git/config", "a.json", "b.json"), "/")
-	want := []File{{"/a.json", Data}, {"/data/app.sqlite", Data}, {"/css/a.css", Asset}, {"/b.json", Data}, {"/css/print/c.css", Asset}}
+	want := []File{{"/a.json", Data, false}, {"/data/app.sqlite", Data, false}, {"/css/a.css", Asset, false}, {"/b.json", Data, false}, {"/css/print/c.css", Asset, false}, {"/css/b.css", Asset, true}}
 	if !slices.Equal(s.Files, want) || s.Htaccess != "/data/.htaccess" || s.Partial {
 		t.Errorf("got %+v", s)
 	}
@@ -40,7 +40,7 @@ func TestWhatAServerMayRunIsNeverRequested(t *testing.T) {
 		}
 	}
 	for _, name := range strings.Fields("a.php.jpg a.php/b.txt a.phps a.phar a.pl a.py.txt a.shtml cgi-bin/a.txt run*") {
-		if got := Take(listerOf(name), "/").Files; len(got) != 0 {
+		if got := Take(listerOf(name), "/").Files; len(got) != 1 || got[0].Kind != Doubtful {
 			t.Errorf("%s: got %+v", name, got)
 		}
 	}
@@ -52,7 +52,7 @@ func TestLargeDirectoryHidesNoOther(t *testing.T) {
 		names = append(names, fmt.Sprintf("uploads/%d.%[1]d", i))
 	}
 	s := Take(listerOf(names...), "/")
-	if len(s.Files) != maxFiles || !s.Partial || !slices.Contains(s.Files[:10], File{"/var/logs/app.log", Data}) {
+	if len(s.Files) != maxFiles || !s.Partial || !slices.Contains(s.Files[:10], File{"/var/logs/app.log", Data, false}) {
 		t.Errorf("got %d files, starting with %v", len(s.Files), s.Files[:10])
 	}
 }

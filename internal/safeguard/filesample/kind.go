@@ -21,8 +21,9 @@ const (
 	// Script is a program for the server, or a copy of one. It must not be requested from a server:
 	// Apache's AddHandler and nginx's "location ~ \.php" run even config.php.bak.
 	Script
-	// doubtful is a file that some servers run and others send, such as install.sh. No sample has it.
-	doubtful
+	// Doubtful is a file that some servers run and others send, such as install.sh. It must not be
+	// requested from a server either, so only the user knows whether it is private.
+	Doubtful
 )
 
 var (
@@ -45,9 +46,9 @@ func kindOf(name string, entry fs.DirEntry) Kind {
 	case isScript && !isAsset: // mode.php.js is for browsers
 		return Script
 	case isScript, mayRun, strings.Contains(name, ".php"), strings.Contains(name, "cgi-bin/"):
-		return doubtful
+		return Doubtful
 	case suffix == "" && mayBeExecutable(entry):
-		return doubtful
+		return Doubtful
 	case isAsset:
 		return Asset
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
@@ -141,6 +142,9 @@ func (n *node) Send(ctx context.Context, v *edge.View, r *traffic.Request, origi
 	if isFile && a.Decision.Files != nil && a.Decision.Files.Directory == appFiles.Directory {
 		return traffic.Reply{Status: 200, Body: []byte(fileContent), Complete: true}, nil
 	}
+	if a.Decision.Files != nil && !a.Decision.ReachesOrigin() {
+		return traffic.Reply{Status: 404, Complete: true}, nil
+	}
 	origin = cmp.Or(origin, replay.PrimaryOrigins(a.Forwarding)[0])
 	if n.apps[origin.Name] == nil {
 		return traffic.Reply{Status: 502, Failure: syscall.ECONNREFUSED}, nil
@@ -150,6 +154,9 @@ func (n *node) Send(ctx context.Context, v *edge.View, r *traffic.Request, origi
 	n.apps[origin.Name](w, forwarded)
 	if ctx.Err() != nil {
 		return traffic.Reply{}, ctx.Err()
+	}
+	if w.Code == statusDropped {
+		return traffic.Reply{Status: 502, Failure: io.EOF}, nil
 	}
 	return traffic.Reply{Status: w.Code, Header: w.Header(), Body: w.Body.Bytes(), Complete: w.Header()["X-Cut-Short"] == nil, Wait: time.Since(began)}, nil
 }

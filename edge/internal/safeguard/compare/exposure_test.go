@@ -18,7 +18,12 @@ import (
 // fileContent is the body of each of node.files.
 const fileContent = "file"
 
-func (n *node) SampleFiles(*edge.Zone, zone.Files, string) []filesample.File { return n.files }
+// statusDropped makes an origin close the connection, as in nginx.
+const statusDropped = 444
+
+func (n *node) SampleFiles(*edge.Zone, zone.Files, string) filesample.Sample {
+	return filesample.Sample{Files: n.files}
+}
 
 // exposures lists the effects that concern access.
 func exposures(impact *evidence.Impact) string {
@@ -37,7 +42,9 @@ func exposures(impact *evidence.Impact) string {
 
 func withSite(b zone.LoadBalancer) edit {
 	return func(z *zone.Zone) {
-		b.Pools = []string{zone.DefaultPool}
+		if b.Files.Fallback == zone.FallbackOrigin {
+			b.Pools = []string{zone.DefaultPool}
+		}
 		z.LoadBalancers = map[zone.Name]zone.LoadBalancer{zone.MustName(www): b}
 	}
 }
@@ -67,7 +74,9 @@ func TestDirectoryTakesOverFromAnOrigin(t *testing.T) {
 		"denied":             {denied, nil, files, database + "403"},
 		"behind a sign-in":   {data(http.RedirectHandler("/login.php", 302).ServeHTTP), nil, files, database + "redirected to sign in"},
 		"internal":           {data(http.NotFound), nil, files, database + "404"},
-		"new files":          {http.NotFound, nil, files, ""},
+		"new files":          {http.NotFound, nil, files, "warning"},
+		"dropped":            {data(fixed(statusDropped, "")), nil, files, database + "a closed connection"},
+		"all dropped":        {fixed(statusDropped, ""), nil, files, "warning"},
 		"left to the origin": {denied, nil, routed, ""},
 		"no longer left":     {denied, routed, files, database + "403"},
 		"with a password":    {denied, nil, prefix(zone.PathOptions{Auth: &zone.Auth{Pool: zone.DefaultPool, Path: "/"}}), ""},
@@ -92,6 +101,7 @@ func TestDirectoryTakesOverFromAnOrigin(t *testing.T) {
 func TestFilesAreBoundedAndNoScriptIsRequested(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(site())
+		n.apps["old"] = fixed(200, fileContent)
 		n.files = []filesample.File{{Name: "/config.php.bak", Kind: filesample.Script}}
 		for i := range 2 * maxZoneFiles {
 			n.files = append(n.files, filesample.File{Name: fmt.Sprint("/", i, ".txt")})
@@ -101,7 +111,7 @@ func TestFilesAreBoundedAndNoScriptIsRequested(t *testing.T) {
 			t.Errorf("without a budget, sent %v", n.sent)
 		}
 		got, sent := exposures(n.compare(100, next)), fmt.Sprint(n.sent)
-		if got != "GET /config.php.bak: a script's source" || strings.Contains(sent, ".php") || strings.Count(sent, ".txt") != 2*(maxZoneFiles-1) {
+		if got != "GET /config.php.bak: a script's source; warning" || strings.Contains(sent, ".php") || strings.Count(sent, ".txt") != 2*(maxZoneFiles-1) {
 			t.Errorf("got %q after %d requests", got, len(n.sent))
 		}
 	})
@@ -126,6 +136,54 @@ func TestStoredStatusStandsInForTheOldBackend(t *testing.T) {
 			n.visit(8, "GET /mine")
 			if got := exposures(n.compare(100, site(serve("next")))); got != c.want {
 				t.Errorf("%s: got %q, want %q", name, got, c.want)
+			}
+		})
+	}
+}
+
+func TestWarningsNameTheFilesInDoubt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(site())
+		n.files = []filesample.File{{Name: "/cart"}, {Name: "/new.html", Kind: filesample.Asset}, {Name: "/a.pdf"}, {Name: "/run.sh", Kind: filesample.Doubtful}}
+		impact := n.compare(100, site(withSite(zone.LoadBalancer{Files: appFiles})))
+		got := strings.Join(evidence.Warnings(impact.Effects), "\n") + "\n"
+		for _, names := range []string{"/new.html, /a.pdf", "/run.sh"} {
+			if !strings.Contains(got, names+"; remove or protect any that are private\n") {
+				t.Errorf("no warning names %s:\n%s", names, got)
+			}
+		}
+		if exposures(impact) != "warning; warning" || strings.Contains(fmt.Sprint(n.sent), ".sh") {
+			t.Errorf("got %s after %v", exposures(impact), n.sent)
+		}
+	})
+}
+
+func TestSecretNameIsComparedOnlyBetweenDirectories(t *testing.T) {
+	const secret, script = "/docs/Report2024Q3.pdf", "/assets/app-Ds7jF-d9.js"
+	release := func(directory, fallback string, auth *zone.Auth) *zone.Zone {
+		return site(withSite(zone.LoadBalancer{Files: &zone.Files{Directory: directory, Fallback: fallback}, Auth: auth}))
+	}
+	for name, c := range map[string]struct {
+		oldFallback, newFallback string
+		auth                     *zone.Auth
+		compared                 bool
+	}{
+		"only files":   {compared: true},
+		"old origin":   {oldFallback: zone.FallbackOrigin},
+		"new origin":   {newFallback: zone.FallbackOrigin},
+		"auth service": {auth: &zone.Auth{Pool: zone.DefaultPool, Path: "/"}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n := newNode(release(appFiles.Directory, c.oldFallback, c.auth))
+			if c.compared {
+				n.files = []filesample.File{{Name: secret}, {Name: script}}
+			}
+			n.visit(8, "GET "+script)
+			n.visit(4, "GET "+secret)
+			effects := fmt.Sprint(n.compare(100, release("/srv/next", c.newFallback, c.auth)).Effects)
+			sent, isExample := strings.Contains(fmt.Sprint(n.sent), secret), strings.Contains(effects, "GET /docs/*")
+			if sent != c.compared || isExample != c.compared || strings.Contains(effects, secret) {
+				t.Errorf("%s: got %s after %v", name, effects, n.sent)
 			}
 		})
 	}

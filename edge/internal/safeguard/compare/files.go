@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -13,14 +12,12 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
-	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/replay"
+	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
-	"github.com/guardyn-edge/guardyn/internal/config/exposure"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/filesample"
 	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
-	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
 // This file tests a directory that takes over paths from an origin. Say nginx denies /data, and the
@@ -36,13 +33,15 @@ const (
 
 // fileCase is a file that the candidate serves to anyone, at a URL that the live version forwards.
 type fileCase struct {
-	kind    filesample.Kind
+	filesample.File
 	request traffic.Request
 	route   *route
-	turn    int // the position among the files of its directory
+	turn    int  // the position among the files of its directory
+	partial bool // the directory has files that the sample lacks
 
 	old, now traffic.Reply // without their bodies
 	gap      gap
+	dropped  bool // the origin has twice closed the connection without a response
 }
 
 // addFiles adds a sample of each directory that takes over paths from an origin.
@@ -53,7 +52,9 @@ func (p *plan) addFiles(ctx context.Context) {
 		}
 	}
 	slices.SortStableFunc(p.files, func(a, b *fileCase) int { return a.turn - b.turn })
-	p.files = p.files[:min(len(p.files), maxZoneFiles)]
+	for _, c := range p.files[min(len(p.files), maxZoneFiles):] {
+		c.gap = gapLimit
+	}
 	if p.change.After.Config.Settings.NoCompare {
 		p.skipFiles(gapOptedOut)
 	}
@@ -81,14 +82,14 @@ func (p *plan) addFilesOf(ctx context.Context, d balancer.Directory) {
 	host := strings.Replace(d.Host.String(), "*", "any", 1)
 	stripped := p.change.After.Sites.Site(host).Route(d.Prefix).Strip
 	start := requesttarget.DecodePath(strings.TrimPrefix(d.Prefix, stripped)) + "/"
-	files, err := traffic.SampleFiles(ctx, p.recorder, p.change.After, d.Files, start)
+	sample, err := traffic.SampleFiles(ctx, p.recorder, p.change.After, d.Files, start)
 	if err != nil {
 		p.unfinished = true
 		return
 	}
 	turn := 0
-	for _, f := range files {
-		c := &fileCase{kind: f.Kind, request: frontPageOf(p.Before, host), turn: turn}
+	for _, f := range sample.Files {
+		c := &fileCase{File: f, request: frontPageOf(p.Before, host), turn: turn, partial: sample.Partial}
 		c.request.Path = stripped + requesttarget.SpellPath(f.Path())
 		c.route = p.routeOf(&c.request)
 		if c.route != nil && c.isTakenOverBy(d) {
@@ -96,7 +97,8 @@ func (p *plan) addFilesOf(ctx context.Context, d balancer.Directory) {
 			p.files = append(p.files, c)
 			turn++
 		}
-		if turn == maxZoneFiles {
+		if ctx.Err() != nil {
+			p.unfinished = true
 			return
 		}
 	}
@@ -114,7 +116,7 @@ func (c *fileCase) isTakenOverBy(d balancer.Directory) bool {
 	case before.Request.Path != c.request.Path || after.Request.Path != c.request.Path:
 		return false // a redirect or rewrite leads elsewhere, perhaps to a script
 	case was.Files != nil:
-		return c.kind == filesample.Data // the origin has never known the assets of a new release
+		return c.Kind == filesample.Data // the origin has never known the assets of a new release
 	}
 	return true
 }
@@ -130,7 +132,8 @@ func (p *plan) testFiles(ctx context.Context) {
 	var running errgroup.Group
 	running.SetLimit(concurrentURLs)
 	for _, c := range p.files {
-		if c.kind != filesample.Script {
+		mayRun := c.Kind == filesample.Script || c.Kind == filesample.Doubtful
+		if !mayRun && c.gap == "" {
 			running.Go(func() error {
 				c.gap = p.testFile(ctx, c)
 				return nil
@@ -145,7 +148,20 @@ func (p *plan) testFile(ctx context.Context, c *fileCase) (why gap) {
 	if why == "" && c.now.Status == http.StatusOK {
 		c.old, why = p.requestFile(ctx, p.Before, c)
 	}
+	// nginx refuses in this way with "return 444", but once may be an accident.
+	if isDropped(c.old) {
+		c.old, why = p.requestFile(ctx, p.Before, c)
+		c.dropped = isDropped(c.old)
+	}
 	return why
+}
+
+func isDropped(r traffic.Reply) bool {
+	if r.Failure == nil || r.Status != http.StatusBadGateway {
+		return false
+	}
+	code, _ := originclient.Diagnose(r.Failure)
+	return code == problem.NoResponse
 }
 
 // requestFile follows no redirect, because that could lead to a script.
@@ -164,57 +180,4 @@ func (p *plan) requestFile(ctx context.Context, v *edge.View, c *fileCase) (traf
 		return reply, gapOldFailed
 	}
 	return reply, ""
-}
-
-// refusal describes how the origin kept a file from visitors, or returns "" if it did not.
-func (p *plan) refusal(c *fileCase) string {
-	switch status := c.old.Status; {
-	case c.kind == filesample.Script:
-		return "a script's source"
-	case exposure.Denies(status):
-		return strconv.Itoa(status)
-	case exposure.AsksToSignIn(status, c.old.Header.Get("Location")):
-		return "redirected to sign in"
-	case replay.Missing(status) && c.kind == filesample.Data && p.originHasDirectoryOf(c):
-		return strconv.Itoa(status) // as for nginx's "internal"
-	}
-	return ""
-}
-
-// originHasDirectoryOf reports whether the origin seems to serve the very directory of a file: it has
-// each of the sampled assets that it does not deny, and at least one. Otherwise a 404 means only that
-// the file is new.
-func (p *plan) originHasDirectoryOf(c *fileCase) (has bool) {
-	for _, other := range p.files {
-		if other.kind != filesample.Asset || other.route.after.Decision.Files != c.route.after.Decision.Files {
-			continue
-		}
-		isSame := other.old.Status == http.StatusOK && other.old.Size == other.now.Size
-		if !isSame && !exposure.Denies(other.old.Status) {
-			return false
-		}
-		has = has || isSame
-	}
-	return has
-}
-
-// addExposedFiles adds an effect for the files that the origin refused, and a warning for those that
-// could not be tested. It reports whether a trial could test more of them.
-func (p *plan) addExposedFiles(all findings) (needsTrial bool) {
-	untested := map[string][]gap{}
-	for _, c := range p.files {
-		if before := p.refusal(c); before != "" {
-			all.add(p.exposureOf(c.route.groupKey, &c.request, before))
-		} else if c.gap != "" {
-			untested[c.route.host] = append(untested[c.route.host], c.gap)
-		}
-		needsTrial = needsTrial || c.gap == gapTime
-	}
-	for host, gaps := range untested {
-		text := plural.Count(len(gaps), "sampled file") + " could not be tested (" + string(gaps[0]) + "); check that the directory holds nothing private"
-		e := p.effect(host, &harm{harmExposure, "forwarded", text}, "")
-		e.Kind, e.Harmful = evidence.KindWarning, false
-		all.add(e)
-	}
-	return needsTrial
 }

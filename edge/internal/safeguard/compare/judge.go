@@ -225,7 +225,7 @@ func (p *plan) result() *evidence.Impact {
 			p.addUnreachable(all, c)
 		}
 	}
-	for _, c := range p.cases {
+	for _, c := range p.bestExamplesFirst() {
 		if judged[c.group] = judged[c.group] || c.judged; len(c.now) > 0 {
 			coverage.Compared++
 		} else if len(c.group.samples) == 0 && !c.closed {
@@ -263,6 +263,13 @@ func (p *plan) result() *evidence.Impact {
 		out.Effects = append(out.Effects, e)
 	}
 	return out
+}
+
+// bestExamplesFirst returns the cases with hashed scripts and styles last, because the adjacent release
+// may go on serving those.
+func (p *plan) bestExamplesFirst() []*urlCase {
+	mayRemain := func(c *urlCase) bool { return traffic.ScriptOrStyle(c.request.Path) && hasHashedName(c.request.Path) }
+	return slices.SortedStableFunc(slices.Values(p.cases), func(a, b *urlCase) int { return trueFirst(!mayRemain(a), !mayRemain(b)) })
 }
 
 func (p *plan) addHarm(all findings, c *urlCase) {

@@ -107,8 +107,9 @@ type group struct {
 // visit is a sampled request.
 type visit struct {
 	traffic.Request
-	client netip.Addr
-	sample *traffic.Sample
+	client    netip.Addr
+	sample    *traffic.Sample
+	onlyFiles bool // see route.readsOnlyFiles
 }
 
 // route describes the change to one request, after the node's own redirects.
@@ -116,6 +117,18 @@ type route struct {
 	groupKey
 	before, after *replay.Arrival
 	fresh         []*pool.Origin // the origins that did not serve the request before
+}
+
+// readsOnlyFiles reports whether both versions answer the request straight from a directory. It then
+// reaches no application or authentication service, so even a secret URL has no side effect.
+func (r *route) readsOnlyFiles() bool {
+	for _, a := range [...]*replay.Arrival{r.before, r.after} {
+		d := a.Decision
+		if a.Location != "" || d.Files == nil || d.ReachesOrigin() || d.Function != "" || decision.MayNeedAuth(d) {
+			return false
+		}
+	}
+	return true
 }
 
 // build chooses the checks, requests and connections.
@@ -145,7 +158,7 @@ func (p *plan) addForwarded(ctx context.Context) {
 		r := s.Request()
 		visited[r.Host] = visited[r.Host] || !s.Local
 		if route := p.routeOf(&r); route != nil {
-			g, v := p.group(route), &visit{r, traffic.ClientOf(route.before.Request.Client), &s}
+			g, v := p.group(route), &visit{r, traffic.ClientOf(route.before.Request.Client), &s, route.readsOnlyFiles()}
 			g.samples = append(g.samples, v)
 			if route.splitsSessions() && v.usesCookies() {
 				g.splitsSessions = true

@@ -200,6 +200,9 @@ func (p *plan) fetch(ctx context.Context, v *edge.View, c *urlCase, origin *pool
 	}
 	r := sender.Fetch(ctx, *cmp.Or(c.target, &c.request))
 	body := r.Body
+	if c.private {
+		r.Body = nil // the scripts that the page names could lead to an origin
+	}
 	// If time ran out while it was read, a page can look like another one, or unlike an equal one.
 	if cutShort := !r.Complete && len(body) < traffic.MaxReplyBody; cutShort {
 		body = nil

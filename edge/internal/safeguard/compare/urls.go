@@ -39,6 +39,8 @@ type urlCase struct {
 	// closed is set if the origin has refused the URL to several anonymous clients. preferred moves it
 	// ahead of the busiest pages.
 	closed, preferred bool
+	// private is set if the URL must not leave the node.
+	private bool
 	// replica is set if the request gains an origin, and keeps the old ones.
 	replica bool
 	// target, if not nil, is the configured target of a redirect from a page that is known to work.
@@ -73,7 +75,8 @@ func (v *visit) anonymous() bool { return !credential.InRequest(v.Header, "", ni
 // page returns the URL of v without tracking parameters.
 func (v *visit) page() page { return page{v.Method, v.Host, v.Path, v.PageQuery()} }
 
-// addSampled adds the URLs of g that several clients requested, and that may be repeated.
+// addSampled adds the URLs of g that several clients requested, and that may be repeated or only
+// read a file.
 func (p *plan) addSampled(g *group) {
 	urls := map[page][]*visit{}
 	for _, v := range g.samples {
@@ -82,7 +85,11 @@ func (p *plan) addSampled(g *group) {
 			p.known.AddClient(&v.Request, v.client)
 		}
 	}
-	maps.DeleteFunc(urls, func(url page, _ []*visit) bool { return !p.mayRepeat(url, privacy.Visited) })
+	for url, visits := range urls {
+		if !p.mayRepeat(url, privacy.Visited) {
+			urls[url] = slices.DeleteFunc(visits, func(v *visit) bool { return !v.onlyFiles })
+		}
+	}
 	turns := map[string]int{} // by folder
 	for _, url := range popular(urls) {
 		if c := p.addURL(g, urls[url], url.query); c != nil {
@@ -113,10 +120,13 @@ func popular(visits map[page][]*visit) []page {
 func (p *plan) addURL(g *group, visits []*visit, query string) *urlCase {
 	public := slices.IndexFunc(visits, (*visit).anonymous)
 	r, route := p.commonRequest(g, visits, visits[max(public, 0)], query)
-	if route == nil {
+	private := !p.mayRepeat(visits[0].page(), privacy.Visited)
+	// Without its client's headers, the request can take another route.
+	if route == nil || (private && !route.readsOnlyFiles()) {
 		return nil
 	}
 	c := p.addCase(r, route)
+	c.private = private
 	c.public, c.expected = public >= 0, usualWait(visits)
 	return c
 }

@@ -50,7 +50,7 @@ type Proxy interface {
 	// CheckFiles implements CheckFiles.
 	CheckFiles(z *edge.Zone, files zone.Files) (warnings []string, _ error)
 	// SampleFiles implements SampleFiles.
-	SampleFiles(z *edge.Zone, files zone.Files, start string) []filesample.File
+	SampleFiles(z *edge.Zone, files zone.Files, start string) filesample.Sample
 }
 
 // ErrNotSent is wrapped by errors that say nothing about a backend, because the node did not
@@ -126,18 +126,18 @@ func CheckFiles(ctx context.Context, r *Recorder, z *edge.Zone, files zone.Files
 }
 
 // SampleFiles returns a sample of the files below start that the node would send from a directory.
-func SampleFiles(ctx context.Context, r *Recorder, z *edge.Zone, files zone.Files, start string) ([]filesample.File, error) {
+func SampleFiles(ctx context.Context, r *Recorder, z *edge.Zone, files zone.Files, start string) (filesample.Sample, error) {
 	p, err := r.loadProxy()
 	if err != nil {
-		return nil, err
+		return filesample.Sample{}, err
 	}
 	// A call to a file system cannot be interrupted.
-	result := make(chan []filesample.File, 1)
+	result := make(chan filesample.Sample, 1)
 	go func() { result <- p.SampleFiles(z, files, start) }()
 	select {
 	case sample := <-result:
 		return sample, nil
 	case <-ctx.Done():
-		return nil, ctx.Err()
+		return filesample.Sample{}, ctx.Err()
 	}
 }

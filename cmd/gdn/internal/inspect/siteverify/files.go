@@ -41,13 +41,23 @@ func (d *Directory) list(name string, limit int) []fs.DirEntry {
 func (v *verification) testFiles(ctx context.Context, d *Directory, running *errgroup.Group) {
 	sample := filesample.Take(d.list, "/")
 	v.update(func(r *Report) { r.Warnings = append(r.Warnings, d.warnings(sample)...) })
+	var scripts []string
 	for _, f := range sample.Files {
 		target := d.Prefix + requesttarget.SpellPath(f.Path())
 		// The node may forward these, and the origin would run a script.
 		mayBeForwarded := filename.IsPHP(f.Name) || slices.ContainsFunc(d.Except, func(prefix string) bool { return filename.Within(target, prefix) })
-		if !mayBeForwarded && !v.skips(target) && ctx.Err() == nil {
+		switch {
+		case mayBeForwarded, v.skips(target), ctx.Err() != nil:
+		case f.Kind == filesample.Doubtful: // a node that lacks the file may forward the request too
+			scripts = append(scripts, showURL(target))
+		default:
 			running.Go(func() error { return v.testFile(ctx, f.Kind, target) })
 		}
+	}
+	if scripts != nil {
+		v.update(func(r *Report) {
+			r.Warnings = append(r.Warnings, filesample.Warning(filesample.DoubtfulScripts, scripts))
+		})
 	}
 }
 

@@ -14,14 +14,14 @@ import (
 
 func TestFilesThatTheOldServerRefuses(t *testing.T) {
 	dir := t.TempDir()
-	for _, name := range []string{"a.css", "index.php", "config.php.bak", "data/a 1%.db", "data/.htaccess", "api/run.cgi", "meant/a.db"} {
+	for _, name := range []string{"a.css", "b.css", "deploy.sh", "index.php", "config.php.bak", "data/a 1%.db", "data/.htaccess", "api/run.cgi", "meant/a.db"} {
 		path := filepath.Join(dir, name)
 		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(name), 0o600)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	old := func(w http.ResponseWriter, r *http.Request) {
-		if strings.Contains(r.URL.Path, ".php") {
+		if strings.Contains(r.URL.Path, ".php") || strings.Contains(r.URL.Path, ".sh") {
 			t.Errorf("the old server got %s", r.URL)
 		}
 		if !strings.HasSuffix(r.URL.Path, ".css") {
@@ -37,7 +37,7 @@ func TestFilesThatTheOldServerRefuses(t *testing.T) {
 		got = append(got, fmt.Sprint(g.Code, " ", g.Requests, " ", g.Examples[0].Request))
 	}
 	want := []string{"public 1 GET /app/config.php.bak", "public 1 GET /app/data/a%201%25.db"}
-	if !slices.Equal(got, want) || r.Files != 3 || len(r.Warnings) != 2 {
+	if !slices.Equal(got, want) || r.Files != 4 || len(r.Warnings) != 3 || !strings.Contains(r.Warnings[1], "/app/deploy.sh") {
 		t.Errorf("got %q in %+v", got, r)
 	}
 }
