@@ -115,6 +115,12 @@ func TestIntegrationCallerDescribesTheChange(t *testing.T) {
 	if _, err := newHistory(nil).selectSteps(nil, false); err == nil {
 		t.Error("an unknown BASE is accepted")
 	}
+	for _, mistyped := range []string{"stoer/a.go", "node,store", "/store"} {
+		t.Setenv("CHANGED", mistyped)
+		if _, err := newHistory(nil).selectSteps(nil, false); err == nil {
+			t.Errorf("CHANGED=%s is accepted", mistyped)
+		}
+	}
 	t.Setenv("CHANGED", "./node/ README.md")
 	wantSteps(t, "core manual race")
 	if _, err := newHistory(nil).selectSteps([]string{"postgress"}, false); err == nil {

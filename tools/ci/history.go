@@ -100,6 +100,10 @@ func expandPaths(given []string) (paths []string, err error) {
 		if !filepath.IsLocal(path) {
 			return nil, fmt.Errorf("CHANGED has %s; write each path relative to the repository", path)
 		}
+		// The file may have been removed, but a mistyped directory would silently select too little.
+		if dir, err := os.Stat(filepath.Dir(path)); err != nil || !dir.IsDir() || strings.Contains(path, ",") {
+			return nil, fmt.Errorf("CHANGED has %s; list paths in existing directories, separated by spaces, or use BASE", path)
+		}
 		paths = append(paths, filepath.Clean(path))
 	}
 	files, err := gitPaths(append([]string{"ls-files", "-z", "--"}, paths...)...)
