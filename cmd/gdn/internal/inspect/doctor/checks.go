@@ -122,7 +122,7 @@ func (z *zoneRun) listChecks(s Step) Step { return s.run("gdn check list %s", z.
 
 func showItem(i client.CheckItem) string {
 	text := fmt.Sprintf("%s (%s)", i.Subject, i.Detail)
-	if i.Failed < i.Ran {
+	if 0 < i.Failed && i.Failed < i.Ran {
 		text += fmt.Sprintf(" on %d of %d nodes", i.Failed, i.Ran)
 	}
 	return text

@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
@@ -26,7 +27,7 @@ func (h *host) checkPath(ctx context.Context, path string) (rules, origin Step) 
 		}
 		return h.checkRules(ctx, visit{start: h.pageURL("http", path)}), origin
 	}
-	origin = h.checkOrigin(ctx, h.bypassCache(ctx, h.preferVisitedURL(ctx, v)))
+	origin = h.checkOrigin(ctx, h.bypassCache(ctx, h.preferDeclaredURL(ctx, v)))
 	worksElsewhere := slices.ContainsFunc(h.nearest, func(e *entrance) bool {
 		other, ok := h.worstVisit(path, e)
 		return ok && v.outcome.Status.WorseThan(other.outcome.Status)
@@ -159,6 +160,7 @@ func (h *host) explainClientError(ctx context.Context, v visit, route *client.Ru
 	notFound := last.status == http.StatusNotFound
 	prefixHasOrigins := len(b.prefix) > 1 && len(b.Origins) > 0
 	fromFiles := final.onlyFiles() && route.Function == "" && (route.Pool == "" || slices.Contains(h.site.Pools, route.Pool))
+	learned, _ := h.entryBelow(v, evidence.SourceLearned)
 	switch {
 	case len(route.AuthPools) > 0 && last.status == http.StatusForbidden:
 		return Skipped.saying("%s: %s", last, signInRequired)
@@ -167,6 +169,8 @@ func (h *host) explainClientError(ctx context.Context, v visit, route *client.Ru
 			fix("check the path of the authentication service; it must return 2xx to admit a visitor, and 401 or a redirect to ask for a sign-in")
 	case last.status == http.StatusTooManyRequests:
 		return s.fix("check the rate limits of the zone and the origin; this check opened %s", plural.Count(len(h.visits), "page"))
+	case learned.Result == evidence.ListPassed:
+		return Skipped.saying("%s, but visitors use %s", last, showItem(learned)).optional()
 	case notFound && h.isBarePrefix(last.url.Path) && h.visitorsReach(last.url.Path):
 		return Skipped.saying("%s, but visitors' requests below it have succeeded in the last hour", last).
 			fix("check one of their URLs with gdn doctor URL").plainly("declare a check of one of their URLs")

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -68,31 +69,42 @@ func (h *host) setCommand(b backend) string {
 
 func isUnder(path, prefix string) bool { return path == prefix || strings.HasPrefix(path, prefix+"/") }
 
-// preferVisitedURL replaces the visit of a bare prefix that ended with 404, as it does for most APIs,
-// with one of a URL below it that clients request.
-func (h *host) preferVisitedURL(ctx context.Context, v visit) visit {
-	prefix := v.start.Path
-	if h.requested != nil || prefix == "/" || v.last().status != http.StatusNotFound {
+// preferDeclaredURL replaces the visit of a bare prefix that ended with 404, as it does for most APIs,
+// with one of a declared check below it.
+func (h *host) preferDeclaredURL(ctx context.Context, v visit) visit {
+	_, u := h.entryBelow(v, evidence.SourceDeclared)
+	if u == nil {
 		return v
+	}
+	u.Scheme = v.start.Scheme
+	return h.visit(ctx, v.via, u)
+}
+
+// entryBelow returns an entry of the zone's list that can stand for a bare prefix whose visit ended
+// with 404. The URL is nil if there is none. That of a learned entry must not be requested, because
+// it may be an action such as /gate/open.
+func (h *host) entryBelow(v visit, source client.CheckSource) (client.CheckItem, *url.URL) {
+	prefix := v.start.Path
+	if !h.isBarePrefix(prefix) || v.last().status != http.StatusNotFound {
+		return client.CheckItem{}, nil
 	}
 	all, err := h.checks()
 	if err != nil {
-		return v
+		return client.CheckItem{}, nil
 	}
 	// Failures come first, and one page that is gone says little about the prefix.
 	for _, item := range slices.Backward(all.Items) {
 		address, _, _ := strings.Cut(item.Check, " ")
 		u, err := url.Parse(address)
-		if err != nil || u.Host != v.start.Host || item.Closed || item.Source == evidence.SourceAsset {
+		if err != nil || u.Host != v.start.Host || item.Closed || item.Source != source {
 			continue
 		}
 		sameBackend := h.backendOf(u.Path).prefix == h.backendOf(prefix).prefix
 		if u.Path != prefix && isUnder(u.Path, prefix) && sameBackend {
-			u.Scheme = v.start.Scheme
-			return h.visit(ctx, v.via, u)
+			return item, u
 		}
 	}
-	return v
+	return client.CheckItem{}, nil
 }
 
 // visitorsReach reports whether requests with the first segment of path have succeeded in the last hour.

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -177,7 +178,11 @@ func TestPageThatFailsForVisitorsIsRequestedAgain(t *testing.T) {
 func TestPrefixIsCheckedWithAURLThatVisitorsRequest(t *testing.T) {
 	withSite(t, func(s *site) {
 		routes := http.NewServeMux()
-		routes.HandleFunc("/api/users", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "[]") })
+		var calls atomic.Int32
+		routes.HandleFunc("/api/users", func(w http.ResponseWriter, _ *http.Request) {
+			calls.Add(1)
+			_, _ = io.WriteString(w, "[]")
+		})
 		s.set("--path /api --origin http://" + s.Serve(":0", routes.ServeHTTP))
 
 		// Nodes do not learn a URL that only one client uses.
@@ -186,11 +191,25 @@ func TestPrefixIsCheckedWithAURLThatVisitorsRequest(t *testing.T) {
 			t.Errorf("a working prefix gets the commands %q", step.Commands)
 		}
 		s.crowd(8, "GET", "/api/users")
-		s.want(s.doctor(www), "origin", doctor.OK, "/api/users returned 200")
+		calls.Store(0)
+		report := s.doctor(www)
+		if n := calls.Load(); n != 0 {
+			t.Errorf("doctor requested a learned URL %d times", n)
+		}
+		s.want(report, "origin", doctor.Skipped, "/api/users (its last client got 200)")
 		s.wantNoFinding()
 
 		s.set("--path /api --strip")
-		s.repairs(s.want(s.doctor(www), "origin", doctor.Warning, "/api/users returned 404", "--unset strip"))
+		s.crowd(8, "GET", "/api/users")
+		s.paste(s.want(s.doctor(www), "origin", doctor.Warning, "/api/ returned 404", "--unset strip"))
+		s.wait(5 * time.Second)
+		s.crowd(8, "GET", "/api/users")
+		s.want(s.doctor(www), "origin", doctor.Skipped, "/api/users (its last client got 200)")
+		s.wantNoFinding()
+
+		s.gdn("check add example.com users https://" + www + "/api/users")
+		s.publish()
+		s.want(s.doctor(www), "origin", doctor.OK, "/api/users returned 200")
 	})
 }
 
