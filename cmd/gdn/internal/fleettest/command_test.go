@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli"
+	"github.com/guardyn-edge/guardyn/internal/sys/network"
 )
 
 // Exit codes of gdn.
@@ -19,7 +20,8 @@ const (
 func (f fleet) gdn(want int, args ...string) (stdout, stderr string) {
 	f.t.Helper()
 	var out, errs strings.Builder
-	exit := cli.Run(f.t.Context(), args, cli.Env{
+	ctx := network.NewContext(f.t.Context(), f.Local) // or gdn doctor would ask a real resolver
+	exit := cli.Run(ctx, args, cli.Env{
 		Stdin: strings.NewReader(""), Stdout: &out, Stderr: &errs, Transport: f.HTTP.Transport,
 		Environ: []string{"GUARDYN_API_URL=" + f.URL, "GUARDYN_TOKEN=" + cmp.Or(f.token, f.Token)},
 	})
