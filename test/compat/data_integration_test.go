@@ -18,6 +18,17 @@ func loadPostgres(g gdn) string {
 	return url
 }
 
+// loadInPlace loads a control plane's database as if it had never left its server. Since the fifth
+// release, a database knows its server, and counts as restored on any other.
+func loadInPlace(g gdn, r release) string {
+	url := loadPostgres(g)
+	if r.atLeast(fifthRelease) {
+		_, err := tool(g.dir, "psql", "-X", "-c", "UPDATE edge.database_copy SET identity = ''", url)
+		check(g.t, err)
+	}
+	return url
+}
+
 // earlyReleases have an older database schema, and lack DNSSEC.
 var earlyReleases = []release{firstRelease, secondRelease}
 
@@ -28,7 +39,7 @@ func TestIntegrationEarlySQLiteBackups(t *testing.T) {
 func TestIntegrationReleasedPostgres(t *testing.T) {
 	each(t, releases, func(t *testing.T, r release) {
 		g := r.unpack(t, "fleet-postgres")
-		checkFleet(g, r, loadPostgres(g), inPlace)
+		checkFleet(g, r, loadInPlace(g, r), inPlace)
 	})
 }
 
@@ -48,7 +59,7 @@ func renewPostgresChanges(g gdn, url string) {
 func TestIntegrationReleasedQueuePostgres(t *testing.T) {
 	each(t, since(thirdRelease), func(t *testing.T, r release) {
 		g := r.unpack(t, "queue-postgres")
-		url := loadPostgres(g)
+		url := loadInPlace(g, r)
 		renewPostgresChanges(g, url)
 		checkQueue(g, r, url)
 	})
@@ -66,7 +77,7 @@ func TestIntegrationReleasedQueuePostgresBackup(t *testing.T) {
 func TestIntegrationReleasedActivityPostgres(t *testing.T) {
 	each(t, since(fifthRelease), func(t *testing.T, r release) {
 		g := r.unpack(t, "activity-postgres")
-		checkActivity(g, loadPostgres(g))
+		checkActivity(g, loadInPlace(g, r))
 	})
 }
 

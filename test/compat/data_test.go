@@ -88,6 +88,7 @@ func forgetFreshness(nodes []any) {
 		for _, field := range []string{"freshness", "versions_behind", "generations_behind"} {
 			n.(object)[field] = nil
 		}
+		n.(object)["presence"] = "unknown"
 	}
 }
 

@@ -4,6 +4,8 @@ package compat
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -46,6 +48,17 @@ func TestIntegrationReleasedNodeNeverServesASignedZone(t *testing.T) {
 	})
 }
 
+func (r release) hasCurrentSchema(t *testing.T) bool {
+	migrations := func(root string) int {
+		files, err := os.ReadDir(filepath.Join(root, "store/migrations/sqlite"))
+		check(t, err)
+		return len(files)
+	}
+	source, err := r.source()
+	check(t, err)
+	return migrations(source) == migrations(moduleRoot)
+}
+
 func TestIntegrationMigrationWaitsForOlderPlanes(t *testing.T) {
 	each(t, releases, func(t *testing.T, r release) {
 		for name, database := range map[string]string{"SQLite": sqliteURL, "PostgreSQL": testpg.URL(t)} {
@@ -57,7 +70,10 @@ func TestIntegrationMigrationWaitsForOlderPlanes(t *testing.T) {
 				g.run("zone create example.com")
 				g.run("apply")
 				next := g.using(current(t)).with("GUARDYN_DATABASE_URL=" + database)
-				if _, err := next.try("migrate"); !strings.Contains(fmt.Sprint(err), "an older control plane is running") {
+				_, err := next.try("migrate")
+				if r.hasCurrentSchema(t) {
+					check(t, err) // there is nothing to migrate
+				} else if !strings.Contains(fmt.Sprint(err), "an older control plane is running") {
 					t.Fatalf("migrating beside the release: %v", err)
 				}
 				g.run("zone create example.org")
