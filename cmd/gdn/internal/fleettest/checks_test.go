@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -317,9 +318,12 @@ func TestSlowComparisonIsFinishedInTheTrial(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startFleet(t, 1)
 		var busy atomic.Bool
+		began := sync.OnceValue(time.Now)
 		origin := func(open bool) string {
 			return f.Serve(":0", func(w http.ResponseWriter, r *http.Request) {
 				if busy.Load() {
+					// The first responses take a second more, which is too long for the test of closed URLs.
+					wait.Sleep(r.Context(), time.Second-time.Since(began()))
 					wait.Sleep(r.Context(), 1800*time.Millisecond)
 				}
 				if r.URL.Path == "/flows" && !open {
