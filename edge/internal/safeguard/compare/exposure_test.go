@@ -72,7 +72,7 @@ func TestDirectoryTakesOverFromAnOrigin(t *testing.T) {
 	}{
 		"public":             {fixed(200, fileContent), nil, files, ""},
 		"denied":             {denied, nil, files, database + "403"},
-		"behind a sign-in":   {data(http.RedirectHandler("/login.php", 302).ServeHTTP), nil, files, database + "redirected to sign in"},
+		"behind a sign-in":   {data(http.RedirectHandler("/login.php", http.StatusFound).ServeHTTP), nil, files, database + "redirected to sign in"},
 		"internal":           {data(http.NotFound), nil, files, database + "404"},
 		"new files":          {http.NotFound, nil, files, "warning"},
 		"dropped":            {data(fixed(statusDropped, "")), nil, files, database + "a closed connection"},
