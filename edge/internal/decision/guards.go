@@ -1,6 +1,7 @@
 package decision
 
 import (
+	"net/http"
 	"slices"
 	"strings"
 
@@ -19,10 +20,10 @@ import (
 //	/share/a         /index.php   none, because /share lifts the password that it would inherit
 //	/share/b         /admin/b     that of /admin
 //
-// lifted is the guard that the visitor's public prefix lifts, or nil.
+// paths is not empty. lifted is the guard that the visitor's public prefix lifts, or nil.
 func (d *Decision) appendAuth(needed []*rules.Rule, paths []string, lifted *sites.Guard) []*rules.Rule {
-	for _, g := range d.site.Guards(make([]*sites.Guard, 0, maxAuthRules), paths) {
-		rule := g.Rule(d.authorization)
+	for _, g := range d.site.Guards(make([]*sites.Guard, 0, maxAuthRules), paths[0], paths[1:]) {
+		rule := g.Rule(http.Header{"Authorization": d.authorization})
 		if g != lifted && !slices.Contains(d.Auth, rule) {
 			needed = append(needed, rule)
 		}
@@ -81,7 +82,7 @@ func (d *Decision) guardRewritten(r *Request) {
 		return
 	}
 	sent, _ := r.ForwardedParts()
-	d.guardTarget(r, d.site.Readings(d.route, r.Path, sent), d.route.Lifted)
+	d.guardTarget(r, d.site.ReadingsOn(d.route, r.Path, sent), d.route.Lifted)
 }
 
 // guardFallback notes the authentication that only the fallback file needs.

@@ -67,7 +67,7 @@ func (d *Decision) enterSite(r *Request) {
 	d.responseRoute = d.route
 	d.Buffer, d.Timeouts, d.OriginTimeout = d.route.Buffer, s.Config.Timeouts, d.route.OriginTimeout
 	sent, _ := r.ForwardedParts()
-	readings := s.Readings(d.route, r.Path, sent)
+	readings := s.ReadingsOn(d.route, r.Path, sent)
 	d.limitBody(d.route)
 	for _, reading := range readings {
 		d.limitBody(s.Route(reading))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/base64"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -63,9 +64,10 @@ func (s *Site) reserve(headers ...string) {
 	}
 }
 
-// Rule returns the rule that must admit a request with an Authorization header. Each user has a rule
-// of their own, so a new password changes the handling of that user's requests alone.
-func (g *Guard) Rule(sent []string) *rules.Rule {
+// Rule returns the rule that must admit a request with the headers h. Each user has a rule of their
+// own, so a new password changes the handling of that user's requests alone.
+func (g *Guard) Rule(h http.Header) *rules.Rule {
+	sent := h["Authorization"]
 	if g.users == nil || sent == nil {
 		return g.rule
 	}
@@ -80,10 +82,16 @@ func (g *Guard) Rule(sent []string) *rules.Rule {
 // Protected reports whether the site or any of its prefixes has a guard.
 func (s *Site) Protected() bool { return s.protected }
 
-// Guards appends the guards of some paths to all, without repeating one.
-func (s *Site) Guards(all []*Guard, paths []string) []*Guard {
-	for _, path := range paths {
-		all = s.guardsOf(all, path)
+// Guards appends the guards of a request to all. path is in normal form, and readings come from
+// [Site.Readings]. A guard applies if any origin could read the path as one that it protects, so a
+// public prefix exempts only the paths on which all origins agree.
+func (s *Site) Guards(all []*Guard, path string, readings []string) []*Guard {
+	if !s.protected {
+		return all
+	}
+	all = s.guardsOf(all, path)
+	for _, reading := range readings {
+		all = s.guardsOf(all, reading)
 	}
 	return all
 }
