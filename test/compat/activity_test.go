@@ -57,32 +57,32 @@ func (g gdn) expectBake() {
 	})
 }
 
-// withTime sets every JSON field with the given name to a time.
-func withTime(text, field string, to time.Time) string {
-	value := regexp.MustCompile(`"` + field + `": ?"[^"]+"`)
-	return value.ReplaceAllString(text, fmt.Sprintf("%q:%q", field, to.Format(time.RFC3339)))
-}
+var lastSeen = regexp.MustCompile(`"seen":"[^"]+"`)
 
 // renewActivity dates the bake, the changes and the learned entries to the present, because they
 // expire.
 func renewActivity(g gdn, database string) {
 	t, now := g.t, time.Now()
-	writeFile(t, g.dir, learnedFile, withTime(readFile(t, g.dir, learnedFile), "seen", now))
+	seenNow := fmt.Sprintf(`"seen":%q`, now.Format(time.RFC3339))
+	writeFile(t, g.dir, learnedFile, lastSeen.ReplaceAllString(readFile(t, g.dir, learnedFile), seenNow))
 
-	driver, source, schema, storedNow := "pgx", database, "edge.", any(now)
+	driver, source, storedNow := "pgx", database, any(now)
+	dialect := strings.NewReplacer()
 	if file, ok := strings.CutPrefix(database, "sqlite:"); ok {
-		driver, source, schema, storedNow = "sqlite", filepath.Join(g.dir, file), "", now.UnixMicro()
+		driver, source, storedNow = "sqlite", filepath.Join(g.dir, file), now.UnixMicro()
+		dialect = strings.NewReplacer("edge.", "", "barrier.", "barrier_")
 	}
 	db, err := sql.Open(driver, source)
 	check(t, err)
 	defer db.Close()
-	var id, results string
-	check(t, db.QueryRow("SELECT id, results FROM "+schema+"observation WHERE open").Scan(&id, &results))
-	results = withTime(results, "until", now.Add(time.Hour))
-	_, err = db.Exec("UPDATE "+schema+"observation SET results = $1, created_at = $2 WHERE id = $3", results, storedNow, id)
-	check(t, err)
-	_, err = db.Exec("UPDATE "+schema+"change SET created_at = $1, updated_at = $1", storedNow)
-	check(t, err)
+	for _, statement := range []string{
+		"UPDATE barrier.rollout SET decided_at = $1", // a bake starts then
+		"UPDATE edge.observation SET created_at = $1",
+		"UPDATE edge.change SET created_at = $1, updated_at = $1",
+	} {
+		_, err := db.Exec(dialect.Replace(statement), storedNow)
+		check(t, err)
+	}
 }
 
 // checkActivity continues the work that generateActivity left unfinished.

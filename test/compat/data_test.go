@@ -18,10 +18,10 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier/slotfile"
 )
 
-// volatile lists the JSON fields whose values depend on the clock or are prose.
+// volatile lists the JSON fields whose values depend on the clock or the running nodes, or are prose.
 var volatile = []string{
 	"last_used", "last_used_at", "freshness_stale", "now", "text",
-	"observed_at", "answered_at", "observation_age_ms",
+	"observed_at", "answered_at", "observation_age_ms", "presence", "absent",
 }
 
 // contains returns an error for each JSON value of want that got lacks. Extra fields are allowed.
@@ -88,7 +88,6 @@ func forgetFreshness(nodes []any) {
 		for _, field := range []string{"freshness", "versions_behind", "generations_behind"} {
 			n.(object)[field] = nil
 		}
-		n.(object)["presence"] = "unknown"
 	}
 }
 

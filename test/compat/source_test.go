@@ -20,6 +20,8 @@ func TestDeclaredNames(t *testing.T) {
 	t.Parallel()
 	// A CNAME at the apex is valid now, so nothing can return its code.
 	declared := append(declarations(t, moduleRoot), []string{"code:", "cname_apex"})
+	// These are fields of Caddy's log, which gdn only reads. Package accesslog tests that.
+	declared = append(declared, []string{"json:", "msg", "request", "status"})
 	for _, line := range releasedLines(t, "declarations.txt") {
 		want := strings.Fields(line)
 		missing := want
