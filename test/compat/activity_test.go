@@ -59,8 +59,7 @@ func (g gdn) expectBake() {
 
 var lastSeen = regexp.MustCompile(`"seen":"[^"]+"`)
 
-// renewActivity dates the bake, the changes and the learned entries to the present, because they
-// expire.
+// renewActivity keeps the bake, the changes and the learned entries from expiring.
 func renewActivity(g gdn, database string) {
 	t, now := g.t, time.Now()
 	seenNow := fmt.Sprintf(`"seen":%q`, now.Format(time.RFC3339))
@@ -70,14 +69,14 @@ func renewActivity(g gdn, database string) {
 	dialect := strings.NewReplacer()
 	if file, ok := strings.CutPrefix(database, "sqlite:"); ok {
 		driver, source, storedNow = "sqlite", filepath.Join(g.dir, file), now.UnixMicro()
-		dialect = strings.NewReplacer("edge.", "", "barrier.", "barrier_")
+		dialect = strings.NewReplacer("edge.", "")
 	}
 	db, err := sql.Open(driver, source)
 	check(t, err)
 	defer db.Close()
 	for _, statement := range []string{
-		"UPDATE barrier.rollout SET decided_at = $1", // a bake starts then
-		"UPDATE edge.observation SET created_at = $1",
+		// A bake starts at its rollout's decision, which cannot be edited. Its hour becomes a century.
+		`UPDATE edge.observation SET created_at = $1, terms = replace(terms, ':3600000,', ':3153600000000,')`,
 		"UPDATE edge.change SET created_at = $1, updated_at = $1",
 	} {
 		_, err := db.Exec(dialect.Replace(statement), storedNow)
