@@ -90,7 +90,7 @@ func checkActivity(g gdn, database string) {
 	renewActivity(g, database)
 	g = g.upgrade(database).with("GUARDYN_NODE_LISTEN=" + freeAddr(t))
 
-	// With the control plane down, the settings and the hold can only come from the directory.
+	// With the control plane down, the settings and the hold must come from the node's directory.
 	n := g.startJoined()
 	n.expectDNS(t, "www.example.com", dns.TypeA, savedAddress)
 	n.expectDNS(t, "baking.example.com", dns.TypeTXT, `"before"`)

@@ -50,7 +50,7 @@ func Copies(entries []string, header string) bool {
 }
 
 // AuthHeader returns the headers of the request to an authentication service. It omits those about
-// the body or the resource, and those with which the client claims another URL or method.
+// the body or the resource, and the client's overrides of URL or method, such as X-Original-URL.
 func AuthHeader(d *Decision, r *Request) http.Header {
 	h := maps.Clone(r.Header)
 	maps.DeleteFunc(h, func(name string, _ []string) bool {

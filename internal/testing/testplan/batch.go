@@ -28,8 +28,8 @@ type Invocation struct {
 	Pace   Pace
 	Module string // its directory
 	Tags   string
-	// whole is set if all that the mode can run of each package is selected. The flags then name no
-	// test, so a new test in one package keeps the cached results of the others.
+	// whole is set if each package runs all its tests for this mode. The command then lists no test
+	// names, so adding a test to one package keeps the cached results of the others.
 	whole bool
 }
 

@@ -52,7 +52,7 @@ func (r *Recorder) markMoved(c Change, swap problem.Swap) {
 }
 
 func (r *Recorder) setMove(z *edge.Zone, e *learned.Entry, swap problem.Swap) {
-	// An earlier change may be the one that has opened the URL, and has the consent.
+	// Keep earlier changes in the range, because one of them may have opened the URL with consent.
 	if e.Move != nil && e.Move.Swap.Epoch == swap.Epoch {
 		swap.From = e.Move.Swap.From
 	}
