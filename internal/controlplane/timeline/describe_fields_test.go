@@ -1,0 +1,56 @@
+package timeline
+
+import (
+	"flag"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/guardyn-edge/guardyn/internal/config/gitops"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/internal/edits"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/review"
+	"github.com/guardyn-edge/guardyn/internal/testing/everyfield"
+	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
+)
+
+var update = flag.Bool("update", false, "rewrite the golden files")
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// Databases hold both kinds of fingerprint, so an existing line of this file must never change.
+func TestStoredFingerprintsOfEveryField(t *testing.T) {
+	everyfield.Golden(t, "testdata/fingerprints.golden", *update, func(c everyfield.Case) string {
+		ofEdits := must(edits.Fingerprints(c.Before, c.After))
+		ofValues := must(change.ValuesAfter(must(change.Between(c.Before, c.After))))
+		return fmt.Sprintf("%x/%x", ofEdits, ofValues)
+	})
+}
+
+func historyOf(c everyfield.Case) string {
+	objects := must(review.Objects(c.Before, c.After))
+	return describeZone(plan.ZoneChange{Name: c.After.Name, Action: snapshot.ActionChange, Objects: objects})
+}
+
+func syncOf(c everyfield.Case) string {
+	d := gitops.Compare(must(gitops.FromConfig(c.Before)), must(gitops.FromConfig(c.After)))
+	if d == nil {
+		return ""
+	}
+	var lines []string
+	for _, e := range d.Edits {
+		lines = append(lines, e.Sign+" "+e.Text)
+	}
+	return strings.Join(lines, " & ")
+}
+
+func TestWordingOfEveryField(t *testing.T) {
+	everyfield.Golden(t, "testdata/history.golden", *update, historyOf)
+	everyfield.Golden(t, "testdata/sync.golden", *update, syncOf)
+}
