@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -24,7 +25,7 @@ const (
 )
 
 // URL returns the normal form of an origin's URL.
-func URL(o zone.Origin) string { return string(cmp.Or(o.Scheme, zone.SchemeHTTP)) + "://" + o.Address }
+func URL(o zone.Origin) string { return balancer.OriginURL(o) }
 
 // ParseOrigins parses the origin URLs of host. It returns the valid ones, sorted and named, and an
 // error for each invalid one.
@@ -44,7 +45,7 @@ func ParseOrigins(host zone.Name, urls []string) (origins []zone.Origin, problem
 		}
 		origins = append(origins, o)
 	}
-	return numbered(origins), problems
+	return balancer.Numbered(origins), problems
 }
 
 // SameOrigins reports whether the URLs that a user wrote select the saved ones.
@@ -52,18 +53,6 @@ func SameOrigins(saved, written []string) bool {
 	origins, _ := ParseOrigins(zone.Name{}, written)
 	return slices.Equal(saved, urlsOf(origins)) || slices.Equal(saved, urlsOf(withoutLocalhost(origins)))
 }
-
-// numbered sorts origins by URL, removes duplicates and names the rest. It modifies its argument.
-func numbered(origins []zone.Origin) []zone.Origin {
-	slices.SortFunc(origins, func(a, b zone.Origin) int { return strings.Compare(URL(a), URL(b)) })
-	origins = slices.CompactFunc(origins, func(a, b zone.Origin) bool { return URL(a) == URL(b) })
-	for i := range origins {
-		origins[i].Name = originName(i + 1)
-	}
-	return origins
-}
-
-func originName(n int) string { return fmt.Sprintf("origin-%02d", n) }
 
 var (
 	// socketOrigin matches the spellings of nginx and Caddy. It captures two places for the scheme, and
@@ -180,7 +169,7 @@ func withoutLocalhost(origins []zone.Origin) []zone.Origin {
 			origins[i].Address = loopback4 + strings.TrimPrefix(o.Address, localhost)
 		}
 	}
-	return numbered(origins)
+	return balancer.Numbered(origins)
 }
 
 func isEnabled(o zone.Origin) bool { return o.Enabled == nil || *o.Enabled }
@@ -216,10 +205,7 @@ func mergeOrigins(saved, wanted []zone.Origin) (merged []zone.Origin) {
 		if slices.ContainsFunc(merged, func(m zone.Origin) bool { return URL(m) == URL(o) }) {
 			continue
 		}
-		for n := 1; slices.ContainsFunc(merged, func(m zone.Origin) bool { return m.Name == o.Name }); n++ {
-			o.Name = originName(n)
-		}
-		merged = append(merged, o)
+		merged = balancer.AppendOrigin(merged, o)
 	}
 	return merged
 }

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/config/optiondiff"
 	"github.com/guardyn-edge/guardyn/internal/config/pair"
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -26,7 +26,7 @@ type Change struct {
 
 // Between returns the changes from o to n. o is nil for a new site.
 func Between(o, n *zone.LoadBalancer) []Change {
-	s := &siteDiff{isNew: o == nil, edits: optiondiff.OfSite(o, n)}
+	s := &siteDiff{isNew: o == nil, edits: zonediff.OptionsOfSite(o, n)}
 	if len(s.edits) == 0 {
 		return nil
 	}
@@ -36,7 +36,7 @@ func Between(o, n *zone.LoadBalancer) []Change {
 
 type siteDiff struct {
 	isNew   bool
-	edits   optiondiff.Edits
+	edits   zonediff.Options
 	changes []Change
 }
 
@@ -212,7 +212,7 @@ func row(key string) *settings.Setting { return settings.Row(settings.Site|setti
 
 // disrupts reports whether a path has a disruptive edit whose key begins with parent.
 func (s *siteDiff) disrupts(path, parent string) bool {
-	return slices.ContainsFunc(s.edits, func(e optiondiff.Edit) bool {
+	return slices.ContainsFunc(s.edits, func(e zonediff.Option) bool {
 		return e.Path == path && strings.HasPrefix(e.Row.Key, parent) && e.Row.Disruptive
 	})
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
-	"github.com/guardyn-edge/guardyn/internal/config/optiondiff"
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -41,10 +41,10 @@ func changesBackends(live, next *zone.Zone) bool {
 	if selects(zone.PhaseOrigin) || selects(zone.PhaseFunction) || edited(live.Functions, next.Functions) {
 		return true
 	}
-	return slices.ContainsFunc(optiondiff.Between(live, next), optionNeedsTrial)
+	return slices.ContainsFunc(zonediff.OptionsBetween(live, next), optionNeedsTrial)
 }
 
-func optionNeedsTrial(e optiondiff.Edit) bool {
+func optionNeedsTrial(e zonediff.Option) bool {
 	switch {
 	case e.Scope == settings.Zone:
 		return e.Row.Affects.Any(settings.Backend)

@@ -18,7 +18,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/runner"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/edge/pool"
-	"github.com/guardyn-edge/guardyn/internal/config/optiondiff"
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/shape"
 	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
@@ -50,7 +50,7 @@ type assetCase struct {
 func (p *plan) addScan(r traffic.Request, visited map[string]bool) {
 	was, now := p.change.Before.Config, p.change.After.Config
 	editsRules := !reflect.DeepEqual([]any{was.Rulesets, was.Lists}, []any{now.Rulesets, now.Lists})
-	editsSite := slices.ContainsFunc(p.edits(), func(e optiondiff.Edit) bool { return e.Site.String() == r.Host })
+	editsSite := slices.ContainsFunc(p.edits(), func(e zonediff.Option) bool { return e.Site.String() == r.Host })
 	if (editsRules || editsSite) && !visited[r.Host] && len(p.scans) < scannedHosts && replay.Arrive(p.After, &r) != nil {
 		p.scans = append(p.scans, &namingPage{request: &r})
 	}

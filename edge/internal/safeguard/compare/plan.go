@@ -22,7 +22,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
-	"github.com/guardyn-edge/guardyn/internal/config/optiondiff"
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -36,7 +36,7 @@ type plan struct {
 	recorder *traffic.Recorder
 	// These are computed on first use.
 	handling func() *traffic.Handling
-	edits    func() optiondiff.Edits
+	edits    func() zonediff.Options
 	configs  func() [32]byte // a hash of both versions of the zone
 
 	// forwards is set if the change can alter where a request of an existing zone goes, or its form.

@@ -8,7 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
-	"github.com/guardyn-edge/guardyn/internal/config/optiondiff"
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -34,7 +34,7 @@ func (c *editCounts) addOptions(change traffic.Change) {
 }
 
 // reachesVisitors reports whether an edit can affect those who visited the zone before the change.
-func reachesVisitors(change traffic.Change, e optiondiff.Edit) bool {
+func reachesVisitors(change traffic.Change, e zonediff.Option) bool {
 	switch {
 	case !e.Row.Affects.Any(settings.HTTP):
 		return false
@@ -45,7 +45,7 @@ func reachesVisitors(change traffic.Change, e optiondiff.Edit) bool {
 	return new(decision.Decision).HasBackend(change.Before, host)
 }
 
-func optionName(z *zone.Zone, e optiondiff.Edit) string {
+func optionName(z *zone.Zone, e zonediff.Option) string {
 	key := e.Row.Key + " option"
 	switch {
 	case e.Scope == settings.Zone:
@@ -67,7 +67,7 @@ func optionName(z *zone.Zone, e optiondiff.Edit) string {
 }
 
 // scopeMatcher matches the requests that reach the zone, pool, site or path of an edit.
-func scopeMatcher(change traffic.Change, e optiondiff.Edit) matcher {
+func scopeMatcher(change traffic.Change, e zonediff.Option) matcher {
 	was, now := change.Before.Config.LoadBalancers[e.Site], change.After.Config.LoadBalancers[e.Site]
 	switch {
 	case e.Scope == settings.Zone:

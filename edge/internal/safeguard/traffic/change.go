@@ -12,7 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/rrset"
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
-	"github.com/guardyn-edge/guardyn/internal/config/optiondiff"
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -41,16 +41,16 @@ func (c Change) replacesZone() bool {
 }
 
 // Edits returns the options that differ, or none if the zone was added or removed.
-func (c Change) Edits() optiondiff.Edits {
+func (c Change) Edits() zonediff.Options {
 	if c.Before == nil || c.After == nil {
 		return nil
 	}
-	return optiondiff.Between(c.Before.Config, c.After.Config)
+	return zonediff.OptionsBetween(c.Before.Config, c.After.Config)
 }
 
 // changesObjects reports whether the zone was added or removed, or differs in anything other than
 // its records and the options that HTTP visitors do not notice.
-func (c Change) changesObjects(edits optiondiff.Edits) bool {
+func (c Change) changesObjects(edits zonediff.Options) bool {
 	if c.Before == nil || c.After == nil || edits.Affect(settings.HTTP) {
 		return true
 	}
@@ -64,7 +64,7 @@ func (c Change) changesObjects(edits optiondiff.Edits) bool {
 
 // affectedHosts returns the hosts whose requests need a comparison by Handling. If that applies to
 // every host of the zone, hosts is nil and all is true.
-func (c Change) affectedHosts(edits optiondiff.Edits) (hosts map[string]bool, all bool) {
+func (c Change) affectedHosts(edits zonediff.Options) (hosts map[string]bool, all bool) {
 	if c.changesObjects(edits) {
 		return nil, true
 	}
@@ -94,7 +94,7 @@ func (c Change) servesHTTP() bool {
 }
 
 // changesTLS reports whether the change can affect a handshake.
-func (c Change) changesTLS(edits optiondiff.Edits) bool {
+func (c Change) changesTLS(edits zonediff.Options) bool {
 	if c.Before == nil || c.After == nil || edits.Affect(settings.Handshake) {
 		return true
 	}
@@ -105,7 +105,7 @@ func (c Change) changesTLS(edits optiondiff.Edits) bool {
 func (c Change) ChangesResponses() bool { return c.changesResponses(c.Edits()) }
 
 // changesResponses reports whether the change edits the options or the rules that apply to responses.
-func (c Change) changesResponses(edits optiondiff.Edits) bool {
+func (c Change) changesResponses(edits zonediff.Options) bool {
 	if c.Before == nil || c.After == nil || edits.Affect(settings.Response) {
 		return true
 	}

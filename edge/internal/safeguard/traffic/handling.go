@@ -11,7 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/rules"
-	"github.com/guardyn-edge/guardyn/internal/config/optiondiff"
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -62,7 +62,7 @@ func HandlingOf(c Change) *Handling {
 }
 
 // addEdit records which requests an edit affects.
-func (h *Handling) addEdit(e optiondiff.Edit) {
+func (h *Handling) addEdit(e zonediff.Option) {
 	switch row := e.Row; {
 	case e.Pool != "":
 		h.pools[e.Pool] = true

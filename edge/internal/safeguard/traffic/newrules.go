@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/rules"
-	"github.com/guardyn-edge/guardyn/internal/config/optiondiff"
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -46,7 +46,7 @@ func (all newRules) isOld(r *rules.Rule, client netip.Addr) bool {
 func (all newRules) after(was, now *zone.Zone, at time.Time) newRules {
 	next := newRules{}
 	// Rules see a request before the options of its site edit it.
-	zoneEdits := optiondiff.Between(was, now).In(settings.Zone)
+	zoneEdits := zonediff.OptionsBetween(was, now).In(settings.Zone)
 	sameRequests := !zoneEdits.Affect(settings.Client|settings.Request) &&
 		reflect.DeepEqual(was.Rulesets[zone.PhaseTransformRequest], now.Rulesets[zone.PhaseTransformRequest])
 	sameReach := sameRequests && sameExemptions(was, now)

@@ -8,7 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/sites"
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
-	"github.com/guardyn-edge/guardyn/internal/config/optiondiff"
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -20,7 +20,7 @@ type EditedPaths struct {
 }
 
 // PathsOf returns the paths of an edit. now is its site after the change.
-func PathsOf(e optiondiff.Edit, now zone.LoadBalancer) EditedPaths {
+func PathsOf(e zonediff.Option, now zone.LoadBalancer) EditedPaths {
 	paths := EditedPaths{prefix: e.Path}
 	if e.Row.Scope&settings.Prefix == 0 {
 		return paths
@@ -75,7 +75,7 @@ func (c Change) editedSites() map[string]bool {
 // siteEdits holds the paths of edited options by the host of their site.
 type siteEdits map[string][]EditedPaths
 
-func (all siteEdits) add(e optiondiff.Edit, now zone.LoadBalancer) {
+func (all siteEdits) add(e zonediff.Option, now zone.LoadBalancer) {
 	host := e.Site.String()
 	all[host] = append(all[host], PathsOf(e, now))
 }

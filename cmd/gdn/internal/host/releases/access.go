@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/config/exposure"
-	"github.com/guardyn-edge/guardyn/internal/config/optiondiff"
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -25,10 +25,10 @@ func sameAccess(was, now *zone.Zone, host zone.Name) bool {
 // sameRoutes reports whether the same paths lead to a site's directories. A file to which no path
 // led was never published.
 func sameRoutes(was, now zone.LoadBalancer) bool {
-	reroutes := func(e optiondiff.Edit) bool {
+	reroutes := func(e zonediff.Option) bool {
 		return e.Scope == settings.FixedResponse || slices.Contains([]string{"pool", "redirect", "strip"}, e.Row.Key)
 	}
-	if slices.ContainsFunc(optiondiff.OfSite(&was, &now), reroutes) {
+	if slices.ContainsFunc(zonediff.OptionsOfSite(&was, &now), reroutes) {
 		return false
 	}
 	// The directory of a prefix hides a part of the site's own.
@@ -46,7 +46,7 @@ func sameRoutingRules(was, now *zone.Zone) bool {
 	if len(before)+len(after) == 0 {
 		return true
 	}
-	zoneEdits := optiondiff.Between(&zone.Zone{Settings: was.Settings}, &zone.Zone{Settings: now.Settings})
+	zoneEdits := zonediff.OptionsBetween(&zone.Zone{Settings: was.Settings}, &zone.Zone{Settings: now.Settings})
 	if zoneEdits.Affect(settings.Client) {
 		return false
 	}

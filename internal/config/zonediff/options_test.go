@@ -1,4 +1,4 @@
-package optiondiff
+package zonediff
 
 import (
 	"errors"
@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-func TestBetween(t *testing.T) {
+func TestOptionsBetween(t *testing.T) {
 	const a, b = `{"name":"a","address":"a.example:80"}`, `{"name":"b","address":"b.example:80","weight":5}`
 	pool := func(fields string) string { return `{"pools":{"p":{` + fields + `}}}` }
 	site := func(fields string) string { return `{"load_balancers":{"example.com":{` + fields + `}}}` }
@@ -29,7 +29,7 @@ func TestBetween(t *testing.T) {
 		if err := errors.Join(json.Unmarshal([]byte(c.was), &was), json.Unmarshal([]byte(c.now), &now)); err != nil {
 			t.Fatal(err)
 		}
-		for direction, edits := range map[string]Edits{"to": Between(&was, &now), "from": Between(&now, &was)} {
+		for direction, edits := range map[string]Options{"to": OptionsBetween(&was, &now), "from": OptionsBetween(&now, &was)} {
 			var got []string
 			for _, e := range edits {
 				text := e.Pool + e.Site.String() + e.Path + " " + e.Row.Key
