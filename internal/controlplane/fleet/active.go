@@ -26,7 +26,7 @@ func (s *Nodes) Active(ctx context.Context) (Active, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listing nodes: %w", err)
 	}
-	nodes = slices.DeleteFunc(nodes, func(n model.Node) bool { return n.LastSeen.IsZero() })
+	nodes = slices.DeleteFunc(nodes, isUndescribed)
 	now := s.clock.DatabaseNow()
 	overdue := func(n model.Node) bool { return now.Sub(n.LastSeen) > returnTime }
 	if !slices.ContainsFunc(nodes, overdue) {
@@ -46,6 +46,10 @@ func (s *Nodes) Active(ctx context.Context) (Active, error) {
 		return othersServe && n.Gone() && n.silence > goneAfter
 	}), nil
 }
+
+// isUndescribed reports whether a node has yet to poll or acknowledge. Its first heartbeat can be stored
+// before either, and must not make it look like an early release, which polls without listing features.
+func isUndescribed(n model.Node) bool { return n.Acked == nil && len(n.TrustedKeys) == 0 }
 
 // maxNamedNodes limits the nodes that one message names.
 const maxNamedNodes = 5

@@ -258,3 +258,18 @@ func TestNodeOutsideTheCohortIsSoonAbsent(t *testing.T) {
 		f.rejects([]string{"record", "add", rig.Zone, "b", "TXT", "text", "--publish", "--wait", "--timeout", "20s"}, "0 of 1")
 	})
 }
+
+// A node's first heartbeat can be stored before the acknowledgement that lists its features.
+func TestStartingNodeDoesNotFailAnApply(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startSite(t, 1)
+		created, err := f.API.CreateNode(t.Context(), api.NewNode{Name: "starting"})
+		f.Must(created, err)
+		starting, err := api.NewNodeClient(f.URL, created.Secret, f.HTTP)
+		f.Must(starting, err)
+		f.Must(starting.Self(t.Context()))
+		f.gdn(exitGood, "node", "list") // stores the contact
+		f.gdn(exitGood, "settings", "set", rig.Zone, "compression=on")
+		f.gdn(exitGood, "apply")
+	})
+}
