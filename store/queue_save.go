@@ -151,11 +151,11 @@ func (q querier) saveObject(ctx context.Context, id zone.ID, e change.Edit, revi
 			return err
 		}
 	}
-	switch _, ok := e.Rebase(change.ObjectValue(k, body)); {
+	switch merged, ok := e.Merge(change.ObjectValue(k, body)); {
 	case !ok:
 		return nil
-	case e.After.Exists():
-		return q.upsertObject(ctx, id, objectRow(e.Item, e.After), revision)
+	case merged.After.Exists():
+		return q.upsertObject(ctx, id, objectRow(e.Item, merged.After), revision)
 	}
 	_, err = q.exec(ctx, `DELETE`+row, string(id), e.Kind, e.Name)
 	return err

@@ -143,7 +143,7 @@ func (q querier) putSources(ctx context.Context, version uint64, sources []contr
 // ZoneSource implements control.HistoryStore.
 func (db *DB) ZoneSource(ctx context.Context, id zone.ID, served string, version uint64) (body string, err error) {
 	err = db.single().row(ctx, `
-		SELECT body FROM edge.zone_source WHERE zone_id = $1 AND served = $2 AND version <= $3 ORDER BY version DESC LIMIT 1`,
+		SELECT body FROM edge.zone_source WHERE zone_id = $1 AND $2 IN (served, '') AND version <= $3 ORDER BY version DESC LIMIT 1`,
 		string(id), served, int64(version)).Scan(&body)
 	return body, during("read the saved form of zone "+string(id), missing(err))
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"reflect"
 	"slices"
 	"strconv"
 	"sync"
@@ -16,10 +15,12 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/health"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/runner"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 const (
@@ -133,7 +134,7 @@ func (s *session) planProbes(ctx context.Context, live, candidate *edge.View) {
 		p := add("pools", r.String(), r.apex, func(ctx context.Context) error { return m.client.askPool(ctx, r) })
 		p.host, p.unvisited = "*."+r.apex, !visitors.reachesPool(r)
 		p.applies = func(live *edge.Zone, amended bool) bool {
-			return !amended || reflect.DeepEqual(live.Config.Pools[r.name], r.pool)
+			return !amended || sameProbe(r.pool, live.Config.Pools[r.name])
 		}
 		baselines.Go(func() { s.planPool(ctx, p, r, live) })
 	}
@@ -148,7 +149,7 @@ func (s *session) planProbes(ctx context.Context, live, candidate *edge.View) {
 			continue
 		}
 		if ask := aliasProbe(live, candidate, c); ask != nil && m.c.DNS != "" && len(s.probes) < limit {
-			add("aliases", "aliases of "+c.Name(), c.Name(), ask).applies = unamended
+			add("aliases", "aliases of "+c.Name(), c.Name(), ask).applies = whileAliasesStay(c.After)
 		}
 		for _, d := range m.backends.Node.DeclaredIn(candidate, c.After) {
 			if len(s.probes) < limit {
@@ -177,6 +178,21 @@ func (s *session) planProbes(ctx context.Context, live, candidate *edge.View) {
 
 // unamended limits a probe to the time until its zone is changed again.
 func unamended(_ *edge.Zone, amended bool) bool { return !amended }
+
+// sameProbe reports whether the probe of a pool also tests a later version of it.
+func sameProbe(was, now zone.Pool) bool {
+	edits := zonediff.BetweenValues(zonediff.Object{Kind: zonediff.Pool}, was, now)
+	return !slices.ContainsFunc(edits, func(e zonediff.Edit) bool {
+		return slices.Contains([]string{"origins", "health", "tls", "timeouts"}, e.Path[0])
+	})
+}
+
+// whileAliasesStay limits the probe of a zone's aliases to the time until an address or alias is edited.
+func whileAliasesStay(z *edge.Zone) func(*edge.Zone, bool) bool {
+	return func(live *edge.Zone, _ bool) bool {
+		return !slices.ContainsFunc(zonediff.Between(z.Config, live.Config), func(e zonediff.Edit) bool { return e.Object.Type.Proxiable() })
+	}
+}
 
 // whileAffected limits an HTTP probe, during the bake, to the last change that can affect it.
 func (s *session) whileAffected(p *recurring) func(*edge.Zone, bool) bool {

@@ -26,9 +26,6 @@ func listRules(v Value) *ruleList {
 	l.operands = make([][]string, len(l.rules))
 	for _, r := range l.rules {
 		r.Description = ""
-		if r.Enabled != nil && *r.Enabled {
-			r.Enabled = nil
-		}
 		key, _ := json.Marshal(r) // a normalised rule can be encoded
 		l.keys = append(l.keys, string(key))
 	}

@@ -67,6 +67,35 @@ func Between(before, after *zone.Zone) (all Edits) {
 	return all
 }
 
+// EachEdited visits the objects that have edits, in the order of Between. It does not divide those that
+// come or go, which makes it cheaper for a whole zone.
+func EachEdited(before, after *zone.Zone, visit func(o Object, before, after Value)) {
+	eachDiffering(before, after, func(o Object, was, now Value) {
+		if was == nil || now == nil || len(BetweenValues(o, was, now)) > 0 {
+			visit(o, was, now)
+		}
+	})
+}
+
+// OnlyEdited returns two zones without the objects that have no edits. If either is nil, it returns
+// both as they are.
+func OnlyEdited(before, after *zone.Zone) (_, _ *zone.Zone) {
+	if before == nil || after == nil {
+		return before, after
+	}
+	a, b := &zone.Zone{ID: before.ID, Name: before.Name}, &zone.Zone{ID: after.ID, Name: after.Name}
+	EachEdited(before, after, func(o Object, was, now Value) {
+		if o.Kind == Records {
+			a.Records = append(a.Records, as[[]zone.Record](was)...)
+			b.Records = append(b.Records, as[[]zone.Record](now)...)
+			return
+		}
+		o.kind().set(a, o.Name, was)
+		o.kind().set(b, o.Name, now)
+	})
+	return a, b
+}
+
 // BetweenValues is like Between for one object, with values as [Object.In] returns them.
 func BetweenValues(o Object, before, after Value) Edits {
 	at := Edit{Object: o, of: &versions{before, after}}

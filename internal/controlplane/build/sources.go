@@ -19,7 +19,8 @@ import (
 
 // SourceReader reads the sources of published zones.
 type SourceReader interface {
-	// ZoneSource returns the newest matching ZoneSource.Body up to version, or ErrNotFound.
+	// ZoneSource returns the newest matching ZoneSource.Body up to version, or ErrNotFound. An empty
+	// served matches any.
 	ZoneSource(ctx context.Context, id zone.ID, served string, version uint64) (string, error)
 }
 
@@ -159,19 +160,51 @@ func SavedForm(ctx context.Context, store SourceReader, served *zone.Zone, versi
 	return z, true, nil
 }
 
+// SavedFormAround is like SavedForm for the undo of a version. If later changes have edited other
+// rulesets or pools, no version may have had the whole of served. Each ruleset and pool then takes its
+// saved form from just before or after the undone version.
+func SavedFormAround(ctx context.Context, store SourceReader, served *zone.Zone, live, undone uint64) (*zone.Zone, error) {
+	newest, _, err := SavedForm(ctx, store, served, live)
+	if err != nil || undone == 0 {
+		return newest, err
+	}
+	forms := []*zone.Zone{newest}
+	for _, version := range []uint64{undone - 1, undone} {
+		body, err := store.ZoneSource(ctx, served.ID, "", version)
+		if err != nil && !errors.Is(err, model.ErrNotFound) {
+			return nil, err
+		}
+		// The body is empty if the zone had no descriptions or disabled entries.
+		var parts sourceParts
+		if json.Unmarshal([]byte(body), &parts) == nil {
+			forms = append(forms, &zone.Zone{Rulesets: parts.Rulesets, Pools: parts.Pools})
+		}
+	}
+	return WithSources(served, forms...), nil
+}
+
 // servesAs reports whether the rulesets and pools of saved have the given served form.
 func servesAs(saved, served *zone.Zone) bool {
 	source, err := SourceOf(saved.Served(), served)
 	return err == nil && source.Body == ""
 }
 
-// WithCurrentSources returns a copy of served with the descriptions and disabled entries of
-// current. It takes a ruleset or pool from current only if that does not change what nodes serve.
-func WithCurrentSources(served, current *zone.Zone) *zone.Zone {
+// WithSources returns a copy of served with the descriptions and disabled entries of some saved forms,
+// which may be nil. It takes each ruleset and pool from the last form that nodes would serve alike.
+func WithSources(served *zone.Zone, forms ...*zone.Zone) *zone.Zone {
 	z := *served
 	z.Rulesets, z.Pools = map[zone.Phase][]zone.Rule{}, map[string]zone.Pool{}
 	maps.Copy(z.Rulesets, served.Rulesets)
 	maps.Copy(z.Pools, served.Pools)
+	for _, form := range forms {
+		if form != nil {
+			takeSources(&z, served, form)
+		}
+	}
+	return &z
+}
+
+func takeSources(z, served, current *zone.Zone) {
 	for phase, rules := range current.Rulesets {
 		only := func(r []zone.Rule) *zone.Zone { return &zone.Zone{Rulesets: map[zone.Phase][]zone.Rule{phase: r}} }
 		if servesAs(only(rules), only(served.Rulesets[phase]).Served()) {
@@ -184,5 +217,4 @@ func WithCurrentSources(served, current *zone.Zone) *zone.Zone {
 			z.Pools[name] = pool
 		}
 	}
-	return &z
 }

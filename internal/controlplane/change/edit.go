@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"reflect"
 	"slices"
 	"sort"
 	"strings"
@@ -16,12 +15,12 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
-	"github.com/guardyn-edge/guardyn/internal/config/pair"
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Item is a record set or an object. It is the unit in which changes and drafts conflict.
+// Item is a record set or an object. It is the unit in which operations and queued applies conflict.
 type Item struct {
 	Kind string      `json:"kind,omitempty"` // the ID of an object kind, or empty for a record set
 	Name string      `json:"name"`
@@ -142,8 +141,10 @@ func (s *Items) loadObjects() error {
 // Get returns the value of an item.
 func (s *Items) Get(i Item) (Value, error) {
 	if !i.IsRecords() {
-		err := s.loadObjects()
-		return s.objects[i], err
+		if _, err := kinds.Lookup(i.Kind); err != nil {
+			return Value{}, nil // no zone has an object of an unknown kind
+		}
+		return i.encode(zonediff.Object(i).In(s.zone))
 	}
 	if v, ok := s.pending[i]; ok {
 		return v, nil
@@ -281,47 +282,6 @@ func addObject(z *zone.Zone, i Item, v Value) error {
 	return nil
 }
 
-// Between returns the edits that turn one zone into another. Either may be nil.
-func Between(before, after *zone.Zone) (edits []Edit, err error) {
-	from, to := ItemsOf(before), ItemsOf(after)
-	from.zone, to.zone = withoutCommonBulk(from.zone, to.zone)
-	bySet := func(a, b *zone.Record) int { return SetOf(*a).compare(SetOf(*b)) }
-	pair.Groups(from.zone.Records, to.zone.Records, bySet, func(old, next []zone.Record) {
-		if !slices.Equal(old, next) {
-			edits = append(edits, Edit{SetOf(slices.Concat(old, next)[0]), Value{Records: old}, Value{Records: next}})
-		}
-	})
-	if err := cmp.Or(from.loadObjects(), to.loadObjects()); err != nil {
-		return nil, err
-	}
-	pair.Maps(from.objects, to.objects, Item.compare, func(i Item, _, _ *Value) {
-		if old, next := from.objects[i], to.objects[i]; !old.Equal(next) {
-			edits = append(edits, Edit{i, old, next})
-		}
-	})
-	return edits, nil
-}
-
-// withoutCommonBulk returns two zones without the lists and functions that both have. Encoding those
-// only to compare them would copy megabytes several times.
-func withoutCommonBulk(a, b *zone.Zone) (_, _ *zone.Zone) {
-	a, b = new(*a), new(*b)
-	a.Lists, b.Lists = withoutCommon(a.Lists, b.Lists, func(x, y zone.List) bool { return x.Kind == y.Kind && slices.Equal(x.Items, y.Items) })
-	a.Functions, b.Functions = withoutCommon(a.Functions, b.Functions, func(x, y zone.Function) bool { return reflect.DeepEqual(x, y) })
-	return a, b
-}
-
-func withoutCommon[V any](a, b map[string]V, equal func(V, V) bool) (_, _ map[string]V) {
-	a, b = maps.Clone(a), maps.Clone(b)
-	for name, x := range a {
-		if y, ok := b[name]; ok && equal(x, y) {
-			delete(a, name)
-			delete(b, name)
-		}
-	}
-	return a, b
-}
-
 // ServesAs reports whether nodes cannot tell two values of an item apart. They may differ in
 // descriptions and disabled entries.
 func (i Item) ServesAs(a, b Value) bool {
@@ -342,40 +302,17 @@ func (i Item) served(v Value) (Value, error) {
 	if i.IsRecords() {
 		return v, nil
 	}
-	z := new(zone.Zone)
-	if err := addObject(z, i, v); err != nil {
+	served, err := i.servedValue(v)
+	if err != nil {
 		return v, err
 	}
-	return ItemsOf(z.Served()).Get(i)
+	return i.encode(served)
 }
 
 // Rebase returns the edit that has e's effect on the current value of its item. It fails if
 // another edit has changed the item to a third value.
 func (e Edit) Rebase(current Value) (_ Edit, ok bool) {
 	return Edit{e.Item, current, e.After}, e.ServesAs(current, e.Before) || e.ServesAs(current, e.After)
-}
-
-// Merge is like Rebase, but preserves the records that others have added to the set or removed from
-// it. It fails if they have replaced a record that e changes.
-func (e Edit) Merge(current Value) (_ Edit, ok bool) {
-	if rebased, ok := e.Rebase(current); ok || !e.IsRecords() {
-		return rebased, ok
-	}
-	without := func(records, others []zone.Record) []zone.Record {
-		return slices.DeleteFunc(slices.Clone(records), func(r zone.Record) bool { return slices.Contains(others, r) })
-	}
-	removed, added := without(e.Before.Records, e.After.Records), without(e.After.Records, e.Before.Records)
-	if len(without(removed, current.Records)) > 0 {
-		return Edit{}, false
-	}
-	merged := without(current.Records, removed)
-	for _, r := range added {
-		if !slices.ContainsFunc(merged, func(have zone.Record) bool { return have.Content == r.Content }) {
-			merged = append(merged, r)
-		}
-	}
-	slices.SortFunc(merged, zone.Record.Compare)
-	return Edit{e.Item, current, Value{Records: merged}}, true
 }
 
 // Fit returns the edits as they apply to items, and the first item that conflicts, if any. fit

@@ -3,6 +3,7 @@ package change
 import (
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -24,26 +25,44 @@ func (c *Change) InEffect(live *snapshot.Snapshot) (has, lacks int, err error) {
 			count(content.Remove == (z == nil))
 			continue
 		}
-		items := ItemsOf(z)
 		for _, e := range content.Edits {
-			current, err := items.Get(e.Item)
+			fields, err := FieldsOf(e)
 			if err != nil {
 				return 0, 0, err
 			}
-			count(e.inEffect(current))
+			// An item counts once, or on both sides if only some of its fields are live.
+			states := fields.StatesIn(z)
+			if slices.Contains(states, zonediff.Live) {
+				has++
+			}
+			if len(states) > 0 && slices.Min(states) != zonediff.Live {
+				lacks++
+			}
 		}
 	}
 	return has, lacks, nil
 }
 
-// inEffect reports whether an item has the value that e gave it, or at least the records that e added.
-func (e Edit) inEffect(current Value) bool {
-	if e.ServesAs(current, e.After) {
-		return true
+// StateOf returns what has become of c in the live version. The content of c must be loaded.
+func StateOf(c *Change, live *snapshot.Snapshot) (state zonediff.State, _ error) {
+	for i, content := range c.Content.Zones {
+		z := model.ZoneIn(live, c.Zones[i].ID)
+		switch {
+		case content.Add && z != nil, content.Remove && z == nil:
+			return zonediff.Live, nil
+		case content.Add, content.Remove:
+			// The zone has been removed or added again.
+		case z == nil:
+			state = max(state, zonediff.Replaced)
+		default:
+			fields, err := FieldsOf(content.Edits...)
+			if err != nil {
+				return state, err
+			}
+			state = max(state, fields.StateIn(z))
+		}
 	}
-	added := slices.DeleteFunc(slices.Clone(e.After.Records), func(r zone.Record) bool { return slices.Contains(e.Before.Records, r) })
-	missing := func(r zone.Record) bool { return !slices.Contains(current.Records, r) }
-	return len(added) > 0 && !slices.ContainsFunc(added, missing)
+	return state, nil
 }
 
 // ContentBetween returns the content of a change that turns one form of a zone into another. Either

@@ -66,7 +66,7 @@ func (z *Zone) isLeftover(i Item, v Value) (bool, error) {
 }
 
 // fitSaved is like Fit for the saved zone, but replaces leftovers instead of conflicting with them.
-func (z *Zone) fitSaved(edits []Edit, fit func(Edit, Value) (Edit, bool)) (saves []Edit, conflict *Item, err error) {
+func (z *Zone) fitSaved(edits []Edit) (saves []Edit, conflict *Item, err error) {
 	saved := ItemsOf(z.Saved)
 	for _, e := range edits {
 		current, err := saved.Get(e.Item)
@@ -79,9 +79,6 @@ func (z *Zone) fitSaved(edits []Edit, fit func(Edit, Value) (Edit, bool)) (saves
 			if err != nil {
 				return nil, nil, err
 			}
-		}
-		if !ok {
-			save, ok = fit(e, current)
 		}
 		if !ok {
 			conflict = cmp.Or(conflict, &e.Item)

@@ -15,6 +15,8 @@ type Zone struct {
 	Saved *zone.Zone // nil if the zone is deleted
 	// NewSource means that the descriptions and disabled objects must be recorded from Saved.
 	NewSource bool
+	// Source, if set, supplies them for the objects that have drafts.
+	Source *zone.Zone
 	// Leftovers reads what rollbacks have left in Saved. It is called only if Saved is in the way.
 	Leftovers func() (Leftovers, error)
 }
@@ -74,7 +76,7 @@ func (z *Zone) runOps(content *ZoneContent, accepted bool) error {
 	if err != nil {
 		return err
 	}
-	saves, conflict, err := z.fitSaved(edits, Edit.Rebase)
+	saves, conflict, err := z.fitSaved(edits)
 	if err != nil {
 		return err
 	}
@@ -86,100 +88,6 @@ func (z *Zone) runOps(content *ZoneContent, accepted bool) error {
 	content.Saves = saves
 	content.Edits = slices.DeleteFunc(edits, func(e Edit) bool { return e.Before.Equal(e.After) })
 	return z.advance(live, content)
-}
-
-// Revert applies the inverse of an earlier change to the live zone, and to the items of the saved zone
-// that have no conflicting draft. savedForm gives a zone its descriptions and disabled objects back.
-func (z *Zone) Revert(content *ZoneContent, savedForm func(*zone.Zone) (*zone.Zone, error)) error {
-	if z.Live == nil {
-		return Because(CodeConflict, "zone %s is not published", z.Ref.Name)
-	}
-	live := z.liveItems()
-	edits, err := fitRevert(content.Edits, live)
-	if err != nil {
-		return err
-	}
-	reverted, err := live.With(edits)
-	if err != nil {
-		return err
-	}
-	reverted, err = savedForm(reverted.Served())
-	if err != nil {
-		return err
-	}
-	restored := ItemsOf(reverted)
-	saves := slices.Clone(edits)
-	for i := range saves {
-		saves[i].After, err = restored.Get(saves[i].Item)
-		if err != nil {
-			return err
-		}
-	}
-	content.Edits = edits
-	content.Saves = nil
-	if z.Saved != nil { // otherwise the zone's deletion is a draft
-		content.Saves, _, err = z.fitSaved(saves, Edit.Merge)
-		if err != nil {
-			return err
-		}
-	}
-	return z.advance(live, content)
-}
-
-// RevertAddition removes a zone that an earlier change added, or that a sync prunes. content holds the
-// edits that delete its items, which must leave nothing of the zone.
-func (z *Zone) RevertAddition(content *ZoneContent) error {
-	if z.Live == nil {
-		content.Edits = nil
-		return nil
-	}
-	live := z.liveItems()
-	edits, err := fitRevert(content.Edits, live)
-	if err != nil {
-		return err
-	}
-	emptied, err := live.With(edits)
-	if err != nil {
-		return err
-	}
-	later, err := Between(nil, emptied)
-	if err != nil {
-		return err
-	}
-	if len(later) > 0 {
-		return Because(CodeConflict, "a later change has added %s; undo that change first", later[0].Item)
-	}
-	content.Edits = edits
-	z.Live = nil
-	return nil
-}
-
-func fitRevert(inverse []Edit, live *Items) ([]Edit, error) {
-	edits, conflict, err := Fit(inverse, live, Edit.Merge)
-	if conflict != nil {
-		return nil, Because(CodeConflict, "a later change has replaced %s; undo that change first, or edit the zone", conflict)
-	}
-	return edits, err
-}
-
-// UndoBetween reverses in the live zone those edits from before to after that nothing has replaced.
-// Either may be nil.
-func (z *Zone) UndoBetween(before, after *zone.Zone) error {
-	if z.Live == nil {
-		return nil // the zone has been removed since
-	}
-	inverse, err := Between(after, before)
-	if err != nil {
-		return err
-	}
-	live := z.liveItems()
-	edits, _, err := Fit(inverse, live, Edit.Merge)
-	if err != nil {
-		return err
-	}
-	z.NewSource = z.Saved != nil
-	z.Live, err = live.With(edits)
-	return err
 }
 
 // advance applies the edits of content to the live zone, and its saves to the saved zone.

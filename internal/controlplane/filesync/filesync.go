@@ -92,7 +92,7 @@ func (s *Publisher) readPublished(ctx context.Context, p model.Principal) (publi
 		if live == nil || current == nil {
 			return live
 		}
-		return build.WithCurrentSources(live, current)
+		return build.WithSources(live, current)
 	}
 	return published, nil
 }

@@ -141,7 +141,7 @@ func (r *Restoration) load(ctx context.Context, p model.Principal, z *zone.Zone,
 		if err != nil {
 			return err
 		}
-		z = build.WithCurrentSources(z, current)
+		z = build.WithSources(z, current)
 	}
 	want, err := gitops.FromConfig(z)
 	if err != nil {

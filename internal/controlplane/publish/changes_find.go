@@ -9,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // IDStore finds changes by the start of their ID.
@@ -63,4 +64,21 @@ func (s *Changes) startingWith(ctx context.Context, p model.Principal, prefix st
 		return s.ids.Between(ctx, "", first, last, maxMatches)
 	}
 	return s.ids.Between(ctx, p.Workspace, first, last, maxMatches)
+}
+
+// Reverted returns the IDs that were undone by any of the last model.MaxPage changes of some zones. A
+// version without a change of its own has no other record of that.
+func (s *Changes) Reverted(ctx context.Context, zones []zone.ID) (map[string]bool, error) {
+	var f change.Filter
+	for _, id := range zones {
+		f.Zones = append(f.Zones, string(id))
+	}
+	changes, err := s.store.List(ctx, f, model.Page{Limit: model.MaxPage})
+	reverted := map[string]bool{}
+	for _, c := range changes {
+		if c.Kind == change.KindRevert && c.State == change.Published && !c.Undone {
+			reverted[c.Reverts] = true
+		}
+	}
+	return reverted, err
 }

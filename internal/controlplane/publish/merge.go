@@ -80,7 +80,7 @@ func (m *merger) add(ctx context.Context, mg *merged, c *change.Change) error {
 		zones[i] = z
 		content := &c.Content.Zones[i]
 		if c.Kind == change.KindRollback {
-			err = m.rollBack(ctx, z, earlier[content.From], content)
+			err = m.rollBack(ctx, mg, z, earlier[content.From], content)
 		} else {
 			err = m.edit(ctx, mg, z, c, i)
 		}
@@ -126,10 +126,7 @@ func (m *merger) edit(ctx context.Context, mg *merged, z *mergedZone, c *change.
 	case excluded != nil:
 		return invalid(c, []model.Problem{excluded.Problem})
 	case isRevert && !content.Add:
-		return z.Revert(content, func(served *zone.Zone) (*zone.Zone, error) {
-			saved, _, err := build.SavedForm(ctx, m.store, served, mg.Live.Version)
-			return saved, err
-		})
+		return z.Revert(content, m.savedForm(ctx, mg, c.TargetVersion))
 	case z.Saved == nil && !c.DryRun: // a sync, or the revert of a removal, first saves the zone
 		return change.Because(change.CodeConflict, "zone %s was deleted while the change was waiting", ref.Name)
 	case c.Author.Key != nil:
@@ -140,6 +137,12 @@ func (m *merger) edit(ctx context.Context, mg *merged, z *mergedZone, c *change.
 		return change.Because(change.CodeConflict, "an edit of zone %s was discarded while the change was waiting; its other edits are still saved", ref.Name)
 	}
 	return z.ApplyEdits(content)
+}
+
+func (m *merger) savedForm(ctx context.Context, mg *merged, undone uint64) change.SavedForm {
+	return func(served *zone.Zone) (*zone.Zone, error) {
+		return build.SavedFormAround(ctx, m.store, served, mg.Live.Version, undone)
+	}
 }
 
 // earlierVersions opens the versions that a rollback restores, by number. They keep what dynamic
@@ -168,7 +171,7 @@ func (m *merger) earlierVersions(ctx context.Context, mg *merged, c *change.Chan
 
 // rollBack takes the zone from an earlier version. If only one version is to be undone and the zone
 // has changed since, it undoes those of its edits that nothing has replaced.
-func (m *merger) rollBack(ctx context.Context, z *mergedZone, from *snapshot.Snapshot, content *change.ZoneContent) error {
+func (m *merger) rollBack(ctx context.Context, mg *merged, z *mergedZone, from *snapshot.Snapshot, content *change.ZoneContent) error {
 	if content.Base != "" && content.Base != change.ZoneHash(z.Live) {
 		return change.Because(change.CodeConflict, "zone %s was changed while the rollback was waiting", z.Ref.Name)
 	}
@@ -179,7 +182,7 @@ func (m *merger) rollBack(ctx context.Context, z *mergedZone, from *snapshot.Sna
 			return err
 		}
 		if after := undone.Zone(z.Ref.ID); change.ZoneHash(after) != change.ZoneHash(z.Live) {
-			return z.UndoBetween(from.Zone(z.Ref.ID), after)
+			return z.UndoBetween(from.Zone(z.Ref.ID), after, m.savedForm(ctx, mg, content.Undoes))
 		}
 	}
 	z.Live, z.earlier = nil, from
@@ -244,7 +247,7 @@ func (mg *merged) build(ctx context.Context, preview previewFunc) error {
 	for id, z := range mg.zones {
 		mg.restoredFrom[id] = z.from
 		if served := mg.Snap.Zone(id); z.NewSource && served != nil {
-			source, err := build.SourceOf(build.WithCurrentSources(served, z.Saved), served)
+			source, err := build.SourceOf(build.WithSources(served, z.Source, z.Saved), served)
 			if err != nil {
 				return err
 			}

@@ -71,9 +71,10 @@ type Submitter interface {
 
 // bake caches what one process knows about a baking rollout.
 type bake struct {
-	zones      map[string][]*bakedZone // the changed zones by name
-	generation uint64                  // of the version with which they were last compared
-	warnings   map[zone.ID]model.Problem
+	zones       map[string][]*bakedZone // the changed zones by name
+	generation  uint64                  // of the version with which they were last compared
+	liveVersion uint64                  // its number
+	warnings    map[zone.ID]model.Problem
 	// ofUndo means that the rollout published an undo. Harm is then only reported.
 	ofUndo bool
 	// dueAt is when the evidence is read even if no report arrives and none of the zones changes.
@@ -259,10 +260,7 @@ func (b *Bakes) start(ctx context.Context, o *observed) (*bake, error) {
 	}
 	state, delta := &bake{zones: map[string][]*bakedZone{}, generation: o.rollout.Generation}, after.Snap.Delta(before.Snap)
 	for _, z := range slices.Concat(delta.Changed, delta.Removed) {
-		baked, err := newBakedZone(z.ID, before.Snap.Zone(z.ID), after.Snap.Zone(z.ID))
-		if err != nil {
-			return nil, err
-		}
+		baked := newBakedZone(z.ID, before.Snap.Zone(z.ID), after.Snap.Zone(z.ID))
 		state.zones[z.Name.String()] = append(state.zones[z.Name.String()], baked)
 	}
 	state.ofUndo, err = b.isUndo(ctx, o.rollout.Version)

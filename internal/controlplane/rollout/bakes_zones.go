@@ -1,11 +1,13 @@
 package rollout
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
@@ -16,11 +18,11 @@ import (
 
 // bakedZone tracks how much of a baking change is still live in one zone.
 type bakedZone struct {
-	id   zone.ID
-	undo []change.Edit // the edits that undo the change; nil once stopped is set
-	hash string        // of the zone that the change published
-	from string        // the hash of the zone before the change
-	seen *zone.Zone    // the live zone that was last compared
+	id    zone.ID
+	edits zonediff.Edits // of the change; nil once stopped is set
+	hash  string         // of the zone that the change published
+	from  string         // the hash of the zone before the change
+	seen  *zone.Zone     // the live zone that was last compared
 
 	removed   bool // the change removed the zone
 	announced bool // this process has dealt with the event for its rise in failures
@@ -30,19 +32,23 @@ type bakedZone struct {
 	replaced bool // a rollback would find nothing to undo
 	undone   bool // the change was replaced by the zone's earlier content
 	dnsOnly  bool // a rollback would undo nothing that can affect HTTP, although the change could
+
+	remaining string // names an edit that may still be in effect, once the zone has changed again
 }
 
 // newBakedZone describes a change from before to after. Either may be nil.
-func newBakedZone(id zone.ID, before, after *zone.Zone) (*bakedZone, error) {
-	undo, err := change.Between(after, before)
-	return &bakedZone{id: id, undo: undo, hash: change.ZoneHash(after), from: change.ZoneHash(before), seen: after, removed: after == nil}, err
+func newBakedZone(id zone.ID, before, after *zone.Zone) *bakedZone {
+	edits := change.FieldsBetween(before, after)
+	return &bakedZone{id: id, edits: edits, hash: change.ZoneHash(after), from: change.ZoneHash(before), seen: after, removed: after == nil}
 }
 
 // follow compares the change with the live zone, which may be nil, as its rollback would.
 func (z *bakedZone) follow(live *zone.Zone) {
 	hash := change.ZoneHash(live)
 	wasUndone := z.undone || hash == z.from
+	previous := z.seen
 	z.seen, z.replaced, z.undone, z.dnsOnly = live, false, false, false
+	z.remaining = ""
 	z.amended = hash != z.hash
 	if !z.amended {
 		return
@@ -51,17 +57,42 @@ func (z *bakedZone) follow(live *zone.Zone) {
 		z.replaced, z.undone = true, wasUndone
 		return
 	}
-	// If the zone cannot be compared, it stays watched.
-	if left, conflict, err := change.Fit(z.undo, change.ItemsOf(live), change.Edit.Merge); err == nil {
-		z.replaced = live == nil || len(left) == 0
-		hasEarlierValues := live != nil && conflict == nil
-		z.undone = z.replaced && (wasUndone || hasEarlierValues)
-		z.dnsOnly = slices.ContainsFunc(z.undo, change.Edit.AffectsHTTP) && !slices.ContainsFunc(left, change.Edit.AffectsHTTP)
+	states := z.edits.StatesIn(live)
+	var left zonediff.Edits
+	for i, state := range states {
+		if state.Remains() {
+			left = append(left, z.edits[i])
+		}
+	}
+	reverted := live != nil && (zonediff.Overall(states) == zonediff.Reversed || z.wasReverted(previous, live))
+	z.replaced = live == nil || len(left) == 0 || reverted
+	z.undone = z.replaced && (wasUndone || reverted)
+	z.dnsOnly = slices.ContainsFunc(z.edits, affectsHTTP) && !slices.ContainsFunc(left, affectsHTTP)
+	if !z.replaced {
+		z.remaining = change.NameOf(left[0])
 	}
 	// The bake stops watching now. The edits can be large, such as both versions of a function.
 	if z.replaced {
-		z.stopped, z.undo = true, nil
+		z.stopped, z.edits = true, nil
 	}
+}
+
+func affectsHTTP(e zonediff.Edit) bool { return change.Item(e.Object).AffectsHTTP() }
+
+// wasReverted reports whether the step from previous to live has done to the edited objects what a
+// revert does. The states alone cannot show that if a later rule has moved into the place of one.
+func (z *bakedZone) wasReverted(previous, live *zone.Zone) bool {
+	if previous == nil {
+		return false
+	}
+	for _, edits := range z.edits.ByObject() {
+		o := edits[0].Object
+		reverted, conflicts := edits.RevertValue(o.In(previous))
+		if len(conflicts) > 0 || len(zonediff.BetweenValues(o, reverted, o.In(live))) > 0 {
+			return false
+		}
+	}
+	return true
 }
 
 // follow compares the bake's zones with the live version, and reports whether any has changed.
@@ -69,7 +100,7 @@ func (s *bake) follow(live *snapshot.Snapshot, generation uint64) (changed bool)
 	if generation <= s.generation {
 		return false
 	}
-	s.generation = generation
+	s.generation, s.liveVersion = generation, live.Meta().Version
 	for _, zones := range s.zones {
 		for _, z := range zones {
 			if now := live.Zone(z.id); now != z.seen {
@@ -124,15 +155,29 @@ func (s *bake) warn(version uint64, stored *RolloutEvidence, late bool) {
 		return !slices.ContainsFunc(s.zones[name], func(z *bakedZone) bool { return z.replaced && !z.undone })
 	})
 	add(replaced, problem.BakeStopped, "stopped early, because a later publication replaced its change to this zone")
-	failure := "found harm, but could not roll this zone back"
-	if s.ofUndo {
-		failure = "found that the content that an undo restored fails too; it stays live"
-	}
 	for _, r := range status.Rollbacks {
-		if r.Done && r.Error != "" && len(r.Zones) == 1 { // a refused rollback of several zones is split
-			add(r.Zones, problem.BakeFailed, failure)
+		for _, name := range r.Zones {
+			if failure := s.failureOf(&r, name); failure != "" {
+				add([]string{name}, problem.BakeFailed, failure)
+			}
 		}
 	}
+}
+
+// failureOf describes what a rollback has left of the harmful change in a zone, or returns "".
+func (s *bake) failureOf(r *evidence.BakeRollback, name string) string {
+	refused := r.Done && r.Error != "" && len(r.Zones) == 1 // a refused rollback of several zones is split
+	isLive := r.Version != 0 && r.Version <= s.liveVersion
+	z := cmp.Or(s.published(name), new(bakedZone))
+	switch {
+	case refused && s.ofUndo:
+		return "found that the content that an undo restored fails too; it stays live"
+	case (refused || isLive) && z.remaining != "":
+		return "found harm, but could not roll back " + z.remaining
+	case refused && !z.replaced:
+		return "found harm, but could not roll this zone back"
+	}
+	return ""
 }
 
 // addWarningsTo adds the bake's warnings to those of older bakes. That one of those has stopped calls

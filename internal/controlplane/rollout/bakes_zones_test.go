@@ -10,12 +10,9 @@ func TestReplacedChangeReleasesItsEdits(t *testing.T) {
 	withModule := func(module string) *zone.Zone {
 		return &zone.Zone{Name: zone.MustName("example.com"), Functions: map[string]zone.Function{"f": {Module: []byte(module)}}}
 	}
-	z, err := newBakedZone("id", withModule("first"), withModule("second"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	z := newBakedZone("id", withModule("first"), withModule("second"))
 	z.follow(withModule("third"))
-	if !z.replaced || z.undone || z.undo != nil {
+	if !z.replaced || z.undone || z.edits != nil {
 		t.Errorf("after a later edit: got %+v, want it replaced and without edits", z)
 	}
 	z.follow(withModule("first"))

@@ -19,7 +19,8 @@ const (
 	// maxSummaryBytes limits the content of changes and versions that one page reads for summaries
 	// that are not cached. A page always reads enough for one.
 	maxSummaryBytes = 8 << 20
-	// maxCachedSummaries bounds a summaryCache.
+	// maxCachedSummaries and maxCachedBytes bound a summaryCache.
+	maxCachedBytes     = 16 << 20
 	maxCachedSummaries = 10_000
 )
 
@@ -27,13 +28,14 @@ const (
 type summary struct {
 	text, action string
 	harm         string // why a bake has rolled the zone back
-	traces       []trace
+	traces       []change.Edit
 }
 
 // summaryCache holds summaries by reader.cacheKey. It starts again when it is full.
 type summaryCache struct {
 	mu    sync.Mutex
 	items map[string]summary
+	bytes int // of the traces
 }
 
 func (c *summaryCache) get(key string) (summary, bool) {
@@ -46,10 +48,11 @@ func (c *summaryCache) get(key string) (summary, bool) {
 func (c *summaryCache) put(key string, s summary) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.items == nil || len(c.items) >= maxCachedSummaries {
-		c.items = map[string]summary{}
+	if c.items == nil || len(c.items) >= maxCachedSummaries || c.bytes >= maxCachedBytes {
+		c.items, c.bytes = map[string]summary{}, 0
 	}
 	c.items[key] = s
+	c.bytes += sizeOf(s.traces)
 }
 
 // cacheKey identifies what a summary depends on. It has the time, because a restored database can

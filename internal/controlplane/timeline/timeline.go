@@ -62,9 +62,9 @@ type Entry struct {
 	Zones  []plan.ZoneChange
 	NoDiff string
 
-	incomparable bool    // Version or Previous was pruned
-	versionBytes int64   // the size of both
-	traces       []trace // nil for a change, and if they are unknown
+	incomparable bool          // Version or Previous was pruned
+	versionBytes int64         // the size of both
+	traces       []change.Edit // nil for a change, and if they are unknown
 }
 
 // Config holds what this package needs.

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync"
 
-	"github.com/zeebo/blake3"
-
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
@@ -17,32 +17,26 @@ import (
 // This file decides which entries are live, which are undone, and which the caller can undo. Changes
 // bring their own answer to the second question.
 
-// maxTracedEdits limits the edits that the cache holds for an entry. An entry with more counts as undone
-// only after a rollback of all zones.
-const maxTracedEdits = 32
+// maxTracedBytes limits the edits that the cache holds for an entry. An entry with more counts as undone
+// only after its undo, or a rollback of all zones.
+const maxTracedBytes = 1 << 20
 
-// trace identifies an edit without holding its values.
-type trace struct {
-	item          change.Item
-	before, after [16]byte
-}
-
-func hashOf(v change.Value) [16]byte {
-	text, _ := model.Encode(v) // it was part of a snapshot
-	sum := blake3.Sum256(text)
-	return [16]byte(sum[:16])
-}
-
-// tracesOf returns the edits between two forms of a zone, or nil if there are too many.
-func tracesOf(before, after *zone.Zone) (traces []trace, _ error) {
+// tracesOf returns the edits between two forms of a zone, or nil if they are too large.
+func tracesOf(before, after *zone.Zone) ([]change.Edit, error) {
 	edits, err := change.Between(before, after)
-	if err != nil || len(edits) > maxTracedEdits {
+	if err != nil || sizeOf(edits) > maxTracedBytes {
 		return nil, err
 	}
+	return edits, nil
+}
+
+// sizeOf estimates the memory of edits in bytes.
+func sizeOf(edits []change.Edit) (size int) {
+	const recordBytes = 256
 	for _, e := range edits {
-		traces = append(traces, trace{e.Item, hashOf(e.Before), hashOf(e.After)})
+		size += len(e.Before.Body) + len(e.After.Body) + recordBytes*(len(e.Before.Records)+len(e.After.Records))
 	}
-	return traces, nil
+	return size
 }
 
 // judge sets Live, CanUndo and, for the entries that are not changes, Undone. They must have their
@@ -83,7 +77,7 @@ func (r *reader) compareWithLive(ctx context.Context, entries []*Entry) error {
 	if err != nil {
 		return err
 	}
-	items := change.ItemsOf(r.zoneOf(live.Snap))
+	reverted := sync.OnceValues(func() (map[string]bool, error) { return r.changes.Reverted(ctx, r.ids) })
 	for _, e := range entries {
 		if e.State != change.Published {
 			continue
@@ -92,7 +86,7 @@ func (r *reader) compareWithLive(ctx context.Context, entries []*Entry) error {
 			if live.Unreadable {
 				e.traces = nil
 			}
-			e.Undone, err = isUndone(e, items, inLive)
+			e.Undone, err = isUndone(e, r.zoneOf(live.Snap), inLive, reverted)
 			if err != nil {
 				return err
 			}
@@ -104,24 +98,24 @@ func (r *reader) compareWithLive(ctx context.Context, entries []*Entry) error {
 }
 
 // isUndone reports whether the live zone has none of an entry's edits, and either has all the earlier
-// values or follows a rollback past the entry.
-func isUndone(e *Entry, live *change.Items, inLive func(version uint64) bool) (bool, error) {
-	reversed := len(e.traces) > 0
-	for _, t := range e.traces {
-		value, err := live.Get(t.item)
-		if err != nil {
-			return false, err
-		}
-		hash := hashOf(value)
-		if hash == t.after {
-			return false, nil
-		}
-		reversed = reversed && hash == t.before
+// values or follows an undo of the entry or a rollback past it.
+func isUndone(e *Entry, live *zone.Zone, inLive func(version uint64) bool, reverted func() (map[string]bool, error)) (bool, error) {
+	edits, err := change.FieldsOf(e.traces...)
+	if err != nil {
+		return false, err
 	}
+	rolledBack := !inLive(e.Version)
 	if e.Previous > e.Version { // a rollback to an older version
-		return reversed || inLive(e.Previous), nil
+		rolledBack = inLive(e.Previous)
 	}
-	return reversed || !inLive(e.Version), nil
+	switch state := edits.StateIn(live); {
+	case state == zonediff.Live:
+		return false, nil
+	case rolledBack, state == zonediff.Reversed && len(edits) > 0:
+		return true, nil
+	}
+	ids, err := reverted()
+	return ids[e.ID], err
 }
 
 // ancestry returns a function that reports whether a version is top or one of its ancestors. branches
@@ -142,7 +136,7 @@ func ancestry(top uint64, branches map[uint64]uint64) func(uint64) bool {
 }
 
 // canUndo reports whether to offer an undo. The undo checks the caller's rights itself, and a later
-// edit of the same item can prevent it.
+// edit of the same field can prevent it.
 func (r *reader) canUndo(e *Entry) bool {
 	published := e.State == change.Published && !e.Undone && e.Version != 0
 	switch {

@@ -35,15 +35,15 @@ func (s *Undo) explainConflict(ctx context.Context, p model.Principal, t *target
 			continue
 		}
 		for _, inverse := range c.Content.Zones[i].Obstacles(live) {
+			value, _ := change.ItemsOf(live).Get(inverse.Item) // Obstacles has read it
 			if k.items == 0 {
-				k.zone, k.item, k.removesZone = ref.Name, inverse.Item, c.Content.Zones[i].Remove
+				k.zone, k.item, k.removesZone = ref.Name, change.ConflictOf(inverse, value), c.Content.Zones[i].Remove
 			}
 			k.items++
 			if k.incomplete || k.items > maxTracedItems {
 				k.incomplete = true
 				break
 			}
-			value, _ := change.ItemsOf(live).Get(inverse.Item) // Obstacles has read it
 			later, err := s.laterWrites(ctx, p, t, ref, inverse, value)
 			if err != nil {
 				return nil
@@ -54,14 +54,14 @@ func (s *Undo) explainConflict(ctx context.Context, p model.Principal, t *target
 	if k.items == 0 {
 		return nil
 	}
-	return k.reason(p, t)
+	return k.reason(p, t, s.rollbackAdvice(ctx, t))
 }
 
 // A conflict is what stands in the way of a revert.
 type conflict struct {
 	// These fields describe the first item that does not fit.
 	zone        zone.Name
-	item        change.Item
+	item        string // or its field or rule
 	removesZone bool
 
 	items      int
@@ -79,7 +79,8 @@ func (k *conflict) add(later []*target) {
 	k.incomplete = k.incomplete || later == nil || len(k.later) > maxNamedChanges
 }
 
-func (k *conflict) reason(p model.Principal, t *target) *change.Reason {
+// reason describes the conflict. rollback is the result of rollbackAdvice.
+func (k *conflict) reason(p model.Principal, t *target, rollback string) *change.Reason {
 	if k.removesZone {
 		why := change.Because(change.CodeConflict, "undoing %s would remove zone %s, but a later change has edited its %s", t.ID, k.zone, k.item)
 		return change.WithFix(why, "to remove the zone all the same, run gdn zone delete %s and publish that", k.zone)
@@ -87,31 +88,37 @@ func (k *conflict) reason(p model.Principal, t *target) *change.Reason {
 	const otherwise = "publish the value that you want"
 	if len(k.later) == 0 {
 		why := change.Because(change.CodeConflict, "change %s cannot be undone, because a later change has replaced %s", t.ID, k.item)
-		return change.WithFix(why, "%s, or find that change with gdn history --zone %s", otherwise, k.zone)
+		return change.WithFix(why, "%s, or find that change with gdn history --zone %s%s", otherwise, k.zone, rollback)
 	}
 	cause := fmt.Sprintf("change %s cannot be undone, because %s by %s has replaced %s", t.ID, k.later[0].ID, k.later[0].Author.Label(), k.item)
 	if k.incomplete {
-		return change.Because(change.CodeConflict, "%s, and other changes are in the way too; %s", cause, otherwise)
+		return change.Because(change.CodeConflict, "%s, and other changes are in the way too; %s%s", cause, otherwise, rollback)
 	}
 	slices.SortStableFunc(k.later, func(a, b *target) int { return cmp.Compare(b.Version, a.Version) })
 	var commands []string
 	for _, l := range k.later {
 		isVersion := l.wholeVersion != 0
 		if publish.MayRevert(p, l.Change) != nil || (isVersion && model.IsTenant(p)) {
-			return change.Because(change.CodeConflict, "%s; %s, or ask an operator to undo that first", cause, otherwise)
+			return change.Because(change.CodeConflict, "%s; %s, or ask an operator to undo that first%s", cause, otherwise, rollback)
 		}
 		commands = append(commands, "gdn undo "+l.ID)
 	}
 	commands = append(commands, "gdn undo "+t.ID)
-	return change.WithFix(change.Because(change.CodeConflict, "%s", cause), "%s, or undo the later changes too: %s", otherwise, strings.Join(commands, " && "))
+	why := change.Because(change.CodeConflict, "%s", cause)
+	return change.WithFix(why, "%s, or undo the later changes too: %s%s", otherwise, strings.Join(commands, " && "), rollback)
 }
 
-// maxTracedVersions limits the versions of a zone that laterWrites opens.
-const maxTracedVersions = 64
+// laterWrites opens up to maxTracedVersions versions of a zone, and follows an item through up to
+// maxTracedWrites changes.
+const (
+	maxTracedVersions = 64
+	maxTracedWrites   = 20
+)
 
 // laterWrites returns the changes after t, newest first, that must be undone before an inverse edit
 // fits the item, which has the given value. It returns nil if it cannot find them all.
-func (s *Undo) laterWrites(ctx context.Context, p model.Principal, t *target, ref change.ZoneRef, inverse change.Edit, value change.Value) (later []*target, err error) {
+func (s *Undo) laterWrites(ctx context.Context, p model.Principal, t *target, ref change.ZoneRef, inverse change.Edit, value change.Value) ([]*target, error) {
+	var later []write
 	current, err := s.openLive(ctx)
 	if err != nil {
 		return nil, err
@@ -134,18 +141,50 @@ func (s *Undo) laterWrites(ctx context.Context, p model.Principal, t *target, re
 			if !writes || cancelsOut || w.ID == t.ID || !e.ServesAs(e.After, value) {
 				continue
 			}
-			later = append(later, w)
+			later = append(later, write{w, change.Inverse([]change.Edit{e})[0]})
 			value = e.Before
 			if inverse.Fits(value) {
-				return later, nil
+				return inTheWay(inverse, later), nil
 			}
 		}
-		if len(later) >= maxNamedChanges {
+		if len(later) >= maxTracedWrites {
 			break
 		}
 		version = last.ParentVersion
 	}
 	return nil, nil
+}
+
+// A write is a later change, with the edit that undoes it in one item.
+type write struct {
+	by      *target
+	inverse change.Edit
+}
+
+// inTheWay leaves out the writes that only edit other fields or members. They are consecutive and newest
+// first, and undoing all of them makes inverse fit.
+func inTheWay(inverse change.Edit, writes []write) (needed []*target) {
+	value := writes[0].inverse.Before
+	for i, w := range writes {
+		if canUndo(value, writes[i+1:], inverse) {
+			continue
+		}
+		needed = append(needed, w.by)
+		if undone, ok := w.inverse.Merge(value); ok {
+			value = undone.After
+		}
+	}
+	return needed
+}
+
+// canUndo reports whether inverse fits value after undoing those of the writes that can be undone.
+func canUndo(value change.Value, writes []write, inverse change.Edit) bool {
+	for _, w := range writes {
+		if undone, ok := w.inverse.Merge(value); ok {
+			value = undone.After
+		}
+	}
+	return inverse.Fits(value)
 }
 
 // changesOf returns what changed a zone in a version, newest first, as p may see it.

@@ -50,10 +50,9 @@ func (s *Undo) whyReviewed(ctx context.Context, c *change.Change) (string, error
 		live := model.ZoneIn(current.Snap, ref.ID)
 		next := live
 		if content := c.Content.Zones[i]; live != nil && !content.Remove {
-			if next, err = change.ItemsOf(live).With(content.Edits); err != nil {
+			if next, err = change.AfterRevert(live, content.Edits); err != nil {
 				return "", err
 			}
-			next = next.Served()
 		}
 		if why := publish.WhyUndoNeedsReview(c.Author, c.Urgent, live, next); why != "" {
 			return why, nil

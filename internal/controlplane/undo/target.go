@@ -12,12 +12,14 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // A target is what a request undoes. A publication without a change of its own, such as an apply of all
@@ -275,7 +277,7 @@ func (s *Undo) describe(ctx context.Context, t *target, row model.SnapshotRow, w
 	if t.State != change.Published {
 		return nil
 	}
-	t.Undone, err = isReversed(t.Change, current.Snap)
+	t.Undone, err = s.isUndone(ctx, t.Change, current.Snap)
 	return err
 }
 
@@ -306,18 +308,18 @@ func (s *Undo) addDifference(ctx context.Context, c *change.Change, from, to uin
 	return nil
 }
 
-// isReversed reports whether live has the old value of everything that c edits.
-func isReversed(c *change.Change, live *snapshot.Snapshot) (bool, error) {
-	inverse := &change.Change{Request: c.Request, Content: new(change.Content)}
-	for _, content := range c.Content.Zones {
-		inverse.Content.Zones = append(inverse.Content.Zones, content.Inverse())
-	}
-	_, lacksInverse, err := inverse.InEffect(live)
-	if err != nil {
+// isUndone reports whether live lacks all edits of c, and either has the earlier values or follows an
+// undo of c.
+func (s *Undo) isUndone(ctx context.Context, c *change.Change, live *snapshot.Snapshot) (bool, error) {
+	state, err := change.StateOf(c, live)
+	if err != nil || len(c.Zones) == 0 || state == zonediff.Live {
 		return false, err
 	}
-	has, _, err := c.InEffect(live)
-	return len(c.Zones) > 0 && lacksInverse == 0 && has == 0, err
+	if state == zonediff.Reversed {
+		return true, nil
+	}
+	reverted, err := s.changes.Reverted(ctx, []zone.ID{c.Zones[0].ID})
+	return reverted[c.ID], err
 }
 
 // open returns the content of a version, or nil for version 0.

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/footprint"
-	"github.com/guardyn-edge/guardyn/zone"
 )
 
 const (
@@ -32,6 +32,10 @@ func (s *Undo) whyNotUrgent(ctx context.Context, p model.Principal, t *target) (
 	served, err := s.replacedServedValues(ctx, t)
 	if err != nil || !served {
 		return "the earlier content was replaced before it was served", err
+	}
+	needed, err := s.reliedOn(ctx, t)
+	if err != nil || needed != "" {
+		return "later changes rely on what it removes, which is " + needed, err
 	}
 	if !model.IsTenant(p) {
 		return "", nil
@@ -75,12 +79,16 @@ func (s *Undo) replacedServedValues(ctx context.Context, t *target) (bool, error
 
 // restoresValueOf reports whether undoing second brings back something that first wrote to the same item.
 func restoresValueOf(first, second change.Edit) bool {
-	if !first.IsRecords() {
+	wrote, errFirst := change.FieldsOf(first)
+	overwrote, errSecond := change.FieldsOf(second)
+	if errFirst != nil || errSecond != nil {
 		return true
 	}
-	return slices.ContainsFunc(first.After.Records, func(r zone.Record) bool {
-		return !slices.Contains(first.Before.Records, r) && !slices.Contains(second.After.Records, r)
-	})
+	if len(overwrote) == 0 {
+		return false
+	}
+	_, result := overwrote[0].Versions()
+	return slices.ContainsFunc(wrote.StatesInValue(result), func(s zonediff.State) bool { return s != zonediff.Live })
 }
 
 // withRollbackAdvice adds the command that works to a refusal for lack of memory. A rollback needs less,

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 )
 
 // A zone can be published again while its earlier changes are still watched. This file decides which
@@ -44,10 +45,19 @@ func (z *ZoneWatch) amendmentTo(now *edge.Zone) *amendment {
 		return nil
 	}
 	since := Change{z.After, now}
-	if restored := sameZone(now, z.Before); restored || now == nil || z.After == nil || since.replacesZone() {
+	if restored := sameZone(now, z.Before) || z.isReversedIn(now); restored || now == nil || z.After == nil || since.replacesZone() {
 		return &amendment{undone: true, httpUndone: restored && z.http}
 	}
 	return &amendment{reach: since.reach(), live: now, httpUndone: z.http && !Change{z.Before, now}.reach().http}
+}
+
+// isReversedIn reports whether now has the earlier value of everything that c edits.
+func (c Change) isReversedIn(now *edge.Zone) bool {
+	if c.Before == nil || c.After == nil || now == nil || c.replacesZone() {
+		return false
+	}
+	edits := zonediff.Between(c.Before.Config, c.After.Config)
+	return len(edits) > 0 && edits.StateIn(now.Config) == zonediff.Reversed
 }
 
 // paused reports whether the zone has been rolled back, removed or replaced by another zone.

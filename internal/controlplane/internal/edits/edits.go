@@ -1,5 +1,8 @@
 // Package edits fingerprints the individual edits between two versions of a zone, so that an undone
 // edit is still recognised after other parts of the zone have changed.
+//
+// Package zonediff finds the edited objects. Fingerprints are stored, so the paths and values that this
+// package hashes for those objects are a format, and must not change.
 package edits
 
 import (
@@ -11,6 +14,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/zeebo/blake3"
 
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -100,6 +104,7 @@ func compare(before, after *zone.Zone) (edits []edit, _ error) {
 		emit("-", "", "zone", edit{})
 		return edits, nil
 	}
+	before, after = zonediff.OnlyEdited(before, after)
 	hasMembers := map[string]bool{}
 	old, err := flatten(before, hasMembers)
 	if err != nil {
