@@ -144,6 +144,7 @@ func (m *Monitor) Run(ctx context.Context) {
 // These limits end a preview on a slow node before the control plane gives up on it.
 const (
 	replayTimeout     = 4 * time.Second
+	undoReplayTimeout = 700 * time.Millisecond
 	predictionTimeout = 4250 * time.Millisecond // for replay and the comparison of backends together
 )
 
@@ -164,12 +165,21 @@ func (m *Monitor) Preview(ctx context.Context, id string, before, after *edge.Vi
 	if err == nil && terms.BakeMS > 0 && m.watchDirect(ctx, id, terms, before, after) == nil {
 		return nil
 	}
-	replayed := m.Replay(ctx, before, after)
 	urls := m.compareBudget(ctx, id)
 	if urls == evidence.NoComparison {
-		return evidence.MergeImpact(replayed, m.backends.CheckLocally(ctx, m.comparison(before, after), m.c.Traffic))
+		return m.previewUndo(ctx, before, after)
 	}
+	replayed := m.Replay(ctx, before, after)
 	return m.addComparison(ctx, replayed, func() int { return urls }, before, after, end)
+}
+
+// previewUndo replays traffic while it tries the origins of an urgent undo. Both go into one report, so a
+// slow replay is cut short before the control plane stops waiting.
+func (m *Monitor) previewUndo(ctx context.Context, before, after *edge.View) *Impact {
+	checked := make(chan *Impact, 1)
+	go func() { checked <- m.backends.CheckUndo(ctx, m.comparison(before, after), m.c.Traffic) }()
+	replayed := m.replay(ctx, before, after, undoReplayTimeout)
+	return evidence.MergeImpact(replayed, <-checked)
 }
 
 // List runs a zone's list of checks against the live view, for the preview with the given ID. request

@@ -138,7 +138,6 @@ func TestIntegrationUndoDrills(t *testing.T) {
 	}
 	if *allDrills {
 		table.print()
-		t.Run("emergency rollback", compareWithEmergencyRollback)
 	}
 }
 
@@ -329,27 +328,4 @@ func (t repairTable) print() {
 "A hold B", "A operator B": it printed that command after A seconds, which ended them in B more.
 ! marks a repair over %s, or advice over %s.
 `, repairLimit, adviceLimit)
-}
-
-// compareWithEmergencyRollback alternates the two commands, so that other load affects both alike.
-func compareWithEmergencyRollback(t *testing.T) {
-	const runs = 41
-	in := newIncident(t, nil, wrongOrigin)
-	in.author = in.fleet // the rollback of a pipeline's change would need a version
-	timed := func(args ...string) time.Duration {
-		in.publish(wrongOrigin)
-		r := in.repair(wrongOrigin, args...)
-		in.wantSuccess(r.command)
-		return r.repaired
-	}
-	var undos, rollbacks []time.Duration
-	for range runs {
-		undos = append(undos, timed("undo"))
-		rollbacks = append(rollbacks, timed("rollback", "--emergency"))
-		in.gdn("discard", wrongOrigin.zone)
-	}
-	slices.Sort(undos)
-	slices.Sort(rollbacks)
-	undo, rollback := undos[runs/2].Seconds(), rollbacks[runs/2].Seconds()
-	fmt.Printf("Healthy fleet, medians of %d runs: undo %.3f s, emergency rollback %.3f s, ratio %.2f\n", runs, undo, rollback, undo/rollback)
 }

@@ -13,10 +13,11 @@ import (
 )
 
 // An urgent undo waits urgentWait for the first node to replay it, but only urgentWaitForAll for the
-// others. Each wait can overrun by one previewPoll.
+// others. That leaves a node time to find that an origin is silent. Each wait can overrun by
+// one previewPoll.
 const (
 	urgentWait       = time.Second - previewPoll
-	urgentWaitForAll = urgentWait / 2
+	urgentWaitForAll = 750 * time.Millisecond
 	// urgentReuse is how long its result is used again. The dry run, the end of a trial and the
 	// publication then share one wait.
 	urgentReuse = 2 * time.Second
@@ -40,8 +41,8 @@ func (r *urgentReplay) covers(hashes [2]string) bool {
 	return r != nil && r.hashes == hashes && time.Since(r.at) < urgentReuse
 }
 
-// replayUrgently is replayNow for an urgent undo. Nodes send no requests to compare origins, because
-// the present one may be the reason for the undo.
+// replayUrgently is replayNow for an urgent undo. Nodes only connect to the origins. They compare no
+// responses, because the present ones may be the reason for the undo.
 func (s *Previews) replayUrgently(ctx context.Context, sides Sides) (*Impact, error) {
 	if sides.TooLarge {
 		return tooLargeToReplay(), nil

@@ -327,6 +327,23 @@ func TestTrialFindingCanBeAccepted(t *testing.T) {
 	})
 }
 
+func TestUndoToADeadOriginNeedsConsent(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		move := func(origin string) *client.Change {
+			pool := `{"origins":[{"name":"a","address":"` + origin + `"}]}`
+			result := must(s.API.ChangeZone(t.Context(), rig.Zone, client.ChangeSet{
+				AcceptDisruption: true, Operations: []client.Operation{{Op: "set", Kind: "pool", Name: "default", Value: []byte(pool)}},
+			}))
+			s.AwaitGeneration(result.Change.Generation)
+			return result.Change
+		}
+		move(rig.Refused)
+		repair := move(s.Origin("page"))
+		s.get("/changes/"+repair.ID+"/undo").want(200, "refuses connections").wantBoxes("undo", 1, 0).
+			submit("undo").want(200, "Nothing was published")
+	})
+}
+
 func TestUndoTakesTheSafePath(t *testing.T) {
 	withSite(t, func(t *testing.T, s *site) {
 		s.Edit("www A 192.0.2.1 ; proxied", "api A 192.0.2.2")

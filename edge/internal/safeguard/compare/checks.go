@@ -128,6 +128,8 @@ func (p *plan) whyNotPassed(c *checkCase) string {
 		why = gapTime
 	case !c.ran && p.change.After.Config.Settings.NoCompare:
 		why = gapOptedOut
+	case !c.ran && p.undo:
+		why = gapUndo
 	case !c.ran:
 		why = gapLimit
 	case c.alreadyFails:

@@ -55,8 +55,8 @@ type recent struct {
 	failed  map[string]bool // URLs that showed harm; they go first the next time
 	// unfinished is nil unless the time for result ran out.
 	unfinished *unfinished
-	// Looking at a list has its own limit, so that it cannot leave a change unchecked.
-	compared, listed allowance
+	// Looking at a list has its own limit, so that it cannot leave a change unchecked. So have undos.
+	compared, listed, undone allowance
 }
 
 // allowance limits the rate of a zone's URLs.
@@ -105,18 +105,6 @@ func (b *Backends) Compare(ctx context.Context, c *replay.Comparison, recorder *
 	running.Wait()
 	for _, p := range pending {
 		results = append(results, b.remember(p))
-	}
-	return evidence.MergeImpact(results...)
-}
-
-// CheckLocally is the part of Compare that contacts no server: directories, and the checks that the node
-// evaluates itself.
-func (b *Backends) CheckLocally(ctx context.Context, c *replay.Comparison, recorder *traffic.Recorder) *evidence.Impact {
-	plans, results := b.newPlans(ctx, c, recorder)
-	for _, p := range plans {
-		p.addChecks()
-		p.runChecks(ctx)
-		results = append(results, p.result())
 	}
 	return evidence.MergeImpact(results...)
 }
@@ -211,7 +199,7 @@ func (b *Backends) allot(plans []*plan, urls int) {
 	defer b.mu.Unlock()
 	now := time.Now()
 	maps.DeleteFunc(b.zones, func(_ zone.ID, r *recent) bool {
-		return now.After(r.compared.refilled) && now.After(r.listed.refilled) && now.After(r.expires)
+		return now.After(r.compared.refilled) && now.After(r.listed.refilled) && now.After(r.undone.refilled) && now.After(r.expires)
 	})
 	connects, wanted, allotted := maxConnects, make([]int, len(plans)), make([]int, len(plans))
 	for i, p := range plans {

@@ -183,16 +183,20 @@ func (p *plan) connect(ctx context.Context, c *connectCase) {
 			cancel()
 		}
 	}
-	op, _ := errors.AsType[*net.OpError](err)
-	handshake := c.secure && (op == nil || op.Op != "dial")
 	switch {
 	case err == nil:
 		c.checked = true
 	case ctx.Err() != nil, errors.Is(err, traffic.ErrNotSent):
-	case handshake && wildcard: // visitors may use another server name
+	case wildcard && c.failedInHandshake(err): // visitors may use another server name
 	case worked:
 		c.checked, c.problem = true, connectionProblem(err)
 	}
+}
+
+// failedInHandshake reports whether a connection to e that has failed with err got as far as TLS.
+func (e endpoint) failedInHandshake(err error) bool {
+	op, _ := errors.AsType[*net.OpError](err)
+	return e.secure && (op == nil || op.Op != "dial")
 }
 
 // newSiteProblem is like connectionProblem, but returns "" if err may not recur once the site is

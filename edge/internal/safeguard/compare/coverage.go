@@ -20,6 +20,7 @@ const (
 	gapUnsafe    gap = "a secret or no-store suggests side effects"
 	gapLimit     gap = "beyond the limit on URLs"
 	gapOptedOut  gap = "no_compare is on"
+	gapUndo      gap = "an urgent undo sends no requests"
 	gapTime      gap = "time ran out"
 	gapOldFailed gap = "the old backend failed or was too slow"
 	gapUnsteady  gap = "the responses varied or were rate limited"

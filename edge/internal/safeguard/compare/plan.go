@@ -54,6 +54,8 @@ type plan struct {
 	urls, origins, checked, scanned int
 	mayContact                      bool // the plan may send requests to the live version's origins
 	patient                         bool // it runs in a trial, which has more time
+	undo                            bool // it checks an urgent undo
+	untried                         bool // a limit has kept that from connecting to some origins
 	unfinished                      bool // time ran out while planning
 	key                             [32]byte
 	ruleTexts                       map[*rules.Rule]string
