@@ -211,7 +211,7 @@ func (o *Object) Under(p *Policy, generation uint64) (*Object, string) {
 		return nil, why
 	}
 	n.timing.initialAge = max(n.timing.initialAge, o.timing.initialAge)
-	n.vary, n.account = o.vary, o.account
+	n.vary, n.account, n.Origin = o.vary, o.account, o.Origin
 	n.setBody(o.Body)
 	return n, ""
 }
@@ -258,6 +258,7 @@ func (o *Object) Refreshed(p *Policy, a *Asked, h *Head) (n *Object, why string,
 	}
 	n.setCookie, n.account = n.setCookie || o.setCookie, o.account
 	n.setBody(o.Body)
+	n.Origin = o.Origin
 	n.encodings.Store(o.encodings.Load())
 	return n, why, true
 }

@@ -57,6 +57,8 @@ type Object struct {
 	// Tags holds the values of the Cache-Tag header.
 	Tags  []string
 	Style Style
+	// Origin is the caller's ID for the server that sent the response, or 0. Set it before sharing o.
+	Origin uint64
 
 	policy     *Policy
 	generation uint64
@@ -80,8 +82,9 @@ type Object struct {
 	purged atomic.Bool  // purged, or superseded by a different Vary list
 	failed atomic.Int64 // time of the last failed revalidation, in Unix nanoseconds
 	memo   atomic.Pointer[memo]
-	length []string // Content-Length
-	lines  string   // see Wire
+	passed atomic.Pointer[Policy] // see CheckOrigin
+	length []string               // Content-Length
+	lines  string                 // see Wire
 	hsts   bool
 
 	encodeMu  sync.Mutex // held while adding to encodings
@@ -204,7 +207,7 @@ func (o *Object) withoutBody() *Object {
 		Status: o.Status, Fields: o.Fields, Tags: o.Tags, Style: o.Style, policy: o.policy, generation: o.generation, received: o.received, timing: o.timing,
 		requested: o.requested, revalidate: o.revalidate, onError: o.onError, noCache: o.noCache, strict: o.strict, shared: o.shared,
 		public: o.public, personal: o.personal, needsPublic: o.needsPublic,
-		setCookie: o.setCookie, vary: o.vary, etag: o.etag, lastModified: o.lastModified,
+		setCookie: o.setCookie, vary: o.vary, etag: o.etag, lastModified: o.lastModified, Origin: o.Origin,
 	}
 }
 
@@ -282,4 +285,18 @@ func (o *Object) Header() http.Header {
 		h[f.Name] = f.Values
 	}
 	return h
+}
+
+// CheckOrigin reports whether o has no Origin, or isCurrent accepts it. config is the result of
+// [NewPolicy] for the zone, whose address stands for one version of the zone's configuration. After a
+// success, further calls with the same config skip isCurrent.
+func (o *Object) CheckOrigin(config *Policy, isCurrent func() bool) bool {
+	if o.Origin == 0 || o.passed.Load() == config {
+		return true
+	}
+	if !isCurrent() {
+		return false
+	}
+	o.passed.Store(config)
+	return true
 }

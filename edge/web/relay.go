@@ -35,6 +35,7 @@ func (x *exchange) relay(call *originclient.Call) bool {
 	x.correctLocations()
 	x.recordResponse(call)
 	x.cache.Style.Reason, x.cache.Style.Names = head.Reason, head.Spellings
+	x.cache.Origin = x.target.Origin
 	x.cache.WriteHead(head.Status, head.Connection, call.Buffered())
 	written, trailer, err := call.CopyBody(&x.cache, x.readAhead(head))
 	if err == nil {

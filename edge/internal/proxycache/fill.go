@@ -144,6 +144,7 @@ func (tx *Transaction) revalidated(head *cache.Head, connection []string) bool {
 		tx.sink = new(discarder)
 		return true
 	}
+	tx.recordOrigin(o)
 	if why == "" && cache.Withheld(connection) {
 		why = reasonConnection
 	}

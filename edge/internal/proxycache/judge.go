@@ -28,7 +28,9 @@ func (tx *Transaction) judge(p *cache.Policy, head cache.Head, connection []stri
 	switch {
 	case why == "" && cache.Withheld(connection):
 		return nil, reasonConnection
-	case why != "" && !tx.personal() && supersedes(head.Status) && head.Status != http.StatusTooManyRequests:
+	case why == "":
+		tx.recordOrigin(o)
+	case !tx.personal() && supersedes(head.Status) && head.Status != http.StatusTooManyRequests:
 		tx.Config.Store.NoteUncacheable(&tx.found, head.Received)
 	}
 	return o, why

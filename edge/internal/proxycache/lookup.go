@@ -41,7 +41,7 @@ func (tx *Transaction) lookup(now time.Time) (answered bool) {
 	var mismatch *cache.Object
 	for round := 1; ; round++ {
 		tx.foundHold.Release()
-		tx.found = store.Lookup(&tx.Decision.Cache.Key, &tx.Decision.Cache.Policy, &tx.asked, now)
+		tx.found = tx.find(now)
 		tx.foundHold = tx.found.Object.Hold()
 		if mismatch != nil {
 			store.Unselect(&tx.found, &tx.Decision.Cache.Policy, &tx.asked, mismatch)
@@ -105,6 +105,18 @@ func (tx *Transaction) lookup(now time.Time) (answered bool) {
 			tx.fetchUnshared()
 			return false
 		}
+	}
+}
+
+// find looks the request up, and discards the responses of origins that no longer serve it.
+func (tx *Transaction) find(now time.Time) cache.Found {
+	store, plan := tx.Config.Store, &tx.Decision.Cache
+	for {
+		found := store.Lookup(&plan.Key, &plan.Policy, &tx.asked, now)
+		if found.Object == nil || tx.hasCurrentOrigin(found.Object) {
+			return found
+		}
+		store.Discard(&plan.Key, found.Object)
 	}
 }
 

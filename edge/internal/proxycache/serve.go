@@ -118,7 +118,7 @@ func (tx *Transaction) await(f *cache.Flight) (answered bool, mismatch *cache.Ob
 		if !a.Object.Matches(tx.asked.Header) {
 			return false, a.Object
 		}
-		if !a.Object.Coalescible(&tx.asked) {
+		if !a.Object.Coalescible(&tx.asked) || !tx.hasCurrentOrigin(a.Object) {
 			return false, nil
 		}
 		served := a.Object.Hold() // after a 304, the body is not the flight's

@@ -18,6 +18,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/compress"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/internal/sys/staticfiles"
 )
 
@@ -82,7 +83,8 @@ type Transaction struct {
 	Request  *decision.Request
 	Decision *decision.Decision
 	Writer   ResponseWriter
-	Style    cache.Style // of the upstream response; set it before WriteHead
+	Style    cache.Style  // of the upstream response; set it before WriteHead
+	Origin   *pool.Origin // likewise; nil unless it comes from a pool
 	Proxy    Proxy
 	// Fingerprint, if not nil, receives the upstream or cached response.
 	Fingerprint *traffic.Fingerprint
