@@ -102,6 +102,9 @@ func (c *cohort) Bytes(_ context.Context, d barrier.Digest) ([]byte, error) {
 		if p.Digest != d || d == "" {
 			continue
 		}
+		if a.serves(p) && c.awaitsRepublication(p) {
+			continue
+		}
 		if a.serves(p) || a.home != nil && a.home.stands(p) {
 			return append(bytes.Clone(onHand), d...), nil
 		}
@@ -115,6 +118,17 @@ func (c *cohort) Bytes(_ context.Context, d barrier.Digest) ([]byte, error) {
 		}
 	}
 	return nil, fmt.Errorf("%w: %s", barrier.ErrNoArtefact, d)
+}
+
+// awaitsRepublication reports whether the content of p has been committed again as a version that the
+// node lacks, as by gdn recover --adopt. The served snapshot has the right digest, but cannot be prepared
+// as that version. The member must call Get instead, which triggers a poll and counts as no failure.
+func (c *cohort) awaitsRepublication(p barrier.Pointer) bool {
+	v := c.view.Load()
+	if v == nil || v.Committed.Digest != p.Digest {
+		return false
+	}
+	return v.Committed.Generation > p.Generation && !c.a.serves(v.Committed)
 }
 
 // stored reads the named file and reports whether it holds an intact copy of the snapshot p.
