@@ -59,6 +59,8 @@ func queryParameters() map[string]parameter {
 			"has changed since that response.", text},
 		"changed":      {"Include the zones that each version changed.", yes},
 		"open":         {"Only the changes that are queued or on trial.", yes},
+		"accepted":     {"Only the live entries of the last day whose harm was accepted or overridden, on one page.", yes},
+		"summaries":    {"Include the zones that each version changed, and a summary of its edits.", yes},
 		"entry":        {"Only the entry with this ID, and with its differences.", text},
 		"member":       {"The node's id.", text},
 		"zone":         {"Only this zone, by name. For a new site, the zone to use or create.", text},

@@ -50,7 +50,7 @@ func (h *Handler) configRoutes() []*route {
 			pattern: "/v1/config/keys", access: forOperators, summary: "Report which nodes trust the configured signing key",
 		}, h.keys),
 		read(route{
-			pattern: "/v1/config/history", access: forOperators, query: []string{"changed", "workspace", "limit", "cursor"},
+			pattern: "/v1/config/history", access: forOperators, query: []string{"changed", "summaries", "workspace", "limit", "cursor"},
 			summary: "List published snapshots, newest first",
 		}, h.history),
 	}
@@ -65,13 +65,22 @@ func (h *Handler) history(c *call) (none Page[HistoryEntry], err error) {
 	if err != nil {
 		return none, err
 	}
-	if !changed && c.args["workspace"] == "" {
+	summarize, err := c.flag("summaries")
+	if err != nil {
+		return none, err
+	}
+	if !changed && !summarize && c.args["workspace"] == "" {
 		l, err := h.plane.History().History.List(c.r.Context(), c.principal, p)
 		return pageOf(l, historyEntry), err
 	}
 	l, zones, err := h.plane.History().History.ListWithZones(c.r.Context(), c.principal, c.args["workspace"], p)
+	var summaries map[uint64]string
+	if err == nil && summarize && h.plane.Timeline() != nil {
+		summaries, err = h.plane.Timeline().SummarizeVersions(c.r.Context(), c.principal, zones)
+	}
 	return pageOf(l, func(r control.SnapshotRow) HistoryEntry {
 		e := historyEntry(r)
+		e.Summary = summaries[r.Version]
 		e.ChangedCount = zones[r.Version].Total
 		for _, z := range zones[r.Version].First {
 			e.Changed = append(e.Changed, client.ChangedZone(z))

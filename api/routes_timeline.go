@@ -2,6 +2,7 @@ package api
 
 import (
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
 )
 
@@ -12,7 +13,7 @@ func (h *Handler) timelineRoutes() []*route {
 	return []*route{
 		read(route{
 			pattern: "/v1/timeline", access: forUsers, role: "viewer", scope: scopeStatus, slow: true,
-			query:   []string{"zone", "open", "entry", "limit", "cursor"},
+			query:   []string{"zone", "open", "accepted", "entry", "limit", "cursor"},
 			summary: "List the changes, versions and rollbacks of a zone, or the changes of all zones, newest first",
 		}, h.timeline),
 	}
@@ -34,6 +35,14 @@ func (h *Handler) timeline(c *call) (none Page[client.TimelineEntry], _ error) {
 		}
 		return Page[client.TimelineEntry]{Items: []client.TimelineEntry{timelineEntryOf(e)}}, nil
 	}
+	accepted, err := c.flag("accepted")
+	if err != nil {
+		return none, err
+	}
+	if accepted {
+		l, err := h.plane.Timeline().Accepted(c.r.Context(), c.principal, c.args["zone"], page)
+		return pageOf(model.Listing[*timeline.Entry]{Items: l}, timelineEntryOf), err
+	}
 	l, err := h.plane.Timeline().List(c.r.Context(), c.principal, timeline.Query{Zone: c.args["zone"], Open: open}, page)
 	return pageOf(l, timelineEntryOf), err
 }
@@ -43,7 +52,7 @@ func timelineEntryOf(e *timeline.Entry) client.TimelineEntry {
 		ID: e.ID, Source: string(e.Source), Action: e.Action, Summary: e.Summary, Author: e.Author, Message: e.Message, At: e.At.UTC(),
 		State: string(e.State), Undone: e.Undone, CanUndo: e.CanUndo, Rollout: string(e.Rollout), Change: changeOf(e.Change),
 		Version: e.Version, Previous: e.Previous, Restores: e.Restores, Live: e.Live, Pruned: e.Pruned, Diff: e.Zones, NoDiff: e.NoDiff,
-		Editors: e.Editors,
+		Editors: e.Editors, Zone: e.Zone.String(), Accepted: e.Accepted,
 	}
 	if out.Change != nil {
 		out.State = out.Change.State

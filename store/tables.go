@@ -32,6 +32,7 @@ func (db *DB) Tables() controlplane.Tables {
 		Signs:      healthSigns{db},
 		Alerts:     alertLedger{db},
 
+		Acceptances: acceptances{db},
 		Delegations: delegations{db},
 		Merges:      zoneDNS{db},
 		Logins:      logins{db},

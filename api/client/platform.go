@@ -63,6 +63,12 @@ func (c *Client) HistoryWithZones(ctx context.Context, workspace string, o PageO
 	return get[Page[HistoryEntry]](ctx, c, "/v1/config/history", o.values(url.Values{"changed": {"true"}, "workspace": {workspace}}))
 }
 
+// HistoryWithSummaries is like [Client.HistoryWithZones] for all workspaces, and says what each version
+// edited. Operators only.
+func (c *Client) HistoryWithSummaries(ctx context.Context, o PageOptions) (*Page[HistoryEntry], error) {
+	return get[Page[HistoryEntry]](ctx, c, "/v1/config/history", o.values(url.Values{"summaries": {"true"}}))
+}
+
 // ViewWorkspace returns a client with which an operator reads the zones of the workspace with this
 // ID as its viewers do. It can change nothing. Older control planes ignore the workspace, and use
 // the token's own.

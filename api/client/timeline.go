@@ -31,6 +31,10 @@ type TimelineEntry struct {
 	Live     bool   `json:"live,omitzero" doc:"The zone's live content comes from this version. It is absent without a zone."`
 	Pruned   bool   `json:"pruned,omitzero" doc:"The version's content was deleted. It is absent without a zone."`
 
+	// These two fields are set only with TimelineOptions.Accepted.
+	Zone     string `json:"zone,omitempty" doc:"The zone that the accepted harm concerns, if the request has accepted."`
+	Accepted string `json:"accepted,omitempty" doc:"The harm that its author accepted or overrode, if the request has accepted."`
+
 	// These two fields are set only when one entry is requested.
 	Diff   []plan.ZoneChange `json:"diff,omitempty" doc:"The objects of each zone before and after, as in a verbose plan. Operations have none until they leave the queue. Listings omit it."`
 	NoDiff string            `json:"no_diff,omitempty" doc:"Why the differences are unknown, such as a pruned version. Listings omit it."`
@@ -42,6 +46,9 @@ type TimelineOptions struct {
 	Zone  string // a name; if it is empty, the timeline has only the changes, but of all zones
 	Open  bool   // only changes that are queued or on trial
 	Entry string // only the entry with this ID, and with its Diff
+	// Accepted selects the live entries of the last day whose harm was accepted or overridden. They come
+	// on one page, and authors take turns, each starting with their largest harm.
+	Accepted bool
 }
 
 // Timeline lists what happened to a zone, newest first. A page can have fewer items than its limit.
@@ -53,6 +60,9 @@ func (c *Client) Timeline(ctx context.Context, o TimelineOptions) (*Page[Timelin
 	}
 	if o.Open {
 		q.Set("open", "true")
+	}
+	if o.Accepted {
+		q.Set("accepted", "true")
 	}
 	if o.Entry != "" {
 		q.Set("entry", o.Entry)

@@ -310,4 +310,6 @@ type HistoryEntry struct {
 	// These two fields are set by [Client.HistoryWithZones].
 	Changed      []ChangedZone `json:"changed,omitempty" doc:"The first ten zones that the version changed, if the request has changed or workspace."`
 	ChangedCount int           `json:"changed_count,omitzero" doc:"The number of all such zones."`
+	// Summary is set by [Client.HistoryWithSummaries].
+	Summary string `json:"summary,omitempty" doc:"What the version edited, for people, if the request has summaries."`
 }

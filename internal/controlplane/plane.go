@@ -378,6 +378,7 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 	if cfg.Tables.Timeline != nil && queue != nil {
 		p.timeline = timeline.New(timeline.Config{
 			Store: cfg.Tables.Timeline, Cohort: cfg.Cohort, Builder: builder, Changes: p.publish.Changes, Editors: cfg.Tables.private.Drafts,
+			Acceptances: cfg.Tables.private.Acceptances, Clock: clock,
 		}, p.access, p.live)
 		regressions := regression.New(p.timeline, cfg.Tables.Webhook, clock, p.live, p.fleet, p.rollout)
 		statusConfig.Regressions, warnings = regressions, regressions

@@ -36,6 +36,7 @@ type PrivateTables struct {
 	Signs      status.SignStore
 	Alerts     alert.Store
 
+	Acceptances timeline.AcceptanceStore
 	Delegations delegation.Index
 	Merges      authority.MergeStore
 	Logins      access.LoginStore

@@ -119,15 +119,17 @@ func (in *incident) servedVersion() string {
 
 // The next publish checks each repair, because it starts with successful visits.
 func followLiveMistake(in *incident, p *procedure) {
-	in.publish(wrongOrigin)
-	p.run(0, in.author.clientEnv())
-	p.run(1, in.clientEnv(), "ID", in.publish(wrongOrigin))
+	id := in.publish(wrongOrigin)
+	in.publishTXT("innocent")
+	in.wantOutput(p.run(0, in.clientEnv()), id[:8])
+	p.run(1, in.clientEnv(), "ID", id)
+	in.wantTXT("innocent", true)
+
+	// The table's commands.
 	good := in.servedVersion()
 	in.publish(wrongOrigin)
-	p.run(2, in.clientEnv(), "VERSION", good)
-	in.awaitVisits(wrongOrigin, true)
-	p.run(3, in.clientEnv())
-	in.publishTXT("resumed")
+	in.gdn("rollback", good, "--zone", wrongOrigin.zone, "--emergency")
+	in.gdn("discard", wrongOrigin.zone)
 }
 
 func followHold(in *incident, p *procedure) {

@@ -21,6 +21,7 @@ func (s *pipeline) credit(ctx context.Context, c *candidate) error {
 	for i, z := range c.Plan.Zones {
 		planned[z.ID], ids[i] = z, z.ID
 	}
+	recalled := s.recallHarm(ctx, c)
 	for _, queued := range c.changes {
 		if queued.Author.Key != nil { // it has its own entry, and no person
 			continue
@@ -30,8 +31,9 @@ func (s *pipeline) credit(ctx context.Context, c *candidate) error {
 			if content.Draft != nil {
 				credits.Drafts[ref.ID] = *content.Draft
 			}
-			if _, changed := planned[ref.ID]; changed {
+			if z, changed := planned[ref.ID]; changed {
 				detail := changeDetail(queued, content)
+				c.addAccepted(detail, z, queued, recalled)
 				credits.Audit = append(credits.Audit, s.zoneEntry(c, queued.Author.Principal(), ref, detail))
 			}
 		}
@@ -44,6 +46,7 @@ func (s *pipeline) credit(ctx context.Context, c *candidate) error {
 	for _, z := range c.Plan.Zones {
 		if ws := owners[z.ID]; ws != "" {
 			detail := map[string]any{"edited_by": editorList(c.drafts[z.ID].Editors)}
+			c.addAccepted(detail, z, nil, recalled)
 			credits.Audit = append(credits.Audit, s.zoneEntry(c, c.author, change.ZoneRef{ID: z.ID, Name: z.Name, Workspace: ws}, detail))
 		}
 	}

@@ -89,6 +89,7 @@ func (s *Rollbacks) findTarget(ctx context.Context, r RollbackRequest) (*target,
 		text := what + " just before this command. To go further back, repeat the command or name a version."
 		t.Plan.Warnings = append(t.Plan.Warnings, snapshot.Problem{Code: "already_undone", Message: text})
 	}
+	s.warnOfUndone(ctx, t)
 	t.checkCertificates(s.clock.Now())
 	return t, nil
 }

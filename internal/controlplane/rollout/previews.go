@@ -258,6 +258,16 @@ func (s *Previews) complete(ctx context.Context, change Sides, impact *Impact) (
 	return &completed, nil
 }
 
+// Recall returns the harm that earlier replays have predicted for the edits of a change, without asking
+// any node. It returns nothing after an error, because the result only informs.
+func (s *Previews) Recall(ctx context.Context, change Sides) []evidence.ImpactEffect {
+	impact, err := s.refused.Complete(ctx, change.Live, change.Next, change.Saved, new(Impact))
+	if err != nil {
+		return nil
+	}
+	return impact.Effects
+}
+
 // ask sends a preview to up to limit nodes, and returns every active node with its report.
 func (s *Previews) ask(ctx context.Context, o Observation, change Sides, limit int) ([]evidence.Member, error) {
 	nodes, err := s.nodes.Active(ctx)

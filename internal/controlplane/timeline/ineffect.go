@@ -29,10 +29,8 @@ func (t *Timeline) InEffect(ctx context.Context, id zone.ID, limit int, selects 
 		return nil, err
 	}
 	entries = slices.DeleteFunc(entries, editsOnlyDNS)
-	for _, step := range []func(context.Context, []*Entry) error{r.complete, r.summarize, r.judge} {
-		if err := step(ctx, entries); err != nil {
-			return nil, err
-		}
+	if err := r.finish(ctx, entries); err != nil {
+		return nil, err
 	}
 	entries = slices.DeleteFunc(entries, func(e *Entry) bool {
 		isServed := e.State == change.Published || e.State == change.OnTrial

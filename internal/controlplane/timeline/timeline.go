@@ -36,12 +36,13 @@ type Entry struct {
 	ID     string
 	Source Source
 	Change *publish.ChangeView // nil unless Source is FromChange
-	// Position is zero for an entry that was never published or tried. Only InEffect sets Zone.
+	// Position is zero for an entry that was never published or tried. InEffect and Accepted set Zone.
 	Position Position
 	Zone     zone.Name
 
 	Action          string // add, change or remove, of the zone
 	Summary         string
+	Accepted        string // the harm that its author accepted; only Timeline.Accepted sets it
 	Author, Message string
 	Editors         []string // of the saved edits that it published, if they are known
 	At              time.Time
@@ -74,6 +75,9 @@ type Config struct {
 	Editors EditorStore  // may be nil
 	Builder *build.Builder
 	Changes *publish.Changes
+
+	Acceptances AcceptanceStore // may be nil
+	Clock       *model.Clock
 }
 
 // Timeline reads timelines. Operators see every workspace, members their own, and scoped tokens
@@ -88,13 +92,16 @@ type Timeline struct {
 	builder   *build.Builder
 	changes   *publish.Changes
 	summaries summaryCache
+
+	acceptances AcceptanceStore // may be nil
+	clock       *model.Clock
 }
 
 // New returns a Timeline. It does not access the store.
 func New(c Config, a access.Services, l live.Services) *Timeline {
 	return &Timeline{
 		store: c.Store, cohort: c.Cohort, editors: c.Editors, builder: c.Builder, changes: c.Changes,
-		resolver: a.Resolver, state: l.State, versions: l.Versions,
+		resolver: a.Resolver, state: l.State, versions: l.Versions, acceptances: c.Acceptances, clock: c.Clock,
 	}
 }
 
@@ -163,13 +170,18 @@ func (t *Timeline) List(ctx context.Context, p model.Principal, q Query, page mo
 	if err != nil {
 		return none, err
 	}
-	if err := r.complete(ctx, l.Items); err != nil {
-		return none, err
+	return l, r.finish(ctx, l.Items)
+}
+
+// finish gives entries their outcomes and summaries, and conceals what the caller must not see.
+func (r *reader) finish(ctx context.Context, entries []*Entry) error {
+	if err := r.complete(ctx, entries); err != nil {
+		return err
 	}
-	if err := r.summarize(ctx, l.Items); err != nil {
-		return none, err
+	if err := r.summarize(ctx, entries); err != nil {
+		return err
 	}
-	return l, r.judge(ctx, l.Items)
+	return r.judge(ctx, entries)
 }
 
 // Entry returns one entry with its differences. If ref names a zone, they are limited to it. Only a

@@ -33,11 +33,15 @@ type liveResult struct {
 
 // printLive prints the result. where counts the nodes that are known to serve it, and starts with a separator.
 func (a *app) printLive(res liveResult, where string) {
+	a.printResult(res, fmt.Sprintf("v%d is live%s", res.version, where))
+}
+
+// printResult prints the checks, and then result with its undo.
+func (a *app) printResult(res liveResult, result string) {
 	a.printf("checked: %s\n", a.checkedText(res))
 	for _, warning := range a.cautions(res) {
 		a.notef("warning: %s\n", warning)
 	}
-	result := fmt.Sprintf("v%d is live%s", res.version, where)
 	if rises := res.rises(); rises != "" {
 		a.printRises(result, rises)
 		a.printHowToUndo()

@@ -19,7 +19,8 @@ const (
 	changePoll = 20 * time.Second
 	// nodesTimeout is the default limit for nodes to serve a version. Without --timeout, it also
 	// limits how long a wait survives failing requests or a full queue.
-	nodesTimeout = 2 * time.Minute
+	nodesTimeout  = 2 * time.Minute
+	stragglerWait = 2 * time.Second // see changeWait.responsive
 	// firstPollTimeout is the least time that the first request of a wait gets.
 	firstPollTimeout = 5 * time.Second
 )
@@ -44,6 +45,10 @@ type changeWait struct {
 	change *client.Change // the last known state; nil until there is one
 	shown  string         // the last progress line
 	tried  uint64         // the version whose trial has had its line of progress
+
+	// responsive, if not 0, is the number of nodes that have just replayed the change. Any others have
+	// probably died, but count as present for up to 15 s, so the wait gives them only stragglerWait.
+	responsive int
 }
 
 func (a *app) newChangeWait(c *api.Client, limit waitLimit) *changeWait {
@@ -158,12 +163,35 @@ func (w *changeWait) untilServed(ctx context.Context, id string) error {
 		if ch.State == client.ChangePublished && w.deadline.IsZero() {
 			w.deadline = time.Now().Add(nodesTimeout)
 		}
-		return ch.Done() || ch.State == client.ChangePublished && ch.Nodes == 0
+		return ch.Done() || ch.State == client.ChangePublished && ch.Nodes == 0 || w.lacksOnlyStragglers(ch)
 	})
 	if err != nil {
 		return err
 	}
+	w.awaitStragglers(ctx)
 	return changeOutcome(w.change)
+}
+
+func (w *changeWait) lacksOnlyStragglers(ch *client.Change) bool {
+	return w.responsive > 0 && ch.State == client.ChangePublished && ch.Serving >= w.responsive
+}
+
+// awaitStragglers follows the change for up to stragglerWait, and says so if some nodes still lack it.
+func (w *changeWait) awaitStragglers(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, stragglerWait)
+	defer cancel()
+	for w.lacksOnlyStragglers(w.change) {
+		ch, err := w.c.AwaitChange(ctx, w.change.ID, w.change.Seen, changePoll)
+		if err != nil {
+			w.a.notef("no response from %s, which may still serve the undone change; to keep waiting: gdn change wait %s\n",
+				count(w.change.Nodes-w.change.Serving, "node"), shortid.Of(w.change.ID))
+			return
+		}
+		if ch.Seen == w.change.Seen { // the control plane has no room for another long poll
+			wait.Sleep(ctx, followWait)
+		}
+		w.change = ch
+	}
 }
 
 // conclude follows a new change if follow is set, and prints result, of which ch is a field.

@@ -1,11 +1,14 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/guardyn-edge/guardyn/api"
 )
 
 func (a *app) historyCommand() *cobra.Command {
@@ -17,8 +20,8 @@ func (a *app) historyCommand() *cobra.Command {
 		Short: "List the timeline of a zone, or all published versions",
 		Long: "With --zone, list what happened to a zone, newest first: who changed what, and the outcome.\n" +
 			"Each entry has an ID for --show and for gdn undo.\n\n" +
-			"Without --zone, list the versions of the platform, which requires an operator.\n" +
-			"* marks the live version.",
+			"Without --zone, list the versions of the platform and their edits, which requires an operator.\n" +
+			"* marks the live version, and gdn undo takes a version too.",
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if limit < 0 {
@@ -39,11 +42,11 @@ func (a *app) historyCommand() *cobra.Command {
 			case zone != "":
 				return a.timeline(cmd.Context(), c, zone, limit)
 			}
-			versions, err := collect(cmd.Context(), limit, c.History)
+			versions, err := platformHistory(cmd.Context(), c, limit)
 			if err != nil {
 				return err
 			}
-			t := &table{head: []string{"VERSION", "PARENT", "GENERATIONS", "CREATED", "ZONES", "BYTES", "KEY", "HASH", "BY", "MESSAGE"}}
+			t := &table{head: []string{"VERSION", "PARENT", "GENERATIONS", "CREATED", "ZONES", "BYTES", "KEY", "HASH", "BY", "SUMMARY", "MESSAGE"}}
 			for _, e := range versions {
 				version := versionCell(e.Version, !e.ActivatedAt.IsZero(), !e.PrunedAt.IsZero())
 				parent := ""
@@ -55,7 +58,7 @@ func (a *app) historyCommand() *cobra.Command {
 					generations[i] = strconv.FormatUint(g, 10)
 				}
 				t.row(version, parent, strings.Join(generations, ","), moment(e.CreatedAt), strconv.Itoa(e.Zones),
-					strconv.FormatInt(e.Bytes, 10), string(e.KeyID), fmt.Sprintf("%.12s", e.ContentHash), e.CreatedBy, e.Message)
+					strconv.FormatInt(e.Bytes, 10), string(e.KeyID), fmt.Sprintf("%.12s", e.ContentHash), e.CreatedBy, e.Summary, e.Message)
 			}
 			return a.printTable(t, versions)
 		},
@@ -66,6 +69,21 @@ func (a *app) historyCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&entries, "entries", false, "with --zone and --json, print the timeline instead of the zone's versions")
 	cmd.AddCommand(a.pruneCommand(), a.verifyHistoryCommand())
 	return cmd
+}
+
+// platformHistory lists up to limit versions, or all for 0.
+func platformHistory(ctx context.Context, c *api.Client, limit int) ([]api.HistoryEntry, error) {
+	return collect(ctx, limit, func(ctx context.Context, o api.PageOptions) (*api.Page[api.HistoryEntry], error) {
+		if limit > 0 { // each summary costs the control plane time
+			o.Limit = min(limit, o.Limit)
+		}
+		page, err := c.HistoryWithSummaries(ctx, o)
+		// An earlier release has no summaries, and a damaged version must not hide the list.
+		if refusalOf(err).Status != 0 {
+			return c.History(ctx, o)
+		}
+		return page, err
+	})
 }
 
 func versionCell(version uint64, live, pruned bool) string {

@@ -56,6 +56,9 @@ The --json output also lists the keys that each node trusts.`,
 			if err != nil {
 				return err
 			}
+			if err := a.confirmLastNode(cmd.Context(), c, args[0]); err != nil {
+				return err
+			}
 			if err := c.DeleteNode(cmd.Context(), args[0]); err != nil {
 				return err
 			}

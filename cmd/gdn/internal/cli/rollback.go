@@ -142,6 +142,10 @@ func (a *app) rollback(ctx context.Context, c *api.Client, f rollbackFlags) erro
 	case refused:
 		return hint(errors.New("this rollback can interrupt traffic; nothing was activated"), "%s", a.disruptiveHint(target.Plan, nil))
 	}
+	asksFirst := hasWarning(target, "restores_undone") && !f.Emergency && a.interactive()
+	if asksFirst && !a.prompter(ctx)("\nBring the undone change back?") {
+		return errors.New("the earlier undo stays; nothing was changed")
+	}
 	if f.Safe {
 		if err := a.consentToRollback(ctx, target, &f); err != nil {
 			return err
@@ -230,7 +234,13 @@ func (a *app) concludeRollback(ctx context.Context, c *api.Client, target, resul
 	if f.how.wait {
 		err = a.waitAndConclude(ctx, c, res, result.Generation, f.how.timeout)
 	} else {
-		a.printLive(res, "")
+		// No node has been seen to serve it yet.
+		outcome := fmt.Sprintf("rolled back to v%d", result.Version)
+		if target.Version == 0 {
+			outcome = fmt.Sprintf("rolled back %s as v%d", count(len(result.Plan.Zones), "zone"), result.Version)
+		}
+		a.printResult(res, outcome)
+		a.noteAbsent(result.Absent)
 	}
 	if !f.Discard {
 		a.printf("%s\n", savedZonesUnchanged)
@@ -283,9 +293,11 @@ func leavesLive(target *api.RollbackResult) bool {
 }
 
 // keepsDynamic reports whether a rollback leaves record sets as dynamic updates wrote them.
-func keepsDynamic(target *api.RollbackResult) bool {
+func keepsDynamic(target *api.RollbackResult) bool { return hasWarning(target, "dynamic_kept") }
+
+func hasWarning(target *api.RollbackResult, code string) bool {
 	for _, w := range target.Plan.Warnings {
-		if w.Code == "dynamic_kept" {
+		if w.Code == code {
 			return true
 		}
 	}
@@ -330,6 +342,9 @@ func (a *app) printRolledBack(target, result *api.RollbackResult, f rollbackFlag
 		a.printf("✓ rolled back %s as v%d (generation %d)\n", count(len(result.Plan.Zones), "zone"), result.Version, result.Generation)
 	default:
 		a.printf("✓ rolled back to v%d (generation %d) — %d zone(s)\n", result.Version, result.Generation, result.Zones)
+	}
+	if !f.how.wait { // a wait names them itself
+		a.noteAbsent(result.Absent)
 	}
 	if result.Resealed {
 		a.printf("  re-signed with the current key\n")

@@ -22,7 +22,8 @@ func (a *app) statusCommand() *cobra.Command {
 The configuration counts as being served once every node has reported a version that contains the
 last published edits. Until then, the output gives the number of nodes that have.
 
-The output begins with what needs attention, each with its cause and a fix that you may use.
+The output begins with what needs attention, each with its cause and a fix that you may use. It ends
+with the live changes of the last day whose harm was accepted or overridden, each with its undo.
 
 Each zone has a publication state, a health and a delegation. It is failing if an origin, alias,
 certificate or function does not work, or if requests have been failing since a change. It is serving
@@ -51,13 +52,16 @@ It also shows the size and growth of the database.`,
 					a.notef("warning: could not read the state of the platform: %s\n", err.Error())
 				}
 			}
+			accepted := a.readAccepted(cmd.Context(), c, zone)
 			if a.json {
 				return a.printJSON(struct {
 					*api.ConfigStatus
-					Platform *client.Attention `json:"platform,omitzero"`
-				}{s, platform})
+					Platform *client.Attention      `json:"platform,omitzero"`
+					Accepted []client.TimelineEntry `json:"accepted,omitempty"`
+				}{s, platform, accepted.entries})
 			}
 			a.printStatus(cmd.Context(), c, s, platform, zone != "")
+			a.printAccepted(accepted)
 			return nil
 		},
 	})

@@ -39,11 +39,14 @@ CHANGE is printed after each publication, and gdn history --zone ZONE lists it. 
 change, or a unique prefix. An operator can also name a version as v12, or a rollback from v12 to v10
 as v12-v10.
 
-Nodes first replay recent traffic against a revert. Each harmful effect needs --accept, or your answer
-on a terminal. If a later change has replaced the same record set or object, the error names it.
+Nodes first replay recent traffic against a revert, and connect to the origins that it restores. Each
+harmful effect needs --accept, or your answer on a terminal. Without CHANGE, a terminal also asks if
+your last change is not the newest. If a later change has edited the same field, rule or record, the
+error names it.
 
 If there is nothing to undo, the command says why and exits with 0. Otherwise its exit codes are those
-of gdn change wait for the revert.`,
+of gdn change wait for the revert. Without --timeout or --json, it waits only two seconds for nodes
+that did not respond to the replay either, and then counts them.`,
 		Example: `  gdn undo
   gdn undo --dry-run
   gdn undo v12 -m "the new rules block the shop"`,
@@ -96,6 +99,9 @@ func (a *app) undo(ctx context.Context, c *api.Client, f undoFlags) error {
 		if err := a.confirmReversal(ctx, preview.Target); err != nil {
 			return err
 		}
+		if err := a.confirmOlder(ctx, c, preview); err != nil {
+			return err
+		}
 		f.Change = preview.Target.ID
 		a.impliedArgs = []string{shortid.Of(f.Change)}
 	}
@@ -117,6 +123,11 @@ func (a *app) undo(ctx context.Context, c *api.Client, f undoFlags) error {
 	// The change may have moved on since the dry run, so only the result's action counts.
 	switch result.Action {
 	case client.UndoRevert:
+		// A caller who sets a timeout or reads the state wants the full wait.
+		isUrgent := result.Detail == ""
+		if isUrgent && f.limit == 0 && !a.json && preview.Plan != nil && preview.Plan.Impact != nil {
+			w.responsive = preview.Plan.Impact.Nodes
+		}
 		return w.conclude(ctx, f.wait, &result.Change, result)
 	case client.UndoNothing:
 		return a.printNotUndone(result)

@@ -243,7 +243,7 @@ func TestSafeRollbackNeedsConsentToHarmOnly(t *testing.T) {
 		f.gdn(exitGood, "discard", rig.Zone)
 		f.setText("other", "unused")
 		f.Disconnect("edge-1")
-		f.prints([]string{"rollback", "--safe", "--wait=false"}, "no node has replayed this change", " is live; to undo it")
+		f.prints([]string{"rollback", "--safe", "--wait=false"}, "no node has replayed this change", "rolled back to v1; to undo it")
 	})
 }
 

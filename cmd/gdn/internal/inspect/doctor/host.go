@@ -49,7 +49,7 @@ func (z *zoneRun) checkHost(ctx context.Context, name zone.Name) (r Report) {
 		r.add("site", unchecked(err))
 		return r
 	}
-	saved := h.checkSaved()
+	saved := h.checkSaved(ctx)
 	if r.add("site", saved); saved.Status == Failed {
 		return r
 	}
@@ -194,10 +194,10 @@ func (h *host) originsArePending() bool {
 	return slices.ContainsFunc(h.pending, func(c plan.ObjectChange) bool { return c.Kind == "pool" && slices.Contains(h.site.Pools, c.Name) })
 }
 
-func (h *host) checkSaved() Step {
+func (h *host) checkSaved(ctx context.Context) Step {
 	switch {
 	case !h.exists():
-		return h.addSite(Failed.saying("the zone %s has no record or site for this name", h.zone))
+		return h.explainMissing(ctx)
 	case h.unpublished():
 		return h.publish(Failed.saying("%s is saved, but not published", h.owner).fix("publish the zone"))
 	case h.site != nil && h.site.Config.Redirect != "":

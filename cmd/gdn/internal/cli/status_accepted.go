@@ -1,0 +1,79 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
+)
+
+// The status lists maxAccepted changes whose harm was accepted, or maxAcceptedInZone with --zone.
+const (
+	maxAccepted       = 10
+	maxAcceptedInZone = 50
+)
+
+// acceptedHarm holds the recent changes whose harm was accepted or overridden.
+type acceptedHarm struct {
+	entries []client.TimelineEntry
+	more    string // the command that lists further ones, if there are any
+}
+
+// readAccepted never fails, because the rest of the status is useful without it. zone may be empty.
+func (a *app) readAccepted(ctx context.Context, c *api.Client, zone string) acceptedHarm {
+	limit, more := maxAccepted, "gdn status --zone ZONE"
+	if zone != "" {
+		limit, more = maxAcceptedInZone, "gdn history --zone "+zone
+	}
+	page, err := c.Timeline(ctx, client.TimelineOptions{Zone: zone, Accepted: true, PageOptions: api.PageOptions{Limit: limit + 1}})
+	switch {
+	case isRefusedRead(err):
+		return acceptedHarm{}
+	case err != nil:
+		a.notef("warning: could not list the changes whose harm was accepted: %s; see gdn history\n", err.Error())
+		return acceptedHarm{}
+	case len(page.Items) > limit:
+		return acceptedHarm{page.Items[:limit], more}
+	}
+	return acceptedHarm{entries: page.Items}
+}
+
+// isRefusedRead reports whether a valid read has failed because the control plane is of an earlier
+// release, or because the token may not make it.
+func isRefusedRead(err error) bool {
+	switch refusalOf(err).Status {
+	case http.StatusBadRequest, http.StatusForbidden, http.StatusNotFound, http.StatusNotImplemented:
+		return true
+	}
+	return false
+}
+
+func (a *app) printAccepted(harm acceptedHarm) {
+	if len(harm.entries) == 0 {
+		return
+	}
+	a.printf("\nLive changes of the last day whose harm was accepted or overridden:\n")
+	for _, e := range harm.entries {
+		summary := e.Summary
+		if e.Message != "" {
+			summary += " (" + e.Message + ")"
+		}
+		a.printf("  v%d of %s, %s ago by %s: %s\n", e.Version, e.Zone, roughly(time.Since(e.At)), cmp.Or(e.Author, "a former member"), summary)
+		a.printf("    accepted: %s\n", e.Accepted)
+		purpose := "to undo it"
+		if e.Restores != 0 || (e.Change != nil && e.Change.Reverts != "") {
+			purpose = "this was itself an undo; to reverse it"
+		}
+		if !e.CanUndo {
+			purpose += ", an operator can run"
+		}
+		a.printf("    %s: gdn undo %s\n", purpose, shortid.Of(e.ID))
+	}
+	if harm.more != "" {
+		a.printf("  and more; see %s\n", harm.more)
+	}
+}

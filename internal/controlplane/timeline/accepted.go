@@ -1,0 +1,171 @@
+package timeline
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// This file lists the entries whose harm was accepted or overridden. They are the first suspects in an
+// incident, and no safeguard reports them.
+
+const (
+	acceptedFor = 24 * time.Hour
+	// maxExamined limits the acceptances that one request compares with the live version.
+	maxExamined = 100
+)
+
+// An Acceptance is what a publication's audit entry says about the harm to one zone.
+type Acceptance struct {
+	Zone  string `json:"-"`
+	Actor string `json:"-"`
+
+	Harm  string  `json:"accepted"`
+	Share float64 `json:"accepted_share"` // the largest share of a host's traffic, if replay knows one
+	// These fields identify the entry. From is set for a rollback of all zones.
+	Change  string `json:"change"`
+	Version uint64 `json:"version"`
+	From    uint64 `json:"from_version"`
+}
+
+func (a Acceptance) entryID() string {
+	switch {
+	case a.Change != "":
+		return a.Change
+	case a.From != 0:
+		return fmt.Sprintf("v%d-v%d", a.From, a.Version)
+	}
+	return fmt.Sprint("v", a.Version)
+}
+
+// AcceptanceStore reads acceptances from the audit log.
+type AcceptanceStore interface {
+	// Acceptances lists those that went live after a time, newest first. An empty workspace selects all.
+	Acceptances(ctx context.Context, workspace string, after time.Time) ([]Acceptance, error)
+}
+
+// Accepted returns up to page.Limit entries of the last day whose harm was accepted or overridden, and
+// that are still in effect. If ref is not empty, it selects a zone. The entries have Zone and Accepted.
+func (t *Timeline) Accepted(ctx context.Context, p model.Principal, ref string, page model.Page) (entries []*Entry, _ error) {
+	page, err := model.CheckPage(page)
+	if err != nil {
+		return nil, err
+	}
+	workspace := ""
+	if !p.Operator {
+		if err := p.MayView(); err != nil {
+			return nil, err
+		}
+		workspace = p.Workspace
+	}
+	selected, err := t.newReader(ctx, p, Query{Zone: ref})
+	if err != nil || t.acceptances == nil || !selected.readsContent() {
+		return nil, err
+	}
+	all, err := t.acceptances.Acceptances(ctx, workspace, t.clock.Now().Add(-acceptedFor))
+	if err != nil {
+		return nil, err
+	}
+	only, err := t.nameOf(ctx, ref)
+	if err != nil {
+		return nil, err
+	}
+	all = slices.DeleteFunc(all, func(a Acceptance) bool {
+		return !model.ScopeCoversRef(p.Scope, a.Zone) || (ref != "" && a.Zone != only.String())
+	})
+	listed := map[string]bool{}
+	for _, a := range inTurns(all)[:min(len(all), maxExamined)] {
+		if len(entries) == page.Limit {
+			break
+		}
+		if listed[a.entryID()] {
+			continue
+		}
+		e, err := t.acceptedEntry(ctx, p, a)
+		// The zone may have left the caller's workspace since.
+		if err != nil && !errors.Is(err, model.ErrNotFound) {
+			return nil, err
+		}
+		if e != nil {
+			listed[a.entryID()] = true
+			entries = append(entries, e)
+		}
+	}
+	return entries, nil
+}
+
+// nameOf returns the name of a zone that is given by its name or ID, or the zero value.
+func (t *Timeline) nameOf(ctx context.Context, ref string) (zone.Name, error) {
+	if id, err := zone.ParseID(ref); err == nil {
+		return t.liveName(ctx, id)
+	}
+	name, _ := zone.ParseName(ref)
+	return name, nil
+}
+
+// inTurns orders acceptances so that a busy author cannot hide another's. Each author of each zone gets
+// one place in every round, and uses it for the largest remaining harm, or else the newest. For example,
+// a script has banned 200 addresses and then all visitors: that ban and a colleague's older mistake come
+// first. Likewise, a publication of many zones gets one place in every round.
+func inTurns(newestFirst []Acceptance) []Acceptance {
+	ordered := slices.Clone(newestFirst)
+	slices.SortStableFunc(ordered, func(a, b Acceptance) int { return cmp.Compare(b.Share, a.Share) })
+	round, byAuthor, byEntry := map[Acceptance]int{}, map[[2]string]int{}, map[string]int{}
+	for _, a := range ordered {
+		author := [2]string{a.Zone, a.Actor}
+		round[a] = max(byAuthor[author], byEntry[a.entryID()])
+		byAuthor[author]++
+		byEntry[a.entryID()]++
+	}
+	slices.SortStableFunc(ordered, func(a, b Acceptance) int { return cmp.Compare(round[a], round[b]) })
+	return ordered
+}
+
+// acceptedEntry returns the entry of an acceptance, or nil if none of its edits is live.
+func (t *Timeline) acceptedEntry(ctx context.Context, p model.Principal, a Acceptance) (*Entry, error) {
+	r, err := t.newReader(ctx, p, Query{Zone: a.Zone})
+	if err != nil {
+		return nil, err
+	}
+	e, err := r.find(ctx, a.entryID())
+	// A tenant sees a change of several workspaces as a version.
+	if errors.Is(err, model.ErrNotFound) {
+		e, err = r.findVersion(ctx, a.Version)
+	}
+	if err != nil || e == nil || e.Undone || e.State != change.Published {
+		return nil, err
+	}
+	if e.Change != nil && e.Change.Kind != change.KindRollback { // a large rollback stores no edits
+		replaced, err := t.isReplaced(ctx, e.Change.Change)
+		if err != nil || replaced {
+			return nil, err
+		}
+	}
+	if err := r.finish(ctx, []*Entry{e}); err != nil || e.Undone {
+		return nil, err
+	}
+	e.Accepted = a.Harm
+	e.Zone, err = zone.ParseName(a.Zone)
+	return e, err
+}
+
+// isReplaced reports whether later changes have left none of the edits of c, as after a repair by hand.
+func (t *Timeline) isReplaced(ctx context.Context, c *change.Change) (bool, error) {
+	_, row, err := t.state.ReadLive(ctx)
+	if err != nil {
+		return false, err
+	}
+	current, err := t.versions.OpenLive(ctx, row)
+	if err != nil || current.Unreadable {
+		return false, err
+	}
+	state, err := change.StateOf(c, current.Snap)
+	return !state.Remains(), err
+}
