@@ -39,8 +39,9 @@ func (a *Agent) recordHold() (err error) {
 	return errors.Join(err, a.cfg.Dir.Sync())
 }
 
-// resumeHold serves the snapshot on which the previous process was held, if any.
-func (a *Agent) resumeHold(ctx context.Context) error {
+// loadHold restores the hold of the previous process, if any. It serves nothing yet, because the
+// content also depends on the newest snapshot.
+func (a *Agent) loadHold() error {
 	markers, err := a.holdMarkers()
 	if len(markers) == 0 {
 		return err
@@ -62,5 +63,28 @@ func (a *Agent) resumeHold(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return a.setHold(ctx, newHold(on, over), on)
+	a.hold = newHold(on, over)
+	return nil
+}
+
+// showLoadedHold serves the snapshot before the held-back edits, if Boot has found nothing newer to serve
+// under the hold. If that fails too, the hold ends, because the mistake is better than serving nothing.
+func (a *Agent) showLoadedHold(ctx context.Context) error {
+	if a.hold == nil || a.hold.shown {
+		return nil
+	}
+	err := a.setHold(ctx, a.hold)
+	if err == nil {
+		return nil
+	}
+	a.abandonHold(err)
+	if a.served == nil {
+		return nil
+	}
+	return a.setHold(ctx, nil)
+}
+
+func (a *Agent) abandonHold(cause error) {
+	a.log.Error("cannot resume the hold; serving the newest stored snapshot", "error", cause)
+	a.hold, a.holdUnsaved = nil, true
 }

@@ -57,7 +57,7 @@ func (a *Agent) install(ctx context.Context, o offer) error {
 	if o.order != nil && o.order.begin != nil {
 		o.order.begin(a.served.snapshot(), v.Snapshot())
 	}
-	a.swap(next, prepared)
+	a.swap(ctx, next, prepared)
 	a.distrust, a.returned, a.whole = false, false, false
 	if a.held != nil && a.held.c == v.Candidate() {
 		a.held = nil
@@ -164,14 +164,18 @@ func (a *Agent) prepare(ctx context.Context, c *seal.Candidate, epoch, generatio
 }
 
 // compile calls Host.Prepare and converts errors and panics to a Refusal.
-func (a *Agent) compile(ctx context.Context, c *seal.Candidate, epoch, generation uint64) (p Prepared, err error) {
+func (a *Agent) compile(ctx context.Context, c *seal.Candidate, epoch, generation uint64) (Prepared, error) {
+	return a.guardCompile(func() (Prepared, error) { return a.cfg.Host.Prepare(ctx, c, epoch, generation) })
+}
+
+func (a *Agent) guardCompile(compile func() (Prepared, error)) (p Prepared, err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			a.log.Error("compiling a snapshot panicked", "panic", r, "stack", string(debug.Stack()))
 			p, err = nil, &seal.Refusal{Code: "compile_failed", Message: fmt.Sprintf("compiling the snapshot panicked: %v", r)}
 		}
 	}()
-	p, err = a.cfg.Host.Prepare(ctx, c, epoch, generation)
+	p, err = compile()
 	if err != nil {
 		return nil, &seal.Refusal{Code: "compile_failed", Message: err.Error()}
 	}

@@ -58,6 +58,9 @@ type Config struct {
 	Build *Build
 	// SendBack, if non-nil, offers the node's snapshot to a control plane that has lost or damaged it.
 	SendBack func(context.Context, seal.Artefact) error
+	// PrepareHeld is like Host.Prepare for a verified snapshot out of which the agent has taken the edits
+	// that it holds back. If it is nil, a node on hold stays on one stored snapshot.
+	PrepareHeld func(ctx context.Context, s *snapshot.Snapshot, epoch, generation uint64) (Prepared, error)
 }
 
 // Agent keeps a node's configuration in sync with the control plane. Call Boot first, then call Run
@@ -124,7 +127,8 @@ type Status struct {
 	// Ahead is true if the control plane has no record of the activation that this node serves.
 	Ahead     bool
 	LastError *AckError
-	// Held is true during a hold, when Version and the fields after it describe the held snapshot.
+	// Held is true during a hold, when Version and the fields after it describe the snapshot before
+	// the held-back edits.
 	Held bool
 	// Codings counts payloads received as deltas, and CodingSaved the bytes that this saved.
 	// CodingFailures counts unusable deltas that forced a full download.
@@ -222,9 +226,8 @@ func (a *Agent) update(f func(*Status)) {
 func (a *Agent) Boot(ctx context.Context) (bool, error) {
 	a.work.Lock()
 	defer a.work.Unlock()
-	if err := a.resumeHold(ctx); err != nil {
-		a.log.Error("cannot resume the hold; serving the newest stored snapshot", "error", err)
-		a.holdUnsaved = true
+	if err := a.loadHold(); err != nil {
+		a.abandonHold(err)
 	}
 	var failed *AckError
 	for _, name := range []string{a.state.Current, a.state.Previous} {
@@ -248,6 +251,9 @@ func (a *Agent) Boot(ctx context.Context) (bool, error) {
 			failed = &AckError{Code: "boot_fell_back", Message: err.Error()}
 		}
 		a.log.Error("could not start from a stored snapshot", "slot", name, "error", err)
+	}
+	if err := a.showLoadedHold(ctx); err != nil {
+		return false, err
 	}
 	if failed != nil {
 		a.report(failed)
@@ -278,13 +284,13 @@ func (a *Agent) bootSlot(ctx context.Context, name string) (unsaved, err error) 
 	if unsaved == nil {
 		unsaved = a.save(a.state)
 	}
-	a.swap(v, prepared)
-	return unsaved, nil
+	a.swap(ctx, v, prepared)
+	return unsaved, a.showLoadedHold(ctx)
 }
 
-// swap starts serving i, unless a hold keeps it back. p is nil if the host already serves the snapshot
+// swap starts serving i, without any held-back edits. p is nil if the host already serves the snapshot
 // and only the activation kind changes.
-func (a *Agent) swap(i *installed, p Prepared) {
+func (a *Agent) swap(ctx context.Context, i *installed, p Prepared) {
 	a.served = i
 	if !i.provisional() {
 		a.home = i
@@ -299,8 +305,7 @@ func (a *Agent) swap(i *installed, p Prepared) {
 		a.hold, a.holdUnsaved = nil, true
 		a.show(i, p)
 	default:
-		a.log.Warn("not serving a version, because this node is held; gdn node release ends the hold", "version", version)
-		a.publishStatus()
+		a.advanceHold(ctx)
 	}
 	signal(a.news)
 }

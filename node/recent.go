@@ -4,12 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/guardyn-edge/guardyn/seal"
 )
-
-// recentSlots is how many confirmed snapshots a node stores, including the current one.
-const recentSlots = 5
 
 // compareActivations orders activations from oldest to newest.
 func compareActivations(a, b seal.Activation) int {
@@ -20,51 +19,49 @@ func compareActivations(a, b seal.Activation) int {
 // not list them, so that earlier releases can read it.
 func (f *slotFiles) confirmed() []string {
 	names, _ := f.dir.Names() // sweep reports an unreadable directory
-	positions := map[string]seal.Activation{}
-	var slots []string
+	names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, slotPrefix) })
+	type slot struct {
+		name              string
+		epoch, generation uint64
+	}
+	slots := make([]slot, 0, len(names))
 	for _, name := range names {
-		var act seal.Activation
-		if _, err := fmt.Sscanf(name, slotPrefix+"%d-%d", &act.Epoch, &act.Generation); err == nil {
-			positions[name] = act
-			slots = append(slots, name)
+		first, second, _ := strings.Cut(strings.TrimPrefix(name, slotPrefix), "-")
+		epoch, epochErr := strconv.ParseUint(first, 10, 64)
+		generation, generationErr := strconv.ParseUint(second, 10, 64)
+		if epochErr == nil && generationErr == nil {
+			slots = append(slots, slot{name, epoch, generation})
 		}
 	}
-	slices.SortFunc(slots, func(a, b string) int { return compareActivations(positions[b], positions[a]) })
-	return slots
+	slices.SortFunc(slots, func(a, b slot) int {
+		return cmp.Or(cmp.Compare(b.epoch, a.epoch), cmp.Compare(b.generation, a.generation))
+	})
+	sorted := make([]string, len(slots))
+	for i, s := range slots {
+		sorted[i] = s.name
+	}
+	return sorted
 }
 
-// sweep deletes the snapshots that the node no longer needs.
-func (a *Agent) sweep() {
-	recent := a.files.confirmed()
-	// A slot beyond the current one was never served, or was signed by a key that has been revoked.
-	if i := slices.Index(recent, a.state.Current); i > 0 {
-		recent = recent[i:]
+// stored returns the stored, confirmed activations that precede the installed one, newest first. It
+// skips those that are damaged or whose key is no longer trusted.
+func (a *Agent) stored() (found []seal.Activation) {
+	if a.served == nil {
+		return nil
 	}
-	keep := append(a.state.files(), recent[:min(len(recent), recentSlots)]...)
-	if a.hold != nil {
-		keep = append(keep, a.hold.on.slot(), slotName(a.hold.over))
-	}
-	a.files.sweep(keep)
-}
-
-// earlier returns the stored, confirmed activations that precede the installed one and have other
-// content, newest first. It skips those that are damaged or whose key is no longer trusted.
-func (a *Agent) earlier() (found []seal.Activation) {
-	installed := a.served.Activation()
 	for _, name := range a.files.confirmed() {
-		e, _, err := a.files.open(name)
-		if err != nil {
-			continue
-		}
-		act, _, err := seal.VerifyActivation(e.Activation, a.cfg.Keys)
-		if err != nil || slotName(act) != name {
-			continue
-		}
-		if compareActivations(act, installed) < 0 && act.ContentHash != installed.ContentHash {
+		act, ok := a.files.activation(name, a.cfg.Keys)
+		if ok && compareActivations(act, a.served.Activation()) < 0 {
 			found = append(found, act)
 		}
 	}
 	return found
+}
+
+// earlier returns the stored activations whose content is not the installed one.
+func (a *Agent) earlier() []seal.Activation {
+	installed := a.served.Activation().ContentHash
+	return slices.DeleteFunc(a.stored(), func(act seal.Activation) bool { return act.ContentHash == installed })
 }
 
 // openStored reads and verifies the named snapshot. It shares unchanged zones with base, which may be
@@ -75,7 +72,7 @@ func (a *Agent) openStored(name string, base *installed) (*installed, error) {
 		return nil, err
 	}
 	art := e.artefact(payload)
-	v, err := seal.Open(art, a.cfg.Keys, base.snapshot())
+	v, err := base.opener().Open(art, a.cfg.Keys, base.snapshot())
 	if err != nil {
 		return nil, fmt.Errorf("slot %s: %w", name, err)
 	}

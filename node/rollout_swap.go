@@ -42,7 +42,7 @@ type wayBack struct {
 func (w *wayBack) BuildDigest() string { return string(w.p.Digest) }
 func (w *wayBack) Discard()            {}
 
-func (w *wayBack) Swap(context.Context) error {
+func (w *wayBack) Swap(ctx context.Context) error {
 	a := w.c.a
 	a.work.Lock()
 	defer a.work.Unlock()
@@ -52,7 +52,7 @@ func (w *wayBack) Swap(context.Context) error {
 	case a.home != w.home:
 		return errChanged
 	}
-	a.swap(w.home, w.prepared)
+	a.swap(ctx, w.home, w.prepared)
 	a.returned = true
 	a.report(nil)
 	a.nudge()

@@ -21,13 +21,21 @@ type slotFiles struct {
 	dir    *durable.Dir
 	log    *slog.Logger
 	chunks *chunks.Store
-	// lists caches the chunk list of each file. It is nil for a whole, corrupt or missing file.
-	lists map[string]chunks.List
+	// infos caches what open has found. A corrupt or missing file has no list and no proof.
+	infos map[string]*slotInfo
 	whole bool // store even large payloads in their files
 }
 
+// slotInfo describes a slot file.
+type slotInfo struct {
+	list     chunks.List // nil for a whole file
+	bytes    int64       // without its chunks
+	proof    seal.SignedActivation
+	verified *seal.Activation // nil until proof has been verified
+}
+
 func newSlotFiles(dir *durable.Dir, log *slog.Logger) *slotFiles {
-	return &slotFiles{dir: dir, log: log, chunks: chunks.New(dir, log), lists: map[string]chunks.List{}}
+	return &slotFiles{dir: dir, log: log, chunks: chunks.New(dir, log), infos: map[string]*slotInfo{}}
 }
 
 // write stores a file durably, after the chunks that it lists.
@@ -47,9 +55,9 @@ func (f *slotFiles) write(name string, e envelope, payload []byte) (err error) {
 	if err != nil {
 		return fmt.Errorf("slot %s: %w", name, err)
 	}
-	delete(f.lists, name) // a failed write may leave either version
+	delete(f.infos, name) // a failed write may leave either version
 	if err = f.dir.Write(name, head, body); err == nil {
-		f.lists[name] = list
+		f.infos[name] = &slotInfo{list: list, bytes: int64(len(head) + len(body)), proof: e.Activation}
 	}
 	return err
 }
@@ -62,9 +70,9 @@ func (f *slotFiles) open(name string) (e envelope, body []byte, err error) {
 	}
 	switch {
 	case e.Chunked:
-		f.lists[name] = body
+		f.infos[name] = &slotInfo{list: body, bytes: int64(len(raw)), proof: e.Activation}
 	case err == nil, errors.Is(err, errCorruptSlot), errors.Is(err, fs.ErrNotExist):
-		f.lists[name] = nil
+		f.infos[name] = &slotInfo{bytes: int64(len(raw)), proof: e.Activation}
 	}
 	if err != nil {
 		return envelope{}, nil, fmt.Errorf("slot %s: %w", name, err)
@@ -84,18 +92,51 @@ func (f *slotFiles) read(name string) (envelope, []byte, error) {
 	return e, body, err
 }
 
-// list returns the chunks that a file needs. known is false if the file cannot be read now.
-func (f *slotFiles) list(name string) (list chunks.List, known bool) {
-	if _, known = f.lists[name]; !known {
-		_, _, _ = f.open(name) // fills f.lists if it can
+// info describes a file, or returns nil if it cannot be read now.
+func (f *slotFiles) info(name string) *slotInfo {
+	if f.infos[name] == nil {
+		_, _, _ = f.open(name) // fills f.infos if it can
 	}
-	list, known = f.lists[name]
-	return list, known
+	return f.infos[name]
 }
 
 func (f *slotFiles) isChunked(name string) bool {
-	list, _ := f.list(name)
-	return list != nil
+	info := f.info(name)
+	return info != nil && info.list != nil
+}
+
+// activation returns a file's activation, unless it is damaged or its key is not trusted. keys must be
+// the same in every call.
+func (f *slotFiles) activation(name string, keys seal.TrustedKeys) (seal.Activation, bool) {
+	info := f.info(name)
+	if info == nil {
+		return seal.Activation{}, false
+	}
+	if info.verified == nil {
+		act, _, err := seal.VerifyActivation(info.proof, keys)
+		if err != nil || slotName(act) != name {
+			return seal.Activation{}, false
+		}
+		info.verified = &act
+	}
+	return *info.verified, true
+}
+
+// bytesBeyond returns the space that the extra files and their chunks need beside the required ones.
+func (f *slotFiles) bytesBeyond(required, extra []string) (total int64) {
+	lists := make(map[string]chunks.List, len(extra))
+	for _, name := range slices.Concat(required, extra) {
+		info := f.info(name)
+		if info == nil {
+			continue
+		}
+		lists[name] = info.list
+		if !slices.Contains(required, name) {
+			total += info.bytes
+		}
+	}
+	f.chunks.Use(lists)
+	return total + f.chunks.BytesBeyond(required)
 }
 
 // makeWhole rewrites the named files to contain their payloads instead of lists of chunks. f.whole
@@ -109,20 +150,21 @@ func (f *slotFiles) makeWhole(names []string) (failed error) {
 		if err == nil {
 			err = f.write(name, e, payload)
 		} else {
-			f.lists[name] = nil // no build can load it, so it is no reason to exclude earlier ones
+			f.infos[name] = &slotInfo{} // no build can load it, so it is no reason to exclude earlier ones
 		}
 		failed = errors.Join(failed, err)
 	}
 	return failed
 }
 
-// sweep deletes the slot files other than keep. Leftover files are harmless.
+// sweep deletes the slot files other than keep, which it sorts. Leftover files are harmless.
 func (f *slotFiles) sweep(keep []string) {
+	slices.Sort(keep)
 	names, err := f.dir.Names()
 	for _, name := range names {
-		if isSlotFile(name) && !slices.Contains(keep, name) {
+		if _, kept := slices.BinarySearch(keep, name); isSlotFile(name) && !kept {
 			err = errors.Join(err, f.dir.Remove(name))
-			delete(f.lists, name)
+			delete(f.infos, name)
 		}
 	}
 	if err != nil {
@@ -134,13 +176,13 @@ func (f *slotFiles) sweep(keep []string) {
 // uncertain after a failed write.
 func (f *slotFiles) sweepChunks() {
 	names, err := f.dir.Names()
-	var keep []chunks.List
+	keep := map[string]chunks.List{}
 	for _, name := range slices.DeleteFunc(names, func(name string) bool { return !isSlotFile(name) }) {
-		list, known := f.list(name)
-		if !known {
+		info := f.info(name)
+		if info == nil {
 			return
 		}
-		keep = append(keep, list)
+		keep[name] = info.list
 	}
 	if err == nil {
 		err = f.chunks.Retain(keep)

@@ -12,19 +12,23 @@ import (
 // rises in memory too. A restart returns it to the stored snapshot and mark, where it would also be
 // if it had refused the undo.
 
-// isUndo reports whether i ends the hold, or returns a zone to its content in a stored snapshot.
+// maxUndoSearch limits the payload bytes that isUndo reads beyond the recent snapshots.
+const maxUndoSearch = 128 << 20
+
+// isUndo reports whether i ends the hold, or reverses what a stored change did to a zone.
 func (a *Agent) isUndo(i *installed) bool {
 	switch {
 	case a.served == nil, i.provisional():
 		return false
-	case a.hold != nil:
-		return a.hold.endsWith(i)
+	case a.hold != nil && a.hold.endsWith(i):
+		return true
 	case a.notUndo == i.proof:
 		return false
 	}
-	for _, act := range a.earlier() {
-		stored, err := a.openStored(slotName(act), a.served)
-		if err == nil && edits.Restores(stored.Snapshot(), a.served.Snapshot(), i.Snapshot()) {
+	stored := a.stored()
+	limit := recentSlots + maxUndoSearch/len(i.sealed.Payload)
+	for before, after := range storedChanges(a.served, stored[:min(len(stored), limit)], a.openStored) {
+		if edits.Between(before.Snapshot(), after.Snapshot()).UndoneBy(a.served.Snapshot(), i.Snapshot()) {
 			return true
 		}
 	}
@@ -47,7 +51,7 @@ func (a *Agent) installUnstored(ctx context.Context, i *installed, cause error) 
 	a.log.Error("cannot store an undo; serving it from memory", "version", act.Version, "error", disk)
 	a.unstored = disk
 	a.raiseMark(i)
-	a.swap(i, prepared)
+	a.swap(ctx, i, prepared)
 	return nil
 }
 
@@ -70,7 +74,7 @@ func (a *Agent) retryWrites() {
 	}
 	if a.holdUnsaved {
 		if err := a.recordHold(); err != nil {
-			a.log.Warn("could not record whether this node is held; will retry", "error", err)
+			a.log.Warn("could not record whether this node is on hold; will retry", "error", err)
 		}
 	}
 }

@@ -50,3 +50,25 @@ func (s *Snapshot) Overlay(changed *Snapshot, removed []zone.ID) *Snapshot {
 	s.content.overlaid.Store(new(weak.Make(c)))
 	return &Snapshot{meta: Meta{}.clean(), content: c}
 }
+
+// Of returns a snapshot of zones for Overlay. They must have distinct IDs. Unlike Build, it checks only
+// that each object is well-formed. The result has no version.
+func Of(zones ...*zone.Zone) (*Snapshot, error) {
+	c := new(content)
+	for _, z := range zones {
+		z = owned(z.Served())
+		if err := z.Normalize(); err != nil {
+			return nil, err
+		}
+		text, err := appendZone(nil, z)
+		if err != nil {
+			return nil, err
+		}
+		e := newEntry(string(z.ID), text)
+		e.zone = z
+		c.zones = append(c.zones, e)
+	}
+	slices.SortFunc(c.zones, func(a, b *entry) int { return cmp.Compare(a.zone.ID, b.zone.ID) })
+	c.setHash()
+	return &Snapshot{meta: Meta{}.clean(), content: c}, nil
+}

@@ -133,32 +133,32 @@ func followLiveMistake(in *incident, p *procedure) {
 }
 
 func followHold(in *incident, p *procedure) {
-	good := in.servedVersion()
-	onEachNode := func(block int) {
+	onEachNode := func(block int, version string) {
 		for _, n := range in.nodes {
-			p.run(block, n.localEnv(), "VERSION", good)
+			p.run(block, n.localEnv(), "VERSION", version)
 		}
 	}
 	id := in.publish(wrongOrigin)
 	in.publishTXT("later")
 	in.control.Kill()
 	in.wantOutput(in.refused("undo", id), strings.TrimSpace(p.blocks[0]))
-	onEachNode(0)
+	for _, n := range in.nodes { // the newest change is the wrong one to take back
+		in.wantOutput(in.run(n.localEnv(), "node", "hold"), "use --undo VERSION")
+	}
 	in.wantTXT("later", false)
-	in.awaitVisits(wrongOrigin, false)
-	onEachNode(1)
+	onEachNode(2, "")
+	in.wantTXT("later", true)
+
+	listed := p.run(0, in.nodes[0].localEnv())
+	p.t.Log(listed)
+	onEachNode(1, p.find(`(?m)^(v\d+) .*author@example.com +example.com: `, listed))
 	in.awaitVisits(wrongOrigin, true)
+	in.wantTXT("later", true)
 
 	in.startControl()
-	in.awaitOutput("held", "node", "list")
-	undo := startProcess(p.t, "gdn undo", in.clientEnv(), "undo", id)
-	testwait.Until(p.t, "the undo names the next command", func() bool {
-		return strings.Contains(undo.Output.String(), strings.TrimSpace(p.blocks[2]))
-	})
-	in.wantTXT("later", false)
-	onEachNode(2)
-	in.wantSuccess(undo)
-	in.wantTXT("later", true)
+	in.awaitOutput("on_hold", "node", "list")
+	in.gdn("undo", id)
+	in.awaitLive()
 }
 
 func followLostKey(in *incident, p *procedure) {

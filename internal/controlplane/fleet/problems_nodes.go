@@ -17,7 +17,7 @@ func WhyNotServing(n *model.Node, live *model.SnapshotRow, operator bool) (why m
 		return why, false
 	}
 	if ack.Held {
-		return model.Problem{Code: string(problem.NodeHeld), Message: fmt.Sprintf("cannot serve changes while held on version %d", ack.Version)}, true
+		return model.Problem{Code: string(problem.NodeHeld), Message: fmt.Sprintf("cannot serve some edits after version %d while on hold", ack.Version)}, true
 	}
 	current := ack.Version == live.Version && ack.ContentHash == live.ContentHash
 	if failure == nil || failure.Code == nodeproto.CodeHostFailed || current {

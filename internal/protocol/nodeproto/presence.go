@@ -16,7 +16,7 @@ const (
 	Silent Presence = "silent"
 	// Outdated nodes are in contact, but do not install a version that the others serve.
 	Outdated Presence = "outdated"
-	// Held nodes serve an earlier version at their administrator's command.
+	// Held nodes hold back some edits at their administrator's command.
 	Held Presence = "held"
 )
 
@@ -35,6 +35,8 @@ func (p Presence) Phrase() string {
 		return "has never connected"
 	case Stopped:
 		return "has stopped"
+	case Held:
+		return "is on hold"
 	}
 	return "is " + string(p)
 }

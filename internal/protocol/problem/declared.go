@@ -367,8 +367,8 @@ var ofNodes = []Declaration{{
 	Code: NodeBehind, Severity: Warning, Subject: Node, Cause: "A connected node lacks the live version after two minutes, and reports no error.",
 	Fixes: checkNodes("read the node's log, and check its connection to the control plane"),
 }, {
-	Code: NodeHeld, Severity: Failing, Subject: Node, Cause: "A node is held on an earlier version, so it serves no changes.",
-	Fixes: checkNodes("undo the version that the list of nodes names, or release the hold on the node"),
+	Code: NodeHeld, Severity: Failing, Subject: Node, Cause: "A node is on hold, so it does not serve some published edits.",
+	Fixes: checkNodes("undo the mistake, or release the hold on the node"),
 }, {
 	Code: VersionRejected, Severity: Failing, Subject: Node, Cause: "A node has rejected a published version.",
 	Fixes: checkNodes("remove the cause, then publish again or restart the node"),

@@ -51,11 +51,14 @@ type Store struct {
 	intact   map[id]bool // the chunks whose copies this process has written or checked
 	puts     int
 	splitter splitter
+
+	lists map[string]List // from the last call of Use
+	used  map[id]*usage
 }
 
 // New returns the store in parent.
 func New(parent *durable.Dir, log *slog.Logger) *Store {
-	return &Store{dir: durable.Sub(parent, dirName), log: log, intact: map[id]bool{}}
+	return &Store{dir: durable.Sub(parent, dirName), log: log, intact: map[id]bool{}, used: map[id]*usage{}}
 }
 
 // Put stores payload durably. It reads the chunks that it finds from an earlier process, and one
@@ -143,21 +146,16 @@ func (s *Store) get(c id) (chunk []byte, err error) {
 	return nil, fmt.Errorf("both copies of chunk %x are damaged or missing: %w", c, err)
 }
 
-// Retain deletes the chunks that are in none of the lists.
-func (s *Store) Retain(lists []List) error {
+// Retain calls Use, and deletes the chunks that are in none of the lists.
+func (s *Store) Retain(lists map[string]List) error {
+	s.Use(lists)
 	names, err := s.dir.Names()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	keep := make(map[id]bool, len(s.intact))
-	for _, list := range lists {
-		for ; len(list) >= idSize; list = list[idSize:] {
-			keep[id(list)] = true
-		}
-	}
-	maps.DeleteFunc(s.intact, func(c id, _ bool) bool { return !keep[c] })
+	maps.DeleteFunc(s.intact, func(c id, _ bool) bool { return s.used[c] == nil })
 	for _, name := range names {
-		if c, _ := hex.DecodeString(name[:min(len(name), 2*idSize)]); len(c) == idSize && !keep[id(c)] {
+		if c, _ := hex.DecodeString(name[:min(len(name), 2*idSize)]); len(c) == idSize && s.used[id(c)] == nil {
 			err = errors.Join(err, s.dir.Remove(name))
 		}
 	}

@@ -82,7 +82,7 @@ func TestLongSeriesOfEditsWritesLittle(t *testing.T) {
 		at, before := choose.IntN(len(payload)-4000), payload
 		payload = slices.Concat(d.bytes(300), payload[300:max(at, 300)], d.bytes(3400+choose.IntN(200)), payload[max(at, 300)+3500:])
 		list, written := d.put(s, payload)
-		d.check(s.Retain([]List{previous, list}))
+		d.check(s.Retain(map[string]List{"previous": previous, "current": list}))
 		if costs = append(costs, written+len(list)); len(costs) == edits {
 			d.want(previous, before)
 			d.want(list, payload)
@@ -97,7 +97,10 @@ func TestLongSeriesOfEditsWritesLittle(t *testing.T) {
 	if costs[edits/2] > 80_000 || costs[edits*95/100] > 200_000 {
 		t.Errorf("bytes per edit: %v", costs)
 	}
-	d.check(s.Retain([]List{previous}))
+	if all, extra := s.BytesBeyond(nil), s.BytesBeyond([]string{"current"}); extra == 0 || all-extra != int64(2*len(payload)) {
+		t.Errorf("a payload of %d bytes takes %d, of which %d are for its previous version", len(payload), all, extra)
+	}
+	d.check(s.Retain(map[string]List{"current": previous}))
 	if files, err := os.ReadDir(d.path("")); err != nil || len(files) != 2*len(previous)/idSize {
 		t.Errorf("%d files remain for %d chunks: %v", len(files), len(previous)/idSize, err)
 	}

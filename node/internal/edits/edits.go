@@ -1,133 +1,153 @@
-// Package edits recognises the edits between two snapshots in a later one.
-//
-// It compares zones as JSON, so that it covers every field without naming any. If it is unclear
-// whether an edit was replaced or only moved, the edit counts as present.
+// Package edits recognises the edits between two snapshots in a later one, and takes them out of it.
+// It applies package zonediff to each zone, and adds the creation and deletion of whole zones.
 package edits
 
 import (
-	"fmt"
+	"slices"
 
-	"github.com/go-json-experiment/json"
-
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // Set holds the edits that lead from one snapshot to another. Zones are matched by name, because one
-// that is created again has another ID.
-type Set map[zone.Name]versions
+// that is created again has another ID. A Set is not safe for concurrent use.
+type Set map[zone.Name]*zoneEdits
 
-// versions is a zone before and after the edits. Either may be nil.
-type versions struct{ before, after *zone.Zone }
+// zoneEdits is one zone's part of a Set.
+type zoneEdits struct {
+	before, after *zone.Zone     // either may be nil
+	edits         zonediff.Edits // empty for a new zone
+	last          *reverted      // caches the last result of revert
+}
 
 // Between returns the edits that turn before into after.
 func Between(before, after *snapshot.Snapshot) Set {
 	s := Set{}
 	for _, z := range before.Delta(after).Changed {
-		s[z.Name] = versions{before: z}
+		s[z.Name] = &zoneEdits{before: z}
 	}
 	for _, z := range after.Delta(before).Changed {
-		s[z.Name] = versions{before: s[z.Name].before, after: z}
+		if s[z.Name] == nil {
+			s[z.Name] = &zoneEdits{}
+		}
+		s[z.Name].after = z
+	}
+	for _, e := range s {
+		if e.before != nil {
+			// A deletion removes every object, so creating the zone again does not undo it yet.
+			e.edits = zonediff.Between(e.before, e.after)
+		}
 	}
 	return s
 }
 
-// AnyIn reports whether later still has one of the edits. An edit is gone once its field has the
-// earlier value again, or a third one.
-func (s Set) AnyIn(later *snapshot.Snapshot) bool {
-	current := map[zone.Name]*zone.Zone{}
+// Zones returns the sorted names of the edited zones.
+func (s Set) Zones() (names []string) {
+	for name := range s {
+		names = append(names, name.String())
+	}
+	slices.Sort(names)
+	return names
+}
+
+// zonesIn returns the edited zones as later has them.
+func (s Set) zonesIn(later *snapshot.Snapshot) map[zone.Name]*zone.Zone {
+	zones := map[zone.Name]*zone.Zone{}
 	for z := range later.Zones() {
-		if _, edited := s[z.Name]; edited {
-			current[z.Name] = z
+		if s[z.Name] != nil {
+			zones[z.Name] = z
 		}
 	}
-	for name, v := range s {
-		if v.anyIn(current[name]) {
+	return zones
+}
+
+// AnyIn reports whether later still has one of the edits, or may have.
+func (s Set) AnyIn(later *snapshot.Snapshot) bool {
+	zones := s.zonesIn(later)
+	for name, e := range s {
+		if e.anyIn(zones[name]) {
 			return true
 		}
 	}
 	return false
 }
 
-func (v versions) anyIn(later *zone.Zone) bool {
-	sets := v.editedRecordSets()
-	var trees [3]any
-	for i, z := range []*zone.Zone{v.before, v.after, later} {
-		var err error
-		if trees[i], err = treeOf(z, sets); err != nil {
-			return true
-		}
+func (e *zoneEdits) anyIn(later *zone.Zone) bool {
+	switch {
+	case later == nil:
+		return e.after == nil
+	case e.before == nil:
+		return true
 	}
-	return remains(trees[0], trees[1], trees[2])
+	return e.edits.StateIn(later).Remains()
 }
 
-type recordSet struct {
-	name   zone.Name
-	rrtype zone.RRType
+func (e *zoneEdits) byState(later *zone.Zone) map[zonediff.State]zonediff.Edits {
+	states := map[zonediff.State]zonediff.Edits{}
+	for i, state := range e.edits.StatesIn(later) {
+		states[state] = append(states[state], e.edits[i])
+	}
+	return states
 }
 
-// editedRecordSets lets the comparison skip the other records, of which there can be a million.
-func (v versions) editedRecordSets() map[recordSet]bool {
-	occurrences := map[zone.Record]int{}
-	for _, z := range []*zone.Zone{v.before, v.after} {
-		if z == nil {
-			return nil // the edit is the zone's creation or deletion
-		}
-		for _, r := range z.Records {
-			occurrences[r]++
-		}
-	}
-	sets := map[recordSet]bool{}
-	for r, n := range occurrences {
-		if n == 1 {
-			sets[recordSet{r.Name, r.Type}] = true
-		}
-	}
-	return sets
-}
-
-// treeOf returns z, which may be nil, as decoded JSON with one field for each of the record sets.
-func treeOf(z *zone.Zone, sets map[recordSet]bool) (any, error) {
-	if z == nil {
-		return nil, nil
-	}
-	objects := *z
-	objects.Records = nil
-	text, err := json.Marshal(&objects)
-	if err != nil {
-		return nil, err
-	}
-	var tree map[string]any
-	if err := json.Unmarshal(text, &tree); err != nil {
-		return nil, err
-	}
-	delete(tree, "id")
-	for _, r := range z.Records {
-		if !sets[recordSet{r.Name, r.Type}] {
-			continue
-		}
-		field := fmt.Sprintf("%s %s", r.Name, r.Type)
-		list, _ := tree[field].([]any)
-		record := map[string]any{"content": r.Content}
-		// As in the other objects, a default is omitted, so that it does not count as an edit.
-		if r.TTL != 0 || r.ZeroTTL {
-			record["ttl"] = r.TTL
-		}
-		if r.Proxied {
-			record["proxied"] = true
-		}
-		tree[field] = append(list, record)
-	}
-	return tree, nil
-}
-
-// Restores reports whether later takes back all of one zone's edits between before and after.
-func Restores(before, after, later *snapshot.Snapshot) bool {
-	differing := Between(before, later)
-	for name := range Between(before, after) {
-		if _, differs := differing[name]; !differs {
+// UndoneBy reports whether the step from current to next reverses all of one zone's edits.
+func (s Set) UndoneBy(current, next *snapshot.Snapshot) bool {
+	from, to := s.zonesIn(current), s.zonesIn(next)
+	for name, e := range s {
+		if e.anyIn(from[name]) && e.undoneBy(from[name], to[name]) {
 			return true
 		}
 	}
 	return false
+}
+
+func (e *zoneEdits) undoneBy(current, next *zone.Zone) bool {
+	switch {
+	case e.before == nil, next == nil:
+		return e.before == next
+	case e.edits.StateIn(next) == zonediff.Reversed:
+		return true
+	case current == nil:
+		return false
+	}
+	// Seen alone, a later rule in the place of a removed one looks like its replacement.
+	undone, conflicts := e.edits.Revert(current)
+	return len(conflicts) == 0 && e.agree(undone, next)
+}
+
+// agree reports whether the edited objects are the same in two versions of the zone.
+func (e *zoneEdits) agree(a, b *zone.Zone) bool {
+	differs := func(o zonediff.Object) bool { return len(zonediff.BetweenValues(o, o.In(a), o.In(b))) > 0 }
+	return !slices.ContainsFunc(objectsOf(e.edits), differs)
+}
+
+// Describe returns up to limit lines for each zone, such as "example.com: pool web: policy a → b", and
+// counts the edits that they omit.
+func (s Set) Describe(limit int) (lines []string, omitted int) {
+	for name, e := range s {
+		texts := e.texts()
+		listed := min(len(texts), limit)
+		for _, text := range texts[:listed] {
+			lines = append(lines, name.String()+": "+text)
+		}
+		omitted += len(texts) - listed
+	}
+	slices.Sort(lines)
+	return lines, omitted
+}
+
+func (e *zoneEdits) texts() (texts []string) {
+	switch {
+	case e.before == nil:
+		return []string{"zone added"}
+	case e.after == nil:
+		return []string{"zone removed"}
+	}
+	for _, edits := range e.edits.ByObject() {
+		for _, text := range edits.Texts() {
+			texts = append(texts, edits[0].Object.Title()+": "+text)
+		}
+	}
+	return texts
 }

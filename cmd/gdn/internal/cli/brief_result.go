@@ -80,7 +80,7 @@ func (a *app) concludeChange(ctx context.Context, c *api.Client, ch *client.Chan
 		a.printf("  absent: %s\n", describe.Absence(ch.Absent))
 	}
 	if undoMissesHeldNode(ch) {
-		a.printf("  if a node stays held, run gdn node release on it\n")
+		a.printf("  if a node stays on hold, run gdn node release on it\n")
 	}
 }
 

@@ -283,7 +283,7 @@ func changeState(ch *client.Change) string {
 		text += " (absent: " + describe.Absence(ch.Absent) + ")"
 	}
 	if countsNodes && undoMissesHeldNode(ch) {
-		text += "; if a node stays held, run gdn node release on it"
+		text += "; if a node stays on hold, run gdn node release on it"
 	}
 	return text
 }

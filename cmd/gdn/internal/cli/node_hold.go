@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -25,18 +26,38 @@ func (a *app) nodeHoldCommand() *cobra.Command {
 	var req node.HoldRequest
 	cmd := a.holdCommand(&req, &cobra.Command{
 		Use:   "hold [DIR]",
-		Short: "Return the node on this machine to an earlier version, without a control plane",
-		Long: `Return the running node on this machine to one of the four confirmed versions before its current one.
-Use it when gdn undo cannot work. It needs no control plane, database, token or free disk space.
+		Short: "Take back a recent change on this machine's node, without a control plane",
+		Long: `Take back a recent change on the running node of this machine. Use it when gdn undo cannot work.
+It needs no control plane, database, token or free disk space.
+
+The node stores the changes of the last day. Find the mistake with --list, and pass its version to
+--undo. Without a flag, the command takes back the newest change.
 
 The command prints the changes first, and asks for confirmation on a terminal. Run it on each node, as
 root or as the server's user. DIR is the state directory or data directory, and is found if omitted.
 
-All zones stay on that version, also after a restart. The hold ends when a published version has none
-of the edits that it holds back, or with gdn node release.`,
+The node serves later versions without the edits that it holds back, also after a restart. The hold
+ends when a published version has none of them, or with gdn node release. A new hold replaces it.`,
 	})
-	cmd.Flags().Uint64Var(&req.Version, "version", 0, "hold on `VERSION` instead of the previous one")
+	cmd.Flags().BoolVar(&req.List, "list", false, "list the stored changes with their times and edits, and change nothing")
+	cmd.Flags().Var((*storedVersion)(&req.Undo), "undo", "take back only the change that led to `VERSION`")
+	cmd.Flags().Var((*storedVersion)(&req.Version), "version", "take back all changes after `VERSION`, in all zones")
 	return cmd
+}
+
+// storedVersion is a flag that accepts 7 or v7.
+type storedVersion uint64
+
+func (v *storedVersion) String() string { return strconv.FormatUint(uint64(*v), 10) }
+func (v *storedVersion) Type() string   { return "uint64" }
+
+func (v *storedVersion) Set(text string) error {
+	n, err := strconv.ParseUint(strings.TrimPrefix(text, "v"), 0, 64)
+	if err != nil {
+		return errors.New("it must be a version, such as v7; gdn node hold --list shows them")
+	}
+	*v = storedVersion(n)
+	return nil
 }
 
 func (a *app) nodeReleaseCommand() *cobra.Command {
@@ -54,8 +75,15 @@ func (a *app) holdCommand(req *node.HoldRequest, cmd *cobra.Command) *cobra.Comm
 	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation")
 	cmd.Args = args(0, 1)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if req.Undo != 0 && req.Version != 0 || req.List && req.Undo+req.Version != 0 {
+			return usagef(cmd, "give only one of --list, --undo and --version")
+		}
 		dir, err := a.localServerDir(args)
-		if err == nil {
+		switch {
+		case err != nil:
+		case req.List:
+			err = a.listStoredChanges(cmd.Context(), dir)
+		default:
 			err = a.changeHold(cmd.Context(), dir, *req, *yes)
 		}
 		return explainLocalServer(err)
@@ -97,19 +125,21 @@ func (a *app) changeHold(ctx context.Context, dir string, req node.HoldRequest, 
 	if err != nil {
 		return err
 	}
-	changes := res.From != res.To
+	changes := res.From != res.To || len(res.Plan.Zones) > 0
 	if changes {
-		a.printHoldPlan(req, res)
+		if err := a.printHoldPlan(req, res); err != nil {
+			return err
+		}
 	}
 	if !req.DryRun {
 		mustAsk := changes && !confirmed && a.ReadSecret != nil
 		if mustAsk {
-			a.notef("Serve version %d on this node? [y/N] ", res.To)
+			a.notef("Make these changes on this node? [y/N] ")
 			if err := a.awaitYes(ctx, errors.New("not confirmed; nothing was changed")); err != nil {
 				return err
 			}
 		}
-		req.Version = res.To // a publication in the meantime would shift the default
+		req = pinHold(req, res)
 		if res, err = edgehost.RequestHold(ctx, dir, req); err != nil {
 			return err
 		}
@@ -121,37 +151,79 @@ func (a *app) changeHold(ctx context.Context, dir string, req node.HoldRequest, 
 	case a.json:
 		return a.printJSON(res)
 	case req.Release && !res.WasHeld:
-		a.printf("this node is not held; it serves version %d\n", res.To)
+		a.printf("this node is not on hold; it serves version %d\n", res.To)
 	case !req.Release && !changes:
-		a.printf("this node is already held on version %d; --version selects one of %s\n", res.To, storedVersions(res))
+		a.printf("this node is already on hold; to choose another change, see gdn node hold --list\n")
 	case req.DryRun:
 		a.printf("dry run: nothing was changed\n")
 	case req.Release:
 		a.printf("✓ released; this node serves version %d\n", res.To)
 	default:
-		a.printf("✓ this node is held on version %d\n", res.To)
-		a.notef("It serves no later version until these edits are undone with gdn undo, or you run gdn node release.\n")
+		a.printf("✓ this node is on hold\n")
+		a.notef("It holds back these edits until they are undone with gdn undo, or you run gdn node release.\n")
 	}
 	return nil
 }
 
-func (a *app) printHoldPlan(req node.HoldRequest, res node.HoldResult) {
+// pinHold makes a request for the newest change name the one in its preview, because another may be
+// published in the meantime.
+func pinHold(req node.HoldRequest, preview node.HoldResult) node.HoldRequest {
+	switch {
+	case req != node.HoldRequest{}, preview.WasHeld:
+	case len(preview.Changes) > 0:
+		req.Undo = preview.Changes[0].Version
+	default: // an older server
+		req.Version = preview.To
+	}
+	return req
+}
+
+func (a *app) printHoldPlan(req node.HoldRequest, res node.HoldResult) error {
 	out := a.Stdout
 	if a.json {
 		out = a.Stderr
 	}
-	fmt.Fprintf(out, "version %d → %d\n%s", res.From, res.To, res.Plan.Text(false))
-	if !req.Release && len(res.Stored) > 1 {
-		fmt.Fprintf(out, "Earlier versions on this node, for --version: %s\n", storedVersions(res))
+	if req.Undo != 0 {
+		fmt.Fprintf(out, "without the edits between v%d and v%d\n", res.To, req.Undo)
+	} else {
+		fmt.Fprintf(out, "version %d → %d\n", res.From, res.To)
 	}
+	fmt.Fprint(out, res.Plan.Text(false))
+	switch {
+	case slices.Index(res.Stored, req.Version) > 0:
+		fmt.Fprintln(out, "This takes back several changes. To take back only one, use --undo VERSION; --list shows them.")
+	case len(res.Changes) > 1 && !a.json:
+		fmt.Fprintln(out, "If the mistake is an earlier change, use --undo VERSION. These are the last ones; --list shows all.")
+		return a.printStoredChanges(res.Changes)
+	}
+	return nil
 }
 
-func storedVersions(res node.HoldResult) string {
-	var versions []string
-	for _, v := range res.Stored {
-		versions = append(versions, fmt.Sprint(v))
+func (a *app) listStoredChanges(ctx context.Context, dir string) error {
+	res, err := edgehost.RequestHold(ctx, dir, node.HoldRequest{List: true})
+	if err != nil {
+		return err
 	}
-	return strings.Join(versions, ", ")
+	if len(res.Changes) == 0 && !a.json {
+		a.printf("this node stores no change yet\n")
+		return nil
+	}
+	return a.printStoredChanges(res.Changes)
+}
+
+// printStoredChanges prints a whole row for each edit, so that a search for a zone finds its versions.
+func (a *app) printStoredChanges(changes []node.StoredChange) error {
+	t := &table{head: []string{"VERSION", "PREVIOUS", "PUBLISHED", "AUTHOR", "EDIT"}}
+	for _, c := range changes {
+		edits := slices.Clone(c.Edits)
+		if c.Omitted > 0 {
+			edits = append(edits, "and "+count(c.Omitted, "more edit"))
+		}
+		for _, edit := range edits {
+			t.row(fmt.Sprint("v", c.Version), fmt.Sprint("v", c.Previous), moment(c.Time), c.Author, edit)
+		}
+	}
+	return a.printTable(t, changes)
 }
 
 // heldNodes returns the names of the held nodes. A failure to list them must not stop a recovery.

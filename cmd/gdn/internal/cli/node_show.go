@@ -45,9 +45,9 @@ func nodeCells(n api.Node) []string {
 		version = ""
 	}
 	if n.LastError != nil {
-		problem = n.LastError.Code + ": " + n.LastError.Message
+		problem = describe.LastError(n)
 	}
-	return []string{n.Name, version, behind, generations, freshness, yes(n.Cohort), moment(n.LastSeen), n.Address, n.Build, string(describe.Presence(n)), problem}
+	return []string{n.Name, version, behind, generations, freshness, yes(n.Cohort), moment(n.LastSeen), n.Address, n.Build, describe.PresenceWord(n), problem}
 }
 
 // lagOf returns the column BEHIND. The API counts from the newest version, which is not live after a

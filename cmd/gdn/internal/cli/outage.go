@@ -12,7 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
-const holdAdvice = "to go back without the control plane, run this on each node: gdn node hold"
+const holdAdvice = "to go back without the control plane, run this on each node: gdn node hold --list, then gdn node hold --undo VERSION"
 
 // outageCheck is the interval and the timeout of the readiness checks during a repair.
 const outageCheck = 2 * time.Second

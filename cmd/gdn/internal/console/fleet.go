@@ -39,7 +39,7 @@ func lag(n client.Node) uint64 { return *cmp.Or(n.GenerationsBehind, new(uint64)
 
 func nodeProblems(n client.Node) (all []string) {
 	if n.LastError != nil {
-		all = append(all, n.LastError.Code+": "+n.LastError.Message)
+		all = append(all, describe.LastError(n))
 	}
 	if n.Ahead != nil {
 		all = append(all, "The node serves a newer configuration than the database has.")

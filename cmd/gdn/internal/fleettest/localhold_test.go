@@ -41,7 +41,7 @@ func TestLocalHoldLastsUntilTheMistakeIsUndone(t *testing.T) {
 		f.Must(n.Hold(t.Context(), node.HoldRequest{}))
 		check("after the hold", true)
 
-		for i := range 6 { // more than the node stores
+		for i := range 6 {
 			f.Edit(wrong, fmt.Sprintf("other A 192.0.2.%d", i+1))
 			f.Must(f.API.Apply(t.Context(), api.ApplyRequest{AcceptDisruption: true}))
 			check("after an unrelated change", true)
@@ -88,10 +88,16 @@ func TestHeldNodesReplay(t *testing.T) {
 		wantText(t, out, "(2 of 2 nodes", "no effect found")
 		f.gdn(exitGood, "apply", "--direct")
 		elapse(5 * time.Second)
-		f.rejects([]string{"doctor"}, "run gdn undo "+mistake, "take back the held-back edits")
+		f.rejects([]string{"doctor"}, "run gdn undo "+mistake, "undo the mistake")
 
-		out, _ = f.gdn(exitGood, "undo", mistake, "-v")
-		wantText(t, out, "blocked by custom rule 1 → forwarded", "is live on 2 nodes")
+		// The effects of a repair are those that it has without the hold.
+		f.block(`http.path == "/other"`)
+		out, _ = f.gdn(exitGood, "plan", "--impact")
+		wantText(t, out, "blocked by custom rule 1 → forwarded")
+		f.gdn(exitGood, "discard", rig.Zone)
+
+		out, _ = f.gdn(exitGood, "undo", mistake)
+		wantText(t, out, "is live on 2 nodes")
 	})
 }
 
@@ -101,7 +107,7 @@ func TestAdoptionNamesHeldBackEdits(t *testing.T) {
 		n := f.Nodes[0]
 		f.Must(n.Hold(t.Context(), node.HoldRequest{}))
 		elapse(time.Minute)
-		f.matches("node list", `edge-1 +- +AHEAD .* held +held: held on version 1 .*release --dry-run`)
+		f.matches("node list", `edge-1 +- +AHEAD .* on_hold +on_hold: holds back .* between v1 and .*release --dry-run`)
 		_, warning := f.gdn(exitGood, "recover", "--adopt")
 		wantText(t, warning, "v3 includes the edits that these nodes hold back: edge-1")
 

@@ -37,6 +37,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/sys/telemetry"
 	"github.com/guardyn-edge/guardyn/node"
 	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
 // Edge is a running edge node: the configuration agent, rollout member, health checks and DNS, HTTP
@@ -143,6 +144,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 	agent := node.Config{
 		Source: newFencedSource(e), Host: e, Keys: e.cfg.PublicKeys, Dir: e.state, Interval: e.cfg.Interval, Wait: e.cfg.Wait,
 		Logger: e.cfg.Logger, Now: e.cfg.Now, Pools: e.poolReport, SendBack: e.source.SendBack, MaxPreviews: maxPreviews,
+		PrepareHeld: e.prepare,
 		Build: &nodeproto.Build{
 			Version: host.Version(), Features: feature.Names(), Recipients: e.cfg.SecretIdentities.recipients,
 			ServesDNS: e.cfg.DNSAddr != Off, Addresses: e.cfg.ServiceAddresses, Memory: cmp.Or(e.cfg.Memory, memory.HeapLimit()),
@@ -255,8 +257,12 @@ func (e *Edge) failWith(err error) {
 
 // Prepare implements node.Host. It compiles c, reusing unchanged parts of the live view.
 func (e *Edge) Prepare(ctx context.Context, c *seal.Candidate, epoch, generation uint64) (node.Prepared, error) {
+	return e.prepare(ctx, c.Snapshot(), epoch, generation)
+}
+
+func (e *Edge) prepare(ctx context.Context, s *snapshot.Snapshot, epoch, generation uint64) (node.Prepared, error) {
 	begun := e.cfg.Now()
-	view, err := edge.Compile(e.live.Load(), c.Snapshot(), generation, e.compileOptions(epoch))
+	view, err := edge.Compile(e.live.Load(), s, generation, e.compileOptions(epoch))
 	if err == nil {
 		err = e.checkIdentity(ctx, view)
 	}

@@ -60,5 +60,22 @@ func Absence(a *client.Absence) string {
 	return strings.Join(parts, "; ")
 }
 
-// IsHeld reports whether gdn node hold keeps n on an earlier version.
+// IsHeld reports whether n is on hold.
 func IsHeld(n client.Node) bool { return Presence(n) == nodeproto.Held }
+
+// PresenceWord returns a node's presence for a table, where "held" is the state of an invalid zone.
+func PresenceWord(n client.Node) string {
+	if IsHeld(n) {
+		return "on_hold"
+	}
+	return string(Presence(n))
+}
+
+// LastError returns the code and message of n.LastError, which must not be nil.
+func LastError(n client.Node) string {
+	code := n.LastError.Code
+	if code == nodeproto.CodeHeld {
+		code = "on_hold"
+	}
+	return code + ": " + n.LastError.Message
+}

@@ -206,7 +206,7 @@ func (c *Checker) checkNodes(ctx context.Context, state *client.Installation) St
 			fix("start or repair each of them, or remove it with gdn node rm").run("gdn node show %s", quote(first))
 	case held != nil:
 		return Failed.saying("%s", list(append(held, behind...), "; ")).
-			fix("take back the held-back edits as each node says; if they are wanted, run gdn node release there").run("gdn node list")
+			fix("undo the mistake; if a node holds back edits that are wanted, run gdn node release there").run("gdn node list")
 	case behind != nil:
 		return Warning.saying("%s", list(behind, "; ")).
 			fix("set GUARDYN_EDGE_ADDRESSES (--addresses for gdn standalone) where it is missing, and wait for nodes that are behind").run("gdn node list")
@@ -227,7 +227,7 @@ func faultOf(n client.Node) string {
 	case n.Ahead != nil:
 		return "is ahead of the database"
 	case n.LastError != nil:
-		return "reports " + n.LastError.Code + ": " + n.LastError.Message
+		return "reports " + describe.LastError(n)
 	}
 	return ""
 }

@@ -1,0 +1,182 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/snapshot"
+)
+
+var errNoConfiguration = errors.New("this node has no configuration yet")
+
+// listAdvice ends the errors about a version that cannot be used.
+const listAdvice = "gdn node hold --list shows the stored changes"
+
+// HoldRequest begins, replaces or ends a hold. The zero value takes back the newest change, unless the
+// node is already on hold.
+type HoldRequest struct {
+	// Version takes back every change after one of the stored snapshots.
+	Version uint64 `json:"version,omitzero"`
+	// Undo takes back only the StoredChange with this version. It needs Config.PrepareHeld.
+	Undo uint64 `json:"undo,omitzero"`
+	// Release ends the hold instead, if there is one.
+	Release bool `json:"release,omitzero"`
+	// DryRun only describes the result.
+	DryRun bool `json:"dry_run,omitzero"`
+	// List changes nothing, and returns only HoldResult.Changes.
+	List bool `json:"list,omitzero"`
+}
+
+// HoldResult describes the effect of a HoldRequest.
+type HoldResult struct {
+	// From and To are the versions that the node reports before and after the request. On hold, it
+	// reports the one before the held-back edits. Plan is the change in what it serves.
+	From uint64         `json:"from"`
+	To   uint64         `json:"to"`
+	Plan *snapshot.Plan `json:"plan"`
+	// WasHeld reports whether the node was held before the request.
+	WasHeld bool `json:"was_held"`
+	// Stored lists the versions on which the node can be held, most recent first.
+	Stored []uint64 `json:"stored"`
+	// Changes has all stored changes for List, and the last few for a dry run of the zero request.
+	// The most recent comes first.
+	Changes []StoredChange `json:"changes,omitempty"`
+	// Unsaved, if set, is the disk error because of which a restart would reverse the request.
+	Unsaved string `json:"unsaved,omitempty"`
+}
+
+// Hold takes back recent edits on this node until it is released, or until a confirmed activation has
+// none of them. It needs neither a control plane nor free disk space. Only the machine's administrator
+// should be able to reach it.
+func (a *Agent) Hold(ctx context.Context, req HoldRequest) (HoldResult, error) {
+	if req.List {
+		changes, err := a.listChanges(ctx, math.MaxInt)
+		return HoldResult{Changes: changes}, err
+	}
+	res, err := a.changeHold(ctx, req)
+	if err == nil && req == (HoldRequest{DryRun: true}) {
+		// The newest change may not be the mistake.
+		res.Changes, err = a.listChanges(ctx, recentSlots)
+	}
+	return res, err
+}
+
+func (a *Agent) changeHold(ctx context.Context, req HoldRequest) (HoldResult, error) {
+	a.work.Lock()
+	defer a.work.Unlock()
+	if a.home == nil {
+		return HoldResult{}, errNoConfiguration
+	}
+	next, err := a.requestedHold(req)
+	if err != nil {
+		return HoldResult{}, err
+	}
+	from, to := a.contentUnder(a.hold), a.contentUnder(next)
+	res := HoldResult{
+		From: from.Meta().Version, To: to.Meta().Version, Plan: snapshot.Diff(from, to),
+		WasHeld: a.hold != nil, Stored: versionsOf(a.earlier()),
+	}
+	if req.DryRun {
+		return res, nil
+	}
+	if next != a.hold {
+		if err := a.setHold(ctx, next); err != nil {
+			return HoldResult{}, err
+		}
+		a.report(nil)
+		a.nudge()
+	}
+	if err := a.recordHold(); err != nil {
+		res.Unsaved = err.Error()
+	}
+	return res, nil
+}
+
+// requestedHold returns the hold that the node must have after req, or nil.
+func (a *Agent) requestedHold(req HoldRequest) (*hold, error) {
+	switch {
+	case req.Release:
+		return nil, nil
+	case req.Undo != 0 && req.Version != 0:
+		return nil, errors.New("a hold takes back either one change or all changes after a version, not both")
+	case req.Undo != 0:
+		return a.holdOfChange(req.Undo)
+	case req.Version == 0 && a.hold != nil:
+		return a.hold, nil
+	}
+	return a.holdOnVersion(req.Version)
+}
+
+// holdOnVersion returns a hold of all changes after a version, or of the newest change if version is 0.
+func (a *Agent) holdOnVersion(version uint64) (*hold, error) {
+	earlier := a.earlier()
+	if len(earlier) == 0 {
+		return nil, fmt.Errorf("this node stores no earlier version that differs from %d; run gdn undo once the control plane is back",
+			a.served.Activation().Version)
+	}
+	i := slices.IndexFunc(earlier, func(act seal.Activation) bool { return version == 0 || version == act.Version })
+	if i < 0 {
+		return nil, fmt.Errorf("version %d is not among the earlier versions that this node stores; %s", version, listAdvice)
+	}
+	on, err := a.openForHold(earlier[i])
+	if err != nil {
+		return nil, err
+	}
+	if on.Activation().ContentHash != a.home.Activation().ContentHash {
+		// The mistake is older than any trial, whose edits must not prolong the hold.
+		return newHold(on, a.home), nil
+	}
+	return newHold(on, a.served), nil
+}
+
+// holdOfChange returns a hold of the stored change that led to a version.
+func (a *Agent) holdOfChange(version uint64) (*hold, error) {
+	if a.cfg.PrepareHeld == nil {
+		return nil, errors.New("this node can only return to a whole version, because Config.PrepareHeld is not set")
+	}
+	history := append([]seal.Activation{a.served.Activation()}, a.stored()...)
+	for i, before := range history[1:] {
+		after := history[i]
+		if after.Version != version || after.ContentHash == before.ContentHash {
+			continue
+		}
+		on, err := a.openForHold(before)
+		if err != nil {
+			return nil, err
+		}
+		over, err := a.openForHold(after)
+		if err != nil {
+			return nil, err
+		}
+		h := newHold(on, over)
+		if h.endsWith(a.home) {
+			return nil, fmt.Errorf("the edits of version %d have already been undone or replaced; %s", version, listAdvice)
+		}
+		return h.following(a.home)
+	}
+	return nil, fmt.Errorf("this node stores no change with version %d; %s", version, listAdvice)
+}
+
+func (a *Agent) openForHold(act seal.Activation) (*installed, error) {
+	if compareActivations(act, a.served.Activation()) == 0 {
+		return a.served, nil // it may exist only in memory
+	}
+	i, err := a.openStored(slotName(act), a.served)
+	if err != nil {
+		return nil, fmt.Errorf("read version %d: %w; %s", act.Version, err, listAdvice)
+	}
+	return i, nil
+}
+
+func versionsOf(activations []seal.Activation) (versions []uint64) {
+	for _, act := range activations {
+		if !slices.Contains(versions, act.Version) { // a rollback activates a version again
+			versions = append(versions, act.Version)
+		}
+	}
+	return versions
+}
