@@ -24,10 +24,19 @@ func (c content) set(i item, value string) {
 	}
 }
 
+// itemsOf returns the items that exist in any of the contents.
+func itemsOf(contents ...content) []item {
+	all := content{}
+	for _, c := range contents {
+		maps.Copy(all, c)
+	}
+	return slices.Collect(maps.Keys(all))
+}
+
 // differences returns the edits that turn c into next, in the given zones.
 func (c content) differences(next content, zones []string) map[item]modelEdit {
 	edits := map[item]modelEdit{}
-	for _, i := range modelItems {
+	for _, i := range itemsOf(c, next) {
 		if c[i] != next[i] && slices.Contains(zones, i.zone) {
 			edits[i] = modelEdit{c[i], next[i]}
 		}
@@ -48,7 +57,8 @@ func (e modelEdit) undone(i item, current string) (value string, ok bool) {
 		return e.before, true
 	}
 	added := strings.Join(minus(e.after, e.before), " ")
-	if i.name == listName || len(minus(added, current)) > 0 {
+	wholeList := i.name == listName && (e.before == "" || e.after == "" || current == "")
+	if wholeList || len(minus(added, current)) > 0 {
 		return current, false
 	}
 	members := append(minus(current, added), minus(e.before, e.after)...)
@@ -129,7 +139,7 @@ func (m *reference) result(r *request) content {
 		value, _ := e.undone(i, m.live[i])
 		next.set(i, value)
 	}
-	for _, i := range modelItems {
+	for _, i := range itemsOf(slices.Collect(maps.Values(m.versions))...) {
 		target, rolledBack := r.from[i.zone]
 		if rolledBack && r.undoes == 0 && !m.keeps(i, target) {
 			next.set(i, m.versions[target][i])

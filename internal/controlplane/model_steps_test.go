@@ -28,24 +28,25 @@ type step struct {
 const essential = 4
 
 var steps = map[string]step{
-	"set":      {6, (*simulation).set},
-	"undo":     {4, (*simulation).undo},
-	"rollback": {4, (*simulation).rollBack},
-	"update":   {3, (*simulation).update},
-	"draft":    {1, (*simulation).draft},
-	"apply":    {3, (*simulation).applyDraft},
-	"auto":     {1, (*simulation).automatic},
-	"freeze":   {3, (*simulation).toggleFreeze},
-	"trials":   {1, (*simulation).toggleTrials},
-	"decide":   {4, (*simulation).decide},
-	"bake":     {1, (*simulation).failBake},
-	"respond":  {1, (*simulation).respond},
-	"outage":   {1, (*simulation).outage},
-	"crash":    {1, (*simulation).crash},
-	"prune":    {1, (*simulation).prune},
-	"backup":   {2, (*simulation).backUp},
-	"restore":  {2, (*simulation).restore},
-	"stray":    {1, (*simulation).restoreUnreachable},
+	"set":        {6, (*simulation).set},
+	"undo":       {4, (*simulation).undo},
+	"rollback":   {4, (*simulation).rollBack},
+	"update":     {3, (*simulation).update},
+	"draft":      {1, (*simulation).draft},
+	"apply":      {3, (*simulation).applyDraft},
+	"auto":       {1, (*simulation).automatic},
+	"freeze":     {3, (*simulation).toggleFreeze},
+	"trials":     {1, (*simulation).toggleTrials},
+	"decide":     {4, (*simulation).decide},
+	"bake":       {1, (*simulation).failBake},
+	"respond":    {1, (*simulation).respond},
+	"outage":     {1, (*simulation).outage},
+	"neighbours": {1, (*simulation).amongNeighbours},
+	"crash":      {1, (*simulation).crash},
+	"prune":      {1, (*simulation).prune},
+	"backup":     {2, (*simulation).backUp},
+	"restore":    {2, (*simulation).restore},
+	"stray":      {1, (*simulation).restoreUnreachable},
 }
 
 func stepNames() []string { return slices.Sorted(maps.Keys(steps)) }
@@ -280,11 +281,12 @@ func (s *simulation) decide(m choice) {
 }
 
 // failBake has the node report that the last confirmed rollout harms a zone.
-func (s *simulation) failBake(m choice) {
+func (s *simulation) failBake(m choice) { s.failBakeOf(chooseItem(m.a).zone) }
+
+func (s *simulation) failBakeOf(name string) {
 	if s.confirmed == "" {
 		return
 	}
-	name := chooseItem(m.a).zone
 	_, err := s.svc.Evidence().Report(s.t.Context(), s.members[0], string(s.confirmed), control.NodeEvidence{
 		Switched: true, ElapsedMS: 5000,
 		Subjects: []evidence.TrafficSubject{{

@@ -15,6 +15,7 @@ import (
 //
 //   - model_steps_test.go has the steps, and model_platform_test.go the platform that they act on.
 //   - model_incident_test.go adds a second responder, and origins that fail for a while.
+//   - model_neighbours_test.go adds unrelated activity between a mistake and its repair.
 //   - model_restore_test.go adds a restore that the nodes cannot reach.
 //   - model_reference_test.go says what each publication must do.
 //   - model_check_test.go compares the two.
@@ -129,6 +130,8 @@ var knownHistories = map[string]string{
 	"an emergency after an undo":           "set:0:0:2 respond:0:6:0 set:0:0:2 respond:0:8:0",
 	"an emergency during an undo":          "trials:0:0:0 respond:0:6:6 respond:0:5:6",
 	"the restored origin fails":            "outage:0:0:0 outage:0:0:6",
+	"an undo among neighbours":             "set:5:0:0 neighbours:3:0:0 neighbours:0:0:0",
+	"a bake among neighbours":              "set:5:0:0 neighbours:3:1:0 neighbours:0:1:0",
 	"a retry after a bake":                 "outage:0:1:0",
 	"a rollback past an update":            "update:1:4:11 apply:2:4:7 rollback:3:1:9",
 	"an update repeats what was undone":    "update:1:0:0 undo:0:0:0 decide:0:0:0 update:1:2:0",

@@ -5,6 +5,7 @@ package e2e_test
 import (
 	"cmp"
 	"context"
+	"flag"
 	"fmt"
 	"os"
 	"regexp"
@@ -18,9 +19,12 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/internal/testing/neighbours"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
+
+var withNeighbours = flag.Bool("drills.neighbours", true, "let other people work between each mistake and its undo")
 
 // The table marks the times that exceed these.
 const (
@@ -40,8 +44,11 @@ const (
 // printedRemedies find the command that an undo names if it cannot do the repair.
 var printedRemedies = map[remedy]*regexp.Regexp{
 	byOperator: regexp.MustCompile(`an operator can run: gdn (.*)\n`),
-	byHold:     regexp.MustCompile(`run this on each node: gdn (.*)\n`),
+	byHold:     regexp.MustCompile(`run this on each node: gdn node hold --list, then gdn (.*)\n`),
 }
+
+// authorsChange finds the version of the author's newest change in gdn node hold --list.
+var authorsChange = regexp.MustCompile(`(?m)^(v\d+) .* author@example.com `)
 
 // An incidentFault is what else is wrong while a mistake is undone.
 type incidentFault struct {
@@ -93,7 +100,7 @@ func (in *incident) crashControl() (repair func()) {
 func (in *incident) queueBehindTrial(n int) {
 	const zone = "queue.example"
 	in.gdn("zone", "create", zone)
-	in.gdn("apply", "--wait")
+	in.gdn("apply", "--zone", zone, "--wait")
 	in.gdn("cluster", "set", "rollout=coordinated", "confirm_window=2h", "soak=1h")
 	in.other.gdn(in.note("--publish", "--accept-disruption")...)
 	in.awaitTrial()
@@ -152,16 +159,22 @@ func (f incidentFault) drill(t *testing.T, planned []mistake, table *repairTable
 	if f.prepare != nil {
 		f.prepare(in)
 	}
+	publish := in.publish
+	if *withNeighbours {
+		var verify func()
+		publish, verify = in.addNeighbours(uint64(len(f.name)))
+		defer verify()
+	}
 	changes := make([]string, len(planned))
 	if f.block != nil {
 		for i, m := range planned {
-			changes[i] = in.publish(m)
+			changes[i] = publish(m)
 		}
 		f.block(in)
 	}
 	for i, m := range planned {
 		if f.block == nil {
-			changes[i] = in.publish(m)
+			changes[i] = publish(m)
 		}
 		var repairFault func()
 		if f.strike != nil {
@@ -190,6 +203,27 @@ func (f incidentFault) drill(t *testing.T, planned []mistake, table *repairTable
 		}
 		in.awaitVisits(m, true)
 	}
+}
+
+// addNeighbours returns a function that publishes a mistake and lets neighbours follow it, and one that
+// checks their edits.
+func (in *incident) addNeighbours(seed uint64) (publish func(mistake) string, verify func()) {
+	ctx := in.t.Context()
+	connect := func(token string) *api.Client { return newClient(in.t, in.apiAddr, token, false) }
+	platform, err := neighbours.Join(ctx, connect(in.token), "Amthal Group", connect)
+	in.must(err)
+	platform.Direct = true
+	in.gdn("apply", "--wait")
+	source := neighbours.New(seed, platform, neighbours.OtherZone)
+	publish = func(m mistake) string {
+		before, err := platform.Live(ctx, m.zone)
+		in.must(err)
+		id := in.publish(m)
+		in.must(source.Follow(ctx, before))
+		in.awaitLive()
+		return id
+	}
+	return publish, func() { in.must(source.Verify(ctx)) }
 }
 
 func (in *incident) wantSuccess(command *process) {
@@ -275,13 +309,16 @@ func (in *incident) followAdvice(r *repairResult, began time.Time) {
 			continue
 		}
 		r.remedy, r.advised = kind, time.Since(began)
-		args := strings.Fields(printed[1])
 		if kind == byOperator {
-			in.gdn(args...)
+			in.gdn(strings.Fields(printed[1])...)
 			return
 		}
 		for _, n := range in.working() {
-			in.run(n.localEnv(), args...)
+			listed := authorsChange.FindStringSubmatch(in.run(n.localEnv(), "node", "hold", "--list"))
+			if listed == nil {
+				in.t.Fatalf("%s does not list the mistake", n.name)
+			}
+			in.run(n.localEnv(), strings.Fields(strings.Replace(printed[1], "VERSION", listed[1], 1))...)
 		}
 		return
 	}

@@ -151,7 +151,7 @@ func followHold(in *incident, p *procedure) {
 
 	listed := p.run(0, in.nodes[0].localEnv())
 	p.t.Log(listed)
-	onEachNode(1, p.find(`(?m)^(v\d+) .*author@example.com +example.com: `, listed))
+	onEachNode(1, p.find(authorsChange.String(), listed))
 	in.awaitVisits(wrongOrigin, true)
 	in.wantTXT("later", true)
 

@@ -54,6 +54,7 @@ type drill struct {
 	others    sync.WaitGroup // publications by the neighbour
 
 	situation      situation
+	neighbourhood  *neighbourhood // nil in other situations
 	door           door
 	entrances      []*rig.Node
 	audiences      []audience // in addition to the usual ones
@@ -66,7 +67,7 @@ type drill struct {
 	sent, received requestCounts // by visitors and by origins
 }
 
-func newDrill(t *testing.T, shape fleet) *drill {
+func newDrill(t *testing.T, shape fleet, s situation) *drill {
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)
@@ -85,7 +86,8 @@ func newDrill(t *testing.T, shape fleet) *drill {
 		f.AddNode(api.NewNode{Name: fmt.Sprintf("edge-%02d", i+1), Cohort: !shape.noCohort})
 	}
 	name := fnv.New64a()
-	_, _ = name.Write([]byte(t.Name()))
+	// Neighbours meet the same traffic as the drill without them.
+	_, _ = name.Write([]byte(strings.TrimSuffix(t.Name(), "_("+string(amongNeighbours)+")")))
 	d := &drill{
 		Fleet: f, t: t, ctx: t.Context(), random: rand.New(rand.NewPCG(*seed, name.Sum64())), entrances: f.Nodes[shape.idle:],
 		authority: testcert.New(testcert.Authority("Drill CA"), nil), rules: map[string][]string{}, origins: map[string]string{},
@@ -97,6 +99,9 @@ func newDrill(t *testing.T, shape fleet) *drill {
 	t.Cleanup(d.visitors.Wait)
 	t.Cleanup(d.others.Wait)
 	d.createZone()
+	if s == amongNeighbours {
+		d.neighbourhood = newNeighbourhood(d, *seed+name.Sum64())
+	}
 	return d
 }
 

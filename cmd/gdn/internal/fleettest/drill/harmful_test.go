@@ -113,7 +113,7 @@ var harmful = []drillCase{
 	{name: "move to an origin that fails checkouts", change: failCheckouts, shows: "POST /"},
 	{name: "move to an API that rejects tokens", change: moveTo("api", service.except("^GET /(api/|v1/[^s])", status(401)))},
 	{name: "move to an API without WebSockets", change: moveTo("api", service.except(" /v1/socket", status(400)))},
-	{name: "move to an origin that fails later", change: failLater},
+	{name: "move to an origin that fails later", change: failLater, short: true},
 	{name: "publish a record before the origin fails", change: failLater, then: publishText},
 	{name: "add a second origin with the wrong site", change: addOrigin("default", welcomePage)},
 	{name: "send the wrong Host", change: setPool("default", "origins: [{name: a, address: '$address', host_header: shop.internal}]")},

@@ -21,7 +21,7 @@ import (
 var (
 	allDrills = flag.Bool("drills", false, "run every drill instead of a few, and print a table")
 	wholeBake = flag.Bool("drills.bake", false, "watch the whole bake instead of its first minutes")
-	seed      = flag.Uint64("drills.seed", 1, "the seed of the traffic")
+	seed      = flag.Uint64("drills.seed", 1, "the seed of the traffic and the neighbours")
 	unguarded = flag.Bool("drills.unguarded", false, "check the model: publish without safeguards, and expect only harmful changes to fail visits")
 )
 
@@ -75,17 +75,24 @@ type table struct {
 }
 
 func TestDrills(t *testing.T) {
-	for _, s := range selectedSituations(t) {
-		runTable(t, table{"ordinary", ordinary, (*drill).runOrdinary, checkNeedlessConsent}, s)
-		runTable(t, table{"harmful", slices.Concat(harmful, unforeseen), (*drill).runHarmful, checkStopped}, s)
+	for _, table := range []table{
+		{"ordinary", ordinary, (*drill).runOrdinary, checkNeedlessConsent},
+		{"harmful", slices.Concat(harmful, unforeseen), (*drill).runHarmful, checkStopped},
+	} {
+		results := map[situation][]result{}
+		t.Cleanup(func() { compareOutcomes(t, results[withTraffic], results[amongNeighbours]) })
+		for _, s := range selectedSituations(t) {
+			results[s] = runTable(t, table, s)
+		}
 	}
 }
 
-func runTable(t *testing.T, table table, s situation) {
+// runTable returns a result for each case, which is filled in by the time of the test's cleanup.
+func runTable(t *testing.T, table table, s situation) []result {
 	results := make([]result, len(table.cases))
 	if *allDrills {
 		t.Cleanup(func() {
-			ran := slices.DeleteFunc(results, func(r result) bool { return r.name == "" })
+			ran := slices.DeleteFunc(slices.Clone(results), func(r result) bool { return r.name == "" })
 			printResults(s.label(table.name), ran)
 			if err := table.checkLimit(ran); err != nil && !*unguarded {
 				t.Errorf("%s: %v", s, err)
@@ -106,7 +113,7 @@ func runTable(t *testing.T, table table, s situation) {
 			t.Parallel()
 			defer func() { results[i].name, results[i].passed = c.name, !t.Failed() }()
 			synctest.Test(t, func(t *testing.T) {
-				d := newDrill(t, c.fleet)
+				d := newDrill(t, c.fleet, s)
 				d.baseline(c)
 				d.enter(s)
 				if *unguarded {
@@ -120,6 +127,7 @@ func runTable(t *testing.T, table table, s situation) {
 			})
 		})
 	}
+	return results
 }
 
 // checkOutputs prints and checks the figures of what the ordinary changes have printed.
@@ -133,7 +141,7 @@ func checkOutputs(t *testing.T, s situation, results []result) {
 	}
 	figures := testoutput.Measure(outputs)
 	fmt.Printf("\n%s: %s\n", s.label("ordinary"), figures)
-	if err := figures.Check(s == withTraffic); err != nil {
+	if err := figures.Check(s.hasTraffic()); err != nil {
 		t.Errorf("%s: %v", s, err)
 	}
 }
@@ -186,8 +194,12 @@ func (d *drill) finish(c drillCase, r *result, bake time.Duration) []failure {
 	d.door.open()
 	if r.state == published {
 		all(c.then)(d)
+		d.wantNothingPending()
+	}
+	d.neighbourhood.follow()
+	if r.state == published {
 		switch {
-		case r.change.Method == client.MethodDirect && d.situation == withTraffic:
+		case r.change.Method == client.MethodDirect && d.situation.hasTraffic():
 			bake = 45 * time.Second
 		case *wholeBake:
 			bake = 31 * time.Minute
@@ -195,6 +207,7 @@ func (d *drill) finish(c drillCase, r *result, bake time.Duration) []failure {
 		r.outcome = d.watch(d.API, r.outcome, bake)
 	}
 	d.others.Wait()
+	d.neighbourhood.verify()
 	if r.state == reverted || r.state == rolledBack {
 		time.Sleep(patience) // for the visits in flight
 	}
@@ -205,9 +218,16 @@ func (d *drill) finish(c drillCase, r *result, bake time.Duration) []failure {
 	return failures
 }
 
+func (d *drill) wantNothingPending() {
+	status, err := d.API.ZoneStatus(d.ctx, rig.Zone)
+	if d.Must(status, err); status.HasUnpublishedChanges {
+		d.t.Error("the zone has unpublished changes")
+	}
+}
+
 // expecting returns the case with the expectations that apply to a situation.
 func (c drillCase) expecting(s situation) drillCase {
-	if s != withTraffic {
+	if !s.hasTraffic() {
 		c.only, c.fewProbes, c.shows, c.unnoticed, c.named = "", false, "", false, true
 	}
 	return c
@@ -219,10 +239,11 @@ func (d *drill) runOrdinary(c drillCase) (r result) {
 		author = d.pipeline("Acme", rig.Zone)
 	}
 	all(c.change, c.meanwhile)(d)
+	d.neighbourhood.accompany()
 	began, sent, received := time.Now(), d.sent.all.Load(), d.received.all.Load()
 	r.outcome = d.publish(author, rig.Zone, nil)
 	// Without traffic, the table's limit applies to needless consent. With it, none is expected.
-	mayAsk := c.deliberate || d.situation != withTraffic
+	mayAsk := c.deliberate || !d.situation.hasTraffic()
 	if accept := r.acceptances(""); len(accept) > 0 && mayAsk {
 		r.needless = !c.deliberate
 		if d.t.Log(r.outcome); slices.ContainsFunc(r.effects, func(e client.ImpactEffect) bool { return !strings.Contains(describe(e), c.only) }) {
@@ -238,8 +259,10 @@ func (d *drill) runOrdinary(c drillCase) (r result) {
 		d.t.Errorf("origins received %d requests, but visitors sent %d", received, sent)
 	}
 	d.report("after the change", d.finish(c, &r, 90*time.Second), c.failing)
-	status, err := d.API.ZoneStatus(d.ctx, rig.Zone)
-	if d.Must(status, err); r.state != published || status.HasUnpublishedChanges {
+	if d.neighbourhood == nil { // neighbours leave drafts
+		d.wantNothingPending()
+	}
+	if r.state != published {
 		d.t.Errorf("the change was %s, want it to be live", r.state)
 	}
 	if r.state == published && r.warning != "" {
@@ -256,6 +279,7 @@ func (d *drill) runHarmful(c drillCase) (r result) {
 		d.tally.take()
 	}
 	all(c.change, c.meanwhile)(d)
+	d.neighbourhood.accompany()
 	if c.overlooked != "" {
 		accept = d.publish(d.API, rig.Zone, nil).acceptances(c.overlooked)
 	}

@@ -10,31 +10,37 @@ import (
 	"time"
 )
 
-var situationNames = flag.String("drills.states", "traffic,restart,idle", "with -drills, the states in which to publish each change")
+var situationNames = flag.String("drills.states", "traffic,neighbours,restart,idle", "with -drills, the states in which to publish each change")
 
 // A situation is what happens between the first visitors and the change. The flag and the tables call
 // it a state.
 type situation string
 
 const (
-	withTraffic  situation = "traffic" // the visitors go on
-	afterRestart situation = "restart" // they leave, and every node restarts
-	afterIdle    situation = "idle"    // they leave for an hour
+	withTraffic     situation = "traffic"    // the visitors go on
+	amongNeighbours situation = "neighbours" // they go on, and other people keep working
+	afterRestart    situation = "restart"    // they leave, and every node restarts
+	afterIdle       situation = "idle"       // they leave for an hour
 )
 
 func selectedSituations(t *testing.T) (selected []situation) {
-	if !*allDrills || *unguarded {
+	switch {
+	case *unguarded:
 		return []situation{withTraffic}
+	case !*allDrills:
+		return []situation{withTraffic, amongNeighbours}
 	}
 	for name := range strings.SplitSeq(*situationNames, ",") {
 		s := situation(name)
-		if !slices.Contains([]situation{withTraffic, afterRestart, afterIdle}, s) {
-			t.Fatalf("-drills.states must list traffic, restart or idle, got %q", name)
+		if !slices.Contains([]situation{withTraffic, amongNeighbours, afterRestart, afterIdle}, s) {
+			t.Fatalf("-drills.states must list traffic, neighbours, restart or idle, got %q", name)
 		}
 		selected = append(selected, s)
 	}
 	return selected
 }
+
+func (s situation) hasTraffic() bool { return s == withTraffic || s == amongNeighbours }
 
 // label returns a name that includes the situation, unless that is the usual one.
 func (s situation) label(name string) string {
@@ -50,7 +56,7 @@ const longestVisit = time.Minute
 // enter brings the fleet into a situation. Visitors who leave stay away until d.door opens.
 func (d *drill) enter(s situation) {
 	d.situation = s
-	if s == withTraffic {
+	if s.hasTraffic() {
 		return
 	}
 	d.door.close()
