@@ -105,21 +105,32 @@ func (z *zoneRun) reportUnprotected() {
 	for _, name := range slices.SortedFunc(maps.Keys(was.Config.LoadBalancers), zone.Name.Compare) {
 		host := strings.Replace(name.String(), "*", "any", 1)
 		for _, path := range exposure.OpenedPaths(was.Config.LoadBalancers[name], z.change.After.Config.LoadBalancers[name]) {
-			r := traffic.Request{Method: http.MethodGet, Host: host, Path: path, ProtoMajor: 2, SNI: host, TLSVersion: tls.VersionTLS13}
-			before, after := asStranger(z.Before, r, strangers[0]), asStranger(z.After, r, strangers[0])
-			if before.guard() == nil || !after.open() {
+			f, rule := z.exposureOf(pageRequest(host, path))
+			if rule == nil {
 				continue
 			}
-			rule, label := before.guard(), z.change.Label(z.Before, host)
-			if _, option := sites.OptionName(rule); !option || slices.ContainsFunc(z.exposures, func(e exposedRequest) bool {
-				return e.Name == label && e.rule.Phase == rule.Phase
-			}) {
-				continue
+			sampled := slices.ContainsFunc(z.exposures, func(e exposedRequest) bool { return e.Name == f.Name && e.rule.Phase == rule.Phase })
+			if _, option := sites.OptionName(rule); option && !sampled {
+				z.add(f)
 			}
-			f := sampleEffect{ImpactEffect: evidence.ImpactEffect{Zone: z.change.Name(), Name: label, Before: before.describe(&r), Example: Example(&r)}}
-			z.add(f.harm(evidence.KindExposure, "served to anyone", z.guardContent(before, rule), z.changedRules(before, after, exempts)))
 		}
 	}
+}
+
+func pageRequest(host, path string) traffic.Request {
+	return traffic.Request{Method: http.MethodGet, Host: host, Path: path, ProtoMajor: 2, SNI: host, TLSVersion: tls.VersionTLS13}
+}
+
+// exposureOf evaluates a request that is not a sample. guard is the protection that the change lifts
+// for a stranger, or nil.
+func (z *zoneRun) exposureOf(r traffic.Request) (f sampleEffect, guard *rules.Rule) {
+	before, after := asStranger(z.Before, r, strangers[0]), asStranger(z.After, r, strangers[0])
+	guard = before.guard()
+	if guard == nil || !after.open() {
+		return f, nil
+	}
+	f.ImpactEffect = evidence.ImpactEffect{Zone: z.change.Name(), Name: z.change.Label(z.Before, r.Host), Before: before.describe(&r), Example: Example(&r)}
+	return f.harm(evidence.KindExposure, "served to anyone", z.guardContent(before, guard), z.changedRules(before, after, exempts)), guard
 }
 
 // guardContent identifies a lifted rule. A site's authentication is one guard, whoever the user is.

@@ -100,6 +100,9 @@ func TestExposure(t *testing.T) {
 	wider := block(`http.path.startsWith("/admin") && !(string(ip.src) in ["192.0.2.7", "198.18.0.3"])`)
 	const exposed = "served to anyone GET /admin/users"
 	checkAll(t, map[string]scenario{
+		"allow list, no samples": {edits{office}, nil, site[:3], "served to anyone GET /admin"},
+		"wider list, no samples": {edits{office}, edits{wider}, site[:3], ""},
+		"block, no samples":      {edits{admin}, nil, site[:3], ""},
 		"block removed":          {edits{admin}, nil, site, exposed},
 		"mostly scanned":         {edits{admin}, nil, append(times(20, hit{line: "/admin/users"}), site...), exposed},
 		"only the office called": {edits{office}, nil, hits{{line: "/admin/users", from: "192.0.2.7"}}, exposed},

@@ -118,6 +118,7 @@ func (z *zoneRun) report(comparer *dns.Comparer) {
 	z.reportHosts()
 	z.reportMaintenance()
 	z.reportUnprotected()
+	z.reportLiftedRules()
 	z.reportExposures()
 	z.reportSharedEntries()
 	z.reportCollapses()
