@@ -21,6 +21,8 @@ type Handling struct {
 	change Change
 	all    bool // the change affects requests before any rule runs
 	tls    bool // it can affect a handshake
+	// onlyTimeouts means that it can cut requests short, but not alter them.
+	onlyTimeouts bool
 	// The names of the pools and load balancers that differ, and of the addresses that can.
 	pools            map[string]bool
 	balancers, moved nameSet
@@ -50,6 +52,7 @@ func HandlingOf(c Change) *Handling {
 	h := &Handling{change: c, pools: map[string]bool{}, balancers: nameSet{}, moved: c.movedNames(), sites: siteEdits{}}
 	h.all = !reflect.DeepEqual(was.Ceilings, now.Ceilings)
 	h.tls = c.changesTLS(edits)
+	h.onlyTimeouts = len(edits) > 0 && c.editsOnlyTimeouts()
 	for name, p := range now.Pools {
 		h.pools[name] = resolvesThrough(p, h.moved)
 	}

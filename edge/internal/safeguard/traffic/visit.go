@@ -70,6 +70,7 @@ type watchedRequest struct {
 	// crowdedOut is set if another client has used up the last rate limit that matched.
 	crowdedOut bool
 	ignored    bool // a later change is responsible for the request
+	deferred   bool // an earlier one may be; see settleTimeouts
 
 	local, cached, looped, runsFunction bool
 	reply                               inspection
@@ -218,7 +219,7 @@ func (v *Visit) Decided(z *edge.Zone, d *decision.Decision) {
 	if v.local = d.Outcome != decision.Forward; v.request == nil {
 		return
 	}
-	work, claimed := v.recorder.now().Sub(v.deciding), false
+	work, claimed, timed := v.recorder.now().Sub(v.deciding), false, false
 	for _, w := range v.watched {
 		changed := false
 		switch {
@@ -237,7 +238,16 @@ func (v *Visit) Decided(z *edge.Zone, d *decision.Decision) {
 		}
 		w.work, w.runsFunction = work, changed && d.Function != ""
 		w.update(func() { w.changed = changed })
-		claimed = claimed || changed && !w.zone.released.Load()
+		switch {
+		case !changed, w.zone.released.Load():
+		case !w.zone.handling().onlyTimeouts:
+			claimed = true
+			v.deferToEarlier(w)
+		case timed: // among changes of timeouts, the newest is responsible
+			w.update(func() { w.changed, w.ignored = false, true })
+		default:
+			timed = true
+		}
 	}
 }
 
@@ -365,6 +375,7 @@ func (v *Visit) End(status int, at time.Time) {
 	if v.state != nil {
 		v.state.unreported.countRequest(&v.recorder.unreportedHTTP, status, waited, v.CacheHit)
 	}
+	v.settleTimeouts(status)
 	for _, w := range v.watched {
 		w.zone.mu.Lock()
 		delete(w.zone.inFlight, w)
