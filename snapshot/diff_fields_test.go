@@ -2,22 +2,26 @@ package snapshot
 
 import (
 	"flag"
+	"fmt"
+	"hash/crc32"
 	"strings"
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/internal/testing/everyfield"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // updating reads the flag that the external tests of this package declare.
 func updating() bool { return flag.Lookup("update").Value.String() == "true" }
 
-// Scripts depend on a plan's count and marks, so an existing line of this file must never change.
+// Scripts depend on a plan's count and marks, and its hash covers the text of each marked line. So an
+// existing line of this file must never change.
 func TestPlanMarksOfEveryField(t *testing.T) {
 	everyfield.Golden(t, "testdata/marks.golden", updating(), func(c everyfield.Case) string {
 		var marks []string
 		for _, line := range diffZone(c.Before.Served(), c.After.Served()).Lines {
 			if line.Disruptive {
-				line.Kind += "!"
+				line.Kind += fmt.Sprintf("!%08x", crc32.ChecksumIEEE([]byte(line.Text)))
 			}
 			marks = append(marks, line.Kind)
 		}
@@ -33,4 +37,44 @@ func TestPlanWordingOfEveryField(t *testing.T) {
 		}
 		return strings.ReplaceAll(strings.Join(texts, " & "), ".example.com", "")
 	})
+}
+
+// BenchmarkPlan compares two zones at the default ceilings, which differ in the first objects of each kind.
+func BenchmarkPlan(b *testing.B) {
+	large := func(edited int) *zone.Zone {
+		z := &zone.Zone{Name: zone.MustName("example.com"), LoadBalancers: map[zone.Name]zone.LoadBalancer{}}
+		value := func(i int) int {
+			if i < edited {
+				return 2
+			}
+			return 1
+		}
+		for i := range 10_000 {
+			name := zone.MustName(fmt.Sprintf("h%05d.example.com", i))
+			z.Records = append(z.Records, zone.Record{Name: name, Type: zone.TypeA, Content: fmt.Sprint("192.0.2.", value(i))})
+		}
+		for i, r := range z.Records[:100] {
+			z.LoadBalancers[r.Name] = zone.LoadBalancer{Pools: []string{"web"}, BodyLimit: zone.Size(value(i))}
+		}
+		rules, items := make([]zone.Rule, 500), make([]string, 200_000)
+		for i := range rules {
+			rules[i] = zone.Rule{Action: zone.ActionBlock, Expression: fmt.Sprintf(`http.host eq "%d-%d"`, i, value(i))}
+		}
+		for i := range items {
+			items[i] = fmt.Sprintf("%06d-%d", i, value(i))
+		}
+		z.Rulesets, z.Lists = map[zone.Phase][]zone.Rule{"custom": rules}, map[string]zone.List{"all": {Items: items}}
+		return z
+	}
+	for _, edited := range []int{1, 10_000} {
+		before, after := large(0), large(edited)
+		run := func(b *testing.B) {
+			for b.Loop() {
+				diffZone(before, after)
+			}
+		}
+		b.Run(fmt.Sprint("everything/", edited), run)
+		before, after = &zone.Zone{Name: before.Name, Records: before.Records}, &zone.Zone{Name: after.Name, Records: after.Records}
+		b.Run(fmt.Sprint("records/", edited), run)
+	}
 }
