@@ -132,7 +132,7 @@ func (h *Handler) undo(c *call, in client.UndoRequest) (*client.UndoResult, erro
 		return nil, err
 	}
 	target := changeOf(&res.Target)
-	target.Edits = res.Target.Describe()
+	target.Edits = change.DescribeFor(c.principal, res.Target.Change)
 	return &client.UndoResult{
 		Target: target, Action: string(res.Action), Detail: res.Detail, Cause: res.Cause,
 		Plan: dryRunOf(res.ChangeResult), Change: c.submitted(res.ChangeResult),
@@ -180,7 +180,7 @@ func (h *Handler) awaitChange(c *call) (*client.Change, error) {
 		return nil, err
 	}
 	out := changeOf(&v)
-	out.Edits, out.CanCancel, out.CanRevert = v.Describe(), v.CanCancel(c.principal), v.CanRevert(c.principal)
+	out.Edits, out.CanCancel, out.CanRevert = change.DescribeFor(c.principal, v.Change), v.CanCancel(c.principal), v.CanRevert(c.principal)
 	return out, nil
 }
 

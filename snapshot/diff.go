@@ -3,7 +3,10 @@ package snapshot
 import (
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/config/outline"
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -77,30 +80,66 @@ func DiffZones(old, new *Snapshot, ids []zone.ID) *Plan {
 	return Diff(old.subset(ids), new.subset(ids))
 }
 
-// zoneDiff collects the plan lines for one zone, grouped by kind.
-type zoneDiff struct{ ZoneChange }
+// zoneDiff collects the plan lines for one zone. Package zonediff finds and words the edits. This
+// package groups them into lines, and marks those that can interrupt traffic.
+type zoneDiff struct {
+	ZoneChange
+	old, new *zone.Zone
+	sites    *outline.Sites
+	site     string // the one that the current object belongs to, if any
+	names    *servedNames
+	lost     int // records
+}
 
 func diffZone(old, new *zone.Zone) ZoneChange {
-	d := zoneDiff{ZoneChange{ID: new.ID, Name: new.Name, Action: ActionChange}}
+	d := zoneDiff{ZoneChange: ZoneChange{ID: new.ID, Name: new.Name, Action: ActionChange}, old: old, new: new}
 	if old.ID != new.ID {
 		d.line(kindZone, disruptive(kindZone, "id", changed), "deleted and recreated: its ID is %s, was %s", new.ID, old.ID)
 	}
-	d.records(old, new)
-	d.rules(old.Rulesets, new.Rulesets)
-	d.lists(old, new)
-	d.pools(old, new)
-	d.balancers(old, new)
-	d.cache(old.CachePolicy, new.CachePolicy)
-	d.tls(old.TLSHosts, new.TLSHosts)
-	d.functions(old.Functions, new.Functions)
-	for _, c := range zone.SettingsDiff(old.Settings, new.Settings) {
-		d.line(kindSettings, disruptive(kindSettings, c.Label, changed), "%s %s → %s", c.Label, c.Old, c.New)
+	objects := zonediff.OfEachObject(old, new)
+	sortRulesets(objects)
+	count := 0
+	for _, edits := range objects {
+		count += len(edits)
 	}
-	d.ceilings(old.Ceilings.Effective(), new.Ceilings.Effective())
+	d.Lines = slices.Grow(d.Lines, count)
+	d.sites = outline.SitesOf(new.Name, objects, func() outline.Prefixes { return outline.PrefixesIn(old, new) })
+	for _, edits := range objects {
+		d.site = d.sites.HostOf(edits)
+		d.object(edits)
+	}
+	d.warnOfMassLoss()
 	return d.ZoneChange
 }
 
 func (d *zoneDiff) line(kind string, disruptive bool, format string, args ...any) {
-	d.Lines = append(d.Lines, Line{Kind: kind, Text: fmt.Sprintf(format, args...), Disruptive: disruptive})
+	d.add(kind, disruptive, fmt.Sprintf(format, args...))
+}
+
+func (d *zoneDiff) add(kind string, disruptive bool, text string) {
+	d.Lines = append(d.Lines, Line{Kind: kind, Text: text, Disruptive: disruptive, Site: d.site})
 	d.Disruptive = d.Disruptive || disruptive
+}
+
+// summarize gives the last line the words that other commands have for its phrases, if they differ.
+func (d *zoneDiff) summarize(phrases []zonediff.Phrase) {
+	line := &d.Lines[len(d.Lines)-1]
+	if d.site != "" {
+		line.Summary = d.sites.Preview(phrases...)
+		return
+	}
+	var texts []string
+	for _, p := range phrases {
+		texts = append(texts, p.String())
+	}
+	if len(texts) == 0 || len(phrases[0].Path) == 0 {
+		return
+	}
+	if summary := changedText(phrases[0].Object, texts); summary != line.Text {
+		line.Summary = summary
+	}
+}
+
+func changedText(o zonediff.Object, texts []string) string {
+	return "~ " + o.Name + "  " + strings.Join(texts, "; ")
 }

@@ -43,7 +43,7 @@ func markAliasTargets(changes []ZoneChange, old *Snapshot) {
 	for i, c := range changes {
 		if n := captured[c.Name]; n > 0 {
 			// The line does not name the other zones, which may belong to other workspaces.
-			d := zoneDiff{c}
+			d := zoneDiff{ZoneChange: c}
 			d.line(kindDNS, true, "becomes the target of %s in other zones", plural.Count(n, "flattened record"))
 			changes[i] = d.ZoneChange
 		}

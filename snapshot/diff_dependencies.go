@@ -8,19 +8,18 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// listChanged adds the line for an edited list. Editing a list changes the rules of z that read it,
-// so it is as disruptive as editing them.
-func (d *zoneDiff) listChanged(z *zone.Zone, name string, what changeList) {
-	if len(what) == 0 {
-		return
+// listDisrupts judges the edit of a list. That changes the rules of z that read it, so it is as
+// disruptive as editing them.
+func listDisrupts(z *zone.Zone, name string) bool {
+	depends := func(r zone.Rule) bool {
+		return disruptive(kindRules, string(r.Action), changed) && ruleReadsList(&r, name)
 	}
-	mark := false
 	for _, rules := range z.Rulesets {
-		mark = mark || slices.ContainsFunc(rules, func(r zone.Rule) bool {
-			return disruptive(kindRules, string(r.Action), changed) && ruleReadsList(&r, name)
-		})
+		if slices.ContainsFunc(rules, depends) {
+			return true
+		}
 	}
-	d.line(kindLists, mark, "~ %s  %s", name, strings.Join(what, "; "))
+	return false
 }
 
 func ruleReadsList(r *zone.Rule, name string) bool {
@@ -60,12 +59,13 @@ func usesRecordOrigin(z *zone.Zone) bool {
 type servedNames struct {
 	apex      zone.Name
 	old, new  *judge
-	owners    map[zone.Name]bool // names with records
+	owners    map[zone.Name]bool // names with records; see withTree
 	parents   map[zone.Name]bool // names with records below them
 	cuts      map[zone.Name]bool // delegated names
 	glue      map[zone.Name]bool // name servers of delegations
 	wildcards map[zone.Name]bool // parents of wildcards that direct traffic
 	reachable map[zone.Name]bool // names that direct traffic after the change
+	mayProxy  bool               // the zone had a proxied record or a load balancer
 }
 
 // directsTraffic reports whether clients depend on r to reach a server.
@@ -73,16 +73,10 @@ func directsTraffic(r *zone.Record) bool { return disruptive(kindDNS, r.Type.Str
 
 func indexNames(old, new *zone.Zone) *servedNames {
 	set := func() map[zone.Name]bool { return map[zone.Name]bool{} }
-	s := &servedNames{old.Name, &judge{z: old}, &judge{z: new}, set(), set(), set(), set(), set(), set()}
+	s := &servedNames{old.Name, &judge{z: old}, &judge{z: new}, nil, nil, set(), set(), set(), set(), len(old.LoadBalancers) > 0}
 	for i := range old.Records {
 		r := &old.Records[i]
-		if r.Type == zone.TypeDS {
-			continue
-		}
-		s.owners[r.Name] = true
-		for n := r.Name.Parent(); n.Under(s.apex) && !s.parents[n]; n = n.Parent() {
-			s.parents[n] = true
-		}
+		s.mayProxy = s.mayProxy || r.Proxied
 		if r.Type == zone.TypeNS && r.Name != s.apex {
 			s.cuts[r.Name], s.glue[r.Target()] = true, true
 		}
@@ -100,10 +94,34 @@ func indexNames(old, new *zone.Zone) *servedNames {
 	return s
 }
 
-func (s *servedNames) exists(n zone.Name) bool { return n == s.apex || s.owners[n] || s.parents[n] }
+// withTree fills in owners and parents, which only wildcards, delegations and DNAME records need.
+func (s *servedNames) withTree() *servedNames {
+	if s.owners != nil {
+		return s
+	}
+	s.owners, s.parents = make(map[zone.Name]bool, len(s.old.z.Records)), map[zone.Name]bool{}
+	for _, r := range s.old.z.Records {
+		if r.Type == zone.TypeDS {
+			continue
+		}
+		s.owners[r.Name] = true
+		for n := r.Name.Parent(); n.Under(s.apex) && !s.parents[n]; n = n.Parent() {
+			s.parents[n] = true
+		}
+	}
+	return s
+}
+
+func (s *servedNames) exists(n zone.Name) bool {
+	tree := s.withTree()
+	return n == s.apex || tree.owners[n] || tree.parents[n]
+}
 
 // byWildcard reports whether a wildcard answers for name (RFC 4592 §3.3.1).
 func (s *servedNames) byWildcard(name zone.Name) bool {
+	if len(s.wildcards) == 0 {
+		return false
+	}
 	encloser := name
 	for !encloser.IsZero() && !s.exists(encloser) {
 		encloser = encloser.Parent()
@@ -125,7 +143,7 @@ func (s *servedNames) losesWildcard(name zone.Name) bool {
 // switchesProxying reports whether adding r turns a name that had an address into a proxied name,
 // or the reverse. One proxied record is enough to hide all the addresses of its name.
 func (s *servedNames) switchesProxying(r *zone.Record) bool {
-	if !givesAddress(*r) {
+	if !givesAddress(*r) || !r.Proxied && !s.mayProxy {
 		return false
 	}
 	before := s.old.index().Exact(r.Name)
@@ -144,7 +162,7 @@ func (s *servedNames) classify(r *zone.Record, d deed) string {
 	case d == removed:
 	case r.Type == zone.TypeNS && r.Name != s.apex && s.exists(r.Name):
 		return "NS over records"
-	case r.Type == zone.TypeDNAME && s.parents[r.Name], s.losesWildcard(r.Name):
+	case r.Type == zone.TypeDNAME && s.withTree().parents[r.Name], s.losesWildcard(r.Name):
 		return "hides records"
 	}
 	return r.Type.String()
@@ -178,7 +196,7 @@ func markHidden(changes []ZoneChange, old *Snapshot) {
 				if indexes[n] == nil {
 					indexes[n] = indexNames(parent, parent)
 				}
-				d := zoneDiff{c}
+				d := zoneDiff{ZoneChange: c}
 				d.hidden(parent, indexes[n])
 				changes[i] = d.ZoneChange
 				break

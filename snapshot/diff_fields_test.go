@@ -32,8 +32,13 @@ func TestPlanMarksOfEveryField(t *testing.T) {
 func TestPlanWordingOfEveryField(t *testing.T) {
 	everyfield.Golden(t, "testdata/wording.golden", updating(), func(c everyfield.Case) string {
 		var texts []string
-		for _, line := range diffZone(c.Before.Served(), c.After.Served()).Lines {
+		c.Before, c.After = c.Before.Served(), c.After.Served()
+		change := diffZone(c.Before, c.After)
+		for _, line := range change.ShownLines() {
 			texts = append(texts, line.Text)
+		}
+		if !strings.HasSuffix(c.Path, ".dns_ttl") { // it is invalid without dns_only
+			c.WantPhrases(t, "the plan", strings.Join(texts, "\n"))
 		}
 		return strings.ReplaceAll(strings.Join(texts, " & "), ".example.com", "")
 	})

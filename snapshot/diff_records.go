@@ -1,13 +1,12 @@
 package snapshot
 
 import (
-	"cmp"
 	"fmt"
-	"strings"
-	"sync"
+	"slices"
+	"strconv"
 
 	"github.com/guardyn-edge/guardyn/internal/config/mailpolicy"
-	"github.com/guardyn-edge/guardyn/internal/config/pair"
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -19,29 +18,46 @@ const (
 	massLossRecords = 10
 )
 
-// records compares records by name, type, content, proxied flag and effective TTL. A new TTL or
-// flag appears as one changed line. New content appears as a removal and an addition.
-func (d *zoneDiff) records(old, new *zone.Zone) {
-	lost := 0
-	served := sync.OnceValue(func() *servedNames { return indexNames(old, new) })
-	pair.Sorted(old.Records, new.Records, compareContent, func(o, n *zone.Record) {
+// records adds the lines of a record set. A new TTL or flag appears as one changed line. New content
+// appears as a removal and an addition.
+func (d *zoneDiff) records(edits zonediff.Edits) {
+	for len(edits) > 0 {
+		before, existed := edits[0].Before.(zone.Record)
+		after, exists := edits[0].After.(zone.Record)
+		ofRecord := edits.OfFirstRecord()
+		edits = edits[len(ofRecord):]
 		switch {
-		case n == nil:
-			lost++
-			d.record('-', o, timing(o), disruptive(kindDNS, served().classify(o, removed), removed))
-		case o == nil:
-			rest, mark := timing(n), disruptive(kindDNS, served().classify(n, added), added)
-			if served().switchesProxying(n) {
-				rest += "  (the name was " + proxied(!n.Proxied) + ")"
-				mark = mark || disruptive(kindDNS, "proxied", changed)
-			}
-			d.record('+', n, rest, mark)
+		case !exists:
+			d.lost++
+			d.record("-", &before, timing(&before), disruptive(kindDNS, d.served().classify(&before, removed), removed))
+		case !existed:
+			d.recordAdded(&after)
 		default:
-			d.sameContent(o, n)
+			mark := slices.ContainsFunc(ofRecord, func(e zonediff.Edit) bool { return disruptive(kindDNS, e.Path[1], changed) })
+			d.add(kindDNS, mark, "~ "+ofRecord.ChangedRecordLine())
 		}
-	})
-	if lost > massLossRecords && lost*100 > massLossPercent*len(old.Records) {
-		d.Warning = fmt.Sprintf("loses %d of %s; check that this is not a failed import", lost, plural.Count(len(old.Records), "record"))
+	}
+}
+
+func (d *zoneDiff) recordAdded(r *zone.Record) {
+	rest, mark := timing(r), disruptive(kindDNS, d.served().classify(r, added), added)
+	if d.served().switchesProxying(r) {
+		rest += "  (the name was " + proxied(!r.Proxied) + ")"
+		mark = mark || disruptive(kindDNS, "proxied", changed)
+	}
+	d.record("+", r, rest, mark)
+}
+
+func (d *zoneDiff) served() *servedNames {
+	if d.names == nil {
+		d.names = indexNames(d.old, d.new)
+	}
+	return d.names
+}
+
+func (d *zoneDiff) warnOfMassLoss() {
+	if all := len(d.old.Records); d.lost > massLossRecords && d.lost*100 > massLossPercent*all {
+		d.Warning = fmt.Sprintf("loses %d of %s; check that this is not a failed import", d.lost, plural.Count(all, "record"))
 	}
 }
 
@@ -60,28 +76,12 @@ func mailWarnings(old, new *zone.Zone) (warnings []Problem) {
 	return warnings
 }
 
-func (d *zoneDiff) sameContent(o, n *zone.Record) {
-	var what []string
-	mark := false
-	if o.EffectiveTTL() != n.EffectiveTTL() {
-		what = append(what, fmt.Sprintf("ttl %d → %d", o.EffectiveTTL(), n.EffectiveTTL()))
-		mark = mark || disruptive(kindDNS, "ttl", changed)
-	}
-	if o.Proxied != n.Proxied {
-		what = append(what, fmt.Sprintf("%s → %s", proxied(o.Proxied), proxied(n.Proxied)))
-		mark = mark || disruptive(kindDNS, "proxied", changed)
-	}
-	if len(what) > 0 {
-		d.record('~', n, strings.Join(what, "  "), mark)
-	}
-}
-
-func (d *zoneDiff) record(sign rune, r *zone.Record, rest string, disruptive bool) {
-	d.line(kindDNS, disruptive, "%c %-6s %s → %s  %s", sign, r.Type, r.Name, r.Content, rest)
+func (d *zoneDiff) record(sign string, r *zone.Record, rest string, disruptive bool) {
+	d.add(kindDNS, disruptive, sign+" "+zonediff.RecordLine(r, rest))
 }
 
 func timing(r *zone.Record) string {
-	t := fmt.Sprintf("ttl %d", r.EffectiveTTL())
+	t := "ttl " + strconv.Itoa(int(r.EffectiveTTL()))
 	if r.Proxied {
 		t += "  proxied"
 	}
@@ -93,8 +93,4 @@ func proxied(p bool) string {
 		return "proxied"
 	}
 	return "not proxied"
-}
-
-func compareContent(a, b *zone.Record) int {
-	return cmp.Or(a.Name.Compare(b.Name), cmp.Compare(a.Type, b.Type), cmp.Compare(a.Content, b.Content))
 }

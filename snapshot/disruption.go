@@ -98,7 +98,7 @@ var disruptions = append([]disruption{
 	{kindRules, "", removed, false},
 	{kindRules, "", changed, false},
 
-	// See zoneDiff.listChanged for lists that rules read.
+	// See listDisrupts for lists that rules read.
 	{kindLists, "", added, false},
 	{kindLists, "", removed, false},
 	{kindLists, "", changed, false},

@@ -27,27 +27,3 @@ func (j *judge) managedHost(object string, host zone.Name, h zone.TLSHost) {
 		}
 	}
 }
-
-// managedTLS describes a change to a TLS host that is managed before or after it. Switching to a
-// managed certificate is not disruptive if the uploaded one remains for the meantime.
-func (d *zoneDiff) managedTLS(name zone.Name, o, n *zone.TLSHost) {
-	describe := func(h *zone.TLSHost) string {
-		if !h.Managed {
-			return "certificate " + until(h)
-		}
-		text := "managed certificate (" + h.ChallengeFor(name) + ")"
-		if h.Certificate != "" {
-			text += " with a fallback " + until(h)
-		}
-		return text
-	}
-	switch {
-	case o == nil:
-		d.line(kindTLS, disruptive(kindTLS, "", added), "+ %s  %s", name, describe(n))
-	case n == nil:
-		d.line(kindTLS, disruptive(kindTLS, "", removed), "- %s  %s", name, describe(o))
-	case *o != *n:
-		safe := n.Managed && o.Certificate == n.Certificate && o.SealedKey == n.SealedKey
-		d.line(kindTLS, !safe, "~ %s  %s → %s", name, describe(o), describe(n))
-	}
-}

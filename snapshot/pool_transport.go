@@ -1,9 +1,6 @@
 package snapshot
 
 import (
-	"crypto/sha256"
-	"fmt"
-
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -36,22 +33,4 @@ func (j *judge) originTLS(name string, p *zone.Pool) {
 		return
 	}
 	j.certificateDates(object, chain[0], j.live != nil && j.live.Pools[name].TLS.Certificate == p.TLS.Certificate)
-}
-
-// originTLS describes the changes to a pool's TLS options.
-func (l *changeList) originTLS(before, after *zone.Pool) {
-	l.value("CA", describeChain(before.TLS.CA), describeChain(after.TLS.CA))
-	l.value("client certificate", describeChain(before.TLS.Certificate), describeChain(after.TLS.Certificate))
-	if before.TLS.Certificate == after.TLS.Certificate && before.TLS.SealedKey != after.TLS.SealedKey {
-		l.add("another private key")
-	}
-}
-
-// describeChain identifies PEM certificates by a short hash and the expiry of the first.
-func describeChain(text string) string {
-	if text == "" {
-		return ""
-	}
-	sum := sha256.Sum256([]byte(text))
-	return fmt.Sprintf("%x %s", sum[:8], until(&zone.TLSHost{Certificate: text}))
 }

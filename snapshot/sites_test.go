@@ -71,8 +71,9 @@ func TestPlanOfSiteOptions(t *testing.T) {
 	} {
 		p := snapshot.Diff(mustBuild(t, meta42, siteWith(t, c[0])), mustBuild(t, meta42, siteWith(t, c[1])))
 		line, disruptive := strings.CutPrefix(want, "!")
-		line = "~ www.example.com" + strings.Replace(line, "/a b", "/a%20b", 1) + "\n"
-		if text := p.Text(true); !strings.Contains(text, line) || p.Disruptive != disruptive || strings.Count(text, "balancers") != 1 || strings.Contains(text, "secret") {
+		line = "~ www.example.com" + strings.Replace(line, "/a b", "/a%20b", 1)
+		lines := p.Zones[0].Lines
+		if text := p.Text(true); lines[len(lines)-1].Text != line || p.Disruptive != disruptive || strings.Count(text, " site ") != 1 || strings.Contains(text, "secret") {
 			t.Errorf("want %q, got:\n%s", want, text)
 		}
 	}

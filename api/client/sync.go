@@ -74,6 +74,9 @@ type SyncEdit struct {
 	Sign   string `json:"sign"`   // + added, - removed, ~ changed
 	Object string `json:"object"` // "dns", "pool web"
 	Text   string `json:"text"`
+
+	Site    string `json:"site,omitempty" doc:"The host of the site that the edit belongs to. Without a summary, the edit only follows from the site's other edits."`
+	Summary string `json:"summary,omitempty" doc:"What the edit does to its site, in the words of the history."`
 }
 
 // Sync saves the changes to all zones in one transaction. It requires the editor role. A large sync

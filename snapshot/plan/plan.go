@@ -76,6 +76,9 @@ type Line struct {
 	Kind       string `json:"kind"` // zone, dns, rules, lists, pools, balancers, cache, tls, functions, settings, ceilings, traffic
 	Text       string `json:"text"`
 	Disruptive bool   `json:"disruptive,omitzero"`
+
+	Site    string `json:"site,omitempty" doc:"The host of the site that the line belongs to. Without a summary, the line only follows from the site's other lines."`
+	Summary string `json:"summary,omitempty" doc:"What to show to people in place of text, in the words of the history."`
 }
 
 // Values of ZoneChange.Action, in the order in which a plan lists them.

@@ -1,7 +1,10 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -36,10 +39,17 @@ func (p *Plan) Text(hint bool) string {
 		if k := p.SigningKey; k != nil {
 			fmt.Fprintf(&b, "  ~ signing key  %s → %s\n", safetext.Escape(k.From), safetext.Escape(k.To))
 		}
-		for i := range p.Zones {
-			p.Zones[i].text(&b)
+		grouped := false
+		for _, z := range p.Zones {
+			lines := z.ShownLines()
+			grouped = grouped || len(lines) < len(z.Lines)
+			z.Lines = lines
+			z.text(&b)
 		}
 		fmt.Fprintf(&b, "\n%s", plural.Count(p.Changes, "change"))
+		if grouped {
+			b.WriteString(", grouped by site")
+		}
 		if p.Disruptive {
 			b.WriteString(". Lines marked ! can interrupt traffic.")
 			if hint {
@@ -101,6 +111,30 @@ func (z *ZoneChange) text(b *strings.Builder) {
 	if z.Warning != "" {
 		fmt.Fprintf(b, "     ! %-10s %s\n", "warning", safetext.Escape(z.Warning))
 	}
+}
+
+// ShownLines returns the lines as people read them. A site's lines come together, without those that
+// only follow from the others. The first one takes over their marks.
+func (z *ZoneChange) ShownLines() (shown []Line) {
+	sites := map[string][]Line{}
+	for _, l := range z.Lines {
+		if l.Site != "" && l.Summary != "" {
+			sites[l.Site] = append(sites[l.Site], Line{Kind: "site", Text: l.Site + ": " + l.Summary, Disruptive: l.Disruptive})
+		}
+	}
+	for _, l := range z.Lines {
+		if own := sites[l.Site]; own == nil {
+			l.Text = cmp.Or(l.Summary, l.Text)
+			shown = append(shown, l)
+		} else if l.Summary == "" && l.Disruptive {
+			own[0].Disruptive = true
+		}
+	}
+	var ofSites []Line
+	for _, host := range slices.Sorted(maps.Keys(sites)) {
+		ofSites = append(ofSites, sites[host]...)
+	}
+	return append(ofSites, shown...)
 }
 
 // shorten replaces the middle of an overlong line with an ellipsis, between words if it can.

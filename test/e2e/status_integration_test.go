@@ -121,7 +121,7 @@ func TestIntegrationNewSigningKeyIsPublished(t *testing.T) {
 
 	f.gdn("record", "add", "example.com", "pending", "TXT", "pending")
 	f.gdn("balancer", "set", "example.com", "www", f.file("broken.yaml", "pools: [missing]\n"))
-	rotate(func() { f.wantOutput(f.gdn("keys", "reseal", "--wait"), "applied v3") })
+	rotate(func() { f.wantOutput(f.gdn("keys", "reseal", "--wait"), "v3 is live") })
 	f.wantTXT("pending", false)
 	f.wantOutput(f.gdn("status"), "held         example.com")
 	f.unrefused()

@@ -146,9 +146,9 @@ func TestCompareNamesSiteOptions(t *testing.T) {
 	const www = "sites:\n  www:\n    origins: 192.0.2.1\n"
 	protected := www + "    paths: {/admin: {auth: {users: {alice: '" + hash + "'}}}}\n"
 	for _, c := range []struct{ have, want, edits string }{
-		{protected, www + "    https_only: true", `https only off → on|/admin  authentication password of "alice" → none`},
-		{protected, strings.Replace(protected, "abc", "cba", 1), `/admin  another password for user "alice"`},
-		{wwwSite, "load_balancers: {www: {pools: [b], sticky: {}, buffer: true}}", "pools site-www → pools b|sticky changed|cache off → on"},
+		{protected, www + "    https_only: true", `https only off → on|/admin authentication password of "alice" → none`},
+		{protected, strings.Replace(protected, "abc", "cba", 1), `/admin another password for user "alice"`},
+		{wwwSite, "load_balancers: {www: {pools: [b], sticky: {}, buffer: true}}", "pools site-www → b|sticky sessions added|cache off → on"},
 	} {
 		diff := Compare(mustRead(t, c.have), mustRead(t, c.want))
 		var texts []string

@@ -2,14 +2,13 @@ package kinds
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json"
 
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -91,7 +90,7 @@ func reviewTLSHost(h zone.TLSHost, other *zone.TLSHost, hide hider) any {
 		return h
 	}
 	shown := map[string]any{
-		"certificate": summarize([]byte(h.Certificate)),
+		"certificate": zonediff.Digest([]byte(h.Certificate)),
 		"sealed_key":  hide(other == nil || other.SealedKey != h.SealedKey),
 	}
 	if h.Managed {
@@ -110,7 +109,7 @@ func reviewPool(p zone.Pool, other *zone.Pool, hide hider) any {
 	}
 	for _, text := range []*string{&p.TLS.CA, &p.TLS.Certificate} {
 		if *text != "" {
-			*text = summarize([]byte(*text))
+			*text = zonediff.Digest([]byte(*text))
 		}
 	}
 	return p
@@ -130,9 +129,5 @@ func reviewFunction(f zone.Function, other *zone.Function, hide hider) any {
 	return struct {
 		Module string `json:"module"`
 		zone.Function
-	}{summarize(f.Module), f}
-}
-
-func summarize(data []byte) string {
-	return fmt.Sprintf("%d bytes, SHA-256 %x", len(data), sha256.Sum256(data))
+	}{zonediff.Digest(f.Module), f}
 }

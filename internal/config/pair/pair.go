@@ -1,5 +1,4 @@
-// Package pair matches the items of two versions of a collection. Plans, reviews and syncs use it
-// to compare zones, and each describes the pairs in its own way.
+// Package pair matches the items of two versions of a collection.
 package pair
 
 import (
@@ -65,16 +64,4 @@ func compareFirst[T any](a, b []T, order func(a, b *T) int) int {
 		return len(b) - len(a)
 	}
 	return order(&a[0], &b[0])
-}
-
-// Change returns "added", "removed" or "changed" for a pair that differs.
-func Change[T any](before, after *T) string {
-	switch {
-	case before == nil:
-		return "added"
-	case after == nil:
-		return "removed"
-	default:
-		return "changed"
-	}
 }

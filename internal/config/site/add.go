@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -12,7 +13,7 @@ import (
 // as overwritten configuration.
 func Add(z *zone.Zone, host zone.Name, origins []zone.Origin, managedTLS bool, o Options) (Result, error) {
 	w := &writer{z: z, host: host, Options: o}
-	own := PoolName(z.Name, host)
+	own := balancer.PoolName(z.Name, host)
 	c, exists := Read(z, host)
 	if c.Redirect != "" {
 		w.overwrote("a redirect to " + c.Redirect)

@@ -1,16 +1,13 @@
 package site
 
 import (
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -51,48 +48,6 @@ func onlyKey[V any](m map[string]V) (key string) {
 	for key = range m {
 	}
 	return key
-}
-
-// PoolName returns the name of a site's own pool, which differs for each host in the zone.
-func PoolName(apex, host zone.Name) string {
-	if host == apex {
-		return balancer.SitePoolPrefix
-	}
-	relative := strings.TrimSuffix(host.String(), "."+apex.String())
-	if name, err := zone.ParseObjectName(balancer.SitePoolPrefix + "-" + relative); err == nil {
-		return name
-	}
-	return hashedName(strings.NewReplacer(".", "-", "*", "wildcard").Replace(relative), relative)
-}
-
-// HostOfPool returns the site whose own pool has this name. It reports false for other pools, and for
-// the hosts whose pool has a hash in its name.
-func HostOfPool(apex zone.Name, pool string) (zone.Name, bool) {
-	if pool == PoolName(apex, apex) {
-		return apex, true
-	}
-	host, err := zone.ParseName(strings.TrimPrefix(pool, balancer.SitePoolPrefix+"-") + "." + apex.String())
-	return host, err == nil && PoolName(apex, host) == pool
-}
-
-// The roles of a site's other pools.
-const (
-	rolePath = ""
-	roleAuth = "auth"
-)
-
-var notInName = regexp.MustCompile(`[^a-z0-9]+`)
-
-// partPoolName returns the name of the pool that has a role for a prefix, or for the whole site if
-// prefix is empty.
-func partPoolName(apex, host zone.Name, prefix, role string) string {
-	key := host.In(apex) + " " + prefix + " " + role
-	return hashedName(strings.Trim(notInName.ReplaceAllString(strings.ToLower(key), "-"), "-"), key)
-}
-
-func hashedName(readable, key string) string {
-	sum := sha256.Sum256([]byte(key))
-	return fmt.Sprintf("%s_%.48s-%x", balancer.SitePoolPrefix, readable, sum[:4])
 }
 
 // wildcardOf returns the wildcard beside host, or zero if that name would be too long.

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -24,7 +24,7 @@ func OwnersIn(versions ...*zone.Zone) Owners {
 			continue
 		}
 		for host, b := range z.LoadBalancers {
-			for pool := range OwnPools(z.Name, host, slices.Collect(maps.Keys(b.Paths))) {
+			for pool := range balancer.OwnPools(z.Name, host, slices.Collect(maps.Keys(b.Paths))) {
 				o.Pools[pool] = host.String()
 			}
 			for _, name := range b.RedirectFrom {
@@ -37,17 +37,3 @@ func OwnersIn(versions ...*zone.Zone) Owners {
 
 // Of returns the site that name redirects to, or else name.
 func (o Owners) Of(name string) string { return cmp.Or(o.Names[name], name) }
-
-// OwnPools returns the names of the pools that a site makes for itself and for its prefixes, each with its
-// prefix, or with "".
-func OwnPools(apex, host zone.Name, prefixes []string) map[string]string {
-	pools := map[string]string{PoolName(apex, host): "", partPoolName(apex, host, "", roleAuth): ""}
-	for _, prefix := range prefixes {
-		pools[partPoolName(apex, host, prefix, rolePath)] = prefix
-		pools[partPoolName(apex, host, prefix, roleAuth)] = prefix
-	}
-	return pools
-}
-
-// IsHashedPool reports whether a pool can be one of OwnPools although HostOfPool does not know its site.
-func IsHashedPool(pool string) bool { return strings.HasPrefix(pool, "site_") }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -65,7 +66,7 @@ func (w *writer) pool(field, caField, current, own string, before, wanted server
 func (w *writer) removeUnusedPools(former zone.LoadBalancer) {
 	made := partPools(w.z.Name, w.host, former)
 	if len(w.z.LoadBalancers[w.host].Pools) == 0 {
-		made = append(made, PoolName(w.z.Name, w.host))
+		made = append(made, balancer.PoolName(w.z.Name, w.host))
 	}
 	for _, name := range made {
 		if slices.Contains(poolsUsedBy(former), name) && len(usersOf(w.z, name)) == 0 {
@@ -76,9 +77,9 @@ func (w *writer) removeUnusedPools(former zone.LoadBalancer) {
 
 // partPools returns the names that Write would give to the pools of b's prefixes and authentication.
 func partPools(apex, host zone.Name, b zone.LoadBalancer) []string {
-	names := []string{partPoolName(apex, host, "", roleAuth)}
+	names := []string{balancer.PartPoolName(apex, host, "", balancer.RoleAuth)}
 	for prefix := range b.Paths {
-		names = append(names, partPoolName(apex, host, prefix, rolePath), partPoolName(apex, host, prefix, roleAuth))
+		names = append(names, balancer.PartPoolName(apex, host, prefix, balancer.RolePath), balancer.PartPoolName(apex, host, prefix, balancer.RoleAuth))
 	}
 	return names
 }

@@ -3,6 +3,7 @@ package site
 import (
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -18,12 +19,12 @@ func GeneratedPools(z *zone.Zone) map[string]PoolUse {
 	uses := map[string]PoolUse{}
 	for host, b := range z.LoadBalancers {
 		candidates := map[string]PoolUse{
-			PoolName(z.Name, host):                   {Host: host},
-			partPoolName(z.Name, host, "", roleAuth): {Host: host, Auth: true},
+			balancer.PoolName(z.Name, host):                            {Host: host},
+			balancer.PartPoolName(z.Name, host, "", balancer.RoleAuth): {Host: host, Auth: true},
 		}
 		for prefix := range b.Paths {
-			candidates[partPoolName(z.Name, host, prefix, rolePath)] = PoolUse{Host: host, Prefix: prefix}
-			candidates[partPoolName(z.Name, host, prefix, roleAuth)] = PoolUse{Host: host, Prefix: prefix, Auth: true}
+			candidates[balancer.PartPoolName(z.Name, host, prefix, balancer.RolePath)] = PoolUse{Host: host, Prefix: prefix}
+			candidates[balancer.PartPoolName(z.Name, host, prefix, balancer.RoleAuth)] = PoolUse{Host: host, Prefix: prefix, Auth: true}
 		}
 		used := poolsUsedBy(b)
 		for name, use := range candidates {

@@ -27,7 +27,7 @@ func Remove(z *zone.Zone, host zone.Name) (*Removal, error) {
 	r.removeRecords(z, host)
 	removeUnless(r, "", "load_balancer", host.String(), z.LoadBalancers, host)
 	// The site's own pool is included because the load balancer may have moved to other pools.
-	own := PoolName(z.Name, host)
+	own := balancer.PoolName(z.Name, host)
 	made, pools := append(partPools(z.Name, host, b), own), append(poolsUsedBy(b), own)
 	for i, pool := range pools {
 		reason := ""

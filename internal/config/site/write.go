@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -132,7 +133,7 @@ func (w *writer) sitePools(b *zone.LoadBalancer, before, c Config) {
 	if len(b.Pools) == 0 {
 		b.Pools = []string{""}
 	}
-	b.Pools[0] = w.pool("origins", "origin_ca", b.Pools[0], PoolName(w.z.Name, w.host), servers{before.Origins, before.OriginCA}, servers{c.Origins, c.OriginCA})
+	b.Pools[0] = w.pool("origins", "origin_ca", b.Pools[0], balancer.PoolName(w.z.Name, w.host), servers{before.Origins, before.OriginCA}, servers{c.Origins, c.OriginCA})
 }
 
 func (w *writer) files(field string, p Path) *zone.Files {
@@ -181,7 +182,7 @@ func (w *writer) paths(saved map[string]zone.PathOptions, before, wanted map[str
 		// A pool without enabled origins is described by no URLs, but the prefix still uses it.
 		keepsEmptyPool := saved[prefix].Pool != "" && len(old.Origins) == 0 && p.Files == old.Files && p.Redirect == ""
 		if len(p.Origins) > 0 || keepsEmptyPool {
-			own := partPoolName(w.z.Name, w.host, prefix, rolePath)
+			own := balancer.PartPoolName(w.z.Name, w.host, prefix, balancer.RolePath)
 			o.Pool = w.pool(field, field+": origin_ca", saved[prefix].Pool, own, servers{old.Origins, old.OriginCA}, servers{p.Origins, p.OriginCA})
 		} else if p.OriginCA != "" {
 			w.reject(field, errors.New("origin_ca requires the prefix to have its own origins"))
@@ -218,7 +219,7 @@ func (w *writer) auth(prefix string, saved *zone.Auth, before, wanted *Auth) *zo
 	oldOrigin, _ := splitURL(before.Forward)
 	origin, target := splitURL(wanted.Forward)
 	old, next := servers{[]string{oldOrigin}, before.ForwardCA}, servers{[]string{origin}, wanted.ForwardCA}
-	a.Pool = w.pool(field, field+": forward_ca", saved.Pool, partPoolName(w.z.Name, w.host, prefix, roleAuth), old, next)
+	a.Pool = w.pool(field, field+": forward_ca", saved.Pool, balancer.PartPoolName(w.z.Name, w.host, prefix, balancer.RoleAuth), old, next)
 	a.Path = cmp.Or(target, "/")
 	return a
 }

@@ -22,7 +22,7 @@ func (t fieldTracker) state(e Edit) State {
 	switch {
 	case len(e.Path) == 0:
 		return t.wholeState()
-	case t.later == nil && !e.Object.isSingleton():
+	case t.later == nil && !e.Object.IsSingleton():
 		return Replaced
 	}
 	return t.stateAt(e, e.Path)

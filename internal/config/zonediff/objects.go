@@ -135,7 +135,8 @@ func (o Object) kind() kind {
 	return kind{}
 }
 
-func (o Object) isSingleton() bool { return o.kind().singleton }
+// IsSingleton reports whether each zone has exactly one object of the kind.
+func (o Object) IsSingleton() bool { return o.kind().singleton }
 
 // In returns the object's value in z, which may be nil. A record set is a []zone.Record, and a ruleset
 // a []zone.Rule.
@@ -206,7 +207,12 @@ func eachDiffering(before, after *zone.Zone, visit visitor) {
 		return
 	}
 	before, after = cmp.Or(before, &emptyZone), cmp.Or(after, &emptyZone)
-	bySet := func(a, b *zone.Record) int { return compareSet(*a, setOf(*b)) }
+	bySet := func(a, b *zone.Record) int {
+		if a.Name == b.Name {
+			return cmp.Compare(a.Type, b.Type)
+		}
+		return a.Name.Compare(b.Name)
+	}
 	pair.Groups(before.Records, after.Records, bySet, func(was, now []zone.Record) {
 		if slices.Equal(was, now) {
 			return

@@ -34,6 +34,9 @@ func (e Edit) recordField() recordField {
 
 // recordEdits matches the records of a set by their content.
 func recordEdits(at Edit) (all Edits) {
+	if at.of.before != nil && at.of.after != nil {
+		all = make(Edits, 0, 2) // usually, one record replaces another
+	}
 	byContent := func(a, b *zone.Record) int { return strings.Compare(a.Content, b.Content) }
 	pair.Sorted(as[[]zone.Record](at.of.before), as[[]zone.Record](at.of.after), byContent, func(was, now *zone.Record) {
 		switch {

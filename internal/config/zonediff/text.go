@@ -22,7 +22,7 @@ type Phrase struct {
 	Words string
 }
 
-func (p Phrase) String() string { return strings.TrimSpace(p.Place + " " + p.Words) }
+func (p Phrase) String() string { return strings.TrimPrefix(p.Place+" "+p.Words, " ") }
 
 // Text describes the edit without naming its object, as in "/api body limit inherited → 1MiB".
 func (e Edit) Text() string {
@@ -96,7 +96,7 @@ func (o Object) Title() string {
 		return o.Name
 	case o.Kind == Ruleset:
 		return o.Name + " rules"
-	case o.isSingleton():
+	case o.IsSingleton():
 		return wordsOf(o.Kind)
 	}
 	return wordsOf(o.Kind) + " " + o.Name
@@ -144,7 +144,7 @@ func recordPhrases(es Edits) (phrases []Phrase) {
 		case e.After == nil:
 			removed, went = append(removed, e.Path[0]), e.Before
 		default:
-			phrases = append(phrases, Phrase{e, rrtype, e.RecordWords()})
+			phrases = append(phrases, Phrase{e, rrtype, e.recordWords()})
 		}
 	}
 	// A replacement can also have another TTL, which is no edit of its own.
@@ -152,15 +152,14 @@ func recordPhrases(es Edits) (phrases []Phrase) {
 		if went != nil && came != nil && f.of(went.(zone.Record)) != f.of(came.(zone.Record)) {
 			e := es[0].with(went, came)
 			e.Path = []string{came.(zone.Record).Content, f.name}
-			phrases = append(phrases, Phrase{e, rrtype, e.RecordWords()})
+			phrases = append(phrases, Phrase{e, rrtype, e.recordWords()})
 		}
 	}
 	return append(es[0].say("", memberWords(rrtype+" ", added, removed)), phrases...)
 }
 
-// RecordWords describes the edit of a record's field, as in "ttl 300 → 60". It is for the commands that
-// give each record its own line.
-func (e Edit) RecordWords() string {
+// recordWords describes the edit of a record's field, as in "ttl 300 → 60".
+func (e Edit) recordWords() string {
 	f, before, after := e.recordField(), e.Before.(zone.Record), e.After.(zone.Record)
 	switch {
 	case f.name != "proxied":
@@ -169,4 +168,30 @@ func (e Edit) RecordWords() string {
 		return "not proxied → proxied"
 	}
 	return "proxied → not proxied"
+}
+
+// OfFirstRecord returns the leading edits of a record set that concern the same record.
+func (es Edits) OfFirstRecord() Edits {
+	n := 1
+	for n < len(es) && es[n].Path[0] == es[0].Path[0] {
+		n++
+	}
+	return es[:n]
+}
+
+// RecordLine returns a line such as "A      www.example.com → 192.0.2.1  ttl 300", which ends with rest.
+func RecordLine(r *zone.Record, rest string) string {
+	const typeWidth = 6
+	rrtype := r.Type.String()
+	padding := strings.Repeat(" ", max(typeWidth-len(rrtype), 0))
+	return rrtype + padding + " " + r.Name.String() + " → " + r.Content + "  " + rest
+}
+
+// ChangedRecordLine is RecordLine for the edits of one record's fields.
+func (es Edits) ChangedRecordLine() string {
+	var words []string
+	for _, e := range es {
+		words = append(words, e.recordWords())
+	}
+	return RecordLine(new(es[0].After.(zone.Record)), strings.Join(words, "  "))
 }

@@ -128,5 +128,5 @@ func (e Edit) effective(before, after Value) Edit {
 	return e.with(child(before, name), child(after, name))
 }
 
-// both returns the object of e before and after. An absent one is zero.
-func both[T any](e Edit) (before, after T) { return as[T](e.of.before), as[T](e.of.after) }
+// Both returns the object of e before and after. An absent one is zero.
+func Both[T any](e Edit) (before, after T) { return as[T](e.of.before), as[T](e.of.after) }

@@ -26,7 +26,7 @@ func objectWords(e Edit) string {
 	case kind == TLSHost:
 		return certificateWords(e)
 	case kind == Ceilings:
-		before, after := both[zone.Ceilings](e)
+		before, after := Both[zone.Ceilings](e)
 		f := e.effective(before.Effective(), after.Effective()).fieldAt(e.Path)
 		return ifDifferent(f.label, f.before, f.after)
 	case kind == List && name == "items":
@@ -52,7 +52,7 @@ func settingWords(e Edit) string {
 	if isEntry := e.Row.Entry != ""; isEntry {
 		label = strings.TrimSuffix(label, "s") + " " + e.Path[1]
 	}
-	for _, c := range zone.SettingsDiff(both[zone.Settings](e)) {
+	for _, c := range zone.SettingsDiff(Both[zone.Settings](e)) {
 		if c.Label == label {
 			return transition(label, c.Old, c.New)
 		}
@@ -90,7 +90,7 @@ func ruleName(r zone.Rule) string {
 }
 
 func certificateWords(e Edit) string {
-	before, after := both[zone.TLSHost](e)
+	before, after := Both[zone.TLSHost](e)
 	was, now := Certificate(e.Object, before), Certificate(e.Object, after)
 	switch name := e.Path[0]; {
 	case (before.Managed || after.Managed) && was != now:

@@ -27,7 +27,7 @@ func poolPhrases(e Edit) []Phrase {
 }
 
 func poolWords(e Edit) string {
-	before, after := both[zone.Pool](e)
+	before, after := Both[zone.Pool](e)
 	switch key := strings.Join(e.Path, "."); {
 	case key == "health":
 		return "health check " + e.verb()

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -16,6 +15,7 @@ import (
 const (
 	shownHeaderBytes = 120
 	shownUsers       = 5
+	defaultStatus    = 200 // of a fixed response
 )
 
 func sitePhrases(e Edit) []Phrase {
@@ -46,15 +46,16 @@ func redirectPhrases(e Edit) (phrases []Phrase) {
 
 func responseWords(e Edit) string {
 	if r, isWhole := either(e.Before, e.After).(zone.FixedResponse); isWhole {
-		return fmt.Sprintf("fixed response %s (status %d)", e.verb(), cmp.Or(r.Status, http.StatusOK))
+		return fmt.Sprintf("fixed response %s (status %d)", e.verb(), cmp.Or(r.Status, defaultStatus))
 	}
 	return "fixed response " + e.fieldAt(e.Path[2:]).shortened()
 }
 
 // optionWords describes the option at path within a site or a prefix.
 func optionWords(e Edit, path []string) string {
-	before, after := both[zone.LoadBalancer](e)
+	before, after := Both[zone.LoadBalancer](e)
 	f := e.fieldAt(path)
+	spellsOutDefault := f.before == f.after && f.before != "none"
 	switch name := path[0]; {
 	case name == "auth":
 		return authWords(e, path)
@@ -70,9 +71,9 @@ func optionWords(e Edit, path []string) string {
 		f = field{label: "TTL", before: fmt.Sprint(balancer.TTL(&before)), after: fmt.Sprint(balancer.TTL(&after))}
 	case name == "no_cache": // users set the opposite option
 		f.before, f.after = f.after, f.before
-	case f.before == f.after && e.Before == nil: // a site can spell out a default
+	case spellsOutDefault && e.Before == nil:
 		f.before += " (default)"
-	case f.before == f.after:
+	case spellsOutDefault:
 		f.after += " (default)"
 	}
 	return e.fieldWords(f)
@@ -110,7 +111,7 @@ func headerWords(e Edit, direction, name string) string {
 
 // auths returns the authentication of the site or prefix of e, before and after.
 func (e Edit) auths() (before, after *zone.Auth) {
-	was, now := both[zone.LoadBalancer](e)
+	was, now := Both[zone.LoadBalancer](e)
 	if e.Path[0] == "paths" {
 		return was.Paths[e.Path[1]].Auth, now.Paths[e.Path[1]].Auth
 	}
@@ -119,9 +120,10 @@ func (e Edit) auths() (before, after *zone.Auth) {
 
 // isUser reports whether e edits a user of a site or prefix that has passwords before and after.
 func (e Edit) isUser() bool {
-	if e.Row == nil || e.Row.Key != "auth.users" {
-		return false
-	}
+	return e.Row != nil && e.Row.Key == "auth.users" && e.keepsPasswords()
+}
+
+func (e Edit) keepsPasswords() bool {
 	before, after := e.auths()
 	return before != nil && after != nil && before.Pool == "" && after.Pool == ""
 }
@@ -138,7 +140,7 @@ func authWords(e Edit, path []string) string {
 		return "another password for user " + safetext.Quote(path[2])
 	case e.isUser():
 		return "user " + safetext.Quote(path[2]) + " " + e.verb()
-	case isMethod && authText(before) != authText(after):
+	case isMethod && !e.keepsPasswords() && authText(before) != authText(after):
 		return e.fieldWords(field{label: "authentication", before: authText(before), after: authText(after)})
 	case isMethod, after == nil: // the options of a removed authentication do not matter
 		return ""

@@ -60,11 +60,16 @@ type Edits []Edit
 
 // Between returns the edits that turn one normalised zone into another. A nil zone counts as empty.
 // Records come first, and then the objects in the order of the fields of zone.Zone.
-func Between(before, after *zone.Zone) (all Edits) {
+func Between(before, after *zone.Zone) Edits { return slices.Concat(OfEachObject(before, after)...) }
+
+// OfEachObject is like Between, but keeps the edits of each object apart.
+func OfEachObject(before, after *zone.Zone) (objects []Edits) {
 	eachDiffering(before, after, func(o Object, was, now Value) {
-		all = append(all, BetweenValues(o, was, now)...)
+		if edits := BetweenValues(o, was, now); len(edits) > 0 {
+			objects = append(objects, edits)
+		}
 	})
-	return all
+	return objects
 }
 
 // EachEdited visits the objects that have edits, in the order of Between. It does not divide those that
@@ -104,11 +109,17 @@ func BetweenValues(o Object, before, after Value) Edits {
 		return recordEdits(at)
 	case o.Kind == Ruleset:
 		return ruleEdits(at)
-	case !o.isSingleton() && (before == nil) != (after == nil):
+	case !o.IsSingleton() && (before == nil) != (after == nil):
 		at.Before, at.After = before, after
 		return Edits{at}
 	}
 	return fieldEdits(at, before, after)
+}
+
+// BetweenRecords is like BetweenValues for two versions of a record set. One of them may be empty.
+func BetweenRecords(before, after []zone.Record) Edits {
+	was, now := listValue(before), listValue(after)
+	return BetweenValues(setOf(either(was, now).([]zone.Record)[0]), was, now)
 }
 
 // BetweenObjects is like BetweenValues for the JSON of stored changes and verbose plans. An absent

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
@@ -12,11 +14,23 @@ import (
 const (
 	maxLines     = 100
 	maxLineBytes = 500
+	// A client that waits for a change requests its description repeatedly, so a large object is only named.
+	maxComparedBytes = 64 << 10
 )
 
 // Describe returns a line for each thing that a change with content does. It names objects without
-// their values, which may contain secrets.
-func (c *Change) Describe() (lines []string) {
+// their values.
+func (c *Change) Describe() []string { return c.describe(false) }
+
+// DescribeFor is like Describe, but adds the edits within each object if p may read zones.
+func DescribeFor(p model.Principal, c *Change) []string {
+	if !model.ScopeAllows(p.Scope, model.TokenRead) {
+		return c.Describe()
+	}
+	return c.describe(true)
+}
+
+func (c *Change) describe(withValues bool) (lines []string) {
 	total := 0
 	add := func(format string, a ...any) {
 		if total++; total <= maxLines {
@@ -40,13 +54,16 @@ func (c *Change) Describe() (lines []string) {
 			if len(c.Zones) > 1 && !e.IsRecords() {
 				where = " of " + c.Zones[i].Name.String()
 			}
-			switch {
-			case !e.Before.Exists():
+			// A singleton always exists, although its value is absent while it has the defaults.
+			switch isSingleton := (zonediff.Object{Kind: e.Kind}).IsSingleton(); {
+			case !e.Before.Exists() && !isSingleton:
 				add("+ %s%s%s", e.Item, where, e.After.text(": "))
-			case !e.After.Exists():
+			case !e.After.Exists() && !isSingleton:
 				add("- %s%s%s", e.Item, where, e.Before.text(": "))
+			case total < maxLines && (withValues || e.IsRecords()):
+				add("~ %s%s%s", e.Item, where, e.phrases(": "))
 			default:
-				add("~ %s%s%s%s", e.Item, where, e.Before.text(": "), e.After.text(" → "))
+				add("~ %s%s", e.Item, where)
 			}
 		}
 		for n := 0; len(z.Edits) == 0 && n < len(z.Ops); n++ {
@@ -59,6 +76,24 @@ func (c *Change) Describe() (lines []string) {
 		lines = append(lines, fmt.Sprintf("and %d more", total-maxLines))
 	}
 	return lines
+}
+
+// phrases describes what e does to an item that stays, after prefix. It returns "" if that is unknown.
+func (e Edit) phrases(prefix string) string {
+	var texts []string
+	if e.IsRecords() {
+		for _, p := range zonediff.BetweenRecords(e.Before.Records, e.After.Records).Phrases() {
+			texts = append(texts, strings.TrimPrefix(p.Words, e.Type.String()+" ")) // the item has the type
+		}
+	} else if len(e.Before.Body)+len(e.After.Body) <= maxComparedBytes {
+		// An object that cannot be decoded is only named.
+		edits, _ := zonediff.BetweenObjects(zonediff.Object{Kind: e.Kind, Name: e.Name}, e.Before.JSON(), e.After.JSON())
+		texts = edits.Texts()
+	}
+	if texts == nil {
+		return ""
+	}
+	return prefix + strings.Join(texts, "; ")
 }
 
 // contents lists the values of a record set after prefix. It returns "" for an object.

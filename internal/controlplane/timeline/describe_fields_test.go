@@ -9,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/internal/edits"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/review"
 	"github.com/guardyn-edge/guardyn/internal/testing/everyfield"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -52,5 +53,21 @@ func syncOf(c everyfield.Case) string {
 
 func TestWordingOfEveryField(t *testing.T) {
 	everyfield.Golden(t, "testdata/history.golden", *update, historyOf)
-	everyfield.Golden(t, "testdata/sync.golden", *update, syncOf)
+}
+
+// The plan and the console have the same test in their packages.
+func TestHistorySyncAndChangeHaveTheSamePhrases(t *testing.T) {
+	for _, c := range everyfield.Cases() {
+		stored := &change.Change{Content: new(change.Content)}
+		stored.Zones = []change.ZoneRef{{Name: c.After.Name}}
+		stored.Content.Zones = []change.ZoneContent{{Edits: must(change.Between(c.Before, c.After))}}
+		c.WantPhrases(t, "the history", historyOf(c))
+		c.WantPhrases(t, "a sync", syncOf(c))
+		c.WantPhrases(t, "a change", fmt.Sprint(change.DescribeFor(model.Principal{}, stored)))
+
+		mayOnlyPublish := model.Principal{Scope: &model.TokenScope{Actions: []model.TokenAction{model.TokenPublish}}}
+		if text := fmt.Sprint(change.DescribeFor(mayOnlyPublish, stored)); c.After.Records == nil && strings.Contains(text, "→") {
+			t.Errorf("%s: a token that may not read sees %s", c, text)
+		}
+	}
 }

@@ -87,6 +87,8 @@ func ObjectsOf(edits []change.Edit) ([]plan.ObjectChange, error) {
 		o.Before, o.After = k.JSON.Review(e.Before.JSON(), e.After.JSON())
 		objects = append(objects, o)
 	}
+	slices.SortFunc(before.Records, zone.Record.Compare)
+	slices.SortFunc(after.Records, zone.Record.Compare)
 	records, err := review.Objects(&before, &after)
 	return append(records, objects...), err
 }

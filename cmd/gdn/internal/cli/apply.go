@@ -94,7 +94,7 @@ its members. A direct apply waits for the nodes that are present, and names the 
 			if f.Safe || f.safeByDefault || len(f.accept) > 0 {
 				f.takeSafePath()
 			}
-			a.detailed = !f.Safe || f.safeByDefault
+			a.detailed = !f.Safe
 			c, err := a.client()
 			if err != nil {
 				return err
@@ -137,6 +137,10 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 	plan, skipped, err := replayedPlan(ctx, c, options)
 	if namesSite := f.Scope != nil && f.Scope.Site != ""; namesSite && refusalOf(err).Code == "bad_query" {
 		f.Scope.Site = "" // an earlier control plane remembers no refusal
+		plan, skipped, err = replayedPlan(ctx, c, options)
+	}
+	if options.Verbose && refusalOf(err).Code == "bad_query" {
+		options.Verbose = false // an early control plane has no verbose plans
 		plan, skipped, err = replayedPlan(ctx, c, options)
 	}
 	safeOnly := err == nil && plan.SafeOnly
@@ -214,11 +218,15 @@ func (a *app) printApplyPlan(ctx context.Context, c *api.Client, plan *api.Plan,
 		return a.printPlan(a.reviewed, false)
 	}
 	a.printBriefPlan(ctx, c, plan)
-	// A terminal shows each effect with its question.
-	if missing := unaccepted(harmOf(plan), f.accept); len(missing) > 0 && !a.interactive() {
+	a.printMissingEffects(plan, f.accept)
+	return nil
+}
+
+// printMissingEffects prints the harm that still needs consent. A terminal shows it with the questions instead.
+func (a *app) printMissingEffects(plan *api.Plan, accepted []string) {
+	if missing := unaccepted(harmOf(plan), accepted); len(missing) > 0 && !a.interactive() {
 		a.write(a.paintPlan(impactHeading(plan.Impact) + effectLines(missing)))
 	}
-	return nil
 }
 
 // warnOfUnprovedNames follows the plan, in which one line about each such zone is easy to miss.

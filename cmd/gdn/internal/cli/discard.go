@@ -8,9 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
-	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
 
 func (a *app) discardCommand() *cobra.Command {
@@ -22,7 +20,7 @@ func (a *app) discardCommand() *cobra.Command {
 back a deleted zone that is still live. The discarded edits cannot be recovered.`,
 		Args: args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.restoreZone(cmd.Context(), args[0], "", func(c *api.Client) (*api.RestoreResult, error) {
+			return a.restoreZone(args[0], "", func(c *api.Client) (*api.RestoreResult, error) {
 				return c.Discard(cmd.Context(), args[0], r)
 			})
 		},
@@ -44,7 +42,7 @@ is created again. Nothing is published until the next apply.`,
 			if r.Version == 0 {
 				return usagef(cmd, "%s needs --version N; gdn history --zone NAME lists the versions", cmd.CommandPath())
 			}
-			return a.restoreZone(cmd.Context(), args[0], "; "+nextApply, func(c *api.Client) (*api.RestoreResult, error) {
+			return a.restoreZone(args[0], "; "+nextApply, func(c *api.Client) (*api.RestoreResult, error) {
 				return c.RestoreZone(cmd.Context(), args[0], r)
 			})
 		},
@@ -55,14 +53,10 @@ is created again. Nothing is published until the next apply.`,
 	return cmd
 }
 
-func (a *app) restoreZone(ctx context.Context, name, advice string, send func(*api.Client) (*api.RestoreResult, error)) error {
+func (a *app) restoreZone(name, advice string, send func(*api.Client) (*api.RestoreResult, error)) error {
 	c, err := a.client()
 	if err != nil {
 		return err
-	}
-	var before *gitops.Zone
-	if a.isBrief() {
-		before, _ = a.readZone(ctx, c, name) // without it, the edits are listed one by one
 	}
 	res, err := send(c)
 	if err != nil {
@@ -71,12 +65,7 @@ func (a *app) restoreZone(ctx context.Context, name, advice string, send func(*a
 	if a.json {
 		return a.printJSON(res)
 	}
-	if z, ok := restoredSites(ctx, c, before, res); ok {
-		a.printEditedZones(ctx, c, []plan.ZoneChange{z})
-		a.printNotes(res)
-	} else {
-		a.printEdits(res)
-	}
+	a.printEdits(res)
 	switch {
 	case len(res.Zones) == 0:
 		a.printf("No edits. The saved zone matches version %d.\n", res.Version)
@@ -88,33 +77,10 @@ func (a *app) restoreZone(ctx context.Context, name, advice string, send func(*a
 	return nil
 }
 
-// restoredSites returns what a restore does to the saved zone before, which may be nil. It reports false
-// if no site changes, or if the restored zone cannot be read.
-func restoredSites(ctx context.Context, c *api.Client, before *gitops.Zone, res *api.RestoreResult) (z plan.ZoneChange, ok bool) {
-	if before == nil || len(res.Zones) == 0 {
-		return z, false
-	}
-	after, _, err := publishedZone(ctx, c, before.Name.String(), res.Version)
-	if err != nil {
-		return z, false
-	}
-	edits, err := editsBetween(before, after)
-	if err != nil {
-		return z, false
-	}
-	z = plan.ZoneChange{Name: before.Name, Action: plan.ActionChange}
-	z.Objects, err = timeline.ObjectsOf(edits)
-	return z, err == nil && timeline.EditsSite(z)
-}
-
 func (a *app) printEdits(res *api.RestoreResult) {
 	for _, z := range res.Zones {
-		a.write(a.paintPlan(safetext.TerminalLines(formatEdits(z))))
+		a.write(a.paintPlan(safetext.TerminalLines(formatEdits(a.bySite(z)))))
 	}
-	a.printNotes(res)
-}
-
-func (a *app) printNotes(res *api.RestoreResult) {
 	for _, note := range res.Notes {
 		a.notef("note: %s\n", note)
 	}

@@ -50,15 +50,14 @@ func (a *app) printImpact(diff *api.SyncResult, dryRun bool) {
 	if plan == nil || a.json {
 		return
 	}
-	for _, w := range plan.Warnings {
-		// States has the other warnings, and a real sync fails for lack of a review.
-		if diff.States == nil || (dryRun && w.Code == client.CodeReviewRequired) {
-			a.notef("warning: %s\n", w.String())
-		}
-	}
+	a.warnOfSync(diff, dryRun)
 	if a.editsShown && plan.Impact != nil && len(plan.Zones) > 0 && plan.LiveVersion != 0 {
 		a.warningsShown = true
-		a.write(a.paintPlan(impactText(plan.Impact)))
+		text := impactWith(plan.Impact, nil)
+		if a.verbose {
+			text = impactText(plan.Impact)
+		}
+		a.write(a.paintPlan(text))
 	}
 	if !dryRun {
 		return
@@ -72,6 +71,34 @@ func (a *app) printImpact(diff *api.SyncResult, dryRun bool) {
 	if flags := acceptFlags(needed); len(flags) > 0 {
 		a.write("Publishing this needs " + safetext.Terminal(strings.Join(flags, " ")) + "\n")
 	}
+}
+
+// warnOfSync prints the warnings of the plan of a sync.
+func (a *app) warnOfSync(diff *api.SyncResult, dryRun bool) {
+	for _, w := range diff.Plan.Warnings {
+		// States has the other warnings, and a real sync fails for lack of a review.
+		if diff.States == nil || (dryRun && w.Code == client.CodeReviewRequired) {
+			a.notef("warning: %s\n", w.String())
+		}
+	}
+}
+
+// printAllThatIsNeeded names every flag that a refused removal lacks, so that one more run is enough.
+func (a *app) printAllThatIsNeeded(diff *api.SyncResult, f syncFlags) {
+	if diff.Plan == nil || a.json || unusableDirectory(diff.Plan) != nil {
+		return
+	}
+	var flags []string
+	if len(diff.NeedPrune) > 0 {
+		flags = append(flags, "--prune")
+	}
+	if len(diff.NeedYesDelete) > 0 {
+		flags = append(flags, "--yes-delete")
+	}
+	missing := unaccepted(neededConsent(diff.Plan, false), f.accept)
+	flags = append(flags, acceptFlags(missing)...)
+	// Scripts pass on what follows "Publishing this needs", which must not come to include --prune.
+	a.write(a.paintPlan(effectLines(missing)) + "If all this is intended, add " + safetext.Terminal(strings.Join(flags, " ")) + "\n")
 }
 
 // unusableDirectory returns the refusal of a plan, which may be nil, if no consent could publish it.

@@ -8,7 +8,6 @@ import (
 	"io"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -48,6 +47,8 @@ The command prints the changes, then saves them. Nothing is saved if any file is
 an object, or a record that has no replacement, requires --prune. Removing more than 30% of a zone's
 records also requires --yes-delete. A zone without a file is deleted with --prune and otherwise
 left alone.
+
+A site stands for its record, pools and certificate; -v lists those.
 
 With --dry-run, the command prints the changes with their values, and saves nothing. If the token may
 publish, it also prints their impact on recent traffic. It still fails if a required --prune or
@@ -193,6 +194,10 @@ func (a *app) reviewSync(ctx context.Context, c *api.Client, request api.SyncReq
 		if a.json || brief {
 			break
 		}
+		// The hint about --prune points to the lines marked -, so such a line has to be among those shown.
+		if grouped := a.bySite(z); hasRemoval(grouped) || !slices.Contains(diff.NeedPrune, z.Zone) {
+			z = grouped
+		}
 		a.write(a.paintPlan(safetext.TerminalLines(formatEdits(z))))
 		if !mustBeValid { // the edits are reviewed with gdn plan
 			continue
@@ -205,6 +210,9 @@ func (a *app) reviewSync(ctx context.Context, c *api.Client, request api.SyncReq
 		for _, name := range diff.Ignored {
 			a.notef("note: zone %s has no file and is left alone; --prune deletes it\n", name)
 		}
+	}
+	if len(diff.NeedPrune)+len(diff.NeedYesDelete) > 0 {
+		a.printAllThatIsNeeded(diff, f)
 	}
 	if err := cmp.Or(refuseSync(diff), a.reportSyncStates(diff.States, diff.Zones, mustBeValid), explainSync(ctx, c, refusalError(diff.Refusal))); err != nil {
 		return err
@@ -219,6 +227,11 @@ func (a *app) reviewSync(ctx context.Context, c *api.Client, request api.SyncReq
 	if err := unusableDirectory(diff.Plan); err != nil && f.publish {
 		a.printImpact(diff, false)
 		return err
+	}
+	if needsConsent := !brief && !f.dryRun && a.isBrief() && diff.Plan != nil && isRoutine(diff.Plan); needsConsent {
+		a.warnOfSync(diff, false)
+		a.printMissingEffects(diff.Plan, f.accept)
+		return nil
 	}
 	a.printImpact(diff, f.dryRun)
 	return nil
@@ -242,24 +255,6 @@ func (a *app) finishSync(result *syncResult, f syncFlags) error {
 }
 
 func (a *app) write(text string) { _, _ = io.WriteString(a.Stdout, text) }
-
-// formatEdits formats a zone's edits in the style of a plan.
-func formatEdits(z api.SyncZone) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "  %s %s", z.Sign, z.Zone)
-	if z.Sign == gitops.Remove {
-		fmt.Fprintf(&b, "  (%s)", count(z.Records, "record"))
-	}
-	b.WriteByte('\n')
-	width := 10
-	for _, e := range z.Edits {
-		width = max(width, len(e.Object))
-	}
-	for _, e := range z.Edits {
-		fmt.Fprintf(&b, "     %s %-*s %s\n", e.Sign, width, e.Object, e.Text)
-	}
-	return b.String()
-}
 
 // refuseSync returns an error if the edits require --prune or --yes-delete and the flag is missing.
 func refuseSync(diff *api.SyncResult) error {

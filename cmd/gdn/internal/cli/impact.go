@@ -29,11 +29,14 @@ func impactHeading(i *evidence.Impact) string {
 }
 
 // impactText formats the effects and the coverage of a replay.
-func impactText(i *evidence.Impact) string {
+func impactText(i *evidence.Impact) string { return impactWith(i, evidence.Checked(i)) }
+
+// impactWith is like impactText, but the caller chooses the lines that say what was checked in full.
+func impactWith(i *evidence.Impact, checked []string) string {
 	isWarning := func(e evidence.ImpactEffect) bool { return e.Kind == evidence.KindWarning }
 	text := impactHeading(i)
 	text += effectLines(slices.DeleteFunc(slices.Clone(i.Effects), isWarning))
-	for _, note := range impactNotes(i) {
+	for _, note := range impactNotes(i, checked) {
 		text += "    " + safetext.Terminal(note) + "\n"
 	}
 	for _, warning := range evidence.Warnings(i.Effects) {
@@ -72,7 +75,7 @@ func effectLines(effects []evidence.ImpactEffect) string {
 	return b.String()
 }
 
-func impactNotes(i *evidence.Impact) (notes []string) {
+func impactNotes(i *evidence.Impact, checked []string) (notes []string) {
 	gaps := evidence.Unchecked(i)
 	switch {
 	case len(i.Effects) > 0 || i.Requests+i.Queries == 0:
@@ -81,7 +84,7 @@ func impactNotes(i *evidence.Impact) (notes []string) {
 	default:
 		notes = append(notes, "no effect found")
 	}
-	notes = slices.Concat(notes, firstLines(gaps), firstLines(evidence.Checked(i)))
+	notes = slices.Concat(notes, firstLines(gaps), firstLines(checked))
 	if i.Nodes == 0 {
 		notes = append(notes, "no node can replay this change")
 	}
@@ -105,7 +108,7 @@ func impactNotes(i *evidence.Impact) (notes []string) {
 			notes = append(notes, fmt.Sprintf("%s: compared the old and the new backend on %s", z.Zone, count(int(z.Compared), "URL")))
 		}
 		if z.NeedsTrial {
-			const remark = "replay cannot judge all of this change, so --safe adds a trial, or a bake without a cohort"
+			const remark = "replay cannot judge all of this change, so the safe path also watches live traffic"
 			zones[remark] = append(zones[remark], z.Zone)
 		}
 	}

@@ -25,7 +25,6 @@ change the signing key and before you remove the old public key from the nodes.`
 			if err != nil {
 				return err
 			}
-			a.detailed = true
 			return a.publish(cmd.Context(), c, f, nil)
 		},
 	})

@@ -4,12 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
 
 func (a *app) planCommand() *cobra.Command {
@@ -20,6 +22,7 @@ func (a *app) planCommand() *cobra.Command {
 		Short: "Show what an apply would publish",
 		Long: `Show the differences between the saved and the live configuration.
 
+A site stands for its record, pools and certificate; -v lists those.
 Changes marked ! can interrupt traffic. Publish them with gdn apply --safe.
 
 With --impact, the nodes replay a sample of recent requests and queries against the change, without
@@ -37,6 +40,7 @@ With --detailed-exitcode, the exit code is 0 for no changes, 2 for changes and 1
 				return err
 			}
 			var p *api.Plan
+			a.verbose = o.Verbose
 			if impact {
 				o.Verbose = o.Verbose || a.json
 				p, err = c.PlanImpact(cmd.Context(), o)
@@ -75,7 +79,7 @@ func (a *app) printPlan(p *api.Plan, advice bool) error {
 				"gdn recover ends such changes, and gdn change list --open shows them\n", count(n.UnfinishedChanges, "unfinished change"))
 		}
 	}
-	text := safetext.TerminalLines(p.Plan.Text(false))
+	text := safetext.TerminalLines(a.planText(p.Plan))
 	if p.Impact != nil && len(p.Zones) > 0 && p.LiveVersion != 0 {
 		text += impactText(p.Impact)
 		a.warningsShown = true
@@ -88,6 +92,24 @@ func (a *app) printPlan(p *api.Plan, advice bool) error {
 	}
 	_, err := io.WriteString(a.Stdout, a.paintPlan(text))
 	return err
+}
+
+// planText formats a plan. With -v, the records, pools and certificates of a site have their own lines.
+func (a *app) planText(p plan.Plan) string {
+	if !a.verbose {
+		return p.Text(false)
+	}
+	p.Zones = slices.Clone(p.Zones)
+	for i := range p.Zones {
+		lines := slices.Clone(p.Zones[i].Lines)
+		for j := range lines {
+			if lines[j].Site != "" {
+				lines[j].Site, lines[j].Summary = "", ""
+			}
+		}
+		p.Zones[i].Lines = lines
+	}
+	return p.Text(false)
 }
 
 // lostActivation describes an activation that is missing from the database.

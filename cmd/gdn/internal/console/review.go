@@ -289,7 +289,7 @@ func disruptions(z plan.ZoneChange) (reasons []string) {
 	if z.Warning != "" {
 		reasons = append(reasons, z.Warning)
 	}
-	for _, l := range z.Lines {
+	for _, l := range z.ShownLines() {
 		if l.Disruptive {
 			reasons = append(reasons, l.Kind+": "+l.Text)
 		}
@@ -303,7 +303,7 @@ func zoneLines(r *request, z plan.ZoneChange, size int) (lines []diff.Line, _ pa
 	if len(z.Objects) > 0 {
 		return objectLines(r, key, z.Objects, size)
 	}
-	shown, pages := paginate(r, key, z.Lines, size)
+	shown, pages := paginate(r, key, z.ShownLines(), size)
 	for _, l := range shown {
 		lines = append(lines, diff.Line{Kind: diff.Context, Text: excerpt(l.Kind + ": " + l.Text)})
 	}

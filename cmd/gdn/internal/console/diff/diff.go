@@ -13,6 +13,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/guardyn-edge/guardyn/internal/config/site"
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
@@ -65,7 +66,22 @@ func Objects(objects []plan.ObjectChange, limit int) (lines []Line) {
 		if heading != previous {
 			lines, previous = append(lines, Line{Heading, heading}), heading
 		}
+		lines = append(lines, phrases(o)...)
 		lines = append(lines, Compare(text(o.Before), text(o.After))...)
+	}
+	return lines
+}
+
+// phrases describes the edited options of o as the plan does. Unlike its content, they show the defaults.
+func phrases(o plan.ObjectChange) (lines []Line) {
+	if !slices.Contains([]string{zonediff.LoadBalancer, zonediff.Pool, zonediff.CachePolicy, zonediff.Settings}, o.Kind) {
+		return nil
+	}
+	edits, _ := zonediff.BetweenObjects(zonediff.Object{Kind: o.Kind, Name: o.Name}, o.Before, o.After) // the content follows in any case
+	for _, p := range edits.Phrases() {
+		if len(p.Path) > 0 {
+			lines = append(lines, Line{Changed, safetext.Shorten(safetext.Visible(p.String()), maxWidth)})
+		}
 	}
 	return lines
 }

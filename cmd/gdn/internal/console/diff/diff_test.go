@@ -17,6 +17,8 @@ func TestObjects(t *testing.T) {
 		{Heading, "DNS records"},
 		{Added, `a.example                 60  TXT   x\n\u202ey`},
 		{Heading, "host a"},
+		{Changed, "pools a, b → a, b "},
+		{Changed, "sticky sessions added"},
 		{Context, "pools:"},
 		{Context, "  • a"},
 		{Removed, "  • b"},

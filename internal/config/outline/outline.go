@@ -1,0 +1,108 @@
+// Package outline groups the phrases of package zonediff by what the user has edited.
+//
+// A site is stored as a load balancer, a pool, a record and a certificate. Moving www to another server
+// edits the pool site-www and the record of www, but reads "www.example.com: origin a:80 → b:80".
+package outline
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// What an outline shows. It counts the rest.
+const (
+	shownSubjects = 3
+	shownPhrases  = 3   // of one subject
+	shownBytes    = 200 // of one phrase
+)
+
+// An Outline says what happened to each subject, which is a name in the zone or an object.
+type Outline struct {
+	Apex     zone.Name
+	subjects []string
+	phrases  map[string][]string
+}
+
+// Of describes the edits of each object of a zone. known may be nil.
+func Of(apex zone.Name, objects []zonediff.Edits, known Prefixes) *Outline {
+	o := &Outline{Apex: apex}
+	sites := SitesOf(apex, objects, func() Prefixes { return known })
+	// That a site comes or goes is the first thing to say about it.
+	for _, first := range []bool{true, false} {
+		for _, edits := range objects {
+			if isWholeSite(edits[0]) == first {
+				o.addObject(sites, edits)
+			}
+		}
+	}
+	return o
+}
+
+func (o *Outline) addObject(sites *Sites, edits zonediff.Edits) {
+	e := edits[0]
+	switch host, isWhole := sites.HostOf(edits), len(e.Path) == 0; {
+	case host != "":
+		o.Add(host, sites.words(edits.Phrases())...)
+	case isWhole && e.Object.Kind == zonediff.TLSHost:
+		o.Add(e.Object.Title(), e.Text()+" certificate")
+	case isWhole && e.Object.Kind == zonediff.LoadBalancer:
+		o.Add(e.Object.Title(), e.Text()+" DNS load balancer")
+	case isWhole && e.Object.Kind == zonediff.Pool:
+		o.Add(e.Object.Title(), e.Text()+" "+originsOf(e))
+	default:
+		o.Add(e.Object.Title(), edits.Texts()...)
+	}
+}
+
+// Add adds phrases to a subject.
+func (o *Outline) Add(subject string, phrases ...string) {
+	if o.phrases == nil {
+		o.phrases = map[string][]string{}
+	}
+	all, known := o.phrases[subject]
+	if !known {
+		o.subjects = append(o.subjects, subject)
+	}
+	for _, phrase := range phrases {
+		all = append(all, safetext.Shorten(phrase, shownBytes))
+	}
+	o.phrases[subject] = all
+}
+
+// Lines returns a line for each subject, with its full name. Control characters are escaped.
+func (o *Outline) Lines() []string {
+	apex := o.Apex.String()
+	return o.lines(func(subject string) string {
+		if subject == apex || strings.HasSuffix(subject, "."+apex) {
+			return subject
+		}
+		return apex + " " + subject
+	})
+}
+
+// Summary joins the first lines, in which names are relative to the apex.
+func (o *Outline) Summary() string {
+	relative := func(subject string) string { return strings.TrimSuffix(subject, "."+o.Apex.String()) }
+	return some(o.lines(relative), shownSubjects, "; ")
+}
+
+func (o *Outline) lines(title func(subject string) string) (lines []string) {
+	for _, subject := range o.subjects {
+		phrases := cmp.Or(some(o.phrases[subject], shownPhrases, ", "), "changed")
+		lines = append(lines, safetext.Visible(title(subject)+": "+phrases))
+	}
+	return lines
+}
+
+// some joins the first n items, and counts the others.
+func some(items []string, n int, separator string) string {
+	if len(items) <= n {
+		return strings.Join(items, separator)
+	}
+	return fmt.Sprintf("%s%sand %d more", strings.Join(items[:n], separator), separator, len(items)-n)
+}
