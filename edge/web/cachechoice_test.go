@@ -114,8 +114,9 @@ func TestCacheByWhoAnswers(t *testing.T) {
 // TestCacheBySwappedChoice: what is stored is not served under rules that would have had another pool or function answer, nor is an
 // answer stored that came meanwhile.
 func TestCacheBySwappedChoice(t *testing.T) {
+	otherPool := pools(map[string]*origin{"other": named(t, "other")})
 	all := func(t testing.TB, text string) []func(*zone.Zone) {
-		return []func(*zone.Zone){pools(map[string]*origin{"other": named(t, "other")}), functionOf(t, "f", text)}
+		return []func(*zone.Zone){otherPool, functionOf(t, "f", text)}
 	}
 	for _, tc := range []struct {
 		name          string

@@ -111,6 +111,22 @@ func TestIntegrationIncidentProcedures(t *testing.T) {
 	}
 }
 
+func TestIntegrationResponderFindsAcceptedHarmInPostgreSQL(t *testing.T) {
+	t.Parallel()
+	in := newIncident(t, startPostgres(t), wrongOrigin)
+	id := in.publish(wrongOrigin)
+	in.publishTXT("innocent")
+	undo := "gdn undo " + id[:8]
+	in.wantOutput(in.gdn("status"), "accepted or overridden")
+	in.wantOutput(in.author.gdn("status"), "accepted or overridden")
+	in.wantOutput(in.gdn("history"), "innocent")
+	in.gdn("undo", id)
+	in.awaitVisits(wrongOrigin, true)
+	if status := in.gdn("status"); strings.Contains(status, undo) {
+		t.Errorf("the status still offers the undo:\n%s", status)
+	}
+}
+
 func (in *incident) servedVersion() string {
 	version, err := in.nodes[0].version()
 	in.must(err)

@@ -163,7 +163,8 @@ func (w *changeWait) untilServed(ctx context.Context, id string) error {
 		if ch.State == client.ChangePublished && w.deadline.IsZero() {
 			w.deadline = time.Now().Add(nodesTimeout)
 		}
-		return ch.Done() || ch.State == client.ChangePublished && ch.Nodes == 0 || w.lacksOnlyStragglers(ch)
+		hasNoNodes := ch.State == client.ChangePublished && ch.Nodes == 0
+		return ch.Done() || hasNoNodes || w.lacksOnlyStragglers(ch)
 	})
 	if err != nil {
 		return err

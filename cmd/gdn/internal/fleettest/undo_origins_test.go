@@ -127,6 +127,19 @@ func TestUndoTriesTheOriginsThatItRestores(t *testing.T) {
 	}
 }
 
+func TestUndoSaysIfItsLimitLeavesOriginsUntried(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startShop(t, 1, func(f fleet) string { return "--origin " + f.stoppableOrigin("blue").url })
+		f.force("site set shop.example.com --origin " + f.stoppableOrigin("green").url)
+		for range 120 {
+			f.matches("undo --dry-run", "!not tried")
+		}
+		f.matches("undo --dry-run", "not tried")
+		elapse(time.Second)
+		f.matches("undo --dry-run", "!not tried")
+	})
+}
+
 func TestEmergencyRollbackToADeadOriginAsksNothing(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startShop(t, 1, func(fleet) string { return "--origin " + silentOrigin })
