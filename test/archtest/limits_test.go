@@ -366,6 +366,9 @@ var inOrder = []struct {
 	{"Lifetime of a review request without a plan", limit{"internal/controlplane/approval actionLifetime", "t", "cmd/gdn/internal/console TestUpdateKeysAndTheSettingNeedASecondPerson"}},
 	{"Details in a verbose plan or diff", limit{"internal/controlplane/history maxReviewZones", "n", "api TestAccountAndReviewLimits"}},
 	{"Content read for the summaries of a timeline page", limit{"internal/controlplane/timeline maxSummaryBytes", "b", "internal/controlplane TestTimelineLimitsTheContentThatAPageReads"}},
+	{"Zones summarised on a page of `gdn history`", limit{"internal/controlplane/timeline maxSummarizedZones", "n", "cmd/gdn/internal/fleettest TestHistoryOnlyNamesTheZonesBeyondItsLimit"}},
+	{"Changes with accepted harm in `gdn status`", limit{"cmd/gdn/internal/cli maxAccepted", "n", "cmd/gdn/internal/fleettest TestAcceptedHarmIsListedForADayWhateverFollows"}},
+	{"Connections of one node that check an urgent undo", limit{"edge/internal/safeguard/compare maxConnects", "n", "cmd/gdn/internal/fleettest TestUndoSaysIfItsLimitLeavesOriginsUntried"}},
 	{"Each side of a change in an audit entry", limit{"internal/controlplane/edit maxAuditBytes", "b", "api TestAuditChangesAndFilters TestAccountAndReviewLimits"}},
 	// Managed certificates.
 	{"Concurrent certificate orders", limit{"internal/controlplane/issuer maxAttempts", "n", "internal/controlplane/issuer TestAttemptsAreLimited"}},

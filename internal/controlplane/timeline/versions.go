@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -19,11 +18,11 @@ import (
 const (
 	// maxVersionParts limits the zones, and the changes of each, in the summary of a version.
 	maxVersionParts = 2
-	// versionSummaryTime is how long one page starts on further zones. The rest are only named.
-	versionSummaryTime = 3 * time.Second
+	// maxSummarizedZones limits the timelines that one page reads. Further zones are only named.
+	maxSummarizedZones = 40
 )
 
-// SummarizeVersions says what each of at most model.MaxPage versions has edited. The caller must be an
+// SummarizeVersions describes the edits of at most model.MaxPage versions. The caller must be an
 // operator.
 func (t *Timeline) SummarizeVersions(ctx context.Context, p model.Principal, changed map[uint64]model.VersionZones) (map[uint64]string, error) {
 	if err := model.RequireOperator(p); err != nil {
@@ -41,12 +40,11 @@ func (t *Timeline) SummarizeVersions(ctx context.Context, p model.Principal, cha
 			versionsOf[z.Name] = append(versionsOf[z.Name], version)
 		}
 	}
-	end := time.Now().Add(versionSummaryTime)
 	byZone, summaries := map[string]map[uint64]string{}, map[uint64]string{}
 	for _, version := range newestFirst {
 		var parts []string
 		for _, z := range described(version) {
-			if byZone[z.Name] == nil && time.Now().Before(end) {
+			if byZone[z.Name] == nil && len(byZone) < maxSummarizedZones {
 				texts, err := t.summarizeZone(ctx, p, z.Name, versionsOf[z.Name])
 				if err != nil && !errors.Is(err, model.ErrNotFound) { // its workspace may have been deleted
 					return nil, err

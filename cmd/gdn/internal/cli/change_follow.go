@@ -177,7 +177,7 @@ func (w *changeWait) lacksOnlyStragglers(ch *client.Change) bool {
 	return w.responsive > 0 && ch.State == client.ChangePublished && ch.Serving >= w.responsive
 }
 
-// awaitStragglers follows the change for up to stragglerWait, and says so if some nodes still lack it.
+// awaitStragglers follows the change for up to stragglerWait, and then counts the nodes that lack it.
 func (w *changeWait) awaitStragglers(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, stragglerWait)
 	defer cancel()

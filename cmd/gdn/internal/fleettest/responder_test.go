@@ -118,6 +118,16 @@ func TestAcceptedHarmIsListedForADayWhateverFollows(t *testing.T) {
 	})
 }
 
+func TestHistoryOnlyNamesTheZonesBeyondItsLimit(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startFleet(t, 0)
+		for i := range 21 {
+			f.force(fmt.Sprintf("zone create a%d.example", i), fmt.Sprintf("zone create b%d.example", i))
+		}
+		f.matches("history --limit 0", `\[b1.example\] added`, `\[a0.example\]; \[b0.example\]`)
+	})
+}
+
 func TestBareUndoAsksIfSomeoneHasPublishedSince(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		in := startIncident(t, 1)

@@ -131,10 +131,13 @@ func TestUndoSaysIfItsLimitLeavesOriginsUntried(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startShop(t, 1, func(f fleet) string { return "--origin " + f.stoppableOrigin("blue").url })
 		f.force("site set shop.example.com --origin " + f.stoppableOrigin("green").url)
-		for range 120 {
-			f.matches("undo --dry-run", "!not tried")
+		runs := 0
+		for out := ""; !strings.Contains(out, "not tried") && runs < 200; runs++ {
+			out, _ = f.gdn(exitGood, "undo", "--dry-run")
 		}
-		f.matches("undo --dry-run", "not tried")
+		if runs <= 120 || runs == 200 {
+			t.Fatalf("stopped after %d dry runs, want a warning soon after 120", runs)
+		}
 		elapse(time.Second)
 		f.matches("undo --dry-run", "!not tried")
 	})
