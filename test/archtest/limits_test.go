@@ -329,9 +329,9 @@ var inOrder = []struct {
 	{"Explanations in a rule test result", limit{"edge/simulator maxExplanation", "b", "edge/simulator TestExplanationsAreLimited"}},
 	{"Purges per zone per minute", limit{"internal/controlplane/fleet MaxZonePurges", "n", "internal/controlplane TestPurgeRate"}},
 	{"Purges per workspace per minute", limit{"internal/controlplane/fleet MaxWorkspacePurges", "n", "store TestStore"}},
+	{"Confirmed versions that a node always stores for a hold", limit{"node recentSlots", "n", "node TestHoldChoosesAmongIntactRecentVersions"}},
 	{"Further versions that a node stores", limit{"node maxHistorySlots", "n", "node TestHistoryIsLimited"}},
 	{"Disk space for a node's further versions", limit{"node maxHistoryBytes", "b", "node TestHistoryIsLimited"}},
-	{"Confirmed versions that a node always stores for a hold", limit{"node recentSlots", "n", "node TestHoldChoosesAmongIntactRecentVersions"}},
 	{"Versions of each zone that outlast the retention", limit{"internal/controlplane/history ZoneVersionsRetained", "n", "internal/controlplane TestRetentionKeepsTenVersionsOfEachZone"}},
 	// Dynamic updates.
 	{"Existing secret of a TSIG key", limit{"internal/controlplane/authority maxSecret", "n", "cmd/gdn/internal/fleettest TestKeyCoversSeveralZones"}},
