@@ -143,7 +143,7 @@ func (s *servedNames) losesWildcard(name zone.Name) bool {
 // switchesProxying reports whether adding r turns a name that had an address into a proxied name,
 // or the reverse. One proxied record is enough to hide all the addresses of its name.
 func (s *servedNames) switchesProxying(r *zone.Record) bool {
-	if !givesAddress(*r) || !r.Proxied && !s.mayProxy {
+	if !givesAddress(*r) || (!r.Proxied && !s.mayProxy) {
 		return false
 	}
 	before := s.old.index().Exact(r.Name)

@@ -40,7 +40,7 @@ func (d *zoneDiff) whole(e zonediff.Edit) {
 	case zone.LoadBalancer:
 		kind, content = kindBalancers, "to "+destinationOf(&v)
 		takesTraffic = slices.ContainsFunc(d.old.Records, func(r zone.Record) bool {
-			return (r.Proxied || v.DNSOnly && givesAddress(r)) && r.Name.String() == e.Object.Name
+			return (r.Proxied || (v.DNSOnly && givesAddress(r))) && r.Name.String() == e.Object.Name
 		})
 	case zone.TLSHost:
 		kind, content = kindTLS, zonediff.Certificate(e.Object, v)

@@ -36,7 +36,7 @@ func (d *zoneDiff) rules(edits zonediff.Edits) {
 	before, after := zonediff.Both[[]zone.Rule](edits[0])
 	reordered := runInAnotherOrder(render(before), render(after))
 	for _, r := range after {
-		mark = mark || reordered && disruptive(kindRules, string(r.Action), changed)
+		mark = mark || (reordered && disruptive(kindRules, string(r.Action), changed))
 	}
 	noun := "rules"
 	if len(after) == 1 {

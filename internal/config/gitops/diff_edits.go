@@ -112,7 +112,7 @@ func (c *comparison) describeObject(put Put) bool {
 	mayBeOfSite := k.ID == zonediff.Pool || k.Naming == kinds.ByHost
 	var edits zonediff.Edits
 	var err error
-	if mayBeOfSite || put.Before != nil && put.After != nil { // a large list is costly to decode
+	if mayBeOfSite || (put.Before != nil && put.After != nil) { // a large list is costly to decode
 		edits, err = zonediff.BetweenObjects(zonediff.Object{Kind: k.ID, Name: put.Name}, put.Before, put.After)
 	}
 	switch texts := edits.Texts(); {

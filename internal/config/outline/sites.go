@@ -154,7 +154,7 @@ func replacesProxiedRecords(edits zonediff.Edits) bool {
 	for _, e := range edits {
 		before, existed := e.Before.(zone.Record)
 		after, exists := e.After.(zone.Record)
-		if existed == exists || !before.Proxied && !after.Proxied {
+		if existed == exists || (!before.Proxied && !after.Proxied) {
 			return false
 		}
 	}

@@ -72,7 +72,7 @@ func rulePhrases(e Edit) (phrases []Phrase) {
 	for _, part := range fieldEdits(e, before, after) {
 		name := part.Path[len(part.Path)-1]
 		f := part.fieldAt([]string{name})
-		f.secret = f.secret || hasCredential && strings.HasPrefix(name, "value")
+		f.secret = f.secret || (hasCredential && strings.HasPrefix(name, "value"))
 		phrases = append(phrases, Phrase{e, "rule " + e.Path[0], f.shortened()})
 	}
 	return phrases

@@ -73,7 +73,7 @@ type record struct {
 
 // encode returns nil for an absent object, and for a singleton with defaults.
 func encode(o zonediff.Object, v zonediff.Value) ([]byte, error) {
-	if v == nil || o.IsSingleton() && reflect.ValueOf(v).IsZero() {
+	if v == nil || (o.IsSingleton() && reflect.ValueOf(v).IsZero()) {
 		return nil, nil
 	}
 	if records, isSet := v.([]zone.Record); isSet {
