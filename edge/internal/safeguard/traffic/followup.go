@@ -65,8 +65,10 @@ type streakKey struct{ host, group string }
 // swap is a change as the node has seen it.
 type swap struct {
 	problem.Swap
-	at    time.Time
-	sites map[string]bool // see Change.editedSites
+	at     time.Time
+	sites  map[string]bool // see Change.editedSites
+	narrow *symptoms       // nil if it can cause any failure
+	tested bool            // it has served such requests, and is followed only because later changes were narrow
 }
 
 func swapBetween(before, after *edge.View) problem.Swap {
@@ -108,7 +110,7 @@ func (r *Recorder) follow(c Change, before, after *edge.View) {
 	s := r.state(c.Before)
 	samples, _ := r.Samples(c.Before)
 	f := &followUp{zone: c.After.Config.ID, name: c.Name(), streaks: map[streakKey]*streak{}}
-	f.change = swap{swapBetween(before, after), r.now(), c.editedSites()}
+	f.change = swap{Swap: swapBetween(before, after), at: r.now(), sites: c.editedSites(), narrow: c.symptoms()}
 	f.recent = []swap{f.change}
 	earlier := s.followUp.Load()
 	f.learn(c, samples, s.entries(), s.history.all())
@@ -288,9 +290,11 @@ func (f *followUp) inherit(earlier *followUp) {
 		case s != nil:
 			for _, c := range old.changes {
 				untested := !old.tested && !old.worked.After(c.at) && f.change.at.Sub(c.at) < longestFollow
-				// A change of another site does not take the place of this one.
-				isStillFollowed := f.change.spares(key.host) && f.change.at.Sub(c.at) < followTime
-				if (untested || isStillFollowed) && !c.spares(key.host) && len(s.changes) < problem.MaxSwaps {
+				// Neither a change of another site nor a narrow one takes the place of this one.
+				elsewhere := f.change.spares(key.host)
+				isStillFollowed := (elsewhere || f.change.narrow != nil) && f.change.at.Sub(c.at) < followTime
+				if (untested || isStillFollowed) && !c.spares(key.host) && s.hasRoomFor(c) {
+					c.tested = c.tested || (!untested && !elsewhere)
 					s.changes = append(s.changes, c)
 				}
 			}

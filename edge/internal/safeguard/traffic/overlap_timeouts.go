@@ -25,7 +25,7 @@ func (c Change) editsOnlyTimeouts() bool {
 // request ends, its delay counts against claimant.
 func (v *Visit) deferToEarlier(claimant *watchedRequest) {
 	for _, w := range v.watched[:slices.Index(v.watched, claimant)] {
-		if w.changed && !w.zone.released.Load() {
+		if w.changed && w.zone.handling().onlyTimeouts {
 			w.update(func() { w.ignored, w.deferred = true, true })
 		}
 	}
@@ -44,7 +44,7 @@ func (v *Visit) settleTimeouts(status int) {
 	for _, w := range v.watched {
 		if w.deferred || claimed {
 			w.update(func() { w.ignored = claimed })
-			claimed = failed
+			claimed = claimed || (failed && !w.zone.released.Load())
 		}
 	}
 }

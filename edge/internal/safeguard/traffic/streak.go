@@ -2,7 +2,6 @@ package traffic
 
 import (
 	"net/netip"
-	"slices"
 	"strings"
 	"time"
 
@@ -138,7 +137,7 @@ func (s *streak) regression(host string, now time.Time) (_ problem.Regression, d
 	if s.alarmedAt.IsZero() || now.Sub(s.alarmedAt) < alarmDelay || s.isExplained() {
 		return problem.Regression{}, false
 	}
-	suspects := slices.DeleteFunc(slices.Clone(s.changes), func(c swap) bool { return c.spares(host) })
+	suspects := s.suspects(host)
 	if len(suspects) == 0 {
 		return problem.Regression{}, false
 	}
