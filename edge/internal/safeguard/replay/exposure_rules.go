@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -55,10 +56,26 @@ func (z *zoneRun) checkLiftedRule(index int, expression string, hosts []string, 
 			*budget--
 			r := pageRequest(strings.Replace(host, "*", "any", 1), literal[1])
 			f, guard := z.exposureOf(r)
-			if guard != nil && guard.Phase == zone.PhaseCustom && guard.Index == index && !Missing(z.lowestStatus(&r)) {
+			if guard != nil && guard.Phase == zone.PhaseCustom && guard.Index == index && !z.isMissingBelow(&r) {
 				z.add(f)
 				return
 			}
 		}
 	}
+}
+
+// isMissingBelow reports whether the origin has responded to samples at or below the path of r, and has
+// found none of them.
+func (z *zoneRun) isMissingBelow(r *traffic.Request) bool {
+	missing := Missing(z.lowestStatus(r)) // fills z.statuses
+	for key, status := range z.statuses {
+		if host, path := key[1], key[2]; host != r.Host || !strings.HasPrefix(path, r.Path) {
+			continue
+		}
+		if !Missing(status) {
+			return false
+		}
+		missing = true
+	}
+	return missing
 }

@@ -277,6 +277,14 @@ func (f *followUp) inherit(earlier *followUp) {
 	f.recent = append(f.recent, earlier.recent[:min(len(earlier.recent), problem.MaxSwaps-1)]...)
 	for key, old := range earlier.streaks {
 		s := f.streaks[key]
+		beginsToFail := old.now.Failed > 0 && old.alarmedAt.IsZero()
+		if beginsToFail && f.change.narrow != nil && (s != nil || len(f.streaks) < 2*maxZoneFollowed) {
+			// These failures have raised no alarm yet, and never would if they became the baseline.
+			s = new(*old)
+			s.changes, s.tested = []swap{f.change}, false
+			f.streaks[key] = s
+			f.failing.Add(1)
+		}
 		switch {
 		case !old.alarmedAt.IsZero():
 			// The samples now show these failures, so a new baseline would make them look usual.
