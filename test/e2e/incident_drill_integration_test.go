@@ -78,7 +78,7 @@ var incidentFaults = []incidentFault{
 		block:  func(in *incident) { in.queueBehindTrial(0) },
 		strike: (*incident).awaitTrial,
 	},
-	{name: "freeze", sample: "wrong record", fallback: byOperator, block: func(in *incident) { in.gdn("change", "freeze") }},
+	{name: "freeze", sample: "wrong origin", fallback: byOperator, block: func(in *incident) { in.gdn("change", "freeze") }},
 	{
 		name: "1000 queued", fallback: byOperator, plainUndos: interruptions,
 		block:  func(in *incident) { in.queueBehindTrial(1000) },

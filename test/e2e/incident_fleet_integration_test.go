@@ -277,7 +277,10 @@ func (in *incident) canSave() bool {
 
 func (in *incident) fillDatabase() (repair func()) {
 	free := in.fillDisk()
-	testwait.Until(in.t, "the database has used the space inside its files", func() bool { return !in.canSave() })
+	testwait.Until(in.t, "the database has used the space inside its files", func() bool {
+		in.fillDisk() // SQLite returns space when it shortens its log
+		return !in.canSave()
+	})
 	return func() {
 		free()
 		testwait.Until(in.t, "the database accepts writes", in.canSave)

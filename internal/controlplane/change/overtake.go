@@ -22,7 +22,7 @@ func (c *Change) Overwrites(before, after *snapshot.Snapshot) (*Reason, error) {
 		case content.Remove, next == nil:
 			return OvertakenIn("zone " + ref.Name.String()), nil
 		}
-		item, err := content.overwrites(old, next)
+		item, err := content.overwrites(c.Kind, old, next)
 		if err != nil {
 			return nil, err
 		}
@@ -53,7 +53,7 @@ func OvertakenIn(what string) *Reason {
 }
 
 // overwrites returns an item that differs between old and next, and that content would change again.
-func (content ZoneContent) overwrites(old, next *zone.Zone) (*Item, error) {
+func (content ZoneContent) overwrites(kind Kind, old, next *zone.Zone) (*Item, error) {
 	was, is := ItemsOf(old), ItemsOf(next)
 	writes, resolved := content.Edits, true
 	if content.Ops != nil {
@@ -76,11 +76,26 @@ func (content ZoneContent) overwrites(old, next *zone.Zone) (*Item, error) {
 			return nil, err
 		}
 		agrees := resolved && e.ServesAs(e.After, decided)
-		if !e.ServesAs(earlier, decided) && !agrees {
+		if agrees || e.ServesAs(earlier, decided) {
+			continue
+		}
+		// An undo writes only its own fields, and any other change the whole item.
+		if kind != KindRevert || !e.mergesAfter(old, next, earlier, decided) {
 			return &e.Item, nil
 		}
 	}
 	return nil, nil
+}
+
+// mergesAfter reports whether the step from old to next, which turned the item from earlier into
+// decided, has either done what e does or left e's fields alone.
+func (e Edit) mergesAfter(old, next *zone.Zone, earlier, decided Value) bool {
+	if alone, ok := e.Merge(earlier); ok && e.ServesAs(alone.After, decided) {
+		return true
+	}
+	_, fits := e.Merge(decided)
+	undone, err := FieldsOf(Inverse([]Edit{e})...)
+	return fits && err == nil && slices.Equal(undone.StatesIn(old), undone.StatesIn(next))
 }
 
 // NamedItems returns an edit without values for each item that the operations write.
