@@ -75,7 +75,8 @@ func (a *app) holdCommand(req *node.HoldRequest, cmd *cobra.Command) *cobra.Comm
 	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation")
 	cmd.Args = args(0, 1)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if req.Undo != 0 && req.Version != 0 || req.List && req.Undo+req.Version != 0 {
+		one, all := req.Undo != 0, req.Version != 0
+		if (one && all) || (req.List && (one || all)) {
 			return usagef(cmd, "give only one of --list, --undo and --version")
 		}
 		dir, err := a.localServerDir(args)

@@ -19,7 +19,7 @@ func TestBakeUndoesATimeoutButNotTheMoveBeforeIt(t *testing.T) {
 		b := startBake(t, "30m", 2)
 		var delay atomic.Int64
 		b.publish(site(b.f.Serve(":0", func(w http.ResponseWriter, _ *http.Request) {
-			elapse(time.Duration(delay.Load()))
+			<-time.After(time.Duration(delay.Load()))
 			_, _ = w.Write([]byte("third"))
 		})))
 		b.rollout = b.f.Rollout(api.CurrentRollout).ID
@@ -34,7 +34,7 @@ func TestBakeUndoesATimeoutButNotTheMoveBeforeIt(t *testing.T) {
 		delay.Store(int64(110 * time.Millisecond))
 		for end := time.Now().Add(time.Minute); b.visit("/page") != "third"; {
 			if time.Now().After(end) {
-				t.Fatal("the timeout was not rolled back alone")
+				t.Fatalf("the timeout was not rolled back alone: move %+v, timeout %+v", b.bake().Rollbacks, b.f.Rollout(api.CurrentRollout).Evidence.Bake.Rollbacks)
 			}
 		}
 		delay.Store(0)

@@ -268,11 +268,14 @@ func TestNoRaceWarningOutlastsOtherChanges(t *testing.T) {
 		f.edit("1", broken)
 		f.Publish()
 
-		// A trial that is reverted is no suspect. The rule is, because no editor has come since.
+		// A trial that is reverted is no suspect. Nor is a block, which cannot cause a 413. The setting
+		// is, because no editor has come since.
 		f.breakOrigin("2")
 		f.gdn(exitReverted, "apply", "--safe")
 		f.gdn(exitGood, "discard", rig.Zone)
 		f.block(`http.path == "/unused"`)
+		f.Publish()
+		f.gdn(exitGood, "settings", "set", rig.Zone, "compression=on")
 		f.Publish()
 		elapse(31 * time.Minute)
 		f.Disconnect(f.Nodes[0].Name)
@@ -280,9 +283,9 @@ func TestNoRaceWarningOutlastsOtherChanges(t *testing.T) {
 		elapse(time.Minute)
 		f.Reconnect(f.Nodes[0].Name)
 		elapse(time.Minute)
-		f.wantFailure("after change v4, but v2 can be the cause too")
+		f.wantFailure("after change v5, but v2 can be the cause too")
 
-		f.gdn(exitGood, "undo", "v4")
+		f.gdn(exitGood, "undo", "v5")
 		f.wantFailure("to undo it: gdn undo v2")
 		f.edit("1", f.Origin("page"))
 		f.Publish()

@@ -238,15 +238,15 @@ func (v *Visit) Decided(z *edge.Zone, d *decision.Decision) {
 		}
 		w.work, w.runsFunction = work, changed && d.Function != ""
 		w.update(func() { w.changed = changed })
+		claims := changed && !w.zone.released.Load()
 		switch {
-		case !changed, w.zone.released.Load():
-		case !w.zone.handling().onlyTimeouts:
-			claimed = true
+		case changed && !w.zone.handling().onlyTimeouts:
+			claimed = claims
 			v.deferToEarlier(w)
-		case timed: // among changes of timeouts, the newest is responsible
+		case timed: // only a change that alters the request can take it from a later timeout
 			w.update(func() { w.changed, w.ignored = false, true })
 		default:
-			timed = true
+			timed = claims
 		}
 	}
 }

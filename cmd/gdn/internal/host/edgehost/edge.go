@@ -144,7 +144,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 	agent := node.Config{
 		Source: newFencedSource(e), Host: e, Keys: e.cfg.PublicKeys, Dir: e.state, Interval: e.cfg.Interval, Wait: e.cfg.Wait,
 		Logger: e.cfg.Logger, Now: e.cfg.Now, Pools: e.poolReport, SendBack: e.source.SendBack, MaxPreviews: maxPreviews,
-		PrepareHeld: e.prepare,
+		PrepareHeld: compiler{e}.prepare,
 		Build: &nodeproto.Build{
 			Version: host.Version(), Features: feature.Names(), Recipients: e.cfg.SecretIdentities.recipients,
 			ServesDNS: e.cfg.DNSAddr != Off, Addresses: e.cfg.ServiceAddresses, Memory: cmp.Or(e.cfg.Memory, memory.HeapLimit()),
@@ -257,10 +257,13 @@ func (e *Edge) failWith(err error) {
 
 // Prepare implements node.Host. It compiles c, reusing unchanged parts of the live view.
 func (e *Edge) Prepare(ctx context.Context, c *seal.Candidate, epoch, generation uint64) (node.Prepared, error) {
-	return e.prepare(ctx, c.Snapshot(), epoch, generation)
+	return compiler{e}.prepare(ctx, c.Snapshot(), epoch, generation)
 }
 
-func (e *Edge) prepare(ctx context.Context, s *snapshot.Snapshot, epoch, generation uint64) (node.Prepared, error) {
+// compiler prepares both signed snapshots and those that a hold derives from them.
+type compiler struct{ *Edge }
+
+func (e compiler) prepare(ctx context.Context, s *snapshot.Snapshot, epoch, generation uint64) (node.Prepared, error) {
 	begun := e.cfg.Now()
 	view, err := edge.Compile(e.live.Load(), s, generation, e.compileOptions(epoch))
 	if err == nil {
@@ -273,7 +276,7 @@ func (e *Edge) prepare(ctx context.Context, s *snapshot.Snapshot, epoch, generat
 		"version", view.Version(), "zones", view.Len(), "took", e.cfg.Now().Sub(begun).Round(time.Microsecond))
 	e.managed.prepare(ctx)
 	e.files.releases.Prepared(e.live.Load(), view)
-	return compiled{e, view, generation, e.prepareAliases(ctx, view)}, nil
+	return compiled{e.Edge, view, generation, e.prepareAliases(ctx, view)}, nil
 }
 
 func (e *Edge) compileOptions(epoch uint64) edge.Options {
