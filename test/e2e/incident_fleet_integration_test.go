@@ -278,7 +278,7 @@ func (in *incident) canSave() bool {
 func (in *incident) fillDatabase() (repair func()) {
 	free := in.fillDisk()
 	testwait.Until(in.t, "the database has used the space inside its files", func() bool {
-		in.fillDisk() // SQLite returns space when it shortens its log
+		in.fillDisk() // in case the database has returned some space
 		return !in.canSave()
 	})
 	return func() {
