@@ -44,8 +44,9 @@ type kind struct {
 	id        string
 	singleton bool
 	get       func(z *zone.Zone, name string) Value
-	// set replaces the field of z, whose map other zones may share.
-	set func(z *zone.Zone, name string, v Value)
+	set       func(z *zone.Zone, name string, v Value)
+	// unshare gives z its own map, so that set changes no other zone. It is nil for a singleton.
+	unshare func(z *zone.Zone)
 	// differing visits the objects that are not identical in both zones.
 	differing func(before, after *zone.Zone, visit visitor)
 	decode    func(text []byte) (Value, error)
@@ -82,18 +83,20 @@ func named[K comparable, V any](id string, key func(string) K, field func(*zone.
 	k := kind{id: id, decode: decode[V]}
 	k.get = func(z *zone.Zone, name string) Value { return lookup(z, key(name)) }
 	k.set = func(z *zone.Zone, name string, v Value) {
-		objects := map[K]V{}
-		maps.Copy(objects, *field(z))
-		if v == nil {
-			delete(objects, key(name))
-		} else {
-			objects[key(name)] = v.(V)
+		objects := field(z)
+		switch {
+		case v == nil:
+			delete(*objects, key(name))
+		case *objects == nil:
+			*objects = map[K]V{key(name): v.(V)}
+		default:
+			(*objects)[key(name)] = v.(V)
 		}
-		if len(objects) == 0 {
-			objects = nil
+		if len(*objects) == 0 {
+			*objects = nil
 		}
-		*field(z) = objects
 	}
+	k.unshare = func(z *zone.Zone) { *field(z) = maps.Clone(*field(z)) }
 	k.differing = func(before, after *zone.Zone, visit visitor) {
 		keys := map[string]K{}
 		for k, v := range *field(before) {

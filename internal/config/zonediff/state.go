@@ -78,6 +78,11 @@ func Overall(states []State) State {
 // unclear, and those whose object would become invalid. Only a build checks references between objects.
 func (es Edits) Revert(z *zone.Zone) (result *zone.Zone, conflicts Edits) {
 	result = new(*z)
+	for _, k := range kinds {
+		if !k.singleton {
+			k.unshare(result)
+		}
+	}
 	sets := map[Object][]zone.Record{}
 	for _, group := range es.ByObject() {
 		o := group[0].Object
