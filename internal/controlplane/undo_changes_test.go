@@ -318,7 +318,7 @@ func TestConflictOfAnUndoNamesCommandsThatWork(t *testing.T) {
 		}
 		_, err = u.plane.Undo().Undo(ctx, u.operator, undo.Request{Change: first.ID, DryRun: true})
 		why := reasonIn(u.t, err, change.CodeConflict)
-		commands := regexp.MustCompile(`gdn undo (\S+)`).FindAllStringSubmatch(why.Message, -1)
+		commands := regexp.MustCompile(`gdn undo ([\w-]+)`).FindAllStringSubmatch(why.Message, -1)
 		if len(commands) != 4 || commands[0][1] != fmt.Sprint("v", third) {
 			u.t.Fatalf("the conflict: %v", why)
 		}

@@ -75,20 +75,6 @@ func (g gdn) join() node {
 	return n
 }
 
-func (n node) visitFrom(t testing.TB, client net.IP, path string) {
-	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: client}}
-	transport := http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true}
-	req, err := http.NewRequest("GET", "http://"+n.http+path, nil)
-	check(t, err)
-	req.Host = "www.example.com"
-	resp, err := transport.RoundTrip(req)
-	check(t, err)
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		t.Fatalf("GET %s: %s", path, resp.Status)
-	}
-}
-
 // generateBurst sends updates at once, and returns a change that several of them share.
 func generateBurst(g gdn, n node) object {
 	t := g.t

@@ -1,0 +1,68 @@
+//go:build integration
+
+package compat
+
+import (
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// The database recognises these edits by fingerprints that the last release has computed.
+func TestIntegrationStoredRefusalAndRollbackStillNeedConsent(t *testing.T) {
+	t.Parallel()
+	origin := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer origin.Close()
+	g := newGDN(t, lastRelease.binary(t))
+	g = g.with(g.bootstrap(sqliteURL)...).with(allowOrigins).at(freeAddr(t))
+	stop := g.serve(sqliteURL)
+	n := g.addNode("edge", "")
+	g.run("site add www.example.com --no-tls --origin " + origin.URL)
+	g.run("zone create undone.example")
+	g.run(applyDirect)
+	g.run("settings set undone.example hsts=1h")
+	g.run(applyDirect)
+	g.run("rollback --zone undone.example --emergency")
+	for client := range byte(8) {
+		n.visitFrom(t, net.IPv4(127, 9, client, 1), "/")
+	}
+	writeFile(t, g.dir, "rules.yaml", "rules: [{expression: 'true', action: block}]\n")
+	g.run("rules set example.com custom rules.yaml")
+	wantRefusals := func() {
+		t.Helper()
+		for zone, effect := range map[string]string{"example.com": "blocked", "undone.example": "rolled back"} {
+			out, err := g.try("apply --safe --zone " + zone)
+			if err == nil || !strings.Contains(out+err.Error(), effect) || !strings.Contains(err.Error(), "--accept") {
+				t.Fatalf("%s does not need consent to %q: %v\n%s", zone, effect, err, out)
+			}
+		}
+	}
+	wantRefusals()
+	n.stop()
+	stop()
+
+	g.binary = current(t)
+	g.with("GUARDYN_DATABASE_URL=" + sqliteURL).run("migrate")
+	defer g.serve(sqliteURL)()
+	check(t, os.RemoveAll(filepath.Join(g.dir, "edge"))) // so that replay has no samples with which to find the harm again
+	defer g.startNode("edge").stop()
+	wantRefusals()
+}
+
+func (n node) visitFrom(t testing.TB, client net.IP, path string) {
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: client}}
+	transport := http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true}
+	req, err := http.NewRequest("GET", "http://"+n.http+path, nil)
+	check(t, err)
+	req.Host = "www.example.com"
+	resp, err := transport.RoundTrip(req)
+	check(t, err)
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		t.Fatalf("GET %s: %s", path, resp.Status)
+	}
+}
