@@ -174,7 +174,7 @@ func TestApplyAsksOnATerminal(t *testing.T) {
 		}
 		for flag, wantSafe := range map[string]bool{"--message=plain": true, "--safe=false": false, "--direct": false, "--accept-disruption": false} {
 			f.gdn(exitGood, "record", "add", rig.Zone, "n", "TXT", "with"+flag)
-			exit, out := terminal(t.Context(), strings.NewReader(""), flag)
+			exit, out := terminal(t.Context(), strings.NewReader(""), flag, "-v")
 			if exit != exitGood || strings.Contains(out, "published directly") != wantSafe {
 				t.Errorf("%s: exit code %d:\n%s", flag, exit, out)
 			}
