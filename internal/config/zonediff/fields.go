@@ -93,7 +93,7 @@ func (es *Edits) addField(e Edit, key string) {
 		return
 	}
 	comesOrGoes := e.Before == nil || e.After == nil
-	if s := shapeOf(example); s == indivisible || s == part && comesOrGoes {
+	if s := shapeOf(example); s == indivisible || (s == part && comesOrGoes) {
 		*es = append(*es, e)
 		return
 	}

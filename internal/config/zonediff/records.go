@@ -126,7 +126,7 @@ func (t recordTracker) revertField(set []zone.Record, e Edit) {
 	f, before, after := e.recordField(), e.Before.(zone.Record), e.After.(zone.Record)
 	for i, r := range set {
 		_, known := findRecord(t.after, r.Content)
-		if r.Content == after.Content || !known && f.of(r) == f.of(after) {
+		if r.Content == after.Content || (!known && f.of(r) == f.of(after)) {
 			f.copy(&set[i], before)
 		}
 	}

@@ -59,7 +59,7 @@ func (l *ruleList) resembles(i int, other *ruleList, j int) bool {
 func allOccurIn(operands, others []string) bool {
 	for _, text := range operands {
 		// Every path contains "/", so a single character has to be the whole operand.
-		contains := func(other string) bool { return other == text || len(text) > 1 && strings.Contains(other, text) }
+		contains := func(other string) bool { return other == text || (len(text) > 1 && strings.Contains(other, text)) }
 		if !slices.ContainsFunc(others, contains) {
 			return false
 		}
