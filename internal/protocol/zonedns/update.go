@@ -2,6 +2,7 @@ package zonedns
 
 import (
 	"net/netip"
+	"strings"
 
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -36,4 +37,13 @@ func (s *State) Position() StatePosition {
 func (s *State) Reached(p StatePosition) bool {
 	head := Head{Epoch: p.Epoch, Generation: p.Generation}
 	return !head.After(s.Head.Epoch, s.Head.Generation) && s.Updates.Lineage.Has(p.Log)
+}
+
+// AuthorPrefix starts the name of a TSIG key as the author of a change or version.
+const AuthorPrefix = "tsig:"
+
+// IsUpdateAuthor reports whether a version by this author holds nothing but dynamic updates.
+func IsUpdateAuthor(author string) bool {
+	isEmail := strings.Contains(author, "@")
+	return strings.HasPrefix(author, AuthorPrefix) && !isEmail
 }
