@@ -38,9 +38,8 @@ func (s *session) planCheck(ctx context.Context, p *recurring, d *runner.Declare
 	}
 	if d.Request != nil {
 		p.host, p.requests = d.Request.Host, []traffic.Request{*d.Request}
-		stillAffected := s.whileAffected(p)
-		p.applies = func(live *edge.Zone, amended bool) bool {
-			return live.Config.Settings.Checks[d.Label] == d.Check && stillAffected(live, amended)
+		p.applies = func(live *edge.Zone, _ bool) bool {
+			return live.Config.Settings.Checks[d.Label] == d.Check
 		}
 	}
 	if !d.UnchangedBy(c) {

@@ -61,6 +61,7 @@ type recurring struct {
 	applies func(live *edge.Zone, amended bool) bool
 	// requests holds what the probe sends, if it is an HTTP probe.
 	requests []traffic.Request
+	pool     string // set for the probe of a pool
 	// failsWithout, if not nil, reports whether the probe fails without the change too.
 	failsWithout func(context.Context) bool
 
@@ -125,7 +126,7 @@ func (s *session) planProbes(ctx context.Context, live, candidate *edge.View) {
 	for _, host := range subjects.hosts {
 		page := &frontPage{m: m, host: host, zone: candidate.ZoneFor(host).Config.Name.String(), probedHosts: subjects.hosts}
 		p := add("hosts", "host "+host, host, page.ask)
-		p.host, p.applies, p.unvisited = host, s.whileAffected(p), !visitors.reachesHost(host)
+		p.host, p.unvisited = host, !visitors.reachesHost(host)
 		p.isNew = !hasBackend(live, host)
 		h := handling(p.zone)
 		baselines.Go(func() { s.planFrontPage(ctx, p, page, live, candidate, h) })
@@ -133,6 +134,7 @@ func (s *session) planProbes(ctx context.Context, live, candidate *edge.View) {
 	for _, r := range subjects.pools {
 		p := add("pools", r.String(), r.apex, func(ctx context.Context) error { return m.client.askPool(ctx, r) })
 		p.host, p.unvisited = "*."+r.apex, !visitors.reachesPool(r)
+		p.pool = r.name
 		p.applies = func(live *edge.Zone, amended bool) bool {
 			return !amended || sameProbe(r.pool, live.Config.Pools[r.name])
 		}
@@ -183,7 +185,7 @@ func unamended(_ *edge.Zone, amended bool) bool { return !amended }
 func sameProbe(was, now zone.Pool) bool {
 	edits := zonediff.BetweenValues(zonediff.Object{Kind: zonediff.Pool}, was, now)
 	return !slices.ContainsFunc(edits, func(e zonediff.Edit) bool {
-		return slices.Contains([]string{"origins", "health", "tls", "timeouts"}, e.Path[0])
+		return slices.Contains([]string{"origins", "health", "tls"}, e.Path[0])
 	})
 }
 
@@ -191,14 +193,6 @@ func sameProbe(was, now zone.Pool) bool {
 func whileAliasesStay(z *edge.Zone) func(*edge.Zone, bool) bool {
 	return func(live *edge.Zone, _ bool) bool {
 		return !slices.ContainsFunc(zonediff.Between(z.Config, live.Config), func(e zonediff.Edit) bool { return e.Object.Type.Proxiable() })
-	}
-}
-
-// whileAffected limits an HTTP probe, during the bake, to the last change that can affect it.
-func (s *session) whileAffected(p *recurring) func(*edge.Zone, bool) bool {
-	return func(live *edge.Zone, amended bool) bool {
-		return !amended || s.watch.Phase() != traffic.Confirmed ||
-			!affects(traffic.HandlingOf(traffic.Change{Before: p.zone, After: live}), p.requests)
 	}
 }
 
@@ -285,11 +279,8 @@ func (s *session) runProbes(ctx context.Context) {
 
 // runProbe runs p once. It returns the time until its next run, or zero if it waits for its turn.
 func (s *session) runProbe(ctx context.Context, p *recurring) time.Duration {
-	var err error
 	began := s.m.c.Now()
-	if live, amended := s.watch.Live(p.zone); live != nil && (p.applies == nil || p.applies(live, amended)) {
-		err = s.m.limited(ctx, p.ask)
-	}
+	err := s.askUnlessOvertaken(ctx, p)
 	if err != nil && s.throttled(p, err) {
 		err = nil
 	}

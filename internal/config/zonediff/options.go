@@ -22,6 +22,8 @@ type Option struct {
 	Path string
 	// AddedOrRemoved means that only one version has the site or pool.
 	AddedOrRemoved bool
+
+	lengthened bool // a duration has grown
 }
 
 // Options holds the edited options of one zone.
@@ -67,6 +69,7 @@ func optionsOf(object Object, before, after Value) (all Options) {
 			continue
 		}
 		o := Option{Row: e.Row, Scope: cmp.Or(e.Row.Holds, e.Scope), AddedOrRemoved: before == nil || after == nil}
+		o.lengthened = e.lengthens()
 		switch object.Kind {
 		case Pool:
 			o.Pool = object.Name

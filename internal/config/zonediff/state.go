@@ -110,8 +110,19 @@ func (es Edits) Revert(z *zone.Zone) (result *zone.Zone, conflicts Edits) {
 
 // RevertValue is like Revert for the edits of one object, and a later value of it.
 func (es Edits) RevertValue(later Value) (result Value, conflicts Edits) {
+	result, conflicts, _ = es.revertValue(later)
+	return result, conflicts
+}
+
+// WhyInvalid returns what would be wrong with a later value of the edits' object without them, or nil.
+func (es Edits) WhyInvalid(later Value) error {
+	_, _, invalid := es.revertValue(later)
+	return invalid
+}
+
+func (es Edits) revertValue(later Value) (result Value, conflicts Edits, invalid error) {
 	if len(es) == 0 {
-		return later, nil
+		return later, nil, nil
 	}
 	t := es[0].track(later)
 	var live Edits
@@ -124,13 +135,35 @@ func (es Edits) RevertValue(later Value) (result Value, conflicts Edits) {
 		}
 	}
 	if len(live) == 0 {
-		return later, conflicts
+		return later, conflicts, nil
 	}
 	result, err := normalize(t.revert(live))
 	if err != nil {
-		return later, append(conflicts, live...)
+		return later, append(conflicts, live...), err
 	}
-	return result, conflicts
+	return result, conflicts, nil
+}
+
+// UndoneBy reports whether next has the earlier value of every edit, or whether the step from current to
+// next does to the edited objects what Revert does. Either zone may be nil.
+//
+// The states alone cannot always show that. Suppose that a change adds "block /cart", and a later one
+// "block /cart/old". Once the first rule is gone, the second looks like an edit of it.
+func (es Edits) UndoneBy(current, next *zone.Zone) bool {
+	if next == nil {
+		return false
+	}
+	for _, group := range es.ByObject() {
+		o := group[0].Object
+		if Overall(group.StatesInValue(o.In(next))) == Reversed {
+			continue
+		}
+		reverted, conflicts := group.RevertValue(o.In(current))
+		if current == nil || len(conflicts) > 0 || len(BetweenValues(o, reverted, o.In(next))) > 0 {
+			return false
+		}
+	}
+	return true
 }
 
 // compare returns the state of an edit of a value that cannot be divided.

@@ -57,14 +57,13 @@ func (z *bakedZone) follow(live *zone.Zone) {
 		z.replaced, z.undone = true, wasUndone
 		return
 	}
-	states := z.edits.StatesIn(live)
 	var left zonediff.Edits
-	for i, state := range states {
+	for i, state := range z.edits.StatesIn(live) {
 		if state.Remains() {
 			left = append(left, z.edits[i])
 		}
 	}
-	reverted := live != nil && (zonediff.Overall(states) == zonediff.Reversed || z.wasReverted(previous, live))
+	reverted := z.edits.UndoneBy(previous, live)
 	z.replaced = live == nil || len(left) == 0 || reverted
 	z.undone = z.replaced && (wasUndone || reverted)
 	z.dnsOnly = slices.ContainsFunc(z.edits, affectsHTTP) && !slices.ContainsFunc(left, affectsHTTP)
@@ -78,22 +77,6 @@ func (z *bakedZone) follow(live *zone.Zone) {
 }
 
 func affectsHTTP(e zonediff.Edit) bool { return change.Item(e.Object).AffectsHTTP() }
-
-// wasReverted reports whether the step from previous to live has done to the edited objects what a
-// revert does. The states alone cannot show that if a later rule has moved into the place of one.
-func (z *bakedZone) wasReverted(previous, live *zone.Zone) bool {
-	if previous == nil {
-		return false
-	}
-	for _, edits := range z.edits.ByObject() {
-		o := edits[0].Object
-		reverted, conflicts := edits.RevertValue(o.In(previous))
-		if len(conflicts) > 0 || len(zonediff.BetweenValues(o, reverted, o.In(live))) > 0 {
-			return false
-		}
-	}
-	return true
-}
 
 // follow compares the bake's zones with the live version, and reports whether any has changed.
 func (s *bake) follow(live *snapshot.Snapshot, generation uint64) (changed bool) {

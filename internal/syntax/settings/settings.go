@@ -25,6 +25,8 @@ type Setting struct {
 	Affects  Effect
 	Replay   Replay
 	Concerns Requests
+	// Causes narrows the failures that follow from Affects; see Symptoms.
+	Causes Symptom
 	// Feature names what a node must support if the field is set. It never changes. Only the
 	// options of the first release have none.
 	Feature string

@@ -133,15 +133,27 @@ func (s *Source) addItem(name string) editor {
 // sameObjects sets fields that no drill uses, to values that no visitor notices.
 func (s *Source) sameObjects(before, after *zone.Zone) (all []intent) {
 	timeout := zone.Duration(time.Duration(100+s.random.IntN(100)) * time.Second)
+	poolEdits := []func(*zone.Pool){
+		func(p *zone.Pool) { p.Timeouts.KeepAlive = timeout },
+		func(p *zone.Pool) { p.Timeouts.Write = timeout },
+		func(p *zone.Pool) { p.SlowStart = zone.Duration(time.Second) },
+		func(p *zone.Pool) { p.MaxRequests = 900_000 },
+	}
+	siteEdits := []func(*zone.LoadBalancer){
+		func(b *zone.LoadBalancer) { b.Timeouts.Write = timeout },
+		func(b *zone.LoadBalancer) { b.Timeouts.Read = timeout },
+		func(b *zone.LoadBalancer) { b.MaintenanceRetryAfter = timeout },
+		func(b *zone.LoadBalancer) { b.ErrorPages = map[string]string{"504": "<p>Try again later."} },
+	}
+	chosen := s.random.Perm(len(poolEdits))
 	for _, name := range edited(before.Pools, after.Pools) {
 		all = append(all, setFields(after, "pool", name, func(z *zone.Zone) zone.Pool { return z.Pools[name] },
-			func(p *zone.Pool) { p.Timeouts.KeepAlive = timeout },
-			func(p *zone.Pool) { p.Timeouts.Write = timeout })...)
+			poolEdits[chosen[0]], poolEdits[chosen[1]])...)
 	}
+	chosen = s.random.Perm(len(siteEdits))
 	for _, host := range edited(before.LoadBalancers, after.LoadBalancers) {
 		all = append(all, setFields(after, "load_balancer", host.String(), func(z *zone.Zone) zone.LoadBalancer { return z.LoadBalancers[host] },
-			func(b *zone.LoadBalancer) { b.Timeouts.Write = timeout },
-			func(b *zone.LoadBalancer) { b.Timeouts.Read = timeout })...)
+			siteEdits[chosen[0]], siteEdits[chosen[1]])...)
 	}
 	if !reflect.DeepEqual(before.CachePolicy, after.CachePolicy) {
 		all = append(all, setFields(after, "cache_policy", "", func(z *zone.Zone) zone.CachePolicy { return z.CachePolicy },

@@ -275,7 +275,7 @@ func TestNoRaceWarningOutlastsOtherChanges(t *testing.T) {
 		f.gdn(exitGood, "discard", rig.Zone)
 		f.block(`http.path == "/unused"`)
 		f.Publish()
-		f.gdn(exitGood, "settings", "set", rig.Zone, "compression=on")
+		f.gdn(exitGood, "settings", "set", rig.Zone, "normalize_urls=on")
 		f.Publish()
 		elapse(31 * time.Minute)
 		f.Disconnect(f.Nodes[0].Name)

@@ -320,7 +320,7 @@ func (z *ZoneWatch) countHandshake(counts *hostCounts, c class, client netip.Add
 func (z *ZoneWatch) hanging(now time.Time) map[string][]*outcome {
 	all := map[string][]*outcome{}
 	for r := range z.inFlight {
-		if waited := r.waitedUntil(now); r.active && !r.ignored && stepsReached(waited) > 1 {
+		if waited := r.waitedUntil(now); r.active && r.isCounted() && stepsReached(waited) > 1 {
 			z.learn()
 			// A decision of the node counts when the request ends.
 			pending := watchedRequest{

@@ -49,7 +49,7 @@ func ReportEnding(v *Visit, e *Ending) {
 	if f == nil || v.start.Before(f.change.at) {
 		return
 	}
-	result := ending{subject: s, status: e.Status, loops: v.looped, at: e.At}
+	result := ending{subject: s, address: e.Client, symptom: v.symptom(e.Status), status: e.Status, loops: v.looped, at: e.At}
 	result.signedIn = credential.InRequest(e.Request.Header, "", nil)
 	switch d := e.Decision; {
 	case e.Status < http.StatusBadRequest:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/learned"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -84,10 +86,12 @@ func (s swap) spares(host string) bool {
 // ending is a finished request.
 type ending struct {
 	subject
-	status int
-	loops  bool
-	cause  string // the rule or setting that turned the request away, if any
-	byRule bool   // a rule has blocked or limited the request
+	address netip.Addr // of the client, in full
+	symptom settings.Symptom
+	status  int
+	loops   bool
+	cause   string // the rule or setting that turned the request away, if any
+	byRule  bool   // a rule has blocked or limited the request
 	// telling is set for a failure that counts even if no such request has been seen before.
 	telling bool
 	// decisive is set for a failure that needs no others to raise an alarm.

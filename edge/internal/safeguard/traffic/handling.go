@@ -21,25 +21,26 @@ type Handling struct {
 	change Change
 	all    bool // the change affects requests before any rule runs
 	tls    bool // it can affect a handshake
-	// onlyTimeouts means that it can cut requests short, but not alter them.
-	onlyTimeouts bool
-	// The names of the pools and load balancers that differ, and of the addresses that can.
-	pools            map[string]bool
-	balancers, moved nameSet
+	// What the edits of each pool and load balancer can cause.
+	pools, balancers map[string]settings.Symptom
+	moved            nameSet // the names whose addresses can differ
 	sites            siteEdits
 }
 
 // nameSet holds domain names. A wildcard stands for all names below its parent.
 type nameSet map[string]bool
 
-func (s nameSet) has(name string) bool {
-	for pattern, more := name, len(s) > 0; more; pattern = "*." + name {
-		if s[pattern] {
-			return true
+func (s nameSet) has(name string) bool { return closest(s, name) }
+
+// closest returns the entry of a name, or else that of the closest wildcard above it.
+func closest[V comparable](byName map[string]V, name string) (none V) {
+	for pattern, more := name, len(byName) > 0; more; pattern = "*." + name {
+		if v := byName[pattern]; v != none {
+			return v
 		}
 		_, name, more = strings.Cut(name, ".")
 	}
-	return false
+	return none
 }
 
 // HandlingOf prepares the comparison of requests under c.
@@ -49,12 +50,14 @@ func HandlingOf(c Change) *Handling {
 	}
 	was, now := c.Before.Config, c.After.Config
 	edits := c.Edits()
-	h := &Handling{change: c, pools: map[string]bool{}, balancers: nameSet{}, moved: c.movedNames(), sites: siteEdits{}}
+	h := &Handling{change: c, moved: c.movedNames(), sites: siteEdits{}}
+	h.pools, h.balancers = map[string]settings.Symptom{}, map[string]settings.Symptom{}
 	h.all = !reflect.DeepEqual(was.Ceilings, now.Ceilings)
 	h.tls = c.changesTLS(edits)
-	h.onlyTimeouts = len(edits) > 0 && c.editsOnlyTimeouts()
 	for name, p := range now.Pools {
-		h.pools[name] = resolvesThrough(p, h.moved)
+		if resolvesThrough(p, h.moved) {
+			h.pools[name] = settings.AnySymptom
+		}
 	}
 	for _, e := range edits {
 		if e.Row.Affects.Any(settings.Forwarding) {
@@ -66,17 +69,18 @@ func HandlingOf(c Change) *Handling {
 
 // addEdit records which requests an edit affects.
 func (h *Handling) addEdit(e zonediff.Option) {
+	now := h.change.After.Config
 	switch row := e.Row; {
 	case e.Pool != "":
-		h.pools[e.Pool] = true
+		h.pools[e.Pool] |= e.SymptomsIn(now)
 	case row.Concerns == settings.Balanced:
-		h.balancers[e.Site.String()] = true
+		h.balancers[e.Site.String()] |= e.SymptomsIn(now)
 	case showsInDecision(row):
-		// differsFrom finds exactly the requests that it affects.
+		// symptomsGiven finds exactly the requests that it affects.
 	case e.Scope == settings.Zone:
 		h.all = true
 	default:
-		h.sites.add(e, h.change.After.Config.LoadBalancers[e.Site])
+		h.sites.add(e, now)
 	}
 }
 
@@ -125,12 +129,18 @@ func (c Change) movedNames() nameSet {
 const maxAliasHops = 16
 
 // Affects reports whether the change can affect the node's own request r, or its handshake.
-func (h *Handling) Affects(r *Request) bool {
-	if h.all || (r.TLSVersion != 0 && h.tls) {
-		return true
+func (h *Handling) Affects(r *Request) bool { return h.Symptoms(r) != 0 }
+
+// Symptoms is like Affects, but returns the failures that the change can cause.
+func (h *Handling) Symptoms(r *Request) settings.Symptom {
+	if r.TLSVersion != 0 && h.tls {
+		return settings.AnySymptom
 	}
-	return h.differs(ownRequest(r, h.change.Name()))
+	return h.symptoms(ownRequest(r, h.change.Name()))
 }
+
+// PoolSymptoms returns the failures that the edits of a pool can cause.
+func (h *Handling) PoolSymptoms(name string) settings.Symptom { return h.pools[name] }
 
 // ownRequest prepares a request that the node has made up for the rules of a zone.
 func ownRequest(r *Request, zoneName string) *decision.Request {
@@ -144,9 +154,13 @@ func ownRequest(r *Request, zoneName string) *decision.Request {
 	return &request
 }
 
-// differs reports whether the change handles r differently. It does not modify r.
-func (h *Handling) differs(r *decision.Request) bool {
-	return h.all || h.differsFrom(r, evaluate(h.change.After, r, nil))
+// symptoms returns the failures of r that the change can cause, or zero if it handles r as before. It does
+// not modify r.
+func (h *Handling) symptoms(r *decision.Request) settings.Symptom {
+	if h.all {
+		return settings.AnySymptom
+	}
+	return h.symptomsGiven(r, evaluate(h.change.After, r, nil))
 }
 
 // evaluate decides on a copy of r.
@@ -157,36 +171,51 @@ func evaluate(z *edge.Zone, r *decision.Request, o decision.Observer) decision.F
 	return f
 }
 
-// differsFrom is like differs, given the handling of r after the change.
-func (h *Handling) differsFrom(r *decision.Request, now decision.Forwarding) bool {
+// symptomsGiven is like symptoms, given the handling of r after the change.
+func (h *Handling) symptomsGiven(r *decision.Request, now decision.Forwarding) settings.Symptom {
 	if h.all {
-		return true
+		return settings.AnySymptom
 	}
 	was := evaluate(h.change.Before, r, nil)
 	a, b := was.Decision, now.Decision
 	switch {
 	case a.Outcome != b.Outcome || a.Status != b.Status || a.Location != b.Location:
-		return true
+		return settings.AnySymptom
 	case a.Outcome != decision.Forward:
-		return false
+		return 0
 	case !decision.SameBackend(was, now) || !decision.SameRequest(was, now) || a.Cache.Bypass != b.Cache.Bypass || a.Cache.Policy != b.Cache.Policy:
-		return true
-	case h.sites.affect(h.change, r), a.MaxBody != b.MaxBody && r.ContentLength < 0:
-		return true
-	case !h.sameAuth(a.Auth, b.Auth), !h.sameAuth(decision.FallbackAuth(a), decision.FallbackAuth(b)):
-		return true
-	case !b.ReachesOrigin():
-		return false
+		return settings.AnySymptom
+	}
+	all := h.sites.symptoms(h.change, r)
+	all |= h.authSymptoms(a.Auth, b.Auth)
+	all |= h.authSymptoms(decision.FallbackAuth(a), decision.FallbackAuth(b))
+	if a.MaxBody != b.MaxBody && r.ContentLength < 0 {
+		all |= settings.TooLarge
+	}
+	if !b.ReachesOrigin() {
+		return all
 	}
 	// Weights, health checks and timeouts decide whether an origin gets the request, and for how long.
 	old, _ := a.Pools(was.Zone, r.Host)
 	pools, record := b.Pools(now.Zone, r.Host)
-	return !slices.Equal(old, pools) || slices.ContainsFunc(pools, func(name string) bool { return h.pools[name] }) ||
-		b.Pool == "" && h.balancers.has(r.Host) || record.Target != "" && h.moved.has(record.Target)
+	if !slices.Equal(old, pools) || (record.Target != "" && h.moved.has(record.Target)) {
+		return settings.AnySymptom
+	}
+	for _, name := range pools {
+		all |= h.pools[name]
+	}
+	if b.Pool == "" {
+		all |= closest(h.balancers, r.Host)
+	}
+	return all
 }
 
-func (h *Handling) sameAuth(was, now []*rules.Rule) bool {
-	return slices.EqualFunc(was, now, func(x, y *rules.Rule) bool {
-		return !h.pools[y.Parameters.Pool] && reflect.DeepEqual(x.Parameters, y.Parameters)
-	})
+func (h *Handling) authSymptoms(was, now []*rules.Rule) (all settings.Symptom) {
+	if !slices.EqualFunc(was, now, func(x, y *rules.Rule) bool { return reflect.DeepEqual(x.Parameters, y.Parameters) }) {
+		return settings.AnySymptom
+	}
+	for _, rule := range now {
+		all |= h.pools[rule.Parameters.Pool]
+	}
+	return all
 }

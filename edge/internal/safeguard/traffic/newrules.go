@@ -37,9 +37,21 @@ func (all newRules) isOld(r *rules.Rule, client netip.Addr) bool {
 	}
 	change, isNew := all[ruleSlot{r.Phase, r.Index}]
 	if isNew && change.clients != nil {
-		return !slices.ContainsFunc(change.clients, func(p netip.Prefix) bool { return p.Contains(client.Unmap()) })
+		return !hasClient(change.clients, client)
 	}
 	return !isNew
+}
+
+func hasClient(ranges []netip.Prefix, client netip.Addr) bool {
+	return slices.ContainsFunc(ranges, func(p netip.Prefix) bool { return p.Contains(client.Unmap()) })
+}
+
+// and combines two successive changes of a rule, which both count.
+func (c ruleChange) and(next ruleChange) ruleChange {
+	if c.clients == nil || next.clients == nil || len(c.clients)+len(next.clients) > maxMoved {
+		return ruleChange{at: next.at}
+	}
+	return ruleChange{next.at, slices.Concat(c.clients, next.clients)}
 }
 
 // after returns the rules that are new once a zone has changed from was to now at the given time.
@@ -59,7 +71,7 @@ func (all newRules) after(was, now *zone.Zone, at time.Time) newRules {
 			case !sameReach || twin < 0:
 				next[ruleSlot{phase, i}] = ruleChange{at: at}
 			case usesEditedList(&r, was, now) && wasNew:
-				next[ruleSlot{phase, i}] = ruleChange{at: at} // both changes count
+				next[ruleSlot{phase, i}] = earlier.and(ruleChange{at, movedClients(&r, was, now)})
 			case usesEditedList(&r, was, now):
 				next[ruleSlot{phase, i}] = ruleChange{at, movedClients(&r, was, now)}
 			case wasNew:

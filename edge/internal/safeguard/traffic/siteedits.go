@@ -72,21 +72,33 @@ func (c Change) editedSites() map[string]bool {
 	return hosts
 }
 
-// siteEdits holds the paths of edited options by the host of their site.
-type siteEdits map[string][]EditedPaths
+// siteEdits holds the edited options by the host of their site.
+type siteEdits map[string][]siteEdit
 
-func (all siteEdits) add(e zonediff.Option, now zone.LoadBalancer) {
-	host := e.Site.String()
-	all[host] = append(all[host], PathsOf(e, now))
+type siteEdit struct {
+	paths  EditedPaths
+	causes settings.Symptom
 }
 
-// affect reports whether one of the edits applies to r, or whether r moves to another site.
-func (all siteEdits) affect(c Change, r *decision.Request) bool {
+func (all siteEdits) add(e zonediff.Option, now *zone.Zone) {
+	host := e.Site.String()
+	all[host] = append(all[host], siteEdit{PathsOf(e, now.LoadBalancers[e.Site]), e.SymptomsIn(now)})
+}
+
+// symptoms returns what the edits that apply to r can cause, or anything if r moves to another site.
+func (all siteEdits) symptoms(c Change, r *decision.Request) (found settings.Symptom) {
 	was, now := decision.SiteOf(c.Before, r.Host), decision.SiteOf(c.After, r.Host)
 	site := cmp.Or(now, was)
 	if site == nil {
-		return false
+		return 0
 	}
-	moved := was != nil && was.Host != site.Host
-	return moved || slices.ContainsFunc(all[site.Host], func(p EditedPaths) bool { return p.Has(r.Path) })
+	if was != nil && was.Host != site.Host {
+		return settings.AnySymptom
+	}
+	for _, e := range all[site.Host] {
+		if e.paths.Has(r.Path) {
+			found |= e.causes
+		}
+	}
+	return found
 }

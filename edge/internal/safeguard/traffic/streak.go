@@ -8,6 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 )
 
 const (
@@ -47,6 +48,8 @@ type run struct {
 	group, cause string
 	status       int // 0 for a loop
 	byRule       bool
+	symptom      settings.Symptom
+	address      netip.Addr
 	calmFor      int // the successes since then
 
 	reported   problem.Regression
@@ -82,6 +85,7 @@ func (s *streak) fail(e *ending, group string) {
 	s.now.Total++
 	s.otherClients = s.otherClients || e.client != s.client
 	s.mayBeFixed, s.byRule, s.calmFor = false, e.byRule, 0
+	s.symptom, s.address = e.symptom, e.address
 	// The cause may share memory with the request.
 	s.failedAt, s.group, s.cause, s.status = e.at, group, strings.Clone(e.cause), e.status
 	if e.loops {
@@ -138,8 +142,8 @@ func (s *streak) regression(host string, now time.Time) (_ problem.Regression, d
 		return problem.Regression{}, false
 	}
 	suspects := s.suspects(host)
-	if len(suspects) == 0 {
-		return problem.Regression{}, false
+	if len(suspects) == 0 { // one unrelated failure must not withdraw a warning
+		return s.reported, !s.reportedAt.IsZero()
 	}
 	if now.Sub(s.reportedAt) < recountInterval {
 		return s.reported, true

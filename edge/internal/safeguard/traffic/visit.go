@@ -16,6 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/events"
 	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 )
 
 // StatusAbandoned is the status of a request whose client left before the response.
@@ -70,8 +71,9 @@ type watchedRequest struct {
 	// crowdedOut is set if another client has used up the last rate limit that matched.
 	crowdedOut bool
 	ignored    bool // a later change is responsible for the request
-	deferred   bool // an earlier one may be; see settleTimeouts
+	excused    bool // another change explains its symptom; see attribute
 
+	causes                              settings.Symptom // the failures that the change can cause
 	local, cached, looped, runsFunction bool
 	reply                               inspection
 	decision                            changedKey // has a signal if the previous view would have served the request
@@ -212,16 +214,15 @@ func (v *Visit) Deciding(r *decision.Request) {
 	v.request, v.deciding = r, v.recorder.now()
 }
 
-// Decided records the decision, and evaluates the request again with the previous view. Only the
-// newest change that handles the request differently can be blamed for its outcome. Requests that an
+// Decided records the decision, and evaluates the request again with the previous view. Only a
+// change that handles the request differently can be blamed for its outcome. Requests that an
 // existing rule already blocked, such as an attack, are not attributed to any.
 func (v *Visit) Decided(z *edge.Zone, d *decision.Decision) {
 	if v.local = d.Outcome != decision.Forward; v.request == nil {
 		return
 	}
-	work, claimed, timed := v.recorder.now().Sub(v.deciding), false, false
+	work, claimed := v.recorder.now().Sub(v.deciding), false
 	for _, w := range v.watched {
-		changed := false
 		switch {
 		case w.original == nil:
 			continue
@@ -229,37 +230,33 @@ func (v *Visit) Decided(z *edge.Zone, d *decision.Decision) {
 			w.update(func() { w.ignored = true })
 		case !v.local && d.HasBackend(z, w.original.Host):
 			v.Provisional = v.Provisional || w.provisional && w.zone.covers(w.counts.name)
-			changed = w.forwardsDifferently(decision.Forwarding{Zone: z, Decision: d, Request: v.request})
+			w.causes = w.symptoms(decision.Forwarding{Zone: z, Decision: d, Request: v.request})
 		case w.decidedLater(func(then *decision.Decision, was *edge.Zone) bool {
 			return then.Outcome != d.Outcome || then.HasBackend(was, w.original.Host) != d.HasBackend(z, w.original.Host)
 		}, d):
 		case w.compare(z, d):
-			v.Provisional, changed = v.Provisional || w.provisional, true
+			v.Provisional = v.Provisional || w.provisional
+			w.causes = settings.AnySymptom
 		}
+		changed := w.causes != 0
 		w.work, w.runsFunction = work, changed && d.Function != ""
 		w.update(func() { w.changed = changed })
-		claims := changed && !w.zone.released.Load()
-		switch {
-		case changed && !w.zone.handling().onlyTimeouts:
-			claimed = claims
-			v.deferToEarlier(w)
-		case timed: // only a change that alters the request can take it from a later timeout
-			w.update(func() { w.changed, w.ignored = false, true })
-		default:
-			timed = claims
+		if w.causes == settings.AnySymptom && !w.zone.released.Load() {
+			claimed = true // no outcome can point to an older change
 		}
 	}
+	v.attribute(settings.OtherFailure) // until it ends, the request can only be slow
 }
 
-// forwardsDifferently reports whether the watched change affects a request that is forwarded as live.
-func (w *watchedRequest) forwardsDifferently(live decision.Forwarding) bool {
+// symptoms returns the failures that the watched change can cause for a request that is forwarded as live.
+func (w *watchedRequest) symptoms(live decision.Forwarding) settings.Symptom {
 	switch host := w.original.Host; {
 	case !w.zone.covers(host):
-		return false
+		return 0
 	case w.zone.amendedFor(host):
-		return w.zone.handling().differs(w.original)
+		return w.zone.handling().symptoms(w.original)
 	}
-	return w.zone.handling().differsFrom(w.original, live)
+	return w.zone.handling().symptomsGiven(w.original, live)
 }
 
 // Denied records that an authentication service rejected the request. If the change added the
@@ -375,13 +372,15 @@ func (v *Visit) End(status int, at time.Time) {
 	if v.state != nil {
 		v.state.unreported.countRequest(&v.recorder.unreportedHTTP, status, waited, v.CacheHit)
 	}
-	v.settleTimeouts(status)
+	if v.Watched() {
+		v.attribute(v.symptom(status))
+	}
 	for _, w := range v.watched {
 		w.zone.mu.Lock()
 		delete(w.zone.inFlight, w)
 		w.local, w.cached, w.looped = v.local, v.CacheHit, v.looped
 		w.reply = v.reply
-		if !w.ignored {
+		if w.isCounted() {
 			w.zone.finish(w, status, c, waited, at)
 		}
 		if w.runsFunction {

@@ -320,7 +320,7 @@ func (z *ZoneWatch) appendSubjects(all []evidence.TrafficSubject, now time.Time)
 		subject(nil).After.Requests = n
 	}
 	for r := range z.inFlight {
-		if r.ignored {
+		if !r.isCounted() {
 			continue
 		}
 		c := &subject(r.counts).Waiting
