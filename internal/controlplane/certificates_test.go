@@ -56,5 +56,9 @@ func TestRenewStartsAnOrderOrExplains(t *testing.T) {
 		expect(certstate.Host{
 			Key: certstate.Key{Zone: z.ID, Name: "other"}, Workspace: w.stranger.Workspace, Retry: certstate.Retry{AllHosts: true, NotBefore: later},
 		}, "the CA to become available", at)
+		expect(certstate.Host{
+			Key: certstate.Key{Zone: z.ID, Name: "other"}, Workspace: w.stranger.Workspace,
+			Retry: certstate.Retry{Code: "invalidProfile", AllHosts: true, NotBefore: later},
+		}, "an operator to correct", at)
 	})
 }

@@ -126,6 +126,9 @@ type Retry struct {
 const (
 	CodeWaiting     = "waiting" // the attempt waits for nodes or the CA, and has not failed
 	CodeRateLimited = "rateLimited"
+	// These codes mean that the ACME settings do not suit the CA.
+	CodeInvalidProfile  = "invalidProfile"
+	CodeBindingRequired = "externalAccountRequired"
 )
 
 // The states of a managed certificate.

@@ -36,6 +36,8 @@ type Order struct {
 	// challenge, because a CNAME leads there.
 	SharedAt time.Time `json:"shared_at,omitzero"`
 	Alias    zone.ID   `json:"alias,omitempty"`
+	// ValidateBy is when the authorization of such an order expires, if the CA has reported that.
+	ValidateBy time.Time `json:"validate_by,omitzero"`
 }
 
 // Advance records progress, unless the order has reached the stage before.
@@ -64,6 +66,21 @@ func (h *Host) DiscardOrder() {
 	if h.Retry.Code != CodeRateLimited && !h.Retry.AllHosts {
 		h.Retry.NotBefore = time.Time{}
 	}
+}
+
+// validationMargin is the time that an authorization must have left for a validation to start.
+const validationMargin = time.Minute
+
+// DiscardExpiringOrder discards an order whose authorization ends while it waits for name servers. For
+// example, an authorization may last one hour, and a secondary poll every two. No validation has failed,
+// so the next order needs no back-off, and continues the same wait.
+func (h *Host) DiscardExpiringOrder(now time.Time) {
+	o := h.Order
+	if o.Stage != 0 || o.ValidateBy.IsZero() || o.ValidateBy.Sub(now) > validationMargin {
+		return
+	}
+	h.DiscardOrder()
+	h.Order.SharedAt = o.SharedAt
 }
 
 // Restart applies a user's request for a new order. A discarded order counts as failed, so that

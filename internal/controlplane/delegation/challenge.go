@@ -1,6 +1,7 @@
 package delegation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -68,11 +69,9 @@ func (o *Observer) Follow(ctx context.Context, from Place) (Place, error) {
 	if err != nil {
 		return from, err
 	}
-	// A resolver is asked only about names that other servers have. The CA may use the same one, and
-	// would get its cached denial of a name that is about to have the challenge.
 	var next zone.Name
 	if !onlyOwn(d) {
-		next = o.publicAlias(ctx, from.Name)
+		next = o.delegatedAlias(ctx, d, from)
 	}
 	if next.IsZero() {
 		next = hostedAlias(live, from)
@@ -93,6 +92,27 @@ func (o *Observer) Follow(ctx context.Context, from Place) (Place, error) {
 	return from, nil
 }
 
+// delegatedAlias returns the target of the CNAME record that any name server of a place has, or zero.
+// The resolver may have cached a denial, or have a private view of the domain. It is therefore queried
+// only if no server answers for the name.
+func (o *Observer) delegatedAlias(ctx context.Context, d zonedns.Delegation, at Place) (target zone.Name) {
+	servers := slices.DeleteFunc(slices.Clone(d.Servers), func(s zonedns.Server) bool { return !s.Own() && !s.Foreign() })
+	if len(servers) == 0 || !o.budget.spend(at.Zone.Workspace+" aliases") {
+		return o.publicAlias(ctx, at.Name)
+	}
+	answered := false
+	for _, m := range o.queryEach(ctx, servers, at.Name.String(), dns.TypeCNAME) {
+		if m != nil {
+			answered = true
+			target = cmp.Or(target, aliasIn(m, at.Name))
+		}
+	}
+	if !answered {
+		return o.publicAlias(ctx, at.Name)
+	}
+	return target
+}
+
 // publicAlias returns the target of a name's CNAME record, or zero if the resolver finds none.
 func (o *Observer) publicAlias(ctx context.Context, name zone.Name) (target zone.Name) {
 	m, err := o.cfg.Internet.resolve(ctx, name.String(), dns.TypeCNAME)
@@ -102,6 +122,10 @@ func (o *Observer) publicAlias(ctx context.Context, name zone.Name) (target zone
 	if err != nil {
 		return target
 	}
+	return aliasIn(m, name)
+}
+
+func aliasIn(m *dns.Msg, name zone.Name) (target zone.Name) {
 	for _, r := range owned[*dns.CNAME](m.Answer, name.String()) {
 		target, _ = zone.ParseName(plain(r.Target)) // no zone has an invalid name
 	}
@@ -189,30 +213,37 @@ func (o *Observer) awaitAt(ctx context.Context, at Place, value string, aliased 
 // lacking returns the servers that would make a validation fail. Resolvers skip those that are silent
 // or lame, and follow a referral.
 func (o *Observer) lacking(ctx context.Context, servers []zonedns.Server, name, value string, aliased bool) (found []zonedns.Server) {
-	lacks := make([]bool, len(servers))
-	var running sync.WaitGroup
-	for i, s := range servers {
-		running.Go(func() {
-			m, err := o.cfg.Internet.exchange(ctx, s.Address, question(name, dns.TypeTXT, false))
-			// A server that is only busy will answer the CA, so it must be silent twice to be skipped.
-			if err != nil && !s.Silent {
-				m, err = o.cfg.Internet.exchange(ctx, s.Address, question(name, dns.TypeTXT, false))
-			}
-			if err != nil || !m.Authoritative {
-				return
-			}
-			hasValue := slices.ContainsFunc(owned[*dns.TXT](m.Answer, name), func(r *dns.TXT) bool { return slices.Contains(r.Txt, value) })
-			leadsToValue := aliased && owned[*dns.CNAME](m.Answer, name) != nil
-			lacks[i] = !hasValue && !leadsToValue
-		})
-	}
-	running.Wait()
-	for i, s := range servers {
-		if lacks[i] {
-			found = append(found, s)
+	for i, m := range o.queryEach(ctx, servers, name, dns.TypeTXT) {
+		if m == nil {
+			continue
+		}
+		hasValue := slices.ContainsFunc(owned[*dns.TXT](m.Answer, name), func(r *dns.TXT) bool { return slices.Contains(r.Txt, value) })
+		leadsToValue := aliased && owned[*dns.CNAME](m.Answer, name) != nil
+		if !hasValue && !leadsToValue {
+			found = append(found, servers[i])
 		}
 	}
 	return found
+}
+
+// queryEach returns the authoritative response of each server, or nil for one that gives none.
+func (o *Observer) queryEach(ctx context.Context, servers []zonedns.Server, name string, qtype uint16) []*dns.Msg {
+	responses := make([]*dns.Msg, len(servers))
+	var running sync.WaitGroup
+	for i, s := range servers {
+		running.Go(func() {
+			m, err := o.cfg.Internet.exchange(ctx, s.Address, question(name, qtype, false))
+			// A server that is only busy will answer the CA, so it must be silent twice to be skipped.
+			if err != nil && !s.Silent {
+				m, err = o.cfg.Internet.exchange(ctx, s.Address, question(name, qtype, false))
+			}
+			if err == nil && m.Authoritative {
+				responses[i] = m
+			}
+		})
+	}
+	running.Wait()
+	return responses
 }
 
 // Reach reports whether queries for a challenge would reach the nodes. Other servers are not
@@ -229,6 +260,10 @@ func (o *Observer) Reach(ctx context.Context, from Place) (certstate.Reach, erro
 	reach := certstate.Reach{Verdict: certstate.Reached, Targets: d.Names(func(zonedns.Server) bool { return true })}
 	if !onlyOwn(d) {
 		reach.Verdict, reach.Detail = certstate.Unknown, "for "+to.Zone.Name.String()+", "+d.Reason()
+	}
+	if to.Name == from.Name && d.Any(zonedns.Server.Foreign) {
+		reach.Detail += "; to keep that provider, add the record " + from.Name.String() +
+			" CNAME TARGET there, where TARGET is an unused name in a delegated zone of this workspace"
 	}
 	if reach.Targets == nil {
 		// A control plane that cannot query the parent zone still sees a switch in its resolver's answers.

@@ -1,6 +1,9 @@
 package delegation
 
 import (
+	"cmp"
+	"context"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -8,6 +11,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -52,4 +56,46 @@ func TestBriefFailureDoesNotStartAValidation(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestChallengeAliasComesFromTheDelegatedServers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, elsewhere := newWorld(t), copyOf(1, "")
+		w.moveTo(provider, elsewhere)
+		from := Place{example, zone.MustName("_acme-challenge.example.com")}
+		wantTarget := func(want string) {
+			t.Helper()
+			asked := new(askedZones)
+			w.cfg.Directory = asked
+			if _, err := w.Follow(t.Context(), from); err != nil || asked.first.String() != want {
+				t.Errorf("followed the name to %q with error %v, want %q", asked.first, err, want)
+			}
+		}
+		reach, err := w.Reach(t.Context(), from)
+		if err != nil || !strings.Contains(reach.Detail, "_acme-challenge.example.com CNAME") {
+			t.Errorf("got %+v, %v, want the record to add", reach, err)
+		}
+
+		// The resolver still denies the name.
+		elsewhere.Set(from.Name.String(), 60, dns.TypeCNAME, "new.example.net.")
+		wantTarget("new.example.net")
+
+		// The resolver has a record that the provider no longer serves.
+		elsewhere.Set(from.Name.String(), 60, dns.TypeCNAME)
+		w.registry.Set(from.Name.String(), 60, dns.TypeCNAME, "cached.example.net.")
+		wantTarget("")
+
+		// A server that may not be queried leaves only the resolver.
+		w.moveTo("10.2.0.1", elsewhere)
+		<-time.After(challengeReuse)
+		wantTarget("cached.example.net")
+	})
+}
+
+// askedZones is a Directory without zones that records the first lookup.
+type askedZones struct{ first zone.Name }
+
+func (a *askedZones) ZoneByName(_ context.Context, _ string, name zone.Name) (model.ZoneRow, error) {
+	a.first = cmp.Or(a.first, name)
+	return model.ZoneRow{}, model.ErrNotFound
 }

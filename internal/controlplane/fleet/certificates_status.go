@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"fmt"
@@ -122,6 +123,7 @@ type issuance struct {
 	now         time.Time
 	hosts       map[certstate.Key]certstate.Host
 	pausedUntil time.Time
+	pausedBy    string // the code of the failure
 	nodes       int
 	dnsOff      bool
 	identities  map[string]int // nodes by recipient
@@ -139,7 +141,7 @@ func (c *Certificates) readIssuance(ctx context.Context, workspace string) (*iss
 	for _, h := range stored {
 		s.hosts[h.Key] = h
 		if until := h.PausesAll(s.target, s.now); until.After(s.pausedUntil) {
-			s.pausedUntil = until
+			s.pausedUntil, s.pausedBy = until, h.Retry.Code
 		}
 	}
 	for _, n := range nodes {
@@ -208,7 +210,10 @@ func (s *issuance) awaitsNodes(d certstate.Declaration) bool {
 func (s *issuance) waitingFor(d certstate.Declaration) string {
 	h := s.hosts[d.Key]
 	budget, retryAfter := h.RestartAt(s.target, s.now)
+	code := cmp.Or(s.pausedBy, h.Retry.Code)
 	switch open := h.Order.URL != ""; {
+	case code == certstate.CodeInvalidProfile, code == certstate.CodeBindingRequired:
+		return "an operator to correct the GUARDYN_ACME_ variables"
 	case !s.pausedUntil.IsZero():
 		return "the CA to become available"
 	case s.identities[s.target.Recipient] == 0:

@@ -119,6 +119,7 @@ func (a *attempt) share(ctx context.Context, authz acme.Authorization) error {
 	}
 	order := &a.host.Order
 	order.SharedAt = cmp.Or(order.SharedAt, a.cfg.Now())
+	order.ValidateBy = authz.Expires
 	alias, lacking, err := a.cfg.NameServers.Share(ctx, a.host.Zone, c, a.deliveryTimeout())
 	order.Alias = cmp.Or(alias, order.Alias)
 	switch {

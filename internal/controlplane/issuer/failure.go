@@ -35,6 +35,7 @@ var (
 	errProcessing = fmt.Errorf("%w for the CA to process the order", errWaiting)
 	errServers    = fmt.Errorf("%w for the name server", errWaiting)
 	errAccount    = errors.New("cannot use the ACME account")
+	errProfile    = errors.New("the CA has no profile")
 )
 
 // rejection is an error after which the order cannot succeed.
@@ -96,7 +97,8 @@ func (a *attempt) recordFailure(err error) {
 		delay = wait.Backoff(time.Second, r.Interrupted, maxInterruptedBackoff)
 		r.Interrupted++
 		// A failure may concern only the open order, and must not then delay other names.
-		r.AllHosts = h.Order.URL == "" && (status == 0 || status == http.StatusServiceUnavailable) || errors.Is(err, errAccount)
+		unavailable := h.Order.URL == "" && (status == 0 || status == http.StatusServiceUnavailable)
+		r.AllHosts = unavailable || errors.Is(err, errAccount) || errors.Is(err, errProfile)
 		if r.AllHosts && r.NotBefore.Before(now) {
 			r.NotBefore = now.Add(min(wait.Backoff(time.Second, int(a.outage.Add(1))/maxStarts, time.Minute), limit))
 		}
@@ -148,6 +150,9 @@ func (a *attempt) limitOrder(now time.Time) {
 func describe(err error) (code, message string) {
 	if errors.Is(err, errWaiting) {
 		return certstate.CodeWaiting, err.Error()
+	}
+	if errors.Is(err, errProfile) {
+		return certstate.CodeInvalidProfile, safetext.OneLine(err.Error(), maxErrorText)
 	}
 	p, _ := errors.AsType[acme.Problem](err)
 	code, standard := strings.CutPrefix(p.Type, acme.ProblemTypeNamespace)

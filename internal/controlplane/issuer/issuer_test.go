@@ -156,6 +156,32 @@ func TestExternalAccountBinding(t *testing.T) {
 	}
 }
 
+func TestSettingsAreComparedWithTheDirectory(t *testing.T) {
+	key := strings.Repeat("A", 43)
+	r := newRig(t, testacme.Options{EABKeyID: "id", EABKey: key})
+	wantFailure := func(want string) {
+		t.Helper()
+		_, got := must(New(r.cfg)).LookUpAccount(t.Context())
+		if !strings.Contains(got, want) || (got == "") != (want == "") {
+			t.Errorf("got the failure %q, want %q", got, want)
+		}
+	}
+	wantFailure("GUARDYN_ACME_EAB_")
+	r.cfg.EABKeyID, r.cfg.EABKey = "id", key
+	wantFailure("")
+
+	const advice = `no profile "tlsclient"; unset GUARDYN_ACME_PROFILE, or choose from: default`
+	r.cfg.Profile = "tlsclient"
+	wantFailure(advice)
+	if h := r.want(goodHost, certstate.Failing, "invalidProfile"); !strings.Contains(h.Retry.Error, advice) || len(h.Rejections) > 0 {
+		t.Errorf("got %+v, and %d failed orders", h.Retry, len(h.Rejections))
+	}
+
+	// The account is registered now, so it needs no binding.
+	r.cfg.EABKeyID, r.cfg.Profile = "", "default"
+	wantFailure("")
+}
+
 func TestNewRecipientCausesRenewal(t *testing.T) {
 	r := newRig(t, testacme.Options{Unreliable: true})
 	first := r.want(goodHost, certstate.Valid, "")

@@ -96,6 +96,7 @@ func (a *attempt) obtain(ctx context.Context) (none seal.ManagedRecord, err erro
 	if a.account, err = a.ca.account(ctx); err != nil {
 		return none, err
 	}
+	a.host.DiscardExpiringOrder(a.cfg.Now())
 	order := acme.Order{Location: o.URL}
 	if o.URL == "" || o.Account != a.account.Location || o.Recipient != a.target.Recipient {
 		if order, err = a.placeOrder(ctx); err != nil {
@@ -187,6 +188,13 @@ func (a *attempt) newOrder(ctx context.Context, request acme.Order) (acme.Order,
 
 // placeOrder places and stores a new order.
 func (a *attempt) placeOrder(ctx context.Context) (acme.Order, error) {
+	directory, err := a.ca.GetDirectory(ctx)
+	if err != nil {
+		return acme.Order{}, err
+	}
+	if err := a.ca.checkProfile(directory.Meta); err != nil {
+		return acme.Order{}, err
+	}
 	h := &a.host
 	csr, sealedKey, err := newKey(h.Name, a.sealTo)
 	if err != nil {
@@ -216,6 +224,7 @@ func (a *attempt) placeOrder(ctx context.Context) (acme.Order, error) {
 	}
 	h.Order = certstate.Order{
 		URL: order.Location, Account: a.account.Location, Recipient: a.target.Recipient, CSR: csr, SealedKey: sealedKey, Since: a.cfg.Now(),
+		SharedAt: h.Order.SharedAt,
 	}
 	_, err = a.save(certstate.Change{})
 	return order, err

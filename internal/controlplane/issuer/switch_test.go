@@ -118,6 +118,29 @@ func TestValidationWaitsForEveryNameServer(t *testing.T) {
 	})
 }
 
+func TestWaitForASecondaryOutlastsAnAuthorization(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		d := declare("w", "*.example.com")
+		d.ZoneName, d.Challenge = zone.MustName("example.com"), zone.ChallengeDNS
+		w.point(d.Name)
+		w.do(func() {
+			w.declared = append(w.declared, d)
+			w.lagging = []string{"ns2.example.net"}
+			w.pendingFor = time.Hour
+		})
+		w.pass(130 * time.Minute)
+		if h := w.host(d.Name); len(h.Rejections) > 0 || time.Since(h.Order.SharedAt) < 2*time.Hour {
+			t.Errorf("got %d failed orders and a wait of %s, want one long wait", len(h.Rejections), time.Since(h.Order.SharedAt))
+		}
+		w.do(func() { w.lagging = nil })
+		w.pass(2 * time.Minute)
+		w.wantValid(d.Name)
+		if n := w.placed(); n != 3 {
+			t.Errorf("%d orders were placed, want one an hour", n)
+		}
+	})
+}
+
 func TestNameKeepsItsBudget(t *testing.T) {
 	for name, insist := range map[string]func(w *world, name string, round int){
 		"requests": func(w *world, name string, _ int) { w.renew(name) },

@@ -59,9 +59,10 @@ type world struct {
 	fetched []string // addresses
 	lagging []string // name servers that lack the challenges
 
-	lifetime time.Duration
-	orders   []*simOrder
-	failures map[string][]time.Time
+	lifetime   time.Duration
+	pendingFor time.Duration // how long an authorization lasts
+	orders     []*simOrder
+	failures   map[string][]time.Time
 	// fault may respond to a request for an order in place of the CA.
 	fault func(o *simOrder, step string, w http.ResponseWriter) bool
 }
@@ -71,13 +72,14 @@ type simOrder struct {
 	name, authz  string
 	certificate  []byte
 	validationAt time.Time
+	expires      time.Time
 }
 
 func inWorld(t *testing.T, f func(*testing.T, *world)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{
-			t: t, key: must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)), stop: func() {}, lifetime: 90 * day,
+			t: t, key: must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)), stop: func() {}, lifetime: 90 * day, pendingFor: 7 * day,
 			rows: map[certstate.Key][]byte{}, requested: map[certstate.Key]bool{}, pointed: map[string]bool{}, failures: map[string][]time.Time{},
 		}
 		w.view = func(pointed bool) []string {
@@ -312,7 +314,7 @@ func (w *world) serveCA(out http.ResponseWriter, r *http.Request) bool {
 		name := in.Identifiers[0].Value
 		if id = slices.IndexFunc(w.orders, func(o *simOrder) bool { return o.name == name && o.state() == "pending" }); id < 0 {
 			id = len(w.orders)
-			w.orders = append(w.orders, &simOrder{id: id, name: name, authz: "pending"})
+			w.orders = append(w.orders, &simOrder{id: id, name: name, authz: "pending", expires: time.Now().Add(w.pendingFor)})
 		}
 		out.Header().Set("Location", url("order"))
 	}
@@ -339,9 +341,10 @@ func (w *world) serveCA(out http.ResponseWriter, r *http.Request) bool {
 	case "authz", "challenge":
 		const challenge = `{"type":%q,"url":%q,"token":"t","status":"pending","error":{"type":"urn:ietf:params:acme:error:unauthorized"}}`
 		out.Header().Set("Retry-After", "1")
-		fmt.Fprintf(out, `{"status":%q,"challenges":[`+challenge+","+challenge+"]}", o.state(), "http-01", url("challenge"), "dns-01", url("challenge"))
+		fmt.Fprintf(out, `{"status":%q,"expires":%q,"challenges":[`+challenge+","+challenge+"]}",
+			o.state(), o.expires.Format(time.RFC3339), "http-01", url("challenge"), "dns-01", url("challenge"))
 	default:
-		status := map[string]string{"pending": "pending", "valid": "ready", "invalid": "invalid", "deactivated": "invalid"}[o.state()]
+		status := map[string]string{"pending": "pending", "valid": "ready", "invalid": "invalid", "deactivated": "invalid", "expired": "invalid"}[o.state()]
 		if o.certificate != nil {
 			status = "valid"
 		}
@@ -354,6 +357,9 @@ func (w *world) serveCA(out http.ResponseWriter, r *http.Request) bool {
 func (o *simOrder) state() string {
 	if time.Now().Before(o.validationAt) {
 		return "pending"
+	}
+	if o.authz == "pending" && time.Now().After(o.expires) {
+		return "expired"
 	}
 	return o.authz
 }

@@ -259,7 +259,7 @@ func TestInstallationFaults(t *testing.T) {
 		r := s.doctor("")
 		s.want(r, "clocks", doctor.Failed, "node edge-1 is 2m0s ahead")
 		s.want(r, "nodes", doctor.Failed, "edge-2 has never connected", "gdn node show edge-2")
-		s.want(r, "acme", doctor.Failed, "cannot look up the account")
+		s.want(r, "acme", doctor.Failed, "cannot order certificates")
 
 		s.Must(nil, s.Control.Close(s.t.Context()))
 		s.wantOutline("", "control_plane:failed")

@@ -237,7 +237,7 @@ func checkAccount(a *client.ACMEAccount) Step {
 	case a == nil:
 		return Skipped.saying("ACME is not enabled; set GUARDYN_ACME_EMAIL for automatic certificates").optional()
 	case a.Error != "":
-		return Failed.saying("cannot look up the account at %s: %s", a.Directory, a.Error).
+		return Failed.saying("cannot order certificates at %s: %s", a.Directory, a.Error).
 			fix("check the GUARDYN_ACME_ variables, and that the control plane can reach the CA")
 	case a.URL == "":
 		return OK.saying("%s responds; the first order will register an account", a.Directory)
