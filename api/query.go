@@ -80,6 +80,8 @@ func queryParameters() map[string]parameter {
 		"from":         {"The version to start from.", counter},
 		"to":           {"The version to compare it with.", counter},
 		"topic":        {"The kind of change to wait for. Use \"head\" for rollout decisions.", text},
+
+		"if_fingerprint": {"The fingerprint of a dry run. Any other edits fail with 412.", text},
 	}
 }
 

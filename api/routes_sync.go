@@ -123,7 +123,7 @@ func (s *syncHandler) sync(ctx context.Context, p control.Principal, wanted []*g
 		out.Created = append(out.Created, zoneOf(row))
 	}
 	if !o.DryRun {
-		out.Warnings = syncWarnings(wanted, res.Edits)
+		out.Warnings = append(out.Warnings, syncWarnings(wanted, res.Edits)...)
 		return out, nil
 	}
 	addSyncObjects(out.Zones, res.Edits)
@@ -217,7 +217,8 @@ func readSyncFiles(ctx context.Context, files []SyncFile, reserved *memory.Reser
 }
 
 func syncResultOf(plan *gitops.Plan, o gitops.Options) SyncResult {
-	out := SyncResult{Synced: !o.DryRun && len(plan.Zones) > 0, Ignored: plan.Ignored, Fingerprints: map[string]string{}}
+	out := SyncResult{Synced: !o.DryRun && len(plan.Zones) > 0, Ignored: plan.Ignored, Fingerprints: plan.Fingerprints()}
+	out.Warnings = problemsOf(model.ProblemsOf(plan.Warnings))
 	out.NeedPrune, out.NeedYesDelete = plan.Blocked(o)
 	for _, d := range plan.Zones {
 		z := SyncZone{Zone: d.Zone, Sign: d.Sign, Records: d.Records, Removed: d.Removed}
@@ -226,7 +227,6 @@ func syncResultOf(plan *gitops.Plan, o gitops.Options) SyncResult {
 			z.Edits = append(z.Edits, SyncEdit(e))
 		}
 		out.Zones = append(out.Zones, z)
-		out.Fingerprints[d.Zone] = d.Fingerprint
 	}
 	return out
 }

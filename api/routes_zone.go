@@ -59,8 +59,9 @@ func (h *Handler) zoneRoutes() []*route {
 		}),
 		{
 			method: http.MethodPost, pattern: "/v1/zones/{zone}/import", access: forUsers, role: "editor", scope: scopeEdit,
-			query: []string{"replace", "dry_run", "strict", "create"}, summary: "Import a zone file (RFC 1035 §5) or a provider's export, all or nothing",
-			inType: "text/dns", limit: maxImportBody, out: reflect.TypeFor[client.ImportReport](), status: http.StatusOK, conditional: true,
+			query:   []string{"replace", "dry_run", "strict", "create", "if_fingerprint"},
+			summary: "Import a zone file (RFC 1035 §5) or a provider's export, all or nothing",
+			inType:  "text/dns", limit: maxImportBody, out: reflect.TypeFor[client.ImportReport](), status: http.StatusOK, conditional: true,
 			serve: h.importZone,
 		},
 		{
@@ -90,7 +91,7 @@ func (h *Handler) listRecords(c *call) (Page[Record], error) {
 }
 
 func (h *Handler) importZone(c *call) error {
-	o := control.ImportOptions{IfRevision: c.condition.revision}
+	o := control.ImportOptions{IfRevision: c.condition.revision, IfFingerprint: c.args["if_fingerprint"]}
 	for name, flag := range map[string]*bool{"replace": &o.Replace, "dry_run": &o.DryRun, "strict": &o.Strict, "create": &o.Create} {
 		var err error
 		if *flag, err = c.flag(name); err != nil {
@@ -117,7 +118,7 @@ func (h *Handler) importZone(c *call) error {
 	out := client.ImportReport{
 		ImportResult: ImportResult(res.ImportResult), Revision: res.Revision, Notes: res.Notes,
 		Warnings: problemsOf(res.Warnings), Problems: problemsOf(res.Problems),
-		EditsOmitted: res.EditsOmitted, MassRemoval: res.MassRemoval,
+		EditsOmitted: res.EditsOmitted, MassRemoval: res.MassRemoval, Fingerprint: res.Fingerprint,
 	}
 	for _, e := range res.Edits {
 		out.Edits = append(out.Edits, client.SyncEdit(e))

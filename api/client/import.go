@@ -19,6 +19,7 @@ type ImportReport struct {
 	Edits        []SyncEdit `json:"edits,omitempty" doc:"The edits that a dry run found."`
 	EditsOmitted int        `json:"edits_omitted,omitzero" doc:"The number of edits that exceed the limit of the list."`
 	MassRemoval  bool       `json:"mass_removal,omitzero" doc:"Set by a dry run that removes more than 30% of the records."`
+	Fingerprint  string     `json:"fingerprint,omitempty" doc:"Identifies the edits of a dry run, for if_fingerprint."`
 }
 
 // Import reads a zone file (RFC 1035 §5) or a provider's export of at most 64 MiB into a zone. A
@@ -29,6 +30,9 @@ func (c *Client) Import(ctx context.Context, zone string, file io.Reader, o Impo
 		if set {
 			q.Set(name, "true")
 		}
+	}
+	if o.IfFingerprint != "" {
+		q.Set("if_fingerprint", o.IfFingerprint)
 	}
 	out := new(ImportReport)
 	_, err := c.conn.Do(ctx, httpapi.Request{

@@ -50,7 +50,7 @@ type SyncResult struct {
 	Fingerprints map[string]string `json:"fingerprints"`
 	// States gives the state that each zone with a file would have. Only a dry run sets it.
 	States   *ZoneStates `json:"states,omitempty"`
-	Warnings []Problem   `json:"warnings,omitempty" doc:"Up to 1,000 warnings about the rules of the changed zones. A dry run has them in states instead."`
+	Warnings []Problem   `json:"warnings,omitempty" doc:"Up to 1,000 warnings about the rules of the changed zones. A dry run has them in states instead. Both also name the record sets of dynamic updates that are overwritten."`
 
 	Plan    *Plan         `json:"plan,omitzero" doc:"What the dry run of a sync with publish would publish, and its impact. It replaces states if the caller may publish."`
 	Refusal *ChangeReason `json:"refusal,omitzero" doc:"Why a sync with publish would be refused before replay. Only its dry run sets it."`

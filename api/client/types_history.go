@@ -109,7 +109,7 @@ type DiscardRequest struct {
 	// DryRun returns the edits without saving them.
 	DryRun bool `json:"dry_run,omitzero"`
 	// IfFingerprint, if set, must match the fingerprint of the result.
-	IfFingerprint string `json:"if_fingerprint,omitempty" doc:"The fingerprint of a dry run. If the edits or the zone have changed since, the response is 412."`
+	IfFingerprint string `json:"if_fingerprint,omitempty" doc:"The fingerprint of a dry run. If the edits or an object of the zone have changed since, the response is 412."`
 }
 
 // RestoreRequest is a request to load a zone from an earlier version.
@@ -119,7 +119,7 @@ type RestoreRequest struct {
 	// DryRun returns the edits without saving them.
 	DryRun bool `json:"dry_run,omitzero"`
 	// IfFingerprint, if set, must match the fingerprint of the result.
-	IfFingerprint string `json:"if_fingerprint,omitempty" doc:"The fingerprint of a dry run. If the edits or the zone have changed since, the response is 412."`
+	IfFingerprint string `json:"if_fingerprint,omitempty" doc:"The fingerprint of a dry run. If the edits or an object of the zone have changed since, the response is 412."`
 }
 
 // RestoreResult describes the edits that make saved zones match a version.
@@ -128,7 +128,7 @@ type RestoreResult struct {
 	Version uint64 `json:"version,omitzero"`
 	// Zones lists the edits.
 	Zones []SyncZone `json:"zones"`
-	// Notes says what could not be restored.
+	// Notes says what could not be restored, and which dynamic updates are overwritten.
 	Notes []string `json:"notes,omitempty"`
 	// Saved is false for a dry run, or if there are no edits.
 	Saved bool `json:"saved"`

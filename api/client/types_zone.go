@@ -62,6 +62,9 @@ type ImportOptions struct {
 	Strict bool
 	// Create creates the zone if it does not exist and the file is accepted.
 	Create bool
+	// IfFingerprint, if set, fails the import with 412 unless it makes the edits of the dry run that
+	// returned it. Unlike IfRevision, it ignores dynamic updates of other record sets.
+	IfFingerprint string
 }
 
 // ImportResult counts the records affected by an import or its dry run. Updated counts records

@@ -3,6 +3,7 @@ package controlplane_test
 import (
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	"github.com/guardyn-edge/guardyn/store"
 )
 
@@ -121,5 +123,34 @@ func TestWrappedStoreSeesTheRolloutOfOneZone(t *testing.T) {
 		if len(backlog.Changes) != 1 || backlog.Changes[0].Rollout != res.Rollout.ID {
 			t.Errorf("got changes %+v, want one in rollout %s", backlog.Changes, res.Rollout.ID)
 		}
+	})
+}
+
+// racedStore lets another writer go first, once, between the comparison of a zone and its write.
+type racedStore struct {
+	*store.DB
+	other func()
+}
+
+func (s racedStore) ChangeZones(ctx context.Context, ws string, changes []control.ZoneChange) error {
+	s.other()
+	return s.DB.ChangeZones(ctx, ws, changes)
+}
+
+func TestSyncAndRestoreOutlastAWriteOfOtherRecords(t *testing.T) {
+	simulated(t, func(t *testing.T, w *world) {
+		z := w.published(t)
+		racedBy := func(name string) *control.Service {
+			return w.released(t, racedStore{w.store, sync.OnceFunc(func() { w.record(t, w.editor, "example.com", name, "TXT", "x") })}, nil)
+		}
+		syncEmptyFile := func(svc *control.Service) error {
+			file := gitops.NewZone(z.Name)
+			file.SetIgnore([]gitops.Pattern{{Name: "lease"}})
+			_, err := control.NewSyncer(svc).Sync(t.Context(), w.editor, []*gitops.Zone{file}, gitops.Options{Prune: true, YesDelete: true})
+			return err
+		}
+		wantError(t, "a sync that would now remove more", syncEmptyFile(racedBy("managed")), control.ErrConflict)
+		succeeds(t, syncEmptyFile(racedBy("lease")))
+		got(control.NewZoneHistory(racedBy("later")).Restore(t.Context(), w.editor, "example.com", 1, false))(t)
 	})
 }

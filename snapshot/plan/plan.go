@@ -23,8 +23,8 @@ type Plan struct {
 	Held        []HeldZone   `json:"held,omitempty"`     // set by the caller from BuildHolding
 	// SigningKey is set by the caller if the live snapshot was signed with another key.
 	SigningKey *KeyChange `json:"signing_key,omitempty"`
-	// PlanHash covers the live and the new content of the plan's zones. It is set by the caller.
-	PlanHash string `json:"plan_hash,omitempty" doc:"The hash of the live and the new content of the plan's zones. Pass it as expected_content_hash to publish exactly this plan."`
+	// PlanHash covers the plan's zones, except for unchanged record sets. It is set by the caller.
+	PlanHash string `json:"plan_hash,omitempty" doc:"The hash of the live and the new content of the plan's zones, without their unchanged record sets. Pass it as expected_content_hash to publish exactly this plan."`
 }
 
 // KeyChange holds the IDs of the previous and the current signing key.

@@ -343,6 +343,8 @@ var inOrder = []struct {
 	{"Updates of a workspace that a freeze keeps unpublished", limit{"internal/controlplane/publish maxFrozenUpdates", "n", "cmd/gdn/internal/fleettest TestFreezeDoesNotLetUpdatesFillTheQueue"}},
 	{"A zone's DNS state with its unpublished updates, compressed", limit{"internal/protocol/zonedns LogSize", "b", "cmd/gdn/internal/fleettest TestUpdateWaitsWhileTheLogIsFull"}},
 	{"Unpublished updates of a zone, before compression", limit{"internal/protocol/zonedns maxExpandedLog", "b", "internal/protocol/zonedns TestLogCapacity"}},
+	{"Versions of updates that a content hash, or an earlier release's plan hash, outlasts", limit{"internal/controlplane/build maxSearchedFolds", "n", "internal/controlplane/build TestSearchBeforeFoldsIsLimited"}},
+	{"Updated record sets of a zone that a sync, import or restore warns of by name", limit{"internal/controlplane/edit maxOverwritten", "n", "cmd/gdn/internal/fleettest TestOverwritingAnUpdatedSetWarns"}},
 	{"ACME challenges per zone", limit{"internal/protocol/zonedns MaxChallenges", "n", "internal/controlplane/dnsupdate TestChallengesAreLimited"}},
 	{"Lifetime of a challenge from an update", limit{"internal/controlplane/dnsupdate ChallengeLifetime", "t", "internal/controlplane/dnsupdate TestChallengesAreLimited"}},
 	// The queue of changes.

@@ -7,6 +7,7 @@ import (
 	"github.com/zeebo/blake3"
 
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // Diff markers for edits.
@@ -43,8 +44,10 @@ type Diff struct {
 	NeedsPrune bool
 	Puts       []Put
 	Deletes    []Put // After is nil
-	// Fingerprint changes whenever the saved zone or the edits do.
+	// Fingerprint changes whenever the edits or a saved object do. Other records do not affect it.
 	Fingerprint string
+	// ZoneFingerprint also changes with those. Earlier releases returned it, so it is accepted too.
+	ZoneFingerprint string `json:"-"`
 }
 
 // Compare returns the edits that turn have into want, or nil if they are equal. A nil zone is absent.
@@ -67,8 +70,17 @@ func Compare(have, want *Zone) *Diff {
 	if z.Sign == Change && len(z.Edits) == 0 {
 		return nil
 	}
+	z.ZoneFingerprint = z.hash(have.ID, have.Revision)
+	z.Fingerprint = z.ZoneFingerprint
+	if z.Sign == Change { // the deletion of a zone affects all its records, but lists none
+		z.Fingerprint = z.hash(have.ID, have.ObjectRevision)
+	}
+	return z
+}
+
+func (z *Diff) hash(id zone.ID, revision int64) string {
 	h := blake3.New()
-	fmt.Fprintln(h, have.ID, have.Revision, z.Sign)
+	fmt.Fprintln(h, id, revision, z.Sign)
 	for _, e := range z.Edits {
 		fmt.Fprintf(h, "{%q %q %q}", e.Sign, e.Object, e.Text)
 	}
@@ -77,6 +89,5 @@ func Compare(have, want *Zone) *Diff {
 		public, _ := p.Kind.JSON.ForViewer(p.After)
 		fmt.Fprintf(h, "%s", public)
 	}
-	z.Fingerprint = hex.EncodeToString(h.Sum(nil)[:16])
-	return z
+	return hex.EncodeToString(h.Sum(nil)[:16])
 }

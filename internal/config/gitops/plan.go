@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
 
 // MassRemovalPercent is the share of a zone's records that a sync may remove without
@@ -31,6 +33,17 @@ type Options struct {
 type Plan struct {
 	Zones   []*Diff
 	Ignored []string // zones that have no file and are not pruned
+	// Warnings names the record sets of dynamic updates that the files would overwrite.
+	Warnings []plan.Problem
+}
+
+// Fingerprints returns the value of Options.Expected that allows only the changes of p.
+func (p *Plan) Fingerprints() map[string]string {
+	all := map[string]string{}
+	for _, z := range p.Zones {
+		all[z.Zone] = z.Fingerprint
+	}
+	return all
 }
 
 // MassRemoval reports whether the diff removes more than MassRemovalPercent of the zone's records.
@@ -64,7 +77,7 @@ func (p *Plan) CheckRemovals(o Options) error {
 // change. An expected zone that already matches its file is not a conflict, so retries are safe.
 func (p *Plan) ChangedSince(expected map[string]string) (zone string, changed bool) {
 	for _, z := range p.Zones {
-		if expected != nil && expected[z.Zone] != z.Fingerprint {
+		if expected != nil && expected[z.Zone] != z.Fingerprint && expected[z.Zone] != z.ZoneFingerprint {
 			return z.Zone, true
 		}
 	}

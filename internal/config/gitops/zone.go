@@ -24,6 +24,8 @@ type Zone struct {
 	// ID and Revision identify the saved state. They are zero for a file.
 	ID       zone.ID
 	Revision int64
+	// ObjectRevision is the highest revision of the saved objects.
+	ObjectRevision int64
 	// Ignore selects the records that other tools manage. Only a file has it.
 	Ignore []Pattern
 	// Spared, if set, selects more such records.

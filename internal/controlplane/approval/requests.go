@@ -66,7 +66,7 @@ func (s *Requests) Ask(ctx context.Context, p model.Principal, ref, message stri
 	if err := model.JoinProblems(model.CheckMessage(message)); err != nil {
 		return Request{}, err
 	}
-	r, err := s.requestForPlan(ctx, p, ref)
+	r, err := s.requestForPlan(ctx, p, ref, "")
 	if err != nil {
 		return r, err
 	}
@@ -79,7 +79,8 @@ func (s *Requests) Ask(ctx context.Context, p model.Principal, ref, message stri
 }
 
 // requestForPlan returns a new request for the current plan of one of p's zones, which may be deleted.
-func (s *Requests) requestForPlan(ctx context.Context, p model.Principal, ref string) (none Request, _ error) {
+// If the hash reviewed identifies that plan, it is the subject, because an earlier release may have stored it.
+func (s *Requests) requestForPlan(ctx context.Context, p model.Principal, ref, reviewed string) (none Request, _ error) {
 	if err := model.Require(p, model.RoleEditor); err != nil {
 		return none, err
 	}
@@ -112,7 +113,11 @@ func (s *Requests) requestForPlan(ctx context.Context, p model.Principal, ref st
 		Summary: "publish the saved edits of " + z.Name.String(),
 	})
 	r.Revision = drafts[z.ID].Revision
-	return r, nil
+	current, err := s.builder.CurrentHash(ctx, &pre, reviewed)
+	if reviewed != "" && pre.Matches(current) {
+		r.Subject = reviewed
+	}
+	return r, err
 }
 
 // mayAnswer checks that p could perform the action of r.
@@ -235,7 +240,7 @@ func (s *Requests) RejectPlan(ctx context.Context, p model.Principal, ref string
 	if err := model.JoinProblems(model.CheckMessage(in.Reason)); err != nil {
 		return none, err
 	}
-	r, err := s.requestForPlan(ctx, p, ref)
+	r, err := s.requestForPlan(ctx, p, ref, in.PlanHash)
 	if err != nil {
 		return none, err
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -30,6 +31,8 @@ type Outside interface {
 	Check(ctx context.Context, z model.ZoneRow) (zonedns.Delegation, error)
 	// Accept ends the reported faults of the zone's delegation that a user may have intended.
 	Accept(ctx context.Context, z model.ZoneRow, a model.AuditEntry) (zonedns.Delegation, error)
+	// UpdateEffects returns the name servers that an edit of records would lead away from the nodes.
+	UpdateEffects(ctx context.Context, before, after *zone.Zone, mayMove func(zone.Name) bool) ([]evidence.ImpactEffect, error)
 
 	// Follow returns where the CNAME records of a challenge's name lead within its workspace.
 	Follow(ctx context.Context, from delegation.Place) (delegation.Place, error)
@@ -78,7 +81,7 @@ func New(c Config, a access.Services, l live.Services, nodes *fleet.Nodes) *Serv
 	if c.Queue != nil {
 		updates = &Updates{
 			states: states, queue: c.Queue, changes: c.Changes, merges: c.Merges, audit: a.Audit, log: c.Log,
-			waiting: map[zone.Name]*inbox{}, usage: map[keyID]*keyUsage{},
+			waiting: map[zone.Name]*inbox{}, usage: map[keyID]*keyUsage{}, outside: c.Outside,
 		}
 		keeper.updates = updates
 	}

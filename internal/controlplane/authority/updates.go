@@ -45,6 +45,7 @@ const (
 
 // Updates runs the dynamic updates (RFC 2136) that nodes forward.
 type Updates struct {
+	outside Outside
 	states  *States
 	queue   *publish.UpdateQueue
 	changes ChangeStore

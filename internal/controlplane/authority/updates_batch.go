@@ -228,6 +228,9 @@ func (b *batch) check(ctx context.Context) error {
 	if len(b.changes) == 0 {
 		return nil
 	}
+	if err := b.checkNameServers(ctx, b.before.Live, b.changes); err != nil {
+		return err
+	}
 	saved, err := b.saved()
 	if err != nil {
 		return err

@@ -239,30 +239,6 @@ func (s *Builder) diff(live *model.SnapshotRow, old, next *snapshot.Snapshot) *s
 	return plan
 }
 
-// planHash identifies the old and new content of the zones that change, and how that can interrupt
-// traffic. Publishing other zones leaves it the same.
-func (pre *Preview) planHash() string {
-	h := blake3.New()
-	if old := pre.Baseline(); old == nil {
-		fmt.Fprintln(h, pre.Snap.ContentHash())
-	} else {
-		before, _ := old.Changes(pre.Snap)
-		after, _ := pre.Snap.Changes(old)
-		fmt.Fprintln(h, before.ContentHash(), after.ContentHash())
-	}
-	fmt.Fprintln(h, pre.Plan.Disruptive, Disruptions(pre.Plan.Zones))
-	return fmt.Sprintf("%x", h.Sum(nil))
-}
-
-// Matches reports whether the preview is what a reviewer saw. expected may be empty.
-func (pre *Preview) Matches(expected string) bool {
-	content, from := pre.Snap.ContentHash(), ""
-	if old := pre.Baseline(); old != nil {
-		from = old.ContentHash()
-	}
-	return expected == "" || expected == content || expected == pre.Plan.PlanHash || expected == model.EarlierPlanHash(from, content)
-}
-
 // Editors looks up in the audit log who has edited a zone since it was last published.
 func (s *Builder) Editors(ctx context.Context, saved *Saved, id zone.ID, name zone.Name) (_ []string, err error) {
 	var last model.ZoneVersion

@@ -18,6 +18,7 @@ type Store interface {
 	// workspace plans' ceilings. It uses one consistent read.
 	ReadConfiguration(ctx context.Context) ([]snapshot.ZoneInput, error)
 	Sealed(ctx context.Context, version uint64) (seal.Sealed, error)
+	SnapshotByVersion(ctx context.Context, version uint64) (model.SnapshotRow, error)
 	WorkspaceByID(ctx context.Context, id string) (model.Workspace, error)
 	ListNodes(ctx context.Context) ([]model.Node, error) // sorted by name
 	// ZoneEditors returns up to 100 sorted actors who edited a zone at or after since, which may be

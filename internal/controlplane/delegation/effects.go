@@ -20,6 +20,9 @@ import (
 // by then needs consent.
 const predictTimeout = 3 * time.Second
 
+// updateTimeout replaces predictTimeout for a dynamic update, whose client may give up after 2 s.
+const updateTimeout = time.Second
+
 // Effects returns how a change would keep resolvers from reaching the nodes. Replay cannot show that,
 // because the nodes would still give the right answers.
 func (o *Observer) Effects(ctx context.Context, live, next *snapshot.Snapshot) ([]evidence.ImpactEffect, error) {
@@ -39,8 +42,32 @@ func (o *Observer) Effects(ctx context.Context, live, next *snapshot.Snapshot) (
 		return nil, nil
 	}
 
-	p := &prediction{Observer: o, live: live, deadline: time.Now().Add(predictTimeout), resolved: map[zone.Name][]netip.Addr{}}
-	if err := p.read(ctx, next, moves, renamed); err != nil {
+	p := &prediction{Observer: o, live: live, deadline: time.Now().Add(predictTimeout)}
+	return p.run(ctx, next.Delta(live).Changed, moves, renamed)
+}
+
+// UpdateEffects is like Effects for dynamic updates of one zone, which cannot edit its NS records. It
+// skips the name servers that may be moved. Unless another one is moved, it sends no query.
+func (o *Observer) UpdateEffects(ctx context.Context, before, after *zone.Zone, mayMove func(zone.Name) bool) ([]evidence.ImpactEffect, error) {
+	if o.cfg.Index == nil {
+		return nil, nil
+	}
+	moves, err := o.movesIn(ctx, []edit{{before, after}})
+	moves = slices.DeleteFunc(moves, func(m move) bool { return mayMove(m.name) })
+	if err != nil || len(moves) == 0 {
+		return nil, err
+	}
+	live, err := o.cfg.Platform.Live(ctx)
+	if err != nil || live == nil {
+		return nil, err
+	}
+	p := &prediction{Observer: o, live: live, deadline: time.Now().Add(updateTimeout)}
+	return p.run(ctx, []*zone.Zone{after}, moves, nil)
+}
+
+func (p *prediction) run(ctx context.Context, changed []*zone.Zone, moves []move, renamed []edit) ([]evidence.ImpactEffect, error) {
+	p.resolved = map[zone.Name][]netip.Addr{}
+	if err := p.read(ctx, changed, moves, renamed); err != nil {
 		return nil, err
 	}
 	for _, m := range moves {
@@ -56,7 +83,7 @@ func (o *Observer) Effects(ctx context.Context, live, next *snapshot.Snapshot) (
 	return p.effects, nil
 }
 
-// prediction is one call of Effects.
+// prediction is one call of Effects or UpdateEffects.
 type prediction struct {
 	*Observer
 	live     *snapshot.Snapshot
@@ -70,7 +97,7 @@ type prediction struct {
 	effects  []evidence.ImpactEffect
 }
 
-func (p *prediction) read(ctx context.Context, next *snapshot.Snapshot, moves []move, renamed []edit) (err error) {
+func (p *prediction) read(ctx context.Context, changed []*zone.Zone, moves []move, renamed []edit) (err error) {
 	var ids []zone.ID
 	for _, m := range moves {
 		ids = append(ids, m.before.ID)
@@ -82,7 +109,7 @@ func (p *prediction) read(ctx context.Context, next *snapshot.Snapshot, moves []
 		ids = append(ids, e.before.ID)
 	}
 	p.changed = map[zone.Name]*zone.Zone{}
-	for _, z := range next.Delta(p.live).Changed {
+	for _, z := range changed {
 		p.changed[z.Name] = z
 	}
 	if p.checks, err = p.cfg.Store.Get(ctx, ids); err != nil {

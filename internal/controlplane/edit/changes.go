@@ -20,6 +20,7 @@ func SavedZone(row model.ZoneRow, content model.ZoneContent) (*gitops.Zone, erro
 	}
 	gitops.SortRecords(z.Records, z.Name)
 	for _, o := range content.Objects {
+		z.ObjectRevision = max(z.ObjectRevision, o.Revision)
 		k, err := kinds.Lookup(string(o.Kind))
 		if err == nil {
 			z.Objects[gitops.ObjectKey{Kind: k, Name: o.Name}], err = k.JSON.Reencode(o.Body)

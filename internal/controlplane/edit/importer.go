@@ -3,6 +3,7 @@ package edit
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -22,6 +23,9 @@ import (
 
 // maxImportEdits limits ImportReport.Edits.
 const maxImportEdits = 20_000
+
+// errOtherEdits means that the edits of an import are not those of its dry run.
+var errOtherEdits = fmt.Errorf("the zone %w", model.ErrConflict)
 
 // Importer imports the zones that DNS providers export.
 type Importer struct {
@@ -51,6 +55,7 @@ type ImportReport struct {
 	Edits        []gitops.Edit
 	EditsOmitted int
 	MassRemoval  bool
+	Fingerprint  string
 }
 
 // Import atomically imports an RFC 1035 zone file of at most MaxImport bytes. The SOA record is
@@ -85,7 +90,7 @@ func (im *Importer) Import(ctx context.Context, p model.Principal, ref string, r
 	}
 	for range editAttempts {
 		report, err := run.attempt(ctx)
-		if !errors.Is(err, model.ErrConflict) || o.IfRevision != 0 {
+		if !errors.Is(err, model.ErrConflict) || errors.Is(err, errOtherEdits) || o.IfRevision != 0 {
 			return report, err
 		}
 	}
@@ -127,11 +132,9 @@ func (r *importRun) attempt(ctx context.Context) (*ImportReport, error) {
 	if err != nil {
 		return nil, err
 	}
-	var spared Writers
-	if o.Replace && !r.isNew {
-		if spared, err = r.zones.spared(ctx, r.zone.ID, r.file.Records); err != nil {
-			return nil, err
-		}
+	spared, named, err := r.zones.updatedSets(ctx, r.zone.ID, r.file.Records)
+	if err != nil {
+		return nil, err
 	}
 	ch, res := compareRecords(spared.without(have), r.file.Records, o.Replace)
 	if total := len(have) + res.Added - res.Removed; total > max(r.ceiling, len(have)) {
@@ -158,7 +161,7 @@ func (r *importRun) attempt(ctx context.Context) (*ImportReport, error) {
 		report.Notes = append(slices.Clip(report.Notes), fmt.Sprintf("nodes reach the origins of proxied records over plain HTTP on port 80; "+
 			"if those need HTTPS or redirect to it, run gdn settings set %s origin_https=on", apex))
 	}
-	if len(spared) > 0 {
+	if o.Replace && len(spared) > 0 {
 		report.Notes = append(slices.Clip(report.Notes), fmt.Sprintf("kept %s that dynamic updates wrote; gdn record list shows their keys",
 			plural.Count(len(spared), "record set")))
 	}
@@ -170,10 +173,20 @@ func (r *importRun) attempt(ctx context.Context) (*ImportReport, error) {
 	}
 	// Nearly every export has NS records, so a strict import must not fail because of them.
 	report.Warnings = append(report.Warnings, advice...)
+	overwritten, err := r.zones.overwritten(ctx, r.p.Workspace, r.zone, named, after, fixFile)
+	if err != nil {
+		return nil, err
+	}
+	report.Warnings = append(report.Warnings, model.ProblemsOf(overwritten)...)
+	if o.IfFingerprint != "" {
+		preview := *report
+		r.listEdits(&preview, steered.edits, recordsOf(have), after, settings.SOA)
+		if preview.Fingerprint != o.IfFingerprint {
+			return nil, fmt.Errorf("importing into %s: %w", apex, errOtherEdits)
+		}
+	}
 	if o.DryRun {
-		report.Edits = steered.edits[:min(len(steered.edits), maxImportEdits/2)]
-		report.EditsOmitted = len(steered.edits) - len(report.Edits)
-		r.listEdits(report, recordsOf(have), after, settings.SOA)
+		r.listEdits(report, steered.edits, recordsOf(have), after, settings.SOA)
 		return report, nil
 	}
 	if r.isNew {
@@ -219,10 +232,16 @@ func recordsOf(rows []model.RecordRow) []zone.Record {
 	return records
 }
 
-func (r *importRun) listEdits(report *ImportReport, before, after []zone.Record, soa zone.SOA) {
+// listEdits sets the fields of a dry run. objects holds the edits of pools and load balancers.
+func (r *importRun) listEdits(report *ImportReport, objects []gitops.Edit, before, after []zone.Record, soa zone.SOA) {
+	h := sha256.New()
+	fmt.Fprintf(h, "%t %q", r.isNew, objects)
+	report.Edits = slices.Clone(objects[:min(len(objects), maxImportEdits/2)])
+	report.EditsOmitted = len(objects) - len(report.Edits)
 	if report.Settings {
 		for _, c := range zone.SettingsDiff(zone.Settings{SOA: soa}, zone.Settings{SOA: *r.file.SOA}) {
 			text := fmt.Sprintf("%s %s → %s", c.Label, c.Old, c.New)
+			fmt.Fprintln(h, text)
 			report.Edits = append(report.Edits, gitops.Edit{Sign: gitops.Change, Object: "settings", Text: text})
 		}
 	}
@@ -232,7 +251,9 @@ func (r *importRun) listEdits(report *ImportReport, before, after []zone.Record,
 		listed := min(len(d.Edits), maxImportEdits-len(report.Edits))
 		report.Edits = append(report.Edits, d.Edits[:listed]...)
 		report.EditsOmitted, report.MassRemoval = report.EditsOmitted+len(d.Edits)-listed, d.MassRemoval()
+		fmt.Fprintln(h, d.Fingerprint)
 	}
+	report.Fingerprint = fmt.Sprintf("%.16x", h.Sum(nil))
 }
 
 // review fills in the warnings and problems of a zone that has the given records.

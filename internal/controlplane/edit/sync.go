@@ -30,25 +30,35 @@ func (y *Syncer) Authorize(p model.Principal, dryRun bool) error {
 // Sync compares the wanted zones with the saved ones and, unless o.DryRun is set, saves the
 // difference. It saves either everything or nothing.
 func (y *Syncer) Sync(ctx context.Context, p model.Principal, wanted []*gitops.Zone, o gitops.Options) (*gitops.Plan, error) {
-	run, err := y.begin(ctx, p, o)
-	if err != nil {
-		return nil, err
+	for attempt := 1; ; attempt++ {
+		run, err := y.begin(ctx, p, o)
+		if err != nil {
+			return nil, err
+		}
+		if err := run.compareAll(ctx, wanted, run.compareSaved); err != nil {
+			return nil, err
+		}
+		plan := &run.plan
+		if o.DryRun || len(plan.Zones) == 0 {
+			return plan, nil
+		}
+		if err := plan.CheckRemovals(o); err != nil {
+			return nil, err
+		}
+		// Deletions come last, because owning a parent zone is what permits creating its child.
+		err = y.save(ctx, p, slices.Concat(run.changes[gitops.Add], run.changes[gitops.Change], run.changes[gitops.Remove]))
+		if err == nil {
+			return plan, nil
+		}
+		if _, edited := errors.AsType[*model.ZoneChangedError](err); !edited || attempt == editAttempts {
+			return nil, err
+		}
+		// A fold may have written other records. The next attempt fails unless it has the same edits.
+		o.Expected = plan.Fingerprints()
+		if err := memory.Grow(ctx, -run.reserved); err != nil {
+			return nil, err
+		}
 	}
-	if err := run.compareAll(ctx, wanted, run.compareSaved); err != nil {
-		return nil, err
-	}
-	plan := &run.plan
-	if o.DryRun || len(plan.Zones) == 0 {
-		return plan, nil
-	}
-	if err := plan.CheckRemovals(o); err != nil {
-		return nil, err
-	}
-	// Deletions come last, because owning a parent zone is what permits creating its child.
-	if err := y.save(ctx, p, slices.Concat(run.changes[gitops.Add], run.changes[gitops.Change], run.changes[gitops.Remove])); err != nil {
-		return nil, err
-	}
-	return plan, nil
 }
 
 func (y *Syncer) save(ctx context.Context, p model.Principal, changes []model.ZoneChange) error {
@@ -73,6 +83,7 @@ type syncRun struct {
 	plan     gitops.Plan
 	changes  map[string][]model.ZoneChange // by sign
 	problems []model.Problem
+	reserved int64 // bytes of memory for the saved zones that change
 }
 
 // begin authorises a sync, and lists the zones that it covers.
@@ -158,22 +169,30 @@ func (r *syncRun) compareSaved(ctx context.Context, row model.ZoneRow, want *git
 	if diff == nil {
 		return memory.Grow(ctx, -cost) // nothing of the zone is retained
 	}
+	r.reserved += cost
 	change, err := r.add(ctx, row, content.Records, have, want, diff)
 	r.changes[diff.Sign] = append(r.changes[diff.Sign], change)
 	return err
 }
 
 // completeFile adds to a file what files do not contain, and removes the ignored records from its zone.
-// Either may be nil.
+// Either may be nil. It also warns of the dynamic updates that the sync would overwrite.
 func (r *syncRun) completeFile(ctx context.Context, row model.ZoneRow, have, want *gitops.Zone) error {
 	if want == nil {
-		return nil
+		warnings, err := r.zones.Overwritten(ctx, r.p.Workspace, row, nil)
+		r.plan.Warnings = append(r.plan.Warnings, warnings...)
+		return err
 	}
 	if have != nil {
-		spared, err := r.zones.spared(ctx, row.ID, want.Records)
+		spared, named, err := r.zones.updatedSets(ctx, row.ID, want.Records)
 		if err != nil {
 			return err
 		}
+		warnings, err := r.zones.overwritten(ctx, r.p.Workspace, row, named, want.Records, fixFile)
+		if err != nil {
+			return err
+		}
+		r.plan.Warnings = append(r.plan.Warnings, warnings...)
 		want.Spared = spared.Has
 		if err := want.KeepUnmanaged(have); err != nil {
 			return err

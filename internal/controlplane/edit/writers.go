@@ -2,10 +2,13 @@ package edit
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -28,14 +31,76 @@ func (s *Records) Writers(ctx context.Context, p model.Principal, ref string, ro
 	return s.index.Writers(ctx, z.ID, slices.MinFunc(rows, byName).Name, slices.MaxFunc(rows, byName).Name)
 }
 
-// spared returns the sets that a file with the given records leaves alone, because dynamic updates
-// wrote them and the file does not name them.
-func (s *Zones) spared(ctx context.Context, id zone.ID, file []zone.Record) (Writers, error) {
-	w, err := s.index.Writers(ctx, id, zone.Name{}, zone.Name{})
-	for i := 0; i < len(file) && len(w) > 0; i++ {
-		delete(w, change.SetOf(file[i]))
+// updatedSets divides the sets that dynamic updates wrote into those that a file names and the others,
+// which it leaves alone.
+func (s *Zones) updatedSets(ctx context.Context, id zone.ID, file []zone.Record) (spared, named Writers, _ error) {
+	spared, err := s.index.Writers(ctx, id, zone.Name{}, zone.Name{})
+	named = Writers{}
+	for i := 0; i < len(file) && len(spared) > 0; i++ {
+		if set := change.SetOf(file[i]); spared[set] != "" {
+			named[set] = spared[set]
+			delete(spared, set)
+		}
 	}
-	return w, err
+	return spared, named, err
+}
+
+const (
+	codeOverwritten = "dynamic_overwritten"
+	// maxOverwritten limits the record sets of a zone that warnings name.
+	maxOverwritten = 100
+
+	fixFile   = "to keep an update, remove its records from the file"
+	fixResend = "if an update is still needed, have its client send it again after publishing"
+)
+
+// Overwritten warns of each record set that a dynamic update wrote, and that would change if next became
+// the zone's records. The update's client would not notice that.
+func (s *Zones) Overwritten(ctx context.Context, ws string, z model.ZoneRow, next []zone.Record) ([]plan.Problem, error) {
+	all, _, err := s.updatedSets(ctx, z.ID, nil)
+	if err != nil {
+		return nil, err
+	}
+	return s.overwritten(ctx, ws, z, all, next, fixResend)
+}
+
+// overwritten is like Overwritten for some of the sets.
+func (s *Zones) overwritten(ctx context.Context, ws string, z model.ZoneRow, sets Writers, next []zone.Record, fix string) (warnings []plan.Problem, _ error) {
+	if len(sets) == 0 {
+		return nil, nil
+	}
+	rows, _, err := s.store.ReadRecords(ctx, ws, z.ID)
+	if err != nil {
+		return nil, err
+	}
+	edits, err := change.Between(sets.zoneOf(recordsOf(rows)), sets.zoneOf(next))
+	warn := func(object, cause string) {
+		warnings = append(warnings, plan.Problem{Zone: z.Name, Object: object, Code: codeOverwritten, Cause: cause, Message: cause + "; " + fix})
+	}
+	for _, e := range edits[:min(len(edits), maxOverwritten)] {
+		verb := "delete"
+		if e.After.Exists() {
+			verb = "change"
+		}
+		warn(e.Item.String(), fmt.Sprintf("this would %s what a dynamic update by key %s wrote", verb, sets[e.Item]))
+	}
+	if more := len(edits) - maxOverwritten; more > 0 {
+		warn("", "this would overwrite dynamic updates in "+plural.Count(more, "more record set"))
+	}
+	return warnings, err
+}
+
+// zoneOf returns a zone with those of the records that are in one of the sets.
+func (w Writers) zoneOf(records []zone.Record) *zone.Zone {
+	z := new(zone.Zone)
+	for _, r := range records {
+		if w.Has(r) {
+			r.TTL = r.EffectiveTTL() // an update always states its TTL, and a file can omit the default
+			z.Records = append(z.Records, r)
+		}
+	}
+	slices.SortFunc(z.Records, zone.Record.Compare)
+	return z
 }
 
 // without returns the rows that are in none of the sets. It does not modify rows.

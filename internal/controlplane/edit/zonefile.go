@@ -29,6 +29,8 @@ type ImportOptions struct {
 	Strict bool
 	// Create creates the zone if it does not exist and the file is accepted.
 	Create bool
+	// IfFingerprint is like IfRevision for the fingerprint of a dry run, which covers only the edits.
+	IfFingerprint string
 }
 
 // ImportResult counts the records affected by an import. Settings reports whether the file's SOA

@@ -30,7 +30,7 @@ const (
 type Restored struct {
 	Version uint64
 	Zones   []*gitops.Diff // without object bodies
-	Notes   []string       // what could not be restored
+	Notes   []string       // what could not be restored, and which dynamic updates are overwritten
 	Saved   bool
 
 	objects map[*gitops.Diff][]plan.ObjectChange // nil unless this is the dry run of one zone
@@ -39,11 +39,20 @@ type Restored struct {
 // RestoredObjects returns the content of the objects that a dry run would change in r.Zones[i].
 func RestoredObjects(r *Restored, i int) []plan.ObjectChange { return r.objects[r.Zones[i]] }
 
-// Fingerprint changes whenever the edits or the saved zones that they apply to change.
+// Fingerprint changes whenever the edits or the saved objects of their zones change.
 func (r *Restored) Fingerprint() string {
+	return r.hash(func(z *gitops.Diff) string { return z.Fingerprint })
+}
+
+// matches reports whether this or an earlier release has returned the fingerprint for r.
+func (r *Restored) matches(fingerprint string) bool {
+	return fingerprint == r.Fingerprint() || fingerprint == r.hash(func(z *gitops.Diff) string { return z.ZoneFingerprint })
+}
+
+func (r *Restored) hash(fingerprintOf func(*gitops.Diff) string) string {
 	h := sha256.New()
 	for _, z := range r.Zones {
-		fmt.Fprintln(h, z.Zone, z.Fingerprint)
+		fmt.Fprintln(h, z.Zone, fingerprintOf(z))
 	}
 	return fmt.Sprintf("%.16x", h.Sum(nil))
 }
@@ -58,6 +67,30 @@ func (h *ZoneHistory) Restore(ctx context.Context, p model.Principal, ref string
 // RestoreIf is like Restore, but returns a *ZoneChangedError if fingerprint is neither empty nor
 // that of the result.
 func (h *ZoneHistory) RestoreIf(ctx context.Context, p model.Principal, ref string, version uint64, dryRun bool, fingerprint string) (*Restored, error) {
+	for attempt := 1; ; attempt++ {
+		r, err := h.planRestore(ctx, p, ref, version, dryRun, fingerprint)
+		if err != nil {
+			return nil, err
+		}
+		if dryRun || len(r.Changes) == 0 {
+			return &r.Restored, nil
+		}
+		err = r.store.ChangeZones(ctx, p.Workspace, r.Changes)
+		if err == nil {
+			r.Saved = true
+			return &r.Restored, nil
+		}
+		if _, edited := errors.AsType[*model.ZoneChangedError](err); !edited || attempt == restoreAttempts {
+			return nil, fmt.Errorf("restoring zone %s: %w", r.Zones[0].Zone, model.ClashToProblem(err))
+		}
+	}
+}
+
+// restoreAttempts limits how often a restore compares a zone that is being written, as by a fold.
+const restoreAttempts = 3
+
+// planRestore is RestoreIf without the write.
+func (h *ZoneHistory) planRestore(ctx context.Context, p model.Principal, ref string, version uint64, dryRun bool, fingerprint string) (*Restoration, error) {
 	z, number, err := h.published(ctx, p, model.RoleEditor, ref, version)
 	if err != nil {
 		return nil, err
@@ -72,17 +105,10 @@ func (h *ZoneHistory) RestoreIf(ctx context.Context, p model.Principal, ref stri
 	if err := r.load(ctx, p, z, number); err != nil {
 		return nil, err
 	}
-	if fingerprint != "" && fingerprint != r.Fingerprint() {
+	if fingerprint != "" && !r.matches(fingerprint) {
 		return nil, &model.ZoneChangedError{Zone: z.Name.String()}
 	}
-	if dryRun || len(r.Changes) == 0 {
-		return &r.Restored, nil
-	}
-	if err := r.store.ChangeZones(ctx, p.Workspace, r.Changes); err != nil {
-		return nil, fmt.Errorf("restoring zone %s: %w", z.Name, model.ClashToProblem(err))
-	}
-	r.Saved = true
-	return &r.Restored, nil
+	return &r, nil
 }
 
 // Restorer loads published zones into the saved rows.
@@ -148,6 +174,15 @@ func (r *Restoration) load(ctx context.Context, p model.Principal, z *zone.Zone,
 		return err
 	}
 	want.ID = z.ID
+	if r.action == actionRestore && have.zone != nil {
+		warnings, err := r.zones.Overwritten(ctx, p.Workspace, have.row, want.Records)
+		if err != nil {
+			return err
+		}
+		for _, w := range warnings {
+			r.Notes = append(r.Notes, w.String())
+		}
+	}
 	if r.action != actionRestore && have.zone != nil && have.row.ID != z.ID {
 		// The zone was deleted and created again. Its new ID is a pending change too.
 		if err := r.add(ctx, p, have, nil, version); err != nil {

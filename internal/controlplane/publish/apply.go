@@ -26,8 +26,8 @@ type ApplyRequest struct {
 	// Reseal publishes with the current signing key even if the content is unchanged.
 	Reseal bool
 	// ExpectedContentHash, if set, is the content hash of the reviewed plan. Apply refuses to
-	// publish any other content. With the plan's PlanHash, only the zones of the plan must be
-	// unchanged, both live and saved.
+	// publish any other content. With the plan's PlanHash, other zones and record sets can be
+	// published in between. Dynamic updates of other record sets affect neither hash.
 	ExpectedContentHash string
 	// HoldBroken publishes the valid zones and leaves invalid zones at their live configuration.
 	HoldBroken bool
@@ -206,6 +206,11 @@ func (s *Applier) apply(ctx context.Context, p model.Principal, r *Submission, w
 	if d.ChangesNothing() && !r.Reseal {
 		res.Reason, res.Version, res.Generation = ReasonNoChanges, d.Live.Version, d.Platform.Generation
 		return res, nil, keep.saveUnchanged(ctx, res)
+	}
+
+	r.ExpectedContentHash, err = s.builder.CurrentHash(ctx, &d.Preview, r.ExpectedContentHash)
+	if err != nil {
+		return ApplyResult{}, nil, err
 	}
 
 	// The queue builds on the live version, so it can neither publish the first one nor repair one.

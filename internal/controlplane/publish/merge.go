@@ -173,7 +173,13 @@ func (m *merger) earlierVersions(ctx context.Context, mg *merged, c *change.Chan
 // has changed since, it undoes those of its edits that nothing has replaced.
 func (m *merger) rollBack(ctx context.Context, mg *merged, z *mergedZone, from *snapshot.Snapshot, content *change.ZoneContent) error {
 	if content.Base != "" && content.Base != change.ZoneHash(z.Live) {
-		return change.Because(change.CodeConflict, "zone %s was changed while the rollback was waiting", z.Ref.Name)
+		onlyFolded, err := m.builder.OnlyFoldedSince(ctx, mg.Saved, z.Ref.ID, content.Base)
+		if err != nil {
+			return err
+		}
+		if !onlyFolded {
+			return change.Because(change.CodeConflict, "zone %s was changed while the rollback was waiting", z.Ref.Name)
+		}
 	}
 	z.from = content.From
 	if content.Undoes != 0 {

@@ -267,6 +267,11 @@ func (m *merger) admitEach(ctx context.Context, mg *merged) (verdicts, error) {
 	planned := mg.planned()
 	for _, c := range mg.changes {
 		t := termsOf(c, changeRules, planned[c])
+		hash, err := m.builder.CurrentHash(ctx, &mg.Preview, t.expectedHash)
+		if err != nil {
+			return nil, err
+		}
+		t.expectedHash = hash
 		why := m.pipeline.admit(&mg.draft, t)
 		if why == nil || mg.sharesZone(left, c) { // another change of its zones may be the cause
 			continue

@@ -33,7 +33,7 @@ type RollbackRequest struct {
 	// it. For a rollback of single zones, it can also be the plan's PlanHash.
 	ExpectedContentHash string
 	// ExpectedGeneration, if non-zero, is the generation that the reviewed plan was based on. It
-	// must still be live.
+	// must still be live, apart from later dynamic updates.
 	ExpectedGeneration uint64
 	// DryRun validates the request and computes the plan without changing anything. A disruptive
 	// plan is not an error in a dry run; check Plan.Disruptive instead.
@@ -226,6 +226,14 @@ func (s *Rollbacks) aim(ctx context.Context, p model.Principal, r RollbackReques
 		if err != nil {
 			return nil, err
 		}
+	}
+	r.ExpectedContentHash, err = s.builder.CurrentHash(ctx, &t.Preview, r.ExpectedContentHash)
+	if err != nil {
+		return nil, err
+	}
+	r.ExpectedGeneration, err = s.builder.CurrentGeneration(ctx, t.Saved, r.ExpectedGeneration)
+	if err != nil {
+		return nil, err
 	}
 	if err := s.pipeline.check(ctx, &t.draft, r.terms(t)); err != nil {
 		return nil, err

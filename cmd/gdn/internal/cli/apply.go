@@ -162,11 +162,8 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 		return err
 	}
 	a.keepOmitting(plan, f.Scope)
-	if f.ExpectedContentHash != "" && !hasHash(plan, f.ExpectedContentHash) {
-		return a.applyError(&api.Error{
-			Status: http.StatusConflict, Code: "plan_changed", Plan: plan,
-			Detail: "The plan has hash " + cmp.Or(plan.PlanHash, plan.ContentHash) + ", not the expected one; nothing was published.",
-		})
+	if err := f.checkExpected(ctx, c, plan); err != nil {
+		return a.applyError(err)
 	}
 	// While a node is ahead, consent would not help. The control plane explains what does.
 	disruptive := plan.Disruptive && plan.Ahead == nil
@@ -239,13 +236,30 @@ func (a *app) warnOfUnprovedNames(plan *api.Plan) {
 	}
 }
 
-// hasHash reports whether hash is one of those that identify a plan.
-func hasHash(plan *api.Plan, hash string) bool {
+// checkExpected returns an error unless the hash of --expect, if any, identifies the plan.
+func (f *applyFlags) checkExpected(ctx context.Context, c *api.Client, plan *api.Plan) error {
 	live := ""
 	if plan.Live != nil {
 		live = plan.Live.ContentHash
 	}
-	return hash == plan.PlanHash || hash == plan.ContentHash || hash == model.EarlierPlanHash(live, plan.ContentHash)
+	switch f.ExpectedContentHash {
+	case "", plan.PlanHash, plan.ContentHash, model.EarlierPlanHash(live, plan.ContentHash):
+		return nil
+	}
+	// Only the control plane can recognise a hash from before an upgrade or a dynamic update.
+	trial := f.ApplyRequest
+	trial.DryRun = true
+	checked, err := f.send(ctx, c, trial)
+	switch {
+	case err == nil && checked.Reason == "dry_run": // an apply without changes ignores the hash
+		return nil
+	case err != nil && refusalOf(err).Code != "plan_changed" && !hasUnknownField(err):
+		return err
+	}
+	return &api.Error{
+		Status: http.StatusConflict, Code: "plan_changed", Plan: plan,
+		Detail: "The plan has hash " + cmp.Or(plan.PlanHash, plan.ContentHash) + ", not the expected one; nothing was published.",
+	}
 }
 
 // publish sends the apply request, prints the result and waits for the nodes if f asks for that.

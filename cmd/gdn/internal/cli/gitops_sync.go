@@ -55,7 +55,7 @@ publish, it also prints their impact on recent traffic. It still fails if a requ
 --yes-delete is missing. It also fails if a zone in the files could not be published.
 
 All zones are saved in one transaction, so a sync saves everything or nothing. It fails if someone
-else edits a zone after the changes were printed. Saved changes are not live until you publish them
+else alters the changes after they were printed. Saved changes are not live until you publish them
 with gdn apply --safe.
 
 With --publish, the command compares the files with the live zones instead. It publishes the
@@ -122,6 +122,8 @@ type syncResult struct {
 	States *api.ZoneStates `json:"states,omitempty"`
 	Plan   *api.Plan       `json:"plan,omitempty"`
 	Change *client.Change  `json:"change,omitempty"`
+
+	Warnings []api.Problem `json:"warnings,omitempty"`
 }
 
 // syncRequest reads the files.
@@ -159,7 +161,7 @@ func (a *app) sync(ctx context.Context, f syncFlags) (*syncResult, error) {
 		return nil, explainSync(ctx, c, err)
 	}
 	err = a.reviewSync(ctx, c, request, diff, f)
-	result := &syncResult{Zones: diff.Zones, States: diff.States, Plan: diff.Plan}
+	result := &syncResult{Zones: diff.Zones, States: diff.States, Plan: diff.Plan, Warnings: diff.Warnings}
 	request.Expected = diff.Fingerprints
 	switch {
 	case err != nil:
@@ -204,6 +206,11 @@ func (a *app) reviewSync(ctx context.Context, c *api.Client, request api.SyncReq
 		}
 		if err := a.printObjects(z.Objects, "     "); err != nil {
 			return err
+		}
+	}
+	for _, w := range diff.Warnings {
+		if !a.json {
+			a.notef("warning: %s\n", w.String())
 		}
 	}
 	if !request.KeepZones {

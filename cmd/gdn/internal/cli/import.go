@@ -102,7 +102,10 @@ func (a *app) importSource(ctx context.Context, c *api.Client, name string, src 
 		if err != nil {
 			return err
 		}
-		o.DryRun, o.IfRevision = false, preview.Revision
+		o.DryRun, o.IfFingerprint = false, preview.Fingerprint
+		if preview.Fingerprint == "" { // an older control plane
+			o.IfRevision = preview.Revision
+		}
 	}
 	report, err := a.sendImport(ctx, c, name, src, o)
 	if err != nil {

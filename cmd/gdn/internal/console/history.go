@@ -174,8 +174,9 @@ func rollBack(r *request) error {
 	}
 	var result *client.RollbackResult
 	// Only a rollback of single zones has a plan hash, which survives the publication of other zones.
+	// Any other is identified by its edits, because dynamic updates change the version and the content.
 	planHash := preview.Plan.PlanHash
-	if r.submitPlan(f, cmp.Or(planHash, fmt.Sprint(preview.Plan.LiveVersion, ":", preview.Plan.ContentHash)), func() (err error) {
+	if r.submitPlan(f, cmp.Or(planHash, fingerprint(in.Version, preview.Plan.Zones)), func() (err error) {
 		if in.DryRun, in.ExpectedContentHash = false, planHash; planHash == "" {
 			in.ExpectedContentHash, in.ExpectedGeneration = preview.ContentHash, preview.Generation
 		}

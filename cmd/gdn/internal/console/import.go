@@ -17,8 +17,8 @@ type zoneImport struct {
 	name, text      string
 	replace, strict bool
 
-	revision int64                // of the zone at the preview, or 0 if it does not exist
-	result   *client.ImportReport // nil until the preview succeeds
+	fingerprint string               // of the edits in the preview
+	result      *client.ImportReport // nil until the preview succeeds
 }
 
 func importZone(r *request) error {
@@ -30,8 +30,8 @@ func importZone(r *request) error {
 		form.Bind("replace", "Remove the records that the file does not have", &in.replace),
 		form.Bind("strict", "Treat warnings as errors", &in.strict))
 	if r.submit(f, func() error { return in.preview(r, f) }) {
-		// Import only what the user saw. Other input, or an edit of the zone, gives a new preview.
-		previewed, seen := fingerprint(in.name, in.text, in.replace, in.revision), r.PostForm.Get("previewed")
+		// Import only what the user saw. Other input or other edits give a new preview.
+		previewed, seen := fingerprint(in.name, in.text, in.replace, in.fingerprint), r.PostForm.Get("previewed")
 		if seen == previewed && r.submit(f, func() error { return in.save(r) }) {
 			return r.redirect(zoneURL(in.name, "/dns"), saved)
 		}
@@ -50,7 +50,7 @@ func (in *zoneImport) preview(r *request, f *form.Form) error {
 	}
 	in.name = apex.String()
 	if in.result, err = in.send(r, true); err == nil {
-		in.revision = in.result.Revision
+		in.fingerprint = in.result.Fingerprint
 	}
 	rejected, ok := errors.AsType[*client.Error](err)
 	if !ok || !slices.ContainsFunc(rejected.Errors, func(p client.Problem) bool { return p.Line > 0 }) {
@@ -72,7 +72,7 @@ func (in *zoneImport) save(r *request) error {
 
 func (in *zoneImport) send(r *request, dryRun bool) (*client.ImportReport, error) {
 	return r.api.Import(r.ctx, in.name, strings.NewReader(in.text), client.ImportOptions{
-		Replace: in.replace, Strict: in.strict, Create: true, DryRun: dryRun, IfRevision: in.revision,
+		Replace: in.replace, Strict: in.strict, Create: true, DryRun: dryRun, IfFingerprint: in.fingerprint,
 	})
 }
 

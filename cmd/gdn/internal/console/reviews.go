@@ -103,7 +103,7 @@ func newSecondLook(r *request, p *client.Plan) (s *secondLook, err error) {
 		if s.request, err = r.api.Review(r.ctx, id); err != nil {
 			return nil, err
 		}
-		s.isStale = s.request.State != client.ReviewOpen || s.request.PlanHash != p.PlanHash
+		s.isStale = s.request.State != client.ReviewOpen || !r.isHashOf(p, s.request.PlanHash)
 	}
 	if len(p.Zones) != 1 || s.isStale {
 		return s, nil
@@ -116,6 +116,9 @@ func newSecondLook(r *request, p *client.Plan) (s *secondLook, err error) {
 	}
 	s.reject = form.New("reject", "Reject", form.Bind("reason", "Reason", &s.rejection.Reason).Stretch())
 	s.reject.Danger, s.rejection.PlanHash = true, p.PlanHash
+	if s.request != nil {
+		s.rejection.PlanHash = s.request.PlanHash
+	}
 	if canDrop && len(z.Objects) > 0 {
 		drop := form.Bind("drop", "Also discard these edits", &s.rejection.Drop).Hint("The others stay saved.")
 		for _, o := range first(z.Objects, maxChoices) {
@@ -125,6 +128,18 @@ func newSecondLook(r *request, p *client.Plan) (s *secondLook, err error) {
 		s.reject.Add(drop)
 	}
 	return s, nil
+}
+
+// isHashOf reports whether a hash identifies the page's plan. Only the control plane can recognise one
+// that an earlier release has stored.
+func (r *request) isHashOf(p *client.Plan, hash string) bool {
+	if hash == p.PlanHash {
+		return true
+	}
+	checked, err := r.api.Apply(r.ctx, client.ApplyRequest{
+		DryRun: true, Safe: true, HoldBroken: true, Scope: r.planOptions().Scope, ExpectedContentHash: hash,
+	})
+	return err == nil && checked.Reason == "dry_run" && checked.Plan.PlanHash == p.PlanHash
 }
 
 // rejected handles the form that rejects p. It returns the request if that has succeeded.
