@@ -24,8 +24,8 @@ import (
 // maxImportEdits limits ImportReport.Edits.
 const maxImportEdits = 20_000
 
-// errOtherEdits means that the edits of an import are not those of its dry run.
-var errOtherEdits = fmt.Errorf("the zone %w", model.ErrConflict)
+// errOtherEdits is a conflict that another attempt would not resolve.
+var errOtherEdits = errors.New("the import has other edits than its dry run")
 
 // Importer imports the zones that DNS providers export.
 type Importer struct {
@@ -90,7 +90,10 @@ func (im *Importer) Import(ctx context.Context, p model.Principal, ref string, r
 	}
 	for range editAttempts {
 		report, err := run.attempt(ctx)
-		if !errors.Is(err, model.ErrConflict) || errors.Is(err, errOtherEdits) || o.IfRevision != 0 {
+		if errors.Is(err, errOtherEdits) {
+			return nil, &model.ZoneChangedError{Zone: apex.String()}
+		}
+		if !errors.Is(err, model.ErrConflict) || o.IfRevision != 0 {
 			return report, err
 		}
 	}
@@ -182,7 +185,7 @@ func (r *importRun) attempt(ctx context.Context) (*ImportReport, error) {
 		preview := *report
 		r.listEdits(&preview, steered.edits, recordsOf(have), after, settings.SOA)
 		if preview.Fingerprint != o.IfFingerprint {
-			return nil, fmt.Errorf("importing into %s: %w", apex, errOtherEdits)
+			return nil, errOtherEdits
 		}
 	}
 	if o.DryRun {
