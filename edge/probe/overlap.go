@@ -18,15 +18,12 @@ func (s *session) askUnlessOvertaken(ctx context.Context, p *recurring) error {
 	if live == nil || (p.applies != nil && !p.applies(live, amended)) {
 		return nil
 	}
-	var later settings.Symptom
-	if amended && s.watch.Phase() == traffic.Confirmed {
-		later = p.symptomsSince(live)
-	}
-	if later == settings.AnySymptom {
-		return nil
-	}
 	err := s.m.limited(ctx, p.ask)
-	if later.Any(symptomOf(err)) {
+	if err == nil || !amended || s.watch.Phase() != traffic.Confirmed {
+		return err
+	}
+	// A request that fails without the later changes too does not result from them.
+	if p.symptomsSince(live).Any(symptomOf(err)) && !s.failsIn(ctx, s.watch.After, p.requests) {
 		return nil
 	}
 	return err

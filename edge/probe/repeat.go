@@ -156,6 +156,7 @@ func (s *session) repeat(
 		}
 		if most(next.result(rise)) {
 			next.sharedAt = now
+			traffic.ShareBlame(s.watch, key.zone, key.host, rise.Signal, now.Add(sharedFor))
 		} else if recentlyShared && !most(next.failures(s.m.send(ctx, s.m.c.Live(), requests), rise)) {
 			next.old = nil
 		}
@@ -206,12 +207,14 @@ func (m *Monitor) frontPageRequests(view *edge.View, host string) []traffic.Requ
 // failsWithout returns a function that reports whether one of the requests returns 5xx with the view
 // from before the change.
 func (s *session) failsWithout(requests []traffic.Request) func(context.Context) bool {
-	return func(ctx context.Context) bool {
-		allowed := slices.DeleteFunc(slices.Clone(requests), func(r traffic.Request) bool { return !s.mayRepeat(r.Host) })
-		return slices.ContainsFunc(s.m.send(ctx, s.watch.Before, allowed), func(r traffic.Reply) bool {
-			return r.Status >= http.StatusInternalServerError
-		})
-	}
+	return func(ctx context.Context) bool { return s.failsIn(ctx, s.watch.Before, requests) }
+}
+
+func (s *session) failsIn(ctx context.Context, view *edge.View, requests []traffic.Request) bool {
+	allowed := slices.DeleteFunc(slices.Clone(requests), func(r traffic.Request) bool { return !s.mayRepeat(r.Host) })
+	return slices.ContainsFunc(s.m.send(ctx, view, allowed), func(r traffic.Reply) bool {
+		return r.Status >= http.StatusInternalServerError
+	})
 }
 
 // introduces reports whether the change brings a release with other scripts and styles, and the failed

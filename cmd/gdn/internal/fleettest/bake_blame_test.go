@@ -22,10 +22,11 @@ func (b baking) editPool(edit func(*zone.Pool)) {
 	b.publish(disruptive(client.Operation{Op: "set", Kind: "pool", Name: "default", Value: value}))
 }
 
-func TestBakeSparesALaterEditThatCannotCauseTheFailures(t *testing.T) {
+func TestBakeSparesALaterEditThatIsNotTheCause(t *testing.T) {
 	serverError := func(w http.ResponseWriter) { w.WriteHeader(http.StatusInternalServerError) }
 	hangUp := func(http.ResponseWriter) { panic(http.ErrAbortHandler) }
 	timeout := func(p *zone.Pool) { p.Timeouts.ResponseHeader = zone.Duration(20 * time.Second) }
+	hostHeader := func(p *zone.Pool) { p.Origins[0].HostHeader = "app.example" }
 	for name, tc := range map[string]struct {
 		edit      func(*zone.Pool)
 		fail      func(http.ResponseWriter)
@@ -35,6 +36,9 @@ func TestBakeSparesALaterEditThatCannotCauseTheFailures(t *testing.T) {
 		"weight of a lone origin":  {edit: func(p *zone.Pool) { p.Origins[0].Weight = 7 }, fail: serverError},
 		"timeout and 502":          {edit: timeout, fail: hangUp},
 		"timeout and failed probe": {edit: timeout, fail: serverError, unvisited: true},
+		// This edit can cause anything, but the requests fail without it too.
+		"host header":                  {edit: hostHeader, fail: serverError},
+		"host header and failed probe": {edit: hostHeader, fail: serverError, unvisited: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {

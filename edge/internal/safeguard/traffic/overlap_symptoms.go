@@ -1,9 +1,12 @@
 package traffic
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
+	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 )
 
@@ -43,7 +46,7 @@ func (v *Visit) symptom(status int) settings.Symptom {
 }
 
 // attribute decides which changes count a request with the symptom. A success counts for all.
-func (v *Visit) attribute(symptom settings.Symptom) {
+func (v *Visit) attribute(symptom settings.Symptom, c class) {
 	if len(v.watched) < 2 {
 		return
 	}
@@ -54,10 +57,45 @@ func (v *Visit) attribute(symptom settings.Symptom) {
 		if excused != w.excused {
 			w.update(func() { w.excused = excused })
 		}
-		if symptom != 0 && w.causes != 0 && !excused && !w.zone.released.Load() {
+		if symptom != 0 && !excused && w.claims(c) {
 			claimed = true
 		}
 	}
+}
+
+// sharedFailure is a kind of failure of a host that also occurs without the watched change.
+type sharedFailure struct {
+	host   string
+	signal evidence.Signal
+}
+
+// ShareBlame lets older watches count one kind of failure too, until the given time. Call it when such
+// requests fail without the change of w as well: that change then stays, but an earlier one may be the cause.
+func ShareBlame(w *Watch, zone, host string, signal evidence.Signal, until time.Time) {
+	if z := w.named[zone]; z != nil {
+		z.shared.Store(sharedFailure{host, signal}, until)
+		z.hasShared.Store(true)
+	}
+}
+
+// claimsAll reports whether the watch keeps the request from older ones, whatever its outcome.
+func (w *watchedRequest) claimsAll() bool {
+	return w.causes == settings.AnySymptom && !w.zone.released.Load() && !w.zone.hasShared.Load()
+}
+
+// claims reports whether the watch keeps a request that has failed in this way from older ones.
+func (w *watchedRequest) claims(c class) bool {
+	if w.causes == 0 || w.zone.released.Load() {
+		return false
+	}
+	host := cmp.Or(w.counts.name, "*."+w.zone.Name())
+	until, isShared := w.zone.shared.Load(sharedFailure{host, signalOfClass[c]})
+	return !isShared || w.start.After(until.(time.Time))
+}
+
+var signalOfClass = map[class]evidence.Signal{
+	succeeded: evidence.Latency, redirected: evidence.OriginRedirects, abandoned: evidence.Abandoned,
+	clientError: evidence.ClientErrors, notFound: evidence.ClientErrors, serverError: evidence.ServerErrors,
 }
 
 // isCounted reports whether the watch counts the request, as no other change is responsible for it.

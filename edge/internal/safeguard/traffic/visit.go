@@ -241,11 +241,11 @@ func (v *Visit) Decided(z *edge.Zone, d *decision.Decision) {
 		changed := w.causes != 0
 		w.work, w.runsFunction = work, changed && d.Function != ""
 		w.update(func() { w.changed = changed })
-		if w.causes == settings.AnySymptom && !w.zone.released.Load() {
-			claimed = true // no outcome can point to an older change
+		if w.claimsAll() {
+			claimed = true
 		}
 	}
-	v.attribute(settings.OtherFailure) // until it ends, the request can only be slow
+	v.attribute(settings.OtherFailure, succeeded) // until it ends, the request can only be slow
 }
 
 // symptoms returns the failures that the watched change can cause for a request that is forwarded as live.
@@ -373,7 +373,7 @@ func (v *Visit) End(status int, at time.Time) {
 		v.state.unreported.countRequest(&v.recorder.unreportedHTTP, status, waited, v.CacheHit)
 	}
 	if v.Watched() {
-		v.attribute(v.symptom(status))
+		v.attribute(v.symptom(status), c)
 	}
 	for _, w := range v.watched {
 		w.zone.mu.Lock()

@@ -47,11 +47,13 @@ type Watch struct {
 type ZoneWatch struct {
 	Change
 	reach
-	watch    *Watch
-	handling func() *Handling
-	amended  atomic.Pointer[amendment] // nil unless a later change of the zone is live
-	released atomic.Bool
-	listed   bool // the zone is reported even if it has no traffic
+	watch     *Watch
+	handling  func() *Handling
+	amended   atomic.Pointer[amendment] // nil unless a later change of the zone is live
+	released  atomic.Bool
+	shared    sync.Map // a time.Time for each sharedFailure
+	hasShared atomic.Bool
+	listed    bool // the zone is reported even if it has no traffic
 	// history holds the zone's counters from before the change, so that a revert can restore them.
 	// before holds the values that those counters had at the vote.
 	history        *[]*hostCounts
