@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/node/internal/edits"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -20,6 +21,8 @@ type hold struct {
 	on    *installed      // the snapshot before the held-back edits
 	over  seal.Activation // the snapshot with them
 	edits edits.Set       // between the two
+	// byUpdate means that over is the version of a dynamic update, which nobody should be told to undo.
+	byUpdate bool
 
 	content   *snapshot.Snapshot // what the host serves, with the metadata of on
 	dependent []string           // the objects whose later edits content lacks too
@@ -27,24 +30,25 @@ type hold struct {
 	shown     bool               // the host has content; false only during Boot
 }
 
-func newHold(on, over *installed) *hold {
-	return &hold{on: on, over: over.Activation(), edits: edits.Between(on.Snapshot(), over.Snapshot()), content: on.Snapshot()}
+func (a *Agent) newHold(on, over *installed) *hold {
+	byUpdate := zonedns.IsUpdateAuthor(over.Snapshot().Meta().CreatedBy)
+	return &hold{on: on, over: over.Activation(), edits: a.editsBetween(on, over), byUpdate: byUpdate, content: on.Snapshot()}
 }
 
-// endsWith reports whether i makes the hold unnecessary. Neither a trial nor the node's own revert of
-// one does, because the cohort may still decide otherwise.
-func (h *hold) endsWith(i *installed) bool {
+// endsWith reports whether i, which follows previous, makes the hold unnecessary. Neither a trial nor the
+// node's own revert of one does, because the cohort may still decide otherwise.
+func (h *hold) endsWith(previous, i *installed) bool {
 	if i.provisional() || compareActivations(i.Activation(), h.over) <= 0 {
 		return false
 	}
-	return !h.edits.AnyIn(i.Snapshot())
+	return !h.edits.Outlasts(previous.Snapshot(), i.Snapshot())
 }
 
 // following returns a copy of h whose content is i without the held-back edits.
 func (h *hold) following(i *installed) (*hold, error) {
 	next := *h
-	if compareActivations(i.Activation(), h.over) <= 0 {
-		return &next, nil // there are no later edits
+	if compareActivations(i.Activation(), h.over) < 0 {
+		return &next, nil // the held-back edits are those of a trial
 	}
 	content, dependent, err := h.edits.Revert(i.Snapshot())
 	if err != nil {

@@ -18,7 +18,7 @@ const (
 )
 
 // StoredChange is the difference between two successive snapshots that a node stores. It covers several
-// versions if the node never received those in between, or has thinned them out.
+// versions if the node never received those in between, or has thinned them out. It omits dynamic updates.
 type StoredChange struct {
 	// Version followed Previous at Time.
 	Version  uint64    `json:"version"`
@@ -63,7 +63,12 @@ func (a *Agent) listChanges(ctx context.Context, limit int) (changes []StoredCha
 		return a.openStored(name, base)
 	}
 	for before, after := range storedChanges(newest, stored, open) {
-		changes = append(changes, describeChange(before, after))
+		a.work.Lock()
+		edited := a.editsBetween(before, after)
+		a.work.Unlock()
+		if len(edited) > 0 {
+			changes = append(changes, describeChange(before, after, edited))
+		}
 		if len(changes) == limit || ctx.Err() != nil {
 			break
 		}
@@ -71,13 +76,13 @@ func (a *Agent) listChanges(ctx context.Context, limit int) (changes []StoredCha
 	return changes, ctx.Err()
 }
 
-func describeChange(before, after *installed) StoredChange {
+func describeChange(before, after *installed, edited edits.Set) StoredChange {
 	act := after.Activation()
 	c := StoredChange{Version: act.Version, Previous: before.Activation().Version, Time: act.IssuedAt}
 	if act.Kind != seal.KindRollback { // its snapshot names the original author
 		c.Author = after.Snapshot().Meta().CreatedBy
 	}
-	lines, omitted := edits.Between(before.Snapshot(), after.Snapshot()).Describe(maxListedEdits)
+	lines, omitted := edited.Describe(maxListedEdits)
 	for _, line := range lines[:min(len(lines), maxListedLines)] {
 		c.Edits = append(c.Edits, safetext.Shorten(line, maxListedText))
 	}

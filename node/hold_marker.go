@@ -63,7 +63,7 @@ func (a *Agent) loadHold() error {
 	if err != nil {
 		return err
 	}
-	a.hold = newHold(on, over)
+	a.hold = a.newHold(on, over)
 	return nil
 }
 

@@ -18,7 +18,7 @@ func (a *Agent) holdRemedy() string {
 		// The database may have lost the version, and a rollback has no version of its own.
 		return "reverse the mistake among the edits that gdn node release --dry-run lists, and run gdn apply --direct; " +
 			"if the hold remains, run gdn node release on the node"
-	case over.Version > on.Version+1:
+	case over.Version > on.Version+1, a.hold.byUpdate:
 		return "undo only the mistake (see gdn history), then run gdn node release on the node if the hold remains"
 	}
 	return fmt.Sprintf("if they are wanted, run gdn node release on the node; if they are the mistake, run gdn undo v%d", over.Version)
@@ -39,7 +39,12 @@ func (a *Agent) holdError() *AckError {
 	case len(h.dependent) > 0:
 		text += "; later edits that depend on them wait too: " + firstOf(h.dependent)
 	}
-	return &AckError{Code: nodeproto.CodeHeld, Version: newest, Message: text}
+	code := nodeproto.CodeHeld
+	if h.stuck || len(h.dependent) > 0 {
+		code = nodeproto.CodeHeldBehind
+		text += "; it is not ready for traffic while half of the nodes serve those"
+	}
+	return &AckError{Code: code, Version: newest, Message: text}
 }
 
 // firstOf returns a text such as "a, b and 7 more".
@@ -57,7 +62,7 @@ func (a *Agent) describeHold(ack *Ack) {
 		return
 	}
 	ack.Held = true
-	if ack.Error != nil && ack.Error.Code == nodeproto.CodeHeld {
+	if ack.Error != nil && nodeproto.IsHoldCode(ack.Error.Code) {
 		ack.Error = a.holdError() // the remedy changes when the control plane loses history
 	}
 	equivocation := ack.Error != nil && ack.Error.Code == seal.CodeEquivocation

@@ -17,7 +17,7 @@ var errNoConfiguration = errors.New("this node has no configuration yet")
 const listAdvice = "gdn node hold --list shows the stored changes"
 
 // HoldRequest begins, replaces or ends a hold. The zero value takes back the newest change, unless the
-// node is already on hold.
+// node is already on hold. Dynamic updates are not changes, and stay.
 type HoldRequest struct {
 	// Version takes back every change after one of the stored snapshots.
 	Version uint64 `json:"version,omitzero"`
@@ -113,24 +113,54 @@ func (a *Agent) requestedHold(req HoldRequest) (*hold, error) {
 
 // holdOnVersion returns a hold of all changes after a version, or of the newest change if version is 0.
 func (a *Agent) holdOnVersion(version uint64) (*hold, error) {
-	earlier := a.earlier()
-	if len(earlier) == 0 {
-		return nil, fmt.Errorf("this node stores no earlier version that differs from %d; run gdn undo once the control plane is back",
-			a.served.Activation().Version)
-	}
-	i := slices.IndexFunc(earlier, func(act seal.Activation) bool { return version == 0 || version == act.Version })
-	if i < 0 {
+	earlier, over := a.earlier(), a.lastEdited()
+	i := slices.IndexFunc(earlier, func(act seal.Activation) bool {
+		return version == act.Version || (version == 0 && compareActivations(act, over) < 0 && act.ContentHash != over.ContentHash)
+	})
+	switch {
+	case len(earlier) == 0, i < 0 && version == 0:
+		return nil, fmt.Errorf("this node stores no earlier version that differs from %d; run gdn undo once the control plane is back", over.Version)
+	case i < 0:
 		return nil, fmt.Errorf("version %d is not among the earlier versions that this node stores; %s", version, listAdvice)
 	}
-	on, err := a.openForHold(earlier[i])
+	if a.served.provisional() && earlier[i].ContentHash != a.home.Activation().ContentHash {
+		over = a.home.Activation() // the mistake is older than the trial, whose edits must not prolong the hold
+	}
+	h, err := a.holdBetween(earlier[i], over)
+	if err != nil || a.cfg.PrepareHeld == nil {
+		return h, err
+	}
+	return h.following(a.home)
+}
+
+// lastEdited returns the oldest stored activation after which only dynamic updates were installed.
+func (a *Agent) lastEdited() seal.Activation {
+	last := a.served.Activation()
+	for _, act := range a.stored() {
+		run, isUpdate := a.journal.RunOf(positionOf(last))
+		if act.ContentHash != last.ContentHash && (!isUpdate || !run.Has(positionOf(act))) {
+			break
+		}
+		last = act
+	}
+	return last
+}
+
+// holdBetween returns a hold of the edits between two stored activations.
+func (a *Agent) holdBetween(before, after seal.Activation) (*hold, error) {
+	on, err := a.openForHold(before)
 	if err != nil {
 		return nil, err
 	}
-	if on.Activation().ContentHash != a.home.Activation().ContentHash {
-		// The mistake is older than any trial, whose edits must not prolong the hold.
-		return newHold(on, a.home), nil
+	over, err := a.openForHold(after)
+	if err != nil {
+		return nil, err
 	}
-	return newHold(on, a.served), nil
+	h := a.newHold(on, over)
+	if compareActivations(before, after) >= 0 || len(h.edits) == 0 {
+		return nil, fmt.Errorf("only dynamic updates follow version %d, and a hold keeps those; %s", before.Version, listAdvice)
+	}
+	return h, nil
 }
 
 // holdOfChange returns a hold of the stored change that led to a version.
@@ -144,16 +174,11 @@ func (a *Agent) holdOfChange(version uint64) (*hold, error) {
 		if after.Version != version || after.ContentHash == before.ContentHash {
 			continue
 		}
-		on, err := a.openForHold(before)
+		h, err := a.holdBetween(before, after)
 		if err != nil {
 			return nil, err
 		}
-		over, err := a.openForHold(after)
-		if err != nil {
-			return nil, err
-		}
-		h := newHold(on, over)
-		if h.endsWith(a.home) {
+		if h.endsWith(a.home, a.home) {
 			return nil, fmt.Errorf("the edits of version %d have already been undone or replaced; %s", version, listAdvice)
 		}
 		return h.following(a.home)
@@ -164,6 +189,9 @@ func (a *Agent) holdOfChange(version uint64) (*hold, error) {
 func (a *Agent) openForHold(act seal.Activation) (*installed, error) {
 	if compareActivations(act, a.served.Activation()) == 0 {
 		return a.served, nil // it may exist only in memory
+	}
+	if compareActivations(act, a.home.Activation()) == 0 {
+		return a.home, nil
 	}
 	i, err := a.openStored(slotName(act), a.served)
 	if err != nil {

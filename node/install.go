@@ -57,6 +57,7 @@ func (a *Agent) install(ctx context.Context, o offer) error {
 	if o.order != nil && o.order.begin != nil {
 		o.order.begin(a.served.snapshot(), v.Snapshot())
 	}
+	a.noteUpdates(next)
 	a.swap(ctx, next, prepared)
 	a.distrust, a.returned, a.whole = false, false, false
 	if a.held != nil && a.held.c == v.Candidate() {

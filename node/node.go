@@ -22,8 +22,10 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/node/internal/updates"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // Config configures an Agent. Source, Host, Keys and Dir are required.
@@ -61,6 +63,9 @@ type Config struct {
 	// PrepareHeld is like Host.Prepare for a verified snapshot out of which the agent has taken the edits
 	// that it holds back. If it is nil, a node on hold stays on one stored snapshot.
 	PrepareHeld func(ctx context.Context, s *snapshot.Snapshot, epoch, generation uint64) (Prepared, error)
+	// WithUpdates returns a zone of the given activation with the dynamic updates that the node has received
+	// since. It must not modify z. If it or PrepareHeld is nil, a hold takes back updates like other edits.
+	WithUpdates func(z *zone.Zone, epoch, generation uint64) *zone.Zone
 }
 
 // Agent keeps a node's configuration in sync with the control plane. Call Boot first, then call Run
@@ -104,6 +109,7 @@ type Agent struct {
 	news      chan struct{}           // signals an installation; capacity 1
 
 	hold        *hold                 // nil unless the node is held
+	journal     updates.Journal       // the edits that a hold leaves alone
 	holdUnsaved bool                  // the state directory disagrees with hold
 	unstored    error                 // why home exists only in memory, or nil
 	notUndo     seal.SignedActivation // the last offer for which isUndo searched in vain
@@ -186,6 +192,7 @@ func New(cfg Config) (*Agent, error) {
 		cfg: cfg, log: cfg.Logger, state: st, files: files, boot: hex.EncodeToString(id[:]), wake: make(chan struct{}, 1), news: make(chan struct{}, 1),
 	}
 	a.fresh.since = cfg.Now()
+	a.loadJournal()
 	return a, nil
 }
 
@@ -291,6 +298,7 @@ func (a *Agent) bootSlot(ctx context.Context, name string) (unsaved, err error) 
 // swap starts serving i, without any held-back edits. p is nil if the host already serves the snapshot
 // and only the activation kind changes.
 func (a *Agent) swap(ctx context.Context, i *installed, p Prepared) {
+	previous := cmp.Or(a.home, i)
 	a.served = i
 	if !i.provisional() {
 		a.home = i
@@ -299,7 +307,7 @@ func (a *Agent) swap(ctx context.Context, i *installed, p Prepared) {
 	switch {
 	case a.hold == nil:
 		a.show(i, p)
-	case a.hold.endsWith(i):
+	case a.hold.endsWith(previous, i):
 		a.log.Info("the hold has ended, because its edits were undone", "version", version)
 		// The marker stays until i is stored, so that a restart cannot bring the edits back.
 		a.hold, a.holdUnsaved = nil, true

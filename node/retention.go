@@ -8,7 +8,7 @@ import (
 
 const (
 	// recentSlots is how many confirmed snapshots a node stores whatever their age and size, including
-	// the current one.
+	// the current one. Those of dynamic updates do not count.
 	recentSlots = 5
 	// historyAge is how long after a change the node stores the snapshot before it.
 	historyAge = 24 * time.Hour
@@ -30,14 +30,25 @@ func (a *Agent) sweep() {
 	if i := slices.Index(names, a.state.Current); i > 0 {
 		names = names[i:]
 	}
-	required := append(a.state.files(), names[:min(len(names), recentSlots)]...)
+	required := a.state.files()
 	if a.hold != nil {
 		required = append(required, a.hold.on.slot(), slotName(a.hold.over))
 	}
-	now := a.cfg.Now()
+	now, changes := a.cfg.Now(), 0
 	var slots []datedSlot
 	for _, name := range names {
-		if act, ok := a.files.activation(name, a.cfg.Keys); ok {
+		act, ok := a.files.activation(name, a.cfg.Keys)
+		run, isUpdate := a.journal.RunOf(positionOf(act))
+		if isUpdate && run.To != positionOf(act) {
+			continue // of successive dynamic updates, only the last can precede a change
+		}
+		if changes < recentSlots {
+			required = append(required, name)
+		}
+		if !isUpdate {
+			changes++
+		}
+		if ok {
 			slots = append(slots, datedSlot{name, now.Sub(act.IssuedAt)})
 		}
 	}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -20,7 +21,7 @@ func (a *Agent) isUndo(i *installed) bool {
 	switch {
 	case a.served == nil, i.provisional():
 		return false
-	case a.hold != nil && a.hold.endsWith(i):
+	case a.hold != nil && a.hold.endsWith(cmp.Or(a.home, i), i):
 		return true
 	case a.notUndo == i.proof:
 		return false

@@ -332,6 +332,7 @@ var inOrder = []struct {
 	{"Confirmed versions that a node always stores for a hold", limit{"node recentSlots", "n", "node TestHoldChoosesAmongIntactRecentVersions"}},
 	{"Further versions that a node stores", limit{"node maxHistorySlots", "n", "node TestHistoryIsLimited"}},
 	{"Disk space for a node's further versions", limit{"node maxHistoryBytes", "b", "node TestHistoryIsLimited"}},
+	{"Values of dynamic updates that a node remembers for a hold", limit{"node/internal/updates maxValues", "n", "node/internal/updates TestJournalIsLimited"}},
 	{"Versions of each zone that outlast the retention", limit{"internal/controlplane/history ZoneVersionsRetained", "n", "internal/controlplane TestRetentionKeepsTenVersionsOfEachZone"}},
 	// Dynamic updates.
 	{"Existing secret of a TSIG key", limit{"internal/controlplane/authority maxSecret", "n", "cmd/gdn/internal/fleettest TestKeyCoversSeveralZones"}},

@@ -150,4 +150,17 @@ func (t *trends) noteLag(c *Census, current target, activatedAt time.Time) {
 		}
 	}
 	t.lags = lags
+	c.fenceHolds()
+}
+
+// fenceHolds fences the held nodes that later edits cannot reach, if at least half of the nodes in contact
+// serve without a hold. Fewer might not bear the traffic.
+func (c *Census) fenceHolds() {
+	serving := c.filter(func(n *Standing) bool { return n.Presence == nodeproto.Present && !n.rejects && n.Version() != 0 })
+	if 2*len(serving) < len(c.inContact()) {
+		return
+	}
+	for _, n := range c.filter(func(n *Standing) bool { return n.Presence == nodeproto.Held }) {
+		n.Fenced = nodeproto.LagsOnHold(n.LastError)
+	}
 }

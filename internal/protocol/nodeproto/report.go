@@ -44,6 +44,16 @@ const CodeHostFailed = "tls_host_failed"
 // CodeHeld is the AckError code of a node that sets Ack.Held and has no other error.
 const CodeHeld = "held"
 
+// CodeHeldBehind replaces CodeHeld if the hold keeps later edits from the node too. Those may be repairs.
+const CodeHeldBehind = "held_behind"
+
+// IsHoldCode reports whether an AckError code only describes a hold.
+func IsHoldCode(code string) bool { return code == CodeHeld || code == CodeHeldBehind }
+
+// LagsOnHold reports whether the error of a held node, which may be nil, shows that it lacks more than
+// its administrator has chosen.
+func LagsOnHold(e *AckError) bool { return e != nil && e.Code == CodeHeldBehind }
+
 // MaxFailedHostsBytes limits the JSON size of FailedHosts.Hosts, so that an Ack fits in 64 KiB.
 const MaxFailedHostsBytes = 6 << 10
 

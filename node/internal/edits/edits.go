@@ -62,17 +62,7 @@ func (s Set) zonesIn(later *snapshot.Snapshot) map[zone.Name]*zone.Zone {
 	return zones
 }
 
-// AnyIn reports whether later still has one of the edits, or may have.
-func (s Set) AnyIn(later *snapshot.Snapshot) bool {
-	zones := s.zonesIn(later)
-	for name, e := range s {
-		if e.anyIn(zones[name]) {
-			return true
-		}
-	}
-	return false
-}
-
+// anyIn reports whether later still has one of the edits, or may have.
 func (e *zoneEdits) anyIn(later *zone.Zone) bool {
 	switch {
 	case later == nil:
@@ -103,23 +93,21 @@ func (s Set) UndoneBy(current, next *snapshot.Snapshot) bool {
 }
 
 func (e *zoneEdits) undoneBy(current, next *zone.Zone) bool {
-	switch {
-	case e.before == nil, next == nil:
-		return e.before == next
-	case e.edits.StateIn(next) == zonediff.Reversed:
-		return true
-	case current == nil:
-		return false
+	if e.before == nil {
+		return next == nil
 	}
-	// Seen alone, a later rule in the place of a removed one looks like its replacement.
-	undone, conflicts := e.edits.Revert(current)
-	return len(conflicts) == 0 && e.agree(undone, next)
+	return e.edits.UndoneBy(current, next)
 }
 
-// agree reports whether the edited objects are the same in two versions of the zone.
-func (e *zoneEdits) agree(a, b *zone.Zone) bool {
-	differs := func(o zonediff.Object) bool { return len(zonediff.BetweenValues(o, o.In(a), o.In(b))) > 0 }
-	return !slices.ContainsFunc(objectsOf(e.edits), differs)
+// Outlasts reports whether one of the edits may remain after the step from current to next.
+func (s Set) Outlasts(current, next *snapshot.Snapshot) bool {
+	from, to := s.zonesIn(current), s.zonesIn(next)
+	for name, e := range s {
+		if e.anyIn(to[name]) && !e.undoneBy(from[name], to[name]) {
+			return true
+		}
+	}
+	return false
 }
 
 // Describe returns up to limit lines for each zone, such as "example.com: pool web: policy a → b", and

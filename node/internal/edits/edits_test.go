@@ -66,14 +66,14 @@ func TestRevert(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			set, later := edits.Between(platform(t, tc.before), platform(t, tc.after)), platform(t, tc.later)
-			if remains := tc.want != tc.later; set.AnyIn(later) != remains {
-				t.Errorf("AnyIn is %t", !remains)
+			if remains := tc.want != tc.later; set.Outlasts(later, later) != remains {
+				t.Errorf("Outlasts is %t", !remains)
 			}
 			got, dependent, err := set.Revert(later)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got.ContentHash() != platform(t, tc.want).ContentHash() || set.AnyIn(got) {
+			if got.ContentHash() != platform(t, tc.want).ContentHash() || set.Outlasts(got, got) {
 				t.Errorf("got %s", got.JSON())
 			}
 			if strings.TrimSuffix(strings.Join(dependent, ","), " in example.com") != tc.dependent {

@@ -106,3 +106,52 @@ func TestHoldOfSeveralChangesNamesNoGoodOneToUndo(t *testing.T) {
 		f.visit("http://www.t0.example/cart", http.StatusOK, n)
 	})
 }
+
+func TestHoldEndsWithTheUndoBesideASimilarRule(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startSite(t, 1)
+		const mistake = `http.path == "/cart"`
+		f.block(mistake)
+		f.Publish()
+		f.Must(f.Nodes[0].Hold(t.Context(), node.HoldRequest{}))
+		f.block(mistake, mistake+` && http.method == "TRACE"`)
+		f.gdn(exitGood, "apply", "--accept-disruption")
+		elapse(5 * time.Second)
+		f.wantOnHold(f.Nodes[0], true)
+		f.gdn(exitGood, "undo", "v2")
+		elapse(5 * time.Second)
+		f.wantOnHold(f.Nodes[0], false)
+	})
+}
+
+func TestHeldNodeThatLacksARepairYieldsWhileOthersServe(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startSite(t, 2)
+		held, other := f.Nodes[0], f.Nodes[1]
+		wantReady := func(want bool, when string) {
+			t.Helper()
+			elapse(time.Minute)
+			if held.Ready() != want {
+				t.Fatalf("%s, ready is %t, with %+v", when, !want, held.Status().LastError)
+			}
+			f.visit(homePage+"cart", http.StatusOK, held)
+		}
+		f.block(`http.method == "POST"`)
+		f.Publish()
+		f.block(`http.method == "POST"`, `http.path == "/cart"`)
+		f.Publish()
+		f.Must(held.Hold(t.Context(), node.HoldRequest{}))
+		wantReady(true, "on hold")
+
+		f.block(`http.path == "/cart" || http.path == "/pay"`)
+		f.gdn(exitGood, "apply", "--accept-disruption")
+		wantReady(false, "without the repair")
+		f.matches("node list", "on_hold: .*custom rules.*not ready")
+		f.Must(other.Hold(t.Context(), node.HoldRequest{Undo: 3}))
+		wantReady(true, "with all nodes on hold")
+		f.Must(other.Hold(t.Context(), node.HoldRequest{Release: true}))
+		wantReady(false, "after the other's release")
+		other.Stop()
+		wantReady(true, "as the last node")
+	})
+}

@@ -145,6 +145,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 		Source: newFencedSource(e), Host: e, Keys: e.cfg.PublicKeys, Dir: e.state, Interval: e.cfg.Interval, Wait: e.cfg.Wait,
 		Logger: e.cfg.Logger, Now: e.cfg.Now, Pools: e.poolReport, SendBack: e.source.SendBack, MaxPreviews: maxPreviews,
 		PrepareHeld: compiler{e}.prepare,
+		WithUpdates: e.managed.dns.withUpdates,
 		Build: &nodeproto.Build{
 			Version: host.Version(), Features: feature.Names(), Recipients: e.cfg.SecretIdentities.recipients,
 			ServesDNS: e.cfg.DNSAddr != Off, Addresses: e.cfg.ServiceAddresses, Memory: cmp.Or(e.cfg.Memory, memory.HeapLimit()),

@@ -38,7 +38,8 @@ type fence struct {
 	mu            sync.Mutex
 	polled, asked bool // the first poll and the first heartbeat are over
 	installing    bool // the first poll has brought a newer version
-	removed, held bool
+	removed       bool
+	chosen        bool   // the node lacks only what its administrator holds back
 	served        string // content hash
 	outdated      string // content hash
 	expiry        *time.Timer
@@ -119,7 +120,7 @@ func (f *fence) checking() bool { return !f.polled || !f.asked || f.installing }
 
 func (f *fence) fenced() bool {
 	// The control plane may not know of a hold yet.
-	lags := f.outdated != "" && f.outdated == f.served && !f.held
+	lags := f.outdated != "" && f.outdated == f.served && !f.chosen
 	return f.removed || lags
 }
 
@@ -152,7 +153,8 @@ func saysRemoved(err error) bool {
 
 // serves takes an acknowledgement. The agent sends one after each attempt to install a version.
 func (f *fence) serves(a nodeproto.Ack) {
-	f.update(func() { f.served, f.held, f.installing = a.ContentHash, a.Held, false })
+	chosen := a.Held && !nodeproto.LagsOnHold(a.Error)
+	f.update(func() { f.served, f.chosen, f.installing = a.ContentHash, chosen, false })
 }
 
 // polls notes the start of a poll, which follows an offer that needed no acknowledgement.

@@ -9,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/alias"
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // forwardUpdate has the control plane run a dynamic update, and returns its response code. After a
@@ -89,4 +90,13 @@ func (d *dnsState) goLive(v *edge.View, external []alias.Name) {
 	}
 	d.e.live.Store(v)
 	d.e.aliases.Use(external)
+}
+
+// withUpdates implements node.Config.WithUpdates.
+func (d *dnsState) withUpdates(z *zone.Zone, epoch, generation uint64) *zone.Zone {
+	s := d.table.Get(zonedns.Apex(z.Name))
+	if s == nil || s.Zone != z.ID {
+		return z
+	}
+	return s.Updates.Entries.Beyond(epoch, generation).Apply(z)
 }

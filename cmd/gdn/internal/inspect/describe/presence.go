@@ -74,7 +74,7 @@ func PresenceWord(n client.Node) string {
 // LastError returns the code and message of n.LastError, which must not be nil.
 func LastError(n client.Node) string {
 	code := n.LastError.Code
-	if code == nodeproto.CodeHeld {
+	if nodeproto.IsHoldCode(code) {
 		code = "on_hold"
 	}
 	return code + ": " + n.LastError.Message
