@@ -52,7 +52,7 @@ func timelineEntryOf(e *timeline.Entry) client.TimelineEntry {
 		ID: e.ID, Source: string(e.Source), Action: e.Action, Summary: e.Summary, Author: e.Author, Message: e.Message, At: e.At.UTC(),
 		State: string(e.State), Undone: e.Undone, CanUndo: e.CanUndo, Rollout: string(e.Rollout), Change: changeOf(e.Change),
 		Version: e.Version, Previous: e.Previous, Restores: e.Restores, Live: e.Live, Pruned: e.Pruned, Diff: e.Zones, NoDiff: e.NoDiff,
-		Editors: e.Editors, Zone: e.Zone.String(), Accepted: e.Accepted,
+		Editors: e.Editors, Zone: e.Zone.String(), Accepted: e.Accepted, Predicted: e.Predicted, Conflict: e.Conflict,
 	}
 	if out.Change != nil {
 		out.State = out.Change.State

@@ -31,9 +31,11 @@ type TimelineEntry struct {
 	Live     bool   `json:"live,omitzero" doc:"The zone's live content comes from this version. It is absent without a zone."`
 	Pruned   bool   `json:"pruned,omitzero" doc:"The version's content was deleted. It is absent without a zone."`
 
-	// These two fields are set only with TimelineOptions.Accepted.
-	Zone     string `json:"zone,omitempty" doc:"The zone that the accepted harm concerns, if the request has accepted."`
-	Accepted string `json:"accepted,omitempty" doc:"The harm that its author accepted or overrode, if the request has accepted."`
+	// These fields are set only with TimelineOptions.Accepted.
+	Zone      string `json:"zone,omitempty" doc:"The zone that the accepted harm concerns, if the request has accepted."`
+	Accepted  string `json:"accepted,omitempty" doc:"The harm that its author accepted or overrode, if the request has accepted."`
+	Predicted bool   `json:"predicted,omitzero" doc:"The accepted harm was predicted, and was not only a risk."`
+	Conflict  string `json:"conflict,omitempty" doc:"Why an undo would conflict, and what to do instead, if the request has accepted."`
 
 	// These two fields are set only when one entry is requested.
 	Diff   []plan.ZoneChange `json:"diff,omitempty" doc:"The objects of each zone before and after, as in a verbose plan. Operations have none until they leave the queue. Listings omit it."`
@@ -47,7 +49,7 @@ type TimelineOptions struct {
 	Open  bool   // only changes that are queued or on trial
 	Entry string // only the entry with this ID, and with its Diff
 	// Accepted selects the live entries of the last day whose harm was accepted or overridden. They come
-	// on one page, and authors take turns, each starting with their largest harm.
+	// on one page, which prefers each author's largest harm, and then predicted harm.
 	Accepted bool
 }
 

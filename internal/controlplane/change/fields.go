@@ -121,12 +121,3 @@ func (e Edit) Merge(current Value) (_ Edit, ok bool) {
 	}
 	return merged, true
 }
-
-// ConflictOf names the first part of current that keeps e from fitting.
-func ConflictOf(e Edit, current Value) string {
-	_, conflicts, _ := e.merge(current) // an item that cannot be decoded conflicts as a whole
-	if len(conflicts) == 0 {
-		return e.Item.String()
-	}
-	return NameOf(conflicts[0])
-}

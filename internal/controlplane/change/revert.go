@@ -175,7 +175,7 @@ func fitRevert(inverse []Edit, live *Items) ([]Edit, error) {
 	}
 	e := inverse[slices.IndexFunc(inverse, func(e Edit) bool { return e.Item == *conflict })]
 	current, _ := live.Get(e.Item) // Fit has read it
-	return nil, Because(CodeConflict, "a later change has replaced %s; undo that change first, or edit the zone", ConflictOf(e, current))
+	return nil, Because(CodeConflict, "a later change %s; undo that change first, or edit the zone", CauseOfConflict(e, current))
 }
 
 // AfterRevert returns what nodes would serve after those of a revert's edits that fit the live zone.

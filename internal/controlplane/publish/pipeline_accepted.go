@@ -56,6 +56,9 @@ func (c *candidate) addAccepted(detail map[string]any, z snapshot.ZoneChange, qu
 	if slices.ContainsFunc(c.expired, func(p *model.Problem) bool { return p.Zone == z.Name.String() }) {
 		parts = append(parts, "an expired certificate (--allow-expired)")
 	}
+	if len(parts) > 0 {
+		detail["accepted_predicted"] = true
+	}
 	// A way back overrides guards as a matter of course, and a responder must not take it for the mistake.
 	isWayBack := c.rollback || (queued != nil && queued.Restores())
 	if !isWayBack {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -29,6 +30,8 @@ type Acceptance struct {
 
 	Harm  string  `json:"accepted"`
 	Share float64 `json:"accepted_share"` // the largest share of a host's traffic, if replay knows one
+	// Predicted is false if the author has only overridden a guard.
+	Predicted bool `json:"accepted_predicted"`
 	// These fields identify the entry. From is set for a rollback of all zones.
 	Change  string `json:"change"`
 	Version uint64 `json:"version"`
@@ -113,10 +116,11 @@ func (t *Timeline) nameOf(ctx context.Context, ref string) (zone.Name, error) {
 // inTurns orders acceptances so that a busy author cannot hide another's. Each author of each zone gets
 // one place in every round, and uses it for the largest remaining harm, or else the newest. For example,
 // a script has banned 200 addresses and then all visitors: that ban and a colleague's older mistake come
-// first. Likewise, a publication of many zones gets one place in every round.
+// first. Likewise, a publication of many zones gets one place in every round. After the first round, all
+// predicted harm precedes the mere overrides.
 func inTurns(newestFirst []Acceptance) []Acceptance {
 	ordered := slices.Clone(newestFirst)
-	slices.SortStableFunc(ordered, func(a, b Acceptance) int { return cmp.Compare(b.Share, a.Share) })
+	slices.SortStableFunc(ordered, func(a, b Acceptance) int { return cmp.Or(predictedFirst(a, b), cmp.Compare(b.Share, a.Share)) })
 	round, byAuthor, byEntry := map[Acceptance]int{}, map[[2]string]int{}, map[string]int{}
 	for _, a := range ordered {
 		author := [2]string{a.Zone, a.Actor}
@@ -124,8 +128,21 @@ func inTurns(newestFirst []Acceptance) []Acceptance {
 		byAuthor[author]++
 		byEntry[a.entryID()]++
 	}
-	slices.SortStableFunc(ordered, func(a, b Acceptance) int { return cmp.Compare(round[a], round[b]) })
+	slices.SortStableFunc(ordered, func(a, b Acceptance) int {
+		firstRound := cmp.Compare(min(round[a], 1), min(round[b], 1))
+		return cmp.Or(firstRound, predictedFirst(a, b), cmp.Compare(round[a], round[b]))
+	})
 	return ordered
+}
+
+func predictedFirst(a, b Acceptance) int {
+	switch {
+	case a.Predicted == b.Predicted:
+		return 0
+	case a.Predicted:
+		return -1
+	}
+	return 1
 }
 
 // acceptedEntry returns the entry of an acceptance, or nil if none of its edits is live.
@@ -142,30 +159,52 @@ func (t *Timeline) acceptedEntry(ctx context.Context, p model.Principal, a Accep
 	if err != nil || e == nil || e.Undone || e.State != change.Published {
 		return nil, err
 	}
-	if e.Change != nil && e.Change.Kind != change.KindRollback { // a large rollback stores no edits
-		replaced, err := t.isReplaced(ctx, e.Change.Change)
-		if err != nil || replaced {
-			return nil, err
-		}
-	}
 	if err := r.finish(ctx, []*Entry{e}); err != nil || e.Undone {
 		return nil, err
 	}
-	e.Accepted = a.Harm
-	e.Zone, err = zone.ParseName(a.Zone)
-	return e, err
+	e.Accepted, e.Predicted = a.Harm, a.Predicted
+	if e.Zone, err = zone.ParseName(a.Zone); err != nil {
+		return nil, err
+	}
+	remains, err := r.compareAccepted(ctx, e)
+	if err != nil || !remains {
+		return nil, err
+	}
+	return e, nil
 }
 
-// isReplaced reports whether later changes have left none of the edits of c, as after a repair by hand.
-func (t *Timeline) isReplaced(ctx context.Context, c *change.Change) (bool, error) {
-	_, row, err := t.state.ReadLive(ctx)
+// compareAccepted reports whether one of e's edits of the zone may still be live, which none is after a
+// repair by hand. It also sets e.Conflict.
+func (r *reader) compareAccepted(ctx context.Context, e *Entry) (remains bool, _ error) {
+	edits := e.traces
+	if e.Change != nil {
+		for _, content := range r.contents(e.Change.Change) {
+			edits = slices.Concat(edits, content.Edits)
+		}
+	}
+	_, row, err := r.state.ReadLive(ctx)
 	if err != nil {
 		return false, err
 	}
-	current, err := t.versions.OpenLive(ctx, row)
+	current, err := r.versions.OpenLive(ctx, row)
 	if err != nil || current.Unreadable {
-		return false, err
+		return true, err
 	}
-	state, err := change.StateOf(c, current.Snap)
-	return !state.Remains(), err
+	live := r.zoneOf(current.Snap)
+	switch {
+	case live == nil:
+		return e.Action == snapshot.ActionRemove, nil
+	case e.Action == snapshot.ActionRemove: // the zone has been added again
+		return false, nil
+	case e.Action == snapshot.ActionAdd, len(edits) == 0: // the edits of a large version are unknown
+		return true, nil
+	}
+	revert := change.ZoneContent{Edits: change.Inverse(edits)}
+	if obstacles := revert.Obstacles(live); len(obstacles) > 0 {
+		first := obstacles[0]
+		value, _ := change.ItemsOf(live).Get(first.Item) // Obstacles has read it
+		e.Conflict = fmt.Sprintf("a later change %s; %s", change.CauseOfConflict(first, value), change.RepairAdvice(e.Zone, first.Item))
+	}
+	fields, err := change.FieldsOf(edits...)
+	return fields.StateIn(live).Remains(), err
 }

@@ -42,7 +42,9 @@ type Entry struct {
 
 	Action          string // add, change or remove, of the zone
 	Summary         string
-	Accepted        string // the harm that its author accepted; only Timeline.Accepted sets it
+	Accepted        string // the harm that its author accepted; only Timeline.Accepted sets it and the next two
+	Predicted       bool   // that harm was predicted, and was not only a risk
+	Conflict        string // why an undo would fail, and what to do instead
 	Author, Message string
 	Editors         []string // of the saved edits that it published, if they are known
 	At              time.Time

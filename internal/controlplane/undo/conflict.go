@@ -38,6 +38,7 @@ func (s *Undo) explainConflict(ctx context.Context, p model.Principal, t *target
 			value, _ := change.ItemsOf(live).Get(inverse.Item) // Obstacles has read it
 			if k.items == 0 {
 				k.zone, k.item, k.removesZone = ref.Name, change.ConflictOf(inverse, value), c.Content.Zones[i].Remove
+				k.cause, k.repair = change.CauseOfConflict(inverse, value), change.RepairAdvice(ref.Name, inverse.Item)
 			}
 			k.items++
 			if k.incomplete || k.items > maxTracedItems {
@@ -60,9 +61,10 @@ func (s *Undo) explainConflict(ctx context.Context, p model.Principal, t *target
 // A conflict is what stands in the way of a revert.
 type conflict struct {
 	// These fields describe the first item that does not fit.
-	zone        zone.Name
-	item        string // or its field or rule
-	removesZone bool
+	zone          zone.Name
+	item          string // or its field or rule
+	cause, repair string
+	removesZone   bool
 
 	items      int
 	later      []*target // the changes to undo first
@@ -85,27 +87,26 @@ func (k *conflict) reason(p model.Principal, t *target, rollback string) *change
 		why := change.Because(change.CodeConflict, "undoing %s would remove zone %s, but a later change has edited its %s", t.ID, k.zone, k.item)
 		return change.WithFix(why, "to remove the zone all the same, run gdn zone delete %s and publish that", k.zone)
 	}
-	const otherwise = "publish the value that you want"
 	if len(k.later) == 0 {
-		why := change.Because(change.CodeConflict, "change %s cannot be undone, because a later change has replaced %s", t.ID, k.item)
-		return change.WithFix(why, "%s, or find that change with gdn history --zone %s%s", otherwise, k.zone, rollback)
+		why := change.Because(change.CodeConflict, "change %s cannot be undone, because a later change %s", t.ID, k.cause)
+		return change.WithFix(why, "%s, or find that change with gdn history --zone %s%s", k.repair, k.zone, rollback)
 	}
-	cause := fmt.Sprintf("change %s cannot be undone, because %s by %s has replaced %s", t.ID, k.later[0].ID, k.later[0].Author.Label(), k.item)
+	cause := fmt.Sprintf("change %s cannot be undone, because %s by %s %s", t.ID, k.later[0].ID, k.later[0].Author.Label(), k.cause)
 	if k.incomplete {
-		return change.Because(change.CodeConflict, "%s, and other changes are in the way too; %s%s", cause, otherwise, rollback)
+		return change.Because(change.CodeConflict, "%s, and other changes are in the way too; %s%s", cause, k.repair, rollback)
 	}
 	slices.SortStableFunc(k.later, func(a, b *target) int { return cmp.Compare(b.Version, a.Version) })
 	var commands []string
 	for _, l := range k.later {
 		isVersion := l.wholeVersion != 0
 		if publish.MayRevert(p, l.Change) != nil || (isVersion && model.IsTenant(p)) {
-			return change.Because(change.CodeConflict, "%s; %s, or ask an operator to undo that first%s", cause, otherwise, rollback)
+			return change.Because(change.CodeConflict, "%s; %s, or ask an operator to undo that first%s", cause, k.repair, rollback)
 		}
 		commands = append(commands, "gdn undo "+l.ID)
 	}
 	commands = append(commands, "gdn undo "+t.ID)
 	why := change.Because(change.CodeConflict, "%s", cause)
-	return change.WithFix(why, "%s, or undo the later changes too: %s%s", otherwise, strings.Join(commands, " && "), rollback)
+	return change.WithFix(why, "%s, or undo the later changes too: %s%s", k.repair, strings.Join(commands, " && "), rollback)
 }
 
 // laterWrites opens up to maxTracedVersions versions of a zone, and follows an item through up to

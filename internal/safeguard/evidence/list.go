@@ -37,7 +37,7 @@ const (
 // ListEntry is something in a zone that must keep working, or stay closed.
 type ListEntry struct {
 	Source ListSource `json:"source" doc:"declared, front_page, requested, asset or learned."`
-	Name   string     `json:"name,omitempty" doc:"The name of a declared check."`
+	Name   string     `json:"name,omitempty" doc:"The name of a declared check, or of the one origin that got a requested URL."`
 	Host   string     `json:"host" doc:"The host or DNS name."`
 	// Subject is for people. Check is for zone.Settings.Set.
 	Subject string `json:"subject" doc:"The method and URL, or the DNS name and type. A * stands for a part that nodes do not store."`

@@ -281,6 +281,7 @@ func (a *app) publish(ctx context.Context, c *api.Client, f applyFlags, plan *ap
 		return a.applyError(err)
 	}
 	a.undoID = undoIDOfApply(result)
+	a.scoped = f.Scope != nil
 	a.printEndedChanges(result)
 	if plan != nil && result.Plan != nil {
 		result.Plan.Impact = plan.Impact
@@ -338,6 +339,10 @@ func (a *app) printEndedChanges(result *api.ApplyResult) {
 }
 
 func (a *app) printAppliedVersion(result *api.ApplyResult) {
+	if a.scoped && result.Plan != nil && len(result.Plan.Zones) < result.Zones {
+		a.printf("\n✓ applied v%d — %d of %d zone(s)\n", result.Version, len(result.Plan.Zones), result.Zones)
+		return
+	}
 	a.printf("\n✓ applied v%d — %d zone(s)\n", result.Version, result.Zones)
 }
 

@@ -90,6 +90,8 @@ type app struct {
 	impliedArgs []string
 	// undoID is what gdn undo takes to undo the command's publication. It is empty until there is one.
 	undoID string
+	// scoped is set if the command publishes only selected zones.
+	scoped bool
 
 	// detailed selects the output of -v for plans and results, but not for trials.
 	detailed bool

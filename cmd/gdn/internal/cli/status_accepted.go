@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api"
@@ -56,24 +57,47 @@ func (a *app) printAccepted(harm acceptedHarm) {
 	if len(harm.entries) == 0 {
 		return
 	}
-	a.printf("\nLive changes of the last day whose harm was accepted or overridden:\n")
+	a.printf("\nLive changes of the last day whose harm was accepted or overridden, newest first:\n")
+	byPrediction := map[bool][]client.TimelineEntry{}
 	for _, e := range harm.entries {
+		byPrediction[e.Predicted] = append(byPrediction[e.Predicted], e)
+	}
+	a.printAcceptedGroup("Harm was predicted", byPrediction[true])
+	a.printAcceptedGroup("No harm was predicted", byPrediction[false])
+	if harm.more != "" {
+		a.printf("  and more; see %s\n", harm.more)
+	}
+}
+
+func (a *app) printAcceptedGroup(heading string, entries []client.TimelineEntry) {
+	if len(entries) == 0 {
+		return
+	}
+	a.printf("%s:\n", heading)
+	slices.SortFunc(entries, func(x, y client.TimelineEntry) int {
+		return cmp.Or(y.At.Compare(x.At), cmp.Compare(y.Version, x.Version))
+	})
+	for _, e := range entries {
 		summary := e.Summary
 		if e.Message != "" {
 			summary += " (" + e.Message + ")"
 		}
 		a.printf("  v%d of %s, %s ago by %s: %s\n", e.Version, e.Zone, roughly(time.Since(e.At)), cmp.Or(e.Author, "a former member"), summary)
 		a.printf("    accepted: %s\n", e.Accepted)
-		purpose := "to undo it"
-		if e.Restores != 0 || (e.Change != nil && e.Change.Reverts != "") {
-			purpose = "this was itself an undo; to reverse it"
-		}
-		if !e.CanUndo {
-			purpose += ", an operator can run"
-		}
-		a.printf("    %s: gdn undo %s\n", purpose, shortid.Of(e.ID))
+		a.printf("    %s\n", wayBack(e))
 	}
-	if harm.more != "" {
-		a.printf("  and more; see %s\n", harm.more)
+}
+
+func wayBack(e client.TimelineEntry) string {
+	if e.Conflict != "" {
+		return "it cannot be undone, because " + e.Conflict
 	}
+	purpose := "to undo it"
+	if e.Restores != 0 || (e.Change != nil && e.Change.Reverts != "") {
+		purpose = "this was itself an undo; to reverse it"
+	}
+	if !e.CanUndo {
+		purpose += ", an operator can run"
+	}
+	return purpose + ": gdn undo " + shortid.Of(e.ID)
 }

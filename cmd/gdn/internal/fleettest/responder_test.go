@@ -216,3 +216,54 @@ func TestTrialRunsRightAfterAnAdoption(t *testing.T) {
 		})
 	}
 }
+
+func TestRepairedVersionLeavesTheAcceptedHarm(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startSite(t, 1)
+		f.edit("2", f.Origin("page"))
+		f.force()
+		f.prints([]string{"status"}, "gdn undo v2")
+		f.edit("3", f.Origin("page"))
+		f.force()
+		if out, _ := f.gdn(exitGood, "status"); strings.Contains(out, "gdn undo v2") {
+			t.Errorf("the status lists a version that has been replaced:\n%s", out)
+		}
+	})
+}
+
+func TestPredictedHarmPrecedesMereOverrides(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startFleet(t, 1)
+		f.Edit("db A 192.0.2.7")
+		for i := range 11 {
+			f.gdn(exitGood, "record", "add", rig.Zone, fmt.Sprint("unused", i), "A", "192.0.2.7")
+		}
+		f.gdn(exitGood, "record", "add", rig.Zone, "@", "TXT", "v=spf1 -all")
+		f.force("zone create other.example")
+		f.force("record set example.com @ TXT verification")
+		for i := range 11 {
+			f.gdn(exitGood, "record", "rm", rig.Zone, fmt.Sprint("unused", i), "A")
+			f.prints([]string{"apply", "--zone", rig.Zone, "--accept-disruption"}, "1 of 2 zone(s)")
+		}
+		f.matches("status", `(?s)Harm was predicted.*SPF.*gdn undo v2\n.*No harm was predicted.*v13 of.*v12 of`)
+	})
+}
+
+func TestUndoWithAnInvalidResultIsNotOffered(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startSite(t, 1)
+		for _, names := range []string{"q", "q, filter"} {
+			policy := "{query_mode: include, query_parameters: [" + names + "]}"
+			f.atTerminal(exitGood, strings.NewReader(policy), "cache", "set", rig.Zone, "-")
+			f.gdn(exitGood, "apply", "--coordinated", "--accept-disruption", "--accept-impact", "--wait")
+		}
+		status, _ := f.gdn(exitGood, "status")
+		_, refusal := f.gdn(exitError, "undo", "v2")
+		for _, out := range []string{status, refusal} {
+			wantTexts(t, out, "relies on query mode of cache policy", "invalid", "gdn cache set example.com FILE")
+		}
+		if strings.Count(status, "gdn undo") != 1 {
+			t.Errorf("the status must offer only the second undo:\n%s", status)
+		}
+	})
+}

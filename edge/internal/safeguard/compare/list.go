@@ -49,7 +49,7 @@ func (b *Backends) List(ctx context.Context, view *edge.View, recorder *traffic.
 	}
 	l := &listing{Runner: runner.InProcess(b.Node, recorder, view, nil), zone: z}
 	if request.URL != "" {
-		l.addRequested(request.URL)
+		l.addRequested(request.URL, recorder)
 	} else {
 		l.addAll(traffic.Learned(recorder, z))
 	}
@@ -138,11 +138,39 @@ func (l *listing) addAll(entries []learned.Entry) {
 	}
 }
 
-func (l *listing) addRequested(address string) {
+func (l *listing) addRequested(address string, recorder *traffic.Recorder) {
 	r, err := l.RequestFor(address)
 	if err == nil && l.View.Host(r.Host) == l.zone {
 		r.Peer, r.Header = anonymousClient, probeOf(r.Host).Header
 		l.addPage(evidence.SourceRequested, r)
+		l.addOrigins(r, recorder)
+	}
+}
+
+// addOrigins requests r from each origin that can get it, if there are several. The entries have a Name.
+func (l *listing) addOrigins(r traffic.Request, recorder *traffic.Recorder) {
+	arrival := replay.Arrive(l.View, &r)
+	if arrival == nil {
+		return
+	}
+	origins := replay.PrimaryOrigins(arrival.Forwarding)
+	if len(origins) < 2 {
+		return
+	}
+	for _, o := range origins {
+		pinned := runner.InProcess(l.Node, recorder, l.View, o)
+		subject := fmt.Sprintf("%s %s from origin %s", r.Method, addressOf(&r), o.Address)
+		l.entries = append(l.entries, &listed{
+			ListEntry: evidence.ListEntry{Source: evidence.SourceRequested, Name: o.Name, Host: r.Host, Subject: subject},
+			remote:    true,
+			run: func(ctx context.Context) runner.Result {
+				response := pinned.Fetch(ctx, r)
+				if exposure.Denies(response.Status) {
+					return runner.Result{NotRun: "the origin refuses anonymous clients"}
+				}
+				return response.Works()
+			},
+		})
 	}
 }
 

@@ -48,13 +48,31 @@ func (z *zoneRun) addChecks(r *Report) {
 		r.add("checks", s)
 		return
 	}
-	steps := z.judgeList(filter(all.Items, func(i client.CheckItem) bool { return !r.explains(i) }))
+	steps := z.compareOrigins(filter(all.Items, isOfOneOrigin))
+	if steps == nil { // otherwise the other results depend on the origin that each request happened to reach
+		steps = z.judgeList(filter(all.Items, func(i client.CheckItem) bool { return !isOfOneOrigin(i) && !r.explains(i) }))
+	}
 	for _, s := range steps[:min(len(steps), maxListed)] {
 		r.add("checks", s)
 	}
 	if more := len(steps) - maxListed; more > 0 {
 		r.add("checks", z.listChecks(Warning.saying("%s", plural.Count(more, "more check result")).fix("list them")))
 	}
+}
+
+func isOfOneOrigin(i client.CheckItem) bool {
+	return i.Source == evidence.SourceRequested && i.Name != ""
+}
+
+// compareOrigins names the origins at which the requested URL fails, if others serve it.
+func (z *zoneRun) compareOrigins(items []client.CheckItem) []Step {
+	failed := filter(items, func(i client.CheckItem) bool { return i.Result == evidence.ListFailed })
+	passed := filter(items, func(i client.CheckItem) bool { return i.Result == evidence.ListPassed })
+	if len(failed) == 0 || len(passed) == 0 {
+		return nil
+	}
+	s := Warning.saying("the URL works at %d of %d origins, but these fail: %s", len(passed), len(items), showItems(failed))
+	return []Step{s.fix("repair each such origin, or undo the change that added it").run("gdn history --zone %s", z.zone)}
 }
 
 // explains reports whether an item is a failing page for which the report has a cause already.

@@ -271,3 +271,12 @@ func TestOlderControlPlaneLeavesOnlyDeclaredChecksInDoubt(t *testing.T) {
 		}
 	})
 }
+
+func TestOriginThatLacksAURLIsNamed(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.respond(func(http.ResponseWriter, *http.Request) {})
+		stale := s.Serve(":0", http.NotFound)
+		s.set("--origin " + s.origin + " --origin http://" + stale)
+		s.want(s.doctor("http://"+www+"/booking/42"), "checks", doctor.Warning, stale, "returns 404", "gdn history --zone example.com")
+	})
+}
