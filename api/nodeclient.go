@@ -73,7 +73,6 @@ type NodeClient struct {
 	maxPayload int64
 	waits      waitLimit
 	lastBudget atomic.Pointer[compareBudget] // came with the terms, and saves a second request
-	updates    *updateBundler
 }
 
 // NewNodeClient returns a client that authenticates with a node token. If hc is nil, it uses a copy
@@ -87,7 +86,7 @@ func NewNodeClient(baseURL, token string, hc *http.Client) (*NodeClient, error) 
 	if err != nil {
 		return nil, err
 	}
-	return &NodeClient{c: c, maxPayload: seal.MaxPayload, updates: new(updateBundler)}, nil
+	return &NodeClient{c: c, maxPayload: seal.MaxPayload}, nil
 }
 
 // Poll requests a configuration newer than the one described by p. It reads at most

@@ -60,6 +60,7 @@ func queryParameters() map[string]parameter {
 		"changed":      {"Include the zones that each version changed.", yes},
 		"open":         {"Only the changes that are queued or on trial.", yes},
 		"accepted":     {"Only the live entries of the last day whose harm was accepted or overridden, on one page.", yes},
+		"runs":         {"Of consecutive dynamic updates or their folds, list only the last.", yes},
 		"summaries":    {"Include the zones that each version changed, and a summary of its edits.", yes},
 		"entry":        {"Only the entry with this ID, and with its differences.", text},
 		"member":       {"The node's id.", text},

@@ -50,7 +50,7 @@ func (h *Handler) configRoutes() []*route {
 			pattern: "/v1/config/keys", access: forOperators, summary: "Report which nodes trust the configured signing key",
 		}, h.keys),
 		read(route{
-			pattern: "/v1/config/history", access: forOperators, query: []string{"changed", "summaries", "workspace", "limit", "cursor"},
+			pattern: "/v1/config/history", access: forOperators, query: []string{"changed", "summaries", "runs", "workspace", "limit", "cursor"},
 			summary: "List published snapshots, newest first",
 		}, h.history),
 	}
@@ -69,11 +69,21 @@ func (h *Handler) history(c *call) (none Page[HistoryEntry], err error) {
 	if err != nil {
 		return none, err
 	}
-	if !changed && !summarize && c.args["workspace"] == "" {
+	runs, err := c.flag("runs")
+	if err != nil {
+		return none, err
+	}
+	if !changed && !summarize && !runs && c.args["workspace"] == "" {
 		l, err := h.plane.History().History.List(c.r.Context(), c.principal, p)
 		return pageOf(l, historyEntry), err
 	}
-	l, zones, err := h.plane.History().History.ListWithZones(c.r.Context(), c.principal, c.args["workspace"], p)
+	var l model.Listing[control.SnapshotRow]
+	var zones map[uint64]model.VersionZones
+	if runs && c.args["workspace"] == "" {
+		l, zones, err = h.plane.History().History.ListInRuns(c.r.Context(), c.principal, p)
+	} else {
+		l, zones, err = h.plane.History().History.ListWithZones(c.r.Context(), c.principal, c.args["workspace"], p)
+	}
 	var summaries map[uint64]string
 	if err == nil && summarize && h.plane.Timeline() != nil {
 		summaries, err = h.plane.Timeline().SummarizeVersions(c.r.Context(), c.principal, zones)

@@ -13,7 +13,7 @@ func (h *Handler) timelineRoutes() []*route {
 	return []*route{
 		read(route{
 			pattern: "/v1/timeline", access: forUsers, role: "viewer", scope: scopeStatus, slow: true,
-			query:   []string{"zone", "open", "accepted", "entry", "limit", "cursor"},
+			query:   []string{"zone", "open", "accepted", "runs", "entry", "limit", "cursor"},
 			summary: "List the changes, versions and rollbacks of a zone, or the changes of all zones, newest first",
 		}, h.timeline),
 	}
@@ -43,7 +43,11 @@ func (h *Handler) timeline(c *call) (none Page[client.TimelineEntry], _ error) {
 		l, err := h.plane.Timeline().Accepted(c.r.Context(), c.principal, c.args["zone"], page)
 		return pageOf(model.Listing[*timeline.Entry]{Items: l}, timelineEntryOf), err
 	}
-	l, err := h.plane.Timeline().List(c.r.Context(), c.principal, timeline.Query{Zone: c.args["zone"], Open: open}, page)
+	runs, err := c.flag("runs")
+	if err != nil {
+		return none, err
+	}
+	l, err := h.plane.Timeline().List(c.r.Context(), c.principal, timeline.Query{Zone: c.args["zone"], Open: open, Runs: runs}, page)
 	return pageOf(l, timelineEntryOf), err
 }
 

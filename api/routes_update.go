@@ -12,7 +12,7 @@ const (
 	updatePath = "/v1/node/update"
 	// maxUpdateBody fits the largest DNS message in base64.
 	maxUpdateBody = 96 << 10
-	// maxBundle limits the updates of one request.
+	// maxBundle limits the updates of one request. Only nodes of an earlier release send several.
 	maxBundle = 32
 )
 

@@ -243,6 +243,7 @@ func (h *Handler) run(c *call) {
 			h.large.leave(c.principal)
 		}
 	}()
+	h.foldUpdates(c)
 	if err := c.route.serve(c); err != nil {
 		c.fail(err)
 	}

@@ -55,10 +55,13 @@ func (db *DB) Activated(ctx context.Context, epoch, generation uint64) (version 
 
 // History implements control.PublishStore.
 func (db *DB) History(ctx context.Context, p control.Page) ([]control.SnapshotRow, error) {
+	return db.history(ctx, where{}, p)
+}
+
+func (db *DB) history(ctx context.Context, w where, p control.Page) ([]control.SnapshotRow, error) {
 	if err := checkPage(p); err != nil {
 		return nil, fmt.Errorf("history: %w", err)
 	}
-	var w where
 	if p.After != "" {
 		version, err := strconv.ParseInt(p.After, 10, 64)
 		if err != nil {

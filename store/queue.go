@@ -22,6 +22,8 @@ const (
 	isOpen = `state IN ('queued', 'on_trial')`
 	// isUpdate matches the dynamic updates. Only they have a token and no user.
 	isUpdate = `user_id = '' AND token_id <> ''`
+	// isLogged matches those of them that nodes serve from a log. Both databases hold the request as text.
+	isLogged = isUpdate + ` AND request LIKE '%"logged":true%'`
 )
 
 func scanChange(scan func(...any) error, more ...any) (*change.Change, error) {
@@ -111,8 +113,13 @@ func (q querier) checkQueueLimits(ctx context.Context, c *change.Change) error {
 	if c.Kind == change.KindRollback || c.State.Final() {
 		return nil
 	}
+	// A DHCP server must not fill the queue for people.
+	sameSort := isUpdate
+	if c.Author.Key == nil {
+		sameSort = `NOT (` + isUpdate + `)`
+	}
 	var all, own int
-	err := q.row(ctx, `SELECT count(*), count(CASE workspace WHEN $1 THEN 1 END) FROM edge.change WHERE `+isOpen, c.Workspace).Scan(&all, &own)
+	err := q.row(ctx, `SELECT count(*), count(CASE workspace WHEN $1 THEN 1 END) FROM edge.change WHERE `+isOpen+` AND `+sameSort, c.Workspace).Scan(&all, &own)
 	switch {
 	case err != nil:
 		return err
@@ -348,7 +355,7 @@ func (s queue) Prune(ctx context.Context, before time.Time) error {
 				SELECT position FROM (SELECT position, created_at, state, version FROM edge.change ORDER BY position LIMIT $1) oldest
 				WHERE created_at < $2 AND NOT (`+isOpen+`)
 				AND version NOT IN (SELECT version FROM edge.snapshot WHERE activated_at IS NOT NULL) LIMIT $3)`,
-			change.MaxOpen+change.MaxBatch+limit, timeArg(before), limit)
+			2*change.MaxOpen+change.MaxBatch+limit, timeArg(before), limit)
 	})
 	if err == nil {
 		err = s.db.deleteInBatches(ctx, partsPerBatch, func(q querier, limit int64) (int64, error) {

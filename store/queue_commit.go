@@ -96,7 +96,9 @@ func (b batch) move(ctx context.Context, q querier, contents map[*change.Change]
 func workspacesOf(changes []*change.Change) []string {
 	set := map[string]bool{}
 	for _, c := range changes {
-		set[c.Workspace] = true
+		if !c.Logged { // a fold neither uses the turn of a workspace, nor ends its pause
+			set[c.Workspace] = true
+		}
 	}
 	return slices.Sorted(maps.Keys(set))
 }

@@ -61,7 +61,7 @@ func (q querier) saveChanges(ctx context.Context, changes []*change.Change) erro
 		}
 		entries = append(entries, auditArgs(*contents[i].Audit))
 	}
-	if err := q.saveRecordSets(ctx, sets); err != nil {
+	if err := q.saveRecordSets(ctx, sets, addedByUpdates(changes)); err != nil {
 		return err
 	}
 	return q.insertAll(ctx, auditTable, entries)
@@ -85,8 +85,9 @@ func (q querier) readRecordSets(ctx context.Context, keys []setKey) (map[setKey]
 		WHERE zone_id = z AND name = n AND type = CAST(t AS integer)`)
 }
 
-// saveRecordSets applies the edits of each record set in order. The zones must be locked.
-func (q querier) saveRecordSets(ctx context.Context, edits map[setKey][]change.Edit) error {
+// saveRecordSets applies the edits of each record set in order. The zones must be locked. ids holds
+// the IDs that readers have already seen.
+func (q querier) saveRecordSets(ctx context.Context, edits map[setKey][]change.Edit, ids map[recordRef]string) error {
 	keys := inTableOrder(edits)
 	sets, err := q.readRecordSets(ctx, keys)
 	if err != nil {
@@ -110,7 +111,8 @@ func (q querier) saveRecordSets(ctx context.Context, edits map[setKey][]change.E
 		for _, r := range value.Records {
 			switch row, exists := rows[r.Content]; {
 			case !exists:
-				inserted = append(inserted, recordArgs(key.zone, control.RecordRow{ID: model.NewID(), Record: r}))
+				id := cmp.Or(ids[recordRef{key, r.Content}], model.NewID())
+				inserted = append(inserted, recordArgs(key.zone, control.RecordRow{ID: id, Record: r}))
 			case row.Record != r: // it is deleted, and inserted again with the same ID
 				inserted = append(inserted, recordArgs(key.zone, control.RecordRow{ID: row.ID, Record: r}))
 			default:

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"database/sql"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
@@ -14,15 +15,20 @@ func (s queue) Summary(ctx context.Context) (change.Summary, error) {
 	err := s.db.single().each(ctx, func(rows *sql.Rows) error {
 		var id, state string
 		var urgent sql.NullBool
-		err := rows.Scan(&sum.Turn.Holder, &sum.Turn.Wanted, &sum.Turn.Beat, &frozen, textColumn{&id}, textColumn{&state}, &urgent)
+		var logged time.Time
+		err := rows.Scan(&sum.Turn.Holder, &sum.Turn.Wanted, &sum.Turn.Beat, &frozen, textColumn{&id}, textColumn{&state}, &urgent, timeColumn{&logged})
 		if id != "" {
 			sum.Open++
 		}
 		if change.State(state) == change.Queued {
 			sum.Queued[id], sum.Urgent = true, sum.Urgent || urgent.Bool
 		}
+		if !logged.IsZero() {
+			change.CountLogged(&sum, logged)
+		}
 		return err
-	}, `SELECT holder, wanted, beat, frozen, id, state, urgent FROM edge.queue LEFT JOIN edge.change ON `+isOpen)
+	}, `SELECT holder, wanted, beat, frozen, id, state, urgent, CASE WHEN state = 'queued' AND `+isLogged+` THEN created_at END
+		FROM edge.queue LEFT JOIN edge.change ON `+isOpen)
 	if err == nil {
 		err = jsonColumn{&sum.Freeze}.Scan(frozen)
 	}

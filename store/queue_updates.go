@@ -105,7 +105,7 @@ func (b batch) markDynamic(ctx context.Context, q querier, version uint64) error
 func (s queue) SkipUpdates(ctx context.Context, ids []zone.ID, version uint64) (found uint64, err error) {
 	const changed = `SELECT 1 FROM edge.zone_version z WHERE z.version = w.version`
 	var w where
-	skipped := `EXISTS (` + changed + `) AND NOT EXISTS (` + changed + ` AND NOT dynamic)`
+	skipped := isFold(`w.version`)
 	if ids != nil {
 		w = whereZones(ids)
 		skipped = `NOT EXISTS (` + changed + ` AND NOT dynamic AND ` + w.conditions[0] + `)`

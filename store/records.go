@@ -66,13 +66,15 @@ func recordKeyOf(r control.RecordRow) recordKey {
 	return k
 }
 
-// afterRecord adds the condition that selects the records after the page key.
-func (q querier) afterRecord(ctx context.Context, w *where, id zone.ID, p control.Page) error {
+// pageStart returns the whole sort key after which a page starts. It is zero for the first page.
+func (q querier) pageStart(ctx context.Context, id zone.ID, p control.Page, updated updatedSets) (recordKey, error) {
+	if k, found := updated.resolve(p); found {
+		return k, nil
+	}
 	k, ok := sortKeyOf[recordKey](p)
 	var err error
 	switch {
 	case p.After == "":
-		return nil
 	case !ok:
 		err = q.row(ctx, `SELECT name, type, content FROM edge.record WHERE zone_id = $1 AND id = $2`,
 			string(id), p.After).Scan(&k.Name, &k.Type, &k.Content)
@@ -82,8 +84,7 @@ func (q querier) afterRecord(ctx context.Context, w *where, id zone.ID, p contro
 			WHERE zone_id = $1 AND name = $2 AND type = CAST($3 AS bigint) AND content_key = $4), $5)`,
 			string(id), k.Name, k.Type, k.Hash, k.Content).Scan(&k.Content)
 	}
-	w.and(`(name, type, content) > (?, CAST(? AS bigint), ?)`, k.Name, k.Type, k.Content)
-	return during("page after "+p.After, missing(err))
+	return k, during("page after "+p.After, missing(err))
 }
 
 // RecordPage implements edit.Index.
@@ -96,9 +97,17 @@ func (x index) RecordPage(ctx context.Context, ws string, id zone.ID, f control.
 		if _, err := q.zoneRevision(ctx, ws, id); err != nil {
 			return err
 		}
-		w := inZone(id)
-		if err := q.afterRecord(ctx, &w, id, p); err != nil {
+		updated, err := q.updatedSets(ctx, id)
+		if err != nil {
 			return err
+		}
+		start, err := q.pageStart(ctx, id, p, updated)
+		if err != nil {
+			return err
+		}
+		w := inZone(id)
+		if p.After != "" {
+			w.and(`(name, type, content) > (?, CAST(? AS bigint), ?)`, start.Name, start.Type, start.Content)
 		}
 		if !f.Name.IsZero() {
 			w.and(`name = ?`, f.Name.String())
@@ -110,7 +119,10 @@ func (x index) RecordPage(ctx context.Context, ws string, id zone.ID, f control.
 		if f.Type != 0 {
 			w.and(`type = ?`, int64(f.Type))
 		}
-		records, err = q.records(ctx, w, p.Limit)
+		// The page must be full even if updates have deleted some of its rows.
+		records, err = q.records(ctx, w, p.Limit+updated.replaced)
+		records = updated.applyTo(records, func(r control.RecordRow) bool { return start.compare(r) < 0 && matchesFilter(r, f) })
+		records = records[:min(len(records), p.Limit)]
 		return err
 	})
 	if err != nil {

@@ -24,12 +24,17 @@ func setDigest(records []zone.Record) string {
 
 // Writers implements edit.Index.
 func (x index) Writers(ctx context.Context, id zone.ID, first, last zone.Name) (edit.Writers, error) {
+	// In this order, a concurrent fold hides no writer.
+	updated, err := x.single().updatedSets(ctx, id)
+	if err != nil {
+		return nil, during("read the logged updates", err)
+	}
 	w := inZone(id)
 	if !first.IsZero() {
 		w.and(`name BETWEEN ? AND ?`, first.String(), last.String())
 	}
 	writers, digests, sets := edit.Writers{}, map[change.Item]string{}, map[change.Item][]zone.Record{}
-	err := x.single().each(bulk(ctx), func(rows *sql.Rows) error {
+	err = x.single().each(bulk(ctx), func(rows *sql.Rows) error {
 		var key, digest string
 		r, err := scanRecord(func(to ...any) error { return rows.Scan(append(to, &key, &digest)...) })
 		set := change.SetOf(r.Record)
@@ -40,6 +45,9 @@ func (x index) Writers(ctx context.Context, id zone.ID, first, last zone.Name) (
 		if slices.SortFunc(records, zone.Record.Compare); !slices.Contains(strings.Fields(digests[set]), setDigest(records)) {
 			delete(writers, set)
 		}
+	}
+	for set, s := range updated.sets {
+		writers[set] = s.key
 	}
 	return writers, during("read the writers of records", err)
 }

@@ -35,6 +35,7 @@ func (db *DB) Tables() controlplane.Tables {
 		Acceptances: acceptances{db},
 		Delegations: delegations{db},
 		Merges:      zoneDNS{db},
+		Folds:       folds{db},
 		Logins:      logins{db},
 		Drafts:      drafts{db},
 		Approvals:   approvals{db},

@@ -183,10 +183,13 @@ func (db *DB) ZonesNamed(ctx context.Context, name zone.Name) (map[zone.ID]strin
 
 // ZoneVersions implements control.HistoryStore.
 func (db *DB) ZoneVersions(ctx context.Context, ids []zone.ID, p control.Page) ([]control.ZoneVersion, error) {
+	return db.zoneVersionPage(ctx, whereZones(ids), p)
+}
+
+func (db *DB) zoneVersionPage(ctx context.Context, w where, p control.Page) ([]control.ZoneVersion, error) {
 	if err := checkPage(p); err != nil {
 		return nil, fmt.Errorf("zone history: %w", err)
 	}
-	w := whereZones(ids)
 	if p.After != "" {
 		version, err := strconv.ParseInt(p.After, 10, 64)
 		if err != nil {

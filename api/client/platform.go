@@ -69,6 +69,12 @@ func (c *Client) HistoryWithSummaries(ctx context.Context, o PageOptions) (*Page
 	return get[Page[HistoryEntry]](ctx, c, "/v1/config/history", o.values(url.Values{"summaries": {"true"}}))
 }
 
+// HistoryInRuns is like [Client.HistoryWithSummaries], but of consecutive versions that hold only dynamic
+// updates it lists only the last.
+func (c *Client) HistoryInRuns(ctx context.Context, o PageOptions) (*Page[HistoryEntry], error) {
+	return get[Page[HistoryEntry]](ctx, c, "/v1/config/history", o.values(url.Values{"summaries": {"true"}, "runs": {"true"}}))
+}
+
 // ViewWorkspace returns a client with which an operator reads the zones of the workspace with this
 // ID as its viewers do. It can change nothing. Older control planes ignore the workspace, and use
 // the token's own.

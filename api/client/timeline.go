@@ -51,6 +51,8 @@ type TimelineOptions struct {
 	// Accepted selects the live entries of the last day whose harm was accepted or overridden. They come
 	// on one page, which prefers each author's largest harm, and then predicted harm.
 	Accepted bool
+	// Runs lists only the last of consecutive dynamic updates of Zone. Its Message counts them.
+	Runs bool
 }
 
 // Timeline lists what happened to a zone, newest first. A page can have fewer items than its limit.
@@ -62,6 +64,9 @@ func (c *Client) Timeline(ctx context.Context, o TimelineOptions) (*Page[Timelin
 	}
 	if o.Open {
 		q.Set("open", "true")
+	}
+	if o.Runs {
+		q.Set("runs", "true")
 	}
 	if o.Accepted {
 		q.Set("accepted", "true")

@@ -87,3 +87,17 @@ func (p modelPlatform) Send(ctx context.Context, e neighbours.Edit) error {
 	s.begin()
 	return err
 }
+
+func (p modelPlatform) Update(_ context.Context, e neighbours.Edit) error {
+	s, i := p.s, item{e.Zone, e.Operation.Name}
+	s.logf("a neighbour updates %s to %q", i, e.Member)
+	s.updated[i] = append(s.updated[i], e.Member)
+	s.sendUpdate(i, e.Member)
+	s.drain()
+	s.begin()
+	return nil
+}
+
+func (p modelPlatform) Answer(_ context.Context, zoneName, name string) (string, error) {
+	return p.s.answers()[item{zoneName, name}], nil
+}

@@ -57,7 +57,7 @@ func (s *simulation) sendUpdate(i item, value string) {
 func (s *simulation) requeuedRequest(c *change.Change) *request {
 	s.ok(s.store.Tables().Queue.LoadContent(s.t.Context(), []*change.Change{c}))
 	op := c.Content.Zones[0].Ops[0]
-	i := modelItems[slices.IndexFunc(modelItems, func(i item) bool { return i.String() == op.Item.Name })]
+	i := item{c.Zones[0].Name.String(), zone.MustName(op.Item.Name).In(c.Zones[0].Name)}
 	value := ""
 	if op.Value.Exists() {
 		value = op.Value.Records[0].Content

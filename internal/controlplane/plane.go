@@ -292,7 +292,7 @@ func New(cfg Config) (*Plane, error) {
 		MaxLongPolls: cmp.Or(cfg.MaxLongPolls, DefaultMaxLongPolls), OnJoin: reports.RequestRecheck, Restores: cfg.Tables.private.Restores,
 	}, p.access)
 	nameServers := edit.NewNameServers(cfg.Tables.NameServers, cfg.NameServers, p.access.Audit)
-	p.edit = edit.New(cfg.Stores.Edit, cfg.Tables.Index, nameServers, clock, p.access)
+	p.edit = edit.New(cfg.Stores.Edit, cfg.Tables.Index, cfg.Tables.private.Folds, nameServers, clock, p.access)
 	p.fleet = fleet.New(fleet.Config{
 		Store: cfg.Stores.Fleet, Index: cfg.Tables.Index, Certificates: cfg.Tables.Certificates, Cohort: cfg.Cohort, Reports: reports,
 		TrafficHistory: cfg.Tables.TrafficHistory, Members: PrivateOf(cfg.Tables).Members,
@@ -356,9 +356,10 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 		Store: store, Consents: p.consents, Names: cfg.Tables.Names, Archive: p.archive, Finder: cfg.Tables.Finder, Updates: cfg.Tables.Undo,
 		Clock: clock, Counters: &p.count, AllowedOrigins: cfg.AllowedOrigins, MaxBuilds: cmp.Or(cfg.MaxBuilds, DefaultMaxBuilds),
 		Memory: cmp.Or(cfg.Memory, memory.Process()), Refused: cfg.Tables.private.Refused, Drafts: cfg.Tables.private.Drafts,
+		Folds: cfg.Tables.private.Folds,
 	}, p.access, p.live, p.fleet, p.rollout.Rollouts)
 	p.history = history.New(history.Config{
-		Store: store, Versions: cfg.Tables.Versions, Retention: cfg.Tables.Retention, Clock: clock, Log: p.log,
+		Store: store, Versions: cfg.Tables.Versions, Runs: cfg.Tables.private.Folds, Retention: cfg.Tables.Retention, Clock: clock, Log: p.log,
 	}, p.access, p.live, p.edit.Zones, p.rollout.Previews, builder)
 	if approvals := cfg.Tables.private.Approvals; approvals != nil {
 		p.approval = approval.New(approvals, clock, p.access, builder, p.history.ZoneHistory)
@@ -373,12 +374,12 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 	statusConfig := status.Config{
 		Store: store, Queue: queue, Activations: cfg.Tables.Activations, Clock: clock, Outcomes: cfg.Tables.Outcomes,
 	}
-	p.surveyor = &alert.Surveyor{Fleet: p.fleet, Live: p.live, Bakes: p.rollout.Bakes, Now: clock.DatabaseNow}
+	p.surveyor = &alert.Surveyor{Fleet: p.fleet, Live: p.live, Bakes: p.rollout.Bakes, Activations: cfg.Tables.private.Folds, Now: clock.DatabaseNow}
 	var warnings undo.Warnings
 	if cfg.Tables.Timeline != nil && queue != nil {
 		p.timeline = timeline.New(timeline.Config{
 			Store: cfg.Tables.Timeline, Cohort: cfg.Cohort, Builder: builder, Changes: p.publish.Changes, Editors: cfg.Tables.private.Drafts,
-			Acceptances: cfg.Tables.private.Acceptances, Clock: clock,
+			Acceptances: cfg.Tables.private.Acceptances, Runs: cfg.Tables.private.Folds, Clock: clock,
 		}, p.access, p.live)
 		regressions := regression.New(p.timeline, cfg.Tables.Webhook, clock, p.live, p.fleet, p.rollout)
 		statusConfig.Regressions, warnings = regressions, regressions

@@ -9,7 +9,9 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/authority"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/delegation"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/joining"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
@@ -39,9 +41,19 @@ type PrivateTables struct {
 	Acceptances timeline.AcceptanceStore
 	Delegations delegation.Index
 	Merges      authority.MergeStore
+	Folds       FoldStore
 	Logins      access.LoginStore
 	Drafts      DraftStore
 	Approvals   approval.Store // needs Drafts
+}
+
+// FoldStore keeps dynamic updates out of the way of those who read zones and their history.
+type FoldStore interface {
+	alert.ActivationReader
+	build.FoldReader
+	edit.UpdatedReader
+	history.RunReader
+	timeline.RunStore
 }
 
 // DraftStore records who has edited the saved zones.

@@ -213,6 +213,7 @@ func (in *incident) addNeighbours(seed uint64) (publish func(mistake) string, ve
 	platform, err := neighbours.Join(ctx, connect(in.token), "Amthal Group", connect)
 	in.must(err)
 	platform.Direct = true
+	platform.Node = func(ctx context.Context) (context.Context, string) { return ctx, in.nodes[0].dns }
 	in.gdn("apply", "--wait")
 	source := neighbours.New(seed, platform, neighbours.OtherZone)
 	publish = func(m mistake) string {

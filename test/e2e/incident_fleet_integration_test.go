@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"filippo.io/age"
 	"github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
@@ -128,6 +129,8 @@ func newIncident(t *testing.T, postgres *testpg.Cluster, planned ...mistake) *in
 	}
 	in.fleet = newFleet(t, database, 3, func(f *fleet) {
 		f.nodeEnv = []string{"GUARDYN_ALLOWED_FILES=" + in.files}
+		id := must(age.GenerateX25519Identity()) // for the neighbours' TSIG keys
+		f.identity, f.recipient = id.String(), id.Recipient().String()
 	})
 	for _, n := range in.nodes[1:] {
 		in.gdn("node", "undrain", n.name)

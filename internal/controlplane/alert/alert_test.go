@@ -216,7 +216,7 @@ func TestNodeThatLacksTheLiveVersion(t *testing.T) {
 		"rejects":  {model.Node{Acked: old, LastError: &nodeproto.AckError{Version: 2}}, 0, problem.VersionRejected},
 	} {
 		s := newSurvey(fleet.ProblemList{}, nil)
-		s.addConnectedNode(&c.node, row, row.ActivatedAt.Add(c.age))
+		s.addConnectedNode(&c.node, row, func(*nodeproto.Ack) time.Time { return row.ActivatedAt.Add(-c.age) }, row.ActivatedAt)
 		var got problem.Code
 		for code := range s.Count() {
 			got += code

@@ -1,6 +1,7 @@
 package alert
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -59,6 +61,12 @@ func (s *Survey) Count() map[problem.Code]int {
 	return counts
 }
 
+// ActivationReader reads the times of activations.
+type ActivationReader interface {
+	// ReplacedAt returns the time of the first activation after the given one.
+	ReplacedAt(ctx context.Context, epoch, generation uint64) (time.Time, error)
+}
+
 // Surveyor makes a Survey. It checks no permission, and reads no saved zone.
 type Surveyor struct {
 	Fleet       fleet.Services
@@ -66,6 +74,7 @@ type Surveyor struct {
 	Bakes       *rollout.Bakes
 	Status      *status.Status
 	Regressions *regression.Regressions // may be nil
+	Activations ActivationReader        // may be nil
 	Now         func() time.Time        // the database's clock
 }
 
@@ -112,10 +121,11 @@ func (v *Surveyor) surveyNodes(ctx context.Context, s *Survey, row *model.Snapsh
 	if err != nil {
 		return err
 	}
+	behindSince := v.behindSince(ctx, row)
 	for i := range census.Nodes {
 		n := &census.Nodes[i]
 		if n.Presence.InContact() {
-			s.addConnectedNode(&n.Node, row, v.Now())
+			s.addConnectedNode(&n.Node, row, behindSince, v.Now())
 			if fleet.LacksAddresses(&n.Node) && needsAddresses() {
 				s.addOfNode(&n.Node, problem.NoAddresses, fleet.WithoutAddresses, time.Time{})
 			}
@@ -131,7 +141,20 @@ func (v *Surveyor) surveyNodes(ctx context.Context, s *Survey, row *model.Snapsh
 	return nil
 }
 
-func (s *Survey) addConnectedNode(n *model.Node, row *model.SnapshotRow, now time.Time) {
+// behindSince returns a function for the time of the first activation that a node has missed. That of the
+// live one would never be old enough while a fold follows every minute.
+func (v *Surveyor) behindSince(ctx context.Context, row *model.SnapshotRow) func(*nodeproto.Ack) time.Time {
+	known := map[live.Position]time.Time{}
+	return func(ack *nodeproto.Ack) time.Time {
+		p := live.Position{Epoch: max(ack.Epoch, 1), Generation: ack.Generation}
+		if _, found := known[p]; !found && v.Activations != nil {
+			known[p], _ = v.Activations.ReplacedAt(ctx, p.Epoch, p.Generation) // the live one is a safe guess
+		}
+		return cmp.Or(known[p], row.ActivatedAt)
+	}
+}
+
+func (s *Survey) addConnectedNode(n *model.Node, row *model.SnapshotRow, behindSince func(*nodeproto.Ack) time.Time, now time.Time) {
 	if row == nil || len(row.Generations) == 0 || n.Acked == nil {
 		return
 	}
@@ -146,10 +169,10 @@ func (s *Survey) addConnectedNode(n *model.Node, row *model.SnapshotRow, now tim
 	isOlder := live.Newer(row.Epoch, slices.Max(row.Generations), n.Acked.Epoch, n.Acked.Generation)
 	switch {
 	case !isOlder || n.Acked.ContentHash == row.ContentHash:
-	case now.Sub(row.ActivatedAt) < catchUpTime:
+	case now.Sub(behindSince(n.Acked)) < catchUpTime:
 		s.unobserved[keyOf(n.ID, problem.NodeBehind)] = true
 	default:
-		s.addOfNode(n, problem.NodeBehind, fmt.Sprintf("does not serve version %d", row.Version), row.ActivatedAt)
+		s.addOfNode(n, problem.NodeBehind, fmt.Sprintf("does not serve version %d", row.Version), behindSince(n.Acked))
 	}
 }
 
@@ -163,7 +186,7 @@ func (v *Surveyor) surveyZones(ctx context.Context, s *Survey, snap *snapshot.Sn
 	if snap == nil {
 		return nil
 	}
-	updates, err := v.Status.FailedUpdates(ctx, nil)
+	updates, err := v.Status.UpdateWarnings(ctx, nil)
 	if err != nil {
 		return err
 	}

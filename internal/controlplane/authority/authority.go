@@ -81,7 +81,7 @@ func New(c Config, a access.Services, l live.Services, nodes *fleet.Nodes) *Serv
 	if c.Queue != nil {
 		updates = &Updates{
 			states: states, queue: c.Queue, changes: c.Changes, merges: c.Merges, audit: a.Audit, log: c.Log,
-			waiting: map[zone.Name]*inbox{}, usage: map[keyID]*keyUsage{}, outside: c.Outside,
+			waiting: map[zone.Name][]*update{}, usage: map[keyID]*keyUsage{}, outside: c.Outside,
 		}
 		keeper.updates = updates
 	}

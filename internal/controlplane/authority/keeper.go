@@ -12,13 +12,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
-	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
-
-// burstPause separates the keeper's rounds during a burst of updates. Each batch would start one,
-// although it has already moved the head and settled the log.
-const burstPause = 250 * time.Millisecond
 
 // Keeper moves the heads of zones with the live version, and does the work that falls due.
 type Keeper struct {
@@ -84,9 +79,6 @@ func (k *Keeper) Run(ctx context.Context) {
 		}
 		if failing = err != nil; k.inUse() {
 			tend()
-		}
-		if k.updates != nil && k.updates.anyBurst() {
-			wait.Sleep(ctx, burstPause)
 		}
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"sync"
 	"time"
-	"weak"
 
 	"github.com/miekg/dns"
 	"golang.org/x/time/rate"
@@ -55,10 +54,9 @@ type Updates struct {
 
 	mu sync.Mutex
 	// waiting holds the updates for the next batch. A zone has an entry while a goroutine works on it.
-	waiting map[zone.Name]*inbox
+	waiting map[zone.Name][]*update
 	usage   map[keyID]*keyUsage
 	pruned  time.Time // when usage lost its idle keys
-	ballast weak.Pointer[ballast]
 }
 
 type keyUsage struct {
@@ -79,8 +77,6 @@ type update struct {
 	abandoned func() error // of the request's context
 	// again means that the change of an earlier attempt failed a prerequisite at its turn.
 	again bool
-	// inBurst means that at least zonedns.MinBurst updates of the zone are in flight.
-	inBurst bool
 
 	// The batch sets the remaining fields, and then closes decided.
 	decided chan struct{}

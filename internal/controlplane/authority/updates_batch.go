@@ -5,12 +5,10 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/dnsupdate"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -23,7 +21,7 @@ import (
 // The reasons why nodes serve an update only once its change is published.
 const (
 	delayOldNode  = "a node runs an older release"
-	delayFull     = publish.DelayLogFull
+	delayFull     = "the zone has too many unpublished updates"
 	delayReplay   = "the nodes did not replay it in time"
 	delayFollower = "it depends on an earlier change that is still waiting"
 )
@@ -39,11 +37,9 @@ type batch struct {
 	*Updates
 	updates []*update
 	basis
-	background sync.WaitGroup
 
 	now      time.Time
 	receipts map[string]Receipt
-	saved    func() (*build.Saved, error)
 
 	// view is the zone with the updates that are evaluated so far.
 	view dnsupdate.View
@@ -54,15 +50,15 @@ type batch struct {
 }
 
 // accept decides the updates of one zone in order, and sets their outcomes.
-func (s *Updates) accept(ctx context.Context, z *zoneReader, updates []*update) {
+func (s *Updates) accept(ctx context.Context, updates []*update) {
 	err := model.ErrConflict
 	for errors.Is(err, model.ErrConflict) && ctx.Err() == nil {
 		b := &batch{Updates: s, updates: updates, delayed: dnsupdate.Names{}}
-		err = b.run(ctx, z)
+		err = b.run(ctx)
 	}
 	if errors.Is(err, errSplit) {
-		s.accept(ctx, z, updates[:len(updates)/2])
-		s.accept(ctx, z, updates[len(updates)/2:])
+		s.accept(ctx, updates[:len(updates)/2])
+		s.accept(ctx, updates[len(updates)/2:])
 		return
 	}
 	for _, u := range updates {
@@ -73,9 +69,8 @@ func (s *Updates) accept(ctx context.Context, z *zoneReader, updates []*update) 
 	}
 }
 
-func (b *batch) run(ctx context.Context, z *zoneReader) error {
-	defer b.background.Wait()
-	if err := b.read(ctx, z); err != nil {
+func (b *batch) run(ctx context.Context) error {
+	if err := b.read(ctx); err != nil {
 		return err
 	}
 	merged, err := b.mergeWaiting(ctx)
@@ -111,16 +106,19 @@ func (b *batch) run(ctx context.Context, z *zoneReader) error {
 }
 
 // read loads what the updates are evaluated against.
-func (b *batch) read(ctx context.Context, z *zoneReader) (err error) {
-	b.basis, err = z.take(ctx, b.inBurst())
+func (b *batch) read(ctx context.Context) (err error) {
+	b.basis, err = b.readBasis(ctx, b.updates[0].in.Zone)
 	if err != nil {
 		return err
 	}
 	o := b.outlook
-	b.saved = prefetch(b, func() (*build.Saved, error) { return b.queue.ReadSaved(ctx, o.Zone.Workspace) })
 	b.view = b.before
 	b.view.Live = withOwnRecords(b.before.Live)
 	b.view.Next = withOwnRecords(b.before.Next)
+	b.view.Acknowledged = nil
+	if own := b.before.Acknowledged; own != nil && own != b.before.Next {
+		b.view.Acknowledged = withOwnRecords(own)
+	}
 	for _, c := range o.Unfinished {
 		if c.Author.Key != nil && !c.Logged {
 			b.delayed.Add(dnsupdate.EditsOf(c.Content.Zones[0].Ops))
@@ -134,18 +132,6 @@ func (b *batch) read(ctx context.Context, z *zoneReader) (err error) {
 	b.receipts, err = b.states.updates.Receipts(ctx, b.row.Zone, macs)
 	return err
 }
-
-// prefetch returns a function that waits for the result of f. In a burst, f starts at once, because all
-// clients wait while a batch runs. Otherwise it runs only if the result is needed.
-func prefetch[T any](b *batch, f func() (T, error)) func() (T, error) {
-	result := sync.OnceValues(f)
-	if b.inBurst() {
-		b.background.Go(func() { _, _ = result() })
-	}
-	return result
-}
-
-func (b *batch) inBurst() bool { return b.updates[0].inBurst }
 
 func withOwnRecords(z *zone.Zone) *zone.Zone {
 	z = new(*z)
@@ -220,6 +206,9 @@ func (b *batch) addChange(u *update) {
 		zonedns.ApplyInPlace(b.view.Live, edits)
 	}
 	zonedns.ApplyInPlace(b.view.Next, edits)
+	if b.view.Acknowledged != nil {
+		zonedns.ApplyInPlace(b.view.Acknowledged, edits)
+	}
 	b.view.Unnumbered = true
 }
 
@@ -231,41 +220,24 @@ func (b *batch) check(ctx context.Context) error {
 	if err := b.checkNameServers(ctx, b.before.Live, b.changes); err != nil {
 		return err
 	}
-	saved, err := b.saved()
+	saved, err := b.queue.ReadSaved(ctx, b.outlook.Zone.Workspace)
 	if err != nil {
 		return err
 	}
-	prepared := prefetch(b, b.entriesToLog)
 	err = b.checkOn(ctx, b.outlook, saved, b.before.Live, b.changes)
 	// A waiting change may make room for the updates.
 	if refusalOf(err) != nil && !slices.Equal(b.before.Live.Records, b.before.Next.Records) {
 		err = b.checkOn(ctx, b.outlook, saved, b.before.Next, b.changes)
 	}
-	entries, full := prepared()
 	switch {
 	case errors.Is(err, publish.ErrReplayTimeout):
 		return b.delayAll(delayReplay)
 	case err != nil:
 		return err
-	case full != nil:
+	case len(b.entries) > 0 && !b.appendTo(new(b.row.State), b.entries):
 		return b.delayAll(delayFull)
 	}
-	b.entries = entries
 	return nil
-}
-
-// entriesToLog returns the final form of the batch's entries, or ErrTooLarge if the log has no room.
-func (b *batch) entriesToLog() (zonedns.Entries, error) {
-	entries := b.entries
-	// Updates that have to wait stay apart, so that they can be merged by name or cancelled.
-	noneWaits := !b.held && len(entries) == len(b.changes)
-	if noneWaits && b.inBurst() {
-		entries = dnsupdate.Combine(b.before.Next, entries, b.changes)
-	}
-	if len(entries) > 0 && !b.appendTo(new(b.row.State), entries) {
-		return nil, zonedns.ErrTooLarge
-	}
-	return entries, nil
 }
 
 func (b *batch) delayAll(why string) error {
@@ -294,34 +266,17 @@ func (b *batch) appendTo(s *zonedns.State, entries zonedns.Entries) bool {
 	return s.LogFits()
 }
 
-// changesToQueue returns the changes of the batch's entries and of its delayed updates, in order.
-func (b *batch) changesToQueue() (changes []*change.Change) {
-	for _, c := range b.changes {
-		if c.Delay != "" {
-			changes = append(changes, c)
-			continue
-		}
-		at := slices.IndexFunc(b.entries, func(e zonedns.Entry) bool { return e.ID == c.ID })
-		if at < 0 { // it is a part of a combined entry
-			continue
-		}
-		if e := b.entries[at]; e.Combined {
-			c.Message = "combined dynamic updates"
-			c.Content.Zones[0].Ops = dnsupdate.OpsOf(e.Edits)
-		}
-		c.Log()
-		changes = append(changes, c)
-	}
-	return changes
-}
-
 // commit stores the batch, and completes the results of its updates.
 func (b *batch) commit(ctx context.Context) error {
-	in := Intake{Zone: b.row.Zone, After: b.outlook.Newest, Changes: b.changesToQueue()}
+	in := Intake{Zone: b.row.Zone, After: b.outlook.Newest, Changes: b.changes}
 	var effects []*dnsupdate.Effect
 	for _, u := range b.updates {
-		if c := u.change; c != nil && c.Delay != "" {
+		switch c := u.change; {
+		case c == nil:
+		case c.Delay != "":
 			u.waitsFor = c.ID
+		default:
+			c.Log()
 		}
 		if u.effect != nil && u.effect.ChangesChallenges() {
 			effects = append(effects, u.effect)
@@ -332,13 +287,7 @@ func (b *batch) commit(ctx context.Context) error {
 			in.Receipts = append(in.Receipts, Receipt{MAC: u.mac, Rcode: rcodeOf(u.err), Change: u.waitsFor, Expires: expires, Replaces: u.again})
 		}
 	}
-	if b.inBurst() && !b.held {
-		b.queue.Postpone(b.entries)
-	}
 	r, err := b.states.accept(ctx, b.outlook.Zone, in, func(r *zonedns.Row, now time.Time) error {
-		if b.early && r.Sequence != b.row.Sequence { // a client may have seen the newer state
-			return model.ErrConflict
-		}
 		sameKeys := r.Stamp() == b.row.Stamp()
 		if !sameKeys || !slices.EqualFunc(r.Challenges, b.row.Challenges, zonedns.Challenge.Same) {
 			return model.ErrConflict
@@ -355,6 +304,9 @@ func (b *batch) commit(ctx context.Context) error {
 	})
 	if err != nil {
 		return err
+	}
+	if zonedns.Crowded(r.Updates.Entries) {
+		b.queue.FoldSoon()
 	}
 	for _, u := range b.updates {
 		u.res.Serial, u.res.Log = r.Head.Serial, r.Updates.Lineage.Last()

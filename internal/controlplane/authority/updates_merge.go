@@ -16,11 +16,8 @@ const (
 	// minMergeSaving is the size of the replaced updates that a log may keep, in bytes. Merging fewer
 	// would cost more than it saves.
 	minMergeSaving = 8 << 10
-	// stuckAfter is how long a change waits before the queue counts as held, whatever the cause.
-	stuckAfter = 30 * time.Second
-	// heldPause is how long a burst may overlook that the queue is held. Its updates wait all the same,
-	// but may share their changes.
-	heldPause = 250 * time.Millisecond
+	// stuckAfter is how long an update waits before its fold counts as held, whatever the cause.
+	stuckAfter = 2 * time.Minute
 )
 
 // MergeStore keeps the cost of an update from growing with the number of those that wait.
@@ -35,9 +32,12 @@ type MergeStore interface {
 // mergeWaiting replaces the zone's waiting updates with their net effect, so that the log and the queue
 // grow with the record sets and not with their history. It reports whether it has done so.
 func (b *batch) mergeWaiting(ctx context.Context) (merged bool, _ error) {
-	// While the queue moves, merging would only compete with publishing.
-	if !b.held || !b.mayMerge(&b.basis) {
+	if b.merges == nil || b.outlook.Recovering || !zonedns.Crowded(b.row.Updates.Entries) {
 		return false, nil
+	}
+	// A fold is the better relief, because each update keeps its ID.
+	if held, err := b.foldIsHeld(ctx); !held {
+		return false, err
 	}
 	unfinished, err := b.Updates.changes.Since(ctx, b.row.Zone, b.outlook.Version)
 	if err != nil {
@@ -78,24 +78,10 @@ func (b *batch) mergeWaiting(ctx context.Context) (merged bool, _ error) {
 	return err == nil, err
 }
 
-func (s *Updates) mayMerge(b *basis) bool {
-	return s.merges != nil && !b.outlook.Recovering && dnsupdate.PendingSize(b.row.Updates.Entries) >= minMergeSaving
-}
-
-func (z *zoneReader) queueIsHeld(ctx context.Context, b *basis) (bool, error) {
-	now := z.states.clock.DatabaseNow()
-	isStuck := func(e zonedns.Entry) bool { return e.Pending() && now.Sub(e.Accepted.Time()) > stuckAfter }
-	unfinished := b.outlook.Unfinished
-	firstIsStuck := len(unfinished) > 0 && now.Sub(unfinished[0].CreatedAt) > stuckAfter
-	if firstIsStuck || slices.ContainsFunc(b.row.Updates.Entries, isStuck) {
+func (b *batch) foldIsHeld(ctx context.Context) (bool, error) {
+	isStuck := func(e zonedns.Entry) bool { return e.Pending() && b.now.Sub(e.Accepted.Time()) > stuckAfter }
+	if slices.ContainsFunc(b.row.Updates.Entries, isStuck) {
 		return true, nil
 	}
-	if time.Since(z.queueMoved) < heldPause {
-		return false, nil
-	}
-	held, err := z.queue.Held(ctx)
-	if err == nil && !held {
-		z.queueMoved = time.Now()
-	}
-	return held, err
+	return b.queue.RolloutOpen(ctx)
 }

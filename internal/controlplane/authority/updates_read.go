@@ -3,7 +3,6 @@ package authority
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
@@ -20,72 +19,35 @@ type basis struct {
 	outcomes dnsupdate.Outcomes
 	nodes    fleet.Active
 	oldNodes bool
-	// held means that changes wait in the queue. It is only read for a large log or a burst.
-	held bool
 	// before is the zone without the batch.
 	before dnsupdate.View
-	// early means that the basis is older than the updates, so that their commit must find the same row.
-	early bool
 }
 
-// zoneReader reads one zone's records and state for each batch of its updates.
-type zoneReader struct {
-	*Updates
-	name    zone.Name
-	overlay zonedns.Overlay
-	next    *basis // may be nil
-	// queueMoved is when the queue was last found not to be held.
-	queueMoved time.Time
-}
-
-// readAhead prepares the next call of take, while the clients of a burst are on their way back.
-func (z *zoneReader) readAhead(ctx context.Context) {
-	if b, err := z.read(ctx, true); err == nil { // otherwise take tries again
-		b.early = true
-		z.next = &b
-	}
-}
-
-// take returns the basis for one attempt of a batch.
-func (z *zoneReader) take(ctx context.Context, inBurst bool) (basis, error) {
-	early := z.next
-	z.next = nil
-	if early == nil {
-		return z.read(ctx, inBurst)
-	}
-	l, err := z.states.state.Refresh(ctx)
-	if err != nil {
-		return basis{}, err
-	}
-	o := early.outlook
-	sameVersion := l.EpochNow == o.Epoch && l.Generation == o.Generation
-	if !sameVersion || z.states.state.HistoryLost(l.EpochNow) {
-		return z.read(ctx, inBurst)
-	}
-	return *early, nil
-}
-
-func (z *zoneReader) read(ctx context.Context, inBurst bool) (b basis, err error) {
-	b.row, b.outlook, err = z.readZone(ctx, z.name)
+func (s *Updates) readBasis(ctx context.Context, name zone.Name) (b basis, err error) {
+	b.row, b.outlook, err = s.readZone(ctx, name)
 	if err != nil {
 		return b, err
 	}
 	o := b.outlook
 	hasEnded := func(e zonedns.Entry) bool { return e.Pending() && !o.lacking[e.Change()] }
 	if slices.ContainsFunc(b.row.Updates.Entries, hasEnded) {
-		b.outcomes, err = z.outcomesOf(ctx, &b.row.State)
+		b.outcomes, err = s.outcomesOf(ctx, &b.row.State)
 		if err != nil {
 			return b, err
 		}
 	}
-	b.nodes, err = z.states.nodes.Active(ctx)
+	b.nodes, err = s.states.nodes.Active(ctx)
 	if err != nil {
 		return b, err
 	}
 	b.oldNodes = b.nodes.Lacking(feature.UpdateLog) != nil
+	hasPublished := b.outcomes != nil || slices.ContainsFunc(b.row.Updates.Entries, func(e zonedns.Entry) bool { return !e.Pending() })
+	if hasPublished {
+		b.nodes = s.withoutAbsent(ctx, b.nodes)
+	}
 	b.row.Updates.Entries, _ = b.outcomes.Settle(b.row.Updates.Entries)
-	served := z.overlay.Apply(o.Live, b.row.Updates.Entries.Beyond(o.Epoch, o.Generation))
-	next, err := change.Project(served, o.Unfinished)
+	served := b.row.Updates.Entries.Beyond(o.Epoch, o.Generation).Apply(o.Live)
+	next, err := project(served, o.Unfinished)
 	if err != nil {
 		return b, err
 	}
@@ -93,8 +55,17 @@ func (z *zoneReader) read(ctx context.Context, inBurst bool) (b basis, err error
 		Published: o.Live, Live: served, Next: next, State: new(b.row.State),
 		AtOnce: !b.oldNodes, Outdated: o.Recovering || b.row.Head.After(o.Epoch, o.Generation),
 	}
-	if inBurst || z.mayMerge(&b) {
-		b.held, err = z.queueIsHeld(ctx, &b)
+	if b.oldNodes { // every update waits behind the queued changes
+		return b, nil
 	}
+	updates := slices.DeleteFunc(slices.Clone(o.Unfinished), func(c *change.Change) bool { return c.Author.Key == nil || c.Logged })
+	b.before.Acknowledged, err = project(served, updates)
 	return b, err
+}
+
+func project(z *zone.Zone, changes []*change.Change) (*zone.Zone, error) {
+	if len(changes) == 0 { // the usual case needs no copy of the zone
+		return z, nil
+	}
+	return change.Project(z, changes)
 }

@@ -34,6 +34,19 @@ func withoutDelivered(entries zonedns.Entries, nodes fleet.Active, cutoff time.T
 	return nil
 }
 
+// withoutAbsent returns the nodes for which a log keeps its published entries. A dead one would keep it full.
+func (s *Updates) withoutAbsent(ctx context.Context, nodes fleet.Active) fleet.Active {
+	census, err := s.states.presence.RecentCensus(ctx)
+	if err != nil { // the entries only stay longer
+		return nodes
+	}
+	absent := map[string]bool{}
+	for _, n := range census.Absent() {
+		absent[n.ID] = true
+	}
+	return slices.DeleteFunc(slices.Clone(nodes), func(n model.Node) bool { return absent[n.ID] })
+}
+
 func (s *Updates) outcomesOf(ctx context.Context, state *zonedns.State) (dnsupdate.Outcomes, error) {
 	var ids []string
 	for _, e := range state.Updates.Entries {
@@ -150,18 +163,14 @@ func (s *Updates) requeue(ctx context.Context, name zone.Name) error {
 
 	entries, again := outcomes.Split(entries, o.Live)
 	in := Intake{Zone: seen.Zone, After: o.Newest}
-	for _, e := range outcomes.Separate(again) {
+	for _, e := range again {
 		at := slices.IndexFunc(seen.Access, func(k zonedns.AccessKey) bool { return k.Created == e.Key })
 		if at < 0 { // revoking a key withdraws its unpublished updates
 			continue
 		}
 		c := s.newChange(o.Zone, change.KeyAuthor(seen.Zone, &seen.Access[at], ""), dnsupdate.OpsOf(e.Edits))
 		c.Log()
-		if e.ID == "" {
-			e.ID = c.ID
-		} else {
-			e.Requeued = c.ID
-		}
+		e.Requeued = c.ID
 		entries = append(entries, e)
 		in.Changes = append(in.Changes, c)
 	}

@@ -26,6 +26,7 @@ type Config struct {
 	Archive        *archive.Keeper  // may be nil
 	Finder         ZoneFinder       // may be nil
 	Updates        UpdateReader     // may be nil
+	Folds          FoldReader       // may be nil
 	Refused        refused.Store    // may be nil
 	Drafts         DraftStore       // may be nil
 	Clock          *model.Clock
@@ -39,7 +40,7 @@ type Config struct {
 func New(c Config, a access.Services, l live.Services, f fleet.Services, rollouts *rollout.Rollouts) *Builder {
 	return &Builder{
 		store: c.Store, consents: c.Consents, names: c.Names, archive: c.Archive, finder: c.Finder, updates: c.Updates,
-		refused: c.Refused, drafts: c.Drafts, clock: c.Clock, count: c.Counters, budget: c.Memory,
+		folds: c.Folds, refused: c.Refused, drafts: c.Drafts, clock: c.Clock, count: c.Counters, budget: c.Memory,
 		resolver: a.Resolver, workspaces: a.Workspaces, keys: l.Keys, state: l.State, versions: l.Versions,
 		nodes: f.Nodes, grants: f.Grants, certificates: f.Certificates, rollouts: rollouts,
 		allowedOrigins: c.AllowedOrigins, started: c.Clock.Now(), slots: fair.NewTurns[string](c.MaxBuilds),

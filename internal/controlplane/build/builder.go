@@ -34,6 +34,7 @@ type Builder struct {
 	archive        *archive.Keeper  // may be nil
 	finder         ZoneFinder       // may be nil
 	updates        UpdateReader     // may be nil
+	folds          FoldReader       // may be nil
 	signed         SignedZones      // may be nil
 	refused        refused.Store    // may be nil
 	drafts         DraftStore       // may be nil

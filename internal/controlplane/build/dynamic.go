@@ -1,7 +1,9 @@
 package build
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -32,6 +34,39 @@ func (s *Builder) SkipUpdates(ctx context.Context, version uint64) (uint64, erro
 		return version, nil
 	}
 	return s.updates.SkipUpdates(ctx, nil, version)
+}
+
+// FoldReader looks past folds, which are the versions that hold only updates.
+type FoldReader interface {
+	// LastChange returns the version of the newest activation that did not publish a fold, with the time
+	// of that activation.
+	LastChange(ctx context.Context) (model.SnapshotRow, error)
+	// RestoredBy returns the target of the rollback of all zones that made a version, or 0.
+	RestoredBy(ctx context.Context, version uint64) (uint64, error)
+}
+
+// LastChange returns the live row as it was before the folds that have followed the last change. That
+// change can also be a rollback, or the revert of a trial.
+func (s *Builder) LastChange(ctx context.Context, live *model.SnapshotRow) (*model.SnapshotRow, error) {
+	if s.folds == nil {
+		return live, nil
+	}
+	last, err := s.folds.LastChange(ctx)
+	if errors.Is(err, model.ErrNotFound) { // retention has left only folds
+		return live, nil
+	}
+	return &last, err
+}
+
+// WithoutUpdates returns an earlier version that differs from the given one only by updates, or else
+// the same one.
+func (s *Builder) WithoutUpdates(ctx context.Context, version uint64) (uint64, error) {
+	version, err := s.SkipUpdates(ctx, version)
+	if err != nil || s.folds == nil {
+		return version, err
+	}
+	restored, err := s.folds.RestoredBy(ctx, version)
+	return cmp.Or(restored, version), err
 }
 
 // LastEditByUser is like LastEdit, but ignores updates.

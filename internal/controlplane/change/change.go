@@ -15,7 +15,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Limits of the queue. Rollbacks are exempt from the first three.
+// Limits of the queue. Rollbacks are exempt from the first three. The first two apply to dynamic updates
+// and to other changes separately.
 const (
 	MaxOpen          = 5000 // unfinished changes
 	MaxOpenWorkspace = 1000 // unfinished changes of one workspace
@@ -227,7 +228,7 @@ type Key struct {
 // for the limits of the queue.
 func KeyAuthor(id zone.ID, k *zonedns.AccessKey, from string) Author {
 	return Author{
-		TokenID: fmt.Sprintf("%s/%d", id, k.Created), Email: "tsig:" + k.Name.String(), From: from,
+		TokenID: fmt.Sprintf("%s/%d", id, k.Created), Email: zonedns.AuthorPrefix + k.Name.String(), From: from,
 		Key: &Key{k.Name, k.Created, model.RecordLimits{Names: k.Names, Types: k.Types}},
 	}
 }
@@ -474,6 +475,7 @@ const (
 	CodeGrant         = "outside_grant"
 	CodeHistoryLost   = "history_lost"
 	CodeUpdateDelayed = "update_delayed"
+	CodeUpdateLogged  = "update_logged"
 	CodePartlyUndone  = "partly_undone"
 )
 

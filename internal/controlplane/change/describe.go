@@ -138,6 +138,8 @@ func (c *Change) ExplainUpdate(why *Reason) *Reason {
 	case c.State.Final():
 	case c.Logged && why != nil:
 		return Because(why.Code, "%s; nodes serve an update without waiting for that", why.Message)
+	case c.Logged:
+		return Because(CodeUpdateLogged, "nodes already serve this update, and the next fold adds it to a version")
 	case c.Delay != "" && why != nil:
 		return Because(why.Code, "%s; %s", why.Message, delayed+c.Delay)
 	case c.Delay != "":

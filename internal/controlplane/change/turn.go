@@ -21,7 +21,21 @@ type Summary struct {
 	Queued map[string]bool // by ID
 	Open   int             // unfinished changes
 	Urgent bool            // one of the queued changes is urgent
+
+	logged      int
+	firstLogged time.Time
 }
+
+// CountLogged notes in s that one of its queued changes is a logged update.
+func CountLogged(s *Summary, created time.Time) {
+	if s.logged == 0 || created.Before(s.firstLogged) {
+		s.firstLogged = created
+	}
+	s.logged++
+}
+
+// LoggedIn returns the number of logged updates that are queued, and the time of the oldest.
+func LoggedIn(s Summary) (int, time.Time) { return s.logged, s.firstLogged }
 
 // Filter selects changes in a listing. Zero fields match everything.
 type Filter struct {

@@ -53,18 +53,34 @@ func (o Outcomes) Settle(entries zonedns.Entries) (settled zonedns.Entries, chan
 		}
 		settled = append(settled, e)
 	}
-	return settled, changed
+	return publishedFirst(settled), changed
+}
+
+// publishedFirst moves published entries ahead of the pending ones of other names, which a fold has
+// passed. Nodes would otherwise keep applying them, and the log could not drop them.
+func publishedFirst(entries zonedns.Entries) zonedns.Entries {
+	var first, rest zonedns.Entries
+	waiting := Names{}
+	for _, e := range entries {
+		if e.Pending() || waiting.HasAny(e.Edits) {
+			waiting.Add(e.Edits)
+			rest = append(rest, e)
+		} else {
+			first = append(first, e)
+		}
+	}
+	return append(first, rest...)
 }
 
 // Orphaned reports whether the change of e has ended without a decision about all its edits. A restore
-// has then lost it, a later change has overtaken a part of it, or one of its updates was refused.
+// has then lost it, or a later change has overtaken a part of it.
 func (o Outcomes) Orphaned(e zonedns.Entry) bool {
 	c, ended := o[e.Change()]
 	if !ended || !e.Pending() {
 		return false
 	}
 	isLost := c == nil || (c.Reason != nil && c.Reason.Code == change.CodeHistoryLost)
-	return isLost || c.Superseded != nil || o.refusedTogether(e)
+	return isLost || c.Superseded != nil
 }
 
 // Survivors returns the edits of e, except those of the sets that a later change has replaced in live.

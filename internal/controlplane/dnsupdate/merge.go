@@ -37,16 +37,6 @@ func sizeOf(edits []zonedns.Edit) int {
 	return size
 }
 
-// PendingSize estimates the bytes that the unpublished entries of a log take.
-func PendingSize(log zonedns.Entries) (size int) {
-	for _, e := range log {
-		if e.Pending() {
-			size += sizeOf(e.Edits)
-		}
-	}
-	return size
-}
-
 // Waiting is the unpublished part of a zone.
 type Waiting struct {
 	Published *zone.Zone

@@ -18,7 +18,10 @@ type View struct {
 	// Published is the zone in the live version. Live also has the logged updates, and Next all
 	// unfinished changes.
 	Published, Live, Next *zone.Zone
-	State                 *zonedns.State
+	// Acknowledged is Live with the delayed updates. If it is set, prerequisites see it instead of Next,
+	// because a waiting change of a person may never be published.
+	Acknowledged *zone.Zone
+	State        *zonedns.State
 	// AtOnce means that nodes serve records from the log.
 	AtOnce bool
 	// Outdated means that nodes may serve other records than Live, so that no update is needless.
@@ -106,6 +109,10 @@ type set struct {
 // check tests the prerequisites (RFC 2136 §3.2). It returns the conditions that test their stored
 // part again at the change's turn.
 func (v *View) check(prerequisites []dns.RR) (conditions []change.Op, err error) {
+	if v.Acknowledged != nil {
+		v = new(*v)
+		v.Next = v.Acknowledged
+	}
 	var order []set
 	wanted, soaDiffers := map[set][]string{}, false
 	for _, rr := range prerequisites {

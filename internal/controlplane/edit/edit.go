@@ -27,12 +27,15 @@ type Services struct {
 }
 
 // New connects the parts of this package. It does not access the store.
-func New(store Store, index Index, nameServers *NameServers, clock *model.Clock, a access.Services) Services {
+func New(store Store, index Index, updated UpdatedReader, nameServers *NameServers, clock *model.Clock, a access.Services) Services {
+	if updated == nil {
+		updated = withoutUpdates{store, index}
+	}
 	guard := saveGuard{a.Workspaces}
-	zones := &Zones{store: store, guard: guard, index: index, nameServers: nameServers, clock: clock, audit: a.Audit, resolver: a.Resolver}
+	zones := &Zones{store: store, guard: guard, index: index, updated: updated, nameServers: nameServers, clock: clock, audit: a.Audit, resolver: a.Resolver}
 	return Services{
 		Zones:   zones,
-		Records: &Records{store: store, guard: guard, index: index, audit: a.Audit, resolver: a.Resolver},
+		Records: &Records{store: store, guard: guard, index: index, updated: updated, audit: a.Audit, resolver: a.Resolver},
 		Syncer:  &Syncer{store: store, zones: zones},
 		Secrets: FunctionSecrets{zones},
 

@@ -36,6 +36,7 @@ type RecordQuery struct {
 
 // Records reads and edits DNS records.
 type Records struct {
+	updated  UpdatedReader
 	guard    saveGuard
 	store    Store
 	index    Index

@@ -22,7 +22,7 @@ func (s *Records) Get(ctx context.Context, p model.Principal, ref, id string) (m
 	if id, err = recordID(id); err != nil {
 		return model.RecordRow{}, err
 	}
-	saved, _, err := s.index.FindRecords(ctx, p.Workspace, z.ID, Selector{ID: id})
+	saved, err := s.updated.UpdatedRecords(ctx, p.Workspace, z.ID, Selector{ID: id})
 	if err != nil {
 		return model.RecordRow{}, err
 	}
@@ -131,7 +131,7 @@ func (s *Records) GetSet(ctx context.Context, p model.Principal, ref, name, rrTy
 	if err != nil {
 		return nil, err
 	}
-	rows, _, err := s.index.FindRecords(ctx, p.Workspace, z.ID, sel)
+	rows, err := s.updated.UpdatedRecords(ctx, p.Workspace, z.ID, sel)
 	return rows, cmp.Or(err, sel.missing(rows))
 }
 

@@ -155,7 +155,7 @@ func (s *Zones) ExportZoneFile(ctx context.Context, p model.Principal, ref strin
 	if err != nil {
 		return err
 	}
-	rows, _, err := s.store.ReadRecords(ctx, p.Workspace, z.ID)
+	rows, err := s.updated.UpdatedRecords(ctx, p.Workspace, z.ID, Selector{})
 	if err != nil {
 		return fmt.Errorf("reading records of %s: %w", z.Name, err)
 	}

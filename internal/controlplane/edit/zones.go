@@ -15,6 +15,7 @@ import (
 
 // Zones creates, lists and deletes zones, and turns differences between zones into rows.
 type Zones struct {
+	updated  UpdatedReader
 	guard    saveGuard
 	store    Store
 	index    Index

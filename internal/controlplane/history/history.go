@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -20,6 +21,12 @@ type VersionIndex interface {
 	ChangedZones(ctx context.Context, oldest, newest uint64, ws string, limit int) (map[uint64]model.VersionZones, error)
 }
 
+// RunReader lists versions without the bulk of folds.
+type RunReader interface {
+	// HistoryInRuns is like Store.History, but of consecutive folds it lists only the last.
+	HistoryInRuns(ctx context.Context, p model.Page) ([]model.SnapshotRow, error)
+}
+
 // History lists and prunes the stored versions.
 type History struct {
 	store Store
@@ -27,6 +34,7 @@ type History struct {
 	audit *access.AuditLog
 
 	index      VersionIndex // may be nil
+	runs       RunReader    // may be nil
 	workspaces *access.Workspaces
 }
 
@@ -66,6 +74,33 @@ func (s *History) ListWithZones(ctx context.Context, p model.Principal, workspac
 	}
 	zones, err := s.index.ChangedZones(ctx, l.Items[len(l.Items)-1].Version, l.Items[0].Version, w.ID, maxHistoryZones)
 	return l, zones, err
+}
+
+// ListInRuns is like ListWithZones for all workspaces, but of consecutive folds it lists only the last.
+func (s *History) ListInRuns(ctx context.Context, p model.Principal, page model.Page) (l model.Listing[model.SnapshotRow], _ map[uint64]model.VersionZones, err error) {
+	if s.runs == nil || s.index == nil {
+		return s.ListWithZones(ctx, p, "", page)
+	}
+	if err := model.RequireOperator(p); err != nil {
+		return l, nil, err
+	}
+	page, err = model.CheckPage(page)
+	if err != nil {
+		return l, nil, err
+	}
+	rows, err := s.runs.HistoryInRuns(ctx, page)
+	if err != nil {
+		return l, nil, err
+	}
+	zones := map[uint64]model.VersionZones{}
+	for _, row := range rows { // one range could span thousands of folds
+		changed, err := s.index.ChangedZones(ctx, row.Version, row.Version, "", maxHistoryZones)
+		if err != nil {
+			return l, nil, err
+		}
+		maps.Copy(zones, changed)
+	}
+	return model.NewListing(rows, page, model.VersionKey), zones, nil
 }
 
 func (s *History) listIn(ctx context.Context, workspace string, page model.Page) (l model.Listing[model.SnapshotRow], err error) {

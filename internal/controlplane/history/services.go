@@ -18,6 +18,7 @@ type Config struct {
 	Store     Store
 	Versions  VersionIndex   // may be nil
 	Retention RetentionStore // may be nil
+	Runs      RunReader      // may be nil
 	Clock     *model.Clock
 	Log       *slog.Logger
 }
@@ -35,7 +36,7 @@ type Services struct {
 func New(c Config, a access.Services, l live.Services, zones *edit.Zones, previews *rollout.Previews, builder *build.Builder) Services {
 	var s Services
 	s.Restorer = &Restorer{store: c.Store, audit: a.Audit, zones: zones}
-	s.History = &History{store: c.Store, index: c.Versions, clock: c.Clock, audit: a.Audit, workspaces: a.Workspaces}
+	s.History = &History{store: c.Store, runs: c.Runs, index: c.Versions, clock: c.Clock, audit: a.Audit, workspaces: a.Workspaces}
 	s.ZoneHistory = &ZoneHistory{
 		store: c.Store, resolver: a.Resolver, state: l.State, versions: l.Versions, builder: builder, restorer: s.Restorer,
 	}

@@ -226,6 +226,7 @@ func (s *Changes) Await(ctx context.Context, p model.Principal, id, seen string,
 	waits := seen != "" && s.waiters.Enter()
 	if waits {
 		defer s.waiters.Leave()
+		s.FoldUpdate(ctx, p, id)
 	}
 	for end := time.Now().Add(wait); ; {
 		published := s.state.Loaded()

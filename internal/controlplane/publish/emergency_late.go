@@ -16,21 +16,18 @@ import (
 const lateEmergency = 2 * time.Minute
 
 // justUndone returns the version whose change a trial, a bake or a person has just undone, or 0. After
-// a published undo, it returns the live version. Any later activation ends this state, so a repeated
+// a published undo, it returns the live version. Any later change ends this state, so a repeated
 // emergency rollback goes further back. It ignores errors, which must not prevent a rollback.
-func (s *Rollbacks) justUndone(ctx context.Context, live *model.SnapshotRow) (version uint64, what string) {
-	if len(live.Generations) == 1 {
-		newest, _ := s.builder.SkipUpdates(ctx, live.Version)
-		if what := s.freshUndo(ctx, newest); what != "" {
-			return live.Version, what
-		}
+func (s *Rollbacks) justUndone(ctx context.Context, live uint64, last *model.SnapshotRow) (version uint64, what string) {
+	if what := s.freshUndo(ctx, last.Version); what != "" {
+		return live, what
 	}
 	switch {
-	case s.cohort == nil || s.clock.Now().Sub(live.ActivatedAt) > lateEmergency:
+	case s.cohort == nil || s.clock.Now().Sub(last.ActivatedAt) > lateEmergency:
 		return 0, ""
-	case live.Kind == seal.KindRollback && live.CreatedBy == model.Actor((model.Principal{})) && len(live.Generations) == 1:
-		return live.ParentVersion, "A bake rolled back a harmful change automatically"
-	case live.Kind != seal.KindReverted:
+	case last.Kind == seal.KindRollback && last.CreatedBy == model.Actor((model.Principal{})) && len(last.Generations) == 1:
+		return last.ParentVersion, "A bake rolled back a harmful change automatically"
+	case last.Kind != seal.KindReverted:
 		return 0, ""
 	}
 	recent, _ := s.cohort.Rollouts(ctx, recentRollouts, 0)

@@ -31,9 +31,13 @@ func (s *Rollbacks) withEmergencyTarget(ctx context.Context, r RollbackRequest) 
 		}
 	}
 	onTrial := open != nil && open.OnTrial() && !isRollback && !s.madeByUpdates(ctx, open.Version)
-	undone, what := s.justUndone(ctx, live)
+	last, err := s.builder.LastChange(ctx, live)
+	if err != nil {
+		return r, err
+	}
+	undone, what := s.justUndone(ctx, live.Version, last)
 	// An undo lets the rollout that it has interrupted start again.
-	r.sparesRollout = undone == live.Version && open != nil && s.predates(ctx, open, live)
+	r.sparesRollout = undone == live.Version && open != nil && s.predates(ctx, open, last)
 	onTrial = onTrial && !r.sparesRollout
 	switch {
 	case r.Scope != nil && onTrial:

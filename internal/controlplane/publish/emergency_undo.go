@@ -87,11 +87,11 @@ func (s *Rollbacks) freshUndo(ctx context.Context, version uint64) string {
 	return fmt.Sprintf("Change %s was undone by %s", shortid.Of(undo.Reverts), undo.Author.Label())
 }
 
-// predates reports whether all changes of a rollout were already waiting when the live version was
+// predates reports whether all changes of a rollout were already waiting when the last change was
 // activated, as are those that an undo has interrupted.
-func (s *Rollbacks) predates(ctx context.Context, open *barrier.Rollout, live *model.SnapshotRow) bool {
+func (s *Rollbacks) predates(ctx context.Context, open *barrier.Rollout, last *model.SnapshotRow) bool {
 	changes, _ := s.scheduler.recent(ctx, change.Filter{Version: open.Version})
-	return len(changes) > 0 && changes[0].CreatedAt.Before(s.clock.ToDatabase(live.ActivatedAt))
+	return len(changes) > 0 && changes[0].CreatedAt.Before(s.clock.ToDatabase(last.ActivatedAt))
 }
 
 // lastStandingEdit is like Builder.LastEditByUser, but skips undos and what they have undone. tainted

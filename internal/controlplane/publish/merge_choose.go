@@ -37,6 +37,7 @@ type verdicts map[*change.Change]*change.Reason
 
 // attempt is what prepare makes of a batch.
 type attempt struct {
+	isFold  bool
 	method  *rollout.Method
 	merged  *merged          // nil if there is nothing to publish
 	decided []*change.Change // the changes whose progress must be stored
@@ -47,8 +48,9 @@ const holdTime = 5 * time.Second
 
 // prepare decides which changes of a batch form the next version, and builds it. The changes must
 // have the same method.
-func (m *merger) prepare(ctx context.Context, batch []*change.Change) (*attempt, error) {
-	a, now := new(attempt), m.clock.DatabaseNow()
+func (m *merger) prepare(ctx context.Context, next *choice) (*attempt, error) {
+	batch := next.batch
+	a, now := &attempt{isFold: next.isFold}, m.clock.DatabaseNow()
 	decide := func(c *change.Change, why *change.Reason, waits bool) {
 		if c.UpdatedAt, a.decided = now, append(a.decided, c); waits && !awaited(c) {
 			c.Reason, c.NotBefore = why, now.Add(holdTime)
@@ -90,6 +92,10 @@ func (m *merger) prepare(ctx context.Context, batch []*change.Change) (*attempt,
 		}
 		if batch = without(batch, left); len(batch) == 0 || !slices.Equal(batch, mg.changes) {
 			continue
+		}
+		if a.isFold {
+			a.merged = mg
+			break
 		}
 		need, apart := mg.scrutiny(a.method)
 		for _, c := range apart { // their group goes next
@@ -154,6 +160,9 @@ func (m *merger) readFor(ctx context.Context, a *attempt, c *change.Change) (sav
 	if c.IsUrgentUndo() {
 		options = &rollout.RolloutRequest{Mode: rollout.RolloutDirect, Override: cmp.Or(options.Override, "undo")}
 	}
+	if a.isFold {
+		options = &rollout.RolloutRequest{Mode: rollout.RolloutDirect}
+	}
 	a.method, err = m.settings.Resolve(ctx, options)
 	if e, ok := errors.AsType[*model.ProblemsError](err); ok {
 		return nil, errNodesNotReady(e)
@@ -166,8 +175,8 @@ func (m *merger) readFor(ctx context.Context, a *attempt, c *change.Change) (sav
 	}
 	// Completing a recovery or a key rotation affects all zones, so an operator's change does it alone.
 	saved.ForTenant = !m.builder.NeedsOperator(saved)
-	if saved.Live == nil {
-		a.method.Unmet = nil // the first version can only be published directly
+	if saved.Live == nil || a.isFold {
+		a.method.Unmet = nil // the first version and a fold can only be published directly
 	}
 	if c.Kind == change.KindRollback && a.method.Override == "" {
 		a.method.Override = rollbackOverride(c.Message)

@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 )
 
 // actionChangeSaved is the audit log action for the edits that a change makes to a saved zone.
@@ -95,6 +96,11 @@ func (mg *merged) credit() (p model.Principal, message string) {
 		if c.Message != first.Message || first.Message == "" {
 			message = fmt.Sprintf("%d changes", len(mg.changes))
 		}
+	}
+	// Nodes and the history tell a fold by its author.
+	if len(mg.changes) > 1 && !slices.ContainsFunc(mg.changes, func(c *change.Change) bool { return !isUpdate(c) }) {
+		p.Email = cmp.Or(p.Email, zonedns.AuthorPrefix+"*")
+		message = fmt.Sprintf("%d dynamic updates", len(mg.changes))
 	}
 	return p, message
 }

@@ -29,9 +29,9 @@ func (m *merger) replay(ctx context.Context, method *rollout.Method, mg *merged)
 	if mg.Live == nil || !slices.ContainsFunc(mg.changes, needsReplay) {
 		return nil, nil
 	}
-	if mg.onlyRecordsBurst(method) {
+	if mg.changes[0].Logged { // so are all others, and nodes already serve them
 		for _, c := range mg.changes {
-			c.Checks.Replay = "not run, because the updates were checked when they were accepted"
+			c.Checks.Replay = "not run, because the update was checked when it was accepted"
 		}
 		return nil, nil
 	}
@@ -44,9 +44,8 @@ func (m *merger) replay(ctx context.Context, method *rollout.Method, mg *merged)
 	left := verdicts{}
 	harmful := false
 	planned := mg.planned()
-	effects := mg.effectsByChange()
 	for _, c := range mg.changes {
-		c.Content.Effects = rollout.EffectsOf(effects[c], planned[c])
+		c.Content.Effects = rollout.EffectsOf(mg.impact.Effects, planned[c])
 		c.Checks.Replay = rollout.CoverageOf(mg.impact, planned[c])
 		c.Checks.Warnings = rollout.WarningsOf(mg.Sides().Conceal(c.Content.Effects, planned[c]))
 		why := admitEffects(method, termsOf(c, nil, planned[c]), mg.harmOf(c, c.Content.Effects))
@@ -115,9 +114,6 @@ func (mg *merged) scrutiny(floor *rollout.Method) (need rollout.Scrutiny, apart 
 	}
 	planned := mg.planned()
 	for _, c := range mg.changes {
-		if c.Logged { // nodes already serve it, so a trial or bake has nothing to compare
-			continue
-		}
 		own := rollout.ReplayOnly
 		for _, z := range planned[c] {
 			own = max(own, mg.Sides().ScrutinyOf(z, mg.impact))
@@ -131,11 +127,6 @@ func (mg *merged) scrutiny(floor *rollout.Method) (need rollout.Scrutiny, apart 
 			apart = append(apart, c)
 		}
 	}
-	// A logged update must not change places with another change of its zone.
-	tried := apart
-	apart = slices.DeleteFunc(slices.Clone(mg.changes), func(c *change.Change) bool {
-		return !slices.ContainsFunc(tried, func(o *change.Change) bool { return o == c || (c.Logged && o.Touches(c.Zones[0].ID)) })
-	})
 	// Changes with a group have been set apart before, or are being retried together.
 	if floor.ConfirmWindow > 0 || len(apart) == len(mg.changes) || mg.changes[0].Group != "" {
 		apart = nil

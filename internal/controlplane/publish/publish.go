@@ -1,5 +1,22 @@
 // Package publish makes content live. Each kind of request builds a draft and passes it to one
 // pipeline, which admits, signs and commits it. Start reading at pipeline.go and admit.go.
+//
+// # Folds
+//
+// Nodes serve dynamic updates from a log. A fold copies the updates of all logs onto the live version,
+// as a version that holds nothing else. It changes no answer, so it is always direct, and needs no
+// replay, trial or consent. It is due once an update is a minute old, 300 wait, or a log is half full.
+// It also precedes a request that edits or publishes the records of an updated zone.
+//
+// Suppose that v7 is live, and a lease arrives every second. After a minute, v8 folds 60 leases, even
+// in a freeze or beside a dead node. A rollback now undoes v7, and keeps the leases. If someone starts
+// a trial instead, v9 first folds the leases since v8, and v10 goes on trial. No fold happens while that
+// rollout is open, so new leases stay in the log. Should it fill up, further ones are acknowledged but
+// delayed, which raises a problem. Whatever the trial's outcome, the logged leases are folded after
+// it. The delayed ones follow in a fold of their own, which checks and replays them again.
+//
+// An update that shares a name with an older waiting change stays in the log until that one has ended.
+// After a restore, folds wait for the recovery.
 package publish
 
 import (
@@ -65,7 +82,7 @@ func New(c Config, a access.Services, l live.Services, f fleet.Services, r rollo
 		queue := &Queue{
 			store: c.Queue, cohort: c.Cohort, refusals: c.Refusals, clock: c.Clock, log: c.Log, state: l.State, versions: l.Versions, settings: r.Settings,
 			rollouts: r.Rollouts, builder: c.Builder, merger: merger, turns: turn.NewTurns(c.Queue), wake: make(chan struct{}, 1),
-			logs: logWait{started: time.Now()},
+			logs: logWait{started: time.Now()}, folds: foldTimer{started: time.Now()},
 		}
 		s.Queue = queue
 		s.Changes = &Changes{

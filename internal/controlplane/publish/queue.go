@@ -39,8 +39,9 @@ type Queue struct {
 
 	rounds model.SharedCall[round]
 	watch  turn.Watch // only step uses it
-	pacer  pacer
-	logs   logWait // only step uses it
+	folds  foldTimer
+	names  nameIndex // only step uses it
+	logs   logWait   // only step uses it
 	wake   chan struct{}
 	urgent watch.Value[change.Change] // the last urgent change that this process has submitted
 	// failures maps the ID of a waiting change to the error that kept it from being published. The
@@ -50,9 +51,8 @@ type Queue struct {
 
 // round is the result of one step of the queue.
 type round struct {
-	queued    map[string]bool // the changes that are still waiting, by ID
-	moving    bool            // another step may publish more at once
-	postponed bool            // only updates wait, for more of their burst
+	queued map[string]bool // the changes that are still waiting, by ID
+	moving bool            // another step may publish more at once
 }
 
 // pruneInterval is how often finished changes are deleted.
@@ -85,9 +85,6 @@ func (q *Queue) Run(ctx context.Context) {
 			if r, err = q.rounds.Do(ctx, q.step); r.moving {
 				q.Wake()
 			}
-			if r.postponed { // each batch of the burst would start another step
-				wait.Sleep(ctx, postponedPause)
-			}
 		}
 		if err != nil && !failing && ctx.Err() == nil {
 			q.log.Warn("could not process the queue of changes; will retry", "error", err)
@@ -103,10 +100,11 @@ func (q *Queue) step(ctx context.Context) (round, error) {
 	if err != nil || sum.Open == 0 {
 		return round{}, err
 	}
-	if q.pacer.mayWait(sum, time.Now()) {
-		return round{queued: sum.Queued, postponed: true}, nil
-	}
 	q.logs.sawFreeze = q.logs.sawFreeze || sum.Freeze.Active()
+	logged, oldest := change.LoggedIn(sum)
+	if logged == sum.Open && !q.folds.due(logged, oldest, q.clock.DatabaseNow()) {
+		return round{queued: sum.Queued}, nil
+	}
 	// The lost history may have decided these changes, so they are not even settled.
 	if err := q.state.Restore.Update(ctx); err != nil || q.state.Restore.Holding() {
 		return round{queued: sum.Queued}, err
@@ -165,7 +163,13 @@ func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (next *choice,
 	}
 	// A bake does not interrupt a rollback, because that would bring a faulty version back.
 	blocked := func(c *change.Change) bool { return open != nil && (!c.Urgent || isRollback && !c.Author.Operator) }
-	underFreeze := func(c *change.Change) bool { return heldByFreeze(b.Freeze, &c.Request, rollout.RequestOf(c).Override) }
+	foldable, err := q.foldable(ctx, b)
+	if err != nil {
+		return nil, nil, err
+	}
+	underFreeze := func(c *change.Change) bool {
+		return !foldable(c) && heldByFreeze(b.Freeze, &c.Request, rollout.RequestOf(c).Override)
+	}
 	passing := updatesThatPass(b, underFreeze)
 	frozen := func(c *change.Change) bool { return underFreeze(c) && !passing[c] }
 	var updated []*change.Change
@@ -194,14 +198,31 @@ func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (next *choice,
 		mayMatchBackup := c.Logged && !started.IsZero() // it would end as needless, and leave the log
 		return blocked(c) || waitsForVerdict || mayBeFromBackup || mayMatchBackup || q.logs.holds(c, now)
 	}
+	isReady := func(c *change.Change) bool { return c.State == change.Queued && !held(c) && !now.Before(c.NotBefore) }
+	// A frozen change does not hold back the later ones of its zone that may pass the freeze. Nor does a
+	// delayed undo, which may be waiting for one of them, or an update whose fold may be far off.
+	standsAside := func(c *change.Change) bool {
+		if foldable(c) {
+			return b.Freeze.Active() || !isReady(c)
+		}
+		return frozen(c) || delays[c.ID] != nil
+	}
 	choose := func(b *change.Backlog) *choice {
-		// A frozen change does not hold back the later ones of its zone that may pass the freeze. Nor
-		// does a delayed undo, which may be waiting for one of them.
 		thawed := *b
-		thawed.Changes = slices.DeleteFunc(slices.Clone(b.Changes), func(c *change.Change) bool { return frozen(c) || delays[c.ID] != nil })
-		return &choice{backlog: b, batch: thawed.Next(now, held, coordinated)}
+		thawed.Changes = slices.DeleteFunc(slices.Clone(b.Changes), standsAside)
+		waits := func(c *change.Change) bool { return held(c) || foldable(c) }
+		return &choice{backlog: b, batch: thawed.Next(now, waits, coordinated)}
 	}
 	next = choose(b)
+	// An undo keeps updated records whether or not they are folded, so it need not wait for that.
+	if len(next.batch) == 0 || next.batch[0].Priority() < change.PriorityUndo {
+		mayFold := func(c *change.Change) bool { return foldable(c) && isReady(c) }
+		mayStart := func(c *change.Change) bool { return !foldable(c) && isReady(c) && !standsAside(c) }
+		fold, err := q.nextFold(ctx, b, mayFold, mayStart)
+		if err != nil || len(fold) > 0 {
+			return &choice{backlog: b, batch: fold, isFold: true}, open, err
+		}
+	}
 	everyVersionHasTrial := settings.Rollout == rollout.RolloutCoordinated && settings.ConfirmWindow > 0
 	if !everyVersionHasTrial || len(next.batch) == 0 || next.batch[0].Urgent {
 		return next, open, nil
@@ -242,7 +263,7 @@ func reconsider(c *change.Change, b *change.Backlog, now time.Time, blocked, fro
 		why = frozenReason(c)
 	case delay != nil:
 		why = delay
-	case c.Paused(b.Workspaces[c.Workspace], now):
+	case !c.Logged && c.Paused(b.Workspaces[c.Workspace], now):
 		why = change.Because(change.CodeFailing, "the workspace's last rollouts failed, so its next one starts after %s",
 			b.Workspaces[c.Workspace].PausedUntil().UTC().Format(time.RFC3339))
 	case blocked && awaited(c):
@@ -286,6 +307,9 @@ func (q *Queue) publish(ctx context.Context, seen change.Turn, next *choice, ope
 	if a == nil || err != nil {
 		return err
 	}
+	if next.isFold {
+		keepDependent(next.backlog, a.decided)
+	}
 	if err := q.update(ctx, a.decided); err != nil || a.merged == nil || t.Lost() {
 		return err
 	}
@@ -295,8 +319,10 @@ func (q *Queue) publish(ctx context.Context, seen change.Turn, next *choice, ope
 	if held, err := t.Confirm(ctx); !held {
 		return err
 	}
-	if err := q.findOvertaken(ctx, &a.merged.draft, next.backlog.OlderThan(a.merged.changes)); err != nil {
-		return err
+	if !next.isFold { // a fold passes only the changes of other names
+		if err := q.findOvertaken(ctx, &a.merged.draft, next.backlog.OlderThan(a.merged.changes)); err != nil {
+			return err
+		}
 	}
 	err = q.merger.publish(ctx, a, q.store.Committer(slices.Concat(a.merged.changes, a.merged.overtaken)))
 	if problems, ok := errors.AsType[*model.ProblemsError](err); ok && len(a.merged.changes) == 1 {
@@ -313,12 +339,12 @@ func (q *Queue) publish(ctx context.Context, seen change.Turn, next *choice, ope
 }
 
 // prepareUntil loads and prepares a batch. It returns nil if it gives way to an urgent change.
-func (q *Queue) prepareUntil(ctx context.Context, urgent <-chan struct{}, batch []*change.Change) (*attempt, error) {
-	if err := q.store.LoadContent(ctx, batch); err != nil {
+func (q *Queue) prepareUntil(ctx context.Context, urgent <-chan struct{}, c *choice) (*attempt, error) {
+	if err := q.store.LoadContent(ctx, c.batch); err != nil {
 		return nil, err
 	}
-	if batch[0].Urgent {
-		return q.merger.prepare(ctx, batch)
+	if c.batch[0].Urgent {
+		return q.merger.prepare(ctx, c)
 	}
 	preparing, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -329,7 +355,7 @@ func (q *Queue) prepareUntil(ctx context.Context, urgent <-chan struct{}, batch 
 		case <-preparing.Done():
 		}
 	}()
-	a, err := q.merger.prepare(preparing, batch)
+	a, err := q.merger.prepare(preparing, c)
 	if preparing.Err() != nil {
 		return nil, ctx.Err()
 	}

@@ -16,6 +16,7 @@ import (
 type choice struct {
 	backlog *change.Backlog
 	batch   []*change.Change
+	isFold  bool
 	// wider, if set, is a larger batch from a copy of the backlog; see change.Backlog.Waiving.
 	wider *choice
 }
@@ -24,9 +25,9 @@ type choice struct {
 // sets *c to the choice that it has prepared.
 func (q *Queue) prepareChoice(ctx context.Context, urgent <-chan struct{}, c *choice) (*attempt, error) {
 	if c.wider == nil {
-		return q.prepareUntil(ctx, urgent, c.batch)
+		return q.prepareUntil(ctx, urgent, c)
 	}
-	a, err := q.prepareUntil(ctx, urgent, c.wider.batch)
+	a, err := q.prepareUntil(ctx, urgent, c.wider)
 	if a == nil && err == nil { // it gave way to an urgent change
 		return nil, nil
 	}
@@ -37,7 +38,7 @@ func (q *Queue) prepareChoice(ctx context.Context, urgent <-chan struct{}, c *ch
 		*c = *c.wider
 		return a, nil
 	}
-	return q.prepareUntil(ctx, urgent, c.batch)
+	return q.prepareUntil(ctx, urgent, c)
 }
 
 // spareWaived leaves out the changes that would add a bake or a stricter trial to a version with

@@ -205,7 +205,7 @@ func (q *Queue) BusyZones(ctx context.Context) (map[zone.ID]bool, error) {
 	busy := map[zone.ID]bool{}
 	for _, c := range b.Changes {
 		for _, z := range c.Zones {
-			busy[z.ID] = true
+			busy[z.ID] = busy[z.ID] || !c.Logged
 		}
 	}
 	return busy, nil

@@ -1,7 +1,6 @@
 package publish
 
 import (
-	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
@@ -12,12 +11,8 @@ import (
 // maxFrozenUpdates limits the dynamic updates of one workspace that a freeze holds back.
 const maxFrozenUpdates = 300
 
-// DelayLogFull is the Delay of an update that did not fit in its zone's log.
-const DelayLogFull = "the zone has too many unpublished updates"
-
-// updatesThatPass returns the dynamic updates that are published in spite of a freeze. A freeze does not
-// stop updates from being served, so it must not fill their log or the queue either. Until that is
-// near, they wait, because a frozen platform should not get new versions.
+// updatesThatPass returns the updates of a fleet with older nodes that are published in spite of a freeze,
+// because they would fill the queue.
 func updatesThatPass(b *change.Backlog, frozen func(*change.Change) bool) map[*change.Change]bool {
 	if !b.Freeze.Active() {
 		return nil
@@ -39,9 +34,8 @@ func updatesThatPass(b *change.Backlog, frozen func(*change.Change) bool) map[*c
 	passing := map[*change.Change]bool{}
 	queueIsFilling := len(b.Changes) > change.MaxOpen/2
 	for _, updates := range byWorkspace {
-		logIsFull := slices.ContainsFunc(updates, func(c *change.Change) bool { return c.Delay == DelayLogFull })
 		for _, c := range updates {
-			passing[c] = logIsFull || queueIsFilling || len(updates) > maxFrozenUpdates
+			passing[c] = queueIsFilling || len(updates) > maxFrozenUpdates
 		}
 	}
 	return passing

@@ -59,6 +59,10 @@ func (s *Rollbacks) requireTarget(ctx context.Context, version uint64) error {
 	foreign := row.CreatedBy == (change.Author{}).String() && row.Kind != seal.KindRollback
 	changes, _ := s.scheduler.recent(ctx, change.Filter{Version: version})
 	changes = slices.DeleteFunc(changes, func(c *change.Change) bool { return !c.HadEffect() })
+	// In a fleet with older nodes, updates can share the version. The rollback keeps them.
+	if others := slices.DeleteFunc(slices.Clone(changes), isUpdate); len(others) > 0 && len(others) < len(changes) {
+		changes, foreign = others, false
+	}
 	unattended := len(changes) == 1 && changes[0].Unattended()
 	if !foreign && !unattended && len(changes) < 2 {
 		return nil

@@ -177,13 +177,20 @@ func (s *Rollbacks) restoreAll(ctx context.Context, t *target, current, earlier 
 	return warnings, nil
 }
 
-// beforeUpdates returns the newest of a version and its ancestors that updates did not make alone.
+// beforeUpdates returns the version that would be live instead of row, had there been no dynamic
+// updates. For example, v5 is a mistake and v6 a fold, so v6 stands for v5. A rollback then makes v7,
+// which is v4 with the updates, and stands for v4.
 func (s *Rollbacks) beforeUpdates(ctx context.Context, row model.SnapshotRow) (model.SnapshotRow, error) {
-	version, err := s.builder.SkipUpdates(ctx, row.Version)
-	if err != nil || version == row.Version {
-		return row, err
+	for {
+		version, err := s.builder.WithoutUpdates(ctx, row.Version)
+		if err != nil || version == row.Version {
+			return row, err
+		}
+		row, err = s.store.SnapshotByVersion(ctx, version)
+		if err != nil {
+			return row, err
+		}
 	}
-	return s.store.SnapshotByVersion(ctx, version)
 }
 
 // maxRollbackVersions limits the earlier versions that one rollback holds in memory.

@@ -97,7 +97,7 @@ func (s immediate) SubmitAutomatic(ctx context.Context, changes []*change.Change
 	if err != nil || open != nil {
 		return err
 	}
-	a, err := s.merger.prepare(ctx, changes)
+	a, err := s.merger.prepare(ctx, &choice{batch: changes})
 	if err == nil && a.merged != nil {
 		err = s.merger.publish(ctx, a, nil)
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/dnsupdate"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -25,21 +24,10 @@ func (u *UpdateQueue) RolloutOpen(ctx context.Context) (bool, error) {
 	return open != nil, err
 }
 
-// Held reports whether a freeze or a rollout keeps updates in the queue.
-func (u *UpdateQueue) Held(ctx context.Context) (bool, error) {
-	sum, err := u.changes.queue.store.Summary(ctx)
-	if err != nil {
-		return false, err
-	}
-	if sum.Freeze.Active() {
-		return true, nil
-	}
-	return u.RolloutOpen(ctx)
-}
-
 // Follow drives the queue until a change has left it or has to wait, or ctx is done. It returns the
 // last known state of the change.
 func (u *UpdateQueue) Follow(ctx context.Context, id string) *change.Change {
+	u.FoldSoon()
 	c := &change.Change{ID: id, Progress: change.Progress{State: change.Queued}}
 	if now, err := u.changes.queue.follow(ctx, c); err == nil {
 		return now
@@ -195,53 +183,10 @@ func (z *mergedZone) ignoreDrafts(applied []change.Edit) (err error) {
 	return err
 }
 
-// onlyRecordsBurst reports whether mg can skip replay because it only has a burst of updates that
-// nodes already serve. Replay cannot stop such updates. It still runs for a coordinated rollout, and
-// if the cluster requires it.
-func (mg *merged) onlyRecordsBurst(method *rollout.Method) bool {
-	if method.Coordinated() || method.Policy.RequiresReplay() || len(mg.changes) < zonedns.MinBurst {
-		return false
-	}
-	return !slices.ContainsFunc(mg.changes, func(c *change.Change) bool { return !c.Logged })
-}
-
 // harmOf returns the harmful effects that the author of c has not accepted.
 func (mg *merged) harmOf(c *change.Change, effects []evidence.ImpactEffect) []evidence.ImpactEffect {
-	if c.Logged { // it was checked before it was accepted
-		return nil
-	}
 	return slices.DeleteFunc(rollout.Unaccepted(effects, c.Accept), func(e evidence.ImpactEffect) bool {
 		byKey := c.Author.Key != nil && dnsupdate.Accepts(mg.Old.Zone(c.Zones[0].ID), c.Author.Key.Grant, &e)
 		return byKey || (c.Reopens && e.Kind == evidence.KindExposure)
 	})
-}
-
-// effectsByChange returns the replayed effects that each change of mg may have caused. A version can
-// have hundreds of logged updates, so an effect on an updated name goes only to the updates of that name.
-func (mg *merged) effectsByChange() map[*change.Change][]evidence.ImpactEffect {
-	effects := map[*change.Change][]evidence.ImpactEffect{}
-	var logged []*change.Change
-	updatesOf := map[string][]*change.Change{}
-	for _, c := range mg.changes {
-		if !c.Logged {
-			effects[c] = mg.impact.Effects
-			continue
-		}
-		logged = append(logged, c)
-		for _, name := range c.UpdatedNames() {
-			if !slices.Contains(updatesOf[name], c) {
-				updatesOf[name] = append(updatesOf[name], c)
-			}
-		}
-	}
-	for _, e := range mg.impact.Effects {
-		causes, isUpdated := updatesOf[e.Name]
-		if !isUpdated {
-			causes = logged
-		}
-		for _, c := range causes {
-			effects[c] = append(effects[c], e)
-		}
-	}
-	return effects
 }

@@ -36,6 +36,7 @@ func (p *platform) forward(key zonedns.AccessKey, op change.Op) error {
 	}
 	in := zonedns.Update{Zone: zone.MustName(ownZone), Key: key.Name, Created: key.Created, Message: must(m.Pack())(p)}
 	_, err := p.Authority().Updates.Run(p.t.Context(), p.node, in)
+	p.Publish().Updates.FoldSoon()
 	return err
 }
 
@@ -61,7 +62,7 @@ func TestUpdatesOutlastAFreeze(t *testing.T) {
 		}
 		time.Sleep(change.MaxWait + time.Minute)
 		p.runQueue(time.Second)
-		if changes := list(); changes[0].State != change.Queued || changes[1].State != change.Queued {
+		if changes := list(); changes[0].State != change.Queued || changes[1].State != change.Published {
 			t.Errorf("the delayed update is %s, and the logged one %s", changes[0].State, changes[1].State)
 		}
 	})

@@ -3,6 +3,7 @@ package status
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
@@ -55,7 +56,8 @@ func (s *Status) openChanges(ctx context.Context) ([]*change.Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	return b.Changes, nil
+	// Nodes already serve a logged update, so nobody waits for it.
+	return slices.DeleteFunc(slices.Clone(b.Changes), func(c *change.Change) bool { return c.Logged }), nil
 }
 
 // progress describes p's zones, or those among them in only. drafts are their unpublished edits. The

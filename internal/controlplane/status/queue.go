@@ -58,7 +58,7 @@ func (s *Status) Queue(ctx context.Context, p model.Principal) (QueueHealth, err
 			continue
 		}
 		h.Queued = append(h.Queued, c)
-		if c.Author.Key != nil && !c.Logged { // a logged one is served, and does not expire
+		if c.Author.Key != nil {
 			h.Updates = append(h.Updates, c)
 		}
 	}

@@ -1,13 +1,16 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -15,12 +18,19 @@ import (
 // updateWarningAge is how long a zone's status shows a failed update.
 const updateWarningAge = 24 * time.Hour
 
-// FailedUpdates returns a warning about the last failed update of each zone in own, which may be nil.
-func (s *Status) FailedUpdates(ctx context.Context, own *build.Selection) (map[zone.ID][]model.Problem, error) {
+// delayPatience is how long an acknowledged update may go unserved before that is a problem.
+const delayPatience = 10 * time.Second
+
+// UpdateWarnings returns warnings about the last failed update and the delayed updates of each zone in
+// own, which may be nil.
+func (s *Status) UpdateWarnings(ctx context.Context, own *build.Selection) (map[zone.ID][]model.Problem, error) {
 	if s.queue == nil {
 		return nil, nil
 	}
 	failed, err := s.queue.FailedUpdates(ctx, model.Given(own, build.Selection{}).Workspace, s.clock.DatabaseNow().Add(-updateWarningAge))
+	if err != nil {
+		return nil, err
+	}
 	warnings := map[zone.ID][]model.Problem{}
 	for _, c := range failed {
 		cause := fmt.Sprintf("a dynamic update by key %s failed at %s, as change %s: %s",
@@ -28,5 +38,26 @@ func (s *Status) FailedUpdates(ctx context.Context, own *build.Selection) (map[z
 		warning := model.Problem{Zone: c.Zones[0].Name.String(), Code: string(problem.UpdateFailed), Message: cause}
 		warnings[c.Zones[0].ID] = []model.Problem{model.WithDeclaredFix(model.About(warning, "", shortid.Of(c.ID)))}
 	}
-	return warnings, err
+	return warnings, s.addDelays(ctx, warnings)
+}
+
+func (s *Status) addDelays(ctx context.Context, warnings map[zone.ID][]model.Problem) error {
+	open, err := s.openChanges(ctx)
+	delayed := map[zone.ID][]*change.Change{}
+	for _, c := range open {
+		if c.Author.Key != nil && c.State == change.Queued {
+			delayed[c.Zones[0].ID] = append(delayed[c.Zones[0].ID], c)
+		}
+	}
+	for id, updates := range delayed {
+		first := updates[0]
+		if s.clock.DatabaseNow().Sub(first.CreatedAt) < delayPatience {
+			continue
+		}
+		cause := fmt.Sprintf("nodes do not yet serve %s, of which the first was acknowledged at %s: %s",
+			plural.Count(len(updates), "dynamic update"), first.CreatedAt.UTC().Format(time.RFC3339), cmp.Or(first.Delay, "it waits in the queue"))
+		warning := model.Problem{Zone: first.Zones[0].Name.String(), Code: string(problem.UpdateDelayed), Message: cause}
+		warnings[id] = append(warnings[id], model.WithDeclaredFix(model.About(warning, "", shortid.Of(first.ID))))
+	}
+	return err
 }

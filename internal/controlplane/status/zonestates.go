@@ -105,7 +105,7 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *bu
 	if err != nil {
 		return err
 	}
-	updates, err := s.FailedUpdates(ctx, own)
+	updates, err := s.UpdateWarnings(ctx, own)
 	if err != nil {
 		return err
 	}

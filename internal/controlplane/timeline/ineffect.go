@@ -59,7 +59,7 @@ func (t *Timeline) RefusedEffects(ctx context.Context, id zone.ID) (effects []ev
 // systemReader reads the entries of a zone as an operator sees them.
 func (t *Timeline) systemReader(id zone.ID) *reader {
 	return &reader{
-		Timeline: t, p: model.Principal{UserID: "system", Operator: true}, query: Query{Zone: string(id)},
+		Timeline: t, p: model.Principal{UserID: "system", Operator: true}, query: Query{Zone: string(id), Runs: true},
 		ids: []zone.ID{id}, zones: map[uint64]*zone.Zone{},
 	}
 }

@@ -26,6 +26,9 @@ func (r *reader) readChanges(ctx context.Context, after string) (l model.Listing
 		l.Items = append(l.Items, row{key: v.ID, position: Position{v.Epoch, v.Generation}, at: v.CreatedAt, entry: changeEntry(v)})
 	}
 	l.Next = views.Next
+	if err == nil && r.joinsRuns() {
+		return r.joinRuns(ctx, l)
+	}
 	return l, err
 }
 
@@ -49,7 +52,11 @@ func madeVersion(c *change.Change) bool {
 // readVersions omits the versions that the caller sees as a change.
 func (r *reader) readVersions(ctx context.Context, after string) (l model.Listing[row], _ error) {
 	page := model.Page{After: after, Limit: batchRows}
-	versions, err := r.store.ZoneVersions(ctx, r.ids, page)
+	list := r.store.ZoneVersions
+	if r.joinsRuns() {
+		list = r.runs.VersionsWithoutFolds
+	}
+	versions, err := list(ctx, r.ids, page)
 	if err != nil || len(versions) == 0 {
 		return l, err
 	}

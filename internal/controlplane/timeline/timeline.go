@@ -65,6 +65,7 @@ type Entry struct {
 	Zones  []plan.ZoneChange
 	NoDiff string
 
+	run          Run           // zero unless Query.Runs is set
 	incomparable bool          // Version or Previous was pruned
 	versionBytes int64         // the size of both
 	traces       []change.Edit // nil for a change, and if they are unknown
@@ -79,6 +80,7 @@ type Config struct {
 	Changes *publish.Changes
 
 	Acceptances AcceptanceStore // may be nil
+	Runs        RunStore        // may be nil
 	Clock       *model.Clock
 }
 
@@ -96,6 +98,7 @@ type Timeline struct {
 	summaries summaryCache
 
 	acceptances AcceptanceStore // may be nil
+	runs        RunStore        // may be nil
 	clock       *model.Clock
 }
 
@@ -103,7 +106,7 @@ type Timeline struct {
 func New(c Config, a access.Services, l live.Services) *Timeline {
 	return &Timeline{
 		store: c.Store, cohort: c.Cohort, editors: c.Editors, builder: c.Builder, changes: c.Changes,
-		resolver: a.Resolver, state: l.State, versions: l.Versions, acceptances: c.Acceptances, clock: c.Clock,
+		resolver: a.Resolver, state: l.State, versions: l.Versions, acceptances: c.Acceptances, runs: c.Runs, clock: c.Clock,
 	}
 }
 
@@ -112,6 +115,7 @@ type Query struct {
 	// Zone is a name or ID. If it is empty, the timeline has only the changes, but of all zones.
 	Zone string
 	Open bool // only changes that are queued or on trial
+	Runs bool // of consecutive dynamic updates of Zone, only the last
 }
 
 // reader serves one request.
@@ -172,6 +176,7 @@ func (t *Timeline) List(ctx context.Context, p model.Principal, q Query, page mo
 	if err != nil {
 		return none, err
 	}
+	describeRuns(l.Items)
 	return l, r.finish(ctx, l.Items)
 }
 

@@ -23,6 +23,7 @@ func (s *Undo) Revert(ctx context.Context, p model.Principal, id string, o publi
 	if err := mayUndo(p); err != nil {
 		return none, err
 	}
+	s.changes.FoldUpdate(ctx, p, id)
 	v, err := s.changes.Await(ctx, p, id, "", 0, nil)
 	if err != nil {
 		return none, err

@@ -154,6 +154,7 @@ func (s *Undo) Undo(ctx context.Context, p model.Principal, r Request) (res Resu
 	if err != nil {
 		return res, err
 	}
+	s.changes.FoldUpdate(ctx, p, id) // an editor can revert an update, but not cancel it
 	t, err := s.find(ctx, p, id)
 	if err != nil {
 		return res, err

@@ -55,6 +55,9 @@ func (s *Undo) replacedServedValues(ctx context.Context, t *target) (bool, error
 	if !t.HadEffect() {
 		return false, nil
 	}
+	if t.Logged { // nodes have served each update of a fold
+		return true, nil
+	}
 	if t.Kind != change.KindOps { // no other kind shares a zone in a version
 		return true, nil
 	}

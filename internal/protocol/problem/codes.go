@@ -82,6 +82,7 @@ const (
 	BakeIncomplete     Code = "bake_incomplete"
 	BakeStopped        Code = "bake_stopped"
 	BakeFailed         Code = "bake_failed"
+	UpdateDelayed      Code = "update_delayed"
 	UpdateFailed       Code = "update_failed"
 	ChangeRolledBack   Code = "change_rolled_back"
 	ChangeReverted     Code = "change_reverted"

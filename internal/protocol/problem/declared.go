@@ -314,6 +314,12 @@ var ofZones = []Declaration{{
 	Code: BakeFailed, Severity: Warning, Subject: Change, Cause: "A change does harm, and could not be rolled back.",
 	Fixes: diagnose("find the cause, then repair the origin or publish a fix"),
 }, {
+	Code: UpdateDelayed, Severity: Warning, Subject: Change, Cause: "A dynamic update was acknowledged, but nodes do not serve it yet.",
+	Fixes: fixes{
+		{Text: "end the rollout or change that it waits for", Action: remedy.ShowChanges, Command: "gdn change show {name}"},
+		{Text: "end the rollout or change that it waits for", Action: remedy.ShowChanges},
+	},
+}, {
 	Code: UpdateFailed, Severity: Warning, Subject: Change, Cause: "A dynamic update was accepted, but has failed.",
 	Fixes: fixes{
 		{Text: "remove the cause, and send the update again", Action: remedy.ShowChanges, Command: "gdn change show {name}"},

@@ -8,10 +8,6 @@ const UpdateWait = 3 * time.Second
 // UpdateTimeout is how long a node waits for the control plane to run an update.
 const UpdateTimeout = UpdateWait + 2*time.Second
 
-// MinBurst is the number of concurrent updates from which they share requests, changes and versions.
-// Those cost several times as much as the rest of an update.
-const MinBurst = 16
-
 // UpdateResult is the control plane's response to an Update.
 type UpdateResult struct {
 	Rcode      int    `json:"rcode" doc:"The DNS response code."`

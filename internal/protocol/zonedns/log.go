@@ -31,7 +31,8 @@ type Entry struct {
 	Key Stamp `json:"key"`
 	// Edits is shared between copies of the entry, and must not be modified.
 	Edits []Edit `json:"edits"`
-	// Combined means that the edits of each name are an update of their own.
+	// Combined means that the edits of each name are an update of their own. Only an earlier release
+	// sets it.
 	Combined bool `json:"combined,omitzero"`
 	// Published is set once the change is live.
 	Published Publication `json:"published,omitzero"`

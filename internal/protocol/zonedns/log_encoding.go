@@ -174,10 +174,20 @@ func (all *Entries) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// EncodedSize returns the bytes that a log with only these entries takes.
-func EncodedSize(entries Entries) int {
-	text, _ := entries.MarshalJSON() // entries that cannot be encoded never enter a log
-	return len(text)
+// Crowded reports whether the pending entries take half of the room that a log has.
+func Crowded(all Entries) bool {
+	l, err := all.encode()
+	if err != nil || len(all) == 0 { // entries that cannot be encoded never enter a log
+		return false
+	}
+	pending := 0
+	for _, e := range all {
+		if e.Pending() {
+			pending++
+		}
+	}
+	used := max(float64(len(l.text))/LogSize, float64(len(l.expanded))/maxExpandedLog)
+	return used*float64(pending)/float64(len(all)) >= 0.5
 }
 
 // LogFits reports whether the log of s is within its limits.

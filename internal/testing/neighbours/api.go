@@ -18,7 +18,10 @@ const OtherZone = "neighbour.example"
 type API struct {
 	// Direct ignores Edit.Safe, for tests in which a trial takes real time.
 	Direct bool
+	// Node returns the DNS address of a running node, and the context in which to reach it.
+	Node func(context.Context) (context.Context, string)
 
+	secrets                     map[string]string // of the TSIG keys, by zone
 	operator, colleague, tenant *client.Client
 }
 
@@ -51,7 +54,7 @@ func Join(ctx context.Context, operator *client.Client, workspace string, connec
 		return nil, err
 	}
 	_, err = tenant.CreateZone(ctx, client.NewZone{Name: OtherZone})
-	return &API{operator: operator, colleague: colleague, tenant: tenant}, err
+	return &API{operator: operator, colleague: colleague, tenant: tenant, secrets: map[string]string{}}, err
 }
 
 func (a *API) editorOf(name string) *client.Client {

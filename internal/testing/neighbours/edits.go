@@ -27,16 +27,17 @@ var activities = []func(s *Source, before, after *zone.Zone) []intent{
 
 // An intent becomes an Edit when its turn comes, and the zone has been read.
 type intent struct {
-	zone  string
-	draft bool
-	edit  editor
+	zone   string
+	draft  bool
+	update bool
+	edit   editor
 }
 
 type editor func(current *zone.Zone) Edit
 
 // publishAndDraft returns two intents for the zone z.
 func publishAndDraft(z *zone.Zone, published, draft editor) []intent {
-	return []intent{{z.Name.String(), false, published}, {z.Name.String(), true, draft}}
+	return []intent{{zone: z.Name.String(), edit: published}, {zone: z.Name.String(), draft: true, edit: draft}}
 }
 
 func (s *Source) newWord() string { return fmt.Sprintf("neighbour-%08x", s.random.Uint32()) }

@@ -3,6 +3,7 @@
 //
 // Suppose that a test publishes a harmful rule, and calls [Source.Follow]. Another tenant publishes its
 // own zone. A colleague appends a rule to the same ruleset, publishes it, and saves one more as a draft.
+// Both zones also get dynamic updates.
 // After the test's undo, [Source.Verify] checks that the first is still live, and the second only saved.
 //
 // To add a kind of activity, extend the table in edits.go. The package does not use zonediff, whose
@@ -14,6 +15,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -26,6 +28,9 @@ type Platform interface {
 	Saved(ctx context.Context, name string) (*zone.Zone, error)
 	// Send returns once e is published, or saved if it is a draft.
 	Send(ctx context.Context, e Edit) error
+	// Update sends e as a dynamic update, and Answer returns the TXT value that nodes serve for a name.
+	Update(ctx context.Context, e Edit) error
+	Answer(ctx context.Context, zoneName, name string) (string, error)
 }
 
 // An Edit is one request of a neighbour.
@@ -52,6 +57,7 @@ type Source struct {
 	otherZone string
 	random    *rand.Rand
 	made      []Edit
+	updates   []Edit
 }
 
 // New returns a source whose second tenant owns otherZone.
@@ -59,9 +65,9 @@ func New(seed uint64, p Platform, otherZone string) *Source {
 	return &Source{platform: p, otherZone: otherZone, random: rand.New(rand.NewPCG(seed, 0))}
 }
 
-// Elsewhere publishes the other tenant's zone once or twice. It can run beside any change.
+// Elsewhere updates and publishes the other tenant's zone. It can run beside any change.
 func (s *Source) Elsewhere(ctx context.Context) error {
-	return s.perform(ctx, s.otherTenant(nil, nil))
+	return s.perform(ctx, append(s.updatesOf(s.otherZone), s.otherTenant(nil, nil)...))
 }
 
 // Follow performs every kind of activity after a change of one zone. before is that zone as it was live.
@@ -83,7 +89,9 @@ func (s *Source) Follow(ctx context.Context, before *zone.Zone) error {
 	}
 	s.random.Shuffle(len(publications), func(i, j int) { publications[i], publications[j] = publications[j], publications[i] })
 	// Drafts come last, because a change set cannot publish an object that has one.
-	return s.perform(ctx, append(publications, drafts...))
+	// They fold the updates before them, so that the newest version is a fold. The last ones stay in the log.
+	zones := []string{before.Name.String(), s.otherZone}
+	return s.perform(ctx, slices.Concat(publications, s.updatesOf(zones...), drafts, s.updatesOf(zones...)))
 }
 
 // ErrOvertaken is what Platform.Send wraps if an edit's object has changed since it was read.
@@ -113,10 +121,14 @@ func (s *Source) attempt(ctx context.Context, i intent) error {
 	}
 	e := i.edit(z)
 	e.Zone, e.Draft, e.Safe = i.zone, i.draft, s.random.IntN(2) == 0
-	if err := s.platform.Send(ctx, e); err != nil {
+	send, sent := s.platform.Send, &s.made
+	if i.update {
+		send, sent = s.platform.Update, &s.updates
+	}
+	if err := send(ctx, e); err != nil {
 		return fmt.Errorf("a neighbour cannot edit %s: %w", e, err)
 	}
-	s.made = append(s.made, e)
+	*sent = append(*sent, e)
 	return nil
 }
 
@@ -141,6 +153,9 @@ func (s *Source) Verify(ctx context.Context) (failed error) {
 		case !e.Draft && !isLive:
 			failed = errors.Join(failed, fmt.Errorf("a neighbour's edit of %s is no longer live", e))
 		}
+	}
+	for _, e := range s.updates {
+		failed = errors.Join(failed, s.verifyUpdate(ctx, e))
 	}
 	return failed
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 )
 
 func (a *app) historyCommand() *cobra.Command {
@@ -21,7 +22,8 @@ func (a *app) historyCommand() *cobra.Command {
 		Long: "With --zone, list what happened to a zone, newest first: who changed what, and the outcome.\n" +
 			"Each entry has an ID for --show and for gdn undo.\n\n" +
 			"Without --zone, list the versions of the platform and their edits, which requires an operator.\n" +
-			"* marks the live version, and gdn undo takes a version too.",
+			"* marks the live version, and gdn undo takes a version too.\n\n" +
+			"Consecutive dynamic updates take one line, except with --json or --limit 0.",
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if limit < 0 {
@@ -42,12 +44,16 @@ func (a *app) historyCommand() *cobra.Command {
 			case zone != "":
 				return a.timeline(cmd.Context(), c, zone, limit)
 			}
-			versions, err := platformHistory(cmd.Context(), c, limit)
+			versions, err := a.platformHistory(cmd.Context(), c, limit)
 			if err != nil {
 				return err
 			}
 			t := &table{head: []string{"VERSION", "PARENT", "GENERATIONS", "CREATED", "ZONES", "BYTES", "KEY", "HASH", "BY", "SUMMARY", "MESSAGE"}}
-			for _, e := range versions {
+			for at, e := range versions {
+				hidesFolds := a.joinsRuns(limit) && zonedns.IsUpdateAuthor(e.CreatedBy) && at+1 < len(versions) && versions[at+1].Version < e.ParentVersion
+				if hidesFolds {
+					e.Message = fmt.Sprintf("only dynamic updates since v%d", versions[at+1].Version)
+				}
 				version := versionCell(e.Version, !e.ActivatedAt.IsZero(), !e.PrunedAt.IsZero())
 				parent := ""
 				if e.ParentVersion > 0 {
@@ -71,13 +77,20 @@ func (a *app) historyCommand() *cobra.Command {
 	return cmd
 }
 
+// joinsRuns reports whether a history shows consecutive dynamic updates as one line.
+func (a *app) joinsRuns(limit int) bool { return !a.json && limit > 0 }
+
 // platformHistory lists up to limit versions, or all for 0.
-func platformHistory(ctx context.Context, c *api.Client, limit int) ([]api.HistoryEntry, error) {
+func (a *app) platformHistory(ctx context.Context, c *api.Client, limit int) ([]api.HistoryEntry, error) {
+	list := c.HistoryWithSummaries
+	if a.joinsRuns(limit) {
+		list = c.HistoryInRuns
+	}
 	return collect(ctx, limit, func(ctx context.Context, o api.PageOptions) (*api.Page[api.HistoryEntry], error) {
 		if limit > 0 { // each summary costs the control plane time
 			o.Limit = min(limit, o.Limit)
 		}
-		page, err := c.HistoryWithSummaries(ctx, o)
+		page, err := list(ctx, o)
 		// An earlier release has no summaries, and a damaged version must not hide the list.
 		if refusalOf(err).Status != 0 {
 			return c.History(ctx, o)

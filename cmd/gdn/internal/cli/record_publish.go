@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -68,7 +69,8 @@ func (a *app) publishRecords(ctx context.Context, c *api.Client, zoneName string
 func (a *app) publishRemoval(ctx context.Context, c *api.Client, zoneName, id string, what []string, f changeFlags) error {
 	// The record may be in a change that is not saved yet. Otherwise a missing one is a mistake.
 	open, err := c.Changes(ctx, client.ChangeOptions{Zone: zoneName, Open: true})
-	if len(what) < 3 || err != nil || len(open.Items) == 0 {
+	isUnlisted := func(ch client.Change) bool { return ch.Reason == nil || ch.Reason.Code != "update_logged" }
+	if len(what) < 3 || err != nil || !slices.ContainsFunc(open.Items, isUnlisted) {
 		r, err := a.selectRecord(ctx, c, zoneName, id, what)
 		if err != nil {
 			return err

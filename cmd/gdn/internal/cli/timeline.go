@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
@@ -19,7 +20,13 @@ func (a *app) timeline(ctx context.Context, c *api.Client, zone string, limit in
 		if limit > 0 {
 			o.Limit = min(limit, o.Limit)
 		}
-		return c.Timeline(ctx, client.TimelineOptions{PageOptions: o, Zone: zone})
+		options := client.TimelineOptions{PageOptions: o, Zone: zone, Runs: a.joinsRuns(limit)}
+		page, err := c.Timeline(ctx, options)
+		if options.Runs && refusalOf(err).Status == http.StatusBadRequest { // from an earlier release
+			options.Runs = false
+			return c.Timeline(ctx, options)
+		}
+		return page, err
 	})
 	// A control plane of an earlier release has no timeline.
 	if problem, ok := errors.AsType[*api.Error](err); ok && problem.NothingHere() && !a.json {

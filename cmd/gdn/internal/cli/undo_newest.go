@@ -8,6 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
@@ -37,9 +38,12 @@ func newerChange(ctx context.Context, c *api.Client, target *client.Change) stri
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
 	first := api.PageOptions{Limit: searchedForNewer}
-	if versions, err := c.HistoryWithSummaries(ctx, first); err == nil {
+	if versions, err := c.HistoryInRuns(ctx, first); err == nil {
+		afterLive := false
 		for _, v := range versions.Items {
-			if isLive := !v.ActivatedAt.IsZero(); isLive && v.Version > target.Version {
+			afterLive = afterLive || !v.ActivatedAt.IsZero()
+			wasLive := afterLive && len(v.Generations) > 0
+			if wasLive && v.Version > target.Version && !zonedns.IsUpdateAuthor(v.CreatedBy) {
 				return fmt.Sprintf("v%d by %s: %s", v.Version, v.CreatedBy, v.Summary)
 			}
 		}
@@ -47,13 +51,13 @@ func newerChange(ctx context.Context, c *api.Client, target *client.Change) stri
 	}
 	// A tenant sees an operator's apply of all zones only in the timeline of a zone.
 	for _, zone := range append([]string{""}, target.Zones[:min(len(target.Zones), 1)]...) {
-		page, err := c.Timeline(ctx, client.TimelineOptions{PageOptions: first, Zone: zone})
+		page, err := c.Timeline(ctx, client.TimelineOptions{PageOptions: first, Zone: zone, Runs: true})
 		if err != nil {
 			return ""
 		}
 		for _, e := range page.Items {
 			isLive := !e.Undone && (e.State == client.ChangePublished || e.State == client.ChangeServed)
-			if isLive && e.Version > target.Version {
+			if isLive && e.Version > target.Version && !zonedns.IsUpdateAuthor(e.Author) {
 				return fmt.Sprintf("v%d by %s: %s", e.Version, cmp.Or(e.Author, "a former member"), e.Summary)
 			}
 		}

@@ -14,7 +14,7 @@ import (
 
 // zoneHistory shows the timeline of a zone.
 func zoneHistory(r *request) error {
-	page, err := r.api.Timeline(r.ctx, client.TimelineOptions{Zone: r.historyZone(), PageOptions: r.pageOptions()})
+	page, err := r.api.Timeline(r.ctx, client.TimelineOptions{Zone: r.historyZone(), Runs: true, PageOptions: r.pageOptions()})
 	if err != nil && r.zone == "" {
 		page, r.failed = new(client.Page[client.TimelineEntry]), r.explain(err)
 	} else if err != nil {

@@ -2,7 +2,6 @@ package fleettest_test
 
 import (
 	"context"
-	"crypto/rand"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -96,7 +95,7 @@ func TestUpdatesAreServedDuringAFreeze(t *testing.T) {
 		u.serves("host", dns.TypeTXT, 2)
 		f.Reconnect("edge-1")
 
-		// A refused update does not take those of its batch with it, and a later draft does not fail one.
+		// A refused update does not take those of its batch with it.
 		f.Must(u.admin.AddRecord(t.Context(), u.zone, api.RecordEdit{Name: "www", Type: "A", Content: "192.0.2.9"}))
 		var clients sync.WaitGroup
 		for i := range 6 {
@@ -209,11 +208,7 @@ func TestCopyOfAnUpdateIsNotAppliedAgain(t *testing.T) {
 // beyondTheLog returns an update that is too large for the log.
 func beyondTheLog() (lines []string) {
 	for i := range 200 {
-		line := fmt.Sprintf("add n%d TXT ", i)
-		for range 8 {
-			line += rand.Text()
-		}
-		lines = append(lines, line)
+		lines = append(lines, randomValues(fmt.Sprint("n", i), 1)...)
 	}
 	return lines
 }
@@ -222,9 +217,7 @@ func TestUpdateWaitsWhileTheLogIsFull(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startKeyedFleet(t, 1)
 		u := f.pipelines(1)[0].addKey(client.NewTSIGKey{Name: "ddns"})
-		f.gdn(exitGood, "change", "freeze")
-		// No update passes a freeze ahead of an earlier change.
-		u.send(changeSet(op("set", "frozen", "TXT", "x")))
+		id := u.startTrial()
 		u.want("NOERROR", append(beyondTheLog(), "add host TXT first")...)
 		f.prints([]string{"change", "show", u.last().ID}, "too many unpublished updates")
 		u.want("NOERROR", "delete host TXT", "add host TXT second")
@@ -232,7 +225,7 @@ func TestUpdateWaitsWhileTheLogIsFull(t *testing.T) {
 		u.serves("host", dns.TypeTXT, 0)
 		u.want("NOERROR", "add other TXT x")
 		u.serves("other", dns.TypeTXT, 1)
-		f.gdn(exitGood, "change", "resume")
+		u.revertTrial(id)
 		u.wantPublished("host", "second")
 	})
 }

@@ -2,6 +2,7 @@ package fleettest_test
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -48,9 +49,9 @@ func (u updater) unfinished() int {
 }
 
 // With GUARDYN_TEST_SOAK, there are 10,000 updates, and the test logs the cost of each thousand.
-func TestFrozenUpdatesGrowWithRecordSets(t *testing.T) {
+func TestWaitingUpdatesGrowWithRecordSets(t *testing.T) {
 	const names = 20
-	rounds := 12
+	rounds := 40
 	if os.Getenv("GUARDYN_TEST_SOAK") != "" {
 		rounds = 500
 	}
@@ -58,8 +59,8 @@ func TestFrozenUpdatesGrowWithRecordSets(t *testing.T) {
 		f := startKeyedFleet(t, 1)
 		tenants := f.pipelines(2)
 		u, other := tenants[0].addKey(client.NewTSIGKey{Name: "ddns"}), tenants[1].addKey(client.NewTSIGKey{Name: "ddns"})
-		f.gdn(exitGood, "change", "freeze")
-		version, began := f.Nodes[0].Status().Version, processorTime()
+		id := u.startTrial()
+		began := processorTime()
 		for round := 1; round <= rounds; round++ {
 			u.eachName(names, func(name string) []string {
 				add := fmt.Sprintf("add %s TXT %d", name, round)
@@ -73,9 +74,8 @@ func TestFrozenUpdatesGrowWithRecordSets(t *testing.T) {
 				began = processorTime()
 			}
 		}
-		if n := u.unfinished(); n > 4*names || f.Nodes[0].Status().Version != version {
-			t.Errorf("%d changes wait, and the version has gone from %d to %d", n, version, f.Nodes[0].Status().Version)
-		}
+		u.everyNodeHas("host0", fmt.Sprint(rounds))
+		u.revertTrial(id)
 		other.want("NOERROR", "add host0 TXT other")
 
 		f.Nodes[0].Crash()
@@ -85,7 +85,6 @@ func TestFrozenUpdatesGrowWithRecordSets(t *testing.T) {
 		for _, name := range []string{"host0", "host19"} {
 			u.everyNodeHas(name, fmt.Sprint(rounds))
 		}
-		f.gdn(exitGood, "change", "resume")
 		for i := range names {
 			u.wantPublished(fmt.Sprint("host", i), fmt.Sprint(rounds))
 		}
@@ -93,23 +92,36 @@ func TestFrozenUpdatesGrowWithRecordSets(t *testing.T) {
 	})
 }
 
+// randomValues returns the lines that add values which do not compress.
+func randomValues(name string, n int) (lines []string) {
+	for range n {
+		line := "add " + name + " TXT "
+		for range 8 {
+			line += rand.Text()
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
 func TestMergedUpdatesKeepTheirKeys(t *testing.T) {
 	onEachDatabase(t, func(t *testing.T, database rig.Option) {
 		f := startKeyedFleet(t, 1, database)
 		p := f.pipelines(1)[0]
 		kept, leaked := p.addKey(client.NewTSIGKey{Name: "kept"}), p.addKey(client.NewTSIGKey{Name: "leaked"})
-		f.gdn(exitGood, "change", "freeze")
+		id := kept.startTrial()
 		leaked.want("NOERROR", "add shared TXT leaked")
-		value := func(i int) string { return fmt.Sprint(i, strings.Repeat("x", 250)) }
+		value := func(i int) string { return fmt.Sprint("value", i) }
 		for i := range 14 {
-			kept.want("NOERROR", "remove shared TXT "+value(i-1), "add shared TXT "+value(i))
+			filler := append([]string{"delete filler TXT"}, randomValues("filler", 12)...)
+			kept.want("NOERROR", append(filler, "remove shared TXT "+value(i-1), "add shared TXT "+value(i))...)
 		}
-		if n := kept.unfinished(); n > 7 {
+		if n := kept.unfinished(); n > 11 {
 			t.Errorf("%d changes wait", n)
 		}
 		kept.serves("shared", dns.TypeTXT, 2)
 		f.Must(p.admin.RevokeTSIGKey(t.Context(), p.zone, "leaked"))
-		f.gdn(exitGood, "change", "resume")
+		kept.revertTrial(id)
 		kept.wantSettledAs("shared", value(13))
 	})
 }
@@ -134,7 +146,7 @@ func TestFreezeDoesNotLetUpdatesFillTheQueue(t *testing.T) {
 	})
 }
 
-func TestRestoreDoesNotBringBackAMergedOrUndoneUpdate(t *testing.T) {
+func TestRestoreDoesNotBringBackAReplacedOrCancelledUpdate(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		var cfg controlhost.ControlConfig
 		f := startKeyedFleet(t, 1, rig.WithControl(func(c *controlhost.ControlConfig) { cfg = *c }))
@@ -145,7 +157,7 @@ func TestRestoreDoesNotBringBackAMergedOrUndoneUpdate(t *testing.T) {
 		u.want("NOERROR", "add host TXT "+value(0))
 		u.want("NOERROR", "add undone TXT x")
 		restore := f.backUpControl(cfg)
-		f.gdn(exitGood, "undo", u.last().ID)
+		f.gdn(exitGood, "change", "cancel", u.last().ID)
 		for i := range 14 {
 			u.want("NOERROR", "remove host TXT "+value(i), "add host TXT "+value(i+1))
 		}
@@ -153,7 +165,7 @@ func TestRestoreDoesNotBringBackAMergedOrUndoneUpdate(t *testing.T) {
 		restore()
 		elapse(time.Millisecond) // the node has yet to return its log
 		f.gdn(exitGood, "change", "resume")
-		elapse(35 * time.Second)
+		elapse(untilFolded)
 		u.wantPublished("host", value(14))
 		u.wantPublished("kept", "x")
 		u.everyNodeHas("undone")

@@ -301,7 +301,7 @@ func TestQueriesForADeletedNameDoNotUndoItsUpdate(t *testing.T) {
 		u := f.pipelines(1)[0].addKey(client.NewTSIGKey{Name: "ddns"})
 		u.want("NOERROR", "delete www A")
 		u.queryFromManyResolvers("www") // replay has seen none of them
-		if c := u.last(); c.Author != "tsig:ddns" || c.State != client.ChangeServed || c.Undone {
+		if c := u.settled(); c.Author != "tsig:ddns" || c.State != client.ChangeServed || c.Undone {
 			t.Errorf("want the update to stay, got %+v", c)
 		}
 	})

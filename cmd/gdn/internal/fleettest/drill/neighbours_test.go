@@ -1,11 +1,13 @@
 package drill
 
 import (
+	"context"
 	"sync"
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
+	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/internal/testing/neighbours"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -27,6 +29,9 @@ func newNeighbourhood(d *drill, seed uint64) *neighbourhood {
 		return c
 	})
 	d.Must(platform, err)
+	platform.Node = func(ctx context.Context) (context.Context, string) {
+		return network.NewContext(ctx, d.Local), d.Nodes[0].DNSAddr()
+	}
 	n := &neighbourhood{d: d, platform: platform, source: neighbours.New(seed, platform, neighbours.OtherZone)}
 	d.t.Cleanup(n.working.Wait)
 	return n

@@ -1,0 +1,178 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/dnsupdate"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// A logged update reaches the saved rows when it is folded. Until then, readers get the rows that the
+// fold will write, with the same IDs.
+
+// updatedSets holds the record sets of a zone that logged updates write.
+type updatedSets struct {
+	sets map[change.Item]updatedSet
+	// replaced counts the saved rows of these sets.
+	replaced int
+}
+
+type updatedSet struct {
+	rows []control.RecordRow
+	key  string // of the last update
+}
+
+// updatedRecordID returns the ID of a record that an update adds.
+func updatedRecordID(update string, r zone.Record) string {
+	return uuid.NewSHA1(uuid.Nil, fmt.Appendln(nil, update, r.Name, r.Type, r.Content)).String()
+}
+
+// recordRef identifies a record by its value.
+type recordRef struct {
+	set     setKey
+	content string
+}
+
+// addedByUpdates returns the IDs of the records that the logged updates among some changes save.
+func addedByUpdates(changes []*change.Change) map[recordRef]string {
+	ids := map[recordRef]string{}
+	for _, c := range changes {
+		if !c.Logged {
+			continue
+		}
+		for _, e := range c.Content.Zones[0].Saves {
+			for _, r := range e.After.Records {
+				if !slices.ContainsFunc(e.Before.Records, func(old zone.Record) bool { return old.Content == r.Content }) {
+					ids[recordRef{setKey{c.Zones[0].ID, e.Item}, r.Content}] = updatedRecordID(c.ID, r)
+				}
+			}
+		}
+	}
+	return ids
+}
+
+func (q querier) updatedSets(ctx context.Context, id zone.ID) (u updatedSets, err error) {
+	// The expression avoids the index of all the zone's changes.
+	updates, err := q.changes(ctx, ` WHERE `+isOpen+` AND zone_id || '' = $1 AND `+isLogged+` ORDER BY position`, string(id))
+	if err != nil || len(updates) == 0 {
+		return u, err
+	}
+	if err := q.loadContent(ctx, updates); err != nil {
+		return u, err
+	}
+	named := map[setKey]bool{}
+	for _, c := range updates {
+		for _, op := range c.Content.Zones[0].Ops {
+			named[setKey{id, op.Item}] = true
+		}
+	}
+	saved, err := q.readRecordSets(ctx, inTableOrder(named))
+	if err != nil {
+		return u, err
+	}
+	u.sets = map[change.Item]updatedSet{}
+	for key, rows := range saved {
+		u.sets[key.item] = updatedSet{rows: slices.Collect(maps.Values(rows))}
+		u.replaced += len(rows)
+	}
+	for _, c := range updates {
+		for _, op := range c.Content.Zones[0].Ops {
+			u.sets[op.Item] = u.sets[op.Item].after(c, op, saved[setKey{id, op.Item}])
+		}
+	}
+	return u, nil
+}
+
+// after returns s after one operation of an update. saved holds the saved rows of s by their content.
+func (s updatedSet) after(update *change.Change, op change.Op, saved map[string]control.RecordRow) updatedSet {
+	z := &zone.Zone{Name: update.Zones[0].Name}
+	ids := map[string]string{}
+	for _, row := range s.rows {
+		z.Records = append(z.Records, row.Record)
+		ids[row.Content] = row.ID
+	}
+	zonedns.ApplyInPlace(z, dnsupdate.EditsOf([]change.Op{op}))
+	next := updatedSet{key: update.Author.Key.Name.String()}
+	for _, r := range z.Records {
+		id := cmp.Or(saved[r.Content].ID, ids[r.Content], updatedRecordID(update.ID, r))
+		next.rows = append(next.rows, control.RecordRow{ID: id, Record: r})
+	}
+	return next
+}
+
+// applyTo returns saved rows with the updates. selects is the condition by which they were read.
+func (u updatedSets) applyTo(rows []control.RecordRow, selects func(control.RecordRow) bool) []control.RecordRow {
+	if len(u.sets) == 0 {
+		return rows
+	}
+	rows = slices.DeleteFunc(rows, func(r control.RecordRow) bool {
+		_, isUpdated := u.sets[change.SetOf(r.Record)]
+		return isUpdated
+	})
+	for _, s := range u.sets {
+		for _, r := range s.rows {
+			if selects(r) {
+				rows = append(rows, r)
+			}
+		}
+	}
+	slices.SortFunc(rows, func(a, b control.RecordRow) int {
+		return recordKey{Name: a.Name.String(), Type: int64(a.Type), Content: a.Content}.compare(b)
+	})
+	return rows
+}
+
+// compare orders k and a row as the database does.
+func (k recordKey) compare(r control.RecordRow) int {
+	return cmp.Or(cmp.Compare(k.Name, r.Name.String()), cmp.Compare(k.Type, int64(r.Type)), cmp.Compare(k.Content, r.Content))
+}
+
+// resolve returns a page key that the saved rows may not explain, because it names a row of u.
+func (u updatedSets) resolve(p control.Page) (recordKey, bool) {
+	k, _ := sortKeyOf[recordKey](p)
+	found := u.applyTo(nil, func(r control.RecordRow) bool { return r.ID == p.After || recordKeyOf(r) == k })
+	if len(found) == 0 {
+		return k, false
+	}
+	return recordKey{Name: found[0].Name.String(), Type: int64(found[0].Type), Content: found[0].Content}, true
+}
+
+func matchesFilter(r control.RecordRow, f control.RecordFilter) bool {
+	text := strings.ToLower(f.Search)
+	hasText := strings.Contains(r.Name.String(), text) || strings.Contains(strings.ToLower(r.Content), text)
+	return hasText && (f.Name.IsZero() || r.Name == f.Name) && (f.Type == 0 || r.Type == f.Type)
+}
+
+func (s folds) UpdatedRecords(ctx context.Context, ws string, id zone.ID, sel edit.Selector) (rows []control.RecordRow, err error) {
+	w := inZone(id)
+	if sel != (edit.Selector{}) {
+		w = selected(id, sel)
+	}
+	selects := func(r control.RecordRow) bool {
+		return (sel.ID == "" || r.ID == sel.ID) && matchesFilter(r, control.RecordFilter{Name: sel.Name, Type: sel.Type})
+	}
+	err = s.db.read(ctx, func(q querier) error {
+		if _, err := q.zoneRevision(ctx, ws, id); err != nil {
+			return err
+		}
+		updated, err := q.updatedSets(ctx, id)
+		if err != nil {
+			return err
+		}
+		rows, err = q.records(ctx, w, 0)
+		rows = updated.applyTo(rows, selects)
+		return err
+	})
+	return rows, during("read records of zone "+string(id), err)
+}
