@@ -57,7 +57,7 @@ func TestQueueLimits(t *testing.T) {
 					t.Errorf("got %+v, %v; want %q after %s", limit, err, code, retry)
 				}
 			}
-			busy, other := change.Request{Author: change.Author{TokenID: "busy"}}, change.Request{}
+			busy, other := change.Request{Author: change.Author{UserID: "user", TokenID: "busy"}}, change.Request{}
 			fill("a", busy, change.Failed, change.MaxPerMinute)
 			want("a", 45*time.Second, busy, "change_rate", 15*time.Second)
 			want("a", time.Minute, busy, "", 0)
@@ -67,6 +67,7 @@ func TestQueueLimits(t *testing.T) {
 			want("a", 0, other, "", 0)
 			fill("c", other, change.Queued, change.MaxOpen-change.MaxOpenWorkspace-2)
 			want("a", 0, other, "queue_full", 10*time.Second)
+			want("b", 0, change.Request{Author: change.Author{TokenID: "key", Key: new(change.Key)}}, "", 0)
 			want("b", 0, change.Request{Kind: change.KindRollback}, "", 0)
 			want("b", 0, change.Request{Kind: change.KindApply, Author: change.Author{Operator: true}}, "", 0)
 

@@ -341,7 +341,7 @@ var inOrder = []struct {
 	{"Notified secondaries per zone", limit{"internal/protocol/zonedns MaxSecondaries", "n", "cmd/gdn/internal/fleettest TestKeyCommands"}},
 	{"Updates per key and control plane in a burst", limit{"internal/controlplane/authority maxKeyBurst", "n", "internal/controlplane/authority TestUpdatesAreLimitedByKey"}},
 	{"Updates per key, control plane and minute, after a burst", limit{"internal/controlplane/authority maxKeyUpdates", "n", "internal/controlplane/authority TestUpdatesAreLimitedByKey"}},
-	{"Updates of a workspace that a freeze keeps unpublished", limit{"internal/controlplane/publish maxFrozenUpdates", "n", "cmd/gdn/internal/fleettest TestFreezeDoesNotLetUpdatesFillTheQueue"}},
+	{"Updates of a workspace that a freeze holds back beside older nodes", limit{"internal/controlplane/publish maxFrozenUpdates", "n", "internal/controlplane/publish TestFrozenUpdatesPassBeyondTheLimit"}},
 	{"A zone's DNS state with its unpublished updates, compressed", limit{"internal/protocol/zonedns LogSize", "b", "cmd/gdn/internal/fleettest TestUpdateWaitsWhileTheLogIsFull"}},
 	{"Unpublished updates of a zone, before compression", limit{"internal/protocol/zonedns maxExpandedLog", "b", "internal/protocol/zonedns TestLogCapacity"}},
 	{"Versions of updates that a content hash, or an earlier release's plan hash, outlasts", limit{"internal/controlplane/build maxSearchedFolds", "n", "internal/controlplane/build TestSearchBeforeFoldsIsLimited"}},

@@ -149,7 +149,7 @@ func keepSets(live, target *zone.Zone, sets []change.Item) (kept *zone.Zone, not
 			note.Code = codeDynamicLost
 			note.Message = "A dynamic update wrote it, but it is removed, because a CNAME cannot share its name with other records."
 		} else {
-			note.Message = "It stays as it is, because a dynamic update wrote it. To undo the update, pass its ID from gdn history --zone to gdn undo."
+			note.Message = "It stays as it is, because a dynamic update wrote it. To undo the update, pass its ID from gdn change list --zone to gdn undo."
 			edits = append(edits, change.Edit{Item: set, Before: old, After: value})
 		}
 		notes = append(notes, note)

@@ -9,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -22,6 +23,8 @@ const (
 	foldSize = 300
 	// foldWait limits how long a request waits for a fold, if another publisher has the turn.
 	foldWait = 5 * time.Second
+	// logReturnTime is how long nodes take to send back a log that the database has lost.
+	logReturnTime = 3 * zonedns.ReportInterval
 )
 
 // foldTimer says when a fold is due. Each control plane has its own, and the first one folds.

@@ -82,7 +82,7 @@ func New(c Config, a access.Services, l live.Services, f fleet.Services, r rollo
 		queue := &Queue{
 			store: c.Queue, cohort: c.Cohort, refusals: c.Refusals, clock: c.Clock, log: c.Log, state: l.State, versions: l.Versions, settings: r.Settings,
 			rollouts: r.Rollouts, builder: c.Builder, merger: merger, turns: turn.NewTurns(c.Queue), wake: make(chan struct{}, 1),
-			logs: logWait{started: time.Now()}, folds: foldTimer{started: time.Now()},
+			folds: foldTimer{started: time.Now()},
 		}
 		s.Queue = queue
 		s.Changes = &Changes{

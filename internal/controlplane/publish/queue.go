@@ -41,7 +41,6 @@ type Queue struct {
 	watch  turn.Watch // only step uses it
 	folds  foldTimer
 	names  nameIndex // only step uses it
-	logs   logWait   // only step uses it
 	wake   chan struct{}
 	urgent watch.Value[change.Change] // the last urgent change that this process has submitted
 	// failures maps the ID of a waiting change to the error that kept it from being published. The
@@ -100,7 +99,6 @@ func (q *Queue) step(ctx context.Context) (round, error) {
 	if err != nil || sum.Open == 0 {
 		return round{}, err
 	}
-	q.logs.sawFreeze = q.logs.sawFreeze || sum.Freeze.Active()
 	logged, oldest := change.LoggedIn(sum)
 	if logged == sum.Open && !q.folds.due(logged, oldest, q.clock.DatabaseNow()) {
 		return round{queued: sum.Queued}, nil
@@ -196,7 +194,7 @@ func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (next *choice,
 		waitsForVerdict := settling && !c.Urgent && !awaited(c)
 		mayBeFromBackup := c.CreatedAt.Before(started) && !c.IsUrgentRollback()
 		mayMatchBackup := c.Logged && !started.IsZero() // it would end as needless, and leave the log
-		return blocked(c) || waitsForVerdict || mayBeFromBackup || mayMatchBackup || q.logs.holds(c, now)
+		return blocked(c) || waitsForVerdict || mayBeFromBackup || mayMatchBackup
 	}
 	isReady := func(c *change.Change) bool { return c.State == change.Queued && !held(c) && !now.Before(c.NotBefore) }
 	// A frozen change does not hold back the later ones of its zone that may pass the freeze. Nor does a

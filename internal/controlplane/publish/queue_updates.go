@@ -1,10 +1,7 @@
 package publish
 
 import (
-	"time"
-
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
-	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -39,21 +36,4 @@ func updatesThatPass(b *change.Backlog, frozen func(*change.Change) bool) map[*c
 		}
 	}
 	return passing
-}
-
-// logReturnTime is how long nodes take to send back a log that the database has lost.
-const logReturnTime = 3 * zonedns.ReportInterval
-
-// logWait holds back the frozen updates that a process finds at its start. A freeze has no versions
-// that would reveal a restore, so only the nodes' logs show which were merged or undone after the backup.
-type logWait struct {
-	started   time.Time
-	sawFreeze bool
-}
-
-// holds reports whether c must wait. now is the database's time.
-func (w logWait) holds(c *change.Change, now time.Time) bool {
-	uptime := time.Since(w.started)
-	predatesProcess := now.Sub(c.CreatedAt) >= uptime
-	return c.Logged && w.sawFreeze && predatesProcess && uptime < logReturnTime
 }

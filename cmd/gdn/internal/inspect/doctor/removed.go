@@ -38,7 +38,7 @@ func (h *host) explainMissing(ctx context.Context) Step {
 func (h *host) findRemoval(ctx context.Context) *client.TimelineEntry {
 	for _, accepted := range []bool{false, true} {
 		listed, err := h.API.Timeline(ctx, client.TimelineOptions{
-			Zone: h.zone.String(), Accepted: accepted, PageOptions: client.PageOptions{Limit: searchedEntries},
+			Zone: h.zone.String(), Accepted: accepted, Runs: true, PageOptions: client.PageOptions{Limit: searchedEntries},
 		})
 		if err != nil { // the general advice still applies
 			return nil
