@@ -144,12 +144,17 @@ func (f *costFleet) number(text string) float64 {
 	return n
 }
 
-// cpu returns the time that a process's threads have run, in milliseconds.
-func (f *costFleet) cpu(pid int) (ms float64) {
+func (f *costFleet) cpu(pid int) float64 { return cpuOf(f.b, pid) }
+
+// cpuOf returns the time that a process's threads have run, in milliseconds.
+func cpuOf(b *testing.B, pid int) (ms float64) {
 	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid))
-	check(f.b, err)
+	check(b, err)
 	for _, thread := range threads {
-		ms += f.number(readFile(f.b, thread, "schedstat")) / 1e6
+		var ns float64
+		_, err := fmt.Sscan(readFile(b, thread, "schedstat"), &ns)
+		check(b, err)
+		ms += ns / 1e6
 	}
 	return ms
 }

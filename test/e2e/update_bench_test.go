@@ -23,11 +23,13 @@ func (f *fleet) addTSIGKey(name string, flags ...string) (k client.TSIGKeyChange
 }
 
 // newUpdateFleet starts three nodes with default settings, and publishes example.com and other zones.
-func newUpdateFleet(t testing.TB, zones ...string) *fleet { return newUpdateFleetOf(t, 3, zones...) }
+func newUpdateFleet(t testing.TB, zones ...string) *fleet {
+	return newUpdateFleetOf(t, "", 3, zones...)
+}
 
-func newUpdateFleetOf(t testing.TB, nodes int, zones ...string) *fleet {
+func newUpdateFleetOf(t testing.TB, database string, nodes int, zones ...string) *fleet {
 	id := must(age.GenerateX25519Identity())
-	f := newFleet(t, "", nodes, func(f *fleet) { f.identity, f.recipient, f.cohort = id.String(), id.Recipient().String(), true })
+	f := newFleet(t, database, nodes, func(f *fleet) { f.identity, f.recipient, f.cohort = id.String(), id.Recipient().String(), true })
 	for _, name := range append(zones, "example.com") {
 		f.gdn("zone", "create", name)
 	}

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/go-json-experiment/json"
 	"github.com/miekg/dns"
@@ -18,7 +19,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 )
 
-const reverseZone = "2.0.192.in-addr.arpa"
+const reverseZone = "18.198.in-addr.arpa"
 
 // Kea gives up after a short time, and OpenTofu reads back what it writes.
 func TestIntegrationInteropUpdatesWhilePublishingWaits(t *testing.T) {
@@ -28,19 +29,28 @@ func TestIntegrationInteropUpdatesWhilePublishingWaits(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newUpdateFleet(t, reverseZone)
-			forward := f.addTSIGKey("forward", "--allow", "update")
-			var reverse client.TSIGKeyChange
-			if err := json.Unmarshal([]byte(f.gdn("tsig", "add", reverseZone, "reverse", "--allow", "update", "--json")), &reverse); err != nil {
-				t.Fatal(err)
-			}
+			forward, reverse := f.addDHCPKeys()
 			block(f)
-			f.leaseWithKea(forward, reverse)
+			f.leaseWithKea(forward, reverse, 10)
 			f.applyWithOpenTofu(forward)
-			if saved := f.gdn("record", "list", "example.com"); strings.Contains(saved, "lease") {
-				t.Errorf("the %s did not last:\n%s", name, saved)
+			if name == "trial" { // a freeze cannot have ended by itself
+				f.wantOutput(f.gdn("rollout", "status"), "trial")
 			}
 		})
 	}
+}
+
+func TestIntegrationInteropKeaClearsABacklog(t *testing.T) {
+	f := newUpdateFleetOf(t, "", 1, reverseZone)
+	forward, reverse := f.addDHCPKeys()
+	f.leaseWithKea(forward, reverse, 500)
+}
+
+func (f *fleet) addDHCPKeys() (forward, reverse client.TSIGKeyChange) {
+	if err := json.Unmarshal([]byte(f.gdn("tsig", "add", reverseZone, "reverse", "--allow", "update", "--json")), &reverse); err != nil {
+		f.t.Fatal(err)
+	}
+	return f.addTSIGKey("forward", "--allow", "update"), reverse
 }
 
 // TestIntegrationUpdateClients runs certbot during a freeze.
@@ -58,9 +68,8 @@ func TestIntegrationInteropCertbotDuringATrial(t *testing.T) {
 	f.wantOutput(f.gdn("rollout", "status"), "trial")
 }
 
-// leaseWithKea sends Kea's DDNS server the requests that its DHCP server sends for ten leases.
-func (f *fleet) leaseWithKea(forward, reverse client.TSIGKeyChange) {
-	const leases = 10
+// leaseWithKea sends Kea's DDNS server the requests that its DHCP server sends for new leases.
+func (f *fleet) leaseWithKea(forward, reverse client.TSIGKeyChange, leases int) {
 	addr := freeAddr(f.t)
 	host, port, _ := net.SplitHostPort(addr)
 	dnsHost, dnsPort, _ := net.SplitHostPort(f.nodes[0].dns)
@@ -68,14 +77,17 @@ func (f *fleet) leaseWithKea(forward, reverse client.TSIGKeyChange) {
 	"tsig-keys": [{"name": "forward", "algorithm": "HMAC-SHA256", "secret": %q}, {"name": "reverse", "algorithm": "HMAC-SHA256", "secret": %q}],
 	"forward-ddns": {"ddns-domains": [{"name": "example.com.", "key-name": "forward", "dns-servers": [{"ip-address": %[5]q, "port": %[6]s}]}]},
 	"reverse-ddns": {"ddns-domains": [{"name": "%[7]s.", "key-name": "reverse", "dns-servers": [{"ip-address": %[5]q, "port": %[6]s}]}]},
-	"loggers": [{"name": "kea-dhcp-ddns", "severity": "INFO", "output_options": [{"output": "%[8]s/kea.log"}]}]}}`,
+	"loggers": [{"name": "kea-dhcp-ddns", "severity": "DEBUG", "debuglevel": 55, "output_options": [{"output": "%[8]s/kea.log", "maxsize": 0}]}]}}`,
 		host, port, forward.Secret, reverse.Secret, dnsHost, dnsPort, reverseZone, f.dir))
 	startBinary(f.t, installed(f.t, "kea-dhcp-ddns", "kea-dhcp-ddns-server"), "Kea", []string{"KEA_PIDFILE_DIR=" + f.dir, "KEA_LOCKFILE_DIR=" + f.dir}, "-c", conf)
 	awaitLog := func(message string, want int) {
 		f.await(message, func() error {
 			log, err := os.ReadFile(filepath.Join(f.dir, "kea.log"))
-			if err == nil && strings.Count(string(log), message) < want {
-				err = fmt.Errorf("Kea logs:\n%s", log)
+			if _, failure, failed := strings.Cut(string(log), "DHCP_DDNS_ADD_FAILED"); failed {
+				f.t.Fatalf("Kea gave up: %.500s", failure)
+			}
+			if got := strings.Count(string(log), message); err == nil && got < want {
+				err = fmt.Errorf("got %d of %d; Kea's log ends with:\n%s", got, want, log[max(len(log)-4000, 0):])
 			}
 			return err
 		})
@@ -83,20 +95,29 @@ func (f *fleet) leaseWithKea(forward, reverse client.TSIGKeyChange) {
 	awaitLog("DHCP_DDNS_STARTED", 1)
 	conn := must(net.Dial("udp", addr))
 	defer conn.Close()
+	address := func(lease int) string { return fmt.Sprintf("198.18.%d.%d", lease/256, lease%256) }
 	request := func(changeType, lease int) {
 		text := fmt.Sprintf(`{"change-type": %d, "forward-change": true, "reverse-change": true, "fqdn": "lease%[2]d.example.com.",
-			"ip-address": "192.0.2.%[2]d", "dhcid": "000101%064[2]d", "lease-expires-on": "20990101000000", "lease-length": 600,
-			"use-conflict-resolution": true}`, changeType, lease+1)
+			"ip-address": %[3]q, "dhcid": "000101%064[2]d", "lease-expires-on": "20990101000000", "lease-length": 600,
+			"use-conflict-resolution": true}`, changeType, lease, address(lease))
 		must(conn.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(text))), text...)))
 	}
 	const add, remove = 0, 1
+	began := time.Now()
 	for lease := range leases {
 		request(add, lease)
+		if sent := lease + 1; sent%100 == 0 { // more could overflow the buffer of Kea's socket
+			awaitLog("DHCP_DDNS_QUEUE_MGR_QUEUE_RECEIVE", sent)
+		}
 	}
 	awaitLog("DHCP_DDNS_ADD_SUCCEEDED", leases)
-	for _, record := range []string{"lease7.example.com. A 192.0.2.7", "7." + reverseZone + ". PTR lease7.example.com."} {
-		if err := servesOnly(f.nodes[0].dns, must(dns.NewRR(record))); err != nil {
-			f.t.Error(err)
+	f.t.Logf("Kea registered %d leases in %s", leases, time.Since(began))
+	for lease := range leases {
+		name := fmt.Sprintf("lease%d.example.com.", lease)
+		for _, record := range []string{name + " A " + address(lease), must(dns.ReverseAddr(address(lease))) + " PTR " + name} {
+			if err := servesOnly(f.nodes[0].dns, must(dns.NewRR(record))); err != nil {
+				f.t.Fatal(err)
+			}
 		}
 	}
 	request(remove, 0)

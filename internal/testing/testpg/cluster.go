@@ -106,6 +106,27 @@ func (c *Cluster) Halt() error {
 	return nil
 }
 
+// Kill ends the server and all its processes with SIGKILL, and keeps its data for Resume. It needs Linux.
+func (c *Cluster) Kill() error {
+	// A stopped server starts no process, and reaps none whose ID could then be reused.
+	if err := c.server.Signal(syscall.SIGSTOP); err != nil {
+		return err
+	}
+	statuses, _ := filepath.Glob("/proc/[0-9]*/status") // the pattern is valid
+	for _, path := range statuses {
+		status, _ := os.ReadFile(path) // a process can end at any time
+		pid, err := strconv.Atoi(filepath.Base(filepath.Dir(path)))
+		if err == nil && bytes.Contains(status, fmt.Appendf(nil, "\nPPid:\t%d\n", c.server.Pid)) {
+			_ = syscall.Kill(pid, syscall.SIGKILL)
+		}
+	}
+	if err := c.server.Kill(); err != nil {
+		return err
+	}
+	<-c.exited
+	return nil
+}
+
 // Resume starts a halted server, and waits until it accepts connections.
 func (c *Cluster) Resume(ctx context.Context) error {
 	c.exited = make(chan struct{})
