@@ -69,7 +69,7 @@ func (s *Zones) overwritten(ctx context.Context, ws string, z model.ZoneRow, set
 	if len(sets) == 0 {
 		return nil, nil
 	}
-	rows, _, err := s.store.ReadRecords(ctx, ws, z.ID)
+	rows, err := s.updated.UpdatedRecords(ctx, ws, z.ID, Selector{})
 	if err != nil {
 		return nil, err
 	}

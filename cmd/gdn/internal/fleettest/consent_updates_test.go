@@ -130,6 +130,56 @@ func TestUpdatesLeaveTheDryRunOfARollbackValid(t *testing.T) {
 	})
 }
 
+func TestUpdatesLeaveChangesBehindATrialValid(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f, u, _ := startUpdatedZones(t)
+		behindTrial := func(name string, queue func() *client.Change) {
+			t.Helper()
+			f.gdn(exitGood, "record", "add", rig.Zone, name, "TXT", "tried")
+			f.gdn(exitGood, "apply", "--coordinated", "--confirm-window", "5m", "--soak", "90s", "--wait=false")
+			u.want("NOERROR", "add before-"+name+" TXT x")
+			c := queue()
+			u.want("NOERROR", "add after-"+name+" TXT x")
+			elapse(3 * time.Minute)
+			f.gdn(exitGood, "change", "wait", c.ID)
+			u.serves("before-"+name, dns.TypeTXT, 1)
+			u.serves("after-"+name, dns.TypeTXT, 1)
+		}
+		scope := &api.Scope{Zones: []string{u.zone}}
+		behindTrial("apply", func() *client.Change {
+			u.saveText("mistake")
+			res, err := f.API.Apply(t.Context(), api.ApplyRequest{Queue: true, Scope: scope})
+			f.Must(res, err)
+			return res.Change
+		})
+		u.serves("mistake", dns.TypeTXT, 1)
+		behindTrial("rollback", func() *client.Change {
+			res, err := f.API.Rollback(t.Context(), api.RollbackRequest{Queue: true, Scope: scope, AcceptDisruption: true})
+			f.Must(res, err)
+			return res.Change
+		})
+		u.serves("mistake", dns.TypeTXT, 0)
+	})
+}
+
+// Only a trial lets someone edit a set whose update is still in the log.
+func TestLoggedUpdateOfAnEditedSetVoidsThePlan(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f, u, _ := startUpdatedZones(t)
+		f.gdn(exitGood, "record", "add", rig.Zone, "tried", "TXT", "x")
+		f.gdn(exitGood, "apply", "--coordinated", "--confirm-window", "5m", "--soak", "20s", "--wait=false")
+		u.want("NOERROR", "add shared TXT updated")
+		u.saveText("shared")
+		plan, err := f.API.Plan(t.Context(), client.PlanOptions{Scope: &api.Scope{Zones: []string{u.zone}}})
+		f.Must(plan, err)
+		res, err := f.API.Apply(t.Context(), api.ApplyRequest{Queue: true, Scope: &api.Scope{Zones: []string{u.zone}}})
+		f.Must(res, err)
+		elapse(40 * time.Second)
+		f.rejects([]string{"change", "wait", res.Change.ID}, "was changed while")
+		f.rejects([]string{"apply", "--zone", u.zone, "--expect", plan.PlanHash}, "not the expected one")
+	})
+}
+
 func TestUpdatesOfOtherSetsLeaveASyncValid(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f, u, lease := startUpdatedZones(t)
@@ -251,7 +301,16 @@ func TestOverwritingAnUpdatedSetWarns(t *testing.T) {
 		filesWarnOf("router")
 		warnsOf("laptop router", "zone", "restore", rig.Zone, "--version", version, "--dry-run")
 
-		warnsOf("router", "sync", "-f", yaml, "--publish")
+		// A trial keeps the next update in the log.
+		f.gdn(exitGood, "zone", "create", "other.example")
+		f.gdn(exitGood, "apply", "--coordinated", "--confirm-window", "20m", "--soak", "1m", "--wait=false")
+		u.want("NOERROR", "delete printer A", "add printer 60 A 192.0.2.9", "add phone 60 A 192.0.2.10")
+		filesWarnOf("printer router")
+		warnsOf("laptop phone printer router", "zone", "restore", rig.Zone, "--version", version, "--dry-run")
+		warnsOf("", "discard", rig.Zone)
+
+		elapse(2 * time.Minute)
+		warnsOf("printer router", "sync", "-f", yaml, "--publish")
 		f.answers("router.example.com", dns.TypeA, "192.0.2.1")
 		filesWarnOf("")
 
