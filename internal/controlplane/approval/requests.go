@@ -113,7 +113,7 @@ func (s *Requests) requestForPlan(ctx context.Context, p model.Principal, ref, r
 		Summary: "publish the saved edits of " + z.Name.String(),
 	})
 	r.Revision = drafts[z.ID].Revision
-	current, err := s.builder.CurrentHash(ctx, &pre, reviewed)
+	current, err := build.PastFolds(s.builder).CurrentHash(ctx, &pre, reviewed)
 	if reviewed != "" && pre.Matches(current) {
 		r.Subject = reviewed
 	}

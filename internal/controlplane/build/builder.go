@@ -22,6 +22,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
 	"github.com/guardyn-edge/guardyn/internal/sys/memory"
+	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -164,7 +165,7 @@ func (s *Builder) PreviewFrom(ctx context.Context, saved *Saved, src snapshot.So
 	if pre.Undone, err = s.findUndone(ctx, pending, nil); err != nil {
 		return Preview{}, err
 	}
-	pre.Plan = s.diff(saved.Live, saved.Baseline(), pre.Snap)
+	pre.Plan = planBetween(s.keys.Signing.ID(), saved.Live, saved.Baseline(), pre.Snap)
 	pre.Plan.Warnings = append(pre.Plan.Warnings, pre.Built.Warnings()...)
 	pre.Plan.Warnings = append(pre.Plan.Warnings, saved.addressWarnings(pre.Built)...)
 	pre.Plan.Warnings = append(pre.Plan.Warnings, s.certificateWarnings(saved, pending)...)
@@ -230,11 +231,11 @@ func (s *Builder) composeWithinMemory(ctx context.Context, r *Saved, src snapsho
 	}
 }
 
-// diff returns the plan from the live snapshot old to next. A new signing key counts as a change.
-func (s *Builder) diff(live *model.SnapshotRow, old, next *snapshot.Snapshot) *snapshot.Plan {
+// planBetween returns the plan from the live snapshot old to next. A new signing key counts as a change.
+func planBetween(signing seal.KeyID, live *model.SnapshotRow, old, next *snapshot.Snapshot) *snapshot.Plan {
 	plan := snapshot.Diff(old, next)
-	if live != nil && live.KeyID != s.keys.Signing.ID() {
-		plan.SigningKey = &snapshot.KeyChange{From: string(live.KeyID), To: string(s.keys.Signing.ID())}
+	if live != nil && live.KeyID != signing {
+		plan.SigningKey = &snapshot.KeyChange{From: string(live.KeyID), To: string(signing)}
 		plan.Changes++
 	}
 	return plan

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -121,7 +122,7 @@ func (s *Builder) KeepDynamic(ctx context.Context, live, target *snapshot.Snapsh
 	if zones == nil {
 		return target, warnings, nil
 	}
-	next, held := s.replaceZones(target, zones)
+	next, held := replaceZones(target, zones, s.clock.Now())
 	// The rollback matters more than the records, so a zone that they would make invalid goes without.
 	for _, h := range held {
 		warnings = slices.DeleteFunc(warnings, func(w snapshot.Problem) bool { return w.Zone == h.Name })
@@ -166,13 +167,13 @@ var everyAddress = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.Must
 
 // replaceZones returns base with other forms of some of its zones. It leaves the invalid ones as they
 // are, and returns them as held. It does not read the saved zones, which must not prevent a rollback.
-func (s *Builder) replaceZones(base *snapshot.Snapshot, zones []snapshot.ZoneInput) (*snapshot.Snapshot, []snapshot.HeldZone) {
+func replaceZones(base *snapshot.Snapshot, zones []snapshot.ZoneInput, now time.Time) (*snapshot.Snapshot, []snapshot.HeldZone) {
 	replaced := map[zone.ID]bool{}
 	for _, in := range zones {
 		replaced[in.Zone.ID] = true
 	}
 	c := new(snapshot.Builder).Compose(
-		snapshot.Input{Zones: zones, Live: base, Now: s.clock.Now(), AllowedOrigins: everyAddress},
+		snapshot.Input{Zones: zones, Live: base, Now: now, AllowedOrigins: everyAddress},
 		snapshot.Sources{Saved: func(z *zone.Zone, _ string) bool { return replaced[z.ID] }, HoldBroken: true})
 	next, err := c.Snapshot(base.Meta())
 	if err == nil {

@@ -208,7 +208,7 @@ func (s *Applier) apply(ctx context.Context, p model.Principal, r *Submission, w
 		return res, nil, keep.saveUnchanged(ctx, res)
 	}
 
-	r.ExpectedContentHash, err = s.builder.CurrentHash(ctx, &d.Preview, r.ExpectedContentHash)
+	r.ExpectedContentHash, err = build.PastFolds(s.builder).CurrentHash(ctx, &d.Preview, r.ExpectedContentHash)
 	if err != nil {
 		return ApplyResult{}, nil, err
 	}

@@ -276,7 +276,7 @@ func (m *merger) admitEach(ctx context.Context, mg *merged) (verdicts, error) {
 	planned := mg.planned()
 	for _, c := range mg.changes {
 		t := termsOf(c, changeRules, planned[c])
-		hash, err := m.builder.CurrentHash(ctx, &mg.Preview, t.expectedHash)
+		hash, err := build.PastFolds(m.builder).CurrentHash(ctx, &mg.Preview, t.expectedHash)
 		if err != nil {
 			return nil, err
 		}
