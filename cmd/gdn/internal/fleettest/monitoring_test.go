@@ -86,17 +86,17 @@ func TestForgottenFreezeIsReported(t *testing.T) {
 		f.wantMetrics("guardyn_queue_frozen 1")
 		f.wantQueueStep("warning", "operator@example.com froze publishing", "incident", "no change is waiting")
 
-		p.send(changeSet(op("add", "k", "TXT", "text")))
+		p.send(changeSet(op("add", "n0", "TXT", "text"))) // the large update has this name too
 		router.want("NOERROR", "add home 60 A 192.0.2.7") // it is served, and never expires
 		f.ageQueue(time.Hour)
 		router.want("NOERROR", beyondTheLog()...)
-		page := f.wantMetrics(`guardyn_queue_changes{reason="publishing_frozen"} 3`, `guardyn_queue_changes{reason="turn"} 0`)
+		page := f.wantMetrics(`guardyn_queue_changes{reason="publishing_frozen"} 1`, `guardyn_queue_changes{reason="turn"} 1`)
 		oldest := metricValue(t, page, "guardyn_queue_oldest_seconds")
 		update := metricValue(t, page, "guardyn_queue_oldest_update_seconds")
 		if oldest < 3600 || oldest > 3700 || update < 10 || update > 100 {
 			t.Errorf("the oldest change is %.0f s old, and the oldest update %.0f s", oldest, update)
 		}
-		f.wantQueueStep("warning", "publishing_frozen: 3", "waiting for 1h0m", "not yet serve 1 acknowledged dynamic update")
+		f.wantQueueStep("warning", "publishing_frozen: 1", "waiting for 1h0m", "not yet serve 1 acknowledged dynamic update")
 
 		// Only the pipeline's change expires. The delayed update then passes the freeze.
 		f.ageQueue(25 * time.Hour)
