@@ -82,7 +82,7 @@ func (b *cachedZone) build(live *entry, in *Input, exprs *expressions, rules *ru
 		return
 	}
 	z := owned(b.source.Served())
-	if err := rules.normalize(z, scratch); err != nil {
+	if err := rules.normalizeBeside(z, live, scratch); err != nil {
 		b.malformed(b.source, err)
 		return
 	}

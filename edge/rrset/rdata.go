@@ -1,6 +1,7 @@
 package rrset
 
 import (
+	"encoding/base64"
 	"encoding/binary"
 	"net/netip"
 	"strconv"
@@ -46,6 +47,10 @@ func (c *Compiler) appendRDATA(dst []byte, r *zone.Record) ([]byte, error) {
 	case dns.TypeTXT:
 		if strings.IndexByte(r.Content, '\\') < 0 && !r.HasStringBoundaries() {
 			return AppendStrings(dst, r.Content), nil
+		}
+	case dns.TypeDHCID: // half of the records in the zone of a DHCP server
+		if wire, err := base64.StdEncoding.AppendDecode(dst, []byte(r.Content)); err == nil {
+			return wire, nil
 		}
 	case dns.TypeMX:
 		preference, target, _ := strings.Cut(r.Content, " ")

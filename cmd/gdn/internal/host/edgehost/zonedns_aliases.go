@@ -19,8 +19,12 @@ import (
 func aliasReports(v *edge.View, table *zonedns.Table) (reports []zonedns.AliasReport) {
 	size := 0
 	for s := range table.All() {
+		if !s.Transferred() {
+			continue
+		}
+		v := v.WithUpdates(table)
 		z := v.ZoneFor(s.Name.String())
-		if z == nil || !s.Transferred() {
+		if z == nil {
 			continue
 		}
 		targets := aliasTargets(v, z, s.Head.Aliases)

@@ -149,7 +149,7 @@ func (r *dnsReporter) report() (report *zonedns.Report, inUse bool) {
 	// Read the position first, so that the failures include those up to it.
 	report.Sequence, report.Ready = r.e.managed.Status().Stored, unreadiness(r.e) == ""
 	if v != nil && r.e.cfg.DNSAddr != Off {
-		report.Aliases = aliasReports(v.WithUpdates(&d.table), &d.table)
+		report.Aliases = aliasReports(v, &d.table)
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
