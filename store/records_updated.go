@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"context"
+	"database/sql"
 	"fmt"
 	"maps"
 	"slices"
@@ -91,7 +92,20 @@ func (q querier) updatedSets(ctx context.Context, id zone.ID) (u updatedSets, er
 			u.sets[op.Item] = u.sets[op.Item].after(c, op, saved[setKey{id, op.Item}])
 		}
 	}
-	return u, nil
+	return u, q.withoutDrafts(ctx, id, u.sets)
+}
+
+// withoutDrafts removes the sets that someone has edited while no fold was possible. A fold keeps those drafts.
+func (q querier) withoutDrafts(ctx context.Context, id zone.ID, sets map[change.Item]updatedSet) error {
+	drafts := map[string]bool{}
+	err := q.each(ctx, func(rows *sql.Rows) error {
+		var item string
+		err := rows.Scan(&item)
+		drafts[item] = true
+		return err
+	}, `SELECT item FROM edge.draft_edit WHERE zone_id = $1 AND NOT published`, string(id))
+	maps.DeleteFunc(sets, func(set change.Item, _ updatedSet) bool { return drafts[change.KeyOf(set)] })
+	return err
 }
 
 // after returns s after one operation of an update. saved holds the saved rows of s by their content.

@@ -148,7 +148,8 @@ func (s *Records) Update(ctx context.Context, p model.Principal, ref, id string,
 		return model.RecordRow{}, err
 	}
 	row := model.RecordRow{ID: id, Record: r}
-	return row, s.replace(ctx, p, z, id, &row, ifTag, "record.update")
+	err = s.replace(ctx, p, z, id, &row, ifTag, "record.update")
+	return row, s.explainMissing(ctx, z, Selector{ID: id}, err)
 }
 
 // Delete deletes the record with the given ID. Its precondition and role are those of Update.
@@ -160,7 +161,8 @@ func (s *Records) Delete(ctx context.Context, p model.Principal, ref, id string,
 	if id, err = recordID(id); err != nil {
 		return err
 	}
-	return s.replace(ctx, p, z, id, nil, ifTag, "record.delete")
+	err = s.replace(ctx, p, z, id, nil, ifTag, "record.delete")
+	return s.explainMissing(ctx, z, Selector{ID: id}, err)
 }
 
 // replace replaces a record, or deletes it if by is nil. The audit entry includes the old

@@ -143,7 +143,7 @@ func (s *Records) DeleteSet(ctx context.Context, p model.Principal, ref, name, r
 		return err
 	}
 	_, err = s.changeSet(ctx, p, z, sel, ifTag, func(saved []model.RecordRow) ([]zone.Record, error) { return nil, sel.missing(saved) })
-	return err
+	return s.explainMissing(ctx, z, sel, err)
 }
 
 // PutSet is like SetIf for the set with the given name and type, which set may repeat.

@@ -2,6 +2,8 @@ package edit
 
 import (
 	"context"
+	"errors"
+	"fmt"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -12,6 +14,21 @@ import (
 type UpdatedReader interface {
 	// UpdatedRecords returns the selected records, or all for the zero Selector.
 	UpdatedRecords(ctx context.Context, ws string, id zone.ID, s Selector) ([]model.RecordRow, error)
+}
+
+// explainMissing adds the cause to the error of an edit whose records are listed, but only in the log.
+func (s *Records) explainMissing(ctx context.Context, z model.ZoneRow, sel Selector, err error) error {
+	if !errors.Is(err, model.ErrNotFound) {
+		return err
+	}
+	listed, _ := s.updated.UpdatedRecords(ctx, z.Workspace, z.ID, sel) // without them, err is still true
+	if len(listed) == 0 {
+		return err
+	}
+	return &model.FixableError{
+		Cause: fmt.Errorf("%w among the saved records, because its dynamic update waits for a rollout or an earlier change", err),
+		Fix:   "try again afterwards, or queue the edit with --publish",
+	}
 }
 
 // withoutUpdates is the UpdatedReader for a store that has no dynamic updates.

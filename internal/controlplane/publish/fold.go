@@ -10,7 +10,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
-	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // This file decides when dynamic updates are folded. The package comment follows an example.
@@ -82,29 +81,21 @@ func (q *Queue) nextFold(ctx context.Context, b *change.Backlog, mayFold, maySta
 	}
 	logged := q.names.inOrder(b, func(c *change.Change) bool { return c.Logged && mayFold(c) })
 	if len(logged) > 0 {
-		isAwaited := func(c *change.Change) bool { return isDelayed(c) && mayFold(c) || mayStart(c) }
-		if q.folds.due(len(logged), logged[0].CreatedAt, q.clock.DatabaseNow()) || precedes(b, logged, isAwaited) {
+		// A change builds on the updates before it. It may also open a rollout, which needs the room in all logs.
+		isNext := func(c *change.Change) bool {
+			if isDelayed(c) && mayFold(c) {
+				return true
+			}
+			return mayStart(c)
+		}
+		later := b.Changes[slices.Index(b.Changes, logged[0]):]
+		isDue := q.folds.due(len(logged), logged[0].CreatedAt, q.clock.DatabaseNow())
+		if isDue || slices.ContainsFunc(later, isNext) {
 			return logged, nil
 		}
 	}
 	// No node serves these yet, so they do not rest. Their checks must not hold back the logged ones.
 	return q.names.inOrder(b, func(c *change.Change) bool { return !c.Logged && mayFold(c) }), nil
-}
-
-// precedes reports whether one of the updates is older than a selected change of its zone.
-func precedes(b *change.Backlog, updates []*change.Change, selects func(*change.Change) bool) bool {
-	updated := map[zone.ID]bool{}
-	for _, c := range b.Changes {
-		if len(updates) > 0 && c == updates[0] {
-			updated[c.Zones[0].ID] = true
-			updates = updates[1:]
-			continue
-		}
-		if selects(c) && slices.ContainsFunc(c.Zones, func(z change.ZoneRef) bool { return updated[z.ID] }) {
-			return true
-		}
-	}
-	return false
 }
 
 // keepDependent returns to the queue the updates that a fold has refused, if it passed an older change

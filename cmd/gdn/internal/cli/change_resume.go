@@ -11,6 +11,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 )
 
 func (a *app) resumeCommand() *cobra.Command {
@@ -52,7 +53,7 @@ func waitingChanges(ctx context.Context, c *api.Client) ([]client.Change, error)
 	if err != nil {
 		return nil, err
 	}
-	changes = slices.DeleteFunc(changes, func(ch client.Change) bool { return ch.State != client.ChangeQueued })
+	changes = slices.DeleteFunc(changes, func(ch client.Change) bool { return ch.State != client.ChangeQueued || describe.IsLogged(ch) })
 	slices.Reverse(changes)
 	return changes, nil
 }

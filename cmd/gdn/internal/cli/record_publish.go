@@ -8,6 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 )
 
 // recordPublishFlags are the flags with which a record command publishes its edit at once.
@@ -69,7 +70,7 @@ func (a *app) publishRecords(ctx context.Context, c *api.Client, zoneName string
 func (a *app) publishRemoval(ctx context.Context, c *api.Client, zoneName, id string, what []string, f changeFlags) error {
 	// The record may be in a change that is not saved yet. Otherwise a missing one is a mistake.
 	open, err := c.Changes(ctx, client.ChangeOptions{Zone: zoneName, Open: true})
-	isUnlisted := func(ch client.Change) bool { return ch.Reason == nil || ch.Reason.Code != "update_logged" }
+	isUnlisted := func(ch client.Change) bool { return !describe.IsLogged(ch) }
 	if len(what) < 3 || err != nil || !slices.ContainsFunc(open.Items, isUnlisted) {
 		r, err := a.selectRecord(ctx, c, zoneName, id, what)
 		if err != nil {

@@ -262,3 +262,24 @@ func TestFoldPrecedesTheEndOfAKey(t *testing.T) {
 		}
 	})
 }
+
+func TestEditsWhileNoFoldIsPossible(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startKeyedFleet(t, 1)
+		u := f.pipelines(1)[0].addKey(client.NewTSIGKey{Name: "dhcp"})
+		editor, _ := u.as("editor", "editor", nil)
+		id := u.startTrial()
+		const digest = "AAEBAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4fICE="
+		u.want("NOERROR", "add edited TXT lease", "add removed TXT lease", "add host DHCID "+digest)
+		f.answers("host."+u.zone, dns.TypeDHCID, digest)
+		editor.gdn(exitGood, "record", "set", u.zone, "edited", "TXT", "draft")
+		editor.prints([]string{"record", "list", u.zone}, "draft")
+		editor.rejects([]string{"record", "rm", u.zone, "removed", "TXT"}, "its dynamic update waits", "--publish")
+		removal := u.send(changeSet(op("remove", "removed", "TXT", "lease")))
+		u.revertTrial(id)
+		u.await(removal, client.ChangeServed)
+		u.everyNodeHas("removed")
+		u.everyNodeHas("edited", "lease")
+		u.wantSettledAs("edited", "draft")
+	})
+}

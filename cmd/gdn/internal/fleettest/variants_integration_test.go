@@ -77,3 +77,7 @@ func TestIntegrationAnotherSiteIsPublishedWithoutARefusedEdit(t *testing.T) {
 func TestIntegrationMergedUpdatesKeepTheirKeys(t *testing.T) {
 	TestMergedUpdatesKeepTheirKeys(t)
 }
+
+func TestIntegrationFoldChangesNothingForReaders(t *testing.T) {
+	TestFoldChangesNothingForReaders(t)
+}

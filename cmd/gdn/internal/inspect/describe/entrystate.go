@@ -9,8 +9,11 @@ func EntryState(e *client.TimelineEntry) string {
 	switch {
 	case e.Undone:
 		return "undone"
-	case isLive:
+	case isLive, e.Change != nil && IsLogged(*e.Change):
 		return "live"
 	}
 	return e.State
 }
+
+// IsLogged reports whether c is a dynamic update that nodes serve, and that only waits for its fold.
+func IsLogged(c client.Change) bool { return c.Reason != nil && c.Reason.Code == "update_logged" }
