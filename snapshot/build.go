@@ -90,6 +90,9 @@ func (b *cachedZone) build(live *entry, in *Input, exprs *expressions, rules *ru
 		b.malformed(z, fmt.Errorf("the zone id %s is not a UUID in lower case", safetext.Quote(string(z.ID))))
 		return
 	}
+	if live != nil { // growing in steps would copy a large zone several times
+		*scratch = slices.Grow((*scratch)[:0], len(live.text)*9/8)
+	}
 	bytes, err := appendZone((*scratch)[:0], z)
 	*scratch = bytes
 	if err != nil {

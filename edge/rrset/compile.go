@@ -49,6 +49,10 @@ func (c *Compiler) Compile(z *zone.Zone) (*Zone, error) {
 	}
 	c.open, c.nodes, c.sets, c.data, c.origins = c.open[:0], c.nodes[:0], c.sets[:0], c.data[:0], nil
 	c.aliases = nil
+	// Each dynamic update compiles its zone with a new Compiler, whose buffers would grow in many steps.
+	c.nodes = slices.Grow(c.nodes, len(c.entries)+1)
+	c.sets = slices.Grow(c.sets, len(c.entries)+1)
+	c.data = slices.Grow(c.data, len(c.keys)+2*headerLen*len(c.entries))
 	c.addNode(nil, nil)
 	start := len(c.data)
 	negativeTTL, err := c.packSOA(z)
@@ -87,6 +91,7 @@ func (c *Compiler) sort(z *zone.Zone) error {
 	var buf [MaxName]byte
 	c.keys, c.entries = c.keys[:0], c.entries[:0]
 	implied := balancer.ImpliedRecords(z)
+	c.entries = slices.Grow(c.entries, len(z.Records)+len(implied))
 	for i := range len(z.Records) + len(implied) {
 		var r *zone.Record
 		if i < len(z.Records) {
@@ -114,8 +119,10 @@ func (c *Compiler) sort(z *zone.Zone) error {
 		c.entries = append(c.entries, entry{record: r, key: uint32(at), keyLen: uint8(len(c.keys) - at), position: int32(i)})
 	}
 	slices.SortFunc(c.entries, func(a, b entry) int {
-		return cmp.Or(bytes.Compare(c.entryKey(&a), c.entryKey(&b)), cmp.Compare(a.record.Type, b.record.Type),
-			cmp.Compare(a.position, b.position))
+		if order := bytes.Compare(c.entryKey(&a), c.entryKey(&b)); order != 0 {
+			return order // without reading the records
+		}
+		return cmp.Or(cmp.Compare(a.record.Type, b.record.Type), cmp.Compare(a.position, b.position))
 	})
 	return nil
 }
