@@ -26,7 +26,8 @@ func (s *Records) explainMissing(ctx context.Context, z model.ZoneRow, sel Selec
 		return err
 	}
 	return &model.FixableError{
-		Cause: fmt.Errorf("%w among the saved records, because its dynamic update waits for a rollout or an earlier change", err),
+		Cause: fmt.Errorf("record %s is %w in the saved zone, because its dynamic update waits for a rollout, a recovery or an earlier change",
+			recordTitle(listed[0].Record), model.ErrNotFound),
 		Fix:   "try again afterwards, or queue the edit with --publish",
 	}
 }

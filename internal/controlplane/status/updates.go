@@ -33,6 +33,9 @@ func (s *Status) UpdateWarnings(ctx context.Context, own *build.Selection) (map[
 	}
 	warnings := map[zone.ID][]model.Problem{}
 	for _, c := range failed {
+		if c.Logged && c.Reason.Code == change.CodeHistoryLost { // the nodes' logs decide, so there is nothing to send again
+			continue
+		}
 		cause := fmt.Sprintf("a dynamic update by key %s failed at %s, as change %s: %s",
 			c.Author.Key.Name, c.UpdatedAt.UTC().Format(time.RFC3339), c.ID, c.Reason.Message)
 		warning := model.Problem{Zone: c.Zones[0].Name.String(), Code: string(problem.UpdateFailed), Message: cause}

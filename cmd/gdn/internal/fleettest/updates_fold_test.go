@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 )
 
 // untilFolded is longer than an update rests in the log.
@@ -58,6 +59,7 @@ func TestFoldsPassWhatHoldsTheQueue(t *testing.T) {
 				hold(f)
 				u.send(changeSet(op("set", "waiting", "TXT", "x")))
 				f.Must(u.admin.AddRecord(t.Context(), u.zone, api.RecordEdit{Name: "draft", Type: "TXT", Content: "x"}))
+				elapse(time.Minute)
 				u.registerOffice()
 				if n := u.missingHosts(); n > 0 {
 					t.Errorf("%d acknowledged hosts are not served", n)
@@ -281,5 +283,33 @@ func TestEditsWhileNoFoldIsPossible(t *testing.T) {
 		u.everyNodeHas("removed")
 		u.everyNodeHas("edited", "lease")
 		u.wantSettledAs("edited", "draft")
+	})
+}
+
+func TestRestoreBetweenAnUpdateAndItsFold(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		var cfg controlhost.ControlConfig
+		f := startKeyedFleet(t, 1, rig.WithControl(func(c *controlhost.ControlConfig) { cfg = *c }))
+		u := f.pipelines(1)[0].addKey(client.NewTSIGKey{Name: "dhcp"})
+		u.want("NOERROR", "add host TXT first", "add kept TXT x")
+		restore := f.backUpControl(cfg)
+		u.want("NOERROR", "delete host TXT", "add host TXT second")
+		u.wantPublished("host", "second")
+		u.want("NOERROR", "add late TXT x")
+		version := f.Nodes[0].Status().Version
+
+		restore()
+		elapse(2 * untilFolded)
+		if now := f.Nodes[0].Status().Version; now != version {
+			t.Errorf("v%d was published before the recovery", now)
+		}
+		f.gdn(exitGood, "recover", "--adopt")
+		elapse(2 * untilFolded)
+		u.wantPublished("host", "second")
+		u.wantPublished("kept", "x")
+		u.wantPublished("late", "x")
+		if out, _ := f.gdn(exitGood, "status", "--zone", u.zone); strings.Contains(out, "send the update again") {
+			t.Errorf("a served update counts as failed:\n%s", out)
+		}
 	})
 }
