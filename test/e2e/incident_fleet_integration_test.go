@@ -282,7 +282,10 @@ func (in *incident) fillDatabase() (repair func()) {
 	free := in.fillDisk()
 	testwait.Until(in.t, "the database has used the space inside its files", func() bool {
 		in.fillDisk() // in case the database has returned some space
-		return !in.canSave()
+		// Small records would take minutes to fill its free pages.
+		large := in.note()
+		large[len(large)-1] = strings.Repeat("x", 30_000)
+		return testproc.Command(gdn, in.other.clientEnv(), large...).Run() != nil && !in.canSave()
 	})
 	return func() {
 		free()

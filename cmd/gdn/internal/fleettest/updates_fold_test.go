@@ -287,6 +287,12 @@ func TestEditsWhileNoFoldIsPossible(t *testing.T) {
 }
 
 func TestRestoreBetweenAnUpdateAndItsFold(t *testing.T) {
+	for _, untilRecovery := range []time.Duration{20 * time.Second, 2 * untilFolded} {
+		t.Run(untilRecovery.String(), func(t *testing.T) { restoreBeforeAFold(t, untilRecovery) })
+	}
+}
+
+func restoreBeforeAFold(t *testing.T, untilRecovery time.Duration) {
 	simulate(t, func(t *testing.T) {
 		var cfg controlhost.ControlConfig
 		f := startKeyedFleet(t, 1, rig.WithControl(func(c *controlhost.ControlConfig) { cfg = *c }))
@@ -299,7 +305,7 @@ func TestRestoreBetweenAnUpdateAndItsFold(t *testing.T) {
 		version := f.Nodes[0].Status().Version
 
 		restore()
-		elapse(2 * untilFolded)
+		elapse(untilRecovery)
 		if now := f.Nodes[0].Status().Version; now != version {
 			t.Errorf("v%d was published before the recovery", now)
 		}
