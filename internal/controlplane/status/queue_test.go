@@ -23,7 +23,7 @@ func TestManualListsTheReasonsForWaiting(t *testing.T) {
 		listed = append(listed, strings.Trim(code, "`"))
 	}
 	// A change shows these reasons, but the metrics have no label for them.
-	want := append(WaitReasons(), change.CodeRolloutOpen, change.CodeUpdateDelayed, "cohort_unreachable")
+	want := append(WaitReasons(), change.CodeRolloutOpen, change.CodeUpdateDelayed, change.CodeUpdateLogged, "cohort_unreachable")
 	slices.Sort(listed)
 	slices.Sort(want)
 	if !slices.Equal(listed, want) {
