@@ -4,6 +4,7 @@ import (
 	"database/sql"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -41,7 +42,11 @@ func checkQueue(g gdn, r release, database string) {
 
 	g.serve(database)
 	for command, want := range decode[object](t, readFile(t, g.dir, "outputs.json")) {
-		check(t, contains(command, decode[any](t, g.run(command+" --json")), want))
+		got := decode[any](t, g.run(command+" --json"))
+		if command == "record list example.com" && r.atLeast(fourthRelease) {
+			got = withoutLoggedRecord(t, got.([]any))
+		}
+		check(t, contains(command, got, want))
 	}
 
 	// Nodes send their keys back to a control plane that lacks them. So the first node to connect
@@ -54,9 +59,11 @@ func checkQueue(g gdn, r release, database string) {
 	expectFilesAndUpdate(b)
 
 	a = g.startNode("a")
-	waiting := decode[[]any](t, g.run("change list --open --json"))
-	if len(waiting) != len(waitingNames)+1 {
-		t.Fatalf("want the released changes and the new update behind the freeze, got %v", waiting)
+	waiting := decode[[]object](t, g.run("change list --open --json"))
+	// A fold can take the updates at any time.
+	waiting = slices.DeleteFunc(waiting, func(c object) bool { return c["message"] == "dynamic update" })
+	if len(waiting) != len(waitingNames)-1 {
+		t.Fatalf("want the released changes of people behind the freeze, got %v", waiting)
 	}
 	g.run("change resume")
 	for _, n := range []node{a, b} {
@@ -66,6 +73,15 @@ func checkQueue(g gdn, r release, database string) {
 		n.expectSigned(t, "new.dyn.example.com", dnskey)
 		expectFilesAndUpdate(n)
 	}
+}
+
+// withoutLoggedRecord removes the record that a release served during the freeze, but did not list yet.
+func withoutLoggedRecord(t testing.TB, records []any) []any {
+	at := slices.IndexFunc(records, func(r any) bool { return r.(object)["name"] == "waiting.dyn.example.com" })
+	if at < 0 {
+		t.Fatalf("the logged update is not listed in %v", records)
+	}
+	return slices.Delete(records, at, at+1)
 }
 
 // renewSQLiteChanges dates the waiting changes to the present, because they expire after a day.
