@@ -40,7 +40,7 @@ func (s *server) newClient(from string) *http.Client {
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}
 	return &http.Client{
 		Timeout: time.Minute,
-		Transport: &http.Transport{
+		Transport: tracingTransport{trace: &s.trace, client: from, Transport: &http.Transport{
 			// The default post-quantum key exchange costs more CPU time, and no case depends on it.
 			TLSClientConfig:   &tls.Config{RootCAs: s.roots, CurvePreferences: []tls.CurveID{tls.X25519}},
 			ForceAttemptHTTP2: true,
@@ -50,7 +50,7 @@ func (s *server) newClient(from string) *http.Client {
 				}
 				return dialer.DialContext(ctx, network, s.http)
 			},
-		},
+		}},
 	}
 }
 

@@ -96,6 +96,10 @@ func TestIntegrationRealDrills(t *testing.T) {
 				d.server = startServer(t, binary, origins)
 				d.publishSite()
 			})
+			if *unguarded && *traceDir != "" {
+				d.recordTrace()
+				return
+			}
 			if *unguarded {
 				d.checkCase()
 				return

@@ -36,6 +36,7 @@ type server struct {
 	site         *origin // serves the site before the change
 	// transcript receives every command with its output, and every failed visit.
 	transcript *log.Logger
+	trace      trace
 }
 
 func startServer(t *testing.T, binary string, origins *origins, flags ...string) *server {
