@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	"github.com/guardyn-edge/guardyn/control"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 )
 
 var _ control.EvidenceStore = (*DB)(nil)
@@ -26,7 +25,7 @@ func (q querier) insertObservation(ctx context.Context, o *control.Observation, 
 		return nil
 	}
 	_, err := q.exec(ctx, `INSERT INTO edge.observation (id, created_at, terms, preview) VALUES ($1, $2, $3, $4)`,
-		o.ID, timeArg(o.CreatedAt), observationColumn(o), preview)
+		o.ID, timeArg(o.CreatedAt), jsonColumn{o}, preview)
 	return err
 }
 
@@ -44,12 +43,10 @@ func (db *DB) DeletePreview(ctx context.Context, id string) error {
 	})
 }
 
-func observationColumn(o *control.Observation) jsonColumn { return jsonColumn{rollout.StoredForm(o)} }
-
 const observationColumns = `terms, id, created_at, open`
 
 func observationFields(o *control.Observation) []any {
-	return []any{observationColumn(o), &o.ID, timeColumn{&o.CreatedAt}, &o.Open}
+	return []any{jsonColumn{o}, &o.ID, timeColumn{&o.CreatedAt}, &o.Open}
 }
 
 // Observation implements control.EvidenceStore.
@@ -98,7 +95,7 @@ func (db *DB) UpdateObservation(ctx context.Context, id string, change func(*con
 		}
 		change(&o, &results)
 		_, err = q.exec(ctx, `UPDATE edge.observation SET open = $1, terms = $2, results = $3, preview = CASE WHEN $4 THEN preview ELSE '' END WHERE id = $5`,
-			o.Open, observationColumn(&o), jsonColumn{&results}, o.Preview, id)
+			o.Open, jsonColumn{&o}, jsonColumn{&results}, o.Preview, id)
 		if err == nil && o.Event != nil {
 			err = q.queueEvent(ctx, *o.Event)
 		}

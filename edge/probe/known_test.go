@@ -70,6 +70,15 @@ func rejecting(status int, matches func(call) bool) func(*world) {
 	return func(w *world) { w.origin = failing(response{status: status}, matches) }
 }
 
+// asBefore makes the old origin fail like the new one.
+func asBefore(prepare func(*world)) func(*world) {
+	return func(w *world) {
+		prepare(w)
+		origin := w.origin
+		w.origin = func(c call, _ bool) response { return origin(c, true) }
+	}
+}
+
 // readingInbox lets the editors read a page with their credentials. After the change, the requests that
 // match get the status.
 func readingInbox(status int, matches func(call) bool) func(*world) {
@@ -147,23 +156,15 @@ func TestKnownFailuresAfterARestart(t *testing.T) {
 			})
 		}, evidence.RepeatedCORS},
 
-		"nothing fails":                      {nil, func(*world) {}, ""},
-		"some sessions have expired":         {nil, readingInbox(302, everyOther(inbox)), ""},
-		"editors have conflicts":             {nil, sendingWeakTags(`"1"`), ""},
-		"some uploads are invalid":           {nil, rejecting(400, everyOther(upload)), ""},
-		"a release has dropped a script":     {nil, rejecting(404, func(c call) bool { return c.path == "/static/app.js" }), ""},
-		"some files are gone":                {nil, rejecting(404, everyOther(upload)), ""},
-		"passwords are wrong":                {nil, rejecting(401, func(c call) bool { return c.path == "/login" }), ""},
-		"the origin has always named itself": {nil, locating("http://127.0.0.2:80/files/1", "http://127.0.0.3:80/files/1"), ""},
-		"uploads are larger than ever": {nil, func(w *world) {
-			rejecting(413, everyOther(upload))(w)
-			w.edit(upload, func(changed bool, r *traffic.Request) http.Header {
-				if changed {
-					r.ContentLength = 2 * uploadSize
-				}
-				return nil
-			})
-		}, ""},
+		"nothing fails":                           {nil, func(*world) {}, ""},
+		"some sessions have expired":              {nil, readingInbox(302, func(c call) bool { return inbox(c) && c.client != address(1<<16) }), ""},
+		"editors have conflicts":                  {nil, asBefore(sendingWeakTags(`"1"`)), ""},
+		"some uploads are invalid":                {nil, asBefore(rejecting(400, everyOther(upload))), ""},
+		"a release has dropped a script":          {nil, rejecting(404, func(c call) bool { return c.path == "/static/app.js" }), ""},
+		"some files are gone":                     {nil, asBefore(rejecting(404, everyOther(upload))), ""},
+		"passwords are wrong":                     {nil, rejecting(401, func(c call) bool { return c.path == "/login" }), ""},
+		"the origin has always named itself":      {nil, locating("http://127.0.0.2:80/files/1", "http://127.0.0.3:80/files/1"), ""},
+		"some uploads have always been too large": {nil, asBefore(rejecting(413, everyOther(upload))), ""},
 		"the old origin has lost the page too": {nil, func(w *world) {
 			lostAt := w.now.Add(2 * time.Minute)
 			w.origin = func(c call, _ bool) response {

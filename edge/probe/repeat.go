@@ -32,7 +32,7 @@ const (
 )
 
 // repeatKey identifies a kind of failure. All steps of latency share one.
-type repeatKey struct{ zone, host, group, key string }
+type repeatKey struct{ zone, host, group, variant, key string }
 
 type repetition struct {
 	running  bool
@@ -105,7 +105,7 @@ func (s *session) repeatFailures(ctx context.Context, subjects []evidence.Traffi
 		for _, rise := range evidence.Rises(subject, s.margin()) {
 			counts, trends := &subject.After, subject.Trends
 			for i := range subject.Groups {
-				if g := &subject.Groups[i]; g.Name == rise.Group {
+				if g := &subject.Groups[i]; g.Name == rise.Group && g.Variant == rise.Variant {
 					counts, trends = &g.After, g.Trends
 				}
 			}
@@ -126,7 +126,7 @@ func (s *session) mayRepeat(host string) bool {
 func (s *session) repeat(
 	ctx context.Context, subject *evidence.TrafficSubject, rise evidence.Rise, blamed uint64, now time.Time,
 ) (_ verdict.Proportion, pending bool) {
-	p, key := &s.repeater, repeatKey{subject.Zone, subject.Host, rise.Group, rise.Key}
+	p, key := &s.repeater, repeatKey{subject.Zone, subject.Host, rise.Group, rise.Variant, rise.Key}
 	if rise.Signal == evidence.Latency {
 		key.key = string(rise.Signal)
 	}

@@ -200,8 +200,14 @@ func (w *world) serve(c call) {
 	got := response{status: d.Status}
 	if d.Outcome == decision.Forward {
 		got = w.respond(c, n.live == n.next)
+		v.Responded(w.now.Add(got.wait))
 	}
-	traffic.InspectResponse(&v, z, got.status, sample.Header, replyHeader)
+	if traffic.NeedsEnding(&v, got.status) {
+		traffic.ReportEnding(&v, &traffic.Ending{
+			Request: &http.Request{Method: c.method, Header: sample.Header}, Client: c.client, Decision: &d,
+			Status: got.status, Header: replyHeader, At: w.now,
+		})
+	}
 	v.End(got.status, w.now.Add(got.wait))
 }
 
@@ -224,6 +230,10 @@ func (w *world) publish() *world {
 	for range 2 * time.Minute / step {
 		w.step()
 	}
+	return w.switchNodes()
+}
+
+func (w *world) switchNodes() *world {
 	for _, n := range w.nodes {
 		if w.restarts {
 			w.restart(n)

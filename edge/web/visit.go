@@ -68,16 +68,13 @@ func (x *exchange) endVisit(end time.Time) {
 	if traffic.NeedsEnding(&x.visit, status) {
 		traffic.ReportEnding(&x.visit, x.ending(status, end))
 	}
-	if traffic.NeedsInspection(&x.visit) {
-		traffic.InspectResponse(&x.visit, x.zone, status, x.r.Header, x.w.Header())
-	}
 	x.visit.End(status, end)
 }
 
 func (x *exchange) ending(status int, at time.Time) *traffic.Ending {
 	e := &traffic.Ending{
 		Request: x.r, Scheme: x.rule.Scheme, Client: x.rule.Client, Decision: &x.decision,
-		Status: status, Location: x.w.Header().Get("Location"), At: at,
+		Status: status, Header: x.w.Header(), At: at,
 	}
 	if e.Scheme == "" { // the request ended before the rules ran
 		e.Scheme, e.Client = x.scheme, x.peerOf()

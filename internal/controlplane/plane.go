@@ -386,8 +386,6 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 		p.surveyor.Regressions = regressions
 		p.fleet.Problems.OnReport(regressions.Announce)
 		p.fleet.Problems.JudgeOpenings(regressions.HasConsent)
-		p.fleet.Problems.AddRegressions(p.rollout.Bakes.Regressions)
-		p.rollout.Bakes.OnRegression(regressions.EventForBake)
 	}
 	if p.observer != nil {
 		statusConfig.Delegations = p.observer

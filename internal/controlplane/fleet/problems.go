@@ -42,9 +42,7 @@ type Problems struct {
 	// acknowledged holds the last results of acknowledgedProblems. They must not be modified.
 	acknowledged atomic.Pointer[map[ackedFaults]problem.Report]
 	// sources find the problems that all nodes share.
-	sources []ProblemSource
-	// pooled, if not nil, returns the regressions that show only in the counts of all nodes.
-	pooled     func() map[zone.ID][]problem.Regression
+	sources    []ProblemSource
 	hasConsent ConsentLookup // may be nil
 	// reported, if not nil, is called with each report once it is stored.
 	reported func(context.Context, *problem.Report) error
@@ -59,9 +57,6 @@ type ProblemSource func(ctx context.Context, workspace string) ([]Problem, error
 
 // AddSource adds to the problems of List. Call it before any other method.
 func (s *Problems) AddSource(source ProblemSource) { s.sources = append(s.sources, source) }
-
-// AddRegressions adds to the regressions of List. Call it once, before any other method.
-func (s *Problems) AddRegressions(source func() map[zone.ID][]problem.Regression) { s.pooled = source }
 
 // Stored reports whether the store implements [ProblemStore], and so can save the problems that
 // nodes send.
@@ -193,11 +188,6 @@ func (s *Problems) collect(ctx context.Context, workspace string, operator bool,
 			m.incomplete = true
 		}
 		m.addNode(&nodes[i])
-	}
-	if s.pooled != nil {
-		for id, found := range s.pooled() {
-			m.zone(id).regressions = append(m.zone(id).regressions, found...)
-		}
 	}
 	var current live.Version
 	if len(m.zones) > 0 {

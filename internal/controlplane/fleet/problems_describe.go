@@ -89,7 +89,7 @@ const maxNamedHosts = 2
 func (p *Problem) Summary() string {
 	text := p.subject + ": " + p.Cause
 	switch p.Object.Kind {
-	case problem.Certificate, problem.Alias, problem.Directory, problem.DNSKeys, problem.Zone:
+	case problem.Certificate, problem.Alias, problem.Directory, problem.Requests, problem.DNSKeys, problem.Zone:
 		if p.Object.Pool == "" {
 			return text // the object is named after its host
 		}

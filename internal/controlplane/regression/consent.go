@@ -16,6 +16,9 @@ func accepts(e *timeline.Entry, r *problem.Regression) bool {
 	if !wasSafe(e) {
 		return false
 	}
+	if isUnusable := r.Status != 0 && r.Status < http.StatusBadRequest; isUnusable {
+		return len(e.Change.Accept) > 0 // the status does not show which effect this is
+	}
 	signal := evidence.ClientErrors
 	if r.Status >= http.StatusInternalServerError {
 		signal = evidence.ServerErrors

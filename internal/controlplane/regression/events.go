@@ -2,7 +2,6 @@ package regression
 
 import (
 	"context"
-	"slices"
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
@@ -37,9 +36,9 @@ func (s *Regressions) announce(ctx context.Context, id zone.ID, f *finding) erro
 	if f.suspects[0].State == change.OnTrial {
 		return nil
 	}
-	e, err := s.newEvent(ctx, id, f, s.rollout.Bakes.Announced(id))
-	if e == nil || err != nil {
-		return err
+	e := s.newEvent(id, f)
+	if e == nil {
+		return nil
 	}
 	if err := s.events.QueueEvent(ctx, *e); err != nil {
 		return err
@@ -53,46 +52,21 @@ func (s *Regressions) announce(ctx context.Context, id zone.ID, f *finding) erro
 	return nil
 }
 
-// EventForBake implements rollout.EventMaker. A change that a node reports has its event already.
-func (s *Regressions) EventForBake(ctx context.Context, id zone.ID, r problem.Regression) (*rollout.RolloutEvent, error) {
-	if !s.rollout.SendsEvents() {
-		return nil, nil
-	}
-	found, err := s.find(ctx, id, []problem.Regression{r})
-	if len(found) == 0 || err != nil {
-		return nil, err
-	}
-	nodes, err := s.problems.Nodes(ctx, "")
-	if err != nil {
-		return nil, err
-	}
-	var reported []problem.Regression
-	for _, n := range nodes {
-		reported = append(reported, n.Zones[string(id)].Regressions...)
-	}
-	return s.newEvent(ctx, id, &found[0], reported)
-}
-
-// newEvent returns the event for f. It returns nil if this process has queued one for the same change, or
-// if that change is named by one of the regressions that were announced in another way.
-func (s *Regressions) newEvent(ctx context.Context, id zone.ID, f *finding, announced []problem.Regression) (*rollout.RolloutEvent, error) {
+// newEvent returns the event for f. It returns nil if this process has queued one for the same change.
+func (s *Regressions) newEvent(id zone.ID, f *finding) *rollout.RolloutEvent {
 	suspect := f.suspects[0]
 	failure := f.failure(id)
 	s.mu.Lock()
 	known := s.announced[failure.EventID]
 	s.mu.Unlock()
 	if known {
-		return nil, nil
-	}
-	others, err := s.find(ctx, id, announced)
-	if err != nil || slices.ContainsFunc(others, func(other finding) bool { return other.suspects[0].ID == suspect.ID }) {
-		return nil, err
+		return nil
 	}
 	s.remember(failure)
 	return &rollout.RolloutEvent{ID: failure.EventID, Type: "change.failing", Timestamp: s.clock.Now().UTC(), Data: rollout.RolloutOutcome{
 		Rollout: barrier.RolloutID(suspect.ID), Kind: kindOf(suspect), Version: suspect.Version, Generation: suspect.Position.Generation,
 		Message: suspect.Message, ProposedBy: suspect.Author, ReasonCode: string(problem.FailingAfterChange), Reason: failure.Warning.Message,
-	}}, nil
+	}}
 }
 
 func kindOf(e *timeline.Entry) string {

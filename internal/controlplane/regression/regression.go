@@ -1,5 +1,5 @@
 // Package regression tells users about requests that used to succeed and fail since a change, and
-// how to undo that change. Nodes and bakes find these requests. Nothing here undoes anything.
+// how to undo that change. Nodes find these requests. Nothing here undoes anything.
 package regression
 
 import (
@@ -79,12 +79,6 @@ func (s *Regressions) find(ctx context.Context, id zone.ID, reported []problem.R
 			found = merge(found, finding{r, suspects})
 		}
 	}
-	// A node describes the failures of a host more precisely than a bake.
-	byNode := map[string]bool{}
-	for _, f := range found {
-		byNode[f.Host] = byNode[f.Host] || !f.FromBake
-	}
-	found = slices.DeleteFunc(found, func(f finding) bool { return f.FromBake && byNode[f.Host] })
 	slices.SortFunc(found, func(a, b finding) int { return a.Compare(b.Regression) })
 	return found[:min(len(found), maxWarnings)], nil
 }
@@ -93,7 +87,7 @@ func (s *Regressions) find(ctx context.Context, id zone.ID, reported []problem.R
 func merge(found []finding, f finding) []finding {
 	i := slices.IndexFunc(found, func(known finding) bool {
 		sameRequests := known.WholeHost == f.WholeHost && (f.WholeHost || known.Group == f.Group)
-		return known.Host == f.Host && known.FromBake == f.FromBake && sameRequests && known.suspects[0].ID == f.suspects[0].ID
+		return known.Host == f.Host && sameRequests && known.suspects[0].ID == f.suspects[0].ID
 	})
 	if i < 0 {
 		return append(found, f)
@@ -143,7 +137,7 @@ func (s *Regressions) suspectsOf(ctx context.Context, key suspectKey) ([]*timeli
 	return entries, nil
 }
 
-// Warnings describes the regressions that nodes and bakes report, by zone. They name no node and no author.
+// Warnings describes the regressions that nodes report, by zone. They name no node and no author.
 func (s *Regressions) Warnings(ctx context.Context, reported map[zone.ID][]problem.Regression) (map[zone.ID][]model.Problem, error) {
 	warnings := map[zone.ID][]model.Problem{}
 	for id, all := range reported {

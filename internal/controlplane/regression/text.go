@@ -29,10 +29,7 @@ func (f *finding) warning() model.Problem {
 func (f *finding) cause() string {
 	var b strings.Builder
 	requests, example := f.Group+" requests", ""
-	switch {
-	case f.FromBake:
-		requests, example = "requests", ""
-	case f.WholeHost:
+	if f.WholeHost {
 		requests, example = "requests", ", such as "+f.Group
 	}
 	fmt.Fprintf(&b, "%s: %d of %d %s %s since %s%s", f.Host, f.Failed, f.Requests, requests, f.outcome(), f.Since.Format(time.RFC3339), example)
@@ -56,10 +53,10 @@ func (f *finding) cause() string {
 
 func (f *finding) outcome() string {
 	switch {
-	case f.FromBake:
-		return "have failed"
 	case f.Status == 0:
 		return "have looped in redirects"
+	case f.Status < http.StatusBadRequest:
+		return fmt.Sprintf("have got a %d response that the client cannot use", f.Status)
 	case f.Status == statusAbandoned:
 		return "have been abandoned by the client"
 	case f.Cause == "" || f.Cause == f.Host:

@@ -33,23 +33,21 @@ const (
 // bake. Every control plane runs one. A zone is still rolled back only once, because the change
 // that rolls it back has an idempotency key.
 type Bakes struct {
-	store     Store
-	cohort    model.Cohort // may be nil
-	clock     *model.Clock
-	log       *slog.Logger
-	state     *live.State
-	versions  *live.Versions
-	slots     Slots
-	evidence  *Evidence
-	previews  *Previews
-	queue     Submitter
-	changes   ChangeReader // may be nil
-	events    *events
-	makeEvent EventMaker // may be nil
+	store    Store
+	cohort   model.Cohort // may be nil
+	clock    *model.Clock
+	log      *slog.Logger
+	state    *live.State
+	versions *live.Versions
+	slots    Slots
+	evidence *Evidence
+	previews *Previews
+	queue    Submitter
+	changes  ChangeReader // may be nil
+	events   *events
 
-	wake        chan struct{}
-	warnings    atomic.Pointer[map[zone.ID]model.Problem]
-	regressions atomic.Pointer[bakeRegressions]
+	wake     chan struct{}
+	warnings atomic.Pointer[map[zone.ID]model.Problem]
 
 	// Only Run uses these.
 	cache      map[string]*bake // by rollout ID
@@ -173,7 +171,6 @@ func (b *Bakes) step(ctx context.Context, open []Observation) error {
 		}
 	}
 	b.warnings.Store(&warnings)
-	b.collectRegressions(open)
 	return errors.Join(errs...)
 }
 
@@ -281,9 +278,7 @@ func (b *Bakes) watch(ctx context.Context, o *observed, state *bake) error {
 	}
 	late := !o.Terms.Done && slices.ContainsFunc(o.members, func(m evidence.Member) bool { return m.Late })
 	state.warn(o.rollout.Version, &o.stored, late)
-	// A failure to warn must not hold up a rollback.
-	warned := b.followRises(ctx, o, state)
-	return errors.Join(warned, b.proceed(ctx, o, state, late))
+	return b.proceed(ctx, o, state, late)
 }
 
 // proceed rolls back, ends the bake, or sets when to evaluate it again.

@@ -24,11 +24,8 @@ type bakedZone struct {
 	from  string         // the hash of the zone before the change
 	seen  *zone.Zone     // the live zone that was last compared
 
-	removed   bool // the change removed the zone
-	announced bool // this process has dealt with the event for its rise in failures
-
+	removed  bool // the change removed the zone
 	stopped  bool // the change has been replaced at some time
-	amended  bool // the zone has changed again
 	replaced bool // a rollback would find nothing to undo
 	undone   bool // the change was replaced by the zone's earlier content
 	dnsOnly  bool // a rollback would undo nothing that can affect HTTP, although the change could
@@ -49,8 +46,7 @@ func (z *bakedZone) follow(live *zone.Zone) {
 	previous := z.seen
 	z.seen, z.replaced, z.undone, z.dnsOnly = live, false, false, false
 	z.remaining = ""
-	z.amended = hash != z.hash
-	if !z.amended {
+	if hash == z.hash {
 		return
 	}
 	if z.stopped {
@@ -181,6 +177,16 @@ func (b *Bakes) WarningsOf(id zone.ID) []model.Problem {
 	if all := b.warnings.Load(); all != nil {
 		if w, ok := (*all)[id]; ok {
 			return []model.Problem{w}
+		}
+	}
+	return nil
+}
+
+// published returns the zone of a name that the baking version has, or nil.
+func (s *bake) published(name string) *bakedZone {
+	for _, z := range s.zones[name] {
+		if !z.removed {
+			return z
 		}
 	}
 	return nil

@@ -48,20 +48,8 @@ type Observation struct {
 	// Base is the version that was live before the rollout.
 	Base uint64 `json:"base,omitzero"`
 
-	rises *bakeRises // nil unless failures have risen during the bake
 	// Event, if a change sets it, is queued in the transaction of UpdateObservation.
 	Event *RolloutEvent `json:"-"`
-}
-
-// StoredForm returns a value whose JSON is the stored form of o, and that decodes into o. That has more
-// than the fields which package control has released.
-func StoredForm(o *Observation) any {
-	return &storedObservation{o, &o.rises}
-}
-
-type storedObservation struct {
-	*Observation `json:",inline"`
-	Rises        **bakeRises `json:"rises,omitempty"`
 }
 
 // EvidenceReport is a stored report.

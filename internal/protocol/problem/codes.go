@@ -42,6 +42,7 @@ const (
 	NotRenewed        Code = "certificate_not_renewed"
 	Outdated          Code = "certificate_outdated"
 	CheckFailed       Code = "check_failed"
+	RequestsFailing   Code = "requests_failing"
 	URLOpened         Code = "url_opened"
 )
 

@@ -224,6 +224,10 @@ var ofOtherObjects = []Declaration{{
 	Code: URLOpened, Severity: Failing, Subject: Check, Cause: "A URL that was refused is served to anyone since a change, and nobody accepted that.",
 	Fixes: fixes{{Text: "protect the URL or undo the change; if it is meant to be public, declare a check for it", Action: remedy.EditSettings, Command: "gdn check list {zone}"}},
 }, {
+	Code: RequestsFailing, Severity: Failing, Subject: Requests, Cause: "Requests that used to succeed keep getting 5xx from the server, and no change explains that.",
+	Fixes:   readFailures("read the server's log, and look for a recent release of the application"),
+	Follows: hostFailures, Within: SameHost,
+}, {
 	Code: CheckFailed, Severity: Failing, Subject: Check, Cause: "A declared check fails.",
 	Fixes:   fixes{{Text: "repair what the check tests, or correct or remove the check", Action: remedy.EditSettings, Command: "gdn check list {zone}"}},
 	Follows: hostFailures, Within: SameHost,

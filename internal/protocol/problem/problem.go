@@ -22,6 +22,7 @@ const (
 	Function    Kind = "function"
 	Directory   Kind = "directory"
 	Check       Kind = "check"
+	Requests    Kind = "requests"
 	DNSKeys     Kind = "dns_keys"
 	TSIGKey     Kind = "tsig_key"
 	Secondary   Kind = "secondary"
@@ -33,14 +34,14 @@ const (
 
 // Kinds lists the kinds that nodes report.
 func Kinds() []Kind {
-	return []Kind{Origin, AuthService, HealthCheck, Alias, Certificate, Function, Directory, Check}
+	return []Kind{Origin, AuthService, HealthCheck, Alias, Certificate, Function, Directory, Check, Requests}
 }
 
 // Object identifies a part of a zone.
 type Object struct {
-	Kind Kind   `json:"kind" doc:"origin, auth_service, health_check, alias, certificate, function, directory, check, dns_keys or secondary."`
+	Kind Kind   `json:"kind" doc:"origin, auth_service, health_check, alias, certificate, function, directory, check, requests, dns_keys or secondary."`
 	Pool string `json:"pool,omitempty" doc:"The pool that the object belongs to, if any."`
-	Name string `json:"name,omitempty" doc:"The name of the origin, alias, TLS host, function or check, the host and prefix of a directory, or the address of a proxied record's origin."`
+	Name string `json:"name,omitempty" doc:"The name of the origin, alias, TLS host, function or check, the host and prefix of a directory, the method, host and path group of requests, or the address of a proxied record's origin."`
 }
 
 // String names the object, as in "origin app/a".
@@ -56,6 +57,8 @@ func (o Object) String() string {
 		return "origin " + name
 	case o.Kind == Directory:
 		return "files of " + name
+	case o.Kind == Requests:
+		return name
 	case o.Kind == DNSKeys:
 		return "DNS keys of " + name
 	case o.Kind == TSIGKey:

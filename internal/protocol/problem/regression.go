@@ -2,6 +2,8 @@ package problem
 
 import (
 	"cmp"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
@@ -30,10 +32,15 @@ type Regression struct {
 	OneAddress   bool      `json:"one_address,omitzero" doc:"Whether all failed requests came from one address."`
 
 	Swaps [MaxSwaps]Swap `json:"swaps" doc:"The changes that can be the cause, newest first. Unused entries are empty."`
+}
 
-	// FromBake means that a bake has found the failures in the counts of all nodes. Group and Status are
-	// then unknown, and the counts start with the change.
-	FromBake bool `json:"-"`
+// OfRequests returns the problem of a regression that names no change.
+func OfRequests(r Regression) Problem {
+	method, path, _ := strings.Cut(r.Group, " ")
+	return Problem{
+		Object: Object{Kind: Requests, Name: method + " " + r.Host + path}, Code: RequestsFailing, Host: r.Host, Since: r.Since,
+		Cause: fmt.Sprintf("%d of %d sampled requests have failed with %d (before: %d of %d)", r.Failed, r.Requests, r.Status, r.FailedBefore, r.Before),
+	}
 }
 
 // Swap is a node's switch from one configuration to another. It may skip generations.

@@ -92,7 +92,7 @@ type pooled struct {
 	own     TrafficCounts // baseline: the switched nodes' counts before they switched
 	nodes   []nodeSubject // the switched nodes
 	courses courses
-	groups  map[string]*pooledGroup
+	groups  []*pooledGroup // by name and variant
 }
 
 type nodeSubject struct {
@@ -119,7 +119,6 @@ func Assess(c Criteria, members []Member) *HealthAssessment {
 	for _, s := range a.subjects {
 		a.evaluate(s)
 		a.observe(s)
-		a.noteCourse(s)
 	}
 	a.noteUntestedZones()
 	a.addNodeFindings(members)
@@ -156,7 +155,7 @@ func (a *assessor) add(m *Member) {
 		}
 		p := a.index[[2]string{s.Zone, s.Host}]
 		if p == nil {
-			p = &pooled{TrafficSubject: TrafficSubject{Zone: s.Zone, Host: s.Host}, courses: courses{}, groups: map[string]*pooledGroup{}}
+			p = &pooled{TrafficSubject: TrafficSubject{Zone: s.Zone, Host: s.Host}, courses: courses{}}
 			a.index[[2]string{s.Zone, s.Host}], a.subjects = p, append(a.subjects, p)
 		}
 		p.HTTPChanged, p.TLSChanged = p.HTTPChanged || s.HTTPChanged, p.TLSChanged || s.TLSChanged

@@ -21,6 +21,14 @@ const (
 	HandshakeFailures Signal = "handshake_failures"
 )
 
+// Signals for responses that have a good status, and that clients cannot use.
+const (
+	OriginLocation Signal = "origin_location"
+	RepeatedCORS   Signal = "repeated_cors"
+	UnaskedPage    Signal = "unasked_page"
+	NotUpgraded    Signal = "not_upgraded"
+)
+
 // Signals for decisions that the previous configuration would not have made.
 const (
 	Blocked     Signal = "blocked"

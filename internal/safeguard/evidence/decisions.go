@@ -120,5 +120,5 @@ func compareDecisions(t verdict.Test, signal Signal, changed verdict.Proportion,
 	}
 	// Also require total failures to rise. Blocking requests that the origin already rejected does
 	// not raise them.
-	return min(t.Compare(verdict.Proportion{Total: changed.Total}, changed), t.Compare(before.PresumeHealthy(), after))
+	return min(t.Compare(verdict.Proportion{Total: changed.Total}, changed), t.Failing(before, after))
 }

@@ -1,107 +1,210 @@
 package evidence
 
 import (
+	"cmp"
 	"fmt"
-	"maps"
 	"slices"
+	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
 )
 
-// MaxGroups limits the path groups of a host.
-const MaxGroups = 32
+// This file evaluates each kind of request by itself, which finds the failures that are too small a part of
+// a host's traffic to stand out there.
 
-// TrafficGroup holds the counts of the requests with one method and path group.
+const (
+	// MaxGroups limits the kinds of request of a host.
+	MaxGroups = 48
+	// undoShare is verdict.Test.Share for an undo. Fewer failures may come from old links.
+	undoShare = 0.2
+)
+
+// TrafficGroup holds the counts of one kind of request.
 type TrafficGroup struct {
-	Name string `json:"name"` // such as "POST /checkout"
-	// Before counts the node's samples from before the vote.
+	Name    string `json:"name"` // such as "POST /checkout"
+	Variant string `json:"variant,omitempty" doc:"anonymous, cookie or token, followed by websocket for a handshake. Older nodes count all of these together."`
+	// Before holds the usual outcomes. Its Blame counts the unusable responses among them as Examined.
 	Before TrafficCounts    `json:"before,omitzero"`
 	After  TrafficCounts    `json:"after,omitzero"`
 	Trends map[string]Trend `json:"trends,omitempty"`
 }
 
-// pooledGroup is a group with the counts of all nodes.
+// pooledGroup is a kind of request with the counts of all nodes.
 type pooledGroup struct {
+	name, variant string
 	before, after TrafficCounts
 	courses       courses
 }
 
+// listedVariant is the variant of the result of listedGroup.
+const listedVariant = "listed"
+
+// listedGroup returns, as a kind of its own, the failures that an older node reports for requests that
+// its list shows to have worked. Such a node has no baseline for them.
+func listedGroup(g *TrafficGroup) (listed TrafficGroup, ok bool) {
+	listed = TrafficGroup{Name: g.Name, Variant: listedVariant, Trends: map[string]Trend{}}
+	listed.Before = TrafficCounts{Requests: max(g.Before.Requests, thinBaseline), ClientErrors: g.Before.ClientErrors}
+	listed.After = TrafficCounts{Requests: g.After.Requests, Blame: map[string]Blame{}}
+	for known, blame := range g.After.Blame {
+		if key, isKnown := strings.CutPrefix(known, "known "); isKnown {
+			listed.After.Blame[key], listed.Trends[key] = blame, g.Trends[known]
+		}
+	}
+	return listed, len(listed.Trends) > 0
+}
+
 func (s *pooled) addGroups(groups []TrafficGroup, m *Member) {
 	for _, g := range limit(groups, MaxGroups) {
-		p := s.groups[g.Name]
-		if p == nil {
-			p = &pooledGroup{courses: courses{}}
-			s.groups[g.Name] = p
+		s.addGroup(&g, m)
+		if g.Variant != "" {
+			continue
 		}
-		p.before.Add(&g.Before)
-		if m.Report.Switched {
-			p.after.Add(&g.After)
-			p.courses.add(g.Trends, m.ReportedAt)
+		if listed, ok := listedGroup(&g); ok {
+			s.addGroup(&listed, m)
 		}
 	}
 }
 
-// groupFinding returns a finding about the group's counts, without a verdict.
-func (s *pooled) groupFinding(m *measure, name string) HealthFinding {
-	g := s.groups[name]
-	f := HealthFinding{Signal: m.signal, Zone: s.Zone, Host: s.Host, Baseline: m.of(&g.before), Trial: m.of(&g.after)}
-	f.Effect = m.effect(&f, &g.after, name, g.courses[m.key].example, verdict.Proportion{Failed: f.Trial.Failed, Total: s.After.Requests}.Rate())
+func (s *pooled) addGroup(g *TrafficGroup, m *Member) {
+	i, found := slices.BinarySearchFunc(s.groups, g, func(p *pooledGroup, g *TrafficGroup) int {
+		return cmp.Or(cmp.Compare(p.name, g.Name), cmp.Compare(p.variant, g.Variant))
+	})
+	if !found {
+		s.groups = slices.Insert(s.groups, i, &pooledGroup{name: g.Name, variant: g.Variant, courses: courses{}})
+	}
+	p := s.groups[i]
+	p.before.Add(&g.Before)
+	if m.Report.Switched {
+		p.after.Add(&g.After)
+		p.courses.add(g.Trends, m.ReportedAt)
+	}
+}
+
+// failures returns the failures under a key that are evidence, among all requests since the change.
+func (g *pooledGroup) failures(key string) verdict.Proportion {
+	blame := g.after.Blame[key]
+	return blame.weigh(verdict.Proportion{Total: g.after.Requests})
+}
+
+// usual returns the failures of a kind before the change.
+func (m *measure) usual(before *TrafficCounts) verdict.Proportion {
+	if m.unusable {
+		return verdict.Proportion{Failed: before.Blame[m.key].Examined, Total: before.Requests}
+	}
+	return m.of(before)
+}
+
+// groupFinding returns a finding about the kind's counts, without a verdict.
+func (s *pooled) groupFinding(m *measure, g *pooledGroup) HealthFinding {
+	f := HealthFinding{Signal: m.signal, Zone: s.Zone, Host: s.Host, Baseline: m.usual(&g.before), Trial: g.failures(m.key)}
+	f.Effect = m.effect(&f, &g.after, g.name, g.courses[m.key].example, verdict.Proportion{Failed: f.Trial.Failed, Total: s.After.Requests}.Rate())
 	return f
 }
 
-// attribute returns the group that has most of a host's failures, if any, and reports whether most
-// of them are in groups for which they are accepted.
-func (a *assessor) attribute(s *pooled, m *measure) (main string, accepted bool) {
+// attribute returns a kind of the path group that has most of a host's failures, or nil. It reports
+// whether most of them are in groups for which they are accepted.
+func (a *assessor) attribute(s *pooled, m *measure) (main *pooledGroup, accepted bool) {
 	if !m.byGroup {
-		return "", false
+		return nil, false
 	}
 	all, consented := m.lenient().of(&s.After).Failed, uint64(0)
-	for name, g := range s.groups {
+	byName := map[string]uint64{}
+	for _, g := range s.groups {
 		failed := m.lenient().of(&g.after).Failed
-		if 3*failed > 2*all {
-			main = name
+		if failed == 0 || g.variant == listedVariant {
+			continue
 		}
-		if _, consents := a.Consents[s.Zone]; consents && failed > 0 && a.accepts(s.groupFinding(m, name).Effect) {
+		byName[g.name] += failed
+		if 3*byName[g.name] > 2*all && main == nil {
+			main = g
+		}
+		if _, consents := a.Consents[s.Zone]; consents && a.accepts(s.groupFinding(m, g).Effect) {
 			consented += failed
 		}
 	}
 	return main, 2*consented > all
 }
 
-// compareGroups finds failures that are too small a part of a host's traffic to stand out there.
+// testOfKinds adapts a test of hosts to one of their kinds. It allows for a fixed number of kinds, so that
+// requests of one kind do not change the verdict on another.
+func testOfKinds(t verdict.Test) verdict.Test {
+	// The baseline of a kind is small, so even 5xx needs the wider margin.
+	t.Margin, t.Subjects = max(t.Margin, clientMargin), max(t.Subjects, 1)*MaxGroups
+	return t
+}
+
+// testOf returns the test for the failures of a kind since the change.
+func (a *assessor) testOf(g *pooledGroup, key string) verdict.Test {
+	t := testOfKinds(a.test)
+	// A few failures are enough only if they are of distinct clients, and an older node has not chosen them.
+	if g.variant != "" && g.after.Blame[key].Crowded == 0 && !a.Rollback {
+		t.Share = undoShare
+	}
+	return t
+}
+
+// compareGroups returns a finding for each kind that used to work, and now fails in the way of m.
 func (a *assessor) compareGroups(s *pooled, m *measure) (found []HealthFinding) {
-	t, recent := a.test, a.recentTest()
-	// The baseline of a group is small, so even 5xx needs the wider margin.
-	t.Margin, t.Subjects = max(t.Margin, clientMargin), max(t.Subjects, 1)*len(s.groups)
-	recent.Margin, recent.Subjects = t.Margin, t.Subjects
-	for _, name := range slices.Sorted(maps.Keys(s.groups)) {
-		g := s.groups[name]
+	for _, g := range s.groups {
 		blame, course := g.after.Blame[m.key], g.courses[m.key]
 		if blame.Clients == (ClientCounts{}) {
 			continue
 		}
-		baseline, trial, level := m.of(&g.before), m.of(&g.after), verdict.None
-		if baseline.Total > baseline.Failed {
-			level = t.Compare(baseline.PresumeHealthy(), trial)
+		t, f, level := a.testOf(g, m.key), s.groupFinding(m, g), verdict.None
+		if g.before.Requests > g.before.failures() {
+			level = t.Failing(f.Baseline, f.Trial)
 		}
-		// A group is too quiet for recent periods. Compare its run of failures with all before it.
-		run := course.apartFrom(s.courses[m.key]).lasting(&blame.Clients)
+		// An origin that restarts fails everything at once. Other faults can hit only some steps of a task.
+		course.inBursts = m.signal != ServerErrors
+		if !course.inBursts {
+			course = course.apartFrom(s.courses[m.key])
+		}
+		// Failures that start late are lost in the totals. Compare their run with all before it.
+		run := course.lasting(&blame.Clients)
 		earlier := verdict.Proportion{
-			Failed: baseline.Failed + minus(trial.Failed, run.Failed), Total: baseline.Total + minus(trial.Total, run.Total),
+			Failed: f.Baseline.Failed + minus(f.Trial.Failed, run.Failed), Total: f.Baseline.Total + minus(f.Trial.Total, run.Total),
 		}
-		if level < verdict.Clear && earlier.Total > earlier.Failed && recent.Compare(earlier.PresumeHealthy(), run) == verdict.Clear {
-			level, baseline, trial = verdict.Clear, earlier, run
+		if level < verdict.Clear && earlier.Total > earlier.Failed && testOfKinds(a.recentTest()).Failing(earlier, run) == verdict.Clear {
+			level, f.Baseline, f.Trial = verdict.Clear, earlier, run
 		}
-		if level == verdict.None {
+		if level == verdict.None || a.acceptsRise(&f) {
 			continue
 		}
-		f := s.groupFinding(m, name)
-		if f.Baseline, f.Trial = baseline, trial; a.acceptsRise(&f) {
-			continue
+		before := share(f.Baseline)
+		if g.variant == listedVariant {
+			before = "such requests worked"
 		}
 		f.Verdict = a.verdictOf(level)
-		f.Message = fmt.Sprintf("%s: %s: %s %s (before: %s)", s.Host, name, share(f.Trial), m.phrase, share(f.Baseline))
-		a.confirm(&f, course, t.Compare(f.Baseline.PresumeHealthy(), run) >= verdict.Likely)
+		f.Message = fmt.Sprintf("%s: %s: %s %s (before: %s)", s.Host, g.name, share(f.Trial), m.phrase, before)
+		a.confirm(&f, course, t.Failing(f.Baseline, run) >= verdict.Likely)
+		found = append(found, f)
+	}
+	return found
+}
+
+// compareRefusals is like compareGroups for a new block or rate limit. It leaves out a rule that replay
+// has seen at work, because its author was asked about that.
+func (a *assessor) compareRefusals(s *pooled, d ChangedDecision) (found []HealthFinding) {
+	isRefusal := d.Signal == Blocked || d.Signal == RateLimited
+	if !isRefusal || a.expected[[2]string{s.Zone, d.Cause}] || a.predicted(s.Zone, s.Host, d.Cause).found {
+		return nil
+	}
+	key := DecisionKey(d.Signal, d.Cause)
+	never := verdict.Proportion{}.PresumeHealthy() // the previous configuration would have refused none
+	for _, g := range s.groups {
+		failures, course := g.failures(key), g.courses[key]
+		d.Blame = g.after.Blame[key]
+		if d.Blame.Crowded > 0 || a.testOf(g, key).Failing(never, failures) < verdict.Clear {
+			continue
+		}
+		e := s.decisionEffect(&d, verdict.Proportion{Failed: failures.Failed, Total: s.After.Requests})
+		e.Example = course.example
+		if a.accepts(e) {
+			continue
+		}
+		f := HealthFinding{Verdict: verdict.Harmful, Signal: d.Signal, Zone: s.Zone, Host: s.Host, Trial: failures, Effect: e}
+		f.Message = fmt.Sprintf("%s: %s: %s %s (%s)", s.Host, g.name, share(failures), decisionPhrases[d.Signal].finding, d.Cause)
+		a.confirm(&f, course, course.lasting(&d.Blame.Clients).Failed > 0)
 		found = append(found, f)
 	}
 	return found

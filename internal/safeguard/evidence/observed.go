@@ -38,7 +38,7 @@ func (c Criteria) rose(before, after verdict.Proportion) bool {
 	if enough && steep {
 		return true
 	}
-	return verdict.Test{Margin: c.Margin}.Compare(before.PresumeHealthy(), after) >= verdict.Likely
+	return verdict.Test{Margin: c.Margin}.Failing(before, after) >= verdict.Likely
 }
 
 // observe records a rise in the failures of a host, or else in those of one of its path groups.
@@ -62,14 +62,13 @@ func (a *assessor) observe(s *pooled) {
 		a.addRise(s, fmt.Sprintf("%s TLS handshakes now fail (%s)", share(now), baselineText(was)))
 		return
 	}
-	for _, name := range slices.Sorted(maps.Keys(s.groups)) {
-		g := s.groups[name]
+	for _, g := range s.groups {
 		was, after := g.before.failureRate(), withoutUsualRefusals(g.after, &s.After)
 		usedToSucceed := was.Total > was.Failed
 		// A group has few requests, so a steep rise is often chance.
 		test := verdict.Test{Margin: max(a.Margin, clientMargin)}
-		if usedToSucceed && test.Compare(was.PresumeHealthy(), after.failureRate()) >= verdict.Suspicious {
-			a.addRise(s, name+": "+riseText(was, &after))
+		if usedToSucceed && test.Failing(was, after.failureRate()) >= verdict.Suspicious {
+			a.addRise(s, g.name+": "+riseText(was, &after))
 		}
 	}
 }
@@ -178,16 +177,16 @@ func (a *assessor) unseenGroups() (names []string) {
 		if !s.HTTPChanged {
 			continue
 		}
-		for name, g := range s.groups {
+		for _, g := range s.groups {
 			was := g.before.failureRate()
 			usedToSucceed := was.Total > was.Failed
 			if usedToSucceed && g.after.Requests == 0 {
-				names = append(names, s.Host+" "+name)
+				names = append(names, s.Host+" "+g.name)
 			}
 		}
 	}
 	slices.Sort(names)
-	return names
+	return slices.Compact(names)
 }
 
 // healthySummary says what a healthy verdict rests on, and what it leaves out.

@@ -127,9 +127,8 @@ type HealthAssessment struct {
 	// Rises rules out a healthy verdict.
 	Rises map[string][]string `json:"rises,omitempty" doc:"The failures that became more frequent, by zone, whether or not the change is blamed."`
 
-	courses   []hostCourse // see FollowRises
-	accepted  []string     // hosts whose failing probes the author has accepted
-	tolerable bool         // see Tolerable
+	accepted  []string // hosts whose failing probes the author has accepted
+	tolerable bool     // see Tolerable
 }
 
 // Excused returns the hosts whose origin also fails without the change. For each, it also returns

@@ -35,6 +35,7 @@ type measure struct {
 	margin          float64
 	key             string // in TrafficCounts.Blame
 	byGroup         bool   // path groups are evaluated too
+	unusable        bool   // only kinds of request are evaluated
 	unweighed       bool   // every blamed failure counts, whoever its client is
 	phrase, outcome string
 }
@@ -63,6 +64,17 @@ var measures = func() []measure {
 	}
 	return all
 }()
+
+var unusableMeasures = []measure{
+	unusable(OriginLocation, "responses sent the client to an internal address", "Location names an internal address"),
+	unusable(RepeatedCORS, "responses had Access-Control-Allow-Origin twice, which browsers reject", "Access-Control-Allow-Origin is repeated"),
+	unusable(UnaskedPage, "responses were HTML instead of JSON", "HTML instead of JSON"),
+	unusable(NotUpgraded, "WebSocket handshakes were not upgraded", "not upgraded to a WebSocket"),
+}
+
+func unusable(signal Signal, phrase, outcome string) measure {
+	return measure{signal: signal, key: string(signal), margin: clientMargin, unusable: true, phrase: phrase, outcome: outcome}
+}
 
 // lenient returns a variant of m for deciding whether to look closer. It must not decide on harm.
 func (m measure) lenient() *measure {
@@ -127,7 +139,7 @@ func (m *measure) compare(t verdict.Test, baseline, trial *TrafficCounts) verdic
 		return verdict.None
 	}
 	t.Margin = max(t.Margin, m.margin)
-	level := t.Compare(before.PresumeHealthy(), after)
+	level := t.Failing(before, after)
 	if level == verdict.None || m.signal == HandshakeFailures {
 		return level
 	}
@@ -160,7 +172,7 @@ func (m *measure) compare(t verdict.Test, baseline, trial *TrafficCounts) verdic
 			after.Failed += n[1]
 		}
 	}
-	return min(level, t.Compare(before.PresumeHealthy(), after))
+	return min(level, t.Failing(before, after))
 }
 
 // Alarming reports whether one node's counts suggest harm. If a node has more than MaxSubjects
@@ -177,32 +189,30 @@ func (s *TrafficSubject) Alarming(margin float64) bool {
 
 // Rise is a kind of failure that may have become more frequent on one node.
 type Rise struct {
-	Group, Key string // Group is empty for the whole host
-	Signal     Signal
-	Step       int // for Latency
+	Group, Variant string // empty for the whole host
+	Key            string
+	Signal         Signal
+	Step           int // for Latency
 }
 
 // Rises returns the failures of requests that can contribute to a finding. The node should repeat
 // some of them with the previous configuration.
 func Rises(s *TrafficSubject, margin float64) (all []Rise) {
-	t := verdict.Test{Margin: margin}
 	for i := range measures {
 		m := measures[i].lenient()
-		if _, blamed := s.Trends[m.key]; !blamed || m.signal == HandshakeFailures {
-			continue
+		rose := func(least float64, before, after *TrafficCounts) bool {
+			return verdict.Test{Margin: max(margin, least), Share: undoShare}.Failing(m.baseline(before), m.of(after)) > verdict.None
 		}
-		rose := func(t verdict.Test, before, after *TrafficCounts) bool {
-			return t.Compare(m.baseline(before).PresumeHealthy(), m.of(after)) > verdict.None
+		_, blamed := s.Trends[m.key]
+		if blamed && m.signal != HandshakeFailures && (rose(m.margin, &s.Before, &s.After) || rose(m.margin, &s.Before, &s.Recent)) {
+			all = append(all, Rise{Key: m.key, Signal: m.signal, Step: m.step})
 		}
-		if t.Margin = max(margin, m.margin); rose(t, &s.Before, &s.After) || rose(t, &s.Before, &s.Recent) {
-			all = append(all, Rise{"", m.key, m.signal, m.step})
-		}
-		for _, g := range s.Groups {
-			if trend, blamed := g.Trends[m.key]; blamed && m.byGroup &&
-				(rose(verdict.Test{Margin: max(margin, clientMargin)}, &g.Before, &g.After) || trend.failing()) {
-				all = append(all, Rise{g.Name, m.key, m.signal, 0})
+		for i := 0; m.byGroup && i < len(s.Groups); i++ {
+			g := &s.Groups[i]
+			if trend, blamed := g.Trends[m.key]; blamed && (rose(clientMargin, &g.Before, &g.After) || trend.failing()) {
+				all = append(all, Rise{Group: g.Name, Variant: g.Variant, Key: m.key, Signal: m.signal})
 			}
 		}
 	}
-	return append(all, knownRises(s)...)
+	return all
 }

@@ -51,8 +51,15 @@ func (a *assessor) evaluate(s *pooled) {
 		for _, signal := range slices.Sorted(maps.Keys(decisionPhrases)) {
 			a.evaluateDecisions(s, signal)
 		}
+		for _, d := range s.After.Changed {
+			a.addFindings(first, a.compareRefusals(s, d))
+		}
 	}
-	a.addFindings(first, a.knownFindings(s))
+	for i := range unusableMeasures {
+		if m := &unusableMeasures[i]; a.blames(s, m) {
+			a.addFindings(first, a.compareGroups(s, m))
+		}
+	}
 	// On a host with few addresses, nodes blame each request as if it had a client of its own.
 	addresses := s.After.Failing.clients()
 	for _, f := range a.out.Findings[first:] {
@@ -108,6 +115,9 @@ func (a *assessor) blames(s *pooled, m *measure) bool {
 	switch {
 	case a.Rollback && m.margin > 0 && m.signal != HandshakeFailures:
 		return false
+	case m.signal == UnaskedPage:
+		// The comparison reports another media type without a cause, and its author may have accepted that.
+		return s.HTTPChanged && !a.AcceptImpact && !a.predicted(s.Zone, s.Host, "").accepted
 	case m.signal == HandshakeFailures:
 		return s.TLSChanged && !a.expected[[2]string{s.Zone, CauseTLS}] && !a.predicted(s.Zone, s.Host, CauseTLS).accepted
 	case m.signal == Latency && m.step < hangingStep:
@@ -160,10 +170,10 @@ func (a *assessor) compareMeasure(s *pooled, m *measure) (_ HealthFinding, accep
 		return HealthFinding{}, false
 	}
 	course, blame := s.courses[m.key], trial.Blame[m.key]
-	group, accepted := a.attribute(s, m)
-	example := course.example
-	if g := s.groups[group]; g != nil {
-		example = g.courses[m.key].example
+	main, accepted := a.attribute(s, m)
+	group, example := "", course.example
+	if main != nil {
+		group, example = main.name, main.courses[m.key].example
 	}
 	f.Effect = m.effect(&f, trial, group, example, f.Trial.Rate())
 	if accepted = accepted || a.acceptsRise(&f); accepted || level == verdict.None {
@@ -174,7 +184,7 @@ func (a *assessor) compareMeasure(s *pooled, m *measure) (_ HealthFinding, accep
 	// The present run of failures must stand out on its own, whatever happened earlier in the bake.
 	single := verdict.Test{Margin: max(a.Margin, m.margin)}
 	a.confirm(&f, course, fromOlderNodes(f.Trial.Failed, &blame) ||
-		single.Compare(m.baseline(baseline).PresumeHealthy(), course.lasting(&blame.Clients)) >= verdict.Likely)
+		single.Failing(m.baseline(baseline), course.lasting(&blame.Clients)) >= verdict.Likely)
 	return f, false
 }
 

@@ -54,6 +54,8 @@ type course struct {
 	repeated  verdict.Proportion
 	repeating bool
 	example   string
+	// inBursts means that successes between the failures are expected, and do not show a recovery.
+	inBursts bool
 }
 
 // courses holds a course for each key.
@@ -124,7 +126,9 @@ func (c course) lasting(clients *ClientCounts) verdict.Proportion {
 	// Weighting each slot by its failures gives the rate during the failures, not the average.
 	var rate, weights float64
 	for _, at := range times {
-		if failed, total := weigh(c.slots[at]); failed > 0 {
+		if failed, total := weigh(c.slots[at]); c.inBursts {
+			rate, weights = rate+failed, weights+total
+		} else if failed > 0 {
 			rate, weights = rate+failed*failed/total, weights+failed
 		}
 	}

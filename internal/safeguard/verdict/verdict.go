@@ -83,6 +83,8 @@ type Test struct {
 	Comparisons int
 	// Sensitive lowers the threshold for Suspicious, for a caller to whom waiting costs little.
 	Sensitive bool
+	// Share, if not 0, is the least failure rate that Failing can find Clear without the sequential test.
+	Share float64
 }
 
 // Compare returns the strength of the evidence that the failure rate of trial exceeds that of

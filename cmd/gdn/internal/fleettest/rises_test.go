@@ -113,7 +113,7 @@ func TestNoRaceUnblamedRiseIsReportedUntilItEnds(t *testing.T) {
 		}
 
 		elapse(time.Minute - reportTime - time.Since(began))
-		warning := r.wantFailure("www.example.com: ", "requests have failed since", "(before: 0 of")
+		warning := r.wantFailure("www.example.com: ", "requests have failed with 404", "such as GET /shop", "(before: 0 of")
 		change := undoInWarning.FindStringSubmatch(warning)[1]
 		if seen := r.failures(r.second); len(seen) != 1 {
 			t.Errorf("the other control plane has the warnings %q", seen)
@@ -128,12 +128,12 @@ func TestNoRaceUnblamedRiseIsReportedUntilItEnds(t *testing.T) {
 	})
 }
 
-func TestNoRaceRiseThatANodeReportsTooIsReportedOnce(t *testing.T) {
+func TestNoRaceHostAndItsKindAreReportedOnce(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		r := saveBadRelease(t)
 		r.gdn(exitGood, "apply", "--safe")
 		elapse(30 * time.Second)
-		change := undoInWarning.FindStringSubmatch(r.wantFailure("requests have failed since"))[1]
+		change := undoInWarning.FindStringSubmatch(r.wantFailure("requests have failed with 404"))[1]
 		r.down.Store(true)
 		r.wantFailure("GET / requests have failed with 500")
 		r.wantOneEvent(change)

@@ -1,17 +1,15 @@
 package traffic
 
 import (
-	"cmp"
 	"crypto/tls"
-	"maps"
 	"net/http"
 	"net/netip"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/outcomes"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/privacy"
 	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
 )
@@ -27,11 +25,11 @@ const (
 	sampledGroups = evidence.MaxGroups * 3 / 4
 )
 
-// hostLedger is the ledger of a host, with those of its path groups.
+// hostLedger is the ledger of a host, with those of its kinds of request.
 type hostLedger struct {
 	ledger
 	dominant dominance
-	groups   map[string]*groupLedger
+	kinds    map[outcomes.Kind]*kindLedger
 	servedAt time.Time // the last success that did not come from the cache
 	visitors visitors
 	// These are raw counts; see evidence.TrafficCounts.
@@ -39,29 +37,16 @@ type hostLedger struct {
 	failing    evidence.ClientCounts
 }
 
-type groupLedger struct {
-	ledger
-	before, after groupCounts
-	servedAt      time.Time // of the last success since the change
-}
-
 // ledgerOf returns the ledger for the name of a hostCounts.
 func (z *ZoneWatch) ledgerOf(host string) *hostLedger {
 	if z.ledgers[host] == nil {
-		z.ledgers[host] = &hostLedger{groups: map[string]*groupLedger{}}
+		z.ledgers[host] = &hostLedger{kinds: map[outcomes.Kind]*kindLedger{}}
 	}
 	return z.ledgers[host]
 }
 
-// addGroup keeps g unless the host has limit groups, or the rollout has too many.
-func (z *ZoneWatch) addGroup(l *hostLedger, name string, g *groupLedger, limit int) {
-	if len(l.groups) < limit && z.watch.groups.Add(1) <= maxWatchGroups {
-		l.groups[name] = g
-	}
-}
-
 // learn reads the samples from before the change, once the zone has traffic. They show who and what
-// succeeded, and are the baseline of the path groups. Zones that are not watched thus pay nothing.
+// succeeded. Zones that are not watched thus pay nothing.
 func (z *ZoneWatch) learn() {
 	if z.ledgers != nil {
 		return
@@ -71,9 +56,8 @@ func (z *ZoneWatch) learn() {
 	}
 	entries := Learned(z.watch.recorder, z.Before)
 	samples, _ := z.watch.recorder.Samples(z.Before)
-	z.known = knownRequestsOf(entries)
 	z.urls = URLsOf(samples, entries)
-	groups, w := map[[2]string]*groupLedger{}, &z.witnesses
+	w := &z.witnesses
 	hostVolumes, hostVisitors := map[string]*volumes{}, map[string]visitors{}
 	var byBucket [evidence.ClientBuckets]float64
 	var volume float64
@@ -93,21 +77,17 @@ func (z *ZoneWatch) learn() {
 			w.sampled++
 			w.succeeded(&s, false)
 		}
-		key := [2]string{"", s.group()}
+		host := ""
 		if configures(z.Before, r.Host) || configures(z.After, r.Host) {
-			key[0] = r.Host
+			host = r.Host
 		}
-		if groups[key] == nil {
-			groups[key] = new(groupLedger)
-		}
-		if hostVolumes[key[0]] == nil {
-			hostVolumes[key[0]] = new(volumes)
+		if hostVolumes[host] == nil {
+			hostVolumes[host] = new(volumes)
 		}
 		if c == succeeded {
-			hostVisitors[key[0]] = hostVisitors[key[0]].with(s.client)
+			hostVisitors[host] = hostVisitors[host].with(s.client)
 		}
-		hostVolumes[key[0]].add(bucketOf(s.client), c, sample.Volume)
-		groups[key].before.add(bucketOf(s.client), c, sample.Volume)
+		hostVolumes[host].add(bucketOf(s.client), c, sample.Volume)
 	}
 	for bucket, v := range byBucket {
 		if 3*v > volume {
@@ -116,19 +96,10 @@ func (z *ZoneWatch) learn() {
 	}
 	w.census.advance(z.watch.recorder.now(), censusPeriod)
 	w.census.last.seen = len(w.clients.young)
-	// Scanners ask for many groups, so prefer those with the most successes.
-	successes := func(key [2]string) uint64 {
-		return groups[key].before.n[succeeded].Load() + groups[key].before.n[redirected].Load()
-	}
-	for _, key := range slices.SortedFunc(maps.Keys(groups), func(a, b [2]string) int {
-		return cmp.Or(cmp.Compare(successes(b), successes(a)), slices.Compare(a[:], b[:]))
-	}) {
-		if successes(key) > 0 && len(z.ledgers) < maxZoneHosts {
-			z.addGroup(z.ledgerOf(key[0]), strings.Clone(key[1]), groups[key], sampledGroups)
-		}
-	}
-	for host, l := range z.ledgers {
-		l.dominant, l.visitors = hostVolumes[host].dominance(), hostVisitors[host]
+	z.learnKinds()
+	for host, volumes := range hostVolumes {
+		l := z.ledgerOf(host)
+		l.dominant, l.visitors = volumes.dominance(), hostVisitors[host]
 	}
 }
 
@@ -147,32 +118,21 @@ func (z *ZoneWatch) finish(r *watchedRequest, status int, c class, waited time.D
 	success := c == succeeded || c == redirected && !s.reads() && !r.local
 	if w.count(s.client, success && r.active && !r.cached, at); success {
 		w.succeeded(s, r.active)
-		w.direct(s.client, r.reply.issued)
 	}
-	var o *outcome
+	blamed := false
 	if r.active {
 		if z.firstServed.IsZero() {
 			z.firstServed = r.start
 		}
-		o = z.examine(r, status, c, waited, at)
+		o := z.examine(r, status, c, waited, at)
 		l.observe(r, c)
 		if l.dominant.count(o.bucket, c); success && !r.cached {
 			l.servedAt = at
 		}
 		l.add(o)
-		isVisitorsGroup := success || o.known != ""
-		if l.groups[o.group] == nil && isVisitorsGroup {
-			z.addGroup(l, o.group, new(groupLedger), evidence.MaxGroups)
-		}
-		if g := l.groups[o.group]; g != nil {
-			g.after.add(o.bucket, c, 1)
-			if success {
-				g.servedAt = at
-			}
-			g.add(o.ofGroup())
-		}
+		blamed = z.countKind(l, r, c, o) || o.blamed()
 	}
-	switch blamed := o != nil && (o.blamed() || o.known != ""); {
+	switch {
 	case c == refused && blamed:
 		if !w.of(s).regular {
 			w.lower(s.client, 1)
@@ -192,18 +152,6 @@ func (l *hostLedger) observe(r *watchedRequest, c class) {
 	}
 }
 
-// ofGroup returns o with the failures by which path groups are evaluated.
-func (o outcome) ofGroup() *outcome {
-	o.failures = slices.DeleteFunc(slices.Clone(o.failures), func(f failure) bool {
-		return f.key != string(evidence.ServerErrors) && f.key != string(evidence.ClientErrors) && f.key != evidence.RejectedKey &&
-			f.key != string(evidence.OriginRedirects)
-	})
-	if o.known != "" {
-		o.failures = append(o.failures, failure{key: o.known, blamed: true})
-	}
-	return &o
-}
-
 func denies(status int) bool {
 	return status == http.StatusUnauthorized || status == http.StatusForbidden || status == http.StatusTooManyRequests
 }
@@ -211,14 +159,14 @@ func denies(status int) bool {
 // examine determines how a request failed, and whether the change is to blame.
 func (z *ZoneWatch) examine(r *watchedRequest, status int, c class, waited time.Duration, at time.Time) *outcome {
 	w, s := &z.witnesses, &r.subject
-	o := &outcome{began: r.start, bucket: bucketOf(s.client), group: s.group()}
+	o := &outcome{began: r.start, bucket: bucketOf(s.client)}
 	// For a shared address, the rules that keep one client from undoing a change would discard everything.
 	// A trial lasts for seconds, and does without them.
 	o.crowded = z.ledgerOf(r.counts.name).visitors.isCrowd(s.client) && r.provisional && !z.mayBeWrongURL(r, c)
 	if o.crowded {
 		o.bucket = r.serial % evidence.ClientBuckets
 	}
-	if c == succeeded && stepsReached(waited) < 2 && r.reply.defect == "" {
+	if c == succeeded && stepsReached(waited) < 2 {
 		return o
 	}
 	t, flooded := w.of(s), w.flooded(at)
@@ -244,7 +192,8 @@ func (z *ZoneWatch) examine(r *watchedRequest, status int, c class, waited time.
 	case c == redirected:
 		add(string(evidence.OriginRedirects), !r.local && s.reads() && t.expectsPage())
 	case c == clientError, c == notFound:
-		witnessed := t.expectsPage()
+		isScan := !t.pageKnown && ProbePath(s.path) && anonymous(r.original) && !FromBrowser(r.original.Header)
+		witnessed := t.expectsPage() && !isScan
 		if !s.reads() || denies(status) && !anonymous(r.original) {
 			witnessed = t.expectsAcceptance(denies(status))
 		}
@@ -256,16 +205,18 @@ func (z *ZoneWatch) examine(r *watchedRequest, status int, c class, waited time.
 	for step := 1; step < stepsReached(waited); step++ {
 		add(evidence.LatencyKey(step), t.expectsResponse() && !flooded)
 	}
-	// A request that is still in flight has no status.
-	if status != 0 && !o.crowded {
-		o.known = z.knownFailure(r, status, c, t)
+	if o.blamed() {
+		z.describe(o, r, c)
 	}
-	counts := o.blamed() || o.known != ""
-	if counts {
-		o.example = Example(s.method, s.path)
-	}
+	return o
+}
+
+// describe adds to a blamed outcome its example and, if that may be repeated, its request.
+func (z *ZoneWatch) describe(o *outcome, r *watchedRequest, c class) {
+	s := &r.subject
+	o.example = Example(s.method, s.path)
 	// Many pages have always redirected anonymous clients, which says nothing about signed-in ones.
-	if counts && !r.local && c != redirected && s.reads() && anonymous(r.original) && !z.Zone().Config.Settings.NoReplay {
+	if !r.local && c != redirected && s.reads() && anonymous(r.original) && !z.Zone().Config.Settings.NoReplay {
 		again := copyOf(r.original)
 		// A dead link that many visitors follow is not personal, although it has never worked.
 		z.urls.AddClient(again, s.client)
@@ -273,7 +224,6 @@ func (z *ZoneWatch) examine(r *watchedRequest, status int, c class, waited time.
 			o.packed = again.pack()
 		}
 	}
-	return o
 }
 
 // mayBeWrongURL reports whether r is an anonymous read that got a 4xx, at a URL that is not known to
@@ -345,8 +295,10 @@ func (w *Watch) Failed(s *evidence.TrafficSubject, rise evidence.Rise, now time.
 		name = ""
 	}
 	l := z.ledgerOf(name).with(z.hanging(now)[name])
-	if g := z.ledgerOf(name).groups[rise.Group]; g != nil {
-		l = &g.ledger
+	for kind, k := range z.ledgerOf(name).kinds {
+		if kind.Group == rise.Group && kind.Variant() == rise.Variant {
+			l = &k.ledger
+		}
 	}
 	if e := l.entries[rise.Key]; e != nil {
 		for _, r := range e.failed {

@@ -4,10 +4,11 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
-	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/outcomes"
 )
 
 // Ending holds the details of a finished request that only some requests need to report.
@@ -17,7 +18,7 @@ type Ending struct {
 	Client   netip.Addr // behind any trusted proxies
 	Decision *decision.Decision
 	Status   int
-	Location string // of the response
+	Header   http.Header // of the response
 	At       time.Time
 }
 
@@ -27,60 +28,65 @@ func NeedsEnding(v *Visit, status int) bool {
 	if v.state == nil || v.withheld {
 		return false
 	}
-	if classOf(status, false) == redirected {
+	if v.sample.data != "" || v.Watched() {
 		return true
 	}
-	f := v.state.followUp.Load()
-	if f == nil {
-		return false
+	switch classOf(status, v.local) {
+	case succeeded:
+		t := v.state.table.Load()
+		return t != nil && t.running.Load()
+	case refused:
+		return v.state.followUp.Load() != nil
 	}
-	isSampled := v.sample.data != ""
-	return status >= http.StatusBadRequest || isSampled || f.failing.Load() > 0
+	return true
 }
 
-// ReportEnding looks for a redirect loop, and counts the request if its zone has changed recently.
+// ReportEnding looks for a redirect loop, and adds the request to its zone's table of outcomes.
 func ReportEnding(v *Visit, e *Ending) {
 	s := subject{ClientOf(e.Client), v.host, e.Request.Method, v.path}
-	if s.reads() && classOf(e.Status, false) == redirected && e.Location != "" {
+	isRedirect := classOf(e.Status, false) == redirected
+	if s.reads() && isRedirect && e.Header["Location"] != nil {
 		v.looped = v.continuesLoop(e)
 	}
 	f := v.state.followUp.Load()
-	// A request that began before the change says nothing about it.
-	if f == nil || v.start.Before(f.change.at) {
+	if isRedirect && f == nil && v.sample.data == "" && !v.Watched() {
 		return
 	}
-	result := ending{subject: s, address: e.Client, symptom: v.symptom(e.Status), status: e.Status, loops: v.looped, at: e.At}
-	result.signedIn = credential.InRequest(e.Request.Header, "", nil)
+	result := ending{subject: s, header: e.Request.Header, address: e.Client, symptom: v.symptom(e.Status)}
+	result.classified = classify(v.zone, CountedHost(v), &s, e.Request.Header, e.Status, e.Header)
+	result.At = e.At
+	if v.looped {
+		result.Class, result.Status, result.Worked = outcomes.Looped, 0, false
+	}
+	v.isDefective = result.Class == outcomes.InternalLink || result.Class == outcomes.RepeatedCORS
+	for _, w := range v.watched {
+		w.update(func() {
+			client, _ := w.zone.witnesses.clients.get(s.client)
+			w.result, result.regular = result.classified, result.regular || (w.changed && client.standing > 0)
+		})
+	}
+	// A request that began under an earlier configuration says nothing about this one.
+	if (f != nil && v.start.Before(f.changes[0].at)) || slices.ContainsFunc(v.watched, (*watchedRequest).outlived) {
+		return
+	}
 	switch d := e.Decision; {
 	case e.Status < http.StatusBadRequest:
-	case d.Outcome != decision.Forward && f.rules.isOld(d.Rule, e.Client):
+	case d.Outcome != decision.Forward && f != nil && f.rules.isOld(d.Rule, e.Client):
 		return
 	case d.Outcome != decision.Forward:
-		result.cause, result.byRule = d.Cause(), d.Outcome == decision.Block || d.Outcome == decision.RateLimited
+		result.Cause, result.blocked = d.Cause(), d.Outcome == decision.Block
+		result.ByRule = result.blocked || d.Outcome == decision.RateLimited
 	case v.local && len(d.Auth) == 0: // the host has no backend
-		result.cause = v.host
+		result.Cause = v.host
 	case len(d.Auth) > 0 && denies(e.Status):
-		result.cause = decision.RuleName(d.Auth[0])
+		result.Cause = decision.RuleName(d.Auth[0])
 	}
-	// Without an earlier success, only a failure that a signed-in visitor cannot have caused says anything.
-	// A later server error is more likely to be an outage.
-	earlyServerError := e.Status >= http.StatusInternalServerError && e.At.Sub(f.change.at) < followTime
-	if earlyServerError || e.Status == http.StatusRequestEntityTooLarge || result.byRule {
-		result.telling = result.signedIn
+	if result.Class == outcomes.ServerError && v.sample.data != "" && !v.state.isFilled() {
+		v.recorder.fillTable(v.state, v.zone, v.start)
 	}
-	// An editor does not try again. Replay has asked about the rule, unless the node had no samples.
-	isEdit := result.signedIn && writes(s.method) && !ProbePath(v.path)
-	result.decisive = f.blind && isEdit && e.Decision.Outcome == decision.Block
-	// The origin refuses scanners all the time. A new rule is suspect unless it refuses only their paths.
-	isVisitor := result.signedIn || FromBrowser(e.Request.Header)
-	result.plausible = !optionalPath(v.path) && (isVisitor || (result.byRule && !ProbePath(v.path)))
-	// The names of a release's scripts are new, so they cannot have worked before.
-	if classOf(e.Status, v.local) == notFound && NeededByOwnPage(v.host, v.path, e.Request.Header) && !f.wasRefused(&result) {
-		result.telling = true
-	}
-	if f.count(CountedHost(v), &result) {
-		v.recorder.following.Store(f.zone, v.state)
-	}
+	// The table describes the backends, and the pages that they really have.
+	isFallback := result.Worked && looksLikeFallback(&Request{Path: v.path, Header: e.Request.Header}, e.Header)
+	v.record(&result, f, (!v.local || v.looped) && !isFallback)
 }
 
 func (v *Visit) continuesLoop(e *Ending) bool {
@@ -90,5 +96,5 @@ func (v *Visit) continuesLoop(e *Ending) bool {
 	}
 	from.Scheme, from.Host = e.Scheme, v.host
 	header := e.Request.Header
-	return v.recorder.redirects.add(requester{e.Client, header.Get("User-Agent"), header.Get("Cookie")}, from, e.Location, e.At)
+	return v.recorder.redirects.add(requester{e.Client, header.Get("User-Agent"), header.Get("Cookie")}, from, e.Header.Get("Location"), e.At)
 }

@@ -1,7 +1,6 @@
 package traffic
 
 import (
-	"fmt"
 	"net/netip"
 	"net/url"
 	"testing"
@@ -10,37 +9,6 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/zone"
 )
-
-func TestFollowUpsAreBounded(t *testing.T) {
-	now := time.Now()
-	r := NewRecorder(func() time.Time { return now })
-	first := viewOf(t, nil, 1, 2, nil)
-	for i := range 2 * maxZoneFollowed {
-		path := fmt.Sprintf("/%c%c", 'a'+i/26, 'a'+i%26)
-		r.get(first, "www.z0.example", path, 200)
-	}
-	second := viewOf(t, first, 2, 2, func(z *zone.Zone) { z.Settings.AlwaysHTTPS = true })
-	r.Swapping(first, second)
-	state := r.existing(second.Host("z0.example"))
-	if f := state.followUp.Load(); len(f.streaks) != maxZoneFollowed || f.streaks[streakKey{host: "www.z0.example"}] == nil {
-		t.Errorf("%d hosts and groups are followed", len(f.streaks))
-	}
-
-	r.get(second, "www.z1.example", "/", 200)
-	r.followed.Store(maxFollowed)
-	third := viewOf(t, second, 3, 2, nil)
-	earlier := r.existing(second.Host("z1.example")).followUp.Load()
-	r.Swapping(second, third)
-	if r.existing(third.Host("z1.example")).followUp.Load() != earlier {
-		t.Error("a zone is followed beyond the node's limit")
-	}
-
-	now = now.Add(longestFollow + time.Second)
-	r.sweep(true)
-	if state.followUp.Load() != nil || r.followed.Load() != 0 {
-		t.Errorf("%d hosts and groups are still followed", r.followed.Load())
-	}
-}
 
 func TestRedirectChains(t *testing.T) {
 	type hop struct{ from, to, cookie string }

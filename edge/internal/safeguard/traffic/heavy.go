@@ -17,8 +17,7 @@ import (
 const (
 	// maxSharedLimits limits the rate limit keys that are followed for one zone.
 	maxSharedLimits = 512
-	// Up to fewSuccesses of one client's successes always count for a path group, so that a quiet
-	// group keeps its baseline.
+	// Up to fewSuccesses of one client's successes always count for a path group.
 	fewSuccesses = 10
 	// A client counts as dominant only if at least minOthers other clients have succeeded too.
 	minOthers = 3
@@ -80,13 +79,12 @@ func (w *witnesses) crowdedOut(rule *rules.Rule, key string, bucket uint8, at ti
 type groupCounts struct {
 	hostCounts
 	successes evidence.ClientCounts
-	volume    float64 // the number of requests that the counted ones represent
 }
 
-// add counts a request, or a sample that represents volume requests.
-func (g *groupCounts) add(bucket uint8, c class, volume float64) {
-	g.volume += max(volume, 1)
-	if g.count(c, 0); c == succeeded {
+// add counts a request. usable is false if it has failed, whatever its status.
+func (g *groupCounts) add(bucket uint8, c class, usable bool) {
+	g.count(c, 0)
+	if c == succeeded && usable {
 		g.successes.Count(bucket)
 	}
 }
@@ -97,11 +95,7 @@ func (g *groupCounts) weighed() evidence.TrafficCounts {
 	for _, n := range g.successes {
 		first, second = max(first, n), max(second, min(first, n))
 	}
-	c, allowed := g.read(), uint32(fewSuccesses)
-	if second > 0 {
-		// The allowance is in requests. As many samples could outweigh all those of the other clients.
-		allowed = max(second, uint32(fewSuccesses*float64(c.Requests)/g.volume))
-	}
+	c, allowed := g.read(), max(second, fewSuccesses)
 	c.Requests -= uint64(first - min(first, allowed))
 	return c
 }

@@ -38,7 +38,7 @@ func groupBaseline(t *testing.T, history func(send func(client, status int))) (_
 }
 
 // The heavy client leaves room for about 20 samples of the visitors. Each visitor sends one request,
-// but a few of them can share a bucket.
+// but a few of them can share a bucket. The heavy client's first requests count too.
 func TestHeavyClientCountsLikeAVisitorInAGroupBaseline(t *testing.T) {
 	got, visitors := groupBaseline(t, func(send func(client, status int)) {
 		for visitor := 1; visitor <= 300; visitor++ {
@@ -48,8 +48,8 @@ func TestHeavyClientCountsLikeAVisitorInAGroupBaseline(t *testing.T) {
 			}
 		}
 	})
-	if got.ServerErrors == 0 || got.Requests < visitors || got.Requests > visitors+3 {
-		t.Errorf("%d of %d requests failed, want the %d samples of visitors and at most 3 more", got.ServerErrors, got.Requests, visitors)
+	if got.ServerErrors == 0 || got.Requests < visitors || got.Requests > visitors+fewSuccesses+3 {
+		t.Errorf("%d of %d requests failed, want the %d samples of visitors and at most 13 more", got.ServerErrors, got.Requests, visitors)
 	}
 }
 

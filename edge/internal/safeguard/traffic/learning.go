@@ -55,7 +55,7 @@ func teaches(status int, local bool) bool {
 // learn adds the request of v, which has ended and is sampled, to the list of its zone.
 func (v *Visit) learn(status int) {
 	// A change that may be reverted does not show which URLs must keep working.
-	if v.Provisional || v.reply.defect != "" {
+	if v.Provisional || v.isDefective {
 		return
 	}
 	isServerError := status >= http.StatusInternalServerError

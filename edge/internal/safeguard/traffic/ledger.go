@@ -52,8 +52,6 @@ type outcome struct {
 	bucket    uint8
 	crowded   bool // bucket stands for the request, because many visitors share its address
 	failures  []failure
-	known     string // the key of a known failure, which only its path group counts
-	group     string
 	example   string // the method and path, if a failure is blamed
 	packed    string // the request, if it can be repeated
 }

@@ -116,13 +116,16 @@ func VersionOfLists(r *Recorder) ListVersion {
 	return ListVersion{r.listEdits.Load(), r.listDrops.Load()}
 }
 
-// EncodeLists returns the stored form of the lists of all zones.
+// EncodeLists returns the stored form of the lists and tables of all zones.
 func EncodeLists(r *Recorder) (data []byte) {
 	r.mu.Lock()
 	zones := maps.Clone(r.zones)
 	r.mu.Unlock()
 	for id, s := range zones {
 		data = learned.AppendLines(data, id, s.entries())
+	}
+	for id, s := range zones {
+		data = s.appendTable(data, id)
 	}
 	return data
 }
@@ -139,7 +142,7 @@ func (s *zoneState) entries() []learned.Entry {
 // RestoreLists adds the stored entries of the zones that view serves. It keeps every entry that it can
 // read, even if it returns an error.
 func RestoreLists(r *Recorder, view *edge.View, data []byte) error {
-	outdated, err := learned.ParseLines(data, func(id zone.ID, e learned.Entry) {
+	outdated, err := learned.ParseLines(r.restoreTables(view, data), func(id zone.ID, e learned.Entry) {
 		z := view.ZoneFor(e.Name)
 		if z == nil || z.Config.ID != id || z.Config.Settings.NoReplay || r.now().Sub(e.Seen) > learned.MaxAge {
 			r.listDrops.Add(1)

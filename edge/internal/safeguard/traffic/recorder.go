@@ -38,8 +38,8 @@ type Recorder struct {
 	sampleBytes fair.Budget
 	reservoirs  atomic.Int64 // number of non-empty reservoirs
 	hosts       atomic.Int64
-	followed    atomic.Int64 // the hosts and path groups of all followUps
-	following   sync.Map     // the zoneStates whose followUp has raised an alarm, by zone.ID
+	rows        atomic.Int64 // of all tables of outcomes
+	running     sync.Map     // the zoneStates whose table may have a run, by zone.ID
 	moved       sync.Map     // the zoneStates whose list may have a learned.Move, by zone.ID
 	redirects   redirectChains
 
@@ -72,7 +72,8 @@ type zoneState struct {
 
 	// history counts the requests since the zone's HTTP configuration last changed.
 	history           hostTable
-	followUp          atomic.Pointer[followUp] // nil unless the HTTP configuration has changed recently
+	followUp          atomic.Pointer[followUp]  // nil unless the HTTP configuration has changed recently
+	table             atomic.Pointer[zoneTable] // may be nil
 	mu                sync.Mutex
 	requests, queries reservoirSlot
 	exemplars         *exemplars   // may be nil
@@ -153,6 +154,7 @@ func (r *Recorder) Swapping(before, after *edge.View) {
 		for _, w := range watches {
 			if z := w.zones[c.Zone().Apex()]; z != nil && z.replaced(now, s) && s != nil {
 				r.forgetFailures(s, w.switchedAt)
+				s.rewindTable(z.table, w.switchedAt)
 			}
 		}
 	})
@@ -167,6 +169,7 @@ func (r *Recorder) changeState(c Change) *zoneState {
 	s.mu.Lock()
 	s.removed, s.optedOut = c.After == nil, c.After != nil && c.After.Config.Settings.NoReplay
 	r.expire(s)
+	r.pruneTable(s, c)
 	if s.optedOut {
 		r.dropList(s)
 	}
@@ -247,7 +250,7 @@ func (r *Recorder) decayZones() {
 	})
 	states := slices.AppendSeq(make([]*zoneState, 0, len(r.zones)), maps.Values(r.zones))
 	r.mu.Unlock()
-	r.expireFollowUps(states)
+	r.ageTables(states)
 	r.ageLists(states)
 	hosts := 0
 	for _, s := range states {

@@ -52,7 +52,7 @@ func (c Change) editedSites() map[string]bool {
 	// A rule can lead any host to a pool.
 	namesPool := func(r zone.Rule) bool { return r.Parameters.Pool != "" }
 	hasRoutes := slices.ContainsFunc(slices.Concat(now.Rulesets[zone.PhaseOrigin], now.Rulesets[zone.PhaseCustom]), namesPool)
-	if hasRoutes || len(now.LoadBalancers) > maxZoneFollowed || !reflect.DeepEqual(shared(*was), shared(*now)) {
+	if hasRoutes || len(now.LoadBalancers) > maxZoneHosts || !reflect.DeepEqual(shared(*was), shared(*now)) {
 		return nil
 	}
 	moved, certified := c.movedNames(), nameSet{}

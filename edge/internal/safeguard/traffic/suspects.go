@@ -16,9 +16,6 @@ import (
 // only some failures. Suppose that v4 moves a site, v5 blocks /.git, v6 bans an address and v7 shortens a
 // timeout. A 504 then names v7, a failure of that address v6, a 403 from the new rule v5, and a 500 v4.
 
-// maxNarrow limits the narrow changes that a streak remembers.
-const maxNarrow = 8
-
 // symptoms holds the failures that a narrow change can cause.
 type symptoms struct {
 	ofOptions settings.Symptom
@@ -76,42 +73,40 @@ func (s *symptoms) addRule(phase zone.Phase, index int) {
 	s.rules = append(s.rules, decision.RuleName(&rules.Rule{Phase: phase, Index: index}))
 }
 
-// explains reports whether the change can have caused the last failure of r directly.
-func (s swap) explains(r *run) bool {
+// explains reports whether the change can have caused a failure directly.
+func (s swap) explains(e *ending) bool {
 	switch {
-	case s.narrow == nil, hasClient(s.narrow.clients, r.address):
+	case s.narrow == nil, hasClient(s.narrow.clients, e.address):
 		return true
-	case r.byRule:
-		return slices.Contains(s.narrow.rules, r.cause)
+	case e.ByRule:
+		return slices.Contains(s.narrow.rules, e.Cause)
 	}
-	return s.narrow.ofOptions.Any(r.symptom)
+	return s.narrow.ofOptions.Any(e.symptom)
 }
 
-// hasRoomFor counts narrow changes apart, so that a series of them cannot displace the others.
-func (s *streak) hasRoomFor(c swap) bool {
-	narrow := 0
-	for _, other := range s.changes {
-		if other.narrow != nil {
-			narrow++
+// suspects returns the changes to name for a failure, newest first. tested is Row.Tested of its kind.
+// Besides the last change that explains it, those are the earlier ones that no such request had tested.
+func (f *followUp) suspects(tested uint64, e *ending) (named [problem.MaxSwaps]problem.Swap) {
+	var direct, indirect []problem.Swap
+	var later uint64 // the changes so far, as bits
+	for _, c := range f.changes {
+		later |= c.bit
+		age := e.At.Sub(c.at)
+		isFollowed := age < followTime || (tested&later == 0 && age < longestFollow)
+		switch {
+		case c.spares(e.kind.Host), !isFollowed:
+		case !c.explains(e):
+			indirect = append(indirect, c.Swap)
+		case direct == nil:
+			// Successes since this change do not clear an earlier one, because only some requests may fail.
+			direct, later = append(direct, c.Swap), 0
+		case tested&later == 0:
+			direct = append(direct, c.Swap)
 		}
 	}
-	if c.narrow != nil {
-		return narrow < maxNarrow
+	if direct == nil && !e.ByRule { // a blocked request can make others fail at the origin
+		direct = indirect
 	}
-	return len(s.changes)-narrow < problem.MaxSwaps
-}
-
-// suspects returns the changes to name for the failures of a host, newest first.
-func (s *streak) suspects(host string) []swap {
-	all := slices.DeleteFunc(slices.Clone(s.changes), func(c swap) bool { return c.spares(host) })
-	var named []swap
-	for _, c := range all {
-		if c.explains(&s.run) && (named == nil || !c.tested) {
-			named = append(named, c)
-		}
-	}
-	if named == nil && !s.byRule { // a blocked request can make others fail at the origin
-		named = all
-	}
-	return named[:min(len(named), problem.MaxSwaps)]
+	copy(named[:], direct)
+	return named
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/outcomes"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -84,10 +85,11 @@ func TestWarningNamesTheChangeThatCanCauseTheFailures(t *testing.T) {
 			if tc.fromOrigin {
 				v.Responded(now)
 			}
-			ReportEnding(&v, &Ending{Request: &http.Request{Method: "GET"}, Client: request.Peer, Decision: d, Status: tc.status, At: now})
+			ReportEnding(&v, &Ending{Request: &http.Request{Method: "GET", Header: browser}, Client: request.Peer, Decision: d, Status: tc.status, At: now})
 		}
 		var got uint64
-		for _, warning := range r.state(z).followUp.Load().regressions(now.Add(alarmDelay)) {
+		now = now.Add(outcomes.AlarmDelay)
+		for _, warning := range r.failingKinds(z.Config.ID, r.state(z)) {
 			got = warning.Swaps[0].To
 		}
 		if got != tc.want {

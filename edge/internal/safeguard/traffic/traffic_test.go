@@ -17,6 +17,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -72,6 +73,11 @@ func (r *Recorder) serve(view *edge.View, z *edge.Zone, req *Request, status int
 			v.Fingerprint.Await()
 			v.Fingerprint.Complete()
 		}
+	}
+	v.Responded(at)
+	if NeedsEnding(&v, status) {
+		request := &http.Request{Method: req.Method, Header: req.Header}
+		ReportEnding(&v, &Ending{Request: request, Client: req.Peer, Decision: new(decision.Decision), Status: status, Header: pageHeader, At: at})
 	}
 	v.End(status, at)
 }

@@ -33,25 +33,26 @@ type Visit struct {
 	// Fingerprint receives the backend's response. It is nil unless the request is sampled.
 	Fingerprint *Fingerprint
 
-	local    bool // the node itself generated the response
-	withheld bool // see Withhold
-	looped   bool // the response is a redirect in a loop
-	reply    inspection
-	host     string
-	path     string // before rules modified it
-	write    uint8  // 0 for a read; see Describe
-	recorder *Recorder
-	state    *zoneState
-	history  *hostCounts
-	sample   item
-	owner    fair.Owner // of the sample
-	client   netip.Addr // behind any trusted proxies; set once the rules run
-	secure   bool       // the client uses HTTPS
-	start    time.Time
-	waited   time.Duration     // until the origin's response headers
-	watched  []*watchedRequest // newest change first
-	request  *decision.Request // set while rules run for a changed zone
-	deciding time.Time
+	local       bool // the node itself generated the response
+	withheld    bool // see Withhold
+	looped      bool // the response is a redirect in a loop
+	isDefective bool // no client can use the response
+	zone        *edge.Zone
+	host        string
+	path        string // before rules modified it
+	write       uint8  // 0 for a read; see Describe
+	recorder    *Recorder
+	state       *zoneState
+	history     *hostCounts
+	sample      item
+	owner       fair.Owner // of the sample
+	client      netip.Addr // behind any trusted proxies; set once the rules run
+	secure      bool       // the client uses HTTPS
+	start       time.Time
+	waited      time.Duration     // until the origin's response headers
+	watched     []*watchedRequest // newest change first
+	request     *decision.Request // set while rules run for a changed zone
+	deciding    time.Time
 }
 
 // watchedRequest is a request in flight for a changed zone.
@@ -75,7 +76,7 @@ type watchedRequest struct {
 
 	causes                              settings.Symptom // the failures that the change can cause
 	local, cached, looped, runsFunction bool
-	reply                               inspection
+	result                              classified
 	decision                            changedKey // has a signal if the previous view would have served the request
 	work                                time.Duration
 }
@@ -106,7 +107,8 @@ func (r *Recorder) Begin(v *Visit, view *edge.View, z *edge.Zone, host, path str
 	if z == nil {
 		return false
 	}
-	v.state, v.host, v.path = r.state(z), host, path
+	v.zone, v.state = z, r.state(z)
+	v.host, v.path = host, path
 	v.history = v.state.history.of(host, &r.hosts, z, nil)
 	taken := &r.taken
 	if v.write != 0 {
@@ -379,7 +381,6 @@ func (v *Visit) End(status int, at time.Time) {
 		w.zone.mu.Lock()
 		delete(w.zone.inFlight, w)
 		w.local, w.cached, w.looped = v.local, v.CacheHit, v.looped
-		w.reply = v.reply
 		if w.isCounted() {
 			w.zone.finish(w, status, c, waited, at)
 		}

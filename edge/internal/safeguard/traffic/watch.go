@@ -3,7 +3,6 @@ package traffic
 import (
 	"cmp"
 	"hash/maphash"
-	"maps"
 	"math"
 	"net/netip"
 	"slices"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/outcomes"
 )
 
 // Phase is the progress of a watched change on this node.
@@ -58,7 +58,8 @@ type ZoneWatch struct {
 	// before holds the values that those counters had at the vote.
 	history        *[]*hostCounts
 	before         []evidence.TrafficCounts
-	followUp       *followUp // of the zone's earlier changes; a revert restores it too
+	followUp       *followUp      // of the zone's earlier changes; a revert restores it too
+	table          outcomes.Table // a copy from the time of the vote
 	waiting, after hostTable
 	queries        atomic.Uint64
 
@@ -67,7 +68,6 @@ type ZoneWatch struct {
 	serial      uint8 // of the last request
 	changed     map[changedKey]uint64
 	witnesses   witnesses
-	known       knownRequests
 	urls        URLs
 	firstServed time.Time              // the start of the first request that the change served
 	ledgers     map[string]*hostLedger // by the name of the counters; nil until learn has run
@@ -97,6 +97,9 @@ func (r *Recorder) Watch(before, after *edge.View) *Watch {
 		z := &ZoneWatch{Change: c, reach: c.reach(), watch: w, handling: sync.OnceValue(func() *Handling { return HandlingOf(c) })}
 		if s := r.existing(cmp.Or(c.Before, c.After)); s != nil {
 			z.history, z.followUp = s.history.hosts.Load(), s.followUp.Load()
+			if c.Before != nil && !c.replacesZone() && z.http {
+				z.table = r.copyTable(s, c.Before)
+			}
 		}
 		if listed < maxListedZones && z.http && c.servesHTTP() {
 			z.listed = true
@@ -343,21 +346,14 @@ func (z *ZoneWatch) appendSubjects(all []evidence.TrafficSubject, now time.Time)
 		s := subject(nil)
 		s.Trends = z.lost.report(&s.After, now)
 	}
-	hanging := z.hanging(now)
+	hanging, open := z.hanging(now), z.openStreams()
 	for _, h := range z.after.all() {
 		z.learn()
 		s, l := subject(h), z.ledgerOf(h.name)
 		s.Before = l.dominant.adjust(s.Before)
 		s.After.Unaffected, s.After.Failing = l.unaffected, l.failing
 		s.Trends = l.with(hanging[h.name]).report(&s.After, now)
-		for _, name := range slices.Sorted(maps.Keys(l.groups)) {
-			g := evidence.TrafficGroup{Name: name, Before: l.groups[name].before.weighed(), After: l.groups[name].after.weighed()}
-			if l.visitors.few() { // the heaviest client is all that there is
-				g.After = l.groups[name].after.read()
-			}
-			g.Trends = l.groups[name].report(&g.After, now)
-			s.Groups = append(s.Groups, g)
-		}
+		s.Groups = l.reportKinds(open, now)
 	}
 	return all
 }

@@ -104,7 +104,6 @@ type clientRecord struct {
 	established, regular bool
 	wrote                bool   // one of its writes has succeeded
 	group                uint32 // of its last success
-	issued               uint32 // see inspection
 	seen, limited        uint32 // the last censusPeriods in which it was counted
 }
 
@@ -133,13 +132,14 @@ type volume struct {
 
 // witnesses remembers who and what has succeeded in a zone.
 type witnesses struct {
-	clients recent[netip.Addr, clientRecord]
-	worked  recent[uint64, bool] // groups and pages; true if they succeeded since the change
-	sampled int                  // successes from before the change
-	busy    uint64               // the buckets that had a large share of the traffic before the change
-	census  periodic[census]
-	volume  periodic[volume]
-	usage   recent[limitKey, *periodic[evidence.ClientCounts]]
+	clients  recent[netip.Addr, clientRecord]
+	worked   recent[uint64, bool] // groups and pages; true if they succeeded since the change
+	sessions recent[uint64, session]
+	sampled  int    // successes from before the change
+	busy     uint64 // the buckets that had a large share of the traffic before the change
+	census   periodic[census]
+	volume   periodic[volume]
+	usage    recent[limitKey, *periodic[evidence.ClientCounts]]
 }
 
 // succeeded records a success. since means that the change served it.
@@ -153,14 +153,6 @@ func (w *witnesses) succeeded(s *subject, since bool) {
 	c.regular = c.regular || c.established || c.group != 0 && c.group != uint32(group)
 	c.standing, c.group = min(c.standing+standingStep, maxStanding), uint32(group)
 	w.clients.set(s.client, c)
-}
-
-// direct records where the last successful response has sent a client.
-func (w *witnesses) direct(client netip.Addr, issued uint32) {
-	if c, _ := w.clients.get(client); c.issued != issued {
-		c.issued = issued
-		w.clients.set(client, c)
-	}
 }
 
 // rememberPage records that the page of an exemplar has worked, if it has.
@@ -224,6 +216,7 @@ func (v visitors) isCrowd(client netip.Addr) bool { return v.few() && slices.Con
 type testimony struct {
 	clientRecord
 	groupWorked, pageWorked, workedSince bool
+	pageKnown                            bool // unlike pageWorked, it is not presumed if there are no samples
 	thin                                 bool // too little is known to call a group unknown
 }
 
@@ -239,8 +232,8 @@ func (w *witnesses) of(s *subject) (t testimony) {
 	group, page := s.hashes()
 	t.clientRecord, _ = w.clients.get(s.client)
 	_, t.groupWorked = w.worked.get(group)
-	t.workedSince, t.pageWorked = w.worked.get(page)
-	t.pageWorked, t.thin = t.pageWorked || w.sampled == 0, w.sampled < wellSampled
+	t.workedSince, t.pageKnown = w.worked.get(page)
+	t.pageWorked, t.thin = t.pageKnown || w.sampled == 0, w.sampled < wellSampled
 	return t
 }
 
