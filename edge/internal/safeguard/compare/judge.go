@@ -26,6 +26,7 @@ const (
 	harmConnect  = "backend connection"
 	harmExposure = "backend exposure"
 	harmHeader   = "backend header " // followed by its name
+	harmLinks    = "backend links"
 	harmAsset    = "asset"
 	harmCheck    = "zone check " // followed by its name
 
@@ -73,6 +74,8 @@ func (p *plan) judge(c *urlCase, now *fetched) (found *harm, judged bool) {
 		}
 		if text != "" {
 			found = &harm{harmContent, strings.TrimSpace(old.String() + " " + old.shape.Type), now.String() + " with " + text}
+		} else {
+			found = p.brokenLinks(old, now)
 		}
 	}
 	// Some applications give every reader a cookie, so that all of them look signed in.
@@ -150,7 +153,7 @@ func (p *plan) compareURLsWithEachOther() {
 			lost := func() bool { return slices.ContainsFunc(was, shape.IsWord) || a.lostOneOf(was) || b.lostOneOf(was) }
 			distinguished[a] = distinguished[a] || differed && a.request.Path == b.request.Path
 			switch now, other := shapes(a.now), shapes(b.now); {
-			case len(was) == 0 && a.harm != nil && a.harm.kind != harmFailure && strings.Contains(a.request.Path, "."):
+			case len(was) == 0 && a.harm != nil && a.harm.kind != harmFailure && a.harm.kind != harmLinks && strings.Contains(a.request.Path, "."):
 				a.harm = nil
 			case differed && a.harm == nil && a.origin == b.origin && now.Textual() && other.Textual() && len(shape.Distinction(now, other, inURL)) == 0 && lost():
 				a.harm, a.judged = &harm{harmContent, "different pages", "the same page for different URLs"}, true

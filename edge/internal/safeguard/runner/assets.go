@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"mime"
 	"net/http"
-	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -98,10 +97,8 @@ func (r *Runner) Assets(page *Response) (assets []Asset) {
 
 // faultOf returns why a browser cannot load u for a page, or nil.
 func faultOf(page *traffic.Request, u *url.URL) error {
-	literal, _ := netip.ParseAddr(u.Hostname())
-	isPrivate := u.Hostname() == "localhost" || literal.IsLoopback() || literal.IsPrivate() || literal.IsUnspecified()
 	switch {
-	case u.Hostname() != page.Host && isPrivate:
+	case traffic.IsInternalLink(nil, page.Host, u): // a public origin can serve scripts itself
 		return errPrivateHost
 	case u.Scheme == "http" && Scheme(page) == "https":
 		return errMixedContent

@@ -3,7 +3,6 @@ package traffic
 import (
 	"hash/maphash"
 	"net/http"
-	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -41,7 +40,7 @@ func classify(z *edge.Zone, host string, s *subject, request http.Header, status
 		c.Class = outcomes.Missing
 	case byStatus == clientError:
 		c.Class = outcomes.Rejected
-	case z != nil && locatesInternally(z, s.host, response.Get("Location"), byStatus == redirected):
+	case locatesInternally(z, s.host, response.Get("Location"), byStatus == redirected):
 		c.Class = outcomes.InternalLink
 	case request["Origin"] != nil && len(response["Access-Control-Allow-Origin"]) > 1:
 		c.Class = outcomes.RepeatedCORS
@@ -89,28 +88,9 @@ func locatesInternally(z *edge.Zone, host, location string, isRedirect bool) boo
 		return false
 	}
 	to, err := url.Parse(location)
-	if err != nil || to.Host == "" || strings.EqualFold(to.Hostname(), host) {
+	if err != nil || !IsInternalLink(z, host, to) {
 		return false
 	}
 	// A sign-in can end with a redirect to a program on the user's own machine.
-	return isOriginOf(z, to.Host) || (isInternal(to.Hostname()) && !isRedirect)
-}
-
-func isOriginOf(z *edge.Zone, address string) bool {
-	for _, p := range z.Config.Pools {
-		for _, origin := range p.Origins {
-			if strings.EqualFold(origin.Address, address) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// isInternal reports whether only the origin's own network can reach a host.
-func isInternal(host string) bool {
-	if a, err := netip.ParseAddr(host); err == nil {
-		return a.IsLoopback() || a.IsPrivate()
-	}
-	return !strings.Contains(host, ".")
+	return !isRedirect || isOriginOf(z, to.Host)
 }
