@@ -64,7 +64,7 @@ type MonitorConfig struct {
 	// Problems, if not nil, learns of the declared checks that fail, and of the requests that used to
 	// succeed and fail since a change.
 	Problems *problem.Board
-	// Dir, if not nil, stores what the node has learned from its traffic across restarts.
+	// Dir, if not nil, stores what the node has learned from its traffic, and its problems, across restarts.
 	Dir *durable.Dir
 }
 
@@ -125,6 +125,9 @@ func (m *Monitor) Run(ctx context.Context) {
 	}
 	if m.c.Problems != nil {
 		running.Go(func() { m.watchChecks(ctx) })
+	}
+	if m.c.Problems != nil && m.c.Dir != nil {
+		running.Go(func() { m.keepProblems(ctx) })
 	}
 	tick := time.NewTicker(loadInterval)
 	defer tick.Stop()

@@ -105,6 +105,7 @@ func (w *world) examples() map[string]example {
 		"client_ip_headers":       {given: behindProxies, first: list("X-Real-IP"), second: list("CF-Connecting-IP")},
 		"error_pages":             {first: object{"502": "Sorry"}, second: object{"502": "Later"}},
 		"hsts_include_subdomains": {given: hsts},
+		"check_interval":          {first: "2m", second: "1h"},
 		"hsts_preload":            {given: object{"hsts": "400d", "hsts_include_subdomains": true}},
 		"soa.mname":               {first: "ns1.example.net", second: "ns2.example.net"},
 		"soa.rname":               {first: "dns.example.net", second: "noc.example.net"},

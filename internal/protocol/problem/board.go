@@ -1,8 +1,10 @@
 package problem
 
 import (
+	"cmp"
 	"context"
 	"hash/maphash"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -133,7 +135,8 @@ func (b *Board) Failed(zone string, f Failure) {
 	}
 	if current := e != nil && e.Current(); !current || e.Code != f.Code {
 		next := &entry{Failure: f, retryAt: now.Add(firstRetry)}
-		if next.Since = now; current {
+		next.Since = cmp.Or(f.Since, now)
+		if current {
 			// An object that fails in varying ways has had a problem since its first failure.
 			next.Since, next.count, next.open = e.Since, e.count, e.open
 		}
@@ -169,6 +172,30 @@ func (b *Board) Collect(r *Report) {
 			r.Add(k.zone, e.Problem)
 		}
 	}
+}
+
+// Open is a problem on a Board.
+type Open struct {
+	Problem `json:",inline"`
+	Zone    string `json:"zone"`
+	Retried bool   `json:"retried,omitzero"` // it has a Failure.Retry
+}
+
+// OpenOn returns up to MaxTotal current problems of b, oldest first.
+func OpenOn(b *Board) (all []Open) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for k, e := range b.entries {
+		if e.open && e.Current() {
+			p := Open{e.Problem, k.zone, e.Retry != nil}
+			p.clean()
+			all = append(all, p)
+		}
+	}
+	slices.SortFunc(all, func(p, q Open) int {
+		return cmp.Or(p.Since.Compare(q.Since), cmp.Compare(p.Zone, q.Zone), p.Object.Compare(q.Object), cmp.Compare(p.Code, q.Code))
+	})
+	return all[:min(len(all), MaxTotal)]
 }
 
 // Retry starts the attempts that are due, as goroutines of group.
