@@ -131,7 +131,8 @@ func (d *drill) publishChange() *client.Change {
 // apply publishes the change, and returns nil if it was stopped. Like the author of an ordinary change,
 // it then accepts the reported effects and tries again.
 func (d *drill) apply() *client.Change {
-	args := []string{"apply", "--safe"}
+	// The drill times the warning and the rollback itself, so the command must not wait long for them.
+	args := []string{"apply", "--safe", "--timeout", "50s"}
 	for {
 		began := time.Now()
 		out := d.try(args...)

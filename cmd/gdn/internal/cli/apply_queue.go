@@ -52,6 +52,9 @@ func (w *changeWait) followApply(ctx context.Context, result *api.ApplyResult, h
 		a.announce(w.change)
 	}
 	r, err := w.followRollouts(ctx, result.Rollout)
+	if err == nil {
+		err = w.awaitBake(ctx)
+	}
 	result.Rollout = r
 	updateResult(result, w.change)
 	if concludes := err == nil && result.Applied && (a.isBrief() || a.isBriefTrial(r)); concludes {
@@ -111,7 +114,7 @@ func (w *changeWait) followRollouts(ctx context.Context, first *api.Rollout) (r 
 			if ch.State == client.ChangeQueued {
 				r = nil
 			} else if ch.State == client.ChangeOnTrial {
-				w.shown = changeState(ch) // the rollout's own display is more precise
+				w.shown, w.tried = changeState(ch), ch.Version // the rollout's own display is more precise
 			}
 			return isNew(ch) || ended(ch)
 		})

@@ -155,6 +155,9 @@ func (a *app) cautions(res liveResult) (warnings []string) {
 	// An urgent undo returns to content that visitors have just used.
 	restores := res.change != nil && res.change.Reverts != "" && res.change.Method == client.MethodDirect
 	if a.reviewed != nil && a.reviewed.Impact != nil && !restores {
+		for _, e := range evidence.Unobservable(a.reviewed.Impact) {
+			warnings = append(warnings, e.Name+": requests are "+e.After+"; if they do not, turn on sticky sessions")
+		}
 		warnings = append(warnings, gapWarnings(a.reviewed, trial.Verdict == verdict.Healthy)...)
 	}
 	return warnings

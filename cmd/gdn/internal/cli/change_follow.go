@@ -170,7 +170,10 @@ func (w *changeWait) untilServed(ctx context.Context, id string) error {
 		return err
 	}
 	w.awaitStragglers(ctx)
-	return changeOutcome(w.change)
+	if err := changeOutcome(w.change); err != nil {
+		return err
+	}
+	return w.awaitBake(ctx)
 }
 
 func (w *changeWait) lacksOnlyStragglers(ch *client.Change) bool {

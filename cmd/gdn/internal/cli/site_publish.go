@@ -32,11 +32,16 @@ func (f *sitePublishFlags) add(a *app, cmd *cobra.Command, dryRun *bool) {
 	flags.StringVarP(&f.apply.Message, "message", "m", "", "with --publish, `TEXT` to record in the history as the reason for this change")
 	acceptFlag(cmd, &f.apply.accept, acceptHelp)
 	flags.StringVar(&f.apply.how.override, "override", "", overrideFreezeHelp)
+	waits := flags.Bool("wait", true, "accepted as for records; --publish always waits")
+	_ = flags.MarkHidden("wait") // it has just been defined
 	markAdvanced(cmd, "override")
 	f.apply.how.timeout = nodesTimeout
 	cmd.Long += sitePublishHelp
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		for _, name := range []string{"message", "accept", "override"} {
+		if !*waits {
+			return usagef(cmd, "--publish always waits; to publish without waiting, use gdn apply --safe --wait=false")
+		}
+		for _, name := range []string{"message", "accept", "override", "wait"} {
 			if !f.publish && flags.Changed(name) {
 				return usagef(cmd, "--%s needs --publish", name)
 			}

@@ -112,7 +112,9 @@ func TestNoRaceUnblamedRiseIsReportedUntilItEnds(t *testing.T) {
 			t.Errorf("the output has a tick:\n%s", all)
 		}
 
-		elapse(time.Minute - reportTime - time.Since(began))
+		if took := time.Since(began); took < 90*time.Second || took > 2*time.Minute {
+			t.Errorf("the commands took %s, want one wait of 90 s", took)
+		}
 		warning := r.wantFailure("www.example.com: ", "requests have failed with 404", "such as GET /shop", "(before: 0 of")
 		change := undoInWarning.FindStringSubmatch(warning)[1]
 		if seen := r.failures(r.second); len(seen) != 1 {
@@ -131,13 +133,44 @@ func TestNoRaceUnblamedRiseIsReportedUntilItEnds(t *testing.T) {
 func TestNoRaceHostAndItsKindAreReportedOnce(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		r := saveBadRelease(t)
-		r.gdn(exitGood, "apply", "--safe")
-		elapse(30 * time.Second)
+		r.gdn(exitGood, "apply", "--safe", "--timeout", "30s")
 		change := undoInWarning.FindStringSubmatch(r.wantFailure("requests have failed with 404"))[1]
 		r.down.Store(true)
 		r.wantFailure("GET / requests have failed with 500")
 		r.wantOneEvent(change)
 		r.gdn(exitGood, "undo", change)
 		r.wantNoFailure()
+	})
+}
+
+func TestNoRaceCommandWaitsForTheRollbackAfterARise(t *testing.T) {
+	for _, command := range []string{"apply", "change wait"} {
+		t.Run(command, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				r := saveBadRelease(t)
+				time.AfterFunc(25*time.Second, func() { r.down.Store(true) })
+				args := applySafely
+				if command != "apply" {
+					r.gdn(exitGood, "apply", "--safe", "--wait=false")
+					args = []string{"change", "wait", r.lastChange().ID}
+				}
+				_, notes := r.gdn(exitReverted, args...)
+				wantText(t, notes, "for a rollback, because www.example.com: ", "was undone")
+				if n := strings.Count(notes, "trying v2"); n != 1 {
+					t.Errorf("the trial has %d lines:\n%s", n, notes)
+				}
+			})
+		})
+	}
+}
+
+func TestApplyWarnsOfSplitSessions(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startFleet(t, 1)
+		first := f.Origin("page")
+		f.gdn(exitGood, "site", "add", "www.example.com", "--origin", first, "--no-tls", "--publish", "--wait")
+		f.crowd(5, "GET", homePage, "Cookie", "session=1")
+		f.gdn(exitGood, "site", "set", "www.example.com", "--origin", first, "--origin", f.Origin("page"))
+		f.prints(applySafely, "warning: www.example.com: requests are split between origins")
 	})
 }

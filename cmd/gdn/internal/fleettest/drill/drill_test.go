@@ -165,7 +165,18 @@ func (o outcome) acceptances(except string) (values []string) {
 func (d *drill) publish(as *api.Client, zone string, accept []string) outcome {
 	ctx, cancel := context.WithTimeout(d.ctx, 15*time.Minute)
 	defer cancel()
-	command := d.apply(ctx, as, zone, accept)
+	// The command stays open if failures rise, and the status may warn before it ends.
+	var command *applied
+	var early outcome
+	running, done := context.WithCancel(context.Background())
+	go func() {
+		defer done()
+		command = d.apply(ctx, as, zone, accept)
+	}()
+	for delay := 30 * time.Second; pause(running, delay) && early.warning == ""; delay = 5 * time.Second {
+		early.warning, early.warnedAt = d.statusWarning(), time.Now()
+	}
+	<-running.Done()
 	c := command.result.Change
 	if missing := command.missingConsent(accept); c == nil && len(missing) > 0 {
 		return outcome{state: refused, reason: string(command.output), effects: missing}
@@ -179,7 +190,7 @@ func (d *drill) publish(as *api.Client, zone string, accept []string) outcome {
 			return outcome{state: broken, reason: err.Error()}
 		}
 	}
-	o := outcome{state: broken, change: c}
+	o := outcome{state: broken, change: c, warning: early.warning, warnedAt: early.warnedAt}
 	if c.Reason != nil {
 		o.reason, o.effects = c.Reason.Code+": "+c.Reason.Message, c.Reason.Effects
 	}

@@ -1,0 +1,53 @@
+package cli
+
+import (
+	"context"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+)
+
+const (
+	// bakeWait is how long after a trial with failures a command waits for a rollback.
+	bakeWait = 90 * time.Second
+	bakePoll = 2 * time.Second
+)
+
+// awaitBake keeps the command open if failures rose in the trial of a change that now bakes. A pipeline
+// would otherwise stop the old server just before the rollback needs it. The result is nil unless the change
+// is undone, because it is live however else the wait ends.
+func (w *changeWait) awaitBake(ctx context.Context) error {
+	ch := w.change
+	left := min(time.Until(ch.UpdatedAt.Add(bakeWait)), bakeWait)
+	if !w.deadline.IsZero() {
+		left = min(left, time.Until(w.deadline))
+	}
+	if ch.FailuresRose == "" || ch.Reverts != "" || left <= 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, left)
+	defer cancel()
+	if !w.bakes(ctx) {
+		return nil
+	}
+	if !w.a.json {
+		w.a.notef("waiting up to %.0f s for a rollback, because %s\n", left.Seconds(), safetext.Terminal(ch.FailuresRose))
+	}
+	for wait.Sleep(ctx, bakePoll) {
+		if now, err := w.c.Change(ctx, ch.ID); err == nil && now.Undone {
+			now.FailuresRose = ch.FailuresRose
+			w.change = now
+			return changeOutcome(now)
+		}
+	}
+	return nil
+}
+
+func (w *changeWait) bakes(ctx context.Context) bool {
+	r, err := w.c.Rollout(ctx, w.change.Rollout)
+	if err != nil || r.Evidence == nil { // not every caller may read it
+		return w.change.Safe
+	}
+	return r.Evidence.Bake != nil
+}
