@@ -142,6 +142,7 @@ func routeTable() map[string]routeRow {
 		"GET /v1/zones/{zone}/pending":         {who: "viewer"},
 		"GET /v1/zones/{zone}/traffic":         {who: "viewer"},
 		"GET /v1/problems":                     {who: "viewer"},
+		"GET /v1/node/check-turn":              {who: "node"},
 		"PUT /v1/node/problems":                {who: "node", body: `{}`},
 		"GET /v1/zones/{zone}/dnssec":          {who: "viewer"},
 		"POST /v1/zones/{zone}/dnssec/enable":  {who: "publisher", body: `{"provider_keys":["x"]}`},

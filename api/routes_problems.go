@@ -16,7 +16,14 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-const problemsPath = "/v1/node/problems"
+const (
+	problemsPath  = "/v1/node/problems"
+	checkTurnPath = "/v1/node/check-turn"
+)
+
+type checkTurn struct {
+	Granted bool `json:"granted" doc:"Whether the node should request the URLs of the checks that are due."`
+}
 
 func (h *Handler) problemRoutes() []*route {
 	routes := []*route{
@@ -38,7 +45,12 @@ func (h *Handler) problemRoutes() []*route {
 	return append(routes, &route{
 		method: http.MethodPut, pattern: problemsPath, access: forNodes, status: http.StatusNoContent, limit: problem.MaxBytes,
 		summary: "Replace this node's report of runtime problems", in: reflect.TypeFor[problem.Report](), serve: h.reportProblems,
-	})
+	}, read(route{
+		pattern: checkTurnPath, access: forNodes, summary: "Find out whether this node runs the scheduled checks in this minute",
+	}, func(c *call) (*checkTurn, error) {
+		granted, err := h.plane.Fleet().Problems.TakeCheckTurn(c.principal)
+		return &checkTurn{granted}, err
+	}))
 }
 
 func (c *call) runtimeProblems(q fleet.ProblemQuery) (fleet.ProblemList, error) {
@@ -115,4 +127,11 @@ func (h *Handler) reportProblems(c *call) error {
 // ReportProblems replaces this node's report of runtime problems.
 func (n *NodeClient) ReportProblems(ctx context.Context, r *problem.Report) error {
 	return n.evidenceCall(ctx, 0, httpapi.Request{Method: http.MethodPut, Path: problemsPath, Body: r}, nil)
+}
+
+// TakeCheckTurn reports whether this node should request the URLs of the checks that are due in this minute.
+func (n *NodeClient) TakeCheckTurn(ctx context.Context) (bool, error) {
+	var turn checkTurn
+	err := n.evidenceCall(ctx, 0, httpapi.Request{Method: http.MethodGet, Path: checkTurnPath}, &turn)
+	return turn.Granted, err
 }

@@ -50,6 +50,10 @@ type Settings struct {
 	EventClientAddresses bool `json:"event_client_addresses,omitzero" doc:"Whether events include the client's address."`
 	// Checks holds the zone's declared checks by name.
 	Checks map[string]Check `json:"checks,omitempty"`
+	// CheckInterval is the time between two scheduled runs of the checks. The default is a minute.
+	CheckInterval Duration `json:"check_interval,omitzero" doc:"The time between two scheduled runs of the declared checks, in whole minutes up to 24h. The default is 1m."`
+	// NoScheduledChecks makes the checks run only around changes, and when a node starts.
+	NoScheduledChecks bool `json:"no_scheduled_checks,omitzero" doc:"Whether the declared checks run only around changes, and when a node starts."`
 }
 
 // SOA holds the fields of a zone's SOA record except the serial (RFC 1035 §3.3.13). Zero fields

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/textproto"
 	"slices"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/syntax/fieldname"
 )
@@ -31,6 +32,12 @@ func (s Settings) Normalize() (Settings, error) {
 	checkMaxAge(&bad, s.HSTS)
 	if s.HSTSPreload && (s.HSTS < 365*day || !s.HSTSIncludeSubdomains) {
 		bad.addf("hsts_preload needs hsts_include_subdomains and an hsts of at least 365d, as preload lists do")
+	}
+	switch interval := time.Duration(s.CheckInterval); {
+	case interval == time.Minute:
+		s.CheckInterval = 0
+	case interval < 0, interval > 24*time.Hour, interval%time.Minute != 0:
+		bad.addf("check_interval must be a whole number of minutes between 1m and 24h, got %s", s.CheckInterval)
 	}
 	switch s.TLSMinVersion {
 	case "", "1.3":

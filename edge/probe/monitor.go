@@ -57,6 +57,9 @@ type MonitorConfig struct {
 	CompareBudget func(ctx context.Context, id string) (int, error)
 	// TrialIsLimited, if not nil, reports whether the control plane limits the time of a trial.
 	TrialIsLimited func(ctx context.Context, rollout string) (bool, error)
+	// TakeCheckTurn reports whether the node should request the URLs of the checks that are due in this
+	// minute. If it is nil, checks have no schedule.
+	TakeCheckTurn func(ctx context.Context) (bool, error)
 	// Load, if not nil, returns the CPU time that the process has used, and the number of requests
 	// and queries that it has served.
 	Load   func() (cpu time.Duration, served uint64)
@@ -125,6 +128,9 @@ func (m *Monitor) Run(ctx context.Context) {
 	}
 	if m.c.Problems != nil {
 		running.Go(func() { m.watchChecks(ctx) })
+	}
+	if m.c.Problems != nil && m.c.TakeCheckTurn != nil {
+		running.Go(func() { m.scheduleChecks(ctx) })
 	}
 	if m.c.Problems != nil && m.c.Dir != nil {
 		running.Go(func() { m.keepProblems(ctx) })

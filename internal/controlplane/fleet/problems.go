@@ -39,6 +39,7 @@ type Problems struct {
 	state    *live.State
 	versions *live.Versions
 	presence *Presence
+	turns    checkTurns
 	// acknowledged holds the last results of acknowledgedProblems. They must not be modified.
 	acknowledged atomic.Pointer[map[ackedFaults]problem.Report]
 	// sources find the problems that all nodes share.

@@ -73,6 +73,14 @@ func Sections() []Section {
 				Key: "no_compare", Label: "Do not send requests to compare old and new backends", Feature: "no_compare",
 				Affects: Nothing, Replay: NotEvaluated,
 			},
+			{
+				Key: "check_interval", Label: "Time between runs of the declared checks", Default: "1m", Feature: "scheduled_checks",
+				Affects: Nothing, Replay: NotEvaluated,
+			},
+			{
+				Key: "no_scheduled_checks", Label: "Run the declared checks only around changes", Feature: "scheduled_checks",
+				Affects: Nothing, Replay: NotEvaluated,
+			},
 		}},
 		{Title: "Proxies and ciphers", Help: "Write one value on each line.", Folded: true, Settings: []Setting{
 			{

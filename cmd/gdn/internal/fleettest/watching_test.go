@@ -107,3 +107,37 @@ func TestRestoredProblemEndsWithItsOrigin(t *testing.T) {
 		s.awaitProblems(s.API)
 	})
 }
+
+func TestNoRaceDeclaredChecksRunOnASchedule(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		s := saveWatchedSite(t, 4)
+		var requests atomic.Int64
+		var lost atomic.Bool
+		s.Serve(watchedOrigin, func(w http.ResponseWriter, _ *http.Request) {
+			requests.Add(1)
+			if lost.Load() {
+				w.WriteHeader(http.StatusNotFound)
+			}
+		})
+		s.gdn(exitGood, "check", "add", rig.Zone, "cart", homePage+"cart", "200")
+		s.rejects([]string{"settings", "set", rig.Zone, "check_interval=5s"}, "between 1m and 24h")
+		for _, c := range []struct {
+			settings string
+			want     int64
+		}{{"check_interval=2m", 3}, {"no_scheduled_checks=on", 0}, {"no_scheduled_checks=off check_interval=1m", 6}} {
+			s.gdn(exitGood, append([]string{"settings", "set", rig.Zone}, strings.Fields(c.settings)...)...)
+			s.Publish()
+			elapse(5 * time.Second)
+			requests.Store(0)
+			elapse(2 * time.Minute)
+			if got := requests.Load(); got != c.want {
+				t.Errorf("with %s, the origin got %d requests in two minutes, want %d", c.settings, got, c.want)
+			}
+		}
+		lost.Store(true)
+		elapse(65 * time.Second)
+		s.prints([]string{"status"}, "health: failing", "check cart", "returned 404")
+		elapse(time.Minute)
+		s.wantEvents("problem.started check_failed")
+	})
+}

@@ -22,7 +22,7 @@ func (e *Edge) newMonitor() *probe.Monitor {
 			ProxyProtocolFrom: e.cfg.ProxyProtocolFrom, State: &e.managed.dns.table,
 		},
 		Traffic: e.traffic, Collector: e.source, CompareBudget: e.source.CompareBudget, Load: e.load, Logger: e.cfg.Logger,
-		TrialIsLimited: e.source.TrialIsLimited, Problems: e.problems.board, Dir: e.state,
+		TrialIsLimited: e.source.TrialIsLimited, TakeCheckTurn: e.source.TakeCheckTurn, Problems: e.problems.board, Dir: e.state,
 	})
 }
 
