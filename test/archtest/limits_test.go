@@ -268,7 +268,7 @@ var inOrder = []struct {
 	{"Coverage items in a replay report", limit{"internal/safeguard/evidence maxCoverageItems", "n", "internal/safeguard/evidence TestCoverageIsBoundedForEachZone"}},
 	{"Hosts with their own counters, per zone", limit{"edge/internal/safeguard/traffic maxZoneHosts", "n", "edge/internal/safeguard/traffic TestHostsAreBounded"}},
 	{"Hosts with counters", limit{"edge/internal/safeguard/traffic maxHosts", "n", "edge/internal/safeguard/traffic TestHostsAreBounded"}},
-	{"Kinds of request in the table of outcomes, per zone", limit{"internal/safeguard/outcomes MaxRows", "n", "edge/internal/safeguard/traffic TestTablesAreBounded"}},
+	{"Kinds of request in the table of outcomes, per zone", limit{"edge/internal/safeguard/outcomes MaxRows", "n", "edge/internal/safeguard/traffic TestTablesAreBounded"}},
 	{"Kinds of request in the tables of outcomes, in all", limit{"edge/internal/safeguard/traffic maxRows", "n", "edge/internal/safeguard/traffic TestTablesAreBounded"}},
 	{"Hosts and zones in a trial report", limit{"internal/safeguard/evidence MaxSubjects", "n", "edge/probe TestMonitorBounds"}},
 	// The control plane.

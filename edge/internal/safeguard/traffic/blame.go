@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/outcomes"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/outcomes"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/privacy"
 	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/edge"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/outcomes"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/outcomes"
 	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
 )
 

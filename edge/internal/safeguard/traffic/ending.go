@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/outcomes"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/outcomes"
 )
 
 // Ending holds the details of a finished request that only some requests need to report.

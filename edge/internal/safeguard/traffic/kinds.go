@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/outcomes"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/outcomes"
 )
 
 // This file counts the requests of a watched zone by kind, and decides which failures can undo its change.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/outcomes"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/outcomes"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )

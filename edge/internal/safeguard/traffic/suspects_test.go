@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/outcomes"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/outcomes"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/guardyn-edge/guardyn/edge"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/outcomes"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/outcomes"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 

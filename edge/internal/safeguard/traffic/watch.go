@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/outcomes"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/outcomes"
 )
 
 // Phase is the progress of a watched change on this node.
