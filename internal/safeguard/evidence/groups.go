@@ -155,7 +155,7 @@ func (a *assessor) compareGroups(s *pooled, m *measure) (found []HealthFinding) 
 			level = t.Failing(f.Baseline, f.Trial)
 		}
 		// An origin that restarts fails everything at once. Other faults can hit only some steps of a task.
-		course.inBursts = m.signal != ServerErrors
+		course.inBursts = m.signal != ServerErrors && m.signal != Abandoned
 		if !course.inBursts {
 			course = course.apartFrom(s.courses[m.key])
 		}

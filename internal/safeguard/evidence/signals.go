@@ -43,7 +43,7 @@ type measure struct {
 var measures = func() []measure {
 	all := []measure{
 		{signal: ServerErrors, byGroup: true, phrase: "requests returned 5xx", outcome: "5xx"},
-		{signal: Abandoned, phrase: "requests were abandoned by the client", outcome: "abandoned by the client"},
+		{signal: Abandoned, byGroup: true, phrase: "requests were abandoned by the client", outcome: "abandoned by the client"},
 		{signal: ClientErrors, byGroup: true, margin: clientMargin, phrase: "requests returned 4xx", outcome: "4xx"},
 		{
 			signal: ClientErrors, key: RejectedKey, exceptNotFound: true, byGroup: true, margin: clientMargin,

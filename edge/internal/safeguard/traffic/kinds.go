@@ -23,6 +23,9 @@ import (
 // settleTime is how long the exchanges that began before a change can take, such as an upload in steps.
 const settleTime = 10 * time.Second
 
+// hangTime is the wait after which a client has reason to leave.
+const hangTime = 2 * time.Second
+
 // kindLedger is the ledger of a kind of request.
 type kindLedger struct {
 	ledger
@@ -159,6 +162,7 @@ var classKeys = map[outcomes.Class][]string{
 	outcomes.Missing:      {string(evidence.ClientErrors)},
 	outcomes.Rejected:     {string(evidence.ClientErrors), evidence.RejectedKey},
 	outcomes.Looped:       {string(evidence.OriginRedirects)},
+	outcomes.Abandoned:    {string(evidence.Abandoned)},
 	outcomes.ServerError:  {string(evidence.ServerErrors)},
 }
 
@@ -192,6 +196,10 @@ func (z *ZoneWatch) isWitnessed(k *kindLedger, r *watchedRequest, t testimony, o
 		return isVisitor && (k.forgotten || ofHost.blamed())
 	case c.Class == outcomes.ServerError:
 		return c.Status != http.StatusServiceUnavailable || !z.witnesses.flooded(c.At)
+	case c.Class == outcomes.Abandoned:
+		// Any client can leave, but it cannot make a read hang.
+		hung := anonymous(r.original) && r.subject.reads() && c.At.Sub(r.start) >= hangTime
+		return hung && t.pageWorked && !t.workedSince && ofHost.blamed()
 	case c.Status == http.StatusTooManyRequests:
 		return ofHost.blamed()
 	case c.Class.Unusable() && !c.isDenial():
