@@ -24,8 +24,8 @@ const (
 	missedFailures = 10
 	calmTime       = 5 * time.Minute
 	pageTime       = 24 * time.Hour
-	// Without a change, an alarm needs failures in this many periods of evidence.SlotTime. Neither a few
-	// stray ones nor a restart of the origin have that.
+	// Unless a change explains them, an alarm needs failures in this many periods of evidence.SlotTime.
+	// Neither a few stray ones nor a restart of the origin have that.
 	unexplainedSlots = 10
 )
 
@@ -40,6 +40,8 @@ type Failure struct {
 	Suspects [problem.MaxSwaps]problem.Swap
 	// Tentative means that such a request is not known to have worked, so one client is not enough.
 	Tentative bool
+	// Stray means that its host has such failures now and then, even if this kind has had none yet.
+	Stray bool
 	// Decisive means that it raises an alarm by itself.
 	Decisive bool
 }
@@ -115,7 +117,8 @@ func (r *Row) Fail(e *Request, f *Failure) {
 		return
 	}
 	u.Swaps = f.Suspects
-	isEnough := u.FollowsChange() || u.slots >= unexplainedSlots
+	mayBeChance := f.Stray && 2*u.Failed <= u.Requests
+	isEnough := (u.FollowsChange() && !mayBeChance) || u.slots >= unexplainedSlots
 	if f.Decisive || (isEnough && u.Failed >= verdict.MinFailures && u.level() == verdict.Clear) {
 		u.AlarmedAt = e.At
 	}
@@ -147,6 +150,17 @@ func (r *Row) Pass(e *Request) {
 	case u.recovered && (isCalm || isFixed || isUsual):
 		r.End()
 	}
+}
+
+// UsuallyHas reports whether r, which may be nil, had such outcomes before its current run.
+func (r *Row) UsuallyHas(class Class) bool {
+	switch {
+	case r == nil:
+		return false
+	case r.Run != nil:
+		return r.Run.Earlier.Usual[class] > 0
+	}
+	return r.Usual[class] > 0
 }
 
 // End ends the run, if there is one.

@@ -88,6 +88,7 @@ func (v *Visit) countFailure(e *ending, f *followUp, own *outcomes.Row) {
 	if f != nil {
 		e.Suspects = f.suspects(own.Tested, e)
 	}
+	e.Stray = e.Class >= outcomes.Abandoned && v.state.rows().Find(host).UsuallyHas(e.Class)
 	fail := func(kinds ...outcomes.Kind) {
 		for _, k := range kinds {
 			if row := v.recorder.rowOf(v.state, v.zone, k, maxRows); row != nil {

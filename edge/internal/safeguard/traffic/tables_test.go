@@ -174,3 +174,14 @@ func TestStoredTableIsPrivate(t *testing.T) {
 		t.Errorf("with no_replay, the node stores:\n%s", stored)
 	}
 }
+
+func TestStrayErrorsOfAHostNeedMoreFailuresForAWarning(t *testing.T) {
+	n := newTableNode(t)
+	n.request(1, "/other", http.StatusInternalServerError)
+	n.shop(70, http.StatusOK)
+	n.change(requireHTTPS)
+	n.shop(40, http.StatusInternalServerError)
+	n.want("after six failures", 0, 0)
+	n.shop(40, http.StatusInternalServerError)
+	n.want("after twelve", 0, 1)
+}
