@@ -21,7 +21,7 @@ import (
 const (
 	// Every zone has a table until the node has idleRows rows. Beyond that, a zone gets one from its
 	// samples and its list when it changes or has a server error, up to maxRows in all.
-	idleRows = 4096
+	idleRows = 2048
 	maxRows  = 50_000
 )
 
