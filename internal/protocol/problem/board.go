@@ -15,7 +15,9 @@ import (
 )
 
 const (
-	// forgetAfter is how long a problem lasts if nothing confirms it.
+	// A problem waits for a success. After unusedAfter without a request, its object counts as retired.
+	unusedAfter = 7 * 24 * time.Hour
+	// forgetAfter replaces that for failures that are no problem yet, and for a problem that no success ends.
 	forgetAfter = time.Hour
 	// The delay between attempts to reach a failing server doubles from firstRetry to lastRetry.
 	firstRetry = 2 * time.Second
@@ -166,7 +168,11 @@ func (b *Board) Collect(r *Report) {
 		b.source(r)
 	}
 	for k, e := range b.entries {
-		if !e.Current() || time.Since(e.last) > forgetAfter {
+		lifetime := unusedAfter
+		if !e.open || k.lasting {
+			lifetime = forgetAfter
+		}
+		if !e.Current() || time.Since(e.last) > lifetime {
 			b.remove(k, e)
 		} else if e.open {
 			r.Add(k.zone, e.Problem)

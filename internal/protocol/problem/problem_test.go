@@ -73,7 +73,9 @@ func TestBoard(t *testing.T) {
 		want("varying failures", ServerError, time.Minute)
 		b.Succeeded("other", o)
 		want("a success in another zone", ServerError, time.Minute)
-		time.Sleep(forgetAfter + time.Second)
+		time.Sleep(24 * time.Hour)
+		want("a day without requests", ServerError, 24*time.Hour+time.Minute)
+		time.Sleep(unusedAfter)
 		want("no request for long", "", 0)
 		fail(TimedOut, 0)
 		current = false
