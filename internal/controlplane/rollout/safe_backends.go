@@ -50,8 +50,10 @@ func optionNeedsTrial(e zonediff.Option) bool {
 		return e.Row.Affects.Any(settings.Backend)
 	case e.AddedOrRemoved:
 		return e.Pool == zone.DefaultPool // it serves hosts that do not name it
+	case e.Row.Affects == settings.Response && e.Row.Replay == settings.Evaluated:
+		return false // the backend sees no difference, and replay has evaluated what visitors see
 	}
-	// Any option of an existing site or pool can interact with the application behind it.
+	// Any other option of an existing site or pool can interact with the application behind it.
 	// A trial of maintenance would see no request, and only delay it.
 	return !e.Row.Affects.Any(settings.Nothing | settings.Closure)
 }

@@ -141,3 +141,18 @@ func TestNoRaceDeclaredChecksRunOnASchedule(t *testing.T) {
 		s.wantEvents("problem.started check_failed")
 	})
 }
+
+func TestHidingAResponseHeaderNeedsNoTrial(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		s := saveWatchedSite(t, 1)
+		s.Serve(watchedOrigin, func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Server", "nginx") })
+		s.Publish()
+		s.crowd(10, "GET", homePage)
+		s.gdn(exitGood, "site", "set", "www.example.com", "--response-header", "Server:")
+		began := time.Now()
+		s.gdn(exitGood, "apply", "--safe")
+		if took := time.Since(began); took >= 3*time.Second {
+			t.Errorf("the change took %s, which is a trial's time", took)
+		}
+	})
+}
