@@ -28,8 +28,8 @@ func (z *ZoneCoverage) details() *CoverageDetails { return cmp.Or(z.Details, new
 
 // EditCoverage says how much of one part of a change replay or the comparison of backends checked.
 type EditCoverage struct {
-	Kind string `json:"kind" doc:"What is counted: edit, learned, signed_in, urls, unrepeatable or checks."`
-	// Name is the rule or option for CoverageEdit and CoverageLearned, and the host for a backend.
+	Kind string `json:"kind" doc:"What is counted: edit, learned, admitted, signed_in, urls, unrepeatable or checks."`
+	// Name is the rule or option for an edit, and the host for a backend.
 	Name    string `json:"name,omitempty" doc:"The edited rule or option, or the host whose backend changes."`
 	Checked uint64 `json:"checked" doc:"The samples that matched, or the URLs that were compared."`
 	Total   uint64 `json:"total" doc:"The samples or URLs that were considered."`
@@ -40,6 +40,7 @@ type EditCoverage struct {
 const (
 	CoverageEdit         = "edit"         // the request samples that an edited rule or option matches
 	CoverageLearned      = "learned"      // the learned entries that an edit matches, if no sample does
+	CoverageAdmitted     = "admitted"     // the sampled bodies within a limit that matches none
 	CoverageSignedIn     = "signed_in"    // the request samples that have credentials
 	CoverageURLs         = "urls"         // the URLs of a host, on the node that compared most
 	CoverageUnrepeatable = "unrepeatable" // the samples of a host that no comparison can repeat
@@ -69,6 +70,8 @@ func (c *EditCoverage) text(zone string) string {
 		return fmt.Sprintf("%s: %s matched %d of %s", zone, c.Name, c.Checked, samples)
 	case c.Kind == CoverageLearned:
 		return fmt.Sprintf("%s: %s matched %s", zone, c.Name, plural.Count(int(c.Checked), "learned URL"))
+	case c.Kind == CoverageAdmitted:
+		return fmt.Sprintf("%s: %s admits %s with a body", zone, c.Name, samples)
 	case c.Kind == CoverageURLs && !c.isGap():
 		return fmt.Sprintf("%s: compared the old and the new backend on %s", c.Name, plural.Count(int(c.Total), "URL"))
 	case c.Kind == CoverageChecks && !c.isGap():

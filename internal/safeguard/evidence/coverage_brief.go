@@ -40,13 +40,13 @@ func Untested(z *ZoneCoverage) string {
 	if hasPassedCheck {
 		return ""
 	}
-	edits, matchedLearned := 0, map[string]bool{}
+	edits, exercised := 0, map[string]bool{}
 	for _, c := range items {
 		switch c.Kind {
 		case CoverageEdit:
 			edits++
-		case CoverageLearned:
-			matchedLearned[c.Name] = true
+		case CoverageLearned, CoverageAdmitted:
+			exercised[c.Name] = true
 		}
 	}
 	// One edit can reach several hosts. A comparison on any of them has exercised it.
@@ -54,7 +54,7 @@ func Untested(z *ZoneCoverage) string {
 	var lines []string
 	for _, c := range items {
 		isEdit := c.Kind == CoverageEdit || (c.Kind == CoverageURLs && !isCompared)
-		if isEdit && c.Checked == 0 && c.isGap() && !matchedLearned[c.Name] {
+		if isEdit && c.Checked == 0 && c.isGap() && !exercised[c.Name] {
 			lines = append(lines, c.text(z.Zone))
 		}
 	}

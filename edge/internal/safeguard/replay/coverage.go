@@ -23,6 +23,10 @@ type editedPart struct {
 	matches matcher // nil if replay does not evaluate it
 	matched uint64
 	learned uint64 // the learned entries that it matches
+	// limited is set for a body limit, and selects its scope. The bodies that it admits there spare the
+	// user a warning, but not a bake.
+	limited  matcher
+	admitted uint64
 }
 
 // editCounts holds the coverage of one zone.
@@ -41,8 +45,12 @@ func (c *editCounts) count(v *exchange, before, after *outcome) {
 		c.signedIn++
 	}
 	for i := range c.parts {
-		if p := &c.parts[i]; p.matches != nil && p.matches(v, before, after) {
+		p := &c.parts[i]
+		if p.matches != nil && p.matches(v, before, after) {
 			p.matched++
+		}
+		if p.limited != nil && v.request.ContentLength > 0 && after.served && p.limited(v, before, after) {
+			p.admitted++
 		}
 	}
 }
@@ -63,6 +71,9 @@ func (c *editCounts) report() (all []evidence.EditCoverage) {
 	for _, p := range c.parts {
 		reason := when(p.matches == nil, "replay cannot evaluate it")
 		all = append(all, evidence.EditCoverage{Kind: evidence.CoverageEdit, Name: p.name, Checked: p.matched, Total: c.samples, Reason: reason})
+		if p.matched == 0 && p.admitted > 0 {
+			all = append(all, evidence.EditCoverage{Kind: evidence.CoverageAdmitted, Name: p.name, Checked: p.admitted, Total: p.admitted})
+		}
 		if p.matched == 0 && p.learned > 0 {
 			all = append(all, evidence.EditCoverage{Kind: evidence.CoverageLearned, Name: p.name, Checked: p.learned, Total: p.learned})
 		}

@@ -30,6 +30,9 @@ func (c *editCounts) addOptions(change traffic.Change) {
 		c.add(name, func(v *exchange, before, after *outcome) bool {
 			return inScope(v, before, after) && concerns(e.Row.Concerns, v, before, after)
 		})
+		if e.Row.Concerns == settings.LimitedBodies {
+			c.parts[len(c.parts)-1].limited = inScope
+		}
 	}
 }
 

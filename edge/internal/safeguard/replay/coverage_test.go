@@ -32,7 +32,10 @@ func TestCoverageOfEdits(t *testing.T) {
 		"records only": {edits{api}, edits{api, record("old", "", "")}, readers, ""},
 		"no editors":   {nil, edits{setHeader("X-New", "1")}, readers[:1], "! no signed-in request is among the 1 sample & transform_response rule 1 matched 1 of 1 sample"},
 		"old requests": {nil, edits{limit(1)}, hits{{line: "/", sent: alice, then: time.Hour}}, "! ratelimit rule 1 matched none of 1 sample"},
-		"small bodies": {plain, withSite(zone.LoadBalancer{BodyLimit: 1 << 20}), readers, "! the body_limit option of www.example.com matched none of 3 samples"},
+		"small bodies": {
+			plain, withSite(zone.LoadBalancer{BodyLimit: 1 << 20}), readers,
+			"! the body_limit option of www.example.com matched none of 3 samples & the body_limit option of www.example.com admits 1 sample with a body",
+		},
 		"prefix": {
 			plain, withSite(zone.LoadBalancer{Paths: map[string]zone.PathOptions{"/cart": {Pool: "p"}, "/api": {Pool: "p"}}}), readers,
 			"! the pool option of www.example.com/api matched none of 3 samples & the pool option of www.example.com/cart matched 1 of 3 samples",
