@@ -224,7 +224,7 @@ func (a *assessor) addNodeFindings(members []Member) {
 	add := func(f HealthFinding) {
 		if a.watches(f.Zone, f.Host) && !seen[string(f.Verdict)+f.Message] {
 			seen[string(f.Verdict)+f.Message] = true
-			a.out.Findings = append(a.out.Findings, f)
+			a.out.Findings = append(slices.DeleteFunc(a.out.Findings, f.explains), f)
 		}
 	}
 	for _, m := range members {
@@ -263,6 +263,14 @@ func (a *assessor) addNodeFindings(members []Member) {
 			}
 		}
 	}
+}
+
+// explains reports whether f names the broken script or style for which visitors' requests fail in g.
+func (f HealthFinding) explains(g HealthFinding) bool {
+	if f.Verdict != verdict.Harmful || f.Effect == nil || g.Effect == nil || g.Signal != ClientErrors {
+		return false
+	}
+	return f.Effect.ID == AssetID(g.Zone, g.Host, g.Effect.Cause)
 }
 
 // conclude derives the verdict from the findings and the amount of traffic.

@@ -35,6 +35,10 @@ func EffectID(parts ...string) string {
 // it, so that accepting the prediction also accepts the finding.
 func LatencyID(zone, host string) string { return EffectID(KindLatency, zone, host) }
 
+// AssetID returns the ID of the effect that a front page cannot load a script or style. cause is the
+// BackendCause of its path group, so that this also covers the visitors' requests for it.
+func AssetID(zone, host, cause string) string { return EffectID("asset", zone, host, cause) }
+
 // Acceptance is the consent to one effect. Its text is ID, ID:PERCENT% or ID:DURATION. Without a size,
 // it accepts the effect at the size that it has when the change is published.
 type Acceptance struct {

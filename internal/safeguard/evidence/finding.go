@@ -67,7 +67,9 @@ func (a *assessor) accepts(e *ImpactEffect) bool {
 func (a *assessor) acceptsRise(f *HealthFinding) bool {
 	whole := *f.Effect
 	whole.ID = FindingID(f.Zone, f.Host, f.Signal, "")
-	return a.accepts(f.Effect) || a.accepts(&whole)
+	asset := *f.Effect
+	asset.ID = AssetID(f.Zone, f.Host, f.Effect.Cause)
+	return a.accepts(f.Effect) || a.accepts(&whole) || a.accepts(&asset)
 }
 
 // acceptsProbe is like acceptsRise for the finding of a probe, whose failure has no size.

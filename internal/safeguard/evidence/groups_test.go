@@ -33,3 +33,21 @@ func TestFewFailuresOfAKindNeedGoodWitnesses(t *testing.T) {
 		}
 	}
 }
+
+func TestBrokenScriptHasOneID(t *testing.T) {
+	var probed HealthFinding
+	member := switched(counts{Requests: 300}, counts{Requests: 300, ClientErrors: 100, NotFound: 100}, func(e *NodeEvidence, s *TrafficSubject) {
+		s.Groups = []TrafficGroup{{Name: "GET /assets", Before: counts{Requests: 100}, After: counts{Requests: 100, ClientErrors: 100, NotFound: 100}}}
+		cause := BackendCause(ClientErrors, "GET /assets")
+		effect := &ImpactEffect{ID: AssetID(s.Zone, s.Host, cause), Zone: s.Zone, Name: s.Host, Cause: cause}
+		probed = HealthFinding{Verdict: verdict.Harmful, Signal: ProbeFailed, Zone: s.Zone, Host: s.Host, Effect: effect}
+		e.Findings = []HealthFinding{probed}
+	})
+	if got := Assess(Criteria{}, []Member{member}).Findings; len(got) != 1 || got[0].Effect.ID != probed.Effect.ID {
+		t.Errorf("got %+v, want only the probe's finding", got)
+	}
+	accepted := Criteria{Consents: map[string]Consent{probed.Zone: {Accepted: []string{probed.Effect.ID}}}}
+	if got := Assess(accepted, []Member{member}).Findings; len(got) > 0 {
+		t.Errorf("with consent, got %+v", got)
+	}
+}

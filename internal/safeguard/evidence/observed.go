@@ -13,12 +13,9 @@ import (
 // the change, so none of its results reverts a trial or rolls back a bake.
 
 const (
-	// steepRise is a rise of the failure rate that counts without a statistical test. It needs
-	// steepRequests requests, or steepFailures failures.
-	steepRise     = 0.10
-	steepRequests = 30
-	steepFailures = 3
-	// rounding keeps a rise of exactly steepRise from being lost in floating-point arithmetic.
+	// riseShare is verdict.Test.Share for a rise.
+	riseShare = 0.1
+	// rounding keeps a rise of exactly riseShare from being lost in floating-point arithmetic.
 	rounding = 1e-9
 )
 
@@ -31,14 +28,19 @@ func (c *TrafficCounts) handshakeFailureRate() verdict.Proportion {
 	return verdict.Proportion{Failed: c.HandshakeFailures, Total: c.Handshakes}
 }
 
-// rose reports whether a failure rate has risen steeply, or by more than chance is likely to explain.
+// rose reports whether requests that used to work may now fail. That needs less than an undo does.
 func (c Criteria) rose(before, after verdict.Proportion) bool {
-	enough := after.Total >= steepRequests || after.Failed >= steepFailures
-	steep := after.Rate()-before.Rate() >= steepRise-rounding
-	if enough && steep {
+	// A wide margin keeps a change live, but must not make it look healthy.
+	if after.Total >= thinBaseline && after.Rate()-before.Rate() >= riseShare-rounding {
 		return true
 	}
-	return verdict.Test{Margin: c.Margin}.Failing(before, after) >= verdict.Likely
+	test := verdict.Test{Margin: c.Margin, Share: riseShare}
+	if test.Failing(before, after) >= verdict.Likely {
+		return true
+	}
+	// A trial has few requests, so a large rise counts before it is significant.
+	test.Margin = max(c.Margin, clientMargin)
+	return after.Failed > 1 && test.Failing(before, after) >= verdict.Suspicious
 }
 
 // observe records a rise in the failures of a host, or else in those of one of its path groups.
@@ -65,9 +67,7 @@ func (a *assessor) observe(s *pooled) {
 	for _, g := range s.groups {
 		was, after := g.before.failureRate(), withoutUsualRefusals(g.after, &s.After)
 		usedToSucceed := was.Total > was.Failed
-		// A group has few requests, so a steep rise is often chance.
-		test := verdict.Test{Margin: max(a.Margin, clientMargin)}
-		if usedToSucceed && test.Failing(was, after.failureRate()) >= verdict.Suspicious {
+		if usedToSucceed && a.rose(was, after.failureRate()) {
 			a.addRise(s, g.name+": "+riseText(was, &after))
 		}
 	}
