@@ -116,6 +116,16 @@ for program; do
 		installed minio || install_from_conda minio minio-server=2025.01.20.14.49.07
 		continue
 		;;
+	jupyter)
+		[ -x "$conda_prefix/jupyter/bin/jupyter-lab" ] || install_from_conda jupyter jupyterlab=4.6.4
+		continue
+		;;
+	node-red)
+		"$0" npm
+		[ -x "$trees/node-red/node_modules/.bin/node-red" ] ||
+			"$retry" npm install --prefix "$trees/node-red" --ignore-scripts --no-audit --no-fund node-red@4.0.9 >&2
+		continue
+		;;
 	rabbitmq)
 		[ -x "$conda_prefix/rabbitmq/bin/rabbitmq-server" ] || install_from_conda rabbitmq rabbitmq-server=4.2
 		continue

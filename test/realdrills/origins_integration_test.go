@@ -52,10 +52,12 @@ type origin struct {
 	NoPermalinks     bool
 	NoDatabase       bool
 	DefaultBodyLimit bool
+	NoUpgrade        bool // nginx does not forward WebSockets
+	OwnHost          bool // nginx sends the application's address as Host
 	OpenPing         bool // the registry's /v2/ asks for no password
 }
 
-// An instance is a process of Radicale, the registry or Prometheus. All drills share it.
+// An instance is a process of an application behind nginx. All drills share it.
 type instance struct {
 	data    string   // name of its data directory, which instances can share
 	empty   bool     // it lacks the stories
@@ -113,7 +115,7 @@ func startOrigins(t *testing.T, apps []*application) *origins {
 	o := &origins{addresses: map[*origin]string{}}
 	upstreams := map[*instance]string{}
 	var blocks []block
-	for _, each := range allOrigins {
+	for _, each := range slices.Concat(allOrigins, heldOutOrigins) {
 		if !slices.Contains(apps, each.App) {
 			continue
 		}
@@ -179,7 +181,7 @@ func phpExtensions(t *testing.T) string {
 }
 
 func program(t *testing.T, name string) string {
-	for _, candidate := range []string{filepath.Join(cacheDir(t), "bin", name), "/usr/sbin/" + name, name} {
+	for _, candidate := range []string{filepath.Join(cacheDir(t), "bin", name), filepath.Join(cacheDir(t), name, "bin", name), "/usr/sbin/" + name, name} {
 		if path, err := exec.LookPath(candidate); err == nil {
 			return path
 		}

@@ -26,6 +26,7 @@ var (
 	stateNames = flag.String("drills.states", "traffic,restart,idle", "the states in which to publish each change")
 	idleTime   = flag.Duration("drills.idle", time.Hour, "the time without visitors in the state idle")
 	prebuilt   = flag.String("drills.gdn", "", "the absolute path of a gdn binary to test, instead of building one")
+	heldOut    = flag.Bool("drills.heldout", false, "run the cases with which the safeguards were not developed")
 	jobs       = flag.Int("drills.jobs", 40, "the number of drills that have visitors at once")
 )
 
@@ -112,7 +113,7 @@ func TestIntegrationRealDrills(t *testing.T) {
 	}
 	if *unguarded {
 		states = nil // there is nothing to report
-	} else {
+	} else if !*heldOut {
 		t.Run("Vite releases", func(t *testing.T) {
 			t.Parallel()
 			publishViteReleases(ctx, t, binary)
@@ -137,8 +138,11 @@ func schedule(states []state) (results []*result) {
 		if !slices.Contains(states, s) {
 			continue
 		}
-		harmful := harmfulCases()
-		cases := slices.Concat(harmful, ordinaryCases())
+		harmful, ordinary := harmfulCases(), ordinaryCases()
+		if *heldOut {
+			harmful, ordinary = harmfulHeldOutCases(), ordinaryHeldOutCases()
+		}
+		cases := slices.Concat(harmful, ordinary)
 		// In the order of the lists, the drills of one application would overlap and overload it.
 		for _, i := range rand.New(rand.NewPCG(1, 2)).Perm(len(cases)) {
 			results = append(results, &result{drillCase: cases[i], harmful: i < len(harmful), state: s, outcome: unfinished})
