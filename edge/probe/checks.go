@@ -46,8 +46,9 @@ func (s *session) planCheck(ctx context.Context, p *recurring, d *runner.Declare
 		return
 	}
 	p.failsWithout = s.failsWithout(p.requests)
+	askUnchanged := func(ctx context.Context) error { return s.unchanged(p.host).Run(ctx, d).Failure }
 	baselines.Go(func() {
-		if err := s.m.baseline(ctx, p.ask); err != nil && ctx.Err() == nil {
+		if err := s.m.baseline(ctx, askUnchanged); err != nil && ctx.Err() == nil {
 			p.ask, p.passed = nil, true
 		} else if err != nil {
 			p.slow, p.passed = true, true

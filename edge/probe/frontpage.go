@@ -63,7 +63,7 @@ func (s *session) planFrontPage(ctx context.Context, p *recurring, page *frontPa
 		if !p.isNew && s.m.offers(live, scheme, page.host) {
 			var visited []traffic.Request
 			err := s.m.baseline(ctx, func(ctx context.Context) error {
-				r := s.m.listeners()
+				r := s.unchanged(page.host)
 				response := r.Fetch(ctx, request)
 				visited = append(response.Earlier, response.Request)
 				probe.before, probe.assets = statusOf(response), r.Assets(response)
@@ -174,7 +174,7 @@ func (p *frontPage) loadAssets(ctx context.Context, r *runner.Runner, assets, be
 		if failure == nil || (!a.Introduced(before) && old.Load(ctx, &a).Failure != nil) {
 			continue
 		}
-		id := evidence.EffectID("asset", p.zone, p.host, a.Cause())
+		id := evidence.AssetID(p.zone, p.host, a.Cause())
 		return harmError{{
 			ID: id, Accept: id, Kind: evidence.KindRequest, Zone: p.zone, Name: p.host, Harmful: true, Example: evidence.FrontPage,
 			Cause: a.Cause(), Before: "working page", After: "its " + a.String() + " " + failure.Error(),

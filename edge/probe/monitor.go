@@ -69,6 +69,9 @@ type MonitorConfig struct {
 	Problems *problem.Board
 	// Dir, if not nil, stores what the node has learned from its traffic, and its problems, across restarts.
 	Dir *durable.Dir
+	// CompileOptions returns the options with which the node compiles its views. Bakes need both it and
+	// Dir to continue after a restart.
+	CompileOptions func(epoch uint64) edge.Options
 }
 
 // Rollout describes the rollout that a node votes on.
@@ -96,6 +99,7 @@ type Monitor struct {
 
 	backends compare.Backends
 	lists    *traffic.ListStore // may be nil
+	resumed  []*session         // until Run starts them
 
 	mu       sync.Mutex
 	sessions []*session // oldest first
@@ -110,6 +114,9 @@ func NewMonitor(c MonitorConfig) *Monitor {
 	if c.Dir != nil {
 		m.lists = &traffic.ListStore{Recorder: c.Traffic, Dir: c.Dir, Live: c.Live, Logger: m.c.Logger}
 		m.lists.Load()
+	}
+	if c.Dir != nil && c.CompileOptions != nil {
+		m.resumed = m.resumeBakes()
 	}
 	c.Problems.SetSource(func(r *problem.Report) {
 		traffic.CollectRegressions(c.Traffic, r)
@@ -135,6 +142,13 @@ func (m *Monitor) Run(ctx context.Context) {
 	if m.c.Problems != nil && m.c.Dir != nil {
 		running.Go(func() { m.keepProblems(ctx) })
 	}
+	for _, s := range m.resumed {
+		running.Go(func() {
+			s.planProbes(ctx, s.watch.Before, s.watch.After)
+			s.run(ctx)
+		})
+	}
+	m.resumed = nil
 	tick := time.NewTicker(loadInterval)
 	defer tick.Stop()
 	m.recordLoad()
@@ -297,6 +311,7 @@ func (m *Monitor) Vote(ctx context.Context, ro Rollout, candidate *edge.View) er
 func (m *Monitor) begin(ctx context.Context, s *session, live, candidate *edge.View) error {
 	s.planProbes(ctx, live, candidate)
 	s.watch = m.c.Traffic.Watch(live, candidate)
+	s.endsBy = time.Now().Add(s.rollout.Deadline + s.rollout.Window + s.bakeTime() + sessionSlack)
 	m.add(s)
 	select {
 	case m.start <- s:

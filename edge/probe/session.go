@@ -21,7 +21,8 @@ type session struct {
 	// alone is set if the control plane does not pool evidence. The node then assesses its own
 	// counts.
 	alone    bool
-	direct   bool // the change is published without a rollout
+	direct   bool // there is no trial to take part in
+	resumed  bool // an earlier process began the bake
 	limited  bool // the trial has a time limit
 	watch    *traffic.Watch
 	impact   *Impact
@@ -32,13 +33,16 @@ type session struct {
 	repeater repeater
 
 	// Only run uses these.
-	switchedAt time.Time
-	overload   overload
-	marks      [2]map[[2]string]evidence.TrafficCounts // counts at the start of the last two periods
-	periods    int
-	sentAt     time.Time // of the last report that was delivered
-	suspicious bool      // that report showed a sign of harm
-	unsent     *Evidence // a report of a failure, if no report has been delivered since
+	switchedAt  time.Time
+	endsBy      time.Time
+	stored      bool  // the bake may have a file
+	storedDrops int64 // traffic.ListVersion.Drops when that was written
+	overload    overload
+	marks       [2]map[[2]string]evidence.TrafficCounts // counts at the start of the last two periods
+	periods     int
+	sentAt      time.Time // of the last report that was delivered
+	suspicious  bool      // that report showed a sign of harm
+	unsent      *Evidence // a report of a failure, if no report has been delivered since
 
 	mu      sync.Mutex // also guards the results of probes
 	terms   Terms
@@ -56,13 +60,25 @@ func newSession(m *Monitor, ro Rollout) *session {
 // sessionSlack is how long a session outlasts its rollout if the control plane is unreachable.
 const sessionSlack = time.Minute
 
+func (s *session) bakeTime() time.Duration { return time.Duration(s.terms.BakeMS) * time.Millisecond }
+
 func (s *session) run(ctx context.Context) {
 	defer s.m.remove(s)
+	s.observe(ctx)
+	if ctx.Err() != nil { // the node stops, possibly just after the confirmation
+		s.store()
+		return
+	}
+	s.forget()
+}
+
+// observe probes and reports until the trial or bake is over.
+func (s *session) observe(ctx context.Context) {
 	var probing sync.WaitGroup
 	defer probing.Wait()
 	defer s.repeater.work.Wait()
-	bake := time.Duration(s.terms.BakeMS) * time.Millisecond
-	ctx, cancel := context.WithTimeout(ctx, s.rollout.Deadline+s.rollout.Window+bake+sessionSlack)
+	bake := s.bakeTime()
+	ctx, cancel := context.WithDeadline(ctx, s.endsBy)
 	defer cancel()
 	probeCtx, stopProbes := context.WithCancel(ctx)
 	defer stopProbes()
@@ -76,6 +92,7 @@ func (s *session) run(ctx context.Context) {
 		if phase == traffic.Confirmed && bake == 0 {
 			return
 		}
+		s.store()
 		// Continue until this node has left the trial, because the watch is what caps DNS TTLs.
 		if done := s.report(ctx); done && s.watch.Phase() != traffic.OnTrial {
 			return
@@ -91,7 +108,7 @@ func (s *session) run(ctx context.Context) {
 		case <-s.stopped:
 			return
 		case <-switched:
-			switched, s.switchedAt = nil, s.m.c.Now()
+			switched, s.switchedAt = nil, cmp.Or(s.switchedAt, s.m.c.Now())
 			probing.Go(func() { s.runProbes(probeCtx) })
 		case <-time.After(time.Until(time.Now().Truncate(interval).Add(interval))):
 		}
@@ -108,7 +125,7 @@ const (
 // midBake reports whether the bake is neither new nor about to end. The control plane needs current
 // reports at its end.
 func (s *session) midBake() bool {
-	elapsed, bake := s.m.c.Now().Sub(s.switchedAt), time.Duration(s.terms.BakeMS)*time.Millisecond
+	elapsed, bake := s.m.c.Now().Sub(s.switchedAt), s.bakeTime()
 	lastReports := 2 * midBakeSlowdown * evidence.ReportInterval(s.rollout.Members, true)
 	return s.watch.Phase() == traffic.Confirmed && elapsed > earlyBake && elapsed < bake-lastReports
 }

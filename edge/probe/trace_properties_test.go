@@ -61,9 +61,13 @@ func (all trace) with(edit func(*traced)) trace {
 	return all
 }
 
+func withCookie(r *traced) { r.request = http.Header{"Cookie": {"session=1"}} }
+
 func TestTracesOfHarm(t *testing.T) {
 	for name, requests := range map[string]trace{
 		"half of all writes are forbidden": members("PUT", "/files/1", failEvery(2, 403)),
+		"the same with cookies":            members("PUT", "/files/1", failEvery(2, 403)).with(withCookie),
+		"all writes are forbidden":         members("PUT", "/files/1", failEvery(1, 403)),
 		"a third of all writes conflict":   members("PUT", "/files/1", failEvery(3, 409)),
 		"an API returns a page":            members("GET", "/api/me", func(_ int, r *traced) { r.response.Set("Content-Type", "text/html") }),
 		"WebSockets are not upgraded": members("GET", "/socket", nil).with(func(r *traced) {
@@ -81,6 +85,7 @@ func TestTracesThatMustUndoNothing(t *testing.T) {
 	forged, cookie := http.Header{"Authorization": {"Bearer forged"}}, http.Header{"Cookie": {"csrf=1"}}
 	writers, readers := members("PUT", "/files/1", nil), members("GET", "/files/report", nil)
 	commenters := members("POST", "/comments", nil).with(func(r *traced) { r.request = cookie })
+	guests := members("POST", "/comments", nil).with(func(r *traced) { r.request = http.Header{} })
 	// Each session serves two requests, and fails the third. Its client then signs in again.
 	expiring := func(status int) trace {
 		return members("POST", "/inbox", func(second int, r *traced) {
@@ -103,6 +108,8 @@ func TestTracesThatMustUndoNothing(t *testing.T) {
 		"strangers are challenged":     slices.Concat(writers, strangers("PUT", "/files/1", 401, nil)),
 		"forged credentials in reads":  slices.Concat(readers, strangers("GET", "/files/report", 403, forged)),
 		"forged credentials in writes": slices.Concat(writers, strangers("PUT", "/files/1", 403, forged)),
+		"forged cookies while members are absent": slices.Concat(
+			commenters[:traceLength], guests, strangers("POST", "/comments", 403, cookie), strangers("POST", "/comments", 404, cookie)),
 		"strangers spoil half of their own forms": slices.Concat(
 			commenters, strangers("POST", "/comments", 200, cookie), strangers("POST", "/comments", 400, cookie)),
 		"the same with a token that the origin ignores": slices.Concat(
@@ -135,7 +142,11 @@ func TestTracesThatMustUndoNothing(t *testing.T) {
 func randomTrace(random *rand.Rand) trace {
 	statuses := []int{200, 400, 401, 403, 404, 413, 500}
 	method := []string{"GET", "PUT"}[random.IntN(2)]
-	return members(method, "/files/report", failEvery(1+random.IntN(3), statuses[random.IntN(len(statuses))]))
+	requests := members(method, "/files/report", failEvery(1+random.IntN(3), statuses[random.IntN(len(statuses))]))
+	if random.IntN(2) == 0 {
+		return requests.with(withCookie)
+	}
+	return requests
 }
 
 func TestSuccessesAfterARestartNeverWeakenTheVerdict(t *testing.T) {
@@ -152,8 +163,6 @@ func TestRestartsAndOtherKindsDoNotChangeTheVerdict(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		requests := randomTrace(random)
 		first := requests[traceLength]
-		// A restart loses the clients. One whose every request fails is then a stranger; see below.
-		requests = append(requests, members("POST", "/presence", nil)...)
 		want, _ := requests.play(t, playback{})
 
 		restarted := playback{restart: -time.Duration(random.IntN(8))*time.Second - 1}
@@ -169,13 +178,6 @@ func TestRestartsAndOtherKindsDoNotChangeTheVerdict(t *testing.T) {
 			t.Errorf("seed %d, %s %d: the change is %s, but beside other traffic it is %s", seed, first.method, first.status, want, got)
 		}
 	}
-}
-
-// Nodes store no addresses, so these requests look like those of strangers after a restart.
-func TestRestartLosesWitnessesWhoCannotProveThemselves(t *testing.T) {
-	members("PUT", "/files/1", failEvery(1, 403)).want(t, undone+" "+reported)
-	withCookie := func(r *traced) { r.request = http.Header{"Cookie": {"session=1"}} }
-	members("PUT", "/files/1", failEvery(2, 403)).with(withCookie).want(t, undone+" "+reported)
 }
 
 func TestNoMemberUndoesAChangeAlone(t *testing.T) {

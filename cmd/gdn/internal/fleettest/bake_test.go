@@ -282,11 +282,10 @@ func TestStatusReportsABakeThatStopsEarly(t *testing.T) {
 			b.wantWarning()
 		})
 	})
-	t.Run("node restarts", func(t *testing.T) {
+	t.Run("node stops", func(t *testing.T) {
 		simulate(t, func(t *testing.T) {
 			b := startBake(t, "3m", 2)
 			b.f.Nodes[0].Stop()
-			b.f.Nodes[0].Start()
 			elapse(100 * time.Second)
 			b.wantWarning("bake_incomplete")
 			elapse(90 * time.Second)

@@ -25,6 +25,9 @@ type Row struct {
 	// Public means that enough clients have used the kind for its name to be stored.
 	Public bool `json:"public,omitzero"`
 	Run    *Run `json:"run,omitzero"` // nil unless requests have failed recently
+	// Members has the Request.Tag of the clients that have succeeded with credentials. Without it, a
+	// restarted node could not tell them from strangers.
+	Members Hashes `json:"members,omitempty"`
 
 	Successes `json:"-"`
 	// Tested is a set of the zone's changes, as bits. It has those under which a request has succeeded.
@@ -78,7 +81,9 @@ type Request struct {
 	Status       int
 	Group        string // as in Kind
 	Page, Client uint32 // hashes; Client is 0 if it is unknown
-	Bucket       uint8  // of the client, below 64
+	// Tag is a hash of the client that is too short to identify it: about 65,000 IPv4 addresses share each.
+	Tag    uint16
+	Bucket uint8 // of the client, below 64
 	// Worked means that the response shows that the page exists. A redirect does so only for a write.
 	Worked bool
 	At     time.Time
@@ -109,11 +114,17 @@ func (r *Row) Remember(e *Request) {
 		return
 	}
 	r.Clients.Add(e.Client)
+	if r.Credentials != Anonymous {
+		r.Members.Add(uint32(e.Tag))
+	}
 	r.Public = r.Public || len(r.Clients) >= privacy.PublicClients
 	if e.At.After(r.WorkedAt) {
 		r.WorkedAt = e.At
 	}
 }
+
+// HasMember reports whether the client of e has succeeded with credentials.
+func (r *Row) HasMember(e *Request) bool { return r.Members.Has(uint32(e.Tag)) }
 
 // isOverweight reports whether a client has used its allowance, and counts for more than any other.
 // It could otherwise hide the usual failures of the others, or make a failure look usual.

@@ -63,6 +63,9 @@ func (t *Table) Age(now time.Time) {
 // path. It is stored if several clients use it, or if a problem has shown it already.
 func (r *Row) Stored() (_ Row, ok bool) {
 	stored := *r
+	if !r.Public {
+		stored.Members = nil
+	}
 	if r.Run.Reported() {
 		return stored, true
 	}

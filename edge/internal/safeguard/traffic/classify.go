@@ -29,6 +29,7 @@ func classify(z *edge.Zone, host string, s *subject, request http.Header, status
 	_, page := s.hashes()
 	c.Status, c.Group, c.Page = status, c.kind.Group, uint32(page)
 	c.Client, c.Bucket = uint32(maphash.Comparable(pageSeed, s.client)), bucketOf(s.client)
+	c.Tag = tagOf(s.client)
 
 	media := response.Get("Content-Type")
 	switch byStatus := classOf(status, false); {

@@ -56,7 +56,7 @@ func (s swap) spares(host string) bool {
 
 // follow starts to follow a zone if c can affect its responses. Call it before the zone's counts are
 // reset.
-func (r *Recorder) follow(c Change, before, after *edge.View) {
+func (r *Recorder) follow(c Change, id problem.Swap, at time.Time) {
 	if c.Before == nil || c.After == nil || c.replacesZone() {
 		return
 	}
@@ -65,7 +65,7 @@ func (r *Recorder) follow(c Change, before, after *edge.View) {
 	}
 	s := r.state(c.Before)
 	samples, earlier := r.fillTable(s, c.Before, time.Time{}), cmp.Or(s.followUp.Load(), new(followUp))
-	change := swap{Swap: swapBetween(before, after), at: r.now(), sites: c.editedSites(), narrow: c.symptoms()}
+	change := swap{Swap: id, at: at, sites: c.editedSites(), narrow: c.symptoms()}
 	f := &followUp{rules: earlier.rules.after(c.Before.Config, c.After.Config, change.at), blind: isBlind(samples, s.history.all())}
 	f.learnPages(samples, s.entries())
 
@@ -76,7 +76,9 @@ func (r *Recorder) follow(c Change, before, after *edge.View) {
 	change.bit = 1 << (t.changes % 64)
 	for _, row := range t.rows {
 		row.Tested &^= change.bit
-		if !change.spares(row.Host) {
+		// After a restart, the change can be older than the run.
+		beganLater := row.Run != nil && row.Run.Since.After(at)
+		if !change.spares(row.Host) && !beganLater {
 			row.Changed(change.narrow == nil)
 		}
 	}

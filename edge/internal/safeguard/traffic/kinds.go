@@ -98,7 +98,7 @@ func (z *ZoneWatch) kindOf(l *hostLedger, r *watchedRequest, t testimony) outcom
 	}
 	for _, signedIn := range [...]outcomes.Kind{kind.With(outcomes.Token), kind.With(outcomes.Cookie)} {
 		k := l.kinds[signedIn]
-		if k != nil && !z.stillWorks(k, r) && (k.before.Clients.Has(c.Client) || (t.wrote && !r.subject.reads())) {
+		if k != nil && !z.stillWorks(k, r) && (k.before.HasMember(&c.Request) || (t.wrote && !r.subject.reads())) {
 			return signedIn
 		}
 	}
@@ -183,9 +183,15 @@ func (z *ZoneWatch) isWitnessed(k *kindLedger, r *watchedRequest, t testimony, o
 	c := &r.result
 	signedIn := c.kind.Credentials != outcomes.Anonymous
 	t.pageWorked = t.pageKnown || k.before.Pages.Has(c.Page)
-	_, t.workedSince = z.witnesses.worked.get(c.pageKey(k))
-	isMember := z.isMember(k, c)
-	if isMember || (signedIn && k.before.Clients.Has(c.Client)) {
+	isMember, wasMember := z.isMember(k, c), k.before.HasMember(&c.Request)
+	if isMember || wasMember || c.Class.Unusable() {
+		// For anyone else, a success of any kind clears the page. A forged cookie would otherwise break
+		// every page that only anonymous clients have used since the change. An unusable response has a
+		// good status, so it always counts as such a success.
+		_, t.workedSince = z.witnesses.worked.get(c.pageKey(k))
+	}
+	t.wrote = t.wrote || (wasMember && !r.subject.reads())
+	if isMember || (wasMember && (signedIn || k.forgotten)) {
 		t.standing = max(t.standing, 1) // these very failures may have lowered it
 	}
 	switch {
@@ -234,6 +240,9 @@ func (z *ZoneWatch) witnessesWrite(k *kindLedger, r *watchedRequest, t testimony
 	pageBroke := t.pageWorked && !t.workedSince
 	// Signed-in clients write to paths of their own, which the node does not know.
 	kindBroke := !z.stillWorks(k, r) && (t.pageWorked || k.before.Credentials != outcomes.Anonymous)
+	if t.workedSince && k.servedAt.IsZero() {
+		return false // the page works for another kind, and the client is no member of this one
+	}
 	isLost := c.Class == outcomes.Missing || c.Status == http.StatusMethodNotAllowed
 	switch {
 	case kindBroke && t.standing > 0 && (isLost || t.wrote):
@@ -252,7 +261,7 @@ func (z *ZoneWatch) isMember(k *kindLedger, c *classified) bool {
 	}
 	// Any stranger can get a cookie. A success proves a token, unless such requests work without one too.
 	needsToken := z.hasWorked(c.kind) && !z.hasWorked(c.kind.With(outcomes.Anonymous)) && !z.hasWorked(c.kind.With(outcomes.Cookie))
-	return k.before.Clients.Has(c.Client) || (s.worked && needsToken && c.authorized)
+	return k.before.HasMember(&c.Request) || (s.worked && needsToken && c.authorized)
 }
 
 // stillWorks reports whether a request of the kind has succeeded with the change. The successes just

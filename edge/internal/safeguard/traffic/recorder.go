@@ -148,7 +148,7 @@ func (r *Recorder) Swapping(before, after *edge.View) {
 		if c.replacesZone() {
 			r.changeState(Change{Before: was})
 		}
-		r.follow(c, before, after)
+		r.follow(c, swapBetween(before, after), r.now())
 		r.markMoved(c, swapBetween(before, after))
 		s := r.changeState(c)
 		for _, w := range watches {

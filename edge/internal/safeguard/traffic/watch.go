@@ -38,7 +38,7 @@ type Watch struct {
 	recorder   *Recorder
 	groups     atomic.Int64
 	removes    bool      // the change removes a zone
-	switchedAt time.Time // only Swapping uses it
+	switchedAt time.Time // set before the phase is Confirmed
 	phase      atomic.Int32
 	hosts      atomic.Int64
 }
@@ -160,15 +160,20 @@ func (w *Watch) swapping(to *edge.View, now time.Time) {
 // arrivesIn reports whether v has the change of any watched zone.
 func (w *Watch) arrivesIn(v *edge.View) bool {
 	for _, z := range w.zones {
-		now := v.ZoneFor(z.Name())
-		if now != nil && now.Apex() != z.Zone().Apex() {
-			now = nil // a parent zone
-		}
-		if sameZone(now, z.After) {
+		if sameZone(z.versionIn(v), z.After) {
 			return true
 		}
 	}
 	return false
+}
+
+// versionIn returns the zone of the same name in v, or nil.
+func (z *ZoneWatch) versionIn(v *edge.View) *edge.Zone {
+	now := v.ZoneFor(z.Name())
+	if now != nil && now.Apex() != z.Zone().Apex() {
+		return nil // a parent zone
+	}
+	return now
 }
 
 // replaced records that the node is about to serve now as the zone's configuration. now is nil if

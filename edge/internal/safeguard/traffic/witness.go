@@ -35,10 +35,12 @@ const (
 )
 
 // bucketOf returns the client's index in evidence.ClientCounts, which is the same on every node.
-// Fibonacci hashing puts neighbouring addresses into different buckets.
-func bucketOf(client netip.Addr) uint8 {
+func bucketOf(client netip.Addr) uint8 { return uint8(tagOf(client) >> 10) }
+
+// tagOf returns outcomes.Request.Tag. Fibonacci hashing keeps neighbouring addresses far apart.
+func tagOf(client netip.Addr) uint16 {
 	a := client.As16()
-	return uint8((binary.BigEndian.Uint64(a[:8])>>16 ^ binary.BigEndian.Uint64(a[8:])) * 0x9e3779b97f4a7c15 >> 58)
+	return uint16((binary.BigEndian.Uint64(a[:8])>>16 ^ binary.BigEndian.Uint64(a[8:])) * 0x9e3779b97f4a7c15 >> 48)
 }
 
 // subject identifies who requested what.
