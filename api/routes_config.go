@@ -31,7 +31,8 @@ func (h *Handler) configRoutes() []*route {
 			summary: "Return the public key for encrypting TLS private keys before upload",
 		}, h.secretRecipient),
 		read(route{
-			pattern: "/v1/config/plan", access: forOperators, scope: scopePlan, query: []string{"hold_broken", "verbose", "zones", "workspace", "site"}, slow: true,
+			pattern: "/v1/config/plan", access: forOperators, scope: scopePlan, query: []string{"hold_broken", "verbose", "zones", "workspace", "site", "for_apply", "expect"},
+			slow:    true,
 			summary: "Return the changes that an apply would publish",
 		}, h.plan),
 		write(route{
@@ -152,7 +153,8 @@ func (c *call) configStatusOf(st status.StatusReport, err error) (ConfigStatus, 
 	if st.NotServed != nil {
 		out.NotServed = &NotServed{Problems: withPlatformRemedies(c.principal, st.NotServed.Problems)}
 	}
-	return out, nil
+	err = c.addReviews(&out)
+	return out, err
 }
 
 func (h *Handler) plan(c *call) (*Plan, error) { return c.plan(h.plane.History().Reviewer.Plan) }
@@ -167,7 +169,18 @@ func (c *call) plan(build func(context.Context, control.Principal, control.PlanR
 	if err != nil {
 		return nil, err
 	}
-	report, err := build(c.r.Context(), c.principal, control.PlanRequest{Scope: c.zoneScope(), HoldBroken: hold, Verbose: verbose})
+	forApply, err := c.flag("for_apply")
+	if err != nil {
+		return nil, err
+	}
+	request := control.PlanRequest{Scope: c.zoneScope(), HoldBroken: hold, Verbose: verbose}
+	if expected := c.args["expect"]; forApply || expected != "" {
+		if expected != "" && !model.IsHex(expected, 64) {
+			return nil, badQuery([]Problem{{Code: "bad_parameter", Message: "expect must be the 64 hex digits of a plan's hash"}})
+		}
+		request = history.ForApply(request, expected)
+	}
+	report, err := build(c.r.Context(), c.principal, request)
 	if err != nil {
 		return nil, err
 	}

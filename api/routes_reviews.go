@@ -2,10 +2,13 @@ package api
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/approval"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 )
 
 func (h *Handler) reviewPolicyRoutes() []*route {
@@ -15,7 +18,7 @@ func (h *Handler) reviewPolicyRoutes() []*route {
 	policy := h.plane.Approval().Policy
 	show := func(c *call) (client.ReviewPolicy, error) {
 		setting, err := policy.Get(c.r.Context(), c.principal, c.param("workspace"))
-		out := client.ReviewPolicy{Required: setting.Required}
+		out := client.ReviewPolicy{Required: setting.Required, Unreviewable: setting.Unreviewable}
 		for _, t := range setting.Exempt {
 			out.ExemptTokens = append(out.ExemptTokens, client.ExemptToken(t))
 		}
@@ -51,12 +54,20 @@ func (h *Handler) reviewRoutes() []*route {
 	requests := h.plane.Approval().Requests
 	return []*route{
 		read(route{
-			pattern: "/v1/reviews", access: forUsers, role: "viewer", query: []string{"limit", "cursor"},
+			pattern: "/v1/reviews", access: forUsers, role: "viewer", query: []string{"waiting", "limit", "cursor"},
 			summary: "List the requests for a second person, newest first",
 		}, func(c *call) (Page[client.Review], error) {
 			page, err := c.page()
 			if err != nil {
 				return Page[client.Review]{}, err
+			}
+			waiting, err := c.flag("waiting")
+			if err != nil {
+				return Page[client.Review]{}, err
+			}
+			if waiting {
+				all, err := requests.Waiting(c.r.Context(), c.principal, "")
+				return pageOf(model.Listing[approval.Request]{Items: all}, c.reviewOf), err
 			}
 			l, err := requests.List(c.r.Context(), c.principal, page)
 			return pageOf(l, c.reviewOf), err
@@ -82,7 +93,7 @@ func (h *Handler) reviewRoutes() []*route {
 		}),
 		write(route{
 			method: http.MethodPost, pattern: "/v1/zones/{zone}/reviews", access: forUsers, role: "editor", scope: scopeEdit, slow: true,
-			summary: "Ask a colleague to publish a zone's saved edits as they are now",
+			summary: "Ask a colleague to publish the caller's saved edits of a zone",
 		}, func(c *call, in client.NewReview) (client.Review, error) {
 			r, err := requests.Ask(c.r.Context(), c.principal, c.param("zone"), in.Message)
 			return c.reviewOf(r), err
@@ -97,14 +108,44 @@ func (h *Handler) reviewRoutes() []*route {
 	}
 }
 
+// addReviews adds the waiting requests to a status, and corrects its promise about the next apply.
+func (c *call) addReviews(s *ConfigStatus) error {
+	underReview := model.RightsOf(c.principal, s.Workspace == c.principal.WorkspaceName).Review
+	if underReview && s.Message == status.MessageUnpublished {
+		s.Message = "Your saved configuration differs from what is being served. A second person must publish it."
+	}
+	if c.h.plane.Approval() == nil || c.principal.Scope != nil {
+		return nil
+	}
+	zoneName := ""
+	if slices.Contains(c.route.names, "zone") && len(s.Zones.Items) > 0 {
+		zoneName = s.Zones.Items[0].Name
+	}
+	waiting, err := c.h.plane.Approval().Requests.Waiting(c.r.Context(), c.principal, zoneName)
+	if err != nil || len(waiting) == 0 {
+		return err
+	}
+	s.Reviews = new([]client.Review)
+	for _, r := range waiting {
+		*s.Reviews = append(*s.Reviews, c.reviewOf(r))
+		if r.StillSaved {
+			s.Message = status.MessageBlocked
+		}
+	}
+	return nil
+}
+
 func (c *call) reviewOf(r approval.Request) client.Review {
 	out := client.Review{
 		ID: r.ID, Kind: string(r.Kind), State: string(r.State), Summary: r.Summary, Message: r.Message,
 		WorkspaceID: r.Workspace, Zone: r.ZoneName, RequestedBy: r.By, CreatedAt: r.CreatedAt.UTC(), DecidedBy: r.DecidedBy, Reason: r.Reason,
 		CanApprove: approval.CanApprove(c.principal, r), CanReject: approval.CanReject(c.principal, r),
 	}
-	if r.Kind == approval.KindPlan {
+	switch r.Kind {
+	case approval.KindPlan:
 		out.PlanHash = r.Subject
+	case approval.KindUndo:
+		out.Undoes = r.Subject
 	}
 	if console, enabled := strings.CutSuffix(c.h.signInURL, "/sign-in"); enabled {
 		out.URL = console + "/reviews/" + r.ID

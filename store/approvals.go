@@ -3,11 +3,16 @@ package store
 import (
 	"context"
 	"database/sql"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/approval"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -51,38 +56,132 @@ func (s approvals) SetExempt(ctx context.Context, tokenID string, exempt bool, a
 	}, a))
 }
 
+func (s approvals) Credentials(ctx context.Context, ws string, now time.Time) (all []approval.Credential, err error) {
+	err = s.db.single().each(ctx, func(rows *sql.Rows) error {
+		var c approval.Credential
+		var role model.Role
+		var operator, adminsPublish bool
+		err := rows.Scan(&c.User, textColumn{&c.Issuers}, textColumn{&c.Operators}, &operator, &role, &adminsPublish)
+		c.Edits = model.RoleRank(role) >= model.RoleRank(model.RoleEditor)
+		c.Publishes = operator || (role == model.RoleAdmin && adminsPublish)
+		all = append(all, c)
+		return err
+	}, `SELECT DISTINCT u.email, o.issuers, o.operators, u.operator, coalesce(m.role, ''), w.admin_publish
+		FROM (SELECT id, user_id, workspace_id = $1 AS opens FROM edge.token
+				WHERE revoked_at IS NULL AND scope IS NULL AND (expires_at IS NULL OR expires_at > $2)
+			UNION ALL SELECT l.id, l.user_id, `+loginOpens(`$1`)+` FROM edge.login l) c
+		JOIN edge.app_user u ON u.id = c.user_id
+		JOIN edge.workspace w ON w.id = $1
+		LEFT JOIN edge.credential_origin o ON o.id = c.id
+		LEFT JOIN edge.membership m ON m.user_id = u.id AND m.workspace_id = w.id AND c.opens
+		WHERE u.operator OR m.role IS NOT NULL`, ws, timeArg(now))
+	return all, during("list the credentials of workspace "+ws, err)
+}
+
 func (s approvals) Add(ctx context.Context, r approval.Request, a control.AuditEntry) error {
 	return during("store a review request", s.db.write(ctx, func(q querier) error {
-		if r.Kind == approval.KindPlan {
-			_, err := q.exec(ctx, `UPDATE edge.review_request SET state = 'void' WHERE zone_id = $1 AND state = 'open' AND kind = 'plan'`, string(r.Zone))
-			if err != nil {
-				return err
-			}
+		if err := q.noteEdits(ctx, r.Zone, r.Revision, a, r.Adopted...); err != nil {
+			return err
 		}
-		_, err := q.exec(ctx, `INSERT INTO edge.review_request (`+requestColumns+`, state) VALUES (`+places(15, 1)+`)`,
-			r.ID, r.Workspace, string(r.Kind), r.Subject, string(r.Zone), r.ZoneName, r.Revision, r.Summary, r.Message,
-			r.By, jsonColumn{&r.Holders}, timeArg(r.CreatedAt), r.DecidedBy, r.Reason, string(r.State))
-		if err != nil {
-			return q.identity(err)
+		if err := q.amendRequests(ctx, r.Amends); err != nil {
+			return err
 		}
-		_, err = q.exec(ctx, `DELETE FROM edge.review_request WHERE workspace_id = $1
-			AND id <= (SELECT id FROM edge.review_request WHERE workspace_id = $1 ORDER BY id DESC LIMIT 1 OFFSET $2)`, r.Workspace, approval.MaxRequests)
-		return err
+		return q.insertRequest(ctx, r)
 	}, a))
 }
 
+func (q querier) insertRequest(ctx context.Context, r approval.Request) error {
+	_, err := q.exec(ctx, `INSERT INTO edge.review_request (`+requestColumns+`, content) VALUES (`+places(16, 1)+`)`,
+		r.ID, r.Workspace, string(r.Kind), r.Subject, string(r.Zone), r.ZoneName, r.Revision, r.Summary, r.Message,
+		r.By, jsonColumn{&r.Holders}, timeArg(r.CreatedAt), r.DecidedBy, r.Reason, string(r.State), contentArg(r.Content))
+	if err != nil {
+		return q.identity(err)
+	}
+	_, err = q.exec(ctx, `DELETE FROM edge.review_request WHERE workspace_id = $1
+		AND id <= (SELECT id FROM edge.review_request WHERE workspace_id = $1 ORDER BY id DESC LIMIT 1 OFFSET $2)
+		AND (content IS NULL OR NOT (EXISTS (SELECT 1 FROM edge.zone z WHERE z.id = review_request.zone_id)
+			OR EXISTS (SELECT 1 FROM edge.zone_version v WHERE v.zone_id = review_request.zone_id)))`, r.Workspace, approval.MaxRequests)
+	return err
+}
+
+func contentArg(c model.RequestContent) any {
+	if c.IsEmpty() {
+		return nil
+	}
+	return jsonColumn{&c}
+}
+
+func (q querier) amendRequests(ctx context.Context, contents map[string]model.RequestContent) error {
+	for _, id := range slices.Sorted(maps.Keys(contents)) {
+		if _, err := q.exec(ctx, `UPDATE edge.review_request SET content = $1 WHERE id = $2`, contentArg(contents[id]), id); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s approvals) RejectPlan(ctx context.Context, r approval.Request, version uint64, a control.AuditEntry) error {
+	return during("reject the plan of "+r.ZoneName, s.db.write(ctx, func(q querier) error {
+		// A publication holds this lock while it calls checkRejections, so one of the two sees the other.
+		if err := q.lockPlatform(ctx); err != nil {
+			return err
+		}
+		newest, err := q.lastZoneVersions(ctx, []zone.ID{r.Zone})
+		if err != nil {
+			return err
+		}
+		if newest[r.Zone] != version {
+			return control.ErrConflict
+		}
+		if err := q.amendRequests(ctx, r.Amends); err != nil {
+			return err
+		}
+		if r.By == "" {
+			return q.insertRequest(ctx, r)
+		}
+		return q.decideRequest(ctx, r, approval.Open)
+	}, a))
+}
+
+// checkRejections returns ErrConflict if a zone has a rejection that is not among the checked ones.
+func (q querier) checkRejections(ctx context.Context, checked map[zone.ID][]string) error {
+	return q.eachIn(ctx, func(rows *sql.Rows) error {
+		var id zone.ID
+		var request string
+		if err := rows.Scan(&id, &request); err != nil || slices.Contains(checked[id], request) {
+			return err
+		}
+		return fmt.Errorf("%w: review request %s has just been rejected", control.ErrConflict, request)
+	}, `SELECT zone_id, id FROM edge.review_request WHERE zone_id IN (?) AND content IS NOT NULL AND state = 'rejected'`,
+		textArgs(slices.Collect(maps.Keys(checked))))
+}
+
+func (s approvals) NewestVersions(ctx context.Context, ids []zone.ID) (map[zone.ID]uint64, error) {
+	newest, err := s.db.single().lastZoneVersions(ctx, ids)
+	return newest, during("read the versions of zones", err)
+}
+
+func (q querier) lastZoneVersions(ctx context.Context, ids []zone.ID) (map[zone.ID]uint64, error) {
+	newest := map[zone.ID]uint64{}
+	return newest, q.eachIn(ctx, func(rows *sql.Rows) error {
+		var id zone.ID
+		var version uint64
+		err := rows.Scan(&id, &version)
+		newest[id] = version
+		return err
+	}, `SELECT zone_id, max(version) FROM edge.zone_version WHERE zone_id IN (?) GROUP BY zone_id`, textArgs(ids))
+}
+
 const requestColumns = `id, workspace_id, kind, subject, zone_id, zone_name, draft_revision, summary, message,
-	requested_by, holders, created_at, decided_by, reason`
+	requested_by, holders, created_at, decided_by, reason, state`
 
 // requests lists up to limit requests, newest first.
 func (s approvals) requests(ctx context.Context, w where, limit int) (all []approval.Request, err error) {
-	query := `SELECT ` + requestColumns + `, CASE WHEN state = 'open' AND kind = 'plan'
-			AND draft_revision <> coalesce((SELECT max(revision) FROM edge.draft_edit e WHERE e.zone_id = r.zone_id), 0) THEN 'void' ELSE state END
-		FROM edge.review_request r` + w.String() + ` ORDER BY id DESC LIMIT ` + w.arg(limit)
+	query := `SELECT ` + requestColumns + `, coalesce(content, '{}') FROM edge.review_request` + w.String() + ` ORDER BY id DESC LIMIT ` + w.arg(limit)
 	err = s.db.single().each(ctx, func(rows *sql.Rows) error {
 		var r approval.Request
 		err := rows.Scan(&r.ID, &r.Workspace, &r.Kind, &r.Subject, &r.Zone, &r.ZoneName, &r.Revision, &r.Summary, &r.Message,
-			&r.By, jsonColumn{&r.Holders}, timeColumn{&r.CreatedAt}, &r.DecidedBy, &r.Reason, &r.State)
+			&r.By, jsonColumn{&r.Holders}, timeColumn{&r.CreatedAt}, &r.DecidedBy, &r.Reason, &r.State, jsonColumn{&r.Content})
 		all = append(all, r)
 		return err
 	}, query, w.args...)
@@ -121,23 +220,41 @@ func (s approvals) List(ctx context.Context, ws string, p control.Page) ([]appro
 	return s.requests(ctx, w, p.Limit)
 }
 
-func (s approvals) OpenApply(ctx context.Context, id zone.ID) (string, error) {
-	open, err := s.db.single().changes(ctx, ` WHERE `+isOpen+` ORDER BY position`)
-	for _, c := range open {
-		if c.Kind == change.KindApply && c.Touches(id) {
-			return c.ID, nil
-		}
+func (s approvals) Unfinished(ctx context.Context, ws string, after time.Time) ([]approval.Request, error) {
+	var w where
+	if ws != "" {
+		w.and(`workspace_id = ?`, ws)
 	}
-	return "", during("read the open changes", err)
+	w.and(`((state IN ('open', 'approved') AND (kind = 'plan' OR created_at > ?))
+		OR (content IS NOT NULL AND EXISTS (SELECT 1 FROM edge.draft_edit e WHERE e.zone_id = review_request.zone_id AND NOT e.published)))`, timeArg(after))
+	return s.requests(ctx, w, approval.MaxRequests)
+}
+
+func (s approvals) OpenChanges(ctx context.Context, id zone.ID) (open []*change.Change, err error) {
+	err = s.db.read(ctx, func(q querier) (err error) {
+		open, err = q.changes(ctx, ` WHERE `+isOpen+` ORDER BY position`)
+		if err != nil {
+			return err
+		}
+		open = slices.DeleteFunc(open, func(c *change.Change) bool { return !c.Touches(id) })
+		return q.loadContent(ctx, open)
+	})
+	if err != nil {
+		return nil, during("read the open changes", err)
+	}
+	return open, nil
 }
 
 func (s approvals) Decide(ctx context.Context, r approval.Request, from approval.State, a ...control.AuditEntry) error {
-	return during("answer review request "+r.ID, s.db.write(ctx, func(q querier) error {
-		n, err := q.exec(ctx, `UPDATE edge.review_request SET state = $1, decided_by = $2, reason = $3 WHERE id = $4 AND state = $5`,
-			string(r.State), r.DecidedBy, r.Reason, r.ID, string(from))
-		if err == nil && n == 0 {
-			return control.ErrConflict
-		}
-		return err
-	}, a...))
+	r.Content = model.RequestContent{} // only RejectPlan keeps edits
+	return during("answer review request "+r.ID, s.db.write(ctx, func(q querier) error { return q.decideRequest(ctx, r, from) }, a...))
+}
+
+func (q querier) decideRequest(ctx context.Context, r approval.Request, from approval.State) error {
+	n, err := q.exec(ctx, `UPDATE edge.review_request SET state = $1, decided_by = $2, reason = $3, content = $4 WHERE id = $5 AND state = $6`,
+		string(r.State), r.DecidedBy, r.Reason, contentArg(r.Content), r.ID, string(from))
+	if err == nil && n == 0 {
+		return control.ErrConflict
+	}
+	return err
 }

@@ -21,7 +21,8 @@ import (
 // drafts implements build.DraftStore and timeline.EditorStore.
 type drafts struct{ db *DB }
 
-// maxDraftItems is how many items of one write are recorded singly. A larger one counts for the whole zone.
+// maxDraftItems is how many items of one write are recorded singly. A larger one counts for the whole zone,
+// unless its workspace requires review.
 const maxDraftItems = 400
 
 // editHistory is for how many revisions of a zone its published edits are remembered.
@@ -29,11 +30,11 @@ const editHistory = 2000
 
 // itemsOf returns the keys of the items that ch edits, or model.ItemAll. was holds the old values of its
 // deleted and updated records.
-func itemsOf(ch control.ZoneChange, was []control.RecordRow) (items []string) {
+func itemsOf(ch control.ZoneChange, was []control.RecordRow, inBulk bool) (items []string) {
 	if ch.Create {
 		items = append(items, model.ItemZone)
 	}
-	if isBulk(ch) {
+	if inBulk {
 		return append(items, model.ItemAll)
 	}
 	for _, r := range slices.Concat(was, ch.Records.Update, ch.Records.Insert) {
@@ -48,8 +49,14 @@ func itemsOf(ch control.ZoneChange, was []control.RecordRow) (items []string) {
 	return slices.Compact(slices.Sorted(slices.Values(items)))
 }
 
-func isBulk(ch control.ZoneChange) bool {
-	return len(ch.Records.Delete)+2*len(ch.Records.Update)+len(ch.Records.Insert)+len(ch.PutObjects)+len(ch.DeleteObjects) > maxDraftItems
+// isBulk reports whether to record ch as an edit of the whole zone. Under review, that would make its
+// editor one of every colleague's draft too.
+func (q querier) isBulk(ctx context.Context, ws string, ch control.ZoneChange) (inBulk bool, err error) {
+	size := len(ch.Records.Delete) + 2*len(ch.Records.Update) + len(ch.Records.Insert) + len(ch.PutObjects) + len(ch.DeleteObjects)
+	if size > maxDraftItems {
+		err = q.row(ctx, `SELECT NOT require_review FROM edge.workspace WHERE id = $1`, ws).Scan(&inBulk)
+	}
+	return inBulk, err
 }
 
 func objectKey(kind control.ObjectKind, name string) string {
@@ -62,27 +69,52 @@ func (q querier) noteEdits(ctx context.Context, id zone.ID, revision int64, a co
 	if holders.User == "" || len(items) == 0 {
 		return nil
 	}
-	if err := q.forgetEdits(ctx, id, `published`, items); err != nil {
+	if err := q.forEdits(ctx, `DELETE FROM edge.draft_edit`, id, `published`, items); err != nil {
 		return err
 	}
-	var args []any
-	for _, item := range items {
-		args = append(args, string(id), item, a.Actor, jsonColumn{holders}, revision)
+	for batch := range slices.Chunk(items, maxDraftItems) {
+		var args []any
+		for _, item := range batch {
+			args = append(args, string(id), item, a.Actor, jsonColumn{holders}, revision)
+		}
+		_, err := q.exec(ctx, `INSERT INTO edge.draft_edit (zone_id, item, editor, holders, revision) VALUES `+tuples(len(batch), 5)+`
+			ON CONFLICT (zone_id, item, editor, holders) DO UPDATE SET revision = excluded.revision`, args...)
+		if err != nil {
+			return err
+		}
 	}
-	_, err := q.exec(ctx, `INSERT INTO edge.draft_edit (zone_id, item, editor, holders, revision) VALUES `+tuples(len(items), 5)+`
-		ON CONFLICT (zone_id, item, editor, holders) DO UPDATE SET revision = excluded.revision`, args...)
-	return err
+	return nil
 }
 
-// forgetEdits deletes the edits of a zone that meet a condition. Nil items match all.
-func (q querier) forgetEdits(ctx context.Context, id zone.ID, condition string, items []string) error {
-	var w where
-	w.and(`zone_id = ? AND `+condition, string(id))
-	if items != nil {
-		w.andIn(`item`, textArgs(items))
+// forEdits runs an UPDATE or DELETE for those edits of some items of a zone that meet a condition.
+func (q querier) forEdits(ctx context.Context, statement string, id zone.ID, condition string, items []string) error {
+	for batch := range slices.Chunk(items, maxDraftItems) {
+		var w where
+		w.and(`zone_id = ? AND `+condition, string(id))
+		w.andIn(`item`, textArgs(batch))
+		if _, err := q.exec(ctx, statement+w.String(), w.args...); err != nil {
+			return err
+		}
 	}
-	_, err := q.exec(ctx, `DELETE FROM edge.draft_edit`+w.String(), w.args...)
-	return err
+	return nil
+}
+
+// forEditsExcept is like forEdits for all but some items.
+func (q querier) forEditsExcept(ctx context.Context, statement string, id zone.ID, condition string, except []string) error {
+	matching := ` WHERE zone_id = $1 AND ` + condition
+	if len(except) == 0 {
+		_, err := q.exec(bulk(ctx), statement+matching, string(id))
+		return err
+	}
+	items, err := q.texts(bulk(ctx), `SELECT DISTINCT item FROM edge.draft_edit`+matching, string(id))
+	if err != nil {
+		return err
+	}
+	skipped := map[string]bool{model.ItemAll: true} // it may have edited those items
+	for _, item := range except {
+		skipped[item] = true
+	}
+	return q.forEdits(ctx, statement, id, condition, slices.DeleteFunc(items, func(item string) bool { return skipped[item] }))
 }
 
 // noteDeletion replaces the edits of a zone that has just been deleted.
@@ -91,29 +123,29 @@ func (q querier) noteDeletion(ctx context.Context, id zone.ID, a control.AuditEn
 	if err := q.row(ctx, `SELECT revision + 1 FROM edge.deleted_zone WHERE id = $1`, string(id)).Scan(&revision); err != nil {
 		return err
 	}
-	if err := q.forgetEdits(ctx, id, `TRUE`, nil); err != nil || a.Action == model.ActionDiscard {
+	if err := q.forEditsExcept(ctx, `DELETE FROM edge.draft_edit`, id, `TRUE`, nil); err != nil || a.Action == model.ActionDiscard {
 		return err
 	}
 	return q.noteEdits(ctx, id, revision, a, model.ItemZone)
 }
 
 // noteChange is noteEdits for a change that may also return items to their live values.
-func (q querier) noteChange(ctx context.Context, ch control.ZoneChange, revision int64, was []control.RecordRow) error {
+func (q querier) noteChange(ctx context.Context, ch control.ZoneChange, revision int64, was []control.RecordRow, inBulk bool) error {
 	if len(ch.Audit) == 0 {
 		return nil
 	}
-	id, items, last := ch.Zone.ID, itemsOf(ch, was), ch.Audit[len(ch.Audit)-1]
+	id, items, last := ch.Zone.ID, itemsOf(ch, was, inBulk), ch.Audit[len(ch.Audit)-1]
 	switch {
 	case ch.Delete:
 		return q.noteDeletion(ctx, id, last)
 	case last.Action == model.ActionDiscard:
-		return q.forgetEdits(ctx, id, `TRUE`, nil)
+		return q.forEditsExcept(ctx, `DELETE FROM edge.draft_edit`, id, `TRUE`, *model.KeptItems(&ch))
 	case last.Action != model.ActionDrop:
 		return q.noteEdits(ctx, id, revision, last, items...)
-	case isBulk(ch) || len(items) == 0: // the remaining edits may be among those of the bulk
+	case inBulk || len(items) == 0: // the remaining edits may be among those of the bulk
 		return nil
 	}
-	return q.forgetEdits(ctx, id, `TRUE`, items)
+	return q.forEdits(ctx, `DELETE FROM edge.draft_edit`, id, `TRUE`, items)
 }
 
 func (s drafts) DraftEdits(ctx context.Context, ids []zone.ID) (map[zone.ID][]model.DraftEdit, error) {
@@ -135,6 +167,25 @@ func (s drafts) DraftEdits(ctx context.Context, ids []zone.ID) (map[zone.ID][]mo
 		return err
 	}, `SELECT zone_id, item, editor, holders, revision, published FROM edge.draft_edit WHERE zone_id IN (?)`, textArgs(ids))
 	return all, during("read the editors of zones", err)
+}
+
+func (s drafts) PlanReviews(ctx context.Context, ids []zone.ID) (map[zone.ID][]model.PlanReview, error) {
+	all := map[zone.ID][]model.PlanReview{}
+	err := s.db.single().eachIn(bulk(ctx), func(rows *sql.Rows) error {
+		var id zone.ID
+		var r model.PlanReview
+		err := rows.Scan(&id, &r.ID, &r.Rejected, &r.DecidedBy, &r.Reason, &r.Revision, jsonColumn{&r.RequestContent})
+		all[id] = append(all[id], r)
+		return err
+	}, `SELECT zone_id, id, state = 'rejected', decided_by, reason, draft_revision, content FROM edge.review_request
+		WHERE zone_id IN (?) AND content IS NOT NULL ORDER BY id`, textArgs(ids))
+	return all, during("read the review requests of zones", err)
+}
+
+func (s drafts) RequestedZone(ctx context.Context, planHash string) (id zone.ID, err error) {
+	err = s.db.single().row(ctx, `SELECT coalesce(max(zone_id), '') FROM edge.review_request
+		WHERE state = 'open' AND kind = 'plan' AND subject = $1`, planHash).Scan(&id)
+	return id, during("find the review request of a plan", err)
 }
 
 func (s drafts) ReviewedWorkspaces(ctx context.Context) (map[string]bool, error) {
@@ -163,12 +214,25 @@ func (s drafts) VersionEditors(ctx context.Context, ids []zone.ID, versions []ui
 // recordCredits stores the editors of a version, and writes to the audit logs of its workspaces. If the
 // version is only proposed, the entries wait for announceOutcome.
 func (q querier) recordCredits(ctx context.Context, version uint64, rollout barrier.RolloutID, credits *model.Credits) error {
-	var rows [][]any
-	for id, d := range credits.Drafts {
-		rows = append(rows, []any{string(id), jsonColumn{&d.Editors}, fmt.Sprint(d.Revision)})
+	if err := q.checkRejections(ctx, credits.Checked); err != nil {
+		return err
 	}
-	err := q.eachWith(ctx, nil, `credit (z, e, r)`, rows, fmt.Sprintf(
-		`UPDATE edge.zone_version SET editors = e, draft_revision = CAST(r AS bigint) FROM credit WHERE zone_id = z AND version = %d`, version))
+	var rows [][]any
+	for id, drafts := range credits.Drafts {
+		var editors []string
+		var revision int64
+		var details any = ""
+		for _, d := range drafts {
+			editors = append(editors, d.Editors...)
+			revision = max(revision, d.Revision)
+			if len(d.LeftOut) > 0 || len(d.Requests) > 0 {
+				details = jsonColumn{&drafts}
+			}
+		}
+		rows = append(rows, []any{string(id), jsonColumn{&editors}, fmt.Sprint(revision), details})
+	}
+	err := q.eachWith(ctx, nil, `credit (z, e, r, d)`, rows, fmt.Sprintf(`UPDATE edge.zone_version
+		SET editors = e, draft_revision = CAST(r AS bigint), drafts = nullif(d, '') FROM credit WHERE zone_id = z AND version = %d`, version))
 	switch {
 	case err != nil || len(credits.Audit) == 0:
 		return err
@@ -232,13 +296,44 @@ func (q querier) settleDrafts(ctx context.Context, version uint64) error {
 	const ofVersion = `zone_id IN (SELECT zone_id FROM ` + published + `) AND `
 	for _, statement := range []string{
 		`DELETE FROM edge.draft_edit WHERE ` + ofVersion + `published AND revision + ` + fmt.Sprint(editHistory) + ` < ` + upTo + `draft_edit.zone_id)`,
-		`UPDATE edge.draft_edit SET published = TRUE WHERE ` + ofVersion + `NOT published AND revision <= ` + upTo + `draft_edit.zone_id)`,
-		`UPDATE edge.review_request SET state = 'done', decided_by = coalesce(
-				(SELECT nullif(author, '') FROM edge.zone_version v WHERE v.version = $1 AND v.zone_id = review_request.zone_id),
-				(SELECT created_by FROM edge.snapshot WHERE version = $1), '')
-			WHERE ` + ofVersion + `state = 'open' AND kind = 'plan' AND draft_revision = ` + upTo + `review_request.zone_id)`,
+		`UPDATE edge.draft_edit SET published = TRUE WHERE ` + ofVersion + `NOT published AND revision <= ` + upTo + `draft_edit.zone_id AND v.drafts IS NULL)`,
 	} {
 		if _, err := q.exec(bulk(ctx), statement, int64(version)); err != nil {
+			return err
+		}
+	}
+	detailed := map[zone.ID][]model.Draft{}
+	err = q.each(ctx, func(rows *sql.Rows) error {
+		var id zone.ID
+		var drafts []model.Draft
+		err := rows.Scan(&id, jsonColumn{&drafts})
+		detailed[id] = drafts
+		return err
+	}, `SELECT zone_id, drafts FROM `+published+` AND drafts IS NOT NULL`, int64(version))
+	if err != nil {
+		return err
+	}
+	for id, drafts := range detailed {
+		for _, d := range drafts {
+			if err := q.settleDraft(ctx, id, d); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// settleDraft is settleDrafts for a draft that leaves edits out or fulfils requests.
+func (q querier) settleDraft(ctx context.Context, id zone.ID, d model.Draft) error {
+	pending := fmt.Sprint(`NOT published AND revision <= `, d.Revision)
+	if err := q.forEditsExcept(ctx, `UPDATE edge.draft_edit SET published = TRUE`, id, pending, d.LeftOut); err != nil {
+		return err
+	}
+	for _, request := range d.Requests {
+		// A later edit may have voided it while the change was waiting.
+		_, err := q.exec(ctx, `UPDATE edge.review_request SET state = 'done', decided_by = $1, content = NULL
+			WHERE id = $2 AND state IN ('open', 'void')`, d.Publisher, request)
+		if err != nil {
 			return err
 		}
 	}

@@ -202,13 +202,17 @@ func (db *DB) ChangeRecords(ctx context.Context, ws string, id zone.ID, ch contr
 		var was []control.RecordRow
 		keep := &was
 		edited := control.ZoneChange{Records: ch}
-		if ch.Tell == nil && isBulk(edited) {
+		inBulk, err := q.isBulk(ctx, ws, edited)
+		if err != nil {
+			return err
+		}
+		if ch.Tell == nil && inBulk {
 			keep = nil
 		}
 		if err := q.changeRecords(ctx, id, ch, revision, keep); err != nil {
 			return err
 		}
-		if err := q.noteEdits(ctx, id, revision, a, itemsOf(edited, was)...); err != nil {
+		if err := q.noteEdits(ctx, id, revision, a, itemsOf(edited, was, inBulk)...); err != nil {
 			return err
 		}
 		a := a

@@ -78,11 +78,15 @@ func (q querier) changeZone(ctx context.Context, ws string, ch control.ZoneChang
 		if err := q.deleteZone(ctx, ws, id); err != nil {
 			return err
 		}
-		return q.noteChange(ctx, ch, revision, nil)
+		return q.noteChange(ctx, ch, revision, nil, false)
 	}
 	var was []control.RecordRow
 	keep := &was
-	if isBulk(ch) {
+	inBulk, err := q.isBulk(ctx, ws, ch)
+	if err != nil {
+		return err
+	}
+	if inBulk {
 		keep = nil
 	}
 	if err := q.changeRecords(ctx, id, ch.Records, revision, keep); err != nil {
@@ -103,5 +107,5 @@ func (q querier) changeZone(ctx context.Context, ws string, ch control.ZoneChang
 			return err
 		}
 	}
-	return q.noteChange(ctx, ch, revision, was)
+	return q.noteChange(ctx, ch, revision, was, inBulk)
 }

@@ -41,6 +41,12 @@ func (o PlanOptions) values() url.Values {
 	if o.Verbose {
 		q.Set("verbose", "true")
 	}
+	if o.ForApply {
+		q.Set("for_apply", "true")
+	}
+	if o.Expect != "" {
+		q.Set("expect", o.Expect)
+	}
 	return q
 }
 

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 )
@@ -16,12 +17,14 @@ const (
 
 	ReviewOpen     = "open"
 	ReviewApproved = "approved"
+	ReviewRejected = "rejected"
 )
 
 // ReviewPolicy says whether a workspace requires a second person.
 type ReviewPolicy struct {
 	Required     bool          `json:"required" doc:"A change needs a publisher who edited no part of it."`
 	ExemptTokens []ExemptToken `json:"exempt_tokens,omitempty" doc:"The tokens that publish their own edits. Only admins and operators see them, and a request cannot set them."`
+	Unreviewable []string      `json:"unreviewable,omitempty" doc:"The members whose edits nobody can publish. Only admins and operators see them."`
 }
 
 // ExemptToken is a pipeline's token whose own edits need no review.
@@ -40,14 +43,15 @@ type ReviewExemption struct {
 type Review struct {
 	ID      string `json:"id" doc:"The request's ID."`
 	Kind    string `json:"kind" enum:"plan,undo,update_key,dnssec,stop_review" doc:"What it asks for. A plan is approved by publishing it."`
-	State   string `json:"state" enum:"open,approved,done,rejected,void" doc:"The author of an approved request can repeat it once. An edit voids the request for a plan, and others expire."`
+	State   string `json:"state" enum:"open,approved,done,rejected,void" doc:"The author of an approved request can repeat it once. A change of one of its items voids the request for a plan, and others expire."`
 	Summary string `json:"summary" doc:"A generated description for people."`
 	Message string `json:"message,omitempty" doc:"The author's reason."`
 	URL     string `json:"url,omitempty" doc:"Its page in the web console. It is only a path unless the console's URL is configured."`
 
 	WorkspaceID string `json:"workspace_id" doc:"The workspace's ID."`
 	Zone        string `json:"zone,omitempty" doc:"The zone's name."`
-	PlanHash    string `json:"plan_hash,omitempty" doc:"The hash of the zone's plan when the review was requested."`
+	PlanHash    string `json:"plan_hash,omitempty" doc:"The hash of the plan of its edits. An apply that expects it publishes only those."`
+	Undoes      string `json:"undoes,omitempty" doc:"The ID of the change that it asks to undo."`
 
 	RequestedBy string    `json:"requested_by,omitempty" doc:"The author. It is absent if a plan was rejected without a request."`
 	CreatedAt   time.Time `json:"created_at" doc:"When it was made."`
@@ -70,7 +74,7 @@ type ReviewRejection struct {
 
 // PlanRejection rejects the plan of a zone.
 type PlanRejection struct {
-	PlanHash string   `json:"plan_hash" doc:"The hash of the zone's plan that was reviewed."`
+	PlanHash string   `json:"plan_hash" doc:"The hash of a review request, or of the zone's plan."`
 	Reason   string   `json:"reason,omitempty" doc:"What the editors should know."`
 	Drop     []string `json:"drop,omitempty" doc:"The objects that return to their live values, each as its kind and name in a verbose plan, with a space between."`
 }
@@ -96,12 +100,18 @@ func (c *Client) Reviews(ctx context.Context, o PageOptions) (*Page[Review], err
 	return get[Page[Review]](ctx, c, "/v1/reviews", o.values(nil))
 }
 
+// WaitingReviews lists the open and approved requests, and the rejected ones whose edits are still saved.
+func (c *Client) WaitingReviews(ctx context.Context) (*Page[Review], error) {
+	return get[Page[Review]](ctx, c, "/v1/reviews", url.Values{"waiting": {"true"}})
+}
+
 // Review returns a request.
 func (c *Client) Review(ctx context.Context, id string) (*Review, error) {
 	return get[Review](ctx, c, path("v1", "reviews", id), nil)
 }
 
-// RequestReview asks a colleague to publish a zone's saved edits as they are now. The result's URL is absolute.
+// RequestReview asks a colleague to publish the caller's saved edits of a zone as they are now.
+// The result's URL is absolute.
 func (c *Client) RequestReview(ctx context.Context, zone string, in NewReview) (*Review, error) {
 	r, err := exchange[Review](ctx, c, http.MethodPost, path("v1", "zones", zone, "reviews"), in)
 	if err == nil && strings.HasPrefix(r.URL, "/") {

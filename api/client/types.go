@@ -88,6 +88,7 @@ type ConfigStatus struct {
 	// Problems is absent if the control plane is of an earlier release.
 	Problems *RuntimeProblems `json:"problems,omitzero" doc:"The published objects that do not work."`
 	Database *DatabaseStatus  `json:"database,omitzero" doc:"The size and growth of the database. Only operators get it."`
+	Reviews  *[]Review        `json:"reviews,omitzero" doc:"The review requests that someone must act on. A scoped token does not get them."`
 }
 
 // DatabaseStatus describes the control plane's database.
@@ -125,6 +126,10 @@ type PlanOptions struct {
 	Scope *Scope
 	// Verbose adds the old and new content of each object, and who edited.
 	Verbose bool
+	// ForApply selects what the caller's apply would publish, and adds who edited. Expect is the
+	// ExpectedContentHash of that apply, if it has one.
+	ForApply bool
+	Expect   string
 }
 
 // ApplyRequest is a request to publish the saved configuration.
@@ -134,7 +139,7 @@ type ApplyRequest struct {
 	HoldBroken       bool   `json:"hold_broken,omitzero"`
 	Reseal           bool   `json:"reseal,omitzero"`
 	// ExpectedContentHash is the hash of the reviewed plan. If the content has changed since, the
-	// request fails with 409 plan_changed.
+	// request fails with 409 plan_changed. The hash of an open review request selects only its edits.
 	ExpectedContentHash string `json:"expected_content_hash,omitempty"`
 	// DryRun returns the plan without publishing. It fails as a real apply would, except that a
 	// disruptive plan is not an error.

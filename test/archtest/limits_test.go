@@ -366,6 +366,8 @@ var inOrder = []struct {
 	{"Record names, and record types, per token", limit{"internal/controlplane/model maxRecordLimits", "n", "api TestRecordLimitsOfNewTokens"}},
 	{"Issuers in the chain of a token", limit{"internal/controlplane/access maxHolders", "n", "cmd/gdn/internal/console TestChainOfIssuersIsLimited"}},
 	{"Review requests that a workspace keeps", limit{"internal/controlplane/approval MaxRequests", "n", "cmd/gdn/internal/console TestOldReviewRequestsAreDeleted"}},
+	{"Open review requests for the edits of one zone", limit{"internal/controlplane/approval MaxOpenPlans", "n", "cmd/gdn/internal/console TestRequestsOfAZoneAreLimited"}},
+	{"Rejections of a zone whose edits are no longer saved", limit{"internal/controlplane/approval MaxIdleRejections", "n", "cmd/gdn/internal/console TestRequestsOfAZoneAreLimited"}},
 	{"Lifetime of a review request without a plan", limit{"internal/controlplane/approval actionLifetime", "t", "cmd/gdn/internal/console TestUpdateKeysAndTheSettingNeedASecondPerson"}},
 	{"Details in a verbose plan or diff", limit{"internal/controlplane/history maxReviewZones", "n", "api TestAccountAndReviewLimits"}},
 	{"Content read for the summaries of a timeline page", limit{"internal/controlplane/timeline maxSummaryBytes", "b", "internal/controlplane TestTimelineLimitsTheContentThatAPageReads"}},

@@ -145,7 +145,14 @@ func checkReviews(g gdn, n node) {
 	}
 	g.as("reviewer").run(apply)
 	n.expectDNS(t, "open.example", dns.TypeTXT, quotedMarker)
+
+	// The rejection is in force until the edit is requested again.
+	const applyRejected = "apply --wait --zone rejected.example"
+	g.as("reviewer").run(applyRejected)
 	n.expectDNS(t, "rejected.example", dns.TypeTXT, "")
+	g.as("author").run("review request rejected.example")
+	g.as("reviewer").run(applyRejected)
+	n.expectDNS(t, "rejected.example", dns.TypeTXT, quotedMarker)
 }
 
 func TestReleasedActivitySQLite(t *testing.T) {

@@ -99,21 +99,6 @@ func generateBurst(g gdn, n node) object {
 	return nil
 }
 
-// generateTeam creates a workspace with two admins and two zones.
-func generateTeam(g gdn) {
-	g.run("workspace create team")
-	g.run("workspace admin-publish team on")
-	for _, name := range []string{"author", "reviewer"} {
-		email := name + "@example.com"
-		g.run("user create " + email)
-		g.run("user grant " + email + " team admin")
-		created := g.run("token create --json --workspace team --user " + email + " " + name)
-		writeFile(g.t, g.dir, name+".token", decode[object](g.t, created)["token"].(string))
-	}
-	g.as("author").run("zone create open.example")
-	g.as("author").run("zone create rejected.example")
-}
-
 func generateReviews(g gdn) {
 	author := g.as("author")
 	author.run("review require on")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -17,6 +18,10 @@ import (
 const (
 	// MaxRequests is how many of its newest requests a workspace keeps.
 	MaxRequests = 1000
+	// MaxOpenPlans limits the open requests for the edits of one zone.
+	MaxOpenPlans = 50
+	// MaxIdleRejections is how many rejections of a zone stay in force although their edits are not saved.
+	MaxIdleRejections = 20
 	// actionLifetime is how long a request waits, unless it is for a plan.
 	actionLifetime = 24 * time.Hour
 )
@@ -26,7 +31,7 @@ type Kind string
 
 // The kinds of requests.
 const (
-	KindPlan      Kind = "plan" // publishing the saved edits of a zone
+	KindPlan      Kind = "plan" // publishing some saved edits of a zone
 	KindUndo      Kind = "undo"
 	KindUpdateKey Kind = "update_key"
 	KindDNSSEC    Kind = "dnssec" // also raising the serial
@@ -42,7 +47,7 @@ const (
 	Approved State = "approved" // it can be carried out once
 	Done     State = "done"
 	Rejected State = "rejected"
-	Void     State = "void" // the zone was edited again, or the request has expired
+	Void     State = "void" // one of its items has changed, or the request has expired
 )
 
 // Action is something that needs a second person.
@@ -68,6 +73,29 @@ type Request struct {
 
 	State             State
 	DecidedBy, Reason string
+
+	// Content holds the edits of a plan, while it is open or its rejection is in force.
+	Content model.RequestContent
+	// StillSaved means that the saved zone has rejected edits of the request. It is not stored.
+	StillSaved bool
+
+	// Storing a request makes its author the editor of the Adopted items, and replaces the content of the
+	// rejections in Amends. Neither field is read back.
+	Adopted []string
+	Amends  map[string]model.RequestContent
+}
+
+// IsOpenPlan reports whether r waits for someone to publish its edits.
+func (r Request) IsOpenPlan() bool { return r.Kind == KindPlan && r.State == Open }
+
+func (r Request) review() model.PlanReview {
+	return model.PlanReview{ID: r.ID, Rejected: r.State == Rejected, Revision: r.Revision, RequestContent: r.Content}
+}
+
+// Credential is a token or login that can edit a workspace's zones, or publish them.
+type Credential struct {
+	model.Holders
+	Edits, Publishes bool
 }
 
 // ExemptToken is a token whose own edits need no review.
@@ -81,18 +109,27 @@ type Store interface {
 	// the workspace's admins.
 	SetRequired(ctx context.Context, ws string, on bool, a model.AuditEntry) error
 	ExemptTokens(ctx context.Context, ws string) ([]ExemptToken, error)
+	// Credentials lists the logins and the unscoped tokens of the members and the operators.
+	Credentials(ctx context.Context, ws string, now time.Time) ([]Credential, error)
 	SetExempt(ctx context.Context, tokenID string, exempt bool, a model.AuditEntry) error
 
-	// Add voids the zone's open request for another plan, and deletes the requests beyond MaxRequests.
+	// Add also deletes the requests beyond MaxRequests, unless they hold edits of a saved or live zone.
 	Add(ctx context.Context, r Request, a model.AuditEntry) error
-	// Get and List return the open request for a plan as Void if the zone has been edited since.
 	Get(ctx context.Context, id string) (Request, error)
 	// List lists requests, newest first. An empty ws matches all workspaces.
 	List(ctx context.Context, ws string, p model.Page) ([]Request, error)
 	// Latest returns the newest request for an action, or ErrNotFound.
 	Latest(ctx context.Context, a Action) (Request, error)
-	// OpenApply returns the ID of an apply of the zone that is queued or on trial, or "".
-	OpenApply(ctx context.Context, id zone.ID) (string, error)
+	// Unfinished is like List for the open plans, the rejections in force in zones with unpublished edits,
+	// and the other open or approved requests that were made after a time. It returns up to MaxRequests.
+	Unfinished(ctx context.Context, ws string, after time.Time) ([]Request, error)
+	// OpenChanges returns the changes of a zone that are queued or on trial, with their content.
+	OpenChanges(ctx context.Context, id zone.ID) ([]*change.Change, error)
+	// NewestVersions returns the last version that has changed each zone, even if it never went live.
+	NewestVersions(ctx context.Context, ids []zone.ID) (map[zone.ID]uint64, error)
+	// RejectPlan stores a rejected plan, which is new if nobody has requested it. It returns ErrConflict if
+	// the request is no longer open, or if the zone's newest version is not the given one.
+	RejectPlan(ctx context.Context, r Request, version uint64, a model.AuditEntry) error
 	// Decide stores the state, DecidedBy and Reason of r. It returns ErrConflict unless the state was from.
 	Decide(ctx context.Context, r Request, from State, a ...model.AuditEntry) error
 }

@@ -3,6 +3,8 @@ package approval
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -22,6 +24,8 @@ type Policy struct {
 type Setting struct {
 	Required bool
 	Exempt   []ExemptToken // only admins and operators see them
+	// Unreviewable holds the members whose edits nobody can publish. It is shown like Exempt.
+	Unreviewable []string
 }
 
 // workspace resolves any workspace for an operator, and otherwise that of a caller who has the role.
@@ -45,10 +49,28 @@ func (s *Policy) Get(ctx context.Context, p model.Principal, workspace string) (
 		return setting, err
 	}
 	setting.Required, err = s.store.Required(ctx, w.ID)
-	if err == nil && (p.Operator || p.Role == model.RoleAdmin) {
-		setting.Exempt, err = s.store.ExemptTokens(ctx, w.ID)
+	if err != nil || (!p.Operator && p.Role != model.RoleAdmin) {
+		return setting, err
 	}
+	setting.Exempt, err = s.store.ExemptTokens(ctx, w.ID)
+	if err != nil || !setting.Required {
+		return setting, err
+	}
+	credentials, err := s.store.Credentials(ctx, w.ID, s.gate.clock.Now())
+	setting.Unreviewable = unreviewable(credentials)
 	return setting, err
+}
+
+// unreviewable returns the users who have no second person, whichever credential they edit with.
+func unreviewable(all []Credential) []string {
+	hasReviewer := map[string]bool{}
+	for _, editor := range all {
+		if editor.Edits && !hasReviewer[editor.User] {
+			hasReviewer[editor.User] = slices.ContainsFunc(all, func(c Credential) bool { return c.Publishes && c.Shared(editor.Holders) == "" })
+		}
+	}
+	maps.DeleteFunc(hasReviewer, func(_ string, has bool) bool { return has })
+	return slices.Sorted(maps.Keys(hasReviewer))
 }
 
 // Set turns the requirement on or off. The caller must be an operator or an admin of the workspace. An

@@ -88,6 +88,9 @@ type Preview struct {
 	takeovers []zone.ID
 	// OperatorOnly says why zones of the plan must not be published unattended.
 	OperatorOnly map[zone.ID]model.Problem
+	// Request is set if the plan consists of the edits of a review request.
+	Request *model.PlanReview
+	partial bool // a changed zone may have saved edits that the plan leaves out
 }
 
 // Sides returns what nodes serve and what would replace it.
@@ -108,6 +111,12 @@ type Options struct {
 	Scope      *Scope
 	LiveOnly   bool // build the live content, without pending edits
 	HoldBroken bool // leave invalid zones at their live content
+
+	// ForApply sets these fields. operatorOf is the workspace of an operator who names no zones.
+	expected   string
+	operatorOf *string
+	// unselected holds the zones that stay as they are published, although Scope selects them.
+	unselected map[zone.ID]bool
 }
 
 // Preview builds and diffs the content that r selects, without allocating a version. The caller
@@ -142,11 +151,7 @@ func (s *Builder) Preview(ctx context.Context, r Options) (Preview, error) {
 			}
 		}
 	}
-	preview := s.previewAllowed
-	if forSite := r.Scope != nil && r.Scope.site != ""; forSite && s.refused != nil {
-		preview = s.previewForSite
-	}
-	pre, err := preview(ctx, saved, sel, r)
+	pre, err := DraftsOf(s).previewReviewed(ctx, saved, sel, r)
 	if err == nil && sel == nil {
 		err = s.checkStored(ctx, &pre)
 	}

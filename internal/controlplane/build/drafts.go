@@ -17,6 +17,10 @@ import (
 type DraftStore interface {
 	DraftEdits(ctx context.Context, ids []zone.ID) (map[zone.ID][]model.DraftEdit, error)
 	ReviewedWorkspaces(ctx context.Context) (map[string]bool, error)
+	// PlanReviews returns those of each zone, oldest first.
+	PlanReviews(ctx context.Context, ids []zone.ID) (map[zone.ID][]model.PlanReview, error)
+	// RequestedZone returns the zone of an open request for a plan, or "".
+	RequestedZone(ctx context.Context, planHash string) (zone.ID, error)
 }
 
 // AnyReview reports whether some workspace requires a second person.
@@ -43,7 +47,7 @@ func (s *Builder) Drafts(ctx context.Context, pre *Preview) (map[zone.ID]model.D
 	drafts := make(map[zone.ID]model.Draft, len(ids))
 	removals := map[zone.Name][]model.DraftEdit{}
 	for _, z := range delta.Removed {
-		removals[z.Name] = editsBehind([]string{model.ItemZone}, edits[z.ID])
+		removals[z.Name] = indexEditors(edits[z.ID]).of(model.ItemZone)
 		drafts[z.ID] = draftOf(removals[z.Name], edits[z.ID])
 	}
 	for _, z := range delta.Changed {
@@ -52,9 +56,51 @@ func (s *Builder) Drafts(ctx context.Context, pre *Preview) (map[zone.ID]model.D
 			return nil, fmt.Errorf("finding the editors of %s: %w", z.Name, err)
 		}
 		// The plan shows a zone that was deleted and created again as one change.
-		drafts[z.ID] = draftOf(slices.Concat(behind, removals[z.Name]), edits[z.ID])
+		d := draftOf(slices.Concat(behind, removals[z.Name]), edits[z.ID])
+		if pre.partial {
+			d.LeftOut, err = itemsBetween(z, pre.servedForm(z.ID))
+			if err != nil {
+				return nil, fmt.Errorf("finding the other edits of %s: %w", z.Name, err)
+			}
+		}
+		drafts[z.ID] = d
 	}
-	return drafts, nil
+	return drafts, DraftsOf(s).addReviews(ctx, pre, ids, drafts)
+}
+
+// addReviews adds to the drafts of pre the requests that they fulfil, and the edits without an editor.
+func (s Drafts) addReviews(ctx context.Context, pre *Preview, ids []zone.ID, drafts map[zone.ID]model.Draft) error {
+	requests, err := s.builder.drafts.PlanReviews(ctx, ids)
+	if err != nil {
+		return err
+	}
+	ids = slices.DeleteFunc(slices.Clone(ids), func(id zone.ID) bool { return !pre.NeedsReview(id) && requests[id] == nil })
+	planned, err := s.zoneDrafts(ctx, pre.Saved, ids, pre.Snap.Zone)
+	for _, z := range planned {
+		d := drafts[z.ID()]
+		// If the live version is damaged, even its own content counts as a difference.
+		if pre.NeedsReview(z.ID()) && pre.Unverified == nil {
+			d.Unattributed = z.Describe(z.Edits.Where((*ItemEdit).LacksEditor))
+		}
+		for _, r := range z.Requests {
+			own, _, ok := z.Pending(r)
+			onlyInPart := r.Whole && len(d.LeftOut) > 0
+			if ok && !r.Rejected && len(own) > 0 && !onlyInPart {
+				d.Requests = append(d.Requests, r.ID)
+			}
+		}
+		drafts[z.ID()] = d
+	}
+	return err
+}
+
+// itemsBetween returns the keys of the items that differ between two zones.
+func itemsBetween(before, after *zone.Zone) (items []string, _ error) {
+	differences, err := change.Between(before, after)
+	for _, e := range differences {
+		items = append(items, change.KeyOf(e.Item))
+	}
+	return items, err
 }
 
 // editsBetween returns the edits that turned live, which may be nil, into next.
@@ -64,47 +110,43 @@ func editsBetween(live, next *zone.Zone, all []model.DraftEdit) ([]model.DraftEd
 	if !byOthers && !mayBeOnlyCeilings { // this saves comparing the zones
 		return all[:min(len(all), 1)], nil
 	}
-	differences, err := change.Between(live, next)
-	var items []string
-	for _, e := range differences {
-		items = append(items, change.KeyOf(e.Item))
-	}
+	items, err := itemsBetween(live, next)
 	if live == nil {
 		items = append(items, model.ItemZone)
 	}
-	return editsBehind(items, all), err
+	index := indexEditors(all)
+	var behind []model.DraftEdit
+	for _, item := range items {
+		behind = append(behind, index.of(item)...)
+	}
+	return behind, err
 }
 
-// editsBehind returns the edits that gave some items their saved values. Those are the unpublished ones.
-// An item without any was published and rolled back, or left out of a publication.
-func editsBehind(items []string, all []model.DraftEdit) (behind []model.DraftEdit) {
-	pending, published := map[string][]model.DraftEdit{}, map[string][]model.DraftEdit{}
+// editorIndex holds the recorded edits of a zone by item.
+type editorIndex struct{ pending, published map[string][]model.DraftEdit }
+
+func indexEditors(all []model.DraftEdit) editorIndex {
+	x := editorIndex{map[string][]model.DraftEdit{}, map[string][]model.DraftEdit{}}
 	for _, e := range all {
 		if e.Published {
-			published[e.Item] = append(published[e.Item], e)
+			x.published[e.Item] = append(x.published[e.Item], e)
 		} else {
-			pending[e.Item] = append(pending[e.Item], e)
+			x.pending[e.Item] = append(x.pending[e.Item], e)
 		}
 	}
-	inBulk := map[bool]bool{} // by DraftEdit.Published
-	for _, item := range items {
-		switch {
-		case pending[model.ItemAll] != nil:
-			inBulk[false] = true
-			behind = append(behind, pending[item]...)
-		case pending[item] != nil:
-			behind = append(behind, pending[item]...)
-		default:
-			inBulk[true] = inBulk[true] || lastRevision(published[model.ItemAll]) > lastRevision(published[item])
-			behind = append(behind, published[item]...)
-		}
+	return x
+}
+
+// of returns the edits that gave an item its saved value. Those are the unpublished ones. An item
+// without any was published and rolled back.
+func (x editorIndex) of(item string) []model.DraftEdit {
+	if pending := slices.Concat(x.pending[item], x.pending[model.ItemAll]); len(pending) > 0 {
+		return pending
 	}
-	for _, e := range all {
-		if e.Item == model.ItemAll && inBulk[e.Published] {
-			behind = append(behind, e)
-		}
+	if bulk := x.published[model.ItemAll]; lastRevision(bulk) > lastRevision(x.published[item]) {
+		return slices.Concat(x.published[item], bulk)
 	}
-	return behind
+	return x.published[item]
 }
 
 func lastRevision(edits []model.DraftEdit) (revision int64) {
@@ -131,6 +173,10 @@ func draftOf(behind, all []model.DraftEdit) model.Draft {
 // WhyNotReviewer returns why an author is no second person for the draft of a zone, or nil. An exempt
 // pipeline publishes its own edits, but cannot review those of others.
 func WhyNotReviewer(author change.Author, name zone.Name, d model.Draft) *change.Reason {
+	if d.Unattributed != "" {
+		why := change.Because(change.CodeReview, "the saved edit of %s has no known editor, so nobody counts as its second person", d.Unattributed)
+		return change.WithFix(why, "a member becomes its editor with gdn review request %s", name)
+	}
 	publisher := change.HoldersOf(author)
 	for i, editor := range d.Holders {
 		var cause string
@@ -149,7 +195,7 @@ func WhyNotReviewer(author change.Author, name zone.Name, d model.Draft) *change
 		if author.Operator { // their token may belong to another workspace, and their apply may cover all zones
 			return change.WithFix(why, "have an admin of the workspace publish %s, and select other zones with --zone", name)
 		}
-		return change.WithFix(why, "ask a colleague with gdn review request %s", name)
+		return change.WithFix(why, "ask a colleague with gdn review request %s; gdn status shows how to publish their requests", name)
 	}
 	return nil
 }

@@ -65,6 +65,7 @@ func (s *Builder) previewForSite(ctx context.Context, saved *Saved, sel *Selecti
 		return pre, err
 	}
 	pre.Saved = saved
+	pre.partial = len(warnings) > 0
 	pre.Plan.Warnings = append(pre.Plan.Warnings, warnings...)
 	return pre, nil
 }

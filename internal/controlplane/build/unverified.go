@@ -131,10 +131,10 @@ func (s *Builder) previewAllowed(ctx context.Context, saved *Saved, sel *Selecti
 			return Preview{}, &model.ProblemsError{Problems: slices.SortedFunc(maps.Values(omitted), compareProblems)}
 		}
 		src := snapshot.Sources{HoldBroken: r.HoldBroken}
-		if sel != nil || len(omitted) > 0 {
+		if sel != nil || len(omitted) > 0 || len(r.unselected) > 0 {
 			src.Saved = func(z *zone.Zone, workspace string) bool {
 				_, out := omitted[z.ID]
-				return !out && sel.Includes(z, workspace)
+				return !out && !r.unselected[z.ID] && sel.Includes(z, workspace)
 			}
 		}
 		pre, err := s.PreviewFrom(ctx, saved, src)

@@ -252,6 +252,32 @@ func (s *Items) With(edits []Edit) (*zone.Zone, error) {
 	return next, nil
 }
 
+// TakeItems returns a copy of z in which the items of some edits have their values in source, which may
+// be nil.
+func TakeItems(z, source *zone.Zone, edits []Edit) (*zone.Zone, error) {
+	values := ItemsOf(source)
+	taken := make([]Edit, len(edits))
+	for i, e := range edits {
+		value, err := values.Get(e.Item)
+		if err != nil {
+			return nil, err
+		}
+		taken[i] = Edit{Item: e.Item, After: value}
+	}
+	return ItemsOf(z).With(taken)
+}
+
+// Sides returns two zones that have only the edited items.
+func Sides(apex zone.Name, edits []Edit) (before, after *zone.Zone, err error) {
+	empty := &zone.Zone{Name: apex}
+	before, err = ItemsOf(empty).With(Inverse(edits))
+	if err != nil {
+		return nil, nil, err
+	}
+	after, err = ItemsOf(empty).With(edits)
+	return before, after, err
+}
+
 // replaceSets returns a copy of sorted records in which some sets have other values. It does not sort
 // the others again, because a version can have hundreds of changes of one zone.
 func replaceSets(records []zone.Record, sets []Edit) []zone.Record {

@@ -52,11 +52,10 @@ func (h *ZoneHistory) Drop(ctx context.Context, p model.Principal, ref string, k
 
 // withLiveItems returns a saved zone in which some items have their values in live, which may be nil.
 func withLiveItems(have *gitops.Zone, live *zone.Zone, keys []string) (*gitops.Zone, error) {
-	saved, err := have.Config()
+	saved, err := sortedConfig(have)
 	if err != nil {
 		return nil, err
 	}
-	saved.Records = slices.SortedFunc(slices.Values(saved.Records), zone.Record.Compare)
 	differences, err := change.Between(saved, live)
 	if err != nil {
 		return nil, err
@@ -75,4 +74,14 @@ func withLiveItems(have *gitops.Zone, live *zone.Zone, keys []string) (*gitops.Z
 		return nil, err
 	}
 	return gitops.FromConfig(next)
+}
+
+// sortedConfig returns a saved zone in the form that package change compares.
+func sortedConfig(have *gitops.Zone) (*zone.Zone, error) {
+	saved, err := have.Config()
+	if err != nil {
+		return nil, err
+	}
+	saved.Records = slices.SortedFunc(slices.Values(saved.Records), zone.Record.Compare)
+	return saved, nil
 }

@@ -58,8 +58,8 @@ func (r *Restored) hash(fingerprintOf func(*gitops.Diff) string) string {
 }
 
 // Restore loads a zone of a version into the saved rows, and creates the zone again if it was
-// deleted. Version 0 selects the live version, which discards the pending edits. Restore publishes
-// nothing. It requires the editor role.
+// deleted. Version 0 selects the live version, which discards the pending edits that are not on trial.
+// Restore publishes nothing. It requires the editor role.
 func (h *ZoneHistory) Restore(ctx context.Context, p model.Principal, ref string, version uint64, dryRun bool) (*Restored, error) {
 	return h.RestoreIf(ctx, p, ref, version, dryRun, "")
 }
@@ -91,6 +91,11 @@ const restoreAttempts = 3
 
 // planRestore is RestoreIf without the write.
 func (h *ZoneHistory) planRestore(ctx context.Context, p model.Principal, ref string, version uint64, dryRun bool, fingerprint string) (*Restoration, error) {
+	// A trial that succeeds between the two reads is then part of the live version.
+	trial, err := build.DraftsOf(h.builder).OnTrial(ctx)
+	if err != nil {
+		return nil, err
+	}
 	z, number, err := h.published(ctx, p, model.RoleEditor, ref, version)
 	if err != nil {
 		return nil, err
@@ -98,6 +103,9 @@ func (h *ZoneHistory) planRestore(ctx context.Context, p model.Principal, ref st
 	r := Restoration{Restorer: h.restorer, action: actionRestore, Restored: Restored{Version: number}}
 	if version == 0 {
 		r.action = actionDiscard
+		if trial != nil && trial.Meta().ParentVersion == number {
+			r.trial = trial
+		}
 	}
 	if dryRun {
 		r.objects = map[*gitops.Diff][]plan.ObjectChange{}
@@ -124,6 +132,9 @@ type Restoration struct {
 	Restored
 	action  string
 	Changes []model.ZoneChange
+	// A discard keeps the edits of trial, if that is set. kept holds their items.
+	trial *snapshot.Snapshot
+	kept  []string
 }
 
 // savedContent is a saved zone. It is zero if the zone does not exist.
@@ -169,6 +180,12 @@ func (r *Restoration) load(ctx context.Context, p model.Principal, z *zone.Zone,
 		}
 		z = build.WithSources(z, current)
 	}
+	if r.trial != nil {
+		z, err = r.keepTrial(ctx, z, have)
+		if err != nil || z == nil {
+			return err
+		}
+	}
 	want, err := gitops.FromConfig(z)
 	if err != nil {
 		return err
@@ -212,6 +229,7 @@ func (r *Restoration) add(ctx context.Context, p model.Principal, have savedCont
 	a := r.audit.Entry(p, p.Workspace, r.action, diff.Zone)
 	a.Detail = model.AuditDetail(map[string]any{"version": version, "edits": len(diff.Edits)})
 	change.Audit = append(change.Audit, a)
+	*model.KeptItems(&change) = r.kept
 	if r.objects != nil {
 		r.objects[diff] = review.Edits(diff)
 	}

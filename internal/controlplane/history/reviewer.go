@@ -36,6 +36,16 @@ type PlanRequest struct {
 	Scope      *build.Scope
 	HoldBroken bool
 	Verbose    bool // add the content of the changed objects, and who edited
+
+	forApply bool
+	expected string
+}
+
+// ForApply makes r select what the caller's apply would publish with an expected hash, which may be
+// empty. The plan then names the editors.
+func ForApply(r PlanRequest, expected string) PlanRequest {
+	r.forApply, r.expected = true, expected
+	return r
 }
 
 // PlanReport describes what an apply would do. Live is nil before the first publication.
@@ -63,15 +73,19 @@ func (r *Reviewer) Plan(ctx context.Context, p model.Principal, req PlanRequest)
 		return PlanReport{}, err
 	}
 	defer done()
-	pre, err := r.builder.Preview(ctx, build.Options{Scope: scope, HoldBroken: req.HoldBroken})
+	options := build.Options{Scope: scope, HoldBroken: req.HoldBroken}
+	if req.forApply {
+		options = build.ForApply(options, p, req.expected)
+	}
+	pre, err := r.builder.Preview(ctx, options)
 	if err != nil && model.IsTenant(p) {
 		err = build.ConcealError(err)
 	}
 	if err == nil && req.Verbose {
 		err = addObjects(pre.Plan, pre.Baseline(), pre.Snap, r.liveSource(ctx, pre.Saved), savedSource(pre.Built))
 	}
-	if err == nil && (req.Verbose || pre.AnyReview()) {
-		err = r.addEditors(ctx, p, &pre, req.Verbose)
+	if namesEditors := req.Verbose || req.forApply; err == nil && (namesEditors || pre.AnyReview()) {
+		err = r.addEditors(ctx, p, &pre, namesEditors)
 	}
 	if err != nil {
 		return PlanReport{}, err

@@ -30,11 +30,68 @@ type Draft struct {
 	Holders []Holders `json:"holders,omitempty"` // in the same order
 	// Revision is that of the zone's last edit.
 	Revision int64 `json:"revision,omitzero"`
+	// Unattributed describes the edits that have no known editor, where review is required.
+	Unattributed string `json:"unattributed,omitempty"`
+	// LeftOut holds the items whose saved edits the plan does not publish.
+	LeftOut []string `json:"left_out,omitempty"`
+	// Requests holds the IDs of the review requests that the plan fulfils.
+	Requests []string `json:"requests,omitempty"`
+	// Publisher is set once the plan is in a version.
+	Publisher string `json:"publisher,omitempty"`
 }
+
+// PlanReview is a request to publish saved edits that is open, or whose rejection is in force.
+type PlanReview struct {
+	ID                string
+	Rejected          bool
+	DecidedBy, Reason string
+	Revision          int64 // that of the zone's last edit at the time
+	RequestContent
+}
+
+// RequestContent identifies the edits of a PlanReview. It is stored as JSON.
+type RequestContent struct {
+	// Whole marks a request of an earlier release, which holds every edit up to its revision.
+	Whole bool            `json:"whole,omitzero"`
+	Edits []RequestedEdit `json:"edits,omitempty"`
+	// These fields describe the plan of the edits when they were requested.
+	PlanHash    string   `json:"plan_hash,omitempty"`
+	Disruptions []string `json:"disruptions,omitempty"`
+}
+
+// IsEmpty reports whether c holds no edits.
+func (c RequestContent) IsEmpty() bool { return !c.Whole && len(c.Edits) == 0 }
+
+// RequestedEdit identifies a change.Edit by its item, and by digests of its values.
+type RequestedEdit struct {
+	Kind   string      `json:"kind,omitempty"`
+	Name   string      `json:"name,omitempty"`
+	Type   zone.RRType `json:"type,omitzero"`
+	Before string      `json:"before,omitempty"`
+	After  string      `json:"after,omitempty"`
+	// Needed marks a colleague's edit that the others depend on. A rejection does not concern it.
+	Needed bool `json:"needed,omitzero"`
+	// Fingerprints identifies the fields and members of a rejected edit.
+	Fingerprints []byte `json:"fingerprints,omitempty"`
+}
+
+// Codes of a plan's warnings about what review keeps out of it.
+const (
+	CodeEditRejected = "edit_rejected"
+	CodeZoneLeftOut  = "zone_left_out"
+)
+
+// KeptItems gives access to the items whose edits, and editors, outlast the discard ch. They are not a
+// field, because package control aliases ZoneChange.
+func KeptItems(ch *ZoneChange) *[]string { return &ch.kept }
 
 // Credits is what a publication records about its people.
 type Credits struct {
-	Drafts map[zone.ID]Draft
+	// Drafts has an entry for each apply of a zone.
+	Drafts map[zone.ID][]Draft
+	// Checked holds the IDs of the rejections that admission saw for each zone under review. If one of
+	// those zones has another, the publication fails with ErrConflict.
+	Checked map[zone.ID][]string
 	// Audit holds the entries for the logs of workspaces. Those of a rollout wait for its outcome.
 	Audit []AuditEntry
 }

@@ -15,6 +15,8 @@ type ZoneChange struct {
 	PutObjects     []ObjectRow
 	DeleteObjects  []ObjectRow // only Kind and Name are used
 	Audit          []AuditEntry
+
+	kept []string // see KeptItems
 }
 
 // ZoneChangedError reports that a zone changed after a sync compared it. It matches ErrConflict.

@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -179,6 +180,10 @@ func planIsAsReviewed(d *draft, t terms) *refusal {
 	// A queued apply is merged into a later version, where the same edits can have other effects.
 	isQueuedApply := t.stage == atTurn && t.kind == change.KindApply
 	otherEffects := isQueuedApply && !isSubset(build.Disruptions(t.zones), t.reviewed)
+	// The hash of a request outlasts other changes of its zone, but blanket consent must not.
+	if d.Request != nil && t.consent.Disruption && !t.dryRun {
+		otherEffects = !isSubset(build.Disruptions(t.zones), d.Request.Disruptions)
+	}
 	if otherContent || otherBase || otherEffects {
 		return &refusal{code: change.CodePlanChanged}
 	}
@@ -232,7 +237,8 @@ func whySecondPerson(d *draft, t terms, z snapshot.ZoneChange) *change.Reason {
 	case t.kind == change.KindAutomatic:
 		return errAutomaticNeedsReview()
 	case t.kind == change.KindApply:
-		why := build.WhyNotReviewer(t.author, z.Name, t.drafts[z.ID])
+		// A plan leaves rejected edits out, but a rejection can arrive after the build.
+		why := cmp.Or(d.rejections.Reasons[z.ID], build.WhyNotReviewer(t.author, z.Name, t.drafts[z.ID]))
 		// A queued apply holds the edits that its plan had.
 		unbound := t.stage != atTurn && t.expectedHash == "" && !t.author.Exempt
 		if why == nil && unbound {

@@ -27,7 +27,8 @@ type ApplyRequest struct {
 	Reseal bool
 	// ExpectedContentHash, if set, is the content hash of the reviewed plan. Apply refuses to
 	// publish any other content. With the plan's PlanHash, other zones and record sets can be
-	// published in between. Dynamic updates of other record sets affect neither hash.
+	// published in between. Dynamic updates of other record sets affect neither hash. The hash of an
+	// open review request selects only the edits of that request.
 	ExpectedContentHash string
 	// HoldBroken publishes the valid zones and leaves invalid zones at their live configuration.
 	HoldBroken bool
@@ -278,7 +279,7 @@ func (s *Applier) publish(ctx context.Context, d *draft, r *Submission, res Appl
 	})
 	if err != nil {
 		return ApplyResult{}, staleIfConflict(err, func() (*snapshot.Plan, error) {
-			again, err := s.builder.Preview(ctx, r.options())
+			again, err := s.builder.Preview(ctx, r.options(d.author))
 			return again.Plan, err
 		})
 	}
@@ -287,8 +288,8 @@ func (s *Applier) publish(ctx context.Context, d *draft, r *Submission, res Appl
 	return res, nil
 }
 
-func (r ApplyRequest) options() build.Options {
-	return build.Options{Scope: r.Scope, LiveOnly: r.LiveOnly, HoldBroken: r.HoldBroken}
+func (r ApplyRequest) options(p model.Principal) build.Options {
+	return build.ForApply(build.Options{Scope: r.Scope, LiveOnly: r.LiveOnly, HoldBroken: r.HoldBroken}, p, r.ExpectedContentHash)
 }
 
 func (r ApplyRequest) check() error {
@@ -317,7 +318,7 @@ func (s *Applier) draftOf(ctx context.Context, p model.Principal, r *Submission)
 	if obstacle != nil && !r.Queue {
 		return nil, false, obstacle
 	}
-	pre, err := s.builder.Preview(ctx, r.options())
+	pre, err := s.builder.Preview(ctx, r.options(p))
 	badZones, hasBadZones := errors.AsType[*model.ProblemsError](err)
 	switch {
 	case hasBadZones && hasBadOptions:
@@ -334,6 +335,10 @@ func (s *Applier) draftOf(ctx context.Context, p model.Principal, r *Submission)
 	}
 	d := &draft{Preview: pre, method: method, author: p, message: r.Message, scope: r.Scope.String()}
 	d.drafts, err = s.builder.Drafts(ctx, &d.Preview)
+	if err != nil {
+		return nil, false, err
+	}
+	d.rejections, err = build.DraftsOf(s.builder).FindRejected(ctx, &d.Preview)
 	return d, obstacle != nil, err
 }
 

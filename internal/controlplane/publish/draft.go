@@ -24,6 +24,7 @@ type draft struct {
 	impact      *rollout.Impact  // the result of replay, if there was one; set by the pipeline
 	unsupported []*model.Problem // what the nodes could not serve of a stored version
 	expired     []*model.Problem // the hosts that a rollback would give an expired certificate
+	rejections  build.Rejections // of the zones of an apply
 
 	// These fields describe the publication in the history and the audit log.
 	author   model.Principal

@@ -272,6 +272,13 @@ func (m *merger) admitEach(ctx context.Context, mg *merged) (verdicts, error) {
 	if mg.changes[0].Kind == change.KindRollback { // it is the only change
 		mg.checkCertificates(m.clock.Now())
 	}
+	if slices.ContainsFunc(mg.changes, func(c *change.Change) bool { return c.Kind == change.KindApply }) {
+		rejections, err := build.DraftsOf(m.builder).FindRejected(ctx, &mg.Preview)
+		if err != nil {
+			return nil, err
+		}
+		mg.rejections = rejections
+	}
 	left := verdicts{}
 	planned := mg.planned()
 	for _, c := range mg.changes {

@@ -15,7 +15,7 @@ import (
 // workspace. The platform's own entry can name other workspaces.
 func (s *pipeline) credit(ctx context.Context, c *candidate) error {
 	credits := model.CreditsOf(&c.record)
-	*credits = model.Credits{Drafts: map[zone.ID]model.Draft{}}
+	*credits = model.Credits{Drafts: map[zone.ID][]model.Draft{}, Checked: c.rejections.Checked}
 	planned := make(map[zone.ID]snapshot.ZoneChange, len(c.Plan.Zones))
 	ids := make([]zone.ID, len(c.Plan.Zones))
 	for i, z := range c.Plan.Zones {
@@ -29,7 +29,9 @@ func (s *pipeline) credit(ctx context.Context, c *candidate) error {
 		for i, ref := range queued.Zones {
 			content := queued.Content.Zones[i]
 			if content.Draft != nil {
-				credits.Drafts[ref.ID] = *content.Draft
+				d := *content.Draft
+				d.Publisher = queued.Author.String()
+				credits.Drafts[ref.ID] = append(credits.Drafts[ref.ID], d)
 			}
 			if z, changed := planned[ref.ID]; changed {
 				detail := changeDetail(queued, content)
@@ -41,7 +43,10 @@ func (s *pipeline) credit(ctx context.Context, c *candidate) error {
 	if len(c.changes) > 0 {
 		return nil
 	}
-	credits.Drafts = c.drafts
+	for id, d := range c.drafts {
+		d.Publisher = model.Actor(c.author)
+		credits.Drafts[id] = []model.Draft{d}
+	}
 	owners, err := s.store.ZoneOwners(ctx, ids)
 	for _, z := range c.Plan.Zones {
 		if ws := owners[z.ID]; ws != "" {

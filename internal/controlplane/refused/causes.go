@@ -41,6 +41,12 @@ func (p *pending) hostOf(i change.Item) string {
 // subjectOf returns what a user would say that an item is part of. Its items are published together.
 func (p *pending) subjectOf(i change.Item) string { return cmp.Or(p.hostOf(i), i.String()) }
 
+// Subjects returns the function that names the site or host that an item of two zones is part of, or
+// else the item. Either zone may be nil.
+func Subjects(live, next *zone.Zone) func(change.Item) string {
+	return (&pending{owners: site.OwnersIn(live, next)}).subjectOf
+}
+
 func (p *pending) subjects() (all []string) {
 	for _, e := range p.edits {
 		all = append(all, p.subjectOf(e.Item))
@@ -88,19 +94,8 @@ func covers(owner, name string) bool {
 	return owner == name || (isWildcard && strings.HasSuffix(name, suffix))
 }
 
-// sides returns two zones that have only the edited items.
-func (p *pending) sides() (before, after *zone.Zone, err error) {
-	empty := &zone.Zone{Name: p.apex}
-	before, err = change.ItemsOf(empty).With(change.Inverse(p.edits))
-	if err != nil {
-		return nil, nil, err
-	}
-	after, err = change.ItemsOf(empty).With(p.edits)
-	return before, after, err
-}
-
 func (p *pending) fingerprints() ([]byte, error) {
-	before, after, err := p.sides()
+	before, after, err := change.Sides(p.apex, p.edits)
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +109,7 @@ func (p *pending) includes(e Edit) (bool, error) {
 
 // repeats reports whether p has an edit with one of the fingerprints.
 func (p *pending) repeats(fingerprints []byte) (bool, error) {
-	before, after, err := p.sides()
+	before, after, err := change.Sides(p.apex, p.edits)
 	if err != nil {
 		return false, err
 	}

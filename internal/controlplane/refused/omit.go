@@ -86,15 +86,6 @@ func Omit(live, saved *zone.Zone, stopped Stopped, host string) (_ *zone.Zone, s
 	if len(omitted.edits) == 0 {
 		return saved, nil, nil
 	}
-	published := change.ItemsOf(live)
-	var resets []change.Edit
-	for _, e := range omitted.edits {
-		value, err := published.Get(e.Item)
-		if err != nil {
-			return nil, nil, err
-		}
-		resets = append(resets, change.Edit{Item: e.Item, After: value})
-	}
-	rest, err := change.ItemsOf(saved).With(resets)
+	rest, err := change.TakeItems(saved, live, omitted.edits)
 	return rest, omitted.subjects(), err
 }

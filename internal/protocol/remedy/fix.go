@@ -104,6 +104,8 @@ func (f Fix) offer(t Target, reader Rights) (o Offer, suits bool) {
 	case command == "":
 	case f.Saves == NoEdit:
 		o.Commands = []string{command}
+	case reader.Review:
+		o.Commands = []string{command, "gdn review request " + Quote(t.Zone)}
 	case publisher != "":
 		o.Commands = []string{command}
 		o.Text += "; " + publisher + " must then publish the edit"

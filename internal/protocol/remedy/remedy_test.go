@@ -35,6 +35,7 @@ func TestReaderGetsOnlyAFixThatTheyMayUse(t *testing.T) {
 		want, link string
 	}{
 		{pool, Rights{Operator: true}, "grant it: gdn origin-grant add RANGE 'My Shop'", "/console/origin-grants"},
+		{site, Rights{Edit: true, Publish: true, Review: true}, "move it: gdn site set '*.example.com' --origin URL && gdn review request example.com", "/console/zones/example.com/sites"},
 		{site, Rights{Edit: true, Publish: true}, "move it: gdn site set '*.example.com' --origin URL --publish", "/console/zones/example.com/sites"},
 		{site, Rights{Edit: true}, "move it; an operator must then publish the edit: gdn site set '*.example.com' --origin URL", "/console/zones/example.com/sites"},
 		{pool, Rights{Edit: true, Publish: true}, "move it: gdn pool set example.com POOL FILE && gdn apply --zone example.com --safe", "/console/zones/example.com/origins"},

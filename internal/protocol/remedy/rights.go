@@ -16,6 +16,8 @@ type Rights struct {
 	Edit, Publish, Operator bool
 	// AdminsPublish means that the workspace's admins may publish, whether or not the user is one.
 	AdminsPublish bool
+	// Review means that the workspace requires a second person, so the user cannot publish an own edit.
+	Review bool
 	// Outsider marks an operator whose token belongs to another workspace.
 	Outsider bool
 }

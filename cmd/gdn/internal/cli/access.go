@@ -67,7 +67,7 @@ func (a *app) issuedCommand() *cobra.Command {
 
 Whoever issues a link or a token sees its secret, and may have kept what came of it. The list also
 works after the person was removed or the token revoked. People whose passkeys end need a new
-invitation.`
+invitation. Where review is required, only an operator can let them in again.`
 	cmd.Flags().BoolVar(&end, "end", false, "end them, except the token in use")
 	return cmd
 }
@@ -108,6 +108,9 @@ func (a *app) removeIssuer(ctx context.Context, c *api.Client, issuer string, re
 			name += " " + k.Name
 		}
 		a.notef("  %s of %s (%s)\n", name, k.Email, describe.CredentialOrigin(k))
+	}
+	if slices.ContainsFunc(left.Items, func(k client.Credential) bool { return k.CanEnd && (k.Kind == "passkey" || k.Kind == "session") }) {
+		a.notef("ending them locks those people out until they get a new link; where review is required, only an operator can issue one\n")
 	}
 	if slices.ContainsFunc(left.Items, func(k client.Credential) bool { return k.CanEnd }) {
 		a.notef("to end them, run gdn access issued %s --end\n", issuer)

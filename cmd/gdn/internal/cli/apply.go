@@ -58,7 +58,11 @@ asks about each effect. Scripts should always pass --safe. For a workspace's adm
 lets publish, every apply is safe and selects only the zones of that workspace.
 
 With --zone or --workspace, all other zones stay as they are published. With --expect, the command
-publishes only the plan whose plan_hash an earlier gdn plan --json printed.
+publishes only the plan whose plan_hash an earlier gdn plan --json printed, or only the edits of the
+review request with that hash. Otherwise it asks on a terminal before it publishes a colleague's edits.
+
+Where review is required, rejected edits are left out. So are the zones of such a workspace that is not
+your own, unless you pass --zone or --expect.
 
 A problem in a selected zone fails the apply. With --hold-broken, valid zones are published and each
 invalid zone keeps its published content, or is omitted if it has none. The plan lists every held
@@ -133,8 +137,12 @@ its members. A direct apply waits for the nodes that are present, and names the 
 // apply prints the plan and publishes it. With --json it prints only the result, or only the plan
 // if it stops before publishing.
 func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
-	options := api.PlanOptions{HoldBroken: f.HoldBroken, Scope: f.Scope, Verbose: a.isBrief() && !f.dryRun}
+	options := api.PlanOptions{HoldBroken: f.HoldBroken, Scope: f.Scope, Verbose: a.isBrief() && !f.dryRun, ForApply: true, Expect: f.ExpectedContentHash}
 	plan, skipped, err := replayedPlan(ctx, c, options)
+	if refusalOf(err).Code == "bad_query" {
+		options.ForApply, options.Expect = false, "" // an earlier control plane applies the whole plan
+		plan, skipped, err = replayedPlan(ctx, c, options)
+	}
 	if namesSite := f.Scope != nil && f.Scope.Site != ""; namesSite && refusalOf(err).Code == "bad_query" {
 		f.Scope.Site = "" // an earlier control plane remembers no refusal
 		plan, skipped, err = replayedPlan(ctx, c, options)
@@ -181,6 +189,9 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 		a.notef("warning: the plan was not replayed: %s; try the change yourself once it is live\n", skipped)
 	}
 	a.warnOfUnprovedNames(plan)
+	if err := a.confirmDrafts(ctx, c, plan, &f); err != nil {
+		return err
+	}
 	if f.dryRun {
 		if a.json {
 			return errors.Join(a.printJSON(plan), refusal)

@@ -37,6 +37,8 @@ func (a *app) consent(ctx context.Context, plan *api.Plan, disruptive bool, f *a
 	// Only the control plane knows whether the caller's --accept-disruption covers a repetition.
 	needed := neededConsent(plan, f.AcceptRolledBack || f.AcceptDisruption)
 	switch {
+	case needsSecondPerson(plan): // the control plane says so
+		return nil
 	case f.Safe:
 		f.accept, err = a.consentTo(ctx, "apply", needed, f.accept)
 		return err

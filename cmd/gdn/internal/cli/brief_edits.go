@@ -177,7 +177,10 @@ func objectLabel(apex zone.Name, c plan.ObjectChange) string {
 
 // omitsZone reports whether a warning says that the plan leaves out a zone with saved edits.
 func omitsZone(w plan.Problem) bool {
-	return slices.Contains([]string{"zone_unverified", "zone_contested", "zone_reserved", "zone_taken", "origin_shared", model.CodeConsentMissing}, w.Code)
+	return slices.Contains([]string{
+		"zone_unverified", "zone_contested", "zone_reserved", "zone_taken", "origin_shared", model.CodeConsentMissing,
+		model.CodeZoneLeftOut, model.CodeEditRejected,
+	}, w.Code)
 }
 
 // previewChange prints the plan of a change that has no objects to summarise. A brief output needs it only

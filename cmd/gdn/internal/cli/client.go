@@ -120,6 +120,8 @@ func explainAPI(err error) (message, next string) {
 		return "", "set GUARDYN_TOKEN (or --token-file) to a token of this control plane, or run gdn login; gdn dev writes one to dev.env"
 	case e.Code == "out_of_scope":
 		return "", "gdn token show prints the token's zones and actions"
+	case e.Code == "signed_up", e.Code == "operator_recovers", e.Code == "sso_required": // no role would help, and the message says what does
+		return "", ""
 	case e.Code == "access_elsewhere":
 		return "", "an operator can run gdn user link EMAIL"
 	case e.Status == http.StatusForbidden:

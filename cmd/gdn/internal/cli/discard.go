@@ -17,7 +17,8 @@ func (a *app) discardCommand() *cobra.Command {
 		Use:   "discard ZONE",
 		Short: "Reset a zone's saved configuration to the live version",
 		Long: `Reset a zone's saved configuration to the live version, and print the edits. This also brings
-back a deleted zone that is still live. The discarded edits cannot be recovered.`,
+back a deleted zone that is still live. Edits that are on trial stay saved. The discarded edits
+cannot be recovered.`,
 		Args: args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.restoreZone(args[0], "", func(c *api.Client) (*api.RestoreResult, error) {
@@ -67,6 +68,8 @@ func (a *app) restoreZone(name, advice string, send func(*api.Client) (*api.Rest
 	}
 	a.printEdits(res)
 	switch {
+	case len(res.Zones) == 0 && len(res.Notes) > 0: // a note says how the zone differs
+		a.printf("No edits.\n")
 	case len(res.Zones) == 0:
 		a.printf("No edits. The saved zone matches version %d.\n", res.Version)
 	case res.Saved:

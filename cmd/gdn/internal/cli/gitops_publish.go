@@ -111,7 +111,7 @@ func unusableDirectory(p *api.Plan) error {
 
 // publishSync sends the edits of a dry run as one change, and waits until the nodes serve it.
 func (a *app) publishSync(ctx context.Context, c *api.Client, request api.SyncRequest, result *syncResult, f syncFlags) (err error) {
-	if result.Plan != nil {
+	if result.Plan != nil && !needsSecondPerson(result.Plan) {
 		request.Accept, err = a.consentTo(ctx, "sync", neededConsent(result.Plan, false), f.accept)
 		if err != nil {
 			return a.withSyncResult(result, err)

@@ -20,7 +20,7 @@ func (a *app) reviewCommand() *cobra.Command {
 
 func (a *app) reviewRequestCommand() *cobra.Command {
 	var in client.NewReview
-	cmd := a.jsonFlag(a.apiCommand("request ZONE", "Ask a colleague to publish a zone's saved edits, and print the URL to share", 1,
+	cmd := a.jsonFlag(a.apiCommand("request ZONE", "Ask a colleague to publish your saved edits of a zone, and print the URL to share", 1,
 		func(ctx context.Context, c *api.Client, args []string) error {
 			r, err := c.RequestReview(ctx, args[0], in)
 			if err != nil {
@@ -31,12 +31,43 @@ func (a *app) reviewRequestCommand() *cobra.Command {
 				return a.printJSON(r)
 			}
 			a.printf("%s\n", cmp.Or(r.URL, r.ID))
-			a.notef("Send this to a colleague. Any further edit of %s voids the request. They can also run:\n  gdn apply --safe --zone %[1]s --expect %s\n",
-				r.Zone, r.PlanHash)
+			a.notef("This asks to %s.\n", r.Summary)
+			a.notef("Send it to a colleague. A further edit of the same items voids it. They can also run:\n  %s\n", publishCommand(*r))
 			return nil
 		}))
 	cmd.Flags().StringVarP(&in.Message, "message", "m", "", "`TEXT` that tells the reviewer the reason")
 	return cmd
+}
+
+// publishCommand returns the command that publishes the edits of a request.
+func publishCommand(r client.Review) string {
+	return "gdn apply --safe --zone " + r.Zone + " --expect " + r.PlanHash
+}
+
+// maxStatusReviews limits the requests that a status lists.
+const maxStatusReviews = 10
+
+// printWaitingReviews prints the requests of a status, each with its next step.
+func (a *app) printWaitingReviews(all []client.Review) {
+	a.printf("\n")
+	for _, r := range all[:min(len(all), maxStatusReviews)] {
+		a.printf("review %s: %s\n", shortid.Of(r.ID), describe.WaitingReview(r))
+		switch {
+		case r.State == client.ReviewRejected:
+			a.printf("  the edits are still saved; their editor can take them back, or run gdn review request %s\n", r.Zone)
+		case r.State == client.ReviewApproved:
+			a.printf("  %s can now repeat it\n", r.RequestedBy)
+		case r.Kind == client.ReviewOfPlan:
+			a.printf("  a second person publishes it with %s\n", publishCommand(r))
+		case r.Undoes != "":
+			a.printf("  a second person checks it with gdn undo %s --dry-run, and runs gdn review approve %s\n", shortid.Of(r.Undoes), shortid.Of(r.ID))
+		default:
+			a.printf("  a second person runs gdn review approve %s\n", shortid.Of(r.ID))
+		}
+	}
+	if more := len(all) - maxStatusReviews; more > 0 {
+		a.printf("%s; see gdn review list\n", count(more, "more request"))
+	}
 }
 
 func (a *app) reviewListCommand() *cobra.Command {
@@ -168,6 +199,10 @@ func (a *app) showReviewPolicy(ctx context.Context, c *api.Client, workspace str
 	a.printf("require_review: %s\n", setting)
 	for _, t := range policy.ExemptTokens {
 		a.printf("exempt: token %s of %s (%s)\n", t.Name, t.Email, t.ID)
+	}
+	if len(policy.Unreviewable) > 0 {
+		a.notef("warning: %s; invite an admin with gdn member invite EMAIL, and let admins publish with gdn workspace admin-publish\n",
+			describe.Unreviewable(policy.Unreviewable))
 	}
 	return nil
 }

@@ -96,6 +96,9 @@ func (a *app) printStatus(ctx context.Context, c *api.Client, s *api.ConfigStatu
 		a.noteAbsent(s.Delivery.Absent)
 	}
 	a.printZoneStates(s.Zones, oneZone)
+	if s.Reviews != nil {
+		a.printWaitingReviews(*s.Reviews)
+	}
 	if n := s.Problems.Unreported; n > 0 {
 		a.notef("the problems of %s are not fully known: they run an earlier release, or have too many to list\n", count(n, "node"))
 	}

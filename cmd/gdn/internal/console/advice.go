@@ -11,7 +11,7 @@ import (
 func (r *request) rights() remedy.Rights {
 	return remedy.Rights{
 		Edit: r.can(editor), Publish: r.can(publisher), Operator: r.can(operator),
-		AdminsPublish: r.viewed == nil && model.AdminsPublish(r.user),
+		AdminsPublish: r.viewed == nil && model.AdminsPublish(r.user), Review: r.requiresReview(),
 	}
 }
 

@@ -27,6 +27,8 @@ func (r *request) section() string {
 	switch first, _, _ := strings.Cut(strings.TrimPrefix(r.route.pattern, "/"), "/"); first {
 	case "new":
 		return "zones"
+	case "reviews":
+		return pick(r.can(publisher), "review", first)
 	case "rollouts", "history":
 		return "changes"
 	default:

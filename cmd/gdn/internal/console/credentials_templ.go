@@ -506,6 +506,12 @@ func issuedPage(r *request, issuer string, left []client.Credential) templ.Compo
 		if templ_7745c5c3_Err != nil {
 			return templ_7745c5c3_Err
 		}
+		if canEndAny(left) && r.requiresReview() {
+			templ_7745c5c3_Err = alert(warning, "People whose passkeys end are locked out. This workspace requires review, so only an operator can let them in again.").Render(ctx, templ_7745c5c3_Buffer)
+			if templ_7745c5c3_Err != nil {
+				return templ_7745c5c3_Err
+			}
+		}
 		templ_7745c5c3_Err = templruntime.WriteString(templ_7745c5c3_Buffer, 21, "<div class=\"card\">")
 		if templ_7745c5c3_Err != nil {
 			return templ_7745c5c3_Err

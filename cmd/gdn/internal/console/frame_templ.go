@@ -406,7 +406,7 @@ func navigation(r *request) templ.Component {
 				return templ_7745c5c3_Err
 			}
 		}
-		if r.requiresReview() || r.section() == "reviews" {
+		if !r.can(publisher) && (r.requiresReview() || r.section() == "reviews") {
 			templ_7745c5c3_Err = navLink(r, member, "reviews", "Review requests").Render(ctx, templ_7745c5c3_Buffer)
 			if templ_7745c5c3_Err != nil {
 				return templ_7745c5c3_Err

@@ -25,24 +25,31 @@ func (r *request) wantsPreselection() bool {
 }
 
 // preselect leaves out of the default selection the zones that need a deliberate choice: those whose
-// publication gives a name away, and the drafts that another workspace's admins publish.
+// publication gives a name away, and the drafts that another workspace publishes or reviews.
 func (r *request) preselect(all *client.Plan) error {
 	s := &preselection{withheld: map[zone.ID]string{}}
 	// The operator's own workspace is theirs to publish, and a deleted one has no admins.
 	adminsPublish := map[string]bool{"": false, pick(r.can(editor), r.user.WorkspaceName, ""): false}
+	reviews := map[string]bool{}
 	for _, z := range all.Zones {
 		if _, known := adminsPublish[z.Workspace]; !known {
 			setting, err := r.api.AdminPublish(r.ctx, z.Workspace)
 			if err != nil {
 				return err
 			}
-			adminsPublish[z.Workspace] = setting.Enabled
+			policy, err := r.api.ReviewPolicy(r.ctx, z.Workspace)
+			if err != nil {
+				return err
+			}
+			adminsPublish[z.Workspace], reviews[z.Workspace] = setting.Enabled, policy.Required
 		}
 		switch {
 		case z.Unverified:
 			s.withheld[z.ID] = "unverified"
 		case adminsPublish[z.Workspace]:
 			s.withheld[z.ID] = "its admins publish"
+		case reviews[z.Workspace]:
+			s.withheld[z.ID] = "it requires review"
 		case len(s.zones) < maxPreselected:
 			s.zones = append(s.zones, string(z.ID))
 		}

@@ -55,6 +55,8 @@ type request struct {
 	invited bool           // the user has an invitation to answer
 	// choices holds the workspaces that a filter offers; see loadWorkspaceChoices.
 	choices *client.Page[client.Workspace]
+	// requested is the review request whose edits the page publishes, or nil.
+	requested *client.Review
 	// preselected is nil unless the review leaves zones out by default.
 	preselected *preselection
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/diff"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -26,7 +27,11 @@ const (
 
 // planOptions selects the chosen zones, or all of them. Invalid zones are held back and listed.
 func (r *request) planOptions() client.PlanOptions {
-	return reviewOptions(r.param("workspace"), r.chosenZones())
+	o := reviewOptions(r.param("workspace"), r.chosenZones())
+	if r.requested != nil {
+		o.Expect = r.requested.PlanHash
+	}
+	return o
 }
 
 func reviewOptions(workspace string, zones []string) client.PlanOptions {
@@ -116,7 +121,7 @@ func review(r *request) error {
 		return errNoWorkspace
 	}
 	cluster, latest, err := r.clusterState()
-	if err := cmp.Or(planErr, err, r.loadWorkspaceChoices()); err != nil {
+	if err := cmp.Or(planErr, err, r.loadWorkspaceChoices(), r.loadRequested()); err != nil {
 		return err
 	}
 	p, err := reviewedPlan(r, all)
@@ -217,7 +222,7 @@ func splitPlanWarnings(p *client.Plan) (relevant, unchanged []plan.Problem) {
 		if w.Code == client.CodeReviewRequired { // see ownEditsCard
 			continue
 		}
-		if w.Zone.IsZero() || changed[w.Zone] {
+		if w.Zone.IsZero() || changed[w.Zone] || w.Code == model.CodeEditRejected {
 			relevant = append(relevant, w)
 		} else if !omitsZone(w) { // the page lists those at its top
 			unchanged = append(unchanged, w)
@@ -269,6 +274,9 @@ func (c *consent) replaySelected(hash string) (*client.Impact, error) {
 
 // replay responds with the impact of the reviewed plan, and with the boxes for the page's form.
 func replay(r *request) error {
+	if err := r.loadRequested(); err != nil {
+		return err
+	}
 	if r.wantsPreselection() {
 		if _, err := r.pendingPlan(); err != nil {
 			return err

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/a-h/templ"
+
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -58,7 +60,30 @@ func showReviewRequest(r *request) error {
 	case r.submit(f, func() error { return errorOf(r.api.RejectReview(r.ctx, v.ID, in)) }):
 		return r.redirect(r.self(), "The request has ended.")
 	}
-	return r.page("Review request", reviewRequestPage(r, v, f))
+	return r.page("Review request", reviewRequestPage(r, v, f, requestedUndo(r, v)))
+}
+
+// requestedUndo shows what a waiting request for an undo would publish now, to those who can answer it.
+func requestedUndo(r *request, v *client.Review) templ.Component {
+	if v.Undoes == "" || !v.CanReject || !r.can(publisher) {
+		return templ.NopComponent
+	}
+	preview, err := r.api.Undo(r.ctx, client.UndoRequest{Change: v.Undoes, DryRun: true})
+	if err != nil {
+		return failure(r, r.explain(err))
+	}
+	if preview.Plan == nil {
+		return alert(neutral, "There is nothing to undo: "+excerpt(preview.Detail)+".")
+	}
+	agreed, err := undoConsent(r, preview)
+	if err != nil {
+		return failure(r, r.explain(err))
+	}
+	undone, err := r.api.Timeline(r.ctx, client.TimelineOptions{Zone: v.Zone, Entry: v.Undoes})
+	if err != nil {
+		return failure(r, r.explain(err))
+	}
+	return requestedUndoView(r, agreed, &undone.Items[0])
 }
 
 // requestedPlanURL returns the review of v's zone. If id is set, the page publishes only that request's plan.
@@ -76,17 +101,18 @@ func requestOutcome(v *client.Review) (tone, string) {
 		return good, v.DecidedBy + " has approved it. " + v.RequestedBy + " can now repeat the request once."
 	case "done":
 		return good, pick(ofPlan, "The plan is published. The zone's history names its publisher.", "Agreed to by "+v.DecidedBy+".")
-	case "rejected":
+	case client.ReviewRejected:
 		return bad, "Rejected by " + v.DecidedBy + pick(v.Reason == "", ".", ": "+excerpt(v.Reason))
 	}
 	return warning, pick(ofPlan, voidRequest, "The request has expired.")
 }
 
-const voidRequest = "The request is void, because the zone has changed since."
+const voidRequest = "The request is void, because one of its items has changed since."
 
 // secondLook is the part of the review page that concerns a second person.
 type secondLook struct {
-	request *client.Review // from the URL, if any
+	request *client.Review  // from the URL, if any
+	waiting []client.Review // set otherwise
 	// isStale means that the page's plan is not the one that the request asks to publish.
 	isStale bool
 	// own holds a warning for each zone that the user may not publish alone.
@@ -97,13 +123,36 @@ type secondLook struct {
 	rejection client.PlanRejection
 }
 
+// loadRequested sets r.requested from the URL.
+func (r *request) loadRequested() (err error) {
+	if id := r.param("request"); id != "" {
+		r.requested, err = r.api.Review(r.ctx, id)
+	}
+	return err
+}
+
+// waitingReviews returns the requests that someone must act on. A scoped token cannot read them.
+func (r *request) waitingReviews() ([]client.Review, error) {
+	if r.user.Scope != nil {
+		return nil, nil
+	}
+	page, err := r.api.WaitingReviews(r.ctx)
+	if err != nil {
+		return nil, err
+	}
+	return page.Items, nil
+}
+
+// maxWaitingReviews limits the requests that head a page.
+const maxWaitingReviews = 5
+
 func newSecondLook(r *request, p *client.Plan) (s *secondLook, err error) {
 	s = &secondLook{own: slices.DeleteFunc(slices.Clone(p.Warnings), func(w plan.Problem) bool { return w.Code != client.CodeReviewRequired })}
-	if id := r.param("request"); id != "" {
-		if s.request, err = r.api.Review(r.ctx, id); err != nil {
-			return nil, err
-		}
+	s.request = r.requested
+	if s.request != nil {
 		s.isStale = s.request.State != client.ReviewOpen || !r.isHashOf(p, s.request.PlanHash)
+	} else if s.waiting, err = r.waitingReviews(); err != nil {
+		return nil, err
 	}
 	if len(p.Zones) != 1 || s.isStale {
 		return s, nil

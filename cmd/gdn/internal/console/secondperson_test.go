@@ -275,6 +275,9 @@ func TestOnlyAnUndoThatWidensAccessNeedsReview(t *testing.T) {
 	p.expect("admin", `PUT /v1/zones/example.com/rulesets/custom {"rules":[{"expression":"http.path == \"/admin\"","action":"block"}]}`, "20")
 	guard := must(p.publishAs("second")).ID
 	wantCode(t, undo(guard), client.CodeReviewRequired)
+	reviewer := p.signIn("second")
+	reviewer.get("/reviews/"+p.openRequest()).want(200, "What the undo publishes", "/admin", "/changes/"+guard)
+	reviewer.get("/changes/" + guard + "?zone=example.com").want(200)
 	must(p.as("second").ApproveReview(ctx, p.openRequest()))
 	check(undo(guard))
 
@@ -366,4 +369,62 @@ func TestOldReviewRequestsAreDeleted(t *testing.T) {
 		p.expect("admin", fmt.Sprintf(`POST /v1/zones/example.com/tsig-keys {"name":"key%d","allow":["update"]}`, i), "409")
 	}
 	wantCode(t, errorOf(p.client.Review(ctx, oldest)), "not_found")
+}
+
+func TestTwoAdminsPublishEachOthersRequests(t *testing.T) {
+	p, ctx := newReviewedPlane(t), t.Context()
+	requests := map[string]string{}
+	for _, role := range []string{"admin", "second", "editor"} {
+		p.saveText(role, role, "text-of-"+role)
+		requests[role] = "/reviews/" + must(p.as(role).RequestReview(ctx, "example.com", client.NewReview{})).ID
+	}
+	admin := p.signIn("admin")
+	admin.get("/zones").want(200, "3 review requests need attention", requests["second"], "!<span>Review requests</span>")
+	admin.get(requests["editor"]).follow().submit("reject", "reason", "<b>No</b>").want(303)
+	for author, reviewer := range map[string]string{"admin": "second", "second": "admin"} {
+		page := p.signIn(reviewer).get(requests[author]).follow().want(200, "text-of-"+author, "!text-of-"+reviewer)
+		p.awaitTurn(page.submit("publish").follow().path)
+		admin.get(requests[author]).want(200, "The plan is published")
+	}
+	admin.get("/review").want(200, "Nothing to publish", "rejected the request", ">Requests</a>")
+	p.signIn("editor").get("/zones").want(200, "rejected the request", "!<b>No</b>")
+	must(p.as("editor").Discard(ctx, "example.com", client.DiscardRequest{}))
+	admin.get("/zones").want(200, "!rejected the request")
+}
+
+// A rejection can be stored after an apply was built, and before that joins the queue.
+func TestRejectionStopsAChangeAtItsTurn(t *testing.T) {
+	p, ctx := newReviewedPlane(t), t.Context()
+	p.saveText("admin", "note", "text")
+	request := must(p.as("admin").RequestReview(ctx, "example.com", client.NewReview{}))
+	p.expect("operator", `PUT /v1/freeze {"frozen":true}`, "200")
+	queued := must(p.as("second").Apply(ctx, client.ApplyRequest{Safe: true, Scope: exampleScope, ExpectedContentHash: request.PlanHash})).Change
+	db := must(store.Open(ctx, p.config.DatabaseURL))
+	defer db.Close()
+	writer, _ := db.Pools()
+	must(writer.ExecContext(ctx, `UPDATE review_request SET state = 'rejected'`))
+	p.expect("operator", `PUT /v1/freeze {"frozen":false}`, "200")
+	p.awaitTurn(queued.ID)
+	p.expect("admin", "GET /v1/changes/"+queued.ID, `"failed"`, client.CodeReviewRequired)
+}
+
+func TestRequestsOfAZoneAreLimited(t *testing.T) {
+	p, ctx := newReviewedPlane(t), t.Context()
+	ask := func(name string, value int) (*client.Review, error) {
+		p.saveText("editor", name, fmt.Sprint(value))
+		return p.as("editor").RequestReview(ctx, "example.com", client.NewReview{})
+	}
+	for i := range approval.MaxIdleRejections + 2 {
+		must(p.as("admin").RejectReview(ctx, must(ask("mail", i)).ID, client.ReviewRejection{}))
+	}
+	for value, wantChanges := range []int{1, 0} { // only the oldest rejection is forgotten
+		p.saveText("editor", "mail", fmt.Sprint(value))
+		if plan := must(p.as("admin").Plan(ctx, client.PlanOptions{})); len(plan.Zones) != wantChanges {
+			t.Errorf("with value %d, the plan is %s", value, plan.Text)
+		}
+	}
+	for i := range approval.MaxOpenPlans {
+		must(ask(fmt.Sprint("host", i), 0))
+	}
+	wantCode(t, errorOf(ask("last", 0)), "change_state")
 }

@@ -26,7 +26,11 @@ func listZones(r *request) error {
 	if err != nil {
 		return err
 	}
-	return r.page("Zones", zonesPage(r, found))
+	reviews, err := r.waitingReviews()
+	if err != nil {
+		return err
+	}
+	return r.page("Zones", zonesPage(r, found, reviews))
 }
 
 func addZone(r *request) error {

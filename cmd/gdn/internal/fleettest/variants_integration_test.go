@@ -81,3 +81,7 @@ func TestIntegrationMergedUpdatesKeepTheirKeys(t *testing.T) {
 func TestIntegrationFoldChangesNothingForReaders(t *testing.T) {
 	TestFoldChangesNothingForReaders(t)
 }
+
+func TestIntegrationReviewOfConcurrentWork(t *testing.T) {
+	TestReviewOfConcurrentWork(t)
+}

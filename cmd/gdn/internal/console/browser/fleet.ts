@@ -48,7 +48,7 @@ export async function resolves(name: string, address: string) {
   for (const node of fleet.nodes) {
     const resolver = new Resolver({ timeout: 1000, tries: 1 });
     resolver.setServers([node.dns]);
-    await until(async () => String(await resolver.resolve4(name).catch(String)) === address);
+    await until(async () => (await resolver.resolve4(name).then((all) => all.sort().join(), String)) === address);
   }
 }
 

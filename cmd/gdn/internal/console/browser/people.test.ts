@@ -189,7 +189,7 @@ async function requestReview(name: string, address: string) {
   return colleague.page.innerText(".copyable code");
 }
 
-step("a second person reviews and publishes, and a later edit voids the review", async () => {
+step("a second person reviews and publishes, and a later edit of the record voids the review", async () => {
   await tenant.open("/members");
   await tenant.click("Require review…");
   await tenant.click("Require review");
@@ -199,17 +199,20 @@ step("a second person reviews and publishes, and a later edit voids the review",
   await tenant.sees("bob@example.com asks you");
   await tenant.page.getByText("The nodes are checking").waitFor({ state: "detached" });
   await tenant.inspect("review-requested");
-  const renewed = await requestReview("ftp", "192.0.2.9");
+  const renewed = await requestReview("mail", "192.0.2.9");
   await tenant.click("Publish 1 zone");
   await tenant.sees("The request is void");
   await tenant.inspect("review-void");
 
+  await tenant.open("/zones");
+  await tenant.sees("1 review request needs attention");
+  await tenant.inspect("zones-requests");
   await tenant.page.goto(renewed);
   await tenant.page.getByText("The nodes are checking").waitFor({ state: "detached" });
   await tenant.click("Publish 1 zone");
   await tenant.sees("Live", "#state");
   await tenant.sees("bob@example.com", ".facts");
-  await resolves("ftp.example.com", "192.0.2.9");
+  await resolves("mail.example.com", "192.0.2.8,192.0.2.9");
   await phone.page.goto(tenant.page.url());
   await phone.sees("Published by", ".facts");
   await phone.inspect("change-reviewed");

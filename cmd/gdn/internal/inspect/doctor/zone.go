@@ -127,7 +127,7 @@ func (c *Checker) locate(ctx context.Context, name zone.Name) (*zoneRun, error) 
 	}
 	z := &zoneRun{Checker: c, began: time.Now(), operator: me.Operator, simulated: map[string]*client.RuleTestResult{}}
 	publishesAsAdmin := me.AdminPublish && me.Role == "admin" && me.Scope == nil
-	z.rights = remedy.Rights{Publish: me.Operator || publishesAsAdmin, AdminsPublish: me.AdminPublish}
+	z.rights = remedy.Rights{Publish: me.Operator || publishesAsAdmin, AdminsPublish: me.AdminPublish, Review: me.RequireReview}
 	for z.zone = name; ; z.zone = z.zone.Parent() {
 		if z.zone.IsZero() {
 			return nil, nil
