@@ -144,7 +144,7 @@ func (c *call) configStatusOf(st status.StatusReport, err error) (ConfigStatus, 
 		Live: liveVersion(st.Live), HasUnpublishedChanges: st.HasUnpublishedChanges,
 		Message: st.Message, Workspace: st.Workspace,
 		Zones:    zoneStatesOf(c.principal, st.Zones, st.Workspace == c.principal.WorkspaceName, st.Progress, st.Observations),
-		Delivery: &client.Delivery{Nodes: st.Delivery.Nodes, Serving: st.Delivery.Serving, Absent: c.absence()},
+		Delivery: &client.Delivery{Nodes: st.Delivery.Nodes, Serving: st.Delivery.Serving, Absent: absenceOf(st.Delivery.Absent)},
 		Problems: c.runtimeProblemsOf(st.Problems),
 	}
 	if r := st.Reactivation; r != nil {

@@ -60,6 +60,7 @@ func (h *Handler) installation(c *call) (out client.Installation, err error) {
 		out.Nodes = append(out.Nodes, client.InstallationNode(n))
 	}
 	out.Problems = append(h.readiness(ctx), problemsOf(h.plane.Obstacles())...)
+	out.Warnings = c.controlPlaneWarnings()
 	out.Queue = h.installationQueue(ctx, c.principal)
 	if h.checkACME != nil {
 		ctx, cancel := context.WithTimeout(ctx, acmeCheckTimeout)
@@ -68,6 +69,15 @@ func (h *Handler) installation(c *call) (out client.Installation, err error) {
 	}
 	out.Time, out.DatabaseTime = diagnosis.Clocks()
 	return out, nil
+}
+
+// controlPlaneWarnings is for operators. It only logs an error, which must not hide the rest of a diagnosis.
+func (c *call) controlPlaneWarnings() []Problem {
+	found, err := c.h.plane.Surveyor().Warnings(c.r.Context())
+	if err != nil {
+		c.h.log.Error("could not read the control plane's warnings", "error", err)
+	}
+	return withPlatformRemedies(c.principal, found)
 }
 
 // installationQueue returns nil if the store has no queue.

@@ -34,9 +34,10 @@ func (h *Handler) eventRoutes() []*route {
 		}),
 		read(route{
 			pattern: "/v1/zones/{zone}/request-counts", access: forUsers, role: "viewer", scope: scopeRead,
-			summary: "Return the last hour of a zone's requests by host, status and rule",
+			query:   []string{"period", "host"},
+			summary: "Return the last hour or day of a zone's requests by host, status, path and rule",
 		}, func(c *call) (client.RequestCounts, error) {
-			return service.Breakdown(c.r.Context(), c.principal, c.param("zone"))
+			return service.Breakdown(c.r.Context(), c.principal, c.param("zone"), cmp.Or(c.args["period"], "hour"), c.args["host"])
 		}),
 		{
 			method: http.MethodPost, pattern: eventsPath, access: forNodes, status: http.StatusNoContent, limit: events.MaxReportBytes,

@@ -91,7 +91,7 @@ func (h *Handler) platformPage(c *call, all status.PlatformZones, l control.List
 		Items: convert(l.Items), Next: cursor(l.Next), Counts: all.Counts, HealthCounts: all.HealthCounts,
 		Attention: client.Attention{
 			Failing: group(all.Failing), Waiting: group(all.Waiting), Unverified: group(all.Unverified),
-			SilentNodes: all.Problems.Silent, OtherZones: all.OfOthers,
+			SilentNodes: all.Problems.Silent, OtherZones: all.OfOthers, Warnings: c.controlPlaneWarnings(),
 		},
 	}, nil
 }

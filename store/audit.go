@@ -30,6 +30,9 @@ func (q querier) appendAudit(ctx context.Context, a control.AuditEntry) error {
 	if err != nil {
 		return fmt.Errorf("write audit entry %s: %w", a.Action, err)
 	}
+	if err := q.announce(ctx, a); err != nil {
+		return err
+	}
 	return failpoint.Hit(failpoint.AuditAppended)
 }
 

@@ -248,7 +248,10 @@ func (q querier) appendAll(ctx context.Context, entries []control.AuditEntry) er
 	for i, a := range entries {
 		rows[i] = auditArgs(a)
 	}
-	return q.insertAll(ctx, auditTable, rows)
+	if err := q.insertAll(ctx, auditTable, rows); err != nil {
+		return err
+	}
+	return q.announce(ctx, entries...)
 }
 
 // announceOutcome writes the entries that depend on a rollout, if that has ended.

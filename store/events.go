@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/alert"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 )
 
@@ -19,6 +20,39 @@ type webhookQueue struct{ db *DB }
 
 func (s webhookQueue) QueueEvent(ctx context.Context, e control.RolloutEvent) error {
 	return during("queue a webhook event", s.db.write(ctx, func(q querier) error { return q.queueEvent(ctx, e) }))
+}
+
+func (s webhookQueue) FollowAudit() { s.db.announces.Store(true) }
+
+func (s webhookQueue) Stuck(ctx context.Context, attempts int) (n int, err error) {
+	err = s.db.single().row(ctx, `SELECT count(*) FROM edge.rollout_event WHERE attempts >= $1`, attempts).Scan(&n)
+	return n, during("count the undelivered webhook events", err)
+}
+
+// maxWaitingEvents is the length of the queue from which publications and reviews get no event. A busy
+// pipeline must not bury the problems.
+const maxWaitingEvents = 1000
+
+// announce queues the webhook's events for audit entries.
+func (q querier) announce(ctx context.Context, entries ...control.AuditEntry) error {
+	if !q.announces {
+		return nil
+	}
+	events := alert.ActivityEvents(entries)
+	if len(events) == 0 {
+		return nil
+	}
+	var waiting int
+	if err := q.row(ctx, `SELECT count(*) FROM edge.rollout_event`).Scan(&waiting); err != nil {
+		return err
+	}
+	room := max(maxWaitingEvents-waiting, 0)
+	for _, e := range events[:min(len(events), room)] {
+		if err := q.queueEvent(ctx, e); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // ClaimEvent implements control.EventStore.

@@ -44,6 +44,7 @@ type DB struct {
 	lastChunks chunkMemo
 	outcomes   outcomes
 	diskFailed atomic.Bool // see noteDiskFault
+	announces  atomic.Bool // see webhookQueue.FollowAudit
 	// lastAcks caches the status reports from the last ListNodes call, by node ID.
 	lastAcks atomic.Pointer[map[string]*decodedAck]
 }

@@ -116,13 +116,8 @@ func (s eventStore) PutCounts(ctx context.Context, writer string, minute int64, 
 }
 
 func (s eventStore) Counts(ctx context.Context, id zone.ID, from int64) (sum events.Counts, err error) {
-	err = s.db.single().each(ctx, func(rows *sql.Rows) error {
-		var c events.Counts
-		err := rows.Scan(jsonColumn{&c})
-		sum = events.Sum(sum, c, 2*events.MaxZoneCounts)
-		return err
-	}, `SELECT counts FROM edge.request_count WHERE zone_id = $1 AND minute >= $2 ORDER BY minute DESC`, string(id), from)
-	return sum, during("read request counts", err)
+	err = countHistory(s).Each(ctx, id, from, func(_ int64, c events.Counts) { sum = events.Sum(sum, c, 2*events.MaxZoneCounts) })
+	return sum, err
 }
 
 func (s eventStore) Requests(ctx context.Context, ids []zone.ID, from int64) (map[zone.ID]events.Minutes, error) {

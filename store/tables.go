@@ -31,6 +31,8 @@ func (db *DB) Tables() controlplane.Tables {
 		Edited:     editedZones{db},
 		Signs:      healthSigns{db},
 		Alerts:     alertLedger{db},
+		Outbox:     webhookQueue{db},
+		Counts:     countHistory{db},
 
 		Acceptances: acceptances{db},
 		Delegations: delegations{db},

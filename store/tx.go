@@ -36,6 +36,7 @@ type querier struct {
 		QueryContext(context.Context, string, ...any) (*sql.Rows, error)
 		QueryRowContext(context.Context, string, ...any) *sql.Row
 	}
+	announces bool // audit entries get webhook events
 }
 
 // exec runs a statement and returns the number of rows affected.
@@ -170,7 +171,7 @@ func (db *DB) writeOnce(ctx context.Context, f func(querier) error, entries []co
 	if err != nil {
 		return err
 	}
-	q := querier{dialect: db.dialect, touched: new(bool), chunks: &db.lastChunks, ended: new(endings), conn: tx}
+	q := querier{dialect: db.dialect, touched: new(bool), chunks: &db.lastChunks, ended: new(endings), conn: tx, announces: db.announces.Load()}
 	if db.cohort != nil {
 		q.cohort = func() CohortTx { return db.cohort(tx) }
 	}

@@ -41,6 +41,7 @@ type Installation struct {
 	Time         time.Time          `json:"time" doc:"The control plane's clock when it responded."`
 	DatabaseTime time.Time          `json:"database_time" doc:"The database's clock at the same moment."`
 	Problems     []Problem          `json:"problems" doc:"The readiness checks that fail."`
+	Warnings     []Problem          `json:"warnings,omitempty" doc:"The problems of the control plane itself, such as a failing webhook."`
 	Nodes        []InstallationNode `json:"nodes" doc:"The connected nodes, by name."`
 	ACME         *ACMEAccount       `json:"acme,omitzero" doc:"The result of looking up the ACME account. Absent if ACME is disabled."`
 	Queue        *InstallationQueue `json:"queue,omitzero" doc:"The state of the queue of changes. Absent if the store has none, or the control plane is of an earlier release."`

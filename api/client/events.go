@@ -34,3 +34,9 @@ func (c *Client) RequestEvents(ctx context.Context, zone string, q EventQuery) (
 func (c *Client) RequestCounts(ctx context.Context, zone string) (*RequestCounts, error) {
 	return get[RequestCounts](ctx, c, path("v1", "zones", zone, "request-counts"), nil)
 }
+
+// RequestCountsOf is like [Client.RequestCounts] for the period hour or day, and for one host unless that
+// is empty.
+func (c *Client) RequestCountsOf(ctx context.Context, zone, period, host string) (*RequestCounts, error) {
+	return get[RequestCounts](ctx, c, path("v1", "zones", zone, "request-counts"), url.Values{"period": {period}, "host": {host}})
+}

@@ -80,6 +80,7 @@ type Attention struct {
 	Unverified  AttentionGroup `json:"unverified" doc:"The zones whose workspace has not shown its right to the name."`
 	SilentNodes int            `json:"silent_nodes" doc:"The number of registered nodes that are no longer connected."`
 	OtherZones  int            `json:"other_zones" doc:"The number of zones outside the caller's workspace, in any condition."`
+	Warnings    []Problem      `json:"warnings,omitempty" doc:"The problems of the control plane itself, such as a failing webhook."`
 }
 
 // AttentionGroup holds the zones that need an operator for one reason.

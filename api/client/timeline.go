@@ -37,9 +37,23 @@ type TimelineEntry struct {
 	Predicted bool   `json:"predicted,omitzero" doc:"The accepted harm was predicted, and was not only a risk."`
 	Conflict  string `json:"conflict,omitempty" doc:"Why an undo would conflict, and what to do instead, if the request has accepted."`
 
-	// These two fields are set only when one entry is requested.
-	Diff   []plan.ZoneChange `json:"diff,omitempty" doc:"The objects of each zone before and after, as in a verbose plan. Operations have none until they leave the queue. Listings omit it."`
-	NoDiff string            `json:"no_diff,omitempty" doc:"Why the differences are unknown, such as a pruned version. Listings omit it."`
+	BuiltAt time.Time `json:"built_at,omitzero" doc:"When its version was built. A listing without a zone omits it."`
+	DNSOnly bool      `json:"dns_only,omitzero" doc:"It is known to edit only records that cannot affect HTTP."`
+	Hosts   []string  `json:"hosts,omitempty" doc:"The hosts whose sites or addresses it edits, if it edits nothing that all hosts share."`
+
+	// These fields are set only when one entry is requested.
+	UndoneBy        *TimelineUndo     `json:"undone_by,omitzero" doc:"What has undone it, if that is among the zone's latest entries. Listings omit it."`
+	AcceptedEffects []string          `json:"accepted_effects,omitempty" doc:"The effects that its author accepted, in words. Listings omit it."`
+	Diff            []plan.ZoneChange `json:"diff,omitempty" doc:"The objects of each zone before and after, as in a verbose plan. Operations have none until they leave the queue. Listings omit it."`
+	NoDiff          string            `json:"no_diff,omitempty" doc:"Why the differences are unknown, such as a pruned version. Listings omit it."`
+}
+
+// TimelineUndo is the entry that has undone another.
+type TimelineUndo struct {
+	ID     string    `json:"id" doc:"The entry's ID."`
+	Author string    `json:"author,omitempty" doc:"Who made it, or system for a bake. It is absent if the caller may not know."`
+	Reason string    `json:"reason,omitempty" doc:"Its message, or the harm that a bake found."`
+	At     time.Time `json:"at" doc:"When it took effect."`
 }
 
 // TimelineOptions selects entries.

@@ -121,9 +121,14 @@ func (x *exchange) recordEvents(end time.Time) {
 		host = ""
 	}
 	z.CountBytes(x.w.bytes)
-	z.Count(host, status)
-	// Scanners would fill the table with paths that do not exist.
+	z.CountTimed(host, status, traffic.CountedLatency(&x.visit, end), x.visit.CacheHit)
+	// Failures have their own table, because scanners request many paths that do not exist.
 	succeeded := status < 400
+	if !succeeded && !x.zone.Config.Settings.NoEvents {
+		if weight := z.SampleFailure(status); weight > 0 {
+			z.CountFailure(host, traffic.CountedPath(&x.visit), status, weight)
+		}
+	}
 	isWrite := !x.event.refused && events.IsCountedWrite(x.r.Method, status)
 	if (succeeded || isWrite) && !x.zone.Config.Settings.NoEvents {
 		weight := z.SamplePath()

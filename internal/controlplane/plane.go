@@ -295,7 +295,7 @@ func New(cfg Config) (*Plane, error) {
 	p.edit = edit.New(cfg.Stores.Edit, cfg.Tables.Index, cfg.Tables.private.Folds, nameServers, clock, p.access)
 	p.fleet = fleet.New(fleet.Config{
 		Store: cfg.Stores.Fleet, Index: cfg.Tables.Index, Certificates: cfg.Tables.Certificates, Cohort: cfg.Cohort, Reports: reports,
-		TrafficHistory: cfg.Tables.TrafficHistory, Members: PrivateOf(cfg.Tables).Members,
+		TrafficHistory: cfg.Tables.TrafficHistory, CountHistory: cfg.Tables.private.Counts, Members: PrivateOf(cfg.Tables).Members,
 		Problems: cfg.Tables.Problems, Grants: cfg.Tables.OriginGrants, DirectoryGrants: cfg.Tables.DirectoryGrants,
 		Events: cfg.Tables.Events, Requests: cfg.Tables.Requests, Clock: clock, Log: log, Counters: &p.count,
 		AllowedOrigins: cfg.AllowedOrigins, SecretRecipient: cfg.SecretRecipient, ACMEDirectory: cfg.ACMEDirectory,

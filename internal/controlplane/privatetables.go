@@ -37,6 +37,8 @@ type PrivateTables struct {
 	Edited     EditedZones
 	Signs      status.SignStore
 	Alerts     alert.Store
+	Outbox     alert.Outbox
+	Counts     fleet.CountHistory // needed with Tables.Events
 
 	Acceptances timeline.AcceptanceStore
 	Delegations delegation.Index

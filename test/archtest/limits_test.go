@@ -395,6 +395,8 @@ var inOrder = []struct {
 	{"Zones with events and counts on a node", limit{"internal/protocol/events maxZones", "n", "internal/protocol/events TestZonesAreBounded"}},
 	{"Pairs of host and status, and rules, counted per zone and minute", limit{"internal/protocol/events MaxZoneCounts", "n", "internal/protocol/events TestReportsAreBoundedAndLoseNoRequests"}},
 	{"Path groups per zone in a node's report", limit{"internal/protocol/events maxZonePaths", "n", "internal/protocol/events TestPathsAreBoundedAndEstimated"}},
+	{"Failing paths per zone", limit{"internal/protocol/events maxFailures", "n", "internal/protocol/events TestScannerHidesNoServerError"}},
+	{"Waiting webhook events", limit{"store maxWaitingEvents", "n", "store TestActivityDoesNotFillTheWebhookQueue"}},
 	{"Counts in a node's report", limit{"internal/protocol/events MaxReportCounts", "n", "internal/protocol/events TestReportsAreBoundedAndLoseNoRequests"}},
 	// gdn doctor.
 	{"Duration of a run", limit{"cmd/gdn/internal/inspect/doctor Timeout", "t", "cmd/gdn/internal/inspect/doctor TestSlowOriginDoesNotHoldTheRun"}},

@@ -1,4 +1,4 @@
-// Package alert sends the start and the end of each problem and warning to the webhook.
+// Package alert tells the webhook about problems, publications and review requests.
 package alert
 
 import (
@@ -81,7 +81,10 @@ func observe(now time.Time, survey *Survey) Observation {
 	present, hidden := map[string]Sighting{}, map[string]bool{}
 	maps.Copy(present, survey.uncounted)
 	maps.Copy(present, survey.found)
-	maps.DeleteFunc(present, func(_ string, s Sighting) bool { return s.Problem.Severity == string(problem.Notice) })
+	maps.DeleteFunc(present, func(_ string, s Sighting) bool {
+		// The webhook would learn of its own failure only once that is over.
+		return s.Problem.Severity == string(problem.Notice) || s.Problem.Code == string(problem.WebhookFailing)
+	})
 	for _, p := range survey.Runtime.Items {
 		present[p.Key()] = sightingOf(&p)
 		for _, key := range p.Hides {

@@ -27,7 +27,7 @@ func eventsOf(now time.Time, started, finished []Problem) (events []rollout.Roll
 		for part := range slices.Chunk(all, maxListed) {
 			e := rollout.RolloutEvent{ID: model.NewID(), Type: kind, Timestamp: now}
 			e.Data.ReasonCode, e.Data.Reason = part[0].Code, describe(verb, part, line)
-			events = append(events, rollout.EventDocument{RolloutEvent: e, Problems: part}.Event())
+			events = append(events, rollout.EventDocument{RolloutEvent: e, EventDetails: rollout.EventDetails{Problems: part}}.Event())
 		}
 	}
 	add("problem.started", "started", started, func(p Problem) string { return p.Summary + "\nFix: " + p.Fix })

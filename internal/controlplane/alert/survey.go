@@ -76,6 +76,9 @@ type Surveyor struct {
 	Regressions *regression.Regressions // may be nil
 	Activations ActivationReader        // may be nil
 	Now         func() time.Time        // the database's clock
+
+	mu      sync.Mutex
+	sources []WarningSource
 }
 
 // Survey implements Source.
@@ -91,6 +94,7 @@ func (v *Surveyor) Survey(ctx context.Context) (*Survey, error) {
 	// One source that fails must not keep the others from the webhook.
 	s.Incomplete = errors.Join(
 		liveErr, openErr, v.surveyNodes(ctx, s, row, current.Snap), v.surveyZones(ctx, s, current.Snap), v.surveyFailures(ctx, s))
+	s.Incomplete = errors.Join(s.Incomplete, v.surveyControlPlane(ctx, s))
 	if runtime.Partial {
 		s.Incomplete = errors.Join(s.Incomplete, errors.New("some runtime problems could not be read"))
 	}

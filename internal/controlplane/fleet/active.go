@@ -22,7 +22,7 @@ type Active []model.Node
 
 // Active returns the nodes that are running or are expected to return.
 func (s *Nodes) Active(ctx context.Context) (Active, error) {
-	nodes, err := s.store.ListNodes(ctx)
+	nodes, err := s.presence.listNodes(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("listing nodes: %w", err)
 	}

@@ -39,6 +39,7 @@ type RequestCounts interface {
 type Events struct {
 	store    events.Store
 	requests RequestCounts
+	history  CountHistory
 	clock    *model.Clock
 	log      *slog.Logger
 	resolver *access.Resolver
@@ -58,7 +59,7 @@ type Events struct {
 func newEvents(c Config, resolver *access.Resolver, zones *edit.Zones) *Events {
 	s := &Events{
 		store: c.Events, requests: c.Requests, zones: c.Store, clock: c.Clock, log: c.Log, resolver: resolver, writer: model.NewID(),
-		rulesets: edit.ObjectsOf(zones, kinds.Ruleset), settings: edit.ObjectsOf(zones, kinds.Settings),
+		history: c.CountHistory, rulesets: edit.ObjectsOf(zones, kinds.Ruleset), settings: edit.ObjectsOf(zones, kinds.Settings),
 	}
 	s.queue = events.NewQueue(maxFlushedEvents, &s.owners, func(id zone.ID) {
 		s.crowded.Store(true)
@@ -69,7 +70,7 @@ func newEvents(c Config, resolver *access.Resolver, zones *edit.Zones) *Events {
 
 func (s *Events) minute() int64 { return s.clock.DatabaseNow().Unix() / 60 }
 
-// firstMinute returns the start of the hour that counts cover.
+// firstMinute returns the start of the last hour.
 func (s *Events) firstMinute() int64 { return s.minute() - trafficMinutes + 1 }
 
 func (s *Events) count(report map[zone.ID]events.Counts) {
@@ -88,6 +89,12 @@ func (s *Events) Report(p model.Principal, r events.Report) error {
 	}
 	for id, list := range r.Events {
 		s.queue.Add(id, list...)
+	}
+	now := s.clock.DatabaseNow().UTC().Truncate(time.Second)
+	for _, c := range r.Counts {
+		for i := range c.Failures {
+			c.Failures[i].First, c.Failures[i].Last = now, now
+		}
 	}
 	if len(r.Counts) > 0 {
 		s.count(r.Counts)
@@ -108,7 +115,7 @@ func (s *Events) Run(ctx context.Context) {
 		}
 		if time.Since(expired) >= eventExpiryInterval {
 			expired = time.Now()
-			err = errors.Join(err, s.store.Expire(ctx, s.clock.DatabaseNow().Add(-events.Retention), s.firstMinute()))
+			err = errors.Join(err, s.expire(ctx))
 		}
 		if err != nil && !failing {
 			s.log.Warn("could not store request events", "error", err)

@@ -114,24 +114,3 @@ func eventFilter(q events.Query, rules []events.SavedRule, now time.Time) (event
 	}
 	return f, nil
 }
-
-// Breakdown returns the last hour of a zone's requests by host, status, rule and path group. It
-// requires the viewer role.
-func (s *Events) Breakdown(ctx context.Context, p model.Principal, ref string) (events.Breakdown, error) {
-	id, rules, err := s.savedRules(ctx, p, ref)
-	if err != nil {
-		return events.Breakdown{}, err
-	}
-	first := s.firstMinute()
-	counts, err := s.store.Counts(ctx, id, first)
-	out := events.Breakdown{
-		Start: time.Unix(first*60, 0).UTC(), Requests: counts.Requests, Bytes: counts.Bytes,
-		Paths: events.RankPaths(counts.Paths), Writes: counts.Writes,
-	}
-	for _, r := range rules {
-		if n := counts.Matches[r.Ref.Key]; n > 0 {
-			out.Rules = append(out.Rules, events.RuleMatches{Rule: r.Ref, Matches: n})
-		}
-	}
-	return out, err
-}

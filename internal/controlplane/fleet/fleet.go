@@ -24,6 +24,7 @@ type Config struct {
 	Problems        ProblemStore        // may be nil
 	Events          events.Store        // may be nil
 	Requests        RequestCounts       // needed with Events
+	CountHistory    CountHistory        // needed with Events
 	Grants          GrantStore          // may be nil
 	TrafficHistory  TrafficHistoryStore // may be nil
 	DirectoryGrants DirectoryGrantStore // needed with Grants
@@ -96,7 +97,7 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones) Servic
 		s.Grants = &Grants{store: c.Grants, directories: c.DirectoryGrants, audit: a.Audit, workspaces: a.Workspaces, nodes: s.Nodes}
 		s.Grants.live = liveZones{store: c.Store, state: l.State, versions: l.Versions}
 	}
-	if c.Events != nil {
+	if c.Events != nil && c.CountHistory != nil {
 		s.Events = newEvents(c, a.Resolver, zones)
 	}
 	s.Diagnosis = &Diagnosis{problems: s.Problems, clock: c.Clock, acmeDirectory: c.ACMEDirectory}

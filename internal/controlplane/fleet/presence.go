@@ -79,7 +79,20 @@ func (s *Presence) Run(ctx context.Context) {
 }
 
 // Census returns the standing of every node. Concurrent callers share the result.
-func (s *Presence) Census(ctx context.Context) (*Census, error) { return s.reads.Do(ctx, s.takeCensus) }
+func (s *Presence) Census(ctx context.Context) (*Census, error) {
+	pin := pinOf(ctx)
+	if pin == nil {
+		return s.reads.Do(ctx, s.takeCensus)
+	}
+	pin.mu.Lock()
+	defer pin.mu.Unlock()
+	// An error is not retained, because a read that other requests share can outlive this one.
+	var err error
+	if pin.census == nil {
+		pin.census, err = s.reads.Do(ctx, s.takeCensus)
+	}
+	return pin.census, err
+}
 
 // recentTime is the age up to which RecentCensus reuses a census.
 const recentTime = 100 * time.Millisecond

@@ -12,16 +12,16 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
-// RolloutEvent reports the outcome of a rollout, a failing change, or the start or end of problems.
+// RolloutEvent reports the outcome of a rollout, a publication, a review or a problem.
 type RolloutEvent struct {
 	ID        string         `json:"id"`   // the same in every delivery attempt
-	Type      string         `json:"type"` // "rollout." and the outcome, "change.failing", "problem.started" or "problem.ended"
+	Type      string         `json:"type"` // such as "rollout.confirmed" or "problem.started"
 	Timestamp time.Time      `json:"timestamp"`
 	Data      RolloutOutcome `json:"data"`
 
 	// This field is unexported because package control, which gains no names, aliases this type. It is
 	// a pointer so that events stay comparable.
-	problems *[]EventProblem
+	details *EventDetails
 }
 
 // RolloutOutcome describes the rollout in a RolloutEvent.
@@ -55,6 +55,9 @@ const (
 	maxEventBackoff = 10 * time.Minute
 	maxEventAge     = 24 * time.Hour
 )
+
+// IsLastAttempt reports whether a Notifier drops e if it cannot deliver it now.
+func IsLastAttempt(e RolloutEvent, now time.Time) bool { return now.Sub(e.Timestamp) >= maxEventAge }
 
 // Notifier delivers rollout events at least once. Each control plane on a database may run one.
 type Notifier struct {
@@ -124,7 +127,7 @@ func (n *Notifier) deliverOne(ctx context.Context) error {
 	defer cancel()
 	if err := n.send(sendCtx, e); err != nil {
 		log := n.log.With("rollout", string(e.Data.Rollout), "attempt", attempt, "error", err)
-		if now.Sub(e.Timestamp) < maxEventAge {
+		if !IsLastAttempt(e, now) {
 			log.Warn("could not deliver a rollout event to the webhook; it will be retried")
 			return n.store.RetryEvent(ctx, e.ID, n.clock.Now().Add(wait.Backoff(time.Second, attempt-1, maxEventBackoff)))
 		}

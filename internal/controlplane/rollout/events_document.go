@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"fmt"
+	"reflect"
 	"strings"
 	"time"
 
@@ -12,8 +13,19 @@ import (
 type EventDocument struct {
 	RolloutEvent `json:",inline"`
 	// Text describes the event for a chat service, in Slack's format.
-	Text     string         `json:"text,omitempty"`
-	Problems []EventProblem `json:"problems,omitempty"`
+	Text         string `json:"text,omitempty"`
+	EventDetails `json:",inline"`
+}
+
+// EventDetails says what an event is about.
+type EventDetails struct {
+	Problems  []EventProblem `json:"problems,omitempty"`
+	Zones     []string       `json:"zones,omitempty"` // the first few
+	Summary   string         `json:"summary,omitempty"`
+	Change    string         `json:"change,omitempty"`
+	Review    string         `json:"review,omitempty"`
+	DecidedBy string         `json:"decided_by,omitempty"` // of a review
+	URL       string         `json:"url,omitempty"`
 }
 
 // EventProblem is a problem or warning in an event.
@@ -29,13 +41,15 @@ type EventProblem struct {
 
 // DocumentOf returns the document of e.
 func DocumentOf(e RolloutEvent) EventDocument {
-	return EventDocument{RolloutEvent: e, Text: textOf(&e), Problems: model.Given(e.problems, nil)}
+	d := EventDocument{RolloutEvent: e, EventDetails: model.Given(e.details, EventDetails{})}
+	d.Text = slackEscapes.Replace(strings.TrimSpace(d.Words() + "\n" + d.URL))
+	return d
 }
 
 // Event is the inverse of DocumentOf.
 func (d EventDocument) Event() RolloutEvent {
-	if len(d.Problems) > 0 {
-		d.problems = &d.Problems
+	if !reflect.ValueOf(d.EventDetails).IsZero() { // other events equal their stored form
+		d.details = &d.EventDetails
 	}
 	return d.RolloutEvent
 }
@@ -51,15 +65,24 @@ var eventPhrases = map[string]string{
 	"rollout.rolled_back":     "was rolled back",
 	"rollout.rollback_failed": "does harm, and could not be rolled back",
 	"change.failing":          "is live, but requests are failing",
+	"change.published":        "is published",
+	"change.undone":           "undoes an earlier change",
+	"review.requested":        "waits for a second person",
+	"review.approved":         "was approved",
+	"review.rejected":         "was rejected",
 }
 
-// textOf returns EventDocument.Text.
-func textOf(e *RolloutEvent) string {
-	phrase, isAboutVersion := eventPhrases[e.Type]
-	if !isAboutVersion {
-		return slackEscapes.Replace(e.Data.Reason)
+// Words describes the event without its link. The text is not escaped.
+func (d EventDocument) Words() string {
+	e := d.RolloutEvent
+	phrase, isAboutChange := eventPhrases[e.Type]
+	if !isAboutChange {
+		return e.Data.Reason
 	}
 	text := fmt.Sprintf("Version %d", e.Data.Version)
+	if d.Review != "" {
+		text = "The request"
+	}
 	if e.Data.Message != "" {
 		text += " (" + e.Data.Message + ")"
 	}
@@ -67,8 +90,11 @@ func textOf(e *RolloutEvent) string {
 		text += " by " + e.Data.ProposedBy
 	}
 	text += " " + phrase
+	if d.DecidedBy != "" {
+		text += " by " + d.DecidedBy
+	}
 	if e.Data.Reason != "" {
 		text += ": " + e.Data.Reason
 	}
-	return slackEscapes.Replace(text)
+	return strings.TrimSpace(text + "\n" + d.Summary)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -14,7 +15,10 @@ import (
 
 // Delivery counts the nodes that have reported that they serve some published zones, out of the
 // nodes that should.
-type Delivery struct{ Serving, Nodes int }
+type Delivery struct {
+	Serving, Nodes int
+	Absent         fleet.Absence
+}
 
 // message describes the delivery of a configuration that has no unpublished changes.
 func (d Delivery) message() string {
@@ -34,7 +38,7 @@ func (s *Status) delivery(ctx context.Context, p model.Principal, saved *build.S
 	if err != nil {
 		return Delivery{}, err
 	}
-	var d Delivery
+	d := Delivery{Absent: census.AbsenceFor(p)}
 	live := saved.Live
 	others := map[uint64]int{} // nodes by version
 	for _, n := range census.Nodes {

@@ -89,6 +89,7 @@ func (s *Status) ZoneStatus(ctx context.Context, p model.Principal, ref string) 
 	if err := model.Require(p, model.RoleViewer); err != nil {
 		return StatusReport{}, err
 	}
+	ctx = fleet.WithOneCensus(ctx)
 	open, err := s.openChanges(ctx)
 	if err != nil {
 		return StatusReport{}, err

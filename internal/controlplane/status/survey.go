@@ -49,6 +49,7 @@ type survey struct {
 
 // survey calls use while it holds a build slot.
 func (s *Status) survey(ctx context.Context, p model.Principal, scope surveyScope, use func(*survey) error) (err error) {
+	ctx = fleet.WithOneCensus(ctx)
 	v := &survey{status: s, caller: p, scope: scope}
 	// With many nodes, each of the two reads waits mostly for the database.
 	var reading sync.WaitGroup

@@ -42,6 +42,7 @@ func (r *reader) addVersions(ctx context.Context, entries []*Entry) error {
 	for _, e := range entries {
 		if v, ok := versions[e.Version]; ok && e.Source != FromRollback {
 			e.Previous, e.Action, e.Restores = v.ParentVersion, v.Action, v.RestoredFrom
+			e.BuiltAt = v.CreatedAt
 		}
 		if e.Restores == 0 {
 			continue

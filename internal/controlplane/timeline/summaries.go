@@ -29,6 +29,7 @@ type summary struct {
 	text, action string
 	harm         string // why a bake has rolled the zone back
 	traces       []change.Edit
+	reach        Reach
 }
 
 // summaryCache holds summaries by reader.cacheKey. It starts again when it is full.
@@ -97,6 +98,7 @@ func (r *reader) summarize(ctx context.Context, entries []*Entry) error {
 func (r *reader) describe(e *Entry, zones []plan.ZoneChange, unknown string) (err error) {
 	s := r.summaryOf(e, zones)
 	s.harm = r.harmOf(e)
+	s.reach = reachOf(zones)
 	if unknown != "" { // a version that cannot be read may be repaired, and another caller may read more
 		e.setSummary(s)
 		return nil
@@ -186,6 +188,7 @@ func (r *reader) summaryOf(e *Entry, zones []plan.ZoneChange) summary {
 func (e *Entry) setSummary(s summary) {
 	e.Action, e.traces = cmp.Or(s.action, e.Action), s.traces
 	e.Message = cmp.Or(e.Message, s.harm)
+	e.Reach = s.reach
 	switch {
 	case s.text != "":
 		e.Summary = s.text

@@ -65,6 +65,13 @@ type Entry struct {
 	Zones  []plan.ZoneChange
 	NoDiff string
 
+	// BuiltAt is when Version was built. A listing without a zone leaves it zero.
+	BuiltAt time.Time
+	Reach   Reach
+	// Only Timeline.Entry sets these. UndoneBy is nil if the undo is not among the zone's latest entries.
+	UndoneBy        *Entry
+	AcceptedEffects []string
+
 	run          Run           // zero unless Query.Runs is set
 	incomparable bool          // Version or Previous was pruned
 	versionBytes int64         // the size of both
@@ -215,5 +222,8 @@ func (t *Timeline) Entry(ctx context.Context, p model.Principal, ref, id string)
 	if err := r.describe(e, e.Zones, e.NoDiff); err != nil {
 		return nil, err
 	}
-	return e, r.judge(ctx, []*Entry{e})
+	if err := r.judge(ctx, []*Entry{e}); err != nil {
+		return nil, err
+	}
+	return e, r.explain(ctx, e)
 }

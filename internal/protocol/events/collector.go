@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -57,21 +58,43 @@ type Zone struct {
 	byKind     [len(kinds)]sampler
 	sampledOut atomic.Uint64
 	bytes      atomic.Uint64
-	offered    atomic.Uint64           // requests that SamplePath has counted exactly since the last report
-	busiest    atomic.Pointer[counter] // saves most requests the lookup in requests
-	dropped    atomic.Bool             // the collector no longer has the zone
+	offered    atomic.Uint64               // requests that SamplePath has counted exactly since the last report
+	failed     [errorClasses]atomic.Uint64 // the same for SampleFailure
+	busiest    atomic.Pointer[counter]     // saves most requests the lookup in requests
+	dropped    atomic.Bool                 // the collector no longer has the zone
 
-	mu     sync.Mutex // held by the writers above
-	rules  map[RuleKey]*Rule
-	paths  map[string]uint64 // see Counts.Paths
-	writes []WriteCount
+	mu       sync.Mutex // held by the writers above
+	rules    map[RuleKey]*Rule
+	paths    map[string]uint64 // see Counts.Paths
+	writes   []WriteCount
+	failures [errorClasses][]FailureCount
 
 	taken, active time.Time // only Take uses these
 }
 
+// A counter has no total, so that a request costs one atomic addition unless it is a cache hit.
 type counter struct {
-	key hostStatus
-	n   atomic.Uint64
+	key     hostStatus
+	hits    atomic.Uint32
+	latency [evidence.LatencyBuckets]atomic.Uint32
+}
+
+func (c *counter) count(waited time.Duration, cacheHit bool) {
+	c.latency[evidence.LatencyBucket(waited)].Add(1)
+	if cacheHit {
+		c.hits.Add(1)
+	}
+}
+
+// take moves the counts to timing, and returns the number of requests.
+func (c *counter) take(timing *evidence.TrafficSummary) (requests uint64) {
+	timing.CacheHits += uint64(c.hits.Swap(0))
+	for i := range c.latency {
+		n := uint64(c.latency[i].Swap(0))
+		timing.Latency[i] += n
+		requests += n
+	}
+	return requests
 }
 
 // ruleset holds the state of each rule of a served ruleset, which it identifies by address.
@@ -183,12 +206,15 @@ func (z *Zone) ruleset(served []zone.Rule) []*Rule {
 // Matched counts a match.
 func (r *Rule) Matched() { r.matches.Add(1) }
 
-// Count counts a request. Pass an empty host unless the zone names it, so that clients cannot fill
+// Count is CountTimed for a request that took no time.
+func (z *Zone) Count(host string, status int) { z.CountTimed(host, status, 0, false) }
+
+// CountTimed counts a request. Pass an empty host unless the zone names it, so that clients cannot fill
 // the table.
-func (z *Zone) Count(host string, status int) {
+func (z *Zone) CountTimed(host string, status int, waited time.Duration, cacheHit bool) {
 	k := hostStatus{host, status}
 	if c := z.busiest.Load(); c != nil && c.key == k {
-		c.n.Add(1)
+		c.count(waited, cacheHit)
 		return
 	}
 	table, limit := *z.requests.Load(), MaxZoneCounts
@@ -201,7 +227,7 @@ func (z *Zone) Count(host string, status int) {
 			c = z.addCounter(k, limit)
 		}
 	}
-	c.n.Add(1)
+	c.count(waited, cacheHit)
 }
 
 // CountBytes counts the body of a response.
@@ -257,7 +283,7 @@ func (c *Collector) Take(now time.Time) Report {
 	slices.SortFunc(due, func(a, b *Zone) int { return cmp.Or(a.taken.Compare(b.taken), cmp.Compare(a.id, b.id)) })
 	room := MaxReportCounts
 	for _, z := range due {
-		if room <= 2*MaxZoneCounts+2*maxZonePaths {
+		if room <= 2*MaxZoneCounts+(2+errorClasses)*maxZonePaths {
 			break
 		}
 		switch counts := z.take(); {
@@ -281,8 +307,11 @@ func (z *Zone) take() Counts {
 	defer z.mu.Unlock()
 	c, table := Counts{Bytes: z.bytes.Swap(0), SampledOut: z.sampledOut.Swap(0)}, *z.requests.Load()
 	used := make(map[hostStatus]*counter, len(table))
+	c.Timings = map[string]evidence.TrafficSummary{}
 	for k, entry := range table {
-		if n := entry.n.Swap(0); n > 0 {
+		timing := c.Timings[k.host]
+		if n := entry.take(&timing); n > 0 {
+			c.Timings[k.host] = timing
 			c.Requests, used[k] = append(c.Requests, RequestCount{k.host, k.status, n}), entry
 		}
 	}
@@ -303,6 +332,11 @@ func (z *Zone) take() Counts {
 	c.Paths, z.paths = z.paths, nil
 	c.Writes, z.writes = z.writes, nil
 	z.offered.Store(0)
+	for class := range errorClasses {
+		c.Failures = append(c.Failures, z.failures[class]...)
+		z.failures[class] = nil
+		z.failed[class].Store(0)
+	}
 	c.Matches = map[string]uint64{}
 	for key, r := range z.rules {
 		// The rules beyond the limit retain their counts for the next report.

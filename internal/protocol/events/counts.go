@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
@@ -19,6 +20,9 @@ type Counts struct {
 	Writes     []WriteCount      `json:"writes,omitempty" doc:"Requests with an unsafe method, by host and path group."`
 	Bytes      uint64            `json:"bytes,omitzero" doc:"The size of the response bodies that were sent."`
 	SampledOut uint64            `json:"sampled_out,omitzero" doc:"The events that were dropped."`
+
+	Failures []FailureCount                     `json:"failures,omitempty" doc:"Requests with an error status, by host, path group and status."`
+	Timings  map[string]evidence.TrafficSummary `json:"timings,omitempty" doc:"The latency and cache hits of the hosts in requests."`
 }
 
 // RequestCount counts the requests for one host that ended with one status.
@@ -47,7 +51,7 @@ func within[V any](table map[hostStatus]V, k hostStatus, limit int) hostStatus {
 }
 
 func (c Counts) size() int {
-	return 1 + len(c.Requests) + len(c.Matches) + len(c.Paths) + len(c.Writes)
+	return 1 + len(c.Requests) + len(c.Matches) + len(c.Paths) + len(c.Writes) + len(c.Failures)
 }
 
 func (c Counts) valid() bool {
@@ -57,6 +61,9 @@ func (c Counts) valid() bool {
 		}
 	}
 	if slices.ContainsFunc(c.Writes, func(w WriteCount) bool { return !w.valid() }) {
+		return false
+	}
+	if slices.ContainsFunc(c.Failures, func(f FailureCount) bool { return !f.valid() }) {
 		return false
 	}
 	return validPaths(c.Paths) && !slices.ContainsFunc(c.Requests, func(r RequestCount) bool {
@@ -85,6 +92,8 @@ func Sum(a, b Counts, limit int) Counts {
 	slices.SortFunc(sum.Requests, largestFirst)
 	sum.Paths = sumPaths(a.Paths, b.Paths, limit)
 	sum.Writes = sumWrites(a.Writes, b.Writes, limit)
+	sum.Failures = sumFailures(a.Failures, b.Failures, limit)
+	sum.Timings = sumTimings(a.Timings, b.Timings, sum.Requests)
 	maps.Copy(sum.Matches, a.Matches)
 	for key, n := range b.Matches {
 		if _, ok := sum.Matches[key]; ok || len(sum.Matches) < limit {

@@ -274,3 +274,18 @@ func TestPathsAreBoundedAndEstimated(t *testing.T) {
 		t.Error("a path with a control character was accepted")
 	}
 }
+
+func TestScannerHidesNoServerError(t *testing.T) {
+	c := NewCollector(nil)
+	z, sum := c.Zone(zoneID(1)), Counts{}
+	for report := range 10 {
+		for i := range 1000 {
+			z.CountFailure("a.example", fmt.Sprint("/", report, "-", i), 404, 100*z.SampleFailure(404))
+		}
+		z.CountFailure("a.example", "/cart", 500, z.SampleFailure(500))
+		sum = Sum(sum, z.take(), MaxZoneCounts)
+	}
+	if got := sum.Failures; len(got) != maxFailures || got[0].Group != "/cart" || got[0].Count != 10 {
+		t.Errorf("got %d paths, led by %+v", len(got), got[0])
+	}
+}

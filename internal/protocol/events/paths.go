@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
@@ -26,10 +27,13 @@ type PathCount struct {
 
 // SamplePath decides whether to count a request's path. It returns the weight to pass to CountPath, or 0
 // to skip the request. Sampling keeps a busy zone's requests from waiting for its lock.
-func (z *Zone) SamplePath() uint64 {
+func (z *Zone) SamplePath() uint64 { return weigh(&z.offered) }
+
+// weigh samples a request. exact counts those that were counted exactly.
+func weigh(exact *atomic.Uint64) uint64 {
 	switch {
-	case z.offered.Load() < exactPaths:
-		z.offered.Add(1)
+	case exact.Load() < exactPaths:
+		exact.Add(1)
 		return 1
 	case rand.Uint32N(pathSampling) == 0:
 		return pathSampling

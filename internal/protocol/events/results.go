@@ -3,6 +3,7 @@ package events
 import (
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -28,14 +29,19 @@ type Listing struct {
 	NextSince  time.Time `json:"next_since" doc:"The since parameter that selects all later events. It repeats those of the last few seconds."`
 }
 
-// Breakdown holds the last hour of a zone's requests on all nodes.
+// Breakdown holds the last hour or day of a zone's requests on all nodes.
 type Breakdown struct {
-	Start    time.Time      `json:"start" doc:"The start of the hour."`
+	Start    time.Time      `json:"start" doc:"The start of the period."`
 	Requests []RequestCount `json:"requests" doc:"Requests by host and status, largest count first."`
 	Rules    []RuleMatches  `json:"rules" doc:"The saved rules that matched, in order."`
 	Paths    []PathCount    `json:"paths,omitempty" doc:"The busiest path groups, largest count first."`
 	Writes   []WriteCount   `json:"writes,omitempty" doc:"Requests with an unsafe method for up to 64 path groups, and how many of them backends refused."`
 	Bytes    uint64         `json:"bytes,omitzero" doc:"The size of the response bodies that were sent."`
+
+	Failures    []FailureCount            `json:"failures,omitempty" doc:"Up to 64 path groups with an error status. Server errors come first, and then the largest counts."`
+	Hosts       []string                  `json:"hosts,omitempty" doc:"The hosts that had requests, even if one was selected."`
+	StepSeconds int                       `json:"step_seconds,omitzero" doc:"The length of a step, if a host was selected."`
+	Steps       []evidence.TrafficSummary `json:"steps,omitempty" doc:"The selected host's traffic in the consecutive steps of the period."`
 }
 
 // RuleMatches counts the matches of a saved rule.

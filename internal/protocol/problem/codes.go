@@ -110,6 +110,13 @@ const (
 	HostsUnknown    Code = "tls_hosts_unknown"
 )
 
+// Codes of the problems that a control plane notices about itself.
+const (
+	DatabaseUnavailable Code = "database_unavailable"
+	WebhookFailing      Code = "webhook_failing"
+	BackupFailing       Code = "backup_failing"
+)
+
 // Codes of the problems of the control plane's database.
 const (
 	HistoryLost        Code = "history_lost"

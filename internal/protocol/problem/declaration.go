@@ -47,7 +47,7 @@ const (
 
 // Declarations returns every class of problem.
 func Declarations() []Declaration {
-	return slices.Concat(ofOrigins, ofPaths, ofOtherObjects, ofCertificates, ofSigning, ofZones, ofDelegations, ofNodes, ofDatabase)
+	return slices.Concat(ofOrigins, ofPaths, ofOtherObjects, ofCertificates, ofSigning, ofZones, ofDelegations, ofNodes, ofControlPlane, ofDatabase)
 }
 
 var byCode = func() map[Code]Declaration {
@@ -79,10 +79,10 @@ func (c Code) Clause() string {
 	return strings.ToLower(sentence[:1]) + sentence[1:]
 }
 
-// OfPlatform reports whether the problem concerns a node or the database, and therefore no zone.
+// OfPlatform reports whether the problem concerns a node, the control plane or its database.
 func (c Code) OfPlatform() bool {
 	subject := c.Declaration().Subject
-	return subject == Node || subject == Database
+	return subject == Node || subject == ControlPlane || subject == Database
 }
 
 // Offer returns the fix for a target that the reader may use.

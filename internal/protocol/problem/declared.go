@@ -390,6 +390,22 @@ var ofNodes = []Declaration{{
 	Fixes: checkNodes("read the node's log, and check GUARDYN_SECRET_IDENTITIES there"),
 }}
 
+var ofControlPlane = []Declaration{{
+	Code: DatabaseUnavailable, Severity: Failing, Subject: ControlPlane,
+	Cause: "The control plane cannot reach its database, so nothing can be published and no other problem is reported.",
+	Fixes: checkInstallation("start or repair the database; nodes keep serving without it"),
+}, {
+	Code: WebhookFailing, Severity: Warning, Subject: ControlPlane, Cause: "The webhook does not accept events.",
+	Fixes: checkInstallation("check the receiver and GUARDYN_WEBHOOK_URL; for a chat service, set GUARDYN_WEBHOOK_FORMAT=text"),
+}, {
+	Code: BackupFailing, Severity: Warning, Subject: ControlPlane, Cause: "The daily backup of a standalone server has failed.",
+	Fixes: checkInstallation("free some space, or set GUARDYN_BACKUP_DIR to a directory that the server can write"),
+}}
+
+func checkInstallation(text string) fixes {
+	return fixes{{Text: text, Action: remedy.ShowNodes, Command: "gdn doctor"}}
+}
+
 var ofDatabase = []Declaration{{
 	Code: NodesUnreported, Severity: Failing, Subject: Database,
 	Cause: "The database was restored, so publishing waits until the nodes have reported what they serve.",

@@ -30,6 +30,8 @@ const (
 	Zone        Kind = "zone"
 	Node        Kind = "node"
 	Database    Kind = "database"
+
+	ControlPlane Kind = "control_plane"
 )
 
 // Kinds lists the kinds that nodes report.

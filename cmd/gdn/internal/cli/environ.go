@@ -64,6 +64,7 @@ const (
 	envFunctionMemory = "GUARDYN_FUNCTION_MEMORY"
 	envWebhookURL     = "GUARDYN_WEBHOOK_URL"
 	envWebhookSecret  = "GUARDYN_WEBHOOK_SECRET"
+	envWebhookFormat  = "GUARDYN_WEBHOOK_FORMAT"
 
 	envBridgeSource   = "GUARDYN_BRIDGE_SOURCE"
 	envBridgeRollouts = "GUARDYN_BRIDGE_ROLLOUT_STORE"
@@ -99,7 +100,7 @@ func serverEnviron() []string {
 func controlEnviron() []string {
 	known := []string{
 		envSigningKey, envPublicKeys, envRetiredKeys, envListen, envNodeListen, envTLSCert, envTLSKey, envAPIHost, envAllowedOrigins,
-		envOTLPEndpoint, envRecipient, envTrustedProxies, envWebhookURL, envWebhookSecret, envMetricsListen, envAliasResolvers, envNameServers,
+		envOTLPEndpoint, envRecipient, envTrustedProxies, envWebhookURL, envWebhookSecret, envWebhookFormat, envMetricsListen, envAliasResolvers, envNameServers,
 		envConsole, envConsoleURL, envOIDCIssuer, envOIDCClientID, envOIDCClientSecret, envOIDCScopes, envOIDCGroupsClaim, envOIDCRoles, envOIDCTrustEmail,
 		envOIDCRequired,
 	}

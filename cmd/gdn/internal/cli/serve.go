@@ -48,8 +48,9 @@ func (a *app) serveCommand() *cobra.Command {
   GUARDYN_CONSOLE_URL          scheme and host at which browsers reach the console
   GUARDYN_OIDC_ISSUER          OpenID Connect provider for the console; also set _CLIENT_ID, _CLIENT_SECRET
                                and _ROLES, and optionally _SCOPES, _GROUPS_CLAIM and _TRUST_EMAIL
-  GUARDYN_WEBHOOK_URL          URL for rollout outcomes and problems (default: none)
+  GUARDYN_WEBHOOK_URL          URL for changes, reviews and problems (default: none)
   GUARDYN_WEBHOOK_SECRET       base64 key that signs the webhook requests
+  GUARDYN_WEBHOOK_FORMAT       json, or text for a chat service (default json)
   GUARDYN_OTLP_ENDPOINT        base URL of an OTLP/HTTP collector for rollout traces, such as
                                http://127.0.0.1:4318 (default: OTEL_EXPORTER_OTLP_ENDPOINT, if set)` + acmeHelp,
 		Args: args(0, 0),
@@ -83,6 +84,7 @@ func (a *app) controlConfig() (controlhost.ControlConfig, error) {
 		ACME:            a.acmeConfig(),
 		WebhookURL:      a.Getenv(envWebhookURL),
 		WebhookSecret:   a.Getenv(envWebhookSecret),
+		WebhookFormat:   a.Getenv(envWebhookFormat),
 
 		TraceEndpoint: a.Getenv(envOTLPEndpoint),
 		TraceEnviron:  a.Environ,

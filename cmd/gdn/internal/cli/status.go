@@ -75,7 +75,7 @@ func (a *app) printStatus(ctx context.Context, c *api.Client, s *api.ConfigStatu
 	s.Zones = cmp.Or(s.Zones, new(api.ZoneStates))
 	s.Problems = cmp.Or(s.Problems, new(client.RuntimeProblems))
 
-	a.printNeedsAttention(s, oneZone)
+	a.printNeedsAttention(s, cmp.Or(platform, new(client.Attention)).Warnings, oneZone)
 	if platform != nil && platform.OtherZones > 0 {
 		a.printAttention(*platform, s.Workspace)
 	}

@@ -14,14 +14,17 @@ import (
 const maxStatusFindings = 20
 
 // printNeedsAttention prints the problems and warnings of a status, and an empty line after any.
-func (a *app) printNeedsAttention(s *api.ConfigStatus, oneZone bool) {
+func (a *app) printNeedsAttention(s *api.ConfigStatus, ofControlPlane []api.Problem, oneZone bool) {
 	printed := false
 	printf := func(format string, args ...any) {
 		printed = true
 		a.printf(format, args...)
 	}
-	ofNodes := nodeFindings(s)
-	printFindings(printf, ofNodes, new(client.RuntimeProblems), len(ofNodes))
+	ofPlatform := nodeFindings(s)
+	for _, p := range ofControlPlane {
+		ofPlatform = append(ofPlatform, describe.FindingOf(p))
+	}
+	printFindings(printf, ofPlatform, new(client.RuntimeProblems), len(ofPlatform))
 	all, limit := statusFindings(s), maxStatusFindings
 	if oneZone {
 		limit = len(all)

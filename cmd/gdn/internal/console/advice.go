@@ -1,6 +1,8 @@
 package console
 
 import (
+	"regexp"
+
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -69,9 +71,16 @@ func (r *request) planFindings(all []plan.Problem) (found []finding) {
 	return found
 }
 
+// flagAdvice matches the two ways in which the stored findings of trials and bakes name the flag that
+// accepts them. A stored text may have been cut off.
+var flagAdvice = regexp.MustCompile(`; if that is intended, publish it again with( --accept=[\w:%]*)*| \(if this is intended, use [^)]*\)?`)
+
+// withoutFlags is like excerpt, and removes the advice for the command line. The review has a checkbox instead.
+func withoutFlags(text string) string { return excerpt(flagAdvice.ReplaceAllString(text, "")) }
+
 // reasonText formats the reason of a waiting or failed change.
 func reasonText(why *client.ChangeReason) string {
-	return excerpt(Capitalize(advice.ForChange(why.Code).For(why.Message, why.Cause)))
+	return withoutFlags(Capitalize(advice.ForChange(why.Code).For(why.Message, why.Cause)))
 }
 
 // unverified reports whether the zone's workspace has yet to prove that it owns the name.

@@ -29,7 +29,7 @@ func expectedAccess(method, pattern string) string {
 		}
 		return "viewer"
 	case "zones", "new":
-		if section == "new" || strings.HasSuffix(pattern, "/restore") || strings.HasSuffix(pattern, "/copy") || strings.HasSuffix(pattern, "/pause") || method == "POST" && !strings.HasSuffix(pattern, "/test") && !strings.HasSuffix(pattern, "/overview") {
+		if section == "new" || strings.HasSuffix(pattern, "/restore") || strings.HasSuffix(pattern, "/copy") || strings.HasSuffix(pattern, "/pause") || method == "POST" && !strings.HasSuffix(pattern, "/test") && !strings.HasSuffix(pattern, "/overview") && !strings.HasSuffix(pattern, "/checks") {
 			return "editor"
 		}
 		return "viewer"

@@ -27,7 +27,10 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/protocol/events"
 	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/store"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // TestIntegrationBrowser runs the tests in ./browser against control planes with real nodes. If
@@ -41,6 +44,7 @@ func TestIntegrationBrowser(t *testing.T) {
 	b.run(t, "npm ci --prefer-offline --ignore-scripts --no-audit --no-fund --no-update-notifier")
 	b.run(t, "node_modules/.bin/tsc")
 	t.Run("people", b.people)
+	t.Run("incident", b.incident)
 	t.Run("pages", b.pages)
 }
 
@@ -91,6 +95,20 @@ func (b browserTests) people(t *testing.T) {
 	b.runFile(t, "people", map[string]any{
 		"url": strings.Replace(p.url, "127.0.0.1", "localhost", 1), "provider": provider.URL, "tokens": p.tokens, "nodes": p.startNodes("fra-1"),
 	})
+}
+
+func (b browserTests) incident(t *testing.T) {
+	p := newReviewedPlane(t)
+	// The site's quiet past is made up, so that the test need not wait for minutes to pass.
+	id := zone.ID(must(p.client.Zone(t.Context(), "example.com")).ID)
+	quiet := events.Counts{
+		Requests: []events.RequestCount{{Host: "shop.example.com", Status: http.StatusOK, Count: 30}},
+		Timings:  map[string]client.TrafficSummary{"shop.example.com": {Latency: [16]uint64{1: 25, 2: 5}}},
+	}
+	for ago := range int64(30) {
+		check(p.Store().(*store.DB).Tables().Events.PutCounts(t.Context(), "past", time.Now().Unix()/60-ago-1, map[zone.ID]events.Counts{id: quiet}))
+	}
+	b.runFile(t, "incident", map[string]any{"url": p.url, "tokens": p.tokens, "nodes": p.startNodes("fra-1")})
 }
 
 func (b browserTests) pages(t *testing.T) {

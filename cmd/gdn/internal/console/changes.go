@@ -55,7 +55,7 @@ func showChange(r *request) error {
 	if err != nil {
 		return err
 	}
-	return r.page(r.entryTitle(e), changePage(r, e))
+	return r.page(r.entryTitle(e), changePage(r, e, r.compareTraffic(e)))
 }
 
 // undoneURL returns the page of the entry that c undoes, or a page below it. A version or a rollback
@@ -65,6 +65,17 @@ func undoneURL(c *client.Change, below string, pairs ...any) string {
 		pairs = append(pairs, "zone", c.Zones[0])
 	}
 	return link("/changes/"+url.PathEscape(c.Reverts)+below, pairs...)
+}
+
+// undoTitle says who has undone an entry, and when.
+func undoTitle(u *client.TimelineUndo) string {
+	switch u.Author {
+	case "system":
+		return "Rolled back automatically " + relative(u.At) + "."
+	case "":
+		return "Undone " + relative(u.At) + "."
+	}
+	return "Undone by " + u.Author + " " + relative(u.At) + "."
 }
 
 // retryURL returns the page on which the user can accept the effects that stopped a change, or "".

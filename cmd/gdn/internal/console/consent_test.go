@@ -203,7 +203,7 @@ func TestShownHarmNeedsConsentWithEveryMethod(t *testing.T) {
 
 				shown := half.accept("publish", 2).follow()
 				if method == "safe" {
-					shown.want(200, "Accepted effects", half.values("publish").Get("accept"), "!Accepted by the author")
+					shown.want(200, "Accepted effects", "blocked by custom rule 1", "blocked by custom rule 2", "!Accepted by the author")
 				}
 				s.AwaitGeneration(2, s.Nodes...)
 				if status := s.crowd(1, "GET", "/"); status != http.StatusForbidden {
@@ -283,7 +283,7 @@ func TestRefusalsAddTheirConsentToTheForm(t *testing.T) {
 		s.refuse("/v1/config/apply", 1, 409, `{"status":409,"code":"rolled_back","effects":[{"id":"4567abcd","accept":"4567abcd","kind":"repeat","harmful":true}]}`)
 		review = review.submit("publish", "accept_disruption", "on").want(200, "Nothing was published").wantBoxes("publish", 2, 1)
 		s.wantLive(1)
-		s.outcome(review.accept("publish", 2)).want(200, ">Live<", "0123abcd:5%", "4567abcd", ">Disruption<")
+		s.outcome(review.accept("publish", 2)).want(200, ">Live<", "Harm to about 5%", "4567abcd", ">Disruption<")
 	})
 }
 
@@ -323,7 +323,7 @@ func TestTrialFindingCanBeAccepted(t *testing.T) {
 		stopped := s.outcome(s.get("/review").submit("publish"), traffic).want(200, ">Reverted<", "Safe: trial", "Effects that stopped it")
 		review := stopped.retry().want(200, "an earlier trial").wantBoxes("publish", 1, 0)
 		review.submit("publish").want(200, "Nothing was published")
-		s.outcome(review.accept("publish", 1), traffic).want(200, ">Live<", "Accepted effects")
+		s.outcome(review.accept("publish", 1), traffic).want(200, ">Live<", "Accepted effects", "→ over 400ms")
 	})
 }
 

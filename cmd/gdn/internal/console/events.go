@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/diff"
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/protocol/events"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -52,6 +55,16 @@ func rulesWithEvents(sets []client.Object[client.Ruleset], selected string) (all
 		}
 	}
 	return all
+}
+
+// originTitle names the origin of an event. Nodes know it as pool/name, and a site generates both.
+func originTitle(origin string) string {
+	pool, name, _ := strings.Cut(origin, "/")
+	site, isOwn := diff.SiteOfPool(pool)
+	if !isOwn || !balancer.IsNumbered(zone.Origin{Name: name}) {
+		return "Origin " + excerpt(origin)
+	}
+	return "Origin " + strings.TrimLeft(strings.TrimPrefix(name, "origin-"), "0") + " of " + excerpt(site)
 }
 
 func eventKinds() (all []string) {

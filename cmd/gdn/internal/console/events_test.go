@@ -47,6 +47,6 @@ func TestTrafficShowsTopPathsAndBytes(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		synctest.Wait()
 		s.get(example+"/traffic").want(200, "Top paths", "www.example.com/blog<", "Data sent", "!/first", "!<b>")
-		s.get(example+"/traffic?period=day").want(200, "!Top paths", "!Data sent")
+		s.get(example+"/traffic?period=week").want(200, "!Top paths", "!Data sent")
 	})
 }

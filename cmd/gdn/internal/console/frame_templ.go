@@ -1433,7 +1433,7 @@ func zoneHeader(r *request, z zoneStatus, open string) templ.Component {
 		if templ_7745c5c3_Err != nil {
 			return templ_7745c5c3_Err
 		}
-		for _, tab := range []string{"Overview", "DNS", "Sites", "Rules", "Origins", "TLS", "Cache", "Functions", "Traffic", "Events", "History", "Settings"} {
+		for _, tab := range []string{"Overview", "DNS", "Sites", "Rules", "Origins", "TLS", "Cache", "Functions", "Checks", "Traffic", "Events", "History", "Settings"} {
 			path := strings.ToLower(tab)
 			if !z.Deleted || tab == "History" {
 				{

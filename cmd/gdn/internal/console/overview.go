@@ -9,6 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/doctor"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -73,6 +74,7 @@ func showOverview(r *request) error {
 			return r.render(http.StatusOK, checksView(r, result))
 		}
 	}
+	r.ctx = fleet.WithOneCensus(r.ctx) // for the addresses, the sites and the header
 	endpoints, err := r.api.ZoneEndpoints(r.ctx, r.zone)
 	if err != nil {
 		return err

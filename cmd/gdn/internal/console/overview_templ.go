@@ -63,7 +63,7 @@ func overviewPage(r *request, claim *client.Claim, e *client.ZoneEndpoints, a zo
 			}
 		}
 		if a.published {
-			templ_7745c5c3_Err = trafficStats(a.day, "day", 0).Render(ctx, templ_7745c5c3_Buffer)
+			templ_7745c5c3_Err = trafficStats(a.day, "day", 0, true).Render(ctx, templ_7745c5c3_Buffer)
 			if templ_7745c5c3_Err != nil {
 				return templ_7745c5c3_Err
 			}
@@ -148,7 +148,7 @@ func overviewPage(r *request, claim *client.Claim, e *client.ZoneEndpoints, a zo
 			}
 			return nil
 		})
-		templ_7745c5c3_Err = card("Checks", "A visitor's path to the zone's sites, as the control plane sees it.").Render(templ.WithChildren(ctx, templ_7745c5c3_Var5), templ_7745c5c3_Buffer)
+		templ_7745c5c3_Err = card("Diagnosis", "A visitor's path to the zone's sites, as the control plane sees it.").Render(templ.WithChildren(ctx, templ_7745c5c3_Var5), templ_7745c5c3_Buffer)
 		if templ_7745c5c3_Err != nil {
 			return templ_7745c5c3_Err
 		}

@@ -73,6 +73,7 @@ func routes() []route {
 		{"/zones/{zone}/functions", viewer, nobody, listFunctions},
 		{"/zones/{zone}/functions/edit", viewer, editor, editFunction},
 		{"/zones/{zone}/functions/secrets", viewer, editor, editSecrets},
+		{"/zones/{zone}/checks", viewer, viewer, listChecks},
 		{"/zones/{zone}/traffic", viewer, nobody, showTraffic},
 		{"/zones/{zone}/events", viewer, nobody, listEvents},
 		{"/zones/{zone}/pending", viewer, editor, showPending},

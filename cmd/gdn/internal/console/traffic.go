@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"math"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/protocol/events"
 )
 
@@ -22,6 +24,7 @@ type timeChart struct {
 	values func(client.TrafficSummary) []float64
 	// overlaid draws each series from zero, in front of the previous one.
 	overlaid bool
+	dns      bool // it shows queries, which are not counted by host
 }
 
 type series struct {
@@ -37,6 +40,11 @@ func floats(counts ...uint64) (all []float64) {
 }
 
 func milliseconds(s client.TrafficSummary, quantile float64) float64 {
+	// Nodes of an earlier release report a host's requests without their latency.
+	s.Status = [6]uint64{}
+	for _, n := range s.Latency {
+		s.Status[0] += n
+	}
 	return math.Round(s.Quantile(quantile).Seconds()*1e4) / 10
 }
 
@@ -61,7 +69,7 @@ func trafficCharts(step string) []timeChart {
 			},
 		},
 		{
-			title: "DNS queries", unit: "Per " + step, series: []series{{"Queries", active}},
+			title: "DNS queries", unit: "Per " + step, series: []series{{"Queries", active}}, dns: true,
 			values: func(s client.TrafficSummary) []float64 { return floats(s.Queries) },
 		},
 	}
@@ -155,47 +163,101 @@ func byteSize(n uint64) string {
 	return fmt.Sprintf("%.3g %s", size, units[0])
 }
 
+// hasCounts reports whether requests are stored by host and path for so long.
+func (p trafficPeriod) hasCounts() bool { return p.name != "week" }
+
+// trafficView is the traffic of a workspace, a zone or a host in one period.
+type trafficView struct {
+	period  trafficPeriod
+	host    string
+	history *client.TrafficHistory
+	counts  *client.RequestCounts
+	markers []marker
+}
+
+// readTraffic reads the traffic of a zone, or of the workspace if zoneName is empty. It ignores host if
+// the period has no counts.
+func readTraffic(ctx context.Context, api *client.Client, period trafficPeriod, zoneName, host string) (v trafficView, err error) {
+	v = trafficView{period: period, counts: new(client.RequestCounts)}
+	if zoneName != "" && period.hasCounts() {
+		v.host = host
+		if v.counts, err = api.RequestCountsOf(ctx, zoneName, period.name, host); err != nil {
+			return v, err
+		}
+	}
+	if v.host != "" {
+		v.history = &client.TrafficHistory{Start: v.counts.Start, StepSeconds: v.counts.StepSeconds, Steps: v.counts.Steps}
+		return v, nil
+	}
+	v.history, err = api.TrafficHistory(ctx, zoneName, period.name)
+	return v, err
+}
+
+// hostChoices includes the selected host even if it had no requests.
+func (v trafficView) hostChoices() []string {
+	if v.host == "" || slices.Contains(v.counts.Hosts, v.host) {
+		return v.counts.Hosts
+	}
+	return append([]string{v.host}, v.counts.Hosts...)
+}
+
 // showTraffic shows the traffic of the page's zone, or else of the workspace.
 func showTraffic(r *request) error {
 	chosen := slices.IndexFunc(trafficPeriods, func(p trafficPeriod) bool { return p.name == r.param("period") })
-	period := trafficPeriods[max(chosen, 0)]
-	t, err := r.api.TrafficHistory(r.ctx, r.zone, period.name)
+	v, err := readTraffic(r.ctx, r.api, trafficPeriods[max(chosen, 0)], r.zone, r.param("host"))
 	if err != nil {
 		return err
 	}
 	if r.zone == "" {
-		return r.page("Traffic", heading("Traffic", "All zones of "+r.user.WorkspaceName+"."), trafficPage(r, period, t, new(client.RequestCounts), nil))
+		return r.page("Traffic", heading("Traffic", "All zones of "+r.user.WorkspaceName+"."), trafficPage(r, v))
 	}
-	counts, countsErr := requestCounts(r)
-	versions, err := r.api.ZoneHistory(r.ctx, r.zone, false, client.PageOptions{})
-	if err := cmp.Or(countsErr, err); err != nil {
+	r.ctx = fleet.WithOneCensus(r.ctx) // for the changes and the header
+	entries, err := r.api.Timeline(r.ctx, client.TimelineOptions{Zone: r.zone, Runs: true, PageOptions: client.PageOptions{Limit: pageSize}})
+	if err != nil {
 		return err
 	}
-	if period.name != "hour" { // the counts by host, status and path are stored for an hour
-		counts = new(client.RequestCounts)
-	}
-	return r.page("Traffic", trafficPage(r, period, t, counts, markers(t, versions.Items)))
+	v.markers = r.markers(v, entries.Items)
+	return r.page("Traffic", trafficPage(r, v))
 }
 
 // marker is a change of the zone on a chart.
 type marker struct {
-	at             time.Time
-	label, caption string
+	at           time.Time
+	label, title string // a short and a long name
+	caption, url string
+	dnsOnly      bool
 }
 
-// markers returns the changes within the period, newest first. It includes unconfirmed versions,
-// because a reverted trial explains a spike of errors.
-func markers(t *client.TrafficHistory, versions []client.ZoneVersion) (all []marker) {
-	for _, v := range versions {
-		if !v.CreatedAt.Before(t.Start) {
-			all = append(all, marker{v.CreatedAt, fmt.Sprint("v", v.Version), fmt.Sprint("Version ", v.Version, pick(v.Activated, "", " (not confirmed)"))})
-		}
+// servedFrom returns when nodes were given an entry, or the zero time. A reverted trial counts, because
+// it explains a spike of errors.
+func servedFrom(e *client.TimelineEntry) time.Time {
+	wasTried := e.State == client.ChangeOnTrial || e.State == client.ChangeReverted
+	if e.Version == 0 || (!wasPublished(e) && !wasTried) {
+		return time.Time{}
 	}
-	for _, back := range t.Rollbacks {
-		all = append(all, marker{back.At, fmt.Sprint("←v", back.Version), fmt.Sprint("Rollback to version ", back.Version)})
+	return cmp.Or(e.BuiltAt, e.At)
+}
+
+// markers returns the entries that can have affected the traffic in v, newest first.
+func (r *request) markers(v trafficView, entries []client.TimelineEntry) (all []marker) {
+	for _, e := range entries {
+		ofOthers := e.DNSOnly || (len(e.Hosts) > 0 && !slices.Contains(e.Hosts, v.host))
+		if servedFrom(&e).Before(v.history.Start) || (v.host != "" && ofOthers) {
+			continue
+		}
+		all = append(all, marker{
+			at: servedFrom(&e), label: fmt.Sprint(pick(e.Source == "rollback", "←v", "v"), e.Version),
+			title:   fmt.Sprint(pick(e.Source == "rollback", "Rollback to version ", "Version "), e.Version, pick(wasPublished(&e), "", " (not confirmed)")),
+			caption: excerpt(e.Summary), url: r.entryURL(&e, ""), dnsOnly: e.DNSOnly,
+		})
 	}
 	slices.SortStableFunc(all, func(a, b marker) int { return b.at.Compare(a.at) })
 	return all
+}
+
+// relevant leaves out the markers that cannot explain the chart.
+func (c timeChart) relevant(all []marker) []marker {
+	return slices.DeleteFunc(slices.Clone(all), func(m marker) bool { return m.dnsOnly && !c.dns })
 }
 
 // share counts the requests of one host or status.

@@ -90,3 +90,7 @@ func TestIntegrationUpdateKeysAndTheSettingNeedASecondPerson(t *testing.T) {
 func TestIntegrationRolledBackEditKeepsItsEditor(t *testing.T) {
 	TestRolledBackEditKeepsItsEditor(t)
 }
+
+func TestIntegrationWebhookLinksToPublicationsUndosAndReviews(t *testing.T) {
+	TestWebhookLinksToPublicationsUndosAndReviews(t)
+}

@@ -27,7 +27,8 @@ const webhookAddress = "127.0.0.1:8443"
 
 var webhookSecret = "whsec_" + strings.Repeat("dGVz", 8)
 
-// receiveEvents runs a webhook that verifies signatures and rejects the first request.
+// receiveEvents runs a webhook that verifies signatures and rejects the first request. It ignores
+// the events that every publication has.
 func receiveEvents(t *testing.T, f fleet) <-chan rollout.EventDocument {
 	verifier, err := standardwebhooks.NewWebhook(webhookSecret)
 	if err != nil {
@@ -40,6 +41,9 @@ func receiveEvents(t *testing.T, f fleet) <-chan rollout.EventDocument {
 		body, err := io.ReadAll(r.Body)
 		if err := errors.Join(err, verifier.Verify(body, r.Header), json.Unmarshal(body, &e)); err != nil {
 			t.Error(err)
+		}
+		if e.Type == "change.published" || e.Type == "change.undone" {
+			return
 		}
 		if requests.Add(1) == 1 {
 			w.WriteHeader(http.StatusServiceUnavailable)

@@ -109,3 +109,14 @@ func (r *Recorder) TakeSummary() evidence.TrafficReport {
 	}
 	return report
 }
+
+// CountedLatency returns how long a request that ends at the given time has waited for its response.
+func CountedLatency(v *Visit, end time.Time) time.Duration {
+	switch {
+	case v.recorder == nil: // it was refused before the visit began
+		return 0
+	case v.waited != 0:
+		return v.waited
+	}
+	return end.Sub(v.start)
+}

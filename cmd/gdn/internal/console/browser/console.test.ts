@@ -535,7 +535,7 @@ step("an operator sets up a tenant and reads its zone", async () => {
 
 step("every page is inspected", async () => {
   const remaining = `/zones /sites /new/zone /quotas /audit /rollouts /history /history/compare?from=1&to=2 /fleet /policy /origin-grants
-    ${zone}/rules/list ${zone}/origins/balancer?name=www ${zone}/cache/policy /zones/example.org/traffic
+    ${zone}/checks ${zone}/rules/list ${zone}/origins/balancer?name=www ${zone}/cache/policy /zones/example.org/traffic
     ${zone}/history ${zone}/history/compare?from=1&to=3 ${zone}/history/restore ${zone}/dns/dnssec ${zone}/dns/keys /claims /account
     /reviews /members/viewer@example.com /issued/viewer@example.com /traffic?period=week ${zone}/sites/copy?host=www.example.com ${zone}/sites/pause?host=www.example.com /no-such-page`;
   for (const path of remaining.split(/\s+/)) {

@@ -16,7 +16,7 @@ export const fleet: {
   chromium: string;
   chain: string;
   key: string;
-  tokens: Record<"operator" | "admin" | "editor" | "viewer", string>;
+  tokens: Record<"operator" | "admin" | "second" | "editor" | "viewer", string>;
   nodes: { dns: string; http: string }[];
   routes: Record<string, string>;
 } = JSON.parse(process.env.FLEET ?? assert.fail("run these tests with make test-integration"));

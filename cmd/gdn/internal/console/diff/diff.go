@@ -63,6 +63,9 @@ func Objects(objects []plan.ObjectChange, limit int) (lines []Line) {
 		if o.Kind == "load_balancer" { // every site has one, although most have a single origin
 			heading, text = "host "+o.Name, hostOptions
 		}
+		if site, isOwn := SiteOfPool(o.Name); isOwn && o.Kind == zonediff.Pool {
+			heading, text = "origins of "+site, siteOrigins
+		}
 		if heading != previous {
 			lines, previous = append(lines, Line{Heading, heading}), heading
 		}
@@ -114,7 +117,7 @@ func hostOptions(v jsontext.Value) []string {
 	if i := slices.Index(lines, "no_cache: true"); i >= 0 {
 		lines[i] = "cache: false"
 	}
-	return lines
+	return withSitePools(lines)
 }
 
 // Compare returns the lines that differ, with some context.

@@ -88,9 +88,10 @@ type ControlConfig struct {
 	TraceEndpoint string
 	// TraceEnviron is the environment to search for OTEL_ variables.
 	TraceEnviron []string
-	// WebhookURL (GUARDYN_WEBHOOK_URL) receives rollout outcomes, signed with WebhookSecret
-	// (GUARDYN_WEBHOOK_SECRET). Set both or neither.
-	WebhookURL, WebhookSecret string
+	// WebhookURL (GUARDYN_WEBHOOK_URL) receives events, signed with WebhookSecret
+	// (GUARDYN_WEBHOOK_SECRET). WebhookFormat (GUARDYN_WEBHOOK_FORMAT) is json, the default, or text,
+	// which needs no secret.
+	WebhookURL, WebhookSecret, WebhookFormat string
 	// Sockets, if not nil, keeps the listening sockets open across a restart.
 	Sockets *restart.Sockets
 	// Network, if not nil, carries the API, metrics, webhook and traces instead of sockets.

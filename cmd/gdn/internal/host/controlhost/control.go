@@ -100,7 +100,7 @@ func (c *Control) start(ctx context.Context) (err error) {
 		return err
 	}
 	c.trace.tracer = c.tracer
-	hook, err := newWebhook(c.cfg.WebhookURL, c.cfg.WebhookSecret, network.Transport(c.cfg.Network))
+	hook, err := newWebhook(c.cfg.WebhookURL, c.cfg.WebhookSecret, c.cfg.WebhookFormat, network.Transport(c.cfg.Network))
 	if err != nil {
 		return err
 	}
@@ -164,8 +164,8 @@ func (c *Control) start(ctx context.Context) (err error) {
 
 	var running sync.WaitGroup
 	if hook != nil {
-		notifier := c.plane.Rollout().NewNotifier(c.db, hook.send)
-		running.Go(func() { notifier.Run(work) })
+		deliver := c.connectWebhook(hook)
+		running.Go(func() { deliver(work) })
 	}
 	running.Go(func() {
 		if err := c.plane.Run(work); err != nil && work.Err() == nil {

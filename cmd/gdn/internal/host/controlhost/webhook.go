@@ -7,52 +7,100 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/go-json-experiment/json"
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/alert"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 )
 
 // minWebhookKey is the shortest key that the Standard Webhooks specification allows, in bytes.
 const minWebhookKey = 24
 
-// webhook posts rollout events in the Standard Webhooks format. Its errors omit the URL, which
+// webhook posts events in the Standard Webhooks format. Its errors omit the URL, which
 // often contains a secret.
 type webhook struct {
 	url       string
-	signer    *standardwebhooks.Webhook
-	transport http.RoundTripper // nil for the default
+	chat      bool                      // the body has only a text
+	signer    *standardwebhooks.Webhook // may be nil for a chat
+	transport http.RoundTripper         // nil for the default
 }
 
 // newWebhook returns nil if neither a URL nor a secret is configured.
-func newWebhook(target, secret string, transport http.RoundTripper) (*webhook, error) {
+func newWebhook(target, secret, format string, transport http.RoundTripper) (*webhook, error) {
+	if format != "" && format != "json" && format != "text" {
+		return nil, fmt.Errorf("GUARDYN_WEBHOOK_FORMAT must be json or text, got %.40q", format)
+	}
 	if target == "" && secret == "" {
 		return nil, nil
 	}
 	if u, err := url.Parse(target); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return nil, errors.New("GUARDYN_WEBHOOK_URL must be set to an http or https URL to use the webhook")
 	}
+	w := &webhook{url: target, chat: format == "text", transport: transport}
+	if w.chat && secret == "" { // chat services verify no signature
+		return w, nil
+	}
 	key, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(strings.TrimSpace(secret), "whsec_"))
 	if err != nil || len(key) < minWebhookKey {
 		return nil, fmt.Errorf("GUARDYN_WEBHOOK_SECRET must be at least %d bytes in base64: create one with openssl rand -base64 32", minWebhookKey)
 	}
-	signer, err := standardwebhooks.NewWebhookRaw(key)
-	return &webhook{target, signer, transport}, err
+	w.signer, err = standardwebhooks.NewWebhookRaw(key)
+	return w, err
 }
 
-func (w *webhook) send(ctx context.Context, e control.RolloutEvent) error {
-	body, err := json.Marshal(rollout.DocumentOf(e))
-	if err != nil {
-		return err
+// connectWebhook makes the control plane queue events for w, and returns the function that delivers them.
+func (c *Control) connectWebhook(w *webhook) (run func(context.Context)) {
+	tables, surveyor := c.db.Tables(), c.plane.Surveyor()
+	sender := &alert.Webhook{
+		Outbox: controlplane.PrivateOf(tables).Outbox, Timeline: c.plane.Timeline(), Versions: tables.Versions,
+		ConsoleURL: c.consoleURL(), Post: w.post, Now: surveyor.Now, Log: c.cfg.Logger,
 	}
-	now := time.Now()
-	signature, err := w.signer.Sign(e.ID, now, body)
+	sender.Outbox.FollowAudit()
+	surveyor.AddSource(sender.Warnings)
+	notifier := c.plane.Rollout().NewNotifier(c.db, sender.Send)
+	return func(ctx context.Context) {
+		var watching sync.WaitGroup
+		watching.Go(func() { sender.WatchDatabase(ctx) })
+		notifier.Run(ctx)
+		watching.Wait()
+	}
+}
+
+// consoleURL returns the start of a link to the console, or "" if its readers' way there is unknown.
+func (c *Control) consoleURL() string {
+	configured := strings.TrimSuffix(c.cfg.Console.SignInURL(), "/sign-in")
+	address, _ := netip.ParseAddrPort(c.Addr())
+	switch {
+	case c.cfg.Console.Disabled, c.cfg.Console.URL != "":
+		return configured
+	case c.cfg.APIHost != "":
+		return fmt.Sprintf("https://%s:%d%s", c.cfg.APIHost, address.Port(), remedy.ConsoleRoot)
+	case c.server.TLSConfig == nil && address.Addr().IsLoopback(): // it works through an SSH tunnel
+		return "http://" + c.Addr() + remedy.ConsoleRoot
+	}
+	return ""
+}
+
+func (w *webhook) post(ctx context.Context, e rollout.EventDocument) error {
+	var content any = e
+	if w.chat {
+		text := alert.ChatText(e)
+		if text == "" {
+			return nil
+		}
+		content = map[string]string{"text": text}
+	}
+	body, err := json.Marshal(content)
 	if err != nil {
 		return err
 	}
@@ -60,11 +108,18 @@ func (w *webhook) send(ctx context.Context, e control.RolloutEvent) error {
 	if err != nil {
 		return err
 	}
+	now := time.Now()
 	req.Close = true
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("Webhook-Id", e.ID)
 	req.Header.Set("Webhook-Timestamp", strconv.FormatInt(now.Unix(), 10))
-	req.Header.Set("Webhook-Signature", signature)
+	if w.signer != nil {
+		signature, err := w.signer.Sign(e.ID, now, body)
+		if err != nil {
+			return err
+		}
+		req.Header.Set("Webhook-Signature", signature)
+	}
 	client := http.Client{
 		Transport:     w.transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

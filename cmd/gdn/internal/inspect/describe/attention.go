@@ -13,8 +13,10 @@ var (
 )
 
 // StartsWithPlatform reports whether an operator is shown the platform before their own workspace.
-// If they have all zones and none fails, their workspace's list already says everything.
-func StartsWithPlatform(a client.Attention) bool { return a.OtherZones > 0 || a.Failing.Count > 0 }
+// If they have all zones and nothing fails, their workspace's list already says everything.
+func StartsWithPlatform(a client.Attention) bool {
+	return a.OtherZones > 0 || a.Failing.Count > 0 || len(a.Warnings) > 0
+}
 
 // AttentionGroup is a group of client.Attention with its name.
 type AttentionGroup struct {

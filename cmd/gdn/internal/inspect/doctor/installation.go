@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
@@ -52,6 +54,9 @@ func (c *Checker) Installation(ctx context.Context) (*Report, error) {
 	r.add("nodes", c.checkNodes(ctx, state))
 	r.add("queue", checkQueue(state.Queue, state.DatabaseTime))
 	r.add("acme", checkAccount(state.ACME))
+	for _, w := range state.Warnings {
+		r.add(strings.TrimSuffix(w.Code, "_failing"), Warning.saying("%s", w.Message).fix("%s", problem.Code(w.Code).Fix()))
+	}
 	r.add("problems", c.countProblems(ctx))
 	return r, nil
 }
