@@ -316,7 +316,8 @@ func TestReviewIsRefusedBeforeConsentIsAsked(t *testing.T) {
 		m.answers("www."+m.zone, dns.TypeA, "192.0.2.1")
 		m.ann.gdn(exitGood, "record", "rm", m.zone, "www", "A")
 		m.bob.rejects([]string{"apply"}, "--accept=")
-		m.ann.rejects([]string{"apply"}, "requires a second person")
+		_, refusal := m.ann.gdn(exitError, "apply")
+		wantText(t, refusal, "requires a second person")
 	})
 }
 
