@@ -61,6 +61,7 @@ func (h *Handler) installation(c *call) (out client.Installation, err error) {
 	}
 	out.Problems = append(h.readiness(ctx), problemsOf(h.plane.Obstacles())...)
 	out.Warnings = c.controlPlaneWarnings()
+	out.Backups = (*client.InstallationBackups)(h.plane.Backups())
 	out.Queue = h.installationQueue(ctx, c.principal)
 	if h.checkACME != nil {
 		ctx, cancel := context.WithTimeout(ctx, acmeCheckTimeout)

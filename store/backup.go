@@ -26,7 +26,8 @@ const (
 
 // Backup writes a consistent copy of the database at rawURL to a new file that only its owner can
 // read. Other processes can continue to use the database. It returns fs.ErrExist if path exists. On
-// success the file is complete and synced to disk; on failure no file is left.
+// success the file is complete and synced to disk; on failure no file is left. The schema can be
+// that of any release, and is copied unchanged.
 func Backup(ctx context.Context, rawURL, path string) error {
 	return BackupWithWarnings(ctx, rawURL, path, func(string) {})
 }
@@ -37,11 +38,17 @@ func BackupWithWarnings(ctx context.Context, rawURL, path string, warn func(mess
 	if _, err := os.Lstat(path); err == nil {
 		return fmt.Errorf("%s: %w", path, fs.ErrExist)
 	}
-	db, err := Open(ctx, rawURL)
+	db, err := connect(ctx, rawURL, false)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
+	switch have, err := db.SchemaVersion(ctx); {
+	case err != nil:
+		return err
+	case have == 0:
+		return &SchemaError{Want: db.dialect.schema().Latest()}
+	}
 	if _, ok := db.dialect.(postgresDialect); ok {
 		if err := db.checkDumpTool(ctx, warn); err != nil {
 			return err

@@ -38,13 +38,21 @@ func (c *Client) ZoneEndpoints(ctx context.Context, zone string) (*ZoneEndpoints
 
 // Installation is what a control plane observes about itself and its nodes.
 type Installation struct {
-	Time         time.Time          `json:"time" doc:"The control plane's clock when it responded."`
-	DatabaseTime time.Time          `json:"database_time" doc:"The database's clock at the same moment."`
-	Problems     []Problem          `json:"problems" doc:"The readiness checks that fail."`
-	Warnings     []Problem          `json:"warnings,omitempty" doc:"The problems of the control plane itself, such as a failing webhook."`
-	Nodes        []InstallationNode `json:"nodes" doc:"The connected nodes, by name."`
-	ACME         *ACMEAccount       `json:"acme,omitzero" doc:"The result of looking up the ACME account. Absent if ACME is disabled."`
-	Queue        *InstallationQueue `json:"queue,omitzero" doc:"The state of the queue of changes. Absent if the store has none, or the control plane is of an earlier release."`
+	Time         time.Time            `json:"time" doc:"The control plane's clock when it responded."`
+	DatabaseTime time.Time            `json:"database_time" doc:"The database's clock at the same moment."`
+	Problems     []Problem            `json:"problems" doc:"The readiness checks that fail."`
+	Warnings     []Problem            `json:"warnings,omitempty" doc:"The problems of the control plane itself, such as a failing webhook."`
+	Nodes        []InstallationNode   `json:"nodes" doc:"The connected nodes, by name."`
+	ACME         *ACMEAccount         `json:"acme,omitzero" doc:"The result of looking up the ACME account. Absent if ACME is disabled."`
+	Queue        *InstallationQueue   `json:"queue,omitzero" doc:"The state of the queue of changes. Absent if the store has none, or the control plane is of an earlier release."`
+	Backups      *InstallationBackups `json:"backups,omitzero" doc:"The automatic backups. Only a standalone server has them."`
+}
+
+// InstallationBackups describes the archives that a standalone server makes of itself.
+type InstallationBackups struct {
+	Directory string    `json:"directory,omitempty" doc:"Where they are. Absent if they are turned off."`
+	Last      time.Time `json:"last,omitzero" doc:"When the newest was made. Absent if there is none."`
+	SameDisk  bool      `json:"same_disk,omitzero" doc:"Whether the directory is on the file system of the database."`
 }
 
 // InstallationQueue shows whether changes are being published.

@@ -236,6 +236,7 @@ type Plane struct {
 	timeline  *timeline.Timeline
 	surveyor  *alert.Surveyor
 	alerter   *alert.Alerter // may be nil
+	backups   atomic.Pointer[func() Backups]
 	authority *authority.Services
 	observer  *delegation.Observer
 	joining   *joining.Service // may be nil

@@ -3,6 +3,7 @@ package compat
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"database/sql"
 	"io/fs"
 	"net/netip"
 	"os"
@@ -95,6 +96,28 @@ func TestReleasedStandaloneArchive(t *testing.T) {
 		g.run("restore archive.tar.gz --data data")
 		checkStandalone(g, r)
 	})
+}
+
+func TestBackupLeavesAReleasedSchemaUnchanged(t *testing.T) {
+	each(t, since(secondRelease), func(t *testing.T, r release) {
+		g := r.unpack(t, "standalone")
+		g.run("backup --data data new.tar.gz")
+		_, err := tool(g.dir, "tar", "-xf", "new.tar.gz", "guardyn.db")
+		check(t, err)
+		want := schemaOf(filepath.Join(r.unpack(t, "standalone").dir, "data"))
+		if copied, left := schemaOf(g.dir), schemaOf(filepath.Join(g.dir, "data")); want == 0 || copied != want || left != want {
+			t.Errorf("of schema %d, the backup has %d and has left %d", want, copied, left)
+		}
+	})
+}
+
+// schemaOf returns the schema of the database in a data directory, or 0 while that is locked.
+func schemaOf(data string) (schema int) {
+	if db, err := sql.Open("sqlite", filepath.Join(data, "guardyn.db")); err == nil {
+		_ = db.QueryRow(`SELECT max(version_id) FROM schema_version`).Scan(&schema)
+		_ = db.Close()
+	}
+	return schema
 }
 
 func checkStandalone(g gdn, r release) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/config/sitecheck"
 	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
+	"github.com/guardyn-edge/guardyn/internal/sys/disk"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -124,7 +125,7 @@ func TestDeclaredLengthReservesNothing(t *testing.T) {
 
 func TestFreeSpaceIsLeftOnTheDisk(t *testing.T) {
 	s := newStore(t, 0)
-	if free, ok := freeSpace(s.dir); !ok || free <= 0 {
+	if free, ok := disk.Free(s.dir); !ok || free <= 0 {
 		t.Errorf("the real disk has %d bytes free: %t", free, ok)
 	}
 	s.freeSpace = func(string) (int64, bool) { return minFreeDisk + mib - s.disk.Used(), true }

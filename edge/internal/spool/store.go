@@ -14,6 +14,7 @@ import (
 	"sync"
 
 	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
+	"github.com/guardyn-edge/guardyn/internal/sys/disk"
 )
 
 const (
@@ -67,16 +68,16 @@ type Store struct {
 
 type page = [BlockSize]byte
 
-// New returns a store whose files are in dir and take at most disk bytes. Zero values select the
+// New returns a store whose files are in dir and take at most diskLimit bytes. Zero values select the
 // system's temporary directory and DefaultDisk.
-func New(dir string, disk int64) *Store {
-	if disk <= 0 {
-		disk = DefaultDisk
+func New(dir string, diskLimit int64) *Store {
+	if diskLimit <= 0 {
+		diskLimit = DefaultDisk
 	}
 	return &Store{
-		dir: cmp.Or(dir, os.TempDir()), freeSpace: freeSpace,
+		dir: cmp.Or(dir, os.TempDir()), freeSpace: disk.Free,
 		memory: &fair.Budget{Limit: maxMemory, BetweenZones: true},
-		disk:   &fair.Budget{Limit: disk, BetweenZones: true},
+		disk:   &fair.Budget{Limit: diskLimit, BetweenZones: true},
 	}
 }
 

@@ -398,7 +398,7 @@ var ofControlPlane = []Declaration{{
 	Code: WebhookFailing, Severity: Warning, Subject: ControlPlane, Cause: "The webhook does not accept events.",
 	Fixes: checkInstallation("check the receiver and GUARDYN_WEBHOOK_URL; for a chat service, set GUARDYN_WEBHOOK_FORMAT=text"),
 }, {
-	Code: BackupFailing, Severity: Warning, Subject: ControlPlane, Cause: "The daily backup of a standalone server has failed.",
+	Code: BackupFailing, Severity: Warning, Subject: ControlPlane, Cause: "A standalone server cannot take its daily backup.",
 	Fixes: checkInstallation("free some space, or set GUARDYN_BACKUP_DIR to a directory that the server can write"),
 }}
 

@@ -25,7 +25,7 @@ func (a *app) backupCommand() *cobra.Command {
 		Long: `Copy the control plane's database into a new file. The control plane can keep running.
 
 The backup contains all configuration, snapshots, generations and the audit log. The signing key is
-not stored in the database, so back it up separately.
+not stored in the database, so back it up separately. The schema of another release is copied unchanged.
 
 The command then checks the stored versions. It warns of damaged ones, and exits with 1 if the live
 version is among them.
@@ -38,6 +38,9 @@ an archive of a standalone server instead. It finds the server as other commands
 also holds the keys and settings, and is all that gdn restore needs.`,
 		Args: args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if args[0] == "-" {
+				return usagef(cmd, "gdn backup cannot write to standard output; name a file")
+			}
 			dir, err := a.archivedDir(data)
 			if err != nil {
 				return err
@@ -60,6 +63,10 @@ also holds the keys and settings, and is all that gdn restore needs.`,
 			}
 			a.printf("%s: %d bytes\n", args[0], info.Size())
 			live, err := a.warnOfDamage(cmd.Context(), url)
+			if other, ok := errors.AsType[*store.SchemaError](err); ok {
+				a.notef("the backup has schema %d, unchanged; this gdn has schema %d, so it did not check the stored versions\n", other.Have, other.Want)
+				return nil
+			}
 			if live != nil {
 				return hint(live, "the backup was written and has the same damage; keep your earlier backups, and take another after the repair")
 			}
@@ -117,19 +124,21 @@ func (a *app) restore(ctx context.Context, file, data string) (url string, err e
 	url = a.setting("", envDatabaseURL, controlhost.DefaultDatabaseURL)
 	fix := "restore into a new database: set " + envDatabaseURL + ", or move the old one away first"
 	load := store.Restore
+	isArchive, err := standalone.IsArchive(file)
 	switch {
 	case data != "" && a.Getenv(envDatabaseURL) != "":
 		return "", errDataAndURL
-	case standalone.IsArchive(file) && strings.HasPrefix(url, "postgres"):
+	case errors.Is(err, fs.ErrPermission):
+		return "", hint(err, "only the user who made a backup can read it; give it to this user with chown")
+	case err != nil:
+		return "", err
+	case isArchive && strings.HasPrefix(url, "postgres"):
 		load = standalone.RestoreDatabase
-	case standalone.IsArchive(file):
+	case isArchive:
 		dir, err := a.restoreArchive(ctx, file, data)
 		return datadir.DatabaseURL(dir), err
 	case data == "":
 	case !datadir.Exists(data):
-		if _, err := os.Stat(file); err != nil {
-			return "", err
-		}
 		return "", hint(fmt.Errorf("%s is not the archive of a standalone server, and %s has no %s", file, data, datadir.SecretsFile),
 			"to restore a database backup, first copy the server's %s there with mode 600", datadir.SecretsFile)
 	default:
@@ -153,7 +162,7 @@ func (a *app) warnOfRestoredState(ctx context.Context, url string) (err error) {
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
 	a.notef("warning: the restore has ended all sessions and links of the web console. Roles, passkeys and tokens are as in the backup, " +
-		"so repeat any later removal or revocation.\n")
+		"so repeat any later removal or revocation. So are rejected edits and whether a workspace requires review.\n")
 	queue, err := db.Tables().Queue.Summary(ctx)
 	if err != nil {
 		return err

@@ -65,6 +65,7 @@ const (
 	envWebhookURL     = "GUARDYN_WEBHOOK_URL"
 	envWebhookSecret  = "GUARDYN_WEBHOOK_SECRET"
 	envWebhookFormat  = "GUARDYN_WEBHOOK_FORMAT"
+	envBackupDir      = "GUARDYN_BACKUP_DIR"
 
 	envBridgeSource   = "GUARDYN_BRIDGE_SOURCE"
 	envBridgeRollouts = "GUARDYN_BRIDGE_ROLLOUT_STORE"
@@ -88,7 +89,7 @@ func knownEnviron() []string {
 
 // serverEnviron returns the variables that configure a standalone server, which saves them.
 func serverEnviron() []string {
-	return append(controlEnviron(), envControlURL,
+	return append(controlEnviron(), envControlURL, envBackupDir,
 		envDNSListen, envHTTPListen, envAdminListen, envEdgeAddresses, envRateExempt, envDNSRate,
 		envNSID, envVersionClients, envHTTPSListen, envIdentities, envAccessLog, envLogFormat, envMetricsZones,
 		envProxyProtocol, envHTTP2, envHTTP3Port, envMaxConnections, envMaxRequests, envMaxZoneRequests, envMaxTunnels, envMaxZoneTunnels,

@@ -13,8 +13,8 @@ import (
 )
 
 func (a *app) migrateCommand() *cobra.Command {
-	var email, workspace string
-	var tokenOnly bool
+	var email, workspace, data string
+	var tokenOnly, undo, yes bool
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "migrate",
 		Short: "Create or upgrade the database schema",
@@ -24,11 +24,28 @@ It refuses to change the schema while an older control plane is running.
 On a new database, add --bootstrap-operator EMAIL --workspace NAME to create the first operator and
 workspace. The operator's token is printed only once.
 
-` + envDatabaseURL + ` selects the database: sqlite:PATH or postgres://… (default ` + controlhost.DefaultDatabaseURL + `).`,
+` + envDatabaseURL + ` selects the database: sqlite:PATH or postgres://… (default ` + controlhost.DefaultDatabaseURL + `).
+
+With --data, or if neither the variable nor the default database exists, the command acts on this
+machine's standalone server. That server copies its database before each migration. --undo returns to
+the copy, after listing what that loses. The sites are served until you install the earlier release.
+Until then, gdn migrate cancels the undo.`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if (email == "") != (workspace == "") {
 				return usagef(cmd, "--bootstrap-operator and --workspace must be used together")
+			}
+			if (email != "" && (undo || data != "")) || (yes && !undo) {
+				return usagef(cmd, "--yes needs --undo, and --bootstrap-operator works with neither --undo nor --data")
+			}
+			if email == "" { // a first operator needs a new database
+				dir, err := a.migratedDir(data, undo)
+				if err != nil {
+					return err
+				}
+				if dir != "" {
+					return a.migrateStandalone(cmd.Context(), dir, undo, yes)
+				}
 			}
 			url := a.setting("", envDatabaseURL, controlhost.DefaultDatabaseURL)
 			if err := controlhost.MigrateAlone(cmd.Context(), url); err != nil {
@@ -47,6 +64,9 @@ workspace. The operator's token is printed only once.
 	cmd.Flags().StringVar(&email, "bootstrap-operator", "", "create the first operator with this `EMAIL`")
 	cmd.Flags().StringVar(&workspace, "workspace", "", "the first workspace's `NAME`")
 	cmd.Flags().BoolVar(&tokenOnly, "token-only", false, "print only the first operator's token, for use with --token-file")
+	cmd.Flags().StringVar(&data, "data", "", "act on the standalone server in `DIR`")
+	cmd.Flags().BoolVar(&undo, "undo", false, "return a standalone server to the copy from before its last migration")
+	cmd.Flags().BoolVar(&yes, "yes", false, "with --undo, drop the listed changes without asking")
 	return cmd
 }
 

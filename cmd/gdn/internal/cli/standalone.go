@@ -161,6 +161,7 @@ func (a *app) standaloneConfig(dir string, secrets datadir.Secrets) (cfg standal
 		a.setenv(name, a.setting("", name, value))
 	}
 	cfg.Dir, cfg.ControlURL = dir, a.Getenv(envControlURL)
+	cfg.BackupDir, cfg.KnownSettings = a.Getenv(envBackupDir), serverEnviron()
 	if cfg.Control, err = a.controlConfig(); err != nil {
 		return cfg, err
 	}

@@ -11,19 +11,22 @@ after(() => browser.close());
 
 type Result = { change: { id: string } };
 
+const requireReview = (required: boolean) => api("PUT", "/workspaces/Northwind/review-policy", { required });
+
 async function served({ change }: Result) {
   await until(async () => (await api<{ state: string }>("GET", `/changes/${change.id}`)).state === "served");
   return change.id;
 }
 
 async function publish(message: string) {
-  const { plan_hash } = await api<{ plan_hash: string }>("GET", "/config/plan?zone=example.com");
+  const { plan_hash } = await api<{ plan_hash: string }>("GET", "/config/plan?zones=example.com");
   const request = { message, scope: { zones: ["example.com"] }, expected_content_hash: plan_hash, accept_disruption: true };
   return served(await api<Result>("POST", "/config/apply", request));
 }
 
 step("an origin moves, breaks two pages, and the change is undone", async () => {
   const { editor, second } = fleet.tokens;
+  await requireReview(false);
   await api("POST", "/sites", { host, origins: [await origin()], no_tls: true }, editor);
   await publish("Open the shop");
   const origins = [{ name: "origin-01", address: await origin(new Set(["/orders", markup])) }];
@@ -35,7 +38,9 @@ step("an origin moves, breaks two pages, and the change is undone", async () => 
 
   // Undoing a block lifts a protection, so it needs a second person.
   await api("PUT", "/zones/example.com/rulesets/custom", { rules: [{ expression: `http.path == "/admin"`, action: "block" }] }, editor);
-  await assert.rejects(api("POST", `/changes/${await publish("Close /admin")}/revert`, {}, second), /second person/);
+  const closed = await publish("Close /admin");
+  await requireReview(true);
+  await assert.rejects(api("POST", `/changes/${closed}/revert`, {}, second), /second person/);
 
   await admin.open("/");
   await admin.fill({ "API token": fleet.tokens.admin });

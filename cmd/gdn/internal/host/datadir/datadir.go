@@ -34,9 +34,9 @@ const (
 // ErrNoDatabase means that a server's database is missing or empty.
 var ErrNoDatabase = errors.New("no " + DatabaseFile)
 
-// unfinishedDatabase is the database's temporary name until the first operator's token has been
-// saved.
-const unfinishedDatabase = "first-start.db"
+// UnfinishedDatabase is the database's temporary name until the first operator's token has been
+// saved. Every release starts from this file if DatabaseFile is missing.
+const UnfinishedDatabase = "first-start.db"
 
 // Secrets holds the credentials that are generated on the first start.
 type Secrets struct {
@@ -138,8 +138,8 @@ func Open(ctx context.Context, dir *durable.Dir) (Secrets, error) {
 			return s, err
 		}
 	}
-	if exists(dir, unfinishedDatabase) && !exists(dir, DatabaseFile) {
-		path := filepath.Join(dir.Path(), unfinishedDatabase)
+	if exists(dir, UnfinishedDatabase) && !exists(dir, DatabaseFile) {
+		path := filepath.Join(dir.Path(), UnfinishedDatabase)
 		if err := os.Rename(path, filepath.Join(dir.Path(), DatabaseFile)); err != nil {
 			return s, err
 		}
@@ -173,11 +173,11 @@ func makeSecrets(ctx context.Context, dir *durable.Dir, owner Owner) (s Secrets,
 	}
 	// A database left by an interrupted first start has never been used and is safe to delete.
 	for _, suffix := range []string{"", "-wal", "-shm"} {
-		if err := dir.Remove(unfinishedDatabase + suffix); err != nil {
+		if err := dir.Remove(UnfinishedDatabase + suffix); err != nil {
 			return s, err
 		}
 	}
-	url := databaseURL(dir.Path(), unfinishedDatabase)
+	url := databaseURL(dir.Path(), UnfinishedDatabase)
 	if err := controlhost.Migrate(ctx, url); err != nil {
 		return s, err
 	}

@@ -116,15 +116,14 @@ func checkEntry(h *tar.Header) error {
 }
 
 // IsArchive reports whether the file at path starts like an archive rather than a database backup.
-func IsArchive(path string) bool {
+func IsArchive(path string) (bool, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return false
+		return false, err
 	}
 	defer f.Close()
-	head := make([]byte, len(gzipMagic))
-	_, err = io.ReadFull(f, head)
-	return err == nil && string(head) == gzipMagic
+	head, err := io.ReadAll(io.LimitReader(f, int64(len(gzipMagic))))
+	return string(head) == gzipMagic, err
 }
 
 // Restore turns an archive into the data directory dir, which must be missing or empty, or hold
@@ -144,7 +143,7 @@ func Restore(ctx context.Context, archive, dir string, known []string) (redirect
 	}
 	for _, e := range entries {
 		// The directory may be a new file system, or hold the remains of an interrupted restore.
-		if !slices.Contains([]string{"lost+found", "lock", stagingDir, nodeDir}, e.Name()) {
+		if !slices.Contains([]string{"lost+found", "lock", stagingDir, nodeDir, defaultBackupDir}, e.Name()) {
 			return nil, fmt.Errorf("%s %w", dir, ErrNotEmpty)
 		}
 	}

@@ -34,7 +34,7 @@ const retryInterval = 2 * time.Second
 // clients cannot be authenticated without the database.
 type storageFault struct{ cause, fix string }
 
-// storageFaultOf reports whether err is a storage fault, as opposed to a wrong setting or build.
+// storageFaultOf reports whether err is a storage fault, as opposed to a wrong setting.
 func storageFaultOf(err error) (storageFault, bool) {
 	const restore = "run gdn restore BACKUP --data DIR on the server"
 	switch {
@@ -42,6 +42,14 @@ func storageFaultOf(err error) (storageFault, bool) {
 		return storageFault{"its database is missing or empty", restore}, true
 	case sqlconn.SQLiteDamaged(err):
 		return storageFault{"its database is damaged", "move " + datadir.DatabaseFile + "* out of the data directory, then " + restore}, true
+	case errors.Is(err, errNewerSchema):
+		return storageFault{"a newer release has migrated its database", "install that release again, or run gdn migrate --undo on the server"}, true
+	case errors.Is(err, ErrAwaitsDowngrade):
+		return storageFault{"its last migration was undone", "install the earlier release and restart the server, or cancel with gdn migrate"}, true
+	case errors.Is(err, errDatabaseInUse):
+		return storageFault{"another program keeps gdn migrate --undo from replacing its database", "stop that program"}, true
+	case errors.Is(err, errNoCopy):
+		return storageFault{"it cannot copy its database before migrating it", "see its log, and free some space or change " + BackupSetting}, true
 	case sqlconn.SQLiteUnwritable(err), errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		return storageFault{"its disk is full or cannot be written", "free space in the data directory, or repair the disk"}, true
 	}
@@ -52,6 +60,7 @@ func storageFaultOf(err error) (storageFault, bool) {
 // out when the fault is repaired.
 type outage struct {
 	server  *http.Server
+	backups *Backups
 	log     *slog.Logger
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -62,7 +71,7 @@ type outage struct {
 }
 
 // startOutage takes over the control plane's addresses after it failed with cause.
-func startOutage(dir *durable.Dir, cfg controlhost.ControlConfig, sockets *restart.Sockets, cause error) (*outage, Endpoint, error) {
+func startOutage(dir *durable.Dir, backups *Backups, cfg controlhost.ControlConfig, sockets *restart.Sockets, cause error) (*outage, Endpoint, error) {
 	local, err := sockets.Listen("api", cfg.Listen)
 	if err != nil {
 		return nil, Endpoint{}, fmt.Errorf("listen for the API: %w", err)
@@ -77,7 +86,7 @@ func startOutage(dir *durable.Dir, cfg controlhost.ControlConfig, sockets *resta
 		listeners = append(listeners, local)
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	o := &outage{log: cmp.Or(cfg.Logger, slog.Default()), stop: stop, ended: make(chan error, 1)}
+	o := &outage{backups: backups, log: cmp.Or(cfg.Logger, slog.Default()), stop: stop, ended: make(chan error, 1)}
 	o.observe(cause)
 	o.server = api.NewHTTPServer(o, o.log)
 	o.server.SetKeepAlivesEnabled(false) // the sites need the descriptors more
@@ -126,7 +135,7 @@ func (o *outage) awaitRepair(ctx context.Context, dir *durable.Dir, cfg controlh
 	cfg.MetricsListen, cfg.NodeListen = "", ""
 	cfg.Logger = slog.New(slog.DiscardHandler)
 	for wait.Sleep(ctx, retryInterval) {
-		var probe Server
+		probe := Server{backups: o.backups, log: o.log}
 		_, _, err := probe.startControl(ctx, dir, cfg, restart.Options{})
 		err = errors.Join(err, probe.stopControl(ctx))
 		switch {

@@ -212,7 +212,8 @@ func absolute(dir, name, value string) string {
 		return strings.Join(roots, ",")
 	}
 	isLog := name == "GUARDYN_ACCESS_LOG" && value != "" && value != "stdout"
-	if (isLog || namesInputFile(name, value)) && !filepath.IsAbs(value) {
+	isBackups := name == BackupSetting && value != "" && value != BackupsOff
+	if (isLog || isBackups || namesInputFile(name, value)) && !filepath.IsAbs(value) {
 		return filepath.Join(dir, value)
 	}
 	return value

@@ -21,6 +21,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/sys/durable"
 	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
@@ -71,6 +72,9 @@ type Config struct {
 	Edge    edgehost.EdgeConfig
 	// ControlURL, if set, replaces the built-in control plane with one that has a copy of its database.
 	ControlURL string
+	// BackupDir is the value of BackupSetting. KnownSettings lists the valid settings.
+	BackupDir     string
+	KnownSettings []string
 }
 
 // Server is a running standalone server.
@@ -78,6 +82,9 @@ type Server struct {
 	*edgehost.Edge
 	Control *controlhost.Control // nil with Config.ControlURL, and during an outage
 	outage  *outage              // nil unless the control plane could not start
+	upkeep  *upkeep              // nil without Control
+	backups *Backups
+	log     *slog.Logger
 	unlock  func() error
 }
 
@@ -88,7 +95,7 @@ func Start(ctx context.Context, cfg Config, o restart.Options) (_ *Server, err e
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{unlock: sync.OnceValue(dir.Close)}
+	s := &Server{unlock: sync.OnceValue(dir.Close), log: cmp.Or(cfg.Control.Logger, slog.Default())}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, s.closeControl(ctx))
@@ -98,6 +105,9 @@ func Start(ctx context.Context, cfg Config, o restart.Options) (_ *Server, err e
 	// Fail before the migration if possible, because the previous build cannot resume after it.
 	cfg.Edge.Restart = o
 	if err := edgehost.CheckEdge(cfg.Edge); err != nil {
+		return nil, err
+	}
+	if s.backups, err = OpenBackups(cfg.Dir, cfg.BackupDir, cfg.KnownSettings); err != nil {
 		return nil, err
 	}
 	var secrets datadir.Secrets
@@ -112,7 +122,7 @@ func Start(ctx context.Context, cfg Config, o restart.Options) (_ *Server, err e
 	if _, ok := storageFaultOf(controlErr); ok && !o.Replacing && secrets.Nodes[nodeName] != "" {
 		_ = s.stopControl(ctx) // fails for the same reason, if at all
 		s.Control = nil
-		s.outage, endpoint, err = startOutage(dir, cfg.Control, o.Sockets, controlErr)
+		s.outage, endpoint, err = startOutage(dir, s.backups, cfg.Control, o.Sockets, controlErr)
 	}
 	if err != nil {
 		return nil, err
@@ -136,6 +146,7 @@ func Start(ctx context.Context, cfg Config, o restart.Options) (_ *Server, err e
 	}
 	if s.Control != nil {
 		s.Control.ChallengesServed()
+		s.upkeep = startUpkeep((*controlplane.Plane)(s.Control.Service()), s.backups, s.log)
 	}
 	if s.outage != nil && !s.Coverage().Serving { // neither part is of any use
 		return nil, errors.Join(controlErr, s.Edge.Close(ctx))
@@ -173,6 +184,13 @@ func (s *Server) Outage() string {
 
 // startControl starts the built-in control plane, and registers the node if necessary.
 func (s *Server) startControl(ctx context.Context, dir *durable.Dir, cfg controlhost.ControlConfig, o restart.Options) (secrets datadir.Secrets, endpoint Endpoint, err error) {
+	// The node needs its token even if the migration fails.
+	if secrets, err = datadir.ReadSecrets(dir.Path()); err != nil {
+		return secrets, endpoint, err
+	}
+	if err := s.backups.migrate(ctx, dir, s.log); err != nil {
+		return secrets, endpoint, err
+	}
 	if secrets, err = datadir.Open(ctx, dir); err != nil {
 		return secrets, endpoint, err
 	}
@@ -188,7 +206,7 @@ func (s *Server) startControl(ctx context.Context, dir *durable.Dir, cfg control
 		endpoint.ListenerURL, endpoint.Public = s.Control.URL(), cfg.APIHost != ""
 	}
 	if _, err := s.Control.Service().Authenticate(ctx, secrets.OperatorToken); errors.Is(err, control.ErrUnauthenticated) {
-		cmp.Or(cfg.Logger, slog.Default()).Warn("the operator_token in secrets.json is no longer valid, so local commands fail; "+
+		s.log.Warn("the operator_token in secrets.json is no longer valid, so local commands fail; "+
 			"replace it with another operator's token, or run gdn user recover with GUARDYN_DATABASE_URL set to this database",
 			"database", cfg.DatabaseURL)
 	}
@@ -203,17 +221,24 @@ func (s *Server) startControl(ctx context.Context, dir *durable.Dir, cfg control
 // Wait implements restart.Server.
 func (s *Server) Wait() error {
 	ended := make(chan error, 2)
+	var downgrade <-chan struct{}
 	switch {
 	case s.outage != nil:
 		go func() { ended <- s.outage.wait() }()
 	case s.Control != nil:
+		downgrade = s.upkeep.downgrade
 		go func() { ended <- s.Control.Wait() }()
 	default:
 		return s.Edge.Wait()
 	}
 	go func() { ended <- s.Edge.Wait() }()
-	if err := <-ended; err != nil {
-		return err
+	select {
+	case <-downgrade: // the next start replaces the database
+		return restart.ErrStartAgain
+	case err := <-ended:
+		if err != nil {
+			return err
+		}
 	}
 	return <-ended
 }
@@ -234,6 +259,9 @@ func (s *Server) closeControl(ctx context.Context) error {
 }
 
 func (s *Server) stopControl(ctx context.Context) error {
+	if s.upkeep != nil {
+		s.upkeep.stop()
+	}
 	switch {
 	case s.outage != nil:
 		return s.outage.close()

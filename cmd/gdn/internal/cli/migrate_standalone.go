@@ -1,0 +1,117 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
+)
+
+// migratedDir returns the data directory that gdn migrate acts on, or "" for a database of its own.
+func (a *app) migratedDir(data string, undo bool) (dir string, _ error) {
+	hasURL := a.Getenv(envDatabaseURL) != ""
+	_, statErr := os.Stat(strings.TrimPrefix(controlhost.DefaultDatabaseURL, "sqlite:"))
+	switch {
+	case hasURL && data != "":
+		return "", errDataAndURL
+	case data != "":
+		return filepath.Abs(data)
+	case hasURL:
+	case statErr == nil && datadir.Exists("."): // the default database is a server's
+		return filepath.Abs(".")
+	case undo || statErr != nil:
+		t, _ := a.selectTarget() // a new database needs no valid context
+		dir = t.Data
+	}
+	if dir == "" && undo {
+		return "", hint(errors.New("only a standalone server keeps a copy from before its migration"), "pass its --data, or else restore your own backup")
+	}
+	return dir, nil
+}
+
+func (a *app) migrateStandalone(ctx context.Context, dir string, undo, yes bool) error {
+	backups, err := a.openBackups(dir)
+	if err == nil && undo {
+		err = a.undoMigration(ctx, backups, dir, yes)
+	} else if err == nil {
+		err = backups.Migrate(ctx, a.logger())
+	}
+	switch {
+	case errors.Is(err, fs.ErrPermission):
+		return hint(err, "run the command as the server's user; with the package, use sudo -u guardyn")
+	case errors.Is(err, standalone.ErrServerRunning):
+		return hint(err, "gdn restart %s hands it over to the installed gdn, which copies and migrates the database", dir)
+	case errors.Is(err, standalone.ErrNoEarlierCopy):
+		return hint(err, "if the upgrade did not change the schema, just install the earlier release; otherwise check %s", envBackupDir)
+	case err == nil && !undo:
+		a.notef("the database's schema is up to date in %s\n", dir)
+	}
+	return err
+}
+
+func (a *app) openBackups(dir string) (*standalone.Backups, error) {
+	if !datadir.Exists(dir) {
+		return nil, hint(fmt.Errorf("%s holds no standalone server", dir), "pass the --data of gdn standalone, or set %s", envDatabaseURL)
+	}
+	settings, err := standalone.ReadSettings(dir, serverEnviron())
+	if err != nil {
+		return nil, err
+	}
+	saved := settings.Values()
+	if saved[envControlURL] != "" {
+		return nil, hint(fmt.Errorf("the server in %s no longer uses its own database", dir), "set %s to that of its control plane", envDatabaseURL)
+	}
+	return standalone.OpenBackups(dir, a.setting("", envBackupDir, saved[envBackupDir]), serverEnviron())
+}
+
+// undoMigration lists what a return to the copy from before the last migration loses, and then returns to it.
+func (a *app) undoMigration(ctx context.Context, backups *standalone.Backups, dir string, yes bool) error {
+	d, err := backups.PrepareDowngrade(ctx)
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	losses, err := d.Losses(ctx)
+	if err != nil {
+		return fmt.Errorf("compare the database with %s: %w", d.Path, err)
+	}
+	added, err := d.NewSettings()
+	if err != nil {
+		return err
+	}
+	a.printf("copy   %s\ntaken  %s, with schema %d\nlacks  %s of the audit log\n", d.Path, moment(d.At), d.Schema, count(len(losses), "action"))
+	a.printLosses(losses)
+	if n := d.Unfinished(ctx); n > 0 {
+		a.notef("warning: the copy also lacks %s, which may include acknowledged dynamic updates; see gdn change list\n", count(n, "unfinished change"))
+	}
+	if len(added) > 0 {
+		a.notef("warning: %s has gained %s; the earlier release does not start with a setting that it does not know\n", standalone.SettingsFile, join(added))
+	}
+	if !yes && !a.prompter(ctx)("Return to this copy?") {
+		return hint(errors.New("nothing was changed"), "add --yes to return to this copy")
+	}
+	if err := d.Commit(ctx); err != nil {
+		return err
+	}
+	if final, err := d.Losses(ctx); err != nil {
+		a.notef("warning: could not look for actions since that list: %s\n", err.Error())
+	} else {
+		a.printLosses(final[min(len(losses), len(final)):])
+	}
+	a.printf("restored schema %d; the newer database is now %s\n", d.Schema, filepath.Join(dir, standalone.UndoneDatabase))
+	a.notef("Next, install the earlier release and restart the server. If gdn node list then shows AHEAD, gdn recover --adopt keeps what was published.\n")
+	return nil
+}
+
+func (a *app) printLosses(losses []standalone.Loss) {
+	for _, l := range losses {
+		a.printf("  %s  %s  %s %s\n", moment(l.At), l.Actor, l.Action, l.Target)
+	}
+}

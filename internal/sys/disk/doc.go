@@ -1,0 +1,2 @@
+// Package disk describes the file system that holds a path.
+package disk
