@@ -78,6 +78,7 @@ step("the host filter applies at once, and a marker opens its change", async () 
   await admin.sees("Change of example.com");
 });
 
+question("what am I approving", [/second@example.com/], ["What the undo publishes", "/admin", "Approve"]);
 question("what is protected", ["example.com", "Checks"], [/Passed\s*Front page/]);
 
 step("a button declares a check", async () => {
