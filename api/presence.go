@@ -48,3 +48,11 @@ func (h *Handler) explainRemoval(r *http.Request, token string, refusal error) e
 		Errors: []Problem{{Code: nodeproto.CodeRemoved, Message: "an operator has removed this node"}},
 	}
 }
+
+// noteUnknownNode passes on a poll that has failed authentication.
+func (h *Handler) noteUnknownNode(r *http.Request) {
+	token, hasToken := bearer(r.Header)
+	if q, err := parsePoll(r); hasToken && err == nil {
+		h.plane.Fleet().Unknown.Note(r.Context(), token, remoteHost(r.RemoteAddr), q)
+	}
+}

@@ -62,6 +62,11 @@ func (h *Handler) installation(c *call) (out client.Installation, err error) {
 	out.Problems = append(h.readiness(ctx), problemsOf(h.plane.Obstacles())...)
 	out.Warnings = c.controlPlaneWarnings()
 	out.Backups = (*client.InstallationBackups)(h.plane.Backups())
+	unknown, err := h.plane.Fleet().Unknown.Problems(ctx)
+	if err != nil {
+		return out, err
+	}
+	out.Problems = append(out.Problems, problemsOf(unknown)...)
 	out.Queue = h.installationQueue(ctx, c.principal)
 	if h.checkACME != nil {
 		ctx, cancel := context.WithTimeout(ctx, acmeCheckTimeout)

@@ -60,6 +60,9 @@ func (h *Handler) nodeRoutes() []*route {
 // servePoll handles pollPath. Polls are not written to the access log.
 func (h *Handler) servePoll(w http.ResponseWriter, r *http.Request) {
 	p, err := h.authenticate(r)
+	if errors.Is(err, control.ErrUnauthenticated) {
+		h.noteUnknownNode(r)
+	}
 	if err == nil && p.NodeID == "" {
 		err = control.ErrNoRoute
 	}

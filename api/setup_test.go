@@ -111,7 +111,7 @@ func TestRejectedSiteSavesNothing(t *testing.T) {
 		rejected("editor", newSite("c.example", origin, bad), 422, "origin 2")
 	}
 	for _, local := range []string{p.url, strings.Replace(p.url, "127.0.0.1", "LocalHost", 1)} {
-		rejected("editor", newSite("c.example", origin, local), 422, "--allow-origins 127.0.0.1")
+		rejected("editor", newSite("c.example", origin, local), 422, "have an operator add it to GUARDYN_ALLOWED_ORIGINS")
 	}
 	rejected("editor", newSite("c.example", slices.Repeat([]string{origin}, 65)...), 422, "64")
 	rejected("editor", client.NewSite{Host: "c.example", Origins: []string{origin}, Zone: "a.example"}, 422, "outside")

@@ -23,10 +23,12 @@ func (s archiveStore) State(ctx context.Context) (archive.State, error) {
 
 func (q querier) archiveState(ctx context.Context) (st archive.State, err error) {
 	err = q.row(ctx, `
-		SELECT p.id, p.lost_activation, coalesce(c.activation, ''), coalesce(a.epoch, 0), coalesce(a.generation, 0)
+		SELECT p.id, p.lost_activation, coalesce(c.activation, ''), coalesce(a.epoch, 0), coalesce(a.generation, 0),
+			coalesce((SELECT signed FROM edge.lost_version l WHERE l.dropped_in > coalesce(a.epoch, 0)
+				ORDER BY l.epoch DESC, l.generation DESC, l.seen_at LIMIT 1), '')
 		FROM edge.platform p LEFT JOIN edge.served_copy c ON c.one = p.one
 		LEFT JOIN (SELECT epoch, generation FROM edge.activation ORDER BY epoch DESC, generation DESC LIMIT 1) a ON true`).
-		Scan(&st.Platform, &st.Lost, &st.Copy, &st.Live.Epoch, &st.Live.Generation)
+		Scan(&st.Platform, &st.Lost, &st.Copy, &st.Live.Epoch, &st.Live.Generation, &st.Undecided)
 	return st, during("read the state of the served version", err)
 }
 
@@ -44,7 +46,7 @@ func (s archiveStore) PutCopy(ctx context.Context, at archive.Position, a seal.A
 		if err := q.lockPlatform(ctx); err != nil {
 			return err
 		}
-		if st, err := q.archiveState(ctx); err != nil || at.Before(st.Live) {
+		if st, err := q.archiveState(ctx); err != nil || (at.Before(st.Live) && a.Activation != st.Undecided) {
 			return err
 		}
 		if err := q.deleteCopy(ctx, at); err != nil {

@@ -25,6 +25,9 @@ func (db *DB) deleteOldRows(ctx context.Context, p *prunePlan, pruned []uint64) 
 	maps.Copy(listed, p.zones.listed)
 	for batch := range slices.Chunk(p.unlistable(pruned, listed), pruneBatch) {
 		err := db.writeAndYield(ctx, func(q querier) error {
+			if err := q.noteExpired(ctx, batch); err != nil {
+				return err
+			}
 			for _, table := range []string{"edge.activation", "edge.zone_version", "edge.snapshot"} {
 				if err := q.eachIn(bulk(ctx), nil, `DELETE FROM `+table+` WHERE version IN (?)`, versionArgs(batch)); err != nil {
 					return err

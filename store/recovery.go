@@ -23,21 +23,8 @@ func (db *DB) RecordAhead(ctx context.Context, n control.AheadNode, a control.Au
 		if cmp.Or(cmp.Compare(n.Epoch, epoch), cmp.Compare(n.Generation, generation)) <= 0 && (!n.Missing || n.Epoch < epoch) {
 			return nil
 		}
-		changed, err := q.exec(ctx, `
-			INSERT INTO edge.ahead (one, epoch, generation, version, node, signed, seen_at) VALUES (1, $1, $2, $3, $4, $5, $6)
-			ON CONFLICT (one) DO UPDATE SET epoch = excluded.epoch, generation = excluded.generation,
-				version = excluded.version, node = excluded.node, signed = excluded.signed, seen_at = excluded.seen_at
-			WHERE (ahead.epoch, ahead.generation) < (excluded.epoch, excluded.generation)`,
-			int64(n.Epoch), int64(n.Generation), int64(n.Version), n.Node, string(n.Activation), timeArg(n.SeenAt))
-		if err != nil || changed == 0 {
-			return err
-		}
-		recorded = true
-		q.touch()
-		if err := q.appendAudit(ctx, a); err != nil {
-			return err
-		}
-		return failpoint.Hit(failpoint.AheadRecorded)
+		recorded, err = q.putAhead(ctx, n, a)
+		return err
 	})
 	if err == nil && recorded {
 		err = failpoint.Hit(failpoint.AheadCommitted)
@@ -46,6 +33,24 @@ func (db *DB) RecordAhead(ctx context.Context, n control.AheadNode, a control.Au
 		return false, fmt.Errorf("record that node %q has a newer configuration than the database: %w", n.Node, err)
 	}
 	return recorded, nil
+}
+
+// putAhead stores a proof, which stops signing, unless a newer one is stored.
+func (q querier) putAhead(ctx context.Context, n control.AheadNode, a control.AuditEntry) (recorded bool, _ error) {
+	changed, err := q.exec(ctx, `
+		INSERT INTO edge.ahead (one, epoch, generation, version, node, signed, seen_at) VALUES (1, $1, $2, $3, $4, $5, $6)
+		ON CONFLICT (one) DO UPDATE SET epoch = excluded.epoch, generation = excluded.generation,
+			version = excluded.version, node = excluded.node, signed = excluded.signed, seen_at = excluded.seen_at
+		WHERE (ahead.epoch, ahead.generation) < (excluded.epoch, excluded.generation)`,
+		int64(n.Epoch), int64(n.Generation), int64(n.Version), n.Node, string(n.Activation), timeArg(n.SeenAt))
+	if err != nil || changed == 0 {
+		return false, err
+	}
+	q.touch()
+	if err := q.appendAudit(ctx, a); err != nil {
+		return false, err
+	}
+	return true, failpoint.Hit(failpoint.AheadRecorded)
 }
 
 // nobodyAhead returns ErrNodeAhead if a proof from RecordAhead is stored.

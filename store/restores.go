@@ -45,6 +45,15 @@ func (s restores) Identify(ctx context.Context, verified bool) error {
 		if err != nil {
 			return err
 		}
+		state, err := q.archiveState(ctx)
+		if err != nil {
+			return err
+		}
+		_, err = q.exec(ctx, `INSERT INTO edge.restore_point (noticed_at, epoch, generation) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING`,
+			timeArg(s.opened), int64(state.Live.Epoch), int64(state.Live.Generation))
+		if err != nil {
+			return err
+		}
 		_, err = q.exec(ctx, `INSERT INTO edge.unreported_node (node) SELECT id FROM edge.node WHERE last_seen IS NOT NULL ON CONFLICT DO NOTHING`)
 		return err
 	})
@@ -52,6 +61,9 @@ func (s restores) Identify(ctx context.Context, verified bool) error {
 
 func (s restores) Progress(ctx context.Context) (live.RestoreProgress, error) {
 	p := live.RestoreProgress{Unreported: map[string]bool{}}
+	if err := s.db.single().row(ctx, `SELECT max(noticed_at) FROM edge.restore_point`).Scan(timeColumn{&p.RestoredAt}); err != nil {
+		return p, err
+	}
 	err := s.db.single().each(ctx, func(rows *sql.Rows) error {
 		var id string
 		err := rows.Scan(&id, &p.Held, timeColumn{&p.FirstReport})

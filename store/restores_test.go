@@ -8,7 +8,10 @@ import (
 
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/store"
 )
 
@@ -44,6 +47,45 @@ func TestEachRestoreAwaitsTheNodes(t *testing.T) {
 				wantHeld(true)
 				check(controlplane.PrivateOf(db.Tables()).Restores.MarkReported(ctx, []string{node.ID}, now))
 				wantHeld(false)
+			}
+		})
+	}
+}
+
+func TestRecoveryRecords(t *testing.T) {
+	for _, d := range databases {
+		t.Run(d.name, func(t *testing.T) {
+			ctx, db, now := t.Context(), open(t, d.url(t)), time.Now()
+			tables, since := controlplane.PrivateOf(db.Tables()), now.Add(-time.Minute)
+			for _, n := range []fleet.UnknownNode{
+				{TokenHash: [32]byte{1}, Address: "gone", SeenAt: now.Add(-time.Hour)},
+				{TokenHash: [32]byte{2}, Rejoined: true, SeenAt: now},
+				{TokenHash: [32]byte{2}, Address: "last poll of the old process", SeenAt: now},
+				{TokenHash: [32]byte{3}, Address: "unknown", SeenAt: now},
+			} {
+				if err := tables.Unknown.Put(ctx, n, since); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if all, err := tables.Unknown.List(ctx, since, 10); err != nil || len(all) != 1 || all[0].Address != "unknown" {
+				t.Errorf("the unknown nodes are %+v, %v", all, err)
+			}
+
+			lost := control.AheadNode{Node: "edge", Epoch: 1, Generation: 5, Version: 5, Activation: "signed", SeenAt: now}
+			entry := control.AuditEntry{ID: model.NewID(), At: now, Actor: "test", Action: "test", Outcome: "ok"}
+			for range 2 {
+				if err := tables.Lost.Record(ctx, lost, "hash", entry); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if epoch, err := tables.Lost.DroppedIn(ctx, live.Position{Epoch: 1, Generation: 5}, "hash"); epoch != 2 || err != nil {
+				t.Errorf("the lost version is dropped in epoch %d, %v", epoch, err)
+			}
+			if state, err := db.Tables().Archive.State(ctx); state.Undecided != lost.Activation || err != nil {
+				t.Errorf("the state is %+v, %v", state, err)
+			}
+			if expired, err := tables.Lost.Expired(ctx, seal.Activation{Epoch: 1, Generation: 5, IssuedAt: now}); expired || err != nil {
+				t.Errorf("expired: %t, %v", expired, err)
 			}
 		})
 	}

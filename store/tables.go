@@ -25,6 +25,8 @@ func (db *DB) Tables() controlplane.Tables {
 		Members:    memberships{db},
 		Rollouts:   rolloutFlags{db},
 		Restores:   restores{db: db, opened: time.Now()},
+		Lost:       lostVersions{db},
+		Unknown:    unknownNodes{db},
 		Disk:       disk{db},
 		Edits:      editLog{db},
 		Refused:    refusedEdits{db},

@@ -40,7 +40,7 @@ func (c *Client) ZoneEndpoints(ctx context.Context, zone string) (*ZoneEndpoints
 type Installation struct {
 	Time         time.Time            `json:"time" doc:"The control plane's clock when it responded."`
 	DatabaseTime time.Time            `json:"database_time" doc:"The database's clock at the same moment."`
-	Problems     []Problem            `json:"problems" doc:"The readiness checks that fail."`
+	Problems     []Problem            `json:"problems" doc:"The readiness checks that fail, and the nodes that a restored database lacks."`
 	Warnings     []Problem            `json:"warnings,omitempty" doc:"The problems of the control plane itself, such as a failing webhook."`
 	Nodes        []InstallationNode   `json:"nodes" doc:"The connected nodes, by name."`
 	ACME         *ACMEAccount         `json:"acme,omitzero" doc:"The result of looking up the ACME account. Absent if ACME is disabled."`
@@ -71,6 +71,7 @@ type InstallationNode struct {
 	Name           string   `json:"name" doc:"The node's name."`
 	ClockOffset    *float64 `json:"clock_offset,omitzero" doc:"How many seconds the node's clock is ahead of the database's. Absent if the node does not report it."`
 	LacksAddresses bool     `json:"lacks_addresses,omitzero" doc:"Whether the node answers DNS queries without addresses for proxied names."`
+	NotAllowed     string   `json:"not_allowed,omitempty" doc:"The comma-separated origin ranges of the control plane, and directories of other nodes, that this node does not allow."`
 }
 
 // ACMEAccount is the result of looking up the control plane's account at the CA.

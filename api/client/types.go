@@ -252,6 +252,8 @@ type RecoverRequest struct {
 	BumpEpoch bool   `json:"bump_epoch"`
 	Message   string `json:"message,omitempty"`
 	Adopt     bool   `json:"adopt,omitzero" doc:"Raise the epoch if necessary, publish the lost version that nodes serve, and load it into the saved zones."`
+
+	AcceptDisruption bool `json:"accept_disruption,omitzero" doc:"Adopt the lost version even if that replaces a version that was published after it."`
 }
 
 // RecoverResult is the outcome of a recovery.

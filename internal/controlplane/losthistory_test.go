@@ -2,9 +2,13 @@ package controlplane_test
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/store"
 )
 
@@ -49,4 +53,35 @@ func TestServiceDetectsLostHistory(t *testing.T) {
 			wantError(t, "readiness after the recovery", w.svc.Ready(ctx), nil)
 		})
 	}
+}
+
+// Retention has deleted the restored database's own version of that generation, and its neighbours.
+func TestLostVersionIsNotTakenForAnExpiredOne(t *testing.T) {
+	simulated(t, func(t *testing.T, w *world) {
+		ctx, backup := t.Context(), filepath.Join(t.TempDir(), "backup")
+		w.published(t)
+		node := w.node(t, "edge")
+		succeeds(t, store.Backup(ctx, w.url, backup))
+		w.editTimes(t, "example.com", 1)
+		lost := got(w.svc.Poll(ctx, node, nodeproto.Poll{}))(t).Artefact
+
+		w.clock.advance(time.Hour)
+		wait.Sleep(ctx, time.Until(w.clock.now())) // the store dates the restore
+		w.url = "sqlite:" + filepath.Join(t.TempDir(), "restored.db")
+		succeeds(t, store.Restore(ctx, w.url, backup))
+		w.store = w.open(t)
+		w.svc = w.service(t, w.store, nil)
+		w.editTimes(t, "example.com", 14)
+		w.expireAfter(t, 31*day)
+		wantError(t, "version 2", errorOf(w.store.SnapshotByVersion(ctx, 2)), control.ErrNotFound)
+
+		ack := nodeproto.Ack{Version: 2, Generation: 2, Epoch: 1, ContentHash: lost.ContentHash, Boot: strings.Repeat("a", 32)}
+		problems(t, "a claim without proof", w.svc.Ack(ctx, node, ack))
+		w.editTimes(t, "example.com", 1)
+		ack.Activation = lost.Activation
+		wantError(t, "the proof", w.svc.Ack(ctx, node, ack), control.ErrNodeAhead)
+		poll := nodeproto.Poll{Have: 2, Generation: 2, Epoch: 1, ContentHash: lost.ContentHash}
+		wantError(t, "a poll", errorOf(w.svc.Poll(ctx, node, poll)), control.ErrNodeAhead)
+		wantError(t, "an apply", errorOf(w.svc.Apply(ctx, w.operator, control.ApplyRequest{Reseal: true})), control.ErrNodeAhead)
+	})
 }

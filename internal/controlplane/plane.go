@@ -207,6 +207,10 @@ type Config struct {
 	Internet delegation.Internet
 	// NodeListener may be nil. Nodes then cannot join with a token.
 	NodeListener joining.Listener
+	// BuiltInNode names the node that runs in the same process, if any. NodeSettings holds those of its
+	// variables that joined nodes should share.
+	BuiltInNode  string
+	NodeSettings map[string]string
 	// RequireSSO lets only operators sign in to the console without the identity provider.
 	RequireSSO bool
 
@@ -291,12 +295,14 @@ func New(cfg Config) (*Plane, error) {
 	p.live = live.New(live.Config{
 		Store: cfg.Stores.Live, Cohort: cfg.Cohort, Archive: p.archive, Keys: keys, Clock: clock, Log: log,
 		MaxLongPolls: cmp.Or(cfg.MaxLongPolls, DefaultMaxLongPolls), OnJoin: reports.RequestRecheck, Restores: cfg.Tables.private.Restores,
+		Lost: cfg.Tables.private.Lost, BuiltInNode: cfg.BuiltInNode,
 	}, p.access)
 	nameServers := edit.NewNameServers(cfg.Tables.NameServers, cfg.NameServers, p.access.Audit)
 	p.edit = edit.New(cfg.Stores.Edit, cfg.Tables.Index, cfg.Tables.private.Folds, nameServers, clock, p.access)
 	p.fleet = fleet.New(fleet.Config{
 		Store: cfg.Stores.Fleet, Index: cfg.Tables.Index, Certificates: cfg.Tables.Certificates, Cohort: cfg.Cohort, Reports: reports,
 		TrafficHistory: cfg.Tables.TrafficHistory, CountHistory: cfg.Tables.private.Counts, Members: PrivateOf(cfg.Tables).Members,
+		Unknown:  cfg.Tables.private.Unknown,
 		Problems: cfg.Tables.Problems, Grants: cfg.Tables.OriginGrants, DirectoryGrants: cfg.Tables.DirectoryGrants,
 		Events: cfg.Tables.Events, Requests: cfg.Tables.Requests, Clock: clock, Log: log, Counters: &p.count,
 		AllowedOrigins: cfg.AllowedOrigins, SecretRecipient: cfg.SecretRecipient, ACMEDirectory: cfg.ACMEDirectory,
@@ -304,6 +310,7 @@ func New(cfg Config) (*Plane, error) {
 	if tokens := cfg.Tables.private.JoinTokens; tokens != nil {
 		p.joining = joining.New(joining.Config{
 			Store: tokens, Listener: cfg.NodeListener, Signer: cfg.SigningKey.Public(),
+			Settings: cfg.NodeSettings, Auth: p.access.Auth, Unknown: p.fleet.Unknown,
 			Nodes: p.fleet.Nodes, State: p.live.State, Audit: p.access.Audit, Clock: clock, Log: log,
 		})
 	}

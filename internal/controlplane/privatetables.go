@@ -26,6 +26,8 @@ import (
 // or PrivateOf, so these interfaces can change. Each is nil with a custom store.
 type PrivateTables struct {
 	Restores   live.RestoreStore
+	Lost       live.LostStore
+	Unknown    fleet.UnknownStore
 	Disk       Disk
 	Migrations Migrations
 	JoinTokens joining.Store

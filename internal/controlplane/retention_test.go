@@ -124,9 +124,18 @@ func TestNodeMayReturnWithADeletedVersion(t *testing.T) {
 		wantError(t, "version 1", errorOf(w.store.SnapshotByVersion(t.Context(), 1)), control.ErrNotFound)
 
 		ack := nodeproto.Ack{Version: 1, Generation: 1, Epoch: 1, ContentHash: served.ContentHash, Boot: strings.Repeat("a", 32)}
-		problems(t, "an acknowledgement without proof", w.svc.Ack(t.Context(), node, ack))
+		problems(t, "an acknowledgement without proof", w.service(t, w.store, nil).Ack(t.Context(), node, ack))
 		ack.Activation = served.Activation
 		succeeds(t, w.svc.Ack(t.Context(), node, ack))
+
+		// To a process that has never seen the version either, it is no evidence of lost history.
+		fresh := w.service(t, w.store, nil)
+		succeeds(t, fresh.Ack(t.Context(), node, ack))
+		poll := nodeproto.Poll{Have: 1, Generation: 1, Epoch: 1, ContentHash: served.ContentHash}
+		if got(fresh.Poll(t.Context(), node, poll))(t).Artefact == nil {
+			t.Error("the node is not offered the live version")
+		}
+		w.editTimes(t, "example.com", 1)
 	})
 }
 

@@ -231,6 +231,8 @@ var inOrder = []struct {
 	{"Admin connections", limit{"cmd/gdn/internal/host/edgehost maxAdminConns", "n", "cmd/gdn/internal/host/edgehost TestAdminIsBounded"}},
 	{"Admin response timeout, including profiles", limit{"cmd/gdn/internal/host/edgehost adminWriteTimeout", "t", "cmd/gdn/internal/host/edgehost TestAdminIsBounded"}},
 	// The agent.
+	{"Allow-lists that a node reports", limit{"internal/protocol/nodeproto maxAllowListBytes", "b", "internal/controlplane/fleet TestLongAllowListsAreNotCompared"}},
+	{"Unknown nodes reported after a restore", limit{"internal/controlplane/fleet maxUnknown", "n", "internal/controlplane/fleet TestWritesForUnknownNodesAreLimited"}},
 	{"Compressed snapshot size", limit{"seal MaxPayload", "b", "api TestNodeClientTransfer"}},
 	{"Uncompressed snapshot size", limit{"seal MaxDocument", "b", "seal TestUnpackIsBounded"}},
 	{"Snapshot nesting depth", limit{"snapshot maxNesting", "n", "snapshot TestVectors"}},

@@ -46,7 +46,7 @@ func (p *procedure) try(block int, env []string, placeholders ...string) (string
 	delete(p.unrun, block)
 	script := strings.NewReplacer(placeholders...).Replace(p.blocks[block])
 	cmd := testproc.Command("sh", env, "-exc", script)
-	cmd.Env = append(cmd.Env, "PATH="+filepath.Dir(gdn)+":"+os.Getenv("PATH"), "HOME="+p.dir, "XDG_CONFIG_HOME=")
+	cmd.Env = append(cmd.Env, "PATH="+p.dir+":"+filepath.Dir(gdn)+":"+os.Getenv("PATH"), "HOME="+p.dir, "XDG_CONFIG_HOME=")
 	cmd.Dir = p.dir
 	out, err := cmd.CombinedOutput()
 	return string(out), err
@@ -106,6 +106,9 @@ func TestIntegrationIncidentProcedures(t *testing.T) {
 		}
 		delete(page, step.heading)
 	}
+	// TestIntegrationFirstServerIsGone runs these.
+	delete(page, "The first server is gone")
+	delete(page, "Without a backup")
 	if len(page) > 0 {
 		t.Errorf("these procedures were not run: %q", slices.Sorted(maps.Keys(page)))
 	}

@@ -125,6 +125,14 @@ func (v *Surveyor) surveyNodes(ctx context.Context, s *Survey, row *model.Snapsh
 	if err != nil {
 		return err
 	}
+	unknown, err := v.Fleet.Unknown.Problems(ctx)
+	if err != nil {
+		return err
+	}
+	for _, p := range unknown {
+		found := newProblem(problem.NodeUnknown, remedy.Target{}, model.DetailOf(p).Cause, time.Time{})
+		s.found[keyOf("database", problem.NodeUnknown)] = Sighting{Problem: found}
+	}
 	behindSince := v.behindSince(ctx, row)
 	for i := range census.Nodes {
 		n := &census.Nodes[i]

@@ -51,6 +51,18 @@ func (s *Builder) FindServed(ctx context.Context, r *Saved) error {
 			r.Lost = c
 		}
 	}
+	undecided, err := archive.Undecided(ctx, s.archive)
+	if err != nil {
+		return err
+	}
+	// The database has overtaken this version, and nodes have nothing newer.
+	if r.Lost == nil && undecided.Version != 0 && archive.PositionOf(undecided).Before(at) && undecided.ContentHash != hash {
+		if c != nil && c.Activation.ContentHash == undecided.ContentHash {
+			r.Lost = c
+		} else {
+			r.Unknown = notSentBack(undecided.Version)
+		}
+	}
 	missing, err := s.archive.Lost(ctx, model.Given(r.Platform.Ahead, model.AheadNode{}).Activation)
 	if err != nil {
 		return err
@@ -61,8 +73,7 @@ func (s *Builder) FindServed(ctx context.Context, r *Saved) error {
 	}
 	note := func(p archive.Position, version uint64, contentHash string) {
 		if version != 0 && !p.Before(at) && contentHash != hash {
-			r.Unknown = fmt.Sprintf("nodes serve version %d, which the database has lost and no node has sent back; "+
-				"nodes send it within a minute unless they run an older gdn", version)
+			r.Unknown = notSentBack(version)
 		}
 	}
 	note(archive.PositionOf(missing), missing.Version, missing.ContentHash)
@@ -77,6 +88,11 @@ func (s *Builder) FindServed(ctx context.Context, r *Saved) error {
 		r.Unknown = "no node has connected since this control plane started; nodes retry within a minute"
 	}
 	return nil
+}
+
+func notSentBack(version uint64) string {
+	return fmt.Sprintf("nodes serve version %d, which the database has lost and no node has sent back; "+
+		"nodes send it within a minute unless they run an older gdn", version)
 }
 
 // MarkUnseenChanges marks as disruptive what the zones' own lines cannot show: that a publication

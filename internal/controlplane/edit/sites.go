@@ -18,6 +18,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/consent"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/sys/originguard"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -94,9 +95,11 @@ func (s *Sites) Add(ctx context.Context, p model.Principal, req SiteRequest) (Si
 	for _, err := range invalid {
 		problems = append(problems, model.Problem{Object: "origins", Code: "malformed", Message: err.Error()})
 	}
+	var urls []string
 	for _, o := range origins {
-		problems = append(problems, s.checkOrigin(site.URL(o))...)
+		urls = append(urls, site.URL(o))
 	}
+	problems = append(problems, s.checkOrigins(p, urls)...)
 	if problems != nil {
 		return SiteOutcome{}, &model.ProblemsError{Problems: problems}
 	}
@@ -204,11 +207,31 @@ func parseSiteHost(name, requestedZone string) (host zone.Name, problems []model
 	return host, problems
 }
 
-// checkOrigin rejects an origin whose known addresses are all refused. Nodes check other host names
+// checkOrigins rejects the origins whose known addresses are all refused. Nodes check other host names
 // when they resolve them.
-func (s *Sites) checkOrigin(text string) []model.Problem {
-	url, addrs := site.Addresses(text)
-	var first *originguard.RefusedError
+func (s *Sites) checkOrigins(p model.Principal, origins []string) (problems []model.Problem) {
+	var missing []netip.Addr
+	for _, text := range origins {
+		url, addrs := site.Addresses(text)
+		if refused := s.refusalOf(addrs); refused != nil {
+			missing = append(missing, refused.Addr)
+			problems = append(problems, model.Problem{Object: "origins", Code: "origin_refused", Message: fmt.Sprintf("the address of %s is %s", url, refused.Reason)})
+		}
+	}
+	// The flag replaces the list, so the advice has all of it. Only operators may see that.
+	fix := "use a public address, or have an operator add it to GUARDYN_ALLOWED_ORIGINS (--allow-origins)"
+	if p.Operator {
+		fix = fmt.Sprintf("to allow it on a standalone server, run gdn restart --allow-origins %s "+
+			"(elsewhere, set GUARDYN_ALLOWED_ORIGINS to that on the control plane and every node)", nodeproto.FormatRanges(s.AllowedOrigins, missing...))
+	}
+	for i := range problems {
+		problems[i] = model.WithFix(problems[i], fix)
+	}
+	return problems
+}
+
+// refusalOf returns why the first address is refused, or nil if any is allowed.
+func (s *Sites) refusalOf(addrs []netip.Addr) (first *originguard.RefusedError) {
 	for _, addr := range addrs {
 		refused, ok := errors.AsType[*originguard.RefusedError](originguard.Check(addr, s.AllowedOrigins))
 		if !ok {
@@ -216,12 +239,7 @@ func (s *Sites) checkOrigin(text string) []model.Problem {
 		}
 		first = cmp.Or(first, refused)
 	}
-	if first == nil {
-		return nil
-	}
-	refused := model.Problem{Object: "origins", Code: "origin_refused", Message: fmt.Sprintf("the address of %s is %s", url, first.Reason)}
-	return []model.Problem{model.WithFix(refused, fmt.Sprintf("to allow it, start gdn standalone with --allow-origins %s, or add it to "+
-		"GUARDYN_ALLOWED_ORIGINS on the control plane and every node", first.Addr))}
+	return first
 }
 
 // write runs an edit that creates or changes a site, checks the result and saves it.
@@ -352,13 +370,14 @@ func (e *SiteOverwriteError) Unwrap() error { return model.ErrExists }
 
 // checkAdditions checks the origins and redirecting names that a site gains.
 func (s *Sites) checkAdditions(ctx context.Context, p model.Principal, apex zone.Name, before, after site.Config) error {
-	var problems []model.Problem
+	var added []string
 	known := site.URLs(before)
 	for _, url := range site.URLs(after) {
 		if !slices.Contains(known, url) {
-			problems, known = append(problems, s.checkOrigin(url)...), append(known, url)
+			added, known = append(added, url), append(known, url)
 		}
 	}
+	problems := s.checkOrigins(p, added)
 	if problems != nil {
 		return &model.ProblemsError{Problems: problems}
 	}

@@ -47,7 +47,7 @@ func (s *Delivery) Ack(ctx context.Context, p model.Principal, a nodeproto.Ack) 
 	if err := s.wasIssued(ctx, &p, a); err != nil {
 		return err
 	}
-	s.state.Restore.Heard(p.NodeID)
+	s.state.Restore.Heard(p)
 	switch {
 	case a.Error == nil:
 	case a.Error.Code == nodeproto.CodeHostFailed:
@@ -188,19 +188,27 @@ func (s *Delivery) wasIssued(ctx context.Context, p *model.Principal, a nodeprot
 		if was, err = s.state.IssuedAs(ctx, a.Epoch, a.Generation); err != nil {
 			return err
 		}
-		if was.Version == 0 {
-			was = s.state.ExpiredAs(a.Activation, a.Epoch, a.Generation)
+	}
+	claimed := live.Content{Version: a.Version, Hash: a.ContentHash}
+	if was == claimed {
+		return nil
+	}
+	equivocates := false
+	if tried() || a.Epoch == l.Epoch && a.Generation == l.Generation {
+		if equivocates, err = s.recordEquivocation(ctx, p, a); err != nil {
+			return err
 		}
 	}
+	if err := s.examine(ctx, p, l, a); equivocates || err != nil {
+		return err
+	}
+	if was.Version == 0 {
+		was = s.state.ExpiredAs(a.Activation, a.Epoch, a.Generation)
+	}
 	switch {
-	case was == live.Content{Version: a.Version, Hash: a.ContentHash}:
+	case was == claimed:
 		return nil
 	case was.Version != 0:
-		if tried() || a.Epoch == l.Epoch && a.Generation == l.Generation {
-			if proven, err := s.recordEquivocation(ctx, p, a); proven || err != nil {
-				return err
-			}
-		}
 		return model.Malformed("", "content_hash", "ack_mismatch",
 			"acknowledgement does not match generation %d, which is version %d with content hash %s", a.Generation, was.Version, was.Hash)
 	case a.Epoch == l.EpochNow:
@@ -282,6 +290,9 @@ func (s *Delivery) believe(ctx context.Context, p *model.Principal, l *live.View
 	a.Detail = model.AuditDetail(map[string]any{"version": act.Version, "epoch": l.EpochNow, "generation": l.Generation, "platform": act.Platform})
 	recorded, err := s.store.RecordAhead(ctx, n, a)
 	if err != nil {
+		return err
+	}
+	if _, err := s.state.Examine(ctx, *p, l, signed); err != nil {
 		return err
 	}
 	s.reports.setBelieved(p, signed)

@@ -73,22 +73,24 @@ func (c *Census) markReleases(version uint64, activatedAt time.Time) {
 	}
 }
 
-// majorityTarget returns the newest activation, up to the live one, that more than half of the nodes
-// in contact have reached.
-func (c *Census) majorityTarget(current target) target {
+// reached returns the newest activations, up to the live one, that more than half and at least half of
+// the nodes in contact have reached.
+func (c *Census) reached(current target) (byMajority, byHalf target) {
 	var served []target
 	for _, n := range c.inContact() {
 		served = append(served, n.served())
 	}
 	if served == nil {
-		return target{}
+		return target{}, target{}
 	}
 	slices.SortFunc(served, target.compare)
-	median := served[(len(served)-1)/2]
-	if median.compare(current) >= 0 { // a trial is newer, but not confirmed
-		return current
+	confirmed := func(t target) target {
+		if t.compare(current) >= 0 { // a trial is newer
+			return current
+		}
+		return t
 	}
-	return median
+	return confirmed(served[(len(served)-1)/2]), confirmed(served[len(served)/2])
 }
 
 // trends holds what this process has learnt from successive censuses, by node ID. Censuses do not
@@ -129,15 +131,22 @@ func (t *trends) noteRestarts(c *Census) {
 // noteLag fences the nodes that have been behind the majority for maxLag. That includes nodes without
 // contact, which learn of it when they return.
 func (t *trends) noteLag(c *Census, current target, activatedAt time.Time) {
-	majority := c.majorityTarget(current)
+	byMajority, byHalf := c.reached(current)
+	// Half of the nodes can confirm a change. If the others cannot store it, the change is not to blame.
+	due := func(n *Standing) target {
+		if n.DiskFailed() {
+			return byHalf
+		}
+		return byMajority
+	}
 	lags := map[string]lag{}
-	for _, n := range c.filter(func(n *Standing) bool { return n.lacks(majority) && n.lacks(current) }) {
+	for _, n := range c.filter(func(n *Standing) bool { return n.lacks(due(n)) && n.lacks(current) }) {
 		if n.held() {
 			continue // its administrator has chosen that content
 		}
 		l, known := t.lags[n.ID]
 		if !known || !n.lacks(l.target) {
-			l = lag{majority, c.now}
+			l = lag{due(n), c.now}
 			// A new node has lacked the version only since it started.
 			if n.Version() != 0 && activatedAt.Before(c.now) {
 				l.since = activatedAt

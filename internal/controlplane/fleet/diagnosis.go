@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -16,6 +17,7 @@ const maxListeners = 32
 
 // Diagnosis reports the facts about the fleet that gdn doctor checks.
 type Diagnosis struct {
+	nodes         *Nodes
 	problems      *Problems
 	clock         *model.Clock
 	acmeDirectory string
@@ -121,6 +123,7 @@ type NodeDiagnosis struct {
 	Name           string
 	ClockOffset    *float64
 	LacksAddresses bool
+	NotAllowed     string
 }
 
 // Nodes describes the connected nodes (operator).
@@ -129,8 +132,10 @@ func (d *Diagnosis) Nodes(ctx context.Context, p model.Principal) (all []NodeDia
 		return nil, err
 	}
 	nodes, err := d.problems.Nodes(ctx, p.Workspace)
+	allowed := d.nodes.fleetAllowLists(nodes)
 	for _, n := range nodes {
 		node := NodeDiagnosis{Name: n.Node.Name, LacksAddresses: LacksAddresses(&n.Node)}
+		node.NotAllowed = strings.Join(notAllowed(allowed, AllowListsOf(&n.Node)), ",")
 		if offset, known := n.ClockOffset(); known {
 			node.ClockOffset = new(offset.Seconds())
 		}

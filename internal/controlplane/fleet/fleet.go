@@ -5,6 +5,7 @@ package fleet
 import (
 	"log/slog"
 	"net/netip"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
@@ -30,6 +31,7 @@ type Config struct {
 	DirectoryGrants DirectoryGrantStore // needed with Grants
 	Cohort          model.Cohort        // may be nil
 	Members         MemberStore         // may be nil
+	Unknown         UnknownStore        // may be nil
 	Reports         *Reports
 	Clock           *model.Clock
 	Log             *slog.Logger
@@ -44,6 +46,7 @@ type Services struct {
 	Reports      *Reports
 	Presence     *Presence
 	Nodes        *Nodes
+	Unknown      *UnknownNodes
 	Diagnosis    *Diagnosis
 	Delivery     *Delivery
 	PurgeLog     *PurgeLog
@@ -67,6 +70,7 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones) Servic
 		keys: l.Keys, state: l.State, reports: c.Reports, presence: s.Presence,
 		allowedOrigins: c.AllowedOrigins, secretRecipient: c.SecretRecipient, removalLookup: make(chan struct{}, 1),
 	}
+	s.Unknown = &UnknownNodes{store: c.Unknown, nodes: s.Nodes, written: map[string]time.Time{}}
 	s.PurgeLog = &PurgeLog{store: c.Store, clock: c.Clock, count: c.Counters, keys: l.Keys, state: l.State}
 	s.Delivery = &Delivery{
 		store: c.Store, cohort: c.Cohort, clock: c.Clock, log: c.Log, count: c.Counters, audit: a.Audit,
@@ -100,6 +104,6 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones) Servic
 	if c.Events != nil && c.CountHistory != nil {
 		s.Events = newEvents(c, a.Resolver, zones)
 	}
-	s.Diagnosis = &Diagnosis{problems: s.Problems, clock: c.Clock, acmeDirectory: c.ACMEDirectory}
+	s.Diagnosis = &Diagnosis{nodes: s.Nodes, problems: s.Problems, clock: c.Clock, acmeDirectory: c.ACMEDirectory}
 	return s
 }

@@ -146,7 +146,8 @@ func (s *Nodes) ListNodes(ctx context.Context, p model.Principal) ([]NodeStatus,
 func (s *Nodes) markAhead(st *NodeStatus, platform model.Platform) {
 	ahead, version := s.reports.shows(st.ID)
 	lost := platform.Ahead
-	// A node that proved an equivocation is ahead without having a higher generation.
+	proved := lost != nil && ahead != nil && ahead.Proven
+	// A node that proved an equivocation, or that the database has overtaken, is ahead without having a higher generation.
 	witness := lost != nil && lost.Node == st.Name
 	servesLost := lost != nil && s.reports.polled(st.ID) == live.Position{Epoch: lost.Epoch, Generation: lost.Generation}
 	if witness || servesLost {
@@ -155,7 +156,7 @@ func (s *Nodes) markAhead(st *NodeStatus, platform model.Platform) {
 	if ahead == nil {
 		return
 	}
-	if !witness && !live.Newer(ahead.Epoch, ahead.Generation, platform.Epoch, platform.Generation) {
+	if !witness && !proved && !live.Newer(ahead.Epoch, ahead.Generation, platform.Epoch, platform.Generation) {
 		return // resolved by raising the epoch
 	}
 	st.Ahead = ahead

@@ -42,7 +42,7 @@ type Delivery struct {
 //
 // If q.Epoch and q.Generation are both 0, Poll compares versions for equality. Otherwise it orders
 // by (epoch, generation) and returns ErrNodeAhead if the node is ahead. If q.ContentHash is set,
-// the node is current only if that matches too.
+// the node is current only if that matches too, and also counts as ahead if the history lacks its version.
 //
 // Poll waits up to q.Wait for a newer activation or, if q.Purged is set, a new purge. It reports no
 // change if ctx is done or Plane.Run returns first. If Config.MaxLongPolls polls are already
@@ -82,13 +82,22 @@ func (s *Delivery) Poll(ctx context.Context, p model.Principal, q nodeproto.Poll
 			s.foundAhead(&p, l, q.Epoch, q.Generation, q.Have)
 		}
 	}
+	if place == nodeBehind {
+		replaceable, err := s.mayReplace(ctx, &p, l, &q)
+		if err != nil {
+			return PollAnswer{}, err
+		}
+		if !replaceable {
+			place = nodeAhead
+		}
+	}
 	if place == nodeAhead {
 		s.count.Ahead.Add(1)
 		return PollAnswer{Answer: nodeproto.Answer{Version: l.Version}, Generation: l.Generation},
 			fmt.Errorf("node %s reports epoch %d, generation %d, version %d: %w", p.NodeName, q.Epoch, q.Generation, q.Have, model.ErrNodeAhead)
 	}
 	if place == nodeCurrent { // other nodes acknowledge what they are offered
-		s.state.Restore.Heard(p.NodeID)
+		s.state.Restore.Heard(p)
 	}
 	if s.state.HistoryLost(l.EpochNow) && place == nodeCurrent {
 		s.count.Ahead.Add(1) // the node agrees with this process, but is ahead of the database

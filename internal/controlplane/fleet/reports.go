@@ -48,6 +48,7 @@ type heard struct {
 	aheadVersion uint64
 	aheadHold    *nodeproto.AckError // describes the hold of a node that is ahead, if it has one
 	polled       live.Position       // the activation named in the last poll
+	cleared      live.Position       // an activation that the history lacks, but that proves no loss
 	recheck      chan struct{}       // holds a pending request for nodeproto.Answer.Recheck
 	boots        []string            // processes that acknowledged since bootsSince
 	bootsSince   time.Time

@@ -10,9 +10,46 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodejoin"
 )
 
-// Join registers a member of the cohort for the holder of a token, whose address is from. If the token
-// or the node is unacceptable, the error is a *nodejoin.Refusal.
+// Join returns the fleet's settings to a node at the address from. It first registers the node, unless
+// that has a valid token of its own. If the request is unacceptable, the error is a *nodejoin.Refusal.
 func (s *Service) Join(ctx context.Context, from string, r nodejoin.Request) (nodejoin.Response, error) {
+	if r.NodeToken == "" {
+		return s.register(ctx, from, r)
+	}
+	caller, err := s.cfg.Auth.Authenticate(ctx, r.NodeToken)
+	switch {
+	case err != nil && !errors.Is(err, model.ErrUnauthenticated):
+		return nodejoin.Response{}, err
+	case err == nil && caller.NodeID != "":
+		out, err := s.describeFleet(ctx)
+		out.Registered = caller.NodeName
+		return out, err
+	case r.Secret == "":
+		return nodejoin.Response{}, &nodejoin.Refusal{
+			Code:   nodejoin.CodeNodeUnknown,
+			Detail: "the control plane does not know this node; run gdn join-token create there, and the command that it prints here",
+		}
+	}
+	out, err := s.register(ctx, from, r)
+	if err == nil && !r.DryRun {
+		s.cfg.Unknown.Rejoined(ctx, r.NodeToken)
+	}
+	return out, err
+}
+
+func (s *Service) describeFleet(ctx context.Context) (nodejoin.Response, error) {
+	view, err := s.cfg.State.Current(ctx)
+	if err != nil {
+		return nodejoin.Response{}, err
+	}
+	settings := s.cfg.Nodes.Settings()
+	return nodejoin.Response{
+		PublicKeys: settings.PublicKeys, AllowedOrigins: settings.AllowedOrigins, Published: view.Generation > 0, Settings: s.cfg.Settings,
+	}, nil
+}
+
+// register adds a member to the cohort for the holder of a join token.
+func (s *Service) register(ctx context.Context, from string, r nodejoin.Request) (nodejoin.Response, error) {
 	t, err := s.cfg.Store.Find(ctx, access.HashSecret(r.Secret))
 	if errors.Is(err, model.ErrNotFound) {
 		return nodejoin.Response{}, refuseToken(nodejoin.CodeUnknown, "is unknown to this control plane")
@@ -27,15 +64,11 @@ func (s *Service) Join(ctx context.Context, from string, r nodejoin.Request) (no
 		}
 		return nodejoin.Response{}, refusal
 	}
-	view, err := s.cfg.State.Current(ctx)
+	out, err := s.describeFleet(ctx)
 	if err != nil {
 		return nodejoin.Response{}, err
 	}
-	settings := s.cfg.Nodes.Settings()
-	out := nodejoin.Response{
-		PublicKeys: settings.PublicKeys, AllowedOrigins: settings.AllowedOrigins,
-		Published: view.Generation > 0, EncryptedSettings: t.EncryptedSettings,
-	}
+	out.EncryptedSettings = t.EncryptedSettings
 	if r.DryRun {
 		return out, nil
 	}

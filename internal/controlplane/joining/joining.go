@@ -64,6 +64,9 @@ type Config struct {
 	Store    Store
 	Listener Listener // may be nil; no token can then be created
 	Signer   seal.PublicKey
+	Settings map[string]string // see nodejoin.Response
+	Auth     *access.Authenticator
+	Unknown  *fleet.UnknownNodes
 	Nodes    *fleet.Nodes
 	State    *live.State
 	Audit    *access.AuditLog
@@ -80,6 +83,7 @@ type Service struct {
 	mu        sync.Mutex // guards the listener and the fields below
 	demand    *Demand    // nil if it must be read again
 	directory uint64     // the revision at which demand was read
+	announced bool       // the opening after a restore has been logged
 	failing   bool       // a failure to open the listener has been logged
 }
 

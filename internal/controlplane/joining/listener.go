@@ -40,7 +40,7 @@ func (s *Service) Follow(ctx context.Context, directory uint64) error {
 		s.demand, s.directory = &demand, directory
 	}
 	expectsNode := s.cfg.Clock.DatabaseNow().Before(s.demand.LastExpiry.Add(linger))
-	if !s.demand.Joined && !expectsNode {
+	if !s.demand.Joined && !expectsNode && !s.awaitsUnknownNodes() {
 		s.cfg.Listener.Close()
 		return nil
 	}
@@ -50,4 +50,22 @@ func (s *Service) Follow(ctx context.Context, directory uint64) error {
 	}
 	s.failing = err != nil
 	return nil
+}
+
+// afterRestore is how long a restored database listens for the nodes that joined after its backup.
+const afterRestore = 24 * time.Hour
+
+// awaitsUnknownNodes reports whether the listener is needed because of a restore. Closing it on a node
+// that still polls would end the report of that node.
+func (s *Service) awaitsUnknownNodes() bool {
+	until := s.cfg.State.Restore.RestoredAt().Add(afterRestore)
+	if !s.cfg.Clock.DatabaseNow().Before(until) {
+		return s.cfg.Unknown.Polling()
+	}
+	if !s.announced {
+		s.announced = true
+		s.cfg.Log.Warn("the database was restored, so the node listener opens to hear nodes that joined after the backup; "+
+			"GUARDYN_NODE_LISTEN=off prevents that", "until", until.UTC().Format(time.RFC3339))
+	}
+	return true
 }

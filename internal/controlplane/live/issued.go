@@ -47,13 +47,17 @@ func (s *State) IssuedAs(ctx context.Context, epoch, generation uint64) (Content
 		return Content{}, fmt.Errorf("reading generation %d: %w", generation, err)
 	}
 	was = Content{version, hash}
-	s.issues.mu.Lock()
-	defer s.issues.mu.Unlock()
-	if s.issues.of == nil || len(s.issues.of) >= maxIssued {
-		s.issues.of = make(map[Position]Content)
-	}
-	s.issues.of[at] = was
+	s.issues.put(at, was)
 	return was, nil
+}
+
+func (i *issues) put(at Position, was Content) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if i.of == nil || len(i.of) >= maxIssued {
+		i.of = make(map[Position]Content)
+	}
+	i.of[at] = was
 }
 
 // MinRetention is the shortest time for which the history lists every activation.

@@ -14,6 +14,8 @@ import (
 type Config struct {
 	Store        Store
 	Restores     RestoreStore    // may be nil
+	Lost         LostStore       // may be nil
+	BuiltInNode  string          // the name of the node in this process, if any
 	Cohort       model.Cohort    // may be nil
 	Archive      *archive.Keeper // may be nil
 	Keys         *Keys
@@ -36,8 +38,8 @@ type Services struct {
 func New(c Config, a access.Services) Services {
 	state := &State{
 		store: c.Store, cohort: c.Cohort, archive: c.Archive, clock: c.Clock, log: c.Log,
-		audit: a.Audit, auth: a.Auth, keys: c.Keys, onJoin: c.OnJoin,
-		Restore: RestoreGuard{store: c.Restores, clock: c.Clock, log: c.Log},
+		audit: a.Audit, auth: a.Auth, keys: c.Keys, onJoin: c.OnJoin, lost: c.Lost,
+		Restore: RestoreGuard{store: c.Restores, clock: c.Clock, log: c.Log, builtIn: c.BuiltInNode},
 	}
 	return Services{
 		Keys: c.Keys, State: state,

@@ -42,7 +42,12 @@ func (s *State) checkLive(ctx context.Context, l *View, epoch, generation uint64
 		n.Activation = l.Artefact.Activation
 		s.KeepLost(ctx, l.Artefact)
 	}
-	return true, s.RecordLoss(ctx, model.Principal{}, n)
+	if err := s.RecordLoss(ctx, model.Principal{}, n); err != nil {
+		return true, err
+	}
+	// The recovery then also applies to the nodes that report this version only afterwards.
+	_, err = s.Examine(ctx, model.Principal{}, l, n.Activation)
+	return true, err
 }
 
 // checkTrial verifies that the database still contains the provisional activation of t, if any.
@@ -98,10 +103,7 @@ func (s *State) RecordLoss(ctx context.Context, by model.Principal, n model.Ahea
 		return nil
 	}
 	n.Missing, n.SeenAt = true, s.clock.Now().UTC()
-	entry := s.audit.Entry(by, "", model.ActionAheadProven, fmt.Sprintf("epoch %d generation %d", n.Epoch, n.Generation))
-	entry.Outcome = "ahead_node"
-	entry.Detail = model.AuditDetail(map[string]any{"version": n.Version, "epoch": platform.Epoch, "generation": platform.Generation})
-	recorded, err := s.store.RecordAhead(ctx, n, entry)
+	recorded, err := s.store.RecordAhead(ctx, n, s.lossEntry(by, n, platform.Epoch, platform.Generation))
 	if recorded {
 		s.log.Error("the database has lost published changes; publishing is stopped until you run gdn recover with --adopt or --bump-epoch",
 			"lost_epoch", n.Epoch, "lost_generation", n.Generation, "lost_version", n.Version,

@@ -20,7 +20,8 @@ const CodeUnreported = string(problem.NodesUnreported)
 
 // ErrUnreported means that nothing can be published, because nodes may be ahead of a restored database.
 var ErrUnreported = errors.New("the database was restored, so publishing waits until the nodes have reported what they serve; " +
-	"let them connect, which takes up to two minutes, or if they are lost, have an operator run gdn recover --bump-epoch")
+	"let them connect, which takes up to two minutes, or gdn join ADDRESS on each if the address is new; " +
+	"if they are lost, have an operator run gdn recover --bump-epoch")
 
 const (
 	// stragglerTime is how long the other nodes are awaited once the first has shown that the control
@@ -52,8 +53,9 @@ type RestoreStore interface {
 	// Identify records which copy of the database this is. If it was another one before, every node that
 	// has ever connected becomes unreported, unless the caller has verified the history itself.
 	Identify(ctx context.Context, verified bool) error
-	// Progress returns an empty result if no node is unreported.
+	// Progress returns only RestoredAt if no node is unreported.
 	Progress(ctx context.Context) (RestoreProgress, error)
+	// MarkReported also sets FirstReport, unless that is set or at is zero.
 	MarkReported(ctx context.Context, nodes []string, at time.Time) error
 }
 
@@ -61,27 +63,30 @@ type RestoreStore interface {
 type RestoreProgress struct {
 	Unreported  map[string]bool // by node ID
 	FirstReport time.Time
+	RestoredAt  time.Time // zero if the database was never restored
 	// Held ends when the epoch is raised, or when a node proves a loss, which also stops signing.
 	Held bool
 }
 
-// RestoreGuard keeps a restored database from signing activations before nodes have reported. A loss
-// can be detected only until the database's generation passes that of the nodes.
+// RestoreGuard keeps a restored database from signing activations before nodes have reported. What it
+// published in the meantime would conflict with the changes that only they have.
 type RestoreGuard struct {
 	store RestoreStore // may be nil
 	clock *model.Clock
 	log   *slog.Logger
+	// builtIn names the node in this process. Its report does not show that other machines can connect.
+	builtIn string
 
-	heard    sync.Map                        // the IDs of nodes that are not ahead, until that is stored
+	heard    sync.Map                        // whether each node that is not ahead is remote, by ID, until that is stored
 	progress atomic.Pointer[RestoreProgress] // nil before the first read
 	reads    model.SharedCall[struct{}]
 	followed time.Time // only Follow uses it
 }
 
 // Heard records that a node serves nothing that the database lacks.
-func (g *RestoreGuard) Heard(nodeID string) {
-	if p := g.progress.Load(); p == nil || p.Unreported[nodeID] {
-		g.heard.Store(nodeID, true)
+func (g *RestoreGuard) Heard(node model.Principal) {
+	if p := g.progress.Load(); p == nil || p.Unreported[node.NodeID] {
+		g.heard.Store(node.NodeID, node.NodeName != g.builtIn)
 	}
 }
 
@@ -89,6 +94,11 @@ func (g *RestoreGuard) Heard(nodeID string) {
 func (g *RestoreGuard) Unreported(nodeID string) bool {
 	p := g.progress.Load()
 	return p != nil && p.Unreported[nodeID]
+}
+
+// RestoredAt returns when the last restore was noticed, or the zero time.
+func (g *RestoreGuard) RestoredAt() time.Time {
+	return model.Given(g.progress.Load(), RestoreProgress{}).RestoredAt
 }
 
 // Holding reports whether signing was held at the last read.
@@ -182,15 +192,21 @@ func (g *RestoreGuard) read(ctx context.Context) error {
 // storeReports removes the nodes that this process has heard from the store's list, and from p.
 func (g *RestoreGuard) storeReports(ctx context.Context, p *RestoreProgress) error {
 	var reported []string
+	var reachedAt time.Time
 	for id := range p.Unreported {
 		// If the write fails, the node's next poll adds it again.
-		if _, heard := g.heard.LoadAndDelete(id); heard {
-			reported = append(reported, id)
-			delete(p.Unreported, id)
+		remote, heard := g.heard.LoadAndDelete(id)
+		if !heard {
+			continue
+		}
+		reported = append(reported, id)
+		delete(p.Unreported, id)
+		if remote.(bool) {
+			reachedAt = g.clock.DatabaseNow()
 		}
 	}
 	if reported == nil {
 		return nil
 	}
-	return g.store.MarkReported(ctx, reported, g.clock.DatabaseNow())
+	return g.store.MarkReported(ctx, reported, reachedAt)
 }

@@ -42,6 +42,7 @@ func Newer(epoch, generation, thanEpoch, thanGeneration uint64) bool {
 // while the database is unavailable.
 type State struct {
 	store   Store
+	lost    LostStore       // may be nil
 	cohort  model.Cohort    // may be nil
 	archive *archive.Keeper // may be nil
 	clock   *model.Clock
@@ -87,6 +88,10 @@ func (s *State) advance(l *View) *View {
 			before = old.Codings
 		}
 		l.Codings = newCodings(s.keys.Signing, l.Artefact.Sealed, before)
+	}
+	// Most nodes now poll with the replaced activation, which must not take a query to recognise.
+	if old != nil && old.EpochNow == l.EpochNow && !s.HistoryLost(old.EpochNow) {
+		s.issues.put(Position{old.Epoch, old.Generation}, Content{old.Version, old.Hash})
 	}
 	s.view.Store(l)
 	return l

@@ -7,8 +7,10 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
@@ -33,6 +35,13 @@ func (s *Recovery) adopt(ctx context.Context, p model.Principal, r RecoverReques
 	edits, err := s.restorer.Adopt(ctx, p, saved)
 	if err != nil {
 		return res, err
+	}
+	if overtaken(saved) && !r.AcceptDisruption {
+		return res, errOvertaken(saved)
+	}
+	if saved.Live != nil && saved.Live.CreatedAt.After(saved.Lost.Activation.IssuedAt) {
+		edits.Notes = append(edits.Notes, fmt.Sprintf("this replaces version %d, which was published after the lost one; "+
+			"repeat the changes that you made since the restore", saved.Live.Version))
 	}
 	res = RecoverResult{EpochBefore: saved.Platform.Epoch, Epoch: saved.Platform.Epoch}
 	if saved.Platform.Ahead != nil {
@@ -69,4 +78,24 @@ func (s *Recovery) adopt(ctx context.Context, p model.Principal, r RecoverReques
 	edits.Saved = len(edits.Changes) > 0
 	res.Adopted = &edits.Restored
 	return res, nil
+}
+
+// overtaken reports whether the database has published past the lost version, which may then be very old.
+func overtaken(saved *build.Saved) bool {
+	lost := saved.Lost.Activation
+	if saved.Live == nil {
+		return false
+	}
+	return live.Newer(saved.Live.Epoch, saved.Platform.Generation, lost.Epoch, lost.Generation)
+}
+
+func errOvertaken(saved *build.Saved) error {
+	differing := snapshot.Diff(saved.Old, saved.Lost.Snapshot).Zones
+	zones := plural.Count(len(differing), "zone")
+	if len(differing) == 1 {
+		zones = differing[0].Name.String()
+	}
+	return model.Malformed("", "", "version_overtaken", "the live version %d was published after the lost version %d, so adopting that "+
+		"can undo later changes of %s; gdn plan shows how they differ. Add --accept-disruption and then repeat the later changes, "+
+		"or run gdn recover --bump-epoch and repeat the lost ones", saved.Live.Version, saved.Lost.Activation.Version, zones)
 }

@@ -24,6 +24,8 @@ type RecoverRequest struct {
 	// publishes that content as a new version, and replaces the saved zones in which it differs from
 	// the database's live version.
 	Adopt bool
+	// AcceptDisruption lets Adopt take a lost version whose generation the database has passed.
+	AcceptDisruption bool
 }
 
 // RecoverResult describes a completed recovery. Ahead is the proof that had blocked signing, if

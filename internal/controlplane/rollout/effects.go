@@ -56,6 +56,9 @@ func (s Sides) Conceal(effects []evidence.ImpactEffect, zones []snapshot.ZoneCha
 	effects = slices.Clone(effects)
 	for i := range effects {
 		e := &effects[i]
+		if e.Cause == causeAllowList {
+			e.After = concealedAllowList
+		}
 		if !slices.ContainsFunc(zones, func(z snapshot.ZoneChange) bool {
 			return z.Name.String() == e.Zone && (hasName(model.ZoneIn(s.Live, z.ID), e.Name) || hasName(model.ZoneIn(s.Next, z.ID), e.Name))
 		}) {

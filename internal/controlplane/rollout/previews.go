@@ -208,7 +208,10 @@ func (s *Previews) ReplayIfPossible(ctx context.Context, change Sides) (*Impact,
 
 // replayNow sends the difference between two snapshots to the nodes and merges their results.
 func (s *Previews) replayNow(ctx context.Context, change Sides) (*Impact, error) {
-	if change.Live == nil || change.Live.ContentHash() == change.Next.ContentHash() {
+	if change.Live == nil {
+		return s.withRefusals(ctx, change, new(Impact))
+	}
+	if change.Live.ContentHash() == change.Next.ContentHash() {
 		return new(Impact), nil
 	}
 	if change.Urgent {
@@ -218,7 +221,7 @@ func (s *Previews) replayNow(ctx context.Context, change Sides) (*Impact, error)
 	if err != nil {
 		return nil, fmt.Errorf("replaying traffic: %w", err)
 	}
-	return s.complete(ctx, change, mergeImpact(members))
+	return s.complete(ctx, change, nameRefusingNodes(mergeImpact(members), members))
 }
 
 // A Predictor finds effects of a change that nodes cannot see.
@@ -238,6 +241,9 @@ func (s *Previews) complete(ctx context.Context, change Sides, impact *Impact) (
 	}
 	if change.Saved != nil {
 		impact, err = s.refused.Complete(ctx, change.Live, change.Next, change.Saved, impact)
+	}
+	if err == nil {
+		impact, err = s.withRefusals(ctx, change, impact)
 	}
 	if err != nil || s.predictor == nil {
 		return impact, err

@@ -64,6 +64,6 @@ func New(c Config, a access.Services, f fleet.Services, r rollout.Services, buil
 		store: c.Store, queue: c.Queue, clock: c.Clock, resolver: a.Resolver, workspaces: a.Workspaces,
 		presence: f.Presence, problems: f.Problems, rollouts: r.Rollouts, bakes: r.Bakes, builder: builder, auto: auto,
 		activations: c.Activations, outcomes: c.Outcomes, regressions: c.Regressions, delegations: c.Delegations, events: f.Events,
-		signs: c.Signs,
+		signs: c.Signs, unknown: f.Unknown,
 	}
 }

@@ -68,6 +68,7 @@ type Status struct {
 	queue      QueueReader    // may be nil
 	outcomes   OutcomeCounter // may be nil
 	presence   *fleet.Presence
+	unknown    *fleet.UnknownNodes
 	problems   *fleet.Problems
 	rollouts   *rollout.Rollouts
 	auto       *autopublish.Publisher // only for its settings
@@ -134,7 +135,15 @@ func (s *Status) ZoneStatus(ctx context.Context, p model.Principal, ref string) 
 	if st.Delivery, err = s.delivery(ctx, p, saved, only); err != nil {
 		return StatusReport{}, err
 	}
-	if problems := saved.ServingProblems(p); problems != nil {
+	problems := saved.ServingProblems(p)
+	if p.Operator {
+		unknown, err := s.unknown.Problems(ctx)
+		if err != nil {
+			return StatusReport{}, err
+		}
+		problems = append(unknown, problems...) // a recovery should wait for their versions
+	}
+	if problems != nil {
 		st.NotServed = &build.NotServed{Problems: problems}
 	}
 	st.HasUnpublishedChanges = len(st.Zones.drafts) > 0

@@ -67,6 +67,8 @@ type State struct {
 	Live     Position              // zero if nothing is published
 	Copy     seal.SignedActivation // of the stored copy, if any
 	Lost     seal.SignedActivation // what the last recovery found missing, if anything
+	// Undecided is the newest lost activation that no recovery has replaced yet. It can be older than Live.
+	Undecided seal.SignedActivation
 }
 
 // A Store holds the versions and at most one copy. A newer publication deletes the copy.
@@ -74,8 +76,8 @@ type Store interface {
 	State(ctx context.Context) (State, error)
 	// Copy returns the stored copy, which is zero if there is none.
 	Copy(ctx context.Context) (seal.Artefact, error)
-	// PutCopy stores a unless the stored copy or the live activation is newer than at. Later
-	// versions get higher numbers than a's.
+	// PutCopy stores a unless the stored copy is newer than at, or the live activation is and a is not
+	// State.Undecided. Later versions get higher numbers than a's.
 	PutCopy(ctx context.Context, at Position, a seal.Artefact) error
 	// Repair rewrites the damaged chunks of a stored version from s. It trusts the chunks that the
 	// version shares with the version intact, which may be 0.

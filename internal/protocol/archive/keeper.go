@@ -92,7 +92,17 @@ func (k *Keeper) Lost(ctx context.Context, proof seal.SignedActivation) (lost se
 	return lost, err
 }
 
-// Offer stores a copy if it is at least as new as the live version and newer than the stored copy.
+// Undecided returns the verified State.Undecided, or the zero value.
+func Undecided(ctx context.Context, k *Keeper) (seal.Activation, error) {
+	state, err := k.store.State(ctx)
+	act, _, invalid := seal.VerifyActivation(state.Undecided, k.keys)
+	if invalid != nil {
+		return seal.Activation{}, err
+	}
+	return act, err
+}
+
+// Offer stores a copy if it is newer than the stored one, and either undecided or as new as the live version.
 // Only then does it call read, with the signed size, to get the payload. It returns a *seal.Refusal
 // if the artefact does not verify.
 func (k *Keeper) Offer(ctx context.Context, a seal.Artefact, read func(size int64) ([]byte, error)) error {
@@ -105,13 +115,21 @@ func (k *Keeper) Offer(ctx context.Context, a seal.Artefact, read func(size int6
 		return err
 	}
 	at := PositionOf(act)
+	undecided := a.Activation == state.Undecided
 	// Nodes revert a trial by themselves.
-	if act.Platform != state.Platform || act.Kind == seal.KindProvisional || at.Before(state.Live) {
+	if act.Platform != state.Platform || act.Kind == seal.KindProvisional || (at.Before(state.Live) && !undecided) {
 		return nil
 	}
 	have, err := k.open(ctx, state)
-	if err != nil || have != nil && !PositionOf(have.Activation).Before(at) {
+	if err != nil {
 		return err
+	}
+	if have != nil {
+		// After two restores, two lost versions can have one position.
+		winsTie := undecided && PositionOf(have.Activation) == at && have.Artefact.Activation != a.Activation
+		if !PositionOf(have.Activation).Before(at) && !winsTie {
+			return nil
+		}
 	}
 	if !k.receiving.TryLock() {
 		return ErrBusy

@@ -12,6 +12,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
+	"github.com/guardyn-edge/guardyn/seal"
 )
 
 const (
@@ -29,6 +30,9 @@ type Request struct {
 	Name   string `json:"name"`
 	// DryRun returns only the settings, so that the node can test them before it uses up the token.
 	DryRun bool `json:"dry_run,omitzero"`
+	// NodeToken is the token of a node that has joined before. If it is still valid, the request changes
+	// nothing and needs no Secret.
+	NodeToken string `json:"node_token,omitempty"`
 }
 
 // Response holds what a new node needs.
@@ -37,6 +41,10 @@ type Response struct {
 	AllowedOrigins    []string `json:"allowed_origins"`
 	Published         bool     `json:"published"` // whether there is a version to serve
 	EncryptedSettings string   `json:"encrypted_settings"`
+	// Registered is the name of the node, if Request.NodeToken is valid.
+	Registered string `json:"registered,omitempty"`
+	// Settings holds the shared variables of a standalone server. A separate control plane has none.
+	Settings map[string]string `json:"settings,omitzero"`
 	// A dry run omits these secrets.
 	EncryptedIdentities string `json:"encrypted_identities,omitempty"`
 	NodeToken           string `json:"node_token,omitempty"`
@@ -57,21 +65,17 @@ const (
 	CodeUsed        = "token_used"
 	CodeRevoked     = "token_revoked"
 	CodeNameTaken   = "name_taken"
+	CodeNodeUnknown = "node_unknown"
 	CodeNodeRefused = "node_refused"
 )
 
-// Check returns the settings from the control plane at address, which is host:port, without using up
-// the token.
-func Check(ctx context.Context, address string, t Token) (Response, error) {
-	return send(ctx, address, t, Request{Secret: t.Secret, DryRun: true})
-}
-
 // Join registers a node. After an error that is not a *Refusal, the node may be registered.
 func Join(ctx context.Context, address string, t Token, name string) (Response, error) {
-	return send(ctx, address, t, Request{Secret: t.Secret, Name: name})
+	return Send(ctx, address, Request{Secret: t.Secret, Name: name}, t.Signer)
 }
 
-func send(ctx context.Context, address string, t Token, in Request) (out Response, err error) {
+// Send sends a request, if the control plane at address proves that it has one of the keys.
+func Send(ctx context.Context, address string, in Request, keys ...seal.PublicKey) (out Response, err error) {
 	body, err := json.Marshal(in)
 	if err != nil {
 		return out, err
@@ -81,7 +85,7 @@ func send(ctx context.Context, address string, t Token, in Request) (out Respons
 		return out, err
 	}
 	req.Header.Set("Content-Type", "application/json")
-	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: ClientTLS(t.Signer), DisableKeepAlives: true}
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: ClientTLS(keys...), DisableKeepAlives: true}
 	if n := network.FromContext(ctx); n != nil {
 		transport.DialContext = n.DialContext
 	}

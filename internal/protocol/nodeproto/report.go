@@ -19,7 +19,7 @@ type (
 // node sends its Ack again when the control plane starts to announce a newer format.
 const (
 	AckFormatBasic = 1 // without Build and FailedHosts
-	AckFormat      = 5 // format 4 lacks Held, 3 also Build.Memory, and 2 also Build.ServesDNS and Build.Addresses
+	AckFormat      = 6 // format 5 lacks Build.Allows, 4 also Held, 3 also Build.Memory, and 2 also Build.ServesDNS and Build.Addresses
 )
 
 // Build describes a node's software and the configuration that it can serve.
@@ -36,6 +36,8 @@ type Build struct {
 	Addresses []netip.Addr `json:"addresses,omitempty" doc:"The addresses that the node returns for proxied names."`
 	// Memory, if set, limits the estimated memory of the snapshots that the node accepts.
 	Memory int64 `json:"memory,omitzero" doc:"The bytes of memory that the node has for its configuration. Older nodes omit it."`
+	// Allows is nil if the node does not report its allow-lists.
+	Allows *AllowLists `json:"allows,omitzero" doc:"What the node lets sites use. Absent for older nodes, and for lists of more than 2 KiB."`
 }
 
 // CodeHostFailed is the AckError code of a node that serves the snapshot except for FailedHosts.

@@ -103,6 +103,7 @@ const (
 // Codes of the problems of nodes, which belong to no zone.
 const (
 	NodeSilent      Code = "node_silent"
+	NodeUnknown     Code = "node_unknown"
 	NodeBehind      Code = "node_behind"
 	NodeHeld        Code = "node_held"
 	VersionRejected Code = "version_rejected"

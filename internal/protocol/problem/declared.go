@@ -409,13 +409,21 @@ func checkInstallation(text string) fixes {
 var ofDatabase = []Declaration{{
 	Code: NodesUnreported, Severity: Failing, Subject: Database,
 	Cause: "The database was restored, so publishing waits until the nodes have reported what they serve.",
-	Fixes: checkNodes("let the nodes connect, which takes up to two minutes; if they are lost, recover with --bump-epoch"),
+	Fixes: checkNodes("let the nodes connect, which takes up to two minutes, or join them again if the address is new; " +
+		"if they are lost, recover with --bump-epoch"),
 }, {
 	Code: HistoryLost, Severity: Failing, Subject: Database,
 	Cause: "The database has lost published changes, so nodes may serve another configuration.",
 	Fixes: fixes{{
 		Text:   "keep what the nodes serve, or use --bump-epoch instead and then publish the saved zones",
 		Action: remedy.ShowNodes, Command: "gdn recover --adopt",
+	}},
+}, {
+	Code: NodeUnknown, Severity: Failing, Subject: Database,
+	Cause: "A node polls with a token that the restored database lacks, so it gets no changes.",
+	Fixes: fixes{{
+		Text:   "if the server is yours, create a join token and run its command there, which keeps what the node serves",
+		Action: remedy.ShowNodes, Command: "gdn join-token create",
 	}},
 }, {
 	Code: RecoveryIncomplete, Severity: Failing, Subject: Database,

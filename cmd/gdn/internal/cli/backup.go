@@ -104,7 +104,9 @@ one, they are published as usual.`,
 				return err
 			}
 			a.printf("restored %s\n", filepath.Base(args[0]))
-			a.notef("%s\n", restoreNextStep(url))
+			for line := range strings.SplitSeq(restoreNextStep(url), "\n") {
+				a.notef("%s\n", line)
+			}
 			if err := a.warnOfRestoredState(cmd.Context(), url); err != nil {
 				return err
 			}

@@ -93,6 +93,13 @@ func (a *app) restoreArchive(ctx context.Context, file, data string) (string, er
 	return dir, nil
 }
 
+// withOtherNodes sums up "The first server is gone" in the manual.
+const withOtherNodes = `
+if other servers are nodes, they may have newer changes than the backup, such as a site's password:
+  1. start this server with --visitors off (` + envVisitors + `=off); it listens for nodes for a day, by default on port 7443
+  2. run gdn join-token create --uses N here, and the command that it prints on each of them
+  3. do as gdn status says, and then run gdn restart --visitors on`
+
 // restoreNextStep describes how to start the server of the restored database at url.
 func restoreNextStep(url string) string {
 	const check = "; gdn plan warns if a node is ahead of the backup"
@@ -108,7 +115,7 @@ func restoreNextStep(url string) string {
 	case running:
 		return resumes
 	case dir == standalone.SystemDir:
-		return "run chown -R guardyn: " + dir + " and systemctl start guardyn-standalone" + check
+		return "run chown -R guardyn: " + dir + " and systemctl start guardyn-standalone" + check + withOtherNodes
 	}
-	return "start gdn standalone --data " + dir + check
+	return "start gdn standalone --data " + dir + check + withOtherNodes
 }

@@ -90,6 +90,8 @@ type app struct {
 	impliedArgs []string
 	// undoID is what gdn undo takes to undo the command's publication. It is empty until there is one.
 	undoID string
+	// restartNotes holds the warnings of the last restart, which a command with several does not repeat.
+	restartNotes []string
 	// scoped is set if the command publishes only selected zones.
 	scoped bool
 
@@ -106,6 +108,8 @@ type app struct {
 func (a *app) root() *cobra.Command {
 	root := group("gdn", "Configure and run a fleet of DNS and HTTP edge nodes")
 	root.Long = root.Short + `.
+
+To serve a first site, run gdn standalone, and then gdn site add HOST --origin URL --publish.
 
 Edits are saved first. Three commands publish them and take them back:
 

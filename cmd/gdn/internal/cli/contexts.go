@@ -34,6 +34,7 @@ type savedContext struct {
 type savedContexts struct {
 	Current  string                  `json:"current,omitempty"`
 	Contexts map[string]savedContext `json:"contexts"`
+	Node     string                  `json:"node,omitempty"` // the directory in which gdn join last started a node
 }
 
 func (s *savedContexts) get(name string) (savedContext, error) {

@@ -27,7 +27,7 @@ the body and follows redirects. It also examines the requests that nodes saw fai
 has the nodes run the zone's checks. With a URL, it checks only that page, and its scripts and styles.
 
 Without an argument, check the database, keys, clocks, nodes, queue of changes and ACME account. That
-requires an operator's token.
+requires an operator's token. On a server that is only a node, check that node and its control plane.
 
 Each step is ok, warning, failed or skipped. The exit code is 1 if a step failed. If none failed but
 an essential one did not pass, the summary says "not confirmed" and the exit code is 0; with --json,
@@ -42,6 +42,10 @@ verdict is ok, warning, not_confirmed or failed. A run takes at most %s, and cha
 			if checker.Resolvers, err = alias.ParseServers(resolvers); err != nil {
 				return usagef(cmd, "--resolver: %s", err)
 			}
+			if home, found := a.onlyNode(); found && len(args) == 0 {
+				return a.diagnoseNode(cmd.Context(), home)
+			}
+			defer a.noteClosedServer()
 			check := checker.Installation
 			if len(args) == 1 {
 				name, page, ok := parseDoctorTarget(args[0])

@@ -92,6 +92,7 @@ environment variables:
 	cmd.Flags().StringVar(&accessLog, "access-log", "", accessLogUsage+" ($"+envAccessLog+")")
 	cmd.Flags().StringVar(&logFormat, "access-log-format", "", logFormatUsage+" ($"+envLogFormat+")")
 	sites.add(cmd)
+	addUpLists(cmd)
 	return a.envFileFlag(cmd)
 }
 
@@ -102,7 +103,7 @@ func (a *app) runEdge(ctx context.Context, ready func()) error {
 	if err := errors.Join(err, tokenErr); err != nil {
 		return err
 	}
-	return a.runServer(ctx, restart.Config{
+	return a.runServer(ctx, cfg, restart.Config{
 		Dir:   cfg.StateDir,
 		Ready: ready,
 		Start: func(ctx context.Context, o restart.Options) (restart.Server, error) {
@@ -112,6 +113,7 @@ func (a *app) runEdge(ctx context.Context, ready func()) error {
 				return nil, err
 			}
 			logListening(cfg, edge)
+			a.warnOfRefusedSites(edgehost.CheckSettings(ctx, edge, edgehost.SiteSettingsOf(cfg)), allowByVariable)
 			return edge, nil
 		},
 	})

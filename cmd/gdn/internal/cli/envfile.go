@@ -37,7 +37,7 @@ func (a *app) printControlEnviron(dir string, given map[string]string) error {
 	if err != nil {
 		return hint(err, "pass the server's directory with --data")
 	}
-	if _, err := a.loadSettings(dir, given); err != nil {
+	if _, _, err := a.loadSettings(dir, given); err != nil {
 		return err
 	}
 	if _, err := a.standaloneConfig(dir, secrets); err != nil {

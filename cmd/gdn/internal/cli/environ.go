@@ -24,6 +24,8 @@ const (
 	envDrainTimeout   = "GUARDYN_DRAIN_TIMEOUT"
 	envNodeToken      = "GUARDYN_NODE_TOKEN"
 	envSigningKey     = "GUARDYN_CONFIG_SIGNING_KEY"
+	envNextSigningKey = "GUARDYN_CONFIG_NEXT_SIGNING_KEY"
+	envVisitors       = "GUARDYN_VISITORS"
 	envPublicKeys     = "GUARDYN_CONFIG_PUBLIC_KEYS"
 	envRetiredKeys    = "GUARDYN_CONFIG_RETIRED_KEYS"
 	envDatabaseURL    = "GUARDYN_DATABASE_URL"
@@ -89,7 +91,7 @@ func knownEnviron() []string {
 
 // serverEnviron returns the variables that configure a standalone server, which saves them.
 func serverEnviron() []string {
-	return append(controlEnviron(), envControlURL, envBackupDir,
+	return append(controlEnviron(), envControlURL, envBackupDir, envNextSigningKey, envVisitors,
 		envDNSListen, envHTTPListen, envAdminListen, envEdgeAddresses, envRateExempt, envDNSRate,
 		envNSID, envVersionClients, envHTTPSListen, envIdentities, envAccessLog, envLogFormat, envMetricsZones,
 		envProxyProtocol, envHTTP2, envHTTP3Port, envMaxConnections, envMaxRequests, envMaxZoneRequests, envMaxTunnels, envMaxZoneTunnels,

@@ -28,13 +28,18 @@ func (a *app) exportAllCommand() *cobra.Command {
 Each file contains the zone's sites, records, rulesets, lists, pools, load balancers, cache policy, TLS
 hosts, functions and settings. Function modules are written to DIR/modules and named by their
 BLAKE3-256 hash. The output is deterministic, and unchanged files are not rewritten. A file with
-comments is first copied to NAME.yaml.orig.`,
+comments is first copied to NAME.yaml.orig.
+
+On a server that is only a node, the command exports what that node serves, without a control plane.`,
 		Example: `  gdn export -o zones
   gdn export example.com -o zones`,
 		Args: args(0, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if dir == "" {
 				return usagef(cmd, "%s needs -o DIR", cmd.CommandPath())
+			}
+			if home, found := a.onlyNode(); found && version == 0 {
+				return a.exportFromNode(cmd.Context(), home, args, dir)
 			}
 			c, err := a.client()
 			if err != nil {
@@ -48,7 +53,6 @@ comments is first copied to NAME.yaml.orig.`,
 	return cmd
 }
 
-// exportZones reads every zone before it writes the first file.
 func (a *app) exportZones(ctx context.Context, c *api.Client, zones []string, dir string, version uint64) error {
 	if len(zones) == 0 && version != 0 {
 		published, err := c.VersionZones(ctx, version)
@@ -65,10 +69,15 @@ func (a *app) exportZones(ctx context.Context, c *api.Client, zones []string, di
 			zones = append(zones, z.Name)
 		}
 	}
+	return a.writeZones(zones, dir, func(name string) (*gitops.Zone, error) { return a.readZoneAt(ctx, c, name, version) })
+}
+
+// writeZones reads every zone before it writes the first file.
+func (a *app) writeZones(zones []string, dir string, read func(name string) (*gitops.Zone, error)) error {
 	files := map[string][]byte{}
 	var order []string
 	for _, name := range zones {
-		state, err := a.readZoneAt(ctx, c, name, version)
+		state, err := read(name)
 		if err != nil {
 			return fmt.Errorf("zone %s: %w", name, err)
 		}

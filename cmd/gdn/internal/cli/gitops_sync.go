@@ -26,6 +26,7 @@ type syncFlags struct {
 	recursive bool
 	detailed  bool
 	markdown  bool
+	offline   bool
 
 	publish  bool
 	message  string
@@ -69,6 +70,10 @@ gdn change wait.`,
 			if err := f.check(cmd, a.json); err != nil {
 				return err
 			}
+			if f.offline {
+				request, err := a.syncRequest(f)
+				return a.confirm(err, "read %s without an error; --dry-run also checks what needs a control plane", count(len(request.Files), "zone"))
+			}
 			if f.markdown {
 				return a.syncAsMarkdown(func(a *app) (*syncResult, error) { return a.sync(cmd.Context(), f) })
 			}
@@ -84,6 +89,7 @@ gdn change wait.`,
 	flags.BoolVar(&f.prune, "prune", false, "delete records, objects and zones that are not in the files")
 	flags.BoolVar(&f.yesDelete, "yes-delete", false, "allow --prune to delete more than 30% of a zone's records")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "print the changes and their impact without saving them")
+	flags.BoolVar(&f.offline, "offline", false, "only check the syntax and fields of the files, without a control plane")
 	flags.BoolVar(&f.markdown, "markdown", false, "print the dry run as a comment for a pull request")
 	flags.BoolVar(&f.publish, "publish", false, "publish the changes on the safe path, and save them only if that succeeds")
 	flags.StringVarP(&f.message, "message", "m", "", messageHelp)
@@ -99,6 +105,8 @@ func (f syncFlags) check(cmd *cobra.Command, json bool) error {
 	switch {
 	case f.dir == "":
 		return usagef(cmd, "%s needs -f DIR", cmd.CommandPath())
+	case f.offline && (f.publish || f.dryRun || f.detailed || json):
+		return usagef(cmd, "--offline cannot be combined with --publish, --dry-run, --detailed-exitcode or --json")
 	case f.markdown && !f.dryRun:
 		return usagef(cmd, "--markdown needs --dry-run")
 	case f.markdown && json:

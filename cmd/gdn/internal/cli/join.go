@@ -15,7 +15,9 @@ import (
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/joinhost"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodejoin"
+	"github.com/guardyn-edge/guardyn/seal"
 )
 
 const (
@@ -32,6 +34,7 @@ type joiner struct {
 	token   nodejoin.Token
 	name    string
 	home    joinhost.Home
+	dryRun  bool
 	// unpublished is set if the control plane has reported that there is no version to wait for.
 	unpublished bool
 }
@@ -40,8 +43,8 @@ func (a *app) joinCommand() *cobra.Command {
 	var data, addresses string
 	j := &joiner{app: a}
 	cmd := &cobra.Command{
-		Use:   "join ADDRESS [TOKEN]",
-		Short: "Make this server a node, with the command from gdn join-token create",
+		Use:   "join [ADDRESS [TOKEN]]",
+		Short: "Make this server a node, or update its settings, keys and control plane",
 		Long: `Make this server a node of a fleet. gdn join-token create prints the arguments. To keep the token out of
 the process list, pass it with --token-file instead.
 
@@ -52,9 +55,18 @@ With the package, the settings go to /etc/guardyn/edge.env, and the service ` + 
 Otherwise, or with --data, they go to edge.env in the node's directory, and the node runs in the
 foreground. Repeating the command starts the same node.
 
-The variables of gdn edge override the fleet's settings, and are stored with them.`,
+The variables of gdn edge override the fleet's settings, and are stored with them.
+
+On a server that is already a node, the command prints how it differs from the fleet, updates it, and
+restarts it without dropping connections. The node keeps its state, and the settings that you gave it.
+
+  gdn join                 take the fleet's current settings and trusted keys
+  gdn join ADDRESS         follow the control plane to a new address; it must have a trusted key
+  gdn join ADDRESS TOKEN   the same after a restore that lacks this node, or a missed key rotation
+
+On a terminal, it asks first. Without one, it refuses settings that would break a live site.`,
 		Example: "  gdn join 192.0.2.1:" + nodejoin.DefaultPort + " gdnjoin_… --name fra-1",
-		Args:    args(1, 2),
+		Args:    args(0, 2),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if err := j.parseArguments(cmd, args); err != nil {
 				return err
@@ -62,7 +74,7 @@ The variables of gdn edge override the fleet's settings, and are stored with the
 			if addresses != "" {
 				a.setenv(envEdgeAddresses, addresses)
 			}
-			if j.home, err = nodeHome(a.setting(data, envStateDir, "")); err != nil {
+			if j.home, err = a.nodeHome(data); err != nil {
 				return err
 			}
 			return j.run(cmd.Context())
@@ -71,6 +83,7 @@ The variables of gdn edge override the fleet's settings, and are stored with the
 	cmd.Flags().StringVar(&j.name, "name", "", "the node's `NAME` (default: the host name)")
 	cmd.Flags().StringVar(&data, "data", "", "store the node's settings and state in `DIR` (default $"+envStateDir+", or "+defaultStateDir+")")
 	cmd.Flags().StringVar(&addresses, "addresses", "", "comma-separated public `ADDRESSES` that the node returns for proxied names")
+	cmd.Flags().BoolVar(&j.dryRun, "dry-run", false, "only print how this node differs from the fleet")
 	return cmd
 }
 
@@ -83,13 +96,18 @@ func (j *joiner) parseArguments(cmd *cobra.Command, args []string) (err error) {
 		if text, err = j.fileToken(); err != nil {
 			return err
 		}
-	default:
+	case j.tokenFile != "":
 		return usagef(cmd, "give the address, and either the token or --token-file")
+	}
+	if len(args) == 2 || j.tokenFile != "" {
+		if j.token, err = nodejoin.ParseToken(text); err != nil {
+			return err
+		}
 	}
 	// gdn edge would take these flags for the node's own token and control plane.
 	j.tokenFile, j.apiURL = "", ""
-	if j.token, err = nodejoin.ParseToken(text); err != nil {
-		return err
+	if len(args) == 0 {
+		return nil
 	}
 	for address := range strings.SplitSeq(args[0], ",") {
 		if address == "" || strings.ContainsAny(address, "/@?# ") {
@@ -106,8 +124,14 @@ func (j *joiner) parseArguments(cmd *cobra.Command, args []string) (err error) {
 	return err
 }
 
-// nodeHome chooses the packaged service, unless it is not installed or the user has named a directory.
-func nodeHome(dir string) (joinhost.Home, error) {
+func (j *joiner) hasToken() bool { return j.token.Secret != "" }
+
+// nodeHome chooses the directory that the user has named, an existing node, or else the packaged service.
+func (a *app) nodeHome(data string) (joinhost.Home, error) {
+	if home, found := a.findNode(); found && data == "" {
+		return home, nil
+	}
+	dir := a.setting(data, envStateDir, "")
 	if home, ok := joinhost.Packaged(); ok && dir == "" {
 		return home, nil
 	}
@@ -122,19 +146,26 @@ func (j *joiner) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	maps.Copy(values, j.ownNodeSettings())
 	values[envStateDir] = j.home.StateDir
+	isNode := values[envNodeToken] != ""
+	// gdn restart and container runtimes repeat the command that started the node.
+	repeated := j.Getenv(restart.EnvHandover) != "" || (j.hasToken() && j.home.JoinedWith(j.token))
 	switch {
-	case values[envNodeToken] == "":
+	case !isNode && (!j.hasToken() || j.dryRun):
+		err := usagef(j.command, "this server has not joined a fleet: %s has no node token", j.home.EnvFile)
+		err.hint = "run gdn join-token create on the first server, and the command that it prints here; for a node in another directory, pass --data"
+		return err
+	case !isNode:
+		j.process.Saved = j.ownNodeSettings()
+		maps.Copy(values, j.process.Saved)
 		if values, err = j.register(ctx, values); err != nil {
 			return err
 		}
-	case j.home.JoinedWith(j.token):
-		// gdn restart and container runtimes repeat the command.
+	case repeated && !j.dryRun:
+		maps.Copy(values, j.withoutSaved(j.ownNodeSettings()))
 		j.printf("this server has already joined; its settings are in %s\n", j.home.EnvFile)
 	default:
-		return hint(fmt.Errorf("this server is already a node, with the settings in %s", j.home.EnvFile),
-			"to join again, stop the node and delete that file and %s; if gdn node list still shows the node, run gdn node rm too", j.home.StateDir)
+		return j.update(ctx, values)
 	}
 	j.use(values)
 	return j.start(ctx)
@@ -154,7 +185,7 @@ func (j *joiner) use(values map[string]string) {
 // register redeems the token, and stores and returns the node's variables. It first tries everything
 // that can fail on this machine, so that a failure leaves the token unused and no node registered.
 func (j *joiner) register(ctx context.Context, own map[string]string) (map[string]string, error) {
-	address, preview, err := j.findControlPlane(ctx)
+	address, preview, err := findControlPlane(ctx, j.control, nodejoin.Request{Secret: j.token.Secret, DryRun: true}, []seal.PublicKey{j.token.Signer})
 	if err != nil {
 		return nil, err
 	}
@@ -180,7 +211,7 @@ func (j *joiner) register(ctx context.Context, own map[string]string) (map[strin
 		values, err = joinedSettings(address, j.token.Key, response, own)
 	}
 	if err == nil {
-		err = j.home.Save(j.token, values)
+		err = j.home.Save(j.token, values, fleetSettings(response))
 	}
 	if err != nil {
 		return nil, hint(fmt.Errorf("join as %s: %w", j.name, err), "repeat the command; if gdn node list shows the node, first remove it and get a new token")
@@ -190,12 +221,12 @@ func (j *joiner) register(ctx context.Context, own map[string]string) (map[strin
 	return values, nil
 }
 
-// findControlPlane returns the first address at which the token's control plane responds.
-func (j *joiner) findControlPlane(ctx context.Context) (string, nodejoin.Response, error) {
+// findControlPlane returns the first address at which a control plane with one of the keys responds.
+func findControlPlane(ctx context.Context, addresses []string, r nodejoin.Request, keys []seal.PublicKey) (string, nodejoin.Response, error) {
 	var failures []error
-	for _, address := range j.control {
+	for _, address := range addresses {
 		attempt, cancel := context.WithTimeout(ctx, joinCheckTimeout)
-		preview, err := nodejoin.Check(attempt, address, j.token)
+		preview, err := nodejoin.Send(attempt, address, r, keys...)
 		cancel()
 		_, refused := errors.AsType[*nodejoin.Refusal](err)
 		if err == nil || refused {
@@ -205,7 +236,10 @@ func (j *joiner) findControlPlane(ctx context.Context) (string, nodejoin.Respons
 	}
 	err := errors.Join(failures...)
 	if errors.Is(err, nodejoin.ErrOtherServer) {
-		return "", nodejoin.Response{}, hint(err, "check the address, and that no proxy terminates TLS; after a rotation of the signing key, get a new token")
+		return "", nodejoin.Response{}, hint(err, "check the address, and that no proxy terminates TLS; after a rotation of the signing key, get a new token with gdn join-token create")
+	}
+	if r.Secret == "" {
+		return "", nodejoin.Response{}, hint(err, "check that it runs, and the firewall; if it has a new address, run gdn join ADDRESS")
 	}
 	return "", nodejoin.Response{}, hint(err, "check the address, its port (7443 by default) and the firewall; the port may also be closed because the token has expired or was revoked")
 }

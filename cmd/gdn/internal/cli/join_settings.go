@@ -20,6 +20,7 @@ import (
 var sharedVariables = []string{
 	envDefaultSite, envSitePorts, envAllowedFiles, envProxyProtocol, envHTTP2, envHTTP3Port,
 	envDNSRate, envRateExempt, envVersionClients, envMetricsZones, envShutdownDelay, envDrainTimeout,
+	envMaxHeaderSize, envMaxRequests, envMaxZoneRequests, envMaxTunnels, envMaxZoneTunnels,
 }
 
 // existingNodeSettings returns the variables in file or, without one, those of the standalone server
@@ -115,4 +116,33 @@ func joinedSettings(address string, key nodejoin.Key, r nodejoin.Response, own m
 	}
 	values[envIdentities] = cmp.Or(string(identities), own[envIdentities])
 	return values, nil
+}
+
+// fleetSettings returns the variables that gdn join keeps up to date. A control plane cannot set others.
+func fleetSettings(r nodejoin.Response) map[string]string {
+	fleet := map[string]string{envAllowedOrigins: strings.Join(r.AllowedOrigins, ",")}
+	for _, name := range sharedVariables {
+		if value, known := r.Settings[name]; known {
+			fleet[name] = value
+		}
+	}
+	return fleet
+}
+
+// mergeSettings returns a node's new values for the fleet's variables. base holds the fleet's values at the
+// last update, so whatever differs from it is the node's own choice, and stays. For example, if an
+// allow-list was A in the fleet, is A,X on the node and has become B in the fleet, the result is B,X.
+func mergeSettings(node, base, fleet map[string]string) map[string]string {
+	merged := maps.Clone(fleet)
+	for name, value := range fleet {
+		switch {
+		case name == envAllowedOrigins, name == envAllowedFiles:
+			ofFleet := slices.Concat(splitList(base[name]), splitList(value))
+			own := slices.DeleteFunc(splitList(node[name]), func(entry string) bool { return slices.Contains(ofFleet, entry) })
+			merged[name] = strings.Join(slices.Concat(splitList(value), own), ",")
+		case node[name] != base[name]:
+			merged[name] = node[name]
+		}
+	}
+	return merged
 }

@@ -39,6 +39,11 @@ func (j *joiner) runInForeground(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	return j.runEdge(ctx, func() {
+		// Without this entry, other commands need the node's directory.
+		_ = j.editContexts(func(s *savedContexts) error {
+			s.Node = j.home.StateDir
+			return nil
+		})
 		j.printf("leave this running; to start the node again, run: gdn edge --env-file %s\n", j.home.EnvFile)
 		reporting.Go(func() {
 			if err := j.reportSites(ctx); err != nil && ctx.Err() == nil {

@@ -42,6 +42,13 @@ func (a *app) keysCommand() *cobra.Command {
 		Args:  args(0, 0),
 		RunE: func(*cobra.Command, []string) error {
 			text := a.Getenv(envSigningKey)
+			if t, err := a.selectTarget(); text == "" && err == nil && t.Data != "" {
+				values, err := standaloneValues(t.Data)
+				if err != nil {
+					return err
+				}
+				text = values[envSigningKey]
+			}
 			if text == "" {
 				return hint(errors.New("no configuration signing key is configured"),
 					"set %s to the secret that gdn keys generate printed", envSigningKey)
@@ -60,5 +67,6 @@ func (a *app) keysCommand() *cobra.Command {
 			return nil
 		},
 	})
-	return group("keys", "Manage signing keys and the identity that decrypts TLS keys", generate, show, a.keysCheckCommand(), a.keysResealCommand(), a.keysIdentityCommand())
+	return group("keys", "Manage signing keys and the identity that decrypts TLS keys",
+		generate, show, a.keysRotateCommand(), a.keysCheckCommand(), a.keysResealCommand(), a.keysIdentityCommand())
 }

@@ -101,7 +101,7 @@ func (a *app) localServerDir(args []string) (string, error) {
 		return dir, nil
 	}
 	var found []string
-	for _, dir := range []string{a.knownStandalone(), defaultDataDir, defaultStateDir, packagedStateDir} {
+	for _, dir := range []string{a.knownStandalone(), defaultDataDir, defaultStateDir, a.knownNode(), packagedStateDir} {
 		absolute, err := filepath.Abs(dir)
 		if dir == "" || err != nil || slices.Contains(found, absolute) {
 			continue

@@ -5,10 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/go-json-experiment/json"
 	"github.com/spf13/cobra"
 
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 	"github.com/guardyn-edge/guardyn/internal/sys/durable"
 	"github.com/guardyn-edge/guardyn/internal/text/duration"
@@ -23,35 +28,142 @@ const (
 func (a *app) restartCommand() *cobra.Command {
 	var updateEnv bool
 	cmd := a.jsonFlag(&cobra.Command{
-		Use:   "restart DIR",
+		Use:   "restart [DIR]",
 		Short: "Restart or upgrade a server on this machine without dropping connections",
 		Long: `Replace a running gdn edge or gdn standalone with a new process, without dropping connections.
-DIR is its state directory or data directory.
+DIR is its state directory or data directory, and is found if omitted.
 
 The new process runs the binary that is now installed, with the same arguments. It inherits the
 listening sockets while the old process finishes its requests. The command returns once the new
 process is serving. If that process fails to start, the old one continues.
 
-With the packaged systemd units, run systemctl reload instead.`,
-		Args: args(1, 1),
+Before the handover, the command names the live sites that the new settings do not allow. On a
+terminal, it then asks whether to go on.
+
+A standalone server reads its settings.env again. The flags below replace a setting there, so give
+the whole list. After an edit in /etc/guardyn, run systemctl reload instead.`,
+		Example: "  gdn restart --allow-origins 127.0.0.1,10.0.0.9",
+		Args:    args(0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var environ []string
-			if updateEnv {
-				environ = a.Environ
+			dir, err := a.localServerDir(args)
+			if err != nil {
+				return explainLocalServer(err)
 			}
-			pid, err := restart.Request(cmd.Context(), args[0], environ)
+			var change restart.Change
+			if change.Set, err = a.requestedSettings(cmd); err != nil {
+				return err
+			}
+			if updateEnv {
+				change.Environ = a.Environ
+			}
+			pid, err := a.restartServer(cmd.Context(), dir, change)
 			switch {
 			case err != nil:
-				return explainLocalServer(err)
+				return err
 			case a.json:
 				return a.printJSON(map[string]int{"pid": pid})
 			}
 			a.printf("process %d is serving; the old process exits when its connections end\n", pid)
+			if change.Set[envAllowedOrigins] != "" || change.Set[envAllowedFiles] != "" {
+				a.printf("other nodes have their own lists; to update one, run gdn join there\n")
+			}
 			return nil
 		},
 	})
 	cmd.Flags().BoolVar(&updateEnv, "update-env", false, "give the new process this command's environment variables instead of the old ones")
+	for _, f := range standaloneFlags {
+		if slices.Contains([]string{envAllowedOrigins, envAllowedFiles, envVisitors}, f.variable) {
+			cmd.Flags().String(f.name, "", f.usage)
+		}
+	}
+	addUpLists(cmd)
 	return cmd
+}
+
+// requestedSettings returns the settings in the flags of gdn restart.
+func (a *app) requestedSettings(cmd *cobra.Command) (map[string]string, error) {
+	set := flagSettings(cmd)
+	if set[envVisitors] == "on" {
+		set[envVisitors] = "" // earlier releases refuse the line
+	}
+	if set[envAllowedFiles] == "" {
+		return set, nil
+	}
+	// The server has another working directory.
+	roots, err := a.allowedFiles(set[envAllowedFiles])
+	set[envAllowedFiles] = strings.Join(roots, ",")
+	return set, err
+}
+
+// restartServer shows what a restart would break, and then replaces the server in dir.
+func (a *app) restartServer(ctx context.Context, dir string, change restart.Change) (pid int, _ error) {
+	if len(change.Set) > 0 { // any other server would ignore them
+		server, err := edgehost.Describe(ctx, dir)
+		if err != nil {
+			return 0, explainLocalServer(err)
+		}
+		if !server.Standalone {
+			return 0, hint(errors.New("only a standalone server takes settings from gdn restart"),
+				"run gdn join to take the fleet's settings, or edit the node's environment file")
+		}
+	}
+	if value, set := change.Set[envVisitors]; set && value == "" && isClosedToVisitors(dir) {
+		if err := a.checkRecovered(ctx, dir); err != nil {
+			return 0, err
+		}
+	}
+	advice := allowByVariable
+	if datadir.Exists(dir) {
+		advice = allowByRestart
+	}
+	change.Confirm = func(notes []string, result []byte) bool {
+		for _, note := range notes {
+			if !slices.Contains(a.restartNotes, note) {
+				a.notef("warning: %s\n", note)
+			}
+		}
+		a.restartNotes = notes
+		var check edgehost.SettingsCheck
+		if json.Unmarshal(result, &check) != nil {
+			a.notef("note: the live sites were not tested against the settings of the other release\n")
+		}
+		a.warnOfRefusedSites(check, advice)
+		return check.Total == 0 || !a.interactive() || a.prompter(ctx)("Restart with these settings?")
+	}
+	pid, err := restart.Request(ctx, dir, change)
+	return pid, explainLocalServer(err)
+}
+
+// allowAdvice says how to give an allow-list, which has a flag and a variable, a new value.
+type allowAdvice func(flag, variable, value string) string
+
+func allowByRestart(flag, _, value string) string { return "run gdn restart --" + flag + " " + value }
+
+func allowByVariable(_, variable, value string) string {
+	return "set " + variable + "=" + value + ", and restart the node"
+}
+
+func allowByJoin(_, variable, value string) string {
+	return "run " + variable + "=" + value + " gdn join"
+}
+
+func (a *app) warnOfRefusedSites(check edgehost.SettingsCheck, advice allowAdvice) {
+	if check.Total == 0 {
+		return
+	}
+	a.notef("warning: these settings break %s:\n", count(check.Total, "live site"))
+	for _, site := range check.Refused {
+		a.notef("  ✗ %s: %s\n", site.Host, strings.Join(site.Causes, "; "))
+	}
+	if more := check.Total - len(check.Refused); more > 0 {
+		a.notef("  and %d more\n", more)
+	}
+	if check.Origins != "" {
+		a.notef("  if you trust those origins, %s\n", advice("allow-origins", envAllowedOrigins, check.Origins))
+	}
+	if check.Files != "" {
+		a.notef("  if sites may use those directories, %s\n", advice("allow-files", envAllowedFiles, check.Files))
+	}
 }
 
 // explainLocalServer adds a hint if err is a failure to reach a server through its directory.
@@ -66,7 +178,10 @@ func explainLocalServer(err error) error {
 }
 
 // runServer runs a server that gdn restart can replace.
-func (a *app) runServer(ctx context.Context, cfg restart.Config) (err error) {
+func (a *app) runServer(ctx context.Context, node edgehost.EdgeConfig, cfg restart.Config) (err error) {
+	if cfg.Proposal, err = edgehost.Proposal(node); err != nil {
+		return err
+	}
 	if cfg.ShutdownDelay, err = a.stopTime(envShutdownDelay, 0); err != nil {
 		return err
 	}

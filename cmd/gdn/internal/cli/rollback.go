@@ -412,6 +412,7 @@ Then run gdn apply, even if the configuration is unchanged.`,
 	})
 	cmd.Flags().BoolVar(&r.BumpEpoch, "bump-epoch", false, "raise the epoch (recovery counter) so that nodes "+
 		"accept versions published from the restored database")
+	cmd.Flags().BoolVar(&r.AcceptDisruption, "accept-disruption", false, "with --adopt, also replace what was published after the restore")
 	cmd.Flags().BoolVar(&r.Adopt, "adopt", false, "raise the epoch, and take back the version that nodes serve")
 	cmd.Flags().StringVarP(&r.Message, "message", "m", "", "`TEXT` to record in the audit log as the reason")
 	return cmd

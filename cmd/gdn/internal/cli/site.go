@@ -275,12 +275,8 @@ func (a *app) printSavedSite(s *client.Site, awaitsCertificate bool, o siteOutpu
 		a.noteUnstripped(s.Saved.Config)
 		a.warnOfPHP(s.Saved.Config)
 	}
-	if s.Saved != nil && s.Pool != "" { // files are never cached
-		if isOn(s.Saved.Config.Cache) {
-			a.printf("responses are cached as the zone's policy allows; to stop that: gdn site set %s --cache=false\n", shellHost(s.Host))
-		} else {
-			a.printf("responses are not cached; to cache them: gdn site set %s --cache\n", shellHost(s.Host))
-		}
+	if s.Saved != nil && s.Pool != "" && isOn(s.Saved.Config.Cache) { // files are never cached
+		a.printf("responses are cached as the zone's policy allows; to stop that: gdn site set %s --cache=false\n", shellHost(s.Host))
 	}
 	if !s.Changed {
 		a.printf("the site was already saved; nothing changed\n")

@@ -44,6 +44,7 @@ var standaloneFlags = []struct{ name, variable, fallback, usage string }{
 	{"api", envListen, "127.0.0.1:7080", "`HOST:PORT` for the API"},
 	{"api-host", envAPIHost, "", "serve the API and console at this `NAME` with an automatic certificate, by default on " + publicAPIListen},
 	{"control-url", envControlURL, "", "run only the node, with the control plane at `URL` that has this server's database"},
+	{"visitors", envVisitors, "", "`STATE` of the ports for HTTP, HTTPS and DNS: on (the default), or off during a recovery"},
 	{"admin", envAdminListen, defaultStandaloneAdmin, "`HOST:PORT` for the node's health checks and metrics"},
 }
 
@@ -86,6 +87,7 @@ Without --data, the command starts the server in ` + defaultDataDir + `, or else
 	for _, f := range standaloneFlags {
 		cmd.Flags().String(f.name, localhost.Default(f.fallback), f.usage+" ($"+f.variable+")")
 	}
+	addUpLists(cmd)
 	return cmd
 }
 
@@ -98,7 +100,7 @@ func (a *app) runStandalone(ctx context.Context, dir, operator string, given map
 			return hint(fmt.Errorf("%s is set, but gdn standalone stores everything in --data", name), "unset it, or use gdn serve and gdn edge")
 		}
 	}
-	save, err := a.loadSettings(dir, given)
+	save, notes, err := a.loadSettings(dir, given)
 	if err != nil {
 		return err
 	}
@@ -125,20 +127,28 @@ func (a *app) runStandalone(ctx context.Context, dir, operator string, given map
 		return err
 	}
 	var server *standalone.Server
-	return a.runServer(ctx, restart.Config{
-		Dir: dir,
+	checkSettings := func(ctx context.Context) {
+		a.warnOfRefusedSites(edgehost.CheckSettings(ctx, server.Edge, edgehost.SiteSettingsOf(cfg.Edge)), allowByRestart)
+	}
+	return a.runServer(ctx, cfg.Edge, restart.Config{
+		Dir:   dir,
+		Notes: notes,
 		Start: func(ctx context.Context, o restart.Options) (_ restart.Server, err error) {
 			if server, err = standalone.Start(ctx, cfg, o); err != nil {
 				return nil, err
 			}
 			save()
 			logListening(cfg.Edge, server.Edge)
+			if o.Replacing { // a first start may have to fetch its sites
+				checkSettings(ctx)
+			}
 			return server, nil
 		},
 		Ready: func() {
 			if !server.AwaitSites(ctx) {
 				a.notef("warning: the server is still loading its sites and certificates; gdn status shows when it has them\n")
 			}
+			checkSettings(ctx)
 			a.announceStandalone(cfg, server)
 		},
 	})
@@ -167,6 +177,17 @@ func (a *app) standaloneConfig(dir string, secrets datadir.Secrets) (cfg standal
 	}
 	if cfg.Edge, err = a.edgeConfig(); err != nil {
 		return cfg, err
+	}
+	switch visitors := a.Getenv(envVisitors); visitors {
+	case edgehost.Off:
+		cfg.Edge = edgehost.WithoutVisitors(cfg.Edge)
+	case "", "on":
+	default:
+		return cfg, fmt.Errorf("--visitors or %s must be on or off, got %q", envVisitors, visitors)
+	}
+	cfg.Control.NodeSettings = map[string]string{}
+	for _, name := range sharedVariables {
+		cfg.Control.NodeSettings[name] = a.Getenv(name)
 	}
 	if !cfg.Edge.PublicKeys.Has(key.ID()) {
 		return cfg, hint(fmt.Errorf("%s does not include the server's signing key", envPublicKeys), "unset it, or add %s", key.Public())
@@ -204,5 +225,9 @@ func (a *app) announceStandalone(cfg standalone.Config, s *standalone.Server) {
 	}
 	a.printf(strings.Repeat("%-14s%s\n", 6), "data", cfg.Dir, "http", s.HTTPAddr(), "https", cmp.Or(s.HTTPSAddr(), edgehost.Off),
 		"dns", cmp.Or(s.DNSAddr(), edgehost.Off), "api", apiAddr, "certificates", certificates)
+	if cfg.Edge.NoVisitors {
+		a.printf("\nReady. %s\n", closedToVisitors)
+		return
+	}
 	a.printf("\nReady. To publish a site, run:\n\n  gdn site add HOST --origin URL\n  gdn apply --safe\n")
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
@@ -67,29 +68,92 @@ func (a *app) givenSettings(cmd *cobra.Command) map[string]string {
 			given[name] = value
 		}
 	}
+	maps.Copy(given, flagSettings(cmd))
+	return given
+}
+
+// flagSettings returns the settings that the command's flags set or clear.
+func flagSettings(cmd *cobra.Command) map[string]string {
+	given := map[string]string{}
 	for _, f := range standaloneFlags {
-		if flag := cmd.Flag(f.name); flag.Changed {
+		if flag := cmd.Flag(f.name); flag != nil && flag.Changed {
 			given[f.variable] = flag.Value.String()
 		}
 	}
 	return given
 }
 
+// listFlags are the flags of servers that take a comma-separated list.
+var listFlags = []string{"alias-resolvers", "allow-origins", "allow-files", "site-ports", "proxy-protocol-from", "name-servers", "addresses"}
+
+// addUpLists makes --allow-origins A --allow-origins B mean A,B, and likewise for the other listFlags.
+func addUpLists(cmd *cobra.Command) {
+	for _, name := range listFlags {
+		if flag := cmd.Flags().Lookup(name); flag != nil {
+			flag.Value = addingValue{flag.Value}
+		}
+	}
+}
+
+// addingValue appends to a string flag that has no default. An empty value still clears it.
+type addingValue struct{ pflag.Value }
+
+func (v addingValue) Set(text string) error {
+	if v.String() != "" && text != "" {
+		text = v.String() + "," + text
+	}
+	return v.Value.Set(text)
+}
+
+// withoutSaved drops the settings that gdn restart merely repeats. The file has had them since an earlier
+// start, so any other value there is newer.
+func (a *app) withoutSaved(given map[string]string) map[string]string {
+	given = maps.Clone(given)
+	maps.DeleteFunc(given, func(name, value string) bool {
+		saved, found := a.process.Saved[name]
+		return found && saved == value
+	})
+	return given
+}
+
+// staleSettingNotes warns of the given settings that no longer apply, but would after a reboot.
+func staleSettingNotes(dir string, given map[string]string, stale []string) (notes []string) {
+	source := "the command or service that starts the server"
+	if dir == standalone.SystemDir {
+		source = "/etc/guardyn/standalone.env"
+	}
+	for _, name := range stale {
+		for _, f := range standaloneFlags {
+			if f.variable == name {
+				name = fmt.Sprintf("--%s=%s (%s)", f.name, given[name], name)
+			}
+		}
+		notes = append(notes, fmt.Sprintf("remove %s from %s, or its next start overwrites the newer value in %s", name, source, standalone.SettingsFile))
+	}
+	return notes
+}
+
 // loadSettings sets the command's variables from the given settings, the saved ones and the
 // defaults, in that order of precedence. Call save once the server has started, so that a setting
-// that prevents a start is not remembered.
-func (a *app) loadSettings(dir string, given map[string]string) (save func(), err error) {
+// that prevents a start is not remembered. notes are for the operator of gdn restart.
+func (a *app) loadSettings(dir string, given map[string]string) (save func(), notes []string, err error) {
 	settings, err := standalone.ReadSettings(dir, serverEnviron())
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	workDir, err := os.Getwd()
 	if err != nil {
 		workDir = dir // an absolute --data needs no working directory
 	}
 	log, old := a.logger(), settings.Values()
-	changed := settings.Update(given, workDir)
+	fresh := a.withoutSaved(given)
+	maps.Copy(fresh, a.process.Requested)
+	changed := settings.Update(fresh, workDir)
 	values := settings.Values()
+	stale := settings.Differing(given, workDir)
+	for _, name := range stale {
+		a.setenv(name, values[name]) // which may be empty
+	}
 	remembered := slices.DeleteFunc(slices.Sorted(maps.Keys(values)), func(name string) bool { return given[name] != "" })
 	if len(remembered) > 0 {
 		log.Info("using saved settings", "file", settings.Path(), "names", strings.Join(remembered, ","))
@@ -110,6 +174,7 @@ func (a *app) loadSettings(dir string, given map[string]string) (save func(), er
 			log.Warn("cannot save the settings; repeat the flags and variables at the next start", "file", settings.Path(), "error", err)
 			return
 		}
+		a.process.Saved = given
 		for _, name := range changed {
 			switch {
 			case values[name] == "":
@@ -124,7 +189,7 @@ func (a *app) loadSettings(dir string, given map[string]string) (save func(), er
 			_, ok := given[variables[flag]]
 			return ok || values[variables[flag]] != ""
 		})
-	}, nil
+	}, staleSettingNotes(dir, given, stale), nil
 }
 
 func (a *app) warnUnsavedFlags(dir string, known func(flag string) bool) {

@@ -30,9 +30,15 @@ certificate or function does not work, or if requests have been failing since a 
 only if the nodes were seen to serve it. A long list of zones is summarised. The exit code is 0 in each case.
 
 An operator's status includes the zones of all workspaces that are failing, waiting or unverified.
-It also shows the size and growth of the database.`,
+It also shows the size and growth of the database.
+
+On a server that is only a node, the command describes that node and its control plane.`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if home, found := a.onlyNode(); found && zone == "" {
+				return a.printNodeStatus(cmd.Context(), home)
+			}
+			defer a.noteClosedServer()
 			c, err := a.client()
 			if err != nil {
 				return err

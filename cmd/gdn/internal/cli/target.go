@@ -30,6 +30,10 @@ type apiTarget struct {
 // target selects the control plane. A saved token is only ever sent to the URL saved with it.
 func (a *app) target() (apiTarget, error) {
 	selected, err := a.selectTarget()
+	if _, found := a.onlyNode(); found {
+		return selected, hint(errors.New("this server is a node, and no control plane is selected"),
+			"run the command on the first server, or use gdn login; here, gdn status describes the node, and gdn node hold takes back a change")
+	}
 	if err != nil || selected.Data == "" {
 		return selected, err
 	}

@@ -215,3 +215,25 @@ func TestControlPlanesAgreeOnPresence(t *testing.T) {
 		}
 	})
 }
+
+func TestOneOfTwoNodesIsFencedForItsDisk(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startAdvertised(t)
+		f.gdn(exitGood, "node", "rm", "edge-3")
+		repair := f.breakDisk(f.Nodes[0])
+		f.publishRecord()
+		elapse(45 * time.Second)
+		f.wantReady(false, f.Nodes[0])
+		f.wantReady(true, f.Nodes[1])
+
+		// The last node that serves the change is never fenced, although its disk fails too.
+		f.breakDisk(f.Nodes[1])
+		f.Edit("v TXT 2")
+		f.gdn(exitGood, "apply", "--direct", "--accept-disruption")
+		elapse(45 * time.Second)
+		f.wantReady(true, f.Nodes[1])
+		repair()
+		elapse(70 * time.Second)
+		f.wantReady(true, f.Nodes[0])
+	})
+}

@@ -42,6 +42,7 @@ type connectCase struct {
 	replaces []endpoint // what served the host or route before
 	isNew    bool       // the host has no visitors yet, so a problem only warns
 	checked  bool
+	refused  bool // the origin of a new host is outside the node's allow-list
 	problem  string
 }
 
@@ -165,6 +166,8 @@ func (p *plan) connect(ctx context.Context, c *connectCase) {
 		return
 	}
 	if c.isNew {
+		code, _ := originclient.Diagnose(err)
+		c.refused = code == problem.NotAllowed
 		c.problem = newSiteProblem(ctx, err, wildcard && c.secure)
 		return
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/runner"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/internal/config/exposure"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/shape"
 )
@@ -289,6 +290,9 @@ func (p *plan) addHarm(all findings, c *urlCase) {
 func (p *plan) addWarning(all findings, c *connectCase) {
 	if c.problem != "" {
 		e := p.effect(c.host, &harm{harmConnect, "new site", c.name + " " + c.problem}, c.text)
+		if c.refused { // the control plane names the nodes, and asks for consent
+			e.After, e.Cause = c.name+" has a private address", string(problem.NotAllowed)
+		}
 		e.Kind, e.Harmful = evidence.KindWarning, false
 		all.add(e)
 	}

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
 )
 
@@ -42,4 +43,12 @@ func (f *Fleet) RestartControl() {
 	f.Must(nil, err)
 	f.Control = restarted
 	f.HTTP.CloseIdleConnections()
+}
+
+// Reconfigure restarts the node on its state directory, with other settings.
+func (n *Node) Reconfigure(change func(*edgehost.EdgeConfig)) {
+	n.fleet.t.Helper()
+	n.Stop()
+	change(&n.config)
+	n.Start()
 }

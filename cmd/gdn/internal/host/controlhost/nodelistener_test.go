@@ -86,7 +86,7 @@ func TestRefusedJoinsChangeNothing(t *testing.T) {
 		if err := join(ofOtherFleet, "second"); !errors.Is(err, nodejoin.ErrOtherServer) {
 			t.Errorf("with another fleet's key: %v", err)
 		}
-		preview, err := nodejoin.Check(ctx, nodeListen, valid)
+		preview, err := nodejoin.Send(ctx, nodeListen, nodejoin.Request{Secret: valid.Secret, DryRun: true}, valid.Signer)
 		if err != nil || preview.NodeToken != "" || preview.EncryptedIdentities != "" {
 			t.Errorf("a dry run returned %+v, %v", preview, err)
 		}
@@ -185,7 +185,7 @@ func TestControlPlanesShareAJoinToken(t *testing.T) {
 	startControl(t, cfg)
 	token, _ := joinToken(t, op, client.NewJoinToken{Uses: 3})
 	testwait.Eventually(t, "the other node listener", func() error {
-		_, err := nodejoin.Check(t.Context(), addresses[1], token)
+		_, err := nodejoin.Send(t.Context(), addresses[1], nodejoin.Request{Secret: token.Secret, DryRun: true}, token.Signer)
 		return err
 	})
 	var joins sync.WaitGroup

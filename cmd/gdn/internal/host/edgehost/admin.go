@@ -84,6 +84,8 @@ func unreadiness(e *Edge) string {
 	switch {
 	case e.unready.Load():
 		return "shutting down"
+	case e.cfg.NoVisitors:
+		return "closed to visitors; gdn restart --visitors on opens it"
 	case !e.managed.examined.Load():
 		return "no configuration yet"
 	case e.managed.awaitsGrants():

@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/cache"
 	"github.com/guardyn-edge/guardyn/edge/perzone"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/sys/localhost"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -67,6 +68,8 @@ type EdgeConfig struct {
 	// AllowedOrigins (GUARDYN_ALLOWED_ORIGINS) lists the private or loopback ranges allowed for
 	// origins and for the addresses of external alias targets.
 	AllowedOrigins []netip.Prefix
+	// NoVisitors is set by WithoutVisitors.
+	NoVisitors bool
 	// AllowedFiles (GUARDYN_ALLOWED_FILES) lists the directories in which sites may serve files, as
 	// absolute paths in normal form.
 	AllowedFiles []string
@@ -180,4 +183,17 @@ func (c EdgeConfig) withDefaults() (EdgeConfig, error) {
 		errs = append(errs, fmt.Errorf("per-zone metrics requested for %d zones; the limit is %d", n, perzone.Max))
 	}
 	return c, errors.Join(errs...)
+}
+
+// WithoutVisitors returns the configuration of a node that follows its control plane, but that visitors
+// cannot reach. Its ports stay closed, so that clients turn to another node.
+func WithoutVisitors(cfg EdgeConfig) EdgeConfig {
+	private := localhost.Default("127.0.0.1:0")
+	if SiteSettingsOf(cfg).HTTPS {
+		cfg.HTTPSAddr = private
+	}
+	cfg.HTTPAddr, cfg.DNSAddr = private, Off
+	cfg.Sites.Ports, cfg.ServiceAddresses = nil, nil
+	cfg.NoVisitors = true
+	return cfg
 }

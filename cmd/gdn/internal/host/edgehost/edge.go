@@ -88,8 +88,9 @@ type Edge struct {
 	adminEnded    chan struct{}
 	unready       atomic.Bool
 	fence         *fence
-	unlock        func() error // closes state once
-	stopUpdates   func()       // stops the goroutines that use state, and waits for them
+	proof         atomic.Pointer[seal.SignedActivation] // from the last acknowledgement
+	unlock        func() error                          // closes state once
+	stopUpdates   func()                                // stops the goroutines that use state, and waits for them
 	stop          context.CancelFunc
 	ended         chan struct{} // closed when all goroutines except the admin server's are done
 	failed        chan struct{} // closed when fault is set
@@ -149,6 +150,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 		Build: &nodeproto.Build{
 			Version: host.Version(), Features: feature.Names(), Recipients: e.cfg.SecretIdentities.recipients,
 			ServesDNS: e.cfg.DNSAddr != Off, Addresses: e.cfg.ServiceAddresses, Memory: cmp.Or(e.cfg.Memory, memory.HeapLimit()),
+			Allows: nodeproto.ReportAllowLists(e.cfg.AllowedOrigins, e.cfg.AllowedFiles),
 		},
 	}
 	e.followPurges(&agent)
@@ -156,7 +158,7 @@ func (e *Edge) start(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	e.localCommands = localCommands{e.agent}
+	e.localCommands = localCommands{e}
 	// Load the stored configuration before listening, so that the first queries do not reach an
 	// empty node.
 	if _, err := e.agent.Boot(ctx); err != nil {

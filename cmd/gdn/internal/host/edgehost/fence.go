@@ -6,11 +6,13 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/seal"
 )
 
 const (
@@ -173,10 +175,11 @@ type fencedSource struct {
 	reportingSource
 	fence  *fence
 	failed <-chan struct{} // closed if the process stops because of a fault
+	proof  *atomic.Pointer[seal.SignedActivation]
 }
 
 func newFencedSource(e *Edge) fencedSource {
-	return fencedSource{reportingSource{e.source, e.problems}, e.fence, e.failed}
+	return fencedSource{reportingSource{e.source, e.problems}, e.fence, e.failed, &e.proof}
 }
 
 func (s fencedSource) Self(ctx context.Context) (nodeproto.Self, error) {
@@ -198,6 +201,7 @@ func (s fencedSource) Poll(ctx context.Context, p nodeproto.Poll) (nodeproto.Ans
 
 func (s fencedSource) Ack(ctx context.Context, a nodeproto.Ack) error {
 	s.fence.serves(a)
+	s.proof.Store(new(a.Activation))
 	select {
 	case <-s.failed:
 		a.Stopping = false // a change may be the cause, and a normal stop would excuse it

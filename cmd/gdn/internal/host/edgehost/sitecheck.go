@@ -3,6 +3,7 @@ package edgehost
 import (
 	"context"
 	"crypto/subtle"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -15,6 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
+	"github.com/guardyn-edge/guardyn/internal/sys/originguard"
 )
 
 const (
@@ -79,10 +81,10 @@ func (c siteChecker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.MarshalWrite(w, c.checkAll(r.Context()))
+	_ = json.MarshalWrite(w, c.checkAll(r.Context(), siteCheckTime))
 }
 
-func (c siteChecker) checkAll(ctx context.Context) SiteCheck {
+func (c siteChecker) checkAll(ctx context.Context, limit time.Duration) SiteCheck {
 	if why := unreadiness(c.e); why != "" {
 		return SiteCheck{Unready: why}
 	}
@@ -90,7 +92,7 @@ func (c siteChecker) checkAll(ctx context.Context) SiteCheck {
 	view := c.e.live.Load()
 	sites := needsOfSites(view)
 	results := make([]*SiteFailure, len(sites))
-	deadline := time.Now().Add(siteCheckTime)
+	deadline := time.Now().Add(limit)
 	slots := make(chan struct{}, siteCheckWorkers)
 	var running sync.WaitGroup
 	for i, site := range sites {
@@ -125,7 +127,7 @@ func (c siteChecker) check(ctx context.Context, site siteNeeds) *SiteFailure {
 	result := &SiteFailure{Host: site.host}
 	for i, err := range c.connect(origingrant.ForZone(ctx, id), site.origins) {
 		if err != nil {
-			result.Causes = append(result.Causes, fmt.Sprintf("origin %s: %v; %s", site.origins[i], err, originAdvice(site.origins[i])))
+			result.Causes = append(result.Causes, fmt.Sprintf("origin %s: %v; %s", site.origins[i], err, originAdvice(site.origins[i], err)))
 		}
 	}
 	for _, dir := range site.directories {
@@ -136,8 +138,8 @@ func (c siteChecker) check(ctx context.Context, site siteNeeds) *SiteFailure {
 	result.Partly = len(result.Causes) < len(site.origins)+len(site.directories)
 	switch {
 	case !site.https:
-	case c.e.cfg.HTTPSAddr == "":
-		result.Causes = append(result.Causes, "HTTPS is off on this node; set GUARDYN_HTTPS_LISTEN")
+	case !SiteSettingsOf(c.e.cfg).HTTPS:
+		result.Causes = append(result.Causes, httpsOff)
 	case site.zone.TLS.Host(site.host) == nil:
 		result.Causes = append(result.Causes, "the node has no certificate for it; run gdn doctor "+site.host+" on the control plane")
 	}
@@ -158,7 +160,10 @@ func (c siteChecker) connect(ctx context.Context, origins []string) []error {
 	return errs
 }
 
-func originAdvice(address string) string {
+func originAdvice(address string, err error) string {
+	if _, refused := errors.AsType[*originguard.RefusedError](err); refused {
+		return "gdn join updates that from the fleet"
+	}
 	host, _, _ := net.SplitHostPort(address)
 	_, isSocket := filename.Socket(address)
 	if isSocket || host == "localhost" || net.ParseIP(host).IsLoopback() {

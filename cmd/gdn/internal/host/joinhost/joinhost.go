@@ -5,12 +5,14 @@ package joinhost
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodejoin"
@@ -68,14 +70,66 @@ func (h Home) CheckWritable() error {
 	return os.Remove(probe)
 }
 
-// Save replaces the stored variables.
-func (h Home) Save(t nodejoin.Token, values map[string]string) error {
-	text := fmt.Appendf(nil, "# Settings of a Guardyn node; see gdn edge --help. This file contains secrets.\n"+
-		"# Keep this line, by which gdn join recognises its token: %s\n", t.Fingerprint())
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		if values[name] != "" {
-			text = fmt.Appendln(text, standalone.Assignment(name, values[name]))
+// fleetComment introduces the result of FleetSettings in the file.
+const fleetComment = "# The fleet's settings at the last gdn join: "
+
+// FleetSettings returns the fleet's settings as they were last stored. An earlier release stored none.
+func (h Home) FleetSettings() (fleet map[string]string) {
+	text, _ := textfile.ReadFile(h.EnvFile, maxEnvFile) // Read reports the error
+	for _, line := range commentsOf(text) {
+		if encoded, found := strings.CutPrefix(line, fleetComment); found && json.Unmarshal([]byte(encoded), &fleet) == nil {
+			return fleet
 		}
 	}
-	return durable.WriteFile(h.EnvFile, text, 0o600)
+	return nil
+}
+
+func commentsOf(text []byte) (comments []string) {
+	for line := range strings.FieldsFuncSeq(string(text), func(r rune) bool { return r == '\r' || r == '\n' }) {
+		if line = strings.TrimSpace(line); strings.HasPrefix(line, "#") {
+			comments = append(comments, line)
+		}
+	}
+	return comments
+}
+
+// Save stores the variables of a new node, and those of its fleet.
+func (h Home) Save(t nodejoin.Token, values, fleet map[string]string) error {
+	return h.write([]string{
+		"# Settings of a Guardyn node; see gdn edge --help. This file contains secrets.",
+		"# Keep this line, by which gdn join recognises its token: " + t.Fingerprint(),
+	}, values, fleet)
+}
+
+// Update is like Save for an existing node. The file keeps its owner, and its comment lines move to the top.
+func (h Home) Update(values, fleet map[string]string) error {
+	before, err := os.Stat(h.EnvFile)
+	if err != nil {
+		return err
+	}
+	text, err := textfile.ReadFile(h.EnvFile, maxEnvFile)
+	if err != nil {
+		return err
+	}
+	comments := slices.DeleteFunc(commentsOf(text), func(line string) bool { return strings.HasPrefix(line, fleetComment) })
+	if err := h.write(comments, values, fleet); err != nil {
+		return err
+	}
+	return restoreOwner(h.EnvFile, before)
+}
+
+func (h Home) write(comments []string, values, fleet map[string]string) error {
+	fleet = maps.Clone(fleet)
+	maps.DeleteFunc(fleet, func(_, value string) bool { return value == "" })
+	encoded, err := json.Marshal(fleet, json.Deterministic(true))
+	if err != nil {
+		return err
+	}
+	lines := append(comments, fleetComment+string(encoded))
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		if values[name] != "" {
+			lines = append(lines, standalone.Assignment(name, values[name]))
+		}
+	}
+	return durable.WriteFile(h.EnvFile, []byte(strings.Join(lines, "\n")+"\n"), 0o600)
 }

@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 )
 
 // Unit is the packaged service of a node.
@@ -22,10 +25,21 @@ func Packaged() (Home, bool) {
 }
 
 // StartService starts the packaged service, now and at every boot.
-func StartService(ctx context.Context) error {
-	out, err := exec.CommandContext(ctx, "systemctl", "enable", "--now", Unit).CombinedOutput()
+func StartService(ctx context.Context) error { return systemctl(ctx, "enable", "--now", Unit) }
+
+// Restart makes the running node read its file again, without dropping connections.
+func (h Home) Restart(ctx context.Context) error {
+	if h.Service { // only systemd may read the file
+		return systemctl(ctx, "reload", Unit)
+	}
+	_, err := restart.Request(ctx, h.StateDir, restart.Change{})
+	return err
+}
+
+func systemctl(ctx context.Context, args ...string) error {
+	out, err := exec.CommandContext(ctx, "systemctl", args...).CombinedOutput()
 	if err != nil {
-		return fmt.Errorf("systemctl enable --now %s: %w: %s", Unit, err, bytes.TrimSpace(out))
+		return fmt.Errorf("systemctl %s: %w: %s", strings.Join(args, " "), err, bytes.TrimSpace(out))
 	}
 	return nil
 }

@@ -19,6 +19,11 @@ type message struct {
 	Coverage Coverage `json:"coverage,omitzero"`
 	PID      int      `json:"pid,omitzero"`
 	Error    string   `json:"error,omitempty"`
+	// Set holds the settings of a Change.
+	Set map[string]string `json:"set,omitempty"`
+	// Review asks for a review before the handover, and marks the message that has it.
+	Review bool     `json:"review,omitzero"`
+	Notes  []string `json:"notes,omitempty"`
 	// Body is a command or its result.
 	Body jsontext.Value `json:"body,omitzero"`
 }

@@ -42,7 +42,7 @@ func Command(ctx context.Context, dir string, in, out any) error {
 }
 
 func (r *runner) runCommand(ctx context.Context, req request) {
-	body, err := r.server.Command(ctx, req.body)
+	body, err := r.server.Command(ctx, req.Body)
 	reply := result(0, err)
 	reply.Body = body
 	req.send(reply)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // EnvHandover is set by a process for its replacement. It holds a handover as JSON.
@@ -27,10 +28,19 @@ const (
 type handover struct {
 	Roles     []string `json:"roles"` // in descriptor order
 	Activated bool     `json:"activated,omitzero"`
+	// These are the values of Process.Requested and Process.Saved.
+	Requested map[string]string `json:"requested,omitempty"`
+	Saved     map[string]string `json:"saved,omitempty"`
 }
 
 // Process holds what this process inherited from systemd or from the process that it replaces.
 type Process struct {
+	// Requested holds the settings of the Change that started this process.
+	Requested map[string]string
+	// Saved holds the flags and variables that the server has saved in its file. It passes from one
+	// process to the next, which gets the same flags, and can then let an edit of the file win.
+	Saved map[string]string
+
 	getenv     func(string) string
 	executable string
 	previous   *channel // nil unless a restart is waiting for this process
@@ -44,6 +54,7 @@ func Inherit(getenv func(string) string) *Process {
 	var h handover
 	if json.Unmarshal([]byte(getenv(EnvHandover)), &h) == nil {
 		p.previous, p.activated = inheritChannel(), h.Activated
+		p.Requested, p.Saved = h.Requested, h.Saved
 		for i, role := range h.Roles {
 			p.sockets.inherit(role, firstSocketFD+i)
 		}
@@ -61,13 +72,13 @@ func (p *Process) Report(err error) {
 }
 
 // takeOver waits until the previous process has unlocked its state, and returns its coverage.
-func (p *Process) takeOver() (previous Coverage, err error) {
+func (p *Process) takeOver(proposal message) (previous Coverage, err error) {
 	p.executable = executable()
 	if p.previous == nil {
 		p.inheritFromSystemd()
 		return previous, nil
 	}
-	m, err := p.previous.exchange(message{})
+	m, err := p.previous.exchange(proposal)
 	if err != nil {
 		return previous, fmt.Errorf("take over from the previous process: %w", err)
 	}
@@ -89,11 +100,11 @@ func executable() string {
 
 // spawn starts the replacement with this process's arguments. An empty environ selects this
 // process's environment.
-func (p *Process) spawn(environ []string) (*os.Process, *channel, error) {
+func (p *Process) spawn(environ []string, set map[string]string) (*os.Process, *channel, error) {
 	if _, err := exec.LookPath(p.executable); err != nil {
 		return nil, nil, err
 	}
-	h := handover{Activated: p.activated}
+	h := handover{Activated: p.activated, Requested: set, Saved: p.Saved}
 	var files []*os.File
 	for _, s := range p.sockets.open {
 		f, err := duplicateFile(s.fd)
@@ -103,7 +114,7 @@ func (p *Process) spawn(environ []string) (*os.Process, *channel, error) {
 		defer f.Close()
 		files, h.Roles = append(files, f), append(h.Roles, s.role)
 	}
-	text, err := json.Marshal(h)
+	text, err := json.Marshal(h, jsontext.AllowInvalidUTF8(true))
 	if err != nil {
 		return nil, nil, err
 	}

@@ -27,16 +27,36 @@ const clientTimeout = 5 * time.Second
 // ErrNotRunning means that no server is using a directory.
 var ErrNotRunning = errors.New("no server is running")
 
-// Request replaces the process that uses dir, and returns the ID of the new process once it is
-// serving. A non-empty environ replaces the environment.
-func Request(ctx context.Context, dir string, environ []string) (pid int, err error) {
+// ErrDeclined means that Change.Confirm has stopped a restart.
+var ErrDeclined = errors.New("not confirmed; the server keeps running as before")
+
+// Change describes how the new process differs from the old one. Earlier releases know only Environ.
+type Change struct {
+	// Environ, if not empty, replaces the environment.
+	Environ []string
+	// Set becomes Process.Requested of the new process.
+	Set map[string]string
+	// Confirm, if not nil, is called before the handover. It gets Config.Notes of the new process, and the
+	// old server's result for its Config.Proposal. The result is empty if that has failed.
+	Confirm func(notes []string, result []byte) bool
+}
+
+// Request replaces the process that uses dir, and returns the ID of the new process once it is serving.
+func Request(ctx context.Context, dir string, c Change) (pid int, err error) {
 	conn, err := dial(dir, socketName)
 	if err != nil {
 		return 0, err
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	m, err := newChannel(conn).exchange(message{Environ: environ})
+	server := newChannel(conn)
+	m, err := server.exchange(message{Environ: c.Environ, Set: c.Set, Review: c.Confirm != nil})
+	if err == nil && m.Review {
+		if !c.Confirm(m.Notes, m.Body) {
+			return 0, ErrDeclined
+		}
+		m, err = server.exchange(message{})
+	}
 	return m.PID, cmp.Or(ctx.Err(), err)
 }
 
@@ -80,9 +100,8 @@ func withSocketPath(dir, name string, use func(path string) error) error {
 
 // request is a pending restart or command. The zero value stands for a signal.
 type request struct {
-	environ []string
-	body    []byte
-	client  *channel
+	message
+	client *channel
 }
 
 func (r request) reply(pid int, err error) { r.send(result(pid, err)) }
@@ -146,7 +165,8 @@ func (l *requestListener) read(conn net.Conn) {
 	_ = conn.SetReadDeadline(time.Now().Add(clientTimeout))
 	client := newChannel(conn)
 	m, err := client.receive()
-	req := request{m.Environ, m.Body, client}
+	_ = conn.SetReadDeadline(time.Time{}) // a person may have to answer a review
+	req := request{m, client}
 	if err != nil {
 		_ = conn.Close()
 		return

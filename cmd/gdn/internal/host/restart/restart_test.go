@@ -92,13 +92,32 @@ func TestRequestInLongDirectory(t *testing.T) {
 	must(t, Ping(dir))
 	go func() {
 		req := <-l.next
-		req.reply(len(req.environ), nil)
+		req.reply(len(req.Environ), nil)
 	}()
-	if pid, err := Request(t.Context(), dir, []string{"A=1", "B=\xff"}); pid != 2 || err != nil {
+	if pid, err := Request(t.Context(), dir, Change{Environ: []string{"A=1", "B=\xff"}}); pid != 2 || err != nil {
 		t.Errorf("Request = %d, %v", pid, err)
 	}
 	l.close() // leaves the socket file, as a crash does
 	if err := Ping(dir); !errors.Is(err, ErrNotRunning) {
 		t.Errorf("Ping after close = %v", err)
+	}
+}
+
+func TestHandoverWaitsForTheAnswer(t *testing.T) {
+	dir := t.TempDir()
+	l, err := listenForRequests(dir, socketName)
+	must(t, err)
+	defer l.close()
+	for _, answer := range []bool{false, true} {
+		confirmed := make(chan bool, 1)
+		go func() {
+			req := <-l.next
+			confirmed <- new(runner).confirmed(t.Context(), req.client, message{Notes: []string{"note"}})
+			req.reply(1, nil)
+		}()
+		_, err := Request(t.Context(), dir, Change{Confirm: func(notes []string, _ []byte) bool { return answer && len(notes) == 1 }})
+		if got := <-confirmed; got != answer || errors.Is(err, ErrDeclined) == answer {
+			t.Errorf("the answer %t arrives as %t, with %v", answer, got, err)
+		}
 	}
 }

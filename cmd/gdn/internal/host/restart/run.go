@@ -83,6 +83,9 @@ type Config struct {
 	Start func(context.Context, Options) (Server, error)
 	// Ready, if not nil, is called once the server has started, unless it replaces another process.
 	Ready func()
+	// Proposal is a command for the server that this process replaces. It and Notes are for Change.Confirm.
+	Proposal []byte
+	Notes    []string
 	// ShutdownDelay is how long a stopping server reports that it is not ready before it drains.
 	ShutdownDelay time.Duration
 	// DrainTimeout limits the wait for open connections. Zero selects the defaults.
@@ -114,7 +117,7 @@ func (p *Process) Run(ctx context.Context, cfg Config) error {
 	defer r.running.Wait()
 	defer p.sockets.close()
 
-	previous, err := p.takeOver()
+	previous, err := p.takeOver(message{Body: cfg.Proposal, Notes: cfg.Notes})
 	if err != nil {
 		return err
 	}
@@ -153,7 +156,7 @@ func (p *Process) Run(ctx context.Context, cfg Config) error {
 		case <-upgrade:
 		case req = <-requests.next:
 		}
-		pid, err := r.replace(ctx, req.environ)
+		pid, err := r.replace(ctx, req)
 		req.reply(pid, err)
 		if err == nil {
 			r.Logger.Info("replaced by a new process; draining connections", "pid", pid)
@@ -205,11 +208,11 @@ func (r *runner) announce() {
 }
 
 // replace starts a new process and returns its ID once it is serving.
-func (r *runner) replace(ctx context.Context, environ []string) (pid int, err error) {
+func (r *runner) replace(ctx context.Context, req request) (pid int, err error) {
 	if err := r.checkSupervisor(os.Getpid()); err != nil {
 		return 0, err
 	}
-	next, channel, err := r.spawn(environ)
+	next, channel, err := r.spawn(req.Environ, req.Set)
 	if err != nil {
 		return 0, fmt.Errorf("start the new process: %w", err)
 	}
@@ -218,7 +221,11 @@ func (r *runner) replace(ctx context.Context, environ []string) (pid int, err er
 	defer cancel()
 	defer context.AfterFunc(limited, func() { _ = channel.Close() })()
 
-	_, err = channel.receive()
+	proposal, err := channel.receive()
+	if err == nil && req.Review && !r.confirmed(limited, req.client, proposal) {
+		_ = next.Kill()
+		return 0, ErrDeclined
+	}
 	released := err == nil
 	if released {
 		if err := r.server.Release(limited); err != nil {
@@ -236,6 +243,18 @@ func (r *runner) replace(ctx context.Context, environ []string) (pid int, err er
 		err = errors.Join(err, r.resume(ctx))
 	}
 	return 0, err
+}
+
+// confirmed shows the client what the new process proposes, and waits for its answer. A client declines
+// by closing the connection.
+func (r *runner) confirmed(ctx context.Context, client *channel, proposal message) bool {
+	defer context.AfterFunc(ctx, func() { _ = client.Close() })()
+	review := message{Review: true, Notes: proposal.Notes}
+	if proposal.Body != nil {
+		review.Body, _ = r.server.Command(ctx, proposal.Body) // a newer build's proposal must not prevent the upgrade
+	}
+	_, err := client.exchange(review)
+	return err == nil
 }
 
 func (r *runner) startAgain(ctx context.Context) {

@@ -22,7 +22,7 @@ const SettingsFile = "settings.env"
 const maxSettingsFile = 1 << 20
 
 const settingsHeader = `# Settings of gdn standalone, one NAME=VALUE on each line. Restart the server after an edit.
-# A flag or variable overrides its line and updates it. An empty one removes the line.
+# At a start, a flag or variable overrides its line and updates it. An empty one removes the line.
 # This file can contain secrets.
 `
 
@@ -144,14 +144,22 @@ func (s *Settings) Values() map[string]string {
 // Update applies the given values, whose relative paths start at workDir. An empty value removes a
 // setting. It returns the sorted names of the settings that changed.
 func (s *Settings) Update(given map[string]string, workDir string) (changed []string) {
-	old := s.Values()
-	for _, name := range slices.Sorted(maps.Keys(given)) {
-		if value := absolute(workDir, name, given[name]); value != old[name] {
-			s.set(name, value)
-			changed = append(changed, name)
-		}
+	changed = s.Differing(given, workDir)
+	for _, name := range changed {
+		s.set(name, absolute(workDir, name, given[name]))
 	}
 	return changed
+}
+
+// Differing returns the result that Update would have.
+func (s *Settings) Differing(given map[string]string, workDir string) (names []string) {
+	values := s.Values()
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		if absolute(workDir, name, given[name]) != values[name] {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // Assignment formats a line of a SettingsFile.

@@ -31,8 +31,10 @@ import (
 // SystemDir is the data directory of the packaged service.
 const SystemDir = "/var/lib/guardyn"
 
+// NodeName is the name of the built-in node.
+const NodeName = "local"
+
 const (
-	nodeName     = "local"
 	nodeDir      = "node"
 	workspace    = "default"
 	endpointFile = "endpoint.json"
@@ -104,6 +106,9 @@ func Start(ctx context.Context, cfg Config, o restart.Options) (_ *Server, err e
 	}()
 	// Fail before the migration if possible, because the previous build cannot resume after it.
 	cfg.Edge.Restart = o
+	if cfg.Edge.NoVisitors { // port 0 would match an inherited socket on loopback
+		o.Sockets.Remove("http", "https")
+	}
 	if err := edgehost.CheckEdge(cfg.Edge); err != nil {
 		return nil, err
 	}
@@ -119,7 +124,7 @@ func Start(ctx context.Context, cfg Config, o restart.Options) (_ *Server, err e
 	}
 	controlErr := err
 	// During a restart, the previous process is the better fallback: it may have a control plane.
-	if _, ok := storageFaultOf(controlErr); ok && !o.Replacing && secrets.Nodes[nodeName] != "" {
+	if _, ok := storageFaultOf(controlErr); ok && !o.Replacing && secrets.Nodes[NodeName] != "" {
 		_ = s.stopControl(ctx) // fails for the same reason, if at all
 		s.Control = nil
 		s.outage, endpoint, err = startOutage(dir, s.backups, cfg.Control, o.Sockets, controlErr)
@@ -135,7 +140,7 @@ func Start(ctx context.Context, cfg Config, o restart.Options) (_ *Server, err e
 		err = errors.Join(err, dir.Remove(endpointFile))
 		cmp.Or(cfg.Edge.Logger, slog.Default()).Error("local commands cannot find this server; repair the disk, then run gdn restart", "error", err)
 	}
-	cfg.Edge.APIURL, cfg.Edge.Token = endpoint.URL, secrets.Nodes[nodeName]
+	cfg.Edge.APIURL, cfg.Edge.Token = endpoint.URL, secrets.Nodes[NodeName]
 	cfg.Edge.DataDir = cfg.Dir
 	cfg.Edge.StateDir, cfg.Edge.Interval = filepath.Join(cfg.Dir, nodeDir), time.Second
 	if s.Control != nil { // the control plane holds the zones too
@@ -195,6 +200,7 @@ func (s *Server) startControl(ctx context.Context, dir *durable.Dir, cfg control
 		return secrets, endpoint, err
 	}
 	cfg.ChallengeListen = "" // the node has port 80
+	cfg.BuiltInNode = NodeName
 	cfg.DatabaseURL, cfg.Sockets = datadir.DatabaseURL(dir.Path()), o.Sockets
 	if s.Control, err = controlhost.StartControl(ctx, cfg); err != nil {
 		return secrets, endpoint, err
@@ -211,9 +217,9 @@ func (s *Server) startControl(ctx context.Context, dir *durable.Dir, cfg control
 			"database", cfg.DatabaseURL)
 	}
 	// The token is invalid on the first start, and after the node was removed.
-	_, err = s.Control.Service().Authenticate(ctx, secrets.Nodes[nodeName])
+	_, err = s.Control.Service().Authenticate(ctx, secrets.Nodes[NodeName])
 	if errors.Is(err, control.ErrUnauthenticated) {
-		err = secrets.RegisterNode(ctx, dir, endpoint.URL, nodeName)
+		err = secrets.RegisterNode(ctx, dir, endpoint.URL, NodeName)
 	}
 	return secrets, endpoint, err
 }

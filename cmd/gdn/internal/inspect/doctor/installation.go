@@ -51,6 +51,9 @@ func (c *Checker) Installation(ctx context.Context) (*Report, error) {
 	r.add("signing_key", c.checkSigningKey(ctx, filter(state.Problems, isKeyProblem)))
 	r.add("secret_key", c.checkSecretKey(ctx))
 	r.add("clocks", clocks)
+	if step, differ := checkAllowLists(state.Nodes); differ {
+		r.add("settings", step)
+	}
 	r.add("nodes", c.checkNodes(ctx, state))
 	r.add("queue", checkQueue(state.Queue, state.DatabaseTime))
 	r.add("acme", checkAccount(state.ACME))
@@ -105,9 +108,12 @@ func (c *Checker) checkSigningKey(ctx context.Context, problems []client.Problem
 	if err != nil {
 		return unchecked(err)
 	}
-	var distrust []string
+	var distrust, trustsMore []string
 	trust := 0
 	for _, n := range keys.Nodes {
+		if len(n.TrustedKeys) > 1 {
+			trustsMore = append(trustsMore, n.Name)
+		}
 		if n.Trusts {
 			trust++
 		} else if !n.ReportedAt.IsZero() {
@@ -120,6 +126,9 @@ func (c *Checker) checkSigningKey(ctx context.Context, problems []client.Problem
 			fix("add %s to GUARDYN_CONFIG_PUBLIC_KEYS on those nodes, and restart them", keys.Public)
 	case keys.LiveKeyID != "" && keys.LiveKeyID != keys.KeyID:
 		return Warning.saying("the live version is signed with the earlier key %s", keys.LiveKeyID).fix("sign it with the current key").run("gdn keys reseal")
+	case trustsMore != nil:
+		return Warning.saying("besides key %s, another is trusted by %s", keys.KeyID, list(trustsMore, ", ")).
+			fix("finish the rotation; then run gdn join on those nodes, or remove the old key from their GUARDYN_CONFIG_PUBLIC_KEYS")
 	case trust == 0:
 		return Skipped.saying("no node has reported its keys")
 	}
@@ -179,12 +188,13 @@ func checkClocks(state *client.Installation, began, ended time.Time) Step {
 func (c *Checker) checkNodes(ctx context.Context, state *client.Installation) Step {
 	var faults, held, behind, empty []string
 	var first string
-	total := 0
+	total, ahead := 0, false
 	for n, err := range client.All(ctx, c.API.Nodes) {
 		if err != nil {
 			return unchecked(err)
 		}
 		total++
+		ahead = ahead || (n.Ahead != nil && n.Ahead.Proven)
 		lacksAddresses := slices.ContainsFunc(state.Nodes, func(i client.InstallationNode) bool { return i.Name == n.Name && i.LacksAddresses })
 		if presence := describe.Presence(n); presence == nodeproto.Unheard {
 			behind = append(behind, n.Name+" "+presence.Phrase())
@@ -209,6 +219,9 @@ func (c *Checker) checkNodes(ctx context.Context, state *client.Installation) St
 	switch {
 	case total == 0:
 		return Failed.saying("no node is registered").fix("register one, and start gdn edge with the settings that this prints").run("gdn node add edge-1 --env")
+	case ahead:
+		return Failed.saying("%s", list(slices.Concat(faults, held, behind), "; ")).
+			fix("keep what those nodes serve, or use --bump-epoch instead and then publish the saved zones").run("gdn recover --adopt")
 	case faults != nil:
 		return Failed.saying("%s", list(slices.Concat(faults, held, behind), "; ")).
 			fix("start or repair each of them, or remove it with gdn node rm").run("gdn node show %s", quote(first))
@@ -222,6 +235,17 @@ func (c *Checker) checkNodes(ctx context.Context, state *client.Installation) St
 		return OK.saying("%s connected, without a configuration so far", plural.Count(total, "node"))
 	}
 	return OK.saying("%s connected and current", plural.Count(total, "node"))
+}
+
+func checkAllowLists(nodes []client.InstallationNode) (_ Step, differ bool) {
+	var gaps []string
+	for _, n := range nodes {
+		if n.NotAllowed != "" {
+			gaps = append(gaps, n.Name+" does not allow "+n.NotAllowed)
+		}
+	}
+	return Warning.saying("%s", list(gaps, "; ")).
+		fix("run gdn join on each of those nodes, or add the entries to its GUARDYN_ALLOWED_ORIGINS or GUARDYN_ALLOWED_FILES"), gaps != nil
 }
 
 func faultOf(n client.Node) string {

@@ -1,0 +1,211 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/seal"
+)
+
+// keyReportTime is how long a rotation waits for a node that has just restarted to report its keys.
+const keyReportTime = 3 * time.Second
+
+func (a *app) keysRotateCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "rotate",
+		Short: "Replace the signing key of the standalone server on this machine",
+		Long: `Replace the signing key of the standalone server on this machine, without dropping connections.
+
+Each node decides for itself which keys it trusts. With other nodes, the command therefore stops with
+exit code 1 until you have run gdn join on each. Repeat it to continue, also after an interruption.`,
+		Args: args(0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			t, err := a.target()
+			if err != nil {
+				return err
+			}
+			if t.dir == "" {
+				return errNoOwnKey
+			}
+			return keyRotation{a, t.dir}.run(cmd.Context())
+		},
+	}
+}
+
+var errNoOwnKey = hint(errors.New("no standalone server on this machine signs the configuration"),
+	`run the command on the first server; for gdn serve, see "Rotate the signing key" in the manual`)
+
+// standaloneValues returns the saved settings of the server in dir, with its signing key.
+func standaloneValues(dir string) (map[string]string, error) {
+	secrets, err := datadir.ReadSecrets(dir)
+	if err != nil {
+		return nil, explainLocalServer(err)
+	}
+	settings, err := standalone.ReadSettings(dir, serverEnviron())
+	if err != nil {
+		return nil, err
+	}
+	values := settings.Values()
+	values[envSigningKey] = cmp.Or(values[envSigningKey], secrets.SigningKey)
+	return values, nil
+}
+
+// keyRotation replaces key A with B in three restarts. The settings show how far it has come:
+//
+//	signing key   next key   trusted
+//	A             B          A, B      until every node trusts B
+//	B             B          A, B      until B has signed the live version
+//	B                        B
+type keyRotation struct {
+	*app
+	dir string
+}
+
+func (r keyRotation) run(ctx context.Context) error {
+	values, err := standaloneValues(r.dir)
+	if err != nil {
+		return err
+	}
+	if values[envControlURL] != "" {
+		return errNoOwnKey
+	}
+	next, err := r.nextKey(ctx, values)
+	if err != nil {
+		return err
+	}
+	if values[envSigningKey] != next.SecretHex() {
+		if err := r.awaitTrust(ctx, next.ID()); err != nil {
+			return err
+		}
+		if err := r.restartWith(ctx, map[string]string{envSigningKey: next.SecretHex()}); err != nil {
+			return err
+		}
+		r.printf("this server now signs with key %s\n", string(next.ID()))
+	}
+	report, err := r.reseal(ctx)
+	if err != nil {
+		return err
+	}
+	if err := r.restartWith(ctx, map[string]string{envPublicKeys: "", envNextSigningKey: ""}); err != nil {
+		return err
+	}
+	r.printf("✓ this server trusts only key %s; earlier backups lack it, so run gdn backup FILE\n", string(next.ID()))
+	if others := nodesWhere(report, func(n api.NodeKeys) bool { return n.Name != standalone.NodeName }); others != "" {
+		r.printf("last step: run gdn join on %s, to stop trusting the old key there\n", others)
+	}
+	return nil
+}
+
+// nextKey returns the key of the rotation that has begun, or else begins one.
+func (r keyRotation) nextKey(ctx context.Context, values map[string]string) (next seal.SigningKey, err error) {
+	if text := values[envNextSigningKey]; text != "" {
+		if next, err = seal.ParseSigningKey(text); err != nil {
+			return next, fmt.Errorf("%s: %w", envNextSigningKey, err)
+		}
+		return next, nil
+	}
+	report, err := r.report(ctx)
+	if err != nil {
+		return next, err
+	}
+	// Repeating the command instead of its last step must not begin another rotation.
+	behind := nodesWhere(report, func(n api.NodeKeys) bool { return len(n.TrustedKeys) > 1 && n.Name != standalone.NodeName })
+	if behind != "" && values[envPublicKeys] == "" {
+		return next, hint(errors.New("the last rotation is unfinished: an old key is still trusted"), "run gdn join on %s", behind)
+	}
+	if next, err = seal.GenerateSigningKey(); err != nil {
+		return next, err
+	}
+	trusted := cmp.Or(values[envPublicKeys], report.Public) + "," + next.Public().String()
+	if err := r.restartWith(ctx, map[string]string{envNextSigningKey: next.SecretHex(), envPublicKeys: trusted}); err != nil {
+		return next, err
+	}
+	r.printf("this server trusts the new key %s, and still signs with %s\n", string(next.ID()), string(report.KeyID))
+	return next, nil
+}
+
+func (r keyRotation) awaitTrust(ctx context.Context, id seal.KeyID) error {
+	for deadline := time.Now().Add(keyReportTime); ; {
+		report, err := r.report(ctx)
+		if err != nil {
+			return err
+		}
+		// The built-in node has this server's settings.
+		missing := nodesWhere(report, func(n api.NodeKeys) bool { return n.Name != standalone.NodeName && !slices.Contains(n.TrustedKeys, id) })
+		if missing == "" {
+			return nil
+		}
+		if time.Now().After(deadline) || !wait.Sleep(ctx, joinReadyPoll) {
+			r.printf("next step: run gdn join on %s, and then gdn keys rotate here again\n", missing)
+			r.printf("a node that was set up by hand needs this server's %s instead; remove one that is gone with gdn node rm\n", envPublicKeys)
+			return exitCode(exitError)
+		}
+	}
+}
+
+// reseal signs the live version with the current key, and waits until the nodes have stored it.
+func (r keyRotation) reseal(ctx context.Context) (*api.KeysReport, error) {
+	report, err := r.report(ctx)
+	if err != nil || report.LiveKeyID == "" || report.LiveKeyID == report.KeyID {
+		return report, err
+	}
+	cmd := r.keysResealCommand()
+	cmd.SilenceErrors, cmd.SilenceUsage = true, true
+	cmd.SetArgs([]string{"--wait", "--message", "key rotation"})
+	return report, cmd.ExecuteContext(ctx)
+}
+
+// report connects again each time, because a restart can change the address of the API.
+func (r keyRotation) report(ctx context.Context) (*api.KeysReport, error) {
+	c, err := r.client()
+	if err != nil {
+		return nil, err
+	}
+	return c.Keys(ctx)
+}
+
+// restartWith fails unless the settings are saved, because a key that is only in memory would be lost.
+func (r keyRotation) restartWith(ctx context.Context, set map[string]string) error {
+	if _, err := r.restartServer(ctx, r.dir, restart.Change{Set: set}); err != nil {
+		return err
+	}
+	saved, err := standaloneValues(r.dir)
+	if err != nil {
+		return err
+	}
+	for name, value := range set {
+		if saved[name] != value {
+			return hint(fmt.Errorf("the server could not save %s", name), "its log has the cause; fix that, and repeat the command")
+		}
+	}
+	return nil
+}
+
+// nodesWhere returns a phrase such as "node a" or "nodes a, b", or "" if no node matches.
+func nodesWhere(report *api.KeysReport, matches func(api.NodeKeys) bool) string {
+	var names []string
+	for _, n := range report.Nodes {
+		if matches(n) {
+			names = append(names, n.Name)
+		}
+	}
+	switch len(names) {
+	case 0:
+		return ""
+	case 1:
+		return "node " + names[0]
+	}
+	return "nodes " + strings.Join(names, ", ")
+}

@@ -1,0 +1,73 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+)
+
+// catchUpTime is how long the built-in node gets to install the version that a recovery has published.
+const catchUpTime = 30 * time.Second
+
+// checkRecovered keeps the server in dir closed while it may serve the sites as they were in its backup.
+func (a *app) checkRecovered(ctx context.Context, dir string) error {
+	err := a.awaitRecovery(ctx, dir)
+	if err == nil {
+		return nil
+	}
+	return hint(fmt.Errorf("the server stays closed to visitors: %w", err),
+		"to open it regardless, delete %s from its %s, and run gdn restart", envVisitors, standalone.SettingsFile)
+}
+
+func (a *app) awaitRecovery(ctx context.Context, dir string) error {
+	t, err := standaloneTarget(dir)
+	if err != nil {
+		return err
+	}
+	c, err := a.clientOf(t)
+	if err != nil {
+		return err
+	}
+	status, err := c.Config(ctx)
+	if err != nil {
+		return err
+	}
+	unfinished := []problem.Code{problem.NodesUnreported, problem.NodeUnknown, problem.HistoryLost, problem.RecoveryIncomplete}
+	for _, p := range cmp.Or(status.NotServed, new(api.NotServed)).Problems {
+		if slices.Contains(unfinished, problem.Code(p.Code)) {
+			return errors.New(p.Message)
+		}
+	}
+	for deadline := time.Now().Add(catchUpTime); ; {
+		node, err := edgehost.Describe(ctx, dir)
+		if err != nil || status.Live == nil || node.Version == status.Live.Version {
+			return err
+		}
+		if time.Now().After(deadline) || !wait.Sleep(ctx, joinReadyPoll) {
+			return fmt.Errorf("it has version %d instead of %d; see gdn node list", node.Version, status.Live.Version)
+		}
+	}
+}
+
+func isClosedToVisitors(dir string) bool {
+	values, err := standaloneValues(dir)
+	return err == nil && values[envVisitors] == edgehost.Off
+}
+
+const closedToVisitors = "This server is closed to visitors. After the recovery, run: gdn restart --visitors on"
+
+// noteClosedServer reminds the operator of a standalone server that runs with --visitors off.
+func (a *app) noteClosedServer() {
+	if t, err := a.selectTarget(); err == nil && t.Data != "" && isClosedToVisitors(t.Data) {
+		a.notef("%s\n", closedToVisitors)
+	}
+}

@@ -1,0 +1,67 @@
+package fleettest_test
+
+import (
+	"net/netip"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
+)
+
+func TestSiteThatANodeRefusesNeedsConsent(t *testing.T) {
+	for name, published := range map[string]bool{"first version": false, "later version": true} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				f := startFleet(t, 2)
+				if published {
+					f.Edit("v TXT 1")
+					f.Publish()
+				}
+				f.Nodes[1].Reconfigure(func(c *edgehost.EdgeConfig) {
+					c.AllowedOrigins = []netip.Prefix{netip.MustParsePrefix("127.0.0.9/32")}
+				})
+				elapse(5 * time.Second)
+				f.matches("doctor", `warning +settings +edge-2 does not allow 127\.0\.0\.0/8`, "gdn join")
+
+				f.gdn(exitGood, "site", "add", "www.example.com", "--origin", f.Origin("page"), "--no-tls")
+				out, errs := f.gdn(exitError, "apply", "--safe")
+				out += errs
+				if !strings.Contains(out, "node edge-2") || strings.Contains(out, "start the server") {
+					t.Errorf("the refusal is:\n%s", out)
+				}
+				f.gdn(exitGood, "apply", "--safe", regexp.MustCompile(`--accept=\w+`).FindString(out))
+				f.gdn(exitGood, "record", "add", "example.com", "next", "TXT", "text", "--publish")
+			})
+		})
+	}
+}
+
+func TestAdviceHasTheWholeAllowList(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		allowed, other := t.TempDir(), t.TempDir()
+		f := startFleet(t, 1, rig.WithNodes(func(c *edgehost.EdgeConfig) { c.AllowedFiles = []string{allowed} }))
+		f.Edit("v TXT 1")
+		f.Publish()
+		f.rejects([]string{"site", "add", "www.example.com", "--origin", "10.0.0.9:80"}, "--allow-origins 127.0.0.0/8,10.0.0.9")
+		f.gdn(exitGood, "site", "add", "www.example.com", "--files", other, "--no-tls")
+		f.rejects([]string{"apply", "--safe"}, "node edge-1", "--allow-files "+allowed+","+other)
+	})
+}
+
+// Only the node finds this refusal, because the control plane ignores the addresses that it does not allow.
+func TestOriginWhoseNameANodeRefusesNeedsConsent(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startRestorable(t)
+		f.gdn(exitGood, "site", "add", "www.own.example", "--origin", "localhost:3000", "--no-tls")
+		f.cfg.AllowedOrigins = nil
+		f.restart()
+		for _, n := range f.Nodes {
+			n.Reconfigure(func(c *edgehost.EdgeConfig) { c.AllowedOrigins = nil })
+		}
+		elapse(10 * time.Second)
+		f.rejects([]string{"apply", "--safe"}, "private address that is not allowed on node", "edge-1", "--accept=")
+	})
+}

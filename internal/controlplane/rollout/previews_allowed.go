@@ -1,0 +1,182 @@
+package rollout
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/sys/originguard"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Each node has its own allow-lists. If only the first server allows 10.0.0.9, a site with that origin
+// fails on the second. The reported lists predict that without traffic, so also for a new site.
+
+const (
+	// causeAllowList marks an effect whose After has names and settings of nodes, which tenants must not see.
+	causeAllowList     = "allow-list"
+	concealedAllowList = "not allowed on some nodes; an operator must allow it there (see --allow-origins and --allow-files)"
+)
+
+// withRefusals adds the backends that a change introduces and a present node does not allow.
+func (s *Previews) withRefusals(ctx context.Context, change Sides, impact *Impact) (*Impact, error) {
+	census, err := s.presence.RecentCensus(ctx)
+	if err != nil {
+		return nil, err
+	}
+	nodes := reportingNodes(slices.DeleteFunc(census.Awaited(), func(n *fleet.Standing) bool {
+		return n.Presence.Absent() || fleet.AllowListsOf(&n.Node) == nil
+	}))
+	out := *impact
+	out.Effects = slices.Clone(impact.Effects)
+	var refusals []evidence.ImpactEffect
+	for _, z := range change.Next.Delta(change.Live).Changed {
+		live := model.ZoneIn(change.Live, z.ID)
+		refusals = append(refusals, s.refusedOrigins(nodes, live, z)...)
+		refusals = append(refusals, nodes.refusedSockets(live, z)...)
+		nodes.explainDirectories(out.Effects, z)
+	}
+	refusals = refusals[:min(len(refusals), evidence.MaxEffects)]
+	// The node has warned that it cannot connect, with advice that does not fit.
+	out.Effects = slices.DeleteFunc(out.Effects, func(e evidence.ImpactEffect) bool {
+		sameSite := func(r evidence.ImpactEffect) bool { return r.Name == e.Name }
+		return e.Kind == evidence.KindWarning && e.Cause != evidence.CauseFiles && slices.ContainsFunc(refusals, sameSite)
+	})
+	// Only a node can tell that an origin's name resolves to an address that it refuses.
+	for _, e := range out.Effects {
+		if isRefusalWarning(e) {
+			e.Kind, e.Cause, e.Harmful, e.Accept = evidence.KindRequest, causeAllowList, true, e.ID
+			refusals = append(refusals, e)
+		}
+	}
+	out.Effects = append(refusals, slices.DeleteFunc(out.Effects, isRefusalWarning)...)
+	out.Harmful = out.Harmful || len(refusals) > 0
+	return &out, nil
+}
+
+func isRefusalWarning(e evidence.ImpactEffect) bool {
+	return e.Kind == evidence.KindWarning && e.Cause == string(problem.NotAllowed)
+}
+
+// nameRefusingNodes adds to each warning of a refused origin which of the members have reported it.
+func nameRefusingNodes(impact *Impact, members []evidence.Member) *Impact {
+	for i := range impact.Effects {
+		e := &impact.Effects[i]
+		if !isRefusalWarning(*e) {
+			continue
+		}
+		var names []string
+		same := func(reported evidence.ImpactEffect) bool { return reported.ID == e.ID }
+		for _, m := range members {
+			if m.Report != nil && m.Report.Impact != nil && slices.ContainsFunc(m.Report.Impact.Effects, same) {
+				names = append(names, m.Name)
+			}
+		}
+		e.After += " that is not allowed on " + fleet.NameNodes(names) + "; add it to the entries of GUARDYN_ALLOWED_ORIGINS there"
+	}
+	return impact
+}
+
+// reportingNodes are the present nodes whose allow-lists are known.
+type reportingNodes []*fleet.Standing
+
+// refusing returns the names of the nodes that do not allow something, and the lists of the first one.
+func (nodes reportingNodes) refusing(allows func(*nodeproto.AllowLists) bool) (names []string, first *nodeproto.AllowLists) {
+	for _, n := range slices.Backward(nodes) {
+		if lists := fleet.AllowListsOf(&n.Node); !allows(lists) {
+			names, first = append(names, n.Name), lists
+		}
+	}
+	slices.Reverse(names)
+	return names, first
+}
+
+func (s *Previews) refusedOrigins(nodes reportingNodes, live, z *zone.Zone) (effects []evidence.ImpactEffect) {
+	published := map[string]bool{}
+	for _, o := range origingrant.PrivateOrigins(live) {
+		published[o.Endpoint] = true
+	}
+	for _, o := range origingrant.PrivateOrigins(z) {
+		// What the control plane does not allow either is a name, or a further address of one, such as ::1.
+		if published[o.Endpoint] || !s.nodes.AllowsOrigin(o.Addr) {
+			continue
+		}
+		names, lists := nodes.refusing(func(l *nodeproto.AllowLists) bool { return originguard.Check(o.Addr, l.Origins) == nil })
+		if names != nil {
+			text := refusedBy(names, "GUARDYN_ALLOWED_ORIGINS="+nodeproto.FormatRanges(lists.Origins, o.Addr))
+			effects = append(effects, refusalEffect(z, o.Object, "origin "+o.Endpoint, text))
+		}
+	}
+	return effects
+}
+
+func (nodes reportingNodes) refusedSockets(live, z *zone.Zone) (effects []evidence.ImpactEffect) {
+	published := origingrant.Paths(live)
+	for _, p := range origingrant.Paths(z) {
+		if !p.Socket || slices.Contains(published, p) {
+			continue
+		}
+		if text := nodes.refusalOfDirectory(path.Dir(p.Name)); text != "" {
+			effects = append(effects, refusalEffect(z, p.Object, p.String(), text))
+		}
+	}
+	return effects
+}
+
+// explainDirectories adds the nodes and the fix to the refusals of directories, which nodes report themselves.
+func (nodes reportingNodes) explainDirectories(effects []evidence.ImpactEffect, z *zone.Zone) {
+	for i := range effects {
+		e := &effects[i]
+		if e.Kind != evidence.KindDirectory || e.Zone != z.Name.String() {
+			continue
+		}
+		for _, d := range balancer.Directories(z) {
+			if d.Host.String() != e.Name {
+				continue
+			}
+			if text := nodes.refusalOfDirectory(d.Directory); text != "" {
+				e.After, e.Cause = "directory "+d.Directory+" is "+text, causeAllowList
+			}
+		}
+	}
+}
+
+// refusalOfDirectory returns "" if every node allows a directory.
+func (nodes reportingNodes) refusalOfDirectory(dir string) string {
+	names, lists := nodes.refusing(func(l *nodeproto.AllowLists) bool { return fleet.AllowsPath(l, dir) })
+	if names == nil {
+		return ""
+	}
+	value := strings.Join(append(slices.Clone(lists.Files), dir), ",")
+	if len(names) < len(nodes) {
+		return refusedBy(names, "GUARDYN_ALLOWED_FILES="+value)
+	}
+	return fmt.Sprintf("not allowed on %s; on a standalone server, run gdn restart --allow-files %s (elsewhere, set GUARDYN_ALLOWED_FILES to that)",
+		fleet.NameNodes(names), value)
+}
+
+func refusedBy(names []string, assignment string) string {
+	return fmt.Sprintf("not allowed on %s; run gdn join there, or set %s on %s and restart it", fleet.NameNodes(names), assignment, names[0])
+}
+
+// refusalEffect describes a refused backend of a pool or record.
+func refusalEffect(z *zone.Zone, object, backend, text string) evidence.ImpactEffect {
+	name := z.Name
+	if host, isSite := balancer.SiteOfPool(z, strings.TrimPrefix(object, "pool ")); isSite {
+		name = host
+	}
+	id := evidence.EffectID(causeAllowList, z.Name.String(), backend)
+	return evidence.ImpactEffect{
+		ID: id, Accept: id, Kind: evidence.KindRequest, Zone: z.Name.String(), Name: name.String(),
+		Before: backend, After: text, Cause: causeAllowList, Harmful: true,
+	}
+}
