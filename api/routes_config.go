@@ -281,7 +281,9 @@ func (h *Handler) rollback(c *call, in RollbackRequest) (*RollbackResult, error)
 }
 
 func (h *Handler) recover(c *call, in RecoverRequest) (RecoverResult, error) {
-	res, ended, err := h.plane.Publish().Recovery.RecoverAndList(c.r.Context(), c.principal, control.RecoverRequest(in))
+	options := publish.RecoverOptions{AcceptDisruption: in.AcceptDisruption}
+	options.RecoverRequest = publish.RecoverRequest{BumpEpoch: in.BumpEpoch, Message: in.Message, Adopt: in.Adopt}
+	res, ended, err := h.plane.Publish().Recovery.RecoverAndList(c.r.Context(), c.principal, options)
 	if err != nil {
 		return RecoverResult{}, err
 	}

@@ -458,7 +458,7 @@ func TestRecoveryEndsOnlyTheChangesFromBeforeTheLoss(t *testing.T) {
 		got(u.store.RecordAhead(ctx, ahead, control.AuditEntry{ID: old.ID, At: ahead.SeenAt, Action: "test"}))(u.t)
 		u.pause()
 		fresh := u.put(u.a.pipeline, home, "fresh")
-		_, ended, err := u.plane.Publish().Recovery.RecoverAndList(ctx, u.operator, control.RecoverRequest{BumpEpoch: true})
+		_, ended, err := u.plane.Publish().Recovery.RecoverAndList(ctx, u.operator, publish.RecoverOptions{RecoverRequest: control.RecoverRequest{BumpEpoch: true}})
 		u.ok(err)
 		if len(ended) != 1 || ended[0].ID != old.ID || ended[0].Reason.Code != change.CodeHistoryLost || u.state(fresh.ID).State != change.Queued {
 			u.t.Errorf("the recovery ended %+v", ended)

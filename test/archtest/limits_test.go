@@ -272,6 +272,8 @@ var inOrder = []struct {
 	{"Hosts with counters", limit{"edge/internal/safeguard/traffic maxHosts", "n", "edge/internal/safeguard/traffic TestHostsAreBounded"}},
 	{"Kinds of request in the table of outcomes, per zone", limit{"edge/internal/safeguard/outcomes MaxRows", "n", "edge/internal/safeguard/traffic TestTablesAreBounded"}},
 	{"Kinds of request in the tables of outcomes, in all", limit{"edge/internal/safeguard/traffic maxRows", "n", "edge/internal/safeguard/traffic TestTablesAreBounded"}},
+	{"Bakes that survive a restart", limit{"edge/probe maxStoredBakes", "n", "edge/probe TestStoredBakesAreBounded"}},
+	{"Stored size of a bake", limit{"edge/probe maxBakeBytes", "b", "edge/probe TestStoredBakesAreBounded"}},
 	{"Hosts and zones in a trial report", limit{"internal/safeguard/evidence MaxSubjects", "n", "edge/probe TestMonitorBounds"}},
 	// The control plane.
 	{"API connections", limit{"cmd/gdn/internal/host/controlhost DefaultMaxConns", "n", "cmd/gdn/internal/host/controlhost TestControlBoundsConnections"}},

@@ -96,7 +96,9 @@ var forbidden = []struct {
 	unless *regexp.Regexp
 }{
 	{"", regexp.MustCompile(`/(work|root|home)[/]\w`), "a path of somebody's machine", nil},
-	{"", regexp.MustCompile(`proxy[.]golang[.]org|/[l]ibrary/`), "an address of somebody's machine or registry", nil},
+	{"", regexp.MustCompile(`proxy[.]golang[.]org`), "an address of somebody's registry", nil},
+	// Node-RED has a route of this name.
+	{"", regexp.MustCompile(`/[l]ibrary/`), "an address of somebody's machine or registry", regexp.MustCompile(`/[l]ibrary/local/flows/`)},
 	{".go", regexp.MustCompile(`\b(TO[D]O|FIX[M]E|XX[X])\b`), "work left for later", nil},
 	{".go", regexp.MustCompile(`panic[(]"unbuil[t]`), "a body that is not there", nil},
 	{".go", regexp.MustCompile(`(?m)^func init[(]`), "registration by init", nil},

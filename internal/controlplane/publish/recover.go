@@ -24,6 +24,11 @@ type RecoverRequest struct {
 	// publishes that content as a new version, and replaces the saved zones in which it differs from
 	// the database's live version.
 	Adopt bool
+}
+
+// RecoverOptions is a RecoverRequest with the operator's consent.
+type RecoverOptions struct {
+	RecoverRequest
 	// AcceptDisruption lets Adopt take a lost version whose generation the database has passed.
 	AcceptDisruption bool
 }
@@ -64,6 +69,10 @@ type Recovery struct {
 // The caller must be an operator. Recover returns ErrConflict if a concurrent recovery commits
 // first, and a *RolloutOpenError while a rollout is open.
 func (s *Recovery) Recover(ctx context.Context, p model.Principal, r RecoverRequest) (RecoverResult, error) {
+	return s.recoverWith(ctx, p, RecoverOptions{RecoverRequest: r})
+}
+
+func (s *Recovery) recoverWith(ctx context.Context, p model.Principal, r RecoverOptions) (RecoverResult, error) {
 	if err := model.RequireOperator(p); err != nil {
 		return RecoverResult{}, err
 	}
@@ -94,8 +103,8 @@ func (s *Recovery) Recover(ctx context.Context, p model.Principal, r RecoverRequ
 }
 
 // RecoverAndList is like Recover, and also returns up to a page of the changes that it has ended.
-func (s *Recovery) RecoverAndList(ctx context.Context, p model.Principal, r RecoverRequest) (_ RecoverResult, ended []*change.Change, _ error) {
-	res, err := s.Recover(ctx, p, r)
+func (s *Recovery) RecoverAndList(ctx context.Context, p model.Principal, r RecoverOptions) (_ RecoverResult, ended []*change.Change, _ error) {
+	res, err := s.recoverWith(ctx, p, r)
 	if err != nil || res.Epoch == res.EpochBefore {
 		return res, nil, err
 	}
@@ -106,7 +115,7 @@ func (s *Recovery) RecoverAndList(ctx context.Context, p model.Principal, r Reco
 	return res, ended, nil
 }
 
-func (s *Recovery) recoverEpoch(ctx context.Context, p model.Principal, r RecoverRequest) (RecoverResult, error) {
+func (s *Recovery) recoverEpoch(ctx context.Context, p model.Principal, r RecoverOptions) (RecoverResult, error) {
 	// A restore that is noticed only afterwards would hold the new epoch.
 	if err := s.state.Restore.Update(ctx); err != nil {
 		return RecoverResult{}, err
