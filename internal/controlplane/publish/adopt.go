@@ -30,7 +30,8 @@ func (s *Recovery) adopt(ctx context.Context, p model.Principal, r RecoverOption
 		return res, model.Malformed("", "", "served_unknown", "cannot adopt yet: %s", saved.Unknown)
 	case saved.Lost == nil:
 		return res, model.Malformed("", "", "nothing_to_adopt", "no node is known to serve other content than the database's live version; "+
-			"if publishing is blocked, run gdn recover --bump-epoch")
+			"try again once gdn node list shows the version of every node. A version that was signed after a key rotation needs a backup "+
+			"with that key. If publishing is blocked and you give up what the nodes serve, run gdn recover --bump-epoch")
 	}
 	edits, err := s.restorer.Adopt(ctx, p, saved)
 	if err != nil {

@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
@@ -38,10 +40,21 @@ func (w *changeWait) awaitBake(ctx context.Context) error {
 		if now, err := w.c.Change(ctx, ch.ID); err == nil && now.Undone {
 			now.FailuresRose = ch.FailuresRose
 			w.change = now
+			w.explainUndo(ctx)
 			return changeOutcome(now)
 		}
 	}
 	return nil
+}
+
+// explainUndo prints who undid the change and why, if the control plane reports that.
+func (w *changeWait) explainUndo(ctx context.Context) {
+	page, err := w.c.Timeline(ctx, client.TimelineOptions{Entry: w.change.ID})
+	if err != nil || len(page.Items) == 0 || page.Items[0].UndoneBy == nil || w.a.json {
+		return
+	}
+	undo := page.Items[0].UndoneBy
+	w.a.notef("undone by %s: %s\n", safetext.Terminal(cmp.Or(undo.Author, "an operator")), safetext.Terminal(cmp.Or(undo.Reason, "no reason was given")))
 }
 
 func (w *changeWait) bakes(ctx context.Context) bool {

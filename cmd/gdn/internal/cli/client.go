@@ -97,7 +97,7 @@ func explainAPI(err error) (message, next string) {
 	case e.Code == standalone.CodeOutage:
 		return "", "the control plane starts by itself after the repair; until then, gdn node hold on each node takes back the last change"
 	case e.Code == "plan_changed":
-		return "", "the saved or live configuration has changed since the plan; run gdn plan to see the new plan"
+		return "", "the saved or live configuration has changed since the plan, or its review request has ended; run gdn plan to see the new plan"
 	case e.Code == "conflict":
 		return "", "another change was published concurrently; see gdn history, then run gdn plan for the remaining changes"
 	case e.Rollout != nil && e.Rollout.Open:

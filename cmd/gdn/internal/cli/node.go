@@ -135,7 +135,8 @@ func (a *app) warnAhead(nodes []api.Node) {
 			"publishing is blocked until you run gdn recover --bump-epoch, or --adopt to keep that configuration\n", strings.Join(names, ", "))
 	case names != nil:
 		a.notef("warning: these nodes report a newer configuration than the database: %s; "+
-			"they sent no proof that this control plane signed it, so check whether they used another control plane",
+			"they sent no proof that this control plane signed it, so check whether they used another control plane, "+
+			"or whether the restored backup is older than a key rotation\n",
 			strings.Join(names, ", "))
 	}
 }

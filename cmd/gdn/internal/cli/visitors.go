@@ -63,7 +63,7 @@ func isClosedToVisitors(dir string) bool {
 	return err == nil && values[envVisitors] == edgehost.Off
 }
 
-const closedToVisitors = "This server is closed to visitors. After the recovery, run: gdn restart --visitors on"
+const closedToVisitors = "This server is closed to visitors, and serves sites only on a loopback port. After the recovery, run: gdn restart --visitors on"
 
 // noteClosedServer reminds the operator of a standalone server that runs with --visitors off.
 func (a *app) noteClosedServer() {
