@@ -38,17 +38,17 @@ func TestFirstStartSurvivesCrashes(t *testing.T) {
 	}{
 		{"nothing happened", func(*testing.T, *durable.Dir) {}, true},
 		{"before the secrets were kept", func(t *testing.T, dir *durable.Dir) {
-			must(t, os.Rename(file(dir, DatabaseFile), file(dir, unfinishedDatabase)))
+			must(t, os.Rename(file(dir, DatabaseFile), file(dir, UnfinishedDatabase)))
 			must(t, os.Remove(file(dir, SecretsFile)))
 		}, false},
 		{"in the middle of the database", func(t *testing.T, dir *durable.Dir) {
 			must(t, os.Remove(file(dir, DatabaseFile)))
 			must(t, os.Remove(file(dir, SecretsFile)))
-			must(t, os.WriteFile(file(dir, unfinishedDatabase), []byte("SQLite form"), 0o600))
-			must(t, os.WriteFile(file(dir, unfinishedDatabase+"-wal"), []byte("torn"), 0o600))
+			must(t, os.WriteFile(file(dir, UnfinishedDatabase), []byte("SQLite form"), 0o600))
+			must(t, os.WriteFile(file(dir, UnfinishedDatabase+"-wal"), []byte("torn"), 0o600))
 		}, false},
 		{"before the database got its name", func(t *testing.T, dir *durable.Dir) {
-			must(t, os.Rename(file(dir, DatabaseFile), file(dir, unfinishedDatabase)))
+			must(t, os.Rename(file(dir, DatabaseFile), file(dir, UnfinishedDatabase)))
 		}, true},
 	}
 	for _, tt := range tests {
@@ -67,7 +67,7 @@ func TestFirstStartSurvivesCrashes(t *testing.T) {
 			if !operatorIs(t, dir) {
 				t.Error("the database lacks the operator whose token is kept")
 			}
-			if _, err := os.Stat(file(dir, unfinishedDatabase)); !errors.Is(err, fs.ErrNotExist) {
+			if _, err := os.Stat(file(dir, UnfinishedDatabase)); !errors.Is(err, fs.ErrNotExist) {
 				t.Errorf("the unfinished database is left: %v", err)
 			}
 		})
