@@ -32,6 +32,9 @@ type Regression struct {
 	OneAddress   bool      `json:"one_address,omitzero" doc:"Whether all failed requests came from one address."`
 
 	Swaps [MaxSwaps]Swap `json:"swaps" doc:"The changes that can be the cause, newest first. Unused entries are empty."`
+
+	// FromBake is always false, because only nodes find regressions. It is part of the released API.
+	FromBake bool `json:"-"`
 }
 
 // OfRequests returns the problem of a regression that names no change.
