@@ -30,7 +30,8 @@ type Row struct {
 	Members Hashes `json:"members,omitempty"`
 
 	Successes `json:"-"`
-	// Tested is a set of the zone's changes, as bits. It has those under which a request has succeeded.
+	// Tested has one bit for each recent change of the zone. The bit is set if a request of this kind
+	// succeeded while that change was the newest.
 	Tested uint64 `json:"-"`
 
 	weights [64]uint8 // the requests that were counted, by Request.Bucket

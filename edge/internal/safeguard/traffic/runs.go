@@ -35,7 +35,7 @@ func (e *ending) isVisitor() bool {
 	return !optionalPath(e.path) && (e.signedIn() || FromBrowser(e.header))
 }
 
-// isChallenge reports whether the client was asked to sign in. Many clients wait for that.
+// isChallenge reports whether the client was asked to sign in. Many send credentials only after a 401.
 func (e *ending) isChallenge() bool { return e.Status == http.StatusUnauthorized && !e.signedIn() }
 
 // record adds a request to the zone's table. f is nil unless the zone has changed recently. teaches is
