@@ -10,17 +10,19 @@ import (
 	"testing"
 )
 
-// limit is a row of docs/reference/limits.md: the constant that it shows, in which unit (see shown), and the tests that go beyond it.
+// limit names a constant, its unit (see shown), and the tests that exceed it.
 type limit struct {
 	source, unit string
 	tests        string // directory and names
 }
 
-// inOrder are the rows of the page, each by what its first column says, in the order of the page.
-var inOrder = []struct {
+type namedLimit struct {
 	name string
 	limit
-}{
+}
+
+// inOrder has the rows of docs/reference/limits.md, named by their first column, in the page's order.
+var inOrder = []namedLimit{
 	// Adjustable limits.
 	{"UDP answer rate per name and /24 or /64", limit{"edge/dns .RateLimit", "n", "edge/dns TestRateLimit TestRateLimitDefault"}},
 	{"Client connections, HTTP and HTTPS combined", limit{"edge/web .MaxConnections", "n", "edge/web TestConnectionsOverTheBoundWait"}},
@@ -76,12 +78,9 @@ var inOrder = []struct {
 	{"A workspace's cache space", limit{"", "", "edge/cache TestPopularObjectsDoNotDisplaceAnotherWorkspace"}},
 	// DNS.
 	{"UDP answer rate per /24 or /56", limit{"edge/dns networkRate", "n", "edge/dns TestNetworkHasATotalRate"}},
-	{"Rate limiter entries (prefix and name)", limit{"edge/dns rateTableSize", "n", "edge/dns TestLimiterForgetsTheQuiet"}},
 	{"UDP query size", limit{"edge/dns readSize", "n", "edge/dns TestMalformed TestBatchCut"}},
 	{"UDP answer size", limit{"edge/dns udpSize", "n", "edge/dns TestTruncation TestEDNS"}},
 	{"TCP message size", limit{"edge/dns tcpSize", "n", "edge/dns TestTCPLargeQuery FuzzRespond"}},
-	{"UDP messages per system call", limit{"edge/dns batchSize", "n", "edge/dns TestBatch"}},
-	{"UDP sockets", limit{"edge/dns maxSockets", "n", "edge/dns TestSocketsAreBounded"}},
 	{"TCP connections", limit{"edge/dns .MaxConnections", "n", "edge/dns TestTCPCaps"}},
 	{"TCP connections per IPv4 address or /64", limit{"edge/dns .MaxConnectionsPerSource", "n", "edge/dns TestTCPCaps"}},
 	{"TCP read or write timeout", limit{"edge/dns .IdleTimeout", "t", "edge/dns TestTCPDeadlines TestTCPSlowOctets"}},
@@ -91,11 +90,8 @@ var inOrder = []struct {
 	{"Different alias targets per zone", limit{"snapshot maxAliasTargets", "n", "snapshot TestBuildProblems"}},
 	{"External alias targets per node", limit{"cmd/gdn/internal/alias maxTargets", "n", "cmd/gdn/internal/alias TestTargetsAndAddressesAreBounded"}},
 	{"Addresses of an external alias target", limit{"cmd/gdn/internal/alias maxAddresses", "n", "cmd/gdn/internal/alias TestTargetsAndAddressesAreBounded"}},
-	{"Concurrent alias lookups", limit{"cmd/gdn/internal/alias maxLookups", "n", "cmd/gdn/internal/alias TestSlowTargetsDelayNeitherPublishingNorOtherTargets"}},
-	{"Wait for new alias targets before a snapshot is served", limit{"cmd/gdn/internal/alias maxPrepareTime", "t", "cmd/gdn/internal/alias TestSlowTargetsDelayNeitherPublishingNorOtherTargets"}},
 	{"Age of an alias's answer that cannot be refreshed", limit{"cmd/gdn/internal/alias maxStale", "t", "cmd/gdn/internal/alias TestOutdatedAnswersEnd"}},
 	{"Alias resolvers", limit{"cmd/gdn/internal/alias maxServers", "n", "cmd/gdn/internal/alias TestServers"}},
-	{"Targets with addresses in the additional section", limit{"edge/dns maxTargets", "n", "edge/dns TestTargetsAreBounded"}},
 	{"Node addresses", limit{"edge MaxServiceAddresses", "n", "edge TestCompileErrors"}},
 	{"NSID length", limit{"edge/dns maxNSID", "b", "edge/dns TestConfigErrors"}},
 	{"Clock difference of a TSIG client", limit{"edge/dns maxFudge", "n", "edge/dns TestSignedRequests"}},
@@ -103,24 +99,18 @@ var inOrder = []struct {
 	{"Updates in flight per zone", limit{"edge/dns maxZoneUpdates", "n", "edge/dns TestUpdatesAreBounded"}},
 	{"Updates per node in about 5 minutes", limit{"edge/dns maxRecentUpdates", "n", "edge/dns TestQuotaLeavesRoomForOtherWorkspaces"}},
 	{"Updates per node and zone in about 5 minutes", limit{"edge/dns maxRecentZoneUpdates", "n", "edge/dns TestUpdatesAreBounded"}},
-	{"Retransmissions that wait for one update", limit{"edge/dns maxRetransmissions", "n", "edge/dns TestUpdatesAreBounded"}},
 	{"Concurrent zone transfers", limit{"edge/dns maxTransfers", "n", "edge/dns TestQuotaLeavesRoomForOtherWorkspaces"}},
 	{"Concurrent transfers per zone", limit{"edge/dns maxZoneTransfers", "n", "edge/dns TestStalledTransfersAreBounded"}},
 	{"Wait for a transfer to start", limit{"edge/dns transferQueueTimeout", "t", "edge/dns TestStalledTransfersAreBounded"}},
 	{"Duration of a transfer", limit{"edge/dns transferTimeout", "t", "edge/dns TestSlowTransferEnds"}},
-	{"NOTIFY messages and SOA queries in flight per secondary", limit{"edge/dns maxExchanges", "n", "edge/dns TestSilentSecondaryDelaysNoOther"}},
-	{"Pause between attempts to update a secondary", limit{"edge/dns maxPollDelay", "t", "edge/dns TestNotify"}},
 	// DNSSEC.
 	{"New signatures over UDP", limit{"edge/dns udpSignatures", "n", "edge/dns TestFloodInOneZoneDoesNotStarveAnother"}},
 	{"New signatures over TCP", limit{"edge/dns tcpSignatures", "n", "edge/dns TestSigningOverTCPWaitsForASecond"}},
 	{"New signatures per /24 or /64", limit{"", "", "edge/dns TestSigningIsLimitedPerNetwork"}},
-	{"Cached signatures of the zones' own names", limit{"", "", "edge/dns TestSignatureCacheEvictsTheLeastRecentlyUsed"}},
-	{"Cached signatures of missing names and wildcard matches", limit{"", "", "edge/dns TestMissingNamesDoNotEvictOtherSignatures"}},
 	{"Cached signatures of transfers", limit{"", "", "edge/dns TestSignatureCacheEvictsTheLeastRecentlyUsed"}},
 	{"SOA timers of a signed, transferred zone", limit{"", "", "edge/dns TestSecondariesExpireBeforeTheirSignatures"}},
 	{"TTL in signed answers and transfers", limit{"", "", "edge/dns TestSignedAnswers"}},
 	{"Error of a validator's clock", limit{"", "", "edge/dns TestSignaturesAreReused"}},
-	{"CPUs that sign transfers", limit{"", "", "edge/dns TestQueriesDoNotWaitForTransfers"}},
 	{"Keys of another DNSSEC provider in a zone", limit{"internal/protocol/zonedns MaxProviderKeys", "n", "cmd/gdn/internal/fleettest TestDNSStateIsBounded"}},
 	{"Alias targets of a transferred zone", limit{"internal/protocol/zonedns MaxAliases", "n", "cmd/gdn/internal/fleettest TestDNSStateIsBounded"}},
 	{"TSIG keys, challenges and alias addresses of a zone", limit{"internal/protocol/zonedns UserSize", "b", "cmd/gdn/internal/fleettest TestDNSStateIsBounded"}},
@@ -128,43 +118,27 @@ var inOrder = []struct {
 	{"Name servers of the platform", limit{"internal/controlplane/edit maxNameServers", "n", "cmd/gdn/internal/fleettest TestNewZonesGetThePlatformsNameServers"}},
 	{"Name servers in a checked delegation", limit{"internal/controlplane/delegation maxNames", "n", "internal/controlplane/delegation TestStates"}},
 	{"Addresses of those name servers", limit{"internal/controlplane/delegation maxAddresses", "n", "internal/controlplane/delegation TestStates"}},
-	{"Pause between checks of a zone", limit{"internal/controlplane/delegation minPause", "t", "internal/controlplane/delegation TestChecksAreLimited"}},
 	{"Checks per workspace and second", limit{"internal/controlplane/delegation workspaceRate", "n", "internal/controlplane/delegation TestChecksAreLimited"}},
 	{"Scheduled checks per second", limit{"internal/controlplane/delegation scheduledRate", "n", "internal/controlplane/delegation TestEachZoneIsCheckedHourly"}},
 	// HTTP: clients.
-	{"PROXY version 1 header", limit{"edge/internal/proxyheader maxV1Size", "b", "edge/internal/proxyheader TestRead"}},
 	{"PROXY version 2 payload", limit{"edge/internal/proxyheader maxV2Payload", "b", "edge/internal/proxyheader TestRead"}},
 	{"Request header count", limit{"edge/http1 MaxFields", "n", "edge/http1 TestRequests"}},
 	{"Request header timeout", limit{"edge/web .HeaderTimeout", "t", "edge/web TestClientsThatStall"}},
 	{"Keep-alive timeout", limit{"edge/web .IdleTimeout", "t", "edge/web TestClientsThatStall"}},
 	{"Chunk size line length", limit{"edge/http1 MaxChunkLine", "b", "edge/http1 TestRequests"}},
-	{"Chunk size digits", limit{"edge/http1 maxChunkDigits", "n", "edge/http1 TestRequests"}},
-	{"Chunk framing overhead, beyond 8 octets per data octet", limit{"edge/http1 maxFraming", "b", "edge/http1 TestRequests"}},
 	{"Request trailer size", limit{"edge/http1 maxTrailer", "b", "edge/http1 TestRequests"}},
 	{"Unread request body to discard", limit{"edge/http1 maxDrain", "b", "edge/http1 TestBodyThatNobodyReads"}},
-	{"Timeout for discarding an unread body", limit{"edge/web lingerTime", "t", "edge/http1 TestBodyThatDoesNotCome"}},
 	{"Trusted `X-Forwarded-For` addresses", limit{"edge/web maxChain", "n", "edge/web TestChainIsBounded"}},
 	{"Guardyn nodes in a request's path", limit{"edge/web maxLoops", "n", "edge/web TestLoopsEnd"}},
-	{"Concurrent TLS handshakes, excluding those waiting for the client", limit{"edge/web .MaxHandshakes", "n", "edge/web TestHandshakesAreBounded TestHandshakeSlots"}},
 	{"TLS handshake timeout", limit{"edge/web .HandshakeTimeout", "t", "edge/web TestHandshakesAreBounded"}},
 	{"HTTP/2 streams per connection", limit{"edge/internal/h2server maxStreams", "n", "edge/web TestBoundsOfHTTP2"}},
-	{"HTTP/2 frame size", limit{"edge/internal/h2server maxFrame", "b", "edge/web TestBoundsOfHTTP2"}},
 	{"Initial HTTP/2 window of a stream", limit{"edge/internal/flow BaseWindow", "b", "edge/web TestBoundsOfHTTP2"}},
 	{"Grown window of an HTTP/2 or HTTP/3 stream", limit{"edge/internal/flow MaxWindow", "b", "edge/internal/flow TestWindowFollowsTheRate"}},
 	{"Growth of all windows of a node", limit{"edge/internal/flow NodeBudget", "b", "edge/internal/flow TestStalledStreamsLeaveWindowsForOthers"}},
 	{"Bodies of the HTTP/2 requests that wait on a connection", limit{"edge/internal/h2server maxWaitingBodies", "b", "edge/internal/h2server TestBodiesWithoutAHandlerAreBounded"}},
-	{"Settings in an HTTP/2 frame", limit{"edge/internal/h2server maxSettings", "n", "edge/web TestRepeatedHTTP2Settings"}},
-	{"HPACK table size", limit{"edge/internal/h2server headerTable", "b", "edge/web TestBoundsOfHTTP2"}},
-	{"Encoded headers of an HTTP/2 request", limit{"", "", "edge/internal/h2server TestFloodsAreCutOff"}},
 	{"Decoded headers of all requests on an HTTP/2 connection", limit{"edge/internal/h2server maxHeaderMemory", "b", "edge/internal/h2server TestHeadersCannotExpandWithoutBound"}},
 	{"HTTP/2 control frames in a burst", limit{"edge/internal/h2server initialBudget", "n", "edge/internal/h2server TestFloodsAreCutOff TestBusyClientsAreNotCutOff"}},
-	{"Unread HTTP/2 acknowledgements", limit{"edge/internal/h2server maxReplies", "n", "edge/internal/h2server TestUnreadAcknowledgementsAreBounded"}},
-	{"Unsent output of an HTTP/2 connection", limit{"edge/internal/h2server maxBacklog", "b", "edge/internal/h2server TestUnreadOutputIsBounded"}},
-	{"Time to read from a closing HTTP/2 or HTTP/3 connection", limit{"edge/internal/flow maxReadTime", "t", "edge/internal/flow TestUnreadIsLimited"}},
 	{"HTTP/3 streams per connection", limit{"edge/web quicStreams", "n", "edge/web TestHTTP3RequestSizeLimits"}},
-	{"Initial HTTP/3 window of a stream", limit{"edge/web quicStreamWindow", "b", "edge/web TestQUICBoundsUnreadData"}},
-	{"Initial HTTP/3 window of a connection", limit{"edge/web quicConnWindow", "b", "edge/web TestQUICBoundsUnreadData"}},
-	{"Time to discard a refused HTTP/3 upload", limit{"edge/web discardTime", "t", "edge/web TestRefusedHTTP3UploadCanFinish"}},
 	{"Silence of a QUIC client", limit{"edge/web quicSilence", "t", "edge/web TestQUICClientThatVanishesIsDropped"}},
 	// HTTP: buffering.
 	{"Buffer memory per body", limit{"edge/internal/spool maxBodyMemory", "b", "edge/internal/spool TestBodyUsesMemoryAndThenAnUnnamedFile"}},
@@ -172,12 +146,9 @@ var inOrder = []struct {
 	{"Free space left on the disk", limit{"edge/internal/spool minFreeDisk", "b", "edge/internal/spool TestFreeSpaceIsLeftOnTheDisk"}},
 	{"A workspace's share of buffer memory and disk", limit{"", "", "edge/internal/spool TestMemoryIsLimitedAndShared TestDiskIsLimitedAndShared"}},
 	{"Temporary file per response", limit{"edge/internal/spool maxReadAhead", "b", "edge/internal/spool TestFullPipeAdvancesWithItsReader"}},
-	{"Log lines about 413s and buffers", limit{"edge/web maxWarnings", "n", "edge/web TestWarningsOfAllZonesAreLimited TestEvery413IsLoggedAtALimitedRate"}},
 	// HTTP: origins.
 	{"Retries on other origins after a connection failure", limit{"edge/pool MaxRetries", "n", "edge/pool TestNext"}},
-	{"Retries after an HTTP/2 origin retires a connection", limit{"edge/internal/originclient maxRetired", "n", "edge/web TestUnprocessedRequestIsRetried"}},
 	{"Streamed request body kept for a retry", limit{"edge/internal/originclient maxKept", "b", "edge/web TestUnprocessedRequestIsRetried"}},
-	{"Window of a stream from a near HTTP/2 origin", limit{"edge/internal/originclient baseWindow", "b", "edge/web TestSlowReaderHoldsBackItsHTTP2Origin"}},
 	{"Window of a stream from a distant one", limit{"edge/internal/originclient maxWindow", "b", "edge/web TestWideWindowsOfDistantOriginsStayWithinTheBudget"}},
 	{"Idle timeout for half-closed WebSockets", limit{"edge/web .IdleTimeout", "t", "edge/web TestTunnelOfWhichOneSideIsSilentEnds"}},
 	{"Response header size", limit{"edge/internal/originclient maxHeaderBytes", "b", "edge/web TestMalformedAnswers"}},
@@ -191,17 +162,12 @@ var inOrder = []struct {
 	{"Addresses of an origin's name, for each of IPv4 and IPv6", limit{"internal/sys/originaddr maxAddresses", "n", "internal/sys/originaddr TestAddressesOfANameAreLimited"}},
 	{"Addresses of an origin in one health check", limit{"edge/health addressesAtOnce", "n", "edge/web TestHealthChecksTakeTurnsAmongManyAddresses"}},
 	{"Concurrent health checks", limit{"edge/health DefaultWorkers", "n", "edge/health TestWorkers"}},
-	{"Health check response header size", limit{"edge/health maxHead", "b", "edge/health TestClient"}},
 	{"Health check response body size", limit{"edge/health maxBody", "b", "edge/health TestClient"}},
-	{"Stored origin error length", limit{"edge/pool maxReason", "b", "cmd/gdn/internal/host/edgehost TestPoolReport"}},
 	{"Down origins listed in a node's status report", limit{"internal/protocol/nodeproto MaxOriginsDown", "n", "cmd/gdn/internal/host/edgehost TestPoolReportIsBounded"}},
 	{"Runtime problems in a node's report", limit{"internal/protocol/problem MaxTotal", "n", "internal/protocol/problem TestOneZoneCannotHideAnother TestLargestReportFits"}},
-	{"Previous releases in a node's report", limit{"internal/protocol/problem MaxTotal", "n", "internal/protocol/problem TestOverlapsDoNotDisplaceProblems"}},
-	{"Runtime problems in one API response", limit{"internal/controlplane/fleet maxProblems", "n", "internal/controlplane/fleet TestProblemListIsBounded"}},
 	{"Log lines about runtime problems", limit{"cmd/gdn/internal/host/edgehost maxProblemLines", "n", "cmd/gdn/internal/host/edgehost TestProblemLogIsLimited"}},
 	// Rules, lists, rate limits.
 	{"Rate limit keys", limit{"edge/ratelimit DefaultEntries", "n", "edge/ratelimit TestFloodOfNewKeysDoesNotEraseWhoIsAtTheLimit"}},
-	{"Cached compiled expressions", limit{"edge/rules DefaultPrograms", "n", "edge/rules TestProgramsAreSharedAndBounded"}},
 	{"Expression length in characters", limit{"internal/syntax/expr MaxSource", "n", "internal/syntax/expr TestBounds"}},
 	{"Expression syntax tree nodes", limit{"internal/syntax/expr MaxNodes", "n", "internal/syntax/expr TestBounds"}},
 	{"Expression nesting depth", limit{"internal/syntax/expr MaxDepth", "n", "internal/syntax/expr TestBounds"}},
@@ -215,36 +181,26 @@ var inOrder = []struct {
 	{"Wait for a password check", limit{"edge/internal/password MaxWait", "t", "edge/internal/password TestGuessesCannotSkipTheQueue"}},
 	{"Waiting password checks per client and site", limit{"edge/internal/password maxClientChecks", "n", "edge/internal/password TestGuessesCannotSkipTheQueue"}},
 	{"Clients of a site that wait for a password check", limit{"edge/internal/password maxSiteChecks", "n", "edge/internal/password TestWrongPasswordsLeaveTheProcessorToOthers"}},
-	{"Remembered correct passwords, each with its client", limit{"edge/internal/password maxRemembered", "n", "edge/internal/password TestMemoryIsBounded"}},
 	{"Logged bytes of a user agent or referrer", limit{"edge/web maxLoggedHeader", "n", "edge/web TestAccessLogDetails"}},
 	{"Rules per access log record", limit{"edge/web maxLogged", "n", "edge/web TestRulesOfARecordAreBounded"}},
 	// Logs, metrics and the admin address.
 	{"Access log queue length", limit{"cmd/gdn/internal/host/edgehost accessLogWaiting", "n", "cmd/gdn/internal/host/edgehost TestAccessLogNobodyReads"}},
 	{"Access log queue size", limit{"cmd/gdn/internal/host/edgehost accessLogWaitingBytes", "b", "cmd/gdn/internal/host/edgehost TestAccessLogBytes"}},
 	{"Queued spans", limit{"internal/sys/telemetry maxQueue", "n", "internal/sys/telemetry TestSendingDoesNotWait"}},
-	{"Queued request spans", limit{"internal/sys/telemetry maxRequests", "n", "internal/sys/telemetry TestQueueIsBounded"}},
 	{"Spans per request", limit{"edge/web maxSpans", "n", "edge/web TestTraceIsBounded"}},
-	{"Attributes per span", limit{"edge/web maxAttributes", "n", "edge/web TestTraceIsBounded"}},
-	{"Events per span", limit{"edge/web maxEvents", "n", "edge/web TestTraceIsBounded"}},
 	{"Forwarded `tracestate` size", limit{"edge/web maxTracestate", "b", "edge/web TestTracestate"}},
 	{"`tracestate` entries", limit{"edge/web maxStateMembers", "n", "edge/web TestTracestate"}},
 	{"Admin connections", limit{"cmd/gdn/internal/host/edgehost maxAdminConns", "n", "cmd/gdn/internal/host/edgehost TestAdminIsBounded"}},
 	{"Admin response timeout, including profiles", limit{"cmd/gdn/internal/host/edgehost adminWriteTimeout", "t", "cmd/gdn/internal/host/edgehost TestAdminIsBounded"}},
 	// The agent.
 	{"Allow-lists that a node reports", limit{"internal/protocol/nodeproto maxAllowListBytes", "b", "internal/controlplane/fleet TestLongAllowListsAreNotCompared"}},
-	{"Unknown nodes reported after a restore", limit{"internal/controlplane/fleet maxUnknown", "n", "internal/controlplane/fleet TestWritesForUnknownNodesAreLimited"}},
 	{"Compressed snapshot size", limit{"seal MaxPayload", "b", "api TestNodeClientTransfer"}},
 	{"Uncompressed snapshot size", limit{"seal MaxDocument", "b", "seal TestUnpackIsBounded"}},
-	{"Snapshot nesting depth", limit{"snapshot maxNesting", "n", "snapshot TestVectors"}},
-	{"Poll response timeout, after the long-poll wait", limit{"api answerSlack", "t", "api TestNodeClientSilence"}},
 	{"Minimum download rate", limit{"api transferFloor", "b", "api TestNodeClientTransfer"}},
-	{"Backoff between failed polls", limit{"internal/protocol/nodeproto MaxBackoff", "t", "node TestBackoff"}},
 	{"Identities for decrypting TLS keys", limit{"cmd/gdn/internal/host/edgehost maxIdentities", "n", "cmd/gdn/internal/host/edgehost TestIdentities"}},
-	{"Identity file size", limit{"cmd/gdn/internal/host/edgehost maxIdentityFile", "b", "cmd/gdn/internal/host/edgehost TestIdentities"}},
 	{"Zones probed during a trial", limit{"edge/probe MaxZones", "n", "edge/probe TestBounds"}},
 	{"Hosts probed during a trial", limit{"edge/probe MaxHosts", "n", "edge/probe TestBounds"}},
 	{"URLs compared for one change, in the fleet", limit{"internal/controlplane/rollout maxComparedURLs", "n", "internal/controlplane/rollout TestComparisonsAreBoundedAcrossTheFleet"}},
-	{"Nodes that compare backends for one change", limit{"internal/controlplane/rollout maxComparingNodes", "n", "internal/controlplane/rollout TestComparisonsAreBoundedAcrossTheFleet"}},
 	{"Files requested from a replaced origin, per zone and node", limit{"edge/internal/safeguard/compare maxZoneFiles", "n", "edge/internal/safeguard/compare TestFilesAreBoundedAndNoScriptIsRequested"}},
 	{"URLs compared per zone and node", limit{"edge/internal/safeguard/compare maxZoneURLs", "n", "edge/internal/safeguard/compare TestRequestsAreBounded"}},
 	{"Scripts and styles requested per zone and node", limit{"edge/internal/safeguard/runner MaxAssets", "n", "edge/internal/safeguard/compare TestAssetsAreBounded"}},
@@ -255,26 +211,20 @@ var inOrder = []struct {
 	{"Sampled requests, and queries, per zone", limit{"edge/internal/safeguard/traffic maxZoneSamples", "n", "edge/internal/safeguard/traffic TestSamplesAreFair"}},
 	{"Sampled request size", limit{"edge/internal/safeguard/traffic maxSampleSize", "b", "edge/internal/safeguard/traffic TestSamplesAreBounded"}},
 	{"Sample age", limit{"edge/internal/safeguard/traffic maxSampleAge", "t", "edge/internal/safeguard/traffic TestSamplesAreBounded"}},
-	{"Memory for exemplars, as part of that for samples", limit{"edge/internal/safeguard/traffic maxExemplarMemory", "b", "edge/internal/safeguard/traffic TestExemplarsAreBounded"}},
 	{"Exemplars per zone", limit{"edge/internal/safeguard/traffic maxZoneExemplars", "n", "edge/internal/safeguard/traffic TestExemplarsAreBounded"}},
-	{"Exemplars of one kind", limit{"edge/internal/safeguard/traffic maxKindExemplars", "n", "edge/internal/safeguard/traffic TestExemplarsLastAWeek"}},
 	{"Exemplar age", limit{"edge/internal/safeguard/traffic maxExemplarAge", "t", "edge/internal/safeguard/traffic TestExemplarsLastAWeek"}},
 	{"Memory for learned entries", limit{"edge/internal/safeguard/traffic MaxLearnedMemory", "b", "edge/internal/safeguard/traffic TestListsAreBounded"}},
 	{"Learned requests that worked, per zone", limit{"edge/internal/safeguard/learned maxWorking", "n", "edge/internal/safeguard/traffic TestListsAreBounded"}},
-	{"Learned requests that were refused or found no page, per zone", limit{"edge/internal/safeguard/learned maxRefusals", "n", "edge/internal/safeguard/traffic TestListsAreBounded"}},
 	{"Learned DNS questions per zone", limit{"edge/internal/safeguard/learned maxNames", "n", "edge/internal/safeguard/traffic TestOnlyConfiguredNamesAreLearned"}},
 	{"Age of a learned entry", limit{"edge/internal/safeguard/learned MaxAge", "t", "edge/internal/safeguard/traffic TestListsAreStoredAndExpire"}},
 	{"Replay time", limit{"edge/internal/safeguard/replay timeLimit", "t", "edge/internal/safeguard/replay TestEveryZoneIsReplayedDespiteTheTimeLimit"}},
 	{"Replay time for that minimum", limit{"edge/probe replayTimeout", "t", "edge/probe TestVoteWithoutReplayOfASampledZone"}},
-	{"Effects in a replay report", limit{"internal/safeguard/evidence MaxEffects", "n", "internal/safeguard/evidence TestMergeImpact"}},
-	{"Coverage items in a replay report", limit{"internal/safeguard/evidence maxCoverageItems", "n", "internal/safeguard/evidence TestCoverageIsBoundedForEachZone"}},
 	{"Hosts with their own counters, per zone", limit{"edge/internal/safeguard/traffic maxZoneHosts", "n", "edge/internal/safeguard/traffic TestHostsAreBounded"}},
 	{"Hosts with counters", limit{"edge/internal/safeguard/traffic maxHosts", "n", "edge/internal/safeguard/traffic TestHostsAreBounded"}},
 	{"Kinds of request in the table of outcomes, per zone", limit{"edge/internal/safeguard/outcomes MaxRows", "n", "edge/internal/safeguard/traffic TestTablesAreBounded"}},
 	{"Kinds of request in the tables of outcomes, in all", limit{"edge/internal/safeguard/traffic maxRows", "n", "edge/internal/safeguard/traffic TestTablesAreBounded"}},
 	{"Bakes that survive a restart", limit{"edge/probe maxStoredBakes", "n", "edge/probe TestStoredBakesAreBounded"}},
 	{"Stored size of a bake", limit{"edge/probe maxBakeBytes", "b", "edge/probe TestStoredBakesAreBounded"}},
-	{"Hosts and zones in a trial report", limit{"internal/safeguard/evidence MaxSubjects", "n", "edge/probe TestMonitorBounds"}},
 	// The control plane.
 	{"API connections", limit{"cmd/gdn/internal/host/controlhost DefaultMaxConns", "n", "cmd/gdn/internal/host/controlhost TestControlBoundsConnections"}},
 	{"API HTTP/2 streams per connection", limit{"api maxStreams", "n", "api TestStreamsOfTheAPI"}},
@@ -286,7 +236,6 @@ var inOrder = []struct {
 	{"JSON body size", limit{"api MaxBody", "b", "api TestMalformedRequests"}},
 	{"List or function upload size", limit{"api MaxLargeBody", "b", "api TestLargeBodiesAreBounded"}},
 	{"Zone file size", limit{"internal/controlplane/model MaxImport", "b", "api TestMalformedRequests"}},
-	{"Words in one zone file entry", limit{"zone maxEntryWords", "n", "internal/config/zoneimport TestOneEntryIsLimitedWhileReading"}},
 	{"`$INCLUDE` directives per import", limit{"internal/config/zoneimport maxIncludes", "n", "internal/config/zoneimport TestLimits"}},
 	{"One imported record set", limit{"zone MaxFileEntry", "b", "internal/config/zoneimport TestLimits"}},
 	{"Warnings about likely mistakes in records", limit{"snapshot maxMistakes", "n", "snapshot TestWarningsAboutMistakesAreLimited"}},
@@ -295,15 +244,10 @@ var inOrder = []struct {
 	{"Sync request size", limit{"api maxSyncBody", "b", "api TestSyncLimits"}},
 	{"Zones named in a plan, apply or rollback", limit{"internal/controlplane/build MaxScopeZones", "n", "internal/controlplane TestScopeLimits"}},
 	{"Earlier versions in one rollback of zones", limit{"internal/controlplane/publish maxRollbackVersions", "n", "internal/controlplane TestScopeLimits"}},
-	{"Rolled-back zones for which a plan names the version that made the change", limit{"internal/controlplane/build maxTracedZones", "n", "internal/controlplane TestPlanNamesTheVersionOfARolledBackChange"}},
 	{"Zones listed in a status", limit{"internal/controlplane/status MaxZoneStates", "n", "internal/controlplane TestStatusListsProblemsFirst"}},
 	{"Origins in `gdn site add`", limit{"internal/config/site maxOrigins", "n", "api TestRejectedSiteSavesNothing"}},
 	{"Request headers, response headers and CORS origins of a site or path, each", limit{"zone maxSiteHeaders", "n", "internal/config/site TestFilesAndHeadersAreLimited"}},
 	{"Path of a site's directory", limit{"internal/sys/filename MaxDirectory", "n", "internal/config/site TestFilesAndHeadersAreLimited"}},
-	{"A node's memory for the small files of sites", limit{"internal/sys/staticfiles maxCached", "b", "internal/sys/staticfiles TestMemoryForSmallFilesIsLimited"}},
-	{"Large files of sites that a node keeps open for the next request", limit{"internal/sys/staticfiles maxIdle", "n", "internal/sys/staticfiles TestLargeFilesStayOpenForTheNextRequest"}},
-	{"A node's memory for sending compressed files without copying them, besides the cache", limit{"edge/internal/memfile maxBytes", "b", "edge/internal/memfile TestMirrorsAreLimited"}},
-	{"Versions of files whose hash a node remembers", limit{"internal/sys/staticfiles maxResults", "n", "internal/sys/staticfiles TestMemoIsLimited"}},
 	{"Time for which the previous release supplies assets", limit{"cmd/gdn/internal/host/releases overlap", "t", "cmd/gdn/internal/host/releases TestTheOverlapIsLimited"}},
 	{"Server-side includes of a page, at any depth", limit{"edge/internal/ssi maxIncludes", "n", "edge/internal/ssi TestAPageThatCannotBeCompletedFails"}},
 	{"Size of a page with its server-side includes", limit{"edge/internal/ssi MaxSize", "b", "edge/internal/ssi TestAPageThatCannotBeCompletedFails"}},
@@ -318,8 +262,6 @@ var inOrder = []struct {
 	{"Concurrent uploads over 1 MiB", limit{"api maxLargeBodies", "n", "api TestLargeBodiesAreBounded"}},
 	{"Concurrent uploads over 1 MiB per workspace", limit{"api maxLargeBodiesPerWorkspace", "n", "api TestOneWorkspaceCannotHoldEveryUpload"}},
 	{"Concurrent uploads over 1 MiB per user", limit{"api maxLargeBodiesPerUser", "n", "api TestLargeBodiesAreBounded"}},
-	{"Node status report size", limit{"api maxAckBody", "b", "api TestAck"}},
-	{"Rollout request size", limit{"barrier/remote maxRequest", "b", "barrier/remote TestLargeBodies"}},
 	{"Rows per page", limit{"internal/controlplane/model MaxPage", "n", "api TestMalformedRequests"}},
 	{"Apply message length", limit{"internal/controlplane/model MaxMessage", "b", "internal/controlplane TestApplyRefusesMalformedRequests"}},
 	{"Idempotency key length", limit{"internal/controlplane/model MaxIdempotencyKey", "b", "api TestIdempotencyKey"}},
@@ -347,9 +289,7 @@ var inOrder = []struct {
 	{"Updates per key, control plane and minute, after a burst", limit{"internal/controlplane/authority maxKeyUpdates", "n", "internal/controlplane/authority TestUpdatesAreLimitedByKey"}},
 	{"Updates of a workspace that a freeze holds back beside older nodes", limit{"internal/controlplane/publish maxFrozenUpdates", "n", "internal/controlplane/publish TestFrozenUpdatesPassBeyondTheLimit"}},
 	{"A zone's DNS state with its unpublished updates, compressed", limit{"internal/protocol/zonedns LogSize", "b", "cmd/gdn/internal/fleettest TestUpdateWaitsWhileTheLogIsFull"}},
-	{"Unpublished updates of a zone, before compression", limit{"internal/protocol/zonedns maxExpandedLog", "b", "internal/protocol/zonedns TestLogCapacity"}},
 	{"Versions of updates that a content hash, or an earlier release's plan hash, outlasts", limit{"internal/controlplane/build maxSearchedFolds", "n", "internal/controlplane/build TestSearchBeforeFoldsIsLimited"}},
-	{"Updated record sets of a zone that a sync, import or restore warns of by name", limit{"internal/controlplane/edit maxOverwritten", "n", "cmd/gdn/internal/fleettest TestOverwritingAnUpdatedSetWarns"}},
 	{"ACME challenges per zone", limit{"internal/protocol/zonedns MaxChallenges", "n", "internal/controlplane/dnsupdate TestChallengesAreLimited"}},
 	{"Lifetime of a challenge from an update", limit{"internal/controlplane/dnsupdate ChallengeLifetime", "t", "internal/controlplane/dnsupdate TestChallengesAreLimited"}},
 	// The queue of changes.
@@ -374,10 +314,8 @@ var inOrder = []struct {
 	{"Rejections of a zone whose edits are no longer saved", limit{"internal/controlplane/approval MaxIdleRejections", "n", "cmd/gdn/internal/console TestRequestsOfAZoneAreLimited"}},
 	{"Lifetime of a review request without a plan", limit{"internal/controlplane/approval actionLifetime", "t", "cmd/gdn/internal/console TestUpdateKeysAndTheSettingNeedASecondPerson"}},
 	{"Details in a verbose plan or diff", limit{"internal/controlplane/history maxReviewZones", "n", "api TestAccountAndReviewLimits"}},
-	{"Content read for the summaries of a timeline page", limit{"internal/controlplane/timeline maxSummaryBytes", "b", "internal/controlplane TestTimelineLimitsTheContentThatAPageReads"}},
 	{"Zones summarised on a page of `gdn history`", limit{"internal/controlplane/timeline maxSummarizedZones", "n", "cmd/gdn/internal/fleettest TestHistoryOnlyNamesTheZonesBeyondItsLimit"}},
 	{"Changes with accepted harm in `gdn status`", limit{"cmd/gdn/internal/cli maxAccepted", "n", "cmd/gdn/internal/fleettest TestAcceptedHarmIsListedForADayWhateverFollows"}},
-	{"Connections of one node that check an urgent undo", limit{"edge/internal/safeguard/compare maxConnects", "n", "cmd/gdn/internal/fleettest TestUndoSaysIfItsLimitLeavesOriginsUntried"}},
 	{"Each side of a change in an audit entry", limit{"internal/controlplane/edit maxAuditBytes", "b", "api TestAuditChangesAndFilters TestAccountAndReviewLimits"}},
 	// Managed certificates.
 	{"Concurrent certificate orders", limit{"internal/controlplane/issuer maxAttempts", "n", "internal/controlplane/issuer TestAttemptsAreLimited"}},
@@ -385,14 +323,11 @@ var inOrder = []struct {
 	{"Unfinished orders per workspace", limit{"internal/controlplane/issuer maxOpenOrders", "n", "internal/controlplane/issuer TestOpenOrdersAreLimited"}},
 	{"Failed or discarded orders per name per hour", limit{"internal/controlplane/certstate MaxRejections", "n", "internal/controlplane/issuer TestNameKeepsItsBudget"}},
 	{"Time for a first order without progress", limit{"internal/controlplane/certstate OrderPatience", "t", "internal/controlplane/issuer TestStuckOrderIsReplaced TestSlowCAGetsMoreTime"}},
-	{"Concurrent checks of whether names reach a node", limit{"internal/controlplane/issuer maxChecks", "n", "internal/controlplane/issuer TestChecksAreBounded"}},
 	{"Wait for nodes to serve a challenge", limit{"internal/controlplane/issuer deliveryTimeout", "t", "internal/controlplane/issuer TestValidationWaitsForEveryNode"}},
 	{"Issued certificate chain", limit{"internal/controlplane/issuer maxChain", "b", "internal/controlplane/issuer TestUnusableResponseKeepsCertificate"}},
-	{"Response from the CA", limit{"internal/controlplane/issuer maxResponse", "b", "internal/controlplane/issuer TestUnusableResponseKeepsCertificate"}},
 	// Request events.
 	{"Events at once per rule or kind, on a node", limit{"internal/protocol/events Burst", "n", "internal/protocol/events TestSamplerAdmitsABurstAndThenARate"}},
 	{"Events that a node reports per second", limit{"internal/protocol/events MaxReportEvents", "n", "internal/protocol/events TestFloodsLeaveRoomForOtherZonesAndRules"}},
-	{"Events that a control plane stores per second", limit{"internal/controlplane/fleet maxFlushedEvents", "n", "cmd/gdn/internal/fleettest TestControlPlaneSharesItsEventsBetweenZones"}},
 	{"Stored events per zone", limit{"internal/protocol/events MaxStored", "n", "store TestEventsAreBoundedExpireAndGoWithTheirZone"}},
 	{"Event age", limit{"internal/protocol/events Retention", "t", "cmd/gdn/internal/fleettest TestControlPlaneSharesItsEventsBetweenZones"}},
 	{"Path, origin or error in an event", limit{"internal/protocol/events maxText", "b", "internal/protocol/events TestReportsAreBoundedAndLoseNoRequests"}},
@@ -401,7 +336,6 @@ var inOrder = []struct {
 	{"Path groups per zone in a node's report", limit{"internal/protocol/events maxZonePaths", "n", "internal/protocol/events TestPathsAreBoundedAndEstimated"}},
 	{"Failing paths per zone", limit{"internal/protocol/events maxFailures", "n", "internal/protocol/events TestScannerHidesNoServerError"}},
 	{"Waiting webhook events", limit{"store maxWaitingEvents", "n", "store TestActivityDoesNotFillTheWebhookQueue"}},
-	{"Counts in a node's report", limit{"internal/protocol/events MaxReportCounts", "n", "internal/protocol/events TestReportsAreBoundedAndLoseNoRequests"}},
 	// gdn doctor.
 	{"Duration of a run", limit{"cmd/gdn/internal/inspect/doctor Timeout", "t", "cmd/gdn/internal/inspect/doctor TestSlowOriginDoesNotHoldTheRun"}},
 	{"Sites checked for a zone", limit{"cmd/gdn/internal/inspect/doctor MaxSites", "n", "cmd/gdn/internal/inspect/doctor TestZoneIsLimitedToItsFirstSites"}},
@@ -410,7 +344,6 @@ var inOrder = []struct {
 	{"Redirects followed", limit{"cmd/gdn/internal/inspect/doctor maxRedirects", "n", "cmd/gdn/internal/inspect/doctor TestEachFaultIsNamedWithAFixThatWorks"}},
 	{"Time in which a name's visits start", limit{"cmd/gdn/internal/inspect/doctor visitWindow", "t", "cmd/gdn/internal/inspect/doctor TestVisitsAreLimited"}},
 	{"Body read of each page", limit{"cmd/gdn/internal/inspect/doctor maxBody", "b", "cmd/gdn/internal/inspect/doctor TestVisitsAreLimited"}},
-	{"Failed requests examined for a host", limit{"cmd/gdn/internal/inspect/doctor maxRepeated", "n", "cmd/gdn/internal/inspect/doctor TestPageThatFailsForVisitorsIsRequestedAgain"}},
 	{"Nodes that run a zone's list, also for `gdn check list`", limit{"internal/controlplane/rollout maxListNodes", "n", "cmd/gdn/internal/fleettest TestListShowsTheFailureOfOneNodeAndSkipsAbsentOnes"}},
 	{"Wait for a turn to run a list", limit{"internal/controlplane/rollout listWait", "t", "api TestCheckRunsOfAWorkspaceTakeTurns"}},
 	{"Entries in a list's results", limit{"internal/safeguard/evidence MaxListEntries", "n", "internal/safeguard/evidence TestMergedListKeepsFailuresWithinItsLimit"}},
@@ -425,17 +358,91 @@ var inOrder = []struct {
 	{"Concurrent checks on Overview pages", limit{"cmd/gdn/internal/console maxChecks", "n", "cmd/gdn/internal/console TestOverviewShowsWhatToSetAndRunsTheChecks"}},
 	{"Console form", limit{"cmd/gdn/internal/console maxForm", "b", "cmd/gdn/internal/console TestUploadsAreLimited TestForgedAndOversizedForms"}},
 	{"Concurrent forms above 1 MiB", limit{"cmd/gdn/internal/console maxUploads", "n", "cmd/gdn/internal/console TestUploadsAreLimited"}},
+	{"Zones with unreported requests on a node", limit{"edge/internal/safeguard/traffic maxUnreportedHTTP", "n", "edge/internal/safeguard/traffic TestSummaryCountersAreBounded"}},
+	{"Zones with traffic per control plane and minute", limit{"internal/controlplane/fleet maxTrafficZones", "n", "cmd/gdn/internal/console TestTrafficZonesAreLimited"}},
+}
+
+// unlisted has the limits that a user neither sets, plans for, nor needs to understand an output.
+// They have no row on the page, but still need a test.
+var unlisted = []namedLimit{
+	{"Rate limiter entries (prefix and name)", limit{"edge/dns rateTableSize", "n", "edge/dns TestLimiterForgetsTheQuiet"}},
+	{"UDP messages per system call", limit{"edge/dns batchSize", "n", "edge/dns TestBatch"}},
+	{"UDP sockets", limit{"edge/dns maxSockets", "n", "edge/dns TestSocketsAreBounded"}},
+	{"Concurrent alias lookups", limit{"cmd/gdn/internal/alias maxLookups", "n", "cmd/gdn/internal/alias TestSlowTargetsDelayNeitherPublishingNorOtherTargets"}},
+	{"Wait for new alias targets before a snapshot is served", limit{"cmd/gdn/internal/alias maxPrepareTime", "t", "cmd/gdn/internal/alias TestSlowTargetsDelayNeitherPublishingNorOtherTargets"}},
+	{"Targets with addresses in the additional section", limit{"edge/dns maxTargets", "n", "edge/dns TestTargetsAreBounded"}},
+	{"Retransmissions that wait for one update", limit{"edge/dns maxRetransmissions", "n", "edge/dns TestUpdatesAreBounded"}},
+	{"NOTIFY messages and SOA queries in flight per secondary", limit{"edge/dns maxExchanges", "n", "edge/dns TestSilentSecondaryDelaysNoOther"}},
+	{"Pause between attempts to update a secondary", limit{"edge/dns maxPollDelay", "t", "edge/dns TestNotify"}},
+	{"Cached signatures of the zones' own names", limit{"", "", "edge/dns TestSignatureCacheEvictsTheLeastRecentlyUsed"}},
+	{"Cached signatures of missing names and wildcard matches", limit{"", "", "edge/dns TestMissingNamesDoNotEvictOtherSignatures"}},
+	{"CPUs that sign transfers", limit{"", "", "edge/dns TestQueriesDoNotWaitForTransfers"}},
+	{"Pause between checks of a zone", limit{"internal/controlplane/delegation minPause", "t", "internal/controlplane/delegation TestChecksAreLimited"}},
+	{"PROXY version 1 header", limit{"edge/internal/proxyheader maxV1Size", "b", "edge/internal/proxyheader TestRead"}},
+	{"Chunk size digits", limit{"edge/http1 maxChunkDigits", "n", "edge/http1 TestRequests"}},
+	{"Chunk framing overhead, beyond 8 octets per data octet", limit{"edge/http1 maxFraming", "b", "edge/http1 TestRequests"}},
+	{"Timeout for discarding an unread body", limit{"edge/web lingerTime", "t", "edge/http1 TestBodyThatDoesNotCome"}},
+	{"Concurrent TLS handshakes, excluding those waiting for the client", limit{"edge/web .MaxHandshakes", "n", "edge/web TestHandshakesAreBounded TestHandshakeSlots"}},
+	{"HTTP/2 frame size", limit{"edge/internal/h2server maxFrame", "b", "edge/web TestBoundsOfHTTP2"}},
+	{"Settings in an HTTP/2 frame", limit{"edge/internal/h2server maxSettings", "n", "edge/web TestRepeatedHTTP2Settings"}},
+	{"HPACK table size", limit{"edge/internal/h2server headerTable", "b", "edge/web TestBoundsOfHTTP2"}},
+	{"Encoded headers of an HTTP/2 request", limit{"", "", "edge/internal/h2server TestFloodsAreCutOff"}},
+	{"Unread HTTP/2 acknowledgements", limit{"edge/internal/h2server maxReplies", "n", "edge/internal/h2server TestUnreadAcknowledgementsAreBounded"}},
+	{"Unsent output of an HTTP/2 connection", limit{"edge/internal/h2server maxBacklog", "b", "edge/internal/h2server TestUnreadOutputIsBounded"}},
+	{"Time to read from a closing HTTP/2 or HTTP/3 connection", limit{"edge/internal/flow maxReadTime", "t", "edge/internal/flow TestUnreadIsLimited"}},
+	{"Initial HTTP/3 window of a stream", limit{"edge/web quicStreamWindow", "b", "edge/web TestQUICBoundsUnreadData"}},
+	{"Initial HTTP/3 window of a connection", limit{"edge/web quicConnWindow", "b", "edge/web TestQUICBoundsUnreadData"}},
+	{"Time to discard a refused HTTP/3 upload", limit{"edge/web discardTime", "t", "edge/web TestRefusedHTTP3UploadCanFinish"}},
+	{"Log lines about 413s and buffers", limit{"edge/web maxWarnings", "n", "edge/web TestWarningsOfAllZonesAreLimited TestEvery413IsLoggedAtALimitedRate"}},
+	{"Retries after an HTTP/2 origin retires a connection", limit{"edge/internal/originclient maxRetired", "n", "edge/web TestUnprocessedRequestIsRetried"}},
+	{"Window of a stream from a near HTTP/2 origin", limit{"edge/internal/originclient baseWindow", "b", "edge/web TestSlowReaderHoldsBackItsHTTP2Origin"}},
+	{"Health check response header size", limit{"edge/health maxHead", "b", "edge/health TestClient"}},
+	{"Stored origin error length", limit{"edge/pool maxReason", "b", "cmd/gdn/internal/host/edgehost TestPoolReport"}},
+	{"Previous releases in a node's report", limit{"internal/protocol/problem MaxTotal", "n", "internal/protocol/problem TestOverlapsDoNotDisplaceProblems"}},
+	{"Runtime problems in one API response", limit{"internal/controlplane/fleet maxProblems", "n", "internal/controlplane/fleet TestProblemListIsBounded"}},
+	{"Cached compiled expressions", limit{"edge/rules DefaultPrograms", "n", "edge/rules TestProgramsAreSharedAndBounded"}},
+	{"Remembered correct passwords, each with its client", limit{"edge/internal/password maxRemembered", "n", "edge/internal/password TestMemoryIsBounded"}},
+	{"Queued request spans", limit{"internal/sys/telemetry maxRequests", "n", "internal/sys/telemetry TestQueueIsBounded"}},
+	{"Attributes per span", limit{"edge/web maxAttributes", "n", "edge/web TestTraceIsBounded"}},
+	{"Events per span", limit{"edge/web maxEvents", "n", "edge/web TestTraceIsBounded"}},
+	{"Unknown nodes reported after a restore", limit{"internal/controlplane/fleet maxUnknown", "n", "internal/controlplane/fleet TestWritesForUnknownNodesAreLimited"}},
+	{"Snapshot nesting depth", limit{"snapshot maxNesting", "n", "snapshot TestVectors"}},
+	{"Poll response timeout, after the long-poll wait", limit{"api answerSlack", "t", "api TestNodeClientSilence"}},
+	{"Backoff between failed polls", limit{"internal/protocol/nodeproto MaxBackoff", "t", "node TestBackoff"}},
+	{"Identity file size", limit{"cmd/gdn/internal/host/edgehost maxIdentityFile", "b", "cmd/gdn/internal/host/edgehost TestIdentities"}},
+	{"Nodes that compare backends for one change", limit{"internal/controlplane/rollout maxComparingNodes", "n", "internal/controlplane/rollout TestComparisonsAreBoundedAcrossTheFleet"}},
+	{"Memory for exemplars, as part of that for samples", limit{"edge/internal/safeguard/traffic maxExemplarMemory", "b", "edge/internal/safeguard/traffic TestExemplarsAreBounded"}},
+	{"Exemplars of one kind", limit{"edge/internal/safeguard/traffic maxKindExemplars", "n", "edge/internal/safeguard/traffic TestExemplarsLastAWeek"}},
+	{"Learned requests that were refused or found no page, per zone", limit{"edge/internal/safeguard/learned maxRefusals", "n", "edge/internal/safeguard/traffic TestListsAreBounded"}},
+	{"Effects in a replay report", limit{"internal/safeguard/evidence MaxEffects", "n", "internal/safeguard/evidence TestMergeImpact"}},
+	{"Coverage items in a replay report", limit{"internal/safeguard/evidence maxCoverageItems", "n", "internal/safeguard/evidence TestCoverageIsBoundedForEachZone"}},
+	{"Hosts and zones in a trial report", limit{"internal/safeguard/evidence MaxSubjects", "n", "edge/probe TestMonitorBounds"}},
+	{"Words in one zone file entry", limit{"zone maxEntryWords", "n", "internal/config/zoneimport TestOneEntryIsLimitedWhileReading"}},
+	{"Rolled-back zones for which a plan names the version that made the change", limit{"internal/controlplane/build maxTracedZones", "n", "internal/controlplane TestPlanNamesTheVersionOfARolledBackChange"}},
+	{"A node's memory for the small files of sites", limit{"internal/sys/staticfiles maxCached", "b", "internal/sys/staticfiles TestMemoryForSmallFilesIsLimited"}},
+	{"Large files of sites that a node keeps open for the next request", limit{"internal/sys/staticfiles maxIdle", "n", "internal/sys/staticfiles TestLargeFilesStayOpenForTheNextRequest"}},
+	{"A node's memory for sending compressed files without copying them, besides the cache", limit{"edge/internal/memfile maxBytes", "b", "edge/internal/memfile TestMirrorsAreLimited"}},
+	{"Versions of files whose hash a node remembers", limit{"internal/sys/staticfiles maxResults", "n", "internal/sys/staticfiles TestMemoIsLimited"}},
+	{"Node status report size", limit{"api maxAckBody", "b", "api TestAck"}},
+	{"Rollout request size", limit{"barrier/remote maxRequest", "b", "barrier/remote TestLargeBodies"}},
+	{"Unpublished updates of a zone, before compression", limit{"internal/protocol/zonedns maxExpandedLog", "b", "internal/protocol/zonedns TestLogCapacity"}},
+	{"Updated record sets of a zone that a sync, import or restore warns of by name", limit{"internal/controlplane/edit maxOverwritten", "n", "cmd/gdn/internal/fleettest TestOverwritingAnUpdatedSetWarns"}},
+	{"Content read for the summaries of a timeline page", limit{"internal/controlplane/timeline maxSummaryBytes", "b", "internal/controlplane TestTimelineLimitsTheContentThatAPageReads"}},
+	{"Connections of one node that check an urgent undo", limit{"edge/internal/safeguard/compare maxConnects", "n", "cmd/gdn/internal/fleettest TestUndoSaysIfItsLimitLeavesOriginsUntried"}},
+	{"Concurrent checks of whether names reach a node", limit{"internal/controlplane/issuer maxChecks", "n", "internal/controlplane/issuer TestChecksAreBounded"}},
+	{"Response from the CA", limit{"internal/controlplane/issuer maxResponse", "b", "internal/controlplane/issuer TestUnusableResponseKeepsCertificate"}},
+	{"Events that a control plane stores per second", limit{"internal/controlplane/fleet maxFlushedEvents", "n", "cmd/gdn/internal/fleettest TestControlPlaneSharesItsEventsBetweenZones"}},
+	{"Counts in a node's report", limit{"internal/protocol/events MaxReportCounts", "n", "internal/protocol/events TestReportsAreBoundedAndLoseNoRequests"}},
+	{"Failed requests examined for a host", limit{"cmd/gdn/internal/inspect/doctor maxRepeated", "n", "cmd/gdn/internal/inspect/doctor TestPageThatFailsForVisitorsIsRequestedAgain"}},
 	{"One page of a diff", limit{"cmd/gdn/internal/console planLines", "n", "cmd/gdn/internal/console TestLargeDiffsAndRolloutsAreCut"}},
 	{"Nodes shown per rollout stage", limit{"cmd/gdn/internal/console maxGridNodes", "n", "cmd/gdn/internal/console TestLargeDiffsAndRolloutsAreCut"}},
 	{"Zones in a node's traffic report", limit{"internal/safeguard/evidence MaxSummaryZones", "n", "edge/internal/safeguard/traffic TestSummaryIsBoundedAndLosesNothing"}},
-	{"Zones with unreported requests on a node", limit{"edge/internal/safeguard/traffic maxUnreportedHTTP", "n", "edge/internal/safeguard/traffic TestSummaryCountersAreBounded"}},
-	{"Zones with traffic per control plane and minute", limit{"internal/controlplane/fleet maxTrafficZones", "n", "cmd/gdn/internal/console TestTrafficZonesAreLimited"}},
 	{"Stored steps of traffic per zone", limit{"internal/controlplane/fleet daySteps", "n", "store TestTrafficHistoryCountsEachMinuteOnceWithinAFixedSize"}},
 }
 
 const ceilings = "edge TestCeilingsAreJudgedAgain"
 
-// TestLimitsAreAsTheyAreShown: each row shows what the source says, and has a test that goes beyond it; no row has neither.
+// TestLimitsAreAsTheyAreShown checks that each row shows the value of its constant.
 func TestLimitsAreAsTheyAreShown(t *testing.T) {
 	s := newSources(t)
 	page, err := os.ReadFile(filepath.Join(top(t), "docs/reference/limits.md"))
@@ -469,14 +476,31 @@ func TestLimitsAreAsTheyAreShown(t *testing.T) {
 		if row[2] == "" || row[3] == "" {
 			t.Errorf("%s: who sets it, or what happens beyond it, is missing", row[0])
 		}
+	}
+}
+
+func TestEveryLimitHasATest(t *testing.T) {
+	for _, l := range slices.Concat(inOrder, unlisted) {
 		dir, names, _ := strings.Cut(l.tests, " ")
 		for name := range strings.FieldsSeq(names) {
 			if !hasTest(t, dir, name) {
-				t.Errorf("%s: there is no %s in %s", row[0], name, dir)
+				t.Errorf("%s: there is no %s in %s", l.name, name, dir)
 			}
 		}
 		if names == "" {
-			t.Errorf("%s: no test goes beyond it", row[0])
+			t.Errorf("%s: no test goes beyond it", l.name)
+		}
+	}
+}
+
+func TestUnlistedLimitsExist(t *testing.T) {
+	s := newSources(t)
+	for _, l := range unlisted {
+		if l.source == "" {
+			continue
+		}
+		if _, err := s.value(l.source); err != nil {
+			t.Errorf("%s: %v", l.name, err)
 		}
 	}
 }
@@ -508,16 +532,15 @@ var elsewhere = map[string]string{
 	"edge/probe": "maxDetail maxGroupedSubjects maxRepeating",
 	"edge/web":   "maxFetches maxTold maxWrite",
 
-	"internal/safeguard/filesample":   "maxFiles maxDirectories maxEntries maxListed", // docs/reference/safeguards.md
-	"edge/internal/safeguard/compare": "maxConnects",                                  // docs/reference/safeguards.md
-	"edge/internal/h2server":          "maxBudget maxIdleWorkers",
-	"edge/internal/password":          "maxRest",
-	"internal/safeguard/shape":        "maxDepth maxName",
-	"edge/internal/compress":          "maxBodies maxStreams maxZstdWindow", // docs/reference/limits.md, under Compression
-	"edge/internal/decision":          "maxAliases",
-	"edge/internal/safeguard/replay":  "maxPath maxRedirects maxNoiseEvery maxPartners maxParts maxTimedUpload",
+	"internal/safeguard/filesample":  "maxFiles maxDirectories maxEntries maxListed",
+	"edge/internal/h2server":         "maxBudget maxIdleWorkers",
+	"edge/internal/password":         "maxRest",
+	"internal/safeguard/shape":       "maxDepth maxName",
+	"edge/internal/compress":         "maxBodies maxStreams maxZstdWindow", // docs/reference/limits.md, under Compression
+	"edge/internal/decision":         "maxAliases",
+	"edge/internal/safeguard/replay": "maxPath maxRedirects maxNoiseEvery maxPartners maxParts maxTimedUpload",
 	"edge/internal/safeguard/traffic": "MaxBodyTime MaxReplyBody MaxRepeated maxAliasHops maxGroupLength maxHeaderBytes maxIdleDecays maxOpen " +
-		"maxPressure maxRemembered maxSharedLimits maxShift maxStanding maxWatchGroups", // docs/reference/safeguards.md
+		"maxPressure maxRemembered maxSharedLimits maxShift maxStanding maxWatchGroups",
 	"edge/internal/originclient": "MaxInlineBody maxSweep",
 	"edge/internal/proxycache":   "maxDiscard maxRounds",
 }
@@ -525,7 +548,7 @@ var elsewhere = map[string]string{
 // ownPages are packages of the edge whose bounds have their own tables on the page, under Cache and Functions.
 var ownPages = map[string]bool{"cache": true, "function": true}
 
-// TestBoundsOfTheEdgeAreLimits: a new constant that reads like a bound has a row of the page, or a place among elsewhere.
+// TestBoundsOfTheEdgeAreLimits: a new constant that reads like a bound is in inOrder, unlisted or elsewhere.
 func TestBoundsOfTheEdgeAreLimits(t *testing.T) {
 	s := newSources(t)
 	dirs, err := filepath.Glob(filepath.Join(top(t), "edge", "*"))
@@ -533,7 +556,7 @@ func TestBoundsOfTheEdgeAreLimits(t *testing.T) {
 		t.Fatal(err)
 	}
 	known := make(map[string]bool)
-	for _, row := range inOrder {
+	for _, row := range slices.Concat(inOrder, unlisted) {
 		known[row.source] = true
 	}
 	for dir, names := range elsewhere {
@@ -563,7 +586,7 @@ func TestBoundsOfTheEdgeAreLimits(t *testing.T) {
 	for _, dir := range all {
 		for _, name := range s.bounds(dir) {
 			if !known[dir+" "+name] {
-				t.Errorf("%s in %s: a bound without a row in docs/reference/limits.md", name, dir)
+				t.Errorf("%s in %s: add this limit to docs/reference/limits.md if users need it, and otherwise to unlisted", name, dir)
 			}
 		}
 	}
