@@ -149,8 +149,8 @@ func (b *Backlog) fitTogether(first, c *Change) bool {
 		(c.Workspace == first.Workspace || c.Group != "" || !failing)
 }
 
-// sharesZoneWith reports whether c can edit a zone in the same version as other, which may be nil.
-// A plan marks whole zones, so both must have given the same consent.
+// sharesZoneWith reports whether c and other (or nil) can edit a zone in one version. Their consent
+// must match: a plan marks whole zones, and a trial cannot tell which of them caused an effect.
 func (c *Change) sharesZoneWith(other *Change) bool {
 	return other == nil || c.Kind == KindOps && other.Kind == KindOps && c.Consent == other.Consent && slices.Equal(c.Accept, other.Accept)
 }
