@@ -1,6 +1,10 @@
 // Package zonediff answers two questions for plans, syncs, the history, undos, bakes and holds: what did
 // a change edit, and is that edit still live? It does no I/O, and never modifies its arguments.
 //
+// An edit sets one field, or adds, removes or moves one member: a record, rule, list item, origin or map
+// entry. A later change of another field or member does not affect it, even in the same object. A field's
+// edit is replaced once the field has a third value, or its object is gone.
+//
 // Suppose that a change turns the rule "block /old" into "block /cart". [Between] returns one [Edit],
 // whose [State] depends on the rules of a later version:
 //

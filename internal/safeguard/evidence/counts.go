@@ -1,5 +1,15 @@
 // Package evidence defines what nodes report about a change, and combines their reports into one
 // verdict. It performs no I/O and reads no clock.
+//
+// A change is harmful if package verdict finds a rise in the failures that nodes blame on it, for a host
+// or, with a Share of 20%, for one kind of request. A failure is blamed if the change affects that
+// request, and its client or page worked before. Four clients must fail, or three with three failures
+// each, and nothing may show that the previous configuration fails too. Harm reverts a trial at once,
+// and undoes a change in its bake once it has lasted for 20 s.
+//
+// Suppose that /api moves to a new origin, and five of its usual clients get 502 for half of their
+// requests. That is harmful. It would be inconclusive, and the change would stay, if the old origin
+// returned 502 too or if only one client failed. A 502 for /blog is not blamed, nor is a scanner's 404.
 package evidence
 
 import (

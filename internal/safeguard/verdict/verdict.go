@@ -1,6 +1,14 @@
 // Package verdict decides whether a failure rate has risen. It works on counts alone, so it serves
 // requests, queries and messages alike. It performs no I/O and reads no clock.
 //
+// [Test.Failing] finds a rise clear in two ways: by the sequential test, or by a rule for rare requests.
+// That rule needs three failures, at a rate that reaches both Test.Share and
+//
+//	(3 + 10 × earlier failures) / (3 + earlier requests)
+//
+// With a Share of 20%, 3 failures in 6 requests are clear after 44 successes (3/47), but not after one
+// (3/4). After 5 failures in 50 requests the rule needs 53/53, which leaves the decision to the test.
+//
 // The sequential test is the mixture form of universal inference (Wasserman, Ramdas and
 // Balakrishnan, PNAS 117(29), 2020). It divides the likelihood of the counts, averaged over a prior,
 // by their highest likelihood under the hypothesis "the rate rose by at most the margin". If that

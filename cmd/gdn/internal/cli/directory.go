@@ -146,6 +146,9 @@ func (a *app) userCommand() *cobra.Command {
 			}
 			set := func() error {
 				err := c.SetMembership(cmd.Context(), args[0], api.Membership{Workspace: args[1], Role: role})
+				if role == "" {
+					return a.confirm(err, "%s now has no role in %s", args[0], args[1])
+				}
 				return a.confirm(err, "%s is now %s in %s", args[0], args[2], args[1])
 			}
 			if role == "" {

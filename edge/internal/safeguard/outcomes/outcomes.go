@@ -1,5 +1,20 @@
 // Package outcomes holds a zone's table of outcomes: what each kind of request usually gets, and whether
 // it fails now. It performs no I/O and reads no clock.
+//
+// A kind is a host, a method, a first path segment and a form of credentials. Each has its own [Row], so
+// busy pages cannot hide a rare write that fails. A failure is a 4xx or 5xx, an abandoned request, a
+// redirect loop, or a response that is unusable for that kind, such as HTML where it usually gets JSON.
+//
+// A [Run] begins with a failure, and counts the requests of its kind from then on. It raises an alarm
+// when verdict.Test.Failing finds the rise clear, with a Share of 10%. Say that POST /cart has had 40
+// successes, and gets 500 for 3 of 8 requests after a change. That raises the alarm, which the node
+// reports 10 s later, naming the change. At that rate, 27 requests would have had 10 failures, so 27
+// successes in a row end the run. The history then forgets the outage.
+//
+// Without a change to suspect, only server errors count, and they must occur in ten periods of 2 s. An
+// outage of under 20 s that has ended is not reported. The table and its reported runs survive a restart.
+//
+// An alarm undoes nothing. Package evidence decides that, from the failures that nodes blame on a change.
 package outcomes
 
 import (

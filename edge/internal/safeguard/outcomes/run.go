@@ -9,11 +9,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
 )
 
-// A run begins with a failure, and counts the requests of its kind from then on. Say that POST /cart has
-// had 40 successes, and gets 500 for 3 of 8 requests after a change. verdict.Test.Failing finds that
-// clear, which raises the alarm. The node reports it 10 s later. At that rate, 27 requests would have had
-// 10 failures, so 27 successes in a row end the run. The history then forgets the outage.
-
 const (
 	// AlarmDelay is how long an alarm must last before it is reported, so that a short outage can end.
 	AlarmDelay = 10 * time.Second
