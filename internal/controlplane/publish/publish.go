@@ -6,14 +6,15 @@
 // Nodes serve dynamic updates from a log. A fold copies the updates of all logs onto the live version,
 // as a version that holds nothing else. It changes no answer, so it is always direct, and needs no
 // replay, trial or consent. It is due once an update is a minute old, 300 wait, or a log is half full.
-// It also precedes each publication but an undo or rollback, and an edit of an updated zone's records.
+// A fold also precedes an edit of the records of a zone with logged updates, and each publication other
+// than an undo or rollback.
 //
 // Suppose that v7 is live, and a lease arrives every second. After a minute, v8 folds 60 leases, even
 // in a freeze or beside a dead node. A rollback now undoes v7, and keeps the leases. If someone starts
 // a trial instead, v9 first folds the leases since v8, and v10 goes on trial. No fold happens while that
 // rollout is open, so new leases stay in the log. Should it fill up, further ones are acknowledged but
 // delayed, which raises a problem. Whatever the trial's outcome, the logged leases are folded after
-// it. The delayed ones follow in a fold of their own, which checks and replays them again.
+// it. No node serves the delayed ones yet, so they follow in a separate fold, which does replay them.
 //
 // An update that shares a name with an older waiting change stays in the log until that one has ended.
 // After a restore, folds wait for the recovery.
