@@ -23,6 +23,10 @@ type CoordinatorOptions struct {
 	// [InStages] before any member runs it.
 	Stages StageStore
 	Review Reviewer // optional; called at least every 250ms while a rollout is open
+	// Shared is optional. It returns a channel that is closed once another process may be using the
+	// store, or a notification may be lost. Until then, Run neither polls nor renews the lease between
+	// rollouts. To the protocol that is a pause: Look renews the lease before it reads the row.
+	Shared func() <-chan struct{}
 
 	Holder      string        // display name; a random suffix is added
 	Lease       time.Duration // lease duration, from MinLease to MaxLease; default 10s
@@ -45,6 +49,7 @@ type Coordinator struct {
 	unsure  bool          // the last Acquire failed, but the store may have granted the lease
 	claimed time.Duration // when this term's claim was first read from the store
 	claim   Token         // the token of that claim
+	idle    bool          // the last Look held the lease, and found no open rollout
 }
 
 // NewCoordinator returns a Coordinator. Call Run or Look to start it.
@@ -63,7 +68,8 @@ func NewCoordinator(o CoordinatorOptions) *Coordinator {
 
 // Run calls Look at least once per poll interval, and after each store notification while it holds
 // the lease. When ctx ends, it releases the lease and returns. However many notifications arrive,
-// it rests for as long as each Look took, up to the length of a lease.
+// it rests for as long as each Look took, up to the length of a lease. CoordinatorOptions.Shared
+// can suspend the polls.
 func (c *Coordinator) Run(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -88,8 +94,13 @@ func (c *Coordinator) Run(ctx context.Context) {
 			continue
 		}
 		timer := time.NewTimer(wait)
+		shared := c.restUntil()
+		if shared != nil {
+			timer.Stop()
+		}
 		select {
 		case <-ctx.Done():
+		case <-shared:
 		case _, ok := <-head:
 			if !ok {
 				head = nil
@@ -101,6 +112,20 @@ func (c *Coordinator) Run(ctx context.Context) {
 		case <-timer.C:
 		}
 		timer.Stop()
+	}
+}
+
+// restUntil returns the channel that replaces the next poll, or nil if that is needed.
+func (c *Coordinator) restUntil() <-chan struct{} {
+	if !c.idle || c.o.Shared == nil {
+		return nil
+	}
+	shared := c.o.Shared()
+	select {
+	case <-shared:
+		return nil
+	default:
+		return shared
 	}
 }
 
@@ -123,6 +148,7 @@ func pause(ctx context.Context, d time.Duration) bool {
 // returns Wait. It returns the longest time to wait before the next call. After an error a write
 // may or may not have taken effect; the next call reads the row again.
 func (c *Coordinator) Look(ctx context.Context) (time.Duration, error) {
+	c.idle = false
 	for range maxActs {
 		if held, err := c.hold(ctx); !held || err != nil {
 			return c.o.Poll, err
@@ -138,6 +164,7 @@ func (c *Coordinator) Look(ctx context.Context) (time.Duration, error) {
 		}
 		d := c.decide(ctx, row)
 		if d.Verb == Wait {
+			c.idle = row.open() == nil
 			c.o.Logger.DebugContext(ctx, "coordinator is waiting", "verb", d.Verb, "reason", d.Reason)
 			if due := row.Now.Add(reviewPoll); c.o.Review != nil && row.open() != nil && (d.Again.IsZero() || due.Before(d.Again)) {
 				d.Again = due

@@ -22,6 +22,10 @@ const maxPace = 20 * time.Millisecond
 // the member notice a recovered store without being delayed by a hung one.
 const maxGlance = 100 * time.Millisecond
 
+// idleAfter is how long nothing must happen for a member to be idle. Notifications may lag behind the
+// store's recovery from an outage for some of that time.
+const idleAfter = time.Minute
+
 // MemberOptions configures a [Member]. ID, Store, Artefacts, Host and Slots are required.
 type MemberOptions struct {
 	ID        MemberID
@@ -31,6 +35,9 @@ type MemberOptions struct {
 	Slots     Slots
 	Running   Pointer // the artefact that the Host already runs, if any
 	Timing    Timing  // zero fields use DefaultTiming
+	// IdlePoll, if longer than Timing.Poll, replaces it while the member is [Member.Idle]. It is then
+	// the longest delay of a vote whose notification was lost.
+	IdlePoll time.Duration
 
 	Logger *slog.Logger // defaults to slog.Default
 	// Boot identifies this process and defaults to a random ID. Clock is a monotonic clock and
@@ -53,12 +60,14 @@ type Member struct {
 	prepared Prepared // the build described by sit.Local.Built
 	last     View     // the last successful read
 	seen     time.Duration
-	judging  *aside // in-flight health check
-	writing  *aside // in-flight Slots operation
-	looking  *aside // in-flight store read during a local revert
+	active   time.Duration // the last time that it had a reason not to be idle
+	judging  *aside        // in-flight health check
+	writing  *aside        // in-flight Slots operation
+	looking  *aside        // in-flight store read during a local revert
 
 	mu     sync.Mutex
 	status Status
+	idle   bool
 }
 
 // NewMember loads the saved state and returns a Member. Call Run or Poll to start it. The error
@@ -94,7 +103,7 @@ func NewMember(ctx context.Context, o MemberOptions) (*Member, error) {
 	return m, nil
 }
 
-// Run calls Poll after each store notification and at least once per Timing.Poll. It returns nil
+// Run calls Poll after each store notification and at least once per poll interval. It returns nil
 // when ctx ends, or [ErrSuperseded] if another process joins with the same member ID. The Host
 // continues serving after Run returns.
 func (m *Member) Run(ctx context.Context) error {
@@ -135,6 +144,9 @@ func (m *Member) Poll(ctx context.Context) (time.Duration, error) {
 		a := Step(m.sit)
 		if a.Act == ActWait {
 			m.publish(a.Reason)
+			if m.Idle() {
+				return max(a.Until, m.seen+m.o.IdlePoll), nil
+			}
 			return a.Until, nil
 		}
 		if a.Act == ActStop {
@@ -142,6 +154,7 @@ func (m *Member) Poll(ctx context.Context) (time.Duration, error) {
 			m.publish(a.Reason)
 			return 0, fmt.Errorf("%w: %s", ErrSuperseded, m.o.ID)
 		}
+		m.active = m.sit.Clock
 		m.publish("to " + string(a.Act))
 		r := m.do(ctx, a)
 		m.sit.Clock = m.o.Clock()
@@ -184,6 +197,9 @@ func (m *Member) look(ctx context.Context) {
 		v, err = m.o.Store.Look(call, m.o.ID)
 		cancel()
 		m.sit.Clock, m.looking = m.o.Clock(), nil // an in-flight read would be stale
+	}
+	if err != nil || v.Revision != m.last.Revision || v.open() != nil {
+		m.active = m.sit.Clock
 	}
 	if err != nil {
 		m.sit = m.sit.Missed()

@@ -41,11 +41,23 @@ type Status struct {
 // the time of the call.
 func (m *Member) Status() Status {
 	m.mu.Lock()
-	s := m.status
+	s, idle := m.status, m.idle
 	m.mu.Unlock()
 	s.Observation = m.o.Clock() - s.Observed
-	s.Stale = s.Observation > 3*m.o.Timing.Poll
+	poll := m.o.Timing.Poll
+	if idle {
+		poll = max(poll, m.o.IdlePoll)
+	}
+	s.Stale = s.Observation > 3*poll
 	return s
+}
+
+// Idle reports whether, for a minute, every read has succeeded and shown the same row without an open
+// rollout, and the member has had nothing to do. It is safe for concurrent use.
+func (m *Member) Idle() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.idle
 }
 
 func (m *Member) publish(waiting string) {
@@ -73,5 +85,6 @@ func (m *Member) publish(waiting string) {
 	}
 	m.mu.Lock()
 	m.status = s
+	m.idle = m.seen-m.active >= idleAfter
 	m.mu.Unlock()
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 )
 
 // RolloutConfig configures a node's participation in coordinated rollouts. Store and Source are
@@ -96,6 +97,17 @@ func (a *Agent) waitForNews(ctx context.Context, pause time.Duration) {
 	}
 }
 
+// idleCheck is the time between the membership checks of an idle member. Its reads of the barrier already
+// show that it is present. A drain or a publication changes the row, and a removal makes the reads fail,
+// so each of those ends the idleness.
+const idleCheck = 30 * time.Second
+
+// untroubled reports whether the node knows of no reason why it could be outdated.
+func (a *Agent) untroubled() bool {
+	s := a.Status()
+	return s.Failures == 0 && s.LastError == nil
+}
+
 // takePart runs a barrier member until the node leaves the cohort or ctx is done. If another
 // process with the same node identity supersedes this one, takePart idles until ctx is done so that
 // the two do not compete.
@@ -106,7 +118,7 @@ func (a *Agent) takePart(ctx context.Context, cfg RolloutConfig, self nodeproto.
 	a.work.Unlock()
 	m, err := barrier.NewMember(ctx, barrier.MemberOptions{
 		ID: barrier.MemberID(self.ID), Store: look{cfg.Store, c}, Artefacts: c, Host: diskReporter{c}, Slots: diskReporter{c}, Running: running,
-		Timing: cfg.Timing, Logger: a.log, Boot: barrier.BootID(a.boot), Clock: cfg.Clock,
+		Timing: cfg.Timing, IdlePoll: nodeproto.DefaultInterval, Logger: a.log, Boot: barrier.BootID(a.boot), Clock: cfg.Clock,
 	})
 	if err != nil {
 		return fmt.Errorf("rollouts: %w", err)
@@ -118,20 +130,32 @@ func (a *Agent) takePart(ctx context.Context, cfg RolloutConfig, self nodeproto.
 	defer stop()
 	ended := make(chan error, 1)
 	go func() { ended <- m.Run(run) }()
+	var trustedUntil time.Time // zero unless the last check found nothing wrong
+	maySkipCheck := func() bool { return time.Now().Before(trustedUntil) && m.Idle() && a.untroubled() }
 	for {
-		timer := time.NewTimer(a.cfg.Interval)
+		next := time.After(a.cfg.Interval)
+		if maySkipCheck() && a.cfg.Interval < idle.Beat { // only a built-in node's interval is so short
+			next = idle.After(idle.Beat)
+		}
 		select {
 		case err := <-ended:
-			timer.Stop()
 			if err == nil {
 				return nil
 			}
 			a.log.Error("stopped taking part in rollouts: another process is using this node's token", "error", err)
 			<-ctx.Done()
 			return nil
-		case <-timer.C:
+		case <-next:
 		}
-		if now, err := cfg.Source.Self(ctx); err != nil || now.Cohort && now.ID == self.ID || a.remembersTrial() {
+		if maySkipCheck() {
+			continue
+		}
+		now, err := cfg.Source.Self(ctx)
+		trustedUntil = time.Time{}
+		if err == nil && now.Outdated == "" {
+			trustedUntil = time.Now().Add(idleCheck)
+		}
+		if err != nil || now.Cohort && now.ID == self.ID || a.remembersTrial() {
 			continue
 		}
 		stop()

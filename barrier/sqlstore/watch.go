@@ -164,10 +164,11 @@ func (w *watches) run() {
 	}
 }
 
-// pollFile polls the head revision and vote counter in SQLite.
+// pollFile polls the head revision and vote counter in SQLite, unless the file is known to be unchanged.
 func (w *watches) pollFile() {
 	type counters struct{ head, votes sql.Null[int64] }
 	var last counters
+	reads := sqlconn.Sharing(w.store.writer).NewReader()
 	for first := true; ; {
 		var now counters
 		err := w.store.reader.QueryRowContext(w.ctx, `SELECT max(revision), max(votes) FROM barrier_head WHERE cohort = ?`, w.store.cohort).
@@ -175,8 +176,10 @@ func (w *watches) pollFile() {
 		if err == nil {
 			w.store.tell(first || now.head != last.head, first || now.votes != last.votes)
 			last, first = now, false
+		} else {
+			reads.Again()
 		}
-		if !wait.Sleep(w.ctx, w.poll) {
+		if !reads.Next(w.ctx, w.poll) {
 			return
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/runner"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
@@ -62,7 +63,7 @@ func (m *Monitor) watchChecks(ctx context.Context) {
 	var running errgroup.Group
 	running.SetLimit(concurrentChecks)
 	var checked *edge.View
-	for wait.Sleep(ctx, checkDelay) {
+	for idle.Sleep(ctx, checkDelay) {
 		live := m.c.Live()
 		if live == checked {
 			continue

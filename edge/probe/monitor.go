@@ -19,6 +19,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/sys/durable"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
@@ -149,14 +150,14 @@ func (m *Monitor) Run(ctx context.Context) {
 		})
 	}
 	m.resumed = nil
-	tick := time.NewTicker(loadInterval)
-	defer tick.Stop()
+	tick := idle.After(loadInterval)
 	m.recordLoad()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-tick:
+			tick = idle.After(loadInterval)
 			m.recordLoad()
 		case s := <-m.start:
 			running.Go(func() { s.run(ctx) })

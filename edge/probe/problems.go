@@ -15,7 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
-	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -75,7 +75,7 @@ func (m *Monitor) keepProblems(ctx context.Context) {
 		if !restored && m.c.Live() != nil {
 			stored, restored = m.restoreProblems(), true
 		}
-		running = wait.Sleep(ctx, problemsInterval)
+		running = idle.Sleep(ctx, problemsInterval)
 		open := problem.OpenOn(m.c.Problems)
 		// After a failure, the next round tries again. The store of the lists warns of a full disk.
 		if !slices.Equal(open, stored) && m.storeProblems(open) == nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/sys/dberr"
-	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 )
 
 // Disk describes the storage of the database.
@@ -48,7 +48,7 @@ func (p *Plane) NoticeRestore(ctx context.Context) error { return p.live.State.R
 
 // watchDisk notices the repair of a failed disk, until ctx is done.
 func (p *Plane) watchDisk(ctx context.Context) {
-	for wait.Sleep(ctx, diskProbeInterval) {
+	for idle.Sleep(ctx, diskProbeInterval) {
 		if p.disk.Failed() && p.disk.Probe(ctx) == nil {
 			p.log.Info("the database's disk accepts writes again")
 		}

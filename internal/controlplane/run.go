@@ -11,7 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
-	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 )
 
 // ChangeStore is what Run needs from the database.
@@ -71,19 +71,19 @@ func (p *Plane) Run(ctx context.Context) error {
 				"error", err)
 		}
 	}
-	tick := time.NewTicker(p.refresh)
-	defer tick.Stop()
-	failing := false
+	tick := idle.After(p.refresh)
+	revisions := revisionReader{state: p.live.State, reads: idle.FromContext(ctx).NewReader()}
+	failing, resting := false, false
 	p.refreshed.Store(new(time.Now()))
 	for hinted := false; ; {
-		err := p.follow(ctx)
+		err := p.follow(ctx, &revisions)
 		if err == nil {
 			p.refreshed.Store(new(time.Now()))
 			p.publish.Queue.Wake()
 			p.rollout.Bakes.Wake()
 		}
 		if !hinted {
-			err = errors.Join(err, p.fleet.Reports.Flush(ctx), p.live.State.Restore.Follow(ctx))
+			err = errors.Join(err, p.fleet.Reports.FlushDue(ctx), p.live.State.Restore.Follow(ctx))
 			p.fleet.Presence.Listened(err == nil || errors.Is(err, archive.ErrDamaged), p.refresh)
 		}
 		switch {
@@ -99,9 +99,17 @@ func (p *Plane) Run(ctx context.Context) error {
 			p.live.State.DropCounterCaches()
 			failing = false
 		}
+		// Not every commit comes with a notification, and none should wait for the longer interval.
+		var committed <-chan struct{}
+		if resting {
+			committed = revisions.reads.Due()
+		}
 		select {
-		case <-tick.C:
-			hinted = false
+		case <-committed:
+			tick, resting, hinted = idle.After(p.refresh), false, true
+		case <-tick:
+			interval := p.refreshInterval(ctx)
+			tick, resting, hinted = idle.After(interval), interval > p.refresh, false
 		case _, hinted = <-changes:
 			if !hinted {
 				changes = nil // ctx is done
@@ -121,20 +129,46 @@ func (p *Plane) Run(ctx context.Context) error {
 	}
 }
 
+// refreshInterval returns the time until the next refresh that no notification has asked for.
+func (p *Plane) refreshInterval(ctx context.Context) time.Duration {
+	nothingTimed := p.publish.Queue.Empty() && (p.authority == nil || p.authority.Keeper.Idle())
+	if nothingTimed && idle.FromContext(ctx).Alone() {
+		return max(p.refresh, idle.Beat)
+	}
+	return p.refresh
+}
+
 // trimInterval separates the calls of EditedZones.Trim.
 const trimInterval = 5 * time.Second
 
 func (p *Plane) trimEditedZones(ctx context.Context) {
-	for wait.Sleep(ctx, trimInterval) {
+	for idle.Sleep(ctx, trimInterval) {
 		if err := p.edited.Trim(ctx); err != nil && ctx.Err() == nil {
 			p.log.Warn("could not trim the list of edited zones; plans are slower until it succeeds", "error", err)
 		}
 	}
 }
 
+// revisionReader reads the revisions unless the database is known to be unchanged.
+type revisionReader struct {
+	state *live.State
+	reads *idle.Reader
+	last  model.Revisions
+}
+
+func (r *revisionReader) read(ctx context.Context) (_ model.Revisions, err error) {
+	if r.reads.Begin() {
+		r.last, err = r.state.CheckedRevisions(ctx)
+	}
+	if err != nil {
+		r.reads.Again()
+	}
+	return r.last, err
+}
+
 // follow refreshes any cached state that is older than the database's revisions.
-func (p *Plane) follow(ctx context.Context) error {
-	rev, err := p.live.State.CheckedRevisions(ctx)
+func (p *Plane) follow(ctx context.Context, revisions *revisionReader) error {
+	rev, err := revisions.read(ctx)
 	if err != nil {
 		return err
 	}

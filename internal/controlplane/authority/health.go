@@ -48,6 +48,14 @@ func (h *health) due(now time.Time, inUse bool) bool {
 	return now.Sub(demand) <= demandTime && !now.Before(h.next)
 }
 
+// Idle reports whether no zone has a state, and no node serves the fleet's addresses.
+func (k *Keeper) Idle() bool {
+	k.health.mu.Lock()
+	wanted := k.health.wanted
+	k.health.mu.Unlock()
+	return !k.inUse() && k.states.clock.DatabaseNow().Sub(wanted) > demandTime
+}
+
 // followFleet publishes the addresses of the healthy nodes, and returns them if it has compared them.
 // If no node is healthy, the previous addresses stay.
 func (k *Keeper) followFleet(ctx context.Context, inUse bool) ([]netip.Addr, error) {

@@ -18,6 +18,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -54,6 +55,7 @@ type Publisher struct {
 	previews   *rollout.Previews
 	scheduler  publish.Scheduler
 
+	enabled bool // for any zone, at the last Step
 	pending map[zone.ID]pendingZone
 	// Step is idle until recheckAt, unless the newest audit entry is no longer lastAudit.
 	lastAudit string
@@ -98,8 +100,12 @@ func (a *Publisher) SetMode(ctx context.Context, p model.Principal, workspace, m
 
 // Run calls Step periodically until ctx is done.
 func (a *Publisher) Run(ctx context.Context) {
-	for failing := false; wait.Sleep(ctx, autoInterval); {
+	reads := idle.FromContext(ctx).NewReader()
+	for failing := false; a.pause(ctx, reads); {
 		err := a.Step(ctx)
+		if err != nil {
+			reads.Again()
+		}
 		if err != nil && !failing && ctx.Err() == nil {
 			a.log.Warn("automatic publishing failed; will retry", "error", err)
 		}
@@ -107,11 +113,20 @@ func (a *Publisher) Run(ctx context.Context) {
 	}
 }
 
+// pause waits for the next Step. It returns false if ctx is done.
+func (a *Publisher) pause(ctx context.Context, reads *idle.Reader) bool {
+	if a.enabled { // a zone must be unedited for a whole interval
+		return wait.Sleep(ctx, autoInterval)
+	}
+	return reads.Next(ctx, autoInterval)
+}
+
 // Step queues the safe edits of the zones that have not been edited since the previous Step, as one
 // change for each workspace. It publishes them too, unless they have to wait.
 func (a *Publisher) Step(ctx context.Context) error {
 	enabled, err := a.EnabledZones(ctx)
-	if err != nil || enabled == nil {
+	a.enabled = enabled != nil
+	if err != nil || !a.enabled {
 		a.pending = nil
 		return err
 	}

@@ -55,7 +55,7 @@ func (c *Census) classify(nodes []model.Node) {
 		n.silence = c.now.Sub(cmp.Or(n.LastSeen, n.CreatedAt))
 		n.patience = longPatience
 		sendsHeartbeats := len(nodes) <= heartbeatFleet && HasFeature(&n.Node, feature.Heartbeat)
-		if n.Cohort || sendsHeartbeats { // members of every release read the barrier each second
+		if n.Cohort || sendsHeartbeats { // members of every release read the barrier at least as often
 			n.patience = Patience
 		}
 		n.Presence = c.presenceOf(n)

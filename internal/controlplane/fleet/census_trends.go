@@ -93,6 +93,11 @@ func (c *Census) reached(current target) (byMajority, byHalf target) {
 	return confirmed(served[(len(served)-1)/2]), confirmed(served[len(served)/2])
 }
 
+// mayDrift reports whether time alone could fence a node, or end a fence.
+func (c *Census) mayDrift() bool {
+	return slices.ContainsFunc(c.Nodes, func(n Standing) bool { return n.held() || n.served() != c.Nodes[0].served() })
+}
+
 // trends holds what this process has learnt from successive censuses, by node ID. Censuses do not
 // overlap, so it needs no lock.
 type trends struct {

@@ -90,6 +90,7 @@ func (s *Events) Report(p model.Principal, r events.Report) error {
 	for id, list := range r.Events {
 		s.queue.Add(id, list...)
 	}
+	s.minutes.noteReport()
 	now := s.clock.DatabaseNow().UTC().Truncate(time.Second)
 	for _, c := range r.Counts {
 		for i := range c.Failures {
@@ -105,7 +106,7 @@ func (s *Events) Report(p model.Principal, r events.Report) error {
 // Run stores the reports and deletes expired rows until ctx is done.
 func (s *Events) Run(ctx context.Context) {
 	counted, expired, failing := time.Now(), time.Now(), false
-	flushEvery(ctx, eventFlushInterval, func(ctx context.Context, last bool) {
+	s.minutes.flushEvery(ctx, eventFlushInterval, func(ctx context.Context, last bool) {
 		err := s.storeEvents(ctx)
 		if last || time.Since(counted) >= trafficFlushInterval {
 			counted = time.Now()

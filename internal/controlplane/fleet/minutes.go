@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
+	"github.com/guardyn-edge/guardyn/internal/sys/watch"
 )
 
 const (
@@ -14,6 +16,8 @@ const (
 	maxTrafficZones = 10_000
 	// maxEarlyTrafficZones is the size up to which a minute is also stored before it has ended.
 	maxEarlyTrafficZones = 200
+	// idleFlushInterval applies after a minute without reports.
+	idleFlushInterval = 10 * time.Second
 )
 
 // minuteSums adds up reports by zone for the current minute and the previous one. The zero value is
@@ -21,6 +25,7 @@ const (
 type minuteSums[K comparable, V any] struct {
 	mu      sync.Mutex
 	minutes map[int64]*minuteSum[K, V]
+	addedAt watch.Value[time.Time] // of the last report
 }
 
 type minuteSum[K comparable, V any] struct {
@@ -39,12 +44,16 @@ func (s *minuteSums[K, V]) add(now int64, report map[K]V, sum func(a, b V, zones
 	}
 	m := s.minutes[now]
 	m.reports++
+	s.noteReport()
 	for id, counts := range report {
 		if old, known := m.zones[id]; known || len(m.zones) < maxTrafficZones {
 			m.zones[id] = sum(old, counts, len(m.zones))
 		}
 	}
 }
+
+// noteReport makes flushEvery use its normal interval.
+func (s *minuteSums[K, V]) noteReport() { s.addedAt.Store(new(time.Now())) }
 
 // flush calls put for each minute that has changed. It skips a large current minute unless all is
 // set. Calls must not overlap.
@@ -67,14 +76,19 @@ func (s *minuteSums[K, V]) flush(now int64, all bool, put func(minute int64, zon
 }
 
 // flushEvery calls flush at an interval until ctx is done, and then a last time.
-func flushEvery(ctx context.Context, interval time.Duration, flush func(ctx context.Context, last bool)) {
-	tick := time.NewTicker(interval)
-	defer tick.Stop()
+func (s *minuteSums[K, V]) flushEvery(ctx context.Context, interval time.Duration, flush func(ctx context.Context, last bool)) {
 	for last := false; !last; {
+		pause := interval
+		var added <-chan struct{}
+		if at := s.addedAt.Load(); at == nil || time.Since(*at) > time.Minute {
+			pause, added = idleFlushInterval, s.addedAt.Changed(at)
+		}
 		select {
 		case <-ctx.Done():
 			last = true
-		case <-tick.C:
+		case <-added:
+			continue
+		case <-idle.After(pause):
 		}
 		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), model.FlushTimeout)
 		flush(limited, last)

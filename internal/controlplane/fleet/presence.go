@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
-	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 )
 
 const (
@@ -69,8 +69,15 @@ func (s *Presence) Contact(p model.Principal) {
 
 // Run takes a census every few seconds until ctx is done. Lag and restarts show only over time.
 func (s *Presence) Run(ctx context.Context) {
-	for pause := nodeproto.DefaultInterval; wait.Sleep(ctx, pause); {
+	reads := idle.FromContext(ctx).NewReader()
+	for pause := nodeproto.DefaultInterval; idle.Sleep(ctx, pause); {
+		if !reads.Begin() {
+			continue
+		}
 		c, err := s.Census(ctx)
+		if err != nil || c.mayDrift() {
+			reads.Again()
+		}
 		if err != nil {
 			continue // the plane logs outages of the store
 		}

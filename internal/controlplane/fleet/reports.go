@@ -12,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/sys/dberr"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -26,6 +27,8 @@ const (
 	forgetAfter = 10 * time.Minute
 	// repeatAfter is how long duplicate audit entries for a node are suppressed.
 	repeatAfter = 10 * time.Minute
+	// contactDelay is how old a stored contact may be while no other process could read it.
+	contactDelay = time.Minute
 	// recordTimeout is the timeout for writing one batch.
 	recordTimeout = 10 * time.Second
 )
@@ -35,6 +38,7 @@ type heard struct {
 	id           string
 	address      string
 	seenAt       time.Time
+	writtenAt    time.Time             // of the last write; zero if that failed, or had another address
 	ack          *nodeproto.Ack        // not yet written
 	trusted      []seal.KeyID          // last reported keys, sorted
 	keysAudit    model.AuditEntry      // pending audit entry for a change to trusted
@@ -59,11 +63,12 @@ type Reports struct {
 	store Store
 	clock *model.Clock
 
-	mu     sync.Mutex
-	nodes  map[string]*heard
-	dirty  []*heard
-	audits []model.AuditEntry
-	batch  *batch // acks awaiting the next write, or nil
+	mu      sync.Mutex
+	nodes   map[string]*heard
+	dirty   []*heard
+	audits  []model.AuditEntry
+	batch   *batch // acks awaiting the next write, or nil
+	delayed bool   // FlushDue has put off a write
 
 	contacts streak // from any node
 
@@ -100,6 +105,9 @@ func (r *Reports) touch(h *heard, from string, at time.Time) {
 	if at.After(h.seenAt) { // not a contact whose write is repeated
 		r.contacts.extend(at, outageGap)
 	}
+	if from != h.address {
+		h.writtenAt = time.Time{}
+	}
 	h.address, h.seenAt = from, at
 	if !h.dirty {
 		h.dirty = true
@@ -113,7 +121,8 @@ func (r *Reports) addUnwritten(nodes []model.Node) {
 	defer r.mu.Unlock()
 	for i := range nodes {
 		n := &nodes[i]
-		if h := r.nodes[n.ID]; h != nil && h.dirty && h.seenAt.After(n.LastSeen) {
+		// A delayed contact may have been written since nodes were read. The one before it looks like silence.
+		if h := r.nodes[n.ID]; h != nil && (h.dirty || r.delayed) && h.seenAt.After(n.LastSeen) {
 			n.LastSeen = h.seenAt
 		}
 	}
@@ -301,6 +310,7 @@ func (r *Reports) take(now time.Time, all bool) (reports []model.NodeReport, aud
 			rep.TrustedKeys, rep.KeysAudit = h.trusted, h.keysAudit
 		}
 		reports = append(reports, rep)
+		h.writtenAt = now
 		h.ack, h.keysAudit, h.freshAt, h.dirty = nil, model.AuditEntry{}, time.Time{}, false
 	}
 	clear(r.dirty[len(left):])
@@ -326,6 +336,7 @@ func (r *Reports) putBack(reports []model.NodeReport, audits []model.AuditEntry)
 		if h == nil {
 			continue
 		}
+		h.writtenAt = time.Time{}
 		if h.ack == nil {
 			h.ack = rep.Ack
 		}
@@ -352,6 +363,30 @@ func (r *Reports) putBack(reports []model.NodeReport, audits []model.AuditEntry)
 
 // Flush writes all pending node reports.
 func (r *Reports) Flush(ctx context.Context) error { return r.flushAck(ctx, nil) }
+
+// FlushDue is like Flush, but puts off mere contacts while no other process uses the database. This one
+// takes them from memory.
+func (r *Reports) FlushDue(ctx context.Context) error {
+	if idle.FromContext(ctx).Alone() && r.delayContacts(r.clock.DatabaseNow()) {
+		return nil
+	}
+	return r.Flush(ctx)
+}
+
+// delayContacts reports whether all that is pending can wait.
+func (r *Reports) delayContacts(now time.Time) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	isDue := func(h *heard) bool {
+		hasNews := h.ack != nil || h.keysAudit.ID != "" || !h.freshAt.IsZero()
+		return hasNews || now.Sub(h.writtenAt).Abs() >= contactDelay
+	}
+	if len(r.audits) > 0 || slices.ContainsFunc(r.dirty, isDue) {
+		return false
+	}
+	r.delayed = true
+	return true
+}
 
 // flushForReading is Flush before a listing, which must still work when the disk is full.
 func (r *Reports) flushForReading(ctx context.Context) error {

@@ -67,7 +67,7 @@ func (t *Traffic) Report(p model.Principal, r TrafficReport) error {
 
 // Run stores the reports until ctx is done, and once more before it returns.
 func (t *Traffic) Run(ctx context.Context) {
-	flushEvery(ctx, trafficFlushInterval, func(limited context.Context, last bool) {
+	t.minutes.flushEvery(ctx, trafficFlushInterval, func(limited context.Context, last bool) {
 		if !last {
 			t.fold(ctx, t.minute())
 		}

@@ -20,7 +20,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
 	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
 	"github.com/guardyn-edge/guardyn/internal/protocol/reachcheck"
-	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -116,8 +115,11 @@ func (c *APICertificate) StartOrders() { c.orders.Store(true) }
 
 // Run follows the stored certificate until ctx is done.
 func (c *APICertificate) Run(ctx context.Context) {
-	for wait.Sleep(ctx, apiPollInterval) {
-		_, _ = c.Load(ctx) // the issuer and the readiness check report database failures
+	reads := c.cfg.Database.NewReader()
+	for reads.Next(ctx, apiPollInterval) {
+		if _, err := c.Load(ctx); err != nil {
+			reads.Again() // the issuer and the readiness check report database failures
+		}
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -55,6 +56,7 @@ type Config struct {
 	CheckTransport http.RoundTripper
 
 	Store       certstate.Store
+	Database    *idle.Database // that of Store; may be nil
 	Fleet       Fleet
 	NameServers NameServers
 	// Lease is how long a successor waits after the issuer dies.
@@ -123,7 +125,7 @@ func (i *Issuer) lead(ctx context.Context) error {
 	t := newTerm(i, holder, stop)
 	var wg sync.WaitGroup
 	wg.Go(func() { stop(t.run(ctx)) })
-	for wait.Sleep(ctx, i.cfg.Lease/3) {
+	for wait.Sleep(ctx, i.cfg.Lease/3) && t.awaitNeedForLease(ctx) {
 		if err := store.ExtendLease(ctx, holder, i.cfg.Lease); err != nil {
 			stop(err)
 		}
@@ -135,4 +137,15 @@ func (i *Issuer) lead(ctx context.Context) error {
 	defer cancel()
 	_ = store.ExtendLease(release, holder, 0) // otherwise the lease expires
 	return context.Cause(ctx)
+}
+
+// awaitNeedForLease lets the lease expire while no other process uses the database and no attempt is in
+// flight. That is safe, because every write checks the holder. It returns false if ctx is done.
+func (t *term) awaitNeedForLease(ctx context.Context) bool {
+	select {
+	case <-t.cfg.Database.Shared():
+	case <-t.attempting:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
 }

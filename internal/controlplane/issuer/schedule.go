@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 )
 
 const (
@@ -30,9 +31,11 @@ const (
 // term is the state of one period as the issuer. Only run accesses its maps.
 type term struct {
 	*Issuer
-	holder  string
-	stop    context.CancelCauseFunc
-	workers sync.WaitGroup
+	holder     string
+	stop       context.CancelCauseFunc
+	workers    sync.WaitGroup
+	attempting chan struct{} // signalled by each scan that leaves an attempt in flight
+	requests   *idle.Reader
 
 	hosts    map[certstate.Key]*certstate.Host
 	running  map[certstate.Key]*flight
@@ -52,6 +55,7 @@ type flight struct {
 func newTerm(i *Issuer, holder string, stop context.CancelCauseFunc) *term {
 	return &term{
 		Issuer: i, holder: holder, stop: stop, finished: make(chan *certstate.Host, maxAttempts),
+		attempting: make(chan struct{}, 1), requests: i.cfg.Database.NewReader(),
 		hosts: map[certstate.Key]*certstate.Host{}, running: map[certstate.Key]*flight{}, watcher: newWatcher(),
 	}
 }
@@ -71,8 +75,15 @@ func (t *term) run(ctx context.Context) error {
 
 // wait applies the results of checks until an attempt finishes or the next scan is due.
 func (t *term) wait(ctx context.Context) error {
-	for due := time.After(scanInterval); ctx.Err() == nil; {
+	var changed <-chan struct{}
+	due := time.After(scanInterval)
+	if len(t.running)+len(t.starts) == 0 { // new work comes from a commit, or is not urgent
+		changed, due = t.requests.Due(), idle.After(idle.Beat)
+	}
+	for ctx.Err() == nil {
 		select {
+		case <-changed:
+			changed, due = nil, time.After(scanInterval)
 		case c := <-t.checked:
 			if err := t.observe(ctx, c); err != nil {
 				return err
@@ -113,6 +124,12 @@ func (t *term) scan(ctx context.Context) error {
 			a.run(ctx, work)
 			t.finished <- &a.host
 		})
+	}
+	if len(t.running) > 0 {
+		select {
+		case t.attempting <- struct{}{}:
+		default:
+		}
 	}
 	if err := t.startChecks(ctx, declared, now); err != nil {
 		return err
@@ -155,7 +172,7 @@ func (t *term) shareRejections(ctx context.Context, declared []certstate.Declara
 }
 
 func (t *term) acceptRequests(ctx context.Context, now time.Time) error {
-	if len(t.hosts) == 0 {
+	if !t.requests.Begin() || len(t.hosts) == 0 {
 		return nil
 	}
 	requested, err := t.cfg.Store.RequestedHosts(ctx)
@@ -164,6 +181,7 @@ func (t *term) acceptRequests(ctx context.Context, now time.Time) error {
 	}
 	for _, h := range requested {
 		if f := t.running[h.Key]; f != nil {
+			t.requests.Again()
 			if now.Sub(f.started) > requestGrace {
 				f.interrupt()
 			}

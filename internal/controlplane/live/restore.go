@@ -12,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
@@ -145,7 +146,9 @@ func (g *RestoreGuard) AwaitFor(ctx context.Context, limit time.Duration) error 
 func (g *RestoreGuard) Follow(ctx context.Context) error {
 	p := g.progress.Load()
 	allReported := p != nil && len(p.Unreported) == 0
-	if allReported && time.Since(g.followed) < identityInterval {
+	// Only another program can replace the database, and none is using it while this process is alone.
+	sameCopy := time.Since(g.followed) < identityInterval || idle.FromContext(ctx).Alone()
+	if allReported && sameCopy {
 		return nil
 	}
 	g.followed = time.Now()

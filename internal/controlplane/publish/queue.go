@@ -17,6 +17,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/turn"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/internal/sys/watch"
 )
@@ -42,6 +43,7 @@ type Queue struct {
 	folds  foldTimer
 	names  nameIndex // only step uses it
 	wake   chan struct{}
+	empty  atomic.Bool
 	urgent watch.Value[change.Change] // the last urgent change that this process has submitted
 	// failures maps the ID of a waiting change to the error that kept it from being published. The
 	// request that submitted the change reads it here if another caller ran the step that failed.
@@ -52,6 +54,7 @@ type Queue struct {
 type round struct {
 	queued map[string]bool // the changes that are still waiting, by ID
 	moving bool            // another step may publish more at once
+	empty  bool            // no change is open
 }
 
 // pruneInterval is how often finished changes are deleted.
@@ -65,10 +68,14 @@ func (q *Queue) Wake() {
 	}
 }
 
+// Empty implements Scheduler.
+func (q *Queue) Empty() bool { return q.empty.Load() }
+
 // Run publishes waiting changes until ctx is done. It looks for them after each call of Wake.
 func (q *Queue) Run(ctx context.Context) {
 	prune := time.NewTicker(pruneInterval)
 	defer prune.Stop()
+	reads := idle.FromContext(ctx).NewReader()
 	for failing := false; ; {
 		var err error
 		select {
@@ -80,9 +87,16 @@ func (q *Queue) Run(ctx context.Context) {
 				err = q.store.Prune(ctx, q.clock.DatabaseNow().Add(-change.Retention))
 			}
 		case <-q.wake:
+			if !reads.Begin() {
+				continue
+			}
 			var r round
 			if r, err = q.rounds.Do(ctx, q.step); r.moving {
 				q.Wake()
+			}
+			q.empty.Store(r.empty)
+			if !r.empty {
+				reads.Again()
 			}
 		}
 		if err != nil && !failing && ctx.Err() == nil {
@@ -97,7 +111,7 @@ func (q *Queue) step(ctx context.Context) (round, error) {
 	urgent := q.urgent.Changed(q.urgent.Load())
 	sum, err := q.store.Summary(ctx)
 	if err != nil || sum.Open == 0 {
-		return round{}, err
+		return round{empty: err == nil}, err
 	}
 	logged, oldest := change.LoggedIn(sum)
 	if logged == sum.Open && !q.folds.due(logged, oldest, q.clock.DatabaseNow()) {

@@ -18,6 +18,8 @@ type Scheduler interface {
 	// Run publishes waiting changes until ctx is done. It looks for them after each call of Wake.
 	Run(ctx context.Context)
 	Wake()
+	// Empty reports whether Run found no open change when it last looked.
+	Empty() bool
 
 	// route returns the part of a route that the scheduler offers.
 	route(wanted route) route
@@ -77,6 +79,8 @@ type immediate struct {
 func (immediate) Run(context.Context) {}
 
 func (immediate) Wake() {}
+
+func (immediate) Empty() bool { return true }
 
 func (immediate) route(route) route { return route{} }
 

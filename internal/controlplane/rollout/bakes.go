@@ -16,6 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -115,25 +116,43 @@ func (b *Bakes) Wake() {
 
 // Run follows the previews, ended rollouts and bakes of all control planes until ctx is done.
 func (b *Bakes) Run(ctx context.Context) {
-	tick := time.NewTicker(evidenceInterval)
-	defer tick.Stop()
+	reads := idle.FromContext(ctx).NewReader()
+	var open []Observation
+	tick := idle.After(evidenceInterval) // nil while there is nothing to follow
 	for failing := false; ; {
+		var changed <-chan struct{}
+		if tick == nil {
+			changed = reads.Due()
+		}
+		stepIsDue := false
 		select {
 		case <-ctx.Done():
 			return
-		case <-b.wake:
-			_, _ = b.previews.refresh(ctx) // the next tick tries again
+		case <-changed:
+			tick = idle.After(evidenceInterval)
 			continue
-		case <-tick.C:
+		case <-b.wake:
+		case <-tick:
+			tick, stepIsDue = nil, true
 		}
-		open, err := b.previews.refresh(ctx)
+		var err error
+		if reads.Begin() {
+			open, err = b.previews.refresh(ctx)
+		}
 		if err != nil {
+			reads.Again()
 			continue // the plane logs outages of the store
 		}
-		if err = b.step(ctx, open); err != nil && !failing && ctx.Err() == nil {
-			b.log.Warn("could not evaluate the evidence of a finished rollout; will retry", "error", err)
+		if stepIsDue {
+			if err = b.step(ctx, open); err != nil && !failing && ctx.Err() == nil {
+				b.log.Warn("could not evaluate the evidence of a finished rollout; will retry", "error", err)
+			}
+			failing = err != nil
 		}
-		failing = err != nil
+		// The step after the last bake releases b.live.
+		if tick == nil && (len(open) > 0 || b.live != nil) {
+			tick = idle.After(evidenceInterval)
+		}
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
@@ -92,11 +93,12 @@ func (s Services) SendsEvents() bool { return s.Decider.events.enabled }
 
 // Run delivers events until ctx is done.
 func (n *Notifier) Run(ctx context.Context) {
-	tick := time.NewTicker(n.refresh)
-	defer tick.Stop()
+	reads := idle.FromContext(ctx).NewReader()
+	attempted := time.Now() // an earlier process may have left a retry
 	for failing := false; ctx.Err() == nil; {
 		err := n.deliverOne(ctx)
 		if err == nil {
+			attempted = time.Now()
 			continue
 		}
 		failed := !errors.Is(err, model.ErrNotFound) && ctx.Err() == nil
@@ -104,10 +106,10 @@ func (n *Notifier) Run(ctx context.Context) {
 			n.log.Warn("could not access the queue of rollout events; retrying", "error", err)
 		}
 		failing = failed
-		select {
-		case <-ctx.Done():
-		case <-tick.C:
+		if failed || time.Since(attempted) <= maxEventBackoff {
+			reads.Again()
 		}
+		reads.Next(ctx, n.refresh) // the loop condition checks the context
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
@@ -40,7 +41,8 @@ type Store interface {
 func Run(ctx context.Context, store Store, log *slog.Logger) {
 	var seen int64
 	var due time.Time
-	for pause := time.Second; wait.Sleep(ctx, pause); {
+	reads := idle.FromContext(ctx).NewReader()
+	for pause := time.Second; wait.Sleep(ctx, pause-time.Second) && reads.Next(ctx, time.Second); {
 		pause = time.Second
 		start := time.Now()
 		edit, err := store.LastEdit(ctx)
@@ -56,6 +58,7 @@ func Run(ctx context.Context, store Store, log *slog.Logger) {
 		if pause = min(max(time.Second, rest*time.Since(start)), recheck); err != nil && ctx.Err() == nil {
 			log.Warn("could not publish the owners of zones; nodes treat each new zone as its own owner until it succeeds", "error", err)
 			pause, due = recheck, start
+			reads.Again()
 		}
 	}
 }

@@ -36,11 +36,12 @@ type Collector struct {
 	// zones maps a zone.ID to its *Zone. A later zone of the same name has another ID.
 	zones             sync.Map
 	zoneCount, counts atomic.Int64
+	used              chan struct{} // signalled by a new zone or event
 }
 
 // NewCollector returns an empty Collector. owners may be nil.
 func NewCollector(owners *fair.Owners) *Collector {
-	c := new(Collector)
+	c := &Collector{used: make(chan struct{}, 1)}
 	c.queue = NewQueue(MaxReportEvents, owners, func(id zone.ID) {
 		if z := c.Zone(id); z != nil {
 			z.sampledOut.Add(1)
@@ -144,6 +145,7 @@ func (c *Collector) Zone(id zone.ID) *Zone {
 		fresh.rulesets.Store(new([]ruleset))
 		if z, ok = c.zones.LoadOrStore(fresh.id, fresh); !ok {
 			c.zoneCount.Add(1)
+			c.wake()
 		}
 	}
 	return z.(*Zone) //nolint:errcheck // the map holds nothing else
@@ -268,6 +270,7 @@ func (z *Zone) Record(e Event, rule *Rule) {
 		e.Rule = RuleRef{Key: rule.key.String(), Phase: rule.phase, Action: rule.action}
 	}
 	z.collector.queue.Add(z.id, e.bounded())
+	z.collector.wake() // a long request can outlast its Zone
 }
 
 // Take returns the queued events, and the counts of the zones that have waited longest. Calls must

@@ -33,7 +33,11 @@ func (c *Collector) Run(ctx context.Context, send func(context.Context, Report) 
 			continue
 		}
 		report := c.Take(now)
-		if len(report.Events)+len(report.Counts) == 0 || now.Before(resume) {
+		empty := len(report.Events)+len(report.Counts) == 0
+		if empty && c.zoneCount.Load() == 0 {
+			c.awaitUse(ctx, tick)
+		}
+		if empty || now.Before(resume) {
 			continue
 		}
 		if err := send(ctx, report); errors.Is(err, evidence.ErrUnsupported) {
@@ -43,5 +47,25 @@ func (c *Collector) Run(ctx context.Context, send func(context.Context, Report) 
 			c.Retry(report)
 			retry = time.Now().Add(retryPause)
 		}
+	}
+}
+
+// awaitUse waits until there may be something to report. It drops the tick that was missed, so that the
+// first report does not follow a single request.
+func (c *Collector) awaitUse(ctx context.Context, tick *time.Ticker) {
+	select {
+	case <-c.used:
+	case <-ctx.Done():
+	}
+	select {
+	case <-tick.C:
+	default:
+	}
+}
+
+func (c *Collector) wake() {
+	select {
+	case c.used <- struct{}{}:
+	default:
 	}
 }

@@ -46,13 +46,17 @@ func (e *ConnectError) Unwrap() error { return e.err }
 //
 // Close the reader first, so that the writer can checkpoint the log.
 func SQLite(ctx context.Context, path string, more url.Values) (writer, reader *sql.DB, err error) {
-	if writer, err = openSQLite(sqliteName(path, "immediate", more)); err != nil {
+	writing, err := sqlite.NewConnector(sqliteName(path, "immediate", more))
+	if err != nil {
 		return nil, nil, err
 	}
-	writer.SetMaxOpenConns(1)
-	if reader, err = openSQLite(sqliteName(path, "deferred", more)); err != nil {
-		return nil, nil, errors.Join(err, writer.Close())
+	reading, err := sqlite.NewConnector(sqliteName(path, "deferred", more))
+	if err != nil {
+		return nil, nil, err
 	}
+	writer = sql.OpenDB(watchedConnector{writing, &sharing{Driver: writing.Driver(), path: path}})
+	writer.SetMaxOpenConns(1)
+	reader = sql.OpenDB(cachingConnector{reading})
 	readers := max(4, runtime.GOMAXPROCS(0))
 	reader.SetMaxOpenConns(readers)
 	reader.SetMaxIdleConns(readers)

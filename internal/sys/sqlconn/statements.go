@@ -2,14 +2,11 @@ package sqlconn
 
 import (
 	"context"
-	"database/sql"
 	"database/sql/driver"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-
-	"modernc.org/sqlite"
 )
 
 // Limits of one connection's statements. Longer ones insert batches, and rarely repeat.
@@ -18,20 +15,20 @@ const (
 	maxStatementText = 4 << 10
 )
 
-// openSQLite returns a pool whose connections reuse prepared statements, as pgx does. SQLite takes
-// longer to prepare most of the control plane's statements than to run them.
-func openSQLite(name string) (*sql.DB, error) {
-	c, err := sqlite.NewConnector(name)
-	if err != nil {
-		return nil, err
-	}
-	return sql.OpenDB(cachingConnector{c}), nil
-}
-
+// cachingConnector makes connections that reuse prepared statements, as pgx does. SQLite takes longer to
+// prepare most of the control plane's statements than to run them.
 type cachingConnector struct{ driver.Connector }
 
 func (c cachingConnector) Connect(ctx context.Context) (driver.Conn, error) {
-	conn, err := c.Connector.Connect(ctx)
+	conn, err := connectSQLite(ctx, c.Connector)
+	if err != nil {
+		return nil, err
+	}
+	return newCachingConn(conn), nil
+}
+
+func connectSQLite(ctx context.Context, c driver.Connector) (sqliteConn, error) {
+	conn, err := c.Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -39,7 +36,7 @@ func (c cachingConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	if !ok {
 		return nil, errors.Join(fmt.Errorf("unsupported SQLite connection %T", conn), conn.Close())
 	}
-	return &cachingConn{full, map[string]sqliteStmt{}}, nil
+	return full, nil
 }
 
 // sqliteConn and sqliteStmt list the driver's methods that database/sql uses.
@@ -66,6 +63,8 @@ type cachingConn struct {
 	sqliteConn
 	idle map[string]sqliteStmt // by text; nil once the connection is closed
 }
+
+func newCachingConn(c sqliteConn) *cachingConn { return &cachingConn{c, map[string]sqliteStmt{}} }
 
 // reusable excludes PRAGMA statements, some of which act when they are prepared, and schema changes.
 func reusable(query string) bool {

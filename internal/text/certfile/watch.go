@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 )
 
 // watchInterval separates the reads of a watched pair. Comparing the content detects every kind of
@@ -48,7 +48,7 @@ func (w *Watcher) Run(ctx context.Context) {
 		}
 	}
 	var logged string
-	for wait.Sleep(ctx, watchInterval) {
+	for idle.Sleep(ctx, watchInterval) {
 		if err := w.reload(); err == nil {
 			logged = ""
 		} else if err.Error() != logged {

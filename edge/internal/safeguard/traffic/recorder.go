@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/internal/protocol/events"
 	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -182,13 +183,11 @@ func (r *Recorder) changeState(c Change) *zoneState {
 
 // Run expires old samples and counts until ctx is done.
 func (r *Recorder) Run(ctx context.Context) {
-	tick := time.NewTicker(sweepInterval)
-	defer tick.Stop()
 	for n := 1; ; n++ {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-idle.After(sweepInterval):
 			r.sweep(n%sweepsPerDecay == 0)
 		}
 	}

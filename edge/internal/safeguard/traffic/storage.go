@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/learned"
 	"github.com/guardyn-edge/guardyn/internal/sys/durable"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 )
 
 const (
@@ -53,15 +54,13 @@ func (s *ListStore) Load() {
 
 // Run stores the lists when they have changed, and once more when ctx is done.
 func (s *ListStore) Run(ctx context.Context) {
-	tick := time.NewTicker(sweepInterval)
-	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			s.Load() // the node may have had no configuration at the last tick
 			s.store()
 			return
-		case <-tick.C:
+		case <-idle.After(sweepInterval):
 		}
 		s.Load()
 		dropped := VersionOfLists(s.Recorder).Drops != s.stored.Drops

@@ -146,6 +146,7 @@ func (c *Control) newIssuer() (*issuer.Issuer, error) {
 		AccountSecret: cmp.Or(acme.AccountSecret, c.cfg.SigningKey.SecretHex()), Transport: transport,
 		Resolver: issuer.NewResolver(resolvers), CheckTransport: issuer.NewCheckTransport(),
 		Store: c.db.Certificates(), Fleet: c.plane.Fleet().Certificates, Lease: c.cfg.Lease, Logger: c.cfg.Logger, Now: now,
+		Database:    c.sharing,
 		NameServers: c.plane.Authority().Challenges,
 	})
 }

@@ -49,5 +49,6 @@ func (c *Control) newCoordinator() *barrier.Coordinator {
 	holder := host.Instance(c.Addr())
 	return barrier.NewCoordinator(c.plane.Rollout().Decider.Supervise(barrier.CoordinatorOptions{
 		Store: noting{c.cohort, &c.rollouts}, Leases: c.cohort, Holder: holder[:min(len(holder), most)], Lease: c.cfg.Lease, Logger: c.cfg.Logger,
+		Shared: c.sharing.Shared,
 	}))
 }

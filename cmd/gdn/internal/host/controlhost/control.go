@@ -25,7 +25,9 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/issuer"
 	"github.com/guardyn-edge/guardyn/internal/syntax/gateway"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
+	"github.com/guardyn-edge/guardyn/internal/sys/sqlconn"
 	"github.com/guardyn-edge/guardyn/internal/sys/telemetry"
 	"github.com/guardyn-edge/guardyn/store"
 )
@@ -35,6 +37,7 @@ import (
 type Control struct {
 	cfg          ControlConfig
 	db           *store.DB
+	sharing      *idle.Database // nil on PostgreSQL
 	cohort       *sqlstore.Store
 	rollouts     telemetry.Rollouts
 	tracer       *telemetry.Tracer // nil if tracing is disabled
@@ -121,6 +124,8 @@ func (c *Control) start(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	writer, _ := c.db.Pools()
+	c.sharing = sqlconn.Sharing(writer)
 	if c.issuer, err = c.newIssuer(); err != nil {
 		return err
 	}
@@ -130,7 +135,8 @@ func (c *Control) start(ctx context.Context) (err error) {
 		return err
 	}
 	checks := readiness{db: c.db, schema: schema, versions: c.plane.Versions()}
-	draining, drain := context.WithCancel(context.Background())
+	background := idle.NewContext(context.Background(), c.sharing)
+	draining, drain := context.WithCancel(background)
 	handler, err := api.NewHandler(c.Service(), api.Options{
 		Logger: c.cfg.Logger, Registry: reg, Now: c.cfg.Now, Ready: checks.problems, Draining: draining,
 		Rollouts: c.cohort, SecretRecipient: c.cfg.SecretRecipient, SimulateRules: simulator.Run,
@@ -160,10 +166,11 @@ func (c *Control) start(ctx context.Context) (err error) {
 	if err := c.plane.NoticeRestore(ctx); err != nil { // nodes can still be served
 		c.cfg.Logger.Warn("cannot publish yet; will retry", "error", err)
 	}
-	work, stopWork := context.WithCancel(context.Background())
+	work, stopWork := context.WithCancel(background)
 	c.drain, c.stopWork = drain, stopWork
 
 	var running sync.WaitGroup
+	running.Go(func() { sqlconn.WatchSharing(work, writer) })
 	if hook != nil {
 		deliver := c.connectWebhook(hook)
 		running.Go(func() { deliver(work) })

@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/internal/sys/staticfiles"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
@@ -39,19 +40,21 @@ func withOriginAccess(ctx context.Context, e *Edge) context.Context {
 // tellPools triggers a new acknowledgement when origin health or the overdue checks change, at most
 // once per poll interval. It runs until ctx is done.
 func (e *Edge) tellPools(ctx context.Context) {
-	tick := time.NewTicker(e.cfg.Interval)
-	defer tick.Stop()
-	told := e.pools.Changes()
+	told, toldAt := e.pools.Changes(), time.Now()
 	for {
+		next := time.After(e.cfg.Interval)
+		if time.Since(toldAt) > time.Minute && e.cfg.Interval < idle.Beat { // as on an idle standalone server
+			next = idle.After(idle.Beat)
+		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-next:
 		}
 		e.pools.Impaired() // called to clear expired ejections
 		reported := e.reportedOverdue.Load()
 		if now := e.pools.Changes(); now != told || reported != nil && !slices.Equal(e.checks.Overdue(), *reported) {
-			told = now
+			told, toldAt = now, time.Now()
 			e.agent.Report()
 		}
 	}

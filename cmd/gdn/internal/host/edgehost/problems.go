@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
@@ -51,13 +52,13 @@ func newProblemReporter(e *Edge) *problemReporter {
 func (p *problemReporter) run(ctx context.Context) {
 	var retries sync.WaitGroup
 	defer retries.Wait()
-	scan := time.NewTicker(problemScan)
-	defer scan.Stop()
+	scan := idle.After(problemScan)
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-scan.C:
+		case <-scan:
+			scan = idle.After(problemScan)
 		case <-p.board.Changed():
 		}
 		p.board.Retry(ctx, &retries)

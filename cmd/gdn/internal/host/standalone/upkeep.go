@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
-	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 )
 
 // upkeep is the work beside a running control plane.
@@ -25,7 +25,7 @@ func startUpkeep(plane *controlplane.Plane, b *Backups, log *slog.Logger) *upkee
 	plane.Surveyor().AddSource(daily.warnings)
 	u.running.Go(func() { daily.run(ctx) })
 	u.running.Go(func() {
-		for wait.Sleep(ctx, retryInterval) {
+		for idle.Sleep(ctx, retryInterval) {
 			if exists(filepath.Join(b.data, requestedDatabase)) {
 				close(u.downgrade)
 				return
