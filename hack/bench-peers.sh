@@ -6,6 +6,7 @@
 #                        tls, h2, tls-fixed, h2-fixed, large, handshake, rules, buffer, buffer-post,
 #                        password, function, cache, h2-cache, file, large-file, script, script-gz,
 #                        upload, h3, h3-upload, idle, h2-idle, slow-readers and bridge
+#   ONLY=idle-server     the cost of a server without traffic; takes six minutes, and TMPDIR must be on a disk
 #   PEERS=PROGRAM,...    compare only with these programs
 #   PROFILES=DIR         save a CPU profile of the node for each benchmark
 #   GDN=PATH             use an existing binary

@@ -80,6 +80,9 @@ func (b *bench) start() (err error) {
 	if err := b.startOrigin(); err != nil {
 		return err
 	}
+	if slices.Equal(b.only, []string{restingName}) { // it starts its own servers
+		return b.writeCertificate()
+	}
 	if err := b.startFleet(); err != nil {
 		return err
 	}

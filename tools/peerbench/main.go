@@ -125,7 +125,7 @@ func rowNames() (names []string) {
 	for _, r := range rows {
 		names = append(names, r.name)
 	}
-	return names
+	return append(names, restingName)
 }
 
 // selected reports whether a filter includes name. An empty filter includes everything.
@@ -167,6 +167,11 @@ func run(o options) error {
 		}
 		if err := b.runRow(entry.name, entry.setUp); err != nil {
 			return fmt.Errorf("%s: %w", entry.name, err)
+		}
+	}
+	if selected(o.only, restingName) {
+		if err := b.measureResting(); err != nil {
+			return fmt.Errorf("%s: %w", restingName, err)
 		}
 	}
 	fmt.Printf("load %s after\n", loadAverage())
