@@ -390,6 +390,10 @@ func (c *Conn) stall() error {
 // extendWriteDeadline moves the deadline if less than half of the write timeout remains.
 func (c *Conn) extendWriteDeadline() error {
 	now, timeout := c.server.now.Load(), c.writeStall.Load()
+	if c.taken {
+		// The server's clock stops while it has only hijacked connections.
+		now = int64(time.Since(c.server.epoch))
+	}
 	if c.writeUntil.Load()-now >= timeout/2 && c.deadlineStall.Load() == timeout {
 		return nil
 	}
