@@ -4,6 +4,7 @@
 #   ROUNDS=5 LENGTH=3s   number and length of the rounds
 #   ONLY=NAME,...        run some of dns, dns-latency, dnssec, dnssec-missing, proxy, latency, light,
 #                        tls, h2, tls-fixed, h2-fixed, large, handshake, rules, buffer, buffer-post,
+#                        overload, h2-overload,
 #                        password, function, cache, h2-cache, file, large-file, script, script-gz,
 #                        upload, h3, h3-upload, idle, h2-idle, slow-readers and bridge
 #   ONLY=idle-server     the cost of a server without traffic; takes six minutes, and TMPDIR must be on a disk

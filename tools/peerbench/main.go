@@ -102,6 +102,8 @@ var rows = []struct {
 	{"h2", (*bench).http2Row},
 	{"tls-fixed", (*bench).fixedTLSRow},
 	{"h2-fixed", (*bench).fixedHTTP2Row},
+	{"overload", (*bench).overloadRow},
+	{"h2-overload", (*bench).http2OverloadRow},
 	{"large", (*bench).largeRow},
 	{"handshake", (*bench).handshakeRow},
 	{"rules", (*bench).rulesRow},
