@@ -71,6 +71,15 @@ func (c *call) runtimeProblemsOf(list fleet.ProblemList) *client.RuntimeProblems
 		}
 		out.Items = append(out.Items, item)
 	}
+	for _, l := range list.Limits {
+		const code = problem.LimitReached
+		offer := offerTo(c.principal, code, remedy.Target{}, true)
+		out.Limits = append(out.Limits, client.RuntimeProblem{
+			Kind: string(problem.Node), Code: string(code), Object: string(l.Limit), Cause: l.Predicate(), Fix: offer.String(),
+			Since: utc(l.Since), Nodes: l.Nodes, NodeNames: l.NodeNames,
+			Severity: string(code.Declaration().Severity), Summary: l.Summary(list.Nodes), Remedy: new(client.Remedy(offer)),
+		})
+	}
 	for _, name := range slices.SortedFunc(maps.Keys(list.Overlaps), zone.Name.Compare) {
 		for _, o := range list.Overlaps[name] {
 			out.Overlaps = append(out.Overlaps, client.ReleaseOverlap{

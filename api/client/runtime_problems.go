@@ -45,6 +45,7 @@ type RuntimeProblems struct {
 	Unreported int              `json:"unreported,omitzero" doc:"The number of those whose problems are not fully known, because they run an earlier release or have too many."`
 	Silent     int              `json:"silent,omitzero" doc:"The number of registered nodes that are no longer connected."`
 
+	Limits   []RuntimeProblem `json:"limits,omitempty" doc:"The limits that nodes have reached. Each has the kind node, no zone, and the limit as its object."`
 	Overlaps []ReleaseOverlap `json:"overlaps,omitempty" doc:"The previous releases whose assets nodes still serve. They are not problems."`
 }
 

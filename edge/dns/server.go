@@ -18,6 +18,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/edge/perzone"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 )
@@ -57,8 +58,13 @@ type Config struct {
 	// SO_REUSEPORT use one.
 	Sockets int
 	// MaxConnections limits TCP connections (default 1,024). MaxConnectionsPerSource limits them
-	// per IPv4 address or IPv6 /64 (default 32). Excess connections are closed immediately.
+	// per IPv4 address or IPv6 /64 (default 32). At the first limit, a new connection replaces an idle
+	// one. At the second, it is closed immediately.
 	MaxConnections, MaxConnectionsPerSource int
+	// MaxOpenFiles, if set, is the process's file descriptor limit. A low one lowers MaxConnections.
+	MaxOpenFiles int
+	// Problems, if not nil, records that MaxConnections is reached.
+	Problems *problem.Board
 	// IdleTimeout limits the time to receive and answer each TCP message (default 10s).
 	// ConnectionTimeout limits a connection's lifetime (default 2m).
 	IdleTimeout, ConnectionTimeout time.Duration
@@ -137,6 +143,7 @@ func NewServer(c Config) (*Server, error) {
 		s.limiter = newRateLimiter(c.RateLimit, c.Now())
 	}
 	s.tcp.perSource = make(map[netip.Addr]int)
+	s.tcp.slots = newSlots(&s.config)
 	s.tcp.conns = make(map[net.Conn]struct{})
 	return s, nil
 }

@@ -12,6 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/edge/internal/capacity"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/sys/socket"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
@@ -26,6 +29,7 @@ const (
 // tcpListener is the TCP side of a server.
 type tcpListener struct {
 	listener net.Listener
+	slots    *capacity.Conns
 	counters counters
 	accepted atomic.Uint64
 	refused  atomic.Uint64
@@ -35,6 +39,20 @@ type tcpListener struct {
 	perSource map[netip.Addr]int
 	closed    bool
 }
+
+func newSlots(c *Config) *capacity.Conns {
+	slots := capacity.ConnConfig{Max: c.MaxConnections, Limit: problem.DNSLimit, Problems: c.Problems, Now: time.Now}
+	if fit := capacity.Files(c.MaxOpenFiles).Minor(slots.Max); fit < slots.Max {
+		slots.Max, slots.Limit = fit, problem.OpenFileLimit
+	}
+	return capacity.NewConns(slots)
+}
+
+// reclaimable implements capacity.Conn.
+type reclaimable struct{ conn net.Conn }
+
+func (r reclaimable) HasInput() bool { return socket.HasInput(r.conn) }
+func (r reclaimable) CloseIdle()     { r.conn.Close() }
 
 // tcpBuffers holds the reusable buffers for one connection.
 type tcpBuffers struct {
@@ -73,8 +91,11 @@ func (s *Server) serveTCP() error {
 			conn.Close()
 			continue
 		}
+		slot := s.tcp.slots.Admit(source, s.ctx.Done())
+		slot.Attach(reclaimable{conn})
 		conns.Go(func() {
 			defer s.tcp.remove(conn, source)
+			defer slot.Release()
 			defer s.recoverPanic(&s.tcp.counters)
 			b, ok := buffers.Get().(*tcpBuffers)
 			if !ok {
@@ -83,7 +104,7 @@ func (s *Server) serveTCP() error {
 					r: responder{nsid: []byte(s.config.NSID)},
 				}
 			}
-			s.serveConn(conn, b)
+			s.serveConn(conn, slot, b)
 			buffers.Put(b)
 		})
 	}
@@ -91,7 +112,7 @@ func (s *Server) serveTCP() error {
 
 // serveConn answers a connection's queries in order (RFC 7766 §6.2.1). Answers to pipelined queries
 // are flushed together.
-func (s *Server) serveConn(conn net.Conn, b *tcpBuffers) {
+func (s *Server) serveConn(conn net.Conn, slot *capacity.Slot, b *tcpBuffers) {
 	b.reader.Reset(conn)
 	b.writer.Reset(conn)
 	defer b.reader.Reset(nil)
@@ -111,32 +132,46 @@ func (s *Server) serveConn(conn net.Conn, b *tcpBuffers) {
 		if err != nil {
 			return
 		}
-		s.tcp.counters.queries.Add(1)
-		if cap(b.answer) == 0 {
-			b.answer = make([]byte, 2, 2+tcpSize)
-		}
-		b.r.now = s.config.Now()
-		answer := b.r.respond(&s.config, client, overTCP, message, b.answer[2:2])
-		if b.r.task != noTask {
-			answer = s.runTask(conn, b, client)
-		} else if answer == nil {
-			s.tcp.counters.ignored.Add(1)
+		if !s.answerTCP(conn, slot, b, client, message) {
 			break
 		}
-		if s.count(&b.r, &s.tcp.counters); answer == nil {
-			s.tcp.counters.sendErrors.Add(1)
-			return
-		}
-		s.tcp.counters.made(&b.r.message)
-		b.write(answer)
-		if !holdsMessage(b.reader) {
-			if err := b.writer.Flush(); err != nil {
-				s.tcp.counters.sendErrors.Add(1)
-				return
-			}
+		if b.reader.Buffered() == 0 && s.tcp.slots.TakeWanted() {
+			break
 		}
 	}
 	b.writer.Flush()
+}
+
+// answerTCP answers one message, and reports whether the connection can continue.
+func (s *Server) answerTCP(conn net.Conn, slot *capacity.Slot, b *tcpBuffers, client netip.Addr, message []byte) bool {
+	slot.Begin()
+	defer func() { slot.End(time.Now(), 0, false) }()
+	if slot.Reclaimed() {
+		return false
+	}
+	s.tcp.counters.queries.Add(1)
+	if cap(b.answer) == 0 {
+		b.answer = make([]byte, 2, 2+tcpSize)
+	}
+	b.r.now = s.config.Now()
+	answer := b.r.respond(&s.config, client, overTCP, message, b.answer[2:2])
+	if b.r.task != noTask {
+		answer = s.runTask(conn, b, client)
+	} else if answer == nil {
+		s.tcp.counters.ignored.Add(1)
+		return false
+	}
+	if s.count(&b.r, &s.tcp.counters); answer == nil {
+		s.tcp.counters.sendErrors.Add(1)
+		return false
+	}
+	s.tcp.counters.made(&b.r.message)
+	b.write(answer)
+	if !holdsMessage(b.reader) && b.writer.Flush() != nil {
+		s.tcp.counters.sendErrors.Add(1)
+		return false
+	}
+	return true
 }
 
 // write buffers a message with its length prefix. Errors appear at the next Flush.
@@ -201,11 +236,11 @@ func holdsMessage(r *bufio.Reader) bool {
 	return err == nil && r.Buffered() >= 2+int(binary.BigEndian.Uint16(prefix))
 }
 
-// add registers conn. It returns false if the listener is closed or a connection limit is reached.
+// add registers conn. It returns false if the listener is closed or the source has reached its limit.
 func (t *tcpListener) add(conn net.Conn, source netip.Addr, c *Config) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.closed || len(t.conns) >= c.MaxConnections || t.perSource[source] >= c.MaxConnectionsPerSource {
+	if t.closed || t.perSource[source] >= c.MaxConnectionsPerSource {
 		t.refused.Add(1)
 		return false
 	}

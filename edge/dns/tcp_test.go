@@ -12,6 +12,7 @@ import (
 	mdns "github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/edge/dns"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 )
 
 func dialTCP(t *testing.T, s *dns.Server) net.Conn {
@@ -208,32 +209,42 @@ func TestTCPTotalTime(t *testing.T) {
 	t.Error("the connection outlives its time")
 }
 
+func askOver(t *testing.T, conn net.Conn) net.Conn {
+	t.Helper()
+	if _, err := conn.Write(framed(t, 1, "www.example.com", mdns.TypeA)); err != nil {
+		t.Fatal(err)
+	}
+	readFramed(t, conn)
+	return conn
+}
+
 func TestTCPCaps(t *testing.T) {
-	for name, config := range map[string]dns.Config{
-		"per source": {MaxConnectionsPerSource: 2}, "in all": {MaxConnections: 2},
-	} {
-		t.Run(name, func(t *testing.T) {
+	t.Run("per source", func(t *testing.T) {
+		s := startTest(t, dns.Config{MaxConnectionsPerSource: 2})
+		first := askOver(t, dialTCP(t, s))
+		askOver(t, dialTCP(t, s))
+		closed(t, dialTCP(t, s))
+		if got := s.Stats(); got.Connections != 2 || got.RefusedConnections != 1 || got.OpenConnections != 2 {
+			t.Errorf("%+v", got)
+		}
+		// One that ends makes room.
+		if err := first.(*net.TCPConn).CloseWrite(); err != nil {
+			t.Fatal(err)
+		}
+		closed(t, first)
+		askOver(t, dialTCP(t, s))
+	})
+	for limit, config := range map[problem.Limit]dns.Config{problem.DNSLimit: {MaxConnections: 1}, problem.OpenFileLimit: {MaxOpenFiles: 32}} {
+		t.Run(string(limit), func(t *testing.T) {
+			config.Problems, config.IdleTimeout = problem.NewBoard(nil), time.Hour
 			s := startTest(t, config)
-			use := func(conn net.Conn) {
-				t.Helper()
-				if _, err := conn.Write(framed(t, 1, "www.example.com", mdns.TypeA)); err != nil {
-					t.Fatal(err)
-				}
-				readFramed(t, conn)
+			idle := askOver(t, dialTCP(t, s))
+			askOver(t, dialTCP(t, s))
+			closed(t, idle)
+			var report problem.Report
+			if config.Problems.Collect(&report); len(report.Limits) != 1 || report.Limits[0].Limit != limit {
+				t.Errorf("the reached limits are %+v", report.Limits)
 			}
-			first, second := dialTCP(t, s), dialTCP(t, s)
-			use(first)
-			use(second)
-			closed(t, dialTCP(t, s))
-			if got := s.Stats(); got.Connections != 2 || got.RefusedConnections != 1 || got.OpenConnections != 2 {
-				t.Errorf("%+v", got)
-			}
-			// One that ends makes room.
-			if err := first.(*net.TCPConn).CloseWrite(); err != nil {
-				t.Fatal(err)
-			}
-			closed(t, first)
-			use(dialTCP(t, s))
 		})
 	}
 }

@@ -28,6 +28,7 @@ type recorder struct {
 	cacheStatus []string
 	status      int // 0 before the header is written
 	bytes       int64
+	closes      bool // the connection must make room for another after this response
 	failed      bool // a write to the client failed
 }
 
@@ -45,6 +46,9 @@ func (w *recorder) WriteHeader(status int) {
 
 // addNodeHeaders adds the headers that the node sets on every final response.
 func (w *recorder) addNodeHeaders() {
+	if w.closes && len(w.Header()["Connection"]) == 0 {
+		w.Header().Set("Connection", "close")
+	}
 	if w.version != "" {
 		w.Header()[versionHeader] = []string{w.version}
 	}

@@ -3,86 +3,53 @@ package web
 import (
 	"net/http"
 	"net/netip"
-	"sync"
 
+	"github.com/guardyn-edge/guardyn/edge/internal/capacity"
 	"github.com/guardyn-edge/guardyn/edge/pool"
-	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// backend is what a request of a zone waits for. One of the fields after zone is set.
-type backend struct {
-	zone    zone.ID
-	pool    string
-	target  string     // of a proxied CNAME or ALIAS record
-	address netip.Addr // the first of a proxied name
-	host    string     // whose requests wait for another request's response to be cached
-}
-
-// backendLimiter counts the requests of each backend, so that one that hangs cannot take every slot
-// of its zone. The zero value is ready to use.
-type backendLimiter struct {
-	mu   sync.Mutex
-	held map[backend]int64
-}
-
-// acquire counts a request unless b has limit of them. If limit is zero, b may have its share of the
-// free slots instead.
-func (l *backendLimiter) acquire(b backend, limit, free int64) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	held := l.held[b]
-	if limit > 0 && held >= limit || limit == 0 && !fair.Fits(held, 1, free) {
-		return false
-	}
-	if l.held == nil {
-		l.held = map[backend]int64{}
-	}
-	l.held[b]++
-	return true
-}
-
-func (l *backendLimiter) release(b backend) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.held[b]--; l.held[b] == 0 {
-		delete(l.held, b)
-	}
-}
-
-// holdBackend counts the request for b instead of any earlier backend, and reports whether b has
-// capacity. Without a limit of its own, b is counted only while the zone has used half of its slots.
-// Ordinary traffic therefore takes no lock.
-func (x *exchange) holdBackend(limit int, b func() backend) bool {
+// holdBackend counts the request for what it waits for, so that a backend that hangs cannot take every
+// slot of its zone. It replaces any earlier backend. If limit is zero, the backend gets a share instead.
+// If the request is refused, isSlow says whether the backend is the cause.
+func (x *exchange) holdBackend(limit int, backend func() (kind, name string)) (ok, isSlow bool) {
 	x.releaseBackend()
-	if x.repetition != nil {
-		return true
+	if x.repetition != nil || (limit == 0 && !x.room.Pressed()) {
+		return true, false
 	}
-	free := max(x.headroom(), 0) + 1 // this request has a slot
-	if limit == 0 && 2*free > int64(x.server.config.MaxRequestsPerZone) {
-		return true
+	target := capacity.Target{Zone: string(x.zone.Config.ID)}
+	target.Kind, target.Name = backend()
+	if limit > 0 {
+		x.backendClaim = x.server.shares.ForBackend(target, netip.Addr{})
+		return x.backendClaim.TakeOneOf(int64(limit)), true
 	}
-	key := b()
-	if key.zone = x.zone.Config.ID; !x.server.backends.acquire(key, int64(limit), free) {
-		return false
+	// An upload may have taken a long time since the request arrived.
+	room := x.withinConnections(x.zoneRoom(x.zone.Handling.Load()))
+	x.backendClaim = x.server.shares.ForBackend(target, x.sharingClient())
+	hit, ok := x.take(x.backendClaim, 1, room)
+	x.waitClaim = x.newWaitClaim()
+	if !ok {
+		isSlow = x.waitClaim.Filled(room)
+		x.noteRefusal(hit, isSlow)
+	} else if x.body == nil || !x.body.Unread() {
+		x.waitClaim.TakeOneOf(room.Size)
 	}
-	x.backend = &key
-	return true
+	return ok, isSlow
 }
 
 func (x *exchange) releaseBackend() {
-	if x.backend != nil {
-		x.server.backends.release(*x.backend)
-		x.backend = nil
-	}
+	x.backendClaim.Release()
+	x.waitClaim.Release()
+	x.backendClaim, x.waitClaim = nil, nil
 }
 
 // holdPool is holdBackend for the pool of o. A pool that keeps refusing requests while o completes
 // none is a problem of o.
 func (x *exchange) holdPool(kind problem.Kind, o *pool.Origin) bool {
-	if x.holdBackend(o.MaxPoolRequests(), func() backend { return backend{pool: o.Pool} }) {
-		return true
+	ok, isSlow := x.holdBackend(o.MaxPoolRequests(), func() (kind, name string) { return "pool", o.Pool })
+	if ok || !isSlow {
+		return ok
 	}
 	x.board().Failed(string(x.zone.Config.ID), problem.Failure{
 		Problem: problem.Problem{
@@ -99,13 +66,14 @@ func (x *exchange) holdTarget() bool {
 	if o := x.target.Origin; o != nil {
 		return x.holdPool(problem.Origin, o)
 	}
-	return x.holdBackend(0, func() backend {
+	ok, _ := x.holdBackend(0, func() (kind, name string) {
 		record, _ := x.zone.ProxiedOrigin(x.rule.Host)
 		if len(record.Addresses) > 0 {
-			return backend{address: record.Addresses[0]}
+			return "record", record.Addresses[0].String()
 		}
-		return backend{target: record.Target}
+		return "record", record.Target
 	})
+	return ok
 }
 
 // backendBusy responds with 503 to a request that holdBackend refused.

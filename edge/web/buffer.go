@@ -11,8 +11,10 @@ import (
 	"sync"
 
 	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/internal/capacity"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/edge/internal/spool"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -86,10 +88,46 @@ func (x *exchange) readBody() (whole io.ReaderAt, size int64, err error) {
 	buf := s.copyBuffers.Get()
 	defer s.copyBuffers.Put(buf)
 	x.spooled = s.spool.NewBody(owner)
-	if size, err = io.CopyBuffer(x.spooled, x.body, buf); err != nil {
-		x.spooled.Close() // before the response, which can block
+	if size, err = io.CopyBuffer(sharedSpool{x}, x.body, buf); err != nil {
+		x.releaseSpooled() // before the response, which can block
 	}
 	return x.spooled, size, err
+}
+
+// sharedSpool writes to the spooled body of an exchange, within the shares of its site and client.
+type sharedSpool struct{ x *exchange }
+
+// shareError reports that a site or client has used up its share of the spool.
+type shareError struct {
+	hit problem.Hit
+	// filledBySite means that the site's bodies, and not those of one client or another site, take the space.
+	filledBySite bool
+}
+
+func (shareError) Error() string { return "the site's or client's share of the buffer is in use" }
+func (shareError) Unwrap() error { return spool.ErrFull }
+
+func (w sharedSpool) Write(p []byte) (int, error) {
+	x, room := w.x, capacity.Room{Limit: problem.BufferLimit}
+	if !x.spooled.OnDisk() {
+		return x.spooled.Write(p)
+	}
+	room.Free, room.Size = x.server.spool.Room(x.zone.Owner())
+	if !room.Pressed() {
+		return x.spooled.Write(p)
+	}
+	if x.bodyClaim == nil {
+		x.bodyClaim = x.server.spoolShares.ForSite(x.site(), x.sharingClient())
+	}
+	if hit, ok := x.take(x.bodyClaim, int64(len(p)), room); !ok {
+		return 0, shareError{hit, !hit.Client.IsValid() && x.bodyClaim.Filled(room)}
+	}
+	return x.spooled.Write(p)
+}
+
+func (x *exchange) releaseSpooled() {
+	x.spooled.Close()
+	x.bodyClaim.Release()
 }
 
 // releaseBody frees the space of a buffered request body, which nothing may be reading.
@@ -98,12 +136,15 @@ func (x *exchange) releaseBody() {
 		smallBodyPool.Put(x.smallBody)
 	}
 	if x.spooled != nil {
-		x.spooled.Close()
+		x.releaseSpooled()
 	}
 }
 
 // bufferFailed responds to a request whose body the spool cannot hold.
 func (x *exchange) bufferFailed(err error) {
+	if x.refuseWithoutFiles(err) {
+		return
+	}
 	s := x.server
 	s.counters.bufferRefused.Add(1)
 	x.originErr = err
@@ -111,6 +152,11 @@ func (x *exchange) bufferFailed(err error) {
 		x.warnTooLarge(s.spool.MaxBody(), "three quarters of "+bufferSetting+"; raise it"+streamInstead)
 		x.failBody(http.StatusRequestEntityTooLarge, "The request's body is larger than this node can buffer.")
 		return
+	}
+	if share, ok := errors.AsType[shareError](err); ok {
+		x.noteRefusal(share.hit, share.filledBySite)
+	} else if errors.Is(err, spool.ErrFull) {
+		x.noteRefusal(problem.Hit{Limit: problem.BufferLimit}, false)
 	}
 	x.warnBuffer("refused a request because its body cannot be buffered", err)
 	x.w.Header().Set("Retry-After", "10")

@@ -31,7 +31,8 @@ func (p cacheProxy) ClientGone()                  { p.x.clientLeft() }
 func (p cacheProxy) Fetch(f *cache.Flight) bool   { return p.x.fetch(f) }
 
 func (p cacheProxy) MayWait() bool {
-	return p.x.holdBackend(0, func() backend { return backend{host: p.x.rule.Host} })
+	ok, _ := p.x.holdBackend(0, func() (kind, name string) { return "cache", p.x.rule.Host })
+	return ok
 }
 
 func (p cacheProxy) Busy() { p.x.backendBusy() }
@@ -47,7 +48,7 @@ func (p cacheProxy) WriteStoredHead(o *cache.Object, now time.Time) bool {
 	if w.client == nil || len(w.Header()) > 0 || len(p.x.authCookies) > 0 || len(p.x.zone.Config.Rulesets[zone.PhaseTransformResponse]) > 0 {
 		return false
 	}
-	if p.x.decision.EditsResponse() {
+	if p.x.decision.EditsResponse() || w.closes {
 		return false
 	}
 	wire, ok := o.Wire(now)
@@ -99,7 +100,7 @@ func (x *exchange) fetch(f *cache.Flight) bool {
 		Header: b.rule.Header, Host: x.r.Host, RemoteAddr: x.r.RemoteAddr, RequestURI: x.r.RequestURI, TLS: x.r.TLS,
 	}).WithContext(s.life)
 	b.view, b.zone, b.peer, b.chain, b.scheme = x.view, x.zone, x.peer, slices.Clone(x.chain), x.scheme
-	b.decision, b.function = x.decision, x.function
+	b.decision, b.function, b.room = x.decision, x.function, x.room
 	b.initCache()
 	b.cache.LeadInBackground(&x.cache, f)
 	s.fetching.Go(func() {

@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/cache"
 	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/internal/capacity"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/edge/perzone"
@@ -60,7 +61,8 @@ type Config struct {
 	Zones *perzone.Set[ZoneCounts]
 	// Traffic, if not nil, samples and counts requests for rollouts. See probe.NewTraffic.
 	Traffic *traffic.Recorder
-	// Problems, if not nil, records the origins, authentication services and functions that fail.
+	// Problems, if not nil, records the origins, authentication services and functions that fail, and
+	// the limits that are reached.
 	Problems *problem.Board
 	// Events, if not nil, samples blocked and failed requests and counts all by host, status and
 	// rule. The server's own errors then carry a request ID even without an access log.
@@ -87,8 +89,8 @@ type Config struct {
 	// time.Now.
 	Now func() time.Time
 
-	// MaxConnections limits client connections (default 16,384). Further connections wait in the
-	// kernel's accept queue.
+	// MaxConnections limits client connections (default 16,384). A further one replaces the one
+	// that has been idle longest, or waits if none is idle.
 	MaxConnections int
 	// MaxRequests limits concurrent requests, excluding tunnels (default 8,192). Further
 	// requests get 503.
@@ -96,11 +98,11 @@ type Config struct {
 	// MaxRequestsPerZone limits one zone's concurrent requests, so that its slow origins cannot
 	// exhaust the node. Further requests get 503. The default is three quarters of MaxRequests.
 	MaxRequestsPerZone int
-	// MaxTunnels limits WebSockets and other upgraded connections (default 32,768), which do not
+	// MaxTunnels limits upgraded connections and event streams (default 32,768), which do not
 	// count against the limits above. MaxTunnelsPerZone defaults to three quarters of it. Further
-	// upgrades get 503.
+	// ones get 503.
 	MaxTunnels, MaxTunnelsPerZone int
-	// MaxOpenFiles, if set, is the process's file descriptor limit. Tunnels never use all of it.
+	// MaxOpenFiles, if set, is the process's file descriptor limit. A low one lowers the other limits.
 	MaxOpenFiles int
 	// MaxHandshakes limits the TLS handshakes being processed at once (default 1,024); others are
 	// queued. Handshakes waiting for the client do not count. HandshakeTimeout limits each
@@ -187,6 +189,6 @@ func (c *Config) originConfig() originclient.Config {
 		AllowedOrigins: c.AllowedOrigins, Grants: c.OriginGrants, Files: c.Files, Resolver: c.Resolver, RootCAs: c.OriginRoots,
 		DialTimeout: c.DialTimeout, WriteTimeout: c.WriteStall, HeaderTimeout: c.OriginHeaderTimeout,
 		StreamIdleTimeout: c.StreamIdleTimeout, HalfCloseTimeout: c.IdleTimeout, IdleConnTimeout: c.OriginIdleTimeout,
-		MaxIdleConns: c.MaxIdleOriginConns, MaxIdleConnsPerOrigin: c.MaxIdleConnsPerOrigin,
+		MaxIdleConns: capacity.Files(c.MaxOpenFiles).Minor(c.MaxIdleOriginConns), MaxIdleConnsPerOrigin: c.MaxIdleConnsPerOrigin,
 	}
 }

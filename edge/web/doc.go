@@ -41,6 +41,5 @@
 //
 // # Limits
 //
-// [Config] documents the limits. Excess requests get 503, and excess connections wait in the
-// kernel's accept queue.
+// [Config] documents the limits. Package edge/internal/capacity decides who gives way at them.
 package web

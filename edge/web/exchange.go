@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/function"
 	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/internal/capacity"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/h2server"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
@@ -72,14 +73,22 @@ type exchange struct {
 	// holdsOrigin is set while the request counts in the load of target.Origin.
 	holdsOrigin bool
 
-	// backend and workspaceRequests are not nil while the request is counted in them.
-	backend           *backend
-	workspaceRequests *atomic.Int64
-	tunnelOwner       fair.Owner
+	// admitted is set while the request counts against Config.MaxRequests, and shed if a limit refused it.
+	admitted, shed bool
+	// connSlot is nil for a request without a connection. wokeConn means that the connection was idle.
+	connSlot *capacity.Slot
+	wokeConn bool
+	// room is what was left for the zone's requests when this one arrived.
+	room capacity.Room
 
-	// tunnelSlot is set if the request counts against the tunnel limits. Once it is upgraded, it no
+	// These are not nil if the request is counted in them.
+	siteClaim, backendClaim, waitClaim, tunnelClaim, bodyClaim *capacity.Claim
+	workspaceRequests                                          *atomic.Int64
+	tunnelOwner                                                fair.Owner
+
+	// tunnelSlot is set if the request counts against the tunnel limits. Once it is a tunnel, it no
 	// longer counts against the others.
-	tunnelSlot, upgraded bool
+	tunnelSlot, isTunnel bool
 
 	trace  *requestTrace // nil for a request that is not traced
 	meters *meters       // metrics shard, retained when the exchange is reused

@@ -126,8 +126,8 @@ func TestWorkspacesShareRequests(t *testing.T) {
 				}
 				n.wantStatus(c.another, request("www.beta.example", "/"))
 				time.Sleep(2 * time.Minute)
-				if n.wantStatus(200, request("www.a0.example", "/")); len(n.backends.held) > 0 {
-					t.Errorf("requests are still counted: %v", n.backends.held)
+				if n.wantStatus(200, request("www.a0.example", "/")); n.shares.Len() > 0 {
+					t.Errorf("requests are still counted for %d holders", n.shares.Len())
 				}
 			})
 		})
@@ -180,8 +180,7 @@ func TestWorkspacesShareBodyBuffers(t *testing.T) {
 			return "POST / HTTP/1.1\r\nHost: " + host + "\r\nContent-Length: 524288\r\n\r\n" + strings.Repeat("x", sent)
 		}
 		for i := range 3 * alphaZones {
-			go n.send("").Write([]byte(upload(fmt.Sprintf("www.a%d.example", i%alphaZones), 524287)))
-			synctest.Wait()
+			n.sendFrom(fmt.Sprint("198.51.100.", i), upload(fmt.Sprintf("www.a%d.example", i%alphaZones), 524287))
 		}
 		if m := n.Metrics(); m.BufferDisk != 3<<20 {
 			t.Errorf("alpha holds %d bytes of the disk", m.BufferDisk)

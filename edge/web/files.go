@@ -51,7 +51,7 @@ func (x *exchange) serveFiles() bool {
 		x.warn("a file cannot be read", "let the node's user read it", slog.String("error", err.Error()))
 		x.fail(http.StatusForbidden, "This file cannot be read.")
 	case err != nil:
-		x.filesFailed(err, "check the directory's disk, and the node's limit on open files")
+		x.filesFailed(err, "check the directory's disk")
 	case !reads:
 		x.w.Header().Set("Allow", "GET, HEAD")
 		x.fail(http.StatusMethodNotAllowed, "Files can only be read.")
@@ -72,6 +72,9 @@ func (x *exchange) sendExpanded(f staticfiles.File) {
 }
 
 func (x *exchange) filesFailed(err error, fix string) {
+	if x.refuseWithoutFiles(err) {
+		return
+	}
 	x.originErr = err
 	x.warn("a site's files cannot be served", fix, slog.String("error", err.Error()))
 	x.fail(http.StatusServiceUnavailable, "The site's files are not available.")

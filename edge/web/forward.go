@@ -74,6 +74,8 @@ func (x *exchange) forward() {
 		x.originFailed(call, err)
 	case call.Head.Status == http.StatusSwitchingProtocols:
 		x.tunnel(call)
+	case x.opensEventStream(&call.Head):
+		x.relayEvents(call)
 	default:
 		complete := x.relay(call)
 		// A connection of a view that may never be live must not keep its client key in memory.
@@ -117,6 +119,9 @@ func (x *exchange) originFailed(call *originclient.Call, err error) {
 	}
 	if call.DeadlinePassed(err) {
 		x.fail(http.StatusRequestTimeout, "The request's own deadline has passed.")
+		return
+	}
+	if x.refuseWithoutFiles(err) {
 		return
 	}
 	x.originErr = err

@@ -142,6 +142,9 @@ func (s *Server) quicTLSConfig() *tls.Config {
 // needsRetry reports whether a new client must first prove its address, which costs it a round trip
 // and the server no state (RFC 9000 §8.1.2).
 func (l *quicListener) needsRetry(net.Addr) bool {
+	if l.server.conns.slots.Full() != "" {
+		return true // a forged packet must not close an idle connection
+	}
 	c := &l.server.config
 	return l.handshakes.Load() >= int64(min(c.MaxHandshakes, c.MaxConnections)/unvalidatedShare)
 }
@@ -155,17 +158,20 @@ func (l *quicListener) admit(ctx context.Context, client *quic.ClientInfo) (cont
 	if s.http3.draining.Err() != nil {
 		return nil, errQUICRefused
 	}
-	if s.isBalancer(client.RemoteAddr) || l.handshakes.Load() >= int64(s.config.MaxHandshakes) || !s.conns.tryReserve() {
+	c := &quicConn{listener: l, flow: quicFlow{began: time.Now()}}
+	if !s.isBalancer(client.RemoteAddr) && l.handshakes.Load() < int64(s.config.MaxHandshakes) {
+		c.slot = s.conns.slots.TryAdmit(s.conns.clientAt(client.RemoteAddr))
+	}
+	if c.slot == nil {
 		s.counters.handshakeFailures.Add(1)
 		return nil, errQUICRefused
 	}
 	l.handshakes.Add(1)
 	s.http3.connections.Add(1)
-	c := &quicConn{listener: l, flow: quicFlow{began: time.Now()}}
 	context.AfterFunc(ctx, func() {
 		c.endHandshake(nil, context.Cause(ctx))
 		s.http3.connections.Add(-1)
-		s.conns.release()
+		c.slot.Release()
 	})
 	return context.WithValue(ctx, quicConnKey{}, c), nil
 }

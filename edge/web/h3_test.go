@@ -375,7 +375,7 @@ func TestQUICSharesTheConnectionLimit(t *testing.T) {
 		conn.CloseWithError(0, "")
 		settle()
 		n.connect()
-	}, func(c *Config) { c.MaxConnections = 3 }) // each TCP listener reserves one
+	}, func(c *Config) { c.MaxConnections = 1 })
 }
 
 func TestQUICFromAProxyProtocolBalancerIsRefused(t *testing.T) {

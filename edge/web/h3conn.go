@@ -15,12 +15,15 @@ import (
 	"github.com/quic-go/quic-go"
 	"github.com/quic-go/quic-go/http3"
 
+	"github.com/guardyn-edge/guardyn/edge/internal/capacity"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 )
 
 // quicConn is a client's QUIC connection, from its first packet.
 type quicConn struct {
 	listener    *quicListener
+	slot        *capacity.Slot
+	established *quic.Conn // nil during the handshake
 	handshake   sync.Once
 	unknownName atomic.Bool
 	pins        originclient.PinSet
@@ -72,7 +75,8 @@ func (c *quicConn) serve(conn *quic.Conn) {
 		Handler: c, MaxHeaderBytes: s.config.MaxHeaderSize, ReadHeaderTimeout: s.config.HeaderTimeout,
 		Logger: slog.New(errorsOnly{cmp.Or(s.config.Logger, slog.New(slog.DiscardHandler)).Handler()}),
 	}
-	hangUp := func() { _ = conn.CloseWithError(quic.ApplicationErrorCode(http3.ErrCodeNoError), "") }
+	c.established = conn
+	c.slot.Attach(c)
 	left := make(chan struct{})
 	c.lastUsed.Store(new(time.Now()))
 	go func() {
@@ -81,13 +85,23 @@ func (c *quicConn) serve(conn *quic.Conn) {
 		c.awaitIdle(c.leaving, s.config.IdleTimeout, func() time.Duration { return 0 })
 		go server.Shutdown(context.Background()) //nolint:errcheck // it returns with ServeQUICConn
 		c.awaitIdle(conn.Context(), settleTime, c.flow.readTime)
-		hangUp()
+		c.hangUp()
 	}()
 	_ = server.ServeQUICConn(conn) // the error says how the client left
-	hangUp()
+	c.hangUp()
 	c.goAway()
 	<-left
 }
+
+func (c *quicConn) hangUp() {
+	_ = c.established.CloseWithError(quic.ApplicationErrorCode(http3.ErrCodeNoError), "")
+}
+
+// HasInput implements capacity.Conn. quic-go does not reveal that.
+func (c *quicConn) HasInput() bool { return false }
+
+// CloseIdle implements capacity.Conn. It may run on the goroutine of quic-go that admits connections.
+func (c *quicConn) CloseIdle() { go c.hangUp() }
 
 // awaitIdle waits until ctx is done, the grace period is over, or no request has run for the time in
 // quiet and needed returns 0. Closing a QUIC connection discards the data that is still unread.

@@ -13,12 +13,6 @@ import (
 
 // serve handles a request. conn is nil unless it uses HTTP/1.1.
 func (s *Server) serve(w http.ResponseWriter, r *http.Request, conn *http1.Conn) {
-	admitted := false
-	select {
-	case s.requests <- struct{}{}:
-		admitted = true
-	default:
-	}
 	start := s.config.Now()
 	x := s.exchange(w, r, conn)
 	x.event.start = start
@@ -26,21 +20,20 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, conn *http1.Conn)
 		x.beginLog()
 	}
 	defer func() {
-		s.finish(x, start)
-		x.releaseSlots(admitted)
+		end := s.config.Now()
+		s.finish(x, start, end)
+		x.releaseSlots(end)
 		s.recycle(x)
 	}()
-	x.handle(start, admitted)
+	if x.admit() {
+		x.handle(start)
+	}
 	x.ended = true
 }
 
 // handle validates, routes and responds to a request that arrived at start.
-func (x *exchange) handle(start time.Time, admitted bool) {
+func (x *exchange) handle(start time.Time) {
 	s, r := x.server, x.r
-	if !admitted {
-		x.busy()
-		return
-	}
 	x.view = s.config.View()
 	if x.serveLocalChallenge() {
 		return

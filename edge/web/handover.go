@@ -38,7 +38,7 @@ func (s *Server) AdoptSitePort(l net.Listener, host string, useTLS bool) {
 
 // Drain moves clients to another server that shares the listening sockets. It stops accepting,
 // closes each connection after its next response, and waits until none is left or ctx is done.
-// Unlike a shutdown, it also waits for WebSockets and for connections that have not sent a request
+// Unlike a shutdown, it also waits for tunnels and for connections that have not sent a request
 // yet. Serve continues until its own context is done.
 func (s *Server) Drain(ctx context.Context) {
 	s.draining.Store(true)
@@ -48,7 +48,7 @@ func (s *Server) Drain(ctx context.Context) {
 	}
 	for _, l := range s.secure {
 		// Close only the socket: a connection that was just accepted must still be served.
-		_ = l.Listener.Close()
+		_ = l.listener.Close()
 	}
 	s.http1.DisableKeepAlives()
 	s.http2.DisableKeepAlives()
@@ -63,11 +63,15 @@ func (s *Server) Drain(ctx context.Context) {
 	s.conns.awaitEmpty(ctx)
 }
 
+// EndTunnels closes all upgraded connections and event streams, including any that open later. They have
+// no end of their own, so Drain would otherwise wait for them.
+func (s *Server) EndTunnels() { s.tunnels.end() }
+
 // awaitEmpty waits until no connection is open or being accepted, or until ctx is done.
 func (s *connSet) awaitEmpty(ctx context.Context) {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	for (len(s.slots) > 0 || s.len() > 0) && ctx.Err() == nil {
+	for (s.accepting.Load() > 0 || s.len() > 0 || s.server.http3.connections.Load() > 0) && ctx.Err() == nil {
 		<-tick.C
 	}
 }

@@ -81,7 +81,7 @@ func (s *Server) acceptProxyHeader(c *clientConn) bool {
 		return true
 	}
 	// TCP health checks connect and then close or reset.
-	if err != io.EOF && !errors.Is(err, syscall.ECONNRESET) {
+	if err != io.EOF && !errors.Is(err, syscall.ECONNRESET) && !c.slot.Reclaimed() {
 		s.counters.proxyErrors.Add(1)
 		peer, _ := netip.ParseAddrPort(c.Conn.RemoteAddr().String()) // Required accepts only TCP addresses
 		s.logUnparsed(peer.Addr().Unmap().WithZone(""), http.StatusBadRequest,

@@ -67,7 +67,7 @@ type Metrics struct {
 	Shed uint64
 	// InFlight and Connections are the current numbers of requests and client connections.
 	InFlight, Connections int
-	// Tunnels is the current number of upgraded connections, including those being opened.
+	// Tunnels is the current number of upgraded connections and event streams, including those being opened.
 	Tunnels int
 	// BufferMemory and BufferDisk are the bytes that buffered bodies currently hold.
 	BufferMemory, BufferDisk int64
@@ -94,7 +94,7 @@ func (s *Server) Metrics() Metrics {
 	m := Metrics{
 		RuleMatches: c.ruleMatches.Load(), RuleErrors: c.ruleErrors.Load(),
 		OriginErrors: c.originErrors.Load(), OriginRefused: origins.Refused,
-		Shed: c.shed.Load(), InFlight: len(s.requests), Connections: s.conns.len(),
+		Shed: c.shed.Load(), InFlight: int(s.requests.len()), Connections: s.conns.len(),
 		HandshakesTLS12: c.handshakes12.Load(), HandshakesTLS13: c.handshakes13.Load(), HandshakesResumed: c.resumed.Load(),
 		UnknownNames: c.unknownNames.Load(), HandshakeTimeouts: c.handshakeTimeouts.Load(), HandshakeFailures: c.handshakeFailures.Load(),
 	}
@@ -134,12 +134,11 @@ const maxLogged = 16
 
 // finish records a request's metrics, emits its trace and, if sampled, writes its access log
 // record.
-func (s *Server) finish(x *exchange, start time.Time) {
+func (s *Server) finish(x *exchange, start, end time.Time) {
 	class := x.w.status / 100
 	if class > 5 || x.w.status == statusClientGone {
 		class = 0
 	}
-	end := s.config.Now()
 	x.endVisit(end)
 	x.meters.requests[class].Observe(end.Sub(start))
 	if s.config.Zones != nil {

@@ -19,9 +19,12 @@ func (x *exchange) decide() bool {
 	x.visit.Deciding(&x.rule)
 	decision.Decide(d, x.zone, &x.rule, x)
 	x.visit.Decided(x.zone, d)
-	isVisitor := x.repetition == nil && !x.visit.Probe
+	isVisitor := x.isVisitor()
 	if isVisitor && d.ApplyMaintenance(&x.rule) {
 		traffic.Withhold(&x.visit)
+	}
+	if isVisitor && !x.holdSite() {
+		return false
 	}
 	x.limitWrites()
 	switch d.Outcome {

@@ -25,7 +25,7 @@ func (x *exchange) relay(call *originclient.Call) bool {
 		x.closeConnection()
 	}
 	if x.spooled != nil && x.body != nil && x.body.Ended() {
-		x.spooled.Close() // the response may last much longer
+		x.releaseSpooled() // the response may last much longer
 	}
 	head := &call.Head
 	announced := x.answerHeader(head)
@@ -45,7 +45,8 @@ func (x *exchange) relay(call *originclient.Call) bool {
 	if errors.Is(err, spool.ErrUnreadable) {
 		x.warnBuffer("cut off a response because its buffer cannot be read", err)
 	}
-	if errors.Is(err, originclient.ErrWrite) {
+	endedByNode := x.isTunnel && x.server.tunnels.ending.Err() != nil
+	if errors.Is(err, originclient.ErrWrite) || endedByNode {
 		return false
 	}
 	if x.body != nil && isTooLarge(x.body.Err()) {
@@ -77,6 +78,7 @@ func (x *exchange) prepareHead(status int) {
 // recordResponse records the status and latency of an origin response.
 func (x *exchange) recordResponse(call *originclient.Call) {
 	status, now := call.Head.Status, time.Now()
+	x.waitClaim.Release()
 	x.result.Status, x.result.Latency = status, now.Sub(x.sent)
 	x.meters.firstByte.Observe(now.Sub(call.Sent))
 	x.tryAnswered(status, now)

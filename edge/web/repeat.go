@@ -36,12 +36,10 @@ type repetition struct {
 
 func (p repeater) Send(ctx context.Context, view *edge.View, sample *traffic.Request, origin *pool.Origin) (traffic.Reply, error) {
 	s := p.server
-	select {
-	case s.requests <- struct{}{}:
-		defer func() { <-s.requests }()
-	default:
+	if !s.requests.acquire(s.config.MaxRequests + reservedRequests) {
 		return traffic.Reply{}, fmt.Errorf("%w: the node is busy", traffic.ErrNotSent)
 	}
+	defer s.requests.release()
 	reading, stop := context.WithCancel(ctx)
 	defer stop()
 	defer context.AfterFunc(s.life, stop)()
@@ -92,7 +90,7 @@ func (x *exchange) handleRepetition() bool {
 			panic(r)
 		}
 	}()
-	x.handle(x.server.config.Now(), true)
+	x.handle(x.server.config.Now())
 	return true
 }
 

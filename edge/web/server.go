@@ -13,6 +13,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/internal/capacity"
 	"github.com/guardyn-edge/guardyn/edge/internal/compress"
 	"github.com/guardyn-edge/guardyn/edge/internal/flow"
 	"github.com/guardyn-edge/guardyn/edge/internal/h2server"
@@ -43,9 +44,10 @@ type Server struct {
 	meters    meterShares
 	conns     *connSet
 	limits    *ratelimit.Limiter // persists across configuration changes
-	requests  chan struct{}      // semaphore for in-flight requests
+	requests  requestCounter
+	files     int64 // the descriptors for visitors
 	tunnels   *tunnelLimiter
-	backends  backendLimiter
+	shares    capacity.Shares // of requests
 	passwords *password.Checker
 	drained   sync.Once
 	draining  atomic.Bool // Drain has closed the listeners
@@ -57,6 +59,7 @@ type Server struct {
 	handshakes   chan struct{} // semaphore for the handshakes being processed
 
 	spool       *spool.Store
+	spoolShares capacity.Shares
 	windows     *flow.Budget
 	copyBuffers originclient.BufferPool
 	mirrors     memfile.Mirrors
@@ -78,17 +81,19 @@ const lingerTime = 5 * time.Second
 func NewServer(c Config) *Server {
 	s := &Server{config: c.withDefaults()}
 	s.live = s.config.View
-	s.requests = make(chan struct{}, s.config.MaxRequests)
+	s.requests.empty = make(chan struct{}, 1)
+	s.files = capacity.Files(s.config.MaxOpenFiles).HTTP()
 	s.handshakes = make(chan struct{}, s.config.MaxHandshakes)
 	s.tunnels = newTunnelLimiter(&s.config)
 	s.passwords = password.NewChecker()
-	s.conns = newConnSet(s.config.MaxConnections)
+	s.conns = newConnSet(s)
 	s.life, s.endLife = context.WithCancel(context.Background())
 	s.http3.draining, s.http3.drain = context.WithCancel(s.life)
 	s.fetches.Limit = maxFetches
 	s.limits = ratelimit.New(0, s.config.Now())
 	s.limits.ShareBetween(s.config.Owners)
 	s.origins = originclient.New(s.config.originConfig())
+	s.origins.AllowSurplus(s.hasFilesToSpare)
 	s.windows = flow.NewBudget(flow.NodeBudget)
 	s.spool = spool.New(s.config.BufferDir, s.config.BufferDisk)
 	if dir := s.config.BufferDir; dir != "" {
@@ -151,7 +156,7 @@ func (s *Server) TLSAddr() net.Addr {
 
 // Serve handles requests until ctx is done or Close is called. It then stops accepting, gives
 // in-flight requests up to Config.Grace, and closes all remaining connections. It does not wait for
-// WebSockets to finish. Serve returns after its goroutines exit, with nil for a normal shutdown.
+// tunnels to finish. Serve returns after its goroutines exit, with nil for a normal shutdown.
 func (s *Server) Serve(ctx context.Context) error {
 	if s.plain == nil {
 		return errors.New("serve HTTP: Serve was called before Listen")
@@ -203,6 +208,7 @@ func (s *Server) shutdown() {
 	ctx, cancel := context.WithTimeout(context.Background(), s.config.Grace)
 	defer cancel()
 	s.closeListeners() //nolint:errcheck // they end
+	s.EndTunnels()
 	s.http3.drain()
 	var ending sync.WaitGroup
 	ending.Go(func() { s.http1.Shutdown(ctx) }) //nolint:errcheck // remaining connections are closed below
@@ -252,13 +258,10 @@ func (s *Server) Close() error {
 	return err
 }
 
-// drain waits for all requests by permanently acquiring every slot, then closes the origin
-// connections.
+// drain waits for all requests, then closes the origin connections.
 func (s *Server) drain() {
 	s.drained.Do(func() {
-		for range cap(s.requests) {
-			s.requests <- struct{}{}
-		}
+		s.requests.stop()
 		s.tunnels.open.Wait()
 		s.fetching.Wait()
 		s.origins.Close()

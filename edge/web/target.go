@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/cookie"
+	"github.com/guardyn-edge/guardyn/edge/internal/capacity"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
@@ -103,6 +104,9 @@ func (x *exchange) Failover(err error) *originclient.Target {
 	failed := x.target.Origin
 	if failed == nil || x.repetition != nil && x.repetition.origin != nil {
 		return nil
+	}
+	if capacity.OutOfFiles(err) {
+		return nil // the origin has not failed
 	}
 	x.tried = append(x.tried, failed)
 	o := x.zone.Pools.Next(x.balanced, x.client(), x.tried)

@@ -54,13 +54,16 @@ func (l *tlsListener) serve(raw *clientConn) {
 	err := l.shakeHands(conn)
 	shaking.end()
 	l.server.counters.handshake(conn, shaking.unknownName, err)
-	l.server.endHandshake(shaking, err)
+	if !raw.slot.Reclaimed() { // otherwise the failure says nothing about any change
+		l.server.endHandshake(shaking, err)
+	}
 	if err != nil {
 		raw.Close()
 		return
 	}
 	// A new goroutine frees the handshake's large stack.
 	if conn.ConnectionState().NegotiatedProtocol == protoH2 {
+		raw.handshake.Store(shaking)
 		go l.server.http2.ServeConn(conn)
 	} else {
 		go l.server.http1.ServeConn(conn)

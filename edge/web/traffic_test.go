@@ -142,11 +142,16 @@ func TestRequestsOverTheBoundAreShed(t *testing.T) {
 }
 
 func TestConnectionsOverTheBoundWait(t *testing.T) {
-	o := startOrigin(t)
+	o := startOrigin(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/held" {
+			w.(http.Flusher).Flush()
+			<-r.Context().Done()
+		}
+	})
 	n := startNode(t, func(c *Config) { c.MaxConnections = 1 })
 	n.publish(site(o.address()))
 	first := n.dial()
-	io.WriteString(first, "GET / HTTP/1.1\r\nHost: www.example.com\r\n\r\n")
+	io.WriteString(first, "GET /held HTTP/1.1\r\nHost: www.example.com\r\n\r\n")
 	if res, err := http.ReadResponse(bufio.NewReader(first), nil); err != nil || res.StatusCode != 200 {
 		t.Fatalf("got %v, %v", res, err)
 	}

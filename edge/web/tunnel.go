@@ -42,7 +42,12 @@ func (x *exchange) tunnel(call *originclient.Call) {
 	x.w.addNodeHeaders()
 	client := w.Hijack()
 	defer client.Close()
-	x.becomeTunnel()
+	// The origin closes first, because closing a TLS connection can wait for its client.
+	stop := x.becomeTunnel(func() {
+		t.Close()
+		client.Close()
+	})
+	defer stop()
 	x.w.status = http.StatusSwitchingProtocols
 	head := append(make([]byte, 0, 1024), "HTTP/1.1 101 Switching Protocols\r\n"...)
 	for name, values := range h {
@@ -57,4 +62,18 @@ func (x *exchange) tunnel(call *originclient.Call) {
 	x.endTrace(x.server.config.Now()) // a tunnel may last for days
 	x.w.bytes += int64(len(t.Buffered))
 	x.w.bytes += t.Join(client)
+}
+
+// relayEvents is like relay for an event stream, which counts as a tunnel. Its origin connection is not
+// reused.
+func (x *exchange) relayEvents(call *originclient.Call) {
+	if !x.tunnelSlot && !x.admitTunnel() {
+		x.result.Status = call.Head.Status // the origin has done nothing wrong
+		return
+	}
+	stop := x.becomeTunnel(call.Interrupter())
+	defer stop()
+	if !x.relay(call) {
+		x.cache.Abort()
+	}
 }

@@ -1,34 +1,48 @@
 package web
 
 import (
+	"context"
+	"net/http"
+	"strings"
 	"sync"
+	"sync/atomic"
 
+	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/internal/capacity"
+	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// reservedFiles is the number of file descriptors that tunnels leave for everything else.
-const reservedFiles = 1024
-
-// tunnelLimiter counts upgraded connections. They have their own limits because they can stay idle
-// for days, which must not lock out ordinary requests.
+// tunnelLimiter counts upgraded connections and event streams. They have their own limits because they
+// can stay idle for days, which must not lock out ordinary requests.
 type tunnelLimiter struct {
-	max, maxPerZone int
-	raised          bool // see raisedAboveShare
+	max, maxPerZone int64
+	limit           problem.Limit // that sets max
+	raised          bool          // see raisedAboveShare
 	open            sync.WaitGroup
+	established     atomic.Int64 // those that no longer count as requests
+	shares          capacity.Shares
+	// ending is cancelled to close all tunnels.
+	ending context.Context
+	end    context.CancelFunc
 
 	mu      sync.Mutex
-	total   int
-	byZone  map[zone.ID]int
+	total   int64
+	byZone  map[zone.ID]int64
 	byOwner map[fair.Owner]int64 // only contested owners
 }
 
 func newTunnelLimiter(c *Config) *tunnelLimiter {
-	l := &tunnelLimiter{max: c.MaxTunnels, maxPerZone: c.MaxTunnelsPerZone, byZone: map[zone.ID]int{}, byOwner: map[fair.Owner]int64{}}
+	l := &tunnelLimiter{
+		max: int64(c.MaxTunnels), maxPerZone: int64(c.MaxTunnelsPerZone), limit: problem.TunnelLimit,
+		byZone: map[zone.ID]int64{}, byOwner: map[fair.Owner]int64{},
+	}
 	l.raised = raisedAboveShare(c.MaxTunnelsPerZone, c.MaxTunnels)
-	// A tunnel needs one descriptor for the client and one for the origin.
-	if fit := (c.MaxOpenFiles - min(reservedFiles, c.MaxOpenFiles/2)) / 2; c.MaxOpenFiles > 0 && fit < l.max {
-		l.max = fit
+	l.ending, l.end = context.WithCancel(context.Background())
+	if fit := capacity.Files(c.MaxOpenFiles).Tunnels(); fit < c.MaxTunnels {
+		l.max, l.limit = int64(fit), problem.OpenFileLimit
 		if c.Logger != nil {
 			c.Logger.Info("the open file limit lowers the tunnel limit", "open_files", c.MaxOpenFiles, "tunnels", fit)
 		}
@@ -36,22 +50,29 @@ func newTunnelLimiter(c *Config) *tunnelLimiter {
 	return l
 }
 
-func (l *tunnelLimiter) acquire(id zone.ID, o fair.Owner) bool {
+// acquire counts a tunnel if there is room for it, and returns the room that there was.
+func (l *tunnelLimiter) acquire(id zone.ID, o fair.Owner) (room capacity.Room, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.total >= l.max || l.byZone[id] >= l.maxPerZone {
-		return false
+	room = capacity.Room{Limit: l.limit, Free: l.max - l.total, Size: l.max}
+	switch held := l.byOwner[o]; {
+	case !o.Contested():
+	case l.raised:
+		room = room.Within(problem.ZoneTunnelLimit, l.maxPerZone-held, l.maxPerZone)
+	default:
+		room.Free = fair.Share(held+room.Free) - held
 	}
-	if held := l.byOwner[o]; o.Contested() {
-		if l.raised && held >= int64(l.maxPerZone) || !l.raised && !fair.Fits(held, 1, int64(l.max-l.total)) {
-			return false
-		}
+	room = room.Within(problem.ZoneTunnelLimit, l.maxPerZone-l.byZone[id], l.maxPerZone)
+	if room.Free <= 0 {
+		return room, false
+	}
+	if o.Contested() {
 		l.byOwner[o]++
 	}
 	l.total++
 	l.byZone[id]++
 	l.open.Add(1)
-	return true
+	return room, true
 }
 
 func (l *tunnelLimiter) release(id zone.ID, o fair.Owner) {
@@ -70,36 +91,59 @@ func (l *tunnelLimiter) release(id zone.ID, o fair.Owner) {
 func (l *tunnelLimiter) len() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.total
+	return int(l.total)
 }
 
-// admitTunnel reserves a tunnel before the origin can act on the request. If a limit is reached, it
-// responds with 503 and returns false.
+// admitTunnel reserves a tunnel. If a limit is reached, it responds with 503 and returns false.
 func (x *exchange) admitTunnel() bool {
+	tunnels := x.server.tunnels
 	x.tunnelOwner = x.zone.Owner()
-	if x.tunnelSlot = x.server.tunnels.acquire(x.zone.Config.ID, x.tunnelOwner); !x.tunnelSlot {
+	room, ok := tunnels.acquire(x.zone.Config.ID, x.tunnelOwner)
+	x.tunnelSlot = ok
+	hit := problem.Hit{Limit: room.Limit}
+	if ok && room.Pressed() {
+		x.tunnelClaim = tunnels.shares.ForSite(x.site(), x.sharingClient())
+		hit, ok = x.take(x.tunnelClaim, 1, room)
+	}
+	if !ok {
 		x.closeConnection()
-		x.busy()
+		x.busy(hit)
 	}
-	return x.tunnelSlot
+	return ok
 }
 
-// becomeTunnel stops counting the exchange against the request and connection limits.
-func (x *exchange) becomeTunnel() {
+// opensEventStream reports whether h begins a response that has no end of its own. The events that answer
+// a POST do end, and their client could not reconnect, so they remain a request.
+func (x *exchange) opensEventStream(h *originclient.Head) bool {
+	if h.Length >= 0 || h.Status != http.StatusOK || x.r.Method != http.MethodGet || !x.admitted {
+		return false
+	}
+	mediaType, _, _ := strings.Cut(h.Get("Content-Type"), ";")
+	return http1.EqualFold(http1.Trim(mediaType), "text/event-stream")
+}
+
+// becomeTunnel stops counting the exchange against the request and connection limits. Until stop is
+// called, Server.EndTunnels runs end on another goroutine.
+func (x *exchange) becomeTunnel(end func()) (stop func() bool) {
+	s := x.server
 	x.leave()
-	<-x.server.requests
-	if c := clientConnOf(x.w.conn.NetConn()); c != nil {
-		c.releaseSlot()
+	s.tunnels.established.Add(1)
+	s.requests.release()
+	if x.connSlot != nil {
+		x.connSlot.BeginTunnel()
 	}
-	x.upgraded = true
+	x.admitted, x.isTunnel = false, true
+	return context.AfterFunc(s.tunnels.ending, end)
 }
 
-// releaseSlots returns the node-wide slots that a finished exchange still holds.
-func (x *exchange) releaseSlots(admitted bool) {
-	if x.tunnelSlot {
-		x.server.tunnels.release(x.zone.Config.ID, x.tunnelOwner)
+// releaseTunnel reverses admitTunnel and becomeTunnel.
+func (x *exchange) releaseTunnel() {
+	if x.isTunnel {
+		x.server.tunnels.established.Add(-1)
+		if x.connSlot != nil {
+			x.connSlot.EndTunnel()
+		}
 	}
-	if admitted && !x.upgraded {
-		<-x.server.requests
-	}
+	x.tunnelClaim.Release()
+	x.server.tunnels.release(x.zone.Config.ID, x.tunnelOwner)
 }

@@ -365,6 +365,8 @@ var inOrder = []namedLimit{
 // unlisted has the limits that a user neither sets, plans for, nor needs to understand an output.
 // They have no row on the page, but still need a test.
 var unlisted = []namedLimit{
+	{"Descriptors kept for the requests of idle connections", limit{"edge/internal/capacity maxPromised", "n", "edge/web TestFullNodeReclaimsIdleConnections"}},
+	{"Precedence of a connection after a large response", limit{"edge/internal/capacity maxReadSeconds", "n", "edge/internal/capacity TestOrderOfReclaiming"}},
 	{"Rate limiter entries (prefix and name)", limit{"edge/dns rateTableSize", "n", "edge/dns TestLimiterForgetsTheQuiet"}},
 	{"UDP messages per system call", limit{"edge/dns batchSize", "n", "edge/dns TestBatch"}},
 	{"UDP sockets", limit{"edge/dns maxSockets", "n", "edge/dns TestSocketsAreBounded"}},

@@ -20,7 +20,7 @@ func TestIdleWebSockets(t *testing.T) {
 		if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
 			t.Fatal(err)
 		}
-		count, env, schemes = int(min(20_000, files.Cur/2-1000)), nil, []string{"http", "https"}
+		count, env, schemes = int(min(20_000, files.Cur/3)), nil, []string{"http", "https"}
 	}
 	for _, scheme := range schemes {
 		t.Run(scheme, func(t *testing.T) {

@@ -1,6 +1,7 @@
 package decision
 
 import (
+	"cmp"
 	"maps"
 	"reflect"
 	"slices"
@@ -23,7 +24,7 @@ func (d *Decision) Pools(z *edge.Zone, host string) (pools []string, record edge
 	}
 	for range maxAliases + 1 {
 		if z.Pools.Balancer(host) != nil {
-			b := balancerOf(z.Config, host)
+			_, b := balancerOf(z.Config, host)
 			if pools = b.Pools; b.Fallback != "" {
 				pools = append(slices.Clip(pools), b.Fallback)
 			}
@@ -65,16 +66,22 @@ func (d *Decision) FilesOwner() (host, prefix string) { return d.site.Host, d.ro
 // SameFiles reports whether both serve the same directory with the same options, or neither serves one.
 func (d *Decision) SameFiles(other *Decision) bool { return reflect.DeepEqual(d.Files, other.Files) }
 
-// balancerOf returns the load balancer of host, or of the closest wildcard above it.
-func balancerOf(z *zone.Zone, host string) zone.LoadBalancer {
+// SiteName returns the name of the site that serves host, which may be a wildcard, or else host.
+func SiteName(z *zone.Zone, host string) string {
+	name, _ := balancerOf(z, host)
+	return cmp.Or(name, host)
+}
+
+// balancerOf returns the load balancer of host, or of the closest wildcard above it, and its name.
+func balancerOf(z *zone.Zone, host string) (string, zone.LoadBalancer) {
 	for pattern, more := host, true; more; pattern = "*." + host {
 		name, _ := zone.ParseName(pattern)
 		if b, ok := balancer.Site(z, name); ok {
-			return b
+			return pattern, b
 		}
 		_, host, more = strings.Cut(host, ".")
 	}
-	return zone.LoadBalancer{}
+	return "", zone.LoadBalancer{}
 }
 
 // Forwarding is a request that a zone sends to a backend, after the rules have modified it.

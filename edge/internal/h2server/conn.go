@@ -63,6 +63,7 @@ type conn struct {
 	output
 
 	phase     phase
+	hurried   bool // it closes as soon as its output is sent
 	timer     *time.Timer
 	lastFrame time.Duration
 	began     time.Duration

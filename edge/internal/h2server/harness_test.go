@@ -190,7 +190,7 @@ func inspect(s *Server, f func(*conn)) {
 	synctest.Wait()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for c := range s.conns {
+	for _, c := range s.conns {
 		c.mu.Lock()
 		f(c)
 		c.mu.Unlock()

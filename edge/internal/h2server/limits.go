@@ -54,6 +54,8 @@ const (
 	ordinaryWait = 20 * time.Millisecond
 	// farewell limits the wait for a client to see a GOAWAY frame.
 	farewell = time.Second
+	// hurriedFarewell limits the time to send that frame when the connection is needed for another client.
+	hurriedFarewell = 100 * time.Millisecond
 	// stopUploadAfter delays the reset that follows an early response (RFC 9113 §8.1). curl 7.88
 	// discards a response that arrives together with it.
 	stopUploadAfter = 500 * time.Millisecond

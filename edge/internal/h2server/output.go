@@ -183,6 +183,10 @@ func (c *conn) write(data []byte) error {
 
 // halfClose ends the output, and gives the client time to read it and close the connection.
 func (c *conn) halfClose() {
+	if c.hurried {
+		c.enter(ended, 0)
+		return
+	}
 	now := c.server.now()
 	c.enter(ended, min(c.unread.Left(now)+c.server.config.Linger, c.phaseEnds-now))
 	if t, ok := c.nc.(*tls.Conn); ok {

@@ -57,7 +57,7 @@ type Server struct {
 	noKeepAlive atomic.Bool
 
 	mu      sync.Mutex
-	conns   map[*conn]struct{}
+	conns   map[net.Conn]*conn
 	closed  bool
 	running sync.WaitGroup // connections
 }
@@ -65,7 +65,7 @@ type Server struct {
 // NewServer returns a Server without connections.
 func NewServer(c Config) *Server {
 	c.MaxHead = cmp.Or(c.MaxHead, http1.MaxHead)
-	return &Server{config: c, epoch: time.Now(), conns: make(map[*conn]struct{})}
+	return &Server{config: c, epoch: time.Now(), conns: make(map[net.Conn]*conn)}
 }
 
 // ServeConn serves nc, closes it and waits for its handlers. For TLS, nc must be a *tls.Conn that has
@@ -86,7 +86,7 @@ func (s *Server) add(c *conn) bool {
 	if s.closed {
 		return false
 	}
-	s.conns[c] = struct{}{}
+	s.conns[c.raw] = c
 	s.running.Add(1)
 	s.workers.keep(maxIdleWorkers)
 	return true
@@ -95,7 +95,7 @@ func (s *Server) add(c *conn) bool {
 func (s *Server) remove(c *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if delete(s.conns, c); len(s.conns) == 0 {
+	if delete(s.conns, c.raw); len(s.conns) == 0 {
 		s.workers.keep(0)
 	}
 	s.running.Done()
@@ -115,6 +115,31 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	return wait.Group(ctx, &s.running)
 }
 
+// CloseIdle sends GOAWAY on a connection, given as the one beneath TLS, and closes it without waiting for
+// the client. A stream that has just opened is still served. It reports whether s has the connection.
+func (s *Server) CloseIdle(raw net.Conn) bool {
+	s.mu.Lock()
+	c := s.conns[raw]
+	s.mu.Unlock()
+	if c == nil {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.phase == ended {
+		c.end(0)
+		return true
+	}
+	if c.phase != draining {
+		c.drain()
+	}
+	if c.phase == ended {
+		c.hurried = true
+		c.end(hurriedFarewell)
+	}
+	return true
+}
+
 // Close immediately closes all connections. It does not wait for handlers.
 func (s *Server) Close() { s.stop(func(c *conn) { c.raw.Close() }) }
 
@@ -122,7 +147,7 @@ func (s *Server) stop(end func(*conn)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed = true
-	for c := range s.conns {
+	for _, c := range s.conns {
 		end(c)
 	}
 }

@@ -103,14 +103,17 @@ type aheadReader struct {
 }
 
 func newAheadReader(c *Call, hooks ReadAhead) *aheadReader {
-	r := &aheadReader{call: c, hooks: hooks, buf: c.body.buf, credit: patience, started: make(chan *spool.Pipe, 1)}
+	return &aheadReader{call: c, hooks: hooks, interrupt: c.Interrupter(), buf: c.body.buf, credit: patience, started: make(chan *spool.Pipe, 1)}
+}
+
+// Interrupter returns a function that makes CopyBody fail from another goroutine. If it may have run,
+// the call must not be finished as complete.
+func (c *Call) Interrupter() func() {
 	if c.conn != nil {
-		r.interrupt = c.conn.release
-	} else {
-		cancel := c.stream.cancel
-		r.interrupt = func() { cancel(ErrWrite) }
+		return c.conn.release
 	}
-	return r
+	cancel := c.stream.cancel
+	return func() { cancel(ErrWrite) }
 }
 
 // next is like Call.next.

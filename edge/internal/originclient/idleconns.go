@@ -12,6 +12,7 @@ import (
 type idleConns struct {
 	max, perKey int
 	timeout     time.Duration
+	surplus     surplus
 
 	mu     sync.Mutex
 	closed bool
@@ -63,10 +64,11 @@ func (p *idleConns) push(c *conn) (spare *conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := p.stacks[c.key]
-	if p.closed || s.n >= p.perKey {
+	isSurplus := !p.closed && (s.n >= p.perKey || p.n >= p.max) && p.allowSurplus()
+	if p.closed || (s.n >= p.perKey && !isSurplus) {
 		return c
 	}
-	if p.n >= p.max {
+	if p.n >= p.max && !isSurplus {
 		spare = p.oldest
 		p.remove(spare)
 		s = p.stacks[c.key]
@@ -84,7 +86,9 @@ func (p *idleConns) push(c *conn) (spare *conn) {
 		p.oldest = c
 	}
 	p.newest = c
-	p.n++
+	if p.n++; p.n > p.max {
+		p.surplus.files.Add(1)
+	}
 	if p.sweep == nil {
 		p.sweep = time.AfterFunc(p.interval(), p.clean)
 	}
@@ -119,7 +123,9 @@ func (p *idleConns) remove(c *conn) {
 		c.older.newer = c.newer
 	}
 	c.above, c.below, c.newer, c.older = nil, nil, nil, nil
-	p.n--
+	if p.n--; p.n >= p.max {
+		p.surplus.files.Add(-1)
+	}
 }
 
 // interval returns the time between sweeps, by which a connection may outlive its timeout.

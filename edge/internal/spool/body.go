@@ -34,6 +34,13 @@ func (b *Body) Write(p []byte) (int, error) {
 	return b.queue.append(p)
 }
 
+// OnDisk reports whether the body has a temporary file.
+func (b *Body) OnDisk() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.queue.file != nil
+}
+
 // ReadAt implements io.ReaderAt.
 func (b *Body) ReadAt(p []byte, offset int64) (n int, err error) {
 	b.mu.Lock()

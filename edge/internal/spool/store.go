@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
 	"github.com/guardyn-edge/guardyn/internal/sys/disk"
@@ -60,7 +61,9 @@ func (s share) admits(b *fair.Budget, o fair.Owner, n, available int64) bool {
 type Store struct {
 	dir       string
 	freeSpace func(dir string) (bytes int64, ok bool)
-	pages     sync.Pool // of *page
+	pages     sync.Pool    // of *page
+	files     atomic.Int64 // open
+	spare     atomic.Int64 // what the file system could spare after the last block was taken
 
 	mu           sync.Mutex // held from a check of a budget until the bytes are taken
 	memory, disk *fair.Budget
@@ -99,6 +102,20 @@ func Prepare(dir string) error {
 // Usage returns the bytes that bodies hold.
 func (s *Store) Usage() (memory, disk int64) {
 	return s.memory.Used(), s.disk.Used()
+}
+
+// OpenFiles returns the number of temporary files.
+func (s *Store) OpenFiles() int64 { return s.files.Load() }
+
+// Room returns how much more of the disk the request bodies of owner may take, and that with what the
+// owner holds. It makes no system call.
+func (s *Store) Room(owner fair.Owner) (free, size int64) {
+	held, unused := s.disk.Held(owner), s.disk.Limit-s.disk.Used()
+	if held > 0 {
+		unused = min(unused, s.spare.Load())
+	}
+	size = fair.Share(held + unused)
+	return size - held, size
 }
 
 // MaxBody returns the size of the largest request body that fits in an empty store.
@@ -142,6 +159,7 @@ func (s *Store) takeDisk(owner fair.Owner, sh share) error {
 	available := s.available()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.spare.Store(available - BlockSize)
 	err := s.checkDisk(owner, sh, BlockSize, available)
 	if err == nil && !s.disk.Take(owner, BlockSize) {
 		return ErrFull
@@ -174,6 +192,7 @@ func (s *Store) release(owner fair.Owner, pages []*page, disk int64) {
 // tempFile is a file that has no name, so that the system frees it however the process ends.
 type tempFile struct {
 	*os.File
+	store *Store
 	named bool // the system cannot remove an open file
 }
 
@@ -185,10 +204,12 @@ func (s *Store) createFile() (*tempFile, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create a temporary file: %w", err)
 	}
-	return &tempFile{File: f, named: os.Remove(f.Name()) != nil}, nil
+	s.files.Add(1)
+	return &tempFile{File: f, store: s, named: os.Remove(f.Name()) != nil}, nil
 }
 
 func (f *tempFile) discard() {
+	f.store.files.Add(-1)
 	if f.Close(); f.named {
 		os.Remove(f.Name()) //nolint:errcheck // the next start removes it
 	}

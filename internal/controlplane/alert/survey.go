@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -88,6 +89,7 @@ func (v *Surveyor) Survey(ctx context.Context) (*Survey, error) {
 		return nil, fmt.Errorf("list the problems: %w", err)
 	}
 	s := newSurvey(runtime, reports)
+	s.addLimits()
 	platform, row, liveErr := v.Live.State.ReadLive(ctx)
 	current, openErr := v.Live.Versions.OpenLive(ctx, row)
 	s.addDatabase(platform, row, current, v.Live.State.Restore.Holding())
@@ -185,6 +187,22 @@ func (s *Survey) addConnectedNode(n *model.Node, row *model.SnapshotRow, behindS
 		s.unobserved[keyOf(n.ID, problem.NodeBehind)] = true
 	default:
 		s.addOfNode(n, problem.NodeBehind, fmt.Sprintf("does not serve version %d", row.Version), behindSince(n.Acked))
+	}
+}
+
+// addLimits adds one problem for each node that has reached any limits.
+func (s *Survey) addLimits() {
+	for i := range s.Reports {
+		n := &s.Reports[i]
+		if len(n.Limits) == 0 {
+			continue
+		}
+		var reached []string
+		for _, l := range n.Limits {
+			reached = append(reached, l.Predicate())
+		}
+		first := slices.MinFunc(n.Limits, func(a, b problem.Reached) int { return a.Since.Compare(b.Since) })
+		s.addOfNode(&n.Node, problem.LimitReached, strings.Join(reached, "; it "), first.Since)
 	}
 }
 

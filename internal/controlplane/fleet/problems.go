@@ -213,6 +213,7 @@ func (s *Problems) collect(ctx context.Context, workspace string, operator bool,
 	list := m.list(current.Snap, owners, func(id zone.ID, name zone.Name) bool {
 		return (workspace == "" || owners[id] == workspace) && selects(id, name)
 	})
+	list.Limits = reachedLimits(nodes, operator)
 	list.Partial = m.incomplete || lacksZones
 	return list, nodes, nil
 }

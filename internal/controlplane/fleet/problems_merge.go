@@ -51,6 +51,8 @@ type ProblemList struct {
 	Regressions map[zone.ID][]problem.Regression
 	// Overlaps holds the previous releases that any node still serves, by zone.
 	Overlaps map[zone.Name][]problem.Overlap
+	// Limits holds the limits that nodes have reached, whichever zones are selected.
+	Limits []ReachedLimit
 	// Nodes counts the connected nodes, and Unreported those whose problems are not fully known.
 	Nodes, Unreported int
 	Silent            int // nodes that are no longer connected

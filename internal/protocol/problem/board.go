@@ -62,6 +62,7 @@ type Board struct {
 	changed  chan struct{}
 	owners   *fair.Owners
 	attempts fair.Budget
+	limits   limitTable
 
 	mu       sync.RWMutex
 	entries  map[key]*entry
@@ -162,6 +163,7 @@ func (b *Board) SetSource(add func(*Report)) {
 
 // Collect adds the current problems to r.
 func (b *Board) Collect(r *Report) {
+	b.limits.collect(r)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.source != nil {

@@ -109,6 +109,7 @@ const (
 	VersionRejected Code = "version_rejected"
 	NoAddresses     Code = "node_addresses_missing"
 	HostsUnknown    Code = "tls_hosts_unknown"
+	LimitReached    Code = "limit_reached"
 )
 
 // Codes of the problems that a control plane notices about itself.

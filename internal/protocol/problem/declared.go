@@ -386,6 +386,9 @@ var ofNodes = []Declaration{{
 	Code: NoAddresses, Severity: Failing, Subject: Node, Cause: "A node has no address to return for proxied names, so queries get SERVFAIL.",
 	Fixes: checkNodes("set GUARDYN_EDGE_ADDRESSES (--addresses) on the nodes, or turn their DNS off"),
 }, {
+	Code: LimitReached, Severity: Warning, Subject: Node, Cause: "A node has reached a limit on connections, open files, requests, tunnels or buffers within the last 30 seconds.",
+	Fixes: checkNodes("block the load if it is unwanted; otherwise raise the named limit on the node, or add a node"),
+}, {
 	Code: HostsUnknown, Severity: Warning, Subject: Node, Cause: "A node cannot load so many certificates that it does not list them all.",
 	Fixes: checkNodes("read the node's log, and check GUARDYN_SECRET_IDENTITIES there"),
 }}

@@ -30,6 +30,7 @@ type Report struct {
 	Listen       Listen           `json:"listen,omitzero" doc:"The addresses on which the node listens."`
 	Zones        map[string]Share `json:"zones,omitempty" doc:"The problems, by zone ID. A report has at most 500."`
 	OmittedZones int              `json:"omitted_zones,omitzero" doc:"The number of zones whose problems did not fit."`
+	Limits       []Reached        `json:"limits,omitempty" doc:"Up to 16 limits that the node has reached within the last 30 seconds."`
 }
 
 // Listen holds the listen addresses of a node. One that is turned off is empty.
@@ -83,6 +84,7 @@ func (r *Report) edit(zoneID string, change func(*Share)) {
 // Limit sorts and cleans the problems, and drops those that exceed the limits. Workspaces take
 // turns, and so do their zones, so that one cannot hide the problems of another. owners may be nil.
 func (r *Report) Limit(owners *fair.Owners) {
+	r.Limits = cleanLimits(r.Limits)
 	ids, kept := slices.Sorted(maps.Keys(r.Zones)), map[string]int{}
 	var turns []string // a zone's ID for each of its items
 	for turn := range 2*MaxPerZone + MaxRegressions {
@@ -140,7 +142,7 @@ func (s Share) first(n int) Share {
 
 // SameProblems reports whether two limited reports have the same problems.
 func (r *Report) SameProblems(o *Report) bool {
-	return r.OmittedZones == o.OmittedZones && maps.EqualFunc(r.Zones, o.Zones, func(a, b Share) bool {
+	return r.OmittedZones == o.OmittedZones && slices.Equal(r.Limits, o.Limits) && maps.EqualFunc(r.Zones, o.Zones, func(a, b Share) bool {
 		return a.Omitted == b.Omitted && slices.Equal(a.Problems, b.Problems) && slices.Equal(a.Regressions, b.Regressions) &&
 			slices.Equal(a.Overlaps, b.Overlaps) &&
 			slices.Equal(a.Openings, b.Openings)

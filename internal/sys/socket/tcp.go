@@ -34,6 +34,12 @@ func RoundTrip(c net.Conn) (d time.Duration) {
 	return d
 }
 
+// HasInput reports whether a read from c would return at once. It is false where that is unknown.
+func HasInput(c net.Conn) (has bool) {
+	control(c, func(fd uintptr) { has = !Quiet(fd) })
+	return has
+}
+
 // control calls f if c is an open socket.
 func control(c net.Conn, f func(fd uintptr)) {
 	s, ok := c.(syscall.Conn)

@@ -53,7 +53,7 @@ environment variables:
   GUARDYN_MAX_CONNECTIONS      limit on HTTP and HTTPS connections, excluding tunnels (default 16384)
   GUARDYN_MAX_REQUESTS         limit on concurrent requests (default 8192)
   GUARDYN_MAX_ZONE_REQUESTS    the same for each zone (default: three quarters of the node's limit)
-  GUARDYN_MAX_TUNNELS          limit on WebSockets and other upgraded connections (default 32768)
+  GUARDYN_MAX_TUNNELS          limit on WebSockets, other upgrades and event streams (default 32768)
   GUARDYN_MAX_ZONE_TUNNELS     the same for each zone (default: three quarters of the node's limit)
   GUARDYN_MAX_HEADER_SIZE      limit on the size of a request's line and headers (default 64KiB)
   GUARDYN_DNS_RATE_LIMIT       UDP answers per second for one name and network, or 0 for no limit (default 200)
@@ -67,7 +67,7 @@ environment variables:
   GUARDYN_ACCESS_LOG           stdout or a file to append access log records to (default: disabled)
   GUARDYN_ACCESS_LOG_FORMAT    json, or combined as in nginx and Apache (default json)
   GUARDYN_SHUTDOWN_DELAY       time to keep serving after SIGTERM while /readyz fails (default 0s)
-  GUARDYN_DRAIN_TIMEOUT        time for open requests to finish (default 10s, or 5m after gdn restart)
+  GUARDYN_DRAIN_TIMEOUT        time for open requests to finish (default 10s, or 1h after gdn restart)
   GUARDYN_METRICS_ZONES        comma-separated zones that get per-zone metrics, or all for the first
                                1,000 zones to receive traffic (default: none)
   GUARDYN_OTLP_ENDPOINT        base URL of an OpenTelemetry collector for rollout traces (see gdn serve)

@@ -32,7 +32,7 @@ func (a *app) httpLimits() (limits edgehost.HTTPLimits, err error) {
 		value *int
 		min   int
 	}{
-		{envMaxConnections, &limits.Connections, 2}, // each listener reserves one
+		{envMaxConnections, &limits.Connections, 2},
 		{envMaxRequests, &limits.Requests, 1},
 		{envMaxZoneRequests, &limits.RequestsPerZone, 1},
 		{envMaxTunnels, &limits.Tunnels, 1},

@@ -53,6 +53,11 @@ func nodeFindings(s *api.ConfigStatus) (all []describe.Finding) {
 			all = append(all, f)
 		}
 	}
+	for _, p := range s.Problems.Limits {
+		f := describe.RuntimeFinding(p)
+		f.Runtime = nil // its summary names the nodes
+		all = append(all, f)
+	}
 	reader := remedy.Rights{Operator: s.Database != nil} // only operators get that part of a status
 	return append(all, silentNodes(s.Problems, reader)...)
 }

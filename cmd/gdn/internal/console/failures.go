@@ -64,7 +64,10 @@ func (z zoneStatus) otherWarnings() []client.Problem {
 
 // runtimeWarnings returns the runtime problems that do not make the zone fail.
 func (r *request) runtimeWarnings(z zoneStatus) (found []finding) {
-	for _, p := range z.runtimeProblems() {
+	if z.runtime == nil {
+		return nil
+	}
+	for _, p := range slices.Concat(z.runtime.Items, z.runtime.Limits) {
 		if f := describe.RuntimeFinding(p); f.Severity != declared.Failing {
 			found = append(found, finding{Capitalize(f.Summary) + "; " + f.Fix.Text, actionOf(f), f.Zone})
 		}

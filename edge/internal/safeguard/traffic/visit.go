@@ -303,8 +303,8 @@ func (w *watchedRequest) decidedLater(differs func(then *decision.Decision, was 
 // Unserved records that the zone has no backend for the host.
 func (v *Visit) Unserved() { v.local = true }
 
-// Withhold records that the site is in maintenance. The response then says nothing about any change,
-// and the request does not displace the samples of a working site.
+// Withhold records that the site is in maintenance, or that the node is full through no fault of it. The
+// response then says nothing about any change, and does not displace the samples of a working site.
 func Withhold(v *Visit) {
 	v.local, v.withheld = true, true
 	for _, w := range v.watched {

@@ -165,13 +165,13 @@ func (e *Edge) start(ctx context.Context) (err error) {
 		return err
 	}
 	e.managed.boot()
-	if err := e.matchCoverage(ctx, e.cfg.Restart.Previous); err != nil {
+	if err := matchCoverage(ctx, e, e.cfg.Restart.Previous); err != nil {
 		return err
 	}
 	e.dns, err = dns.NewServer(dns.Config{
 		Live: &e.live, State: &e.managed.dns.table, Update: e.managed.dns.forwardUpdate, Addr: e.cfg.DNSAddr, NSID: e.cfg.NSID, RateLimit: e.cfg.DNSRateLimit, AllowVersion: e.cfg.VersionClients,
 		RateLimitExempt: e.cfg.RateLimitExempt, Logger: e.cfg.Logger, Now: e.cfg.Now, Zones: e.dnsZones, Traffic: e.traffic,
-		Confirmed: &e.confirmed,
+		Confirmed: &e.confirmed, Problems: e.problems.board, MaxOpenFiles: openFileLimit(),
 	})
 	if err != nil {
 		return err

@@ -2,8 +2,10 @@ package edgehost
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -109,7 +111,7 @@ func (f *siteFiles) scan(served map[zone.ID][]balancer.Directory, earlier map[zo
 	for id, directories := range served {
 		for _, d := range directories {
 			err := f.store.Check(string(id), d.Directory)
-			if err == nil {
+			if err == nil || errors.Is(err, syscall.EMFILE) { // a lack of descriptors says nothing about it
 				continue
 			}
 			p := problem.Problem{

@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/edge/web"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 )
 
@@ -223,6 +224,9 @@ func (c edgeCollector) Collect(out chan<- prometheus.Metric) {
 	histogram(out, descConnect, m.OriginConnect)
 	histogram(out, descFirstByte, m.OriginFirstByte)
 	count(descShed, m.Shed)
+	for hit, n := range problem.HitsOn(c.e.problems.board) {
+		count(descLimitHits, n, string(hit.Limit), string(hit.Relief))
+	}
 	if l := c.e.access; l != nil {
 		count(descAccessLost, l.dropped.Load(), "dropped")
 		count(descAccessLost, l.failed.Load(), "failed")

@@ -1,8 +1,10 @@
 package edgehost
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
@@ -59,6 +61,22 @@ func (l *problemLog) compare(now, before *problem.Report) {
 	}
 	for k := range ended {
 		l.write(slog.LevelInfo, "a problem has ended", k.zone, k.object, k.code)
+	}
+	l.compareLimits(now.Limits, cmp.Or(before, new(problem.Report)).Limits)
+}
+
+// compareLimits needs no rate limit, because a reached limit changes only a few times a minute.
+func (l *problemLog) compareLimits(now, before []problem.Reached) {
+	const code = problem.LimitReached
+	for _, r := range now {
+		if !slices.Contains(before, r) {
+			l.logger.Warn("this node is full", "limit", string(r.Limit), "code", string(code), "cause", r.Predicate(), "hint", code.Fix())
+		}
+	}
+	for _, was := range before {
+		if !slices.ContainsFunc(now, func(r problem.Reached) bool { return r.Limit == was.Limit }) {
+			l.logger.Info("a problem has ended", "limit", string(was.Limit), "code", string(code))
+		}
 	}
 }
 

@@ -129,6 +129,8 @@ func (e *Edge) collectProblems() *problem.Report {
 
 var descProblems = desc("problems", "Published objects that do not work on this node, by kind.", "kind")
 
+var descLimitHits = desc("limit_reached_total", "Connections and requests that were reclaimed, delayed or refused at a limit.", "limit", "action")
+
 func (p *problemReporter) collectMetrics(gauge func(*prometheus.Desc, float64, ...string)) {
 	counts := map[problem.Kind]float64{}
 	if r := p.latest.Load(); r != nil {

@@ -128,7 +128,7 @@ func (e *Edge) Coverage() (c restart.Coverage) {
 
 // matchCoverage returns an error if the node lacks a snapshot or certificates that the process
 // being replaced has.
-func (e *Edge) matchCoverage(ctx context.Context, previous restart.Coverage) error {
+func matchCoverage(ctx context.Context, e *Edge, previous restart.Coverage) error {
 	if !previous.Serving {
 		return nil
 	}
@@ -169,6 +169,9 @@ func (e *Edge) Release(context.Context) error {
 	e.stopUpdates()
 	return e.unlock()
 }
+
+// EndTunnels implements restart.Server.
+func (e *Edge) EndTunnels() { e.web.EndTunnels() }
 
 // Drain implements restart.Server.
 func (e *Edge) Drain(ctx context.Context) {

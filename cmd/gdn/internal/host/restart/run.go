@@ -23,10 +23,12 @@ import (
 )
 
 // Defaults of Config.DrainTimeout. A replaced process can take longer, because no new connection
-// waits for it.
+// waits for it. Its tunnels would never end, so they get less time than uploads and downloads, which
+// the usual timeouts end if they stall.
 const (
 	stopDrain    = 10 * time.Second
-	restartDrain = 5 * time.Minute
+	restartDrain = time.Hour
+	tunnelDrain  = 5 * time.Minute
 )
 
 const (
@@ -49,6 +51,8 @@ type Server interface {
 	Release(ctx context.Context) error
 	// Drain stops accepting connections, and waits until the open ones end or ctx is done.
 	Drain(ctx context.Context)
+	// EndTunnels closes the WebSockets and event streams, including any that open later.
+	EndTunnels()
 	// SetUnready makes readiness checks fail.
 	SetUnready()
 	// ReopenLogs reopens log files after rotation.
@@ -298,6 +302,7 @@ func (r *runner) stop(ctx context.Context) error {
 	time.Sleep(r.ShutdownDelay) // a second signal ends the process
 	r.sockets.close()
 	if r.activated {
+		r.server.EndTunnels()
 		return r.retire(context.WithoutCancel(ctx), r.server, stopDrain)
 	}
 	return r.close(ctx, r.server)
@@ -307,6 +312,9 @@ func (r *runner) stop(ctx context.Context) error {
 func (r *runner) retire(ctx context.Context, s Server, defaultTimeout time.Duration) error {
 	drain, cancel := context.WithTimeout(ctx, cmp.Or(r.DrainTimeout, defaultTimeout))
 	defer cancel()
+	if r.DrainTimeout == 0 {
+		defer time.AfterFunc(tunnelDrain, s.EndTunnels).Stop()
+	}
 	s.Drain(drain)
 	return r.close(ctx, s)
 }

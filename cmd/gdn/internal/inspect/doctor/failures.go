@@ -123,6 +123,10 @@ func (h *host) checkFailure(ctx context.Context, f failure, front visit) Step {
 func (h *host) checkWrite(ctx context.Context, f failure, via *entrance, u *url.URL) Step {
 	if f.Kind == events.Failed {
 		s := Warning.saying("the last one at %s: %s", f.Time.UTC().Format(time.TimeOnly+" MST"), f.Reason).optional()
+		if p, found := h.limitBehind(ctx, f.Status); found {
+			s.Observed += "; " + showProblem(p)
+			return s.fixProblem(p)
+		}
 		return h.listEvents(s.fix("unless that is repaired, read the origin's log, and list the failed requests"))
 	}
 	b := h.backendOf(u.Path)

@@ -3,6 +3,7 @@ package doctor
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
@@ -56,8 +57,25 @@ func (h *host) explainFailure(ctx context.Context, s Step, failed hop, route *cl
 		}
 		return s.fix("read the log of the origin %s", e.Origin)
 	}
+	if p, found := h.limitBehind(ctx, failed.status); found {
+		s.Observed += "; " + showProblem(p)
+		return s.fixProblem(p)
+	}
 	return s.fix("the nodes report no cause; read the origin's log, and list the failed requests").
 		by(remedy.ShowEvents).run("gdn events %s --host %s", h.zone, quote(requested))
+}
+
+// limitBehind returns a limit that nodes have reached, if that can explain a response of their own.
+func (h *host) limitBehind(ctx context.Context, status int) (_ client.RuntimeProblem, found bool) {
+	if status != http.StatusServiceUnavailable {
+		return client.RuntimeProblem{}, false
+	}
+	all, err := h.API.Problems(ctx, h.zone.String())
+	if err != nil || len(all.Limits) == 0 {
+		return client.RuntimeProblem{}, false
+	}
+	h.explained.Store(showProblem(all.Limits[0]), true)
+	return all.Limits[0], true
 }
 
 // awaitProblem returns a runtime problem of the requested host that explains a failure, and gives the
@@ -131,7 +149,7 @@ func (z *zoneRun) addProblems(ctx context.Context, r *Report, name zone.Name) {
 	z.addOverlaps(r, all.Overlaps, name)
 	failing := z.addRegressions(r)
 	listed, explained, more := 0, 0, all.Omitted
-	for _, p := range all.Items {
+	for _, p := range slices.Concat(all.Limits, all.Items) {
 		if name != z.zone && len(p.Hosts) > 0 && !slices.Contains(p.Hosts, name.String()) && !slices.Contains(p.Hosts, wildcardOf(name.Parent()).String()) {
 			continue
 		}
@@ -187,6 +205,9 @@ func (c *Checker) countProblems(ctx context.Context) Step {
 	all, err := c.API.AllProblems(ctx)
 	if err != nil {
 		return unchecked(err)
+	}
+	if len(all.Limits) > 0 { // unlike the others, it is the operator's to fix
+		return Warning.saying("%s", showProblem(all.Limits[0])).fixProblem(all.Limits[0])
 	}
 	if len(all.Items) == 0 {
 		return withoutProblems(all)
