@@ -86,6 +86,7 @@ type SessionStatus struct {
 
 	Unmatched uint64 `json:"unmatched,omitzero"` // messages dropped because no route reads from the session
 	Lost      uint64 `json:"lost,omitzero"`      // times that the broker had discarded the durable session
+	Overflows uint64 `json:"overflows,omitzero"` // reports that its queue or stream may have dropped messages
 	// Loss describes a recent loss of messages. It degrades the member, but does not affect
 	// Converged, which would fail the rollout that repairs the cause.
 	Loss string `json:"loss,omitzero"`

@@ -13,7 +13,8 @@
 //
 // GET /v1/bridge/config?of=running returns the running document in normal form. PUT requires
 // If-Match: "version", or If-None-Match: * to create the document (RFC 9110 §13.1). With
-// ?for=replacement, PUT also saves changes that the bridge cannot apply while running.
+// ?for=replacement, PUT also saves changes that the bridge cannot apply while running. An undo takes
+// ?accept_disruption=true and ?again=true (host.UndoOptions).
 //
 // Routes under /v1 require the bearer token. Errors are RFC 9457 problem documents.
 package admin
@@ -88,7 +89,7 @@ func NewServer(h *host.Host, o Options) (*http.Server, error) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { plain(w, http.StatusOK, "ok") })
 	mux.HandleFunc("GET /readyz", a.ready)
-	mux.HandleFunc("GET /deephealth", func(w http.ResponseWriter, _ *http.Request) { write(w, http.StatusOK, h.Status()) })
+	mux.HandleFunc("GET /deephealth", func(w http.ResponseWriter, _ *http.Request) { write(w, http.StatusOK, h.DeepStatus()) })
 	mux.Handle("GET /metrics", promhttp.HandlerFor(reg, promhttp.HandlerOpts{MaxRequestsInFlight: 4}))
 	mux.HandleFunc("GET /v1/bridge/config", a.authorized(a.get))
 	mux.HandleFunc("PUT /v1/bridge/config", a.authorized(a.put))

@@ -80,8 +80,14 @@ func (c *Client) Abort(ctx context.Context, reason string) (barrier.Outcome, err
 
 // Undo reverses the last change, as host.Host.Undo does.
 func (c *Client) Undo(ctx context.Context) (host.Outcome, error) {
+	return c.UndoWith(ctx, host.UndoOptions{})
+}
+
+// UndoWith reverses the last change, as host.Host.UndoWith does.
+func (c *Client) UndoWith(ctx context.Context, o host.UndoOptions) (host.Outcome, error) {
+	path := fmt.Sprintf("/v1/bridge/undo?accept_disruption=%t&again=%t", o.AcceptDisruption, o.Again)
 	var out host.Outcome
-	_, err := c.do(ctx, http.MethodPost, "/v1/bridge/undo", nil, nil, &out)
+	_, err := c.do(ctx, http.MethodPost, path, nil, nil, &out)
 	return out, err
 }
 

@@ -41,6 +41,7 @@ var (
 	descConverged = desc("session_converged", "1 if the session is connected with all subscriptions granted, or "+
 		"is on standby as expected.", "session")
 	descLost      = desc("session_lost_total", "Times that the broker had discarded the durable session and its queue.", "session")
+	descOverflows = desc("session_overflows_total", "Reports that the source's queue or stream may have dropped messages.", "session")
 	descUnmatched = desc("session_unmatched_total", "Messages dropped because no route reads from the session.", "session")
 	descBacklog   = desc("route_backlog", "Messages that JetStream has not yet delivered to the route's consumer.", "route")
 	descMessages  = desc("route_messages_total", "Messages handled by the route, by outcome.", "route", "outcome")
@@ -108,6 +109,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 		s.count(descConnects, x.Connects, x.ID)
 		s.flag(descConverged, x.Converged, x.ID)
 		s.count(descLost, x.Lost, x.ID)
+		s.count(descOverflows, x.Overflows, x.ID)
 		s.count(descUnmatched, x.Unmatched, x.ID)
 		for _, sub := range x.Subscriptions {
 			if sub.Route != "" {

@@ -3,6 +3,8 @@ package admin
 import (
 	"context"
 	"net/http"
+
+	"github.com/guardyn-edge/guardyn/bridge/host"
 )
 
 func (a *api) abort(w http.ResponseWriter, r *http.Request) {
@@ -17,7 +19,8 @@ func (a *api) abort(w http.ResponseWriter, r *http.Request) {
 func (a *api) undo(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), MaxWait)
 	defer cancel()
-	out, err := a.h.Undo(ctx)
+	query := r.URL.Query()
+	out, err := a.h.UndoWith(ctx, host.UndoOptions{AcceptDisruption: query.Get("accept_disruption") == "true", Again: query.Get("again") == "true"})
 	if err != nil {
 		fail(w, err)
 		return

@@ -34,6 +34,7 @@ func TestBrokerOptions(t *testing.T) {
 		`id: d, will: {topic: t, payload: p, retain: true}`:  `"will":{"payload":"p","qos":1,"retain":true,"topic":"t"}`,
 		`id: m, no_local: false`:                             `"no_local":false`,
 		`id: d, no_local: true`:                              `"no_local":true`,
+		`id: d, queue_limit: 5000`:                           `"queue_limit":5000`,
 		`id: n, domain: hub`:                                 `"domain":"hub"`,
 		`id: n, publish_rate: 100`:                           `"publish_rate":100`,
 		`id: d, connect_interval: 1000ms`:                    `"connect_interval":"1s"`,

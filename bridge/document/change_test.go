@@ -120,7 +120,7 @@ func TestEveryFieldHasItsRow(t *testing.T) {
 		"sessions.tls.key", "sessions.tls.server_name", "sessions.url",
 		// TestBrokerOptions covers these.
 		"routes.from.consumer", "routes.from.start", "routes.to.escape", "sessions.connect_interval", "sessions.domain", "sessions.failover_urls", "sessions.inbox_prefix",
-		"sessions.mode", "sessions.no_local", "sessions.publish_rate", "sessions.tls.alpn",
+		"sessions.mode", "sessions.no_local", "sessions.publish_rate", "sessions.queue_limit", "sessions.tls.alpn",
 		"sessions.will.online", "sessions.will.payload", "sessions.will.qos", "sessions.will.retain", "sessions.will.topic",
 	}
 	slices.Sort(want)

@@ -120,6 +120,8 @@ type Session struct {
 	KeepAlive     time.Duration // whole seconds; 0 disables keep-alive
 	// QoS2Window is how many unfinished QoS 2 messages an MQTT 3.1.1 broker accepts. 0 means 1.
 	QoS2Window int
+	// QueueLimit is how many messages an MQTT broker queues for the session. 0 means that it is not stated.
+	QueueLimit int
 
 	// Exclusive restricts an MQTT or NATS session to the member that holds its lease. The other
 	// members stay on standby.

@@ -75,6 +75,9 @@ func (s Session) wire() wireSession {
 	if s.PublishRate > 0 {
 		w.PublishRate = &s.PublishRate
 	}
+	if s.QueueLimit > 0 {
+		w.QueueLimit = &s.QueueLimit
+	}
 	if s.ConnectInterval > 0 {
 		w.ConnectInterval = ptr(duration(s.ConnectInterval))
 	}

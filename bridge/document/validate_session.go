@@ -43,7 +43,7 @@ func (v *validator) session(p place, w wireSession, mode Mode) Session {
 	} else {
 		for name, given := range map[string]bool{
 			"protocol": w.Protocol != nil, "clean_start": w.CleanStart != nil, "session_expiry": w.SessionExpiry != nil, "keep_alive": w.KeepAlive != nil,
-			"qos2_window": w.QoS2Window != nil, "will": w.Will != nil, "no_local": w.NoLocal != nil,
+			"qos2_window": w.QoS2Window != nil, "will": w.Will != nil, "no_local": w.NoLocal != nil, "queue_limit": w.QueueLimit != nil,
 		} {
 			if given {
 				p.member(name).problem("only valid for mqtt sessions, but this one is of kind %s", s.Kind)
@@ -182,6 +182,9 @@ func (v *validator) tls(p place, w wireSession, s *Session) {
 	}
 }
 
+// Limits of queue_limit.
+const minQueueLimit, maxQueueLimit = 10, 1_000_000_000
+
 func (v *validator) mqtt(p place, w wireSession, s *Session) {
 	s.Protocol = choice(p.member("protocol"), w.Protocol, MQTT5, MQTT311)
 	s.CleanStart = value(w.CleanStart, true)
@@ -195,6 +198,10 @@ func (v *validator) mqtt(p place, w wireSession, s *Session) {
 		p.member("qos2_window").problem("must be between 1 and %d, got %d", MaxInFlight, n)
 	case n > 1:
 		s.QoS2Window = n
+	}
+	s.QueueLimit = value(w.QueueLimit, 0)
+	if w.QueueLimit != nil && (s.QueueLimit < minQueueLimit || s.QueueLimit > maxQueueLimit) {
+		p.member("queue_limit").problem("must be between %d and %d, got %d", minQueueLimit, maxQueueLimit, s.QueueLimit)
 	}
 	at := p.member("session_expiry")
 	within(at, s.SessionExpiry, 0, NeverExpires)

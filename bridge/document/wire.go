@@ -46,6 +46,7 @@ type wireSession struct {
 	CleanStart      *bool     `json:"clean_start,omitzero"`
 	SessionExpiry   *expiry   `json:"session_expiry,omitzero"`
 	KeepAlive       *duration `json:"keep_alive,omitzero"`
+	QueueLimit      *int      `json:"queue_limit,omitzero"`
 	QoS2Window      *int      `json:"qos2_window,omitzero"`
 	Exclusive       *bool     `json:"exclusive,omitzero"`
 	FailoverURLs    []string  `json:"failover_urls,omitzero"`

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,6 +14,9 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
 )
+
+// bootPrefix begins the boot ID of each member that checks flow and knows an undo. Earlier releases have none.
+const bootPrefix = "v2-"
 
 // cohort connects this member to the rollout barrier. It implements barrier.Host.
 type cohort struct {
@@ -66,6 +70,7 @@ func (h *Host) join(ctx context.Context, d *document.Document) error {
 	}
 	c.member, err = barrier.NewMember(ctx, barrier.MemberOptions{
 		ID: id, Store: r.Store, Artefacts: r.Artefacts, Host: voter, Slots: slots, Timing: timing, Logger: h.cfg.Logger,
+		Boot: barrier.BootID(bootPrefix + rand.Text()),
 	})
 	if err != nil {
 		return err
@@ -180,6 +185,9 @@ func (c *cohort) Prepare(ctx context.Context, p barrier.Pointer, artefact []byte
 // prepare builds an artefact. onTrial reports, at the time of the swap, whether it starts a trial.
 func (c *cohort) prepare(ctx context.Context, p barrier.Pointer, artefact []byte, onTrial func() bool) (barrier.Prepared, error) {
 	h := c.h
+	if err := h.awaitUndoSave(ctx, p); err != nil {
+		return nil, err
+	}
 	// Classify validates proposals strictly. A committed document must still start after an
 	// upgrade.
 	d, _, err := document.ParseStored(artefact, h.cfg.Process)

@@ -49,10 +49,7 @@ func (h *Host) cohortHead(ctx context.Context) barrier.Head {
 // save writes body to the source, with a version above any that the cohort is known to have used.
 func (h *Host) save(ctx context.Context, body []byte, o PutOptions) (stored source.Stored, err error) {
 	src, head := h.cfg.Source, h.cohortHead(ctx)
-	used := head.Committed.Version
-	if head.Rollout != nil {
-		used = max(used, head.Rollout.Version)
-	}
+	used := usedVersion(head)
 	switch {
 	case o.Create:
 		stored, err = src.CreateIfAbsent(ctx, body)
@@ -68,4 +65,12 @@ func (h *Host) save(ctx context.Context, body []byte, o PutOptions) (stored sour
 		return advancer.SaveAs(ctx, stored.Version, max(stored.Version, used)+1, body)
 	}
 	return stored, err
+}
+
+// usedVersion returns the highest version that the cohort is known to have used.
+func usedVersion(head barrier.Head) uint64 {
+	if head.Rollout == nil {
+		return head.Committed.Version
+	}
+	return max(head.Committed.Version, head.Rollout.Version)
 }

@@ -1,10 +1,12 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
@@ -20,6 +22,7 @@ const (
 // lease in the wrong hands causes no event that could be logged instead.
 func (h *Host) logHealth(ctx context.Context) {
 	var warned time.Time
+	var notice barrier.Lease
 	wasConverged := true
 	for wait.Sleep(ctx, healthCheck) {
 		status := h.cfg.Runner.Status()
@@ -37,6 +40,7 @@ func (h *Host) logHealth(ctx context.Context) {
 			h.cfg.Logger.Warn("messages are delayed or lost", "problem", health.Detail)
 			warned = time.Now()
 		}
+		notice = h.postNotice(ctx, notice, status, cmp.Or(health.Detail, firstFew(losses(status))))
 		wasConverged = health.Converged
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -26,6 +27,12 @@ type Config struct {
 	// StateDir is where the member keeps the previous document for Undo. If it is empty, a restart
 	// forgets that.
 	StateDir string
+
+	// Checker evaluates the changes of Runner. If it is nil, a cohort only replays recent messages.
+	Checker bridge.Checker
+	// Leases is the store of Runner's exclusive sessions, through which their holders report problems.
+	// It may be nil.
+	Leases bridge.Leases
 
 	// Rollouts is required to run documents that use coordinated rollouts. Otherwise it may be nil.
 	Rollouts *Rollouts
@@ -65,6 +72,10 @@ type Host struct {
 	watched   *watched // the rollout store, or nil
 	outcomes  outcomes
 	revisions revisionLog
+	notices   notices
+	checked   atomic.Pointer[checked]
+	undoing   chan struct{} // holds a value during an undo
+	undoSave  atomic.Pointer[undoSave]
 
 	historyFile *statefile.File[sourceHistory] // nil without Rollouts.StateDir; only Run uses it
 
@@ -121,6 +132,7 @@ func New(cfg Config) (*Host, error) {
 	h := &Host{
 		cfg:      cfg,
 		watched:  store,
+		undoing:  make(chan struct{}, 1),
 		observer: &source.Observer{Source: cfg.Source, Poll: cfg.Poll, Timeout: cfg.Timeout, Now: cfg.Now},
 		phase:    Idle, problem: "the configuration source has not responded yet",
 	}
@@ -208,6 +220,9 @@ func (h *Host) observe(ctx context.Context, o source.Observation) error {
 	}
 	if err := h.recordHistory(ctx, s); err != nil {
 		return err
+	}
+	if s.doc != nil {
+		h.noteDroppedElsewhere(s.doc.Digest(), s.doc.Version)
 	}
 	remembers := h.remembers(ctx)
 	h.mu.Lock()

@@ -1,8 +1,10 @@
 package host
 
 import (
+	"context"
 	"fmt"
 
+	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
 )
 
@@ -14,6 +16,8 @@ type Plan struct {
 	Change document.Change `json:"change"`
 	// Warnings lists the new document's settings that can lose, delay or duplicate messages.
 	Warnings []document.Warning `json:"warnings,omitempty"`
+	// Findings come from the member's own messages and connections.
+	Findings bridge.Findings `json:"findings,omitzero"`
 }
 
 // PlanChange returns the plan for changing from old to next. A nil old means that the bridge is
@@ -53,5 +57,9 @@ func (h *Host) Plan(body []byte) (Plan, error) {
 	if err != nil {
 		return Plan{}, err
 	}
-	return PlanChange(h.Running(), next), nil
+	p := PlanChange(h.Running(), next)
+	if p.Takes {
+		p.Findings = h.advise(context.Background(), next, bridge.ForPlan)
+	}
+	return p, nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/bridge"
 )
 
 // slowVote is how long a vote may wait for a member before that degrades health.
@@ -24,6 +25,9 @@ type progress struct {
 	waitingFor []string
 	overdue    bool     // the vote has lasted at least slowVote
 	notes      []string // from the members' health reports
+	undo       bool
+	// earlierRefusers lists the members that have refused, if all of them run an earlier release.
+	earlierRefusers []string
 }
 
 func progressOf(row barrier.Row) progress {
@@ -31,7 +35,7 @@ func progressOf(row barrier.Row) progress {
 		return progress{}
 	}
 	ro := *row.Rollout
-	p := progress{generation: ro.Generation, state: ro.State, reason: ro.Reason}
+	p := progress{generation: ro.Generation, state: ro.State, reason: ro.Reason, undo: markOf(ro.Proposer) != "", earlierRefusers: earlierRefusers(row.Seats)}
 	if ro.State == barrier.Proposed {
 		ro.State = barrier.Staging // votes count before a coordinator has claimed the rollout
 	}
@@ -46,6 +50,19 @@ func progressOf(row barrier.Row) progress {
 		}
 	}
 	return p
+}
+
+func earlierRefusers(seats []barrier.Seat) (members []string) {
+	for _, seat := range seats {
+		if seat.Ballot.Vote != barrier.Nacked {
+			continue
+		}
+		if strings.HasPrefix(string(seat.Ballot.Boot), bootPrefix) {
+			return nil
+		}
+		members = append(members, string(seat.Member))
+	}
+	return members
 }
 
 // followRollout reads the row while a rollout is open, and once after it has ended.
@@ -63,6 +80,10 @@ func (h *Host) followRollout(ctx context.Context, c *cohort) {
 // addTo completes a status whose rollout is the same.
 func (p progress) addTo(s *Status) {
 	r := s.Rollout
+	if r.State == barrier.Confirmed || r.ConfirmPending {
+		lastNotesRead := p.generation == r.Generation && p.state == barrier.Confirmed
+		s.Findings = bridge.Findings{Pending: !lastNotesRead && !r.Stale}
+	}
 	if p.generation != r.Generation {
 		return
 	}
@@ -71,11 +92,17 @@ func (p progress) addTo(s *Status) {
 	if !r.Stale && (voting || r.State == p.state) {
 		s.WaitingFor = p.waitingFor
 	}
-	if !voting || !p.overdue || r.Stale {
+	if !voting || r.Stale {
 		return
 	}
-	s.Degraded = append(s.Degraded, fmt.Sprintf("the rollout of version %d waits for %s; check that each is running, or run gdn bridge abort",
-		r.Version, strings.Join(p.waitingFor, ", ")))
+	s.Advice = "check that each is running, or run gdn bridge abort"
+	if p.undo { // an abort would keep the mistake, and a member that starts ends the vote
+		s.Advice = "an undo needs every vote: start each with its --member-id on any machine and run gdn bridge undo again, " +
+			"or replace the cohort with one that omits it"
+	}
+	if p.overdue {
+		s.Degraded = append(s.Degraded, fmt.Sprintf("the rollout of version %d waits for %s; %s", r.Version, strings.Join(p.waitingFor, ", "), s.Advice))
+	}
 }
 
 func storeUnreadable(err error) error {
@@ -91,7 +118,6 @@ func (h *Host) Abort(ctx context.Context, reason string) (barrier.Outcome, error
 	}
 	call, cancel := context.WithTimeout(ctx, 5*r.callTimeout())
 	defer cancel()
-	by := barrier.ByOperator("through " + h.cfg.Process.MemberID)
 	if reason == "" {
 		reason = "ended by an operator"
 	}
@@ -104,15 +130,24 @@ func (h *Host) Abort(ctx context.Context, reason string) (barrier.Outcome, error
 		if ro == nil || !ro.Open() {
 			return barrier.Outcome{}, ErrNoRollout
 		}
-		end, state := r.Store.Abort, barrier.Aborted
-		if ro.OnTrial() {
-			end, state = r.Store.Revert, barrier.Reverted
-		}
-		switch err := end(call, ro.Ref, by, reason); {
-		case err == nil:
-			return barrier.Outcome{Ref: ro.Ref, Digest: ro.Digest, Version: ro.Version, State: state, Reason: reason}, nil
-		case !errors.Is(err, barrier.ErrDecided): // otherwise the vote may just have become a trial
-			return barrier.Outcome{}, fmt.Errorf("end the rollout of version %d: %w", ro.Version, err)
+		ended, err := h.end(call, *ro, h.cfg.Process.MemberID, reason)
+		if !errors.Is(err, barrier.ErrDecided) { // otherwise the vote may just have become a trial
+			return ended, err
 		}
 	}
+}
+
+// end aborts a vote or reverts a trial on behalf of an operator.
+func (h *Host) end(ctx context.Context, ro barrier.Rollout, through, reason string) (barrier.Outcome, error) {
+	r := h.cfg.Rollouts
+	call, cancel := context.WithTimeout(ctx, 5*r.callTimeout())
+	defer cancel()
+	end, state := r.Store.Abort, barrier.Aborted
+	if ro.OnTrial() {
+		end, state = r.Store.Revert, barrier.Reverted
+	}
+	if err := end(call, ro.Ref, barrier.ByOperator("through "+through), reason); err != nil {
+		return barrier.Outcome{}, fmt.Errorf("end the rollout of version %d: %w", ro.Version, err)
+	}
+	return barrier.Outcome{Ref: ro.Ref, Digest: ro.Digest, Version: ro.Version, State: state, Reason: reason}, nil
 }

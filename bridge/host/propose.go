@@ -30,12 +30,13 @@ const nothingCommitted = "the rollout store has no committed configuration for t
 
 // considered holds the inputs to consider.
 type considered struct {
-	want    *document.Document // the source's document
-	shared  bool               // all members share the source, so it is never behind
-	running *document.Document // nil if idle
-	pointer barrier.Pointer    // identifies the running document
-	head    barrier.Head
-	retry   bool // the last rollout was aborted only because members were still starting
+	want     *document.Document // the source's document
+	shared   bool               // all members share the source, so it is never behind
+	running  *document.Document // nil if idle
+	pointer  barrier.Pointer    // identifies the running document
+	head     barrier.Head
+	retry    bool // the last rollout was aborted only because members were still starting
+	progress progress
 }
 
 // consider decides whether to propose the source's document, and returns a human-readable reason.
@@ -57,9 +58,7 @@ func consider(c considered) (judgement, string) {
 		return waiting, "this member is not running the committed document yet"
 	}
 	if ended := ending(c.head, digest, want.Version); ended != nil && !c.retry {
-		return rejected, fmt.Sprintf("the cohort has %s version %d (generation %d): %s: %sto retry, save it again "+
-			"as a new version; to drop it, run gdn bridge undo",
-			ended.State, ended.Version, ended.Generation, ended.Reason, upgradeAdvice(c))
+		return rejected, fmt.Sprintf("the cohort has %s version %d (generation %d): %s", ended.State, ended.Version, ended.Generation, c.explain(ended))
 	}
 	if !c.shared {
 		switch {
@@ -75,18 +74,31 @@ func consider(c considered) (judgement, string) {
 	return due, ""
 }
 
-// upgradeAdvice explains a refusal that may come from an earlier release, or returns "". Those
-// releases require a new cohort for most changes to a durable session or its subscriptions.
-func upgradeAdvice(c considered) string {
-	if ro := c.head.Rollout; ro == nil || ro.Resolution().Reason != barrier.ReasonNack {
-		return ""
+// explain returns why the rollout of the source's document has failed, and what to do.
+func (c considered) explain(ended *barrier.Outcome) string {
+	var p progress
+	if c.progress.generation == ended.Generation {
+		p = c.progress
 	}
-	for _, f := range document.Compare(c.running, c.want).Fields {
-		if concernsDurable(c.running, f.Path) || concernsDurable(c.want, f.Path) {
-			return "if that member requires a new cohort, it runs an earlier release: upgrade it instead, and the change is live; "
+	retry := "save the document again"
+	if p.undo {
+		retry = "run gdn bridge undo again"
+	}
+	var refused []document.FieldChange
+	if len(p.earlierRefusers) > 0 {
+		refused = document.Compare(c.running, c.want).Fields
+	}
+	for _, f := range refused {
+		// Earlier releases check an undo like any change, and some advise a new cohort for a live one.
+		if p.undo || concernsDurable(c.running, f.Path) || concernsDurable(c.want, f.Path) {
+			return fmt.Sprintf("refused by %s, which runs an earlier release and may not support this change of %s "+
+				"(gdn bridge status has its reason): upgrade it, and %s", strings.Join(p.earlierRefusers, ", "), f.Path, retry)
 		}
 	}
-	return ""
+	if p.undo {
+		return ended.Reason + ": to retry, " + retry
+	}
+	return ended.Reason + ": to retry, save it again as a new version; to drop it, run gdn bridge undo"
 }
 
 // concernsDurable reports whether a changed field belongs to a durable session of d, or to one of its
@@ -160,6 +172,9 @@ func (h *Host) deliberate(ctx context.Context, c *cohort, want *document.Documen
 	if err != nil {
 		return waiting, fmt.Sprintf("cannot read the rollout store: %v", err), nil
 	}
+	if ro, known := view.Rollout, h.watched.progress(); ro != nil && !ro.Open() && (known.generation != ro.Generation || known.state != ro.State) {
+		_, _ = h.watched.Current(call) // it records the votes, which only improve the advice
+	}
 	j, reason, ref := h.judge(c, want, view.Head)
 	if j != due {
 		return j, reason, ref
@@ -177,7 +192,7 @@ func (h *Host) deliberate(ctx context.Context, c *cohort, want *document.Documen
 // makes the proposal stale.
 func (h *Host) judge(c *cohort, want *document.Document, head barrier.Head) (judgement, string, *barrier.Ref) {
 	pointer := c.member.Status().Running
-	j, reason := consider(considered{want, h.cfg.Source.Shared(), h.Running(), pointer, head, c.startup.retries(head.Rollout)})
+	j, reason := consider(considered{want, h.cfg.Source.Shared(), h.Running(), pointer, head, c.startup.retries(head.Rollout), h.watched.progress()})
 	if j != underway {
 		return j, reason, nil
 	}
@@ -211,11 +226,7 @@ func (h *Host) propose(ctx context.Context, c *cohort, d *document.Document) (ju
 		h.observer.Nudge()
 		return waiting, "waiting to read the source again", nil
 	}
-	terms := h.Running().Bridge.Cluster // not nil, because the proposal is due
-	p := barrier.Proposal{Proposer: h.cfg.Process.MemberID, Version: d.Version, Deadline: terms.Deadline}
-	if terms.ConfirmWindow > 0 {
-		p.Window, p.Soak, p.Grace, p.EvidenceTTL = terms.ConfirmWindow, terms.Soak, r.Grace, r.EvidenceTTL
-	}
+	p := h.proposalOf(h.Running(), d) // not nil, because the proposal is due
 	ro, err := barrier.Proposer{Store: r.Store, Artefacts: r.Artefacts, Host: c}.ProposeOn(call, row, d.Canonical(), p)
 	open, isOpen := errors.AsType[*barrier.OpenError](err)
 	refused, isRefused := errors.AsType[*barrier.RefusedError](err)
@@ -231,4 +242,14 @@ func (h *Host) propose(ctx context.Context, c *cohort, d *document.Document) (ju
 		return rejected, err.Error(), nil
 	}
 	return waiting, fmt.Sprintf("the document could not be proposed: %v", err), nil
+}
+
+// proposalOf returns the proposal of d, with the rollout settings of running.
+func (h *Host) proposalOf(running, d *document.Document) barrier.Proposal {
+	r, terms := h.cfg.Rollouts, running.Bridge.Cluster
+	p := barrier.Proposal{Proposer: h.cfg.Process.MemberID, Version: d.Version, Deadline: terms.Deadline}
+	if terms.ConfirmWindow > 0 {
+		p.Window, p.Soak, p.Grace, p.EvidenceTTL = terms.ConfirmWindow, terms.Soak, r.Grace, r.EvidenceTTL
+	}
+	return p
 }

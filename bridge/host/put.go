@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
 )
 
@@ -19,6 +20,12 @@ type Outcome struct {
 	Reason  string           `json:"reason,omitzero"`
 	Rollout *barrier.Ref     `json:"rollout,omitzero"`
 	Change  *document.Change `json:"change,omitzero"` // relative to the previously running document
+	// Findings holds what a standalone bridge found before it applied the document.
+	Findings *bridge.Findings `json:"findings,omitzero"`
+	// Repeated means that an undo has changed nothing, because another has just had this outcome.
+	Repeated bool `json:"repeated,omitzero"`
+	// Dropped means that an undo has only dropped a document that had not become final.
+	Dropped bool `json:"dropped,omitzero"`
 }
 
 // Refused reports whether the member will not apply the document although it was saved.
@@ -77,10 +84,18 @@ func (h *Host) Put(ctx context.Context, body []byte, o PutOptions) (Outcome, err
 	if err != nil {
 		return Outcome{}, err
 	}
+	return h.outcomeOf(ctx, saved.Version, d, change), nil
+}
+
+// outcomeOf waits for the outcome of d, which has just been saved.
+func (h *Host) outcomeOf(ctx context.Context, version uint64, d *document.Document, change *document.Change) Outcome {
 	h.observer.Nudge()
-	out := h.outcomes.of(ctx, saved.Version)
+	out := h.outcomes.of(ctx, version)
 	out.Digest, out.Change = d.Digest(), change
-	return out, nil
+	if c := h.checked.Load(); c != nil && c.digest == out.Digest && out.Verb == string(reload) {
+		out.Findings = &c.Findings
+	}
+	return out
 }
 
 // admit returns an error if the change cannot be applied to the running bridge.

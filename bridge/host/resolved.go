@@ -17,7 +17,8 @@ type watched struct {
 	empty  bool              // nothing was committed when the row was last read
 	last   barrier.RolloutID // last finished rollout that was counted or predates this process
 	counts map[barrier.Resolution]uint64
-	newest progress // from the latest read of the whole row
+	newest progress        // from the latest read of the whole row
+	undo   barrier.Rollout // the latest that was seen to be an undo
 }
 
 // Look implements barrier.Reader.
@@ -52,6 +53,9 @@ func (w *watched) note(h barrier.Head) {
 	defer w.mu.Unlock()
 	ro := h.Rollout
 	w.empty = h.Committed.IsZero()
+	if ro != nil && markOf(ro.Proposer) != "" {
+		w.undo = *ro
+	}
 	began := !w.first
 	w.first = true
 	if ro == nil || ro.Open() || ro.ID == w.last {
@@ -64,6 +68,16 @@ func (w *watched) note(h barrier.Head) {
 		w.counts = map[barrier.Resolution]uint64{}
 	}
 	w.counts[ro.Resolution()]++
+}
+
+// undoMarkOf returns the mark of the rollout on which the member is about to vote.
+func (w *watched) undoMarkOf(generation uint64) undoMark {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.undo.Generation != generation || !w.undo.Voting() {
+		return ""
+	}
+	return markOf(w.undo.Proposer)
 }
 
 // emptied reports whether the last successful read found nothing committed.

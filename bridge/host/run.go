@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
 )
 
@@ -42,8 +43,15 @@ func (h *Host) start(ctx context.Context, d *document.Document) (reason string, 
 	return h.install(ctx, d), nil
 }
 
-// reload applies a change to a standalone bridge.
+// reload applies a change to a standalone bridge, whatever its check finds.
 func (h *Host) reload(ctx context.Context, d *document.Document) string {
+	purpose := bridge.ForChange
+	if undone := h.revisions.get().Undone; undone.Urgent && undone.recentlyRestored(d.Digest(), h.cfg.Now()) {
+		purpose = bridge.ForUndo
+	}
+	for _, problem := range h.advise(ctx, d, purpose).Problems {
+		h.cfg.Logger.Warn("applying a change that has a problem", "problem", problem)
+	}
 	return h.install(ctx, d)
 }
 

@@ -31,6 +31,13 @@ type Status struct {
 	// These concern Rollout, whose type must stay comparable.
 	WaitingFor []string `json:"waiting_for,omitzero"` // members whose vote or health report is outstanding
 	Notes      []string `json:"notes,omitzero"`       // from the members' health reports, such as the sessions that a trial ignores
+	Advice     string   `json:"advice,omitzero"`      // what to do if a vote keeps waiting
+
+	// Findings concern the change to the running document. Those of a trial are in Notes instead.
+	Findings bridge.Findings `json:"findings,omitzero"`
+	// HolderProblems lists the problems of the members that hold this one's standby sessions. Only
+	// DeepStatus sets it.
+	HolderProblems []string `json:"holder_problems,omitzero"`
 }
 
 // SourceStatus describes the source's document and the member's action on it.
@@ -105,6 +112,7 @@ func (h *Host) Status() Status {
 	s.Source.AnsweredAt = h.observer.Answered()
 	if running != nil {
 		s.Version, s.Digest = running.Version, running.Digest()
+		s.Findings = h.findingsOn(s.Digest)
 	}
 	if doc != nil {
 		s.Source.Digest = doc.Digest()

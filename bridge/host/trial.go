@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -45,7 +46,7 @@ func (t *trialHost) Save(ctx context.Context, m barrier.Memory) error {
 	return t.Slots.Save(ctx, m)
 }
 
-// Classify implements barrier.Host. A member calls it only before a vote, so the replay cannot
+// Classify implements barrier.Host. A member calls it only before a vote, so the check cannot
 // prevent a start or a revert.
 func (t *trialHost) Classify(ctx context.Context, _ barrier.Pointer, artefact []byte) (barrier.Class, error) {
 	d, err := document.Parse(artefact)
@@ -56,10 +57,29 @@ func (t *trialHost) Classify(ctx context.Context, _ barrier.Pointer, artefact []
 	if class.Refused {
 		return class, nil
 	}
-	if err := t.runner.Replay(ctx, d); err != nil {
-		return barrier.Class{Refused: true, Name: "replay of recent messages", Reason: err.Error()}, nil
+	if problem := t.objection(ctx, d); problem != "" {
+		return barrier.Class{Refused: true, Name: "check before the vote", Reason: problem}, nil
 	}
-	return class, nil
+	return class, ctx.Err() // an unfinished check is no approval
+}
+
+// objection returns why this member votes against d, or "".
+func (t *trialHost) objection(ctx context.Context, d *document.Document) string {
+	h := t.h
+	mark := h.watched.undoMarkOf(t.member.Status().Generation)
+	switch {
+	case mark == urgentUndo || mark == acceptedUndo:
+		if problems := h.check(ctx, d, bridge.ForUndo).Problems; len(problems) > 0 && mark == urgentUndo {
+			return firstFew(problems) + "; to undo anyway, add --accept-disruption"
+		}
+	case h.cfg.Checker != nil:
+		return firstFew(h.check(ctx, d, bridge.ForChange).Problems)
+	default:
+		if err := t.runner.Replay(ctx, d); err != nil {
+			return err.Error()
+		}
+	}
+	return ""
 }
 
 // Prepare implements barrier.Host.
@@ -73,7 +93,7 @@ func (t *trialHost) Prepare(ctx context.Context, p barrier.Pointer, artefact []b
 
 // Converged implements barrier.Host. It evaluates only the effects of the change: routes count only if the trial has
 // harmed them, and unchanged sessions only if they worked before. The detail of a healthy result names
-// what it ignores.
+// what it ignores or could not test.
 func (t *trialHost) Converged(context.Context) (barrier.Health, error) {
 	status, running := t.runner.Status(), t.h.Running()
 	t.mu.Lock()
@@ -105,8 +125,13 @@ func (t *trialHost) Converged(context.Context) (barrier.Health, error) {
 	if len(suspects) > 0 {
 		health.Detail += "; " + firstFew(suspects)
 	}
-	if health.Converged && len(found.ignored) > 0 {
-		health.Detail = "the trial ignores unchanged sessions that were already down: " + strings.Join(found.ignored, ", ")
+	if health.Converged {
+		notes := t.h.findingsOn(status.Digest).Notes
+		if len(found.ignored) > 0 {
+			notes = append(notes, "the trial ignores unchanged sessions that were already down: "+strings.Join(found.ignored, ", "))
+		}
+		slices.Reverse(notes) // what was not tested matters most, and the list may be cut
+		health.Detail = firstFew(notes)
 	}
 	return health, nil
 }

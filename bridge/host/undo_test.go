@@ -3,7 +3,9 @@ package host_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -80,8 +82,10 @@ func TestUndoInACohort(t *testing.T) {
 			t.Fatal(err)
 		}
 		a.start()
-		w.rest(time.Minute)
+		w.rest(2 * time.Minute)
 		w.undoes(a, text(5, windowed, "s"), w.members...)
+		w.undoes(w.members[1], text(5, windowed, "s"), w.members...) // a second responder
+		w.rest(time.Minute)
 		w.undoes(w.members[1], text(6, windowed, "s", "x"), w.members...)
 	})
 }
@@ -97,6 +101,64 @@ func TestUndoOfAStandaloneBridge(t *testing.T) {
 		w.run(2, time.Minute, m)
 		w.home.write("version: 3\nsessions: invalid\n")
 		w.undoes(m, text(4, "", "s", "x"), m)
+		w.rest(2 * time.Minute)
 		w.undoes(m, "# first\n"+text(5, "", "s"), m)
+		w.undoes(m, "# first\n"+text(5, "", "s"), m) // a second responder
+		w.rest(time.Minute)
+		w.undoes(m, text(6, "", "s", "x"), m)
+	})
+}
+
+// withMistake starts a cohort, and confirms a version 2 that adds the session x.
+func (w *world) withMistake() {
+	w.home.write(text(1, windowed, "s"))
+	w.start()
+	w.run(1, time.Minute, w.members...)
+	w.home.write(text(2, windowed, "s", "x"))
+	w.rest(time.Minute)
+}
+
+func TestRespondersUndoOnlyOneChange(t *testing.T) {
+	for _, onTrial := range []bool{false, true} {
+		inWorld(t, 3, func(w *world) {
+			w.withMistake()
+			want := text(3, windowed, "s")
+			if onTrial {
+				w.home.write(text(3, windowed, "s", "y"))
+				w.run(3, time.Minute, w.members...)
+				want = text(4, windowed, "s", "x")
+			}
+			var responders sync.WaitGroup
+			for _, m := range slices.Repeat(w.members, 2) {
+				responders.Go(func() {
+					if _, err := m.host.Undo(w.t.Context()); err != nil {
+						w.t.Error(err)
+					}
+				})
+			}
+			responders.Wait()
+			w.undoes(w.members[2], want, w.members...)
+		})
+	}
+}
+
+func TestUndoBesideADeadMember(t *testing.T) {
+	inWorld(t, 3, func(w *world) {
+		w.withMistake()
+		a, dead := w.members[0], w.members[2]
+		if err := dead.end(); err != nil {
+			w.t.Fatal(err)
+		}
+		if _, err := a.host.Undo(w.t.Context()); err != nil {
+			w.t.Fatal(err)
+		}
+		w.rest(15 * time.Second)
+		if got := fmt.Sprint(a.host.Status().Degraded); !strings.Contains(got, "on any machine") || strings.Contains(got, "abort") {
+			w.t.Errorf("the advice is %s", got)
+		}
+		dead.dir = w.t.TempDir()
+		dead.start() // this aborts the vote
+		w.rest(10 * time.Second)
+		w.undoes(a, text(4, windowed, "s"), w.members...)
 	})
 }

@@ -1,11 +1,11 @@
 package mqtt
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/bridge/internal/loss"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
@@ -18,9 +18,8 @@ import (
 // are then unacknowledged than there were at most, the queue is empty.
 
 const (
-	// fullQueue is the count from which a queue may have been full. It is below usualQueue, because
-	// unfinished exchanges take part of that.
-	fullQueue = usualQueue * 9 / 10
+	// smallWindow is below the number of unacknowledged messages that brokers allow by default.
+	smallWindow = 10
 	// drainPoll is how often DrainQueue checks its progress.
 	drainPoll = 10 * time.Millisecond
 )
@@ -33,10 +32,12 @@ type queueGauge struct {
 	checks   [2]uint64 // the positions at the latest check and the one before
 
 	measuring  bool
-	since      time.Time // when the pause began; zero if that is not known
-	from       uint64    // the position at which the count began
-	overflowed bool      // the measurement has reported a possible loss
-	window     int       // the most unacknowledged messages during the measurement
+	since      time.Time  // when the pause began; zero if that is not known
+	notBefore  time.Time  // a time before a pause whose beginning is not known
+	suspected  *suspicion // until checkSuspicion takes it
+	from       uint64     // the position at which the count began
+	overflowed bool       // the measurement has reported a possible loss
+	window     int        // the most unacknowledged messages during the measurement
 
 	ping        uint64 // the number of the ping that tests for an empty queue; 0 if no such ping is pending
 	pingedAt    uint64 // the position when it was sent
@@ -50,7 +51,10 @@ func (q *queueGauge) begin(since time.Time, from uint64) {
 }
 
 // resume prepares for a new connection. A session that is present has a queue from its time offline.
-func (q *queueGauge) resume(present bool, offlineAt time.Time) {
+func (q *queueGauge) resume(present bool, offlineAt, connectedAt time.Time) {
+	if !q.measuring {
+		q.notBefore = connectedAt
+	}
 	q.measuring, q.window, q.ping = q.measuring && present, 0, 0
 	if present {
 		q.begin(offlineAt, q.received)
@@ -69,7 +73,7 @@ func (s *Session) checkQueue() {
 	q.checks = [2]uint64{q.received, q.checks[0]}
 }
 
-// countQueued counts a message that was added to the inbox, and reports a queue that may have
+// countQueued counts a message that was added to the inbox, and notes a queue that may have
 // overflowed. mu is held.
 func (s *Session) countQueued() {
 	q := &s.queue
@@ -78,16 +82,27 @@ func (s *Session) countQueued() {
 		return
 	}
 	q.window = max(q.window, len(s.in.order))
-	if q.received-q.from < fullQueue {
+	if q.received-q.from < s.fullQueue() {
 		return
 	}
-	q.from, q.overflowed = q.received, true
-	detail := fmt.Sprintf("messages may have been lost %s: while the session was blocked or disconnected, the broker queued "+
-		"at least %d, and by default it drops those beyond %d; check its log and its queue limit, such as max_queued_messages",
-		loss.Period(q.since, time.Now()), fullQueue, usualQueue)
-	if s.loss.Note(s.cfg.Now(), detail) {
-		s.cfg.Log.Warn(detail, "session", s.cfg.Session.ID)
-	}
+	q.from = q.received
+	q.suspected = cmp.Or(q.suspected, &suspicion{since: q.since, notBefore: cmp.Or(q.since, q.notBefore)})
+}
+
+// queueLimit returns how many messages the broker is taken to queue.
+func (s *Session) queueLimit() uint64 { return uint64(cmp.Or(s.cfg.Session.QueueLimit, usualQueue)) }
+
+// fullQueue returns the count from which a queue may have been full. It is below the limit, because
+// unfinished exchanges take part of that.
+func (s *Session) fullQueue() uint64 { return s.queueLimit() * 9 / 10 }
+
+// Behind reports whether the broker may have messages for the session that it cannot deliver yet.
+func (s *Session) Behind() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	unacked := len(s.in.order)
+	draining := s.queue.measuring && (unacked > 0 || s.queue.ping != 0)
+	return s.link == nil || draining || unacked >= min(s.link.window, smallWindow) || s.readerPaused(s.link)
 }
 
 // probeQueue follows the acknowledgements of a measurement with a ping. mu is held.
@@ -126,7 +141,7 @@ func (s *Session) endMeasurement() {
 	q := &s.queue
 	for _, r := range s.subs.states {
 		if q.overflowed && r.retains {
-			s.restores.request(r.ID, false)
+			s.restores.request(r.ID)
 		}
 	}
 	q.measuring, q.overflowed, q.window = false, false, 0

@@ -6,7 +6,9 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"time"
 
+	"github.com/guardyn-edge/guardyn/bridge/internal/retained"
 	"github.com/guardyn-edge/guardyn/bridge/internal/statefile"
 )
 
@@ -17,7 +19,15 @@ type brokerState struct {
 	Unrestored  []string `json:"unrestored,omitempty"` // routes whose restore is unfinished
 	Edited      []string `json:"edited,omitempty"`     // those of them that an edit has requested
 
-	Routes []routeState `json:"routes,omitempty"`
+	Routes []routeState   `json:"routes,omitempty"`
+	Edits  []recordedEdit `json:"edits,omitempty"`
+	Drops  dropRecord     `json:"drops,omitzero"`
+}
+
+// recordedEdit is the edit of a route whose restore is unfinished.
+type recordedEdit struct {
+	Route string        `json:"route"`
+	Edit  retained.Edit `json:"edit"`
 }
 
 // loadRecord returns the state that an earlier process saved. Later calls return nothing.
@@ -34,6 +44,23 @@ func (s *Session) loadRecord() brokerState {
 	return s.record.Load()
 }
 
+// resumeRecord takes over an earlier process's unfinished restores and its latest overflow. mu is held.
+func (s *Session) resumeRecord(previous brokerState) {
+	for _, id := range previous.Unrestored {
+		s.restores.request(id)
+	}
+	for _, id := range previous.Edited { // an earlier release recorded no more than this
+		s.restores.requestEdit(id, retained.Settings{})
+	}
+	for _, e := range previous.Edits {
+		s.restores.wanted[e.Route] = restoreRequest{time.Now(), e.Edit}
+	}
+	if !previous.Drops.ConnectedAt.IsZero() {
+		s.drops = previous.Drops
+		s.loss.Note(s.drops.ReportedAt, s.drops.Report)
+	}
+}
+
 // saveRecord saves the session's state if it has changed. The caller must not hold s.mu.
 func (s *Session) saveRecord() {
 	s.recording.Lock()
@@ -44,10 +71,11 @@ func (s *Session) saveRecord() {
 	s.mu.Lock()
 	state := brokerState{
 		Filters: slices.Collect(maps.Keys(s.subs.unwanted)), Established: s.established,
-		Unrestored: slices.Sorted(maps.Keys(s.restores.wanted)), Routes: s.subs.states,
+		Unrestored: slices.Sorted(maps.Keys(s.restores.wanted)), Routes: s.subs.states, Drops: s.drops,
 	}
 	for _, id := range state.Unrestored {
-		if s.restores.wanted[id].edited {
+		if request := s.restores.wanted[id]; request.edited() {
+			state.Edits = append(state.Edits, recordedEdit{id, request.edit})
 			state.Edited = append(state.Edited, id)
 		}
 	}

@@ -51,18 +51,39 @@ type restores struct {
 
 // restoreRequest is a route's need for a restore.
 type restoreRequest struct {
-	at     time.Time
-	edited bool // the route is new or has changed
+	at   time.Time
+	edit retained.Edit
 }
 
-func (r *restores) request(route string, edited bool) {
-	r.wanted[route] = restoreRequest{time.Now(), edited || r.wanted[route].edited}
+// edited reports whether the route is new or has changed.
+func (r restoreRequest) edited() bool { return len(r.edit.Versions) > 0 }
+
+// request records that a route's target may lack values.
+func (r *restores) request(route string) {
+	edit := r.wanted[route].edit
+	edit.Incomplete = true
+	r.wanted[route] = restoreRequest{time.Now(), edit}
+}
+
+// requestEdit records that a route no longer has the given settings.
+func (r *restores) requestEdit(route string, left retained.Settings) {
+	r.wanted[route] = restoreRequest{time.Now(), r.wanted[route].edit.After(left, &r.order)}
+}
+
+// forgetOrder accounts for a time in which another member may have run the session.
+func (r *restores) forgetOrder() {
+	r.order = retained.Order{}
+	for id, request := range r.wanted {
+		request.edit.Since = 0
+		r.wanted[id] = request
+	}
 }
 
 // restore is one run for some routes.
 type restore struct {
 	routes  []document.Route
 	edited  map[string]bool // by the ID of each of them
+	edits   map[string]retained.Edit
 	began   time.Time
 	witness string
 	verify  bool // it only adds what new subscriptions have missed
@@ -122,16 +143,17 @@ func (s *Session) RequestRetained(routes []string, since time.Time) {
 	defer s.mu.Unlock()
 	for _, id := range routes {
 		if sub := s.subs.find(id); sub != nil && !sub.createdAt.After(since) {
-			s.restores.request(id, false)
+			s.restores.request(id)
 		}
 	}
 }
 
-// runRestores runs the restores that become due until the connection ends.
+// runRestores checks long queues, and runs the restores that become due, until the connection ends.
 func (s *Session) runRestores(l *link) {
 	for check := time.Tick(watchInterval); ; {
 		select {
 		case <-check:
+			s.checkSuspicion()
 			if job := s.nextRestore(s.unreadyRoutes()); job != nil {
 				s.runRestore(l, job)
 			}
@@ -182,10 +204,14 @@ func (s *Session) nextRestore(unready map[string]bool) *restore {
 	if len(job.routes) == 0 {
 		return nil
 	}
-	job.began = time.Now()
+	job.began, job.edits = time.Now(), map[string]retained.Edit{}
 	r.anyIsNewer = s.cfg.Session.Protocol == document.MQTT311
 	for _, route := range job.routes {
-		job.edited[route.ID] = r.wanted[route.ID].edited
+		request := r.wanted[route.ID]
+		job.edited[route.ID] = request.edited()
+		if request.edited() {
+			job.edits[route.ID] = request.edit
+		}
 		r.anyIsNewer = r.anyIsNewer || route.To.Retain == document.RetainSet
 	}
 	r.newer, r.arrivals = map[string]bool{}, nil
@@ -230,7 +256,7 @@ func (s *Session) checkFresh() map[string]bool {
 	}
 	for _, route := range s.subs.reading {
 		if sub := s.subs.find(route.ID); sub != nil && !sub.createdAt.Before(r.freshSince) {
-			r.request(route.ID, false)
+			r.request(route.ID)
 		}
 	}
 	return topics
@@ -251,7 +277,7 @@ func (s *Session) runRestore(l *link, job *restore) {
 		s.mu.Lock()
 		order := r.order.Clone()
 		s.mu.Unlock()
-		job.selection = r.targets.Select(ctx, retained.Snapshot{Edited: job.edited, Messages: snap.messages(), Order: order})
+		job.selection = r.targets.Select(ctx, retained.Snapshot{Edited: job.edited, Edits: job.edits, Messages: snap.messages(), Order: order})
 	}
 	for _, route := range job.routes {
 		s.forwardSnapshot(ctx, job, route, snap)

@@ -21,11 +21,10 @@ type echoes struct {
 func (s *Session) Fit(d *document.Document) {
 	qos, widest, e := 0, 0, echoes{}
 	var reading []document.Route
-	var states []routeState
+	states := s.statesOf(d)
 	for _, r := range d.Routes {
 		if r.From.Session == s.cfg.Session.ID {
 			reading, widest = append(reading, r), max(widest, r.InFlight)
-			states = append(states, routeStateOf(d, r))
 		}
 		if r.To.Session == s.cfg.Session.ID {
 			qos = max(qos, r.To.QoS)
@@ -48,9 +47,7 @@ func (s *Session) Fit(d *document.Document) {
 	for _, wire := range previous.Filters {
 		s.retire(wire, "")
 	}
-	for _, id := range previous.Unrestored {
-		s.restores.request(id, slices.Contains(previous.Edited, id))
-	}
+	s.resumeRecord(previous)
 	s.noteEdits(slices.Concat(previous.Routes, s.subs.states), states)
 	s.restores.setsRetain = slices.ContainsFunc(reading, func(r document.Route) bool { return r.To.Retain == document.RetainSet })
 	s.widen()

@@ -18,7 +18,6 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/internal/denial"
 	"github.com/guardyn-edge/guardyn/bridge/internal/loss"
 	"github.com/guardyn-edge/guardyn/bridge/internal/pace"
-	"github.com/guardyn-edge/guardyn/bridge/internal/retained"
 	"github.com/guardyn-edge/guardyn/bridge/internal/secretfiles"
 	"github.com/guardyn-edge/guardyn/bridge/internal/statefile"
 	"github.com/guardyn-edge/guardyn/bridge/session"
@@ -74,6 +73,8 @@ type Session struct {
 	loss              loss.Latest
 	interruptedAt     time.Time // when this run's latest connection ended; zero before the first
 	queue             queueGauge
+	drops             dropRecord
+	overflows         uint64
 	retention         retention
 	restores          restores
 }
@@ -94,6 +95,9 @@ func New(cfg session.Config) (*Session, error) {
 	}
 	s.attempts.Interval, s.retention.offlineAt = d.ConnectInterval, time.Now()
 	s.restores.wanted = map[string]restoreRequest{}
+	if d.Exclusive {
+		s.drops.ConnectedAt = time.Now() // on another member
+	}
 	s.pace = pace.New(d.PublishRate, func() { s.thenPump(func() {}) })
 	for _, address := range d.URLs() {
 		u, err := url.Parse(address)
@@ -120,7 +124,8 @@ func (s *Session) Run(ctx context.Context) {
 	s.mu.Lock()
 	s.in.run, s.in.held = s.in.run+1, 0 // routes may never settle the previous run's messages
 	s.interruptedSource = false         // another member has run the session since
-	s.restores.order, s.queue, s.interruptedAt = retained.Order{}, queueGauge{}, time.Time{}
+	s.queue, s.interruptedAt = queueGauge{}, time.Time{}
+	s.restores.forgetOrder()
 	s.mu.Unlock()
 	s.cfg.Keep(ctx, s.connection, s.note)
 }
@@ -170,6 +175,7 @@ func (s *Session) connection(ctx context.Context) (held time.Duration, err error
 	l.close()
 	leave()
 	work.Wait()
+	s.checkSuspicion() // without a connection, this reports it
 	s.awaitSnapshot()
 	held = s.cfg.Now().Sub(began)
 	err = s.noteTakeover(l, held, cmp.Or(l.overdue, err))
@@ -198,7 +204,8 @@ func (s *Session) resume(l *link, ack packet) {
 	s.checkPresent(present)
 	s.retention.connected(present)
 	s.in.resume(present)
-	s.queue.resume(present, s.interruptedAt)
+	s.queue.resume(present, s.interruptedAt, s.drops.ConnectedAt)
+	s.drops.ConnectedAt = time.Now()
 	s.out.resume(present)
 	if !present {
 		s.out.orphans.inherited = int(s.reservedIDs())
@@ -208,6 +215,7 @@ func (s *Session) resume(l *link, ack packet) {
 	}
 	if !present {
 		clear(s.subs.unwanted)
+		clear(s.subs.restored)
 		clear(s.restores.wanted) // the new subscriptions bring the retained messages
 		s.restores.witness, s.restores.fresh = "", nil
 	}
@@ -320,7 +328,7 @@ func (s *Session) Status() bridge.SessionStatus {
 	st := bridge.SessionStatus{
 		ID: s.cfg.Session.ID, Kind: document.MQTT, State: s.state, Since: s.since, LastError: s.err, Connects: s.connects,
 		Subscriptions: s.subs.status(), Unmatched: s.unmatched, Lost: s.lost, Loss: s.loss.Detail(s.cfg.Now()),
-		Refused: s.refused && s.state == bridge.Connecting,
+		Overflows: s.overflows, Refused: s.refused && s.state == bridge.Connecting,
 	}
 	st.Converged = s.state == bridge.Connected
 	if !st.Converged {

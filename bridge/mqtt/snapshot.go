@@ -66,31 +66,49 @@ func (s *Session) ReadRetained(ctx context.Context, filters []string) ([]session
 	return snap.messages(), err
 }
 
-// takeSnapshot is ReadRetained. It stops trying if the broker keeps closing the session's own
-// connection.
+// takeSnapshot is ReadRetained.
 func (s *Session) takeSnapshot(ctx context.Context, filters []string) (*snapshot, error) {
+	snap := &snapshot{topics: map[string]bool{}}
+	return snap, s.whileConnected(ctx, filters, func(p packet, settled bool) (bool, error) {
+		if p.msg.Retain { // the session itself receives the live ones
+			return false, snap.add(p)
+		}
+		return settled, nil
+	})
+}
+
+// An asideReader receives the messages of a temporary connection, and the responses to its pings.
+// settled is true for a response that shows that the retained messages have ended.
+type asideReader func(p packet, settled bool) (done bool, err error)
+
+// whileConnected is readAside beside the session's own connection. It stops trying if the broker keeps
+// closing that one.
+func (s *Session) whileConnected(ctx context.Context, filters []string, read asideReader) error {
 	s.aside.Lock()
 	defer s.aside.Unlock()
 	s.mu.Lock()
 	l := s.link
 	s.mu.Unlock()
-	snap := &snapshot{topics: map[string]bool{}}
 	switch {
 	case l == nil || l.closed():
-		return snap, errNotConnected
+		return errNotConnected
 	case s.displacements >= maxDisplacements:
-		return snap, errDisplaced
+		return errDisplaced
 	}
 	ctx, cancel := l.whileOpen(ctx)
 	defer cancel()
-	err := s.readSnapshot(ctx, filters, snap)
-	closedAtOnce := l.closed() && len(snap.packets) == 0
+	var received bool
+	err := s.readAside(ctx, filters, func(p packet, settled bool) (bool, error) {
+		received = received || p.msg.Retain
+		return read(p, settled)
+	})
+	closedAtOnce := l.closed() && !received
 	if closedAtOnce || errors.Is(err, errDisplaced) {
 		s.displacements++
 	} else {
 		s.displacements = 0
 	}
-	return snap, err
+	return err
 }
 
 // awaitSnapshot waits until a snapshot has noticed that the session's connection is closed. The next
@@ -127,8 +145,8 @@ func (s *Session) closeAside(l *link) {
 	l.close()
 }
 
-// readSnapshot adds the retained messages that match the filters to snap, even if it then fails.
-func (s *Session) readSnapshot(ctx context.Context, filters []string, snap *snapshot) error {
+// readAside subscribes over a temporary connection, and calls read until that is done or fails.
+func (s *Session) readAside(ctx context.Context, filters []string, read asideReader) error {
 	l, err := s.connectAside(ctx)
 	if err != nil {
 		return err
@@ -158,15 +176,13 @@ func (s *Session) readSnapshot(ctx context.Context, filters []string, snap *snap
 		case p.kind == suback:
 			pending, latest = pending-1, time.Now()
 		case p.kind == publish && p.msg.Retain:
-			if err := snap.add(p); err != nil {
-				return err
-			}
 			latest = time.Now()
-		case p.kind != pingresp: // a live message, which the session receives too
-		case pending == 0 && time.Since(latest) >= snapshotQuiet:
-			return nil
-		case time.Since(latest) >= silenceTimeout:
+		case p.kind == pingresp && pending > 0 && time.Since(latest) >= silenceTimeout:
 			return errors.New("the broker has not answered a SUBSCRIBE packet")
+		}
+		settled := p.kind == pingresp && pending == 0 && time.Since(latest) >= snapshotQuiet
+		if done, err := read(p, settled); done || err != nil {
+			return err
 		}
 	}
 }

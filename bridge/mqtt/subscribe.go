@@ -33,6 +33,7 @@ type subscriptions struct {
 	traced   map[int]bool        // unknown identifiers whose filter was searched for
 	reading  []document.Route    // the document's routes from this session
 	states   []routeState        // of those routes
+	restored map[string]bool     // see restoredFilters
 	echoes   echoes
 	// noIdentifiers is set when a broker rejects subscription identifiers without announcing that.
 	noIdentifiers bool
@@ -103,7 +104,7 @@ func (s *Session) Subscribe(route string, sub session.Subscription, sink session
 		return
 	}
 	added := &subscription{Subscription: sub, wire: name, identifier: s.subs.identify(name), routes: []routeSink{r}, granted: -1}
-	if s.link != nil {
+	if s.link != nil && !s.subs.restored[name] {
 		s.restores.subscribed(added)
 	}
 	added.borrows = s.link != nil || s.cfg.Session.Durable()
@@ -157,7 +158,7 @@ func (s *Session) ask(sub *subscription) {
 		return
 	}
 	sub.requested = min(sub.QoS, l.maximumQoS)
-	options := subscribeOptions{qos: byte(sub.requested), noLocal: s.subs.noLocal(sub)}
+	options := subscribeOptions{qos: byte(sub.requested), noLocal: s.subs.noLocal(sub), skipRetained: s.subs.restored[sub.wire]}
 	if !l.noIdentifiers && !s.subs.noIdentifiers {
 		options.identifier = sub.identifier
 	}

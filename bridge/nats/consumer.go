@@ -38,6 +38,7 @@ type consumer struct {
 	ready      bool
 	backlog    backlog
 	deliveries deliveries
+	skips      skips
 	err        string
 	open       map[place]*taken
 	ackWait    time.Duration // the shortest redelivery delay; 0 if not known yet
@@ -245,7 +246,7 @@ func (s *Session) watchConsumer(ctx context.Context, on *connection, c *consumer
 func (s *Session) isBehind(c *consumer) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(c.open) > 0 || c.backlog.messages > 0 || c.deliveries.gap != gap{}
+	return len(c.open) > 0 || c.backlog.messages > 0 || c.deliveries.gap != gap{} || c.skips.count > 0
 }
 
 func (s *Session) setBacklog(c *consumer, info *jetstream.ConsumerInfo) {

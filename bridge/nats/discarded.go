@@ -50,6 +50,7 @@ func (s *Session) checkBeforeReading(ctx context.Context, on *connection, c *con
 	position := max(info.Delivered.Stream+1, stream.State.FirstSeq) - 1
 	s.mu.Lock()
 	c.deliveries = deliveries{latest: nats.SequencePair{Consumer: info.Delivered.Consumer, Stream: position}, gap: c.deliveries.gap}
+	c.skips = skips{counting: readsWhole(stream, info), created: info.Created, latest: c.deliveries.latest, count: c.skips.count}
 	s.mu.Unlock()
 	if movedToStart(stream, info) {
 		s.reportDiscarded(c, stream, info.AckFloor.Stream+1)
@@ -61,19 +62,21 @@ func (s *Session) checkBeforeReading(ctx context.Context, on *connection, c *con
 // checkWhileReading reports messages that the stream has discarded while the route was behind.
 func (s *Session) checkWhileReading(ctx context.Context, on *connection, c *consumer, info *jetstream.ConsumerInfo) {
 	s.mu.Lock()
-	skipped := c.deliveries.gap
-	c.deliveries.gap = gap{}
+	skipped, missed := c.deliveries.gap, c.skips.count
+	c.deliveries.gap, c.skips.count = gap{}, 0
 	if at := info.Delivered; info.NumPending == 0 && at.Stream > c.deliveries.latest.Stream {
 		c.deliveries.latest = nats.SequencePair{Consumer: at.Consumer, Stream: at.Stream} // it has passed other subjects
 	}
 	s.mu.Unlock()
-	if info.NumPending == 0 && skipped == (gap{}) {
+	if info.NumPending == 0 && skipped == (gap{}) && missed == 0 {
 		return
 	}
 	switch stream := s.streamInfo(ctx, on, info.Stream); {
 	case stream == nil:
 	case skipped != gap{} && skipped.evidence < stream.State.FirstSeq && stream.Config.Retention == jetstream.LimitsPolicy:
 		s.reportDiscarded(c, stream, skipped.first)
+	case missed > 0 && readsWhole(stream, info): // the stream may have gained subjects
+		s.reportSkipped(c, stream, missed)
 	case info.NumPending > 0:
 		s.checkPosition(ctx, on, c, stream, info)
 	}
@@ -100,8 +103,13 @@ func (s *Session) reportDiscarded(c *consumer, stream *jetstream.StreamInfo, fir
 	c.reportedFirst = stream.State.FirstSeq
 	detail := fmt.Sprintf("messages may have been lost: stream %s discarded sequences %d to %d before route %s had read them all; "+
 		"raise the stream's limits", stream.Config.Name, first, stream.State.FirstSeq-1, c.route)
+	s.reportOverflow(detail)
+}
+
+func (s *Session) reportOverflow(detail string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.overflows++
 	if s.loss.Note(s.cfg.Now(), detail) {
 		s.cfg.Log.Warn(detail, "session", s.cfg.Session.ID)
 	}

@@ -221,6 +221,7 @@ func (s *Session) deliver(c *consumer, m *nats.Msg) {
 	c.lastReply = m.Reply
 	c.backlog.observe(meta.Sequence.Consumer, meta.NumPending, s.cfg.Now)
 	c.deliveries.observe(meta, len(c.open)+1 >= c.sub.InFlight)
+	c.skips.observe(meta)
 	if again := c.open[at]; again != nil {
 		again.reply = t.reply // redelivered while still in flight
 		s.mu.Unlock()

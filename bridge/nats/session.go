@@ -64,20 +64,21 @@ type Session struct {
 	unansweredTimeout time.Duration
 	streamsHidden     atomic.Bool // the user may not query streams
 
-	mu       sync.Mutex
-	state    bridge.SessionState
-	since    time.Time
-	err      string
-	refused  bool // the latest attempt to connect was denied
-	loss     loss.Latest
-	connects uint64
-	closed   bool
-	conn     *connection // nil while disconnected
-	subs     map[string]*consumer
-	former   map[*consumer]bool // consumers of removed routes with unsettled messages
-	acks     []ack              // waiting to be sent
-	ackWake  chan struct{}
-	out      outbox
+	mu        sync.Mutex
+	state     bridge.SessionState
+	since     time.Time
+	err       string
+	refused   bool // the latest attempt to connect was denied
+	loss      loss.Latest
+	overflows uint64
+	connects  uint64
+	closed    bool
+	conn      *connection // nil while disconnected
+	subs      map[string]*consumer
+	former    map[*consumer]bool // consumers of removed routes with unsettled messages
+	acks      []ack              // waiting to be sent
+	ackWake   chan struct{}
+	out       outbox
 
 	lastAsync      error      // the latest error that heard has handled
 	lastSubscriber *consumer  // the latest consumer to subscribe
@@ -161,7 +162,7 @@ func (s *Session) Status() bridge.SessionStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	st := bridge.SessionStatus{
-		ID: s.cfg.Session.ID, Kind: document.NATS, State: s.state, Since: s.since, LastError: s.err, Connects: s.connects,
+		ID: s.cfg.Session.ID, Kind: document.NATS, State: s.state, Since: s.since, LastError: s.err, Connects: s.connects, Overflows: s.overflows,
 		Subscriptions: []bridge.SubscriptionStatus{}, Refused: s.refused && s.state == bridge.Connecting, Loss: s.loss.Detail(s.cfg.Now()),
 	}
 	st.Converged = s.state == bridge.Connected

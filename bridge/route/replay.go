@@ -18,14 +18,13 @@ const (
 // sample is a ring of a route's most recent messages. It shares their contents instead of copying
 // them. Route.mu guards it.
 type sample struct {
-	enabled             bool
 	ring                []session.Message // allocated on first use
 	first, count, bytes int
 	passed              string // the latest candidate filter that a sampled message passed
 }
 
 func (s *sample) add(d *session.Delivery) {
-	if !s.enabled || d.Oversized > 0 || d.Resent {
+	if d.Oversized > 0 || d.Resent {
 		return
 	}
 	size := sizeOf(&d.Message)
@@ -61,15 +60,22 @@ func sizeOf(m *session.Message) int {
 	return size
 }
 
+// Recent returns the route's latest messages, oldest first.
+func (r *Route) Recent() []session.Message {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.sample.messages()
+}
+
 // Replay evaluates next, the route of d that would replace r, on r's recent messages. It returns an
 // error if next fails on significantly more of them, or if its filter excludes them all.
 func (r *Route) Replay(ctx context.Context, d *document.Document, next document.Route) error {
-	if next.From.Session != r.cfg.Route.From.Session {
+	was, _ := r.cfg.Document.Session(r.cfg.Route.From.Session)
+	is, _ := d.Session(next.From.Session)
+	if sameBroker := was.Kind != document.HTTP && was.Endpoint() == is.Endpoint(); was.ID != is.ID && !sameBroker {
 		return nil // the sample says nothing about another source
 	}
-	r.mu.Lock()
-	messages := r.sample.messages()
-	r.mu.Unlock()
+	messages := r.Recent()
 	candidate := newRules(d, next, &r.cfg)
 	var c comparison
 	for i := range messages {

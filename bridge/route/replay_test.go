@@ -8,7 +8,7 @@ import (
 
 func TestSampleIsBounded(t *testing.T) {
 	for size, want := range map[int]int{1: sampleMessages, sampleBytes / 4: 4, sampleBytes + 1: 0} {
-		s, payload := sample{enabled: true}, make([]byte, size)
+		s, payload := sample{}, make([]byte, size)
 		for range 3 * sampleMessages {
 			s.add(session.NewDelivery(session.Message{Payload: payload}, nil))
 		}

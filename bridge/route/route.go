@@ -121,7 +121,6 @@ func New(cfg Config) *Route {
 		rules: newRules(cfg.Document, cfg.Route, &cfg), health: health{share: cfg.Share},
 	}
 	r.tenure = r.newTenure(r.terms())
-	r.sample.enabled = cfg.Document.Bridge.Cluster.Rollout == document.Coordinated
 	if cfg.Trial != nil {
 		r.trial = &trial{Trial: *cfg.Trial, blocked: map[string]bool{}}
 	}

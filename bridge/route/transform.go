@@ -94,8 +94,16 @@ func (r *Route) prepare(w *work) (action, error) {
 
 // Preview returns what the route would send for m, and whether it would send anything. It has no
 // effect on the route.
-func (r *Route) Preview(m *session.Message) (session.Message, bool) {
-	act, out, _ := r.rules.evaluate(m)
+func (r *Route) Preview(m *session.Message) (session.Message, bool) { return r.rules.preview(m) }
+
+// PreviewOf returns the Preview method of a route that does not run. cfg needs only Document, Route,
+// Origin and Loops.
+func PreviewOf(cfg Config) func(*session.Message) (session.Message, bool) {
+	return newRules(cfg.Document, cfg.Route, &cfg).preview
+}
+
+func (r *rules) preview(m *session.Message) (session.Message, bool) {
+	act, out, _ := r.evaluate(m)
 	return out, act == send
 }
 

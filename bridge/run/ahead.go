@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/mqtt"
 	"github.com/guardyn-edge/guardyn/bridge/route"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
@@ -25,6 +26,11 @@ func (p *prepared) subscribeAhead(leaving []going) {
 	r := p.r
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	for _, u := range r.sessions {
+		if source, isMQTT := u.s.(*mqtt.Session); isMQTT {
+			source.Anticipate(p.next)
+		}
+	}
 	needs := destinations(p.next)
 	p.placeholders = map[string]*route.Route{}
 	for _, id := range slices.Concat(p.change.Routes.Start, p.change.Routes.Restart) {

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,7 +19,6 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/host"
 	"github.com/guardyn-edge/guardyn/bridge/run"
-	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/bridge/source"
 	"github.com/guardyn-edge/guardyn/bridge/source/filesource"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
@@ -30,6 +30,8 @@ type cohort struct {
 	text  string
 	store *memory.Store
 	hosts []*host.Host
+	// skipped is how far the members' wall clocks have jumped ahead.
+	skipped atomic.Int64
 }
 
 func cohortDocument(from, to string) string {
@@ -44,16 +46,16 @@ routes:
 `, from, to)
 }
 
-// startCohort waits until all members are healthy. If sessions is nil, they use real connections.
-func startCohort(t *testing.T, text string, sessions func(session.Config) (session.Session, error)) *cohort {
-	c := runCohort(t, text, sessions)
+// startCohort waits until all members are healthy. If n is nil, they use real connections.
+func startCohort(t *testing.T, text string, n *network) *cohort {
+	c := runCohort(t, text, n)
 	c.await("healthy members", func() bool {
 		return !slices.ContainsFunc(c.hosts, func(h *host.Host) bool { return len(h.Status().Degraded) > 0 })
 	})
 	return c
 }
 
-func runCohort(t *testing.T, text string, sessions func(session.Config) (session.Session, error)) *cohort {
+func runCohort(t *testing.T, text string, n *network) *cohort {
 	c := &cohort{t: t, text: text, store: memory.New(memory.Options{})}
 	sessionLeases := &leases{store: memory.New(memory.Options{})}
 	for _, id := range []string{"m0", "m1", "m2"} {
@@ -62,12 +64,14 @@ func runCohort(t *testing.T, text string, sessions func(session.Config) (session
 			t.Fatal(err)
 		}
 		runner := run.New(run.Options{Member: id, Leases: sessionLeases})
-		if sessions != nil {
-			runner.SetSessions(sessions)
+		if n != nil {
+			runner.SetSessions(n.session)
+			runner.SetProbes(n.probe, n.listen)
 		}
 		h, err := host.New(host.Config{
-			Source: filesource.New(filepath.Join(t.TempDir(), "bridge.yaml"), time.Millisecond), Initial: []byte(text), Runner: runner,
+			Source: filesource.New(filepath.Join(t.TempDir(), "bridge.yaml"), time.Millisecond), Initial: []byte(text), Runner: runner, Checker: runner,
 			Process: document.Process{MemberID: id, LeaseStore: true}, Logger: slog.New(slog.DiscardHandler),
+			Now:      func() time.Time { return time.Now().Add(time.Duration(c.skipped.Load())) },
 			Rollouts: &host.Rollouts{Store: c.store, Leases: c.store, Artefacts: c.store, Slots: slots, Lease: time.Second},
 		})
 		if err != nil {
@@ -124,7 +128,7 @@ func (c *cohort) decided(want barrier.State, reason string) {
 
 func TestAnyMemberAcceptsTheNextChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := startCohort(t, cohortDocument("mqtt://source", "mqtt://target"), newNetwork().session)
+		c := startCohort(t, cohortDocument("mqtt://source", "mqtt://target"), newNetwork())
 		for member := range c.hosts {
 			version := uint64(member + 1)
 			if _, err := c.put(member, version-1, "out/", "stale/"); !errors.Is(err, source.ErrVersion) {
@@ -147,7 +151,7 @@ func TestAnyMemberAcceptsTheNextChange(t *testing.T) {
 
 func TestUndoWithAFileOnEachMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := startCohort(t, cohortDocument("mqtt://source", "mqtt://target"), newNetwork().session)
+		c := startCohort(t, cohortDocument("mqtt://source", "mqtt://target"), newNetwork())
 		must := func(_ host.Outcome, err error) {
 			t.Helper()
 			if err != nil {
@@ -176,5 +180,57 @@ func TestUndoWithAFileOnEachMember(t *testing.T) {
 		settlesOn("third/{1}")
 		must(c.hosts[2].Undo(t.Context()))
 		settlesOn("second/{1}")
+	})
+}
+
+func TestUndoOfALoosenedFilter(t *testing.T) {
+	for age, want := range map[time.Duration]barrier.State{time.Minute: barrier.Committed, 25 * time.Hour: barrier.Aborted} {
+		synctest.Test(t, func(t *testing.T) {
+			n := newNetwork()
+			c := startCohort(t, strings.Replace(cohortDocument("mqtt://source", "mqtt://target"), ">= 0.0", "> 1000.0", 1), n)
+			if _, err := c.put(0, 1, "> 1000.0", "> 10.0"); err != nil {
+				t.Fatal(err)
+			}
+			c.decided(barrier.Confirmed, "")
+			<-time.After(time.Minute)
+			n.send(100)
+			c.skipped.Store(int64(age))
+			for _, responder := range c.hosts[1:] {
+				if _, err := responder.Undo(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+				c.decided(want, "")
+				<-time.After(time.Minute)
+				if got := responder.Running().Routes[0].Filter.String(); strings.Contains(got, "1000") != (want == barrier.Committed) {
+					t.Errorf("after the undo of a change that is %s old, the filter is %s", age, got)
+				}
+			}
+		})
+	}
+}
+
+func TestUndoToARevokedPasswordNeedsConsent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork()
+		c := startCohort(t, strings.Replace(cohortDocument("mqtt://source", "mqtt://target"), "id: b", "id: b, credentials: file:first", 1), n)
+		if _, err := c.put(0, 1, "first", "second"); err != nil {
+			t.Fatal(err)
+		}
+		c.decided(barrier.Confirmed, "")
+		n.revoked.Store("first")
+		undo := func(member int, o host.UndoOptions) {
+			<-time.After(3 * time.Second)
+			if _, err := c.hosts[member].UndoWith(t.Context(), o); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, member := range []int{0, 0, 1} {
+			undo(member, host.UndoOptions{})
+			c.decided(barrier.Aborted, "--accept-disruption")
+		}
+		undo(0, host.UndoOptions{AcceptDisruption: true})
+		c.decided(barrier.Committed, "")
+		undo(2, host.UndoOptions{Again: true})
+		c.decided(barrier.Confirmed, "")
 	})
 }

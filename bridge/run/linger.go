@@ -112,7 +112,7 @@ func (p *prepared) isLingering(id string) bool {
 func (p *prepared) sourceOf(d document.Route) session.Session {
 	source := p.r.sessions[d.From.Session].s
 	if !p.isLingering(d.ID) {
-		return source
+		return p.watch.tap(d.ID, source)
 	}
 	for _, is := range p.final.Routes {
 		if is.ID+lingerSuffix == d.ID && is.From.Session == d.From.Session {

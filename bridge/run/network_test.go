@@ -2,6 +2,7 @@ package run_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,13 +12,14 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge"
+	"github.com/guardyn-edge/guardyn/bridge/internal/probe"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
 
 // network simulates a source broker and its targets in virtual time. Like MQTT, the source limits
 // unacknowledged messages and accepts acknowledgements only in order. Words in a target's URL or
 // topic select its behaviour: "denied", "hangup", "silent", "slow" and "unreachable". So do "wrong"
-// and "unreachable" in the name of a credentials file.
+// and "unreachable" in the name of a credentials file, and "outsider", who may not read.
 type network struct {
 	mu          sync.Mutex
 	source      *simulated // the connected source session
@@ -25,6 +27,8 @@ type network struct {
 	settled     map[int]bool
 	acked, next int      // indexes into published
 	arrived     []string // payloads, in order of arrival at a target
+	witness     func(*session.Message)
+	revoked     atomic.Value // the name of a credentials file that no longer passes a probe
 }
 
 func newNetwork() *network { return &network{settled: map[int]bool{}} }
@@ -39,6 +43,34 @@ func (n *network) publish(topic, payload string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.published = append(n.published, session.Message{Topic: topic, Payload: []byte(payload), QoS: 1})
+	if n.witness != nil {
+		n.witness(&n.published[len(n.published)-1])
+	}
+}
+
+// probe fails for the word "closed" in a URL.
+func (n *network) probe(_ context.Context, cfg session.Config, depth probe.Depth) error {
+	revoked := depth > probe.Address && n.revoked.Load() == string(cfg.Session.Credentials)
+	if revoked || strings.Contains(cfg.Session.URL, "closed") {
+		return errors.New("refused")
+	}
+	return nil
+}
+
+func (n *network) listen(ctx context.Context, _ session.Config, _ []string, sink func(*session.Message)) error {
+	n.mu.Lock()
+	n.witness = sink
+	n.mu.Unlock()
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+// send publishes and delivers numbered messages.
+func (n *network) send(messages int) {
+	for i := range messages {
+		n.publish("in/x", numbered(i))
+	}
+	n.flush()
 }
 
 // flush delivers as many messages as the source's window allows.
@@ -101,10 +133,16 @@ func (s *simulated) Run(ctx context.Context) {
 	}
 }
 
-func (s *simulated) Subscribe(route string, _ session.Subscription, sink session.Sink) {
+func (s *simulated) Subscribe(route string, sub session.Subscription, sink session.Sink) {
 	s.n.mu.Lock()
 	defer s.n.mu.Unlock()
-	s.sinks[route] = sink
+	s.sinks[route] = func(d *session.Delivery) {
+		if strings.Contains(string(s.cfg.Session.Credentials), "outsider") {
+			d.Settle()
+		} else if _, matches := sub.Filter.Match(d.Topic); matches {
+			sink(d)
+		}
+	}
 }
 
 func (s *simulated) Unsubscribe(_ context.Context, route string) {

@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/internal/retained"
 	"github.com/guardyn-edge/guardyn/bridge/mqtt"
 	"github.com/guardyn-edge/guardyn/bridge/session"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
 // restoreRetained requests the retained messages of the routes to a target, and reports the routes
@@ -37,6 +38,25 @@ func (r *Runner) restoreRetained(target string, since time.Time, published bool)
 	}
 	for source, ids := range routes {
 		source.RequestRetained(ids, since)
+	}
+	r.leaveRestoresToHolders()
+}
+
+// leaveRestoresToHolders cancels the restores so far of each session that another member holds two lease
+// periods from now. That one is alive, and has had the same cause for them. To repeat them at some later
+// failover would undo what others have written since. The caller must hold r.mu.
+func (r *Runner) leaveRestoresToHolders() {
+	ctx, requested := r.ctx, time.Now()
+	for _, u := range r.sessions {
+		source, isMQTT := u.s.(*mqtt.Session)
+		if !isMQTT || u.claim == nil || ctx.Err() != nil {
+			continue
+		}
+		r.turns.Go(func() {
+			if wait.Sleep(ctx, 2*r.o.Lease) && !r.onTrial.Load() && u.claim.standing().Holder != "" {
+				source.ForgetRestores(requested)
+			}
+		})
 	}
 }
 
@@ -76,6 +96,11 @@ func (t targets) Select(ctx context.Context, s retained.Snapshot) retained.Selec
 		return d.ID
 	}
 	for target, routes := range retaining {
+		for i, x := range routes {
+			for _, version := range s.Edits[x.ID].Versions {
+				routes[i].Earlier = append(routes[i].Earlier, t.previewOf(version, doc, x.Route))
+			}
+		}
 		c := retained.NewComparison(s, routes)
 		filters := c.Filters()
 		if len(filters) == 0 {
@@ -86,9 +111,22 @@ func (t targets) Select(ctx context.Context, s retained.Snapshot) retained.Selec
 			t.r.o.Logger.Warn("cannot read the target's retained messages over a second connection, so it may receive some again",
 				"session", routes[0].To.Session, "error", err)
 		}
+		if to, _ := doc.Session(routes[0].To.Session); err == nil && len(held) == 0 && !to.Durable() && len(s.Edits) == 0 {
+			t.r.o.Logger.Warn("the target shows none of its retained values, so it receives them again; if that is because its user "+
+				"may not read them, this replaces newer ones: let it read, or make the session durable", "session", to.ID)
+		}
 		c.Select(&selection, held, writer)
 	}
 	return selection
+}
+
+// previewOf evaluates messages as an earlier version of a route of doc did.
+func (t targets) previewOf(version retained.Settings, doc *document.Document, present document.Route) retained.Preview {
+	was, forwarded := version.Route(doc, present)
+	if !forwarded {
+		return func(*session.Message) (session.Message, bool) { return session.Message{}, false }
+	}
+	return t.r.previewOf(doc, was)
 }
 
 // routes returns the running document and the source's routes: those whose messages an MQTT target

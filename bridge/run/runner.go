@@ -16,6 +16,8 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/internal/letters"
 	"github.com/guardyn-edge/guardyn/bridge/internal/loop"
 	"github.com/guardyn-edge/guardyn/bridge/internal/loss"
+	"github.com/guardyn-edge/guardyn/bridge/internal/probe"
+	"github.com/guardyn-edge/guardyn/bridge/mqtt"
 	"github.com/guardyn-edge/guardyn/bridge/route"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
@@ -25,7 +27,10 @@ type Runner struct {
 	o          Options
 	process    string // random; distinguishes this runner from one with the same options
 	newSession func(session.Config) (session.Session, error)
-	onTrial    atomic.Bool // the running document is not confirmed yet
+	probe      func(context.Context, session.Config, probe.Depth) error
+	listen     func(ctx context.Context, cfg session.Config, filters []string, sink func(*session.Message)) error
+	watch      atomic.Pointer[watch] // of the latest change; may be nil
+	onTrial    atomic.Bool           // the running document is not confirmed yet
 	loops      *loop.Bridge
 
 	losing     sync.Mutex // guards the next two fields; lock it last
@@ -42,10 +47,11 @@ type Runner struct {
 
 	claims claims // lock it after mu
 
-	mu     sync.Mutex
-	doc    *document.Document // nil if idle
-	final  *document.Document // nil unless doc is an interim document; see addLingering
-	digest document.Digest
+	mu        sync.Mutex
+	doc       *document.Document // nil if idle
+	final     *document.Document // nil unless doc is an interim document; see addLingering
+	digest    document.Digest
+	witnesses witnesses // for the next swap
 	// excused holds the routes on trial whose unchanged destinations were down before it.
 	excused  map[string]bool
 	sessions map[string]*unit
@@ -69,6 +75,7 @@ func (l longLock) Unlock() { <-l }
 // New returns an idle Runner.
 func New(o Options) *Runner {
 	r := &Runner{o: o.withDefaults(), process: rand.Text(), newSession: newSession, sessions: map[string]*unit{}, routes: map[string]*route.Route{}}
+	r.probe, r.listen = probeSession, mqtt.Listen
 	r.loops = loop.New(r.o.Origin, r.o.Member)
 	r.orphans.pathOf, r.orphans.files, r.orphans.kept = map[string]string{}, map[string]*letters.File{}, map[string]int{}
 	r.swapping, r.balancing = make(longLock, 1), make(longLock, 1)
@@ -234,6 +241,7 @@ func (r *Runner) Stop(ctx context.Context) error {
 	r.stop() // interrupt pending Unsubscribe calls
 	r.mu.Unlock()
 	r.turns.Wait()
+	r.watch.Swap(nil).end()
 	r.onTrial.Store(false)
 	r.mu.Lock()
 	doc, routes, sessions := r.doc, r.routes, slices.Collect(maps.Values(r.sessions))

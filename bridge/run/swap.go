@@ -34,6 +34,7 @@ type prepared struct {
 	// bequests holds, by the ID of a new route, the messages of a removed one with its subscription.
 	bequests map[string][]*session.Delivery
 	excused  map[string]bool // see Runner.excused
+	watch    *watch          // may be nil
 
 	onTrial   bool // next starts on trial
 	reverting bool // old is a trial that was not confirmed
@@ -74,7 +75,9 @@ func (p *prepared) Swap(ctx context.Context) error {
 	p.r.swapping.Lock()
 	defer p.r.swapping.Unlock()
 	p.reverting = p.r.onTrial.Swap(p.onTrial)
+	p.r.watch.Swap(nil).end()
 	p.addLingering()
+	p.watch = p.newWatch()
 	p.swap(ctx)
 	return nil
 }
@@ -343,7 +346,9 @@ func (p *prepared) install(ctx context.Context, replaced map[string]predecessor)
 	for _, u := range p.units {
 		u.start()
 	}
+	p.startWatch()
 	if !p.onTrial {
+		r.leaveRestoresToHolders()
 		r.finishLater(slices.Collect(maps.Values(p.units)))
 	}
 	p.units = nil

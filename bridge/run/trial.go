@@ -3,11 +3,9 @@ package run
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge"
@@ -30,17 +28,6 @@ func (r *Runner) running() (*document.Document, map[string]*route.Route) {
 	return r.doc, maps.Clone(r.routes)
 }
 
-// Replay implements bridge.TrialRunner.
-func (r *Runner) Replay(ctx context.Context, d *document.Document) error {
-	old, routes := r.running()
-	next := successors(old, d, document.Compare(old, d))
-	var errs []error
-	for _, id := range slices.Sorted(maps.Keys(next)) {
-		errs = append(errs, routes[id].Replay(ctx, d, *next[id]))
-	}
-	return errors.Join(errs...)
-}
-
 // Harm implements bridge.TrialRunner.
 func (r *Runner) Harm(soak, healthyFor time.Duration) []string {
 	r.mu.Lock()
@@ -54,7 +41,7 @@ func (r *Runner) Harm(soak, healthyFor time.Duration) []string {
 	if healthyFor < c.StallAfter {
 		c.StallAfter = max(c.StallAfter, connectGrace)
 	}
-	var all []string
+	all := r.flowHarm(c.Final)
 	for _, d := range doc.Routes {
 		own := c
 		if excused[d.ID] {
@@ -69,13 +56,16 @@ func (r *Runner) Harm(soak, healthyFor time.Duration) []string {
 
 // Confirm implements bridge.TrialRunner.
 func (r *Runner) Confirm() {
-	r.onTrial.Store(false)
+	if r.onTrial.Swap(false) {
+		r.watch.Swap(nil).end()
+	}
 	_, routes := r.running()
 	for _, x := range routes {
 		x.Confirm()
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.leaveRestoresToHolders()
 	r.finishLater(nil)
 }
 

@@ -24,7 +24,7 @@ func TestTrialProtectsMessages(t *testing.T) {
 		edits  []string
 		cold   bool // no traffic precedes the trial, so there is nothing to replay
 		noisy  bool // some messages always fail
-		drops  bool // the change is meant to exclude messages
+		drops  bool // some messages do not arrive
 		want   barrier.State
 		reason string
 		within time.Duration // of the commit, if it is limited
@@ -35,6 +35,12 @@ func TestTrialProtectsMessages(t *testing.T) {
 		"typo in a renamed route":       {edits: append([]string{"id: r", "id: s"}, typo...), cold: true, want: barrier.Reverted},
 		"typo in a rare branch":         {edits: []string{filter, "int(payload.n) % 20 != 9 || payload.N"}, cold: true, want: barrier.Reverted},
 		"typo in a transform":           {edits: []string{"id: r", "id: r, transform: {payload: payload.N}"}, want: barrier.Aborted},
+		"typo in from.topic":            {edits: []string{"in/+", "inn/+"}, want: barrier.Aborted, reason: "from.topic matches none"},
+		"rename with another topic":     {edits: []string{"id: r", "id: s", "in/+", "inn/+"}, want: barrier.Aborted, reason: "from.topic matches none"},
+		"silent without a sample":       {edits: []string{"in/+", "inn/+"}, cold: true, want: barrier.Reverted, reason: "received nothing"},
+		"user who may not read":         {edits: []string{"id: a", "id: a, credentials: file:outsider"}, drops: true, want: barrier.Reverted, reason: "withheld"},
+		"user who may read":             {edits: []string{"id: a", "id: a, credentials: file:colleague"}, want: barrier.Confirmed},
+		"closed port":                   {edits: []string{"target", "unreachable-closed"}, want: barrier.Aborted, reason: "session b"},
 		"never true":                    {edits: neverTrue, want: barrier.Aborted, reason: "health_margin: 100%"},
 		"never true without a sample":   {edits: neverTrue, cold: true, want: barrier.Reverted, reason: "excludes all"},
 		"denied":                        {edits: denied, want: barrier.Reverted, reason: "not authorized"},
@@ -58,7 +64,7 @@ func TestTrialProtectsMessages(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := newNetwork()
-				c := startCohort(t, cohortDocument("mqtt://source", "mqtt://target"), n.session)
+				c := startCohort(t, cohortDocument("mqtt://source", "mqtt://target"), n)
 				var want []string
 				const interval = 100 * time.Millisecond
 				traffic := func(messages int) {
@@ -105,7 +111,7 @@ func TestTrialProtectsMessages(t *testing.T) {
 func TestRevertNamesTheRouteWhoseTargetHangsUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork()
-		c := startCohort(t, cohortDocument("mqtt://source", "mqtt://target"), n.session)
+		c := startCohort(t, cohortDocument("mqtt://source", "mqtt://target"), n)
 		if _, err := c.put(0, 1, "out/", "hangup/"); err != nil {
 			t.Fatal(err)
 		}
@@ -134,7 +140,7 @@ func TestTrialIgnoresWhatWasAlreadyDown(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := newNetwork()
-				c := runCohort(t, strings.Replace(cohortDocument("mqtt://source", "mqtt://"+tt.target), "routes:", dead+"routes:", 1), n.session)
+				c := runCohort(t, strings.Replace(cohortDocument("mqtt://source", "mqtt://"+tt.target), "routes:", dead+"routes:", 1), n)
 				<-time.After(time.Minute)
 				n.publish("in/x", numbered(0))
 				n.flush()
@@ -162,7 +168,7 @@ func TestRevertReportsTheGapOfASourceThatIsNotDurable(t *testing.T) {
 				text = strings.Replace(text, "clean_start: false, session_expiry: 1h, exclusive: true", `client_id: "{member}"`, 1)
 				text = strings.NewReplacer("client_id: in, ", "", "topic: in/+", "topic: in/+, share: g").Replace(text)
 			}
-			c := startCohort(t, text, newNetwork().session)
+			c := startCohort(t, text, newNetwork())
 			if _, err := c.put(0, 1, "id: a", "id: a, credentials: file:wrong"); err != nil {
 				t.Fatal(err)
 			}
@@ -207,6 +213,42 @@ func TestBrokenRouteIsDegradedUntilCorrected(t *testing.T) {
 				m.swap(text)
 				if took, r := time.Since(began), m.route("r"); took > time.Second || !r.Converged || len(n.delivered()) != tt.delivered {
 					t.Errorf("the correction took %s: %+v", took, r)
+				}
+			})
+		})
+	}
+}
+
+func TestChangedRouteWithoutMessages(t *testing.T) {
+	const filter, consent = "payload.n >= 0.0", "id: r, health_margin: 100%"
+	for name, tt := range map[string]struct {
+		source       string
+		edits        []string
+		want         barrier.State
+		reason, note string
+	}{
+		"source is down":            {"unreachable", []string{filter, "payload.N"}, barrier.Aborted, "route r cannot be tested", ""},
+		"source is down, consent":   {"unreachable", []string{filter, "payload.N", "id: r", consent}, barrier.Confirmed, "", "already down: a"},
+		"source is down, new place": {"unreachable", []string{"target", "target2"}, barrier.Confirmed, "", "already down: a"},
+		"gone quiet":                {"source", []string{"id: a", "id: a, credentials: file:colleague"}, barrier.Confirmed, "", "untested"},
+		"silent topic, consent":     {"source", []string{"in/+", "new/+", "id: r", consent}, barrier.Confirmed, "", "untested"},
+		"another route takes over": {"source", []string{
+			"in/+", "new/+", "routes:", "routes:\n  - {id: s, from: {session: a, topic: in/x}, to: {session: b, topic: out/x}}",
+		}, barrier.Confirmed, "", "untested"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := newNetwork()
+				c := runCohort(t, cohortDocument("mqtt://"+tt.source, "mqtt://target"), n)
+				<-time.After(time.Minute)
+				n.send(100)
+				if _, err := c.put(0, 1, tt.edits...); err != nil {
+					t.Fatal(err)
+				}
+				c.decided(tt.want, tt.reason)
+				<-time.After(3 * time.Second)
+				if notes := strings.Join(c.hosts[2].Status().Notes, "\n"); !strings.Contains(notes, tt.note) {
+					t.Errorf("the notes are %q, want %q", notes, tt.note)
 				}
 			})
 		})

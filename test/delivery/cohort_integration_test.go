@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +21,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/memory"
 	"github.com/guardyn-edge/guardyn/barrier/slotfile"
+	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/host"
 	"github.com/guardyn-edge/guardyn/bridge/run"
@@ -37,6 +40,11 @@ type layout struct {
 	site          bool   // a further durable source
 	tls           bool   // towards the target
 	wrongPassword bool
+	outsider      bool // the source's user may not read the readings
+	consent       bool // to the silence of the first route
+	closedPort    bool // as the target's address
+	filtered      bool // a filter that passes all settings
+	longSoak      bool // long enough to notice withheld messages
 	dead          bool // a durable source whose broker is down
 }
 
@@ -85,10 +93,14 @@ func startCohort(t *testing.T, first layout) *cohort {
 	for _, password := range []string{"right", "wrong"} {
 		check(t, os.WriteFile(filepath.Join(c.dir, password), []byte("username: bridge\npassword: "+password), 0o600))
 	}
+	check(t, exec.Command("mosquitto_passwd", "-b", passwords, "outsider", "right").Run())
+	check(t, os.WriteFile(filepath.Join(c.dir, "outsider"), []byte("username: outsider\npassword: right"), 0o600))
+	const rights = "topic readwrite #\npattern read $SYS/#\nuser bridge\ntopic read #\nuser outsider\ntopic deny in/#\ntopic read #\n"
+	check(t, os.WriteFile(filepath.Join(c.dir, "rights"), []byte(rights), 0o600))
 	certificate, key := testcert.SelfSigned("127.0.0.1").Write(c.dir, "target")
 	tlsAddr := testmosquitto.FreeAddr(t)
 	_, tlsPort, _ := net.SplitHostPort(tlsAddr)
-	c.source = mosquitto(t, defaultQueue, "password_file "+passwords)
+	c.source = mosquitto(t, defaultQueue, "password_file "+passwords, "acl_file "+filepath.Join(c.dir, "rights"))
 	c.target = mosquitto(t, defaultQueue, "listener "+tlsPort+" 127.0.0.1", "certfile "+certificate, "keyfile "+key)
 	c.stream = startNATS(t, "jetstream {}")
 	createStream(t, dialNATS(t, c.stream.addr), "in", 1)
@@ -121,7 +133,18 @@ func (c *cohort) text(l layout) []byte {
 	if l.wrongPassword {
 		password = "wrong"
 	}
+	if l.outsider {
+		password = "outsider"
+	}
+	if l.closedPort {
+		target = mqttAt(c.deadAddr)
+	}
+	soak := "1s"
+	if c.first.longSoak {
+		soak = "8s"
+	}
 	sessions := []string{
+		fmt.Sprintf("{id: panel, %s, %s}", mqttAt(c.toTarget.Addr), mqtt5),
 		fmt.Sprintf("{id: plant, %s, %s, credentials: file:%s}", mqttAt(c.toSource.Addr), durable, password),
 		fmt.Sprintf("{id: cloud, %s, %s}", target, mqtt5),
 		fmt.Sprintf("{id: stream, %s}", natsAt(c.toNATS.Addr)),
@@ -131,6 +154,11 @@ func (c *cohort) text(l layout) []byte {
 		routes = append(routes, fmt.Sprintf("{id: %s, from: {session: %s, topic: %q}, to: {session: cloud, topic: %q}, %s}", id, from, filter, to, deadLetters))
 	}
 	route("readings", "plant", l.readings, "out/readings")
+	if l.consent {
+		routes[0] = "{health_margin: 100%, " + routes[0][1:]
+	}
+	routes = append(routes, fmt.Sprintf(`{id: settings, from: {session: plant, topic: setting}, filter: 'text != "%t"', `+
+		"to: {session: panel, topic: panel/setting}}", l.filtered))
 	route("states", "plant", "state/+", l.states+"/{1}")
 	route("events", "stream", "in.x", "out/events")
 	if l.alarms != "" {
@@ -147,9 +175,9 @@ func (c *cohort) text(l layout) []byte {
 	return fmt.Appendf(nil, `bridge:
   deployment_mode: clustered
   drain_timeout: 2s
-  cluster: {rollout: coordinated, members: [m0, m1, m2], confirm_window: 90s, soak: 1s}
+  cluster: {rollout: coordinated, members: [m0, m1, m2], confirm_window: 90s, soak: %s}
 sessions: [%s]
-routes: [%s]`, strings.Join(sessions, ",\n"), strings.Join(routes, ",\n"))
+routes: [%s]`, soak, strings.Join(sessions, ",\n"), strings.Join(routes, ",\n"))
 }
 
 // start runs a new process of m.
@@ -164,6 +192,7 @@ func (c *cohort) start(m *member) {
 	})
 	h, err := host.New(host.Config{
 		Source: filesource.New(filepath.Join(m.dir, "bridge.yaml"), time.Millisecond), Initial: c.text(c.first), Runner: runner,
+		Checker: runner, Leases: &c.leases,
 		Process: document.Process{MemberID: m.id, LeaseStore: true}, StateDir: m.dir, Poll: poll, Logger: logger,
 		Rollouts: &host.Rollouts{Store: c.store, Leases: c.store, Artefacts: c.store, Slots: slots, Lease: time.Second, Timing: barrier.Timing{Poll: poll}},
 	})
@@ -205,7 +234,7 @@ func (c *cohort) put(m *member, l layout) uint64 {
 
 func (c *cohort) undo(m *member) uint64 {
 	h, _ := m.current()
-	out, err := h.Undo(c.t.Context())
+	out, err := h.UndoWith(c.t.Context(), host.UndoOptions{Again: true, AcceptDisruption: true})
 	check(c.t, err)
 	return out.Version
 }
@@ -217,7 +246,7 @@ func (c *cohort) decision(version uint64, l layout) barrier.Rollout {
 		ro = c.row().Rollout
 		return ro != nil && ro.Version == version && !ro.Open()
 	})
-	if ro.State == barrier.Confirmed {
+	if ro.Pointer() == c.row().Committed {
 		c.running = l
 	}
 	c.awaitCommitted()
@@ -293,6 +322,88 @@ func TestIntegrationWrongSourcePasswordLosesNothing(t *testing.T) {
 	f.check(0)
 }
 
+func TestIntegrationSilencingEditsAreStopped(t *testing.T) {
+	t.Parallel()
+	first := plainLayout
+	first.longSoak = true
+	c := startCohort(t, first)
+	f := startTraffic(c)
+	for range 10 {
+		f.publishAll()
+	}
+	typo, closedPort, outsider := first, first, first
+	typo.readings, closedPort.closedPort, outsider.outsider = "inn/+", true, true
+	for _, l := range []layout{typo, closedPort} {
+		f.check(0)
+		c.change(f, l, barrier.Aborted)
+	}
+	f.check(0)
+	if ro := c.change(f, outsider, barrier.Reverted); !strings.Contains(ro.Reason, "route readings: the broker has withheld") {
+		t.Errorf("the reason is %s", ro.Reason)
+	}
+}
+
+// The witness of a changed login would disconnect the session, and so fail its trial.
+func TestIntegrationNoWitnessWhereAUserHasOneConnection(t *testing.T) {
+	t.Parallel()
+	for name, fields := range map[string]string{"durable": mqtt5, "default": "clean_start: true"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a, b, l := mosquitto(t, "use_username_as_clientid true"), mosquitto(t), newLedger(t)
+			text := func(password string) string {
+				check(t, os.WriteFile(filepath.Join(l.dir, password), []byte("username: u\npassword: "+password), 0o600))
+				return fmt.Sprintf("sessions: [{id: a, %s, %s, credentials: file:%s}, {id: b, %s}]\n"+
+					"routes: [{id: r, from: {session: a, topic: in}, to: {session: b, topic: out, retain: clear}}]", mqttAt(a.Addr), fields, password, mqttAt(b.Addr))
+			}
+			l.apply("%s", text("old")).connect()
+			next, err := document.Parse([]byte(text("new")))
+			check(t, err)
+			problems := slices.Concat(l.Check(t.Context(), next, bridge.ForUndo).Problems, l.Check(t.Context(), next, bridge.ForChange).Problems)
+			l.apply("%s", text("new"))
+			until(t, "the watch ends", func() bool { return !l.Observed().Pending })
+			if s := l.Status().Sessions[0]; len(problems) > 0 || s.Connects != 1 || s.Lost > 0 {
+				t.Errorf("the problems are %q, and the session is %+v", problems, s)
+			}
+		})
+	}
+}
+
+func TestIntegrationProbesOfEachKind(t *testing.T) {
+	t.Parallel()
+	l, closed := newLedger(t), testmosquitto.FreeAddr(t)
+	passwords := filepath.Join(l.dir, "passwords")
+	check(t, exec.Command("mosquitto_passwd", "-b", "-c", passwords, "u", "right").Run())
+	for file, password := range map[string]string{"right": "right", "copy": "right", "wrong": "wrong"} {
+		check(t, os.WriteFile(filepath.Join(l.dir, file), []byte("username: u\npassword: "+password), 0o600))
+	}
+	hook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("a probe has sent a request") }))
+	defer hook.Close()
+	a := mosquitto(t, "password_file "+passwords)
+	for kind, addr := range map[string]string{
+		"mqtt": a.Addr, "nats": startNATS(t, "authorization {user: u, password: right}").addr, "http": hook.Listener.Addr().String(),
+	} {
+		text := fmt.Sprintf("sessions: [{id: a, %s}, {id: b, kind: %s, credentials: file:right, url: '%[2]s://%s'}]\n"+
+			"routes: [{id: r, from: {session: a, topic: in}, to: {session: b, topic: out}}]", mqttAt(a.Addr), kind, addr)
+		l.apply("%s", text).connect()
+		for _, tt := range []struct {
+			old, next string
+			purpose   bridge.Purpose
+			fails     bool
+		}{
+			{addr + "'", closed + "'", bridge.ForChange, true},
+			{addr + "'", testmosquitto.NewProxy(t, addr).Addr + "'", bridge.ForChange, false},
+			{"right", "copy", bridge.ForUndo, false},
+			{"right", "wrong", bridge.ForUndo, kind != "http"},
+		} {
+			next, err := document.Parse([]byte(strings.Replace(text, tt.old, tt.next, 1)))
+			check(t, err)
+			if problems := l.Check(t.Context(), next, tt.purpose).Problems; (len(problems) > 0) != tt.fails {
+				t.Errorf("%s with %s: the problems are %q", kind, tt.next, problems)
+			}
+		}
+	}
+}
+
 func TestIntegrationEverydayEditsBesideADeadBroker(t *testing.T) {
 	t.Parallel()
 	l := plainLayout
@@ -303,6 +414,13 @@ func TestIntegrationEverydayEditsBesideADeadBroker(t *testing.T) {
 			return strings.Contains(fmt.Sprint(m.status().Degraded), "session dead: not connected")
 		})
 	})
+	for _, m := range c.members {
+		until(t, "every member shows it", func() bool {
+			h, _ := m.current()
+			s := h.DeepStatus()
+			return strings.Contains(fmt.Sprint(s.Degraded, s.HolderProblems), "session dead: not connected")
+		})
+	}
 	f := startTraffic(c)
 	for _, edit := range []func(){
 		func() { l.alarms = "alrm/#" },
@@ -329,7 +447,7 @@ func TestIntegrationRevertedRemovalLosesNothing(t *testing.T) {
 	l.alarms, l.site = "alarm/#", true
 	c := startCohort(t, l)
 	f := startTraffic(c)
-	typos := layout{readings: "inn/+", states: "kept"}
+	typos := layout{readings: "inn/+", states: "kept", consent: true}
 	version := c.put(c.members[0], typos)
 	until(t, "all members run the trial", func() bool {
 		return !slices.ContainsFunc(c.members[:], func(m *member) bool { return m.status().Version != version })

@@ -53,6 +53,9 @@ func startTraffic(c *cohort) *traffic {
 		retained: map[string]string{}, reports: map[string]period{},
 	}
 	f.watch()
+	retain(f.publisher, "setting", "from the source")
+	f.watchers[0].AwaitCount(1)
+	f.override()
 	f.owe(c.running)
 	ctx, cancel := context.WithCancel(context.Background())
 	var publishing sync.WaitGroup
@@ -69,6 +72,11 @@ func startTraffic(c *cohort) *traffic {
 func (f *traffic) watch() {
 	f.watchers = append(f.watchers, testmosquitto.Dial(f.c.t, f.c.target.Addr, "#"))
 }
+
+// overridden is the value that another writer gives a forwarded topic. No edit may replace it.
+const overridden = "from another writer"
+
+func (f *traffic) override() { retain(f.watchers[len(f.watchers)-1], "panel/setting", overridden) }
 
 func (f *traffic) publishAll() {
 	for _, topic := range []string{"in/x", "in.x", "state/", "alarm/x", "site/x"} {
@@ -195,6 +203,9 @@ func (f *traffic) check(outages int) {
 		}
 		return nil
 	})
+	if got := retainedAt(t, f.c.target.Addr, "panel")["panel/setting"]; got != overridden {
+		t.Errorf("the other writer's value has become %q", got)
+	}
 	for text := range f.reports {
 		if keptLetters := strings.Contains(text, "are dead letters in"); outages == 0 && !keptLetters {
 			t.Errorf("without an outage, a member reported: %s", text)
@@ -218,15 +229,16 @@ func (f *traffic) covers(at time.Time) bool {
 type mixer struct {
 	*cohort
 	*rand.Rand
-	f        *traffic
-	previous *layout // what an undo restores; nil if there is nothing
+	f          *traffic
+	previous   *layout // what an undo restores; nil if there is nothing
+	targetDown bool
 }
 
-// TestIntegrationMixedChanges mixes edits, undos and restarts, and with an odd seed outages too. With
-// GUARDYN_TEST_SOAK, it runs 12 seeds of 12 steps.
+// TestIntegrationMixedChanges mixes edits, silencing edits, undos by two responders and restarts, beside
+// another writer at the target. An odd seed adds outages. With GUARDYN_TEST_SOAK, it runs 12 seeds of 12 steps.
 func TestIntegrationMixedChanges(t *testing.T) {
 	t.Parallel()
-	seeds, steps := 2, 4
+	seeds, steps := 2, 5
 	if soak {
 		seeds, steps = 12, 12
 	}
@@ -235,11 +247,11 @@ func TestIntegrationMixedChanges(t *testing.T) {
 			t.Parallel()
 			c := startCohort(t, layout{readings: "in/+", states: "kept", alarms: "alarm/#", site: true})
 			m := &mixer{cohort: c, Rand: rand.New(rand.NewPCG(seed, 0)), f: startTraffic(c)}
-			outages, offset := 0, m.IntN(4)
+			outages, offset := 0, m.IntN(5)
 			for step := range steps {
-				action := []func(){m.edit, m.undoLast, m.failedEdit, m.restartOne}[(step+offset)%4]
-				if step >= 4 { // the first steps cover every kind
-					action = []func(){m.edit, m.edit, m.undoLast, m.failedEdit, m.restartOne}[m.IntN(5)]
+				action := []func(){m.edit, m.undoLast, m.failedEdit, m.restartOne, m.silence}[(step+offset)%5]
+				if step >= 5 { // the first steps cover every kind
+					action = []func(){m.edit, m.edit, m.undoLast, m.failedEdit, m.restartOne, m.silence}[m.IntN(6)]
 				}
 				if seed%2 == 1 && (step == 0 || m.IntN(3) > 0) {
 					outages++
@@ -257,9 +269,10 @@ func TestIntegrationMixedChanges(t *testing.T) {
 
 func (m *mixer) anyMember() *member { return m.members[m.IntN(len(m.members))] }
 
-// edited returns the running layout with one or two changes.
+// edited returns the running layout with two or three changes.
 func (m *mixer) edited() layout {
 	l := m.running
+	l.filtered = !l.filtered
 	other := func(now, a, b string) string {
 		if now == a {
 			return b
@@ -285,7 +298,7 @@ func (m *mixer) roll(what string, l layout, start func(*member) uint64) {
 	m.f.during(func() {
 		ro := m.decision(start(through), l)
 		m.t.Logf("%s through %s, %+v: %s %s", what, through.id, l, ro.State, ro.Reason)
-		if ro.State == barrier.Confirmed {
+		if ro.Pointer() == m.row().Committed {
 			m.previous = &before
 		} else {
 			m.undo(through)
@@ -304,7 +317,34 @@ func (m *mixer) undoLast() {
 		m.edit()
 	}
 	if m.row().Rollout.State == barrier.Confirmed {
-		m.roll("undo", *m.previous, m.undo)
+		m.roll("undo", *m.previous, m.undoTwice)
+	}
+}
+
+// undoTwice lets a second responder follow the first at once.
+func (m *mixer) undoTwice(first *member) uint64 {
+	version := m.undo(first)
+	second, _ := m.anyMember().current()
+	if out, err := second.Undo(m.t.Context()); err != nil || !out.Repeated || out.Version != version {
+		m.t.Errorf("after the undo with version %d, a second one gives %+v, %v", version, out, err)
+	}
+	return version
+}
+
+// silence tries a typo in from.topic. Only a route that its target blocks may be short of evidence.
+func (m *mixer) silence() {
+	if m.targetDown {
+		m.edit()
+		return
+	}
+	for range 10 {
+		m.f.publish("in/x")
+	}
+	l := m.edited()
+	l.readings = "inn/+"
+	m.roll("silencing edit", l, func(through *member) uint64 { return m.put(through, l) })
+	if m.running == l {
+		m.t.Fatal("the typo was confirmed")
 	}
 }
 
@@ -355,8 +395,11 @@ func (m *mixer) withOutage(action func()) {
 		m.target.Kill()
 		m.target.Restart(m.t)
 		m.f.watch()
+		m.f.override()
 	}
+	m.targetDown = links[0] == m.toTarget
 	action()
+	m.targetDown = false
 	for _, link := range links {
 		link.Refuse(false)
 	}

@@ -5,6 +5,7 @@ package delivery
 import (
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -16,15 +17,14 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/guardyn-edge/guardyn/bridge"
-	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/run"
 	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
-// defaultQueue restores Mosquitto's own limit, which the test broker lifts.
-const defaultQueue = "max_queued_messages 1000"
+// defaultQueue restores Mosquitto's own limit, which the test broker lifts. Frequent statistics spare
+// the tests a wait for them.
+const defaultQueue = "max_queued_messages 1000\nsys_interval 1"
 
 const possibleLoss = "messages may have been lost"
 
@@ -65,6 +65,9 @@ routes:
 			repaired.Store(true)
 			lost := l.catchUp()
 			until(t, "the routes recover", func() bool { return l.route().Converged })
+			if lost > 0 {
+				l.degrades(possibleLoss) // after the broker's next statistics
+			}
 			if reported := strings.Contains(l.problems(), possibleLoss+" between"); reported != (lost > 0) || reported != (messages > 1000) {
 				t.Errorf("%d messages are lost, and the problems are %q", lost, l.problems())
 			}
@@ -109,6 +112,69 @@ func TestIntegrationOverflowWhileTheBridgeIsStopped(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestIntegrationLossFollowsTheBrokersEvidence(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		limit, statistics int // the broker's queue, and its seconds between statistics; 0 means none
+		stated            string
+		want              string // empty if no loss may be reported
+	}{
+		"raised limit":           {limit: 100_000, statistics: 1},
+		"default limit":          {limit: 1000, statistics: 1, want: "has dropped 500 messages"},
+		"no statistics":          {limit: 100_000, want: "queue_limit"},
+		"stated limit":           {limit: 100_000, stated: ", queue_limit: 100000"},
+		"stated and small limit": {limit: 100, stated: ", queue_limit: 100", want: possibleLoss},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a := mosquitto(t, fmt.Sprint("max_queued_messages ", tt.limit), fmt.Sprint("sys_interval ", tt.statistics))
+			b, l, log := mosquitto(t), newLedger(t), new(logFile)
+			l.fromMQTT(a.Addr, "in")
+			l.watchMQTT(b.Addr, "out")
+			startAfter := func(messages int) {
+				l.restart(run.Options{Logger: slog.New(slog.NewTextHandler(log, nil))})
+				l.send(messages)
+				l.forward(durableAt(a.Addr, "a")+tt.stated, durableAt(b.Addr, "b"), "topic: in", "topic: out").connect()
+			}
+			startAfter(0)
+			startAfter(1500)
+			if tt.want != "" {
+				l.degrades(tt.want)
+				startAfter(0)
+				l.degrades(tt.want)
+				return
+			}
+			l.balance(outcome{})
+			if tt.statistics > 0 {
+				until(t, "the broker is consulted", func() bool { return log.has("dropped nothing") || log.has(possibleLoss) })
+			}
+			l.stop() // this reports a suspicion that is still open
+			if log.has(possibleLoss) {
+				t.Error("nothing is lost, but a loss was reported")
+			}
+		})
+	}
+}
+
+func TestIntegrationGapInAnUnfilteredStream(t *testing.T) {
+	t.Parallel()
+	s, b, l := startNATS(t, "jetstream {}"), mosquitto(t), newLedger(t)
+	js := dialNATS(t, s.addr)
+	_, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "in", Subjects: []string{"in.>"}, MaxMsgsPerSubject: 5})
+	check(t, err)
+	start := func() { l.forward(natsAt(s.addr), mqttAt(b.Addr), `topic: "in.>"`, "topic: out").connect() }
+	l.fromStream(js, "in.old")
+	l.send(1)
+	l.fromStream(js, "in.x")
+	l.send(8) // this gap is older than the route
+	start()
+	until(t, "the stream is read", func() bool { return l.route().Delivered == 6 })
+	l.restart(run.Options{})
+	l.send(40)
+	start()
+	l.degrades("discarded 35 messages")
 }
 
 func TestIntegrationStreamDiscardsUnreadMessages(t *testing.T) {
@@ -298,11 +364,7 @@ func TestIntegrationBlockedRouteLeavesASharedSubscription(t *testing.T) {
 			case "removed":
 				l.apply("%s", text("", ""))
 			default:
-				next, err := document.Parse([]byte(text("", "")))
-				check(t, err)
-				p, err := l.Prepare(t.Context(), next)
-				check(t, err)
-				check(t, p.(bridge.TrialPrepared).SwapOnTrial(t.Context()))
+				l.applyOnTrial(text("", ""))
 				l.send(5)
 				l.apply("%s", shared)
 				repaired.Store(true)

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/eclipse/paho.golang/paho"
@@ -264,4 +265,57 @@ func TestIntegrationEditedRoutesGetRetainedMessages(t *testing.T) {
 	r.after(func() { r.run(route("r", "new", `transform: {payload: 'text + "!"'}`)) })
 	r.expect("new", map[string]string{"new/0": "0!", "new/1": "1!"})
 	r.recovers()
+}
+
+func TestIntegrationEditTouchesOnlyChangedRetainedValues(t *testing.T) {
+	t.Parallel()
+	const route = `{id: r, from: {session: a, topic: in/+}, to: {session: b, topic: "out/{1}"}}`
+	filter := []string{"id: r", `id: r, filter: '!topic.endsWith("debug")'`}
+	wider := []string{"in/+", `"in/#"`}
+	for name, tt := range map[string]struct {
+		edit              []string
+		stopped, reverted bool
+		gains             map[string]string
+	}{
+		"filter":                {edit: filter},
+		"filter, while stopped": {edit: filter, stopped: true},
+		"filter and new name":   {edit: []string{"id: r", `id: s, filter: 'topic != ""'`}},
+		"wider":                 {edit: wider, gains: map[string]string{"out/deep/x": "1"}},
+		"wider, while stopped":  {edit: wider, stopped: true, gains: map[string]string{"out/deep/x": "1"}},
+		"reverted":              {edit: []string{"out/", "wrong/"}, reverted: true, gains: map[string]string{"out/new": "2"}},
+		"one payload": {
+			edit:  []string{"id: r", `id: r, transform: {payload: 'text == "19" ? "20" : text'}`},
+			gains: map[string]string{"out/set": "20"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newRestoring(t)
+			first := fmt.Sprintf("sessions: [{id: a, %s}, {id: b, %s}]\nroutes: [%s]", durableAt(r.source.Addr, "a"), durableAt(r.target.Addr, "b"), route)
+			edited := strings.NewReplacer(tt.edit...).Replace(first)
+			for topic, value := range map[string]string{"in/set": "19", "in/cmd": "reboot", "in/deep/x": "1"} {
+				retain(r.publisher, topic, value)
+			}
+			r.apply("sessions: [{id: b, %s}]", durableAt(r.target.Addr, "b")).connect() // a new session would cause its own restore
+			r.newProcess()
+			r.apply("%s", first)
+			until(t, "both are forwarded", func() bool { return r.route().Delivered == 2 })
+			other := testmosquitto.Dial(t, r.target.Addr)
+			retain(other, "out/set", "22")
+			retain(other, "out/cmd", "")
+			if tt.stopped {
+				r.newProcess()
+			}
+			if tt.reverted {
+				r.applyOnTrial(edited)
+				retain(r.publisher, "in/new", "2")
+				until(t, "the trial forwards it", func() bool { return r.route().Delivered == 3 })
+				edited = first
+			}
+			r.after(func() { r.apply("%s", edited) })
+			want := map[string]string{"out/set": "22"}
+			maps.Copy(want, tt.gains)
+			r.expect("out", want)
+		})
+	}
 }

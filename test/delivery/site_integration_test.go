@@ -13,6 +13,8 @@ import (
 
 	"github.com/eclipse/paho.golang/paho"
 
+	"github.com/guardyn-edge/guardyn/bridge"
+	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/run"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
@@ -31,6 +33,14 @@ func (l *ledger) restart(o run.Options) {
 	o.Secrets, o.StateDir = session.Secrets(l.dir), filepath.Join(l.dir, "state")
 	o.Backoff = session.Backoff{Min: 10 * time.Millisecond, Max: 100 * time.Millisecond}
 	l.Runner = run.New(o)
+}
+
+func (l *ledger) applyOnTrial(text string) {
+	next, err := document.Parse([]byte(text))
+	check(l.t, err)
+	p, err := l.Prepare(l.t.Context(), next)
+	check(l.t, err)
+	check(l.t, p.(bridge.TrialPrepared).SwapOnTrial(l.t.Context()))
 }
 
 // problems returns what would make the bridge degraded.

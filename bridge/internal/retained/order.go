@@ -12,8 +12,9 @@ const maxOrdered = 100_000
 // Order records in which order a source's topics were last published, which a snapshot does not
 // show. A topic that it does not know is older than all that it knows. The zero value is empty.
 type Order struct {
-	last   uint64
-	topics map[string]arrival
+	last      uint64
+	forgotten uint64 // the last number before topics was emptied
+	topics    map[string]arrival
 }
 
 type arrival struct {
@@ -24,11 +25,11 @@ type arrival struct {
 // Add records a message from the source.
 func (o *Order) Add(m *session.Message) {
 	if o.topics == nil || len(o.topics) >= maxOrdered {
-		o.topics = map[string]arrival{}
+		o.topics, o.forgotten = map[string]arrival{}, o.last
 	}
 	o.last++
 	o.topics[m.Topic] = arrival{o.last, m.Retain}
 }
 
 // Clone returns a copy that later calls of Add do not affect.
-func (o *Order) Clone() Order { return Order{o.last, maps.Clone(o.topics)} }
+func (o *Order) Clone() Order { return Order{o.last, o.forgotten, maps.Clone(o.topics)} }

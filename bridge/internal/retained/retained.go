@@ -30,6 +30,7 @@ type Snapshot struct {
 	// Edited has the ID of each route. The value is true if the route is new or has changed, and
 	// false if only its target has reconnected.
 	Edited   map[string]bool
+	Edits    map[string]Edit // of the routes that are new or have changed
 	Messages []session.Message
 	Order    Order
 }
@@ -58,21 +59,25 @@ func DestinationOf(r document.Route, sourceTopic string) (Destination, bool) {
 	return Destination{r.To.Session, name}, err == nil
 }
 
+// Preview returns what a route would publish for a message, and whether it would.
+type Preview func(*session.Message) (session.Message, bool)
+
 // Route is a route from the snapshot's source to the target that is being compared.
 type Route struct {
 	document.Route
-	// Preview returns what the route would publish for a message, and whether it would.
-	Preview func(*session.Message) (session.Message, bool)
+	Preview Preview
+	Earlier []Preview // for each of its Edit's versions
 	Path    loop.Path
 }
 
 // candidate is a value that a route could give a target topic.
 type candidate struct {
 	Pick
-	out    session.Message
-	echo   bool // it came from the target, so the route would only report that it cannot restore it
-	edited bool
-	sets   bool // the route retains every message, so the source's retained one may be outdated
+	out       session.Message
+	echo      bool // it came from the target, so the route would only report that it cannot restore it
+	edited    bool // an edit has changed out
+	mayBeLost bool // if the target has no value, it need not have been cleared on purpose
+	sets      bool // the route retains every message, so the source's retained one may be outdated
 }
 
 // Comparison holds the values that one target's topics should have.
@@ -89,6 +94,7 @@ func NewComparison(s Snapshot, routes []Route) Comparison {
 		if !wanted {
 			continue
 		}
+		edit := s.Edits[r.ID]
 		sets := r.To.Retain == document.RetainSet
 		for i := range s.Messages {
 			m := &s.Messages[i]
@@ -97,9 +103,10 @@ func NewComparison(s Snapshot, routes []Route) Comparison {
 			if outdated := sets && known && !latest.retained; !taken || outdated {
 				continue
 			}
-			x := candidate{Pick: Pick{r.ID, m.Topic}, edited: edited, sets: sets}
+			x := candidate{Pick: Pick{r.ID, m.Topic}, mayBeLost: !edited || edit.Incomplete, sets: sets}
 			var forwards bool
 			x.out, forwards = r.Preview(m)
+			x.edited = edited && forwards && edit.changes(r, m, &x.out, s.Order)
 			x.echo = !forwards && r.Path.Check(m.Properties, loop.FingerprintOf(m.Topic, m.Payload)) == loop.Echo
 			if forwards || x.echo {
 				c.candidates[to.Topic] = append(c.candidates[to.Topic], x)
@@ -191,20 +198,24 @@ func (x candidate) equals(have *session.Message) bool {
 	if x.echo || !bytes.Equal(x.out.Payload, have.Payload) {
 		return false
 	}
+	return !x.edited || sameProperties(&x.out, have)
+}
+
+func sameProperties(a, b *session.Message) bool {
 	unmarked := func(m *session.Message) []session.Property {
 		return slices.DeleteFunc(slices.Clone(m.Properties), loop.IsMark)
 	}
-	return !x.edited || slices.Equal(unmarked(&x.out), unmarked(have))
+	return slices.Equal(unmarked(a), unmarked(b))
 }
 
 // mayReplace reports whether the candidate belongs in place of another value, or of none if have is
-// nil. A value that another client has published may be newer, so a mere reconnect leaves it.
+// nil. A value that another client has published may be newer, so only a changed output replaces it.
 func (x candidate) mayReplace(have *session.Message, writer func(*session.Message) string) bool {
 	switch {
 	case x.echo:
-		return have == nil && !x.edited
+		return have == nil && x.mayBeLost
 	case have == nil:
-		return true
+		return x.edited || x.mayBeLost
 	case x.edited:
 		return writer(have) == x.Route || writer(have) == ""
 	}

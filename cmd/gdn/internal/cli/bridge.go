@@ -3,11 +3,13 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/admin"
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/host"
@@ -124,7 +126,8 @@ func (a *app) bridgePlanCommand() *cobra.Command {
 		Use:   "plan FILE [--against FILE]",
 		Short: "Preview a change and the sessions and routes it would restart",
 		Long: `Show how a change can be applied and which sessions and routes it would restart, without applying it.
-FILE is compared with a member's running configuration, or with the file given by --against.`,
+FILE is compared with a member's running configuration, or with the file given by --against.
+The member also replays its recent messages through the changed routes, and connects to new addresses.`,
 		Args: args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			data, next, err := a.readDocument(args[0], document.Parse)
@@ -170,8 +173,13 @@ func (a *app) printBridgeFields(fields []document.FieldChange) {
 			mark = "-"
 		}
 		a.printf("  %s %s", mark, f.Path)
-		if f.From != nil && f.To != nil {
+		only := string(f.From) + string(f.To)
+		_, field, _ := strings.Cut(f.Path, ".")
+		switch {
+		case f.From != nil && f.To != nil:
 			a.printf("  %s → %s", string(f.From), string(f.To))
+		case only != strconv.Quote(field): // the value of a whole session or route is its ID
+			a.printf("  %s", only)
 		}
 		a.printf("\n")
 		if f.Why != "" {
@@ -209,6 +217,16 @@ func (a *app) printBridgePlan(p host.Plan) {
 	a.printf("%-9s  %s\n", "then", p.How)
 	for _, w := range p.Warnings {
 		a.notef("warning: %s: %s\n", w.Path, w.Message)
+	}
+	a.printBridgeFindings(p.Findings)
+}
+
+func (a *app) printBridgeFindings(found bridge.Findings) {
+	for _, note := range found.Notes {
+		a.notef("note: %s\n", note)
+	}
+	for _, problem := range found.Problems {
+		a.notef("warning: %s\n", problem)
 	}
 }
 

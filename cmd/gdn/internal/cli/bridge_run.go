@@ -103,6 +103,7 @@ func setBridgeRunner(cfg *bridgehost.BridgeConfig) {
 		})
 		return runner
 	}
+	cfg.Checker = func() bridge.Checker { return runner }
 	cfg.Resend = func(ctx context.Context, letter []byte) error { return runner.Resend(ctx, letter) }
 }
 

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -61,7 +62,7 @@ func (a *app) printBridgeStatus(s host.Status) error {
 	if s.Rollout != nil {
 		a.printBridgeRollout(line, s)
 	}
-	for _, d := range s.Degraded {
+	for _, d := range slices.Concat(s.Degraded, s.HolderProblems) {
 		line("degraded", "%s", d)
 	}
 	for _, w := range s.Warnings {
@@ -75,6 +76,11 @@ func (a *app) printBridgeStatus(s host.Status) error {
 		}
 		if err := a.printTable(t, nil); err != nil {
 			return err
+		}
+	}
+	for _, x := range s.Sessions {
+		if x.State == bridge.Standby && x.Holder != "" {
+			a.printf("session %s runs on %s\n", safetext.Terminal(x.ID), safetext.Terminal(x.Holder))
 		}
 	}
 	if len(s.Routes) == 0 {

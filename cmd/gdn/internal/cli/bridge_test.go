@@ -3,6 +3,7 @@ package cli_test
 import (
 	"bufio"
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli"
+	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
@@ -132,5 +134,41 @@ func TestBridge(t *testing.T) {
 	})
 	if code := stop(); code != 1 {
 		t.Errorf("ended with %d", code)
+	}
+}
+
+func TestSingleBridgeWarnsOfAHarmfulChange(t *testing.T) {
+	t.Parallel()
+	broker, dir := testmosquitto.StartInProcess(t), t.TempDir()
+	first := fmt.Sprintf(`version: 1
+sessions: [{id: a, kind: mqtt, url: %q}, {id: b, kind: mqtt, url: %[1]q}]
+routes: [{id: r, from: {session: a, topic: in}, to: {session: b, topic: out}}]`, broker.URL())
+	file, environ := filepath.Join(dir, "bridge.yaml"), []string{"GUARDYN_BRIDGE_TOKEN=let me in"}
+	if err := os.WriteFile(file, []byte(first), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	url, stop := startBridgeCommand(t, environ, "--source", "file:"+file, "--state-dir", dir)
+	defer stop()
+	broker.Await(t, 0, "Sending SUBACK")
+	client := testmosquitto.Dial(t, broker.Addr, "out")
+	for range 20 {
+		client.Publish("in", `{"c": 1}`)
+	}
+	client.AwaitCount(20)
+	next := strings.Replace(first, "id: r", "id: r, filter: payload.celsius > 0.0", 1)
+	const warning = `warning: route r: the change makes 20 of 20 messages fail`
+	for _, step := range [][2]string{
+		{"plan -", `\+ routes.r.filter  "payload.celsius > 0.0".*` + warning},
+		{"put - --wait", `applied version 2.*untested.*` + warning + `.*run gdn bridge undo`},
+		{"undo --wait", `applied version 3`},
+		{"undo --wait", `nothing was changed.*version 3 is the result`},
+		{"undo --again", `saved version 4.*` + warning},
+	} {
+		var out strings.Builder
+		env := cli.Env{Stdin: strings.NewReader(next), Stdout: &out, Stderr: &out, Environ: environ}
+		code := cli.Run(t.Context(), strings.Fields("bridge "+step[0]+" --url "+url), env)
+		if code != 0 || !regexp.MustCompile("(?s)"+step[1]).MatchString(out.String()) {
+			t.Errorf("%s ended with %d: %s", step[0], code, &out)
+		}
 	}
 }

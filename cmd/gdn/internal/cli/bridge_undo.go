@@ -103,6 +103,7 @@ The source keeps the document: gdn bridge undo replaces it too. gdn bridge rever
 func (a *app) bridgeUndoCommand() *cobra.Command {
 	var url string
 	var waiting bool
+	var options host.UndoOptions
 	var timeout time.Duration
 	cmd := bridgeURLFlag(a.jsonFlag(&cobra.Command{
 		Use:   "undo",
@@ -110,8 +111,10 @@ func (a *app) bridgeUndoCommand() *cobra.Command {
 		Long: `Undo the last change, by saving an earlier document as a new version.
 
 If the change is still rolling out, its rollout is ended. If it was ended, aborted, reverted or refused,
-the document that keeps running is saved. If it was applied, the document that ran before is saved and
-rolls out like any change, so that a second undo redoes the first change.` + bridgeExitHelp,
+the document that keeps running is saved. If it was applied, the document that ran before is saved.
+For a change of the last day, members only try the addresses and credentials that it restores.
+
+During an undo and for two minutes after it, another one changes nothing. A later one undoes the undo.` + bridgeExitHelp,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !waiting && cmd.Flags().Changed("timeout") {
@@ -122,19 +125,27 @@ rolls out like any change, so that a second undo redoes the first change.` + bri
 				return err
 			}
 			before, statusErr := c.Status(cmd.Context()) // it only adds a note
-			out, err := c.Undo(cmd.Context())
+			out, err := c.UndoWith(cmd.Context(), options)
 			if err != nil {
 				return bridgeError(err)
 			}
-			if statusErr == nil && wasVoting(before.Rollout) {
+			switch {
+			case out.Repeated:
+				a.notef("note: nothing was changed, because another undo is in progress or less than two minutes old; " +
+					"if you mean a further one, add --again once that has finished\n")
+			case statusErr == nil && wasVoting(before.Rollout) && out.Rollout == nil:
 				a.notef("note: this cancels version %d, which never ran; the running document stays as it is\n", int64(before.Rollout.Version))
+			case out.Dropped:
+				a.notef("note: this drops a document that had not become final; to undo the change before it too, run gdn bridge undo --again\n")
 			}
 			if out.Change != nil && !a.json {
 				a.printBridgeFields(out.Change.Fields)
 			}
-			return a.reportSaved(cmd.Context(), c, out, savedOptions{wait: waiting, timeout: timeout})
+			return a.reportSaved(cmd.Context(), c, out, savedOptions{wait: waiting, timeout: timeout, undo: true})
 		},
 	}), &url)
+	cmd.Flags().BoolVar(&options.AcceptDisruption, "accept-disruption", false, "restore addresses and credentials even if they fail")
+	cmd.Flags().BoolVar(&options.Again, "again", false, "act even within two minutes of another undo")
 	bridgeWaitFlags(cmd, &waiting, &timeout)
 	return cmd
 }

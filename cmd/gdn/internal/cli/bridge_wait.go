@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/bridge/admin"
+	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/host"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
@@ -21,6 +23,8 @@ const (
 	bridgeOutage = time.Minute
 	// bridgeSlowVote is how long a wait lasts before it names the members that have not voted.
 	bridgeSlowVote = 5 * time.Second
+	// bridgeFindings limits the wait for what a member finds after it has applied a change.
+	bridgeFindings = 10 * time.Second
 )
 
 const bridgeExitHelp = `
@@ -48,8 +52,8 @@ func bridgeWaitFlags(cmd *cobra.Command, waiting *bool, timeout *time.Duration) 
 
 // savedOptions holds the flags that affect reportSaved.
 type savedOptions struct {
-	wait, forReplacement bool
-	timeout              time.Duration
+	wait, forReplacement, undo bool
+	timeout                    time.Duration
 }
 
 // reportSaved prints the outcome of a saved document, after waiting for the final one if o requests that.
@@ -64,12 +68,20 @@ func (a *app) reportSaved(ctx context.Context, c *admin.Client, out host.Outcome
 	switch {
 	case a.json:
 		return cmp.Or(a.printJSON(out), refused)
+	case out.Repeated && refused == nil:
+		a.printf("version %d is the result of that undo: %s\n", int64(out.Version), out.Verb)
 	case !o.wait && out.Reason != "":
 		a.printf("saved version %d: %s: %s\n", int64(out.Version), out.Verb, out.Reason)
 	case !o.wait:
 		a.printf("saved version %d: %s\n", int64(out.Version), out.Verb)
 	case refused == nil:
 		a.printf("applied version %d\n", int64(out.Version))
+	}
+	if found := out.Findings; found != nil && refused == nil {
+		a.printBridgeFindings(*found)
+		if len(found.Problems) > 0 && !o.undo {
+			a.notef("hint: to take the change back, run gdn bridge undo\n")
+		}
 	}
 	return refused
 }
@@ -82,7 +94,10 @@ func rolloutRemarks(s host.Status, saved *host.Outcome, elapsed time.Duration) [
 	}
 	voting := r.State == barrier.Proposed || r.State == barrier.Staging
 	if voting && len(s.WaitingFor) > 0 && elapsed >= bridgeSlowVote {
-		return []string{"waits for " + strings.Join(s.WaitingFor, ", ") + "; gdn bridge abort ends the rollout"}
+		return []string{"waits for " + strings.Join(s.WaitingFor, ", ") + "; " + cmp.Or(s.Advice, "gdn bridge abort ends the rollout")}
+	}
+	if r.ConfirmPending || s.Findings.Pending {
+		return nil // the notes grow until the end of the trial
 	}
 	return s.Notes
 }
@@ -90,24 +105,33 @@ func rolloutRemarks(s host.Status, saved *host.Outcome, elapsed time.Duration) [
 // awaitBridge polls a member until the saved document's outcome is final, and updates saved.
 func (a *app) awaitBridge(ctx context.Context, c *admin.Client, saved *host.Outcome, limit time.Duration) error {
 	began, answered := time.Now(), time.Now()
+	deadline := began.Add(cmp.Or(limit, math.MaxInt64))
 	printed := map[string]bool{}
+	remark := func(s host.Status) {
+		for _, text := range rolloutRemarks(s, saved, time.Since(began)) {
+			if !printed[text] {
+				printed[text] = true
+				a.notef("%s\n", text)
+			}
+		}
+	}
 	for {
 		call, cancel := context.WithTimeout(ctx, bridgeOutage/6)
 		s, err := c.Status(call)
 		cancel()
+		expired := !time.Now().Before(deadline)
 		if err == nil {
 			answered = time.Now()
-			for _, remark := range rolloutRemarks(s, saved, time.Since(began)) {
-				if !printed[remark] {
-					printed[remark] = true
-					a.notef("%s\n", remark)
-				}
-			}
-			if final, err := bridgeOutcome(s, saved); final {
+			remark(s)
+			final, err := bridgeOutcome(s, saved)
+			if err != nil {
 				return err
 			}
+			if final {
+				awaitFindings(ctx, c, s, saved, deadline, remark)
+				return nil
+			}
 		}
-		expired := limit > 0 && time.Since(began) >= limit
 		switch {
 		case err != nil && (expired || time.Since(answered) >= bridgeOutage):
 			return hint(fmt.Errorf("version %d was saved, but its outcome is unknown: %w", saved.Version, err),
@@ -119,6 +143,25 @@ func (a *app) awaitBridge(ctx context.Context, c *admin.Client, saved *host.Outc
 			return ctx.Err()
 		}
 	}
+}
+
+// awaitFindings follows a member that has applied the saved document while it still watches the change. s is
+// its latest status. Nothing that happens now alters the exit code.
+func awaitFindings(ctx context.Context, c *admin.Client, s host.Status, saved *host.Outcome, deadline time.Time, remark func(host.Status)) {
+	if saved.Change == nil || saved.Change.Class == document.NoChange || saved.Dropped {
+		return // the member's findings concern an earlier change
+	}
+	limited, cancel := context.WithTimeout(ctx, min(time.Until(deadline), bridgeFindings))
+	defer cancel()
+	for s.Findings.Pending && wait.Sleep(limited, bridgePoll) {
+		next, err := c.Status(limited)
+		if err != nil || next.Digest != saved.Digest {
+			break
+		}
+		s = next
+		remark(s)
+	}
+	saved.Findings = &s.Findings
 }
 
 // bridgeOutcome reports whether s shows the final outcome of a saved document, and returns an error
@@ -136,6 +179,8 @@ func bridgeOutcome(s host.Status, saved *host.Outcome) (final bool, err error) {
 			return false, nil
 		}
 		source = host.Outcome{Verb: "refused", Reason: "see the members' logs"}
+	case saved.Repeated && r != nil && r.Version == saved.Version && r.Reason != "": // another member's source may hold it
+		source = host.Outcome{Verb: "refused", Reason: r.Reason}
 	case s.Source.Version < saved.Version || !source.Refused():
 		return false, nil
 	}
@@ -147,6 +192,7 @@ func bridgeOutcome(s host.Status, saved *host.Outcome) (final bool, err error) {
 		e.code, e.exit = "rollout_aborted", exitAborted
 	case r.State == barrier.Reverted:
 		e.code, e.exit = "rollout_reverted", exitReverted
+		return true, hint(e, "a busy source's queue can overflow during a trial; gdn bridge status reports that within 15 seconds")
 	case r.State != barrier.Confirmed && (r.State != barrier.Committed || r.ConfirmPending):
 		return false, nil // the member's view of the rollout is a moment behind
 	}

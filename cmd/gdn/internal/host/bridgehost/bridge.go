@@ -41,6 +41,8 @@ type BridgeConfig struct {
 
 	// Runner creates the data path.
 	Runner func(BridgeParts) bridge.Runner
+	// Checker returns the checker of that data path. It may be nil.
+	Checker func() bridge.Checker
 	// Resend passes a dead letter to that data path. It may be nil.
 	Resend func(ctx context.Context, letter []byte) error
 
@@ -178,7 +180,10 @@ func StartBridge(ctx context.Context, cfg BridgeConfig) (_ *Bridge, err error) {
 		b.closers = append(b.closers, l.close)
 		parts.Leases = l
 	}
-	hc.Runner = cfg.Runner(parts)
+	hc.Runner, hc.Leases = cfg.Runner(parts), parts.Leases
+	if cfg.Checker != nil {
+		hc.Checker = cfg.Checker()
+	}
 	if b.host, err = member.New(hc); err != nil {
 		return nil, err
 	}

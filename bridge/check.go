@@ -1,0 +1,36 @@
+package bridge
+
+import (
+	"context"
+
+	"github.com/guardyn-edge/guardyn/bridge/document"
+)
+
+// Checker evaluates a change of a Runner's document by whether messages still flow. A cohort acts on its
+// findings, and a single bridge reports them. Its methods may be called at any time.
+type Checker interface {
+	// Check evaluates d before it runs. It may open temporary connections, but sends no messages. It
+	// leaves out what it has not found when ctx ends.
+	Check(ctx context.Context, d *document.Document, purpose Purpose) Findings
+
+	// Observed returns the findings since the latest swap. During a trial they have only notes,
+	// because TrialRunner.Harm reports the problems.
+	Observed() Findings
+}
+
+// Purpose is why a document is checked.
+type Purpose int
+
+// Purposes of a check.
+const (
+	ForChange Purpose = iota
+	ForPlan           // like ForChange, but no broker receives a password or token
+	ForUndo           // only addresses and credentials are tried
+)
+
+// Findings is the result of checking a change on one member.
+type Findings struct {
+	Problems []string `json:"problems,omitempty"` // evidence that the change loses or blocks messages
+	Notes    []string `json:"notes,omitempty"`    // its other effects, and what could not be tested
+	Pending  bool     `json:"pending,omitzero"`   // more may follow within seconds
+}

@@ -1,0 +1,117 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/source"
+)
+
+// Every member must know that a rollout is an undo, so its Proposer has a mark: node-a+urgent-undo.
+// No member ID has a plus sign, and earlier releases only display the name.
+//
+// A member that sees a new document in a shared source proposes it without a mark. An undo is therefore
+// proposed first, and saved second. Of two responders, only one can open that rollout. Its member votes
+// only after the save, so the cohort never commits an undo while the source keeps the mistake.
+
+// undoMark is the kind of an undo's rollout. It is empty for any other change.
+type undoMark string
+
+const (
+	lateUndo     undoMark = "undo"          // checked and tried like any change
+	urgentUndo   undoMark = "urgent-undo"   // only its addresses and credentials are checked
+	acceptedUndo undoMark = "accepted-undo" // urgent, with consent to their failure
+)
+
+func (m undoMark) on(member string) string { return member + "+" + string(m) }
+
+// markOf returns the mark in a rollout's Proposer or DecidedBy.
+func markOf(name string) undoMark {
+	_, mark, _ := strings.Cut(name, "+")
+	return undoMark(mark)
+}
+
+// undoSave is the save that this member's vote on its own undo waits for.
+type undoSave struct {
+	pointer barrier.Pointer
+	done    chan struct{}
+	err     error // valid once done is closed
+}
+
+// awaitUndoSave fails if p is this member's undo, and could not be saved.
+func (h *Host) awaitUndoSave(ctx context.Context, p barrier.Pointer) error {
+	save := h.undoSave.Load()
+	if save == nil || save.pointer != p {
+		return nil
+	}
+	select {
+	case <-save.done:
+		return save.err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// rollOutUndo proposes the previous document, and saves it.
+func (h *Host) rollOutUndo(ctx context.Context, s undoState, o UndoOptions) (Outcome, error) {
+	d, err := document.ParseFor([]byte(s.last.Previous.Text), h.cfg.Process)
+	if err != nil {
+		return Outcome{}, err
+	}
+	d.Version = s.stored.Version + 1
+	if s.ownCopy != nil {
+		d.Version = max(s.stored.Version, usedVersion(s.row.Head)) + 1
+	}
+	change := document.Compare(s.running, d)
+	if class := classify(s.running, d); class.Refused {
+		return Outcome{}, &RefusedError{Reason: class.Name + ": " + class.Reason, Change: change}
+	}
+	p, mark := h.proposalOf(s.running, d), lateUndo
+	if s.urgent() {
+		// A trial would hold what the restored filter excludes, and keep the routes that the mistake added.
+		p, mark = barrier.Proposal{Version: p.Version, Deadline: p.Deadline}, urgentUndo
+	}
+	if s.urgent() && o.AcceptDisruption {
+		mark = acceptedUndo
+	}
+	p.Proposer = mark.on(h.cfg.Process.MemberID)
+	if err := h.proposeAndSave(ctx, s, d, p); err != nil {
+		return Outcome{}, err
+	}
+	return h.outcomeOf(ctx, d.Version, d, &change), nil
+}
+
+func (h *Host) proposeAndSave(ctx context.Context, s undoState, d *document.Document, p barrier.Proposal) error {
+	r := h.cfg.Rollouts
+	call, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*r.callTimeout()) // a client that leaves must not split the two
+	defer cancel()
+	save := &undoSave{
+		pointer: barrier.Pointer{Generation: s.row.Generation + 1, Digest: barrier.Digest(d.Digest()), Version: d.Version},
+		done:    make(chan struct{}),
+	}
+	h.undoSave.Store(save)
+	defer close(save.done)
+	_, err := barrier.Proposer{Store: r.Store, Artefacts: r.Artefacts, Host: &cohort{h: h}}.ProposeOn(call, s.row, d.Canonical(), p)
+	if barrier.Code(err) != "" {
+		return err // the store has refused it, so a rollout with this pointer is another responder's
+	}
+	body := []byte(s.last.Previous.Text)
+	switch {
+	case err != nil:
+	case s.ownCopy != nil:
+		_, err = s.ownCopy.SaveAs(call, s.stored.Version, d.Version, body)
+	default:
+		_, err = h.cfg.Source.SaveIfVersion(call, s.stored.Version, body)
+	}
+	if errors.Is(err, source.ErrVersion) {
+		err = errors.New("another document was saved concurrently; check it, and try again")
+	}
+	if err != nil {
+		save.err = fmt.Errorf("the undo was not saved: %w", err)
+	}
+	return save.err
+}

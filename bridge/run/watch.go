@@ -1,0 +1,266 @@
+package run
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/bridge"
+	"github.com/guardyn-edge/guardyn/bridge/internal/flow"
+	"github.com/guardyn-edge/guardyn/bridge/mqtt"
+	"github.com/guardyn-edge/guardyn/bridge/route"
+	"github.com/guardyn-edge/guardyn/bridge/session"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+)
+
+const (
+	// A change without a trial is watched for minWatch, and up to maxWatch while something is undecided.
+	minWatch, maxWatch = time.Second, 5 * time.Second
+	watchPoll          = 250 * time.Millisecond
+	// leastMissed is how many messages a route must miss before that counts against a change.
+	leastMissed = 3
+	// leastShared replaces it, for each member, if the members divide the route's messages.
+	leastShared = 10
+)
+
+// A watch follows the routes and sessions of one change after its swap. A trial is reverted for the
+// problems that it finds. Without a trial, they are only reported.
+type watch struct {
+	edits    []edit
+	routes   []*watchedRoute // of each edit
+	sessions []string        // new and changed
+	stop     context.CancelFunc
+	found    atomic.Pointer[bridge.Findings]
+}
+
+type watchedRoute struct {
+	edit
+	tally      *flow.Tally
+	keptTopics bool // see edit.keepsTopics
+	byTopic    bool // it should receive each matching message that a witness does
+	wasHealthy bool
+
+	route     *route.Route
+	source    session.Session
+	delivered uint64 // at the swap
+	// lingering is the previous route, if that still reads another filter from the same session.
+	lingering      *route.Route
+	lingeringTaken uint64 // at the swap
+}
+
+// newWatch returns the watch for a swap that is about to begin, or nil for a start or a revert.
+func (p *prepared) newWatch() *watch {
+	if p.old == nil || p.reverting {
+		return nil
+	}
+	_, running := p.r.running()
+	w := &watch{edits: editsOf(p.old, cmp.Or(p.final, p.next)), sessions: slices.Sorted(maps.Keys(p.units))}
+	for _, e := range w.edits {
+		x := &watchedRoute{edit: e, tally: new(flow.Tally), byTopic: e.sameBroker() && e.is.From.Share == "", wasHealthy: true}
+		if previous := running[e.was.ID]; previous != nil {
+			x.keptTopics, x.wasHealthy = e.keepsTopics(previous.Recent()), previous.Status().Converged
+		}
+		w.routes = append(w.routes, x)
+	}
+	return w
+}
+
+// tap returns a source that records the arrivals of a watched route. w may be nil.
+func (w *watch) tap(id string, source session.Session) session.Session {
+	if w == nil {
+		return source
+	}
+	for _, x := range w.routes {
+		if x.is.ID == id {
+			return tapped{source, x.tally}
+		}
+	}
+	return source
+}
+
+type tapped struct {
+	session.Session
+	tally *flow.Tally
+}
+
+// Subscribe implements session.Session.
+func (t tapped) Subscribe(route string, s session.Subscription, sink session.Sink) {
+	t.Session.Subscribe(route, s, func(d *session.Delivery) {
+		t.tally.Arrive(d.Topic)
+		sink(d)
+	})
+}
+
+// startWatch begins to follow the installed routes. The caller must hold the runner's mutex.
+func (p *prepared) startWatch() {
+	r, w := p.r, p.watch
+	if w == nil || len(w.routes)+len(w.sessions) == 0 || r.ctx.Err() != nil {
+		return
+	}
+	admitted := r.witnesses
+	r.witnesses = witnesses{}
+	witnessed := map[move][]*watchedRoute{}
+	for _, x := range w.routes {
+		x.route, x.source = r.routes[x.is.ID], r.sessions[x.isSource.ID].s
+		x.delivered = x.route.Status().Delivered
+		for _, id := range []string{x.was.ID, x.was.ID + lingerSuffix} {
+			if d, runs := p.next.Route(id); runs && p.isLingering(id) && d.From.Session == x.isSource.ID {
+				x.lingering, x.lingeringTaken = r.routes[id], r.routes[id].Status().Taken
+			}
+		}
+		if x.needsWitness() && admitted.document == r.digest && slices.Contains(admitted.sessions, x.wasSource.ID) {
+			m := move{x.wasSource, x.isSource}
+			witnessed[m] = append(witnessed[m], x)
+		}
+	}
+	ctx, stop := context.WithCancel(r.ctx)
+	w.stop = stop
+	w.found.Store(&bridge.Findings{Pending: !p.onTrial})
+	r.watch.Store(w)
+	for m, routes := range witnessed {
+		r.turns.Go(func() { r.witness(ctx, m, routes) })
+	}
+	if !p.onTrial {
+		r.turns.Go(func() { r.watchBriefly(ctx, w, len(witnessed) > 0) })
+	}
+}
+
+// end stops the witnesses. w may be nil.
+func (w *watch) end() {
+	if w == nil {
+		return
+	}
+	w.stop()
+	for _, x := range w.routes {
+		x.tally.End()
+	}
+}
+
+// Observed implements bridge.Checker.
+func (r *Runner) Observed() bridge.Findings {
+	if w := r.watch.Load(); w != nil {
+		return *w.found.Load()
+	}
+	return bridge.Findings{}
+}
+
+// flowHarm describes the routes that the running trial has silenced, or cannot test.
+func (r *Runner) flowHarm(final bool) []string {
+	w := r.watch.Load()
+	if w == nil || !r.onTrial.Load() {
+		return nil
+	}
+	found := r.compareFlow(w, final)
+	w.found.Store(&bridge.Findings{Notes: found.Notes})
+	if final { // a source may have gone down, or moved to this member, since the vote
+		return append(found.Problems, untestable(w.edits, r.sessionStatuses())...)
+	}
+	return found.Problems
+}
+
+// compareFlow evaluates the arrivals of the routes that this member serves. final means that there is no
+// time to wait for more.
+func (r *Runner) compareFlow(w *watch, final bool) (found bridge.Findings) {
+	sessions := r.sessionStatuses()
+	var untested []string
+	for _, x := range w.routes {
+		if !subscribed(sessions[x.isSource.ID]) || !r.takes(x.is) {
+			continue
+		}
+		switch missing := x.missing(); {
+		case missing.Withheld >= leastMissed:
+			problem := fmt.Sprintf("route %s: the broker has withheld at least %d messages from session %s, such as those on %.100q, and will "+
+				"not deliver them later; check what its user may read", x.is.ID, missing.Withheld, x.isSource.ID, missing.Example)
+			found.Problems = append(found.Problems, problem)
+			if x.wasSource.ID == x.isSource.ID { // otherwise the previous route may still forward them
+				r.noteLoss(problem)
+			}
+		case !final:
+		case missing.Elsewhere >= x.leastElsewhere():
+			found.Problems = append(found.Problems, fmt.Sprintf("route %s has received nothing, while its previous settings received %d messages; %s",
+				x.is.ID, missing.Elsewhere, consentAdvice))
+		case !x.tally.Received():
+			untested = append(untested, x.is.ID)
+		}
+	}
+	if len(untested) > 0 {
+		found.Notes = []string{fmt.Sprintf("untested, because no message has arrived since the change: route %.400s", strings.Join(untested, ", "))}
+	}
+	return found
+}
+
+// missing returns what the route's witness or its lingering predecessor has received in its place.
+func (x *watchedRoute) missing() flow.Missing {
+	missing := x.tally.Missing()
+	if source, isMQTT := x.source.(*mqtt.Session); isMQTT && source.Behind() {
+		missing = flow.Missing{} // the witness is ahead of the session's queue
+	}
+	if x.lingering != nil && !x.tally.Received() && !x.keptTopics && !x.consents() && !switchedOff(x.was) {
+		missing.Elsewhere = max(missing.Elsewhere, int(x.lingering.Status().Taken-x.lingeringTaken))
+	}
+	return missing
+}
+
+func (x *watchedRoute) leastElsewhere() int {
+	if x.is.From.Share == "" {
+		return leastMissed
+	}
+	return leastShared * max(len(x.next.Bridge.Cluster.Members), 1)
+}
+
+// watchBriefly follows a change that no trial protects, and logs its problems.
+func (r *Runner) watchBriefly(ctx context.Context, w *watch, witnessed bool) {
+	defer w.end()
+	var problems []string
+	for began := time.Now(); time.Since(began) < maxWatch; {
+		if !wait.Sleep(ctx, watchPoll) {
+			return
+		}
+		var mayPass bool
+		problems, mayPass = w.failures(r.sessionStatuses())
+		undecided := mayPass || (witnessed && len(problems) == 0)
+		if !undecided && time.Since(began) >= minWatch {
+			break
+		}
+	}
+	found := r.compareFlow(w, true)
+	found.Problems = append(problems, found.Problems...)
+	w.found.Store(&found)
+	for _, problem := range found.Problems {
+		r.o.Logger.Warn("the last change has a problem", "problem", problem)
+	}
+}
+
+// failures describes the changed sessions that do not work, and the changed routes that have begun to fail.
+// mayPass is true if one of them may only need more time.
+func (w *watch) failures(sessions map[string]bridge.SessionStatus) (problems []string, mayPass bool) {
+	for _, id := range w.sessions {
+		if s := sessions[id]; !s.Converged {
+			problems = append(problems, fmt.Sprintf("session %s: %s", id, s.Detail))
+			mayPass = mayPass || !s.Refused
+		}
+	}
+	sessionsWork := len(problems) == 0
+	for _, x := range w.routes {
+		status, source := x.route.Status(), sessions[x.isSource.ID]
+		problem := x.route.Harm(route.Criteria{Routes: len(w.routes)})
+		switch {
+		case problem != "" || !sessionsWork || !x.wasHealthy:
+		case !status.Converged:
+			problem = status.Detail
+		case source.State == bridge.Connected && !source.Converged:
+			problem, mayPass = source.Detail, true
+		case status.InFlight > 0 && status.Delivered == x.delivered:
+			problem, mayPass = "its target has confirmed no message since the change", true
+		}
+		if problem != "" {
+			problems = append(problems, fmt.Sprintf("route %s: %s", x.is.ID, problem))
+		}
+	}
+	return problems, mayPass
+}

@@ -1,0 +1,120 @@
+package run
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/bridge"
+	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/internal/flow"
+	"github.com/guardyn-edge/guardyn/bridge/internal/probe"
+	"github.com/guardyn-edge/guardyn/bridge/session"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+)
+
+// Mosquitto grants a subscription to a user who may not read it, and then delivers nothing. That looks
+// like a quiet source. So when a route gets another login or session, a witness listens with the previous
+// one, over a temporary connection. If it receives plant/a/temp and the route does not, the change is at
+// fault. If neither receives anything, the source is quiet.
+
+const (
+	// admissionTimeout limits the probe for a witness, whose broker may be down.
+	admissionTimeout = 2 * time.Second
+	// maxWitness limits how long a witness doubles the traffic from its broker.
+	maxWitness = time.Minute
+)
+
+// witnesses lists the running sessions whose settings may listen after the swap to a document.
+type witnesses struct {
+	document document.Digest
+	sessions []string
+}
+
+// needsWitness reports whether the edit could silence the route without any error.
+func (e edit) needsWitness() bool {
+	was, is := e.wasSource, e.isSource
+	sameClient := was.ID == is.ID && was.ClientID == is.ClientID && was.URL == is.URL && sameLogin(was, is)
+	return was.Kind == document.MQTT && !sameClient && !e.consents() && !switchedOff(e.was)
+}
+
+// admitWitnesses finds out which brokers admit a witness. Some close a user's connection when a second
+// one opens, which would fail the trial.
+func (r *Runner) admitWitnesses(ctx context.Context, d *document.Document, edits []edit) {
+	limited, cancel := context.WithTimeout(ctx, admissionTimeout)
+	defer cancel()
+	var candidates []document.Session
+	for _, e := range edits {
+		if e.needsWitness() && !slices.Contains(candidates, e.wasSource) {
+			candidates = append(candidates, e.wasSource)
+		}
+	}
+	admitted := witnesses{d.Digest(), make([]string, len(candidates))}
+	var work sync.WaitGroup
+	for i, s := range candidates {
+		work.Go(func() {
+			if r.probe(limited, r.configOf(s), probe.Coexistence) == nil {
+				admitted.sessions[i] = s.ID
+			}
+		})
+	}
+	work.Wait()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.witnesses = admitted
+}
+
+// witness listens for routes that have made the same move, once this member receives their messages.
+func (r *Runner) witness(ctx context.Context, m move, routes []*watchedRoute) {
+	for !subscribed(r.sessionStatuses()[m.to.ID]) {
+		if !wait.Sleep(ctx, watchPoll) {
+			return
+		}
+	}
+	routes = slices.DeleteFunc(routes, func(x *watchedRoute) bool { return !r.takes(x.is) })
+	var filters []string
+	for _, x := range routes {
+		x.tally.Begin()
+		filters = append(filters, x.was.From.Topic.String())
+	}
+	if len(filters) == 0 {
+		return
+	}
+	slices.Sort(filters)
+	limited, cancel := context.WithTimeout(ctx, maxWitness)
+	defer cancel()
+	err := r.listen(limited, r.configOf(m.from), slices.Compact(filters), func(message *session.Message) {
+		if r.loops.LastRoute(message.Properties) != "" {
+			return // No Local may keep the bridge's own messages from the route
+		}
+		for _, x := range routes {
+			x.expect(message.Topic)
+		}
+	})
+	if limited.Err() == nil {
+		r.o.Logger.Info("cannot compare the changed source with its previous settings", "session", m.from.ID, "error", err)
+	}
+}
+
+func subscribed(s bridge.SessionStatus) bool { return s.State == bridge.Connected && s.Converged }
+
+// takes is mayTake for a caller that does not hold r.mu.
+func (r *Runner) takes(d document.Route) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.mayTake(d)
+}
+
+// expect records a message that the witness has received.
+func (x *watchedRoute) expect(topic string) {
+	_, had := x.was.From.Topic.Match(topic)
+	_, wants := x.is.From.Topic.Match(topic)
+	switch {
+	case !had:
+	case wants && x.byTopic:
+		x.tally.Expect(topic)
+	case wants || !x.keptTopics:
+		x.tally.Expect(flow.AnyTopic)
+	}
+}
