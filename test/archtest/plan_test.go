@@ -24,7 +24,10 @@ func findTests(t *testing.T, repository fs.FS) []testplan.Test {
 
 // runByHand has the test functions that are tools. "make compat-fixtures" writes files, and
 // "make drills-real" is a measurement that takes over an hour.
-var runByHand = []string{"test/compat TestGenerate", "test/realdrills TestIntegrationRealDrills"}
+var runByHand = []string{
+	"test/compat TestGenerate", "test/realdrills TestIntegrationRealDrills",
+	"test/compat TestIntegrationBridgeDrills", "test/compat TestIntegrationBridgeDrillsOfAMixedCohort",
+}
 
 // neverRun returns the tests that no step runs. The release check includes the steps of a landing.
 func neverRun(tests []testplan.Test) (names []string) {
