@@ -19,7 +19,7 @@ func (p *prepared) subscribeAhead(leaving []going) {
 	}
 	continued := map[string]bool{}
 	for _, g := range leaving {
-		if g.next != nil && !g.moved {
+		if g.next != nil && sameSource(g.was, *g.next) {
 			continued[g.next.ID] = true
 		}
 	}

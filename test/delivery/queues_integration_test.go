@@ -327,6 +327,22 @@ func TestIntegrationRouteMovesToANewSessionWithoutAGap(t *testing.T) {
 	l.balance(outcome{})
 }
 
+func TestIntegrationRevertedMoveKeepsItsSubscription(t *testing.T) {
+	t.Parallel()
+	b, l := mosquitto(t), newLedger(t)
+	const text = "sessions: [{id: a, %s}, %s]\nroutes: [{id: r, from: {session: %s, topic: in}, to: {session: a, topic: out}}]"
+	first := durableAt(b.Addr, "first")
+	l.apply(text, first, "", "a").connect()
+	l.applyOnTrial(fmt.Sprintf(text, first, "{id: own, "+durableAt(b.Addr, "own")+"}", "own"))
+	l.connect()
+	l.apply(text, first, "", "a").connect()
+	l.stop()
+	b.Await(t, 0, "DISCONNECT from first")
+	if n := b.Count(0, "UNSUBSCRIBE from first"); n > 0 {
+		t.Errorf("the subscription was interrupted %d times", n)
+	}
+}
+
 // The broker keeps one queue for two routes with the same subscription, and it outlasts the one that leaves.
 func TestIntegrationBlockedRouteLeavesASharedSubscription(t *testing.T) {
 	t.Parallel()
