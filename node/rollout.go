@@ -155,7 +155,7 @@ func (a *Agent) takePart(ctx context.Context, cfg RolloutConfig, self nodeproto.
 		if err == nil && now.Outdated == "" {
 			trustedUntil = time.Now().Add(idleCheck)
 		}
-		if err != nil || now.Cohort && now.ID == self.ID || a.remembersTrial() {
+		if err != nil || (now.Cohort && now.ID == self.ID) || a.remembersTrial() {
 			continue
 		}
 		stop()

@@ -67,9 +67,9 @@ func TestIdleServerRarelyWritesReadsOrRequests(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		const minutes = 10
 		s := startIdleServer(t)
-		time.Sleep(settleTime)
+		elapse(settleTime)
 		before := s.work()
-		time.Sleep(minutes * time.Minute)
+		elapse(minutes * time.Minute)
 		after := s.work()
 		for what, limit := range map[string]float64{"commits": 2, "guardyn_http_requests_total": 22, "guardyn_database_seconds_count": 10} {
 			got := float64(after[what]-before[what]) / minutes
@@ -94,7 +94,7 @@ func TestPublishingAndUndoAreAsFastAfterAnIdleHour(t *testing.T) {
 						s.Publish()
 					}
 					// Both runs start at the same point between two ticks.
-					time.Sleep(time.Until(time.Now().Add(pause).Truncate(2*time.Second)) + 330*time.Millisecond)
+					elapse(time.Until(time.Now().Add(pause).Truncate(2*time.Second)) + 330*time.Millisecond)
 					began, generation := time.Now(), s.Nodes[0].Status().Generation
 					s.gdn(exitGood, command...)
 					s.AwaitGeneration(generation+1, s.Nodes...)
@@ -114,7 +114,7 @@ func TestPublishingAndUndoAreAsFastAfterAnIdleHour(t *testing.T) {
 func TestIdleNodeIsPresentUntilItDies(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		s := startIdleServer(t)
-		time.Sleep(settleTime)
+		elapse(settleTime)
 		// Unlike the list of nodes, a census does not store the contacts first.
 		presence := func() nodeproto.Presence {
 			census, err := (*controlplane.Plane)(s.Control.Service()).Fleet().Presence.Census(t.Context())
@@ -122,13 +122,13 @@ func TestIdleNodeIsPresentUntilItDies(t *testing.T) {
 			return census.Nodes[0].Presence
 		}
 		for range 70 {
-			time.Sleep(time.Second)
+			elapse(time.Second)
 			if got := presence(); got != nodeproto.Present {
 				t.Fatalf("the idle node is %s", got)
 			}
 		}
 		s.Disconnect("edge-1")
-		time.Sleep(15*time.Second + time.Millisecond)
+		elapse(15*time.Second + time.Millisecond)
 		if got := presence(); got != nodeproto.Silent {
 			t.Errorf("15 s after its last sign of life, the node is %s", got)
 		}
@@ -138,9 +138,9 @@ func TestIdleNodeIsPresentUntilItDies(t *testing.T) {
 func TestIdleNodeNoticesItsRemoval(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		s := startIdleServer(t)
-		time.Sleep(settleTime + 5*time.Second)
+		elapse(settleTime + 5*time.Second)
 		s.Must(nil, s.API.DeleteNode(t.Context(), "edge-1"))
-		time.Sleep(3 * time.Second)
+		elapse(3 * time.Second)
 		if s.Nodes[0].Ready() {
 			t.Error("the removed node still asks for traffic")
 		}
@@ -150,7 +150,7 @@ func TestIdleNodeNoticesItsRemoval(t *testing.T) {
 func TestSecondControlPlaneJoinsAnIdleOne(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		s := startIdleServer(t)
-		time.Sleep(settleTime + 20*time.Second)
+		elapse(settleTime + 20*time.Second)
 		s.config.Network = s.Net.Host("127.0.1.2")
 		second, err := controlhost.StartControl(t.Context(), s.config)
 		s.Must(nil, err)
@@ -159,7 +159,7 @@ func TestSecondControlPlaneJoinsAnIdleOne(t *testing.T) {
 		s.API, err = api.NewClient(secondURL, s.Token, s.HTTP)
 		s.Must(nil, err)
 		for range 30 {
-			time.Sleep(3 * time.Second)
+			elapse(3 * time.Second)
 			if got := s.presenceOf("edge-1"); got != "present" {
 				t.Fatalf("to the second control plane, the first one's node is %s", got)
 			}
@@ -180,7 +180,7 @@ func TestMigrationFindsAnIdleControlPlane(t *testing.T) {
 		// Without its last migration, the schema looks like that of an earlier release.
 		s.Must(writer.Exec(`DELETE FROM schema_version WHERE version_id = (SELECT max(version_id) FROM schema_version)`))
 		s.Must(nil, errors.Join(reader.Close(), writer.Close()))
-		time.Sleep(settleTime + 330*time.Millisecond)
+		elapse(settleTime + 330*time.Millisecond)
 		if err := controlhost.MigrateAlone(t.Context(), s.config.DatabaseURL); !errors.Is(err, controlhost.ErrOlderPlane) {
 			t.Errorf("got %v, want ErrOlderPlane", err)
 		}
