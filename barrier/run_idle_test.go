@@ -90,7 +90,9 @@ func TestIdleMemberPollsLessUntilSomethingHappens(t *testing.T) {
 			return nil
 		}}
 		m := g.member(g.machines[0], deaf, func(o *barrier.MemberOptions) { o.IdlePoll = 5 * time.Second })
-		member, coordinator := run(m.Run), g.coordinate(g.direct())
+		coordinator := g.coordinate(g.direct())
+		synctest.Wait() // its claim changes the row
+		member := run(m.Run)
 		wantAfter := func(d time.Duration, idle, stale bool, age time.Duration) {
 			t.Helper()
 			time.Sleep(d)

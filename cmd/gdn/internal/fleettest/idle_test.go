@@ -83,7 +83,7 @@ func TestIdleServerRarelyWritesReadsOrRequests(t *testing.T) {
 
 func TestPublishingAndUndoAreAsFastAfterAnIdleHour(t *testing.T) {
 	for name, command := range map[string][]string{
-		"direct": {"apply", "--wait", "--accept-disruption"}, "trial": {"apply", "--safe"}, "undo": {"undo"},
+		"direct": {"apply", "--accept-disruption"}, "trial": {"apply", "--safe"}, "undo": {"undo"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
