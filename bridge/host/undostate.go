@@ -95,6 +95,7 @@ func (s undoState) recentUndo() (Outcome, bool) {
 	case s.pending() && !s.inCohort(): // a standalone bridge may still be draining for it
 		out.Digest, out.Verb, out.Reason = s.saved, string(waiting), "this member has not applied the document yet"
 		return out, recordedHere
+	case s.isUndo() && s.stored.Version < s.rollout.Version: // the source was read just before its save
 	case s.pending():
 		return out, false
 	}
