@@ -23,7 +23,7 @@ import (
 
 const (
 	staticHost = "static.example.com"
-	// heavyAddress sends the load. Visitors come from 127.0.0.1.
+	// heavyAddress sends the uploads. Visitors come from 127.0.0.1.
 	heavyAddress = "127.0.0.2"
 )
 
@@ -66,7 +66,13 @@ func TestIntegrationFullServer(t *testing.T) {
 
 func newFullMachine(t *testing.T) (m *machine, origin, files string) {
 	r := &restartRig{machine: newMachine(t, gdn)}
-	server := httptest.NewServer(http.HandlerFunc(r.serveOrigin))
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		if req.URL.Path == "/events" { // a proxy may hold back the headers until the body begins
+			w.Header().Set("Content-Type", "text/event-stream")
+			fmt.Fprint(w, ": open\n\n")
+		}
+		r.serveOrigin(w, req)
+	}))
 	t.Cleanup(server.Close)
 	files = t.TempDir()
 	writeIn(t, files, "index.html", "static")
@@ -137,13 +143,14 @@ http {
 
 // fill starts the load, which lasts until the test ends, and then visits both sites.
 func (l fullLoad) fill(m *machine, version int) error {
-	before, connect := m.residentKiB(), heavyClients(m, version)
+	before, connect := m.residentKiB(), l.heavyClients(m, version)
+	filling, filled := context.WithCancel(m.t.Context())
 	var next, failed atomic.Int64
 	var starting sync.WaitGroup
 	for range 8 {
 		starting.Go(func() {
 			var c http.RoundTripper
-			for i := 0; next.Add(1) <= int64(l.clients); i++ {
+			for i := 0; next.Add(1) <= int64(l.clients) && failed.Load() == 0; i++ {
 				staysIdle := l.method == http.MethodGet && l.path == "/"
 				if staysIdle || version == 1 || i%100 == 0 {
 					c = connect()
@@ -151,10 +158,14 @@ func (l fullLoad) fill(m *machine, version int) error {
 				if !l.send(m.t.Context(), c) {
 					failed.Add(1)
 				}
+				if staysIdle {
+					l.keepAlive(filling, c)
+				}
 			}
 		})
 	}
 	starting.Wait()
+	filled()
 	began := time.Now()
 	err := visitWithin(m, 20*time.Second, "http://"+staticHost+"/", http.StatusOK)
 	m.t.Logf("%d clients added %d MiB; another site responded in %s", l.clients, (m.residentKiB()-before)>>10, time.Since(began).Round(100*time.Microsecond))
@@ -165,6 +176,16 @@ func (l fullLoad) fill(m *machine, version int) error {
 		return fmt.Errorf("%d clients failed", failed.Load())
 	}
 	return visitWithin(m, 20*time.Second, "https://"+siteHost+"/", http.StatusOK)
+}
+
+// keepAlive repeats a request until ctx is done. On a slow machine, the first connections would otherwise
+// time out before the last ones open.
+func (l fullLoad) keepAlive(ctx context.Context, c http.RoundTripper) {
+	time.AfterFunc(time.Minute, func() {
+		if ctx.Err() == nil && l.send(context.WithoutCancel(ctx), c) {
+			l.keepAlive(ctx, c)
+		}
+	})
 }
 
 // send makes one client's request, and reports whether it was served. An upload may be refused.
@@ -203,18 +224,25 @@ func uploadSlowly(c http.RoundTripper, r *http.Request) {
 	trickle()
 }
 
-// heavyClients returns a function that creates a client at heavyAddress, with its own connections.
-func heavyClients(m *machine, version int) func() http.RoundTripper {
+// heavyClients returns a function that creates a client with its own connections.
+func (l fullLoad) heavyClients(m *machine, version int) func() http.RoundTripper {
 	from := net.ParseIP(heavyAddress)
-	// The default key exchange is so slow that the first connections would time out before the last open.
+	// The default key exchange takes much more CPU time.
 	config := &tls.Config{RootCAs: m.roots, CurvePreferences: []tls.CurveID{tls.X25519}}
 	if version < 3 {
-		dialer := &net.Dialer{LocalAddr: &net.TCPAddr{IP: from}}
+		dialer := new(net.Dialer)
+		// Only uploads use up a client's share, and binding thousands of ports is slow.
+		if l.method == http.MethodPost {
+			dialer.LocalAddr = &net.TCPAddr{IP: from}
+		}
 		dial := func(ctx context.Context, network, _ string) (net.Conn, error) {
 			return dialer.DialContext(ctx, network, m.https)
 		}
 		return func() http.RoundTripper {
-			return &http.Transport{TLSClientConfig: config.Clone(), ForceAttemptHTTP2: version == 2, DialContext: dial, TLSHandshakeTimeout: 20 * time.Second}
+			return &http.Transport{
+				TLSClientConfig: config.Clone(), ForceAttemptHTTP2: version == 2, DialContext: dial,
+				TLSHandshakeTimeout: 20 * time.Second, ResponseHeaderTimeout: 3 * time.Minute,
+			}
 		}
 	}
 	socket, err := net.ListenUDP("udp", &net.UDPAddr{IP: from})
