@@ -296,7 +296,7 @@ func (s *Session) runRestore(l *link, job *restore) {
 		r.pause = 0
 		maps.DeleteFunc(r.wanted, func(id string, request restoreRequest) bool {
 			_, served := job.edited[id]
-			return served && !request.at.After(job.began)
+			return served && !request.at.After(job.began) && !slices.Contains(job.selection.Postponed, id)
 		})
 		s.reportRestore(job, snap, err)
 	}

@@ -106,7 +106,14 @@ func (t targets) Select(ctx context.Context, s retained.Snapshot) retained.Selec
 		if len(filters) == 0 {
 			continue
 		}
+		connects := target.Status().Connects
 		held, err := target.ReadRetained(ctx, filters)
+		if err != nil && interrupted(ctx, target, connects) { // it would seem to lack every value
+			for _, x := range routes {
+				selection.Postponed = append(selection.Postponed, x.ID)
+			}
+			continue
+		}
 		if err != nil && ctx.Err() == nil {
 			t.r.o.Logger.Warn("cannot read the target's retained messages over a second connection, so it may receive some again",
 				"session", routes[0].To.Session, "error", err)
@@ -118,6 +125,14 @@ func (t targets) Select(ctx context.Context, s retained.Snapshot) retained.Selec
 		c.Select(&selection, held, writer)
 	}
 	return selection
+}
+
+// interrupted reports whether a session has lost the connection with the given number. It first gives the
+// session a moment to notice that.
+func interrupted(ctx context.Context, s *mqtt.Session, connects uint64) bool {
+	wait.Sleep(ctx, watchPoll)
+	status := s.Status()
+	return status.State != bridge.Connected || status.Connects != connects
 }
 
 // previewOf evaluates messages as an earlier version of a route of doc did.

@@ -40,6 +40,8 @@ type Selection struct {
 	Forward map[Pick]bool
 	// Ambiguous lists target topics that need a value, but have several candidates of unknown age.
 	Ambiguous []string
+	// Postponed lists the routes that need another restore, because their target has disconnected.
+	Postponed []string
 }
 
 // Pick identifies a message of a snapshot on one route.
