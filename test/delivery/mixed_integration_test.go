@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -19,6 +20,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
@@ -53,8 +55,13 @@ func startTraffic(c *cohort) *traffic {
 		retained: map[string]string{}, reports: map[string]period{},
 	}
 	f.watch()
-	retain(f.publisher, "setting", "from the source")
-	f.watchers[0].AwaitCount(1)
+	// With QoS 0, and once the target has confirmed it, no outage can deliver it again.
+	f.publisher.Send(&paho.Publish{Topic: "setting", Payload: []byte("from the source"), Retain: true})
+	until(c.t, "the setting is forwarded", func() bool {
+		return slices.ContainsFunc(c.members[:], func(m *member) bool {
+			return slices.ContainsFunc(m.status().Routes, func(r bridge.RouteStatus) bool { return r.Delivered > 0 })
+		})
+	})
 	f.override()
 	f.owe(c.running)
 	ctx, cancel := context.WithCancel(context.Background())

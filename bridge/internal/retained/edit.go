@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
@@ -19,7 +20,7 @@ import (
 // To find that out, also after a restart, a session records the Settings of each route.
 
 // maxVersions limits the versions in an Edit.
-const maxVersions = 8
+const maxVersions = 32
 
 // Settings determine what a route makes of a retained message. The zero value forwards nothing.
 type Settings struct {
@@ -97,6 +98,9 @@ type Edit struct {
 
 // After returns the edit after the route has left another version.
 func (e Edit) After(left Settings, order *Order) Edit {
+	if slices.ContainsFunc(e.Versions, func(known Settings) bool { return reflect.DeepEqual(known, left) }) {
+		return e
+	}
 	switch len(e.Versions) {
 	case 0:
 		e.Since = order.last + 1
