@@ -37,7 +37,7 @@ import (
 //	nack NAME REASON       it cannot
 //	serve NAME             it acknowledges the newest rollout's generation
 //	converge NAME DETAIL   the trial works there
-//	soak NAME DETAIL       converge, and renew the evidence until it spans the soak
+//	soak DETAIL            all members converge, and renew the evidence until the trial ends
 //	withdraw NAME REASON   it does not
 //	restart NAME           another process of it joins
 //	voting NAME            it is asked to vote
@@ -59,7 +59,7 @@ func TestRollouts(t *testing.T) {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"member": playing(1, (*played).member), "ack": playing(1, (*played).ack), "nack": playing(2, (*played).nack),
 			"serve": playing(1, (*played).serve), "converge": playing(2, (*played).converge), "withdraw": playing(2, (*played).withdraw),
-			"soak":    playing(2, (*played).soak),
+			"soak":    playing(1, (*played).soak),
 			"restart": playing(1, (*played).restart), "voting": playing(1, (*played).awaitVote), "queued": playing(1, (*played).queued),
 			"remember": remember,
 		},
@@ -243,16 +243,22 @@ func (p *played) converge(ctx context.Context, args []string) error {
 	})
 }
 
+// soak renews the evidence of all members, as real nodes do. Otherwise that of the first could expire
+// before the coordinator decides.
 func (p *played) soak(ctx context.Context, args []string) error {
-	return p.when(ctx, args[0], onTrial, func(m *playedNode, r barrier.Rollout) error {
-		for {
-			if err := m.voter.Converge(ctx, r.Ref, m.id, m.boot, args[1]); err != nil {
+	return testwait.Poll(ctx, func() error {
+		var refusals []error // the trial can end before a report arrives
+		for _, m := range p.members {
+			v, err := m.voter.Look(ctx, m.id)
+			if err != nil {
 				return err
 			}
-			if v, err := m.voter.Look(ctx, m.id); err != nil || v.Ballot.Soaked(r.Soak) {
-				return err
+			if !v.Rollout.OnTrial() {
+				return nil
 			}
+			refusals = append(refusals, m.voter.Converge(ctx, v.Rollout.Ref, m.id, m.boot, args[0]))
 		}
+		return fmt.Errorf("the trial is still open; the last reports returned %v", refusals)
 	})
 }
 
