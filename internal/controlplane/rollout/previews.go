@@ -217,7 +217,7 @@ func (s *Previews) replayNow(ctx context.Context, change Sides) (*Impact, error)
 	if change.Urgent {
 		return s.replayUrgently(ctx, change)
 	}
-	members, err := s.ask(ctx, Observation{ID: model.NewID()}, change, maxPreviewNodes)
+	members, err := s.replayOnLive(ctx, change)
 	if err != nil {
 		return nil, fmt.Errorf("replaying traffic: %w", err)
 	}
@@ -305,6 +305,7 @@ func (s *Previews) ask(ctx context.Context, o Observation, change Sides, limit i
 		default:
 			o.Nodes, members[i].Missing = append(o.Nodes, n.ID), "did not respond in time"
 			members[i].Asked = true
+			members[i].Version = n.Acked.Version
 			if away := absent[n.ID]; away != nil {
 				members[i].Missing = away.Presence.Phrase()
 			}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/seal"
 )
@@ -50,7 +49,7 @@ func (s *Previews) replayUrgently(ctx context.Context, sides Sides) (*Impact, er
 	hashes := [2]string{sides.Live.ContentHash(), sides.Next.ContentHash()}
 	last := s.lastUrgent.Load()
 	if !last.covers(hashes) {
-		members, err := s.ask(ctx, Observation{ID: model.NewID(), Rollback: true}, sides, maxPreviewNodes)
+		members, err := s.replayOnLive(ctx, sides)
 		if errors.Is(err, seal.ErrPreviewTooLarge) {
 			return tooLargeToReplay(), nil
 		}

@@ -21,6 +21,8 @@ type Member struct {
 	Late    bool
 	// Asked means that a preview was sent to the node, and Outdated that it is too old for that one.
 	Asked, Outdated bool
+	// Version is the last one that the node had acknowledged when it was asked.
+	Version uint64
 }
 
 // Criteria holds the parameters of an assessment.
