@@ -46,5 +46,15 @@ func reachedLimits(nodes []NodeReport, operator bool) (all []ReachedLimit) {
 			}
 		}
 	}
+	// A limit that refuses clients comes first, because it explains their errors.
+	slices.SortStableFunc(all, func(a, b ReachedLimit) int {
+		switch {
+		case a.Refusing == b.Refusing:
+			return 0
+		case a.Refusing:
+			return -1
+		}
+		return 1
+	})
 	return all
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
@@ -206,8 +207,12 @@ func (c *Checker) countProblems(ctx context.Context) Step {
 	if err != nil {
 		return unchecked(err)
 	}
-	if len(all.Limits) > 0 { // unlike the others, it is the operator's to fix
-		return Warning.saying("%s", showProblem(all.Limits[0])).fixProblem(all.Limits[0])
+	if len(all.Limits) > 0 { // unlike the others, they are the operator's to fix
+		var reached []string
+		for _, limit := range all.Limits {
+			reached = append(reached, showProblem(limit))
+		}
+		return Warning.saying("%s", strings.Join(reached, "; ")).fixProblem(all.Limits[0])
 	}
 	if len(all.Items) == 0 {
 		return withoutProblems(all)
