@@ -20,8 +20,9 @@ import (
 // fault. If neither receives anything, the source is quiet.
 
 const (
-	// admissionTimeout limits the probe for a witness, whose broker may be down.
-	admissionTimeout = 2 * time.Second
+	// admissionTimeout limits the probe for a witness, whose broker may be down. It allows for two slow
+	// connections, because a trial without a witness cannot find withheld messages.
+	admissionTimeout = 2 * probe.Timeout
 	// maxWitness limits how long a witness doubles the traffic from its broker.
 	maxWitness = time.Minute
 )
@@ -45,8 +46,10 @@ func (r *Runner) admitWitnesses(ctx context.Context, d *document.Document, edits
 	limited, cancel := context.WithTimeout(ctx, admissionTimeout)
 	defer cancel()
 	var candidates []document.Session
+	sessions := r.sessionStatuses()
 	for _, e := range edits {
-		if e.needsWitness() && !slices.Contains(candidates, e.wasSource) {
+		isDown := sessions[e.wasSource.ID].State == bridge.Connecting // its repair must not wait
+		if e.needsWitness() && !isDown && !slices.Contains(candidates, e.wasSource) {
 			candidates = append(candidates, e.wasSource)
 		}
 	}

@@ -65,7 +65,8 @@ func TestTenantKeepsItsServiceBesideOneThatTakesAllItCan(t *testing.T) {
 		time.Sleep(15 * time.Second)
 
 		for i := range 170 {
-			conn, err := f.Local.DialContext(ctx, "tcp", node.HTTPAddr())
+			// One client would reach its own share before that of the tenant.
+			conn, err := f.Net.Host(fmt.Sprint("198.51.100.", i+1)).DialContext(ctx, "tcp", node.HTTPAddr())
 			f.Must(conn, err)
 			defer conn.Close()
 			path := "/stream"
