@@ -112,8 +112,8 @@ func (x *exchange) admitTunnel() bool {
 	return ok
 }
 
-// opensEventStream reports whether h begins a response that has no end of its own. The events that answer
-// a POST do end, and their client could not reconnect, so they remain a request.
+// opensEventStream reports whether h begins an endless event stream. A stream in response to a POST is
+// finite, and its client cannot reconnect, so it counts as a request and not as a tunnel.
 func (x *exchange) opensEventStream(h *originclient.Head) bool {
 	if h.Length >= 0 || h.Status != http.StatusOK || x.r.Method != http.MethodGet || !x.admitted {
 		return false

@@ -95,7 +95,8 @@ func (s *Server) add(c *conn) bool {
 func (s *Server) remove(c *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if delete(s.conns, c.raw); len(s.conns) == 0 {
+	delete(s.conns, c.raw)
+	if len(s.conns) == 0 {
 		s.workers.keep(0)
 	}
 	s.running.Done()

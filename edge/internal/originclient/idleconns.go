@@ -86,7 +86,8 @@ func (p *idleConns) push(c *conn) (spare *conn) {
 		p.oldest = c
 	}
 	p.newest = c
-	if p.n++; p.n > p.max {
+	p.n++
+	if p.n > p.max {
 		p.surplus.files.Add(1)
 	}
 	if p.sweep == nil {
@@ -123,7 +124,8 @@ func (p *idleConns) remove(c *conn) {
 		c.older.newer = c.newer
 	}
 	c.above, c.below, c.newer, c.older = nil, nil, nil, nil
-	if p.n--; p.n >= p.max {
+	p.n--
+	if p.n >= p.max {
 		p.surplus.files.Add(-1)
 	}
 }
