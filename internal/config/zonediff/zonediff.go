@@ -13,7 +13,8 @@
 //	block /tmp                  Replaced: the edit is gone, but the earlier value is not back.
 //	block /cart or /pay         Unclear: the rule was edited again, and may still do the same harm.
 //
-// [Edits.Revert] takes back the live edits, and returns the last two kinds as conflicts.
+// Likewise, a record that replaced another is Replaced once a third has taken its place.
+// [Edits.Revert] reverts the Live edits, and returns the Replaced and Unclear ones as conflicts.
 //
 // Fields are found by reflection, so a new field of a zone's object needs no code here.
 package zonediff

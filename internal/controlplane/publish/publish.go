@@ -5,9 +5,9 @@
 //
 // Nodes serve dynamic updates from a log. A fold copies the updates of all logs onto the live version,
 // as a version that holds nothing else. It changes no answer, so it is always direct, and needs no
-// replay, trial or consent. It is due once an update is a minute old, 300 wait, or a log is half full.
-// A fold also precedes an edit of the records of a zone with logged updates, and each publication other
-// than an undo or rollback.
+// replay, trial or consent. It is due once an update is a minute old, 300 are unfolded, or a log is
+// half full. A fold also precedes an edit of the records of a zone with logged updates, and each
+// publication other than an undo or rollback. A rollback skips folds, and keeps their records.
 //
 // Suppose that v7 is live, and a lease arrives every second. After a minute, v8 folds 60 leases, even
 // in a freeze or beside a dead node. A rollback now undoes v7, and keeps the leases. If someone starts
