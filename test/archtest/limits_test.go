@@ -344,9 +344,9 @@ var inOrder = []namedLimit{
 	{"Redirects followed", limit{"cmd/gdn/internal/inspect/doctor maxRedirects", "n", "cmd/gdn/internal/inspect/doctor TestEachFaultIsNamedWithAFixThatWorks"}},
 	{"Time in which a name's visits start", limit{"cmd/gdn/internal/inspect/doctor visitWindow", "t", "cmd/gdn/internal/inspect/doctor TestVisitsAreLimited"}},
 	{"Body read of each page", limit{"cmd/gdn/internal/inspect/doctor maxBody", "b", "cmd/gdn/internal/inspect/doctor TestVisitsAreLimited"}},
-	{"Nodes that run a zone's list, also for `gdn check list`", limit{"internal/controlplane/rollout maxListNodes", "n", "cmd/gdn/internal/fleettest TestListShowsTheFailureOfOneNodeAndSkipsAbsentOnes"}},
-	{"Wait for a turn to run a list", limit{"internal/controlplane/rollout listWait", "t", "api TestCheckRunsOfAWorkspaceTakeTurns"}},
-	{"Entries in a list's results", limit{"internal/safeguard/evidence MaxListEntries", "n", "internal/safeguard/evidence TestMergedListKeepsFailuresWithinItsLimit"}},
+	{"Nodes that run a zone's check list, also for `gdn check list`", limit{"internal/controlplane/rollout maxListNodes", "n", "cmd/gdn/internal/fleettest TestListShowsTheFailureOfOneNodeAndSkipsAbsentOnes"}},
+	{"Wait to run a check list", limit{"internal/controlplane/rollout listWait", "t", "api TestCheckRunsOfAWorkspaceTakeTurns"}},
+	{"Results of a check list", limit{"internal/safeguard/evidence MaxListEntries", "n", "internal/safeguard/evidence TestMergedListKeepsFailuresWithinItsLimit"}},
 	// Web console.
 	{"Session lifetime", limit{"internal/controlplane/access SessionLifetime", "t", "cmd/gdn/internal/console TestSessionsEndOnEveryControlPlane"}},
 	{"Sessions, and links, per token, person or identity", limit{"internal/controlplane/access MaxSessions", "n", "cmd/gdn/internal/console TestSessionsEndOnEveryControlPlane"}},

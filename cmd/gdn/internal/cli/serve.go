@@ -27,8 +27,8 @@ func (a *app) serveCommand() *cobra.Command {
   GUARDYN_DATABASE_URL         sqlite:PATH or postgres://… (default ` + controlhost.DefaultDatabaseURL + `); SQLite is
                                created and migrated at startup, but PostgreSQL needs gdn migrate
   GUARDYN_LISTEN               API listen address (default ` + controlhost.DefaultListen + `)
-  GUARDYN_NODE_LISTEN          address for the nodes that use gdn join, or off; it stays closed until
-                               gdn join-token create (default :` + nodejoin.DefaultPort + `)
+  GUARDYN_NODE_LISTEN          address for the nodes that use gdn join, or off; a join token or a
+                               restore opens it (default :` + nodejoin.DefaultPort + `)
   GUARDYN_METRICS_LISTEN       separate plain HTTP address for /metrics; on the API's address, /metrics
                                then needs an operator's token (default: none)
   GUARDYN_TLS_CERT, _KEY       PEM certificate and key files for the API, reloaded when they change
