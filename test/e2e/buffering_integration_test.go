@@ -96,17 +96,24 @@ type pacedClient struct {
 	in *bufio.Reader
 }
 
-// begin sends the header section of a request.
+// begin sends the header section of a request for siteHost.
 func (p frontProxy) begin(method, path string, lines ...string) *pacedClient {
 	p.Helper()
-	conn, err := net.Dial("tcp", p.addr)
+	return p.beginFrom(nil, siteHost, method, path, lines...)
+}
+
+// beginFrom is like begin for any host, from the address client unless that is nil.
+func (p frontProxy) beginFrom(client net.IP, host, method, path string, lines ...string) *pacedClient {
+	p.Helper()
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: client}}
+	conn, err := dialer.Dial("tcp", p.addr)
 	if err != nil {
 		p.Fatal(err)
 	}
 	p.Cleanup(func() { conn.Close() })
 	conn.SetDeadline(time.Now().Add(3 * time.Minute))
 	c := &pacedClient{conn, p.T, bufio.NewReader(conn)}
-	c.send([]byte(strings.Join(append([]string{method + " " + path + " HTTP/1.1", "Host: " + siteHost}, lines...), "\r\n") + "\r\n\r\n"))
+	c.send([]byte(strings.Join(append([]string{method + " " + path + " HTTP/1.1", "Host: " + host}, lines...), "\r\n") + "\r\n\r\n"))
 	return c
 }
 
@@ -323,11 +330,16 @@ func TestIntegrationSlowUploadsStayWithinLimits(t *testing.T) {
 		memoryShare, diskShare = 48 * mib, 480 * mib
 		// perUpload covers the copy buffer, the connection and the garbage collector's slack.
 		perUpload = 128 << 10
+		// One client would be refused earlier, and one site cannot use all of its zone's share.
+		clients, otherSite = 10, "other.example.com"
 	)
-	m := startSite(t, startOrigin(t), "GUARDYN_BUFFER_DISK=640MiB")
+	origin := startOrigin(t)
+	m := startSite(t, origin, "GUARDYN_BUFFER_DISK=640MiB")
+	m.gdn("site", "add", otherSite, "--origin", "http://"+origin, "--no-tls")
+	m.gdn("apply", "--wait")
 	p, part, before := frontProxy{t, m.http}, noise(sent), m.residentKiB()
-	for range uploads {
-		p.begin("PUT", "/", "Content-Length: "+strconv.Itoa(sent+1)).send(part)
+	for i := range uploads {
+		p.beginFrom(clientAddress(i%clients), siteHost, "PUT", "/", "Content-Length: "+strconv.Itoa(sent+1)).send(part)
 	}
 	m.await("all uploads buffered", func() error {
 		if memory, disk := m.bufferUsage(); memory != memoryShare || disk != uploads*sent-memory || disk != m.bufferFiles() {
@@ -341,7 +353,7 @@ func TestIntegrationSlowUploadsStayWithinLimits(t *testing.T) {
 	}
 
 	rest := diskShare - int(m.bufferFiles())
-	last := p.begin("PUT", "/", "Transfer-Encoding: chunked")
+	last := p.beginFrom(clientAddress(clients), otherSite, "PUT", "/", "Transfer-Encoding: chunked")
 	last.send(fmt.Appendf(nil, "%x\r\n%s", rest+1, make([]byte, rest)))
 	m.await("the share used up", func() error {
 		if size := m.bufferFiles(); size != diskShare {
