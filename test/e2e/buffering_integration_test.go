@@ -330,7 +330,7 @@ func TestIntegrationSlowUploadsStayWithinLimits(t *testing.T) {
 		memoryShare, diskShare = 48 * mib, 480 * mib
 		// perUpload covers the copy buffer, the connection and the garbage collector's slack.
 		perUpload = 128 << 10
-		// One client would be refused earlier, and one site cannot use all of its zone's share.
+		// Clients and sites have smaller shares than their zone, so filling it takes several of each.
 		clients, otherSite = 10, "other.example.com"
 	)
 	origin := startOrigin(t)

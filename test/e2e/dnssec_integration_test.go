@@ -222,7 +222,7 @@ func TestIntegrationTimedDNSSEC(t *testing.T) {
 		}
 		return err
 	})
-	// Keys can return before the nodes' version does, and a recovery drops only a version that it knows.
+	// A recovery discards only versions that nodes have reported, and they may report their keys first.
 	s.awaitOutput("the database has lost published changes", "status")
 	s.gdn("recover", "--bump-epoch", "-m", "restored")
 	s.gdn("record", "set", signedApex, "www", "A", "192.0.2.3", "--ttl", "1")

@@ -8,12 +8,12 @@
 // A [Run] begins with a failure, and counts the requests of its kind from then on. It raises an alarm
 // when verdict.Test.Failing finds the rise clear, with a Share of 10%. Say that POST /cart has had 40
 // successes, and gets 500 for 3 of 8 requests after a change. That raises the alarm, which the node
-// reports 10 s later, naming the change. The run ends after as many successes in a row as would have had
-// ten failures at its rate, here 27. The row's counts then forget the outage. An outage of under 20 s
-// is no longer reported once requests succeed again.
+// reports 10 s later, naming the change. At that rate, 27 requests would include ten failures, so 27
+// successes in a row end the run. The row then returns to its counts from before the outage. An outage
+// of under 20 s is no longer reported once requests succeed again.
 //
 // Without a change to suspect, only server errors count, and they must fall into ten different periods
-// of 2 s. The table and its reported runs survive a restart, and a lack of traffic does not end them.
+// of 2 s. The table and its reported runs survive a restart, and up to a week without traffic.
 //
 // An alarm undoes nothing. Package evidence decides that, from the failures that nodes blame on a change.
 package outcomes
