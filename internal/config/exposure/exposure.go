@@ -1,15 +1,25 @@
-// Package exposure defines what protects a zone's content, and finds the edits that may lift it.
-// Replay, the review of undos and the adjacent release all use this definition.
+// Package exposure defines what protects a zone's content, and finds the edits that may lift it. It is
+// the one check for content that Guardyn composes itself: a bake's rollback, a part of a draft, an undo
+// and a hold. Replay and the adjacent release use the same definition.
 //
 // A protection is a block or forward_auth rule, the authentication of a site or prefix, or a fixed
 // response with an error status. An edit can lift one without touching it: a block of /admin also
 // depends on the allow rules before it, on the lists that it reads, and on a rewrite of /en/admin.
-// This package needs no traffic, and reports an edit if in doubt.
+//
+// A page can also open although the live version loses no protection:
+//
+//	v1  www has a password, and a private origin
+//	v2  www moves to a public origin
+//	v3  the password is removed
+//
+// [Opened] finds the step from v2 to v3. It finds nothing in the undo of v2, which serves the private
+// origin to everyone. [Returned] does, because it compares with v1 where the backend comes back.
+//
+// This package needs no traffic, and reports an edit if in doubt. It compares each host with itself,
+// because hosts that share an origin usually have different content. All zones are in their served form.
 package exposure
 
 import (
-	"cmp"
-	"maps"
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/zone"
@@ -21,41 +31,147 @@ func Protects(a zone.Action) bool { return a == zone.ActionBlock || a == zone.Ac
 // Exempts reports whether a rule with this action can exempt a request from later rules.
 func Exempts(a zone.Action) bool { return a == zone.ActionAllow || a == zone.ActionSkip }
 
-// HasProtection reports whether z has anything that an edit could lift.
+// HasProtection reports whether z has anything that an edit could lift, other than a rate limit.
 func HasProtection(z *zone.Zone) bool {
 	for _, site := range z.LoadBalancers {
 		if isProtected(site) {
 			return true
 		}
 	}
-	return refusing(Protects).expressions(z) != ""
+	return hasRule(z, Protects)
 }
 
-// Lifts reports whether an edit from was to now may lift a protection of a site that both have.
+// Opened returns the protections and rate limits of was that now may lift, for each host. It omits the
+// hosts that now no longer serves. Either zone may be nil.
+func Opened(was, now *zone.Zone) Findings {
+	c := compare(was, now)
+	if c == nil {
+		return nil
+	}
+	return collect(hostsOf(c.was, c.now), c.onHost)
+}
+
+// Uncovered returns the protections of intended that next lacks where the step from current to next adds
+// or changes a backend, path or rewrite. Any of the zones may be nil.
+func Uncovered(intended, current, next *zone.Zone) Findings {
+	return uncovered(intended, current, next, changedRoutes)
+}
+
+// Returned returns the protections that earlier had and next lacks, where next has a backend that current
+// does not. A host that still requires a sign-in is not reported, whoever its users have become.
+func Returned(earlier, current, next *zone.Zone) Findings {
+	return uncovered(earlier, current, next, newBackends).toStrangers()
+}
+
+// LeftOut returns what part may expose although saved does not. part is the live zone with only some of
+// the saved edits. Any of the zones may be nil.
+func LeftOut(saved, live, part *zone.Zone) Findings {
+	found := Uncovered(saved, live, part)
+	lifted := Opened(live, part).WithoutRateLimits().toStrangers()
+	if len(lifted) == 0 {
+		return found
+	}
+	// A protection may go without the one that replaces it.
+	for _, f := range Opened(saved, part).WithoutRateLimits().toStrangers().Except(found) {
+		if slices.ContainsFunc(lifted, f.overlaps) {
+			found = append(found, f)
+		}
+	}
+	// It may also go without the move away from the backend that needs it.
+	return append(found, Returned(live, saved, part).Except(found)...)
+}
+
+// uncovered returns those findings from intended to next that concern the paths which changed returns.
+func uncovered(intended, current, next *zone.Zone, changed func(was, now *version, host zone.Name) []paths) Findings {
+	c := compare(intended, next)
+	if c == nil {
+		return nil
+	}
+	before := versionOf(current)
+	return collect(hostsOf(c.was, c.now, before), func(host zone.Name) Findings {
+		where := changed(before, c.now, host)
+		if len(where) == 0 {
+			return nil
+		}
+		// A rewrite can bring a request to a backend under any path.
+		rewritten := len(c.was.rewrites(host))+len(c.now.rewrites(host)) > 0
+		return c.onHost(host).WithoutRateLimits().Where(func(f Finding) bool {
+			return rewritten || slices.ContainsFunc(where, f.paths.overlap)
+		})
+	})
+}
+
+// Lifts reports whether an edit from was to now may lift a protection of a site that both have. Every
+// rule counts, because a site can have many names.
 func Lifts(was, now *zone.Zone, site zone.Name) bool {
-	return refusing(Protects).lifted(was, now) != "" || liftedOnHost(hosts{Zone: was}, hosts{Zone: now}, site) != ""
+	c := compare(was, now)
+	return c != nil && len(c.ofAnyHost.WithoutRateLimits())+len(c.liftedOptions(site)) > 0
 }
 
 // Widening describes the first edit from was to now that may lift a protection or a rate limit, or
-// returns "". Both are served zones, and either may be nil.
+// returns "". Unlike [Opened], it includes the rules that match no host yet. Either zone may be nil.
 func Widening(was, now *zone.Zone) string {
-	if was == nil || now == nil {
+	c := compare(was, now)
+	if c == nil {
 		return ""
 	}
-	limitsRate := func(a zone.Action) bool { return a == zone.ActionRateLimit }
-	if why := cmp.Or(refusing(Protects).lifted(was, now), refusing(limitsRate).lifted(was, now)); why != "" {
-		return why
+	found := slices.Concat(c.ofAnyHost, collect(hostsOf(c.was, c.now), c.liftedOptions))
+	if len(found) == 0 {
+		return ""
 	}
-	before, after := hostsOf(was), hostsOf(now)
-	names := slices.Collect(maps.Keys(before.aliases))
-	names = slices.AppendSeq(names, maps.Keys(was.LoadBalancers))
-	// A new site can take a name from a protected wildcard.
-	names = slices.AppendSeq(names, maps.Keys(now.LoadBalancers))
-	slices.SortFunc(names, zone.Name.Compare)
-	for _, host := range slices.Compact(names) {
-		if why := liftedOnHost(before, after, host); why != "" {
-			return why
-		}
+	return found[0].String()
+}
+
+// A comparison finds what the step from one version of a zone to another lifts.
+type comparison struct {
+	was, now *version
+	// ofAnyHost holds the rules that are lifted if every rule can match. Only those can be lifted on a host.
+	ofAnyHost Findings
+	// ofClass caches the lifted rules for hosts that match the same rules; see version.classOf.
+	ofClass map[string]Findings
+	ofList  map[string]listEdit
+}
+
+// compare returns nil if there is nothing to lift.
+func compare(was, now *zone.Zone) *comparison {
+	if was == nil || now == nil || was == now {
+		return nil
 	}
-	return ""
+	if !HasProtection(was) && !hasRule(was, refuses) {
+		return nil
+	}
+	c := &comparison{was: versionOf(was), now: versionOf(now), ofClass: map[string]Findings{}, ofList: map[string]listEdit{}}
+	c.ofAnyHost = c.liftedRules(anyHost)
+	return c
+}
+
+func (c *comparison) onHost(host zone.Name) Findings {
+	if c.was.serves(host) && !c.now.serves(host) {
+		return nil
+	}
+	found := c.liftedOptions(host)
+	for _, f := range c.rulesOnHost(host) {
+		f.Host = host
+		found = append(found, f)
+	}
+	return found
+}
+
+// maxClasses bounds the time of a comparison. On further hosts, an allow rule or rewrite of any host counts.
+const maxClasses = 32
+
+func (c *comparison) rulesOnHost(host zone.Name) Findings {
+	candidates := c.ofAnyHost.Where(func(f Finding) bool { return mayMatch(f.Rule, host) })
+	if len(candidates) == 0 {
+		return nil
+	}
+	class := c.was.classOf(host) + c.now.classOf(host)
+	if found, known := c.ofClass[class]; known {
+		return found
+	}
+	if len(c.ofClass) == maxClasses {
+		return candidates
+	}
+	c.ofClass[class] = c.liftedRules(host)
+	return c.ofClass[class]
 }

@@ -1,108 +1,217 @@
 package exposure
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/syntax/expr"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// refusing selects, by their action, the rules that turn requests away.
-type refusing func(zone.Action) bool
+func refuses(a zone.Action) bool { return Protects(a) || a == zone.ActionRateLimit }
 
-func (refuses refusing) rule(r zone.Rule) bool { return refuses(r.Action) }
-
-// lifted describes the first edit that may let a request pass which the rules refused, or returns "".
-func (refuses refusing) lifted(was, now *zone.Zone) string {
-	expressions := refuses.expressions(was)
-	if expressions == "" {
-		return ""
-	}
-	for _, phase := range slices.Sorted(maps.Keys(was.Rulesets)) {
-		if !refuses.onlyTightens(refuses.guards(was, phase), refuses.guards(now, phase)) {
-			return "it lifts or changes a rule of the phase " + string(phase) + " that refuses requests"
+func hasRule(z *zone.Zone, wanted func(zone.Action) bool) bool {
+	for _, rules := range z.Rulesets {
+		if slices.ContainsFunc(rules, func(r zone.Rule) bool { return wanted(r.Action) }) {
+			return true
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(was.Lists)) {
-		if strings.Contains(expressions, name) && !slices.Equal(was.Lists[name].Items, now.Lists[name].Items) {
-			return "it changes the list " + name + ", which decides who is refused"
-		}
-	}
-	if gains(was.Settings.TrustedProxies, now.Settings.TrustedProxies) || gains(was.Settings.ClientIPHeaders, now.Settings.ClientIPHeaders) {
-		return "it lets more proxies or headers state the client's address"
-	}
-	if !reflect.DeepEqual(transformsReadBy(was, expressions), transformsReadBy(now, expressions)) {
-		return "it changes a rewrite or a request header that decides who is refused"
-	}
-	return ""
+	return false
 }
 
-// guards returns the rules of a phase that refuse or exempt, after the rules of other phases that
-// skip it.
-func (refuses refusing) guards(z *zone.Zone, phase zone.Phase) (all []zone.Rule) {
-	for _, other := range slices.Sorted(maps.Keys(z.Rulesets)) {
-		for _, r := range z.Rulesets[other] {
-			if other != phase && slices.Contains(r.Parameters.Phases, phase) {
-				all = append(all, r)
+// A guard is a rule that turns requests away, with the earlier rules that can exempt a request from it.
+type guard struct {
+	*zone.Rule
+	exemptions []*zone.Rule
+}
+
+// guards returns the guards of a phase that may match a host.
+func (v *version) guards(phase zone.Phase, host zone.Name) (all []guard) {
+	var exemptions []*zone.Rule
+	for _, other := range zone.Phases() {
+		for i := range v.Rulesets[other] {
+			r := &v.Rulesets[other][i]
+			switch {
+			case other != phase && !slices.Contains(r.Parameters.Phases, phase), !mayMatch(r, host):
+			case Exempts(r.Action):
+				exemptions = append(exemptions, r)
+			case refuses(r.Action):
+				all = append(all, guard{r, slices.Clip(exemptions)})
 			}
-		}
-	}
-	for _, r := range z.Rulesets[phase] {
-		if refuses(r.Action) || Exempts(r.Action) {
-			all = append(all, r)
 		}
 	}
 	return all
 }
 
-// expressions joins the conditions that decide who is refused. It returns "" if no rule refuses.
-func (refuses refusing) expressions(z *zone.Zone) string {
-	var all strings.Builder
-	for phase, rules := range z.Rulesets {
-		if !slices.ContainsFunc(rules, refuses.rule) {
-			continue
-		}
-		for _, r := range refuses.guards(z, phase) {
-			all.WriteString(r.Expression + "\n")
+// liftedRules returns the guards that may let a request for host pass which they refused. The findings
+// have no host.
+func (c *comparison) liftedRules(host zone.Name) (found Findings) {
+	for _, phase := range zone.Phases() {
+		remaining := c.now.guards(phase, host)
+		for _, g := range c.was.guards(phase, host) {
+			f := g.finding()
+			if at := slices.IndexFunc(remaining, g.refusesAs); at >= 0 {
+				f.Cause = c.whyWeaker(g, remaining[at], host)
+				if f.Cause == "" && g.Action == zone.ActionForwardAuth {
+					f.Cause = c.whyOtherService(g.Parameters.Pool)
+					f.needsSignIn = true
+				}
+				if f.Cause == "" {
+					continue
+				}
+			}
+			found = append(found, f)
 		}
 	}
-	return all.String()
+	return found
 }
 
-// onlyTightens reports whether the guards now are those in was, with more refusals or fewer
-// exemptions.
-func (refuses refusing) onlyTightens(was, now []zone.Rule) bool {
-	for slices.ContainsFunc(was, refuses.rule) {
-		switch {
-		case len(now) > 0 && reflect.DeepEqual(was[0], now[0]):
-			was, now = was[1:], now[1:]
-		case Exempts(was[0].Action):
-			was = was[1:]
-		case len(now) > 0 && refuses(now[0].Action):
-			now = now[1:]
-		default:
-			return false
-		}
+func (g guard) finding() Finding {
+	f := Finding{Kind: Refusal, Rule: g.Rule, paths: conditionOf(g.Rule).paths}
+	f.Protection = fmt.Sprintf("the %s rule `%s`", g.Action, g.Expression)
+	switch g.Action {
+	case zone.ActionForwardAuth:
+		f.Kind = Authentication
+	case zone.ActionRateLimit:
+		f.Kind = RateLimit
+	}
+	return f
+}
+
+// refusesAs reports whether the other rule refuses all that g does. Their responses may differ.
+func (g guard) refusesAs(other guard) bool {
+	if g.Action != other.Action || g.Expression != other.Expression {
+		return false
+	}
+	was, now := &g.Parameters, &other.Parameters
+	switch g.Action {
+	case zone.ActionRateLimit:
+		return was.Key == now.Key && was.Period == now.Period && was.Limit >= now.Limit
+	case zone.ActionForwardAuth:
+		return reflect.DeepEqual(was, now)
 	}
 	return true
 }
 
-// transformsReadBy returns the rules that edit a part of the request which the expressions may read.
-func transformsReadBy(z *zone.Zone, expressions string) (all []zone.Rule) {
-	expressions = strings.ToLower(expressions)
-	reads := func(text string) bool { return strings.Contains(expressions, strings.ToLower(text)) }
-	for _, r := range z.Rulesets[zone.PhaseTransformRequest] {
-		editsURL := r.Action == zone.ActionRewrite && slices.ContainsFunc([]string{"http.path", "http.query", "http.uri"}, reads)
-		editsHeader := r.Parameters.Name != "" && reads(r.Parameters.Name)
-		if editsURL || editsHeader {
+// whyWeaker describes an edit after which the same rule may refuse fewer requests, or returns "".
+func (c *comparison) whyWeaker(was, now guard, host zone.Name) string {
+	if len(missingFrom(was.exemptions, now.exemptions)) > 0 {
+		return "adds an allow or skip rule"
+	}
+	why := c.whyListMoves(now.Rule, expr.Direction{Shrinks: true})
+	expressions := []string{now.Expression, now.Parameters.Key}
+	guarded := conditionOf(now.Rule).paths
+	for _, exemption := range now.exemptions {
+		why = cmp.Or(why, c.whyListMoves(exemption, expr.Direction{Grows: true}))
+		expressions = append(expressions, exemption.Expression)
+	}
+	read := strings.ToLower(strings.Join(expressions, "\n"))
+	reads := func(texts ...string) bool {
+		return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(read, strings.ToLower(text)) })
+	}
+	dependsOnClient := now.Action == zone.ActionRateLimit || reads("ip.", "http.scheme", "http.header")
+	switch {
+	case why != "":
+		return why
+	case dependsOnClient && c.trustsMoreProxies():
+		return "lets more proxies or headers state the client's address"
+	case reads("http.query", "http.uri") && c.rewritesAffect(nil, host), reads("http.path") && c.rewritesAffect(guarded, host):
+		return changesRewrite
+	case !reflect.DeepEqual(c.was.headerRules(host, reads), c.now.headerRules(host, reads)):
+		return "changes a request header"
+	}
+	return ""
+}
+
+// whyListMoves describes an edit of a list that can move the matches of r in a direction, or returns "".
+func (c *comparison) whyListMoves(r *zone.Rule, unwanted expr.Direction) string {
+	moves := func(d expr.Direction) bool { return (d.Grows && unwanted.Grows) || (d.Shrinks && unwanted.Shrinks) }
+	lists := conditionOf(r).lists
+	for _, name := range slices.Sorted(maps.Keys(lists)) {
+		edit := c.editOfList(name)
+		if (edit.adds && moves(lists[name])) || (edit.removes && moves(lists[name].Reversed())) {
+			return "changes the list " + name
+		}
+	}
+	return ""
+}
+
+type listEdit struct{ adds, removes bool }
+
+func (c *comparison) editOfList(name string) listEdit {
+	edit, known := c.ofList[name]
+	if known {
+		return edit
+	}
+	was, now := c.was.Lists[name], c.now.Lists[name]
+	isOtherList := was.Kind != now.Kind
+	edit.adds = isOtherList || gains(was.Items, now.Items)
+	edit.removes = isOtherList || gains(now.Items, was.Items)
+	c.ofList[name] = edit
+	return edit
+}
+
+func (c *comparison) trustsMoreProxies() bool {
+	was, now := &c.was.Settings, &c.now.Settings
+	return gains(was.TrustedProxies, now.TrustedProxies) || gains(was.ClientIPHeaders, now.ClientIPHeaders)
+}
+
+// headerRules returns the rules that edit one of the request headers that reads selects.
+func (v *version) headerRules(host zone.Name, reads func(...string) bool) (all []zone.Rule) {
+	for _, r := range v.Rulesets[zone.PhaseTransformRequest] {
+		if r.Parameters.Name != "" && reads(r.Parameters.Name) && mayMatch(&r, host) {
 			all = append(all, r)
 		}
 	}
 	return all
 }
 
+const changesRewrite = "changes a rewrite"
+
+func (v *version) rewrites(host zone.Name) []*zone.Rule {
+	return v.rulesFor(host, func(a zone.Action) bool { return a == zone.ActionRewrite })
+}
+
+// rewritesAffect reports whether the rewrites of a host differ in a way that may concern some paths. An
+// old rewrite can be all that brings /en/admin under /admin. A new one can take a request past a block of
+// /admin, or lead to a path whose fixed response it avoids.
+func (c *comparison) rewritesAffect(guarded paths, host zone.Name) bool {
+	was, now := c.was.rewrites(host), c.now.rewrites(host)
+	if reflect.DeepEqual(was, now) {
+		return false
+	}
+	// An empty path, as that of a computed rewrite, overlaps every other.
+	leadsThere := func(r *zone.Rule) bool { return guarded.overlap(paths{r.Parameters.Path}) }
+	leadsAway := func(r *zone.Rule) bool { return guarded.overlap(conditionOf(r).paths) }
+	return slices.ContainsFunc(slices.Concat(was, now), leadsThere) || slices.ContainsFunc(missingFrom(was, now), leadsAway)
+}
+
+// missingFrom returns the rules of now that was lacks.
+func missingFrom(was, now []*zone.Rule) (missing []*zone.Rule) {
+	byExpression := map[string][]*zone.Rule{}
+	for _, r := range was {
+		byExpression[r.Expression] = append(byExpression[r.Expression], r)
+	}
+	for _, r := range now {
+		isSame := func(old *zone.Rule) bool { return reflect.DeepEqual(old, r) }
+		if !slices.ContainsFunc(byExpression[r.Expression], isSame) {
+			missing = append(missing, r)
+		}
+	}
+	return missing
+}
+
 func gains(was, now []string) bool {
-	return slices.ContainsFunc(now, func(s string) bool { return !slices.Contains(was, s) })
+	if slices.Equal(was, now) {
+		return false
+	}
+	had := make(map[string]bool, len(was))
+	for _, s := range was {
+		had[s] = true
+	}
+	return slices.ContainsFunc(now, func(s string) bool { return !had[s] })
 }

@@ -3,7 +3,6 @@ package exposure
 import (
 	"maps"
 	"net/http"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -11,79 +10,83 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// hosts finds the site whose options apply to a name.
-type hosts struct {
-	*zone.Zone
-	proxied map[zone.Name]bool
-	aliases map[zone.Name]zone.Name // the targets of proxied CNAME records
-}
-
-func hostsOf(z *zone.Zone) hosts {
-	h := hosts{z, map[zone.Name]bool{}, map[zone.Name]zone.Name{}}
-	for _, r := range z.Records {
-		if !r.Proxied {
+// liftedOptions returns the authentications and fixed refusals of a host's site that may be lifted.
+func (c *comparison) liftedOptions(host zone.Name) (found Findings) {
+	was, now := c.was.siteOf(host), c.now.siteOf(host)
+	if !isProtected(was) || !c.now.serves(host) {
+		return nil
+	}
+	for _, prefix := range prefixesOf(was, now) {
+		// A prefix that inherits its authentication in both versions is reported with its parent.
+		if prefix != "/" && !setsAuth(was.Paths[prefix]) && !setsAuth(now.Paths[prefix]) {
 			continue
 		}
-		h.proxied[r.Name] = true
-		// With a default pool, requests do not go to the target.
-		if r.Type == zone.TypeCNAME && len(z.Pools[zone.DefaultPool].Origins) == 0 {
-			h.aliases[r.Name] = r.Target()
+		if f, lifted := c.liftedAuth(host, prefix, authOf(was, prefix), authOf(now, prefix)); lifted {
+			found = append(found, f)
 		}
 	}
-	return h
-}
-
-// siteOf returns the options of a host, and whether nodes serve it. A proxied record has an origin
-// even without a site.
-func (h hosts) siteOf(host zone.Name) (_ zone.LoadBalancer, served bool) {
-	_, served = closest(h.proxied, host)
-	visited := map[zone.Name]bool{}
-	for !host.IsZero() && !visited[host] {
-		if site, found := closest(h.LoadBalancers, host); found {
-			return site, true
+	for _, path := range slices.Sorted(maps.Keys(was.Responses)) {
+		f := Finding{Host: host, Path: path, Kind: Refusal, Protection: "the refusal of " + host.String() + path, paths: paths{path}}
+		switch {
+		case !isRefused(was, path):
+		case !isRefused(now, path):
+			found = append(found, f)
+		case c.rewritesAffect(f.paths, host):
+			f.Cause = changesRewrite
+			found = append(found, f)
 		}
-		visited[host] = true
-		host = h.aliases[host]
 	}
-	return zone.LoadBalancer{}, served
+	return found
 }
 
-// closest returns the value for a host, or for the closest wildcard above it.
-func closest[V any](byName map[zone.Name]V, host zone.Name) (V, bool) {
-	value, found := byName[host]
-	for parent := host.String(); !found && strings.Contains(parent, "."); {
-		_, parent, _ = strings.Cut(parent, ".")
-		wildcard, _ := zone.ParseName("*." + parent) // it is no longer than host
-		value, found = byName[wildcard]
+// liftedAuth compares two authentications of a prefix. Either may be nil.
+func (c *comparison) liftedAuth(host zone.Name, prefix string, was, now *zone.Auth) (f Finding, lifted bool) {
+	if was == nil {
+		return f, false
 	}
-	return value, found
+	where := host.String() + strings.TrimSuffix(prefix, "/")
+	f = Finding{Host: host, Path: prefix, Kind: Authentication, Protection: "the password of " + where, paths: paths{prefix}}
+	if was.Pool != "" {
+		f.Protection = "the authentication of " + where
+	}
+	switch {
+	case now == nil:
+		return f, true
+	case prefix != "/" && c.rewritesAffect(f.paths, host):
+		f.Cause = changesRewrite
+		return f, true
+	case admitsMore(was, now):
+		f.Cause = "changes who can sign in"
+	case was.Pool != "":
+		f.Cause = c.whyOtherService(was.Pool)
+	}
+	f.needsSignIn = true
+	return f, f.Cause != ""
 }
 
-// liftedOnHost describes the first edit that may lift a protection of a host's site, or returns "".
-func liftedOnHost(was, now hosts, host zone.Name) string {
-	before, _ := was.siteOf(host)
-	after, served := now.siteOf(host)
-	if !served {
-		return ""
-	}
-	if paths := OpenedPaths(before, after); len(paths) > 0 {
-		if isRefused(before, paths[0]) {
-			return "it lifts the refusal of " + host.String() + paths[0]
-		}
-		return "it weakens the authentication of " + host.String() + paths[0]
-	}
-	// A rewrite can lead around a fixed response, or be all that brings /en/admin under /admin.
-	if protectsPaths(before) && !reflect.DeepEqual(transformsReadBy(was.Zone, "http.path"), transformsReadBy(now.Zone, "http.path")) {
-		return "it changes a rewrite, which may reach a protected path of " + host.String()
+// whyOtherService describes an edit after which another server may answer for the authentication service
+// in a pool, or returns "". That server might admit everyone.
+func (c *comparison) whyOtherService(pool string) string {
+	was, now := c.was.Pools[pool], c.now.Pools[pool]
+	isRemoved := len(was.Origins) > 0 && len(now.Origins) == 0
+	if isRemoved || was.TLS != now.TLS || gains(c.was.originsOf(pool), c.now.originsOf(pool)) {
+		return "changes the pool " + pool
 	}
 	return ""
+}
+
+// prefixesOf returns "/" and the sorted prefixes of two sites.
+func prefixesOf(a, b zone.LoadBalancer) []string {
+	prefixes := slices.AppendSeq([]string{"/"}, maps.Keys(a.Paths))
+	prefixes = slices.AppendSeq(prefixes, maps.Keys(b.Paths))
+	slices.Sort(prefixes)
+	return slices.Compact(prefixes)
 }
 
 // OpenedPaths returns the sorted prefixes and exact paths of a site at which now admits someone whom
 // was does not.
 func OpenedPaths(was, now zone.LoadBalancer) (opened []string) {
-	paths := slices.AppendSeq([]string{"/"}, maps.Keys(was.Paths))
-	for _, prefix := range slices.AppendSeq(paths, maps.Keys(now.Paths)) {
+	for _, prefix := range prefixesOf(was, now) {
 		if admitsMore(authOf(was, prefix), authOf(now, prefix)) {
 			opened = append(opened, prefix)
 		}
@@ -100,10 +103,7 @@ func OpenedPaths(was, now zone.LoadBalancer) (opened []string) {
 // isProtected reports whether a site without options would admit more than this one.
 func isProtected(site zone.LoadBalancer) bool { return len(OpenedPaths(site, zone.LoadBalancer{})) > 0 }
 
-// protectsPaths reports whether a site protects some paths more than the whole.
-func protectsPaths(site zone.LoadBalancer) bool {
-	return len(OpenedPaths(site, zone.LoadBalancer{Auth: site.Auth})) > 0
-}
+func setsAuth(o zone.PathOptions) bool { return o.Public || o.Auth != nil }
 
 func isRefused(site zone.LoadBalancer, path string) bool {
 	return site.Responses[path].Status >= http.StatusBadRequest
@@ -114,7 +114,7 @@ func authOf(site zone.LoadBalancer, path string) *zone.Auth {
 	auth := site.Auth
 	for _, prefix := range slices.Sorted(maps.Keys(site.Paths)) { // a longer prefix follows a shorter one
 		options := site.Paths[prefix]
-		if filename.Within(path, prefix) && (options.Public || options.Auth != nil) {
+		if filename.Within(path, prefix) && setsAuth(options) {
 			auth = options.Auth
 		}
 	}

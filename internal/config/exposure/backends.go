@@ -1,0 +1,151 @@
+package exposure
+
+import (
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/internal/sys/filename"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// This file finds where a version serves content that another does not. A backend is identified by what
+// responds, such as an address or a directory. The names, weights and timeouts of pools do not count.
+
+// Rerouted returns the hosts on which next has a backend that current does not. Either may be nil.
+func Rerouted(current, next *zone.Zone) []zone.Name {
+	was, now := versionOf(current), versionOf(next)
+	return slices.DeleteFunc(hostsOf(was, now), func(host zone.Name) bool { return len(newBackends(was, now, host)) == 0 })
+}
+
+// changedRoutes is like newBackends, but also counts a rewrite, which can reach other content of the same
+// backend.
+func changedRoutes(was, now *version, host zone.Name) []paths {
+	if now.serves(host) && !reflect.DeepEqual(was.rewrites(host), now.rewrites(host)) {
+		return []paths{nil}
+	}
+	return newBackends(was, now, host)
+}
+
+// newBackends returns the paths of a host at which now has a backend that was does not.
+func newBackends(was, now *version, host zone.Name) (where []paths) {
+	if !now.serves(host) {
+		return nil
+	}
+	before, after := was.siteOf(host), now.siteOf(host)
+	for _, prefix := range prefixesOf(before, after) {
+		if gains(was.backendsAt(host, prefix), now.backendsAt(host, prefix)) {
+			where = append(where, paths{prefix})
+		}
+	}
+	for path, response := range after.Responses {
+		if !isRefused(after, path) && response.Body != before.Responses[path].Body {
+			where = append(where, paths{path})
+		}
+	}
+	oldRules, newRules := was.rulesFor(host, selectsBackend), now.rulesFor(host, selectsBackend)
+	// The requests of a removed rule go to the site's own backend.
+	for _, r := range slices.Concat(missingFrom(oldRules, newRules), missingFrom(newRules, oldRules)) {
+		where = append(where, conditionOf(r).paths)
+	}
+	for _, r := range newRules {
+		if hasOtherBackend(was, now, r) {
+			where = append(where, conditionOf(r).paths)
+		}
+	}
+	return where
+}
+
+func selectsBackend(a zone.Action) bool { return a == zone.ActionRoute || a == zone.ActionFunction }
+
+// hasOtherBackend reports whether the pool or function of a rule may respond with other content in now.
+func hasOtherBackend(was, now *version, r *zone.Rule) bool {
+	if r.Action == zone.ActionRoute {
+		return gains(was.originsOf(r.Parameters.Pool), now.originsOf(r.Parameters.Pool))
+	}
+	before, after := was.Functions[r.Parameters.Function], now.Functions[r.Parameters.Function]
+	return !slices.Equal(before.Module, after.Module) || !maps.Equal(before.Environment, after.Environment)
+}
+
+// backendsAt identifies the origins and directories that serve a prefix of a host, unless a rule decides.
+func (v *version) backendsAt(host zone.Name, path string) (all []string) {
+	site, records, _ := v.resolve(host)
+	for _, r := range records {
+		all = append(all, r.Content)
+	}
+	r := routeOf(site, path)
+	if r.redirects {
+		return nil
+	}
+	if r.files != nil {
+		all = append(all, r.files.Directory)
+		if r.files.Links != nil {
+			all = append(all, *r.files.Links...)
+		}
+	}
+	if r.files == nil || r.files.Fallback == zone.FallbackOrigin {
+		all = append(all, v.originsOf(r.pools...)...)
+	}
+	for i := range all {
+		all[i] = fmt.Sprintln(all[i], r.stripped, r.hostHeader)
+	}
+	return all
+}
+
+// A route holds the options of a prefix that decide which content it serves.
+type route struct {
+	pools      []string
+	files      *zone.Files
+	redirects  bool
+	stripped   string
+	hostHeader string
+}
+
+func routeOf(site zone.LoadBalancer, path string) route {
+	r := route{pools: append(slices.Clip(site.Pools), site.Fallback), files: site.Files}
+	r.addHeaders(site.Headers)
+	for _, prefix := range slices.Sorted(maps.Keys(site.Paths)) { // a longer prefix follows a shorter one
+		o := site.Paths[prefix]
+		if !filename.Within(path, prefix) {
+			continue
+		}
+		if o.Pool != "" {
+			r.pools = []string{o.Pool}
+		}
+		if o.Pool != "" || o.Files != nil {
+			r.files = o.Files
+			r.redirects = false
+			r.stripped = ""
+		}
+		if o.Strip {
+			r.stripped = prefix
+		}
+		r.redirects = r.redirects || o.Redirect != ""
+		r.addHeaders(o.Headers)
+	}
+	return r
+}
+
+// addHeaders notes a Host header, which selects among the virtual hosts of an origin. h may be nil.
+func (r *route) addHeaders(h *zone.Headers) {
+	if h == nil {
+		return
+	}
+	for name, value := range h.Request {
+		if strings.EqualFold(name, "Host") {
+			r.hostHeader = value
+		}
+	}
+}
+
+// originsOf identifies the servers of some pools.
+func (v *version) originsOf(pools ...string) (all []string) {
+	for _, pool := range pools {
+		for _, o := range v.Pools[pool].Origins {
+			all = append(all, fmt.Sprintln(o.Scheme, o.Address, o.HostHeader, o.SNI))
+		}
+	}
+	return all
+}

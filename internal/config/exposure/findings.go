@@ -1,0 +1,148 @@
+package exposure
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Kind says how a protection turns requests away.
+type Kind uint8
+
+// The kinds of protection.
+const (
+	Authentication Kind = iota + 1 // a password or an authentication service
+	Refusal                        // a block rule, or a fixed response with an error status
+	RateLimit
+)
+
+// A Finding is a protection that may be lifted on one host.
+type Finding struct {
+	Host zone.Name
+	// Path is the prefix or the exact path of a site's option. It is empty for a rule.
+	Path string
+	Kind Kind
+	// Protection is a name that does not depend on the version, as in "the password of example.com/admin".
+	Protection string
+	// Cause is the edit that weakens the protection, as in "changes the list office". It is empty if the
+	// protection itself is gone.
+	Cause string
+	// Rule is the lifted rule, or nil for a site's option.
+	Rule *zone.Rule
+
+	paths paths
+	// needsSignIn means that only the users or the authentication service differ.
+	needsSignIn bool
+}
+
+// String returns a clause such as "it lifts the password of example.com/admin".
+func (f Finding) String() string { return f.clause(0) }
+
+func (f Finding) clause(otherHosts int) string {
+	if f.Cause == "" {
+		return "it lifts " + f.name(otherHosts)
+	}
+	return fmt.Sprintf("it %s, which may weaken %s", f.Cause, f.name(otherHosts))
+}
+
+// maxName shortens a name in a message, because a rule's expression can be long.
+const maxName = 200
+
+func (f Finding) name(otherHosts int) string {
+	name := safetext.Clip(f.Protection, maxName)
+	if f.Rule != nil && f.Host != anyHost {
+		name += " on " + f.Host.String()
+	}
+	if otherHosts > 0 {
+		name += " and " + plural.Count(otherHosts, "other host")
+	}
+	return name
+}
+
+func (f Finding) overlaps(other Finding) bool {
+	return f.Host == other.Host && f.paths.overlap(other.paths)
+}
+
+// Findings holds the findings of one zone.
+type Findings []Finding
+
+// maxFindings bounds the memory of a comparison, which grows with hosts times rules. One finding named
+// uncompared stands for the rest, so that such a zone is never taken to be safe.
+const (
+	maxFindings = 10_000
+	uncompared  = "more protections than can be compared"
+)
+
+func collect(hosts []zone.Name, of func(zone.Name) Findings) (all Findings) {
+	for _, host := range hosts {
+		if len(all) >= maxFindings {
+			return append(all, Finding{Host: host, Kind: Authentication, Protection: uncompared})
+		}
+		all = append(all, of(host)...)
+	}
+	return all
+}
+
+// Where returns the findings that match.
+func (fs Findings) Where(matches func(Finding) bool) Findings {
+	return slices.DeleteFunc(slices.Clone(fs), func(f Finding) bool { return !matches(f) })
+}
+
+// WithoutRateLimits returns the findings that can make content readable.
+func (fs Findings) WithoutRateLimits() Findings {
+	return fs.Where(func(f Finding) bool { return f.Kind != RateLimit })
+}
+
+func (fs Findings) toStrangers() Findings {
+	return fs.Where(func(f Finding) bool { return !f.needsSignIn })
+}
+
+// Except returns the findings for which none of the others has the same host and protection.
+func (fs Findings) Except(others Findings) Findings {
+	type key struct {
+		host       zone.Name
+		protection string
+	}
+	excluded := map[key]bool{}
+	for _, f := range others {
+		excluded[key{f.Host, f.Protection}] = f.Protection != uncompared
+	}
+	return fs.Where(func(f Finding) bool { return !excluded[key{f.Host, f.Protection}] })
+}
+
+// Clauses returns one clause for each protection, as [Finding.String] does.
+func (fs Findings) Clauses() []string { return fs.describe(Finding.clause) }
+
+// String joins the first few clauses.
+func (fs Findings) String() string { return firstFew(fs.Clauses(), "; ") }
+
+// Names lists the first few protections.
+func (fs Findings) Names() string { return firstFew(fs.describe(Finding.name), ", ") }
+
+func (fs Findings) describe(text func(f Finding, otherHosts int) string) (texts []string) {
+	hosts := map[string]map[zone.Name]bool{}
+	var firsts Findings
+	for _, f := range fs {
+		if hosts[f.Protection] == nil {
+			hosts[f.Protection] = map[zone.Name]bool{}
+			firsts = append(firsts, f)
+		}
+		hosts[f.Protection][f.Host] = true
+	}
+	for _, f := range firsts {
+		texts = append(texts, text(f, len(hosts[f.Protection])-1))
+	}
+	return texts
+}
+
+func firstFew(texts []string, separator string) string {
+	const few = 5
+	if more := len(texts) - few; more > 0 {
+		texts = append(texts[:few], fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(texts, separator)
+}
