@@ -137,7 +137,7 @@ func (c *call) addReviews(s *ConfigStatus) error {
 
 func (c *call) reviewOf(r approval.Request) client.Review {
 	out := client.Review{
-		ID: r.ID, Kind: string(r.Kind), State: string(r.State), Summary: r.Summary, Message: r.Message,
+		ID: r.ID, Kind: string(r.Kind), State: string(r.State), Summary: r.Summary, Message: r.Message, Warning: r.Warning,
 		WorkspaceID: r.Workspace, Zone: r.ZoneName, RequestedBy: r.By, CreatedAt: r.CreatedAt.UTC(), DecidedBy: r.DecidedBy, Reason: r.Reason,
 		CanApprove: approval.CanApprove(c.principal, r), CanReject: approval.CanReject(c.principal, r),
 	}

@@ -14,10 +14,22 @@ import (
 // This file finds where a version serves content that another does not. A backend is identified by what
 // responds, such as an address or a directory. The names, weights and timeouts of pools do not count.
 
-// Rerouted returns the hosts on which next has a backend that current does not. Either may be nil.
-func Rerouted(current, next *zone.Zone) []zone.Name {
+// GainsBackend reports whether next has a backend for some host that current does not. Either may be nil.
+func GainsBackend(current, next *zone.Zone) bool {
 	was, now := versionOf(current), versionOf(next)
-	return slices.DeleteFunc(hostsOf(was, now), func(host zone.Name) bool { return len(newBackends(was, now, host)) == 0 })
+	return slices.ContainsFunc(hostsOf(was, now), func(host zone.Name) bool { return len(newBackends(was, now, host)) > 0 })
+}
+
+// Moved returns the hosts that both versions serve, but not from the same backends. Either may be nil.
+func Moved(current, next *zone.Zone) (moved []zone.Name) {
+	was, now := versionOf(current), versionOf(next)
+	for _, host := range hostsOf(was, now) {
+		differences := slices.Concat(newBackends(was, now, host), newBackends(now, was, host))
+		if len(differences) > 0 && was.serves(host) && now.serves(host) {
+			moved = append(moved, host)
+		}
+	}
+	return moved
 }
 
 // changedRoutes is like newBackends, but also counts a rewrite, which can reach other content of the same

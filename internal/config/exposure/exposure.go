@@ -63,6 +63,13 @@ func Returned(earlier, current, next *zone.Zone) Findings {
 	return uncovered(earlier, current, next, newBackends).toStrangers()
 }
 
+// OpenedByRevert returns what the step from live to reverted may open. before is the zone as it was before
+// the reverted edits. Any of the zones may be nil.
+func OpenedByRevert(before, live, reverted *zone.Zone) Findings {
+	opened := Opened(live, reverted)
+	return append(opened, Returned(before, live, reverted).Except(opened)...)
+}
+
 // LeftOut returns what part may expose although saved does not. part is the live zone with only some of
 // the saved edits. Any of the zones may be nil.
 func LeftOut(saved, live, part *zone.Zone) Findings {

@@ -63,6 +63,23 @@ func (f Finding) name(otherHosts int) string {
 	return name
 }
 
+// HasCause reports whether a node that serves z reports the refusals of f's protection under this cause,
+// such as "custom rule 2". z may be nil.
+func (f Finding) HasCause(cause string, z *zone.Zone) bool {
+	if f.Rule == nil || z == nil {
+		return cause == f.Protection
+	}
+	for phase, rules := range z.Rulesets {
+		for i, r := range rules {
+			isSameRule := r.Action == f.Rule.Action && r.Expression == f.Rule.Expression
+			if isSameRule && cause == fmt.Sprintf("%s rule %d", phase, i+1) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 func (f Finding) overlaps(other Finding) bool {
 	return f.Host == other.Host && f.paths.overlap(other.paths)
 }
@@ -112,6 +129,18 @@ func (fs Findings) Except(others Findings) Findings {
 		excluded[key{f.Host, f.Protection}] = f.Protection != uncompared
 	}
 	return fs.Where(func(f Finding) bool { return !excluded[key{f.Host, f.Protection}] })
+}
+
+// Among returns the findings for which one of the others has the same host and protection.
+func (fs Findings) Among(others Findings) Findings { return fs.Except(fs.Except(others)) }
+
+// Hosts returns the sorted hosts of the findings.
+func (fs Findings) Hosts() (hosts []zone.Name) {
+	for _, f := range fs {
+		hosts = append(hosts, f.Host)
+	}
+	slices.SortFunc(hosts, zone.Name.Compare)
+	return slices.Compact(hosts)
 }
 
 // Clauses returns one clause for each protection, as [Finding.String] does.

@@ -26,7 +26,7 @@ func (c *comparison) liftedOptions(host zone.Name) (found Findings) {
 		}
 	}
 	for _, path := range slices.Sorted(maps.Keys(was.Responses)) {
-		f := Finding{Host: host, Path: path, Kind: Refusal, Protection: "the refusal of " + host.String() + path, paths: paths{path}}
+		f := Finding{Host: host, Path: path, Kind: Refusal, Protection: "the fixed response of " + host.String() + path, paths: paths{path}}
 		switch {
 		case !isRefused(was, path):
 		case !isRefused(now, path):

@@ -78,6 +78,8 @@ type Request struct {
 	Content model.RequestContent
 	// StillSaved means that the saved zone has rejected edits of the request. It is not stored.
 	StillSaved bool
+	// Warning says why the plan of a request that has just been made cannot be published yet. It is not stored.
+	Warning string
 
 	// Storing a request makes its author the editor of the Adopted items, and replaces the content of the
 	// rejections in Amends. Neither field is read back.

@@ -129,6 +129,14 @@ func (s *Requests) requestFor(ctx context.Context, p model.Principal, saved *bui
 	if err != nil {
 		return none, err
 	}
+	// A request must not leave the user's own protection behind because it was once rejected.
+	if forgotten := protectionsLeftOut(&pre, d).Where(func(e *build.ItemEdit) bool { return e.IsBy(p.Email) }); len(forgotten) > 0 {
+		own = slices.Concat(own, forgotten)
+		pre, needed, err = s.previewWithNeeded(ctx, saved, d, own)
+		if err != nil {
+			return none, err
+		}
+	}
 	// The user's own rejected edits are requested again if the new ones need them.
 	own = slices.Concat(own, needed.Where(func(e *build.ItemEdit) bool { return e.IsBy(p.Email) || e.LacksEditor() }))
 	needed = needed.Without(own)
@@ -147,6 +155,10 @@ func (s *Requests) requestFor(ctx context.Context, p model.Principal, saved *bui
 	if again := own.Where((*build.ItemEdit).IsRejected); len(again) > 0 {
 		r.Summary += "; repeats the rejected edit of " + d.Describe(again)
 	}
+	if why := pre.WhyUnprotected(d.ID()); why != nil {
+		r.Warning = why.Message
+		r.Summary += "; needs the protection in " + cmp.Or(draftOfOthers(d, protectionsLeftOut(&pre, d), p.Email), "another draft")
+	}
 	r.Content = model.RequestContent{PlanHash: r.Subject, Disruptions: build.Disruptions(pre.Plan.Zones)}
 	for i, e := range all {
 		requested := e.Requested()
@@ -156,6 +168,12 @@ func (s *Requests) requestFor(ctx context.Context, p model.Principal, saved *bui
 	r.Adopted = own.Where((*build.ItemEdit).LacksEditor).Keys()
 	r.Amends, err = amendRejections(d, own)
 	return r, err
+}
+
+// protectionsLeftOut returns the edits without which a plan would expose something.
+func protectionsLeftOut(pre *build.Preview, d *build.ZoneDraft) build.ItemEdits {
+	_, items := pre.Unprotected(d.ID())
+	return d.Edits.Where(func(e *build.ItemEdit) bool { return slices.Contains(items, e.Item) })
 }
 
 func (s *Requests) newPlanRequest(p model.Principal, d *build.ZoneDraft, hash string, edits build.ItemEdits) Request {

@@ -146,7 +146,7 @@ func (a *Publisher) Step(ctx context.Context) error {
 		if changes[z.Workspace] == nil {
 			changes[z.Workspace] = change.New(now, model.Principal{}, change.KindAutomatic, "automatic publishing")
 		}
-		if err := build.AddPending(changes[z.Workspace], z); err != nil {
+		if err := pre.AddPending(changes[z.Workspace], z); err != nil {
 			return err
 		}
 	}

@@ -89,8 +89,9 @@ type Preview struct {
 	// OperatorOnly says why zones of the plan must not be published unattended.
 	OperatorOnly map[zone.ID]model.Problem
 	// Request is set if the plan consists of the edits of a review request.
-	Request *model.PlanReview
-	partial bool // a changed zone may have saved edits that the plan leaves out
+	Request  *model.PlanReview
+	partial  bool                  // a changed zone may have saved edits that the plan leaves out
+	rejected map[zone.ID]ItemEdits // those of them that review has rejected
 }
 
 // Sides returns what nodes serve and what would replace it.
@@ -152,6 +153,9 @@ func (s *Builder) Preview(ctx context.Context, r Options) (Preview, error) {
 		}
 	}
 	pre, err := DraftsOf(s).previewReviewed(ctx, saved, sel, r)
+	if err == nil && pre.partial {
+		pre.warnOfUnprotected()
+	}
 	if err == nil && sel == nil {
 		err = s.checkStored(ctx, &pre)
 	}

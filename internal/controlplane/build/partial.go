@@ -183,6 +183,10 @@ func (s Drafts) previewWithout(ctx context.Context, saved *Saved, sel *Selection
 	}
 	pre.Saved = saved
 	pre.partial = true
+	pre.rejected = map[zone.ID]ItemEdits{}
+	for _, o := range omitted {
+		pre.rejected[o.draft.ID()] = o.edits.Where((*ItemEdit).IsRejected)
+	}
 	pre.Plan.Warnings = append(pre.Plan.Warnings, warnings...)
 	return pre, nil
 }

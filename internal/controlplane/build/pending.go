@@ -1,12 +1,14 @@
 package build
 
 import (
+	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
-// AddPending adds the pending edits of a zone to c, if it has any.
-func AddPending(c *change.Change, z snapshot.SelectedZone) (err error) {
+// AddPending adds the pending edits of one of its zones to c, if it has any.
+func (pre *Preview) AddPending(c *change.Change, z snapshot.SelectedZone) (err error) {
 	if !z.Pending || z.Held {
 		return nil
 	}
@@ -20,6 +22,10 @@ func AddPending(c *change.Change, z snapshot.SelectedZone) (err error) {
 			return err
 		}
 		c.Content.Sources = append(c.Content.Sources, source)
+	}
+	if z.Served != nil && exposure.HasProtection(z.Served) {
+		content.Base = change.ZoneHash(z.Live)
+		c.Reference = model.Given(pre.Live, model.SnapshotRow{}).Version
 	}
 	c.AddZone(change.ZoneRef{ID: z.ID, Name: z.Name(), Workspace: z.Workspace}, content)
 	return nil

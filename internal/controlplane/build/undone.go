@@ -10,6 +10,7 @@ import (
 	"github.com/zeebo/blake3"
 
 	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/internal/edits"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -27,6 +28,7 @@ type Undone struct {
 	How        string // rolled_back or reverted, if one was served and then undone
 	version    uint64 // the version that was undone
 	reason     string // why it was undone, if known
+	missing    string // the saved protections that a reverted trial has left unpublished
 	Rejection  string // why nodes or automatic publishing refused the zone, if they did
 	Code       string // the problem code of the rejection
 	withheld   bool   // automatic publishing has refused it
@@ -66,6 +68,9 @@ func (u Undone) Problem() model.Problem {
 	text := "the saved zone " + u.message()
 	if u.reason != "" {
 		text += " (" + u.reason + ")"
+	}
+	if u.missing != "" {
+		text += ", so nodes serve the zone without " + u.missing
 	}
 	repeated := model.Problem{Code: string(problem.ChangeRolledBack), Message: text}
 	if u.How == undoneReverted {
@@ -222,6 +227,7 @@ func (s *Builder) findUndone(ctx context.Context, zones []snapshot.SelectedZone,
 			u.Cancelled = u.Cancelled || ro.Undone
 		case revertedFor(ro, cmp.Or(z.served, z.live).Name):
 			u.How, u.version, u.reason = undoneReverted, a.Version, ro.RevertReason(cmp.Or(z.served, z.live).Name)
+			u.missing = exposure.Opened(z.served, z.live).WithoutRateLimits().Names()
 			_, byOperator := ro.DecidedByOperator()
 			u.Vetoed = u.Vetoed || byOperator
 			u.ByOperator = u.ByOperator || byOperator

@@ -163,6 +163,9 @@ type Request struct {
 	RevertsVersion uint64 `json:"reverts_version,omitzero"`
 	// TargetVersion is the version that introduced what a KindRevert undoes.
 	TargetVersion uint64 `json:"target_version,omitzero"`
+	// Reference is the version whose protections the change's backends must not lose. For a KindRevert, it
+	// precedes what is undone. For saved edits, it was live when they were planned.
+	Reference uint64 `json:"reference,omitzero"`
 	// Redo means that a KindRevert undoes an undo, and so brings a change back.
 	Redo bool `json:"redo,omitzero"`
 	// Reopens means that a KindRevert lifts refusals that nodes have warned of. It needs no consent to
@@ -400,12 +403,17 @@ type ZoneContent struct {
 
 	// From is the version that a rollback restores.
 	From uint64 `json:"from,omitzero"`
-	// Base, if set, is the hash that the live zone must have for a rollback.
+	// Base, if set, is the hash that the live zone must have for a rollback. For the saved edits of a
+	// protected zone, it is that of the zone in Request.Reference.
 	Base string `json:"base,omitempty"`
 	// Undoes, if set, limits a rollback to the edits between From and this version.
 	Undoes uint64 `json:"undoes,omitzero"`
 	// Harm is why a bake rolls the zone back.
 	Harm string `json:"harm,omitempty"`
+	// Causes names what nodes blame for that harm; see PlanBakeRevert.
+	Causes []string `json:"causes,omitempty"`
+	// Protections is the BakeRevert.Note of that rollback. It is set on publication.
+	Protections string `json:"protections,omitempty"`
 
 	// Saves are applied to the saved zone in the transaction that makes the change live. They are
 	// set on publication, with the audit entry that records them.
@@ -458,6 +466,7 @@ const (
 	CodeReview        = "review_required"
 	CodeRolledBack    = "rolled_back"
 	CodeHarmful       = "harmful"
+	CodeExposure      = "exposure"
 	CodeNodes         = "nodes_failed"
 	CodeOperator      = "operator_required"
 	CodeCancelled     = "cancelled"

@@ -60,17 +60,3 @@ func TestRevertKeepsOtherFieldsOfEveryKind(t *testing.T) {
 		}
 	}
 }
-
-func TestBakeKeepsAProtectionThatLaterContentIsBehind(t *testing.T) {
-	site := func(fields string) *zone.Zone {
-		return parseZone(t, `"load_balancers":{"example.com":{"pools":["p"]`+fields+`}}`)
-	}
-	const auth = `,"auth":{"pool":"sso","path":"/check"}`
-	for later, stays := range map[string]bool{`,"paths":{"/admin":{"pool":"admin"}}`: true, `,"body_limit":"1KiB"`: false} {
-		z := &Zone{Live: site(auth + later)}
-		err := z.UndoBetween(site(""), site(auth), asServed)
-		if protected := z.Live.LoadBalancers[z.Live.Name].Auth != nil; protected != stays || (err != nil) != stays {
-			t.Errorf("after %s: protected = %t, error %v", later, protected, err)
-		}
-	}
-}

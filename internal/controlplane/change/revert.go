@@ -1,12 +1,9 @@
 package change
 
 import (
-	"cmp"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
-	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -192,25 +189,20 @@ func AfterRevert(live *zone.Zone, inverse []Edit) (*zone.Zone, error) {
 	return next.Served(), nil
 }
 
-// UndoBetween reverts in the live zone those edits from before to after that are live. Either may be nil.
-// It fails if some edits remain in effect, and it can revert none.
-func (z *Zone) UndoBetween(before, after *zone.Zone, savedForm SavedForm) error {
-	if z.Live == nil {
-		return nil // the zone has been removed since
-	}
-	edits := FieldsBetween(before, after)
-	var chosen zonediff.Edits
-	for _, ofObject := range edits.ByObject() {
-		if !exposesLaterContent(ofObject, after, z.Live) {
-			chosen = append(chosen, ofObject...)
-		}
-	}
-	reverted, _ := chosen.Revert(z.Live)
+// UndoPart reverts in the live zone those edits of a plan that are live. It fails if some edits of the
+// change remain in effect, and it can revert none.
+func (z *Zone) UndoPart(plan BakeRevert, savedForm SavedForm) error {
+	edits := FieldsBetween(plan.Before, plan.After)
+	reverted := without(plan.Edits, z.Live)
 	remaining := slices.IndexFunc(edits.StatesIn(reverted), zonediff.State.Remains)
-	if remaining >= 0 && len(zonediff.Between(z.Live, reverted)) == 0 {
+	revertsNothing := len(zonediff.Between(z.Live, reverted)) == 0
+	switch {
+	case revertsNothing && len(plan.Kept) > 0:
+		return WouldOpen(plan.Kept)
+	case revertsNothing && remaining >= 0:
 		return Because(CodeConflict, "a later change builds on %s; undo that change first, or edit the zone", NameOf(edits[remaining]))
 	}
-	inverse, err := Between(after, before)
+	inverse, err := Between(plan.After, plan.Before)
 	if err != nil {
 		return err
 	}
@@ -224,19 +216,4 @@ func (z *Zone) UndoBetween(before, after *zone.Zone, savedForm SavedForm) error 
 	z.NewSource = z.Saved != nil
 	z.Live = reverted
 	return nil
-}
-
-// exposesLaterContent reports whether reverting an object's edits lifts the protection of a site that
-// has got other backends since. Their content has never been public, and a bake cannot ask for consent.
-func exposesLaterContent(edits zonediff.Edits, after, live *zone.Zone) bool {
-	if edits[0].Object.Kind != zonediff.LoadBalancer {
-		return false
-	}
-	host, _ := zone.ParseName(edits[0].Object.Name) // it is a site's name
-	was, now := cmp.Or(after, live).LoadBalancers[host], live.LoadBalancers[host]
-	if !zonediff.OptionsOfSite(&was, &now).Affect(settings.Backend) {
-		return false
-	}
-	reverted, _ := edits.Revert(live)
-	return exposure.Lifts(live, reverted, host)
 }

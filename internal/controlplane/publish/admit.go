@@ -22,9 +22,10 @@ import (
 
 // terms holds what admission must know about a request or a queued change.
 type terms struct {
-	rules []rule
-	stage stage
-	kind  change.Kind
+	rules  []rule
+	stage  stage
+	kind   change.Kind
+	source source
 	// zones is the part of the plan that the request answers for. In a version that several changes
 	// share, one author's consent does not cover another's zones.
 	zones []snapshot.ZoneChange
@@ -101,7 +102,7 @@ func admit(d *draft, t terms) *refusal {
 			return why
 		}
 	}
-	return nil
+	return opensNothing(d, t)
 }
 
 // heldByFreeze reports whether a freeze holds a request back. It is asked before the build, so that a

@@ -66,7 +66,7 @@ func (s *Recovery) adopt(ctx context.Context, p model.Principal, r RecoverOption
 		record: model.ZoneRecord{Edits: edits.Changes}, detail: map[string]any{"adopted_version": edits.Version},
 	}
 	// Like a rollback, an adoption is not replayed.
-	if err := s.pipeline.check(ctx, d, terms{rules: adoptionRules, kind: change.KindRollback}); err != nil {
+	if err := s.pipeline.check(ctx, d, terms{rules: adoptionRules, kind: change.KindRollback, source: stated}); err != nil {
 		return res, err
 	}
 	_, err = s.pipeline.publish(ctx, d, func(pub publication) (*model.Replay, error) {

@@ -246,7 +246,7 @@ func (s *Applier) apply(ctx context.Context, p model.Principal, r *Submission, w
 // terms returns the terms on which r asks to publish d, or to queue it.
 func (r *Submission) terms(d *draft, queued bool) terms {
 	t := terms{
-		rules: applyRules, kind: change.KindApply, zones: d.Plan.Zones, author: change.AuthorOf(d.author), accept: r.Accept,
+		rules: applyRules, kind: change.KindApply, source: savedEdits, zones: d.Plan.Zones, author: change.AuthorOf(d.author), accept: r.Accept,
 		safe: r.Safe && queued, expectedHash: r.ExpectedContentHash, drafts: d.drafts, dryRun: r.DryRun,
 	}
 	if queued {

@@ -16,7 +16,7 @@ func (s *Applier) changeOf(p model.Principal, pre *build.Preview, r *Submission)
 		c.IfContentHash = r.ExpectedContentHash
 	}
 	for z := range pre.Built.Selected() {
-		if err := build.AddPending(c, z); err != nil {
+		if err := pre.AddPending(c, z); err != nil {
 			return nil, err
 		}
 	}

@@ -154,6 +154,7 @@ func (s *Changes) dryRun(ctx context.Context, p model.Principal, c *change.Chang
 	if err != nil {
 		return res, err
 	}
+	mg.warnOfUncompared()
 	res.Plan = mg.Plan
 	if !p.Operator {
 		build.ConcealPlan(res.Plan)
@@ -167,6 +168,10 @@ func (s *Changes) dryRun(ctx context.Context, p model.Principal, c *change.Chang
 	}
 	if res.Impact, err = s.queue.merger.pipeline.previews.ReplayFor(ctx, p, mg.Sides(), res.Plan); errors.Is(err, model.ErrStoreUnsupported) {
 		err = nil
+	}
+	if res.Impact != nil {
+		mg.addUndoEffects(res.Impact)
+		rollout.MarkHarm(res.Plan, res.Impact.Effects)
 	}
 	return res, err
 }

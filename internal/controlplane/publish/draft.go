@@ -25,6 +25,8 @@ type draft struct {
 	unsupported []*model.Problem // what the nodes could not serve of a stored version
 	expired     []*model.Problem // the hosts that a rollback would give an expired certificate
 	rejections  build.Rejections // of the zones of an apply
+	references  map[zone.ID]reference
+	removed     map[zone.Name]*zone.Zone // a cache of sidesOf
 
 	// These fields describe the publication in the history and the audit log.
 	author   model.Principal
@@ -56,7 +58,7 @@ func termsOf(c *change.Change, rules []rule, zones []snapshot.ZoneChange) terms 
 	}
 	return terms{
 		drafts: drafts, agreed: c.AgreedWith != "", dryRun: c.DryRun,
-		rules: rules, stage: atTurn, kind: c.Kind, zones: zones,
+		rules: rules, stage: atTurn, kind: c.Kind, source: sourceOf(c), zones: zones,
 		author: c.Author, consent: c.Consent, accept: c.Accept, safe: c.Safe, priority: c.Priority(), urgentUndo: c.IsUrgentUndo(),
 		immediate:    c.Immediate,
 		expectedHash: c.IfContentHash, reviewed: c.Content.Reviewed,

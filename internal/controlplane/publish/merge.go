@@ -29,7 +29,8 @@ type mergedZone struct {
 	change.Zone
 	changes []*change.Change
 	earlier *snapshot.Snapshot
-	from    uint64 // the version that a rollback restores, at least in part
+	from    uint64             // the version that a rollback restores, at least in part
+	bake    *change.BakeRevert // set for the rollback of a bake
 }
 
 // merge applies changes in order to the live version, and sets their resolved content. It leaves out
@@ -169,8 +170,8 @@ func (m *merger) earlierVersions(ctx context.Context, mg *merged, c *change.Chan
 	return earlier, nil
 }
 
-// rollBack takes the zone from an earlier version. If only one version is to be undone and the zone
-// has changed since, it undoes those of its edits that nothing has replaced.
+// rollBack takes the zone from an earlier version. If only one version is to be undone, it leaves
+// that version's protections, and the edits that were made since.
 func (m *merger) rollBack(ctx context.Context, mg *merged, z *mergedZone, from *snapshot.Snapshot, content *change.ZoneContent) error {
 	if content.Base != "" && content.Base != change.ZoneHash(z.Live) {
 		onlyFolded, err := build.PastFolds(m.builder).OnlyFoldedSince(ctx, mg.Saved, z.Ref.ID, content.Base)
@@ -187,8 +188,18 @@ func (m *merger) rollBack(ctx context.Context, mg *merged, z *mergedZone, from *
 		if err != nil {
 			return err
 		}
-		if after := undone.Zone(z.Ref.ID); change.ZoneHash(after) != change.ZoneHash(z.Live) {
-			return z.UndoBetween(from.Zone(z.Ref.ID), after, m.savedForm(ctx, mg, content.Undoes))
+		before, after := from.Zone(z.Ref.ID), undone.Zone(z.Ref.ID)
+		editedSince := change.ZoneHash(after) != change.ZoneHash(z.Live)
+		switch {
+		case z.Live == nil && editedSince: // the zone has been removed since
+			return nil
+		case z.Live == nil, before == nil && !editedSince: // the whole zone returns or goes
+		default:
+			z.bake = new(change.PlanBakeRevert(before, after, z.Live, content.Causes))
+			content.Protections = z.bake.Note()
+			if editedSince || len(z.bake.Kept) > 0 {
+				return z.UndoPart(*z.bake, m.savedForm(ctx, mg, content.Undoes))
+			}
 		}
 	}
 	z.Live, z.earlier = nil, from

@@ -233,7 +233,7 @@ func (mg *merged) sharesZone(left verdicts, c *change.Change) bool {
 // isolate finds the changes that make a merged version invalid.
 func (m *merger) isolate(ctx context.Context, mg *merged, problems []model.Problem) (verdicts, error) {
 	if len(mg.changes) == 1 {
-		return verdicts{mg.changes[0]: invalid(mg.changes[0], problems)}, nil
+		return verdicts{mg.changes[0]: mg.whyInvalid(problems)}, nil
 	}
 	named := map[string]bool{}
 	for _, p := range problems {
@@ -260,6 +260,18 @@ func (m *merger) isolate(ctx context.Context, mg *merged, problems []model.Probl
 	return left, nil
 }
 
+// whyInvalid returns the reason for refusing the only change of mg.
+func (mg *merged) whyInvalid(problems []model.Problem) *change.Reason {
+	c := mg.changes[0]
+	for _, z := range c.Zones {
+		// The problems are those of a mixture that nobody has written, so they would only confuse.
+		if bake := mg.zones[z.ID].bake; bake != nil && len(bake.Kept) > 0 {
+			return change.WouldOpen(bake.Kept)
+		}
+	}
+	return invalid(c, problems)
+}
+
 // halve leaves the later half of the changes for the next version.
 func (mg *merged) halve(left verdicts) {
 	for _, c := range mg.changes[len(mg.changes)/2:] {
@@ -278,6 +290,9 @@ func (m *merger) admitEach(ctx context.Context, mg *merged) (verdicts, error) {
 			return nil, err
 		}
 		mg.rejections = rejections
+	}
+	if err := m.readReferences(ctx, mg); err != nil {
+		return nil, err
 	}
 	left := verdicts{}
 	planned := mg.planned()

@@ -150,7 +150,7 @@ func (m *merger) describeRollback(ctx context.Context, mg *merged) (err error) {
 	mg.record.Sources = append(slices.DeleteFunc(mg.record.Sources, isMerged), mg.sources...)
 	for i, a := range mg.record.RolledBack {
 		at := slices.IndexFunc(c.Zones, func(z change.ZoneRef) bool { return z.ID == a.Zone })
-		mg.record.RolledBack[i].Reason = c.Content.Zones[at].Harm
+		mg.record.RolledBack[i].Reason = change.HarmOf(c.Content.Zones[at])
 	}
 	return c.NoteRollback(mg.Old, mg.Snap)
 }

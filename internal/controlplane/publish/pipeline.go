@@ -95,6 +95,9 @@ func (s *pipeline) replay(ctx context.Context, d *draft, strict bool) (err error
 	} else {
 		d.impact, err = s.previews.ReplayIfPossible(ctx, d.Sides())
 	}
+	if err == nil {
+		d.addUndoEffects(d.impact)
+	}
 	return err
 }
 

@@ -60,7 +60,7 @@ func (s *pipeline) credit(ctx context.Context, c *candidate) error {
 
 // changeDetail describes one zone of a change to the members of its workspace.
 func changeDetail(c *change.Change, content change.ZoneContent) map[string]any {
-	detail := map[string]any{"change": c.ID, "undoes": c.Reverts, "agreed_with": c.AgreedWith, "reason": content.Harm}
+	detail := map[string]any{"change": c.ID, "undoes": c.Reverts, "agreed_with": c.AgreedWith, "reason": change.HarmOf(content)}
 	if !c.Confidential() {
 		detail["message"] = c.Message
 	}

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
@@ -55,6 +57,9 @@ func (q *Queue) settle(ctx context.Context, b *change.Backlog, open *barrier.Rol
 		guilty := change.Settle(changes, ending, now)
 		for _, c := range changes {
 			c.UpdatedAt = now
+		}
+		if err := q.nameLifted(ctx, changes); err != nil {
+			return false, err
 		}
 		if err := q.store.Settle(ctx, id, changes, guilty, now); err != nil {
 			return false, err
@@ -108,6 +113,30 @@ func (q *Queue) ending(ctx context.Context, o rollout.Outcome, changes []*change
 		}
 	}
 	return e, nil
+}
+
+// nameLifted adds to the reasons of one trial's reverted changes the protections that have gone with them.
+func (q *Queue) nameLifted(ctx context.Context, changes []*change.Change) error {
+	reverted := slices.DeleteFunc(slices.Clone(changes), func(c *change.Change) bool { return c.State != change.Reverted })
+	if len(reverted) == 0 {
+		return nil
+	}
+	before, after, err := q.sidesOf(ctx, reverted[0].Version)
+	if err != nil {
+		return err
+	}
+	for _, c := range reverted {
+		var lifted exposure.Findings
+		for _, z := range c.Zones {
+			opened := exposure.Opened(model.ZoneIn(after, z.ID), model.ZoneIn(before, z.ID))
+			lifted = append(lifted, opened.WithoutRateLimits()...)
+		}
+		if len(lifted) > 0 {
+			c.Reason = new(*c.Reason) // other changes may share it
+			c.Reason.Message += "; nodes now serve the zone without " + lifted.Names()
+		}
+	}
+	return nil
 }
 
 // sidesOf returns the parent of a version and the version. One that cannot be opened is nil.

@@ -123,7 +123,11 @@ func harmReason(code string, effects []evidence.ImpactEffect) *change.Reason {
 	if len(effects) > 1 {
 		more = fmt.Sprintf(", and %d more", len(effects)-1)
 	}
-	why := change.Because(code, "%s: %s: %s%s", evidence.PredictsHarm, effects[0].Name, effects[0].Change(), more)
+	lead := evidence.PredictsHarm
+	if effects[0].Cause == evidence.CauseUndo {
+		lead = "the undo needs consent"
+	}
+	why := change.Because(code, "%s: %s: %s%s", lead, effects[0].Name, effects[0].Change(), more)
 	why.Effects = effects
 	return why
 }

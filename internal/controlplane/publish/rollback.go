@@ -235,6 +235,7 @@ func (s *Rollbacks) aim(ctx context.Context, p model.Principal, r RollbackReques
 	if err != nil {
 		return nil, err
 	}
+	t.warnOfOpenings()
 	if err := s.pipeline.check(ctx, &t.draft, r.terms(t)); err != nil {
 		return nil, err
 	}
@@ -267,7 +268,7 @@ func (r RollbackRequest) terms(t *target) terms {
 		consent = everyConsent
 	}
 	return terms{
-		rules: rollbackRules, kind: change.KindRollback, zones: t.Plan.Zones, consent: consent,
+		rules: rollbackRules, kind: change.KindRollback, source: stated, zones: t.Plan.Zones, consent: consent,
 		safe: r.options.Safe && !r.DryRun, accept: r.options.Accept,
 		expectedHash: r.ExpectedContentHash, expectedGeneration: r.ExpectedGeneration,
 	}

@@ -187,6 +187,6 @@ func (z *mergedZone) ignoreDrafts(applied []change.Edit) (err error) {
 func (mg *merged) harmOf(c *change.Change, effects []evidence.ImpactEffect) []evidence.ImpactEffect {
 	return slices.DeleteFunc(rollout.Unaccepted(effects, c.Accept), func(e evidence.ImpactEffect) bool {
 		byKey := c.Author.Key != nil && dnsupdate.Accepts(mg.Old.Zone(c.Zones[0].ID), c.Author.Key.Grant, &e)
-		return byKey || (c.Reopens && e.Kind == evidence.KindExposure)
+		return byKey || (c.Reopens && evidence.ServesAgain(&e))
 	})
 }

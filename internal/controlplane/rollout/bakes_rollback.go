@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -40,15 +41,23 @@ func (b *Bakes) rollBack(ctx context.Context, o *observed, state *bake, i int) e
 	if stored != nil {
 		return stored
 	}
+	protections, stored := b.protectionsOf(ctx, c)
+	if stored != nil {
+		return stored
+	}
+	reason := strings.Join(append([]string{wanted.Reason}, slices.Sorted(maps.Values(protections))...), "; ")
 	var event string
 	stored = b.store.UpdateObservation(ctx, o.ID, func(observation *Observation, results *RolloutEvidence) {
 		o.complete(results)
+		if len(protections) > 0 {
+			results.Bake.Rollbacks[i].Protections = protections
+		}
 		if event = results.Bake.Attempted(i, version, err, refused); event != "" && len(rows) > 0 {
-			observation.Event = b.events.event(rows[0], event, barrier.ReasonFailed, wanted.Reason)
+			observation.Event = b.events.event(rows[0], event, barrier.ReasonFailed, reason)
 		}
 	})
 	if stored == nil && event != "" {
-		b.log.Warn("a bake found harm", "rollout", o.ID, "result", event, "zones", wanted.Zones, "reason", wanted.Reason, "error", err)
+		b.log.Warn("a bake found harm", "rollout", o.ID, "result", event, "zones", wanted.Zones, "reason", reason, "error", err)
 	}
 	return stored
 }
@@ -80,6 +89,38 @@ func bakeHarm(zoneName string, findings []evidence.HealthFinding) string {
 	return text
 }
 
+// causesIn returns what nodes blame for the harm to a zone.
+func causesIn(zoneName string, findings []evidence.HealthFinding) (causes []string) {
+	for _, e := range FindingsFor(zoneName, &evidence.HealthAssessment{Findings: findings}) {
+		causes = append(causes, e.Cause)
+	}
+	return causes
+}
+
+// protectionsOf says by zone which protections the rollback c has kept or lifted. c may be nil.
+func (b *Bakes) protectionsOf(ctx context.Context, c *change.Change) (map[string]string, error) {
+	switch {
+	case c == nil:
+		return nil, nil
+	case c.Reason != nil && c.Reason.Code == change.CodeExposure && len(c.Zones) == 1:
+		return map[string]string{c.Zones[0].Name.String(): c.Reason.Message}, nil
+	case !c.HadEffect():
+		return nil, nil
+	}
+	if b.changes != nil { // another control plane may have published it
+		if err := b.changes.LoadContent(ctx, []*change.Change{c}); err != nil {
+			return nil, err
+		}
+	}
+	notes := map[string]string{}
+	for i, content := range model.Given(c.Content, change.Content{}).Zones {
+		if content.Protections != "" {
+			notes[c.Zones[i].Name.String()] = content.Protections
+		}
+	}
+	return notes, nil
+}
+
 // submitRollback queues the change that undoes the rollout's edits to the harmed zones and keeps
 // later ones. Every call for one rollback returns the same change.
 func (b *Bakes) submitRollback(ctx context.Context, o *observed, state *bake, i int) (*change.Change, error) {
@@ -103,7 +144,7 @@ func (b *Bakes) submitRollback(ctx context.Context, o *observed, state *bake, i 
 		}
 		for _, id := range ids {
 			c.AddZone(change.ZoneRef{ID: id, Name: name, Workspace: owners[id]},
-				change.ZoneContent{From: o.Base, Undoes: o.rollout.Version, Harm: bakeHarm(text, r.Findings)})
+				change.ZoneContent{From: o.Base, Undoes: o.rollout.Version, Harm: bakeHarm(text, r.Findings), Causes: causesIn(text, r.Findings)})
 		}
 	}
 	if state.ofUndo { // the refused change shows in the history what the bake has found

@@ -151,6 +151,10 @@ func (s *bake) failureOf(r *evidence.BakeRollback, name string) string {
 	switch {
 	case refused && s.ofUndo:
 		return "found that the content that an undo restored fails too; it stays live"
+	case refused && !z.replaced && r.Protections[name] != "":
+		return fmt.Sprintf("found harm (%s), but %s", cmp.Or(evidence.HarmTo(name, r.Findings), "to a node"), r.Protections[name])
+	case isLive && z.remaining != "" && r.Protections[name] != "":
+		return "found harm, but rolled back only a part of the change: " + r.Protections[name]
 	case (refused || isLive) && z.remaining != "":
 		return "found harm, but could not roll back " + z.remaining
 	case refused && !z.replaced:

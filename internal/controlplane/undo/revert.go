@@ -53,6 +53,10 @@ func (s *Undo) revert(ctx context.Context, p model.Principal, t *target, o publi
 	c := change.New(s.clock.DatabaseNow(), p, change.KindRevert, cmp.Or(o.Message, "revert change "+shortid.Of(t.ID)))
 	c.Reverts, c.RevertsVersion = t.ID, t.wholeVersion
 	c.TargetVersion = t.Version
+	c.Reference, err = s.versionBefore(ctx, t)
+	if err != nil {
+		return none, err
+	}
 	c.Redo = t.isRedo()
 	c.Urgent = t.notUrgent == ""
 	c.Scope = t.ZoneNames()
@@ -105,7 +109,7 @@ func (s *Undo) revert(ctx context.Context, p model.Principal, t *target, o publi
 func excuseExposures(res *publish.ChangeResult) {
 	effects := res.Impact.Effects
 	for i := range effects {
-		if effects[i].Kind == evidence.KindExposure {
+		if evidence.ServesAgain(&effects[i]) {
 			effects[i].Harmful, effects[i].Accept = false, ""
 		}
 	}
@@ -133,16 +137,22 @@ func (s *Undo) inverseOf(ctx context.Context, t *target, i int) (change.ZoneCont
 	return change.ContentBetween(after.Zone(id), model.ZoneIn(before, id))
 }
 
-// openBefore returns the version that was live before t.
-func (s *Undo) openBefore(ctx context.Context, t *target) (*snapshot.Snapshot, error) {
+// versionBefore returns the number of the version that was live before t.
+func (s *Undo) versionBefore(ctx context.Context, t *target) (uint64, error) {
 	if t.replaced != 0 {
-		return s.open(ctx, t.replaced)
+		return t.replaced, nil
 	}
 	row, err := s.store.SnapshotByVersion(ctx, t.Version)
+	return row.ParentVersion, err
+}
+
+// openBefore returns the version that was live before t.
+func (s *Undo) openBefore(ctx context.Context, t *target) (*snapshot.Snapshot, error) {
+	version, err := s.versionBefore(ctx, t)
 	if err != nil {
 		return nil, err
 	}
-	return s.open(ctx, row.ParentVersion)
+	return s.open(ctx, version)
 }
 
 // recreateZones saves the deleted zones again that c brings back. That subjects them to the checks of

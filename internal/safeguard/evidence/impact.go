@@ -85,7 +85,12 @@ const (
 	CauseMailPolicy = "mail policy"
 	// CauseFiles marks a warning about a site's directory. Its After ends with the fix.
 	CauseFiles = "files"
+	// CauseUndo marks an effect of an undo that comes from comparing versions, and not from a node.
+	CauseUndo = "undo"
 )
+
+// ServesAgain reports whether a node has found that requests which it refuses would be served.
+func ServesAgain(e *ImpactEffect) bool { return e.Kind == KindExposure && e.Cause != CauseUndo }
 
 // PredictsHarm introduces the result of Impact.Harm in the reason for a refusal.
 const PredictsHarm = "replay of recent traffic predicts harm"

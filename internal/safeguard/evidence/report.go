@@ -243,6 +243,8 @@ type BakeRollback struct {
 	Error string `json:"error,omitempty"`
 	// Version is the version that the rollback published.
 	Version uint64 `json:"version,omitzero"`
+	// Protections says for each zone which protections the rollback has kept or lifted.
+	Protections map[string]string `json:"protections,omitempty" doc:"By zone, which protections the rollback has kept or lifted."`
 }
 
 // NoComparison is a node's budget for the preview of an undo. Unlike with a budget of 0, the node does not

@@ -126,6 +126,9 @@ func (a *app) checkedText(res liveResult) string {
 	if text == "" {
 		text = "only that the configuration is valid"
 	}
+	if p := a.reviewed; p != nil && p.Impact != nil && p.Impact.Nodes == 0 && len(p.Impact.Missing) > 0 {
+		text += "; no node replayed it"
+	}
 	if a.reviewed != nil && len(harmOf(a.reviewed)) > 0 {
 		text += "; accepted " + count(len(harmOf(a.reviewed)), "effect")
 	}

@@ -3,11 +3,13 @@ package cli
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
 
 const (
@@ -37,12 +39,19 @@ func (w *changeWait) awaitBake(ctx context.Context) error {
 		w.a.notef("waiting up to %.0f s for a rollback, because %s\n", left.Seconds(), safetext.Terminal(ch.FailuresRose))
 	}
 	for wait.Sleep(ctx, bakePoll) {
-		if now, err := w.c.Change(ctx, ch.ID); err == nil && now.Undone {
-			now.FailuresRose = ch.FailuresRose
-			w.change = now
-			w.explainUndo(ctx)
+		now, err := w.c.Change(ctx, ch.ID)
+		if err != nil || (!now.Undone && reasonOf(now).Code != "partly_undone") {
+			continue
+		}
+		now.FailuresRose = ch.FailuresRose
+		w.change = now
+		w.explainUndo(ctx)
+		if now.Undone {
 			return changeOutcome(now)
 		}
+		// A bake keeps the change's protections.
+		message := fmt.Sprintf("change %s was undone in part: %s", shortid.Of(now.ID), reasonOf(now).Message)
+		return &changeError{change: now, code: "change_undone", exit: exitReverted, message: message, hint: "gdn status says what is still live"}
 	}
 	return nil
 }

@@ -140,6 +140,9 @@ func consentRefusal(operation string, needed, missing []client.ImpactEffect, acc
 		return &api.Error{Status: http.StatusConflict, Code: "rolled_back", Detail: detail}
 	}
 	detail := fmt.Sprintf("Replay predicts %s that this %s does not accept; nothing was published.", count(len(harm), "harmful effect"), operation)
+	if harm[0].Cause == evidence.CauseUndo {
+		detail = fmt.Sprintf("This %s needs consent to %s; nothing was published.", operation, count(len(harm), "possible effect"))
+	}
 	for _, e := range harm {
 		if slices.ContainsFunc(accepted, func(text string) bool { return strings.HasPrefix(text, e.ID) }) {
 			detail += fmt.Sprintf(" Effect %s is much larger than accepted.", e.ID)

@@ -220,6 +220,11 @@ func bakeLines(b *evidence.BakeStatus) (lines []string) {
 			result = "harmed, but replaced by a later publication"
 		}
 		remarks[result+": "+r.Reason] = r.Zones
+		for _, name := range r.Zones {
+			if note := r.Protections[name]; note != "" && r.Error == "" { // an error says the same
+				remarks[note] = append(remarks[note], name)
+			}
+		}
 	}
 	if b.Republished != nil {
 		remarks["replaced by a later publication, no longer watched"] = b.Republished

@@ -32,6 +32,10 @@ func (a *app) reviewRequestCommand() *cobra.Command {
 			}
 			a.printf("%s\n", cmp.Or(r.URL, r.ID))
 			a.notef("This asks to %s.\n", r.Summary)
+			if r.Warning != "" {
+				a.notef("warning: the request cannot be published yet: %s\n", r.Warning)
+				return nil
+			}
 			a.notef("Send it to a colleague. A further edit of the same items voids it. They can also run:\n  %s\n", publishCommand(*r))
 			return nil
 		}))

@@ -83,7 +83,8 @@ func (a *app) publishSite(ctx context.Context, c *api.Client, edit savedEdit, f 
 		return edit.takeBack(ctx, c)
 	}
 	// The error speaks only of the publication.
-	if isRefused := len(stoppingEffects(err).effects) > 0 || hasProblems(err); isRefused && !a.json {
+	isRefused := len(stoppingEffects(err).effects) > 0 || hasProblems(err) || refusalOf(err).Code == "exposure"
+	if isRefused && !a.json {
 		a.notef("note: the edit of %s stays saved; gdn discard %s drops the zone's saved edits\n", cmp.Or(edit.host, edit.zone), edit.zone)
 	}
 	return err

@@ -34,15 +34,19 @@ var (
 		"acme_disabled":          {"managed certificates are turned off, so upload one, or ask an operator to enable ACME", remedy.EditTLS},
 		"tls_missing":            {"add a certificate", remedy.EditTLS},
 		"tls_key_missing":        {"upload the pool's client certificate again, with its private key", remedy.EditPools},
+		"exposure":               {withProtection, remedy.None},
 		"not_validated":          {"review the zone before you publish it, and test its rules with a request", remedy.TestRules},
 	}
 	ofChanges = map[string]Advice{
 		"conflict":          {"make the edit that you want, or first undo the later changes", remedy.None},
 		"publishing_frozen": {"the change waits until then", remedy.None},
 		"review_required":   {"a colleague must answer a request on the page Review requests", remedy.None},
+		"exposure":          {withProtection, remedy.None},
 		"draft_conflict":    {"publish that edit, or discard it", remedy.Discard},
 	}
 )
+
+const withProtection = "publish the protection first, or together with these edits; if it was rejected, its editor must request a review again"
 
 // ForProblem returns the advice for the code of a validation problem or warning. It is zero if the
 // problem's own message suits every front end.

@@ -1,0 +1,189 @@
+package publish
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/config/exposure"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// This file keeps the control plane from opening a protected page by itself. Every request passes
+// opensNothing, whatever its list of rules. Nothing in it performs I/O.
+
+// A source says who decided on the content of a request, and so what it may open.
+type source int
+
+const (
+	// Nobody has seen composed content, such as a bake's rollback, so it may open nothing. This is the zero
+	// value, so a new kind of request has the strictest check until it declares another source.
+	composed source = iota
+	// Saved edits may open what the saved zone does. Review or a refusal can leave some of them out.
+	savedEdits
+	// A person's undo may open what they consent to; see addUndoEffects.
+	inverse
+	// A person has stated the exact operations, or chosen the version.
+	stated
+)
+
+func sourceOf(c *change.Change) source {
+	switch c.Kind {
+	case change.KindApply, change.KindAutomatic:
+		return savedEdits
+	case change.KindRevert:
+		return inverse
+	case change.KindOps:
+		return stated
+	case change.KindRollback:
+		if c.Author != (change.Author{}) {
+			return stated
+		}
+	}
+	return composed
+}
+
+// A reference holds the versions of a zone with which a draft is compared. Either may be nil.
+type reference struct {
+	// intended has the protections that the draft's new backends need. For a way back, it is the zone
+	// before the undone change. For a queued apply, it is the zone as its author planned it.
+	intended *zone.Zone
+	// baseline takes the place of the live zone; see change.BakeRevert.
+	baseline *zone.Zone
+	// unreadable means that intended is needed, but that its version is gone or damaged.
+	unreadable bool
+}
+
+// opensNothing refuses a draft that may open a page which no person has opened.
+func opensNothing(d *draft, t terms) *refusal {
+	if t.source == stated || t.source == inverse || d.Plan == nil { // the rules of a batch precede its build
+		return nil
+	}
+	zones := t.zones
+	if zones == nil && t.stage != atTurn { // only queued changes share a version
+		zones = d.Plan.Zones
+	}
+	for _, z := range zones {
+		if why := whyExposed(d, t, z.ID); why != nil {
+			return &refusal{code: why.Code, reason: why}
+		}
+	}
+	return nil
+}
+
+func whyExposed(d *draft, t terms, id zone.ID) *change.Reason {
+	ref := d.references[id]
+	switch {
+	case t.source == composed:
+		live, next := d.sidesOf(id)
+		if ref.baseline != nil {
+			live = ref.baseline
+		}
+		if opened := exposure.OpenedByRevert(ref.intended, live, next); len(opened) > 0 {
+			return change.WouldOpen(opened)
+		}
+	case t.dryRun: // its plan has the warning
+	case t.stage != atTurn, ref.unreadable:
+		return d.WhyUnprotected(id)
+	case ref.intended != nil:
+		// The saved zone may have gained drafts since, on which the author cannot have relied.
+		live, next := d.sidesOf(id)
+		if lost := exposure.Returned(ref.intended, live, next); len(lost) > 0 {
+			why := change.Because(change.CodeExposure, "the change was planned behind %s, which was lifted while it was waiting", lost.Names())
+			return change.WithFix(why, "review the plan and apply again")
+		}
+	}
+	return nil
+}
+
+// sidesOf returns what nodes serve under a zone's name, and what would replace it. Either may be nil.
+func (d *draft) sidesOf(id zone.ID) (live, next *zone.Zone) {
+	live, next = model.ZoneIn(d.Old, id), d.Snap.Zone(id)
+	if live != nil || next == nil {
+		return live, next
+	}
+	// A zone that was deleted and created again has another ID.
+	if d.removed == nil {
+		d.removed = map[zone.Name]*zone.Zone{}
+		for _, z := range d.Snap.Delta(d.Old).Removed {
+			d.removed[z.Name] = z
+		}
+	}
+	return d.removed[next.Name], next
+}
+
+// addUndoEffects adds to a replay of d the harm of its undos that nodes cannot see, or have not looked for.
+// Like any effect, it needs consent.
+func (d *draft) addUndoEffects(impact *rollout.Impact) {
+	// Without any node, there is nobody to wait for and nothing is served.
+	unanswered := impact.Nodes == 0 && len(impact.Missing) > 0
+	var effects []evidence.ImpactEffect
+	for _, c := range d.changes {
+		if sourceOf(c) != inverse {
+			continue
+		}
+		for _, z := range c.Zones {
+			unchecked := unanswered || slices.Contains(impact.Unreplayed, z.Name.String())
+			effects = append(effects, d.undoEffects(z, unchecked)...)
+		}
+	}
+	impact.Effects = append(effects, impact.Effects...)
+	impact.Harmful = impact.Harmful || len(effects) > 0
+}
+
+func (d *draft) undoEffects(z change.ZoneRef, unchecked bool) (effects []evidence.ImpactEffect) {
+	live, next := d.sidesOf(z.ID)
+	// add identifies an effect by all its facts, since its text names only the first few.
+	add := func(kind string, hosts []zone.Name, facts []string, before, after string) {
+		e := evidence.ImpactEffect{Kind: kind, Zone: z.Name.String(), Before: before, After: after, Cause: evidence.CauseUndo, Harmful: true}
+		e.Name = e.Zone
+		if len(hosts) == 1 {
+			e.Name = hosts[0].String()
+		}
+		e.ID = evidence.EffectID(kind, before, fmt.Sprint(hosts, facts))
+		e.Accept = e.ID
+		effects = append(effects, e)
+	}
+	if returned := exposure.Returned(d.references[z.ID].intended, live, next); len(returned) > 0 {
+		add(evidence.KindExposure, returned.Hosts(), returned.Clauses(), "an earlier backend", "served again without "+returned.Names())
+	}
+	if !unchecked {
+		return effects
+	}
+	if opened := exposure.Opened(live, next).WithoutRateLimits(); len(opened) > 0 {
+		add(evidence.KindExposure, opened.Hosts(), opened.Clauses(), "protected", "may be open; no node has checked the undo, and "+opened.String())
+	}
+	if moved := exposure.Moved(live, next); len(moved) > 0 {
+		add(evidence.KindRequest, moved, nil, "the present backend", "the earlier one; no node has checked that it still responds")
+	}
+	return effects
+}
+
+// warnOfOpenings names in the plan of a person's rollback what it may open.
+func (d *draft) warnOfOpenings() {
+	for _, z := range d.Plan.Zones {
+		if opened := exposure.Opened(d.sidesOf(z.ID)).WithoutRateLimits(); len(opened) > 0 {
+			d.warnOfExposure(z, "the rollback may open protected pages: "+opened.String())
+		}
+	}
+}
+
+// warnOfUncompared names in the plan of an undo the check that could not run.
+func (d *draft) warnOfUncompared() {
+	for _, z := range d.Plan.Zones {
+		if d.references[z.ID].unreadable {
+			d.warnOfExposure(z, "the version that last served the returning backend cannot be read; check that it needs no password or block")
+		}
+	}
+}
+
+// codeMayOpen is the code of a warning that, unlike change.CodeExposure, refuses nothing.
+const codeMayOpen = "may_open"
+
+func (d *draft) warnOfExposure(z snapshot.ZoneChange, message string) {
+	d.Plan.Warnings = append(d.Plan.Warnings, snapshot.Problem{Zone: z.Name, ID: z.ID, Code: codeMayOpen, Message: message})
+}
