@@ -20,6 +20,9 @@ const (
 	learnedFile    = "joined/learned-checks.jsonl"
 	learnedPath    = "/pricing"
 	burstSize      = 60
+
+	// rejectedAddress is the rejected edit in the zone of the open request.
+	rejectedAddress = "192.0.2.66"
 )
 
 func burstName(i int) string { return fmt.Sprintf("host%d.dyn.example.com", i) }
@@ -59,11 +62,17 @@ func (g gdn) expectBake() {
 
 var lastSeen = regexp.MustCompile(`"seen":"[^"]+"`)
 
+// renewLearned keeps the entries in a node's file from expiring.
+func (g gdn) renewLearned(file string) {
+	seenNow := fmt.Sprintf(`"seen":%q`, time.Now().Format(time.RFC3339))
+	renewed := lastSeen.ReplaceAllString(readFile(g.t, g.dir, file), seenNow)
+	writeFile(g.t, g.dir, file, renewed)
+}
+
 // renewActivity keeps the bake, the changes and the learned entries from expiring.
 func renewActivity(g gdn, database string) {
 	t, now := g.t, time.Now()
-	seenNow := fmt.Sprintf(`"seen":%q`, now.Format(time.RFC3339))
-	writeFile(t, g.dir, learnedFile, lastSeen.ReplaceAllString(readFile(t, g.dir, learnedFile), seenNow))
+	g.renewLearned(learnedFile)
 
 	driver, source, storedNow := "pgx", database, any(now)
 	dialect := strings.NewReplacer()
@@ -85,7 +94,7 @@ func renewActivity(g gdn, database string) {
 }
 
 // checkActivity continues the work that generateActivity left unfinished.
-func checkActivity(g gdn, database string) {
+func checkActivity(g gdn, r release, database string) {
 	t := g.t
 	renewActivity(g, database)
 	g = g.upgrade(database).with("GUARDYN_NODE_LISTEN=" + freeAddr(t))
@@ -97,7 +106,7 @@ func checkActivity(g gdn, database string) {
 
 	g.serve(database)
 	g.expectBake()
-	checkSharedChange(g)
+	checkBurstChange(g)
 
 	g.run("node release joined --yes")
 	n.expectDNS(t, "baking.example.com", dns.TypeTXT, `"after"`)
@@ -108,7 +117,7 @@ func checkActivity(g gdn, database string) {
 		}
 		return err
 	})
-	checkReviews(g, n)
+	checkReviews(g, r, n)
 	for i := range burstSize {
 		n.expectDNS(t, burstName(i), dns.TypeTXT, quotedMarker)
 	}
@@ -116,27 +125,27 @@ func checkActivity(g gdn, database string) {
 	g.expectIntactState("joined")
 }
 
-// checkSharedChange reads the change of generateBurst. Its wording is free to change.
-func checkSharedChange(g gdn) {
+// checkBurstChange reads the change of generateBurst. Its wording is free to change.
+func checkBurstChange(g gdn) {
 	t := g.t
 	released := readFile(t, g.dir, "change.json")
 	want := decode[object](t, released)
 	shown := g.run(fmt.Sprint("change show --json ", want["id"]))
 	for i := range burstSize {
 		if name := burstName(i); strings.Contains(shown, name) != strings.Contains(released, name) {
-			t.Errorf("the shared change differs in %s:\n%s", name, shown)
+			t.Errorf("the change differs in %s:\n%s", name, shown)
 		}
 	}
 	delete(want, "edits")
 	delete(want, "replay")
-	check(t, contains("shared change", decode[any](t, shown), want))
+	check(t, contains("change", decode[any](t, shown), want))
 }
 
 // checkReviews publishes the open request, which still needs a second person.
-func checkReviews(g gdn, n node) {
+func checkReviews(g gdn, r release, n node) {
 	t := g.t
 	want := decode[[]any](t, readFile(t, g.dir, "reviews.json"))
-	check(t, contains("fixture", want, []any{object{"state": "rejected"}, object{"state": "open"}}))
+	check(t, contains("fixture", want[:2], []any{object{"state": "rejected"}, object{"state": "open"}}))
 	check(t, contains("reviews", decode[any](t, g.as("author").run("review list --json")), want))
 
 	apply := fmt.Sprint("apply --json --wait --zone open.example --expect ", want[1].(object)["plan_hash"])
@@ -145,6 +154,10 @@ func checkReviews(g gdn, n node) {
 	}
 	g.as("reviewer").run(apply)
 	n.expectDNS(t, "open.example", dns.TypeTXT, quotedMarker)
+
+	if r.atLeast(sixthRelease) {
+		checkRejectedNeighbour(g, n)
+	}
 
 	// The rejection is in force until the edit is requested again.
 	const applyRejected = "apply --wait --zone rejected.example"
@@ -155,9 +168,20 @@ func checkReviews(g gdn, n node) {
 	n.expectDNS(t, "rejected.example", dns.TypeTXT, quotedMarker)
 }
 
+// checkRejectedNeighbour checks that the rejected edit beside the published request is still saved,
+// and needs a new request.
+func checkRejectedNeighbour(g gdn, n node) {
+	const apply = "apply --wait --zone open.example"
+	g.as("reviewer").run(apply)
+	n.expectDNS(g.t, "open.example", dns.TypeA, "")
+	g.as("author").run("review request open.example")
+	g.as("reviewer").run(apply)
+	n.expectDNS(g.t, "open.example", dns.TypeA, rejectedAddress)
+}
+
 func TestReleasedActivitySQLite(t *testing.T) {
 	each(t, since(fifthRelease), func(t *testing.T, r release) {
-		checkActivity(r.unpack(t, "activity-sqlite"), sqliteURL)
+		checkActivity(r.unpack(t, "activity-sqlite"), r, sqliteURL)
 	})
 }
 
@@ -165,6 +189,6 @@ func TestReleasedActivitySQLiteBackup(t *testing.T) {
 	each(t, since(fifthRelease), func(t *testing.T, r release) {
 		g := r.unpack(t, "activity-sqlite")
 		g.with("GUARDYN_DATABASE_URL=sqlite:restored.db").run("restore backup")
-		checkActivity(g, "sqlite:restored.db")
+		checkActivity(g, r, "sqlite:restored.db")
 	})
 }

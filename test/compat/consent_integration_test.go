@@ -12,12 +12,15 @@ import (
 	"testing"
 )
 
-// The database recognises these edits by fingerprints that the last release has computed.
+// The database recognises these edits by fingerprints that a release has computed.
 func TestIntegrationStoredRefusalAndRollbackStillNeedConsent(t *testing.T) {
-	t.Parallel()
+	each(t, liveSince(fifthRelease), checkStoredConsent)
+}
+
+func checkStoredConsent(t *testing.T, r release) {
 	origin := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer origin.Close()
-	g := newGDN(t, lastRelease.binary(t))
+	g := newGDN(t, r.binary(t))
 	g = g.with(g.bootstrap(sqliteURL)...).with(allowOrigins).at(freeAddr(t))
 	stop := g.serve(sqliteURL)
 	n := g.addNode("edge", "")
@@ -51,18 +54,4 @@ func TestIntegrationStoredRefusalAndRollbackStillNeedConsent(t *testing.T) {
 	check(t, os.RemoveAll(filepath.Join(g.dir, "edge"))) // so that replay has no samples with which to find the harm again
 	defer g.startNode("edge").stop()
 	wantRefusals()
-}
-
-func (n node) visitFrom(t testing.TB, client net.IP, path string) {
-	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: client}}
-	transport := http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true}
-	req, err := http.NewRequest("GET", "http://"+n.http+path, nil)
-	check(t, err)
-	req.Host = "www.example.com"
-	resp, err := transport.RoundTrip(req)
-	check(t, err)
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		t.Fatalf("GET %s: %s", path, resp.Status)
-	}
 }

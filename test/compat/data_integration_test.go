@@ -77,7 +77,7 @@ func TestIntegrationReleasedQueuePostgresBackup(t *testing.T) {
 func TestIntegrationReleasedActivityPostgres(t *testing.T) {
 	each(t, since(fifthRelease), func(t *testing.T, r release) {
 		g := r.unpack(t, "activity-postgres")
-		checkActivity(g, loadInPlace(g, r))
+		checkActivity(g, r, loadInPlace(g, r))
 	})
 }
 
@@ -85,7 +85,7 @@ func TestIntegrationReleasedActivityPostgresBackup(t *testing.T) {
 	each(t, since(fifthRelease), func(t *testing.T, r release) {
 		g, url := r.unpack(t, "activity-postgres"), testpg.URL(t)
 		g.with("GUARDYN_DATABASE_URL=" + url).run("restore backup")
-		checkActivity(g, url)
+		checkActivity(g, r, url)
 	})
 }
 

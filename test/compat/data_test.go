@@ -52,19 +52,26 @@ func contains(path string, got, want any) (err error) {
 
 // unpack returns the current binary, working in a copy of the named fixture.
 func (r release) unpack(t *testing.T, name string) gdn {
+	g := newGDN(t, current(t))
+	r.extract(t, name, g.dir)
+	return g
+}
+
+func (r release) extract(t testing.TB, name, dir string) {
 	archive, err := zip.OpenReader(filepath.Join(r.fixtures(), name+".zip"))
 	check(t, err)
 	defer archive.Close()
-	g := newGDN(t, current(t))
-	check(t, os.CopyFS(g.dir, archive))
-	return g
+	check(t, os.CopyFS(dir, archive))
 }
+
+// noNodeListener keeps a restored control plane from opening port 7443 on all addresses.
+const noNodeListener = "GUARDYN_NODE_LISTEN=off"
 
 // upgrade migrates a fixture's database, and returns g with the fixture's keys and token.
 func (g gdn) upgrade(database string) gdn {
 	g = g.with(strings.Fields(readFile(g.t, g.dir, "env"))...).at(freeAddr(g.t))
 	g.with("GUARDYN_DATABASE_URL=" + database).run("migrate")
-	return g
+	return g.with(noNodeListener)
 }
 
 // expectIntactState fails if the named node, which must have stopped, has rebuilt its state.

@@ -1,5 +1,19 @@
 // Package compat checks the working tree against every release. Run it with "make compat".
 //
+//   - The Go API is compared with apidiff, and by the members of every type that a program can
+//     reach, including internal ones. Every exported name must be in testdata/api.txt, which
+//     "make api" rewrites. Programs that were written for a release must still build and run.
+//   - The new binary must accept each released command, flag and variable.
+//   - Routes, JSON fields and metrics are read from the operator's OpenAPI document, from
+//     declarations in the source, and from running processes.
+//   - Exit codes and error codes are read from the source, and from the results of one script of
+//     succeeding and failing commands.
+//   - The new binary opens and uses the stored data of each release: databases, backups, node state,
+//     standalone directories, bridge state and Terraform state. Holds, reviews, bakes and waiting
+//     updates must continue.
+//   - Released and new nodes complete a trial under each control plane. They also sign a zone with
+//     the same key and accept dynamic updates.
+//
 // The plain tests need only Go. They compare the current build with the interface and the data
 // that each released build wrote to testdata/released. The integration tests also use PostgreSQL,
 // DynamoDB Local, apidiff and the released binaries, which they build from the Git history.

@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -29,5 +30,19 @@ func (n node) expectFileSites(t testing.TB) {
 	page, err := request("GET", "http://"+n.http, "", http.Header{"Host": {"taken.example.com"}})
 	if err == nil || strings.HasPrefix(page, "taken") {
 		t.Errorf("a directory that is granted to another workspace is served: %q", page)
+	}
+}
+
+func (n node) visitFrom(t testing.TB, client net.IP, path string) {
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: client}}
+	transport := http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true}
+	req, err := http.NewRequest("GET", "http://"+n.http+path, nil)
+	check(t, err)
+	req.Host = "www.example.com"
+	resp, err := transport.RoundTrip(req)
+	check(t, err)
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		t.Fatalf("GET %s: %s", path, resp.Status)
 	}
 }

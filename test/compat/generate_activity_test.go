@@ -12,13 +12,11 @@ import (
 	"sync"
 
 	"github.com/miekg/dns"
-
-	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
 // generateActivity stops a fleet in the middle of its work. The node "joined" has learned entries,
-// and holds back a change that is still baking. Updates have shared a change, and another workspace
-// has an open and a rejected review.
+// and holds back a change that is still baking. Updates have shared a version. Another workspace
+// has a rejected review in one zone, and an open one beside a rejected edit in another.
 func generateActivity(g gdn, database string) {
 	t := g.t
 	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -37,14 +35,14 @@ func generateActivity(g gdn, database string) {
 	for client := range byte(3) {
 		n.visitFrom(t, net.IPv4(127, 9, client, 1), learnedPath)
 	}
-	shared := generateBurst(g, n)
+	update := generateBurst(g, n)
 	g.run("record set example.com baking TXT after")
 	g.run(applyTrial + " --bake 1h")
 	g.run("node hold joined --yes")
 	n.expectDNS(t, "baking.example.com", dns.TypeTXT, `"before"`)
 	generateReviews(g)
 
-	writeFile(t, g.dir, "change.json", encode(t, shared))
+	writeFile(t, g.dir, "change.json", encode(t, update))
 	g.expectBake()
 	n.stop()
 	g.remove("joined/functions", "joined/run", "settings.env")
@@ -74,7 +72,7 @@ func (g gdn) join() node {
 	return n
 }
 
-// generateBurst sends updates at once, and returns a change that several of them share.
+// generateBurst sends updates at once, and returns the change of the last one.
 func generateBurst(g gdn, n node) object {
 	t := g.t
 	key := decode[tsigKey](t, g.run(addTSIGKey))
@@ -84,30 +82,25 @@ func generateBurst(g gdn, n node) object {
 		senders.Go(func() { n.expectUpdate(t, key, burstName(i), dns.RcodeSuccess) })
 	}
 	senders.Wait()
-	testwait.Until(t, "the updates are published", func() bool {
-		return len(decode[[]any](t, g.run("change list --open --json"))) == 0
-	})
-	for _, change := range decode[[]object](t, g.run("change list --limit 100 --json")) {
-		if change["message"] == "combined dynamic updates" {
-			shared := decode[object](t, g.run(fmt.Sprint("change show --json ", change["id"])))
-			// These depend on the clock or the running nodes.
-			deleteFields(shared, "created_at", "updated_at", "seen", "nodes", "serving", "state")
-			return shared
-		}
-	}
-	t.Fatal("no updates shared a change")
-	return nil
+	g.foldUpdates()
+	newest := decode[[]object](t, g.run("change list --json"))[0]
+	check(t, contains("newest change", newest, object{"message": "dynamic update"}))
+	change := decode[object](t, g.run(fmt.Sprint("change show --json ", newest["id"])))
+	// These depend on the clock or the running nodes.
+	deleteFields(change, "created_at", "updated_at", "seen", "nodes", "serving", "state")
+	return change
 }
 
 func generateReviews(g gdn) {
 	author := g.as("author")
 	author.run("review require on")
-	request := func(zone string) string {
-		author.run("record add " + zone + " @ TXT " + marker)
+	request := func(zone, record string) string {
+		author.run("record add " + zone + " @ " + record)
 		return decode[object](g.t, author.run("review request --json -m please "+zone))["id"].(string)
 	}
-	request("open.example")
-	g.as("reviewer").run("review reject -m no " + request("rejected.example"))
+	g.as("reviewer").run("review reject -m no " + request("open.example", "A "+rejectedAddress))
+	request("open.example", "TXT "+marker)
+	g.as("reviewer").run("review reject -m no " + request("rejected.example", "TXT "+marker))
 	reviews := decode[any](g.t, author.run("review list --json"))
 	deleteFields(reviews, "url") // it has the control plane's port
 	writeFile(g.t, g.dir, "reviews.json", encode(g.t, reviews))

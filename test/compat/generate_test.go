@@ -6,6 +6,8 @@ import (
 	"archive/zip"
 	"encoding/pem"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -41,6 +43,9 @@ func TestGenerate(t *testing.T) {
 		"queue-sqlite":    func(g gdn) { generateQueue(g, sqliteURL) },
 		"stages-sqlite":   func(g gdn) { generateStages(g, "sqlite:stages.db") },
 		"node-chunks":     generateChunkedNode,
+		"node-traffic":    generateTraffic,
+		"holds":           generateHolds,
+		"migrated":        generateMigrated,
 		"terraform":       generateTerraform,
 		"activity-sqlite": func(g gdn) { generateActivity(g, sqliteURL) },
 		"activity-postgres": func(g gdn) {
@@ -206,6 +211,7 @@ func generateFleet(g gdn, database string) {
 	// These describe the running nodes, and not the stored data.
 	deleteFields(outputs["zone list"], "health", "delegation")
 	deleteFields(outputs["zone show example.com"], "health", "delegation")
+	deleteFields(outputs["node list"], "last_seen")
 	writeFile(t, g.dir, "outputs.json", encode(t, outputs))
 	g.run("export -o zones")
 	g.run("export example.com --version 1 -o zones1")
@@ -289,8 +295,17 @@ func generateStandalone(g gdn) {
 	g.remove("laptop.token", "data/run", "data/node/functions")
 }
 
+// generateMigrated migrates a standalone server of the fifth release, which leaves an automatic
+// archive.
+func generateMigrated(g gdn) {
+	fifthRelease.extract(g.t, "standalone", g.dir)
+	g.remove("archive.tar.gz")
+	g.run("migrate --data data")
+	g.automaticArchive()
+}
+
 // generateQueue signs a zone, gives it a TSIG key and publishes it in stages. It then freezes
-// publishing, and leaves a change set, a dynamic update and an apply in the queue.
+// publishing, and leaves a change set, an apply and an unfolded dynamic update in the queue.
 func generateQueue(g gdn, database string) {
 	t := g.t
 	g = g.bootstrapFixture(database).with(allowFiles)
@@ -314,10 +329,7 @@ func generateQueue(g gdn, database string) {
 		n.expectDNS(t, "published.dyn.example.com", dns.TypeTXT, quotedMarker)
 	}
 
-	// Nodes serve an update before it is published, and the freeze must not catch this one.
-	testwait.Until(t, "the update is published", func() bool {
-		return len(decode[[]any](t, g.run("change list --open --json"))) == 0
-	})
+	g.foldUpdates()
 
 	for _, command := range []string{
 		"workspace create other", "workspace admin-publish other on",
@@ -330,9 +342,10 @@ func generateQueue(g gdn, database string) {
 	} {
 		g.run(command)
 	}
-	nodes[0].expectUpdate(t, key, "waiting.dyn.example.com", dns.RcodeSuccess)
 	// An apply stays in the queue after its command has timed out.
 	_, timedOut := g.try("apply --zone example.com --wait --timeout 5s")
+	// The update comes last, because an apply would fold it.
+	nodes[0].expectUpdate(t, key, "waiting.dyn.example.com", dns.RcodeSuccess)
 	if open := decode[[]any](t, g.run("change list --open --json")); len(open) != len(waitingNames) {
 		t.Fatalf("open changes: %v; the apply ended with: %v", open, timedOut)
 	}
@@ -409,11 +422,16 @@ func generateTerraform(g gdn) {
 	t := g.t
 	g = g.bootstrapFixture(sqliteURL)
 	defer g.serve(sqliteURL)()
-	n := g.addNode("node", "")
+	// An origin that the node cannot use would need consent.
+	origin := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer origin.Close()
+	n := g.with(allowOrigins).addNode("node", "")
 	module, err := wat.Answer("hello", 200)
 	check(t, err)
 	writeFile(t, g.dir, "hello.wasm", string(module))
-	writeFile(t, g.dir, "main.tf", readFile(t, "testdata/input", "main.tf"))
+	resources := readFile(t, "testdata/input", "main.tf")
+	resources = strings.ReplaceAll(resources, "127.0.0.1:1", origin.Listener.Addr().String())
+	writeFile(t, g.dir, "main.tf", resources)
 	writeCertificate(t, g.dir)
 	source, err := lastRelease.source()
 	check(t, err)

@@ -2,14 +2,18 @@ package compat
 
 import (
 	"database/sql"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/miekg/dns"
 	_ "modernc.org/sqlite"
+
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
 // waitingNames has the name that each waiting change of generateQueue adds.
@@ -43,7 +47,7 @@ func checkQueue(g gdn, r release, database string) {
 	g.serve(database)
 	for command, want := range decode[object](t, readFile(t, g.dir, "outputs.json")) {
 		got := decode[any](t, g.run(command+" --json"))
-		if command == "record list example.com" && r.atLeast(fourthRelease) {
+		if command == "record list example.com" && (r == fourthRelease || r == fifthRelease) {
 			got = withoutLoggedRecord(t, got.([]any))
 		}
 		check(t, contains(command, got, want))
@@ -73,6 +77,22 @@ func checkQueue(g gdn, r release, database string) {
 		n.expectSigned(t, "new.dyn.example.com", dnskey)
 		expectFilesAndUpdate(n)
 	}
+
+	// Nodes also serve an update from its log, so only a version shows that it was folded.
+	g.foldUpdates()
+	newest := decode[[]object](t, g.run("history --json"))[0]
+	g.run(fmt.Sprint("export example.com -o folded --version ", newest["version"]))
+	if folded := readFile(t, g.dir, "folded/example.com.yaml"); !strings.Contains(folded, "waiting.dyn") {
+		t.Errorf("the newest version lacks the released update:\n%s", folded)
+	}
+}
+
+// foldUpdates waits until the queue is empty. A plan folds dynamic updates without the usual delay.
+func (g gdn) foldUpdates() {
+	g.run("plan")
+	testwait.Until(g.t, "the updates are published", func() bool {
+		return len(decode[[]any](g.t, g.run("change list --open --json"))) == 0
+	})
 }
 
 // withoutLoggedRecord removes the record that a release served during the freeze, but did not list yet.

@@ -15,11 +15,12 @@ const (
 	thirdRelease  release = "4d88fc83f39dcac348d597a472e8d3bf2906a2f3"
 	fourthRelease release = "34916722e0843ec446bea395611fdeb141d69c78"
 	fifthRelease  release = "e4882ca4eee67043dbd06ec1cc5f17c5834167bd"
+	sixthRelease  release = "974d913a1001ed9a4538e184c578a87f0bde0714"
 
-	lastRelease = fifthRelease
+	lastRelease = sixthRelease
 )
 
-var releases = []release{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease}
+var releases = []release{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease}
 
 // since returns r and the releases after it.
 func since(r release) []release { return releases[slices.Index(releases, r):] }

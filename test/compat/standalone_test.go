@@ -98,6 +98,39 @@ func TestReleasedStandaloneArchive(t *testing.T) {
 	})
 }
 
+// automaticArchive returns the path of the only archive that the server has made of itself.
+func (g gdn) automaticArchive() string {
+	archives, err := fs.Glob(os.DirFS(g.dir), "data/backups/*.tar.gz")
+	check(g.t, err)
+	if len(archives) != 1 {
+		g.t.Fatalf("want one automatic archive, got %v", archives)
+	}
+	return archives[0]
+}
+
+func TestReleasedAutomaticArchiveRestores(t *testing.T) {
+	each(t, since(sixthRelease), func(t *testing.T, r release) {
+		g := r.unpack(t, "migrated")
+		writeFile(t, g.dir, "archive.tar.gz", readFile(t, g.dir, g.automaticArchive()))
+		check(t, os.RemoveAll(filepath.Join(g.dir, "data")))
+		g.run("restore archive.tar.gz --data data")
+		checkStandalone(g, r)
+	})
+}
+
+// The undo must recognise the archive by the name that the release gave it.
+func TestReleasedAutomaticArchiveUndoesItsMigration(t *testing.T) {
+	each(t, since(sixthRelease), func(t *testing.T, r release) {
+		g := r.unpack(t, "migrated")
+		out := g.run("migrate --data data --undo --yes")
+		if !strings.Contains(out, g.automaticArchive()) || !strings.Contains(out, "restored schema 45;") {
+			t.Errorf("the undo does not return to the fifth release's database:\n%s", out)
+		}
+		g.run("migrate --data data")
+		checkStandalone(g, r)
+	})
+}
+
 func TestBackupLeavesAReleasedSchemaUnchanged(t *testing.T) {
 	each(t, since(secondRelease), func(t *testing.T, r release) {
 		g := r.unpack(t, "standalone")
@@ -121,7 +154,7 @@ func schemaOf(data string) (schema int) {
 }
 
 func checkStandalone(g gdn, r release) {
-	t, s := g.t, newStandalone(g)
+	t, s := g.t, newStandalone(g.with(noNodeListener))
 	check(t, filepath.WalkDir(s.dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err

@@ -20,6 +20,7 @@ sessions:
     session_expiry: 2h
     keep_alive: 45s
     exclusive: true
+    queue_limit: 5000
     publish_rate: 500
     connect_interval: 2s
   - {id: legacy, kind: mqtt, url: 'mqtt://legacy.example.com', protocol: '3.1.1', qos2_window: 7}

@@ -124,6 +124,8 @@ settings:
   checks:
     ns: {name: ns.example.com, type: A, answer: 192.0.2.1}
     moved: {url: 'http://www.example.com/old', status: 308, request_headers: 'Accept: text/html', response_headers: 'Location: /'}
+  check_interval: 7m
+  no_scheduled_checks: true
   hsts: 365d
   hsts_preload: true
   hsts_include_subdomains: true

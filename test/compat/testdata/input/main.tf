@@ -102,6 +102,8 @@ resource "guardyn_settings" "it" {
   zone         = guardyn_zone.it.name
   log_sampling = "5%"
   compression  = false
+
+  check_interval = "300s"
 }
 
 resource "guardyn_dnssec" "it" {
