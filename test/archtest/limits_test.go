@@ -117,7 +117,7 @@ var inOrder = []namedLimit{
 	// Delegation checks.
 	{"Name servers of the platform", limit{"internal/controlplane/edit maxNameServers", "n", "cmd/gdn/internal/fleettest TestNewZonesGetThePlatformsNameServers"}},
 	{"Name servers in a checked delegation", limit{"internal/controlplane/delegation maxNames", "n", "internal/controlplane/delegation TestStates"}},
-	{"Addresses of those name servers", limit{"internal/controlplane/delegation maxAddresses", "n", "internal/controlplane/delegation TestStates"}},
+	{"Addresses of the name servers in a checked delegation", limit{"internal/controlplane/delegation maxAddresses", "n", "internal/controlplane/delegation TestStates"}},
 	{"Checks per workspace and second", limit{"internal/controlplane/delegation workspaceRate", "n", "internal/controlplane/delegation TestChecksAreLimited"}},
 	{"Scheduled checks per second", limit{"internal/controlplane/delegation scheduledRate", "n", "internal/controlplane/delegation TestEachZoneIsCheckedHourly"}},
 	// HTTP: clients.
@@ -149,7 +149,7 @@ var inOrder = []namedLimit{
 	// HTTP: origins.
 	{"Retries on other origins after a connection failure", limit{"edge/pool MaxRetries", "n", "edge/pool TestNext"}},
 	{"Streamed request body kept for a retry", limit{"edge/internal/originclient maxKept", "b", "edge/web TestUnprocessedRequestIsRetried"}},
-	{"Window of a stream from a distant one", limit{"edge/internal/originclient maxWindow", "b", "edge/web TestWideWindowsOfDistantOriginsStayWithinTheBudget"}},
+	{"Window of a stream from a distant HTTP/2 origin", limit{"edge/internal/originclient maxWindow", "b", "edge/web TestWideWindowsOfDistantOriginsStayWithinTheBudget"}},
 	{"Idle timeout for half-closed WebSockets", limit{"edge/web .IdleTimeout", "t", "edge/web TestTunnelOfWhichOneSideIsSilentEnds"}},
 	{"Response header size", limit{"edge/internal/originclient maxHeaderBytes", "b", "edge/web TestMalformedAnswers"}},
 	{"Informational (1xx) responses", limit{"edge/internal/originclient MaxInterim", "n", "edge/web TestMalformedAnswers"}},
@@ -165,7 +165,6 @@ var inOrder = []namedLimit{
 	{"Health check response body size", limit{"edge/health maxBody", "b", "edge/health TestClient"}},
 	{"Down origins listed in a node's status report", limit{"internal/protocol/nodeproto MaxOriginsDown", "n", "cmd/gdn/internal/host/edgehost TestPoolReportIsBounded"}},
 	{"Runtime problems in a node's report", limit{"internal/protocol/problem MaxTotal", "n", "internal/protocol/problem TestOneZoneCannotHideAnother TestLargestReportFits"}},
-	{"Log lines about runtime problems", limit{"cmd/gdn/internal/host/edgehost maxProblemLines", "n", "cmd/gdn/internal/host/edgehost TestProblemLogIsLimited"}},
 	// Rules, lists, rate limits.
 	{"Rate limit keys", limit{"edge/ratelimit DefaultEntries", "n", "edge/ratelimit TestFloodOfNewKeysDoesNotEraseWhoIsAtTheLimit"}},
 	{"Expression length in characters", limit{"internal/syntax/expr MaxSource", "n", "internal/syntax/expr TestBounds"}},
@@ -187,10 +186,8 @@ var inOrder = []namedLimit{
 	{"Access log queue length", limit{"cmd/gdn/internal/host/edgehost accessLogWaiting", "n", "cmd/gdn/internal/host/edgehost TestAccessLogNobodyReads"}},
 	{"Access log queue size", limit{"cmd/gdn/internal/host/edgehost accessLogWaitingBytes", "b", "cmd/gdn/internal/host/edgehost TestAccessLogBytes"}},
 	{"Queued spans", limit{"internal/sys/telemetry maxQueue", "n", "internal/sys/telemetry TestSendingDoesNotWait"}},
-	{"Spans per request", limit{"edge/web maxSpans", "n", "edge/web TestTraceIsBounded"}},
 	{"Forwarded `tracestate` size", limit{"edge/web maxTracestate", "b", "edge/web TestTracestate"}},
 	{"`tracestate` entries", limit{"edge/web maxStateMembers", "n", "edge/web TestTracestate"}},
-	{"Admin connections", limit{"cmd/gdn/internal/host/edgehost maxAdminConns", "n", "cmd/gdn/internal/host/edgehost TestAdminIsBounded"}},
 	{"Admin response timeout, including profiles", limit{"cmd/gdn/internal/host/edgehost adminWriteTimeout", "t", "cmd/gdn/internal/host/edgehost TestAdminIsBounded"}},
 	// The agent.
 	{"Allow-lists that a node reports", limit{"internal/protocol/nodeproto maxAllowListBytes", "b", "internal/controlplane/fleet TestLongAllowListsAreNotCompared"}},
@@ -218,7 +215,7 @@ var inOrder = []namedLimit{
 	{"Learned DNS questions per zone", limit{"edge/internal/safeguard/learned maxNames", "n", "edge/internal/safeguard/traffic TestOnlyConfiguredNamesAreLearned"}},
 	{"Age of a learned entry", limit{"edge/internal/safeguard/learned MaxAge", "t", "edge/internal/safeguard/traffic TestListsAreStoredAndExpire"}},
 	{"Replay time", limit{"edge/internal/safeguard/replay timeLimit", "t", "edge/internal/safeguard/replay TestEveryZoneIsReplayedDespiteTheTimeLimit"}},
-	{"Replay time for that minimum", limit{"edge/probe replayTimeout", "t", "edge/probe TestVoteWithoutReplayOfASampledZone"}},
+	{"Replay time for the first 10 requests and queries of all zones", limit{"edge/probe replayTimeout", "t", "edge/probe TestVoteWithoutReplayOfASampledZone"}},
 	{"Hosts with their own counters, per zone", limit{"edge/internal/safeguard/traffic maxZoneHosts", "n", "edge/internal/safeguard/traffic TestHostsAreBounded"}},
 	{"Hosts with counters", limit{"edge/internal/safeguard/traffic maxHosts", "n", "edge/internal/safeguard/traffic TestHostsAreBounded"}},
 	{"Kinds of request in the table of outcomes, per zone", limit{"edge/internal/safeguard/outcomes MaxRows", "n", "edge/internal/safeguard/traffic TestTablesAreBounded"}},
@@ -238,17 +235,14 @@ var inOrder = []namedLimit{
 	{"Zone file size", limit{"internal/controlplane/model MaxImport", "b", "api TestMalformedRequests"}},
 	{"`$INCLUDE` directives per import", limit{"internal/config/zoneimport maxIncludes", "n", "internal/config/zoneimport TestLimits"}},
 	{"One imported record set", limit{"zone MaxFileEntry", "b", "internal/config/zoneimport TestLimits"}},
-	{"Warnings about likely mistakes in records", limit{"snapshot maxMistakes", "n", "snapshot TestWarningsAboutMistakesAreLimited"}},
-	{"Import report", limit{"internal/config/zoneimport MaxWarnings", "n", "internal/config/zoneimport TestCommonWarningsDoNotHideRareOnes"}},
 	{"Zone transfer size, as a zone file with hexadecimal data", limit{"cmd/gdn/internal/cli maxZoneFile", "b", "cmd/gdn/internal/inspect/nameserver TestTransferFailures"}},
 	{"Sync request size", limit{"api maxSyncBody", "b", "api TestSyncLimits"}},
 	{"Zones named in a plan, apply or rollback", limit{"internal/controlplane/build MaxScopeZones", "n", "internal/controlplane TestScopeLimits"}},
 	{"Earlier versions in one rollback of zones", limit{"internal/controlplane/publish maxRollbackVersions", "n", "internal/controlplane TestScopeLimits"}},
-	{"Zones listed in a status", limit{"internal/controlplane/status MaxZoneStates", "n", "internal/controlplane TestStatusListsProblemsFirst"}},
 	{"Origins in `gdn site add`", limit{"internal/config/site maxOrigins", "n", "api TestRejectedSiteSavesNothing"}},
 	{"Request headers, response headers and CORS origins of a site or path, each", limit{"zone maxSiteHeaders", "n", "internal/config/site TestFilesAndHeadersAreLimited"}},
 	{"Path of a site's directory", limit{"internal/sys/filename MaxDirectory", "n", "internal/config/site TestFilesAndHeadersAreLimited"}},
-	{"Time for which the previous release supplies assets", limit{"cmd/gdn/internal/host/releases overlap", "t", "cmd/gdn/internal/host/releases TestTheOverlapIsLimited"}},
+	{"Time for which a site's previous directory supplies assets", limit{"cmd/gdn/internal/host/releases overlap", "t", "cmd/gdn/internal/host/releases TestTheOverlapIsLimited"}},
 	{"Server-side includes of a page, at any depth", limit{"edge/internal/ssi maxIncludes", "n", "edge/internal/ssi TestAPageThatCannotBeCompletedFails"}},
 	{"Size of a page with its server-side includes", limit{"edge/internal/ssi MaxSize", "b", "edge/internal/ssi TestAPageThatCannotBeCompletedFails"}},
 	{"Password of a site's user", limit{"internal/config/password maxLength", "n", "internal/config/password TestHashUsesTheWholePassword"}},
@@ -257,7 +251,6 @@ var inOrder = []namedLimit{
 	{"Other YAML files", limit{"internal/text/strictyaml MaxValues", "n", "internal/text/strictyaml TestLargeDocuments"}},
 	{"Separators and comments in one bracketed YAML value, or in a file with aliases", limit{"internal/text/strictyaml maxMarks", "n", "internal/text/strictyaml TestLargeDocuments"}},
 	{"Text added by YAML aliases", limit{"internal/text/strictyaml maxExpansion", "b", "internal/text/strictyaml TestAliasExpansionIsLimited"}},
-	{"Problems listed by a sync", limit{"cmd/gdn/internal/cli maxZoneProblems", "n", "internal/config/gitops TestProblemLimit"}},
 	{"YAML text per file in the sync API", limit{"api maxSyncYAML", "b", "api TestSync"}},
 	{"Concurrent uploads over 1 MiB", limit{"api maxLargeBodies", "n", "api TestLargeBodiesAreBounded"}},
 	{"Concurrent uploads over 1 MiB per workspace", limit{"api maxLargeBodiesPerWorkspace", "n", "api TestOneWorkspaceCannotHoldEveryUpload"}},
@@ -272,7 +265,6 @@ var inOrder = []namedLimit{
 	{"Concurrent rule tests", limit{"api maxLargeBodies", "n", "api TestRuleTestLimits TestLargeBodiesAreBounded"}},
 	{"Concurrent rule tests per user", limit{"api maxLargeBodiesPerUser", "n", "api TestRuleTestLimits"}},
 	{"Rule test timeout, checked between explanations", limit{"api ruleTestTimeout", "t", "api TestRuleTestLimits"}},
-	{"Explanations in a rule test result", limit{"edge/simulator maxExplanation", "b", "edge/simulator TestExplanationsAreLimited"}},
 	{"Purges per zone per minute", limit{"internal/controlplane/fleet MaxZonePurges", "n", "internal/controlplane TestPurgeRate"}},
 	{"Purges per workspace per minute", limit{"internal/controlplane/fleet MaxWorkspacePurges", "n", "store TestStore"}},
 	{"Confirmed versions that a node always stores for a hold", limit{"node recentSlots", "n", "node TestHoldChoosesAmongIntactRecentVersions"}},
@@ -289,7 +281,7 @@ var inOrder = []namedLimit{
 	{"Updates per key, control plane and minute, after a burst", limit{"internal/controlplane/authority maxKeyUpdates", "n", "internal/controlplane/authority TestUpdatesAreLimitedByKey"}},
 	{"Updates of a workspace that a freeze holds back beside older nodes", limit{"internal/controlplane/publish maxFrozenUpdates", "n", "internal/controlplane/publish TestFrozenUpdatesPassBeyondTheLimit"}},
 	{"A zone's DNS state with its unpublished updates, compressed", limit{"internal/protocol/zonedns LogSize", "b", "cmd/gdn/internal/fleettest TestUpdateWaitsWhileTheLogIsFull"}},
-	{"Versions of updates that a content hash, or an earlier release's plan hash, outlasts", limit{"internal/controlplane/build maxSearchedFolds", "n", "internal/controlplane/build TestSearchBeforeFoldsIsLimited"}},
+	{"Versions of dynamic updates that can be published before `--expect` rejects a content hash, or an earlier release's plan hash", limit{"internal/controlplane/build maxSearchedFolds", "n", "internal/controlplane/build TestSearchBeforeFoldsIsLimited"}},
 	{"ACME challenges per zone", limit{"internal/protocol/zonedns MaxChallenges", "n", "internal/controlplane/dnsupdate TestChallengesAreLimited"}},
 	{"Lifetime of a challenge from an update", limit{"internal/controlplane/dnsupdate ChallengeLifetime", "t", "internal/controlplane/dnsupdate TestChallengesAreLimited"}},
 	// The queue of changes.
@@ -314,7 +306,6 @@ var inOrder = []namedLimit{
 	{"Rejections of a zone whose edits are no longer saved", limit{"internal/controlplane/approval MaxIdleRejections", "n", "cmd/gdn/internal/console TestRequestsOfAZoneAreLimited"}},
 	{"Lifetime of a review request without a plan", limit{"internal/controlplane/approval actionLifetime", "t", "cmd/gdn/internal/console TestUpdateKeysAndTheSettingNeedASecondPerson"}},
 	{"Details in a verbose plan or diff", limit{"internal/controlplane/history maxReviewZones", "n", "api TestAccountAndReviewLimits"}},
-	{"Zones summarised on a page of `gdn history`", limit{"internal/controlplane/timeline maxSummarizedZones", "n", "cmd/gdn/internal/fleettest TestHistoryOnlyNamesTheZonesBeyondItsLimit"}},
 	{"Changes with accepted harm in `gdn status`", limit{"cmd/gdn/internal/cli maxAccepted", "n", "cmd/gdn/internal/fleettest TestAcceptedHarmIsListedForADayWhateverFollows"}},
 	{"Each side of a change in an audit entry", limit{"internal/controlplane/edit maxAuditBytes", "b", "api TestAuditChangesAndFilters TestAccountAndReviewLimits"}},
 	// Managed certificates.
@@ -334,7 +325,6 @@ var inOrder = []namedLimit{
 	{"Zones with events and counts on a node", limit{"internal/protocol/events maxZones", "n", "internal/protocol/events TestZonesAreBounded"}},
 	{"Pairs of host and status, and rules, counted per zone and minute", limit{"internal/protocol/events MaxZoneCounts", "n", "internal/protocol/events TestReportsAreBoundedAndLoseNoRequests"}},
 	{"Path groups per zone in a node's report", limit{"internal/protocol/events maxZonePaths", "n", "internal/protocol/events TestPathsAreBoundedAndEstimated"}},
-	{"Failing paths per zone", limit{"internal/protocol/events maxFailures", "n", "internal/protocol/events TestScannerHidesNoServerError"}},
 	{"Waiting webhook events", limit{"store maxWaitingEvents", "n", "store TestActivityDoesNotFillTheWebhookQueue"}},
 	// gdn doctor.
 	{"Duration of a run", limit{"cmd/gdn/internal/inspect/doctor Timeout", "t", "cmd/gdn/internal/inspect/doctor TestSlowOriginDoesNotHoldTheRun"}},
@@ -346,7 +336,6 @@ var inOrder = []namedLimit{
 	{"Body read of each page", limit{"cmd/gdn/internal/inspect/doctor maxBody", "b", "cmd/gdn/internal/inspect/doctor TestVisitsAreLimited"}},
 	{"Nodes that run a zone's check list, also for `gdn check list`", limit{"internal/controlplane/rollout maxListNodes", "n", "cmd/gdn/internal/fleettest TestListShowsTheFailureOfOneNodeAndSkipsAbsentOnes"}},
 	{"Wait to run a check list", limit{"internal/controlplane/rollout listWait", "t", "api TestCheckRunsOfAWorkspaceTakeTurns"}},
-	{"Results of a check list", limit{"internal/safeguard/evidence MaxListEntries", "n", "internal/safeguard/evidence TestMergedListKeepsFailuresWithinItsLimit"}},
 	// Web console.
 	{"Session lifetime", limit{"internal/controlplane/access SessionLifetime", "t", "cmd/gdn/internal/console TestSessionsEndOnEveryControlPlane"}},
 	{"Sessions, and links, per token, person or identity", limit{"internal/controlplane/access MaxSessions", "n", "cmd/gdn/internal/console TestSessionsEndOnEveryControlPlane"}},
@@ -354,8 +343,6 @@ var inOrder = []namedLimit{
 	{"Lifetime of a device link", limit{"internal/controlplane/access linkLifetime", "t", "cmd/gdn/internal/console TestSecondDeviceAndWorkspaceKeepTheAccount"}},
 	{"Passkeys per person", limit{"internal/controlplane/access MaxPasskeys", "n", "cmd/gdn/internal/console TestPasskeysAreLimited"}},
 	{"Time to use a passkey", limit{"internal/controlplane/access ChallengeLifetime", "t", "cmd/gdn/internal/console TestInvalidPasskeyResponsesAreRefused"}},
-	{"Records that the DNS page sorts by value", limit{"cmd/gdn/internal/console maxSortedRecords", "n", "cmd/gdn/internal/console TestRecordsSortByValue"}},
-	{"Concurrent checks on Overview pages", limit{"cmd/gdn/internal/console maxChecks", "n", "cmd/gdn/internal/console TestOverviewShowsWhatToSetAndRunsTheChecks"}},
 	{"Console form", limit{"cmd/gdn/internal/console maxForm", "b", "cmd/gdn/internal/console TestUploadsAreLimited TestForgedAndOversizedForms"}},
 	{"Concurrent forms above 1 MiB", limit{"cmd/gdn/internal/console maxUploads", "n", "cmd/gdn/internal/console TestUploadsAreLimited"}},
 	{"Zones with unreported requests on a node", limit{"edge/internal/safeguard/traffic maxUnreportedHTTP", "n", "edge/internal/safeguard/traffic TestSummaryCountersAreBounded"}},
@@ -440,9 +427,40 @@ var unlisted = []namedLimit{
 	{"Nodes shown per rollout stage", limit{"cmd/gdn/internal/console maxGridNodes", "n", "cmd/gdn/internal/console TestLargeDiffsAndRolloutsAreCut"}},
 	{"Zones in a node's traffic report", limit{"internal/safeguard/evidence MaxSummaryZones", "n", "edge/internal/safeguard/traffic TestSummaryIsBoundedAndLosesNothing"}},
 	{"Stored steps of traffic per zone", limit{"internal/controlplane/fleet daySteps", "n", "store TestTrafficHistoryCountsEachMinuteOnceWithinAFixedSize"}},
+	{"Log lines about runtime problems", limit{"cmd/gdn/internal/host/edgehost maxProblemLines", "n", "cmd/gdn/internal/host/edgehost TestProblemLogIsLimited"}},
+	{"Spans per request", limit{"edge/web maxSpans", "n", "edge/web TestTraceIsBounded"}},
+	{"Admin connections", limit{"cmd/gdn/internal/host/edgehost maxAdminConns", "n", "cmd/gdn/internal/host/edgehost TestAdminIsBounded"}},
+	{"Warnings about likely mistakes in records", limit{"snapshot maxMistakes", "n", "snapshot TestWarningsAboutMistakesAreLimited"}},
+	{"Import report", limit{"internal/config/zoneimport MaxWarnings", "n", "internal/config/zoneimport TestCommonWarningsDoNotHideRareOnes"}},
+	{"Zones listed in a status", limit{"internal/controlplane/status MaxZoneStates", "n", "internal/controlplane TestStatusListsProblemsFirst"}},
+	{"Problems listed by a sync", limit{"cmd/gdn/internal/cli maxZoneProblems", "n", "internal/config/gitops TestProblemLimit"}},
+	{"Explanations in a rule test result", limit{"edge/simulator maxExplanation", "b", "edge/simulator TestExplanationsAreLimited"}},
+	{"Zones summarised on a page of `gdn history`", limit{"internal/controlplane/timeline maxSummarizedZones", "n", "cmd/gdn/internal/fleettest TestHistoryOnlyNamesTheZonesBeyondItsLimit"}},
+	{"Failing paths per zone", limit{"internal/protocol/events maxFailures", "n", "internal/protocol/events TestScannerHidesNoServerError"}},
+	{"Results of a check list", limit{"internal/safeguard/evidence MaxListEntries", "n", "internal/safeguard/evidence TestMergedListKeepsFailuresWithinItsLimit"}},
+	{"Records that the DNS page sorts by value", limit{"cmd/gdn/internal/console maxSortedRecords", "n", "cmd/gdn/internal/console TestRecordsSortByValue"}},
+	{"Concurrent checks on Overview pages", limit{"cmd/gdn/internal/console maxChecks", "n", "cmd/gdn/internal/console TestOverviewShowsWhatToSetAndRunsTheChecks"}},
 }
 
 const ceilings = "edge TestCeilingsAreJudgedAgain"
+
+// limitRows returns the cells of the tables whose first column is headed "limit".
+func limitRows(page string) (rows [][]string) {
+	for block := range strings.SplitSeq(page, "\n\n") {
+		if !strings.HasPrefix(block, "| limit |") {
+			continue
+		}
+		lines := strings.Split(strings.TrimSpace(block), "\n")
+		for _, line := range lines[2:] {
+			cells := strings.Split(strings.Trim(line, "|"), "|")
+			for i := range cells {
+				cells[i] = strings.TrimSpace(cells[i])
+			}
+			rows = append(rows, cells)
+		}
+	}
+	return rows
+}
 
 // TestLimitsAreAsTheyAreShown checks that each row shows the value of its constant.
 func TestLimitsAreAsTheyAreShown(t *testing.T) {
@@ -451,17 +469,7 @@ func TestLimitsAreAsTheyAreShown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var rows [][]string
-	for line := range strings.Lines(string(page)) {
-		if cells := strings.Split(strings.Trim(strings.TrimSpace(line), "|"), "|"); strings.HasPrefix(line, "| ") && len(cells) == 4 {
-			for i := range cells {
-				cells[i] = strings.TrimSpace(cells[i])
-			}
-			if cells[0] != "limit" && !strings.HasPrefix(cells[0], "---") {
-				rows = append(rows, cells)
-			}
-		}
-	}
+	rows := limitRows(string(page))
 	for i := range max(len(rows), len(inOrder)) {
 		if i >= len(rows) || i >= len(inOrder) || rows[i][0] != inOrder[i].name {
 			t.Fatalf("row %d of the page and of this test are of different limits: %v", i+1, rows[min(i, len(rows)-1)])
@@ -475,7 +483,7 @@ func TestLimitsAreAsTheyAreShown(t *testing.T) {
 				t.Errorf("%s: the page shows %q, the source says %s", row[0], row[1], want)
 			}
 		}
-		if row[2] == "" || row[3] == "" {
+		if len(row) < 3 || slices.Contains(row, "") {
 			t.Errorf("%s: who sets it, or what happens beyond it, is missing", row[0])
 		}
 	}
