@@ -207,7 +207,7 @@ func (a *app) changeRevertCommand() *cobra.Command {
 	cmd.Long = `Undo one published change in the live and the saved zones, and keep later changes.
 
 The command prints the plan, then adds a new change to the queue. It fails if a later change has
-replaced the same record set or object. gdn undo does the same for a change in any state, and waits.` + changeExitHelp
+edited the same field, rule or record. gdn undo does the same for a change in any state, and waits.` + changeExitHelp
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "print the plan without publishing")
 	f.add(a, cmd)
 	return cmd
