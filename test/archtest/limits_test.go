@@ -355,6 +355,8 @@ var unlisted = []namedLimit{
 	{"Descriptors kept for the requests of idle connections", limit{"edge/internal/capacity maxPromised", "n", "edge/web TestFullNodeReclaimsIdleConnections"}},
 	{"Precedence of a connection after a large response", limit{"edge/internal/capacity maxReadSeconds", "n", "edge/internal/capacity TestOrderOfReclaiming"}},
 	{"Rate limiter entries (prefix and name)", limit{"edge/dns rateTableSize", "n", "edge/dns TestLimiterForgetsTheQuiet"}},
+	{"Lifted protections that a comparison lists", limit{"internal/config/exposure maxFindings", "n", "internal/config/exposure TestLargeZoneIsNeverTakenToBeSafe"}},
+	{"Parts of a change that a bake tests for protections", limit{"internal/controlplane/change maxTestedParts", "n", "internal/controlplane/change TestBakeDoesNotDivideALargeChange"}},
 	{"UDP messages per system call", limit{"edge/dns batchSize", "n", "edge/dns TestBatch"}},
 	{"UDP sockets", limit{"edge/dns maxSockets", "n", "edge/dns TestSocketsAreBounded"}},
 	{"Concurrent alias lookups", limit{"cmd/gdn/internal/alias maxLookups", "n", "cmd/gdn/internal/alias TestSlowTargetsDelayNeitherPublishingNorOtherTargets"}},

@@ -40,7 +40,7 @@ func sourceOf(c *change.Change) source {
 	case change.KindOps:
 		return stated
 	case change.KindRollback:
-		if c.Author != (change.Author{}) {
+		if c.Author.Operator { // no other person can request one
 			return stated
 		}
 	}

@@ -2,6 +2,7 @@ package publish
 
 import (
 	"testing"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
@@ -27,7 +28,8 @@ func TestRequestThatDeclaresNothingOpensNothing(t *testing.T) {
 		d := &draft{Preview: build.Preview{Saved: new(build.Saved), Snap: next, Plan: snapshot.Diff(live, next)}}
 		d.Old = live
 		unknown := &change.Change{Request: change.Request{Kind: "unknown", Consent: everyConsent}, Content: new(change.Content)}
-		for _, request := range []terms{{}, termsOf(unknown, nil, d.Plan.Zones)} {
+		ofBake := change.New(time.Now(), model.Principal{}, change.KindRollback, "")
+		for _, request := range []terms{{}, termsOf(unknown, nil, d.Plan.Zones), termsOf(ofBake, nil, d.Plan.Zones)} {
 			if why := admit(d, request); why == nil || why.code != change.CodeExposure {
 				t.Errorf("zone %s, kind %q: got %+v, want a refusal", kind, request.kind, why)
 			}
