@@ -25,7 +25,7 @@ func (s shop) zone(t *testing.T) *zone.Zone {
 			rules = append(rules, fmt.Sprintf(`{"action":%q,"expression":%q}`, action, expression))
 		}
 	}
-	fields := fmt.Sprintf(`"pools":{"p":{"origins":[{"name":"o","address":"%s.test:80","scheme":"http","weight":1}]}}`, cmp.Or(s.origin, "old"))
+	fields := fmt.Sprintf(`"pools":{"p":{"origins":[{"name":"o","address":"%s.test:80"}]}}`, cmp.Or(s.origin, "old"))
 	fields += `,"load_balancers":{"example.com":{"pools":["p"]` + s.options + `}},"rulesets":{"custom":[` + strings.Join(rules, ",") + `]}`
 	if s.office != "" {
 		fields += `,"lists":{"office":{"kind":"ip","items":["` + s.office + `"]}}`
