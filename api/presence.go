@@ -29,7 +29,7 @@ func absenceOf(a fleet.Absence) *client.Absence {
 	}
 	out := &client.Absence{Count: a.Count}
 	for _, n := range a.Nodes {
-		out.Nodes = append(out.Nodes, client.AbsentNode{Name: n.Name, Presence: string(n.Presence), Version: n.Version})
+		out.Nodes = append(out.Nodes, client.AbsentNode{Name: n.Name, Presence: string(n.Presence), Version: n.Version, Serves: n.Serves})
 	}
 	return out
 }

@@ -284,7 +284,7 @@ func nodeOf(n control.NodeStatus) Node {
 		ID: n.ID, Name: n.Name, Labels: n.Labels, Cohort: n.Cohort, Address: n.Address, VersionsBehind: n.VersionsBehind, GenerationsBehind: n.GenerationsBehind,
 		Unreachable: n.Unreachable, Presence: string(fleet.PresenceOf(n)),
 		LastError: n.LastError, Freshness: n.Freshness, FreshnessStale: n.FreshnessStale, TrustedKeys: n.TrustedKeys, CreatedAt: n.CreatedAt.UTC(),
-		Duplicated: n.Duplicated,
+		Duplicated: n.Duplicated, Hold: fleet.HoldOf(&n.Node),
 	}
 	if out.TrustedKeys == nil {
 		out.TrustedKeys = []seal.KeyID{}

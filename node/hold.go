@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/node/internal/edits"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // A hold is an undo on one node. The agent goes on installing activations, so its marks still rise, and
@@ -16,7 +19,10 @@ import (
 //
 // For example, v8 adds a wrong rule, and v9 a record. A hold on v7 over v8 serves the record but not the
 // rule. If v10 repairs an origin, the host gets that too. Once v11 removes the rule, the hold ends.
-// Until then the node reports v7, so that nobody takes it for a witness of a later version.
+// Until then the node acknowledges v7, so that nobody takes it for a witness of a later version.
+//
+// Nobody has reviewed these combinations, so each zone follows only those that pass edits.Zone.Follow.
+// Had v10 edited the wrong rule again, its zone would stay at v9 without the rule, and be behind.
 type hold struct {
 	on    *installed      // the snapshot before the held-back edits
 	over  seal.Activation // the snapshot with them
@@ -24,15 +30,22 @@ type hold struct {
 	// byUpdate means that over is the version of a dynamic update, which nobody should be told to undo.
 	byUpdate bool
 
-	content   *snapshot.Snapshot // what the host serves, with the metadata of on
-	dependent []string           // the objects whose later edits content lacks too
-	stuck     bool               // content could not follow the last activation
-	shown     bool               // the host has content; false only during Boot
+	reached seal.Activation        // the version that content follows
+	zones   map[zone.Name]heldZone // one for each zone of edits
+
+	content  *snapshot.Snapshot // what the host serves, with the metadata of on
+	expiries []time.Time        // of the certificates in content that reached has replaced
+	stuck    bool               // content could not follow the last activation
+	shown    bool               // the host has content; false only during Boot
 }
 
-func (a *Agent) newHold(on, over *installed) *hold {
-	byUpdate := zonedns.IsUpdateAuthor(over.Snapshot().Meta().CreatedBy)
-	return &hold{on: on, over: over.Activation(), edits: a.editsBetween(on, over), byUpdate: byUpdate, content: on.Snapshot()}
+func (a *Agent) newHold(on, over *installed) (*hold, error) {
+	h := &hold{
+		on: on, over: over.Activation(), edits: a.editsBetween(on, over),
+		byUpdate: zonedns.IsUpdateAuthor(over.Snapshot().Meta().CreatedBy),
+		reached:  over.Activation(), zones: map[zone.Name]heldZone{}, content: on.Snapshot(),
+	}
+	return h, h.startAt(over, allZones)
 }
 
 // endsWith reports whether i, which follows previous, makes the hold unnecessary. Neither a trial nor the
@@ -42,21 +55,6 @@ func (h *hold) endsWith(previous, i *installed) bool {
 		return false
 	}
 	return !h.edits.Outlasts(previous.Snapshot(), i.Snapshot())
-}
-
-// following returns a copy of h whose content is i without the held-back edits.
-func (h *hold) following(i *installed) (*hold, error) {
-	next := *h
-	if compareActivations(i.Activation(), h.over) < 0 {
-		return &next, nil // the held-back edits are those of a trial
-	}
-	content, dependent, err := h.edits.Revert(i.Snapshot())
-	if err != nil {
-		return nil, fmt.Errorf("take the held-back edits out of version %d: %w", i.Activation().Version, err)
-	}
-	next.content = content.WithMeta(h.on.Snapshot().Meta())
-	next.dependent, next.stuck = dependent, false
-	return &next, nil
 }
 
 // errHeld is why a held node takes no part in trials.
@@ -70,14 +68,51 @@ func (a *Agent) advanceHold(ctx context.Context) {
 		a.log.Warn("not serving a version, because this node is on hold; gdn node release ends the hold", "version", a.served.Activation().Version)
 		return
 	}
-	next, err := a.hold.following(a.home)
-	if err == nil {
-		err = a.setHold(ctx, next)
+	var next *hold
+	if a.hold.shown {
+		next = a.hold.following(a.home)
+	} else {
+		next = a.resumeHold()
 	}
+	err := a.serveHold(ctx, next)
 	if err != nil {
-		a.hold.stuck = true
-		a.log.Error("cannot serve a version without the held-back edits; gdn node release ends the hold", "error", err)
+		// The published version has compiled, so a held zone is at fault. The others must not wait for it.
+		next = a.hold.staying(a.home, err)
+		if !a.hold.shown {
+			next.closeUnprotected()
+		}
+		err = a.serveHold(ctx, next)
 	}
+	a.hold.stuck = err != nil
+	if err != nil {
+		a.log.Error("cannot serve a version without the held-back edits; gdn node release ends the hold", "error", err)
+		return
+	}
+	if next.hasZoneBehind() {
+		a.log.Warn("a held zone does not follow the newest version", "hold", a.holdError().Message)
+	}
+	a.holdUnsaved = true
+	if a.unstored == nil { // the marker must name a stored snapshot
+		a.saveHold()
+	}
+}
+
+func (a *Agent) serveHold(ctx context.Context, h *hold) error {
+	if err := a.compose(h); err != nil {
+		return err
+	}
+	return a.setHold(ctx, h)
+}
+
+// renewHold serves the published certificates in place of the held ones that have expired.
+func (a *Agent) renewHold(ctx context.Context) {
+	a.work.Lock()
+	defer a.work.Unlock()
+	if a.hold == nil || a.hold.stuck || !slices.ContainsFunc(a.hold.expiries, a.cfg.Now().After) {
+		return
+	}
+	a.log.Warn("a certificate of a held zone has expired; serving the published one")
+	a.advanceHold(ctx)
 }
 
 // setHold replaces the hold with h, which may be nil, and makes the host serve the result. It does not

@@ -2,9 +2,11 @@ package node
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -14,6 +16,9 @@ func (a *Agent) holdRemedy() string {
 	on, over := a.hold.on.Activation(), a.hold.over
 	recovered := a.served != nil && a.served.Activation().Epoch > over.Epoch
 	switch {
+	case a.hold.hasZoneBehind():
+		// An undo would meet the same conflict.
+		return "once the live version has no mistake, run gdn node release on the node"
 	case recovered, a.Status().Ahead, over.Kind == seal.KindRollback:
 		// The database may have lost the version, and a rollback has no version of its own.
 		return "reverse the mistake among the edits that gdn node release --dry-run lists, and run gdn apply --direct; " +
@@ -31,20 +36,78 @@ func (a *Agent) holdError() *AckError {
 	if a.served != nil {
 		newest = a.served.Activation().Version
 	}
-	text := fmt.Sprintf("holds back the edits of %s between v%d and v%d; %s",
-		firstOf(h.edits.Zones()), h.on.Activation().Version, h.over.Version, a.holdRemedy())
-	switch {
-	case h.stuck:
-		text += "; it cannot serve later changes without these edits (see its log)"
-	case len(h.dependent) > 0:
-		text += "; later edits that depend on them wait too: " + firstOf(h.dependent)
-	}
 	code := nodeproto.CodeHeld
-	if h.stuck || len(h.dependent) > 0 {
+	clauses := []string{"serves " + nodeproto.DescribeHold(a.reportOf(h)), "the hold covers " + firstOf(h.edits.Zones())}
+	if lags := h.lags(); len(lags) > 0 {
 		code = nodeproto.CodeHeldBehind
-		text += "; it is not ready for traffic while half of the nodes serve those"
+		clauses = append(clauses, lags...)
+		clauses = append(clauses, "it is not ready for traffic while half of the nodes serve without a hold")
 	}
-	return &AckError{Code: code, Version: newest, Message: text}
+	clauses = append(clauses, a.holdRemedy())
+	return &AckError{Code: code, Version: newest, Message: strings.Join(clauses, "; ")}
+}
+
+// lags says what the node lacks beyond the held-back edits, and why.
+func (h *hold) lags() (clauses []string) {
+	if h.stuck {
+		return []string{"it cannot serve later changes without these edits (see its log)"}
+	}
+	var behind, closed, open []string
+	for _, name := range h.zoneNames() {
+		z := h.zones[name]
+		if z.behind == nil {
+			continue
+		}
+		behind = append(behind, fmt.Sprintf("%s (%s)", name, safetext.Shorten(z.behind.Error(), maxListedText)))
+		open = append(open, z.openHosts()...)
+		for _, host := range z.closed {
+			closed = append(closed, host.String())
+		}
+	}
+	if behind != nil {
+		clauses = append(clauses, "later changes wait in "+firstOf(behind))
+	}
+	if open != nil {
+		clauses = append(clauses, "a later protection may be missing on "+firstOf(open))
+	}
+	if closed != nil {
+		clauses = append(clauses, "it returns 503 for "+firstOf(closed)+", because the restart could have lifted a later protection")
+	}
+	return clauses
+}
+
+// openHosts returns the hosts that are served although they may lack a later protection.
+func (z heldZone) openHosts() (hosts []string) {
+	for _, host := range z.unprotected {
+		if !slices.Contains(z.closed, host) {
+			hosts = append(hosts, host.String())
+		}
+	}
+	return hosts
+}
+
+// reportOf describes what the host serves under h.
+func (a *Agent) reportOf(h *hold) *nodeproto.Hold {
+	report := &nodeproto.Hold{Follows: pointOf(h.reached), Before: pointOf(h.on.Activation()), After: pointOf(h.over)}
+	if a.cfg.PrepareHeld == nil || a.home == nil || h.precedesEdits(a.home) {
+		report.Follows = report.Before // see compose
+	}
+	for _, name := range h.zoneNames() {
+		z := h.zones[name]
+		listed := nodeproto.HeldZone{Name: name.String()}
+		if z.behind != nil {
+			listed.StaysAt = pointOf(z.basis)
+			listed.Unprotected = len(z.openHosts()) > 0
+			listed.Closed = len(z.closed) > 0
+		}
+		report.Zones = append(report.Zones, listed)
+	}
+	nodeproto.LimitHeldZones(report)
+	return report
+}
+
+func pointOf(act seal.Activation) nodeproto.HoldPoint {
+	return nodeproto.HoldPoint{Version: act.Version, Epoch: act.Epoch, Generation: act.Generation}
 }
 
 // firstOf returns a text such as "a, b and 7 more".
@@ -61,7 +124,7 @@ func (a *Agent) describeHold(ack *Ack) {
 	if a.hold == nil {
 		return
 	}
-	ack.Held = true
+	ack.Held, ack.Hold = true, a.reportOf(a.hold)
 	if ack.Error != nil && nodeproto.IsHoldCode(ack.Error.Code) {
 		ack.Error = a.holdError() // the remedy changes when the control plane loses history
 	}

@@ -38,6 +38,12 @@ type HoldResult struct {
 	From uint64         `json:"from"`
 	To   uint64         `json:"to"`
 	Plan *snapshot.Plan `json:"plan"`
+	// Serves describes the result of a hold, as in "v17 without the edits of v16".
+	Serves string `json:"serves,omitempty"`
+	// Lifts has a clause for each protection that the request may lift, in any zone.
+	Lifts []string `json:"lifts,omitempty"`
+	// Replaced describes the edits that are not taken back, because later changes have replaced them.
+	Replaced []string `json:"replaced,omitempty"`
 	// WasHeld reports whether the node was held before the request.
 	WasHeld bool `json:"was_held"`
 	// Stored lists the versions on which the node can be held, most recent first.
@@ -52,6 +58,9 @@ type HoldResult struct {
 // Hold takes back recent edits on this node until it is released, or until a confirmed activation has
 // none of them. It needs neither a control plane nor free disk space. Only the machine's administrator
 // should be able to reach it.
+//
+// It refuses to take back one change if the result is unclear or invalid, or lifts a protection that the
+// change did not add.
 func (a *Agent) Hold(ctx context.Context, req HoldRequest) (HoldResult, error) {
 	if req.List {
 		changes, err := a.listChanges(ctx, math.MaxInt)
@@ -80,6 +89,7 @@ func (a *Agent) changeHold(ctx context.Context, req HoldRequest) (HoldResult, er
 		From: from.Meta().Version, To: to.Meta().Version, Plan: snapshot.Diff(from, to),
 		WasHeld: a.hold != nil, Stored: versionsOf(a.earlier()),
 	}
+	a.review(&res, next)
 	if req.DryRun {
 		return res, nil
 	}
@@ -130,7 +140,12 @@ func (a *Agent) holdOnVersion(version uint64) (*hold, error) {
 	if err != nil || a.cfg.PrepareHeld == nil {
 		return h, err
 	}
-	return h.following(a.home)
+	if version == 0 {
+		return a.beginHold(h)
+	}
+	// A whole version is the last resort, so it is never refused.
+	h = h.following(a.home)
+	return h, a.compose(h)
 }
 
 // lastEdited returns the oldest stored activation after which only dynamic updates were installed.
@@ -156,7 +171,10 @@ func (a *Agent) holdBetween(before, after seal.Activation) (*hold, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := a.newHold(on, over)
+	h, err := a.newHold(on, over)
+	if err != nil {
+		return nil, err
+	}
 	if compareActivations(before, after) >= 0 || len(h.edits) == 0 {
 		return nil, fmt.Errorf("only dynamic updates follow version %d, and a hold keeps those; %s", before.Version, listAdvice)
 	}
@@ -181,7 +199,7 @@ func (a *Agent) holdOfChange(version uint64) (*hold, error) {
 		if h.endsWith(a.home, a.home) {
 			return nil, fmt.Errorf("the edits of version %d have already been undone or replaced; %s", version, listAdvice)
 		}
-		return h.following(a.home)
+		return a.beginHold(h)
 	}
 	return nil, fmt.Errorf("this node stores no change with version %d; %s", version, listAdvice)
 }

@@ -244,7 +244,7 @@ func (a *Agent) Boot(ctx context.Context) (bool, error) {
 		unsaved, err := a.bootSlot(ctx, name)
 		if err == nil {
 			if failed != nil {
-				failed.Message += "; booted " + name
+				failed.Message += "; booted " + name + ", so protections of the newer version may be missing"
 				a.log.Error("started from an older snapshot", "slot", name, "error", failed.Message)
 			}
 			if unsaved != nil {
@@ -255,7 +255,7 @@ func (a *Agent) Boot(ctx context.Context) (bool, error) {
 			return true, nil
 		}
 		if failed == nil {
-			failed = &AckError{Code: "boot_fell_back", Message: err.Error()}
+			failed = &AckError{Code: nodeproto.CodeBootFellBack, Message: err.Error()}
 		}
 		a.log.Error("could not start from a stored snapshot", "slot", name, "error", err)
 	}

@@ -32,7 +32,7 @@ func (a *Agent) sweep() {
 	}
 	required := a.state.files()
 	if a.hold != nil {
-		required = append(required, a.hold.on.slot(), slotName(a.hold.over))
+		required = append(required, a.hold.slots()...)
 	}
 	now, changes := a.cfg.Now(), 0
 	var slots []datedSlot

@@ -78,6 +78,7 @@ func (a *Agent) Run(ctx context.Context) error {
 			pause = min(pause, max(0, purgePause-a.cfg.Now().Sub(begun)))
 		}
 		a.tellStale(failures)
+		a.renewHold(ctx)
 		a.retryWrites()
 		a.sendBack(ctx)
 		a.sendAck(ctx) // before the pause

@@ -74,8 +74,6 @@ func (a *Agent) retryWrites() {
 		a.report(nil)
 	}
 	if a.holdUnsaved {
-		if err := a.recordHold(); err != nil {
-			a.log.Warn("could not record whether this node is on hold; will retry", "error", err)
-		}
+		a.saveHold()
 	}
 }

@@ -49,6 +49,10 @@ func (s signer) artefact(version, generation uint64) *seal.Artefact {
 		panic(err)
 	}
 	z.Records = []zone.Record{r}
+	return s.artefactOf(z, version, generation)
+}
+
+func (s signer) artefactOf(z *zone.Zone, version, generation uint64) *seal.Artefact {
 	snap, _, err := snapshot.Build(snapshot.Input{Zones: []snapshot.ZoneInput{{Workspace: "w", Zone: z}}, Now: time.Unix(0, 0)},
 		snapshot.Meta{Version: version, CreatedAt: time.Unix(0, 0)})
 	if err != nil {

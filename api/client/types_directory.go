@@ -121,6 +121,8 @@ type Node struct {
 	// Presence is "present", "unknown" just after an outage of the control plane, or why the node is absent:
 	// "not_started", "stopped", "silent", "outdated" or "held". Older control planes omit it.
 	Presence string `json:"presence,omitempty"`
+	// Hold is nil unless the node is on hold. Version is then the one before the held-back edits.
+	Hold *Hold `json:"hold,omitzero" doc:"What a held node serves. Older nodes and control planes omit it."`
 }
 
 // Absence describes the nodes that publications do not wait for. They catch up when they return.
@@ -134,6 +136,7 @@ type AbsentNode struct {
 	Name     string `json:"name,omitempty" doc:"The node's name. Only operators get it."`
 	Presence string `json:"presence"` // as in Node
 	Version  uint64 `json:"version" doc:"The version that the node last reported, or 0."`
+	Serves   string `json:"serves,omitempty" doc:"What a held node serves, such as v17 without the edits of v16."`
 }
 
 // NodeAhead describes an activation that is missing from the database. Proven means that the
@@ -175,6 +178,12 @@ type (
 	KeyID = wiretypes.KeyID
 	// AckError is an error that a node reports, with a Code, a Message and the rejected Version.
 	AckError = wiretypes.AckError
+	// Hold describes what a held node serves: Follows, without the edits between Before and After.
+	Hold = wiretypes.Hold
+	// HoldPoint has the Version, Epoch and Generation of an activation in a Hold.
+	HoldPoint = wiretypes.HoldPoint
+	// HeldZone is one of the Zones of a Hold.
+	HeldZone = wiretypes.HeldZone
 	// FailedHosts lists the TLS Hosts that a node could not load.
 	FailedHosts = wiretypes.FailedHosts
 	// FailedHost has the Zone ID, Host name and error Message of one of them.

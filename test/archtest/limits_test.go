@@ -352,6 +352,7 @@ var inOrder = []namedLimit{
 // unlisted has the limits that a user neither sets, plans for, nor needs to understand an output.
 // They have no row on the page, but still need a test.
 var unlisted = []namedLimit{
+	{"Held zones in an acknowledgement", limit{"internal/protocol/nodeproto maxHeldZonesBytes", "b", "internal/protocol/nodeproto TestHeldZonesAreLimited"}},
 	{"Descriptors kept for the requests of idle connections", limit{"edge/internal/capacity maxPromised", "n", "edge/web TestFullNodeReclaimsIdleConnections"}},
 	{"Precedence of a connection after a large response", limit{"edge/internal/capacity maxReadSeconds", "n", "edge/internal/capacity TestOrderOfReclaiming"}},
 	{"Rate limiter entries (prefix and name)", limit{"edge/dns rateTableSize", "n", "edge/dns TestLimiterForgetsTheQuiet"}},

@@ -84,6 +84,7 @@ func TestReleasedHoldOutlastsAConflictingVersion(t *testing.T) {
 		n.expectDNS(t, "other.example", dns.TypeTXT, `"v5"`)
 		n.expectStatus(t, cartPage+"/debug", http.StatusNotFound, http.StatusServiceUnavailable)
 		n.expectStatus(t, staffPage, http.StatusUnauthorized, http.StatusServiceUnavailable)
+		n.expectStatus(t, adminPage, http.StatusForbidden, http.StatusServiceUnavailable)
 
 		g.run("node release conflicting --yes")
 		n.expectStatus(t, cartPage+"/debug", http.StatusForbidden)

@@ -42,3 +42,29 @@ func TestStandaloneServesAndHoldsWithoutItsDatabase(t *testing.T) {
 		t.Error("the removed site is served after the release")
 	}
 }
+
+func TestHoldNamesWhatItLiftsAndOutlastsAKeyRotation(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, gdn)
+	m.standalone(nil, "--allow-origins", "127.0.0.1")
+	m.publish("http://" + startOrigin(t))
+	m.gdn("site", "set", siteHost, "--path", "/admin", "--respond", "no", "--status", "403")
+	m.gdn("apply", "--direct", "--accept-disruption", "--wait")
+	out := m.gdn("node", "hold", m.data)
+	for _, want := range []string{"it lifts the refusal of " + siteHost + "/admin", "is on hold, and serves v"} {
+		if !strings.Contains(out, want) {
+			t.Errorf("the hold does not print %q:\n%s", want, out)
+		}
+	}
+	// The rotation replaces the process, and only a restart returns the ID with which to stop it.
+	defer func() {
+		_, err := m.restart(nil)
+		m.must(err)
+	}()
+	m.fails("would end the hold", nil, "keys", "rotate")
+	m.gdn("node", "release", m.data)
+	m.await("the end of the rotation", func() error {
+		_, err := m.try(nil, "keys", "rotate")
+		return err
+	})
+}

@@ -175,6 +175,9 @@ func (s *Survey) addConnectedNode(n *model.Node, row *model.SnapshotRow, behindS
 	if failed := n.Acked.FailedHosts; failed != nil && failed.OmittedZones > 0 {
 		s.addOfNode(n, problem.HostsUnknown, fleet.OmitsHosts, time.Time{})
 	}
+	if behind := fleet.HeldBehind(n); len(behind) > 0 {
+		s.addOfNode(n, problem.HeldBehind, behind[0].Message, time.Time{})
+	}
 	if why, found := fleet.WhyNotServing(n, row, true); found {
 		s.addOfNode(n, problem.Code(why.Code), why.Message, time.Time{})
 		return

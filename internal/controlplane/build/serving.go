@@ -71,7 +71,7 @@ func (r *Saved) nodeProblems(p model.Principal, n *model.Node) []model.Problem {
 		return nil
 	}
 	if why, found := fleet.WhyNotServing(n, r.Live, p.Operator); found {
-		return []model.Problem{why}
+		return append([]model.Problem{why}, r.heldBehind(p, n)...)
 	}
 	if ack.FailedHosts == nil {
 		return nil
@@ -94,6 +94,16 @@ func (r *Saved) nodeProblems(p model.Principal, n *model.Node) []model.Problem {
 		problems = append(problems, model.Problem{Code: string(problem.HostsUnknown), Message: fleet.OmitsHosts})
 	}
 	return problems
+}
+
+// heldBehind returns the problems of the zones that p may see, and that n's hold keeps from later versions.
+func (r *Saved) heldBehind(p model.Principal, n *model.Node) []model.Problem {
+	return slices.DeleteFunc(fleet.HeldBehind(n), func(found model.Problem) bool {
+		isOwn := func(in snapshot.ZoneInput) bool {
+			return in.Workspace == p.Workspace && in.Zone.Name.String() == found.Zone && model.ScopeCovers(p.Scope, in.Zone.Name)
+		}
+		return !p.Operator && !slices.ContainsFunc(r.Zones, isOwn)
+	})
 }
 
 // LiveRefusals returns the distinct failures that nodes report for zones of the live version.

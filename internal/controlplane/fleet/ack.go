@@ -145,6 +145,10 @@ func cleanAck(a nodeproto.Ack) (nodeproto.Ack, error) {
 	if problems != nil {
 		return a, &model.ProblemsError{Problems: problems}
 	}
+	if a.Hold != nil {
+		a.Hold = new(*a.Hold)
+		nodeproto.LimitHeldZones(a.Hold)
+	}
 	a.TrustedKeys, a.Pools = slices.Clone(a.TrustedKeys), cleanPools(a.Pools)
 	return a, nil
 }
@@ -222,7 +226,11 @@ func (s *Delivery) wasIssued(ctx context.Context, p *model.Principal, a nodeprot
 // platform serving two different configurations.
 func (s *Delivery) rejected(p *model.Principal, a nodeproto.Ack) {
 	s.count.Rejections.Add(1)
-	s.log.Error("node rejected a configuration and is still serving its previous one", "node", p.NodeName,
+	message := "node rejected a configuration and is still serving its previous one"
+	if nodeproto.IsHoldCode(a.Error.Code) {
+		message = "node is on hold, and does not serve some published edits"
+	}
+	s.log.Error(message, "node", p.NodeName,
 		"serves_version", a.Version, "serves_generation", a.Generation,
 		"refused_version", a.Error.Version, "code", a.Error.Code, "message", a.Error.Message)
 	e := s.audit.Entry(*p, "", actionRejected, fmt.Sprintf("version %d", a.Error.Version))

@@ -169,6 +169,7 @@ type AbsentNode struct {
 	Name     string
 	Presence nodeproto.Presence
 	Version  uint64
+	Serves   string // set for a held node that reports it
 }
 
 // AbsenceFor returns the absent nodes as p may see them.
@@ -177,7 +178,7 @@ func (c *Census) AbsenceFor(p model.Principal) Absence {
 	slices.SortStableFunc(absent, func(a, b *Standing) int { return b.LastSeen.Compare(a.LastSeen) })
 	out := Absence{Count: len(absent)}
 	for _, n := range absent[:min(len(absent), maxListedAbsent)] {
-		listed := AbsentNode{Presence: n.Presence, Version: n.Version()}
+		listed := AbsentNode{Presence: n.Presence, Version: n.Version(), Serves: nodeproto.DescribeHold(HoldOf(&n.Node))}
 		if model.RequireOperator(p) == nil {
 			listed.Name = n.Name
 		}

@@ -16,10 +16,15 @@ func WhyNotServing(n *model.Node, live *model.SnapshotRow, operator bool) (why m
 	if ack == nil {
 		return why, false
 	}
-	if ack.Held {
-		return model.Problem{Code: string(problem.NodeHeld), Message: fmt.Sprintf("cannot serve some edits after version %d while on hold", ack.Version)}, true
-	}
 	current := ack.Version == live.Version && ack.ContentHash == live.ContentHash
+	fellBack := failure != nil && failure.Code == nodeproto.CodeBootFellBack
+	if fellBack && ack.Version != 0 && !current {
+		const message = "could not start from the newest stored snapshot, so protections of the newer version may be missing"
+		return model.Problem{Code: string(problem.VersionRejected), Message: message}, true
+	}
+	if ack.Held {
+		return holdProblem(n), true
+	}
 	if failure == nil || failure.Code == nodeproto.CodeHostFailed || current {
 		return why, false
 	}

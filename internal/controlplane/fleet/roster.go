@@ -25,9 +25,13 @@ func (c *Census) Members() []*Standing {
 
 // A Shortage is the error that fewer than half of the cohort could take part in a trial. Its text
 // names no node, because tenants can read it.
-type Shortage struct{ Able, Needed int }
+type Shortage struct{ Able, Needed, Held int }
 
 func (s *Shortage) Error() string {
+	if s.Held > 0 {
+		return fmt.Sprintf("its trial needs %s, and %d can take part, with %d on hold; %s",
+			plural.Count(s.Needed, "node"), s.Able, s.Held, nodeproto.HowToEndHold)
+	}
 	return fmt.Sprintf("its trial needs %s, and %d can take part; an operator must start, repair or drain the others",
 		plural.Count(s.Needed, "node"), s.Able)
 }
@@ -45,7 +49,8 @@ func (c *Census) TrialRoster() ([]*Standing, error) {
 			return roster, nil
 		}
 	}
-	return nil, &Shortage{Able: len(able), Needed: needed}
+	held := c.filter(func(n *Standing) bool { return n.Cohort && n.Presence == nodeproto.Held })
+	return nil, &Shortage{Able: len(able), Needed: needed, Held: len(held)}
 }
 
 func (n *Standing) canVote() bool {

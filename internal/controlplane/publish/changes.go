@@ -45,7 +45,7 @@ type ChangeView struct {
 	WorkspaceName string
 	// Serving counts the nodes that have reported that they serve the change, out of Nodes.
 	Serving, Nodes int
-	Absent         fleet.Absence // the nodes that are not counted
+	Absent         fleet.Absence // the nodes that are not awaited
 	// Undone replaces the stored flag. It means that a rollback or revert has removed the change, and that
 	// the live version has none of it.
 	Undone bool
@@ -80,8 +80,7 @@ func (s *Changes) view(ctx context.Context, p model.Principal, c *change.Change)
 
 // viewOf returns the stored state of c if it cannot read the live version, together with the error.
 func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Change, nodes *fleet.Census) (v ChangeView, err error) {
-	awaited := nodes.Awaited()
-	v = ChangeView{Change: new(*c), WorkspaceName: p.WorkspaceName, Nodes: len(awaited), Absent: nodes.AbsenceFor(p), Undone: c.Undone}
+	v = ChangeView{Change: new(*c), WorkspaceName: p.WorkspaceName, Absent: nodes.AbsenceFor(p), Undone: c.Undone}
 	since := live.Position{Epoch: c.Epoch, Generation: c.Generation}
 	if c.Undone {
 		since, err = s.compareWithLive(ctx, &v)
@@ -89,11 +88,7 @@ func (s *Changes) viewOf(ctx context.Context, p model.Principal, c *change.Chang
 		v.Reason, err = s.queue.rollouts.WhyQueued(ctx, c)
 		v.Reason = c.ExplainUpdate(v.Reason)
 	}
-	for _, n := range awaited {
-		if n.Acked != nil && !n.Presence.Absent() && v.servedBy(n.Acked, since) {
-			v.Serving++
-		}
-	}
+	v.countNodes(nodes, since)
 	if !p.Operator {
 		if p.Scope == nil && !model.PublishesAsAdmin(p) || c.Author.UserID != p.UserID {
 			v.Rollout = ""

@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -49,6 +50,10 @@ func (s *Status) delivery(ctx context.Context, p model.Principal, saved *build.S
 		switch ack := n.Acked; {
 		case live == nil, ack == nil:
 		case !n.Presence.InContact(): // it may still get visitors, so it counts as behind
+		case fleet.HoldOf(&n.Node) != nil:
+			if servesDespiteHold(ack.Hold, p, saved, only) {
+				d.Serving++
+			}
 		case ack.ContentHash == live.ContentHash:
 			d.Serving++
 		case s.queue != nil && ack.Version != 0 && ack.Version != live.Version && ack.Epoch == live.Epoch && !saved.Recovering():
@@ -65,6 +70,18 @@ func (s *Status) delivery(ctx context.Context, p model.Principal, saved *build.S
 		}
 	}
 	return d, nil
+}
+
+// servesDespiteHold reports whether a held node follows the live version, and holds back nothing in the
+// zones of p's status.
+func servesDespiteHold(h *nodeproto.Hold, p model.Principal, saved *build.Saved, only *build.Selection) bool {
+	if h.Follows.Version != saved.Live.Version || h.Follows.Epoch != saved.Live.Epoch || h.OmittedZones > 0 {
+		return false
+	}
+	return !slices.ContainsFunc(saved.Zones, func(in snapshot.ZoneInput) bool {
+		isHeld := slices.ContainsFunc(h.Zones, func(z nodeproto.HeldZone) bool { return z.Name == in.Zone.Name.String() })
+		return isHeld && inStatus(p, only, change.ZoneRef{ID: in.Zone.ID, Name: in.Zone.Name, Workspace: in.Workspace})
+	})
 }
 
 // inStatus reports whether p's status, limited to only, covers a zone.

@@ -104,6 +104,8 @@ type Ack struct {
 	Stopping bool `json:"stopping,omitzero" doc:"Whether the process is stopping. Previews then do not wait for the node."`
 	// Held is set while the node's administrator holds it on an earlier snapshot.
 	Held bool `json:"held,omitzero" doc:"Whether gdn node hold keeps the node on an earlier version."`
+	// Hold is nil unless Held is set.
+	Hold *Hold `json:"hold,omitzero" doc:"What a held node serves. Older nodes omit it."`
 }
 
 // Fingerprint identifies an artefact by its envelope, without reading the payload.

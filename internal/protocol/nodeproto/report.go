@@ -19,7 +19,7 @@ type (
 // node sends its Ack again when the control plane starts to announce a newer format.
 const (
 	AckFormatBasic = 1 // without Build and FailedHosts
-	AckFormat      = 6 // format 5 lacks Build.Allows, 4 also Held, 3 also Build.Memory, and 2 also Build.ServesDNS and Build.Addresses
+	AckFormat      = 7 // format 6 lacks Hold, 5 also Build.Allows, 4 also Held, 3 also Build.Memory, and 2 also Build.ServesDNS and Build.Addresses
 )
 
 // Build describes a node's software and the configuration that it can serve.
@@ -42,6 +42,9 @@ type Build struct {
 
 // CodeHostFailed is the AckError code of a node that serves the snapshot except for FailedHosts.
 const CodeHostFailed = "tls_host_failed"
+
+// CodeBootFellBack is the AckError code of a node that could not start from its newest snapshot.
+const CodeBootFellBack = "boot_fell_back"
 
 // CodeHeld is the AckError code of a node that sets Ack.Held and has no other error.
 const CodeHeld = "held"

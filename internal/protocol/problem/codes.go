@@ -106,6 +106,7 @@ const (
 	NodeUnknown     Code = "node_unknown"
 	NodeBehind      Code = "node_behind"
 	NodeHeld        Code = "node_held"
+	HeldBehind      Code = "held_behind"
 	VersionRejected Code = "version_rejected"
 	NoAddresses     Code = "node_addresses_missing"
 	HostsUnknown    Code = "tls_hosts_unknown"

@@ -380,7 +380,10 @@ var ofNodes = []Declaration{{
 	Code: NodeHeld, Severity: Failing, Subject: Node, Cause: "A node is on hold, so it does not serve some published edits.",
 	Fixes: checkNodes("undo the mistake, or release the hold on the node"),
 }, {
-	Code: VersionRejected, Severity: Failing, Subject: Node, Cause: "A node has rejected a published version.",
+	Code: HeldBehind, Severity: Failing, Subject: Node, Cause: "A hold keeps later changes of a zone from a node, including new protections.",
+	Fixes: checkNodes("repair the mistake, then release the hold on the node"),
+}, {
+	Code: VersionRejected, Severity: Failing, Subject: Node, Cause: "A node has rejected a published version, or could not start from it.",
 	Fixes: checkNodes("remove the cause, then publish again or restart the node"),
 }, {
 	Code: NoAddresses, Severity: Failing, Subject: Node, Cause: "A node has no address to return for proxied names, so queries get SERVFAIL.",

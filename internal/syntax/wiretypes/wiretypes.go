@@ -34,3 +34,27 @@ func (h FailedHost) Title() string {
 	}
 	return "TLS host " + h.Host
 }
+
+// Hold describes what a held node serves: Follows, without the edits between Before and After.
+type Hold struct {
+	Follows      HoldPoint  `json:"follows" doc:"The version that the node serves, apart from the held-back edits."`
+	Before       HoldPoint  `json:"before" doc:"The version before the held-back edits."`
+	After        HoldPoint  `json:"after" doc:"The version with the held-back edits."`
+	Zones        []HeldZone `json:"zones" doc:"The zones with held-back edits, starting with those that are behind."`
+	OmittedZones int        `json:"omitted_zones,omitzero" doc:"The number of such zones that are not listed."`
+}
+
+// HoldPoint identifies an activation in a Hold.
+type HoldPoint struct {
+	Version    uint64 `json:"version" doc:"The activated version."`
+	Epoch      uint64 `json:"epoch" doc:"The epoch of the activation."`
+	Generation uint64 `json:"generation" doc:"The generation of the activation."`
+}
+
+// HeldZone is a zone with held-back edits.
+type HeldZone struct {
+	Name        string    `json:"name" doc:"The zone's name."`
+	StaysAt     HoldPoint `json:"stays_at,omitzero" doc:"The last version that the zone has followed, if it is behind."`
+	Unprotected bool      `json:"unprotected,omitzero" doc:"Whether the zone may lack a protection of a later version."`
+	Closed      bool      `json:"closed,omitzero" doc:"Whether some of its sites get status 503 instead of losing a protection."`
+}

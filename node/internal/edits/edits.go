@@ -11,25 +11,24 @@ import (
 )
 
 // Set holds the edits that lead from one snapshot to another. Zones are matched by name, because one
-// that is created again has another ID. A Set is not safe for concurrent use.
-type Set map[zone.Name]*zoneEdits
+// that is created again has another ID.
+type Set map[zone.Name]*Zone
 
-// zoneEdits is one zone's part of a Set.
-type zoneEdits struct {
+// Zone is one zone's part of a Set.
+type Zone struct {
 	before, after *zone.Zone     // either may be nil
 	edits         zonediff.Edits // empty for a new zone
-	last          *reverted      // caches the last result of revert
 }
 
 // Between returns the edits that turn before into after.
 func Between(before, after *snapshot.Snapshot) Set {
 	s := Set{}
 	for _, z := range before.Delta(after).Changed {
-		s[z.Name] = &zoneEdits{before: z}
+		s[z.Name] = &Zone{before: z}
 	}
 	for _, z := range after.Delta(before).Changed {
 		if s[z.Name] == nil {
-			s[z.Name] = &zoneEdits{}
+			s[z.Name] = &Zone{}
 		}
 		s[z.Name].after = z
 	}
@@ -51,8 +50,8 @@ func (s Set) Zones() (names []string) {
 	return names
 }
 
-// zonesIn returns the edited zones as later has them.
-func (s Set) zonesIn(later *snapshot.Snapshot) map[zone.Name]*zone.Zone {
+// ZonesIn returns the edited zones as later has them.
+func (s Set) ZonesIn(later *snapshot.Snapshot) map[zone.Name]*zone.Zone {
 	zones := map[zone.Name]*zone.Zone{}
 	for z := range later.Zones() {
 		if s[z.Name] != nil {
@@ -62,18 +61,28 @@ func (s Set) zonesIn(later *snapshot.Snapshot) map[zone.Name]*zone.Zone {
 	return zones
 }
 
+// Same reports whether two zones, which may be nil, have the same ID and content.
+func Same(a, b *zone.Zone) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return a.ID == b.ID && len(zonediff.Between(a, b)) == 0
+}
+
 // anyIn reports whether later still has one of the edits, or may have.
-func (e *zoneEdits) anyIn(later *zone.Zone) bool {
+func (e *Zone) anyIn(later *zone.Zone) bool {
 	switch {
 	case later == nil:
 		return e.after == nil
+	case e.after != nil && later.ID != e.after.ID:
+		return false // the edited zone was deleted, and this one may have another owner
 	case e.before == nil:
 		return true
 	}
 	return e.edits.StateIn(later).Remains()
 }
 
-func (e *zoneEdits) byState(later *zone.Zone) map[zonediff.State]zonediff.Edits {
+func (e *Zone) byState(later *zone.Zone) map[zonediff.State]zonediff.Edits {
 	states := map[zonediff.State]zonediff.Edits{}
 	for i, state := range e.edits.StatesIn(later) {
 		states[state] = append(states[state], e.edits[i])
@@ -83,7 +92,7 @@ func (e *zoneEdits) byState(later *zone.Zone) map[zonediff.State]zonediff.Edits 
 
 // UndoneBy reports whether the step from current to next reverses all of one zone's edits.
 func (s Set) UndoneBy(current, next *snapshot.Snapshot) bool {
-	from, to := s.zonesIn(current), s.zonesIn(next)
+	from, to := s.ZonesIn(current), s.ZonesIn(next)
 	for name, e := range s {
 		if e.anyIn(from[name]) && e.undoneBy(from[name], to[name]) {
 			return true
@@ -92,7 +101,7 @@ func (s Set) UndoneBy(current, next *snapshot.Snapshot) bool {
 	return false
 }
 
-func (e *zoneEdits) undoneBy(current, next *zone.Zone) bool {
+func (e *Zone) undoneBy(current, next *zone.Zone) bool {
 	if e.before == nil {
 		return next == nil
 	}
@@ -101,7 +110,7 @@ func (e *zoneEdits) undoneBy(current, next *zone.Zone) bool {
 
 // Outlasts reports whether one of the edits may remain after the step from current to next.
 func (s Set) Outlasts(current, next *snapshot.Snapshot) bool {
-	from, to := s.zonesIn(current), s.zonesIn(next)
+	from, to := s.ZonesIn(current), s.ZonesIn(next)
 	for name, e := range s {
 		if e.anyIn(to[name]) && !e.undoneBy(from[name], to[name]) {
 			return true
@@ -125,14 +134,18 @@ func (s Set) Describe(limit int) (lines []string, omitted int) {
 	return lines, omitted
 }
 
-func (e *zoneEdits) texts() (texts []string) {
+func (e *Zone) texts() []string {
 	switch {
 	case e.before == nil:
 		return []string{"zone added"}
 	case e.after == nil:
 		return []string{"zone removed"}
 	}
-	for _, edits := range e.edits.ByObject() {
+	return textsOf(e.edits)
+}
+
+func textsOf(all zonediff.Edits) (texts []string) {
+	for _, edits := range all.ByObject() {
 		for _, text := range edits.Texts() {
 			texts = append(texts, edits[0].Object.Title()+": "+text)
 		}

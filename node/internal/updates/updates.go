@@ -20,7 +20,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// maxValues limits Journal.Values.
+// maxValues limits Journal.Values and Journal.Sets.
 const maxValues = 20_000
 
 // Position holds the epoch and the generation of an activation.
@@ -40,7 +40,9 @@ type Version struct {
 type Journal struct {
 	// Values holds when an update last gave a record set a value, by the hash of both.
 	Values map[uint64]Position `json:"values"`
-	Runs   []Run               `json:"runs"` // oldest first
+	// Sets holds when an update last edited a record set, by the hash of its name and type.
+	Sets map[uint64]Position `json:"sets,omitempty"`
+	Runs []Run               `json:"runs"` // oldest first
 }
 
 // A Run is a series of versions after From, up to To, that have nothing but updates.
@@ -62,6 +64,19 @@ func hashOf(set edits.RecordSet) uint64 {
 	return binary.BigEndian.Uint64(h.Sum(nil))
 }
 
+func hashOfName(set edits.RecordSet) uint64 {
+	sum := sha256.Sum256(fmt.Appendln(nil, set.After.ID, set.Name, set.Type))
+	return binary.BigEndian.Uint64(sum[:])
+}
+
+// UpdatedSince returns a test for the record sets that an update has edited after p.
+func (j *Journal) UpdatedSince(p Position) func(edits.RecordSet) bool {
+	return func(set edits.RecordSet) bool {
+		// The journal of an earlier release has only values.
+		return j.Sets[hashOfName(set)].compare(p) > 0 || j.Values[hashOf(set)].compare(p) > 0
+	}
+}
+
 // Note records the updates between two successive versions, and reports whether there are any. logged
 // applies the node's log of updates to a zone of before.
 func (j *Journal) Note(before, after Version, logged func(*zone.Zone) *zone.Zone) (found bool) {
@@ -81,12 +96,16 @@ func (j *Journal) Note(before, after Version, logged func(*zone.Zone) *zone.Zone
 	if j.Values == nil {
 		j.Values = map[uint64]Position{}
 	}
+	if j.Sets == nil {
+		j.Sets = map[uint64]Position{}
+	}
 	others := edits.Between(before.Snapshot, after.Snapshot)
 	others.Keep(after.Snapshot, func(set edits.RecordSet) bool {
 		if !isNext && !isLogged(set) {
 			return false
 		}
 		j.Values[hashOf(set)] = after.At
+		j.Sets[hashOfName(set)] = after.At
 		found = true
 		return true
 	})
@@ -129,12 +148,17 @@ func (j *Journal) RunOf(p Position) (_ Run, ok bool) {
 func (j *Journal) Trim(stored []Position) {
 	j.Runs = slices.DeleteFunc(j.Runs, func(r Run) bool { return !slices.Contains(stored, r.To) })
 	oldest := slices.MinFunc(stored, Position.compare)
-	maps.DeleteFunc(j.Values, func(_ uint64, at Position) bool { return at.compare(oldest) <= 0 })
-	if len(j.Values) <= maxValues {
+	trim(j.Values, oldest)
+	trim(j.Sets, oldest)
+}
+
+func trim(written map[uint64]Position, oldest Position) {
+	maps.DeleteFunc(written, func(_ uint64, at Position) bool { return at.compare(oldest) <= 0 })
+	if len(written) <= maxValues {
 		return
 	}
-	newestFirst := slices.SortedFunc(maps.Keys(j.Values), func(a, b uint64) int { return j.Values[b].compare(j.Values[a]) })
+	newestFirst := slices.SortedFunc(maps.Keys(written), func(a, b uint64) int { return written[b].compare(written[a]) })
 	for _, hash := range newestFirst[maxValues:] {
-		delete(j.Values, hash)
+		delete(written, hash)
 	}
 }

@@ -42,9 +42,16 @@ func TestSkippedVersionsAreToldApartByTheLog(t *testing.T) {
 		var j Journal
 		before, after := version(1, tc.before), version(3, tc.after)
 		j.Note(before, after, func(*zone.Zone) *zone.Zone { return zoneOf(tc.logged) })
-		held, _, err := j.Others(before, after).Revert(after.Snapshot)
-		if err != nil {
-			t.Fatal(err)
+		held := after.Snapshot
+		others := j.Others(before, after)
+		for apex, published := range others.ZonesIn(after.Snapshot) {
+			reverted, err := others[apex].Revert(published)
+			if err == nil {
+				held, err = snapshot.Of(reverted.Held)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
 		}
 		_, onlyUpdates := j.RunOf(after.At)
 		if held.ContentHash() != version(1, tc.held).ContentHash() || onlyUpdates != (tc.held == tc.after) {

@@ -164,13 +164,17 @@ func (w *changeWait) untilServed(ctx context.Context, id string) error {
 			w.deadline = time.Now().Add(nodesTimeout)
 		}
 		hasNoNodes := ch.State == client.ChangePublished && ch.Nodes == 0
-		return ch.Done() || hasNoNodes || w.lacksOnlyStragglers(ch)
+		cannotProgress := hasNoNodes || waitsOnHold(ch)
+		return ch.Done() || cannotProgress || w.lacksOnlyStragglers(ch)
 	})
 	if err != nil {
 		return err
 	}
 	w.awaitStragglers(ctx)
 	if err := changeOutcome(w.change); err != nil {
+		return err
+	}
+	if err := w.a.reportWithheldChange(w.change); err != nil {
 		return err
 	}
 	return w.awaitBake(ctx)

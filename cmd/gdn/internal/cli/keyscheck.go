@@ -44,6 +44,10 @@ The exit code is 1 if any node does not trust the key or has never reported its 
 				a.notef("warning: the live snapshot is signed with key %s; run gdn keys reseal before you remove that key from the nodes\n",
 					string(r.LiveKeyID))
 			}
+			if held := heldNodes(cmd.Context(), c); held != nil {
+				a.notef("warning: these nodes are on hold: %s\n"+
+					"  A hold ends when its node stops trusting the earlier key. Undo the mistake before you remove that key.\n", strings.Join(held, ", "))
+			}
 			return a.printKeys(r)
 		},
 	})

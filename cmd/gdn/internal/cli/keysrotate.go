@@ -98,6 +98,9 @@ func (r keyRotation) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := r.refuseDuringHold(ctx); err != nil {
+		return err
+	}
 	if err := r.restartWith(ctx, map[string]string{envPublicKeys: "", envNextSigningKey: ""}); err != nil {
 		return err
 	}
@@ -106,6 +109,20 @@ func (r keyRotation) run(ctx context.Context) error {
 		r.printf("last step: run gdn join on %s, to stop trusting the old key there\n", others)
 	}
 	return nil
+}
+
+// refuseDuringHold fails while a node is on hold, because it needs the old key for its stored versions.
+func (r keyRotation) refuseDuringHold(ctx context.Context) error {
+	c, err := r.client()
+	if err != nil {
+		return err
+	}
+	held := heldNodes(ctx, c)
+	if held == nil {
+		return nil
+	}
+	return hint(fmt.Errorf("the old key is still trusted, because removing it would end the hold of %s", firstNames(held)),
+		"undo the mistake, or run gdn node release there; then repeat this command")
 }
 
 // nextKey returns the key of the rotation that has begun, or else begins one.

@@ -97,6 +97,9 @@ func (a *app) checkNode(ctx context.Context, home joinhost.Home) (edgehost.Descr
 func servingStep(node edgehost.Description) doctor.Step {
 	s := doctor.Step{Name: "node", Status: doctor.OK}
 	s.Observed = fmt.Sprintf("%s serves version %d with %s", cmp.Or(node.Name, "this node"), node.Version, count(node.Zones, "zone"))
+	if node.Held {
+		s.Observed = cmp.Or(node.Name, "this node") + " is on hold"
+	}
 	switch {
 	case node.Unready != "":
 		s.Status, s.Observed = doctor.Failed, "not ready: "+node.Unready

@@ -16,6 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/node"
 )
 
@@ -36,8 +37,12 @@ The node stores the changes of the last day. Find the mistake with --list, and p
 The command prints the changes first, and asks for confirmation on a terminal. Run it on each node, as
 root or as the server's user. DIR is the state directory or data directory, and is found if omitted.
 
-The node serves later versions without the edits that it holds back, also after a restart. The hold
-ends when a published version has none of them, or with gdn node release. A new hold replaces it.`,
+It names each protection that the hold lifts. It refuses to take back one change if the result is unclear
+or invalid, or lifts a protection that the change did not add.
+
+The node serves later versions without the edits that it holds back, also after a restart. A zone that
+cannot safely follow them stays as it is, and gdn status says so. The hold ends when a published version
+has none of the edits, or with gdn node release. A new hold replaces it. Held nodes run no trials.`,
 	})
 	cmd.Flags().BoolVar(&req.List, "list", false, "list the stored changes with their times and edits, and change nothing")
 	cmd.Flags().Var((*storedVersion)(&req.Undo), "undo", "take back only the change that led to `VERSION`")
@@ -141,8 +146,14 @@ func (a *app) changeHold(ctx context.Context, dir string, req node.HoldRequest, 
 			}
 		}
 		req = pinHold(req, res)
+		shown := res.Lifts
 		if res, err = edgehost.RequestHold(ctx, dir, req); err != nil {
 			return err
+		}
+		for _, lift := range res.Lifts {
+			if !slices.Contains(shown, lift) {
+				a.notef("warning: a version has arrived since the preview, and now %s\n", lift)
+			}
 		}
 	}
 	if res.Unsaved != "" {
@@ -154,16 +165,23 @@ func (a *app) changeHold(ctx context.Context, dir string, req node.HoldRequest, 
 	case req.Release && !res.WasHeld:
 		a.printf("this node is not on hold; it serves version %d\n", res.To)
 	case !req.Release && !changes:
-		a.printf("this node is already on hold; to choose another change, see gdn node hold --list\n")
+		a.printf("this node is already on hold%s; to choose another change, see gdn node hold --list\n", servesClause(res))
 	case req.DryRun:
 		a.printf("dry run: nothing was changed\n")
 	case req.Release:
 		a.printf("✓ released; this node serves version %d\n", res.To)
 	default:
-		a.printf("✓ this node is on hold\n")
+		a.printf("✓ this node is on hold%s\n", servesClause(res))
 		a.notef("It holds back these edits until they are undone with gdn undo, or you run gdn node release.\n")
 	}
 	return nil
+}
+
+func servesClause(res node.HoldResult) string {
+	if res.Serves == "" { // an older server
+		return ""
+	}
+	return ", and serves " + res.Serves
 }
 
 // pinHold makes a request for the newest change name the one in its preview, because another may be
@@ -190,6 +208,12 @@ func (a *app) printHoldPlan(req node.HoldRequest, res node.HoldResult) error {
 		fmt.Fprintf(out, "version %d → %d\n", res.From, res.To)
 	}
 	fmt.Fprint(out, res.Plan.Text(false))
+	for _, edit := range res.Replaced {
+		fmt.Fprintln(out, "not taken back, because a later change has replaced it:", safetext.Terminal(edit))
+	}
+	for _, lift := range res.Lifts {
+		fmt.Fprintln(out, "warning:", safetext.Terminal(lift))
+	}
 	switch {
 	case slices.Index(res.Stored, req.Version) > 0:
 		fmt.Fprintln(out, "This takes back several changes. To take back only one, use --undo VERSION; --list shows them.")
@@ -230,7 +254,7 @@ func (a *app) printStoredChanges(changes []node.StoredChange) error {
 // heldNodes returns the names of the held nodes. A failure to list them must not stop a recovery.
 func heldNodes(ctx context.Context, c *api.Client) (names []string) {
 	for n, err := range api.All(ctx, c.Nodes) {
-		if err == nil && describe.IsHeld(n) {
+		if err == nil && (describe.IsHeld(n) || n.Hold != nil) { // a stopped node resumes its hold
 			names = append(names, n.Name)
 		}
 	}

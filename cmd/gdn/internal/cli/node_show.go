@@ -35,6 +35,10 @@ func nodeCells(n api.Node) []string {
 	if n.Unreachable && !n.FreshnessStale {
 		freshness = "UNREACHABLE"
 	}
+	if n.Hold != nil { // it serves no whole version, and its error says what it lacks
+		version = fmt.Sprintf("v%d*", n.Hold.Follows.Version)
+		behind, generations = "", ""
+	}
 	if n.Ahead != nil {
 		behind, generations = "AHEAD", "AHEAD"
 	}

@@ -28,10 +28,13 @@ type arrival struct {
 	skipped []string  // present nodes that are behind, but not in the rollout
 	untried []string  // present members that the rollout has left out
 	refuser *api.Node // a node whose refusal fails the wait
+
+	withholding []string             // the nodes whose hold keeps the publication from them
+	holdEffect  nodeproto.HoldEffect // the worst among those
 }
 
-// arrivalOf compares the nodes with p. ro is nil for a direct apply.
-func arrivalOf(nodes []api.Node, p published, ro *api.Rollout) (r arrival) {
+// arrivalOf compares the nodes with p. ro is nil for a direct apply. changed selects the zones of p.
+func arrivalOf(nodes []api.Node, p published, ro *api.Rollout, changed func(zone string) bool) (r arrival) {
 	members := map[string]bool{}
 	if ro != nil {
 		for _, m := range ro.Members {
@@ -41,6 +44,9 @@ func arrivalOf(nodes []api.Node, p published, ro *api.Rollout) (r arrival) {
 	// A wait does not succeed on a dead cohort.
 	anyPresent := slices.ContainsFunc(nodes, func(n api.Node) bool { return !describe.Presence(n).Absent() })
 	for i, n := range nodes {
+		if r.addHeld(n, p, changed) {
+			continue
+		}
 		presence := describe.Presence(n)
 		dispensable := anyPresent || !n.Cohort || presence == nodeproto.NotStarted
 		excused := presence.Absent() && dispensable
@@ -81,6 +87,19 @@ type servedError struct {
 }
 
 func (e *servedError) Error() string { return e.message }
+
+// refusedBy describes why n has not acknowledged p.
+func refusedBy(n api.Node, p published, ro *api.Rollout) error {
+	e := &servedError{
+		message: fmt.Sprintf("node %s refused version %d: %s", n.Name, p.version, n.LastError.Message),
+		hint:    "the node still serves its previous version; gdn node list shows all nodes", code: "node_refused", rollout: ro,
+	}
+	if onlyHeld(n) { // it or the control plane is of an earlier release
+		e.message = fmt.Sprintf("v%d is published, but node %s is on hold, and may serve only part of it: %s", p.version, n.Name, n.LastError.Message)
+		e.hint = nodeproto.HowToEndHold
+	}
+	return e
+}
 
 // waitForNodes waits until the present nodes acknowledge p, and fails as soon as one
 // rejects it. On success it lists any skipped nodes that are still behind. ro is nil for a direct
@@ -130,17 +149,17 @@ func (a *app) awaitArrival(ctx context.Context, c *api.Client, p published, ro *
 			return nil
 		}
 		if err == nil {
-			state := arrivalOf(nodes, p, ro)
+			state := arrivalOf(nodes, p, ro, a.mayHaveChanged)
 			if n := state.refuser; n != nil {
 				a.waitProgress("")
-				return &servedError{
-					message: fmt.Sprintf("node %s refused version %d: %s", n.Name, p.version, n.LastError.Message),
-					hint:    "the node still serves its previous version; gdn node list shows all nodes", code: "node_refused", rollout: ro,
-				}
+				return refusedBy(*n, p, ro)
 			}
 			behind = state.behind
 			if len(behind) == 0 {
 				a.waitProgress("")
+				if err := a.reportWithheld(state, p, ro); err != nil {
+					return err
+				}
 				arrived(state.serving)
 				a.noteAbsent(describe.AbsentAmong(nodes))
 				if state.untried != nil {

@@ -56,7 +56,7 @@ func TestNoRaceHoldAndUndoBehind200Changes(t *testing.T) {
 		f.RestartControl()
 		elapse(time.Minute)
 		version := fmt.Sprint("v", c.Version)
-		f.matches("node list", "on_hold.* t0.example .*run gdn undo "+version+`\n`)
+		f.matches("node list", "on_hold.* t0.example;.*run gdn undo "+version+`\n`)
 		f.gdn(exitGood, "undo", version)
 		wantRepaired(false)
 		if _, err := n.Hold(t.Context(), node.HoldRequest{Undo: c.Version}); err == nil {
@@ -147,7 +147,7 @@ func TestHeldNodeThatLacksARepairYieldsWhileOthersServe(t *testing.T) {
 		f.gdn(exitGood, "apply", "--accept-disruption")
 		wantReady(false, "without the repair")
 		f.matches("node list", "on_hold: .*custom rules.*not ready")
-		f.Must(other.Hold(t.Context(), node.HoldRequest{Undo: 3}))
+		f.Must(other.Hold(t.Context(), node.HoldRequest{Version: 2}))
 		wantReady(true, "with all nodes on hold")
 		f.Must(other.Hold(t.Context(), node.HoldRequest{Release: true}))
 		wantReady(false, "after the other's release")

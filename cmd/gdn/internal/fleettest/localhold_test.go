@@ -107,7 +107,7 @@ func TestAdoptionNamesHeldBackEdits(t *testing.T) {
 		n := f.Nodes[0]
 		f.Must(n.Hold(t.Context(), node.HoldRequest{}))
 		elapse(time.Minute)
-		f.matches("node list", `edge-1 +- +AHEAD .* on_hold +on_hold: holds back .* between v1 and .*release --dry-run`)
+		f.matches("node list", `edge-1 +- +AHEAD .* on_hold +on_hold: serves v2 without the edits of v2.*release --dry-run`)
 		_, warning := f.gdn(exitGood, "recover", "--adopt")
 		wantText(t, warning, "v3 includes the edits that these nodes hold back: edge-1")
 

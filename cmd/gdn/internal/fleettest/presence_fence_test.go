@@ -112,7 +112,7 @@ func TestHeldNodeIsNeitherAwaitedNorFenced(t *testing.T) {
 		f.wantUndisturbed(45 * time.Second)
 		f.edit("mistake", f.Origin("page"))
 		_, notes := f.gdn(exitGood, "apply", "--safe")
-		wantText(t, notes, "on 2 nodes", "absent: edge-1 is on hold and last served v1")
+		wantText(t, notes, "on 2 nodes", "absent: edge-1 is on hold and serves v3 without the edits of v2")
 		f.gdn(exitGood, "record", "add", rig.Zone, "other", "TXT", "text")
 		f.gdn(exitGood, "apply", "--direct", "--wait")
 		f.serves("1", "page", f.Nodes[0])

@@ -23,6 +23,7 @@ type Description struct {
 	Name       string     `json:"name,omitempty"` // known only with contact
 	Standalone bool       `json:"standalone,omitzero"`
 	Version    uint64     `json:"version"`
+	Held       bool       `json:"held,omitzero"` // LastError then says what the node serves
 	Zones      int        `json:"zones"`
 	SignedBy   seal.KeyID `json:"key_id,omitempty"`
 	Unready    string     `json:"unready,omitempty"`
@@ -45,7 +46,7 @@ func (l localCommands) describe(ctx context.Context) Description {
 	health := e.deepHealth()
 	d := Description{
 		Name: self.Name, Standalone: e.cfg.DataDir != "", Version: health.Version, Zones: health.Zones, Unready: unreadiness(e),
-		ControlPlane: e.cfg.APIURL, LastPoll: health.LastPoll, Ahead: health.Ahead,
+		ControlPlane: e.cfg.APIURL, LastPoll: health.LastPoll, Ahead: health.Ahead, Held: e.agent.Status().Held,
 	}
 	if proof := e.proof.Load(); proof != nil {
 		_, d.SignedBy, _ = seal.VerifyActivation(*proof, e.cfg.PublicKeys)

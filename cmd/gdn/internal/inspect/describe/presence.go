@@ -29,7 +29,7 @@ func AbsentAmong(nodes []client.Node) *client.Absence {
 	lastSeenFirst := func(a, b client.Node) int { return b.LastSeen.Compare(a.LastSeen) }
 	for _, n := range slices.SortedStableFunc(slices.Values(nodes), lastSeenFirst) {
 		if p := Presence(n); p.Absent() {
-			absent = append(absent, client.AbsentNode{Name: n.Name, Presence: string(p), Version: n.Version})
+			absent = append(absent, client.AbsentNode{Name: n.Name, Presence: string(p), Version: n.Version, Serves: nodeproto.DescribeHold(n.Hold)})
 		}
 	}
 	if absent == nil {
@@ -49,7 +49,14 @@ func Absence(a *client.Absence) string {
 	var parts []string
 	for _, n := range a.Nodes[:min(len(a.Nodes), maxNamedAbsent)] {
 		text := cmp.Or(n.Name, "one node") + " " + nodeproto.Presence(n.Presence).Phrase()
-		if n.Version != 0 {
+		switch held := n.Presence == string(nodeproto.Held); {
+		case held && n.Serves != "":
+			text += " and serves " + n.Serves
+		case held: // an earlier release does not report whether it follows later versions
+			text += fmt.Sprintf(" and lacks some edits after v%d", n.Version)
+		case n.Serves != "":
+			text += " and last served " + n.Serves
+		case n.Version != 0:
 			text += fmt.Sprintf(" and last served v%d", n.Version)
 		}
 		parts = append(parts, text)

@@ -1,0 +1,49 @@
+package edits
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Expiries returns when each uploaded certificate of r.Held expires, if r.Published has replaced it.
+func (r Reverted) Expiries() map[zone.Name]time.Time {
+	if r.Held == nil || r.Published == nil || r.Held.ID != r.Published.ID {
+		return nil
+	}
+	expiries := map[zone.Name]time.Time{}
+	for host, held := range r.Held.TLSHosts {
+		published, exists := r.Published.TLSHosts[host]
+		isReplaced := exists && (published.Managed || published.Certificate != held.Certificate)
+		if held.Managed || !isReplaced {
+			continue
+		}
+		if end, err := snapshot.CertificateExpiry(held); err == nil {
+			expiries[host] = end
+		}
+	}
+	return expiries
+}
+
+// WithoutExpired returns r.Held with the published certificates in place of expired ones, which no
+// client accepts. It also returns their sorted hosts.
+func (r Reverted) WithoutExpired(now time.Time) (_ *zone.Zone, expired []zone.Name) {
+	for host, end := range r.Expiries() {
+		if now.After(end) {
+			expired = append(expired, host)
+		}
+	}
+	if expired == nil {
+		return r.Held, nil
+	}
+	z := *r.Held
+	z.TLSHosts = maps.Clone(z.TLSHosts)
+	for _, host := range expired {
+		z.TLSHosts[host] = r.Published.TLSHosts[host]
+	}
+	slices.SortFunc(expired, zone.Name.Compare)
+	return &z, expired
+}
