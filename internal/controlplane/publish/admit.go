@@ -105,6 +105,23 @@ func admit(d *draft, t terms) *refusal {
 	return opensNothing(d, t)
 }
 
+// opensNothing refuses a draft that may open a page which no person has opened.
+func opensNothing(d *draft, t terms) *refusal {
+	if t.source == stated || t.source == inverse || d.Plan == nil { // the rules of a batch precede its build
+		return nil
+	}
+	zones := t.zones
+	if zones == nil && t.stage != atTurn { // only queued changes share a version
+		zones = d.Plan.Zones
+	}
+	for _, z := range zones {
+		if why := whyExposed(d, t, z.ID); why != nil {
+			return &refusal{code: why.Code, reason: why}
+		}
+	}
+	return nil
+}
+
 // heldByFreeze reports whether a freeze holds a request back. It is asked before the build, so that a
 // frozen platform builds nothing. An incident is the usual reason for a freeze, so an operator can
 // always undo.

@@ -58,23 +58,7 @@ type reference struct {
 	unreadable bool
 }
 
-// opensNothing refuses a draft that may open a page which no person has opened.
-func opensNothing(d *draft, t terms) *refusal {
-	if t.source == stated || t.source == inverse || d.Plan == nil { // the rules of a batch precede its build
-		return nil
-	}
-	zones := t.zones
-	if zones == nil && t.stage != atTurn { // only queued changes share a version
-		zones = d.Plan.Zones
-	}
-	for _, z := range zones {
-		if why := whyExposed(d, t, z.ID); why != nil {
-			return &refusal{code: why.Code, reason: why}
-		}
-	}
-	return nil
-}
-
+// whyExposed decides opensNothing for one zone.
 func whyExposed(d *draft, t terms, id zone.ID) *change.Reason {
 	ref := d.references[id]
 	switch {
