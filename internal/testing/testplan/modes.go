@@ -47,7 +47,7 @@ var (
 	}
 	allReleases = &Mode{
 		Name: "all-releases", Tags: []string{"integration", "allreleases"}, Postgres: true,
-		Programs: "git ip java npm postgresql tofu", accepts: under("test/compat"),
+		Programs: "git ip java mosquitto npm postgresql tofu", accepts: under("test/compat"),
 	}
 	interop = &Mode{
 		Name: "interop", Tags: []string{"integration", "interop"},
