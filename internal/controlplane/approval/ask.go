@@ -88,7 +88,7 @@ func (s *Requests) draftOf(ctx context.Context, p model.Principal, saved *build.
 		if z == nil {
 			continue
 		}
-		d, err := build.DraftsOf(s.builder).SavedDraft(ctx, saved, p.Workspace, z.Name)
+		d, err := s.builder.SavedDraft(ctx, saved, p.Workspace, z.Name)
 		if err != nil || (d != nil && len(d.Edits) > 0) {
 			return d, err
 		}
@@ -214,7 +214,7 @@ func (s *Requests) previewWithNeeded(ctx context.Context, saved *build.Saved, d 
 	var firstErr error
 	for _, extra := range tries {
 		needed := slices.Concat(inseparable, extra)
-		pre, err := build.DraftsOf(s.builder).PreviewEdits(ctx, saved, d, slices.Concat(own, needed))
+		pre, err := s.builder.PreviewEdits(ctx, saved, d, slices.Concat(own, needed))
 		if _, invalid := errors.AsType[*model.ProblemsError](err); !invalid {
 			return pre, needed, err
 		}

@@ -129,7 +129,7 @@ func (s *Requests) rejectPlan(ctx context.Context, p model.Principal, ref string
 	if err != nil {
 		return none, err
 	}
-	current, err := build.PastFolds(s.builder).CurrentHash(ctx, &pre, in.PlanHash)
+	current, err := s.builder.CurrentHash(ctx, &pre, in.PlanHash)
 	if err != nil {
 		return none, err
 	}
@@ -165,7 +165,7 @@ func (s *Requests) observe(ctx context.Context, ids ...zone.ID) (seen publishing
 	if err != nil {
 		return seen, err
 	}
-	seen.trial, err = build.DraftsOf(s.builder).OnTrial(ctx)
+	seen.trial, err = s.builder.OnTrial(ctx)
 	return seen, err
 }
 

@@ -96,7 +96,7 @@ func (s *Requests) draftFor(ctx context.Context, saved *build.Saved, r Request) 
 	if err != nil {
 		return nil, err
 	}
-	return build.DraftsOf(s.builder).SavedDraft(ctx, saved, r.Workspace, name)
+	return s.builder.SavedDraft(ctx, saved, r.Workspace, name)
 }
 
 // settle ends an open request whose edits have changed or are live. It stores that, so that a void

@@ -152,7 +152,7 @@ func (s *Builder) Preview(ctx context.Context, r Options) (Preview, error) {
 			}
 		}
 	}
-	pre, err := DraftsOf(s).previewReviewed(ctx, saved, sel, r)
+	pre, err := s.previewReviewed(ctx, saved, sel, r)
 	if err == nil && pre.partial {
 		pre.warnOfUnprotected()
 	}

@@ -65,12 +65,12 @@ func (s *Builder) Drafts(ctx context.Context, pre *Preview) (map[zone.ID]model.D
 		}
 		drafts[z.ID] = d
 	}
-	return drafts, DraftsOf(s).addReviews(ctx, pre, ids, drafts)
+	return drafts, s.addReviews(ctx, pre, ids, drafts)
 }
 
 // addReviews adds to the drafts of pre the requests that they fulfil, and the edits without an editor.
-func (s Drafts) addReviews(ctx context.Context, pre *Preview, ids []zone.ID, drafts map[zone.ID]model.Draft) error {
-	requests, err := s.builder.drafts.PlanReviews(ctx, ids)
+func (s *Builder) addReviews(ctx context.Context, pre *Preview, ids []zone.ID, drafts map[zone.ID]model.Draft) error {
+	requests, err := s.drafts.PlanReviews(ctx, ids)
 	if err != nil {
 		return err
 	}

@@ -48,11 +48,11 @@ type FoldReader interface {
 
 // LastChange returns the live row as it was before the folds that have followed the last change. That
 // change can also be a rollback, or the revert of a trial.
-func (s FoldSearch) LastChange(ctx context.Context, live *model.SnapshotRow) (*model.SnapshotRow, error) {
-	if s.builder.folds == nil {
+func (s *Builder) LastChange(ctx context.Context, live *model.SnapshotRow) (*model.SnapshotRow, error) {
+	if s.folds == nil {
 		return live, nil
 	}
-	last, err := s.builder.folds.LastChange(ctx)
+	last, err := s.folds.LastChange(ctx)
 	if errors.Is(err, model.ErrNotFound) { // retention has left only folds
 		return live, nil
 	}
@@ -61,12 +61,12 @@ func (s FoldSearch) LastChange(ctx context.Context, live *model.SnapshotRow) (*m
 
 // WithoutUpdates returns an earlier version that differs from the given one only by updates, or else
 // the same one.
-func (s FoldSearch) WithoutUpdates(ctx context.Context, version uint64) (uint64, error) {
-	version, err := s.builder.SkipUpdates(ctx, version)
-	if err != nil || s.builder.folds == nil {
+func (s *Builder) WithoutUpdates(ctx context.Context, version uint64) (uint64, error) {
+	version, err := s.SkipUpdates(ctx, version)
+	if err != nil || s.folds == nil {
 		return version, err
 	}
-	restored, err := s.builder.folds.RestoredBy(ctx, version)
+	restored, err := s.folds.RestoredBy(ctx, version)
 	return cmp.Or(restored, version), err
 }
 

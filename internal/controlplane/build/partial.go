@@ -31,9 +31,9 @@ type omission struct {
 
 // previewReviewed builds the edits of the request that r expects, or else the selection without what
 // review keeps out.
-func (s Drafts) previewReviewed(ctx context.Context, saved *Saved, sel *Selection, r Options) (Preview, error) {
+func (s *Builder) previewReviewed(ctx context.Context, saved *Saved, sel *Selection, r Options) (Preview, error) {
 	// What is left out keeps its live value, which must be trustworthy.
-	if s.builder.drafts == nil || r.LiveOnly || saved.Unverified != nil {
+	if s.drafts == nil || r.LiveOnly || saved.Unverified != nil {
 		return s.previewWithout(ctx, saved, sel, r, nil, nil)
 	}
 	if pre, found, err := s.previewRequest(ctx, saved, sel, r); found || err != nil {
@@ -78,13 +78,13 @@ func (s Drafts) previewReviewed(ctx context.Context, saved *Saved, sel *Selectio
 }
 
 // draftsUnderReview returns the drafts of the selected zones whose workspaces require review.
-func (s Drafts) draftsUnderReview(ctx context.Context, saved *Saved, sel *Selection) ([]*ZoneDraft, error) {
+func (s *Builder) draftsUnderReview(ctx context.Context, saved *Saved, sel *Selection) ([]*ZoneDraft, error) {
 	ofOneWorkspace := sel != nil && sel.Workspace != ""
 	if !saved.AnyReview() || (ofOneWorkspace && !saved.reviewed[sel.Workspace]) {
 		return nil, nil
 	}
 	var ids []zone.ID
-	for z := range s.builder.Compose(saved, snapshot.Sources{Saved: sel.Includes}, false).Selected() {
+	for z := range s.Compose(saved, snapshot.Sources{Saved: sel.Includes}, false).Selected() {
 		if z.Pending && saved.reviewed[z.Workspace] {
 			ids = append(ids, z.ID)
 		}
@@ -93,11 +93,11 @@ func (s Drafts) draftsUnderReview(ctx context.Context, saved *Saved, sel *Select
 }
 
 // previewRequest builds the edits of the open request whose hash r expects, if sel includes its zone.
-func (s Drafts) previewRequest(ctx context.Context, saved *Saved, sel *Selection, r Options) (_ Preview, found bool, _ error) {
+func (s *Builder) previewRequest(ctx context.Context, saved *Saved, sel *Selection, r Options) (_ Preview, found bool, _ error) {
 	if r.expected == "" {
 		return Preview{}, false, nil
 	}
-	id, err := s.builder.drafts.RequestedZone(ctx, r.expected)
+	id, err := s.drafts.RequestedZone(ctx, r.expected)
 	in := saved.Find(id)
 	z := cmp.Or(in.Zone, model.ZoneIn(saved.Old, id))
 	if err != nil || z == nil || !sel.Includes(z, in.Workspace) {
@@ -127,7 +127,7 @@ func (s Drafts) previewRequest(ctx context.Context, saved *Saved, sel *Selection
 }
 
 // PreviewEdits builds some edits of a zone for one of its editors. The caller must hold a build slot.
-func (s Drafts) PreviewEdits(ctx context.Context, saved *Saved, d *ZoneDraft, edits ItemEdits) (Preview, error) {
+func (s *Builder) PreviewEdits(ctx context.Context, saved *Saved, d *ZoneDraft, edits ItemEdits) (Preview, error) {
 	rows := *saved
 	rows.ForTenant = true
 	rows.vouched = true // an operator can publish an unverified zone
@@ -135,8 +135,8 @@ func (s Drafts) PreviewEdits(ctx context.Context, saved *Saved, d *ZoneDraft, ed
 	return pre, ConcealError(err)
 }
 
-func (s Drafts) previewOnly(ctx context.Context, saved *Saved, d *ZoneDraft, edits ItemEdits, holdBroken bool) (Preview, error) {
-	sel, err := s.builder.ResolveScope(ctx, ScopeForEditor(d.IDs, d.Workspace))
+func (s *Builder) previewOnly(ctx context.Context, saved *Saved, d *ZoneDraft, edits ItemEdits, holdBroken bool) (Preview, error) {
+	sel, err := s.ResolveScope(ctx, ScopeForEditor(d.IDs, d.Workspace))
 	if err != nil {
 		return Preview{}, err
 	}
@@ -148,10 +148,10 @@ func (s Drafts) previewOnly(ctx context.Context, saved *Saved, d *ZoneDraft, edi
 }
 
 // previewWithout builds the selection with some items at their live values. The warnings say why.
-func (s Drafts) previewWithout(ctx context.Context, saved *Saved, sel *Selection, r Options, omitted []omission, warnings []snapshot.Problem) (Preview, error) {
-	preview := s.builder.previewAllowed
-	if forSite := r.Scope != nil && r.Scope.site != ""; forSite && s.builder.refused != nil {
-		preview = s.builder.previewForSite
+func (s *Builder) previewWithout(ctx context.Context, saved *Saved, sel *Selection, r Options, omitted []omission, warnings []snapshot.Problem) (Preview, error) {
+	preview := s.previewAllowed
+	if forSite := r.Scope != nil && r.Scope.site != ""; forSite && s.refused != nil {
+		preview = s.previewForSite
 	}
 	if len(omitted) == 0 {
 		return preview(ctx, saved, sel, r)
@@ -192,10 +192,10 @@ func (s Drafts) previewWithout(ctx context.Context, saved *Saved, sel *Selection
 }
 
 // resetItems gives the omitted items their live values in rows.
-func (s Drafts) resetItems(ctx context.Context, rows *Saved, o omission) (err error) {
+func (s *Builder) resetItems(ctx context.Context, rows *Saved, o omission) (err error) {
 	live := o.draft.live
 	if live != nil {
-		live, _, err = SavedForm(ctx, s.builder.store, live, rows.Live.Version)
+		live, _, err = SavedForm(ctx, s.store, live, rows.Live.Version)
 		if err != nil {
 			return err
 		}

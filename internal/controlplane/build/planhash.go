@@ -95,19 +95,13 @@ func (pre *Preview) Matches(expected string) bool {
 	return isEarlierPlanHash(expected, pre.Baseline(), pre.Snap, pre.Plan)
 }
 
-// FoldSearch compares what a request expects with the versions before the latest folds.
-type FoldSearch struct{ builder *Builder }
-
-// PastFolds returns the FoldSearch of a Builder.
-func PastFolds(b *Builder) FoldSearch { return FoldSearch{b} }
-
 // CurrentHash translates a hash that only folds of other record sets have outdated into one that pre
 // matches. It returns any other hash as it is.
 //
 // A content hash, and a plan hash of an earlier release, also cover records that the plan leaves alone.
 // Suppose that a plan adds www to version 7, and version 8 folds the lease of laptop. pre then adds www
 // to version 8. Making the same edit in version 7 gives the content whose hash the reviewer has.
-func (s FoldSearch) CurrentHash(ctx context.Context, pre *Preview, hash string) (string, error) {
+func (s *Builder) CurrentHash(ctx context.Context, pre *Preview, hash string) (string, error) {
 	if pre.Matches(hash) {
 		return hash, nil
 	}
@@ -154,7 +148,7 @@ func (pre *Preview) rebasedOn(earlier *snapshot.Snapshot) *snapshot.Snapshot {
 
 // CurrentGeneration returns the live generation if only folds have followed the given one. It returns
 // any other generation as it is.
-func (s FoldSearch) CurrentGeneration(ctx context.Context, saved *Saved, generation uint64) (uint64, error) {
+func (s *Builder) CurrentGeneration(ctx context.Context, saved *Saved, generation uint64) (uint64, error) {
 	if generation == 0 || generation == saved.Platform.Generation {
 		return generation, nil
 	}
@@ -166,7 +160,7 @@ func (s FoldSearch) CurrentGeneration(ctx context.Context, saved *Saved, generat
 }
 
 // OnlyFoldedSince reports whether folds alone have changed a live zone since it had a change.ZoneHash.
-func (s FoldSearch) OnlyFoldedSince(ctx context.Context, saved *Saved, id zone.ID, hash string) (bool, error) {
+func (s *Builder) OnlyFoldedSince(ctx context.Context, saved *Saved, id zone.ID, hash string) (bool, error) {
 	return s.searchBeforeFolds(ctx, saved, func(earlier *snapshot.Snapshot) bool { return change.ZoneHash(earlier.Zone(id)) == hash })
 }
 
@@ -179,13 +173,13 @@ const (
 )
 
 // searchBeforeFolds reports whether any of versionsBeforeFolds matches.
-func (s FoldSearch) searchBeforeFolds(ctx context.Context, saved *Saved, matches func(*snapshot.Snapshot) bool) (bool, error) {
+func (s *Builder) searchBeforeFolds(ctx context.Context, saved *Saved, matches func(*snapshot.Snapshot) bool) (bool, error) {
 	rows, err := s.versionsBeforeFolds(ctx, saved)
 	if err != nil {
 		return false, err
 	}
 	for _, row := range rows {
-		v, err := s.builder.versions.OpenRecent(ctx, row.Version)
+		v, err := s.versions.OpenRecent(ctx, row.Version)
 		if _, pruned := errors.AsType[*model.TargetError](err); pruned {
 			continue
 		}
@@ -200,17 +194,17 @@ func (s FoldSearch) searchBeforeFolds(ctx context.Context, saved *Saved, matches
 }
 
 // versionsBeforeFolds returns the versions from which only folds lead to the live one, newest first.
-func (s FoldSearch) versionsBeforeFolds(ctx context.Context, saved *Saved) (rows []model.SnapshotRow, _ error) {
+func (s *Builder) versionsBeforeFolds(ctx context.Context, saved *Saved) (rows []model.SnapshotRow, _ error) {
 	if saved.Live == nil || saved.Unverified != nil || saved.Recovering() {
 		return nil, nil
 	}
-	oldest, err := s.builder.SkipUpdates(ctx, saved.Live.Version)
+	oldest, err := s.SkipUpdates(ctx, saved.Live.Version)
 	if err != nil {
 		return nil, err
 	}
 	var size int64
 	for row := *saved.Live; row.Version > oldest && len(rows) < maxSearchedFolds; {
-		row, err = s.builder.store.SnapshotByVersion(ctx, row.ParentVersion)
+		row, err = s.store.SnapshotByVersion(ctx, row.ParentVersion)
 		if errors.Is(err, model.ErrNotFound) {
 			break
 		}

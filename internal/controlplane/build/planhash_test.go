@@ -34,7 +34,7 @@ func TestSearchBeforeFoldsIsLimited(t *testing.T) {
 		maxSearchedFolds: {lastEdit: 1},
 	} {
 		b := &Builder{store: h, updates: h}
-		if rows, err := PastFolds(b).versionsBeforeFolds(t.Context(), saved); err != nil || len(rows) != want {
+		if rows, err := b.versionsBeforeFolds(t.Context(), saved); err != nil || len(rows) != want {
 			t.Errorf("%+v: got %d versions and %v, want %d", h, len(rows), err, want)
 		}
 	}

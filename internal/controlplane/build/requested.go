@@ -195,7 +195,7 @@ type Rejections struct {
 }
 
 // FindRejected looks for rejected edits in what pre would publish, where review is required.
-func (s Drafts) FindRejected(ctx context.Context, pre *Preview) (Rejections, error) {
+func (s *Builder) FindRejected(ctx context.Context, pre *Preview) (Rejections, error) {
 	if !pre.AnyReview() {
 		return Rejections{}, nil
 	}

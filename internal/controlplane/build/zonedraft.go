@@ -129,16 +129,10 @@ func (d *ZoneDraft) Describe(edits ItemEdits) string {
 // ID returns the ID that the zone has in a plan.
 func (d *ZoneDraft) ID() zone.ID { return cmp.Or(d.next, d.live).ID }
 
-// Drafts reads the ZoneDrafts of saved zones, and builds plans from parts of them.
-type Drafts struct{ builder *Builder }
-
-// DraftsOf returns the Drafts of a Builder.
-func DraftsOf(b *Builder) Drafts { return Drafts{b} }
-
 // SavedDraft returns the saved edits of a workspace's zone, which may be deleted. The draft is empty if
 // the zone is gone, and nil if it cannot be compared now.
-func (s Drafts) SavedDraft(ctx context.Context, saved *Saved, workspace string, name zone.Name) (*ZoneDraft, error) {
-	owners, err := s.builder.store.ZonesNamed(ctx, name)
+func (s *Builder) SavedDraft(ctx context.Context, saved *Saved, workspace string, name zone.Name) (*ZoneDraft, error) {
+	owners, err := s.store.ZonesNamed(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -168,12 +162,12 @@ func (r *Saved) servedForm(id zone.ID) *zone.Zone {
 }
 
 // zoneDrafts compares some live zones with the successors that next returns.
-func (s Drafts) zoneDrafts(ctx context.Context, saved *Saved, ids []zone.ID, next func(zone.ID) *zone.Zone) (drafts []*ZoneDraft, _ error) {
-	editors, err := s.builder.drafts.DraftEdits(ctx, ids)
+func (s *Builder) zoneDrafts(ctx context.Context, saved *Saved, ids []zone.ID, next func(zone.ID) *zone.Zone) (drafts []*ZoneDraft, _ error) {
+	editors, err := s.drafts.DraftEdits(ctx, ids)
 	if err != nil {
 		return nil, err
 	}
-	requests, err := s.builder.drafts.PlanReviews(ctx, ids)
+	requests, err := s.drafts.PlanReviews(ctx, ids)
 	if err != nil {
 		return nil, err
 	}
@@ -244,12 +238,12 @@ func identityOf(z *zone.Zone) change.Value {
 }
 
 // OnTrial returns the version that an open rollout is publishing, or nil.
-func (s Drafts) OnTrial(ctx context.Context) (*snapshot.Snapshot, error) {
-	ro, _, err := s.builder.rollouts.InProgress(ctx)
+func (s *Builder) OnTrial(ctx context.Context) (*snapshot.Snapshot, error) {
+	ro, _, err := s.rollouts.InProgress(ctx)
 	if err != nil || ro == nil {
 		return nil, err
 	}
-	v, err := s.builder.versions.OpenRecent(ctx, ro.Version)
+	v, err := s.versions.OpenRecent(ctx, ro.Version)
 	return v.Snap, err
 }
 

@@ -92,7 +92,7 @@ const restoreAttempts = 3
 // planRestore is RestoreIf without the write.
 func (h *ZoneHistory) planRestore(ctx context.Context, p model.Principal, ref string, version uint64, dryRun bool, fingerprint string) (*Restoration, error) {
 	// A trial that succeeds between the two reads is then part of the live version.
-	trial, err := build.DraftsOf(h.builder).OnTrial(ctx)
+	trial, err := h.builder.OnTrial(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -209,7 +209,7 @@ func (s *Applier) apply(ctx context.Context, p model.Principal, r *Submission, w
 		return res, nil, keep.saveUnchanged(ctx, res)
 	}
 
-	r.ExpectedContentHash, err = build.PastFolds(s.builder).CurrentHash(ctx, &d.Preview, r.ExpectedContentHash)
+	r.ExpectedContentHash, err = s.builder.CurrentHash(ctx, &d.Preview, r.ExpectedContentHash)
 	if err != nil {
 		return ApplyResult{}, nil, err
 	}
@@ -338,7 +338,7 @@ func (s *Applier) draftOf(ctx context.Context, p model.Principal, r *Submission)
 	if err != nil {
 		return nil, false, err
 	}
-	d.rejections, err = build.DraftsOf(s.builder).FindRejected(ctx, &d.Preview)
+	d.rejections, err = s.builder.FindRejected(ctx, &d.Preview)
 	return d, obstacle != nil, err
 }
 

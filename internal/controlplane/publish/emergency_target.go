@@ -31,7 +31,7 @@ func (s *Rollbacks) withEmergencyTarget(ctx context.Context, r RollbackRequest) 
 		}
 	}
 	onTrial := open != nil && open.OnTrial() && !isRollback && !s.madeByUpdates(ctx, open.Version)
-	last, err := build.PastFolds(s.builder).LastChange(ctx, live)
+	last, err := s.builder.LastChange(ctx, live)
 	if err != nil {
 		return r, err
 	}

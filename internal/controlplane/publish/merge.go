@@ -174,7 +174,7 @@ func (m *merger) earlierVersions(ctx context.Context, mg *merged, c *change.Chan
 // that version's protections, and the edits that were made since.
 func (m *merger) rollBack(ctx context.Context, mg *merged, z *mergedZone, from *snapshot.Snapshot, content *change.ZoneContent) error {
 	if content.Base != "" && content.Base != change.ZoneHash(z.Live) {
-		onlyFolded, err := build.PastFolds(m.builder).OnlyFoldedSince(ctx, mg.Saved, z.Ref.ID, content.Base)
+		onlyFolded, err := m.builder.OnlyFoldedSince(ctx, mg.Saved, z.Ref.ID, content.Base)
 		if err != nil {
 			return err
 		}

@@ -285,7 +285,7 @@ func (m *merger) admitEach(ctx context.Context, mg *merged) (verdicts, error) {
 		mg.checkCertificates(m.clock.Now())
 	}
 	if slices.ContainsFunc(mg.changes, func(c *change.Change) bool { return c.Kind == change.KindApply }) {
-		rejections, err := build.DraftsOf(m.builder).FindRejected(ctx, &mg.Preview)
+		rejections, err := m.builder.FindRejected(ctx, &mg.Preview)
 		if err != nil {
 			return nil, err
 		}
@@ -298,7 +298,7 @@ func (m *merger) admitEach(ctx context.Context, mg *merged) (verdicts, error) {
 	planned := mg.planned()
 	for _, c := range mg.changes {
 		t := termsOf(c, changeRules, planned[c])
-		hash, err := build.PastFolds(m.builder).CurrentHash(ctx, &mg.Preview, t.expectedHash)
+		hash, err := m.builder.CurrentHash(ctx, &mg.Preview, t.expectedHash)
 		if err != nil {
 			return nil, err
 		}

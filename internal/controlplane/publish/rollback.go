@@ -227,11 +227,11 @@ func (s *Rollbacks) aim(ctx context.Context, p model.Principal, r RollbackReques
 			return nil, err
 		}
 	}
-	r.ExpectedContentHash, err = build.PastFolds(s.builder).CurrentHash(ctx, &t.Preview, r.ExpectedContentHash)
+	r.ExpectedContentHash, err = s.builder.CurrentHash(ctx, &t.Preview, r.ExpectedContentHash)
 	if err != nil {
 		return nil, err
 	}
-	r.ExpectedGeneration, err = build.PastFolds(s.builder).CurrentGeneration(ctx, t.Saved, r.ExpectedGeneration)
+	r.ExpectedGeneration, err = s.builder.CurrentGeneration(ctx, t.Saved, r.ExpectedGeneration)
 	if err != nil {
 		return nil, err
 	}

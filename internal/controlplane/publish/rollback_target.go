@@ -182,7 +182,7 @@ func (s *Rollbacks) restoreAll(ctx context.Context, t *target, current, earlier 
 // which is v4 with the updates, and stands for v4.
 func (s *Rollbacks) beforeUpdates(ctx context.Context, row model.SnapshotRow) (model.SnapshotRow, error) {
 	for {
-		version, err := build.PastFolds(s.builder).WithoutUpdates(ctx, row.Version)
+		version, err := s.builder.WithoutUpdates(ctx, row.Version)
 		if err != nil || version == row.Version {
 			return row, err
 		}
