@@ -129,11 +129,18 @@ func (c *comparison) whyWeaker(was, now guard, host zone.Name) string {
 
 // whyListMoves describes an edit of a list that can move the matches of r in a direction, or returns "".
 func (c *comparison) whyListMoves(r *zone.Rule, unwanted expr.Direction) string {
-	moves := func(d expr.Direction) bool { return (d.Grows && unwanted.Grows) || (d.Shrinks && unwanted.Shrinks) }
+	moves := func(d expr.Direction) bool {
+		if unwanted.Grows {
+			return d.Grows
+		}
+		return d.Shrinks
+	}
 	lists := conditionOf(r).lists
 	for _, name := range slices.Sorted(maps.Keys(lists)) {
 		edit := c.editOfList(name)
-		if (edit.adds && moves(lists[name])) || (edit.removes && moves(lists[name].Reversed())) {
+		byAddition := edit.adds && moves(lists[name])
+		byRemoval := edit.removes && moves(lists[name].Reversed())
+		if byAddition || byRemoval {
 			return "changes the list " + name
 		}
 	}

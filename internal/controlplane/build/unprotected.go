@@ -20,9 +20,13 @@ const maxTriedItems = 50
 // Unprotected returns what the plan may expose although the saved zone does not, and the omitted items
 // that protect it.
 func (pre *Preview) Unprotected(id zone.ID) (exposed exposure.Findings, needed []change.Item) {
-	saved, live, part := pre.Find(id).Zone, model.ZoneIn(pre.Old, id), pre.Snap.Zone(id)
-	isProtected := func(z *zone.Zone) bool { return z != nil && exposure.HasProtection(z) }
-	if saved == nil || part == nil || (!isProtected(saved) && !isProtected(live)) {
+	saved, part := pre.Find(id).Zone, pre.Snap.Zone(id)
+	if saved == nil || part == nil { // a zone that goes exposes nothing
+		return nil, nil
+	}
+	live := model.ZoneIn(pre.Old, id)
+	wasProtected := live != nil && exposure.HasProtection(live)
+	if !wasProtected && !exposure.HasProtection(saved) {
 		return nil, nil
 	}
 	saved = saved.Served()

@@ -126,7 +126,7 @@ func (a *app) checkedText(res liveResult) string {
 	if text == "" {
 		text = "only that the configuration is valid"
 	}
-	if p := a.reviewed; p != nil && p.Impact != nil && p.Impact.Nodes == 0 && len(p.Impact.Missing) > 0 {
+	if a.reviewed != nil && wasNotReplayed(a.reviewed.Impact) {
 		text += "; no node replayed it"
 	}
 	if a.reviewed != nil && len(harmOf(a.reviewed)) > 0 {
@@ -136,6 +136,11 @@ func (a *app) checkedText(res liveResult) string {
 		text += "; nodes keep watching it"
 	}
 	return text
+}
+
+// wasNotReplayed reports whether there are nodes, but none has replayed the change. impact may be nil.
+func wasNotReplayed(impact *evidence.Impact) bool {
+	return impact != nil && impact.Nodes == 0 && len(impact.Missing) > 0
 }
 
 // cautions returns what the author should look into, each with the way to do so.
