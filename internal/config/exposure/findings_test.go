@@ -73,13 +73,14 @@ func limit(n uint32) edit {
 }
 
 func list(items ...string) edit {
-	return func(z *zone.Zone) { z.Lists["ips"] = zone.List{Kind: "ip", Items: items} }
+	return func(z *zone.Zone) { z.Lists["items"] = zone.List{Kind: "ip", Items: items} }
 }
 
 const (
-	onWWW  = `http.host == "www.test"`
-	listed = `in_list(ip.src, "ips")`
-	both   = "app.test www.test"
+	onWWW      = `http.host == "www.test"`
+	listed     = `in_list(ip.src, "items")`
+	listedPath = `in_list(http.path, "items")`
+	both       = "app.test www.test"
 )
 
 var (
@@ -99,6 +100,8 @@ func TestOpenedFindsEveryHost(t *testing.T) {
 	service := auth(zone.Auth{Pool: "sso"})
 	slowService := func(z *zone.Zone) { z.Pools["sso"] = zone.Pool{Origins: z.Pools["sso"].Origins, MaxRequests: 5} }
 	trustProxy := func(z *zone.Zone) { z.Settings.TrustedProxies = []string{"0.0.0.0/0"} }
+	toAdmin := rule(zone.PhaseTransformRequest, zone.ActionRewrite, listedPath, zone.Parameters{Path: "/admin"})
+	skip := rule(zone.PhaseTransformRequest, zone.ActionSkip, "true", zone.Parameters{})
 	route := rule(zone.PhaseOrigin, zone.ActionRoute, "true", zone.Parameters{Pool: "www"})
 	for name, c := range map[string]struct {
 		was, now *zone.Zone
@@ -114,6 +117,11 @@ func TestOpenedFindsEveryHost(t *testing.T) {
 		"an exemption after the block":  {with(blockAdmin), with(blockAdmin, allow(onWWW)), ""},
 		"a ban is added":                {with(block(listed), list("a")), with(block(listed), list("a", "b")), ""},
 		"a ban is lifted":               {with(block(listed), list("a", "b")), with(block(listed), list("a")), both},
+		"a path leaves its list":        {with(block(listedPath), list("/a")), with(block(listedPath), list()), both},
+		"a path joins its list":         {with(block(listedPath), list()), with(block(listedPath), list("/a")), ""},
+		"a proxy becomes the client":    {with(block("!"+listed), trustProxy), with(block("!" + listed)), both},
+		"a rewrite loses a listed path": {with(blockAdmin, toAdmin, list("/a")), with(blockAdmin, toAdmin, list()), both},
+		"a rewrite is skipped":          {with(blockAdmin, toAdmin), with(blockAdmin, skip, toAdmin), both},
 		"an allow list grows":           {with(block("!"+listed), list("a")), with(block("!"+listed), list("a", "b")), both},
 		"an allow list shrinks":         {with(block("!"+listed), list("a", "b")), with(block("!"+listed), list("a")), ""},
 		"an inverted list grows":        {with(block(listed+" == false"), list()), with(block(listed+" == false"), list("a")), both},

@@ -117,8 +117,8 @@ func (c *comparison) whyWeaker(was, now guard, host zone.Name) string {
 	switch {
 	case why != "":
 		return why
-	case dependsOnClient && c.trustsMoreProxies():
-		return "lets more proxies or headers state the client's address"
+	case dependsOnClient && c.changesProxies():
+		return "changes which proxies or headers state the client's address"
 	case reads("http.query", "http.uri") && c.rewritesAffect(nil, host), reads("http.path") && c.rewritesAffect(guarded, host):
 		return changesRewrite
 	case !reflect.DeepEqual(c.was.headerRules(host, reads), c.now.headerRules(host, reads)):
@@ -162,9 +162,10 @@ func (c *comparison) editOfList(name string) listEdit {
 	return edit
 }
 
-func (c *comparison) trustsMoreProxies() bool {
+// changesProxies also counts a proxy that loses its trust. Its visitors get its address, which a rule may admit.
+func (c *comparison) changesProxies() bool {
 	was, now := &c.was.Settings, &c.now.Settings
-	return gains(was.TrustedProxies, now.TrustedProxies) || gains(was.ClientIPHeaders, now.ClientIPHeaders)
+	return !slices.Equal(was.TrustedProxies, now.TrustedProxies) || !slices.Equal(was.ClientIPHeaders, now.ClientIPHeaders)
 }
 
 // headerRules returns the rules that edit one of the request headers that reads selects.
@@ -175,26 +176,6 @@ func (v *version) headerRules(host zone.Name, reads func(...string) bool) (all [
 		}
 	}
 	return all
-}
-
-const changesRewrite = "changes a rewrite"
-
-func (v *version) rewrites(host zone.Name) []*zone.Rule {
-	return v.rulesFor(host, func(a zone.Action) bool { return a == zone.ActionRewrite })
-}
-
-// rewritesAffect reports whether the rewrites of a host differ in a way that may concern some paths. An
-// old rewrite can be all that brings /en/admin under /admin. A new one can take a request past a block of
-// /admin, or lead to a path whose fixed response it avoids.
-func (c *comparison) rewritesAffect(guarded paths, host zone.Name) bool {
-	was, now := c.was.rewrites(host), c.now.rewrites(host)
-	if reflect.DeepEqual(was, now) {
-		return false
-	}
-	// An empty path, as that of a computed rewrite, overlaps every other.
-	leadsThere := func(r *zone.Rule) bool { return guarded.overlap(paths{r.Parameters.Path}) }
-	leadsAway := func(r *zone.Rule) bool { return guarded.overlap(conditionOf(r).paths) }
-	return slices.ContainsFunc(slices.Concat(was, now), leadsThere) || slices.ContainsFunc(missingFrom(was, now), leadsAway)
 }
 
 // missingFrom returns the rules of now that was lacks.

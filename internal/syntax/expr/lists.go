@@ -1,6 +1,8 @@
 package expr
 
 import (
+	"strings"
+
 	"cel.dev/cel-go/common/ast"
 	"cel.dev/cel-go/common/operators"
 )
@@ -38,7 +40,8 @@ func addListDirections(lists map[string]Direction, e ast.Expr, effect Direction)
 		}
 		// Any other use of the result, such as a comparison with false, can invert it.
 		isNested := part.ID() != e.ID()
-		name := text(call.Args()[2].AsLiteral())
+		key := text(call.Args()[2].AsLiteral()) // see Comparison.ListKey
+		name, _, _ := strings.Cut(key, listKeySeparator)
 		d := lists[name]
 		d.Grows = d.Grows || effect.Grows || isNested
 		d.Shrinks = d.Shrinks || effect.Shrinks || isNested

@@ -1,0 +1,58 @@
+package exposure
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+const changesRewrite = "changes a rewrite"
+
+func (v *version) rewrites(host zone.Name) []*zone.Rule {
+	return v.rulesFor(host, func(a zone.Action) bool { return a == zone.ActionRewrite })
+}
+
+// rewritesAffect reports whether the rewrites of a host differ in a way that may concern some paths. An
+// old rewrite can be all that brings /en/admin under /admin. A new one can take a request past a block of
+// /admin, or lead to a path whose fixed response it avoids.
+func (c *comparison) rewritesAffect(guarded paths, host zone.Name) bool {
+	was, now := c.was.rewrites(host), c.now.rewrites(host)
+	changed := missingFrom(was, now)
+	if c.rewritesMatchOthers(host) {
+		changed = now
+	} else if reflect.DeepEqual(was, now) {
+		return false
+	}
+	// An empty path, as that of a computed rewrite, overlaps every other.
+	leadsThere := func(r *zone.Rule) bool { return guarded.overlap(paths{r.Parameters.Path}) }
+	leadsAway := func(r *zone.Rule) bool { return guarded.overlap(conditionOf(r).paths) }
+	return slices.ContainsFunc(slices.Concat(was, now), leadsThere) || slices.ContainsFunc(changed, leadsAway)
+}
+
+// rewritesMatchOthers reports whether a list or skip rule may make the same rewrites apply to other requests.
+func (c *comparison) rewritesMatchOthers(host zone.Name) bool {
+	was, now := c.was.skipsOfRewrites(host), c.now.skipsOfRewrites(host)
+	for _, r := range slices.Concat(now, c.now.rewrites(host)) {
+		for name := range conditionOf(r).lists {
+			if c.editOfList(name) != (listEdit{}) {
+				return true
+			}
+		}
+	}
+	return !reflect.DeepEqual(was, now)
+}
+
+func (v *version) skipsOfRewrites(host zone.Name) (all []*zone.Rule) {
+	const phase = zone.PhaseTransformRequest
+	for _, other := range []zone.Phase{zone.PhaseRedirect, phase} {
+		for i := range v.Rulesets[other] {
+			r := &v.Rulesets[other][i]
+			skipsPhase := other == phase || slices.Contains(r.Parameters.Phases, phase)
+			if r.Action == zone.ActionSkip && skipsPhase && mayMatch(r, host) {
+				all = append(all, r)
+			}
+		}
+	}
+	return all
+}
