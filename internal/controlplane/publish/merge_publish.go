@@ -12,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
 // actionChangeSaved is the audit log action for the edits that a change makes to a saved zone.
@@ -136,6 +137,11 @@ func (mg *merged) recordReverts() error {
 // describeRollback is describe for a rollback, which is the only change in its version.
 func (m *merger) describeRollback(ctx context.Context, mg *merged) (err error) {
 	c := mg.changes[0]
+	for _, content := range c.Content.Zones {
+		if content.Protections != "" {
+			mg.message = safetext.Clip(mg.message+"; "+content.Protections, model.MaxMessage)
+		}
+	}
 	if c.Discard {
 		mg.discard, err = m.restorer.Discard(ctx, mg.author, mg.Old, mg.Snap, 0, mg.versionOf)
 		if err != nil {

@@ -195,7 +195,7 @@ func (d *drill) publish(as *api.Client, zone string, accept []string) outcome {
 		o.reason, o.effects = c.Reason.Code+": "+c.Reason.Message, c.Reason.Effects
 	}
 	switch {
-	case c.Undone:
+	case isRolledBack(c):
 		o.state = rolledBack
 	case c.State == client.ChangeServed:
 		o.state, o.output = published, command.output
@@ -207,13 +207,18 @@ func (d *drill) publish(as *api.Client, zone string, accept []string) outcome {
 	return o
 }
 
+// isRolledBack also counts a rollback that has kept a protection. The drill checks that the failures end.
+func isRolledBack(c *client.Change) bool {
+	return c.Undone || (c.Reason != nil && c.Reason.Code == "partly_undone")
+}
+
 // watch lets the traffic run after a publication, until the period ends or the change is undone.
 func (d *drill) watch(as *api.Client, o outcome, period time.Duration) outcome {
 	for end := time.Now().Add(period); o.state == published && time.Now().Before(end) && pause(d.ctx, 5*time.Second); {
 		switch c, err := as.Change(d.ctx, o.change.ID); {
 		case err != nil:
 			o.state, o.reason = broken, err.Error()
-		case c.Undone:
+		case isRolledBack(c):
 			o.state, o.reason = rolledBack, d.bakeReason(c)
 		case o.warning == "":
 			o.warning, o.warnedAt = d.statusWarning(), time.Now()
