@@ -200,7 +200,7 @@ func changeOf(v *publish.ChangeView) *client.Change {
 	if v.Served() {
 		out.State = client.ChangeServed
 	}
-	out.Reason = reasonOf(v.Reason)
+	out.Reason = reasonOf(cmp.Or(v.Reason, v.Withheld))
 	out.Warnings = model.Given(v.Checks.Warnings, nil)
 	for _, z := range v.Zones {
 		out.Zones = append(out.Zones, z.Name.String())

@@ -51,7 +51,7 @@ func TestHoldNamesWhatItLiftsAndOutlastsAKeyRotation(t *testing.T) {
 	m.gdn("site", "set", siteHost, "--path", "/admin", "--respond", "no", "--status", "403")
 	m.gdn("apply", "--direct", "--accept-disruption", "--wait")
 	out := m.gdn("node", "hold", m.data)
-	for _, want := range []string{"it lifts the refusal of " + siteHost + "/admin", "is on hold, and serves v"} {
+	for _, want := range []string{"it lifts the fixed response of " + siteHost + "/admin", "is on hold, and serves v"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the hold does not print %q:\n%s", want, out)
 		}

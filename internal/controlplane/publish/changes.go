@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -46,6 +47,9 @@ type ChangeView struct {
 	// Serving counts the nodes that have reported that they serve the change, out of Nodes.
 	Serving, Nodes int
 	Absent         fleet.Absence // the nodes that are not awaited
+	// Withheld, if set, says that held nodes lack the change. It is apart from Reason, because a published
+	// change with a Reason counts as one that had no effect.
+	Withheld *change.Reason
 	// Undone replaces the stored flag. It means that a rollback or revert has removed the change, and that
 	// the live version has none of it.
 	Undone bool
@@ -61,7 +65,7 @@ func (v ChangeView) Served() bool {
 
 // Seen returns a hash of what can change in v.
 func (v ChangeView) Seen() string {
-	reason := model.Given(v.Reason, change.Reason{})
+	reason := model.Given(cmp.Or(v.Reason, v.Withheld), change.Reason{})
 	return fmt.Sprintf("%.12x", blake3.Sum256(fmt.Appendln(nil, v.State, v.Version, v.Undone, reason.Message, v.Serving, v.Nodes)))
 }
 

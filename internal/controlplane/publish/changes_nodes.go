@@ -12,7 +12,7 @@ import (
 )
 
 // countNodes sets Serving and Nodes for a change that is in all activations from since on. A held node
-// counts if it serves the change. If it withholds the change, the reason says so once no other node is
+// counts if it serves the change. If it withholds the change, Withheld says so once no other node is
 // awaited, so that a client can stop waiting.
 func (v *ChangeView) countNodes(census *fleet.Census, since live.Position) {
 	withholding, worst := 0, nodeproto.HoldWithholds
@@ -32,8 +32,8 @@ func (v *ChangeView) countNodes(census *fleet.Census, since live.Position) {
 			}
 		}
 	}
-	if withholding > 0 && v.Serving == v.Nodes && v.Reason == nil {
-		v.Reason = change.Because(nodeproto.CodeHeldBehind, "%s", worst.Explain(plural.Count(withholding, "node")))
+	if withholding > 0 && v.Serving == v.Nodes {
+		v.Withheld = change.Because(nodeproto.CodeHeldBehind, "%s", worst.Explain(plural.Count(withholding, "node")))
 	}
 	if v.Nodes == 0 {
 		v.Nodes = withholding // zero would mean that no node is connected

@@ -138,3 +138,15 @@ func TestExposureNeedsConsentWhileAllNodesAreHeld(t *testing.T) {
 		wantText(t, out, "is live on 2 nodes")
 	})
 }
+
+func TestUndoOfAHeldChangeNeedsNoTrial(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startFleet(t, 2)
+		p := f.pipelines(1)[0]
+		_, broken := f.withSites(p)
+		mistake := p.publish(site(broken))
+		f.holdAll()
+		f.matches("undo --timeout=1m "+mistake.ID, "is live on 2 nodes", "!ordinary safe change")
+		f.wantOnHold(f.Nodes[0], false)
+	})
+}
