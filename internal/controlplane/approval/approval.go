@@ -78,7 +78,7 @@ type Request struct {
 	Content model.RequestContent
 	// StillSaved means that the saved zone has rejected edits of the request. It is not stored.
 	StillSaved bool
-	// Warning says why the plan of a request that has just been made cannot be published yet. It is not stored.
+	// Warning says why the plan cannot be published yet. Only Ask sets it.
 	Warning string
 
 	// Storing a request makes its author the editor of the Adopted items, and replaces the content of the

@@ -48,6 +48,7 @@ func (s *Requests) Ask(ctx context.Context, p model.Principal, ref, message stri
 	for _, r := range waiting {
 		// An earlier release's request is bound to the whole plan, so its hash may be outdated.
 		if holdsExactly(d, r.review(), own) && !r.Content.Whole {
+			r.Warning = s.warningFor(ctx, saved, d, own)
 			return r, nil
 		}
 	}
@@ -168,6 +169,15 @@ func (s *Requests) requestFor(ctx context.Context, p model.Principal, saved *bui
 	r.Adopted = own.Where((*build.ItemEdit).LacksEditor).Keys()
 	r.Amends, err = amendRejections(d, own)
 	return r, err
+}
+
+// warningFor returns the Request.Warning of an open request for some edits.
+func (s *Requests) warningFor(ctx context.Context, saved *build.Saved, d *build.ZoneDraft, own build.ItemEdits) string {
+	pre, _, err := s.previewWithNeeded(ctx, saved, d, own)
+	if err != nil { // its publisher will get this error
+		return ""
+	}
+	return model.Given(pre.WhyUnprotected(d.ID()), change.Reason{}).Message
 }
 
 // protectionsLeftOut returns the edits without which a plan would expose something.

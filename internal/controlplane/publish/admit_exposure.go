@@ -103,23 +103,20 @@ func (d *draft) sidesOf(id zone.ID) (live, next *zone.Zone) {
 // addUndoEffects adds to a replay of d the harm of its undos that nodes cannot see, or have not looked for.
 // Like any effect, it needs consent.
 func (d *draft) addUndoEffects(impact *rollout.Impact) {
-	// Without any node, there is nobody to wait for and nothing is served.
-	unanswered := impact.Nodes == 0 && len(impact.Missing) > 0
 	var effects []evidence.ImpactEffect
 	for _, c := range d.changes {
 		if sourceOf(c) != inverse {
 			continue
 		}
 		for _, z := range c.Zones {
-			unchecked := unanswered || slices.Contains(impact.Unreplayed, z.Name.String())
-			effects = append(effects, d.undoEffects(z, unchecked)...)
+			effects = append(effects, d.undoEffects(z, impact)...)
 		}
 	}
 	impact.Effects = append(effects, impact.Effects...)
 	impact.Harmful = impact.Harmful || len(effects) > 0
 }
 
-func (d *draft) undoEffects(z change.ZoneRef, unchecked bool) (effects []evidence.ImpactEffect) {
+func (d *draft) undoEffects(z change.ZoneRef, impact *rollout.Impact) (effects []evidence.ImpactEffect) {
 	live, next := d.sidesOf(z.ID)
 	// add identifies an effect by all its facts, since its text names only the first few.
 	add := func(kind string, hosts []zone.Name, facts []string, before, after string) {
@@ -135,13 +132,18 @@ func (d *draft) undoEffects(z change.ZoneRef, unchecked bool) (effects []evidenc
 	if returned := exposure.Returned(d.references[z.ID].intended, live, next); len(returned) > 0 {
 		add(evidence.KindExposure, returned.Hosts(), returned.Clauses(), "an earlier backend", "served again without "+returned.Names())
 	}
-	if !unchecked {
+	// Without any node, there is nobody to wait for and nothing is served.
+	someAreMissing := len(impact.Missing) > 0
+	unchecked := (someAreMissing && impact.Nodes == 0) || slices.Contains(impact.Unreplayed, z.Name.String())
+	// A node that lacks a protection cannot see it go, but a missing node may have it.
+	mayBeBlind := someAreMissing && *evidence.OnlyOutdated(impact)
+	if !unchecked && !mayBeBlind {
 		return effects
 	}
 	if opened := exposure.Opened(live, next).WithoutRateLimits(); len(opened) > 0 {
-		add(evidence.KindExposure, opened.Hosts(), opened.Clauses(), "protected", "may be open; no node has checked the undo, and "+opened.String())
+		add(evidence.KindExposure, opened.Hosts(), opened.Clauses(), "protected", "may be open; no node on the live version has checked the undo, and "+opened.String())
 	}
-	if moved := exposure.Moved(live, next); len(moved) > 0 {
+	if moved := exposure.Moved(live, next); unchecked && len(moved) > 0 {
 		add(evidence.KindRequest, moved, nil, "the present backend", "the earlier one; no node has checked that it still responds")
 	}
 	return effects

@@ -99,7 +99,11 @@ func MarkHarm(plan *snapshot.Plan, effects []evidence.ImpactEffect) {
 		z.Lines = slices.DeleteFunc(slices.Clone(z.Lines), func(l snapshot.Line) bool { return l.Kind == "traffic" })
 		if own := Unaccepted(EffectsOf(effects, plan.Zones[i:i+1]), nil); len(own) > 0 {
 			z.Disruptive, plan.Disruptive = true, true
-			z.Lines = append(z.Lines, snapshot.Line{Kind: "traffic", Text: "replay predicts " + plural.Count(len(own), "harmful effect"), Disruptive: true})
+			text := "replay predicts " + plural.Count(len(own), "harmful effect")
+			if own[0].Cause == evidence.CauseUndo {
+				text = "needs consent to " + plural.Count(len(own), "possible effect")
+			}
+			z.Lines = append(z.Lines, snapshot.Line{Kind: "traffic", Text: text, Disruptive: true})
 		}
 	}
 }

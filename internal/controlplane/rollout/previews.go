@@ -221,7 +221,7 @@ func (s *Previews) replayNow(ctx context.Context, change Sides) (*Impact, error)
 	if err != nil {
 		return nil, fmt.Errorf("replaying traffic: %w", err)
 	}
-	return s.complete(ctx, change, nameRefusingNodes(mergeImpact(members), members))
+	return s.complete(ctx, change, nameRefusingNodes(impactOnLive(members, change), members))
 }
 
 // A Predictor finds effects of a change that nodes cannot see.

@@ -55,6 +55,16 @@ func (s *Previews) replayOnLive(ctx context.Context, change Sides) ([]evidence.M
 	return again, nil
 }
 
+// impactOnLive merges the results of replayOnLive.
+func impactOnLive(members []evidence.Member, change Sides) *Impact {
+	impact := mergeImpact(members)
+	replayedOnLive := func(m evidence.Member) bool {
+		return m.Report != nil && m.Report.Impact != nil && m.Version >= change.Live.Meta().Version
+	}
+	*evidence.OnlyOutdated(impact) = !slices.ContainsFunc(members, replayedOnLive)
+	return impact
+}
+
 // awaitVersion reports whether the named nodes acknowledge a version within installWait.
 func (s *Previews) awaitVersion(ctx context.Context, names map[string]bool, version uint64) bool {
 	ctx, cancel := context.WithTimeout(ctx, installWait)

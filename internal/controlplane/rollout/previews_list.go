@@ -159,7 +159,7 @@ func mergeLists(zoneName string, members []evidence.Member, conceal bool) eviden
 	case slices.ContainsFunc(members, func(m evidence.Member) bool { return m.Outdated }):
 		report.Unavailable, report.Message = evidence.ListOldNodes, "the nodes run an older gdn; an operator must upgrade them"
 	default:
-		report.Unavailable, report.Message = evidence.ListNoNode, "no node is present; an operator must start or repair one"
+		report.Unavailable, report.Message = evidence.ListNoNode, "no node is present; an operator must start or repair one, or end its hold"
 	}
 	return report
 }

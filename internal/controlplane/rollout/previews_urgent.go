@@ -56,7 +56,7 @@ func (s *Previews) replayUrgently(ctx context.Context, sides Sides) (*Impact, er
 		if err != nil {
 			return nil, fmt.Errorf("replaying traffic: %w", err)
 		}
-		last = &urgentReplay{hashes: hashes, at: time.Now(), impact: *mergeImpact(members)}
+		last = &urgentReplay{hashes: hashes, at: time.Now(), impact: *impactOnLive(members, sides)}
 		s.lastUrgent.Store(last)
 	}
 	// Callers edit the result.

@@ -67,7 +67,7 @@ func (s *Status) StatesAfterSync(ctx context.Context, p model.Principal, wanted 
 		after.Zones = append(after.Zones, snapshot.ZoneInput{Workspace: p.Workspace, Zone: z})
 	}
 	slices.SortFunc(after.Zones, func(a, b snapshot.ZoneInput) int { return cmp.Compare(a.Zone.ID, b.Zone.ID) })
-	return s.zoneStates(ctx, p, &after, inFiles, new(Observations))
+	return s.zoneStates(ctx, p, &after, inFiles, new(Observations), nil)
 }
 
 // StateAfter returns the state that a zone, which need not exist yet, would have after an edit.

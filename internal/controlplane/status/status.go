@@ -123,7 +123,7 @@ func (s *Status) ZoneStatus(ctx context.Context, p model.Principal, ref string) 
 	} else if st.Reactivation, err = s.reactivation(ctx, st.Live); err != nil {
 		return StatusReport{}, err
 	}
-	if st.Zones, err = s.zoneStates(ctx, p, saved, only, &st.Observations); err != nil {
+	if st.Zones, err = s.zoneStates(ctx, p, saved, only, &st.Observations, open); err != nil {
 		return StatusReport{}, err
 	}
 	if err := s.assess(ctx, &st.Observations, saved, idsOf(st.Zones.Items)); err != nil {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -31,10 +32,10 @@ type ZoneStates struct {
 
 // zoneDraft describes the unpublished edits of a zone.
 type zoneDraft struct {
-	pending  bool // there are some
-	valid    bool // nothing is known against them
-	disputed bool // they are valid, but need consent or a grant
-	onTrial  bool // an open rollout contains some of them
+	pending                  bool // there are some
+	valid                    bool // nothing is known against them
+	needsConsent, needsGrant bool // although they are valid
+	onTrial                  bool // an open rollout contains some of them
 }
 
 // surveyedZone is what eachZoneState finds out about a zone.
@@ -61,14 +62,20 @@ func urgency(z *model.ZoneState, seen *Observations) int {
 // zoneStates describes p's zones, or those among them in only. It validates them against the live
 // zones of other workspaces, so that their pending edits neither affect the result nor show in it.
 // It adds the warnings of seen first. The caller must hold a build slot.
-func (s *Status) zoneStates(ctx context.Context, p model.Principal, saved *build.Saved, only *build.Selection, seen *Observations) (*ZoneStates, error) {
+func (s *Status) zoneStates(ctx context.Context, p model.Principal, saved *build.Saved, only *build.Selection, seen *Observations, open []*change.Change) (*ZoneStates, error) {
 	states := &ZoneStates{Counts: map[string]int{}, drafts: map[zone.ID]zoneDraft{}, Unconsented: s.unconsentedFor(ctx, p, saved, only)}
 	var ranked [4][]model.ZoneState
 	err := s.eachZoneState(ctx, p, saved, &build.Selection{Workspace: p.Workspace}, only, func(z *surveyedZone) {
 		states.Counts[z.State]++
+		// A queued apply has its consent. The advice to discard its edits would make it fail.
+		acceptsEdits := func(c *change.Change) bool { return c.Kind == change.KindApply && len(c.Accept) > 0 && c.Touches(z.ID) }
+		if z.needsConsent && slices.ContainsFunc(open, acceptsEdits) {
+			z.needsConsent = false
+			z.Warnings = slices.DeleteFunc(z.Warnings, func(w model.Problem) bool { return w.Code == build.CodeImpactHarmful })
+		}
 		if z.pending {
 			states.drafts[z.ID] = z.zoneDraft
-			states.blocked = states.blocked || !z.valid || z.disputed
+			states.blocked = states.blocked || !z.valid || z.needsConsent || z.needsGrant
 		}
 		if group := &ranked[urgency(&z.ZoneState, seen)]; len(*group) < MaxZoneStates {
 			z.Warnings = slices.Concat(seen.failing[z.ID], z.Warnings)
@@ -168,12 +175,12 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *bu
 			st.State = model.ZonePending
 			warning, isRefused := refused[z.ID]
 			// The edits of a trial have their consent.
-			needsConsent := isRefused && !st.onTrial
-			if needsConsent {
+			st.needsConsent = isRefused && !st.onTrial
+			if st.needsConsent {
 				st.Warnings = append(st.Warnings, warning)
 			}
-			needsGrant := len(ungranted) > len(saved.Ungranted(z.Live, z.Workspace))
-			st.valid, st.disputed = true, needsConsent || needsGrant
+			st.needsGrant = len(ungranted) > len(saved.Ungranted(z.Live, z.Workspace))
+			st.valid = true
 		default:
 			if why := rollout.BlameFor(refusals, z.Live); why != "" {
 				set(model.ZoneRejected, model.Problem{Code: build.CodeZoneRejected, Message: "nodes cannot load the published zone: " + why})

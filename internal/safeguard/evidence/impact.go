@@ -31,7 +31,13 @@ type Impact struct {
 	// Zones holds the coverage of the changed zones, and Hosts the volume of the busiest hosts.
 	Zones []ZoneCoverage     `json:"zones,omitempty"`
 	Hosts map[string]float64 `json:"hosts,omitempty"`
+
+	onlyOutdated bool
 }
+
+// OnlyOutdated gives access to whether all nodes that replayed are held or lack the live version. It is
+// not a field, because Impact is public.
+func OnlyOutdated(i *Impact) *bool { return &i.onlyOutdated }
 
 // Audience measures recent traffic without the files that each page loads.
 type Audience struct {

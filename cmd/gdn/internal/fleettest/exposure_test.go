@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/node"
 )
 
 const setShop = "site set shop.example.com "
@@ -207,7 +208,9 @@ func TestReviewedOriginWaitsForAColleaguesPassword(t *testing.T) {
 		m.ann.succeeds(set + passwordFlag(t))
 		m.eve.succeeds(set + "--origin http://" + m.Origin("private"))
 		together := "apply --safe --zone " + m.zone
-		wantText(t, m.eve.succeeds("review request "+m.zone), "cannot be published yet", "by ann@", together)
+		for range 2 { // asking again returns the open request
+			wantText(t, m.eve.succeeds("review request "+m.zone), "cannot be published yet", "by ann@", together)
+		}
 		m.bob.isRefused(strings.Join(publishRequest(m.eve.request()), " "), "without the password of app.", together)
 		m.bob.consents(together)
 		m.strangerGets(url, http.StatusUnauthorized)
@@ -234,5 +237,26 @@ func TestRequestIncludesItsAuthorsWithdrawnPassword(t *testing.T) {
 		m.eve.succeeds(set + "--origin http://" + m.Origin("private"))
 		m.bob.consents(publishRequest(m.eve.request())...)
 		m.strangerGets(url, http.StatusUnauthorized)
+	})
+}
+
+func TestHeldNodeDoesNotCheckAnUndoForALateOne(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startShop(t, 2, func(f fleet) string { return "--origin http://" + f.Origin("old") })
+		f.force(setShop + passwordFlag(t))
+		f.Must(f.Nodes[1].Hold(t.Context(), node.HoldRequest{}))
+		elapse(5 * time.Second)
+		f.Disconnect("edge-1")
+		f.isRefused("undo v2 --wait=false", "it lifts the password of shop.example.com")
+	})
+}
+
+func TestStatusDoesNotAskAgainForAQueuedPassword(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startOldShop(t, "")
+		f.succeeds("change freeze")
+		f.succeeds(setShop + passwordFlag(t))
+		f.consents("apply --safe --wait=false")
+		f.matches("status", "queued", "!needs consent", "!gdn discard")
 	})
 }

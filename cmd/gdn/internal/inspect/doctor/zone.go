@@ -277,6 +277,9 @@ func (z *zoneRun) checkPublished(ctx context.Context) Step {
 			fix("correct the saved edits, or discard all of them").by(remedy.Discard).run("gdn discard %s", z.zone)
 	case d.Nodes == 0:
 		return z.askOperator(Failed.saying("no node is connected"), "start a node")
+	case status.NotServed != nil && slices.ContainsFunc(status.NotServed.Problems, isHeldBehind):
+		// Published protections may be missing, which matters more than any waiting edit.
+		return z.askOperator(Warning.saying("%s", messages(status.NotServed.Problems)), "repair the mistake, then release the hold")
 	case state.Progress != nil && state.Progress.State == "queued" && state.Progress.Reason != nil:
 		return Warning.saying("a change is waiting: %s", state.Progress.Reason.Message).fix("check the queue").by(remedy.ShowChanges).run("gdn change list --open")
 	case state.Progress != nil && state.Progress.State != "review":
@@ -295,6 +298,8 @@ func (z *zoneRun) checkPublished(ctx context.Context) Step {
 	}
 	return OK.saying("everything saved is published on %s", served)
 }
+
+func isHeldBehind(p client.Problem) bool { return p.Code == string(problem.HeldBehind) }
 
 // askOperator sets the fix for a fault of the installation.
 func (z *zoneRun) askOperator(s Step, task string) Step {
