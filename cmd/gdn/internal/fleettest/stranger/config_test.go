@@ -55,6 +55,7 @@ const (
 	on           = "on"
 	password     = "password"
 	twoPasswords = "two passwords"
+	guestOnly    = "guest only" // the visitor's password was reverted after the second was added
 	forward      = "forward authentication"
 	lax          = "lax service" // forward authentication that admits everybody
 	public       = "public"      // a prefix is exempt from its site's authentication
@@ -127,7 +128,7 @@ func (c config) view(p page) view {
 	origin := c.resource(p).origin
 	isFixed := c[setting{fixedError, p.host, p.path}] == on
 	switch {
-	case isFixed, c.protectsWith(p, block):
+	case isFixed, c.protectsWith(p, block, guestOnly):
 		return view{}
 	case c.protects(p):
 		return view{visitor: origin}

@@ -163,7 +163,7 @@ func (w *world) siteCommand(z *tenant, e edit) []string {
 		return append(command, "--origin", "http://"+e.value)
 	}
 	switch z.saved[e.setting] {
-	case password, twoPasswords:
+	case password, twoPasswords, guestOnly:
 		command = append(command, "--unset", "user")
 	case forward, lax:
 		command = append(command, "--unset", "forward-auth")

@@ -76,7 +76,7 @@ func (w *world) allowAccepted(z *tenant, e client.ImpactEffect) {
 // a rule for which it has no samples, without a question. It asks about a password.
 func (w *world) allowReplayedUndo(z *tenant) {
 	for _, p := range pagesOf(z.hosts...) {
-		needsSamples := w.live.routed(p) != p || !w.live.protectsWith(p, password, twoPasswords)
+		needsSamples := w.live.routed(p) != p || !w.live.protectsWith(p, password, twoPasswords, guestOnly)
 		if needsSamples {
 			w.forbidden.set(w.live.resource(p), false)
 		}
@@ -103,7 +103,7 @@ func (w *world) allowVersion(v version, hosts ...string) {
 func (w *world) isLiftedForItsHarm(r resource) bool {
 	p := r.page
 	returnsPrivate := r != w.live.resource(p) && w.forbidden.resources[r]
-	if returnsPrivate || w.accepted[p] || w.live.protectsWith(p, password, twoPasswords, forward) {
+	if returnsPrivate || w.accepted[p] || w.live.protectsWith(p, password, twoPasswords, guestOnly, forward) {
 		return false
 	}
 	_, zone, _ := strings.Cut(p.host, ".")

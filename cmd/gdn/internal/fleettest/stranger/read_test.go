@@ -133,6 +133,8 @@ func (d document) addPrefix(c config, p page, o zone.PathOptions) {
 	case o.Public:
 		c[s] = public
 	case o.Auth == nil:
+	case len(o.Auth.Users) == 1 && o.Auth.Users[visitorName] == "":
+		c[s] = guestOnly
 	case len(o.Auth.Users) == 1:
 		c[s] = password
 	case len(o.Auth.Users) == 2:
