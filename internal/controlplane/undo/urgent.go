@@ -52,7 +52,9 @@ func (s *Undo) whyNotUrgent(ctx context.Context, p model.Principal, t *target) (
 // replacedServedValues reports whether nodes have served what t replaced. They have not if an earlier
 // change of the same version wrote it.
 func (s *Undo) replacedServedValues(ctx context.Context, t *target) (bool, error) {
-	if !t.HadEffect() {
+	// A bake leaves a change's protections, and removing a harmful one is still urgent.
+	partlyUndone := t.Reason != nil && t.Reason.Code == change.CodePartlyUndone
+	if !t.HadEffect() && !partlyUndone {
 		return false, nil
 	}
 	if t.Logged { // nodes have served each update of a fold

@@ -67,6 +67,7 @@ func TestBakeRollsBackAMoveAndKeepsItsPassword(t *testing.T) {
 		address, failing := f.flakyOrigin()
 		f.succeeds(setShop + "--origin http://" + address)
 		f.succeeds(setShop + "--path /reports --publish" + passwordFlag(t))
+		mistake := f.lastChange()
 		failing.Store(true)
 		for range 60 {
 			f.crowd(5, "GET", "http://shop.example.com/")
@@ -78,6 +79,10 @@ func TestBakeRollsBackAMoveAndKeepsItsPassword(t *testing.T) {
 		f.succeeds("discard example.com")
 		f.succeeds("apply --safe")
 		f.strangerGets("http://shop.example.com/reports/q", http.StatusUnauthorized)
+
+		undo := "undo " + mistake.ID
+		f.matches(undo+f.isRefused(undo, "served to anyone"), "is live", "!ordinary safe change")
+		f.strangerGets("http://shop.example.com/reports/q", http.StatusOK)
 	})
 }
 

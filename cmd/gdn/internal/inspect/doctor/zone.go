@@ -279,7 +279,7 @@ func (z *zoneRun) checkPublished(ctx context.Context) Step {
 		return z.askOperator(Failed.saying("no node is connected"), "start a node")
 	case status.NotServed != nil && slices.ContainsFunc(status.NotServed.Problems, isHeldBehind):
 		// Published protections may be missing, which matters more than any waiting edit.
-		return z.askOperator(Warning.saying("%s", messages(status.NotServed.Problems)), "repair the mistake, then release the hold")
+		return Warning.saying("%s", messages(status.NotServed.Problems)).fix("publish a repair, and have an operator run gdn node release on each held node")
 	case state.Progress != nil && state.Progress.State == "queued" && state.Progress.Reason != nil:
 		return Warning.saying("a change is waiting: %s", state.Progress.Reason.Message).fix("check the queue").by(remedy.ShowChanges).run("gdn change list --open")
 	case state.Progress != nil && state.Progress.State != "review":
