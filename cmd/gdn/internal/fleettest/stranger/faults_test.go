@@ -105,7 +105,7 @@ func (w *world) withoutDatabase(act func()) {
 	w.logf("the database is down")
 	w.Must(nil, w.Control.Store().Close())
 	act()
-	time.Sleep(2 * time.Second)
+	elapse(2 * time.Second)
 	w.look(w.pages)
 	_, err := w.API.Config(w.t.Context())
 	w.count(databaseOutage, err != nil)

@@ -3,6 +3,7 @@ package stranger
 import (
 	"fmt"
 	"slices"
+	"testing/synctest"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
@@ -196,7 +197,7 @@ func (w *world) finishStep() {
 func (w *world) awaitRest() version {
 	began := time.Now()
 	for pause := 100 * time.Millisecond; time.Since(began) < 15*time.Minute; pause += pause / 2 {
-		time.Sleep(pause)
+		elapse(pause)
 		open, err := w.API.Changes(w.t.Context(), client.ChangeOptions{Open: true})
 		w.Must(open, err)
 		for _, c := range open.Items {
@@ -230,4 +231,10 @@ func (w *world) haveReceived(v version) bool {
 		}
 	}
 	return true
+}
+
+// elapse advances virtual time and lets the fleet finish what is due.
+func elapse(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
 }
