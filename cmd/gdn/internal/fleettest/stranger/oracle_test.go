@@ -106,13 +106,16 @@ func (w *world) isLiftedForItsHarm(r resource) bool {
 	if returnsPrivate || w.accepted[p] || w.live.protectsWith(p, password, twoPasswords, guestOnly, forward) {
 		return false
 	}
-	_, zone, _ := strings.Cut(p.host, ".")
-	timeline, err := w.API.Timeline(w.t.Context(), client.TimelineOptions{Zone: zone})
-	w.Must(timeline, err)
-	return slices.ContainsFunc(timeline.Items, func(e client.TimelineEntry) bool {
-		isNewRollback := e.Version > w.live.number && e.Author == "system"
-		return isNewRollback && strings.Contains(e.Message, "newly blocked") && strings.Contains(e.Message, "lifted")
-	})
+	// A queued change can follow the rollback at once, so the live version alone does not tell.
+	versions, err := w.API.History(w.t.Context(), client.PageOptions{})
+	w.Must(versions, err)
+	for _, v := range versions.Items {
+		isNewRollback := v.Version > slices.Max(w.history) && v.CreatedBy == "system"
+		if isNewRollback && strings.Contains(v.Message, "newly blocked") && strings.Contains(v.Message, "lifted") {
+			return true
+		}
+	}
+	return false
 }
 
 // checkStranger fails the test if the stranger must not have got r from a node.
