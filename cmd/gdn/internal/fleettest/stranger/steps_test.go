@@ -126,6 +126,22 @@ func (w *world) playRound() {
 	}
 }
 
+// playRetirement takes random steps in an order that rounds seldom reach: something is protected, moved
+// and opened in separate versions. A way back can then return to a backend that has lost its protection.
+func (w *world) playRetirement() {
+	z := w.tenants[0]
+	for _, group := range [][]step{named(edits, "password", "rule", "fixed error"), named(edits, "move"), named(edits, "weaken")} {
+		w.take(z, group, false)
+		w.take(z, named(publications, "apply", "direct apply"), false)
+	}
+	w.take(z, named(waysBack, "hold --undo"), false)
+	w.take(z, waysBack, false)
+}
+
+func named(group []step, names ...string) []step {
+	return slices.DeleteFunc(slices.Clone(group), func(s step) bool { return !slices.Contains(names, s.name) })
+}
+
 // candidates returns each possible step as often as its weight says. Each seed prefers other steps,
 // because a fault often needs several of the same kind.
 func (w *world) candidates(z *tenant, group []step) (weighted []step) {

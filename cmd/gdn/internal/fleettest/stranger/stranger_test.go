@@ -99,7 +99,12 @@ func play(t *testing.T, seed uint64) map[string]int {
 		}
 	}()
 	w.setUp()
-	for range rounds {
+	remaining := rounds
+	if seed%4 == 2 {
+		w.playRetirement()
+		remaining -= 3 // it publishes as often as three rounds do
+	}
+	for range remaining {
 		w.playRound()
 	}
 	// Whatever a node has held back, it must be able to rejoin the fleet.
