@@ -46,7 +46,15 @@ func (s *session) planCheck(ctx context.Context, p *recurring, d *runner.Declare
 	if !d.UnchangedBy(c) {
 		return
 	}
-	p.failsWithout = s.failsWithout(p.requests)
+	p.failsWithout = func(ctx context.Context) bool {
+		if d.Request == nil || !s.mayRepeat(p.host) {
+			return false
+		}
+		ctx, cancel := context.WithTimeout(ctx, repeatTimeout)
+		defer cancel()
+		old := runner.InProcess(s.m.backends.Node, s.m.c.Traffic, s.watch.Before, nil)
+		return old.Run(ctx, d).Failure != nil
+	}
 	askUnchanged := func(ctx context.Context) error { return s.unchanged(p.host).Run(ctx, d).Failure }
 	baselines.Go(func() {
 		if err := s.m.baseline(ctx, askUnchanged); err != nil && ctx.Err() == nil {

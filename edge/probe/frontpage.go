@@ -76,6 +76,7 @@ func (s *session) planFrontPage(ctx context.Context, p *recurring, page *frontPa
 				p.slow, p.passed = true, true
 			}
 			page.visited = append(page.visited, visited...)
+			p.pageWorked = probe.worked()
 			if !affects(handling, visited) {
 				continue
 			}
@@ -87,7 +88,11 @@ func (s *session) planFrontPage(ctx context.Context, p *recurring, page *frontPa
 	if s.canAskAuthor() && !p.zone.Config.Settings.NoCompare {
 		page.previous = live
 	}
-	p.failsWithout, p.requests = s.failsWithout(page.visited), page.visited
+	leastFailure := http.StatusInternalServerError
+	if p.pageWorked {
+		leastFailure = http.StatusBadRequest
+	}
+	p.failsWithout, p.requests = s.failsWithout(page.visited, leastFailure), page.visited
 	if len(p.requests) == 0 {
 		p.requests = []traffic.Request{s.m.frontPageOf("http", page.host)}
 	}

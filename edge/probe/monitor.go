@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json"
+	"golang.org/x/time/rate"
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/compare"
@@ -105,11 +106,14 @@ type Monitor struct {
 	mu       sync.Mutex
 	sessions []*session // oldest first
 	loads    []load     // oldest first
+
+	controlRates map[string]*rate.Limiter // by host
 }
 
 // NewMonitor returns a Monitor. Start Run before calling Vote.
 func NewMonitor(c MonitorConfig) *Monitor {
 	m := &Monitor{c: c, client: newClient(c.Config), start: make(chan *session), slots: make(chan struct{}, atOnce)}
+	m.controlRates = map[string]*rate.Limiter{}
 	m.c.Now, m.c.Logger = m.client.c.Now, cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	m.client.origin.timeout, m.backends.Node = proxyTimeout, c.node()
 	if c.Dir != nil {

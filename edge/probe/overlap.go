@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/http"
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/runner"
@@ -23,7 +24,7 @@ func (s *session) askUnlessOvertaken(ctx context.Context, p *recurring) error {
 		return err
 	}
 	// A request that fails without the later changes too does not result from them.
-	if p.symptomsSince(live).Any(symptomOf(err)) && !s.failsIn(ctx, s.watch.After, p.requests) {
+	if p.symptomsSince(live).Any(symptomOf(err)) && !s.failsIn(ctx, s.watch.After, p.requests, http.StatusInternalServerError) {
 		return nil
 	}
 	return err

@@ -66,9 +66,10 @@ type recurring struct {
 	failsWithout func(context.Context) bool
 
 	// unvisited is set for a new host or pool that no earlier visitor can reach.
-	unvisited bool
-	onlyWarns bool // a failure cannot stop the change
-	isNew     bool // the host was not served before
+	unvisited  bool
+	onlyWarns  bool // a failure cannot stop the change
+	isNew      bool // the host was not served before
+	pageWorked bool // the host served its front page before
 
 	running atomic.Bool
 
@@ -113,6 +114,7 @@ func (s *session) planProbes(ctx context.Context, live, candidate *edge.View) {
 	}
 	subjects, m := subjectsOf(live.Snapshot(), candidate.Snapshot()), s.m
 	visitors := audienceOf(live, candidate)
+	s.planOldOrigins(ctx, live, candidate, &baselines)
 	handlings := map[*edge.Zone]*traffic.Handling{}
 	handling := func(z *edge.Zone) *traffic.Handling {
 		if handlings[z] == nil {

@@ -43,6 +43,7 @@ type storedBake struct {
 	Before     storedSide                  `json:"before"`
 	After      storedSide                  `json:"after"`
 	Baselines  map[string]traffic.Baseline `json:"baselines"`
+	OldPages   map[string]pageState        `json:"old_pages,omitempty"`
 }
 
 // storedSide holds the changed zones on one side of a change.
@@ -75,7 +76,7 @@ func (s *session) store() {
 		ID: s.rollout.ID, Members: s.rollout.Members, Margin: s.rollout.Margin, Terms: s.terms, Impact: s.impact,
 		SwitchedAt: switchedAt, EndsBy: s.endsBy, CostNS: s.overload.cost.Nanoseconds(), Epoch: c.Live().Epoch(),
 		Before: sideOf(w.Before, w.After, w.Before.Generation()), After: sideOf(w.After, w.Before, generation),
-		Baselines: traffic.BaselinesOf(w, c.Live()),
+		Baselines: traffic.BaselinesOf(w, c.Live()), OldPages: s.oldPages,
 	})
 	if err == nil {
 		err = s.m.writeBake(s.fileName(), data)
@@ -134,6 +135,7 @@ func (m *Monitor) resumeBakes() (resumed []*session) {
 		s.direct, s.resumed, s.stored = true, true, true
 		s.terms, s.impact, s.overload.cost = b.Terms, b.Impact, time.Duration(b.CostNS)
 		s.switchedAt, s.endsBy = b.SwitchedAt, b.EndsBy
+		s.oldPages = b.OldPages
 		s.watch = m.c.Traffic.Watch(b.before, b.after)
 		traffic.Resume(s.watch, m.c.Live(), b.SwitchedAt, b.Baselines)
 		m.add(s)

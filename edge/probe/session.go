@@ -31,6 +31,9 @@ type session struct {
 	stopped  chan struct{}
 	stop     func()
 	repeater repeater
+	// These do not change after planProbes.
+	oldOrigins map[string]*oldOrigins // by zone
+	oldPages   map[string]pageState   // before the change, by compare.OldOrigin.Key
 
 	// Only run uses these.
 	switchedAt  time.Time
@@ -53,7 +56,8 @@ type session struct {
 func newSession(m *Monitor, ro Rollout) *session {
 	s := &session{m: m, rollout: ro, probed: make(chan struct{}), stopped: make(chan struct{}), overload: m.newOverload()}
 	s.stop = sync.OnceFunc(func() { close(s.stopped) })
-	s.repeater.all = map[repeatKey]*repetition{}
+	s.repeater.failures, s.repeater.controls = map[failureKey]*risenFailure{}, map[failureKey]*control{}
+	s.oldOrigins, s.oldPages = map[string]*oldOrigins{}, map[string]pageState{}
 	return s
 }
 
@@ -251,7 +255,10 @@ func (s *session) evidence(ctx context.Context) *Evidence {
 		s.addRecent(subjects, elapsed)
 	}
 	e.Subjects, e.Omitted = selectSubjects(subjects, s.margin())
-	s.repeatFailures(ctx, e.Subjects, now)
+	s.addControls(ctx, e.Subjects, now)
+	if s.watch.Phase() == traffic.Confirmed {
+		s.addOldOrigins(ctx, e, now)
+	}
 	return e
 }
 

@@ -133,7 +133,7 @@ func TestTracesThatMustUndoNothing(t *testing.T) {
 			}
 		})
 	}
-	if got, reason := members("PUT", "/files/1", failEvery(1, 503)).play(t, playback{sharedOutage: true}); got != reported {
+	if got, reason := members("PUT", "/files/1", failEvery(1, 503)).play(t, playback{sharedOutage: true}); got != kept {
 		t.Errorf("in an outage of both origins, the change is %s %s", got, reason)
 	}
 }

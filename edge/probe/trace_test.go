@@ -176,7 +176,7 @@ func TestTracesOfRealApplications(t *testing.T) {
 		"registry-second-replica-with-its-own-secret":               undone,
 		"registry-server-asks-for-no-password-at-the-version-check": undone,
 		"registry-server-has-nginx-s-default-body-limit":            undone,
-		"registry-server-has-the-wrong-volume":                      undone,
+		"registry-server-has-the-wrong-volume":                      undone + " " + reported,
 		"registry-server-overwrites-x-forwarded-proto":              undone,
 		"registry-server-puts-its-own-address-in-upload-urls":       undone,
 		"wordpress-server-fails-a-quarter-of-requests-one-address":  reported,

@@ -246,7 +246,7 @@ func (w *world) switchNodes() *world {
 		}
 		front := []traffic.Request{n.m.frontPageOf("http", firstHost)}
 		if z := n.live.Host(firstHost); affects(traffic.HandlingOf(traffic.Change{Before: n.watch.Before.Host(firstHost), After: z}), front) {
-			n.probes = []*recurring{{kind: "hosts", zone: z, host: firstHost, failsWithout: n.failsWithout(front), ask: func(context.Context) error {
+			n.probes = []*recurring{{kind: "hosts", zone: z, host: firstHost, failsWithout: n.failsWithout(front, http.StatusBadRequest), ask: func(context.Context) error {
 				return schemeProbe{before: http.StatusOK}.compare(w.respond(call{method: http.MethodGet, path: "/"}, true).status)
 			}}}
 		}

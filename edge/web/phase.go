@@ -19,6 +19,7 @@ func (x *exchange) decide() bool {
 	x.visit.Deciding(&x.rule)
 	decision.Decide(d, x.zone, &x.rule, x)
 	x.visit.Decided(x.zone, d)
+	unguarded := x.skipGuards()
 	isVisitor := x.isVisitor()
 	if isVisitor && d.ApplyMaintenance(&x.rule) {
 		traffic.Withhold(&x.visit)
@@ -55,7 +56,7 @@ func (x *exchange) decide() bool {
 		case x.function == nil && d.Function != "":
 			// A valid snapshot contains every function that its rules name.
 			x.fail(http.StatusServiceUnavailable, "The site has no function for this request.")
-		case decision.MayNeedAuth(d) && !x.authenticate():
+		case decision.MayNeedAuth(d) && !unguarded && !x.authenticate():
 		case d.Fixed != nil:
 			x.sendFixed()
 		default:

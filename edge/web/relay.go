@@ -45,7 +45,9 @@ func (x *exchange) relay(call *originclient.Call) bool {
 	if errors.Is(err, spool.ErrUnreadable) {
 		x.warnBuffer("cut off a response because its buffer cannot be read", err)
 	}
-	endedByNode := x.isTunnel && x.server.tunnels.ending.Err() != nil
+	// An event stream may have nothing to send, whereas a download that stalls is broken.
+	wasIdle := errors.Is(err, originclient.ErrIdle)
+	endedByNode := x.isTunnel && (wasIdle || x.server.tunnels.ending.Err() != nil)
 	if errors.Is(err, originclient.ErrWrite) || endedByNode {
 		return false
 	}
@@ -56,6 +58,7 @@ func (x *exchange) relay(call *originclient.Call) bool {
 	clientEnded := x.canceller.Cancelled() || call.DeadlinePassed(err)
 	if !clientEnded && (x.body == nil || x.body.Err() == nil) {
 		x.result.Err = err
+		x.visit.TimedOut = wasIdle
 		x.originErr = fmt.Errorf("%w after %d bytes: %w", errBrokenOff, written, err)
 		x.tryFailed(x.originErr)
 		x.server.counters.originErrors.Add(1)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/edge/pool"
@@ -27,6 +28,7 @@ type repeater struct{ server *Server }
 type repetition struct {
 	origin    *pool.Origin // if not nil, the only origin to use
 	live      bool         // visitors can reuse the request's connection
+	unguarded bool         // see traffic.Request.Unguarded
 	forwarded time.Time    // when the backend was sent the request; zero if it was not
 	reply     traffic.Reply
 	header    http.Header
@@ -47,7 +49,7 @@ func (p repeater) Send(ctx context.Context, view *edge.View, sample *traffic.Req
 	if err != nil {
 		return traffic.Reply{}, err
 	}
-	w := &repetition{origin: origin, header: http.Header{}, stop: stop}
+	w := &repetition{origin: origin, unguarded: sample.Unguarded, header: http.Header{}, stop: stop}
 	if live := s.config.View(); live != nil {
 		w.live = live.Host(sample.Host) == view.Host(sample.Host)
 	}
@@ -69,6 +71,10 @@ func (p repeater) Send(ctx context.Context, view *edge.View, sample *traffic.Req
 			a.Size = int64(len(a.Body))
 		}
 	}
+	if sample.Unguarded {
+		a.Size = max(a.Size, int64(len(a.Body)))
+		a.Header, a.Body = nil, nil
+	}
 	return a, nil
 }
 
@@ -81,6 +87,20 @@ func (s *Server) unobserved(view *edge.View) *Server {
 	c.Events = nil
 	u.cache.Encoders, u.cache.View, u.cache.Now = s.cache.Encoders, c.View, c.Now
 	return u
+}
+
+// skipGuards makes an unguarded repetition reach its origin, whatever the site would do with a
+// stranger's request. It reports whether x is one.
+func (x *exchange) skipGuards() bool {
+	if x.repetition == nil || !x.repetition.unguarded {
+		return false
+	}
+	d := &x.decision
+	// Unless it is for one origin, a request that is forwarded may as well reach files or a function.
+	if d.Outcome != decision.Forward || x.repetition.origin != nil {
+		*d = decision.Decision{OriginHost: d.OriginHost, MaxBody: d.MaxBody, Cache: decision.Cache{Bypass: decision.BypassDisabled}}
+	}
+	return true
 }
 
 // handleRepetition reports whether the response was completed.

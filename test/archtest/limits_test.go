@@ -220,6 +220,7 @@ var inOrder = []namedLimit{
 	{"Hosts with counters", limit{"edge/internal/safeguard/traffic maxHosts", "n", "edge/internal/safeguard/traffic TestHostsAreBounded"}},
 	{"Kinds of request in the table of outcomes, per zone", limit{"edge/internal/safeguard/outcomes MaxRows", "n", "edge/internal/safeguard/traffic TestTablesAreBounded"}},
 	{"Kinds of request in the tables of outcomes, in all", limit{"edge/internal/safeguard/traffic maxRows", "n", "edge/internal/safeguard/traffic TestTablesAreBounded"}},
+	{"Control requests per second for a host on one node, after the first 48", limit{"edge/probe maxControlRate", "n", "edge/probe TestControlRequestsAreBounded"}},
 	{"Bakes that survive a restart", limit{"edge/probe maxStoredBakes", "n", "edge/probe TestStoredBakesAreBounded"}},
 	{"Stored size of a bake", limit{"edge/probe maxBakeBytes", "b", "edge/probe TestStoredBakesAreBounded"}},
 	// The control plane.
@@ -542,7 +543,7 @@ var elsewhere = map[string]string{
 	"edge":       "maxErrors",                                                                                   // of one error's text
 	"edge/dns":   "maxKeyTTL maxLabel maxSignedTTL maxSignedExpire maxSignedRefresh maxSigningWaits maxPointer", // of the format
 	"edge/rrset": "MaxName maxLabel",                                                                            // of the format
-	"edge/probe": "maxDetail maxGroupedSubjects maxRepeating",
+	"edge/probe": "maxControlLag maxDetail maxGroupedSubjects maxRepeating",
 	"edge/web":   "maxFetches maxTold maxWrite",
 
 	"internal/safeguard/filesample":  "maxFiles maxDirectories maxEntries maxListed",

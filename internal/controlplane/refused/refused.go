@@ -24,6 +24,8 @@ type Edit struct {
 	Fingerprints []byte `json:"fingerprints"`
 	// Compared means that the effect may depend on how a backend responded at the time.
 	Compared bool `json:"compared,omitzero"`
+	// Test names the test of a backend that found the effect, if its node has reported that.
+	Test string `json:"test,omitempty"`
 }
 
 // Store holds the refused edits of each zone. Publishing the removal of a zone deletes them.
@@ -176,7 +178,10 @@ func (r *review) recall(e Edit, replayed, draft *pending) error {
 // disproves reports whether the replay, which did not predict the effect of e, was able to. unchanged
 // means that no further edit can have repaired it.
 func (r *review) disproves(e Edit, unchanged bool) bool {
+	_, testedAgain := evidence.TestsOf(r.impact, r.name())[e.Test]
 	switch kind := e.Effect.Kind; {
+	case testedAgain:
+		return true
 	case kind == evidence.KindDirectory, kind == evidence.KindCheck, kind == evidence.KindCertificate, kind == evidence.KindCost:
 		return r.impact.Nodes > 0 // nodes find these without the visitors who would suffer
 	case e.Compared && evidence.ComparedBackends(r.impact, e.Effect.Name):
@@ -193,6 +198,11 @@ func (r *review) disproves(e Edit, unchanged bool) bool {
 func (r *review) remember(effect evidence.ImpactEffect, replayed, draft *pending) error {
 	causes := replayed.causesOf(&effect)
 	e := Edit{Effect: effect, Subjects: causes.subjects(), Compared: evidence.ComparedBackends(r.impact, effect.Name)}
+	for test, found := range evidence.TestsOf(r.impact, r.name()) {
+		if slices.Contains(found, effect.ID) {
+			e.Test = test
+		}
+	}
 	var err error
 	e.Fingerprints, err = causes.fingerprints()
 	if err != nil {

@@ -82,6 +82,8 @@ type assessor struct {
 	rises       []string
 	widespread  bool
 	changesHTTP bool
+	// excusedHarm holds the findings that would be harmful if the previous version did better.
+	excusedHarm []HealthFinding
 	// newest and oldest are the shortest and longest times for which a node has served the change.
 	newest, oldest time.Duration
 	nodes          int
@@ -124,6 +126,9 @@ func Assess(c Criteria, members []Member) *HealthAssessment {
 	}
 	a.noteUntestedZones()
 	a.addNodeFindings(members)
+	if a.Bake {
+		a.requireOldOrigins(members)
+	}
 	a.conclude()
 	return &a.out
 }

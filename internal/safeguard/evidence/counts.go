@@ -4,7 +4,7 @@
 // A change is harmful if package verdict finds a rise in the failures that nodes blame on it, for a host
 // or, with a Share of 20%, for one kind of request. A failure is blamed if the change affects that
 // request, and its client or page worked before. Four clients must fail, or three with three failures
-// each, and nothing may show that the previous configuration fails too. Harm reverts a trial at once,
+// each, and the previous configuration must do better now (control.go). Harm reverts a trial at once,
 // and undoes a change in its bake once the harm has lasted for 20 s.
 //
 // Suppose that /api moves to a new origin, and five of its usual clients get 502 for half of their
@@ -56,6 +56,8 @@ const (
 	ProbeFailed Signal = "probe"
 	Overloaded  Signal = "overload"
 	NodeFailed  Signal = "node" // the node restarted, withdrew from the trial or is unreachable
+	// OldOriginGone means that a bake leaves harm in place, because an old origin has changed.
+	OldOriginGone Signal = "old_origin"
 )
 
 // LatencySteps is the number of latency thresholds.

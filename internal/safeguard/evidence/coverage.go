@@ -20,6 +20,9 @@ type CoverageDetails struct {
 	OmittedGaps bool           `json:"omitted_gaps,omitzero" doc:"Whether some gaps are beyond the limit on items."`
 	// Audiences has the page loads and clients of the zone's hosts in Impact.Hosts.
 	Audiences map[string]Audience `json:"audiences,omitempty" doc:"The recent page loads and clients of the busiest hosts."`
+	// Tests lets a later run of a test end the refusal that it has caused.
+	Tests        map[string][]string `json:"tests,omitempty" doc:"The tests of backends that had a result, each with the IDs of the effects that it found."`
+	LeavesOrigin bool                `json:"leaves_origin,omitzero" doc:"Whether an existing host stops using one of its origins."`
 	// List is a node's response to a ListRequest. MergeImpact drops it.
 	List []ListEntry `json:"list,omitempty" doc:"The zone's list of checks, in the report of a node that was asked for it."`
 }
@@ -155,6 +158,21 @@ func ComparedBackends(i *Impact, host string) bool {
 	return slices.ContainsFunc(i.Zones, func(z ZoneCoverage) bool { return slices.ContainsFunc(z.details().Items, isCompared) })
 }
 
+// TestsOf returns the Tests of a zone.
+func TestsOf(i *Impact, zone string) map[string][]string {
+	for _, z := range i.Zones {
+		if z.Zone == zone {
+			return z.details().Tests
+		}
+	}
+	return nil
+}
+
+// LeavesOrigin reports whether a host of any zone moves away from an origin. i may be nil.
+func LeavesOrigin(i *Impact) bool {
+	return i != nil && slices.ContainsFunc(i.Zones, func(z ZoneCoverage) bool { return z.details().LeavesOrigin })
+}
+
 // MayHaveUncheckedEdit reports whether a zone has an edit that no sample matched, or whether the
 // result does not rule that out.
 func MayHaveUncheckedEdit(i *Impact, zone string) bool {
@@ -177,6 +195,15 @@ func (z *ZoneCoverage) addDetails(part *CoverageDetails) {
 	sum := z.Details
 	sum.Nodes += part.Nodes
 	sum.OmittedGaps = sum.OmittedGaps || part.OmittedGaps
+	sum.LeavesOrigin = sum.LeavesOrigin || part.LeavesOrigin
+	for test, found := range part.Tests {
+		if sum.Tests == nil {
+			sum.Tests = map[string][]string{}
+		}
+		ids := slices.Concat(sum.Tests[test], found)
+		slices.Sort(ids)
+		sum.Tests[test] = slices.Compact(ids)
+	}
 	for host, audience := range part.Audiences {
 		sum.Audiences[host] = sum.Audiences[host].plus(audience)
 	}

@@ -110,16 +110,27 @@ func (a *assessor) predicted(zone, host, cause string) (p prediction) {
 
 // confirm downgrades a finding that the previous configuration shares, or that may not last.
 func (a *assessor) confirm(f *HealthFinding, c course, lasts bool) {
+	mayBePause, pauseEnded := c.mayBePause()
+	// When no time is left, delays that still go on count as harm.
+	excusesPause := pauseEnded || !a.Final
 	switch {
-	case c.shared():
+	case isShared(f.Signal, c.repeated, sinceFirstFailure(c.inOrder())):
+		if f.Verdict == verdict.Harmful && lasts {
+			a.excusedHarm = append(a.excusedHarm, *f)
+		}
 		f.Verdict, f.Shared = verdict.Inconclusive, true
 		f.Message += fmt.Sprintf(", but %s repeated requests failed with the previous configuration too", share(c.repeated))
 	case f.Verdict != verdict.Harmful:
 	case a.Bake && !lasts:
 		f.Verdict = verdict.Inconclusive
 		f.Message += fmt.Sprintf(", but not throughout the last %s", Persistence)
-	case c.repeating && !a.Final:
+	case f.Signal == Latency && mayBePause && excusesPause:
+		f.Verdict, f.Shared = verdict.Inconclusive, pauseEnded
+		f.Message += ", but one pause of the origin can explain that"
+	case c.repeating && !c.cleared && !a.Final:
 		f.Verdict = verdict.Inconclusive
+	case a.Bake && c.byFrontPage && !c.byRequests:
+		f.Message += "; the cause is inferred, because nodes could test only the old version's front page"
 	}
 }
 

@@ -75,6 +75,8 @@ type NodeEvidence struct {
 	// FrontPages lists the hosts where "/" worked before the change and is now rejected by the
 	// node. Only older nodes report it. Newer ones predict that in their replay.
 	FrontPages []ImpactEffect `json:"front_pages,omitempty"`
+	// OldOrigins is set during a bake, for the zones whose rollback would restore an origin.
+	OldOrigins map[string]OldOrigins `json:"old_origins,omitempty" doc:"By zone, whether the origins that a rollback would restore respond as they did before the change."`
 	// Error says why the node could not replay a preview.
 	Error string `json:"error,omitempty"`
 }

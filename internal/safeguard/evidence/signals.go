@@ -195,8 +195,15 @@ type Rise struct {
 	Step           int // for Latency
 }
 
+// roseLately finds the failures of a kind that start late in a bake, which its totals would hide.
+func (m *measure) roseLately(g *TrafficGroup, t *Trend) bool {
+	lately := sinceFirstFailure(t.Slots)
+	test := verdict.Test{Margin: clientMargin, Share: undoShare}
+	return lately.Failed > 1 && test.Failing(m.baseline(&g.Before), lately) > verdict.None
+}
+
 // Rises returns the failures of requests that can contribute to a finding. The node should repeat
-// some of them with the previous configuration.
+// some of them with the previous configuration. A host's failure precedes that of its kinds.
 func Rises(s *TrafficSubject, margin float64) (all []Rise) {
 	for i := range measures {
 		m := measures[i].lenient()
@@ -209,7 +216,8 @@ func Rises(s *TrafficSubject, margin float64) (all []Rise) {
 		}
 		for i := 0; m.byGroup && i < len(s.Groups); i++ {
 			g := &s.Groups[i]
-			if trend, blamed := g.Trends[m.key]; blamed && (rose(clientMargin, &g.Before, &g.After) || trend.failing()) {
+			trend, blamed := g.Trends[m.key]
+			if blamed && (rose(clientMargin, &g.Before, &g.After) || m.roseLately(g, &trend)) {
 				all = append(all, Rise{Group: g.Name, Variant: g.Variant, Key: m.key, Signal: m.signal})
 			}
 		}

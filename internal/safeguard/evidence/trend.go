@@ -19,6 +19,8 @@ const (
 	Persistence = 20 * time.Second
 	// recoveryEvidence is the number of expected failures whose absence shows that an outage ended.
 	recoveryEvidence = 5
+	// pauseSlots is the number of slots whose requests one short pause of an origin can delay.
+	pauseSlots = 2
 )
 
 // Trend holds the recent course of one kind of failure.
@@ -26,9 +28,10 @@ type Trend struct {
 	// Slots holds the last periods that had traffic, oldest first.
 	Slots []TrendSlot `json:"slots,omitempty"`
 	// Repeated counts the requests that the node sent again with the previous configuration, and
-	// those that failed there too. Repeating means that the result is not known yet.
+	// those that failed there too. Repeating means that they are too few or too old to clear it.
 	Repeated  verdict.Proportion `json:"repeated,omitzero"`
 	Repeating bool               `json:"repeating,omitzero"`
+	Inferred  bool               `json:"inferred,omitzero" doc:"Whether the node sent the front page, because it may not repeat the failed requests."`
 	// Example is the method and path of a failed request, as in ImpactEffect.
 	Example string `json:"example,omitempty"`
 }
@@ -42,10 +45,15 @@ type TrendSlot struct {
 	Clients uint64 `json:"clients,omitzero,string"`
 }
 
-// failing reports whether most requests failed in each of the last three slots.
-func (t *Trend) failing() bool {
-	n := len(t.Slots) - 3
-	return n >= 0 && !slices.ContainsFunc(t.Slots[n:], func(s TrendSlot) bool { return 2*s.Blamed <= s.Total })
+// sinceFirstFailure adds up the slots from the first that has a blamed failure.
+func sinceFirstFailure(slots []TrendSlot) (p verdict.Proportion) {
+	for _, s := range slots {
+		p.Failed += s.Blamed
+		if p.Failed > 0 {
+			p.Total += s.Total
+		}
+	}
+	return p
 }
 
 // course is a Trend of all nodes.
@@ -53,7 +61,10 @@ type course struct {
 	slots     map[int64]TrendSlot // by the number of SlotTimes since 1970
 	repeated  verdict.Proportion
 	repeating bool
-	example   string
+	cleared   bool // one node has enough control requests, whether or not others are repeating
+	// These say whether the control of any node is the front page, or consists of failed requests.
+	byFrontPage, byRequests bool
+	example                 string
 	// inBursts means that successes between the failures are expected, and do not show a recovery.
 	inBursts bool
 }
@@ -75,12 +86,38 @@ func (all courses) add(trends map[string]Trend, reported time.Time) {
 		c.repeated.Failed += t.Repeated.Failed
 		c.repeated.Total += t.Repeated.Total
 		c.repeating, c.example = c.repeating || t.Repeating, cmp.Or(c.example, t.Example)
+		if t.Repeated.Total > 0 {
+			c.cleared = c.cleared || !t.Repeating
+			c.byFrontPage = c.byFrontPage || t.Inferred
+			c.byRequests = c.byRequests || !t.Inferred
+		}
 		all[key] = c
 	}
 }
 
-// shared reports whether most of the repeated requests failed with the previous configuration too.
-func (c course) shared() bool { return 2*c.repeated.Failed > c.repeated.Total }
+// inOrder returns the slots, oldest first.
+func (c course) inOrder() (slots []TrendSlot) {
+	for _, at := range slices.Sorted(maps.Keys(c.slots)) {
+		slots = append(slots, c.slots[at])
+	}
+	return slots
+}
+
+// mayBePause reports whether one pause of the origin can explain the delays. It holds up all requests
+// at once, which the sequential test would take for independent failures. ended means that later
+// requests were prompt again.
+func (c course) mayBePause() (may, ended bool) {
+	delayed, promptSince := 0, 0
+	for _, s := range c.inOrder() {
+		promptSince++
+		if s.Blamed > 0 {
+			delayed++
+			promptSince = 0
+		}
+	}
+	// The last slot holds only the requests that have finished, and so can lack the slow ones.
+	return delayed > 0 && delayed <= pauseSlots, promptSince > 1
+}
 
 // apartFrom returns the course of a path group without the slots in which much of the rest of its
 // host failed too. The host has more requests, so it shows better when such an outage ends.

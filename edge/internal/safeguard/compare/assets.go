@@ -117,10 +117,14 @@ func (p *plan) loadAsset(ctx context.Context, a *assetCase) error {
 		return nil
 	}
 	wait.Sleep(ctx, retryPause)
-	if failure := attempt(next); !errors.Is(failure, runner.ErrNoResponse) {
-		return failure
+	failure := attempt(next)
+	if errors.Is(failure, runner.ErrNoResponse) {
+		return nil // the trial has the time for a slow one
 	}
-	return nil // the trial has the time for a slow one
+	if isStray(statusOf(failure), func() int { return statusOf(attempt(next)) }) {
+		return nil
+	}
+	return failure
 }
 
 // addBrokenAssets adds one effect for each host and path group with an asset that cannot be loaded.

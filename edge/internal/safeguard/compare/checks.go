@@ -69,6 +69,9 @@ func (p *plan) runCheck(ctx context.Context, c *checkCase) {
 	if errors.Is(c.result.Failure, runner.ErrNoResponse) {
 		return
 	}
+	if isStray(statusOf(c.result.Failure), func() int { return statusOf(attempt(next).Failure) }) {
+		return // the trial runs it again
+	}
 	c.ran = true
 	if c.result.Failure == nil || !c.UnchangedBy(p.change) {
 		return

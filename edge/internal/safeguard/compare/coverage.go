@@ -70,6 +70,41 @@ func (p *plan) coverage() (all []evidence.EditCoverage) {
 	return all
 }
 
+// tests returns the connections and comparisons that had a result, each with what it has found.
+//
+// Say that a new origin returns 500 for /account, which only signed-in visitors use. After the repair,
+// both origins redirect the node to the sign-in page. That does not show what visitors get, so it adds
+// no coverage. It does show that the 500 is gone, so it must end the refusal.
+func (p *plan) tests(found findings) map[string][]string {
+	tests := map[string][]string{}
+	found = maps.Clone(found)
+	for _, c := range p.connects {
+		if !c.checked || c.isNew {
+			continue
+		}
+		id := p.effect("", &harm{kind: harmConnect}, c.text).ID
+		tests["connect "+id] = nil
+		if found[id] != nil {
+			tests["connect "+id] = []string{id}
+			delete(found, id)
+		}
+	}
+	for _, c := range p.cases {
+		if len(c.now) > 0 {
+			tests["compare "+c.group.host] = nil
+		}
+	}
+	for id, f := range found {
+		test := "compare " + f.effect.Name
+		_, ran := tests[test]
+		// Other URLs of the host say nothing about one that was exposed.
+		if ran && f.effect.Harmful && f.effect.After != servedToAnyone {
+			tests[test] = append(tests[test], id)
+		}
+	}
+	return tests
+}
+
 // whyLeftOut returns why a sampled URL has no case.
 func (p *plan) whyLeftOut(url page) gap {
 	// The target of a redirect must meet every condition but the number of clients.

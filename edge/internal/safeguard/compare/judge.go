@@ -245,13 +245,14 @@ func (p *plan) result() *evidence.Impact {
 		coverage.NeedsTrial = coverage.NeedsTrial || len(g.samples) > 0 && !judged[g]
 	}
 	coverage.NeedsTrial = p.addLatency(all) || coverage.NeedsTrial
+	p.addBrokenAssets(all)
+	p.addHeaders(all)
+	tests := p.tests(all) // the findings below have other sources
 	coverage.NeedsTrial = p.addFailedChecks(all) || coverage.NeedsTrial
 	coverage.NeedsTrial = p.addExposedFiles(all) || coverage.NeedsTrial
 	p.addOpened(all)
-	p.addBrokenAssets(all)
-	p.addHeaders(all)
 	p.addSessions(all)
-	coverage.Details = &evidence.CoverageDetails{Items: append(p.checkCoverage(), p.coverage()...)}
+	coverage.Details = &evidence.CoverageDetails{Items: append(p.checkCoverage(), p.coverage()...), Tests: tests, LeavesOrigin: p.leavesOrigin()}
 	out := &evidence.Impact{Zones: []evidence.ZoneCoverage{coverage}}
 	for _, id := range slices.Sorted(maps.Keys(all)) {
 		e := all[id].effect

@@ -31,6 +31,7 @@ type listed struct {
 	run    func(context.Context) runner.Result // nil if the entry is not run
 	remote bool                                // as in checkCase
 	assets []runner.Asset                      // of its page, once it has run
+	opened bool                                // a change has opened its URL
 }
 
 // listing is a run of a zone's whole list against one version.
@@ -66,9 +67,20 @@ func (b *Backends) List(ctx context.Context, view *edge.View, recorder *traffic.
 	}
 	var all []evidence.ListEntry
 	for _, e := range slices.Insert(l.entries, firstLearned, assets...) {
-		all = append(all, e.ListEntry)
+		if !l.isSuperseded(e) {
+			all = append(all, e.ListEntry)
+		}
 	}
 	return all
+}
+
+// isSuperseded reports whether e has no result, while another entry for its URL has one. A URL that
+// serves some clients and refuses others is learned twice.
+func (l *listing) isSuperseded(e *listed) bool {
+	if e.Source != evidence.SourceLearned || e.Result != evidence.ListNotRun || e.opened {
+		return false
+	}
+	return slices.ContainsFunc(l.entries, func(other *listed) bool { return other.Subject == e.Subject && other.Result != evidence.ListNotRun })
 }
 
 // ration leaves out the requests beyond the budget and the zone's rate limit.
@@ -216,7 +228,7 @@ func (l *listing) addLearned(entry *learned.Entry) {
 			e.Check = fmt.Sprint(e.Check, " ", entry.Status)
 		}
 	}
-	l.entries = append(l.entries, &listed{ListEntry: e})
+	l.entries = append(l.entries, &listed{ListEntry: e, opened: entry.Opened()})
 }
 
 // lastResult evaluates the status that the last sampled client of an entry got.

@@ -121,6 +121,10 @@ func TestClosedURLs(t *testing.T) {
 	}
 	broke := func(n *node) {
 		n.visit(severalClients, "GET /mine")
+		// A URL that refuses some clients and serves others is listed once.
+		n.visit(severalClients, "GET /repaired")
+		n.status = 200
+		n.visit(1, "GET /repaired")
 		wait.Sleep(context.Background(), time.Second)
 		refused(severalClients, "/mine", 403)(n)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"sync"
 	"time"
@@ -140,7 +141,40 @@ func (p *plan) compareURL(ctx context.Context, c *urlCase) gap {
 	if (earlier == nil) != (c.harm == nil) {
 		return gapUnsteady
 	}
+	status := func() int {
+		ctx, cancel := context.WithTimeout(ctx, newTimeout)
+		defer cancel()
+		return p.fetch(ctx, p.After, c, c.origin).Status
+	}
+	if c.harm != nil && isStray(c.now[1].Status, status) {
+		return gapUnsteady
+	}
 	return ""
+}
+
+// isStray reports whether a URL that has got a server error twice works within two more attempts. On a
+// site with 5% of errors, one of 20 URLs fails twice in 5% of comparisons, and four times in 0.01%.
+func isStray(last int, attempt func() (status int)) bool {
+	if last < http.StatusInternalServerError {
+		return false
+	}
+	for range 2 {
+		if status := attempt(); status > 0 && status < http.StatusInternalServerError {
+			return true
+		}
+	}
+	return false
+}
+
+// statusOf returns the status for which a check or an asset has failed, 200 if it has not, or else 0.
+func statusOf(failure error) int {
+	if failure == nil {
+		return http.StatusOK
+	}
+	if e, ok := errors.AsType[*runner.StatusError](failure); ok {
+		return e.Status
+	}
+	return 0
 }
 
 // round requests the URL from both backends at once.

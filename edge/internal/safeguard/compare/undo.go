@@ -78,7 +78,16 @@ type move struct {
 func (e endpoint) sameAs(other endpoint) bool { return e.text == other.text }
 
 // moves lists the moves of the zone's existing hosts, their paths, and the pools that rules select.
-func (p *plan) moves(ctx context.Context) (all []move) {
+func (p *plan) moves(ctx context.Context) []move {
+	var samples []traffic.Sample
+	if p.forwards {
+		samples, _ = p.recorder.Samples(p.change.Before)
+	}
+	return p.movesOf(ctx, samples)
+}
+
+// movesOf is like moves, but tries the zone's rules only on front pages and the given samples.
+func (p *plan) movesOf(ctx context.Context, samples []traffic.Sample) (all []move) {
 	if !p.forwards {
 		return nil
 	}
@@ -118,7 +127,6 @@ func (p *plan) moves(ctx context.Context) (all []move) {
 	for _, host := range hosts {
 		requests = append(requests, frontPageOf(p.After, strings.Replace(host, "*", "any", 1)))
 	}
-	samples, _ := p.recorder.Samples(before)
 	for _, s := range samples {
 		requests = append(requests, s.Request())
 	}

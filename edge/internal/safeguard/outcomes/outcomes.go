@@ -2,8 +2,10 @@
 // it fails now. It performs no I/O and reads no clock.
 //
 // A kind is a host, a method, a first path segment and a form of credentials. Each has its own [Row], so
-// busy pages cannot hide a rare write that fails. A failure is a 4xx or 5xx, an abandoned request, a
-// redirect loop, or a response that is unusable for that kind, such as HTML where it usually gets JSON.
+// busy pages cannot hide a rare write that fails. A failure is a 4xx or 5xx, a redirect loop, a
+// client that leaves after more than the usual wait, or an unusable response. That is HTML where the
+// kind usually gets JSON, a WebSocket handshake without 101, a Location with an internal address, or a
+// repeated Access-Control-Allow-Origin.
 //
 // A [Run] begins with a failure, and counts the requests of its kind from then on. It raises an alarm
 // when verdict.Test.Failing finds the rise clear, with a Share of 10%. Say that POST /cart has had 40

@@ -41,6 +41,24 @@ type Row struct {
 type History struct {
 	Usual  Counts `json:"usual"`
 	Recent Counts `json:"recent"`
+	// WaitMS is the longest wait of a recent success.
+	WaitMS int64 `json:"wait_ms,omitzero"`
+
+	faster int // the successes in a row that took under half of WaitMS
+}
+
+// learnWait adds the wait of a success. A long poll often returns early, so the longest wait counts.
+// One slow response of a fast kind is forgotten after recentRequests others.
+func (h *History) learnWait(wait time.Duration) {
+	ms := wait.Milliseconds()
+	switch {
+	case 2*ms >= h.WaitMS:
+		h.WaitMS, h.faster = max(h.WaitMS, ms), 0
+	case h.faster >= recentRequests:
+		h.WaitMS, h.faster = ms, 0
+	default:
+		h.faster++
+	}
 }
 
 // Baseline returns the counts with which later requests are compared. If a failure has just become more
@@ -88,6 +106,7 @@ type Request struct {
 	// Worked means that the response shows that the page exists. A redirect does so only for a write.
 	Worked bool
 	At     time.Time
+	Wait   time.Duration // for the response headers
 }
 
 // Learn adds a sampled request to the history. It reports whether the row is worth storing again.
@@ -98,6 +117,9 @@ func (r *Row) Learn(e *Request) (changed bool) {
 	}
 	if r.isOverweight(e.Bucket) {
 		return changed
+	}
+	if e.Worked {
+		r.learnWait(e.Wait)
 	}
 	r.Usual.add(e.Class, usualRequests)
 	r.Recent.add(e.Class, recentRequests)

@@ -56,7 +56,7 @@ func (z *ZoneWatch) learn() {
 	}
 	entries := Learned(z.watch.recorder, z.Before)
 	samples, _ := z.watch.recorder.Samples(z.Before)
-	z.urls = URLsOf(samples, entries)
+	z.urls, z.known = URLsOf(samples, entries), knownReadsOf(z.Change, samples)
 	w := &z.witnesses
 	hostVolumes, hostVisitors := map[string]*volumes{}, map[string]visitors{}
 	var byBucket [evidence.ClientBuckets]float64
@@ -174,7 +174,7 @@ func (z *ZoneWatch) examine(r *watchedRequest, status int, c class, waited time.
 		t, flooded = t.ofCrowd(), false
 	}
 	add := func(key string, witnessed bool) {
-		o.failures = append(o.failures, failure{key, r.changed && witnessed, t.standing > 0})
+		o.failures = append(o.failures, failure{key, r.mayBeBlamed() && witnessed, t.standing > 0})
 	}
 	switch d := r.decision; {
 	case d.signal != "":
@@ -197,6 +197,7 @@ func (z *ZoneWatch) examine(r *watchedRequest, status int, c class, waited time.
 		if !s.reads() || denies(status) && !anonymous(r.original) {
 			witnessed = t.expectsAcceptance(denies(status))
 		}
+		witnessed = witnessed && !z.isDeadLink(r)
 		witnessed = witnessed && (status != http.StatusTooManyRequests || !flooded)
 		if add(string(evidence.ClientErrors), witnessed); c == clientError {
 			add(evidence.RejectedKey, witnessed)
@@ -224,6 +225,10 @@ func (z *ZoneWatch) describe(o *outcome, r *watchedRequest, c class) {
 			o.packed = again.pack()
 		}
 	}
+}
+
+func (z *ZoneWatch) isDeadLink(r *watchedRequest) bool {
+	return z.known.isDeadLink(&r.result, z.table.Find(r.result.kind))
 }
 
 // mayBeWrongURL reports whether r is an anonymous read that got a 4xx, at a URL that is not known to
@@ -275,7 +280,7 @@ func (z *ZoneWatch) hanging(now time.Time) map[string][]*outcome {
 			// A decision of the node counts when the request ends.
 			pending := watchedRequest{
 				counts: r.counts, provisional: r.provisional, serial: r.serial,
-				subject: r.subject, start: r.start, original: r.original, changed: r.changed,
+				subject: r.subject, start: r.start, original: r.original, changed: r.changed, unexplained: r.unexplained,
 			}
 			all[r.counts.name] = append(all[r.counts.name], z.examine(&pending, 0, succeeded, waited, now))
 		}
@@ -290,10 +295,7 @@ func (w *Watch) Failed(s *evidence.TrafficSubject, rise evidence.Rise, now time.
 	z.mu.Lock()
 	defer z.mu.Unlock()
 	z.learn()
-	name := s.Host
-	if name == "*."+s.Zone {
-		name = ""
-	}
+	name := countedName(s)
 	l := z.ledgerOf(name).with(z.hanging(now)[name])
 	for kind, k := range z.ledgerOf(name).kinds {
 		if kind.Group == rise.Group && kind.Variant() == rise.Variant {
@@ -306,6 +308,14 @@ func (w *Watch) Failed(s *evidence.TrafficSubject, rise evidence.Rise, now time.
 		}
 	}
 	return requests
+}
+
+// countedName returns the name of the hostCounts that s describes.
+func countedName(s *evidence.TrafficSubject) string {
+	if s.Host == "*."+s.Zone {
+		return ""
+	}
+	return s.Host
 }
 
 // Serving reports whether the origin of a changed host has just served a visitor, and whether one

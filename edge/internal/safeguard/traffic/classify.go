@@ -20,6 +20,8 @@ type classified struct {
 	secret uint64
 	// authorized means that it has an Authorization header. Other tokens may only guard against forged forms.
 	authorized bool
+	// missingURL is the hash of the URL if a backend has returned 404 for a read, and otherwise 0.
+	missingURL uint32
 }
 
 // classify describes a request. host is the name of its counters, and z may be nil.
@@ -28,7 +30,7 @@ func classify(z *edge.Zone, host string, s *subject, request http.Header, status
 	c.authorized = request["Authorization"] != nil
 	_, page := s.hashes()
 	c.Status, c.Group, c.Page = status, c.kind.Group, uint32(page)
-	c.Client, c.Bucket = uint32(maphash.Comparable(pageSeed, s.client)), bucketOf(s.client)
+	c.Client, c.Bucket = hashOf(s.client), bucketOf(s.client)
 	c.Tag = tagOf(s.client)
 
 	media := response.Get("Content-Type")

@@ -1,10 +1,12 @@
 package traffic
 
 import (
+	"cmp"
 	"net/http"
 	"net/netip"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
@@ -54,7 +56,17 @@ func ReportEnding(v *Visit, e *Ending) {
 	}
 	result := ending{subject: s, header: e.Request.Header, address: e.Client, symptom: v.symptom(e.Status)}
 	result.classified = classify(v.zone, CountedHost(v), &s, e.Request.Header, e.Status, e.Header)
-	result.At = e.At
+	result.At, result.Wait = e.At, cmp.Or(v.waited, e.At.Sub(v.start))
+	if result.Class == outcomes.Abandoned && result.Wait < v.state.usualWait(result.kind) {
+		// Closing a tab ends its long poll, which says nothing about the origin.
+		v.leftEarly = true
+		Withhold(v)
+		return
+	}
+	if result.Class == outcomes.Missing && s.reads() && !v.local {
+		_, query, _ := strings.Cut(e.Request.RequestURI, "?")
+		result.missingURL = uint32(urlKey(&Request{Host: s.host, Path: s.path, Query: query}))
+	}
 	if v.looped {
 		result.Class, result.Status, result.Worked = outcomes.Looped, 0, false
 	}

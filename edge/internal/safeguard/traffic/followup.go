@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
@@ -24,12 +25,13 @@ const (
 	followedChanges = 32
 )
 
-// followUp holds the recent changes of a zone. It is immutable.
+// followUp holds the recent changes of a zone. Only swap.cleared changes.
 type followUp struct {
 	changes []swap // newest first
 	rules   newRules
 	// These are the sorted hashes of the sampled pages that had succeeded, and that had got a 4xx.
 	pages, refused []uint32
+	known          knownReads
 	// blind is set if the node has seen no success itself, as after a restart. It then does not know
 	// every page that works.
 	blind bool
@@ -42,6 +44,9 @@ type swap struct {
 	bit    uint64          // stands for it in outcomes.Row.Tested
 	sites  map[string]bool // see Change.editedSites
 	narrow *symptoms       // nil if it can cause any failure
+	added  []string        // the sites that it has created
+	// cleared has a time.Time for each hostStatus that also occurs without the change.
+	cleared *sync.Map
 }
 
 func swapBetween(before, after *edge.View) problem.Swap {
@@ -65,9 +70,10 @@ func (r *Recorder) follow(c Change, id problem.Swap, at time.Time) {
 	}
 	s := r.state(c.Before)
 	samples, earlier := r.fillTable(s, c.Before, time.Time{}), cmp.Or(s.followUp.Load(), new(followUp))
-	change := swap{Swap: id, at: at, sites: c.editedSites(), narrow: c.symptoms()}
+	change := swap{Swap: id, at: at, sites: c.editedSites(), narrow: c.symptoms(), added: c.addedSites(), cleared: new(sync.Map)}
 	f := &followUp{rules: earlier.rules.after(c.Before.Config, c.After.Config, change.at), blind: isBlind(samples, s.history.all())}
 	f.learnPages(samples, s.entries())
+	f.known = knownReadsOf(c, samples)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -127,7 +127,7 @@ func (z *ZoneWatch) countKind(l *hostLedger, r *watchedRequest, byStatus class, 
 	if o.crowded { // its address says nothing about this visitor
 		blamed = slices.ContainsFunc(ofHost.failures, func(f failure) bool { return f.blamed && slices.Contains(keys, f.key) })
 	} else if keys != nil {
-		blamed = r.changed && r.original != nil && z.isWitnessed(k, r, t, ofHost)
+		blamed = r.mayBeBlamed() && r.original != nil && z.isWitnessed(k, r, t, ofHost)
 	}
 	for _, key := range keys {
 		o.failures = append(o.failures, failure{key: key, blamed: blamed})
@@ -195,7 +195,7 @@ func (z *ZoneWatch) isWitnessed(k *kindLedger, r *watchedRequest, t testimony, o
 		t.standing = max(t.standing, 1) // these very failures may have lowered it
 	}
 	switch {
-	case t.standing <= mostlyFails:
+	case t.standing <= mostlyFails, z.isDeadLink(r) && !isMember:
 		return false
 	case r.decision.signal != "":
 		isVisitor := t.standing > 0 && (signedIn || (t.pageWorked && !ProbePath(r.subject.path)))

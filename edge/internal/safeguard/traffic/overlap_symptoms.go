@@ -14,7 +14,7 @@ import (
 //
 // Suppose that v4 moves a pool to a new origin, v5 shortens a timeout and v6 limits its requests. The
 // node's own 503 counts against v6, its 504 against v5, and any other failure against v4. Without v4, none
-// explains a 500, which then counts against the newest.
+// explains a 500, so it is blamed on none.
 
 // SymptomOf classifies a response that may be the node's own.
 func SymptomOf(status int) settings.Symptom {
@@ -35,6 +35,8 @@ func SymptomOf(status int) settings.Symptom {
 func (v *Visit) symptom(status int) settings.Symptom {
 	responded := v.waited != 0
 	switch {
+	case v.TimedOut:
+		return settings.TimedOut
 	case v.looped, status == http.StatusUnauthorized, status == http.StatusForbidden:
 		return settings.SignedOut
 	case classOf(status, v.local) == succeeded && stepsReached(v.waited) <= 1:
@@ -45,17 +47,19 @@ func (v *Visit) symptom(status int) settings.Symptom {
 	return SymptomOf(status)
 }
 
-// attribute decides which changes count a request with the symptom. A success counts for all.
+// attribute decides which changes count a request with the symptom. A success counts for all. A
+// failure that none explains counts too, so that no verdict is healthy, but it is not blamed.
 func (v *Visit) attribute(symptom settings.Symptom, c class) {
-	if len(v.watched) < 2 {
-		return
-	}
 	explains := func(w *watchedRequest) bool { return w.causes.Any(symptom) }
 	explained, claimed := slices.ContainsFunc(v.watched, explains), false
 	for _, w := range v.watched {
-		excused := claimed || (w.causes != 0 && explained && !explains(w))
-		if excused != w.excused {
-			w.update(func() { w.excused = excused })
+		unexplained := w.causes != 0 && !explains(w)
+		excused := claimed || (explained && unexplained)
+		if symptom == 0 { // the response may still be unusable
+			unexplained = w.causes != 0 && !w.causes.Any(settings.OtherFailure)
+		}
+		if excused != w.excused || unexplained != w.unexplained {
+			w.update(func() { w.excused, w.unexplained = excused, unexplained })
 		}
 		if symptom != 0 && !excused && w.claims(c) {
 			claimed = true
@@ -63,18 +67,27 @@ func (v *Visit) attribute(symptom settings.Symptom, c class) {
 	}
 }
 
+// mayBeBlamed reports whether the change handles the request differently, and can cause its outcome.
+func (w *watchedRequest) mayBeBlamed() bool { return w.changed && !w.unexplained }
+
 // sharedFailure is a kind of failure of a host that also occurs without the watched change.
 type sharedFailure struct {
 	host   string
 	signal evidence.Signal
 }
 
-// ShareBlame lets older watches count one kind of failure too, until the given time. Call it when such
-// requests fail without the change of w as well: that change then stays, but an earlier one may be the cause.
-func ShareBlame(w *Watch, zone, host string, signal evidence.Signal, until time.Time) {
-	if z := w.named[zone]; z != nil {
-		z.shared.Store(sharedFailure{host, signal}, until)
-		z.hasShared.Store(true)
+// ShareBlame records that one kind of failure also occurs without the change of w, until the given
+// time. That change then stays, but an earlier one may be the cause, so older watches count the failure
+// too. Warnings do not name the change for the server errors among the previous view's replies.
+func ShareBlame(w *Watch, s *evidence.TrafficSubject, signal evidence.Signal, replies []Reply, until time.Time) {
+	z := w.named[s.Zone]
+	z.shared.Store(sharedFailure{s.Host, signal}, until)
+	z.hasShared.Store(true)
+	for _, r := range replies {
+		// An old origin that is switched off says nothing about the cause.
+		if r.Status >= http.StatusInternalServerError && r.Failure == nil {
+			w.recorder.state(z.After).clear(w.generation.Load(), hostStatus{countedName(s), r.Status}, until)
+		}
 	}
 }
 

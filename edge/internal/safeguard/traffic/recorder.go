@@ -1,5 +1,3 @@
-// Package traffic records what a node serves: a bounded sample of requests and queries for replay,
-// and counts by host for trials. Only the learned lists leave its memory.
 package traffic
 
 import (

@@ -113,6 +113,8 @@ func (v *Visit) countFailure(e *ending, f *followUp, own *outcomes.Row) {
 		// An editor does not try again. Replay has asked about the rule, unless the node had no samples.
 		e.Decisive = f.blind && e.blocked && writes(e.method) && !ProbePath(e.path)
 		fail(kind, host)
+	case f.known.isDeadLink(&e.classified, own) && !(f.blind && e.isVisitor()):
+		// After a restart the node knows few URLs and no clients, so a browser's 404 still counts.
 	case f.usedToWork(e, own) && own.Usual.Worked() > 0:
 		fail(kind, host)
 	case f.usedToWork(e, own) && v.state.rows().Find(host) != nil && !(f.blind && e.isVisitor()):

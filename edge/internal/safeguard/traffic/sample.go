@@ -28,6 +28,9 @@ type Request struct {
 	// RawHost and RawTarget are the host and target as the client sent them. Each may be empty if
 	// it equals the normalised form.
 	RawHost, RawTarget string
+	// Unguarded makes Send skip the site's authentication, blocks and redirects, as a health check
+	// does. The reply then has neither headers nor a body. No sample has it.
+	Unguarded bool
 }
 
 // Target returns the request target as the client sent it.

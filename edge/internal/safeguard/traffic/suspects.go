@@ -1,11 +1,15 @@
 package traffic
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/outcomes"
 	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
@@ -21,6 +25,10 @@ type symptoms struct {
 	ofOptions settings.Symptom
 	rules     []string       // the names of the rules that can turn other requests away
 	clients   []netip.Prefix // those that have joined or left a list
+	// anyRule means that rules which turn requests away were edited or renumbered.
+	anyRule bool
+	// misleads means that the change alters what clients receive. They may then send wrong requests.
+	misleads bool
 }
 
 // symptoms returns nil if c can cause any failure.
@@ -29,6 +37,7 @@ func (c Change) symptoms() *symptoms {
 	var s symptoms
 	for _, o := range c.Edits() {
 		s.ofOptions |= o.SymptomsIn(now)
+		s.misleads = s.misleads || o.Row.Affects.Any(settings.Response)
 	}
 	if s.ofOptions == settings.AnySymptom || len(c.movedNames()) > 0 {
 		return nil
@@ -43,6 +52,14 @@ func (c Change) symptoms() *symptoms {
 		case e.Object.Kind == zonediff.List: // see below
 		case appended && turnsAway(&rule):
 			s.addRule(phase, e.To)
+		case onlyTurnsAway(e):
+			s.anyRule = true
+			s.misleads = s.misleads || e.After != nil
+		case e.Object.Kind == zonediff.Ruleset && phase == zone.PhaseTransformResponse:
+			s.ofOptions |= settings.SignedOut
+			s.misleads = true
+		case e.Object.Kind == zonediff.TLSHost: // a redirect to HTTPS can loop behind a proxy
+			s.ofOptions |= settings.SignedOut
 		default:
 			return nil
 		}
@@ -69,7 +86,29 @@ func turnsAway(r *zone.Rule) bool {
 	return r.Action == zone.ActionBlock || r.Action == zone.ActionRateLimit
 }
 
+// onlyTurnsAway reports whether e adds, edits or removes a block or a rate limit.
+func onlyTurnsAway(e zonediff.Edit) bool {
+	for _, side := range []zonediff.Value{e.Before, e.After} {
+		rule, isRule := side.(zone.Rule)
+		if side != nil && (!isRule || !turnsAway(&rule)) {
+			return false
+		}
+	}
+	return e.Object.Kind == zonediff.Ruleset
+}
+
+// addedSites returns the sites of c whose hosts had no backend before.
+func (c Change) addedSites() (hosts []string) {
+	for name := range balancer.Sites(c.After.Config) {
+		if !new(decision.Decision).HasBackend(c.Before, name.String()) {
+			hosts = append(hosts, name.String())
+		}
+	}
+	return hosts
+}
+
 func (s *symptoms) addRule(phase zone.Phase, index int) {
+	s.misleads = true
 	s.rules = append(s.rules, decision.RuleName(&rules.Rule{Phase: phase, Index: index}))
 }
 
@@ -79,9 +118,40 @@ func (s swap) explains(e *ending) bool {
 	case s.narrow == nil, hasClient(s.narrow.clients, e.address):
 		return true
 	case e.ByRule:
-		return slices.Contains(s.narrow.rules, e.Cause)
+		return s.narrow.anyRule || slices.Contains(s.narrow.rules, e.Cause)
 	}
 	return s.narrow.ofOptions.Any(e.symptom)
+}
+
+// hostStatus is a status of a host, by the name of its counters.
+type hostStatus struct {
+	host   string
+	status int
+}
+
+func (s swap) isClearedOf(e *ending) bool {
+	until, found := s.cleared.Load(hostStatus{e.kind.Host, e.Status})
+	return found && e.At.Before(until.(time.Time))
+}
+
+// clear keeps warnings from naming the change of a generation for a failure, until the given time.
+func (s *zoneState) clear(generation uint64, failure hostStatus, until time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, c := range cmp.Or(s.followUp.Load(), new(followUp)).changes {
+		if c.To != generation {
+			continue
+		}
+		c.cleared.Store(failure, until)
+		for _, row := range s.rows() {
+			if row.Host != failure.host || row.Run == nil || !row.Run.Since.Before(until) {
+				continue
+			}
+			if row.Run.Status == failure.status && row.Run.Swaps[0] == c.Swap {
+				row.End() // the next failure starts a run without the change
+			}
+		}
+	}
 }
 
 // suspects returns the changes to name for a failure, newest first. tested is Row.Tested of its kind.
@@ -90,13 +160,19 @@ func (f *followUp) suspects(tested uint64, e *ending) (named [problem.MaxSwaps]p
 	var direct, indirect []problem.Swap
 	var later uint64 // the changes so far, as bits
 	for _, c := range f.changes {
+		// Undoing the creation of a site repairs nothing, and it had no visitors before.
+		if slices.Contains(c.added, e.kind.Host) {
+			break
+		}
 		later |= c.bit
 		age := e.At.Sub(c.at)
 		isFollowed := age < followTime || (tested&later == 0 && age < longestFollow)
 		switch {
-		case c.spares(e.kind.Host), !isFollowed:
+		case c.spares(e.kind.Host), !isFollowed, c.isClearedOf(e):
 		case !c.explains(e):
-			indirect = append(indirect, c.Swap)
+			if c.narrow.misleads {
+				indirect = append(indirect, c.Swap)
+			}
 		case direct == nil:
 			// Successes since this change do not clear an earlier one, because only some requests may fail.
 			direct, later = append(direct, c.Swap), 0
@@ -104,7 +180,8 @@ func (f *followUp) suspects(tested uint64, e *ending) (named [problem.MaxSwaps]p
 			direct = append(direct, c.Swap)
 		}
 	}
-	if direct == nil && !e.ByRule { // a blocked request can make others fail at the origin
+	// A blocked request or a lost header can make the origin reject the next one, but not fail or hang.
+	if direct == nil && !e.ByRule && e.Class < outcomes.Abandoned {
 		direct = indirect
 	}
 	copy(named[:], direct)

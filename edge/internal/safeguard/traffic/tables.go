@@ -52,6 +52,16 @@ func (s *zoneState) rows() outcomes.Table {
 	return nil
 }
 
+// usualWait returns how long the successful requests of a kind can take, or 0 if that is unknown.
+func (s *zoneState) usualWait(k outcomes.Kind) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if row := s.rows().Find(k); row != nil {
+		return time.Duration(row.WaitMS) * time.Millisecond
+	}
+	return 0
+}
+
 func (s *zoneState) isFilled() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -123,7 +133,7 @@ func appendSample(requests []classified, z *edge.Zone, sample *Sample) []classif
 		host = r.Host
 	}
 	c := classify(z, host, &subject{ClientOf(r.Peer), r.Host, r.Method, r.Path}, r.Header, sample.Status, response)
-	c.At = sample.At
+	c.At, c.Wait = sample.At, sample.Response().Wait
 	if sample.Learned != nil {
 		c.Client = 0
 	}

@@ -30,12 +30,15 @@ type Visit struct {
 	Provisional bool
 	// CacheHit must be set before End if the cache supplied the response.
 	CacheHit bool
+	// TimedOut must be set before End if a timeout of the node has cut the response off.
+	TimedOut bool
 	// Fingerprint receives the backend's response. It is nil unless the request is sampled.
 	Fingerprint *Fingerprint
 
 	local       bool // the node itself generated the response
 	withheld    bool // see Withhold
 	looped      bool // the response is a redirect in a loop
+	leftEarly   bool // the client left within the usual wait
 	isDefective bool // no client can use the response
 	zone        *edge.Zone
 	host        string
@@ -70,9 +73,10 @@ type watchedRequest struct {
 	original *decision.Request // before rules modified it; never modified
 	changed  bool              // the change handles the request differently
 	// crowdedOut is set if another client has used up the last rate limit that matched.
-	crowdedOut bool
-	ignored    bool // a later change is responsible for the request
-	excused    bool // another change explains its symptom; see attribute
+	crowdedOut  bool
+	ignored     bool // a later change is responsible for the request
+	excused     bool // another change explains its symptom; see attribute
+	unexplained bool // the change cannot cause its symptom
 
 	causes                              settings.Symptom // the failures that the change can cause
 	local, cached, looped, runsFunction bool
@@ -367,7 +371,9 @@ func (v *Visit) End(status int, at time.Time) {
 		return
 	}
 	c, waited := classOf(status, v.local), cmp.Or(v.waited, at.Sub(v.start))
-	v.history.count(c, waited)
+	if !v.leftEarly {
+		v.history.count(c, waited)
+	}
 	if v.looped {
 		v.history.count(looped, 0)
 	}

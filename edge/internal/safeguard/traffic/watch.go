@@ -69,6 +69,7 @@ type ZoneWatch struct {
 	changed     map[changedKey]uint64
 	witnesses   witnesses
 	urls        URLs
+	known       knownReads
 	firstServed time.Time              // the start of the first request that the change served
 	ledgers     map[string]*hostLedger // by the name of the counters; nil until learn has run
 	lost        ledger                 // of queries

@@ -1,0 +1,290 @@
+package probe
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/replay"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/edge/pool"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
+)
+
+// When failures rise, the node sends control requests with the previous view. If those fail too,
+// undoing the change would not help.
+//
+// Say that a site has moved, and a quarter of its requests begin to get 502. The node repeats the
+// last three failed requests with the old origin, until it has 48 replies. If both origins share
+// the fault, an early reply shows that, and the node stops. In either case it adds six replies every
+// 5 s while visitors fail, and reports the latest 48. Requests with credentials or a body cannot be
+// repeated, so their control is the old front page.
+
+const (
+	// These numbers of replies clear the previous view of a failure that strikes at random. A trial
+	// has less time, and reverts only what was never reported as live.
+	trialReplies, bakeReplies = 24, 48
+	// urlReplies is the number of the latest replies that count for any other failure.
+	urlReplies = 9
+	// A control gets refreshReplies more replies after each refreshInterval with failures.
+	refreshReplies  = 6
+	refreshInterval = 5 * time.Second
+	// maxControlLag is the longest time between a failure and the requests that are its control.
+	maxControlLag = 15 * time.Second
+	// controlLifetime is the pause in the failures after which earlier replies no longer count.
+	controlLifetime = 30 * time.Second
+	// maxControlRate limits a node's control requests for one host, per second, after bakeReplies.
+	maxControlRate = 4
+	maxRepeating   = 16 // controls at once, for each rollout
+	// patientWait is a response time after which clients start to leave.
+	patientWait = 2 * time.Second
+)
+
+// failureKey identifies a kind of failure of a host, or of one of its kinds of request.
+type failureKey struct{ host, group, variant, key string }
+
+// A control holds the latest replies of the previous view to some requests.
+type control struct {
+	running   bool
+	replies   []traffic.Reply // oldest first
+	repliedAt time.Time
+}
+
+// A risenFailure is a kind of failure that has become more frequent, with its control.
+type risenFailure struct {
+	evidence.Rise
+	blamed   uint64    // the number of failures so far
+	failedAt time.Time // when that last grew
+
+	control  *control
+	requests []traffic.Request
+	chosenAt time.Time
+	// frontPage is set if no failed request can be repeated. origin, if not nil, then gets the
+	// request, and pageWorked says whether strangers could read that page before the change.
+	frontPage, pageWorked bool
+	origin                *pool.Origin
+}
+
+// repeater holds the control requests of one rollout.
+type repeater struct {
+	work     sync.WaitGroup
+	mu       sync.Mutex
+	failures map[failureKey]*risenFailure
+	controls map[failureKey]*control
+	running  int
+}
+
+// occursIn reports whether a reply is a server error or shows the failure.
+func (f *risenFailure) occursIn(r *traffic.Reply) bool {
+	switch {
+	case r.Status >= http.StatusInternalServerError || r.Failure != nil:
+		return true
+	case f.Signal == evidence.ClientErrors && f.frontPage: // an API may never have had one
+		return f.pageWorked && f.origin == nil && r.Status >= http.StatusBadRequest
+	case f.Signal == evidence.ClientErrors:
+		return r.Status >= http.StatusBadRequest
+	case f.Signal == evidence.OriginRedirects: // many front pages redirect strangers
+		return !f.frontPage && r.Status/100 == 3
+	case f.Signal == evidence.Latency && f.frontPage:
+		// The visitors' waits have at least doubled, so a shared cause adds half of the step or more.
+		return r.Wait >= evidence.LatencyStep(f.Step)/2
+	case f.Signal == evidence.Latency:
+		return r.Wait >= evidence.LatencyStep(f.Step)*3/4
+	}
+	return f.Signal == evidence.Abandoned && r.Wait >= patientWait
+}
+
+// result counts the replies that have failed with the previous view.
+func (f *risenFailure) result() verdict.Proportion {
+	replies := f.control.replies
+	if !evidence.StrikesAtRandom(f.Signal) {
+		replies = latest(replies, urlReplies)
+	}
+	p := verdict.Proportion{Total: uint64(len(replies))}
+	for i := range replies {
+		if f.occursIn(&replies[i]) {
+			p.Failed++
+		}
+	}
+	return p
+}
+
+func latest(replies []traffic.Reply, n int) []traffic.Reply { return replies[max(len(replies)-n, 0):] }
+
+// addControls starts the control requests that are due, and adds the known results to the subjects.
+func (s *session) addControls(ctx context.Context, subjects []evidence.TrafficSubject, now time.Time) {
+	s.repeater.mu.Lock()
+	defer s.repeater.mu.Unlock()
+	for i := range subjects {
+		subject := &subjects[i]
+		if !hasTrend(subject, func(evidence.Trend) bool { return true }) || !s.mayRepeat(subject.Host) {
+			continue
+		}
+		for _, rise := range evidence.Rises(subject, s.margin()) {
+			s.addControl(ctx, subject, rise, now)
+		}
+	}
+}
+
+// hasTrend reports whether a trend of the subject or of one of its kinds matches.
+func hasTrend(s *evidence.TrafficSubject, matches func(evidence.Trend) bool) bool {
+	trends := slices.Collect(maps.Values(s.Trends))
+	for i := range s.Groups {
+		trends = slices.AppendSeq(trends, maps.Values(s.Groups[i].Trends))
+	}
+	return slices.ContainsFunc(trends, matches)
+}
+
+func (s *session) addControl(ctx context.Context, subject *evidence.TrafficSubject, rise evidence.Rise, now time.Time) {
+	counts, trends := &subject.After, subject.Trends
+	for i := range subject.Groups {
+		if g := &subject.Groups[i]; g.Name == rise.Group && g.Variant == rise.Variant {
+			counts, trends = &g.After, g.Trends
+		}
+	}
+	trend := trends[rise.Key]
+	// If the whole host shares an outage, each kind's own control could only miss it by chance.
+	ofHost := subject.Trends[rise.Key]
+	if evidence.StrikesAtRandom(rise.Signal) && evidence.IsShared(rise.Signal, &ofHost) {
+		trend.Repeated, trend.Repeating = ofHost.Repeated, true
+		trends[rise.Key] = trend
+		return
+	}
+
+	f := s.trackFailure(subject, rise, counts.Blame[rise.Key], now)
+	c := f.control
+	lag := f.failedAt.Sub(c.repliedAt)
+	if lag > controlLifetime {
+		c.replies = nil
+	}
+	missing := s.repliesNeeded(f) - len(c.replies)
+	trend.Repeated, trend.Inferred = f.result(), f.frontPage
+	trend.Repeating = missing > 0 || lag > maxControlLag
+	trends[rise.Key] = trend
+
+	isShared := evidence.IsShared(rise.Signal, &trend)
+	if isShared {
+		traffic.ShareBlame(s.watch, subject, rise.Signal, c.replies, c.repliedAt.Add(controlLifetime))
+	}
+	switch {
+	case c.running, s.repeater.running >= maxRepeating:
+	case now.Sub(f.failedAt) > maxControlLag: // the outage may be over, so a success would mean nothing
+	case missing > 0 && !isShared:
+		s.startControl(ctx, subject.Host, *f, trend, missing)
+	case lag > 0 && now.Sub(c.repliedAt) >= refreshInterval:
+		s.startControl(ctx, subject.Host, *f, trend, min(refreshReplies, s.repliesNeeded(f)))
+	}
+}
+
+func (s *session) repliesNeeded(f *risenFailure) int {
+	switch {
+	case !evidence.StrikesAtRandom(f.Signal):
+		return len(f.requests)
+	case s.watch.Phase() == traffic.Confirmed:
+		return bakeReplies
+	}
+	return trialReplies
+}
+
+// trackFailure records whether a failure goes on, and chooses its control requests.
+func (s *session) trackFailure(subject *evidence.TrafficSubject, rise evidence.Rise, blame evidence.Blame, now time.Time) *risenFailure {
+	p := &s.repeater
+	key := failureKey{subject.Host, rise.Group, rise.Variant, rise.Key}
+	f := p.failures[key]
+	if f == nil {
+		f = &risenFailure{Rise: rise, failedAt: now}
+		p.failures[key] = f
+	}
+	blamed, _ := blame.Clients.Weigh()
+	if blamed > f.blamed {
+		f.blamed, f.failedAt = blamed, now
+	}
+	if f.failedAt.Sub(f.chosenAt) < refreshInterval {
+		return f
+	}
+
+	f.requests, f.chosenAt, f.origin = s.watch.Failed(subject, rise, now), now, nil
+	f.frontPage = len(f.requests) == 0
+	if rise.Signal == evidence.Latency { // one reply serves all steps
+		key.key = string(rise.Signal)
+	}
+	if f.frontPage { // and one front page serves all failures
+		key = failureKey{host: subject.Host}
+		f.requests = []traffic.Request{s.m.backendPageIn(s.watch.Before, subject.Host)}
+		f.origin = s.oldOriginOf(subject)
+		f.pageWorked = slices.ContainsFunc(s.probes, func(p *recurring) bool { return p.host == subject.Host && p.pageWorked })
+	}
+	if p.controls[key] == nil {
+		p.controls[key] = new(control)
+	}
+	f.control = p.controls[key]
+	return f
+}
+
+// startControl sends up to n control requests in the background, a few at a time.
+func (s *session) startControl(ctx context.Context, host string, f risenFailure, trend evidence.Trend, n int) {
+	n = s.m.allowControl(host, n)
+	if n == 0 {
+		return
+	}
+	p, c := &s.repeater, f.control
+	c.running = true
+	p.running++
+	requests := slices.Repeat(f.requests, n)[:n]
+	p.work.Go(func() {
+		for batch := range slices.Chunk(requests, traffic.MaxRepeated) {
+			replies := s.sendControl(ctx, &f, batch)
+			p.mu.Lock()
+			c.replies = latest(append(c.replies, replies...), bakeReplies)
+			c.repliedAt = s.m.c.Now()
+			trend.Repeated = f.result()
+			p.mu.Unlock()
+			// The origin may be overloaded, so it gets no more requests than are needed.
+			stillFails := slices.ContainsFunc(replies, func(r traffic.Reply) bool { return f.occursIn(&r) })
+			if ctx.Err() != nil || (stillFails && evidence.IsShared(f.Signal, &trend)) {
+				break
+			}
+		}
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		c.running = false
+		p.running--
+	})
+}
+
+func (s *session) sendControl(ctx context.Context, f *risenFailure, requests []traffic.Request) []traffic.Reply {
+	replies := s.m.send(ctx, s.watch.Before, f.origin, requests...)
+	isMissing := func(r traffic.Reply) bool { return replay.Missing(r.Status) }
+	if f.Signal != evidence.ClientErrors || !slices.ContainsFunc(replies, isMissing) || !s.introduces(ctx, requests) {
+		return replies
+	}
+	for i := range replies {
+		if isMissing(replies[i]) {
+			replies[i].Status = http.StatusOK
+		}
+	}
+	return replies
+}
+
+// allowControl returns how many of n control requests the node may send for a host now. All trials
+// and bakes share that limit.
+func (m *Monitor) allowControl(host string, n int) int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now := m.c.Now()
+	maps.DeleteFunc(m.controlRates, func(_ string, l *rate.Limiter) bool { return l.TokensAt(now) >= bakeReplies })
+	limiter := m.controlRates[host]
+	if limiter == nil {
+		limiter = rate.NewLimiter(maxControlRate, bakeReplies)
+		m.controlRates[host] = limiter
+	}
+	n = min(n, int(limiter.TokensAt(now)))
+	limiter.AllowN(now, n)
+	return n
+}
