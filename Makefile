@@ -127,8 +127,13 @@ bench-peers: ## compare gdn with other servers (ONLY=dns,proxy,h2,cache,bridge,.
 	@hack/bench-peers.sh
 
 drills: ## publish harmful and ordinary changes under traffic, and print the outcomes (ONLY=regexp)
-	@hack/drills.sh '$(ONLY)' $(if $(STATES),-drills.states=$(STATES)) $(DRILLS)
+	@$(MAKE) --no-print-directory drills-simulated
+	@hack/drills.sh '$(ONLY)'
 	@$(MAKE) --no-print-directory drills-undo
+
+drills-simulated: ## only the drills on simulated fleets (ONLY=regexp, STATES=neighbours,restart,idle)
+	$(FAST_TMP) go test -C cmd/gdn/internal/fleettest/drill -vet=off -timeout 0 \
+		-run 'Drills/($(value ONLY))' -drills $(if $(STATES),-drills.states=$(STATES)) $(DRILLS)
 
 drills-undo: ## time the undo of five mistakes under each fault (ONLY=regexp)
 	@hack/need.sh postgresql

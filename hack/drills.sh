@@ -1,14 +1,10 @@
 #!/bin/sh
-# Publishes harmful and ordinary changes under traffic, on simulated fleets and then on real ones.
+# Publishes harmful and ordinary changes under traffic, on real fleets.
 #
-# Usage: drills.sh REGEXP [FLAG...]   (the flags are for the simulated drills)
+# Usage: drills.sh REGEXP
 set -eu
 cd "$(dirname "$0")/.."
 cases="Drills/($1)"
-shift
-
-TMPDIR=$(hack/tmpdir.sh) go test -C cmd/gdn/internal/fleettest/drill -vet=off -timeout 0 \
-	-run "$cases" -drills "$@"
 
 hack/need.sh postgresql
 cd test/e2e

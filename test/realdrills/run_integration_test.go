@@ -75,6 +75,10 @@ func TestIntegrationRealDrills(t *testing.T) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	t.Cleanup(stop)
 	states, binary, began := selectedStates(t), gdnBinary(t), time.Now()
+	if *withEvents {
+		runEventDrills(ctx, t, binary)
+		return
+	}
 
 	// These are complete when this function returns, which is when the parallel subtests continue.
 	var (

@@ -82,7 +82,7 @@ func Release() []Step {
 	for _, target := range []string{"builds", "compat", "test-dist", "test-provider", "test-alerts", "interop"} {
 		steps = append(steps, Step{Name: target, Make: []string{target}})
 	}
-	return steps
+	return append(steps, Step{Name: "drills", Make: []string{"drills-simulated"}})
 }
 
 // Runs returns all that the step runs, including the tests of its make targets.

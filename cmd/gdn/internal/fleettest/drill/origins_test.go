@@ -55,10 +55,12 @@ func (app application) slowerBy(delay time.Duration) application {
 }
 
 // failing returns app with a share of its responses replaced by 500.
-func (app application) failing(share float64) application {
+func (app application) failing(share float64) application { return app.failingWith(500, share) }
+
+func (app application) failingWith(code int, share float64) application {
 	return func(w http.ResponseWriter, r *http.Request, random *rand.Rand) {
 		if random.Float64() < share {
-			status(500)(w, r, random)
+			status(code)(w, r, random)
 		} else {
 			app(w, r, random)
 		}

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-var situationNames = flag.String("drills.states", "traffic,neighbours,restart,idle", "with -drills, the states in which to publish each change")
+var situationNames = flag.String("drills.states", "neighbours,restart,idle", "with -drills, the states in which to publish each change")
 
 // A situation is what happens between the first visitors and the change. The flag and the tables call
 // it a state.
