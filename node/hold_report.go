@@ -47,7 +47,7 @@ func (a *Agent) holdError() *AckError {
 	return &AckError{Code: code, Version: newest, Message: strings.Join(clauses, "; ")}
 }
 
-// lags says what the node lacks beyond the held-back edits, and why.
+// lags returns a clause for each reason why zones do not follow later versions.
 func (h *hold) lags() (clauses []string) {
 	if h.stuck {
 		return []string{"it cannot serve later changes without these edits (see its log)"}

@@ -16,6 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -64,13 +65,16 @@ func (u Undone) effectID() string {
 }
 
 // Problem describes the repetition, with its reason and its fix.
-func (u Undone) Problem() model.Problem {
+func (u Undone) Problem(name zone.Name) model.Problem {
 	text := "the saved zone " + u.message()
 	if u.reason != "" {
 		text += " (" + u.reason + ")"
 	}
 	if u.missing != "" {
 		text += ", so nodes serve the zone without " + u.missing
+	}
+	if u.How == undoneRolledBack && !u.ByOperator {
+		text += "; " + remedy.Retry(name.String(), u.effectID())
 	}
 	repeated := model.Problem{Code: string(problem.ChangeRolledBack), Message: text}
 	if u.How == undoneReverted {

@@ -82,7 +82,7 @@ func bakeHarm(zoneName string, findings []evidence.HealthFinding) string {
 	})
 	for i, e := range FindingsFor(zoneName, &evidence.HealthAssessment{Findings: withoutFlag}) {
 		if i == 0 {
-			text += "; if that is intended, publish it again with"
+			text += "; if that is intended, also pass"
 		}
 		text += " --accept=" + e.Accept
 	}

@@ -134,6 +134,11 @@ func (s *bake) warn(version uint64, stored *RolloutEvidence, late bool) {
 		return !slices.ContainsFunc(s.zones[name], func(z *bakedZone) bool { return z.replaced && !z.undone })
 	})
 	add(replaced, problem.BakeStopped, "stopped early, because a later publication replaced its change to this zone")
+	for _, f := range cmp.Or(status.Health, new(evidence.HealthAssessment)).Findings {
+		if f.Signal == evidence.OldOriginGone && status.Watches(f.Zone) {
+			add([]string{f.Zone}, problem.BakeFailed, f.Message)
+		}
+	}
 	for _, r := range status.Rollbacks {
 		for _, name := range r.Zones {
 			if failure := s.failureOf(&r, name); failure != "" {

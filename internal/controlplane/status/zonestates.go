@@ -75,7 +75,8 @@ func (s *Status) zoneStates(ctx context.Context, p model.Principal, saved *build
 		}
 		if z.pending {
 			states.drafts[z.ID] = z.zoneDraft
-			states.blocked = states.blocked || !z.valid || z.needsConsent || z.needsGrant
+			wouldBeRefused := !z.valid || z.needsConsent || z.needsGrant
+			states.blocked = states.blocked || wouldBeRefused
 		}
 		if group := &ranked[urgency(&z.ZoneState, seen)]; len(*group) < MaxZoneStates {
 			z.Warnings = slices.Concat(seen.failing[z.ID], z.Warnings)
@@ -170,7 +171,7 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *bu
 		case u.Rejection != "":
 			set(model.ZoneRejected, u.Rejected())
 		case u.How != "":
-			set(model.ZoneRolledBack, u.Problem())
+			set(model.ZoneRolledBack, u.Problem(st.Name))
 		case z.Pending:
 			st.State = model.ZonePending
 			warning, isRefused := refused[z.ID]

@@ -39,6 +39,9 @@ func (a *app) printLive(res liveResult, where string) {
 // printResult prints the checks, and then result with its undo.
 func (a *app) printResult(res liveResult, result string) {
 	a.printf("checked: %s\n", a.checkedText(res))
+	if note := a.oldOriginNote(res); note != "" {
+		a.notef("note: %s\n", note)
+	}
 	for _, warning := range a.cautions(res) {
 		a.notef("warning: %s\n", warning)
 	}

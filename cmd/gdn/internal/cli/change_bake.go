@@ -4,9 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
+	"strings"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
@@ -45,25 +50,63 @@ func (w *changeWait) awaitBake(ctx context.Context) error {
 		}
 		now.FailuresRose = ch.FailuresRose
 		w.change = now
-		w.explainUndo(ctx)
-		if now.Undone {
-			return changeOutcome(now)
-		}
-		// A bake keeps the change's protections.
-		message := fmt.Sprintf("change %s was undone in part: %s", shortid.Of(now.ID), reasonOf(now).Message)
-		return &changeError{change: now, code: "change_undone", exit: exitReverted, message: message, hint: "gdn status says what is still live"}
+		return w.undoneError(ctx)
 	}
 	return nil
 }
 
-// explainUndo prints who undid the change and why, if the control plane reports that.
-func (w *changeWait) explainUndo(ctx context.Context) {
-	page, err := w.c.Timeline(ctx, client.TimelineOptions{Entry: w.change.ID})
-	if err != nil || len(page.Items) == 0 || page.Items[0].UndoneBy == nil || w.a.json {
-		return
+// undoneError says why the change was undone, and how to go on.
+func (w *changeWait) undoneError(ctx context.Context) error {
+	ch := w.change
+	e := &changeError{change: ch, code: "change_undone", exit: exitReverted, hint: "gdn status says what is still live"}
+	e.message = fmt.Sprintf("change %s was undone", shortid.Of(ch.ID))
+	if !ch.Undone { // a bake keeps the change's protections
+		e.message += " in part: " + reasonOf(ch).Message + "\n  undone"
 	}
-	undo := page.Items[0].UndoneBy
-	w.a.notef("undone by %s: %s\n", safetext.Terminal(cmp.Or(undo.Author, "an operator")), safetext.Terminal(cmp.Or(undo.Reason, "no reason was given")))
+	undo := new(client.TimelineUndo)
+	page, err := w.c.Timeline(ctx, client.TimelineOptions{Entry: ch.ID})
+	if err == nil && len(page.Items) > 0 {
+		undo = cmp.Or(page.Items[0].UndoneBy, undo)
+	}
+	e.message += fmt.Sprintf(" by %s: %s", cmp.Or(undo.Author, "a later change"), cmp.Or(undo.Reason, "gdn history says why"))
+	e.hint = cmp.Or(w.retryHint(ctx), e.hint)
+	return e
+}
+
+// retryHint returns the commands that publish the rolled-back edits of the change again, or "".
+func (w *changeWait) retryHint(ctx context.Context) string {
+	plan, err := w.c.Plan(ctx, api.PlanOptions{Scope: &client.Scope{Zones: w.change.Zones}})
+	if err != nil {
+		return ""
+	}
+	var hints []string
+	for _, e := range evidence.Repetitions(plan.Zones) {
+		hints = append(hints, "the edits of "+e.Zone+" are still saved; "+remedy.Retry(e.Zone, e.ID))
+	}
+	return strings.Join(hints, "\n")
+}
+
+// oldOriginNote says for how long a bake can return to an origin that the change has left, or returns "".
+func (a *app) oldOriginNote(res liveResult) string {
+	var impact *evidence.Impact
+	if a.reviewed != nil {
+		impact = a.reviewed.Impact
+	}
+	period := "until the bake ends, by default for 30 minutes"
+	bakes := res.method() == client.MethodTrial || res.method() == client.MethodWatched
+	if r := res.rollout; r != nil && r.Evidence != nil {
+		impact = cmp.Or(impact, r.Evidence.Impact)
+		bakes = r.Evidence.Bake != nil
+		if bakes {
+			minutes := math.Ceil(time.Until(r.Evidence.Bake.Until).Minutes())
+			period = "for " + count(max(int(minutes), 1), "minute")
+		}
+	}
+	isUndo := res.change != nil && res.change.Reverts != "" // its bake only reports
+	if !bakes || isUndo || !evidence.LeavesOrigin(impact) {
+		return ""
+	}
+	return "keep the old origin running " + period + "; nodes return to it if the new one does worse"
 }
 
 func (w *changeWait) bakes(ctx context.Context) bool {

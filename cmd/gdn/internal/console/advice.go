@@ -73,7 +73,7 @@ func (r *request) planFindings(all []plan.Problem) (found []finding) {
 
 // flagAdvice matches the two ways in which the stored findings of trials and bakes name the flag that
 // accepts them. A stored text may have been cut off.
-var flagAdvice = regexp.MustCompile(`; if that is intended, publish it again with( --accept=[\w:%]*)*| \(if this is intended, use [^)]*\)?`)
+var flagAdvice = regexp.MustCompile(`; if that is intended, (publish it again with|also pass)( --accept=[\w:%]*)*|; to try it again without[^;]*| \(if this is intended, use [^)]*\)?`)
 
 // withoutFlags is like excerpt, and removes the advice for the command line. The review has a checkbox instead.
 func withoutFlags(text string) string { return excerpt(flagAdvice.ReplaceAllString(text, "")) }

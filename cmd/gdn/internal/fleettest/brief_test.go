@@ -36,6 +36,7 @@ func TestChangesPrintEditsChecksAndOneResult(t *testing.T) {
 			"www.example.com: /api origin "+first+" → "+second,
 			"trying v2 on 1 node",
 			"checked: 5 recent requests, * on the old and the new backend, health probes in a trial",
+			"note: keep the old origin running for 30 minutes; nodes return to it if the new one does worse",
 			"✓ v2"+result)
 		f.wantLines("undo",
 			"undoing change * by operator@example.com, * ago",

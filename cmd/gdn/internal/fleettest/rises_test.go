@@ -155,7 +155,7 @@ func TestNoRaceCommandWaitsForTheRollbackAfterARise(t *testing.T) {
 					args = []string{"change", "wait", r.lastChange().ID}
 				}
 				_, notes := r.gdn(exitReverted, args...)
-				wantText(t, notes, "for a rollback, because www.example.com: ", "undone by system: ", "was undone")
+				wantText(t, notes, "for a rollback, because www.example.com: ", "was undone by system: ", "run: gdn apply --safe --zone example.com --accept=")
 				if n := strings.Count(notes, "trying v2"); n != 1 {
 					t.Errorf("the trial has %d lines:\n%s", n, notes)
 				}

@@ -270,7 +270,7 @@ func TestTrialPrintsOneLineOfProgressUnlessVerbose(t *testing.T) {
 		f.reports(map[string]any{"cohort": true, "stale": false})
 		f.edit("2", f.Origin("page"))
 		out, notes := f.gdn(exitGood, "apply", "--safe")
-		brief := regexp.MustCompile(`^trying v2 on 2 nodes\n✓ v2 is live on 2 nodes; to undo it: gdn undo \S+\n$`)
+		brief := regexp.MustCompile(`^trying v2 on 2 nodes\nnote: keep the old origin .*\n✓ v2 is live on 2 nodes; to undo it: gdn undo \S+\n$`)
 		if !brief.MatchString(notes + out[strings.Index(out, "✓"):]) {
 			t.Errorf("got:\n%s%s", out, notes)
 		}
