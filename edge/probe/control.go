@@ -49,18 +49,18 @@ const (
 // failureKey identifies a kind of failure of a host, or of one of its kinds of request.
 type failureKey struct{ host, group, variant, key string }
 
-// A control holds the latest replies of the previous view to some requests.
-type control struct {
-	running   bool
-	replies   []traffic.Reply // oldest first
-	repliedAt time.Time
-}
+// A control sends requests with the previous view, for all failures that need the same ones.
+type control struct{ running bool }
 
 // A risenFailure is a kind of failure that has become more frequent, with its control.
 type risenFailure struct {
 	evidence.Rise
 	blamed   uint64    // the number of failures so far
 	failedAt time.Time // when that last grew
+
+	// replies holds the latest replies, oldest first. It has only those from the time of the failures.
+	replies   []traffic.Reply
+	repliedAt time.Time
 
 	control  *control
 	requests []traffic.Request
@@ -100,9 +100,12 @@ func (f *risenFailure) occursIn(r *traffic.Reply) bool {
 	return f.Signal == evidence.Abandoned && r.Wait >= patientWait
 }
 
+// mayBeOver reports whether the last failure is so old that a success now would say nothing about it.
+func (f *risenFailure) mayBeOver(now time.Time) bool { return now.Sub(f.failedAt) > maxControlLag }
+
 // result counts the replies that have failed with the previous view.
 func (f *risenFailure) result() verdict.Proportion {
-	replies := f.control.replies
+	replies := f.replies
 	if !evidence.StrikesAtRandom(f.Signal) {
 		replies = latest(replies, urlReplies)
 	}
@@ -149,6 +152,7 @@ func (s *session) addControl(ctx context.Context, subject *evidence.TrafficSubje
 		}
 	}
 	trend := trends[rise.Key]
+	f := s.trackFailure(subject, rise, counts.Blame[rise.Key], now)
 	// If the whole host shares an outage, each kind's own control could only miss it by chance.
 	ofHost := subject.Trends[rise.Key]
 	if evidence.StrikesAtRandom(rise.Signal) && evidence.IsShared(rise.Signal, &ofHost) {
@@ -157,28 +161,26 @@ func (s *session) addControl(ctx context.Context, subject *evidence.TrafficSubje
 		return
 	}
 
-	f := s.trackFailure(subject, rise, counts.Blame[rise.Key], now)
-	c := f.control
-	lag := f.failedAt.Sub(c.repliedAt)
+	lag := f.failedAt.Sub(f.repliedAt)
 	if lag > controlLifetime {
-		c.replies = nil
+		f.replies = nil
 	}
-	missing := s.repliesNeeded(f) - len(c.replies)
+	missing := s.repliesNeeded(f) - len(f.replies)
 	trend.Repeated, trend.Inferred = f.result(), f.frontPage
 	trend.Repeating = missing > 0 || lag > maxControlLag
 	trends[rise.Key] = trend
 
 	isShared := evidence.IsShared(rise.Signal, &trend)
 	if isShared {
-		traffic.ShareBlame(s.watch, subject, rise.Signal, c.replies, c.repliedAt.Add(controlLifetime))
+		traffic.ShareBlame(s.watch, subject, rise.Signal, f.replies, f.repliedAt.Add(controlLifetime))
 	}
 	switch {
-	case c.running, s.repeater.running >= maxRepeating:
-	case now.Sub(f.failedAt) > maxControlLag: // the outage may be over, so a success would mean nothing
+	case f.control.running, s.repeater.running >= maxRepeating:
+	case f.mayBeOver(now):
 	case missing > 0 && !isShared:
-		s.startControl(ctx, subject.Host, *f, trend, missing)
-	case lag > 0 && now.Sub(c.repliedAt) >= refreshInterval:
-		s.startControl(ctx, subject.Host, *f, trend, min(refreshReplies, s.repliesNeeded(f)))
+		s.startControl(ctx, subject.Host, f, trend, missing)
+	case lag > 0 && now.Sub(f.repliedAt) >= refreshInterval:
+		s.startControl(ctx, subject.Host, f, trend, min(refreshReplies, s.repliesNeeded(f)))
 	}
 }
 
@@ -228,25 +230,24 @@ func (s *session) trackFailure(subject *evidence.TrafficSubject, rise evidence.R
 }
 
 // startControl sends up to n control requests in the background, a few at a time.
-func (s *session) startControl(ctx context.Context, host string, f risenFailure, trend evidence.Trend, n int) {
+func (s *session) startControl(ctx context.Context, host string, f *risenFailure, trend evidence.Trend, n int) {
 	n = s.m.allowControl(host, n)
 	if n == 0 {
 		return
 	}
-	p, c := &s.repeater, f.control
+	p, c, origin := &s.repeater, f.control, f.origin
 	c.running = true
 	p.running++
 	requests := slices.Repeat(f.requests, n)[:n]
 	p.work.Go(func() {
 		for batch := range slices.Chunk(requests, traffic.MaxRepeated) {
-			replies := s.sendControl(ctx, &f, batch)
+			replies := s.sendControl(ctx, f.Signal, origin, batch)
 			p.mu.Lock()
-			c.replies = latest(append(c.replies, replies...), bakeReplies)
-			c.repliedAt = s.m.c.Now()
+			p.addReplies(c, replies, s.m.c.Now())
 			trend.Repeated = f.result()
+			stillFails := slices.ContainsFunc(replies, func(r traffic.Reply) bool { return f.occursIn(&r) })
 			p.mu.Unlock()
 			// The origin may be overloaded, so it gets no more requests than are needed.
-			stillFails := slices.ContainsFunc(replies, func(r traffic.Reply) bool { return f.occursIn(&r) })
 			if ctx.Err() != nil || (stillFails && evidence.IsShared(f.Signal, &trend)) {
 				break
 			}
@@ -258,10 +259,19 @@ func (s *session) startControl(ctx context.Context, host string, f risenFailure,
 	})
 }
 
-func (s *session) sendControl(ctx context.Context, f *risenFailure, requests []traffic.Request) []traffic.Reply {
-	replies := s.m.send(ctx, s.watch.Before, f.origin, requests...)
+func (p *repeater) addReplies(c *control, replies []traffic.Reply, now time.Time) {
+	for _, f := range p.failures {
+		if f.control == c && !f.mayBeOver(now) {
+			f.replies = latest(append(f.replies, replies...), bakeReplies)
+			f.repliedAt = now
+		}
+	}
+}
+
+func (s *session) sendControl(ctx context.Context, signal evidence.Signal, origin *pool.Origin, requests []traffic.Request) []traffic.Reply {
+	replies := s.m.send(ctx, s.watch.Before, origin, requests...)
 	isMissing := func(r traffic.Reply) bool { return replay.Missing(r.Status) }
-	if f.Signal != evidence.ClientErrors || !slices.ContainsFunc(replies, isMissing) || !s.introduces(ctx, requests) {
+	if signal != evidence.ClientErrors || !slices.ContainsFunc(replies, isMissing) || !s.introduces(ctx, requests) {
 		return replies
 	}
 	for i := range replies {

@@ -64,3 +64,15 @@ func TestClientsThatLeaveALongPoll(t *testing.T) {
 	poll.wait = 40 * time.Second
 	w.wantHarm(t, evidence.Abandoned)
 }
+
+// The old front page has cleared slow logins. Those replies say nothing about an outage that follows.
+func TestControlComesFromTheTimeOfItsFailure(t *testing.T) {
+	w := newWorld(t, 1, 1, movedOrigin())
+	w.criteria.Bake, w.visitors = false, 0
+	w.also = func() []call { return []call{{w.visit().client, http.MethodPost, "/login"}} }
+	w.publish().origin = failing(response{http.StatusOK, 150 * time.Millisecond}, notTheFront)
+	slower := w.wantHarm(t, evidence.Latency)
+	w.criteria.Consents = map[string]evidence.Consent{slower.Zone: {Accepted: []string{slower.Accept}}}
+	w.origin = func(call, bool) response { return response{status: http.StatusInternalServerError} }
+	w.wantNoHarm(t)
+}
