@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/guardyn-edge/guardyn/internal/sys/memory"
@@ -12,7 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// MaxFiles limits the number of zone files in one sync.
+// MaxFiles limits the number of files in one sync, and that of their zones.
 const MaxFiles = 100_000
 
 // Limits on one file. Without a memory limit, they admit the export of any zone that can be
@@ -71,10 +72,23 @@ func (d *Reader) maxRecords() int { return d.affordable(maxFileRecords, bytesPer
 // full reports whether further problems would be dropped.
 func (d *Reader) full() bool { return d.MaxProblems > 0 && len(d.problems) >= d.MaxProblems }
 
-// AddYAML reads one zone from the text of its file.
+// AddYAML reads one zone from each document of a file.
 func (d *Reader) AddYAML(file string, data []byte) {
+	for source := range strictyaml.Split(data) {
+		if d.full() || d.err != nil {
+			return
+		}
+		if len(d.zones) >= MaxFiles {
+			d.Report(file, strictyaml.Problem{Message: fmt.Sprintf("a sync can have at most %d zones; sync fewer at a time", MaxFiles)})
+			return
+		}
+		d.addDocument(file, source)
+	}
+}
+
+func (d *Reader) addDocument(file string, source strictyaml.Source) {
 	limit := cmp.Or(d.MaxExpansion, maxExpansion)
-	y := strictyaml.ReadLimited(data, d.affordable(maxFileValues, bytesPerValue), limit-d.expanded)
+	y := source.Read(d.affordable(maxFileValues, bytesPerValue), limit-d.expanded)
 	if d.expanded += y.Expanded(); y.Expanded() > 0 && d.expanded > limit {
 		d.Report(file, strictyaml.Problem{Message: fmt.Sprintf("the aliases in this and earlier files expand to more "+
 			"than %d MiB; write the values out, or sync fewer files at a time", limit>>20)})
@@ -126,4 +140,13 @@ func (d *Reader) Zones() ([]*Zone, []Problem) {
 		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line))
 	})
 	return nil, d.problems
+}
+
+// NameIn returns the name of the zone that a document defines. It is zero if that cannot be read.
+func NameIn(source strictyaml.Source) zone.Name {
+	var document struct {
+		Zone zone.Name `json:"zone"`
+	}
+	_ = json.Unmarshal(source.Read(maxFileValues, maxExpansion).Text(), &document)
+	return document.Zone
 }

@@ -78,6 +78,9 @@ func (r *zoneReader) sites(m, settings member) {
 func (r *zoneReader) site(m member) *Zone {
 	host, err := site.ParseHostIn(r.state.Name, m.name)
 	if err != nil {
+		if !host.IsZero() { // it is valid, but in another domain
+			err = fmt.Errorf("%w, or start another zone in this file with the lines --- and zone: DOMAIN", err)
+		}
 		r.problem(m.at, "site %s: %s", m.name, err)
 		return nil
 	}

@@ -3,6 +3,7 @@ package kinds
 import (
 	"cmp"
 	"errors"
+	"reflect"
 	"strings"
 
 	"github.com/go-json-experiment/json"
@@ -38,6 +39,7 @@ type Kind struct {
 	Envelope string // the field that wraps the value in API bodies, if any
 	MaxBytes int    // defaults to DefaultBytes
 	JSON     Codec
+	Type     reflect.Type // of an object
 }
 
 // Codec operates on the JSON of an object, for callers that handle all kinds alike. It rejects
@@ -93,6 +95,7 @@ type Of[T any] struct {
 func define[T any](k Kind, of Of[T]) Of[T] {
 	k.MaxBytes = cmp.Or(k.MaxBytes, DefaultBytes)
 	k.JSON = codec[T]{of}
+	k.Type = reflect.TypeFor[T]()
 	of.Kind = &k
 	return of
 }

@@ -16,6 +16,8 @@ type builder struct {
 	expanding []*yaml.Node // the aliases that are being expanded
 	fatal     *Problem     // stops the conversion
 	warnings  []Problem
+
+	linesBefore int // as in Source
 }
 
 type collection struct {

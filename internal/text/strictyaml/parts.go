@@ -60,7 +60,7 @@ var markerLine = regexp.MustCompile(`^(---|\.\.\.|%YAML[ \t]+1\.1)([ \t]+#.*)?\s
 
 // inParts converts source in parts of about size bytes, or returns why it cannot.
 func (b *builder) inParts(source []byte, size int) *Problem {
-	p := part{text: source, line: 1}
+	p := part{text: source, line: b.linesBefore + 1}
 	if bytes.ContainsAny(source, unicodeBreaks) {
 		return p.unsplittable()
 	}

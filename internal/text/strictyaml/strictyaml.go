@@ -1,6 +1,6 @@
 // Package strictyaml converts a YAML or JSON document to JSON and records each value's line for
 // error messages. It rejects unknown and duplicate keys, tags, nulls, floating-point numbers and
-// multiple documents. Aliases and merge keys are expanded up to a limit.
+// multiple documents (see [Split]). Aliases and merge keys are expanded up to a limit.
 package strictyaml
 
 import (
@@ -57,7 +57,12 @@ func Read(data []byte) *Document { return ReadLimited(data, MaxValues, maxExpans
 // ReadLimited is like Read, with limits on the number of values and on the bytes that aliases add.
 // The latter applies in addition to the default limit.
 func ReadLimited(data []byte, maxValues, maxExpanded int) *Document {
-	d, ambiguous := read(data, maxValues, maxExpanded)
+	return Source{text: data}.Read(maxValues, maxExpanded)
+}
+
+// Read is like ReadLimited. Its line numbers are those of the whole file.
+func (s Source) Read(maxValues, maxExpanded int) *Document {
+	d, ambiguous := s.read(maxValues, maxExpanded)
 	// An ambiguity explains the other problems on its line.
 	d.problems = slices.DeleteFunc(d.problems, func(p Problem) bool {
 		return slices.ContainsFunc(ambiguous, func(a Problem) bool { return a.Line == p.Line })
@@ -70,11 +75,11 @@ func ReadLimited(data []byte, maxValues, maxExpanded int) *Document {
 // ReadLenient is Read for documents that are already stored. It accepts syntax that silently alters
 // a value, such as a leading "! " or the number 010, and returns it as warnings.
 func ReadLenient(data []byte) (d *Document, warnings []Problem) {
-	return read(data, MaxValues, maxExpansion)
+	return Source{text: data}.read(MaxValues, maxExpansion)
 }
 
-func read(data []byte, maxValues, maxExpanded int) (*Document, []Problem) {
-	source, err := textfile.Decode(data)
+func (s Source) read(maxValues, maxExpanded int) (*Document, []Problem) {
+	source, err := textfile.Decode(s.text)
 	if err != nil {
 		return only(Problem{0, err.Error()}), nil
 	}
@@ -87,6 +92,7 @@ func read(data []byte, maxValues, maxExpanded int) (*Document, []Problem) {
 	large := len(source) > largeSource
 	if large {
 		b := newBuilder(l)
+		b.linesBefore = s.linesBefore
 		problem := b.inParts(source, partSize)
 		if problem == nil {
 			return b.finish(), b.warnings
@@ -98,7 +104,7 @@ func read(data []byte, maxValues, maxExpanded int) (*Document, []Problem) {
 			return only(*problem), nil
 		}
 	}
-	root, warnings, problem := part{text: source, line: 1}.parse()
+	root, warnings, problem := part{text: source, line: s.linesBefore + 1}.parse()
 	if problem != nil {
 		return only(*problem), nil
 	}

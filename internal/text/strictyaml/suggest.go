@@ -9,17 +9,25 @@ import (
 // UnknownField describes the unknown field at path, whose last part is name. It suggests the most
 // similar known name, if that is close enough to be a typing error.
 func UnknownField(path, name string, known []string) string {
-	hint, limit := "", min(len(name)/4, 2)
 	name = strings.ReplaceAll(strings.ToLower(name), "-", "_")
+	if near := Nearest(name, known); near != "" {
+		return fmt.Sprintf("unknown field %q; did you mean %s?", path, near)
+	}
+	return fmt.Sprintf("unknown field %q", path)
+}
+
+// Nearest returns the known name of which name is likely a misspelling, or "".
+func Nearest(name string, known []string) (nearest string) {
+	limit := min(len(name)/4, 2)
 	for _, k := range known {
 		if max(len(k)-len(name), len(name)-len(k)) > limit {
 			continue
 		}
 		if d := editDistance(name, k); d <= limit {
-			hint, limit = "; did you mean "+k+"?", d-1
+			nearest, limit = k, d-1
 		}
 	}
-	return fmt.Sprintf("unknown field %q%s", path, hint)
+	return nearest
 }
 
 // fieldNames returns the JSON names of the tagged fields of t, if it is a struct.
