@@ -43,11 +43,30 @@ func (c Criteria) rose(before, after verdict.Proportion) bool {
 	return after.Failed > 1 && test.Failing(before, after) >= verdict.Suspicious
 }
 
-// observe records a rise in the failures of a host, or else in those of one of its path groups.
+// observe records the rises of a host. Any rise rules out a healthy verdict, but only one beyond the
+// accepted effects is reported to the author.
 func (a *assessor) observe(s *pooled) {
 	if s.Host == "" {
 		return
 	}
+	rises, widespread := a.risesOf(s)
+	a.rises = append(a.rises, rises...)
+	a.widespread = a.widespread || widespread
+	if len(rises) == 0 {
+		return
+	}
+	unaccepted, _ := a.risesOf(a.withoutAccepted(s))
+	if len(unaccepted) == 0 {
+		return
+	}
+	if a.out.Rises == nil {
+		a.out.Rises = map[string][]string{}
+	}
+	a.out.Rises[s.Zone] = limit(append(a.out.Rises[s.Zone], unaccepted...), MaxFindings)
+}
+
+// risesOf describes a rise in the failures of a host, or else those in its path groups.
+func (a *assessor) risesOf(s *pooled) (rises []string, widespread bool) {
 	// The minutes before the vote and the baseline of the switched nodes can differ. A rise over either counts.
 	before := s.own.failureRate()
 	if earlier := s.Before.failureRate(); earlier.Total > 0 && earlier.Rate() < before.Rate() {
@@ -55,22 +74,20 @@ func (a *assessor) observe(s *pooled) {
 	}
 	for _, period := range []*TrafficCounts{&s.After, &s.Recent} {
 		if a.rose(before, period.failureRate()) {
-			a.addRise(s, riseText(before, period))
-			a.widespread = a.widespread || a.isWidespread(s, before, period)
-			return
+			return []string{s.Host + ": " + riseText(before, period)}, a.isWidespread(s, before, period)
 		}
 	}
 	if was, now := s.own.handshakeFailureRate(), s.After.handshakeFailureRate(); a.rose(was, now) {
-		a.addRise(s, fmt.Sprintf("%s TLS handshakes now fail (%s)", share(now), baselineText(was)))
-		return
+		return []string{fmt.Sprintf("%s: %s TLS handshakes now fail (%s)", s.Host, share(now), baselineText(was))}, false
 	}
 	for _, g := range s.groups {
 		was, after := g.before.failureRate(), withoutUsualRefusals(g.after, &s.After)
 		usedToSucceed := was.Total > was.Failed
 		if usedToSucceed && a.rose(was, after.failureRate()) {
-			a.addRise(s, g.name+": "+riseText(was, &after))
+			rises = append(rises, s.Host+": "+g.name+": "+riseText(was, &after))
 		}
 	}
+	return rises, false
 }
 
 // withoutUsualRefusals returns the counts of a path group without the node's refusals that the change
@@ -83,15 +100,6 @@ func withoutUsualRefusals(c TrafficCounts, host *TrafficCounts) TrafficCounts {
 	usual := minus(c.Refused, changed)
 	c.Requests, c.Refused = minus(c.Requests, usual), c.Refused-usual
 	return c
-}
-
-func (a *assessor) addRise(s *pooled, text string) {
-	text = s.Host + ": " + text
-	a.rises = append(a.rises, text)
-	if a.out.Rises == nil {
-		a.out.Rises = map[string][]string{}
-	}
-	a.out.Rises[s.Zone] = limit(append(a.out.Rises[s.Zone], text), MaxFindings)
 }
 
 // RiseText describes the failures that rose in the selected zones, or returns "". A nil selects stands

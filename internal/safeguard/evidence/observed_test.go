@@ -120,3 +120,28 @@ func TestRefusalsByAnUnchangedRuleAreNoRise(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyFailuresBeyondTheConsentAreReported(t *testing.T) {
+	const cause = "custom rule 1"
+	blocked := []ChangedDecision{{Signal: Blocked, Cause: cause, Count: 100}}
+	for name, c := range map[string]struct {
+		accepted ImpactEffect
+		after    counts
+		wantRise bool
+	}{
+		"accepted block":   {ImpactEffect{Cause: cause}, counts{Refused: 100, Changed: blocked}, false},
+		"much larger":      {ImpactEffect{Cause: cause, Share: 0.01}, counts{Refused: 100, Changed: blocked}, true},
+		"another rule":     {ImpactEffect{Cause: "custom rule 2"}, counts{Refused: 100, Changed: blocked}, true},
+		"errors beside it": {ImpactEffect{Cause: cause}, counts{Refused: 100, Changed: blocked, ServerErrors: 60}, true},
+		"accepted errors":  {ImpactEffect{Cause: BackendCause(ClientErrors, "")}, counts{ClientErrors: 100}, false},
+		"other errors":     {ImpactEffect{Cause: BackendCause(ClientErrors, "")}, counts{ServerErrors: 100}, true},
+	} {
+		c.accepted.Name, c.accepted.Harmful = "www.example.com", true
+		c.after.Requests = 300
+		consents := map[string]Consent{"example.com": {Predicted: []ImpactEffect{c.accepted}}}
+		a := Assess(Criteria{Margin: 0.01, Consents: consents}, []Member{switched(counts{Requests: 300}, c.after)})
+		if (a.Rises != nil) != c.wantRise {
+			t.Errorf("%s: got the rises %q", name, a.Rises)
+		}
+	}
+}
