@@ -223,6 +223,9 @@ func issuesError(issues *cel.Issues) error {
 	var errs []error
 	for _, e := range issues.Errors() {
 		message := safetext.Visible(e.Message)
+		if mixesAddressAndText(message) {
+			message += `; write an address as ip("192.0.2.1"), and a range as cidr("192.0.2.0/24").contains(ip.src)`
+		}
 		if e.Location == nil || e.Location.Line() < 1 {
 			errs = append(errs, errors.New(message))
 			continue
@@ -233,4 +236,10 @@ func issuesError(issues *cel.Issues) error {
 		return errors.New(safetext.Visible(issues.Err().Error()))
 	}
 	return errors.Join(errs...)
+}
+
+// mixesAddressAndText reports whether an issue is about such operands. CEL has them only in its message.
+func mixesAddressAndText(issue string) bool {
+	_, operands, _ := strings.Cut(issue, "' applied to '")
+	return strings.Contains(operands, addrType.String()) && strings.Contains(operands, "string")
 }

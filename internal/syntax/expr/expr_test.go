@@ -123,7 +123,7 @@ func TestCheckRefuses(t *testing.T) {
 		{"hidden variable", "@lists == @lists", Bool, []string{"Syntax error"}},
 		{"not bool", "http.path", Bool, []string{"must be bool"}},
 		{"not string", "true", String, []string{"must be string"}},
-		{"address as string", `ip.src == "192.0.2.1"`, Bool, []string{"no matching overload"}},
+		{"address as string", `ip.src == "192.0.2.1"`, Bool, []string{"no matching overload", `write an address as ip("192.0.2.1")`}},
 		{"bad address", `ip.src == ip("192.0.2.300")`, Bool, []string{`"192.0.2.300" is not an IP address`, "line 1, column 14"}},
 		{
 			"all literals together", "cidr('10.0.0.0/33').contains(ip.src) ||\n http.path.matches('(') || ip('x') == ip.src", Bool,
