@@ -19,8 +19,8 @@ import (
 // historyRoutes returns the routes that read, restore and prune published versions.
 func (h *Handler) historyRoutes() []*route {
 	zones := h.plane.History().ZoneHistory
-	restore := func(c *call, version uint64, dryRun bool, fingerprint string) (*RestoreResult, error) {
-		res, err := zones.RestoreIf(c.r.Context(), c.principal, c.param("zone"), version, dryRun, fingerprint)
+	restore := func(c *call, in history.LoadRequest) (*RestoreResult, error) {
+		res, err := zones.Load(c.r.Context(), c.principal, c.param("zone"), in)
 		return restoreResultOf(res), err
 	}
 	return []*route{
@@ -58,7 +58,10 @@ func (h *Handler) historyRoutes() []*route {
 			method: http.MethodPost, pattern: "/v1/zones/{zone}/discard", access: forUsers, role: "editor", scope: scopeEdit, slow: true,
 			summary: "Reset a saved zone to the live version",
 		}, func(c *call, in DiscardRequest) (*RestoreResult, error) {
-			return restore(c, 0, in.DryRun, in.IfFingerprint)
+			if in.Only != nil && len(*in.Only) == 0 { // an empty selection must not mean everything
+				return nil, model.Malformed("", "only", "malformed", "name at least one part, or omit the field to reset the whole zone")
+			}
+			return restore(c, history.LoadRequest{DryRun: in.DryRun, Fingerprint: in.IfFingerprint, Parts: model.Given(in.Only, nil)})
 		}),
 		write(route{
 			method: http.MethodPost, pattern: "/v1/zones/{zone}/restore", access: forUsers, role: "editor", scope: scopeEdit, slow: true,
@@ -67,7 +70,7 @@ func (h *Handler) historyRoutes() []*route {
 			if in.Version == 0 {
 				return nil, invalidVersion()
 			}
-			return restore(c, in.Version, in.DryRun, in.IfFingerprint)
+			return restore(c, history.LoadRequest{Version: in.Version, DryRun: in.DryRun, Fingerprint: in.IfFingerprint})
 		}),
 		write(route{
 			method: http.MethodPost, pattern: "/v1/config/history/prune", access: forOperators, slow: true,
@@ -160,7 +163,7 @@ func restoreResultOf(r *control.Restored) *RestoreResult {
 	for i := range edits.Zones {
 		edits.Zones[i].Objects = history.RestoredObjects(r, i)
 	}
-	return &RestoreResult{Version: r.Version, Zones: edits.Zones, Notes: r.Notes, Saved: r.Saved, Fingerprint: r.Fingerprint()}
+	return &RestoreResult{Version: r.Version, Zones: edits.Zones, Notes: r.Notes, Warnings: history.DiscardWarnings(r), Saved: r.Saved, Fingerprint: r.Fingerprint()}
 }
 
 // zoneStatesOf converts the states of one workspace's zones. own says whether that is the reader's.

@@ -46,7 +46,7 @@ type Review struct {
 	State   string `json:"state" enum:"open,approved,done,rejected,void" doc:"The author of an approved request can repeat it once. A change of one of its items voids the request for a plan, and others expire."`
 	Summary string `json:"summary" doc:"A generated description for people."`
 	Message string `json:"message,omitempty" doc:"The author's reason."`
-	Warning string `json:"warning,omitempty" doc:"Why its plan cannot be published yet. Only the response to asking for a review has it."`
+	Warning string `json:"warning,omitempty" doc:"Why its plan cannot be published yet."`
 	URL     string `json:"url,omitempty" doc:"Its page in the web console. It is only a path unless the console's URL is configured."`
 
 	WorkspaceID string `json:"workspace_id" doc:"The workspace's ID."`
@@ -56,7 +56,7 @@ type Review struct {
 
 	RequestedBy string    `json:"requested_by,omitempty" doc:"The author. It is absent if a plan was rejected without a request."`
 	CreatedAt   time.Time `json:"created_at" doc:"When it was made."`
-	DecidedBy   string    `json:"decided_by,omitempty" doc:"Who approved or rejected it. The timeline names the publisher of a plan."`
+	DecidedBy   string    `json:"decided_by,omitempty" doc:"Who approved, rejected or voided it. The timeline names the publisher of a plan."`
 	Reason      string    `json:"reason,omitempty" doc:"Why it was rejected."`
 
 	CanApprove bool `json:"can_approve,omitzero" doc:"The caller may approve it."`

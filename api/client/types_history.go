@@ -110,6 +110,8 @@ type DiscardRequest struct {
 	DryRun bool `json:"dry_run,omitzero"`
 	// IfFingerprint, if set, must match the fingerprint of the result.
 	IfFingerprint string `json:"if_fingerprint,omitempty" doc:"The fingerprint of a dry run. If the edits or an object of the zone have changed since, the response is 412."`
+	// Only is a pointer, so that the request stays comparable.
+	Only *[]string `json:"only,omitzero" doc:"The parts to reset instead of the whole zone. Each is a host, a record set such as 'mail TXT', or an object such as 'ruleset custom'."`
 }
 
 // RestoreRequest is a request to load a zone from an earlier version.
@@ -130,6 +132,8 @@ type RestoreResult struct {
 	Zones []SyncZone `json:"zones"`
 	// Notes says what could not be restored, and which dynamic updates are overwritten.
 	Notes []string `json:"notes,omitempty"`
+	// Warnings says what a discard takes from others.
+	Warnings []string `json:"warnings,omitempty" doc:"The colleagues whose saved edits a discard drops, and the waiting changes that it makes fail."`
 	// Saved is false for a dry run, or if there are no edits.
 	Saved bool `json:"saved"`
 	// Fingerprint is the value for IfFingerprint.

@@ -350,6 +350,7 @@ func New(cfg Config) (*Plane, error) {
 			return p.fleet.Certificates.Obstacles(nodes)(z), err
 		},
 	})
+	p.edit.Syncer.CheckOriginsLike(p.sites)
 	return p, nil
 }
 
@@ -368,6 +369,7 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 	}, p.access, p.live, p.fleet, p.rollout.Rollouts)
 	p.history = history.New(history.Config{
 		Store: store, Versions: cfg.Tables.Versions, Runs: cfg.Tables.private.Folds, Retention: cfg.Tables.Retention, Clock: clock, Log: p.log,
+		Queue: queue,
 	}, p.access, p.live, p.edit.Zones, p.rollout.Previews, builder)
 	if approvals := cfg.Tables.private.Approvals; approvals != nil {
 		p.approval = approval.New(approvals, clock, p.access, builder, p.history.ZoneHistory)

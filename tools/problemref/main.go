@@ -30,6 +30,7 @@ func reference() string {
 	fmt.Fprintf(&b, introduction, "`")
 	target := remedy.Target{
 		Zone: "ZONE", Workspace: "WORKSPACE", Host: "HOST", Name: "NAME", Pool: "POOL", Site: []string{"HOST"}, Backend: []string{"--origin", "URL"},
+		Parts: []string{"PART"},
 	}
 	all := problem.Declarations()
 	slices.SortFunc(all, func(a, b problem.Declaration) int { return strings.Compare(string(a.Code), string(b.Code)) })

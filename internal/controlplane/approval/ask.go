@@ -152,6 +152,9 @@ func (s *Requests) requestFor(ctx context.Context, p model.Principal, saved *bui
 	r := s.newPlanRequest(p, d, pre.Plan.PlanHash, own)
 	if shared := draftOfOthers(d, all, p.Email); shared != "" {
 		r.Summary += "; includes " + shared
+		if saved.NeedsReview(d.ID()) && len(all.Users()) > 1 {
+			r.Summary += ", so it needs a third person"
+		}
 	}
 	if again := own.Where((*build.ItemEdit).IsRejected); len(again) > 0 {
 		r.Summary += "; repeats the rejected edit of " + d.Describe(again)

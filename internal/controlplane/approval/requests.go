@@ -89,7 +89,15 @@ func CanReject(p model.Principal, r Request) bool {
 }
 
 func errNotOpen(r Request) error {
-	return change.Because(change.CodeState, "review request %s is %s", r.ID, r.State)
+	why := change.Because(change.CodeState, "review request %s is %s", r.ID, r.State)
+	if r.State != Void || r.Kind != KindPlan || r.Reason == "" {
+		return why
+	}
+	why.Message += ", because " + r.Reason
+	if r.DecidedBy != "" {
+		why.Message += " by " + r.DecidedBy
+	}
+	return change.WithFix(why, "its author must request a review again")
 }
 
 // Approve lets the author of a request repeat its action once. A request to stop requiring review takes
@@ -108,7 +116,8 @@ func (s *Requests) Approve(ctx context.Context, p model.Principal, id string) (R
 		why := change.Because(change.CodeState, "a plan is approved by publishing it")
 		return r, change.WithFix(why, "run gdn apply --safe --zone %s --expect %s", r.ZoneName, r.Subject)
 	case !CanApprove(p, r):
-		return r, change.Because(change.CodeReview, "the request counts as yours, so a second person must approve it")
+		why := change.Because(change.CodeReview, "the request counts as yours, because one person holds or has issued both credentials")
+		return r, change.WithFix(why, "a second person must approve it; a colleague who has joined by invitation counts as one")
 	case r.Kind == KindStop:
 		return s.stopReview(ctx, p, r)
 	}

@@ -106,13 +106,18 @@ func (s *Requests) settle(ctx context.Context, r *Request, d *build.ZoneDraft) e
 		r.StillSaved = len(d.RejectedBy(r.ID)) > 0
 		return nil
 	}
-	switch own, _, ok := d.Pending(r.review()); {
+	switch own, needed, ok := d.Pending(r.review()); {
 	case !ok:
 		r.State = Void
+		r.Reason, r.DecidedBy = d.WhyVoid(r.review())
 	case len(own) == 0:
 		r.State = Done
 	default:
-		return nil
+		exposed, err := d.UnprotectedBy(slices.Concat(own, needed))
+		if len(exposed) > 0 {
+			r.Warning = "it would serve pages without " + exposed.Names() + "; have the saved edit with that protection reviewed and published first"
+		}
+		return err
 	}
 	err := s.store.Decide(ctx, *r, Open)
 	if errors.Is(err, model.ErrConflict) { // it has just been published or rejected

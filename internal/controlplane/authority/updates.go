@@ -82,6 +82,7 @@ type update struct {
 	decided chan struct{}
 	zone    change.ZoneRef
 	by      change.Author
+	ops     []change.Op // of its effect, even if that is refused
 	outcome
 }
 
@@ -237,7 +238,7 @@ func (s *Updates) reject(ctx context.Context, u *update) (zonedns.UpdateResult, 
 	if why == nil || u.by.Key == nil {
 		return zonedns.UpdateResult{}, u.err
 	}
-	if err := s.storeRefusal(ctx, u.zone, u.by, why); err != nil {
+	if err := s.storeRefusal(ctx, u.zone, u.by, u.ops, why); err != nil {
 		s.log.Warn("could not record a refused update", "zone", u.in.Zone, "key", u.in.Key, "reason", why.Message, "error", err)
 	}
 	return zonedns.UpdateResult{Rcode: dns.RcodeRefused}, nil

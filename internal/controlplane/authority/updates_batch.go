@@ -177,7 +177,7 @@ func (b *batch) evaluate(u *update) error {
 	if err := effect.Apply(b.view.State, time.Now()); err != nil {
 		return err
 	}
-	u.effect = effect
+	u.effect, u.ops = effect, effect.Ops
 	if len(effect.Ops) > 0 {
 		b.addChange(u)
 	}

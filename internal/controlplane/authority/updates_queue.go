@@ -131,8 +131,8 @@ func (s *Updates) awaitEnd(ctx context.Context, c *change.Change) *change.Change
 const refusalInterval = time.Hour
 
 // storeRefusal stores an update that was never queued as a failed change, so that the zone's owner can find why.
-func (s *Updates) storeRefusal(ctx context.Context, z change.ZoneRef, by change.Author, why *change.Reason) error {
-	c := s.newChange(z, by, nil)
+func (s *Updates) storeRefusal(ctx context.Context, z change.ZoneRef, by change.Author, ops []change.Op, why *change.Reason) error {
+	c := s.newChange(z, by, ops)
 	c.State, c.Reason = change.Failed, why
 	last, err := s.changes.Newest(ctx, z.ID)
 	if err != nil {

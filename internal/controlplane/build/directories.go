@@ -3,11 +3,11 @@ package build
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -33,7 +33,8 @@ func (r *Saved) checkDirectories(z *zone.Zone) (problems []snapshot.Problem) {
 			why = ", and a platform with several workspaces needs a grant for each " + p.Noun()
 		}
 		cause := fmt.Sprintf("%s is not granted to the workspace%s", p, why)
-		refusal := pathProblem(z, p, cause+"; use another, or have an operator run gdn origin-grant add "+strings.ToUpper(p.Noun())+" WORKSPACE")
+		grant := remedy.GrantPath.Run(remedy.Line("origin-grant", "add", p.Name, workspace))
+		refusal := pathProblem(z, p, cause+"; use another, or ask an operator; "+grant)
 		refusal.Cause = cause
 		problems = append(problems, refusal)
 	}

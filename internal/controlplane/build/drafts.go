@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -68,6 +70,24 @@ func (s *Builder) Drafts(ctx context.Context, pre *Preview) (map[zone.ID]model.D
 	return drafts, s.addReviews(ctx, pre, ids, drafts)
 }
 
+// OtherEditors returns the users, except one, who have unpublished edits of some zones. The keys are
+// those of model.DraftEdit.Item.
+func (s *Builder) OtherEditors(ctx context.Context, ids []zone.ID, except string) (map[string][]string, error) {
+	if s.drafts == nil {
+		return nil, nil
+	}
+	edits, err := s.drafts.DraftEdits(ctx, ids)
+	users := map[string][]string{}
+	for _, id := range ids {
+		for _, e := range edits[id] {
+			if user := e.Holders.User; !e.Published && user != "" && user != except {
+				users[e.Item] = append(users[e.Item], user)
+			}
+		}
+	}
+	return users, err
+}
+
 // addReviews adds to the drafts of pre the requests that they fulfil, and the edits without an editor.
 func (s *Builder) addReviews(ctx context.Context, pre *Preview, ids []zone.ID, drafts map[zone.ID]model.Draft) error {
 	requests, err := s.drafts.PlanReviews(ctx, ids)
@@ -81,6 +101,7 @@ func (s *Builder) addReviews(ctx context.Context, pre *Preview, ids []zone.ID, d
 		// If the live version is damaged, even its own content counts as a difference.
 		if pre.NeedsReview(z.ID()) && pre.Unverified == nil {
 			d.Unattributed = z.Describe(z.Edits.Where((*ItemEdit).LacksEditor))
+			d.Shared = z.Edits.shared()
 		}
 		for _, r := range z.Requests {
 			own, _, ok := z.Pending(r)
@@ -175,7 +196,8 @@ func draftOf(behind, all []model.DraftEdit) model.Draft {
 func WhyNotReviewer(author change.Author, name zone.Name, d model.Draft) *change.Reason {
 	if d.Unattributed != "" {
 		why := change.Because(change.CodeReview, "the saved edit of %s has no known editor, so nobody counts as its second person", d.Unattributed)
-		return change.WithFix(why, "a member becomes its editor with gdn review request %s", name)
+		return change.WithFix(why, "if it was rolled back, gdn status shows how to drop it; otherwise a member who has requested "+
+			"their own edits becomes its editor with another gdn review request %s", name)
 	}
 	publisher := change.HoldersOf(author)
 	for i, editor := range d.Holders {
@@ -187,17 +209,41 @@ func WhyNotReviewer(author change.Author, name zone.Name, d model.Draft) *change
 			continue
 		case editor.User == publisher.User:
 			cause = fmt.Sprintf("you edited %s, and its workspace requires a second person to publish", name)
+		case shared == publisher.User:
+			cause = fmt.Sprintf("the workspace of %s requires a second person to publish, and you issued the token or recovery link of its editor %s", name, editor.User)
 		default:
 			cause = fmt.Sprintf("the workspace of %s requires a second person to publish; the credential of its editor %s and yours both "+
 				"count as %s, who holds one or issued it as a token or recovery link", name, editor.User, shared)
 		}
 		why := change.Because(change.CodeReview, "%s", cause)
-		if author.Operator { // their token may belong to another workspace, and their apply may cover all zones
-			return change.WithFix(why, "have an admin of the workspace publish %s, and select other zones with --zone", name)
+		if fix := thirdPersonFix(name, d, publisher.User); fix != "" {
+			return change.WithFix(why, "%s", fix)
 		}
-		return change.WithFix(why, "ask a colleague with gdn review request %s; gdn status shows how to publish their requests", name)
+		if author.Operator { // their token may belong to another workspace, and their apply may cover all zones
+			return change.WithFix(why, "have another person publish %s (gdn review require warns if nobody can), and select other zones with --zone", name)
+		}
+		return change.WithFix(why, "gdn status lists the requests of others; %s", remedy.RequestReview.Run(remedy.ReviewCommand(name.String())))
 	}
 	return nil
+}
+
+// thirdPersonFix returns the advice for a user who shares an item of a draft with other editors, or "".
+// Review does not divide an item, so asking one of them would not help.
+func thirdPersonFix(name zone.Name, d model.Draft, user string) string {
+	var items, users []string
+	for _, item := range slices.Sorted(maps.Keys(d.Shared)) {
+		if slices.Contains(d.Shared[item], user) {
+			items = append(items, item)
+			users = append(users, d.Shared[item]...)
+		}
+	}
+	if items == nil {
+		return ""
+	}
+	slices.Sort(users)
+	return fmt.Sprintf("%s has edits by %s, so only a third person can publish it; %s; %s",
+		change.FirstNames(items), change.FirstNames(slices.Compact(users)),
+		remedy.RequestReview.Run(remedy.ReviewCommand(name.String())), remedy.SeparateEdits.Run(remedy.DiscardCommand(name.String(), items...)))
 }
 
 // ReviewWarnings returns a warning for each zone of pre that p may not publish for lack of a second person.

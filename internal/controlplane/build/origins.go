@@ -8,6 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -18,8 +19,6 @@ const (
 	codeOriginShared     = "origin_shared"
 	codeGrantsUnenforced = "grants_unenforced"
 )
-
-const grantAdvice = "use another address, or have an operator run gdn origin-grant add"
 
 // Ungranted warns of the addresses and directories in z, which may be nil, that are granted only to
 // other workspaces.
@@ -32,7 +31,8 @@ func (r *Saved) Ungranted(z *zone.Zone, workspace string) (warnings []snapshot.P
 		if r.Grants.Ranges.Denies(o.Addr, workspace) {
 			cause := fmt.Sprintf("nodes refuse origin %s, because it is reserved for other workspaces", o.Endpoint)
 			warnings = append(warnings, snapshot.Problem{
-				Zone: z.Name, ID: z.ID, Object: o.Object, Code: codeOriginNotGranted, Cause: cause, Message: cause + "; " + grantAdvice,
+				Zone: z.Name, ID: z.ID, Object: o.Object, Code: codeOriginNotGranted, Cause: cause,
+				Message: fmt.Sprintf("%s; use another address, or have an operator run gdn origin-grant add %s WORKSPACE", cause, o.Addr),
 			})
 		}
 	}
@@ -72,7 +72,7 @@ func (pre *Preview) markSharedOrigins() {
 		z.Lines = append(z.Lines, snapshot.Line{Kind: "origin", Text: text})
 		pre.OperatorOnly[z.ID] = model.WithFix(model.Problem{
 			Zone: z.Name.String(), Object: origins[0].Object, Code: codeOriginShared, Message: text + ", so only an operator can publish the zone",
-		}, grantAdvice)
+		}, "use another address, or ask an operator; "+remedy.ApplyShared.Run(remedy.ApplyCommand(z.Name.String())))
 	}
 }
 

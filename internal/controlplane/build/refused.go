@@ -8,6 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/refused"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -56,8 +57,8 @@ func (s *Builder) previewForSite(ctx context.Context, saved *Saved, sel *Selecti
 		rows.Zones[at].Zone = rest
 		for _, subject := range subjects {
 			warnings = append(warnings, snapshot.Problem{Zone: live.Name, ID: id, Code: model.CodeEditLeftOut, Message: fmt.Sprintf(
-				"left out the saved edit of %s, which was refused or rolled back; review it with gdn apply --safe --zone %s, or drop it with gdn discard %[2]s",
-				subject, live.Name)})
+				"left out the saved edit of %s, which was refused or rolled back; gdn plan shows it; %s",
+				subject, remedy.DropDraft.Run(remedy.DiscardCommand(live.Name.String(), subject)))})
 		}
 	}
 	pre, err := s.previewAllowed(ctx, &rows, sel, r)
@@ -101,7 +102,7 @@ func (s *Builder) FindRefused(ctx context.Context, c *snapshot.Composition) (map
 			what += fmt.Sprintf(" and %d more", more)
 		}
 		warning := model.Problem{Zone: z.Name().String(), Code: CodeImpactHarmful, Message: "the saved edit of " + what + " needs consent, because replay predicts harm"}
-		found[z.ID] = model.WithDeclaredFix(warning)
+		found[z.ID] = model.WithDeclaredFix(model.AboutParts(warning, subjects))
 	}
 	return found, nil
 }

@@ -1,6 +1,7 @@
 package build
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -64,6 +65,27 @@ func (d *ZoneDraft) Pending(r model.PlanReview) (own, needed ItemEdits, ok bool)
 		}
 	}
 	return own, needed, len(own) == 0 || len(d.Inseparable(slices.Concat(own, needed))) == 0
+}
+
+// WhyVoid says what has happened to an item of a void request. by is empty if it is unknown who did that.
+func (d *ZoneDraft) WhyVoid(r model.PlanReview) (why, by string) {
+	for _, requested := range r.Edits {
+		item := itemOf(requested)
+		live, err := valueIn(d.live, item)
+		switch e := d.byItem[item]; {
+		case err != nil, item == zoneItem, digestOf(live) == requested.After:
+		case digestOf(live) != requested.Before:
+			return "another value of " + item.String() + " was published", ""
+		case e == nil:
+			return "the edit of " + item.String() + " was discarded", ""
+		case e.IsRejected():
+			return "the edit of " + item.String() + " was rejected in another request", e.Rejection.DecidedBy
+		case digestOf(e.After) != requested.After && !e.LacksEditor():
+			last := slices.MaxFunc(e.Editors, func(a, b model.DraftEdit) int { return cmp.Compare(a.Revision, b.Revision) })
+			return item.String() + " was edited again", last.Editor
+		}
+	}
+	return "the zone has changed", ""
 }
 
 // Inseparable returns the other edits without which some cannot be published, even if they are valid.

@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/internal/edits"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/refused"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
@@ -37,6 +38,8 @@ type Undone struct {
 	Vetoed     bool   // they were rolled back, or an operator reverted their trial
 	ByOperator bool   // the veto is an operator's, and not only a bake's
 	Cancelled  bool   // an operator aborted the rollout, or their author undid it
+
+	stopped [][]byte // the fingerprints of the attempts that were undone or refused
 }
 
 // Values of Undone.How.
@@ -81,6 +84,16 @@ func (u Undone) Problem(name zone.Name) model.Problem {
 		repeated.Code = string(problem.ChangeReverted)
 	}
 	return model.WithFix(repeated, "fix the change or discard it, or accept the repetition when you apply it")
+}
+
+// Parts names the sites, record sets and objects of z whose saved edits repeat an attempt. It returns nil
+// if the whole zone comes or goes.
+func (u Undone) Parts(z snapshot.SelectedZone) []string {
+	if z.Live == nil || z.Served == nil {
+		return nil
+	}
+	_, parts, _ := refused.Omit(z.Live, z.Served, refused.Stopped{Undone: u.stopped}, "") // without them, the fix only lacks its command
+	return parts
 }
 
 // Rejected describes the rejection.
@@ -243,6 +256,9 @@ func (s *Builder) findUndone(ctx context.Context, zones []snapshot.SelectedZone,
 			} else if why := rollout.PredictedHarm(ro.Harm, z.live, z.served); exact && why != "" {
 				u.Code, u.Rejection = CodeImpactHarmful, fmt.Sprintf("nodes refused version %d because replay of recent traffic predicts harm: %s", a.Version, why)
 			}
+		}
+		if !ro.Open() && (u.How != "" || u.Rejection != "") {
+			u.stopped = append(u.stopped, a.Edits)
 		}
 		found[a.Zone] = u
 	}

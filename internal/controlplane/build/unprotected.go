@@ -7,6 +7,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -60,11 +61,31 @@ func (pre *Preview) WhyUnprotected(id zone.ID) *change.Reason {
 	rejected := pre.rejected[id].Where(func(e *ItemEdit) bool { return slices.Contains(needed, e.Item) })
 	switch {
 	case len(rejected) > 0:
-		return change.WithFix(why, "that item has a rejected or withdrawn edit, so its editor must correct it if needed and run: gdn review request %s", name)
+		return change.WithFix(why, "that item has a rejected or withdrawn edit, so its editor must correct it if needed and request it again; %s",
+			remedy.RequestReview.Run(remedy.ReviewCommand(name.String())))
 	case pre.NeedsReview(id):
-		return change.WithFix(why, "have that edit reviewed and published first, or let someone who made none of the edits run: gdn apply --safe --zone %s", name)
+		return change.WithFix(why, "have that edit reviewed and published first, or ask someone who made none of the edits; %s",
+			remedy.ApplyWhole.Run(remedy.ApplyCommand(name.String())))
 	}
-	return change.WithFix(why, "to publish them together, run: gdn apply --safe --zone %s", name)
+	return change.WithFix(why, "%s", remedy.ApplyWhole.Run(remedy.ApplyCommand(name.String())))
+}
+
+// UnprotectedBy predicts, without a build, what the plan of only some edits may expose.
+func (d *ZoneDraft) UnprotectedBy(some ItemEdits) (exposure.Findings, error) {
+	var omitted []change.Edit
+	for _, e := range d.Edits.Without(some) {
+		if !e.IsZone() && e.AffectsHTTP() {
+			omitted = append(omitted, e.Edit)
+		}
+	}
+	if len(omitted) == 0 {
+		return nil, nil
+	}
+	part, err := change.TakeItems(d.next, d.live, omitted)
+	if err != nil {
+		return nil, err
+	}
+	return exposure.LeftOut(d.next, d.live, part), nil
 }
 
 func describeItems(items []change.Item) string {

@@ -99,6 +99,17 @@ func (es ItemEdits) Users() []string {
 	return slices.Sorted(maps.Keys(users))
 }
 
+// shared returns the value of model.Draft.Shared.
+func (es ItemEdits) shared() map[string][]string {
+	editors := map[string][]string{}
+	for _, e := range es {
+		if users := (ItemEdits{e}).Users(); len(users) > 1 && !e.IsZone() {
+			editors[e.Item.String()] = users
+		}
+	}
+	return editors
+}
+
 // BySubject groups edits by what a user would call them. For example, pool site-www and the record of
 // www are both part of www.example.com.
 func (d *ZoneDraft) BySubject(edits ItemEdits) map[string]ItemEdits {

@@ -168,6 +168,8 @@ type Request struct {
 	Reference uint64 `json:"reference,omitzero"`
 	// Redo means that a KindRevert undoes an undo, and so brings a change back.
 	Redo bool `json:"redo,omitzero"`
+	// Partial means that a KindRevert leaves out the items that later changes have edited.
+	Partial bool `json:"partial,omitzero"`
 	// Reopens means that a KindRevert lifts refusals that nodes have warned of. It needs no consent to
 	// serving those requests again.
 	Reopens bool `json:"reopens,omitzero"`

@@ -27,7 +27,13 @@ func CauseOfConflict(inverse Edit, current Value) string {
 	replaced := "has replaced " + ConflictOf(inverse, current)
 	_, conflicts, _ := inverse.merge(current)
 	z, err := inverse.alone(current)
-	if err != nil || len(conflicts) == 0 || conflicts[0].StateIn(z) != zonediff.Live {
+	if err != nil || len(conflicts) == 0 {
+		return replaced
+	}
+	if first := conflicts[0]; first.StateIn(z) != zonediff.Live {
+		if first.Object.Kind == zonediff.Ruleset && first.After == nil && len(first.Path) == 1 {
+			return "has put another rule in the place of the removed " + NameOf(first)
+		}
 		return replaced
 	}
 	why := fmt.Sprint(conflicts.WhyInvalid(conflicts[0].Object.In(z)))
@@ -42,7 +48,7 @@ var fileCommands = map[string]string{
 
 // RepairAdvice says how to correct an item without an undo, which keeps all later changes.
 func RepairAdvice(name zone.Name, item Item) string {
-	const advice = "publish the value that you want"
+	const advice = "to correct it by hand, publish the value that you want"
 	command, ok := fileCommands[item.Kind]
 	if !ok {
 		return advice

@@ -147,3 +147,12 @@ func (c *Change) ExplainUpdate(why *Reason) *Reason {
 	}
 	return why
 }
+
+// FirstNames joins the first few of some items or people for a message, and counts the rest.
+func FirstNames(names []string) string {
+	const shown = 5
+	if len(names) > shown {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,7 +1,6 @@
 package change
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/zeebo/blake3"
@@ -66,7 +65,7 @@ func (z *Zone) isLeftover(i Item, v Value) (bool, error) {
 }
 
 // fitSaved is like Fit for the saved zone, but replaces leftovers instead of conflicting with them.
-func (z *Zone) fitSaved(edits []Edit) (saves []Edit, conflict *Item, err error) {
+func (z *Zone) fitSaved(edits []Edit) (saves []Edit, conflicts []string, err error) {
 	saved := ItemsOf(z.Saved)
 	for _, e := range edits {
 		current, err := saved.Get(e.Item)
@@ -81,13 +80,13 @@ func (z *Zone) fitSaved(edits []Edit) (saves []Edit, conflict *Item, err error) 
 			}
 		}
 		if !ok {
-			conflict = cmp.Or(conflict, &e.Item)
+			conflicts = append(conflicts, e.Item.String())
 		} else if !save.Before.Equal(save.After) {
 			saves = append(saves, save)
 		}
 	}
 	displaced, err := z.displacedLeftovers(edits, saved)
-	return append(saves, displaced...), conflict, err
+	return append(saves, displaced...), conflicts, err
 }
 
 // displacedLeftovers returns the edits that remove from the saved zone the leftovers that cannot

@@ -2,8 +2,10 @@ package change
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -76,13 +78,16 @@ func (z *Zone) runOps(content *ZoneContent, accepted bool) error {
 	if err != nil {
 		return err
 	}
-	saves, conflict, err := z.fitSaved(edits)
+	saves, conflicts, err := z.fitSaved(edits)
 	if err != nil {
 		return err
 	}
-	if conflict != nil && !accepted {
-		return WithFix(Because(CodeDraft, "%s has a saved edit that is unpublished", conflict),
-			"publish it with gdn apply --safe, or drop it with gdn discard %s", z.Ref.Name)
+	if len(conflicts) > 0 && !accepted {
+		why := Because(CodeDraft, "%s has a saved edit that is unpublished", conflicts[0])
+		if len(conflicts) > 1 {
+			why.Message += fmt.Sprintf(", like %d more", len(conflicts)-1)
+		}
+		return WithFix(why, "%s", remedy.DropDraft.Run(remedy.DiscardCommand(z.Ref.Name.String(), conflicts...)))
 	}
 	content.Add = z.Live == nil
 	content.Saves = saves

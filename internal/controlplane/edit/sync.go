@@ -17,6 +17,7 @@ import (
 type Syncer struct {
 	store Store
 	zones *Zones
+	sites *Sites // may be nil
 }
 
 // Authorize checks that p may sync. A dry run requires the viewer role, and saving requires editor.
@@ -37,6 +38,9 @@ func (y *Syncer) Sync(ctx context.Context, p model.Principal, wanted []*gitops.Z
 		}
 		if err := run.compareAll(ctx, wanted, run.compareSaved); err != nil {
 			return nil, err
+		}
+		if refused := run.refusedOrigins(); refused != nil {
+			return nil, &model.ProblemsError{Problems: refused}
 		}
 		plan := &run.plan
 		if o.DryRun || len(plan.Zones) == 0 {

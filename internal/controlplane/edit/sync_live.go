@@ -9,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -29,6 +30,8 @@ type LiveSync struct {
 	gitops.Plan
 	// Targets holds the zones that have a file or are removed, even if they need no edit.
 	Targets []SyncTarget
+	// RefusedOrigins holds a problem for each new origin of a site that nodes must not contact.
+	RefusedOrigins []model.Problem
 
 	creations []model.ZoneChange
 }
@@ -51,7 +54,7 @@ func (y *Syncer) CompareLive(ctx context.Context, p model.Principal, wanted []*g
 		hasFile := slices.ContainsFunc(wanted, func(file *gitops.Zone) bool { return file.Name == row.Name })
 		if hasFile {
 			return nil, change.WithFix(change.Because(change.CodeDraft, "zone %s has a saved deletion that is unpublished", row.Name),
-				"publish it with gdn apply --safe, or drop it with gdn discard %s", row.Name)
+				"%s", remedy.DropDraft.Run(remedy.DiscardCommand(row.Name.String())))
 		}
 		run.rows[row.Name.String()] = row
 	}
@@ -60,6 +63,7 @@ func (y *Syncer) CompareLive(ctx context.Context, p model.Principal, wanted []*g
 		return nil, err
 	}
 	live.result.Plan = run.plan
+	live.result.RefusedOrigins = run.refusedOrigins()
 	return &live.result, nil
 }
 

@@ -55,6 +55,14 @@ func (s *Publisher) Sync(ctx context.Context, p model.Principal, files []*gitops
 		return res, err
 	}
 	res.Edits = &sync.Plan
+	if sync.RefusedOrigins != nil {
+		invalid := &model.ProblemsError{Problems: sync.RefusedOrigins}
+		if !o.DryRun {
+			return res, invalid
+		}
+		// The dry run goes on, so that it finds the other objections too.
+		res.Refusal = &change.Reason{Code: change.CodeProblems, Message: invalid.Error(), Problems: invalid.Problems}
+	}
 	err = s.checkWaiting(ctx, p, sync.Targets)
 	if err == nil && mayPublish && len(sync.Zones) > 0 {
 		co.DryRun = o.DryRun
@@ -65,10 +73,23 @@ func (s *Publisher) Sync(ctx context.Context, p model.Principal, files []*gitops
 			"ask an operator, or use a token with the action republish; gdn history --zone %[1]s lists the edit", res.Repeats)
 	}
 	if why, refused := errors.AsType[*change.Reason](err); refused && o.DryRun {
-		res.Refusal = why
+		res.Refusal = joinRefusals(res.Refusal, why)
 		return res, nil
 	}
 	return res, err
+}
+
+// joinRefusals adds the other problems of a change to the refusal of its origins, which may be nil.
+func joinRefusals(ofOrigins, why *change.Reason) *change.Reason {
+	if ofOrigins == nil {
+		return why
+	}
+	for _, p := range why.Problems {
+		if p.Code != ofOrigins.Problems[0].Code { // validation finds refused addresses too
+			ofOrigins.Problems = append(ofOrigins.Problems, p)
+		}
+	}
+	return ofOrigins
 }
 
 func (s *Publisher) readPublished(ctx context.Context, p model.Principal) (published edit.Published, err error) {

@@ -8,6 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -37,7 +38,8 @@ func (s *Publisher) checkWaiting(ctx context.Context, p model.Principal, targets
 			}
 			if what != "" {
 				why := change.Because(change.CodeConflict, "change %s is not published yet, and would make %s differ from the files", c.ID, what)
-				return change.WithFix(why, "wait for it with gdn change wait %s, or cancel it with gdn undo %[1]s", c.ID)
+				await := remedy.AwaitChange.Run(remedy.Line("change", "wait", c.ID))
+				return change.WithFix(why, "%s; %s", await, remedy.CancelChange.Run(remedy.Line("undo", c.ID)))
 			}
 		}
 	}

@@ -33,7 +33,8 @@ type Restored struct {
 	Notes   []string       // what could not be restored, and which dynamic updates are overwritten
 	Saved   bool
 
-	objects map[*gitops.Diff][]plan.ObjectChange // nil unless this is the dry run of one zone
+	objects  map[*gitops.Diff][]plan.ObjectChange // nil unless this is the dry run of one zone
+	warnings []string                             // see DiscardWarnings
 }
 
 // RestoredObjects returns the content of the objects that a dry run would change in r.Zones[i].
@@ -67,12 +68,26 @@ func (h *ZoneHistory) Restore(ctx context.Context, p model.Principal, ref string
 // RestoreIf is like Restore, but returns a *ZoneChangedError if fingerprint is neither empty nor
 // that of the result.
 func (h *ZoneHistory) RestoreIf(ctx context.Context, p model.Principal, ref string, version uint64, dryRun bool, fingerprint string) (*Restored, error) {
+	return h.Load(ctx, p, ref, LoadRequest{Version: version, DryRun: dryRun, Fingerprint: fingerprint})
+}
+
+// LoadRequest holds the arguments of RestoreIf.
+type LoadRequest struct {
+	Version     uint64
+	DryRun      bool
+	Fingerprint string
+	// Parts, if not empty, limits a discard to some sites, record sets and objects; see selectParts.
+	Parts []string
+}
+
+// Load is RestoreIf with all its options.
+func (h *ZoneHistory) Load(ctx context.Context, p model.Principal, ref string, in LoadRequest) (*Restored, error) {
 	for attempt := 1; ; attempt++ {
-		r, err := h.planRestore(ctx, p, ref, version, dryRun, fingerprint)
+		r, err := h.planRestore(ctx, p, ref, in)
 		if err != nil {
 			return nil, err
 		}
-		if dryRun || len(r.Changes) == 0 {
+		if in.DryRun || len(r.Changes) == 0 {
 			return &r.Restored, nil
 		}
 		err = r.store.ChangeZones(ctx, p.Workspace, r.Changes)
@@ -89,34 +104,43 @@ func (h *ZoneHistory) RestoreIf(ctx context.Context, p model.Principal, ref stri
 // restoreAttempts limits how often a restore compares a zone that is being written, as by a fold.
 const restoreAttempts = 3
 
-// planRestore is RestoreIf without the write.
-func (h *ZoneHistory) planRestore(ctx context.Context, p model.Principal, ref string, version uint64, dryRun bool, fingerprint string) (*Restoration, error) {
+// planRestore is Load without the write.
+func (h *ZoneHistory) planRestore(ctx context.Context, p model.Principal, ref string, in LoadRequest) (*Restoration, error) {
 	// A trial that succeeds between the two reads is then part of the live version.
 	trial, err := h.builder.OnTrial(ctx)
 	if err != nil {
 		return nil, err
 	}
-	z, number, err := h.published(ctx, p, model.RoleEditor, ref, version)
+	z, number, err := h.published(ctx, p, model.RoleEditor, ref, in.Version)
+	if missing, ok := errors.AsType[*model.TargetError](err); ok && missing.Code == model.CodeZoneAbsent && len(in.Parts) > 0 {
+		z, err = h.emptyZone(ctx, p, ref)
+	}
 	if err != nil {
 		return nil, err
 	}
 	r := Restoration{Restorer: h.restorer, action: actionRestore, Restored: Restored{Version: number}}
-	if version == 0 {
+	if in.Version == 0 {
 		r.action = actionDiscard
 		if trial != nil && trial.Meta().ParentVersion == number {
 			r.trial = trial
 		}
 	}
-	if dryRun {
+	if len(in.Parts) > 0 {
+		r.action, r.parts = model.ActionDrop, in.Parts
+	}
+	if in.DryRun {
 		r.objects = map[*gitops.Diff][]plan.ObjectChange{}
 	}
 	if err := r.load(ctx, p, z, number); err != nil {
 		return nil, err
 	}
-	if fingerprint != "" && !r.matches(fingerprint) {
+	if in.Fingerprint != "" && !r.matches(in.Fingerprint) {
 		return nil, &model.ZoneChangedError{Zone: z.Name.String()}
 	}
-	return &r, nil
+	if in.Version == 0 && len(r.Changes) > 0 {
+		r.warnings, err = h.lossesOf(ctx, p, &r)
+	}
+	return &r, err
 }
 
 // Restorer loads published zones into the saved rows.
@@ -135,6 +159,10 @@ type Restoration struct {
 	// A discard keeps the edits of trial, if that is set. kept holds their items.
 	trial *snapshot.Snapshot
 	kept  []string
+	parts []string // as in LoadRequest
+	// The last load has replaced before, which may be nil, with after.
+	before *gitops.Zone
+	after  *zone.Zone
 }
 
 // savedContent is a saved zone. It is zero if the zone does not exist.
@@ -170,7 +198,8 @@ func (r *Restoration) load(ctx context.Context, p model.Principal, z *zone.Zone,
 	if err != nil {
 		return err
 	}
-	if !complete {
+	isUnpublished := len(r.parts) > 0 && version == 0
+	if !complete && !isUnpublished {
 		r.Notes = append(r.Notes, incompleteNote(z, version))
 	}
 	if !complete && have.zone != nil {
@@ -186,6 +215,13 @@ func (r *Restoration) load(ctx context.Context, p model.Principal, z *zone.Zone,
 			return err
 		}
 	}
+	if len(r.parts) > 0 {
+		z, err = resetParts(have, z, r.parts)
+		if err != nil {
+			return err
+		}
+	}
+	r.before, r.after = have.zone, z
 	want, err := gitops.FromConfig(z)
 	if err != nil {
 		return err

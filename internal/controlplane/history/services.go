@@ -16,9 +16,10 @@ import (
 // Config holds what this package needs.
 type Config struct {
 	Store     Store
-	Versions  VersionIndex   // may be nil
-	Retention RetentionStore // may be nil
-	Runs      RunReader      // may be nil
+	Versions  VersionIndex         // may be nil
+	Retention RetentionStore       // may be nil
+	Runs      RunReader            // may be nil
+	Queue     rollout.ChangeReader // may be nil
 	Clock     *model.Clock
 	Log       *slog.Logger
 }
@@ -38,7 +39,7 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones, previe
 	s.Restorer = &Restorer{store: c.Store, audit: a.Audit, zones: zones}
 	s.History = &History{store: c.Store, runs: c.Runs, index: c.Versions, clock: c.Clock, audit: a.Audit, workspaces: a.Workspaces}
 	s.ZoneHistory = &ZoneHistory{
-		store: c.Store, resolver: a.Resolver, state: l.State, versions: l.Versions, builder: builder, restorer: s.Restorer,
+		store: c.Store, resolver: a.Resolver, state: l.State, versions: l.Versions, builder: builder, restorer: s.Restorer, queue: c.Queue,
 	}
 	s.Reviewer = &Reviewer{store: c.Store, versions: l.Versions, builder: builder, previews: previews, zoneHistory: s.ZoneHistory}
 	if c.Retention != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -27,6 +28,7 @@ type ZoneHistory struct {
 	versions *live.Versions
 	builder  *build.Builder
 	restorer *Restorer
+	queue    rollout.ChangeReader // may be nil
 }
 
 // ids returns the IDs that a zone has had in a workspace, or in any if workspace is empty.

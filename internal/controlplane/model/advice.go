@@ -1,6 +1,8 @@
 package model
 
 import (
+	"strings"
+
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 )
@@ -11,6 +13,8 @@ type ProblemDetail struct {
 	Cause string
 	// Host and Subject are what the fix of a zone's warning acts on, such as the ID of a change.
 	Host, Subject string
+	// parts has one line for each of remedy.Target.Parts. A slice would make a Problem incomparable.
+	parts string
 }
 
 // DetailOf returns the detail of p.
@@ -28,6 +32,12 @@ func About(p Problem, host, subject string) Problem {
 	return p
 }
 
+// AboutParts sets the parts of a zone whose saved edits have the problem p.
+func AboutParts(p Problem, parts []string) Problem {
+	p.detail.parts = strings.Join(remedy.NamedParts(parts), "\n")
+	return p
+}
+
 // WithFix appends a fix to the message of p. A front end that has its own fix shows only the cause.
 func WithFix(p Problem, fix string) Problem {
 	p.detail.Cause, p.Message = p.Message, p.Message+"; "+fix
@@ -42,7 +52,11 @@ func WithDeclaredFix(p Problem) Problem {
 
 // TargetOf returns what the fix of a zone's warning acts on.
 func TargetOf(p Problem) remedy.Target {
-	return remedy.Target{Zone: p.Zone, Host: p.detail.Host, Name: p.detail.Subject}
+	t := remedy.Target{Zone: p.Zone, Host: p.detail.Host, Name: p.detail.Subject}
+	if p.detail.parts != "" {
+		t.Parts = strings.Split(p.detail.parts, "\n")
+	}
+	return t
 }
 
 // FixableError is like WithFix for an error.

@@ -32,6 +32,8 @@ type Draft struct {
 	Revision int64 `json:"revision,omitzero"`
 	// Unattributed describes the edits that have no known editor, where review is required.
 	Unattributed string `json:"unattributed,omitempty"`
+	// Shared holds the editors of each item that several people have edited, where review is required.
+	Shared map[string][]string `json:"-"`
 	// LeftOut holds the items whose saved edits the plan does not publish.
 	LeftOut []string `json:"left_out,omitempty"`
 	// Requests holds the IDs of the review requests that the plan fulfils.

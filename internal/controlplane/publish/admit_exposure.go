@@ -36,7 +36,9 @@ func sourceOf(c *change.Change) source {
 	case change.KindApply, change.KindAutomatic:
 		return savedEdits
 	case change.KindRevert:
-		return inverse
+		if !c.Partial { // nobody has seen a zone with only the rest of the change
+			return inverse
+		}
 	case change.KindOps:
 		return stated
 	case change.KindRollback:
@@ -105,7 +107,7 @@ func (d *draft) sidesOf(id zone.ID) (live, next *zone.Zone) {
 func (d *draft) addUndoEffects(impact *rollout.Impact) {
 	var effects []evidence.ImpactEffect
 	for _, c := range d.changes {
-		if sourceOf(c) != inverse {
+		if c.Kind != change.KindRevert {
 			continue
 		}
 		for _, z := range c.Zones {

@@ -44,6 +44,9 @@ func (s *Previews) withRefusals(ctx context.Context, change Sides, impact *Impac
 		refusals = append(refusals, s.refusedOrigins(nodes, live, z)...)
 		refusals = append(refusals, nodes.refusedSockets(live, z)...)
 		nodes.explainDirectories(out.Effects, z)
+		if change.Live == nil { // nodes replay no first version, so they have reported nothing
+			refusals = append(refusals, nodes.refusedDirectories(z)...)
+		}
 	}
 	refusals = refusals[:min(len(refusals), evidence.MaxEffects)]
 	// The node has warned that it cannot connect, with advice that does not fit.
@@ -130,6 +133,17 @@ func (nodes reportingNodes) refusedSockets(live, z *zone.Zone) (effects []eviden
 		}
 	}
 	return effects
+}
+
+func (nodes reportingNodes) refusedDirectories(z *zone.Zone) (effects []evidence.ImpactEffect) {
+	for _, d := range balancer.Directories(z) {
+		effects = append(effects, evidence.ImpactEffect{
+			ID: evidence.EffectID(causeAllowList, d.Host.String(), d.Prefix), Kind: evidence.KindDirectory,
+			Zone: z.Name.String(), Name: d.Host.String(), Before: "requests for " + d.Prefix + "/", Harmful: true,
+		})
+	}
+	nodes.explainDirectories(effects, z)
+	return slices.DeleteFunc(effects, func(e evidence.ImpactEffect) bool { return e.Cause != causeAllowList })
 }
 
 // explainDirectories adds the nodes and the fix to the refusals of directories, which nodes report themselves.

@@ -23,6 +23,7 @@ type Store interface {
 
 // QueueReader reads the queue's changes.
 type QueueReader interface {
+	rollout.ChangeReader
 	Summary(ctx context.Context) (change.Summary, error)
 	Backlog(ctx context.Context) (*change.Backlog, error)
 	// ZonesBetween returns the zones of a workspace, including deleted ones, that were changed on the

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
@@ -36,12 +37,58 @@ func (s *Status) UpdateWarnings(ctx context.Context, own *build.Selection) (map[
 		if c.Logged && c.Reason.Code == change.CodeHistoryLost { // the nodes' logs decide, so there is nothing to send again
 			continue
 		}
+		repeated, err := s.wasRepeated(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		if repeated {
+			continue
+		}
 		cause := fmt.Sprintf("a dynamic update by key %s failed at %s, as change %s: %s",
 			c.Author.Key.Name, c.UpdatedAt.UTC().Format(time.RFC3339), c.ID, c.Reason.Message)
 		warning := model.Problem{Zone: c.Zones[0].Name.String(), Code: string(problem.UpdateFailed), Message: cause}
 		warnings[c.Zones[0].ID] = []model.Problem{model.WithDeclaredFix(model.About(warning, "", shortid.Of(c.ID)))}
 	}
 	return warnings, s.addDelays(ctx, warnings)
+}
+
+// searchedForRepeat is how many of a zone's newest changes wasRepeated reads.
+const searchedForRepeat = 100
+
+// wasRepeated reports whether later updates by the same key have written every record set of a failed one.
+func (s *Status) wasRepeated(ctx context.Context, failed *change.Change) (bool, error) {
+	later, err := s.queue.List(ctx, change.Filter{Zones: []string{string(failed.Zones[0].ID)}}, model.Page{Limit: searchedForRepeat})
+	later = slices.DeleteFunc(later, func(c *change.Change) bool {
+		isServed := c.State == change.Published || (c.Logged && !c.State.Final())
+		return !isServed || c.Author.Email != failed.Author.Email || !c.CreatedAt.After(failed.CreatedAt)
+	})
+	if err != nil || len(later) == 0 {
+		return false, err
+	}
+	if err := s.queue.LoadContent(ctx, append(later, failed)); err != nil {
+		return false, err
+	}
+	written, wanted := writtenItems(later...), writtenItems(failed)
+	for item := range wanted {
+		if !written[item] {
+			return false, nil
+		}
+	}
+	return len(wanted) > 0, nil // some refusals are stored without their operations
+}
+
+func writtenItems(updates ...*change.Change) map[change.Item]bool {
+	items := map[change.Item]bool{}
+	for _, c := range updates {
+		for _, z := range c.Content.Zones {
+			for _, op := range z.Ops {
+				if !op.IsCondition() {
+					items[op.Item] = true
+				}
+			}
+		}
+	}
+	return items
 }
 
 func (s *Status) addDelays(ctx context.Context, warnings map[zone.ID][]model.Problem) error {

@@ -169,9 +169,9 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *bu
 		case z.Held:
 			st.State, st.Problems = model.ZoneHeld, model.ProblemsOf(held[z.ID])
 		case u.Rejection != "":
-			set(model.ZoneRejected, u.Rejected())
+			set(model.ZoneRejected, model.AboutParts(u.Rejected(), u.Parts(z)))
 		case u.How != "":
-			set(model.ZoneRolledBack, u.Problem(st.Name))
+			set(model.ZoneRolledBack, model.AboutParts(u.Problem(st.Name), u.Parts(z)))
 		case z.Pending:
 			st.State = model.ZonePending
 			warning, isRefused := refused[z.ID]

@@ -111,6 +111,20 @@ func EditsSite(z plan.ZoneChange) bool {
 	return len(ofSites) > 0 || NeedsPrefixes(z)
 }
 
+// AddsOnlySites reports whether a new zone has sites, and otherwise only what adding a first one creates.
+func AddsOnlySites(z plan.ZoneChange) bool {
+	ofSites, others := splitBySite(z)
+	for _, edits := range others {
+		o := edits[0].Object
+		isNameServers := o.Type == zone.TypeNS && o.Name == z.Name.String()
+		isCompression := o.Kind == zonediff.Settings && len(edits) == 1 && slices.Equal(edits[0].Path, []string{"compression"})
+		if !isNameServers && !isCompression && o.Kind != zonediff.Ceilings {
+			return false
+		}
+	}
+	return len(ofSites) > 0
+}
+
 // NeedsPrefixes reports whether z changes a pool that may belong to a site whose prefixes are unknown.
 func NeedsPrefixes(z plan.ZoneChange) bool {
 	_, others := splitBySite(z)

@@ -5,12 +5,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -84,29 +85,29 @@ func (k *conflict) add(later []*target) {
 // reason describes the conflict. rollback is the result of rollbackAdvice.
 func (k *conflict) reason(p model.Principal, t *target, rollback string) *change.Reason {
 	if k.removesZone {
-		why := change.Because(change.CodeConflict, "undoing %s would remove zone %s, but a later change has edited its %s", t.ID, k.zone, k.item)
-		return change.WithFix(why, "to remove the zone all the same, run gdn zone delete %s and publish that", k.zone)
+		why := change.Because(change.CodeConflict, "undoing %s would remove zone %s, but a later change has edited its %s", shortid.Of(t.ID), k.zone, k.item)
+		return change.WithFix(why, "gdn site rm and gdn record rm remove single sites and records")
 	}
 	if len(k.later) == 0 {
-		why := change.Because(change.CodeConflict, "change %s cannot be undone, because a later change %s", t.ID, k.cause)
+		why := change.Because(change.CodeConflict, "change %s cannot be undone as a whole, because a later change %s", shortid.Of(t.ID), k.cause)
 		return change.WithFix(why, "%s, or find that change with gdn history --zone %s%s", k.repair, k.zone, rollback)
 	}
-	cause := fmt.Sprintf("change %s cannot be undone, because %s by %s %s", t.ID, k.later[0].ID, k.later[0].Author.Label(), k.cause)
+	cause := fmt.Sprintf("change %s cannot be undone as a whole, because %s by %s %s", shortid.Of(t.ID), shortid.Of(k.later[0].ID), k.later[0].Author.Label(), k.cause)
 	if k.incomplete {
-		return change.Because(change.CodeConflict, "%s, and other changes are in the way too; %s%s", cause, k.repair, rollback)
+		return change.WithFix(change.Because(change.CodeConflict, "%s, and other changes are in the way too", cause), "%s%s", k.repair, rollback)
 	}
 	slices.SortStableFunc(k.later, func(a, b *target) int { return cmp.Compare(b.Version, a.Version) })
+	why := change.Because(change.CodeConflict, "%s", cause)
 	var commands []string
 	for _, l := range k.later {
 		isVersion := l.wholeVersion != 0
 		if publish.MayRevert(p, l.Change) != nil || (isVersion && model.IsTenant(p)) {
-			return change.Because(change.CodeConflict, "%s; %s, or ask an operator to undo that first%s", cause, k.repair, rollback)
+			return change.WithFix(why, "%s, or ask an operator to undo that first%s", k.repair, rollback)
 		}
-		commands = append(commands, "gdn undo "+l.ID)
+		commands = append(commands, remedy.Line("undo", shortid.Of(l.ID)))
 	}
-	commands = append(commands, "gdn undo "+t.ID)
-	why := change.Because(change.CodeConflict, "%s", cause)
-	return change.WithFix(why, "%s, or undo the later changes too: %s%s", k.repair, strings.Join(commands, " && "), rollback)
+	commands = append(commands, remedy.Line("undo", shortid.Of(t.ID)))
+	return change.WithFix(why, "%s; %s%s", k.repair, remedy.UndoLater.Run(commands...), rollback)
 }
 
 // laterWrites opens up to maxTracedVersions versions of a zone, and follows an item through up to

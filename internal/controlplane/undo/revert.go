@@ -69,6 +69,10 @@ func (s *Undo) revert(ctx context.Context, p model.Principal, t *target, o publi
 			c.AddZone(ref, inverse)
 		}
 	}
+	c, err = s.acceptedPart(ctx, c, o.Accept)
+	if err != nil {
+		return none, err
+	}
 	if !o.DryRun {
 		if err := s.recreateZones(ctx, p, t, c); err != nil {
 			return none, err
@@ -86,6 +90,22 @@ func (s *Undo) revert(ctx context.Context, p model.Principal, t *target, o publi
 			return none, err
 		}
 	}
+	whole := *c // sending a change replaces its edits with those that it makes in the live zones
+	whole.Content = &change.Content{Zones: slices.Clone(c.Content.Zones)}
+	res, err := s.sendRevert(ctx, p, c, o)
+	why, refused := errors.AsType[*change.Reason](err)
+	switch {
+	case refused && why.Code == change.CodeConflict:
+		why = cmp.Or(s.explainConflict(ctx, p, t, c), why)
+		return res, s.offerPart(ctx, p, &whole, o, why)
+	case refused && why.Code == change.CodeProblems:
+		return res, s.withRollbackAdvice(ctx, t, why)
+	}
+	return res, err
+}
+
+// sendRevert is like send. Its dry run lists only the effects that need consent.
+func (s *Undo) sendRevert(ctx context.Context, p model.Principal, c *change.Change, o publish.ChangeOptions) (publish.ChangeResult, error) {
 	res, err := s.send(ctx, p, c, o)
 	if res.Impact != nil && c.Reopens {
 		excuseExposures(&res)
@@ -94,13 +114,6 @@ func (s *Undo) revert(ctx context.Context, p model.Principal, t *target, o publi
 		for i := range res.Plan.Zones {
 			res.Plan.Zones[i].Repeat = ""
 		}
-	}
-	why, refused := errors.AsType[*change.Reason](err)
-	switch {
-	case refused && why.Code == change.CodeConflict:
-		return res, cmp.Or(s.explainConflict(ctx, p, t, c), why)
-	case refused && why.Code == change.CodeProblems:
-		return res, s.withRollbackAdvice(ctx, t, why)
 	}
 	return res, err
 }

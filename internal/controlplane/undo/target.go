@@ -110,8 +110,8 @@ func (s *Undo) checkNoNewerDraft(ctx context.Context, p model.Principal, t *targ
 		}
 		edited, _ := s.past.EditedAfter(ctx, p.Workspace, z.Name, model.Actor(p), since)
 		if edited {
-			return change.Because(change.CodeTarget, "your last edits of %s are saved, but not published; to drop the zone's unpublished edits, "+
-				"run gdn discard %[1]s; to undo the change that you made before them, run gdn undo %[2]s", z.Name, t.ID)
+			return change.Because(change.CodeTarget, "your last edits of %s are saved, but not published; gdn discard %[1]s PART drops those of one site or record; "+
+				"to undo the change that you made before them, run gdn undo %[2]s", z.Name, t.ID)
 		}
 	}
 	return nil

@@ -185,7 +185,7 @@ func (s *Undo) Undo(ctx context.Context, p model.Principal, r Request) (res Resu
 			id := shortid.Of(t.Reverts)
 			res.explain("that was an undo, so change "+id+" stays live", "; to remove it, run gdn undo "+id)
 		} else if t.Kind == change.KindApply || t.Kind == change.KindAutomatic {
-			res.explain("its edits are still saved", "; correct them, or drop them with gdn discard ZONE")
+			res.explain("its edits are still saved", "; correct them, or drop one with gdn discard ZONE PART")
 		}
 		return res, nil
 	case t.isLive() || (t.Undone && s.isRetry(ctx, p, o)):

@@ -96,13 +96,18 @@ func undoChange(text string, otherwise fixes) fixes {
 	return append(fixes{{Text: text, Action: remedy.Undo, Command: "gdn undo {name}"}}, otherwise...)
 }
 
-var (
-	orderAgain = fixes{
-		{Text: "remove the cause, then order the certificate again", Action: remedy.EditTLS, Command: "gdn tls renew {zone} {name}"},
-		{Text: "remove the cause, then order the certificate again", Action: remedy.EditTLS},
+var orderAgain = fixes{
+	{Text: "remove the cause, then order the certificate again", Action: remedy.EditTLS, Command: "gdn tls renew {zone} {name}"},
+	{Text: "remove the cause, then order the certificate again", Action: remedy.EditTLS},
+}
+
+// discardEdits has no command if the edits are unknown, because that of the whole zone would drop others too.
+func discardEdits(text string) fixes {
+	return fixes{
+		{Text: text, Action: remedy.Discard, Command: "gdn discard {zone} {parts}"},
+		{Text: text, Action: remedy.Discard},
 	}
-	discardEdits = fixes{{Text: "correct the saved edits, or discard them", Action: remedy.Discard, Command: "gdn discard {zone}"}}
-)
+}
 
 // requestFailures are the exact causes for which a node takes an origin out of service.
 var requestFailures = []Code{
@@ -330,15 +335,17 @@ var ofZones = []Declaration{{
 		{Text: "remove the cause, and send the update again", Action: remedy.ShowChanges},
 	},
 }, {
-	Code: ChangeRolledBack, Severity: Warning, Subject: Change, Cause: "The saved edits repeat a change that was rolled back.", Fixes: discardEdits,
+	Code: ChangeRolledBack, Severity: Warning, Subject: Change, Cause: "The saved edits repeat a change that was rolled back.",
+	Fixes: discardEdits("correct the saved edits, or discard them"),
 }, {
-	Code: ChangeReverted, Severity: Warning, Subject: Change, Cause: "The saved edits repeat a change whose trial failed.", Fixes: discardEdits,
+	Code: ChangeReverted, Severity: Warning, Subject: Change, Cause: "The saved edits repeat a change whose trial failed.",
+	Fixes: discardEdits("correct the saved edits, or discard them"),
 }, {
 	Code: ZoneRejected, Severity: Warning, Subject: Change, Cause: "The nodes cannot load the zone.",
 	Fixes: diagnose("correct what the nodes cannot load, and publish the zone again"),
 }, {
 	Code: ImpactHarmful, Severity: Warning, Subject: Change, Cause: "Replay predicts that the saved edits do harm.",
-	Fixes: fixes{{Text: "correct the saved edits or discard them; if the harm is intended, accept it when you publish", Action: remedy.Discard, Command: "gdn discard {zone}"}},
+	Fixes: discardEdits("publish again to see the harm and what it needs, or discard the edits"),
 }, {
 	Code: Unverified, Severity: Warning, Subject: Zone, Cause: "The workspace has not proved that it owns the domain.",
 	Fixes: fixes{
@@ -402,7 +409,7 @@ var ofControlPlane = []Declaration{{
 	Fixes: checkInstallation("start or repair the database; nodes keep serving without it"),
 }, {
 	Code: WebhookFailing, Severity: Warning, Subject: ControlPlane, Cause: "The webhook does not accept events.",
-	Fixes: checkInstallation("check the receiver and GUARDYN_WEBHOOK_URL; for a chat service, set GUARDYN_WEBHOOK_FORMAT=text"),
+	Fixes: checkInstallation("check the receiver and GUARDYN_WEBHOOK_URL"),
 }, {
 	Code: BackupFailing, Severity: Warning, Subject: ControlPlane, Cause: "A standalone server cannot take its daily backup.",
 	Fixes: checkInstallation("free some space, or set GUARDYN_BACKUP_DIR to a directory that the server can write"),

@@ -2,7 +2,10 @@
 // fix as a command, and the web console as a link to a page.
 package remedy
 
-import "net/url"
+import (
+	"net/url"
+	"strings"
+)
 
 // Action is something that a user can do with both the CLI and the console.
 type Action string
@@ -82,10 +85,28 @@ func (a Action) Page() Page { return pages[a] }
 const ConsoleRoot = "/console"
 
 // link returns the path of the action's page for a member of the zone's workspace.
-func (a Action) link(zone string) string {
+func (a Action) link(t Target) string {
 	page := a.Page()
-	if page.InZone {
-		return ConsoleRoot + "/zones/" + url.PathEscape(zone) + page.Path
+	inZone := ConsoleRoot + "/zones/" + url.PathEscape(t.Zone) + page.Path
+	switch {
+	case a == Undo && t.Name != "":
+		return changePages + url.PathEscape(t.Name) + "/undo?zone=" + url.QueryEscape(t.Zone)
+	case a == Discard && len(t.Parts) > 0:
+		return inZone + "?" + url.Values{"only": t.Parts}.Encode()
+	case page.InZone:
+		return inZone
 	}
 	return ConsoleRoot + page.Path
+}
+
+const changePages = ConsoleRoot + "/changes/"
+
+// Change returns the ID of the change that o links to, or "".
+func (o Offer) Change() string {
+	rest, found := strings.CutPrefix(o.Link, changePages)
+	if !found {
+		return ""
+	}
+	id, _, _ := strings.Cut(rest, "/")
+	return id
 }

@@ -35,6 +35,8 @@ type Target struct {
 	// Site holds the arguments that select a site or its prefix. Backend holds the options that
 	// replace the server which has the problem, and keep the others.
 	Site, Backend []string
+	// Parts holds the sites, records and objects whose saved edits have the problem.
+	Parts []string
 }
 
 var variable = regexp.MustCompile(`\{[a-z]+\}`)
@@ -43,7 +45,7 @@ var variable = regexp.MustCompile(`\{[a-z]+\}`)
 func (t Target) expand(text string, format func(string) string) (expanded string, complete bool) {
 	values := map[string][]string{
 		"{zone}": {t.Zone}, "{workspace}": {t.Workspace}, "{host}": {t.Host}, "{name}": {t.Name},
-		"{pool}": {t.Pool}, "{site}": t.Site, "{backend}": t.Backend,
+		"{pool}": {t.Pool}, "{site}": t.Site, "{backend}": t.Backend, "{parts}": t.Parts,
 	}
 	complete = true
 	expanded = variable.ReplaceAllStringFunc(text, func(name string) string {
@@ -57,14 +59,6 @@ func (t Target) expand(text string, format func(string) string) (expanded string
 		return strings.Join(words, " ")
 	})
 	return expanded, complete
-}
-
-// Quote protects a word of a command from the shell.
-func Quote(word string) string {
-	if strings.Trim(word, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@_-.:/") == "" {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
 // Offer is a fix for one target and one reader. The API's type Remedy has the same fields.
@@ -98,14 +92,14 @@ func (f Fix) offer(t Target, reader Rights) (o Offer, suits bool) {
 	if o.Ask != "" || !suits {
 		return o, suits
 	}
-	o.Link = f.Action.link(t.Zone)
+	o.Link = f.Action.link(t)
 	publisher := reader.Performer(Publish)
 	switch {
 	case command == "":
 	case f.Saves == NoEdit:
 		o.Commands = []string{command}
 	case reader.Review:
-		o.Commands = []string{command, "gdn review request " + Quote(t.Zone)}
+		o.Commands = []string{command, ReviewCommand(t.Zone)}
 	case publisher != "":
 		o.Commands = []string{command}
 		o.Text += "; " + publisher + " must then publish the edit"

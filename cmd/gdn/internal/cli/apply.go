@@ -54,7 +54,7 @@ staged trial and a bake. Then it waits until the nodes serve the change. gdn und
 It prints one line for each edited site or record, what was checked, and the result; -v adds the details.
 
 On a terminal, --safe is the default unless an advanced flag chooses another method, and the command
-asks about each effect. Scripts should always pass --safe. For a workspace's admin whom an operator
+asks once about all effects. Scripts should always pass --safe. For a workspace's admin whom an operator
 lets publish, every apply is safe and selects only the zones of that workspace.
 
 With --zone or --workspace, all other zones stay as they are published. With --expect, the command
@@ -136,7 +136,7 @@ its members. A direct apply waits for the nodes that are present, and names the 
 
 // apply prints the plan and publishes it. With --json it prints only the result, or only the plan
 // if it stops before publishing.
-func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
+func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) (err error) {
 	options := api.PlanOptions{HoldBroken: f.HoldBroken, Scope: f.Scope, Verbose: a.isBrief() && !f.dryRun, ForApply: true, Expect: f.ExpectedContentHash}
 	plan, skipped, err := replayedPlan(ctx, c, options)
 	if refusalOf(err).Code == "bad_query" {
@@ -167,7 +167,10 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 		}
 	}
 	if err != nil {
-		return err
+		return a.referToReview(ctx, c, f.Scope, err)
+	}
+	if f.ExpectedContentHash == "" { // a reviewer rejects edits, and does not discard them
+		defer func() { a.offerAlternatives(ctx, c, plan, err) }()
 	}
 	a.keepOmitting(plan, f.Scope)
 	if err := f.checkExpected(ctx, c, plan); err != nil {
@@ -189,7 +192,8 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 		a.notef("warning: the plan was not replayed: %s; try the change yourself once it is live\n", skipped)
 	}
 	a.warnOfUnprovedNames(plan)
-	if err := a.confirmDrafts(ctx, c, plan, &f); err != nil {
+	doubts, err := a.noteDrafts(ctx, c, plan, &f)
+	if err != nil {
 		return err
 	}
 	if f.dryRun {
@@ -199,7 +203,7 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) error {
 		a.printEndedChanges(checked)
 		return refusal
 	}
-	if err := a.consent(ctx, plan, disruptive, &f); err != nil {
+	if err := a.consent(ctx, plan, disruptive, &f, doubts); err != nil {
 		if a.json {
 			return cmp.Or(a.printJSON(plan), err)
 		}
@@ -269,7 +273,8 @@ func (f *applyFlags) checkExpected(ctx context.Context, c *api.Client, plan *api
 	}
 	return &api.Error{
 		Status: http.StatusConflict, Code: "plan_changed", Plan: plan,
-		Detail: "The plan has hash " + cmp.Or(plan.PlanHash, plan.ContentHash) + ", not the expected one; nothing was published.",
+		Detail: "The plan has hash " + cmp.Or(plan.PlanHash, plan.ContentHash) + ", not the expected one; nothing was published." +
+			endOfRequest(ctx, c, f.ExpectedContentHash),
 	}
 }
 

@@ -3,12 +3,16 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
 
@@ -18,16 +22,21 @@ func needsSecondPerson(p *api.Plan) bool {
 	return slices.ContainsFunc(p.Warnings, func(w plan.Problem) bool { return w.Code == client.CodeReviewRequired })
 }
 
-// confirmDrafts names the colleagues whose saved edits a plan would publish, and asks at a terminal.
+// omitsProtection is like needsSecondPerson for a plan that leaves out a saved protection.
+func omitsProtection(p *api.Plan) bool {
+	return slices.ContainsFunc(p.Warnings, func(w plan.Problem) bool { return w.Code == change.CodeExposure })
+}
+
+// noteDrafts names the colleagues whose saved edits a plan would publish, and returns the doubt about that.
 // Whoever passes --expect has already chosen those edits.
-func (a *app) confirmDrafts(ctx context.Context, c *api.Client, p *api.Plan, f *applyFlags) error {
+func (a *app) noteDrafts(ctx context.Context, c *api.Client, p *api.Plan, f *applyFlags) ([]doubt, error) {
 	hasEditors := slices.ContainsFunc(p.Zones, func(z plan.ZoneChange) bool { return len(z.EditedBy) > 0 })
 	if !hasEditors || a.json || needsSecondPerson(p) {
-		return nil
+		return nil, nil
 	}
 	me, err := c.Whoami(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	zones := 0
 	for _, z := range p.Zones {
@@ -43,12 +52,60 @@ func (a *app) confirmDrafts(ctx context.Context, c *api.Client, p *api.Plan, f *
 	if more := zones - maxEditLines; more > 0 {
 		a.notef("note: others have also edited %s; gdn plan -v names them\n", count(more, "more zone"))
 	}
-	asks := zones > 0 && a.interactive() && !f.dryRun && f.ExpectedContentHash == ""
-	if !asks || a.prompter(ctx)("Publish their edits?") {
-		return nil
+	if zones == 0 || f.ExpectedContentHash != "" {
+		return nil, nil
 	}
-	return hint(errors.New("nothing was published; all edits stay saved"),
-		"select other zones with --zone; gdn review request ZONE prints a command that publishes only your edits")
+	next := "select other zones with --zone; gdn review request ZONE"
+	if len(p.Zones) == 1 {
+		next = remedy.ReviewCommand(p.Zones[0].Name.String())
+	}
+	declined := hint(errors.New("nothing was published; all edits stay saved"), "%s prints a command that publishes only your edits", next)
+	return []doubt{{"This also publishes what your colleagues have saved.", "Publish their edits?", declined}}, nil
+}
+
+// requiresReview reports whether the caller's workspace is known to require a second person.
+func requiresReview(ctx context.Context, c *api.Client) bool {
+	me, err := c.Whoami(ctx)
+	return err == nil && me.RequireReview && me.Role != "viewer"
+}
+
+// referToReview replaces the hint for an editor who may not publish, where review is the way to do that.
+func (a *app) referToReview(ctx context.Context, c *api.Client, scope *api.Scope, err error) error {
+	if !refusalOf(err).NothingHere() || !requiresReview(ctx, c) {
+		return err
+	}
+	zones := model.Given(scope, api.Scope{}).Zones
+	if status, err := c.Config(ctx); err == nil && zones == nil {
+		for _, z := range status.Zones.Items {
+			if z.State == model.ZonePending {
+				zones = append(zones, z.Name)
+			}
+		}
+	}
+	if len(zones) != 1 { // some may have only the drafts of others
+		zones = []string{"ZONE"}
+	}
+	denied := *refusalOf(err)
+	denied.Detail = "this token does not have the required permission, and the workspace requires review"
+	return hint(&denied, "%s", a.offer(remedy.RequestReview, remedy.ReviewCommand(zones[0])))
+}
+
+// endOfRequest says what became of the recent review request with a hash, or returns "".
+func endOfRequest(ctx context.Context, c *api.Client, hash string) string {
+	recent := recentReviews(ctx, c)
+	i := slices.IndexFunc(recent, func(r client.Review) bool { return r.PlanHash == hash })
+	if i < 0 || recent[i].State == client.ReviewOpen {
+		return ""
+	}
+	r := recent[i]
+	text := fmt.Sprintf(" Its review request %s is %s", shortid.Of(r.ID), r.State)
+	if r.Reason != "" {
+		text += ": " + r.Reason
+	}
+	if r.DecidedBy != "" {
+		text += " (by " + r.DecidedBy + ")"
+	}
+	return text + "."
 }
 
 // colleaguesAmong returns the addresses of the editors other than me.

@@ -33,20 +33,24 @@ func replayedPlan(ctx context.Context, c *api.Client, o api.PlanOptions) (plan *
 
 // consent returns an error unless f, or the user at a terminal, consents to the plan. disruptive says
 // whether it needs --safe or --accept-disruption. The control plane checks the same again.
-func (a *app) consent(ctx context.Context, plan *api.Plan, disruptive bool, f *applyFlags) (err error) {
+func (a *app) consent(ctx context.Context, plan *api.Plan, disruptive bool, f *applyFlags, doubts []doubt) (err error) {
 	// Only the control plane knows whether the caller's --accept-disruption covers a repetition.
 	needed := neededConsent(plan, f.AcceptRolledBack || f.AcceptDisruption)
 	switch {
-	case needsSecondPerson(plan): // the control plane says so
+	case needsSecondPerson(plan), omitsProtection(plan): // the control plane says so
 		return nil
 	case f.Safe:
-		f.accept, err = a.consentTo(ctx, "apply", needed, f.accept)
+		if err := a.checkRefusal(unaccepted(needed, f.accept), a.withoutChecks); err != nil {
+			return err
+		}
+		f.accept, err = a.consentTo(ctx, "apply", needed, f.accept, doubts...)
 		return err
 	case disruptive && !f.AcceptDisruption:
 		return hint(errors.New("this plan can interrupt traffic; nothing was published"), "%s", a.disruptiveHint(plan, needed))
 	}
 	a.noteOverrides(plan, f)
-	return nil
+	_, err = a.consentTo(ctx, "apply", nil, nil, doubts...)
+	return err
 }
 
 // beyondReplay reports whether the safe path refuses the plan if it is disruptive. Replay needs the

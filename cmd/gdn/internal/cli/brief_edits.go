@@ -137,7 +137,8 @@ func (a *app) warnOfPlan(p *api.Plan) {
 		}
 	}
 	for _, w := range p.Warnings {
-		if w.Code == client.CodeReviewRequired { // the refusal follows
+		refusalFollows := w.Code == client.CodeReviewRequired || (w.Code == change.CodeExposure && !needsSecondPerson(p))
+		if refusalFollows {
 			continue
 		}
 		z := changed[w.Zone]

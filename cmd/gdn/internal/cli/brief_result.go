@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
@@ -196,7 +197,7 @@ func gapWarnings(p *api.Plan, tried bool) (warnings []string) {
 		if tried || judgedAsAWhole || !z.Disruptive || z.Action == plan.ActionAdd {
 			continue
 		}
-		if gap := zoneGap(impact, coverage); gap != "" {
+		if gap := zoneGap(impact, coverage, !onlyLimitsBodies(z)); gap != "" {
 			warnings = append(warnings, gap)
 		}
 	}
@@ -234,9 +235,27 @@ func onlyAddsPages(z plan.ZoneChange) bool {
 	return len(z.Objects) > 0
 }
 
+// onlyLimitsBodies reports whether z only edits body limits. No check can test one, because it sends no body.
+func onlyLimitsBodies(z plan.ZoneChange) bool {
+	isOther := func(e zonediff.Edit) bool { return !slices.Contains(e.Path, "body_limit") }
+	for _, c := range z.Objects {
+		if c.Kind != kinds.LoadBalancer.ID {
+			return false
+		}
+		edits, err := zonediff.BetweenObjects(zonediff.Object{Kind: c.Kind, Name: c.Name}, c.Before, c.After)
+		if err != nil || slices.ContainsFunc(edits, isOther) {
+			return false
+		}
+	}
+	return len(z.Objects) > 0
+}
+
 // zoneGap returns why the edits of a zone were not tested and what to do about it, or "".
-func zoneGap(impact *evidence.Impact, z *evidence.ZoneCoverage) string {
-	declare := fmt.Sprintf("try it yourself, and declare what must keep working with gdn check add %s NAME URL", z.Zone)
+func zoneGap(impact *evidence.Impact, z *evidence.ZoneCoverage, checkCanHelp bool) string {
+	declare := "try it yourself"
+	if checkCanHelp {
+		declare += fmt.Sprintf(", and declare what must keep working with gdn check add %s NAME URL", z.Zone)
+	}
 	switch untested := evidence.Untested(z); {
 	case z.OptedOut:
 		return fmt.Sprintf("%s was not checked; to check later changes, run gdn settings set %[1]s no_replay=off", z.Zone)

@@ -92,10 +92,9 @@ func refusalHint(code string) string {
 	case codeSafeOnly:
 		return "omit that flag and accept single effects with --accept=ID, or ask an operator to publish"
 	case "rolled_back":
-		return "gdn plan shows what was rolled back and is still saved; correct it, or drop it with gdn discard ZONE\n" +
-			"      to publish it again, an operator or a token with the action republish can pass --accept-rolled-back"
+		return "gdn plan shows what was rolled back; only an operator or a token with the action republish can publish it again"
 	case "draft_conflict":
-		return "gdn plan shows the saved edit; publish it with gdn apply --safe, or drop it with gdn discard, then run the command again"
+		return "gdn plan -v shows the saved edit and its editor; run the command again once it is dropped or published"
 	case "publishing_frozen":
 		return "gdn apply --safe waits until publishing resumes; an operator can pass --override REASON to publish now"
 	case "queue_full", "change_rate", "zone_busy", "workspace_failing":
@@ -118,7 +117,7 @@ func explainChange(err error) error {
 	case e.Code == "disruptive", e.Code == codeSafeOnly:
 		return hint(err, "%s", refusalHint(e.Code))
 	case e.Code == "rolled_back":
-		return hint(err, "gdn history --zone ZONE shows what was undone; an operator or a token with the action republish can pass --accept-rolled-back")
+		return hint(err, "gdn history --zone ZONE shows what was undone; only an operator or a token with the action republish can publish it again")
 	case e.Code == "conflict", e.Code == "change_state":
 		return hint(err, "gdn change list shows the recent changes, and gdn status the unpublished zones")
 	case e.Status == http.StatusForbidden:

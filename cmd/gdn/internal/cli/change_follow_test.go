@@ -107,7 +107,7 @@ func TestChangeWait(t *testing.T) {
 		{"timeout in the queue", "--timeout 1m", []string{queued}, 5, "gdn undo c"},
 		{"timeout on trial", "--timeout 1m", []string{trial}, 5, "its rollout continues"},
 		{"reverted", "", []string{trial, `"state":"reverted","version":4,"reason":{"code":"harmful","message":"502s"}`}, 4, "was reverted: 502s"},
-		{"refused at its turn", "", []string{queued, `"state":"failed","reason":{"code":"rolled_back"}`}, 1, "--accept-rolled-back"},
+		{"refused at its turn", "", []string{queued, `"state":"failed","reason":{"code":"rolled_back"}`}, 1, "the action republish"},
 	} {
 		var first time.Time
 		exit, output, _ := runAgainst(t, "change wait c "+tt.flags, func(w http.ResponseWriter, _ *http.Request) {

@@ -128,7 +128,7 @@ func (a *app) editCheck(ctx context.Context, zoneRef, name string, check zone.Ch
 	if err != nil {
 		return err
 	}
-	if err := a.printCheckEdit(name, previous, check, output); err != nil {
+	if err := a.printCheckEdit(z.Name, name, previous, check, output); err != nil {
 		return err
 	}
 	return a.publishSite(ctx, c, savedEdit{zone: z.Name, before: before}, &edit.publishing, output)
@@ -176,7 +176,7 @@ func withCheck(checks map[string]zone.Check, name string, check zone.Check) (map
 	return edited, nil
 }
 
-func (a *app) printCheckEdit(name string, previous, now zone.Check, o siteOutput) error {
+func (a *app) printCheckEdit(zoneName, name string, previous, now zone.Check, o siteOutput) error {
 	if a.json {
 		return a.printSiteJSON(struct {
 			Name     string     `json:"name"`
@@ -200,6 +200,6 @@ func (a *app) printCheckEdit(name string, previous, now zone.Check, o siteOutput
 		verb = wouldVerb
 	}
 	a.printf("%s check %s: %s\n", verb, name, text)
-	a.printNotLive(o)
+	a.printNotLive(zoneName, o)
 	return nil
 }

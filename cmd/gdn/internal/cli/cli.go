@@ -62,6 +62,9 @@ const (
 func Run(ctx context.Context, args []string, env Env) int {
 	a := &app{Env: env, args: args, process: restart.Inherit(env.Getenv)}
 	root := a.root()
+	if len(args) > 0 && strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) {
+		a.addCompletions(root) // cobra stores those of flags in a global map, which nothing frees
+	}
 	root.SetArgs(args)
 	root.SetIn(env.Stdin)
 	root.SetOut(env.Stdout)
@@ -101,8 +104,8 @@ type app struct {
 	reviewed *api.Plan
 	// editsShown and warningsShown mean that the output already has these parts of the change.
 	editsShown, warningsShown bool
-	// asksOnce means that one answer accepts or declines all effects, because they have one cause.
-	asksOnce bool
+	// alternatives holds the ways on from a refusal that follow its own hint.
+	alternatives []string
 }
 
 func (a *app) root() *cobra.Command {
@@ -193,6 +196,8 @@ func unknownCommand(cmd *cobra.Command, name string) error {
 		err.hint = "did you mean gdn zone ls or gdn site ls?"
 	} else if (name == "logs" || name == "log") && !cmd.HasParent() { // the closest name is gdn login
 		err.hint = "gdn events ZONE lists failed and blocked requests, and a server's --access-log records all of them"
+	} else if (name == "freeze" || name == "resume") && !cmd.HasParent() {
+		err.hint = "did you mean gdn change " + name + "?"
 	} else if near := cmd.SuggestionsFor(name); len(near) > 0 {
 		err.hint = "did you mean " + cmd.CommandPath() + " " + near[0] + "?"
 	} else if cmd.HasParent() && cmd.HasAvailableSubCommands() {

@@ -1,20 +1,19 @@
 package cli
 
 import (
-	"fmt"
 	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 
-	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 )
 
 // commandWith returns this invocation as a command to copy into a shell, with more flags and without
 // the named ones.
 func (a *app) commandWith(more, without []string) string {
-	words := []string{"gdn"}
+	var words []string
 	rest := a.args
 	for len(rest) > 0 && rest[0] != "--" {
 		flag, length := flagAt(a.command.Flags(), rest)
@@ -28,11 +27,22 @@ func (a *app) commandWith(more, without []string) string {
 		}
 		words = append(words, given...)
 	}
-	words = slices.Concat(words, a.impliedArgs, more, rest)
-	for i, word := range words {
-		words[i] = shellWord(word)
+	return remedy.Line(slices.Concat(words, a.impliedArgs, more, rest)...)
+}
+
+// targetFlags returns the flags that select this invocation's control plane and token.
+func (a *app) targetFlags() (flags []string) {
+	for _, flag := range [][2]string{{"--context", a.context}, {"--api-url", withoutCredentials(a.apiURL)}, {"--token-file", a.tokenFile}} {
+		if flag[1] != "" {
+			flags = append(flags, flag[:]...)
+		}
 	}
-	return strings.Join(words, " ")
+	return flags
+}
+
+// offer returns advice with a command other than this one, for the same control plane.
+func (a *app) offer(advice remedy.Advice, commands ...string) string {
+	return remedy.WithFlags(advice.Run(commands...), a.targetFlags())
 }
 
 // flagAt returns the flag with which valid arguments start, or nil, and how many of them it takes up.
@@ -65,25 +75,4 @@ func withoutCredentials(address string) string {
 	}
 	u.User, u.RawQuery, u.Fragment = nil, "", ""
 	return u.String()
-}
-
-// shellWord quotes a word for a POSIX shell. The result has no control characters, so that printing it
-// does not alter it.
-func shellWord(word string) string {
-	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@%_-+=.,:/"
-	switch {
-	case word != "" && strings.Trim(word, plain) == "" && word[0] != '=': // zsh expands a leading =
-		return word
-	case safetext.Terminal(word) == word:
-		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-	}
-	var b strings.Builder
-	for _, c := range []byte(word) {
-		if c == ' ' || strings.IndexByte(plain, c) >= 0 {
-			b.WriteByte(c)
-		} else {
-			fmt.Fprintf(&b, `\%03o`, c)
-		}
-	}
-	return "$'" + b.String() + "'"
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 )
 
@@ -34,17 +35,18 @@ func acceptFlag(cmd *cobra.Command, accepted *[]string, usage string) {
 // effectsError reports the effects that have stopped a change.
 type effectsError struct {
 	error
-	effects  []client.ImpactEffect
-	accept   []client.ImpactEffect // the effects that the command line lacks flags for
-	shown    bool                  // the printed plan already lists the effects
-	declined bool                  // the user was asked, and did not agree
+	effects   []client.ImpactEffect
+	shown     bool   // the printed plan already lists the effects
+	declined  bool   // the user was asked, and did not agree
+	repair    string // advice that is better than consent
+	unhelpful bool   // consent would not get the change published, so it is not offered
 }
 
 func (e *effectsError) Unwrap() error { return e.error }
 
 // stoppedBy returns the error for effects that the control plane has reported.
 func stoppedBy(err error, effects []client.ImpactEffect) *effectsError {
-	return &effectsError{error: err, effects: effects, accept: effects}
+	return &effectsError{error: err, effects: effects}
 }
 
 // stoppingEffects returns the effects for which err says that a change was stopped. There may be none.
@@ -82,40 +84,72 @@ func unaccepted(effects []client.ImpactEffect, accepted []string) []client.Impac
 	return slices.DeleteFunc(slices.Clone(effects), func(e client.ImpactEffect) bool { return evidence.Accepts(accepted, &e) })
 }
 
-// consentTo returns accepted with the needed effects that the user accepts at a terminal, or an error
-// that lists all those that remain. The control plane checks the same again.
-func (a *app) consentTo(ctx context.Context, operation string, needed []client.ImpactEffect, accepted []string) ([]string, error) {
+// A doubt is something that only a person at a terminal is asked about. A script goes on.
+type doubt struct {
+	fact, question string
+	declined       error
+}
+
+// consentTo asks one question about the needed effects that accepted lacks, and about the doubts. It
+// returns accepted with those effects, or an error that lists them all. The control plane checks the
+// same again.
+func (a *app) consentTo(ctx context.Context, operation string, needed []client.ImpactEffect, accepted []string, doubts ...doubt) ([]string, error) {
 	if err := directoryRefusal(needed); err != nil {
 		return nil, err
 	}
-	ask := a.prompter(ctx)
-	notInFlags := unaccepted(needed, accepted)
-	perQuestion := 1
-	if a.asksOnce {
-		perQuestion = max(len(notInFlags), 1)
-	}
-	for effects := range slices.Chunk(notInFlags, perQuestion) {
-		question := "Is this effect intended?"
-		if len(effects) > 1 {
-			question = "Are these effects intended?"
-		}
-		if !ask("\n" + effectLines(effects) + question) {
-			break
-		}
-		for _, e := range effects {
-			accepted = append(accepted, e.Accept)
-		}
-	}
 	missing := unaccepted(needed, accepted)
-	if len(missing) == 0 {
+	if len(missing) == 0 && (len(doubts) == 0 || !a.interactive()) {
 		return accepted, nil
 	}
-	return nil, &effectsError{
-		error:    consentRefusal(operation, needed, missing, accepted),
-		effects:  missing,
-		accept:   notInFlags, // answers at the terminal do not carry over to the next command
-		declined: a.interactive(),
-		shown:    !slices.ContainsFunc(missing, isRepetition),
+	if a.prompter(ctx)(questionAbout(missing, doubts)) {
+		// If a trial finds more, its hint must include this answer.
+		a.impliedArgs = append(a.impliedArgs, acceptFlags(missing)...)
+		for _, e := range missing {
+			accepted = append(accepted, e.Accept)
+		}
+		return accepted, nil
+	}
+	if len(missing) == 0 {
+		return nil, doubts[0].declined
+	}
+	stop := stoppedBy(consentRefusal(operation, needed, missing, accepted), missing)
+	stop.declined = a.interactive()
+	stop.shown = a.interactive() || !slices.ContainsFunc(missing, isRepetition)
+	return nil, stop
+}
+
+// consentInstead is like consentTo for effects that nothing has printed yet. Its error wraps refusal.
+func (a *app) consentInstead(ctx context.Context, refusal error, needed []client.ImpactEffect, accepted []string, doubts ...doubt) ([]string, error) {
+	accepted, err := a.consentTo(ctx, a.command.Name(), needed, accepted, doubts...)
+	if stop, ok := errors.AsType[*effectsError](err); ok {
+		stop.error, stop.shown = refusal, stop.declined
+	}
+	return accepted, err
+}
+
+func questionAbout(effects []client.ImpactEffect, doubts []doubt) string {
+	text := "\n"
+	for _, d := range doubts {
+		text += d.fact + "\n"
+	}
+	text += effectLines(effects)
+	switch {
+	case len(doubts) == 1 && len(effects) == 0:
+		return text + doubts[0].question
+	case len(doubts) > 0:
+		return text + "Is all of this intended?"
+	case len(effects) == 1:
+		return text + "Is this effect intended?"
+	}
+	return text + "Are these effects intended?"
+}
+
+// removalEffect describes a loss that needs consent whatever the traffic. Its ID covers the details, so
+// consent to one loss accepts no other.
+func removalEffect(zoneName, before, after string, details ...string) client.ImpactEffect {
+	id := evidence.EffectID(slices.Concat([]string{evidence.KindRemoval, zoneName, after}, details)...)
+	return client.ImpactEffect{
+		ID: id, Accept: id, Kind: evidence.KindRemoval, Zone: zoneName, Name: zoneName, Before: before, After: after, Harmful: true,
 	}
 }
 
@@ -168,9 +202,9 @@ func acceptFlags(effects []client.ImpactEffect) (flags []string) {
 
 // acceptHint is the advice for a change that the effects have stopped.
 func (a *app) acceptHint(effects []client.ImpactEffect) string {
-	condition := "if these effects are intended"
+	condition := remedy.AcceptAll
 	if len(effects) == 1 {
-		condition = "if this effect is intended"
+		condition = remedy.AcceptOne
 	}
 	flags := acceptFlags(effects)
 	if a.command == nil || a.command.Flags().Lookup("accept") == nil { // it only followed the change
@@ -180,9 +214,9 @@ func (a *app) acceptHint(effects []client.ImpactEffect) string {
 	onlyRepeats := len(slices.DeleteFunc(slices.Clone(effects), isRepetition)) == 0
 	blanket := a.command.Flags().Changed("accept-disruption") && !a.command.Flags().Changed("accept")
 	if onlyRepeats && blanket {
-		return fmt.Sprintf("%s, run: %s", condition, a.commandWith([]string{"--accept-rolled-back"}, nil))
+		return condition.Run(a.commandWith([]string{"--accept-rolled-back"}, nil))
 	}
-	return fmt.Sprintf("%s, run: %s", condition, a.safeCommand(flags...))
+	return condition.Run(a.safeCommand(flags...))
 }
 
 // safeCommand returns this invocation with more flags, and without those that the safe path refuses.

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -11,6 +12,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
@@ -35,12 +40,29 @@ func (a *app) diffCommand() (cmd *cobra.Command) {
 			if a.json {
 				return a.printJSON(p)
 			}
+			if !a.verbose {
+				hidePartsOfSites(p)
+			}
 			err = a.printDetails(p)
 			a.write(a.paintPlan(safetext.TerminalLines(p.Text)))
 			return err
 		}))
 	cmd.Flags().StringVar(&zoneName, "zone", "", "compare only this `ZONE`; required unless you are an operator")
+	a.itemsFlag(cmd)
 	return cmd
+}
+
+// hidePartsOfSites removes the objects that the text of a plan describes as a site.
+func hidePartsOfSites(p *api.Plan) {
+	for i, z := range p.Zones {
+		if z.Action != plan.ActionChange || !timeline.EditsSite(z) { // the text only counts what a whole zone has
+			continue
+		}
+		p.Zones[i].Objects = slices.DeleteFunc(z.Objects, func(o plan.ObjectChange) bool {
+			isOwnPool := o.Kind == kinds.Pool.ID && strings.HasPrefix(o.Name, balancer.SitePoolPrefix)
+			return isOwnPool || slices.Contains([]string{kinds.LoadBalancer.ID, kinds.TLSHost.ID, change.RecordsKind}, o.Kind)
+		})
+	}
 }
 
 // fetchPlan returns a plan. With --json it is verbose, if the control plane supports that.

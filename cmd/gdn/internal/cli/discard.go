@@ -2,33 +2,102 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 func (a *app) discardCommand() *cobra.Command {
 	var r api.DiscardRequest
+	var accepted []string
 	cmd := a.jsonFlag(&cobra.Command{
-		Use:   "discard ZONE",
-		Short: "Reset a zone's saved configuration to the live version",
+		Use:   "discard ZONE [PART]...",
+		Short: "Drop the saved edits of a zone, or of one site or record",
 		Long: `Reset a zone's saved configuration to the live version, and print the edits. This also brings
 back a deleted zone that is still live. Edits that are on trial stay saved. The discarded edits
-cannot be recovered.`,
-		Args: args(1, 1),
+cannot be recovered.
+
+With PART, all other edits stay saved. A part is the host of a site, the name and type of a record
+set, or an object such as 'ruleset custom' or settings.
+
+The command names the colleagues whose edits it drops, and the waiting changes that it makes fail. A
+terminal then asks. A script needs --accept for a part, and only gets a warning for a whole zone.`,
+		Example: `  gdn discard example.com www
+  gdn discard example.com mail TXT
+  gdn discard example.com 'ruleset custom'
+  gdn discard example.com --dry-run`,
+		Args: args(1, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.restoreZone(args[0], "", func(c *api.Client) (*api.RestoreResult, error) {
-				return c.Discard(cmd.Context(), args[0], r)
+			subject := args[0]
+			if parts := partsIn(args[1:]); parts != nil {
+				r.Only, subject = &parts, join(parts)
+			}
+			return a.restoreZone(subject, "", func(c *api.Client) (*api.RestoreResult, error) {
+				return a.discard(cmd.Context(), c, args[0], r, accepted)
 			})
 		},
 	})
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "print the edits without saving them")
+	acceptFlag(cmd, &accepted, acceptHelp)
 	a.itemsFlag(cmd)
+	a.withZoneHint(cmd)
 	return cmd
+}
+
+// partsIn joins each record type to the name before it, so that "mail TXT" needs no quotes.
+func partsIn(words []string) (parts []string) {
+	for _, word := range words {
+		if _, err := zone.ParseRRType(word); err == nil && len(parts) > 0 {
+			parts[len(parts)-1] += " " + word
+		} else {
+			parts = append(parts, word)
+		}
+	}
+	return parts
+}
+
+// lossesOf returns the effects of a discard on others, given its dry run.
+func lossesOf(preview *api.RestoreResult) (effects []client.ImpactEffect) {
+	for _, loss := range preview.Warnings {
+		effects = append(effects, removalEffect(preview.Zones[0].Zone, "this discard", loss, preview.Fingerprint))
+	}
+	return effects
+}
+
+// discard sends r, with consent to what it takes from others.
+func (a *app) discard(ctx context.Context, c *api.Client, zoneName string, r api.DiscardRequest, accepted []string) (*api.RestoreResult, error) {
+	needsConsent := r.Only != nil || a.interactive() // a script has always been able to reset a whole zone
+	if r.DryRun || !needsConsent {
+		return c.Discard(ctx, zoneName, r)
+	}
+	preview, err := c.Discard(ctx, zoneName, api.DiscardRequest{Only: r.Only, DryRun: true})
+	if hasUnknownField(err) {
+		return nil, hint(err, "this control plane can discard only a whole zone; upgrade it, or correct the edit by hand")
+	}
+	if err != nil {
+		return nil, err
+	}
+	needed := lossesOf(preview)
+	if len(unaccepted(needed, accepted)) > 0 && !a.json {
+		a.printEdits(preview)
+		a.editsShown = true
+	}
+	if len(needed) > 0 && r.Only == nil {
+		a.alternatives = []string{"to drop only one site or record, name it after the zone"}
+	}
+	refusal := errors.New("the discard affects other work; nothing was discarded")
+	if _, err := a.consentInstead(ctx, refusal, needed, accepted); err != nil {
+		return nil, err
+	}
+	r.IfFingerprint = preview.Fingerprint
+	return c.Discard(ctx, zoneName, r)
 }
 
 func (a *app) zoneRestoreCommand() *cobra.Command {
@@ -66,8 +135,15 @@ func (a *app) restoreZone(name, advice string, send func(*api.Client) (*api.Rest
 	if a.json {
 		return a.printJSON(res)
 	}
-	a.printEdits(res)
+	if !a.editsShown {
+		a.printEdits(res)
+		for _, warning := range res.Warnings {
+			a.notef("warning: %s\n", warning)
+		}
+	}
 	switch {
+	case res.Saved && res.Version == 0:
+		a.printf("\n✓ dropped %s, which was never published\n", name)
 	case len(res.Zones) == 0 && len(res.Notes) > 0: // a note says how the zone differs
 		a.printf("No edits.\n")
 	case len(res.Zones) == 0:

@@ -81,18 +81,7 @@ func (a *app) report(err error) int {
 	if text != "" {
 		message = text
 	}
-	if stop := stoppingEffects(err); len(stop.effects) > 0 {
-		next = a.acceptHint(stop.accept)
-		if a.command != nil && a.command.Name() == "apply" { // the edits stay saved, and may be someone else's
-			next += "\n      otherwise correct the saved edits, or drop them with gdn discard ZONE; gdn plan -v shows who made them"
-		}
-		if slices.ContainsFunc(stop.effects, isBackendFailure) {
-			next += "\n      if the backend is at fault, repair it and publish again; gdn events ZONE lists any visitors' failed requests"
-		}
-		if !stop.shown && !a.json {
-			message += "\n" + strings.TrimSuffix(effectLines(stop.effects), "\n")
-		}
-	}
+	message, next = a.advise(err, message, next)
 	exit := exitError
 	var usage *usageError
 	if errors.As(err, &usage) && !a.wantsDetailedExitCode() {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -105,6 +106,9 @@ func (a *app) writeZones(zones []string, dir string, read func(name string) (*gi
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
+	if err := checkSharedFiles(dir, files); err != nil {
+		return err
+	}
 	written := 0
 	for _, path := range order {
 		if err := a.keepComments(filepath.Join(dir, path), files[path]); err != nil {
@@ -120,6 +124,27 @@ func (a *app) writeZones(zones []string, dir string, read func(name string) (*gi
 	}
 	a.printf("%s in %s, %s written\n", count(len(zones), "zone"), dir, count(written, "file"))
 	return a.noteStrangers(dir, files)
+}
+
+// checkSharedFiles refuses to overwrite a file with several zones, or to write one of them again.
+func checkSharedFiles(dir string, files map[string][]byte) (refusal error) {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	// What cannot be read is left for gdn sync to report.
+	_ = zoneFiles(root, ".", true, func(name string) error {
+		data, _ := readInRoot(root, name, maxZoneYAML, textfile.Read)
+		documents := slices.Collect(strictyaml.Split(data))
+		isExported := func(s strictyaml.Source) bool { return files[zoneFileName(gitops.NameIn(s).String())] != nil }
+		if len(documents) > 1 && (files[name] != nil || slices.ContainsFunc(documents, isExported)) {
+			refusal = hint(fmt.Errorf("%s holds several zones, which the export would overwrite or repeat; nothing was written", filepath.Join(dir, name)),
+				"export to another directory, and copy what you need")
+		}
+		return refusal
+	})
+	return refusal
 }
 
 // keepComments copies a zone file that is about to be replaced by next, if it has comments. An export

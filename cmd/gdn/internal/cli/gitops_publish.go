@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
 
 // addImpact asks what publishing the files would do, for a dry run that compared them with the saved
@@ -41,7 +44,11 @@ func refusalError(why *client.ChangeReason) error {
 	if why == nil {
 		return nil
 	}
-	return &api.Error{Status: http.StatusConflict, Code: why.Code, Detail: why.Message, Errors: why.Errors, Effects: why.Effects}
+	e := &api.Error{Status: http.StatusConflict, Code: why.Code, Detail: why.Message, Cause: why.Cause, Errors: why.Errors, Effects: why.Effects}
+	if why.Code == change.CodeProblems && len(why.Errors) > 0 { // its message would list them again
+		e.Detail = count(len(why.Errors), "problem") + "; nothing was changed"
+	}
+	return e
 }
 
 // printImpact prints what the plan of a sync adds to its edits.
@@ -83,22 +90,21 @@ func (a *app) warnOfSync(diff *api.SyncResult, dryRun bool) {
 	}
 }
 
-// printAllThatIsNeeded names every flag that a refused removal lacks, so that one more run is enough.
-func (a *app) printAllThatIsNeeded(diff *api.SyncResult, f syncFlags) {
-	if diff.Plan == nil || a.json || unusableDirectory(diff.Plan) != nil {
-		return
+// withObjects returns a copy of the plan of a sync, if it has one, with the content of the edited objects.
+func withObjects(diff *api.SyncResult) *api.Plan {
+	if diff.Plan == nil {
+		return nil
 	}
-	var flags []string
-	if len(diff.NeedPrune) > 0 {
-		flags = append(flags, "--prune")
+	objects := map[string][]plan.ObjectChange{}
+	for _, z := range diff.Zones {
+		objects[z.Zone] = z.Objects
 	}
-	if len(diff.NeedYesDelete) > 0 {
-		flags = append(flags, "--yes-delete")
+	p := *diff.Plan
+	p.Zones = slices.Clone(p.Zones)
+	for i, z := range p.Zones {
+		p.Zones[i].Objects = objects[z.Name.String()]
 	}
-	missing := unaccepted(neededConsent(diff.Plan, false), f.accept)
-	flags = append(flags, acceptFlags(missing)...)
-	// Scripts pass on what follows "Publishing this needs", which must not come to include --prune.
-	a.write(a.paintPlan(effectLines(missing)) + "If all this is intended, add " + safetext.Terminal(strings.Join(flags, " ")) + "\n")
+	return &p
 }
 
 // unusableDirectory returns the refusal of a plan, which may be nil, if no consent could publish it.
@@ -111,12 +117,6 @@ func unusableDirectory(p *api.Plan) error {
 
 // publishSync sends the edits of a dry run as one change, and waits until the nodes serve it.
 func (a *app) publishSync(ctx context.Context, c *api.Client, request api.SyncRequest, result *syncResult, f syncFlags) (err error) {
-	if result.Plan != nil && !needsSecondPerson(result.Plan) {
-		request.Accept, err = a.consentTo(ctx, "sync", neededConsent(result.Plan, false), f.accept)
-		if err != nil {
-			return a.withSyncResult(result, err)
-		}
-	}
 	w := a.newChangeWait(c, f.limit)
 	var sent *api.SyncResult
 	err = w.submit(ctx, true, func() (err error) {

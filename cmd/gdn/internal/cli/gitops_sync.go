@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -27,6 +26,7 @@ type syncFlags struct {
 	detailed  bool
 	markdown  bool
 	offline   bool
+	schema    bool
 
 	publish  bool
 	message  string
@@ -40,20 +40,22 @@ func (a *app) syncCommand() *cobra.Command {
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "sync -f {DIR|FILE}",
 		Short: "Update zones to match a directory of YAML files",
-		Long: `Update zones to match the files in DIR. Each *.yaml or *.yml file defines one zone, in the format
-written by gdn export. Subdirectories are read too, except hidden ones. With -f FILE, only that
-file's zone can change.
+		Long: `Update zones to match the files in DIR. Each document of a *.yaml or *.yml file defines one zone, in
+the format written by gdn export. Subdirectories are read too, except hidden ones. With -f FILE, only
+that file's zones can change.
 
 The command prints the changes, then saves them. Nothing is saved if any file is invalid. Removing
-an object, or a record that has no replacement, requires --prune. Removing more than 30% of a zone's
-records also requires --yes-delete. A zone without a file is deleted with --prune and otherwise
-left alone.
+an object, or a record that has no replacement, needs consent. A terminal asks once, also about any
+harm to traffic. A script gets the command with the --accept flags for exactly that.
+
+A pipeline can allow all removals with --prune, which also deletes every zone without a file. Removing
+more than 30% of a zone's records then still needs consent, or --yes-delete.
 
 A site stands for its record, pools and certificate; -v lists those.
 
 With --dry-run, the command prints the changes with their values, and saves nothing. If the token may
-publish, it also prints their impact on recent traffic. It still fails if a required --prune or
---yes-delete is missing. It also fails if a zone in the files could not be published.
+publish, it also prints their impact on recent traffic. It still fails if a removal lacks
+consent. It also fails if a zone in the files could not be published.
 
 All zones are saved in one transaction, so a sync saves everything or nothing. It fails if someone
 else alters the changes after they were printed. Saved changes are not live until you publish them
@@ -67,6 +69,9 @@ gdn change wait.`,
   gdn sync -f zones --publish --prune -m "$COMMIT"`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if f.schema {
+				return a.printSchema()
+			}
 			if err := f.check(cmd, a.json); err != nil {
 				return err
 			}
@@ -90,6 +95,7 @@ gdn change wait.`,
 	flags.BoolVar(&f.yesDelete, "yes-delete", false, "allow --prune to delete more than 30% of a zone's records")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "print the changes and their impact without saving them")
 	flags.BoolVar(&f.offline, "offline", false, "only check the syntax and fields of the files, without a control plane")
+	flags.BoolVar(&f.schema, "schema", false, "only print the JSON Schema of a zone file, for editors")
 	flags.BoolVar(&f.markdown, "markdown", false, "print the dry run as a comment for a pull request")
 	flags.BoolVar(&f.publish, "publish", false, "publish the changes on the safe path, and save them only if that succeeds")
 	flags.StringVarP(&f.message, "message", "m", "", messageHelp)
@@ -112,7 +118,15 @@ func (f syncFlags) check(cmd *cobra.Command, json bool) error {
 	case f.markdown && json:
 		return usagef(cmd, "pass either --markdown or --json")
 	}
-	return needPublish(cmd, f.publish, "message", "accept", "override", "timeout")
+	return needPublish(cmd, f.publish, "message", "override", "timeout")
+}
+
+func (a *app) printSchema() error {
+	schema, err := gitops.Schema()
+	if err == nil {
+		a.write(string(schema) + "\n")
+	}
+	return err
 }
 
 // exitCodeFor implements --detailed-exitcode.
@@ -141,8 +155,7 @@ func (a *app) syncRequest(f syncFlags) (request api.SyncRequest, _ error) {
 		return request, err
 	}
 	request = api.SyncRequest{
-		Prune: f.prune, YesDelete: f.yesDelete, KeepZones: isFile(f.dir), Publish: f.publish, Message: f.message, Accept: f.accept,
-		Override: f.override,
+		Prune: f.prune, YesDelete: f.yesDelete, KeepZones: isFile(f.dir), Publish: f.publish, Message: f.message, Override: f.override,
 	}
 	for _, z := range wanted {
 		document, err := z.Document(nil)
@@ -169,6 +182,9 @@ func (a *app) sync(ctx context.Context, f syncFlags) (*syncResult, error) {
 		return nil, explainSync(ctx, c, err)
 	}
 	err = a.reviewSync(ctx, c, request, diff, f)
+	if err == nil {
+		err = a.consentToSync(ctx, &request, diff, f)
+	}
 	result := &syncResult{Zones: diff.Zones, States: diff.States, Plan: diff.Plan, Warnings: diff.Warnings}
 	request.Expected = diff.Fingerprints
 	switch {
@@ -196,15 +212,16 @@ func (a *app) sync(ctx context.Context, f syncFlags) (*syncResult, error) {
 // a real sync, because pre-merge checks rely on its exit code.
 func (a *app) reviewSync(ctx context.Context, c *api.Client, request api.SyncRequest, diff *api.SyncResult, f syncFlags) error {
 	mustBeValid := f.dryRun || f.publish
-	mayGoOn := refuseSync(diff) == nil && diff.Refusal == nil
+	removes := len(unaccepted(removalsOf(diff), f.accept)) > 0
+	mayGoOn := !removes && diff.Refusal == nil
 	// The edits of a brief output follow with the result.
 	brief := f.publish && !f.dryRun && mayGoOn && diff.Plan != nil && a.goesAheadBriefly(diff.Plan, f.accept)
-	a.reviewed, a.editsShown = diff.Plan, !brief
+	a.reviewed, a.editsShown = withObjects(diff), !brief
 	for _, z := range diff.Zones {
 		if a.json || brief {
 			break
 		}
-		// The hint about --prune points to the lines marked -, so such a line has to be among those shown.
+		// The effect of a removal points to the lines marked -, so such a line has to be among those shown.
 		if grouped := a.bySite(z); hasRemoval(grouped) || !slices.Contains(diff.NeedPrune, z.Zone) {
 			z = grouped
 		}
@@ -226,10 +243,10 @@ func (a *app) reviewSync(ctx context.Context, c *api.Client, request api.SyncReq
 			a.notef("note: zone %s has no file and is left alone; --prune deletes it\n", name)
 		}
 	}
-	if len(diff.NeedPrune)+len(diff.NeedYesDelete) > 0 {
-		a.printAllThatIsNeeded(diff, f)
-	}
-	if err := cmp.Or(refuseSync(diff), a.reportSyncStates(diff.States, diff.Zones, mustBeValid), explainSync(ctx, c, refusalError(diff.Refusal))); err != nil {
+	if err := cmp.Or(a.reportSyncStates(diff.States, diff.Zones, mustBeValid), explainSync(ctx, c, refusalError(diff.Refusal))); err != nil {
+		if unusableDirectory(diff.Plan) != nil && !a.json { // the next run would stop at that
+			a.write(a.paintPlan(effectLines(harmOf(diff.Plan))))
+		}
 		return err
 	}
 	switch {
@@ -242,6 +259,12 @@ func (a *app) reviewSync(ctx context.Context, c *api.Client, request api.SyncReq
 	if err := unusableDirectory(diff.Plan); err != nil && f.publish {
 		a.printImpact(diff, false)
 		return err
+	}
+	if removes { // its refusal lists the harm too
+		if diff.Plan != nil && !a.json {
+			a.warnOfSync(diff, f.dryRun)
+		}
+		return nil
 	}
 	if needsConsent := !brief && !f.dryRun && a.isBrief() && diff.Plan != nil && isRoutine(diff.Plan); needsConsent {
 		a.warnOfSync(diff, false)
@@ -270,29 +293,6 @@ func (a *app) finishSync(result *syncResult, f syncFlags) error {
 }
 
 func (a *app) write(text string) { _, _ = io.WriteString(a.Stdout, text) }
-
-// refuseSync returns an error if the edits require --prune or --yes-delete and the flag is missing.
-func refuseSync(diff *api.SyncResult) error {
-	if len(diff.NeedPrune) > 0 {
-		return hint(fmt.Errorf("%w from %s; nothing was changed", gitops.ErrPruneRequired, join(diff.NeedPrune)),
-			"review the lines marked -, then run gdn sync with --prune, or update the files with gdn export")
-	}
-	blocked := slices.Sorted(slices.Values(diff.NeedYesDelete))
-	var lines []string
-	for _, z := range diff.Zones {
-		if _, found := slices.BinarySearch(blocked, z.Zone); found {
-			lines = append(lines, fmt.Sprintf("  %s: %d of %s", z.Zone, z.Removed, count(z.Records, "record")))
-		}
-	}
-	if lines == nil {
-		return nil
-	}
-	return &lineErrors{
-		summary: gitops.ErrMassRemoval.Error() + "; nothing was changed",
-		lines:   lines,
-		hint:    "check that the files are complete, then run gdn sync with --prune --yes-delete",
-	}
-}
 
 // explainSync adds the fix to an error from a sync route.
 func explainSync(ctx context.Context, c *api.Client, err error) error {

@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
 	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
@@ -49,10 +50,11 @@ func (a *app) originGrantCommand() *cobra.Command {
 
 func (a *app) originGrantAddCommand() *cobra.Command {
 	var g client.NewOriginGrant
+	var accepted []string
 	cmd := a.apiCommand("add RANGE WORKSPACE...", "Grant a private range, a directory or a socket to workspaces, and close it to all others", 2,
 		func(ctx context.Context, c *api.Client, args []string) error {
 			g.Range, g.Workspaces = args[0], args[1:]
-			named, err := a.consentToGrant(ctx, c, &g)
+			named, err := a.consentToGrant(ctx, c, &g, accepted)
 			if err != nil {
 				return err
 			}
@@ -81,19 +83,18 @@ func (a *app) originGrantAddCommand() *cobra.Command {
 	cmd.Long = cmd.Short + `.
 
 The command names the published sites and pools of other workspaces that lose access, and asks at a
-terminal. Without a terminal, it refuses such a grant of a directory, and warns of that of a range.`
+terminal. Without a terminal, it refuses such a grant until --accept names that effect.`
 	cmd.Args = args(2, 1+origingrant.MaxGrants)
 	cmd.Flags().BoolVar(&g.AcceptDisruption, "accept-disruption", false, "grant it even if other workspaces lose access")
+	acceptFlag(cmd, &accepted, acceptHelp)
 	cmd.Flags().BoolVar(&g.DryRun, "dry-run", false, "name what would lose access, without granting anything")
 	return cmd
 }
 
 // consentToGrant returns an error unless g stops nothing, or has consent. It reports whether it has
 // named what loses access.
-func (a *app) consentToGrant(ctx context.Context, c *api.Client, g *client.NewOriginGrant) (named bool, _ error) {
-	// Scripts that grant a range have never needed consent.
-	needsConsent := a.interactive() || origingrant.IsDirectory(g.Range)
-	if !needsConsent || g.AcceptDisruption || g.DryRun {
+func (a *app) consentToGrant(ctx context.Context, c *api.Client, g *client.NewOriginGrant, accepted []string) (named bool, _ error) {
+	if g.AcceptDisruption || g.DryRun {
 		return false, nil
 	}
 	// The real request reports any error. An earlier control plane has no dry run.
@@ -102,11 +103,25 @@ func (a *app) consentToGrant(ctx context.Context, c *api.Client, g *client.NewOr
 		return false, nil
 	}
 	a.warnOfCutOff(predicted.CutOff)
-	if g.AcceptDisruption = a.prompter(ctx)("Their visitors will get errors. Grant it anyway?"); !g.AcceptDisruption {
-		return true, hint(errors.New("this grant would stop sites of other workspaces; nothing was granted"),
-			"add their workspaces to the command, or grant less; if this is intended, add --accept-disruption")
+	var losses, users []string
+	for _, p := range predicted.CutOff {
+		losses = append(losses, p.String())
+		if p.Workspace != "" && !slices.Contains(users, p.Workspace) {
+			users = append(users, p.Workspace)
+		}
 	}
-	return true, nil
+	slices.Sort(losses)
+	effect := removalEffect(g.Range, "used by "+join(users), "closed to them, so their visitors get errors", losses...)
+	refusal := errors.New("this grant would stop sites of other workspaces; nothing was granted")
+	_, err := a.consentInstead(ctx, refusal, []client.ImpactEffect{effect}, accepted)
+	if stop, ok := errors.AsType[*effectsError](err); ok {
+		stop.repair = remedy.ShareGrant.Run(a.commandWith(users, nil))
+		if origingrant.IsDirectory(g.Range) { // sharing it would let them serve each other's files
+			stop.repair = "grant a directory that only this workspace uses"
+		}
+	}
+	g.AcceptDisruption = err == nil
+	return true, err
 }
 
 func (a *app) warnOfCutOff(lost []client.Problem) {

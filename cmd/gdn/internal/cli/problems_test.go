@@ -14,7 +14,7 @@ import (
 func TestCommandOfEveryDeclaredFixParses(t *testing.T) {
 	target := remedy.Target{
 		Zone: "example.com", Workspace: "Shop", Host: "www.example.com", Name: "name", Pool: "app",
-		Site: []string{"www.example.com", "--path", "/api"}, Backend: []string{"--origin", "URL"},
+		Site: []string{"www.example.com", "--path", "/api"}, Backend: []string{"--origin", "URL"}, Parts: []string{"www"},
 	}
 	checked := map[string]bool{}
 	for _, d := range problem.Declarations() {

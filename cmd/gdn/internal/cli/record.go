@@ -19,7 +19,8 @@ import (
 )
 
 func (a *app) recordCommand() *cobra.Command {
-	return group("record", "Manage DNS records", a.recordAddCommand(), a.recordSetCommand(), a.recordListCommand(), a.recordRemoveCommand())
+	cmd := group("record", "Manage DNS records", a.recordAddCommand(), a.recordSetCommand(), a.recordListCommand(), a.recordRemoveCommand())
+	return a.withZoneHints(cmd)
 }
 
 func (a *app) recordAddCommand() *cobra.Command {

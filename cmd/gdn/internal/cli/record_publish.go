@@ -2,13 +2,17 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 )
 
 // recordPublishFlags are the flags with which a record command publishes its edit at once.
@@ -53,17 +57,83 @@ func recordOperation(cmd *cobra.Command, verb string, args []string, ttl string,
 // publishRecords sends one operation as a change set.
 func (a *app) publishRecords(ctx context.Context, c *api.Client, zoneName string, op client.Operation, f changeFlags) error {
 	w := a.newChangeWait(c, f.limit)
+	set := client.ChangeSet{
+		Operations: []client.Operation{op}, Message: f.message,
+		Accept: f.accept, AcceptDisruption: f.acceptDisruption, AcceptRolledBack: f.acceptRolledBack, Override: f.override,
+	}
 	var result *client.ChangeSetResult
-	if err := w.submit(ctx, f.wait, func() (err error) {
-		result, err = c.ChangeZone(ctx, zoneName, client.ChangeSet{
-			Operations: []client.Operation{op}, Message: f.message,
-			Accept: f.accept, AcceptDisruption: f.acceptDisruption, AcceptRolledBack: f.acceptRolledBack, Override: f.override,
-		})
+	send := func() (err error) {
+		result, err = c.ChangeZone(ctx, zoneName, set)
 		return err
-	}); err != nil {
+	}
+	err := w.submit(ctx, f.wait, send)
+	if refusalOf(err).Code == change.CodeDraft {
+		if err := a.dropOwnDraft(ctx, c, zoneName, op, err); err != nil {
+			return err
+		}
+		err = w.submit(ctx, f.wait, send)
+	}
+	if needed := objectionsTo(ctx, c, zoneName, set, refusalOf(err)); len(needed) > 0 {
+		if stop, ok := errors.AsType[*effectsError](a.checkRefusal(unaccepted(needed, f.accept), removeCheckFirst)); ok {
+			stop.shown = false
+			return stop
+		}
+		set.Accept, err = a.consentInstead(ctx, err, needed, f.accept)
+		if err == nil {
+			err = w.submit(ctx, f.wait, send)
+		}
+	}
+	if err != nil {
 		return explainChange(err)
 	}
 	return w.conclude(ctx, f.wait, &result.Change, result)
+}
+
+// objectionsTo returns all the effects that a refused change set on the safe path needs consent to.
+func objectionsTo(ctx context.Context, c *api.Client, zoneName string, set client.ChangeSet, refusal *api.Error) []client.ImpactEffect {
+	if set.AcceptDisruption {
+		return nil
+	}
+	if slices.ContainsFunc(refusal.Effects, isRepetition) { // that is refused before replay
+		set.DryRun = true
+		if preview, err := c.ChangeZone(ctx, zoneName, set); err == nil && preview.Plan != nil {
+			return neededConsent(preview.Plan, false)
+		}
+	}
+	return refusal.Effects
+}
+
+// removeCheckFirst is the repair of a change set for checkRefusal. It is no complete command, because
+// publishing the settings would include the zone's other drafts.
+func removeCheckFirst(checks, _ []client.ImpactEffect) string {
+	removal := remedy.Line("check", "rm", checks[0].Zone, checkName(checks[0]), "--publish")
+	return "if the check is out of date, first remove it with " + removal + ", which also publishes the zone's saved edits"
+}
+
+// dropOwnDraft discards the saved edit of the record set that op replaces, if it is only the caller's.
+// Otherwise it returns the conflict, with the colleagues who would lose work.
+func (a *app) dropOwnDraft(ctx context.Context, c *api.Client, zoneName string, op client.Operation, conflict error) error {
+	part := op.Name + " " + op.Type
+	preview, err := c.Discard(ctx, zoneName, api.DiscardRequest{Only: &[]string{part}, DryRun: true})
+	if err != nil {
+		return conflict
+	}
+	if len(preview.Warnings) > 0 {
+		named := *refusalOf(conflict)
+		named.Detail = named.Cause + "; if it is dropped, " + strings.Join(preview.Warnings, ", and ")
+		named.Cause = ""
+		discard := remedy.Line(slices.Concat([]string{"discard", zoneName, part}, acceptFlags(lossesOf(preview)))...)
+		return hint(&named, "ask them first; %s", remedy.Then(a.offer(remedy.DropTheirs, discard), a.commandWith(nil, nil)))
+	}
+	// A scoped token is a pipeline's, and must not overwrite the work of its owner.
+	if me, err := c.Whoami(ctx); err != nil || me.Scope != nil || op.Op != "set" {
+		return conflict
+	}
+	_, err = c.Discard(ctx, zoneName, api.DiscardRequest{Only: &[]string{part}, IfFingerprint: preview.Fingerprint})
+	if err == nil && !a.json {
+		a.notef("note: dropped your saved edit of %s, which this replaces\n", part)
+	}
+	return err
 }
 
 // publishRemoval publishes the removal of the record that has the ID, or else matches what.

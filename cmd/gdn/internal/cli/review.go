@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
 
@@ -32,20 +34,21 @@ func (a *app) reviewRequestCommand() *cobra.Command {
 			}
 			a.printf("%s\n", cmp.Or(r.URL, r.ID))
 			a.notef("This asks to %s.\n", r.Summary)
+			a.warnIfUnreviewable(ctx, c)
 			if r.Warning != "" {
 				a.notef("warning: the request cannot be published yet: %s\n", r.Warning)
 				return nil
 			}
-			a.notef("Send it to a colleague. A further edit of the same items voids it. They can also run:\n  %s\n", publishCommand(*r))
+			a.notef("Send it to a colleague. A further edit of the same items voids it.\n  %s\n", approvalOf(*r))
 			return nil
 		}))
 	cmd.Flags().StringVarP(&in.Message, "message", "m", "", "`TEXT` that tells the reviewer the reason")
 	return cmd
 }
 
-// publishCommand returns the command that publishes the edits of a request.
-func publishCommand(r client.Review) string {
-	return "gdn apply --safe --zone " + r.Zone + " --expect " + r.PlanHash
+// approvalOf returns the advice that publishes the edits of a request.
+func approvalOf(r client.Review) string {
+	return remedy.ApproveReview.Run(remedy.Line("review", "approve", shortid.Of(r.ID)))
 }
 
 // maxStatusReviews limits the requests that a status lists.
@@ -61,8 +64,10 @@ func (a *app) printWaitingReviews(all []client.Review) {
 			a.printf("  the edits are still saved; their editor can take them back, or run gdn review request %s\n", r.Zone)
 		case r.State == client.ReviewApproved:
 			a.printf("  %s can now repeat it\n", r.RequestedBy)
+		case r.Warning != "":
+			a.printf("  it cannot be published yet: %s\n", r.Warning)
 		case r.Kind == client.ReviewOfPlan:
-			a.printf("  a second person publishes it with %s\n", publishCommand(r))
+			a.printf("  %s\n", remedy.WithFlags(approvalOf(r), a.targetFlags()))
 		case r.Undoes != "":
 			a.printf("  a second person checks it with gdn undo %s --dry-run, and runs gdn review approve %s\n", shortid.Of(r.Undoes), shortid.Of(r.ID))
 		default:
@@ -103,13 +108,24 @@ func reviewID(ctx context.Context, c *api.Client, prefix string) (string, error)
 }
 
 func (a *app) reviewApproveCommand() *cobra.Command {
-	return a.apiCommand("approve ID", "Agree to a colleague's undo, update key, DNSSEC step or end of review", 1,
+	var f applyFlags
+	cmd := a.apiCommand("approve ID", "Publish a colleague's edits, or agree to their undo, update key, DNSSEC step or end of review", 1,
 		func(ctx context.Context, c *api.Client, args []string) error {
 			id, err := reviewID(ctx, c, args[0])
 			if err != nil {
 				return err
 			}
-			r, err := c.ApproveReview(ctx, id)
+			r, err := c.Review(ctx, id)
+			if err != nil {
+				return err
+			}
+			if r.Kind == client.ReviewOfPlan && r.State == client.ReviewOpen {
+				return a.publishRequest(ctx, c, r, f)
+			}
+			if f.dryRun {
+				return a.confirm(nil, "the request to %s is %s", r.Summary, r.State)
+			}
+			r, err = c.ApproveReview(ctx, id)
 			if err != nil {
 				return err
 			}
@@ -118,6 +134,42 @@ func (a *app) reviewApproveCommand() *cobra.Command {
 			}
 			return a.confirm(nil, "approved and carried out the request to %s", r.Summary)
 		})
+	cmd.Long = cmd.Short + `.
+
+For edits, this is gdn apply --safe for exactly those of the request, and has its exit codes. Read them
+first with --dry-run.`
+	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "print the request's plan without approving it")
+	acceptFlag(cmd, &f.accept, acceptHelp)
+	a.verboseFlag(cmd)
+	return cmd
+}
+
+// publishRequest publishes the edits of an open request.
+func (a *app) publishRequest(ctx context.Context, c *api.Client, r *client.Review, f applyFlags) error {
+	f.Scope = &api.Scope{Zones: []string{r.Zone}}
+	f.ExpectedContentHash, f.Message = r.PlanHash, r.Message
+	f.how.timeout = nodesTimeout
+	f.takeSafePath()
+	return a.apply(ctx, c, f)
+}
+
+// recentReviews returns the first page of requests. It only adds to a message, so it ignores errors.
+func recentReviews(ctx context.Context, c *api.Client) []client.Review {
+	page, err := c.Reviews(ctx, api.PageOptions{})
+	if err != nil {
+		return nil
+	}
+	return page.Items
+}
+
+// noteVoided names the requests that were open in before, and are void now.
+func (a *app) noteVoided(ctx context.Context, c *api.Client, before []client.Review) {
+	for _, r := range recentReviews(ctx, c) {
+		wasOpen := slices.ContainsFunc(before, func(old client.Review) bool { return old.ID == r.ID && old.State == client.ReviewOpen })
+		if wasOpen && r.State == "void" {
+			a.notef("note: request %s by %s is now void: %s\n", shortid.Of(r.ID), r.RequestedBy, cmp.Or(r.Reason, "it has the same edit"))
+		}
+	}
 }
 
 func (a *app) reviewRejectCommand() *cobra.Command {
@@ -128,6 +180,8 @@ func (a *app) reviewRejectCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			before := recentReviews(ctx, c)
+			defer a.noteVoided(ctx, c, before)
 			if len(in.Drop) == 0 {
 				_, err := c.RejectReview(ctx, id, client.ReviewRejection{Reason: in.Reason})
 				return a.confirm(err, "rejected request %s", shortid.Of(id))
@@ -188,6 +242,20 @@ Turning it off takes a second admin, or an operator.`
 	return cmd
 }
 
+const addReviewer = "add one with gdn member set EMAIL admin and gdn member invite EMAIL; gdn workspace admin-publish must be on"
+
+// warnIfUnreviewable tells the author of a request if nobody counts as their second person.
+func (a *app) warnIfUnreviewable(ctx context.Context, c *api.Client) {
+	me, err := c.Whoami(ctx)
+	if err != nil || !me.RequireReview {
+		return
+	}
+	policy, err := c.ReviewPolicy(ctx, me.WorkspaceName)
+	if err == nil && slices.Contains(policy.Unreviewable, me.Email) {
+		a.notef("warning: %s; %s\n", describe.Unreviewable([]string{me.Email}), addReviewer)
+	}
+}
+
 func (a *app) showReviewPolicy(ctx context.Context, c *api.Client, workspace string) error {
 	policy, err := c.ReviewPolicy(ctx, workspace)
 	if err != nil {
@@ -205,8 +273,7 @@ func (a *app) showReviewPolicy(ctx context.Context, c *api.Client, workspace str
 		a.printf("exempt: token %s of %s (%s)\n", t.Name, t.Email, t.ID)
 	}
 	if len(policy.Unreviewable) > 0 {
-		a.notef("warning: %s; invite an admin with gdn member invite EMAIL, and let admins publish with gdn workspace admin-publish\n",
-			describe.Unreviewable(policy.Unreviewable))
+		a.notef("warning: %s; %s\n", describe.Unreviewable(policy.Unreviewable), addReviewer)
 	}
 	return nil
 }

@@ -142,12 +142,17 @@ func (a *app) rollback(ctx context.Context, c *api.Client, f rollbackFlags) erro
 	case refused:
 		return hint(errors.New("this rollback can interrupt traffic; nothing was activated"), "%s", a.disruptiveHint(target.Plan, nil))
 	}
-	asksFirst := hasWarning(target, "restores_undone") && !f.Emergency && a.interactive()
-	if asksFirst && !a.prompter(ctx)("\nBring the undone change back?") {
-		return errors.New("the earlier undo stays; nothing was changed")
+	var doubts []doubt
+	if hasWarning(target, "restores_undone") && !f.Emergency {
+		doubts = []doubt{{"This restores a change that was undone.", "Bring the undone change back?", errUndoStays}}
+	}
+	if !f.Safe {
+		if _, err := a.consentTo(ctx, "rollback", nil, nil, doubts...); err != nil {
+			return err
+		}
 	}
 	if f.Safe {
-		if err := a.consentToRollback(ctx, target, &f); err != nil {
+		if err := a.consentToRollback(ctx, target, &f, doubts); err != nil {
 			return err
 		}
 	}
@@ -185,8 +190,8 @@ func (a *app) rollback(ctx context.Context, c *api.Client, f rollbackFlags) erro
 }
 
 // consentToRollback completes the consent of a safe rollback whose dry run returned target.
-func (a *app) consentToRollback(ctx context.Context, target *api.RollbackResult, f *rollbackFlags) error {
-	accepted, err := a.consentTo(ctx, "rollback", harmOf(target.Plan), f.accept)
+func (a *app) consentToRollback(ctx context.Context, target *api.RollbackResult, f *rollbackFlags, doubts []doubt) error {
+	accepted, err := a.consentTo(ctx, "rollback", harmOf(target.Plan), f.accept, doubts...)
 	if err != nil && a.json {
 		return cmp.Or(a.printJSON(target), err)
 	}
@@ -248,7 +253,7 @@ func (a *app) concludeRollback(ctx context.Context, c *api.Client, target, resul
 	return err
 }
 
-const savedZonesUnchanged = "  the saved zones are unchanged; correct the undone edits there, or drop them with gdn discard"
+const savedZonesUnchanged = "  the saved zones are unchanged; correct the undone edits there, or drop them as gdn status shows"
 
 // printRollbackEdits prints what a rollback does, unless its plan has been shown.
 func (a *app) printRollbackEdits(ctx context.Context, c *api.Client, target, result *api.RollbackResult) {

@@ -13,7 +13,9 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/internal/config/sitecheck"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -74,6 +76,9 @@ A zone's first proxied host also turns on its compression setting, if all active
 			} else {
 				added, err = a.addSiteWithOptions(cmd, c, request, flags, o.DryRun)
 			}
+			if refusalOf(err).Status == http.StatusConflict && refusalOf(err).Code == "exists" && !o.Replace {
+				return a.offerReplace(cmd.Context(), c, args[0], err)
+			}
 			if err != nil {
 				return err
 			}
@@ -103,6 +108,20 @@ A zone's first proxied host also turns on its compression setting, if all active
 	return cmd
 }
 
+// offerReplace adds the hint for a new site whose host is in use.
+func (a *app) offerReplace(ctx context.Context, c *api.Client, host string, err error) error {
+	// The command would also replace the records of other names, or print a credential.
+	if flags := a.command.Flags(); flags.Changed("redirect-from") || flags.Changed("request-header") {
+		return hint(err, "use --replace, or gdn site set")
+	}
+	more := []string{"--replace"}
+	saved, unknown := c.Site(ctx, host)
+	if unknown == nil && saved.Config.TLS == site.TLSNone && !a.command.Flags().Changed("no-tls") {
+		more = append(more, "--no-tls") // or it would order a certificate too
+	}
+	return hint(err, "gdn site set changes single options of a site; %s", remedy.ReplaceSite.Run(a.commandWith(more, nil)))
+}
+
 // addSiteWithOptions saves a site with its options in one request, so that it never exists without
 // its protection.
 func (a *app) addSiteWithOptions(cmd *cobra.Command, c *api.Client, s client.NewSite, flags siteFlags, dryRun bool) (*client.Site, error) {
@@ -118,13 +137,13 @@ func (a *app) addSiteWithOptions(cmd *cobra.Command, c *api.Client, s client.New
 	return editSite(cmd.Context(), c, host, o, true, func(saved *client.SavedSite) error {
 		exists, config := saved.Revision != 0, &saved.Config
 		if exists && !s.Replace && !site.SameOrigins(config.Origins, s.Origins) {
-			return hint(fmt.Errorf("site %s already exists with other origins", host), "use --replace, or gdn site set")
+			return a.offerReplace(cmd.Context(), c, s.Host, fmt.Errorf("site %s already exists with other origins", host))
 		}
 		if !s.Replace && replacesFiles(config, flags.siteValues("files")) {
-			return hint(fmt.Errorf("site %s already exists with the files in %s", host, config.Files), "use --replace, or gdn site set")
+			return a.offerReplace(cmd.Context(), c, s.Host, fmt.Errorf("site %s already exists with the files in %s", host, config.Files))
 		}
 		if !s.Replace && replacesRedirect(config, flags.siteValues("redirect")) {
-			return hint(fmt.Errorf("site %s already exists with a redirect to %s", host, config.Redirect), "use --replace, or gdn site set")
+			return a.offerReplace(cmd.Context(), c, s.Host, fmt.Errorf("site %s already exists with a redirect to %s", host, config.Redirect))
 		}
 		switch {
 		case s.NoTLS && !exists:
@@ -200,6 +219,12 @@ func editSite(ctx context.Context, c *api.Client, host zone.Name, o client.SiteW
 		saved, err := c.Site(ctx, host.String())
 		if create && isMissingSite(err) {
 			saved, err = &client.SavedSite{Host: host.String()}, nil
+		}
+		if isMissingSite(err) {
+			hosts, _ := hostChoices(ctx, c) // they only improve the hint
+			if near := strictyaml.Nearest(host.String(), hosts); near != "" {
+				return nil, hint(explainSite(err, host), "did you mean %s?", near)
+			}
 		}
 		if err != nil {
 			return nil, explainSite(err, host)
@@ -283,7 +308,7 @@ func (a *app) printSavedSite(s *client.Site, awaitsCertificate bool, o siteOutpu
 	}
 	a.warnOfSite(s, o)
 	if s.Changed {
-		a.printNotLive(o)
+		a.printNotLive(s.Zone, o)
 	}
 	awaitsApply := s.Changed && !o.dryRun && !o.publishes
 	usesWildcard := s.Saved != nil && s.Saved.TLSHost != "" && s.Saved.TLSHost != s.Host
@@ -320,12 +345,15 @@ func (a *app) printSiteJSON(result any, o siteOutput) error {
 	return a.printJSON(result)
 }
 
-func (a *app) printNotLive(o siteOutput) {
+func (a *app) printNotLive(zoneName string, o siteOutput) {
+	c, err := a.client()
 	switch {
 	case o.dryRun:
 		a.notef("dry run: nothing was changed\n")
 	case o.publishes:
 		a.printf("\n")
+	case err == nil && requiresReview(a.command.Context(), c):
+		a.printf("not live yet; %s\n", a.offer(remedy.RequestReview, remedy.ReviewCommand(zoneName)))
 	default:
 		a.printf("not live yet: gdn apply --safe publishes it, if your token may publish\n")
 	}

@@ -1,14 +1,15 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
 
@@ -80,12 +81,15 @@ func (a *app) publishSite(ctx context.Context, c *api.Client, edit savedEdit, f 
 	a.continueAsApply(edit.zone)
 	err = a.apply(ctx, c, apply)
 	if stoppingEffects(err).declined {
+		a.alternatives = nil // they concern the saved edit
 		return edit.takeBack(ctx, c)
 	}
-	// The error speaks only of the publication.
-	isRefused := len(stoppingEffects(err).effects) > 0 || hasProblems(err) || refusalOf(err).Code == "exposure"
-	if isRefused && !a.json {
-		a.notef("note: the edit of %s stays saved; gdn discard %s drops the zone's saved edits\n", cmp.Or(edit.host, edit.zone), edit.zone)
+	// These errors speak only of the publication.
+	if hasProblems(err) || refusalOf(err).Code == change.CodeExposure {
+		a.alternatives = append(a.alternatives, a.offer(remedy.DropRefused, edit.discardCommand()))
+	}
+	if refusalOf(err).NothingHere() {
+		a.alternatives = append(a.alternatives, "your edit is saved; "+remedy.ApplyShared.Run(remedy.ApplyCommand(edit.zone)))
 	}
 	return err
 }

@@ -29,7 +29,6 @@ func (a *app) siteRemoveCommand() *cobra.Command {
 			if err := a.printSiteRemoval(removal, output); err != nil {
 				return err
 			}
-			a.asksOnce = true
 			return a.publishSite(ctx, c, savedEdit{host: removal.Host, zone: removal.Zone, before: before}, &publishing, output)
 		})
 	cmd.Long = `Remove a site in one transaction: its load balancer and pools, and the proxied records and managed TLS
@@ -68,7 +67,7 @@ func (a *app) printSiteRemoval(r *client.SiteRemoval, o siteOutput) error {
 	for _, p := range r.Problems {
 		a.notef("warning: %s cannot be published without this site: %s\n", r.Zone, safetext.Terminal(strings.TrimPrefix(p.Object+": "+p.Message, ": ")))
 	}
-	a.printNotLive(o)
+	a.printNotLive(r.Zone, o)
 	return nil
 }
 

@@ -11,7 +11,9 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -55,9 +57,14 @@ func (e *savedEdit) takeBack(ctx context.Context, c *api.Client) error {
 	subject := cmp.Or(e.host, e.zone)
 	if err := e.reverse(ctx, c); err != nil {
 		return hint(fmt.Errorf("nothing was published, but the edit of %s could not be taken back: %w", subject, err),
-			"gdn plan --zone %s shows the saved edits, and gdn discard %[1]s drops them all", e.zone)
+			"gdn plan -v shows the saved edits and their editors; %s drops those of %s", e.discardCommand(), subject)
 	}
 	return fmt.Errorf("nothing was published, and the edit of %s was taken back", subject)
+}
+
+// discardCommand returns the command that drops the saved edits of the same site, or of the checks.
+func (e *savedEdit) discardCommand() string {
+	return remedy.DiscardCommand(e.zone, cmp.Or(e.host, kinds.Settings.Noun))
 }
 
 var errEditedConcurrently = errors.New("someone else has edited the zone too")

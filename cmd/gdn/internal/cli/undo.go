@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
 
@@ -42,7 +44,7 @@ as v12-v10.
 Nodes first replay recent traffic against a revert, and connect to the origins that it restores. Each
 harmful effect needs --accept, or your answer on a terminal. Without CHANGE, a terminal also asks if
 your last change is not the newest. If a later change has edited the same field, rule or record, the
-error names it.
+error names it, and offers to undo the rest.
 
 If there is nothing to undo, the command says why and exits with 0. Otherwise its exit codes are those
 of gdn change wait for the revert. Without --timeout or --json, it waits only two seconds for nodes
@@ -80,36 +82,35 @@ that did not respond to the replay either, and then counts them.`,
 
 // undo prints what a request would undo, and then undoes exactly that change.
 func (a *app) undo(ctx context.Context, c *api.Client, f undoFlags) error {
-	dryRun := f.UndoRequest
-	dryRun.DryRun = true
-	preview, err := c.Undo(ctx, dryRun)
+	preview, partial, err := a.previewUndo(ctx, c, f)
 	if err != nil {
 		return explainUndo(err)
 	}
 	if !a.json {
-		if err := a.printUndoPlan(ctx, c, preview, f); err != nil {
+		shown := f
+		shown.DryRun = f.DryRun || partial != nil // the question needs the whole plan
+		if err := a.printUndoPlan(ctx, c, preview, shown); err != nil {
 			return err
 		}
 	}
 	if f.DryRun || preview.Action == client.UndoNothing {
 		return a.printNotUndone(preview)
 	}
-	// The caller's last change can be another one by the time that a hint's command is run.
+	var doubts []doubt
 	if f.Change == "" {
-		if err := a.confirmReversal(ctx, preview.Target); err != nil {
-			return err
-		}
-		if err := a.confirmOlder(ctx, c, preview); err != nil {
-			return err
-		}
+		doubts = slices.Concat(doubtOfReversal(preview.Target), a.doubtOfOlder(ctx, c, preview))
+		// The caller's last change can be another one by the time that a hint's command is run.
 		f.Change = preview.Target.ID
 		a.impliedArgs = []string{shortid.Of(f.Change)}
 	}
-	if preview.Plan != nil {
-		f.Accept, err = a.consentTo(ctx, "undo", neededConsent(preview.Plan, false), f.Accept)
-		if err != nil {
-			return err
-		}
+	needed := neededConsent(cmp.Or(preview.Plan, new(api.Plan)), false)
+	if partial != nil {
+		f.Accept, err = a.consentInstead(ctx, partial, append(partial.Effects[:1:1], needed...), f.Accept, doubts...)
+	} else {
+		f.Accept, err = a.consentTo(ctx, "undo", needed, f.Accept, doubts...)
+	}
+	if err != nil {
+		return err
 	}
 	w := a.newChangeWait(c, f.limit)
 	var result *client.UndoResult
@@ -139,17 +140,35 @@ func (a *app) undo(ctx context.Context, c *api.Client, f undoFlags) error {
 	return a.waitForLive(ctx, c, cmp.Or(time.Duration(f.limit), nodesTimeout))
 }
 
-// confirmReversal asks before an undo without an argument reverses an earlier undo. Responders may
-// share an account, and each may think that they are the first. Scripts are not asked.
-func (a *app) confirmReversal(ctx context.Context, target *client.Change) error {
-	if target.Reverts == "" || !a.interactive() {
+// previewUndo returns the dry run of an undo. If only a part of the change can be undone, it returns the
+// dry run of that, and the conflict. The conflict's first effect says what stays.
+func (a *app) previewUndo(ctx context.Context, c *api.Client, f undoFlags) (_ *client.UndoResult, partial *api.Error, _ error) {
+	dryRun := f.UndoRequest
+	dryRun.DryRun = true
+	preview, err := c.Undo(ctx, dryRun)
+	conflict := refusalOf(err)
+	offersPart := len(conflict.Effects) > 0 && conflict.Effects[0].Kind == evidence.KindPartial
+	if !offersPart || f.DryRun {
+		return preview, nil, err
+	}
+	if a.interactive() { // a script gets this as the error
+		a.notef("note: %s\n", cmp.Or(conflict.Cause, conflict.Detail))
+	}
+	dryRun.Accept = append(slices.Clip(f.Accept), conflict.Effects[0].Accept)
+	preview, err = c.Undo(ctx, dryRun)
+	return preview, conflict, err
+}
+
+var errUndoStays = errors.New("the earlier undo stays; nothing was changed")
+
+// doubtOfReversal returns a doubt if an undo without an argument reverses an earlier undo. Responders may
+// share an account, and each may think that they are the first.
+func doubtOfReversal(target *client.Change) []doubt {
+	if target.Reverts == "" {
 		return nil
 	}
-	question := fmt.Sprintf("\nThis account's last change is already an undo, of %s. Reverse that undo?", shortid.Of(target.Reverts))
-	if !a.prompter(ctx)(question) {
-		return errors.New("the earlier undo stays; nothing was changed")
-	}
-	return nil
+	fact := fmt.Sprintf("This account's last change is already an undo, of %s.", shortid.Of(target.Reverts))
+	return []doubt{{fact, "Reverse that undo?", errUndoStays}}
 }
 
 // printUndoPlan prints the change that a dry run has selected, and what undoes it.

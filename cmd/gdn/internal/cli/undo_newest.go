@@ -15,9 +15,9 @@ import (
 // searchedForNewer is how many entries of each listing newerChange reads.
 const searchedForNewer = 10
 
-// confirmOlder asks before an undo without an argument reverts a change that others have followed. In an
+// doubtOfOlder returns a doubt if an undo without an argument reverts a change that others have followed. In an
 // incident, the responder's own last change is seldom the mistake. Scripts are not asked.
-func (a *app) confirmOlder(ctx context.Context, c *api.Client, preview *client.UndoResult) error {
+func (a *app) doubtOfOlder(ctx context.Context, c *api.Client, preview *client.UndoResult) []doubt {
 	if preview.Action != client.UndoRevert || !a.interactive() {
 		return nil
 	}
@@ -25,11 +25,8 @@ func (a *app) confirmOlder(ctx context.Context, c *api.Client, preview *client.U
 	if newer == "" {
 		return nil
 	}
-	question := fmt.Sprintf("\nYour last change is not the newest. It was followed by %s\nUndo yours?", safetext.Terminal(newer))
-	if !a.prompter(ctx)(question) {
-		return hint(errors.New("your change stays; nothing was changed"), "to find another change, run gdn status or gdn history --zone ZONE")
-	}
-	return nil
+	declined := hint(errors.New("your change stays; nothing was changed"), "to find another change, run gdn status or gdn history --zone ZONE")
+	return []doubt{{"Your last change is not the newest. It was followed by " + safetext.Terminal(newer), "Undo yours?", declined}}
 }
 
 // newerChange describes a live change after target that the caller may see, or returns "". It ignores

@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
+	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -34,10 +36,34 @@ func (a *app) withZoneHint(cmd *cobra.Command) {
 		}
 		host, enclosing := zoneOfMistakenHost(cmd.Context(), c, err, args[0])
 		if enclosing.IsZero() {
-			return err
+			return a.offerZone(cmd.Context(), c, host, err)
+		}
+		if cmd.Name() == "discard" && len(args) == 1 && !cmd.Flags().Changed("dry-run") {
+			return hint(err, "%s is not a zone; %s", host, a.offer(remedy.DropDraft, remedy.DiscardCommand(enclosing.String(), host.String())))
 		}
 		return hint(err, "%s is not a zone, but is in the zone %s; usage: %s", host, enclosing, cmd.UseLine())
 	}
+}
+
+// offerZone adds a hint to the error of a command that adds a record to a missing zone. name may be zero.
+func (a *app) offerZone(ctx context.Context, c *api.Client, name zone.Name, err error) error {
+	addsRecord := a.command.Parent().Name() == "record" && (a.command.Name() == "add" || a.command.Name() == "set")
+	if !addsRecord || name.IsZero() {
+		return err
+	}
+	me, unknown := c.Whoami(ctx)
+	if unknown != nil || me.Scope != nil { // the zone may be outside the scope
+		return err
+	}
+	if _, missing := c.Zone(ctx, name.String()); missing == nil {
+		return err
+	}
+	zones, _ := zoneChoices(ctx, c) // they only improve the hint
+	if near := strictyaml.Nearest(name.String(), zones); near != "" {
+		return hint(err, "workspace %s has no such zone; did you mean %s? Otherwise gdn zone create adds it", me.WorkspaceName, near)
+	}
+	create := a.offer(remedy.CreateZone, remedy.Line("zone", "create", name.String()))
+	return hint(err, "workspace %s has no such zone, so check the name and the token; %s", me.WorkspaceName, remedy.Then(create, a.commandWith(nil, nil)))
 }
 
 // zoneOfMistakenHost returns the closest zone above a host, if err is the result of taking the host for

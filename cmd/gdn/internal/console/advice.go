@@ -39,6 +39,7 @@ type finding struct {
 	text   string
 	action remedy.Action
 	zone   string
+	to     string // replaces the action's usual page
 }
 
 // findings describes problems. It leaves out the zone's name if the page shows that.
@@ -52,9 +53,19 @@ func (r *request) findings(all []client.Problem) (found []finding) {
 		if r.zone != "" {
 			p.Zone = ""
 		}
-		found = append(found, finding{Capitalize(p.String()), a.Action, zoneName})
+		found = append(found, finding{Capitalize(p.String()), a.Action, zoneName, r.exactURL(p.Remedy)})
 	}
 	return found
+}
+
+// exactURL returns the page that undoes just the change, or discards just the edits, that a fix names. It
+// returns "" for other fixes. fix may be nil.
+func (r *request) exactURL(fix *client.Remedy) string {
+	if fix == nil {
+		return ""
+	}
+	discardsOwn := fix.Action == string(remedy.Discard) && r.viewed == nil
+	return pick(discardsOwn || remedy.Offer(*fix).Change() != "", fix.Link, "")
 }
 
 func adviceOf(fix *client.Remedy) advice.Advice {
@@ -66,7 +77,7 @@ func (r *request) planFindings(all []plan.Problem) (found []finding) {
 	for _, p := range all {
 		a := advice.ForProblem(p.Code)
 		p.Message = a.For(p.Message, p.Cause)
-		found = append(found, finding{p.String(), a.Action, pick(p.Zone.IsZero(), "", p.Zone.String())})
+		found = append(found, finding{p.String(), a.Action, pick(p.Zone.IsZero(), "", p.Zone.String()), ""})
 	}
 	return found
 }

@@ -69,7 +69,7 @@ func (r *request) runtimeWarnings(z zoneStatus) (found []finding) {
 	}
 	for _, p := range slices.Concat(z.runtime.Items, z.runtime.Limits) {
 		if f := describe.RuntimeFinding(p); f.Severity != declared.Failing {
-			found = append(found, finding{Capitalize(f.Summary) + "; " + f.Fix.Text, actionOf(f), f.Zone})
+			found = append(found, finding{Capitalize(f.Summary) + "; " + f.Fix.Text, actionOf(f), f.Zone, ""})
 		}
 	}
 	return found
@@ -77,12 +77,27 @@ func (r *request) runtimeWarnings(z zoneStatus) (found []finding) {
 
 func actionOf(f describe.Finding) remedy.Action { return remedy.Action(f.Fix.Action) }
 
-// fixURL is like actionURL, but leads to the failing site itself if the fix is to change that.
+// fixURL is like actionURL, but leads to the site or change itself that the fix acts on.
 func (r *request) fixURL(f describe.Finding) string {
+	if f.Fix.Change() != "" {
+		return f.Fix.Link
+	}
 	to := r.actionURL(actionOf(f), f.Zone)
 	hasOneHost := f.Runtime != nil && len(f.Runtime.Hosts) == 1
 	if to != "" && actionOf(f) == remedy.EditSite && hasOneHost && f.Zone == r.zone {
 		return r.zoneURL("/sites/edit", "host", f.Runtime.Hosts[0])
 	}
 	return to
+}
+
+// suspect returns the change that the fix of f would undo, or nil if there is none or it cannot be read.
+func (r *request) suspect(f describe.Finding) *client.TimelineEntry {
+	if f.Fix.Change() == "" {
+		return nil
+	}
+	page, err := r.api.Timeline(r.ctx, client.TimelineOptions{Zone: f.Zone, Entry: f.Fix.Change()})
+	if err != nil || len(page.Items) == 0 {
+		return nil
+	}
+	return &page.Items[0]
 }

@@ -198,9 +198,10 @@ func rollBack(r *request) error {
 // restoreZone loads a version into the saved zone. Without a version, it discards pending changes.
 func restoreZone(r *request) error {
 	n := uint64(r.intParam("version"))
+	parts := r.query["only"]
 	restore := func(dryRun bool, seen string) (*client.RestoreResult, error) {
 		if n == 0 {
-			return r.api.Discard(r.ctx, r.zone, client.DiscardRequest{DryRun: dryRun, IfFingerprint: seen})
+			return r.api.Discard(r.ctx, r.zone, client.DiscardRequest{DryRun: dryRun, IfFingerprint: seen, Only: pick(len(parts) > 0, &parts, nil)})
 		}
 		return r.api.RestoreZone(r.ctx, r.zone, client.RestoreRequest{Version: n, DryRun: dryRun, IfFingerprint: seen})
 	}

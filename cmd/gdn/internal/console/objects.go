@@ -38,6 +38,11 @@ func editObject[T any](r *request, k kinds.Of[T], back, help string, bind func(*
 	if complete == nil {
 		complete = func() error { return nil }
 	}
+	// A new site has a managed certificate, so a first upload usually takes the place of one.
+	mayReplace, replace := isNew && k.Kind == kinds.TLSHost.Kind, false
+	if mayReplace {
+		f.Add(form.Bind("replace", "Replace what the host has now", &replace).Hint("A site has a managed certificate by default."))
+	}
 	f.Diagnose = func() {
 		if isNew {
 			apex, _ := zone.ParseName(r.zone)
@@ -56,9 +61,9 @@ func editObject[T any](r *request, k kinds.Of[T], back, help string, bind func(*
 		if err := complete(); err != nil {
 			return err
 		}
-		_, _, err := objects.Put(r.ctx, r.zone, name, *value, r.unchanged())
+		_, _, err := objects.Put(r.ctx, r.zone, name, *value, pick(replace, client.WriteOptions{}, r.unchanged()))
 		if isNew && isStatus(err, http.StatusPreconditionFailed) {
-			f.Reject("name", errors.New(k.Title(name)+" already exists"))
+			f.Reject("name", errors.New(k.Title(name)+" already exists"+pick(mayReplace, "; to replace it, tick the box below", "")))
 		}
 		return err
 	}

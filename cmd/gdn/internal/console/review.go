@@ -13,6 +13,8 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/diff"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -316,6 +318,18 @@ func zoneLines(r *request, z plan.ZoneChange, size int) (lines []diff.Line, _ pa
 		lines = append(lines, diff.Line{Kind: diff.Context, Text: excerpt(l.Kind + ": " + l.Text)})
 	}
 	return lines, pages
+}
+
+// newZoneLines describes a new zone as the CLI does, if it has nothing but a few sites. Otherwise it returns
+// nil, because a reviewer must see each rule and record.
+func newZoneLines(z plan.ZoneChange) (lines []diff.Line) {
+	if z.Action != plan.ActionAdd || len(z.Objects) > planZones || !timeline.AddsOnlySites(z) {
+		return nil
+	}
+	for _, text := range timeline.Lines(z, nil) {
+		lines = append(lines, diff.Line{Kind: diff.Added, Text: safetext.Visible(text)})
+	}
+	return lines
 }
 
 // objectLines returns one page of a diff, without formatting the later pages.

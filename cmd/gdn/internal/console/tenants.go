@@ -245,3 +245,13 @@ func rolesOf(r *request, email string) (roles []userRole, next string, _ error) 
 	slices.SortFunc(roles, func(a, b userRole) int { return strings.Compare(a.name, b.name) })
 	return roles, page.Next, nil
 }
+
+// foldsTenants reports whether an operator's menu folds the pages about tenants, because there are none.
+func (r *request) foldsTenants() bool {
+	isThere := slices.Contains([]string{"all-zones", "workspaces", "plans", "users", "origin-grants"}, r.section())
+	if !r.can(operator) || isThere {
+		return false
+	}
+	page, err := r.api.Workspaces(r.ctx, client.PageOptions{Limit: 2})
+	return err == nil && len(page.Items) == 1
+}

@@ -2,11 +2,13 @@ package console
 
 import (
 	"cmp"
+	"errors"
 	"net/http"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 )
 
 var errUndoNeedsRollback = problem(http.StatusConflict, "Nothing was published. Replay cannot evaluate this undo, so roll back from the History page instead.")
@@ -19,6 +21,10 @@ func undoEntry(r *request) error {
 	}
 	const title = "Undo a change"
 	preview, err := r.undo(e, client.UndoRequest{DryRun: true})
+	partial := partialEffect(err)
+	if partial != nil { // the page shows the undo of the rest, with a box for what stays
+		preview, err = r.undo(e, client.UndoRequest{DryRun: true, Accept: []string{partial.Accept}})
+	}
 	if err != nil {
 		refused := *r.explain(err)
 		refused.Detail = Capitalize(advice.ForChange(refused.Code).For(refused.Detail, refused.Cause))
@@ -30,6 +36,9 @@ func undoEntry(r *request) error {
 	agreed, err := undoConsent(r, preview)
 	if err != nil {
 		return err
+	}
+	if partial != nil {
+		agreed.findings = append(agreed.findings, *partial)
 	}
 	var in client.UndoRequest
 	f := form.New("undo", "Undo")
@@ -57,6 +66,15 @@ func undoEntry(r *request) error {
 	}
 	agreed.addBoxes(f)
 	return r.page(title, undoPage(r, e, preview, agreed, f, nil))
+}
+
+// partialEffect returns the effect with which a conflict offers to undo the rest of a change, or nil.
+func partialEffect(err error) *client.ImpactEffect {
+	e, ok := errors.AsType[*client.Error](err)
+	if !ok || len(e.Effects) == 0 || e.Effects[0].Kind != evidence.KindPartial {
+		return nil
+	}
+	return &e.Effects[0]
 }
 
 // undo sends an undo of e. An undo needs the right to publish, so users without it cancel instead.

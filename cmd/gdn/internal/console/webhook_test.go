@@ -53,6 +53,6 @@ func TestWebhookLinksToPublicationsUndosAndReviews(t *testing.T) {
 		if !regexp.MustCompile(want).MatchString(e.Type+" "+e.Text) || !slices.Equal(e.Zones, []string{"example.com"}) {
 			t.Errorf("got %+v, want %s", e, want)
 		}
-		operator.get(strings.TrimPrefix(e.URL, operator.base)).want(200, "example.com")
+		operator.get(strings.TrimPrefix(e.URL, strings.Replace(operator.base, "127.0.0.1", "localhost", 1))).want(200, "example.com")
 	}
 }

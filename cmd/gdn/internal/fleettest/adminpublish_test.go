@@ -14,7 +14,13 @@ import (
 
 // as returns the fleet as the user of a new token sees it, and a pipeline with that token.
 func (p *pipeline) as(user, role string, scope *client.TokenScope) (fleet, *pipeline) {
-	f, ctx, email := p.f, p.f.t.Context(), user+"@"+p.zone
+	p.f.t.Helper()
+	return p.asUser(user+"@"+p.zone, role, scope)
+}
+
+func (p *pipeline) asUser(email, role string, scope *client.TokenScope) (fleet, *pipeline) {
+	f, ctx := p.f, p.f.t.Context()
+	user, _, _ := strings.Cut(email, "@")
 	f.t.Helper()
 	f.Must(f.API.CreateUser(ctx, api.NewUser{Email: email}))
 	f.Must(nil, f.API.SetMembership(ctx, email, api.Membership{Workspace: p.zone, Role: role}))

@@ -73,8 +73,9 @@ func TestDeclaredChecksRunBeforeEveryChange(t *testing.T) {
 		f.gdn(exitGood, "discard", rig.Zone)
 
 		f.gdn(exitGood, "settings", "set", rig.Zone, "checks.false=later.example.com TXT")
-		f.rejects(applySafely, "check false", "has no TXT record")
-		f.acceptAll()
+		refusal := f.refusal("apply --safe")
+		wantText(t, refusal, "check false", "has no TXT record")
+		f.succeeds("apply --accept=" + f.lineAfter(" ID ", refusal)) // it is not offered, but works
 		f.awaitProblems(f.API, "check_failed on 2")
 		f.prints([]string{"status"}, "health: failing", "check false")
 

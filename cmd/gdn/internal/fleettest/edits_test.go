@@ -10,6 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -149,7 +150,7 @@ func TestConflictNamesTheFieldAndOnlyTheChangesInItsWay(t *testing.T) {
 			ids = append(ids, f.applySafely())
 		}
 		out, errs := f.gdn(exitError, "undo", ids[0], "--json")
-		chain := fmt.Sprintf(": gdn undo %s && gdn undo %s && gdn undo %s", ids[4], ids[2], ids[0])
+		chain := fmt.Sprintf(": gdn undo %s && gdn undo %s && gdn undo %s", shortid.Of(ids[4]), shortid.Of(ids[2]), shortid.Of(ids[0]))
 		wantText(t, out+errs, "has replaced soa retry of settings", chain, "gdn rollback v1 --emergency --zone example.com")
 		for _, i := range []int{4, 2, 0} {
 			f.gdn(exitGood, "undo", ids[i])

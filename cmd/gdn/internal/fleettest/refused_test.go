@@ -1,6 +1,7 @@
 package fleettest_test
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"net/http"
@@ -48,7 +49,7 @@ func (f fleet) atTerminal(want int, keyboard io.Reader, args ...string) string {
 	exit := cli.Run(f.t.Context(), args, cli.Env{
 		Stdin: keyboard, Stdout: &out, Stderr: &out, Transport: f.HTTP.Transport, StdoutIsTerminal: true,
 		ReadSecret: func(context.Context) (string, error) { return "", io.EOF },
-		Environ:    []string{"GUARDYN_API_URL=" + f.URL, "GUARDYN_TOKEN=" + f.Token, "NO_COLOR=1"},
+		Environ:    []string{"GUARDYN_API_URL=" + f.URL, "GUARDYN_TOKEN=" + cmp.Or(f.token, f.Token), "NO_COLOR=1"},
 	})
 	if exit != want {
 		f.t.Fatalf("gdn %s: exit code %d, want %d:\n%s", strings.Join(args, " "), exit, want, &out)
@@ -143,7 +144,7 @@ func TestAnotherSiteIsPublishedWithoutARefusedEdit(t *testing.T) {
 
 		f.gdn(exitGood, "record", "add", rig.Zone, "draft", "TXT", "included")
 		out, notes := f.gdn(exitGood, "site", "add", "docs.example.com", "--origin", f.Origin("docs"), "--no-tls", "--publish")
-		wantText(t, out+notes, "left out the saved edit of wiki.example.com", "gdn apply --safe --zone example.com")
+		wantText(t, out+notes, "left out the saved edit of wiki.example.com", "gdn discard example.com wiki.example.com")
 		f.answers("draft.example.com", dns.TypeTXT, "included")
 		if wiki, docs := f.crowd(1, "GET", wikiURL), f.crowd(1, "GET", "http://docs.example.com/"); wiki != "wiki" || docs != "docs" {
 			t.Fatalf("the wiki responds with %q, and the docs with %q", wiki, docs)

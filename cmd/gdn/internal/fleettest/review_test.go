@@ -217,7 +217,7 @@ func TestReviewRequestHoldsItsOwnEdits(t *testing.T) {
 		bobs, eves := m.bob.request(), m.eve.request()
 		m.dhcp.folded("add laptop TXT lease")
 		m.wantReview(anns, "open")
-		m.bob.prints([]string{"status"}, "A second person must", anns.PlanHash)
+		m.bob.prints([]string{"status"}, "A second person must", "gdn review approve "+anns.ID)
 		m.ann.rejects(publishRequest(anns), "requires a second person")
 		m.bob.rejects([]string{"review", "reject", anns.ID, "--drop", "records e.t0.example TXT"}, "not among the edits")
 

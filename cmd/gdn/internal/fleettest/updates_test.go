@@ -201,6 +201,22 @@ func TestUpdateIsAChange(t *testing.T) {
 	})
 }
 
+func TestRepeatedUpdateEndsTheWarning(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startKeyedFleet(t, 1)
+		p := f.pipelines(1)[0]
+		p.publish(changeSet(op("set", "a.dyn", "A", "192.0.2.2"), op("set", "shop", "CNAME", "a.dyn."+p.zone+".")))
+		u := p.addKey(client.NewTSIGKey{Name: "narrow", Names: []string{"*.dyn." + p.zone}})
+		u.serves("shop", dns.TypeA, 2)
+		u.want("REFUSED", "delete a.dyn A")
+		elapse(time.Second)
+		u.want("NOERROR", "add b.dyn A 192.0.2.3")
+		u.wantWarning("shop.t0.example")
+		u.want("NOERROR", "delete a.dyn A", "add a.dyn A 192.0.2.4")
+		f.matches("status --zone "+p.zone, "!a dynamic update by key")
+	})
+}
+
 func TestUpdateOutsideItsGrantChangesNothing(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f, ctx := startKeyedFleet(t, 1), t.Context()

@@ -25,7 +25,7 @@ func TestChatGetsOnlyTextAndItsRefusalIsAProblem(t *testing.T) {
 		f.Serve(webhookAddress, func(w http.ResponseWriter, r *http.Request) {
 			var body map[string]string
 			if json.UnmarshalRead(r.Body, &body) != nil || len(body) != 1 || !accepts.Load() {
-				w.WriteHeader(http.StatusBadRequest)
+				http.Error(w, "no_such_channel", http.StatusBadRequest)
 				return
 			}
 			texts <- body["text"]
@@ -34,7 +34,7 @@ func TestChatGetsOnlyTextAndItsRefusalIsAProblem(t *testing.T) {
 		f.Publish()
 		elapse(55 * time.Second)
 		const cause = "the webhook has not accepted 1 event: the webhook returned status 400"
-		f.prints([]string{"status"}, cause, "GUARDYN_WEBHOOK_FORMAT=text")
+		f.matches("status", cause+" .no_such_channel", "!GUARDYN_WEBHOOK_FORMAT")
 		f.prints([]string{"doctor"}, cause)
 		f.wantOpenProblem("webhook_failing")
 

@@ -42,8 +42,8 @@ func TestPreviewsShowSitesInsteadOfTheirObjects(t *testing.T) {
 		// The first refusal names every flag that the removal needs.
 		r.write(rig.Zone, "records: {v: {TXT: ['1']}}")
 		refusal := r.sync(exitError, "--publish")
-		accept := acceptFlag.FindString(refusal)
-		withoutObjects(refusal, "- site       www.example.com: removed site", "add --prune --yes-delete --accept=")
+		accept := acceptFlag.FindAllString(refusal, -1)[1] // the first stands for --prune --yes-delete
+		withoutObjects(refusal, "- site       www.example.com: removed site", "--publish --accept=")
 		withoutObjects(r.sync(exitError, "--publish", "--prune", "--yes-delete"), accept)
 		r.sync(exitGood, "--publish", "--prune", "--yes-delete", accept)
 	})

@@ -503,6 +503,7 @@ step("an operator sets up a tenant and reads its zone", async () => {
   await operator.inspect("plan");
   await operator.click("Save plan");
   await operator.inspect("plans");
+  await operator.page.getByText("Tenants", { exact: true }).click();
   await operator.click("Workspaces");
   await operator.fill({ Name: "Riverside" });
   await operator.field("Plan").selectOption("large");

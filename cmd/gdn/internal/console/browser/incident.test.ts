@@ -1,6 +1,7 @@
 // The questions of an incident. Each must be answered within three clicks of the start page.
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { api, fleet, origin, requestTarget, step, until } from "./fleet.js";
 import { browser, faults, User } from "./user.js";
 
@@ -84,6 +85,44 @@ question("what is protected", ["example.com", "Checks"], [/Passed\s*Front page/]
 step("a button declares a check", async () => {
   await admin.page.getByRole("button", { name: /^Declare http/ }).first().click();
   await admin.sees("Not published", "#checks");
+});
+
+step("a failure's banner leads to the change that caused it", async () => {
+  const { editor } = fleet.tokens;
+  const blog = "blog.example.com";
+  await requireReview(false);
+  await api("POST", "/sites", { host: blog, origins: [await origin()], no_tls: true }, editor);
+  await publish("Open the blog");
+  const browse = () => Promise.all(["/", "/posts"].map((path) => requestTarget(path, blog)));
+  for (let i = 0; i < 10; i++) await browse();
+  const origins = [{ name: "origin-01", address: await origin(new Set(["/posts"])) }];
+  await api("PUT", "/zones/example.com/pools/site-blog", { origins }, editor);
+  const moved = await publish("Move the blog");
+  await api("POST", "/zones/example.com/records", { name: "later", type: "TXT", content: "unrelated" }, editor);
+  await publish("Add a record");
+  await until(async () => {
+    await browse();
+    await delay(500);
+    return JSON.stringify(await api("GET", "/zones/example.com/status")).includes("failing_after_change");
+  });
+  await admin.open("/zones/example.com/overview");
+  await admin.sees(/^blog: origin/, "#failure");
+  await admin.inspect("failure-after-a-change");
+  await admin.click("Review and undo the change");
+  assert.ok(admin.page.url().includes(`/changes/${moved.slice(0, 8)}`), admin.page.url());
+  await admin.sees(/^blog: origin/);
+  await admin.inspect("undo-from-a-failure");
+});
+
+step("the review of a first site has two lines", async () => {
+  await api("POST", "/sites", { host: "www.first.example", origins: [await origin()] });
+  const operator = await User.create();
+  await operator.open("/review?zone=first.example");
+  await operator.fill({ "API token": fleet.tokens.operator });
+  await operator.click("Sign in");
+  await operator.sees(/^www.first.example: added site/);
+  assert.equal(await operator.page.locator("main .added").filter({ visible: true }).count(), 2);
+  await operator.inspect("first-site-review");
 });
 
 test("no page has a browser error, an accessibility violation or clipped content", () => {

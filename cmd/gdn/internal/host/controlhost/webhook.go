@@ -6,9 +6,12 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/netip"
 	"net/url"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -17,6 +20,7 @@ import (
 	"github.com/go-json-experiment/json"
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/alert"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
@@ -86,7 +90,7 @@ func (c *Control) consoleURL() string {
 	case c.cfg.APIHost != "":
 		return fmt.Sprintf("https://%s:%d%s", c.cfg.APIHost, address.Port(), remedy.ConsoleRoot)
 	case c.server.TLSConfig == nil && address.Addr().IsLoopback(): // it works through an SSH tunnel
-		return "http://" + c.Addr() + remedy.ConsoleRoot
+		return describe.PasskeyURL("http://" + c.Addr() + remedy.ConsoleRoot) // sessions are bound to that name
 	}
 	return ""
 }
@@ -130,7 +134,26 @@ func (w *webhook) post(ctx context.Context, e rollout.EventDocument) error {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode/100 != 2 {
-		return fmt.Errorf("the webhook returned status %d", resp.StatusCode)
+		return w.refusal(req.URL, resp)
 	}
 	return nil
+}
+
+// plainAnswer matches a short explanation such as invalid_payload, but no page of HTML.
+var plainAnswer = regexp.MustCompile(`^[\w .,:'"{}()!-]{1,200}$`)
+
+// refusal describes a response that is not 2xx. It omits a body that repeats a part of the URL.
+func (w *webhook) refusal(target *url.URL, resp *http.Response) error {
+	message := fmt.Sprintf("the webhook returned status %d", resp.StatusCode)
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<10)) // the status is enough without it
+	answer := strings.TrimSpace(string(body))
+	secrets := strings.FieldsFunc(target.User.String()+target.RequestURI(), func(r rune) bool { return strings.ContainsRune("/?&=:%", r) })
+	repeatsURL := slices.ContainsFunc(secrets, func(secret string) bool { return strings.Contains(answer, secret) })
+	if plainAnswer.MatchString(answer) && !repeatsURL {
+		message += " (" + answer + ")"
+	}
+	if !w.chat && resp.StatusCode == http.StatusBadRequest {
+		message += "; a chat service needs GUARDYN_WEBHOOK_FORMAT=text"
+	}
+	return errors.New(message)
 }

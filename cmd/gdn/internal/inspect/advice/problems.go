@@ -25,7 +25,7 @@ func (a Advice) For(message, cause string) string {
 var (
 	ofProblems = map[string]Advice{
 		"origin_refused":         {"use a public address, or ask an operator to allow this one", remedy.None},
-		"origin_shared":          {"use another address, or have an operator grant it to the workspace", remedy.GrantOrigin},
+		"origin_shared":          {"use another address, or ask an operator to publish the zone", remedy.None},
 		"zone_unpublished":       {"publish it first", remedy.Publish},
 		"proof_lookup_failed":    {"try again later, or ask an operator to approve the zone if the domain is delegated to this platform already", remedy.None},
 		"zone_consent_missing":   {"the parent zone's workspace can give its consent", remedy.EditConsents},

@@ -100,6 +100,16 @@ func Findings(z client.ZoneState, runtime []client.RuntimeProblem) (found []Find
 	return found
 }
 
+// DiscardCommand returns the command that drops a zone's refused or rolled back edits, or "".
+func DiscardCommand(z client.ZoneState) string {
+	for _, p := range slices.Concat(z.Problems, z.Warnings) {
+		if fix := p.Remedy; fix != nil && fix.Action == string(remedy.Discard) && len(fix.Commands) > 0 {
+			return fix.Commands[0]
+		}
+	}
+	return ""
+}
+
 // SortFindings puts the warnings last.
 func SortFindings(all []Finding) {
 	rank := map[problem.Severity]int{problem.Warning: 1}

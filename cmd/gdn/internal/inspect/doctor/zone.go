@@ -258,6 +258,14 @@ func (z *zoneRun) publish(s Step) Step {
 	return s.fix("%s; %s publishes with gdn apply --zone %s --safe", s.Fix, performer, z.zone).plainly("%s", plain)
 }
 
+// withDiscard adds the fix for saved edits that cannot be published.
+func withDiscard(s Step, state client.ZoneState) Step {
+	if command := describe.DiscardCommand(state); command != "" {
+		return s.fix("correct the saved edits, or discard them").by(remedy.Discard).run("%s", command)
+	}
+	return s.fix("correct the saved edits, or discard all of them").by(remedy.Discard).run("gdn discard %s", state.Name)
+}
+
 func (z *zoneRun) checkPublished(ctx context.Context) Step {
 	status, err := z.API.ZoneStatus(ctx, z.zone.String())
 	if err != nil {
@@ -273,8 +281,7 @@ func (z *zoneRun) checkPublished(ctx context.Context) Step {
 	refusal := slices.IndexFunc(state.Warnings, func(w client.Problem) bool { return w.Code == string(problem.ImpactHarmful) })
 	switch {
 	case state.State != "live" && state.State != "pending":
-		return Failed.saying("the zone is %s: %s", strings.ReplaceAll(state.State, "_", " "), messages(state.Problems)).
-			fix("correct the saved edits, or discard all of them").by(remedy.Discard).run("gdn discard %s", z.zone)
+		return withDiscard(Failed.saying("the zone is %s: %s", strings.ReplaceAll(state.State, "_", " "), messages(state.Problems)), state)
 	case d.Nodes == 0:
 		return z.askOperator(Failed.saying("no node is connected"), "start a node")
 	case status.NotServed != nil && slices.ContainsFunc(status.NotServed.Problems, isHeldBehind):
@@ -285,8 +292,7 @@ func (z *zoneRun) checkPublished(ctx context.Context) Step {
 	case state.Progress != nil && state.Progress.State != "review":
 		return Warning.saying("saved edits are being published").fix("wait, and follow their progress").by(remedy.ShowChanges).run("gdn status")
 	case state.State == "pending" && refusal >= 0:
-		return Warning.saying("%s", cmp.Or(state.Warnings[refusal].Cause, state.Warnings[refusal].Message)).
-			fix("correct the saved edits, or discard all of them").by(remedy.Discard).run("gdn discard %s", z.zone)
+		return withDiscard(Warning.saying("%s", cmp.Or(state.Warnings[refusal].Cause, state.Warnings[refusal].Message)), state)
 	case state.State == "pending":
 		return z.publish(Warning.saying("the zone has saved edits that are not published").fix("publish them"))
 	case status.NotServed != nil:

@@ -1,0 +1,173 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// This file ends a refusal with the ways on from it, one on each line.
+
+// hintIndent continues a hint on the next line.
+const hintIndent = "\n      "
+
+// codesWithFix lists the refusals whose message has a better fix than a general hint for their code.
+var codesWithFix = []string{change.CodeDraft, change.CodeConflict, change.CodeExposure, change.CodeReview, change.CodeState}
+
+// advise completes the message and the hint of an error.
+func (a *app) advise(err error, message, general string) (_, hints string) {
+	var ways []string
+	stop := stoppingEffects(err)
+	if stop.repair != "" {
+		ways = append(ways, stop.repair)
+	}
+	if len(stop.effects) > 0 && !stop.unhelpful && !stop.declined {
+		ways = append(ways, a.acceptHint(stop.effects))
+	}
+	if fix := fixOf(refusalOf(err)); fix != "" {
+		message = strings.Replace(message, "; "+fix, "", 1)
+		fix = remedy.WithFlags(fix, a.targetFlags())
+		if refusalOf(err).Code == change.CodeDraft && strings.HasPrefix(fix, string(remedy.DropDraft)) { // an earlier control plane has other advice
+			fix = remedy.Then(fix, a.commandWith(nil, nil))
+		}
+		ways = append(ways, remedy.Alternatives(fix)...)
+	}
+	// The line of a problem goes on with its editor and workspace, which would spoil a copied command.
+	for _, p := range refusalOf(err).Errors {
+		if offer := grantIn(p); offer != "" {
+			message = strings.Replace(message, "; "+offer, "", 1)
+			ways = append(ways, offer)
+		}
+	}
+	if ways == nil && !stop.declined && general != "" {
+		ways = []string{general}
+	}
+	ways = append(ways, a.alternatives...)
+	if i := slices.IndexFunc(stop.effects, isBackendFailure); i >= 0 {
+		events := remedy.Line("events", stop.effects[i].Zone)
+		ways = append(ways, "if the backend is at fault, repair it and publish again; "+events+" lists any visitors' failed requests")
+	}
+	if len(stop.effects) > 0 && !stop.shown && !a.json {
+		message += "\n" + strings.TrimSuffix(effectLines(stop.effects), "\n")
+	}
+	return message, strings.Join(ways, hintIndent)
+}
+
+// grantIn returns the offer of a grant that ends a problem, or "". A tenant chooses the path in that
+// message, and could imitate an offer there. The real one is the only one, and ends with a workspace's ID.
+func grantIn(p client.Problem) string {
+	lacksGrant := p.Code == string(problem.DirectoryNotGranted) || p.Code == string(problem.SocketNotGranted)
+	offer := strings.TrimSuffix(remedy.GrantPath.In(p.Message), ".")
+	_, err := zone.ParseID(offer[strings.LastIndex(offer, " ")+1:])
+	if !lacksGrant || err != nil || strings.Count(p.Message, string(remedy.GrantPath)) != 1 {
+		return ""
+	}
+	return offer
+}
+
+// fixOf returns what a refusal has after its cause, or "".
+func fixOf(e *api.Error) string {
+	if e.Cause == "" || len(e.Cause) > len(e.Detail) || !slices.Contains(codesWithFix, e.Code) {
+		return ""
+	}
+	return strings.TrimPrefix(e.Detail[len(e.Cause):], "; ")
+}
+
+// checkRefusal returns an error if some of the missing effects are declared checks that fail. Those
+// would fail in the trial too, so it offers the result of repair instead of consent.
+func (a *app) checkRefusal(missing []client.ImpactEffect, repair func(checks, others []client.ImpactEffect) string) error {
+	var checks, others []client.ImpactEffect
+	for _, e := range missing {
+		if e.Kind == evidence.KindCheck {
+			checks = append(checks, e)
+		} else {
+			others = append(others, e)
+		}
+	}
+	if checks == nil {
+		return nil
+	}
+	detail := fmt.Sprintf("The change makes %s fail; nothing was published.", count(len(checks), "declared check"))
+	stop := stoppedBy(&api.Error{Status: http.StatusConflict, Code: change.CodeConsent, Detail: detail}, missing)
+	stop.repair, stop.unhelpful = repair(checks, others), true
+	stop.shown = !a.interactive() && !slices.ContainsFunc(missing, isRepetition)
+	return stop
+}
+
+// checkName returns the name of the check in an effect of that kind.
+func checkName(e client.ImpactEffect) string { return strings.TrimPrefix(e.Before, "check ") }
+
+// withoutChecks is the repair of an apply for checkRefusal.
+func (a *app) withoutChecks(checks, others []client.ImpactEffect) string {
+	if a.command.Name() == "approve" || a.command.Flags().Changed("expect") { // another edit would not be in that plan
+		return "its author must correct the edit, or replace the check with gdn check add"
+	}
+	var removals []string
+	for _, e := range checks {
+		removals = append(removals, remedy.Line("check", "rm", e.Zone, checkName(e)))
+	}
+	slices.Sort(removals)
+	removal := a.offer(remedy.DropCheck, slices.Compact(removals)...)
+	return "repair what the check tests and publish again; " + remedy.Then(removal, a.safeCommand(acceptFlags(others)...))
+}
+
+// offerAlternatives adds to a stopped apply the commands that go on without the stopped edits.
+func (a *app) offerAlternatives(ctx context.Context, c *api.Client, p *api.Plan, err error) {
+	effects := stoppingEffects(err).effects
+	if len(effects) == 0 && refusalOf(err).Code != change.CodeRolledBack && !wasReverted(err) {
+		return
+	}
+	if len(p.Zones) > maxEditLines { // each zone costs a request
+		a.alternatives = append(a.alternatives, "gdn status shows how to drop the refused edits, and --zone selects other zones")
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
+	defer cancel()
+	var discards, others []string
+	for _, z := range p.Zones {
+		name := z.Name.String()
+		hasEffect := slices.ContainsFunc(effects, func(e client.ImpactEffect) bool { return e.Zone == name })
+		if discard := discardOfStopped(ctx, c, name); discard != "" {
+			discards = append(discards, discard)
+		} else if !hasEffect && z.Undone == "" && !wasReverted(err) {
+			others = append(others, "--zone", name)
+		}
+	}
+	if others != nil && len(p.Zones) > 1 {
+		a.alternatives = append(a.alternatives, remedy.ApplyOthers.Run(a.commandWith(others, []string{"zone"})))
+	}
+	if discards != nil {
+		a.alternatives = append(a.alternatives, a.offer(remedy.DropRefused, discards...))
+	} else {
+		a.alternatives = append(a.alternatives, "the edits are still saved; gdn plan shows them, and gdn discard ZONE PART drops one")
+	}
+}
+
+func wasReverted(err error) bool {
+	if e, ok := errors.AsType[*endedError](err); ok {
+		return e.exit == exitReverted
+	}
+	e, ok := errors.AsType[*changeError](err)
+	return ok && e.change.State == client.ChangeReverted
+}
+
+// discardOfStopped returns the discard that the status of a zone offers, or "".
+func discardOfStopped(ctx context.Context, c *api.Client, zoneName string) string {
+	status, err := c.ZoneStatus(ctx, zoneName)
+	if err != nil || status.Zones == nil || len(status.Zones.Items) != 1 {
+		return ""
+	}
+	return describe.DiscardCommand(status.Zones.Items[0])
+}

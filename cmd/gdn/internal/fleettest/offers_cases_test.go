@@ -1,0 +1,237 @@
+package fleettest_test
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/miekg/dns"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
+)
+
+var offerCases = []struct {
+	name  string
+	offer remedy.Advice // or the command of a declared fix
+	run   func(*office)
+}{
+	{"sync removes a record beside a zone without a file", remedy.AcceptAll, func(o *office) {
+		const message = `it's "$HOME"; *`
+		o.export("  v:", "  renamed:")
+		o.annDraftsInZone()
+		o.follow(o.refusal("sync --publish", o.dir, "-m", message))
+		o.answers("v.example.com", dns.TypeTXT)
+		wantText(o.t, o.lastChange().Message, message)
+	}},
+	{"sync saves only the removal that was shown", remedy.AcceptOne, func(o *office) {
+		o.export("  v:", "  renamed:")
+		command := o.offered(o.refusal("sync", o.dir))
+		o.succeeds("record add example.com later TXT 1")
+		o.shell(exitError, command)
+		o.succeeds("discard example.com later TXT")
+		o.shell(exitGood, command)
+		o.matches("record list example.com", "renamed", `!\bv\b`)
+	}},
+	{"apply blocks visitors", remedy.AcceptOne, func(o *office) {
+		o.block(`http.host == "wiki.example.com"`)
+		o.follow(o.refusal(applyWiki))
+		o.strangerGets(wikiURL, http.StatusForbidden)
+	}},
+	{"record repeats a harmful edit", remedy.AcceptAll, func(o *office) {
+		const removal = "record rm example.com v TXT --publish --wait"
+		o.takes(remedy.AcceptOne, o.refusal(removal))
+		o.succeeds("undo")
+		o.answers("v.example.com", dns.TypeTXT, "1")
+		o.annDraftsInZone()
+		o.follow(o.refusal(removal))
+		o.answers("v.example.com", dns.TypeTXT)
+	}},
+	{"site is refused", remedy.DropRefused, func(o *office) {
+		o.annDraftsInZone()
+		o.follow(o.refusal("site rm wiki.example.com --publish"))
+		o.matches("plan -v", "!wiki")
+	}},
+	{"trial reverts", remedy.DropRefused, func(o *office) {
+		o.succeeds("settings set example.com no_compare=on")
+		o.succeeds(applyWiki)
+		_, hints := o.gdn(exitReverted, strings.Fields(setWiki+"--publish --origin "+rig.Refused)...)
+		o.annDraftsInZone()
+		o.follow(hints)
+		o.matches("plan -v", "!wiki")
+	}},
+	{"status has a refused rule", "gdn discard {zone} {parts}", func(o *office) {
+		o.annDraftsInZone()
+		o.block("true")
+		o.refusal(applyWiki)
+		o.follow(o.succeeds("status"))
+		o.matches("plan -v", "!custom")
+	}},
+	{"status has a rolled back record", "gdn discard {zone} {parts}", func(o *office) {
+		o.succeeds("record set example.com v TXT mistake --publish --wait")
+		o.succeeds("rollback --zone example.com --safe")
+		o.annDraftsInZone()
+		o.follow(o.succeeds("status"))
+		o.matches("plan -v", "!mistake")
+	}},
+	{"status has failures after a change", "gdn undo {name}", func(o *office) {
+		o.crowd(1, "POST", wikiURL+"save")
+		o.succeeds(setWiki + "--origin " + o.uploadLimit())
+		o.succeeds("apply --zone example.com --accept-disruption --wait")
+		o.annDraftsInZone()
+		for range 5 {
+			o.crowd(1, "POST", wikiURL+"save")
+		}
+		o.wantFailure()
+		o.follow(o.succeeds("status"))
+		o.wikiServes("wiki")
+	}},
+	{"record meets a typo", remedy.DropDraft, func(o *office) {
+		o.annDraftsInZone()
+		o.succeeds("record add example.com mail TXT typo")
+		o.follow(o.refusal("record add example.com mail TXT right --publish --wait"))
+		o.answers("mail.example.com", dns.TypeTXT, "right")
+	}},
+	{"record meets the edit of a colleague", remedy.DropTheirs, func(o *office) {
+		o.annDraftsInZone()
+		o.ann.succeeds("record set example.com v TXT hers")
+		refusal := o.refusal("record set example.com v TXT mine --publish --wait")
+		wantText(o.t, refusal, "ann@example.com loses")
+		o.follow(refusal)
+		o.answers("v.example.com", dns.TypeTXT, "mine")
+	}},
+	{"discard gets a host", remedy.DropDraft, func(o *office) {
+		o.annDraftsInZone()
+		o.succeeds(setWiki + "--cache")
+		o.follow(o.refusal("discard wiki.example.com"))
+		o.matches("plan -v", "!wiki")
+	}},
+	{"directory lacks a grant", remedy.GrantPath, func(o *office) {
+		o.succeeds("workspace create Shop")
+		o.gdn(exitGood, "site", "add", "docs.example.com", "--no-tls", "--files", "/srv/my docs")
+		o.follow(o.refusal(applyWiki))
+		o.matches("origin-grant list", "/srv/my docs +Acme")
+	}},
+	{"sync meets a saved deletion", remedy.DropDraft, func(o *office) {
+		o.export()
+		o.succeeds("zone delete example.com")
+		o.follow(o.refusal("sync --publish", o.dir))
+		o.matches("site list", "wiki.example.com")
+	}},
+	{"move fails a check", remedy.DropCheck, func(o *office) {
+		o.succeeds("check add example.com home " + wikiURL + " 200 wiki --publish")
+		refusal := o.refusal(setWiki + "--publish --origin " + o.Origin("moved"))
+		if strings.Contains(refusal, "--accept") {
+			o.t.Errorf("consent cannot help, but is offered:\n%s", refusal)
+		}
+		o.follow(refusal)
+		o.wikiServes("moved")
+	}},
+	{"another zone waits behind a rollback", remedy.ApplyOthers, func(o *office) {
+		o.succeeds("record set example.com v TXT mistake --publish --wait")
+		o.succeeds("rollback --zone example.com --safe")
+		o.succeeds("zone create third.example")
+		o.succeeds("record add third.example @ TXT third")
+		o.follow(o.refusal(applyWiki + " --zone third.example"))
+		o.answers("third.example", dns.TypeTXT, "third")
+		o.answers("v.example.com", dns.TypeTXT, "1")
+	}},
+	{"site leaves out its protection", remedy.ApplyWhole, func(o *office) {
+		o.block("true")
+		o.refusal(applyWiki)
+		refusal := o.refusal("site add admin.example.com --no-tls --publish --origin " + o.Origin("private"))
+		if n := strings.Count(refusal, "would serve pages without"); n != 1 {
+			o.t.Errorf("the reason is printed %d times:\n%s", n, refusal)
+		}
+		// The harm of the omitted rule has not been shown, so the offer does not accept it.
+		o.shell(exitGood, o.lineAfter("intended, run: ", o.shell(exitError, o.offered(refusal))))
+		o.strangerGets("http://admin.example.com/", http.StatusForbidden)
+	}},
+	{"tenant shares an origin", remedy.ApplyShared, func(o *office) {
+		o.follow(o.tenantOnSameOrigin().refusal("apply --zone shop.example"))
+		o.strangerGets("http://www.shop.example/", http.StatusOK)
+		o.wikiServes("wiki")
+	}},
+	{"grant cuts others off", remedy.ShareGrant, func(o *office) {
+		tenant := o.tenantOnSameOrigin()
+		o.follow(o.refusal("origin-grant add 127.0.0.1 Shop"))
+		tenant.succeeds("apply")
+		o.strangerGets("http://www.shop.example/", http.StatusOK)
+		o.wikiServes("wiki")
+	}},
+	{"sync waits for a change", remedy.AwaitChange, func(o *office) {
+		refusal := o.syncBehindQueue()
+		o.Must(o.API.SetFreeze(o.t.Context(), client.Freeze{}))
+		o.follow(refusal)
+		o.answers("v.example.com", dns.TypeTXT, "queued")
+	}},
+	{"sync cancels a change", remedy.CancelChange, func(o *office) {
+		o.follow(o.syncBehindQueue())
+		o.gdn(exitGood, "sync", "--publish", o.dir)
+		wantText(o.t, o.lastChange().State, client.ChangeCancelled)
+	}},
+	{"undo reverts the rest", remedy.AcceptOne, func(o *office) {
+		id := o.moveWithRecord("")
+		o.annDraftsInZone()
+		refusal := o.refusal("undo", id)
+		wantText(o.t, refusal, "undone except for record v.example.com TXT")
+		o.follow(refusal)
+		o.wikiServes("wiki")
+		o.answers("v.example.com", dns.TypeTXT, "3")
+		o.matches("plan -v", "!wiki")
+	}},
+	{"undo removes only the first site of a zone", remedy.AcceptOne, func(o *office) {
+		o.succeeds("site add a.third.example --no-tls --publish --origin " + o.Origin("a"))
+		first := o.lastChange().ID
+		o.succeeds("site add b.third.example --no-tls --publish --origin " + o.Origin("b"))
+		o.follow(o.refusal("undo", first))
+		o.matches("site list", "!a.third.example")
+		o.strangerGets("http://b.third.example/", http.StatusOK)
+	}},
+	{"undo takes the later change too", remedy.UndoLater, func(o *office) {
+		o.follow(o.refusal("undo", o.moveWithRecord("")))
+		o.wikiServes("wiki")
+		o.answers("v.example.com", dns.TypeTXT, "1")
+	}},
+	{"editor applies under review", remedy.RequestReview, func(o *office) {
+		o.requireReview()
+		eve := o.colleague("eve", "editor")
+		saved := eve.succeeds(setWiki + "--cache")
+		eve.shell(exitGood, o.offered(eve.refusal(applyWiki)))
+		eve.shell(exitGood, o.offered(saved))
+		o.matches("status", "eve@example.com.* asks to publish")
+	}},
+	{"reviewer approves", remedy.ApproveReview, func(o *office) {
+		o.requireReview()
+		o.annDraftsInZone()
+		eve := o.colleague("eve", "editor")
+		eve.succeeds("record set example.com v TXT reviewed")
+		eve.succeeds("review request example.com")
+		o.ann.shell(exitGood, o.offered(o.ann.succeeds("status")))
+		o.answers("v.example.com", dns.TypeTXT, "reviewed")
+	}},
+	{"two admins edit one object", remedy.SeparateEdits, func(o *office) {
+		o.requireReview()
+		o.annDraftsInZone()
+		bob := o.colleague("bob", "admin")
+		o.ann.succeeds("record add example.com v TXT of-ann")
+		bob.succeeds("record add example.com v TXT of-bob")
+		refusal := bob.refusal(applyWiki)
+		wantText(o.t, refusal, "only a third person")
+		question := bob.shell(exitError, o.offered(refusal))
+		wantText(o.t, question, "ann@example.com loses the saved edit of record v.example.com TXT")
+		bob.takes(remedy.AcceptOne, question)
+		bob.succeeds("record add example.com v TXT of-bob")
+		o.ann.takes(remedy.ApproveReview, bob.succeeds("review request example.com"))
+		o.answers("v.example.com", dns.TypeTXT, "1", "of-bob")
+	}},
+	{"record lacks its zone", remedy.CreateZone, func(o *office) {
+		o.follow(o.refusal("record add third.example * TXT", "two words"))
+		o.matches("record list third.example", `\*.*two words`)
+	}},
+	{"site exists", remedy.ReplaceSite, func(o *office) {
+		o.follow(o.refusal("site add wiki.example.com --publish --origin " + o.Origin("moved")))
+		o.matches("tls list example.com", "!wiki")
+		o.wikiServes("moved")
+	}},
+}

@@ -1,0 +1,59 @@
+package remedy
+
+import "strings"
+
+// Advice is a way on from a refusal, for which there is a complete command. Its value introduces that
+// command. Each needs a case in TestOfferedCommandsWork, which provokes the refusal and runs the command.
+type Advice string
+
+// The advice for refusals. That for problems is declared in package problem.
+const (
+	AcceptOne Advice = "if this effect is intended"
+	AcceptAll Advice = "if these effects are intended"
+
+	DropRefused  Advice = "to drop the refused edit, which is still saved"
+	DropDraft    Advice = "to drop the saved edit"
+	DropTheirs   Advice = "to drop their edit and publish yours"
+	DropCheck    Advice = "if the check is out of date"
+	ApplyOthers  Advice = "to publish only the other zones"
+	ApplyWhole   Advice = "to publish them together"
+	ApplyShared  Advice = "to publish the saved zone as an operator"
+	AwaitChange  Advice = "to wait for that change"
+	CancelChange Advice = "to cancel that change"
+	UndoLater    Advice = "to undo the later changes too"
+
+	RequestReview Advice = "to ask a colleague to publish your edits"
+	ApproveReview Advice = "to approve and publish it"
+	SeparateEdits Advice = "to drop the shared edits and make them again one at a time"
+
+	CreateZone  Advice = "to create the zone first"
+	ReplaceSite Advice = "to replace what the host has now"
+	GrantPath   Advice = "to grant it as an operator"
+	ShareGrant  Advice = "to grant it to its present users too"
+)
+
+const (
+	runs    = ", run: "
+	andThen = " && "
+)
+
+// Run returns the advice with its commands. Nothing but further advice may follow it in a message.
+func (a Advice) Run(commands ...string) string {
+	return string(a) + runs + strings.Join(commands, andThen)
+}
+
+// In returns this advice with its command, if a message ends with that. Otherwise it returns "".
+func (a Advice) In(message string) string {
+	if at := strings.LastIndex(message, "; "+a.Run()); at >= 0 {
+		return message[at+len("; "):]
+	}
+	return ""
+}
+
+// Then adds a command to a text that ends with the result of Run.
+func Then(text, command string) string { return text + andThen + command }
+
+// Alternatives splits the fix of a message before each "; to", so that every command can end a line.
+func Alternatives(fix string) []string {
+	return strings.Split(strings.ReplaceAll(fix, "; to ", "\nto "), "\n")
+}
