@@ -136,7 +136,7 @@ func (s *bake) warn(version uint64, stored *RolloutEvidence, late bool) {
 	add(replaced, problem.BakeStopped, "stopped early, because a later publication replaced its change to this zone")
 	for _, f := range cmp.Or(status.Health, new(evidence.HealthAssessment)).Findings {
 		if f.Signal == evidence.OldOriginGone && status.Watches(f.Zone) {
-			add([]string{f.Zone}, problem.BakeFailed, f.Message)
+			add([]string{f.Zone}, problem.BakeFailed, f.Message+"; if you restore that origin while the failures last, the bake rolls back")
 		}
 	}
 	for _, r := range status.Rollbacks {

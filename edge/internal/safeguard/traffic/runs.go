@@ -113,8 +113,7 @@ func (v *Visit) countFailure(e *ending, f *followUp, own *outcomes.Row) {
 		// An editor does not try again. Replay has asked about the rule, unless the node had no samples.
 		e.Decisive = f.blind && e.blocked && writes(e.method) && !ProbePath(e.path)
 		fail(kind, host)
-	case f.known.isDeadLink(&e.classified, own) && !(f.blind && e.isVisitor()):
-		// After a restart the node knows few URLs and no clients, so a browser's 404 still counts.
+	case f.isDeadLink(e, own):
 	case f.usedToWork(e, own) && own.Usual.Worked() > 0:
 		fail(kind, host)
 	case f.usedToWork(e, own) && v.state.rows().Find(host) != nil && !(f.blind && e.isVisitor()):
@@ -126,6 +125,16 @@ func (v *Visit) countFailure(e *ending, f *followUp, own *outcomes.Row) {
 		e.Tentative = true
 		fail(f.tentativeKinds(e, own, v.state.rows())...)
 	}
+}
+
+// isDeadLink is knownReads.isDeadLink for a warning.
+func (f *followUp) isDeadLink(e *ending, own *outcomes.Row) bool {
+	// A restart has lost the established clients. Browsers, and clients that have succeeded since, stand in.
+	mayBeEstablished := e.isVisitor() || own.Clients.Has(e.Client)
+	if f.blind && mayBeEstablished {
+		return false
+	}
+	return f.known.isDeadLink(&e.classified, own)
 }
 
 // usedToWork reports whether a failed request would have succeeded. A 4xx for an unknown page would not,
