@@ -21,7 +21,11 @@ contents:
   - {src: gdn, dst: /usr/bin/gdn}
   - {src: packaging/systemd/*.service, dst: /usr/lib/systemd/system/}
   - {src: packaging/sysusers.conf, dst: /usr/lib/sysusers.d/guardyn.conf}
-  - {src: packaging/env/*.env, dst: /etc/guardyn/, type: config|noreplace, file_info: {mode: 0o600}}
+  # dpkg asks a question if both the operator and a release have changed a configuration file. So the
+  # deb has only templates, from which postinstall.sh creates the missing files. rpm never asks.
+  - {src: packaging/env/*.env, dst: /usr/share/guardyn/env/, packager: deb}
+  - {dst: /etc/guardyn, type: dir, file_info: {mode: 0o755}, packager: deb}
+  - {src: packaging/env/*.env, dst: /etc/guardyn/, type: config|noreplace, file_info: {mode: 0o600}, packager: rpm}
   - {src: packaging/logrotate.conf, dst: /etc/logrotate.d/guardyn, type: config|noreplace}
   - {src: packaging/fail2ban.conf, dst: /etc/fail2ban/filter.d/guardyn.conf, type: config|noreplace}
   - {src: packaging/monitoring/*, dst: /usr/share/guardyn/}

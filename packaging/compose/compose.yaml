@@ -38,9 +38,13 @@ services:
 
 networks:
   default:
+    # Without this, all IPv6 visitors have the address of the network's gateway. Before Docker 27,
+    # the engine also needs the setting ip6tables.
+    enable_ipv6: true
     ipam:
       config:
         - subnet: 172.30.80.0/24
+        - subnet: fd6b:1c0e:9a47:80::/64
 
 volumes:
   data:

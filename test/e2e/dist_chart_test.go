@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -138,8 +139,12 @@ type object = map[string]any
 
 // helm runs a command on the packaged chart.
 func (s *apiServer) helm(args ...string) []byte {
-	return output(s.t, containerTool(s.t, "helm"), append(args, "edge", distFile(s.t, "guardyn-*.tgz"), "--kubeconfig", s.kubeconfig,
-		"-n", "guardyn", "--set", "image.repository=registry.example.com/guardyn")...)
+	return output(s.t, containerTool(s.t, "helm"), s.helmArgs(args...)...)
+}
+
+func (s *apiServer) helmArgs(args ...string) []string {
+	return append(args, "edge", distFile(s.t, "guardyn-*.tgz"), "--kubeconfig", s.kubeconfig,
+		"-n", "guardyn", "--set", "image.repository=registry.example.com/guardyn")
 }
 
 const jobs = "/apis/batch/v1/namespaces/guardyn/jobs"
@@ -244,7 +249,7 @@ func TestDistChartUpgradesWhenRendered(t *testing.T) {
 		values string
 		jobs   int
 	}{
-		{"image.tag=1.0.0", 1},
+		{"image.tag=1.0.0,control.strategy=RollingUpdate,node.http3=false", 1},
 		{"image.tag=1.0.0", 1},
 		{"image.tag=1.0.0,node.replicas=5", 1},
 		{"image.tag=1.1.0", 2},
@@ -257,6 +262,7 @@ func TestDistChartUpgradesWhenRendered(t *testing.T) {
 			t.Errorf("with %s, the Jobs are %v, want %d", step.values, names, step.jobs)
 		}
 	}
+	s.wantDefaults()
 }
 
 func TestDistChart(t *testing.T) {
@@ -345,4 +351,33 @@ func TestDistChart(t *testing.T) {
 	monitor.awaitHealthyFleet(len(planes) + len(nodes))
 	nodes[2].Kill()
 	monitor.awaitFiring("GuardynNodeDown", nodes[2].address("metrics"))
+}
+
+func TestDistChartChangesValuesOrSaysHow(t *testing.T) {
+	s := startAPIServer(t)
+	s.send("POST", "/api/v1/namespaces", object{"metadata": object{"name": "guardyn"}})
+	s.helm("install", "--set", "control.strategy=RollingUpdate,node.http3=false,node.storage.size=10240Mi")
+	s.helm("upgrade", "--set", "node.storage.size=10240Mi")
+	s.wantDefaults()
+
+	const larger = "node.storage.size=20Gi"
+	out, err := exec.Command(containerTool(t, "helm"), s.helmArgs("upgrade", "--set", larger)...).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "delete statefulset edge-node --cascade=orphan") {
+		t.Fatalf("an upgrade with larger volumes: %v\n%s", err, out)
+	}
+	// Orphaning would wait for a controller, and there are no pods.
+	s.send("DELETE", "/apis/apps/v1/namespaces/guardyn/statefulsets/edge-node", object{})
+	s.helm("upgrade", "--set", larger)
+}
+
+// wantDefaults checks that an upgrade has returned the strategy and HTTP/3 to the chart's defaults.
+func (s *apiServer) wantDefaults() {
+	for path, want := range map[string]string{
+		"/apis/apps/v1/namespaces/guardyn/deployments/edge-control": `"strategy":{"type":"Recreate"}`,
+		"/api/v1/namespaces/guardyn/services/edge-node":             `"protocol":"UDP","port":443`,
+	} {
+		if got := s.send("GET", path, nil); !strings.Contains(string(got), want) {
+			s.t.Errorf("%s lacks %s: %s", path, want, got)
+		}
+	}
 }

@@ -67,7 +67,7 @@ func TestDistDeb(t *testing.T) {
 	_, err = m.restart(nil)
 	m.must(err)
 	m.must(postPage(m.client(true, false), "https"))
-	installScript(t, root, dpkg+`--purge guardyn; test ! -e "$ROOT/usr/bin/gdn"`)
+	installScript(t, root, dpkg+`--purge guardyn; test ! -e "$ROOT/usr/bin/gdn" -a ! -e "$ROOT/etc/guardyn/edge.env"`)
 }
 
 // TestDistGoInstall installs the current commit from a local Git URL. It uses a temporary module

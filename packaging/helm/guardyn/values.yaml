@@ -60,7 +60,8 @@ node:
   # The addresses of the Service below, which DNS returns for proxied names.
   addresses: []
   dns: true
-  # Passes UDP port 443 to the nodes, for the zones that use HTTP/3.
+  # Passes UDP port 443 to the nodes, for the zones that use HTTP/3. Turning it on later needs a
+  # server-side apply.
   http3: true
   env: []
   # Enough for a full cache of the default size, and about 1,000 small zones.
@@ -80,6 +81,7 @@ node:
   extraVolumes: []
   extraVolumeMounts: []
   storage:
+    # Changing the size or the class later takes extra steps. See "Upgrade" in docs/operations/containers.md.
     size: 10Gi
     # The default is the cluster's default class.
     className: ""

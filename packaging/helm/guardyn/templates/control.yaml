@@ -5,7 +5,12 @@ kind: Deployment
 metadata: {{- include "guardyn.metadata" $this | nindent 2 }}
 spec:
   replicas: {{ .Values.control.replicas }}
-  strategy: {type: {{ .Values.control.strategy }}}
+  strategy:
+    type: {{ .Values.control.strategy }}
+    {{- if eq .Values.control.strategy "RollingUpdate" }}
+    # These are the defaults. Recreate forbids them, and an apply removes only the fields that it has set.
+    rollingUpdate: {maxSurge: 25%, maxUnavailable: 25%}
+    {{- end }}
   selector:
     matchLabels: {{- include "guardyn.selector" $this | nindent 6 }}
   template:

@@ -1,8 +1,17 @@
 {{- $this := list . "node" }}
 {{- $admin := list . "node-admin" }}
+{{- /* Kubernetes normalises a size, so an annotation records the values as they were written. */}}
+{{- $name := include "guardyn.name" $this }}
+{{- $storage := printf "%v %s" .Values.node.storage.size .Values.node.storage.className | trim }}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "metadata" "annotations" "guardyn/storage" $storage }}
+{{- if ne $installed $storage }}
+{{- fail (printf "Kubernetes cannot change node.storage from %s to %s. Resize each PersistentVolumeClaim, run \"kubectl -n %s delete statefulset %s --cascade=orphan\", which leaves the pods running, and upgrade again. A new class applies only to new volumes." $installed $storage .Release.Namespace $name) }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: {{- include "guardyn.metadata" $this | nindent 2 }}
+metadata:
+  {{- include "guardyn.metadata" $this | nindent 2 }}
+  annotations: {guardyn/storage: {{ quote $storage }}}
 spec:
   replicas: {{ .Values.node.replicas }}
   serviceName: {{ include "guardyn.name" $admin }}
