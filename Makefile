@@ -46,6 +46,10 @@ test-dist: ## serve a site from the deb, go install, the container image and the
 	@$(SUITE) $@
 	GUARDYN_TEST_MIRROR="$(CURDIR)/dist/terraform-mirror" $(MAKE) test-provider
 
+test-host: ## follow the manual under systemd and Docker, in an emulated guest (ONLY=Compose/serve)
+	$(MAKE) dist TARGETS=linux/amd64
+	@TESTFLAGS="-v -timeout=3h $(if $(ONLY),-run=$(ONLY)) $$TESTFLAGS" $(SUITE) $@
+
 test-provider: ## run all acceptance tests of the Terraform provider with OpenTofu
 	@$(SUITE) $@
 

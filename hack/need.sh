@@ -14,6 +14,7 @@ packages_for() {
 	chromium) echo chromium-headless-shell fonts-dejavu-core ;;
 	bind9-utils) echo "$1" ;;
 	clang) echo clang lld wasi-libc libclang-rt-dev-wasm32 ;;
+	depmod) echo kmod ;;
 	dig) echo bind9-dnsutils ;;
 	django) echo python3-django ;;
 	gcc) echo gcc libc6-dev ;;
@@ -24,14 +25,18 @@ packages_for() {
 	java) echo default-jre-headless ;;
 	kea-dhcp-ddns) echo kea-dhcp-ddns-server ;;
 	mariadb) echo mariadb-server-core mariadb-client-core ;; # these have no service
+	mke2fs) echo e2fsprogs ;;
+	mmdebstrap) echo mmdebstrap debian-archive-keyring ;;
 	mosquitto_pub) echo mosquitto-clients ;;
 	named) echo bind9 ;;
 	nginx) echo nginx-light ;;
 	perf) echo linux-perf ;;
 	php-libraries) echo "$php_libraries" ;;
+	qemu-img) echo qemu-utils ;;
+	qemu-system-x86_64) echo qemu-system-x86 ;;
 	systemd-analyze) echo systemd ;;
 	varnishd) echo varnish ;;
-	curl | dnsperf | git | gunicorn | haproxy | knot | ldnsutils | lego | mosquitto | npm | nsd | openssl | pgbouncer | postgresql | skopeo | unbound | wrk | zip) echo "$1" ;;
+	cpio | curl | dnsperf | git | gunicorn | haproxy | knot | ldnsutils | lego | mosquitto | npm | nsd | openssl | pgbouncer | postgresql | skopeo | unbound | wrk | zip) echo "$1" ;;
 	*) echo "error: unknown program $1; add it to $0" >&2; exit 2 ;;
 	esac
 }
@@ -114,6 +119,10 @@ for program; do
 	case $program in
 	minio)
 		installed minio || install_from_conda minio minio-server=2025.01.20.14.49.07
+		continue
+		;;
+	compose)
+		[ -x "$conda_prefix/compose/bin/docker-compose" ] || install_from_conda compose docker-compose=2
 		continue
 		;;
 	jupyter)

@@ -38,6 +38,9 @@ func suiteProblems(name string, body []byte) (problems []string) {
 	if strings.HasPrefix(name, "test/e2e/dist_") { // run by "make test-dist"
 		return nil
 	}
+	if strings.HasPrefix(name, "test/host/") { // run by "make test-host"
+		return nil
+	}
 	tagged := constraint == "integration"
 	if !tagged && !slices.Contains([]string{"", "race", "!race", "linux", "unix"}, constraint) {
 		problems = append(problems, "unsupported build constraint "+constraint)

@@ -57,6 +57,10 @@ var (
 		Name: "dist", Tags: []string{"integration", "dist"}, Postgres: true,
 		accepts: under("test/e2e").and(named("^TestDist")),
 	}
+	guest = &Mode{
+		Name: "guest", Tags: []string{"dist"}, Programs: "git mke2fs qemu-img qemu-system-x86_64",
+		accepts: under("test/host"),
+	}
 )
 
 var needsOnlyGo = everything.except(Test.Integration)

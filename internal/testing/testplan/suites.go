@@ -58,6 +58,7 @@ var Suites = map[string][]Selection{
 	"test-integration": {integration.of(everything), providerTests},
 	"test-provider":    {acceptance.of(everything)},
 	"test-dist":        {dist.of(everything)},
+	"test-host":        {guest.of(everything)},
 	"race":             {race.of(raced)},
 	"builds":           {plain.of(otherBuilds)},
 	"compat":           {allReleases.of(everything)},
