@@ -11,6 +11,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/launcher"
 )
 
 func main() {
@@ -21,7 +22,7 @@ func main() {
 	code := cli.Run(ctx, os.Args[1:], cli.Env{
 		Stdin:            os.Stdin,
 		Stdout:           os.Stdout,
-		Stderr:           os.Stderr,
+		Stderr:           launcher.Stderr(),
 		Environ:          os.Environ(),
 		StdoutIsTerminal: term.IsTerminal(int(os.Stdout.Fd())),
 		StderrIsTerminal: term.IsTerminal(int(os.Stderr.Fd())),

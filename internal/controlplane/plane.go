@@ -211,6 +211,8 @@ type Config struct {
 	// variables that joined nodes should share.
 	BuiltInNode  string
 	NodeSettings map[string]string
+	// AdviseSetting tells an operator how to give a variable of the servers a value. It may be nil.
+	AdviseSetting func(variable, value string) string
 	// RequireSSO lets only operators sign in to the console without the identity provider.
 	RequireSSO bool
 
@@ -270,6 +272,9 @@ func New(cfg Config) (*Plane, error) {
 	}
 	if cfg.Refresh < 0 || cfg.MaxLongPolls < 0 || cfg.MaxBuilds < 0 {
 		return nil, errors.New("control: Refresh, MaxLongPolls and MaxBuilds must not be negative")
+	}
+	if cfg.AdviseSetting == nil {
+		cfg.AdviseSetting = adviseFleet
 	}
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -343,7 +348,7 @@ func New(cfg Config) (*Plane, error) {
 	p.importer = edit.NewImporter(p.edit.Zones, p.access.Workspaces, p.status)
 	p.checker = edit.NewRecordChecker(p.edit.Zones, p.status)
 	p.sites = edit.NewSites(p.edit.Zones, edit.SiteConfig{
-		AllowedOrigins: cfg.AllowedOrigins, ACMEEnabled: cfg.ACMEDirectory != "", Consents: p.consents,
+		AllowedOrigins: cfg.AllowedOrigins, ACMEEnabled: cfg.ACMEDirectory != "", Consents: p.consents, AdviseSetting: cfg.AdviseSetting,
 		FleetSupports: p.fleet.Nodes.Supports, Validator: p.status, IssuedUntil: p.fleet.Certificates.IssuedUntil,
 		Obstacles: func(ctx context.Context, z *zone.Zone) ([]certstate.Obstacle, error) {
 			nodes, err := p.fleet.Nodes.Active(ctx)
@@ -359,7 +364,7 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 	store, queue := cfg.Stores.Publish, cfg.Tables.Queue
 	p.rollout = rollout.New(rollout.Config{
 		Store: store, Cohort: cfg.Cohort, Changes: queue, Flags: cfg.Tables.private.Rollouts, Clock: clock, Log: p.log, Refresh: p.refresh,
-		Refused: cfg.Tables.private.Refused,
+		Refused: cfg.Tables.private.Refused, AdviseSetting: cfg.AdviseSetting,
 	}, p.access, p.live, p.fleet)
 	builder := build.New(build.Config{
 		Store: store, Consents: p.consents, Names: cfg.Tables.Names, Archive: p.archive, Finder: cfg.Tables.Finder, Updates: cfg.Tables.Undo,

@@ -65,6 +65,36 @@ func TestIntegrationUpgradeAndBackAsInTheManual(t *testing.T) {
 	s.awaitSite("later.example.com")
 }
 
+func TestIntegrationDowngradeRefusesWhatTheEarlierReleaseLacks(t *testing.T) {
+	undo, reinstall, adopt := wayBack(t)
+	undo += " --yes"
+	const apply = "; gdn apply --direct --accept-disruption --wait"
+	s := install(t)
+	s.shell("dpkg -i NEWER.deb")
+	s.shell("gdn keys rotate; echo GUARDYN_WEBHOOK_FORMAT= >>data/settings.env; gdn restart --json >started; mv started serving")
+	s.shell("gdn settings set example.com check_interval=5m" + apply)
+	s.publish("new.example.com")
+	const reset = "gdn settings set example.com check_interval="
+	s.says(false, undo, "nothing was changed", "setting GUARDYN_WEBHOOK_FORMAT: delete it", reset)
+	s.shell("sed -i /WEBHOOK_FORMAT/d data/settings.env; " + reset + apply)
+	if out := s.shell(undo + " 2>&1"); strings.Contains(out, "SIGNING_KEY") {
+		t.Errorf("the undo objects to the only copy of the key:\n%s", out)
+	}
+
+	// This handover fails after the earlier release has taken the copy.
+	s.says(false, "export GUARDYN_METRICS_LISTEN="+s.http+"; "+reinstall, "the new process failed")
+	s.says(false, "gdn status", "install the earlier release")
+	s.signal(os.Interrupt)
+	s.launch()
+	s.awaitSite("new.example.com")
+	testwait.Eventually(t, "the adoption", func() error {
+		_, err := s.tryShell(adopt)
+		return err
+	})
+	s.publish("later.example.com")
+	s.awaitSite("new.example.com")
+}
+
 func TestIntegrationMigrationWaitsForDiskSpace(t *testing.T) {
 	s := install(t)
 	s.signal(os.Interrupt)

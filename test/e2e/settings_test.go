@@ -2,9 +2,11 @@ package e2e_test
 
 import (
 	"encoding/json"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -45,4 +47,64 @@ func TestStartAndRestartNameTheSitesThatSettingsBreak(t *testing.T) {
 	if warnings := restartWith("127.0.0.1", ""); !strings.Contains(warnings, "✗ "+siteHost) {
 		t.Errorf("after the mistake, gdn restart warns:\n%s", warnings)
 	}
+}
+
+// prints checks the output of a command, whatever its exit code.
+func (m *machine) prints(want string, args ...string) {
+	m.t.Helper()
+	if out, err := m.try(nil, args...); !regexp.MustCompile(want).MatchString(out) {
+		m.t.Errorf("gdn %s does not print %q (%v):\n%s", args, want, err, out)
+	}
+}
+
+// stopReplacement stops the server at the end of the test, even if a command has replaced its process.
+func (m *machine) stopReplacement() {
+	_, err := m.restart(nil)
+	m.must(err)
+}
+
+func TestServiceOwnsTheSettingsOfItsEnvironment(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, gdn)
+	service := []string{"NOTIFY_SOCKET=" + filepath.Join(m.home, "notify"), "GUARDYN_ALLOWED_ORIGINS=127.0.0.1"}
+	m.standalone(append(service, "GUARDYN_HTTP2=off", "GUARDYN_CONFIG_PUBLIC_KEYS="))
+	defer m.stopReplacement()
+	const advice = "set GUARDYN_ALLOWED_ORIGINS=127.0.0.1,127.0.0.9 in the service's environment"
+	m.fails(advice, nil, "site", "add", siteHost, "--origin", "127.0.0.9:3000")
+	m.fails(advice, nil, "restart", "--allow-origins", "127.0.0.1,127.0.0.9")
+	m.fails("would undo the rotation", nil, "keys", "rotate")
+
+	// An edit of the saved value would not survive a boot either.
+	path := filepath.Join(m.data, "settings.env")
+	text, err := os.ReadFile(path)
+	m.must(err)
+	edited := strings.Replace(string(text), "ORIGINS=127.0.0.1", "ORIGINS=127.0.0.1,127.0.0.9", 1)
+	m.must(os.WriteFile(path, []byte(edited), 0o600))
+	m.fails(advice, service, "restart", "--update-env")
+
+	service[1] += ",127.0.0.9"
+	_, err = m.restart(service)
+	m.must(err)
+	m.gdn("site", "add", siteHost, "--origin", "127.0.0.9:3000")
+	m.prints(`warning +saved_settings the service's environment lacks GUARDYN_HTTP2, but`, "doctor")
+	m.gdn("restart", "--allow-files", t.TempDir())
+}
+
+func TestDoctorWarnsOfLoopbackAndOfAMissingDisk(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, gdn)
+	m.standalone([]string{"GUARDYN_BACKUP_DIR=" + filepath.Join(m.home, "backups")}, "--allow-origins", "127.0.0.1")
+	m.prints(`warning +last_backup .*same disk`, "doctor")
+	m.gdn("site", "add", siteHost, "--origin", startOrigin(t), "--no-tls")
+	m.gdn("apply", "--wait")
+	check := []string{"doctor", siteHost, "--resolver", m.dns}
+	m.await("the node's report", func() error {
+		if out, _ := m.try(nil, check...); !strings.Contains(out, "requests arrive") {
+			return errors.New(out)
+		}
+		return nil
+	})
+	m.prints(`warning +connection +the nodes listen only on loopback`, check...)
+	m.gdn("settings", "set", "example.com", "trusted_proxies=127.0.0.1")
+	m.prints(`ok +connection`, check...)
 }

@@ -56,11 +56,7 @@ func TestHoldNamesWhatItLiftsAndOutlastsAKeyRotation(t *testing.T) {
 			t.Errorf("the hold does not print %q:\n%s", want, out)
 		}
 	}
-	// The rotation replaces the process, and only a restart returns the ID with which to stop it.
-	defer func() {
-		_, err := m.restart(nil)
-		m.must(err)
-	}()
+	defer m.stopReplacement()
 	m.fails("would end the hold", nil, "keys", "rotate")
 	m.gdn("node", "release", m.data)
 	m.await("the end of the rotation", func() error {

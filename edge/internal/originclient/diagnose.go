@@ -43,6 +43,9 @@ func Diagnose(err error) (code problem.Code, cause string) {
 		if code = problem.OfSocket(err); code == problem.SocketNotGranted {
 			return code, "its socket is not granted to the workspace"
 		}
+		if errors.Is(err, staticfiles.ErrUnwritable) { // a reloaded node inherits its groups
+			return code, "its socket " + socket.Err.Error() + " (a new group needs systemctl restart, not a reload)"
+		}
 		return code, "its socket " + socket.Err.Error()
 	}
 	if lookup, ok := errors.AsType[*net.DNSError](err); ok {

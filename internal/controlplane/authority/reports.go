@@ -187,7 +187,7 @@ func (s *Reports) takeSecondary(ctx context.Context, report zonedns.SecondaryRep
 func secondaryProgress(was, is zonedns.Observation, head uint32) zonedns.Observation {
 	if is.Serial != 0 && zonedns.SerialAfter(is.Serial, head) {
 		return zonedns.Observation{Error: fmt.Sprintf(
-			"it has the higher serial %d from another primary; delete its copy, or run gdn zone serial ZONE --after %[1]d", is.Serial)}
+			"it has the higher serial %d from another primary or from before a restore; delete its copy, or run gdn zone serial ZONE --after %[1]d", is.Serial)}
 	}
 	// A secondary may admit only some nodes, and a slow node reports an older serial.
 	if was.Serial != 0 && !is.Has(was.Serial) {

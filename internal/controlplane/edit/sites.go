@@ -39,6 +39,8 @@ type SiteConfig struct {
 	AllowedOrigins []netip.Prefix
 	ACMEEnabled    bool
 	Consents       consent.Reader // may be nil
+	// AdviseSetting is that of controlplane.Config.
+	AdviseSetting func(variable, value string) string
 	// FleetSupports reports whether every active node has a feature.
 	FleetSupports func(ctx context.Context, feature string) (bool, error)
 	// Obstacles returns what would keep the managed hosts of a zone from getting their certificates.
@@ -218,11 +220,10 @@ func (s *Sites) checkOrigins(p model.Principal, origins []string) (problems []mo
 			problems = append(problems, model.Problem{Object: "origins", Code: "origin_refused", Message: fmt.Sprintf("the address of %s is %s", url, refused.Reason)})
 		}
 	}
-	// The flag replaces the list, so the advice has all of it. Only operators may see that.
+	// The value replaces the list, so the advice has all of it. Only operators may see that.
 	fix := "use a public address, or have an operator add it to GUARDYN_ALLOWED_ORIGINS (--allow-origins)"
 	if p.Operator {
-		fix = fmt.Sprintf("to allow it on a standalone server, run gdn restart --allow-origins %s "+
-			"(elsewhere, set GUARDYN_ALLOWED_ORIGINS to that on the control plane and every node)", nodeproto.FormatRanges(s.AllowedOrigins, missing...))
+		fix = "to allow it, " + s.AdviseSetting("GUARDYN_ALLOWED_ORIGINS", nodeproto.FormatRanges(s.AllowedOrigins, missing...))
 	}
 	for i := range problems {
 		problems[i] = model.WithFix(problems[i], fix)
@@ -338,7 +339,7 @@ func (s *Sites) validWildcards(ctx context.Context, row model.ZoneRow, z *zone.Z
 func (s *Sites) certificateWarnings(z *zone.Zone, host zone.Name) []model.Problem {
 	var names, commands []string
 	code, source, otherwise := "acme_disabled", "--cert FILE --key FILE",
-		", or start gdn standalone with --acme-email, or set GUARDYN_ACME_EMAIL on the control plane"
+		"; for automatic certificates (--acme-email), "+s.AdviseSetting("GUARDYN_ACME_EMAIL", "EMAIL")
 	if s.ACMEEnabled {
 		code, source, otherwise = "tls_missing", "--managed", ""
 	}

@@ -48,6 +48,7 @@ type Previews struct {
 	resolver  *access.Resolver
 	refused   refused.Memory
 	predictor Predictor // may be nil
+	advise    func(variable, value string) string
 
 	open       watch.Value[[]Observation] // never nil
 	refreshing sync.Mutex

@@ -42,10 +42,10 @@ func (s *Previews) withRefusals(ctx context.Context, change Sides, impact *Impac
 	for _, z := range change.Next.Delta(change.Live).Changed {
 		live := model.ZoneIn(change.Live, z.ID)
 		refusals = append(refusals, s.refusedOrigins(nodes, live, z)...)
-		refusals = append(refusals, nodes.refusedSockets(live, z)...)
-		nodes.explainDirectories(out.Effects, z)
+		refusals = append(refusals, s.refusedSockets(nodes, live, z)...)
+		s.explainDirectories(nodes, out.Effects, z)
 		if change.Live == nil { // nodes replay no first version, so they have reported nothing
-			refusals = append(refusals, nodes.refusedDirectories(z)...)
+			refusals = append(refusals, s.refusedDirectories(nodes, z)...)
 		}
 	}
 	refusals = refusals[:min(len(refusals), evidence.MaxEffects)]
@@ -122,32 +122,32 @@ func (s *Previews) refusedOrigins(nodes reportingNodes, live, z *zone.Zone) (eff
 	return effects
 }
 
-func (nodes reportingNodes) refusedSockets(live, z *zone.Zone) (effects []evidence.ImpactEffect) {
+func (s *Previews) refusedSockets(nodes reportingNodes, live, z *zone.Zone) (effects []evidence.ImpactEffect) {
 	published := origingrant.Paths(live)
 	for _, p := range origingrant.Paths(z) {
 		if !p.Socket || slices.Contains(published, p) {
 			continue
 		}
-		if text := nodes.refusalOfDirectory(path.Dir(p.Name)); text != "" {
+		if text := s.refusalOfDirectory(nodes, path.Dir(p.Name)); text != "" {
 			effects = append(effects, refusalEffect(z, p.Object, p.String(), text))
 		}
 	}
 	return effects
 }
 
-func (nodes reportingNodes) refusedDirectories(z *zone.Zone) (effects []evidence.ImpactEffect) {
+func (s *Previews) refusedDirectories(nodes reportingNodes, z *zone.Zone) (effects []evidence.ImpactEffect) {
 	for _, d := range balancer.Directories(z) {
 		effects = append(effects, evidence.ImpactEffect{
 			ID: evidence.EffectID(causeAllowList, d.Host.String(), d.Prefix), Kind: evidence.KindDirectory,
 			Zone: z.Name.String(), Name: d.Host.String(), Before: "requests for " + d.Prefix + "/", Harmful: true,
 		})
 	}
-	nodes.explainDirectories(effects, z)
+	s.explainDirectories(nodes, effects, z)
 	return slices.DeleteFunc(effects, func(e evidence.ImpactEffect) bool { return e.Cause != causeAllowList })
 }
 
 // explainDirectories adds the nodes and the fix to the refusals of directories, which nodes report themselves.
-func (nodes reportingNodes) explainDirectories(effects []evidence.ImpactEffect, z *zone.Zone) {
+func (s *Previews) explainDirectories(nodes reportingNodes, effects []evidence.ImpactEffect, z *zone.Zone) {
 	for i := range effects {
 		e := &effects[i]
 		if e.Kind != evidence.KindDirectory || e.Zone != z.Name.String() {
@@ -157,7 +157,7 @@ func (nodes reportingNodes) explainDirectories(effects []evidence.ImpactEffect, 
 			if d.Host.String() != e.Name {
 				continue
 			}
-			if text := nodes.refusalOfDirectory(d.Directory); text != "" {
+			if text := s.refusalOfDirectory(nodes, d.Directory); text != "" {
 				e.After, e.Cause = "directory "+d.Directory+" is "+text, causeAllowList
 			}
 		}
@@ -165,7 +165,7 @@ func (nodes reportingNodes) explainDirectories(effects []evidence.ImpactEffect, 
 }
 
 // refusalOfDirectory returns "" if every node allows a directory.
-func (nodes reportingNodes) refusalOfDirectory(dir string) string {
+func (s *Previews) refusalOfDirectory(nodes reportingNodes, dir string) string {
 	names, lists := nodes.refusing(func(l *nodeproto.AllowLists) bool { return fleet.AllowsPath(l, dir) })
 	if names == nil {
 		return ""
@@ -174,8 +174,7 @@ func (nodes reportingNodes) refusalOfDirectory(dir string) string {
 	if len(names) < len(nodes) {
 		return refusedBy(names, "GUARDYN_ALLOWED_FILES="+value)
 	}
-	return fmt.Sprintf("not allowed on %s; on a standalone server, run gdn restart --allow-files %s (elsewhere, set GUARDYN_ALLOWED_FILES to that)",
-		fleet.NameNodes(names), value)
+	return fmt.Sprintf("not allowed on %s; %s", fleet.NameNodes(names), s.advise("GUARDYN_ALLOWED_FILES", value))
 }
 
 func refusedBy(names []string, assignment string) string {

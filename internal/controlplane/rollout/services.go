@@ -23,6 +23,8 @@ type Config struct {
 	Refused refused.Store // may be nil
 	Clock   *model.Clock
 	Log     *slog.Logger
+	// AdviseSetting is that of controlplane.Config.
+	AdviseSetting func(variable, value string) string
 	// Refresh is how often a Notifier looks for events.
 	Refresh time.Duration
 }
@@ -52,7 +54,7 @@ func New(c Config, a access.Services, l live.Services, f fleet.Services) Service
 	}
 	s.Previews = &Previews{
 		store: c.Store, clock: c.Clock, keys: l.Keys, state: l.State, versions: l.Versions, waiters: l.Waiters,
-		nodes: f.Nodes, presence: f.Presence,
+		nodes: f.Nodes, presence: f.Presence, advise: c.AdviseSetting,
 		evidence: s.Evidence, resolver: a.Resolver, refused: refused.Memory{Store: c.Refused},
 		slots: make(chan struct{}, maxPreviews), listSlots: make(chan struct{}, maxLists),
 	}

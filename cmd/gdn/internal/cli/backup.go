@@ -33,9 +33,9 @@ version is among them.
 ` + envDatabaseURL + ` selects the database: sqlite:PATH or postgres://… (default ` + controlhost.DefaultDatabaseURL + `).
 PostgreSQL backups require pg_dump from the Debian package ` + store.PostgresTools + `.
 
-With --data, or if the variable is unset and the default database does not exist, the command writes
-an archive of a standalone server instead. It finds the server as other commands do. The archive
-also holds the keys and settings, and is all that gdn restore needs.`,
+With --data, or if the variable is unset and the default database is missing or belongs to a
+standalone server, the command writes an archive of that server instead. It finds the server as other
+commands do. The archive also holds the keys and settings, and is all that gdn restore needs.`,
 		Args: args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == "-" {
@@ -104,6 +104,9 @@ one, they are published as usual.`,
 				return err
 			}
 			a.printf("restored %s\n", filepath.Base(args[0]))
+			if err := a.raiseSerials(cmd.Context(), url); err != nil {
+				return err
+			}
 			for line := range strings.SplitSeq(restoreNextStep(url), "\n") {
 				a.notef("%s\n", line)
 			}

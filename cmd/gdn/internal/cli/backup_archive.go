@@ -9,9 +9,11 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/launcher"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
 )
@@ -31,6 +33,9 @@ func (a *app) archivedDir(data string) (string, error) {
 	t, err := a.selectTarget()
 	local := strings.TrimPrefix(controlhost.DefaultDatabaseURL, "sqlite:")
 	if _, statErr := os.Stat(local); !errors.Is(statErr, fs.ErrNotExist) {
+		if datadir.Exists(".") { // the default database is a server's, as in the image
+			return filepath.Abs(".")
+		}
 		if t.Data != "" {
 			a.notef("warning: copying only %s; to archive the standalone server, pass --data %s\n", local, t.Data)
 		}
@@ -49,6 +54,8 @@ func (a *app) writeArchive(ctx context.Context, dir, file string) error {
 		err = standalone.Backup(ctx, settings, file)
 	}
 	switch {
+	case launcher.InContainer() && (errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS)):
+		return explainSandbox(launcher.OfDirectory(dir), err)
 	case errors.Is(err, fs.ErrPermission):
 		return hint(err, "run the command as the server's user or with sudo, and name a file that it can write")
 	case err != nil && !datadir.Exists(dir):
@@ -84,8 +91,10 @@ func (a *app) restoreArchive(ctx context.Context, file, data string) (string, er
 				"otherwise pass --data with a new directory", filepath.Join(dir, datadir.DatabaseFile))
 	case errors.Is(err, standalone.ErrNotEmpty):
 		return "", hint(fmt.Errorf("%w; nothing was restored", err), "pass --data with a new directory, or stop the server and move this one away")
+	case errors.Is(err, fs.ErrPermission) && !launcher.InContainer():
+		return "", hint(fmt.Errorf("%w; nothing was restored", err), "run the command as a user who can write to %s; with the package, use sudo", dir)
 	case err != nil:
-		return "", fmt.Errorf("%w; nothing was restored", err)
+		return "", explainSandbox(launcher.OfDirectory(dir), fmt.Errorf("%w; nothing was restored", err))
 	}
 	for _, name := range redirected {
 		a.notef("the file in %s is missing here, so %s now names its copy from the archive\n", name, standalone.SettingsFile)
@@ -98,23 +107,51 @@ const withOtherNodes = `
 if other servers are nodes, they may have newer changes than the backup, such as a site's password:
   1. start this server with --visitors off (` + envVisitors + `=off); it listens for nodes for a day, by default on port 7443
   2. run gdn join-token create --uses N here, and the command that it prints on each of them
-  3. do as gdn status says, and then run gdn restart --visitors on`
+  3. do as gdn status says, which includes how to open this server to visitors`
+
+// serverOfDatabase returns the data directory that holds the database at url, or "".
+func serverOfDatabase(url string) string {
+	path, isSQLite := strings.CutPrefix(url, "sqlite:")
+	dir, err := filepath.Abs(filepath.Dir(path))
+	if !isSQLite || err != nil || filepath.Base(path) != datadir.DatabaseFile || !datadir.Exists(dir) {
+		return ""
+	}
+	return dir
+}
+
+// raiseSerials acts only on the restored database of a standalone server.
+func (a *app) raiseSerials(ctx context.Context, url string) error {
+	dir := serverOfDatabase(url)
+	if dir == "" {
+		return nil
+	}
+	zones, err := standalone.RaiseSerials(ctx, dir)
+	if err != nil {
+		return hint(fmt.Errorf("raise the SOA serials: %w", err), "after the start, gdn status names each secondary that needs a higher one")
+	}
+	if zones > 0 {
+		a.notef("raised the SOA serial of %s, so that secondaries transfer the restored records\n", count(zones, "zone"))
+	}
+	return nil
+}
 
 // restoreNextStep describes how to start the server of the restored database at url.
 func restoreNextStep(url string) string {
 	const check = "; gdn plan warns if a node is ahead of the backup"
 	const resumes = "the running server now starts its control plane; once gdn status works, run gdn recover --adopt to keep what was published after the backup"
-	path, isSQLite := strings.CutPrefix(url, "sqlite:")
-	dir, err := filepath.Abs(filepath.Dir(path))
-	running := isSQLite && restart.Ping(dir) == nil
+	dir := serverOfDatabase(url)
+	packaged := launcher.OfDirectory(dir).Unit != ""
+	running := dir != "" && restart.Ping(dir) == nil
 	switch {
-	case !isSQLite || err != nil || filepath.Base(path) != datadir.DatabaseFile || !datadir.Exists(dir):
+	case dir == "":
 		return "start gdn serve with the same signing key" + check
-	case running && dir == standalone.SystemDir:
+	case running && packaged:
 		return "run chown -R guardyn: " + dir + "; " + resumes
 	case running:
 		return resumes
-	case dir == standalone.SystemDir:
+	case dir == standalone.SystemDir && !packaged:
+		return "start the container" + check + withOtherNodes
+	case packaged:
 		return "run chown -R guardyn: " + dir + " and systemctl start guardyn-standalone" + check + withOtherNodes
 	}
 	return "start gdn standalone --data " + dir + check + withOtherNodes

@@ -69,6 +69,7 @@ verdict is ok, warning, not_confirmed or failed. A run takes at most %s, and cha
 			if u, err := url.Parse(t.URL); err == nil {
 				checker.Local = isLoopbackURL(u)
 			}
+			checker.Server = describeServer(cmd.Context(), t.dir)
 			report, err := check(cmd.Context())
 			switch {
 			case cmd.Context().Err() != nil:

@@ -13,6 +13,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/alias"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/launcher"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 	"github.com/guardyn-edge/guardyn/edge/perzone"
 	"github.com/guardyn-edge/guardyn/internal/sys/filename"
@@ -103,7 +104,8 @@ func (a *app) runEdge(ctx context.Context, ready func()) error {
 	if err := errors.Join(err, tokenErr); err != nil {
 		return err
 	}
-	return a.runServer(ctx, cfg, restart.Config{
+	cfg.Launcher = launcher.OfProcess(a.Getenv, cfg.StateDir)
+	err = a.runServer(ctx, cfg, restart.Config{
 		Dir:   cfg.StateDir,
 		Ready: ready,
 		Start: func(ctx context.Context, o restart.Options) (restart.Server, error) {
@@ -113,10 +115,11 @@ func (a *app) runEdge(ctx context.Context, ready func()) error {
 				return nil, err
 			}
 			logListening(cfg, edge)
-			a.warnOfRefusedSites(edgehost.CheckSettings(ctx, edge, edgehost.SiteSettingsOf(cfg)), allowByVariable)
+			a.warnOfRefusedSites(edgehost.CheckSettings(ctx, edge, edgehost.SiteSettingsOf(cfg)), cfg.Launcher.Advise)
 			return edge, nil
 		},
 	})
+	return explainSandbox(cfg.Launcher, err)
 }
 
 // trustSigningKey is the value of GUARDYN_API_TRUST for a node that connects to a node listener.

@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/devfleet"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
+	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
 )
 
 const defaultAPIURL = "http://127.0.0.1:8080"
@@ -128,8 +129,11 @@ func (a *app) checkEnviron() error {
 	}
 	slices.Sort(unknown)
 	slices.Sort(known)
-	return hint(fmt.Errorf("unknown environment variable %s", strings.Join(slices.Compact(unknown), ", ")),
-		"unset it, or correct its name; gdn knows %s", strings.Join(known, ", "))
+	err := fmt.Errorf("unknown environment variable %s", strings.Join(slices.Compact(unknown), ", "))
+	if meant := strictyaml.Nearest(unknown[0], known); meant != "" {
+		return hint(err, "did you mean %s?", meant)
+	}
+	return hint(err, "unset it, or correct its name; gdn knows %s", strings.Join(known, ", "))
 }
 
 var serviceLinkSuffix = regexp.MustCompile(`_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT_\d+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?)$`)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/launcher"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
@@ -29,7 +30,9 @@ func (a *app) keysRotateCommand() *cobra.Command {
 		Long: `Replace the signing key of the standalone server on this machine, without dropping connections.
 
 Each node decides for itself which keys it trusts. With other nodes, the command therefore stops with
-exit code 1 until you have run gdn join on each. Repeat it to continue, also after an interruption.`,
+exit code 1 until you have run gdn join on each. Repeat it to continue, also after an interruption.
+
+It ends with a backup, because nodes would reject a server that is restored with the old key.`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			t, err := a.target()
@@ -81,6 +84,9 @@ func (r keyRotation) run(ctx context.Context) error {
 	if values[envControlURL] != "" {
 		return errNoOwnKey
 	}
+	if err := checkRotatable(launcherOf(ctx, r.dir)); err != nil {
+		return err
+	}
 	next, err := r.nextKey(ctx, values)
 	if err != nil {
 		return err
@@ -104,11 +110,38 @@ func (r keyRotation) run(ctx context.Context) error {
 	if err := r.restartWith(ctx, map[string]string{envPublicKeys: "", envNextSigningKey: ""}); err != nil {
 		return err
 	}
-	r.printf("✓ this server trusts only key %s; earlier backups lack it, so run gdn backup FILE\n", string(next.ID()))
+	r.printf("✓ this server trusts only key %s\n", string(next.ID()))
+	r.backUp(ctx)
 	if others := nodesWhere(report, func(n api.NodeKeys) bool { return n.Name != standalone.NodeName }); others != "" {
 		r.printf("last step: run gdn join on %s, to stop trusting the old key there\n", others)
 	}
 	return nil
+}
+
+// checkRotatable fails unless the rotation can restart the server, and its keys survive the next start.
+func checkRotatable(l launcher.Launcher) error {
+	if l.Kind == launcher.Container {
+		return hint(errors.New("gdn keys rotate cannot restart a container; nothing was changed"),
+			`follow the steps of "Rotate the signing key" in the manual, with the variables in %s`, l.Source())
+	}
+	if i := slices.IndexFunc(rotatedVariables, l.Owns); i >= 0 {
+		return hint(fmt.Errorf("the service sets %s, so its next start would undo the rotation; nothing was changed", rotatedVariables[i]),
+			"delete it from %s, and %s; the server has saved its value", l.Source(), l.Apply())
+	}
+	return nil
+}
+
+// backUp only warns of a failure, because repeating the command would begin another rotation.
+func (r keyRotation) backUp(ctx context.Context) {
+	const lacking = "warning: no backup has the new key, so run gdn backup FILE now"
+	switch path, err := standalone.RequestBackup(ctx, r.dir); {
+	case err != nil:
+		r.notef("%s; the automatic one failed: %s\n", lacking, err.Error())
+	case path == "":
+		r.notef("%s; %s is off\n", lacking, envBackupDir)
+	default:
+		r.printf("earlier backups lack that key; keep a copy of the new one elsewhere: %s\n", path)
+	}
 }
 
 // refuseDuringHold fails while a node is on hold, because it needs the old key for its stored versions.

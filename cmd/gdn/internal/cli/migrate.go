@@ -28,8 +28,8 @@ workspace. The operator's token is printed only once.
 
 With --data, or if neither the variable nor the default database exists, the command acts on this
 machine's standalone server. That server copies its database before each migration. --undo returns to
-the copy, after listing what that loses. The sites are served until you install the earlier release.
-Until then, gdn migrate cancels the undo.`,
+the copy, after listing what that loses. It refuses while a zone or setting needs the newer release.
+The sites are served until you install the earlier one. Until then, gdn migrate cancels the undo.`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if (email == "") != (workspace == "") {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/launcher"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
 )
 
@@ -78,27 +80,30 @@ func (a *app) undoMigration(ctx context.Context, backups *standalone.Backups, di
 		return err
 	}
 	defer d.Close()
+	started := launcherOf(ctx, dir)
+	if err := checkDowngrade(ctx, d, started); errors.Is(err, standalone.ErrZonesUnchecked) {
+		a.notef("warning: %s; one that it cannot load may lose a later password, so run this command with the newer release if you can\n", err.Error())
+	} else if err != nil {
+		return err
+	}
 	losses, err := d.Losses(ctx)
 	if err != nil {
 		return fmt.Errorf("compare the database with %s: %w", d.Path, err)
-	}
-	added, err := d.NewSettings()
-	if err != nil {
-		return err
 	}
 	a.printf("copy   %s\ntaken  %s, with schema %d\nlacks  %s of the audit log\n", d.Path, moment(d.At), d.Schema, count(len(losses), "action"))
 	a.printLosses(losses)
 	if n := d.Unfinished(ctx); n > 0 {
 		a.notef("warning: the copy also lacks %s, which may include acknowledged dynamic updates; see gdn change list\n", count(n, "unfinished change"))
 	}
-	if len(added) > 0 {
-		a.notef("warning: %s has gained %s; the earlier release does not start with a setting that it does not know\n", standalone.SettingsFile, join(added))
-	}
 	if !yes && !a.prompter(ctx)("Return to this copy?") {
 		return hint(errors.New("nothing was changed"), "add --yes to return to this copy")
 	}
 	if err := d.Commit(ctx); err != nil {
 		return err
+	}
+	// The control plane could publish until now, for example while the question was open.
+	if late := checkDowngrade(ctx, d, started); late != nil && !errors.Is(late, standalone.ErrZonesUnchecked) {
+		return cmp.Or(backups.Migrate(ctx, a.logger()), late)
 	}
 	if final, err := d.Losses(ctx); err != nil {
 		a.notef("warning: could not look for actions since that list: %s\n", err.Error())
@@ -108,6 +113,20 @@ func (a *app) undoMigration(ctx context.Context, backups *standalone.Backups, di
 	a.printf("restored schema %d; the newer database is now %s\n", d.Schema, filepath.Join(dir, standalone.UndoneDatabase))
 	a.notef("Next, install the earlier release and restart the server. If gdn node list then shows AHEAD, gdn recover --adopt keeps what was published.\n")
 	return nil
+}
+
+// checkDowngrade fails if the earlier release could not start with what the server has now.
+func checkDowngrade(ctx context.Context, d *standalone.Downgrade, l launcher.Launcher) error {
+	obstacles, err := d.Obstacles(ctx, l)
+	switch {
+	case len(obstacles) > 0:
+		refusal := fmt.Errorf("nothing was changed, because the earlier release (schema %d) cannot load:\n  %s", d.Schema, strings.Join(obstacles, "\n  "))
+		return hint(refusal, "do that, and repeat this command")
+	case err == nil, errors.Is(err, standalone.ErrZonesUnchecked):
+		return err
+	}
+	return hint(fmt.Errorf("check what the earlier release can load: %w; nothing was changed", err),
+		"gdn doctor names the repair; or restore %s into a new directory with the earlier release, which loses all later changes", d.Path)
 }
 
 func (a *app) printLosses(losses []standalone.Loss) {

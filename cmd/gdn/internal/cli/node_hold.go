@@ -14,6 +14,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/launcher"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
@@ -21,7 +22,7 @@ import (
 )
 
 // packagedStateDir is the state directory of the service guardyn-edge.
-const packagedStateDir = "/var/lib/guardyn-edge"
+const packagedStateDir = launcher.NodeDir
 
 func (a *app) nodeHoldCommand() *cobra.Command {
 	var req node.HoldRequest

@@ -12,8 +12,8 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/launcher"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 	"github.com/guardyn-edge/guardyn/internal/sys/durable"
 	"github.com/guardyn-edge/guardyn/internal/text/duration"
@@ -41,7 +41,8 @@ Before the handover, the command names the live sites that the new settings do n
 terminal, it then asks whether to go on.
 
 A standalone server reads its settings.env again. The flags below replace a setting there, so give
-the whole list. After an edit in /etc/guardyn, run systemctl reload instead.`,
+the whole list. Under systemd, the command refuses to change a setting that the service has: edit its
+file in /etc/guardyn, and run systemctl reload instead. A container must be recreated.`,
 		Example: "  gdn restart --allow-origins 127.0.0.1,10.0.0.9",
 		Args:    args(0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -72,7 +73,7 @@ the whole list. After an edit in /etc/guardyn, run systemctl reload instead.`,
 	})
 	cmd.Flags().BoolVar(&updateEnv, "update-env", false, "give the new process this command's environment variables instead of the old ones")
 	for _, f := range standaloneFlags {
-		if slices.Contains([]string{envAllowedOrigins, envAllowedFiles, envVisitors}, f.variable) {
+		if launcher.RestartFlags[f.variable] != "" {
 			cmd.Flags().String(f.name, "", f.usage)
 		}
 	}
@@ -112,9 +113,9 @@ func (a *app) restartServer(ctx context.Context, dir string, change restart.Chan
 			return 0, err
 		}
 	}
-	advice := allowByVariable
-	if datadir.Exists(dir) {
-		advice = allowByRestart
+	started := launcherOf(ctx, dir)
+	if err := a.checkLasting(started, change); err != nil {
+		return 0, err
 	}
 	change.Confirm = func(notes []string, result []byte) bool {
 		for _, note := range notes {
@@ -127,27 +128,18 @@ func (a *app) restartServer(ctx context.Context, dir string, change restart.Chan
 		if json.Unmarshal(result, &check) != nil {
 			a.notef("note: the live sites were not tested against the settings of the other release\n")
 		}
-		a.warnOfRefusedSites(check, advice)
+		a.warnOfRefusedSites(check, started.Advise)
 		return check.Total == 0 || !a.interactive() || a.prompter(ctx)("Restart with these settings?")
 	}
 	pid, err := restart.Request(ctx, dir, change)
 	return pid, explainLocalServer(err)
 }
 
-// allowAdvice says how to give an allow-list, which has a flag and a variable, a new value.
-type allowAdvice func(flag, variable, value string) string
-
-func allowByRestart(flag, _, value string) string { return "run gdn restart --" + flag + " " + value }
-
-func allowByVariable(_, variable, value string) string {
-	return "set " + variable + "=" + value + ", and restart the node"
-}
-
-func allowByJoin(_, variable, value string) string {
+func allowByJoin(variable, value string) string {
 	return "run " + variable + "=" + value + " gdn join"
 }
 
-func (a *app) warnOfRefusedSites(check edgehost.SettingsCheck, advice allowAdvice) {
+func (a *app) warnOfRefusedSites(check edgehost.SettingsCheck, advise func(variable, value string) string) {
 	if check.Total == 0 {
 		return
 	}
@@ -159,10 +151,10 @@ func (a *app) warnOfRefusedSites(check edgehost.SettingsCheck, advice allowAdvic
 		a.notef("  and %d more\n", more)
 	}
 	if check.Origins != "" {
-		a.notef("  if you trust those origins, %s\n", advice("allow-origins", envAllowedOrigins, check.Origins))
+		a.notef("  if you trust those origins, %s\n", advise(envAllowedOrigins, check.Origins))
 	}
 	if check.Files != "" {
-		a.notef("  if sites may use those directories, %s\n", advice("allow-files", envAllowedFiles, check.Files))
+		a.notef("  if sites may use those directories, %s\n", advise(envAllowedFiles, check.Files))
 	}
 }
 

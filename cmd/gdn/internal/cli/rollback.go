@@ -390,10 +390,12 @@ Then run gdn apply, even if the configuration is unchanged.`,
 			if r.Adopt { // right after the recovery, nodes have yet to report again
 				held = heldNodes(cmd.Context(), c)
 			}
+			unreported := unreportedNodes(cmd.Context(), c)
 			res, err := c.Recover(cmd.Context(), r)
 			if err != nil {
 				return err
 			}
+			defer a.warnOfUnreported(unreported)
 			defer a.warnOfHeldBackEdits(held, res.Version)
 			if a.json {
 				return a.printJSON(res)

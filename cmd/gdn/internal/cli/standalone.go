@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/launcher"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
 	"github.com/guardyn-edge/guardyn/internal/sys/localhost"
@@ -78,7 +79,8 @@ Without --data, the command starts the server in ` + defaultDataDir + `, or else
 			if printEnv {
 				return a.printControlEnviron(dir, a.givenSettings(cmd))
 			}
-			return a.runStandalone(cmd.Context(), dir, operator, a.givenSettings(cmd))
+			err = a.runStandalone(cmd.Context(), dir, operator, a.givenSettings(cmd))
+			return explainSandbox(launcher.OfProcess(a.Getenv, dir), err)
 		},
 	}
 	cmd.Flags().StringVar(&data, "data", defaultDataDir, "store all data in `DIR`")
@@ -126,9 +128,11 @@ func (a *app) runStandalone(ctx context.Context, dir, operator string, given map
 	if err != nil {
 		return err
 	}
+	cfg.Edge.Launcher = a.ownLauncher(dir, given)
+	cfg.Control.AdviseSetting = cfg.Edge.Launcher.Advise
 	var server *standalone.Server
 	checkSettings := func(ctx context.Context) {
-		a.warnOfRefusedSites(edgehost.CheckSettings(ctx, server.Edge, edgehost.SiteSettingsOf(cfg.Edge)), allowByRestart)
+		a.warnOfRefusedSites(edgehost.CheckSettings(ctx, server.Edge, edgehost.SiteSettingsOf(cfg.Edge)), cfg.Edge.Launcher.Advise)
 	}
 	return a.runServer(ctx, cfg.Edge, restart.Config{
 		Dir:   dir,
@@ -137,6 +141,7 @@ func (a *app) runStandalone(ctx context.Context, dir, operator string, given map
 			if server, err = standalone.Start(ctx, cfg, o); err != nil {
 				return nil, err
 			}
+			cfg.Previous = server
 			save()
 			logListening(cfg.Edge, server.Edge)
 			if o.Replacing { // a first start may have to fetch its sites
@@ -226,7 +231,7 @@ func (a *app) announceStandalone(cfg standalone.Config, s *standalone.Server) {
 	a.printf(strings.Repeat("%-14s%s\n", 6), "data", cfg.Dir, "http", s.HTTPAddr(), "https", cmp.Or(s.HTTPSAddr(), edgehost.Off),
 		"dns", cmp.Or(s.DNSAddr(), edgehost.Off), "api", apiAddr, "certificates", certificates)
 	if cfg.Edge.NoVisitors {
-		a.printf("\nReady. %s\n", closedToVisitors)
+		a.printf("\nReady. %s\n", closedToVisitors(cfg.Edge.Launcher))
 		return
 	}
 	a.printf("\nReady. To publish a site, run:\n\n  gdn site add HOST --origin URL\n  gdn apply --safe\n")

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/launcher"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
 	"github.com/guardyn-edge/guardyn/internal/sys/localhost"
@@ -116,21 +117,43 @@ func (a *app) withoutSaved(given map[string]string) map[string]string {
 	return given
 }
 
-// staleSettingNotes warns of the given settings that no longer apply, but would after a reboot.
-func staleSettingNotes(dir string, given map[string]string, stale []string) (notes []string) {
-	source := "the command or service that starts the server"
-	if dir == standalone.SystemDir {
-		source = "/etc/guardyn/standalone.env"
-	}
+// staleSettingNotes warns of the given settings that no longer apply, but would if the command were repeated.
+func staleSettingNotes(given map[string]string, stale []string) (notes []string) {
 	for _, name := range stale {
 		for _, f := range standaloneFlags {
 			if f.variable == name {
 				name = fmt.Sprintf("--%s=%s (%s)", f.name, given[name], name)
 			}
 		}
-		notes = append(notes, fmt.Sprintf("remove %s from %s, or its next start overwrites the newer value in %s", name, source, standalone.SettingsFile))
+		notes = append(notes, fmt.Sprintf("remove %s from the command that starts the server, or its next start overwrites the newer value in %s", name, standalone.SettingsFile))
 	}
 	return notes
+}
+
+// printableValue returns a setting's value, or a placeholder if that may be a secret.
+func printableValue(name string, values map[string]string) string {
+	if values[name] == "" {
+		return ""
+	}
+	for _, f := range standaloneFlags {
+		if f.variable == name {
+			return values[name]
+		}
+	}
+	return "VALUE"
+}
+
+// logOnlySaved names the settings that apply although this start lacks them.
+func (a *app) logOnlySaved(l launcher.Launcher, settings *standalone.Settings) {
+	names := onlySaved(l, settings.Values())
+	if len(names) == 0 {
+		return
+	}
+	log := a.logger().Info
+	if l.Kind != launcher.Terminal { // the operator may have removed a line in order to clear it
+		log = a.logger().Warn
+	}
+	log("using saved settings", "file", settings.Path(), "names", strings.Join(names, ","), "to_clear_one", l.Advise(names[0], ""))
 }
 
 // loadSettings sets the command's variables from the given settings, the saved ones and the
@@ -151,13 +174,16 @@ func (a *app) loadSettings(dir string, given map[string]string) (save func(), no
 	changed := settings.Update(fresh, workDir)
 	values := settings.Values()
 	stale := settings.Differing(given, workDir)
+	started := a.ownLauncher(dir, given)
+	// Either value may be the one that the sites need, so the previous process keeps serving.
+	if i := slices.IndexFunc(stale, started.Owns); i >= 0 {
+		return nil, nil, fmt.Errorf("%s differs between the service and %s, and the next start would overwrite the latter; to keep it, %s",
+			stale[i], settings.Path(), started.Advise(stale[i], printableValue(stale[i], values)))
+	}
 	for _, name := range stale {
 		a.setenv(name, values[name]) // which may be empty
 	}
-	remembered := slices.DeleteFunc(slices.Sorted(maps.Keys(values)), func(name string) bool { return given[name] != "" })
-	if len(remembered) > 0 {
-		log.Info("using saved settings", "file", settings.Path(), "names", strings.Join(remembered, ","))
-	}
+	a.logOnlySaved(started, settings)
 	for name, value := range values {
 		a.setenv(name, value)
 	}
@@ -189,7 +215,7 @@ func (a *app) loadSettings(dir string, given map[string]string) (save func(), no
 			_, ok := given[variables[flag]]
 			return ok || values[variables[flag]] != ""
 		})
-	}, staleSettingNotes(dir, given, stale), nil
+	}, staleSettingNotes(given, stale), nil
 }
 
 func (a *app) warnUnsavedFlags(dir string, known func(flag string) bool) {

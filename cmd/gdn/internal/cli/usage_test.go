@@ -51,7 +51,7 @@ func TestUsageErrors(t *testing.T) {
 
 func TestUnknownEnvironment(t *testing.T) {
 	code, _, stderr := run([]string{"GUARDYN_TOKNE=x", "GUARDYN_API_URL=http://127.0.0.1:1"}, "version")
-	if code != 1 || !strings.Contains(stderr, "unknown environment variable GUARDYN_TOKNE") {
+	if code != 1 || !strings.Contains(stderr, "unknown environment variable GUARDYN_TOKNE\nhint: did you mean GUARDYN_TOKEN?") {
 		t.Errorf("exit code %d, printed %q", code, stderr)
 	}
 	for _, name := range knownEnviron() {

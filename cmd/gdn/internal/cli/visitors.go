@@ -10,7 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/launcher"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
@@ -25,7 +25,7 @@ func (a *app) checkRecovered(ctx context.Context, dir string) error {
 		return nil
 	}
 	return hint(fmt.Errorf("the server stays closed to visitors: %w", err),
-		"to open it regardless, delete %s from its %s, and run gdn restart", envVisitors, standalone.SettingsFile)
+		"to open it regardless, %s", visitorsOwner(launcherOf(ctx, dir)).Advise(envVisitors, ""))
 }
 
 func (a *app) awaitRecovery(ctx context.Context, dir string) error {
@@ -63,11 +63,22 @@ func isClosedToVisitors(dir string) bool {
 	return err == nil && values[envVisitors] == edgehost.Off
 }
 
-const closedToVisitors = "This server is closed to visitors, and serves sites only on a loopback port. After the recovery, run: gdn restart --visitors on"
+// visitorsOwner returns the launcher whose advice opens a server. Unless l owns that setting, it is one
+// that uses gdn restart, which checks the recovery first.
+func visitorsOwner(l launcher.Launcher) launcher.Launcher {
+	if l.Owns(envVisitors) {
+		return l
+	}
+	return launcher.Launcher{Standalone: true}
+}
+
+func closedToVisitors(l launcher.Launcher) string {
+	return "This server is closed to visitors, and serves sites only on a loopback port. After the recovery, " + visitorsOwner(l).Advise(envVisitors, "on")
+}
 
 // noteClosedServer reminds the operator of a standalone server that runs with --visitors off.
 func (a *app) noteClosedServer() {
 	if t, err := a.selectTarget(); err == nil && t.Data != "" && isClosedToVisitors(t.Data) {
-		a.notef("%s\n", closedToVisitors)
+		a.notef("%s\n", closedToVisitors(launcherOf(a.command.Context(), t.Data)))
 	}
 }

@@ -142,13 +142,17 @@ func (a *app) awaitArrival(ctx context.Context, c *api.Client, p published, ro *
 	defer tick.Stop()
 	var behind []string
 	for {
-		nodes, err := collect(deadline, 0, c.Nodes)
+		nodes, err := nodesInHistory(deadline, c, p)
 		if problem, ok := errors.AsType[*api.Error](err); ok && problem.NothingHere() {
 			arrived(uncounted)
 			a.warnProblems(ctx, ownProblems(c), a.zonesOfConcern(), p.version)
 			return nil
 		}
 		if err == nil {
+			if err := refuseLostVersions(nodes, p, ro); err != nil {
+				a.waitProgress("")
+				return err
+			}
 			state := arrivalOf(nodes, p, ro, a.mayHaveChanged)
 			if n := state.refuser; n != nil {
 				a.waitProgress("")

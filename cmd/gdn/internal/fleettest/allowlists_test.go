@@ -45,9 +45,9 @@ func TestAdviceHasTheWholeAllowList(t *testing.T) {
 		f := startFleet(t, 1, rig.WithNodes(func(c *edgehost.EdgeConfig) { c.AllowedFiles = []string{allowed} }))
 		f.Edit("v TXT 1")
 		f.Publish()
-		f.rejects([]string{"site", "add", "www.example.com", "--origin", "10.0.0.9:80"}, "--allow-origins 127.0.0.0/8,10.0.0.9")
+		f.rejects([]string{"site", "add", "www.example.com", "--origin", "10.0.0.9:80"}, "GUARDYN_ALLOWED_ORIGINS=127.0.0.0/8,10.0.0.9")
 		f.gdn(exitGood, "site", "add", "www.example.com", "--files", other, "--no-tls")
-		f.rejects([]string{"apply", "--safe"}, "node edge-1", "--allow-files "+allowed+","+other)
+		f.rejects([]string{"apply", "--safe"}, "node edge-1", "GUARDYN_ALLOWED_FILES="+allowed+","+other)
 	})
 }
 

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/miekg/dns"
+
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli"
@@ -35,6 +37,14 @@ func startBehindNodes(t *testing.T) (f fleet, restored string) {
 	})
 	p.await(waiting, client.ChangeServed)
 	f.Nodes[1].Stop()
+	restored = f.restoreInto(t, cfg, backup)
+	elapse(time.Minute)
+	return f, restored
+}
+
+// restoreInto replaces the control plane with one on a backup, and returns what gdn restore printed.
+func (f fleet) restoreInto(t *testing.T, cfg controlhost.ControlConfig, backup string) string {
+	t.Helper()
 	cfg.Listen, cfg.DatabaseURL = f.Control.Addr(), "sqlite:"+filepath.Join(t.TempDir(), "restored.db")
 	f.Must(nil, f.Control.Close(t.Context()))
 
@@ -47,8 +57,7 @@ func startBehindNodes(t *testing.T) (f fleet, restored string) {
 	f.Must(plane, err)
 	t.Cleanup(func() { f.Must(nil, plane.Close(context.Background())) })
 	f.Control = plane
-	elapse(time.Minute)
-	return f, out.String()
+	return out.String()
 }
 
 func TestRestoreAndPlanCountUnfinishedChanges(t *testing.T) {
@@ -80,6 +89,34 @@ func TestNodeListShowsWhatNodesAheadServe(t *testing.T) {
 		nodes, err := f.API.Nodes(t.Context(), api.PageOptions{})
 		if f.Must(nodes, err); nodes.Items[0].Version != 2 || nodes.Items[1].GenerationsBehind != nil {
 			t.Errorf("got %+v", nodes.Items)
+		}
+	})
+}
+
+func TestWaitDoesNotTakeALostVersionForTheNewOne(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		var cfg controlhost.ControlConfig
+		f := startFleet(t, 1, rig.WithControl(func(c *controlhost.ControlConfig) { cfg = *c }))
+		apply := []string{"apply", "--direct", "--accept-disruption", "--wait", "--timeout", "3m"}
+		f.gdn(exitGood, "zone", "create", "example.org")
+		f.gdn(exitGood, apply...)
+		backup := filepath.Join(t.TempDir(), "backup")
+		f.Must(nil, store.Backup(t.Context(), cfg.DatabaseURL, backup))
+		f.gdn(exitGood, "record", "add", "example.org", "lost", "TXT", "text")
+		f.gdn(exitGood, apply...)
+		f.Disconnect("edge-1")
+		f.restoreInto(t, cfg, backup)
+
+		if _, warnings := f.gdn(exitGood, "recover", "--bump-epoch"); !strings.Contains(warnings, "may serve a lost version: edge-1") {
+			t.Errorf("the recovery warns:\n%s", warnings)
+		}
+		time.AfterFunc(2*time.Second, func() { f.Reconnect("edge-1") })
+		f.rejects(apply, "edge-1", "repeat the recovery")
+		f.gdn(exitGood, "recover", "--bump-epoch")
+		f.gdn(exitGood, apply...)
+		reply, err := f.Nodes[0].Lookup("lost.example.org", dns.TypeTXT)
+		if f.Must(reply, err); len(reply.Answer) > 0 {
+			t.Errorf("the wait has ended, but the node serves %v", reply.Answer)
 		}
 	})
 }

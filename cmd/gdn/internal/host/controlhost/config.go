@@ -58,9 +58,10 @@ type ControlConfig struct {
 	// NodeListen (GUARDYN_NODE_LISTEN) is the host:port of the node listener, which stays closed until
 	// an operator creates a join token or restores the database. Empty disables it.
 	NodeListen string
-	// BuiltInNode and NodeSettings are those of controlplane.Config. A standalone server sets them.
-	BuiltInNode  string
-	NodeSettings map[string]string
+	// These are the fields of controlplane.Config. A standalone server sets them.
+	BuiltInNode   string
+	NodeSettings  map[string]string
+	AdviseSetting func(variable, value string) string
 	// MetricsListen (GUARDYN_METRICS_LISTEN) is an optional host:port that serves only /metrics. If it
 	// is set, the API serves metrics only to operators.
 	MetricsListen string

@@ -118,7 +118,7 @@ func (c *Control) start(ctx context.Context) (err error) {
 		ACMEDirectory: c.cfg.ACME.Directory, NameServers: c.cfg.NameServers, Internet: doctor.Internet(c.cfg.Console.Resolvers, c.cfg.Network),
 		Cohort: c.cohort, SigningKey: c.cfg.SigningKey, TrustedKeys: c.cfg.TrustedKeys, AllowedOrigins: c.cfg.AllowedOrigins,
 		Now: c.cfg.Now, Logger: c.cfg.Logger, RetiredKeys: c.cfg.RetiredKeys, SecretRecipient: c.cfg.SecretRecipient,
-		BuiltInNode: c.cfg.BuiltInNode, NodeSettings: c.cfg.NodeSettings,
+		BuiltInNode: c.cfg.BuiltInNode, NodeSettings: c.cfg.NodeSettings, AdviseSetting: c.cfg.AdviseSetting,
 		NodeListener: c.newNodeListener(), RequireSSO: c.cfg.Console.OIDC.Required,
 	})
 	if err != nil {

@@ -85,7 +85,7 @@ func unreadiness(e *Edge) string {
 	case e.unready.Load():
 		return "shutting down"
 	case e.cfg.NoVisitors:
-		return "closed to visitors; gdn restart --visitors on opens it"
+		return "closed to visitors; gdn status says how to open it"
 	case !e.managed.examined.Load():
 		return "no configuration yet"
 	case e.managed.awaitsGrants():

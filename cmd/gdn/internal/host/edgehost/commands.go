@@ -7,6 +7,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/launcher"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 	"github.com/guardyn-edge/guardyn/node"
 )
@@ -17,6 +18,7 @@ type command struct {
 	Describe bool             `json:"describe,omitzero"`
 	Export   bool             `json:"export,omitzero"`
 	Sites    bool             `json:"sites,omitzero"`
+	Launcher bool             `json:"launcher,omitzero"`
 	Settings *SiteSettings    `json:"settings,omitzero"`
 }
 
@@ -30,6 +32,12 @@ func RequestHold(ctx context.Context, dir string, req node.HoldRequest) (res nod
 func Describe(ctx context.Context, dir string) (d Description, err error) {
 	err = restart.Command(ctx, dir, command{Describe: true}, &d)
 	return d, err
+}
+
+// RequestLauncher returns what has started the server that uses dir.
+func RequestLauncher(ctx context.Context, dir string) (l launcher.Launcher, err error) {
+	err = restart.Command(ctx, dir, command{Launcher: true}, &l)
+	return l, err
 }
 
 // RequestExport returns the zones of the node that uses dir.
@@ -80,6 +88,8 @@ func (l localCommands) dispatch(ctx context.Context, c command) (any, error) {
 	switch {
 	case c.Describe:
 		return l.describe(ctx), nil
+	case c.Launcher:
+		return l.e.cfg.Launcher, nil
 	case c.Export:
 		return l.export()
 	case c.Sites: // commands run one at a time, and a hold must not wait long

@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/launcher"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 	"github.com/guardyn-edge/guardyn/edge/cache"
 	"github.com/guardyn-edge/guardyn/edge/perzone"
@@ -77,6 +78,8 @@ type EdgeConfig struct {
 	Sites Sites
 	// DataDir, if set, contains StateDir and other private data. Neither is ever served.
 	DataDir string
+	// Launcher is what has started the server. Local commands request it.
+	Launcher launcher.Launcher
 	// AliasResolvers (GUARDYN_ALIAS_RESOLVERS) resolve external alias targets. If empty, the name
 	// servers in /etc/resolv.conf are used.
 	AliasResolvers []netip.AddrPort

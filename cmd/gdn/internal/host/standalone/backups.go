@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
@@ -46,6 +47,8 @@ type Backups struct {
 	dir    string   // empty if they are turned off
 	prefix string   // of this server's files, so that servers can share a directory
 	known  []string // the valid settings
+
+	working sync.Mutex // guards workDir
 }
 
 // OpenBackups returns the archives of the server in data. setting is the value of BackupSetting.
@@ -133,6 +136,8 @@ func (b *Backups) prepare() error {
 // take adds an archive, and deletes the old ones of its kind once it has been verified. The caller must
 // hold the lock of the data directory.
 func (b *Backups) take(ctx context.Context, schema int64) (a Archive, err error) {
+	b.working.Lock()
+	defer b.working.Unlock()
 	defer os.RemoveAll(b.workDir()) // the next attempt reports a failure
 	if err := b.prepare(); err != nil {
 		return a, err

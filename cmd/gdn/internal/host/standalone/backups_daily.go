@@ -58,6 +58,8 @@ func (d *dailyBackups) run(ctx context.Context) {
 
 // checkDirectory finds a wrong setting or a full disk before a backup is due.
 func (d *dailyBackups) checkDirectory() {
+	d.working.Lock()
+	defer d.working.Unlock()
 	err := d.prepare()
 	_ = os.Remove(d.workDir()) // it is empty or missing
 	d.failure.Store(&err)
@@ -67,7 +69,8 @@ func (d *dailyBackups) describe() controlplane.Backups {
 	state := controlplane.Backups{Directory: d.dir, SameDisk: disk.Same(d.dir, d.data)}
 	all, _ := d.list() // the next backup reports that error
 	// A date from a wrong clock must not suspend the backups until then.
-	if i := slices.IndexFunc(all, func(a Archive) bool { return !a.At.After(time.Now()) }); i >= 0 {
+	counts := func(a Archive) bool { return !a.At.After(time.Now()) && !d.hasRetiredKey(a) }
+	if i := slices.IndexFunc(all, counts); i >= 0 {
 		state.Last = all[i].At
 	}
 	return state

@@ -110,3 +110,15 @@ func TestDowngradeLeavesADatabaseThatIsInUse(t *testing.T) {
 		t.Errorf("got %v, and %s", err, listDir(t, b.data))
 	}
 }
+
+func TestArchiveWithARetiredKeyIsNoBackup(t *testing.T) {
+	d := &dailyBackups{Backups: newBackups(t, "")}
+	d.known = []string{signingKeySetting}
+	_, err := d.take(t.Context(), 0)
+	must(t, err)
+	before := d.describe().Last
+	must(t, os.WriteFile(filepath.Join(d.data, SettingsFile), []byte(signingKeySetting+"=new"), 0o600))
+	if after := d.describe().Last; before.IsZero() || !after.IsZero() {
+		t.Errorf("the last backup is from %s before the rotation, and from %s after it", before, after)
+	}
+}

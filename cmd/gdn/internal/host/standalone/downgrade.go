@@ -1,15 +1,12 @@
 package standalone
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
@@ -89,14 +86,15 @@ func (b *Backups) PrepareDowngrade(ctx context.Context) (*Downgrade, error) {
 // Close deletes the temporary files.
 func (d *Downgrade) Close() error { return os.RemoveAll(d.staging) }
 
-// NewSettings returns the settings that the copy lacks. The earlier release may not know them.
-func (d *Downgrade) NewSettings() ([]string, error) {
-	now, errNow := ReadSettings(d.backups.data, d.backups.known)
-	then, errThen := ReadSettings(d.staging, d.backups.known)
-	if err := cmp.Or(errNow, errThen); err != nil {
-		return nil, err
+// copiedDatabase returns the path of the archive's database, which Commit leaves in place.
+func (d *Downgrade) copiedDatabase() string { return filepath.Join(d.staging, datadir.DatabaseFile) }
+
+// newerDatabase returns the path of the database that the downgrade gives up.
+func (d *Downgrade) newerDatabase() string {
+	if isCommitted := !exists(d.restored); isCommitted {
+		return filepath.Join(d.backups.data, UndoneDatabase)
 	}
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(now.Values())), func(name string) bool { return then.index(name) >= 0 }), nil
+	return filepath.Join(d.backups.data, datadir.DatabaseFile)
 }
 
 // Commit replaces the database. It waits until a running server has stopped its control plane.
@@ -161,6 +159,21 @@ func (b *Backups) followDowngrade(ctx context.Context) error {
 		return ErrAwaitsDowngrade
 	}
 	return err
+}
+
+// awaitDowngradeAgain follows a handover in which the earlier release has failed. It may already have
+// given the copy its final name, under which this build would migrate it.
+func (b *Backups) awaitDowngradeAgain(ctx context.Context) error {
+	database := filepath.Join(b.data, datadir.DatabaseFile)
+	if !exists(database) || !exists(filepath.Join(b.data, UndoneDatabase)) {
+		return nil
+	}
+	// This also moves the failed process's write-ahead log into the file.
+	schema, err := otherSchema(ctx, database)
+	if schema == nil {
+		return err
+	}
+	return durable.Rename(database, filepath.Join(b.data, datadir.UnfinishedDatabase))
 }
 
 // cancelDowngrade brings back the database that was set aside. A running server then starts its control plane.

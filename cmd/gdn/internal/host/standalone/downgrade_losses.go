@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"net/url"
-	"path/filepath"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
@@ -17,23 +16,23 @@ type Loss struct {
 	Actor, Action, Target string
 }
 
+// openAnySchema is for the columns that are the same in every release. Package store reads only its own
+// schema.
+func openAnySchema(path string) (*sql.DB, error) {
+	// Only a connection that may write removes the write-ahead log when it closes.
+	return sql.Open("sqlite", "file:"+(&url.URL{Path: path}).EscapedPath()+"?mode=rw&_pragma=busy_timeout(10000)")
+}
+
 // Losses returns what was done since the copy was taken, oldest first. After Commit, it also has what was
 // done until the control plane stopped.
-//
-// Package store reads only its own schema. These columns are the same in every release.
 func (d *Downgrade) Losses(ctx context.Context) (all []Loss, _ error) {
-	current := datadir.DatabaseFile
-	if isCommitted := !exists(d.restored); isCommitted {
-		current = UndoneDatabase
-	}
-	// Only a connection that may write removes the write-ahead log when it closes.
-	db, err := sql.Open("sqlite", "file:"+(&url.URL{Path: filepath.Join(d.backups.data, current)}).EscapedPath()+"?mode=rw&_pragma=busy_timeout(10000)")
+	db, err := openAnySchema(d.newerDatabase())
 	if err != nil {
 		return nil, err
 	}
 	defer db.Close()
 	db.SetMaxOpenConns(1) // an attachment belongs to its connection
-	if _, err := db.ExecContext(ctx, `ATTACH ? AS copy`, filepath.Join(d.staging, datadir.DatabaseFile)); err != nil {
+	if _, err := db.ExecContext(ctx, `ATTACH ? AS copy`, d.copiedDatabase()); err != nil {
 		return nil, err
 	}
 	rows, err := db.QueryContext(ctx, `SELECT at, actor, action, target FROM main.audit

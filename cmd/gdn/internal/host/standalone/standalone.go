@@ -19,6 +19,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/launcher"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
@@ -29,7 +30,7 @@ import (
 )
 
 // SystemDir is the data directory of the packaged service.
-const SystemDir = "/var/lib/guardyn"
+const SystemDir = launcher.StandaloneDir
 
 // NodeName is the name of the built-in node.
 const NodeName = "local"
@@ -77,6 +78,8 @@ type Config struct {
 	// BackupDir is the value of BackupSetting. KnownSettings lists the valid settings.
 	BackupDir     string
 	KnownSettings []string
+	// Previous is the server that this process has released, if any.
+	Previous *Server
 }
 
 // Server is a running standalone server.
@@ -88,6 +91,8 @@ type Server struct {
 	backups *Backups
 	log     *slog.Logger
 	unlock  func() error
+	// leftForDowngrade means that the server was released while it waited for an earlier release.
+	leftForDowngrade bool
 }
 
 // Start starts the server in a directory that Prepare has set up. If the database or its disk has
@@ -114,6 +119,11 @@ func Start(ctx context.Context, cfg Config, o restart.Options) (_ *Server, err e
 	}
 	if s.backups, err = OpenBackups(cfg.Dir, cfg.BackupDir, cfg.KnownSettings); err != nil {
 		return nil, err
+	}
+	if cfg.Previous != nil && cfg.Previous.leftForDowngrade {
+		if err := s.backups.awaitDowngradeAgain(ctx); err != nil {
+			return nil, err
+		}
 	}
 	var secrets datadir.Secrets
 	endpoint := Endpoint{URL: cfg.ControlURL}
@@ -252,6 +262,7 @@ func (s *Server) Wait() error {
 // Release implements restart.Server. It stops the control plane, because the next process may
 // migrate the database. New API connections wait in the socket's queue.
 func (s *Server) Release(ctx context.Context) error {
+	s.leftForDowngrade = s.leftForDowngrade || s.backups.awaitsDowngrade()
 	return errors.Join(s.Edge.Release(ctx), s.closeControl(ctx))
 }
 

@@ -42,7 +42,8 @@ func (h *host) checkConnections(ctx context.Context) (steps []Step) {
 	case len(reached) == 0:
 		return []Step{unchecked(errNoNode)}
 	}
-	return []Step{OK.saying("requests arrive through %s", list(reached, ", "))}
+	working := OK.saying("requests arrive through %s", list(reached, ", "))
+	return []Step{h.checkLoopback(working)}
 }
 
 var errNoNode = errors.New("no address of a node is known to be reachable from here")

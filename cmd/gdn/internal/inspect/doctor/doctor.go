@@ -155,6 +155,8 @@ type Checker struct {
 	// never to an address that a record or a redirect names. A tenant is not shown the resolver's
 	// address, or the private addresses that it returns.
 	Remote bool
+	// Server is nil unless API leads to a standalone server on this machine.
+	Server *Server
 }
 
 // ErrNotOperator is the error of Installation for other callers.

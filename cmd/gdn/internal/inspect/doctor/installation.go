@@ -54,11 +54,12 @@ func (c *Checker) Installation(ctx context.Context) (*Report, error) {
 	if step, differ := checkAllowLists(state.Nodes); differ {
 		r.add("settings", step)
 	}
+	c.Server.checkSettings(r, state.Nodes)
 	r.add("nodes", c.checkNodes(ctx, state))
 	r.add("queue", checkQueue(state.Queue, state.DatabaseTime))
 	r.add("acme", checkAccount(state.ACME))
 	if state.Backups != nil {
-		r.add("last_backup", checkBackups(state.Backups, state.Time))
+		r.add("last_backup", c.checkBackups(state.Backups, state.Time))
 	}
 	for _, w := range state.Warnings {
 		r.add(strings.TrimSuffix(w.Code, "_failing"), Warning.saying("%s", w.Message).fix("%s", problem.Code(w.Code).Fix()))
