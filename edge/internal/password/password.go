@@ -1,5 +1,5 @@
-// Package password checks passwords against their hashes. It remembers correct ones, and limits
-// the others to a fraction of one processor, which workspaces, sites and clients share in turn.
+// Package password checks passwords against their hashes. It remembers the results, and limits
+// new checks to a fraction of one processor, which workspaces, sites and clients share in turn.
 package password
 
 import (
@@ -9,7 +9,6 @@ import (
 	"errors"
 	"net/http"
 	"net/netip"
-	"sync"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
@@ -27,8 +26,6 @@ const (
 	// maxClientChecks allows for a browser that loads a page's resources at once.
 	maxClientChecks = 128
 	maxSiteChecks   = 1024
-	// maxRemembered is the size of each of the two generations of correct passwords.
-	maxRemembered = 1 << 16
 )
 
 // After a check, the next one waits for this multiple of the time that it took.
@@ -50,8 +47,8 @@ type Checker struct {
 	processor *fair.Turns[fair.Owner]
 	failures  failures
 
-	mu            sync.RWMutex
-	recent, older map[fingerprint]struct{}
+	// These are separate, so that a flood of wrong passwords displaces no correct one.
+	correct, wrong memory
 }
 
 type fingerprint [sha256.Size]byte
@@ -63,7 +60,7 @@ type siteClient struct {
 
 // NewChecker returns a Checker that remembers nothing yet.
 func NewChecker() *Checker {
-	c := &Checker{compare: Compare, processor: fair.NewTurns[fair.Owner](1), recent: map[fingerprint]struct{}{}}
+	c := &Checker{compare: Compare, processor: fair.NewTurns[fair.Owner](1)}
 	c.suspects = fair.NewTurns[fair.Owner](1)
 	rand.Read(c.secret[:])
 	return c
@@ -79,14 +76,18 @@ type Attempt struct {
 	Authorization string
 }
 
-// Check returns nil, ErrWrong or ErrBusy. Only a client that has sent the correct password before
+// Check returns nil, ErrWrong or ErrBusy. Only a client that has sent the same password before
 // skips the queue. Otherwise a guess could be tested by whether it is answered at once, which is
 // also why a check cannot be cancelled.
 func (c *Checker) Check(a Attempt) error {
 	network := networkOf(a.Client)
 	own := c.fingerprint(&a, network.Addr())
-	if c.remembers(own) {
+	if c.correct.remembers(own) {
 		return nil
+	}
+	// A program that repeats an outdated password would otherwise fill the queue of its whole office.
+	if c.wrong.remembers(own) {
+		return ErrWrong
 	}
 	deadline, cancel := context.WithTimeout(context.Background(), MaxWait)
 	defer cancel()
@@ -95,14 +96,21 @@ func (c *Checker) Check(a Attempt) error {
 		return ErrBusy
 	}
 	defer release()
+	if c.wrong.remembers(own) { // it was checked while this attempt waited
+		return ErrWrong
+	}
 	shared := c.fingerprint(&a, netip.Addr{})
-	if !c.remembers(shared) {
-		if err := c.verify(&a, deadline.Done()); err != nil {
+	if !c.correct.remembers(shared) {
+		err := c.verify(&a, deadline.Done())
+		if errors.Is(err, ErrWrong) {
+			c.wrong.remember(own)
+		}
+		if err != nil {
 			return err
 		}
-		c.remember(shared)
+		c.correct.remember(shared)
 	}
-	c.remember(own)
+	c.correct.remember(own)
 	return nil
 }
 
@@ -160,24 +168,4 @@ func (c *Checker) fingerprint(a *Attempt, client netip.Addr) fingerprint {
 	b := append(make([]byte, 0, 256), c.secret[:]...)
 	b = append(append(b, address[:]...), byte(client.BitLen()), byte(len(a.Hash)))
 	return sha256.Sum256(append(append(b, a.Hash...), a.Authorization...))
-}
-
-func (c *Checker) remembers(f fingerprint) bool {
-	c.mu.RLock()
-	_, recent := c.recent[f]
-	_, older := c.older[f]
-	c.mu.RUnlock()
-	if older && !recent {
-		c.remember(f)
-	}
-	return recent || older
-}
-
-func (c *Checker) remember(f fingerprint) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if len(c.recent) >= maxRemembered {
-		c.recent, c.older = map[fingerprint]struct{}{}, c.recent
-	}
-	c.recent[f] = struct{}{}
 }

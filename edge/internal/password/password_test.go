@@ -136,7 +136,7 @@ func TestGuessesCannotSkipTheQueue(t *testing.T) {
 }
 
 func TestMemoryIsBounded(t *testing.T) {
-	c := NewChecker()
+	var c memory
 	used := fingerprint{0: 1, 31: 1}
 	c.remember(used)
 	for i := range 3 * maxRemembered {
@@ -184,8 +184,8 @@ func TestFloodedSitesCannotStarveAnother(t *testing.T) {
 			t.Cleanup(all.Wait)
 			for client := range 100 {
 				all.Go(func() {
-					for t.Context().Err() == nil {
-						_ = c.Check(attempt(fmt.Sprint("flooded", client%sites), client, "wrong"))
+					for guess := 0; t.Context().Err() == nil; guess++ {
+						_ = c.Check(attempt(fmt.Sprint("flooded", client%sites), client, fmt.Sprint(guess)))
 					}
 				})
 			}
@@ -205,4 +205,42 @@ func TestFloodedSitesCannotStarveAnother(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAnOutdatedPasswordDoesNotLockOutItsAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, checks := simulated()
+		fast := c.compare
+		c.compare = func(hash, password []byte) error {
+			time.Sleep(1300*time.Millisecond - cost)
+			return fast(hash, password)
+		}
+		var all sync.WaitGroup
+		send := func(a Attempt, want error) {
+			all.Go(func() {
+				if err := c.Check(a); err != want {
+					t.Errorf("hash %q: got %v, want %v", a.Hash, err, want)
+				}
+			})
+		}
+		outdated := attempt("a", 1, "outdated")
+		for i := range 50 {
+			send(outdated, ErrWrong)
+			send(outdated, ErrWrong)
+			if i%10 == 9 {
+				colleague := attempt("a", 1, fmt.Sprint(i))
+				colleague.Hash = fmt.Sprint(i)
+				send(colleague, nil)
+			}
+			time.Sleep(2 * time.Second)
+		}
+		all.Wait()
+		if got := checks.Load(); got != 6 {
+			t.Errorf("six passwords took %d checks", got)
+		}
+		outdated.Hash = "outdated"
+		if err := c.Check(outdated); err != nil {
+			t.Errorf("after the password was restored: %v", err)
+		}
+	})
 }
