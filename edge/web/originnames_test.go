@@ -221,7 +221,7 @@ func TestRetryCoversTimeoutsButNotRefusedAddresses(t *testing.T) {
 	})
 }
 
-func TestConnectionsNeedNoLookup(t *testing.T) {
+func TestABurstOfConnectionsNeedsOneLookup(t *testing.T) {
 	withNamedOrigin(t, "127.0.1.1", func(t *testing.T, n *namedNode) {
 		n.serve("127.0.1.1", closesConnections)
 		n.expect(map[string]int{"1": 100})
@@ -336,4 +336,43 @@ func TestLocalhostWithOneAddressIsHealthy(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOriginsThatSwapAddressesKeepTheirVisitors(t *testing.T) {
+	isOther := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) }
+	withNamedOrigin(t, "127.0.1.1", func(t *testing.T, n *namedNode) {
+		own, other := "127.0.1.1", "127.0.1.2"
+		app, neighbour := n.serve(own), n.serve(other, isOther)
+		traffic, stop := context.WithCancel(t.Context())
+		var visitors sync.WaitGroup
+		var misdirected atomic.Int64
+		for _, pause := range []time.Duration{37 * time.Millisecond, 501 * time.Millisecond} {
+			visitors.Go(func() {
+				for traffic.Err() == nil {
+					if n.get("/").status == http.StatusTeapot {
+						misdirected.Add(1)
+					}
+					time.Sleep(pause)
+				}
+			})
+		}
+		for restart := range 20 {
+			time.Sleep(700 * time.Millisecond)
+			n.expect(map[string]int{own[len(own)-1:]: 1})
+			app.Close()
+			neighbour.Close()
+			n.answer.Store("")
+			time.Sleep(100 * time.Millisecond)
+			own, other = other, own
+			neighbour = n.serve(other, isOther)
+			time.Sleep(time.Duration(restart%3) * 200 * time.Millisecond)
+			app = n.serve(own)
+			n.answer.Store(own)
+		}
+		stop()
+		visitors.Wait()
+		if got := misdirected.Load(); got != 0 {
+			t.Errorf("the other server sent %d responses", got)
+		}
+	})
 }

@@ -15,15 +15,16 @@ const attemptDelay = 300 * time.Millisecond
 // A ConnectFunc connects to an IP address and port. It must apply the origin guard.
 type ConnectFunc func(ctx context.Context, address string) (net.Conn, error)
 
-// Dial connects to first, which may be nil. If that fails or is slow, it also tries the set's other
-// addresses except those in skip, and then those of a new lookup. client is as in Pick. It returns the
-// address that accepted the connection.
+// Dial connects to first, which may be nil, if the name still has that address. If that fails or is slow,
+// it also tries the set's other addresses except those in skip, and then those of a new lookup. client is
+// as in Pick. It returns the address that accepted the connection.
 func (s *Set) Dial(ctx context.Context, first *Address, client netip.Addr, skip []*Address, connect ConnectFunc) (net.Conn, *Address, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	r := &race{set: s, client: client, connect: connect, tried: slices.Clone(skip), results: make(chan attempt), over: make(chan struct{})}
 	defer close(r.over)
 	defer cancel()
-	if first != nil {
+	s.name.confirm(ctx)
+	if first != nil && first.Listed.Err() == nil {
 		r.start(ctx, first)
 	}
 	delay := time.NewTimer(attemptDelay)
@@ -69,7 +70,7 @@ type attempt struct {
 func (r *race) start(ctx context.Context, a *Address) {
 	r.tried, r.running = append(r.tried, a), append(r.running, a)
 	go func() {
-		conn, err := r.connect(ctx, a.String())
+		conn, err := r.connectIfListed(ctx, a)
 		select {
 		case r.results <- attempt{a, conn, err}:
 		case <-r.over:
@@ -78,6 +79,23 @@ func (r *race) start(ctx context.Context, a *Address) {
 			}
 		}
 	}()
+}
+
+// connectIfListed fails if the name has lost a during a slow attempt. The address of a removed container
+// drops packets until another container gets it, and that one then accepts the waiting connection.
+func (r *race) connectIfListed(ctx context.Context, a *Address) (net.Conn, error) {
+	began := time.Now()
+	conn, err := r.connect(ctx, a.String())
+	if err != nil || time.Since(began) < attemptDelay {
+		return conn, err
+	}
+	r.set.name.confirm(ctx)
+	if a.Listed.Err() == nil {
+		return conn, nil
+	}
+	conn.Close()
+	cause := &net.DNSError{Err: "the name no longer has the connected address", Name: r.set.name.host, IsNotFound: true}
+	return nil, &net.OpError{Op: "dial", Net: "tcp", Err: cause}
 }
 
 // startNext starts an attempt with the best address that is left, and reports whether there was one.

@@ -10,16 +10,18 @@ const (
 	// refreshInterval is the time between two lookups of a name in use. The system's resolver reports
 	// no TTL, and Docker's is ten minutes for addresses that change at any time.
 	refreshInterval = 4 * time.Second
-	// minLookupGap limits the extra lookups that failures cause.
-	minLookupGap  = 250 * time.Millisecond
+	// minLookupGap limits the extra lookups that new connections and failures cause. It is shorter than the
+	// start of a container, which could take over an address.
+	minLookupGap = 50 * time.Millisecond
+	// confirmWait is how long after its start a lookup delays new connections.
+	confirmWait = 500 * time.Millisecond
+	// quickFailure is the time within which a resolver must fail to be still worth waiting for.
+	quickFailure  = 10 * time.Millisecond
 	lookupTimeout = 30 * time.Second
 	// refreshFor is how long after its last use a name is still refreshed.
 	refreshFor = 2 * time.Minute
 	// retainFor is how long after its last use a name keeps its answer, in case the resolver fails.
 	retainFor = time.Hour
-	// notFoundHold is how long an answer outlives its name. After that, its addresses may belong to
-	// another server.
-	notFoundHold = 30 * time.Second
 )
 
 // name is a host name and its last good answer.
@@ -30,10 +32,11 @@ type name struct {
 	mu      sync.Mutex // also guards the sets
 	sets    map[setKey]*Set
 	answer  answer
-	err     error     // of the last lookup
-	missing time.Time // since when the name has not existed; zero if it does
+	err     error // of the last lookup
 	used    time.Time
 	began   time.Time     // when the last lookup began
+	ended   time.Time     // when the last finished one ended
+	slow    bool          // that one took too long for connections to wait for the next
 	pending chan struct{} // closed when the running lookup ends; nil without one
 	// current means that the background lookups have kept the answer up to date, or have tried to.
 	current bool
@@ -70,10 +73,36 @@ func (n *name) use(key setKey) (_ *Set, ready bool) {
 func (n *name) refresh() <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.pending == nil && time.Since(n.began) >= minLookupGap {
+	if n.pending == nil && time.Since(n.ended) >= minLookupGap {
 		n.startLookup()
 	}
 	return n.pending
+}
+
+// confirm brings the answer up to date for a new connection. Say the containers app and admin restart, and
+// swap their addresses. The connections to app have closed, and one to its last address would reach admin.
+//
+// Concurrent callers share a lookup. If the resolver hangs, only those of the first moments wait, and the
+// others use the last answer until a lookup is fast again.
+func (n *name) confirm(ctx context.Context) {
+	done := n.refresh()
+	if done == nil {
+		return
+	}
+	n.mu.Lock()
+	wait, slow := confirmWait-time.Since(n.began), n.slow
+	n.mu.Unlock()
+	if slow {
+		return
+	}
+	if deadline, ok := ctx.Deadline(); ok {
+		wait = min(wait, time.Until(deadline)/2) // leave time to connect
+	}
+	select {
+	case <-done:
+	case <-time.After(wait):
+	case <-ctx.Done():
+	}
 }
 
 // startLookup requires n.mu.
@@ -88,25 +117,18 @@ func (n *name) startLookup() {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		if err == nil {
-			n.missing = time.Time{}
 			n.install(newAnswer(found, n.table.allowed))
 		} else if isNotFound(err) {
-			n.noteMissing()
+			n.install(answer{}) // its addresses may already belong to another server
 		}
+		n.ended = time.Now()
+		took := n.ended.Sub(n.began)
+		resolverFailed := err != nil && !isNotFound(err)
+		n.slow = took >= confirmWait || (resolverFailed && took >= quickFailure)
 		close(n.pending)
 		n.err, n.pending, n.current = err, nil, true
 		n.schedule(refreshInterval - time.Since(n.began))
 	}()
-}
-
-func (n *name) noteMissing() {
-	if n.missing.IsZero() {
-		n.missing = time.Now()
-	}
-	// Nobody knows how long a name that was not being refreshed has been missing.
-	if !n.current || time.Since(n.missing) >= notFoundHold {
-		n.install(answer{})
-	}
 }
 
 func (n *name) install(a answer) {

@@ -167,15 +167,79 @@ func TestDialOvertakesAFamilyThatHangs(t *testing.T) {
 	})
 }
 
-func TestAnswerOutlivesItsNameBriefly(t *testing.T) {
+// dialApp returns the address that a connection to "app" reaches after delay, or the error.
+func dialApp(ctx context.Context, s *Set, delay time.Duration) string {
+	_, got, err := s.Dial(ctx, s.Pick(netip.Addr{}, nil), netip.Addr{}, nil, func(context.Context, string) (net.Conn, error) {
+		if delay > 0 {
+			<-time.After(delay)
+		}
+		conn, _ := net.Pipe()
+		return conn, nil
+	})
+	if err != nil {
+		return err.Error()
+	}
+	return got.Addr().String()
+}
+
+func TestConnectionsShareANewLookup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		table, h := follow(t, "192.0.2.1")
-		expectAddresses(t, table, "192.0.2.1")
-		h.set("app", "")
-		time.Sleep(notFoundHold)
-		expectAddresses(t, table, "192.0.2.1")
-		time.Sleep(2 * refreshInterval)
-		expectAddresses(t, table, "no such host")
+		s, _ := find(t, table, "app:80")
+		for _, step := range []struct{ answer, want string }{
+			{"192.0.2.2", "192.0.2.2"}, {"fail", "192.0.2.2"}, {"192.0.2.3", "192.0.2.3"}, {"", "no such host"}, {"fail", "misbehaving"},
+		} {
+			time.Sleep(minLookupGap)
+			h.set("app", step.answer)
+			before := h.count()
+			var all sync.WaitGroup
+			for range 20 {
+				all.Go(func() {
+					if got := dialApp(t.Context(), s, 0); !strings.Contains(got, step.want) {
+						t.Errorf("after the answer %q: got %s, want %s", step.answer, got, step.want)
+					}
+				})
+			}
+			all.Wait()
+			if lookups := h.count() - before; lookups != 1 {
+				t.Errorf("20 connections made %d lookups", lookups)
+			}
+		}
+	})
+}
+
+func TestAResolverThatHangsDelaysConnectionsOnce(t *testing.T) {
+	for _, timeout := range []time.Duration{100 * time.Millisecond, 10 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			table, h := follow(t, "192.0.2.1")
+			s, _ := find(t, table, "app:80")
+			h.set("app", "hang")
+			var waited time.Duration
+			for range 100 {
+				time.Sleep(time.Second)
+				ctx, cancel := context.WithTimeout(t.Context(), timeout)
+				start := time.Now()
+				if got := dialApp(ctx, s, 0); got != "192.0.2.1" || ctx.Err() != nil {
+					t.Errorf("got %s, %v", got, ctx.Err())
+				}
+				waited += time.Since(start)
+				cancel()
+			}
+			if waited > confirmWait {
+				t.Errorf("100 connections waited %s", waited)
+			}
+		})
+	}
+}
+
+func TestASlowConnectionIsDroppedIfTheNameHasLostItsAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		table, h := follow(t, "192.0.2.1")
+		s, _ := find(t, table, "app:80")
+		time.AfterFunc(990*time.Millisecond, func() { h.set("app", "192.0.2.2") })
+		if got := dialApp(t.Context(), s, time.Second); got != "192.0.2.2" {
+			t.Errorf("got %s", got)
+		}
 	})
 }
 
