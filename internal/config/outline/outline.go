@@ -53,7 +53,7 @@ func (o *Outline) addObject(sites *Sites, edits zonediff.Edits) {
 	case isWhole && e.Object.Kind == zonediff.LoadBalancer:
 		o.Add(e.Object.Title(), e.Text()+" DNS load balancer")
 	case isWhole && e.Object.Kind == zonediff.Pool:
-		o.Add(e.Object.Title(), e.Text()+" "+originsOf(e))
+		o.Add(e.Object.Title(), e.Text()+" "+originsOf(e, "origin"))
 	default:
 		o.Add(e.Object.Title(), edits.Texts()...)
 	}

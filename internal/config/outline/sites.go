@@ -45,6 +45,7 @@ type siteName struct {
 // An ownPool is an edited pool that was made for a site, or for one of its prefixes.
 type ownPool struct {
 	host, prefix string
+	isService    bool          // of authentication
 	edit         zonediff.Edit // the first one
 }
 
@@ -103,7 +104,8 @@ func (s *Sites) addPools(apex zone.Name, pools zonediff.Edits, edited, known Pre
 		for host, prefixes := range sites {
 			name, _ := zone.ParseName(host) // it is the key of a load balancer
 			for pool, prefix := range balancer.OwnPools(apex, name, prefixes) {
-				owners[pool] = ownPool{host: host, prefix: prefix}
+				isService := pool == balancer.PartPoolName(apex, name, prefix, balancer.RoleAuth)
+				owners[pool] = ownPool{host: host, prefix: prefix, isService: isService}
 			}
 		}
 	}

@@ -35,10 +35,12 @@ func (s *Sites) words(phrases []zonediff.Phrase) (words []string) {
 			words = append(words, s.headline(p)...)
 		case kind == zonediff.LoadBalancer && !s.isImplied(p):
 			words = append(words, p.String())
+		case kind == zonediff.Pool && len(p.Path) > 0 && pool.isService:
+			words = append(words, pool.at("authentication service's "+p.String()))
 		case kind == zonediff.Pool && len(p.Path) > 0:
 			words = append(words, pool.at(p.String()))
 		case kind == zonediff.Pool && !s.isWithSite(pool):
-			words = append(words, pool.at(p.Words+" "+originsOf(p.Edit)))
+			words = append(words, pool.at(p.Words+" "+pool.origins()))
 		}
 	}
 	return words
@@ -58,7 +60,7 @@ func (s *Sites) headline(p zonediff.Phrase) []string {
 		words = append(words, "redirect from "+name.String())
 	}
 	for _, pool := range s.poolsWithSite(p.Object.Name) {
-		words = append(words, pool.at(originsOf(pool.edit)))
+		words = append(words, pool.at(pool.origins()))
 	}
 	if !s.comeOrGo(p.Object.Name, b.Pools) {
 		words = append(words, "pools "+strings.Join(b.Pools, ", "))
@@ -126,8 +128,16 @@ func (pool ownPool) newOptions() (words []string) {
 	return words
 }
 
+// origins is like originsOf, but names the role of the site's pool.
+func (pool ownPool) origins() string {
+	if pool.isService {
+		return originsOf(pool.edit, "authentication service")
+	}
+	return originsOf(pool.edit, "origin")
+}
+
 // originsOf lists the origins of a pool that comes or goes.
-func originsOf(e zonediff.Edit) string {
+func originsOf(e zonediff.Edit, role string) string {
 	var addresses []string
 	for _, o := range whole[zone.Pool](e).Origins {
 		addresses = append(addresses, o.Address)
@@ -135,7 +145,7 @@ func originsOf(e zonediff.Edit) string {
 	if addresses == nil {
 		return "without origins"
 	}
-	return "origin " + strings.Join(addresses, ", ")
+	return role + " " + strings.Join(addresses, ", ")
 }
 
 // whole returns the object that e adds or removes.

@@ -7,12 +7,14 @@ import (
 	"maps"
 	"net/http"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/syntax/passwordhash"
 	"github.com/guardyn-edge/guardyn/internal/syntax/placeholder"
+	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -21,6 +23,7 @@ import (
 // Codes of mistakes.
 const (
 	LiteralVariable = "literal_variable"
+	LiteralPath     = "literal_path"
 	WeakHash        = "weak_password_hash"
 	ExactRefusal    = "exact_path_refusal"
 	UnbufferedLimit = "body_limit_exceeds_buffer"
@@ -28,7 +31,7 @@ const (
 
 // IsCode reports whether a warning comes from this package.
 func IsCode(code string) bool {
-	return slices.Contains([]string{LiteralVariable, WeakHash, ExactRefusal, UnbufferedLimit}, code)
+	return slices.Contains([]string{LiteralVariable, LiteralPath, WeakHash, ExactRefusal, UnbufferedLimit}, code)
 }
 
 // LargestBufferedBody is the largest request body that a node buffers by default.
@@ -58,6 +61,7 @@ func all(b zone.LoadBalancer) mistakes {
 	found.options("", zone.PathOptions{Auth: b.Auth, Headers: b.Headers, Redirect: b.Redirect})
 	found.bodyLimit("", b.BodyLimit, b.Buffer)
 	for _, prefix := range slices.Sorted(maps.Keys(b.Paths)) {
+		found.prefix(prefix)
 		found.options(prefix, b.Paths[prefix])
 		found.bodyLimit(prefix, b.Paths[prefix].BodyLimit, buffers(b, prefix))
 	}
@@ -65,6 +69,16 @@ func all(b zone.LoadBalancer) mistakes {
 		found.response(exact, b.Responses[exact])
 	}
 	return found
+}
+
+// pathPattern matches the lists, parameters and regular expressions that other servers accept as a path.
+var pathPattern = regexp.MustCompile(`[,\s]/|/:\w|\{.*}|\[.*]|\||\$$`)
+
+func (m *mistakes) prefix(prefix string) {
+	if pathPattern.MatchString(requesttarget.DecodePath(prefix)) {
+		m.add(LiteralPath, prefix, "the path is matched literally, not as a list or pattern, so its options and protection "+
+			"cover no other path; repeat --path and its options for each prefix")
+	}
 }
 
 func (m *mistakes) options(prefix string, o zone.PathOptions) {

@@ -17,6 +17,9 @@ func TestMistakes(t *testing.T) {
 	user := func(hash string) zone.LoadBalancer {
 		return zone.LoadBalancer{Paths: map[string]zone.PathOptions{"/a": {Auth: &zone.Auth{Users: map[string]string{"ann": hash}}}}}
 	}
+	prefix := func(path string) zone.LoadBalancer {
+		return zone.LoadBalancer{Paths: map[string]zone.PathOptions{path: {Public: true}}}
+	}
 	const large = LargestBufferedBody + 1
 	for _, tc := range []struct {
 		site zone.LoadBalancer
@@ -25,6 +28,11 @@ func TestMistakes(t *testing.T) {
 		{header("$request_id"), "header X-A, $request_id is sent literally; write {request_id}"},
 		{header("https://$host/a"), "$host is sent literally"},
 		{header("{http.request.header.Origin}"), "is sent literally"},
+		{prefix("/wp-admin,/wp-login.php"), "matched literally"},
+		{prefix("/users/:id"), "matched literally"},
+		{prefix("/(a%7Cb)"), "matched literally"},
+		{prefix("/users/%7Bid%7D"), "matched literally"},
+		{prefix("/wiki/Special:Log,_(all)/$metadata"), ""},
 		{header("{request_id}"), ""},
 		{header(`Bearer a$hostile$1 {"group":"default"}`), ""},
 		{response("/old", 301, "/new/$1"), "use regex_replace"},

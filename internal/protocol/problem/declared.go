@@ -167,7 +167,7 @@ var ofOrigins = []Declaration{{
 	Fixes: readFailures("read the server's log"),
 }, {
 	Code: PoolFull, Severity: Failing, Subject: Origin, Cause: "The pool has reached its limit of concurrent requests.",
-	Fixes: editPool("find out why the server responds slowly, or raise the pool's max_requests"),
+	Fixes: editPool("find out whether the server is slow or holds many long polls; for those, raise GUARDYN_MAX_ZONE_REQUESTS on the nodes, or the pool's max_requests"),
 }, {
 	Code: AccelRedirect, Severity: Warning, Subject: Origin, Cause: "The server has sent X-Accel-Redirect within the last hour, which nodes do not follow.",
 	Fixes: replaceServer("set the application to send files itself, or use nginx as the origin in front of it"),
