@@ -153,6 +153,11 @@ func (w *world) Send(_ context.Context, v *edge.View, r *traffic.Request, _ *poo
 	return traffic.Reply{Status: got.status, Wait: got.wait}, nil
 }
 
+// SendPartly is tested with real nodes.
+func (*world) SendPartly(context.Context, *edge.View, *traffic.Request, traffic.Part) (traffic.Reply, error) {
+	return traffic.Reply{}, traffic.ErrNotSent
+}
+
 func (*world) Connect(context.Context, *edge.Zone, string, *pool.Origin, edge.Origin) error {
 	return nil
 }

@@ -77,7 +77,7 @@ func (a *authCall) run(identity *http.Header) (admitted bool) {
 	call := x.server.origins.NewCall(cancel, a)
 	defer call.Close()
 	call.Request = originclient.Request{
-		Target: &a.target, Method: http.MethodGet, Scheme: r.Scheme, Host: r.Authority, URI: p.Path,
+		Target: &a.target, Method: http.MethodGet, Scheme: r.Scheme, Host: x.siteAuthority(), URI: p.Path,
 		Header: decision.AuthHeader(&x.decision, r), Zone: r.Zone, Client: r.Client, Chain: x.chain, Timeout: x.decision.OriginTimeout,
 	}
 	if x.proxyAuthorization != nil {
@@ -188,7 +188,7 @@ func (a *authCall) deny(head *originclient.Head, body []byte) {
 func (a *authCall) begin(o *pool.Origin) {
 	a.x.beginOrigin(o)
 	a.tried, a.started = append(a.tried, o), time.Now()
-	a.target = originclient.PoolTarget(a.x.zone.Config, o, a.x.rule.Host, nil)
+	a.target = originclient.ServiceTarget(a.x.zone.Config, o, a.x.rule.Host)
 }
 
 func (a *authCall) end(r pool.Result) {

@@ -2,6 +2,7 @@ package web
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
@@ -65,4 +66,47 @@ func (x *exchange) applyDefaultSite() {
 	case x.portSite != "" && site != x.portSite:
 		x.zone = nil
 	}
+}
+
+// siteAuthority returns the name of the site that responds, with the port that the visitor sent. The
+// visitor's own Host may name another site, or spell this one in a way that a service's policy misses.
+func (x *exchange) siteAuthority() string {
+	r := &x.rule
+	name, port := r.Authority, ""
+	if i := strings.LastIndexByte(name, ':'); i > strings.LastIndexByte(name, ']') {
+		name, port = name[:i], name[i:]
+	}
+	if name == r.Host {
+		return r.Authority
+	}
+	return r.Host + port
+}
+
+// isProtectedElsewhere reports whether the host that the visitor named is another site, whose protection
+// the request has not passed. Say staff and metrics share an origin, and only staff has a password. On the
+// port of metrics, "Host: staff.example.com" would select the origin's pages of staff.
+func (x *exchange) isProtectedElsewhere(named string) bool {
+	if x.view.Host(named) != x.zone || !hasSite(x.zone, named) {
+		return false
+	}
+	if site := decision.SiteOf(x.zone, named); site != nil && site.Protected() {
+		return true
+	}
+	// Rules and fixed responses protect single requests, so evaluate the one that the origin would get.
+	var d decision.Decision
+	own := x.rule.Clone()
+	own.DryRun = true
+	other := own.Clone()
+	decision.Decide(&d, x.zone, &own, nil)
+	other.Host = named
+	if err := other.SetTarget(named, own.Forwarded()); err != nil {
+		return true
+	}
+	overHTTPS := other.Clone()
+	overHTTPS.Scheme = "https"
+	decision.Decide(&d, x.zone, &other, nil)
+	if d.Outcome == decision.Redirect { // one to HTTPS hides the rules that follow it
+		decision.Decide(&d, x.zone, &overHTTPS, nil)
+	}
+	return d.Outcome != decision.Forward || len(d.Auth) > 0
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
-	"github.com/guardyn-edge/guardyn/edge/internal/sites"
+	"github.com/guardyn-edge/guardyn/internal/config/filepaths"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 	"github.com/guardyn-edge/guardyn/internal/sys/filename"
@@ -166,7 +166,7 @@ func (x *exchange) openRequested(name string) (staticfiles.File, error) {
 	f, err := x.openFile(name)
 	noSuchFile := errors.Is(err, fs.ErrNotExist) || errors.Is(err, staticfiles.ErrIsDirectory)
 	if noSuchFile && x.decision.Files.CleanURLs {
-		page, err := x.openInstead(name + sites.PageExtension)
+		page, err := x.openInstead(name + filepaths.PageExtension)
 		if !errors.Is(err, fs.ErrNotExist) {
 			return page, err
 		}
@@ -189,7 +189,7 @@ func (x *exchange) openRequested(name string) (staticfiles.File, error) {
 }
 
 func (x *exchange) openIndex(directory string) (f staticfiles.File, err error) {
-	for _, index := range sites.IndexFiles {
+	for _, index := range filepaths.IndexFiles {
 		if f, err = x.openInstead(directory + index); !errors.Is(err, fs.ErrNotExist) {
 			break
 		}

@@ -1,12 +1,17 @@
 package web
 
 import (
+	"bytes"
+	"compress/gzip"
+	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,7 +21,10 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// The tree of every generated site. Each file holds its own path in brackets.
+var guardSeeds = flag.Uint64("guard-seeds", 60, "the number of sites that the test of protected paths generates")
+
+// The tree of every generated site. Each file holds its own path in brackets, and so does its
+// compressed copy.
 var (
 	seededDirectories = []string{"", "/a", "/a/a", "/a/b", "/a/b/a", "/b", "/b/a"}
 	seededNames       = []string{"/index.html", "/page.html", "/k.txt"}
@@ -32,6 +40,8 @@ type seededSite struct {
 func (s *seededSite) pick(options ...string) string { return options[s.IntN(len(options))] }
 
 func (s *seededSite) file() string { return s.pick(seededDirectories...) + s.pick(seededNames...) }
+
+func (s *seededSite) page() string { return s.pick(seededDirectories...) + s.pick("/page", "/index") }
 
 // protection returns the prefix whose authentication a path has or would inherit, and whether it is public.
 func (s *seededSite) protection(name string) (owner string, public bool) {
@@ -51,13 +61,26 @@ func (s *seededSite) allows(visited, file string) bool {
 	return visitable && (readable || owner == lifted)
 }
 
+// cleanURL returns the path without an extension at which the node serves a file, or "".
+func (s *seededSite) cleanURL(file string) string {
+	files := s.Files
+	if own := s.Paths["/b"].Files; own != nil && strings.HasPrefix(file, "/b/") {
+		files = own
+	}
+	name, isPage := strings.CutSuffix(file, ".html")
+	if !isPage || files == nil || !files.CleanURLs {
+		return ""
+	}
+	return name
+}
+
 func (s *seededSite) generate(dir string, auths ...*zone.Auth) {
 	s.Paths = pathOptions{}
 	if s.IntN(3) == 0 {
 		s.Auth = auths[s.IntN(len(auths))]
 	}
 	for range 2 + s.IntN(4) {
-		prefix := s.pick(s.pick(seededDirectories[1:]...), s.pick("/a", "/b", "/en", "/en/a"), s.file())
+		prefix := s.pick(s.pick(seededDirectories[1:]...), s.pick("/a", "/b", "/en", "/en/a"), s.file(), s.page())
 		if s.IntN(3) == 0 {
 			s.Paths[prefix] = zone.PathOptions{Public: true}
 		} else {
@@ -89,6 +112,11 @@ func (s *seededSite) addRewrites(z *zone.Zone) {
 }
 
 func (s *seededSite) visitedPath() string {
+	// Random paths would rarely hit the other names of a protected file.
+	if s.IntN(3) == 0 {
+		prefixes := slices.Sorted(maps.Keys(s.Paths))
+		return s.pick("", "", "/en") + s.pick(prefixes...) + s.pick("", ".html", ".gz", ".html.gz")
+	}
 	return s.pick("", "", "/en", "/en", "/a/v1", "/b/v1") + s.pick(seededDirectories...) +
 		s.pick("/", "/index.html", "/page.html", "/page", "/k.txt", "/alias", "/missing", "/parts.html")
 }
@@ -110,54 +138,85 @@ func (s *seededSite) respell(name string) string {
 }
 
 // serveLeniently is an origin that understands every spelling, and lets anyone cache its responses.
+// It has a second virtual host, without private content.
 func serveLeniently(w http.ResponseWriter, r *http.Request) {
+	if strings.HasPrefix(r.Host, openHost) {
+		return
+	}
 	name := strings.NewReplacer(`\`, "/", ";v=1", "").Replace(strings.ToLower(r.URL.Path))
 	w.Header().Set("Cache-Control", "public, max-age=600")
 	io.WriteString(w, "["+path.Clean(name)+"]")
+}
+
+// storedCopy returns text in gzip format, but uncompressed, so that its marker stays visible.
+func storedCopy(text string) string {
+	var b bytes.Buffer
+	w, _ := gzip.NewWriterLevel(&b, gzip.NoCompression)
+	io.WriteString(w, text)
+	w.Close()
+	return b.String()
 }
 
 func TestStrangersGetNoProtectedContentFromGeneratedSites(t *testing.T) {
 	dir := t.TempDir()
 	for i, directory := range seededDirectories {
 		for _, name := range seededNames {
-			writeFiles(t, dir, map[string]string{directory + name: "[" + directory + name + "]"})
+			file := directory + name
+			marker := "[" + file + "]"
+			writeFiles(t, dir, map[string]string{file: marker, file + ".gz": storedCopy(marker)})
 		}
 		writeFiles(t, dir, map[string]string{directory + "/parts.html": include(seededInclude(i))})
 	}
-	o, service := startOrigin(t, serveLeniently), startOrigin(t, admitByName)
 	password, forward := users(t, "ann"), &zone.Auth{Pool: "auth", Path: "/verify"}
-	seeds := uint64(100)
+	seeds := *guardSeeds
 	if testing.Short() {
 		seeds = 15
 	}
+	served := map[string]int{}
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			s := &seededSite{Rand: rand.New(rand.NewPCG(seed, 0))}
-			s.generate(dir, password, forward)
-			z := site(o.address(), namedPool("auth", service.address()), s.addRewrites, options(func(b *zone.LoadBalancer) { *b = s.LoadBalancer }))
-			n := startNode(t, allowFiles(dir), withSmallCache)
-			view := n.publish(z)
-			served := 0
-			for range 30 {
-				visited := s.visitedPath()
-				for _, target := range []string{visited, s.respell(visited)} {
-					// The user goes first, and fills the cache.
-					user := n.get(target, signedIn("ann"), "Name: ann")
-					if isRefusal(user) {
-						t.Errorf("%s: a user got %d", target, user.status)
-					}
-					served += len(contentMark.FindAllString(user.body, 1))
-					stranger := n.get(target)
-					s.checkContent(t, visited, target, stranger.body)
-					if target == visited {
-						checkPrediction(t, view, target, isRefusal(stranger))
-					}
-				}
-			}
-			if served == 0 {
-				t.Error("no request found a file")
-			}
+			withGuardedNode(t, func(t *testing.T, n *guardedNode) {
+				s := &seededSite{Rand: rand.New(rand.NewPCG(seed, 0))}
+				s.generate(dir, password, forward)
+				s.visit(t, n, served)
+			}, allowFiles(dir), withSmallCache)
 		})
+	}
+	for entrance, files := range served {
+		if files == 0 {
+			t.Errorf("no user got a file through %s", entrance)
+		}
+	}
+}
+
+// visit publishes the site, and requests its paths as a user and as a stranger. It counts the files that
+// the user gets through each entrance in served.
+func (s *seededSite) visit(t *testing.T, n *guardedNode, served map[string]int) {
+	service := s.pick(serviceByAddress, serviceByAddress, serviceByName, serviceByName, serviceAtNode)
+	view := n.publishGuarded(service, s.addRewrites, options(func(b *zone.LoadBalancer) { *b = s.LoadBalancer }))
+	entrances := n.entrances()
+	for range 40 {
+		visited := s.visitedPath()
+		e := entrances[s.IntN(len(entrances))]
+		for _, target := range []string{visited, s.respell(visited)} {
+			// The user goes first, and fills the cache.
+			user := e.get(t, target, signedIn("ann"), "Name: ann")
+			failed := user.status > http.StatusInternalServerError // a refused include causes 500
+			if service != serviceAtNode && (isRefusal(user) || failed) {
+				t.Errorf("%s through %s, with %s: a user got %d", target, e.name, service, user.status)
+			}
+			stranger := e.get(t, target)
+			if files := s.leaks(visited, stranger.body); files != nil {
+				t.Errorf("%s through %s, with %s: a stranger got %s", target, e.name, service, files)
+			}
+			if e.servesOpenSite {
+				continue
+			}
+			served[e.name] += len(contentMark.FindAllString(user.body, 1))
+			if target == visited && service != serviceAtNode {
+				checkPrediction(t, view, target, isRefusal(stranger))
+			}
+		}
 	}
 }
 
@@ -171,17 +230,19 @@ func isRefusal(r reply) bool {
 	return r.status == http.StatusUnauthorized || r.status == http.StatusSeeOther
 }
 
-func (s *seededSite) checkContent(t *testing.T, visited, target, body string) {
-	t.Helper()
+// leaks returns the files in a body that a stranger who requests visited must not get.
+func (s *seededSite) leaks(visited, body string) (files []string) {
 	for _, found := range contentMark.FindAllStringSubmatch(body, -1) {
 		file := found[1]
 		_, readable := s.protection(file)
 		// An include is a request of its own, so its path can be the public one.
 		isIncluded := strings.HasSuffix(visited, "/parts.html") && s.allows("/en"+file, file)
-		if !readable && !s.allows(visited, file) && !isIncluded {
-			t.Errorf("%s: a stranger got %s", target, file)
+		isAllowed := readable || s.allows(visited, file) || isIncluded
+		if !isAllowed || s.Paths[s.cleanURL(file)].Auth != nil {
+			files = append(files, file)
 		}
 	}
+	return files
 }
 
 // checkPrediction checks that a dry run, as in replay and gdn rules test, predicts a stranger's refusal.

@@ -54,3 +54,74 @@ func TestAProtectedFallbackLeavesOtherFilesPublic(t *testing.T) {
 	})
 	wantSummaries(t, n, map[string]string{"GET /orders": "200 /www/app/index.html"}, signedIn("ann"))
 }
+
+func TestAPasswordCoversOnlyTheFilesOfItsPath(t *testing.T) {
+	dir := t.TempDir()
+	writeTree(t, dir, "/index.html", "/handbook.html", "/handbook.pdf", "/api.html", "/docs.html", "/staff/open.html")
+	n, password := startNode(t, allowFiles(dir)), users(t, "ann")
+	publish := func(cleanURLs bool) {
+		n.publish(site("192.0.2.1:80", servesFiles(dir, "/index.html"), options(func(b *zone.LoadBalancer) {
+			b.Files.CleanURLs = cleanURLs
+			b.Paths = pathOptions{
+				"/handbook": {Auth: password}, "/report.json": {Auth: password}, "/api": {Auth: password, Pool: "main"},
+				"/docs": {Auth: password, Files: &zone.Files{Directory: dir + "/staff", CleanURLs: true}},
+			}
+		})))
+	}
+	publish(true)
+	wantSummaries(t, n, map[string]string{
+		"GET /handbook.html": "401", "GET /Handbook.HTML": "401", "GET /handbook.html.br": "401", "GET /report.json.zst": "401",
+		"GET /handbook.pdf": "200 /handbook.pdf", "GET /api.html": "200 /api.html", "GET /docs.html": "200 /docs.html",
+		"GET /index.html": "200 /index.html", "GET /orders": "200 /index.html",
+	})
+	publish(false)
+	wantSummaries(t, n, map[string]string{"GET /handbook.html": "200 /handbook.html", "GET /report.json.gz": "401"})
+}
+
+func TestOriginsKeepTheVisitorsHostUnlessItIsProtected(t *testing.T) {
+	refusal := options(func(b *zone.LoadBalancer) { b.Responses = map[string]zone.FixedResponse{"/private/a": {Status: 403}} })
+	block := func(host string) func(*zone.Zone) {
+		return rule(zone.PhaseCustom, fmt.Sprintf("http.host == %q", host), zone.ActionBlock, zone.Parameters{})
+	}
+	service := rule(zone.PhaseCustom, `http.host == "www.example.com"`, zone.ActionForwardAuth, zone.Parameters{Pool: "auth", Path: "/verify"})
+	withGuardedNode(t, func(t *testing.T, n *guardedNode) {
+		for name, c := range map[string]struct {
+			change func(*zone.Zone)
+			want   string
+		}{
+			"a rule for a third host": {block("other.example.com"), quicHost},
+			"a block":                 {block(quicHost), openHost},
+			"a fixed refusal":         {refusal, openHost},
+			"a forward_auth rule":     {service, openHost},
+		} {
+			n.publishGuarded(serviceByAddress, c.change)
+			n.entrance("HTTP/1.1", name, n.openPort, quicHost+":9100").get(t, "/private/a")
+			got := n.shared.take()[0]
+			if want := c.want + ":9100"; got.host != want || got.header.Get("X-Forwarded-Host") != want {
+				t.Errorf("with %s, the origin got %+v", name, got)
+			}
+		}
+	})
+}
+
+func TestAServiceGetsTheNormalFormOfTheHost(t *testing.T) {
+	service, n := startOrigin(t, protectOnlyWWW), startNode(t)
+	n.publish(site(startOrigin(t).address(), protect(zone.Parameters{}, service.address())))
+	for _, host := range []string{"WWW.example.com", "www.example.com.:81"} {
+		if got := n.ask("GET", host, "/private/a"); !isRefusal(got) {
+			t.Errorf("%s: got %d", host, got.status)
+		}
+	}
+}
+
+func TestHostHeaderLetsACheckPassThroughANode(t *testing.T) {
+	service, n := startOrigin(t, admitByName), startNode(t)
+	for hostHeader, want := range map[string]string{"": "508", "a.wild.example.com": "303"} {
+		n.publish(site(service.address(), protect(zone.Parameters{}, n.Addr().String()), func(z *zone.Zone) {
+			z.Pools["auth1"].Origins[0].HostHeader = hostHeader
+		}))
+		if got := fmt.Sprint(n.get("/private/a").status); got != want {
+			t.Errorf("host_header %q: got %s, want %s", hostHeader, got, want)
+		}
+	}
+}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/http1"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -120,11 +122,18 @@ func (x *exchange) handle(start time.Time) {
 	if x.repetition == nil && !x.withinRate(start) {
 		return
 	}
-	if loops(r.Header) >= maxLoops {
+	switch nodes := loops(r.Header); {
+	case nodes >= maxLoops:
 		x.fail(http.StatusLoopDetected, "Proxy loop detected.")
+		return
+	case nodes > 0 && r.Header[originclient.CheckHeader] != nil:
+		x.fail(http.StatusLoopDetected, "The URL of the site's authentication service leads to a node. It must be the service's own address.")
 		return
 	}
 	x.receive(start)
+	if x.standsIn && x.isProtectedElsewhere(host) {
+		x.rule.Authority = x.siteAuthority()
+	}
 	if x.zone.Config.Settings.Compression {
 		x.cache.EnableCompression(r)
 	}
@@ -134,7 +143,7 @@ func (x *exchange) handle(start time.Time) {
 	if len(r.Header["Upgrade"]) > 0 && !x.admitTunnel() {
 		return
 	}
-	if x.decision.Files != nil && x.serveFiles() {
+	if x.decision.Files != nil && !x.servesOnly(traffic.OnlyOrigin) && x.serveFiles() {
 		return
 	}
 	if x.lacksFinalSlash() {

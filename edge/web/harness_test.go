@@ -39,6 +39,14 @@ type node struct {
 
 func startNode(t testing.TB, configure ...func(*Config)) *node {
 	t.Helper()
+	n := listeningNode(t, configure...)
+	n.run()
+	return n
+}
+
+// listeningNode returns a node that does not serve yet, so that it can adopt further listeners.
+func listeningNode(t testing.TB, configure ...func(*Config)) *node {
+	t.Helper()
 	n := &node{t: t, ended: make(chan error, 1)}
 	c := Config{View: n.live.Load, Addr: "127.0.0.1:0", AllowedOrigins: loopback, Grace: 5 * time.Second}
 	for _, f := range configure {
@@ -50,6 +58,12 @@ func startNode(t testing.TB, configure ...func(*Config)) *node {
 	} else if err := n.Listen(); err != nil {
 		t.Fatal(err)
 	}
+	return n
+}
+
+// run serves until the test ends.
+func (n *node) run() {
+	t := n.t
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
 	n.stop = cancel
 	go func() { n.ended <- n.Serve(ctx) }()
@@ -59,7 +73,6 @@ func startNode(t testing.TB, configure ...func(*Config)) *node {
 			t.Error(err)
 		}
 	})
-	return n
 }
 
 // end stops the node and waits for the end of all that it does, before the test's own.

@@ -3,6 +3,8 @@ package web
 import (
 	"net/http"
 	"strings"
+
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 )
 
 // overTLS checks a TLS request against its view, which may be newer than the handshake's. The host
@@ -17,6 +19,9 @@ func (x *exchange) overTLS(host string) bool {
 	x.w.hsts = x.zone.TLS.HSTS
 	name := strings.ToLower(state.ServerName)
 	x.rule.SNI, x.rule.TLSVersion = name, tlsVersion(state.Version)
+	if x.servesOnly(traffic.OnlyGuards) {
+		return true // a new site is tested before it has its certificate
+	}
 	name = x.server.certificateName(x.view, name, x.portSite)
 	host = x.server.certificateName(x.view, host, x.portSite)
 	serves := x.zone.TLS.Host(host)

@@ -57,6 +57,8 @@ func (x *exchange) decide() bool {
 			// A valid snapshot contains every function that its rules name.
 			x.fail(http.StatusServiceUnavailable, "The site has no function for this request.")
 		case decision.MayNeedAuth(d) && !unguarded && !x.authenticate():
+		case x.servesOnly(traffic.OnlyGuards):
+			x.w.WriteHeader(http.StatusNoContent)
 		case d.Fixed != nil:
 			x.sendFixed()
 		default:

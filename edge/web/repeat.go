@@ -27,6 +27,7 @@ type repeater struct{ server *Server }
 // repetition is a request that the node sends itself. It is also the request's ResponseWriter.
 type repetition struct {
 	origin    *pool.Origin // if not nil, the only origin to use
+	part      traffic.Part // zero for the whole request
 	live      bool         // visitors can reuse the request's connection
 	unguarded bool         // see traffic.Request.Unguarded
 	forwarded time.Time    // when the backend was sent the request; zero if it was not
@@ -37,6 +38,19 @@ type repetition struct {
 }
 
 func (p repeater) Send(ctx context.Context, view *edge.View, sample *traffic.Request, origin *pool.Origin) (traffic.Reply, error) {
+	return p.send(ctx, view, sample, &repetition{origin: origin, unguarded: sample.Unguarded})
+}
+
+func (p repeater) SendPartly(ctx context.Context, view *edge.View, sample *traffic.Request, part traffic.Part) (traffic.Reply, error) {
+	return p.send(ctx, view, sample, &repetition{part: part})
+}
+
+// servesOnly reports whether the request is the node's own, and is limited to part.
+func (x *exchange) servesOnly(part traffic.Part) bool {
+	return x.repetition != nil && x.repetition.part == part
+}
+
+func (p repeater) send(ctx context.Context, view *edge.View, sample *traffic.Request, w *repetition) (traffic.Reply, error) {
 	s := p.server
 	if !s.requests.acquire(s.config.MaxRequests + reservedRequests) {
 		return traffic.Reply{}, fmt.Errorf("%w: the node is busy", traffic.ErrNotSent)
@@ -49,7 +63,7 @@ func (p repeater) Send(ctx context.Context, view *edge.View, sample *traffic.Req
 	if err != nil {
 		return traffic.Reply{}, err
 	}
-	w := &repetition{origin: origin, unguarded: sample.Unguarded, header: http.Header{}, stop: stop}
+	w.header, w.stop = http.Header{}, stop
 	if live := s.config.View(); live != nil {
 		w.live = live.Host(sample.Host) == view.Host(sample.Host)
 	}

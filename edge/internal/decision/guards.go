@@ -7,6 +7,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/internal/sites"
 	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/config/filepaths"
 )
 
 // appendAuth appends the site's authentication that a request still needs in order to read the given
@@ -58,12 +59,12 @@ func (d *Decision) guardTarget(r *Request, readings []string, lifted *sites.Guar
 func (d *Decision) appendImpliedFiles(paths []string, r *Request) []string {
 	directory, hasSlash := strings.CutSuffix(r.Path, "/")
 	if hasSlash || VisitsDirectory(r) {
-		for _, index := range sites.IndexFiles {
+		for _, index := range filepaths.IndexFiles {
 			paths = append(paths, directory+"/"+index)
 		}
 	}
 	if !hasSlash && d.route.Files.CleanURLs {
-		paths = append(paths, r.Path+sites.PageExtension)
+		paths = append(paths, r.Path+filepaths.PageExtension)
 	}
 	return paths
 }

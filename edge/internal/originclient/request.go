@@ -49,6 +49,9 @@ func (r *Request) hostHeader() string {
 	if o := r.Target.Origin; o != nil && o.HostHeader != "" {
 		return o.HostHeader
 	}
+	if r.Target.serviceHost != "" {
+		return r.Target.serviceHost
+	}
 	return r.Host
 }
 
@@ -85,6 +88,9 @@ func (r *Request) appendHead(b []byte, body int64) []byte {
 		for _, v := range values {
 			b = AppendField(b, r.Spellings.Of(name), v)
 		}
+	}
+	if r.Target.marksCheck {
+		b = append(b, CheckHeader+": 1\r\n"...)
 	}
 	if len(r.Header["Te"]) > 0 {
 		b = append(b, "Connection: TE\r\n"...) // RFC 9110 §10.1.4
@@ -176,6 +182,9 @@ func (r *Request) http2Header() http.Header {
 		{zoneHeader, r.Zone},
 	} {
 		h[f.Name] = []string{f.Value}
+	}
+	if r.Target.marksCheck {
+		h[CheckHeader] = []string{"1"}
 	}
 	h["Cdn-Loop"] = append(h["Cdn-Loop"][:len(h["Cdn-Loop"]):len(h["Cdn-Loop"])], LoopToken)
 	return h

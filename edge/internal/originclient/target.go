@@ -26,8 +26,11 @@ type Target struct {
 	// sni is the TLS server name.
 	sni        string
 	HostHeader string
-	key        connKey
-	Origin     *pool.Origin // nil if the target comes from a proxied record
+	// serviceHost and marksCheck are set by ServiceTarget.
+	serviceHost string
+	marksCheck  bool
+	key         connKey
+	Origin      *pool.Origin // nil if the target comes from a proxied record
 }
 
 // PoolTarget returns the target for pool origin o. pin may be nil.
@@ -51,6 +54,31 @@ func PoolTarget(z *zone.Zone, o *pool.Origin, host string, pin *Pin) Target {
 	}
 	if pin != nil {
 		pin.remember(o)
+	}
+	return t
+}
+
+// CheckHeader marks a request to an authentication service. A node refuses such a request: it would replace
+// the forwarding headers on which the service decides, or let the protected site approve its own visitors.
+const CheckHeader = "X-Guardyn-Auth-Check"
+
+// ServiceTarget is like PoolTarget for an authentication service. Over HTTPS, the request has the service's
+// own name in Host, because a server with several hosts would give the visitor's to another one, whose 200
+// admits everyone. Over plain HTTP it has the visitor's, which some services read.
+//
+// With host_header, the configuration has chosen the host that responds, even if that is a node's site.
+func ServiceTarget(z *zone.Zone, o *pool.Origin, host string) Target {
+	t := PoolTarget(z, o, host, nil)
+	t.marksCheck = o.HostHeader == ""
+	if !t.secure() {
+		return t
+	}
+	name, _, _ := strings.Cut(t.name, ":")
+	switch {
+	case o.SNI != "" && o.SNI != name:
+		t.serviceHost = o.SNI
+	case name != "localhost": // that has the site's certificate, as an address does
+		t.serviceHost = strings.TrimSuffix(t.name, ":443")
 	}
 	return t
 }

@@ -8,18 +8,15 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/cache"
 	"github.com/guardyn-edge/guardyn/edge/internal/compress"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
+	"github.com/guardyn-edge/guardyn/internal/config/filepaths"
 	"github.com/guardyn-edge/guardyn/internal/sys/staticfiles"
 )
 
 // A site's file is never served from the cache, but its compressed form is. That is stored under the
 // hash of the content, so it cannot be stale, and releases share it.
 
-// precompressedExtensions lists the copies of a file in order of preference. Build tools use the highest
-// levels, at which Brotli is the smallest.
-var precompressedExtensions = [...]struct {
-	coding    compress.Coding
-	extension string
-}{{compress.Brotli, ".br"}, {compress.Zstd, ".zst"}, {compress.Gzip, ".gz"}}
+// copyCodings holds the coding of each of filepaths.CopyExtensions.
+var copyCodings = map[string]compress.Coding{filepaths.Brotli: compress.Brotli, filepaths.Zstd: compress.Zstd, filepaths.Gzip: compress.Gzip}
 
 // SelectFileCoding looks for a precompressed copy of f that the client accepts, and passes the extension
 // of each stale one to onStale. Call it before evaluating the request's conditions.
@@ -30,20 +27,21 @@ func (tx *Transaction) SelectFileCoding(files *staticfiles.Store, f staticfiles.
 	if h := tx.Request.Header; tx.offer.MayResumeCompressed(h["If-Range"]) {
 		delete(h, "Range")
 	}
-	for _, candidate := range precompressedExtensions {
-		if !tx.offer.Accepts(candidate.coding) {
+	for _, extension := range filepaths.CopyExtensions {
+		coding := copyCodings[extension]
+		if !tx.offer.Accepts(coding) {
 			continue
 		}
-		found, err := staticfiles.OpenPrecompressed(files, f, candidate.extension, func(src io.Reader) (io.ReadCloser, error) {
-			return tx.Config.Encoders.NewDecoder(tx.Zone.Owner(), src, candidate.coding)
+		found, err := staticfiles.OpenPrecompressed(files, f, extension, func(src io.Reader) (io.ReadCloser, error) {
+			return tx.Config.Encoders.NewDecoder(tx.Zone.Owner(), src, coding)
 		})
 		if err == nil {
 			tx.precompressed = found
-			tx.offer.Prefer(tx.Request.Header, candidate.coding)
+			tx.offer.Prefer(tx.Request.Header, coding)
 			return
 		}
 		if errors.Is(err, staticfiles.ErrStale) {
-			onStale(candidate.extension)
+			onStale(extension)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge/internal/password"
 	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/config/filepaths"
 	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -31,6 +32,9 @@ type Guard struct {
 	users map[string]*rules.Rule
 }
 
+// GuardName returns the name of the rules of a site's or a prefix's authentication.
+func GuardName(host, prefix string) string { return "the auth of " + host + prefix }
+
 // compileGuard returns nil if a is nil.
 func (s *Site) compileGuard(prefix string, a *zone.Auth) *Guard {
 	if a == nil {
@@ -38,7 +42,7 @@ func (s *Site) compileGuard(prefix string, a *zone.Auth) *Guard {
 	}
 	s.protected = true
 	realm := cmp.Or(a.Realm, s.Host+prefix)
-	name, g := "the auth of "+s.Host+prefix, &Guard{}
+	name, g := GuardName(s.Host, prefix), &Guard{}
 	if a.Pool != "" {
 		s.reserve(a.CopyHeaders...)
 		g.rule = optionRule(name, zone.ActionForwardAuth, zone.Parameters{Pool: a.Pool, Path: a.Path, CopyHeaders: a.CopyHeaders, Location: a.Location})
@@ -101,10 +105,26 @@ func (s *Site) setGuard(r *Route, o zone.PathOptions) {
 	switch {
 	case o.Auth != nil:
 		r.guard, r.Lifted = s.compileGuard(r.Prefix, o.Auth), nil
+		s.guardFilesBeside(r)
 	case o.Public && r.guard != nil:
 		r.guard, r.Lifted = nil, r.guard
 	}
 }
+
+// guardFilesBeside extends the guard of a prefix such as /handbook to the files from which that path is
+// served, such as /handbook.html. They need it in addition to their own.
+func (s *Site) guardFilesBeside(r *Route) {
+	for _, path := range filepaths.Beside(s.Config, r.Prefix) {
+		if s.fileGuards == nil {
+			s.fileGuards = map[string][]*Guard{}
+		}
+		key := foldPath(path)
+		s.fileGuards[key] = append(s.fileGuards[key], r.guard)
+	}
+}
+
+// foldPath returns the same text for all paths that a file system may take for one file.
+func foldPath(path string) string { return strings.ToLower(requesttarget.DecodePath(path)) }
 
 // fallbackPath returns the value of r.FallbackPath. All routes must be compiled.
 func (s *Site) fallbackPath(r *Route) string {
@@ -125,6 +145,11 @@ func (s *Site) fallbackPath(r *Route) string {
 func (s *Site) guardsOf(all []*Guard, path string) []*Guard {
 	exact := s.Route(path)
 	all = addGuard(all, exact.guard)
+	if s.fileGuards != nil {
+		for _, g := range s.fileGuards[foldPath(path)] {
+			all = addGuard(all, g)
+		}
+	}
 	for _, r := range s.prefixes {
 		if len(r.Prefix) < len(exact.Prefix) {
 			break

@@ -41,6 +41,8 @@ type Site struct {
 	prefixes  []*Route // longest first
 	protected bool     // some route has a guard
 	responses map[string]*rules.Rule
+	// fileGuards holds the guards of the files beside a protected prefix, by foldPath.
+	fileGuards map[string][]*Guard
 }
 
 // Route holds the options of a site or of one of its prefixes, including those that it inherits.
@@ -182,12 +184,6 @@ func (r *Route) Destination(path, target string) string {
 	// Browsers would read a backslash after the first slash as the start of a host.
 	return strings.TrimSuffix(to, "/") + requesttarget.Escape(rest, `\`)
 }
-
-// IndexFiles lists the files that stand for their directory, in order of preference.
-var IndexFiles = [...]string{"index.html", "index.htm"}
-
-// PageExtension is what the option clean_urls lets a path omit.
-const PageExtension = ".html"
 
 // actionRespond is the action of the rules that stand for fixed responses.
 const actionRespond zone.Action = "respond"

@@ -47,6 +47,10 @@ func TestWidening(t *testing.T) {
 		z.Rulesets[phase] = []zone.Rule{{Expression: "true", Action: action, Parameters: p}}
 		return z
 	}
+	cleanURLs := func(on bool) *zone.Zone {
+		files := &zone.Files{Directory: "/srv", CleanURLs: on}
+		return sites(map[string]zone.LoadBalancer{"www": {Files: files, Paths: map[string]zone.PathOptions{"/page": {Auth: private.Auth}}}})
+	}
 	const transform = zone.PhaseTransformRequest
 	for name, c := range map[string]struct {
 		was, now *zone.Zone
@@ -58,6 +62,8 @@ func TestWidening(t *testing.T) {
 		"an exception is removed":  {rules(allow, block), rules(block), false},
 		"a password is added":      {site(nil), site(ann), false},
 		"a password is removed":    {site(ann), site(nil), true},
+		"clean URLs end":           {cleanURLs(true), cleanURLs(false), true},
+		"clean URLs begin":         {cleanURLs(false), cleanURLs(true), false},
 		"a user returns":           {site(ann), site(both), true},
 		"a user is removed":        {site(both), site(ann), false},
 		"a private site goes away": {site(ann), &zone.Zone{}, false},

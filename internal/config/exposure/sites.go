@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/config/filepaths"
 	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -22,6 +23,11 @@ func (c *comparison) liftedOptions(host zone.Name) (found Findings) {
 			continue
 		}
 		if f, lifted := c.liftedAuth(host, prefix, authOf(was, prefix), authOf(now, prefix)); lifted {
+			found = append(found, f)
+		}
+		if file := openedFile(was, now, prefix); file != "" {
+			f, _ := c.liftedAuth(host, prefix, authOf(was, prefix), nil)
+			f.Cause, f.paths = "separates "+file+" from "+prefix, paths{file}
 			found = append(found, f)
 		}
 	}
@@ -90,6 +96,9 @@ func OpenedPaths(was, now zone.LoadBalancer) (opened []string) {
 		if admitsMore(authOf(was, prefix), authOf(now, prefix)) {
 			opened = append(opened, prefix)
 		}
+		if file := openedFile(was, now, prefix); file != "" {
+			opened = append(opened, file)
+		}
 	}
 	for path := range was.Responses {
 		if isRefused(was, path) && !isRefused(now, path) {
@@ -99,6 +108,25 @@ func OpenedPaths(was, now zone.LoadBalancer) (opened []string) {
 	slices.Sort(opened)
 	return slices.Compact(opened)
 }
+
+// openedFile returns a file that loses the authentication which a prefix keeps, or "". That happens to
+// /handbook.html when clean_urls is turned off.
+func openedFile(was, now zone.LoadBalancer, prefix string) string {
+	if was.Paths[prefix].Auth == nil || now.Paths[prefix].Auth == nil {
+		return ""
+	}
+	// Only a page counts. Few prefixes have a copy such as /admin.gz, and any new backend would open that.
+	page := prefix + filepaths.PageExtension
+	isCovered := func(site zone.LoadBalancer) bool { return slices.Contains(filepaths.Beside(site, prefix), page) }
+	isPublicFile := filepaths.FilesAt(now, page) != nil && !NeedsAuth(now, page)
+	if !isCovered(was) || isCovered(now) || !isPublicFile {
+		return ""
+	}
+	return page
+}
+
+// NeedsAuth reports whether a path of a site has or inherits authentication.
+func NeedsAuth(site zone.LoadBalancer, path string) bool { return authOf(site, path) != nil }
 
 // isProtected reports whether a site without options would admit more than this one.
 func isProtected(site zone.LoadBalancer) bool { return len(OpenedPaths(site, zone.LoadBalancer{})) > 0 }

@@ -56,3 +56,21 @@ func isValid(b zone.LoadBalancer) bool {
 	_, err := b.Normalize()
 	return err == nil
 }
+
+// checkService refuses an authentication service that is given by the public URL of another site. Nodes
+// refuse such a check, because the service would see it as a visit to itself. On another port than the
+// usual ones, the name may lead straight to the service, so only a node can tell.
+func (w *writer) checkService(origin, target string) error {
+	o, _ := parseOrigin(origin) // the pool reports an invalid one
+	host, _ := zone.ParseName(hostOf(o))
+	service, isSite := Read(w.z, host)
+	usualPort := strings.HasSuffix(o.Address, ":443") || strings.HasSuffix(o.Address, ":80")
+	if !isSite || !usualPort || host == w.host {
+		return nil
+	}
+	fix := "use the service's own address"
+	if len(service.Origins) > 0 {
+		fix += ", as in --forward-auth " + joinURL(service.Origins[0], target)
+	}
+	return fmt.Errorf("%s is a site of these nodes, which cannot tell the service behind it what the visitor has requested; %s", host, fix)
+}

@@ -218,6 +218,9 @@ func (w *writer) auth(prefix string, saved *zone.Auth, before, wanted *Auth) *zo
 	}
 	oldOrigin, _ := splitURL(before.Forward)
 	origin, target := splitURL(wanted.Forward)
+	if origin != oldOrigin {
+		w.reject(field, w.checkService(origin, target))
+	}
 	old, next := servers{[]string{oldOrigin}, before.ForwardCA}, servers{[]string{origin}, wanted.ForwardCA}
 	a.Pool = w.pool(field, field+": forward_ca", saved.Pool, balancer.PartPoolName(w.z.Name, w.host, prefix, balancer.RoleAuth), old, next)
 	a.Path = cmp.Or(target, "/")

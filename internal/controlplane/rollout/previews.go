@@ -210,7 +210,7 @@ func (s *Previews) ReplayIfPossible(ctx context.Context, change Sides) (*Impact,
 // replayNow sends the difference between two snapshots to the nodes and merges their results.
 func (s *Previews) replayNow(ctx context.Context, change Sides) (*Impact, error) {
 	if change.Live == nil {
-		return s.withRefusals(ctx, change, new(Impact))
+		return s.withRefusals(ctx, change, withUntested(change, new(Impact)))
 	}
 	if change.Live.ContentHash() == change.Next.ContentHash() {
 		return new(Impact), nil
@@ -244,7 +244,7 @@ func (s *Previews) complete(ctx context.Context, change Sides, impact *Impact) (
 		impact, err = s.refused.Complete(ctx, change.Live, change.Next, change.Saved, impact)
 	}
 	if err == nil {
-		impact, err = s.withRefusals(ctx, change, impact)
+		impact, err = s.withRefusals(ctx, change, withUntested(change, impact))
 	}
 	if err != nil || s.predictor == nil {
 		return impact, err

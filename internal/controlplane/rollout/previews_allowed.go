@@ -52,7 +52,8 @@ func (s *Previews) withRefusals(ctx context.Context, change Sides, impact *Impac
 	// The node has warned that it cannot connect, with advice that does not fit.
 	out.Effects = slices.DeleteFunc(out.Effects, func(e evidence.ImpactEffect) bool {
 		sameSite := func(r evidence.ImpactEffect) bool { return r.Name == e.Name }
-		return e.Kind == evidence.KindWarning && e.Cause != evidence.CauseFiles && slices.ContainsFunc(refusals, sameSite)
+		isOfOrigin := e.Cause != evidence.CauseFiles && e.Cause != evidence.CauseAuth
+		return e.Kind == evidence.KindWarning && isOfOrigin && slices.ContainsFunc(refusals, sameSite)
 	})
 	// Only a node can tell that an origin's name resolves to an address that it refuses.
 	for _, e := range out.Effects {

@@ -31,12 +31,12 @@ func (z *ZoneCoverage) details() *CoverageDetails { return cmp.Or(z.Details, new
 
 // EditCoverage says how much of one part of a change replay or the comparison of backends checked.
 type EditCoverage struct {
-	Kind string `json:"kind" doc:"What is counted: edit, learned, admitted, signed_in, urls, unrepeatable or checks."`
+	Kind string `json:"kind" doc:"What is counted: edit, learned, admitted, signed_in, urls, unrepeatable, checks, auth or files."`
 	// Name is the rule or option for an edit, and the host for a backend.
 	Name    string `json:"name,omitempty" doc:"The edited rule or option, or the host whose backend changes."`
 	Checked uint64 `json:"checked" doc:"The samples that matched, or the URLs that were compared."`
 	Total   uint64 `json:"total" doc:"The samples or URLs that were considered."`
-	Reason  string `json:"reason,omitempty" doc:"Why the others were not checked."`
+	Reason  string `json:"reason,omitempty" doc:"Why the others were not checked. For authentication that refused a stranger, how it did so."`
 }
 
 // Values of EditCoverage.Kind.
@@ -48,6 +48,10 @@ const (
 	CoverageURLs         = "urls"         // the URLs of a host, on the node that compared most
 	CoverageUnrepeatable = "unrepeatable" // the samples of a host that no comparison can repeat
 	CoverageChecks       = "checks"       // the declared checks that the change can affect, on the node that passed most
+	CoverageFiles        = "files"        // a directory that was tested for files which its origin refuses
+	// CoverageAuth is the test of a guard with a stranger's request. If it ran, Reason says how the stranger
+	// was refused, or is empty because a warning says what happened instead.
+	CoverageAuth = "auth"
 )
 
 // isGap reports whether something was not checked.
@@ -61,10 +65,33 @@ func (c *EditCoverage) isGap() bool {
 	return c.Checked < c.Total
 }
 
+func (c *EditCoverage) refusedStranger() bool {
+	return c.Kind == CoverageAuth && c.Checked > 0 && c.Reason != ""
+}
+
+// CoverageItem returns the item of a zone with a kind and a name, or zero.
+func CoverageItem(i *Impact, zone, kind, name string) EditCoverage {
+	for _, z := range i.Zones {
+		if z.Zone != zone {
+			continue
+		}
+		for _, c := range z.details().Items {
+			if c.Kind == kind && c.Name == name {
+				return c
+			}
+		}
+	}
+	return EditCoverage{}
+}
+
 // text returns "" if there is nothing to report.
 func (c *EditCoverage) text(zone string) string {
 	samples := plural.Count(int(c.Total), "sample")
 	switch {
+	case c.refusedStranger():
+		return c.Name + ": " + c.Reason
+	case c.Kind == CoverageAuth: // it has a warning
+		return ""
 	case c.Kind == CoverageEdit && (c.Reason != "" || c.Total == 0):
 		return fmt.Sprintf("%s: %s was not checked: %s", zone, c.Name, cmp.Or(c.Reason, "no request was sampled"))
 	case c.Kind == CoverageEdit && c.isGap():
@@ -139,12 +166,13 @@ func coverageLines(i *Impact, gaps bool) (lines []string) {
 // UncheckedSummary is like Unchecked, but returns the first few items in one line.
 func UncheckedSummary(i *Impact) string { return firstFew(Unchecked(i)) }
 
-// PassedChecks counts the declared checks of the first zones in which all of them passed.
+// PassedChecks counts the declared checks of the first zones in which all of them passed. It also
+// describes the guards that have refused a stranger.
 func PassedChecks(i *Impact) string {
 	var lines []string
 	for _, z := range i.Zones {
 		for _, c := range z.details().Items {
-			if c.Kind == CoverageChecks && !c.isGap() {
+			if (c.Kind == CoverageChecks && !c.isGap()) || c.refusedStranger() {
 				lines = append(lines, c.text(z.Zone))
 			}
 		}
@@ -221,6 +249,13 @@ func (z *ZoneCoverage) addDetails(part *CoverageDetails) {
 }
 
 func (c *EditCoverage) add(other EditCoverage) {
+	if c.Kind == CoverageAuth {
+		// Any result replaces none, and a failure on one node replaces a refusal on another.
+		if other.Checked > 0 && (c.Checked == 0 || !other.refusedStranger()) {
+			*c = other
+		}
+		return
+	}
 	if c.Kind != CoverageURLs && c.Kind != CoverageChecks {
 		c.Checked, c.Total = c.Checked+other.Checked, c.Total+other.Total
 		return

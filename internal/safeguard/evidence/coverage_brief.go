@@ -32,6 +32,19 @@ func Examined(i *Impact) (parts []string) {
 	return parts
 }
 
+// RefusedStrangers describes the first guards that have refused a stranger in one line, or returns "".
+func RefusedStrangers(i *Impact) string {
+	var lines []string
+	for _, z := range i.Zones {
+		for _, c := range z.details().Items {
+			if c.refusedStranger() {
+				lines = append(lines, c.text(z.Zone))
+			}
+		}
+	}
+	return firstFew(lines)
+}
+
 // Untested describes the edits of a zone that no sample, learned entry, comparison or declared check has
 // exercised, or returns "". Unlike Unchecked, it ignores the requests that a replay merely lacked.
 func Untested(z *ZoneCoverage) string {

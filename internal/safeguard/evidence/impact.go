@@ -93,6 +93,8 @@ const (
 	CauseMailPolicy = "mail policy"
 	// CauseFiles marks a warning about a site's directory. Its After ends with the fix.
 	CauseFiles = "files"
+	// CauseAuth marks a warning about a password or an authentication service. Its After ends with the fix.
+	CauseAuth = "authentication"
 	// CauseUndo marks an effect of an undo that comes from comparing versions, and not from a node.
 	CauseUndo = "undo"
 )

@@ -20,6 +20,7 @@ const (
 	SourceDeclared  ListSource = "declared"
 	SourceFrontPage ListSource = "front_page"
 	SourceRequested ListSource = "requested" // ListRequest.URL
+	SourceAuth      ListSource = "auth"      // a password or service, which must refuse a stranger
 	SourceAsset     ListSource = "asset"     // a script or style that a page names
 	SourceLearned   ListSource = "learned"
 )
@@ -36,17 +37,17 @@ const (
 
 // ListEntry is something in a zone that must keep working, or stay closed.
 type ListEntry struct {
-	Source ListSource `json:"source" doc:"declared, front_page, requested, asset or learned."`
+	Source ListSource `json:"source" doc:"declared, front_page, requested, auth, asset or learned."`
 	Name   string     `json:"name,omitempty" doc:"The name of a declared check, or of the one origin that got a requested URL."`
 	Host   string     `json:"host" doc:"The host or DNS name."`
 	// Subject is for people. Check is for zone.Settings.Set.
-	Subject string `json:"subject" doc:"The method and URL, or the DNS name and type. A * stands for a part that nodes do not store."`
+	Subject string `json:"subject" doc:"The method and URL, the DNS name and type, or the protected prefix or rule. A * stands for a part that nodes do not store."`
 	Check   string `json:"check,omitempty" doc:"The entry in the form of a declared check, unless it cannot be one."`
 	Closed  bool   `json:"closed,omitzero" doc:"Whether anonymous clients are expected to be refused."`
 	Page    string `json:"page,omitempty" doc:"For an asset, the URL of the page that names it."`
 
 	Result   ListResult `json:"result" doc:"passed, failed or not_run."`
-	Detail   string     `json:"detail,omitempty" doc:"Why the entry failed, or was not run."`
+	Detail   string     `json:"detail,omitempty" doc:"Why the entry failed, or was not run. For authentication that passed, what a stranger gets."`
 	LastSeen time.Time  `json:"last_seen,omitzero" doc:"For a learned entry, the hour in which a client last used it."`
 }
 

@@ -34,7 +34,7 @@ type ListItem struct {
 
 var (
 	resultWeight = map[ListResult]int{ListPassed: 1, ListFailed: 2}
-	sourceOrder  = []ListSource{SourceDeclared, SourceFrontPage, SourceRequested, SourceAsset, SourceLearned}
+	sourceOrder  = []ListSource{SourceDeclared, SourceFrontPage, SourceRequested, SourceAuth, SourceAsset, SourceLearned}
 )
 
 // MergeLists combines the lists of several nodes. Each node learns its own entries, so they differ.

@@ -8,7 +8,7 @@ func Warnings(effects []ImpactEffect) (lines []string) {
 	for _, e := range effects {
 		switch {
 		case e.Kind != KindWarning:
-		case e.Cause == CauseFiles:
+		case e.Cause == CauseFiles, e.Cause == CauseAuth:
 			lines = append(lines, e.Name+": "+e.After)
 		default:
 			lines = append(lines, e.Name+": "+e.After+"; "+warningFix)

@@ -127,6 +127,11 @@ func (a *app) checkedText(res liveResult) string {
 		parts = append(parts, "health probes in a trial")
 	}
 	text := strings.Join(parts, ", ")
+	if a.reviewed != nil && a.reviewed.Impact != nil {
+		if seen := evidence.RefusedStrangers(a.reviewed.Impact); seen != "" {
+			text = strings.TrimPrefix(text+"; "+seen, "; ")
+		}
+	}
 	if text == "" {
 		text = "only that the configuration is valid"
 	}

@@ -26,7 +26,8 @@ func (a *app) checkListCommand() *cobra.Command {
 The list has the declared checks, each site's front page, the scripts and styles that those pages
 name, and the URLs and DNS names that nodes have learned from clients. To declare an entry, copy its
 CHECK column to gdn check add. An entry in parentheses has no such text form. A learned URL is not
-requested: its result is what its last sampled client got.
+requested: its result is what its last sampled client got. Each password and authentication service
+is listed with what a stranger gets.
 
 The exit code is 0 even if an entry fails, and 1 if no node could run the list. gdn doctor exits with
 1 if a declared check fails.`

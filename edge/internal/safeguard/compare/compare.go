@@ -84,9 +84,11 @@ func (b *Backends) Compare(ctx context.Context, c *replay.Comparison, recorder *
 	plans, results := b.newPlans(ctx, c, recorder)
 	for _, p := range plans {
 		p.build(ctx)
-		if p.change.After.Config.Settings.NoCompare || p.requests()+len(p.connects)+len(p.files) == 0 {
+		needsServers := p.requests()+len(p.connects)+len(p.files) > 0 || p.asksServices()
+		if p.change.After.Config.Settings.NoCompare || !needsServers {
 			p.runChecks(ctx)
-			if p.forwards || len(p.checks) > 0 {
+			p.testGuards(ctx)
+			if p.forwards || len(p.checks)+len(p.guards)+len(p.sampled) > 0 {
 				results = append(results, p.result())
 			}
 		} else if known := b.recall(p); known != nil {
@@ -208,7 +210,7 @@ func (b *Backends) allot(plans []*plan, urls int) {
 	for turn := range maxConnects {
 		for i, p := range plans {
 			wantsURL := turn < wanted[i] && urls > 0
-			// The first turn also pays for the connections and the files.
+			// The first turn also pays for the connections, the files and the guards.
 			if (wantsURL || turn == 0) && b.recentOf(p.change.After).compared.take(now, allotted[i]) {
 				p.mayContact = true
 				if wantsURL {
@@ -255,8 +257,8 @@ func (b *Backends) recentOf(z *edge.Zone) *recent {
 // remember returns the result of a finished plan, and caches it for later comparisons.
 func (b *Backends) remember(p *plan) *evidence.Impact {
 	result := p.result()
-	testedFiles := p.mayContact && len(p.files) > 0
-	if p.urls+p.origins+p.checked+p.scanned == 0 && !testedFiles {
+	contacted := p.mayContact && (len(p.files) > 0 || p.asksServices())
+	if p.urls+p.origins+p.checked+p.scanned == 0 && !contacted {
 		return result
 	}
 	b.mu.Lock()

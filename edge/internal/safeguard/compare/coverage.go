@@ -23,6 +23,7 @@ const (
 	gapUndo      gap = "an urgent undo sends no requests"
 	gapTime      gap = "time ran out"
 	gapOldFailed gap = "the old backend failed or was too slow"
+	gapNoOrigin  gap = "the site's origin failed"
 	gapUnsteady  gap = "the responses varied or were rate limited"
 	gapRetired   gap = "the new pages no longer refer to the file"
 	gapUnclear   gap = "an anonymous request does not show what visitors get"

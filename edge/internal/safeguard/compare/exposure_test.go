@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/filesample"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -187,4 +189,9 @@ func TestSecretNameIsComparedOnlyBetweenDirectories(t *testing.T) {
 			}
 		})
 	}
+}
+
+// SendPartly is tested with real nodes.
+func (*node) SendPartly(context.Context, *edge.View, *traffic.Request, traffic.Part) (traffic.Reply, error) {
+	return traffic.Reply{}, traffic.ErrNotSent
 }

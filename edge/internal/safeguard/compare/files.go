@@ -10,19 +10,24 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/replay"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/filesample"
 	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // This file tests a directory that takes over paths from an origin. Say nginx denies /data, and the
 // site begins to serve nginx's root itself. No visitor has asked for /data/app.sqlite, so no sample
 // shows that it opens. The node finds the file in the directory, and requests it from the origin.
+//
+// If one change adds both nginx and the directory, the live version cannot reach nginx. The request then
+// goes through the candidate, past its files.
 
 const (
 	// maxZoneFiles limits the files that one comparison tests for a zone.
@@ -31,13 +36,15 @@ const (
 	filesTimeout = 2500 * time.Millisecond
 )
 
-// fileCase is a file that the candidate serves to anyone, at a URL that the live version forwards.
+// fileCase is a file that the candidate serves to anyone, at a URL that an origin would otherwise get.
 type fileCase struct {
 	filesample.File
 	request traffic.Request
 	route   *route
-	turn    int  // the position among the files of its directory
-	partial bool // the directory has files that the sample lacks
+	// newOrigin means that the origin is the candidate's fallback. route.before is then nil.
+	newOrigin bool
+	turn      int  // the position among the files of its directory
+	partial   bool // the directory has files that the sample lacks
 
 	old, now traffic.Reply // without their bodies
 	gap      gap
@@ -46,8 +53,10 @@ type fileCase struct {
 
 // addFiles adds a sample of each directory that takes over paths from an origin.
 func (p *plan) addFiles(ctx context.Context) {
+	live := balancer.Directories(p.liveConfig())
 	for _, d := range balancer.Directories(p.change.After.Config) {
-		if p.mayTakeOver(d) {
+		isNewBeforeOrigin := d.Fallback == zone.FallbackOrigin && !slices.ContainsFunc(live, d.Equal)
+		if isNewBeforeOrigin || (p.forwards && p.mayTakeOver(d)) {
 			p.addFilesOf(ctx, d)
 		}
 	}
@@ -89,12 +98,12 @@ func (p *plan) addFilesOf(ctx context.Context, d balancer.Directory) {
 	}
 	turn := 0
 	for _, f := range sample.Files {
-		c := &fileCase{File: f, request: frontPageOf(p.Before, host), turn: turn, partial: sample.Partial}
+		c := fileCase{File: f, request: frontPageOf(p.Before, host), turn: turn, partial: sample.Partial}
 		c.request.Path = stripped + requesttarget.SpellPath(f.Path())
-		c.route = p.routeOf(&c.request)
-		if c.route != nil && c.isTakenOverBy(d) {
-			c.request = *c.route.before.Last // after any redirect to HTTPS
-			p.files = append(p.files, c)
+		known := len(p.files)
+		p.addForLiveOrigin(c, d)
+		p.addForNewOrigin(c, d)
+		if len(p.files) > known {
 			turn++
 		}
 		if ctx.Err() != nil {
@@ -102,6 +111,46 @@ func (p *plan) addFilesOf(ctx context.Context, d balancer.Directory) {
 			return
 		}
 	}
+	// A directory also looks empty to a node that does not know a new zone's grants yet.
+	if len(sample.Files) > 0 {
+		p.sampled = append(p.sampled, d.Host.String()+d.Prefix)
+	}
+}
+
+// addForLiveOrigin adds a file of d whose URL the live version forwards.
+func (p *plan) addForLiveOrigin(c fileCase, d balancer.Directory) {
+	if !p.forwards {
+		return
+	}
+	c.route = p.routeOf(&c.request)
+	if c.route != nil && c.isTakenOverBy(d) {
+		c.request = *c.route.before.Last // after any redirect to HTTPS
+		p.files = append(p.files, &c)
+	}
+}
+
+// addForNewOrigin adds a file of d that is served in front of an origin which its URL has not reached yet.
+func (p *plan) addForNewOrigin(c fileCase, d balancer.Directory) {
+	after := replay.Arrive(p.After, &c.request)
+	if after == nil || after.Zone != p.change.After || after.Request.Path != c.request.Path {
+		return
+	}
+	now := after.Decision
+	isFromDirectory := now.Files != nil && now.Files.Directory == d.Directory
+	if !isFromDirectory || !now.ReachesOrigin() || len(now.Auth) > 0 {
+		return
+	}
+	if before := replay.Arrive(p.Before, &c.request); p.forwards && before != nil && before.Decision.ReachesOrigin() {
+		fresh, _ := freshOrigins(before.Forwarding, after.Forwarding)
+		isLaterRelease := before.Decision.Files != nil
+		if len(fresh) == 0 || isLaterRelease {
+			return
+		}
+	}
+	c.request, c.newOrigin = *after.Last, true
+	c.route = &route{after: after}
+	c.route.host, c.route.cause = d.Host.String(), evidence.EffectID(backendText(after.Forwarding))
+	p.files = append(p.files, &c)
 }
 
 // isTakenOverBy reports whether the file's URL went to an origin, and d now serves it to anyone.
@@ -144,13 +193,16 @@ func (p *plan) testFiles(ctx context.Context) {
 }
 
 func (p *plan) testFile(ctx context.Context, c *fileCase) (why gap) {
-	c.now, why = p.requestFile(ctx, p.After, c)
+	if ctx.Err() != nil {
+		return gapTime
+	}
+	c.now, why = fileResult(traffic.Send(ctx, p.recorder, p.After, &c.request))
 	if why == "" && c.now.Status == http.StatusOK {
-		c.old, why = p.requestFile(ctx, p.Before, c)
+		c.old, why = p.askOrigin(ctx, c)
 	}
 	// nginx refuses in this way with "return 444", but once may be an accident.
 	if isDropped(c.old) {
-		c.old, why = p.requestFile(ctx, p.Before, c)
+		c.old, why = p.askOrigin(ctx, c)
 		c.dropped = isDropped(c.old)
 	}
 	return why
@@ -164,12 +216,23 @@ func isDropped(r traffic.Reply) bool {
 	return code == problem.NoResponse
 }
 
-// requestFile follows no redirect, because that could lead to a script.
-func (p *plan) requestFile(ctx context.Context, v *edge.View, c *fileCase) (traffic.Reply, gap) {
+// askOrigin follows no redirect, because that could lead to a script.
+func (p *plan) askOrigin(ctx context.Context, c *fileCase) (traffic.Reply, gap) {
 	if ctx.Err() != nil {
 		return traffic.Reply{}, gapTime
 	}
-	reply, err := traffic.Send(ctx, p.recorder, v, &c.request)
+	if !c.newOrigin {
+		return fileResult(traffic.Send(ctx, p.recorder, p.Before, &c.request))
+	}
+	reply, why := fileResult(traffic.SendPartly(ctx, p.recorder, p.After, &c.request, traffic.OnlyOrigin))
+	if why == gapOldFailed {
+		why = gapNoOrigin
+	}
+	return reply, why
+}
+
+// fileResult drops the body of a reply, and returns why it says nothing about the file, if so.
+func fileResult(reply traffic.Reply, err error) (traffic.Reply, gap) {
 	reply.Body = nil
 	switch {
 	case err != nil:

@@ -2,6 +2,7 @@ package compare
 
 import (
 	"net/http"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -37,7 +38,7 @@ func (p *plan) refusal(c *fileCase) string {
 func (p *plan) originHasDirectoryOf(c *fileCase) (has bool) {
 	for _, other := range p.files {
 		represents := other.Kind == filesample.Asset && !other.Extra && other.gap != gapLimit
-		if !represents || other.route.after.Decision.Files != c.route.after.Decision.Files {
+		if !represents || !c.hasSameSides(other) {
 			continue
 		}
 		isSame := other.isOnOrigin()
@@ -49,17 +50,22 @@ func (p *plan) originHasDirectoryOf(c *fileCase) (has bool) {
 	return has
 }
 
+// hasSameSides reports whether both compare the same directory with the same origin.
+func (c *fileCase) hasSameSides(other *fileCase) bool {
+	return c.route.after.Decision.Files == other.route.after.Decision.Files && c.newOrigin == other.newOrigin
+}
+
 func (c *fileCase) isOnOrigin() bool {
 	return c.old.Status == http.StatusOK && c.old.Size == c.now.Size
 }
 
 // isFirstTakeover is false for the later releases of a directory that falls back to the origin.
-func (c *fileCase) isFirstTakeover() bool { return c.route.before.Decision.Files == nil }
+func (c *fileCase) isFirstTakeover() bool { return c.newOrigin || c.route.before.Decision.Files == nil }
 
 // originSharesFiles reports whether the origin has sent any file of the directory of c.
 func (p *plan) originSharesFiles(c *fileCase) bool {
 	return slices.ContainsFunc(p.files, func(other *fileCase) bool {
-		return other.isOnOrigin() && other.route.after.Decision.Files == c.route.after.Decision.Files
+		return other.isOnOrigin() && c.hasSameSides(other)
 	})
 }
 
@@ -89,7 +95,9 @@ func (p *plan) addExposedFiles(all findings) (needsTrial bool) {
 		} else if finding := p.doubt(c); finding != "" {
 			w := warning{c.route.host, finding}
 			_, masked, _ := strings.Cut(replay.Example(&c.request), " ")
-			paths[w] = append(paths[w], masked)
+			if !slices.Contains(paths[w], masked) { // a file can be tested against two origins
+				paths[w] = append(paths[w], masked)
+			}
 		}
 		if c.partial && c.turn == 0 && c.isFirstTakeover() {
 			text := "the sample covers only a part of " + c.route.after.Decision.Files.Directory + "; test its subdirectories with gdn site verify --files"
@@ -101,6 +109,49 @@ func (p *plan) addExposedFiles(all findings) (needsTrial bool) {
 		all.add(p.fileWarning(w.host, w.finding, filesample.Warning(w.finding, named)))
 	}
 	return needsTrial
+}
+
+// fileTests returns a test for each edited site whose files all had a result from their new origin, with
+// the exposures among them. A new site has no visitors, so nothing else can show that its author has since
+// protected or removed a file, or no longer serves the directory.
+func (p *plan) fileTests() map[string][]string {
+	if p.undo || p.unfinished {
+		return nil
+	}
+	const prefix = "files "
+	tests, incomplete := map[string][]string{}, map[string]bool{}
+	for i, c := range p.files {
+		switch test := prefix + c.route.host; {
+		case !c.newOrigin:
+		case p.refusal(c) != "":
+			tests[test] = append(tests[test], p.exposureOf(c.route.groupKey, &c.request, "").ID)
+		case !p.mayContact, c.gap != "" && i < maxZoneFiles: // the files beyond the limit are never tested
+			incomplete[test] = true
+		}
+	}
+	live := p.liveConfig()
+	for host, site := range p.change.After.Config.LoadBalancers {
+		test := prefix + host.String()
+		if incomplete[test] || tests[test] != nil || len(tests) >= maxZoneFiles {
+			continue
+		}
+		if live == nil || !reflect.DeepEqual(live.LoadBalancers[host], site) {
+			tests[test] = nil
+		}
+	}
+	return tests
+}
+
+// fileCoverage lists the directories whose files this node has tested, or has warned of.
+func (p *plan) fileCoverage() (all []evidence.EditCoverage) {
+	leftToOtherNodes := !p.mayContact && len(p.files) > 0 && p.files[0].gap == ""
+	if leftToOtherNodes {
+		return nil
+	}
+	for _, name := range p.sampled {
+		all = append(all, evidence.EditCoverage{Kind: evidence.CoverageFiles, Name: name, Checked: 1, Total: 1})
+	}
+	return all
 }
 
 // fileWarning returns a warning whose text ends with the fix. finding identifies it on all nodes.

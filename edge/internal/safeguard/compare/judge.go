@@ -252,7 +252,10 @@ func (p *plan) result() *evidence.Impact {
 	coverage.NeedsTrial = p.addExposedFiles(all) || coverage.NeedsTrial
 	p.addOpened(all)
 	p.addSessions(all)
-	coverage.Details = &evidence.CoverageDetails{Items: append(p.checkCoverage(), p.coverage()...), Tests: tests, LeavesOrigin: p.leavesOrigin()}
+	maps.Copy(tests, p.fileTests())
+	guards := p.addGuardResults(all)
+	items := slices.Concat(p.checkCoverage(), guards, p.fileCoverage(), p.coverage())
+	coverage.Details = &evidence.CoverageDetails{Items: items, Tests: tests, LeavesOrigin: p.leavesOrigin()}
 	out := &evidence.Impact{Zones: []evidence.ZoneCoverage{coverage}}
 	for _, id := range slices.Sorted(maps.Keys(all)) {
 		e := all[id].effect

@@ -50,9 +50,9 @@ func (b *Backends) List(ctx context.Context, view *edge.View, recorder *traffic.
 	}
 	l := &listing{Runner: runner.InProcess(b.Node, recorder, view, nil), zone: z}
 	if request.URL != "" {
-		l.addRequested(request.URL, recorder)
+		l.addRequested(ctx, request.URL, recorder)
 	} else {
-		l.addAll(traffic.Learned(recorder, z))
+		l.addAll(ctx, recorder, request.Host)
 	}
 	l.entries = slices.DeleteFunc(l.entries, func(e *listed) bool { return request.Host != "" && e.Host != request.Host })
 	l.entries = l.entries[:min(len(l.entries), evidence.MaxListEntries-runner.MaxAssets)]
@@ -127,7 +127,7 @@ func runAll(ctx context.Context, entries []*listed) {
 	_ = running.Wait() // no task returns an error
 }
 
-func (l *listing) addAll(entries []learned.Entry) {
+func (l *listing) addAll(ctx context.Context, recorder *traffic.Recorder, onlyHost string) {
 	for _, d := range l.DeclaredIn(l.View, l.zone) {
 		e := &listed{ListEntry: evidence.ListEntry{Source: evidence.SourceDeclared, Name: d.Label, Host: d.Host().String(), Subject: d.String()}}
 		e.run = func(ctx context.Context) runner.Result { return l.Run(ctx, &d) }
@@ -139,6 +139,8 @@ func (l *listing) addAll(entries []learned.Entry) {
 			l.addPage(evidence.SourceFrontPage, frontPageOf(l.View, host))
 		}
 	}
+	l.addGuards(ctx, recorder, onlyHost)
+	entries := traffic.Learned(recorder, l.zone)
 	// Only one entry of a URL is listed, so prefer one that can be declared as a check.
 	slices.SortStableFunc(entries, func(a, b learned.Entry) int { return trueFirst(!a.SignedIn, !b.SignedIn) })
 	for i := range entries {
@@ -150,12 +152,13 @@ func (l *listing) addAll(entries []learned.Entry) {
 	}
 }
 
-func (l *listing) addRequested(address string, recorder *traffic.Recorder) {
+func (l *listing) addRequested(ctx context.Context, address string, recorder *traffic.Recorder) {
 	r, err := l.RequestFor(address)
 	if err == nil && l.View.Host(r.Host) == l.zone {
 		r.Peer, r.Header = anonymousClient, probeOf(r.Host).Header
 		l.addPage(evidence.SourceRequested, r)
 		l.addOrigins(r, recorder)
+		l.addGuards(ctx, recorder, r.Host)
 	}
 }
 

@@ -50,6 +50,8 @@ type plan struct {
 	scans    []*namingPage
 	assets   []*assetCase
 	files    []*fileCase
+	sampled  []string // the sites and prefixes whose directories were read for files
+	guards   []*guardCase
 	// These are the numbers of cases, connects, remote checks and scans that may run.
 	urls, origins, checked, scanned int
 	mayContact                      bool // the plan may send requests to the live version's origins
@@ -137,8 +139,9 @@ func (r *route) readsOnlyFiles() bool {
 func (p *plan) build(ctx context.Context) {
 	if p.forwards {
 		p.addForwarded(ctx)
-		p.addFiles(ctx)
 	}
+	p.addFiles(ctx)
+	p.addGuards(ctx)
 	if p.forwards || p.change.Before == nil {
 		p.addNewSites()
 	}

@@ -51,6 +51,7 @@ func (p *plan) run(ctx context.Context) {
 		running.Go(func() { p.connect(ctx, c) })
 	}
 	running.Go(func() { p.runChecks(ctx) })
+	running.Go(func() { p.testGuards(ctx) })
 	running.Go(func() { p.testClosed(ctx) })
 	if p.mayContact {
 		running.Go(func() { p.testFiles(ctx) })

@@ -18,6 +18,14 @@ const maxRuleURLs = 1000
 // namedPath finds the string literals of an expression that are paths below the front page.
 var namedPath = regexp.MustCompile(`"(/[\w./~-]+)"`)
 
+// NamedPaths returns the paths below the front page that an expression has as literals.
+func NamedPaths(expression string) (paths []string) {
+	for _, literal := range namedPath.FindAllStringSubmatch(expression, -1) {
+		paths = append(paths, literal[1])
+	}
+	return paths
+}
+
 // reportLiftedRules reports the access rules that no longer keep strangers from a path that they name,
 // although no sample shows that. For example, a rule admits only the office to "/admin". Nodes store no
 // path of so few clients, so after a restart only the rule itself says where to look.
@@ -48,13 +56,13 @@ func restrictsAccess(r *zone.Rule) bool {
 
 // checkLiftedRule reports the first URL that a custom rule names, guarded, and no longer guards.
 func (z *zoneRun) checkLiftedRule(index int, expression string, hosts []string, budget *int) {
-	for _, literal := range namedPath.FindAllStringSubmatch(expression, -1) {
+	for _, path := range NamedPaths(expression) {
 		for _, host := range hosts {
 			if *budget == 0 {
 				return
 			}
 			*budget--
-			r := pageRequest(strings.Replace(host, "*", "any", 1), literal[1])
+			r := pageRequest(strings.Replace(host, "*", "any", 1), path)
 			f, guard := z.exposureOf(r)
 			if guard != nil && guard.Phase == zone.PhaseCustom && guard.Index == index && !z.isMissingBelow(&r) {
 				z.add(f)

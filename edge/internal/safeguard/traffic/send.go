@@ -45,6 +45,8 @@ type Reply struct {
 type Proxy interface {
 	// Send implements SendTo.
 	Send(ctx context.Context, view *edge.View, r *Request, origin *pool.Origin) (Reply, error)
+	// SendPartly implements SendPartly.
+	SendPartly(ctx context.Context, view *edge.View, r *Request, part Part) (Reply, error)
 	// Connect implements Connect.
 	Connect(ctx context.Context, z *edge.Zone, host string, origin *pool.Origin, record edge.Origin) error
 	// CheckFiles implements CheckFiles.
@@ -90,6 +92,25 @@ func SendTo(ctx context.Context, r *Recorder, view *edge.View, request *Request,
 		return Reply{}, err
 	}
 	return p.Send(ctx, view, request, origin)
+}
+
+// A Part selects what responds to a request that the rules let pass.
+type Part uint8
+
+const (
+	// OnlyGuards ends a request after its authentication, with 204 if that admits it.
+	OnlyGuards Part = iota + 1
+	// OnlyOrigin skips the files of a site that falls back to its origin.
+	OnlyOrigin
+)
+
+// SendPartly is like Send for a GET request that only one part of the site gets.
+func SendPartly(ctx context.Context, r *Recorder, view *edge.View, request *Request, part Part) (Reply, error) {
+	p, err := r.loadProxy()
+	if err != nil {
+		return Reply{}, err
+	}
+	return p.SendPartly(ctx, view, request, part)
 }
 
 // Connect opens and closes a connection, with its TLS handshake, as the proxy would for a request to

@@ -11,14 +11,26 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// addIndirectAuth names each site on which a visitor may have to authenticate for another path than
-// the requested one. It sends no request, so MaxSites does not apply.
-func (z *zoneRun) addIndirectAuth(ctx context.Context, r *Report, name zone.Name) {
-	sites, err := z.sitesWithProtectedPrefixes(ctx, name)
-	rewrites := false
-	if len(sites) > 0 {
-		rewrites, err = z.rewritesPaths(ctx)
+// addAuth adds the steps about the authentication of name. They send no request from here, so MaxSites
+// does not apply.
+func (z *zoneRun) addAuth(ctx context.Context, r *Report, name zone.Name) {
+	sites, err := z.protectedSites(ctx, name)
+	if err != nil {
+		r.add("auth", unchecked(err).optional())
 	}
+	z.addStrangers(r, sites)
+	z.addIndirectAuth(ctx, r, sites)
+}
+
+// addIndirectAuth names each site on which a visitor may have to authenticate for another path than
+// the requested one.
+func (z *zoneRun) addIndirectAuth(ctx context.Context, r *Report, sites []client.SavedSite) {
+	// If a site is only protected as a whole, each path either needs that authentication already, or lifts it.
+	sites = filter(sites, func(s client.SavedSite) bool { return len(protectedPrefixes(s.Config)) > 0 })
+	if len(sites) == 0 {
+		return
+	}
+	rewrites, err := z.rewritesPaths(ctx)
 	if err != nil {
 		r.add("auth", unchecked(err).optional())
 		return
@@ -62,9 +74,8 @@ func publicExceptions(c client.SiteConfig) string {
 	return ", except that anyone can read what it reaches " + strings.Join(exceptions, " or ")
 }
 
-// sitesWithProtectedPrefixes leaves out a site that is only protected as a whole. Each of its paths
-// either needs that authentication already, or is public and lifts it.
-func (z *zoneRun) sitesWithProtectedPrefixes(ctx context.Context, name zone.Name) (sites []client.SavedSite, _ error) {
+// protectedSites returns the saved sites of name that have authentication anywhere.
+func (z *zoneRun) protectedSites(ctx context.Context, name zone.Name) (sites []client.SavedSite, _ error) {
 	var options client.PageOptions
 	for {
 		page, err := z.API.Sites(ctx, z.zone.String(), options)
@@ -72,7 +83,8 @@ func (z *zoneRun) sitesWithProtectedPrefixes(ctx context.Context, name zone.Name
 			return nil, err
 		}
 		for _, s := range page.Items {
-			if z.concerns(name, s.Host) && len(protectedPrefixes(s.Config)) > 0 {
+			isProtected := s.Config.Auth != nil || len(protectedPrefixes(s.Config)) > 0
+			if z.concerns(name, s.Host) && isProtected {
 				sites = append(sites, s)
 			}
 		}

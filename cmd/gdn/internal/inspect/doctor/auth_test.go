@@ -1,6 +1,7 @@
 package doctor_test
 
 import (
+	"net/http"
 	"os"
 	"strings"
 	"testing"
@@ -38,4 +39,28 @@ func TestShowsThePreviousRelease(t *testing.T) {
 		}
 		s.want(s.doctor(www), "release", doctor.OK, www+"/docs", root+"/1", "gdn purge example.com --prefix "+www+"/")
 	}, rig.WithNodes(func(c *edgehost.EdgeConfig) { c.AllowedFiles = []string{root} }))
+}
+
+func TestSaysWhatAStrangerGets(t *testing.T) {
+	withSite(t, func(s *site) {
+		service := s.Serve(":0", func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/verify" {
+				w.WriteHeader(http.StatusUnauthorized)
+			}
+		})
+		s.gdn("site set " + www + " --path /a --forward-auth " + service + "/verify --path /b --forward-auth " + service)
+		s.want(s.doctor(www), "auth", doctor.Skipped, www+"/a", "not live yet")
+
+		s.write("pool.yaml", "origins: [{name: a, address: '"+service+"'}]")
+		s.gdn("pool set example.com sso pool.yaml")
+		const asks = "action: forward_auth, parameters: {pool: sso, path: /verify}}"
+		s.rules("custom", `{expression: 'http.path.startsWith("/c/")', `+asks, `{expression: 'http.method == "PUT"', `+asks)
+		for _, name := range []string{www, "example.com", "https://" + www + "/b"} {
+			report := s.doctor(name)
+			s.want(report, "auth", doctor.OK, www+"/a: a stranger gets 401")
+			s.want(report, "auth", doctor.Warning, www+"/b: a stranger is admitted", "has no path")
+			s.want(report, "auth", doctor.OK, "custom rule 1: a stranger gets 401")
+		}
+		s.want(s.doctor("example.com"), "auth", doctor.Skipped, "custom rule 2 was not tested")
+	})
 }

@@ -168,12 +168,14 @@ func backendFaults() []fault {
 	return []fault{{
 		name: "authentication service not running", breaks: func(s *site) { s.set("--forward-auth http://" + unusedPort + "/check") },
 		code: problem.ConnectionRefused, says: []string{"authentication service", "start the server"},
-		byHand: doing(func(s *site) { s.Serve(unusedPort, func(http.ResponseWriter, *http.Request) {}) }),
+		byHand:  doing(func(s *site) { s.Serve(unusedPort, func(http.ResponseWriter, *http.Request) {}) }),
+		remains: "auth", // the service admits everyone, so that the origin is reached
 	}, {
 		name:   "wrong path of the authentication service",
 		breaks: func(s *site) { s.set("--forward-auth http://" + s.Serve(":0", http.NotFound) + "/typo") },
 		status: doctor.Warning, says: []string{"404", "path of the authentication service"},
-		byHand: doing(func(s *site) { s.set("--forward-auth " + s.origin + "/check") }),
+		byHand:  doing(func(s *site) { s.set("--forward-auth " + s.origin + "/check") }),
+		remains: "auth",
 	}, {
 		name: "origin certificate without names",
 		breaks: useTLSOrigin(func() *x509.Certificate {

@@ -50,7 +50,7 @@ func (z *zoneRun) addChecks(r *Report) {
 	}
 	steps := z.compareOrigins(filter(all.Items, isOfOneOrigin))
 	if steps == nil { // otherwise the other results depend on the origin that each request happened to reach
-		steps = z.judgeList(filter(all.Items, func(i client.CheckItem) bool { return !isOfOneOrigin(i) && !r.explains(i) }))
+		steps = z.judgeList(filter(all.Items, func(i client.CheckItem) bool { return !isOfOneOrigin(i) && !isOfGuard(i) && !r.explains(i) }))
 	}
 	for _, s := range steps[:min(len(steps), maxListed)] {
 		r.add("checks", s)

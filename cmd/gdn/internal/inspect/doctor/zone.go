@@ -111,7 +111,7 @@ func (c *Checker) run(ctx context.Context, name zone.Name, requested *url.URL) (
 	if more {
 		report.add("sites", Skipped.saying("only the first %d sites were checked; run gdn doctor HOST for another", MaxSites))
 	}
-	z.addIndirectAuth(ctx, report, name)
+	z.addAuth(ctx, report, name)
 	z.addChecks(report)
 	if z.addProblems(ctx, report, name); ctx.Err() != nil {
 		report.add("time", Failed.saying("the checks did not finish within %s", Timeout).fix("check one host at a time, or use another resolver"))

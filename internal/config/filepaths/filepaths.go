@@ -1,0 +1,60 @@
+// Package filepaths defines the paths under which a node serves one file. Serving and authentication
+// both use it, so that a file has no path of which its protection is unaware.
+package filepaths
+
+import (
+	"path"
+
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// IndexFiles lists the files that stand for their directory, in order of preference.
+var IndexFiles = [...]string{"index.html", "index.htm"}
+
+// PageExtension is what the option clean_urls lets a path omit.
+const PageExtension = ".html"
+
+// The extensions of a file's precompressed copies.
+const (
+	Brotli = ".br"
+	Zstd   = ".zst"
+	Gzip   = ".gz"
+)
+
+// CopyExtensions lists the precompressed copies in order of preference. Build tools use the highest
+// levels, at which Brotli is the smallest.
+var CopyExtensions = [...]string{Brotli, Zstd, Gzip}
+
+// Beside returns the paths of the files that a site may send for a prefix itself, although they are not
+// below it. With clean_urls, /handbook is served from /handbook.html or its copy /handbook.html.gz.
+//
+// The fallback is not among them, because it is shared by all paths that have no file.
+func Beside(site zone.LoadBalancer, prefix string) (paths []string) {
+	files, outer := FilesAt(site, prefix), FilesAt(site, path.Dir(prefix))
+	// Otherwise the paths beside the prefix lead to other files, or to an origin.
+	sameDirectory := files != nil && outer != nil && files.Directory == outer.Directory
+	if !sameDirectory || site.Paths[prefix].Strip {
+		return nil
+	}
+	originals := []string{prefix}
+	if files.CleanURLs {
+		paths = append(paths, prefix+PageExtension)
+		originals = append(originals, prefix+PageExtension)
+	}
+	for _, original := range originals {
+		for _, extension := range CopyExtensions {
+			paths = append(paths, original+extension)
+		}
+	}
+	return paths
+}
+
+// FilesAt returns the directory in which a site looks for an absolute path, or nil.
+func FilesAt(site zone.LoadBalancer, name string) *zone.Files {
+	for ; len(name) > 1; name = path.Dir(name) {
+		if o := site.Paths[name]; o.Files != nil || o.Pool != "" {
+			return o.Files
+		}
+	}
+	return site.Files
+}
