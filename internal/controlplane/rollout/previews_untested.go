@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/config/exposure"
@@ -45,7 +46,7 @@ func whyUntested(change Sides, impact *Impact) string {
 }
 
 func untestedGuards(change Sides, impact *Impact, live, z *zone.Zone) []evidence.ImpactEffect {
-	var names, hosts []string
+	var names, hosts, withoutPath []string
 	reason := whyUntested(change, impact)
 	for _, g := range guards.Edited(live, z) {
 		reported := evidence.CoverageItem(impact, z.Name.String(), evidence.CoverageAuth, g.Name())
@@ -56,6 +57,9 @@ func untestedGuards(change Sides, impact *Impact, live, z *zone.Zone) []evidence
 			reason = cmp.Or(reported.Reason, reason)
 		}
 		names, hosts = append(names, g.Name()), append(hosts, g.Host)
+		if g.Auth.Path == "/" {
+			withoutPath = append(withoutPath, g.Name())
+		}
 	}
 	if names == nil {
 		return nil
@@ -67,7 +71,11 @@ func untestedGuards(change Sides, impact *Impact, live, z *zone.Zone) []evidence
 	if isHost && len(slices.Compact(hosts)) == 1 {
 		subject = host
 	}
-	text := fmt.Sprintf("the authentication of %s was not tested (%s); once it is live, run gdn doctor %s", firstAndCount(names), reason, subject)
+	text := fmt.Sprintf("the authentication of %s was not tested (%s)", firstNames(names), reason)
+	if withoutPath != nil {
+		text += "; the service's URL for " + firstNames(withoutPath) + " has no path, so its front page may admit everyone"
+	}
+	text += "; once it is live, run gdn doctor " + subject.String()
 	return untestedWarning(z, evidence.CauseAuth, text)
 }
 
@@ -92,15 +100,16 @@ func untestedFiles(change Sides, impact *Impact, live, z *zone.Zone) []evidence.
 		return nil
 	}
 	text := fmt.Sprintf("the files in %s were not tested for exposure (%s); nodes serve them even if the origin denies them, "+
-		"so remove or protect any that are private, which gdn site verify finds", firstAndCount(names), whyUntested(change, impact))
+		"so remove or protect any that are private, which gdn site verify finds", firstNames(names), whyUntested(change, impact))
 	return untestedWarning(z, evidence.CauseFiles, text)
 }
 
-func firstAndCount(names []string) string {
-	if len(names) == 1 {
-		return names[0]
+func firstNames(names []string) string {
+	const shown = 3
+	if len(names) <= shown {
+		return strings.Join(names, ", ")
 	}
-	return fmt.Sprintf("%s and %d more", names[0], len(names)-1)
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
 }
 
 func untestedWarning(z *zone.Zone, cause, text string) []evidence.ImpactEffect {

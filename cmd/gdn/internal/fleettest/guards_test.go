@@ -63,16 +63,23 @@ func TestAGuardThatNoNodeTestsIsNamed(t *testing.T) {
 		f := startFleet(t, 2)
 		origin, password := " --no-tls --origin "+f.Origin("page"), passwordFlag(t)
 		forward := " --forward-auth " + f.authService() + "/verify"
-		f.matches("site add shop.example.com --publish"+origin+" --path /a"+password,
-			"shop.example.com/a was not tested .*first version.* gdn doctor shop.example.com", "!stranger gets")
+		f.matches("site add shop.example.com --publish"+origin+" --path /a"+password+" --path /z --forward-auth "+f.authService(),
+			"/a, shop.example.com/z was not tested .*first version.*/z has no path.* gdn doctor shop.example.com", "!stranger gets")
 		f.matches("site add *.example.org --publish"+origin+forward, `\*.example.org/: a stranger gets 401`, "!not tested")
+		f.matches("site add www.example.net --publish"+origin+" --path /a --forward-auth "+closedOrigin+"/verify",
+			"/a: every visitor gets 502, because the authentication service failed", "!the site's origin")
 
 		f.force("settings set example.com no_compare=on")
 		f.succeeds(setShop + "--path /b" + forward + " --path /c" + password)
 		f.Disconnect("edge-1")
 		f.matches("plan --impact", "/b was not tested .no_compare is on", "/c: a stranger gets 401")
 		f.Disconnect("edge-2")
-		f.matches("plan --impact", "/b and 1 more was not tested .no node has replayed", "!stranger gets")
+		f.matches("plan --impact", "/b, shop.example.com/c was not tested .no node has replayed", "!stranger gets")
+
+		f.Nodes[0].Stop()
+		f.Nodes[0].Start()
+		f.strangerGets("http://shop.example.com/a", http.StatusUnauthorized)
+		f.strangerGets("http://www.example.org/", http.StatusUnauthorized)
 	})
 }
 
@@ -119,6 +126,14 @@ func TestFilesAreTestedHoweverTheirSiteWasBuilt(t *testing.T) {
 			f.succeeds("discard example.com")
 		}
 		f.matches("site add new.example.com --no-tls"+wanted+" --path /data"+passwordFlag(t), "is live", "!not tested")
+		for host, repair := range map[string]string{
+			"a.example.net":  "--path /data" + origin,
+			"b.example.info": "--unset files --path /assets --files " + dir + " --fallback origin",
+			"c.example.biz":  "--unset files",
+		} {
+			f.isRefused("site add "+host+" --no-tls"+wanted, "403 → served to anyone")
+			f.matches("site set "+host+" --publish "+repair, "is live", "!not tested")
+		}
 		f.isRefused("site add www.example.org --no-tls"+wanted, "403 → served to anyone")
 		f.Must(nil, os.RemoveAll(filepath.Join(dir, "data")))
 		f.matches("apply --safe", "is live", "!not tested")

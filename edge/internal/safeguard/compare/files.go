@@ -112,6 +112,9 @@ func (p *plan) addFilesOf(ctx context.Context, d balancer.Directory) {
 		}
 	}
 	// A directory also looks empty to a node that does not know a new zone's grants yet.
+	if len(sample.Files) == 0 && start != "/" {
+		sample, _ = traffic.SampleFiles(ctx, p.recorder, p.change.After, d.Files, "/") // empty after an error
+	}
 	if len(sample.Files) > 0 {
 		p.sampled = append(p.sampled, d.Host.String()+d.Prefix)
 	}

@@ -62,6 +62,11 @@ func (p *plan) asksServices() bool {
 	return slices.ContainsFunc(p.guards, func(c *guardCase) bool { return c.AsksService })
 }
 
+// serviceFailed reports whether a guard with its service in a pool has a warning.
+func (p *plan) serviceFailed(pool string) bool {
+	return slices.ContainsFunc(p.guards, func(c *guardCase) bool { return c.Guard.Auth.Pool == pool && c.result.Failure != nil })
+}
+
 // testGuards runs the probes of passwords, and those of services as far as the plan may contact them.
 func (p *plan) testGuards(ctx context.Context) {
 	var running errgroup.Group

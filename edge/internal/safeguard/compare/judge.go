@@ -292,6 +292,9 @@ func (p *plan) addHarm(all findings, c *urlCase) {
 
 // addWarning reports an origin of a new site that does not accept connections.
 func (p *plan) addWarning(all findings, c *connectCase) {
+	if !c.refused && p.serviceFailed(c.origin.Pool) {
+		return // the guard's warning has the advice that fits
+	}
 	if c.problem != "" {
 		e := p.effect(c.host, &harm{harmConnect, "new site", c.name + " " + c.problem}, c.text)
 		if c.refused { // the control plane names the nodes, and asks for consent

@@ -73,6 +73,9 @@ func (h *host) checkOrigin(ctx context.Context, v visit) Step {
 			plainly("unless that is intended, remove it").by(remedy.EditSite)
 	case fromConfiguration(route, last):
 		return Skipped.saying("%s from a rule, so the origin was not contacted", last)
+	case last.status == http.StatusLoopDetected && len(route.AuthPools) > 0:
+		return Failed.saying("%s: the authentication service or the origin leads back to a node", last).
+			fix("give that server's own address, and not the URL of a site").by(remedy.EditSite)
 	case last.status == http.StatusLoopDetected:
 		return Failed.saying("%s: the origin leads back to a node", last).fix("give the origin's own address with gdn site set %s --origin", quote(h.owner)).
 			plainly("give the origin's own address").by(remedy.EditSite)
