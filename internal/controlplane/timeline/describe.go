@@ -113,16 +113,14 @@ func EditsSite(z plan.ZoneChange) bool {
 
 // AddsOnlySites reports whether a new zone has sites, and otherwise only what adding a first one creates.
 func AddsOnlySites(z plan.ZoneChange) bool {
-	ofSites, others := splitBySite(z)
-	for _, edits := range others {
-		o := edits[0].Object
-		isNameServers := o.Type == zone.TypeNS && o.Name == z.Name.String()
-		isCompression := o.Kind == zonediff.Settings && len(edits) == 1 && slices.Equal(edits[0].Path, []string{"compression"})
-		if !isNameServers && !isCompression && o.Kind != zonediff.Ceilings {
-			return false
-		}
+	isUsual := func(c plan.ObjectChange) bool {
+		isCompression := c.Kind == zonediff.Settings && string(c.After) == `{"compression":true}`
+		return isCompression || c.Kind == zonediff.Ceilings || c.Name == z.Name.String()+" NS"
 	}
-	return len(ofSites) > 0
+	objects, unreadable := editsOfObjects(slices.DeleteFunc(slices.Clone(z.Objects), isUsual))
+	sites := outline.SitesOf(z.Name, objects, func() Prefixes { return nil })
+	isOther := func(edits zonediff.Edits) bool { return sites.HostOf(edits) == "" }
+	return len(objects) > 0 && unreadable == nil && !slices.ContainsFunc(objects, isOther)
 }
 
 // NeedsPrefixes reports whether z changes a pool that may belong to a site whose prefixes are unknown.

@@ -47,3 +47,13 @@ func TestNewCertificateReplacesAnotherOnRequest(t *testing.T) {
 		t.Errorf("the host is %+v, %v", host, err)
 	}
 }
+
+func TestReviewOfANewZoneFoldsOnlyThePartsOfSites(t *testing.T) {
+	const fold = "All records, settings and limits"
+	p := newPlane(t)
+	operator := p.signIn("operator")
+	must(p.client.AddSite(t.Context(), client.NewSite{Host: "www.example.com", Origins: []string{"192.0.2.1"}}))
+	operator.get("/review").want(200, fold)
+	must(p.client.AddRecord(t.Context(), "example.com", client.RecordEdit{Name: "www", Type: "TXT", Content: "text"}))
+	operator.get("/review").want(200, "!"+fold)
+}

@@ -121,7 +121,7 @@ step("the review of a first site has two lines", async () => {
   await operator.fill({ "API token": fleet.tokens.operator });
   await operator.click("Sign in");
   await operator.sees(/^www.first.example: added site/);
-  assert.equal(await operator.page.locator("main .added").filter({ visible: true }).count(), 2);
+  assert.equal(await operator.page.locator("main .diff ins").filter({ visible: true }).count(), 2);
   await operator.inspect("first-site-review");
 });
 
