@@ -153,7 +153,7 @@ func (a *app) logOnlySaved(l launcher.Launcher, settings *standalone.Settings) {
 	if l.Kind != launcher.Terminal { // the operator may have removed a line in order to clear it
 		log = a.logger().Warn
 	}
-	log("using saved settings", "file", settings.Path(), "names", strings.Join(names, ","), "to_clear_one", l.Advise(names[0], ""))
+	log("using saved settings", "file", settings.Path(), "names", strings.Join(names, ","), "to_clear_one", l.AdviseClearing(names))
 }
 
 // loadSettings sets the command's variables from the given settings, the saved ones and the

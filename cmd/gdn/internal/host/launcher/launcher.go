@@ -105,7 +105,9 @@ func (l Launcher) Apply() string {
 		return "recreate it (docker compose up -d)"
 	case l.Unit != "":
 		return "run systemctl reload " + l.Unit
-	case l.Kind == Terminal && l.Standalone:
+	case l.Kind == Systemd:
+		return "run systemctl reload UNIT, or restart if it has no ExecReload"
+	case l.Standalone:
 		return "run gdn restart"
 	}
 	return "restart it"
@@ -127,6 +129,15 @@ func (l Launcher) Advise(variable, value string) string {
 		return fmt.Sprintf("set --%s=%s in the command that starts the server, and stop and start it", flag, value)
 	}
 	return fmt.Sprintf("set %s=%s in %s, and %s", variable, value, l.Source(), l.Apply())
+}
+
+// AdviseClearing says how to clear one of the variables. Among several it names none, because a pasted
+// example could move a listener.
+func (l Launcher) AdviseClearing(variables []string) string {
+	if len(variables) == 1 {
+		return l.Advise(variables[0], "")
+	}
+	return l.Advise("NAME", "")
 }
 
 // AdviseRemoval says how to leave no trace of a standalone server's variable, for a release that would

@@ -35,7 +35,7 @@ func (s *Server) checkSettings(r *Report, nodes []client.InstallationNode) {
 		r.add("saved_settings", OK.saying("settings.env supplies %s; to clear one, delete its line and %s", names, s.Apply()))
 	default:
 		step := Warning.saying("%s lacks %s, but the saved values still apply", s.Source(), names)
-		r.add("saved_settings", step.fix("to keep one, copy its line from settings.env; to clear one, leave it empty: %s", s.Advise(s.OnlySaved[0], "")))
+		r.add("saved_settings", step.fix("to keep one, copy its line from settings.env; to clear one, leave it empty: %s", s.AdviseClearing(s.OnlySaved)))
 	}
 	if len(nodes) > 1 && s.Shared != nil {
 		step := Skipped.saying("other nodes do not report %s; gdn doctor there compares it, and gdn join updates it", strings.Join(s.Shared, " or "))
