@@ -90,7 +90,10 @@ func (d *Dir) AfterStep(f func(name string, s Step) error) { d.after = f }
 func (d *Dir) Path() string { return d.path }
 
 // Close releases the lock.
-func (d *Dir) Close() error { return d.lock.Close() }
+func (d *Dir) Close() error {
+	unlock(d.lock)
+	return d.lock.Close()
+}
 
 // Sync syncs the directory. This persists renames made by a process that crashed before syncing.
 func (d *Dir) Sync() error { return syncDir(d.path) }

@@ -24,3 +24,9 @@ func tryLock(f *os.File) error {
 	}
 	return err
 }
+
+// unlock releases the lock on f at once. Closing f does not while the process starts a child, because
+// that shares all open files until it runs its program.
+func unlock(f *os.File) {
+	_ = unix.Flock(int(f.Fd()), unix.LOCK_UN) // it fails only if f is closed
+}

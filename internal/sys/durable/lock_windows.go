@@ -23,3 +23,6 @@ func lockFile(f *os.File, flags uint32) error {
 	}
 	return err
 }
+
+// unlock does nothing, because no child shares the lock and closing the file releases it.
+func unlock(*os.File) {}
