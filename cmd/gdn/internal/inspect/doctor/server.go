@@ -43,12 +43,24 @@ func (s *Server) checkSettings(r *Report, nodes []client.InstallationNode) {
 	}
 }
 
+// isReachedFromOutside reports whether a request to another address has arrived, as through a router.
+func (h *host) isReachedFromOutside() bool {
+	for _, e := range h.entrances {
+		for _, scheme := range h.schemes(e) {
+			if p := e.port(scheme); p.reachesNode && !p.address.Addr().IsLoopback() {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // checkLoopback turns a working connection into a warning if visitors have no way to make it.
 func (h *host) checkLoopback(working Step) Step {
 	// A fleet for local use, such as gdn dev, gives loopback as its public address.
 	forLocalUse := len(h.nodes.Addresses) > 0 || isLocalhost(h.name.String())
 	intended := len(h.settings.TrustedProxies) > 0 || (h.Server != nil && h.Server.WantsLoopback)
-	if !h.nodes.LoopbackOnly || forLocalUse || intended {
+	if !h.nodes.LoopbackOnly || forLocalUse || intended || h.isReachedFromOutside() {
 		return working
 	}
 	var started launcher.Launcher
