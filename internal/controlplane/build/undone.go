@@ -68,7 +68,7 @@ func (u Undone) effectID() string {
 }
 
 // Problem describes the repetition, with its reason and its fix.
-func (u Undone) Problem(name zone.Name) model.Problem {
+func (u Undone) Problem(name zone.Name, reader remedy.Rights) model.Problem {
 	text := "the saved zone " + u.message()
 	if u.reason != "" {
 		text += " (" + u.reason + ")"
@@ -76,7 +76,7 @@ func (u Undone) Problem(name zone.Name) model.Problem {
 	if u.missing != "" {
 		text += ", so nodes serve the zone without " + u.missing
 	}
-	if u.How == undoneRolledBack && !u.ByOperator {
+	if u.How == undoneRolledBack && !u.ByOperator && reader.Publish {
 		text += "; " + remedy.Retry(name.String(), u.effectID())
 	}
 	repeated := model.Problem{Code: string(problem.ChangeRolledBack), Message: text}

@@ -171,7 +171,7 @@ func (s *Status) eachZoneState(ctx context.Context, p model.Principal, saved *bu
 		case u.Rejection != "":
 			set(model.ZoneRejected, model.AboutParts(u.Rejected(), u.Parts(z)))
 		case u.How != "":
-			set(model.ZoneRolledBack, model.AboutParts(u.Problem(st.Name), u.Parts(z)))
+			set(model.ZoneRolledBack, model.AboutParts(u.Problem(st.Name, model.RightsOf(p, z.Workspace == p.Workspace)), u.Parts(z)))
 		case z.Pending:
 			st.State = model.ZonePending
 			warning, isRefused := refused[z.ID]
