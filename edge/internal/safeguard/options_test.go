@@ -135,7 +135,9 @@ func (w *world) observe(r *result, live, next *snapshot.Snapshot) {
 	}
 	impact, affected := w.preview(live, next)
 	r.checked, r.unchecked = evidence.Checked(impact), evidence.Unchecked(impact)
-	r.differs, r.affected = len(impact.Effects) > 0, affected
+	// A warning that a stranger is admitted describes the new version alone.
+	r.differs = slices.ContainsFunc(impact.Effects, func(e evidence.ImpactEffect) bool { return e.Cause != evidence.CauseAuth })
+	r.affected = affected
 	sides := rollout.Sides{Live: live, Next: next}
 	r.method = []string{"direct", "bake", "trial"}[sides.ScrutinyOf(plan.Zones[0], impact)]
 }
