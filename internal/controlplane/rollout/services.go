@@ -38,14 +38,14 @@ type Services struct {
 	Previews *Previews
 	Bakes    *Bakes // nil until AddBakes is called
 
-	config Config
+	config *Config // a pointer keeps control.Service comparable
 	live   live.Services
 	fleet  fleet.Services
 }
 
 // New connects the parts of this package. It does not access the store.
 func New(c Config, a access.Services, l live.Services, f fleet.Services) Services {
-	s := Services{config: c, live: l, fleet: f}
+	s := Services{config: &c, live: l, fleet: f}
 	stages := &stages{store: c.Store, audit: a.Audit}
 	s.Settings = &Settings{store: c.Store, cohort: c.Cohort, audit: a.Audit, presence: f.Presence, stages: stages}
 	s.Evidence = &Evidence{store: c.Store, flags: c.Flags, clock: c.Clock, nodes: f.Nodes, presence: f.Presence, acceptances: acceptances{queue: c.Changes}}
