@@ -19,8 +19,14 @@ func (o Output) Lines() int { return strings.Count(string(o), "\n") }
 var caution = regexp.MustCompile(`(?m)^\s*(warning:|note:|absent:|!)|not (checked|compared|replayed)|cannot (judge|evaluate)|` +
 	`inconclusive|matched none|no node|only that the configuration`)
 
+// oldOriginNote follows every move, however well it was checked. It must not pass for the warning that
+// a harmful move needs.
+const oldOriginNote = "note: keep the old origin running"
+
 // Warns reports whether the output has a warning or a caveat.
-func (o Output) Warns() bool { return caution.MatchString(string(o)) }
+func (o Output) Warns() bool {
+	return caution.MatchString(strings.ReplaceAll(string(o), oldOriginNote, ""))
+}
 
 // Figures summarises the outputs of ordinary changes.
 type Figures struct{ Changes, Warned, MedianLines int }
