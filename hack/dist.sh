@@ -18,11 +18,11 @@ for target; do
 	[[ $target != windows/* ]] || hack/need.sh zip
 done
 
-# An untagged commit sorts after the last tag and after its own ancestors.
+# An untagged commit sorts after its own ancestors, and before the coming release.
 if [ -z "${VERSION:-}" ] && ! VERSION=$(git describe --tags --match 'v*' --exact-match 2>/dev/null); then
 	count=$(git rev-list --count HEAD) || fail "set VERSION, because this is not a Git checkout"
-	tag=$(git describe --tags --match 'v*' --abbrev=0 2>/dev/null || echo v0.0.0)
-	VERSION=$tag+$count.g$(git rev-parse --short HEAD)
+	coming=$(sed -n 's/^const comingVersion = "\(.*\)"/\1/p' cmd/gdn/internal/host/version.go)
+	VERSION=$coming-dev.$count+g$(git rev-parse --short HEAD)
 fi
 [[ $VERSION =~ ^v[0-9]+\.[0-9]+\.[0-9]+([-+][0-9A-Za-z.+-]+)?$ ]] || fail "VERSION must look like v1.2.3, got $VERSION"
 export VERSION

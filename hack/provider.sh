@@ -7,12 +7,14 @@ mirror=$(cd "$1" && pwd)
 shift
 cd "$(dirname "$0")/../terraform-provider-guardyn"
 
-# Terraform ignores what follows a plus sign, and cannot select 0.0.0. Before the first tag, the number
-# of commits therefore tells builds apart.
-version=${VERSION:-v0.0.0}
+# Terraform ignores what follows a plus sign, and selects a prerelease only if a configuration names
+# it exactly. So a build without a tag is numbered by its commits, below every release.
+version=${VERSION:-}
 version=${version#v}
 version=${version%%+*}
-[ "$version" != 0.0.0 ] || version=0.0.$(git rev-list --count HEAD 2>/dev/null || echo 1)
+if [[ -z $version || $version == *-dev.* ]]; then
+	version=0.0.$(git rev-list --count HEAD 2>/dev/null || echo 1)
+fi
 
 notices() {
 	echo "Guardyn is copyright The Guardyn project. The provider includes the following software."

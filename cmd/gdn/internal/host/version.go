@@ -1,24 +1,49 @@
 package host
 
 import (
+	"regexp"
 	"runtime"
 	"runtime/debug"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// buildVersion is set by the linker in release builds.
+// comingVersion is the number of the next release. hack/dist.sh reads it too.
+const comingVersion = "v0.7.0"
+
+// buildVersion is set by the linker in "make dist".
 var buildVersion string
 
-// Version returns the release or module version of this binary, or "(devel)" if it has none.
+// pseudoVersion matches the time and the commit in Go's version of a commit without a tag.
+var pseudoVersion = regexp.MustCompile(`[-.]\d{14}-([0-9a-f]{12})(\+dirty)?$`)
+
+// Version returns the version of this binary.
 func Version() string {
 	if buildVersion != "" {
 		return buildVersion
 	}
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" {
-		return info.Main.Version
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return versionOfModule("")
 	}
-	return "(devel)"
+	return versionOfModule(info.Main.Version)
+}
+
+// versionOfModule returns a tag as it is, and otherwise the coming version with the commit, if Go
+// recorded one. For example, v0.0.0-20270102060443-6d577eb8a1b2 becomes v0.7.0-dev+g6d577eb8a1b2.
+func versionOfModule(module string) string {
+	if module == "" || module == "(devel)" {
+		return comingVersion + "-dev"
+	}
+	match := pseudoVersion.FindStringSubmatch(module)
+	if match == nil {
+		return module
+	}
+	version := comingVersion + "-dev+g" + match[1]
+	if match[2] != "" {
+		version += ".dirty"
+	}
+	return version
 }
 
 // BuildInfo returns a constant gauge whose labels identify this build.
