@@ -14,14 +14,14 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// A hold is an undo on one node. The agent goes on installing activations, so its marks still rise, and
+// A hold is an undo on one node. The agent still installs activations, so its marks rise, and
 // a release needs no control plane. The host serves each confirmed one without the held-back edits.
 //
 // For example, v8 adds a wrong rule, and v9 a record. A hold on v7 over v8 serves the record but not the
 // rule. If v10 repairs an origin, the host gets that too. Once v11 removes the rule, the hold ends.
-// Until then the node acknowledges v7, so that nobody takes it for a witness of a later version.
+// Until then the node acknowledges v7, so that it does not count as a witness of a later version.
 //
-// Nobody has reviewed these combinations, so each zone follows only those that pass edits.Zone.Follow.
+// These combinations are unreviewed, so each zone follows only those that pass edits.Zone.Follow.
 // Had v10 edited the wrong rule again, its zone would stay at v9 without the rule, and be behind.
 type hold struct {
 	on    *installed      // the snapshot before the held-back edits

@@ -88,7 +88,7 @@ func (a *Agent) recordHold() (err error) {
 	return errors.Join(err, a.cfg.Dir.Sync())
 }
 
-// saveHold is recordHold for a caller that has nobody to report to.
+// saveHold is recordHold for a caller that cannot return an error.
 func (a *Agent) saveHold() {
 	if err := a.recordHold(); err != nil {
 		a.log.Warn("could not record whether this node is on hold; will retry", "error", err)

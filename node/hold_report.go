@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// holdRemedy says how to end the hold. The node cannot know which of the held-back edits are mistakes,
+// holdRemedy explains how to end the hold. The node cannot know which held-back edits are mistakes,
 // or whether any is.
 func (a *Agent) holdRemedy() string {
 	on, over := a.hold.on.Activation(), a.hold.over

@@ -16,12 +16,12 @@ var errNoConfiguration = errors.New("this node has no configuration yet")
 // listAdvice ends the errors about a version that cannot be used.
 const listAdvice = "gdn node hold --list shows the stored changes"
 
-// HoldRequest begins, replaces or ends a hold. The zero value takes back the newest change, unless the
+// HoldRequest begins, replaces or ends a hold. The zero value reverts the newest change, unless the
 // node is already on hold. Dynamic updates are not changes, and stay.
 type HoldRequest struct {
-	// Version takes back every change after one of the stored snapshots.
+	// Version reverts every change after one of the stored snapshots.
 	Version uint64 `json:"version,omitzero"`
-	// Undo takes back only the StoredChange with this version. It needs Config.PrepareHeld.
+	// Undo reverts only the StoredChange with this version. It needs Config.PrepareHeld.
 	Undo uint64 `json:"undo,omitzero"`
 	// Release ends the hold instead, if there is one.
 	Release bool `json:"release,omitzero"`
@@ -42,7 +42,7 @@ type HoldResult struct {
 	Serves string `json:"serves,omitempty"`
 	// Lifts has a clause for each protection that the request may lift, in any zone.
 	Lifts []string `json:"lifts,omitempty"`
-	// Replaced describes the edits that are not taken back, because later changes have replaced them.
+	// Replaced describes the edits that are not reverted, because later changes have replaced them.
 	Replaced []string `json:"replaced,omitempty"`
 	// WasHeld reports whether the node was held before the request.
 	WasHeld bool `json:"was_held"`
@@ -55,12 +55,12 @@ type HoldResult struct {
 	Unsaved string `json:"unsaved,omitempty"`
 }
 
-// Hold takes back recent edits on this node until it is released, or until a confirmed activation has
+// Hold reverts recent edits on this node until it is released, or until a confirmed activation has
 // none of them. It needs neither a control plane nor free disk space. Only the machine's administrator
 // should be able to reach it.
 //
-// It refuses to take back one change if the result is unclear or invalid, or lifts a protection that the
-// change did not add.
+// It refuses to revert one change if the result is unclear or invalid, or lifts a protection that
+// the change did not add.
 func (a *Agent) Hold(ctx context.Context, req HoldRequest) (HoldResult, error) {
 	if req.List {
 		changes, err := a.listChanges(ctx, math.MaxInt)

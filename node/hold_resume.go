@@ -40,7 +40,7 @@ func (a *Agent) loadHold() error {
 }
 
 // loadWidenedHold holds back everything after on. The newest snapshot has the edits too, or the hold
-// would have ended. Nobody has confirmed what that lifts, so the zones start before all of it.
+// would have ended. No person has approved the wider hold, so the zones start before all its edits.
 func (a *Agent) loadWidenedHold(on *installed) error {
 	newest, err := a.openStored(a.state.Current, on)
 	if err != nil {

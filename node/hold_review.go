@@ -35,7 +35,7 @@ func (h *hold) zoneNames() []zone.Name {
 	return slices.SortedFunc(maps.Keys(h.zones), zone.Name.Compare)
 }
 
-// alternativeTo says what to do instead of a refused hold.
+// alternativeTo returns the advice for an administrator whose hold was refused.
 func (a *Agent) alternativeTo(refused *hold) string {
 	const repair = "Publish a repair once the control plane is back"
 	version := refused.on.Activation().Version

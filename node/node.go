@@ -64,7 +64,7 @@ type Config struct {
 	// that it holds back. If it is nil, a node on hold stays on one stored snapshot.
 	PrepareHeld func(ctx context.Context, s *snapshot.Snapshot, epoch, generation uint64) (Prepared, error)
 	// WithUpdates returns a zone of the given activation with the dynamic updates that the node has received
-	// since. It must not modify z. If it or PrepareHeld is nil, a hold takes back updates like other edits.
+	// since. It must not modify z. If it or PrepareHeld is nil, a hold reverts updates too.
 	WithUpdates func(z *zone.Zone, epoch, generation uint64) *zone.Zone
 }
 

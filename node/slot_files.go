@@ -122,7 +122,7 @@ func (f *slotFiles) activation(name string, keys seal.TrustedKeys) (seal.Activat
 	return *info.verified, true
 }
 
-// bytesBeyond returns the space that the extra files and their chunks need beside the required ones.
+// bytesBeyond returns the space that the extra files and their chunks add to the required ones.
 func (f *slotFiles) bytesBeyond(required, extra []string) (total int64) {
 	lists := make(map[string]chunks.List, len(extra))
 	for _, name := range slices.Concat(required, extra) {

@@ -31,7 +31,7 @@ func (s lostVersions) Record(ctx context.Context, n control.AheadNode, hash stri
 		if err != nil {
 			return err
 		}
-		// A recovery that has begun covers what is newer than the live version, because its plan shows that.
+		// A started recovery covers the versions newer than the live one, because its plan shows them.
 		droppedIn := max(epoch, n.Epoch+1)
 		if (archive.Position{Epoch: n.Epoch, Generation: n.Generation}).Before(state.Live) {
 			droppedIn = epoch + 1
@@ -48,7 +48,7 @@ func (s lostVersions) Record(ctx context.Context, n control.AheadNode, hash stri
 }
 
 func (s lostVersions) Expired(ctx context.Context, act seal.Activation) (expired bool, err error) {
-	// What was signed after a backup and before its restore was never in this database.
+	// Activations signed between a backup and its restore were never in this database.
 	err = s.db.single().row(ctx, `SELECT (expired_epoch, expired_generation) >= ($1, $2)
 			AND NOT EXISTS (SELECT 1 FROM edge.restore_point WHERE (epoch, generation) < ($1, $2) AND noticed_at > $3)
 		FROM edge.database_copy`, int64(act.Epoch), int64(act.Generation), timeArg(act.IssuedAt)).Scan(&expired)

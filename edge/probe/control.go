@@ -28,7 +28,7 @@ import (
 
 const (
 	// These numbers of replies clear the previous view of a failure that strikes at random. A trial
-	// has less time, and reverts only what was never reported as live.
+	// has less time, and the change that it reverts was never reported as live.
 	trialReplies, bakeReplies = 24, 48
 	// urlReplies is the number of the latest replies that count for any other failure.
 	urlReplies = 9
@@ -194,7 +194,7 @@ func (s *session) repliesNeeded(f *risenFailure) int {
 	return trialReplies
 }
 
-// trackFailure records whether a failure goes on, and chooses its control requests.
+// trackFailure records whether a failure continues, and chooses its control requests.
 func (s *session) trackFailure(subject *evidence.TrafficSubject, rise evidence.Rise, blame evidence.Blame, now time.Time) *risenFailure {
 	p := &s.repeater
 	key := failureKey{subject.Host, rise.Group, rise.Variant, rise.Key}

@@ -74,7 +74,7 @@ func dueZones(live *edge.View, now time.Time) (due []*edge.Zone) {
 	return due
 }
 
-// takeTurn reports false without a control plane, which could not be told of a failure either.
+// takeTurn reports false without a control plane, because a failure could not be reported either.
 func (m *Monitor) takeTurn(ctx context.Context) bool {
 	if m.c.HTTP == "" && m.c.HTTPS == "" {
 		return false

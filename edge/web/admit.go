@@ -90,7 +90,7 @@ func (x *exchange) noteRefusal(hit problem.Hit, filledBySite bool) {
 }
 
 // refuseWithoutFiles responds with 503 if err shows that the node has no descriptor left, and reports
-// whether it did. That is no fault of the origin or directory that it tried to open.
+// whether it did. The origin or directory that it tried to open is not at fault.
 func (x *exchange) refuseWithoutFiles(err error) bool {
 	if x.repetition != nil || !capacity.OutOfFiles(err) {
 		return false

@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// holdBackend counts the request for what it waits for, so that a backend that hangs cannot take every
+// holdBackend counts the request against its backend, so that one that hangs cannot take every
 // slot of its zone. It replaces any earlier backend. If limit is zero, the backend gets a share instead.
 // If the request is refused, isSlow says whether the backend is the cause.
 func (x *exchange) holdBackend(limit int, backend func() (kind, name string)) (ok, isSlow bool) {

@@ -78,7 +78,7 @@ type exchange struct {
 	// connSlot is nil for a request without a connection. wokeConn means that the connection was idle.
 	connSlot *capacity.Slot
 	wokeConn bool
-	// room is what was left for the zone's requests when this one arrived.
+	// room is the zone's remaining request capacity when this request arrived.
 	room capacity.Room
 
 	// These are not nil if the request is counted in them.

@@ -64,7 +64,7 @@ func (s *Server) Drain(ctx context.Context) {
 }
 
 // EndTunnels closes all upgraded connections and event streams, including any that open later. They have
-// no end of their own, so Drain would otherwise wait for them.
+// no natural end, so Drain would otherwise wait for them.
 func (s *Server) EndTunnels() { s.tunnels.end() }
 
 // awaitEmpty waits until no connection is open or being accepted, or until ctx is done.

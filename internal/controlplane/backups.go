@@ -7,7 +7,7 @@ import (
 // Backups describes the archives that a standalone server makes of itself.
 type Backups struct {
 	Directory string    // empty if they are turned off
-	Last      time.Time // zero if there is none
+	Last      time.Time // zero before the first backup
 	SameDisk  bool
 }
 

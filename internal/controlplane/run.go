@@ -129,7 +129,7 @@ func (p *Plane) Run(ctx context.Context) error {
 	}
 }
 
-// refreshInterval returns the time until the next refresh that no notification has asked for.
+// refreshInterval returns the time until the next refresh if no notification arrives.
 func (p *Plane) refreshInterval(ctx context.Context) time.Duration {
 	nothingTimed := p.publish.Queue.Empty() && (p.authority == nil || p.authority.Keeper.Idle())
 	if nothingTimed && idle.FromContext(ctx).Alone() {

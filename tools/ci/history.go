@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/testing/testplan"
 )
 
-// history finds what has changed since each step last passed.
+// history finds the files that have changed since each step last passed.
 //
 // A step that passes on a clean commit records that commit in the user's cache. Suppose that
 // "postgres" passed on A, and fails on B, which edits the store. C edits only a page, but the step

@@ -16,7 +16,7 @@ import (
 // runSteps runs every step, even after a failure, and prints a summary to w.
 //
 // Steps run one at a time, because many tests need the CPU at once to meet a deadline. They also
-// leave it idle for long, so analysers and the race build run beside them at the lowest priority.
+// leave it idle for long, so analysers and the race build run concurrently at the lowest priority.
 func runSteps(w io.Writer, steps []testplan.Step, t *tester, h *history) error {
 	began := time.Now()
 	idle := make([]result, len(steps))

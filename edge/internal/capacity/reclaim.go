@@ -19,7 +19,7 @@ const (
 	newGrace   = time.Second
 	heavyGrace = 200 * time.Millisecond
 	// inputGrace is added while input waits, which is probably a request. It must end, because a client that
-	// sends requests and reads no response has input for ever.
+	// sends requests and reads no response always has pending input.
 	inputGrace = 500 * time.Millisecond
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 )
 
-// Room is what is left of a resource, under the tightest of the limits that apply.
+// Room is the remaining capacity of a resource, under the tightest of the limits that apply.
 type Room struct {
 	Limit      problem.Limit
 	Free, Size int64
@@ -39,7 +39,7 @@ type Shares struct {
 	held map[holder]int64
 }
 
-// Each holder leaves one part in this many of what it could otherwise take. A holder leaves more than
+// Each holder must leave 1/N of the capacity that is available to it. A holder leaves more than
 // the one that contains it, and so gives way earlier.
 const (
 	clientOfBackend = 4
@@ -70,7 +70,7 @@ type Claim struct {
 	units  int64
 }
 
-// ForSite returns an empty claim of a client for a site. A zero client has no share of its own.
+// ForSite returns an empty claim of a client for a site. A zero client has no per-client share.
 func (s *Shares) ForSite(site Target, client netip.Addr) *Claim {
 	c := s.newClaim()
 	if client.IsValid() {
@@ -104,7 +104,7 @@ func (s *Shares) Len() int {
 }
 
 // Take adds n of the free units to c, unless that would exceed a share. If the share is that of the
-// client, it returns the client. A request that is alone in its share can take all that is free.
+// client, it returns the client. A request that is alone in its share can take every free unit.
 func (c *Claim) Take(n, free int64) (heavy netip.Addr, ok bool) {
 	c.of.mu.Lock()
 	defer c.of.mu.Unlock()
@@ -129,7 +129,7 @@ func (c *Claim) TakeOneOf(limit int64) bool {
 	return true
 }
 
-// Filled reports whether the target of c holds most of what is counted of r, and so has filled it.
+// Filled reports whether the target of c holds most of the counted units of r, and so filled it.
 func (c *Claim) Filled(r Room) bool {
 	c.of.mu.Lock()
 	defer c.of.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 
 // appendAuth appends the site's authentication that a request still needs in order to read the given
 // paths. Nothing else decides who may read a path of a site. Decide calls it for the visitor's path,
-// after each rewrite, and for the fallback file. An include is a request of its own.
+// after each rewrite, and for the fallback file. An include is checked as a separate request.
 //
 // For example, a site has a password, /admin has another, and /share is public:
 //

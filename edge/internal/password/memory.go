@@ -5,7 +5,7 @@ import "sync"
 // maxRemembered is the size of each of the two generations of a memory.
 const maxRemembered = 1 << 16
 
-// memory is a set that forgets the fingerprints which are no longer used. The zero value is ready to use.
+// memory is a set that evicts unused fingerprints. The zero value is ready to use.
 type memory struct {
 	mu            sync.RWMutex
 	recent, older map[fingerprint]struct{}

@@ -41,7 +41,7 @@ type Site struct {
 	prefixes  []*Route // longest first
 	protected bool     // some route has a guard
 	responses map[string]*rules.Rule
-	// fileGuards holds the guards of the files beside a protected prefix, by foldPath.
+	// fileGuards holds the guards of a protected prefix's siblings, such as /a.html, by foldPath.
 	fileGuards map[string][]*Guard
 }
 

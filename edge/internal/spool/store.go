@@ -107,8 +107,8 @@ func (s *Store) Usage() (memory, disk int64) {
 // OpenFiles returns the number of temporary files.
 func (s *Store) OpenFiles() int64 { return s.files.Load() }
 
-// Room returns how much more of the disk the request bodies of owner may take, and that with what the
-// owner holds. It makes no system call.
+// Room returns the disk space left for the request bodies of owner, and its total including the
+// space in use. It makes no system call.
 func (s *Store) Room(owner fair.Owner) (free, size int64) {
 	held, unused := s.disk.Held(owner), s.disk.Limit-s.disk.Used()
 	if held > 0 {

@@ -58,7 +58,7 @@ func Uncovered(intended, current, next *zone.Zone) Findings {
 }
 
 // Returned returns the protections that earlier had and next lacks, where next has a backend that current
-// does not. A host that still requires a sign-in is not reported, whoever its users have become.
+// does not. A host that still requires a sign-in is not reported, even if its users have changed.
 func Returned(earlier, current, next *zone.Zone) Findings {
 	return uncovered(earlier, current, next, newBackends).toStrangers()
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Kind says how a protection turns requests away.
+// Kind is the way in which a protection refuses requests.
 type Kind uint8
 
 // The kinds of protection.

@@ -31,7 +31,7 @@ var CopyExtensions = [...]string{Brotli, Zstd, Gzip}
 // The fallback is not among them, because it is shared by all paths that have no file.
 func Beside(site zone.LoadBalancer, prefix string) (paths []string) {
 	files, outer := FilesAt(site, prefix), FilesAt(site, path.Dir(prefix))
-	// Otherwise the paths beside the prefix lead to other files, or to an origin.
+	// Otherwise the prefix's sibling paths lead to other files, or to an origin.
 	sameDirectory := files != nil && outer != nil && files.Directory == outer.Directory
 	if !sameDirectory || site.Paths[prefix].Strip {
 		return nil

@@ -1,4 +1,4 @@
-// Package outline groups the phrases of package zonediff by what the user has edited.
+// Package outline groups the phrases of package zonediff by the edited site, name or object.
 //
 // A site is stored as a load balancer, a pool, a record and a certificate. Moving www to another server
 // edits the pool site-www and the record of www, but reads "www.example.com: origin a:80 → b:80".
@@ -21,7 +21,7 @@ const (
 	shownBytes    = 200 // of one phrase
 )
 
-// An Outline says what happened to each subject, which is a name in the zone or an object.
+// An Outline describes the edits of each subject, which is a name in the zone or an object.
 type Outline struct {
 	Apex     zone.Name
 	subjects []string

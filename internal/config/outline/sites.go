@@ -25,7 +25,7 @@ func PrefixesIn(zones ...*zone.Zone) Prefixes {
 	return all
 }
 
-// presence says which of two versions have something.
+// presence records whether an item exists in each of two versions.
 type presence struct{ before, after bool }
 
 func presenceOf(e zonediff.Edit) presence {

@@ -14,7 +14,7 @@ import (
 
 // This file divides objects into their fields.
 
-// A shape says how the values of a type are compared.
+// A shape selects how the values of a type are compared.
 type shape uint8
 
 const (

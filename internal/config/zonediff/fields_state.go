@@ -79,7 +79,7 @@ func (t fieldTracker) wholeState() State {
 	case t.later == nil, isAddition && len(fieldEdits(Edit{}, t.after, t.later)) == 0:
 		return Live
 	}
-	// Someone has edited what was added, or has added again what was removed.
+	// A later change has edited the added member, or has added the removed one again.
 	fields := fieldEdits(Edit{}, t.before, t.after)
 	state := Reversed
 	for _, e := range fields {

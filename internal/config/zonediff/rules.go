@@ -11,7 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// ruleList is a ruleset, prepared for matching. Rules have no names, so they match by what they do.
+// ruleList is a ruleset, prepared for matching. Rules have no names, so they match by behaviour.
 type ruleList struct {
 	rules []zone.Rule
 	keys  []string

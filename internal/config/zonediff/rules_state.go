@@ -107,7 +107,7 @@ func (t *ruleTracker) moveState(e Edit) State {
 // placeOf returns the index in later at which rule i of before returns, or none if that is ambiguous.
 //
 // Suppose that a change removed B from A B C. It returns between A and C in X A C Y. In A X C, it could
-// go on either side of X. A rule that was first or last returns beside its one neighbour, so a rule that
+// be on either side of X. A first or last rule returns next to its one neighbour, so a rule that
 // has been appended since stays last.
 func (t *ruleTracker) placeOf(i int) int {
 	previous, next := t.neighbour(i, -1), t.neighbour(i, +1)

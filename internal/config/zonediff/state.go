@@ -6,7 +6,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// State says what has become of an edit in a later version.
+// State is the status of an edit in a later version, such as live or replaced.
 type State uint8
 
 // The states. The package comment has an example of each.
@@ -177,7 +177,7 @@ func compare(before, after, later Value) State {
 	return Replaced
 }
 
-// turnover counts what has become of the members that a change added to a collection or removed from it.
+// turnover counts the later states of the members that a change added to a collection or removed.
 //
 // Nothing links a removed member to the one that took its place. If the addresses of a name go from
 // {a} to {b} and later to {c}, then a is still absent, but to restore it would not undo anything.

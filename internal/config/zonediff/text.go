@@ -147,7 +147,7 @@ func recordPhrases(es Edits) (phrases []Phrase) {
 			phrases = append(phrases, Phrase{e, rrtype, e.recordWords()})
 		}
 	}
-	// A replacement can also have another TTL, which is no edit of its own.
+	// A replacement can also have another TTL, which is not a separate edit.
 	for _, f := range recordFields {
 		if went != nil && came != nil && f.of(went.(zone.Record)) != f.of(came.(zone.Record)) {
 			e := es[0].with(went, came)

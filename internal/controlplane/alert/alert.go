@@ -82,7 +82,7 @@ func observe(now time.Time, survey *Survey) Observation {
 	maps.Copy(present, survey.uncounted)
 	maps.Copy(present, survey.found)
 	maps.DeleteFunc(present, func(_ string, s Sighting) bool {
-		// The webhook would learn of its own failure only once that is over.
+		// A failing webhook would receive the event about its failure only after it has recovered.
 		return s.Problem.Severity == string(problem.Notice) || s.Problem.Code == string(problem.WebhookFailing)
 	})
 	for _, p := range survey.Runtime.Items {

@@ -78,7 +78,7 @@ type Request struct {
 	Content model.RequestContent
 	// StillSaved means that the saved zone has rejected edits of the request. It is not stored.
 	StillSaved bool
-	// Warning says why the plan cannot be published yet. Only Ask sets it.
+	// Warning is the reason that the plan cannot be published yet. Only Ask sets it.
 	Warning string
 
 	// Storing a request makes its author the editor of the Adopted items, and replaces the content of the
@@ -129,7 +129,7 @@ type Store interface {
 	OpenChanges(ctx context.Context, id zone.ID) ([]*change.Change, error)
 	// NewestVersions returns the last version that has changed each zone, even if it never went live.
 	NewestVersions(ctx context.Context, ids []zone.ID) (map[zone.ID]uint64, error)
-	// RejectPlan stores a rejected plan, which is new if nobody has requested it. It returns ErrConflict if
+	// RejectPlan stores a rejected plan, as a new row if it had no request. It returns ErrConflict if
 	// the request is no longer open, or if the zone's newest version is not the given one.
 	RejectPlan(ctx context.Context, r Request, version uint64, a model.AuditEntry) error
 	// Decide stores the state, DecidedBy and Reason of r. It returns ErrConflict unless the state was from.

@@ -106,7 +106,7 @@ func editsToRequest(d *build.ZoneDraft, user string) build.ItemEdits {
 	}
 	usual := candidates.Without(candidates.Where((*build.ItemEdit).LacksEditor))
 	for _, r := range d.Requests {
-		// Whoever corrects a part of a rejected request means the rest of it too.
+		// An author who corrects a part of a rejected request still wants the rest of it.
 		if r.Rejected && !d.IsRevised(r) {
 			usual = usual.Without(d.RejectedBy(r.ID))
 		}

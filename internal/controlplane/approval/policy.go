@@ -24,7 +24,7 @@ type Policy struct {
 type Setting struct {
 	Required bool
 	Exempt   []ExemptToken // only admins and operators see them
-	// Unreviewable holds the members whose edits nobody can publish. It is shown like Exempt.
+	// Unreviewable holds the members who have no eligible reviewer. It is shown like Exempt.
 	Unreviewable []string
 }
 

@@ -32,7 +32,7 @@ type omission struct {
 // previewReviewed builds the edits of the request that r expects, or else the selection without what
 // review keeps out.
 func (s *Builder) previewReviewed(ctx context.Context, saved *Saved, sel *Selection, r Options) (Preview, error) {
-	// What is left out keeps its live value, which must be trustworthy.
+	// An omitted item keeps its live value, which must be trustworthy.
 	if s.drafts == nil || r.LiveOnly || saved.Unverified != nil {
 		return s.previewWithout(ctx, saved, sel, r, nil, nil)
 	}
@@ -147,7 +147,7 @@ func (s *Builder) previewOnly(ctx context.Context, saved *Saved, d *ZoneDraft, e
 	return s.previewWithout(ctx, saved, sel, Options{HoldBroken: holdBroken}, omitted, nil)
 }
 
-// previewWithout builds the selection with some items at their live values. The warnings say why.
+// previewWithout builds the selection with some items at their live values, as warnings explain.
 func (s *Builder) previewWithout(ctx context.Context, saved *Saved, sel *Selection, r Options, omitted []omission, warnings []snapshot.Problem) (Preview, error) {
 	preview := s.previewAllowed
 	if forSite := r.Scope != nil && r.Scope.site != ""; forSite && s.refused != nil {

@@ -67,7 +67,7 @@ func (d *ZoneDraft) Pending(r model.PlanReview) (own, needed ItemEdits, ok bool)
 	return own, needed, len(own) == 0 || len(d.Inseparable(slices.Concat(own, needed))) == 0
 }
 
-// WhyVoid says what has happened to an item of a void request. by is empty if it is unknown who did that.
+// WhyVoid describes the edit that made a request void. by is its author, or empty if unknown.
 func (d *ZoneDraft) WhyVoid(r model.PlanReview) (why, by string) {
 	for _, requested := range r.Edits {
 		item := itemOf(requested)
@@ -210,7 +210,7 @@ func (d *ZoneDraft) describeRejection(r *model.PlanReview) string {
 
 // Rejections is what admission must know about the rejections of a plan's zones.
 type Rejections struct {
-	// Reasons says why the zones with a rejected edit must not go live.
+	// Reasons holds the refusal for each zone that has a rejected edit.
 	Reasons map[zone.ID]*change.Reason
 	// Checked is as in model.Credits.
 	Checked map[zone.ID][]string

@@ -60,7 +60,7 @@ func (e *ItemEdit) IsBy(email string) bool {
 // IsRejected reports whether a rejection of e is in force.
 func (e *ItemEdit) IsRejected() bool { return e.Rejection != nil }
 
-// LacksEditor reports whether nobody is known to have made e.
+// LacksEditor reports whether the author of e is unknown.
 func (e *ItemEdit) LacksEditor() bool { return len(e.Editors) == 0 }
 
 // ItemEdits holds some edits of one ZoneDraft.
@@ -110,8 +110,8 @@ func (es ItemEdits) shared() map[string][]string {
 	return editors
 }
 
-// BySubject groups edits by what a user would call them. For example, pool site-www and the record of
-// www are both part of www.example.com.
+// BySubject groups edits under the names that users know. For example, pool site-www and the
+// record of www are both part of www.example.com.
 func (d *ZoneDraft) BySubject(edits ItemEdits) map[string]ItemEdits {
 	subjectOf := refused.Subjects(d.live, d.next)
 	groups := map[string]ItemEdits{}
@@ -185,7 +185,7 @@ func (s *Builder) zoneDrafts(ctx context.Context, saved *Saved, ids []zone.ID, n
 	byName := map[[2]string]*ZoneDraft{}
 	for _, id := range ids {
 		was, now := model.ZoneIn(saved.Old, id), next(id)
-		// An excluded zone has lost the right to its name. Its removal is nobody's edit.
+		// An excluded zone has lost the right to its name. Its removal is not a user's edit.
 		if (was == nil && now == nil) || saved.lacksContent(id) {
 			continue
 		}

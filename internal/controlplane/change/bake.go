@@ -9,7 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// A BakeRevert is the part of a change that a bake may roll back in one zone. Nobody consents to that
+// A BakeRevert is the part of a change that a bake may roll back in one zone. No user approves that
 // rollback, so it must open nothing.
 //
 // Suppose that one change moves a site, gives it a password, and blocks /admin and /cart:
@@ -50,7 +50,7 @@ func PlanBakeRevert(before, after, live *zone.Zone, causes []string) BakeRevert 
 	}
 	harmful := harmfulParts(parts, live, blamed(opened, causes, after, live))
 	plan := whole.lifting(harmful, parts)
-	// A block also protects what has been put behind it since. That content has never been public.
+	// A block also protects backends that were added later. Their content was never public.
 	if len(exposure.Uncovered(live, before, without(plan.Edits, live))) > 0 {
 		return whole.lifting(nil, parts)
 	}
@@ -182,7 +182,7 @@ func harmfulParts(parts []part, live *zone.Zone, blamed exposure.Findings) (harm
 	return harmful
 }
 
-// Note says what the rollback keeps and lifts, or returns "".
+// Note describes the protections that the rollback keeps and lifts, or returns "".
 func (r BakeRevert) Note() string {
 	switch {
 	case len(r.Kept) > 0 && len(r.Lifted) > 0:
@@ -204,7 +204,7 @@ func HarmOf(content ZoneContent) string {
 	return content.Protections + "; " + content.Harm
 }
 
-// WouldOpen returns the reason for refusing content that nobody has chosen.
+// WouldOpen returns the reason for refusing composed content that may open a protected page.
 func WouldOpen(opened exposure.Findings) *Reason {
 	return Because(CodeExposure, "a rollback may open what is behind %s, so the whole change stays live", opened.Names())
 }

@@ -164,7 +164,7 @@ type Request struct {
 	// TargetVersion is the version that introduced what a KindRevert undoes.
 	TargetVersion uint64 `json:"target_version,omitzero"`
 	// Reference is the version whose protections the change's backends must not lose. For a KindRevert, it
-	// precedes what is undone. For saved edits, it was live when they were planned.
+	// precedes the undone change. For saved edits, it was live when they were planned.
 	Reference uint64 `json:"reference,omitzero"`
 	// Redo means that a KindRevert undoes an undo, and so brings a change back.
 	Redo bool `json:"redo,omitzero"`

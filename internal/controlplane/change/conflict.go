@@ -21,7 +21,7 @@ func ConflictOf(e Edit, current Value) string {
 	return NameOf(conflicts[0])
 }
 
-// CauseOfConflict says how a later change keeps the inverse of an edit from fitting, as in "has replaced
+// CauseOfConflict describes the later edit that prevents the revert of an edit, as in "has replaced
 // rule 2 of ruleset custom".
 func CauseOfConflict(inverse Edit, current Value) string {
 	replaced := "has replaced " + ConflictOf(inverse, current)
@@ -46,7 +46,7 @@ var fileCommands = map[string]string{
 	kinds.Ruleset.ID: "rules", kinds.List.ID: "list", kinds.Pool.ID: "pool", kinds.LoadBalancer.ID: "balancer", kinds.CachePolicy.ID: "cache",
 }
 
-// RepairAdvice says how to correct an item without an undo, which keeps all later changes.
+// RepairAdvice returns instructions for correcting an item directly, which keeps later changes.
 func RepairAdvice(name zone.Name, item Item) string {
 	const advice = "to correct it by hand, publish the value that you want"
 	command, ok := fileCommands[item.Kind]

@@ -43,7 +43,7 @@ func (c *Change) InEffect(live *snapshot.Snapshot) (has, lacks int, err error) {
 	return has, lacks, nil
 }
 
-// StateOf returns what has become of c in the live version. The content of c must be loaded.
+// StateOf returns the state of the edits of c in the live version. The content of c must be loaded.
 func StateOf(c *Change, live *snapshot.Snapshot) (state zonediff.State, _ error) {
 	for i, content := range c.Content.Zones {
 		z := model.ZoneIn(live, c.Zones[i].ID)

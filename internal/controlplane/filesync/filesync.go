@@ -60,7 +60,7 @@ func (s *Publisher) Sync(ctx context.Context, p model.Principal, files []*gitops
 		if !o.DryRun {
 			return res, invalid
 		}
-		// The dry run goes on, so that it finds the other objections too.
+		// The dry run continues, so that it finds the other objections too.
 		res.Refusal = &change.Reason{Code: change.CodeProblems, Message: invalid.Error(), Problems: invalid.Problems}
 	}
 	err = s.checkWaiting(ctx, p, sync.Targets)

@@ -21,7 +21,7 @@ type CountHistory interface {
 	Each(ctx context.Context, id zone.ID, from int64, visit func(minute int64, c events.Counts)) error
 }
 
-// expire deletes what is older than a day, and folds the counts that are older than an hour.
+// expire deletes data that is older than a day, and folds the counts that are older than an hour.
 func (s *Events) expire(ctx context.Context) error {
 	if err := s.store.Expire(ctx, s.clock.DatabaseNow().Add(-events.Retention), TrafficDay.First(s.minute())); err != nil {
 		return err

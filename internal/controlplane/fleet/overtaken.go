@@ -22,7 +22,7 @@ func (s *Delivery) mayReplace(ctx context.Context, p *model.Principal, l *live.V
 }
 
 // examine takes an acknowledgement of something that the history does not list. It returns ErrNodeAhead
-// if that is a lost version which l has overtaken. Otherwise it lets the node's polls go on.
+// if that is a lost version which l has overtaken. Otherwise it unblocks the node's polls.
 func (s *Delivery) examine(ctx context.Context, p *model.Principal, l *live.View, a nodeproto.Ack) error {
 	at := live.Position{Epoch: a.Epoch, Generation: a.Generation}
 	// A held node usually names the version before its hold, although it has installed later ones.

@@ -373,7 +373,7 @@ func (r *Reports) FlushDue(ctx context.Context) error {
 	return r.Flush(ctx)
 }
 
-// delayContacts reports whether all that is pending can wait.
+// delayContacts reports whether every pending write can wait.
 func (r *Reports) delayContacts(now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -97,7 +97,7 @@ func (u *UnknownNodes) put(ctx context.Context, n UnknownNode) {
 	}
 }
 
-// Polling reports whether this process has recently heard an unknown node.
+// Polling reports whether an unknown node has recently contacted this process.
 func (u *UnknownNodes) Polling() bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 )
 
 // Join returns the fleet's settings to a node at the address from. It first registers the node, unless
-// that has a valid token of its own. If the request is unacceptable, the error is a *nodejoin.Refusal.
+// that already has a valid token. If the request is unacceptable, the error is a *nodejoin.Refusal.
 func (s *Service) Join(ctx context.Context, from string, r nodejoin.Request) (nodejoin.Response, error) {
 	if r.NodeToken == "" {
 		return s.register(ctx, from, r)

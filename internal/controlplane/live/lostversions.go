@@ -14,7 +14,7 @@ import (
 // generation 4, a node serves 5, and the restored database publishes its own 5 and 6. The node now looks
 // merely behind, but installing 6 would drop whatever its 5 changed.
 //
-// So a poll gets nothing while the history does not account for what the node serves. The node then
+// So a poll gets nothing while the history lacks the version that the node serves. The node then
 // acknowledges with its signed activation. If that proves a loss, it is recorded, and signing stops. Once
 // an operator has recovered and published, the record accounts for the version, and the node follows.
 

@@ -20,7 +20,7 @@ import (
 type source int
 
 const (
-	// Nobody has seen composed content, such as a bake's rollback, so it may open nothing. This is the zero
+	// Composed content, such as a bake's rollback, is unreviewed and may open nothing. It is the zero
 	// value, so a new kind of request has the strictest check until it declares another source.
 	composed source = iota
 	// Saved edits may open what the saved zone does. Review or a refusal can leave some of them out.
@@ -36,7 +36,7 @@ func sourceOf(c *change.Change) source {
 	case change.KindApply, change.KindAutomatic:
 		return savedEdits
 	case change.KindRevert:
-		if !c.Partial { // nobody has seen a zone with only the rest of the change
+		if !c.Partial { // a partial undo produces a zone that no person has reviewed
 			return inverse
 		}
 	case change.KindOps:
@@ -134,7 +134,7 @@ func (d *draft) undoEffects(z change.ZoneRef, impact *rollout.Impact) (effects [
 	if returned := exposure.Returned(d.references[z.ID].intended, live, next); len(returned) > 0 {
 		add(evidence.KindExposure, returned.Hosts(), returned.Clauses(), "an earlier backend", "served again without "+returned.Names())
 	}
-	// Without any node, there is nobody to wait for and nothing is served.
+	// A fleet without nodes serves nothing, and has no report to wait for.
 	someAreMissing := len(impact.Missing) > 0
 	unchecked := (someAreMissing && impact.Nodes == 0) || slices.Contains(impact.Unreplayed, z.Name.String())
 	// A node that lacks a protection cannot see it go, but a missing node may have it.

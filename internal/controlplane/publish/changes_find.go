@@ -67,7 +67,7 @@ func (s *Changes) startingWith(ctx context.Context, p model.Principal, prefix st
 }
 
 // Reverted returns the IDs that were undone by any of the last model.MaxPage changes of some zones. A
-// version without a change of its own has no other record of that.
+// version that was published without a change has no other record of its undo.
 func (s *Changes) Reverted(ctx context.Context, zones []zone.ID) (map[string]bool, error) {
 	var f change.Filter
 	for _, id := range zones {

@@ -12,7 +12,7 @@ import (
 )
 
 // countNodes sets Serving and Nodes for a change that is in all activations from since on. A held node
-// counts if it serves the change. If it withholds the change, Withheld says so once no other node is
+// counts if it serves the change. If it withholds the change, Withheld is set once no other node is
 // awaited, so that a client can stop waiting.
 func (v *ChangeView) countNodes(census *fleet.Census, since live.Position) {
 	withholding, worst := 0, nodeproto.HoldWithholds

@@ -264,7 +264,7 @@ func (m *merger) isolate(ctx context.Context, mg *merged, problems []model.Probl
 func (mg *merged) whyInvalid(problems []model.Problem) *change.Reason {
 	c := mg.changes[0]
 	for _, z := range c.Zones {
-		// The problems are those of a mixture that nobody has written, so they would only confuse.
+		// The problems concern a generated mixture of versions, so they would only confuse.
 		if bake := mg.zones[z.ID].bake; bake != nil && len(bake.Kept) > 0 {
 			return change.WouldOpen(bake.Kept)
 		}

@@ -17,7 +17,7 @@ type EventDocument struct {
 	EventDetails `json:",inline"`
 }
 
-// EventDetails says what an event is about.
+// EventDetails describes the subject of an event.
 type EventDetails struct {
 	Problems  []EventProblem `json:"problems,omitempty"`
 	Zones     []string       `json:"zones,omitempty"` // the first few

@@ -104,7 +104,7 @@ func (t *Timeline) Accepted(ctx context.Context, p model.Principal, ref string, 
 	return entries, nil
 }
 
-// nameOf returns the name of a zone that is given by its name or ID, or the zero value.
+// nameOf resolves a zone's name or ID to its name, or returns the zero value.
 func (t *Timeline) nameOf(ctx context.Context, ref string) (zone.Name, error) {
 	if id, err := zone.ParseID(ref); err == nil {
 		return t.liveName(ctx, id)

@@ -55,7 +55,7 @@ func (r *reader) explain(ctx context.Context, e *Entry) error {
 	return err
 }
 
-// findUndo returns the last of the entries that is an undo of e, or else the first rollback past it.
+// findUndo returns the newest entry that undoes e, or else the first rollback past it.
 func (r *reader) findUndo(ctx context.Context, e *Entry, newestFirst []*Entry) (found *Entry, _ error) {
 	later := slices.DeleteFunc(newestFirst, func(u *Entry) bool {
 		isOrdinary := u.Change != nil && !u.Change.IsUndo()

@@ -14,7 +14,7 @@ import (
 // maxReachObjects limits the edited objects of an entry whose Reach is worked out.
 const maxReachObjects = 50
 
-// Reach says which requests an entry can affect. The zero value means any.
+// Reach describes the requests that an entry can affect. The zero value means any.
 type Reach struct {
 	DNSOnly bool
 	Hosts   []string // if it edits only these sites or their records

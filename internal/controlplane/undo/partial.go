@@ -69,7 +69,7 @@ func (s *Undo) partOf(ctx context.Context, c *change.Change) (*partialRevert, er
 	}}, nil
 }
 
-// withoutConflicts removes from the revert of a zone what cannot be reverted, and names that.
+// withoutConflicts removes the conflicting items from the revert of a zone, and names them.
 func withoutConflicts(content change.ZoneContent, live *zone.Zone) (rest change.ZoneContent, kept []string, _ error) {
 	obstacles := content.Obstacles(live)
 	if len(obstacles) == 0 {

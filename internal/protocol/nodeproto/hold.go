@@ -21,7 +21,7 @@ const maxHeldZonesBytes = 2 << 10
 
 // LimitHeldZones sorts the zones that are behind to the front, and omits those that do not fit in an Ack.
 func LimitHeldZones(h *Hold) {
-	const overhead = 110 // of a zone, beside its name
+	const overhead = 110 // bytes for each zone, excluding its name
 	following := slices.DeleteFunc(slices.Clone(h.Zones), IsBehind)
 	h.Zones = append(ZonesBehind(h), following...)
 	size := 0

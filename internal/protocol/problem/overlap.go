@@ -12,7 +12,7 @@ import (
 )
 
 // Overlap says that a node still serves the assets of a site's previous release. That is intended, so
-// it is no problem, but whoever removes a file must be able to see it.
+// it is not a problem, but a user who removes a file must be able to see it.
 type Overlap struct {
 	Host      string    `json:"host" doc:"The site."`
 	Prefix    string    `json:"prefix,omitempty" doc:"The path prefix that has the directory, if any."`

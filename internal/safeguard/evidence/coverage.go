@@ -49,8 +49,8 @@ const (
 	CoverageUnrepeatable = "unrepeatable" // the samples of a host that no comparison can repeat
 	CoverageChecks       = "checks"       // the declared checks that the change can affect, on the node that passed most
 	CoverageFiles        = "files"        // a directory that was tested for files which its origin refuses
-	// CoverageAuth is the test of a guard with a stranger's request. If it ran, Reason says how the stranger
-	// was refused, or is empty because a warning says what happened instead.
+	// CoverageAuth tests a guard with a stranger's request. If it ran, Reason describes how that
+	// was refused. It is empty after any other outcome, which a warning describes.
 	CoverageAuth = "auth"
 )
 

@@ -111,7 +111,7 @@ func (a *assessor) predicted(zone, host, cause string) (p prediction) {
 // confirm downgrades a finding that the previous configuration shares, or that may not last.
 func (a *assessor) confirm(f *HealthFinding, c course, lasts bool) {
 	mayBePause, pauseEnded := c.mayBePause()
-	// When no time is left, delays that still go on count as harm.
+	// When no time is left, continuing delays count as harm.
 	excusesPause := pauseEnded || !a.Final
 	switch {
 	case isShared(f.Signal, c.repeated, sinceFirstFailure(c.inOrder())):

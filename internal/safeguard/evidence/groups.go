@@ -9,8 +9,8 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
 )
 
-// This file evaluates each kind of request by itself, which finds the failures that are too small a part of
-// a host's traffic to stand out there.
+// This file evaluates each kind of request separately, to find failures that are too small a part
+// of a host's traffic to stand out there.
 
 const (
 	// MaxGroups limits the kinds of request of a host.
@@ -39,8 +39,8 @@ type pooledGroup struct {
 // listedVariant is the variant of the result of listedGroup.
 const listedVariant = "listed"
 
-// listedGroup returns, as a kind of its own, the failures that an older node reports for requests that
-// its list shows to have worked. Such a node has no baseline for them.
+// listedGroup returns, as a separate kind, the failures that an older node reports for requests
+// that its list shows to have worked. Such a node has no baseline for them.
 func listedGroup(g *TrafficGroup) (listed TrafficGroup, ok bool) {
 	listed = TrafficGroup{Name: g.Name, Variant: listedVariant, Trends: map[string]Trend{}}
 	listed.Before = TrafficCounts{Requests: max(g.Before.Requests, thinBaseline), ClientErrors: g.Before.ClientErrors}

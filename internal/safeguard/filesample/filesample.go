@@ -95,7 +95,7 @@ func (s *Sample) add(list Lister, dir string, entries []fs.DirEntry, isTop bool)
 			mayBeNamed := isTop && c.kind == Data
 			extra := sampled[c] && !mayBeNamed
 			sampled[c] = true
-			// No server is asked for a script, so a second one would show nothing new.
+			// Scripts are never requested, so a second one would show nothing new.
 			if !extra || c.kind != Script {
 				s.Files = append(s.Files, File{name, c.kind, extra})
 			}

@@ -9,7 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 )
 
-// Kind says how a file may be tested.
+// Kind determines how a file may be tested.
 type Kind int
 
 // The kinds of file.

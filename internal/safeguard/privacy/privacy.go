@@ -21,7 +21,7 @@ const (
 	Asset                  // a public page names it as a script or style
 )
 
-// URL is what is known about a URL. Path and Query are percent-encoded.
+// URL holds the facts that decide whether a URL is private. Path and Query are percent-encoded.
 type URL struct {
 	Path, Query string
 	Source      Source
@@ -31,7 +31,7 @@ type URL struct {
 	NoStore bool
 }
 
-// MayRepeat reports whether Guardyn may send a GET or HEAD for u by itself.
+// MayRepeat reports whether Guardyn may send a GET or HEAD for u automatically.
 func MayRepeat(u URL) bool {
 	switch {
 	case u.Path == "/" && u.Query == "":

@@ -39,7 +39,7 @@ func namesCredential(query string) bool {
 	return credential.InRequest(nil, strings.ReplaceAll(query, ";", "&"), nil)
 }
 
-// isBuilt reports whether a file is of a type that build tools mark with a hash of its content, as
+// isBuilt reports whether build tools mark files of this type with a hash of their content, as
 // in index-Ds7jF-d9.js or app.css?v=3f9a2c71.
 func isBuilt(file string) bool {
 	switch path.Ext(file) {
@@ -88,7 +88,7 @@ const (
 	LongToken = 16
 )
 
-// IsGenerated reports whether a word looks like a token instead of a name that somebody chose.
+// IsGenerated reports whether a word looks like a random token instead of a chosen name.
 //
 // Names consist of short parts, and seldom have an irregularity: a capital inside a part, or a
 // change between letters and digits. sunset-1024x768 has two, around the x. Xk3fPq9L has five.

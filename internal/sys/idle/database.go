@@ -14,7 +14,7 @@ var closed = func() chan struct{} {
 }()
 
 // Database tracks whether this process is the only user of a database. While it is, it knows of every
-// write, and nobody else needs its leases or what it has in memory. A nil or zero Database is shared.
+// write, and no other process needs its leases or unsaved state. A nil or zero Database is shared.
 type Database struct {
 	mu sync.Mutex
 	// Both are nil while the database is shared.

@@ -54,7 +54,7 @@ func (s *Source) otherNames(_, after *zone.Zone) []intent {
 }
 
 // sameRecordSets adds to the TXT sets that have gained a record. Another record of any other type, or
-// beside a policy such as DMARC, would affect clients.
+// in a set with a policy such as DMARC, would affect clients.
 func (s *Source) sameRecordSets(before, after *zone.Zone) (all []intent) {
 	seen := map[string]bool{}
 	for _, r := range after.Records {
@@ -91,7 +91,7 @@ func (s *Source) sameRulesets(before, after *zone.Zone) (all []intent) {
 	return all
 }
 
-// addRule appends a rule for a path that nobody requests.
+// addRule appends a rule for a path that gets no traffic.
 func (s *Source) addRule(phase zone.Phase) editor {
 	rule := zone.Rule{Expression: fmt.Sprintf("http.path == %q", "/"+s.newWord()), Action: zone.ActionSkip}
 	switch phase {
@@ -199,7 +199,7 @@ func edited[K comparable, V any](before, after map[K]V) (names []K) {
 	return names
 }
 
-// replace returns an operation that sets an object, provided that it is still what was read.
+// replace returns an operation that sets an object, unless it has changed since it was read.
 func replace(kind, name string, read, next any) client.Operation {
 	return client.Operation{Op: "set", Kind: kind, Name: name, Value: encode(next), If: &client.Precondition{Value: encode(read)}}
 }

@@ -65,7 +65,7 @@ func New(seed uint64, p Platform, otherZone string) *Source {
 	return &Source{platform: p, otherZone: otherZone, random: rand.New(rand.NewPCG(seed, 0))}
 }
 
-// Elsewhere updates and publishes the other tenant's zone. It can run beside any change.
+// Elsewhere updates and publishes the other tenant's zone. It can run during any change.
 func (s *Source) Elsewhere(ctx context.Context) error {
 	return s.perform(ctx, append(s.updatesOf(s.otherZone), s.otherTenant(nil, nil)...))
 }

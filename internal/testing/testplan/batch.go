@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// A Pace says how much else can run beside a test. Batches run in this order.
+// A Pace limits the work that can run concurrently with a test. Batches run in this order.
 type Pace int
 
 const (

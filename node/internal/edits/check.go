@@ -15,7 +15,7 @@ func (e *Zone) Begin(published *zone.Zone, in *snapshot.Snapshot) (Reverted, err
 	return e.revertChecked(published, in, e.liftedBeyond)
 }
 
-// Follow is Revert for a version that arrives after last. Nobody confirms the result, so it must be
+// Follow is Revert for a version that arrives after last. The result is unreviewed, so it must be
 // valid, and may open only what last or the new version opens.
 func (e *Zone) Follow(last Reverted, published *zone.Zone, in *snapshot.Snapshot) (Reverted, error) {
 	return e.revertChecked(published, in, func(next Reverted) exposure.Findings { return e.openedByStep(last, next) })
@@ -65,7 +65,7 @@ func withRulesOf(rules, sites *zone.Zone) *zone.Zone {
 	return &z
 }
 
-// openedByStep returns what the step from last to next may open without anybody's consent.
+// openedByStep returns the protections that the step from last to next may lift without consent.
 func (e *Zone) openedByStep(last, next Reverted) exposure.Findings {
 	byHold := exposure.Opened(last.Published, last.Held)
 	byVersion := exposure.Opened(last.Published, next.Published)

@@ -28,7 +28,7 @@ func omitsProtection(p *api.Plan) bool {
 }
 
 // noteDrafts names the colleagues whose saved edits a plan would publish, and returns the doubt about that.
-// Whoever passes --expect has already chosen those edits.
+// A caller that passes --expect has already chosen those edits.
 func (a *app) noteDrafts(ctx context.Context, c *api.Client, p *api.Plan, f *applyFlags) ([]doubt, error) {
 	hasEditors := slices.ContainsFunc(p.Zones, func(z plan.ZoneChange) bool { return len(z.EditedBy) > 0 })
 	if !hasEditors || a.json || needsSecondPerson(p) {
@@ -90,7 +90,7 @@ func (a *app) referToReview(ctx context.Context, c *api.Client, scope *api.Scope
 	return hint(&denied, "%s", a.offer(remedy.RequestReview, remedy.ReviewCommand(zones[0])))
 }
 
-// endOfRequest says what became of the recent review request with a hash, or returns "".
+// endOfRequest describes the outcome of the recent review request with a hash, or returns "".
 func endOfRequest(ctx context.Context, c *api.Client, hash string) string {
 	recent := recentReviews(ctx, c)
 	i := slices.IndexFunc(recent, func(r client.Review) bool { return r.PlanHash == hash })

@@ -37,7 +37,7 @@ func (a *app) consent(ctx context.Context, plan *api.Plan, disruptive bool, f *a
 	// Only the control plane knows whether the caller's --accept-disruption covers a repetition.
 	needed := neededConsent(plan, f.AcceptRolledBack || f.AcceptDisruption)
 	switch {
-	case needsSecondPerson(plan), omitsProtection(plan): // the control plane says so
+	case needsSecondPerson(plan), omitsProtection(plan): // the control plane gives the reason
 		return nil
 	case f.Safe:
 		if err := a.checkRefusal(unaccepted(needed, f.accept), a.withoutChecks); err != nil {

@@ -55,7 +55,7 @@ func (w *changeWait) awaitBake(ctx context.Context) error {
 	return nil
 }
 
-// undoneError says why the change was undone, and how to go on.
+// undoneError returns the reason that the change was undone, with the next command.
 func (w *changeWait) undoneError(ctx context.Context) error {
 	ch := w.change
 	e := &changeError{change: ch, code: "change_undone", exit: exitReverted, hint: "gdn status says what is still live"}

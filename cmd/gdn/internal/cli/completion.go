@@ -60,7 +60,7 @@ func completersOf(cmd *cobra.Command) []completer {
 	return nil
 }
 
-// completeWith offers what has arrived in time. An error would garble the user's command line.
+// completeWith offers the names that arrive in time. An error would garble the command line.
 func (a *app) completeWith(lists ...completer) cobra.CompletionFunc {
 	const directive = cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveKeepOrder
 	return func(cmd *cobra.Command, _ []string, prefix string) (choices []string, _ cobra.ShellCompDirective) {

@@ -84,7 +84,7 @@ func unaccepted(effects []client.ImpactEffect, accepted []string) []client.Impac
 	return slices.DeleteFunc(slices.Clone(effects), func(e client.ImpactEffect) bool { return evidence.Accepts(accepted, &e) })
 }
 
-// A doubt is something that only a person at a terminal is asked about. A script goes on.
+// A doubt is a question for a person at a terminal. A script continues without it.
 type doubt struct {
 	fact, question string
 	declined       error

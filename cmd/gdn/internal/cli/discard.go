@@ -71,7 +71,7 @@ func lossesOf(preview *api.RestoreResult) (effects []client.ImpactEffect) {
 	return effects
 }
 
-// discard sends r, with consent to what it takes from others.
+// discard sends r, with consent to the loss of other people's edits.
 func (a *app) discard(ctx context.Context, c *api.Client, zoneName string, r api.DiscardRequest, accepted []string) (*api.RestoreResult, error) {
 	needsConsent := r.Only != nil || a.interactive() // a script has always been able to reset a whole zone
 	if r.DryRun || !needsConsent {
@@ -144,7 +144,7 @@ func (a *app) restoreZone(name, advice string, send func(*api.Client) (*api.Rest
 	switch {
 	case res.Saved && res.Version == 0:
 		a.printf("\n✓ dropped %s, which was never published\n", name)
-	case len(res.Zones) == 0 && len(res.Notes) > 0: // a note says how the zone differs
+	case len(res.Zones) == 0 && len(res.Notes) > 0: // a note describes the remaining difference
 		a.printf("No edits.\n")
 	case len(res.Zones) == 0:
 		a.printf("No edits. The saved zone matches version %d.\n", res.Version)

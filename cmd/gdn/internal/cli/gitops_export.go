@@ -133,7 +133,7 @@ func checkSharedFiles(dir string, files map[string][]byte) (refusal error) {
 		return err
 	}
 	defer root.Close()
-	// What cannot be read is left for gdn sync to report.
+	// Unreadable files are skipped here, because gdn sync reports them.
 	_ = zoneFiles(root, ".", true, func(name string) error {
 		data, _ := readInRoot(root, name, maxZoneYAML, textfile.Read)
 		documents := slices.Collect(strictyaml.Split(data))

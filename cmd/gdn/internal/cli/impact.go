@@ -31,7 +31,7 @@ func impactHeading(i *evidence.Impact) string {
 // impactText formats the effects and the coverage of a replay.
 func impactText(i *evidence.Impact) string { return impactWith(i, evidence.Checked(i)) }
 
-// impactWith is like impactText, but the caller chooses the lines that say what was checked in full.
+// impactWith is like impactText, but the caller supplies the lines that list complete checks.
 func impactWith(i *evidence.Impact, checked []string) string {
 	isWarning := func(e evidence.ImpactEffect) bool { return e.Kind == evidence.KindWarning }
 	text := impactHeading(i)

@@ -20,7 +20,7 @@ import (
 
 // This file fits refusals and advice to the way in which a server was started.
 
-// launcherOf returns what has started the server in dir.
+// launcherOf returns the launcher, such as systemd, that started the server in dir.
 func launcherOf(ctx context.Context, dir string) launcher.Launcher {
 	l, err := edgehost.RequestLauncher(ctx, dir)
 	if err != nil { // it is stopped, or of an earlier release

@@ -19,7 +19,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// On a server that is only a node, nobody has a token for the control plane. gdn status, gdn doctor and
+// A server that is only a node has no user token for the control plane. gdn status, gdn doctor and
 // gdn export then ask the node itself.
 
 // findNode returns the node of this machine, whether it is running or not.

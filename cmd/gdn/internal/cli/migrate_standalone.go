@@ -16,7 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
 )
 
-// migratedDir returns the data directory that gdn migrate acts on, or "" for a database of its own.
+// migratedDir returns the data directory that gdn migrate acts on, or "" for a separate database.
 func (a *app) migratedDir(data string, undo bool) (dir string, _ error) {
 	hasURL := a.Getenv(envDatabaseURL) != ""
 	_, statErr := os.Stat(strings.TrimPrefix(controlhost.DefaultDatabaseURL, "sqlite:"))
@@ -115,7 +115,7 @@ func (a *app) undoMigration(ctx context.Context, backups *standalone.Backups, di
 	return nil
 }
 
-// checkDowngrade fails if the earlier release could not start with what the server has now.
+// checkDowngrade fails if the earlier release could not start from the server's current state.
 func checkDowngrade(ctx context.Context, d *standalone.Downgrade, l launcher.Launcher) error {
 	obstacles, err := d.Obstacles(ctx, l)
 	switch {

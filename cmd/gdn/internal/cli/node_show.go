@@ -35,7 +35,7 @@ func nodeCells(n api.Node) []string {
 	if n.Unreachable && !n.FreshnessStale {
 		freshness = "UNREACHABLE"
 	}
-	if n.Hold != nil { // it serves no whole version, and its error says what it lacks
+	if n.Hold != nil { // it serves no whole version, and its error names the missing edits
 		version = fmt.Sprintf("v%d*", n.Hold.Follows.Version)
 		behind, generations = "", ""
 	}

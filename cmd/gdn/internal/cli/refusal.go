@@ -44,7 +44,7 @@ func (a *app) advise(err error, message, general string) (_, hints string) {
 		}
 		ways = append(ways, remedy.Alternatives(fix)...)
 	}
-	// The line of a problem goes on with its editor and workspace, which would spoil a copied command.
+	// A problem's line ends with its editor and workspace, which would spoil a copied command.
 	for _, p := range refusalOf(err).Errors {
 		if offer := grantIn(p); offer != "" {
 			message = strings.Replace(message, "; "+offer, "", 1)
@@ -123,7 +123,7 @@ func (a *app) withoutChecks(checks, others []client.ImpactEffect) string {
 	return "repair what the check tests and publish again; " + remedy.Then(removal, a.safeCommand(acceptFlags(others)...))
 }
 
-// offerAlternatives adds to a stopped apply the commands that go on without the stopped edits.
+// offerAlternatives adds to a stopped apply the commands that continue without the stopped edits.
 func (a *app) offerAlternatives(ctx context.Context, c *api.Client, p *api.Plan, err error) {
 	effects := stoppingEffects(err).effects
 	if len(effects) == 0 && refusalOf(err).Code != change.CodeRolledBack && !wasReverted(err) {

@@ -244,7 +244,7 @@ Turning it off takes a second admin, or an operator.`
 
 const addReviewer = "add one with gdn member set EMAIL admin and gdn member invite EMAIL; gdn workspace admin-publish must be on"
 
-// warnIfUnreviewable tells the author of a request if nobody counts as their second person.
+// warnIfUnreviewable warns the author of a request if no member qualifies to review it.
 func (a *app) warnIfUnreviewable(ctx context.Context, c *api.Client) {
 	me, err := c.Whoami(ctx)
 	if err != nil || !me.RequireReview {

@@ -15,7 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// siteDirectories asks the control plane for the directories of the site that is to be verified.
+// siteDirectories fetches the directories of the site under test from the control plane.
 func (a *app) siteDirectories(ctx context.Context, o *siteverify.Options) ([]siteverify.Directory, error) {
 	target, err := a.target()
 	if err != nil {

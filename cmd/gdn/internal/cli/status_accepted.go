@@ -43,7 +43,7 @@ func (a *app) readAccepted(ctx context.Context, c *api.Client, zone string) acce
 	return acceptedHarm{entries: page.Items}
 }
 
-// isRefusedRead reports whether a valid read has failed because the control plane is of an earlier
+// isRefusedRead reports whether a valid read has failed because the control plane runs an earlier
 // release, or because the token may not make it.
 func isRefusedRead(err error) bool {
 	switch refusalOf(err).Status {

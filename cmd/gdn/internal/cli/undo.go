@@ -141,7 +141,7 @@ func (a *app) undo(ctx context.Context, c *api.Client, f undoFlags) error {
 }
 
 // previewUndo returns the dry run of an undo. If only a part of the change can be undone, it returns the
-// dry run of that, and the conflict. The conflict's first effect says what stays.
+// dry run of that, and the conflict. The conflict's first effect names the edits that stay.
 func (a *app) previewUndo(ctx context.Context, c *api.Client, f undoFlags) (_ *client.UndoResult, partial *api.Error, _ error) {
 	dryRun := f.UndoRequest
 	dryRun.DryRun = true

@@ -14,7 +14,7 @@ import (
 
 // This file tells publishers what held nodes do with their changes.
 
-// addHeld sorts a held node by its report of what it serves. It returns false if there is none, or if
+// addHeld classifies a held node by its hold report. It returns false without such a report, or if
 // the node has another error. changed selects the zones of p.
 func (r *arrival) addHeld(n api.Node, p published, changed func(zone string) bool) bool {
 	if n.Hold == nil || n.Ahead != nil || !onlyHeld(n) {

@@ -61,7 +61,7 @@ func refuseLostVersions(nodes []api.Node, p published, ro *api.Rollout) error {
 	}
 }
 
-// unreportedNodes names the nodes of which only the backup says what they serve.
+// unreportedNodes names the nodes whose served version is known only from the backup.
 func unreportedNodes(ctx context.Context, c *api.Client) (names []string) {
 	for n, err := range api.All(ctx, c.Nodes) {
 		fromBackup := n.Version != 0 && n.GenerationsBehind == nil

@@ -16,7 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// checkRun is the result of running a zone's check list. It is zero until the page has asked for it.
+// checkRun is the result of running a zone's check list. It is zero until the page requests a run.
 type checkRun struct {
 	list    *client.CheckList
 	failure string

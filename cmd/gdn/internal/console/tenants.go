@@ -246,7 +246,7 @@ func rolesOf(r *request, email string) (roles []userRole, next string, _ error) 
 	return roles, page.Next, nil
 }
 
-// foldsTenants reports whether an operator's menu folds the pages about tenants, because there are none.
+// foldsTenants reports whether an operator's menu folds the tenant pages, for lack of tenants.
 func (r *request) foldsTenants() bool {
 	isThere := slices.Contains([]string{"all-zones", "workspaces", "plans", "users", "origin-grants"}, r.section())
 	if !r.can(operator) || isThere {

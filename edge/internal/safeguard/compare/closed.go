@@ -14,12 +14,12 @@ import (
 )
 
 // This file tests closed URLs without the old backend, because overload is a common reason to replace
-// one. If strangers got 401 for /admin, and the old backend now takes too long to say so, the stored
-// 401 stands in for its response.
+// one. If strangers got 401 for /admin, and the old backend now responds too slowly, the stored
+// 401 is used as its response.
 
 const servedToAnyone = "served to anyone"
 
-// testClosed requests the closed URLs from the new backend alone. It runs beside the comparison, which
+// testClosed requests the closed URLs from the new backend alone, during the comparison, which
 // can spend all of its time waiting for the old backend.
 func (p *plan) testClosed(ctx context.Context) {
 	timeout := 2 * newTimeout // for a URL and the front page

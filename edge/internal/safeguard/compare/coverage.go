@@ -71,7 +71,7 @@ func (p *plan) coverage() (all []evidence.EditCoverage) {
 	return all
 }
 
-// tests returns the connections and comparisons that had a result, each with what it has found.
+// tests returns the connections and comparisons that had a result, each with its findings.
 //
 // Say that a new origin returns 500 for /account, which only signed-in visitors use. After the repair,
 // both origins redirect the node to the sign-in page. That does not show what visitors get, so it adds

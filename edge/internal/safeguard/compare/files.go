@@ -23,7 +23,7 @@ import (
 )
 
 // This file tests a directory that takes over paths from an origin. Say nginx denies /data, and the
-// site begins to serve nginx's root itself. No visitor has asked for /data/app.sqlite, so no sample
+// site begins to serve nginx's root itself. No visitor has requested /data/app.sqlite, so no sample
 // shows that it opens. The node finds the file in the directory, and requests it from the origin.
 //
 // If one change adds both nginx and the directory, the live version cannot reach nginx. The request then

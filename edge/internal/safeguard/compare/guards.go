@@ -94,7 +94,7 @@ func (p *plan) testGuards(ctx context.Context) {
 	_ = running.Wait() // no task returns an error
 }
 
-// addGuardResults adds a warning for each guard that has failed, and returns what was seen of each.
+// addGuardResults adds a warning for each failed guard, and returns the coverage of every guard.
 func (p *plan) addGuardResults(all findings) (coverage []evidence.EditCoverage) {
 	for _, c := range p.guards {
 		item := evidence.EditCoverage{Kind: evidence.CoverageAuth, Name: c.Guard.Name(), Total: 1}

@@ -274,7 +274,7 @@ func (p *plan) result() *evidence.Impact {
 }
 
 // bestExamplesFirst returns the cases with hashed scripts and styles last, because the adjacent release
-// may go on serving those.
+// may still serve those.
 func (p *plan) bestExamplesFirst() []*urlCase {
 	mayRemain := func(c *urlCase) bool { return traffic.ScriptOrStyle(c.request.Path) && hasHashedName(c.request.Path) }
 	return slices.SortedStableFunc(slices.Values(p.cases), func(a, b *urlCase) int { return trueFirst(!mayRemain(a), !mayRemain(b)) })

@@ -46,7 +46,7 @@ func (p *plan) linksIn(f *fetched) map[string]links {
 	return byPath
 }
 
-// brokenLinks returns what has become of the links to the site, or nil if they still lead there.
+// brokenLinks returns the harm to the links to the site, or nil if they still lead there.
 func (p *plan) brokenLinks(old, now *fetched) (found *harm) {
 	before := p.linksIn(old)
 	for path, is := range p.linksIn(now) {

@@ -33,7 +33,7 @@ type Kind struct {
 	WebSocket   bool        `json:"websocket,omitzero"`
 }
 
-// Credentials says how a request identifies its user.
+// Credentials is the means by which a request identifies its user.
 type Credentials uint8
 
 // The forms of credentials. The numbers are stored.

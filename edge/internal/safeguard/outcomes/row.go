@@ -73,7 +73,7 @@ func (h *History) Baseline() (_ Counts, total uint64) {
 	return counts, total
 }
 
-// Successes says who and what has succeeded lately. It is never stored.
+// Successes records the clients and pages that have succeeded recently. It is never stored.
 type Successes struct {
 	Pages, Clients Hashes
 	WorkedAt       time.Time

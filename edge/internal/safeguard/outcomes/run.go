@@ -27,7 +27,7 @@ const (
 // alarmTest allows for the many runs that a node sees in a week.
 var alarmTest = verdict.Test{Margin: 0.01, Share: 0.1, Comparisons: 100}
 
-// Failure says how a request has failed.
+// Failure describes a failed request.
 type Failure struct {
 	Cause  string // the rule or setting that turned it away, if any
 	ByRule bool   // a rule has blocked or limited it
@@ -37,7 +37,7 @@ type Failure struct {
 	Tentative bool
 	// Stray means that its host has such failures now and then, even if this kind has had none yet.
 	Stray bool
-	// Decisive means that it raises an alarm by itself.
+	// Decisive means that this one failure is enough to raise an alarm.
 	Decisive bool
 }
 
@@ -180,7 +180,7 @@ func (r *Row) Changed(mayCauseAll bool) {
 }
 
 // isExplained reports whether the failures look like one client's own doing, such as its ban, or like a
-// restart of the origin that is over.
+// completed restart of the origin.
 func (u *Run) isExplained() bool {
 	isOwnDoing := u.tentative
 	if u.byRule || !u.FollowsChange() {

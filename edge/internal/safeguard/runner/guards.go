@@ -23,7 +23,7 @@ import (
 
 // This file chooses the request with which a guard is tested. For the password of /reports, that is
 // usually /reports. If a rule redirects that path, the guard would never see it, so a path below it
-// is taken. A rule has no path of its own, so its candidates come from its expression.
+// is taken. A rule has no path field, so its candidates come from its expression.
 
 // maxGuardCandidates limits the requests that are evaluated to find one that reaches a guard.
 const maxGuardCandidates = 1000
@@ -32,7 +32,7 @@ const maxGuardCandidates = 1000
 type GuardProbe struct {
 	Guard   guards.Guard
 	Request traffic.Request
-	// Unreached says why no request was found that gets as far as the guard, or is empty.
+	// Unreached is the reason that no request was found to reach the guard, or is empty.
 	Unreached string
 	// AsksService means that the probe may send a request to an authentication service.
 	AsksService bool

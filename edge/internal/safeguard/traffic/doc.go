@@ -29,7 +29,7 @@
 //     count the unusable responses that package outcomes lists, although their status is good.
 //  3. countFailure (runs.go) adds it to the kind's run of recent failures, even outside a bake.
 //     A warning undoes nothing, so three failures of one client can be enough. It names the last
-//     change that can cause the failure. If there is none, a lasting 5xx is reported without one.
+//     change that can cause the failure. A lasting 5xx is reported even without such a change.
 //
 // Package evidence undoes the change if the rate of blamed failures is higher than before. They must
 // hit four clients, or three with three failures each, and are otherwise only reported. In a bake they
@@ -39,7 +39,7 @@
 // anonymous reads. For a write or a signed-in request it tries the old front page. If that fails too,
 // the change stays, and [ShareBlame] keeps warnings from naming it.
 //
-// # What is no failure
+// # Ignored outcomes
 //
 // No rule reads a body, so wrong content goes unnoticed. All three sets ignore a refusal by an
 // unchanged rule, a client that leaves within the usual wait of its kind, and a dead link (see

@@ -16,7 +16,7 @@ import (
 // The methods of ZoneWatch need its lock.
 //
 // Anyone can provoke a 4xx, so a failure needs a witness. Say that PUT /files gets 403 after a move. If
-// that page has worked for nobody since then, the page is the witness. If half of the writes still work,
+// every request for that page has failed since, it is the witness. If half of the writes work,
 // the client must be one: it has written there before, and its credentials have worked again after a 403.
 // A forged token has never worked, and an expired one never works again.
 
@@ -238,7 +238,7 @@ func (z *ZoneWatch) witnessesRead(k *kindLedger, r *watchedRequest, t testimony,
 func (z *ZoneWatch) witnessesWrite(k *kindLedger, r *watchedRequest, t testimony) bool {
 	c := &r.result
 	pageBroke := t.pageWorked && !t.workedSince
-	// Signed-in clients write to paths of their own, which the node does not know.
+	// Signed-in clients write to personal paths, which the node does not know.
 	kindBroke := !z.stillWorks(k, r) && (t.pageWorked || k.before.Credentials != outcomes.Anonymous)
 	if t.workedSince && k.servedAt.IsZero() {
 		return false // the page works for another kind, and the client is no member of this one
@@ -270,7 +270,7 @@ func (z *ZoneWatch) stillWorks(k *kindLedger, r *watchedRequest) bool {
 	return !k.servedAt.IsZero() && (k.servedAt.Sub(z.firstServed) > settleTime || r.start.Sub(k.servedAt) < settleTime)
 }
 
-// openStreams counts the requests that have had a response and go on, such as WebSockets. Failures end
+// openStreams counts the requests that stay open after a response, such as WebSockets. Failures end
 // sooner, and would otherwise seem to be all requests of their kind.
 func (z *ZoneWatch) openStreams() map[outcomes.Kind]uint64 {
 	open := map[outcomes.Kind]uint64{}

@@ -129,7 +129,7 @@ func (v *Visit) countFailure(e *ending, f *followUp, own *outcomes.Row) {
 
 // isDeadLink is knownReads.isDeadLink for a warning.
 func (f *followUp) isDeadLink(e *ending, own *outcomes.Row) bool {
-	// A restart has lost the established clients. Browsers, and clients that have succeeded since, stand in.
+	// A restart loses the established clients. Use browsers and newly successful clients instead.
 	mayBeEstablished := e.isVisitor() || own.Clients.Has(e.Client)
 	if f.blind && mayBeEstablished {
 		return false
@@ -183,7 +183,7 @@ func (f *followUp) tentativeKinds(e *ending, own *outcomes.Row, rows outcomes.Ta
 }
 
 // CollectRegressions adds to a report the kinds of request that used to work and now fail. One that no
-// change explains is a problem of its own.
+// change explains is reported as a separate problem.
 func CollectRegressions(r *Recorder, report *problem.Report) {
 	for id, state := range r.running.Range {
 		zoneID := id.(zone.ID)

@@ -110,7 +110,7 @@ func (r *Recorder) TakeSummary() evidence.TrafficReport {
 	return report
 }
 
-// CountedLatency returns how long a request that ends at the given time has waited for its response.
+// CountedLatency returns the response latency of a request that ends at the given time.
 func CountedLatency(v *Visit, end time.Time) time.Duration {
 	switch {
 	case v.recorder == nil: // it was refused before the visit began

@@ -114,7 +114,7 @@ func (r *Recorder) fillTable(s *zoneState, z *edge.Zone, current time.Time) []Sa
 			}
 		}
 	}
-	// The counts of hosts are all that is known of a zone with no_replay.
+	// A zone with no_replay has no samples, only counts by host.
 	for _, h := range s.history.all() {
 		if row := r.rowOf(s, z, outcomes.Kind{Host: h.name}, maxRows); row != nil && len(samples) == 0 && !row.Restored {
 			row.Usual = h.outcomes()
@@ -165,7 +165,7 @@ func (r *Recorder) copyTable(s *zoneState, z *edge.Zone) (rows outcomes.Table) {
 	defer s.mu.Unlock()
 	for _, row := range s.rows() {
 		copied := *row
-		copied.Run = nil // the live row goes on changing it
+		copied.Run = nil // the live row still modifies it
 		rows = append(rows, &copied)
 	}
 	return rows

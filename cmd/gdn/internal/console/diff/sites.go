@@ -22,7 +22,7 @@ func SiteOfPool(pool string) (site string, isOwn bool) {
 
 // siteOrigins is like Outline for the pool of a site, but leaves out the generated names of its origins.
 func siteOrigins(v jsontext.Value) (lines []string) {
-	bullet := "" // of a line that was left out
+	bullet := "" // carried over from an omitted line
 	for _, line := range Outline(v) {
 		indent, name, _ := strings.Cut(line, "name: ")
 		if strings.TrimSpace(indent) == "•" && balancer.IsNumbered(zone.Origin{Name: name}) {

@@ -34,7 +34,7 @@ func Describe(ctx context.Context, dir string) (d Description, err error) {
 	return d, err
 }
 
-// RequestLauncher returns what has started the server that uses dir.
+// RequestLauncher returns the launcher, such as systemd, that started the server in dir.
 func RequestLauncher(ctx context.Context, dir string) (l launcher.Launcher, err error) {
 	err = restart.Command(ctx, dir, command{Launcher: true}, &l)
 	return l, err

@@ -78,7 +78,7 @@ type EdgeConfig struct {
 	Sites Sites
 	// DataDir, if set, contains StateDir and other private data. Neither is ever served.
 	DataDir string
-	// Launcher is what has started the server. Local commands request it.
+	// Launcher identifies how the server was started. Local commands request it.
 	Launcher launcher.Launcher
 	// AliasResolvers (GUARDYN_ALIAS_RESOLVERS) resolve external alias targets. If empty, the name
 	// servers in /etc/resolv.conf are used.

@@ -23,7 +23,7 @@ type Description struct {
 	Name       string     `json:"name,omitempty"` // known only with contact
 	Standalone bool       `json:"standalone,omitzero"`
 	Version    uint64     `json:"version"`
-	Held       bool       `json:"held,omitzero"` // LastError then says what the node serves
+	Held       bool       `json:"held,omitzero"` // LastError then describes the served content
 	Zones      int        `json:"zones"`
 	SignedBy   seal.KeyID `json:"key_id,omitempty"`
 	Unready    string     `json:"unready,omitempty"`
@@ -31,7 +31,7 @@ type Description struct {
 
 	ControlPlane string    `json:"control_plane"`
 	LastPoll     time.Time `json:"last_poll,omitzero"`
-	// ContactError says why a request to the control plane has just failed. Unknown means that it has
+	// ContactError is the error of a fresh request to the control plane. Unknown means that it has
 	// refused the node's token.
 	ContactError string `json:"contact_error,omitempty"`
 	Unknown      bool   `json:"unknown,omitzero"`

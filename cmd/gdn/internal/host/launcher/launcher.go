@@ -52,7 +52,7 @@ func OfProcess(getenv func(string) string, dir string) Launcher {
 	switch {
 	case InContainer():
 		return Launcher{Kind: Container}
-	// Every release passes NOTIFY_SOCKET on to its replacement. Without Type=notify, there is none.
+	// Every release passes NOTIFY_SOCKET on to its replacement. Only Type=notify sets it.
 	case getenv("NOTIFY_SOCKET") != "", getenv("SYSTEMD_EXEC_PID") == fmt.Sprint(os.Getpid()):
 		return Launcher{Kind: Systemd, Unit: packagedUnits[dir]}
 	}
@@ -98,7 +98,7 @@ func (l Launcher) Source() string {
 	return "the node's environment"
 }
 
-// Apply says how to make an edit of Source take effect.
+// Apply returns the instruction that makes an edit of Source take effect.
 func (l Launcher) Apply() string {
 	switch {
 	case l.Kind == Container:
@@ -120,7 +120,7 @@ var RestartFlags = map[string]string{
 	"GUARDYN_VISITORS":        "visitors",
 }
 
-// Advise says how to give a variable a value that lasts. An empty value restores the default.
+// Advise returns instructions for setting a variable permanently. "" restores the default.
 func (l Launcher) Advise(variable, value string) string {
 	if flag := RestartFlags[variable]; flag != "" && value != "" && l.Kind == Terminal && l.Standalone {
 		return fmt.Sprintf("run gdn restart --%s %s", flag, value)
@@ -131,7 +131,7 @@ func (l Launcher) Advise(variable, value string) string {
 	return fmt.Sprintf("set %s=%s in %s, and %s", variable, value, l.Source(), l.Apply())
 }
 
-// AdviseClearing says how to clear one of the variables. Among several it names none, because a pasted
+// AdviseClearing explains how to clear one variable. Among several it names none, because a pasted
 // example could move a listener.
 func (l Launcher) AdviseClearing(variables []string) string {
 	if len(variables) == 1 {
@@ -140,7 +140,7 @@ func (l Launcher) AdviseClearing(variables []string) string {
 	return l.Advise("NAME", "")
 }
 
-// AdviseRemoval says how to leave no trace of a standalone server's variable, for a release that would
+// AdviseRemoval explains how to delete a standalone server's variable, for a release that would
 // refuse even an empty one.
 func (l Launcher) AdviseRemoval(variable string) string {
 	switch {

@@ -93,7 +93,7 @@ func (b *Backups) list() (all []Archive, _ error) {
 		if parts == nil || !e.Type().IsRegular() {
 			continue
 		}
-		// What cannot be parsed yields another name.
+		// A part that fails to parse yields a different name.
 		at, _ := time.Parse(stampFormat, parts[1])
 		schema, _ := strconv.ParseInt(parts[2], 10, 64)
 		if a := b.archive(at, schema); filepath.Base(a.Path) == e.Name() {

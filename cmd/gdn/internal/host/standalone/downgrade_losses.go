@@ -23,7 +23,7 @@ func openAnySchema(path string) (*sql.DB, error) {
 	return sql.Open("sqlite", "file:"+(&url.URL{Path: path}).EscapedPath()+"?mode=rw&_pragma=busy_timeout(10000)")
 }
 
-// Losses returns what was done since the copy was taken, oldest first. After Commit, it also has what was
+// Losses lists the actions since the copy was taken, oldest first. After Commit, it includes those
 // done until the control plane stopped.
 func (d *Downgrade) Losses(ctx context.Context) (all []Loss, _ error) {
 	db, err := openAnySchema(d.newerDatabase())

@@ -42,7 +42,7 @@ func otherSchema(ctx context.Context, path string) (*store.SchemaError, error) {
 // migrate brings the database to this build's schema, after copying it.
 //
 // Each step of a migration is a transaction, so a crash loses nothing, but it can leave a schema that no
-// release has. If 45 is on its way to 47 and stops at 46, migratingFile tells the next start to take no
+// release has. If a migration from 45 to 47 stops at 46, migratingFile makes the next start take no
 // second copy. An undo then still returns to 45.
 func (b *Backups) migrate(ctx context.Context, dir *durable.Dir, log *slog.Logger) error {
 	if err := b.followDowngrade(ctx); err != nil {

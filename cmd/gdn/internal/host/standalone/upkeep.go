@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 )
 
-// upkeep is the work beside a running control plane.
+// upkeep is the background work that runs while the control plane does.
 type upkeep struct {
 	cancel    context.CancelFunc
 	running   sync.WaitGroup

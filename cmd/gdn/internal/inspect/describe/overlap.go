@@ -8,7 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
-// Overlap says what a site still serves from its previous release.
+// Overlap describes the assets that a site still serves from its previous release.
 func Overlap(o client.ReleaseOverlap) string {
 	return safetext.Terminal(fmt.Sprintf("%s%s also serves hashed scripts, styles, fonts and WebAssembly from %s until %s",
 		o.Host, o.Prefix, o.Directory, o.Until.UTC().Format("2006-01-02 15:04 MST")))

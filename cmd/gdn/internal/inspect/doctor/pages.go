@@ -81,7 +81,7 @@ func (h *host) preferDeclaredURL(ctx context.Context, v visit) visit {
 }
 
 // entryBelow returns an entry of the zone's list that can stand for a bare prefix whose visit ended
-// with 404. The URL is nil if there is none. That of a learned entry must not be requested, because
+// with 404. Without such an entry, the URL is nil. A learned URL must not be requested, because
 // it may be an action such as /gate/open.
 func (h *host) entryBelow(v visit, source client.CheckSource) (client.CheckItem, *url.URL) {
 	prefix := v.start.Path

@@ -66,7 +66,7 @@ func (h *host) explainFailure(ctx context.Context, s Step, failed hop, route *cl
 		by(remedy.ShowEvents).run("gdn events %s --host %s", h.zone, quote(requested))
 }
 
-// limitBehind returns a limit that nodes have reached, if that can explain a response of their own.
+// limitBehind returns a limit that nodes have reached, if it can explain a node-generated response.
 func (h *host) limitBehind(ctx context.Context, status int) (_ client.RuntimeProblem, found bool) {
 	if status != http.StatusServiceUnavailable {
 		return client.RuntimeProblem{}, false

@@ -50,7 +50,7 @@ type Report struct {
 	Unreached int `json:"unreached"`
 	// Admitted counts the requests that got 403 in the log, but that both servers served now.
 	Admitted int `json:"admitted"`
-	// Files counts the files of directories that were tested. Warnings says what that test has left open.
+	// Files counts the tested files of directories. Warnings lists that test's undecided cases.
 	Files    int      `json:"files"`
 	Warnings []string `json:"warnings,omitempty"`
 

@@ -50,7 +50,7 @@ type Options struct {
 	SendSecrets bool
 	// Sample, if not 0, limits the requests of each kind. See kindOf.
 	Sample int
-	// Directories holds those whose files are tested, beside the requests of the logs.
+	// Directories lists those whose files are tested in addition to the logged requests.
 	Directories []Directory
 	// Ignore lists the codes and the header names whose differences are expected.
 	Ignore []string
