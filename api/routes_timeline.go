@@ -59,7 +59,7 @@ func timelineEntryOf(e *timeline.Entry) client.TimelineEntry {
 		State: string(e.State), Undone: e.Undone, CanUndo: e.CanUndo, Rollout: string(e.Rollout), Change: changeOf(e.Change),
 		Version: e.Version, Previous: e.Previous, Restores: e.Restores, Live: e.Live, Pruned: e.Pruned, Diff: e.Zones, NoDiff: e.NoDiff,
 		Editors: e.Editors, Zone: e.Zone.String(), Accepted: e.Accepted, Predicted: e.Predicted, Conflict: e.Conflict,
-		BuiltAt: utc(e.BuiltAt), DNSOnly: e.Reach.DNSOnly, Hosts: e.Reach.Hosts, AcceptedEffects: e.AcceptedEffects,
+		BuiltAt: utc(e.BuiltAt), DNSOnly: e.Reach.DNSOnly, Hosts: e.Reach.Hosts, AcceptedEffects: e.AcceptedEffects, Undoes: e.Undoes,
 	}
 	if u := e.UndoneBy; u != nil {
 		out.UndoneBy = &client.TimelineUndo{ID: u.ID, Author: u.Author, Reason: u.Message, At: cmp.Or(u.BuiltAt, u.At).UTC()}

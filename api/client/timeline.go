@@ -28,6 +28,7 @@ type TimelineEntry struct {
 	Version  uint64 `json:"version,omitzero" doc:"The version that contains it, or that a rollback made live."`
 	Previous uint64 `json:"previous,omitzero" doc:"The version that this one replaced. It is absent without a zone."`
 	Restores uint64 `json:"restores,omitzero" doc:"The version that introduced the content that a rollback restored. It is absent without a zone."`
+	Undoes   uint64 `json:"undoes,omitzero" doc:"The version whose edits a bake rolled back, while later edits stayed. It is absent without a zone."`
 	Live     bool   `json:"live,omitzero" doc:"The zone's live content comes from this version. It is absent without a zone."`
 	Pruned   bool   `json:"pruned,omitzero" doc:"The version's content was deleted. It is absent without a zone."`
 

@@ -95,6 +95,9 @@ func (r *reader) targetOf(ctx context.Context, u *Entry) (uint64, error) {
 	if err := r.store.LoadContent(ctx, []*change.Change{u.Change.Change}); err != nil {
 		return 0, err
 	}
+	if len(u.Change.Content.Zones) == 0 { // it was pruned after it was listed
+		return 0, nil
+	}
 	return u.Change.Content.Zones[0].Undoes, nil
 }
 

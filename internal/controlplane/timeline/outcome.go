@@ -47,6 +47,10 @@ func (r *reader) addVersions(ctx context.Context, entries []*Entry) error {
 		if e.Restores == 0 {
 			continue
 		}
+		e.Undoes, err = r.targetOf(ctx, e)
+		if err != nil {
+			return err
+		}
 		// The target may be a version of other zones, which means nothing to this zone's readers.
 		edit, err := build.LastEdit(ctx, r.store, r.ids, e.Restores)
 		if err != nil {

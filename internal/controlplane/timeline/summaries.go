@@ -174,6 +174,9 @@ func (r *reader) summaryOf(e *Entry, zones []plan.ZoneChange) summary {
 		return summary{}
 	}
 	for i, content := range r.contents(e.Change.Change) {
+		if content.Undoes != 0 {
+			return summary{text: fmt.Sprint("undo of version ", content.Undoes)}
+		}
 		if content.From != 0 && e.Restores == 0 {
 			return summary{text: fmt.Sprint("roll back to version ", content.From)}
 		}
@@ -192,6 +195,8 @@ func (e *Entry) setSummary(s summary) {
 	switch {
 	case s.text != "":
 		e.Summary = s.text
+	case e.Undoes != 0:
+		e.Summary = fmt.Sprint("undo of version ", e.Undoes)
 	case e.Restores != 0:
 		e.Summary = fmt.Sprint("rolled back to version ", e.Restores)
 	case e.Action == snapshot.ActionAdd:

@@ -56,6 +56,8 @@ type Entry struct {
 	// Version is the version that contains the entry, and Previous the one that it replaced. Either is
 	// 0 if there is none. Previous is known only in the timeline of a zone.
 	Version, Previous uint64
+	// Undoes is the one version whose edits a bake has rolled back, or 0. Later edits have stayed.
+	Undoes uint64
 	// Restores is the version whose content a rollback brought back, or 0.
 	Restores uint64
 	Live     bool // the zone's live content comes from Version

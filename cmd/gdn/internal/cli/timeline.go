@@ -55,6 +55,8 @@ func (a *app) timeline(ctx context.Context, c *api.Client, zone string, limit in
 
 func entryAction(e client.TimelineEntry) string {
 	switch {
+	case e.Undoes != 0:
+		return fmt.Sprintf("undo of v%d", e.Undoes)
 	case e.Restores != 0:
 		return fmt.Sprintf("rollback to v%d", e.Restores)
 	case e.Change != nil && e.Change.Reverts != "":

@@ -120,7 +120,8 @@ func isUnfinished(e client.TimelineEntry) bool {
 func entryFacts(e *client.TimelineEntry) string {
 	facts := slices.DeleteFunc([]string{
 		pick(e.Version != 0 && e.Source != "rollback", fmt.Sprint("Version ", e.Version), ""),
-		pick(e.Restores != 0, fmt.Sprint("Rolled back to version ", e.Restores), ""),
+		pick(e.Undoes != 0, fmt.Sprint("Undo of version ", e.Undoes), ""),
+		pick(e.Restores != 0 && e.Undoes == 0, fmt.Sprint("Rolled back to version ", e.Restores), ""),
 		pick(e.Change != nil && e.Change.Reverts != "", "Undo of an earlier change", ""),
 		pick(describe.HasOtherEditors(e), "Edited by "+some(e.Editors)+", published by ", "") + e.Author,
 	}, func(fact string) bool { return fact == "" })

@@ -57,7 +57,7 @@ func TestNoRaceChangeShowsWhyABakeRolledItBack(t *testing.T) {
 		s.get(moved).want(200, ">Undone<", "!--accept").reads(
 			`Rolled back automatically .* returned 4xx .* Open the undo`, `What was checked Method Safe: trial`,
 			`Before \S+ \S+ [1-9]\d+ 0% 0% [\d.]+ ms`, `After \S+ \S+ \d+ [1-9][\d.]*% 0%`, `After the undo \S+ \S+ [1-9]\d* 0% 0%`)
-		s.get(example+"/history").want(200, "returned 4xx", "!--accept")
+		s.get(example+"/history").want(200, "returned 4xx", "!--accept", "Undo of version ", "!Rolled back to version")
 	})
 }
 

@@ -219,6 +219,20 @@ func TestBakeUndoesOnlyTheResponsibleChange(t *testing.T) {
 	})
 }
 
+func TestHistoryNamesTheVersionThatABakeUndid(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		b := startBake(t, "30m", 2)
+		moved := fmt.Sprint("v", b.f.Rollout(b.rollout).Version)
+		b.publish(addText("later"))
+		b.wantRollback(rollbackSeconds)
+		b.f.matches("history --zone "+b.zone, "undo of "+moved+" ", "!rollback to")
+
+		// An operator's rollback drops the later edits too, so it does return to a version.
+		b.f.gdn(exitGood, "rollback", moved, "--zone", b.zone, "--emergency")
+		b.f.matches("history --zone "+b.zone, "rollback to "+moved+" ")
+	})
+}
+
 func TestBakeIsNotBlamedForALaterChange(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		b := startBake(t, "30m", 2)
