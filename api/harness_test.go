@@ -45,6 +45,7 @@ type plane struct {
 	rollouts *sqlstore.Store
 	key      seal.SigningKey
 	drain    context.CancelFunc
+	handler  *api.Handler
 	// Tokens by principal: operator, viewer, editor, admin (of the workspace Acme), stranger (admin of the
 	// workspace Other), node, node2.
 	tokens map[string]string
@@ -160,7 +161,7 @@ func newPlane(t testing.TB, opts ...planeOption) *plane {
 	})
 	p := &plane{
 		t: t, url: "http://" + l.Addr().String(), addr: l.Addr().String(), host: cfg.host, svc: svc, store: db, rollouts: rollouts, key: key, drain: drain,
-		tokens: map[string]string{"anonymous": ""}, nodes: map[string]string{},
+		tokens: map[string]string{"anonymous": ""}, nodes: map[string]string{}, handler: h,
 	}
 	p.populate()
 	return p

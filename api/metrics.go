@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net/http"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -42,28 +41,28 @@ type metrics struct {
 func newMetrics(reg *prometheus.Registry, plane *controlplane.Plane, now func() time.Time, log *slog.Logger) (*metrics, error) {
 	m := &metrics{
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "guardyn_http_requests_total", Help: "Requests other than polls, by route and status.",
+			Name: "guardyn_http_requests_total", Help: "API requests other than polls, by route and status.",
 		}, []string{"method", "route", "status"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "guardyn_http_request_seconds", Help: "Duration of requests other than polls, by route.",
+			Name: "guardyn_http_request_seconds", Help: "Duration of API requests other than polls, by route.",
 			Buckets: []float64{.001, .005, .025, .1, .5, 2, 10, 60},
 		}, []string{"route"}),
 		applies: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "guardyn_applies_total", Help: "Apply requests, by outcome: applied, no_changes or an error code.",
 		}, []string{"outcome"}),
 		rollbacks: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "guardyn_rollbacks_total", Help: "Rollback requests, by outcome: rolled_back or an error code.",
+			Name: "guardyn_rollbacks_total", Help: "Rollback requests, by outcome: rolled_back or an error code. Absent before the first.",
 		}, []string{"outcome"}),
 	}
 	m.refusals = prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "guardyn_node_refusals_total", Help: "Artefact rejections reported by nodes, by reason: signature, " +
-			"activation, content or other.",
+		Name: "guardyn_node_refusals_total", Help: "Snapshot rejections reported by nodes, by reason: signature, activation, content or other.",
 	}, []string{"reason"})
 	for _, reason := range []string{"signature", "activation", "content", "other"} {
 		m.refusals.WithLabelValues(reason)
 	}
 	m.updates = prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "guardyn_dynamic_updates_total", Help: "Dynamic updates that nodes forwarded, by result: " + strings.Join(updateResults, ", ") + ".",
+		Name: "guardyn_dynamic_updates_total", Help: "Dynamic updates that nodes forwarded, by result: applied, queued, " +
+			"prerequisite (one failed), refused, malformed or error.",
 	}, []string{"result"})
 	for _, result := range updateResults {
 		m.updates.WithLabelValues(result)
@@ -180,7 +179,7 @@ func (s *stats) Collect(ch chan<- prometheus.Metric) {
 	send(counter, "guardyn_polls_coded_saved_bytes_total", "Payload bytes saved by sending deltas.", float64(st.CodedSaved))
 	send(gauge, "guardyn_long_polls", "Long polls currently waiting.", float64(st.LongPolls))
 	send(counter, "guardyn_acks_total", "Acknowledgements received from nodes.", float64(st.Acks))
-	send(counter, "guardyn_node_rejections_total", "Artefact rejections reported by nodes.", float64(st.NodeRejections))
+	send(counter, "guardyn_node_rejections_total", "Snapshot rejections reported by nodes.", float64(st.NodeRejections))
 	send(counter, "guardyn_builds_total", "Snapshots built.", float64(st.Builds))
 	send(counter, "guardyn_build_seconds_total", "Time spent building snapshots.", st.BuildSeconds)
 	send(counter, "guardyn_apply_failures_total", "Failed publish requests.", float64(st.ApplyFailures))

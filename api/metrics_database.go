@@ -11,8 +11,9 @@ import (
 )
 
 var (
-	descDatabaseBytes  = desc("guardyn_database_bytes", "Size of the database's tables and indexes.")
-	descDatabaseGrowth = desc("guardyn_database_growth_bytes_per_day", "Average growth of the database over the last seven days.")
+	descDatabaseBytes  = desc("guardyn_database_bytes", "Size of the database's tables and indexes. Absent if it could not be read.")
+	descDatabaseGrowth = desc("guardyn_database_growth_bytes_per_day", "Average growth of the database over the last "+
+		"seven days. Absent for the first hour.")
 )
 
 // databaseStats exports the size of the database, which it reads at most once per fleetAge.

@@ -22,8 +22,11 @@ var (
 	descQueueFrozen   = desc("guardyn_queue_frozen", "1 while publishing is frozen.")
 	descQueueOldest   = desc("guardyn_queue_oldest_seconds", "Age of the oldest waiting change that is not on trial, or 0.")
 	descQueueUpdate   = desc("guardyn_queue_oldest_update_seconds", "Age of the oldest waiting dynamic update that nodes do not serve yet, or 0.")
-	descQueueChanges  = prometheus.NewDesc("guardyn_queue_changes", "Unfinished changes, by what they wait for.", []string{"reason"}, nil)
-	descQueueFinished = prometheus.NewDesc("guardyn_queue_finished_total", "Changes that this process ended, by outcome.", []string{"outcome"}, nil)
+	descQueueChanges  = prometheus.NewDesc("guardyn_queue_changes", "Unfinished changes, by reason: turn, on_trial, "+
+		"publishing_frozen, operator_required, workspace_failing, retrying, internal or other.", []string{"reason"}, nil)
+	descQueueFinished = prometheus.NewDesc("guardyn_queue_finished_total", "Changes that this process ended, by "+
+		"outcome: published, reverted, failed, expired or cancelled. A request that is refused before it is queued is not "+
+		"counted.", []string{"outcome"}, nil)
 )
 
 // queueStats exports the state of the queue of changes, which it reads at most once per fleetAge.

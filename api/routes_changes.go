@@ -57,7 +57,7 @@ func (h *Handler) changeRoutes() []*route {
 		write(route{
 			method: http.MethodPost, pattern: "/v1/undo", access: forUsers, role: "editor", scope: scopePublishRecords,
 			headers: keyed, accepted: true, slow: true,
-			summary: "Undo a change in whatever state it is, or queue its revert (202)",
+			summary: "Cancel a change, end its trial or revert it, or queue its revert (202)",
 		}, h.undo),
 		read(route{
 			pattern: "/v1/freeze", access: forUsers, role: "viewer", scope: scopeStatus, summary: "Report whether publishing is frozen",

@@ -24,7 +24,7 @@ func (h *Handler) publicRoutes() []*route {
 	return []*route{
 		{
 			method: http.MethodGet, pattern: "/openapi.json", access: public, outType: "application/json", status: http.StatusOK,
-			summary: "Return this document; an operator's token adds the operators' routes",
+			summary: "Return the OpenAPI document; an operator's token adds the operators' routes",
 			serve:   h.serveDocument,
 		},
 		{

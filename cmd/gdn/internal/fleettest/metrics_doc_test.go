@@ -1,7 +1,7 @@
 package fleettest_test
 
 import (
-	"maps"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -15,22 +15,15 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/perzone"
 )
 
-// metric is one as a process shows it, or as the page describes it.
-type metric struct {
-	kind   string
-	labels string // in order, with a comma between
-}
-
 var (
 	typeLine   = regexp.MustCompile(`(?m)^# TYPE (guardyn_\w+) (\w+)$`)
 	sampleLine = regexp.MustCompile(`(?m)^(guardyn_\w+?)(?:\{(.*)\})? \S+$`)
 	labelName  = regexp.MustCompile(`(\w+)="`)
-	metricRow  = regexp.MustCompile("(?m)^\\| `(guardyn_\\w+)` \\| (\\w+) \\| (.*?) ?\\| (.+) \\|$")
-	labelCode  = regexp.MustCompile("`(\\w+)`")
+	helpLine   = regexp.MustCompile(`(?m)^# HELP (guardyn_\w+) (.*)$`)
 )
 
-// shownMetrics parses the metrics page of a process.
-func shownMetrics(text string) map[string]metric {
+// metricRows converts a scrape to the rows that the reference must have, by name.
+func metricRows(text string) map[string]string {
 	kinds, labels := map[string]string{}, map[string][]string{}
 	for _, m := range typeLine.FindAllStringSubmatch(text, -1) {
 		kinds[m[1]] = m[2]
@@ -46,38 +39,16 @@ func shownMetrics(text string) map[string]metric {
 			}
 		}
 	}
-	out := map[string]metric{}
-	for name, kind := range kinds {
+	rows := map[string]string{}
+	for _, m := range helpLine.FindAllStringSubmatch(text, -1) {
+		name, help := m[1], m[2]
 		slices.Sort(labels[name])
-		out[name] = metric{kind, strings.Join(labels[name], ",")}
+		rows[name] = fmt.Sprintf("| `%s` | %s | %s | %s |", name, kinds[name], strings.Join(labels[name], ", "), help)
 	}
-	return out
+	return rows
 }
 
-// documentedMetrics reads the rows of the page.
-func documentedMetrics(t *testing.T) map[string]metric {
-	t.Helper()
-	page, err := os.ReadFile("../../../../docs/reference/metrics.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	out := map[string]metric{}
-	for _, m := range metricRow.FindAllStringSubmatch(string(page), -1) {
-		var labels []string
-		for _, l := range labelCode.FindAllStringSubmatch(m[3], -1) {
-			labels = append(labels, l[1])
-		}
-		slices.Sort(labels)
-		if _, twice := out[m[1]]; twice {
-			t.Errorf("%s has two rows", m[1])
-		}
-		out[m[1]] = metric{m[2], strings.Join(labels, ",")}
-	}
-	return out
-}
-
-// TestMetricsAreDocumented: the page has a row for each metric that a node and a control plane show, with its type and labels, and no
-// row of which there is no metric.
+// TestMetricsAreDocumented finds the metrics that tools/metricref misses or misreads in the source.
 func TestMetricsAreDocumented(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		dir := t.TempDir()
@@ -97,29 +68,21 @@ func TestMetricsAreDocumented(t *testing.T) {
 		} else {
 			_ = res.Body.Close()
 		}
-		shown := shownMetrics(f.Nodes[0].Admin("/metrics"))
-		for name, m := range shownMetrics(f.Get(f.URL + "/metrics")) {
+		shown := metricRows(f.Nodes[0].Admin("/metrics"))
+		for name, row := range metricRows(f.Get(f.URL + "/metrics")) {
 			if _, both := shown[name]; both {
 				t.Errorf("node and control plane both show %s", name)
 			}
-			shown[name] = m
+			shown[name] = row
 		}
-		documented := documentedMetrics(t)
-		for _, name := range slices.Sorted(maps.Keys(shown)) {
-			if documented[name] != shown[name] {
-				t.Errorf("%s: %+v is shown, the page says %+v", name, shown[name], documented[name])
-			}
+		if shown["guardyn_edge_build_info"] == "" || shown["guardyn_build_info"] == "" {
+			t.Fatalf("a scrape is missing from %v", shown)
 		}
-		// What this fleet gives no occasion for; other tests have it.
-		rare := []string{
-			"guardyn_edge_http3_up", "guardyn_database_growth_bytes_per_day",
-			"guardyn_certificate_expires_seconds", "guardyn_api_certificate_expires_seconds", "guardyn_edge_managed_certificate_expires_seconds",
-			"guardyn_edge_config_refused", "guardyn_edge_tls_certificate_expires_seconds", "guardyn_rollbacks_total",
-			"guardyn_edge_zone_function_calls_total", "guardyn_edge_zone_function_seconds_total", "guardyn_edge_zone_function_memory_peak_bytes",
-		}
-		for _, name := range slices.Sorted(maps.Keys(documented)) {
-			if _, is := shown[name]; !is && !slices.Contains(rare, name) {
-				t.Errorf("the page has %s, and nothing shows it", name)
+		page, err := os.ReadFile("../../../../docs/reference/metrics.md")
+		f.Must(page, err)
+		for _, row := range shown {
+			if !strings.Contains(string(page), row) {
+				t.Errorf("docs/reference/metrics.md lacks this row; run make docs:\n%s", row)
 			}
 		}
 	})

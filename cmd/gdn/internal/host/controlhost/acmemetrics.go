@@ -16,9 +16,10 @@ const maxCertificateSeries = 1000
 var (
 	descCertificates = prometheus.NewDesc("guardyn_certificates", "Published managed hosts, by state.", []string{"state"}, nil)
 	descCertificate  = prometheus.NewDesc("guardyn_certificate_expires_seconds",
-		"Expiry of a managed certificate as a Unix time, or 0 before it is issued.", []string{"error", "host", "state", "zone_id"}, nil)
+		"Expiry of a managed certificate as a Unix time, or 0 before it is issued. The error label has the type of the "+
+			"CA's last error. It covers the 1,000 most urgent hosts, and needs GUARDYN_METRICS_LISTEN because it names them.", []string{"error", "host", "state", "zone_id"}, nil)
 	descIssuer   = prometheus.NewDesc("guardyn_acme_issuer", "1 if this process is the certificate issuer.", nil, nil)
-	descAttempts = prometheus.NewDesc("guardyn_acme_attempts_total", "Attempts to obtain a certificate, by result.", []string{"result"}, nil)
+	descAttempts = prometheus.NewDesc("guardyn_acme_attempts_total", "Attempts to obtain a certificate, by result: issued or failed.", []string{"result"}, nil)
 )
 
 // certificateCollector reads the states from the database, so they are reported even if no issuer runs.

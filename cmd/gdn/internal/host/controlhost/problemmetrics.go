@@ -9,7 +9,9 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 )
 
-var descProblems = prometheus.NewDesc("guardyn_open_problems", "Open problems and warnings of published zones and of nodes, by code.", []string{"code", "severity"}, nil)
+var descProblems = prometheus.NewDesc("guardyn_open_problems", "Open problems and warnings of the kinds that the "+
+	"webhook reports. The codes of unpublished edits stay 0, and the code other counts those that only a newer node "+
+	"knows. Absent if some could not be read.", []string{"code", "severity"}, nil)
 
 // problemCollector counts the problems that the webhook reports.
 type problemCollector struct{ *Control }

@@ -7,7 +7,8 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 )
 
-var descResolved = host.RolloutDesc("resolved_total", "Rollouts finished by this process, by outcome and reason category.", "outcome", "reason")
+var descResolved = host.RolloutDesc("resolved_total", "Rollouts that this process ended, or saw end during one of "+
+	"its database calls, by outcome and reason category.", "outcome", "reason")
 
 // resolvedCollector exports the number of rollouts finished by this process.
 type resolvedCollector struct{ plane *controlplane.Plane }

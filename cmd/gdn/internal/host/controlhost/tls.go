@@ -61,7 +61,8 @@ func (c *Control) setUpTLS(ctx context.Context, reg *prometheus.Registry) (err e
 		return nil, fmt.Errorf("the certificate of %s is not issued yet", c.cfg.APIHost)
 	}}
 	return reg.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "guardyn_api_certificate_expires_seconds", Help: "Expiry of the API's certificate as a Unix time, or 0 before it is issued.",
+		Name: "guardyn_api_certificate_expires_seconds", Help: "Expiry of the API's certificate as a Unix time, or 0 " +
+			"before it is issued. Absent with plain HTTP.",
 	}, func() float64 {
 		if current := c.certificate.Certificate(); current != nil {
 			return float64(current.Leaf.NotAfter.Unix())

@@ -62,7 +62,7 @@ func addAliasProblems(r *problem.Report, v *edge.View, failing map[string]alias.
 }
 
 var (
-	descAliasLookups      = desc("alias_lookups_total", "Lookups of external alias targets, by result.", "result")
+	descAliasLookups      = desc("alias_lookups_total", "Lookups of external alias targets, by result: succeeded or failed.", "result")
 	descAliasTargets      = desc("alias_targets", "External alias targets that the node resolves.")
 	descAliasFailing      = desc("alias_targets_failing", "External alias targets whose last lookup failed.")
 	descAliasesUnresolved = desc("aliases_unresolved", "Aliases that get SERVFAIL for A, AAAA or both.")

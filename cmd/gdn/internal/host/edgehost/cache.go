@@ -4,17 +4,18 @@ import "github.com/prometheus/client_golang/prometheus"
 
 // Cache metrics, exported only if the cache is enabled.
 var (
-	descCacheRequests  = desc("cache_requests_total", "Requests to zones with caching enabled, by cache result.", "result")
-	descCacheCollapsed = desc("cache_collapsed_total", "Requests collapsed into a concurrent fetch of the same "+
-		"object, by result.", "result")
-	descCacheAnswers   = desc("cache_answers_total", "Responses considered for caching, by result.", "result")
-	descCacheEvictions = desc("cache_evictions_total", "Objects evicted to free space, by whether they had ever been served.", "used")
+	descCacheRequests = desc("cache_requests_total", "GET and HEAD requests in zones with caching, by result: hit, "+
+		"stale, miss, expired (needed refetching) or bypass. A request can count as both expired and stale.", "result")
+	descCacheCollapsed = desc("cache_collapsed_total", "Requests that waited on another request's fetch, by result: "+
+		"shared, released (the response was not shareable) or timed_out.", "result")
+	descCacheAnswers   = desc("cache_answers_total", "Responses considered for caching, by result: stored, revalidated (304) or not_stored.", "result")
+	descCacheEvictions = desc("cache_evictions_total", "Objects evicted to free space, by whether they had ever been served: yes or no.", "used")
 	descCachePurged    = desc("cache_purged_total", "Objects removed by purges.")
 	descCacheInvalid   = desc("cache_invalidations_total", "Cache keys invalidated by requests with unsafe methods.")
 	descCacheObjects   = desc("cache_objects", "Keys in the cache.")
-	descCacheBytes     = desc("cache_bytes", "Cache memory in bytes, for stored and in-flight responses.", "of")
+	descCacheBytes     = desc("cache_bytes", "Memory used by responses: stored, or on_their_way (in flight).", "of")
 	descCacheHeld      = desc("cache_held_bytes", "Stored bytes that have left the cache but are still being sent to clients.")
-	descCacheLimit     = desc("cache_limit_bytes", "Cache memory limit in bytes.")
+	descCacheLimit     = desc("cache_limit_bytes", "Memory limit for stored and in-flight responses together.")
 )
 
 func (e *Edge) collectCache(gauge func(*prometheus.Desc, float64, ...string), count func(*prometheus.Desc, uint64, ...string)) {

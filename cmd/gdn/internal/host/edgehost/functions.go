@@ -42,16 +42,17 @@ func (e *Edge) pruneFunctions(ctx context.Context) {
 }
 
 var (
-	descFunctionCalls     = desc("function_calls_total", "Function calls, by result.", "result")
+	descFunctionCalls = desc("function_calls_total", "Function calls, by result: answered, busy, time, memory, "+
+		"output, stack, trap, exit, answer, body or left.", "result")
 	descFunctionSeconds   = desc("function_seconds_total", "Total duration of function calls, including time queued.")
 	descFunctionPeak      = desc("function_memory_peak_bytes", "Peak memory of any single function call.")
 	descFunctionMemory    = desc("function_memory_bytes", "Memory currently held by function calls.")
 	descFunctionsRunning  = desc("functions_running", "Function calls in progress.")
 	descFunctionsWaiting  = desc("functions_waiting", "Function calls waiting for an execution slot.")
-	descFunctionModules   = desc("function_modules_total", "Modules loaded, by source of their compiled code.", "from")
+	descFunctionModules   = desc("function_modules_total", "Modules loaded, by source of their machine code: compiled, disk or memory.", "from")
 	descFunctionCompiling = desc("function_compile_seconds_total", "Time spent compiling modules or loading compiled code.")
 
-	descZoneFunctionCalls   = desc("zone_function_calls_total", "Function calls, by zone, function and result.", "zone", "function", "result")
+	descZoneFunctionCalls   = desc("zone_function_calls_total", "Calls of each function, by result. Deleting a function removes its series.", "zone", "function", "result")
 	descZoneFunctionSeconds = desc("zone_function_seconds_total", "Total duration of calls, including time queued, by zone and function.", "zone", "function")
 	descZoneFunctionPeak    = desc("zone_function_memory_peak_bytes", "Peak memory of a single call, by zone and function.", "zone", "function")
 )

@@ -186,8 +186,9 @@ var (
 	descManagedFailures = desc("managed_failures", "Consecutive failures to fetch, verify or store managed certificates.")
 	descManagedUnusable = desc("managed_unusable", "Managed hosts whose newest certificate the node could not load.")
 	descManagedEnd      = desc("managed_certificate_expires_seconds", "Earliest expiry of a certificate that the node serves for a managed host, as a Unix time; absent if there is none.")
-	descManagedEnding   = desc("managed_certificates", "Managed hosts whose served certificate is about to expire or has expired.", "state")
-	descSignaturesEnd   = desc("transfer_signatures_expire_seconds", "Earliest expiry of the signatures in a zone transfer, as a Unix time; +Inf if no signed zone is transferred.")
+	descManagedEnding   = desc("managed_certificates", "Managed hosts by the state of the served certificate: expired, "+
+		"or expiring (in the last sixth of its lifetime, and within 15 days of its end).", "state")
+	descSignaturesEnd = desc("transfer_signatures_expire_seconds", "Earliest expiry of the signatures in a zone transfer, as a Unix time; +Inf if no signed zone is transferred.")
 )
 
 func (m *managedState) collect(gauge func(*prometheus.Desc, float64, ...string), count func(*prometheus.Desc, uint64, ...string)) {

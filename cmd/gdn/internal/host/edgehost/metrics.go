@@ -36,39 +36,42 @@ var (
 		"the configuration that this node serves.")
 	descCodings     = desc("config_coded_total", "Payloads received as a delta against the previous payload.")
 	descCodingSaved = desc("config_coded_saved_bytes_total", "Payload bytes saved by receiving deltas.")
-	descCodingFails = desc("config_coded_failures_total", "Unusable deltas that forced a full payload download.")
-	descRefused     = desc("config_refused", "1 if the most recently offered configuration was rejected, by error code.", "code")
+	descCodingFails = desc("config_coded_failures_total", "Unusable deltas that forced a full download. They indicate "+
+		"corruption in transit or on disk.")
+	descRefused     = desc("config_refused", "1 if the last offered configuration was rejected, and otherwise absent.", "code")
 	descHostsFailed = desc("tls_hosts_failed", "Number of TLS hosts whose private key could not be loaded.")
-	descDNSQueries  = desc("dns_queries_total", "DNS messages received.", "transport")
-	descDNSAnswers  = desc("dns_answers_total", "DNS answers sent.", "rcode")
+	descDNSQueries  = desc("dns_queries_total", "DNS messages received, by transport: udp or tcp.", "transport")
+	descDNSAnswers  = desc("dns_answers_total", "DNS answers sent. A signed denial of a name usually counts as NOERROR.", "rcode")
 	descDNSTrunc    = desc("dns_truncated_total", "DNS answers sent with the truncation (TC) flag.")
-	descDNSLimited  = desc("dns_rate_limited_total", "DNS responses dropped or truncated by rate limiting.", "how")
+	descDNSLimited  = desc("dns_rate_limited_total", "Rate-limited DNS answers: dropped, or slipped (sent truncated).", "how")
 	descDNSPanics   = desc("dns_panics_total", "Panics while handling DNS messages.")
 	descDNSConns    = desc("dns_connections", "Open DNS connections over TCP.")
 	descDNSSeconds  = desc("dns_udp_answer_seconds", "Time from reading a batch of up to 32 UDP queries to "+
 		"sending their responses.")
-	descHTTP        = desc("http_requests_total", "HTTP requests by status class; none if the client disconnected before the response.", "class")
+	descHTTP = desc("http_requests_total", "HTTP requests by status class, such as 2xx. The class is none if "+
+		"the client disconnected first.", "class")
 	descHTTPSeconds = desc("http_request_duration_seconds", "Time from receiving request headers to finishing "+
 		"the response, by status class. Class 1xx measures whole WebSocket sessions.", "class")
 	descRuleMatches = desc("rule_matches_total", "Rules that matched.")
-	descRuleErrors  = desc("rule_errors_total", "Rule expressions that failed to evaluate or computed an invalid value.")
-	descOriginErr   = desc("origin_errors_total", "Requests that failed with 502 or 504, and incomplete origin responses.")
-	descConnect     = desc("origin_connect_seconds", "Time to open a connection to an origin, name resolution and TLS included.")
-	descFirstByte   = desc("origin_first_byte_seconds", "Time from sending a request to an origin to receiving "+
-		"its response headers.")
+	descRuleErrors  = desc("rule_errors_total", "Conditions that failed to evaluate, which count as no match, and "+
+		"failed or invalid computed values.")
+	descOriginErr   = desc("origin_errors_total", "Origin failures that caused a 502, a 504 or a truncated response.")
+	descConnect     = desc("origin_connect_seconds", "Setup time of successful origin connections, including DNS and TLS.")
+	descFirstByte   = desc("origin_first_byte_seconds", "Time until any origin returns headers, excluding connection setup.")
 	descOriginGuard = desc("origin_refused_total", "Origin connections blocked because the address is not allowed.")
 	descShed        = desc("http_shed_total", "Requests rejected with 503 by the concurrency limit.")
-	descAccessLost  = desc("access_log_lost_total", "Access log records lost to a full queue or a write error.", "reason")
-	descInFlight    = desc("http_in_flight", "Requests being handled.")
-	descTunnels     = desc("http_tunnels", "WebSockets and other upgraded connections, including those being opened.")
+	descAccessLost  = desc("access_log_lost_total", "Lost access log records, by reason: dropped (queue full) or failed (write error).", "reason")
+	descInFlight    = desc("http_in_flight", "Requests in flight, excluding tunnels.")
+	descTunnels     = desc("http_tunnels", "WebSockets, other upgraded connections and event streams, including those being opened.")
 	descProxyErrors = desc("proxy_protocol_errors_total", "Connections closed because of a missing or invalid PROXY header.")
-	descHTTP2Errors = desc("http2_errors_total", "HTTP/2 connections closed because the client broke the protocol or a limit.", "reason")
-	descHTTPConns   = desc("http_connections", "Open client connections.")
+	descHTTP2Errors = desc("http2_errors_total", "HTTP/2 connections closed for a client's violation, by reason: "+
+		"protocol or limit. The access log has the client and the cause.", "reason")
+	descHTTPConns = desc("http_connections", "Open client connections.")
 )
 
 // Buffering metrics.
 var (
-	descBufferBytes     = desc("buffer_bytes", "Space held by buffered request and response bodies.", "medium")
+	descBufferBytes     = desc("buffer_bytes", "Space held by buffered request and response bodies, by medium: memory or disk.", "medium")
 	descWindowBytes     = desc("window_bytes", "Memory promised in flow control windows beyond their initial sizes.")
 	descBufferRefused   = desc("buffer_refused_total", "Requests rejected because their body could not be buffered.")
 	descBufferThrottled = desc("buffer_throttled_total", "Responses that fell back to the client's pace because they could not be buffered.")
@@ -77,7 +80,7 @@ var (
 // Tracing metrics, exported only if tracing is enabled.
 var (
 	descSpans     = desc("trace_spans_total", "Spans accepted by the collector.")
-	descSpansLost = desc("trace_spans_lost_total", "Spans lost to a full queue or a failed export.", "reason")
+	descSpansLost = desc("trace_spans_lost_total", "Lost spans, by reason: dropped (queue full) or failed (export error).", "reason")
 )
 
 // Per-zone metrics, exported only for the zones in GUARDYN_METRICS_ZONES.
@@ -90,21 +93,23 @@ var (
 
 // TLS metrics.
 var (
-	descHTTP3Requests  = desc("http3_requests_total", "Requests that arrived over HTTP/3.")
-	descHTTP3Up        = desc("http3_up", "Whether the node has its UDP port for HTTP/3. Absent unless the node and a zone enable HTTP/3.")
+	descHTTP3Requests = desc("http3_requests_total", "Requests that arrived over HTTP/3. The other HTTP and TLS "+
+		"metrics include them and their connections.")
+	descHTTP3Up        = desc("http3_up", "1 if the node has its UDP port for HTTP/3. Absent unless the node and a zone enable HTTP/3.")
 	descHandshakes     = desc("tls_handshakes_total", "TLS handshakes that succeeded, by version.", "version")
 	descResumed        = desc("tls_resumed_total", "Successful TLS handshakes that resumed a session.")
-	descHandshakeFails = desc("tls_handshake_failures_total", "TLS handshakes that failed, by reason.", "reason")
-	descCertEnd        = desc("tls_certificate_expires_seconds", "Earliest certificate expiry as a Unix time; "+
-		"absent if there are no certificates.")
+	descHandshakeFails = desc("tls_handshake_failures_total", "TLS handshakes that failed, by reason: unknown_name, timeout or other.", "reason")
+	descCertEnd        = desc("tls_certificate_expires_seconds", "Earliest expiry of an uploaded certificate, as a "+
+		"Unix time. Absent without such a certificate.")
 )
 
 var (
-	descDNSCookies   = desc("dns_cookies_total", "DNS queries with a cookie, by whether the server cookie was valid.", "result")
-	descDNSTSIG      = desc("dns_tsig_failures_total", "Signed DNS requests that were rejected, by error.", "error")
-	descDNSTransfers = desc("dns_transfers_total", "AXFR and IXFR requests, by result.", "result")
-	descDNSNotifies  = desc("dns_notifies_total", "NOTIFY messages sent to secondaries, by result.", "result")
-	descDNSUpdates   = desc("dns_updates_total", "Dynamic updates received, by result.", "result")
+	descDNSCookies   = desc("dns_cookies_total", "DNS queries with a cookie, by result: valid, or issued if it had no valid server cookie.", "result")
+	descDNSTSIG      = desc("dns_tsig_failures_total", "Rejected TSIG signatures, by error: BADKEY, BADSIG, BADTIME, BADTRUNC or FORMERR.", "error")
+	descDNSTransfers = desc("dns_transfers_total", "AXFR and IXFR requests, by result: sent, soa (only the SOA was needed), refused or failed.", "result")
+	descDNSNotifies  = desc("dns_notifies_total", "NOTIFY messages sent to secondaries, by result: acknowledged or failed.", "result")
+	descDNSUpdates   = desc("dns_updates_total", "Dynamic updates received, by result: applied, rejected (by the "+
+		"control plane), refused (by the node), failed or repeated.", "result")
 )
 
 // dnsEvents gives the series of each event.

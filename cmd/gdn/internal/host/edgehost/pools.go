@@ -128,14 +128,14 @@ func addPoolProblems(r *problem.Report, pools *pool.Monitor, checks *health.Chec
 }
 
 var (
-	descOriginRequests = desc("origin_requests_total", "Requests to pool origins, by result.", "result")
-	descOriginSeconds  = desc("origin_seconds", "Time from sending a request to a pool origin until its "+
-		"response headers or a failure.")
+	descOriginRequests = desc("origin_requests_total", "Requests to pool origins, by result: answered, server_error, "+
+		"gateway_error, no_answer, timed_out or canceled.", "result")
+	descOriginSeconds   = desc("origin_seconds", "Time until a pool origin returns headers or fails, including connection setup.")
 	descOriginEjections = desc("origin_ejections_total", "Origins ejected from their pool after failed requests.")
 	descOriginRetries   = desc("origin_retries_total", "Requests retried on another origin after a connection failure.")
-	descOriginsDown     = desc("origins_down", "Origins out of service, by state.", "state")
+	descOriginsDown     = desc("origins_down", "Origins out of rotation, by state: unhealthy (failed health checks) or ejected.", "state")
 	descOriginsChecked  = desc("origins_checked", "Origins whose health is checked.")
-	descHealthChecks    = desc("health_checks_total", "Origin health checks, by result.", "result")
+	descHealthChecks    = desc("health_checks_total", "Origin health checks, by result: passed or failed.", "result")
 	descHealthOverdue   = desc("health_checks_overdue", "Origins whose health check has waited for a slot for five seconds or more.")
 	descHealthSeconds   = desc("health_check_seconds", "How long health checks took.")
 )

@@ -127,7 +127,8 @@ func (e *Edge) collectProblems() *problem.Report {
 	return r
 }
 
-var descProblems = desc("problems", "Published objects that do not work on this node, by kind.", "kind")
+var descProblems = desc("problems", "This node's runtime problems, by kind: origin, directory, auth_service, "+
+	"health_check, alias, certificate, function, check or requests.", "kind")
 
 var descLimitHits = desc("limit_reached_total", "Connections and requests that were reclaimed, delayed or refused at a limit.", "limit", "action")
 

@@ -84,7 +84,8 @@ func (e *Edge) followPurges(cfg *node.Config) {
 // Purge metrics, exported only if the cache is enabled. The sequence is omitted until the node
 // knows its log position.
 var (
-	descPurgeSequence = desc("purge_sequence", "Sequence number up to which this node has applied every purge.")
+	descPurgeSequence = desc("purge_sequence", "Sequence number up to which this node has applied every purge. Absent "+
+		"until it has read the purge log.")
 	descPurges        = desc("purges_total", "Purges applied by this node.")
 	descPurgeFloors   = desc("purge_floors_total", "Full cache flushes caused by startup or missed purges.")
 	descPurgeFailures = desc("purge_failures", "Consecutive failures to fetch or apply cache purges.")

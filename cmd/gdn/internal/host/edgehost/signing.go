@@ -4,7 +4,8 @@ import "github.com/prometheus/client_golang/prometheus"
 
 var (
 	descSignatures     = desc("dnssec_signatures_total", "DNSSEC signatures in answers, by whether they were made or cached.", "source")
-	descSigningLimited = desc("dnssec_limited_total", "Answers that exceeded the signing limits: truncated over UDP, or failed over TCP.", "transport")
+	descSigningLimited = desc("dnssec_limited_total", "Answers that exceeded the signing limits, by transport: udp "+
+		"(truncated) or tcp (failed).", "transport")
 )
 
 func collectSigning(e *Edge, count func(*prometheus.Desc, uint64, ...string)) {
