@@ -99,7 +99,7 @@ func Keys() []Key {
 		},
 		{
 			Name: "bake", Default: "0", Trial: true, Argument: "DURATION",
-			Help:  "how long after the confirmation harm still rolls zones back, such as 30m",
+			Help:  "how long after the confirmation harm can still roll zones back, such as 30m",
 			value: func(s *Settings) *string { return &s.Bake },
 			edit:  func(e *Edit) **string { return &e.Bake },
 			check: checkBake,

@@ -110,7 +110,7 @@ its members. A direct apply waits for the nodes that are present, and names the 
 	flags.StringVarP(&f.Message, "message", "m", "", "`TEXT` to record in the history as the reason for this change")
 	flags.BoolVar(&f.Safe, "safe", false, "check the change against real traffic, pick the rollout method, and wait (default on a terminal)")
 	acceptFlag(cmd, &f.accept, acceptHelp+", and implies --safe")
-	flags.BoolVar(&f.AcceptDisruption, "accept-disruption", false, "publish changes that can interrupt traffic; a trial still stops for harm")
+	flags.BoolVar(&f.AcceptDisruption, "accept-disruption", false, "publish changes that can interrupt traffic; a trial can still stop for harm")
 	flags.BoolVar(&f.AcceptRolledBack, "accept-rolled-back", false, acceptRolledBackHelp)
 	flags.BoolVar(&f.HoldBroken, "hold-broken", false, "publish valid zones and keep the published content of invalid ones")
 	flags.BoolVar(&f.Reseal, "reseal", false, "publish with the current signing key even if nothing changed")

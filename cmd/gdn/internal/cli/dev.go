@@ -8,7 +8,6 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -41,8 +40,8 @@ the data directory. Once the fleet is ready, load its addresses and token into y
   . DIR/dev.env
 
 DIR/pool.yaml defines a pool of the demo origins for gdn pool set. DIR/demo.pem and DIR/demo.key are
-a certificate and key for gdn tls add. The certificate covers
-` + strings.Join(devfleet.Zones(), ", ") + ` and their direct subdomains.
+a certificate and key for gdn tls add. The certificate covers the zones of the guides, such as
+example.com, example.net and example.org, and their direct subdomains.
 DIR/ca.pem is its CA certificate, for curl --cacert. The CA's key is discarded. The certificate is
 valid for 30 days and is replaced at startup if fewer than 15 remain. Run gdn tls add again after that.
 

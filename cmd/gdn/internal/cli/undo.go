@@ -34,8 +34,8 @@ The command cancels a waiting change, ends a trial, or reverts a published chang
 saved zones. It prints the change and the edits, and waits until the nodes serve the result. A revert
 is a change too, so running gdn undo twice restores the original change.
 
-The undo of a change from the last 24 hours reaches every working node at once, without a trial. That
-of an older change, an undo or a rollback is an ordinary safe change.
+The undo of a change from the last 24 hours usually reaches every working node at once, without a trial.
+That of an older change, an undo or a rollback is an ordinary safe change.
 
 CHANGE is printed after each publication, and gdn history --zone ZONE lists it. It is the ID of a
 change, or a unique prefix. An operator can also name a version as v12, or a rollback from v12 to v10
