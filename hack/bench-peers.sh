@@ -4,10 +4,11 @@
 #   ROUNDS=5 LENGTH=3s   number and length of the rounds
 #   ONLY=NAME,...        run some of dns, dns-latency, dnssec, dnssec-missing, proxy, latency, light,
 #                        tls, h2, tls-fixed, h2-fixed, large, handshake, rules, buffer, buffer-post,
-#                        overload, h2-overload,
+#                        overload, h2-overload, h2-large, download, urgent,
 #                        password, function, cache, h2-cache, file, large-file, script, script-gz,
 #                        upload, h3, h3-upload, idle, h2-idle, slow-readers and bridge
 #   ONLY=idle-server     the cost of a server without traffic; takes six minutes, and TMPDIR must be on a disk
+#   CONGESTION=cubic     the congestion control of download and urgent, which need root
 #   PEERS=PROGRAM,...    compare only with these programs
 #   PROFILES=DIR         save a CPU profile of the node for each benchmark
 #   GDN=PATH             use an existing binary
@@ -48,5 +49,21 @@ build() { # build PROGRAM PACKAGE
 
 gdn=${GDN:-bin/gdn}
 [ -n "${GDN:-}" ] || go build -o bin/gdn ./cmd/gdn
-exec go run ./tools/peerbench -gdn "$gdn" -bin bin -rounds "${ROUNDS:-5}" -length "${LENGTH:-3s}" -only "${ONLY:-}" \
+go build -o bin/peerbench ./tools/peerbench
+
+# The slow link is a device with a route, so everything runs in a network namespace if it can.
+# See tools/peerbench/link.go.
+isolated=()
+if [ -w /dev/net/tun ] && unshare --net true 2>/dev/null; then
+	hack/need.sh ip
+	isolated=(unshare --net sh -ec '
+		ip link set lo up
+		ip tuntap add slowlink mode tun
+		ip link set slowlink txqueuelen 10000 up
+		echo 1 >/proc/sys/net/ipv4/conf/slowlink/route_localnet
+		echo 1 >/proc/sys/net/ipv4/tcp_no_metrics_save
+		ip route add 192.0.2.2 dev slowlink src 127.0.0.1 congctl "${CONGESTION:-cubic}"
+		exec "$@"' sh)
+fi
+exec "${isolated[@]}" bin/peerbench -gdn "$gdn" -bin bin -rounds "${ROUNDS:-5}" -length "${LENGTH:-3s}" -only "${ONLY:-}" \
 	-peers "${PEERS:-}" -profiles "${PROFILES:-}" -old "${OLD:-}"

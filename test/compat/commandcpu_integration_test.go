@@ -18,6 +18,7 @@ func BenchmarkCommandCPU(b *testing.B) {
 		{"apply", "record add ZONE applied A 192.0.2.1", "apply --safe --zone ZONE"},
 		{"undo", "record add ZONE undone A 192.0.2.1 --publish --wait", "undo"},
 		{"publish", "", "record add ZONE published A 192.0.2.1 --publish --wait"},
+		{"zone-status", "", "status ZONE"},
 		{"status", "record add ZONE saved A 192.0.2.1", "status"},
 	} {
 		totals := map[*costFleet]costs{small: {}, large: {}}

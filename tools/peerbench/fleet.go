@@ -240,6 +240,7 @@ func (b *bench) publish() error {
 		{"rules", "set", rulesZone, "custom", file("rules.yaml")},
 		b.addSite(largeHost),
 		{"site", "add", h2cHost, "--origin", "h2c://" + b.h2c, "--no-tls", "--stream"},
+		{"tls", "add", plainZone, largeHost, "--cert", b.certFile(), "--key", b.keyFile()},
 		{"tls", "add", plainZone, plainHost, "--cert", b.certFile(), "--key", b.keyFile()},
 		{"tls", "add", cachedZone, cachedHost, "--cert", b.certFile(), "--key", b.keyFile()},
 	}

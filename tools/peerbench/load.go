@@ -126,6 +126,9 @@ func (b *bench) runH2load(s server, scheme string, args []string) (load, error) 
 	log := filepath.Join(b.dir, "h2load.log")
 	defer os.Remove(log)
 	args = append(browserFlags(), args...)
+	if !slices.Contains(args, "--h1") {
+		args = append(args, "-H", "Priority: "+image.priority) // Chromium omits it over HTTP/1.1
+	}
 	out, err := generate("h2load", append(args, "--connect-to="+s.addr, "--log-file="+log, scheme+"://"+s.host+"/")...)
 	if err == nil && !slices.Contains(args, "--h1") && !strings.Contains(out, "Application protocol: h2") {
 		err = errors.New("HTTP/2 was not negotiated")

@@ -105,6 +105,7 @@ var rows = []struct {
 	{"overload", (*bench).overloadRow},
 	{"h2-overload", (*bench).http2OverloadRow},
 	{"large", (*bench).largeRow},
+	{"h2-large", (*bench).http2LargeRow},
 	{"handshake", (*bench).handshakeRow},
 	{"rules", (*bench).rulesRow},
 	{"buffer", (*bench).bufferRow},
@@ -118,6 +119,8 @@ var rows = []struct {
 	{"script", (*bench).scriptRow},
 	{"script-gz", (*bench).precompressedRow},
 	{"upload", (*bench).uploadRow},
+	{"download", (*bench).downloadRow},
+	{"urgent", (*bench).urgentRow},
 	{"h3", (*bench).http3Row}, // after the other HTTPS rows, whose responses would gain Alt-Svc
 	{"h3-upload", (*bench).http3UploadRow},
 	{"bridge", (*bench).bridgeRow},
@@ -183,6 +186,10 @@ func run(o options) error {
 // runRow sets up a benchmark and prints its results.
 func (b *bench) runRow(name string, setUp func(*bench) (row, error)) error {
 	r, err := setUp(b)
+	if errors.Is(err, errNoTun) {
+		fmt.Printf("%s: left out, because %v\n\n", name, err)
+		return nil
+	}
 	if err != nil {
 		return err
 	}

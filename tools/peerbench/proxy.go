@@ -50,6 +50,7 @@ func (b *bench) startOrigin() error {
         listen %s;
         keepalive_requests 1000000000;
         location / { return 200 "%s"; }
+        location /page/ { root %[4]s; add_header Cache-Control no-store; }
     }
     server {
         listen %[1]s;
@@ -131,6 +132,11 @@ func (b *bench) fixedHTTP2Row() (row, error) {
 
 func (b *bench) largeRow() (row, error) {
 	return b.httpRow(row{title: "proxied 1 MiB, HTTP/1.1", load: b.wrk}, "http", largeHost, b.proxies(false))
+}
+
+func (b *bench) http2LargeRow() (row, error) {
+	r := row{title: "proxied 1 MiB, HTTP/2", load: b.saturate("-c16", "-m4")}
+	return b.httpRow(r, "https", largeHost, only("nginx", b.proxies(true)))
 }
 
 // handshakeRow opens 250 connections per second, each with a full TLS handshake and one request.

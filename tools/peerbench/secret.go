@@ -33,7 +33,7 @@ func (b *bench) makeIdentity() (*identity, error) {
 
 // writeCertificate writes a self-signed P-256 certificate. The benchmark clients do not verify it.
 func (b *bench) writeCertificate() error {
-	pair := testcert.SelfSigned(slices.Concat(restingHosts, []string{cachedHost})...)
+	pair := testcert.SelfSigned(slices.Concat(restingHosts, []string{cachedHost, largeHost})...)
 	return cmp.Or(
 		os.WriteFile(b.certFile(), pair.CertPEM, 0o600),
 		os.WriteFile(b.keyFile(), pair.KeyPEM, 0o600),

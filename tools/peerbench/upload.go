@@ -14,13 +14,11 @@ import (
 	"github.com/quic-go/quic-go/http3"
 )
 
-// The simulated link of the upload benchmarks. It delays bytes or datagrams, and loses none. Only QUIC
-// sees the delay in its congestion control, so only QUIC has a slow start.
-const (
-	linkDelay  = 50 * time.Millisecond // in each direction
-	linkRate   = 12_500_000            // bytes a second
-	uploadSize = 32 << 20
-)
+// uploadLink delays bytes or datagrams, and loses none. Only QUIC sees the delay in its congestion
+// control, so only QUIC has a slow start.
+var uploadLink = link{delay: 50 * time.Millisecond, rate: 12_500_000}
+
+const uploadSize = 32 << 20
 
 func (b *bench) uploadRow() (row, error) {
 	r := row{title: "upload at 100 ms, HTTP/2", unit: "MB/s", load: uploadHTTP2}
@@ -43,44 +41,15 @@ func (b *bench) http3UploadRow() (row, error) {
 	return r, err
 }
 
-// delayed copies from src to dst as the link would, and then closes dst. Each read becomes one write.
-func delayed(dst io.WriteCloser, src io.Reader) {
-	type packet struct {
-		data    []byte
-		arrives time.Time
-	}
-	transit := make(chan packet, 1<<16)
-	go func() {
-		defer close(transit)
-		buf, idleAt := make([]byte, 32<<10), time.Now()
-		for {
-			n, err := src.Read(buf)
-			if err != nil {
-				return
-			}
-			if now := time.Now(); idleAt.Before(now) {
-				idleAt = now
-			}
-			idleAt = idleAt.Add(time.Duration(n) * time.Second / linkRate)
-			transit <- packet{bytes.Clone(buf[:n]), idleAt.Add(linkDelay)}
-		}
-	}()
-	for p := range transit {
-		time.Sleep(time.Until(p.arrives))
-		_, _ = dst.Write(p.data) // the upload reports a broken link
-	}
-	_ = dst.Close()
-}
-
-// dialDelayed connects to a server through the link.
+// dialDelayed connects to a server through uploadLink.
 func dialDelayed(network, address string) (net.Conn, error) {
 	remote, err := net.Dial(network, address)
 	if err != nil {
 		return nil, err
 	}
 	near, far := net.Pipe()
-	go delayed(remote, far)
-	go delayed(far, remote)
+	go uploadLink.carry(remote, far)
+	go uploadLink.carry(far, remote)
 	return near, nil
 }
 

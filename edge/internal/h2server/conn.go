@@ -56,6 +56,7 @@ type conn struct {
 	abandoned    []uint32           // recently reset by the server; the client may not know yet
 	answered     []upload           // in order of their deadlines
 	unstarted    []*Stream
+	earlyUpdates []earlyUpdate
 	handlers     int
 	headerMemory int
 	received     int // since the connection's window was last renewed
@@ -99,6 +100,7 @@ func newConn(s *Server, nc net.Conn) *conn {
 		http2.Setting{ID: http2.SettingMaxConcurrentStreams, Val: maxStreams},
 		http2.Setting{ID: http2.SettingInitialWindowSize, Val: streamWindow},
 		http2.Setting{ID: http2.SettingMaxHeaderListSize, Val: uint32(c.head.limit.decoded())},
+		http2.Setting{ID: http2.SettingNoRFC7540Priorities, Val: 1},
 	)
 	_ = c.framer.WriteWindowUpdate(0, connWindow-defaultWindow)
 	return c

@@ -7,8 +7,10 @@
 //
 // As in package http1, a handler must parse the path and query from [http.Request.RequestURI], and
 // learns of a cancelled request from [Stream.OnLeave] instead of the request's context. The server
-// resets malformed requests (RFC 9113 §8.1.1) and discards request trailers. It ignores priorities
-// and never pushes.
+// resets malformed requests (RFC 9113 §8.1.1) and discards request trailers. It never pushes.
+//
+// It follows the priorities of RFC 9218: turns.go orders the responses, and pace.go keeps the queue
+// behind that decision short.
 //
 // The constants in limits.go bound the memory and CPU time that a connection can take.
 package h2server

@@ -140,6 +140,8 @@ func (c *conn) onFrame(f http2.Frame) error {
 		if f.StreamDep == f.StreamID {
 			return c.streamError(f.StreamID, http2.ErrCodeProtocol)
 		}
+	case *http2.PriorityUpdateFrame:
+		return c.onPriorityUpdate(f)
 	case *http2.GoAwayFrame:
 		c.announceClose()
 	case *http2.PushPromiseFrame:
@@ -204,6 +206,7 @@ func (c *conn) onHeaders(s *Stream) error {
 		c.budget.spend(2 * streamCost) // its response earns half of this back
 	}
 	c.streams[id], s.opened = s, c.lastFrame
+	c.setFirstPriority(s)
 	c.headerMemory += s.headerSize
 	c.unstarted = append(c.unstarted, s)
 	c.startHandlers()
@@ -302,6 +305,10 @@ func (c *conn) onSettings(f *http2.SettingsFrame) error {
 			c.encoder.SetMaxDynamicTableSize(setting.Val) // at most its default limit of 4 KiB
 		case http2.SettingInitialWindowSize:
 			c.initialWindow = int64(setting.Val)
+		case http2.SettingNoRFC7540Priorities:
+			if setting.Val > 1 {
+				return protocolError("SETTINGS_NO_RFC7540_PRIORITIES must be 0 or 1")
+			}
 		}
 	}
 	for _, s := range c.streams {

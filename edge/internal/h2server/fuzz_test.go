@@ -38,6 +38,7 @@ func FuzzStateMachine(f *testing.F) {
 	f.Add([]byte{1, 0, 4, 5, 0, 200, 6, 0, 200, 7, 0, 0, 4, 0, 0})
 	f.Add([]byte{0, 0, 6, 2, 0, 255, 8, 0, 0, 10, 0, 0, 11, 0, 0, 1, 0, 0, 9, 0, 90})
 	f.Add([]byte{0, 0, 5, 2, 0, 255, 2, 0, 255, 2, 0, 255, 12, 0, 1, 13, 0, 0, 12, 1, 9})
+	f.Add([]byte{15, 0, 1, 1, 0, 4, 1, 0, 4, 1, 0, 4, 15, 2, 0, 6, 0, 200, 4, 0, 0, 6, 0, 200})
 	f.Fuzz(func(t *testing.T, steps []byte) {
 		synctest.Test(t, func(t *testing.T) {
 			windows := flow.NewBudget(flow.NodeBudget)
@@ -63,7 +64,7 @@ func FuzzStateMachine(f *testing.F) {
 
 func fuzzStep(s *Server, c *client, action byte, stream uint32, n int) {
 	stream &= 1<<31 - 1
-	switch action %= 15; action {
+	switch action %= 16; action {
 	case 0, 1:
 		c.open(action == 0, "handler", strconv.Itoa(n))
 	case 2, 3:
@@ -90,6 +91,8 @@ func fuzzStep(s *Server, c *client, action byte, stream uint32, n int) {
 		c.open(true, "content-length", strconv.Itoa(n*63), "expect", "100-continue")
 	case 14:
 		s.DisableKeepAlives()
+	case 15:
+		c.WritePriorityUpdate(stream+4, "u="+strconv.Itoa(n%9)+", i=?"+strconv.Itoa(n%2))
 	}
 }
 
@@ -115,8 +118,8 @@ func checkAccounts(t *testing.T, c *conn, windows *flow.Budget) {
 		}
 	}
 	// Every handler of a closed stream has returned, because all of them notice that.
-	if c.handlers != len(c.streams) && len(c.streams) < maxStreams || headers != c.headerMemory || waiting != len(c.senders) {
-		t.Errorf("%d handlers for %d streams, %d of %d header bytes, %d of %d senders", c.handlers, len(c.streams), headers, c.headerMemory, waiting, len(c.senders))
+	if c.handlers != len(c.streams) && len(c.streams) < maxStreams || headers != c.headerMemory || waiting != len(c.senders.waiting) {
+		t.Errorf("%d handlers for %d streams, %d of %d header bytes, %d of %d senders", c.handlers, len(c.streams), headers, c.headerMemory, waiting, len(c.senders.waiting))
 	}
 	if int64(grown) > windows.Used() || c.sendWindow < 0 {
 		t.Errorf("the windows have grown by %d with %d charged, and the send window is %d", grown, windows.Used(), c.sendWindow)

@@ -69,6 +69,7 @@ func untilGone(w *Stream, _ *http.Request) {
 type client struct {
 	*http2.Framer
 	t       *testing.T
+	server  *Server
 	nc      net.Conn
 	encoder *hpack.Encoder
 	block   bytes.Buffer
@@ -83,7 +84,12 @@ type client struct {
 // dial connects without sending or reading anything.
 func dial(t *testing.T, s *Server) *client {
 	near, far := net.Pipe()
-	c := &client{Framer: http2.NewFramer(near, near), t: t, nc: near, next: 1, served: make(chan struct{}), received: map[uint32]int{}}
+	return dialOver(t, s, near, far)
+}
+
+// dialOver is like dial, with the client's and the server's end of a connection.
+func dialOver(t *testing.T, s *Server, near, far net.Conn) *client {
+	c := &client{Framer: http2.NewFramer(near, near), t: t, server: s, nc: near, next: 1, served: make(chan struct{}), received: map[uint32]int{}}
 	c.AllowIllegalWrites, c.ReadMetaHeaders, c.encoder = true, hpack.NewDecoder(headerTable, nil), hpack.NewEncoder(&c.block)
 	t.Cleanup(func() { near.Close() })
 	go func() {

@@ -20,6 +20,9 @@ const (
 	// maxWaitingBodies limits the data of the requests whose handlers have not started.
 	maxWaitingBodies = 1 << 20
 
+	// maxPriorityValue limits the work of parsing a priority. A longer one is ignored.
+	maxPriorityValue = 256
+
 	headerTable = 4 << 10
 	// maxHeaderMemory limits the decoded headers of all requests on a connection, because HPACK lets
 	// one byte stand for a whole table entry. One request of the largest size always fits.
@@ -38,7 +41,7 @@ func (l headLimit) encoded() int { return 2 * int(l) }
 
 // Limits on output that a client has not read.
 const (
-	// outputSize is how far DATA frames fill the output buffer: four full TLS records.
+	// outputSize is how far DATA frames fill the output buffer on a fast link: four full TLS records.
 	outputSize = 64 << 10
 	// maxBacklog is the buffer size from which headers wait too, and no handler starts.
 	maxBacklog = 256 << 10

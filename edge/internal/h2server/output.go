@@ -29,8 +29,9 @@ type output struct {
 	block   bytes.Buffer // receives the encoder's output
 
 	sendWindow, initialWindow int64
-	// senders wait in turn for space in out or in sendWindow.
-	senders []*Stream
+	// senders wait for space in out or in sendWindow.
+	senders turns
+	pace    pace
 
 	flushing bool // a goroutine is, or is about to be, running flush
 	broken   bool // nothing more can be sent
@@ -99,13 +100,19 @@ func (c *conn) replied() {
 
 // room returns how many bytes of a body any stream can queue now. It may be negative.
 func (c *conn) room() int {
-	return int(min(c.sendWindow, int64(outputSize-frameHeaderSize-c.out.len()), maxFrame))
+	return int(min(c.sendWindow, int64(c.pace.writeSize()-frameHeaderSize-c.out.len()), maxFrame))
 }
 
+// signalNextSender wakes the stream whose turn it is, if one waits.
 func (c *conn) signalNextSender() {
-	if len(c.senders) > 0 && c.room() > 0 {
-		c.senders[0].signal()
+	if len(c.senders.waiting) == 0 {
+		return
 	}
+	if c.room() <= 0 {
+		c.flushSoon() // the stream that took the room may not write or flush again
+		return
+	}
+	c.senders.next().signal()
 }
 
 // claimFlush reports whether the caller must see to it that the connection's job runs.
@@ -139,10 +146,14 @@ func (c *conn) run() {
 			c.mu.Lock()
 		}
 		data := c.takeOutput()
-		c.writeBegan = c.server.now()
-		c.unread.Add(len(data), c.writeBegan)
+		now := c.server.now()
+		c.writeBegan = now
+		c.unread.Add(len(data), now)
 		c.mu.Unlock()
 		err := c.write(data)
+		if err == nil {
+			c.pace.afterWrite(c.raw, len(data), now)
+		}
 		c.mu.Lock()
 		c.writeBegan = never
 		if err != nil {

@@ -43,9 +43,11 @@ type Stream struct {
 	receiving bool  // the client has not ended the request
 	responded bool  // the final response headers are queued
 	credit    int64 // the send window, less the connection's initial window
-	inTurn    bool  // in conn.senders
-	blocked   bool  // a write waits for wake
-	err       error // set once the stream is closed
+	priority  priority
+	overtaken time.Duration // how long other streams have gone first
+	inTurn    bool          // in conn.senders
+	blocked   bool          // a write waits for wake
+	err       error         // set once the stream is closed
 	// lastData is the offset of the latest DATA frame in the output buffer numbered lastBatch, or -1.
 	lastData  int
 	lastBatch uint64
@@ -203,11 +205,26 @@ func (s *Stream) signal() {
 }
 
 func (s *Stream) leaveTurn() {
-	if c := s.conn; s.inTurn {
-		i := slices.Index(c.senders, s)
-		s.inTurn, c.senders = false, slices.Delete(c.senders, i, i+1)
-		c.signalNextSender()
+	s.conn.senders.leave(s)
+	s.conn.signalNextSender()
+}
+
+// takeTurn reports whether s may queue a frame now. Otherwise s is signalled when it may.
+func (s *Stream) takeTurn(room int) bool {
+	c := s.conn
+	if room > 0 && len(c.senders.waiting) == 0 {
+		return true
 	}
+	c.senders.join(s)
+	if room <= 0 {
+		return false
+	}
+	if next := c.senders.next(); next != s {
+		next.signal()
+		return false
+	}
+	c.senders.take(s)
+	return true
 }
 
 // wait releases the mutex until the stream is signalled. If *deadline passes first, it resets the
@@ -254,29 +271,27 @@ func (s *Stream) sendData(p []byte) (sent int, err error) {
 			s.wait(&deadline)
 			continue
 		}
-		if c.room() <= 0 || len(c.senders) > 0 && c.senders[0] != s {
-			if !s.inTurn {
-				s.inTurn, c.senders = true, append(c.senders, s)
-			}
+		room := c.room() // read once, because the flusher can resize the buffer at any time
+		if !s.takeTurn(room) {
 			// The turn of a stream can take long while the connection makes enough progress for all.
-			if c.queued-queued >= int64(minProgress*len(c.senders)) {
+			if c.queued-queued >= int64(minProgress*len(c.senders.waiting)) {
 				queued, deadline = c.queued, 0
 			}
 			s.wait(&deadline)
 			continue
 		}
-		n := min(len(p)-sent, c.room(), int(s.window()))
+		n := min(len(p)-sent, room, int(s.window()))
 		s.lastData, s.lastBatch = c.out.len(), c.batch
 		c.queueData(s.id, p[sent:sent+n])
 		s.credit -= int64(n)
 		c.sendWindow -= int64(n)
 		c.queued += int64(n)
 		c.budget.earn(n / bytesPerCredit)
-		s.leaveTurn()
 		if sent, progress = sent+n, progress+n; progress >= minProgress {
 			progress, queued, deadline = 0, c.queued, 0
 		}
 	}
+	c.signalNextSender()
 	c.budget.earn(dataCredit) // once, so that a client cannot earn it with tiny windows
 	return sent, s.err
 }

@@ -6,9 +6,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func limitUnsent(fd uintptr) {
+func limitUnsent(fd uintptr, n int) {
 	// Without the option, the connection works as on other systems.
-	_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, maxUnsent)
+	_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, n)
 }
 
 func allowUnsent(fd uintptr) {
@@ -33,5 +33,17 @@ func roundTrip(fd uintptr) time.Duration {
 	return time.Duration(info.Min_rtt) * time.Microsecond
 }
 
-// maxUnsent is how many bytes the kernel accepts beyond those that the peer has room for.
-const maxUnsent = 128 << 10
+func sendRate(fd uintptr) int64 {
+	info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
+	if err != nil || info.Rtt == 0 {
+		return 0
+	}
+	window := int64(info.Snd_cwnd) * int64(info.Snd_mss)
+	return window * int64(time.Second/time.Microsecond) / int64(info.Rtt)
+}
+
+// writable polls fd without waiting. If it returns false, the kernel later wakes Go's poller.
+func writable(fd uintptr) bool {
+	ready, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLOUT}}, 0)
+	return ready > 0 || err != nil
+}

@@ -1,9 +1,12 @@
 package socket
 
 import (
+	"io"
 	"net"
 	"syscall"
 	"testing"
+
+	"golang.org/x/sys/unix"
 )
 
 func TestKernelAcceptsLittleForAStalledPeer(t *testing.T) {
@@ -30,5 +33,22 @@ func TestKernelAcceptsLittleForAStalledPeer(t *testing.T) {
 	}
 	if RoundTrip(c) <= 0 {
 		t.Error("the round trip is unknown")
+	}
+	if SendRate(c) <= 0 {
+		t.Error("the rate is unknown")
+	}
+
+	LimitUnsentTo(c, 8<<10)
+	peer, err := l.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer peer.Close()
+	go io.Copy(io.Discard, peer)
+	AwaitWritable(c)
+	var unsent int
+	control(c, func(fd uintptr) { unsent, err = unix.IoctlGetInt(int(fd), unix.SIOCOUTQNSD) })
+	if err != nil || unsent >= 4<<10 {
+		t.Errorf("%d bytes are unsent after the wait: %v", unsent, err)
 	}
 }

@@ -9,7 +9,11 @@ import (
 	"time"
 )
 
-func limitUnsent(uintptr) {}
+func limitUnsent(uintptr, int) {}
+
+func writable(uintptr) bool { return true }
+
+func sendRate(uintptr) int64 { return 0 }
 
 func allowUnsent(uintptr) {}
 
