@@ -50,8 +50,9 @@ func (a Acceptance) entryID() string {
 
 // AcceptanceStore reads acceptances from the audit log.
 type AcceptanceStore interface {
-	// Acceptances lists those that went live after a time, newest first. An empty workspace selects all.
-	Acceptances(ctx context.Context, workspace string, after time.Time) ([]Acceptance, error)
+	// Acceptances lists those that went live after a time, newest first. An empty workspace or
+	// zone selects all.
+	Acceptances(ctx context.Context, workspace, zone string, after time.Time) ([]Acceptance, error)
 }
 
 // Accepted returns up to page.Limit entries of the last day whose harm was accepted or overridden, and
@@ -72,17 +73,19 @@ func (t *Timeline) Accepted(ctx context.Context, p model.Principal, ref string, 
 	if err != nil || t.acceptances == nil || !selected.readsContent() {
 		return nil, err
 	}
-	all, err := t.acceptances.Acceptances(ctx, workspace, t.clock.Now().Add(-acceptedFor))
+	zoneName := ""
+	if ref != "" {
+		only, err := t.nameOf(ctx, ref)
+		if err != nil || only.IsZero() {
+			return nil, err
+		}
+		zoneName = only.String()
+	}
+	all, err := t.acceptances.Acceptances(ctx, workspace, zoneName, t.clock.Now().Add(-acceptedFor))
 	if err != nil {
 		return nil, err
 	}
-	only, err := t.nameOf(ctx, ref)
-	if err != nil {
-		return nil, err
-	}
-	all = slices.DeleteFunc(all, func(a Acceptance) bool {
-		return !model.ScopeCoversRef(p.Scope, a.Zone) || (ref != "" && a.Zone != only.String())
-	})
+	all = slices.DeleteFunc(all, func(a Acceptance) bool { return !model.ScopeCoversRef(p.Scope, a.Zone) })
 	listed := map[string]bool{}
 	for _, a := range inTurns(all)[:min(len(all), maxExamined)] {
 		if len(entries) == page.Limit {

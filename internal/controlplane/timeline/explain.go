@@ -136,7 +136,7 @@ func (r *reader) predictedHarm(ctx context.Context, e *Entry) (lines []string, _
 	if r.acceptances == nil || e.State != change.Published {
 		return nil, nil
 	}
-	all, err := r.acceptances.Acceptances(ctx, e.Change.Workspace, time.Unix(0, 0))
+	all, err := r.acceptances.Acceptances(ctx, e.Change.Workspace, "", time.Unix(0, 0))
 	for _, a := range all {
 		if a.Change == e.ID && a.Predicted {
 			lines = append(lines, a.Harm)
