@@ -166,8 +166,8 @@ func (a *app) warnOfRestoredState(ctx context.Context, url string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
-	a.notef("warning: the restore has ended all sessions and links of the web console. Roles, passkeys and tokens are as in the backup, " +
-		"so repeat any later removal or revocation. So are rejected edits and whether a workspace requires review.\n")
+	a.notef("warning: the restore has ended all sessions and links of the web console. Roles, passkeys, tokens, rejected edits and " +
+		"required reviews are as in the backup, so repeat any later removal, revocation or rejection.\n")
 	queue, err := db.Tables().Queue.Summary(ctx)
 	if err != nil {
 		return err

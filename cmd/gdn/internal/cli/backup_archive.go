@@ -99,21 +99,37 @@ func (a *app) restoreArchive(ctx context.Context, file, data string) (string, er
 	for _, name := range redirected {
 		a.notef("the file in %s is missing here, so %s now names its copy from the archive\n", name, standalone.SettingsFile)
 	}
+	a.warnOfOldDirectory(dir)
 	return dir, nil
+}
+
+// warnOfOldDirectory warns if later commands, including backups, would not reach the restored server.
+func (a *app) warnOfOldDirectory(restored string) {
+	t, err := a.selectTarget()
+	// The package's server is found without a context, so there is none to forget.
+	if err != nil || t.Data == restored || t.Data == standalone.SystemDir {
+		return
+	}
+	if t.Data != "" && datadir.Exists(t.Data) {
+		a.notef("warning: other gdn commands still use the server in %s; to replace it, stop it and run gdn logout before you start the new one\n", t.Data)
+	}
 }
 
 // withOtherNodes sums up "The first server is gone" in the manual.
 const withOtherNodes = `
 if other servers are nodes, they may have newer changes than the backup, such as a site's password:
-  1. start this server with --visitors off (` + envVisitors + `=off); it listens for nodes for a day, by default on port 7443
+  1. start this server with --visitors off (` + envVisitors + `=off); by default, it listens for nodes on port 7443 for a day
   2. run gdn join-token create --uses N here, and the command that it prints on each of them
   3. do as gdn status says, which includes how to open this server to visitors`
 
 // serverOfDatabase returns the data directory that holds the database at url, or "".
 func serverOfDatabase(url string) string {
 	path, isSQLite := strings.CutPrefix(url, "sqlite:")
+	if !isSQLite || filepath.Base(path) != datadir.DatabaseFile {
+		return ""
+	}
 	dir, err := filepath.Abs(filepath.Dir(path))
-	if !isSQLite || err != nil || filepath.Base(path) != datadir.DatabaseFile || !datadir.Exists(dir) {
+	if err != nil || !datadir.Exists(dir) {
 		return ""
 	}
 	return dir

@@ -66,7 +66,7 @@ file in /etc/guardyn, and run systemctl reload instead. A container must be recr
 			}
 			a.printf("process %d is serving; the old process exits when its connections end\n", pid)
 			if change.Set[envAllowedOrigins] != "" || change.Set[envAllowedFiles] != "" {
-				a.printf("other nodes have their own lists; to update one, run gdn join there\n")
+				a.printf("any other nodes have their own lists; to update one, run gdn join there\n")
 			}
 			return nil
 		},

@@ -122,7 +122,7 @@ func staleSettingNotes(given map[string]string, stale []string) (notes []string)
 	for _, name := range stale {
 		for _, f := range standaloneFlags {
 			if f.variable == name {
-				name = fmt.Sprintf("--%s=%s (%s)", f.name, given[name], name)
+				name = fmt.Sprintf("--%s=%s (or %s)", f.name, given[name], name)
 			}
 		}
 		notes = append(notes, fmt.Sprintf("remove %s from the command that starts the server, or its next start overwrites the newer value in %s", name, standalone.SettingsFile))

@@ -122,7 +122,8 @@ var RestartFlags = map[string]string{
 
 // Advise returns instructions for setting a variable permanently. "" restores the default.
 func (l Launcher) Advise(variable, value string) string {
-	if flag := RestartFlags[variable]; flag != "" && value != "" && l.Kind == Terminal && l.Standalone {
+	takesRestartFlags := l.Kind == Terminal && l.Standalone
+	if flag := RestartFlags[variable]; flag != "" && value != "" && takesRestartFlags {
 		return fmt.Sprintf("run gdn restart --%s %s", flag, value)
 	}
 	if flag := l.Flags[variable]; flag != "" && l.Kind != Terminal { // it would override the variable

@@ -13,7 +13,8 @@ const staleBackup = 26 * time.Hour
 func (c *Checker) checkBackups(b *client.InstallationBackups, now time.Time) Step {
 	step := checkBackupAge(b, now)
 	// Below a mount point without its disk, the server has created the directory on its own.
-	if b.SameDisk && c.Server != nil && c.Server.HasBackupDir && step.Status != Warning {
+	expectsOtherDisk := c.Server != nil && c.Server.HasBackupDir
+	if b.SameDisk && expectsOtherDisk && step.Status != Warning {
 		return Warning.saying("%s", step.Observed).fix("GUARDYN_BACKUP_DIR is set, so check that its disk is mounted")
 	}
 	return step

@@ -60,7 +60,8 @@ func (h *host) checkLoopback(working Step) Step {
 	// A fleet for local use, such as gdn dev, gives loopback as its public address.
 	forLocalUse := len(h.nodes.Addresses) > 0 || isLocalhost(h.name.String())
 	intended := len(h.settings.TrustedProxies) > 0 || (h.Server != nil && h.Server.WantsLoopback)
-	if !h.nodes.LoopbackOnly || forLocalUse || intended || h.isReachedFromOutside() {
+	reachable := !h.nodes.LoopbackOnly || h.isReachedFromOutside()
+	if reachable || forLocalUse || intended {
 		return working
 	}
 	var started launcher.Launcher

@@ -263,7 +263,8 @@ func withDiscard(s Step, state client.ZoneState) Step {
 	if command := describe.DiscardCommand(state); command != "" {
 		return s.fix("correct the saved edits, or discard them").by(remedy.Discard).run("%s", command)
 	}
-	return s.fix("correct the saved edits, or discard all of them").by(remedy.Discard).run("gdn discard %s", state.Name)
+	// A discard of the whole zone would drop unrelated edits, and the cause may be a server's setting.
+	return s.fix("correct the saved edit or the setting that this problem names")
 }
 
 func (z *zoneRun) checkPublished(ctx context.Context) Step {
