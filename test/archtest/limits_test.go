@@ -378,6 +378,7 @@ var unlisted = []namedLimit{
 	{"Concurrent TLS handshakes, excluding those waiting for the client", limit{"edge/web .MaxHandshakes", "n", "edge/web TestHandshakesAreBounded TestHandshakeSlots"}},
 	{"HTTP/2 frame size", limit{"edge/internal/h2server maxFrame", "b", "edge/web TestBoundsOfHTTP2"}},
 	{"Settings in an HTTP/2 frame", limit{"edge/internal/h2server maxSettings", "n", "edge/web TestRepeatedHTTP2Settings"}},
+	{"Length of an HTTP/2 priority", limit{"edge/internal/h2server maxPriorityValue", "b", "edge/internal/h2server TestParsePriority"}},
 	{"HPACK table size", limit{"edge/internal/h2server headerTable", "b", "edge/web TestBoundsOfHTTP2"}},
 	{"Encoded headers of an HTTP/2 request", limit{"", "", "edge/internal/h2server TestFloodsAreCutOff"}},
 	{"Unread HTTP/2 acknowledgements", limit{"edge/internal/h2server maxReplies", "n", "edge/internal/h2server TestUnreadAcknowledgementsAreBounded"}},

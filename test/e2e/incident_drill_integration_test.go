@@ -43,7 +43,7 @@ const (
 
 // printedRemedies find the command that an undo names if it cannot do the repair.
 var printedRemedies = map[remedy]*regexp.Regexp{
-	byOperator: regexp.MustCompile(`an operator can run: gdn (.*)\n`),
+	byOperator: regexp.MustCompile(`as an operator[a-z ]*, run: gdn (.*)\n`),
 	byHold:     regexp.MustCompile(`run this on each node: gdn node hold --list, then gdn (.*)\n`),
 }
 

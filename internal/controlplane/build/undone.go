@@ -77,7 +77,7 @@ func (u Undone) Problem(name zone.Name, reader remedy.Rights) model.Problem {
 		text += ", so nodes serve the zone without " + u.missing
 	}
 	if u.How == undoneRolledBack && !u.ByOperator && reader.Publish {
-		text += "; " + remedy.Retry(name.String(), u.effectID())
+		text += "; " + remedy.TryAgain.Run(remedy.RetryCommand(name.String(), u.effectID()))
 	}
 	repeated := model.Problem{Code: string(problem.ChangeRolledBack), Message: text}
 	if u.How == undoneReverted {

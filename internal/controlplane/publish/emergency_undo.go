@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -115,6 +116,7 @@ func (s *Rollbacks) lastStandingEdit(ctx context.Context, ids []zone.ID, version
 }
 
 func errRestoresUndone(version uint64) error {
+	undo := remedy.UndoVersion.Run(fmt.Sprint("gdn undo v", version))
 	return change.Because(change.CodeTarget, "rolling back version %d would bring back an earlier change that has been undone; "+
-		"name a version from gdn history, or to undo only that version, run: gdn undo v%[1]d", version)
+		"name a version from gdn history, or %s", version, undo)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
 
@@ -20,7 +21,7 @@ const maxInterruptions = 3
 
 // askOperator ends the reason for which a tenant's undo waits.
 func askOperator(c *change.Change) string {
-	return "; to undo it now, an operator can run: gdn undo " + shortid.Of(c.Reverts)
+	return "; " + remedy.UndoNow.Run("gdn undo "+shortid.Of(c.Reverts))
 }
 
 // undoDelays returns why urgent undos must wait, by their ID. open may be nil.
@@ -38,7 +39,7 @@ func (q *Queue) undoDelays(ctx context.Context, b *change.Backlog, open *barrier
 		var text string
 		switch {
 		case isRollback: // ending it would leave a faulty version live
-			text = "it waits for a rollback; to complete that now, an operator can run: gdn rollback --emergency"
+			text = "it waits for a rollback; " + remedy.EndRollback.Run("gdn rollback --emergency")
 		case c.Author.Operator:
 			continue
 		case mustFinish:

@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/footprint"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 )
 
 const (
@@ -120,7 +121,7 @@ func (s *Undo) rollbackAdvice(ctx context.Context, t *target) string {
 			command += " --zone " + z.Name.String()
 		}
 	}
-	return "; to go back at once and lose the later changes too, an operator can run: " + command
+	return "; " + remedy.RollBackNow.Run(command)
 }
 
 // maxNamedZones limits the zones in a suggested command.
@@ -140,7 +141,7 @@ func (s *Undo) checkHistory(ctx context.Context, p model.Principal) error {
 	case err != nil, platform.Ahead == nil:
 		return err
 	case model.IsTenant(p):
-		return change.Because(change.CodeOperator, "nodes serve changes that the database has lost; first, an operator must run: gdn recover --adopt")
+		return change.Because(change.CodeOperator, "nodes serve changes that the database has lost; %s", remedy.AdoptFirst.Run("gdn recover --adopt"))
 	}
 	return &model.AheadNodeError{Ahead: *platform.Ahead}
 }

@@ -8,8 +8,13 @@ type Advice string
 
 // The advice for refusals. That for problems is declared in package problem.
 const (
-	AcceptOne Advice = "if this effect is intended"
-	AcceptAll Advice = "if these effects are intended"
+	AcceptOne       Advice = "if this effect is intended"
+	AcceptAll       Advice = "if these effects are intended"
+	AcceptPlan      Advice = "if the plan above is intended"
+	AcceptMarked    Advice = "if the lines marked ! are intended"
+	AcceptUnchecked Advice = "replay cannot evaluate this plan; if it is intended"
+	CheckFirst      Advice = "to check it against real traffic first"
+	TryAgain        Advice = "to try it again without accepting harm"
 
 	DropRefused  Advice = "to drop the refused edit, which is still saved"
 	DropDraft    Advice = "to drop the saved edit"
@@ -20,7 +25,13 @@ const (
 	ApplyShared  Advice = "to publish the saved zone as an operator"
 	AwaitChange  Advice = "to wait for that change"
 	CancelChange Advice = "to cancel that change"
-	UndoLater    Advice = "to undo the later changes too"
+
+	UndoLater   Advice = "to undo the later changes too"
+	UndoVersion Advice = "to undo only that version"
+	UndoNow     Advice = "to undo it now as an operator"
+	RollBackNow Advice = "to go back at once as an operator and lose the later changes too"
+	EndRollback Advice = "to complete that now as an operator"
+	AdoptFirst  Advice = "to recover them first as an operator"
 
 	RequestReview Advice = "to ask a colleague to publish your edits"
 	ApproveReview Advice = "to approve and publish it"

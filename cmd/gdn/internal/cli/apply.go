@@ -3,10 +3,8 @@ package cli
 import (
 	"cmp"
 	"context"
-	"encoding/hex"
 	"errors"
 	"net/http"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -20,6 +18,8 @@ type applyFlags struct {
 	how    publishFlags
 	accept []string
 	dryRun bool
+	// shownBefore is the short form of --expect, or empty.
+	shownBefore string
 	// waitGiven means that the command line has --wait, which may be false.
 	waitGiven bool
 	// safeByDefault means that only the terminal has made the apply a safe one.
@@ -115,13 +115,7 @@ its members. A direct apply waits for the nodes that are present, and names the 
 	flags.BoolVar(&f.HoldBroken, "hold-broken", false, "publish valid zones and keep the published content of invalid ones")
 	flags.BoolVar(&f.Reseal, "reseal", false, "publish with the current signing key even if nothing changed")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "print and validate the plan without publishing")
-	flags.Func("expect", "fail unless the plan has this `HASH`: plan_hash or content_hash from gdn plan --json", func(v string) error {
-		if _, err := hex.DecodeString(v); err != nil || len(v) != 64 {
-			return errors.New("write the 64 hex digits of plan_hash from gdn plan --json")
-		}
-		f.ExpectedContentHash = strings.ToLower(v)
-		return nil
-	})
+	flags.Func("expect", "fail unless the plan has this `HASH`: plan_hash or content_hash from gdn plan --json, or as a hint prints it", f.setExpected)
 	publishScopeFlags(cmd, &f.Scope)
 	scopeFlag(cmd, &f.Scope, "site", "with --zone, leave out the saved edits that need consent, except those of this `HOST`",
 		func(s *api.Scope, host string) error {
@@ -169,7 +163,9 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) (err error
 	if err != nil {
 		return a.referToReview(ctx, c, f.Scope, err)
 	}
-	if f.ExpectedContentHash == "" { // a reviewer rejects edits, and does not discard them
+	// A reviewer has named the plan already. They reject edits, and do not discard them.
+	if f.ExpectedContentHash == "" {
+		a.rememberShown(plan)
 		defer func() { a.offerAlternatives(ctx, c, plan, err) }()
 	}
 	a.keepOmitting(plan, f.Scope)
@@ -197,13 +193,14 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) (err error
 		return err
 	}
 	if f.dryRun {
+		refusal = cmp.Or(refusal, a.checkShown(plan, &f))
 		if a.json {
 			return errors.Join(a.printJSON(plan), refusal)
 		}
 		a.printEndedChanges(checked)
 		return refusal
 	}
-	if err := a.consent(ctx, plan, disruptive, &f, doubts); err != nil {
+	if err := a.consent(ctx, c, plan, disruptive, &f, doubts); err != nil {
 		if a.json {
 			return cmp.Or(a.printJSON(plan), err)
 		}
@@ -213,7 +210,11 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) (err error
 		f.Accept = &f.accept
 	}
 	f.ExpectedContentHash = cmp.Or(f.ExpectedContentHash, plan.PlanHash, plan.ContentHash)
-	return a.publish(ctx, c, f, plan)
+	err = a.publish(ctx, c, f, plan)
+	if wasReverted(err) && a.shownPlan != nil {
+		a.renewShown(ctx, c, options, plan)
+	}
+	return err
 }
 
 // printApplyPlan prints the plan of an apply, briefly if it can. disruptive is as for consent.

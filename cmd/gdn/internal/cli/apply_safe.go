@@ -10,6 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
@@ -33,14 +34,18 @@ func replayedPlan(ctx context.Context, c *api.Client, o api.PlanOptions) (plan *
 
 // consent returns an error unless f, or the user at a terminal, consents to the plan. disruptive says
 // whether it needs --safe or --accept-disruption. The control plane checks the same again.
-func (a *app) consent(ctx context.Context, plan *api.Plan, disruptive bool, f *applyFlags, doubts []doubt) (err error) {
+func (a *app) consent(ctx context.Context, c *api.Client, plan *api.Plan, disruptive bool, f *applyFlags, doubts []doubt) (err error) {
+	if err := a.checkShown(plan, f); err != nil {
+		return err
+	}
 	// Only the control plane knows whether the caller's --accept-disruption covers a repetition.
 	needed := neededConsent(plan, f.AcceptRolledBack || f.AcceptDisruption)
 	switch {
 	case needsSecondPerson(plan), omitsProtection(plan): // the control plane gives the reason
 		return nil
 	case f.Safe:
-		if err := a.checkRefusal(unaccepted(needed, f.accept), a.withoutChecks); err != nil {
+		repair := func(checks []client.ImpactEffect) string { return a.withoutChecks(ctx, c, checks, f) }
+		if err := a.checkRefusal(unaccepted(needed, f.accept), repair); err != nil {
 			return err
 		}
 		f.accept, err = a.consentTo(ctx, "apply", needed, f.accept, doubts...)
@@ -90,12 +95,14 @@ func withoutCheckedMarks(plan *api.Plan) *api.Plan {
 // disruptiveHint is the advice for a disruptive plan that did not take the safe path.
 func (a *app) disruptiveHint(plan *api.Plan, needed []client.ImpactEffect) string {
 	if beyondReplay(plan) {
-		return "replay cannot judge this plan; if it is intended, run: " + a.commandWith([]string{"--accept-disruption"}, nil)
+		flags := append([]string{"--accept-disruption"}, a.shownPlan...)
+		return remedy.AcceptUnchecked.Run(a.commandWith(flags, nil))
 	}
 	if len(needed) == 0 {
-		return "to check it against real traffic first, run: " + a.safeCommand("--safe")
+		return remedy.CheckFirst.Run(a.safeCommandForAnyPlan("--safe"))
 	}
-	return "if the lines marked ! are intended, run: " + a.safeCommand(slices.Insert(acceptFlags(needed), 0, "--safe")...)
+	flags := append([]string{"--safe"}, acceptFlags(needed)...)
+	return remedy.AcceptMarked.Run(a.safeCommand(flags...))
 }
 
 // noteOverrides says what the flags for blanket consent have accepted.

@@ -81,7 +81,8 @@ func (w *changeWait) retryHint(ctx context.Context) string {
 	}
 	var hints []string
 	for _, e := range evidence.Repetitions(plan.Zones) {
-		hints = append(hints, "the edits of "+e.Zone+" are still saved; "+remedy.Retry(e.Zone, e.ID))
+		retry := w.a.offer(remedy.TryAgain, remedy.RetryCommand(e.Zone, e.ID))
+		hints = append(hints, "the edits of "+e.Zone+" are still saved; "+retry)
 	}
 	return strings.Join(hints, "\n")
 }

@@ -91,6 +91,8 @@ type app struct {
 	command *cobra.Command // nil until it runs
 	// impliedArgs holds the arguments that the command has chosen itself, for repeating it.
 	impliedArgs []string
+	// shownPlan holds the flag that limits a repeated apply to the plan that this one has printed.
+	shownPlan []string
 	// undoID is what gdn undo takes to undo the command's publication. It is empty until there is one.
 	undoID string
 	// restartNotes holds the warnings of the last restart, which a command with several does not repeat.

@@ -13,6 +13,9 @@ import (
 // commandWith returns this invocation as a command to copy into a shell, with more flags and without
 // the named ones.
 func (a *app) commandWith(more, without []string) string {
+	if a.shownPlan != nil { // any short hash in the arguments is that of an earlier plan
+		without = append(without, "expect")
+	}
 	var words []string
 	rest := a.args
 	for len(rest) > 0 && rest[0] != "--" {
@@ -42,8 +45,11 @@ func (a *app) targetFlags() (flags []string) {
 
 // offer returns advice with a command other than this one, for the same control plane.
 func (a *app) offer(advice remedy.Advice, commands ...string) string {
-	return remedy.WithFlags(advice.Run(commands...), a.targetFlags())
+	return a.forThisTarget(advice.Run(commands...))
 }
+
+// forThisTarget directs a command, or those that a text offers, to this invocation's control plane.
+func (a *app) forThisTarget(text string) string { return remedy.WithFlags(text, a.targetFlags()) }
 
 // flagAt returns the flag with which valid arguments start, or nil, and how many of them it takes up.
 func flagAt(flags *pflag.FlagSet, args []string) (flag *pflag.Flag, length int) {

@@ -214,13 +214,18 @@ func (a *app) acceptHint(effects []client.ImpactEffect) string {
 	onlyRepeats := len(slices.DeleteFunc(slices.Clone(effects), isRepetition)) == 0
 	blanket := a.command.Flags().Changed("accept-disruption") && !a.command.Flags().Changed("accept")
 	if onlyRepeats && blanket {
-		return condition.Run(a.commandWith([]string{"--accept-rolled-back"}, nil))
+		return condition.Run(a.commandWith(append([]string{"--accept-rolled-back"}, a.shownPlan...), nil))
 	}
 	return condition.Run(a.safeCommand(flags...))
 }
 
 // safeCommand returns this invocation with more flags, and without those that the safe path refuses.
+// An apply is limited to the plan that was shown.
 func (a *app) safeCommand(flags ...string) string {
+	return a.safeCommandForAnyPlan(slices.Concat(flags, a.shownPlan)...)
+}
+
+func (a *app) safeCommandForAnyPlan(flags ...string) string {
 	if a.command.Name() != "apply" {
 		return a.commandWith(flags, nil)
 	}

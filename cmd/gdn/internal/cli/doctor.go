@@ -147,7 +147,7 @@ func (a *app) printSteps(r *doctor.Report) {
 	if first != nil {
 		a.printf("fix (%s): %s\n", strings.TrimSpace(first.Host+first.Path+" "+first.Name), first.Fix)
 		for _, command := range first.Commands {
-			a.printf("  %s\n", command)
+			a.printf("  %s\n", a.forThisTarget(command))
 		}
 	}
 }

@@ -92,6 +92,6 @@ func removalRefusal(diff *api.SyncResult) error {
 }
 
 // editChecksInFile is the repair of a sync for checkRefusal.
-func editChecksInFile(checks, _ []client.ImpactEffect) string {
+func editChecksInFile(checks []client.ImpactEffect) string {
 	return fmt.Sprintf("repair what the check tests, or correct or remove settings.checks.%s in the file of %s", checkName(checks[0]), checks[0].Zone)
 }

@@ -44,7 +44,7 @@ func (j *joiner) runInForeground(ctx context.Context) error {
 			s.Node = j.home.StateDir
 			return nil
 		})
-		j.printf("leave this running; to start the node again, run: gdn edge --env-file %s\n", j.home.EnvFile)
+		j.printf("leave this running; to start the node again, use gdn edge --env-file %s\n", j.home.EnvFile)
 		reporting.Go(func() {
 			if err := j.reportSites(ctx); err != nil && ctx.Err() == nil {
 				j.printf("warning: %s; the log has the cause\n", err.Error())

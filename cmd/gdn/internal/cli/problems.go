@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
@@ -17,7 +18,7 @@ import (
 const problemsAfterChange = 10
 
 // printProblems prints up to limit runtime problems. It prints nothing if list is nil or empty.
-func printProblems(printf func(string, ...any), list *client.RuntimeProblems, limit int) {
+func (a *app) printProblems(printf func(string, ...any), list *client.RuntimeProblems, limit int) {
 	if list == nil || len(list.Items) == 0 {
 		return
 	}
@@ -26,15 +27,15 @@ func printProblems(printf func(string, ...any), list *client.RuntimeProblems, li
 		all = append(all, describe.RuntimeFinding(p))
 	}
 	printf("\n")
-	printFindings(printf, all, list, limit)
+	a.printWithFixes(printf, all, list, limit)
 }
 
-// printFindings prints up to limit findings, each with its fix. list has the counts of nodes.
-func printFindings(printf func(string, ...any), all []describe.Finding, list *client.RuntimeProblems, limit int) {
+// printWithFixes prints up to limit findings, each with its fix. list has the counts of nodes.
+func (a *app) printWithFixes(printf func(string, ...any), all []describe.Finding, list *client.RuntimeProblems, limit int) {
 	groups := groupFindings(all)
 	more := len(all) + list.Omitted
 	for _, group := range groups[:min(len(groups), limit)] {
-		for _, line := range findingLines(group[0], list.Nodes) {
+		for _, line := range a.findingLines(group[0], list.Nodes) {
 			printf("%s\n", safetext.Terminal(line))
 		}
 		var others []string
@@ -73,12 +74,13 @@ func isSeenFromOutside(p *client.RuntimeProblem) bool {
 	return problem.Code(p.Code).Declaration().Outside
 }
 
-func findingLines(f describe.Finding, nodes int) []string {
+func (a *app) findingLines(f describe.Finding, nodes int) []string {
 	mark := "! "
 	if f.Severity == problem.Warning {
 		mark = "warning: "
 	}
-	lines := []string{mark + f.Title()}
+	retry := remedy.TryAgain.In(f.Title()) // it gets a line of its own
+	lines := []string{mark + strings.TrimSuffix(f.Title(), "; "+retry)}
 	if p := f.Runtime; p != nil {
 		seen := fmt.Sprintf("  on %d of %s", p.Nodes, count(nodes, "node"))
 		if isSeenFromOutside(p) {
@@ -95,20 +97,23 @@ func findingLines(f describe.Finding, nodes int) []string {
 			lines = append(lines, "  error: "+p.Detail)
 		}
 	}
-	lines = append(lines, fixLines(f.Fix)...)
+	lines = append(lines, a.fixLines(f.Fix)...)
+	if retry != "" {
+		lines = append(lines, "  "+a.forThisTarget(retry))
+	}
 	for _, related := range f.Related {
 		lines = append(lines, "  "+related.Summary)
-		lines = append(lines, fixLines(related.Fix)...)
+		lines = append(lines, a.fixLines(related.Fix)...)
 	}
 	return lines
 }
 
-func fixLines(fix remedy.Offer) (lines []string) {
+func (a *app) fixLines(fix remedy.Offer) (lines []string) {
 	if fix.Text != "" {
 		lines = append(lines, "  fix: "+fix.Sentence())
 	}
 	for _, command := range fix.Commands {
-		lines = append(lines, "    "+command)
+		lines = append(lines, "    "+a.forThisTarget(command))
 	}
 	return lines
 }
@@ -134,7 +139,7 @@ func (a *app) warnProblems(ctx context.Context, read func(context.Context) (*cli
 			a.notef("  %s\n", describe.OverlapWithPurge(o))
 		}
 	}
-	printProblems(a.notef, list, problemsAfterChange)
+	a.printProblems(a.notef, list, problemsAfterChange)
 }
 
 // warnOfSilentNodes says that some nodes have no contact, if so, because their problems are unknown.
@@ -144,7 +149,7 @@ func (a *app) warnOfSilentNodes(ctx context.Context, c *api.Client, list *client
 	}
 	me, err := c.Whoami(ctx)
 	reader := remedy.Rights{Operator: err == nil && me.Operator}
-	printFindings(a.notef, silentNodes(list, reader), new(client.RuntimeProblems), 1)
+	a.printWithFixes(a.notef, silentNodes(list, reader), new(client.RuntimeProblems), 1)
 }
 
 // ownProblems reads the runtime problems of the caller's workspace.

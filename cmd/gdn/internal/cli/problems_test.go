@@ -70,7 +70,7 @@ func TestStatusGivesTheFixOfANodeProblem(t *testing.T) {
 	fix := client.Remedy(problem.VersionRejected.Offer(remedy.Target{}, remedy.Rights{}))
 	rejected := api.Problem{Code: "version_rejected", Message: "with its fix", Cause: "1 of 2 nodes rejected it", Remedy: &fix}
 	s := &api.ConfigStatus{NotServed: &api.NotServed{Problems: []api.Problem{rejected}}, Problems: new(client.RuntimeProblems)}
-	got := strings.Join(findingLines(nodeFindings(s)[0], 2), "\n")
+	got := strings.Join(new(app).findingLines(nodeFindings(s)[0], 2), "\n")
 	if want := "! 1 of 2 nodes rejected it\n  fix: " + fix.Text + " (ask an operator)"; got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
@@ -84,7 +84,8 @@ func TestDeadNameServerIsListedOnce(t *testing.T) {
 		})
 	}
 	var out strings.Builder
-	printProblems((&app{Env: Env{Stdout: &out}}).printf, list, 2)
+	a := &app{Env: Env{Stdout: &out}}
+	a.printProblems(a.printf, list, 2)
 	for text, want := range map[string]int{"ns1 did": 1, "ns2 did": 1, "z3.example": 1, "2 nodes": 0, "more problem": 0} {
 		if got := strings.Count(out.String(), text); got != want {
 			t.Errorf("%q appears %d times, want %d:\n%s", text, got, want, &out)

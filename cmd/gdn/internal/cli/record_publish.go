@@ -105,7 +105,7 @@ func objectionsTo(ctx context.Context, c *api.Client, zoneName string, set clien
 
 // removeCheckFirst is the repair of a change set for checkRefusal. It is no complete command, because
 // publishing the settings would include the zone's other drafts.
-func removeCheckFirst(checks, _ []client.ImpactEffect) string {
+func removeCheckFirst(checks []client.ImpactEffect) string {
 	removal := remedy.Line("check", "rm", checks[0].Zone, checkName(checks[0]), "--publish")
 	return "if the check is out of date, first remove it with " + removal + ", which also publishes the zone's saved edits"
 }

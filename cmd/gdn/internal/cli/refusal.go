@@ -38,7 +38,7 @@ func (a *app) advise(err error, message, general string) (_, hints string) {
 	}
 	if fix := fixOf(refusalOf(err)); fix != "" {
 		message = strings.Replace(message, "; "+fix, "", 1)
-		fix = remedy.WithFlags(fix, a.targetFlags())
+		fix = a.forThisTarget(fix)
 		if refusalOf(err).Code == change.CodeDraft && strings.HasPrefix(fix, string(remedy.DropDraft)) { // an earlier control plane has other advice
 			fix = remedy.Then(fix, a.commandWith(nil, nil))
 		}
@@ -87,13 +87,11 @@ func fixOf(e *api.Error) string {
 
 // checkRefusal returns an error if some of the missing effects are declared checks that fail. Those
 // would fail in the trial too, so it offers the result of repair instead of consent.
-func (a *app) checkRefusal(missing []client.ImpactEffect, repair func(checks, others []client.ImpactEffect) string) error {
-	var checks, others []client.ImpactEffect
+func (a *app) checkRefusal(missing []client.ImpactEffect, repair func(checks []client.ImpactEffect) string) error {
+	var checks []client.ImpactEffect
 	for _, e := range missing {
 		if e.Kind == evidence.KindCheck {
 			checks = append(checks, e)
-		} else {
-			others = append(others, e)
 		}
 	}
 	if checks == nil {
@@ -101,7 +99,7 @@ func (a *app) checkRefusal(missing []client.ImpactEffect, repair func(checks, ot
 	}
 	detail := fmt.Sprintf("The change makes %s fail; nothing was published.", count(len(checks), "declared check"))
 	stop := stoppedBy(&api.Error{Status: http.StatusConflict, Code: change.CodeConsent, Detail: detail}, missing)
-	stop.repair, stop.unhelpful = repair(checks, others), true
+	stop.repair, stop.unhelpful = repair(checks), true
 	stop.shown = !a.interactive() && !slices.ContainsFunc(missing, isRepetition)
 	return stop
 }
@@ -110,17 +108,32 @@ func (a *app) checkRefusal(missing []client.ImpactEffect, repair func(checks, ot
 func checkName(e client.ImpactEffect) string { return strings.TrimPrefix(e.Before, "check ") }
 
 // withoutChecks is the repair of an apply for checkRefusal.
-func (a *app) withoutChecks(checks, others []client.ImpactEffect) string {
-	if a.command.Name() == "approve" || a.command.Flags().Changed("expect") { // another edit would not be in that plan
+func (a *app) withoutChecks(ctx context.Context, c *api.Client, checks []client.ImpactEffect, f *applyFlags) string {
+	if f.ExpectedContentHash != "" { // another edit would not be in that plan
 		return "its author must correct the edit, or replace the check with gdn check add"
 	}
 	var removals []string
 	for _, e := range checks {
+		if mayGuardPage(ctx, c, e) {
+			return "check " + checkName(e) + " may guard a private page; repair the protection and publish again, or change the check with gdn check add"
+		}
 		removals = append(removals, remedy.Line("check", "rm", e.Zone, checkName(e)))
 	}
 	slices.Sort(removals)
 	removal := a.offer(remedy.DropCheck, slices.Compact(removals)...)
-	return "repair what the check tests and publish again; " + remedy.Then(removal, a.safeCommand(acceptFlags(others)...))
+	// The removal changes the plan, so this apply carries no consent to the other effects.
+	return "repair what the check tests and publish again; " + remedy.Then(removal, a.safeCommandForAnyPlan())
+}
+
+// mayGuardPage reports whether a failed check expects a refusal, or cannot be read. Removing such a
+// check could open a private page, so no hint offers that.
+func mayGuardPage(ctx context.Context, c *api.Client, failed client.ImpactEffect) bool {
+	settings, _, err := c.Settings(ctx, failed.Zone)
+	if err != nil {
+		return true
+	}
+	// A redirect can lead to a sign-in page.
+	return settings.Checks[checkName(failed)].Status >= http.StatusMultipleChoices
 }
 
 // offerAlternatives adds to a stopped apply the commands that continue without the stopped edits.

@@ -62,7 +62,7 @@ func (a *app) siteListCommand() *cobra.Command {
 				return err
 			}
 			a.noteCounts(found.Counts, found.HealthCounts)
-			printProblems(a.printf, problems, problemsAfterChange)
+			a.printProblems(a.printf, problems, problemsAfterChange)
 			a.warnOfSilentNodes(ctx, c, problems)
 			return nil
 		}))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
 
@@ -84,11 +85,11 @@ func (a *app) printAcceptedGroup(heading string, entries []client.TimelineEntry)
 		}
 		a.printf("  v%d of %s, %s ago by %s: %s\n", e.Version, e.Zone, roughly(time.Since(e.At)), cmp.Or(e.Author, "a former member"), summary)
 		a.printf("    accepted: %s\n", e.Accepted)
-		a.printf("    %s\n", wayBack(e))
+		a.printf("    %s\n", a.wayBack(e))
 	}
 }
 
-func wayBack(e client.TimelineEntry) string {
+func (a *app) wayBack(e client.TimelineEntry) string {
 	if e.Conflict != "" {
 		return "it cannot be undone, because " + e.Conflict
 	}
@@ -96,8 +97,9 @@ func wayBack(e client.TimelineEntry) string {
 	if e.Restores != 0 || (e.Change != nil && e.Change.Reverts != "") {
 		purpose = "this was itself an undo; to reverse it"
 	}
+	undo := remedy.Line("undo", shortid.Of(e.ID))
 	if !e.CanUndo {
-		purpose += ", an operator can run"
+		return purpose + ", an operator can run: " + undo
 	}
-	return purpose + ": gdn undo " + shortid.Of(e.ID)
+	return purpose + ": " + a.forThisTarget(undo)
 }

@@ -24,12 +24,12 @@ func (a *app) printNeedsAttention(s *api.ConfigStatus, ofControlPlane []api.Prob
 	for _, p := range ofControlPlane {
 		ofPlatform = append(ofPlatform, describe.FindingOf(p))
 	}
-	printFindings(printf, ofPlatform, new(client.RuntimeProblems), len(ofPlatform))
+	a.printWithFixes(printf, ofPlatform, new(client.RuntimeProblems), len(ofPlatform))
 	all, limit := statusFindings(s), maxStatusFindings
 	if oneZone {
 		limit = len(all)
 	}
-	printFindings(printf, all, s.Problems, limit)
+	a.printWithFixes(printf, all, s.Problems, limit)
 	for _, p := range s.Zones.Unconsented {
 		printf("! %s, a zone of workspace %s, %s\n", p.Zone, p.Workspace, p.Message)
 	}

@@ -3,11 +3,11 @@ package fleettest_test
 import (
 	"fmt"
 	"net/http"
-	"regexp"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 )
 
 // membersOrigin serves signed-in clients, and sends strangers to its sign-in page.
@@ -127,10 +127,10 @@ func TestInferredRollbackOffersAPlainRetry(t *testing.T) {
 			green.membersStatus.Store(http.StatusInternalServerError)
 			f.membersVisit(time.Minute)
 			f.membersGet("blue")
-			status := strings.Join(strings.Fields(f.succeeds("status example.com")), " ")
-			wantText(t, status, "the cause is inferred")
+			status := f.succeeds("status example.com")
+			wantText(t, status, "the cause is inferred", "\n  "+string(remedy.TryAgain))
 			green.membersStatus.Store(0)
-			f.succeeds(regexp.MustCompile(`apply --safe --zone \S+ --accept=\w+`).FindString(status))
+			f.takes(remedy.TryAgain, status)
 			f.membersGet("green")
 		}
 	})

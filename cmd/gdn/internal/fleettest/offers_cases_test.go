@@ -3,6 +3,7 @@ package fleettest_test
 import (
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/miekg/dns"
 
@@ -38,6 +39,49 @@ var offerCases = []struct {
 		o.follow(o.refusal(applyWiki))
 		o.strangerGets(wikiURL, http.StatusForbidden)
 	}},
+	{"a colleague saves after the refusal", remedy.AcceptPlan, func(o *office) {
+		o.block(`http.host == "wiki.example.com"`)
+		command := o.lineAfter(remedy.AcceptOne.Run(), o.refusal(applyWiki))
+		o.ann.succeeds("record add example.com late TXT unseen")
+		refusal := o.shell(exitError, command)
+		wantText(o.t, refusal, "unseen", "ann@example.com")
+		o.answers("late.example.com", dns.TypeTXT)
+		o.follow(refusal)
+		o.strangerGets(wikiURL, http.StatusForbidden)
+		o.shell(exitGood, command) // nothing is left to publish
+	}},
+	{"a colleague publishes after the refusal", remedy.AcceptOne, func(o *office) {
+		refusal := o.refusal("site rm wiki.example.com --publish")
+		o.succeeds("workspace admin-publish Acme on")
+		o.ann.succeeds("record add example.com late TXT hers --publish --wait")
+		o.follow(refusal)
+		o.matches("plan -v", "!wiki")
+	}},
+	{"plain apply blocks visitors", remedy.AcceptMarked, func(o *office) {
+		o.block(`http.host == "wiki.example.com"`)
+		o.follow(o.refusal("apply --zone example.com"))
+		o.strangerGets(wikiURL, http.StatusForbidden)
+	}},
+	{"plain apply removes an unused name", remedy.CheckFirst, func(o *office) {
+		o.succeeds("record add example.com unused A 192.0.2.1 --publish --wait")
+		o.succeeds("record rm example.com unused A")
+		o.follow(o.refusal("apply --zone example.com"))
+		o.answers("unused.example.com", dns.TypeA)
+	}},
+	{"undo waits for a rollback", remedy.EndRollback, func(o *office) {
+		o.succeeds("record add example.com first TXT mistake --publish --wait")
+		mistake := o.lastChange().ID
+		o.succeeds("record set example.com v TXT 2 --publish --wait")
+		o.Disconnect("edge-1")
+		o.succeeds("rollback --coordinated --accept-disruption")
+		const exitStillOpen = 5
+		_, progress := o.gdn(exitStillOpen, "undo", mistake, "--timeout", "2s")
+		o.follow(progress)
+		o.Reconnect("edge-1")
+		elapse(2 * time.Minute)
+		o.answers("v.example.com", dns.TypeTXT, "1")
+		o.answers("first.example.com", dns.TypeTXT)
+	}},
 	{"record repeats a harmful edit", remedy.AcceptAll, func(o *office) {
 		const removal = "record rm example.com v TXT --publish --wait"
 		o.takes(remedy.AcceptOne, o.refusal(removal))
@@ -57,6 +101,13 @@ var offerCases = []struct {
 		o.succeeds(applyWiki)
 		_, hints := o.gdn(exitReverted, strings.Fields(setWiki+"--publish --origin "+rig.Refused)...)
 		o.annDraftsInZone()
+		o.follow(hints)
+		o.matches("plan -v", "!wiki")
+	}},
+	{"the harm in a trial is intended", remedy.AcceptOne, func(o *office) {
+		o.succeeds("settings set example.com no_compare=on")
+		o.succeeds(applyWiki)
+		_, hints := o.gdn(exitReverted, strings.Fields(setWiki+"--publish --origin "+rig.Refused)...)
 		o.follow(hints)
 		o.matches("plan -v", "!wiki")
 	}},

@@ -5,15 +5,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
-	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 )
 
@@ -212,38 +210,50 @@ func TestOfferedReadsChangeNothing(t *testing.T) {
 	})
 }
 
-// platformFixes need a restored database, a CA or a parent zone. The tests of those features run them.
-var platformFixes = []string{"gdn apply", "gdn join-token create", "gdn recover --adopt", "gdn tls renew {zone} {name}", "gdn zone prove {zone}"}
+func TestNoOfferRemovesTheCheckOfAClosedPage(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startWiki(t)
+		f.force(setWiki + passwordFlag(t))
+		f.succeeds("check add example.com closed " + wikiURL + " 401 --publish")
+		refusal := f.refusal(setWiki + "--unset user --publish")
+		wantText(t, refusal, "may guard a private page")
+		if strings.Contains(refusal, "check rm") || strings.Contains(refusal, "--accept") {
+			t.Errorf("a command that opens the page is offered:\n%s", refusal)
+		}
+		f.takes(remedy.DropRefused, refusal)
+		f.strangerGets(wikiURL, http.StatusUnauthorized)
+	})
+}
 
-func TestEveryOfferedCommandHasACase(t *testing.T) {
-	source, err := os.ReadFile("../../../../internal/protocol/remedy/advice.go")
-	if err != nil {
-		t.Fatal(err)
+// loseText restores a database that lacks a record, which the nodes still serve.
+func loseText(t *testing.T) (_, tenant fleet) {
+	f := startRestorable(t)
+	f.publishText()
+	f.restore()
+	for _, n := range f.Nodes {
+		n.Start()
 	}
-	offers := map[string]bool{}
-	for _, m := range regexp.MustCompile(`Advice += "(.*)"`).FindAllSubmatch(source, -1) {
-		offers[string(m[1])] = true
-	}
-	blank := regexp.MustCompile(`\b(FILE|DIRECTORY|DURATION|RANGE|SOCKET|TARGET)\b|\{backend\}`)
-	for _, d := range problem.Declarations() {
-		for _, fix := range d.Fixes {
-			if fix.Command != "" && !blank.MatchString(fix.Command) {
-				offers[fix.Command] = true
-			}
-		}
-	}
-	covered := slices.Concat(readingFixes, platformFixes)
-	for _, c := range offerCases {
-		covered = append(covered, string(c.offer))
-	}
-	for offer := range offers {
-		if !slices.Contains(covered, offer) {
-			t.Errorf("add a case to offerCases that provokes and follows %q", offer)
-		}
-	}
-	for _, offer := range covered {
-		if !offers[offer] {
-			t.Errorf("nothing offers %q", offer)
-		}
-	}
+	elapse(10 * time.Second)
+	f.succeeds("workspace admin-publish Acme on")
+	return f.fleet, f.colleague("ann", "admin")
+}
+
+func TestOffersAfterARestoreWork(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f, tenant := loseText(t)
+		wantText(t, f.succeeds("status"), "    gdn recover --adopt\n")
+		f.takes(remedy.AdoptFirst, tenant.refusal("undo"))
+		f.matches("record list own.example", "text")
+	})
+}
+
+func TestOffersAfterAnEpochBumpWork(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f, _ := loseText(t)
+		f.succeeds("recover --bump-epoch")
+		wantText(t, f.succeeds("status"), "    gdn apply\n")
+		f.takes(remedy.AcceptUnchecked, f.shell(exitError, "gdn apply"))
+		elapse(time.Minute)
+		f.answers("www.own.example", dns.TypeTXT)
+	})
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 	"github.com/guardyn-edge/guardyn/store"
 )
@@ -31,7 +32,7 @@ type incident struct {
 	control   controlhost.ControlConfig
 }
 
-var operatorCommand = regexp.MustCompile(`(?m)an operator can run: gdn (.*)$`)
+var operatorCommand = regexp.MustCompile(`(?m)as an operator[a-z ]*, run: gdn (.*)$`)
 
 func startIncident(t *testing.T, nodes int) *incident {
 	in := new(incident)
@@ -207,6 +208,7 @@ func TestUndoThatMustWaitNamesTheCommand(t *testing.T) {
 				waiting := in.f.lastChange()
 				in.wantOrigin(false)
 				firstLine, _, _ := strings.Cut(progress, "\n")
+				wantText(t, firstLine, remedy.UndoNow.Run())
 				in.repairs(in.f, commandIn(t, operatorCommand, firstLine)...)
 				in.tenant.gdn(exitGood, "change", "wait", waiting.ID, "--timeout", "1s")
 				in.tenant.prints([]string{"change", "show", waiting.ID}, "another request has completed")
@@ -274,7 +276,8 @@ func TestEmergencyRollbackAfterAnUndo(t *testing.T) {
 			in.neighbour.publish(addText("other"))
 			ofZone := []string{"rollback", "--emergency", "--zone", in.zone}
 			in.f.prints(ofZone, "was undone by deploy@", "nothing was rolled back")
-			in.f.rejects(ofZone, "would bring back")
+			in.f.takes(remedy.UndoVersion, in.f.refusal("", ofZone...))
+			in.f.answers("later."+in.zone, dns.TypeTXT)
 		},
 		"an interrupted trial runs again": func(in *incident) {
 			move := in.startTrial()
@@ -301,6 +304,7 @@ func TestEmergencyRollbackAfterAnUndo(t *testing.T) {
 			in.skipDay()
 			in.f.Disconnect("edge-2")
 			_, note := in.tenant.gdn(exitGood, "undo", in.mistake, "--wait=false")
+			wantText(in.f.t, note, remedy.RollBackNow.Run())
 			in.repairs(in.f, commandIn(in.f.t, operatorCommand, note)...)
 		},
 	} {
