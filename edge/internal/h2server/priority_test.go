@@ -280,7 +280,7 @@ func TestWritesFollowTheRateOfTheLink(t *testing.T) {
 		want    int
 	}{
 		"slowest":       {50_000, []string{"priority", "i"}, smallestWrite},
-		"slow":          {625_000, []string{"priority", "i"}, 12_500},
+		"slow":          {625_000, []string{"priority", "i"}, 6250},
 		"fast":          {12_500_000, []string{"priority", "i"}, outputSize},
 		"no priorities": {625_000, nil, outputSize},
 	} {

@@ -14,6 +14,7 @@ const (
 	AcceptMarked    Advice = "if the lines marked ! are intended"
 	AcceptUnchecked Advice = "replay cannot evaluate this plan; if it is intended"
 	CheckFirst      Advice = "to check it against real traffic first"
+	AfterRepair     Advice = "once that origin works"
 	TryAgain        Advice = "to try it again without accepting harm"
 
 	DropRefused  Advice = "to drop the refused edit, which is still saved"

@@ -97,6 +97,9 @@ const (
 	CauseAuth = "authentication"
 	// CauseUndo marks an effect of an undo that comes from comparing versions, and not from a node.
 	CauseUndo = "undo"
+	// CauseNoOrigin marks an unreachable origin whose pool has no other that works. A trial would
+	// revert the change even with consent.
+	CauseNoOrigin = "no origin"
 )
 
 // ServesAgain reports whether a node has found that requests which it refuses would be served.

@@ -86,8 +86,13 @@ func fixOf(e *api.Error) string {
 }
 
 // checkRefusal returns an error if some of the missing effects are declared checks that fail. Those
-// would fail in the trial too, so it offers the result of repair instead of consent.
+// would fail in the trial too, so it offers the result of repair instead of consent. The same
+// holds for a site without a working origin.
 func (a *app) checkRefusal(missing []client.ImpactEffect, repair func(checks []client.ImpactEffect) string) error {
+	if i := slices.IndexFunc(missing, lacksOrigin); i >= 0 {
+		detail := fmt.Sprintf("%s would have no working origin; nothing was published.", missing[i].Name)
+		return a.beyondConsent(detail, missing, "correct the address, or "+remedy.AfterRepair.Run(a.safeCommand()))
+	}
 	var checks []client.ImpactEffect
 	for _, e := range missing {
 		if e.Kind == evidence.KindCheck {
@@ -98,8 +103,15 @@ func (a *app) checkRefusal(missing []client.ImpactEffect, repair func(checks []c
 		return nil
 	}
 	detail := fmt.Sprintf("The change makes %s fail; nothing was published.", count(len(checks), "declared check"))
+	return a.beyondConsent(detail, missing, repair(checks))
+}
+
+func lacksOrigin(e client.ImpactEffect) bool { return e.Cause == evidence.CauseNoOrigin }
+
+// beyondConsent returns a refusal that offers a repair, and no --accept.
+func (a *app) beyondConsent(detail string, missing []client.ImpactEffect, repair string) error {
 	stop := stoppedBy(&api.Error{Status: http.StatusConflict, Code: change.CodeConsent, Detail: detail}, missing)
-	stop.repair, stop.unhelpful = repair(checks), true
+	stop.repair, stop.unhelpful = repair, true
 	stop.shown = !a.interactive() && !slices.ContainsFunc(missing, isRepetition)
 	return stop
 }

@@ -107,9 +107,25 @@ var offerCases = []struct {
 	{"the harm in a trial is intended", remedy.AcceptOne, func(o *office) {
 		o.succeeds("settings set example.com no_compare=on")
 		o.succeeds(applyWiki)
-		_, hints := o.gdn(exitReverted, strings.Fields(setWiki+"--publish --origin "+rig.Refused)...)
+		empty := o.Serve(":0", http.NotFound)
+		_, hints := o.gdn(exitReverted, strings.Fields(setWiki+"--publish --origin "+empty)...)
 		o.follow(hints)
-		o.matches("plan -v", "!wiki")
+		o.strangerGets(wikiURL, http.StatusNotFound)
+	}},
+	{"move to an origin that has not started", remedy.AfterRepair, func(o *office) {
+		const address = "127.0.0.1:8099"
+		refusal := o.refusal(setWiki + "--publish --origin " + address)
+		if strings.Contains(refusal, "--accept") {
+			o.t.Errorf("consent cannot help, but is offered:\n%s", refusal)
+		}
+		o.Serve(address, func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("moved")) })
+		elapse(5 * time.Second)
+		o.follow(refusal)
+		o.wikiServes("moved")
+	}},
+	{"only one of two origins is down", remedy.AcceptOne, func(o *office) {
+		o.follow(o.refusal(setWiki + "--publish --origin " + rig.Refused + " --origin " + o.Origin("moved")))
+		o.wikiServes("moved")
 	}},
 	{"status has a refused rule", "gdn discard {zone} {parts}", func(o *office) {
 		o.annDraftsInZone()

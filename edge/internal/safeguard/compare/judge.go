@@ -309,6 +309,9 @@ func (p *plan) addUnreachable(all findings, c *connectCase) {
 	// The host is not part of the ID, because for a routed pool it depends on the samples.
 	e := p.effect("", &harm{harmConnect, "forwarded", c.name + " " + c.problem}, c.text)
 	e.Name = c.host
+	if c.origin != nil && p.isUnreachable(c.origin.Pool) {
+		e.Cause = evidence.CauseNoOrigin
+	}
 	uses := func(g *group) bool {
 		if c.origin != nil {
 			return slices.Contains(g.pools, c.origin.Pool)
@@ -319,6 +322,17 @@ func (p *plan) addUnreachable(all findings, c *connectCase) {
 		e.Example = p.cases[i].example()
 	}
 	all.add(e, slices.DeleteFunc(slices.Collect(maps.Values(p.groups)), func(g *group) bool { return !uses(g) })...)
+}
+
+// isUnreachable reports whether connections to all origins of a pool have failed.
+func (p *plan) isUnreachable(pool string) bool {
+	for _, e := range poolEndpoints(p.change.After, pool) {
+		failed := func(c *connectCase) bool { return c.text == e.text && c.problem != "" }
+		if !slices.ContainsFunc(p.connects, failed) {
+			return false
+		}
+	}
+	return true
 }
 
 // addLatency adds an effect for each host that has a backend which is slower for most URLs. It
