@@ -165,7 +165,7 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) (err error
 	}
 	// A reviewer has named the plan already. They reject edits, and do not discard them.
 	if f.ExpectedContentHash == "" {
-		a.rememberShown(plan)
+		a.shownPlan = []string{"--expect=" + hashOfEdits(plan, true)}
 		defer func() { a.offerAlternatives(ctx, c, plan, err) }()
 	}
 	a.keepOmitting(plan, f.Scope)
@@ -210,11 +210,7 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) (err error
 		f.Accept = &f.accept
 	}
 	f.ExpectedContentHash = cmp.Or(f.ExpectedContentHash, plan.PlanHash, plan.ContentHash)
-	err = a.publish(ctx, c, f, plan)
-	if wasReverted(err) && a.shownPlan != nil {
-		a.renewShown(ctx, c, options, plan)
-	}
-	return err
+	return a.publish(ctx, c, f, plan)
 }
 
 // printApplyPlan prints the plan of an apply, briefly if it can. disruptive is as for consent.

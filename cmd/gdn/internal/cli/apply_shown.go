@@ -1,26 +1,24 @@
 package cli
 
 import (
-	"context"
+	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"net/http"
-	"reflect"
-	"slices"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
-	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
 
-// An apply publishes whatever is saved when it runs. So the apply that a refusal offers names the plan
-// that was shown, by the start of its hash:
+// An apply publishes whatever is saved when it runs. So the apply that a refusal offers names the
+// edits that were shown, by a short hash:
 //
 //	gdn apply --safe --accept=a1e428f7 --expect=5c0ffee21d4b
 //
 // If a colleague saves an edit of those zones in between, that command prints the new plan and stops.
-// Only the CLI compares this short form. A review request needs the whole hash.
+// Only the CLI compares this short form. A review request needs a plan_hash.
 
 const (
 	shortHashDigits = 12
@@ -41,37 +39,37 @@ func (f *applyFlags) setExpected(value string) error {
 	return nil
 }
 
-// rememberShown limits the commands that later hints offer to this plan.
-func (a *app) rememberShown(plan *api.Plan) {
-	if len(plan.PlanHash) == hashDigits { // an early control plane sends none
-		a.shownPlan = []string{"--expect=" + plan.PlanHash[:shortHashDigits]}
+// hashOfEdits identifies the edits of a plan by its objects, if it has them and byObjects is set,
+// and otherwise by its lines. Unlike plan_hash, it stays the same when a colleague publishes another
+// part of the zone, or a trial reverts.
+func hashOfEdits(plan *api.Plan, byObjects bool) string {
+	h := sha256.New()
+	for _, z := range plan.Zones {
+		fmt.Fprintln(h, z.ID, z.Action, z.Records)
+		if byObjects && len(z.Objects) > 0 {
+			for _, o := range z.Objects {
+				fmt.Fprintf(h, "%q %q %q %q\n", o.Kind, o.Name, o.Before, o.After)
+			}
+			continue
+		}
+		for _, line := range z.Lines {
+			// These two kinds describe earlier attempts and recent visitors, and not the edits.
+			if line.Kind != "zone" && line.Kind != "traffic" {
+				fmt.Fprintf(h, "%q\n", line.Text)
+			}
+		}
 	}
-}
-
-// renewShown follows a reverted trial, which marks the same edits as a repetition and so changes
-// their hash. In doubt it keeps the old hash, and the offered command then shows the plan again.
-func (a *app) renewShown(ctx context.Context, c *api.Client, o api.PlanOptions, shown *api.Plan) {
-	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
-	defer cancel()
-	now, err := c.Plan(ctx, o)
-	if err != nil {
-		return
-	}
-	sameResult := shown.ContentHash != "" && shown.ContentHash == now.ContentHash
-	if sameResult || slices.EqualFunc(shown.Zones, now.Zones, haveSameEdits) {
-		a.rememberShown(now)
-	}
-}
-
-// haveSameEdits is false unless both plans are verbose.
-func haveSameEdits(a, b plan.ZoneChange) bool {
-	return a.ID == b.ID && len(a.Objects) > 0 && reflect.DeepEqual(a.Objects, b.Objects)
+	return hex.EncodeToString(h.Sum(nil))[:shortHashDigits]
 }
 
 // checkShown refuses a plan other than the one for which this command was offered.
 func (a *app) checkShown(plan *api.Plan, f *applyFlags) error {
 	// An empty plan is that of a command which is repeated after its success.
-	if strings.HasPrefix(plan.PlanHash, f.shownBefore) || len(plan.Zones) == 0 {
+	if f.shownBefore == "" || len(plan.Zones) == 0 {
+		return nil
+	}
+	// The refused command may have had a plan without objects.
+	if f.shownBefore == hashOfEdits(plan, true) || f.shownBefore == hashOfEdits(plan, false) {
 		return nil
 	}
 	var accept []string

@@ -74,7 +74,9 @@ func TestBanUndoAndRedoTakeFiveCommandsWithOnlyAccept(t *testing.T) {
 					_, refusal := f.gdn(exitError, args...)
 					again := commandIn(t, hintedCommand, refusal)
 					for _, arg := range again {
-						if strings.HasPrefix(arg, "-") && arg != "--safe" && !strings.HasPrefix(arg, "--accept=") {
+						name, _, _ := strings.Cut(arg, "=")
+						isUsual := name == "--safe" || name == "--accept" || name == "--expect"
+						if strings.HasPrefix(arg, "-") && !isUsual {
 							t.Fatalf("the hint needs %s", arg)
 						}
 					}
@@ -109,8 +111,9 @@ func TestOneRefusalNamesHarmAndRepetition(t *testing.T) {
 
 			_, refusal := f.gdn(exitError, command...)
 			again := commandIn(t, hintedCommand, refusal)
-			if wantText(t, refusal, "rolled back", "NXDOMAIN", strings.Join(command, " ")); len(again) != len(command)+2 {
-				t.Fatalf("want two more flags in:\n%s", refusal)
+			wantText(t, refusal, "rolled back", "NXDOMAIN", strings.Join(command, " "))
+			if strings.Count(strings.Join(again, " "), "--accept=") != 2 {
+				t.Fatalf("want two accepted effects in:\n%s", refusal)
 			}
 			f.gdn(exitGood, again...)
 			f.answers("v.example.com", dns.TypeTXT)
