@@ -108,7 +108,7 @@ var only = map[string][]string{
 	"github.com/quic-go":       {"edge/web", "tools/peerbench"},
 	"github.com/pires":         {"edge/internal/proxyheader"},
 	"github.com/tg123":         {"edge/internal/password"},
-	"github.com/dunglas":       {"edge/cache"},
+	"github.com/dunglas":       {"edge/cache", "edge/internal/h2server"},
 	"go.yaml.in/yaml":          {"cmd/gdn/internal/cli", "internal/config/zoneimport", "internal/text/strictyaml"},
 	"github.com/rogpeppe":      {},
 	"github.com/cockroachdb":   {"barrier/barriertest"},
