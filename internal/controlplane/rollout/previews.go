@@ -234,7 +234,7 @@ type Predictor interface {
 func (s *Previews) UsePredictor(p Predictor) { s.predictor = p }
 
 // complete adds the harm that earlier replays predicted for the same saved edits, and the effects
-// that the predictor finds. An urgent undo must not wait for the database, or for consent that no
+// that need no samples. An urgent undo must not wait for the database, or for consent that no
 // traffic calls for.
 func (s *Previews) complete(ctx context.Context, change Sides, impact *Impact) (_ *Impact, err error) {
 	if change.Urgent {
@@ -246,11 +246,11 @@ func (s *Previews) complete(ctx context.Context, change Sides, impact *Impact) (
 	if err == nil {
 		impact, err = s.withRefusals(ctx, change, withUntested(change, impact))
 	}
-	if err != nil || s.predictor == nil {
+	if err != nil {
 		return impact, err
 	}
 	// These effects need no samples, so they are not remembered.
-	predicted, err := s.predictor.Effects(ctx, change.Live, change.Next)
+	predicted, err := s.predict(ctx, change)
 	if err != nil || len(predicted) == 0 {
 		return impact, err
 	}
@@ -263,6 +263,15 @@ func (s *Previews) complete(ctx context.Context, change Sides, impact *Impact) (
 		completed.Effects = append(completed.Effects, harmless...)
 	}
 	return &completed, nil
+}
+
+func (s *Previews) predict(ctx context.Context, change Sides) ([]evidence.ImpactEffect, error) {
+	effects := brokenAliases(change)
+	if s.predictor == nil {
+		return effects, nil
+	}
+	more, err := s.predictor.Effects(ctx, change.Live, change.Next)
+	return append(effects, more...), err
 }
 
 // Recall returns the harm that earlier replays have predicted for the edits of a change, without asking
