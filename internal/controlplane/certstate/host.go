@@ -194,6 +194,13 @@ func (h *Host) usedOtherCA(t Target) bool {
 	return h.Retry.Directory != "" && h.Retry.Directory != t.Directory
 }
 
+// ForgetOtherCA drops the back-off and the rejections that h had with another CA than that of t.
+func ForgetOtherCA(h *Host, t Target) {
+	if h.usedOtherCA(t) {
+		h.Retry, h.Rejections = Retry{}, nil
+	}
+}
+
 // maxPause limits how long one response of the CA delays other hosts.
 const maxPause = time.Hour
 

@@ -350,6 +350,21 @@ func TestRateLimitedRenewalIsNotCharged(t *testing.T) {
 	}
 }
 
+func TestChangeOfCAEndsTheBackOff(t *testing.T) {
+	r := newRig(t, testacme.Options{})
+	a := &attempt{term: r.restart(), challenge: "http-01"}
+	a.host = certstate.Host{Key: declare("w", goodHost).Key, Workspace: "w"}
+	a.host.Retry = certstate.Retry{Directory: "https://old.test/directory", Challenge: a.challenge, Code: "connection", Rejected: 4}
+	for range a.host.Retry.Rejected {
+		a.host.Charge(r.now())
+	}
+	r.ca.Intercept(testacme.NewOrder, problem(http.StatusInternalServerError, "serverInternal", ""))
+	a.run(t.Context(), t.Context())
+	if next := a.host.NextAttempt(r.cfg.Target, a.challenge, r.now()); next.Sub(r.now()) > time.Minute {
+		t.Errorf("after one interrupted attempt with the new CA, the next is at %s", next)
+	}
+}
+
 func TestOpenOrdersAreLimited(t *testing.T) {
 	r := newRig(t, testacme.Options{})
 	term, declared := r.restart(), []certstate.Declaration{declare("w", goodHost), declare("other", "example.net")}

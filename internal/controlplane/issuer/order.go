@@ -49,6 +49,7 @@ func (a *attempt) run(ctx, work context.Context) {
 		_, _ = a.save(certstate.Change{})
 		return
 	}
+	certstate.ForgetOtherCA(&a.host, a.target)
 	certificate, err := a.obtain(work)
 	if ctx.Err() != nil {
 		return
