@@ -48,12 +48,24 @@ func (h *health) due(now time.Time, inUse bool) bool {
 	return now.Sub(demand) <= demandTime && !now.Before(h.next)
 }
 
-// Idle reports whether no zone has a state, and no node serves the fleet's addresses.
+// Idle reports whether no zone is signed, transferred or waiting for a fold, and no node serves the
+// fleet's addresses.
 func (k *Keeper) Idle() bool {
 	k.health.mu.Lock()
 	wanted := k.health.wanted
 	k.health.mu.Unlock()
-	return !k.inUse() && k.states.clock.DatabaseNow().Sub(wanted) > demandTime
+	return !k.hasTimedWork() && k.states.clock.DatabaseNow().Sub(wanted) > demandTime
+}
+
+func (k *Keeper) hasTimedWork() bool {
+	k.mu.RLock()
+	defer k.mu.RUnlock()
+	for _, s := range k.rows {
+		if s.DNSSEC.Signed() || s.Transferred() || slices.ContainsFunc(s.Updates.Entries, zonedns.Entry.Pending) {
+			return true
+		}
+	}
+	return false
 }
 
 // followFleet publishes the addresses of the healthy nodes, and returns them if it has compared them.

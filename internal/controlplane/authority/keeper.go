@@ -94,7 +94,7 @@ func (k *Keeper) follow(ctx context.Context) error {
 	if err := k.readLive(ctx); err != nil {
 		return err
 	}
-	addresses, err := k.followFleet(ctx, true)
+	addresses, err := k.followFleet(ctx, k.hasTimedWork())
 	if addresses != nil && !slices.Equal(addresses, k.addresses) {
 		k.addresses = addresses
 		for name := range k.rows {

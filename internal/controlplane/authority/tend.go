@@ -9,6 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -29,10 +30,25 @@ func (k *Keeper) tendAll(ctx context.Context) {
 		if err != nil && !failing && ctx.Err() == nil {
 			k.log.Warn("cannot advance DNSSEC keys or renew transferred signatures; retrying", "error", err)
 		}
-		if failing = err != nil; (failing || n < maxTended) && !wait.Sleep(ctx, tendInterval) {
+		failing = err != nil
+		if (failing || n < maxTended) && !k.pause(ctx) {
 			return
 		}
 	}
+}
+
+// pause waits until tendAll should look again, and reports whether ctx is still live.
+func (k *Keeper) pause(ctx context.Context) bool {
+	if k.hasTimedWork() {
+		return wait.Sleep(ctx, tendInterval)
+	}
+	// Only the expiry of a challenge can fall due, and that is not urgent.
+	for end := time.Now().Add(time.Minute); time.Now().Before(end) && !k.hasTimedWork(); {
+		if !idle.Sleep(ctx, idle.Beat) {
+			return false
+		}
+	}
+	return true
 }
 
 func (k *Keeper) tendDue(ctx context.Context) (int, error) {
