@@ -2,9 +2,13 @@ package store
 
 import (
 	"context"
+	"database/sql"
+	"fmt"
+	"math"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -23,7 +27,8 @@ func (s folds) LastChange(ctx context.Context) (control.SnapshotRow, error) {
 	var at time.Time
 	// A revert or rollback can activate a fold again, and that is a change.
 	err := s.db.single().row(bulk(ctx), `
-		SELECT a.version, a.at FROM edge.activation a WHERE a.kind IN ('rollback', 'reverted') OR NOT `+isFold(`a.version`)+`
+		SELECT a.version, a.at FROM edge.activation a WHERE a.kind IN ('rollback', 'reverted') OR (NOT `+isFold(`a.version`)+`
+			AND NOT EXISTS (SELECT 1 FROM edge.change WHERE version = a.version AND `+isRenewal+`))
 		ORDER BY a.epoch DESC, a.generation DESC LIMIT 1`).Scan(&version, timeColumn{&at})
 	if err != nil {
 		return control.SnapshotRow{}, during("find the last change", missing(err))
@@ -31,6 +36,42 @@ func (s folds) LastChange(ctx context.Context) (control.SnapshotRow, error) {
 	row, err := s.db.SnapshotByVersion(ctx, version)
 	row.ActivatedAt = at
 	return row, err
+}
+
+func (s folds) RenewalIn(ctx context.Context, version uint64) (*change.Change, error) {
+	q := s.db.single()
+	found, err := q.changes(ctx, ` WHERE version = $1 AND state || '' IN ('published', 'on_trial') AND NOT undone AND `+isRenewal, int64(version))
+	if err != nil || len(found) == 0 {
+		return nil, during("find a renewal", err)
+	}
+	return found[0], during("read a renewal", q.loadContent(ctx, found))
+}
+
+func (s folds) RenewalsAfter(ctx context.Context, ids []zone.ID, version uint64) ([]*change.Change, error) {
+	found, err := s.publishedAfter(ctx, ids, version, isRenewal, math.MaxInt32)
+	return found, during("read the renewals", err)
+}
+
+func (s folds) UpdatesAfter(ctx context.Context, ids []zone.ID, version uint64, limit int) ([]*change.Change, error) {
+	found, err := s.publishedAfter(ctx, ids, version, isUpdate, limit)
+	return found, during("read the folded updates", err)
+}
+
+// publishedAfter returns the matching changes of the zones with their content, or none if they exceed limit.
+func (s folds) publishedAfter(ctx context.Context, ids []zone.ID, version uint64, condition string, limit int) (found []*change.Change, _ error) {
+	q := s.db.single()
+	// The expression avoids the index of all the zone's changes.
+	query := fmt.Sprintf(`SELECT %s FROM edge.change WHERE version > %d AND state = 'published' AND %s AND zone_id || '' IN (?)
+		ORDER BY version, position LIMIT %d`, changeColumns, version, condition, int64(limit)+1)
+	err := q.eachIn(bulk(ctx), func(rows *sql.Rows) error {
+		c, err := scanChange(rows.Scan)
+		found = append(found, c)
+		return err
+	}, query, textArgs(ids))
+	if err != nil || len(found) > limit {
+		return nil, err
+	}
+	return found, q.loadContent(ctx, found)
 }
 
 func (s folds) ReplacedAt(ctx context.Context, epoch, generation uint64) (at time.Time, err error) {

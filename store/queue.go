@@ -24,6 +24,10 @@ const (
 	isUpdate = `user_id = '' AND token_id <> ''`
 	// isLogged matches those of them that nodes serve from a log. Both databases hold the request as text.
 	isLogged = isUpdate + ` AND request LIKE '%"logged":true%'`
+	// isRenewal matches the renewals of uploaded certificates.
+	isRenewal = `retry LIKE '%"renewal":true%'`
+	// outlastsRollback matches the changes that a person's rollback keeps.
+	outlastsRollback = `(` + isUpdate + ` OR ` + isRenewal + `)`
 )
 
 func scanChange(scan func(...any) error, more ...any) (*change.Change, error) {

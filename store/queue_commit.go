@@ -53,7 +53,7 @@ func (b batch) move(ctx context.Context, q querier, contents map[*change.Change]
 			if err := q.putParts(ctx, content, to.UpdatedAt); err != nil {
 				return err
 			}
-			args = append(args, c.ID, jsonColumn{&change.Retry{NodeFailures: c.NodeFailures, Checks: c.Checks}},
+			args = append(args, c.ID, jsonColumn{&change.Retry{NodeFailures: c.NodeFailures, Checks: c.Checks, Renewal: c.Renewal}},
 				content.text, jsonColumn{content.parts}, fmt.Sprint(content.partBytes))
 		}
 		w := where{args: args}

@@ -49,7 +49,9 @@ func (q querier) undoZoneChanges(ctx context.Context, id zone.ID, rollback chang
 	last := rollback.Undoes
 	if last == 0 { // only a bake's rollback undoes updates
 		last = version - 1
-		condition += ` AND NOT (` + isUpdate + `)`
+		condition += ` AND NOT ` + outlastsRollback
+	} else {
+		condition += ` AND (version = $3 OR NOT ` + isRenewal + `)`
 	}
 	changes, err := q.changes(ctx, condition, string(id), int64(rollback.From), int64(last))
 	if err != nil {
@@ -76,9 +78,9 @@ func (b batch) noteRequest(ctx context.Context, q querier, actor string, p chang
 	if len(b.changes) > 0 {
 		return nil
 	}
-	// A rollback of all zones is a new version if it keeps what updates wrote.
+	// A rollback of all zones is a new version if it keeps what updates or renewals wrote.
 	if p.Rollback && zones != nil && len(zones.Changed) > 0 {
-		if _, err := q.exec(bulk(ctx), undoAfter+` AND NOT (`+isUpdate+`)`, int64(zones.Changed[0].RestoredFrom)); err != nil {
+		if _, err := q.exec(bulk(ctx), undoAfter+` AND NOT `+outlastsRollback, int64(zones.Changed[0].RestoredFrom)); err != nil {
 			return err
 		}
 	}

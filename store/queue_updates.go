@@ -58,13 +58,13 @@ func (s queue) FailedUpdates(ctx context.Context, workspace string, since time.T
 	return found, during("list failed updates", err)
 }
 
-// markEndedUpdates sets Revoked for the updates whose keys are gone, and Withdrawn for those whose
-// log entries are.
+// markEndedUpdates sets Withdrawn for the updates whose log entries are gone. An update outlasts its
+// key, because its client has been told that it is stored.
 func (q querier) markEndedUpdates(ctx context.Context, changes []*change.Change) error {
 	states := map[zone.Name]*zonedns.Row{}
 	inLog := map[string]bool{}
 	for _, c := range changes {
-		if c.Author.Key == nil {
+		if !c.Logged {
 			continue
 		}
 		name := c.Zones[0].Name
@@ -79,8 +79,7 @@ func (q querier) markEndedUpdates(ctx context.Context, changes []*change.Change)
 				inLog[e.Change()] = true
 			}
 		}
-		c.Revoked = states[name].KeyCreated(c.Author.Key.Name, c.Author.Key.Created) == nil
-		c.Withdrawn = c.Logged && !inLog[c.ID]
+		c.Withdrawn = !inLog[c.ID]
 	}
 	return nil
 }

@@ -32,6 +32,8 @@ type updatedSets struct {
 type updatedSet struct {
 	rows []control.RecordRow
 	key  string // of the last update
+	// unedited means that the saved rows are those that the first update has found.
+	unedited bool
 }
 
 // updatedRecordID returns the ID of a record that an update adds.
@@ -104,7 +106,8 @@ func (q querier) withoutDrafts(ctx context.Context, id zone.ID, sets map[change.
 		drafts[item] = true
 		return err
 	}, `SELECT item FROM edge.draft_edit WHERE zone_id = $1 AND NOT published`, string(id))
-	maps.DeleteFunc(sets, func(set change.Item, _ updatedSet) bool { return drafts[change.KeyOf(set)] })
+	// An edit stays listed until the next apply, even if it was discarded.
+	maps.DeleteFunc(sets, func(set change.Item, s updatedSet) bool { return drafts[change.KeyOf(set)] && !s.unedited })
 	return err
 }
 
@@ -116,8 +119,11 @@ func (s updatedSet) after(update *change.Change, op change.Op, saved map[string]
 		z.Records = append(z.Records, row.Record)
 		ids[row.Content] = row.ID
 	}
+	if isFirst := s.key == ""; isFirst {
+		s.unedited = change.HasValue(update.Content.Zones[0].Found, op.Item, z.Records)
+	}
 	zonedns.ApplyInPlace(z, dnsupdate.EditsOf([]change.Op{op}))
-	next := updatedSet{key: update.Author.Key.Name.String()}
+	next := updatedSet{key: update.Author.Key.Name.String(), unedited: s.unedited}
 	for _, r := range z.Records {
 		id := cmp.Or(saved[r.Content].ID, ids[r.Content], updatedRecordID(update.ID, r))
 		next.rows = append(next.rows, control.RecordRow{ID: id, Record: r})

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/authority"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -128,6 +129,25 @@ func (q querier) saveWriters(ctx context.Context, changes []*change.Change, vers
 	}
 	return q.eachWith(ctx, nil, `written (z, n, t, k, d, c)`, deleted,
 		fmt.Sprintf(upsert, version, `(SELECT updated_at FROM edge.change WHERE id = c)`, `excluded.digest`))
+}
+
+// restoreWriters records the keys of the restated sets that have no writer. No version has changed
+// those sets, so rollbacks treat them as before.
+func (q querier) restoreWriters(ctx context.Context, in authority.Intake) error {
+	for _, set := range in.Restated {
+		first := set.Records[0]
+		_, err := q.exec(ctx, `
+			INSERT INTO edge.record_writer AS w (zone_id, name, type, tsig_key, digest)
+			SELECT id, $2, CAST($3 AS integer), $4, $5 FROM edge.zone WHERE id = $1
+			ON CONFLICT (zone_id, name, type) DO UPDATE
+			SET tsig_key = excluded.tsig_key, digest = excluded.digest, version = 0, deleted_at = NULL
+			WHERE w.digest NOT LIKE '%' || excluded.digest || '%'`,
+			string(in.Zone), first.Name.String(), int64(first.Type), set.Key.String(), setDigest(set.Records))
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s queue) DynamicSets(ctx context.Context, live *snapshot.Snapshot, ids []zone.ID, after uint64) (map[zone.ID][]change.Item, error) {

@@ -20,6 +20,9 @@ func (s zoneDNS) Accept(ctx context.Context, name zone.Name, in authority.Intake
 			if err := q.appendUpdates(ctx, in); err != nil {
 				return false, err
 			}
+			if err := q.restoreWriters(ctx, in); err != nil {
+				return false, err
+			}
 			if err := q.addReceipts(ctx, in, now); err != nil {
 				return false, err
 			}

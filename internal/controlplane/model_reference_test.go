@@ -151,6 +151,18 @@ func (m *reference) result(r *request) content {
 // keeps reports whether a rollback to a version leaves an item as an update wrote it.
 func (m *reference) keeps(i item, target uint64) bool {
 	written := m.dynamic[i]
+	// An update counts again once its value is back, as after the undo of a later change.
+	var last keyWrite
+	for _, r := range m.requests {
+		e, edited := r.edits[i]
+		stands := !r.undone || e.after == m.live[i]
+		if r.byKey && r.published && edited && stands && r.version >= last.version {
+			last = keyWrite{e.after, r.version}
+		}
+	}
+	if last.version > target {
+		written = last
+	}
 	return written.version > target && written.value == m.live[i]
 }
 

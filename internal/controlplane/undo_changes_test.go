@@ -402,7 +402,7 @@ func TestRollbackLooksPastUpdates(t *testing.T) {
 
 				plan := u.rollback(u.t, r).Plan
 				u.wantLive(content{www: "good", home: "current"})
-				if text := plan.Text(false); strings.Count(text, "It stays as it is") != 2 {
+				if text := plan.Text(false); !strings.Contains(text, home.String()+" TXT, "+laptop.String()+" TXT stay") {
 					u.t.Errorf("the plan does not list what it keeps:\n%s", text)
 				}
 				if r.Emergency || r.Scope != nil { // these go further back

@@ -412,6 +412,7 @@ var unlisted = []namedLimit{
 	{"Coverage items in a replay report", limit{"internal/safeguard/evidence maxCoverageItems", "n", "internal/safeguard/evidence TestCoverageIsBoundedForEachZone"}},
 	{"Hosts and zones in a trial report", limit{"internal/safeguard/evidence MaxSubjects", "n", "edge/probe TestMonitorBounds"}},
 	{"Words in one zone file entry", limit{"zone maxEntryWords", "n", "internal/config/zoneimport TestOneEntryIsLimitedWhileReading"}},
+	{"Folded updates that a rollback runs again", limit{"internal/controlplane/build maxRepeatedUpdates", "n", "cmd/gdn/internal/fleettest TestRollbackReadsNoUpdatesBeyondItsLimit"}},
 	{"Rolled-back zones for which a plan names the version that made the change", limit{"internal/controlplane/build maxTracedZones", "n", "internal/controlplane TestPlanNamesTheVersionOfARolledBackChange"}},
 	{"A node's memory for the small files of sites", limit{"internal/sys/staticfiles maxCached", "b", "internal/sys/staticfiles TestMemoryForSmallFilesIsLimited"}},
 	{"Large files of sites that a node keeps open for the next request", limit{"internal/sys/staticfiles maxIdle", "n", "internal/sys/staticfiles TestLargeFilesStayOpenForTheNextRequest"}},

@@ -74,14 +74,16 @@ func (f *acmeFleet) common(query func(*edgeNode) []string) []string {
 }
 
 func (f *acmeFleet) txt(name string) []string {
-	return f.common(func(n *edgeNode) (values []string) {
-		if reply, err := dns.Exchange(new(dns.Msg).SetQuestion(name, dns.TypeTXT), n.dns); err == nil {
-			for _, rr := range reply.Answer {
-				values = append(values, rr.(*dns.TXT).Txt...)
-			}
+	return f.common(func(n *edgeNode) []string { return txtFrom(n.dns, name) })
+}
+
+func txtFrom(server, name string) (values []string) {
+	if reply, err := dns.Exchange(new(dns.Msg).SetQuestion(name, dns.TypeTXT), server); err == nil {
+		for _, rr := range reply.Answer {
+			values = append(values, rr.(*dns.TXT).Txt...)
 		}
-		return values
-	})
+	}
+	return values
 }
 
 // getFrom returns a response body or an error's text. It does not follow redirects.

@@ -11,9 +11,13 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// ParseHost parses the full name of a site.
+// ParseHost parses the full name of a site, which can have one label.
 func ParseHost(host string) (zone.Name, error) {
-	if _, err := netip.ParseAddr(host); err == nil || strings.ContainsAny(host, ":/") || !strings.Contains(strings.Trim(host, "*."), ".") {
+	_, err := netip.ParseAddr(host)
+	isAddressOrURL := err == nil || strings.ContainsAny(host, ":/")
+	domain := strings.Trim(host, "*.")
+	coversTopLevel := strings.HasPrefix(host, "*") && !strings.Contains(domain, ".")
+	if isAddressOrURL || domain == "" || coversTopLevel {
 		return zone.Name{}, errors.New("the host must be a domain name such as www.example.com, without a scheme, port or path")
 	}
 	return zone.ParseName(host)

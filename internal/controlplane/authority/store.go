@@ -55,6 +55,14 @@ type Intake struct {
 	Changes  []*change.Change
 	Receipts []Receipt
 	Audit    []model.AuditEntry
+	Restated []RestatedSet
+}
+
+// A RestatedSet is a published record set that an update has repeated. That makes its key the set's
+// writer again, if a restore has lost that fact.
+type RestatedSet struct {
+	Key     zone.Name
+	Records []zone.Record
 }
 
 // Receipt is the result of a signed update, which its copies get too.

@@ -1,6 +1,7 @@
 package authority
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -171,6 +172,9 @@ func (b *batch) evaluate(u *update) error {
 		return errLost
 	}
 	effect, err := message.Evaluate(&b.view, u.by.Key.Grant)
+	if refusalOf(err) != nil {
+		u.ops = message.Intent()
+	}
 	if err != nil {
 		return err
 	}
@@ -203,6 +207,7 @@ func (b *batch) addChange(u *update) {
 		b.delayed.Add(edits)
 	default:
 		b.entries = append(b.entries, zonedns.Entry{ID: c.ID, Key: u.by.Key.Created, Edits: edits})
+		c.Content.Zones[0].Found = change.ValuesIn(b.view.Live, u.effect.Ops)
 		zonedns.ApplyInPlace(b.view.Live, edits)
 	}
 	zonedns.ApplyInPlace(b.view.Next, edits)
@@ -225,9 +230,10 @@ func (b *batch) check(ctx context.Context) error {
 		return err
 	}
 	err = b.checkOn(ctx, b.outlook, saved, b.before.Live, b.changes)
-	// A waiting change may make room for the updates.
-	if refusalOf(err) != nil && !slices.Equal(b.before.Live.Records, b.before.Next.Records) {
-		err = b.checkOn(ctx, b.outlook, saved, b.before.Next, b.changes)
+	// A delayed update may make room for these. A person's waiting change could still be cancelled.
+	ahead := cmp.Or(b.before.Acknowledged, b.before.Next)
+	if refusalOf(err) != nil && !slices.Equal(b.before.Live.Records, ahead.Records) {
+		err = b.checkOn(ctx, b.outlook, saved, ahead, b.changes)
 	}
 	switch {
 	case errors.Is(err, publish.ErrReplayTimeout):
@@ -271,12 +277,13 @@ func (b *batch) commit(ctx context.Context) error {
 	in := Intake{Zone: b.row.Zone, After: b.outlook.Newest, Changes: b.changes}
 	var effects []*dnsupdate.Effect
 	for _, u := range b.updates {
-		switch c := u.change; {
-		case c == nil:
-		case c.Delay != "":
-			u.waitsFor = c.ID
-		default:
-			c.Log()
+		if u.change != nil {
+			b.complete(u)
+		}
+		if u.effect != nil {
+			for _, records := range u.effect.Restated {
+				in.Restated = append(in.Restated, RestatedSet{Key: u.by.Key.Name, Records: records})
+			}
 		}
 		if u.effect != nil && u.effect.ChangesChallenges() {
 			effects = append(effects, u.effect)
@@ -316,6 +323,22 @@ func (b *batch) commit(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// complete prepares the change of an accepted update for the queue.
+func (b *batch) complete(u *update) {
+	c := u.change
+	content := &c.Content.Zones[0]
+	if c.Delay == "" {
+		c.Log()
+		content.JoinsDrafts = b.outlook.appliesAny(content.Ops) // if that apply fails, its draft remains
+		return
+	}
+	u.waitsFor = c.ID
+	content.JoinsDrafts = true // editors do not see a delayed update
+	if !b.oldNodes {           // a waiting change must not fail what the client was told has succeeded
+		change.DropConditions(c)
+	}
 }
 
 func (b *batch) challengeEntry(u *update) model.AuditEntry {

@@ -58,6 +58,9 @@ func (b *batch) mergeWaiting(ctx context.Context) (merged bool, _ error) {
 			c := b.newChange(b.outlook.Zone, u.Author, dnsupdate.OpsOf(u.Edits))
 			c.Message = "merged dynamic updates"
 			c.Log()
+			content := &c.Content.Zones[0]
+			content.Found = change.ValuesIn(b.outlook.Live, content.Ops)
+			content.JoinsDrafts = slices.ContainsFunc(m.Replaced, joinsDrafts)
 			ids = append(ids, c.ID)
 			in.Changes = append(in.Changes, c)
 		}
@@ -77,6 +80,8 @@ func (b *batch) mergeWaiting(ctx context.Context) (merged bool, _ error) {
 	})
 	return err == nil, err
 }
+
+func joinsDrafts(c *change.Change) bool { return c.Content.Zones[0].JoinsDrafts }
 
 func (b *batch) foldIsHeld(ctx context.Context) (bool, error) {
 	isStuck := func(e zonedns.Entry) bool { return e.Pending() && b.now.Sub(e.Accepted.Time()) > stuckAfter }

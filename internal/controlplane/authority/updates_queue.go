@@ -59,6 +59,13 @@ func (o *outlook) appliedEdits() (edits []change.Edit) {
 	return edits
 }
 
+// appliesAny reports whether an unfinished change publishes a saved edit of an item that ops name.
+func (o *outlook) appliesAny(ops []change.Op) bool {
+	return slices.ContainsFunc(o.appliedEdits(), func(e change.Edit) bool {
+		return slices.ContainsFunc(ops, func(op change.Op) bool { return op.Item == e.Item })
+	})
+}
+
 // outlookOf reads the live zone and its unfinished changes.
 func (s *Updates) outlookOf(ctx context.Context, z change.ZoneRef, log zonedns.Entries) (*outlook, error) {
 	// In this order, a concurrent change is either part of the result or newer than Newest.

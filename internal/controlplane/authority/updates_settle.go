@@ -164,11 +164,7 @@ func (s *Updates) requeue(ctx context.Context, name zone.Name) error {
 	entries, again := outcomes.Split(entries, o.Live)
 	in := Intake{Zone: seen.Zone, After: o.Newest}
 	for _, e := range again {
-		at := slices.IndexFunc(seen.Access, func(k zonedns.AccessKey) bool { return k.Created == e.Key })
-		if at < 0 { // revoking a key withdraws its unpublished updates
-			continue
-		}
-		c := s.newChange(o.Zone, change.KeyAuthor(seen.Zone, &seen.Access[at], ""), dnsupdate.OpsOf(e.Edits))
+		c := s.newChange(o.Zone, authorOf(e, &seen), dnsupdate.OpsOf(e.Edits))
 		c.Log()
 		e.Requeued = c.ID
 		entries = append(entries, e)
@@ -182,6 +178,19 @@ func (s *Updates) requeue(ctx context.Context, name zone.Name) error {
 		return nil
 	})
 	return err
+}
+
+// authorOf returns the author of a logged update. The update outlasts its key, whose name and grant the
+// log does not have.
+func authorOf(e zonedns.Entry, r *zonedns.Row) change.Author {
+	if at := slices.IndexFunc(r.Access, func(k zonedns.AccessKey) bool { return k.Created == e.Key }); at >= 0 {
+		return change.KeyAuthor(r.Zone, &r.Access[at], "")
+	}
+	revoked := &zonedns.AccessKey{Name: zone.MustName("revoked"), Created: e.Key}
+	for _, edit := range e.Edits {
+		revoked.Names = append(revoked.Names, edit.Name)
+	}
+	return change.KeyAuthor(r.Zone, revoked, "")
 }
 
 // heldSince reports whether a node has accepted r since the recovery that began an epoch. Until then,

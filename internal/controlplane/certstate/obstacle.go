@@ -16,7 +16,7 @@ import (
 
 // NoDNS explains why a host with the dns-01 challenge is not ordered.
 const NoDNS = "its dns-01 challenge needs a node that serves DNS, and none does; " +
-	"set GUARDYN_DNS_LISTEN (--dns of gdn standalone), or upload a certificate"
+	"set GUARDYN_DNS_LISTEN (--dns of gdn standalone), or upload a certificate (see docs/guide/tls.md)"
 
 // DNSOff reports whether there are nodes, and all are known not to serve DNS.
 func DNSOff(nodes []Node) bool {
@@ -48,15 +48,24 @@ func Obstacles(z *zone.Zone, directory string, nodes []Node) (found []Obstacle) 
 		if issuer == "" {
 			continue // a private CA has its own rules
 		}
-		// Only the default rule of the list gives a single label that ICANN does not manage.
-		if suffix, icann := publicsuffix.PublicSuffix(name.String()); !icann && !strings.Contains(suffix, ".") {
+		if suffix := PrivateSuffix(name); suffix != "" {
 			found = append(found, Obstacle{name, "name_not_public", fmt.Sprintf(
-				"public CAs issue no certificate under .%s; use a public domain, upload a certificate, or go without HTTPS", suffix)})
+				"public CAs issue no certificate under .%s; upload one from mkcert (see docs/guide/tls.md), use a public domain, or go without HTTPS", suffix)})
 		} else if message := forbiddenByCAA(sets(), z.Name, name, issuer, challenge); message != "" {
 			found = append(found, Obstacle{name, "caa_forbids", message})
 		}
 	}
 	return found
+}
+
+// PrivateSuffix returns the last label of a name if that is no public top-level domain, and otherwise "".
+func PrivateSuffix(name zone.Name) string {
+	// Only the default rule of the list gives a single label that ICANN does not manage.
+	suffix, icann := publicsuffix.PublicSuffix("_." + name.String())
+	if icann || strings.Contains(suffix, ".") {
+		return ""
+	}
+	return suffix
 }
 
 func caaSets(z *zone.Zone) map[zone.Name][]*dns.CAA {

@@ -110,6 +110,11 @@ func (c *Change) VisibleTo(p model.Principal) bool {
 // Log marks a new dynamic update as logged. Its prerequisites have been met, and are not checked again.
 func (c *Change) Log() {
 	c.Logged = true
+	DropConditions(c)
+}
+
+// DropConditions removes the prerequisites of a dynamic update.
+func DropConditions(c *Change) {
 	content := &c.Content.Zones[0]
 	content.Ops = slices.DeleteFunc(slices.Clone(content.Ops), Op.IsCondition)
 }
@@ -356,6 +361,9 @@ type Retry struct {
 	// NodeFailures counts the rollouts that ended without a verdict on the change.
 	NodeFailures int    `json:"node_failures,omitzero"`
 	Checks       Checks `json:"checks,omitzero"`
+	// Renewal means that the change only replaces an uploaded certificate with a later one. It is set on
+	// submission, and cleared if that no longer holds at the change's turn.
+	Renewal bool `json:"renewal,omitzero"`
 	// Superseded is set if a logged update was overtaken. It holds the later edits of the same sets.
 	// It is a pointer, so that Retry stays comparable.
 	Superseded *[]Edit `json:"superseded,omitzero"`
@@ -400,6 +408,10 @@ type ZoneContent struct {
 	Edits  []Edit `json:"edits,omitempty"`
 	Add    bool   `json:"add,omitzero"`
 	Remove bool   `json:"remove,omitzero"`
+	// Found holds the fingerprints of a logged update's sets before it ran; see ValuesIn.
+	Found []byte `json:"found,omitempty"`
+	// JoinsDrafts means that drafts of an update's sets were made without it, and must get its records.
+	JoinsDrafts bool `json:"joins_drafts,omitzero"`
 	// Draft says who saved the edits of an apply.
 	Draft *model.Draft `json:"draft,omitzero"`
 

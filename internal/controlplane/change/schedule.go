@@ -81,7 +81,8 @@ func (c *Change) Priority() int {
 
 // Alone reports whether the change needs a version of its own with every rollout method.
 func (c *Change) Alone() bool {
-	return c.Kind == KindRollback || c.Restores() || c.Reseal || c.IfContentHash != ""
+	rollbacksSkipIt := c.Kind == KindRollback || c.Restores() || c.Renewal
+	return rollbacksSkipIt || c.Reseal || c.IfContentHash != ""
 }
 
 // Paused reports whether the change must wait because its workspace keeps failing. Operators and

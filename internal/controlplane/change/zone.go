@@ -89,10 +89,34 @@ func (z *Zone) runOps(content *ZoneContent, accepted bool) error {
 		}
 		return WithFix(why, "%s", remedy.DropDraft.Run(remedy.DiscardCommand(z.Ref.Name.String(), conflicts...)))
 	}
+	if content.JoinsDrafts {
+		saves = append(saves, z.joinDrafts(edits, conflicts)...)
+	}
+	if z.Saved == nil && accepted { // the zone's deletion is a draft
+		saves = nil
+	}
 	content.Add = z.Live == nil
 	content.Saves = saves
 	content.Edits = slices.DeleteFunc(edits, func(e Edit) bool { return e.Before.Equal(e.After) })
 	return z.advance(live, content)
+}
+
+// joinDrafts makes the conflicting edits of an update in the saved sets too. If the update replaces .1
+// with .2, the draft {.1, .3} becomes {.2, .3}. Publishing the draft would otherwise undo the update.
+func (z *Zone) joinDrafts(edits []Edit, conflicts []string) (saves []Edit) {
+	saved := ItemsOf(z.Saved)
+	for _, e := range edits {
+		draft, _ := saved.Get(e.Item) // only objects can fail
+		if !slices.Contains(conflicts, e.Item.String()) || !CanJoin(draft.Records) {
+			continue
+		}
+		joined := Except(draft.Records, Except(e.Before.Records, e.After.Records))
+		joined = Union(joined, Except(e.After.Records, e.Before.Records))
+		if !slices.Equal(joined, draft.Records) {
+			saves = append(saves, Edit{e.Item, draft, Value{Records: joined}})
+		}
+	}
+	return saves
 }
 
 // advance applies the edits of content to the live zone, and its saves to the saved zone.

@@ -23,6 +23,8 @@ type Effect struct {
 	Ops []change.Op
 	// Added and Removed are the ACME challenges that change, without their expiry.
 	Added, Removed []zonedns.Challenge
+	// Restated holds the published sets that the update writes in full without changing them.
+	Restated [][]zone.Record
 }
 
 // ChangesChallenges reports whether Apply has anything to do.
@@ -50,11 +52,12 @@ func (m *Message) Evaluate(v *View, grant model.RecordLimits) (*Effect, error) {
 	if err := prescan(m.updates, v.Next.Name); err != nil {
 		return nil, err
 	}
-	d := draft{View: v, names: map[zone.Name]map[zone.RRType]*rrset{}}
-	for _, rr := range m.updates {
-		if err := d.run(rr); err != nil {
-			return nil, err
-		}
+	d, err := m.runOn(v)
+	if err != nil {
+		return nil, err
+	}
+	if err := m.checkIndependent(d); err != nil {
+		return nil, err
 	}
 	e := new(Effect)
 	for _, name := range slices.SortedFunc(maps.Keys(d.names), zone.Name.Compare) {
@@ -71,6 +74,66 @@ func (m *Message) Evaluate(v *View, grant model.RecordLimits) (*Effect, error) {
 		return nil, change.Because(change.CodeProblems, "the update needs %d operations, and the limit is %d; send smaller updates", len(e.Ops), change.MaxOps)
 	}
 	return e, nil
+}
+
+// runOn runs the update section on v.Next.
+func (m *Message) runOn(v *View) (*draft, error) {
+	d := &draft{View: v, names: map[zone.Name]map[zone.RRType]*rrset{}, ignored: map[dns.RR]bool{}}
+	for _, rr := range m.updates {
+		if err := d.run(rr); err != nil {
+			return nil, err
+		}
+	}
+	return d, nil
+}
+
+// checkIndependent refuses an update if a waiting change decides whether one of its records is ignored.
+// For example, a frozen change adds a CNAME, and a lease arrives for its name. NOERROR would be wrong for
+// a stored lease if the change is published, and for an ignored one if it is cancelled.
+func (m *Message) checkIndependent(afterWaiting *draft) error {
+	if afterWaiting.Acknowledged == nil {
+		return nil
+	}
+	now, err := m.runOn(afterWaiting.withoutWaiting())
+	if err != nil {
+		return err
+	}
+	for _, rr := range m.updates {
+		if now.ignored[rr] != afterWaiting.ignored[rr] {
+			why := change.Because(change.CodeConflict, "a waiting change edits %s, and a CNAME cannot share its name with other records", dnsrecord.Owner(rr))
+			return change.WithFix(why, "publish or cancel that change first")
+		}
+	}
+	return nil
+}
+
+// Intent returns the additions that m asks for, or else its deletions. They describe a refused update.
+func (m *Message) Intent() []change.Op {
+	var additions, deletions []change.Op
+	for _, rr := range m.updates[:min(len(m.updates), change.MaxOps)] {
+		name, h := dnsrecord.Owner(rr), rr.Header()
+		item := itemOf(name, zone.RRType(h.Rrtype))
+		if isMeta(item.Type) {
+			continue
+		}
+		if h.Class == dns.ClassANY {
+			deletions = append(deletions, change.Op{Action: change.Delete, Item: item})
+			continue
+		}
+		r, err := recordOf(name, rr)
+		value := change.Value{Records: []zone.Record{r}}
+		switch {
+		case err != nil: // an invalid record cannot be stored
+		case h.Class == dns.ClassINET:
+			additions = append(additions, change.Op{Action: change.Add, Item: item, Value: value})
+		default:
+			deletions = append(deletions, change.Op{Action: change.Remove, Item: item, Value: value})
+		}
+	}
+	if additions == nil {
+		return deletions
+	}
+	return additions
 }
 
 // prescan checks the form of the update section (RFC 2136 §3.4.1).
@@ -129,6 +192,8 @@ func (s *rrset) add(r zone.Record) {
 type draft struct {
 	*View
 	names map[zone.Name]map[zone.RRType]*rrset
+	// ignored holds the additions that would put a CNAME beside other records.
+	ignored map[dns.RR]bool
 }
 
 // at returns the record sets of a name. They include the type t, and the types that only the live zone has.
@@ -185,6 +250,7 @@ func (d *draft) run(rr dns.RR) error {
 	}
 	for other, o := range sets {
 		if o.exists() && !computed && (other == zone.TypeCNAME) != (t == zone.TypeCNAME) {
+			d.ignored[rr] = true
 			return nil
 		}
 	}
@@ -251,13 +317,16 @@ func (d *draft) settle(e *Effect, grant model.RecordLimits, at set) error {
 			e.Added, changes = append(e.Added, c), true
 		}
 	}
-	needed := alters(ops, d.Next)
+	needed := alters(ops, d.Next) || (d.Acknowledged != nil && alters(ops, d.Acknowledged))
 	// An update that repeats a waiting change must still take effect if that one fails.
 	repeats := alters(ops, d.Live) || (d.Outdated && len(ops) > 0)
 	if !needed && !changes && !repeats {
+		if d.restates(at) && d.mayChange(grant, at) == nil {
+			e.Restated = append(e.Restated, recordsAt(d.Published, at.name, at.t))
+		}
 		return nil
 	}
-	err := mayChange(d.Next, grant, at.name, at.t)
+	err := d.mayChange(grant, at)
 	if err == nil && (needed || repeats) {
 		e.Ops = append(e.Ops, ops...)
 	}
@@ -265,4 +334,20 @@ func (d *draft) settle(e *Effect, grant model.RecordLimits, at set) error {
 		return nil
 	}
 	return err
+}
+
+// mayChange checks the grant with and without the waiting changes, which may never be published.
+func (d *draft) mayChange(grant model.RecordLimits, at set) error {
+	err := mayChange(d.Next, grant, at.name, at.t)
+	if err != nil || d.Acknowledged == nil {
+		return err
+	}
+	return mayChange(d.Acknowledged, grant, at.name, at.t)
+}
+
+// restates reports whether an update that changes nothing names every record of a published set.
+func (d *draft) restates(at set) bool {
+	s := d.names[at.name][at.t]
+	namesAll := len(s.added) > 0 && len(s.added) == len(s.records)
+	return namesAll && slices.Equal(recordsAt(d.Published, at.name, at.t), recordsAt(d.Next, at.name, at.t))
 }

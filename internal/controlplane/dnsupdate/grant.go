@@ -120,11 +120,7 @@ func Run(z *change.Zone, content *change.ZoneContent, c *change.Change) error {
 	if before == nil {
 		return change.Because(change.CodeConflict, "zone %s is not published", z.Ref.Name)
 	}
-	run := z.RunOps
-	if c.Logged {
-		run = z.RunAccepted
-	}
-	if err := run(content); err != nil {
+	if err := z.RunAccepted(content); err != nil {
 		return err
 	}
 	return MayApply(before, c.Author.Key.Grant, content.Edits)

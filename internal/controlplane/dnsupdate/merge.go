@@ -147,7 +147,7 @@ func groupByName(updates []*change.Change, entries map[string]zonedns.Entry) (gr
 	return groups
 }
 
-// merge keeps the keys apart, because revoking one withdraws its unpublished updates.
+// merge keeps the keys apart, because each has its own grant and its own audit entries.
 func (w Waiting) merge(group []*change.Change, entries map[string]zonedns.Entry) Merge {
 	edits := map[zonedns.Stamp][]zonedns.Edit{}
 	last := map[zonedns.Stamp]*change.Change{}

@@ -30,6 +30,15 @@ type View struct {
 	Unnumbered bool
 }
 
+// withoutWaiting returns v as it would be if people's waiting changes were cancelled.
+func (v *View) withoutWaiting() *View {
+	if v.Acknowledged != nil {
+		v = new(*v)
+		v.Next = v.Acknowledged
+	}
+	return v
+}
+
 // challengeValue matches the TXT contents that are equal to their only string.
 var challengeValue = regexp.MustCompile(`^[ !#-\[\]-~]{1,255}$`)
 
@@ -109,10 +118,7 @@ type set struct {
 // check tests the prerequisites (RFC 2136 §3.2). It returns the conditions that test their stored
 // part again at the change's turn.
 func (v *View) check(prerequisites []dns.RR) (conditions []change.Op, err error) {
-	if v.Acknowledged != nil {
-		v = new(*v)
-		v.Next = v.Acknowledged
-	}
+	v = v.withoutWaiting()
 	var order []set
 	wanted, soaDiffers := map[set][]string{}, false
 	for _, rr := range prerequisites {

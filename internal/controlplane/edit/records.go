@@ -126,7 +126,7 @@ func (s *Records) AddRecord(ctx context.Context, p model.Principal, ref string, 
 	ch := model.RecordChange{Insert: []model.RecordRow{row}, Tell: func(a *model.AuditEntry, _ []model.RecordRow) {
 		a.Detail = model.AuditDetail(map[string]any{"record": row.ID, "after": recordDetail(r)})
 	}}
-	return row, s.changeRecord(ctx, p, z, ch, model.Any, recordTitle(r), "record.add")
+	return row, s.changeOne(ctx, p, z, ch, model.Any, recordTitle(r), "record.add")
 }
 
 // Update replaces the record with the given ID. It returns ErrConflict unless ifTag is Any or the
@@ -177,14 +177,14 @@ func (s *Records) replace(ctx context.Context, p model.Principal, z model.ZoneRo
 		told["after"] = recordDetail(by.Record)
 	}
 	ch.Tell = func(a *model.AuditEntry, was []model.RecordRow) {
-		if len(was) == 1 {
-			a.Target = z.Name.String() + " " + recordTitle(was[0].Record)
-			told["before"] = recordDetail(was[0].Record)
+		if old, err := recordByID(was, id); err == nil {
+			a.Target = z.Name.String() + " " + recordTitle(old.Record)
+			told["before"] = recordDetail(old.Record)
 		}
 		a.Detail = model.AuditDetail(told)
 	}
 	if ifTag == model.Any && !model.LimitsRecords(p) {
-		return s.changeRecord(ctx, p, z, ch, model.Any, title, action)
+		return s.changeOne(ctx, p, z, ch, model.Any, title, action)
 	}
 	return s.withSaved(ctx, p, z, Selector{ID: id}, func(saved []model.RecordRow, revision int64) error {
 		current, err := recordByID(saved, id)
@@ -197,8 +197,17 @@ func (s *Records) replace(ctx context.Context, p model.Principal, z model.ZoneRo
 		if ifTag != model.Any && current.Tag() != ifTag {
 			return fmt.Errorf("record %s: %w", id, model.ErrConflict)
 		}
-		return s.changeRecord(ctx, p, z, ch, revision, title, action)
+		return s.changeOne(ctx, p, z, ch, revision, title, action)
 	})
+}
+
+// changeOne is like changeRecord for an edit that leaves the other records of its set.
+func (s *Records) changeOne(ctx context.Context, p model.Principal, z model.ZoneRow, ch model.RecordChange, ifRevision int64, title, action string) error {
+	ch, err := s.catchUp(ctx, z, ch)
+	if err != nil {
+		return fmt.Errorf("%s of %s: %w", title, z.Name, err)
+	}
+	return s.changeRecord(ctx, p, z, ch, ifRevision, title, action)
 }
 
 // changeRecord saves a change to the records of one name and type.

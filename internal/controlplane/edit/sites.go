@@ -342,6 +342,8 @@ func (s *Sites) certificateWarnings(z *zone.Zone, host zone.Name) []model.Proble
 		"; for automatic certificates (--acme-email), "+s.AdviseSetting("GUARDYN_ACME_EMAIL", "EMAIL")
 	if s.ACMEEnabled {
 		code, source, otherwise = "tls_missing", "--managed", ""
+	} else if certstate.PrivateSuffix(host) != "" {
+		otherwise = "; mkcert can issue one for a private name (see docs/guide/tls.md)"
 	}
 	for _, name := range site.WithoutCertificate(z, host, s.ACMEEnabled) {
 		arg := name.String()

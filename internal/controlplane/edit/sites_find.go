@@ -12,6 +12,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/config/site"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -154,11 +155,27 @@ func (s *Sites) zoneOf(ctx context.Context, p model.Principal, host zone.Name, r
 	if row.Name, err = s.consentedZone(ctx, p, host); err != nil || !row.Name.IsZero() {
 		return row, err
 	}
+	if host.Parent().IsZero() {
+		return zoneOfLabel(p, host)
+	}
 	domain, err := publicsuffix.EffectiveTLDPlusOne(strings.TrimPrefix(host.String(), "*."))
 	if err != nil {
 		return row, model.Malformed("", "site", "zone_public_suffix", "%s is a public suffix; use a domain under it", host)
 	}
 	row.Name, err = model.ParseApex(domain)
+	return row, err
+}
+
+// zoneOfLabel returns the new zone of a host such as localhost. That zone is a whole top-level domain.
+func zoneOfLabel(p model.Principal, host zone.Name) (row model.ZoneRow, err error) {
+	const otherwise = "; use a name such as %[1]s.internal"
+	switch {
+	case certstate.PrivateSuffix(host) == "":
+		return row, model.Malformed("", "site", "zone_public_suffix", "%[1]s is a public top-level domain"+otherwise, host)
+	case !p.Operator:
+		return row, model.Malformed("", "site", "zone_public_suffix", "only an operator can add %[1]s, whose zone has every name under .%[1]s"+otherwise, host)
+	}
+	row.Name, err = model.ParseApex(host.String())
 	return row, err
 }
 

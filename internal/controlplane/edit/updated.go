@@ -4,13 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // UpdatedReader reads saved records together with the dynamic updates that are not folded yet. So do
-// Index.RecordPage and Index.Writers. An edit must not rely on such rows.
+// Index.RecordPage and Index.Writers. The store cannot edit a row that is only in the log.
 type UpdatedReader interface {
 	// UpdatedRecords returns the selected records, or all for the zero Selector.
 	UpdatedRecords(ctx context.Context, ws string, id zone.ID, s Selector) ([]model.RecordRow, error)
@@ -30,6 +33,100 @@ func (s *Records) explainMissing(ctx context.Context, z model.ZoneRow, sel Selec
 			recordTitle(listed[0].Record), model.ErrNotFound),
 		Fix: "try again afterwards, or queue the edit with --publish",
 	}
+}
+
+// catchUp extends an edit of single records, so that their sets also get what logged updates wrote.
+// Suppose that an update has replaced .1 with .2, and a trial delays its fold. Adding .3 must save
+// {.2, .3}, because the fold leaves a draft as it is, and publishing {.1, .3} would undo the update.
+func (s *Records) catchUp(ctx context.Context, z model.ZoneRow, ch model.RecordChange) (model.RecordChange, error) {
+	replaced := slices.Clone(ch.Delete)
+	for _, r := range ch.Update {
+		replaced = append(replaced, r.ID)
+	}
+	touched := slices.Concat(ch.Insert, ch.Update)
+	for _, id := range replaced {
+		rows, _, err := s.index.FindRecords(ctx, z.Workspace, z.ID, Selector{ID: id})
+		if err != nil {
+			return ch, err
+		}
+		touched = append(touched, rows...)
+	}
+	sets := map[Selector]bool{}
+	for _, r := range touched {
+		sets[Selector{Name: r.Name, Type: r.Type}] = true
+	}
+	for set := range sets {
+		lag, err := s.lagOf(ctx, z, set)
+		if err != nil {
+			return ch, err
+		}
+		// The edit itself decides what becomes of the rows that it names.
+		lag.Delete = slices.DeleteFunc(lag.Delete, func(id string) bool { return slices.Contains(replaced, id) })
+		lag.Update = slices.DeleteFunc(lag.Update, func(r model.RecordRow) bool { return slices.Contains(replaced, r.ID) })
+		ch.Delete = append(ch.Delete, lag.Delete...)
+		ch.Update = append(ch.Update, lag.Update...)
+		ch.Insert = append(ch.Insert, lag.Insert...)
+	}
+	return ch, nil
+}
+
+// lagOf returns what the fold of the logged updates would do to a saved set.
+func (s *Records) lagOf(ctx context.Context, z model.ZoneRow, set Selector) (lag model.RecordChange, _ error) {
+	// An edit between the two reads would look like an update, so they must see the same revision.
+	for {
+		saved, revision, err := s.index.FindRecords(ctx, z.Workspace, z.ID, set)
+		if err != nil {
+			return lag, err
+		}
+		updated, err := s.updated.UpdatedRecords(ctx, z.Workspace, z.ID, set)
+		if err != nil || slices.Equal(saved, updated) {
+			return lag, err
+		}
+		_, later, err := s.index.FindRecords(ctx, z.Workspace, z.ID, set)
+		if err != nil || later == revision {
+			return changeBetween(saved, updated), err
+		}
+	}
+}
+
+// changeBetween matches rows by ID, so that the new ones keep the IDs that readers have seen.
+func changeBetween(before, after []model.RecordRow) (ch model.RecordChange) {
+	old := map[string]model.RecordRow{}
+	for _, r := range before {
+		old[r.ID] = r
+	}
+	for _, r := range after {
+		if was, exists := old[r.ID]; !exists {
+			ch.Insert = append(ch.Insert, r)
+		} else if was != r {
+			ch.Update = append(ch.Update, r)
+		}
+		delete(old, r.ID)
+	}
+	ch.Delete = slices.Sorted(maps.Keys(old))
+	return ch
+}
+
+// withUpdates returns the saved records, in which the sets that ops write have their logged updates.
+// It is to operations what catchUp is to single records.
+func (s *Zones) withUpdates(ctx context.Context, z model.ZoneRow, saved []zone.Record, ops []change.Op) ([]zone.Record, error) {
+	written := map[change.Item]bool{}
+	for _, op := range ops {
+		if op.Item.IsRecords() {
+			written[op.Item] = true
+		}
+	}
+	if len(written) == 0 {
+		return saved, nil
+	}
+	updated, err := s.updated.UpdatedRecords(ctx, z.Workspace, z.ID, Selector{})
+	records := slices.DeleteFunc(slices.Clone(saved), func(r zone.Record) bool { return written[change.SetOf(r)] })
+	for _, r := range updated {
+		if written[change.SetOf(r.Record)] {
+			records = append(records, r.Record)
+		}
+	}
+	return records, err
 }
 
 // withoutUpdates is the UpdatedReader for a store that has no dynamic updates.

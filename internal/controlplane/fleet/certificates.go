@@ -47,19 +47,23 @@ type hostIndex struct {
 	snap      *snapshot.Snapshot
 	apexes    map[zone.Name]bool
 	withHosts map[zone.ID]*zone.Zone // the zones that have TLS hosts
+	uploads   map[zone.ID][]upload   // of some of those zones; see expiringUploads
 }
 
 func (x *hostIndex) moveTo(snap *snapshot.Snapshot) {
 	if x.snap == nil {
 		x.apexes, x.withHosts = make(map[zone.Name]bool, snap.Len()), map[zone.ID]*zone.Zone{}
+		x.uploads = map[zone.ID][]upload{}
 	}
 	delta := snap.Delta(x.snap)
 	for _, z := range delta.Removed {
 		delete(x.apexes, z.Name)
 		delete(x.withHosts, z.ID)
+		delete(x.uploads, z.ID)
 	}
 	for _, z := range delta.Changed {
 		delete(x.withHosts, z.ID)
+		delete(x.uploads, z.ID)
 		if x.apexes[z.Name] = true; len(z.TLSHosts) > 0 {
 			x.withHosts[z.ID] = z
 		}

@@ -187,6 +187,8 @@ func (s *issuance) status(d certstate.Declaration) Certificate {
 func (s *issuance) hindrance(d certstate.Declaration) string {
 	issued := s.hosts[d.Key].Issued
 	switch lacking := s.nodes - s.identities[issued.Recipient]; {
+	case s.target.Directory == "" && certstate.PrivateSuffix(d.ZoneName) != "":
+		return "ACME is not enabled, and public CAs do not serve private names; see docs/guide/tls.md for mkcert"
 	case s.target.Directory == "":
 		return acmeDisabled
 	case d.Shadowed:

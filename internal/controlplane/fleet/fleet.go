@@ -91,7 +91,7 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones) Servic
 	}
 	s.Problems = &Problems{
 		store: c.Store, reports: c.Problems, clock: c.Clock, resolver: a.Resolver, state: l.State, versions: l.Versions,
-		presence: s.Presence, sources: []ProblemSource{s.Certificates.problems},
+		presence: s.Presence, sources: []ProblemSource{s.Certificates.problems, s.Certificates.expiringUploads},
 	}
 	s.Traffic = &Traffic{
 		store: c.Store, clock: c.Clock, log: c.Log, resolver: a.Resolver,

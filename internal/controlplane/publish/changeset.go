@@ -128,7 +128,10 @@ func (s *Changes) Send(ctx context.Context, p model.Principal, c *change.Change,
 	if err := s.state.Restore.Await(ctx); err != nil {
 		return res, err
 	}
-	stored, err := s.queue.Submit(ctx, c, request)
+	stored, err := s.classifyUpload(ctx, c)
+	if err == nil && stored == nil {
+		stored, err = s.queue.Submit(ctx, c, request)
+	}
 	if err == nil && stored.ID == c.ID && stored.State == change.Queued {
 		stored = s.refuseEarly(ctx, stored, c.Content)
 	}

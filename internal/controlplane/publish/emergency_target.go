@@ -129,11 +129,11 @@ func (s *Rollbacks) stillServed(ctx context.Context, changed []model.ChangedZone
 	return build.ScopeOfIDs(selected), err
 }
 
-// madeByUpdates reports whether a version consists of dynamic updates. It ignores errors, because this
-// check must not prevent a rollback.
+// madeByUpdates reports whether a version consists of dynamic updates or a renewal. It ignores errors,
+// because this check must not prevent a rollback.
 func (s *Rollbacks) madeByUpdates(ctx context.Context, version uint64) bool {
 	newest, err := s.builder.SkipUpdates(ctx, version)
-	return err == nil && newest != version
+	return (err == nil && newest != version) || s.builder.RenewalIn(ctx, version) != nil
 }
 
 // isZoneRollback reports whether a version that changed a zone did so by rolling it back. It

@@ -114,6 +114,7 @@ func (m *merger) edit(ctx context.Context, mg *merged, z *mergedZone, c *change.
 	ref, content := c.Zones[i], &c.Content.Zones[i]
 	owner, excluded := mg.Find(ref.ID).Workspace, mg.Excluded[ref.ID]
 	isRevert := c.Kind == change.KindRevert
+	isDeleted := z.Saved == nil && !c.DryRun // a sync, or the revert of a removal, first saves the zone
 	switch {
 	case owner != "" && owner != ref.Workspace:
 		return change.Because(change.CodeConflict, "zone %s was transferred to another workspace", ref.Name)
@@ -128,11 +129,14 @@ func (m *merger) edit(ctx context.Context, mg *merged, z *mergedZone, c *change.
 		return invalid(c, []model.Problem{excluded.Problem})
 	case isRevert && !content.Add:
 		return z.Revert(content, m.savedForm(ctx, mg, c.TargetVersion))
-	case z.Saved == nil && !c.DryRun: // a sync, or the revert of a removal, first saves the zone
-		return change.Because(change.CodeConflict, "zone %s was deleted while the change was waiting", ref.Name)
 	case c.Author.Key != nil:
 		return dnsupdate.Run(&z.Zone, content, c)
+	case isDeleted && z.Live != nil:
+		return change.Because(change.CodeConflict, "zone %s was deleted, although that is not published yet", ref.Name)
+	case isDeleted:
+		return change.Because(change.CodeConflict, "zone %s was deleted while the change was waiting", ref.Name)
 	case c.Kind == change.KindOps:
+		c.Renewal = c.Renewal && change.IsRenewalOf(z.Live, c)
 		return z.RunOps(content)
 	case !isRevert && !awaited(c) && mg.Unloaded(ref.ID) == nil && z.Discarded(content.Edits):
 		return change.Because(change.CodeConflict, "an edit of zone %s was discarded while the change was waiting; its other edits are still saved", ref.Name)
@@ -147,13 +151,15 @@ func (m *merger) savedForm(ctx context.Context, mg *merged, undone uint64) chang
 }
 
 // earlierVersions opens the versions that a rollback restores, by number. They keep what dynamic
-// updates have written since.
+// updates and renewals have written since.
 func (m *merger) earlierVersions(ctx context.Context, mg *merged, c *change.Change) (map[uint64]*snapshot.Snapshot, error) {
 	if c.Kind != change.KindRollback {
 		return nil, nil
 	}
 	keeping := map[uint64][]zone.ID{}
+	var harmful []uint64
 	for i, content := range c.Content.Zones {
+		harmful = append(harmful, content.Undoes)
 		keeping[content.From] = append(keeping[content.From], c.Zones[i].ID)
 	}
 	earlier := map[uint64]*snapshot.Snapshot{}
@@ -162,7 +168,7 @@ func (m *merger) earlierVersions(ctx context.Context, mg *merged, c *change.Chan
 		if err != nil {
 			return nil, err
 		}
-		earlier[version], _, err = m.builder.KeepDynamic(ctx, mg.Old, snap, ids)
+		earlier[version], _, err = m.builder.KeepCurrent(ctx, mg.Old, snap, ids, harmful...)
 		if err != nil {
 			return nil, err
 		}

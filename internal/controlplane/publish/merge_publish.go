@@ -42,7 +42,7 @@ func (m *merger) publish(ctx context.Context, a *attempt, to rollout.Committer) 
 	for _, c := range mg.changes {
 		c.Progress = change.Progress{
 			State: state, Version: pub.version, Epoch: mg.Platform.Epoch, Generation: pub.generation, Rollout: pub.rollout,
-			Retry: change.Retry{Checks: c.Checks},
+			Retry: change.Retry{Checks: c.Checks, Renewal: c.Renewal},
 		}
 	}
 	hasSafeTrial := ro != nil && a.method.Safe && a.method.ConfirmWindow > 0

@@ -410,9 +410,11 @@ func (q *Queue) interrupt(ctx context.Context, open *barrier.Rollout, by *change
 }
 
 // spare makes the changes of a rollout return to the queue when it is ended, unless one of their
-// zones is being undone. A dynamic update always returns, because no rollback undoes it.
+// zones is being undone. An update or a renewal always returns, because no rollback undoes it.
 func (q *Queue) spare(ctx context.Context, open *barrier.Rollout, undone func(change.ZoneRef) bool) error {
-	return q.spareExcept(ctx, open, func(c *change.Change) bool { return c.Author.Key == nil && slices.ContainsFunc(c.Zones, undone) })
+	return q.spareExcept(ctx, open, func(c *change.Change) bool {
+		return !isUpdate(c) && !c.Renewal && slices.ContainsFunc(c.Zones, undone)
+	})
 }
 
 func (q *Queue) spareExcept(ctx context.Context, open *barrier.Rollout, ends func(*change.Change) bool) error {

@@ -124,8 +124,7 @@ type Rollbacks struct {
 // another key signed it, Rollback signs it again without changing its version or content. The
 // caller must be an operator.
 //
-// Record sets that dynamic updates have written since stay as they are. The result is then a new
-// version.
+// What dynamic updates and renewals have written since stays. The result is then a new version.
 //
 // Errors include *TargetError, *PlanChangedError, *DisruptiveError, *StaleError (matches
 // ErrConflict), *AheadNodeError (matches ErrNodeAhead), *RolloutOpenError (matches ErrRolloutOpen),
@@ -285,11 +284,11 @@ func (s *Rollbacks) rollback(ctx context.Context, p model.Principal, r RollbackR
 	defer done()
 	r, err = s.withEmergencyTarget(ctx, r)
 	if err != nil {
-		return RollbackResult{}, nil, err
+		return RollbackResult{}, nil, s.explainNoTarget(ctx, err)
 	}
 	t, err := s.aim(ctx, p, r)
 	if err != nil {
-		return RollbackResult{}, nil, err
+		return RollbackResult{}, nil, s.explainNoTarget(ctx, err)
 	}
 	// An emergency may have found that only some zones are left to undo.
 	way := s.scheduler.route(route{merge: r.Scope != nil})

@@ -90,6 +90,9 @@ func (s *Rollbacks) findTarget(ctx context.Context, r RollbackRequest) (*target,
 		t.Plan.Warnings = append(t.Plan.Warnings, snapshot.Problem{Code: "already_undone", Message: text})
 	}
 	s.warnOfUndone(ctx, t)
+	if r.Emergency {
+		s.warnOfSkippedRenewals(ctx, t)
+	}
 	t.checkCertificates(s.clock.Now())
 	return t, nil
 }
@@ -150,13 +153,13 @@ func (s *Rollbacks) versionTarget(ctx context.Context, r RollbackRequest) (*targ
 	return t, nil
 }
 
-// restoreAll sets the content of t to that of an earlier version, with what dynamic updates have
+// restoreAll sets the content of t to that of an earlier version, with what updates and renewals have
 // written since. Only if there is none can that version be activated again.
 func (s *Rollbacks) restoreAll(ctx context.Context, t *target, current, earlier live.Version) (warnings []snapshot.Problem, err error) {
 	t.Snap = earlier.Snap
 	if current.Unverified == nil { // otherwise nothing of the live content can be trusted
 		differing := slices.Collect(maps.Keys(build.ChangedIDs(current.Snap, earlier.Snap)))
-		t.Snap, warnings, err = s.builder.KeepDynamic(ctx, current.Snap, earlier.Snap, differing)
+		t.Snap, warnings, err = s.builder.KeepCurrent(ctx, current.Snap, earlier.Snap, differing)
 		if err != nil {
 			return nil, err
 		}
@@ -177,8 +180,8 @@ func (s *Rollbacks) restoreAll(ctx context.Context, t *target, current, earlier 
 	return warnings, nil
 }
 
-// beforeUpdates returns the version that would be live instead of row, had there been no dynamic
-// updates. For example, v5 is a mistake and v6 a fold, so v6 stands for v5. A rollback then makes v7,
+// beforeUpdates returns the version that would be live instead of row, had there been no updates and
+// renewals. For example, v5 is a mistake and v6 a fold, so v6 stands for v5. A rollback then makes v7,
 // which is v4 with the updates, and stands for v4.
 func (s *Rollbacks) beforeUpdates(ctx context.Context, row model.SnapshotRow) (model.SnapshotRow, error) {
 	for {
@@ -239,7 +242,7 @@ func (s *Rollbacks) zonesTarget(ctx context.Context, r RollbackRequest) (*target
 	}
 	var kept []snapshot.Problem
 	for _, version := range slices.Sorted(maps.Keys(returning)) {
-		snap, warnings, err := s.builder.KeepDynamic(ctx, saved.Old, opened[version].Snap, returning[version])
+		snap, warnings, err := s.builder.KeepCurrent(ctx, saved.Old, opened[version].Snap, returning[version])
 		if err != nil {
 			return nil, err
 		}

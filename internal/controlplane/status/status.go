@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 )
 
 // The messages of ConfigStatus.
@@ -172,7 +173,7 @@ func (st *StatusReport) message() string {
 		return messageAutomatic
 	case st.NotServed != nil:
 		return MessageNotServed
-	case len(st.Problems.Items) > 0:
+	case slices.ContainsFunc(st.Problems.Items, func(p fleet.Problem) bool { return p.Code != problem.Expiring }):
 		return messageProblems
 	case len(st.failing) > 0:
 		return messageFailing

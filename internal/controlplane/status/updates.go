@@ -55,12 +55,13 @@ func (s *Status) UpdateWarnings(ctx context.Context, own *build.Selection) (map[
 // searchedForRepeat is how many of a zone's newest changes wasRepeated reads.
 const searchedForRepeat = 100
 
-// wasRepeated reports whether later updates by the same key have written every record set of a failed one.
+// wasRepeated reports whether later updates have written every record set of a failed one. Their key
+// can differ, because a wider grant needs a new key.
 func (s *Status) wasRepeated(ctx context.Context, failed *change.Change) (bool, error) {
 	later, err := s.queue.List(ctx, change.Filter{Zones: []string{string(failed.Zones[0].ID)}}, model.Page{Limit: searchedForRepeat})
 	later = slices.DeleteFunc(later, func(c *change.Change) bool {
 		isServed := c.State == change.Published || (c.Logged && !c.State.Final())
-		return !isServed || c.Author.Email != failed.Author.Email || !c.CreatedAt.After(failed.CreatedAt)
+		return !isServed || c.Author.Key == nil || !c.CreatedAt.After(failed.CreatedAt)
 	})
 	if err != nil || len(later) == 0 {
 		return false, err

@@ -75,6 +75,9 @@ func (s *Undo) choose(ctx context.Context, p model.Principal, r Request) (string
 		}
 	}
 	if last == nil {
+		if cause, advice := s.skippedRenewals(ctx, p, time.Time{}); cause != "" {
+			return "", change.Because(change.CodeTarget, "you have no recent change to undo, and %s%s", cause, advice)
+		}
 		return "", change.Because(change.CodeTarget, "you have made no change in the last %.0f days; "+
 			"name one from gdn history --zone ZONE, or drop unpublished edits with gdn discard ZONE", change.Retention.Hours()/24)
 	}
@@ -136,7 +139,8 @@ func (s *Undo) isRetry(ctx context.Context, p model.Principal, o publish.ChangeO
 }
 
 // lastChange returns the caller's newest change that was accepted and is not known to alter nothing, or
-// nil. A person's changes do not include those of the pipelines that use their scoped tokens.
+// nil. It skips renewals. A person's changes do not include those of the pipelines that use their scoped
+// tokens.
 func (s *Undo) lastChange(ctx context.Context, p model.Principal) (*change.Change, error) {
 	f := change.Filter{User: p.UserID}
 	if p.Scope != nil {
@@ -150,7 +154,8 @@ func (s *Undo) lastChange(ctx context.Context, p model.Principal) (*change.Chang
 		for _, c := range changes {
 			refused := c.Refused || (c.Immediate && c.State.Final() && c.Version == 0)
 			changedNothing := c.State == change.Published && !c.HadEffect()
-			if refused || changedNothing || !c.VisibleTo(p) {
+			isSkipped := refused || changedNothing || c.Renewal
+			if isSkipped || !c.VisibleTo(p) {
 				continue
 			}
 			if err := s.queue.LoadContent(ctx, []*change.Change{c}); err != nil {

@@ -3,9 +3,11 @@
 package undo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/approval"
@@ -17,6 +19,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -143,7 +146,43 @@ const (
 )
 
 // Undo undoes one change and leaves all others alone. It needs the permissions of the action.
-func (s *Undo) Undo(ctx context.Context, p model.Principal, r Request) (res Result, err error) {
+func (s *Undo) Undo(ctx context.Context, p model.Principal, r Request) (Result, error) {
+	res, err := s.undo(ctx, p, r)
+	if r.Change != "" || res.Target.Change == nil {
+		return res, err
+	}
+	cause, advice := s.skippedRenewals(ctx, p, res.Target.CreatedAt)
+	switch {
+	case cause == "":
+	case res.Detail == "":
+		res.explain(cause, advice)
+	default:
+		res.Cause = cmp.Or(res.Cause, res.Detail) + "; " + cause
+		res.Detail += "; " + cause + advice
+	}
+	return res, err
+}
+
+// skippedRenewals describes the newest renewal since a time that p may see, if there is one, and counts
+// the others. It ignores errors, because this note must not prevent an undo.
+func (s *Undo) skippedRenewals(ctx context.Context, p model.Principal, since time.Time) (cause, advice string) {
+	recent, _ := s.queue.List(ctx, change.Filter{Workspace: p.Workspace}, model.Page{Limit: countedChanges})
+	skipped := slices.DeleteFunc(recent, func(c *change.Change) bool {
+		stands := c.State == change.Queued || (c.HadEffect() && !c.Undone)
+		isLaterRenewal := c.Renewal && !c.CreatedAt.Before(since)
+		return !isLaterRenewal || !stands || !c.VisibleTo(p)
+	})
+	if len(skipped) == 0 || s.queue.LoadContent(ctx, skipped[:1]) != nil {
+		return "", ""
+	}
+	cause, advice = change.RenewalStays(skipped[0])
+	if len(skipped) > 1 {
+		cause += " (like " + plural.Count(len(skipped)-1, "earlier renewal") + ")"
+	}
+	return cause, advice
+}
+
+func (s *Undo) undo(ctx context.Context, p model.Principal, r Request) (res Result, err error) {
 	if err := mayUndo(p); err != nil {
 		return res, err
 	}

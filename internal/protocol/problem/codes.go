@@ -36,6 +36,7 @@ const (
 	HostFailed        Code = "tls_host_failed"
 	ClientKeyFailed   Code = "client_certificate_failed"
 	Expired           Code = "certificate_expired"
+	Expiring          Code = "certificate_expiring"
 	NotIssued         Code = "certificate_not_issued"
 	Unusable          Code = "certificate_unmanageable"
 	ChallengeUnserved Code = "challenge_not_served"

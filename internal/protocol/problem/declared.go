@@ -66,7 +66,7 @@ func checkNodes(text string) fixes {
 
 func uploadCertificate(text string) fixes {
 	return fixes{
-		{Text: text, Action: remedy.EditTLS, Command: "gdn tls add {zone} {name} --cert FILE --key FILE", Saves: remedy.ByApply},
+		{Text: text, Action: remedy.EditTLS, Command: "gdn tls add {zone} {name} --cert FILE --key FILE", Saves: remedy.ByFlag},
 		{Text: text, Action: remedy.EditTLS},
 	}
 }
@@ -96,9 +96,12 @@ func undoChange(text string, otherwise fixes) fixes {
 	return append(fixes{{Text: text, Action: remedy.Undo, Command: "gdn undo {name}"}}, otherwise...)
 }
 
-var orderAgain = fixes{
-	{Text: "remove the cause, then order the certificate again", Action: remedy.EditTLS, Command: "gdn tls renew {zone} {name}"},
-	{Text: "remove the cause, then order the certificate again", Action: remedy.EditTLS},
+func orderAgain(first string) fixes {
+	text := first + ", then order the certificate again"
+	return fixes{
+		{Text: text, Action: remedy.EditTLS, Command: "gdn tls renew {zone} {name}"},
+		{Text: text, Action: remedy.EditTLS},
+	}
 }
 
 // discardEdits has no command if the edits are unknown, because that of the whole zone would drop others too.
@@ -248,9 +251,13 @@ var ofCertificates = []Declaration{{
 	Code: Expired, Severity: Failing, Subject: Certificate, Cause: "An uploaded certificate has expired.",
 	Fixes: uploadCertificate("upload a new certificate, or switch to a managed one"),
 }, {
-	Code: NotIssued, Severity: Failing, Subject: Certificate, Cause: "The first order of a managed certificate fails.", Fixes: orderAgain,
+	Code: Expiring, Severity: Warning, Subject: Certificate, Cause: "An uploaded certificate expires soon.",
+	Fixes: uploadCertificate("upload a new certificate; if a hook renews it, find out why that has failed"),
 }, {
-	Code: NotRenewed, Severity: Failing, Subject: Certificate, Cause: "The renewal of a managed certificate fails.", Fixes: orderAgain,
+	Code: NotIssued, Severity: Failing, Subject: Certificate, Cause: "The first order of a managed certificate fails.",
+	Fixes: orderAgain("for a private name or address, upload a certificate (see docs/guide/tls.md); otherwise remove the cause"),
+}, {
+	Code: NotRenewed, Severity: Failing, Subject: Certificate, Cause: "The renewal of a managed certificate fails.", Fixes: orderAgain("remove the cause"),
 }, {
 	Code: Unusable, Severity: Failing, Subject: Certificate, Cause: "A managed certificate cannot be ordered or served.",
 	Fixes: uploadCertificate("remove the cause, upload a certificate, or turn off the site's HTTPS (--no-tls)"),
@@ -329,7 +336,7 @@ var ofZones = []Declaration{{
 		{Text: "end the rollout or change that it waits for", Action: remedy.ShowChanges},
 	},
 }, {
-	Code: UpdateFailed, Severity: Warning, Subject: Change, Cause: "A dynamic update was accepted, but has failed.",
+	Code: UpdateFailed, Severity: Warning, Subject: Change, Cause: "A dynamic update was refused, or has failed later.",
 	Fixes: fixes{
 		{Text: "remove the cause, and send the update again", Action: remedy.ShowChanges, Command: "gdn change show {name}"},
 		{Text: "remove the cause, and send the update again", Action: remedy.ShowChanges},

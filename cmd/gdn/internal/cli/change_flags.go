@@ -29,7 +29,7 @@ func (f *changeFlags) add(a *app, cmd *cobra.Command) {
 	acceptFlag(cmd, &f.accept, acceptHelp)
 	flags.BoolVar(&f.acceptDisruption, "accept-disruption", false, "publish with the cluster's settings, whatever replay predicts")
 	flags.BoolVar(&f.acceptRolledBack, "accept-rolled-back", false, acceptRolledBackHelp)
-	flags.BoolVar(&f.wait, "wait", false, "wait until the nodes serve the change")
+	flags.BoolVar(&f.wait, "wait", f.wait, "wait until the nodes serve the change")
 	f.limit.add(cmd)
 	markAdvanced(cmd, "accept-disruption", "accept-rolled-back")
 }
@@ -64,7 +64,9 @@ const changeExitHelp = `
 
 Exit codes when waiting:
 
-  0  every node serves the change, or it is published and no node is connected
+  0  every node serves the change, or it is published and no node is connected` + failureExitHelp
+
+const failureExitHelp = `
   1  it was refused, some nodes do not serve it in time, or the outcome is unknown
   3  it was cancelled, or its rollout was aborted
   4  its trial was reverted, or it has been undone

@@ -49,6 +49,8 @@ type changeWait struct {
 	// responsive, if not 0, is the number of nodes that have just replayed the change. Any others have
 	// probably died, but count as present for up to 15 s, so the wait gives them only stragglerWait.
 	responsive int
+	// needsNode makes the wait fail if no node is connected.
+	needsNode bool
 }
 
 func (a *app) newChangeWait(c *api.Client, limit waitLimit) *changeWait {
@@ -176,6 +178,10 @@ func (w *changeWait) untilServed(ctx context.Context, id string) error {
 	}
 	if err := w.a.reportWithheldChange(w.change); err != nil {
 		return err
+	}
+	if ch := w.change; w.needsNode && ch.Nodes == 0 {
+		message := fmt.Sprintf("change %s is %s", shortid.Of(ch.ID), changeState(ch))
+		return &changeError{change: ch, code: "nodes_behind", exit: exitError, message: message, hint: stillWaitingHint(ch)}
 	}
 	return w.awaitBake(ctx)
 }

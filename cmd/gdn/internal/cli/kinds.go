@@ -54,7 +54,7 @@ func (a *app) tlsCommand() *cobra.Command {
 		verb: "tls", short: "Manage TLS certificates and their encrypted private keys", kind: kinds.TLSHost.Kind,
 		size: certificateEnd, summary: certificateEnd, notes: managedNotes,
 	})
-	cmd.AddCommand(a.withManagedFlags(a.tlsAddCommand()), a.tlsStatusCommand(), a.tlsRenewCommand())
+	cmd.AddCommand(a.tlsAddCommand(), a.tlsStatusCommand(), a.tlsRenewCommand())
 	return a.withZoneHints(cmd)
 }
 

@@ -15,23 +15,27 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 )
 
-// recordPublishFlags are the flags with which a record command publishes its edit at once.
+// recordPublishFlags are the flags with which a command publishes its edit of a record or TLS host at once.
 type recordPublishFlags struct {
 	changeFlags
 	publish bool
 }
 
 func (f *recordPublishFlags) add(a *app, cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&f.publish, "publish", false, "change the live zone too, and leave other saved edits unpublished")
-	f.changeFlags.add(a, cmd)
-	cmd.Flags().StringVar(&f.override, "override", "", overrideFreezeHelp)
-	markAdvanced(cmd, "override")
+	f.addFlags(a, cmd)
 	cmd.Long = cmd.Short + `.
 
 The edit is saved, and gdn apply --safe publishes it. With --publish, it joins the queue of changes
 instead, is checked in the same way, and is saved when it goes live. That needs an operator, an admin
 who may publish, or a token with the actions edit and publish. With --wait, the exit codes are those
 of gdn change wait.`
+}
+
+func (f *recordPublishFlags) addFlags(a *app, cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&f.publish, "publish", false, "change the live zone too, and leave other saved edits unpublished")
+	f.changeFlags.add(a, cmd)
+	cmd.Flags().StringVar(&f.override, "override", "", overrideFreezeHelp)
+	markAdvanced(cmd, "override")
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		return needPublish(cmd, f.publish, "message", "accept", "accept-disruption", "accept-rolled-back", "override", "wait", "timeout")
 	}
@@ -54,9 +58,13 @@ func recordOperation(cmd *cobra.Command, verb string, args []string, ttl string,
 	return op, nil
 }
 
-// publishRecords sends one operation as a change set.
 func (a *app) publishRecords(ctx context.Context, c *api.Client, zoneName string, op client.Operation, f changeFlags) error {
-	w := a.newChangeWait(c, f.limit)
+	return a.newChangeWait(c, f.limit).publish(ctx, zoneName, op, op.Name+" "+op.Type, f)
+}
+
+// publish sends one operation as a change set. part names its item for gdn discard.
+func (w *changeWait) publish(ctx context.Context, zoneName string, op client.Operation, part string, f changeFlags) error {
+	a, c := w.a, w.c
 	set := client.ChangeSet{
 		Operations: []client.Operation{op}, Message: f.message,
 		Accept: f.accept, AcceptDisruption: f.acceptDisruption, AcceptRolledBack: f.acceptRolledBack, Override: f.override,
@@ -68,7 +76,7 @@ func (a *app) publishRecords(ctx context.Context, c *api.Client, zoneName string
 	}
 	err := w.submit(ctx, f.wait, send)
 	if refusalOf(err).Code == change.CodeDraft {
-		if err := a.dropOwnDraft(ctx, c, zoneName, op, err); err != nil {
+		if err := a.dropOwnDraft(ctx, c, zoneName, op, part, err); err != nil {
 			return err
 		}
 		err = w.submit(ctx, f.wait, send)
@@ -110,10 +118,9 @@ func removeCheckFirst(checks []client.ImpactEffect) string {
 	return "if the check is out of date, first remove it with " + removal + ", which also publishes the zone's saved edits"
 }
 
-// dropOwnDraft discards the saved edit of the record set that op replaces, if it is only the caller's.
+// dropOwnDraft discards the saved edit of the item that op replaces, if it is only the caller's.
 // Otherwise it returns the conflict, with the colleagues who would lose work.
-func (a *app) dropOwnDraft(ctx context.Context, c *api.Client, zoneName string, op client.Operation, conflict error) error {
-	part := op.Name + " " + op.Type
+func (a *app) dropOwnDraft(ctx context.Context, c *api.Client, zoneName string, op client.Operation, part string, conflict error) error {
 	preview, err := c.Discard(ctx, zoneName, api.DiscardRequest{Only: &[]string{part}, DryRun: true})
 	if err != nil {
 		return conflict

@@ -28,13 +28,13 @@ func (a *app) rollbackCommand() *cobra.Command {
 		Short: "Make an older snapshot live again",
 		Long: `Make an older snapshot live again, which undoes everyone's later changes. To undo one change and
 keep the others, use gdn undo. VERSION may be written as 42 or v42, and defaults to the version
-before the last change that is not a dynamic update. If that version contains a change that has not
-finished its bake, the default is the version before that change.
+before the last change that is neither a dynamic update nor a certificate's renewal. If that version
+contains a change that has not finished its bake, the default is the version before that change.
 
 The command prints the changes from the live version to VERSION, then activates exactly those
 changes. The undone edits stay saved, and gdn plan marks them as disruptive. With --discard, the saved
-configuration of each zone that changes is reset too, including its unpublished edits. Record sets that
-dynamic updates have written since stay as they are, and the result is then a new version.
+configuration of each zone that changes is reset too, including its unpublished edits. Later dynamic
+updates and renewals stay, and the result is then a new version.
 
 With --safe, nodes first replay recent traffic against the rollback. The command refuses each harmful
 effect that --accept does not name, and otherwise waits until the nodes serve the result.
@@ -115,7 +115,8 @@ func (a *app) rollback(ctx context.Context, c *api.Client, f rollbackFlags) erro
 	}
 	refused := target.Plan.Disruptive && !f.Safe && !f.AcceptDisruption && !f.Emergency
 	choosesMethod := f.Emergency || f.Rollout != nil || f.AcceptDisruption
-	isUnusual := !isRoutine(target.Plan) || target.Resealed || keepsDynamic(target)
+	passesLaterWrites := keptBy(target) != "" || hasWarning(target, "renewal_lost")
+	isUnusual := !isRoutine(target.Plan) || target.Resealed || passesLaterWrites
 	a.detailed = choosesMethod || isUnusual || refused
 	if !a.json {
 		if err := a.previewChange(target.Plan, f.accept, f.DryRun); err != nil {
@@ -297,8 +298,17 @@ func leavesLive(target *api.RollbackResult) bool {
 	return target.Plan.Changes == 0 && (target.Version == 0 || target.Version == target.Plan.LiveVersion)
 }
 
-// keepsDynamic reports whether a rollback leaves record sets as dynamic updates wrote them.
-func keepsDynamic(target *api.RollbackResult) bool { return hasWarning(target, "dynamic_kept") }
+// keptBy names what a rollback keeps of later versions, or returns "".
+func keptBy(target *api.RollbackResult) string {
+	var kept []string
+	if hasWarning(target, "dynamic_kept") {
+		kept = append(kept, "the records of dynamic updates")
+	}
+	if hasWarning(target, "renewal_kept") {
+		kept = append(kept, "renewed certificates")
+	}
+	return strings.Join(kept, " and ")
+}
 
 func hasWarning(target *api.RollbackResult, code string) bool {
 	for _, w := range target.Plan.Warnings {
@@ -336,13 +346,12 @@ func (a *app) printRolledBack(target, result *api.RollbackResult, f rollbackFlag
 	switch {
 	case leavesLive(target) && result.RevertedTrial != 0:
 		a.printf("✓ v%d is live (generation %d)\n", result.Version, result.Generation)
-	case leavesLive(target) && (f.Emergency || keepsDynamic(target)):
+	case leavesLive(target) && (f.Emergency || keptBy(target) != ""):
 		a.printf("nothing was rolled back: v%d is live (generation %d)\n", result.Version, result.Generation)
 	case f.Scope != nil:
 		a.printf("✓ rolled back %s as v%d (generation %d)\n", join(f.Scope.Zones), result.Version, result.Generation)
-	case target.RestoredFrom != 0 && keepsDynamic(target):
-		a.printf("✓ rolled back to v%d as v%d (generation %d), keeping the records of dynamic updates\n",
-			target.RestoredFrom, result.Version, result.Generation)
+	case target.RestoredFrom != 0 && keptBy(target) != "":
+		a.printf("✓ rolled back to v%d as v%d (generation %d), keeping %s\n", target.RestoredFrom, result.Version, result.Generation, keptBy(target))
 	case target.Version == 0:
 		a.printf("✓ rolled back %s as v%d (generation %d)\n", count(len(result.Plan.Zones), "zone"), result.Version, result.Generation)
 	default:

@@ -85,6 +85,10 @@ A zone's first proxied host also turns on its compression setting, if all active
 			if err := a.printSavedSite(added, !noTLS, output); err != nil || o.DryRun {
 				return err
 			}
+			isManaged := added.Saved != nil && added.Saved.Config.TLS == site.TLSManaged
+			if noTLS && isManaged && !a.json {
+				a.notef("note: the site keeps its managed certificate; to remove that: gdn site set %s --no-tls\n", shellHost(added.Host))
+			}
 			if added.ZoneCreated && !a.json {
 				a.noteUnverified(cmd.Context(), c, added.Zone)
 			}

@@ -71,6 +71,7 @@ func (a *app) keysIdentityCommand() *cobra.Command {
 func (a *app) tlsAddCommand() *cobra.Command {
 	var certFile, keyFile, recipient string
 	var force bool
+	var f recordPublishFlags
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "add ZONE HOST (--managed | --cert FILE --key FILE)",
 		Short: "Add a managed certificate, or upload one with its locally encrypted private key",
@@ -84,8 +85,14 @@ valid. These checks run before anything is sent.
 The key is encrypted to the control plane's configured age recipient, or to --recipient. It never
 leaves this machine unencrypted. Decrypting it requires the matching identity, which the nodes hold.
 
-With --managed, nothing is uploaded. After the next apply, the control plane obtains a certificate
-with ACME and keeps renewing it. A certificate that was uploaded earlier is served until then.`,
+The edit is saved, and gdn apply --safe publishes it. With --publish, the command publishes only this
+certificate, and waits until the nodes serve it. Repeating that changes nothing. If the certificate has
+the names of the served one and expires later, the change is a renewal, which outlasts the rollback of
+other changes. An older certificate needs consent.
+See docs/guide/tls.md for certbot, lego and mkcert.
+
+With --managed, nothing is uploaded. Once that is published, the control plane obtains a certificate
+with ACME and keeps renewing it. A certificate that was uploaded earlier is served until then.` + tlsExitHelp,
 		Args: args(2, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for flag, value := range map[string]string{"cert": certFile, "key": keyFile} {
@@ -109,7 +116,18 @@ with ACME and keeps renewing it. A certificate that was uploaded earlier is serv
 			if host.SealedKey, err = sealKey(plain, recipient); err != nil {
 				return err
 			}
-			if saved, _, err := c.TLSHost(cmd.Context(), args[0], args[1]); err == nil && !force && sameUpload(*saved, host, recipient) {
+			saved, _, err := c.TLSHost(cmd.Context(), args[0], args[1])
+			isSaved := err == nil && !force && sameUpload(*saved, host, recipient)
+			if isSaved {
+				host.SealedKey = saved.SealedKey // another encryption of it would count as an edit
+			}
+			// With --json, the result is always a change, which says if it had no effect.
+			maySkip := f.publish && isSaved && !a.json
+			isServed := maySkip && nodesServe(cmd.Context(), c, args[0], args[1], host)
+			if f.publish && !isServed {
+				return a.publishUpload(cmd.Context(), c, args[0], args[1], host, saved, f.changeFlags)
+			}
+			if isSaved {
 				if a.json {
 					return a.printJSON(saved)
 				}
@@ -134,7 +152,9 @@ with ACME and keeps renewing it. A certificate that was uploaded earlier is serv
 	cmd.Flags().BoolVar(&force, "force", false, "encrypt and upload the key even if the certificate and recipient are unchanged")
 	cmd.Flags().StringVar(&recipient, "recipient", "", "encrypt the private key for the age recipient `AGE1…` "+
 		"instead of the one configured on the control plane")
-	return cmd
+	f.wait = true
+	f.addFlags(a, cmd)
+	return a.withManagedFlags(cmd, &f)
 }
 
 // chooseRecipient validates recipient, or returns the control plane's if it is empty.
@@ -187,12 +207,17 @@ func readPair(host, certFile, keyFile string, now time.Time) (h zone.TLSHost, le
 	leaf, plain = pair.Chain[0], pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
 	var bad []error
 	name := strings.TrimSuffix(strings.ToLower(host), ".")
-	if err := leaf.VerifyHostname(name); host != "" && err != nil {
+	switch {
+	case host == "" || leaf.VerifyHostname(name) == nil:
+	case len(leaf.DNSNames) == 0:
+		bad = append(bad, fmt.Errorf("%s: the certificate does not cover %s, because clients ignore its common name; "+
+			"issue it with subjectAltName=DNS:%[2]s", certFile, host))
+	default:
 		bad = append(bad, fmt.Errorf("%s: the certificate does not cover %s; it covers %s", certFile, host, strings.Join(leaf.DNSNames, ", ")))
 	}
 	switch {
 	case now.After(leaf.NotAfter):
-		bad = append(bad, fmt.Errorf("%s: the certificate expired on %s", certFile, leaf.NotAfter.UTC().Format(time.DateOnly)))
+		bad = append(bad, fmt.Errorf("%s: the certificate expired on %s; renew it first", certFile, leaf.NotAfter.UTC().Format(time.DateOnly)))
 	case now.Before(leaf.NotBefore):
 		bad = append(bad, fmt.Errorf("%s: the certificate is not valid until %s", certFile, leaf.NotBefore.UTC().Format(time.DateOnly)))
 	}

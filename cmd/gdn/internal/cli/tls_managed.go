@@ -15,7 +15,7 @@ import (
 )
 
 // withManagedFlags adds --managed to the command that uploads a certificate.
-func (a *app) withManagedFlags(add *cobra.Command) *cobra.Command {
+func (a *app) withManagedFlags(add *cobra.Command, f *recordPublishFlags) *cobra.Command {
 	var h zone.TLSHost
 	add.Flags().BoolVar(&h.Managed, "managed", false, "obtain and renew the certificate automatically with ACME")
 	add.Flags().StringVar(&h.Challenge, "challenge", "", "with --managed, the challenge `TYPE`: http-01 or dns-01 (default: dns-01 only for wildcards)")
@@ -35,6 +35,9 @@ func (a *app) withManagedFlags(add *cobra.Command) *cobra.Command {
 		c, err := a.client()
 		if err != nil {
 			return err
+		}
+		if f.publish {
+			return a.publishTLSHost(cmd.Context(), c, args[0], args[1], h, f.changeFlags)
 		}
 		saved, _, err := c.PutTLSHost(cmd.Context(), args[0], args[1], h, client.WriteOptions{})
 		if err == nil && a.json {
@@ -62,6 +65,9 @@ func (a *app) tlsStatusCommand() *cobra.Command {
 			certificates, err := listCertificates(cmd.Context(), c, strings.Join(args, ""), all)
 			if err != nil {
 				return err
+			}
+			if len(certificates) == 0 && !a.json {
+				a.notef("note: no managed certificate is published; gdn tls show ZONE lists the uploaded ones\n")
 			}
 			t := &table{head: []string{"HOST", "STATE", "EXPIRES", "RENEWAL", "DETAIL"}}
 			for _, s := range certificates {

@@ -37,7 +37,9 @@ func (a *app) tsigCommand() *cobra.Command {
 	remove := a.jsonFlag(a.apiCommand("rm ZONE NAME", "Revoke a TSIG key", 2, func(ctx context.Context, c *api.Client, args []string) error {
 		return a.revokeTSIGKey(ctx, c, args[0], args[1])
 	}))
-	remove.Long = `Revoke a TSIG key. ZONE can be a list with commas. The key keeps working in other zones that have it.`
+	remove.Long = `Revoke a TSIG key. ZONE can be a list with commas. The key keeps working in other zones that have it.
+
+The updates that it has made stay. gdn change list --zone ZONE lists them for gdn undo.`
 	remove.Aliases = []string{"revoke"}
 	return group("tsig", "Manage the keys for zone transfers and dynamic updates", a.tsigAddCommand(), list, remove)
 }

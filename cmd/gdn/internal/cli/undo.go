@@ -32,7 +32,8 @@ func (a *app) undoCommand() *cobra.Command {
 
 The command cancels a waiting change, ends a trial, or reverts a published change in the live and the
 saved zones. It prints the change and the edits, and waits until the nodes serve the result. A revert
-is a change too, so running gdn undo twice restores the original change.
+is a change too, so running gdn undo twice restores the original change. Without CHANGE, it looks past
+the renewals of uploaded certificates.
 
 The undo of a change from the last 24 hours usually reaches every working node at once, without a trial.
 That of an older change, an undo or a rollback is an ordinary safe change.
@@ -189,15 +190,15 @@ func (a *app) printUndoPlan(ctx context.Context, c *api.Client, preview *client.
 			a.printf("  %s\n", line)
 		}
 	}
+	if preview.Detail != "" && preview.Action != client.UndoNothing { // printNotUndone has it
+		a.notef("note: %s\n", preview.Detail)
+	}
 	switch preview.Action {
 	case client.UndoCancel:
 		a.printf("\nIt is still queued, so undoing it cancels it.\n")
 	case client.UndoEndTrial:
 		a.printf("\nIt is still in its rollout, so undoing it returns the nodes to the live version.\n")
 	case client.UndoRevert:
-		if preview.Detail != "" {
-			a.notef("note: %s\n", preview.Detail)
-		}
 		a.printf("\nPlan to undo it:\n")
 		return a.previewChange(preview.Plan, f.Accept, f.DryRun)
 	}

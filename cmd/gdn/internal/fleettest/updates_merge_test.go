@@ -122,7 +122,8 @@ func TestMergedUpdatesKeepTheirKeys(t *testing.T) {
 		kept.serves("shared", dns.TypeTXT, 2)
 		f.Must(p.admin.RevokeTSIGKey(t.Context(), p.zone, "leaked"))
 		kept.revertTrial(id)
-		kept.wantSettledAs("shared", value(13))
+		kept.wantSettledAs("shared", "leaked", value(13))
+		f.prints([]string{"audit", "--all"}, "tsig:leaked", "tsig:kept")
 	})
 }
 

@@ -214,6 +214,12 @@ func TestRepeatedUpdateEndsTheWarning(t *testing.T) {
 		u.wantWarning("shop.t0.example")
 		u.want("NOERROR", "delete a.dyn A", "add a.dyn A 192.0.2.4")
 		f.matches("status --zone "+p.zone, "!a dynamic update by key")
+
+		u.want("REFUSED", "delete outside AAAA", "add outside A 192.0.2.5")
+		u.wantWarning("outside the key's grant")
+		elapse(time.Second)
+		p.addKey(client.NewTSIGKey{Name: "wide"}).want("NOERROR", "delete outside AAAA", "add outside A 192.0.2.5")
+		f.matches("status --zone "+p.zone, "!a dynamic update by key")
 	})
 }
 
@@ -303,7 +309,8 @@ func TestUpdatesDuringARollout(t *testing.T) {
 		f.AwaitEnd(id, barrier.Committed)
 		u.await(first, client.ChangeServed)
 		f.answers("lock."+p.zone, dns.TypeTXT, "first")
-		leaked.wantWarning("may no longer publish")
+		leaked.wantPublished("bad", "x")
+		f.consents("undo", leaked.last().ID)
 		u.serves("bad", dns.TypeTXT, 0)
 
 		f.Disconnect("edge-1")
@@ -372,5 +379,40 @@ func TestKeyCommands(t *testing.T) {
 				t.Fatalf("key %d: %v", i, err)
 			}
 		}
+	})
+}
+
+// After the adoption of a lost version, a set is published but has no key, like one that a person wrote.
+func TestRepeatedUpdateRestoresItsKey(t *testing.T) {
+	onEachDatabase(t, func(t *testing.T, database rig.Option) {
+		f := startKeyedFleet(t, 1, database)
+		u := f.pipelines(1)[0].addKey(client.NewTSIGKey{Name: "ddns", Types: []string{"TXT"}})
+		last := u.publish(changeSet(op("set", "host", "TXT", "x"), op("set", "shared", "TXT", "x", "y")))
+		for range 2 {
+			u.want("NOERROR", "add host 300 TXT x", "add shared 300 TXT x", "add www 300 A 192.0.2.1")
+		}
+		page, err := u.Records(t.Context(), u.zone, api.RecordFilter{}, api.PageOptions{})
+		f.Must(page, err)
+		for _, r := range page.Items {
+			if (r.TSIGKey == "ddns") != (r.Name == "host."+u.zone) {
+				t.Errorf("%s has the key %q", r.Name, r.TSIGKey)
+			}
+		}
+		if c := u.last(); c.ID != last.ID {
+			t.Errorf("the repetition made the change %+v", c)
+		}
+	})
+}
+
+func TestUpdateOutlastsTheUnpublishedDeletionOfItsZone(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startKeyedFleet(t, 1)
+		u := f.pipelines(1)[0].addKey(client.NewTSIGKey{Name: "ddns"})
+		id := u.startTrial()
+		u.want("NOERROR", "add host TXT x")
+		f.Must(nil, u.admin.DeleteZone(t.Context(), u.zone))
+		u.revertTrial(id)
+		elapse(untilFolded)
+		u.everyNodeHas("host", "x")
 	})
 }

@@ -85,3 +85,15 @@ func TestIntegrationFoldChangesNothingForReaders(t *testing.T) {
 func TestIntegrationReviewOfConcurrentWork(t *testing.T) {
 	TestReviewOfConcurrentWork(t)
 }
+
+func TestIntegrationRenewalOutlastsTheWayBackFromAMistake(t *testing.T) {
+	TestRenewalOutlastsTheWayBackFromAMistake(t)
+}
+
+func TestIntegrationRollbackKeepsTheUpdateBeforeAnUndoneOne(t *testing.T) {
+	TestRollbackKeepsTheUpdateBeforeAnUndoneOne(t)
+}
+
+func TestIntegrationRepeatedUpdateRestoresItsKey(t *testing.T) {
+	TestRepeatedUpdateRestoresItsKey(t)
+}

@@ -147,6 +147,7 @@ func Explains(cause *client.RuntimeProblem, w client.Problem) bool {
 // runtime problem in the saved zone.
 var validationTwins = map[problem.Code]struct{ code, object string }{
 	problem.Expired:         {"tls_expired", "TLS host %s"},
+	problem.Expiring:        {"tls_expires_soon", "TLS host %s"},
 	problem.AliasUnresolved: {"alias_dangling", "record %s ALIAS"},
 }
 

@@ -163,7 +163,8 @@ func (h *host) judgeOrder(c *client.Certificate, observed string, status Status)
 		return status.saying("%s", observed).fix("%s", c.Warning)
 	case c.LastError != "" && c.ErrorCode != certstate.CodeWaiting:
 		return status.saying("%s; the order failed: %s", observed, c.LastError).
-			fix("remove that cause, then order again").by(remedy.EditTLS).run("gdn tls renew %s %s", h.zone, quote(c.Host))
+			fix("for a private name or address, upload a certificate (see docs/guide/tls.md); otherwise remove that cause, then order again").
+			by(remedy.EditTLS).run("gdn tls renew %s %s", h.zone, quote(c.Host))
 	case c.State == certstate.Pending:
 		status = Warning
 	}

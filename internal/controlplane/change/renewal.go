@@ -1,0 +1,74 @@
+package change
+
+import (
+	"crypto/x509"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/text/certfile"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// An Upload is the certificate that a change set gives to one TLS host.
+type Upload struct {
+	Host zone.Name
+	zone.TLSHost
+}
+
+// UploadOf returns the upload that c consists of, if it does. Its content must be loaded.
+func UploadOf(c *Change) (u Upload, ok bool) {
+	if c.Kind != KindOps || len(c.Content.Zones) != 1 || len(c.Content.Zones[0].Ops) != 1 {
+		return u, false
+	}
+	content := c.Content.Zones[0]
+	op := content.Ops[0]
+	if op.Item.Kind != kinds.TLSHost.ID {
+		return u, false
+	}
+	if len(content.Edits) == 1 { // unlike the operation, this has an inherited key
+		op.Value = content.Edits[0].After
+	}
+	z, err := op.Item.alone(op.Value)
+	for host, h := range z.TLSHosts {
+		u = Upload{host, h}
+	}
+	return u, err == nil && u.Certificate != "" && !u.Managed
+}
+
+// IsRenewalOf reports whether c only renews an uploaded certificate of live, which may be nil.
+func IsRenewalOf(live *zone.Zone, c *Change) bool {
+	u, ok := UploadOf(c)
+	return ok && live != nil && Renews(live.TLSHosts[u.Host], u.TLSHost)
+}
+
+// Renews reports whether two uploaded certificates have the same names, and next expires later.
+func Renews(old, next zone.TLSHost) bool {
+	if old.Managed || next.Managed || old.Certificate == next.Certificate {
+		return false
+	}
+	was, _ := certfile.Certificates([]byte(old.Certificate))
+	now, _ := certfile.Certificates([]byte(next.Certificate))
+	if len(was) == 0 || len(now) == 0 {
+		return false
+	}
+	return now[0].NotAfter.After(was[0].NotAfter) && slices.Equal(namesIn(was[0]), namesIn(now[0]))
+}
+
+func namesIn(leaf *x509.Certificate) (names []string) {
+	for _, name := range leaf.DNSNames {
+		names = append(names, strings.ToLower(name))
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// RenewalStays says that an undo or a rollback leaves a renewal, whose content must be loaded. advice is
+// a further clause with the command that undoes it.
+func RenewalStays(c *Change) (cause, advice string) {
+	u, _ := UploadOf(c)
+	id := shortid.Of(c.ID)
+	return fmt.Sprintf("change %s stays, because it only renews the certificate of %s", id, u.Host), "; to undo that renewal: gdn undo " + id
+}
