@@ -23,6 +23,9 @@ func TestStartAndRestartNameTheSitesThatSettingsBreak(t *testing.T) {
 			t.Errorf("the start does not print %q", want)
 		}
 	}
+	const fix = `(?m)^fix .*run gdn restart --allow-origins 127\.0\.0\.9,127\.0\.0\.1$`
+	m.prints(fix, "doctor", "--resolver", "127.0.0.1:1")
+	m.prints(fix, "doctor", siteHost, "--resolver", "127.0.0.1:1")
 
 	restartWith := func(from, to string) (warnings string) {
 		t.Helper()

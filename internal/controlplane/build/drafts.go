@@ -222,7 +222,7 @@ func WhyNotReviewer(author change.Author, name zone.Name, d model.Draft) *change
 		if author.Operator { // their token may belong to another workspace, and their apply may cover all zones
 			return change.WithFix(why, "have another person publish %s (gdn review require warns if nobody can), and select other zones with --zone", name)
 		}
-		return change.WithFix(why, "gdn status lists the requests of others; %s", remedy.RequestReview.Run(remedy.ReviewCommand(name.String())))
+		return change.WithFix(why, "if gdn status lists your request, a colleague must approve it; %s", remedy.RequestReview.Run(remedy.ReviewCommand(name.String())))
 	}
 	return nil
 }

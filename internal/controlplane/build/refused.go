@@ -101,7 +101,7 @@ func (s *Builder) FindRefused(ctx context.Context, c *snapshot.Composition) (map
 		if more := len(subjects) - 1; more > 0 {
 			what += fmt.Sprintf(" and %d more", more)
 		}
-		warning := model.Problem{Zone: z.Name().String(), Code: CodeImpactHarmful, Message: "the saved edit of " + what + " needs consent, because replay predicts harm"}
+		warning := model.Problem{Zone: z.Name().String(), Code: CodeImpactHarmful, Message: "the saved edit of " + what + " needs consent or a repair, because replay predicts harm"}
 		found[z.ID] = model.WithDeclaredFix(model.AboutParts(warning, subjects))
 	}
 	return found, nil

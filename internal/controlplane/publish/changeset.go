@@ -95,7 +95,7 @@ func MayChange(p model.Principal) error {
 	switch {
 	case p.Scope == nil && !p.Operator && !model.PublishesAsAdmin(p):
 		return fmt.Errorf("%w: publishing needs an operator or a token with the action publish; an operator can also let the "+
-			"workspace's admins publish, with gdn workspace admin-publish", model.ErrForbidden)
+			"workspace's admins publish, with gdn workspace admin-publish WORKSPACE on", model.ErrForbidden)
 	case !model.ScopeAllows(p.Scope, model.TokenEditRecords) || !model.ScopeAllows(p.Scope, model.TokenPublishRecords):
 		return fmt.Errorf("publishing a change is %w; it needs the actions edit and publish", model.ErrOutOfScope)
 	}

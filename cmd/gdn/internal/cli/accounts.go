@@ -17,6 +17,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/store"
 )
 
@@ -54,7 +55,11 @@ func (a *app) memberCommand() *cobra.Command {
 	set.Aliases = []string{"add"}
 	token := a.newTokenCommand("token EMAIL NAME", "Create a token for a member and print it once", 2,
 		func(ctx context.Context, c *api.Client, args []string, t client.NewMemberToken) (*api.CreatedToken, error) {
-			return c.CreateMemberToken(ctx, args[0], t)
+			created, err := c.CreateMemberToken(ctx, args[0], t)
+			if e := refusalOf(err); e.Status == http.StatusNotFound && !e.NothingHere() {
+				err = hint(err, "check the address with gdn member list, or first add it with %s", remedy.Line("member", "set", args[0], "ROLE"))
+			}
+			return created, err
 		})
 	remove := a.apiCommand("rm EMAIL", "Remove a member and revoke their tokens for the workspace", 1,
 		func(ctx context.Context, c *api.Client, args []string) error {

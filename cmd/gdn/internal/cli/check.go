@@ -80,6 +80,9 @@ func parseCheck(name, text string, sent, expected []string) (zone.Check, error) 
 	}
 	var s zone.Settings
 	if err := s.Set("checks."+name, text); err != nil {
+		if target := strings.Fields(text)[0]; !strings.Contains(target, "://") { // it was read as a DNS question
+			err = fmt.Errorf("%w; to check a page, write its whole URL, as in https://%s", err, target)
+		}
 		return zone.Check{}, err
 	}
 	check := s.Checks[name]

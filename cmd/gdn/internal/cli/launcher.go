@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
@@ -91,7 +92,27 @@ func describeServer(ctx context.Context, dir string) *doctor.Server {
 			s.Shared = append(s.Shared, name)
 		}
 	}
+	s.Refused, s.Allow = refusedSites(ctx, dir, saved, l)
 	return s
+}
+
+// refusedSites returns the live sites that a server's saved allow-lists break, and how to allow them.
+// It ignores errors, because doctor's other steps also report such a site.
+func refusedSites(ctx context.Context, dir string, saved map[string]string, l launcher.Launcher) (hosts []string, allow string) {
+	server := &app{Env: Env{Environ: []string{envAllowedOrigins + "=" + saved[envAllowedOrigins]}}}
+	origins, err := server.prefixes(envAllowedOrigins)
+	if err != nil {
+		return nil, ""
+	}
+	lists := edgehost.SiteSettings{Origins: origins, Files: splitList(saved[envAllowedFiles]), HTTPS: true}
+	check, err := edgehost.RequestSettingsCheck(ctx, dir, lists)
+	if err != nil {
+		return nil, ""
+	}
+	for _, site := range check.Refused {
+		hosts = append(hosts, site.Host)
+	}
+	return hosts, strings.Join(waysToAllow(check, l.Advise), "; ")
 }
 
 // explainSandbox adds a hint if the restrictions of a service or a container have stopped a server.

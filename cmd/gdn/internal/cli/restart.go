@@ -150,12 +150,20 @@ func (a *app) warnOfRefusedSites(check edgehost.SettingsCheck, advise func(varia
 	if more := check.Total - len(check.Refused); more > 0 {
 		a.notef("  and %d more\n", more)
 	}
+	for _, way := range waysToAllow(check, advise) {
+		a.notef("  %s\n", way)
+	}
+}
+
+// waysToAllow returns the advice for each allow-list that refuses a site.
+func waysToAllow(check edgehost.SettingsCheck, advise func(variable, value string) string) (ways []string) {
 	if check.Origins != "" {
-		a.notef("  if you trust those origins, %s\n", advise(envAllowedOrigins, check.Origins))
+		ways = append(ways, "if you trust those origins, "+advise(envAllowedOrigins, check.Origins))
 	}
 	if check.Files != "" {
-		a.notef("  if sites may use those directories, %s\n", advise(envAllowedFiles, check.Files))
+		ways = append(ways, "if sites may use those directories, "+advise(envAllowedFiles, check.Files))
 	}
+	return ways
 }
 
 // explainLocalServer adds a hint if err is a failure to reach a server through its directory.

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
@@ -19,12 +20,19 @@ type Server struct {
 	HasBackupDir bool
 	// WantsLoopback means that the server expects a load balancer, or is closed to visitors.
 	WantsLoopback bool
+	// Refused names the live sites that its allow-lists break, and Allow says how to extend those.
+	Refused []string
+	Allow   string
 }
 
 // checkSettings adds a step for each thing that there is to say. s may be nil.
 func (s *Server) checkSettings(r *Report, nodes []client.InstallationNode) {
 	if s == nil {
 		return
+	}
+	if s.Allow != "" {
+		step := Warning.saying("the settings do not allow the origins or files of %s", strings.Join(s.Refused, ", "))
+		r.add("allow_lists", step.fix("%s", s.Allow))
 	}
 	names := strings.Join(s.OnlySaved, ", ")
 	switch {
@@ -41,6 +49,12 @@ func (s *Server) checkSettings(r *Report, nodes []client.InstallationNode) {
 		step := Skipped.saying("other nodes do not report %s; gdn doctor there compares it, and gdn join updates it", strings.Join(s.Shared, " or "))
 		r.add("node_settings", step.optional())
 	}
+}
+
+// refusesSiteOf reports whether the allow-lists break a live site of a zone. s may be nil.
+func (s *Server) refusesSiteOf(zoneName string) bool {
+	inZone := func(host string) bool { return strings.HasSuffix("."+host, "."+zoneName) }
+	return s != nil && s.Allow != "" && slices.ContainsFunc(s.Refused, inZone)
 }
 
 // isReachedFromOutside reports whether a request to another address has arrived, as through a router.

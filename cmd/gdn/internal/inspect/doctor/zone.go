@@ -281,6 +281,8 @@ func (z *zoneRun) checkPublished(ctx context.Context) Step {
 	served := fmt.Sprintf("%d of %s", d.Serving, plural.Count(d.Nodes, "node"))
 	refusal := slices.IndexFunc(state.Warnings, func(w client.Problem) bool { return w.Code == string(problem.ImpactHarmful) })
 	switch {
+	case state.State == "held" && z.Server.refusesSiteOf(state.Name):
+		return Failed.saying("the zone is held: %s", messages(state.Problems)).fix("%s", z.Server.Allow)
 	case state.State != "live" && state.State != "pending":
 		return withDiscard(Failed.saying("the zone is %s: %s", strings.ReplaceAll(state.State, "_", " "), messages(state.Problems)), state)
 	case d.Nodes == 0:
