@@ -97,7 +97,7 @@ func (s *Session) checkPosition(ctx context.Context, on *connection, c *consumer
 // reportDiscarded can only say that messages may be lost, because they need not have matched the
 // route's filter.
 func (s *Session) reportDiscarded(c *consumer, stream *jetstream.StreamInfo, first uint64) {
-	if stream.State.FirstSeq == c.reportedFirst {
+	if stream.State.FirstSeq == c.reportedFirst || replacesValues(stream) {
 		return
 	}
 	c.reportedFirst = stream.State.FirstSeq

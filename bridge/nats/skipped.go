@@ -64,7 +64,19 @@ func covers(filter, pattern string) bool {
 	return len(wide) == len(narrow)
 }
 
+// replacesValues reports whether a stream is meant to keep only the latest message of each subject, as a
+// key-value bucket is. Its gaps are no loss, unless a size limit also discards whole subjects.
+func replacesValues(stream *jetstream.StreamInfo) bool {
+	config := stream.Config
+	limited := config.MaxMsgs > 0 || config.MaxBytes > 0
+	discardsOldest := limited && config.Discard == jetstream.DiscardOld
+	return config.MaxMsgsPerSubject == 1 && !discardsOldest
+}
+
 func (s *Session) reportSkipped(c *consumer, stream *jetstream.StreamInfo, count uint64) {
+	if replacesValues(stream) {
+		return
+	}
 	s.reportOverflow(fmt.Sprintf("messages were lost: stream %s discarded %d messages before route %s had read them; "+
 		"raise the stream's limits, such as max_msgs_per_subject", stream.Config.Name, count, c.route))
 }
