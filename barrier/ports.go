@@ -10,7 +10,7 @@ import (
 // should cover the maximum clock skew plus one poll interval.
 type Proposal struct {
 	ID             RolloutID     `json:"id"`       // idempotency key chosen by the proposer
-	Proposer       string        `json:"proposer"` // name for display
+	Proposer       string        `json:"proposer"` // name for display; required
 	Digest         Digest        `json:"digest"`   // the artefact, already stored with Put
 	Version        uint64        `json:"version"`
 	RosterRevision uint64        `json:"roster_revision"` // expected Roster.Revision

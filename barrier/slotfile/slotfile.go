@@ -32,8 +32,8 @@ type Slots struct {
 
 var _ barrier.Slots = (*Slots)(nil)
 
-// Open locks the directory until Close, creating it with mode 0700 if necessary. The error wraps
-// durable.ErrLocked if another process holds the lock. Open does not read the state; see Load.
+// Open locks the directory until Close, creating it with mode 0700 if necessary. It fails
+// if another process holds the lock. Open does not read the state; see Load.
 func Open(path string) (*Slots, error) {
 	dir, err := durable.Open(path)
 	if err != nil {
