@@ -131,8 +131,9 @@ type RouteStatus struct {
 	Overflowed uint64    `json:"overflowed"` // QoS 0 messages dropped because the queue was full
 	Unmatched  uint64    `json:"unmatched"`  // delivered by an MQTT broker, but outside from.topic
 	InFlight   int       `json:"in_flight"`
-	Held       int       `json:"held"`    // unacknowledged until the trial is decided
-	Stalled    int       `json:"stalled"` // in flight and overdue
+	Waiting    int       `json:"waiting,omitzero"` // received, and queued behind those in flight
+	Held       int       `json:"held"`             // unacknowledged until the trial is decided
+	Stalled    int       `json:"stalled"`          // in flight and overdue
 	LastError  string    `json:"last_error,omitzero"`
 
 	// Converged is true if the route's sessions have converged, no message is stalled or was

@@ -13,8 +13,8 @@
 //
 // GET /v1/bridge/config?of=running returns the running document in normal form. PUT requires
 // If-Match: "version", or If-None-Match: * to create the document (RFC 9110 §13.1). With
-// ?for=replacement, PUT also saves changes that the bridge cannot apply while running. An undo takes
-// ?accept_disruption=true and ?again=true (host.UndoOptions).
+// ?for=replacement, PUT also saves changes that the bridge cannot apply while running. Each ?accept=ID
+// accepts a finding. An undo takes ?accept_disruption=true and ?again=true (host.UndoOptions).
 //
 // Routes under /v1 require the bearer token. Errors are RFC 9457 problem documents.
 package admin
@@ -208,7 +208,8 @@ func (a *api) plan(w http.ResponseWriter, r *http.Request) {
 const maxOvertaken = 4
 
 func (a *api) put(w http.ResponseWriter, r *http.Request) {
-	var o host.PutOptions
+	accepted := strings.Join(r.URL.Query()["accept"], "\n")
+	o := host.PutOptions{Accept: document.List(accepted)}
 	switch r.URL.Query().Get("for") {
 	case "":
 	case "replacement":

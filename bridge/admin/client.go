@@ -94,15 +94,21 @@ func (c *Client) UndoWith(ctx context.Context, o host.UndoOptions) (host.Outcome
 // Put saves doc if the stored document matches etag. The etag "*" matches any existing document,
 // and an empty etag requires that none exists.
 func (c *Client) Put(ctx context.Context, doc []byte, etag string, forReplacement bool) (host.Outcome, error) {
-	header, path := http.Header{"If-Match": {etag}}, "/v1/bridge/config"
+	return c.PutAccepting(ctx, doc, etag, forReplacement, nil)
+}
+
+// PutAccepting is Put with consent to the findings that have the given IDs.
+func (c *Client) PutAccepting(ctx context.Context, doc []byte, etag string, forReplacement bool, findings []string) (host.Outcome, error) {
+	header, query := http.Header{"If-Match": {etag}}, url.Values{"accept": findings}
 	if etag == "" {
 		header = http.Header{"If-None-Match": {"*"}}
 	}
 	if forReplacement {
-		path += "?for=replacement"
+		query.Set("for", "replacement")
 	}
+	target := url.URL{Path: "/v1/bridge/config", RawQuery: query.Encode()}
 	var out host.Outcome
-	_, err := c.do(ctx, http.MethodPut, path, doc, header, &out)
+	_, err := c.do(ctx, http.MethodPut, target.String(), doc, header, &out)
 	return out, err
 }
 

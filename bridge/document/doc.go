@@ -200,8 +200,8 @@ type Route struct {
 	Filter    *expression.Filter // nil accepts every message
 	Transform Transform
 	To        To
-	// InFlight limits the messages received but not yet confirmed by the target (the receive
-	// maximum). A value of 1 forwards one message at a time.
+	// InFlight limits the messages that the target has not confirmed yet. A value of 1 forwards one
+	// message at a time. Any value but DefaultInFlight also limits an MQTT 5 source's receive maximum.
 	InFlight int
 	// HealthMargin is how far the rate of permanently rejected messages may rise during a trial
 	// before the route counts as not converged. The unit is 0.01%.

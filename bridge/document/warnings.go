@@ -76,7 +76,7 @@ func (d *Document) Warnings() []Warning {
 		warn(r.DeadLetter.IsZero() && from.Kind != HTTP, route+".dead_letter",
 			"not set, so messages that fail permanently are logged and dropped")
 		warn(r.HealthMargin == 100*100 && d.Bridge.Cluster.Rollout == Coordinated, route+".health_margin",
-			"at 100%, rollouts accept a change that drops every message; lower it after the intended change")
+			"at 100%, rollouts accept a change that drops every message; lower it, and use gdn bridge put --accept for an intended change")
 	}
 	return all
 }

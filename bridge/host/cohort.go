@@ -185,7 +185,7 @@ func (c *cohort) Prepare(ctx context.Context, p barrier.Pointer, artefact []byte
 // prepare builds an artefact. onTrial reports, at the time of the swap, whether it starts a trial.
 func (c *cohort) prepare(ctx context.Context, p barrier.Pointer, artefact []byte, onTrial func() bool) (barrier.Prepared, error) {
 	h := c.h
-	if err := h.awaitUndoSave(ctx, p); err != nil {
+	if err := h.awaitPendingSave(ctx, p); err != nil {
 		return nil, err
 	}
 	// Classify validates proposals strictly. A committed document must still start after an

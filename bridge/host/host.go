@@ -67,15 +67,15 @@ type Rollouts struct {
 
 // Host is one bridge member. Call Run once. All other methods are safe for concurrent use.
 type Host struct {
-	cfg       Config
-	observer  *source.Observer
-	watched   *watched // the rollout store, or nil
-	outcomes  outcomes
-	revisions revisionLog
-	notices   notices
-	checked   atomic.Pointer[checked]
-	undoing   chan struct{} // holds a value during an undo
-	undoSave  atomic.Pointer[undoSave]
+	cfg         Config
+	observer    *source.Observer
+	watched     *watched // the rollout store, or nil
+	outcomes    outcomes
+	revisions   revisionLog
+	notices     notices
+	checked     atomic.Pointer[checked]
+	undoing     chan struct{} // holds a value during an undo
+	pendingSave atomic.Pointer[pendingSave]
 
 	historyFile *statefile.File[sourceHistory] // nil without Rollouts.StateDir; only Run uses it
 

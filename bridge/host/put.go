@@ -8,6 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
 )
 
 // Outcome is the latest known result of saving a document.
@@ -40,6 +41,9 @@ type PutOptions struct {
 	// ForReplacement allows saving a change that cannot be applied live, for use by a replacement
 	// cohort.
 	ForReplacement bool
+	// Accept lists the IDs of findings that must not stop this change, as Status.Acceptable has them.
+	// A single bridge needs none.
+	Accept document.List
 }
 
 // RefusedError reports that a valid document was not saved because the bridge cannot apply it while
@@ -69,6 +73,10 @@ func (h *Host) Put(ctx context.Context, body []byte, o PutOptions) (Outcome, err
 	if err != nil {
 		return Outcome{}, err
 	}
+	accepted, err := consent.NewSet(d, o.Accept.Values())
+	if err != nil {
+		return Outcome{}, &RefusedError{Reason: err.Error()}
+	}
 	running := h.Running()
 	var change *document.Change
 	if running != nil {
@@ -79,6 +87,13 @@ func (h *Host) Put(ctx context.Context, body []byte, o PutOptions) (Outcome, err
 				return Outcome{}, err
 			}
 		}
+	}
+	rollsOut := RungOf(running).cohort() && change.Class == document.LiveSafe && !o.Create
+	if rollsOut && accepted != "" {
+		if err := h.rollOutAccepted(ctx, body, d, *o.IfVersion, accepted); err != nil {
+			return Outcome{}, err
+		}
+		return h.outcomeOf(ctx, d.Version, d, change), nil
 	}
 	saved, err := h.save(ctx, body, o)
 	if err != nil {

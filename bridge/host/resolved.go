@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"maps"
+	"strings"
 	"sync"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -18,7 +19,7 @@ type watched struct {
 	last   barrier.RolloutID // last finished rollout that was counted or predates this process
 	counts map[barrier.Resolution]uint64
 	newest progress        // from the latest read of the whole row
-	undo   barrier.Rollout // the latest that was seen to be an undo
+	marked barrier.Rollout // the latest that was seen to be an undo, or to have consent
 }
 
 // Look implements barrier.Reader.
@@ -53,8 +54,8 @@ func (w *watched) note(h barrier.Head) {
 	defer w.mu.Unlock()
 	ro := h.Rollout
 	w.empty = h.Committed.IsZero()
-	if ro != nil && markOf(ro.Proposer) != "" {
-		w.undo = *ro
+	if ro != nil && (markOf(ro.Proposer) != "" || strings.Contains(ro.Proposer, acceptsMark)) {
+		w.marked = *ro
 	}
 	began := !w.first
 	w.first = true
@@ -70,14 +71,14 @@ func (w *watched) note(h barrier.Head) {
 	w.counts[ro.Resolution()]++
 }
 
-// undoMarkOf returns the mark of the rollout on which the member is about to vote.
-func (w *watched) undoMarkOf(generation uint64) undoMark {
+// proposerOf returns the Proposer of the rollout on which the member is about to vote, if it has a mark.
+func (w *watched) proposerOf(generation uint64) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.undo.Generation != generation || !w.undo.Voting() {
+	if w.marked.Generation != generation || !w.marked.Voting() {
 		return ""
 	}
-	return markOf(w.undo.Proposer)
+	return w.marked.Proposer
 }
 
 // emptied reports whether the last successful read found nothing committed.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/internal/related"
 )
 
 // failureGrace is how long a changed session or a new subscription may keep failing for a reason that
@@ -38,13 +39,15 @@ func newScope(doc *document.Document, status bridge.Status) *scope {
 
 // findings is the result of evaluating a trial's sessions.
 type findings struct {
-	counted []bridge.SessionStatus // must converge
-	ignored []string               // IDs of unchanged sessions that were already down
-	failed  []string               // describes the sessions that the change has broken
+	counted   []bridge.SessionStatus // must converge
+	ignored   []string               // IDs of unchanged sessions that were already down
+	unrelated []string               // IDs of the sessions that have gone down, and that the change cannot affect
+	failed    []string               // describes the sessions that the change has broken
 }
 
 // evaluate sorts the sessions of the trial's document by what their state says about the change.
 func (s *scope) evaluate(trial *document.Document, sessions []bridge.SessionStatus, now time.Time) (f findings) {
+	concerned := related.Sessions(s.doc, trial)
 	for _, x := range sessions {
 		is, stays := trial.Session(x.ID)
 		if !stays {
@@ -59,6 +62,8 @@ func (s *scope) evaluate(trial *document.Document, sessions []bridge.SessionStat
 			s.failingSince[x.ID] = now
 		}
 		switch {
+		case !concerned[x.ID] && !x.Converged && !s.wasDown(x):
+			f.unrelated = append(f.unrelated, x.ID)
 		case problem != "" && (definite || now.Sub(s.failingSince[x.ID]) >= failureGrace+is.ConnectInterval):
 			f.failed = append(f.failed, fmt.Sprintf("session %s: %s", x.ID, problem))
 		case problem == "" && !changed && !x.Converged && s.wasDown(x):

@@ -7,6 +7,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
 	"github.com/guardyn-edge/guardyn/bridge/source"
 )
 
@@ -35,6 +36,8 @@ type Status struct {
 
 	// Findings concern the change to the running document. Those of a trial are in Notes instead.
 	Findings bridge.Findings `json:"findings,omitzero"`
+	// Acceptable lists the IDs of the findings that have stopped the source's document, for PutOptions.Accept.
+	Acceptable []string `json:"acceptable,omitzero"`
 	// HolderProblems lists the problems of the members that hold this one's standby sessions. Only
 	// DeepStatus sets it.
 	HolderProblems []string `json:"holder_problems,omitzero"`
@@ -132,6 +135,7 @@ func (h *Host) Status() Status {
 				nothingCommitted, s.Rollout.Confirmed)
 		}
 		s.Degraded = append(s.Degraded, s.Rollout.degraded()...)
+		s.Acceptable = consent.Offered(s.Source.Reason)
 		h.watched.progress().addTo(&s)
 	}
 	r := h.cfg.Runner.Status()

@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
 )
 
 // trialHost extends cohort for a runner that protects messages. It implements barrier.Host. It also
@@ -66,7 +67,10 @@ func (t *trialHost) Classify(ctx context.Context, _ barrier.Pointer, artefact []
 // objection returns why this member votes against d, or "".
 func (t *trialHost) objection(ctx context.Context, d *document.Document) string {
 	h := t.h
-	mark := h.watched.undoMarkOf(t.member.Status().Generation)
+	proposer := h.watched.proposerOf(t.member.Status().Generation)
+	mark := markOf(proposer)
+	_, accepted := splitProposer(proposer)
+	ctx = consent.NewContext(ctx, accepted)
 	switch {
 	case mark == urgentUndo || mark == acceptedUndo:
 		if problems := h.check(ctx, d, bridge.ForUndo).Problems; len(problems) > 0 && mark == urgentUndo {
@@ -92,8 +96,8 @@ func (t *trialHost) Prepare(ctx context.Context, p barrier.Pointer, artefact []b
 }
 
 // Converged implements barrier.Host. It evaluates only the effects of the change: routes count only if the trial has
-// harmed them, and unchanged sessions only if they worked before. The detail of a healthy result names
-// what it ignores or could not test.
+// harmed them, and unchanged sessions only if they worked before and share a route or broker with it. The
+// detail of a healthy result names what it ignores or could not test.
 func (t *trialHost) Converged(context.Context) (barrier.Health, error) {
 	status, running := t.runner.Status(), t.h.Running()
 	t.mu.Lock()
@@ -129,6 +133,9 @@ func (t *trialHost) Converged(context.Context) (barrier.Health, error) {
 		notes := t.h.findingsOn(status.Digest).Notes
 		if len(found.ignored) > 0 {
 			notes = append(notes, "the trial ignores unchanged sessions that were already down: "+strings.Join(found.ignored, ", "))
+		}
+		if len(found.unrelated) > 0 {
+			notes = append(notes, "the trial ignores failing sessions that share no route or broker with the change: "+strings.Join(found.unrelated, ", "))
 		}
 		slices.Reverse(notes) // what was not tested matters most, and the list may be cut
 		health.Detail = firstFew(notes)

@@ -22,6 +22,8 @@ const (
 	undoAttempts = 4
 )
 
+const notCommittedYet = "this member is not running the committed document yet: try again, or use another member"
+
 // UndoOptions holds an operator's choices for UndoWith.
 type UndoOptions struct {
 	AcceptDisruption bool // restore addresses and credentials even if they fail
@@ -77,18 +79,20 @@ func (h *Host) tryUndo(ctx context.Context, o UndoOptions) (Outcome, error) {
 	if first, repeated := s.recentUndo(); repeated && !o.Again {
 		return first, nil
 	}
+	proposer, _ := splitProposer(ro.Proposer)
+	savedElsewhere := s.ownCopy != nil && proposer != self
 	switch {
 	case s.inCohort() && s.row.Committed.Digest != barrier.Digest(s.last.Current.Digest): // it could undo the wrong change
-		return Outcome{}, &RefusedError{Reason: "this member is not running the committed document yet: try again, or use another member"}
+		return Outcome{}, &RefusedError{Reason: notCommittedYet}
 	case s.undoFailed():
 		return h.rollOutUndo(ctx, s, o)
 	case s.pending():
 		return h.dropPending(ctx, s)
 	case ro.Open(): // the change is in another member's source
 		return Outcome{Version: s.row.Committed.Version, Digest: s.last.Current.Digest, Verb: string(inStep), Dropped: true}, nil
-	case s.ownCopy != nil && s.failed() && !s.isUndo() && ro.Proposer != self:
+	case savedElsewhere && s.failed() && !s.isUndo():
 		return Outcome{}, &RefusedError{Reason: fmt.Sprintf("the last change, version %d, was already %s; run gdn bridge undo "+
-			"on member %s, through which it was saved", ro.Version, ro.State, ro.Proposer)}
+			"on member %s, through which it was saved", ro.Version, ro.State, proposer)}
 	case s.inCohort() && s.last.Previous.Text != "":
 		return h.rollOutUndo(ctx, s, o)
 	}

@@ -35,16 +35,16 @@ func markOf(name string) undoMark {
 	return undoMark(mark)
 }
 
-// undoSave is the save that this member's vote on its own undo waits for.
-type undoSave struct {
+// pendingSave is the save that this member's vote waits for, if it has proposed a document first.
+type pendingSave struct {
 	pointer barrier.Pointer
 	done    chan struct{}
 	err     error // valid once done is closed
 }
 
-// awaitUndoSave fails if p is this member's undo, and could not be saved.
-func (h *Host) awaitUndoSave(ctx context.Context, p barrier.Pointer) error {
-	save := h.undoSave.Load()
+// awaitPendingSave fails if p is such a document, and could not be saved.
+func (h *Host) awaitPendingSave(ctx context.Context, p barrier.Pointer) error {
+	save := h.pendingSave.Load()
 	if save == nil || save.pointer != p {
 		return nil
 	}
@@ -58,14 +58,12 @@ func (h *Host) awaitUndoSave(ctx context.Context, p barrier.Pointer) error {
 
 // rollOutUndo proposes the previous document, and saves it.
 func (h *Host) rollOutUndo(ctx context.Context, s undoState, o UndoOptions) (Outcome, error) {
-	d, err := document.ParseFor([]byte(s.last.Previous.Text), h.cfg.Process)
+	body := []byte(s.last.Previous.Text)
+	d, err := document.ParseFor(body, h.cfg.Process)
 	if err != nil {
 		return Outcome{}, err
 	}
-	d.Version = s.stored.Version + 1
-	if s.ownCopy != nil {
-		d.Version = max(s.stored.Version, usedVersion(s.row.Head)) + 1
-	}
+	d.Version = s.nextVersion()
 	change := document.Compare(s.running, d)
 	if class := classify(s.running, d); class.Refused {
 		return Outcome{}, &RefusedError{Reason: class.Name + ": " + class.Reason, Change: change}
@@ -79,27 +77,26 @@ func (h *Host) rollOutUndo(ctx context.Context, s undoState, o UndoOptions) (Out
 		mark = acceptedUndo
 	}
 	p.Proposer = mark.on(h.cfg.Process.MemberID)
-	if err := h.proposeAndSave(ctx, s, d, p); err != nil {
+	if err := h.proposeAndSave(ctx, s, body, d, p); err != nil {
 		return Outcome{}, err
 	}
 	return h.outcomeOf(ctx, d.Version, d, &change), nil
 }
 
-func (h *Host) proposeAndSave(ctx context.Context, s undoState, d *document.Document, p barrier.Proposal) error {
+func (h *Host) proposeAndSave(ctx context.Context, s undoState, body []byte, d *document.Document, p barrier.Proposal) error {
 	r := h.cfg.Rollouts
 	call, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*r.callTimeout()) // a client that leaves must not split the two
 	defer cancel()
-	save := &undoSave{
+	save := &pendingSave{
 		pointer: barrier.Pointer{Generation: s.row.Generation + 1, Digest: barrier.Digest(d.Digest()), Version: d.Version},
 		done:    make(chan struct{}),
 	}
-	h.undoSave.Store(save)
+	h.pendingSave.Store(save)
 	defer close(save.done)
 	_, err := barrier.Proposer{Store: r.Store, Artefacts: r.Artefacts, Host: &cohort{h: h}}.ProposeOn(call, s.row, d.Canonical(), p)
 	if barrier.Code(err) != "" {
 		return err // the store has refused it, so a rollout with this pointer is another responder's
 	}
-	body := []byte(s.last.Previous.Text)
 	switch {
 	case err != nil:
 	case s.ownCopy != nil:
@@ -111,7 +108,7 @@ func (h *Host) proposeAndSave(ctx context.Context, s undoState, d *document.Docu
 		err = errors.New("another document was saved concurrently; check it, and try again")
 	}
 	if err != nil {
-		save.err = fmt.Errorf("the undo was not saved: %w", err)
+		save.err = fmt.Errorf("the document was not saved: %w", err)
 	}
 	return save.err
 }

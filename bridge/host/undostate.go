@@ -10,7 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/source"
 )
 
-// undoState holds what an undo decides from.
+// undoState holds what an undo, or a change with consent, decides from.
 type undoState struct {
 	now     time.Time
 	running *document.Document // nil if idle
@@ -56,6 +56,14 @@ func (h *Host) readUndoState(ctx context.Context) (undoState, error) {
 }
 
 func (s undoState) inCohort() bool { return RungOf(s.running).cohort() }
+
+// nextVersion returns the version that the next save gets.
+func (s undoState) nextVersion() uint64 {
+	if s.ownCopy != nil {
+		return max(s.stored.Version, usedVersion(s.row.Head)) + 1
+	}
+	return s.stored.Version + 1
+}
 
 // isUndo, succeeded and failed describe the latest rollout.
 func (s undoState) isUndo() bool { return markOf(s.rollout.Proposer) != "" }

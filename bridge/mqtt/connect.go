@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"syscall"
 	"time"
 
@@ -49,8 +48,9 @@ func (s *Session) handshakeWith(ctx context.Context, c connect) (*link, packet, 
 		return nil, packet{}, fmt.Errorf("connect: %w", err)
 	}
 	d := s.cfg.Session
-	window := min(max(s.cfg.Window(), 1), math.MaxUint16)
+	window, readsAhead := s.nextWindow()
 	l := newLink(nc, window, d.KeepAlive)
+	l.readsAhead = readsAhead
 	l.old, l.will = d.Protocol == document.MQTT311, c.will
 	stop := context.AfterFunc(limited, func() { _ = nc.Close() })
 	defer stop()

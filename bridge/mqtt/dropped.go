@@ -60,20 +60,32 @@ func (s *Session) checkSuspicion() {
 	now, err := s.readStatistics()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if err == nil && s.reportDropped(now, suspected.since, "the session's queue was long") {
+		return
+	}
+	if err == nil && now.started.Before(suspected.notBefore.Add(uptimeError)) { // a restart would have reset the count
+		s.cfg.Log.Info("the session's queue was long, but the broker has dropped nothing", "session", s.cfg.Session.ID)
+		return
+	}
 	cause := fmt.Sprintf("while the session was blocked or disconnected, the broker queued at least %d, and its limit is taken to be %d; "+
 		"check its log and its limit, such as max_queued_messages, and state that as the session's queue_limit", s.fullQueue(), s.queueLimit())
-	if err == nil {
-		dropped, since := s.drops.update(now)
-		switch {
-		case dropped > 0:
-			cause = fmt.Sprintf("the session's queue was long, and since %s the broker has dropped %d messages for all its clients; "+
-				"raise its max_queued_messages", since.UTC().Format(time.RFC3339), dropped)
-		case now.started.Before(suspected.notBefore.Add(uptimeError)): // a restart would have reset the count
-			s.cfg.Log.Info("the session's queue was long, but the broker has dropped nothing", "session", s.cfg.Session.ID)
-			return
-		}
+	s.reportOverflow(suspected.since, cause)
+}
+
+// reportDropped reports an overflow and returns true if the broker's count has risen. mu is held.
+func (s *Session) reportDropped(now statistics, began time.Time, evidence string) bool {
+	dropped, since := s.drops.update(now)
+	if dropped == 0 {
+		return false
 	}
-	s.reportOverflow(fmt.Sprintf("messages may have been lost %s: %s", loss.Period(suspected.since, time.Now()), cause))
+	s.reportOverflow(began, fmt.Sprintf("%s, and since %s the broker has dropped %d messages for all its clients; "+
+		"raise its max_queued_messages or max_queued_bytes", evidence, since.UTC().Format(time.RFC3339), dropped))
+	// Mosquitto also applies its limit to the packets that wait for the socket. It keeps the messages of
+	// those that it drops there, but sends them again only on a new connection.
+	if l := s.link; l != nil && l.readsAhead && s.cfg.Session.Durable() {
+		l.incomplete = true
+	}
+	return true
 }
 
 // update records a reading, and returns how many messages the broker has dropped since when.
@@ -87,7 +99,8 @@ func (r *dropRecord) update(now statistics) (dropped uint64, since time.Time) {
 }
 
 // reportOverflow degrades the session, and has the retained values restored. mu is held.
-func (s *Session) reportOverflow(detail string) {
+func (s *Session) reportOverflow(began time.Time, cause string) {
+	detail := fmt.Sprintf("messages may have been lost %s: %s", loss.Period(began, time.Now()), cause)
 	s.overflows++
 	s.drops.Report, s.drops.ReportedAt = detail, s.cfg.Now()
 	if s.loss.Note(s.cfg.Now(), detail) {

@@ -3,6 +3,7 @@ package mqtt
 import (
 	"bytes"
 	"fmt"
+	"hash/maphash"
 
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
@@ -15,10 +16,12 @@ type inbox struct {
 	order []*incoming
 	// received holds the IDs of QoS 2 messages between PUBREC and PUBREL. A PUBLISH with one of
 	// these IDs is a duplicate.
-	received map[uint16]bool
-	held     int    // number of unsettled messages at any QoS
-	run      uint32 // counts calls of Run; held covers only the latest
-	freed    chan struct{}
+	received  map[uint16]bool
+	held      int    // number of unsettled messages at any QoS
+	heldBytes int    // their memory
+	run       uint32 // counts calls of Run; held covers only the latest
+	freed     chan struct{}
+	sinks     []session.Sink // of the latest message, to reuse the array; Session.delivering guards it
 }
 
 // incoming is one message of QoS 1 or 2.
@@ -28,6 +31,21 @@ type incoming struct {
 	topic   string
 	payload []byte
 	settled bool
+	hash    uint64 // replaces topic and payload if it is not 0
+}
+
+var contentSeed = maphash.MakeSeed()
+
+func hashContent(topic string, payload []byte) uint64 {
+	parts := [2]uint64{maphash.String(contentSeed, topic), maphash.Bytes(contentSeed, payload)}
+	return maphash.Comparable(contentSeed, parts) | 1
+}
+
+func (m *incoming) hasContent(other *session.Message) bool {
+	if m.hash != 0 {
+		return m.hash == hashContent(other.Topic, other.Payload)
+	}
+	return m.topic == other.Topic && bytes.Equal(m.payload, other.Payload)
 }
 
 func newInbox() inbox {
@@ -48,7 +66,10 @@ func (in *inbox) resume(present bool) {
 // acknowledgement was lost.
 func (in *inbox) again(p packet) *incoming {
 	m := in.byID[p.id]
-	if m != nil && p.dup && m.qos == p.msg.QoS && m.topic == p.msg.Topic && bytes.Equal(m.payload, p.msg.Payload) {
+	if m == nil || !p.dup {
+		return nil
+	}
+	if m.qos == p.msg.QoS && m.hasContent(&p.msg) {
 		return m
 	}
 	return nil
@@ -74,7 +95,8 @@ func (s *Session) awaitRoom(l *link) bool {
 
 // readerPaused reports whether too many messages are unsettled to read more. mu is held.
 func (s *Session) readerPaused(l *link) bool {
-	return s.in.held >= 2*l.window && s.in.held >= 2*s.cfg.Window() && !s.cfg.IsTarget()
+	tooMany := s.in.held >= 2*l.window && s.in.held >= 2*s.cfg.Window()
+	return (tooMany || s.memoryFull(l)) && !s.cfg.IsTarget()
 }
 
 // wakeReader makes a paused reader check again.
@@ -96,6 +118,7 @@ func (s *Session) take(l *link, p packet) {
 	}
 	m := (*incoming)(nil)
 	if p.msg.QoS > 0 {
+		s.noteIdentifier(l, p.id)
 		if s.in.received[p.id] {
 			putAck(&l.buf, pubrec, p.id)
 			s.mu.Unlock()
@@ -109,6 +132,10 @@ func (s *Session) take(l *link, p packet) {
 			s.mu.Unlock()
 			return
 		}
+		if s.defers(l) {
+			s.mu.Unlock()
+			return
+		}
 		m = &incoming{id: p.id, qos: p.msg.QoS, topic: p.msg.Topic, payload: p.msg.Payload}
 		s.in.byID[p.id] = m
 		s.in.order = append(s.in.order, m)
@@ -116,10 +143,13 @@ func (s *Session) take(l *link, p packet) {
 	}
 	s.retention.received = s.retention.received || p.msg.Retain
 	s.restores.received(&p.msg)
-	sinks := s.sinksOf(p)
+	sinks := s.sinksOf(p, s.in.sinks[:0])
+	s.in.sinks = sinks
 	left, run := len(sinks), s.in.run
+	memory := memoryOf(&p)
 	if left > 0 {
 		s.in.held++
+		s.in.heldBytes += memory
 	} else {
 		s.dropUnmatched(p.msg.Topic, m)
 	}
@@ -131,17 +161,16 @@ func (s *Session) take(l *link, p packet) {
 			return
 		}
 		s.in.held--
+		s.in.heldBytes -= memory
 		s.in.wakeReader()
-		if m != nil {
-			m.settled = true
-			s.acknowledge()
-		}
+		s.settle(m)
 	}
 	for _, sink := range sinks {
 		d := session.NewDelivery(p.msg, settle)
 		d.Oversized = p.oversized
 		sink(d)
 	}
+	clear(sinks)
 }
 
 // dropUnmatched counts a message of a session that no route reads from. m is nil at QoS 0. mu is
@@ -152,10 +181,21 @@ func (s *Session) dropUnmatched(topic string, m *incoming) {
 	if s.loss.Note(s.cfg.Now(), detail) {
 		s.cfg.Log.Warn(detail, "session", s.cfg.Session.ID)
 	}
-	if m != nil {
-		m.settled = true
-		s.acknowledge()
+	s.settle(m)
+}
+
+// settle acknowledges m as soon as the order allows. m is nil at QoS 0. mu is held.
+func (s *Session) settle(m *incoming) {
+	if m == nil {
+		return
 	}
+	m.settled = true
+	isNext := s.link != nil && len(s.in.order) > 0 && s.in.order[0] == m
+	if !isNext { // a whole window can wait behind one message, so free its content
+		m.hash = hashContent(m.topic, m.payload)
+		m.topic, m.payload = "", nil
+	}
+	s.acknowledge()
 }
 
 // acknowledge acknowledges settled messages in arrival order. The caller must hold s.mu.
@@ -183,7 +223,12 @@ func (s *Session) acknowledge() {
 		return
 	}
 	clear(s.in.order[:n])
-	s.in.order = s.in.order[n:]
+	if n == len(s.in.order) {
+		s.in.order = s.in.order[:0] // a session that keeps up reuses the array
+	} else {
+		s.in.order = s.in.order[n:]
+	}
 	s.probeQueue()
+	s.requestRedelivery(s.link)
 	s.link.signal()
 }

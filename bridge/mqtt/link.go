@@ -49,6 +49,11 @@ type link struct {
 	keepAlive time.Duration
 	will      document.Will // as sent in CONNECT
 
+	readsAhead bool // window is at least readAheadWindow
+	deferring  bool // see defers
+	incomplete bool // the broker awaits acknowledgements for messages that no route has received
+	numbering  numbering
+
 	leaving bool
 	old     bool        // MQTT 3.1.1
 	flushed []*outgoing // QoS 0 messages currently in buf

@@ -94,7 +94,7 @@ func (s *Session) watch(l *link) {
 				s.leave(l)
 				return
 			}
-			s.checkQueue()
+			s.checkQueue(l)
 			s.saveRecord()
 			s.reportForgotten()
 		case <-l.done:

@@ -16,10 +16,14 @@ import (
 // A broker with a queue keeps the session's window full. It reads packets in order, so it has refilled
 // the window before it answers a ping that follows some acknowledgements. If clearly fewer messages
 // are then unacknowledged than there were at most, the queue is empty.
+//
+// Messages that the session reads ahead have not been queued, so they do not count.
 
 const (
 	// smallWindow is below the number of unacknowledged messages that brokers allow by default.
 	smallWindow = 10
+	// largeWindow is above it. A broker that sends more is taken to follow the announced window.
+	largeWindow = 256
 	// drainPoll is how often DrainQueue checks its progress.
 	drainPoll = 10 * time.Millisecond
 )
@@ -38,6 +42,8 @@ type queueGauge struct {
 	from       uint64     // the position at which the count began
 	overflowed bool       // the measurement has reported a possible loss
 	window     int        // the most unacknowledged messages during the measurement
+	resuming   bool       // the queue from the time offline is still filling the window
+	paused     bool       // the session has stopped reading during the measurement
 
 	ping        uint64 // the number of the ping that tests for an empty queue; 0 if no such ping is pending
 	pingedAt    uint64 // the position when it was sent
@@ -56,20 +62,30 @@ func (q *queueGauge) resume(present bool, offlineAt, connectedAt time.Time) {
 		q.notBefore = connectedAt
 	}
 	q.measuring, q.window, q.ping = q.measuring && present, 0, 0
+	q.resuming = present
 	if present {
 		q.begin(offlineAt, q.received)
 	}
 }
 
 // checkQueue begins a measurement if a message has been unacknowledged since the previous check.
-func (s *Session) checkQueue() {
+func (s *Session) checkQueue(l *link) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	q, unacked := &s.queue, len(s.in.order)
 	if acked := q.received - uint64(unacked); unacked > 0 && acked < q.checks[0] {
-		q.begin(time.Now().Add(-2*watchInterval), max(q.checks[1], q.idleAt))
+		from := max(q.checks[1], q.idleAt)
+		if l.readsAhead {
+			from = min(from+uint64(unacked), q.received)
+		}
+		q.begin(time.Now().Add(-2*watchInterval), from)
 		q.window = max(q.window, unacked)
+		q.paused = q.paused || s.readerPaused(l)
 	}
+	if q.resuming && unacked > 0 { // a blocked session sends no acknowledgement that a ping could follow
+		s.probeQueue()
+	}
+	s.requestRedelivery(l)
 	q.checks = [2]uint64{q.received, q.checks[0]}
 }
 
@@ -81,12 +97,27 @@ func (s *Session) countQueued() {
 	if !q.measuring {
 		return
 	}
+	if s.windowHadRoom() {
+		q.from++
+	}
 	q.window = max(q.window, len(s.in.order))
 	if q.received-q.from < s.fullQueue() {
 		return
 	}
 	q.from = q.received
 	q.suspected = cmp.Or(q.suspected, &suspicion{since: q.since, notBefore: cmp.Or(q.since, q.notBefore)})
+}
+
+// windowHadRoom reports whether the broker could send the latest message without queueing it. mu is held.
+func (s *Session) windowHadRoom() bool {
+	q, l := &s.queue, s.link
+	// Some versions of Mosquitto exceed the window while they empty a queue.
+	if !l.readsAhead || q.resuming || len(s.in.order) > l.window {
+		return false
+	}
+	stillFilling := len(s.in.order) > q.window
+	neverFull := !q.paused && q.window > largeWindow && q.window < l.window*3/4
+	return stillFilling || neverFull
 }
 
 // queueLimit returns how many messages the broker is taken to queue.
@@ -102,7 +133,10 @@ func (s *Session) Behind() bool {
 	defer s.mu.Unlock()
 	unacked := len(s.in.order)
 	draining := s.queue.measuring && (unacked > 0 || s.queue.ping != 0)
-	return s.link == nil || draining || unacked >= min(s.link.window, smallWindow) || s.readerPaused(s.link)
+	if s.link == nil || s.link.incomplete {
+		return true // only the next connection can deliver them
+	}
+	return draining || unacked >= min(s.link.window, smallWindow) || s.readerPaused(s.link)
 }
 
 // probeQueue follows the acknowledgements of a measurement with a ping. mu is held.
@@ -126,6 +160,7 @@ func (s *Session) queueProbed(l *link) {
 		return
 	}
 	q.ping = 0
+	q.resuming = false
 	unacked := q.pingUnacked + int(q.received-q.pingedAt)
 	q.window = max(q.window, unacked)
 	if unacked*4 < q.window*3 {
@@ -145,6 +180,7 @@ func (s *Session) endMeasurement() {
 		}
 	}
 	q.measuring, q.overflowed, q.window = false, false, 0
+	q.paused = false
 }
 
 // DrainQueue ends the session's subscriptions at the broker, and waits until the routes have settled
@@ -172,9 +208,13 @@ func (s *Session) awaitEmptyQueue(ctx context.Context, l *link) error {
 	var ping, pingedAt uint64
 	for {
 		s.mu.Lock()
+		if l != nil && l.incomplete && s.link != nil { // the rest of the queue follows a reconnect
+			l, ping = s.link, 0
+		}
 		connected := l != nil && s.link == l
 		settled := len(s.in.order)+len(s.in.received)+len(s.subs.leaving) == 0
 		switch {
+		case l != nil && l.incomplete:
 		case !connected:
 			s.mu.Unlock()
 			return errNotConnected

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/internal/retained"
 	"github.com/guardyn-edge/guardyn/bridge/internal/statefile"
 )
@@ -32,12 +33,13 @@ type recordedEdit struct {
 
 // loadRecord returns the state that an earlier process saved. Later calls return nothing.
 func (s *Session) loadRecord() brokerState {
-	s.recording.Lock()
-	defer s.recording.Unlock()
 	d := s.cfg.Session
+	// Only this function sets s.record. To lock first would make Fit wait for a save.
 	if s.record != nil || s.cfg.StateDir == "" || !d.Durable() {
 		return brokerState{}
 	}
+	s.recording.Lock()
+	defer s.recording.Unlock()
 	// No cohort's directory has a name with a plus sign.
 	name := fmt.Sprintf("mqtt+%.12x.json", sha256.Sum256([]byte(d.URL+" "+s.clientID)))
 	s.record = &statefile.File[brokerState]{Path: filepath.Join(s.cfg.StateDir, name), Log: s.cfg.Log}
@@ -46,6 +48,9 @@ func (s *Session) loadRecord() brokerState {
 
 // resumeRecord takes over an earlier process's unfinished restores and its latest overflow. mu is held.
 func (s *Session) resumeRecord(previous brokerState) {
+	if previous.Filters != nil {
+		s.subs.recorded = previous.Filters
+	}
 	for _, id := range previous.Unrestored {
 		s.restores.request(id)
 	}
@@ -58,6 +63,35 @@ func (s *Session) resumeRecord(previous brokerState) {
 	if !previous.Drops.ConnectedAt.IsZero() {
 		s.drops = previous.Drops
 		s.loss.Note(s.drops.ReportedAt, s.drops.Report)
+	}
+}
+
+// Record durably saves the session's state, and the subscriptions that it has in d. Call it before routes
+// pause for a change to d, and again once they run, so that a slow disk does not prolong the pause. After a
+// crash in between, the next process knows every subscription, and derives the edits from its document.
+func (s *Session) Record(d *document.Document) {
+	var planned []string
+	for _, r := range d.Routes {
+		if r.From.Session == s.cfg.Session.ID {
+			planned = append(planned, wireOf(r))
+		}
+	}
+	s.mu.Lock()
+	s.subs.planned = planned
+	s.mu.Unlock()
+	s.saveRecord()
+}
+
+// recordNewFilters saves the record if it lacks a subscription that the session is about to request.
+func (s *Session) recordNewFilters() {
+	s.mu.Lock()
+	lacksOne := slices.ContainsFunc(s.subs.reading, func(r document.Route) bool {
+		_, found := slices.BinarySearch(s.subs.recorded, wireOf(r))
+		return !found
+	})
+	s.mu.Unlock()
+	if lacksOne {
+		s.saveRecord()
 	}
 }
 
@@ -82,7 +116,12 @@ func (s *Session) saveRecord() {
 	for _, r := range s.subs.reading {
 		state.Filters = append(state.Filters, wireOf(r))
 	}
+	state.Filters = append(state.Filters, s.subs.planned...)
 	s.mu.Unlock()
 	slices.Sort(state.Filters)
+	state.Filters = slices.Compact(state.Filters)
 	s.record.Save(state)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.subs.recorded = state.Filters
 }

@@ -154,6 +154,7 @@ func (s *Session) runRestores(l *link) {
 		select {
 		case <-check:
 			s.checkSuspicion()
+			s.checkGap(l)
 			if job := s.nextRestore(s.unreadyRoutes()); job != nil {
 				s.runRestore(l, job)
 			}

@@ -3,7 +3,6 @@ package mqtt
 import (
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/topic"
 )
@@ -17,7 +16,8 @@ type echoes struct {
 	needed bool
 }
 
-// Fit adapts the session to the routes of d. Call it before they start.
+// Fit adapts the session to the routes of d. Call it before they start. It does not wait for the disk;
+// see Record.
 func (s *Session) Fit(d *document.Document) {
 	qos, widest, e := 0, 0, echoes{}
 	var reading []document.Route
@@ -34,12 +34,12 @@ func (s *Session) Fit(d *document.Document) {
 		e = echoesOf(d, s.cfg.Session)
 	}
 	previous := s.loadRecord()
-	defer s.saveRecord()
 	var done after
 	defer done.run()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.publishQoS, s.widestRoute, s.subs.echoes, s.subs.reading = qos, widest, e, reading
+	s.subs.planned = nil
 	s.established = s.established || previous.Established
 	for _, r := range previous.Routes {
 		s.retire(r.Filter, r.ID)
@@ -68,11 +68,12 @@ func (s *Session) narrow() bool {
 // widen replaces a narrow connection, because only CONNECT can raise Receive Maximum. A session that
 // is not durable would lose its queued messages, so it waits for the next reconnect. mu is held.
 func (s *Session) widen() {
-	if s.narrow() && s.cfg.Session.Durable() {
-		s.state, s.since = bridge.Connecting, s.cfg.Now() // so that a trial cannot converge before it
-		s.cfg.Log.Info("reconnecting to apply a higher in_flight", "session", s.cfg.Session.ID)
-		s.skipBackoff()
-		s.leaveLocked(s.link)
+	if s.link == nil || !s.cfg.Session.Durable() {
+		return
+	}
+	beginsToReadAhead := s.readsAhead() && !s.link.readsAhead
+	if s.narrow() || beginsToReadAhead {
+		s.reconnect("reconnecting to apply a higher in_flight")
 	}
 }
 

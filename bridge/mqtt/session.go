@@ -72,8 +72,10 @@ type Session struct {
 	lost, unmatched   uint64
 	loss              loss.Latest
 	interruptedAt     time.Time // when this run's latest connection ended; zero before the first
+	redeliveryAt      time.Time // when requestRedelivery last ended a connection
 	queue             queueGauge
 	drops             dropRecord
+	gaps              gaps
 	overflows         uint64
 	retention         retention
 	restores          restores
@@ -120,10 +122,12 @@ func New(cfg session.Config) (*Session, error) {
 
 // Run implements session.Session.
 func (s *Session) Run(ctx context.Context) {
+	s.recordNewFilters()
 	s.forgetBrokerState()
 	s.mu.Lock()
 	s.in.run, s.in.held = s.in.run+1, 0 // routes may never settle the previous run's messages
-	s.interruptedSource = false         // another member has run the session since
+	s.in.heldBytes = 0
+	s.interruptedSource = false // another member has run the session since
 	s.queue, s.interruptedAt = queueGauge{}, time.Time{}
 	s.restores.forgetOrder()
 	s.mu.Unlock()
@@ -344,6 +348,11 @@ func (s *Session) Status() bridge.SessionStatus {
 				st.Detail = fmt.Sprintf("the subscription %s is not granted: %s", sub.Filter, sub.Error)
 			}
 		}
+	}
+	if time.Since(s.redeliveryAt) < redeliveryGrace && s.state != bridge.Stopping && !st.Refused {
+		st.State = bridge.Connected
+		st.Converged = true
+		st.Detail = ""
 	}
 	if stall := cmp.Or(s.stall(), s.contested()); st.Converged && stall != "" {
 		st.Converged, st.Detail = false, stall

@@ -34,6 +34,8 @@ type subscriptions struct {
 	reading  []document.Route    // the document's routes from this session
 	states   []routeState        // of those routes
 	restored map[string]bool     // see restoredFilters
+	planned  []string            // the filters of the document that is about to run
+	recorded []string            // the sorted filters in the record
 	echoes   echoes
 	// noIdentifiers is set when a broker rejects subscription identifiers without announcing that.
 	noIdentifiers bool
@@ -321,9 +323,8 @@ func (b *subscriptions) lost() {
 
 // sinksOf returns the sinks for a message. It matches by subscription identifier if possible, and
 // otherwise by topic filter. A message that matches nothing goes to one route, which accounts for
-// it. mu is held.
-func (s *Session) sinksOf(p packet) []session.Sink {
-	var sinks []session.Sink
+// it. sinks is an empty slice to append to. mu is held.
+func (s *Session) sinksOf(p packet, sinks []session.Sink) []session.Sink {
 	b := &s.subs
 	add := func(sub *subscription) {
 		for _, r := range sub.routes {

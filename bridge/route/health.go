@@ -177,7 +177,7 @@ func (r *Route) inherit(previous *Route) {
 	}
 	if t := r.trial; t != nil {
 		t.previous = previous.rules
-		t.filterWorks = r.cfg.Route.Filter == nil || r.cfg.Route.Filter.String() == r.sample.passed
+		t.filterWorks = t.MayExcludeAll || r.cfg.Route.Filter == nil || r.cfg.Route.Filter.String() == r.sample.passed
 	}
 }
 
@@ -241,6 +241,7 @@ func (r *Route) Status() bridge.RouteStatus {
 		ID: r.cfg.Route.ID, Since: r.since, Taken: c.taken, Filtered: c.filtered, Failed: c.failed, Delivered: c.delivered,
 		Refused: c.refused, Looped: c.looped, Expired: c.expired, Oversized: c.oversized, Retried: r.retry.Load(),
 		Downgraded: c.downgraded, Overflowed: c.overflowed, Unmatched: c.unmatched, InFlight: len(r.open), Held: len(r.held), LastError: r.err,
+		Waiting: len(r.waiting.all),
 	}
 	if r.stuck != "" {
 		s.LastError = r.stuck

@@ -31,7 +31,12 @@ func (q *queue) push(d *session.Delivery) bool {
 func (q *queue) pop() *session.Delivery {
 	d := q.all[0]
 	q.all[0], q.bytes = nil, q.bytes-weight(d)
-	if q.all = q.all[1:]; len(q.all) == 0 {
+	switch {
+	case len(q.all) > 1:
+		q.all = q.all[1:]
+	case cap(q.all) == 1: // a route that keeps up reuses one slot
+		q.all = q.all[:0]
+	default:
 		q.all = nil
 	}
 	return d

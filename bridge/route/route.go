@@ -75,7 +75,7 @@ type Route struct {
 	leaving  bool // it has left its shared subscription group; see LeaveGroup
 	starting bool // waiting for the previous route's unsettled messages
 	stopped  bool
-	quiet    chan struct{} // closed and replaced when nothing is in flight; see idle
+	quiet    chan struct{} // closed when nothing is in flight; nil unless Wait needs it
 	counts   counts
 	health   health
 	err      string
@@ -117,7 +117,7 @@ func New(cfg Config) *Route {
 		cfg.Loops.Add(cfg.Document)
 	}
 	r := &Route{
-		cfg: cfg, since: cfg.Now(), open: map[*work]bool{}, quiet: make(chan struct{}), active: !cfg.Inactive,
+		cfg: cfg, since: cfg.Now(), open: map[*work]bool{}, active: !cfg.Inactive,
 		rules: newRules(cfg.Document, cfg.Route, &cfg), health: health{share: cfg.Share},
 	}
 	r.tenure = r.newTenure(r.terms())
@@ -296,7 +296,7 @@ func (r *Route) pump() {
 		} else {
 			r.health.rotate(&r.counts)
 			r.counts.taken++
-			r.sample.add(w.d)
+			r.sample.add(w.d, now)
 		}
 		r.mu.Unlock()
 		r.work(w)
@@ -461,9 +461,9 @@ func (r *Route) end(w *work) {
 
 // signalIdle wakes Wait if the route is idle. The caller must hold r.mu.
 func (r *Route) signalIdle() {
-	if r.idle() {
+	if r.quiet != nil && r.idle() {
 		close(r.quiet)
-		r.quiet = make(chan struct{})
+		r.quiet = nil
 	}
 }
 
@@ -485,6 +485,9 @@ func (r *Route) Wait(ctx context.Context) error {
 		if r.stopped || r.idle() {
 			r.mu.Unlock()
 			return nil
+		}
+		if r.quiet == nil {
+			r.quiet = make(chan struct{})
 		}
 		quiet, left := r.quiet, len(r.open)
 		r.mu.Unlock()
@@ -508,8 +511,7 @@ func (r *Route) Stop() []*session.Delivery {
 	r.recall(r.tenure.leaseTerms)
 	left := r.waiting.all
 	r.waiting = queue{}
-	close(r.quiet)
-	r.quiet = make(chan struct{})
+	r.signalIdle()
 	letter := r.letter
 	r.mu.Unlock()
 	if letter != nil {

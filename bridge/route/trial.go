@@ -14,6 +14,7 @@ import (
 type Trial struct {
 	SameTarget     bool // the target session is unchanged
 	SameDeadLetter bool // the dead-letter destination is unchanged, or there was none
+	MayExcludeAll  bool // the operator has accepted a filter that passes nothing
 }
 
 // trial is the state of a route on trial.
@@ -136,7 +137,7 @@ func (r *Route) Harm(c Criteria) string {
 		}
 		return ""
 	}
-	// Held messages soon block their source, so more evidence may never arrive. At the end, a kind
+	// Held messages can block their source, so more evidence may never arrive. At the end, a kind
 	// of failure that is new to the route only has to exceed the margin.
 	harmful := func(before, after verdict.Proportion) bool {
 		level := test.Compare(before.PresumeHealthy(), after)
@@ -158,7 +159,7 @@ func (r *Route) Harm(c Criteria) string {
 	case suspects > 0 && harmful(before, after):
 		return describeRise("were refused or stalled", before, after, cmp.Or(r.err, "the target has not confirmed them"))
 	case c.Final && t.excludesAll(r.rules) >= verdict.Likely:
-		return t.describeExcluded()
+		return t.describeExcluded(r.cfg.Document, r.cfg.Route.ID)
 	}
 	return ""
 }

@@ -6,10 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
 	"github.com/guardyn-edge/guardyn/bridge/route"
 	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
@@ -21,19 +24,20 @@ var _ bridge.Checker = (*Runner)(nil)
 const reconnectWait = time.Second
 
 // editsTo returns the edits from the running document to d, and the running routes.
-func (r *Runner) editsTo(d *document.Document) ([]edit, map[string]*route.Route) {
+func (r *Runner) editsTo(d *document.Document, accepted consent.Set) ([]edit, map[string]*route.Route) {
 	r.mu.Lock()
 	old, routes := cmp.Or(r.final, r.doc), maps.Clone(r.routes)
 	r.mu.Unlock()
 	if old == nil {
 		return nil, nil
 	}
-	return editsOf(old, d), routes
+	return editsOf(old, d, accepted), routes
 }
 
 // Check implements bridge.Checker.
 func (r *Runner) Check(ctx context.Context, d *document.Document, purpose bridge.Purpose) (found bridge.Findings) {
-	edits, routes := r.editsTo(d)
+	accepted := consent.FromContext(ctx)
+	edits, routes := r.editsTo(d, accepted)
 	if purpose != bridge.ForUndo {
 		for _, e := range edits {
 			switch note, err := r.replay(ctx, e, routes[e.was.ID]); {
@@ -47,15 +51,73 @@ func (r *Runner) Check(ctx context.Context, d *document.Document, purpose bridge
 		found.Problems = append(found.Problems, r.awaitSources(ctx, edits)...)
 	}
 	found.Problems = append(found.Problems, r.tryMoves(ctx, edits, purpose)...)
-	if purpose == bridge.ForChange {
-		r.admitWitnesses(ctx, d, edits)
+	found.Problems = append(found.Problems, describeGaps(edits)...)
+	if purpose == bridge.ForPlan {
+		found.Notes = append(found.Notes, r.describeStandby(edits)...)
+		return found
 	}
+	result := checked{document: d.Digest(), accepted: accepted}
+	if purpose == bridge.ForChange {
+		result.witnesses = r.admitWitnesses(ctx, edits)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.checked = result
 	return found
+}
+
+// checked is what the check of a document leaves for the swap to it.
+type checked struct {
+	document  document.Digest
+	accepted  consent.Set
+	witnesses []string // the running sessions whose settings may listen after the swap
+}
+
+// takeChecked returns the result of the check of d, if there was one. It serves only one swap.
+func (r *Runner) takeChecked(d *document.Document) checked {
+	digest := d.Digest()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	result := r.checked
+	if result.document != digest {
+		return checked{}
+	}
+	r.checked = checked{}
+	return result
+}
+
+// describeStandby names the members that have the recent messages which this one lacks.
+func (r *Runner) describeStandby(edits []edit) (notes []string) {
+	sessions := r.sessionStatuses()
+	byHolder := map[string][]string{}
+	for _, e := range edits {
+		if source := sessions[e.wasSource.ID]; source.State == bridge.Standby && source.Holder != "" {
+			byHolder[source.Holder] = append(byHolder[source.Holder], e.is.ID)
+		}
+	}
+	for holder, routes := range byHolder {
+		notes = append(notes, fmt.Sprintf("not checked on current messages: route %.400s; plan through member %s, which receives them",
+			strings.Join(routes, ", "), holder))
+	}
+	slices.Sort(notes)
+	return notes
+}
+
+// describeGaps describes the sources for which edit.leavesGap holds. Only a single bridge applies that.
+func describeGaps(edits []edit) (problems []string) {
+	for _, e := range edits {
+		if e.leavesGap() {
+			problems = append(problems, fmt.Sprintf("session %s gets a new session at its broker, so messages published during the change "+
+				"can be lost; to avoid that, give it another id together with another client_id", e.isSource.ID))
+		}
+	}
+	slices.Sort(problems)
+	return slices.Compact(problems)
 }
 
 // Replay implements bridge.TrialRunner.
 func (r *Runner) Replay(ctx context.Context, d *document.Document) error {
-	edits, routes := r.editsTo(d)
+	edits, routes := r.editsTo(d, consent.FromContext(ctx))
 	var errs []error
 	for _, e := range edits {
 		_, err := r.replay(ctx, e, routes[e.was.ID])
@@ -77,12 +139,22 @@ func (r *Runner) replay(ctx context.Context, e edit, running *route.Route) (note
 	if len(recent) == 0 || !e.sameBroker() || !e.altersRoute() {
 		return "", nil
 	}
-	received := countMatches(e.was, recent)
-	if received > 0 && !switchedOff(e.was) && !e.consents() && !e.keepsTopics(recent) {
-		return "", fmt.Errorf("route %s: from.topic matches none of its %d recent messages, such as that on %.100q; %s",
-			e.is.ID, received, recent[len(recent)-1].Topic, consentAdvice)
+	topics := running.Topics()
+	for i := range recent { // on a quiet route, these can be older than any of Topics
+		topics[recent[i].Topic] = 0
 	}
-	return r.describeReplay(e, running, recent), nil
+	had := topicsOf(topics, e.was)
+	mayBeSilent := switchedOff(e.was) || e.accepts(consent.Silent)
+	if len(had) > 0 && !mayBeSilent && !e.keepsTopics(topics) {
+		return "", fmt.Errorf("route %s: from.topic matches none of its recent topics: %s%s",
+			e.is.ID, listTopics(had), consent.Silent.Offer(e.next, e.is.ID))
+	}
+	note = r.describeReplay(e, running, recent)
+	dropped := slices.DeleteFunc(had, func(name string) bool { return reads(e.is, name) })
+	if len(dropped) > 0 {
+		note += "; it no longer reads " + listTopics(dropped)
+	}
+	return note, nil
 }
 
 // describeReplay shows what no rule can evaluate, such as a narrower filter or a typo in to.topic.
@@ -90,20 +162,28 @@ func (r *Runner) describeReplay(e edit, running *route.Route, recent []session.M
 	preview := r.previewOf(e.next, e.is)
 	var before, after int
 	var renamed string
+	had, kept := map[string]bool{}, map[string]bool{} // the topics with a forwarded message
 	for i := range recent {
 		was, forwarded := running.Preview(&recent[i])
 		is, forwards := preview(&recent[i])
 		if forwarded {
 			before++
+			had[recent[i].Topic] = true
 		}
 		if forwards {
 			after++
+			kept[recent[i].Topic] = true
 		}
 		if forwarded && forwards && was.Topic != is.Topic {
 			renamed = fmt.Sprintf("; subscribers of %.100q must now read %.100q", was.Topic, is.Topic)
 		}
 	}
-	return fmt.Sprintf("route %s forwards %d of %d recent messages (before: %d)%s", e.is.ID, after, len(recent), before, renamed)
+	note := fmt.Sprintf("route %s forwards %d of %d recent messages (before: %d)", e.is.ID, after, len(recent), before)
+	maps.DeleteFunc(had, func(topic string, _ bool) bool { return kept[topic] || !reads(e.is, topic) })
+	if len(had) > 0 {
+		note += ", and now none of those on " + listTopics(slices.Sorted(maps.Keys(had)))
+	}
+	return note + renamed
 }
 
 // previewOf evaluates messages on a route that does not run.
@@ -116,7 +196,7 @@ func (r *Runner) awaitSources(ctx context.Context, edits []edit) []string {
 	limited, cancel := context.WithTimeout(ctx, reconnectWait)
 	defer cancel()
 	for {
-		problems := untestable(edits, r.sessionStatuses())
+		problems := r.untestable(edits)
 		if len(problems) == 0 || !wait.Sleep(limited, drainCheck) {
 			return problems
 		}
@@ -125,16 +205,31 @@ func (r *Runner) awaitSources(ctx context.Context, edits []edit) []string {
 
 // untestable describes the edited routes whose sources are down. The broker's whole queue would later pass
 // through them unchecked. A source that the change itself alters may be about to work.
-func untestable(edits []edit, sessions map[string]bridge.SessionStatus) (problems []string) {
+func (r *Runner) untestable(edits []edit) (problems []string) {
+	sessions := r.sessionStatuses()
 	for _, e := range edits {
 		source := sessions[e.isSource.ID]
 		before, _ := e.old.Session(source.ID)
-		if source.State == bridge.Connecting && before == e.isSource && !e.consents() && e.altersRoute() {
-			problems = append(problems, fmt.Sprintf("route %s cannot be tested, because its source %s is down (%.200s); "+
-				"wait for it, or set health_margin: 100%% on the route for this change", e.is.ID, source.ID, source.Detail))
+		isDown := source.State == bridge.Connecting || r.heldByOutsider(source)
+		accepted := e.consents() || e.accepted.Has(consent.Down, source.ID)
+		staysDown := isDown && before == e.isSource
+		if staysDown && !accepted && e.altersRoute() {
+			problems = append(problems, fmt.Sprintf("route %s cannot be tested until its source %s is back: %.200s%s",
+				e.is.ID, source.ID, source.Detail, consent.Down.Offer(e.next, source.ID)))
 		}
 	}
 	return problems
+}
+
+// heldByOutsider reports whether no member can run a session, because another process has its lease.
+func (r *Runner) heldByOutsider(s bridge.SessionStatus) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	u := r.sessions[s.ID]
+	if u == nil || u.claim == nil {
+		return false
+	}
+	return u.claim.outsider(s.Holder, r.doc.Bridge.Cluster.Members) != ""
 }
 
 // sessionStatuses returns the status of each running session, by ID.

@@ -16,12 +16,17 @@ import (
 const (
 	// drainCheck is how often a draining route's target is checked.
 	drainCheck = 100 * time.Millisecond
+	// quickDrain is the time within which a route must drain to continue while slower ones do.
+	quickDrain = time.Second
 	// queueTimeout is how long the rest of a removed session's queue may take to become dead letters.
 	queueTimeout = 5 * time.Second
 )
 
 // drain stops intake on the outgoing routes and waits for their in-flight messages, up to the old
 // document's drain timeout.
+//
+// All routes are replaced together, but a busy one should not pause for the eight seconds that another
+// waits for its webhook. So a route that drains quickly continues, and drains again after the slowest.
 func (p *prepared) drain(ctx context.Context, leaving []going) {
 	if len(leaving) == 0 {
 		return
@@ -30,33 +35,75 @@ func (p *prepared) drain(ctx context.Context, leaving []going) {
 	if p.reverting {
 		timeout = min(timeout, revertWait)
 	}
-	limited, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
+	began := time.Now()
+	resumed := make([]bool, len(leaving))
 	var work sync.WaitGroup
-	for _, g := range leaving {
+	for i, g := range leaving {
 		work.Go(func() {
-			hopeful, giveUp := context.WithCancel(limited)
-			defer giveUp()
-			work.Go(func() {
-				for wait.Sleep(hopeful, drainCheck) && !g.waitsInVain() {
-				}
-				giveUp()
-			})
-			switch {
-			case g.emptying != nil:
-				_ = g.emptying.DrainQueue(hopeful) // emptyQueues takes care of the rest
-				g.route.Unsubscribe(limited)
-			case g.moved:
-				g.route.Unsubscribe(limited)
-			default:
-				g.route.Pause()
-			}
-			if err := g.route.Wait(hopeful); err != nil {
-				p.r.o.Logger.Warn("a changed route still has unconfirmed messages after draining", "error", err)
+			drained := p.drainRoute(ctx, g, timeout)
+			resumed[i] = drained && time.Since(began) < quickDrain && p.mayResume(g, leaving)
+			if resumed[i] {
+				g.route.Resume()
 			}
 		})
 	}
 	work.Wait()
+	rest := max(timeout-time.Since(began), quickDrain)
+	for i, g := range leaving {
+		if resumed[i] {
+			work.Go(func() { p.drainRoute(ctx, g, rest) })
+		}
+	}
+	work.Wait()
+}
+
+// drainRoute reports whether the route has become idle in time.
+func (p *prepared) drainRoute(ctx context.Context, g going, timeout time.Duration) bool {
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	hopeful, giveUp := context.WithCancel(limited)
+	defer giveUp()
+	watcher.Go(func() {
+		for wait.Sleep(hopeful, drainCheck) && !g.waitsInVain() {
+		}
+		giveUp()
+	})
+	switch {
+	case g.emptying != nil:
+		_ = g.emptying.DrainQueue(hopeful) // emptyQueues takes care of the rest
+		g.route.Unsubscribe(limited)
+	case g.moved:
+		g.route.Unsubscribe(limited)
+	default:
+		g.route.Pause()
+	}
+	err := g.route.Wait(hopeful)
+	if err != nil {
+		p.r.o.Logger.Warn("a changed route still has unconfirmed messages after draining", "error", err)
+	}
+	return err == nil
+}
+
+// mayResume reports whether a drained route may forward more while the others drain.
+func (p *prepared) mayResume(g going, leaving []going) bool {
+	p.r.mu.Lock()
+	intakeStopped := p.r.paused
+	p.r.mu.Unlock()
+	switch {
+	case len(leaving) == 1, p.reverting:
+		return false // it will not have to wait
+	case g.moved, g.emptying != nil:
+		return false // its subscription has ended
+	case intakeStopped:
+		return false
+	}
+	// Its acknowledgements would wait behind a paused route's, so a new connection would repeat its messages.
+	sharesSource := slices.ContainsFunc(leaving, func(other going) bool {
+		return other.route != g.route && other.was.From.Session == g.was.From.Session
+	})
+	return g.stays || !sharesSource
 }
 
 // waitsInVain reports whether the route's target is failing, and its messages have another place to

@@ -2,29 +2,27 @@ package run
 
 import (
 	"slices"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/session"
+	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
 	"github.com/guardyn-edge/guardyn/bridge/topic"
 )
 
-const (
-	// fullMargin is a health_margin of 100%, with which an operator consents to a route's silence.
-	fullMargin = 100 * 100
-	// consentAdvice ends each finding that such a margin accepts.
-	consentAdvice = "if that is intended, set health_margin: 100% on the route for this change"
-)
+// fullMargin is a health_margin of 100%, which accepts every finding about a route.
+const fullMargin = 100 * 100
 
 // An edit is a route that a change starts or restarts, beside the one that it replaces.
 type edit struct {
 	old, next           *document.Document
 	was, is             document.Route // was is zero for a new route
 	wasSource, isSource document.Session
+	accepted            consent.Set // for the whole change
 }
 
 // editsOf returns the edits from old to next. Beyond successors, a removed and an added route with the same
 // sessions and to.topic count as one, so that a new name does not hide a typo in from.topic.
-func editsOf(old, next *document.Document) (all []edit) {
+func editsOf(old, next *document.Document, accepted consent.Set) (all []edit) {
 	change := document.Compare(old, next)
 	replaced := successors(old, next, change)
 	predecessors := map[string]document.Route{}
@@ -37,7 +35,7 @@ func editsOf(old, next *document.Document) (all []edit) {
 		}
 	}
 	for _, id := range slices.Concat(change.Routes.Restart, change.Routes.Start) {
-		e := edit{old: old, next: next, was: predecessors[id]}
+		e := edit{old: old, next: next, was: predecessors[id], accepted: accepted}
 		e.is, _ = next.Route(id)
 		i := slices.IndexFunc(removed, func(was document.Route) bool {
 			sameSessions := was.From.Session == e.is.From.Session && was.To.Session == e.is.To.Session
@@ -59,6 +57,9 @@ func (e edit) isNew() bool { return e.was.ID == "" }
 // consents reports whether the document states that the route may forward nothing.
 func (e edit) consents() bool { return e.is.HealthMargin == fullMargin || switchedOff(e.is) }
 
+// accepts reports whether the operator or the document consents to a finding about the route.
+func (e edit) accepts(kind consent.Kind) bool { return e.consents() || e.accepted.Has(kind, e.is.ID) }
+
 func switchedOff(r document.Route) bool { return r.Filter != nil && r.Filter.String() == "false" }
 
 // altersRoute reports whether the route's own settings change. It may restart only with a session, or
@@ -73,11 +74,11 @@ func (e edit) sameBroker() bool {
 	return e.wasSource.Kind == e.isSource.Kind && e.wasSource.Endpoint() == e.isSource.Endpoint()
 }
 
-// keepsTopics reports whether the new from.topic is known to be no mistake: it matches a recent message,
+// keepsTopics reports whether the new from.topic is known to be no mistake: it keeps a recent topic,
 // or the change gives the old topics to another route.
-func (e edit) keepsTopics(recent []session.Message) bool {
+func (e edit) keepsTopics(recent map[string]time.Duration) bool {
 	sameTopic := e.was.From.Topic.String() == e.is.From.Topic.String()
-	if sameTopic || (e.sameBroker() && countMatches(e.is, recent) > 0) {
+	if sameTopic || (e.sameBroker() && len(topicsOf(recent, e.was, e.is)) > 0) {
 		return true
 	}
 	unchanged, _ := topic.ParseTemplate("{topic}", 0)
@@ -90,11 +91,10 @@ func (e edit) keepsTopics(recent []session.Message) bool {
 	})
 }
 
-func countMatches(r document.Route, messages []session.Message) (n int) {
-	for i := range messages {
-		if _, matches := r.From.Topic.Match(messages[i].Topic); matches {
-			n++
-		}
-	}
-	return n
+// leavesGap reports whether a durable source is replaced in place by a session that the broker does not
+// know. The old subscription then ends before the new one begins.
+func (e edit) leavesGap() bool {
+	was, is := e.wasSource, e.isSource
+	resumes := is.Durable() && is.ClientID == was.ClientID
+	return was.Durable() && was.ID == is.ID && !resumes
 }

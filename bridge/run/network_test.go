@@ -19,7 +19,8 @@ import (
 // network simulates a source broker and its targets in virtual time. Like MQTT, the source limits
 // unacknowledged messages and accepts acknowledgements only in order. Words in a target's URL or
 // topic select its behaviour: "denied", "hangup", "silent", "slow" and "unreachable". So do "wrong"
-// and "unreachable" in the name of a credentials file, and "outsider", who may not read.
+// and "unreachable" in the name of a credentials file, and "outsider", who may not read. The user
+// "no-WORD" may not read the topics that contain WORD.
 type network struct {
 	mu          sync.Mutex
 	source      *simulated // the connected source session
@@ -137,7 +138,9 @@ func (s *simulated) Subscribe(route string, sub session.Subscription, sink sessi
 	s.n.mu.Lock()
 	defer s.n.mu.Unlock()
 	s.sinks[route] = func(d *session.Delivery) {
-		if strings.Contains(string(s.cfg.Session.Credentials), "outsider") {
+		user := string(s.cfg.Session.Credentials)
+		word, limited := strings.CutPrefix(user, "no-")
+		if strings.Contains(user, "outsider") || (limited && strings.Contains(d.Topic, word)) {
 			d.Settle()
 		} else if _, matches := sub.Filter.Match(d.Topic); matches {
 			sink(d)

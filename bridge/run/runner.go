@@ -47,11 +47,12 @@ type Runner struct {
 
 	claims claims // lock it after mu
 
-	mu        sync.Mutex
-	doc       *document.Document // nil if idle
-	final     *document.Document // nil unless doc is an interim document; see addLingering
-	digest    document.Digest
-	witnesses witnesses // for the next swap
+	mu      sync.Mutex
+	doc     *document.Document // nil if idle
+	final   *document.Document // nil unless doc is an interim document; see addLingering
+	digest  document.Digest
+	checked checked         // for the next swap
+	related map[string]bool // the sessions that the trial can affect
 	// excused holds the routes on trial whose unchanged destinations were down before it.
 	excused  map[string]bool
 	sessions map[string]*unit

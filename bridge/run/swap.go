@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/internal/related"
 	"github.com/guardyn-edge/guardyn/bridge/mqtt"
 	"github.com/guardyn-edge/guardyn/bridge/route"
 	"github.com/guardyn-edge/guardyn/bridge/session"
@@ -34,7 +36,9 @@ type prepared struct {
 	// bequests holds, by the ID of a new route, the messages of a removed one with its subscription.
 	bequests map[string][]*session.Delivery
 	excused  map[string]bool // see Runner.excused
-	watch    *watch          // may be nil
+	related  map[string]bool // see Runner.related
+	checked  checked
+	watch    *watch // may be nil
 
 	onTrial   bool // next starts on trial
 	reverting bool // old is a trial that was not confirmed
@@ -76,8 +80,18 @@ func (p *prepared) Swap(ctx context.Context) error {
 	defer p.r.swapping.Unlock()
 	p.reverting = p.r.onTrial.Swap(p.onTrial)
 	p.r.watch.Swap(nil).end()
+	p.checked = p.r.takeChecked(p.next)
+	if p.onTrial {
+		old := cmp.Or(p.old, new(document.Document))
+		p.related = related.Sessions(old, p.next)
+	}
 	p.addLingering()
 	p.watch = p.newWatch()
+	if p.watch != nil { // first, so that a definite loss replaces this report
+		for _, gap := range describeGaps(p.watch.edits) {
+			p.r.noteLoss(gap)
+		}
+	}
 	p.swap(ctx)
 	return nil
 }
@@ -85,6 +99,8 @@ func (p *prepared) Swap(ctx context.Context) error {
 // swap replaces p.old with p.next. The caller must hold r.swapping.
 func (p *prepared) swap(ctx context.Context) {
 	r := p.r
+	r.record(p.next)
+	defer r.record(p.next)
 	r.balancing.Lock()
 	defer r.balancing.Unlock()
 	p.bequests, p.excused = map[string][]*session.Delivery{}, p.excusedRoutes()
@@ -107,6 +123,19 @@ func (p *prepared) swap(ctx context.Context) {
 		r.o.Logger.Warn("an old session has not stopped; starting its replacement anyway", "error", err)
 	}
 	p.install(ctx, replaced)
+}
+
+// record saves the state of the running MQTT sessions, with their subscriptions in d.
+func (r *Runner) record(d *document.Document) {
+	var work sync.WaitGroup
+	r.mu.Lock()
+	for _, u := range r.sessions {
+		if s, isMQTT := u.s.(*mqtt.Session); isMQTT {
+			work.Go(func() { s.Record(d) })
+		}
+	}
+	r.mu.Unlock()
+	work.Wait()
 }
 
 // predecessor is a route that is being replaced. handOver is the argument for Route.Start.
@@ -328,6 +357,7 @@ func (p *prepared) install(ctx context.Context, replaced map[string]predecessor)
 	}
 	r.doc, r.final, r.excused, r.paused = p.next, p.final, p.excused, false
 	r.digest = cmp.Or(p.final, p.next).Digest()
+	r.related = p.related
 	r.regroup()
 	r.loops.Add(p.next)
 	fresh := slices.Concat(p.change.Routes.Start, p.change.Routes.Restart)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
 	"github.com/guardyn-edge/guardyn/bridge/route"
 )
 
@@ -32,6 +33,7 @@ func (r *Runner) running() (*document.Document, map[string]*route.Route) {
 func (r *Runner) Harm(soak, healthyFor time.Duration) []string {
 	r.mu.Lock()
 	doc, routes, excused := cmp.Or(r.final, r.doc), maps.Clone(r.routes), r.excused
+	related := r.related
 	r.mu.Unlock()
 	if doc == nil {
 		return nil
@@ -43,6 +45,9 @@ func (r *Runner) Harm(soak, healthyFor time.Duration) []string {
 	}
 	all := r.flowHarm(c.Final)
 	for _, d := range doc.Routes {
+		if !related[d.From.Session] && !related[d.To.Session] && !related[d.DeadLetter.Session] {
+			continue // the change cannot have caused its failures
+		}
 		own := c
 		if excused[d.ID] {
 			own.StallAfter = math.MaxInt64
@@ -139,6 +144,7 @@ func (p *prepared) trialOf(was, is document.Route) *route.Trial {
 	unchanged := func(before, after string) bool { return before == after && p.units[after] == nil }
 	a, b := was.DeadLetter, is.DeadLetter
 	return &route.Trial{
+		MayExcludeAll:  p.checked.accepted.Has(consent.Excluded, is.ID),
 		SameTarget:     unchanged(was.To.Session, is.To.Session),
 		SameDeadLetter: a.IsZero() || unchanged(a.Session, b.Session) && a.File == b.File && a.Topic.String() == b.Topic.String(),
 	}

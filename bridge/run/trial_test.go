@@ -41,7 +41,7 @@ func TestTrialProtectsMessages(t *testing.T) {
 		"user who may not read":         {edits: []string{"id: a", "id: a, credentials: file:outsider"}, drops: true, want: barrier.Reverted, reason: "withheld"},
 		"user who may read":             {edits: []string{"id: a", "id: a, credentials: file:colleague"}, want: barrier.Confirmed},
 		"closed port":                   {edits: []string{"target", "unreachable-closed"}, want: barrier.Aborted, reason: "session b"},
-		"never true":                    {edits: neverTrue, want: barrier.Aborted, reason: "health_margin: 100%"},
+		"never true":                    {edits: neverTrue, want: barrier.Aborted, reason: "--accept: excluded:r"},
 		"never true without a sample":   {edits: neverTrue, cold: true, want: barrier.Reverted, reason: "excludes all"},
 		"denied":                        {edits: denied, want: barrier.Reverted, reason: "not authorized"},
 		"denied on a noisy route":       {edits: denied, noisy: true, want: barrier.Reverted},

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge"
+	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
 	"github.com/guardyn-edge/guardyn/bridge/internal/flow"
 	"github.com/guardyn-edge/guardyn/bridge/mqtt"
 	"github.com/guardyn-edge/guardyn/bridge/route"
@@ -34,6 +35,8 @@ type watch struct {
 	edits    []edit
 	routes   []*watchedRoute // of each edit
 	sessions []string        // new and changed
+	onTrial  bool
+	began    time.Time
 	stop     context.CancelFunc
 	found    atomic.Pointer[bridge.Findings]
 }
@@ -44,6 +47,12 @@ type watchedRoute struct {
 	keptTopics bool // see edit.keepsTopics
 	byTopic    bool // it should receive each matching message that a witness does
 	wasHealthy bool
+
+	topics    []string                 // that this member has received, and the route still reads
+	intervals map[string]time.Duration // see Route.Topics
+	wasServed bool                     // by this member
+	// previous evaluates a message as the previous route did. Only the witness uses it.
+	previous func(*session.Message) (session.Message, bool)
 
 	route     *route.Route
 	source    session.Session
@@ -59,11 +68,18 @@ func (p *prepared) newWatch() *watch {
 		return nil
 	}
 	_, running := p.r.running()
-	w := &watch{edits: editsOf(p.old, cmp.Or(p.final, p.next)), sessions: slices.Sorted(maps.Keys(p.units))}
+	sessions := p.r.sessionStatuses()
+	w := &watch{sessions: slices.Sorted(maps.Keys(p.units)), onTrial: p.onTrial}
+	w.edits = editsOf(p.old, cmp.Or(p.final, p.next), p.checked.accepted)
 	for _, e := range w.edits {
 		x := &watchedRoute{edit: e, tally: new(flow.Tally), byTopic: e.sameBroker() && e.is.From.Share == "", wasHealthy: true}
 		if previous := running[e.was.ID]; previous != nil {
-			x.keptTopics, x.wasHealthy = e.keepsTopics(previous.Recent()), previous.Status().Converged
+			x.intervals = previous.Topics()
+			x.topics = topicsOf(x.intervals, e.was, e.is)
+			x.keptTopics = e.keepsTopics(x.intervals)
+			x.wasHealthy = previous.Status().Converged
+			x.wasServed = subscribed(sessions[e.wasSource.ID]) && p.r.takes(e.was)
+			x.tally.Await(x.topics)
 		}
 		w.routes = append(w.routes, x)
 	}
@@ -102,8 +118,7 @@ func (p *prepared) startWatch() {
 	if w == nil || len(w.routes)+len(w.sessions) == 0 || r.ctx.Err() != nil {
 		return
 	}
-	admitted := r.witnesses
-	r.witnesses = witnesses{}
+	w.began = time.Now()
 	witnessed := map[move][]*watchedRoute{}
 	for _, x := range w.routes {
 		x.route, x.source = r.routes[x.is.ID], r.sessions[x.isSource.ID].s
@@ -113,7 +128,7 @@ func (p *prepared) startWatch() {
 				x.lingering, x.lingeringTaken = r.routes[id], r.routes[id].Status().Taken
 			}
 		}
-		if x.needsWitness() && admitted.document == r.digest && slices.Contains(admitted.sessions, x.wasSource.ID) {
+		if x.needsWitness() && slices.Contains(p.checked.witnesses, x.wasSource.ID) {
 			m := move{x.wasSource, x.isSource}
 			witnessed[m] = append(witnessed[m], x)
 		}
@@ -158,7 +173,7 @@ func (r *Runner) flowHarm(final bool) []string {
 	found := r.compareFlow(w, final)
 	w.found.Store(&bridge.Findings{Notes: found.Notes})
 	if final { // a source may have gone down, or moved to this member, since the vote
-		return append(found.Problems, untestable(w.edits, r.sessionStatuses())...)
+		return append(found.Problems, r.untestable(w.edits)...)
 	}
 	return found.Problems
 }
@@ -170,28 +185,47 @@ func (r *Runner) compareFlow(w *watch, final bool) (found bridge.Findings) {
 	var untested []string
 	for _, x := range w.routes {
 		if !subscribed(sessions[x.isSource.ID]) || !r.takes(x.is) {
+			if final && x.wasServed {
+				found.Notes = append(found.Notes, x.describeSlow(time.Since(w.began)))
+			}
 			continue
 		}
+		if s := x.route.Status(); final && s.Held > 0 && s.LastError != "" {
+			note := fmt.Sprintf("route %s: the change makes some messages fail, within its allowed margin (%.150s)", x.is.ID, s.LastError)
+			found.Notes = append(found.Notes, note)
+		}
 		switch missing := x.missing(); {
-		case missing.Withheld >= leastMissed:
+		case missing.Withheld >= leastMissed && !x.accepts(consent.Withheld):
 			problem := fmt.Sprintf("route %s: the broker has withheld at least %d messages from session %s, such as those on %.100q, and will "+
 				"not deliver them later; check what its user may read", x.is.ID, missing.Withheld, x.isSource.ID, missing.Example)
-			found.Problems = append(found.Problems, problem)
+			found.Problems = append(found.Problems, problem+w.offer(consent.Withheld, x))
 			if x.wasSource.ID == x.isSource.ID { // otherwise the previous route may still forward them
 				r.noteLoss(problem)
 			}
 		case !final:
-		case missing.Elsewhere >= x.leastElsewhere():
-			found.Problems = append(found.Problems, fmt.Sprintf("route %s has received nothing, while its previous settings received %d messages; %s",
-				x.is.ID, missing.Elsewhere, consentAdvice))
+		case missing.Elsewhere >= x.leastElsewhere() && !x.accepts(consent.Silent):
+			found.Problems = append(found.Problems, fmt.Sprintf("route %s has received nothing, while its previous settings received %d messages%s",
+				x.is.ID, missing.Elsewhere, w.offer(consent.Silent, x)))
 		case !x.tally.Received():
 			untested = append(untested, x.is.ID)
+		default:
+			found.Notes = append(found.Notes, x.describeUnseen())
 		}
 	}
+	found.Notes = slices.DeleteFunc(found.Notes, func(note string) bool { return note == "" })
 	if len(untested) > 0 {
-		found.Notes = []string{fmt.Sprintf("untested, because no message has arrived since the change: route %.400s", strings.Join(untested, ", "))}
+		note := fmt.Sprintf("untested, because no message has arrived since the change: route %.400s", strings.Join(untested, ", "))
+		found.Notes = append(found.Notes, note)
 	}
 	return found
+}
+
+// offer returns the advice on how to accept a finding. Without a trial, the change is already final.
+func (w *watch) offer(kind consent.Kind, x *watchedRoute) string {
+	if !w.onTrial {
+		return ""
+	}
+	return kind.Offer(x.next, x.is.ID)
 }
 
 // missing returns what the route's witness or its lingering predecessor has received in its place.
@@ -200,7 +234,8 @@ func (x *watchedRoute) missing() flow.Missing {
 	if source, isMQTT := x.source.(*mqtt.Session); isMQTT && source.Behind() {
 		missing = flow.Missing{} // the witness is ahead of the session's queue
 	}
-	if x.lingering != nil && !x.tally.Received() && !x.keptTopics && !x.consents() && !switchedOff(x.was) {
+	mayBeSilent := x.keptTopics || switchedOff(x.was)
+	if x.lingering != nil && !x.tally.Received() && !mayBeSilent {
 		missing.Elsewhere = max(missing.Elsewhere, int(x.lingering.Status().Taken-x.lingeringTaken))
 	}
 	return missing

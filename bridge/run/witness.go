@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
@@ -19,19 +18,9 @@ import (
 // one, over a temporary connection. If it receives plant/a/temp and the route does not, the change is at
 // fault. If neither receives anything, the source is quiet.
 
-const (
-	// admissionTimeout limits the probe for a witness, whose broker may be down. It allows for two slow
-	// connections, because a trial without a witness cannot find withheld messages.
-	admissionTimeout = 2 * probe.Timeout
-	// maxWitness limits how long a witness doubles the traffic from its broker.
-	maxWitness = time.Minute
-)
-
-// witnesses lists the running sessions whose settings may listen after the swap to a document.
-type witnesses struct {
-	document document.Digest
-	sessions []string
-}
+// admissionTimeout limits the probe for a witness, whose broker may be down. It allows for two slow
+// connections, because a trial without a witness cannot find withheld messages.
+const admissionTimeout = 2 * probe.Timeout
 
 // needsWitness reports whether the edit could silence the route without any error.
 func (e edit) needsWitness() bool {
@@ -40,9 +29,9 @@ func (e edit) needsWitness() bool {
 	return was.Kind == document.MQTT && !sameClient && !e.consents() && !switchedOff(e.was)
 }
 
-// admitWitnesses finds out which brokers admit a witness. Some close a user's connection when a second
+// admitWitnesses returns the sessions whose brokers admit a witness. Some close a user's connection when a second
 // one opens, which would fail the trial.
-func (r *Runner) admitWitnesses(ctx context.Context, d *document.Document, edits []edit) {
+func (r *Runner) admitWitnesses(ctx context.Context, edits []edit) []string {
 	limited, cancel := context.WithTimeout(ctx, admissionTimeout)
 	defer cancel()
 	var candidates []document.Session
@@ -53,19 +42,17 @@ func (r *Runner) admitWitnesses(ctx context.Context, d *document.Document, edits
 			candidates = append(candidates, e.wasSource)
 		}
 	}
-	admitted := witnesses{d.Digest(), make([]string, len(candidates))}
+	admitted := make([]string, len(candidates))
 	var work sync.WaitGroup
 	for i, s := range candidates {
 		work.Go(func() {
 			if r.probe(limited, r.configOf(s), probe.Coexistence) == nil {
-				admitted.sessions[i] = s.ID
+				admitted[i] = s.ID
 			}
 		})
 	}
 	work.Wait()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.witnesses = admitted
+	return admitted
 }
 
 // witness listens for routes that have made the same move, once this member receives their messages.
@@ -78,6 +65,7 @@ func (r *Runner) witness(ctx context.Context, m move, routes []*watchedRoute) {
 	routes = slices.DeleteFunc(routes, func(x *watchedRoute) bool { return !r.takes(x.is) })
 	var filters []string
 	for _, x := range routes {
+		x.previous = r.previewOf(x.old, x.was)
 		x.tally.Begin()
 		filters = append(filters, x.was.From.Topic.String())
 	}
@@ -85,17 +73,15 @@ func (r *Runner) witness(ctx context.Context, m move, routes []*watchedRoute) {
 		return
 	}
 	slices.Sort(filters)
-	limited, cancel := context.WithTimeout(ctx, maxWitness)
-	defer cancel()
-	err := r.listen(limited, r.configOf(m.from), slices.Compact(filters), func(message *session.Message) {
+	err := r.listen(ctx, r.configOf(m.from), slices.Compact(filters), func(message *session.Message) {
 		if r.loops.LastRoute(message.Properties) != "" {
 			return // No Local may keep the bridge's own messages from the route
 		}
 		for _, x := range routes {
-			x.expect(message.Topic)
+			x.expect(*message)
 		}
 	})
-	if limited.Err() == nil {
+	if ctx.Err() == nil {
 		r.o.Logger.Info("cannot compare the changed source with its previous settings", "session", m.from.ID, "error", err)
 	}
 }
@@ -109,14 +95,17 @@ func (r *Runner) takes(d document.Route) bool {
 	return r.mayTake(d)
 }
 
-// expect records a message that the witness has received.
-func (x *watchedRoute) expect(topic string) {
-	_, had := x.was.From.Topic.Match(topic)
-	_, wants := x.is.From.Topic.Match(topic)
-	switch {
-	case !had:
-	case wants && x.byTopic:
-		x.tally.Expect(topic)
+// expect records a message that the witness has received. The route need not receive one that its previous
+// filter excludes. It must still receive something, or a filter for rare events would hide a wrong login.
+func (x *watchedRoute) expect(m session.Message) {
+	if !reads(x.was, m.Topic) {
+		return
+	}
+	m.QoS = x.was.From.QoS // the witness subscribes at QoS 0
+	_, forwarded := x.previous(&m)
+	switch wants := reads(x.is, m.Topic); {
+	case wants && x.byTopic && forwarded:
+		x.tally.Expect(m.Topic)
 	case wants || !x.keptTopics:
 		x.tally.Expect(flow.AnyTopic)
 	}

@@ -458,3 +458,18 @@ func TestIntegrationRevertedRemovalLosesNothing(t *testing.T) {
 	c.settle()
 	f.check(0)
 }
+
+func TestIntegrationTrialOutlastsAnUnrelatedServer(t *testing.T) {
+	t.Parallel()
+	l := plainLayout
+	l.longSoak = true
+	c := startCohort(t, l)
+	l.filtered = true
+	version := c.put(c.members[0], l)
+	until(t, "a member reports health", func() bool { return c.members[0].status().Rollout.Converged })
+	c.toNATS.Refuse(true)
+	c.toNATS.Cut()
+	if ro := c.decision(version, l); ro.State != barrier.Confirmed {
+		t.Errorf("the trial was %s: %s", ro.State, ro.Reason)
+	}
+}

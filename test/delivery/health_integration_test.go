@@ -24,6 +24,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/memory"
+	"github.com/guardyn-edge/guardyn/bridge"
+	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/host"
 	"github.com/guardyn-edge/guardyn/bridge/run"
 	"github.com/guardyn-edge/guardyn/bridge/source/filesource"
@@ -228,6 +230,12 @@ routes: [{id: r, from: {session: %[2]s, topic: in}, to: {session: b, topic: out}
 			west.apply(text, tt.roster, tt.session, durableAt(second.Addr, "plant"), mqttAt(second.Addr))
 			if tt.want != "" {
 				west.reports(tt.want)
+				edited := strings.Replace(text, "topic: out", "topic: other", 1)
+				next, err := document.Parse(fmt.Appendf(nil, edited, tt.roster, tt.session, durableAt(second.Addr, "plant"), mqttAt(second.Addr)))
+				check(t, err)
+				if found := west.Check(t.Context(), next, bridge.ForPlan); !strings.Contains(fmt.Sprint(found.Problems), "--accept: down:"+tt.session) {
+					t.Errorf("an edit of the route has the problems %q", found.Problems)
+				}
 				if n := east.Status().Sessions[1].Connects; n != 1 {
 					t.Errorf("the holder connected %d times", n)
 				}

@@ -54,8 +54,8 @@ func TestIntegrationRouteBehindAFailingWebhook(t *testing.T) {
 			a, b, l := mosquitto(t, defaultQueue), mosquitto(t), newLedger(t)
 			l.apply(`sessions: [{id: a, %s}, {id: b, %s}, {id: hook, kind: http, url: %q}]
 routes:
-  - {id: r, from: {session: a, topic: "in/#"}, to: {session: b, topic: out}}
-  - {id: webhook, from: {session: a, topic: "alarm/#"}, to: {session: hook}}`, durableAt(a.Addr, "a"), mqttAt(b.Addr), hook.URL).connect()
+  - {id: r, from: {session: a, topic: "in/#"}, to: {session: b, topic: out}, in_flight: 60}
+  - {id: webhook, from: {session: a, topic: "alarm/#"}, to: {session: hook}, in_flight: 60}`, durableAt(a.Addr, "a"), mqttAt(b.Addr), hook.URL).connect()
 			l.fromMQTT(a.Addr, "in/x")
 			l.watchMQTT(b.Addr, "out")
 			testmosquitto.Dial(t, a.Addr).Publish("alarm/fire", "")

@@ -37,8 +37,8 @@ func TestIntegrationRetainedMessagesBeyondTheQueueLimit(t *testing.T) {
 			retainMany(testmosquitto.Dial(t, a.Addr), topics)
 			l.apply(`sessions: [{id: a, %s, %s}, {id: b, %s}]
 routes:
-  - {id: live, from: {session: a, topic: in}, to: {session: b, topic: out}}
-  - {id: state, from: {session: a, topic: "state/#"}, to: {session: b, topic: "{topic}"}}`, mqttAt(a.Addr), protocol, mqttAt(link.Addr))
+  - {id: live, from: {session: a, topic: in}, to: {session: b, topic: out}, in_flight: 60}
+  - {id: state, from: {session: a, topic: "state/#"}, to: {session: b, topic: "{topic}"}, in_flight: 60}`, mqttAt(a.Addr), protocol, mqttAt(link.Addr))
 			l.degrades("to a new subscription")
 			testmosquitto.Dial(t, b.Addr, "state/#").AwaitCount(topics)
 

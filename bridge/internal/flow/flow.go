@@ -3,6 +3,8 @@
 package flow
 
 import (
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,6 +28,7 @@ type Tally struct {
 
 	mu     sync.Mutex
 	topics map[string]*entry
+	unseen map[string]bool // see Await
 	bytes  int
 	ended  bool
 }
@@ -34,6 +37,24 @@ type entry struct {
 	arrived  bool
 	expected int
 	since    time.Time // of the first expected message
+}
+
+// Await sets the topics on which messages should arrive. Call it before the route starts.
+func (t *Tally) Await(topics []string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.unseen = map[string]bool{}
+	for _, topic := range topics {
+		t.unseen[topic] = true
+	}
+	t.comparing.Store(true)
+}
+
+// Unseen returns the awaited topics on which nothing has arrived, sorted.
+func (t *Tally) Unseen() []string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Sorted(maps.Keys(t.unseen))
 }
 
 // Begin starts the comparison, unless it has ended. Earlier arrivals prove nothing, because the broker
@@ -53,6 +74,7 @@ func (t *Tally) End() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.topics, t.ended = nil, true
+	t.unseen = nil
 	t.comparing.Store(false)
 }
 
@@ -77,6 +99,7 @@ func (t *Tally) Arrive(topic string) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	delete(t.unseen, topic)
 	t.entryOf(topic).arrived = true
 	t.entryOf(AnyTopic).arrived = true
 }

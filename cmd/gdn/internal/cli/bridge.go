@@ -232,6 +232,7 @@ func (a *app) printBridgeFindings(found bridge.Findings) {
 
 func (a *app) bridgePutCommand() *cobra.Command {
 	var url, match string
+	var accepted []string
 	var create, replacement, waiting bool
 	var timeout time.Duration
 	cmd := bridgeURLFlag(a.jsonFlag(&cobra.Command{
@@ -244,6 +245,7 @@ bridge, or fails to build on the member.
 The version in FILE must match the stored version, which prevents overwriting a concurrent change.
 The document is saved with the next version number.
 
+If a cohort's check stops an intended change, --wait prints the command that accepts the finding.
 Use --for-replacement for changes that require a new cohort. gdn bridge plan identifies them.` + bridgeExitHelp,
 		Args: args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -265,7 +267,7 @@ Use --for-replacement for changes that require a new cohort. gdn bridge plan ide
 			case match == "" && !create:
 				match = fmt.Sprintf("%q", fmt.Sprint(d.Version))
 			}
-			out, err := c.Put(cmd.Context(), data, match, replacement)
+			out, err := c.PutAccepting(cmd.Context(), data, match, replacement, accepted)
 			if err != nil && cmd.Flags().Changed("if-match") {
 				return bridgeError(err)
 			}
@@ -277,6 +279,7 @@ Use --for-replacement for changes that require a new cohort. gdn bridge plan ide
 	}), &url)
 	cmd.Flags().StringVar(&match, "if-match", "", "require the stored document to have this `ETAG`, or * for any "+
 		"(default: the file's version)")
+	cmd.Flags().StringSliceVar(&accepted, "accept", nil, "accept the finding with this `ID` for this change only; can be repeated")
 	cmd.Flags().BoolVar(&create, "create", false, "create the first document, at version 1")
 	cmd.Flags().BoolVar(&replacement, "for-replacement", false, "save a change that cannot be applied live, "+
 		"for a new cohort to load at startup")

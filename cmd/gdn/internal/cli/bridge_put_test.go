@@ -87,3 +87,23 @@ func TestBridgePutNamesTheVersionToSet(t *testing.T) {
 		}
 	}
 }
+
+func TestBridgePutOffersConsent(t *testing.T) {
+	member := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			fmt.Fprint(w, `{"source": {"version": 3, "verb": "refused"}, "rollout": {"version": 3, "state": "aborted"}, "acceptable": ["silent:r"]}`)
+			return
+		}
+		if r.URL.Query().Get("accept") != "down:a" {
+			t.Errorf("the request is %s", r.URL)
+		}
+		fmt.Fprint(w, `{"version": 3, "digest": "new", "verb": "underway"}`)
+	}))
+	defer member.Close()
+	var out strings.Builder
+	args := []string{"bridge", "put", "-", "--url", member.URL, "--wait", "--if-match", `"2"`, "--accept=down:a"}
+	code := cli.Run(t.Context(), args, cli.Env{Stdin: strings.NewReader("version: 1"), Stdout: &out, Stderr: &out})
+	if want := `--wait --accept=down:a --if-match '"3"' --accept=silent:r`; code != 3 || !strings.Contains(out.String(), want) {
+		t.Errorf("exit status %d: %s", code, &out)
+	}
+}

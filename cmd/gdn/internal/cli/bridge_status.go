@@ -120,6 +120,7 @@ func undelivered(r bridge.RouteStatus) string {
 		{r.Overflowed, "overflowed"},
 		{r.Unmatched, "unmatched"},
 		{r.Looped, "looped"},
+		{uint64(r.Waiting), "waiting"},
 		{uint64(r.Held), "held until the trial ends"},
 	} {
 		if x.n > 0 {

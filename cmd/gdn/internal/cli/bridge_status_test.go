@@ -25,14 +25,14 @@ func TestBridgeStatusCountsDowngradedMessages(t *testing.T) {
 
 func TestBridgeStatusCountsUndeliveredMessages(t *testing.T) {
 	var s host.Status
-	s.Routes = []bridge.RouteStatus{{ID: "healthy", Delivered: 5}, {ID: "typo", Failed: 147, Held: 3}}
+	s.Routes = []bridge.RouteStatus{{ID: "healthy", Delivered: 5}, {ID: "typo", Failed: 147, Waiting: 9, Held: 3}}
 	var out strings.Builder
 	a := &app{}
 	a.Stdout = &out
 	if err := a.printBridgeStatus(s); err != nil {
 		t.Fatal(err)
 	}
-	const want = "route typo has not delivered: 147 failed in the filter, 3 held until the trial ends\n"
+	const want = "route typo has not delivered: 147 failed in the filter, 9 waiting, 3 held until the trial ends\n"
 	if got := out.String(); !strings.HasSuffix(got, want) || strings.Contains(got, "route healthy") {
 		t.Errorf("got:\n%s\nwant only this route line:\n%s", got, want)
 	}

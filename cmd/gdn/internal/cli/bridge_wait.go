@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/admin"
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/host"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
@@ -99,7 +101,11 @@ func rolloutRemarks(s host.Status, saved *host.Outcome, elapsed time.Duration) [
 	if r.ConfirmPending || s.Findings.Pending {
 		return nil // the notes grow until the end of the trial
 	}
-	return s.Notes
+	var notes []string
+	for _, note := range s.Notes {
+		notes = append(notes, "note: "+note)
+	}
+	return notes
 }
 
 // awaitBridge polls a member until the saved document's outcome is final, and updates saved.
@@ -125,7 +131,7 @@ func (a *app) awaitBridge(ctx context.Context, c *admin.Client, saved *host.Outc
 			remark(s)
 			final, err := bridgeOutcome(s, saved)
 			if err != nil {
-				return err
+				return a.offerBridgeConsent(err, s, saved.Version)
 			}
 			if final {
 				awaitFindings(ctx, c, s, saved, deadline, remark)
@@ -143,6 +149,26 @@ func (a *app) awaitBridge(ctx context.Context, c *admin.Client, saved *host.Outc
 			return ctx.Err()
 		}
 	}
+}
+
+// offerBridgeConsent gives a put that findings have stopped the command that accepts them. The stopped
+// document was saved, so that command must replace its version instead of the file's.
+func (a *app) offerBridgeConsent(err error, s host.Status, version uint64) error {
+	stopped, ok := errors.AsType[*bridgeWaitError](err)
+	acceptable := len(s.Acceptable) > 0 && s.Source.Version == version
+	if !ok || !acceptable || a.command.Name() != "put" {
+		return err
+	}
+	flags := []string{"--if-match", fmt.Sprintf(`"%d"`, version)}
+	for _, id := range s.Acceptable {
+		flags = append(flags, "--accept="+id)
+	}
+	condition := remedy.AcceptAll
+	if len(s.Acceptable) == 1 {
+		condition = remedy.AcceptOne
+	}
+	command := a.commandWith(flags, []string{"if-match", "create"})
+	return hint(stopped, "%s", condition.Run(command))
 }
 
 // awaitFindings follows a member that has applied the saved document while it still watches the change. s is

@@ -1,0 +1,103 @@
+package mqtt
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/bridge"
+	"github.com/guardyn-edge/guardyn/bridge/document"
+)
+
+// A broker sends as many unacknowledged messages as the session's Receive Maximum allows, queues some
+// more, and drops the rest. With a window of 64 and Mosquitto's queue of 1,000, a pause of 4.3 seconds
+// loses messages at 250 a second. So an MQTT 5 session reads ahead: it announces a large window, and
+// the messages wait in its routes. They stay unacknowledged, so the broker still has them after a crash.
+//
+// MQTT has no window in bytes. At maxReadAheadBytes the session stops reading, and keeps sending pings.
+// A session that also publishes must read on to see its acknowledgements. It discards further messages
+// without acknowledging them, and reconnects once it has caught up, so that the broker sends them again.
+const (
+	// readAheadWindow covers two minutes at 250 messages a second. It leaves half of the packet
+	// identifiers free, because Mosquitto also assigns them to queued messages.
+	readAheadWindow = 30_000
+	// maxReadAheadBytes limits the unsettled messages. Each counts messageOverhead more.
+	maxReadAheadBytes = 32 << 20
+	messageOverhead   = 512
+	propertyOverhead  = 32
+	// redeliveryGrace is how long that reconnect does not count as an outage. It follows the repair of a
+	// target, and would otherwise revert the repair's trial.
+	redeliveryGrace = 5 * time.Second
+)
+
+// readsAhead reports whether the next connection should have the large window. mu is held.
+func (s *Session) readsAhead() bool {
+	if s.cfg.Session.Protocol == document.MQTT311 {
+		return false // only the broker sets the window
+	}
+	hasDefault := func(r document.Route) bool { return r.InFlight == document.DefaultInFlight }
+	if !slices.ContainsFunc(s.subs.reading, hasDefault) {
+		return false
+	}
+	// Only a durable session gets discarded messages again.
+	return s.cfg.Session.Durable() || !s.cfg.IsTarget()
+}
+
+// nextWindow returns the Receive Maximum for a new connection.
+func (s *Session) nextWindow() (window int, readsAhead bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	least := 1
+	readsAhead = s.readsAhead()
+	if readsAhead {
+		least = readAheadWindow
+	}
+	window = max(s.cfg.Window(), least)
+	return min(window, math.MaxUint16), readsAhead
+}
+
+// memoryOf estimates the memory that an unsettled message occupies.
+func memoryOf(p *packet) int {
+	if p.oversized > 0 {
+		return oversizedPrefix
+	}
+	// The payload keeps the whole packet alive, and the other fields are copies.
+	fields := len(p.msg.Topic) + publish5Size(&p.msg)
+	return messageOverhead + len(p.msg.Payload) + 2*fields + propertyOverhead*len(p.msg.Properties)
+}
+
+// memoryFull reports whether the session has read as far ahead as it may. The routes get their in_flight
+// messages whatever their size. mu is held.
+func (s *Session) memoryFull(l *link) bool {
+	return l.readsAhead && s.in.heldBytes >= maxReadAheadBytes && s.in.held >= s.cfg.Window()
+}
+
+// defers reports whether a new message of QoS 1 or 2 must be left to the next connection. To keep the
+// order, that then applies to all later ones. mu is held.
+func (s *Session) defers(l *link) bool {
+	if s.memoryFull(l) && s.cfg.IsTarget() {
+		l.deferring = true
+		l.incomplete = true
+	}
+	return l.deferring
+}
+
+// requestRedelivery replaces a connection that lacks messages, once it has acknowledged all others.
+// mu is held.
+func (s *Session) requestRedelivery(l *link) {
+	if !l.incomplete || l.leaving {
+		return
+	}
+	if len(s.in.order) == 0 && !s.memoryFull(l) {
+		s.redeliveryAt = time.Now()
+		s.reconnect("reconnecting to receive the rest of the broker's unacknowledged messages")
+	}
+}
+
+// reconnect replaces the current connection without a backoff. mu is held.
+func (s *Session) reconnect(message string) {
+	s.state, s.since = bridge.Connecting, s.cfg.Now() // so that a trial cannot converge before it
+	s.cfg.Log.Info(message, "session", s.cfg.Session.ID)
+	s.skipBackoff()
+	s.leaveLocked(s.link)
+}
