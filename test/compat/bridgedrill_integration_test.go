@@ -3,6 +3,7 @@
 package compat
 
 import (
+	"flag"
 	"fmt"
 	"maps"
 	"os"
@@ -16,6 +17,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
 )
+
+var slowSensors = flag.Bool("slow-sensors", false, "in the bridge drills, publish one round of readings a minute")
 
 // A reaction is what gdn bridge put --wait made of an edit, from the weakest to the strongest.
 type reaction int
@@ -48,7 +51,7 @@ func (r editResult) String() string {
 // build and with two releases. Its cases mostly wait, so run it with -parallel 12.
 func TestIntegrationBridgeDrills(t *testing.T) {
 	builds := []struct{ name, binary string }{
-		{"this build", current(t)}, {fifthRelease.String(), fifthRelease.binary(t)}, {fourthRelease.String(), fourthRelease.binary(t)},
+		{"this build", current(t)}, {lastRelease.String(), lastRelease.binary(t)}, {fifthRelease.String(), fifthRelease.binary(t)},
 	}
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(table, "EDIT\tMEMBERS\t%s\t%s\t%s\n", builds[0].name, builds[1].name, builds[2].name)
@@ -119,6 +122,7 @@ func (e bridgeEdit) drill(t *testing.T, binaries []string) *editResult {
 		<-time.After(startUp)
 	}
 	stop := s.publish(rate)
+	nextRound := time.After(time.Minute)
 	<-time.After(aftermath)
 	if e.quiet {
 		stop()
@@ -129,6 +133,9 @@ func (e bridgeEdit) drill(t *testing.T, binaries []string) *editResult {
 		s.broken.Refuse(false)
 		s.awaitSessions()
 	}
+	if *slowSensors {
+		<-nextRound
+	}
 	<-time.After(aftermath)
 	missing := stop()
 	maps.DeleteFunc(missing, func(_, topic string) bool { return e.drops != "" && strings.HasPrefix(topic, e.drops) })
@@ -138,6 +145,10 @@ func (e bridgeEdit) drill(t *testing.T, binaries []string) *editResult {
 		for _, p := range watcher.Got() {
 			delete(missing, string(p.Payload))
 		}
+	}
+	if len(missing) > 0 {
+		const overflow = "being dropped"
+		t.Logf("%d missing; overflows at the source: %q, at the target: %q", len(missing), s.source.Lines(0, overflow), s.target.Lines(0, overflow))
 	}
 	return &editResult{reactionOf(out, code), len(missing), len(values.Got()) > overrideMessages}
 }

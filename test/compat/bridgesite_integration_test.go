@@ -23,8 +23,8 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
-// bridgeSite is the processes of one bridge between two Mosquitto brokers and a NATS server, all at their
-// default limits.
+// bridgeSite is the processes of one bridge between two Mosquitto brokers and a NATS server, with default
+// limits at the sources.
 type bridgeSite struct {
 	t              *testing.T
 	dir            string
@@ -92,7 +92,8 @@ func (s *bridgeSite) startBrokers() map[string]string {
 	check(t, err)
 	config := fmt.Sprintf("persistence false\nmax_queued_messages 1000\nacl_file %s/permissions\npassword_file %[1]s/passwords", s.dir)
 	s.source = testmosquitto.Start(t, config)
-	s.target = testmosquitto.Start(t, config, fmt.Sprintf("listener %d 127.0.0.1", netip.MustParseAddrPort(alias).Port()))
+	// On a busy machine, the drill's own subscriber would overflow the target's default queue.
+	s.target = testmosquitto.Start(t, config, "max_queued_messages 0", fmt.Sprintf("listener %d 127.0.0.1", netip.MustParseAddrPort(alias).Port()))
 	streams := testnats.Start(t, &server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, JetStream: true, StoreDir: s.dir})
 	t.Cleanup(func() { streams.Shutdown(); streams.WaitForShutdown() })
 	nc, err := nats.Connect(streams.ClientURL(), nats.Timeout(timeout))
@@ -142,6 +143,7 @@ func (m *bridgeMember) status() host.Status {
 }
 
 // publish sends readings at the given rate, and two events a second. stop returns their topics by payload.
+// With slowSensors, a round of 40 sensors at the start of each minute replaces the steady readings.
 func (s *bridgeSite) publish(perSecond int) (stop func() map[string]string) {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	client, sent := mqtt.NewClient(mqtt.NewClientOptions().AddBroker(s.source.URL())), map[string]string{}
@@ -159,8 +161,15 @@ func (s *bridgeSite) publish(perSecond int) (stop func() map[string]string) {
 		for n := 0; n == 0 || ctx.Err() == nil; n++ {
 			<-time.After(time.Until(began.Add(time.Duration(n) * time.Second / time.Duration(perSecond))))
 			reading, event := fmt.Sprintf(`{"c": 20, "n": %d}`, n), fmt.Sprint("event ", n)
-			sent[reading] = fmt.Sprintf("plant/%c/temp", 'a'+n%2)
-			last = client.Publish(sent[reading], 1, false, reading)
+			sensor := fmt.Sprintf("%c", 'a'+n%2)
+			turn := n % (60 * perSecond)
+			if *slowSensors && turn > 0 {
+				sensor = fmt.Sprint("b", turn)
+			}
+			if !*slowSensors || turn < 40 {
+				sent[reading] = "plant/" + sensor + "/temp"
+				last = client.Publish(sent[reading], 1, false, reading)
+			}
 			if n%(perSecond/2) == 0 {
 				sent[event] = "ev.door"
 				_, err := s.stream.PublishAsync(sent[event], []byte(event))
