@@ -11,16 +11,16 @@ import (
 const (
 	// writeTime is how long one write should keep the link busy. A shorter time lets an urgent
 	// response through sooner, but takes more system calls.
-	writeTime = 10 * time.Millisecond
+	writeTime = 8 * time.Millisecond
 	// smallestWrite applies to the slowest links, and until the rate is known.
-	smallestWrite = 4 << 10
+	smallestWrite = 2 << 10
 )
 
 // pace keeps the queued output short, because nothing can overtake a frame once it is queued.
 //
 // Without it, the output buffer, the write in progress and the kernel hold about 250 KiB, which
-// takes 400 ms at 5 Mbit/s. With it, each write on that link has 6 kB, and the next one waits
-// until the kernel has less than that left to send. From 52 Mbit/s, writes have their full size
+// takes 400 ms at 5 Mbit/s. With it, each write on that link has 5 kB, and the next one waits
+// until the kernel has less than that left to send. From 66 Mbit/s, writes have their full size
 // and nothing waits. Nor does anything on a connection whose client sends no priorities.
 type pace struct {
 	size atomic.Int32 // of a write; 0 until the client sends a priority

@@ -280,7 +280,7 @@ func TestWritesFollowTheRateOfTheLink(t *testing.T) {
 		want    int
 	}{
 		"slowest":       {50_000, []string{"priority", "i"}, smallestWrite},
-		"slow":          {625_000, []string{"priority", "i"}, 6250},
+		"slow":          {625_000, []string{"priority", "i"}, 5000},
 		"fast":          {12_500_000, []string{"priority", "i"}, outputSize},
 		"no priorities": {625_000, nil, outputSize},
 	} {

@@ -63,7 +63,8 @@ func (t *turns) next() *Stream {
 		}
 	}
 	for _, s := range t.waiting {
-		if s.priority.urgency == urgency && s.priority.incremental || s.id == oldest {
+		sharesLink := s.priority.urgency == urgency && s.priority.incremental
+		if sharesLink || s.id == oldest {
 			return s
 		}
 	}
