@@ -211,7 +211,9 @@ func (s *session) trackFailure(subject *evidence.TrafficSubject, rise evidence.R
 		return f
 	}
 
-	f.requests, f.chosenAt, f.origin = s.watch.Failed(subject, rise, now), now, nil
+	f.requests = s.watch.Failed(subject, rise, now)
+	f.chosenAt = now
+	f.origin = nil
 	f.frontPage = len(f.requests) == 0
 	if rise.Signal == evidence.Latency { // one reply serves all steps
 		key.key = string(rise.Signal)
@@ -235,7 +237,8 @@ func (s *session) startControl(ctx context.Context, host string, f *risenFailure
 	if n == 0 {
 		return
 	}
-	p, c, origin := &s.repeater, f.control, f.origin
+	p := &s.repeater
+	c, origin := f.control, f.origin
 	c.running = true
 	p.running++
 	requests := slices.Repeat(f.requests, n)[:n]

@@ -134,7 +134,9 @@ func (s *session) addOldOrigins(ctx context.Context, e *Evidence, now time.Time)
 			result := s.testOldOrigins(ctx, old.all)
 			p.mu.Lock()
 			defer p.mu.Unlock()
-			old.running, old.testedAt, old.result = false, s.m.c.Now(), result
+			old.running = false
+			old.testedAt = s.m.c.Now()
+			old.result = result
 		})
 	}
 }

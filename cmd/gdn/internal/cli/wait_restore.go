@@ -64,8 +64,11 @@ func refuseLostVersions(nodes []api.Node, p published, ro *api.Rollout) error {
 // unreportedNodes names the nodes whose served version is known only from the backup.
 func unreportedNodes(ctx context.Context, c *api.Client) (names []string) {
 	for n, err := range api.All(ctx, c.Nodes) {
+		if err != nil || n.Ahead != nil { // a node that is known to be ahead has reported
+			continue
+		}
 		fromBackup := n.Version != 0 && n.GenerationsBehind == nil
-		if err == nil && n.Ahead == nil && (fromBackup || describe.Presence(n) == nodeproto.Unheard) {
+		if fromBackup || describe.Presence(n) == nodeproto.Unheard {
 			names = append(names, n.Name)
 		}
 	}
