@@ -99,7 +99,7 @@ func (a *app) disruptiveHint(plan *api.Plan, needed []client.ImpactEffect) strin
 		return remedy.AcceptUnchecked.Run(a.commandWith(flags, nil))
 	}
 	if len(needed) == 0 {
-		return remedy.CheckFirst.Run(a.safeCommandForAnyPlan("--safe"))
+		return remedy.CheckFirst.Run(a.safeCommand("--safe"))
 	}
 	flags := append([]string{"--safe"}, acceptFlags(needed)...)
 	return remedy.AcceptMarked.Run(a.safeCommand(flags...))

@@ -222,10 +222,7 @@ func (a *app) acceptHint(effects []client.ImpactEffect) string {
 // safeCommand returns this invocation with more flags, and without those that the safe path refuses.
 // An apply is limited to the plan that was shown.
 func (a *app) safeCommand(flags ...string) string {
-	return a.safeCommandForAnyPlan(slices.Concat(flags, a.shownPlan)...)
-}
-
-func (a *app) safeCommandForAnyPlan(flags ...string) string {
+	flags = slices.Concat(flags, a.shownPlan)
 	if a.command.Name() != "apply" {
 		return a.commandWith(flags, nil)
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
 	"github.com/guardyn-edge/guardyn/internal/text/textfile"
@@ -84,7 +85,7 @@ func readZones(path string, recursive bool, skipped func(file string)) ([]*gitop
 		return nil, err
 	}
 	if found == 0 {
-		return nil, hint(fmt.Errorf("%s holds no zone files (*.yaml)", path), "run gdn export -o %s to create the zone files", path)
+		return nil, hint(fmt.Errorf("%s holds no zone files (*.yaml)", path), "run gdn export -o %s to create the zone files", remedy.Quote(path))
 	}
 	zones, problems := r.Zones()
 	if problems == nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/joinhost"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
@@ -44,7 +45,7 @@ func (j *joiner) runInForeground(ctx context.Context) error {
 			s.Node = j.home.StateDir
 			return nil
 		})
-		j.printf("leave this running; to start the node again, use gdn edge --env-file %s\n", j.home.EnvFile)
+		j.printf("leave this running; to start the node again, use gdn edge --env-file %s\n", remedy.Quote(j.home.EnvFile))
 		reporting.Go(func() {
 			if err := j.reportSites(ctx); err != nil && ctx.Err() == nil {
 				j.printf("warning: %s; the log has the cause\n", err.Error())

@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/doctor"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/sys/localhost"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -70,7 +71,7 @@ func explainNode(err error, home joinhost.Home) error {
 	case home.Service:
 		return hint(err, "start the node, which needs no control plane: systemctl start %s", joinhost.Unit)
 	}
-	return hint(err, "start the node, which needs no control plane: gdn edge --env-file %s", home.EnvFile)
+	return hint(err, "start the node, which needs no control plane: gdn edge --env-file %s", remedy.Quote(home.EnvFile))
 }
 
 // checkNode describes the node, its control plane and its settings.

@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/launcher"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 )
 
 // migratedDir returns the data directory that gdn migrate acts on, or "" for a separate database.
@@ -49,7 +50,7 @@ func (a *app) migrateStandalone(ctx context.Context, dir string, undo, yes bool)
 	case errors.Is(err, fs.ErrPermission):
 		return hint(err, "run the command as the server's user; with the package, use sudo -u guardyn")
 	case errors.Is(err, standalone.ErrServerRunning):
-		return hint(err, "gdn restart %s hands it over to the installed gdn, which copies and migrates the database", dir)
+		return hint(err, "gdn restart %s hands it over to the installed gdn, which copies and migrates the database", remedy.Quote(dir))
 	case errors.Is(err, standalone.ErrNoEarlierCopy):
 		return hint(err, "if the upgrade did not change the schema, just install the earlier release; otherwise check %s", envBackupDir)
 	case err == nil && !undo:

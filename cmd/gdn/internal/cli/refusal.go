@@ -133,8 +133,8 @@ func (a *app) withoutChecks(ctx context.Context, c *api.Client, checks []client.
 	}
 	slices.Sort(removals)
 	removal := a.offer(remedy.DropCheck, slices.Compact(removals)...)
-	// The removal changes the plan, so this apply carries no consent to the other effects.
-	return "repair what the check tests and publish again; " + remedy.Then(removal, a.safeCommandForAnyPlan())
+	// The removal changes the plan, so no apply that is limited to the shown edits can follow it.
+	return "publish again once the check passes or is removed; " + removal
 }
 
 // mayGuardPage reports whether a failed check expects a refusal, or cannot be read. Removing such a

@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/launcher"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/sys/durable"
 	"github.com/guardyn-edge/guardyn/internal/text/duration"
 )
@@ -190,7 +191,7 @@ func (a *app) runServer(ctx context.Context, node edgehost.EdgeConfig, cfg resta
 	}
 	cfg.Logger = a.logger()
 	if err = a.process.Run(ctx, cfg); errors.Is(err, durable.ErrLocked) {
-		return hint(err, "to replace the running process, use gdn restart %s", cfg.Dir)
+		return hint(err, "to replace the running process, use gdn restart %s", remedy.Quote(cfg.Dir))
 	}
 	return err
 }

@@ -16,9 +16,9 @@ import (
 const sitePublishHelp = `
 
 With --publish, the command then runs gdn apply --safe for the zone, and has its exit codes. That
-includes the zone's other saved edits, except those that were refused or rolled back. On a terminal, it
-asks before it publishes a colleague's. If you decline an effect there, the edit is taken back. After any
-other refusal, it stays saved.`
+includes the zone's other saved edits. Only site commands leave out those that were refused or rolled
+back. On a terminal, it asks before it publishes a colleague's. If you decline an effect there, the edit
+is taken back. After any other refusal, it stays saved.`
 
 // sitePublishFlags are the flags with which a site command previews or publishes its edit.
 type sitePublishFlags struct {

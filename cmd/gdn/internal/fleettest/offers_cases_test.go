@@ -191,8 +191,9 @@ var offerCases = []struct {
 		if strings.Contains(refusal, "--accept") {
 			o.t.Errorf("consent cannot help, but is offered:\n%s", refusal)
 		}
+		o.annDraftsInZone()
 		o.follow(refusal)
-		o.wikiServes("moved")
+		o.matches("plan -v", "check home")
 	}},
 	{"another zone waits behind a rollback", remedy.ApplyOthers, func(o *office) {
 		o.succeeds("record set example.com v TXT mistake --publish --wait")

@@ -15,6 +15,8 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 )
 
 // The directories of the packaged services. The image uses the first too.
@@ -124,10 +126,10 @@ var RestartFlags = map[string]string{
 func (l Launcher) Advise(variable, value string) string {
 	takesRestartFlags := l.Kind == Terminal && l.Standalone
 	if flag := RestartFlags[variable]; flag != "" && value != "" && takesRestartFlags {
-		return fmt.Sprintf("run gdn restart --%s %s", flag, value)
+		return "run " + remedy.Line("restart", "--"+flag, value)
 	}
 	if flag := l.Flags[variable]; flag != "" && l.Kind != Terminal { // it would override the variable
-		return fmt.Sprintf("set --%s=%s in the command that starts the server, and stop and start it", flag, value)
+		return fmt.Sprintf("set %s in the command that starts the server, and stop and start it", remedy.Quote("--"+flag+"="+value))
 	}
 	return fmt.Sprintf("set %s=%s in %s, and %s", variable, value, l.Source(), l.Apply())
 }

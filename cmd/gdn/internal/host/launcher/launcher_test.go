@@ -31,3 +31,11 @@ func TestAdviceToClearPicksNoneOfSeveralSettings(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+// An editor chooses a site's directory, and an operator pastes the command.
+func TestAdviceQuotesAValueForTheShell(t *testing.T) {
+	got := Launcher{Standalone: true}.Advise("GUARDYN_ALLOWED_FILES", "/srv/my files;$x")
+	if want := "run gdn restart --allow-files '/srv/my files;$x'"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
