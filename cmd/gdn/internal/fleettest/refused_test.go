@@ -69,7 +69,8 @@ func TestDecliningTakesTheEditOfASiteBack(t *testing.T) {
 		f.gdn(exitGood, "record", "add", rig.Zone, "draft", "TXT", "unpublished")
 		f.gdn(exitGood, "site", "set", "wiki.example.com", "--response-header", "X-Draft: 1")
 		before := f.savedPlan()
-		for _, command := range []string{"rm wiki.example.com", "set wiki.example.com --origin " + closedOrigin + " --unset redirect-from"} {
+		lock := "set wiki.example.com --origin " + f.Origin("moved") + " --unset redirect-from " + passwordFlag(t)
+		for _, command := range []string{"rm wiki.example.com", lock} {
 			out := f.atTerminal(exitError, strings.NewReader("n\n"), strings.Fields("site "+command+" --publish")...)
 			wantText(t, out, "[y/N]", "the edit of wiki.example.com was taken back")
 			if after := f.savedPlan(); after != before {

@@ -90,7 +90,8 @@ func publicationFaults() []fault {
 			s.write("new.yaml", `rules: [{expression: "true", action: route, parameters: {pool: typo}}]`)
 			s.gdn("rules set example.com origin new.yaml")
 		},
-		step: "published", says: []string{"held", "typo"},
+		step: "published", says: []string{"held", "typo", "correct the saved edit"},
+		byHand: func(s *site, _ *doctor.Step) { s.gdn("discard example.com") },
 	}, {
 		name: "name points to the nodes without a site", target: "app.example.com",
 		breaks: func(s *site) { s.gdn("record add example.com app A " + nodeAddress); s.publish() },
