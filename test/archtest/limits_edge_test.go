@@ -1,0 +1,78 @@
+package archtest
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// elsewhere are constants of the edge that bound something, and are no limit of a page: what they stand for is in a row under another
+// name, within one message, or on the page of what they belong to.
+var elsewhere = map[string]string{
+	"edge":       "maxErrors",                                                                                   // of one error's text
+	"edge/dns":   "maxKeyTTL maxLabel maxSignedTTL maxSignedExpire maxSignedRefresh maxSigningWaits maxPointer", // of the format
+	"edge/rrset": "MaxName maxLabel",                                                                            // of the format
+	"edge/probe": "maxControlLag maxDetail maxGroupedSubjects maxRepeating",
+	"edge/web":   "maxFetches maxTold maxWrite",
+
+	"internal/safeguard/filesample":  "maxFiles maxDirectories maxEntries maxListed",
+	"edge/internal/h2server":         "maxBudget maxIdleWorkers",
+	"edge/internal/password":         "maxRest",
+	"internal/safeguard/shape":       "maxDepth maxName",
+	"edge/internal/compress":         "maxBodies maxStreams maxZstdWindow", // docs/reference/limits.md, under Compression
+	"edge/internal/decision":         "maxAliases",
+	"edge/internal/safeguard/replay": "maxPath maxRedirects maxNoiseEvery maxPartners maxParts maxTimedUpload",
+	"edge/internal/safeguard/traffic": "MaxBodyTime MaxReplyBody MaxRepeated maxAliasHops maxGroupLength maxHeaderBytes maxIdleDecays maxOpen " +
+		"maxPressure maxRemembered maxSharedLimits maxShift maxStanding maxWatchGroups",
+	"edge/internal/originclient": "MaxInlineBody maxSweep",
+	"edge/internal/proxycache":   "maxDiscard maxRounds",
+}
+
+// ownPages are packages of the edge whose bounds have their own tables on the page, under Cache and Functions.
+var ownPages = map[string]bool{"cache": true, "function": true}
+
+// TestBoundsOfTheEdgeAreLimits: a new constant that reads like a bound is in inOrder, unlisted or elsewhere.
+func TestBoundsOfTheEdgeAreLimits(t *testing.T) {
+	s := newSources(t)
+	dirs, err := filepath.Glob(filepath.Join(top(t), "edge", "*"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	known := make(map[string]bool)
+	for _, row := range slices.Concat(inOrder, unlisted) {
+		known[row.source] = true
+	}
+	for dir, names := range elsewhere {
+		for name := range strings.FieldsSeq(names) {
+			known[dir+" "+name] = true
+			if !slices.Contains(s.bounds(dir), name) {
+				t.Errorf("%s has no %s any more", dir, name)
+			}
+		}
+	}
+	all := []string{"edge"}
+	for _, d := range dirs {
+		if ownPages[filepath.Base(d)] {
+			continue
+		}
+		if i, err := os.Stat(d); err == nil && i.IsDir() {
+			all = append(all, "edge/"+filepath.Base(d))
+		}
+	}
+	inner, err := os.ReadDir(filepath.Join(top(t), "edge", "internal"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, d := range inner {
+		all = append(all, "edge/internal/"+d.Name())
+	}
+	for _, dir := range all {
+		for _, name := range s.bounds(dir) {
+			if !known[dir+" "+name] {
+				t.Errorf("%s in %s: add this limit to docs/reference/limits.md if users need it, and otherwise to unlisted", name, dir)
+			}
+		}
+	}
+}
