@@ -18,7 +18,7 @@ type Upload struct {
 	zone.TLSHost
 }
 
-// UploadOf returns the upload that c consists of, if it does. Its content must be loaded.
+// UploadOf returns c's upload, if that is its only operation. c.Content must be loaded.
 func UploadOf(c *Change) (u Upload, ok bool) {
 	if c.Kind != KindOps || len(c.Content.Zones) != 1 || len(c.Content.Zones[0].Ops) != 1 {
 		return u, false
