@@ -58,6 +58,11 @@ func TestHostCompose(t *testing.T) {
 	g.step("restore", interrupted, func() {
 		page := g.manual(containers, "Back up and restore")
 		g.run(page.block("guardyn backup"))
+		// The first daily archive is due only after ten minutes.
+		g.run(inContainer + "gdn backup /var/lib/guardyn/backups/daily.tar.gz")
+		g.run(page.block("compose cp"))
+		g.run("tar -tzf backups/daily.tar.gz")
+		g.run("stat -c 'owner %u' backups/daily.tar.gz", "owner 65532")
 		g.run(page.block("volume rm"))
 		g.run(page.block("guardyn restore"), "start the container")
 		g.awaitContainer()
