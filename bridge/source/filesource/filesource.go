@@ -11,7 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
@@ -33,8 +33,9 @@ type Source struct {
 	path   string
 	settle time.Duration
 
-	mu   sync.Mutex // guards last and serializes Read calls
-	last *look      // the last stable state
+	// last is the last stable state. It has no lock, so a read that waits for the file to settle
+	// delays no other call.
+	last atomic.Pointer[look]
 }
 
 var _ source.Source = (*Source)(nil)
@@ -59,10 +60,9 @@ func New(path string, settle time.Duration) *Source {
 // call, and any call that sees a change, blocks for at least that long. The file counts as missing
 // only if its directory is readable and has no such entry.
 func (s *Source) Read(ctx context.Context) (source.Stored, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	last := s.last.Load()
 	now, err := s.look()
-	for n := 0; err == nil && (s.last == nil || !s.last.equal(now)); n++ {
+	for n := 0; err == nil && (last == nil || !last.equal(now)); n++ {
 		if n == maxSettles {
 			return source.Stored{}, fmt.Errorf("%s: the file keeps changing", s.path)
 		}
@@ -74,8 +74,10 @@ func (s *Source) Read(ctx context.Context) (source.Stored, error) {
 			return source.Stored{}, ctx.Err()
 		}
 		before := now
+		last = s.last.Load()
 		if now, err = s.look(); err == nil && now.equal(before) {
-			s.last = &now
+			s.last.CompareAndSwap(last, &now) // a save since this look has the newer state
+			break
 		}
 	}
 	if err != nil {
@@ -202,9 +204,7 @@ func (s *Source) write(version uint64, body []byte, put func(path string, now lo
 	if err != nil {
 		return source.Stored{}, fmt.Errorf("%s: %w", s.path, err)
 	}
-	s.mu.Lock()
-	s.last = &look{body: body} // the write was atomic, so no settling is needed
-	s.mu.Unlock()
+	s.last.Store(&look{body: body}) // the write was atomic, so no settling is needed
 	return source.Stored{Body: body, Version: version}, nil
 }
 

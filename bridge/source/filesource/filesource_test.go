@@ -155,3 +155,36 @@ func TestInvalidIsNotSavedOver(t *testing.T) {
 		t.Errorf("read %+v, %v", got, err)
 	}
 }
+
+// A read that waits for the file to settle delays neither a save nor another read's deadline.
+func TestSettlingBlocksNoOtherCall(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "bridge.yaml")
+	replace(t, path, "version: 1\nsessions: []\n")
+	synctest.Test(t, func(t *testing.T) {
+		s := filesource.New(path, time.Minute)
+		began := time.Now()
+		settled := make(chan source.Stored, 1)
+		go func() {
+			stored, err := s.Read(t.Context())
+			if err != nil {
+				t.Error(err)
+			}
+			settled <- stored
+		}()
+		synctest.Wait()
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if _, err := s.Read(ctx); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("the second read returned %v, want its deadline", err)
+		}
+		saved, err := s.SaveIfVersion(t.Context(), 1, []byte("sessions: []\n"))
+		ok(t, err)
+		if took := time.Since(began); took != time.Second {
+			t.Errorf("the second read and the save took %s, want 1s", took)
+		}
+		if got := <-settled; !got.Equal(saved) {
+			t.Errorf("the first read returned %q, want %q", got.Body, saved.Body)
+		}
+	})
+}
