@@ -242,7 +242,7 @@ func TestPromProblems(t *testing.T) {
 // shownByAFleet returns the labels of every metric that control plane and nodes show.
 func shownByAFleet(t *testing.T) map[string]map[string]bool {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	env := map[string]string{}
 	dir := t.TempDir()

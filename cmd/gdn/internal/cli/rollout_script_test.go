@@ -25,6 +25,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/store"
@@ -86,6 +87,7 @@ type played struct {
 	url, token string
 	op         *api.Client
 	members    map[string]*playedNode
+	polling    sync.WaitGroup
 }
 
 type playedNode struct {
@@ -141,6 +143,7 @@ func startPlayed(t testing.TB, path string) *played {
 	})
 	p := &played{t: t, url: "http://" + l.Addr().String(), token: first.Token.Secret, members: map[string]*playedNode{}}
 	t.Cleanup(func() {
+		p.polling.Wait()
 		for _, m := range p.members {
 			m.voter.Close()
 		}
@@ -170,7 +173,15 @@ func (p *played) member(ctx context.Context, args []string) error {
 		return err
 	}
 	p.members[args[0]] = m
+	p.polling.Go(func() { m.poll(p.t.Context()) })
 	return p.restart(ctx, args)
+}
+
+// poll keeps the node reachable between a script's commands, however long those take.
+func (m *playedNode) poll(ctx context.Context) {
+	for wait.Sleep(ctx, 5*time.Second) {
+		_, _ = m.voter.Look(ctx, m.id) // the script's next command reports a lasting failure
+	}
 }
 
 func (p *played) restart(ctx context.Context, args []string) error {
