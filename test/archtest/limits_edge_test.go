@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// elsewhere are constants of the edge that bound something, and are no limit of a page: what they stand for is in a row under another
-// name, within one message, or on the page of what they belong to.
+// elsewhere lists, by package, the edge's bounds that need no row of their own in limits.md. Each is
+// covered by another row or page, or applies only within one message.
 var elsewhere = map[string]string{
 	"edge":       "maxErrors",                                                                                   // of one error's text
 	"edge/dns":   "maxKeyTTL maxLabel maxSignedTTL maxSignedExpire maxSignedRefresh maxSigningWaits maxPointer", // of the format
@@ -30,10 +30,11 @@ var elsewhere = map[string]string{
 	"edge/internal/proxycache":   "maxDiscard maxRounds",
 }
 
-// ownPages are packages of the edge whose bounds have their own tables on the page, under Cache and Functions.
+// ownPages lists the packages that this test skips, because limits.md has a separate table for each.
 var ownPages = map[string]bool{"cache": true, "function": true}
 
-// TestBoundsOfTheEdgeAreLimits: a new constant that reads like a bound is in inOrder, unlisted or elsewhere.
+// TestBoundsOfTheEdgeAreLimits requires each constant that is named like a limit to be listed in
+// inOrder, unlisted or elsewhere.
 func TestBoundsOfTheEdgeAreLimits(t *testing.T) {
 	s := newSources(t)
 	dirs, err := filepath.Glob(filepath.Join(top(t), "edge", "*"))
