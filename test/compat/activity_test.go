@@ -71,9 +71,13 @@ func (g gdn) renewLearned(file string) {
 
 // renewActivity keeps the bake, the changes and the learned entries from expiring.
 func renewActivity(g gdn, database string) {
-	t, now := g.t, time.Now()
 	g.renewLearned(learnedFile)
+	renewRows(g, database)
+}
 
+// renewRows keeps the bakes and changes in a database from expiring.
+func renewRows(g gdn, database string) {
+	t, now := g.t, time.Now()
 	driver, source, storedNow := "pgx", database, any(now)
 	dialect := strings.NewReplacer()
 	if file, ok := strings.CutPrefix(database, "sqlite:"); ok {

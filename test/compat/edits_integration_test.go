@@ -83,10 +83,12 @@ func TestIntegrationCLIsClearTheOptionsThatTheyKnow(t *testing.T) {
 	}
 }
 
-func writeCertificate(t testing.TB, dir string) {
+func writeCertificate(t testing.TB, dir string) { writeCertificateFor(t, dir, 200) }
+
+func writeCertificateFor(t testing.TB, dir string, years int) {
 	pair := testcert.New(&x509.Certificate{
 		DNSNames:  []string{"www.example.com"},
-		NotBefore: time.Unix(0, 0), NotAfter: time.Now().AddDate(200, 0, 0),
+		NotBefore: time.Unix(0, 0), NotAfter: time.Now().AddDate(years, 0, 0),
 	}, nil)
 	writeFile(t, dir, "cert.pem", string(pair.CertPEM))
 	writeFile(t, dir, "key.pem", string(pair.KeyPEM))

@@ -45,6 +45,7 @@ func TestGenerate(t *testing.T) {
 		"node-chunks":     generateChunkedNode,
 		"node-traffic":    generateTraffic,
 		"holds":           generateHolds,
+		"renewal":         generateRenewal,
 		"migrated":        generateMigrated,
 		"terraform":       generateTerraform,
 		"activity-sqlite": func(g gdn) { generateActivity(g, sqliteURL) },
@@ -293,6 +294,27 @@ func generateStandalone(g gdn) {
 	contexts := strings.NewReplacer(g.dir, fixtureDir, s.api, fixtureAPI).Replace(readFile(t, g.dir, contextsFile))
 	writeFile(t, g.dir, contextsFile, contexts)
 	g.remove("laptop.token", "data/run", "data/node/functions")
+}
+
+// generateRenewal publishes a file with two zones and an uploaded certificate as version 1, a record as
+// version 2, and the certificate's renewal as version 3.
+func generateRenewal(g gdn) {
+	t := g.t
+	g = g.bootstrapFixture(sqliteURL)
+	defer g.serve(sqliteURL)()
+	n := g.addNode("node", "")
+	writeFile(t, g.dir, "zones.yaml", readFile(t, "testdata/input", "zones.yaml"))
+	g.run("sync zones.yaml")
+	const upload = "tls add example.com www --cert cert.pem --key key.pem"
+	writeCertificateFor(t, g.dir, 100)
+	g.run(upload)
+	g.run(applyDirect)
+	g.run("record set example.com @ TXT second")
+	g.run(applyDirect)
+	writeCertificateFor(t, g.dir, 200)
+	g.run(upload + " --publish")
+	n.stop()
+	g.remove("node", "key.pem")
 }
 
 // generateMigrated migrates a standalone server of the fifth release, which leaves an automatic

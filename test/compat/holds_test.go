@@ -1,12 +1,15 @@
 package compat
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
+
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
 // In the fixture "holds", two nodes have held back v2 since v3. Each other version also writes its
@@ -90,5 +93,23 @@ func TestReleasedHoldOutlastsAConflictingVersion(t *testing.T) {
 		n.expectStatus(t, cartPage+"/debug", http.StatusForbidden)
 		n.expectStatus(t, cartPage, http.StatusOK)
 		n.expectProtections(t)
+	})
+}
+
+// The zone of the node "conflicting" has stayed at v4 without v2, and must continue to be served like that.
+func TestReleasedHoldStaysBehind(t *testing.T) {
+	each(t, since(seventhRelease), func(t *testing.T, r release) {
+		g := r.unpack(t, "holds").upgrade(sqliteURL).with(allowFiles)
+		g.serve(sqliteURL)
+		n := g.startNode("conflicting")
+		n.expectDNS(t, "other.example", dns.TypeTXT, `"v5"`)
+		n.expectStatus(t, cartPage, http.StatusOK)
+		n.expectProtections(t)
+		testwait.Eventually(t, "the hold's problem", func() error {
+			if status := g.run("status --json"); !strings.Contains(status, `"held_behind"`) {
+				return fmt.Errorf("status: %s", status)
+			}
+			return nil
+		})
 	})
 }

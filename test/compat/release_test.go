@@ -10,17 +10,18 @@ import (
 type release string
 
 const (
-	firstRelease  release = "40c81020549a62917a8de9fca8f7ad3c7afef459"
-	secondRelease release = "4857706026d4ae1813fcf2c502df8238878824f5"
-	thirdRelease  release = "4d88fc83f39dcac348d597a472e8d3bf2906a2f3"
-	fourthRelease release = "34916722e0843ec446bea395611fdeb141d69c78"
-	fifthRelease  release = "e4882ca4eee67043dbd06ec1cc5f17c5834167bd"
-	sixthRelease  release = "974d913a1001ed9a4538e184c578a87f0bde0714"
+	firstRelease   release = "40c81020549a62917a8de9fca8f7ad3c7afef459"
+	secondRelease  release = "4857706026d4ae1813fcf2c502df8238878824f5"
+	thirdRelease   release = "4d88fc83f39dcac348d597a472e8d3bf2906a2f3"
+	fourthRelease  release = "34916722e0843ec446bea395611fdeb141d69c78"
+	fifthRelease   release = "e4882ca4eee67043dbd06ec1cc5f17c5834167bd"
+	sixthRelease   release = "974d913a1001ed9a4538e184c578a87f0bde0714"
+	seventhRelease release = "0c8c5434ea0a79dba29385e9720d842a205e3b4f"
 
-	lastRelease = sixthRelease
+	lastRelease = seventhRelease
 )
 
-var releases = []release{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease}
+var releases = []release{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease}
 
 // since returns r and the releases after it.
 func since(r release) []release { return releases[slices.Index(releases, r):] }
