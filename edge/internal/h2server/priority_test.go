@@ -180,6 +180,36 @@ func TestOvertakenStreamNeitherStarvesNorTimesOut(t *testing.T) {
 	}
 }
 
+func TestLargeResponseOvertakesNobody(t *testing.T) {
+	for _, download := range []string{"u=0, i", "u=1"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := congested(t, sized)
+			c.useFullWrites()
+			c.request(100, "priority", download)
+			c.request(2, "priority", "u=5, i")
+			c.expectOrder(strings.Repeat("3 ", 64) + "5 3 5 3") // 1 MiB, and then turns
+
+			// Smaller responses keep their order, and an update gives no new head start.
+			c.WritePriorityUpdate(3, "u=0")
+			c.request(2, "priority", "u=4")
+			c.request(2, "priority", "u=1")
+			c.request(2, "priority", "u=1")
+			c.expectOrder("3 9 9 11 11 7 3 7 3")
+		})
+	}
+}
+
+func TestLargeResponsesShareTheLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := congested(t, sized)
+		c.useFullWrites()
+		c.request(200, "priority", "u=0, i")
+		c.request(200, "priority", "u=4")
+		c.order(64)
+		c.expectOrder(strings.Repeat("5 3 ", 80) + "5")
+	})
+}
+
 func TestPrioritySignalsAreLimited(t *testing.T) {
 	for name, test := range map[string]struct {
 		send func(*client)

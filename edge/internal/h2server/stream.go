@@ -43,6 +43,7 @@ type Stream struct {
 	receiving bool  // the client has not ended the request
 	responded bool  // the final response headers are queued
 	credit    int64 // the send window, less the connection's initial window
+	queued    int64 // bytes of the response body
 	priority  priority
 	overtaken time.Duration // how long other streams have gone first
 	inTurn    bool          // in conn.senders
@@ -285,6 +286,7 @@ func (s *Stream) sendData(p []byte) (sent int, err error) {
 		c.queueData(s.id, p[sent:sent+n])
 		s.credit -= int64(n)
 		c.sendWindow -= int64(n)
+		s.queued += int64(n)
 		c.queued += int64(n)
 		c.budget.earn(n / bytesPerCredit)
 		if sent, progress = sent+n, progress+n; progress >= minProgress {

@@ -10,6 +10,9 @@ import (
 // origin gives up on a response that nobody reads, which is a minute in nginx.
 const patience = 10 * time.Second
 
+// headStart is how much of a response can overtake others. Most scripts and style sheets are smaller.
+const headStart = 1 << 20
+
 // turns decides which stream queues the next DATA frame. It has only the streams that could send
 // now, so one that waits for its origin or its own window delays no other.
 //
@@ -22,6 +25,10 @@ const patience = 10 * time.Second
 //
 // Streams 1 and 5 alternate, and stream 3 takes over when 1 has ended. Stream 7 follows them all.
 // If that takes longer than patience, it becomes "u=2, i" and shares the link with them.
+//
+// A stream that has used its headStart overtakes nobody. A browser requests a linked ZIP file as it
+// does a page, with "u=0, i". After its first MiB, that download sends a frame only when every stream
+// that was waiting before it has sent one.
 type turns struct {
 	waiting []*Stream // in the order in which they began to wait
 	// since is when the last turn was taken, or the first stream began to wait.
@@ -50,19 +57,31 @@ func (t *turns) leave(s *Stream) {
 	t.waiting = slices.Delete(t.waiting, i, i+1)
 }
 
+// contenders yields the waiting streams, except those that would overtake without a head start.
+func (t *turns) contenders(yield func(*Stream) bool) {
+	for position, s := range t.waiting {
+		if position > 0 && s.queued >= headStart {
+			continue
+		}
+		if !yield(s) {
+			return
+		}
+	}
+}
+
 // next returns the stream whose turn it is, or nil if none waits.
 func (t *turns) next() *Stream {
 	urgency := uint8(leastUrgency)
-	for _, s := range t.waiting {
+	for s := range t.contenders {
 		urgency = min(urgency, s.priority.urgency)
 	}
 	oldest := uint32(math.MaxUint32)
-	for _, s := range t.waiting {
+	for s := range t.contenders {
 		if s.priority.urgency == urgency && !s.priority.incremental {
 			oldest = min(oldest, s.id)
 		}
 	}
-	for _, s := range t.waiting {
+	for s := range t.contenders {
 		sharesLink := s.priority.urgency == urgency && s.priority.incremental
 		if sharesLink || s.id == oldest {
 			return s
