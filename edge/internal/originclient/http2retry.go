@@ -6,7 +6,11 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"net/http"
+	"net/url"
+	"sync"
+	"time"
 
 	"golang.org/x/net/http2"
 )
@@ -25,28 +29,65 @@ func IsRefusedStream(err error) bool {
 }
 
 // roundTrip is like cc.RoundTrip, but returns errRefused if the request can safely be sent again.
-//
-// The library does not export the errors that mean this. Its Transport recognises them, and asks its
-// pool for another connection, so this pool answers that second call with errRefused.
 func roundTrip(ctx context.Context, cc *http2.ClientConn, r *http.Request) (*http.Response, error) {
-	r = r.WithContext(context.WithValue(ctx, singleUsePool{}, &cc))
-	r.GetBody = func() (io.ReadCloser, error) { return http.NoBody, nil } // never sent
-	return singleUse.RoundTrip(r)
-}
-
-var singleUse = &http2.Transport{AllowHTTP: true, ConnPool: singleUsePool{}}
-
-// singleUsePool hands out the connection in a request's context once. It is also that value's key.
-type singleUsePool struct{}
-
-func (singleUsePool) GetClientConn(r *http.Request, _ string) (*http2.ClientConn, error) {
-	slot := r.Context().Value(singleUsePool{}).(**http2.ClientConn)
-	cc := *slot
-	if cc == nil {
+	response, err := cc.RoundTrip(r.WithContext(ctx))
+	if err == nil {
+		return response, nil
+	}
+	known := unprocessed()
+	if IsRefusedStream(err) || errors.Is(err, known.afterGoAway) || errors.Is(err, known.notSent) {
 		return nil, errRefused
 	}
-	*slot = nil
-	return cc, nil
+	return nil, err
 }
 
-func (singleUsePool) MarkDead(*http2.ClientConn) {}
+// unprocessedErrors holds the library's errors for a request that the origin has not processed.
+type unprocessedErrors struct {
+	afterGoAway error // a GOAWAY frame has excluded its stream
+	notSent     error // the connection could not open another stream
+}
+
+var unprocessed = sync.OnceValue(provokeUnprocessed)
+
+// provokeUnprocessed obtains those errors by sending two requests to an origin in memory, which
+// responds to the first with GOAWAY. The values are not exported. From Go 1.27 they belong to
+// net/http, and even the retry loop of x/net/http2 does not recognise them.
+//
+// If the exchange fails, the errors are nil and match nothing, so no request is repeated wrongly.
+func provokeUnprocessed() unprocessedErrors {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	client, origin := net.Pipe()
+	defer client.Close()
+	go sendGoAway(origin)
+	cc, err := new(http2.Transport).NewClientConn(client)
+	if err != nil {
+		return unprocessedErrors{}
+	}
+	r := &http.Request{Method: http.MethodGet, URL: &url.URL{Scheme: "https", Host: "origin.invalid"}, Header: http.Header{}}
+	var found unprocessedErrors
+	_, found.afterGoAway = cc.RoundTrip(r.WithContext(ctx))
+	_, found.notSent = cc.RoundTrip(r.WithContext(ctx))
+	if ctx.Err() != nil {
+		return unprocessedErrors{}
+	}
+	return found
+}
+
+// sendGoAway plays that origin until the client closes the pipe, which is the only cause of errors.
+func sendGoAway(pipe net.Conn) {
+	_, _ = io.CopyN(io.Discard, pipe, int64(len(http2.ClientPreface)))
+	framer := http2.NewFramer(pipe, pipe)
+	for {
+		frame, err := framer.ReadFrame()
+		if err != nil {
+			return
+		}
+		if frame.Header().Type == http2.FrameHeaders {
+			break
+		}
+	}
+	go io.Copy(io.Discard, pipe) // a pipe has no buffer for the client's acknowledgement
+	_ = framer.WriteSettings()
+	_ = framer.WriteGoAway(0, http2.ErrCodeNo, nil)
+}
