@@ -42,6 +42,10 @@ func (c *Client) checkAddresses(ctx context.Context, names *originaddr.Table, s 
 	var running sync.WaitGroup
 	for i := range s.results {
 		a, one := all[(first+i)%len(all)], t
+		if err := set.CheckNewConn(a); err != nil {
+			s.results[i] = addressResult{a, err}
+			continue
+		}
 		one.Address = a.String()
 		running.Go(func() { s.results[i] = addressResult{a, c.Check(ctx, &s.check, one)} })
 	}

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"reflect"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -375,4 +376,74 @@ func TestOriginsThatSwapAddressesKeepTheirVisitors(t *testing.T) {
 			t.Errorf("the other server sent %d responses", got)
 		}
 	})
+}
+
+func TestOpenConnectionsOutliveTheResolver(t *testing.T) {
+	withNamedOrigin(t, "127.0.1.1", func(t *testing.T, n *namedNode) {
+		n.serve("127.0.1.1")
+		n.expectFor(time.Second, "1")
+		before := n.origins.Stats().Connect
+		n.answer.Store("fail")
+		n.expectFor(2*time.Minute, "1")
+		if after := n.origins.Stats().Connect; !reflect.DeepEqual(before, after) {
+			t.Error("the connection was replaced while the resolver failed")
+		}
+	})
+}
+
+func TestNameThatIsGoneKeepsItsConnectionsBriefly(t *testing.T) {
+	withNamedOrigin(t, "127.0.1.1", func(t *testing.T, n *namedNode) {
+		first, second := n.serve("127.0.1.1"), n.serve("127.0.1.2")
+		n.expectFor(time.Second, "1")
+		// The connection is due for renewal just as the name goes, and the second address has none.
+		n.answer.Store("127.0.1.1 127.0.1.2")
+		time.Sleep(74 * time.Second)
+		n.answer.Store("")
+		n.expectFor(29*time.Second, "1")
+		if second.open.Load() != 0 {
+			t.Error("a name that is gone got a new connection")
+		}
+		time.Sleep(10 * time.Second)
+		n.expect(map[string]int{"502": 2})
+		if first.open.Load() != 0 {
+			t.Error("the connection is still open")
+		}
+	})
+}
+
+func TestNameThatIsGoneGetsNoHealthChecks(t *testing.T) {
+	withNamedOrigin(t, "127.0.1.1", func(t *testing.T, n *namedNode) {
+		var checks atomic.Int64
+		n.serve("127.0.1.1", func(http.ResponseWriter, *http.Request) { checks.Add(1) })
+		n.checkHealth(n.use(mainPool(checked)))
+		time.Sleep(11 * time.Second)
+		n.answer.Store("")
+		time.Sleep(5 * time.Second)
+		before := checks.Load()
+		time.Sleep(25 * time.Second)
+		if before == 0 || checks.Load() != before {
+			t.Errorf("%d checks before the name went, and %d in all", before, checks.Load())
+		}
+	})
+}
+
+func TestRestartWhileTheResolverFails(t *testing.T) {
+	// The server that appears at the address of a name without a dot may be another container.
+	for origin, want := range map[string]string{"app:3000": "502", namedOrigin: "1"} {
+		withNamedOrigin(t, "127.0.1.1", func(_ *testing.T, n *namedNode) {
+			n.publish(site(origin, scheme(n.scheme)))
+			old := n.serve("127.0.1.1")
+			n.expect(map[string]int{"1": 1})
+			old.Close()
+			n.answer.Store("fail")
+			time.Sleep(time.Second)
+			n.expect(map[string]int{"502": 1})
+			n.serve("127.0.1.1")
+			time.Sleep(time.Minute)
+			n.expect(map[string]int{want: 2})
+			n.answer.Store("127.0.1.1")
+			time.Sleep(100 * time.Millisecond)
+			n.expect(map[string]int{"1": 1})
+		})
+	}
 }

@@ -119,10 +119,11 @@ func TestIdleTimeOfOriginConnections(t *testing.T) {
 		{"timeout=1", 0, 900 * time.Millisecond, 2},
 		{`max=9, Timeout="5"`, 0, 4500 * time.Millisecond, 2},
 		{"timeout=0", 0, 0, 2},
-		{"timeout=soon, max=1", 0, time.Minute, 1},
-		{"timeout=999999999999999999", 0, time.Minute, 1},
+		{"timeout=soon, max=1", 0, 45 * time.Second, 1},
+		{"timeout=999999999999999999", 0, 45 * time.Second, 1},
 		{"timeout=60", 2 * time.Second, 3 * time.Second, 2},
 		{"", 10 * time.Minute, 9 * time.Minute, 1},
+		{"", 90 * time.Second, 70 * time.Second, 2}, // renewed
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			n := startMemoryNode(t, 4096)

@@ -48,6 +48,24 @@ func TestHostCompose(t *testing.T) {
 			docker rm -f other`)
 		g.await(visit + "-f " + site)
 	})
+	g.step("swap", interrupted, func() {
+		swap := func(app, admin string) {
+			g.run("/mnt/swap.sh " + app + " " + admin)
+			g.await(visit + "-f " + site)
+		}
+		g.run("docker stop guardyn-app-1")
+		app, admin := "172.30.80.10", "172.30.80.11"
+		swap(app, admin)
+		for range 5 {
+			app, admin = admin, app
+			swap(app, admin)
+		}
+		if visits := g.run("sort /run/visits | uniq -c"); strings.Contains(visits, "/ 404") {
+			g.t.Error("the container admin has responded for the site")
+		}
+		g.run("docker rm -f app admin; docker start guardyn-app-1")
+		g.await(visit + "-f " + site)
+	})
 	g.step("setting", interrupted, func() {
 		g.refuses(inContainer+"gdn restart --allow-origins 10.0.0.9", "GUARDYN_ALLOWED_ORIGINS=10.0.0.9")
 		g.followAdvice(g.refuses(inContainer + secondSite))

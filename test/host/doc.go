@@ -6,8 +6,8 @@
 //   - Systemd: install, replace nginx, allow another origin, change settings, reboot, cut the
 //     power, and restore.
 //   - Upgrade: upgrade from 0.5.0 and from 0.6.0 without a terminal, downgrade, and restart.
-//   - Compose: serve a container to IPv4 and IPv6 visitors, recreate it, change a setting, restore,
-//     and run without Compose.
+//   - Compose: serve a container to IPv4 and IPv6 visitors, recreate it, swap its address with
+//     another's, change a setting, restore, and run without Compose.
 //
 // Steps are subtests, as in ONLY='Compose/(serve|restore)'. Include those that set up the site.
 // The power cut loses the guest's page cache, but reorders no writes. The guest's clock follows its

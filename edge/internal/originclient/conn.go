@@ -38,7 +38,8 @@ type conn struct {
 	tcp net.Conn // beneath any TLS
 	key connKey
 	// listed ends when the origin's name no longer has the connected address. It is nil without a name.
-	listed context.Context
+	listed  context.Context
+	renewal renewal
 	// reused reports whether the connection served an earlier request.
 	reused bool
 	// renegotiates reports whether a read may run a TLS handshake, which cannot resume after a

@@ -138,6 +138,7 @@ func (c *Client) dial(ctx context.Context, t *Target, r *route, protocols []stri
 	tcp = socket.Direct(tcp)
 	wrap := func(stream net.Conn) *conn {
 		conn := newConn(stream, tcp, r.key(t), limits.write, c.config.Grants)
+		conn.renewal = c.newRenewal(&conn.key)
 		if r.address != nil {
 			conn.listed = r.address.Listed
 		}

@@ -103,6 +103,7 @@ func (c *Client) speaksGRPC(ctx context.Context, t *Target) bool {
 	if err != nil || cc == nil {
 		return false
 	}
+	defer cc.release()
 	res, err := cc.RoundTrip((&http.Request{
 		Method: http.MethodPost,
 		URL:    &url.URL{Scheme: t.URLScheme(), Host: t.HostHeader, Path: "/grpc.health.v1.Health/Check"},

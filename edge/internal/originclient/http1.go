@@ -117,15 +117,43 @@ func (c *Call) getConn(fresh bool) (*conn, error) {
 			return nil, err
 		}
 	}
-	if !fresh {
-		if conn := c.client.idle.get(c.route.key(t)); conn != nil {
-			return conn, nil
-		}
+	if fresh {
+		return c.openConn(nil)
 	}
+	conn := c.client.idle.get(c.route.key(t))
+	if conn != nil && !conn.renewal.due(&c.route) {
+		return conn, nil
+	}
+	return c.openConn(conn)
+}
+
+// openConn connects to the target, and then closes old, which is nil or due for renewal. If a renewal
+// fails, or the target's name does not resolve, it returns an open connection instead.
+func (c *Call) openConn(old *conn) (*conn, error) {
+	t := c.Request.Target
 	ctx, release := c.canceller.Context()
 	defer release()
 	conn, _, err := c.client.dial(ctx, t, &c.route, nil)
-	return conn, err
+	switch {
+	case err == nil:
+		if old != nil {
+			old.Close()
+		}
+		return conn, nil
+	case old != nil:
+		old.renewal.postpone()
+		c.client.idle.putBack(old)
+	case !c.route.unresolved():
+		return nil, err
+	}
+	takeIdle := func(key connKey) bool {
+		conn = c.client.idle.get(key)
+		return conn != nil
+	}
+	if ctx.Err() == nil && c.route.findOpen(t, takeIdle) {
+		return conn, nil
+	}
+	return nil, err
 }
 
 // rebuildHead rebuilds the serialised request for a new attempt.

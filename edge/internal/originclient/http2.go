@@ -93,6 +93,7 @@ func (c *Call) doHTTP2() error {
 
 // http2Stream holds the resources of one HTTP/2 attempt.
 type http2Stream struct {
+	conn        *http2Conn
 	ctx         context.Context
 	cancel      context.CancelCauseFunc
 	headerTimer *time.Timer
@@ -122,6 +123,9 @@ func (s *http2Stream) close() {
 		s.headerTimer.Stop()
 		s.cancel(nil)
 	}
+	if s.conn != nil {
+		s.conn.release()
+	}
 	*s = http2Stream{}
 }
 
@@ -145,6 +149,7 @@ func (c *Call) openStream(call context.Context, cc *http2Conn, grpc bool) (err e
 	ctx, cancel := context.WithCancelCause(call)
 	timer := time.AfterFunc(timeout, func() { cancel(errHeaderTimeout) })
 	s.ctx, s.cancel, s.headerTimer = ctx, cancel, timer
+	s.conn = cc
 	s.account, s.charged = from.Windows, cc.charge
 	var interim interimGate
 	var opened atomic.Bool

@@ -37,6 +37,17 @@ type http2Conn struct {
 	used    atomic.Bool // it has carried a response
 	// stopRetiring ends the watch of a named origin's address. It is nil for other origins.
 	stopRetiring func() bool
+	renewal      renewal // guarded by http2Conns.mu
+	// holders counts the requests that have reserved a stream, and the pool until it retires the connection.
+	holders atomic.Int32
+}
+
+// release closes the connection after its last holder. The library's Shutdown would instead refuse
+// the reserved streams, and send GOAWAY while others are open, which an origin may take as their end.
+func (c *http2Conn) release() {
+	if c.holders.Add(-1) == 0 {
+		c.Close()
+	}
 }
 
 // reserve reserves a stream, and charges its window to account. It declines if the window is too
@@ -50,6 +61,7 @@ func (c *http2Conn) reserve(account flow.Account) bool {
 		return false
 	}
 	if c.ReserveNewRequest() {
+		c.holders.Add(1)
 		return true
 	}
 	account.Release(c.charge)
@@ -77,7 +89,7 @@ func newHTTP2Conns(c *Config) *http2Conns {
 
 // conn returns a connection to t with a stream reserved. If the origin negotiates HTTP/1.1, it
 // returns plain instead. reused reports whether the connection already existed. The caller must
-// release cc.charge to account.
+// call cc.release, and release cc.charge to account.
 func (p *http2Conns) conn(ctx context.Context, o *Client, t *Target, r *route, grpc bool, account flow.Account) (cc *http2Conn, plain *conn, reused bool, err error) {
 	for {
 		// Choose again after waiting for another request's dial, which may have found the address down.
@@ -87,31 +99,47 @@ func (p *http2Conns) conn(ctx context.Context, o *Client, t *Target, r *route, g
 			}
 		}
 		key := http2Key{r.key(t), grpc}
-		cc, wait := p.reserve(key, account)
+		cc, old, wait := p.reserve(key, r, account)
 		if cc != nil {
 			return cc, nil, true, nil
 		}
-		if wait == nil {
-			cc, plain, err = p.open(ctx, o, t, r, key, account)
-			return cc, plain, false, err
+		if wait != nil {
+			select {
+			case <-wait:
+				continue
+			case <-ctx.Done():
+				return nil, nil, false, context.Cause(ctx)
+			}
 		}
-		select {
-		case <-wait:
-		case <-ctx.Done():
-			return nil, nil, false, context.Cause(ctx)
+		cc, plain, err = p.open(ctx, o, t, r, key, account)
+		switch {
+		case err == nil && old != nil:
+			p.retire(key, old)
+		case err != nil && ctx.Err() == nil && (old != nil || r.unresolved()):
+			if cc := p.reserveAnywhere(t, r, grpc, account); cc != nil {
+				return cc, nil, true, nil
+			}
 		}
+		return cc, plain, false, err
 	}
 }
 
 // reserve reserves a stream on an existing connection, or returns a channel for a pending dial. If
-// both results are nil, the caller must call open.
-func (p *http2Conns) reserve(key http2Key, account flow.Account) (*http2Conn, <-chan struct{}) {
+// cc and wait are nil, the caller must call open. The new connection then replaces old, if that is set.
+func (p *http2Conns) reserve(key http2Key, r *route, account flow.Account) (cc, old *http2Conn, wait <-chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	all := p.conns[key]
 	for i := 0; i < len(all); {
+		// Only one request waits for a renewal. The others use the old connection until it is done.
+		startsRenewal := all[i].renewal.due(r) && p.opening[key] == nil
+		if startsRenewal && all[i].CanTakeNewRequest() { // a closed connection is removed below
+			old = all[i]
+			old.renewal.postpone()
+			break
+		}
 		if all[i].reserve(account) {
-			return all[i], nil
+			return all[i], nil, nil
 		}
 		if s := all[i].State(); s.Closed || s.Closing {
 			all = p.remove(key, i)
@@ -120,10 +148,26 @@ func (p *http2Conns) reserve(key http2Key, account flow.Account) (*http2Conn, <-
 		i++
 	}
 	if wait, ok := p.opening[key]; ok {
-		return nil, wait
+		return nil, nil, wait
 	}
 	p.opening[key] = make(chan struct{})
-	return nil, nil
+	return nil, old, nil
+}
+
+// reserveAnywhere reserves a stream on a connection of any age to any address of t, or returns nil.
+func (p *http2Conns) reserveAnywhere(t *Target, r *route, grpc bool, account flow.Account) (found *http2Conn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r.findOpen(t, func(key connKey) bool {
+		for _, cc := range p.conns[http2Key{key, grpc}] {
+			if cc.reserve(account) {
+				found = cc
+				return true
+			}
+		}
+		return false
+	})
+	return found
 }
 
 // remove takes a connection out of the pool, and returns the others of its key. p.mu must be held.
@@ -142,17 +186,17 @@ func (p *http2Conns) remove(key http2Key, i int) []*http2Conn {
 	return all
 }
 
-// retire closes a connection to an address that its origin has left, once its streams have ended.
+// retire takes a connection out of the pool, and closes it once its streams have ended.
 func (p *http2Conns) retire(key http2Key, cc *http2Conn) {
 	p.mu.Lock()
-	if i := slices.Index(p.conns[key], cc); i >= 0 {
-		p.remove(key, i)
+	i := slices.Index(p.conns[key], cc)
+	if i < 0 {
+		p.mu.Unlock()
+		return
 	}
+	p.remove(key, i)
 	p.mu.Unlock()
-	// Shutdown fails only if it cannot write to the connection.
-	if err := cc.Shutdown(context.Background()); err != nil {
-		cc.Close()
-	}
+	cc.release()
 }
 
 // open dials t and then wakes the requests waiting for the connection.
@@ -198,6 +242,8 @@ func (p *http2Conns) open(ctx context.Context, o *Client, t *Target, r *route, k
 		return nil, nil, err
 	}
 	cc.ReserveNewRequest()
+	cc.renewal = c.renewal
+	cc.holders.Store(2) // the pool and this request
 	return cc, nil, nil
 }
 

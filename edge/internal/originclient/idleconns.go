@@ -55,6 +55,11 @@ func (p *idleConns) get(key connKey) *conn {
 func (p *idleConns) put(c *conn) {
 	c.reused, c.idle = true, nil
 	c.expires = time.Now().Add(cmp.Or(c.maxIdle, p.timeout))
+	p.putBack(c)
+}
+
+// putBack is like put for a connection that was taken but not used, so its idle time continues.
+func (p *idleConns) putBack(c *conn) {
 	if spare := p.push(c); spare != nil {
 		spare.Close()
 	}

@@ -63,6 +63,26 @@ func (r *route) key(t *Target) connKey {
 	return key
 }
 
+// unresolved reports whether the target has a name whose last lookup returned no address.
+func (r *route) unresolved() bool { return r.set != nil && !r.set.Resolves() }
+
+// findOpen looks for an open connection after a new one has failed. It calls take with the key of each
+// address until that returns true, and makes that address the current one.
+func (r *route) findOpen(t *Target, take func(connKey) bool) bool {
+	if r.set == nil {
+		return take(t.key)
+	}
+	failed := r.address
+	for a := range r.set.Ranked(r.client, r.tried) {
+		r.address = a
+		if take(r.key(t)) {
+			return true
+		}
+	}
+	r.address = failed
+	return false
+}
+
 // leaveAddress gives up the address of a failed attempt, and reports whether another server is left
 // to try. An address of the other family is usually the same server.
 func (r *route) leaveAddress() bool {

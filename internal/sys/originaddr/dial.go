@@ -15,7 +15,7 @@ const attemptDelay = 300 * time.Millisecond
 // A ConnectFunc connects to an IP address and port. It must apply the origin guard.
 type ConnectFunc func(ctx context.Context, address string) (net.Conn, error)
 
-// Dial connects to first, which may be nil, if the name still has that address. If that fails or is slow,
+// Dial connects to first, which may be nil, if [Set.CheckNewConn] allows that. If that fails or is slow,
 // it also tries the set's other addresses except those in skip, and then those of a new lookup. client is
 // as in Pick. It returns the address that accepted the connection.
 func (s *Set) Dial(ctx context.Context, first *Address, client netip.Addr, skip []*Address, connect ConnectFunc) (net.Conn, *Address, error) {
@@ -24,7 +24,7 @@ func (s *Set) Dial(ctx context.Context, first *Address, client netip.Addr, skip 
 	defer close(r.over)
 	defer cancel()
 	s.name.confirm(ctx)
-	if first != nil && first.Listed.Err() == nil {
+	if first != nil && s.CheckNewConn(first) == nil {
 		r.start(ctx, first)
 	}
 	delay := time.NewTimer(attemptDelay)
@@ -38,6 +38,9 @@ func (s *Set) Dial(ctx context.Context, first *Address, client netip.Addr, skip 
 			}
 			r.fail(ctx, result)
 		case <-delay.C:
+			for _, a := range r.running {
+				s.suspect(a)
+			}
 		}
 		if !r.startNext(ctx) && len(r.running) > 0 {
 			s.name.refresh() // the origin may have moved, and its old address may drop packets
@@ -58,6 +61,7 @@ type race struct {
 	tried    []*Address
 	running  []*Address // oldest first
 	errs     []error
+	barred   error // why the last address was skipped without an attempt
 	lookedUp bool
 }
 
@@ -70,7 +74,7 @@ type attempt struct {
 func (r *race) start(ctx context.Context, a *Address) {
 	r.tried, r.running = append(r.tried, a), append(r.running, a)
 	go func() {
-		conn, err := r.connectIfListed(ctx, a)
+		conn, err := r.connectIfTrusted(ctx, a)
 		select {
 		case r.results <- attempt{a, conn, err}:
 		case <-r.over:
@@ -81,21 +85,21 @@ func (r *race) start(ctx context.Context, a *Address) {
 	}()
 }
 
-// connectIfListed fails if the name has lost a during a slow attempt. The address of a removed container
+// connectIfTrusted checks a again after a slow attempt. The address of a removed container
 // drops packets until another container gets it, and that one then accepts the waiting connection.
-func (r *race) connectIfListed(ctx context.Context, a *Address) (net.Conn, error) {
+func (r *race) connectIfTrusted(ctx context.Context, a *Address) (net.Conn, error) {
 	began := time.Now()
 	conn, err := r.connect(ctx, a.String())
 	if err != nil || time.Since(began) < attemptDelay {
 		return conn, err
 	}
+	r.set.suspect(a)
 	r.set.name.confirm(ctx)
-	if a.Listed.Err() == nil {
-		return conn, nil
+	if err := r.set.CheckNewConn(a); err != nil {
+		conn.Close()
+		return nil, err
 	}
-	conn.Close()
-	cause := &net.DNSError{Err: "the name no longer has the connected address", Name: r.set.name.host, IsNotFound: true}
-	return nil, &net.OpError{Op: "dial", Net: "tcp", Err: cause}
+	return conn, nil
 }
 
 // startNext starts an attempt with the best address that is left, and reports whether there was one.
@@ -103,11 +107,14 @@ func (r *race) startNext(ctx context.Context) bool {
 	if ctx.Err() != nil {
 		return false
 	}
-	next := r.set.Pick(r.client, r.skipped())
-	if next != nil {
-		r.start(ctx, next)
+	for next := range r.set.Ranked(r.client, r.skipped()) {
+		r.barred = r.set.CheckNewConn(next)
+		if r.barred == nil {
+			r.start(ctx, next)
+			return true
+		}
 	}
-	return next != nil
+	return false
 }
 
 // skipped returns the addresses that the next attempt must not use. While one hangs, its whole family
@@ -149,6 +156,7 @@ func (r *race) fail(ctx context.Context, result attempt) {
 	r.errs = append(r.errs, result.err)
 	if ctx.Err() != context.Canceled { // a client that leaves says nothing about the address
 		result.address.Avoid()
+		r.set.suspect(result.address)
 	}
 }
 
@@ -165,6 +173,8 @@ func (r *race) failure() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	switch {
+	case len(r.errs) == 0 && r.barred != nil:
+		return r.barred
 	case len(r.errs) == 0:
 		return r.set.unresolved()
 	case len(r.errs) > 1:

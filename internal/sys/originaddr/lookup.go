@@ -28,13 +28,14 @@ type answer struct {
 //
 //   - localhost means both loopback addresses, whatever the hosts file lists (RFC 6761 §6.3).
 //   - A name without a dot is found in the hosts file or the search domains.
+//   - So is a name that ends in .svc. It is a Kubernetes Service, which must not depend on outside DNS.
 //   - Any other name is first taken as fully qualified. The search domains apply only if it does
 //     not exist, so they never delay or capture a name that does. A final dot disables them.
 func lookUp(ctx context.Context, r Resolver, host string) ([]netip.Addr, error) {
 	if host == localhost {
 		return []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback()}, nil
 	}
-	if !strings.Contains(host, ".") || strings.HasSuffix(host, ".") {
+	if !strings.Contains(host, ".") || strings.HasSuffix(host, ".svc") || strings.HasSuffix(host, ".") {
 		return r.LookupNetIP(ctx, "ip", host)
 	}
 	addrs, err := r.LookupNetIP(ctx, "ip", host+".")
@@ -42,6 +43,23 @@ func lookUp(ctx context.Context, r Resolver, host string) ([]netip.Addr, error) 
 		return r.LookupNetIP(ctx, "ip", host)
 	}
 	return addrs, err
+}
+
+// strictResolver returns a resolver that confirms a "not found" from r.
+//
+// With "search lan.example", a lookup of app queries app.lan.example and then app. If the first gets
+// SERVFAIL, r reports the NXDOMAIN of the second, but a strict resolver reports the failure. It cannot
+// replace r, because it also discards a good A record if the AAAA query fails.
+func strictResolver(r Resolver) Resolver {
+	system, ok := r.(*net.Resolver)
+	if !ok {
+		return r
+	}
+	strict := &net.Resolver{StrictErrors: true, PreferGo: true} // the C library has no strict mode
+	if system != nil {
+		strict.Dial = system.Dial
+	}
+	return strict
 }
 
 func isNotFound(err error) bool {

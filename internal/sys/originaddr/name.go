@@ -43,6 +43,9 @@ type name struct {
 	timer   *time.Timer
 	cancel  context.CancelFunc // of the last lookup
 	expired bool
+
+	gone  bool        // a lookup has confirmed that the name does not exist, and none has found it since
+	grace *time.Timer // drops the answer of a name that is gone
 }
 
 type setKey struct {
@@ -110,16 +113,20 @@ func (n *name) startLookup() {
 	n.began, n.pending = time.Now(), make(chan struct{})
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	n.cancel = cancel
+	hasAnswer := len(n.answer.addrs) > 0 && !n.gone
 	go func() {
 		defer cancel()
 		found, err := lookUp(ctx, n.table.resolver, n.host)
+		if hasAnswer && isNotFound(err) {
+			found, err = lookUp(ctx, n.table.strict, n.host)
+		}
 
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		if err == nil {
-			n.install(newAnswer(found, n.table.allowed))
-		} else if isNotFound(err) {
-			n.install(answer{}) // its addresses may already belong to another server
+			n.record(newAnswer(found, n.table.allowed))
+		} else if hasAnswer && isNotFound(err) {
+			n.recordGone()
 		}
 		n.ended = time.Now()
 		took := n.ended.Sub(n.began)
@@ -159,6 +166,7 @@ func (n *name) stop() {
 	if n.timer != nil {
 		n.timer.Stop()
 	}
+	n.cancelGrace()
 }
 
 // tick refreshes a name that is in use, and releases what has not been used for a long time.

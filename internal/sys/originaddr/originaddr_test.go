@@ -100,6 +100,7 @@ func TestDialChoosesNamesAndAddresses(t *testing.T) {
 	names := map[string]string{
 		"nas": "192.0.2.1", "app.example.com.": "192.0.2.2", "app.namespace": "192.0.2.3", "down.example.": "fail",
 		"down.example": "192.0.2.4", "mixed": "10.0.0.1 192.0.2.5", "inside": "10.0.0.1",
+		"web.team.svc.": "fail", "web.team.svc": "192.0.2.6",
 	}
 	for _, tc := range []struct {
 		name, address         string
@@ -110,6 +111,7 @@ func TestDialChoosesNamesAndAddresses(t *testing.T) {
 		{"short name", "nas:80", nil, "", "nas", "192.0.2.1:80", ""},
 		{"qualified name", "app.example.com:80", nil, "", "app.example.com.", "192.0.2.2:80", ""},
 		{"service name", "app.namespace:80", nil, "", "app.namespace. app.namespace", "192.0.2.3:80", ""},
+		{"service without outside DNS", "web.team.svc:80", nil, "", "web.team.svc", "192.0.2.6:80", ""},
 		{"resolver down", "down.example:80", nil, "", "down.example.", "", "misbehaving"},
 		{"origin down", "app.example.com:80", nil, "192.0.2.2:80", "app.example.com.", "192.0.2.2:80", "refused"},
 		{"final dot", "app.namespace.:80", nil, "", "app.namespace.", "", "no such host"},
@@ -201,7 +203,11 @@ func TestConnectionsShareANewLookup(t *testing.T) {
 				})
 			}
 			all.Wait()
-			if lookups := h.count() - before; lookups != 1 {
+			want := 1
+			if step.answer == "" {
+				want = 2 // "not found" is confirmed
+			}
+			if lookups := h.count() - before; lookups != want {
 				t.Errorf("20 connections made %d lookups", lookups)
 			}
 		}
@@ -239,6 +245,41 @@ func TestASlowConnectionIsDroppedIfTheNameHasLostItsAddress(t *testing.T) {
 		time.AfterFunc(990*time.Millisecond, func() { h.set("app", "192.0.2.2") })
 		if got := dialApp(t.Context(), s, time.Second); got != "192.0.2.2" {
 			t.Errorf("got %s", got)
+		}
+	})
+}
+
+// The address of a stopped container drops packets, until another container accepts the connection.
+func TestAnAddressThatHangsNeedsANewAnswer(t *testing.T) {
+	for answer, accepted := range map[string]bool{"192.0.2.1": true, "fail": false, "hang": false} {
+		synctest.Test(t, func(t *testing.T) {
+			table, h := follow(t, "192.0.2.1")
+			s, _ := find(t, table, "app:80")
+			h.set("app", answer)
+			slow := make(chan string)
+			go func() { slow <- dialApp(t.Context(), s, 2*time.Second) }()
+			time.Sleep(time.Second)
+			fast := dialApp(t.Context(), s, 0)
+			for _, got := range []string{fast, <-slow} {
+				if (got == "192.0.2.1") != accepted {
+					t.Errorf("with the answer %q: got %s", answer, got)
+				}
+			}
+		})
+	}
+}
+
+func TestANameThatReturnsKeepsItsAddresses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		table, h := follow(t, "192.0.2.1")
+		s, _ := find(t, table, "app:80")
+		a := s.Addresses()[0]
+		for _, answer := range []string{"", "192.0.2.1", "", "192.0.2.1"} {
+			h.set("app", answer)
+			time.Sleep(goneGrace - refreshInterval)
+		}
+		if err := s.CheckNewConn(a); err != nil {
+			t.Error(err)
 		}
 	})
 }

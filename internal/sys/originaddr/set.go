@@ -3,6 +3,7 @@ package originaddr
 import (
 	"context"
 	"hash/fnv"
+	"iter"
 	"net"
 	"net/netip"
 	"slices"
@@ -34,13 +35,15 @@ type Set struct {
 // Address is one server of an origin. It is safe for concurrent use.
 type Address struct {
 	netip.AddrPort
-	// Listed ends when the name no longer has this address.
+	// Listed ends when the name no longer has this address, or has been gone for goneGrace.
 	Listed context.Context
 
 	remove     context.CancelFunc
 	avoidUntil atomic.Pointer[time.Time]
 	failures   atomic.Int32
 	unhealthy  atomic.Bool
+	// suspect means that a connection has failed since the last answer. name.mu guards it.
+	suspect bool
 }
 
 // Avoid reports that a connection to a has failed.
@@ -63,7 +66,7 @@ func (a *Address) Responded() {
 // SetUnhealthy sets the verdict of the origin's health check on a.
 func (a *Address) SetUnhealthy(unhealthy bool) { a.unhealthy.Store(unhealthy) }
 
-// update makes the set follow an answer. Addresses that stay keep their state.
+// update makes the set follow an answer. Addresses that stay keep their failures and health.
 func (s *Set) update(to answer) {
 	gone := map[netip.Addr]*Address{}
 	for _, a := range s.addresses {
@@ -77,6 +80,7 @@ func (s *Set) update(to answer) {
 			a = &Address{AddrPort: netip.AddrPortFrom(addr, s.port)}
 			a.Listed, a.remove = context.WithCancel(context.Background())
 		}
+		a.suspect = false
 		s.addresses[i] = a
 	}
 	for _, a := range gone {
@@ -145,6 +149,20 @@ func (s *Set) Pick(client netip.Addr, tried []*Address) *Address {
 	return best[s.turn%len(best)]
 }
 
+// Ranked yields the addresses that are not in tried, in the order in which Pick chooses them.
+func (s *Set) Ranked(client netip.Addr, tried []*Address) iter.Seq[*Address] {
+	return func(yield func(*Address) bool) {
+		skip := slices.Clone(tried)
+		for {
+			a := s.Pick(client, skip)
+			if a == nil || !yield(a) {
+				return
+			}
+			skip = append(skip, a)
+		}
+	}
+}
+
 // The reasons to prefer another address, from the weakest to the strongest.
 const (
 	// otherFamily is usually a second way to the same server, and need not be reachable.
@@ -175,6 +193,9 @@ func (s *Set) penalty(a *Address) (penalty int) {
 		penalty |= otherFamily
 	}
 	if until := a.avoidUntil.Load(); until != nil && time.Now().Before(*until) {
+		penalty |= failedRecently
+	}
+	if a.suspect && s.name.err != nil {
 		penalty |= failedRecently
 	}
 	if a.unhealthy.Load() {

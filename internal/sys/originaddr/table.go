@@ -22,6 +22,7 @@ type Resolver interface {
 // Table holds the names that are in use. It is safe for concurrent use.
 type Table struct {
 	resolver Resolver
+	strict   Resolver // see strictResolver
 	allowed  []netip.Prefix
 	closed   atomic.Bool
 	names    sync.Map // of *name, by host
@@ -29,7 +30,7 @@ type Table struct {
 
 // NewTable returns an empty table. allowed is as in originguard.Check.
 func NewTable(resolver Resolver, allowed []netip.Prefix) *Table {
-	return &Table{resolver: resolver, allowed: allowed}
+	return &Table{resolver: resolver, strict: strictResolver(resolver), allowed: allowed}
 }
 
 // Close ends the background lookups. Requests that are still in flight can start others.

@@ -15,6 +15,7 @@ address add 192.0.2.2/24 dev visitor
 address add 2001:db8::2/64 dev visitor nodad
 link set visitor up
 END
-dnsmasq --no-resolv --no-hosts --local=/#/ --host-record=www.example.com,app.example.com,192.0.2.1
+# As with systemd-resolved, the lookup of the stopped container app gets REFUSED, not NXDOMAIN.
+dnsmasq --no-resolv --no-hosts --local=/#/ --server=/app/# --host-record=www.example.com,app.example.com,192.0.2.1
 busybox httpd -p 127.0.0.1:3000 -h /srv/app
 busybox httpd -p 10.0.0.9:3000 -h /srv/app
