@@ -47,6 +47,24 @@ func TestLandingRunsWhatAChangeConcerns(t *testing.T) {
 	}
 }
 
+func TestReleaseCheckUsesTheNewestGo(t *testing.T) {
+	tests, err := Find(os.DirFS("../../.."))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var runs []Run
+	for _, step := range Release() {
+		if step.Name == "test-newest-go" {
+			runs = step.Runs(tests)
+		}
+	}
+	for _, name := range []string{"TestQuickStart", "TestUnprocessedRequestIsRetried", "TestIdleConnectionsAreBounded"} {
+		if !slices.ContainsFunc(runs, func(r Run) bool { return r.Name == name }) {
+			t.Errorf("the step does not run %s", name)
+		}
+	}
+}
+
 func TestBatchesNameTestsOnlyForPartsOfPackages(t *testing.T) {
 	tests := []Test{
 		{Dir: "test/e2e", File: "a_test.go", Name: "TestProcess"},

@@ -30,6 +30,9 @@ var (
 	// afterQuick has the tests that "make test" leaves out, or runs with fewer seeds.
 	afterQuick = anyOf(everything.except(quickTests, otherBuilds), seeded)
 
+	// The origin client depends on details of Go's resolver and HTTP/2 client. Most of its tests need a node.
+	originClient = in("edge/internal/originclient|edge/web|internal/sys/originaddr")
+
 	// The race detector makes the largest packages several times slower. It sees only the concurrent
 	// tests of the fleets, and in a landing also only those of the API, the control plane and the hosts.
 	concurrentByName = named("Beside|Concurrent|Together")
@@ -59,6 +62,7 @@ var Suites = map[string][]Selection{
 	"test-provider":    {acceptance.of(everything)},
 	"test-dist":        {dist.of(everything)},
 	"test-host":        {guest.of(everything)},
+	"test-newest-go":   {quick.of(quickTests.except(originClient)), plain.of(originClient)},
 	"race":             {race.of(raced)},
 	"builds":           {plain.of(otherBuilds)},
 	"compat":           {allReleases.of(everything)},
