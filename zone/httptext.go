@@ -140,5 +140,8 @@ func parseFieldName(s string, answers bool) (string, error) {
 	if read := strings.ToLower(fieldname.Read(canonical)); read != n {
 		return "", fmt.Errorf("%s: CGI-style servers treat this header as %s, which rules cannot change", n, read)
 	}
+	if n == "x-forwarded-proto" || n == "x-forwarded-for" {
+		return "", fmt.Errorf("%s is set by the node itself; to pass on the value from a proxy or tunnel, add its address to the setting trusted_proxies", n)
+	}
 	return "", fmt.Errorf("%s is set by the node itself", n)
 }

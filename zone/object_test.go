@@ -215,6 +215,7 @@ func TestRuleRefuses(t *testing.T) {
 		{"removing what frames", PhaseTransformResponse, Rule{Action: ActionRemoveHeader, Parameters: Parameters{Name: "content-length"}}, "routing header, which rules cannot change"},
 		{"header of the connection", PhaseTransformRequest, Rule{Action: ActionSetHeader, Parameters: Parameters{Name: "Transfer-Encoding", Value: "x"}}, "connection"},
 		{"header that no node sends", PhaseTransformRequest, Rule{Action: ActionSetHeader, Parameters: Parameters{Name: "Proxy", Value: "x"}}, "routing header, which rules cannot change"},
+		{"scheme behind a tunnel", PhaseTransformRequest, Rule{Action: ActionSetHeader, Parameters: Parameters{Name: "X-Forwarded-Proto", Value: "https"}}, "trusted_proxies"},
 		{"header that the node sets", PhaseTransformRequest, Rule{Action: ActionSetHeader, Parameters: Parameters{Name: "X-Real-IP", Value: "x"}}, "set by the node itself"},
 		{"header of the node", PhaseTransformResponse, Rule{Action: ActionSetHeader, Parameters: Parameters{Name: "X-Guardyn-Version", Value: "x"}}, "reserved for the node"},
 		{"header name", PhaseTransformResponse, Rule{Action: ActionSetHeader, Parameters: Parameters{Name: "a b", Value: "x"}}, "not a valid header name"},
