@@ -3,12 +3,14 @@ package compare
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/replay"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/runner"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/internal/config/guards"
@@ -17,14 +19,16 @@ import (
 )
 
 // This file tests authentication with a stranger's request: the edited guards for a change, and all of
-// them for a zone's list. A guard that admits the stranger only causes a warning, because a service may
-// leave a path public on purpose.
+// them for a zone's list. A new guard that admits the stranger only causes a warning, because a service may
+// leave a path public on purpose. The failure is harmful if the live version refuses the same request.
 
 // guardCase is a guard that the change adds or edits.
 type guardCase struct {
 	runner.GuardProbe
 	seen   string
 	result runner.Result
+	// seenLive is how the live version refuses the stranger. It is tested only after a failure.
+	seenLive string
 }
 
 // liveConfig returns the zone before the change, or nil if it is new.
@@ -88,10 +92,40 @@ func (p *plan) testGuards(ctx context.Context) {
 		}
 		running.Go(func() error {
 			c.seen, c.result = c.Run(ctx, p.recorder, p.After)
+			p.testLiveGuard(ctx, c)
 			return nil
 		})
 	}
 	_ = running.Wait() // no task returns an error
+}
+
+// testLiveGuard sets c.seenLive if the new guard admits the stranger, or its service fails.
+func (p *plan) testLiveGuard(ctx context.Context, c *guardCase) {
+	mayHarm := errors.Is(c.result.Failure, runner.ErrAdmitted) || errors.Is(c.result.Failure, runner.ErrServiceFailed)
+	if !mayHarm || p.liveConfig() == nil {
+		return
+	}
+	if live, guarded := c.In(p.change.Before); guarded {
+		c.seenLive, _ = live.Run(ctx, p.recorder, p.Before)
+	}
+}
+
+// guardHarm returns the effect of a guard that works in the live version, and fails in the new one.
+func (p *plan) guardHarm(c *guardCase) evidence.ImpactEffect {
+	site := decision.SiteName(p.change.After.Config, c.Request.Host)
+	// Consent covers one service for one guard.
+	cause := c.Guard.Name() + " " + c.Guard.Auth.Path
+	for _, server := range poolEndpoints(p.change.After, c.Guard.Auth.Pool) {
+		cause += " " + server.text
+	}
+	if errors.Is(c.result.Failure, runner.ErrServiceFailed) {
+		e := p.effect(site, &harm{harmConnect, c.seenLive, c.result.Failure.Error()}, cause)
+		e.Cause = evidence.CauseNoOrigin
+		return e
+	}
+	e := p.effect(site, &harm{harmExposure, c.seenLive, servedToAnyone}, cause)
+	e.Kind, e.Example = evidence.KindExposure, replay.Example(&c.Request)
+	return e
 }
 
 // addGuardResults adds a warning for each failed guard, and returns the coverage of every guard.
@@ -102,6 +136,9 @@ func (p *plan) addGuardResults(all findings) (coverage []evidence.EditCoverage) 
 		case c.result.Failure != nil:
 			item.Checked = 1
 			all.add(p.guardWarning(c))
+			if c.seenLive != "" {
+				all.add(p.guardHarm(c))
+			}
 		case c.seen != "":
 			item.Checked, item.Reason = 1, c.seen
 		case c.result.NotRun != "":

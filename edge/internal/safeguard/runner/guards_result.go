@@ -20,6 +20,19 @@ import (
 // guardTimeout limits the wait for an authentication service, so that it fits into a preview.
 const guardTimeout = 2 * time.Second
 
+// The failure of a GuardProbe can wrap one of these.
+var (
+	ErrAdmitted      = errors.New("a stranger is admitted")
+	ErrServiceFailed = errors.New("the authentication service failed")
+)
+
+// In returns the probe that sends the same request to another version of the zone. guarded is false if
+// that requires no authentication for it.
+func (p *GuardProbe) In(z *edge.Zone) (_ GuardProbe, guarded bool) {
+	d := decide(z, &p.Request)
+	return GuardProbe{Guard: p.Guard, Request: p.Request, zone: z}, d.Outcome == decision.Forward && len(d.Auth) > 0
+}
+
 // Run has the guards of view decide on the request, which goes no further. If they refuse it, seen says
 // how, as in "a stranger gets 401". The text of a failure ends with the fix.
 func (p *GuardProbe) Run(ctx context.Context, recorder *traffic.Recorder, view *edge.View) (seen string, _ Result) {
@@ -48,14 +61,14 @@ func (p *GuardProbe) Run(ctx context.Context, recorder *traffic.Recorder, view *
 func (p *GuardProbe) fault(r *Response) error {
 	switch status := r.Status; {
 	case status/100 == 2:
-		return errors.New("a stranger is admitted; " + p.whyAdmitted())
+		return fmt.Errorf("%w; %s", ErrAdmitted, p.whyAdmitted())
 	case status/100 == 3, status == http.StatusUnauthorized, status == http.StatusForbidden, status == http.StatusProxyAuthRequired:
 		return nil
 	case status == http.StatusLoopDetected:
 		return errors.New("every visitor gets 508, because the authentication service's URL leads to a node; " + p.directAddress())
 	case r.Failure != nil:
 		_, cause := originclient.Diagnose(r.Failure)
-		return fmt.Errorf("every visitor gets %d, because the authentication service failed (%s); start it, or correct its URL", status, cause)
+		return fmt.Errorf("every visitor gets %d, because %w (%s); start it, or correct its URL", status, ErrServiceFailed, cause)
 	}
 	return fmt.Errorf("a stranger gets %d instead of 401, 403 or a redirect, so users may not get in either; "+
 		"check the path in the authentication service's URL, and the service's log", r.Status)
