@@ -163,7 +163,10 @@ func restoreResultOf(r *control.Restored) *RestoreResult {
 	for i := range edits.Zones {
 		edits.Zones[i].Objects = history.RestoredObjects(r, i)
 	}
-	return &RestoreResult{Version: r.Version, Zones: edits.Zones, Notes: r.Notes, Warnings: history.DiscardWarnings(r), Saved: r.Saved, Fingerprint: r.Fingerprint()}
+	return &RestoreResult{
+		Version: r.Version, Zones: edits.Zones, Notes: r.Notes, Saved: r.Saved, Fingerprint: r.Fingerprint(),
+		Warnings: history.DiscardWarnings(r), SafeParts: history.SafeParts(r),
+	}
 }
 
 // zoneStatesOf converts the states of one workspace's zones. own says whether that is the reader's.

@@ -133,7 +133,9 @@ type RestoreResult struct {
 	// Notes says what could not be restored, and which dynamic updates are overwritten.
 	Notes []string `json:"notes,omitempty"`
 	// Warnings says what a discard takes from others.
-	Warnings []string `json:"warnings,omitempty" doc:"The colleagues whose saved edits a discard drops, and the waiting changes that it makes fail."`
+	Warnings []string `json:"warnings,omitempty" doc:"The colleagues whose saved edits a discard drops, the waiting changes that it makes fail, and the protections that the remaining edits lose."`
+	// SafeParts is a value for DiscardRequest.Only that loses no protection.
+	SafeParts []string `json:"safe_parts,omitempty" doc:"If the remaining edits lose a protection, the parts of a larger discard that loses none."`
 	// Saved is false for a dry run, or if there are no edits.
 	Saved bool `json:"saved"`
 	// Fingerprint is the value for IfFingerprint.

@@ -9,12 +9,12 @@ import (
 	"cmp"
 	"net/http"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/sites"
 	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/config/guards"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -257,5 +257,5 @@ func RuleName(r *rules.Rule) string {
 	if name, ok := sites.OptionName(r); ok {
 		return name
 	}
-	return string(r.Phase) + " rule " + strconv.Itoa(r.Index+1)
+	return guards.RuleName(r.Phase, r.Index)
 }

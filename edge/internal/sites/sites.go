@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
+	"github.com/guardyn-edge/guardyn/internal/config/guards"
 	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -133,7 +134,7 @@ func compileSite(host string, b zone.LoadBalancer) *Site {
 	}
 	s.responses = make(map[string]*rules.Rule, len(b.Responses))
 	for path, r := range b.Responses {
-		name := "the fixed response of " + host + path
+		name := guards.FixedResponseName(host, path)
 		if balancer.IsRedirect(r) {
 			s.responses[path] = optionRule(name, zone.ActionRedirect, zone.Parameters{Status: r.Status, Location: r.Body})
 			continue

@@ -3,7 +3,6 @@ package exposure
 import (
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -14,10 +13,10 @@ import (
 // This file finds where a version serves content that another does not. A backend is identified by what
 // responds, such as an address or a directory. The names, weights and timeouts of pools do not count.
 
-// GainsBackend reports whether next has a backend for some host that current does not. Either may be nil.
+// GainsBackend reports whether next may serve content of some host that current does not. Either may be nil.
 func GainsBackend(current, next *zone.Zone) bool {
 	was, now := versionOf(current), versionOf(next)
-	return slices.ContainsFunc(hostsOf(was, now), func(host zone.Name) bool { return len(newBackends(was, now, host)) > 0 })
+	return slices.ContainsFunc(hostsOf(was, now), func(host zone.Name) bool { return len(changedRoutes(was, now, host)) > 0 })
 }
 
 // Moved returns the hosts that both versions serve, but not from the same backends. Either may be nil.
@@ -30,15 +29,6 @@ func Moved(current, next *zone.Zone) (moved []zone.Name) {
 		}
 	}
 	return moved
-}
-
-// changedRoutes is like newBackends, but also counts a rewrite, which can reach other content of the same
-// backend.
-func changedRoutes(was, now *version, host zone.Name) []paths {
-	if now.serves(host) && !reflect.DeepEqual(was.rewrites(host), now.rewrites(host)) {
-		return []paths{nil}
-	}
-	return newBackends(was, now, host)
 }
 
 // newBackends returns the paths of a host at which now has a backend that was does not.
@@ -91,6 +81,15 @@ func (v *version) backendsAt(host zone.Name, path string) (all []string) {
 	if r.redirects {
 		return nil
 	}
+	all = append(all, v.serversOf(r)...)
+	for i := range all {
+		all[i] = fmt.Sprintln(all[i], r.stripped, r.hostHeader)
+	}
+	return all
+}
+
+// serversOf identifies the origins and directories of a route.
+func (v *version) serversOf(r route) (all []string) {
 	if r.files != nil {
 		all = append(all, r.files.Directory)
 		if r.files.Links != nil {
@@ -99,9 +98,6 @@ func (v *version) backendsAt(host zone.Name, path string) (all []string) {
 	}
 	if r.files == nil || r.files.Fallback == zone.FallbackOrigin {
 		all = append(all, v.originsOf(r.pools...)...)
-	}
-	for i := range all {
-		all[i] = fmt.Sprintln(all[i], r.stripped, r.hostHeader)
 	}
 	return all
 }
@@ -138,6 +134,14 @@ func routeOf(site zone.LoadBalancer, path string) route {
 		r.addHeaders(o.Headers)
 	}
 	return r
+}
+
+// fallbackPage returns the file that responds in place of missing ones, or "".
+func (r route) fallbackPage() string {
+	if r.files == nil || r.files.Fallback == zone.FallbackOrigin {
+		return ""
+	}
+	return r.files.Fallback
 }
 
 // addHeaders notes a Host header, which selects among the virtual hosts of an origin. h may be nil.

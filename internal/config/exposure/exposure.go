@@ -1,6 +1,6 @@
 // Package exposure defines what protects a zone's content, and finds the edits that may lift it. It is
-// the one check for content that Guardyn composes itself: a bake's rollback, a part of a draft, an undo
-// and a hold. Replay and the adjacent release use the same definition.
+// the one check for content that Guardyn composes itself: a bake's rollback, a part of a draft, a partial
+// discard, an undo and a hold. Replay and the adjacent release use the same definition.
 //
 // A protection is a block or forward_auth rule, the authentication of a site or prefix, or a fixed
 // response with an error status. An edit can lift one without touching it: a block of /admin also
@@ -51,16 +51,10 @@ func Opened(was, now *zone.Zone) Findings {
 	return collect(hostsOf(c.was, c.now), c.onHost)
 }
 
-// Uncovered returns the protections of intended that next lacks where the step from current to next adds
-// or changes a backend, path or rewrite. Any of the zones may be nil.
-func Uncovered(intended, current, next *zone.Zone) Findings {
-	return uncovered(intended, current, next, changedRoutes)
-}
-
-// Returned returns the protections that earlier had and next lacks, where next has a backend that current
-// does not. A host that still requires a sign-in is not reported, even if its users have changed.
+// Returned returns the protections that earlier had and next lacks, where next serves content that current
+// does not. Other users, or other narrow ranges in an address list, are not reported.
 func Returned(earlier, current, next *zone.Zone) Findings {
-	return uncovered(earlier, current, next, newBackends).toStrangers()
+	return Uncovered(earlier, current, next).toStrangers()
 }
 
 // OpenedByRevert returns what the step from live to reverted may open. before is the zone as it was before
@@ -74,36 +68,37 @@ func OpenedByRevert(before, live, reverted *zone.Zone) Findings {
 // the saved edits. Any of the zones may be nil.
 func LeftOut(saved, live, part *zone.Zone) Findings {
 	found := Uncovered(saved, live, part)
-	lifted := Opened(live, part).WithoutRateLimits().toStrangers()
-	if len(lifted) == 0 {
-		return found
-	}
-	// A protection may go without the one that replaces it.
-	for _, f := range Opened(saved, part).WithoutRateLimits().toStrangers().Except(found) {
-		if slices.ContainsFunc(lifted, f.overlaps) {
-			found = append(found, f)
-		}
-	}
-	// It may also go without the move away from the backend that needs it.
+	found = append(found, Replaced(live, saved, part).Except(found)...)
+	// A protection may also go without the move away from the backend that needs it.
 	return append(found, Returned(live, saved, part).Except(found)...)
 }
 
-// uncovered returns those findings from intended to next that concern the paths which changed returns.
-func uncovered(intended, current, next *zone.Zone, changed func(was, now *version, host zone.Name) []paths) Findings {
+// Replaced returns the protections of newer that next lacks, where it also lacks one of older. For example,
+// newer has a password in place of a block, and next has neither. Any of the zones may be nil.
+func Replaced(older, newer, next *zone.Zone) Findings {
+	lifted := Opened(older, next).WithoutRateLimits().toStrangers()
+	if len(lifted) == 0 {
+		return nil
+	}
+	return Opened(newer, next).WithoutRateLimits().toStrangers().overlapping(lifted, next)
+}
+
+// Uncovered returns the protections of intended that next lacks where the step from current to next adds
+// or changes a backend, path or rewrite. Any of the zones may be nil.
+func Uncovered(intended, current, next *zone.Zone) Findings {
 	c := compare(intended, next)
 	if c == nil {
 		return nil
 	}
 	before := versionOf(current)
 	return collect(hostsOf(c.was, c.now, before), func(host zone.Name) Findings {
-		where := changed(before, c.now, host)
+		where := changedRoutes(before, c.now, host)
 		if len(where) == 0 {
 			return nil
 		}
-		// A rewrite can bring a request to a backend under any path.
-		rewritten := len(c.was.rewrites(host))+len(c.now.rewrites(host)) > 0
+		anyPath := c.was.mixesPaths(host) || c.now.mixesPaths(host)
 		return c.onHost(host).WithoutRateLimits().Where(func(f Finding) bool {
-			return rewritten || slices.ContainsFunc(where, f.paths.overlap)
+			return anyPath || slices.ContainsFunc(where, f.paths.overlap)
 		})
 	})
 }
@@ -161,7 +156,7 @@ func (c *comparison) onHost(host zone.Name) Findings {
 		f.Host = host
 		found = append(found, f)
 	}
-	return found
+	return append(found, c.bypassed(host).Except(found.toStrangers())...)
 }
 
 // maxClasses bounds the time of a comparison. On further hosts, an allow rule or rewrite of any host counts.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/config/guards"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -35,9 +36,16 @@ type Finding struct {
 	Rule *zone.Rule
 
 	paths paths
-	// needsSignIn means that only the users or the authentication service differ.
-	needsSignIn bool
+	// fewClients means that only the users, or the narrow ranges of address lists, differ. Strangers are
+	// treated as before.
+	fewClients bool
 }
+
+// IsGone reports whether the protection itself is removed, and not only weakened.
+func (f Finding) IsGone() bool { return f.Cause == "" }
+
+// MayCover reports whether the protection may apply to a path.
+func (f Finding) MayCover(path string) bool { return f.paths.overlap(paths{path}) }
 
 // String returns a clause such as "it lifts the password of example.com/admin".
 func (f Finding) String() string { return f.clause(0) }
@@ -72,16 +80,12 @@ func (f Finding) HasCause(cause string, z *zone.Zone) bool {
 	for phase, rules := range z.Rulesets {
 		for i, r := range rules {
 			isSameRule := r.Action == f.Rule.Action && r.Expression == f.Rule.Expression
-			if isSameRule && cause == fmt.Sprintf("%s rule %d", phase, i+1) {
+			if isSameRule && cause == guards.RuleName(phase, i) {
 				return true
 			}
 		}
 	}
 	return false
-}
-
-func (f Finding) overlaps(other Finding) bool {
-	return f.Host == other.Host && f.paths.overlap(other.paths)
 }
 
 // Findings holds the findings of one zone.
@@ -115,7 +119,19 @@ func (fs Findings) WithoutRateLimits() Findings {
 }
 
 func (fs Findings) toStrangers() Findings {
-	return fs.Where(func(f Finding) bool { return !f.needsSignIn })
+	return fs.Where(func(f Finding) bool { return !f.fewClients })
+}
+
+// overlapping returns the findings that may concern the same content of z as one of the others.
+func (fs Findings) overlapping(others Findings, z *zone.Zone) Findings {
+	v := versionOf(z)
+	return fs.Where(func(f Finding) bool {
+		return slices.ContainsFunc(others, func(other Finding) bool {
+			// A name that one comparison lists can be part of a wildcard in another.
+			sameHost := includes(f.Host, other.Host) || includes(other.Host, f.Host)
+			return sameHost && (f.paths.overlap(other.paths) || v.mixesPaths(f.Host) || v.mixesPaths(other.Host))
+		})
+	})
 }
 
 // Except returns the findings for which none of the others has the same host and protection.

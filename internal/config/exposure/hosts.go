@@ -105,6 +105,11 @@ func closest[V any](byName map[zone.Name]V, host zone.Name) (V, bool) {
 	return value, found
 }
 
+// includes reports whether pattern is host, or a wildcard above it.
+func includes(pattern, host zone.Name) bool {
+	return pattern == host || (pattern.IsWildcard() && strings.HasSuffix(host.String(), pattern.String()[1:]))
+}
+
 // rulesFor returns the rules with some actions that may match a host, in the order of their evaluation.
 func (v *version) rulesFor(host zone.Name, wanted func(zone.Action) bool) (all []*zone.Rule) {
 	for _, phase := range zone.Phases() {

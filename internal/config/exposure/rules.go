@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net/netip"
 	"reflect"
 	"slices"
 	"strings"
@@ -58,7 +59,10 @@ func (c *comparison) liftedRules(host zone.Name) (found Findings) {
 				f.Cause = c.whyWeaker(g, remaining[at], host)
 				if f.Cause == "" && g.Action == zone.ActionForwardAuth {
 					f.Cause = c.whyOtherService(g.Parameters.Pool)
-					f.needsSignIn = true
+				}
+				if f.Cause == "" {
+					f.Cause = c.whyListsWeaken(remaining[at], func(listEdit) bool { return true })
+					f.fewClients = true
 				}
 				if f.Cause == "" {
 					continue
@@ -97,16 +101,15 @@ func (g guard) refusesAs(other guard) bool {
 	return true
 }
 
-// whyWeaker describes an edit after which the same rule may refuse fewer requests, or returns "".
+// whyWeaker describes an edit after which the same rule may refuse fewer strangers, or returns "".
 func (c *comparison) whyWeaker(was, now guard, host zone.Name) string {
 	if len(missingFrom(was.exemptions, now.exemptions)) > 0 {
 		return "adds an allow or skip rule"
 	}
-	why := c.whyListMoves(now.Rule, expr.Direction{Shrinks: true})
+	why := c.whyListsWeaken(now, func(e listEdit) bool { return e.concernsStrangers })
 	expressions := []string{now.Expression, now.Parameters.Key}
 	guarded := conditionOf(now.Rule).paths
 	for _, exemption := range now.exemptions {
-		why = cmp.Or(why, c.whyListMoves(exemption, expr.Direction{Grows: true}))
 		expressions = append(expressions, exemption.Expression)
 	}
 	read := strings.ToLower(strings.Join(expressions, "\n"))
@@ -127,8 +130,17 @@ func (c *comparison) whyWeaker(was, now guard, host zone.Name) string {
 	return ""
 }
 
+// whyListsWeaken describes a selected edit of a list after which g may refuse fewer requests, or returns "".
+func (c *comparison) whyListsWeaken(g guard, selects func(listEdit) bool) string {
+	why := c.whyListMoves(g.Rule, expr.Direction{Shrinks: true}, selects)
+	for _, exemption := range g.exemptions {
+		why = cmp.Or(why, c.whyListMoves(exemption, expr.Direction{Grows: true}, selects))
+	}
+	return why
+}
+
 // whyListMoves describes an edit of a list that can move the matches of r in a direction, or returns "".
-func (c *comparison) whyListMoves(r *zone.Rule, unwanted expr.Direction) string {
+func (c *comparison) whyListMoves(r *zone.Rule, unwanted expr.Direction, selects func(listEdit) bool) string {
 	moves := func(d expr.Direction) bool {
 		if unwanted.Grows {
 			return d.Grows
@@ -140,25 +152,54 @@ func (c *comparison) whyListMoves(r *zone.Rule, unwanted expr.Direction) string 
 		edit := c.editOfList(name)
 		byAddition := edit.adds && moves(lists[name])
 		byRemoval := edit.removes && moves(lists[name].Reversed())
-		if byAddition || byRemoval {
+		if (byAddition || byRemoval) && selects(edit) {
 			return "changes the list " + name
 		}
 	}
 	return ""
 }
 
-type listEdit struct{ adds, removes bool }
+type listEdit struct {
+	adds, removes bool
+	// concernsStrangers is false if only narrow ranges of addresses differ, as when a ban expires.
+	concernsStrangers bool
+}
+
+// A range with a prefix of up to this length stands for the public, and not for an office or an attacker.
+const (
+	wideIPv4Bits = 8
+	wideIPv6Bits = 16
+)
+
+func wideRanges(l zone.List) (wide []string) {
+	for _, item := range l.Items {
+		p, err := netip.ParsePrefix(item)
+		if err != nil { // a single address
+			continue
+		}
+		if p.Bits() <= wideIPv4Bits || (p.Addr().Is6() && p.Bits() <= wideIPv6Bits) {
+			wide = append(wide, item)
+		}
+	}
+	return wide
+}
 
 func (c *comparison) editOfList(name string) listEdit {
 	edit, known := c.ofList[name]
-	if known {
-		return edit
+	if !known {
+		edit = editBetween(c.was.Lists[name], c.now.Lists[name])
+		c.ofList[name] = edit
 	}
-	was, now := c.was.Lists[name], c.now.Lists[name]
+	return edit
+}
+
+func editBetween(was, now zone.List) (edit listEdit) {
 	isOtherList := was.Kind != now.Kind
 	edit.adds = isOtherList || gains(was.Items, now.Items)
 	edit.removes = isOtherList || gains(now.Items, was.Items)
-	c.ofList[name] = edit
+	if edit.adds || edit.removes {
+		edit.concernsStrangers = isOtherList || now.Kind != zone.ListIP || !slices.Equal(wideRanges(was), wideRanges(now))
+	}
 	return edit
 }
 

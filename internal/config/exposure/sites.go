@@ -7,13 +7,17 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/config/filepaths"
+	"github.com/guardyn-edge/guardyn/internal/config/guards"
 	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // liftedOptions returns the authentications and fixed refusals of a host's site that may be lifted.
-func (c *comparison) liftedOptions(host zone.Name) (found Findings) {
-	was, now := c.was.siteOf(host), c.now.siteOf(host)
+func (c *comparison) liftedOptions(host zone.Name) Findings {
+	return c.liftedBetween(host, c.was.siteOf(host), c.now.siteOf(host))
+}
+
+func (c *comparison) liftedBetween(host zone.Name, was, now zone.LoadBalancer) (found Findings) {
 	if !isProtected(was) || !c.now.serves(host) {
 		return nil
 	}
@@ -32,7 +36,7 @@ func (c *comparison) liftedOptions(host zone.Name) (found Findings) {
 		}
 	}
 	for _, path := range slices.Sorted(maps.Keys(was.Responses)) {
-		f := Finding{Host: host, Path: path, Kind: Refusal, Protection: "the fixed response of " + host.String() + path, paths: paths{path}}
+		f := Finding{Host: host, Path: path, Kind: Refusal, Protection: guards.FixedResponseName(host.String(), path), paths: paths{path}}
 		switch {
 		case !isRefused(was, path):
 		case !isRefused(now, path):
@@ -66,7 +70,7 @@ func (c *comparison) liftedAuth(host zone.Name, prefix string, was, now *zone.Au
 	case was.Pool != "":
 		f.Cause = c.whyOtherService(was.Pool)
 	}
-	f.needsSignIn = true
+	f.fewClients = now.Pool == "" // another service might admit everyone
 	return f, f.Cause != ""
 }
 

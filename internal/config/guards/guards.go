@@ -4,7 +4,6 @@ package guards
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -26,7 +25,7 @@ type Guard struct {
 // Name returns a name such as "www.example.com/reports" or "custom rule 2".
 func (g Guard) Name() string {
 	if g.Host == "" {
-		return fmt.Sprintf("%s rule %d", zone.PhaseCustom, g.Rule+1)
+		return RuleName(zone.PhaseCustom, g.Rule)
 	}
 	return g.Host + cmp.Or(g.Prefix, "/")
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/refused"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -102,6 +103,7 @@ func (s *Builder) addReviews(ctx context.Context, pre *Preview, ids []zone.ID, d
 		if pre.NeedsReview(z.ID()) && pre.Unverified == nil {
 			d.Unattributed = z.Describe(z.Edits.Where((*ItemEdit).LacksEditor))
 			d.Shared = z.Edits.shared()
+			d.SafeDiscard = func(items []string) []string { return refused.SafeDiscard(z.live, z.next, items) }
 		}
 		for _, r := range z.Requests {
 			own, _, ok := z.Pending(r)
@@ -241,9 +243,12 @@ func thirdPersonFix(name zone.Name, d model.Draft, user string) string {
 		return ""
 	}
 	slices.Sort(users)
-	return fmt.Sprintf("%s has edits by %s, so only a third person can publish it; %s; %s",
-		change.FirstNames(items), change.FirstNames(slices.Compact(users)),
-		remedy.RequestReview.Run(remedy.ReviewCommand(name.String())), remedy.SeparateEdits.Run(remedy.DiscardCommand(name.String(), items...)))
+	fix := fmt.Sprintf("%s has edits by %s, so only a third person can publish it; %s",
+		change.FirstNames(items), change.FirstNames(slices.Compact(users)), remedy.RequestReview.Run(remedy.ReviewCommand(name.String())))
+	if parts := d.SafeDiscard(items); parts != nil {
+		fix += "; " + remedy.SeparateEdits.Run(remedy.DiscardCommand(name.String(), parts...))
+	}
+	return fix
 }
 
 // ReviewWarnings returns a warning for each zone of pre that p may not publish for lack of a second person.

@@ -54,12 +54,14 @@ func (s *Builder) previewForSite(ctx context.Context, saved *Saved, sel *Selecti
 		if err != nil {
 			return Preview{}, err
 		}
-		rows.Zones[at].Zone = rest
 		for _, subject := range subjects {
-			warnings = append(warnings, snapshot.Problem{Zone: live.Name, ID: id, Code: model.CodeEditLeftOut, Message: fmt.Sprintf(
-				"left out the saved edit of %s, which was refused or rolled back; gdn plan shows it; %s",
-				subject, remedy.DropDraft.Run(remedy.DiscardCommand(live.Name.String(), subject)))})
+			text := fmt.Sprintf("left out the saved edit of %s, which was refused or rolled back; gdn plan shows it", subject)
+			if parts := refused.SafeDiscard(live, rows.Zones[at].Zone, []string{subject}); parts != nil {
+				text += "; " + remedy.DropDraft.Run(remedy.DiscardCommand(live.Name.String(), parts...))
+			}
+			warnings = append(warnings, snapshot.Problem{Zone: live.Name, ID: id, Code: model.CodeEditLeftOut, Message: text})
 		}
+		rows.Zones[at].Zone = rest
 	}
 	pre, err := s.previewAllowed(ctx, &rows, sel, r)
 	if err != nil {
@@ -102,7 +104,7 @@ func (s *Builder) FindRefused(ctx context.Context, c *snapshot.Composition) (map
 			what += fmt.Sprintf(" and %d more", more)
 		}
 		warning := model.Problem{Zone: z.Name().String(), Code: CodeImpactHarmful, Message: "the saved edit of " + what + " needs consent or a repair, because replay predicts harm"}
-		found[z.ID] = model.WithDeclaredFix(model.AboutParts(warning, subjects))
+		found[z.ID] = model.WithDeclaredFix(model.AboutParts(warning, refused.SafeDiscard(z.Live, z.Served, subjects)))
 	}
 	return found, nil
 }

@@ -93,7 +93,7 @@ func (u Undone) Parts(z snapshot.SelectedZone) []string {
 		return nil
 	}
 	_, parts, _ := refused.Omit(z.Live, z.Served, refused.Stopped{Undone: u.stopped}, "") // without them, the fix only lacks its command
-	return parts
+	return refused.SafeDiscard(z.Live, z.Served, parts)
 }
 
 // Rejected describes the rejection.

@@ -175,9 +175,9 @@ type Request struct {
 	Redo bool `json:"redo,omitzero"`
 	// Partial means that a KindRevert leaves out the items that later changes have edited.
 	Partial bool `json:"partial,omitzero"`
-	// Reopens means that a KindRevert lifts refusals that nodes have warned of. It needs no consent to
-	// serving those requests again.
-	Reopens bool `json:"reopens,omitzero"`
+	// Warned has an entry for each zone in which a warning offers this KindRevert. It holds the rules and
+	// settings whose refusals those warnings name; see exposure.Undo.Warned.
+	Warned map[zone.ID][]string `json:"warned,omitempty"`
 	// Editors holds the first editors of the saved edits that an apply publishes.
 	Editors []string `json:"editors,omitempty"`
 	// AgreedWith is the second person who has agreed to a KindRevert, if it needed one.

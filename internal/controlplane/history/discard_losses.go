@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/refused"
@@ -13,9 +14,24 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// DiscardWarnings says whose saved edits a discard drops, other than the caller's, and which waiting
-// changes it makes fail.
+// DiscardWarnings says whose saved edits a discard drops, other than the caller's, which waiting
+// changes it makes fail, and which protections the remaining edits lose.
 func DiscardWarnings(r *Restored) []string { return r.warnings }
+
+// SafeParts returns the parts of a larger discard that loses no protection, if r loses one.
+func SafeParts(r *Restored) []string { return r.safeParts }
+
+func describeUnprotected(lost exposure.Findings) string {
+	var hosts []string
+	for _, host := range lost.Hosts() {
+		hosts = append(hosts, host.String())
+	}
+	return fmt.Sprintf("the next publication would serve %s without %s", change.FirstNames(hosts), lost.Names())
+}
+
+func errUnprotected(lost exposure.Findings, fix string) error {
+	return change.WithFix(change.Because(change.CodeExposure, "%s", describeUnprotected(lost)), "%s", fix)
+}
 
 // lossesOf returns the DiscardWarnings of r.
 func (h *ZoneHistory) lossesOf(ctx context.Context, p model.Principal, r *Restoration) ([]string, error) {
@@ -24,7 +40,11 @@ func (h *ZoneHistory) lossesOf(ctx context.Context, p model.Principal, r *Restor
 		return nil, err
 	}
 	ofChanges, err := h.failedChanges(ctx, p, r)
-	return append(ofColleagues, ofChanges...), err
+	losses := slices.Concat(ofColleagues, ofChanges)
+	if len(r.unprotected) > 0 {
+		losses = append(losses, describeUnprotected(r.unprotected))
+	}
+	return losses, err
 }
 
 func (h *ZoneHistory) droppedWork(ctx context.Context, p model.Principal, r *Restoration) (warnings []string, _ error) {

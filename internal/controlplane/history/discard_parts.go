@@ -19,8 +19,8 @@ func (h *ZoneHistory) emptyZone(ctx context.Context, p model.Principal, ref stri
 	return &zone.Zone{ID: row.ID, Name: row.Name}, err
 }
 
-// resetParts returns the saved zone in which some parts have their values in live.
-func resetParts(have savedContent, live *zone.Zone, parts []string) (*zone.Zone, error) {
+// resetParts returns the saved zone in which r.parts have their values in live, and notes what that exposes.
+func (r *Restoration) resetParts(have savedContent, live *zone.Zone) (*zone.Zone, error) {
 	if have.row.ID != live.ID {
 		return nil, model.Malformed(live.Name.String(), "", "edit_unknown", "the zone was deleted, so it can be reset only as a whole; name no part of it")
 	}
@@ -33,11 +33,23 @@ func resetParts(have savedContent, live *zone.Zone, parts []string) (*zone.Zone,
 	if err != nil {
 		return nil, err
 	}
-	resets, err = selectParts(live.Name, resets, refused.Subjects(live, saved), parts)
+	resets, err = selectParts(live.Name, resets, refused.Subjects(live, saved), r.parts)
 	if err != nil {
 		return nil, err
 	}
-	return change.ItemsOf(saved).With(resets)
+	rest, err := change.ItemsOf(saved).With(resets)
+	if err != nil {
+		return nil, err
+	}
+	r.unprotected = refused.Unprotected(live, saved, rest)
+	if len(r.unprotected) > 0 {
+		var items []string
+		for _, e := range resets {
+			items = append(items, e.Item.String())
+		}
+		r.safeParts = refused.SafeDiscard(live, saved, items)
+	}
+	return rest, nil
 }
 
 // selectParts returns the edits that belong to some parts. Each part must have one.

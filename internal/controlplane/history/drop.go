@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/refused"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -72,6 +73,9 @@ func withLiveItems(have *gitops.Zone, live *zone.Zone, keys []string) (*gitops.Z
 	next, err := change.ItemsOf(saved).With(dropped)
 	if err != nil {
 		return nil, err
+	}
+	if lost := refused.Unprotected(live, saved, next); len(lost) > 0 {
+		return nil, errUnprotected(lost, "drop the edits of those sites too, or consent with gdn discard")
 	}
 	return gitops.FromConfig(next)
 }

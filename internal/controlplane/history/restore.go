@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
@@ -33,8 +34,9 @@ type Restored struct {
 	Notes   []string       // what could not be restored, and which dynamic updates are overwritten
 	Saved   bool
 
-	objects  map[*gitops.Diff][]plan.ObjectChange // nil unless this is the dry run of one zone
-	warnings []string                             // see DiscardWarnings
+	objects   map[*gitops.Diff][]plan.ObjectChange // nil unless this is the dry run of one zone
+	warnings  []string                             // see DiscardWarnings
+	safeParts []string                             // see SafeParts
 }
 
 // RestoredObjects returns the content of the objects that a dry run would change in r.Zones[i].
@@ -137,6 +139,10 @@ func (h *ZoneHistory) planRestore(ctx context.Context, p model.Principal, ref st
 	if in.Fingerprint != "" && !r.matches(in.Fingerprint) {
 		return nil, &model.ZoneChangedError{Zone: z.Name.String()}
 	}
+	// A fingerprint shows that the caller has had the warning of a dry run.
+	if len(r.unprotected) > 0 && !in.DryRun && in.Fingerprint == "" {
+		return nil, errUnprotected(r.unprotected, "drop the edits of those sites too, or consent with the fingerprint of a dry run")
+	}
 	if in.Version == 0 && len(r.Changes) > 0 {
 		r.warnings, err = h.lossesOf(ctx, p, &r)
 	}
@@ -160,6 +166,8 @@ type Restoration struct {
 	trial *snapshot.Snapshot
 	kept  []string
 	parts []string // as in LoadRequest
+	// unprotected holds what the other saved edits lose with those parts.
+	unprotected exposure.Findings
 	// The last load has replaced before, which may be nil, with after.
 	before *gitops.Zone
 	after  *zone.Zone
@@ -216,7 +224,7 @@ func (r *Restoration) load(ctx context.Context, p model.Principal, z *zone.Zone,
 		}
 	}
 	if len(r.parts) > 0 {
-		z, err = resetParts(have, z, r.parts)
+		z, err = r.resetParts(have, z)
 		if err != nil {
 			return err
 		}

@@ -34,6 +34,8 @@ type Draft struct {
 	Unattributed string `json:"unattributed,omitempty"`
 	// Shared holds the editors of each item that several people have edited, where review is required.
 	Shared map[string][]string `json:"-"`
+	// SafeDiscard is set with Shared. It is refused.SafeDiscard for this zone.
+	SafeDiscard func(items []string) []string `json:"-"`
 	// LeftOut holds the items whose saved edits the plan does not publish.
 	LeftOut []string `json:"left_out,omitempty"`
 	// Requests holds the IDs of the review requests that the plan fulfils.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/config/exposure"
+	"github.com/guardyn-edge/guardyn/internal/config/guards"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
@@ -103,7 +104,7 @@ func (d *draft) sidesOf(id zone.ID) (live, next *zone.Zone) {
 }
 
 // addUndoEffects adds to a replay of d the harm of its undos that nodes cannot see, or have not looked for.
-// Like any effect, it needs consent.
+// Like any effect, it needs consent. It also makes the effects harmless that a warning excuses.
 func (d *draft) addUndoEffects(impact *rollout.Impact) {
 	var effects []evidence.ImpactEffect
 	for _, c := range d.changes {
@@ -111,14 +112,35 @@ func (d *draft) addUndoEffects(impact *rollout.Impact) {
 			continue
 		}
 		for _, z := range c.Zones {
-			effects = append(effects, d.undoEffects(z, impact)...)
+			effects = append(effects, d.undoEffects(c, z, impact)...)
 		}
 	}
 	impact.Effects = append(effects, impact.Effects...)
 	impact.Harmful = impact.Harmful || len(effects) > 0
 }
 
-func (d *draft) undoEffects(z change.ZoneRef, impact *rollout.Impact) (effects []evidence.ImpactEffect) {
+// excuse makes it harmless that a zone serves the requests again which the named protections refuse.
+func excuse(impact *rollout.Impact, apex zone.Name, causes []string) {
+	if len(causes) == 0 || omitsHarm(impact) {
+		return
+	}
+	var harmful, harmless []evidence.ImpactEffect
+	for _, e := range impact.Effects {
+		isNamed := slices.ContainsFunc(causes, func(cause string) bool { return e.Before == guards.BlockedBy(cause) })
+		if isNamed && e.Kind == evidence.KindExposure && e.Zone == apex.String() {
+			e.Harmful, e.Accept = false, ""
+		}
+		if e.Harmful {
+			harmful = append(harmful, e)
+		} else {
+			harmless = append(harmless, e)
+		}
+	}
+	impact.Effects = slices.Concat(harmful, harmless)
+	impact.Harmful = len(harmful) > 0
+}
+
+func (d *draft) undoEffects(c *change.Change, z change.ZoneRef, impact *rollout.Impact) (effects []evidence.ImpactEffect) {
 	live, next := d.sidesOf(z.ID)
 	// add identifies an effect by all its facts, since its text names only the first few.
 	add := func(kind string, hosts []zone.Name, facts []string, before, after string) {
@@ -131,8 +153,18 @@ func (d *draft) undoEffects(z change.ZoneRef, impact *rollout.Impact) (effects [
 		e.Accept = e.ID
 		effects = append(effects, e)
 	}
-	if returned := exposure.Returned(d.references[z.ID].intended, live, next); len(returned) > 0 {
+	undo := exposure.Undo{Before: d.references[z.ID].intended, Live: live, Next: next}
+	if returned := undo.Returned(); len(returned) > 0 {
 		add(evidence.KindExposure, returned.Hosts(), returned.Clauses(), "an earlier backend", "served again without "+returned.Names())
+	}
+	relied := undo.NeverPublic()
+	if len(relied) > 0 {
+		add(evidence.KindExposure, relied.Hosts(), relied.Clauses(), "protected", "may be open; later changes rely on "+relied.Names())
+	}
+	var unnamed exposure.Findings
+	if causes, isOffered := c.Warned[z.ID]; isOffered {
+		causes, unnamed = undo.Warned(causes)
+		excuse(impact, z.Name, causes)
 	}
 	// A fleet without nodes serves nothing, and has no report to wait for.
 	someAreMissing := len(impact.Missing) > 0
@@ -140,9 +172,12 @@ func (d *draft) undoEffects(z change.ZoneRef, impact *rollout.Impact) (effects [
 	// A node that lacks a protection cannot see it go, but a missing node may have it.
 	mayBeBlind := someAreMissing && *evidence.OnlyOutdated(impact)
 	if !unchecked && !mayBeBlind {
+		if opened := unnamed.Except(relied); len(opened) > 0 {
+			add(evidence.KindExposure, opened.Hosts(), opened.Clauses(), "protected", "may be open, because "+opened.String())
+		}
 		return effects
 	}
-	if opened := exposure.Opened(live, next).WithoutRateLimits(); len(opened) > 0 {
+	if opened := undo.Lifted().Except(relied); len(opened) > 0 {
 		add(evidence.KindExposure, opened.Hosts(), opened.Clauses(), "protected", "may be open; no node on the live version has checked the undo, and "+opened.String())
 	}
 	if moved := exposure.Moved(live, next); unchecked && len(moved) > 0 {
@@ -163,7 +198,7 @@ func (d *draft) warnOfOpenings() {
 // warnOfUncompared names in the plan of an undo the check that could not run.
 func (d *draft) warnOfUncompared() {
 	for _, z := range d.Plan.Zones {
-		if d.references[z.ID].unreadable {
+		if d.references[z.ID].unreadable && exposure.GainsBackend(d.sidesOf(z.ID)) {
 			d.warnOfExposure(z, "the version that last served the returning backend cannot be read; check that it needs no password or block")
 		}
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // readReferences sets mg.references. Opening a version is slow, so it does that only for a zone that gets
-// another backend.
+// another backend, or in which an undo lifts a protection.
 func (m *merger) readReferences(ctx context.Context, mg *merged) (err error) {
 	mg.references = map[zone.ID]reference{}
 	for _, c := range mg.changes {
@@ -42,7 +42,8 @@ func (mg *merged) needsReference(c *change.Change, i int) bool {
 			return false
 		}
 	}
-	return exposure.GainsBackend(live, next)
+	liftsProtection := sourceOf(c) == inverse && len(exposure.Opened(live, next)) > 0
+	return liftsProtection || exposure.GainsBackend(live, next)
 }
 
 func (m *merger) referenceOf(ctx context.Context, c *change.Change, i int) (reference, error) {

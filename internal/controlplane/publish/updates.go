@@ -186,7 +186,6 @@ func (z *mergedZone) ignoreDrafts(applied []change.Edit) (err error) {
 // harmOf returns the harmful effects that the author of c has not accepted.
 func (mg *merged) harmOf(c *change.Change, effects []evidence.ImpactEffect) []evidence.ImpactEffect {
 	return slices.DeleteFunc(rollout.Unaccepted(effects, c.Accept), func(e evidence.ImpactEffect) bool {
-		byKey := c.Author.Key != nil && dnsupdate.Accepts(mg.Old.Zone(c.Zones[0].ID), c.Author.Key.Grant, &e)
-		return byKey || (c.Reopens && evidence.ServesAgain(&e))
+		return c.Author.Key != nil && dnsupdate.Accepts(mg.Old.Zone(c.Zones[0].ID), c.Author.Key.Grant, &e)
 	})
 }

@@ -14,7 +14,7 @@ import (
 // HasConsent reports whether one of the changes that can have opened a URL was accepted with that
 // effect. As in accepts, blanket consent does not count.
 func (s *Regressions) HasConsent(ctx context.Context, id zone.ID, o problem.Opening) (bool, error) {
-	suspects, err := s.suspectsOf(ctx, suspectKey{id, [problem.MaxSwaps]problem.Swap{o.Swap}, model.MaxPage})
+	suspects, err := s.suspectsOf(ctx, suspectKey{zone: id, swaps: [problem.MaxSwaps]problem.Swap{o.Swap}, limit: model.MaxPage})
 	if err != nil {
 		return false, err
 	}

@@ -52,6 +52,12 @@ type suspectKey struct {
 	zone  zone.ID
 	swaps [problem.MaxSwaps]problem.Swap
 	limit int
+	// refused is zero unless a rule or setting turns the requests away.
+	refused refusedRequest
+}
+
+func (k suspectKey) includes(at timeline.Position) bool {
+	return slices.ContainsFunc(k.swaps[:], func(swap problem.Swap) bool { return swap.Includes(at.Epoch, at.Generation) })
 }
 
 // New returns a Regressions. It does not access the store.
@@ -70,7 +76,11 @@ type finding struct {
 func (s *Regressions) find(ctx context.Context, id zone.ID, reported []problem.Regression) ([]finding, error) {
 	var found []finding
 	for _, r := range reported {
-		suspects, err := s.suspectsOf(ctx, suspectKey{id, r.Swaps, maxSuspects})
+		key := suspectKey{zone: id, swaps: r.Swaps, limit: maxSuspects}
+		if r.Cause != "" {
+			key.refused = refusedRequest{r.Cause, r.Group}
+		}
+		suspects, err := s.suspectsOf(ctx, key)
 		if err != nil {
 			return nil, err
 		}
@@ -121,9 +131,10 @@ func (s *Regressions) suspectsOf(ctx context.Context, key suspectKey) ([]*timeli
 		return entries, nil
 	}
 
-	entries, err := s.timeline.InEffect(ctx, key.zone, key.limit, func(at timeline.Position) bool {
-		return slices.ContainsFunc(key.swaps[:], func(swap problem.Swap) bool { return swap.Includes(at.Epoch, at.Generation) })
-	})
+	entries, err := s.timeline.InEffect(ctx, key.zone, key.limit, key.includes)
+	if err == nil {
+		entries, err = s.withRuleEditors(ctx, key, entries)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("finding the change after which requests fail: %w", err)
 	}
@@ -150,30 +161,4 @@ func (s *Regressions) Warnings(ctx context.Context, reported map[zone.ID][]probl
 		}
 	}
 	return warnings, nil
-}
-
-// WarnsOfRefusals reports whether a warning names a change, and is about a rule or setting that turns
-// requests away.
-func (s *Regressions) WarnsOfRefusals(ctx context.Context, changeID string, zones []change.ZoneRef) (bool, error) {
-	nodes, err := s.problems.Nodes(ctx, "")
-	if err != nil {
-		return false, err
-	}
-	for _, z := range zones {
-		var refusals []problem.Regression
-		for _, n := range nodes {
-			refusals = append(refusals, n.Zones[string(z.ID)].Regressions...)
-		}
-		refusals = slices.DeleteFunc(refusals, func(r problem.Regression) bool { return r.Cause == "" })
-		found, err := s.find(ctx, z.ID, refusals)
-		if err != nil {
-			return false, err
-		}
-		for _, f := range found {
-			if slices.ContainsFunc(f.suspects, func(e *timeline.Entry) bool { return e.ID == changeID }) {
-				return true, nil
-			}
-		}
-	}
-	return false, nil
 }

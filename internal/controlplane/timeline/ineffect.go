@@ -14,6 +14,13 @@ import (
 // selected. It leaves out the changes that cannot affect HTTP. The entries are among the zone's last
 // model.MaxPage, newest first, and as an operator sees them. Changes have their content.
 func (t *Timeline) InEffect(ctx context.Context, id zone.ID, limit int, selects func(Position) bool) ([]*Entry, error) {
+	entries, err := t.Served(ctx, id, selects)
+	entries = slices.DeleteFunc(entries, func(e *Entry) bool { return e.Undone })
+	return entries[:min(len(entries), limit)], err
+}
+
+// Served is like InEffect, but includes the entries that have been undone since.
+func (t *Timeline) Served(ctx context.Context, id zone.ID, selects func(Position) bool) ([]*Entry, error) {
 	r := t.systemReader(id)
 	name, err := t.liveName(ctx, id)
 	if err != nil || name.IsZero() {
@@ -34,12 +41,25 @@ func (t *Timeline) InEffect(ctx context.Context, id zone.ID, limit int, selects 
 	}
 	entries = slices.DeleteFunc(entries, func(e *Entry) bool {
 		isServed := e.State == change.Published || e.State == change.OnTrial
-		return !isServed || e.Undone
+		return !isServed
 	})
 	for _, e := range entries {
 		e.Zone = name
 	}
-	return entries[:min(len(entries), limit)], nil
+	return entries, nil
+}
+
+// EditsOf returns the edits that an entry of Served has made in its zone, or nil if they are unknown.
+func (e *Entry) EditsOf(id zone.ID) []change.Edit {
+	if e.Change == nil || e.Change.Content == nil {
+		return e.traces
+	}
+	for i, content := range e.Change.Content.Zones {
+		if e.Change.Zones[i].ID == id {
+			return content.Edits
+		}
+	}
+	return nil
 }
 
 // RefusedEffects returns the effects for which any of a zone's last model.MaxPage changes was stopped.
@@ -66,15 +86,21 @@ func (t *Timeline) systemReader(id zone.ID) *reader {
 
 // liveName returns the name of a live zone, or the zero value.
 func (t *Timeline) liveName(ctx context.Context, id zone.ID) (none zone.Name, _ error) {
-	_, row, err := t.state.ReadLive(ctx)
-	if err != nil || row == nil {
+	z, err := t.LiveZone(ctx, id)
+	if z == nil {
 		return none, err
 	}
-	current, err := t.versions.OpenLive(ctx, row)
-	if z := model.ZoneIn(current.Snap, id); z != nil {
-		return z.Name, err
+	return z.Name, err
+}
+
+// LiveZone returns a zone of the live version, or nil.
+func (t *Timeline) LiveZone(ctx context.Context, id zone.ID) (*zone.Zone, error) {
+	_, row, err := t.state.ReadLive(ctx)
+	if err != nil || row == nil {
+		return nil, err
 	}
-	return none, err
+	current, err := t.versions.OpenLive(ctx, row)
+	return model.ZoneIn(current.Snap, id), err
 }
 
 // editsOnlyDNS reports whether e is a change whose edits cannot affect HTTP.

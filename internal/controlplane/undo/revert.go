@@ -9,8 +9,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -83,9 +81,9 @@ func (s *Undo) revert(ctx context.Context, p model.Principal, t *target, o publi
 			c.AddZone(ref, change.ZoneContent{})
 		}
 	}
-	// The command that a warning prints must work as it is.
+	// The command that a warning prints lifts the rule that it names without a question, and nothing else.
 	if s.warnings != nil {
-		c.Reopens, err = s.warnings.WarnsOfRefusals(ctx, t.ID, t.Zones)
+		c.Warned, err = s.warnings.Offering(ctx, t.ID, t.Zones)
 		if err != nil {
 			return none, err
 		}
@@ -107,27 +105,12 @@ func (s *Undo) revert(ctx context.Context, p model.Principal, t *target, o publi
 // sendRevert is like send. Its dry run lists only the effects that need consent.
 func (s *Undo) sendRevert(ctx context.Context, p model.Principal, c *change.Change, o publish.ChangeOptions) (publish.ChangeResult, error) {
 	res, err := s.send(ctx, p, c, o)
-	if res.Impact != nil && c.Reopens {
-		excuseExposures(&res)
-	}
 	if res.Plan != nil && o.AcceptRolledBack { // clients would ask for consent that has been given
 		for i := range res.Plan.Zones {
 			res.Plan.Zones[i].Repeat = ""
 		}
 	}
 	return res, err
-}
-
-// excuseExposures makes a dry run list the requests that would be served again as harmless.
-func excuseExposures(res *publish.ChangeResult) {
-	effects := res.Impact.Effects
-	for i := range effects {
-		if evidence.ServesAgain(&effects[i]) {
-			effects[i].Harmful, effects[i].Accept = false, ""
-		}
-	}
-	res.Impact.Harmful = len(rollout.Unaccepted(effects, nil)) > 0
-	rollout.MarkHarm(res.Plan, effects)
 }
 
 // inverseOf returns the content that undoes what t did to its zone i.

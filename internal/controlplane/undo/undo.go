@@ -57,7 +57,8 @@ type EditLog interface {
 
 // Warnings knows after which changes requests fail.
 type Warnings interface {
-	WarnsOfRefusals(ctx context.Context, changeID string, zones []change.ZoneRef) (bool, error)
+	// Offering returns the value of change.Request.Warned for the undo of a change.
+	Offering(ctx context.Context, changeID string, zones []change.ZoneRef) (map[zone.ID][]string, error)
 }
 
 // Config holds what this package needs.

@@ -36,6 +36,7 @@ const (
 
 	RequestReview Advice = "to ask a colleague to publish your edits"
 	ApproveReview Advice = "to approve and publish it"
+	DropWithSites Advice = "to drop the saved edits of those sites too"
 	SeparateEdits Advice = "to drop the shared edits and make them again one at a time"
 
 	CreateZone  Advice = "to create the zone first"

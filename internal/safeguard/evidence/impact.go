@@ -102,9 +102,6 @@ const (
 	CauseNoOrigin = "no origin"
 )
 
-// ServesAgain reports whether a node has found that requests which it refuses would be served.
-func ServesAgain(e *ImpactEffect) bool { return e.Kind == KindExposure && e.Cause != CauseUndo }
-
 // PredictsHarm introduces the result of Impact.Harm in the reason for a refusal.
 const PredictsHarm = "replay of recent traffic predicts harm"
 

@@ -52,7 +52,7 @@ func (e *Zone) liftedBeyond(r Reverted) exposure.Findings {
 // beyond returns the findings that are not accepted. To accept a weaker protection, such as a password
 // with another user, is not to accept its removal.
 func beyond(found, accepted exposure.Findings) exposure.Findings {
-	isGone := func(f exposure.Finding) bool { return f.Cause == "" }
+	isGone := exposure.Finding.IsGone
 	isWeaker := func(f exposure.Finding) bool { return !isGone(f) }
 	return slices.Concat(found.Where(isGone).Except(accepted.Where(isGone)), found.Where(isWeaker).Except(accepted))
 }
@@ -72,11 +72,15 @@ func (e *Zone) openedByStep(last, next Reverted) exposure.Findings {
 	return slices.Concat(
 		// A new site relies on a held-back block.
 		exposure.Uncovered(next.Published, last.Held, next.Held),
+		// The version drops a protection that a held-back one has replaced.
+		exposure.Replaced(last.Held, next.Published, next.Held),
 		// The node would lose a protection that the version keeps.
 		beyond(exposure.Opened(last.Held, next.Held), byVersion),
 		// A new protection does not work without the edits.
 		beyond(exposure.Opened(next.Published, next.Held), byHold),
 		// The version drops the password of an origin that only this node still serves.
 		exposure.Returned(e.before, next.Published, next.Held),
+		// It does that for a later backend, which the edits hide on other nodes.
+		exposure.Returned(last.Held, next.Published, next.Held).Among(exposure.Returned(last.Held, e.before, next.Held)),
 	).WithoutRateLimits()
 }

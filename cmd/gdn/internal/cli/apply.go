@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
@@ -165,7 +166,7 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) (err error
 	}
 	// A reviewer has named the plan already. They reject edits, and do not discard them.
 	if f.ExpectedContentHash == "" {
-		a.shownPlan = []string{"--expect=" + hashOfEdits(plan, true)}
+		a.shownPlan = []string{describe.ExpectFlag(plan)}
 		defer func() { a.offerAlternatives(ctx, c, plan, err) }()
 	}
 	a.keepOmitting(plan, f.Scope)

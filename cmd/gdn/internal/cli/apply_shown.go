@@ -1,14 +1,15 @@
 package cli
 
 import (
-	"crypto/sha256"
+	"context"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 )
 
@@ -20,10 +21,7 @@ import (
 // If a colleague saves an edit of those zones in between, that command prints the new plan and stops.
 // Only the CLI compares this short form. A review request needs a plan_hash.
 
-const (
-	shortHashDigits = 12
-	hashDigits      = 64
-)
+const hashDigits = 64
 
 // setExpected parses the value of --expect.
 func (f *applyFlags) setExpected(value string) error {
@@ -31,7 +29,7 @@ func (f *applyFlags) setExpected(value string) error {
 	switch {
 	case err == nil && len(value) == hashDigits:
 		f.ExpectedContentHash = strings.ToLower(value)
-	case err == nil && len(value) == shortHashDigits:
+	case err == nil && len(value) == describe.ShortHashDigits:
 		f.shownBefore = strings.ToLower(value)
 	default:
 		return errors.New("write the 64 hex digits of plan_hash from gdn plan --json")
@@ -39,27 +37,22 @@ func (f *applyFlags) setExpected(value string) error {
 	return nil
 }
 
-// hashOfEdits identifies the edits of a plan by its objects, if it has them and byObjects is set,
-// and otherwise by its lines. Unlike plan_hash, it stays the same when a colleague publishes another
-// part of the zone, or a trial reverts.
-func hashOfEdits(plan *api.Plan, byObjects bool) string {
-	h := sha256.New()
-	for _, z := range plan.Zones {
-		fmt.Fprintln(h, z.ID, z.Action, z.Records)
-		if byObjects && len(z.Objects) > 0 {
-			for _, o := range z.Objects {
-				fmt.Fprintf(h, "%q %q %q %q\n", o.Kind, o.Name, o.Before, o.After)
-			}
-			continue
+// offeredApply matches advice that ends a line with remedy.ApplyCommand or remedy.RetryCommand.
+var offeredApply = regexp.MustCompile(`(?m)` + remedy.Advice("").Run() + `gdn (?:--\S+ \S+ )*apply --safe --zone ([\w.-]+)(?: --accept=\w+)?$`)
+
+// limitApplies adds --expect to the applies that the control plane offers in a text. It cannot add that
+// itself, because only the CLI knows the short form.
+func (a *app) limitApplies(text string) string {
+	return offeredApply.ReplaceAllStringFunc(text, func(offer string) string {
+		c, err := a.client()
+		if err != nil {
+			return offer
 		}
-		for _, line := range z.Lines {
-			// These two kinds describe earlier attempts and recent visitors, and not the edits.
-			if line.Kind != "zone" && line.Kind != "traffic" {
-				fmt.Fprintf(h, "%q\n", line.Text)
-			}
-		}
-	}
-	return hex.EncodeToString(h.Sum(nil))[:shortHashDigits]
+		ctx, cancel := context.WithTimeout(a.command.Context(), describeTimeout)
+		defer cancel()
+		zoneName := offeredApply.FindStringSubmatch(offer)[1]
+		return offer + " " + describe.ExpectSaved(ctx, c, zoneName)
+	})
 }
 
 // checkShown refuses a plan other than the one for which this command was offered.
@@ -69,7 +62,7 @@ func (a *app) checkShown(plan *api.Plan, f *applyFlags) error {
 		return nil
 	}
 	// The refused command may have had a plan without objects.
-	if f.shownBefore == hashOfEdits(plan, true) || f.shownBefore == hashOfEdits(plan, false) {
+	if f.shownBefore == describe.HashOfEdits(plan, true) || f.shownBefore == describe.HashOfEdits(plan, false) {
 		return nil
 	}
 	var accept []string
@@ -79,6 +72,9 @@ func (a *app) checkShown(plan *api.Plan, f *applyFlags) error {
 	refusal := &api.Error{
 		Status: http.StatusConflict, Code: "plan_changed",
 		Detail: "The plan has changed since this command was offered; nothing was published.",
+	}
+	if f.shownBefore == describe.HashOfEdits(new(api.Plan), true) { // see describe.ExpectSaved
+		refusal.Detail = "This command was offered without a plan, so read the edits first; nothing was published."
 	}
 	return hint(refusal, "%s", remedy.AcceptPlan.Run(a.safeCommand(accept...)))
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -27,8 +28,9 @@ cannot be recovered.
 With PART, all other edits stay saved. A part is the host of a site, the name and type of a record
 set, or an object such as 'ruleset custom' or settings.
 
-The command names the colleagues whose edits it drops, and the waiting changes that it makes fail. A
-terminal then asks. A script needs --accept for a part, and only gets a warning for a whole zone.`,
+The command names the colleagues whose edits it drops, the waiting changes that it makes fail, and
+the protections that the remaining edits lose. A terminal then asks. A script needs --accept for a
+part, and only gets a warning for a whole zone.`,
 		Example: `  gdn discard example.com www
   gdn discard example.com mail TXT
   gdn discard example.com 'ruleset custom'
@@ -71,7 +73,7 @@ func lossesOf(preview *api.RestoreResult) (effects []client.ImpactEffect) {
 	return effects
 }
 
-// discard sends r, with consent to the loss of other people's edits.
+// discard sends r, with consent to the loss of other people's edits, or of a protection.
 func (a *app) discard(ctx context.Context, c *api.Client, zoneName string, r api.DiscardRequest, accepted []string) (*api.RestoreResult, error) {
 	needsConsent := r.Only != nil || a.interactive() // a script has always been able to reset a whole zone
 	if r.DryRun || !needsConsent {
@@ -91,6 +93,9 @@ func (a *app) discard(ctx context.Context, c *api.Client, zoneName string, r api
 	}
 	if len(needed) > 0 && r.Only == nil {
 		a.alternatives = []string{"to drop only one site or record, name it after the zone"}
+	}
+	if preview.SafeParts != nil {
+		a.alternatives = []string{a.offer(remedy.DropWithSites, remedy.DiscardCommand(zoneName, preview.SafeParts...))}
 	}
 	refusal := errors.New("the discard affects other work; nothing was discarded")
 	if _, err := a.consentInstead(ctx, refusal, needed, accepted); err != nil {

@@ -99,7 +99,7 @@ func (a *app) findingLines(f describe.Finding, nodes int) []string {
 	}
 	lines = append(lines, a.fixLines(f.Fix)...)
 	if retry != "" {
-		lines = append(lines, "  "+a.forThisTarget(retry))
+		lines = append(lines, "  "+a.forThisTarget(a.limitApplies(retry)))
 	}
 	for _, related := range f.Related {
 		lines = append(lines, "  "+related.Summary)

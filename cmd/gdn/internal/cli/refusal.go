@@ -62,7 +62,7 @@ func (a *app) advise(err error, message, general string) (_, hints string) {
 	if len(stop.effects) > 0 && !stop.shown && !a.json {
 		message += "\n" + strings.TrimSuffix(effectLines(stop.effects), "\n")
 	}
-	return message, strings.Join(ways, hintIndent)
+	return a.limitApplies(message), a.limitApplies(strings.Join(ways, hintIndent))
 }
 
 // grantIn returns the offer of a grant that ends a problem, or "". A tenant chooses the path in that
@@ -161,6 +161,7 @@ func (a *app) offerAlternatives(ctx context.Context, c *api.Client, p *api.Plan,
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
 	var discards, others []string
+	var ofOthers api.Plan
 	for _, z := range p.Zones {
 		name := z.Name.String()
 		hasEffect := slices.ContainsFunc(effects, func(e client.ImpactEffect) bool { return e.Zone == name })
@@ -168,9 +169,11 @@ func (a *app) offerAlternatives(ctx context.Context, c *api.Client, p *api.Plan,
 			discards = append(discards, discard)
 		} else if !hasEffect && z.Undone == "" && !wasReverted(err) {
 			others = append(others, "--zone", name)
+			ofOthers.Zones = append(ofOthers.Zones, z)
 		}
 	}
 	if others != nil && len(p.Zones) > 1 {
+		others = append(others, describe.ExpectFlag(&ofOthers))
 		a.alternatives = append(a.alternatives, remedy.ApplyOthers.Run(a.commandWith(others, []string{"zone"})))
 	}
 	if discards != nil {

@@ -216,7 +216,9 @@ var offerCases = []struct {
 		o.strangerGets("http://admin.example.com/", http.StatusForbidden)
 	}},
 	{"tenant shares an origin", remedy.ApplyShared, func(o *office) {
-		o.follow(o.tenantOnSameOrigin().refusal("apply --zone shop.example"))
+		// The tenant has no plan, so the operator gets to read it first.
+		command := o.offered(o.tenantOnSameOrigin().refusal("apply --zone shop.example"))
+		o.takes(remedy.AcceptPlan, o.shell(exitError, command))
 		o.strangerGets("http://www.shop.example/", http.StatusOK)
 		o.wikiServes("wiki")
 	}},
@@ -292,6 +294,12 @@ var offerCases = []struct {
 		bob.succeeds("record add example.com v TXT of-bob")
 		o.ann.takes(remedy.ApproveReview, bob.succeeds("review request example.com"))
 		o.answers("v.example.com", dns.TypeTXT, "1", "of-bob")
+	}},
+	{"discard parts an origin from its password", remedy.DropWithSites, func(o *office) {
+		o.annDraftsInZone()
+		o.succeeds(setWiki + "--origin " + o.Origin("private") + passwordFlag(o.t))
+		o.follow(o.refusal("discard example.com", "load balancer wiki.example.com"))
+		o.matches("plan -v", "!wiki")
 	}},
 	{"record lacks its zone", remedy.CreateZone, func(o *office) {
 		o.follow(o.refusal("record add third.example * TXT", "two words"))

@@ -107,7 +107,11 @@ func (o *office) offered(output string) string {
 	if start, _, isDeclared := strings.Cut(o.offer, "{"); isDeclared {
 		return start + o.lineAfter(start, output)
 	}
-	return o.lineAfter(remedy.Advice(o.offer).Run(), output)
+	command := o.lineAfter(remedy.Advice(o.offer).Run(), output)
+	if strings.Contains(command, "gdn apply") && !strings.Contains(command, "--expect") {
+		o.t.Errorf("%s would also publish what others save meanwhile", command)
+	}
+	return command
 }
 
 func (o *office) follow(output string) string {

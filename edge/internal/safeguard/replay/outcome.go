@@ -18,6 +18,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/rrset"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/edge/web"
+	"github.com/guardyn-edge/guardyn/internal/config/guards"
 	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -172,7 +173,7 @@ func (o *outcome) describe(r *traffic.Request) string {
 	case o.redirects():
 		return "redirected by " + o.Cause()
 	case !o.served:
-		return "blocked by " + o.Cause()
+		return guards.BlockedBy(o.Cause())
 	case len(o.Auth) > 0:
 		return "authentication required by " + decision.RuleName(o.Auth[0])
 	case o.Fixed != nil:

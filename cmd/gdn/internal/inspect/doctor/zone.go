@@ -30,6 +30,7 @@ type zoneRun struct {
 	zone     zone.Name
 	zoneID   string
 	state    client.ZoneState // set by checkPublished
+	expect   string           // the flag that limits an apply to the edits that checkPublished has found
 	operator bool
 	rights   remedy.Rights
 	nodes    *client.ZoneEndpoints
@@ -251,6 +252,9 @@ func (z *zoneRun) appendSites(ctx context.Context, names []zone.Name) (_ []zone.
 func (z *zoneRun) publish(s Step) Step {
 	s = s.by(remedy.Publish)
 	performer := z.rights.Performer(remedy.Publish)
+	if performer == "" && len(s.Commands) == 0 && z.expect != "" {
+		return s.run("gdn apply --zone %s --safe %s", z.zone, z.expect)
+	}
 	if performer == "" {
 		return s.run("gdn apply --zone %s --safe", z.zone)
 	}
@@ -278,6 +282,9 @@ func (z *zoneRun) checkPublished(ctx context.Context) Step {
 	}
 	state, d := status.Zones.Items[i], status.Delivery
 	z.state = state
+	if state.State != "live" {
+		z.expect = describe.ExpectSaved(ctx, z.API, z.zone.String())
+	}
 	served := fmt.Sprintf("%d of %s", d.Serving, plural.Count(d.Nodes, "node"))
 	refusal := slices.IndexFunc(state.Warnings, func(w client.Problem) bool { return w.Code == string(problem.ImpactHarmful) })
 	switch {

@@ -1,0 +1,141 @@
+package exposure
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// This file finds where requests reach other content although no backend is new. For example, v2 redirects
+// /admin elsewhere, and v3 removes its password. The undo of v2 then serves /admin of the same origin again.
+
+// changedRoutes returns the paths of a host at which now may serve content that was does not.
+func changedRoutes(was, now *version, host zone.Name) []paths {
+	if !now.serves(host) {
+		return nil
+	}
+	where := newBackends(was, now, host)
+	before, after := was.siteOf(host), now.siteOf(host)
+	for path := range before.Responses {
+		if _, remains := after.Responses[path]; !isRefused(before, path) && !remains {
+			where = append(where, paths{path})
+		}
+	}
+	for _, prefix := range prefixesOf(before, after) {
+		if !reflect.DeepEqual(routeOf(before, prefix).files, routeOf(after, prefix).files) {
+			where = append(where, paths{prefix})
+		}
+	}
+	for _, r := range changedSteering(was, now, host) {
+		if r.Action == zone.ActionRewrite {
+			return []paths{nil}
+		}
+		where = append(where, conditionOf(r).paths)
+	}
+	return where
+}
+
+// steers reports whether a rule with this action decides which content a request gets.
+func steers(a zone.Action) bool {
+	return selectsBackend(a) || a == zone.ActionRewrite || a == zone.ActionRedirect
+}
+
+// changedSteering returns the steering rules of either version that may apply to other requests in the other.
+func changedSteering(was, now *version, host zone.Name) (changed []*zone.Rule) {
+	isRedirect := func(r *zone.Rule) bool { return r.Action == zone.ActionRedirect }
+	isSkip := func(a zone.Action) bool { return a == zone.ActionSkip }
+	readsEditedList := func(r *zone.Rule) bool {
+		for name := range conditionOf(r).lists {
+			if editBetween(was.Lists[name], now.Lists[name]).concernsStrangers {
+				return true
+			}
+		}
+		return false
+	}
+	before, after := was.rulesFor(host, steers), now.rulesFor(host, steers)
+	if len(before)+len(after) == 0 {
+		return nil
+	}
+	removed, added := missingFrom(after, before), missingFrom(before, after)
+	// An earlier rule decides which requests reach a later one.
+	withSkips := func(a zone.Action) bool { return steers(a) || isSkip(a) }
+	sameOrder := reflect.DeepEqual(missingFrom(removed, was.rulesFor(host, withSkips)), missingFrom(added, now.rulesFor(host, withSkips)))
+	skipsOthers := slices.ContainsFunc(now.rulesFor(host, isSkip), readsEditedList)
+	for _, r := range after {
+		if !sameOrder || skipsOthers || readsEditedList(r) {
+			changed = append(changed, r)
+		}
+	}
+	return slices.Concat(changed, removed, slices.DeleteFunc(added, isRedirect)) // a new redirect serves nothing
+}
+
+// mixesPaths reports whether a request for one path of a host can get the content of another.
+func (v *version) mixesPaths(host zone.Name) bool {
+	if len(v.rewrites(host)) > 0 {
+		return true
+	}
+	site := v.siteOf(host)
+	return slices.ContainsFunc(prefixesOf(site, site), func(prefix string) bool {
+		return routeOf(site, prefix).fallbackPage() != "" || v.servesElsewhere(host, prefix, v)
+	})
+}
+
+// servesElsewhere reports whether v has a backend of a prefix of other under different paths too. If /docs
+// is stripped and uses the site's own origin, /docs/admin is another name of /admin.
+func (v *version) servesElsewhere(host zone.Name, prefix string, other *version) bool {
+	own := routeOf(other.siteOf(host), prefix)
+	isShared := func(server string) bool { return slices.Contains(other.serversOf(own), server) }
+	site := v.siteOf(host)
+	for _, elsewhere := range prefixesOf(site, site) {
+		r := routeOf(site, elsewhere)
+		if elsewhere != prefix && r.stripped != own.stripped && slices.ContainsFunc(v.serversOf(r), isShared) {
+			return true
+		}
+	}
+	return false
+}
+
+// bypassed returns the protections of some paths of a host whose content gets another path, through a
+// stripped prefix or a fallback page.
+func (c *comparison) bypassed(host zone.Name) (found Findings) {
+	before, after := c.was.siteOf(host), c.now.siteOf(host)
+	changed := sync.OnceValue(func() []paths { return changedRoutes(c.was, c.now, host) })
+	for _, prefix := range prefixesOf(before, after) {
+		r := routeOf(after, prefix)
+		isShared := c.was.servesElsewhere(host, prefix, c.now)
+		old := routeOf(before, prefix).files
+		fallsBack := r.fallbackPage() != "" && old != nil && old.Directory == r.files.Directory
+		if (!isShared && !fallsBack) || !slices.ContainsFunc(changed(), paths{prefix}.overlap) {
+			continue
+		}
+		for _, f := range c.was.pathProtections(host).Except(found) {
+			// A node requires the authentication of a fallback page, unless a public prefix lifts it.
+			isEnforced := f.Rule == nil && f.Kind == Authentication && !after.Paths[prefix].Public
+			if isShared || (f.MayCover(r.fallbackPage()) && !isEnforced) {
+				f.Cause = "serves the same content under " + prefix
+				found = append(found, f)
+			}
+		}
+	}
+	return found
+}
+
+// pathProtections returns the protections of a host that can depend on a request's path.
+func (v *version) pathProtections(host zone.Name) Findings {
+	all := (&comparison{was: v, now: v}).liftedBetween(host, v.siteOf(host), zone.LoadBalancer{})
+	for _, g := range v.guards(zone.PhaseCustom, host) {
+		if readsPath(g.Rule) || slices.ContainsFunc(g.exemptions, readsPath) {
+			f := g.finding()
+			f.Host = host
+			all = append(all, f)
+		}
+	}
+	return all
+}
+
+func readsPath(r *zone.Rule) bool {
+	return strings.Contains(r.Expression, "http.path") || strings.Contains(r.Expression, "http.uri")
+}
