@@ -8,6 +8,8 @@
 //   - A node serves something other than the live version, or a result counts a node that does not
 //     serve its change.
 //   - A held node lacks a later protection, and does not report held_behind.
+//   - The undo that a warning offers leaves the rule that it names.
+//   - An undo drops or publishes an unrelated saved edit, or a discard leaves a saved page unprotected.
 //   - A kind of step never takes effect.
 //
 // A failure prints its seed and steps. A seed fixes the people's choices but not the fleet's

@@ -73,11 +73,12 @@ func (w *world) allowAccepted(z *tenant, e client.ImpactEffect) {
 }
 
 // allowReplayedUndo stands for an undo that a node can replay. Replay lets a person lift a ban, or
-// a rule for which it has no samples, without a question. It asks about a password.
+// a rule for which it has no samples, without a question. It asks about a password, and about
+// content that was never public.
 func (w *world) allowReplayedUndo(z *tenant) {
 	for _, p := range pagesOf(z.hosts...) {
 		needsSamples := w.live.routed(p) != p || !w.live.protectsWith(p, password, twoPasswords, guestOnly)
-		if needsSamples {
+		if needsSamples && w.wasPublic(w.live.resource(p)) {
 			w.forbidden.set(w.live.resource(p), false)
 		}
 		// An undo opens nothing new where a confirmed hold has opened it on every node.
@@ -86,6 +87,15 @@ func (w *world) allowReplayedUndo(z *tenant) {
 			w.forbidden.set(r, false)
 		}
 	}
+}
+
+func (w *world) wasPublic(r resource) bool {
+	for _, v := range w.versions {
+		if v.resource(r.page) == r && !v.protects(r.page) {
+			return true
+		}
+	}
+	return false
 }
 
 // allowVersion stands for a rollback of hosts to a version.

@@ -31,6 +31,8 @@ func (w *world) publish(z *tenant, as person, args ...string) (published bool) {
 		}
 		r = w.run(as, args...)
 		w.count(consented, r.ok)
+	} else if !r.ok && w.chance(50) {
+		w.followDiscard(z, as, r)
 	}
 	z.rememberChange(r)
 	z.baking = z.baking || r.find(trialNote) != nil
@@ -164,8 +166,7 @@ func (w *world) undo(z *tenant) bool {
 	if slices.ContainsFunc(w.nodes, func(n *edge) bool { return !n.late }) {
 		w.allowReplayedUndo(z)
 	}
-	z.stale = true
-	return w.publish(z, as, "undo", id)
+	return w.runUndo(z, as, id)
 }
 
 func (w *world) rollBackZone(z *tenant) bool {

@@ -57,6 +57,7 @@ var (
 		{"publish request", 5, always, (*world).publishRequest},
 		{"reject", 1, always, (*world).reject},
 		{"discard", 1, always, (*world).discard},
+		{"partial discard", 2, always, (*world).discardPart},
 	}
 	waysBack = []step{
 		{"undo", 11, hasChange, (*world).undo},
@@ -88,7 +89,7 @@ const (
 
 // expectedEffects lists what must have happened in a sample of seeds.
 func expectedEffects() []string {
-	names := []string{consented, bakeRolledBack, lateNodes, databaseOutage, secondTenant}
+	names := []string{consented, bakeRolledBack, lateNodes, databaseOutage, secondTenant, advisedUndoStep.name}
 	for _, s := range slices.Concat(edits, publications, waysBack, faults, restarts) {
 		names = append(names, s.name)
 	}

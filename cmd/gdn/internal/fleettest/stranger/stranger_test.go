@@ -104,6 +104,10 @@ func play(t *testing.T, seed uint64) map[string]int {
 		w.playRetirement()
 		remaining -= 3 // it publishes as often as three rounds do
 	}
+	if w.beginsWithMistake() {
+		w.playMistake()
+		remaining--
+	}
 	for range remaining {
 		w.playRound()
 	}

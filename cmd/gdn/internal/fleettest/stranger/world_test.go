@@ -103,11 +103,11 @@ func (w *world) setUp() {
 	w.startAuthentication()
 	team := w.addTenant("a.example", "www", "app")
 	w.addTenant("b.example", "www")
-	if w.chance(50) {
+	if w.chance(50) && !w.beginsWithMistake() {
 		pick(w, protect(auth, password), protect(rule, officeOnly))(w, team)
 	}
 	w.Publish()
-	team.reviewed = w.chance(30)
+	team.reviewed = w.chance(30) && !w.beginsWithMistake()
 	if team.reviewed {
 		w.mustRun(team.people[0], "review", "require", "on")
 	}
