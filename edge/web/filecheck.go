@@ -14,8 +14,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// phpFix is the advice for keeping the source of PHP files private.
-const phpFix = "send such requests to the application with --origin URL --fallback origin, or remove the files"
+// phpFix is the advice for a directory that has PHP files.
+const phpFix = "send such requests to the application with --origin URL --fallback origin"
 
 func (p repeater) CheckFiles(z *edge.Zone, files zone.Files) (warnings []string, _ error) {
 	store, site := p.server.config.Files, siteOfFiles(z, &files)
@@ -33,7 +33,7 @@ func (p repeater) CheckFiles(z *edge.Zone, files zone.Files) (warnings []string,
 		warnings = append(warnings, found.Link.Error()+"; "+problem.LinkRefused.Fix())
 	}
 	if found.PHP != "" && files.Fallback != zone.FallbackOrigin {
-		warnings = append(warnings, "the source of PHP files such as "+files.Directory+found.PHP+" is public; "+phpFix)
+		warnings = append(warnings, "nodes neither run nor send PHP files such as "+files.Directory+found.PHP+"; "+phpFix)
 	}
 	if found.Htaccess != "" {
 		warnings = append(warnings, staticfiles.HtaccessWarning(files.Directory+found.Htaccess))
@@ -47,7 +47,7 @@ func (p repeater) SampleFiles(z *edge.Zone, files zone.Files, start string) file
 	}
 	sample := filesample.Take(list, start)
 	sample.Files = slices.DeleteFunc(sample.Files, func(f filesample.File) bool {
-		_, servable := fileName(&files, f.Path())
+		_, servable := fileName(f.Path())
 		return !servable
 	})
 	return sample

@@ -45,6 +45,9 @@ func (x *exchange) serveFiles() bool {
 		if link, ok := errors.AsType[*staticfiles.LinkError](err); ok {
 			x.log.refusal = link.Error() + "; see --file-links" // visitors must not learn the paths
 		}
+		if errors.Is(err, staticfiles.ErrPHP) {
+			x.log.refusal = "Nodes neither run nor send PHP files; " + phpFix
+		}
 	case errors.Is(err, staticfiles.ErrIsDirectory):
 		x.redirectToDirectory()
 	case errors.Is(err, fs.ErrPermission):
@@ -109,7 +112,10 @@ func (x *exchange) findRequested() (f staticfiles.File, name string, err error) 
 	if path == "" {
 		return f, "", staticfiles.ErrIsDirectory
 	}
-	name, servable := fileName(x.decision.Files, path)
+	name, servable := fileName(path)
+	if filename.IsPHP(name) {
+		return f, name, staticfiles.ErrPHP
+	}
 	if !servable {
 		return f, name, fs.ErrNotExist
 	}
@@ -142,11 +148,10 @@ func (x *exchange) openInRelease(name string) (staticfiles.File, error) {
 }
 
 // fileName decodes a path within a site's directory, and reports whether a file with that name may be sent.
-func fileName(files *zone.Files, path string) (name string, servable bool) {
+func fileName(path string) (name string, servable bool) {
 	name, err := url.PathUnescape(path)
 	hidesSlash := strings.Count(name, "/") != strings.Count(path, "/")
-	runsAtOrigin := files.Fallback == zone.FallbackOrigin && filename.IsPHP(name)
-	return name, err == nil && !hidesSlash && filename.Public(name) && !runsAtOrigin
+	return name, err == nil && !hidesSlash && filename.Public(name) && !filename.IsPHP(name)
 }
 
 // namesFile reports whether a path is more likely to be that of a file than a route of an application.
@@ -213,9 +218,6 @@ func (x *exchange) openFile(name string) (staticfiles.File, error) {
 	f, err := staticfiles.Open(x.server.config.Files, x.fileSite(), name)
 	if refusal, ok := errors.AsType[*staticfiles.LinkError](err); ok {
 		x.noteRefusedLink(refusal, name)
-	}
-	if err == nil && filename.IsPHP(name) {
-		x.warn("the source of a PHP file was sent to a client", phpFix, slog.String("file", x.decision.Files.Directory+name))
 	}
 	return f, err
 }

@@ -112,6 +112,20 @@ func TestFilesFallBackToTheOrigin(t *testing.T) {
 	})
 }
 
+func TestSourceOfPHPIsNeverSent(t *testing.T) {
+	dir := t.TempDir()
+	writeTree(t, dir, "/a.css", "/config.php", "/users/A.PHP")
+	noError(t, os.Symlink("config.php", dir+"/notes.txt"))
+	n := startNode(t, allowFiles(dir))
+	for _, fallback := range []string{"", "/config.php"} {
+		n.publish(site("192.0.2.1:80", servesFiles(dir, fallback)))
+		wantSummaries(t, n, map[string]string{
+			"GET /a.css": "200 /a.css", "GET /config.php": "404", "GET /config.ph%70": "404", "GET /users/A.PHP": "404",
+			"GET /notes.txt": "404", "GET /missing": "404",
+		})
+	}
+}
+
 // No spelling of a path may reach a protected file, a dotfile or a file outside the directory.
 func TestNoRequestReachesAPrivateFile(t *testing.T) {
 	dir := t.TempDir()

@@ -61,7 +61,7 @@ func (x *exchange) readIncluded(target string, passed []*rules.Rule) ([]byte, er
 			return nil, errors.New("it needs authentication that the page does not")
 		}
 	}
-	name, servable := fileName(d.Files, strings.TrimPrefix(r.Path, d.Prefix))
+	name, servable := fileName(strings.TrimPrefix(r.Path, d.Prefix))
 	if !servable {
 		return nil, fs.ErrNotExist
 	}

@@ -2,6 +2,7 @@ package staticfiles
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path"
@@ -76,10 +77,16 @@ func (s *Store) follow(site Site, name string) (*os.File, []passage, error) {
 	return nil, nil, fs.ErrNotExist
 }
 
+// ErrPHP is the error for a PHP file, whose source often has secrets. It matches fs.ErrNotExist.
+var ErrPHP = fmt.Errorf("the source of a PHP file is never sent: %w", fs.ErrNotExist)
+
 // open opens a path that walk has returned.
 func (d *directory) open(resolved string) (*os.File, error) {
 	if !filename.Public(resolved) {
 		return nil, fs.ErrNotExist
+	}
+	if filename.IsPHP(resolved) { // also as a fallback, an error page or the target of a link
+		return nil, ErrPHP
 	}
 	// Without O_NONBLOCK, opening a named pipe would wait for its writer.
 	file, err := d.root.OpenFile("."+resolved, os.O_RDONLY|syscall.O_NONBLOCK, 0)

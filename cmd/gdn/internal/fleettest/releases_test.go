@@ -282,7 +282,7 @@ func TestFileLinksNeedTheOptionAndAGrant(t *testing.T) {
 		f.write(f.dir(2)+"/admin/index.php", "<?php")
 		f.Must(nil, os.Symlink(shared+"/uploads", link))
 		out, errs := f.gdn(0, "site", "set", releaseHost, "--files", f.dir(2), "--publish")
-		f.Must(nil, hasTexts(out+errs, "link "+link, "--file-links", "/admin/index.php is public"))
+		f.Must(nil, hasTexts(out+errs, "link "+link, "--file-links", "neither run nor send PHP files", "/admin/index.php"))
 		want("without the option", http.StatusNotFound)
 		time.Sleep(3 * time.Second)
 		out, errs = f.gdn(0, "status")
