@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/undo"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 )
@@ -197,6 +198,12 @@ func changeOf(v *publish.ChangeView) *client.Change {
 		CreatedAt: v.CreatedAt.UTC(), UpdatedAt: v.UpdatedAt.UTC(), Seen: v.Seen(), Absent: absenceOf(v.Absent),
 		Editors: v.Editors, AgreedWith: v.AgreedWith,
 	}
+	seen := publish.AftermathOf(v)
+	out.Writes = seen.Writes
+	if !v.Undone {
+		out.Bake = bakeOf(seen.Bake)
+		out.Unsettled = seen.Awaited
+	}
 	if v.Served() {
 		out.State = client.ChangeServed
 	}
@@ -207,6 +214,13 @@ func changeOf(v *publish.ChangeView) *client.Change {
 	}
 	out.Zones = slices.Compact(slices.Sorted(slices.Values(out.Zones)))
 	return out
+}
+
+func bakeOf(b rollout.RunningBake) *client.Bake {
+	if b.Version == 0 {
+		return nil
+	}
+	return new(client.Bake(b))
 }
 
 func reasonOf(r *change.Reason) *client.ChangeReason {

@@ -61,6 +61,7 @@ func (h *Handler) installation(c *call) (out client.Installation, err error) {
 	}
 	out.Problems = append(h.readiness(ctx), problemsOf(h.plane.Obstacles())...)
 	out.Warnings = c.controlPlaneWarnings()
+	out.NoWebhook = !h.plane.Rollout().SendsEvents()
 	out.Backups = (*client.InstallationBackups)(h.plane.Backups())
 	unknown, err := h.plane.Fleet().Unknown.Problems(ctx)
 	if err != nil {

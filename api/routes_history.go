@@ -177,6 +177,7 @@ func zoneStatesOf(reader control.Principal, s *control.ZoneStates, own bool, pro
 			Name: z.Name.String(), State: z.State, Deleted: z.Deleted,
 			Problems: withRemedies(reader, z.Problems, own), Warnings: withRemedies(reader, z.Warnings, own),
 			RuntimeProblems: seen.Problems.ByZone[z.ID], Health: client.Health(seen.Health[z.ID]), Delegation: delegationSummary(seen, z.ID),
+			Bake: bakeOf(seen.Bakes[z.ID]),
 		}
 		if p, ok := progress[z.ID]; ok {
 			state.Progress = &client.ZoneProgress{State: p.State, Saved: p.Saved, Change: p.Change, Stage: p.Stage, Stages: p.Stages, Reason: reasonOf(p.Reason)}

@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -160,7 +161,22 @@ func (h *Handler) withOtherSettings(c *call, s ClusterSettings, in ClusterSettin
 	if s.Retention, err = h.retentionSetting(c, in.Retention); err != nil {
 		return s, err
 	}
+	if s.OnBakeHarm, err = h.bakeHarmSetting(c, in.OnBakeHarm); err != nil {
+		return s, err
+	}
 	return h.withVerification(c, s, in.VerifyZones)
+}
+
+// bakeHarmSetting changes the setting on_bake_harm unless to is nil, and returns its value.
+func (h *Handler) bakeHarmSetting(c *call, to *string) (string, error) {
+	settings := h.plane.Rollout().Settings
+	if to != nil {
+		if err := settings.SetHarmAction(c.r.Context(), c.principal, *to); err != nil {
+			return "", err
+		}
+	}
+	action, err := settings.HarmAction(c.r.Context())
+	return string(action), err
 }
 
 // retentionSetting changes the setting retention unless to is nil, and returns its value.
@@ -196,6 +212,9 @@ func (h *Handler) putClusterSettings(c *call, in ClusterSettingsEdit) (ClusterSe
 		return ClusterSettings{}, model.Malformed("", "name_servers", "name_servers_invalid", "%v", err)
 	}
 	if _, err := history.ParseRetention(model.Given(in.Retention, "off")); err != nil {
+		return ClusterSettings{}, err
+	}
+	if _, err := rollout.ParseHarmAction(model.Given(in.OnBakeHarm, "")); err != nil {
 		return ClusterSettings{}, err
 	}
 	for attempt := 1; ; attempt++ {

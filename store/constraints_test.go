@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/store"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -57,7 +58,7 @@ func publish(t testing.TB, db *store.DB, audit control.AuditEntry) error {
 	return publishPayload(t, db, audit, []byte("payload"))
 }
 
-func publishPayload(t testing.TB, db *store.DB, audit control.AuditEntry, payload []byte) error {
+func publishPayload(t testing.TB, db *store.DB, audit control.AuditEntry, payload []byte, changes ...*change.Change) error {
 	t.Helper()
 	p, err := db.Platform(t.Context())
 	if err != nil {
@@ -68,7 +69,7 @@ func publishPayload(t testing.TB, db *store.DB, audit control.AuditEntry, payloa
 		return err
 	}
 	hash := fmt.Sprintf("%064x", version)
-	return db.Publish(t.Context(), control.Publication{
+	return db.Tables().Queue.Committer(changes).Publish(t.Context(), control.Publication{
 		SeenGeneration: p.Generation,
 		Insert: &control.NewSnapshot{
 			Row:    control.SnapshotRow{Version: version, ContentHash: hash, CreatedAt: audit.At},

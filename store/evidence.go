@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 )
 
 var _ control.EvidenceStore = (*DB)(nil)
@@ -24,8 +25,8 @@ func (q querier) insertObservation(ctx context.Context, o *control.Observation, 
 	if o == nil {
 		return nil
 	}
-	_, err := q.exec(ctx, `INSERT INTO edge.observation (id, created_at, terms, preview) VALUES ($1, $2, $3, $4)`,
-		o.ID, timeArg(o.CreatedAt), jsonColumn{o}, preview)
+	_, err := q.exec(ctx, `INSERT INTO edge.observation (id, created_at, terms, preview, only_warns) VALUES ($1, $2, $3, $4, $5)`,
+		o.ID, timeArg(o.CreatedAt), jsonColumn{o}, preview, *rollout.OnlyWarns(o))
 	return err
 }
 
@@ -43,10 +44,10 @@ func (db *DB) DeletePreview(ctx context.Context, id string) error {
 	})
 }
 
-const observationColumns = `terms, id, created_at, open`
+const observationColumns = `terms, id, created_at, open, only_warns`
 
 func observationFields(o *control.Observation) []any {
-	return []any{jsonColumn{o}, &o.ID, timeColumn{&o.CreatedAt}, &o.Open}
+	return []any{jsonColumn{o}, &o.ID, timeColumn{&o.CreatedAt}, &o.Open, rollout.OnlyWarns(o)}
 }
 
 // Observation implements control.EvidenceStore.

@@ -106,7 +106,10 @@ func (b batch) Publish(ctx context.Context, p control.Publication) error {
 		if err := b.move(ctx, q, contents, change.Progress{State: change.Published, UpdatedAt: p.At, Version: act.Version, Epoch: act.Epoch, Generation: act.Generation}); err != nil {
 			return err
 		}
-		return q.takeEffect(ctx, b.changes, act.Version)
+		if err := q.takeEffect(ctx, b.changes, act.Version); err != nil {
+			return err
+		}
+		return b.checkDeadlines(ctx, q) // last, because each step can wait for a lock
 	})
 	if err == nil {
 		err = failpoint.Hit(failpoint.PublishCommitted)

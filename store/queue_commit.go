@@ -93,6 +93,23 @@ func (b batch) move(ctx context.Context, q querier, contents map[*change.Change]
 	return err
 }
 
+// checkDeadlines fails if it is too late for one of the changes, by the database's clock.
+func (b batch) checkDeadlines(ctx context.Context, q querier) error {
+	for _, c := range b.changes {
+		if c.NotAfter.IsZero() {
+			continue
+		}
+		now, err := q.now(ctx)
+		if err != nil {
+			return err
+		}
+		if change.IsTooLate(c, now) {
+			return fmt.Errorf("%w: the time for change %s has ended", control.ErrConflict, c.ID)
+		}
+	}
+	return nil
+}
+
 func workspacesOf(changes []*change.Change) []string {
 	set := map[string]bool{}
 	for _, c := range changes {

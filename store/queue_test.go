@@ -136,3 +136,20 @@ func TestOneOfConcurrentUpdatesIsAppended(t *testing.T) {
 		})
 	}
 }
+
+func TestChangeIsNotCommittedAfterItsDeadline(t *testing.T) {
+	for _, database := range databases {
+		t.Run(database.name, func(t *testing.T) {
+			t.Parallel()
+			db := open(t, database.made(t))
+			for left, want := range map[time.Duration]error{-time.Second: control.ErrConflict, time.Hour: nil} {
+				c := change.New(time.Now(), model.Principal{}, change.KindRollback, "")
+				c.NotAfter = time.Now().Add(left)
+				succeeds(t, db.Tables().Queue.Add(t.Context(), c))
+				if err := publishPayload(t, db, entry(), []byte("payload"), c); !errors.Is(err, want) {
+					t.Errorf("with %s left: got %v, want %v", left, err, want)
+				}
+			}
+		})
+	}
+}

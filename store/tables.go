@@ -24,6 +24,7 @@ func (db *DB) Tables() controlplane.Tables {
 		ChangeIDs:  queue{db},
 		Members:    memberships{db},
 		Rollouts:   rolloutFlags{db},
+		BakeHarm:   bakeHarm{db},
 		Restores:   restores{db: db, opened: time.Now()},
 		Lost:       lostVersions{db},
 		Unknown:    unknownNodes{db},

@@ -102,6 +102,10 @@ type Change struct {
 
 	Warnings []string `json:"warnings,omitempty" doc:"The first new things that replay found not to work, although no visitor depends on them yet."`
 
+	Bake      *Bake  `json:"bake,omitzero" doc:"Its bake, while that runs. Listings omit it."`
+	Unsettled bool   `json:"unsettled,omitzero" doc:"Failures rose in its trial, and a rollback may follow within 90 s. Poll the change until this is false before you report success. Listings omit it."`
+	Writes    string `json:"writes,omitempty" doc:"For a move, whether the new origin accepted writes during the trial and bake. Listings omit it."`
+
 	// These four fields are set only when one change is requested by its ID.
 	FailuresRose string    `json:"failures_rose,omitempty" doc:"The failures that rose during the trial that confirmed the change. Listings omit it."`
 	CanCancel    bool      `json:"can_cancel,omitzero" doc:"The caller may cancel the change now. Listings omit it."`
@@ -112,6 +116,13 @@ type Change struct {
 	Seen         string    `json:"seen" doc:"Pass it as seen to wait until the change differs."`
 	// Absent is nil if every node is present.
 	Absent *Absence `json:"absent,omitzero"`
+}
+
+// Bake describes the watch that nodes keep on a live change.
+type Bake struct {
+	Version       uint64    `json:"version" doc:"The version that published the change."`
+	Until         time.Time `json:"until" doc:"When the bake ends, unless it warns of failures then."`
+	RollbackUntil time.Time `json:"rollback_until,omitzero" doc:"Until when harm rolls the change back. It is absent once harm only causes a warning."`
 }
 
 // Done reports whether waiting longer cannot improve the outcome.

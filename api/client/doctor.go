@@ -46,6 +46,7 @@ type Installation struct {
 	ACME         *ACMEAccount         `json:"acme,omitzero" doc:"The result of looking up the ACME account. Absent if ACME is disabled."`
 	Queue        *InstallationQueue   `json:"queue,omitzero" doc:"The state of the queue of changes. Absent if the store has none, or the control plane is of an earlier release."`
 	Backups      *InstallationBackups `json:"backups,omitzero" doc:"The automatic backups. Only a standalone server has them."`
+	NoWebhook    bool                 `json:"no_webhook,omitzero" doc:"This control plane has no webhook for its warnings."`
 }
 
 // InstallationBackups describes the archives that a standalone server makes of itself.

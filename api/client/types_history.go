@@ -43,6 +43,7 @@ type ZoneState struct {
 	RuntimeProblems int `json:"runtime_problems,omitzero" doc:"The number of published objects that do not work."`
 	// Progress is absent unless edits of the zone are on their way to being published.
 	Progress *ZoneProgress `json:"progress,omitzero" doc:"How far the zone's edits are on their way to being published, if they are."`
+	Bake     *Bake         `json:"bake,omitzero" doc:"The running bake that can roll the zone back for longest, or else its newest."`
 
 	Health     Health            `json:"health,omitzero" doc:"Whether the published zone works."`
 	Delegation DelegationSummary `json:"delegation,omitzero" doc:"Whether the zone's parent delegates it to the nodes."`

@@ -24,7 +24,8 @@ import (
 // last three failed requests with the old origin, until it has 48 replies. If both origins share
 // the fault, an early reply shows that, and the node stops. In either case it adds six replies every
 // 5 s while visitors fail, and reports the latest 48. Requests with credentials or a body cannot be
-// repeated, so their control is the old front page.
+// repeated, so their control is the old front page. Once the bake warns, the failures can last for hours,
+// so each of those rounds has only one request.
 
 const (
 	// These numbers of replies clear the previous view of a failure that strikes at random. A trial
@@ -162,7 +163,7 @@ func (s *session) addControl(ctx context.Context, subject *evidence.TrafficSubje
 	}
 
 	lag := f.failedAt.Sub(f.repliedAt)
-	if lag > controlLifetime {
+	if lag > controlLifetime && !s.warns {
 		f.replies = nil
 	}
 	missing := s.repliesNeeded(f) - len(f.replies)
@@ -179,7 +180,10 @@ func (s *session) addControl(ctx context.Context, subject *evidence.TrafficSubje
 	case f.mayBeOver(now):
 	case missing > 0 && !isShared:
 		s.startControl(ctx, subject.Host, f, trend, missing)
-	case lag > 0 && now.Sub(f.repliedAt) >= refreshInterval:
+	case lag <= 0, now.Sub(f.repliedAt) < refreshInterval:
+	case s.warns:
+		s.startControl(ctx, subject.Host, f, trend, 1)
+	default:
 		s.startControl(ctx, subject.Host, f, trend, min(refreshReplies, s.repliesNeeded(f)))
 	}
 }
@@ -228,7 +232,34 @@ func (s *session) trackFailure(subject *evidence.TrafficSubject, rise evidence.R
 		p.controls[key] = new(control)
 	}
 	f.control = p.controls[key]
+	if !f.frontPage {
+		p.shareControl(subject.Host, f)
+	}
 	return f
+}
+
+// shareControl gives f the control and the replies of another failure that repeats the same requests. If
+// only one kind fails, its host has those failures too, and a GET can have a side effect.
+func (p *repeater) shareControl(host string, f *risenFailure) {
+	for key, other := range p.failures {
+		isTwin := other != f && key.host == host && key.key == f.Key && !other.frontPage
+		if !isTwin || !slices.Equal(urlsOf(other.requests), urlsOf(f.requests)) {
+			continue
+		}
+		f.control = other.control
+		if other.repliedAt.After(f.repliedAt) {
+			f.replies, f.repliedAt = slices.Clone(other.replies), other.repliedAt
+		}
+		return
+	}
+}
+
+func urlsOf(requests []traffic.Request) (urls []string) {
+	for i := range requests {
+		urls = append(urls, requests[i].Path+"?"+requests[i].Query)
+	}
+	slices.Sort(urls)
+	return slices.Compact(urls)
 }
 
 // startControl sends up to n control requests in the background, a few at a time.

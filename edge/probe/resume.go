@@ -38,6 +38,7 @@ type storedBake struct {
 	Impact     *Impact                     `json:"impact,omitzero"`
 	SwitchedAt time.Time                   `json:"switched_at"`
 	EndsBy     time.Time                   `json:"ends_by"`
+	Warns      bool                        `json:"warns,omitzero"`
 	CostNS     int64                       `json:"cost_ns"` // see overload.cost
 	Epoch      uint64                      `json:"epoch"`
 	Before     storedSide                  `json:"before"`
@@ -62,21 +63,24 @@ func (s *session) fileName() string {
 	return fmt.Sprintf("%s%.8x.json", bakePrefix, sha256.Sum256([]byte(s.rollout.ID)))
 }
 
-// store writes the file of a bake once it has begun, and again if a zone may have set no_replay.
+// store writes the file of a bake once it has begun, and again if its period has changed or a zone may
+// have set no_replay.
 func (s *session) store() {
 	c, w := &s.m.c, s.watch
 	drops := traffic.VersionOfLists(c.Traffic).Drops
 	isBaking := w.Phase() == traffic.Confirmed && s.terms.BakeMS > 0
-	if c.Dir == nil || c.CompileOptions == nil || !isBaking || (s.stored && s.storedDrops == drops) {
+	isCurrent := s.stored && s.storedDrops == drops && s.storedEnd.Equal(s.endsBy)
+	if c.Dir == nil || c.CompileOptions == nil || !isBaking || isCurrent {
 		return
 	}
 	s.stored, s.storedDrops = true, drops
+	s.storedEnd = s.endsBy
 	generation, switchedAt := traffic.SwitchOf(w)
 	data, err := json.Marshal(storedBake{
 		ID: s.rollout.ID, Members: s.rollout.Members, Margin: s.rollout.Margin, Terms: s.terms, Impact: s.impact,
 		SwitchedAt: switchedAt, EndsBy: s.endsBy, CostNS: s.overload.cost.Nanoseconds(), Epoch: c.Live().Epoch(),
 		Before: sideOf(w.Before, w.After, w.Before.Generation()), After: sideOf(w.After, w.Before, generation),
-		Baselines: traffic.BaselinesOf(w, c.Live()), OldPages: s.oldPages,
+		Baselines: traffic.BaselinesOf(w, c.Live()), OldPages: s.oldPages, Warns: s.warns,
 	})
 	if err == nil {
 		err = s.m.writeBake(s.fileName(), data)
@@ -135,9 +139,11 @@ func (m *Monitor) resumeBakes() (resumed []*session) {
 		s.direct, s.resumed, s.stored = true, true, true
 		s.terms, s.impact, s.overload.cost = b.Terms, b.Impact, time.Duration(b.CostNS)
 		s.switchedAt, s.endsBy = b.SwitchedAt, b.EndsBy
+		s.storedEnd = b.EndsBy
 		s.oldPages = b.OldPages
 		s.watch = m.c.Traffic.Watch(b.before, b.after)
 		traffic.Resume(s.watch, m.c.Live(), b.SwitchedAt, b.Baselines)
+		s.setWarning(b.Warns)
 		m.add(s)
 		resumed = append(resumed, s)
 	}

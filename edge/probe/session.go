@@ -38,8 +38,10 @@ type session struct {
 	// Only run uses these.
 	switchedAt  time.Time
 	endsBy      time.Time
-	stored      bool  // the bake may have a file
-	storedDrops int64 // traffic.ListVersion.Drops when that was written
+	warns       bool      // the control plane has raised the period for a warning
+	storedEnd   time.Time // endsBy in the bake's file
+	stored      bool      // the bake may have a file
+	storedDrops int64     // traffic.ListVersion.Drops when that was written
 	overload    overload
 	marks       [2]map[[2]string]evidence.TrafficCounts // counts at the start of the last two periods
 	periods     int
@@ -82,8 +84,10 @@ func (s *session) observe(ctx context.Context) {
 	defer probing.Wait()
 	defer s.repeater.work.Wait()
 	bake := s.bakeTime()
-	ctx, cancel := context.WithDeadline(ctx, s.endsBy)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	end := time.AfterFunc(time.Until(s.endsBy), cancel)
+	defer end.Stop()
 	probeCtx, stopProbes := context.WithCancel(ctx)
 	defer stopProbes()
 	for switched := s.watch.Switched; ; {
@@ -101,6 +105,7 @@ func (s *session) observe(ctx context.Context) {
 		if done := s.report(ctx); done && s.watch.Phase() != traffic.OnTrial {
 			return
 		}
+		end.Reset(time.Until(s.endsBy)) // the response can change the period
 		// Members report at the same moments, so that their counts cover the same period.
 		interval := evidence.ReportInterval(s.rollout.Members, phase == traffic.Confirmed)
 		if s.midBake() {
@@ -156,6 +161,10 @@ func (s *session) report(ctx context.Context) (done bool) {
 	if !slices.Equal(terms.Excused, s.terms.Excused) {
 		s.watch.Release(func(zone string) bool { return slices.Contains(terms.Excused, "*."+zone) })
 	}
+	if added := terms.BakeMS - s.terms.BakeMS; added != 0 && !terms.Done {
+		s.endsBy = s.endsBy.Add(time.Duration(added) * time.Millisecond)
+		s.setWarning(added > 0)
+	}
 	var failures []string
 	harmful := false
 	for _, f := range e.Findings {
@@ -186,6 +195,11 @@ func (s *session) report(ctx context.Context) (done bool) {
 	s.terms, s.traffic = terms, trafficText(e.Subjects)
 	s.failure = cmp.Or(s.failure, clipFailures(strings.Join(failures, "; "), len(failures)))
 	return terms.Done
+}
+
+func (s *session) setWarning(warns bool) {
+	s.warns = warns
+	traffic.SetWarning(s.watch, warns)
 }
 
 // send sends a report and returns the current terms, or the previous ones if that fails.

@@ -364,7 +364,7 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 	store, queue := cfg.Stores.Publish, cfg.Tables.Queue
 	p.rollout = rollout.New(rollout.Config{
 		Store: store, Cohort: cfg.Cohort, Changes: queue, Flags: cfg.Tables.private.Rollouts, Clock: clock, Log: p.log, Refresh: p.refresh,
-		Refused: cfg.Tables.private.Refused, AdviseSetting: cfg.AdviseSetting,
+		Refused: cfg.Tables.private.Refused, AdviseSetting: cfg.AdviseSetting, BakeHarm: cfg.Tables.private.BakeHarm,
 	}, p.access, p.live, p.fleet)
 	builder := build.New(build.Config{
 		Store: store, Consents: p.consents, Names: cfg.Tables.Names, Archive: p.archive, Finder: cfg.Tables.Finder, Updates: cfg.Tables.Undo,
@@ -400,6 +400,8 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 		statusConfig.Regressions, warnings = regressions, regressions
 		p.surveyor.Regressions = regressions
 		p.fleet.Problems.OnReport(regressions.Announce)
+		p.rollout.Bakes.OnHarm(regressions.Announce)
+		p.fleet.Problems.AddRegressions(p.rollout.Bakes.Regressions)
 		p.fleet.Problems.JudgeOpenings(regressions.HasConsent)
 	}
 	if p.observer != nil {

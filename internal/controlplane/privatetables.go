@@ -34,6 +34,7 @@ type PrivateTables struct {
 	ChangeIDs  publish.IDStore
 	Members    fleet.MemberStore
 	Rollouts   rollout.FlagStore
+	BakeHarm   rollout.HarmActionStore
 	Edits      undo.EditLog
 	Refused    refused.Store
 	Edited     EditedZones

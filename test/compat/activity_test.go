@@ -110,6 +110,7 @@ func checkActivity(g gdn, r release, database string) {
 
 	g.serve(database)
 	g.expectBake()
+	check(t, contains("cluster", decode[any](t, g.run("cluster show --json")), object{"on_bake_harm": "rollback"}))
 	checkBurstChange(g)
 
 	g.run("node release joined --yes")

@@ -5,7 +5,7 @@
 //
 //   - Systemd: install, replace nginx, allow another origin, change settings, reboot, cut the
 //     power, and restore.
-//   - Upgrade: upgrade from 0.5.0 and from 0.6.0 without a terminal, downgrade, and restart.
+//   - Upgrade: upgrade from 0.5.0 and from 0.7.0 without a terminal, downgrade, and restart.
 //   - Compose: serve a container to IPv4 and IPv6 visitors, recreate it, swap its address with
 //     another's, change a setting, restore, and run without Compose.
 //

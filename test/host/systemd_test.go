@@ -133,11 +133,13 @@ func TestHostUpgradeWithMigration(t *testing.T) {
 }
 
 func TestHostUpgradeFromLastRelease(t *testing.T) {
-	g := upgradeFrom(t, "974d913")
+	g := upgradeFrom(t, "0c8c543")
 	g.step("downgrade", seamless, func() {
 		g.protectReports()
+		g.run(g.wayBack().block("gdn migrate --undo") + " --yes")
 		g.run(g.wayBack().block("dpkg"))
 		g.run(runsInstalled)
+		g.await(g.wayBack().block("gdn recover"))
 	})
 	g.step("restart", interrupted, g.restartService)
 }

@@ -70,7 +70,10 @@ func (u Undone) effectID() string {
 // Problem describes the repetition, with its reason and its fix.
 func (u Undone) Problem(name zone.Name, reader remedy.Rights) model.Problem {
 	text := "the saved zone " + u.message()
-	if u.reason != "" {
+	if u.How == undoneRolledBack && !u.ByOperator {
+		// The rollback is news to the reader, so it comes first.
+		text = fmt.Sprintf("a bake rolled back version %d, whose edits are still saved: %s", u.version, u.reason)
+	} else if u.reason != "" {
 		text += " (" + u.reason + ")"
 	}
 	if u.missing != "" {

@@ -40,13 +40,11 @@ func TestBakeRevertKeepsProtections(t *testing.T) {
 		public = `,"paths":{"/share":{"public":true}}`
 		limit  = `,"body_limit":"1KiB"`
 		fixed  = `,"responses":{"/metrics":{"status":403}}`
-		first  = "custom rule 1"
 		a, b   = "192.0.2.0/24", "198.51.100.0/24"
 	)
 	// live is after, unless it is set.
 	for name, c := range map[string]struct {
 		before, after, live, want shop
-		cause                     string
 	}{
 		"a move behind old protections": {
 			before: shop{options: users, rules: "block /a"}, after: shop{origin: "new", options: users, rules: "block /a"},
@@ -55,40 +53,30 @@ func TestBakeRevertKeepsProtections(t *testing.T) {
 		"a password with its users and public path": {
 			after: shop{origin: "new", options: users + public + limit}, want: shop{options: users + public},
 		},
-		"a blamed password": {after: shop{options: users}, cause: "the password of example.com", want: shop{options: users}},
 		"a block with its exemption and list": {
 			after: shop{origin: "new", rules: "allow /a, block outsiders, log /b", office: a},
 			want:  shop{rules: "allow /a, block outsiders", office: a},
 		},
-		"one of two blocks is the harm": {
-			after: shop{origin: "new", options: users, rules: "block /cart, block /admin"}, cause: first,
-			want: shop{options: users, rules: "block /admin"},
+		"two blocks": {
+			after: shop{origin: "new", options: users, rules: "block /cart, block /admin"},
+			want:  shop{options: users, rules: "block /cart, block /admin"},
 		},
-		"a list is the harm": {
-			before: shop{rules: "block outsiders", office: a}, after: shop{rules: "block outsiders, block /admin", office: b}, cause: first,
-			want: shop{rules: "block outsiders, block /admin", office: a},
+		"an edited list": {
+			before: shop{rules: "block outsiders", office: a}, after: shop{rules: "block outsiders", office: b},
+			want: shop{rules: "block outsiders", office: b},
 		},
-		"a removed exemption is the harm": {
-			before: shop{rules: "allow /a, block outsiders", office: a}, after: shop{rules: "block outsiders", office: a}, cause: first,
-			want: shop{rules: "allow /a, block outsiders", office: a},
+		"a removed exemption": {
+			before: shop{rules: "allow /a, block outsiders", office: a}, after: shop{rules: "block outsiders", office: a},
+			want: shop{rules: "block outsiders", office: a},
 		},
-		"a fixed error":             {after: shop{options: fixed + limit}, want: shop{options: fixed}},
-		"a fixed error is the harm": {after: shop{options: fixed}, cause: "the fixed response of example.com/metrics"},
-		"the blamed number fits two rules": {
-			after: shop{rules: "block /cart, block /admin"}, live: shop{rules: "log /z, block /cart, block /admin"}, cause: "custom rule 2",
-			want: shop{rules: "log /z, block /cart, block /admin"},
-		},
-		"later content is behind the harmful block": {
-			after: shop{rules: "block /cart"}, live: shop{origin: "private", rules: "block /cart"}, cause: first,
-			want: shop{origin: "private", rules: "block /cart"},
-		},
+		"a fixed error": {after: shop{options: fixed + limit}, want: shop{options: fixed}},
 		"the old origin has lost its password": {
 			before: shop{options: users}, after: shop{origin: "new", options: users + limit}, live: shop{origin: "new", options: limit},
 			want: shop{origin: "new"},
 		},
 	} {
 		live := cmp.Or(c.live, c.after).zone(t)
-		plan := PlanBakeRevert(c.before.zone(t), c.after.zone(t), live, []string{c.cause})
+		plan := PlanBakeRevert(c.before.zone(t), c.after.zone(t), live)
 		for _, wrong := range zonediff.OfEachObject(c.want.zone(t), without(plan.Edits, live)) {
 			t.Errorf("%s: the result differs in %s: %q", name, wrong[0].Object.Title(), wrong.Texts())
 		}
@@ -97,7 +85,7 @@ func TestBakeRevertKeepsProtections(t *testing.T) {
 
 func TestBakeDoesNotDivideALargeChange(t *testing.T) {
 	after := shop{rules: "block /admin" + strings.Repeat(", log /a", maxTestedParts)}.zone(t)
-	plan := PlanBakeRevert(shop{}.zone(t), after, after, nil)
+	plan := PlanBakeRevert(shop{}.zone(t), after, after)
 	z := &Zone{Live: after}
 	if err := z.UndoPart(plan, asServed); err == nil || !strings.Contains(err.Error(), "/admin") {
 		t.Errorf("got %v, want a refusal that names the block", err)

@@ -149,6 +149,8 @@ type Request struct {
 
 	// Urgent marks a rollback or revert that is published directly, and ends an open rollout.
 	Urgent bool `json:"urgent,omitzero"`
+	// NotAfter, if set, is the last moment at which a bake's rollback may be committed.
+	NotAfter time.Time `json:"not_after,omitzero"`
 	// Immediate marks a change whose author waits for the result and does not follow the queue. It
 	// fails instead of waiting for a rollout, and has a rollout of its own that is not retried.
 	Immediate bool `json:"immediate,omitzero"`
@@ -323,6 +325,9 @@ func (r *Request) IsUrgentUndo() bool { return r.Kind == KindRevert && r.Urgent 
 // IsUrgentRollback reports whether the change is an emergency rollback, or that of a bake.
 func (r *Request) IsUrgentRollback() bool { return r.Kind == KindRollback && r.Urgent }
 
+// IsTooLate reports whether c may no longer be published.
+func IsTooLate(c *Change, now time.Time) bool { return !c.NotAfter.IsZero() && now.After(c.NotAfter) }
+
 // EditsSavedZones reports whether the saved zones follow the change when it goes live.
 func (r *Request) EditsSavedZones() bool { return r.Kind == KindOps || r.Kind == KindRevert }
 
@@ -377,6 +382,8 @@ type Checks struct {
 	// Warnings describes the effects that need no consent, but attention. It is a pointer, so that
 	// Retry stays comparable.
 	Warnings *[]string `json:"warnings,omitzero"`
+	// Moved is the result of MovedHosts, if nodes watch the change.
+	Moved *[]string `json:"moved,omitzero"`
 }
 
 // Values of Checks.Method.
@@ -424,7 +431,7 @@ type ZoneContent struct {
 	Undoes uint64 `json:"undoes,omitzero"`
 	// Harm is why a bake rolls the zone back.
 	Harm string `json:"harm,omitempty"`
-	// Causes names what nodes blame for that harm; see PlanBakeRevert.
+	// Causes is not used. It is part of the released API.
 	Causes []string `json:"causes,omitempty"`
 	// Protections is the BakeRevert.Note of that rollback. It is set on publication.
 	Protections string `json:"protections,omitempty"`

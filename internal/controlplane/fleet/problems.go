@@ -45,9 +45,14 @@ type Problems struct {
 	// sources find the problems that all nodes share.
 	sources    []ProblemSource
 	hasConsent ConsentLookup // may be nil
+	// regressions, if not nil, returns those that the control plane has found itself.
+	regressions func() map[zone.ID][]problem.Regression
 	// reported, if not nil, is called with each report once it is stored.
 	reported func(context.Context, *problem.Report) error
 }
+
+// AddRegressions lists the results of f with those of the nodes. Call it before any other method.
+func (s *Problems) AddRegressions(f func() map[zone.ID][]problem.Regression) { s.regressions = f }
 
 // OnReport passes each stored report to f. If that fails, the node sends the report again. Call it
 // before any other method.
@@ -189,6 +194,12 @@ func (s *Problems) collect(ctx context.Context, workspace string, operator bool,
 			m.incomplete = true
 		}
 		m.addNode(&nodes[i])
+	}
+	if s.regressions != nil {
+		for id, found := range s.regressions() {
+			z := m.zone(id)
+			z.regressions = append(z.regressions, found...)
+		}
 	}
 	var current live.Version
 	if len(m.zones) > 0 {

@@ -13,6 +13,9 @@ type ProblemDetail struct {
 	Cause string
 	// Host and Subject are what the fix of a zone's warning acts on, such as the ID of a change.
 	Host, Subject string
+	// Rule names the rule whose refusals a warning counts. LikelyIntended means that they leave health alone.
+	Rule           string
+	LikelyIntended bool
 	// parts has one line for each of remedy.Target.Parts. A slice would make a Problem incomparable.
 	parts string
 }
@@ -29,6 +32,12 @@ func WithCause(p Problem, cause string) Problem {
 // About sets the host and the subject of p.
 func About(p Problem, host, subject string) Problem {
 	p.detail.Host, p.detail.Subject = host, subject
+	return p
+}
+
+// AboutRule makes p a warning about the refusals of a rule.
+func AboutRule(p Problem, rule string, likelyIntended bool) Problem {
+	p.detail.Rule, p.detail.LikelyIntended = rule, likelyIntended
 	return p
 }
 
@@ -52,7 +61,7 @@ func WithDeclaredFix(p Problem) Problem {
 
 // TargetOf returns what the fix of a zone's warning acts on.
 func TargetOf(p Problem) remedy.Target {
-	t := remedy.Target{Zone: p.Zone, Host: p.detail.Host, Name: p.detail.Subject}
+	t := remedy.Target{Zone: p.Zone, Host: p.detail.Host, Name: p.detail.Subject, Rule: p.detail.Rule}
 	if p.detail.parts != "" {
 		t.Parts = strings.Split(p.detail.parts, "\n")
 	}

@@ -50,13 +50,11 @@ func sourceOf(c *change.Change) source {
 	return composed
 }
 
-// A reference holds the versions of a zone with which a draft is compared. Either may be nil.
+// A reference holds the version of a zone with which a draft is compared. It may be nil.
 type reference struct {
 	// intended has the protections that the draft's new backends need. For a way back, it is the zone
 	// before the undone change. For a queued apply, it is the zone as its author planned it.
 	intended *zone.Zone
-	// baseline takes the place of the live zone; see change.BakeRevert.
-	baseline *zone.Zone
 	// unreadable means that intended is needed, but that its version is gone or damaged.
 	unreadable bool
 }
@@ -67,9 +65,6 @@ func whyExposed(d *draft, t terms, id zone.ID) *change.Reason {
 	switch {
 	case t.source == composed:
 		live, next := d.sidesOf(id)
-		if ref.baseline != nil {
-			live = ref.baseline
-		}
 		if opened := exposure.OpenedByRevert(ref.intended, live, next); len(opened) > 0 {
 			return change.WouldOpen(opened)
 		}

@@ -54,9 +54,13 @@ type ChangeView struct {
 	// the live version has none of it.
 	Undone bool
 	// FailuresRose describes the failures that rose during the trial that confirmed the change. Only Await
-	// sets it.
+	// and Receipt set it and watched.
 	FailuresRose string
+	watched      rollout.Aftermath
 }
+
+// AftermathOf returns what nodes have seen of a change.
+func AftermathOf(v *ChangeView) rollout.Aftermath { return v.watched }
 
 // Served reports whether the change is published and every node serves it.
 func (v ChangeView) Served() bool {
@@ -237,7 +241,7 @@ func (s *Changes) Await(ctx context.Context, p model.Principal, id, seen string,
 			return v, err
 		}
 		if !waits || v.done() || v.Seen() != seen || time.Until(end) <= 0 {
-			if v.FailuresRose, err = s.risesInTrial(ctx, c); err != nil {
+			if v, err = s.withAftermath(ctx, p, v, c); err != nil {
 				return v, err
 			}
 			return v, s.store.LoadContent(ctx, []*change.Change{v.Change})
@@ -259,14 +263,27 @@ func (s *Changes) Await(ctx context.Context, p model.Principal, id, seen string,
 	}
 }
 
-// risesInTrial describes the failures that rose in the zones of a published change during its trial.
-func (s *Changes) risesInTrial(ctx context.Context, c *change.Change) (string, error) {
-	if c.State != change.Published || !c.HadEffect() || c.Checks.Method != change.MethodTrial {
-		return "", nil
+// withAftermath adds the results of the trial and bake of c to its view.
+func (s *Changes) withAftermath(ctx context.Context, p model.Principal, v ChangeView, c *change.Change) (ChangeView, error) {
+	watched, err := s.evidence.AftermathOf(ctx, c)
+	if err != nil {
+		return v, err
 	}
-	return s.evidence.RisesInTrial(ctx, c.Rollout, func(name string) bool {
-		return slices.ContainsFunc(c.Zones, func(z change.ZoneRef) bool { return z.Name.String() == name })
-	})
+	// A rollback may have ended the wait since c was read. The client must not take that for success.
+	if watched.Rises != "" && !watched.Awaited && !c.Undone {
+		current, err := s.store.Get(ctx, c.ID)
+		if err != nil {
+			return v, err
+		}
+		reread, err := s.view(ctx, p, current)
+		if err != nil {
+			return v, err
+		}
+		v = reread
+	}
+	v.FailuresRose = watched.Rises
+	v.watched = watched
+	return v, nil
 }
 
 // Audit log actions of the queue.

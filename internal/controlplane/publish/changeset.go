@@ -187,6 +187,7 @@ func (s *Changes) Receipt(ctx context.Context, p model.Principal, c *change.Chan
 		nodes = new(fleet.Census)
 	}
 	v, _ := s.viewOf(ctx, p, c, nodes)
+	v, _ = s.withAftermath(ctx, p, v, c)
 	return &v
 }
 

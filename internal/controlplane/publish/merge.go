@@ -201,7 +201,7 @@ func (m *merger) rollBack(ctx context.Context, mg *merged, z *mergedZone, from *
 			return nil
 		case z.Live == nil, before == nil && !editedSince: // the whole zone returns or goes
 		default:
-			z.bake = new(change.PlanBakeRevert(before, after, z.Live, content.Causes))
+			z.bake = new(change.PlanBakeRevert(before, after, z.Live))
 			content.Protections = z.bake.Note()
 			if editedSince || len(z.bake.Kept) > 0 {
 				return z.UndoPart(*z.bake, m.savedForm(ctx, mg, content.Undoes))

@@ -17,7 +17,7 @@ func (m *merger) readReferences(ctx context.Context, mg *merged) (err error) {
 	for _, c := range mg.changes {
 		for i, z := range c.Zones {
 			if bake := mg.zones[z.ID].bake; bake != nil {
-				mg.references[z.ID] = reference{intended: bake.Before, baseline: bake.Baseline}
+				mg.references[z.ID] = reference{intended: bake.Before}
 			}
 			if !mg.needsReference(c, i) {
 				continue

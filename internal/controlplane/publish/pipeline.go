@@ -226,8 +226,24 @@ func (s *pipeline) startWatch(ctx context.Context, c *candidate) error {
 	}
 	for _, queued := range c.changes {
 		queued.Checks.Method = c.method.Name()
+		queued.Checks.Moved = c.movedBy(queued)
 	}
 	return nil
+}
+
+// movedBy returns the change.Checks.Moved of one of the changes.
+func (c *candidate) movedBy(queued *change.Change) *[]string {
+	if c.method.Watch == 0 && c.method.ConfirmWindow == 0 {
+		return nil
+	}
+	var hosts []string
+	for _, z := range queued.Zones {
+		hosts = append(hosts, change.MovedHosts(c.sidesOf(z.ID))...)
+	}
+	if hosts == nil {
+		return nil
+	}
+	return &hosts
 }
 
 func (s *pipeline) committer(c *candidate) rollout.Committer {

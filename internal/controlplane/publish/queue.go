@@ -268,6 +268,9 @@ func reconsider(c *change.Change, b *change.Backlog, now time.Time, blocked, fro
 		c.State = change.Cancelled
 		c.Reason = change.Because(change.CodeCancelled, "the nodes no longer serve this update; it was replaced or withdrawn")
 		return true
+	case change.IsTooLate(c, now):
+		refuse(c, change.Because(change.CodeExpired, "the time for a rollback has ended, so the change stays live and its bake only warns"))
+		return true
 	case now.Sub(c.CreatedAt) > change.MaxWait && mayExpire:
 		refuse(c, change.Because(change.CodeExpired, "it waited for more than %.0f hours; send it again if it is still wanted", change.MaxWait.Hours()))
 		return true

@@ -11,7 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Announce queues a webhook event for each change that a node's report names for the first time. Other
+// Announce queues a webhook event for each change that a node or bake names for the first time. Other
 // control planes give their event for the same change the same ID.
 func (s *Regressions) Announce(ctx context.Context, report *problem.Report) error {
 	if !s.rollout.SendsEvents() {
@@ -36,7 +36,7 @@ func (s *Regressions) announce(ctx context.Context, id zone.ID, f *finding) erro
 	if f.suspects[0].State == change.OnTrial {
 		return nil
 	}
-	e := s.newEvent(id, f)
+	e := s.newEvent(ctx, id, f)
 	if e == nil {
 		return nil
 	}
@@ -53,15 +53,15 @@ func (s *Regressions) announce(ctx context.Context, id zone.ID, f *finding) erro
 }
 
 // newEvent returns the event for f. It returns nil if this process has queued one for the same change.
-func (s *Regressions) newEvent(id zone.ID, f *finding) *rollout.RolloutEvent {
+func (s *Regressions) newEvent(ctx context.Context, id zone.ID, f *finding) *rollout.RolloutEvent {
 	suspect := f.suspects[0]
-	failure := f.failure(id)
 	s.mu.Lock()
-	known := s.announced[failure.EventID]
+	known := s.announced[f.eventID(id)]
 	s.mu.Unlock()
 	if known {
 		return nil
 	}
+	failure := s.failure(ctx, id, f)
 	s.remember(failure)
 	return &rollout.RolloutEvent{ID: failure.EventID, Type: "change.failing", Timestamp: s.clock.Now().UTC(), Data: rollout.RolloutOutcome{
 		Rollout: barrier.RolloutID(suspect.ID), Kind: kindOf(suspect), Version: suspect.Version, Generation: suspect.Position.Generation,

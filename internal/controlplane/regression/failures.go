@@ -19,7 +19,7 @@ const recentTime = 2 * time.Minute
 
 // Failure is a warning for which the webhook gets the event change.failing.
 type Failure struct {
-	EventID string // the same for all warnings about one change to one zone
+	EventID string // the same for all failures after one change to one zone
 	Zone    zone.ID
 	Since   time.Time
 	Warning model.Problem
@@ -30,10 +30,18 @@ type announcement struct {
 	at time.Time
 }
 
-func (f *finding) failure(id zone.ID) Failure {
+func (f *finding) eventID(id zone.ID) string {
 	suspect := f.suspects[0]
-	sum := blake3.Sum256(fmt.Appendln(nil, string(id), suspect.ID, suspect.Position))
-	return Failure{EventID: fmt.Sprintf("%.16x", sum), Zone: id, Since: f.Since, Warning: f.warning()}
+	key := fmt.Appendln(nil, string(id), suspect.ID, suspect.Position)
+	// The refusals of a working block must not use up the event for a real failure of the same change.
+	if f.refusal == likelyIntended {
+		key = append(key, "refusals"...)
+	}
+	return fmt.Sprintf("%.16x", blake3.Sum256(key))
+}
+
+func (s *Regressions) failure(ctx context.Context, id zone.ID, f *finding) Failure {
+	return Failure{EventID: f.eventID(id), Zone: id, Since: f.Since, Warning: s.warning(ctx, f)}
 }
 
 // Failures is like Warnings, but leaves out the changes on trial, which have their own events.
@@ -45,7 +53,7 @@ func (s *Regressions) Failures(ctx context.Context, reported map[zone.ID][]probl
 		}
 		for _, f := range found {
 			if f.suspects[0].State != change.OnTrial {
-				all = append(all, f.failure(id))
+				all = append(all, s.failure(ctx, id, &f))
 			}
 		}
 	}

@@ -1,8 +1,9 @@
 // Package regression tells users about requests that used to succeed and fail since a change, and
-// how to undo that change. Nodes find these requests. Nothing here undoes anything.
+// how to undo that change. Nodes and bakes find these requests. Nothing here undoes anything.
 package regression
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -49,9 +50,10 @@ type Regressions struct {
 }
 
 type suspectKey struct {
-	zone  zone.ID
-	swaps [problem.MaxSwaps]problem.Swap
-	limit int
+	zone    zone.ID
+	swaps   [problem.MaxSwaps]problem.Swap
+	limit   int
+	withDNS bool
 	// refused is zero unless a rule or setting turns the requests away.
 	refused refusedRequest
 }
@@ -69,6 +71,7 @@ func New(t *timeline.Timeline, events EventQueue, clock *model.Clock, l live.Ser
 type finding struct {
 	problem.Regression
 	suspects []*timeline.Entry
+	refusal  refusal
 }
 
 // find returns the most urgent regressions of a zone. It leaves out those whose changes have been
@@ -76,7 +79,7 @@ type finding struct {
 func (s *Regressions) find(ctx context.Context, id zone.ID, reported []problem.Regression) ([]finding, error) {
 	var found []finding
 	for _, r := range reported {
-		key := suspectKey{zone: id, swaps: r.Swaps, limit: maxSuspects}
+		key := suspectKey{zone: id, swaps: r.Swaps, limit: maxSuspects, withDNS: r.FromBake && r.Host == ""}
 		if r.Cause != "" {
 			key.refused = refusedRequest{r.Cause, r.Group}
 		}
@@ -84,25 +87,39 @@ func (s *Regressions) find(ctx context.Context, id zone.ID, reported []problem.R
 		if err != nil {
 			return nil, err
 		}
-		intended := slices.ContainsFunc(suspects, func(e *timeline.Entry) bool { return accepts(e, &r) })
-		if len(suspects) > 0 && !intended {
-			found = merge(found, finding{r, suspects})
+		// A bake has allowed for the consent already, and also finds effects that exceed it.
+		intended := !r.FromBake && slices.ContainsFunc(suspects, func(e *timeline.Entry) bool { return accepts(e, &r) })
+		if len(suspects) == 0 || intended {
+			continue
 		}
+		f := finding{Regression: r, suspects: suspects}
+		if f.refusal, err = s.refusalOf(ctx, id, &r); err != nil {
+			return nil, err
+		}
+		found = merge(found, f)
 	}
-	slices.SortFunc(found, func(a, b finding) int { return a.Compare(b.Regression) })
+	slices.SortFunc(found, func(a, b finding) int { return cmp.Or(cmp.Compare(a.refusal, b.refusal), a.Compare(b.Regression)) })
 	return found[:min(len(found), maxWarnings)], nil
 }
 
-// merge adds f to the findings, or to the one that another node has reported for the same requests.
+// merge adds f to the findings, or to the one that another node has reported for the same requests. The
+// findings of bakes come last, and are needed only if no node describes the same harm.
 func merge(found []finding, f finding) []finding {
 	i := slices.IndexFunc(found, func(known finding) bool {
 		sameRequests := known.WholeHost == f.WholeHost && (f.WholeHost || known.Group == f.Group)
+		if f.FromBake {
+			sameRequests = known.Cause == f.Cause || (f.refusal == noRule && known.refusal == noRule)
+		}
 		return known.Host == f.Host && sameRequests && known.suspects[0].ID == f.suspects[0].ID
 	})
 	if i < 0 {
 		return append(found, f)
 	}
 	sum := &found[i]
+	if f.FromBake {
+		return found
+	}
+	sum.refusal = min(sum.refusal, f.refusal)
 	sum.Failed += f.Failed
 	sum.Requests += f.Requests
 	sum.FailedBefore += f.FailedBefore
@@ -131,7 +148,7 @@ func (s *Regressions) suspectsOf(ctx context.Context, key suspectKey) ([]*timeli
 		return entries, nil
 	}
 
-	entries, err := s.timeline.InEffect(ctx, key.zone, key.limit, key.includes)
+	entries, err := s.timeline.InEffect(ctx, key.zone, key.limit, key.withDNS, key.includes)
 	if err == nil {
 		entries, err = s.withRuleEditors(ctx, key, entries)
 	}
@@ -157,7 +174,7 @@ func (s *Regressions) Warnings(ctx context.Context, reported map[zone.ID][]probl
 			return nil, err
 		}
 		for _, f := range found {
-			warnings[id] = append(warnings[id], f.warning())
+			warnings[id] = append(warnings[id], s.warning(ctx, &f))
 		}
 	}
 	return warnings, nil

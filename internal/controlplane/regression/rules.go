@@ -28,7 +28,7 @@ func (s *Regressions) editorsOfRule(ctx context.Context, key suspectKey) ([]*tim
 	if err != nil || live == nil {
 		return nil, err
 	}
-	entries, err := s.timeline.Served(ctx, key.zone, key.includes)
+	entries, err := s.timeline.Served(ctx, key.zone, key.withDNS, key.includes)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +45,7 @@ func (s *Regressions) editorsOfRule(ctx context.Context, key suspectKey) ([]*tim
 		return nil, nil
 	}
 	newest := entries[0]
-	entries, err = s.timeline.Served(ctx, key.zone, func(at timeline.Position) bool {
+	entries, err = s.timeline.Served(ctx, key.zone, key.withDNS, func(at timeline.Position) bool {
 		return at.Epoch == newest.Position.Epoch && at.Generation <= newest.Position.Generation
 	})
 	if err != nil {
@@ -130,6 +130,7 @@ func (s *Regressions) Offering(ctx context.Context, changeID string, zones []cha
 		for _, n := range nodes {
 			reported = append(reported, n.Zones[string(z.ID)].Regressions...)
 		}
+		reported = append(reported, s.rollout.Bakes.Regressions()[z.ID]...)
 		found, err := s.find(ctx, z.ID, reported)
 		if err != nil {
 			return nil, err

@@ -1,6 +1,7 @@
 package regression
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strings"
@@ -15,10 +16,20 @@ import (
 const statusAbandoned = 499
 
 // warning describes f. Its message ends with the command that undoes the newest suspect.
-func (f *finding) warning() model.Problem {
+func (s *Regressions) warning(ctx context.Context, f *finding) model.Problem {
 	suspect := f.suspects[0]
 	w := model.Problem{Zone: suspect.Zone.String(), Code: string(problem.FailingAfterChange), Message: f.cause()}
-	if suspect.Change != nil && suspect.Change.Restores() {
+	if f.refusal != noRule {
+		w.Message += ". Intended refusals need no action. An undo opens these pages, and all others that " + f.Cause + " newly refuses"
+		w = model.AboutRule(w, f.Cause, f.refusal == likelyIntended)
+	}
+	if c := suspect.Change; c != nil && c.Checks.Moved != nil {
+		// The warning matters more than the count, so an error leaves only that out.
+		if seen, _ := s.rollout.Evidence.AftermathOf(ctx, c.Change); seen.Writes != "" {
+			w.Message += "; " + seen.Writes
+		}
+	}
+	if suspect.Change != nil && suspect.Change.Restores() && f.refusal == noRule {
 		w.Message += "; that was an undo, so the restored content fails too"
 		return model.WithFix(model.About(w, f.Host, ""), "publish a fix, or to bring back what was undone: gdn undo "+shortid.Of(suspect.ID))
 	}
@@ -27,6 +38,21 @@ func (f *finding) warning() model.Problem {
 }
 
 func (f *finding) cause() string {
+	text := fmt.Sprintf("%s. That began after change %s", f.evidence(), shortid.Of(f.suspects[0].ID))
+	var others []string
+	for _, e := range f.suspects[1:] {
+		others = append(others, shortid.Of(e.ID))
+	}
+	if len(others) > 0 {
+		text += fmt.Sprintf(", but %s can be the cause too", strings.Join(others, " or "))
+	}
+	return text
+}
+
+func (f *finding) evidence() string {
+	if f.FromBake {
+		return fmt.Sprintf("%s, as of %s", problem.SummaryOf(f.Regression), f.Since.Format(time.RFC3339))
+	}
 	var b strings.Builder
 	requests, example := f.Group+" requests", ""
 	if f.WholeHost {
@@ -40,14 +66,7 @@ func (f *finding) cause() string {
 	if f.Before == 0 {
 		before = "no earlier traffic to compare"
 	}
-	fmt.Fprintf(&b, " (%s). That began after change %s", before, shortid.Of(f.suspects[0].ID))
-	var others []string
-	for _, e := range f.suspects[1:] {
-		others = append(others, shortid.Of(e.ID))
-	}
-	if len(others) > 0 {
-		fmt.Fprintf(&b, ", but %s can be the cause too", strings.Join(others, " or "))
-	}
+	fmt.Fprintf(&b, " (%s)", before)
 	return b.String()
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
 	"github.com/guardyn-edge/guardyn/internal/sys/idle"
@@ -28,6 +29,8 @@ const (
 	bakeRetry = 30 * time.Second
 	// bakeRecheck is the longest time for which a control plane does not read a bake's evidence.
 	bakeRecheck = 30 * time.Second
+	// warningRecheck replaces it during a warning, because nodes report rarely once the harm is over.
+	warningRecheck = 5 * time.Second
 )
 
 // Bakes closes the observations of ended rollouts, and watches confirmed rollouts during their
@@ -48,7 +51,8 @@ type Bakes struct {
 	events   *events
 
 	wake     chan struct{}
-	warnings atomic.Pointer[map[zone.ID]model.Problem]
+	summary  atomic.Pointer[bakeSummary]
+	announce func(context.Context, *problem.Report) error // may be nil
 
 	// Only Run uses these.
 	cache      map[string]*bake // by rollout ID
@@ -74,6 +78,9 @@ type bake struct {
 	generation  uint64                  // of the version with which they were last compared
 	liveVersion uint64                  // its number
 	warnings    map[zone.ID]model.Problem
+	running     map[zone.ID]RunningBake
+	harm        problem.Report           // its stored warnings
+	calmSince   map[warningKey]time.Time // for those whose harm is no longer found
 	// ofUndo means that the rollout published an undo. Harm is then only reported.
 	ofUndo bool
 	// dueAt is when the evidence is read even if no report arrives and none of the zones changes.
@@ -183,13 +190,7 @@ func (b *Bakes) step(ctx context.Context, open []Observation) error {
 			errs = append(errs, b.advance(ctx, o, cached[o.ID]))
 		}
 	}
-	warnings := map[zone.ID]model.Problem{}
-	for _, o := range slices.Backward(open) {
-		if state := b.cache[o.ID]; state != nil {
-			state.addWarningsTo(warnings)
-		}
-	}
-	b.warnings.Store(&warnings)
+	b.summarize(open)
 	return errors.Join(errs...)
 }
 
@@ -288,8 +289,7 @@ func (b *Bakes) watch(ctx context.Context, o *observed, state *bake) error {
 	replaced, dnsOnly := state.replaced()
 	o.dnsOnly = dnsOnly
 	o.complete(&o.stored)
-	if status := o.stored.Bake; !o.Terms.Done && (status.Health.Verdict == verdict.Harmful || slices.ContainsFunc(replaced, status.Watches) ||
-		!slices.Equal(state.excused(o.Terms, status), o.Terms.Excused)) {
+	if state.needsUpdate(o, replaced) {
 		// Record a decision first, so that it survives a restart or a rollout that blocks it.
 		if err := b.update(ctx, o, state, replaced); err != nil {
 			return err
@@ -297,7 +297,25 @@ func (b *Bakes) watch(ctx context.Context, o *observed, state *bake) error {
 	}
 	late := !o.Terms.Done && slices.ContainsFunc(o.members, func(m evidence.Member) bool { return m.Late })
 	state.warn(o.rollout.Version, &o.stored, late)
-	return b.proceed(ctx, o, state, late)
+	if l := b.state.Loaded(); l != nil {
+		state.describe(o, l.Epoch)
+	}
+	if err := b.proceed(ctx, o, state, late); err != nil || b.announce == nil {
+		return err
+	}
+	return b.announce(ctx, &state.harm)
+}
+
+// needsUpdate reports whether the stored state of the bake lags behind the evidence.
+func (s *bake) needsUpdate(o *observed, replaced []string) bool {
+	status := o.stored.Bake
+	switch {
+	case o.Terms.Done:
+		return false
+	case len(s.rollbackFor(o, &o.stored).Zones) > 0, slices.ContainsFunc(replaced, status.Watches):
+		return true
+	}
+	return !slices.Equal(s.nextWarnings(o, &o.stored), status.Warnings) || !slices.Equal(s.excused(o.Terms, status), o.Terms.Excused)
 }
 
 // proceed rolls back, ends the bake, or sets when to evaluate it again.
@@ -306,6 +324,11 @@ func (b *Bakes) proceed(ctx context.Context, o *observed, state *bake, late bool
 	switch i := slices.IndexFunc(status.Rollbacks, func(r evidence.BakeRollback) bool { return !r.Done }); {
 	case i >= 0:
 		return b.rollBack(ctx, o, state, i)
+	case warnsOfFailures(status) && now.Sub(o.rollout.DecidedAt) > longestWarning:
+		return b.close(ctx, o, evidence.BakeFailed)
+	case warnsOfFailures(status):
+		state.dueAt = now.Add(warningRecheck)
+		return nil
 	case now.After(status.Until) && late:
 		return b.close(ctx, o, evidence.BakeIncomplete)
 	case now.After(status.Until):
@@ -337,19 +360,33 @@ func (s *bake) excused(terms TrialTerms, status *evidence.BakeStatus) []string {
 	return slices.Compact(hosts)
 }
 
-// decideRollback adds a rollback of the harmed zones. Harm to a whole node affects all of them.
-func (s *bake) decideRollback(status *evidence.BakeStatus) {
+// rollbackFor returns the rollback that the evidence calls for. It may have no zones.
+func (s *bake) rollbackFor(o *observed, results *RolloutEvidence) evidence.BakeRollback {
+	status := results.Bake
 	r := evidence.BakeRollback{Reason: status.Health.Summary}
-	r.Findings = slices.DeleteFunc(slices.Clone(status.Health.Findings), func(f evidence.HealthFinding) bool { return f.Verdict != verdict.Harmful })
-	r.Zones = slices.DeleteFunc(s.watched(status), func(name string) bool {
-		return !slices.ContainsFunc(r.Findings, func(f evidence.HealthFinding) bool { return f.Zone == "" || f.Zone == name })
-	})
-	if len(r.Zones) > 0 {
-		status.Rollbacks = append(status.Rollbacks, r)
+	for _, f := range status.Health.Findings {
+		if f.Verdict == verdict.Harmful && !s.isProtectionAtWork(f) {
+			r.Findings = append(r.Findings, f)
+		}
 	}
+	for _, name := range s.watched(status) {
+		isHarmed := slices.ContainsFunc(r.Findings, func(f evidence.HealthFinding) bool { return concerns(f, name) })
+		if isHarmed && s.mayRollBack(o, results, name) {
+			r.Zones = append(r.Zones, name)
+		}
+	}
+	if writes := s.writesIn(o, r.Zones...); writes != "" {
+		r.Reason += "; " + writes
+	}
+	return r
 }
 
-// update stops watching the replaced zones, decides on a rollback if there is harm, and refreshes
+func (s *bake) mayRollBack(o *observed, results *RolloutEvidence, zone string) bool {
+	isNeverAwaited := o.onlyWarns && s.ofUndo
+	return !isNeverAwaited && o.mayRollBack(results, zone)
+}
+
+// update stops watching the replaced zones, decides on a rollback or warning if there is harm, and refreshes
 // o.stored. When nothing is left to watch, it releases the nodes. The observation stays open for the
 // whole period, so that every control plane can warn the zones' workspaces.
 func (b *Bakes) update(ctx context.Context, o *observed, state *bake, replaced []string) error {
@@ -361,8 +398,12 @@ func (b *Bakes) update(ctx context.Context, o *observed, state *bake, replaced [
 			status.Republished = append(status.Republished, dropped...)
 			o.complete(results)
 		}
-		if status.Health.Verdict == verdict.Harmful {
-			state.decideRollback(status)
+		if r := state.rollbackFor(o, results); len(r.Zones) > 0 {
+			status.Rollbacks = append(status.Rollbacks, r)
+		}
+		status.Warnings = state.nextWarnings(o, results)
+		if o.onlyWarns {
+			stored.Terms.BakeMS = o.periodFor(status).Milliseconds()
 		}
 		stored.Terms.Excused = state.excused(stored.Terms, status)
 		if len(state.watched(status)) == 0 && !rollingBack(status) {

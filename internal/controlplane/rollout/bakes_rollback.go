@@ -25,6 +25,12 @@ func (b *Bakes) rollBack(ctx context.Context, o *observed, state *bake, i int) e
 	wanted := o.stored.Bake.Rollbacks[i]
 	var version uint64
 	c, err := b.submitRollback(ctx, o, state, i)
+	if err == nil && c.Reason != nil && c.Reason.Code == change.CodeExpired {
+		return b.store.UpdateObservation(ctx, o.ID, func(_ *Observation, results *RolloutEvidence) {
+			r := &results.Bake.Rollbacks[i]
+			r.Done, r.Expired, r.Error = true, true, c.Reason.Message
+		})
+	}
 	refused := err == nil && c.State.Final() && c.State != change.Published
 	switch {
 	case err != nil:
@@ -74,8 +80,11 @@ func (b *Bakes) isUndo(ctx context.Context, version uint64) (bool, error) {
 
 // bakeHarm describes the harm to a zone, with the flags that would accept it. The result is never
 // empty, because it tells the rollback of a bake from an operator's.
-func bakeHarm(zoneName string, findings []evidence.HealthFinding) string {
+func bakeHarm(zoneName string, findings []evidence.HealthFinding, writes string) string {
 	text := cmp.Or(evidence.HarmTo(zoneName, findings), "its bake found harm to a node")
+	if writes != "" {
+		text += "; " + writes
+	}
 	// A finding about a refused front page has its flag in its message.
 	withoutFlag := slices.DeleteFunc(slices.Clone(findings), func(f evidence.HealthFinding) bool {
 		return f.Signal == evidence.ProbeFailed && f.Node == ""
@@ -89,15 +98,18 @@ func bakeHarm(zoneName string, findings []evidence.HealthFinding) string {
 	return text
 }
 
-// causesIn returns what nodes blame for the harm to a zone.
-func causesIn(zoneName string, findings []evidence.HealthFinding) (causes []string) {
-	for _, e := range FindingsFor(zoneName, &evidence.HealthAssessment{Findings: findings}) {
-		causes = append(causes, e.Cause)
+// writesIn is the evidence.WritesText of some zones.
+func (s *bake) writesIn(o *observed, zones ...string) string {
+	var moved []string
+	for _, name := range zones {
+		for _, z := range s.zones[name] {
+			moved = append(moved, z.moved...)
+		}
 	}
-	return causes
+	return evidence.WritesText(moved, o.writes())
 }
 
-// protectionsOf says by zone which protections the rollback c has kept or lifted. c may be nil.
+// protectionsOf says by zone which protections the rollback c has kept. c may be nil.
 func (b *Bakes) protectionsOf(ctx context.Context, c *change.Change) (map[string]string, error) {
 	switch {
 	case c == nil:
@@ -129,6 +141,7 @@ func (b *Bakes) submitRollback(ctx context.Context, o *observed, state *bake, i 
 	c := change.New(b.clock.DatabaseNow(), model.Principal{}, change.KindRollback, safetext.Clip(message, model.MaxMessage))
 	c.Method = EncodeRequest(&RolloutRequest{Mode: RolloutDirect})
 	c.Urgent, c.Consent, c.Scope = true, change.Consent{Disruption: true, RolledBack: true}, strings.Join(r.Zones, " ")
+	c.NotAfter = o.stored.Bake.WarnsAfter
 	for _, text := range r.Zones {
 		name, err := zone.ParseName(text)
 		if err != nil {
@@ -144,7 +157,7 @@ func (b *Bakes) submitRollback(ctx context.Context, o *observed, state *bake, i 
 		}
 		for _, id := range ids {
 			c.AddZone(change.ZoneRef{ID: id, Name: name, Workspace: owners[id]},
-				change.ZoneContent{From: o.Base, Undoes: o.rollout.Version, Harm: bakeHarm(text, r.Findings), Causes: causesIn(text, r.Findings)})
+				change.ZoneContent{From: o.Base, Undoes: o.rollout.Version, Harm: bakeHarm(text, r.Findings, state.writesIn(o, text))})
 		}
 	}
 	if state.ofUndo { // the refused change shows in the history what the bake has found

@@ -16,7 +16,7 @@ func TestRollbackNamesEachFlagOnce(t *testing.T) {
 			Before: evidence.TrafficCounts{Requests: 99}, After: evidence.TrafficCounts{Requests: 99, ServerErrors: 99},
 		}},
 	}
-	text := bakeHarm("example.com", evidence.Assess(evidence.Criteria{}, []evidence.Member{{Report: report}}).Findings)
+	text := bakeHarm("example.com", evidence.Assess(evidence.Criteria{}, []evidence.Member{{Report: report}}).Findings, "")
 	if strings.Count(text, "--accept=") != 2 || strings.Count(text, "--accept=front") != 1 {
 		t.Errorf("want one flag for each of two findings, got: %s", text)
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -24,6 +25,12 @@ type bakedZone struct {
 	from  string         // the hash of the zone before the change
 	seen  *zone.Zone     // the live zone that was last compared
 
+	moved []string // see change.MovedHosts
+	// protections holds those that the change has added or tightened. If there are any, protected is the
+	// zone that it published.
+	protections exposure.Findings
+	protected   *zone.Zone
+
 	removed  bool // the change removed the zone
 	stopped  bool // the change has been replaced at some time
 	replaced bool // a rollback would find nothing to undo
@@ -36,7 +43,28 @@ type bakedZone struct {
 // newBakedZone describes a change from before to after. Either may be nil.
 func newBakedZone(id zone.ID, before, after *zone.Zone) *bakedZone {
 	edits := change.FieldsBetween(before, after)
-	return &bakedZone{id: id, edits: edits, hash: change.ZoneHash(after), from: change.ZoneHash(before), seen: after, removed: after == nil}
+	z := &bakedZone{id: id, edits: edits, hash: change.ZoneHash(after), from: change.ZoneHash(before), seen: after, removed: after == nil}
+	z.moved = change.MovedHosts(before, after)
+	z.protections = exposure.Opened(after, before)
+	if len(z.protections) > 0 {
+		z.protected = after
+	}
+	return z
+}
+
+// isProtectionAtWork reports whether f counts the requests that a protection of the change turns away. A
+// working block and a mistaken one cause the same refusals, so they never cause a rollback.
+func (s *bake) isProtectionAtWork(f evidence.HealthFinding) bool {
+	z := s.published(f.Zone)
+	turnsAway := f.Signal == evidence.Blocked || f.Signal == evidence.RateLimited || f.Signal == evidence.Redirected
+	if z == nil || f.Effect == nil || !turnsAway {
+		return false
+	}
+	return slices.ContainsFunc(z.protections, func(p exposure.Finding) bool {
+		guardsHost := p.Kind == exposure.Authentication && p.Host.String() == f.Host
+		// A later edit can renumber a rule, and nodes then report it under both names.
+		return guardsHost || p.HasCause(f.Effect.Cause, z.protected) || p.HasCause(f.Effect.Cause, z.seen)
+	})
 }
 
 // follow compares the change with the live zone, which may be nil, as its rollback would.
@@ -133,10 +161,16 @@ func (s *bake) warn(version uint64, stored *RolloutEvidence, late bool) {
 	replaced := slices.DeleteFunc(slices.Clone(status.Republished), func(name string) bool {
 		return !slices.ContainsFunc(s.zones[name], func(z *bakedZone) bool { return z.replaced && !z.undone })
 	})
-	add(replaced, problem.BakeStopped, "stopped early, because a later publication replaced its change to this zone")
+	if status.WarnsAfter.IsZero() { // otherwise no rollback is lost, and nodes warn after any change
+		add(replaced, problem.BakeStopped, "stopped early, because a later publication replaced its change to this zone")
+	}
 	for _, f := range cmp.Or(status.Health, new(evidence.HealthAssessment)).Findings {
 		if f.Signal == evidence.OldOriginGone && status.Watches(f.Zone) {
-			add([]string{f.Zone}, problem.BakeFailed, f.Message+"; if you restore that origin while the failures last, the bake rolls back")
+			advice := "; if you restore that origin while the failures last, the bake rolls back"
+			if !status.WarnsAfter.IsZero() {
+				advice = "; restore that origin before you undo the change"
+			}
+			add([]string{f.Zone}, problem.BakeFailed, f.Message+advice)
 		}
 	}
 	for _, r := range status.Rollbacks {
@@ -154,6 +188,7 @@ func (s *bake) failureOf(r *evidence.BakeRollback, name string) string {
 	isLive := r.Version != 0 && r.Version <= s.liveVersion
 	z := cmp.Or(s.published(name), new(bakedZone))
 	switch {
+	case r.Expired: // the harm has a warning instead
 	case refused && s.ofUndo:
 		return "found that the content that an undo restored fails too; it stays live"
 	case refused && !z.replaced && r.Protections[name] != "":
@@ -179,16 +214,6 @@ func (s *bake) addWarningsTo(older map[zone.ID]model.Problem) {
 		}
 	}
 	maps.Copy(older, s.warnings)
-}
-
-// WarningsOf reports a bake that does not fully protect the zone, until its period ends.
-func (b *Bakes) WarningsOf(id zone.ID) []model.Problem {
-	if all := b.warnings.Load(); all != nil {
-		if w, ok := (*all)[id]; ok {
-			return []model.Problem{w}
-		}
-	}
-	return nil
 }
 
 // published returns the zone of a name that the baking version has, or nil.

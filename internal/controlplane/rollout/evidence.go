@@ -50,7 +50,13 @@ type Observation struct {
 
 	// Event, if a change sets it, is queued in the transaction of UpdateObservation.
 	Event *RolloutEvent `json:"-"`
+
+	// onlyWarns means that the bake rolls back only while its author waits; see bakes_wait.go.
+	onlyWarns bool
 }
+
+// OnlyWarns gives the store a field that cannot be exported, because package control aliases the type.
+func OnlyWarns(o *Observation) *bool { return &o.onlyWarns }
 
 // EvidenceReport is a stored report.
 type EvidenceReport struct {
@@ -65,7 +71,8 @@ const MaxObservations = 1000
 // store, so nodes may report to any control plane.
 type Evidence struct {
 	store    Store
-	flags    FlagStore // may be nil
+	cohort   model.Cohort // may be nil
+	flags    FlagStore    // may be nil
 	clock    *model.Clock
 	nodes    *fleet.Nodes
 	presence *fleet.Presence
@@ -107,6 +114,7 @@ func (e *Evidence) observe(h *Method, row *model.RolloutRow) *Observation {
 		ID: string(row.ID), CreatedAt: e.clock.DatabaseNow(), Open: true, Margin: row.Margin, Base: h.head.Committed.Version,
 		Terms:              TrialTerms{Replay: !h.Safe, AcceptImpact: h.AcceptImpact || rollback, BakeMS: row.Trial.BakeTime().Milliseconds()},
 		RevertInconclusive: row.Trial.RevertsInconclusive(), RequireReplay: h.Policy.RequiresReplay() && !h.Safe, Rollback: rollback,
+		onlyWarns: h.onlyWarns,
 	}
 	for _, m := range h.roster.Members {
 		o.Nodes = append(o.Nodes, string(m))
@@ -195,17 +203,4 @@ func (e *Evidence) results(ctx context.Context, ro barrier.Rollout, seats []barr
 		o.complete(&o.stored)
 	}
 	return &o.stored, nil
-}
-
-// RisesInTrial describes the failures that rose in some zones while a confirmed rollout was on trial, or
-// returns "". The text names no node and no other zone. It checks no permission.
-func (e *Evidence) RisesInTrial(ctx context.Context, id barrier.RolloutID, selects func(zone string) bool) (string, error) {
-	results, _, err := e.store.ObservedEvidence(ctx, string(id))
-	if errors.Is(err, model.ErrNotFound) {
-		return "", nil // it is no longer retained
-	}
-	if err != nil {
-		return "", fmt.Errorf("reading the evidence of rollout %s: %w", id, err)
-	}
-	return evidence.RiseText(results.Trial, selects), nil
 }

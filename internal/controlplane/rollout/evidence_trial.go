@@ -24,6 +24,7 @@ const (
 type observed struct {
 	Observation
 	rollout  barrier.Rollout
+	readAt   time.Time
 	seats    []barrier.Seat
 	stages   barrier.Stages
 	members  []evidence.Member // parallel to seats
@@ -64,6 +65,7 @@ func (e *Evidence) read(ctx context.Context, ro barrier.Rollout, seats []barrier
 		return nil, err
 	}
 	now, baking := e.clock.DatabaseNow(), o.bakes()
+	o.readAt = now
 	if !ro.Open() && !baking {
 		now = ro.DecidedAt
 	}
@@ -151,17 +153,22 @@ func (o *observed) complete(out *RolloutEvidence) {
 	if !o.bakes() {
 		return
 	}
-	if out.Bake == nil {
-		out.Bake = &evidence.BakeStatus{State: evidence.BakeWatching, Until: o.bakeEnd().UTC()}
-	}
+	o.beginBake(out)
 	if o.Terms.Done {
 		return // nodes have stopped reporting
 	}
+	out.Bake.Health = o.assessBake(out, o.members)
+}
+
+// assessBake returns the verdict of some members on the zones that are still watched.
+func (o *observed) assessBake(results *RolloutEvidence, members []evidence.Member) *evidence.HealthAssessment {
 	c := o.criteria()
 	c.Bake = true
-	c.Watched = func(zone, host string) bool { return out.Bake.Watches(zone) && (host == "" || !o.dnsOnly[zone]) }
-	out.Bake.Health = evidence.Assess(c, o.members)
-	out.Bake.Health.Waiting = false
+	c.Watched = func(zone, host string) bool { return results.Bake.Watches(zone) && (host == "" || !o.dnsOnly[zone]) }
+	c.Awaited = func(zone string) bool { return o.onlyWarns && o.mayRollBack(results, zone) }
+	a := evidence.Assess(c, members)
+	a.Waiting = false
+	return a
 }
 
 func mergeImpact(members []evidence.Member) *Impact {

@@ -113,13 +113,23 @@ func (s *Settings) Strengthen(ctx context.Context, floor *Method, r *RolloutRequ
 	if err != nil {
 		return nil, err
 	}
+	action, err := s.HarmAction(ctx)
+	if err != nil {
+		return nil, err
+	}
+	bakeIsChosen := r.Trial.Bake != nil || settings.Policy.BakeTime() > 0
+	onlyWarns := action == Warn && !bakeIsChosen
 	trial := settings.trialFor(*r)
 	// A cluster that is set to coordinate every change promises all of the cohort or none.
 	presentOnly := !floor.Coordinated() && s.presence.SelectsRosters()
 	resolveTrial := func(options *RolloutRequest) (*Method, error) {
 		h, err := s.resolve(ctx, options, presentOnly)
+		if h == nil {
+			return nil, err
+		}
+		h.onlyWarns = onlyWarns
 		defaultSoak := r.Soak == nil && settings.leavesSoakOpen()
-		if h != nil && defaultSoak && len(h.stages) == shortStages {
+		if defaultSoak && len(h.stages) == shortStages {
 			h.Soak = shortSoak
 		}
 		return h, err
@@ -141,6 +151,7 @@ func (s *Settings) Strengthen(ctx context.Context, floor *Method, r *RolloutRequ
 		}
 	}
 	watched := *floor
+	watched.onlyWarns = onlyWarns
 	watched.Margin = model.Given(r.Margin, floor.Margin)
 	watched.Watch = settings.Policy.With(PolicyEdit{TrialEdit: trial.Trial}).BakeTime()
 	return &watched, nil

@@ -16,13 +16,14 @@ import (
 
 // Config holds what this package needs.
 type Config struct {
-	Store   Store
-	Cohort  model.Cohort  // may be nil
-	Changes ChangeReader  // may be nil
-	Flags   FlagStore     // may be nil
-	Refused refused.Store // may be nil
-	Clock   *model.Clock
-	Log     *slog.Logger
+	Store    Store
+	Cohort   model.Cohort    // may be nil
+	Changes  ChangeReader    // may be nil
+	Flags    FlagStore       // may be nil
+	Refused  refused.Store   // may be nil
+	BakeHarm HarmActionStore // may be nil
+	Clock    *model.Clock
+	Log      *slog.Logger
 	// AdviseSetting is that of controlplane.Config.
 	AdviseSetting func(variable, value string) string
 	// Refresh is how often a Notifier looks for events.
@@ -47,8 +48,11 @@ type Services struct {
 func New(c Config, a access.Services, l live.Services, f fleet.Services) Services {
 	s := Services{config: &c, live: l, fleet: f}
 	stages := &stages{store: c.Store, audit: a.Audit}
-	s.Settings = &Settings{store: c.Store, cohort: c.Cohort, audit: a.Audit, presence: f.Presence, stages: stages}
-	s.Evidence = &Evidence{store: c.Store, flags: c.Flags, clock: c.Clock, nodes: f.Nodes, presence: f.Presence, acceptances: acceptances{queue: c.Changes}}
+	s.Settings = &Settings{store: c.Store, cohort: c.Cohort, audit: a.Audit, presence: f.Presence, stages: stages, bakeHarm: c.BakeHarm}
+	s.Evidence = &Evidence{
+		store: c.Store, cohort: c.Cohort, flags: c.Flags, clock: c.Clock, nodes: f.Nodes, presence: f.Presence,
+		acceptances: acceptances{queue: c.Changes},
+	}
 	if c.Flags != nil {
 		f.Delivery.OnStopDuringTrial(s.Evidence.noteStop)
 	}
@@ -78,6 +82,7 @@ func (s *Services) AddBakes(slots Slots, queue Submitter) {
 		slots: slots, queue: queue, changes: c.Changes, evidence: s.Evidence, previews: s.Previews,
 		events: s.Decider.events, wake: make(chan struct{}, 1),
 	}
+	s.Bakes.summary.Store(new(bakeSummary))
 }
 
 // NewNotifier makes each rollout outcome queue an event, and returns a Notifier that passes them to

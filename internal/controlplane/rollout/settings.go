@@ -26,6 +26,7 @@ type Settings struct {
 	audit    *access.AuditLog
 	presence *fleet.Presence
 	stages   *stages
+	bakeHarm HarmActionStore // may be nil
 }
 
 // ClusterSettings returns the platform's rollout settings. Only ConfirmWindow can be zero. The
@@ -142,8 +143,9 @@ type Method struct {
 	AcceptImpact bool
 	stages       [][]barrier.MemberID // nil unless the trial has several stages
 
-	Safe  bool          // the changes have been replayed, and have specific consent
-	Watch time.Duration // the bake of a direct publication
+	Safe      bool          // the changes have been replayed, and have specific consent
+	Watch     time.Duration // the bake of a direct publication
+	onlyWarns bool          // see Observation
 
 	Unmet    []string // required cluster settings that the request weakens, as KEY=VALUE
 	Override string   // the reason for weakening them

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
@@ -26,6 +27,7 @@ type Observations struct {
 	Problems    fleet.ProblemList
 	Health      map[zone.ID]Health
 	Delegations map[zone.ID]zonedns.Delegation // empty if the store has none
+	Bakes       map[zone.ID]rollout.RunningBake
 
 	failing  map[zone.ID][]model.Problem // the warnings about requests that fail since a change
 	evidence map[zone.ID]evidence
@@ -45,6 +47,18 @@ func (s *Status) readReports(ctx context.Context, p model.Principal, q fleet.Pro
 // reportsFault reports whether a zone has a runtime problem, or requests that fail since a change.
 func (o *Observations) reportsFault(id zone.ID) bool {
 	return o.Problems.ByZone[id] > 0 || len(o.failing[id]) > 0
+}
+
+// isFailure reports whether a warning in Observations.failing affects health.
+func isFailure(w model.Problem) bool { return !model.DetailOf(w).LikelyIntended }
+
+func (o *Observations) hasFailure() bool {
+	for _, warnings := range o.failing {
+		if slices.ContainsFunc(warnings, isFailure) {
+			return true
+		}
+	}
+	return false
 }
 
 func idsOf(zones []model.ZoneState) []zone.ID {
@@ -70,7 +84,11 @@ func (s *Status) assess(ctx context.Context, o *Observations, saved *build.Saved
 	}
 	o.Health, o.evidence = map[zone.ID]Health{}, map[zone.ID]evidence{}
 	refusals := saved.LiveRefusals()
+	o.Bakes = map[zone.ID]rollout.RunningBake{}
 	for _, id := range ids {
+		if bake := s.bakes.Running(id); bake.Version != 0 {
+			o.Bakes[id] = bake
+		}
 		delegated := o.Delegations[id].State() == zonedns.Delegated
 		e := o.evidenceOf(model.ZoneIn(saved.Old, id), requests[id], delegated, refusals)
 		o.evidence[id], o.Health[id] = e, e.health()
@@ -110,8 +128,8 @@ func (o *Observations) evidenceOf(live *zone.Zone, requests events.Minutes, dele
 	if p := o.Problems.Failing[live.ID]; p != nil {
 		e.failure, e.others = p.Summary(), o.Problems.ByZone[live.ID]-1
 	}
-	if warnings := o.failing[live.ID]; len(warnings) > 0 {
-		e.regressed = cmp.Or(model.DetailOf(warnings[0]).Host, live.Name.String())
+	if i := slices.IndexFunc(o.failing[live.ID], isFailure); i >= 0 {
+		e.regressed = cmp.Or(model.DetailOf(o.failing[live.ID][i]).Host, live.Name.String())
 	}
 	// A site that has been removed no longer counts.
 	maps.DeleteFunc(e.requests, func(host string, _ responses) bool { return !proxied[host] })

@@ -116,7 +116,11 @@ func (o *Observations) siteEvidence(id zone.ID, s site.Saved) evidence {
 	e.failure, e.regressed, e.others = "", "", 0
 	e.maintenance = s.Config.Maintenance
 	e.requests = map[string]responses{s.Host: ofZone.requests[s.Host]}
-	if ofZone.regressed != "" && slices.ContainsFunc(o.Problems.Regressions[id], func(r problem.Regression) bool { return belongs(r.Host) }) {
+	fails := func(r problem.Regression) bool {
+		isIntended := func(w model.Problem) bool { return !isFailure(w) && model.DetailOf(w).Rule == r.Cause }
+		return belongs(r.Host) && !slices.ContainsFunc(o.failing[id], isIntended)
+	}
+	if ofZone.regressed != "" && slices.ContainsFunc(o.Problems.Regressions[id], fails) {
 		e.regressed = s.Host
 	}
 	attributed := 0

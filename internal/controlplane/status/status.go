@@ -175,7 +175,7 @@ func (st *StatusReport) message() string {
 		return MessageNotServed
 	case slices.ContainsFunc(st.Problems.Items, func(p fleet.Problem) bool { return p.Code != problem.Expiring }):
 		return messageProblems
-	case len(st.failing) > 0:
+	case st.hasFailure():
 		return messageFailing
 	case st.Live == nil:
 		return messageEmpty

@@ -36,7 +36,9 @@ func (r *reader) explain(ctx context.Context, e *Entry) error {
 		e.BuiltAt = built.BuiltAt
 	}
 	hasConsent := e.Change != nil && len(e.Change.Accept) > 0
-	if !e.Undone && !hasConsent {
+	isPartlyUndone := e.Change != nil && e.Change.Reason != nil && e.Change.Reason.Code == change.CodePartlyUndone
+	hasUndo := e.Undone || isPartlyUndone
+	if !hasUndo && !hasConsent {
 		return nil
 	}
 	r.query.Runs = true
@@ -49,7 +51,7 @@ func (r *reader) explain(ctx context.Context, e *Entry) error {
 			return err
 		}
 	}
-	if e.Undone {
+	if hasUndo {
 		e.UndoneBy, err = r.findUndo(ctx, e, latest.Items)
 	}
 	return err

@@ -11,16 +11,16 @@ import (
 )
 
 // InEffect returns up to limit entries of a zone that are live or on trial, and whose position is
-// selected. It leaves out the changes that cannot affect HTTP. The entries are among the zone's last
-// model.MaxPage, newest first, and as an operator sees them. Changes have their content.
-func (t *Timeline) InEffect(ctx context.Context, id zone.ID, limit int, selects func(Position) bool) ([]*Entry, error) {
-	entries, err := t.Served(ctx, id, selects)
+// selected. Unless withDNS is set, it leaves out the changes that cannot affect HTTP. The entries are among
+// the zone's last model.MaxPage, newest first, and as an operator sees them. Changes have their content.
+func (t *Timeline) InEffect(ctx context.Context, id zone.ID, limit int, withDNS bool, selects func(Position) bool) ([]*Entry, error) {
+	entries, err := t.Served(ctx, id, withDNS, selects)
 	entries = slices.DeleteFunc(entries, func(e *Entry) bool { return e.Undone })
 	return entries[:min(len(entries), limit)], err
 }
 
 // Served is like InEffect, but includes the entries that have been undone since.
-func (t *Timeline) Served(ctx context.Context, id zone.ID, selects func(Position) bool) ([]*Entry, error) {
+func (t *Timeline) Served(ctx context.Context, id zone.ID, withDNS bool, selects func(Position) bool) ([]*Entry, error) {
 	r := t.systemReader(id)
 	name, err := t.liveName(ctx, id)
 	if err != nil || name.IsZero() {
@@ -35,7 +35,9 @@ func (t *Timeline) Served(ctx context.Context, id zone.ID, selects func(Position
 	if err := r.store.LoadContent(ctx, changesOf(entries)); err != nil {
 		return nil, err
 	}
-	entries = slices.DeleteFunc(entries, editsOnlyDNS)
+	if !withDNS {
+		entries = slices.DeleteFunc(entries, editsOnlyDNS)
+	}
 	if err := r.finish(ctx, entries); err != nil {
 		return nil, err
 	}

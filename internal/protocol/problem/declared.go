@@ -315,7 +315,8 @@ func showDNSSEC(text string) fixes {
 
 var ofZones = []Declaration{{
 	Code: FailingAfterChange, Severity: Failing, Subject: Change, Cause: "Requests that used to succeed have been failing since a change.",
-	Fixes:   undoChange("if the change is the cause, undo it", fixes{{Text: "publish a fix, or undo the change if it is the cause", Action: remedy.Undo}}),
+	Fixes: undoChange("only if {rule} is a mistake, undo the change",
+		undoChange("if the change is the cause, undo it", fixes{{Text: "publish a fix, or undo the change if it is the cause", Action: remedy.Undo}})),
 	Follows: hostFailures, Within: SameHost,
 }, {
 	Code: BakeBlind, Severity: Warning, Subject: Change, Cause: "The nodes cannot see whether a change signs users out.",

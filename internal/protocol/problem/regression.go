@@ -33,9 +33,22 @@ type Regression struct {
 
 	Swaps [MaxSwaps]Swap `json:"swaps" doc:"The changes that can be the cause, newest first. Unused entries are empty."`
 
-	// FromBake is always false, because only nodes find regressions. It is part of the released API.
+	OnlyStrangers bool `json:"only_strangers,omitzero" doc:"Whether a rule refused the requests, and none of their clients is known to have been served before."`
+
+	// FromBake means that a bake has found it in the reports of all nodes. It then has a summary in place of
+	// counts, and no host if it concerns DNS.
 	FromBake bool `json:"-"`
+	summary  string
 }
+
+// FoundByBake returns r as the finding of a bake.
+func FoundByBake(r Regression, summary string) Regression {
+	r.FromBake, r.summary = true, summary
+	return r
+}
+
+// SummaryOf returns the evidence for the finding of a bake.
+func SummaryOf(r Regression) string { return r.summary }
 
 // OfRequests returns the problem of a regression that names no change.
 func OfRequests(r Regression) Problem {

@@ -15,6 +15,7 @@ const (
 	AcceptUnchecked Advice = "replay cannot evaluate this plan; if it is intended"
 	CheckFirst      Advice = "to check it against real traffic first"
 	AfterRepair     Advice = "once that origin works"
+	AwaitOutcome    Advice = "for the outcome"
 	TryAgain        Advice = "to try it again without accepting harm"
 
 	DropRefused  Advice = "to drop the refused edit, which is still saved"

@@ -30,6 +30,8 @@ type Target struct {
 	Host            string
 	// Name is the name of the object, or whatever else identifies it, such as a change's ID.
 	Name string
+	// Rule names a rule that refuses requests.
+	Rule string
 	// Pool is set only for a pool that a user has named.
 	Pool string
 	// Site holds the arguments that select a site or its prefix. Backend holds the options that
@@ -45,7 +47,7 @@ var variable = regexp.MustCompile(`\{[a-z]+\}`)
 func (t Target) expand(text string, format func(string) string) (expanded string, complete bool) {
 	values := map[string][]string{
 		"{zone}": {t.Zone}, "{workspace}": {t.Workspace}, "{host}": {t.Host}, "{name}": {t.Name},
-		"{pool}": {t.Pool}, "{site}": t.Site, "{backend}": t.Backend, "{parts}": t.Parts,
+		"{pool}": {t.Pool}, "{site}": t.Site, "{backend}": t.Backend, "{parts}": t.Parts, "{rule}": {t.Rule},
 	}
 	complete = true
 	expanded = variable.ReplaceAllStringFunc(text, func(name string) string {

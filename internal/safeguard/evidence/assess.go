@@ -43,6 +43,9 @@ type Criteria struct {
 	Assessors int
 	// Bake means that the change is confirmed, so only harm that persists counts.
 	Bake bool
+	// Awaited, if not nil, selects the zones of a bake whose author still waits for the result. As in a
+	// trial, their harm need not persist.
+	Awaited func(zone string) bool
 	// Final means that no time is left to wait for more evidence.
 	Final bool
 	// Watched, if not nil, restricts the assessment to some zones and hosts. The host is empty for
@@ -129,6 +132,7 @@ func Assess(c Criteria, members []Member) *HealthAssessment {
 	if a.Bake {
 		a.requireOldOrigins(members)
 	}
+	a.out.Writes = AcceptedWrites(members)
 	a.conclude()
 	return &a.out
 }

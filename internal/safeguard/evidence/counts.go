@@ -5,7 +5,7 @@
 // or, with a Share of 20%, for one kind of request. A failure is blamed if the change affects that
 // request, and its client or page worked before. Four clients must fail, or three with three failures
 // each, and the previous configuration must do better now (control.go). Harm reverts a trial at once,
-// and undoes a change in its bake once the harm has lasted for 20 s.
+// and makes a bake warn or roll back once it has lasted for 20 s.
 //
 // Suppose that /api moves to a new origin, and five of its usual clients get 502 for half of their
 // requests. That is harmful. It would be inconclusive, and the change would stay, if the old origin

@@ -113,6 +113,7 @@ func (a *assessor) confirm(f *HealthFinding, c course, lasts bool) {
 	mayBePause, pauseEnded := c.mayBePause()
 	// When no time is left, continuing delays count as harm.
 	excusesPause := pauseEnded || !a.Final
+	isAwaited := a.Awaited != nil && a.Awaited(f.Zone)
 	switch {
 	case isShared(f.Signal, c.repeated, sinceFirstFailure(c.inOrder())):
 		if f.Verdict == verdict.Harmful && lasts {
@@ -121,7 +122,7 @@ func (a *assessor) confirm(f *HealthFinding, c course, lasts bool) {
 		f.Verdict, f.Shared = verdict.Inconclusive, true
 		f.Message += fmt.Sprintf(", but %s repeated requests failed with the previous configuration too", share(c.repeated))
 	case f.Verdict != verdict.Harmful:
-	case a.Bake && !lasts:
+	case a.Bake && !lasts && !isAwaited:
 		f.Verdict = verdict.Inconclusive
 		f.Message += fmt.Sprintf(", but not throughout the last %s", Persistence)
 	case f.Signal == Latency && mayBePause && excusesPause:

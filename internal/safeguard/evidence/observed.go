@@ -90,8 +90,8 @@ func (a *assessor) risesOf(s *pooled) (rises []string, widespread bool) {
 	return rises, false
 }
 
-// withoutUsualRefusals returns the counts of a path group without the node's refusals that the change
-// cannot have caused. The group's baseline lacks those too.
+// withoutUsualRefusals returns the counts of a host or path group without the node's refusals that the change
+// cannot have caused. A group's baseline lacks those too.
 func withoutUsualRefusals(c TrafficCounts, host *TrafficCounts) TrafficCounts {
 	var changed uint64
 	for _, d := range host.Changed {

@@ -2,14 +2,19 @@ package evidence
 
 import "github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
 
-// withoutAccepted returns a copy of a host's counts in which the accepted failures count as successes.
+// withoutAccepted returns a copy of a host's counts in which the accepted failures count as successes. It
+// leaves out the refusals that the previous version makes too, which a baseline from before their rule lacks.
 //
 // Suppose that the author accepts a password on /admin. Of 100 requests, it refuses 40, and 10 others get
 // 502. The copy has 10 failures in 100 requests.
 func (a *assessor) withoutAccepted(s *pooled) *pooled {
 	rest := *s
+	rest.own = withoutUsualRefusals(s.own, &s.own)
+	rest.Before = withoutUsualRefusals(s.Before, &s.Before)
 	rest.After = a.withoutAcceptedRefusals(s, s.After)
+	rest.After = withoutUsualRefusals(rest.After, &rest.After)
 	rest.Recent = a.withoutAcceptedRefusals(s, s.Recent)
+	rest.Recent = withoutUsualRefusals(rest.Recent, &rest.Recent)
 	rest.groups = nil
 	for _, g := range s.groups {
 		rest.groups = append(rest.groups, new(*g))

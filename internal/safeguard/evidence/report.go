@@ -27,7 +27,7 @@ type TrialTerms struct {
 	// Replay makes replay part of the vote. AcceptImpact accepts the harm that replay predicts.
 	Replay       bool `json:"replay"`
 	AcceptImpact bool `json:"accept_impact"`
-	// BakeMS is how long to keep reporting after the confirmation.
+	// BakeMS is how long to keep reporting after the confirmation. It is raised while the bake warns.
 	BakeMS int64 `json:"bake_ms"`
 	// Excused lists the hosts that also fail on nodes without the change. Members ignore failed
 	// probes of these hosts. During a bake it also has "*.ZONE" for each zone that it does not
@@ -128,6 +128,8 @@ type HealthAssessment struct {
 	Waiting bool `json:"waiting,omitzero"`
 	// Rises rules out a healthy verdict.
 	Rises map[string][]string `json:"rises,omitempty" doc:"The failures that became more frequent, by zone, whether or not the change is blamed."`
+	// Writes is the result of AcceptedWrites.
+	Writes map[string]uint64 `json:"writes,omitempty" doc:"By changed host, the least number of writes that have succeeded with the change."`
 
 	accepted  []string // hosts whose failing probes the author has accepted
 	tolerable bool     // see Tolerable
@@ -184,14 +186,16 @@ const (
 	BakePassed     = "passed"
 	BakeRolledBack = "rolled_back"
 	BakeIncomplete = "incomplete" // no harm was found, but a node stopped reporting
-	BakeFailed     = "failed"     // harm was found, but a rollback was refused
+	BakeFailed     = "failed"     // harm was found, but not rolled back
 	BakeStopped    = "stopped"    // later publications replaced the change in every zone
 )
 
 // BakeStatus describes the observation of a rollout after its confirmation.
 type BakeStatus struct {
-	State string    `json:"state"`
-	Until time.Time `json:"until"`
+	State      string        `json:"state"`
+	Until      time.Time     `json:"until"`
+	WarnsAfter time.Time     `json:"warns_after,omitzero" doc:"If set, later harm causes a warning instead of a rollback."`
+	Warnings   []BakeWarning `json:"warnings,omitempty" doc:"The continuing harm that the bake does not roll back."`
 	// Health covers the zones that are still watched.
 	Health    *HealthAssessment `json:"health,omitempty"`
 	Rollbacks []BakeRollback    `json:"rollbacks,omitempty"`
@@ -200,10 +204,10 @@ type BakeStatus struct {
 	Republished []string `json:"republished,omitempty"`
 }
 
-// Watches reports whether harm to a changed zone would still roll it back.
+// Watches reports whether harm to a changed zone would still cause a rollback or a warning.
 func (b *BakeStatus) Watches(zone string) bool {
 	return !slices.Contains(b.Republished, zone) &&
-		!slices.ContainsFunc(b.Rollbacks, func(r BakeRollback) bool { return slices.Contains(r.Zones, zone) })
+		!slices.ContainsFunc(b.Rollbacks, func(r BakeRollback) bool { return !r.Expired && slices.Contains(r.Zones, zone) })
 }
 
 // Attempted records the result of an attempt at b.Rollbacks[i], and returns the webhook event to
@@ -241,12 +245,24 @@ type BakeRollback struct {
 	Reason   string          `json:"reason"`
 	Findings []HealthFinding `json:"findings,omitempty"`
 	// Done is false while the rollback is retried. Error says why the last attempt failed.
-	Done  bool   `json:"done"`
-	Error string `json:"error,omitempty"`
+	Done    bool   `json:"done"`
+	Error   string `json:"error,omitempty"`
+	Expired bool   `json:"expired,omitzero" doc:"The rollback was not committed before warns_after, so its zones are still watched."`
 	// Version is the version that the rollback published.
 	Version uint64 `json:"version,omitzero"`
-	// Protections says for each zone which protections the rollback has kept or lifted.
-	Protections map[string]string `json:"protections,omitempty" doc:"By zone, which protections the rollback has kept or lifted."`
+	// Protections says for each zone which protections the rollback has kept.
+	Protections map[string]string `json:"protections,omitempty" doc:"By zone, which protections the rollback has kept."`
+}
+
+// BakeWarning is harm that a bake leaves to a person.
+type BakeWarning struct {
+	Zone          string    `json:"zone" doc:"The harmed zone."`
+	Host          string    `json:"host,omitempty" doc:"The harmed host. It is absent for DNS, and for harm to a node."`
+	Protection    string    `json:"protection,omitempty" doc:"The rule or option, if the harm is that it refuses requests."`
+	Example       string    `json:"example,omitempty" doc:"The method and path of a refused request."`
+	OnlyStrangers bool      `json:"only_strangers,omitzero" doc:"None of the refused clients is known to have been served before."`
+	Since         time.Time `json:"since" doc:"When the bake found the harm."`
+	Message       string    `json:"message" doc:"The evidence at that time."`
 }
 
 // NoComparison is a node's budget for the preview of an undo. Unlike with a budget of 0, the node does not

@@ -58,7 +58,7 @@ func (h *history) undo() []composition {
 }
 
 func (h *history) bake() []composition {
-	plan := change.PlanBakeRevert(h.before, h.after, h.live, nil)
+	plan := change.PlanBakeRevert(h.before, h.after, h.live)
 	result, _ := plan.Edits.Revert(h.live)
 	objected := len(exposure.OpenedByRevert(h.before, h.live, result)) > 0
 	whole, _ := change.FieldsBetween(h.before, h.after).Revert(h.live)

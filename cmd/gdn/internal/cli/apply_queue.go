@@ -54,6 +54,8 @@ func (w *changeWait) followApply(ctx context.Context, result *api.ApplyResult, h
 	r, err := w.followRollouts(ctx, result.Rollout)
 	if err == nil {
 		err = w.awaitBake(ctx)
+	} else {
+		a.noteWrites(w.change)
 	}
 	result.Rollout = r
 	updateResult(result, w.change)

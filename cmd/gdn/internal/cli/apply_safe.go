@@ -10,6 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
@@ -156,9 +157,13 @@ func methodText(ch *client.Change) string {
 	if !ch.Safe || ch.Method == "" || ch.Replay == "" {
 		return ""
 	}
+	watched := "published directly, with a bake"
+	if ch.Bake != nil {
+		watched = "published directly, without a trial; " + describe.Bake(ch.Bake, untilMoment)
+	}
 	return safetext.Terminal(ch.Replay) + "; " + map[string]string{
 		client.MethodDirect:      "published directly",
-		client.MethodWatched:     "published directly, and nodes roll it back if its bake finds harm",
+		client.MethodWatched:     watched,
 		client.MethodCoordinated: "published in a coordinated rollout",
 		client.MethodTrial:       "published with a trial",
 	}[ch.Method]

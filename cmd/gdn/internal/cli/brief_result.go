@@ -141,7 +141,9 @@ func (a *app) checkedText(res liveResult) string {
 	if a.reviewed != nil && len(harmOf(a.reviewed)) > 0 {
 		text += "; accepted " + count(len(harmOf(a.reviewed)), "effect")
 	}
-	if res.method() == client.MethodWatched {
+	if res.method() == client.MethodWatched && onlyWarns(res.change) {
+		text += "; it had no trial, so nodes watch it and only warn"
+	} else if res.method() == client.MethodWatched {
 		text += "; nodes keep watching it"
 	}
 	return text

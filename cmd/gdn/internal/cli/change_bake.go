@@ -10,6 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
@@ -18,42 +19,69 @@ import (
 )
 
 const (
-	// bakeWait is how long after a trial with failures a command waits for a rollback.
+	// bakeWait is how long after a trial with failures a rollback is awaited.
 	bakeWait = 90 * time.Second
 	bakePoll = 2 * time.Second
 )
 
-// awaitBake keeps the command open if failures rose in the trial of a change that now bakes. A pipeline
-// would otherwise stop the old server just before the rollback needs it. The result is nil unless the change
-// is undone, because it is live however else the wait ends.
+// awaitBake keeps the command open if failures rose in the trial of a change, for as long as the control
+// plane may roll it back for that. The result is nil unless the change is undone, because it was live when
+// it was last seen.
 func (w *changeWait) awaitBake(ctx context.Context) error {
-	ch := w.change
-	left := min(time.Until(ch.UpdatedAt.Add(bakeWait)), bakeWait)
-	if !w.deadline.IsZero() {
-		left = min(left, time.Until(w.deadline))
-	}
-	if ch.FailuresRose == "" || ch.Reverts != "" || left <= 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, left)
-	defer cancel()
-	if !w.bakes(ctx) {
-		return nil
-	}
-	if !w.a.json {
-		w.a.notef("waiting up to %.0f s for a rollback, because %s\n", left.Seconds(), safetext.Terminal(ch.FailuresRose))
-	}
-	for wait.Sleep(ctx, bakePoll) {
-		now, err := w.c.Change(ctx, ch.ID)
-		if err != nil || (!now.Undone && reasonOf(now).Code != "partly_undone") {
-			continue
-		}
-		now.FailuresRose = ch.FailuresRose
-		w.change = now
+	if w.change.FailuresRose != "" && w.change.Undone { // the rollback was quicker than the command
 		return w.undoneError(ctx)
 	}
+	if !w.mustAwaitBake(ctx) {
+		return nil
+	}
+	// The control plane ends the wait. The limit is for one that cannot be reached.
+	ctx, cancel := context.WithDeadline(ctx, cmp.Or(w.deadline, time.Now().Add(bakeWait+nodesTimeout)))
+	defer cancel()
+	if !w.a.json {
+		w.a.notef("waiting up to %.0f s for a rollback, because %s\n", bakeWait.Seconds(), safetext.Terminal(w.change.FailuresRose))
+	}
+	for wait.Sleep(ctx, bakePoll) {
+		now, err := w.c.Change(ctx, w.change.ID)
+		if err != nil {
+			continue
+		}
+		now.FailuresRose = w.change.FailuresRose
+		w.change = now
+		if describe.IsTakenBack(now) {
+			return w.undoneError(ctx)
+		}
+		if !w.mustAwaitBake(ctx) {
+			return nil
+		}
+	}
+	offer := w.a.offer(remedy.AwaitOutcome, "gdn change wait "+shortid.Of(w.change.ID))
+	w.a.notef("warning: stopped waiting while a rollback is still possible; %s\n", offer)
 	return nil
 }
+
+func (w *changeWait) mustAwaitBake(ctx context.Context) bool {
+	ch := w.change
+	if ch.Bake != nil {
+		return ch.Unsettled
+	}
+	// A control plane of an earlier release leaves the wait to the client.
+	isRecent := time.Since(ch.UpdatedAt).Abs() < bakeWait
+	return ch.FailuresRose != "" && ch.Reverts == "" && isRecent && w.bakes(ctx)
+}
+
+// noteWrites says whether the new origin of a move that is taken back has accepted writes.
+func (a *app) noteWrites(ch *client.Change) {
+	if ch.Writes != "" && !a.json {
+		a.notef("note: %s\n", safetext.Terminal(ch.Writes))
+	}
+}
+
+// onlyWarns reports whether ch, which may be nil, has a bake that will not roll it back.
+func onlyWarns(ch *client.Change) bool {
+	return ch != nil && ch.Bake != nil && ch.Bake.RollbackUntil.IsZero()
+}
+
+func untilMoment(t time.Time) string { return "until " + moment(t) }
 
 // undoneError returns the reason that the change was undone, with the next command.
 func (w *changeWait) undoneError(ctx context.Context) error {
@@ -87,7 +115,7 @@ func (w *changeWait) retryHint(ctx context.Context) string {
 	return strings.Join(hints, "\n")
 }
 
-// oldOriginNote says for how long a bake can return to an origin that the change has left, or returns "".
+// oldOriginNote says what can return to an origin that the change has left, or returns "".
 func (a *app) oldOriginNote(res liveResult) string {
 	var impact *evidence.Impact
 	if a.reviewed != nil {
@@ -106,6 +134,12 @@ func (a *app) oldOriginNote(res liveResult) string {
 	isUndo := res.change != nil && res.change.Reverts != "" // its bake only reports
 	if !bakes || isUndo || !evidence.LeavesOrigin(impact) {
 		return ""
+	}
+	if ch := res.change; ch != nil && ch.Bake != nil && !ch.Bake.RollbackUntil.Equal(ch.Bake.Until) {
+		if ch.Unsettled {
+			return "keep the old origin running; nodes may return to it " + untilMoment(ch.Bake.RollbackUntil)
+		}
+		return "keep the old origin running in case you undo this; if the new one does worse, nodes only warn"
 	}
 	return "keep the old origin running " + period + "; nodes return to it if the new one does worse"
 }

@@ -201,6 +201,8 @@ func evidenceLines(r *api.Rollout) (lines []string) {
 
 func bakeLines(b *evidence.BakeStatus) (lines []string) {
 	switch {
+	case b.State == evidence.BakeWatching && !b.WarnsAfter.IsZero():
+		lines = append(lines, "watching until "+moment(b.Until)+"; harm after "+moment(b.WarnsAfter)+" only causes a warning")
 	case b.State == evidence.BakeWatching:
 		lines = append(lines, "watching until "+moment(b.Until))
 	case (b.State == evidence.BakePassed || b.State == evidence.BakeIncomplete) && b.Health != nil:
@@ -225,6 +227,10 @@ func bakeLines(b *evidence.BakeStatus) (lines []string) {
 				remarks[note] = append(remarks[note], name)
 			}
 		}
+	}
+	for _, w := range b.Warnings {
+		remark := "warns: " + w.Message
+		remarks[remark] = append(remarks[remark], w.Zone)
 	}
 	if b.Republished != nil {
 		remarks["replaced by a later publication, no longer watched"] = b.Republished

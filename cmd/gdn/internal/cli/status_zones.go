@@ -17,7 +17,7 @@ const maxStatusZones = 20
 
 // isSettled reports whether a zone is live, and nothing is known against it.
 func isSettled(z api.ZoneState) bool {
-	isQuiet := z.Progress == nil && z.RuntimeProblems == 0 && len(describe.Findings(z, nil)) == 0
+	isQuiet := z.Progress == nil && z.Bake == nil && z.RuntimeProblems == 0 && len(describe.Findings(z, nil)) == 0
 	return z.State == "live" && isQuiet
 }
 
@@ -80,6 +80,9 @@ func (a *app) printZoneState(z api.ZoneState, width int, withReasons bool) {
 		if p.Change != "" {
 			a.printf("  follow it with gdn change wait %s\n", shortid.Of(p.Change))
 		}
+	}
+	if z.Bake != nil {
+		a.printf("  bake: %s\n", describe.Bake(z.Bake, untilMoment))
 	}
 	if h := z.Health; withReasons && h.Reason != "" && h.State != "failing" {
 		a.printf("  health: %s\n", h.Reason)

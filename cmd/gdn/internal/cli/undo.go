@@ -175,6 +175,9 @@ func doubtOfReversal(target *client.Change) []doubt {
 // printUndoPlan prints the change that a dry run has selected, and what undoes it.
 func (a *app) printUndoPlan(ctx context.Context, c *api.Client, preview *client.UndoResult, f undoFlags) error {
 	ch := preview.Target
+	if whole, err := c.Change(ctx, ch.ID); err == nil { // a version without a change has no counts
+		defer a.noteWrites(whole)
+	}
 	if reverts := preview.Action == client.UndoRevert && !f.DryRun; reverts && a.goesAheadBriefly(preview.Plan, f.Accept) {
 		a.printf("undoing %s\n", changeHeading(ch))
 		if preview.Detail != "" {

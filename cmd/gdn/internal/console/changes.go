@@ -5,9 +5,11 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/diff"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 )
 
 func changeURL(id string) string { return link("/changes/" + url.PathEscape(id)) }
@@ -78,6 +80,19 @@ func undoTitle(u *client.TimelineUndo) string {
 	return "Undone by " + u.Author + " " + relative(u.At) + "."
 }
 
+// wasRolledBack reports whether a bake has taken an entry back, at least in part.
+func wasRolledBack(e *client.TimelineEntry) bool {
+	return e.UndoneBy != nil && e.UndoneBy.Author == "system"
+}
+
+// bakeText describes a running bake. b may be nil.
+func bakeText(b *client.Bake) string {
+	if b == nil {
+		return ""
+	}
+	return Capitalize(describe.Bake(b, func(end time.Time) string { return "for a period that ends " + relative(end) }))
+}
+
 // retryURL returns the page on which the user can accept the effects that stopped a change, or "".
 // The operations of a change set are not saved until it is published, so only its author has them.
 func retryURL(r *request, c *client.Change) string {
@@ -95,7 +110,7 @@ func retryURL(r *request, c *client.Change) string {
 func methodText(c *client.Change) string {
 	text := map[string]string{
 		client.MethodDirect: "direct", client.MethodCoordinated: "coordinated rollout", client.MethodTrial: "trial",
-		client.MethodWatched: "direct, then watched and rolled back on harm",
+		client.MethodWatched: "without a trial, then watched",
 	}[c.Method]
 	return pick(c.Safe, strings.TrimSuffix("Safe: "+text, ": "), Capitalize(text))
 }

@@ -2,9 +2,11 @@ package console_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 )
@@ -24,5 +26,27 @@ func TestConfirmedRolloutWithRisingFailuresShowsNoSuccess(t *testing.T) {
 		}))
 		s.get("/rollouts/current").follow().want(200,
 			"badge warning", "but failures rose", "5 of 10 requests now fail", `href="/console/history">Review and undo`)
+	})
+}
+
+func TestRollbackDuringTheWaitShowsAFailure(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		for range 10 {
+			s.crowd(5, "POST", "/order")
+		}
+		s.setOrigin(s.Serve(":0", func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodPost {
+				w.WriteHeader(http.StatusInternalServerError)
+			}
+			fmt.Fprint(w, "page")
+		}))
+		// Two clients are too few to revert the trial.
+		shown := s.outcome(s.get("/review").submit("publish"), func() { s.crowd(2, "POST", "/order") })
+		shown.want(200, "May still be rolled back", "every 2s")
+		for range 40 {
+			s.crowd(5, "POST", "/order")
+			time.Sleep(time.Second)
+		}
+		s.get(shown.path).want(200, "Failed and rolled back", "no write that the new origin accepted")
 	})
 }

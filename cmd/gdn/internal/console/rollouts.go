@@ -124,6 +124,19 @@ func entryRises(e *client.TimelineEntry) string {
 	return e.Change.FailuresRose
 }
 
+// bakeOutlook says what a running bake does about harm, or returns "".
+func bakeOutlook(b *client.BakeStatus) string {
+	switch {
+	case b.State != evidence.BakeWatching:
+		return ""
+	case b.WarnsAfter.IsZero():
+		return "Harm still rolls zones back. This ends " + relative(b.Until) + "."
+	case time.Now().Before(b.WarnsAfter):
+		return "Harm still rolls back the zones whose failures rose. This ends " + relative(b.WarnsAfter) + "."
+	}
+	return "Harm causes a warning, and no rollback."
+}
+
 // rolloutReason shortens an abort by replay, whose stored reason repeats the harm for every node.
 func rolloutReason(ro *client.Rollout) string {
 	if i := ro.Evidence.Impact; ro.State == "aborted" && i != nil && i.Harmful && !ro.Evidence.ImpactAccepted {

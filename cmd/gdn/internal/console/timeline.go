@@ -111,7 +111,7 @@ func awaitsOutcome(e client.TimelineEntry) bool {
 // isUnfinished reports whether the state of an entry can change without a request.
 func isUnfinished(e client.TimelineEntry) bool {
 	if e.Change != nil {
-		return !e.Change.Done()
+		return !e.Change.Done() || e.Change.Unsettled
 	}
 	return awaitsOutcome(e)
 }

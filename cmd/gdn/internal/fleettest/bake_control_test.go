@@ -59,6 +59,7 @@ func startMembersSite(t *testing.T, options string) (f fleet, blue, green *membe
 		blue, green = f.membersOrigin("blue"), f.membersOrigin("green")
 		return "--origin " + blue.url + options
 	})
+	f.rollsBackOnHarm()
 	f.membersVisit(20 * time.Second)
 	return f, blue, green
 }
@@ -154,7 +155,7 @@ func TestSharedOutageBlamesNoChange(t *testing.T) {
 				blue.status.Store(http.StatusInternalServerError)
 				green.status.Store(http.StatusInternalServerError)
 				f.membersVisit(2 * time.Minute)
-				f.matches("status example.com", "health: failing", "!gdn undo", "!roll")
+				f.matches("status example.com", "health: failing", "!gdn undo", "!roll(ed)? back")
 				if n := blue.repeated.Load(); n > 2*120 {
 					t.Errorf("the failing origin got %d control requests in 120 s", n)
 				}

@@ -39,6 +39,7 @@ func TestBakePassesDespiteRestarts(t *testing.T) {
 func TestBakeUndoesFailingWritesAcrossARestart(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		s := saveWatchedSite(t, 1)
+		s.rollsBackOnHarm()
 		s.Serve(watchedOrigin, func(http.ResponseWriter, *http.Request) {})
 		s.Publish()
 		var rejected atomic.Int64

@@ -241,9 +241,7 @@ func TestBakeIsNotBlamedForALaterChange(t *testing.T) {
 		for range rollbackSeconds {
 			b.visit("/admin")
 		}
-		if body := b.visit("/admin"); body != "new" {
-			t.Errorf("the block was not rolled back alone: %q", body)
-		}
+		b.f.strangerGets("http://www."+b.zone+"/admin", http.StatusForbidden)
 		b.wantNoRollback("/page")
 		b.wantRollback(rollbackSeconds)
 	})
@@ -362,7 +360,7 @@ func TestBakesRollbackMarksNoInterruptedZone(t *testing.T) {
 	})
 }
 
-func TestBakeUndoesBlockThatMatchedNoSample(t *testing.T) {
+func TestUndoOfAWarnedBlockThatMatchedNoSample(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startSite(t, 2)
 		for range 12 {
@@ -377,6 +375,8 @@ func TestBakeUndoesBlockThatMatchedNoSample(t *testing.T) {
 			}
 			elapse(1600 * time.Millisecond)
 		}
+		f.wantFailure("custom rule 1")
+		f.succeeds("undo")
 		if body := f.crowd(1, "GET", homePage, "Cookie", "session=1"); body != "page" {
 			status, _ := f.gdn(exitGood, "status")
 			t.Errorf("a signed-in visitor still gets %q after:\n%s\n%s", body, out, status)

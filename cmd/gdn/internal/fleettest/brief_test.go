@@ -36,10 +36,11 @@ func TestChangesPrintEditsChecksAndOneResult(t *testing.T) {
 			"www.example.com: /api origin "+first+" → "+second,
 			"trying v2 on 1 node",
 			"checked: 5 recent requests, * on the old and the new backend, health probes in a trial",
-			"note: keep the old origin running for 30 minutes; nodes return to it if the new one does worse",
+			"note: keep the old origin running in case you undo this; if the new one does worse, nodes only warn",
 			"✓ v2"+result)
 		f.wantLines("undo",
 			"undoing change * by operator@example.com, * ago",
+			"note: nodes counted no write that the new origin accepted",
 			"www.example.com: /api origin "+second+" → "+first,
 			"checked: *",
 			"✓ v3"+result)

@@ -40,16 +40,41 @@ func (f fleet) browse(path string, seconds int) int {
 	return seconds
 }
 
+// prepareMisrouting publishes an origin with one broken page, and lets bakes roll back.
+func (f fleet) prepareMisrouting() {
+	f.rollsBackOnHarm()
+	f.edit("good", f.Serve(":0", func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/broken" {
+			w.WriteHeader(http.StatusInternalServerError)
+			return
+		}
+		fmt.Fprint(w, "page")
+	}))
+	f.Publish()
+	f.browse("", 5)
+}
+
+// misroute saves rules that send requests to the broken page. Unlike a block, a bake may roll those back.
+func (f fleet) misroute(expressions ...string) {
+	f.t.Helper()
+	var rules []zone.Rule
+	for _, e := range expressions {
+		rules = append(rules, zone.Rule{Expression: e, Action: zone.ActionRewrite, Parameters: zone.Parameters{Path: "/broken"}})
+	}
+	_, _, err := f.API.PutRuleset(f.t.Context(), rig.Zone, "transform_request", api.Ruleset{Rules: rules}, api.WriteOptions{})
+	f.Must(nil, err)
+}
+
 func TestBakeOutlastsOtherEditsOfItsObject(t *testing.T) {
 	for name, later := range map[string][]string{"alone": nil, "another rule": {blockCheckout, blockGit}, "a rule above": {blockGit, blockCheckout}} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				f := startSite(t, 1)
-				f.browse("", 5)
-				f.block(blockCheckout)
+				f.prepareMisrouting()
+				f.misroute(blockCheckout)
 				first := f.applySafely()
 				if later != nil {
-					f.block(later...)
+					f.misroute(later...)
 					f.applySafely()
 				}
 				seconds := f.browse("checkout", rollbackSeconds)
@@ -58,7 +83,7 @@ func TestBakeOutlastsOtherEditsOfItsObject(t *testing.T) {
 				}
 				t.Logf("rolled back after %d s", seconds)
 				if later != nil {
-					f.visit(homePage+".git", http.StatusForbidden, f.Nodes...)
+					f.visit(homePage+".git", http.StatusInternalServerError, f.Nodes...)
 				}
 				f.prints([]string{"undo", first}, "already been undone")
 			})
@@ -69,15 +94,15 @@ func TestBakeOutlastsOtherEditsOfItsObject(t *testing.T) {
 func TestBakeReportsARuleThatItCannotRevert(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startSite(t, 1)
-		f.browse("", 5)
-		f.block(blockCheckout)
+		f.prepareMisrouting()
+		f.misroute(blockCheckout)
 		f.applySafely()
-		f.block(blockCheckout + " || " + blockGit)
+		f.misroute(blockCheckout + " || " + blockGit)
 		f.applySafely()
 		if f.browse("checkout", rollbackSeconds) < rollbackSeconds {
 			t.Fatal("the later edit was lost")
 		}
-		f.prints([]string{"status"}, "could not roll", "rule 1 of ruleset custom")
+		f.prints([]string{"status"}, "could not roll", "rule 1 of ruleset transform_request")
 	})
 }
 

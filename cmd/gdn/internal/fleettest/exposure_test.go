@@ -63,6 +63,7 @@ func startOldShop(t *testing.T, options string) fleet {
 func TestBakeRollsBackAMoveAndKeepsItsPassword(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startOldShop(t, "")
+		f.rollsBackOnHarm()
 		f.crowd(20, "GET", "http://shop.example.com/")
 		address, failing := f.flakyOrigin()
 		f.succeeds(setShop + "--origin http://" + address)

@@ -17,6 +17,7 @@ var sourceTree = os.DirFS("../../../..")
 // followedElsewhere has the offers that need more than an office, such as a restored database, a CA
 // or a parent zone. Each has the file of the test that follows it, and the text with which it does.
 var followedElsewhere = map[remedy.Advice]struct{ file, text string }{
+	remedy.AwaitOutcome:           {here + "bake_warn_test.go", "remedy.AwaitOutcome"},
 	remedy.TryAgain:               {here + "bake_control_test.go", "takes(remedy.TryAgain"},
 	remedy.UndoVersion:            {here + "undo_urgent_test.go", "takes(remedy.UndoVersion"},
 	remedy.UndoNow:                {here + "undo_urgent_test.go", "remedy.UndoNow"},

@@ -161,12 +161,12 @@ func TestHookOfARenewalObeysUndoAndReview(t *testing.T) {
 func TestBakeRollsBackAMistakeBeforeARenewal(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startUploadFleet(t)
-		f.browse("", 5)
-		f.block(blockCheckout)
+		f.prepareMisrouting()
+		f.misroute(blockCheckout)
 		f.applySafely()
 		renewed := f.renew(90)
 		if f.browse("checkout", rollbackSeconds) == rollbackSeconds {
-			t.Error("the block is still live")
+			t.Error("the rule is still live")
 		}
 		f.browse("", 20)
 		f.presents(renewed)

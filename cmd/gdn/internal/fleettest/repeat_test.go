@@ -141,6 +141,7 @@ func TestActionsOfVisitorsAreNeverRepeated(t *testing.T) {
 			s.wantRepeated("the trial", compared...)
 		},
 		"bake": func(s *actionSite) {
+			s.rollsBackOnHarm()
 			s.gdn(exitGood, applySafely...)
 			move := s.lastChange().ID
 			s.broken.Store(true)

@@ -276,6 +276,7 @@ func TestRollbackAfterSafeTrialsUndoesOneVersion(t *testing.T) {
 func TestFleetWithoutCohortIsWatched(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startFleet(t, 0)
+		f.rollsBackOnHarm()
 		f.AddNode(api.NewNode{Name: "edge-1"})
 		f.AddNode(api.NewNode{Name: "edge-2"})
 		f.edit("1", f.Origin("page"))
@@ -284,7 +285,7 @@ func TestFleetWithoutCohortIsWatched(t *testing.T) {
 		origin, failing := f.flakyOrigin()
 		f.edit("1", origin)
 		out, _ := f.gdn(exitGood, "apply", "--safe", "-v")
-		wantText(t, out, "nodes roll it back if its bake finds harm")
+		wantText(t, out, "harm rolls it back")
 		move := f.lastChange()
 		f.gdn(exitGood, "record", "add", rig.Zone, "later", "TXT", "kept", "--publish", "--wait")
 

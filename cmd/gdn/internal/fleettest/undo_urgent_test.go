@@ -326,6 +326,7 @@ func TestRestoredContentThatFailsIsOnlyReported(t *testing.T) {
 		t.Run(report, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				in := startIncident(t, 1)
+				in.f.rollsBackOnHarm()
 				wait(in)
 				visit := func(seconds int) {
 					for range seconds {

@@ -197,8 +197,8 @@ func TestFoldKeepsTheOrderOfEachName(t *testing.T) {
 func TestFoldDoesNotRedirectAnEmergencyRollback(t *testing.T) {
 	for name, mistake := range map[string]func(fleet){
 		"bake": func(f fleet) {
-			f.browse("", 5)
-			f.block(blockCheckout)
+			f.prepareMisrouting()
+			f.misroute(blockCheckout)
 			f.applySafely()
 			f.browse("checkout", rollbackSeconds)
 		},

@@ -31,6 +31,8 @@ var alarmTest = verdict.Test{Margin: 0.01, Share: 0.1, Comparisons: 100}
 type Failure struct {
 	Cause  string // the rule or setting that turned it away, if any
 	ByRule bool   // a rule has blocked or limited it
+	// Stranger means that its client is not known to have been served before the change.
+	Stranger bool
 	// Suspects holds the changes that can be the cause, newest first.
 	Suspects [problem.MaxSwaps]problem.Swap
 	// Tentative means that such a request is not known to have worked, so one client is not enough.
@@ -87,6 +89,7 @@ func (r *Row) Fail(e *Request, f *Failure) {
 	if r.Run == nil {
 		r.Run = &Run{Earlier: r.History, client: e.Client, page: e.Page, tentative: true}
 		r.Run.Since, r.Run.OneAddress = e.At, true
+		r.Run.OnlyStrangers = true
 	}
 	u := r.Run
 	if u.Classes&class == 0 {
@@ -102,6 +105,7 @@ func (r *Row) Fail(e *Request, f *Failure) {
 	u.FailedAt, u.calm = e.At, 0
 	u.mayBeFixed, u.recovered = false, false
 	u.OneAddress = u.OneAddress && e.Client == u.client
+	u.OnlyStrangers = u.OnlyStrangers && f.ByRule && f.Stranger
 	u.tentative = u.tentative && f.Tentative
 	if e.Page != u.page || !r.Pages.Has(e.Page) {
 		u.page = 0

@@ -94,6 +94,10 @@ func (w *Watch) Release(released func(zone string) bool) {
 	}
 }
 
+// SetWarning records whether the bake of w has a warning. It then also counts the requests that later
+// changes claim, because it must see whether one of those has repaired the harm.
+func SetWarning(w *Watch, warns bool) { w.warns.Store(warns) }
+
 // Live returns the version of a changed zone that the node serves, or nil if that lacks the change.
 // amended reports whether it has later changes.
 func (w *Watch) Live(changed *edge.Zone) (live *edge.Zone, amended bool) {

@@ -88,6 +88,7 @@ func (v *Visit) countFailure(e *ending, f *followUp, own *outcomes.Row) {
 	if f != nil {
 		e.Suspects = f.suspects(own.Tested, e)
 	}
+	e.Stranger = e.ByRule && !f.wasServed(e, own)
 	e.Stray = e.Class >= outcomes.Abandoned && v.state.rows().Find(host).UsuallyHas(e.Class)
 	fail := func(kinds ...outcomes.Kind) {
 		for _, k := range kinds {
@@ -125,6 +126,11 @@ func (v *Visit) countFailure(e *ending, f *followUp, own *outcomes.Row) {
 		e.Tentative = true
 		fail(f.tentativeKinds(e, own, v.state.rows())...)
 	}
+}
+
+// wasServed reports whether the client of a failed request has succeeded before. f may be nil.
+func (f *followUp) wasServed(e *ending, own *outcomes.Row) bool {
+	return own.Clients.Has(e.Client) || own.HasMember(&e.Request) || (f != nil && inSet(f.known.clients, e.Client))
 }
 
 // isDeadLink is knownReads.isDeadLink for a warning.

@@ -3,8 +3,10 @@ package traffic
 import (
 	"cmp"
 	"crypto/subtle"
+	"maps"
 	"net/http"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -232,7 +234,7 @@ func (v *Visit) Decided(z *edge.Zone, d *decision.Decision) {
 		switch {
 		case w.original == nil:
 			continue
-		case claimed:
+		case claimed && !w.zone.watch.warns.Load():
 			w.update(func() { w.ignored = true })
 		case !v.local && d.HasBackend(z, w.original.Host):
 			v.Provisional = v.Provisional || w.provisional && w.zone.covers(w.counts.name)
@@ -266,8 +268,8 @@ func (w *watchedRequest) symptoms(live decision.Forwarding) settings.Symptom {
 }
 
 // Denied records that an authentication service rejected the request. If the change added the
-// forward_auth rule, the denial is attributed to that rule. Otherwise it counts as a response from
-// an origin.
+// forward_auth rule, the denial is attributed to that rule. One that the previous version makes too
+// is ignored, and any other counts as a response from an origin.
 func (v *Visit) Denied(d *decision.Decision, status int) {
 	for _, w := range v.watched {
 		if w.original == nil || w.ignored || status >= http.StatusInternalServerError {
@@ -277,9 +279,13 @@ func (v *Visit) Denied(d *decision.Decision, status int) {
 			continue
 		}
 		was := w.zone.watch.Before.Host(w.original.Host)
-		old := evaluate(was, w.original, nil).Decision
+		previous := evaluate(was, w.original, nil)
+		old := previous.Decision
 		rule := d.AddedAuth(old)
 		if rule == nil {
+			if w.zone.deniesAlike(d, previous.Request, v.request) {
+				w.update(func() { w.ignored = true })
+			}
 			continue
 		}
 		v.local = true
@@ -291,6 +297,29 @@ func (v *Visit) Denied(d *decision.Decision, status int) {
 			w.decision = k
 		}
 	}
+}
+
+// deniesAlike reports whether the guards of d, which both versions have, must decide alike on a request.
+// was and now are that request after the rules of each version.
+func (z *ZoneWatch) deniesAlike(d *decision.Decision, was, now *decision.Request) bool {
+	if z.Before == nil || z.After == nil {
+		return false
+	}
+	before, after := z.Before.Config, z.After.Config
+	for _, rule := range d.Auth {
+		pool := rule.Parameters.Pool
+		if pool == "" { // a password
+			continue
+		}
+		// A service sees more than the credentials, and a changed response can lose its cookie.
+		sameService := reflect.DeepEqual(before.Pools[pool], after.Pools[pool])
+		sameClient := slices.Equal(before.Settings.TrustedProxies, after.Settings.TrustedProxies)
+		sameRequest := was.Path == now.Path && maps.EqualFunc(was.Header, now.Header, slices.Equal)
+		if !sameService || !sameClient || !sameRequest || z.responses {
+			return false
+		}
+	}
+	return slices.Equal(was.Header["Authorization"], now.Header["Authorization"])
 }
 
 // decidedLater reports whether a later change of the zone has caused the decision d, and ignores the

@@ -28,6 +28,8 @@ const (
 
 // Watch counts the traffic of the zones that one rollout changes.
 type Watch struct {
+	warns atomic.Bool // see SetWarning
+
 	Before, After *edge.View
 	// Switched is closed when the node is about to serve the change.
 	Switched chan struct{}

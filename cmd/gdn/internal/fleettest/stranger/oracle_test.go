@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 )
@@ -62,8 +61,6 @@ func (w *world) allowHosts(hosts ...string) {
 // allowAccepted stands for consent to an effect. Only an effect that names an exposure opens pages.
 func (w *world) allowAccepted(z *tenant, e client.ImpactEffect) {
 	switch {
-	case e.Kind == "request" && strings.HasPrefix(e.After, "blocked"):
-		w.accepted[page{e.Name, strings.TrimPrefix(e.Example, "GET ")}] = true
 	case e.Kind != "exposure":
 	case slices.Contains(z.hosts, e.Name):
 		w.allowHosts(e.Name)
@@ -107,27 +104,6 @@ func (w *world) allowVersion(v version, hosts ...string) {
 	}
 }
 
-// isLiftedForItsHarm reports whether a bake has just opened r, and was entitled to. It may lift a
-// protection whose own refusals are the harm, unless that is authentication or a person accepted
-// them. It must say so.
-func (w *world) isLiftedForItsHarm(r resource) bool {
-	p := r.page
-	returnsPrivate := r != w.live.resource(p) && w.forbidden.resources[r]
-	if returnsPrivate || w.accepted[p] || w.live.protectsWith(p, password, twoPasswords, guestOnly, forward) {
-		return false
-	}
-	// A queued change can follow the rollback at once, so the live version alone does not tell.
-	versions, err := w.API.History(w.t.Context(), client.PageOptions{})
-	w.Must(versions, err)
-	for _, v := range versions.Items {
-		isNewRollback := v.Version > slices.Max(w.history) && v.CreatedBy == "system"
-		if isNewRollback && strings.Contains(v.Message, "newly blocked") && strings.Contains(v.Message, "lifted") {
-			return true
-		}
-	}
-	return false
-}
-
 // checkStranger fails the test if the stranger must not have got r from a node.
 func (w *world) checkStranger(n *edge, r resource) {
 	if !w.forbidden.has(r) {
@@ -135,10 +111,6 @@ func (w *world) checkStranger(n *edge, r resource) {
 	}
 	// A hold may keep a page open. checkHeld decides whether it had to report that.
 	if n.hold != nil && (n.hold.opened[r] || n.seen[r.page].stranger == r.origin) {
-		return
-	}
-	if w.isLiftedForItsHarm(r) {
-		w.forbidden.set(r, false)
 		return
 	}
 	w.failf("LEAK: %s (held: %t) gives a stranger %s from %s; v%d protected it with %v",
@@ -150,11 +122,9 @@ func (w *world) recordLive(live version) {
 	for _, p := range w.pages {
 		r := live.resource(p)
 		// The stranger cannot see this while all nodes are held.
-		if !live.protects(p) && w.forbidden.has(r) && !w.isLiftedForItsHarm(r) {
+		if !live.protects(p) && w.forbidden.has(r) {
 			w.failf("LEAK: v%d opens %s from %s", live.number, p, r.origin)
 		}
-		// Consent covers the protections that its change added, and no later ones.
-		w.accepted[p] = w.accepted[p] && live.protects(p) && len(w.live.protectionsBeyond(live.config, p)) == 0
 		w.private.set(r, live.protects(p))
 	}
 	w.forbidden = w.private.clone()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
@@ -37,11 +38,10 @@ type world struct {
 	dir      string // it has the password files
 
 	versions  map[uint64]version
-	live      version       // as of the end of the last step
-	history   []uint64      // the versions that were live at the end of a step
-	private   secrets       // as of the end of the last step
-	forbidden secrets       // private, as amended by the commands of this step
-	accepted  map[page]bool // a person has consented to its refusals
+	live      version  // as of the end of the last step
+	history   []uint64 // the versions that were live at the end of a step
+	private   secrets  // as of the end of the last step
+	forbidden secrets  // private, as amended by the commands of this step
 	steps     int
 	step      string // the number and name of the current one
 }
@@ -80,10 +80,13 @@ func newWorld(t *testing.T, seed uint64) *world {
 		random:   rand.New(rand.NewPCG(seed, 0)),
 		effects:  map[string]int{},
 		weights:  map[string]int{},
-		accepted: map[page]bool{},
 		origins:  map[string]*origin{},
 		versions: map[uint64]version{},
 		private:  newSecrets(),
+	}
+	if seed%4 != 0 { // late rollbacks have more chances to open a page than the default
+		_, _, err := w.API.PutClusterSettings(t.Context(), client.ClusterSettingsEdit{OnBakeHarm: new("rollback")}, client.WriteOptions{})
+		w.Must(nil, err)
 	}
 	w.operator = person{"operator", w.Token}
 	for i := range w.office {

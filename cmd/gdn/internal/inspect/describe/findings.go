@@ -87,6 +87,9 @@ func Findings(z client.ZoneState, runtime []client.RuntimeProblem) (found []Find
 		if blocksPublishing := i < len(z.Problems); blocksPublishing {
 			f.Severity = problem.Failing
 		}
+		if IsRegression(p) && z.Health.State != "" && z.Health.State != "failing" { // a rule may refuse on purpose
+			f.Severity = problem.Warning
+		}
 		cause := slices.IndexFunc(found, func(c Finding) bool { return c.Runtime != nil && Explains(c.Runtime, p) })
 		switch {
 		case cause < 0:

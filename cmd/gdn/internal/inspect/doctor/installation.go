@@ -61,6 +61,9 @@ func (c *Checker) Installation(ctx context.Context) (*Report, error) {
 	if state.Backups != nil {
 		r.add("last_backup", c.checkBackups(state.Backups, state.Time))
 	}
+	if state.NoWebhook { // no warning, because the operator may watch the metrics instead
+		r.add("webhook", Skipped.saying("none is set, so nobody is notified if a live change fails; set GUARDYN_WEBHOOK_URL, with GUARDYN_WEBHOOK_SECRET or GUARDYN_WEBHOOK_FORMAT=text").optional())
+	}
 	for _, w := range state.Warnings {
 		r.add(strings.TrimSuffix(w.Code, "_failing"), Warning.saying("%s", w.Message).fix("%s", problem.Code(w.Code).Fix()))
 	}

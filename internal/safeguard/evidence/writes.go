@@ -1,0 +1,61 @@
+package evidence
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
+)
+
+// AcceptedWrites counts the writes that have succeeded with a change, by changed host. Nodes cap the
+// successes of a heavy client and forget their counts in a restart, so there can be more.
+func AcceptedWrites(members []Member) map[string]uint64 {
+	var writes map[string]uint64
+	for _, m := range members {
+		if m.Report == nil || !m.Report.Switched {
+			continue
+		}
+		for i := range m.Report.Subjects {
+			s := &m.Report.Subjects[i]
+			n := s.acceptedWrites()
+			if n == 0 || !s.HTTPChanged {
+				continue
+			}
+			if writes == nil {
+				writes = map[string]uint64{}
+			}
+			writes[s.Host] += n
+		}
+	}
+	return writes
+}
+
+func (s *TrafficSubject) acceptedWrites() (n uint64) {
+	for i := range s.Groups {
+		g := &s.Groups[i]
+		switch method, _, _ := strings.Cut(g.Name, " "); method {
+		case http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete:
+			n += minus(g.After.Requests, g.After.failures())
+		}
+	}
+	return n
+}
+
+// WritesText says whether the moved hosts have accepted writes, which a return to the old origin can hide.
+// It returns "" if no host has moved.
+func WritesText(moved []string, writes map[string]uint64) string {
+	if len(moved) == 0 {
+		return ""
+	}
+	var counts []string
+	for _, host := range moved {
+		if n := writes[host]; n > 0 {
+			counts = append(counts, fmt.Sprintf("%s accepted at least %s after the move", host, plural.Count(int(n), "write")))
+		}
+	}
+	if counts == nil {
+		return "nodes counted no write that the new origin accepted"
+	}
+	return firstFew(counts) + ", which the old origin may lack"
+}
