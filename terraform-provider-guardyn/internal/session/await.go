@@ -16,7 +16,9 @@ const (
 	ServeTime = time.Minute
 	// cleanupTime limits the requests that follow a timeout or an interruption.
 	cleanupTime = 10 * time.Second
-	longPoll    = 30 * time.Second
+	// settlePoll is the pause between two reads of a change that may be rolled back.
+	settlePoll = 2 * time.Second
+	longPoll   = 30 * time.Second
 )
 
 // await follows a change until it is served or has ended. It survives a restart of the control plane.
@@ -30,12 +32,19 @@ func (s *Session) await(ctx context.Context, c *client.Change) ([]Warning, error
 			return nil, err
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, ServeTime)
+	serving, cancel := context.WithTimeout(ctx, ServeTime)
 	defer cancel()
-	c, _ = s.follow(ctx, c, (*client.Change).Done) // the state of c says how far it got
+	c, _ = s.follow(serving, c, (*client.Change).Done) // the state of c says how far it got
+	c = s.awaitRollback(ctx, c)
 	switch {
-	case c.Undone:
-		return nil, fmt.Errorf("change %s was published and then undone; see gdn status", c.ID)
+	case isTakenBack(c):
+		return nil, undoneError(c)
+	case c.Unsettled:
+		return []Warning{{"A rollback is still possible", fmt.Sprintf(
+			"Change %s is published, but failures rose in its trial: %s. For the outcome, run: gdn change wait %[1]s", c.ID, c.FailuresRose)}}, nil
+	case c.State == client.ChangeServed && c.FailuresRose != "":
+		return []Warning{{"Failures rose during the trial", fmt.Sprintf(
+			"Change %s is live, but %s. If it is the cause, run: gdn undo %[1]s", c.ID, c.FailuresRose)}}, nil
 	case c.State == client.ChangeServed:
 		return nil, nil
 	case c.State == client.ChangePublished:
@@ -47,7 +56,38 @@ func (s *Session) await(ctx context.Context, c *client.Change) ([]Warning, error
 	if r := c.Reason; r != nil {
 		e.Detail, e.Code, e.Errors, e.Effects = e.Detail+": "+r.Message, r.Code, r.Errors, r.Effects
 	}
+	if c.Writes != "" {
+		e.Detail += "; " + c.Writes
+	}
 	return nil, e
+}
+
+// awaitRollback follows a change after a trial in which failures rose, and returns its last known state.
+func (s *Session) awaitRollback(ctx context.Context, c *client.Change) *client.Change {
+	for c.Unsettled && !isTakenBack(c) && wait.Sleep(ctx, settlePoll) {
+		if next, err := s.API.Change(ctx, c.ID); err == nil { // the control plane may be restarting
+			c = next
+		}
+	}
+	return c
+}
+
+// isTakenBack also counts a rollback that has kept the protections of c.
+func isTakenBack(c *client.Change) bool {
+	return c.Undone || (c.FailuresRose != "" && c.Reason != nil && c.Reason.Code == "partly_undone")
+}
+
+func undoneError(c *client.Change) error {
+	text := fmt.Sprintf("change %s was published and then undone", c.ID)
+	if !c.Undone {
+		text += " in part"
+	}
+	for _, detail := range []string{c.FailuresRose, c.Writes} {
+		if detail != "" {
+			text += "; " + detail
+		}
+	}
+	return errors.New(text + "; see gdn status")
 }
 
 func isDecided(c *client.Change) bool { return c.Done() || c.State == client.ChangePublished }

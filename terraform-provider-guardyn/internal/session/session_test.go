@@ -222,3 +222,40 @@ func TestOnlyTheControlPlaneCanSayThatAZoneIsGone(t *testing.T) {
 		}
 	}
 }
+
+func TestPublishWaitsForAPossibleRollback(t *testing.T) {
+	partly := &client.ChangeReason{Code: "partly_undone"}
+	for name, tt := range map[string]struct {
+		end   client.Change
+		want  string
+		fails bool
+	}{
+		"rolled back":        {client.Change{Undone: true, Writes: "3 writes"}, "3 writes", true},
+		"partly rolled back": {client.Change{Reason: partly}, "undone in part", true},
+		"stays":              {client.Change{}, "Failures rose", false},
+		"timeout":            {client.Change{Unsettled: true}, "still possible", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				began := time.Now()
+				z := controlPlane(func(r *http.Request, _ client.ChangeSet) any {
+					c := tt.end
+					switch elapsed := time.Since(began); {
+					case r.Method == http.MethodPost:
+						return result(client.ChangeOnTrial)
+					case elapsed < 70*time.Second:
+						c = client.Change{Unsettled: true}
+					case elapsed < 80*time.Second:
+						return errors.New("connection refused")
+					}
+					c.ID, c.State, c.FailuresRose = "c1", client.ChangeServed, "2 of 9 requests now fail"
+					return c
+				}).zone(t)
+				warnings, err := z.Publish(t.Context(), update("www"))
+				if (err != nil) != tt.fails || !strings.Contains(fmt.Sprint(warnings, err), tt.want) {
+					t.Errorf("got %v and %v, want %q", warnings, err, tt.want)
+				}
+			})
+		})
+	}
+}
