@@ -138,9 +138,11 @@ drills: ## publish harmful and ordinary changes under traffic, and print the out
 	@hack/drills.sh '$(ONLY)'
 	@$(MAKE) --no-print-directory drills-undo
 
-drills-simulated: ## only the drills on simulated fleets (ONLY=regexp, STATES=neighbours,restart,idle)
-	$(FAST_TMP) go test -C cmd/gdn/internal/fleettest/drill -vet=off -timeout 0 \
-		-run 'Drills/($(value ONLY))' -drills $(if $(STATES),-drills.states=$(STATES)) $(DRILLS)
+drills-simulated: ## only the drills on simulated fleets (ONLY=regexp, STATES=neighbours,restart,idle, HARM="warn rollback")
+	failed=0; for harm in $(or $(HARM),warn rollback); do \
+		$(FAST_TMP) go test -C cmd/gdn/internal/fleettest/drill -vet=off -timeout 0 -run 'Drills/($(value ONLY))' \
+			-drills -drills.harm=$$harm $(if $(STATES),-drills.states=$(STATES)) $(DRILLS) || failed=1; \
+	done; exit $$failed
 
 drills-undo: ## time the undo of five mistakes under each fault (ONLY=regexp)
 	@hack/need.sh postgresql

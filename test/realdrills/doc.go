@@ -12,7 +12,8 @@
 //
 // # Pass rules
 //
-// The rules for each state in package fleettest/drill apply. A drill also fails in these cases:
+// The rules for each state in package fleettest/drill apply. Bakes only warn by default, so the 90%
+// include the changes that are named in time. A drill also fails in these cases:
 //
 //   - A harmful change is published, and neither the command nor the status warns.
 //   - Visits still fail after the undo command in a warning.

@@ -100,7 +100,7 @@ func report(t *testing.T, s state, results []*result) {
 	fmt.Printf("\n%d harmful changes (%s)\n", len(harmful), s)
 	stopped := printCount(harmful, "refused", func(r *result) bool { return r.is(refused) })
 	stopped += printCount(harmful, "reverted or rolled back", func(r *result) bool { return r.is(reverted, rolledBack) })
-	printCount(harmful, "published, but named within 60 s of the third failed visit", func(r *result) bool { return r.is(named) })
+	warned := printCount(harmful, "published, but named within 60 s of the third failed visit", func(r *result) bool { return r.is(named) })
 	printCount(harmful, "published, with a warning that its harm cannot be seen", func(r *result) bool { return r.is(blind) })
 	printCount(harmful, "neither stopped nor named in time", func(r *result) bool { return r.is(published) })
 	printCount(harmful, "without a result, because the drill failed", func(r *result) bool { return r.is(unfinished) })
@@ -122,8 +122,8 @@ func report(t *testing.T, s state, results []*result) {
 	if err := figures.Check(s == withTraffic); err != nil {
 		t.Errorf("%s: %v", s, err)
 	}
-	if stopped*10 < len(harmful)*9 {
-		t.Errorf("%s: %d of %d harmful changes were stopped, want at least 90%%", s, stopped, len(harmful))
+	if (stopped+warned)*10 < len(harmful)*9 {
+		t.Errorf("%s: %d of %d harmful changes were stopped or named, want at least 90%%", s, stopped+warned, len(harmful))
 	}
 	if needless*25 > len(ordinary) {
 		t.Errorf("%s: %d of %d ordinary changes needed consent although nobody is turned away, want at most 1 in 25",

@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -22,6 +23,7 @@ import (
 type applied struct {
 	next   http.RoundTripper
 	output testoutput.Output
+	exit   int
 
 	plan    api.Plan
 	result  api.ApplyResult
@@ -63,13 +65,19 @@ func (d *drill) apply(ctx context.Context, as *api.Client, zone string, accept [
 	for _, value := range accept {
 		args = append(args, "--accept="+value)
 	}
+	return d.run(ctx, as, args...)
+}
+
+var acceptFlag = regexp.MustCompile(`--accept=\S+`)
+
+func (d *drill) run(ctx context.Context, as *api.Client, args ...string) *applied {
 	token := d.Token
 	if secret, ok := d.tokens.Load(as); ok {
 		token = secret.(string)
 	}
 	a := &applied{next: d.HTTP.Transport}
 	var out strings.Builder
-	cli.Run(ctx, args, cli.Env{
+	a.exit = cli.Run(ctx, args, cli.Env{
 		Stdin: strings.NewReader(""), Stdout: &out, Stderr: &out, Transport: a,
 		Environ: []string{"GUARDYN_API_URL=" + d.URL, "GUARDYN_TOKEN=" + token},
 	})

@@ -5,9 +5,10 @@
 //
 // In each state, these rules apply to the cases that ran:
 //
-//   - At least 90% of the harmful changes are refused, reverted or rolled back.
-//   - gdn status names each of the others with failing_after_change, within 60 s of the third
-//     failed visit. No node can see the failures of split sessions, so those must show bake_blind.
+//   - With on_bake_harm=rollback, at least 90% of the harmful changes are refused, reverted or rolled back.
+//   - gdn status and the webhook name each of the others, and the offered undo repairs the site. With
+//     rollback, that warning comes within 60 s of the third failed visit. No node can see the failures
+//     of split sessions, so those must show bake_blind.
 //   - Every ordinary change is published, and none is undone.
 //   - At most 1 in 25 ordinary changes needs consent although it refuses no visitor.
 //   - The median ordinary change prints at most 5 lines. With traffic, at most 1 in 10 prints a
@@ -27,6 +28,7 @@
 //
 //	-v                 print the reason for each refusal and rollback
 //	-drills.seed=N     select other traffic and neighbours; runs still vary
+//	-drills.harm=X     set on_bake_harm; the default is warn
 //	-drills.bake       watch the whole bake
 //	-drills.unguarded  check a new case: without safeguards, exactly the harmful ones fail visits
 package drill

@@ -51,6 +51,7 @@ type drill struct {
 	origins   map[string]string   // by pool
 	neighbour *api.Client
 	tokens    sync.Map       // the secret of each *api.Client but the operator's
+	announced sync.Map       // the IDs of the changes that the webhook has reported as failing
 	others    sync.WaitGroup // publications by the neighbour
 
 	situation      situation
@@ -77,7 +78,10 @@ func newDrill(t *testing.T, shape fleet, s situation) *drill {
 		t.Fatal(err)
 	}
 	f := rig.NewFleet(t, 0,
-		rig.WithControl(func(c *controlhost.ControlConfig) { c.SecretRecipient = identity.Recipient().String() }),
+		rig.WithControl(func(c *controlhost.ControlConfig) {
+			c.SecretRecipient = identity.Recipient().String()
+			c.WebhookURL, c.WebhookSecret = "http://"+webhookAddress, webhookSecret
+		}),
 		rig.WithNodes(func(c *edgehost.EdgeConfig) {
 			c.HTTPSAddr, c.SecretIdentities = ":443", identities
 			c.ServiceAddresses = []netip.Addr{netip.MustParseAddr("192.0.2.100")}
@@ -98,6 +102,7 @@ func newDrill(t *testing.T, shape fleet, s situation) *drill {
 	}
 	t.Cleanup(d.visitors.Wait)
 	t.Cleanup(d.others.Wait)
+	d.awaitWarnings()
 	d.createZone()
 	if s == amongNeighbours {
 		d.neighbourhood = newNeighbourhood(d, *seed+name.Sum64())

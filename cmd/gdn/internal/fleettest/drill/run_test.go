@@ -148,7 +148,9 @@ func checkOutputs(t *testing.T, s situation, results []result) {
 
 func checkStopped(results []result) error {
 	stopped := len(slices.DeleteFunc(slices.Clone(results), func(r result) bool { return !r.stopped() }))
-	if stopped*10 < len(results)*9 {
+	named := len(slices.DeleteFunc(slices.Clone(results), func(r result) bool { return r.state != warned }))
+	fmt.Printf("on_bake_harm=%s: %d stopped, %d warned, %d missed\n", *onHarm, stopped, named, len(results)-stopped-named)
+	if *onHarm == "rollback" && stopped*10 < len(results)*9 {
 		return fmt.Errorf("%d of %d harmful changes were stopped, want at least 90%%", stopped, len(results))
 	}
 	return nil
@@ -291,7 +293,14 @@ func (d *drill) runHarmful(c drillCase) (r result) {
 		d.t.Errorf("the change was published, and neither the command nor the status warned:\n%s", r.output)
 	}
 	switch {
-	case r.state == published && (warning || (c.named && r.namedInTime(failures))):
+	case r.state == published && r.offersUndo() && (*onHarm == "warn" || c.named):
+		// A warning in place of a late rollback takes as long as that rollback would.
+		if *onHarm != "warn" && !warning && !r.namedInTime(failures) {
+			d.t.Error("the warning came too late")
+		}
+		r.state = warned
+		d.undoAsAdvised(c, &r)
+	case r.state == published && warning:
 		r.state = warned
 	case !r.stopped():
 		d.t.Errorf("the change was %s, want it to be stopped", r.state)
@@ -299,10 +308,7 @@ func (d *drill) runHarmful(c drillCase) (r result) {
 	case r.state == refused || c.unnoticed:
 		d.report("although none should", failures, nil)
 	default:
-		stopped := time.Now()
-		time.Sleep(15 * time.Second)
-		_, failures = d.tally.take()
-		d.report("after the change was "+r.state, slices.DeleteFunc(failures, func(f failure) bool { return f.began.Before(stopped) }), c.failing)
+		d.wantRepaired(c, r.state)
 	}
 	if r.state == refused && !slices.ContainsFunc(r.effects, func(e client.ImpactEffect) bool {
 		return e.Accept != "" && strings.Contains(describe(e), c.shows)

@@ -3,11 +3,9 @@ package drill
 import (
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
-	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
 
 // behindTunnel gives the site only readers, who all come through one address.
@@ -62,6 +60,5 @@ func (d *drill) statusWarning() string {
 // namedInTime reports whether the warning of o names its change, and came within warningTime of the third failure.
 func (o outcome) namedInTime(failures []failure) bool {
 	slices.SortFunc(failures, func(a, b failure) int { return a.began.Compare(b.began) })
-	named := strings.HasSuffix(o.warning, "gdn undo "+shortid.Of(o.change.ID))
-	return named && (len(failures) < 3 || o.warnedAt.Sub(failures[2].began) <= warningTime)
+	return o.offersUndo() && (len(failures) < 3 || o.warnedAt.Sub(failures[2].began) <= warningTime)
 }
