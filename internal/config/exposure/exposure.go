@@ -131,7 +131,6 @@ type comparison struct {
 	ofAnyHost Findings
 	// ofClass caches the lifted rules for hosts that match the same rules; see version.classOf.
 	ofClass map[string]Findings
-	ofList  map[string]listEdit
 }
 
 // compare returns nil if there is nothing to lift.
@@ -142,7 +141,7 @@ func compare(was, now *zone.Zone) *comparison {
 	if !HasProtection(was) && !hasRule(was, refuses) {
 		return nil
 	}
-	c := &comparison{was: versionOf(was), now: versionOf(now), ofClass: map[string]Findings{}, ofList: map[string]listEdit{}}
+	c := &comparison{was: versionOf(was), now: versionOf(now), ofClass: map[string]Findings{}}
 	c.ofAnyHost = c.liftedRules(anyHost)
 	return c
 }

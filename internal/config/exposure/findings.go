@@ -128,8 +128,11 @@ func (fs Findings) overlapping(others Findings, z *zone.Zone) Findings {
 	return fs.Where(func(f Finding) bool {
 		return slices.ContainsFunc(others, func(other Finding) bool {
 			// A name that one comparison lists can be part of a wildcard in another.
-			sameHost := includes(f.Host, other.Host) || includes(other.Host, f.Host)
-			return sameHost && (f.paths.overlap(other.paths) || v.mixesPaths(f.Host) || v.mixesPaths(other.Host))
+			if !includes(f.Host, other.Host) && !includes(other.Host, f.Host) {
+				return false
+			}
+			anyPath := v.mixesPaths(f.Host) || v.mixesPaths(other.Host)
+			return anyPath || f.paths.overlap(other.paths)
 		})
 	})
 }

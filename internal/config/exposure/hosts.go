@@ -15,6 +15,22 @@ type version struct {
 	*zone.Zone
 	sites   map[zone.Name]zone.LoadBalancer
 	proxied map[zone.Name][]zone.Record
+
+	// These cache results that each prefix, finding or host would compute again.
+	routes    map[zone.Name]map[string]route
+	mixes     map[zone.Name]bool
+	listEdits map[listStep]listEdit
+}
+
+// memo returns the cached value for a key, which it computes on first use.
+func memo[K comparable, V any](cache *map[K]V, key K, compute func() V) V {
+	if *cache == nil {
+		*cache = map[K]V{}
+	}
+	if _, known := (*cache)[key]; !known {
+		(*cache)[key] = compute()
+	}
+	return (*cache)[key]
 }
 
 // versionOf indexes a zone. A nil zone is empty.

@@ -35,7 +35,7 @@ func (c *comparison) rewritesMatchOthers(host zone.Name) bool {
 	was, now := c.was.skipsOfRewrites(host), c.now.skipsOfRewrites(host)
 	for _, r := range slices.Concat(now, c.now.rewrites(host)) {
 		for name := range conditionOf(r).lists {
-			if c.editOfList(name) != (listEdit{}) {
+			if c.now.editOfList(c.was, name) != (listEdit{}) {
 				return true
 			}
 		}

@@ -49,7 +49,7 @@ func changedSteering(was, now *version, host zone.Name) (changed []*zone.Rule) {
 	isSkip := func(a zone.Action) bool { return a == zone.ActionSkip }
 	readsEditedList := func(r *zone.Rule) bool {
 		for name := range conditionOf(r).lists {
-			if editBetween(was.Lists[name], now.Lists[name]).concernsStrangers {
+			if now.editOfList(was, name).concernsStrangers {
 				return true
 			}
 		}
@@ -74,23 +74,34 @@ func changedSteering(was, now *version, host zone.Name) (changed []*zone.Rule) {
 
 // mixesPaths reports whether a request for one path of a host can get the content of another.
 func (v *version) mixesPaths(host zone.Name) bool {
-	if len(v.rewrites(host)) > 0 {
-		return true
-	}
-	site := v.siteOf(host)
-	return slices.ContainsFunc(prefixesOf(site, site), func(prefix string) bool {
-		return routeOf(site, prefix).fallbackPage() != "" || v.servesElsewhere(host, prefix, v)
+	return memo(&v.mixes, host, func() bool {
+		for prefix, r := range v.routesOf(host) {
+			if r.fallbackPage() != "" || v.servesElsewhere(host, prefix, r, v) {
+				return true
+			}
+		}
+		return len(v.rewrites(host)) > 0
 	})
 }
 
-// servesElsewhere reports whether v has a backend of a prefix of other under different paths too. If /docs
-// is stripped and uses the site's own origin, /docs/admin is another name of /admin.
-func (v *version) servesElsewhere(host zone.Name, prefix string, other *version) bool {
-	own := routeOf(other.siteOf(host), prefix)
-	isShared := func(server string) bool { return slices.Contains(other.serversOf(own), server) }
-	site := v.siteOf(host)
-	for _, elsewhere := range prefixesOf(site, site) {
-		r := routeOf(site, elsewhere)
+// routesOf returns the routes of a host by prefix.
+func (v *version) routesOf(host zone.Name) map[string]route {
+	return memo(&v.routes, host, func() map[string]route {
+		site := v.siteOf(host)
+		routes := map[string]route{}
+		for _, prefix := range prefixesOf(site, site) {
+			routes[prefix] = routeOf(site, prefix)
+		}
+		return routes
+	})
+}
+
+// servesElsewhere reports whether v has a backend of own under different paths too. own is the route of a
+// prefix in other. If /docs is stripped and uses the site's origin, /docs/admin is another name of /admin.
+func (v *version) servesElsewhere(host zone.Name, prefix string, own route, other *version) bool {
+	servers := other.serversOf(own)
+	isShared := func(server string) bool { return slices.Contains(servers, server) }
+	for elsewhere, r := range v.routesOf(host) {
 		if elsewhere != prefix && r.stripped != own.stripped && slices.ContainsFunc(v.serversOf(r), isShared) {
 			return true
 		}
@@ -98,20 +109,34 @@ func (v *version) servesElsewhere(host zone.Name, prefix string, other *version)
 	return false
 }
 
+// renamesPaths reports whether a site may strip a prefix, or serve a fallback page.
+func renamesPaths(site zone.LoadBalancer) bool {
+	for _, o := range site.Paths {
+		if o.Strip || o.Files != nil {
+			return true
+		}
+	}
+	return site.Files != nil
+}
+
 // bypassed returns the protections of some paths of a host whose content gets another path, through a
 // stripped prefix or a fallback page.
 func (c *comparison) bypassed(host zone.Name) (found Findings) {
 	before, after := c.was.siteOf(host), c.now.siteOf(host)
+	if !renamesPaths(before) && !renamesPaths(after) {
+		return nil
+	}
 	changed := sync.OnceValue(func() []paths { return changedRoutes(c.was, c.now, host) })
+	protections := sync.OnceValue(func() Findings { return c.was.pathProtections(host) })
 	for _, prefix := range prefixesOf(before, after) {
 		r := routeOf(after, prefix)
-		isShared := c.was.servesElsewhere(host, prefix, c.now)
+		isShared := c.was.servesElsewhere(host, prefix, r, c.now)
 		old := routeOf(before, prefix).files
 		fallsBack := r.fallbackPage() != "" && old != nil && old.Directory == r.files.Directory
 		if (!isShared && !fallsBack) || !slices.ContainsFunc(changed(), paths{prefix}.overlap) {
 			continue
 		}
-		for _, f := range c.was.pathProtections(host).Except(found) {
+		for _, f := range protections().Except(found) {
 			// A node requires the authentication of a fallback page, unless a public prefix lifts it.
 			isEnforced := f.Rule == nil && f.Kind == Authentication && !after.Paths[prefix].Public
 			if isShared || (f.MayCover(r.fallbackPage()) && !isEnforced) {

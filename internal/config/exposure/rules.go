@@ -149,7 +149,7 @@ func (c *comparison) whyListMoves(r *zone.Rule, unwanted expr.Direction, selects
 	}
 	lists := conditionOf(r).lists
 	for _, name := range slices.Sorted(maps.Keys(lists)) {
-		edit := c.editOfList(name)
+		edit := c.now.editOfList(c.was, name)
 		byAddition := edit.adds && moves(lists[name])
 		byRemoval := edit.removes && moves(lists[name].Reversed())
 		if (byAddition || byRemoval) && selects(edit) {
@@ -184,13 +184,14 @@ func wideRanges(l zone.List) (wide []string) {
 	return wide
 }
 
-func (c *comparison) editOfList(name string) listEdit {
-	edit, known := c.ofList[name]
-	if !known {
-		edit = editBetween(c.was.Lists[name], c.now.Lists[name])
-		c.ofList[name] = edit
-	}
-	return edit
+// A listStep identifies the edit of a list since another version.
+type listStep struct {
+	was  *version
+	name string
+}
+
+func (v *version) editOfList(was *version, name string) listEdit {
+	return memo(&v.listEdits, listStep{was, name}, func() listEdit { return editBetween(was.Lists[name], v.Lists[name]) })
 }
 
 func editBetween(was, now zone.List) (edit listEdit) {

@@ -15,7 +15,7 @@ import (
 
 // platform returns a snapshot of one zone, or of none for "-". Words describe the zone: /path is a
 // rule that blocks it, pool=N a pool with that port, @pool the pool of www, +name a user of www,
-// "shop" a second site, ~N an SPF policy, and "again" another ID.
+// ^/path an allow rule, "shop" a second site, ~N an SPF policy, and "again" another ID.
 func platform(t *testing.T, words string) *snapshot.Snapshot {
 	t.Helper()
 	id, balancer := 1, ""
@@ -27,6 +27,8 @@ func platform(t *testing.T, words string) *snapshot.Snapshot {
 		case word[0] == '/':
 			expression := "http.path == '" + strings.ReplaceAll(word, "|", "' || http.path == '") + "'"
 			rules = append(rules, fmt.Sprintf(`{"expression":%q,"action":"block"}`, expression))
+		case word[0] == '^':
+			rules = append(rules, fmt.Sprintf(`{"expression":"http.path == '%s'","action":"allow"}`, word[1:]))
 		case word[0] == '@':
 			balancer = fmt.Sprintf(`"pools":[%q]`, word[1:])
 		case word[0] == '+':
@@ -87,13 +89,17 @@ func TestBeginAndFollow(t *testing.T) {
 		"zone created again, bare":   {"p=1", "-", "again", "!created again", ""},
 		"zone restored":              {"p=1", "-", "again p=1", "again p=1", ""},
 
-		"first user removed":            {"p=1 @p +a", "p=1 @p +a +b", "p=1 @p +b", "!password of www", ""},
-		"site behind a held block":      {"p=1 @p", "p=1 @p /x", "p=1 @p /x shop", "p=1 @p shop", "!shop.example.com"},
-		"origin behind a held password": {"p=1 @p", "p=1 @p +a", "p=2 @p +a", "p=2 @p", "!password of www"},
-		"private origin returns":        {"p=1 @p +a", "p=2 @p +a", "p=2 @p", "!password of www", ""},
-		"password beside a held block":  {"p=1 @p", "p=1 @p /x", "p=1 @p /x +a", "p=1 @p +a", ""},
-		"move in a protected zone":      {"p=1 @p +a /x", "p=2 @p +a /x", "p=2 @p +b /x /y shop", "p=1 @p +b /x /y shop", ""},
-		"record in a protected zone":    {"p=1 @p +a /x", "p=1 @p +a /x ~1", "p=2 @p /y ~1", "p=2 @p /y", ""},
+		"first user removed":             {"p=1 @p +a", "p=1 @p +a +b", "p=1 @p +b", "!password of www", ""},
+		"site behind a held block":       {"p=1 @p", "p=1 @p /x", "p=1 @p /x shop", "p=1 @p shop", "!shop.example.com"},
+		"origin behind a held password":  {"p=1 @p", "p=1 @p +a", "p=2 @p +a", "p=2 @p", "!password of www"},
+		"exemption from a kept block":    {"p=1 @p /a /x", "p=1 @p /a", "p=1 @p ^/b /a", "p=1 @p ^/b /a /x", "!/x"},
+		"block behind a kept exemption":  {"p=1 @p ^/b /a", "p=1 @p /a", "p=1 @p /a /x", "!/x", ""},
+		"held block replaces a password": {"p=1 @p +a", "p=1 @p +a /x", "p=1 @p /x", "p=1 @p", "!/x"},
+		"public origin returns":          {"p=1 @p", "p=2 @p +a", "p=2 @p +a ~1", "p=1 @p ~1", ""},
+		"private origin returns":         {"p=1 @p +a", "p=2 @p +a", "p=2 @p", "!password of www", ""},
+		"password beside a held block":   {"p=1 @p", "p=1 @p /x", "p=1 @p /x +a", "p=1 @p +a", ""},
+		"move in a protected zone":       {"p=1 @p +a /x", "p=2 @p +a /x", "p=2 @p +b /x /y shop", "p=1 @p +b /x /y shop", ""},
+		"record in a protected zone":     {"p=1 @p +a /x", "p=1 @p +a /x ~1", "p=2 @p /y ~1", "p=2 @p /y", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			after, later := platform(t, tc.after), platform(t, tc.later)
