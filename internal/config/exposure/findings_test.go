@@ -102,6 +102,7 @@ func TestOpenedFindsEveryHost(t *testing.T) {
 	trustProxy := func(z *zone.Zone) { z.Settings.TrustedProxies = []string{"0.0.0.0/0"} }
 	toAdmin := rule(zone.PhaseTransformRequest, zone.ActionRewrite, listedPath, zone.Parameters{Path: "/admin"})
 	skip := rule(zone.PhaseTransformRequest, zone.ActionSkip, "true", zone.Parameters{})
+	skipCustom := rule(zone.PhaseTransformRequest, zone.ActionSkip, "true", zone.Parameters{Phases: []zone.Phase{zone.PhaseCustom}})
 	staffOnly := block(`!("x-staff" in http.headers)`)
 	setStaff := rule(zone.PhaseTransformRequest, zone.ActionSetHeader, "true", zone.Parameters{Name: "x-staff"})
 	fallback := func(page string) edit { return files("/", zone.Files{Directory: "/srv", Fallback: page}) }
@@ -140,6 +141,9 @@ func TestOpenedFindsEveryHost(t *testing.T) {
 		"a stripped prefix leads there":  {with(blockAdmin), with(blockAdmin, prefix("/x", zone.PathOptions{Pool: "www", Strip: true})), "www.test"},
 		"a blocked page is the fallback": {with(blockAdmin, fallback("")), with(blockAdmin, fallback("/admin/a")), "www.test"},
 		"a public page is the fallback":  {with(blockAdmin, fallback("")), with(blockAdmin, fallback("/index.html")), ""},
+		"a skip is no longer skipped":    {with(blockAdmin, skip, skipCustom), with(blockAdmin, skipCustom), both},
+		"a header is no longer skipped":  {with(staffOnly, skip, setStaff), with(staffOnly, setStaff), both},
+		"a prefix inherits a fallback":   {with(blockAdmin, fallback("/admin/a"), files("/x", zone.Files{})), with(blockAdmin, fallback("/admin/a")), "www.test"},
 		"a limit is raised":              {with(limit(1)), with(limit(2)), "www.test"},
 		"a limit is lowered":             {with(limit(2)), with(limit(1)), ""},
 		"the service moves":              {with(service, origin("sso", "a:80")), with(service, origin("sso", "b:80")), "www.test"},

@@ -25,7 +25,9 @@ func changedRoutes(was, now *version, host zone.Name) []paths {
 		}
 	}
 	for _, prefix := range prefixesOf(before, after) {
-		if !reflect.DeepEqual(routeOf(before, prefix).files, routeOf(after, prefix).files) {
+		old, next := routeOf(before, prefix), routeOf(after, prefix)
+		// The Host header also applies to the pool that a rule selects.
+		if old.hostHeader != next.hostHeader || !reflect.DeepEqual(old.files, next.files) {
 			where = append(where, paths{prefix})
 		}
 	}
@@ -43,18 +45,23 @@ func steers(a zone.Action) bool {
 	return selectsBackend(a) || a == zone.ActionRewrite || a == zone.ActionRedirect
 }
 
-// changedSteering returns the steering rules of either version that may apply to other requests in the other.
-func changedSteering(was, now *version, host zone.Name) (changed []*zone.Rule) {
-	isRedirect := func(r *zone.Rule) bool { return r.Action == zone.ActionRedirect }
-	isSkip := func(a zone.Action) bool { return a == zone.ActionSkip }
-	readsEditedList := func(r *zone.Rule) bool {
+func isSkip(a zone.Action) bool { return a == zone.ActionSkip }
+
+// listsDiffer reports whether an edit of a list since was may change which strangers one of the rules matches.
+func (v *version) listsDiffer(was *version, rules ...*zone.Rule) bool {
+	for _, r := range rules {
 		for name := range conditionOf(r).lists {
-			if now.editOfList(was, name).concernsStrangers {
+			if v.editOfList(was, name).concernsStrangers {
 				return true
 			}
 		}
-		return false
 	}
+	return false
+}
+
+// changedSteering returns the steering rules of either version that may apply to other requests in the other.
+func changedSteering(was, now *version, host zone.Name) (changed []*zone.Rule) {
+	isRedirect := func(r *zone.Rule) bool { return r.Action == zone.ActionRedirect }
 	before, after := was.rulesFor(host, steers), now.rulesFor(host, steers)
 	if len(before)+len(after) == 0 {
 		return nil
@@ -63,9 +70,9 @@ func changedSteering(was, now *version, host zone.Name) (changed []*zone.Rule) {
 	// An earlier rule decides which requests reach a later one.
 	withSkips := func(a zone.Action) bool { return steers(a) || isSkip(a) }
 	sameOrder := reflect.DeepEqual(missingFrom(removed, was.rulesFor(host, withSkips)), missingFrom(added, now.rulesFor(host, withSkips)))
-	skipsOthers := slices.ContainsFunc(now.rulesFor(host, isSkip), readsEditedList)
+	skipsOthers := now.listsDiffer(was, now.rulesFor(host, isSkip)...)
 	for _, r := range after {
-		if !sameOrder || skipsOthers || readsEditedList(r) {
+		if !sameOrder || skipsOthers || now.listsDiffer(was, r) {
 			changed = append(changed, r)
 		}
 	}
@@ -109,6 +116,15 @@ func (v *version) servesElsewhere(host zone.Name, prefix string, own route, othe
 	return false
 }
 
+func (v *version) servesDirectory(host zone.Name, directory string) bool {
+	for _, r := range v.routesOf(host) {
+		if r.files != nil && r.files.Directory == directory {
+			return true
+		}
+	}
+	return false
+}
+
 // renamesPaths reports whether a site may strip a prefix, or serve a fallback page.
 func renamesPaths(site zone.LoadBalancer) bool {
 	for _, o := range site.Paths {
@@ -131,8 +147,7 @@ func (c *comparison) bypassed(host zone.Name) (found Findings) {
 	for _, prefix := range prefixesOf(before, after) {
 		r := routeOf(after, prefix)
 		isShared := c.was.servesElsewhere(host, prefix, r, c.now)
-		old := routeOf(before, prefix).files
-		fallsBack := r.fallbackPage() != "" && old != nil && old.Directory == r.files.Directory
+		fallsBack := r.fallbackPage() != "" && c.was.servesDirectory(host, r.files.Directory)
 		if (!isShared && !fallsBack) || !slices.ContainsFunc(changed(), paths{prefix}.overlap) {
 			continue
 		}

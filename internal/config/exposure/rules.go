@@ -126,8 +126,25 @@ func (c *comparison) whyWeaker(was, now guard, host zone.Name) string {
 		return changesRewrite
 	case !reflect.DeepEqual(c.was.headerRules(host, reads), c.now.headerRules(host, reads)):
 		return "changes a request header"
+	case c.preparesOthers(now, c.now.headerRules(host, reads), host):
+		return "changes which requests an earlier rule applies to"
 	}
 	return ""
+}
+
+// preparesOthers reports whether the rules of earlier phases on which g depends may apply to other requests.
+// Those are headerRules, and the rules that skip its phase. A skip rule can itself be skipped, for example.
+func (c *comparison) preparesOthers(g guard, headerRules []*zone.Rule, host zone.Name) bool {
+	skipsPhases := func(r *zone.Rule) bool { return len(r.Parameters.Phases) > 0 }
+	if len(headerRules) == 0 && !slices.ContainsFunc(g.exemptions, skipsPhases) {
+		return false
+	}
+	prepares := func(a zone.Action) bool {
+		editsHeader := a == zone.ActionSetHeader || a == zone.ActionRemoveHeader
+		return isSkip(a) || a == zone.ActionRewrite || (editsHeader && len(headerRules) > 0)
+	}
+	was, now := c.was.rulesFor(host, prepares), c.now.rulesFor(host, prepares)
+	return !reflect.DeepEqual(was, now) || c.now.listsDiffer(c.was, now...)
 }
 
 // whyListsWeaken describes a selected edit of a list after which g may refuse fewer requests, or returns "".
@@ -211,10 +228,10 @@ func (c *comparison) changesProxies() bool {
 }
 
 // headerRules returns the rules that edit one of the request headers that reads selects.
-func (v *version) headerRules(host zone.Name, reads func(...string) bool) (all []zone.Rule) {
+func (v *version) headerRules(host zone.Name, reads func(...string) bool) (all []*zone.Rule) {
 	for _, r := range v.Rulesets[zone.PhaseTransformRequest] {
 		if r.Parameters.Name != "" && reads(r.Parameters.Name) && mayMatch(&r, host) {
-			all = append(all, r)
+			all = append(all, &r)
 		}
 	}
 	return all
