@@ -34,6 +34,8 @@ func routeTable() map[string]routeRow {
 		"GET /v1/site-states":            {who: "viewer"},
 		"GET /v1/sites":                  {who: "viewer"},
 		"GET /v1/sites/{host}":           {who: "viewer"},
+		"GET /v1/sites/{host}/live":      {who: "editor"},
+		"POST /v1/edits":                 {who: "editor", body: `{}`},
 		"PUT /v1/sites/{host}":           {who: "editor", body: `{}`},
 		"DELETE /v1/sites/{host}":        {who: "editor"},
 		"GET /v1/config/node-settings":   {who: "operator"},

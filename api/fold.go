@@ -12,7 +12,7 @@ import (
 var foldingRoutes = []string{
 	"/v1/zones/{zone}/record", "/v1/zones/{zone}/changes", "/v1/zones/{zone}/import", "/v1/zones/{zone}/discard",
 	"/v1/zones/{zone}/restore", "/v1/zones/{zone}/reviews", "/v1/zones/{zone}/tsig-keys/", "/v1/claims/{domain}/transfer",
-	"/v1/sites", "/v1/sync", "/v1/config/apply",
+	"/v1/sites", "/v1/edits", "/v1/sync", "/v1/config/apply",
 }
 
 func (rt *route) foldsFirst() bool {

@@ -85,15 +85,8 @@ func (h *Handler) changeZone(c *call, in client.ChangeSet) (*client.ChangeSetRes
 			Message: in.Message, AcceptDisruption: in.AcceptDisruption, Accept: in.Accept, AcceptRolledBack: in.AcceptRolledBack,
 			Override: in.Override, DryRun: in.DryRun, IdempotencyKey: key,
 		},
+		Ops:      opTextsOf(in.Operations),
 		SaveOnly: !model.Given(in.Publish, true),
-	}
-	for _, op := range in.Operations {
-		condition := model.Given(op.If, client.Precondition{})
-		set.Ops = append(set.Ops, change.OpText{
-			Action: change.Action(op.Op), Kind: op.Kind, Name: op.Name, Type: op.Type, Contents: op.Contents,
-			TTL: op.TTL, ZeroTTL: op.ZeroTTL, Proxied: op.Proxied, Value: op.Value,
-			IfExists: condition.Exists, IfContents: condition.Contents, IfValue: condition.Value,
-		})
 	}
 	res, err := h.plane.Publish().Changes.Submit(context.WithoutCancel(c.r.Context()), c.principal, c.param("zone"), set)
 	if err != nil {
@@ -104,6 +97,18 @@ func (h *Handler) changeZone(c *call, in client.ChangeSet) (*client.ChangeSetRes
 		out.Operations = append(out.Operations, operationOf(op))
 	}
 	return out, nil
+}
+
+func opTextsOf(ops []client.Operation) (texts []change.OpText) {
+	for _, op := range ops {
+		condition := model.Given(op.If, client.Precondition{})
+		texts = append(texts, change.OpText{
+			Action: change.Action(op.Op), Kind: op.Kind, Name: op.Name, Type: op.Type, Contents: op.Contents,
+			TTL: op.TTL, ZeroTTL: op.ZeroTTL, Proxied: op.Proxied, Value: op.Value,
+			IfExists: condition.Exists, IfContents: condition.Contents, IfValue: condition.Value,
+		})
+	}
+	return texts
 }
 
 func (h *Handler) revertChange(c *call, in client.RevertRequest) (*client.RevertResult, error) {

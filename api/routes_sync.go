@@ -102,14 +102,14 @@ func (s *syncHandler) serve(c *call, dryRun bool) error {
 func (s *syncHandler) sync(ctx context.Context, p control.Principal, wanted []*gitops.Zone, o gitops.Options, in SyncRequest) (out SyncResult, err error) {
 	var res filesync.Result
 	switch {
-	case !in.Publish && (in.Message != "" || in.Override != "" || len(in.Accept) > 0):
-		err = model.Malformed("", "publish", "malformed", "message, accept and override apply only to a sync with publish")
+	case !in.Publish && (in.Message != "" || in.Override != "" || len(in.Accept) > 0 || in.Alone):
+		err = model.Malformed("", "publish", "malformed", "alone, message, accept and override apply only to a sync with publish")
 	case !in.Publish:
 		res.Edits, err = s.syncer.Sync(ctx, p, wanted, o)
 	case s.publisher == nil:
 		err = model.ErrStoreUnsupported
 	default:
-		res, err = s.publisher.Sync(ctx, p, wanted, o, publish.ChangeOptions{Message: in.Message, Accept: in.Accept, Override: in.Override})
+		res, err = s.publisher.Sync(ctx, p, wanted, o, publish.ChangeOptions{Message: in.Message, Accept: in.Accept, Override: in.Override, ChecksDrafts: in.Alone})
 	}
 	if err != nil {
 		return out, err

@@ -153,7 +153,7 @@ func (h *Handler) allRoutes() []*route {
 		h.accountRoutes(), h.workspaceMemberRoutes(), h.invitationRoutes(), h.auditRoutes(), h.recordRoutes(), h.secretRoutes(), h.diffRoutes(),
 		h.eventRoutes(), h.historyRoutes(), h.autoPublishRoutes(), h.platformRoutes(), h.consoleRoutes(), h.evidenceRoutes(),
 		h.rolloutRoutes(), h.selfRoutes(), h.memberRoutes(), h.syncRoutes(), h.setupRoutes(), h.ruleTestRoutes(), h.certificateRoutes(),
-		h.recordSetRoutes(), h.changeRoutes(), h.timelineRoutes(), h.consentRoutes(), h.claimRoutes(), h.archiveRoutes(), h.siteRoutes(), h.problemRoutes(),
+		h.recordSetRoutes(), h.changeRoutes(), h.editRoutes(), h.timelineRoutes(), h.consentRoutes(), h.claimRoutes(), h.archiveRoutes(), h.siteRoutes(), h.problemRoutes(),
 		h.zoneDNSRoutes(), h.checkRoutes(), h.dnssecRoutes(), h.joinTokenRoutes(),
 		h.originGrantRoutes(), h.tsigRoutes(), h.updateRoutes(), h.signInRoutes(), h.trafficHistoryRoutes(),
 		h.credentialRoutes(), h.reviewPolicyRoutes(), h.reviewRoutes(),

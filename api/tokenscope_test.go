@@ -29,7 +29,7 @@ func scopeRow(route string, row routeRow) string {
 		return "publish"
 	case path == "/v1/versions/{version}/zones", path == "/v1/certificates", strings.HasPrefix(route, "GET /v1/claims"):
 		return "read edit"
-	case path == "/v1/claims/{domain}/prove":
+	case path == "/v1/claims/{domain}/prove", path == "/v1/edits":
 		return "edit"
 	case route == "POST /v1/zones/{zone}/purges":
 		return "purge"
@@ -149,7 +149,7 @@ func TestRecordLimits(t *testing.T) {
 		target := strings.NewReplacer("{zone}", "example.com", "{phase}", "custom", "{version}", "1", "{", "", "}", "").Replace(pattern)
 		a := p.request("acme", method, target+row.query, row.body)
 		admitted := a.status != 403 && !strings.Contains(a.body, httpapi.NothingHere)
-		want := strings.Contains(scopeRow(route, row), "read") || strings.HasPrefix(pattern, "/v1/zones/{zone}/record") || strings.Contains(pattern, "/changes") ||
+		want := strings.Contains(scopeRow(route, row), "read") || strings.HasPrefix(pattern, "/v1/zones/{zone}/record") || strings.Contains(pattern, "/changes") || pattern == "/v1/edits" ||
 			pattern == "/v1/undo"
 		if admitted != want {
 			t.Errorf("%s: %d %s, want admitted=%t", route, a.status, a.body, want)

@@ -19,7 +19,7 @@ func (j *judge) siteOptions(object string, host zone.Name, b *zone.LoadBalancer)
 			argument = "'" + argument + "'"
 		}
 		j.warn(object, "maintenance", "the site is in maintenance, so visitors get 503 while that option is published; "+
-			"end it with gdn site set %s --maintenance=false --publish", argument)
+			"end it with gdn site set %s --maintenance=false --now", argument)
 	}
 	for _, name := range b.RedirectFrom {
 		if !j.leadsHere(name) {

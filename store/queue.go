@@ -294,6 +294,10 @@ func (s queue) Update(ctx context.Context, changes []*change.Change, audit ...co
 func (q querier) setProgress(ctx context.Context, c *change.Change, condition string) (int64, error) {
 	n, err := q.writeProgress(ctx, c, condition)
 	q.noteEnded(&c.Progress, n)
+	endsUnpublished := n == 1 && c.State.Final() && c.State != change.Published
+	if err == nil && endsUnpublished && c.EmptyZone != nil {
+		err = q.deleteEmptyZone(ctx, c)
+	}
 	return n, err
 }
 

@@ -134,20 +134,38 @@ func (q querier) deleteSaved(ctx context.Context, c *change.Change) error {
 		if content.Deletes == nil {
 			continue
 		}
-		ref := c.Zones[i]
-		_, err := q.editZone(ctx, ref.Workspace, ref.ID, content.Deletes.Revision)
-		if errors.Is(err, control.ErrConflict) || errors.Is(err, control.ErrNotFound) {
-			continue
+		if err := q.deleteUnedited(ctx, c.Zones[i], content.Deletes); err != nil {
+			return err
 		}
-		if err == nil {
-			err = q.deleteZone(ctx, ref.Workspace, ref.ID)
-		}
-		if err == nil {
-			err = q.appendAudit(ctx, content.Deletes.Audit)
-		}
-		if err != nil {
-			return fmt.Errorf("delete zone %s: %w", ref.Name, err)
-		}
+	}
+	return nil
+}
+
+// deleteEmptyZone deletes the zone that was created for c, which has ended unpublished. A zone that is
+// in another version stays, because it may be live.
+func (q querier) deleteEmptyZone(ctx context.Context, c *change.Change) error {
+	var inOtherVersion bool
+	err := q.row(ctx, `SELECT EXISTS (SELECT 1 FROM edge.zone_version WHERE zone_id = $1 AND version <> $2)`,
+		string(c.Zones[0].ID), int64(c.Version)).Scan(&inOtherVersion)
+	if err != nil || inOtherVersion {
+		return err
+	}
+	return q.deleteUnedited(ctx, c.Zones[0], c.EmptyZone)
+}
+
+func (q querier) deleteUnedited(ctx context.Context, ref change.ZoneRef, d *change.Deletion) error {
+	_, err := q.editZone(ctx, ref.Workspace, ref.ID, d.Revision)
+	if errors.Is(err, control.ErrConflict) || errors.Is(err, control.ErrNotFound) {
+		return nil
+	}
+	if err == nil {
+		err = q.deleteZone(ctx, ref.Workspace, ref.ID)
+	}
+	if err == nil {
+		err = q.appendAudit(ctx, d.Audit)
+	}
+	if err != nil {
+		return fmt.Errorf("delete zone %s: %w", ref.Name, err)
 	}
 	return nil
 }

@@ -32,6 +32,7 @@ type SyncRequest struct {
 	KeepZones bool `json:"keep_zones,omitzero"`
 
 	Publish  bool     `json:"publish,omitzero" doc:"Compare the files with the live zones, and send the differences as one change on the safe path. They are saved when they go live."`
+	Alone    bool     `json:"alone,omitzero" doc:"With publish, refuse to go live without a saved protection, or without the saved content of a new zone."`
 	Message  string   `json:"message,omitempty" doc:"With publish, the reason to record in the history."`
 	Accept   []string `json:"accept,omitempty" doc:"With publish, the accept values of the effects that are intended."`
 	Override string   `json:"override,omitempty" doc:"An operator's reason to publish during a freeze."`

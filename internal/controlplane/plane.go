@@ -55,6 +55,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/idempotency"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/joining"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/liveedit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/regression"
@@ -239,6 +240,7 @@ type Plane struct {
 	auto      autopublish.Config
 	undo      *undo.Undo          // may be nil
 	fileSync  *filesync.Publisher // may be nil
+	liveEdits *liveedit.Publisher // may be nil
 	timeline  *timeline.Timeline
 	surveyor  *alert.Surveyor
 	alerter   *alert.Alerter // may be nil
@@ -356,6 +358,12 @@ func New(cfg Config) (*Plane, error) {
 		},
 	})
 	p.edit.Syncer.CheckOriginsLike(p.sites)
+	if queue := cfg.Tables.Queue; queue != nil {
+		p.liveEdits = &liveedit.Publisher{
+			Queue: queue, Clock: clock, Zones: p.edit.Zones, Sites: p.sites, Syncer: p.edit.Syncer,
+			Versions: p.live.Versions, Builder: builder, Changes: p.publish.Changes,
+		}
+	}
 	return p, nil
 }
 
@@ -465,6 +473,9 @@ func (p *Plane) Undo() *undo.Undo { return p.undo }
 
 // FileSync returns the service that publishes GitOps files, or nil if the database has no queue.
 func (p *Plane) FileSync() *filesync.Publisher { return p.fileSync }
+
+// LiveEdits returns the service that publishes single edits, or nil if the database has no queue.
+func (p *Plane) LiveEdits() *liveedit.Publisher { return p.liveEdits }
 
 // Authority returns the services for serials, DNSSEC and TSIG keys, or nil if the database has none.
 func (p *Plane) Authority() *authority.Services { return p.authority }

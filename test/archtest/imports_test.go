@@ -68,7 +68,7 @@ var independent = [][]string{
 // controlPlane lists the control plane's packages. Each may depend only on earlier ones.
 var controlPlane = []string{
 	"model", "access", "live", "change", "dnsupdate", "edit", "fleet", "refused",
-	"rollout", "build", "history", "turn", "publish", "autopublish", "filesync", "status", "undo", "timeline", "regression", "alert", "delegation", "authority",
+	"rollout", "build", "history", "turn", "publish", "autopublish", "filesync", "liveedit", "status", "undo", "timeline", "regression", "alert", "delegation", "authority",
 }
 
 // never lists dependencies that the packages in a directory must not have, even indirectly.

@@ -292,7 +292,7 @@ var inOrder = []namedLimit{
 	{"Changes in one version", limit{"internal/controlplane/change MaxBatch", "n", "internal/controlplane/change TestNext"}},
 	{"Operations in a change set", limit{"internal/controlplane/change MaxOps", "n", "internal/controlplane/change TestParseOps"}},
 	{"Record values in a change set", limit{"internal/controlplane/change MaxContents", "n", "internal/controlplane/change TestParseOps"}},
-	{"Edits in `gdn sync --publish`", limit{"internal/controlplane/edit maxSyncEdits", "n", "cmd/gdn/internal/fleettest TestSyncTooLargeForOneChange"}},
+	{"Edits in `gdn sync --now`", limit{"internal/controlplane/edit maxSyncEdits", "n", "cmd/gdn/internal/fleettest TestSyncTooLargeForOneChange"}},
 	// Accounts and review.
 	{"Members and invitations per workspace", limit{"internal/controlplane/access maxWorkspaceMembers", "n", "api TestAccountAndReviewLimits"}},
 	{"Origin grants, each one range for one workspace", limit{"internal/protocol/origingrant MaxGrants", "n", "api TestOriginGrantsAreLimited"}},

@@ -14,18 +14,17 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/testing/testacme"
 )
 
-// quickStart runs the three commands of the quick start and waits for a page over verified HTTPS.
+// quickStart runs the two commands of the quick start and waits for a page over verified HTTPS.
 func quickStart(t *testing.T, binary string) *machine {
 	m := newMachine(t, binary)
 	ca := testacme.Start(t, testacme.Options{HTTPPort: int(netip.MustParseAddrPort(m.http).Port())})
 	m.roots = ca.Roots
 	start := time.Now()
 	m.standalone(ca.Environ(), "--acme-email", "ops@example.com", "--allow-origins", "127.0.0.1")
-	added := m.gdn("site", "add", siteHost, "--origin", "http://"+startOrigin(t))
-	if !strings.Contains(added, "gdn tls status") {
+	added := m.gdn("site", "add", siteHost, "--origin", "http://"+startOrigin(t), "--now")
+	if !strings.Contains(added, "gdn doctor "+siteHost) {
 		t.Errorf("gdn site add does not say how to follow the certificate:\n%s", added)
 	}
-	m.gdn("apply")
 	client := m.client(true, false)
 	m.await("HTTPS", func() error { return postPage(client, "https") })
 	t.Logf("served over HTTPS after %s", time.Since(start).Round(time.Millisecond))

@@ -26,6 +26,11 @@ func Hash(password string) (string, error) {
 	return string(hash), err
 }
 
+// Matches reports whether hash is a bcrypt hash of password.
+func Matches(hash, password string) bool {
+	return bcrypt.CompareHashAndPassword([]byte(hash), []byte(password)) == nil
+}
+
 // ParseHtpasswd returns the hashes in an htpasswd file by user name. Like nginx, it skips blank lines
 // and comments, and ignores a third field. Errors never quote a hash, which may be a password.
 func ParseHtpasswd(text string) (map[string]string, error) {

@@ -33,7 +33,7 @@ func (st *Status) nsRecordAdvice(servers []string) Advice {
 		return CorrectNSRecords.saying(cause+"At the other provider, set them to %s.", names, strings.Join(delegated, ", "))
 	}
 	set := command{
-		text:  "Run gdn record set " + st.Name.String() + " @ NS " + strings.Join(delegated, ". ") + ". and gdn apply --safe --zone " + st.Name.String(),
+		text:  "Run gdn record set " + st.Name.String() + " @ NS " + strings.Join(delegated, ". ") + ". --now",
 		plain: "Set them to " + strings.Join(delegated, ", ") + ", and publish that",
 	}
 	return CorrectNSRecords.saying(cause+"%s.", names, set)

@@ -21,11 +21,14 @@ const maxTriedItems = 50
 // Unprotected returns what the plan may expose although the saved zone does not, and the omitted items
 // that protect it.
 func (pre *Preview) Unprotected(id zone.ID) (exposed exposure.Findings, needed []change.Item) {
-	saved, part := pre.Find(id).Zone, pre.Snap.Zone(id)
+	return UnprotectedPart(pre.Find(id).Zone, model.ZoneIn(pre.Old, id), pre.Snap.Zone(id))
+}
+
+// UnprotectedPart is like Unprotected for the step from live to part. Any of the zones may be nil.
+func UnprotectedPart(saved, live, part *zone.Zone) (exposed exposure.Findings, needed []change.Item) {
 	if saved == nil || part == nil { // a zone that goes exposes nothing
 		return nil, nil
 	}
-	live := model.ZoneIn(pre.Old, id)
 	wasProtected := live != nil && exposure.HasProtection(live)
 	if !wasProtected && !exposure.HasProtection(saved) {
 		return nil, nil

@@ -171,7 +171,7 @@ type Request struct {
 	// TargetVersion is the version that introduced what a KindRevert undoes.
 	TargetVersion uint64 `json:"target_version,omitzero"`
 	// Reference is the version whose protections the change's backends must not lose. For a KindRevert, it
-	// precedes the undone change. For saved edits, it was live when they were planned.
+	// precedes the undone change. For other edits, it was live when they were planned.
 	Reference uint64 `json:"reference,omitzero"`
 	// Redo means that a KindRevert undoes an undo, and so brings a change back.
 	Redo bool `json:"redo,omitzero"`
@@ -184,6 +184,10 @@ type Request struct {
 	Editors []string `json:"editors,omitempty"`
 	// AgreedWith is the second person who has agreed to a KindRevert, if it needed one.
 	AgreedWith string `json:"agreed_with,omitempty"`
+	// ChecksDrafts marks operations that must not go live without the saved edits that they may rely on.
+	ChecksDrafts bool `json:"checks_drafts,omitzero"`
+	// EmptyZone, if set, deletes the zone that was created for the change, should the change end unpublished.
+	EmptyZone *Deletion `json:"empty_zone,omitzero"`
 	// DryRun means that the change is only checked, and never stored.
 	DryRun bool `json:"-"`
 
@@ -424,7 +428,7 @@ type ZoneContent struct {
 
 	// From is the version that a rollback restores.
 	From uint64 `json:"from,omitzero"`
-	// Base, if set, is the hash that the live zone must have for a rollback. For the saved edits of a
+	// Base, if set, is the hash that the live zone must have for a rollback. For the edits of a
 	// protected zone, it is that of the zone in Request.Reference.
 	Base string `json:"base,omitempty"`
 	// Undoes, if set, limits a rollback to the edits between From and this version.
@@ -460,6 +464,8 @@ type Reason struct {
 	Effects []evidence.ImpactEffect `json:"effects,omitempty"`
 	// Cause is Message without its fix, if the two are known apart.
 	Cause string `json:"cause,omitempty"`
+	// Drafts names the parts whose saved edits conflict with the change, as a discard takes them.
+	Drafts []string `json:"drafts,omitempty"`
 }
 
 func (r *Reason) Error() string { return r.Message }
@@ -480,6 +486,7 @@ const (
 	CodeProblems      = "problems"
 	CodePrecondition  = "precondition_failed"
 	CodeDraft         = "draft_conflict"
+	CodeUnpublished   = "zone_is_draft"
 	CodeConflict      = "conflict"
 	CodePlanChanged   = "plan_changed"
 	CodeDisruptive    = "disruptive"

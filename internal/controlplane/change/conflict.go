@@ -57,5 +57,5 @@ func RepairAdvice(name zone.Name, item Item) string {
 	if !zonediff.Object(item).IsSingleton() {
 		object += " " + item.Name
 	}
-	return fmt.Sprintf("%s (gdn %[2]s show %[3]s > FILE, edit it, gdn %[2]s set %[3]s FILE, gdn apply --safe --zone %[4]s)", advice, command, object, name)
+	return fmt.Sprintf("%s (gdn %[2]s show %[3]s > FILE, edit it, gdn %[2]s set %[3]s FILE --now)", advice, command, object)
 }

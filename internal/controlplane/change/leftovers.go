@@ -129,3 +129,26 @@ func (s *Items) Rivals(i Item) (rivals []Item) {
 	}
 	return slices.Compact(rivals)
 }
+
+// Unpublished returns the edits from the live to the saved zone, divided into drafts and leftovers.
+func (z *Zone) Unpublished() (drafts, leftovers []Edit, _ error) {
+	if z.Saved == nil {
+		return nil, nil, nil
+	}
+	edits, err := Between(z.liveItems().zone.Served(), z.Saved.Served())
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, e := range edits {
+		isLeftover, err := z.isLeftover(e.Item, e.After)
+		switch {
+		case err != nil:
+			return nil, nil, err
+		case isLeftover:
+			leftovers = append(leftovers, e)
+		default:
+			drafts = append(drafts, e)
+		}
+	}
+	return drafts, leftovers, nil
+}

@@ -56,6 +56,15 @@ func OpsFor(edits []Edit) (ops []Op) {
 	return ops
 }
 
+// If returns op with the condition that its item has the value v, which may be absent.
+func (op Op) If(v Value) Op {
+	op.IfExists = new(v.Exists())
+	if v.Exists() {
+		op.IfValue = &v
+	}
+	return op
+}
+
 // OpText is an operation as a client writes it.
 type OpText struct {
 	Action     Action

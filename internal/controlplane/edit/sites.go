@@ -84,6 +84,9 @@ type SiteWrite struct {
 	Replace    bool   // overwrite records and pools that are not part of the site
 	DryRun     bool
 	IfRevision int64 // Any, Absent or the expected revision of the site
+
+	// fixFlag ends the commands in warnings, so that they publish if the edit does.
+	fixFlag string
 }
 
 // Add saves everything that a site needs. It returns ErrExists if that would overwrite configuration
@@ -92,6 +95,22 @@ func (s *Sites) Add(ctx context.Context, p model.Principal, req SiteRequest) (Si
 	if err := model.Require(p, model.RoleEditor); err != nil {
 		return SiteOutcome{}, err
 	}
+	host, origins, err := s.parseRequest(p, req)
+	if err != nil {
+		return SiteOutcome{}, err
+	}
+	return retrySite(host, req.Zone, func() (SiteOutcome, error) {
+		row, err := s.zoneOf(ctx, p, host, req.Zone)
+		if err != nil {
+			return SiteOutcome{}, err
+		}
+		return s.write(ctx, p, row, host, SiteWrite{Replace: req.Replace}, func(z *zone.Zone, o site.Options) (site.Result, error) {
+			return site.Add(z, host, origins, !req.NoTLS, o)
+		})
+	})
+}
+
+func (s *Sites) parseRequest(p model.Principal, req SiteRequest) (zone.Name, []zone.Origin, error) {
 	host, problems := parseSiteHost(req.Host, req.Zone)
 	origins, invalid := site.ParseOrigins(host, req.Origins)
 	for _, err := range invalid {
@@ -103,17 +122,9 @@ func (s *Sites) Add(ctx context.Context, p model.Principal, req SiteRequest) (Si
 	}
 	problems = append(problems, s.checkOrigins(p, urls)...)
 	if problems != nil {
-		return SiteOutcome{}, &model.ProblemsError{Problems: problems}
+		return host, nil, &model.ProblemsError{Problems: problems}
 	}
-	return retrySite(host, req.Zone, func() (SiteOutcome, error) {
-		row, err := s.zoneOf(ctx, p, host, req.Zone)
-		if err != nil {
-			return SiteOutcome{}, err
-		}
-		return s.write(ctx, p, row, host, SiteWrite{Replace: req.Replace}, func(z *zone.Zone, o site.Options) (site.Result, error) {
-			return site.Add(z, host, origins, !req.NoTLS, o)
-		})
-	})
+	return host, origins, nil
 }
 
 // Put creates a site or replaces its description. Its errors are those of Add and of Objects.Put. It
@@ -251,11 +262,28 @@ func (s *Sites) write(ctx context.Context, p model.Principal, row model.ZoneRow,
 	if err != nil {
 		return out, err
 	}
+	out, err = s.editIn(ctx, p, row, d.zone, host, w, edit)
+	if err != nil {
+		return out, err
+	}
+	var problems []model.Problem
+	out.Changed, problems, err = s.save(ctx, p, d, w.DryRun)
+	for _, problem := range problems {
+		why := strings.TrimPrefix(problem.Object+": "+problem.Message, ": ")
+		out.Warnings = append(out.Warnings, model.Problem{Code: problem.Code, Message: fmt.Sprintf("%s cannot be published: %s", row.Name, why)})
+	}
+	out.ZoneCreated, out.File = d.saved == nil, d.next
+	return out, err
+}
+
+// editIn runs the edit of a site on z, which is a copy of the saved or the live zone, and checks the result.
+func (s *Sites) editIn(ctx context.Context, p model.Principal, row model.ZoneRow, z *zone.Zone, host zone.Name, w SiteWrite,
+	edit func(*zone.Zone, site.Options) (site.Result, error),
+) (out SiteOutcome, _ error) {
 	supported, err := s.FleetSupports(ctx, feature.SiteOptions)
 	if err != nil {
 		return out, err
 	}
-	z := d.zone
 	before, exists := site.Read(z, host)
 	first, saved := site.IsFirst(z.Records), z.LoadBalancers[host]
 	wildcards, err := s.validWildcards(ctx, row, z)
@@ -277,7 +305,7 @@ func (s *Sites) write(ctx context.Context, p model.Principal, row model.ZoneRow,
 	warn := func(code, format string, args ...any) {
 		out.Warnings = append(out.Warnings, model.Problem{Code: code, Message: fmt.Sprintf(format, args...)})
 	}
-	out.Warnings = s.certificateWarnings(z, host)
+	out.Warnings = s.certificateWarnings(z, host, w.fixFlag)
 	obstacles, err := s.Obstacles(ctx, z)
 	if err != nil {
 		return out, err
@@ -292,7 +320,7 @@ func (s *Sites) write(ctx context.Context, p model.Principal, row model.ZoneRow,
 	}
 	if res.DefaultsSkipped {
 		warn("feature_unsupported", "the site does not get the defaults of a new site, because a node does not support them; "+
-			"upgrade the nodes, then run gdn site set %s --cache=false --stream=false", host)
+			"upgrade the nodes, then run gdn site set %s --cache=false --stream=false%s", host, w.fixFlag)
 	}
 	if first && !site.IsFirst(z.Records) && !exists {
 		if supported, err = s.FleetSupports(ctx, feature.Compression); err != nil {
@@ -300,20 +328,14 @@ func (s *Sites) write(ctx context.Context, p model.Principal, row model.ZoneRow,
 		}
 		if z.Settings.Compression = z.Settings.Compression || supported; !supported {
 			warn("feature_unsupported", "compression was not turned on because a node does not support it; "+
-				"upgrade the nodes, then run gdn settings set %s compression=on", z.Name)
+				"upgrade the nodes, then run gdn settings set %s compression=on%s", z.Name, w.fixFlag)
 		}
 	}
 	out.Host, out.Zone, out.Origins = host.String(), row.Name.String(), after.Origins
 	if len(out.Saved.Pools) > 0 {
 		out.Pool = out.Saved.Pools[0]
 	}
-	var problems []model.Problem
-	out.Changed, problems, err = s.save(ctx, p, d, w.DryRun)
-	for _, problem := range problems {
-		warn(problem.Code, "%s cannot be published: %s", row.Name, strings.TrimPrefix(problem.Object+": "+problem.Message, ": "))
-	}
-	out.ZoneCreated, out.File = d.saved == nil, d.next
-	return out, err
+	return out, nil
 }
 
 // validWildcards returns the wildcard TLS hosts of z that have an unexpired certificate.
@@ -336,7 +358,7 @@ func (s *Sites) validWildcards(ctx context.Context, row model.ZoneRow, z *zone.Z
 }
 
 // certificateWarnings returns a warning if HTTPS will fail for any name of a site.
-func (s *Sites) certificateWarnings(z *zone.Zone, host zone.Name) []model.Problem {
+func (s *Sites) certificateWarnings(z *zone.Zone, host zone.Name, fixFlag string) []model.Problem {
 	var names, commands []string
 	code, source, otherwise := "acme_disabled", "--cert FILE --key FILE",
 		"; for automatic certificates (--acme-email), "+s.AdviseSetting("GUARDYN_ACME_EMAIL", "EMAIL")
@@ -350,7 +372,7 @@ func (s *Sites) certificateWarnings(z *zone.Zone, host zone.Name) []model.Proble
 		if name.IsWildcard() {
 			arg = "'" + arg + "'"
 		}
-		names, commands = append(names, name.String()), append(commands, fmt.Sprintf("gdn tls add %s %s %s", z.Name, arg, source))
+		names, commands = append(names, name.String()), append(commands, fmt.Sprintf("gdn tls add %s %s %s", z.Name, arg, source+fixFlag))
 	}
 	if names == nil {
 		return nil

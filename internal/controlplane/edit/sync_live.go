@@ -19,6 +19,7 @@ const maxSyncEdits = 10_000
 
 // Published describes the live zones of one workspace.
 type Published struct {
+	Version uint64 // 0 if nothing is published
 	// Zone returns a live zone with its descriptions and disabled entries, or nil.
 	Zone func(zone.ID) *zone.Zone
 	// Deleted holds the live zones whose deletion is saved.
@@ -53,8 +54,7 @@ func (y *Syncer) CompareLive(ctx context.Context, p model.Principal, wanted []*g
 	for _, row := range published.Deleted {
 		hasFile := slices.ContainsFunc(wanted, func(file *gitops.Zone) bool { return file.Name == row.Name })
 		if hasFile {
-			return nil, change.WithFix(change.Because(change.CodeDraft, "zone %s has a saved deletion that is unpublished", row.Name),
-				"%s", remedy.DropDraft.Run(remedy.DiscardCommand(row.Name.String())))
+			return nil, errSavedDeletion(row.Name)
 		}
 		run.rows[row.Name.String()] = row
 	}
@@ -65,6 +65,11 @@ func (y *Syncer) CompareLive(ctx context.Context, p model.Principal, wanted []*g
 	live.result.Plan = run.plan
 	live.result.RefusedOrigins = run.refusedOrigins()
 	return &live.result, nil
+}
+
+func errSavedDeletion(name zone.Name) error {
+	why := change.Because(change.CodeDraft, "zone %s has a saved deletion that is unpublished", name)
+	return change.WithFix(why, "%s", remedy.DropDraft.Run(remedy.DiscardCommand(name.String())))
 }
 
 // liveRun accumulates the result of CompareLive.
@@ -127,7 +132,7 @@ func (r *liveRun) count(diff *gitops.Diff) error {
 		return nil
 	}
 	return model.Malformed("", "", "sync_too_large", "one change can have %d edits and %d MiB of objects; "+
-		"sync fewer zones at a time, or run gdn sync without --publish and then gdn apply --safe", maxSyncEdits, change.MaxBatchBytes>>20)
+		"sync fewer zones at a time, or run gdn sync without --now or --publish, and then gdn apply --safe", maxSyncEdits, change.MaxBatchBytes>>20)
 }
 
 // contentOf returns what turns a live zone into its file. have is the part that the file manages.

@@ -31,7 +31,7 @@ func (s *Records) explainMissing(ctx context.Context, z model.ZoneRow, sel Selec
 	return &model.FixableError{
 		Cause: fmt.Errorf("record %s is %w in the saved zone, because its dynamic update waits for a rollout, a recovery or an earlier change",
 			recordTitle(listed[0].Record), model.ErrNotFound),
-		Fix: "try again afterwards, or queue the edit with --publish",
+		Fix: "try again afterwards, or queue the edit with --now",
 	}
 }
 

@@ -46,7 +46,7 @@ func (s *Publisher) Sync(ctx context.Context, p model.Principal, files []*gitops
 			return res, err
 		}
 	}
-	published, err := s.readPublished(ctx, p)
+	published, err := ReadPublished(ctx, s.Builder, p)
 	if err != nil {
 		return res, err
 	}
@@ -92,16 +92,18 @@ func joinRefusals(ofOrigins, why *change.Reason) *change.Reason {
 	return ofOrigins
 }
 
-func (s *Publisher) readPublished(ctx context.Context, p model.Principal) (published edit.Published, err error) {
-	done, err := s.Builder.BuildSlotFor(ctx, p)
+// ReadPublished returns the live zones for the edits of p.
+func ReadPublished(ctx context.Context, builder *build.Builder, p model.Principal) (published edit.Published, err error) {
+	done, err := builder.BuildSlotFor(ctx, p)
 	if err != nil {
 		return published, err
 	}
 	defer done()
-	saved, err := s.Builder.ReadSaved(ctx)
+	saved, err := builder.ReadSaved(ctx)
 	if err != nil {
 		return published, err
 	}
+	published.Version = model.Given(saved.Live, model.SnapshotRow{}).Version
 	for id, workspace := range saved.Deleted {
 		live := model.ZoneIn(saved.Old, id)
 		if live != nil && workspace == p.Workspace && model.ScopeCovers(p.Scope, live.Name) {

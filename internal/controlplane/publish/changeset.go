@@ -28,6 +28,11 @@ type ChangeOptions struct {
 	Override       string
 	DryRun         bool
 	IdempotencyKey string
+	// Input, if set, is the request from which the operations were derived. The idempotency key then
+	// belongs to it, because a retry may derive other operations.
+	Input any
+	// ChecksDrafts is that of change.Request.
+	ChecksDrafts bool
 }
 
 // ChangeSet is a request to run operations on one zone.
@@ -57,10 +62,7 @@ func (s *Changes) Submit(ctx context.Context, p model.Principal, ref string, set
 	if err != nil {
 		return res, err
 	}
-	ops, err := change.ParseOps(z.Name, set.Ops)
-	for i := 0; err == nil && i < len(ops); i++ {
-		err = mayChangeItem(p, ops[i].Item)
-	}
+	ops, err := ParseOpsOf(p, z.Name, set.Ops)
 	if err != nil {
 		return res, err
 	}
@@ -76,6 +78,15 @@ func (s *Changes) Submit(ctx context.Context, p model.Principal, ref string, set
 	res, err = s.Send(ctx, p, c, set.ChangeOptions)
 	res.Ops = ops
 	return res, err
+}
+
+// ParseOpsOf is like change.ParseOps, but also checks that p may change the items.
+func ParseOpsOf(p model.Principal, apex zone.Name, texts []change.OpText) ([]change.Op, error) {
+	ops, err := change.ParseOps(apex, texts)
+	for i := 0; err == nil && i < len(ops); i++ {
+		err = mayChangeItem(p, ops[i].Item)
+	}
+	return ops, err
 }
 
 // mayChangeItem enforces the record limits of p's token.
@@ -118,10 +129,14 @@ func (s *Changes) Send(ctx context.Context, p model.Principal, c *change.Change,
 	c.Consent = change.Consent{Disruption: o.AcceptDisruption, RolledBack: o.AcceptRolledBack}
 	c.Safe, c.Accept = !o.AcceptDisruption || len(o.Accept) > 0, o.Accept
 	c.Method = rollout.EncodeRequest(&rollout.RolloutRequest{Override: o.Override})
+	c.ChecksDrafts = o.ChecksDrafts
 	if o.DryRun {
 		return s.dryRun(ctx, p, c)
 	}
-	request, err := requestOf(p, string(c.Kind), o.IdempotencyKey, []any{c.Zones, c.Content, c.Consent, c.Accept, c.Message, c.Method, c.Reverts})
+	if o.Input == nil {
+		o.Input = []any{c.Zones, c.Content, c.Consent, c.Accept, c.Message, c.Method, c.Reverts}
+	}
+	request, err := requestOf(p, string(c.Kind), o.IdempotencyKey, o.Input)
 	if err != nil {
 		return res, err
 	}
@@ -138,7 +153,27 @@ func (s *Changes) Send(ctx context.Context, p model.Principal, c *change.Change,
 	if err != nil {
 		return res, err
 	}
-	if res.Replayed = stored.ID != c.ID; stored.State.Final() && stored.State != change.Published {
+	return s.resultOf(ctx, p, stored, stored.ID != c.ID)
+}
+
+// Earlier returns the result of the operations that were sent with the same idempotency key and
+// input. It is zero if there were none.
+func (s *Changes) Earlier(ctx context.Context, p model.Principal, o ChangeOptions) (res ChangeResult, _ error) {
+	request, err := requestOf(p, string(change.KindOps), o.IdempotencyKey, o.Input)
+	if err != nil {
+		return res, err
+	}
+	stored, err := s.queue.rejoin(ctx, request)
+	if stored == nil || err != nil {
+		return res, err
+	}
+	return s.resultOf(ctx, p, stored, true)
+}
+
+// resultOf returns the receipt of a submitted change, or the reason why it has failed.
+func (s *Changes) resultOf(ctx context.Context, p model.Principal, stored *change.Change, replayed bool) (ChangeResult, error) {
+	res := ChangeResult{Replayed: replayed}
+	if stored.State.Final() && stored.State != change.Published {
 		why := *stored.Reason
 		if stored.Version != 0 || stored.State == change.Cancelled {
 			why.Message = fmt.Sprintf("change %s ended as %s: %s", stored.ID, stored.State, why.Message)
@@ -158,7 +193,12 @@ func (s *Changes) dryRun(ctx context.Context, p model.Principal, c *change.Chang
 		return res, err
 	}
 	mg.warnOfUncompared()
+	ofSaved, err := mg.savedWarnings(c)
+	if err != nil {
+		return res, err
+	}
 	res.Plan = mg.Plan
+	res.Plan.Warnings = append(res.Plan.Warnings, ofSaved...)
 	if !p.Operator {
 		build.ConcealPlan(res.Plan)
 		res.Repeats = mg.HideRepeats(p)

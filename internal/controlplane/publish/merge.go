@@ -137,6 +137,9 @@ func (m *merger) edit(ctx context.Context, mg *merged, z *mergedZone, c *change.
 		return change.Because(change.CodeConflict, "zone %s was deleted while the change was waiting", ref.Name)
 	case c.Kind == change.KindOps:
 		c.Renewal = c.Renewal && change.IsRenewalOf(z.Live, c)
+		if c.ChecksDrafts {
+			return m.runAlone(ctx, &z.Zone, c, content)
+		}
 		return z.RunOps(content)
 	case !isRevert && !awaited(c) && mg.Unloaded(ref.ID) == nil && z.Discarded(content.Edits):
 		return change.Because(change.CodeConflict, "an edit of zone %s was discarded while the change was waiting; its other edits are still saved", ref.Name)

@@ -63,6 +63,7 @@ func (m *merger) describe(ctx context.Context, mg *merged) error {
 		return m.describeRollback(ctx, mg)
 	}
 	mg.record.Sources = mg.sources
+	mg.addWarnings()
 	if err := m.planDeletions(ctx, mg); err != nil {
 		return err
 	}

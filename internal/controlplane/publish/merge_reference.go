@@ -32,7 +32,7 @@ func (m *merger) readReferences(ctx context.Context, mg *merged) (err error) {
 }
 
 func (mg *merged) needsReference(c *change.Change, i int) bool {
-	if c.Reference == 0 {
+	if c.Reference == 0 || c.ChecksDrafts { // runAlone has its own comparison
 		return false
 	}
 	live, next := mg.sidesOf(c.Zones[i].ID)

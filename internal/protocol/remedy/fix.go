@@ -11,18 +11,8 @@ type Fix struct {
 	Text    string // names no command, so that it suits every front end
 	Action  Action // decides the permission and the console's page
 	Command string // may be empty
-	Saves   Saving
+	Edits   bool   // the command edits a zone, and takes --now
 }
-
-// Saving says how the edit that a command saves gets published.
-type Saving int
-
-// The kinds of Saving.
-const (
-	NoEdit  Saving = iota
-	ByFlag         // the command takes --publish
-	ByApply        // an apply of the zone must follow
-)
 
 // Target holds what a fix acts on. A field is empty if it is unknown or does not apply.
 type Target struct {
@@ -98,17 +88,15 @@ func (f Fix) offer(t Target, reader Rights) (o Offer, suits bool) {
 	publisher := reader.Performer(Publish)
 	switch {
 	case command == "":
-	case f.Saves == NoEdit:
+	case !f.Edits:
 		o.Commands = []string{command}
 	case reader.Review:
 		o.Commands = []string{command, ReviewCommand(t.Zone)}
 	case publisher != "":
 		o.Commands = []string{command}
 		o.Text += "; " + publisher + " must then publish the edit"
-	case f.Saves == ByFlag:
-		o.Commands = []string{command + " --publish"}
 	default:
-		o.Commands = []string{command, "gdn apply --zone " + Quote(t.Zone) + " --safe"}
+		o.Commands = []string{command + " --now"}
 	}
 	return o, true
 }

@@ -24,8 +24,8 @@ func TestPerformer(t *testing.T) {
 func TestReaderGetsOnlyAFixThatTheyMayUse(t *testing.T) {
 	fixes := []Fix{
 		{Text: "grant it", Action: GrantOrigin, Command: "gdn origin-grant add RANGE {workspace}"},
-		{Text: "move it", Action: EditSite, Command: "gdn site set {site} --origin URL", Saves: ByFlag},
-		{Text: "move it", Action: EditPools, Command: "gdn pool set {zone} POOL FILE", Saves: ByApply},
+		{Text: "move it", Action: EditSite, Command: "gdn site set {site} --origin URL", Edits: true},
+		{Text: "move it", Action: EditPools, Command: "gdn pool set {zone} POOL FILE", Edits: true},
 	}
 	pool := Target{Zone: "example.com", Workspace: "My Shop"}
 	site := Target{Zone: "example.com", Site: []string{"*.example.com"}}
@@ -36,9 +36,9 @@ func TestReaderGetsOnlyAFixThatTheyMayUse(t *testing.T) {
 	}{
 		{pool, Rights{Operator: true}, "grant it: gdn origin-grant add RANGE 'My Shop'", "/console/origin-grants"},
 		{site, Rights{Edit: true, Publish: true, Review: true}, "move it: gdn site set '*.example.com' --origin URL && gdn review request example.com", "/console/zones/example.com/sites"},
-		{site, Rights{Edit: true, Publish: true}, "move it: gdn site set '*.example.com' --origin URL --publish", "/console/zones/example.com/sites"},
+		{site, Rights{Edit: true, Publish: true}, "move it: gdn site set '*.example.com' --origin URL --now", "/console/zones/example.com/sites"},
 		{site, Rights{Edit: true}, "move it; an operator must then publish the edit: gdn site set '*.example.com' --origin URL", "/console/zones/example.com/sites"},
-		{pool, Rights{Edit: true, Publish: true}, "move it: gdn pool set example.com POOL FILE && gdn apply --zone example.com --safe", "/console/zones/example.com/origins"},
+		{pool, Rights{Edit: true, Publish: true}, "move it: gdn pool set example.com POOL FILE --now", "/console/zones/example.com/origins"},
 		{site, Rights{}, "move it (ask an editor)", ""},
 		{site, Rights{Edit: true, Operator: true, Outsider: true}, "move it (ask an editor of the zone's workspace)", ""},
 	} {

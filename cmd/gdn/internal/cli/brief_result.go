@@ -135,7 +135,9 @@ func (a *app) checkedText(res liveResult) string {
 	if text == "" {
 		text = "only that the configuration is valid"
 	}
-	if a.reviewed != nil && wasNotReplayed(a.reviewed.Impact) {
+	if a.now && a.reviewed != nil && a.reviewed.LiveVersion == 0 {
+		text += "; a first version gets no replay, no test of its origins or directories, and no trial"
+	} else if a.reviewed != nil && wasNotReplayed(a.reviewed.Impact) {
 		text += "; no node replayed it"
 	}
 	if a.reviewed != nil && len(harmOf(a.reviewed)) > 0 {
@@ -154,10 +156,17 @@ func wasNotReplayed(impact *evidence.Impact) bool {
 	return impact != nil && impact.Nodes == 0 && len(impact.Missing) > 0
 }
 
+// unshownWarnings returns those warnings of a change that were not printed with its plan.
+func (a *app) unshownWarnings(ch *client.Change) []string {
+	return slices.DeleteFunc(slices.Clone(ch.Warnings), func(text string) bool {
+		return a.reviewed != nil && slices.ContainsFunc(a.reviewed.Warnings, func(w plan.Problem) bool { return w.String() == text })
+	})
+}
+
 // cautions returns what the author should look into, each with the way to do so.
 func (a *app) cautions(res liveResult) (warnings []string) {
 	if res.change != nil && !a.warningsShown {
-		warnings = slices.Clone(res.change.Warnings)
+		warnings = a.unshownWarnings(res.change)
 	}
 	trial := res.trial()
 	for _, f := range trial.Findings {
@@ -196,7 +205,7 @@ func gapWarnings(p *api.Plan, tried bool) (warnings []string) {
 			coverage = &impact.Zones[at]
 		}
 		if skipped := evidence.SkippedChecks(coverage); skipped != "" {
-			warnings = append(warnings, fmt.Sprintf("%s; correct that, or drop the check with gdn check rm %s NAME", skipped, name))
+			warnings = append(warnings, fmt.Sprintf("%s; correct that, or drop the check with gdn check rm %s NAME --now", skipped, name))
 		}
 		// The options of a removed site do not matter. Replay has shown whether it had visitors.
 		// Likewise, a new page that matches no request takes nothing from them.
@@ -261,11 +270,11 @@ func onlyLimitsBodies(z plan.ZoneChange) bool {
 func zoneGap(impact *evidence.Impact, z *evidence.ZoneCoverage, checkCanHelp bool) string {
 	declare := "try it yourself"
 	if checkCanHelp {
-		declare += fmt.Sprintf(", and declare what must keep working with gdn check add %s NAME URL", z.Zone)
+		declare += fmt.Sprintf(", and declare what must keep working with gdn check add %s NAME URL --now", z.Zone)
 	}
 	switch untested := evidence.Untested(z); {
 	case z.OptedOut:
-		return fmt.Sprintf("%s was not checked; to check later changes, run gdn settings set %[1]s no_replay=off", z.Zone)
+		return fmt.Sprintf("%s was not checked; to check later changes, run gdn settings set %[1]s no_replay=off --now", z.Zone)
 	case slices.Contains(impact.Unreplayed, z.Zone):
 		return z.Zone + " was not checked in time; try it yourself, and publish fewer zones at a time"
 	case untested != "" && impact.Requests > 0:

@@ -95,6 +95,8 @@ func refusalHint(code string) string {
 		return "gdn plan shows what was rolled back; only an operator or a token with the action republish can publish it again"
 	case "draft_conflict":
 		return "gdn plan -v shows the saved edit and its editor; run the command again once it is dropped or published"
+	case "zone_is_draft":
+		return "gdn plan -v shows the draft; once its editors have finished it and published it with gdn apply, repeat the command"
 	case "publishing_frozen":
 		return "gdn apply --safe waits until publishing resumes; an operator can pass --override REASON to publish now"
 	case "queue_full", "change_rate", "zone_busy", "workspace_failing":

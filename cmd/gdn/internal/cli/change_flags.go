@@ -34,11 +34,11 @@ func (f *changeFlags) add(a *app, cmd *cobra.Command) {
 	markAdvanced(cmd, "accept-disruption", "accept-rolled-back")
 }
 
-// needPublish returns a usage error if one of the named flags was given without --publish.
+// needPublish returns a usage error if one of the named flags was given without a flag that publishes.
 func needPublish(cmd *cobra.Command, publish bool, names ...string) error {
 	for _, name := range names {
 		if !publish && cmd.Flags().Changed(name) {
-			return usagef(cmd, "--%s needs --publish", name)
+			return usagef(cmd, "--%s needs --now", name)
 		}
 	}
 	return nil

@@ -221,7 +221,7 @@ func (w *changeWait) conclude(ctx context.Context, follow bool, ch **client.Chan
 	*ch = w.change
 	err = w.finish(ctx, result, err)
 	if err == nil && w.a.verbose && !w.a.json && !w.a.warningsShown {
-		for _, warning := range w.change.Warnings {
+		for _, warning := range w.a.unshownWarnings(w.change) {
 			w.a.notef("warning: %s\n", warning)
 		}
 	}

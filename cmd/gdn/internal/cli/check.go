@@ -39,10 +39,10 @@ affect it. CHECK has one of two forms, which gdn check list also prints:
   NAME TYPE [ANSWER]    the DNS answer has this record (default: any of the type)
 
 Checks are anonymous, and do not follow redirects. To keep a page closed, expect 401 or 403.`,
-		Example: `  gdn check add example.com shop https://www.example.com/shop 200 Add to cart
-  gdn check add example.com mail example.com MX 10 mail.example.net.
+		Example: `  gdn check add example.com shop https://www.example.com/shop 200 Add to cart --now
+  gdn check add example.com mail example.com MX 10 mail.example.net. --now
   gdn check add example.com git https://git.example.com/team/app.git/info/refs 401 \
-    --request-header 'User-Agent: git/2.47' --response-header WWW-Authenticate`,
+    --request-header 'User-Agent: git/2.47' --response-header WWW-Authenticate --now`,
 		Args: args(3, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			check, err := parseCheck(args[1], strings.Join(args[2:], " "), sent, expected)
@@ -118,6 +118,10 @@ func (a *app) editCheck(ctx context.Context, zoneRef, name string, check zone.Ch
 	removes := check == zone.Check{}
 	if zoneName, _ := zone.ParseName(z.Name); !removes && !check.Host().Under(zoneName) {
 		return fmt.Errorf("check %s: %s is not in the zone %s", name, check.Host(), z.Name)
+	}
+	if a.now {
+		e := client.Edit{Zone: z.Name, Checks: map[string]zone.Check{name: check}, DryRun: edit.dryRun}
+		return a.publishNow(ctx, c, e, edit.publishing.forNow())
 	}
 	output := edit.publishing.output(edit.dryRun)
 	before, err := a.zoneBeforeEdit(ctx, c, z.Name, z.Name, output)

@@ -87,12 +87,15 @@ type app struct {
 	process   *restart.Process
 	json      bool
 	verbose   bool
+	now       bool
 
 	command *cobra.Command // nil until it runs
 	// impliedArgs holds the arguments that the command has chosen itself, for repeating it.
 	impliedArgs []string
 	// shownPlan holds the flag that limits a repeated apply to the plan that this one has printed.
 	shownPlan []string
+	// readStdin means that the command has consumed its standard input.
+	readStdin bool
 	// undoID is what gdn undo takes to undo the command's publication. It is empty until there is one.
 	undoID string
 	// restartNotes holds the warnings of the last restart, which a command with several does not repeat.
@@ -114,12 +117,13 @@ func (a *app) root() *cobra.Command {
 	root := group("gdn", "Configure and run a fleet of DNS and HTTP edge nodes")
 	root.Long = root.Short + `.
 
-To serve a first site, run gdn standalone, and then gdn site add HOST --origin URL --publish.
+To serve a first site, run gdn standalone, and then gdn site add HOST --origin URL --now.
 
-Edits are saved first. Three commands publish them and take them back:
+To publish edits and take them back:
 
-  gdn apply --safe        check the saved edits against real traffic, and publish them
-  gdn apply --accept=ID   publish them although they have the effect with this ID
+  gdn ... --now           check one edit against real traffic, and publish it alone
+  gdn apply --safe        do that for all the edits that were saved without --now
+  gdn ... --accept=ID     publish although that has the effect with this ID
   gdn undo                undo your last change, in whatever state it is`
 	section := func(title string, commands ...*cobra.Command) {
 		root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})

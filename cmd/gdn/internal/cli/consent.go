@@ -216,7 +216,15 @@ func (a *app) acceptHint(effects []client.ImpactEffect) string {
 	if onlyRepeats && blanket {
 		return condition.Run(a.commandWith(append([]string{"--accept-rolled-back"}, a.shownPlan...), nil))
 	}
-	return condition.Run(a.safeCommand(flags...))
+	return a.repeatSafely(condition, flags...)
+}
+
+// repeatSafely offers safeCommand, or only its flags if the command must not be printed.
+func (a *app) repeatSafely(advice remedy.Advice, flags ...string) string {
+	if a.now {
+		return a.repeat(advice, flags, nil)
+	}
+	return advice.Run(a.safeCommand(flags...))
 }
 
 // safeCommand returns this invocation with more flags, and without those that the safe path refuses.

@@ -32,7 +32,7 @@ func (a *app) devCommand() *cobra.Command {
 		Use:   "dev",
 		Short: "Run a local demo fleet for evaluation and development",
 		Long: `Run a local demo fleet: a control plane on SQLite, two edge nodes and two demo origins. They run in
-one process and listen only on loopback addresses. Nothing is published before gdn apply --safe.
+one process and listen only on loopback addresses. It starts without a published version.
 
 The first start creates a workspace, an operator, a signing key, an age identity and node tokens in
 the data directory. Once the fleet is ready, load its addresses and token into your shell:

@@ -121,7 +121,7 @@ func TestSiteOptionsTableMatchesTheFlags(t *testing.T) {
 	firstCells := regexp.MustCompile(`(?m)^\|[^|]*`).FindAllString(table, -1)
 	listed := regexp.MustCompile(`--[a-z][a-z-]*`).FindAllString(strings.Join(firstCells, ""), -1)
 	// These flags control the command, and are not saved with the site.
-	listed = append(listed, "--accept", "--dry-run", "--json", "--path", "--publish", "--replace", "--unset")
+	listed = append(listed, "--accept", "--dry-run", "--json", "--path", "--now", "--replace", "--unset")
 
 	slices.Sort(flags)
 	slices.Sort(listed)

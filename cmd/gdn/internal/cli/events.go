@@ -103,7 +103,7 @@ func (a *app) listEvents(ctx context.Context, c *client.Client, zone string, q c
 
 func (a *app) noteMissingEvents(zone string, found *client.RequestEvents) {
 	if found.OptedOut {
-		a.notef("The zone has opted out of events; to record them, run gdn settings set %s no_events=off\n", zone)
+		a.notef("The zone has opted out of events; to record them, run gdn settings set %s no_events=off --now\n", zone)
 	}
 	if found.SampledOut > 0 {
 		a.notef("Sampled out in the last hour: %d\n", found.SampledOut)

@@ -61,18 +61,19 @@ All zones are saved in one transaction, so a sync saves everything or nothing. I
 else alters the changes after they were printed. Saved changes are not live until you publish them
 with gdn apply --safe.
 
-With --publish, the command compares the files with the live zones instead. It publishes the
+With --now, the command compares the files with the live zones instead. It publishes the
 differences of all zones as one change on the safe path, and waits until the nodes serve it. They are
 saved when they go live, so a refused or reverted sync leaves no draft. The exit codes are those of
 gdn change wait.`,
-		Example: `  gdn sync -f zones --publish --dry-run --markdown > comment.md
-  gdn sync -f zones --publish --prune -m "$COMMIT"`,
+		Example: `  gdn sync -f zones --now --dry-run --markdown > comment.md
+  gdn sync -f zones --now --prune -m "$COMMIT"`,
 		Args: args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if f.schema {
 				return a.printSchema()
 			}
-			if err := f.check(cmd, a.json); err != nil {
+			f.publish = f.publish || a.now
+			if err := cmp.Or(a.checkNow(cmd), f.check(cmd, a.json)); err != nil {
 				return err
 			}
 			if f.offline {
@@ -97,10 +98,11 @@ gdn change wait.`,
 	flags.BoolVar(&f.offline, "offline", false, "only check the syntax and fields of the files, without a control plane")
 	flags.BoolVar(&f.schema, "schema", false, "only print the JSON Schema of a zone file, for editors")
 	flags.BoolVar(&f.markdown, "markdown", false, "print the dry run as a comment for a pull request")
-	flags.BoolVar(&f.publish, "publish", false, "publish the changes on the safe path, and save them only if that succeeds")
+	flags.BoolVar(&f.publish, "publish", false, "like --now, but only warn if a site goes live without a saved protection")
+	flags.BoolVar(&a.now, "now", false, "publish the changes on the safe path, and save them only if that succeeds")
 	flags.StringVarP(&f.message, "message", "m", "", messageHelp)
 	flags.StringVar(&f.override, "override", "", overrideFreezeHelp)
-	markAdvanced(cmd, "override")
+	markAdvanced(cmd, "override", "publish")
 	acceptFlag(cmd, &f.accept, acceptHelp)
 	f.limit.add(cmd)
 	a.verboseFlag(cmd)
@@ -112,7 +114,7 @@ func (f syncFlags) check(cmd *cobra.Command, json bool) error {
 	case f.dir == "":
 		return usagef(cmd, "%s needs -f DIR", cmd.CommandPath())
 	case f.offline && (f.publish || f.dryRun || f.detailed || json):
-		return usagef(cmd, "--offline cannot be combined with --publish, --dry-run, --detailed-exitcode or --json")
+		return usagef(cmd, "--offline cannot be combined with --now, --publish, --dry-run, --detailed-exitcode or --json")
 	case f.markdown && !f.dryRun:
 		return usagef(cmd, "--markdown needs --dry-run")
 	case f.markdown && json:
@@ -156,6 +158,7 @@ func (a *app) syncRequest(f syncFlags) (request api.SyncRequest, _ error) {
 	}
 	request = api.SyncRequest{
 		Prune: f.prune, YesDelete: f.yesDelete, KeepZones: isFile(f.dir), Publish: f.publish, Message: f.message, Override: f.override,
+		Alone: a.now,
 	}
 	for _, z := range wanted {
 		document, err := z.Document(nil)
@@ -178,6 +181,9 @@ func (a *app) sync(ctx context.Context, f syncFlags) (*syncResult, error) {
 		return nil, err
 	}
 	diff, err := c.SyncDiff(ctx, request)
+	if a.now && hasUnknownField(err) {
+		return nil, hint(err, "this control plane is too old for --now; upgrade it, or use --publish")
+	}
 	if err != nil {
 		return nil, explainSync(ctx, c, err)
 	}

@@ -59,6 +59,7 @@ func (a *app) tlsCommand() *cobra.Command {
 }
 
 func (a *app) cacheCommand() *cobra.Command {
+	var f changeFlags
 	set := a.jsonFlag(&cobra.Command{
 		Use:   "set ZONE FILE",
 		Short: "Replace a zone's cache policy from a YAML file (- is standard input)",
@@ -71,6 +72,9 @@ func (a *app) cacheCommand() *cobra.Command {
 			c, err := a.client()
 			if err != nil {
 				return err
+			}
+			if a.now {
+				return a.setNow(cmd.Context(), c, args[0], kinds.CachePolicy.Kind, kinds.SingletonName, p, f)
 			}
 			now, _, err := c.PutCachePolicy(cmd.Context(), args[0], p, api.WriteOptions{})
 			if err != nil {
@@ -99,6 +103,7 @@ func (a *app) cacheCommand() *cobra.Command {
 			return a.printObject(p)
 		},
 	})
+	f.addNow(a, set)
 	return group("cache", "Manage a zone's cache policy, and purge its cache", set, show, a.purgeCommand())
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -72,6 +73,7 @@ func objectCommand[T, S any](a *app, k objects[T, S]) *cobra.Command {
 	}
 	arg := strings.ToUpper(string(k.kind.Naming))
 	applyFlags := func(*T) {}
+	var f changeFlags
 	set := a.jsonFlag(&cobra.Command{
 		Use:   "set ZONE " + arg + " FILE",
 		Short: fmt.Sprintf("Create or replace a %s from %s (- is standard input)", k.kind.Noun, k.formats),
@@ -90,6 +92,9 @@ func objectCommand[T, S any](a *app, k objects[T, S]) *cobra.Command {
 				if err := k.check(v); err != nil {
 					return err
 				}
+			}
+			if a.now {
+				return a.setNow(cmd.Context(), c, args[0], k.kind, args[1], v, f)
 			}
 			now, _, err := k.on(c).Put(cmd.Context(), args[0], args[1], v, api.WriteOptions{})
 			if err != nil {
@@ -129,6 +134,10 @@ func objectCommand[T, S any](a *app, k objects[T, S]) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if a.now {
+				op := client.Operation{Op: string(change.Delete), Kind: k.kind.ID, Name: args[1]}
+				return a.publishNow(cmd.Context(), c, operationEdit(args[0], op), f)
+			}
 			if err := k.on(c).Delete(cmd.Context(), args[0], args[1], api.WriteOptions{}); err != nil {
 				return err
 			}
@@ -136,6 +145,8 @@ func objectCommand[T, S any](a *app, k objects[T, S]) *cobra.Command {
 			return nil
 		},
 	}
+	f.addNow(a, set)
+	f.addNow(a, remove)
 	return group(k.verb, k.short, set, list, show, remove)
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/text/certfile"
 	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -21,14 +22,15 @@ type poolTLSFlags struct {
 
 func (a *app) poolTLSCommand() *cobra.Command {
 	var f poolTLSFlags
+	var publishing changeFlags
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "tls ZONE NAME [--ca FILE] [--cert FILE --key FILE]",
 		Short: "Set the CA and the client certificate for a pool's https origins",
 		Long: `Set the CA that nodes trust for a pool's https origins, and the client certificate that they present.
-Options that you omit keep their saved values.
+Options that you omit keep their values.
 
 The private key is encrypted on this machine, as with gdn tls add, and cannot be read back.`,
-		Example: "  gdn pool tls example.com web --ca ca.pem --cert client.pem --key client.key",
+		Example: "  gdn pool tls example.com web --ca ca.pem --cert client.pem --key client.key --now",
 		Args:    args(2, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
@@ -42,6 +44,13 @@ The private key is encrypted on this machine, as with gdn tls add, and cannot be
 			c, err := a.client()
 			if err != nil {
 				return err
+			}
+			if a.now {
+				edit, err := f.editOf(cmd.Context(), c, args[1])
+				if err != nil {
+					return err
+				}
+				return a.publishNow(cmd.Context(), c, client.Edit{Zone: args[0], PoolTLS: edit}, publishing)
 			}
 			pool, revision, err := c.Pool(cmd.Context(), args[0], args[1])
 			if err != nil {
@@ -71,7 +80,24 @@ The private key is encrypted on this machine, as with gdn tls add, and cannot be
 	cmd.Flags().StringVar(&f.recipient, "recipient", "", "encrypt the private key for the age recipient `AGE1…` instead of the control plane's")
 	cmd.Flags().BoolVar(&f.noCA, "no-ca", false, "trust the system roots again")
 	cmd.Flags().BoolVar(&f.noCert, "no-cert", false, "remove the client certificate and its key")
+	publishing.addNow(a, cmd)
 	return cmd
+}
+
+// editOf reads the files, and returns an edit of only the given options.
+func (f *poolTLSFlags) editOf(ctx context.Context, c *api.Client, pool string) (*client.PoolTLSEdit, error) {
+	var given zone.OriginTLS
+	if err := f.apply(ctx, c, &given); err != nil {
+		return nil, err
+	}
+	edit := &client.PoolTLSEdit{Pool: pool, SealedKey: given.SealedKey}
+	if f.noCA || f.ca != "" {
+		edit.CA = &given.CA
+	}
+	if f.noCert || f.cert != "" {
+		edit.Certificate = &given.Certificate
+	}
+	return edit, nil
 }
 
 // apply reads the files and changes t.

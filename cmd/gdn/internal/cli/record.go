@@ -30,10 +30,10 @@ func (a *app) recordAddCommand() *cobra.Command {
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "add ZONE NAME TYPE CONTENT",
 		Short: "Add a record; use @ as NAME for the zone apex",
-		Example: `  gdn record add example.com www A 192.0.2.10 --proxied
-  gdn record add example.com @ MX "10 mail.example.com." --ttl 3600
-  gdn record add example.com _dmarc TXT "v=DMARC1; p=none"
-  gdn record add example.com _acme-challenge TXT token --publish --wait`,
+		Example: `  gdn record add example.com www A 192.0.2.10 --proxied --now
+  gdn record add example.com @ MX "10 mail.example.com." --ttl 3600 --now
+  gdn record add example.com _dmarc TXT "v=DMARC1; p=none" --now
+  gdn record add example.com _acme-challenge TXT token --now`,
 		Args: func(cmd *cobra.Command, given []string) error {
 			if len(given) > 4 {
 				return usagef(cmd, "%s: unexpected argument %q; quote content that contains spaces: %q",
@@ -127,8 +127,8 @@ func (a *app) recordSetCommand() (cmd *cobra.Command) {
 			return nil
 		}))
 	cmd.Args = args(4, -1)
-	cmd.Example = `  gdn record set example.com www A 192.0.2.10 192.0.2.11
-  gdn record set example.com www A 192.0.2.10 --ttl 60 --proxied=false`
+	cmd.Example = `  gdn record set example.com www A 192.0.2.10 192.0.2.11 --now
+  gdn record set example.com www A 192.0.2.10 --ttl 60 --proxied=false --now`
 	cmd.Flags().StringVar(&ttl, "ttl", "", "time to live in `SECONDS`, a duration such as 1h, or auto (default: unchanged)")
 	cmd.Flags().BoolVar(&proxied, "proxied", false, "proxy HTTP traffic for this name through the nodes (default: unchanged)")
 	f.add(a, cmd)

@@ -1,11 +1,14 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/go-json-experiment/json"
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
@@ -23,21 +26,23 @@ type recordPublishFlags struct {
 
 func (f *recordPublishFlags) add(a *app, cmd *cobra.Command) {
 	f.addFlags(a, cmd)
-	cmd.Long = cmd.Short + `.
-
-The edit is saved, and gdn apply --safe publishes it. With --publish, it joins the queue of changes
-instead, is checked in the same way, and is saved when it goes live. That needs an operator, an admin
-who may publish, or a token with the actions edit and publish. With --wait, the exit codes are those
-of gdn change wait.`
+	cmd.Long = cmd.Short + "." + nowHelp
 }
 
 func (f *recordPublishFlags) addFlags(a *app, cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&f.publish, "publish", false, "change the live zone too, and leave other saved edits unpublished")
+	cmd.Flags().BoolVar(&f.publish, "publish", false, "like --now, but with an optional wait; it can replace your own draft, and publish a part of a new zone")
+	cmd.Flags().BoolVar(&a.now, "now", false, nowUsage)
 	f.changeFlags.add(a, cmd)
 	cmd.Flags().StringVar(&f.override, "override", "", overrideFreezeHelp)
-	markAdvanced(cmd, "override")
+	markAdvanced(cmd, "override", "publish", "wait")
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		return needPublish(cmd, f.publish, "message", "accept", "accept-disruption", "accept-rolled-back", "override", "wait", "timeout")
+		f.publish = f.publish || a.now
+		for _, name := range []string{"accept-disruption", "accept-rolled-back", "wait"} {
+			if !f.publish && cmd.Flags().Changed(name) {
+				return usagef(cmd, "--%s needs --publish", name)
+			}
+		}
+		return cmp.Or(a.checkNow(cmd), needPublish(cmd, f.publish, "message", "accept", "override", "timeout"))
 	}
 }
 
@@ -65,6 +70,11 @@ func (a *app) publishRecords(ctx context.Context, c *api.Client, zoneName string
 // publish sends one operation as a change set. part names its item for gdn discard.
 func (w *changeWait) publish(ctx context.Context, zoneName string, op client.Operation, part string, f changeFlags) error {
 	a, c := w.a, w.c
+	if a.now {
+		n := a.newNowEdit(c, operationEdit(zoneName, op), f)
+		n.changeWait = w
+		return n.run(ctx)
+	}
 	set := client.ChangeSet{
 		Operations: []client.Operation{op}, Message: f.message,
 		Accept: f.accept, AcceptDisruption: f.acceptDisruption, AcceptRolledBack: f.acceptRolledBack, Override: f.override,
@@ -82,7 +92,8 @@ func (w *changeWait) publish(ctx context.Context, zoneName string, op client.Ope
 		err = w.submit(ctx, f.wait, send)
 	}
 	if needed := objectionsTo(ctx, c, zoneName, set, refusalOf(err)); len(needed) > 0 {
-		if stop, ok := errors.AsType[*effectsError](a.checkRefusal(unaccepted(needed, f.accept), removeCheckFirst)); ok {
+		repair := func(checks []client.ImpactEffect) string { return a.removeChecksFirst(ctx, c, checks, "--now") }
+		if stop, ok := errors.AsType[*effectsError](a.checkRefusal(unaccepted(needed, f.accept), repair)); ok {
 			stop.shown = false
 			return stop
 		}
@@ -109,13 +120,6 @@ func objectionsTo(ctx context.Context, c *api.Client, zoneName string, set clien
 		}
 	}
 	return refusal.Effects
-}
-
-// removeCheckFirst is the repair of a change set for checkRefusal. It is no complete command, because
-// publishing the settings would include the zone's other drafts.
-func removeCheckFirst(checks []client.ImpactEffect) string {
-	removal := remedy.Line("check", "rm", checks[0].Zone, checkName(checks[0]), "--publish")
-	return "if the check is out of date, first remove it with " + removal + ", which also publishes the zone's saved edits"
 }
 
 // dropOwnDraft discards the saved edit of the item that op replaces, if it is only the caller's.
@@ -145,6 +149,9 @@ func (a *app) dropOwnDraft(ctx context.Context, c *api.Client, zoneName string, 
 
 // publishRemoval publishes the removal of the record that has the ID, or else matches what.
 func (a *app) publishRemoval(ctx context.Context, c *api.Client, zoneName, id string, what []string, f changeFlags) error {
+	if a.now && id == "" {
+		return a.removeRecordNow(ctx, c, zoneName, what, f)
+	}
 	// The record may be in a change that is not saved yet. Otherwise a missing one is a mistake.
 	open, err := c.Changes(ctx, client.ChangeOptions{Zone: zoneName, Open: true})
 	isUnlisted := func(ch client.Change) bool { return !describe.IsLogged(ch) }
@@ -156,4 +163,25 @@ func (a *app) publishRemoval(ctx context.Context, c *api.Client, zoneName, id st
 		what = []string{r.Name + ".", r.Type, r.Content}
 	}
 	return a.publishRecords(ctx, c, zoneName, client.Operation{Op: "remove", Name: what[0], Type: what[1], Contents: what[2:]}, f)
+}
+
+// removeRecordNow removes the live record that matches what. The saved records may differ.
+func (a *app) removeRecordNow(ctx context.Context, c *api.Client, zoneName string, what []string, f changeFlags) error {
+	op := client.Operation{Op: string(change.Remove), Name: what[0], Type: what[1], Contents: what[2:]}
+	if len(op.Contents) > 0 {
+		return a.publishNow(ctx, c, operationEdit(zoneName, op), f)
+	}
+	op.Op = string(change.Delete)
+	n := a.newNowEdit(c, operationEdit(zoneName, op), f)
+	n.vet = func(p *api.Plan) error {
+		for _, z := range p.Zones {
+			var removed []struct{}
+			if len(z.Objects) != 1 || json.Unmarshal(z.Objects[0].Before, &removed) != nil || len(removed) != 1 {
+				several := fmt.Errorf("%s has several records matching %s; nothing was removed", zoneName, strings.Join(what, " "))
+				return hint(several, "select one by adding its content; gdn record list %s shows them", zoneName)
+			}
+		}
+		return nil
+	}
+	return n.run(ctx)
 }

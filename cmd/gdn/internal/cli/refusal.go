@@ -39,7 +39,7 @@ func (a *app) advise(err error, message, general string) (_, hints string) {
 	if fix := fixOf(refusalOf(err)); fix != "" {
 		message = strings.Replace(message, "; "+fix, "", 1)
 		fix = a.forThisTarget(fix)
-		if refusalOf(err).Code == change.CodeDraft && strings.HasPrefix(fix, string(remedy.DropDraft)) { // an earlier control plane has other advice
+		if refusalOf(err).Code == change.CodeDraft && strings.HasPrefix(fix, string(remedy.DropDraft)) && a.canPrintCommand() { // an earlier control plane has other advice
 			fix = remedy.Then(fix, a.commandWith(nil, nil))
 		}
 		ways = append(ways, remedy.Alternatives(fix)...)
@@ -91,7 +91,7 @@ func fixOf(e *api.Error) string {
 func (a *app) checkRefusal(missing []client.ImpactEffect, repair func(checks []client.ImpactEffect) string) error {
 	if i := slices.IndexFunc(missing, lacksOrigin); i >= 0 {
 		detail := fmt.Sprintf("%s would have no working origin; nothing was published.", missing[i].Name)
-		return a.beyondConsent(detail, missing, "correct the address, or "+remedy.AfterRepair.Run(a.safeCommand()))
+		return a.beyondConsent(detail, missing, "correct the address, or "+a.repeatSafely(remedy.AfterRepair))
 	}
 	var checks []client.ImpactEffect
 	for _, e := range missing {
@@ -124,16 +124,22 @@ func (a *app) withoutChecks(ctx context.Context, c *api.Client, checks []client.
 	if f.ExpectedContentHash != "" { // another edit would not be in that plan
 		return "its author must correct the edit, or replace the check with gdn check add"
 	}
+	// The removal changes the plan, so no apply that is limited to the shown edits can follow it.
+	return a.removeChecksFirst(ctx, c, checks)
+}
+
+// removeChecksFirst offers to remove the failed checks, with some flags.
+func (a *app) removeChecksFirst(ctx context.Context, c *api.Client, checks []client.ImpactEffect, flags ...string) string {
 	var removals []string
 	for _, e := range checks {
 		if mayGuardPage(ctx, c, e) {
 			return "check " + checkName(e) + " may guard a private page; repair the protection and publish again, or change the check with gdn check add"
 		}
-		removals = append(removals, remedy.Line("check", "rm", e.Zone, checkName(e)))
+		words := append([]string{"check", "rm", e.Zone, checkName(e)}, flags...)
+		removals = append(removals, remedy.Line(words...))
 	}
 	slices.Sort(removals)
 	removal := a.offer(remedy.DropCheck, slices.Compact(removals)...)
-	// The removal changes the plan, so no apply that is limited to the shown edits can follow it.
 	return "publish again once the check passes or is removed; " + removal
 }
 
@@ -144,8 +150,9 @@ func mayGuardPage(ctx context.Context, c *api.Client, failed client.ImpactEffect
 	if err != nil {
 		return true
 	}
+	check, isSaved := settings.Checks[checkName(failed)] // a draft may have removed the live one
 	// A redirect can lead to a sign-in page.
-	return settings.Checks[checkName(failed)].Status >= http.StatusMultipleChoices
+	return !isSaved || check.Status >= http.StatusMultipleChoices
 }
 
 // offerAlternatives adds to a stopped apply the commands that continue without the stopped edits.

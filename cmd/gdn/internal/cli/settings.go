@@ -9,18 +9,21 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 func (a *app) settingsCommand() *cobra.Command {
 	var file string
+	var f changeFlags
 	set := a.jsonFlag(&cobra.Command{
 		Use:   "set ZONE {KEY=VALUE... | --file FILE}",
 		Short: "Change settings of a zone; an empty value restores the default",
 		Long:  settingsHelp(),
-		Example: `  gdn settings set example.com trace_sampling=100%
-  gdn settings set example.com soa.refresh=7200 always_https=true`,
+		Example: `  gdn settings set example.com trace_sampling=100% --now
+  gdn settings set example.com soa.refresh=7200 always_https=true --now`,
 		Args: func(cmd *cobra.Command, names []string) error {
 			if file != "" {
 				return args(1, 1)(cmd, names)
@@ -28,7 +31,7 @@ func (a *app) settingsCommand() *cobra.Command {
 			return args(2, -1)(cmd, names)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			write, err := a.settingsWrite(cmd, args, file)
+			whole, patch, err := a.settingsInput(cmd, args, file)
 			if err != nil {
 				return err
 			}
@@ -36,7 +39,17 @@ func (a *app) settingsCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			now, err := write(c)
+			var now *zone.Settings
+			switch ctx := cmd.Context(); {
+			case a.now && whole != nil:
+				return a.setNow(ctx, c, args[0], kinds.Settings.Kind, kinds.SingletonName, whole, f)
+			case a.now:
+				return a.publishNow(ctx, c, client.Edit{Zone: args[0], Settings: patch}, f)
+			case whole != nil:
+				now, _, err = c.PutSettings(ctx, args[0], *whole, api.WriteOptions{})
+			default:
+				now, _, err = c.PatchSettings(ctx, args[0], api.SettingsPatch{Set: patch}, api.WriteOptions{})
+			}
 			if err != nil {
 				return err
 			}
@@ -48,6 +61,7 @@ func (a *app) settingsCommand() *cobra.Command {
 		},
 	})
 	set.Flags().StringVarP(&file, "file", "f", "", "replace all settings from a YAML `FILE` in the format printed by show")
+	f.addNow(a, set)
 	// A key without its value must not be taken for a file.
 	acceptArgumentFor(set, "file", 1, func(word string) bool {
 		named := slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(word))
@@ -95,29 +109,19 @@ func settingsHelp() string {
 	return b.String()
 }
 
-// settingsWrite parses the arguments or file and returns a function that saves the settings.
-func (a *app) settingsWrite(cmd *cobra.Command, args []string, file string) (func(*api.Client) (*zone.Settings, error), error) {
-	ctx, name := cmd.Context(), args[0]
+// settingsInput returns either the settings in the file, or the values in the arguments.
+func (a *app) settingsInput(cmd *cobra.Command, args []string, file string) (whole *zone.Settings, patch map[string]string, _ error) {
 	if file != "" {
-		var s zone.Settings
-		if err := a.readYAML(file, &s); err != nil {
-			return nil, err
-		}
-		return func(c *api.Client) (*zone.Settings, error) {
-			now, _, err := c.PutSettings(ctx, name, s, api.WriteOptions{})
-			return now, err
-		}, nil
+		whole = new(zone.Settings)
+		return whole, nil, a.readYAML(file, whole)
 	}
-	patch := api.SettingsPatch{Set: map[string]string{}}
+	patch = map[string]string{}
 	for _, kv := range args[1:] {
 		key, value, ok := strings.Cut(kv, "=")
-		if _, twice := patch.Set[key]; !ok || key == "" || twice {
-			return nil, usagef(cmd, "invalid setting %q: use KEY=VALUE, and give each key only once", kv)
+		if _, twice := patch[key]; !ok || key == "" || twice {
+			return nil, nil, usagef(cmd, "invalid setting %q: use KEY=VALUE, and give each key only once", kv)
 		}
-		patch.Set[key] = value
+		patch[key] = value
 	}
-	return func(c *api.Client) (*zone.Settings, error) {
-		now, _, err := c.PatchSettings(ctx, name, patch, api.WriteOptions{})
-		return now, err
-	}, nil
+	return nil, patch, nil
 }

@@ -37,9 +37,9 @@ func (a *app) siteAddCommand() *cobra.Command {
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "add HOST {--origin URL | --files DIR | --redirect URL}",
 		Short: "Proxy a host to its origins or serve its files, with an automatic certificate",
-		Long: `Proxy a host to its origins or serve its files, with an automatic certificate. This saves a proxied
-record, a pool, a load balancer and a managed TLS host in one transaction. Run gdn apply --safe to
-publish them. If only paths have origins, files or responses, other requests get 404.
+		Long: `Proxy a host to its origins or serve its files, with an automatic certificate. This makes a proxied
+record, a pool, a load balancer and a managed TLS host in one transaction. If only paths have origins,
+files or responses, other requests get 404. Give a private site its password in the same command.
 
 A new site is not cached unless you pass --cache, and buffers bodies unless you pass --stream. A host
 that is already proxied keeps its behaviour, and an existing site keeps its other options.
@@ -51,9 +51,10 @@ valid wildcard certificate covers the host, the site uses that and orders none.
 A zone's first proxied host also turns on its compression setting, if all active nodes support it.
 
 ` + siteOptionsHelp,
-		Example: `  gdn site add www.example.com --origin http://192.0.2.10:3000 --https-only
-  gdn site add app.example.com --origin localhost:3000 --path /api --origin localhost:8080 --strip
-  gdn site add docs.example.com --files /srv/www/docs --fallback /index.html --publish`,
+		Example: `  gdn site add www.example.com --origin http://192.0.2.10:3000 --https-only --now
+  gdn site add app.example.com --origin localhost:3000 --path /api --origin localhost:8080 --strip --now
+  gdn site add hr.example.com --origin http://192.0.2.12:3000 --user alice --now
+  gdn site add docs.example.com --files /srv/www/docs --fallback /index.html --now`,
 		Args: args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			origins := flags.siteValues("origin")
@@ -64,12 +65,15 @@ A zone's first proxied host also turns on its compression setting, if all active
 			if err != nil {
 				return err
 			}
+			request := client.NewSite{Host: args[0], Origins: origins, Zone: o.Zone, NoTLS: noTLS, Replace: o.Replace}
+			if a.now {
+				return a.addSiteNow(cmd, c, request, flags, o.DryRun, publishing.forNow())
+			}
 			output := publishing.output(o.DryRun)
 			before, err := a.zoneBeforeEdit(cmd.Context(), c, args[0], o.Zone, output)
 			if err != nil {
 				return err
 			}
-			request := client.NewSite{Host: args[0], Origins: origins, Zone: o.Zone, NoTLS: noTLS, Replace: o.Replace}
 			var added *client.Site
 			if len(flags) == len(origins) && !o.DryRun {
 				added, err = c.AddSite(cmd.Context(), request)
@@ -123,22 +127,31 @@ func (a *app) offerReplace(ctx context.Context, c *api.Client, host string, err 
 	if unknown == nil && saved.Config.TLS == site.TLSNone && !a.command.Flags().Changed("no-tls") {
 		more = append(more, "--no-tls") // or it would order a certificate too
 	}
-	return hint(err, "gdn site set changes single options of a site; %s", remedy.ReplaceSite.Run(a.commandWith(more, nil)))
+	return hint(err, "gdn site set changes single options of a site; %s", a.repeat(remedy.ReplaceSite, more, nil))
 }
 
 // addSiteWithOptions saves a site with its options in one request, so that it never exists without
 // its protection.
 func (a *app) addSiteWithOptions(cmd *cobra.Command, c *api.Client, s client.NewSite, flags siteFlags, dryRun bool) (*client.Site, error) {
-	host, err := parseSiteHost(cmd, s.Host)
-	if err != nil {
-		return nil, err
-	}
-	edit, err := flags.load(a, cmd)
+	host, edit, err := a.additionOf(cmd, c, s, flags)
 	if err != nil {
 		return nil, err
 	}
 	o := client.SiteWriteOptions{Zone: s.Zone, Replace: s.Replace, DryRun: dryRun}
-	return editSite(cmd.Context(), c, host, o, true, func(saved *client.SavedSite) error {
+	return editSite(cmd.Context(), c, host, o, true, edit)
+}
+
+// additionOf returns the host and the edit of gdn site add with options.
+func (a *app) additionOf(cmd *cobra.Command, c *api.Client, s client.NewSite, flags siteFlags) (zone.Name, func(*client.SavedSite) error, error) {
+	host, err := parseSiteHost(cmd, s.Host)
+	if err != nil {
+		return host, nil, err
+	}
+	edit, err := flags.load(a, cmd)
+	if err != nil {
+		return host, nil, err
+	}
+	return host, func(saved *client.SavedSite) error {
 		exists, config := saved.Revision != 0, &saved.Config
 		if exists && !s.Replace && !site.SameOrigins(config.Origins, s.Origins) {
 			return a.offerReplace(cmd.Context(), c, s.Host, fmt.Errorf("site %s already exists with other origins", host))
@@ -156,7 +169,7 @@ func (a *app) addSiteWithOptions(cmd *cobra.Command, c *api.Client, s client.New
 			config.TLS = site.TLSManaged
 		}
 		return edit(saved)
-	})
+	}, nil
 }
 
 func (a *app) siteSetCommand() *cobra.Command {
@@ -166,18 +179,18 @@ func (a *app) siteSetCommand() *cobra.Command {
 	cmd := a.jsonFlag(&cobra.Command{
 		Use:   "set HOST OPTION...",
 		Short: "Change a site's origins, redirects, protection and other options",
-		Long: `Change some options of a site in one transaction. Run gdn apply --safe to publish them.
+		Long: `Change some options of a site in one transaction.
 
 Everything else is kept, including health checks, weights, further pools and sticky sessions.
 
 ` + siteOptionsHelp,
-		Example: `  gdn site set www.example.com --https-only --redirect-from example.com
-  gdn site set www.example.com --path /api --origin http://192.0.2.11:8080 --strip
-  gdn site set www.example.com --path /admin --user alice
-  gdn site set www.example.com --response-header 'X-Frame-Options: DENY' --publish
-  gdn site set www.example.com --maintenance --maintenance-exempt 192.0.2.7 --publish
-  gdn site set www.example.com --path /robots.txt --respond-file robots.txt
-  gdn site set www.example.com --unset redirect-from=example.com --unset path=/api`,
+		Example: `  gdn site set www.example.com --https-only --redirect-from example.com --now
+  gdn site set www.example.com --path /api --origin http://192.0.2.11:8080 --strip --now
+  gdn site set www.example.com --path /admin --user alice --now
+  gdn site set www.example.com --response-header 'X-Frame-Options: DENY' --now
+  gdn site set www.example.com --maintenance --maintenance-exempt 192.0.2.7 --now
+  gdn site set www.example.com --path /robots.txt --respond-file robots.txt --now
+  gdn site set www.example.com --unset redirect-from=example.com --unset path=/api --now`,
 		Args: args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			host, err := parseSiteHost(cmd, args[0])
@@ -194,6 +207,13 @@ Everything else is kept, including health checks, weights, further pools and sti
 			edit, err := flags.load(a, cmd)
 			if err != nil {
 				return err
+			}
+			if a.now {
+				e, err := a.editLiveSite(cmd.Context(), c, host, o, false, edit)
+				if err != nil {
+					return err
+				}
+				return a.publishNow(cmd.Context(), c, e, publishing.forNow())
 			}
 			output := publishing.output(o.DryRun)
 			before, err := a.zoneBeforeEdit(cmd.Context(), c, args[0], "", output)
@@ -224,14 +244,8 @@ func editSite(ctx context.Context, c *api.Client, host zone.Name, o client.SiteW
 		if create && isMissingSite(err) {
 			saved, err = &client.SavedSite{Host: host.String()}, nil
 		}
-		if isMissingSite(err) {
-			hosts, _ := hostChoices(ctx, c) // they only improve the hint
-			if near := strictyaml.Nearest(host.String(), hosts); near != "" {
-				return nil, hint(explainSite(err, host), "did you mean %s?", near)
-			}
-		}
 		if err != nil {
-			return nil, explainSite(err, host)
+			return nil, explainUnreadSite(ctx, c, err, host)
 		}
 		if err := edit(saved); err != nil {
 			return nil, err
@@ -244,6 +258,17 @@ func editSite(ctx context.Context, c *api.Client, host zone.Name, o client.SiteW
 		}
 	}
 	return nil, hint(fmt.Errorf("site %s kept changing; nothing was saved", host), "try again")
+}
+
+// explainUnreadSite is like explainSite, but suggests a similar host for a missing one.
+func explainUnreadSite(ctx context.Context, c *api.Client, err error, host zone.Name) error {
+	if isMissingSite(err) {
+		hosts, _ := hostChoices(ctx, c) // they only improve the hint
+		if near := strictyaml.Nearest(host.String(), hosts); near != "" {
+			return hint(explainSite(err, host), "did you mean %s?", near)
+		}
+	}
+	return explainSite(err, host)
 }
 
 func parseSiteHost(cmd *cobra.Command, text string) (zone.Name, error) {

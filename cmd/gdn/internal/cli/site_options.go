@@ -186,11 +186,7 @@ func authOptions() []*siteOption {
 	}
 	return []*siteOption{
 		valueOption("user", siteOrPrefix, "require a password, and add the user `NAME`; the password comes from a prompt or standard input",
-			(*optionInput).user, func(t *siteTarget, user map[string]string) {
-				for name, hash := range user {
-					putKey(&t.auth().Users, name, hash)
-				}
-			},
+			(*optionInput).user, addUser,
 		).unsetBy(true, removeUser),
 		valueOption("htpasswd", siteOrPrefix, "require a password, and replace the users with those in `FILE`, as htpasswd writes it",
 			(*optionInput).htpasswd, func(t *siteTarget, users map[string]string) { t.auth().Users = maps.Clone(users) }),

@@ -37,13 +37,31 @@ prompt, or from the first line of standard input if that is not a terminal. It c
 	})
 }
 
-// user returns one user's name with the hash of the next password.
-func (in *optionInput) user(name string) (map[string]string, error) {
-	if name == "" || strings.Contains(name, ":") {
-		return nil, usagef(in.cmd, "give only the user's name; the password is read from a prompt or standard input")
+// A siteUser is the value of --user.
+type siteUser struct {
+	name, password, hash string
+	// keepsHash leaves a hash of the same password in place. Hashes are salted, so a repeated command
+	// would otherwise publish a new version.
+	keepsHash bool
+}
+
+func addUser(t *siteTarget, u siteUser) {
+	if !u.keepsHash || !password.Matches(t.auth().Users[u.name], u.password) {
+		putKey(&t.auth().Users, u.name, u.hash)
 	}
-	hash, err := in.hashPassword("Password for " + name)
-	return map[string]string{name: hash}, err
+}
+
+// user returns the named user with the next password.
+func (in *optionInput) user(name string) (siteUser, error) {
+	if name == "" || strings.Contains(name, ":") {
+		return siteUser{}, usagef(in.cmd, "give only the user's name; the password is read from a prompt or standard input")
+	}
+	plain, err := in.password("Password for " + name)
+	if err != nil {
+		return siteUser{}, err
+	}
+	hash, err := password.Hash(plain)
+	return siteUser{name: name, password: plain, hash: hash, keepsHash: in.now}, err
 }
 
 func (in *optionInput) hashPassword(prompt string) (string, error) {

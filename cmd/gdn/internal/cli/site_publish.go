@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -15,7 +16,9 @@ import (
 
 const sitePublishHelp = `
 
-With --publish, the command then runs gdn apply --safe for the zone, and has its exit codes. That
+Advanced use:
+
+With --publish, the command saves the edit and runs gdn apply --safe for the zone. That
 includes the zone's other saved edits. Only site commands leave out those that were refused or rolled
 back. On a terminal, it asks before it publishes a colleague's. If you decline an effect there, the edit
 is taken back. After any other refusal, it stays saved.`
@@ -24,32 +27,38 @@ is taken back. After any other refusal, it stays saved.`
 type sitePublishFlags struct {
 	publish bool
 	apply   applyFlags
+	limit   waitLimit
 }
 
 func (f *sitePublishFlags) add(a *app, cmd *cobra.Command, dryRun *bool) {
 	a.verboseFlag(cmd)
 	flags := cmd.Flags()
 	flags.BoolVar(dryRun, "dry-run", false, "check and print the changes without saving them")
-	flags.BoolVar(&f.publish, "publish", false, "publish the zone safely, and wait until the nodes serve it")
-	flags.StringVarP(&f.apply.Message, "message", "m", "", "with --publish, `TEXT` to record in the history as the reason for this change")
+	flags.BoolVar(&f.publish, "publish", false, "save the edit, and publish it with the zone's other saved edits")
+	flags.BoolVar(&a.now, "now", false, nowUsage)
+	f.limit.add(cmd)
+	flags.StringVarP(&f.apply.Message, "message", "m", "", messageHelp)
 	acceptFlag(cmd, &f.apply.accept, acceptHelp)
 	flags.StringVar(&f.apply.how.override, "override", "", overrideFreezeHelp)
 	waits := flags.Bool("wait", true, "accepted as for records; --publish always waits")
 	_ = flags.MarkHidden("wait") // it has just been defined
-	markAdvanced(cmd, "override")
+	markAdvanced(cmd, "override", "publish", "timeout")
 	f.apply.how.timeout = nodesTimeout
-	cmd.Long += sitePublishHelp
+	cmd.Long += nowHelp + sitePublishHelp
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		if err := cmp.Or(a.checkNow(cmd), needPublish(cmd, a.now, "timeout")); err != nil {
+			return err
+		}
 		if !*waits {
 			return usagef(cmd, "--publish always waits; to publish without waiting, use gdn apply --safe --wait=false")
 		}
-		for _, name := range []string{"message", "accept", "override", "wait"} {
-			if !f.publish && flags.Changed(name) {
-				return usagef(cmd, "--%s needs --publish", name)
-			}
-		}
-		return nil
+		return needPublish(cmd, f.publish || a.now, "message", "accept", "override", "wait")
 	}
+}
+
+// forNow returns the flags that --now uses.
+func (f *sitePublishFlags) forNow() changeFlags {
+	return changeFlags{message: f.apply.Message, override: f.apply.how.override, accept: f.apply.accept, limit: f.limit}
 }
 
 // siteOutput says how a site command ends.

@@ -17,6 +17,9 @@ func (a *app) siteRemoveCommand() *cobra.Command {
 	var publishing sitePublishFlags
 	cmd := a.siteHostCommand("rm", "Remove a site's records, pools, load balancer and managed certificates",
 		func(ctx context.Context, c *api.Client, host string) error {
+			if a.now {
+				return a.publishNow(ctx, c, client.Edit{RemoveSite: host, DryRun: o.DryRun}, publishing.forNow())
+			}
 			output := publishing.output(o.DryRun)
 			before, err := a.zoneBeforeEdit(ctx, c, host, "", output)
 			if err != nil {
@@ -32,13 +35,13 @@ func (a *app) siteRemoveCommand() *cobra.Command {
 			return a.publishSite(ctx, c, savedEdit{host: removal.Host, zone: removal.Zone, before: before}, &publishing, output)
 		})
 	cmd.Long = `Remove a site in one transaction: its load balancer and pools, and the proxied records and managed TLS
-hosts of the host and of the names that redirect to it. gdn apply --safe publishes the removal.
+hosts of the host and of the names that redirect to it.
 
 The parts are found by name, even if you created them yourself: the pool of www.example.com is site-www.
 The command lists what it keeps: a pool with another name, a pool or wildcard certificate that is still
 in use, and an uploaded certificate. The zone, its settings, its rules and the host's other records are
 unchanged.`
-	cmd.Example = "  gdn site rm www.example.com"
+	cmd.Example = "  gdn site rm www.example.com --now"
 	publishing.add(a, cmd, &o.DryRun)
 	return cmd
 }

@@ -234,5 +234,5 @@ func (a *app) announceStandalone(cfg standalone.Config, s *standalone.Server) {
 		a.printf("\nReady. %s\n", closedToVisitors(cfg.Edge.Launcher))
 		return
 	}
-	a.printf("\nReady. To publish a site, run:\n\n  gdn site add HOST --origin URL\n  gdn apply --safe\n")
+	a.printf("\nReady. To publish a site, run:\n\n  gdn site add HOST --origin URL --now\n")
 }

@@ -85,7 +85,7 @@ valid. These checks run before anything is sent.
 The key is encrypted to the control plane's configured age recipient, or to --recipient. It never
 leaves this machine unencrypted. Decrypting it requires the matching identity, which the nodes hold.
 
-The edit is saved, and gdn apply --safe publishes it. With --publish, the command publishes only this
+The edit is saved, and gdn apply --safe publishes it. With --now, the command publishes only this
 certificate, and waits until the nodes serve it. Repeating that changes nothing. If the certificate has
 the names of the served one and expires later, the change is a renewal, which outlasts the rollback of
 other changes. An older certificate needs consent.

@@ -16,7 +16,7 @@ import (
 
 const tlsExitHelp = `
 
-Exit codes with --publish:
+Exit codes with --now:
 
   0  every connected node serves the change, and there is at least one` + failureExitHelp
 
@@ -74,7 +74,7 @@ func (a *app) publishTLSHost(ctx context.Context, c *api.Client, zoneName, host 
 	w := a.newChangeWait(c, f.limit)
 	w.needsNode = true // nobody reads a hook's output unless it fails
 	err = w.publish(ctx, zoneName, op, kinds.TLSHost.Title(absolute(zoneName, host)), f)
-	if refusalOf(err).Code == change.CodeRolledBack && len(stoppingEffects(err).effects) == 0 {
+	if !a.now && refusalOf(err).Code == change.CodeRolledBack && len(stoppingEffects(err).effects) == 0 {
 		return hint(refusalOf(err), "get a new certificate, or have an operator repeat this command with --accept-rolled-back")
 	}
 	if err == nil && h.Managed && !a.json {

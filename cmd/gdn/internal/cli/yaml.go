@@ -29,6 +29,7 @@ func (a *app) readText(path string, limit int64) (text []byte, name string, err 
 
 func (a *app) readWith(read readFunc, path string, limit int64) (data []byte, name string, err error) {
 	r, name := a.Stdin, "standard input"
+	a.readStdin = a.readStdin || path == "-"
 	if path != "-" {
 		f, err := os.Open(path)
 		if err != nil {

@@ -18,6 +18,9 @@ var sourceTree = os.DirFS("../../../..")
 // or a parent zone. Each has the file of the test that follows it, and the text with which it does.
 var followedElsewhere = map[remedy.Advice]struct{ file, text string }{
 	remedy.AwaitOutcome:           {here + "bake_warn_test.go", "remedy.AwaitOutcome"},
+	remedy.SaveInstead:            {here + "now_risks_test.go", "takes(remedy.SaveInstead"},
+	remedy.RepeatEdit:             {here + "now_risks_test.go", "takes(remedy.RepeatEdit"},
+	remedy.ApplyFirst:             {here + "now_risks_test.go", "takes(remedy.ApplyFirst"},
 	remedy.TryAgain:               {here + "bake_control_test.go", "takes(remedy.TryAgain"},
 	remedy.UndoVersion:            {here + "undo_urgent_test.go", "takes(remedy.UndoVersion"},
 	remedy.UndoNow:                {here + "undo_urgent_test.go", "remedy.UndoNow"},

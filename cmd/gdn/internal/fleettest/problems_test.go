@@ -189,7 +189,7 @@ func TestOneDeadOriginIsOneProblemAndTwoEvents(t *testing.T) {
 		time.Sleep(70 * time.Second)
 		const summary = "api.example.com, www.example.com: origin: " + origin + ": connection refused"
 		f.awaitProblems(f.API, "connection_refused on 1")
-		f.matches("status", "(?m)^! "+summary, "gdn site set api.example.com --origin URL --publish", "!check home")
+		f.matches("status", "(?m)^! "+summary, "gdn site set api.example.com --origin URL --now", "!check home")
 		f.matches("zone show example.com", "failing: "+summary)
 
 		reader, err := f.API.CreateToken(t.Context(), api.NewToken{Name: "reader", Scope: &client.TokenScope{Actions: []string{"read"}}})

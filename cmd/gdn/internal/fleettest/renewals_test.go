@@ -194,7 +194,6 @@ func TestEmergencyRollbackSparesARenewalOnTrial(t *testing.T) {
 
 func TestRepeatedRenewalMakesOneVersion(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		const exitQueued = 5
 		f := startUploadFleet(t)
 		f.succeeds("record set example.com v TXT draft")
 		f.succeeds("change freeze")
@@ -244,7 +243,7 @@ func TestWebhookReportsAnUploadBeforeItExpires(t *testing.T) {
 		elapse(time.Second)
 		f.renew(13)
 		elapse(2 * time.Minute)
-		f.matches("status", "it expires at", "--cert FILE --key FILE --publish", "!expires on", "!does not work")
+		f.matches("status", "it expires at", "--cert FILE --key FILE --now", "!expires on", "!does not work")
 		f.renew(90)
 		elapse(7 * time.Minute)
 		var texts strings.Builder

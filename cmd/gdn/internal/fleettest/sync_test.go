@@ -176,7 +176,6 @@ func TestSyncLeavesDraftsAndReplacesWhatWasRolledBack(t *testing.T) {
 
 func TestSyncDuringAFreeze(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		const exitQueued = 5
 		r := startRepository(t)
 		r.gdn(exitGood, "change", "freeze", "-m", "incident")
 		r.writeSite("2", r.origin, "")
@@ -197,7 +196,6 @@ func TestSyncDuringAFreeze(t *testing.T) {
 
 func TestUndoSkipsASyncThatWasSentTwice(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		const exitQueued = 5
 		r := startRepository(t)
 		r.gdn(exitGood, "change", "freeze", "-m", "incident")
 		r.writeSite("2", r.origin, "")

@@ -97,3 +97,11 @@ func TestIntegrationRollbackKeepsTheUpdateBeforeAnUndoneOne(t *testing.T) {
 func TestIntegrationRepeatedUpdateRestoresItsKey(t *testing.T) {
 	TestRepeatedUpdateRestoresItsKey(t)
 }
+
+func TestIntegrationNowLosesNoConcurrentEdit(t *testing.T) {
+	TestNowLosesNoConcurrentEdit(t)
+}
+
+func TestIntegrationNowLeavesNoEmptyZone(t *testing.T) {
+	TestNowLeavesNoEmptyZone(t)
+}

@@ -193,7 +193,7 @@ func (z *zoneRun) delegate(ctx context.Context, s Step) Step {
 	s = s.plainly("%sadd address records for ns1.%s (%s), and set it as the zone's NS record and as its name server at the registrar", first, z.zone, list(z.widestAddresses(), ", "))
 	for _, rrtype := range []string{"A", "AAAA"} {
 		if addresses := filter(z.widestAddresses(), func(a netip.Addr) bool { return RecordType(a) == rrtype }); len(addresses) > 0 {
-			s = s.run("gdn record set %s ns1 %s %s", z.zone, rrtype, list(addresses[:min(len(addresses), maxListed)], " "))
+			s = s.run("gdn record set %s ns1 %s %s%s", z.zone, rrtype, list(addresses[:min(len(addresses), maxListed)], " "), z.nowFlag())
 		}
 	}
 	return z.setNS(s, []string{"ns1." + z.zone.String()})

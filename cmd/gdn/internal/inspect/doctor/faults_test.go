@@ -68,9 +68,8 @@ func publicationFaults() []fault {
 	return []fault{{
 		name: "unknown zone", breaks: func(*site) {}, target: "www.example.org",
 		step: "published", says: []string{"in no zone", "gdn site add www.example.org"},
-		byHand: func(s *site, fix *doctor.Step) {
+		byHand: func(s *site, _ *doctor.Step) {
 			s.dns.add("example.org. NS ns1.provider.test.", "www.example.org. A "+nodeAddress)
-			fix.Commands = append(fix.Commands, "gdn apply")
 		},
 		remains: "certificate", // ACME is not enabled
 	}, {

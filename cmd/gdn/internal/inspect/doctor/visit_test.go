@@ -139,11 +139,10 @@ func (s *site) signInAt(page string) string {
 	})
 }
 
-// acceptEffect runs a fix whose apply asks for consent, and leaves the command that gives it.
+// acceptEffect runs a fix that asks for consent, and leaves the command that gives it.
 func acceptEffect(s *site, fix *doctor.Step) {
-	s.gdn(strings.TrimPrefix(fix.Commands[0], "gdn "))
-	_, _, refusal := s.try(strings.TrimPrefix(fix.Commands[1], "gdn "))
-	fix.Commands = regexp.MustCompile(`gdn apply .*--accept=\S+`).FindAllString(refusal, 1)
+	_, _, refusal := s.try(strings.TrimPrefix(fix.Commands[0], "gdn "))
+	fix.Commands = regexp.MustCompile(`gdn .*--accept=\S+`).FindAllString(refusal, 1)
 }
 
 func pageFaults() []fault {

@@ -79,7 +79,7 @@ func (c *Checker) run(ctx context.Context, name zone.Name, requested *url.URL) (
 	report := new(Report)
 	if z == nil {
 		report.add("published", Failed.saying("%s is in no zone that this token can read", name).
-			fix("check the name and the token's workspace, or add the site with its origin's URL").run("gdn site add %s --origin URL", quote(name)))
+			fix("check the name and the token's workspace, or add the site with its origin's URL").run("gdn site add %s --origin URL --now", quote(name)))
 		return report, nil
 	}
 	report.Zone, z.requested = z.zone.String(), requested
@@ -248,9 +248,22 @@ func (z *zoneRun) appendSites(ctx context.Context, names []zone.Name) (_ []zone.
 	return names[:min(len(names), MaxSites)], len(names) > MaxSites, nil
 }
 
-// publish completes a fix that consists of saved edits.
+// nowFlag returns what makes an edit publish itself, or "" if the reader can only save it.
+func (z *zoneRun) nowFlag() string {
+	if z.rights.Review || z.rights.Performer(remedy.Publish) != "" {
+		return ""
+	}
+	return " --now"
+}
+
+// publish completes a fix whose last command is an edit. Without a command, the edits are saved already.
 func (z *zoneRun) publish(s Step) Step {
 	s = s.by(remedy.Publish)
+	if last := len(s.Commands) - 1; last >= 0 && z.nowFlag() != "" {
+		s.Commands = slices.Clone(s.Commands)
+		s.Commands[last] += z.nowFlag()
+		return s
+	}
 	performer := z.rights.Performer(remedy.Publish)
 	if performer == "" && len(s.Commands) == 0 && z.expect != "" {
 		return s.run("gdn apply --zone %s --safe %s", z.zone, z.expect)

@@ -1,0 +1,88 @@
+package client
+
+import (
+	"context"
+	"net/url"
+	"reflect"
+
+	"github.com/guardyn-edge/guardyn/internal/syntax/knownfields"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// Edit is one edit of a live zone, which is published alone or not at all. Set exactly one of Operations,
+// AddSite, PutSite, RemoveSite, Settings, Checks and PoolTLS.
+type Edit struct {
+	Zone string `json:"zone,omitempty" doc:"The zone's name or ID. For put_site, it is the optional name of the zone to use or create. add_site and remove_site take none."`
+
+	Operations []Operation           `json:"operations,omitempty" doc:"Set or remove records and whole objects."`
+	AddSite    *NewSite              `json:"add_site,omitzero" doc:"Proxy a host to its origins."`
+	PutSite    *SiteEdit             `json:"put_site,omitzero" doc:"Create a site, or replace its origins and options."`
+	RemoveSite string                `json:"remove_site,omitempty" doc:"Remove the site with this host."`
+	Settings   map[string]string     `json:"settings,omitempty" doc:"Change single settings, given in text form by key."`
+	Checks     map[string]zone.Check `json:"checks,omitempty" doc:"Declare checks by name. An empty one is removed."`
+	PoolTLS    *PoolTLSEdit          `json:"pool_tls,omitzero" doc:"Change the CA or the client certificate of a pool."`
+
+	BaseVersion *uint64  `json:"base_version,omitzero" doc:"The base_version of a dry run or a live site. The edit fails with 412 if its items have changed since."`
+	DryRun      bool     `json:"dry_run,omitzero" doc:"Return the plan and its impact, or the refusal, without changing anything."`
+	Message     string   `json:"message,omitempty" doc:"The reason to record in the history."`
+	Accept      []string `json:"accept,omitempty" doc:"The accept values of the effects that are intended."`
+	Override    string   `json:"override,omitempty" doc:"An operator's reason to publish during a freeze."`
+}
+
+// SiteEdit holds the whole description of a site. To change some options, start from [Client.LiveSite].
+type SiteEdit struct {
+	Host    string     `json:"host"`
+	Config  SiteConfig `json:"config" doc:"The site's origins and options."`
+	Replace bool       `json:"replace,omitzero" doc:"Overwrite the address records and pools that are in the site's way."`
+	// KnownFields is set by [Client.PublishEdit].
+	KnownFields string `json:"known_fields,omitempty" doc:"The fields of config that the client knows, as in the header of a PUT. The others keep their live values."`
+}
+
+// PoolTLSEdit changes how a pool connects to its https origins. A nil field keeps its value.
+type PoolTLSEdit struct {
+	Pool        string  `json:"pool" doc:"The pool's name."`
+	CA          *string `json:"ca,omitzero" doc:"PEM certificates to trust, or empty for the system roots. Omit it to keep the live value."`
+	Certificate *string `json:"certificate,omitzero" doc:"The client certificate chain in PEM, or empty for none. Omit it to keep the live value."`
+	SealedKey   string  `json:"sealed_key,omitempty" doc:"The certificate's private key as an ASCII-armoured age file."`
+}
+
+// EditResult is the outcome of an Edit. It has no change, plan or refusal if the edit is live already.
+type EditResult struct {
+	Change  *Change       `json:"change,omitzero" doc:"The change in the queue. A retry with the same Idempotency-Key returns only this."`
+	Plan    *Plan         `json:"plan,omitzero" doc:"What a dry run would publish."`
+	Refusal *ChangeReason `json:"refusal,omitzero" doc:"Why the edit of a dry run would be refused, whatever its author accepts."`
+	Drafts  []string      `json:"drafts,omitempty" doc:"The parts whose saved edits conflict with the edit of a dry run, as a discard takes them."`
+
+	Zone          string     `json:"zone,omitempty"`
+	NewZone       bool       `json:"new_zone,omitzero" doc:"Whether the edit creates its zone."`
+	BaseVersion   uint64     `json:"base_version" doc:"The version that the edit is based on, or 0 if nothing is published."`
+	Site          *SavedSite `json:"site,omitzero" doc:"The site with the edit."`
+	Access        string     `json:"access,omitempty" doc:"Who can reach the site, if it is new."`
+	Warnings      []Problem  `json:"warnings,omitempty" doc:"What will not work on the site."`
+	IfUnpublished string     `json:"if_unpublished,omitempty" doc:"The protections that live pages lack unless the edit of a dry run is published."`
+}
+
+// LiveSite is a site as it is published.
+type LiveSite struct {
+	Site        *SavedSite `json:"site,omitzero" doc:"The site without its saved edits. It is absent if the host is not a live site."`
+	BaseVersion uint64     `json:"base_version" doc:"The live version, or 0 if nothing is published."`
+}
+
+// LiveSite returns a site without its saved edits. zoneName is optional, as in [NewSite].
+func (c *Client) LiveSite(ctx context.Context, host, zoneName string) (*LiveSite, error) {
+	q := url.Values{}
+	if zoneName != "" {
+		q.Set("zone", zoneName)
+	}
+	return get[LiveSite](ctx, c, path("v1", "sites", host, "live"), q)
+}
+
+// PublishEdit publishes one edit on the safe path, and saves it when it goes live. It returns and retries
+// like [Client.ChangeZone].
+func (c *Client) PublishEdit(ctx context.Context, e Edit) (*EditResult, error) {
+	if e.PutSite != nil {
+		e.PutSite = new(*e.PutSite)
+		e.PutSite.KnownFields = knownfields.Of(reflect.TypeFor[SiteConfig]()).String()
+	}
+	return postOnce[EditResult](ctx, c, "/v1/edits", e)
+}

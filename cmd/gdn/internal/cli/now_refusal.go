@@ -1,0 +1,166 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/liveedit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
+)
+
+// This file words the ways on from a failure of --now. None of them publishes a draft.
+
+// explain adds the ways on to the error of an edit.
+func (n *nowEdit) explain(ctx context.Context, err error) error {
+	a := n.a
+	hasEnded := n.change == nil || (n.change.Done() && n.change.State != client.ChangeServed && !n.change.Undone)
+	if missing := n.result.IfUnpublished; missing != "" && hasEnded && !a.json {
+		a.notef("warning: %s; publish it before a private origin, or in the same command\n", missing)
+	}
+	refusal := refusalOf(err)
+	code := refusal.Code
+	ended, wasQueued := errors.AsType[*changeError](err)
+	if wasQueued {
+		code = ended.code
+	}
+	switch {
+	case code == change.CodeConflict:
+		return hint(err, "gdn history shows the other change; %s", a.repeat(remedy.RepeatEdit, nil, nil))
+	case code == change.CodePrecondition:
+		cause := "Another change has edited the same site, record or object first; this edit changed nothing."
+		if wasQueued {
+			ended.message = cause
+		} else {
+			refusal.Detail, refusal.Cause = cause, ""
+		}
+		return hint(err, "gdn history shows it; %s", a.repeat(remedy.RepeatEdit, nil, nil))
+	case code == change.CodeDraft && n.result.Drafts != nil:
+		return n.explainDraft(ctx, withoutFix(refusal))
+	case code == change.CodeUnpublished:
+		return n.explainUnpublished(ctx, err)
+	case code == change.CodeReview && !wasQueued:
+		return hint(withoutFix(refusal), "save the edit, and then ask for a review with %s; %s", remedy.ReviewCommand(n.result.Zone), a.saveInstead())
+	case code == change.CodeExposure && n.result.Refusal != nil:
+		a.alternatives = append(a.alternatives, a.saveInstead())
+	case code == change.CodeProblems && n.result.NewZone && n.result.Refusal == nil: // such as a zone that needs a proof
+		a.alternatives = append(a.alternatives, "the new zone was not kept; "+a.saveInstead())
+	case slices.ContainsFunc(refusal.Errors, func(p client.Problem) bool { return p.Code == liveedit.CodeNotLive }):
+		return hint(err, "check the name; if it is only in the zone's draft, omit --now")
+	case code == change.CodeRolledBack && len(stoppingEffects(err).effects) == 0:
+		return explainChange(err)
+	}
+	return a.explainUnavailable(ctx, n.c, err)
+}
+
+// explainUnavailable offers the plain edit if the caller or the control plane cannot publish one.
+func (a *app) explainUnavailable(ctx context.Context, c *api.Client, err error) error {
+	refusal := refusalOf(err)
+	isMissing := refusal.NothingHere() || refusal.Status == http.StatusMethodNotAllowed
+	if !isMissing && refusal.Status != http.StatusForbidden {
+		return err
+	}
+	me, unknown := c.Whoami(ctx)
+	if unknown != nil || me.Role == "" || me.Role == string(model.RoleViewer) { // the plain edit would fail too
+		return err
+	}
+	if isMissing {
+		return hint(notFoundError("this control plane is too old for --now; nothing was changed"), "upgrade it; %s", a.saveInstead())
+	}
+	if me.Scope != nil {
+		return hint(err, "gdn token show prints what this token may do; without --now, the command only saves the edit")
+	}
+	return hint(err, "%s", a.saveInstead())
+}
+
+// explainDraft offers the ways past the drafts of the edited items.
+func (n *nowEdit) explainDraft(ctx context.Context, conflict *api.Error) error {
+	a, parts := n.a, n.result.Drafts
+	shown := "gdn plan -v --zone " + n.result.Zone + " shows that edit"
+	a.alternatives = append(a.alternatives, a.saveInstead())
+	preview, err := n.c.Discard(ctx, n.result.Zone, api.DiscardRequest{Only: &parts, DryRun: true})
+	if err != nil || preview.SafeParts != nil { // no offer accepts the loss of a protection
+		return hint(conflict, "%s; have it published or discarded, and repeat the command", shown)
+	}
+	advice := remedy.DropDraft
+	if len(preview.Warnings) > 0 {
+		advice = remedy.DropTheirs
+		shown += "; tell its editor before you drop it"
+	}
+	discard := remedy.Line(slices.Concat([]string{"discard", n.result.Zone}, parts, acceptFlags(lossesOf(preview)))...)
+	return hint(conflict, "%s", shown+hintIndent+a.thenRepeat(advice, discard))
+}
+
+// explainUnpublished offers to apply the draft of a zone that was never published.
+func (n *nowEdit) explainUnpublished(ctx context.Context, refusal error) error {
+	a := n.a
+	a.alternatives = append(a.alternatives, a.saveInstead())
+	draft, err := n.c.Plan(ctx, api.PlanOptions{Scope: &api.Scope{Zones: []string{n.result.Zone}}, Verbose: true, ForApply: true})
+	if err != nil {
+		return refusal
+	}
+	// A colleague's unfinished site may still lack its protection, so only they can tell if it is ready.
+	if slices.ContainsFunc(draft.Zones, timeline.EditsSite) {
+		return refusal
+	}
+	apply := remedy.Line("apply", "--safe", "--zone", n.result.Zone, describe.ExpectFlag(draft))
+	return hint(refusal, "gdn plan -v --zone %s shows its draft%s", n.result.Zone, hintIndent+a.thenRepeat(remedy.ApplyFirst, apply))
+}
+
+// thenRepeat offers another command, followed by this one.
+func (a *app) thenRepeat(advice remedy.Advice, first string) string {
+	if !a.canPrintCommand() {
+		return a.offer(advice, first) + hintIndent + "then repeat this command"
+	}
+	return remedy.Then(a.offer(advice, first), a.commandWith(nil, nil))
+}
+
+// withoutFix returns a refusal without the advice of the control plane, which does not know the command.
+func withoutFix(refusal *api.Error) *api.Error {
+	bare := *refusal
+	bare.Detail, bare.Cause = cmp.Or(bare.Cause, bare.Detail)+"; nothing was changed", ""
+	return &bare
+}
+
+// saveInstead offers this command without --now.
+func (a *app) saveInstead() string {
+	a.impliedArgs = nil // they accept effects
+	return a.repeat(remedy.SaveInstead, nil, []string{"now", "message", "accept", "override", "timeout", "wait"})
+}
+
+// repeat offers this command with more flags, and without the named ones.
+func (a *app) repeat(advice remedy.Advice, more, without []string) string {
+	if a.canPrintCommand() {
+		return advice.Run(a.commandWith(more, without))
+	}
+	text := string(advice) + ", repeat the command"
+	if more = slices.Concat(a.impliedArgs, more); len(more) > 0 {
+		text += " with " + strings.Join(more, " ")
+	}
+	for _, name := range without {
+		if a.command.Flags().Changed(name) {
+			text += " without --" + name
+		}
+	}
+	return text
+}
+
+// canPrintCommand reports whether a hint may quote a command with --now. A request header or the query of
+// a URL can hold a credential, and a copy of a command would lack its standard input.
+func (a *app) canPrintCommand() bool {
+	mayHoldCredential := func(arg string) bool {
+		_, afterScheme, isURL := strings.Cut(arg, "://")
+		return isURL && strings.ContainsAny(afterScheme, "?@")
+	}
+	hasCredential := a.command.Flags().Changed("request-header") || slices.ContainsFunc(a.args, mayHoldCredential)
+	return !a.now || (!hasCredential && !a.readStdin)
+}
