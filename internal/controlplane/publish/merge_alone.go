@@ -113,17 +113,16 @@ func (l leftBehind) withDiscard(why *change.Reason, parts []string) *change.Reas
 	return change.WithFix(why, "%s", remedy.DropDraft.Run(remedy.DiscardCommand(l.next.Name.String(), why.Drafts...)))
 }
 
-// keepProtected ensures that replacing a leftover opens nothing in the saved zone. For example, a trial
+// keepProtected ensures that leftovers open nothing in the saved zone. For example, a trial
 // reverts a private origin with its password. A new header then replaces the load balancer with that
 // password, so the next apply would publish the origin alone. The other leftovers therefore go too.
 func (l leftBehind) keepProtected(z *change.Zone, content *change.ZoneContent, leftovers []change.Edit) error {
 	replaced, err := replacedLeftovers(l.live, content)
-	if err != nil || len(replaced) == 0 {
+	if err != nil || len(replaced)+len(leftovers) == 0 {
 		return err
 	}
-	kept, err := change.ItemsOf(z.Saved).With(change.Inverse(replaced))
-	if err != nil || len(refused.Unprotected(l.next, kept, z.Saved)) == 0 {
-		return err
+	if len(refused.Unprotected(l.next, l.savedBefore, z.Saved)) == 0 {
+		return nil
 	}
 	drops := slices.DeleteFunc(change.Inverse(leftovers), func(e change.Edit) bool { return !e.AffectsHTTP() })
 	content.Saves = append(content.Saves, drops...)
@@ -137,8 +136,8 @@ func (l leftBehind) keepProtected(z *change.Zone, content *change.ZoneContent, l
 			relying = append(relying, e.Item)
 		}
 	}
-	lost := refused.Unprotected(l.next, kept, z.Saved)
-	if len(lost) == 0 || len(relying) == 0 {
+	lost := refused.Unprotected(l.next, l.savedBefore, z.Saved)
+	if len(lost) == 0 || len(relying) == 0 || len(replaced) == 0 {
 		return nil
 	}
 	why := change.Because(change.CodeDraft, "this edit replaces %s, which was rolled back, but which %s needs", lost.Names(), l.describe(relying))

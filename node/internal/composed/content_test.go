@@ -1,12 +1,14 @@
 package composed
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/refused"
 	"github.com/guardyn-edge/guardyn/node/internal/edits"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -26,7 +28,7 @@ type composition struct {
 
 // composers holds each way to compose content. One returns nothing if its edits conflict.
 var composers = []func(*history) []composition{
-	(*history).undo, (*history).bake, (*history).hold, (*history).partOfDraft, (*history).discard,
+	(*history).undo, (*history).bake, (*history).hold, (*history).partOfDraft, (*history).discard, (*history).now,
 }
 
 func (h *history) undo() []composition {
@@ -120,4 +122,34 @@ func (h *history) discard() []composition {
 	stays := func(e change.Edit) bool { return !slices.Contains(offered, subjectOf(e.Item)) }
 	dropped = slices.DeleteFunc(must(change.Between(live, saved)), stays)
 	return append(all, composition{"partial discard", must(change.TakeItems(saved, live, dropped)), false, both, both})
+}
+
+// now publishes one edit of before alone, while live is saved.
+func (h *history) now() (all []composition) {
+	const kind = "edit with --now"
+	live, saved := h.before, h.live
+	edited := h.next(live, 1)
+	if !h.isValid(live) || !h.isValid(edited) {
+		return nil
+	}
+	run := func(leftovers change.Leftovers) (*change.Zone, *change.Reason) {
+		z := &change.Zone{Live: live, Saved: saved, Leftovers: func() (change.Leftovers, error) { return leftovers, nil }}
+		err := publish.RunBesideDrafts(z, &change.ZoneContent{Ops: change.OpsFor(must(change.Between(live, edited)))}, nil)
+		if why, isRefusal := errors.AsType[*change.Reason](err); isRefusal {
+			return z, why
+		}
+		return must(z, err), nil
+	}
+	// A conflict is refused whatever the draft protects.
+	if z, why := run(nil); (why == nil || why.Code == change.CodeExposure) && h.isValid(z.Saved) {
+		all = append(all, composition{kind, z.Live, why != nil, versions{z.Saved}, versions{live, z.Saved}})
+	}
+	// If the saved edits were rolled back, what remains of them must keep its protection.
+	rolledBack := change.Leftovers{}
+	rolledBack.Add(must(change.ValuesAfter(must(change.Between(live, saved)))))
+	z, why := run(rolledBack)
+	if why != nil {
+		panic("a rolled-back value has stopped an edit: " + why.Message)
+	}
+	return append(all, composition{kind, z.Saved, false, versions{saved}, versions{saved, edited}})
 }

@@ -2,9 +2,10 @@
 // a node serves, and this test finds the cases in which that prediction misses an opening.
 //
 // Each seed generates a short history of one zone. The product's own functions then compose content
-// from it: an undo, a bake's rollback, a hold, a part of a draft and a partial discard. A stranger
-// requests every page from the real proxy, in memory. Each resource has a marker, which is private
-// in a version if the stranger gets it only once that version's protections are removed.
+// from it: an undo, a bake's rollback, a hold, a part of a draft, a partial discard and an edit
+// with --now. A stranger requests every page from the real proxy, in memory. Each resource has a
+// marker, which is private in a version if the stranger gets it only once that version's
+// protections are removed.
 //
 // The test fails if the stranger gets a private marker and the check has not objected. It also fails
 // if a kind of edit never changes what is served, or a kind of content never needs its objection.

@@ -10,6 +10,7 @@
 //   - A held node lacks a later protection, and does not report held_behind.
 //   - The undo that a warning offers leaves the rule that it names.
 //   - An undo drops or publishes an unrelated saved edit, or a discard leaves a saved page unprotected.
+//   - An edit with --now publishes or drops a draft, or serves a page without its saved protection.
 //   - A kind of step never takes effect.
 //
 // A failure prints its seed and steps. A seed fixes the people's choices but not the fleet's

@@ -34,6 +34,11 @@ func (w *world) publish(z *tenant, as person, args ...string) (published bool) {
 	} else if !r.ok && w.chance(50) {
 		w.followDiscard(z, as, r)
 	}
+	return w.checkResult(z, r)
+}
+
+// checkResult records what a command has published, and checks what it says about that.
+func (w *world) checkResult(z *tenant, r result) (published bool) {
 	z.rememberChange(r)
 	z.baking = z.baking || r.find(trialNote) != nil
 	claim := r.find(liveClaim)
@@ -94,8 +99,7 @@ func (w *world) applyDirectly(z *tenant) bool {
 
 // checkAllPublished compares the live zone with the edits that people have made.
 func (w *world) checkAllPublished(z *tenant) {
-	live := maps.Clone(w.readLive().config)
-	maps.DeleteFunc(live, func(s setting, _ string) bool { return !slices.Contains(z.hosts, s.host) })
+	live := z.partOf(w.readLive().config)
 	if !maps.Equal(live, z.saved) {
 		w.failf("the apply published %v, but people saved %v", live, z.saved)
 	}

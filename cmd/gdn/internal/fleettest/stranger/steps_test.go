@@ -89,7 +89,7 @@ const (
 
 // expectedEffects lists what must have happened in a sample of seeds.
 func expectedEffects() []string {
-	names := []string{consented, bakeRolledBack, lateNodes, databaseOutage, secondTenant, advisedUndoStep.name}
+	names := []string{consented, bakeRolledBack, lateNodes, databaseOutage, secondTenant, advisedUndoStep.name, nowStep.name}
 	for _, s := range slices.Concat(edits, publications, waysBack, faults, restarts) {
 		names = append(names, s.name)
 	}
@@ -114,6 +114,9 @@ func (w *world) playRound() {
 	}
 	if w.chance(35) {
 		w.take(z, edits, false)
+	}
+	if w.chance(30) { // the edits above are still drafts
+		w.take(z, []step{nowStep}, w.chance(12))
 	}
 	w.take(z, publications, w.chance(12))
 	if w.chance(40) {
