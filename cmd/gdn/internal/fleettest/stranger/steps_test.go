@@ -119,6 +119,9 @@ func (w *world) playRound() {
 		w.take(z, []step{nowStep}, w.chance(12))
 	}
 	w.take(z, publications, w.chance(12))
+	if w.chance(25) { // fewer drafts are in its way here, so faults and undos can follow it
+		w.take(z, []step{nowStep}, w.chance(12))
+	}
 	if w.chance(40) {
 		w.take(z, faults, false)
 	}
