@@ -62,9 +62,12 @@ func (e Operations) apply(ctx context.Context, r *run) error {
 		}
 		r.missing = r.errNotLive(what)
 	}
-	// A first version also gets the platform's name servers, which these operations would leave out.
 	overwrites := func(op change.Op) bool {
-		return op.Action == change.Set || op.Action == change.Delete || (r.zone.Live == nil && op.Item.Type == zone.TypeNS)
+		// A first version also gets the platform's name servers, which this operation would leave out.
+		if r.zone.Live == nil && op.Item.Type == zone.TypeNS {
+			return true
+		}
+		return op.Action == change.Set || op.Action == change.Delete
 	}
 	if !slices.ContainsFunc(ops, overwrites) {
 		r.merging = ops

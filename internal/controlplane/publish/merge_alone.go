@@ -48,7 +48,9 @@ func RunBesideDrafts(z *change.Zone, content *change.ZoneContent, editors map[st
 	if err != nil {
 		return err
 	}
-	rest.next, rest.saved, rest.drafts = z.Live.Served(), intended.Served(), drafts
+	rest.next = z.Live.Served()
+	rest.saved = intended.Served()
+	rest.drafts = drafts
 	if len(drafts) > 0 {
 		if why := rest.whyNeeded(content); why != nil {
 			return why

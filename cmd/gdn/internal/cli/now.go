@@ -69,7 +69,9 @@ type nowEdit struct {
 }
 
 func (a *app) newNowEdit(c *api.Client, e client.Edit, f changeFlags) *nowEdit {
-	e.Message, e.Accept, e.Override = f.message, f.accept, f.override
+	e.Message = f.message
+	e.Accept = f.accept
+	e.Override = f.override
 	return &nowEdit{changeWait: a.newChangeWait(c, f.limit), edit: e}
 }
 

@@ -23,7 +23,8 @@ import (
 // explain adds the ways on to the error of an edit.
 func (n *nowEdit) explain(ctx context.Context, err error) error {
 	a := n.a
-	hasEnded := n.change == nil || (n.change.Done() && n.change.State != client.ChangeServed && !n.change.Undone)
+	unpublished := []string{client.ChangeFailed, client.ChangeReverted, client.ChangeCancelled}
+	hasEnded := n.change == nil || slices.Contains(unpublished, n.change.State)
 	if missing := n.result.IfUnpublished; missing != "" && hasEnded && !a.json {
 		a.notef("warning: %s; publish it before a private origin, or in the same command\n", missing)
 	}
