@@ -146,7 +146,7 @@ func TestChangeIsNotCommittedAfterItsDeadline(t *testing.T) {
 				c := change.New(time.Now(), model.Principal{}, change.KindRollback, "")
 				c.NotAfter = time.Now().Add(left)
 				succeeds(t, db.Tables().Queue.Add(t.Context(), c))
-				if err := publishPayload(t, db, entry(), []byte("payload"), c); !errors.Is(err, want) {
+				if err := publishPayload(t, db, control.AuditEntry{ID: c.ID, At: time.Now(), Actor: "test", Action: "test"}, []byte("payload"), c); !errors.Is(err, want) {
 					t.Errorf("with %s left: got %v, want %v", left, err, want)
 				}
 			}

@@ -242,7 +242,8 @@ func (s *session) trackFailure(subject *evidence.TrafficSubject, rise evidence.R
 // only one kind fails, its host has those failures too, and a GET can have a side effect.
 func (p *repeater) shareControl(host string, f *risenFailure) {
 	for key, other := range p.failures {
-		isTwin := other != f && key.host == host && key.key == f.Key && !other.frontPage
+		failsAlike := key.host == host && key.key == f.Key
+		isTwin := other != f && failsAlike && !other.frontPage
 		if !isTwin || !slices.Equal(urlsOf(other.requests), urlsOf(f.requests)) {
 			continue
 		}

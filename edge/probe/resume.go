@@ -70,7 +70,8 @@ func (s *session) store() {
 	drops := traffic.VersionOfLists(c.Traffic).Drops
 	isBaking := w.Phase() == traffic.Confirmed && s.terms.BakeMS > 0
 	isCurrent := s.stored && s.storedDrops == drops && s.storedEnd.Equal(s.endsBy)
-	if c.Dir == nil || c.CompileOptions == nil || !isBaking || isCurrent {
+	canResume := c.Dir != nil && c.CompileOptions != nil
+	if !canResume || !isBaking || isCurrent {
 		return
 	}
 	s.stored, s.storedDrops = true, drops

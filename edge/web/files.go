@@ -151,7 +151,8 @@ func (x *exchange) openInRelease(name string) (staticfiles.File, error) {
 func fileName(path string) (name string, servable bool) {
 	name, err := url.PathUnescape(path)
 	hidesSlash := strings.Count(name, "/") != strings.Count(path, "/")
-	return name, err == nil && !hidesSlash && filename.Public(name) && !filename.IsPHP(name)
+	isPublic := filename.Public(name) && !filename.IsPHP(name)
+	return name, err == nil && !hidesSlash && isPublic
 }
 
 // namesFile reports whether a path is more likely to be that of a file than a route of an application.

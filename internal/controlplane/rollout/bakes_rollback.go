@@ -28,7 +28,8 @@ func (b *Bakes) rollBack(ctx context.Context, o *observed, state *bake, i int) e
 	if err == nil && c.Reason != nil && c.Reason.Code == change.CodeExpired {
 		return b.store.UpdateObservation(ctx, o.ID, func(_ *Observation, results *RolloutEvidence) {
 			r := &results.Bake.Rollbacks[i]
-			r.Done, r.Expired, r.Error = true, true, c.Reason.Message
+			r.Done, r.Expired = true, true
+			r.Error = c.Reason.Message
 		})
 	}
 	refused := err == nil && c.State.Final() && c.State != change.Published

@@ -113,8 +113,9 @@ func (e *Evidence) AftermathOf(ctx context.Context, c *change.Change) (a Afterma
 			a.Bake.RollbackUntil = o.rollbackEnd(&o.stored, name)
 		}
 	}
-	isEarly := o.readAt.Sub(o.rollout.DecidedAt) <= rollbackWait
-	a.Awaited = a.Rises != "" && !a.Bake.RollbackUntil.IsZero() && (o.onlyWarns || isEarly)
+	// Nobody waits through a whole bake that may roll back.
+	endsSoon := o.onlyWarns || o.readAt.Sub(o.rollout.DecidedAt) <= rollbackWait
+	a.Awaited = a.Rises != "" && !a.Bake.RollbackUntil.IsZero() && endsSoon
 	return a, nil
 }
 

@@ -74,7 +74,8 @@ func (s *Session) awaitRollback(ctx context.Context, c *client.Change) *client.C
 
 // isTakenBack also counts a rollback that has kept the protections of c.
 func isTakenBack(c *client.Change) bool {
-	return c.Undone || (c.FailuresRose != "" && c.Reason != nil && c.Reason.Code == "partly_undone")
+	isPartlyUndone := c.Reason != nil && c.Reason.Code == "partly_undone"
+	return c.Undone || (c.FailuresRose != "" && isPartlyUndone)
 }
 
 func undoneError(c *client.Change) error {

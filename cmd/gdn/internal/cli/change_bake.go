@@ -66,7 +66,8 @@ func (w *changeWait) mustAwaitBake(ctx context.Context) bool {
 	}
 	// A control plane of an earlier release leaves the wait to the client.
 	isRecent := time.Since(ch.UpdatedAt).Abs() < bakeWait
-	return ch.FailuresRose != "" && ch.Reverts == "" && isRecent && w.bakes(ctx)
+	mayRollBack := ch.FailuresRose != "" && ch.Reverts == ""
+	return mayRollBack && isRecent && w.bakes(ctx)
 }
 
 // noteWrites says whether the new origin of a move that is taken back has accepted writes.

@@ -17,8 +17,8 @@ const maxStatusZones = 20
 
 // isSettled reports whether a zone is live, and nothing is known against it.
 func isSettled(z api.ZoneState) bool {
-	isQuiet := z.Progress == nil && z.Bake == nil && z.RuntimeProblems == 0 && len(describe.Findings(z, nil)) == 0
-	return z.State == "live" && isQuiet
+	isQuiet := z.Progress == nil && z.RuntimeProblems == 0 && len(describe.Findings(z, nil)) == 0
+	return z.State == "live" && isQuiet && z.Bake == nil
 }
 
 // printZoneStates prints a line for each zone. Of a long list, it prints only the first that are not

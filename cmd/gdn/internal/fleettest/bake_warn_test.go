@@ -379,6 +379,9 @@ func TestEarlierProtectionIsNoRiseInFailures(t *testing.T) {
 				protect(s)
 				s.acceptAll()
 				elapse(10 * time.Second)
+				for range 3 { // the refused clients try harder
+					defer s.keepVisiting(shopHome + "admin")()
+				}
 				s.matches(setShop+"--publish --origin "+s.green.url, "✓", "!waiting", "!failures rose")
 			})
 		})

@@ -54,7 +54,8 @@ func (v *Visit) attribute(symptom settings.Symptom, c class) {
 	explained, claimed := slices.ContainsFunc(v.watched, explains), false
 	for _, w := range v.watched {
 		unexplained := w.causes != 0 && !explains(w)
-		excused := (claimed && !w.zone.watch.warns.Load()) || (explained && unexplained)
+		yields := claimed && !w.zone.watch.warns.Load()
+		excused := yields || (explained && unexplained)
 		if symptom == 0 { // the response may still be unusable
 			unexplained = w.causes != 0 && !w.causes.Any(settings.OtherFailure)
 		}

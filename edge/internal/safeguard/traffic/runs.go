@@ -130,7 +130,9 @@ func (v *Visit) countFailure(e *ending, f *followUp, own *outcomes.Row) {
 
 // wasServed reports whether the client of a failed request has succeeded before. f may be nil.
 func (f *followUp) wasServed(e *ending, own *outcomes.Row) bool {
-	return own.Clients.Has(e.Client) || own.HasMember(&e.Request) || (f != nil && inSet(f.known.clients, e.Client))
+	inKind := own.Clients.Has(e.Client) || own.HasMember(&e.Request)
+	inZone := f != nil && inSet(f.known.clients, e.Client)
+	return inKind || inZone
 }
 
 // isDeadLink is knownReads.isDeadLink for a warning.

@@ -315,7 +315,8 @@ func (z *ZoneWatch) deniesAlike(d *decision.Decision, was, now *decision.Request
 		sameService := reflect.DeepEqual(before.Pools[pool], after.Pools[pool])
 		sameClient := slices.Equal(before.Settings.TrustedProxies, after.Settings.TrustedProxies)
 		sameRequest := was.Path == now.Path && maps.EqualFunc(was.Header, now.Header, slices.Equal)
-		if !sameService || !sameClient || !sameRequest || z.responses {
+		asksAlike := sameService && sameClient && sameRequest
+		if !asksAlike || z.responses {
 			return false
 		}
 	}
