@@ -105,7 +105,13 @@ func TestOpenedFindsEveryHost(t *testing.T) {
 	skipCustom := rule(zone.PhaseTransformRequest, zone.ActionSkip, "true", zone.Parameters{Phases: []zone.Phase{zone.PhaseCustom}})
 	staffOnly := block(`!("x-staff" in http.headers)`)
 	setStaff := rule(zone.PhaseTransformRequest, zone.ActionSetHeader, "true", zone.Parameters{Name: "x-staff"})
-	fallback := func(page string) edit { return files("/", zone.Files{Directory: "/srv", Fallback: page}) }
+	fallback := func(page string) edit {
+		return func(z *zone.Zone) {
+			site := z.LoadBalancers[www]
+			site.Files = &zone.Files{Directory: "/srv", Fallback: page}
+			z.LoadBalancers[www] = site
+		}
+	}
 	route := rule(zone.PhaseOrigin, zone.ActionRoute, "true", zone.Parameters{Pool: "www"})
 	for name, c := range map[string]struct {
 		was, now *zone.Zone

@@ -144,11 +144,17 @@ func (c *comparison) bypassed(host zone.Name) (found Findings) {
 	}
 	changed := sync.OnceValue(func() []paths { return changedRoutes(c.was, c.now, host) })
 	protections := sync.OnceValue(func() Findings { return c.was.pathProtections(host) })
-	for _, prefix := range prefixesOf(before, after) {
+	prefixes := prefixesOf(before, after)
+	for _, prefix := range prefixes {
+		// A move of /api leaves the fallback page of / as it was. A rule's path can match anywhere, though.
+		affects := func(p paths) bool {
+			isOtherPrefix := len(p) == 1 && p[0] != prefix && slices.Contains(prefixes, p[0])
+			return p.overlap(paths{prefix}) && (!isOtherPrefix || len(changedSteering(c.was, c.now, host)) > 0)
+		}
 		r := routeOf(after, prefix)
 		isShared := c.was.servesElsewhere(host, prefix, r, c.now)
 		fallsBack := r.fallbackPage() != "" && c.was.servesDirectory(host, r.files.Directory)
-		if (!isShared && !fallsBack) || !slices.ContainsFunc(changed(), paths{prefix}.overlap) {
+		if (!isShared && !fallsBack) || !slices.ContainsFunc(changed(), affects) {
 			continue
 		}
 		for _, f := range protections().Except(found) {

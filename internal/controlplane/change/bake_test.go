@@ -21,6 +21,9 @@ func (s shop) zone(t *testing.T) *zone.Zone {
 		if path == "outsiders" {
 			expression = `!in_list(ip.src, "office")`
 		}
+		if path == "secrets" {
+			expression = `http.path.endsWith(".env")`
+		}
 		if isRule {
 			rules = append(rules, fmt.Sprintf(`{"action":%q,"expression":%q}`, action, expression))
 		}
@@ -38,6 +41,7 @@ func TestBakeRevertKeepsProtections(t *testing.T) {
 		hash   = `"{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g="`
 		users  = `,"auth":{"users":{"a":` + hash + `,"b":` + hash + `}}`
 		public = `,"paths":{"/share":{"public":true}}`
+		app    = `,"files":{"directory":"/srv/app","fallback":"/index.html"},"paths":{"/api":{"pool":"p"}}`
 		limit  = `,"body_limit":"1KiB"`
 		fixed  = `,"responses":{"/metrics":{"status":403}}`
 		a, b   = "192.0.2.0/24", "198.51.100.0/24"
@@ -56,6 +60,10 @@ func TestBakeRevertKeepsProtections(t *testing.T) {
 		"a block with its exemption and list": {
 			after: shop{origin: "new", rules: "allow /a, block outsiders, log /b", office: a},
 			want:  shop{rules: "allow /a, block outsiders", office: a},
+		},
+		"a move of one path beside a fallback page": {
+			before: shop{options: app, rules: "block secrets"}, after: shop{origin: "new", options: app, rules: "block secrets"},
+			want: shop{options: app, rules: "block secrets"},
 		},
 		"two blocks": {
 			after: shop{origin: "new", options: users, rules: "block /cart, block /admin"},
