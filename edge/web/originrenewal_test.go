@@ -20,6 +20,7 @@ type serviceRelay struct {
 	net.Listener
 	backend  atomic.Value // an IP address
 	accepted atomic.Int64
+	isFull   atomic.Bool // it closes the next connection at once
 }
 
 const serviceIP = "127.0.1.9"
@@ -53,6 +54,10 @@ func (r *serviceRelay) serve(n *namedNode) {
 			return
 		}
 		r.accepted.Add(1)
+		if r.isFull.Swap(false) {
+			front.Close()
+			continue
+		}
 		back, err := n.host.DialContext(n.t.Context(), "tcp", r.backend.Load().(string)+":3000")
 		if err != nil {
 			n.t.Error(err)
@@ -136,6 +141,19 @@ func TestConnectionThatCannotBeRenewedStaysInUse(t *testing.T) {
 		n.serve(serviceIP)
 		time.Sleep(15 * time.Second)
 		n.expectFor(time.Second, "9")
+	})
+}
+
+func TestRenewalAtAnOriginsLimitFailsNoRead(t *testing.T) {
+	withService(t, func(t *testing.T, n *namedNode, relay *serviceRelay) {
+		n.serve("127.0.1.1")
+		n.expectFor(time.Second, "1")
+		relay.isFull.Store(true)
+		time.Sleep(75 * time.Second)
+		got := readReplies(t, n.send("GET / HTTP/1.1\r\nHost: www.example.com\r\nConnection: close\r\n\r\n"))[0]
+		if got.body != "1" || relay.isFull.Load() {
+			t.Errorf("over %s: got %+v after %d connections", n.scheme, got, relay.accepted.Load())
+		}
 	})
 }
 

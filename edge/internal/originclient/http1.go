@@ -58,7 +58,8 @@ func (c *Call) doHTTP1(conn *conn) error {
 		}
 		c.StopUpload()
 		switch {
-		case conn.reused && !fresh: // the origin probably closed the idle connection
+		case (conn.reused || conn.overlapped) && !fresh:
+			// The origin probably closed the idle connection, or was at its limit during the renewal.
 			conn, fresh = nil, true
 			c.hooks.Retry(err)
 		case !c.failover(err):
@@ -138,6 +139,7 @@ func (c *Call) openConn(old *conn) (*conn, error) {
 	case err == nil:
 		if old != nil {
 			old.Close()
+			conn.overlapped = true
 		}
 		return conn, nil
 	case old != nil:

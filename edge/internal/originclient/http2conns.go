@@ -112,10 +112,11 @@ func (p *http2Conns) conn(ctx context.Context, o *Client, t *Target, r *route, g
 			}
 		}
 		cc, plain, err = p.open(ctx, o, t, r, key, account)
+		mayReuse := old != nil || r.unresolved()
 		switch {
 		case err == nil && old != nil:
 			p.retire(key, old)
-		case err != nil && ctx.Err() == nil && (old != nil || r.unresolved()):
+		case err != nil && ctx.Err() == nil && mayReuse:
 			if cc := p.reserveAnywhere(t, r, grpc, account); cc != nil {
 				return cc, nil, true, nil
 			}
