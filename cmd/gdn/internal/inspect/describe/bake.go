@@ -11,7 +11,7 @@ import (
 func Bake(b *client.Bake, until func(time.Time) string) string {
 	switch {
 	case b.RollbackUntil.Equal(b.Until):
-		return fmt.Sprintf("nodes watch v%d %s; harm rolls it back", b.Version, until(b.Until))
+		return fmt.Sprintf("nodes watch v%d %s; harm rolls it back, except for any protections", b.Version, until(b.Until))
 	case !b.RollbackUntil.IsZero():
 		return fmt.Sprintf("nodes watch v%d; harm rolls it back %s, and then only causes a warning", b.Version, until(b.RollbackUntil))
 	case time.Now().After(b.Until):
