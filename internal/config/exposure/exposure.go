@@ -80,7 +80,7 @@ func Replaced(older, newer, next *zone.Zone) Findings {
 	if len(lifted) == 0 {
 		return nil
 	}
-	return Opened(newer, next).WithoutRateLimits().toStrangers().overlapping(lifted, next)
+	return Opened(newer, next).WithoutRateLimits().toStrangers().Overlapping(lifted, next)
 }
 
 // Uncovered returns the protections of intended that next lacks where the step from current to next adds

@@ -122,8 +122,8 @@ func (fs Findings) toStrangers() Findings {
 	return fs.Where(func(f Finding) bool { return !f.fewClients })
 }
 
-// overlapping returns the findings that may concern the same content of z as one of the others.
-func (fs Findings) overlapping(others Findings, z *zone.Zone) Findings {
+// Overlapping returns the findings that may concern the same content of z as one of the others.
+func (fs Findings) Overlapping(others Findings, z *zone.Zone) Findings {
 	v := versionOf(z)
 	return fs.Where(func(f Finding) bool {
 		return slices.ContainsFunc(others, func(other Finding) bool {

@@ -103,6 +103,8 @@ func TestOpenedFindsEveryHost(t *testing.T) {
 	toAdmin := rule(zone.PhaseTransformRequest, zone.ActionRewrite, listedPath, zone.Parameters{Path: "/admin"})
 	skip := rule(zone.PhaseTransformRequest, zone.ActionSkip, "true", zone.Parameters{})
 	skipCustom := rule(zone.PhaseTransformRequest, zone.ActionSkip, "true", zone.Parameters{Phases: []zone.Phase{zone.PhaseCustom}})
+	public := prefix("/x", zone.PathOptions{Public: true})
+	ownPassword := prefix("/admin", zone.PathOptions{Auth: &zone.Auth{Users: map[string]string{"a": "hash"}}})
 	staffOnly := block(`!("x-staff" in http.headers)`)
 	setStaff := rule(zone.PhaseTransformRequest, zone.ActionSetHeader, "true", zone.Parameters{Name: "x-staff"})
 	fallback := func(page string) edit {
@@ -150,6 +152,8 @@ func TestOpenedFindsEveryHost(t *testing.T) {
 		"a skip is no longer skipped":    {with(blockAdmin, skip, skipCustom), with(blockAdmin, skipCustom), both},
 		"a header is no longer skipped":  {with(staffOnly, skip, setStaff), with(staffOnly, setStaff), both},
 		"a prefix inherits a fallback":   {with(blockAdmin, fallback("/admin/a"), files("/x", zone.Files{})), with(blockAdmin, fallback("/admin/a")), "www.test"},
+		"two rewrites share a target":    {with(blockAdmin, rewrite("/admin", "/y")), with(blockAdmin, rewrite("/admin", "/y"), rewrite("/x", "/y")), both},
+		"a public prefix lifts the rest": {with(user("a"), public, toAdmin, ownPassword), with(user("a"), public, toAdmin), "www.test"},
 		"a limit is raised":              {with(limit(1)), with(limit(2)), "www.test"},
 		"a limit is lowered":             {with(limit(2)), with(limit(1)), ""},
 		"the service moves":              {with(service, origin("sso", "a:80")), with(service, origin("sso", "b:80")), "www.test"},

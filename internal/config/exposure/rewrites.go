@@ -27,6 +27,13 @@ func (c *comparison) rewritesAffect(guarded paths, host zone.Name) bool {
 	// An empty path, as that of a computed rewrite, overlaps every other.
 	leadsThere := func(r *zone.Rule) bool { return guarded.overlap(paths{r.Parameters.Path}) }
 	leadsAway := func(r *zone.Rule) bool { return guarded.overlap(conditionOf(r).paths) }
+	// The target of a guarded path is private too, and a new rewrite can give it an unguarded name.
+	for _, old := range was {
+		sharesTarget := func(r *zone.Rule) bool { return r.Parameters.Path == old.Parameters.Path }
+		if leadsAway(old) && slices.ContainsFunc(changed, sharesTarget) {
+			return true
+		}
+	}
 	return slices.ContainsFunc(slices.Concat(was, now), leadsThere) || slices.ContainsFunc(changed, leadsAway)
 }
 

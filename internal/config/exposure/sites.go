@@ -26,7 +26,13 @@ func (c *comparison) liftedBetween(host zone.Name, was, now zone.LoadBalancer) (
 		if prefix != "/" && !setsAuth(was.Paths[prefix]) && !setsAuth(now.Paths[prefix]) {
 			continue
 		}
-		if f, lifted := c.liftedAuth(host, prefix, authOf(was, prefix), authOf(now, prefix)); lifted {
+		remaining := authOf(now, prefix)
+		// A public prefix lifts inherited authentication, also from its fallback page and its rewrites' targets.
+		isNowInherited := was.Paths[prefix].Auth != nil && now.Paths[prefix].Auth == nil
+		if isNowInherited && hasPublicPrefix(now) && c.now.mixesPaths(host) {
+			remaining = nil
+		}
+		if f, lifted := c.liftedAuth(host, prefix, authOf(was, prefix), remaining); lifted {
 			found = append(found, f)
 		}
 		if file := openedFile(was, now, prefix); file != "" {
@@ -134,6 +140,15 @@ func NeedsAuth(site zone.LoadBalancer, path string) bool { return authOf(site, p
 
 // isProtected reports whether a site without options would admit more than this one.
 func isProtected(site zone.LoadBalancer) bool { return len(OpenedPaths(site, zone.LoadBalancer{})) > 0 }
+
+func hasPublicPrefix(site zone.LoadBalancer) bool {
+	for _, o := range site.Paths {
+		if o.Public {
+			return true
+		}
+	}
+	return false
+}
 
 func setsAuth(o zone.PathOptions) bool { return o.Public || o.Auth != nil }
 

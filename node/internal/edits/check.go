@@ -69,6 +69,7 @@ func withRulesOf(rules, sites *zone.Zone) *zone.Zone {
 func (e *Zone) openedByStep(last, next Reverted) exposure.Findings {
 	byHold := exposure.Opened(last.Published, last.Held)
 	byVersion := exposure.Opened(last.Published, next.Published)
+	ofLaterBackends := exposure.Returned(last.Held, e.before, next.Held)
 	return slices.Concat(
 		// A new site relies on a held-back block.
 		exposure.Uncovered(next.Published, last.Held, next.Held),
@@ -81,6 +82,6 @@ func (e *Zone) openedByStep(last, next Reverted) exposure.Findings {
 		// The version drops the password of an origin that only this node still serves.
 		exposure.Returned(e.before, next.Published, next.Held),
 		// It does that for a later backend, which the edits hide on other nodes.
-		exposure.Returned(last.Held, next.Published, next.Held).Among(exposure.Returned(last.Held, e.before, next.Held)),
+		exposure.Returned(last.Held, next.Published, next.Held).Overlapping(ofLaterBackends, next.Held),
 	).WithoutRateLimits()
 }
