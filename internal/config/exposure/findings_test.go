@@ -154,6 +154,7 @@ func TestOpenedFindsEveryHost(t *testing.T) {
 		"a prefix inherits a fallback":   {with(blockAdmin, fallback("/admin/a"), files("/x", zone.Files{})), with(blockAdmin, fallback("/admin/a")), "www.test"},
 		"two rewrites share a target":    {with(blockAdmin, rewrite("/admin", "/y")), with(blockAdmin, rewrite("/admin", "/y"), rewrite("/x", "/y")), both},
 		"a public prefix lifts the rest": {with(user("a"), public, toAdmin, ownPassword), with(user("a"), public, toAdmin), "www.test"},
+		"a rewrite from a public prefix": {with(user("a"), public), with(user("a"), public, rewrite("/x", "/")), "www.test"},
 		"a limit is raised":              {with(limit(1)), with(limit(2)), "www.test"},
 		"a limit is lowered":             {with(limit(2)), with(limit(1)), ""},
 		"the service moves":              {with(service, origin("sso", "a:80")), with(service, origin("sso", "b:80")), "www.test"},

@@ -65,10 +65,12 @@ func (c *comparison) liftedAuth(host zone.Name, prefix string, was, now *zone.Au
 	if was.Pool != "" {
 		f.Protection = "the authentication of " + where
 	}
+	// A rewrite avoids the authentication of a whole site only if it starts in a public prefix.
+	dependsOnPath := prefix != "/" || hasPublicPrefix(c.now.siteOf(host))
 	switch {
 	case now == nil:
 		return f, true
-	case prefix != "/" && c.rewritesAffect(f.paths, host):
+	case dependsOnPath && c.rewritesAffect(f.paths, host):
 		f.Cause = changesRewrite
 		return f, true
 	case admitsMore(was, now):

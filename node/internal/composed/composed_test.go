@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/testing/testseeds"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -56,6 +57,9 @@ func TestCheckObjectsToEveryOpening(t *testing.T) {
 		}
 	})
 }
+
+// pace advances virtual time, so that the stranger stays below the zone's request rate.
+func pace() { time.Sleep(10 * time.Millisecond) }
 
 func play(t *testing.T, n *node, counts *tally, seed uint64) {
 	h := newHistory(n, counts, seed)

@@ -132,7 +132,7 @@ func validate(z *zone.Zone) error {
 // visit returns what the stranger gets from z. Their headers claim an address of the office.
 func (n *node) visit(z *zone.Zone) map[marker]bool {
 	n.view.Store(must(edge.Compile(n.view.Load(), must(snapshot.Of(z)), 1, edge.Options{})))
-	time.Sleep(10 * time.Millisecond) // in virtual time, to stay below the zone's request rate
+	pace()
 	got := map[marker]bool{}
 	for _, host := range []string{www, app} {
 		var requests strings.Builder
