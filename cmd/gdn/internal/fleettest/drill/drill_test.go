@@ -53,6 +53,7 @@ type drill struct {
 	tokens    sync.Map       // the secret of each *api.Client but the operator's
 	announced sync.Map       // the IDs of the changes that the webhook has reported as failing
 	others    sync.WaitGroup // publications by the neighbour
+	ban       outcome        // of drillCase.intended
 
 	situation      situation
 	neighbourhood  *neighbourhood // nil in other situations

@@ -46,7 +46,7 @@ type drillCase struct {
 	fewProbes  bool   // probes must not outnumber the visitors' requests
 
 	// These fields are for harmful changes.
-	intended   step   // an earlier edit, whose effects the operator accepts
+	intended   step   // an earlier edit, such as a ban, whose effects the operator accepts
 	overlooked string // the operator accepts every effect that does not mention this
 	shows      string // if the change is refused, an effect must mention this
 	warning    string // a warning that mentions this is enough, because no node can observe the harm
@@ -147,6 +147,9 @@ func checkOutputs(t *testing.T, s situation, results []result) {
 }
 
 func checkStopped(results []result) error {
+	if len(results) == 0 { // -run has left them out
+		return nil
+	}
 	stopped := len(slices.DeleteFunc(slices.Clone(results), func(r result) bool { return !r.stopped() }))
 	named := len(slices.DeleteFunc(slices.Clone(results), func(r result) bool { return r.state != warned }))
 	fmt.Printf("on_bake_harm=%s: %d stopped, %d warned, %d missed\n", *onHarm, stopped, named, len(results)-stopped-named)
@@ -277,7 +280,12 @@ func (d *drill) runHarmful(c drillCase) (r result) {
 	var accept []string
 	if c.intended != nil {
 		c.intended(d)
-		accept = d.publish(d.API, rig.Zone, nil).acceptances("")
+		d.ban = d.publish(d.API, rig.Zone, nil)
+		accept = d.ban.acceptances("")
+		// Without samples, a ban needs no consent. It is then a change of its own, and stays.
+		if d.ban.state == published {
+			c.failing = append(slices.Clip(c.failing), "scraper")
+		}
 		d.tally.take()
 	}
 	all(c.change, c.meanwhile)(d)

@@ -50,7 +50,8 @@ func (d *drill) statusWarning() string {
 	status, err := d.API.ZoneStatus(d.ctx, rig.Zone)
 	d.Must(status, err)
 	for _, w := range status.Zones.Items[0].Warnings {
-		if w.Code == "failing_after_change" {
+		isAboutBan := d.ban.state == published && outcome{change: d.ban.change, warning: w.Message}.offersUndo()
+		if w.Code == "failing_after_change" && !isAboutBan {
 			return w.Message
 		}
 	}
