@@ -2,8 +2,13 @@ package gitops
 
 import (
 	"encoding"
+	"fmt"
+	"maps"
+	"math"
 	"reflect"
+	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -11,13 +16,15 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/internal/text/duration"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // A schema is a node of a JSON Schema.
 type schema = map[string]any
 
 // Schema returns a JSON Schema for one document of a zone file. It covers the keys and the types of
-// values, with the spellings of strictyaml.DecodeOptions. Only a Reader validates the values.
+// values, with the spellings of strictyaml.DecodeOptions. Of the values, it knows only record types,
+// phases and actions. A Reader validates the others.
 func Schema() ([]byte, error) {
 	g := schemaGenerator{definitions: schema{}}
 	inSite := schemaGenerator{definitions: g.definitions, inSite: true}
@@ -27,17 +34,22 @@ func Schema() ([]byte, error) {
 		"zone":    ofType("string"),
 		"ignore":  g.of(reflect.TypeFor[[]Pattern]()),
 		"sites":   mappingOf(anyOf(origins, inSite.of(reflect.TypeFor[site.Config]()))),
-		"records": mappingOf(mappingOf(listOf(record))),
+		"records": mappingOf(withKeys(mappingOf(listOf(record)), recordTypes())),
 	}
 	for _, k := range kinds.All() {
 		switch {
 		case k.Singleton():
 			sections[k.Key] = g.of(k.Type)
+		case k == kinds.Ruleset.Kind:
+			sections[k.Key] = withKeys(mappingOf(g.of(k.Type)), schema{"enum": zone.Phases()})
 		case k == kinds.Function.Kind:
 			sections[k.Key] = mappingOf(g.of(reflect.TypeFor[fileFunction]()))
 		default:
 			sections[k.Key] = mappingOf(g.of(k.Type))
 		}
+	}
+	for key, section := range sections {
+		sections[key] = described(section, sectionDescriptions[key])
 	}
 	root := objectOf(sections)
 	root["$schema"] = "http://json-schema.org/draft-07/schema#" // the draft that most editors support
@@ -45,6 +57,64 @@ func Schema() ([]byte, error) {
 	root["required"] = []string{"zone"}
 	root["definitions"] = g.definitions
 	return json.Marshal(root, json.Deterministic(true), jsontext.WithIndent("  "))
+}
+
+var sectionDescriptions = map[string]string{
+	"zone":                 "The zone's name, such as example.com.",
+	"ignore":               "Patterns for the records that a sync leaves alone.",
+	"sites":                "Sites by host. Each has its origins, or a mapping of options.",
+	"records":              "DNS records by name, and then by type. @ is the apex.",
+	kinds.Ruleset.Key:      "The rules of each request phase, in the order in which they run.",
+	kinds.List.Key:         "Lists by name, for in_list in rules.",
+	kinds.Pool.Key:         "Pools of origins by name.",
+	kinds.LoadBalancer.Key: "Load balancers by host. A site defines its own.",
+	kinds.TLSHost.Key:      "Certificates by host. A site defines its own.",
+	kinds.Function.Key:     "WebAssembly functions by name.",
+	kinds.CachePolicy.Key:  "The zone's cache policy.",
+	kinds.Settings.Key:     "The zone's settings; gdn settings set --help lists them.",
+}
+
+// described wraps s, because draft 7 ignores the siblings of a $ref.
+func described(s any, description string) any {
+	if description == "" {
+		return s
+	}
+	return schema{"description": description, "allOf": []any{s}}
+}
+
+func withKeys(mapping, keys schema) schema {
+	mapping["propertyNames"] = keys
+	return mapping
+}
+
+// recordTypes matches what zone.ParseRRType accepts. A pattern has no flag to ignore case, so MX becomes [Mm][Xx].
+func recordTypes() schema {
+	// These names are accepted, but never printed.
+	names := strings.Fields("ANAME WKS NSAP A6 SINK DSYNC HHIT BRID DOA WALLET CLA IPN")
+	for number := range math.MaxUint16 + 1 {
+		if name := zone.RRType(number).String(); !strings.HasPrefix(name, "TYPE") {
+			names = append(names, name)
+		}
+	}
+	var pattern strings.Builder
+	for _, r := range "^(" + strings.Join(names, "|") + "|TYPE[0-9]+)$" {
+		if unicode.IsUpper(r) {
+			fmt.Fprintf(&pattern, "[%c%c]", r, unicode.ToLower(r))
+		} else {
+			pattern.WriteRune(r)
+		}
+	}
+	return schema{"pattern": pattern.String()}
+}
+
+func ruleActions() []zone.Action {
+	all := map[zone.Action]bool{}
+	for _, phase := range zone.Phases() {
+		for _, action := range phase.Actions() {
+			all[action] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(all))
 }
 
 func ofType(names ...string) schema { return schema{"type": names} }
@@ -68,6 +138,10 @@ func (g schemaGenerator) of(t reflect.Type) schema {
 	switch {
 	case t.Kind() == reflect.Pointer:
 		return g.of(t.Elem())
+	case t == reflect.TypeFor[zone.Action]():
+		return schema{"enum": ruleActions()}
+	case t == reflect.TypeFor[zone.Phase]():
+		return schema{"enum": zone.Phases()}
 	case reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()):
 		return ofType("string", "integer")
 	case t.Kind() == reflect.String, t == reflect.TypeFor[[]byte]():
@@ -110,5 +184,6 @@ func (g schemaGenerator) addFields(fields schema, t reflect.Type) {
 		if duration.IsLifetime(key) { // 300 or 5m
 			fields[key] = anyOf(g.of(f.Type), ofType("string"))
 		}
+		fields[key] = described(fields[key], f.Tag.Get("doc"))
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/go-json-experiment/json"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
@@ -88,6 +89,38 @@ settings: {compression: true}
 	for _, key := range strings.Fields("zone sites type https_only body_limit ttl action items address compression") {
 		if validate(strings.Replace(file, key+":", key+"x:", 1)) == nil {
 			t.Errorf("the schema accepts %sx", key)
+		}
+	}
+}
+
+func TestSchemaKnowsPhasesTypesAndActions(t *testing.T) {
+	validate := validator(t)
+	for section, valid := range map[string]bool{
+		`rulesets: {custm: []}`: false,
+		`rulesets: {custom: [{expression: "true", action: blok}]}`:          false,
+		`records: {a: {TXTT: [x]}}`:                                         false,
+		`records: {a: {txt: [x], TYPE65280: [x], ALIAS: [x], WALLET: [x]}}`: true,
+	} {
+		if err := validate("zone: example.com\n" + section); (err == nil) != valid {
+			t.Errorf("%s: got %v", section, err)
+		}
+	}
+}
+
+func TestSchemaDescribesSectionsAndSiteOptions(t *testing.T) {
+	type object struct {
+		Description             string
+		Properties, Definitions map[string]object
+	}
+	var root object
+	text, err := Schema()
+	if err := errors.Join(err, json.Unmarshal(text, &root, json.MatchCaseInsensitiveNames(true))); err != nil {
+		t.Fatal(err)
+	}
+	root.Properties["origins"] = root.Definitions["sites.site.Config"].Properties["origins"]
+	for key, field := range root.Properties {
+		if field.Description == "" {
+			t.Errorf("%s has no description", key)
 		}
 	}
 }
