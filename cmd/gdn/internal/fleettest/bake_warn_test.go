@@ -424,9 +424,9 @@ func TestMoveWithData(t *testing.T) {
 		s = startBusyShop(t)
 		s.rollsBackOnHarm()
 		s.succeeds("cluster set on_bake_harm=warn")
-		s.succeeds(setShop + "--maintenance --publish")
+		s.succeeds(setShop + "--maintenance --now")
 		elapse(2 * time.Minute)
-		return s, setShop + "--maintenance=false --publish --origin " + s.green.url
+		return s, setShop + "--maintenance=false --now --origin " + s.green.url
 	}
 	for name, delay := range map[string]time.Duration{"good": 0, "briefly slow": 2 * time.Second} {
 		t.Run(name, func(t *testing.T) {
