@@ -243,8 +243,7 @@ func thirdPersonFix(name zone.Name, d model.Draft, user string) string {
 		return ""
 	}
 	slices.Sort(users)
-	fix := fmt.Sprintf("%s has edits by %s, so only a third person can publish it; %s",
-		change.FirstNames(items), change.FirstNames(slices.Compact(users)), remedy.RequestReview.Run(remedy.ReviewCommand(name.String())))
+	fix := fmt.Sprintf("%s has edits by %s, so only a third person can publish it", change.FirstNames(items), change.FirstNames(slices.Compact(users)))
 	if parts := d.SafeDiscard(items); parts != nil {
 		fix += "; " + remedy.SeparateEdits.Run(remedy.DiscardCommand(name.String(), parts...))
 	}

@@ -3,6 +3,7 @@
 package filesync
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -74,9 +75,37 @@ func (s *Publisher) Sync(ctx context.Context, p model.Principal, files []*gitops
 	}
 	if why, refused := errors.AsType[*change.Reason](err); refused && o.DryRun {
 		res.Refusal = joinRefusals(res.Refusal, why)
-		return res, nil
+		err = nil
+	}
+	if err == nil && sync.RefusedOrigins != nil && res.Plan == nil && p.Operator {
+		err = s.addDirectories(ctx, res.Refusal, sync, published)
 	}
 	return res, err
+}
+
+// addDirectories adds the refused directories to a refusal of origins that has prevented replay. One
+// restart can then allow both.
+func (s *Publisher) addDirectories(ctx context.Context, why *change.Reason, sync *edit.LiveSync, published edit.Published) error {
+	for _, t := range sync.Targets {
+		if t.Content == nil {
+			continue
+		}
+		live := change.ItemsOf(cmp.Or(published.Zone(t.Ref.ID), &zone.Zone{ID: t.Ref.ID, Name: t.Ref.Name}))
+		edits, err := change.Resolve(t.Content.Ops, live)
+		if err != nil {
+			return err
+		}
+		next, err := live.With(edits)
+		if err != nil {
+			return err
+		}
+		problems, err := s.Changes.DirectoryProblems(ctx, next)
+		if err != nil {
+			return err
+		}
+		why.Problems = append(why.Problems, problems...)
+	}
+	return nil
 }
 
 // joinRefusals adds the other problems of a change to the refusal of its origins, which may be nil.

@@ -8,6 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -50,8 +51,8 @@ func (r *run) content(ctx context.Context) (*change.ZoneContent, error) {
 	}
 	// Ending a pause that is still queued changes nothing now, but the site would not stay open. Such an
 	// edit takes its turn in the queue, where its preconditions decide.
-	contested, err := r.isContested(ctx, named)
-	if err != nil || contested {
+	rivals, err := r.openChangesOf(ctx, named)
+	if err != nil || len(rivals) > 0 {
 		return content, err
 	}
 	return nil, r.missing
@@ -88,15 +89,37 @@ func unchangedValue(item change.Item, base, live *zone.Zone) (change.Value, erro
 	return now, err
 }
 
-// isContested reports whether an unfinished change edits one of the items.
-func (r *run) isContested(ctx context.Context, items map[change.Item]bool) (bool, error) {
+// whyOvertaken refuses the correction of its author's unfinished change. In the queue, the mistake would
+// go live first, and the correction would then fail its preconditions.
+func (r *run) whyOvertaken(ctx context.Context, content change.ZoneContent) (why *change.Reason, _ error) {
+	guarded := map[change.Item]bool{}
+	for _, op := range content.Ops[len(r.merging):] {
+		guarded[op.Item] = true
+	}
+	rivals, err := r.openChangesOf(ctx, guarded)
+	author := change.HoldersOf(change.AuthorOf(r.p)).User
+	for _, c := range rivals {
+		isEdit := c.Kind == change.KindOps || c.Kind == change.KindApply
+		if !isEdit || c.Author.Key != nil || change.HoldersOf(c.Author).User != author {
+			continue
+		}
+		why = change.Because(change.CodeConflict, "your unfinished change %s edits the same site, record or object, so this edit was not queued", c.ID)
+		await := remedy.AwaitChange.Run(remedy.Line("change", "wait", c.ID))
+		why = change.WithFix(why, "%s; %s", await, remedy.CancelChange.Run(remedy.Line("undo", c.ID)))
+		break
+	}
+	return why, err
+}
+
+// openChangesOf returns the unfinished changes that edit one of the items.
+func (r *run) openChangesOf(ctx context.Context, items map[change.Item]bool) (found []*change.Change, _ error) {
 	id := r.zone.Row.ID
 	open, err := r.Queue.List(ctx, change.Filter{Zones: []string{string(id)}, Open: true}, model.Page{Limit: change.MaxOpenWorkspace})
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	if err := r.Queue.LoadContent(ctx, open); err != nil {
-		return false, err
+		return nil, err
 	}
 	isNamed := func(e change.Edit) bool { return items[e.Item] }
 	for _, c := range open {
@@ -104,9 +127,9 @@ func (r *run) isContested(ctx context.Context, items map[change.Item]bool) (bool
 			wholeZone := content.Remove || content.From != 0
 			edits := slices.Concat(content.Edits, content.NamedItems())
 			if c.Zones[i].ID == id && (wholeZone || slices.ContainsFunc(edits, isNamed)) {
-				return true, nil
+				found = append(found, c)
 			}
 		}
 	}
-	return false, nil
+	return found, nil
 }

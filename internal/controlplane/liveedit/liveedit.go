@@ -67,7 +67,7 @@ type Result struct {
 	Warnings []model.Problem
 	// IfUnpublished names the protections of live pages that are missing unless the edit goes live.
 	IfUnpublished string
-	// Refusal says why the change of a dry run would be refused, whatever its author accepts.
+	// Refusal says why the change of a dry run would be refused. Consent helps only if it has effects.
 	Refusal *change.Reason
 }
 
@@ -173,12 +173,18 @@ func (r *run) preview(ctx context.Context, content change.ZoneContent, terms pub
 		before = before.Served()
 	}
 	res.IfUnpublished = missingProtections(before, after)
+	if terms.Override == "" { // such an edit can pass the waiting changes
+		res.Refusal, err = r.whyOvertaken(ctx, content)
+		if err != nil || res.Refusal != nil {
+			return err
+		}
+	}
 	res.ChangeResult, err = r.Changes.Send(ctx, r.p, r.changeOf(content, terms.Message), terms)
 	if why, refused := errors.AsType[*change.Reason](err); refused {
 		res.Refusal = why
-		return nil
+		err = nil
 	}
-	if err != nil {
+	if err != nil || res.Plan == nil {
 		return err
 	}
 	for _, w := range res.Plan.Warnings {

@@ -184,7 +184,8 @@ func (s *Changes) resultOf(ctx context.Context, p model.Principal, stored *chang
 	return res, nil
 }
 
-// dryRun returns the plan of c and its impact, which show what needs consent.
+// dryRun returns the plan of c and its impact, which show what needs consent. If a draft conflicts with
+// an edit that is published alone, it returns both the plan and that refusal.
 func (s *Changes) dryRun(ctx context.Context, p model.Principal, c *change.Change) (res ChangeResult, err error) {
 	c.Consent = everyConsent
 	c.DryRun = true
@@ -216,7 +217,15 @@ func (s *Changes) dryRun(ctx context.Context, p model.Principal, c *change.Chang
 		mg.addUndoEffects(res.Impact)
 		rollout.MarkHarm(res.Plan, res.Impact.Effects)
 	}
+	if err == nil && mg.conflict != nil {
+		return res, mg.conflict
+	}
 	return res, err
+}
+
+// DirectoryProblems is [rollout.Previews.DirectoryProblems].
+func (s *Changes) DirectoryProblems(ctx context.Context, z *zone.Zone) ([]model.Problem, error) {
+	return s.queue.merger.pipeline.previews.DirectoryProblems(ctx, z)
 }
 
 // Receipt describes a change that p has just made. The change is accepted, so if the nodes cannot be
@@ -279,6 +288,9 @@ func (m *merger) preview(ctx context.Context, c *change.Change) (*merged, error)
 		return nil, err
 	}
 	if why := left[c]; why != nil {
+		if why.Code == change.CodeDraft && mg.conflict != nil { // that one names the editor
+			return nil, mg.conflict
+		}
 		return nil, why
 	}
 	return mg, nil

@@ -22,6 +22,9 @@ type merged struct {
 	zones   map[zone.ID]*mergedZone
 	sources []model.ZoneSource
 	served  bool // if it was replayed: some node has connected
+	// conflict is the draft that refuses a dry run. The checks continue, so that nobody discards a draft
+	// for an edit that then fails.
+	conflict *change.Reason
 }
 
 // mergedZone is one zone of merged. Live is also nil if it comes from an earlier version.
@@ -138,9 +141,9 @@ func (m *merger) edit(ctx context.Context, mg *merged, z *mergedZone, c *change.
 	case c.Kind == change.KindOps:
 		c.Renewal = c.Renewal && change.IsRenewalOf(z.Live, c)
 		if c.ChecksDrafts {
-			return m.runAlone(ctx, &z.Zone, c, content)
+			return m.runAlone(ctx, mg, &z.Zone, c, content)
 		}
-		return z.RunOps(content)
+		return runChangeSet(&z.Zone, content)
 	case !isRevert && !awaited(c) && mg.Unloaded(ref.ID) == nil && z.Discarded(content.Edits):
 		return change.Because(change.CodeConflict, "an edit of zone %s was discarded while the change was waiting; its other edits are still saved", ref.Name)
 	}

@@ -26,9 +26,11 @@ const maxChangeWarnings = 20
 // Hundreds of changes can share a zone, so each zone is examined once.
 func (mg *merged) addWarnings() {
 	ofRecords, ofExposure := map[zone.ID][]recordWarning{}, map[zone.ID][]snapshot.Problem{}
+	ofNewZone := map[zone.ID][]snapshot.Problem{}
 	for id, z := range mg.zones {
 		if slices.ContainsFunc(z.changes, isChangeSet) {
 			ofRecords[id], ofExposure[id] = mg.recordWarnings(z), mg.exposureWarnings(z)
+			ofNewZone[id] = mg.partialZoneWarnings(z)
 		}
 	}
 	for _, c := range mg.changes {
@@ -36,6 +38,7 @@ func (mg *merged) addWarnings() {
 			continue
 		}
 		for i, ref := range c.Zones {
+			storeWarnings(c, ofNewZone[ref.ID]...)
 			edits := c.Content.Zones[i].Edits
 			if slices.ContainsFunc(edits, change.Edit.AffectsHTTP) {
 				storeWarnings(c, ofExposure[ref.ID]...)
@@ -100,6 +103,24 @@ func (mg *merged) exposureWarnings(z *mergedZone) []snapshot.Problem {
 	}
 	message := "this serves pages without " + exposed.Names() + ", which is saved but not live"
 	return []snapshot.Problem{{Zone: z.Ref.Name, ID: id, Code: codeMayOpen, Message: message}}
+}
+
+// partialZoneWarnings names the saved content that the first version of a zone lacks.
+func (mg *merged) partialZoneWarnings(z *mergedZone) []snapshot.Problem {
+	if model.ZoneIn(mg.Old, z.Ref.ID) != nil || z.Live == nil || z.Saved == nil {
+		return nil
+	}
+	drafts, err := change.Between(z.Live.Served(), z.Saved.Served())
+	if err != nil || len(drafts) == 0 { // a warning must not fail the change
+		return nil
+	}
+	var items []change.Item
+	for _, e := range drafts {
+		items = append(items, e.Item)
+	}
+	message := "this new zone goes live without the saved " + change.FirstNames(subjectsOf(items, z.Live, z.Saved)) +
+		"; gdn plan -v shows what remains to be published"
+	return []snapshot.Problem{{Zone: z.Ref.Name, ID: z.Ref.ID, Code: change.CodeUnpublished, Message: message}}
 }
 
 // savedWarnings returns the exposureWarnings for the dry run of a change set. If that is published

@@ -29,13 +29,10 @@ const (
 
 // withRefusals adds the backends that a change introduces and a present node does not allow.
 func (s *Previews) withRefusals(ctx context.Context, change Sides, impact *Impact) (*Impact, error) {
-	census, err := s.presence.RecentCensus(ctx)
+	nodes, err := s.reportingNodes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	nodes := reportingNodes(slices.DeleteFunc(census.Awaited(), func(n *fleet.Standing) bool {
-		return n.Presence.Absent() || fleet.AllowListsOf(&n.Node) == nil
-	}))
 	out := *impact
 	out.Effects = slices.Clone(impact.Effects)
 	var refusals []evidence.ImpactEffect
@@ -92,6 +89,29 @@ func nameRefusingNodes(impact *Impact, members []evidence.Member) *Impact {
 
 // reportingNodes are the present nodes whose allow-lists are known.
 type reportingNodes []*fleet.Standing
+
+func (s *Previews) reportingNodes(ctx context.Context) (reportingNodes, error) {
+	census, err := s.presence.RecentCensus(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(census.Awaited(), func(n *fleet.Standing) bool {
+		return n.Presence.Absent() || fleet.AllowListsOf(&n.Node) == nil
+	}), nil
+}
+
+// DirectoryProblems returns the directories of z that a node does not allow. Unlike replay, it works for an
+// invalid zone. The result names nodes and their settings, so only operators may see it.
+func (s *Previews) DirectoryProblems(ctx context.Context, z *zone.Zone) (problems []model.Problem, _ error) {
+	nodes, err := s.reportingNodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range s.refusedDirectories(nodes, z) {
+		problems = append(problems, model.Problem{Zone: e.Zone, Object: "site " + e.Name, Code: string(problem.DirectoryUnusable), Message: e.After})
+	}
+	return problems, nil
+}
 
 // refusing returns the names of the nodes that do not allow something, and the lists of the first one.
 func (nodes reportingNodes) refusing(allows func(*nodeproto.AllowLists) bool) (names []string, first *nodeproto.AllowLists) {

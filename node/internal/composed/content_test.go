@@ -134,7 +134,7 @@ func (h *history) now() (all []composition) {
 	}
 	run := func(leftovers change.Leftovers) (*change.Zone, *change.Reason) {
 		z := &change.Zone{Live: live, Saved: saved, Leftovers: func() (change.Leftovers, error) { return leftovers, nil }}
-		err := publish.RunBesideDrafts(z, &change.ZoneContent{Ops: change.OpsFor(must(change.Between(live, edited)))}, nil)
+		err := publish.RunBesideDrafts(z, &change.ZoneContent{Ops: change.OpsFor(must(change.Between(live, edited)))}, nil, nil)
 		if why, isRefusal := errors.AsType[*change.Reason](err); isRefusal {
 			return z, why
 		}

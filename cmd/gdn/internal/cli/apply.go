@@ -58,12 +58,8 @@ On a terminal, --safe is the default unless an advanced flag chooses another met
 asks once about all effects. Scripts should always pass --safe. For a workspace's admin whom an operator
 lets publish, every apply is safe and selects only the zones of that workspace.
 
-With --zone or --workspace, all other zones stay as they are published. With --expect, the command
-publishes only the plan whose plan_hash an earlier gdn plan --json printed, or only the edits of the
-review request with that hash. Otherwise it asks on a terminal before it publishes a colleague's edits.
-
-Where review is required, rejected edits are left out. So are the zones of such a workspace that is not
-your own, unless you pass --zone or --expect.
+With --zone or --workspace, all other zones stay as they are published. On a terminal, the command
+asks before it publishes a colleague's edits.
 
 A problem in a selected zone fails the apply. With --hold-broken, valid zones are published and each
 invalid zone keeps its published content, or is omitted if it has none. The plan lists every held
@@ -74,6 +70,12 @@ invalid, or if a rollout is in progress and the apply would not wait for it. A p
 traffic is reported, but does not fail the dry run.
 
 Advanced use:
+
+With --expect, the command publishes only the plan whose plan_hash an earlier gdn plan --json printed,
+or only the edits of the review request with that hash. It then does not ask about colleagues' edits.
+
+Where review is required, rejected edits are left out. So are the zones of such a workspace that is not
+your own, unless you pass --zone or --expect.
 
 An apply that is not safe refuses a plan with lines marked !, unless --accept-disruption is given. It
 waits only with --wait. The cluster's rollout settings are the minimum for a safe apply.
@@ -125,7 +127,7 @@ its members. A direct apply waits for the nodes that are present, and names the 
 		})
 	f.how.add(cmd)
 	a.verboseFlag(cmd)
-	markAdvanced(cmd, "accept-disruption", "accept-rolled-back", "reseal", "site")
+	markAdvanced(cmd, "accept-disruption", "accept-rolled-back", "reseal", "site", "expect")
 	return cmd
 }
 

@@ -55,11 +55,17 @@ func (a *app) noteDrafts(ctx context.Context, c *api.Client, p *api.Plan, f *app
 	if zones == 0 || f.ExpectedContentHash != "" {
 		return nil, nil
 	}
-	next := "select other zones with --zone; gdn review request ZONE"
-	if len(p.Zones) == 1 {
-		next = remedy.ReviewCommand(p.Zones[0].Name.String())
+	next := "to publish only your edit, repeat the command that made it with --now"
+	if a.command.Flags().Changed("publish") {
+		next += " instead of --publish"
 	}
-	declined := hint(errors.New("nothing was published; all edits stay saved"), "%s prints a command that publishes only your edits", next)
+	if me.RequireReview {
+		next = "gdn review list shows the requests, which you can approve one at a time"
+	}
+	if len(p.Zones) > 1 {
+		next = "select other zones with --zone; " + next
+	}
+	declined := hint(errors.New("nothing was published; all edits stay saved"), "%s", next)
 	return []doubt{{"This also publishes what your colleagues have saved.", "Publish their edits?", declined}}, nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // completionTimeout limits how long a shell waits after the Tab key.
@@ -21,7 +22,7 @@ const completionTimeout = time.Second
 // A completer lists the values of an argument. A tab separates each from its description, if it has one.
 type completer func(context.Context, *api.Client) ([]string, error)
 
-// addCompletions completes --zone and the first argument of every command below parent. It reads their
+// addCompletions completes --zone and the arguments of every command below parent. It reads their
 // usage lines.
 func (a *app) addCompletions(parent *cobra.Command) {
 	for _, cmd := range parent.Commands() {
@@ -32,10 +33,13 @@ func (a *app) addCompletions(parent *cobra.Command) {
 			continue
 		}
 		cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
-			if len(args) > 0 {
-				return nil, cobra.ShellCompDirectiveDefault
+			if len(args) == 0 {
+				return a.completeWith(lists...)(cmd, args, prefix)
 			}
-			return a.completeWith(lists...)(cmd, args, prefix)
+			if list := completerAfter(cmd, args); list != nil {
+				return a.completeWith(list)(cmd, args, prefix)
+			}
+			return nil, cobra.ShellCompDirectiveDefault
 		}
 	}
 }
@@ -56,6 +60,21 @@ func completersOf(cmd *cobra.Command) []completer {
 		return []completer{hostChoices}
 	case words[1] == "[CHANGE]", words[1] == "ID" && group == "change":
 		return []completer{changeChoices}
+	case words[1] == "ID" && group == "review":
+		return []completer{reviewChoices}
+	}
+	return nil
+}
+
+// completerAfter returns the completer for the argument that follows args, or nil if it may be a file.
+func completerAfter(cmd *cobra.Command, args []string) completer {
+	switch {
+	case cmd.Name() == "discard":
+		return partChoices(args[0])
+	case cmd.Parent().Name() == "record":
+		return recordChoices(args[0], args[1:])
+	case strings.Contains(cmd.Use, "PHASE") && len(args) == 1:
+		return phaseChoices
 	}
 	return nil
 }
@@ -92,16 +111,25 @@ func zoneChoices(ctx context.Context, c *api.Client) (names []string, _ error) {
 }
 
 func hostChoices(ctx context.Context, c *api.Client) (hosts []string, _ error) {
+	sites, err := allSites(ctx, c)
+	for _, s := range sites {
+		hosts = append(hosts, s.Host)
+	}
+	return hosts, err
+}
+
+// allSites returns the sites of all zones, or those that it has read before an error.
+func allSites(ctx context.Context, c *api.Client) (sites []client.SavedSite, _ error) {
 	ofAllZones := func(ctx context.Context, o api.PageOptions) (*api.Page[client.SavedSite], error) {
 		return c.Sites(ctx, "", o)
 	}
 	for s, err := range api.All(ctx, ofAllZones) {
 		if err != nil {
-			return hosts, err
+			return sites, err
 		}
-		hosts = append(hosts, s.Host)
+		sites = append(sites, s)
 	}
-	return hosts, nil
+	return sites, nil
 }
 
 // changeChoices lists the recent changes, newest first.
@@ -115,4 +143,60 @@ func changeChoices(ctx context.Context, c *api.Client) (ids []string, _ error) {
 		ids = append(ids, shortid.Of(ch.ID)+"\t"+safetext.Visible(strings.TrimSpace(about)))
 	}
 	return ids, nil
+}
+
+// reviewChoices lists the recent requests that are open.
+func reviewChoices(ctx context.Context, c *api.Client) (ids []string, _ error) {
+	for _, r := range recentReviews(ctx, c) {
+		if r.State == client.ReviewOpen {
+			ids = append(ids, shortid.Of(r.ID)+"\t"+safetext.Visible(r.Summary))
+		}
+	}
+	return ids, nil
+}
+
+func phaseChoices(context.Context, *api.Client) (names []string, _ error) {
+	for _, phase := range zone.Phases() {
+		names = append(names, string(phase))
+	}
+	return names, nil
+}
+
+// recordChoices lists the names of a zone's records, or the types of the name that is given.
+func recordChoices(zoneName string, given []string) completer {
+	return func(ctx context.Context, c *api.Client) (choices []string, _ error) {
+		records, err := collect(ctx, 0, func(ctx context.Context, o api.PageOptions) (*api.Page[api.Record], error) {
+			return c.Records(ctx, zoneName, api.RecordFilter{}, o)
+		})
+		for _, r := range records {
+			switch {
+			case len(given) == 0:
+				choices = append(choices, strings.TrimSuffix(r.Name, "."+zoneName))
+			case len(given) == 1 && r.Name == absolute(zoneName, given[0]):
+				choices = append(choices, r.Type)
+			}
+		}
+		slices.Sort(choices)
+		return slices.Compact(choices), err
+	}
+}
+
+// partChoices lists the sites and objects of a zone that have a saved edit. It omits record sets, which
+// the dry run describes only in text.
+func partChoices(zoneName string) completer {
+	return func(ctx context.Context, c *api.Client) (parts []string, _ error) {
+		preview, err := c.Discard(ctx, zoneName, api.DiscardRequest{DryRun: true})
+		if err != nil || len(preview.Zones) == 0 {
+			return nil, err
+		}
+		for _, e := range preview.Zones[0].Edits {
+			if e.Site != "" {
+				parts = append(parts, e.Site)
+			} else if e.Object != "dns" {
+				parts = append(parts, e.Object)
+			}
+		}
+		slices.Sort(parts)
+		return slices.Compact(parts), nil
+	}
 }

@@ -160,6 +160,9 @@ func (a *app) syncRequest(f syncFlags) (request api.SyncRequest, _ error) {
 		Prune: f.prune, YesDelete: f.yesDelete, KeepZones: isFile(f.dir), Publish: f.publish, Message: f.message, Override: f.override,
 		Alone: a.now,
 	}
+	if a.now { // the comparison stops at a saved protection unless that is accepted
+		request.Accept = f.accept
+	}
 	for _, z := range wanted {
 		document, err := z.Document(nil)
 		if err != nil {

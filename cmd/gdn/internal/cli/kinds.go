@@ -2,11 +2,15 @@ package cli
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -14,11 +18,27 @@ func (a *app) rulesCommand() *cobra.Command {
 	size := func(r api.Ruleset) string { return kinds.Ruleset.Describe(r.Rules) }
 	cmd := objectCommand(a, objects[api.Ruleset, api.Ruleset]{
 		verb: "rules", short: "Manage the ruleset of each request phase", kind: kinds.Ruleset.Kind,
-		size: size, summary: size, check: requireRules, notes: matchNotes,
+		size: size, summary: size, check: requireRules, notes: matchNotes, losses: removedRules,
 		warnings: func(r api.Ruleset) []api.Problem { return r.Warnings },
 	})
 	cmd.AddCommand(a.rulesTestCommand())
 	return cmd
+}
+
+// removedRules names the saved rules that a file lacks. A colleague may have added them since it was written.
+func removedRules(was, now api.Ruleset) (losses []string) {
+	for _, old := range was.Rules {
+		isSame := func(r zone.Rule) bool { return r.Action == old.Action && r.Expression == old.Expression }
+		if slices.ContainsFunc(now.Rules, isSame) {
+			continue
+		}
+		loss := fmt.Sprintf("the file removes the rule `%s if %s`", old.Action, safetext.Visible(old.Expression))
+		if exposure.Protects(old.Action) {
+			loss += "; if a live or saved site needs it, add it again before anyone applies"
+		}
+		losses = append(losses, loss)
+	}
+	return losses
 }
 
 func (a *app) listCommand() *cobra.Command {

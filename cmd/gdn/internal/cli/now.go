@@ -12,8 +12,10 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
@@ -66,6 +68,8 @@ type nowEdit struct {
 	vet func(*api.Plan) error
 	// result is that of the dry run. It gains the change once there is one.
 	result client.EditResult
+	// passesProtection is set once a person has agreed to publish without a saved protection.
+	passesProtection bool
 }
 
 func (a *app) newNowEdit(c *api.Client, e client.Edit, f changeFlags) *nowEdit {
@@ -127,6 +131,17 @@ func (n *nowEdit) preview(ctx context.Context) error {
 		return err
 	}
 	n.result = *result
+	switch refusal := refusalOf(refusalError(result.Refusal)); {
+	case refusal.Code == change.CodeExposure && len(unaccepted(refusal.Effects, n.edit.Accept)) > 0 && !n.edit.DryRun:
+		n.edit.Accept, err = n.a.consentInstead(ctx, refusal, refusal.Effects, n.edit.Accept)
+		if err != nil {
+			return err
+		}
+		n.passesProtection = true
+		return n.preview(ctx)
+	case refusal.Code == change.CodeDraft && result.Plan != nil && !n.edit.DryRun:
+		return cmp.Or(n.checkBeforeDiscard(ctx), error(refusal))
+	}
 	if result.Refusal != nil || result.Plan == nil {
 		return refusalError(result.Refusal)
 	}
@@ -158,8 +173,23 @@ func (n *nowEdit) warnOfSite() {
 	n.a.warnOfSite(&client.Site{Warnings: n.result.Warnings}, siteOutput{publishes: true})
 }
 
-// publishPlan asks about the effects of the previewed edit, sends it and waits for the nodes.
-func (n *nowEdit) publishPlan(ctx context.Context) (err error) {
+// checkBeforeDiscard returns what would stop the previewed edit once a conflicting draft is gone. A discard
+// cannot be undone, so that comes first.
+func (n *nowEdit) checkBeforeDiscard(ctx context.Context) error {
+	if n.vet != nil {
+		if err := n.vet(n.result.Plan); err != nil {
+			return err
+		}
+	}
+	err := n.consent(ctx)
+	if stop, ok := errors.AsType[*effectsError](err); ok {
+		stop.shown = stop.declined // no plan was printed
+	}
+	return err
+}
+
+// consent asks about the effects of the previewed edit, and adds them to those that it accepts.
+func (n *nowEdit) consent(ctx context.Context, doubts ...doubt) (err error) {
 	a := n.a
 	needed := neededConsent(n.result.Plan, false)
 	repair := func(checks []client.ImpactEffect) string {
@@ -171,8 +201,18 @@ func (n *nowEdit) publishPlan(ctx context.Context) (err error) {
 	if err := a.checkRefusal(unaccepted(needed, n.edit.Accept), repair); err != nil {
 		return err
 	}
-	n.edit.Accept, err = a.consentTo(ctx, "edit", needed, n.edit.Accept, doubtsAbout(n.result.Plan)...)
-	if err != nil {
+	n.edit.Accept, err = a.consentTo(ctx, "edit", needed, n.edit.Accept, doubts...)
+	return err
+}
+
+// publishPlan asks about the effects of the previewed edit, sends it and waits for the nodes.
+func (n *nowEdit) publishPlan(ctx context.Context) (err error) {
+	a := n.a
+	var doubts []doubt
+	if !n.passesProtection {
+		doubts = doubtsAbout(n.result.Plan)
+	}
+	if err := n.consent(ctx, doubts...); err != nil {
 		return err
 	}
 	n.edit.BaseVersion = &n.result.BaseVersion
@@ -219,16 +259,46 @@ func (n *nowEdit) concludeUnchanged(ctx context.Context) error {
 	status, err := n.c.ZoneStatus(ctx, n.result.Zone)
 	if err == nil && status.Delivery != nil && !n.edit.DryRun {
 		d := status.Delivery
-		if d.Serving < d.Nodes || (n.needsNode && d.Nodes == 0) {
+		if d.Serving < awaitedNodes(d) || (n.needsNode && d.Nodes == 0) {
 			behind := fmt.Errorf("the live version has this edit already, but it has reached only %d of %s", d.Serving, count(d.Nodes, "node"))
 			return hint(behind, "gdn status shows the state of the nodes; repeat the command to check again")
+		}
+		if d.Serving < d.Nodes {
+			n.a.notef("note: it is live on %d of %s; absent: %s\n", d.Serving, count(d.Nodes, "node"), describe.Absence(d.Absent))
 		}
 	}
 	if n.a.json {
 		return n.a.printJSON(n.result)
 	}
 	n.a.printf("nothing to publish: the live version has this already\n")
+	n.noteDraftOfSite(ctx)
 	return nil
+}
+
+// awaitedNodes omits the silent nodes, as a publication does, unless no node serves the zone.
+func awaitedNodes(d *client.Delivery) int {
+	awaited := d.Nodes
+	if d.Absent == nil || d.Serving == 0 {
+		return awaited
+	}
+	for _, node := range d.Absent.Nodes {
+		if node.Presence == string(nodeproto.Silent) {
+			awaited--
+		}
+	}
+	return awaited
+}
+
+// noteDraftOfSite tells a user who may have meant to take back a saved option that it is still there.
+func (n *nowEdit) noteDraftOfSite(ctx context.Context) {
+	if n.result.Site == nil {
+		return
+	}
+	host := n.result.Site.Host
+	preview, err := n.c.Discard(ctx, n.result.Zone, api.DiscardRequest{Only: &[]string{host}, DryRun: true})
+	if err == nil && len(preview.Zones) > 0 {
+		n.a.notef("note: %s also has a saved edit, which --now does not change; %s\n", host, n.a.saveInstead())
+	}
 }
 
 func (n *nowEdit) concludeDryRun() error {

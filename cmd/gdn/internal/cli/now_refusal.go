@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/liveedit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 )
 
@@ -35,6 +36,8 @@ func (n *nowEdit) explain(ctx context.Context, err error) error {
 		code = ended.code
 	}
 	switch {
+	case code == change.CodeConflict && fixOf(refusal) != "":
+		a.alternatives = append(a.alternatives, "after that, "+a.repeat(remedy.RepeatEdit, nil, nil))
 	case code == change.CodeConflict:
 		return hint(err, "gdn history shows the other change; %s", a.repeat(remedy.RepeatEdit, nil, nil))
 	case code == change.CodePrecondition:
@@ -51,12 +54,17 @@ func (n *nowEdit) explain(ctx context.Context, err error) error {
 		return n.explainUnpublished(ctx, err)
 	case code == change.CodeReview && !wasQueued:
 		return hint(withoutFix(refusal), "save the edit, and then ask for a review with %s; %s", remedy.ReviewCommand(n.result.Zone), a.saveInstead())
-	case code == change.CodeExposure && n.result.Refusal != nil:
+	case code == change.CodeExposure && n.result.Refusal != nil && n.result.Site != nil && len(refusal.Effects) == 0:
 		a.alternatives = append(a.alternatives, a.saveInstead())
 	case code == change.CodeProblems && n.result.NewZone && n.result.Refusal == nil: // such as a zone that needs a proof
+		for i, p := range refusal.Errors {
+			if p.Code == string(problem.Unverified) { // its TXT record has the ID of the deleted zone
+				refusal.Errors[i].Message = "A new zone needs a proof of ownership; save the edit first, and gdn status then shows the record to add."
+			}
+		}
 		a.alternatives = append(a.alternatives, "the new zone was not kept; "+a.saveInstead())
 	case slices.ContainsFunc(refusal.Errors, func(p client.Problem) bool { return p.Code == liveedit.CodeNotLive }):
-		return hint(err, "check the name; if it is only in the zone's draft, omit --now")
+		return hint(err, "check the name; if it is only in the zone's draft, gdn discard ZONE PART drops it")
 	case code == change.CodeRolledBack && len(stoppingEffects(err).effects) == 0:
 		return explainChange(err)
 	}
@@ -83,19 +91,21 @@ func (a *app) explainUnavailable(ctx context.Context, c *api.Client, err error) 
 	return hint(err, "%s", a.saveInstead())
 }
 
-// explainDraft offers the ways past the drafts of the edited items.
+// explainDraft offers the ways past the drafts of the edited items. Saving is not one: it could
+// overwrite the rule that protects a colleague's saved site.
 func (n *nowEdit) explainDraft(ctx context.Context, conflict *api.Error) error {
 	a, parts := n.a, n.result.Drafts
-	shown := "gdn plan -v --zone " + n.result.Zone + " shows that edit"
-	a.alternatives = append(a.alternatives, a.saveInstead())
+	// Unlike a plan, this works beside an invalid draft.
+	dryRun := remedy.Line(slices.Concat([]string{"discard", n.result.Zone}, parts, []string{"--dry-run"})...)
+	shown := a.forThisTarget(dryRun) + " shows what a discard would drop"
 	preview, err := n.c.Discard(ctx, n.result.Zone, api.DiscardRequest{Only: &parts, DryRun: true})
 	if err != nil || preview.SafeParts != nil { // no offer accepts the loss of a protection
-		return hint(conflict, "%s; have it published or discarded, and repeat the command", shown)
+		return hint(conflict, "%s; have that published or discarded, and repeat the command", shown)
 	}
 	advice := remedy.DropDraft
 	if len(preview.Warnings) > 0 {
 		advice = remedy.DropTheirs
-		shown += "; tell its editor before you drop it"
+		shown += hintIndent + "ask first, because " + strings.Join(preview.Warnings, ", and ")
 	}
 	discard := remedy.Line(slices.Concat([]string{"discard", n.result.Zone}, parts, acceptFlags(lossesOf(preview)))...)
 	return hint(conflict, "%s", shown+hintIndent+a.thenRepeat(advice, discard))
@@ -135,7 +145,11 @@ func withoutFix(refusal *api.Error) *api.Error {
 // saveInstead offers this command without --now.
 func (a *app) saveInstead() string {
 	a.impliedArgs = nil // they accept effects
-	return a.repeat(remedy.SaveInstead, nil, []string{"now", "message", "accept", "override", "timeout", "wait"})
+	offer := a.repeat(remedy.SaveInstead, nil, []string{"now", "message", "accept", "override", "timeout", "wait"})
+	if takesFile := strings.HasSuffix(a.command.Use, " FILE"); takesFile {
+		return "the file replaces any draft of its object, so check gdn plan -v first; " + offer
+	}
+	return offer
 }
 
 // repeat offers this command with more flags, and without the named ones.

@@ -29,6 +29,8 @@ type objects[T, S any] struct {
 	check func(T) error
 	// warnings, if set, returns the warnings in the response to a save.
 	warnings func(T) []api.Problem
+	// losses, if set, describes the parts of a saved object that its replacement lacks.
+	losses func(was, now T) []string
 	// size describes an object briefly, as in "3 items". summary does the same for a listing entry.
 	size    func(T) string
 	summary func(S) string
@@ -96,9 +98,18 @@ func objectCommand[T, S any](a *app, k objects[T, S]) *cobra.Command {
 			if a.now {
 				return a.setNow(cmd.Context(), c, args[0], k.kind, args[1], v, f)
 			}
+			var was *T
+			if k.losses != nil {
+				was, _, _ = k.on(c).Get(cmd.Context(), args[0], args[1]) // it may be absent, or the token may only write
+			}
 			now, _, err := k.on(c).Put(cmd.Context(), args[0], args[1], v, api.WriteOptions{})
 			if err != nil {
 				return err
+			}
+			if was != nil && !a.json {
+				for _, loss := range k.losses(*was, *now) {
+					a.notef("warning: %s\n", loss)
+				}
 			}
 			if k.warnings != nil {
 				for _, w := range k.warnings(*now) {

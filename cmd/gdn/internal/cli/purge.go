@@ -86,6 +86,7 @@ timeout expires. It skips absent nodes, and names them. Progress is shown on a t
 	flags.BoolVar(&f.wait, "wait", false, "wait until the nodes have applied the purge")
 	flags.Var(durationFlag(&f.timeout, time.Minute), "timeout", "time limit for --wait")
 	cmd.AddCommand(a.purgeListCommand())
+	a.withZoneHint(cmd)
 	return cmd
 }
 

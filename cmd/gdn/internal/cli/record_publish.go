@@ -86,9 +86,10 @@ func (w *changeWait) publish(ctx context.Context, zoneName string, op client.Ope
 	}
 	err := w.submit(ctx, f.wait, send)
 	if refusalOf(err).Code == change.CodeDraft {
-		if err := a.dropOwnDraft(ctx, c, zoneName, op, part, err); err != nil {
+		if err := a.dropOwnDraft(ctx, c, zoneName, op, part, &f, err); err != nil {
 			return err
 		}
+		set.Accept = f.accept
 		err = w.submit(ctx, f.wait, send)
 	}
 	if needed := objectionsTo(ctx, c, zoneName, set, refusalOf(err)); len(needed) > 0 {
@@ -124,7 +125,7 @@ func objectionsTo(ctx context.Context, c *api.Client, zoneName string, set clien
 
 // dropOwnDraft discards the saved edit of the item that op replaces, if it is only the caller's.
 // Otherwise it returns the conflict, with the colleagues who would lose work.
-func (a *app) dropOwnDraft(ctx context.Context, c *api.Client, zoneName string, op client.Operation, part string, conflict error) error {
+func (a *app) dropOwnDraft(ctx context.Context, c *api.Client, zoneName string, op client.Operation, part string, f *changeFlags, conflict error) error {
 	preview, err := c.Discard(ctx, zoneName, api.DiscardRequest{Only: &[]string{part}, DryRun: true})
 	if err != nil {
 		return conflict
@@ -140,10 +141,38 @@ func (a *app) dropOwnDraft(ctx context.Context, c *api.Client, zoneName string, 
 	if me, err := c.Whoami(ctx); err != nil || me.Scope != nil || op.Op != "set" {
 		return conflict
 	}
+	if err := a.checkReplacement(ctx, c, operationEdit(zoneName, op), f); err != nil {
+		return explainChange(err)
+	}
 	_, err = c.Discard(ctx, zoneName, api.DiscardRequest{Only: &[]string{part}, IfFingerprint: preview.Fingerprint})
 	if err == nil && !a.json {
 		a.notef("note: dropped your saved edit of %s, which this replaces\n", part)
 	}
+	return err
+}
+
+// checkReplacement returns the refusal that an edit would get after its draft is dropped. It adds a person's
+// consent to f.
+func (a *app) checkReplacement(ctx context.Context, c *api.Client, e client.Edit, f *changeFlags) error {
+	e.DryRun = true
+	n := a.newNowEdit(c, e, *f)
+	result, err := c.PublishEdit(ctx, n.edit)
+	if refusalOf(err).NothingHere() { // an earlier control plane cannot check past a draft
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if why := result.Refusal; why != nil && (why.Code == change.CodeProblems || why.Code == change.CodeReview) {
+		return refusalError(why)
+	}
+	hasBlanketConsent := f.acceptDisruption || f.acceptRolledBack
+	if result.Plan == nil || hasBlanketConsent {
+		return nil
+	}
+	n.result = *result
+	err = n.checkBeforeDiscard(ctx)
+	f.accept = n.edit.Accept
 	return err
 }
 

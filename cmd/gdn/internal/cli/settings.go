@@ -90,7 +90,7 @@ func (a *app) settingsCommand() *cobra.Command {
 func settingsHelp() string {
 	var b strings.Builder
 	b.WriteString("Change settings of a zone. An empty value restores the default. Switches are on or off, and off by\n" +
-		"default. Lists are comma-separated.")
+		"default, but a zone's first site turns compression on. Lists are comma-separated.")
 	for _, section := range settings.Sections() {
 		fmt.Fprintf(&b, "\n\n%s:\n", section.Title)
 		for _, s := range section.Settings {

@@ -263,7 +263,14 @@ func editSite(ctx context.Context, c *api.Client, host zone.Name, o client.SiteW
 // explainUnreadSite is like explainSite, but suggests a similar host for a missing one.
 func explainUnreadSite(ctx context.Context, c *api.Client, err error, host zone.Name) error {
 	if isMissingSite(err) {
-		hosts, _ := hostChoices(ctx, c) // they only improve the hint
+		sites, _ := allSites(ctx, c) // they only improve the hint
+		var hosts []string
+		for _, s := range sites {
+			if slices.Contains(s.Config.RedirectFrom, host.String()) {
+				return hint(explainSite(err, host), "that name redirects to the site %s, and shares its options", s.Host)
+			}
+			hosts = append(hosts, s.Host)
+		}
 		if near := strictyaml.Nearest(host.String(), hosts); near != "" {
 			return hint(explainSite(err, host), "did you mean %s?", near)
 		}

@@ -55,8 +55,8 @@ func TestQueuedNowOverwritesNoEarlierChange(t *testing.T) {
 		w.ann.enqueue("record add example.com v TXT ann")
 		overwriting := []string{
 			w.bob.enqueue(setWiki + "--response-header X-Bob:1"),
-			w.bob.enqueue(setWiki + "--origin " + w.Origin("moved")),
-			w.bob.enqueue(setWiki + "--unset response-header"), // it would change nothing now
+			w.colleague("cy", "admin").enqueue(setWiki + "--origin " + w.Origin("moved")),
+			w.enqueue(setWiki + "--unset response-header"), // it would change nothing now
 			w.bob.enqueue("record set example.com v TXT only"),
 		}
 		merging := w.bob.enqueue("record add example.com v TXT bob")
@@ -284,5 +284,36 @@ func TestNowLeavesNoRolledBackOriginWithoutItsPassword(t *testing.T) {
 		wantText(w.t, refusal, "the password of wiki.example.com", "by ann@example.com")
 		w.bob.takes(remedy.DropTheirs, refusal)
 		w.wantNoDraft()
+	})
+}
+
+func TestNowQueuesNoCorrectionBehindItsMistake(t *testing.T) {
+	withSharedWiki(t, func(w sharedWiki) {
+		w.succeeds("change freeze -m release")
+		w.bob.enqueue(setWiki + "--maintenance")
+		w.bob.takes(remedy.CancelChange, w.bob.refusal(setWiki+"--maintenance=false --now"))
+		w.bob.enqueue("record set example.com v TXT typo")
+		refusal := w.bob.refusal("record set example.com v TXT right --now")
+		w.succeeds("change resume")
+		w.bob.takes(remedy.AwaitChange, refusal)
+		w.bob.takes(remedy.RepeatEdit, refusal)
+		w.answers("v.example.com", dns.TypeTXT, "right")
+		w.strangerGets(wikiURL, http.StatusOK)
+	})
+}
+
+func TestNowPrintsNoProofOfAZoneThatItDeletes(t *testing.T) {
+	withSharedWiki(t, func(w sharedWiki) {
+		w.Must(w.API.CreateWorkspace(w.t.Context(), client.NewWorkspace{Name: "Shop", Plan: "standard"}))
+		w.succeeds("workspace admin-publish Shop on")
+		tenant, _ := (&pipeline{f: w.fleet, zone: "Shop"}).asUser("admin@shop.example", "admin", nil)
+		const proof = "guardyn-zone="
+		refusal := tenant.refusal("site add www.shop.example --no-tls --redirect https://example.net --now")
+		if strings.Contains(refusal, proof) {
+			w.t.Errorf("this proof can never work:\n%s", refusal)
+		}
+		tenant.takes(remedy.SaveInstead, refusal)
+		_, output := tenant.attempt(w.t.Context(), "status", nil)
+		wantText(w.t, output, proof)
 	})
 }

@@ -3,6 +3,7 @@ package fleettest_test
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
 	"io"
 	"net/http"
 	"os"
@@ -16,6 +17,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
+	"github.com/guardyn-edge/guardyn/internal/testing/wat"
 )
 
 // A sharedWiki is the wiki with two admins who may publish.
@@ -146,6 +148,8 @@ func TestNowPublishesEachKindOfEditOnce(t *testing.T) {
 		f := startUploadFleet(t)
 		f.succeeds("record add example.com idea TXT draft")
 		origin, cert := f.Origin("app"), f.issue(40, "www.example.com")
+		module, err := wat.WAGI(`(memory 1) (func (export "_start"))`)
+		f.Must(nil, err)
 		withPassword := func(env *cli.Env) { env.Stdin = strings.NewReader("secret\n") }
 		for _, command := range []string{
 			"site add app.example.com --no-tls --origin " + origin,
@@ -169,6 +173,8 @@ func TestNowPublishesEachKindOfEditOnce(t *testing.T) {
 			"balancer set example.com lb " + f.fileWith("pools: [spare]"),
 			"balancer rm example.com lb",
 			"pool rm example.com spare",
+			"function set example.com hello " + f.fileWith("module: "+base64.StdEncoding.EncodeToString(module)),
+			"function rm example.com hello",
 			"cache set example.com " + f.fileWith("heuristic_freshness: true"),
 			"settings set example.com trace_sampling=50%",
 			"settings set example.com --file " + f.fileWith("trace_sampling: 20%"),
@@ -301,7 +307,7 @@ func TestNowRemovesOnlyOneLiveRecord(t *testing.T) {
 		w.succeeds("record set example.com t TXT a b --now")
 		w.ann.succeeds("record add example.com idea TXT draft")
 		wantText(w.t, w.leavesPlan(exitError, "record rm example.com t TXT --now"), "several records")
-		wantText(w.t, w.leavesPlan(exitError, "record rm example.com idea TXT draft --now"), "the live zone has no record", "omit --now")
+		wantText(w.t, w.leavesPlan(exitError, "record rm example.com idea TXT draft --now"), "the live zone has no record", "gdn discard")
 		w.answers("t.example.com", dns.TypeTXT, "a", "b")
 	})
 }
@@ -316,5 +322,16 @@ func TestRepeatedNowFailsWhileANodeLacksTheEdit(t *testing.T) {
 		w.Reconnect("edge-1")
 		elapse(2 * time.Minute)
 		w.matches(add, "nothing to publish")
+	})
+}
+
+func TestRepeatedNowSucceedsBesideADeadNode(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startSite(t, 2)
+		f.Disconnect("edge-2")
+		elapse(5 * time.Minute)
+		const add = "record add example.com t TXT x --now"
+		f.succeeds(add)
+		f.matches(add, "nothing to publish", "1 of 2 nodes; absent: .*edge-2")
 	})
 }

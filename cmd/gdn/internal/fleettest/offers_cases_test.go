@@ -288,6 +288,7 @@ var offerCases = []struct {
 		bob.succeeds("record add example.com v TXT of-bob")
 		refusal := bob.refusal(applyWiki)
 		wantText(o.t, refusal, "only a third person")
+		wantNoOffer(o.t, refusal, remedy.RequestReview)
 		question := bob.shell(exitError, o.offered(refusal))
 		wantText(o.t, question, "ann@example.com loses the saved edit of record v.example.com TXT")
 		bob.takes(remedy.AcceptOne, question)

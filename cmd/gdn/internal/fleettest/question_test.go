@@ -178,6 +178,9 @@ func TestFirstSyncChecksOriginsAndDirectories(t *testing.T) {
 		r.write(rig.Zone, files+"---\nzone: second.example\nsites: {www: {origins: 'http://localhost:3000', tls: none}}\n")
 		wantText(t, r.sync(exitError, "--publish"), "localhost:3000", "127.0.0.1", "directory /srv/docs is not allowed")
 		wantText(t, r.sync(exitError), "localhost:3000")
+		// Unlike a name, a refused address makes the zone invalid, so there is no replay.
+		r.write(rig.Zone, "sites: {docs: {files: /srv/docs, tls: none}, www: {origins: 'http://127.0.0.1:3000', tls: none}}")
+		wantText(t, r.sync(exitError, "--now"), "127.0.0.1", "directory /srv/docs is not allowed")
 		r.write(rig.Zone, files)
 		wantText(t, r.sync(exitError, "--publish"), "directory /srv/docs is not allowed")
 		r.matches("status", "nothing was published yet", "!example")
@@ -206,6 +209,18 @@ func TestShellCompletion(t *testing.T) {
 		o.matches("__complete site set w", "^wiki.example.com\n:")
 		o.matches("__complete undo "+id[:4], "^"+id+"\t")
 		o.matches("__complete change wait "+id[:4], "^"+id+"\t")
+		o.matches("__complete record rm example.com v", "^v\n:")
+		o.matches("__complete record rm example.com v T", "^TXT\n:")
+		o.matches("__complete rules set example.com cu", "^custom\n:")
+		o.matches("__complete rules set example.com custom r", "^:0") // a file
+		o.requireReview()
+		o.succeeds(setWiki + "--cache")
+		o.block("false")
+		o.matches("__complete discard example.com w", "^wiki.example.com\n:")
+		o.matches("__complete discard example.com r", "^ruleset custom\n:")
+		request, err := o.API.RequestReview(t.Context(), rig.Zone, client.NewReview{})
+		o.Must(request, err)
+		o.matches("__complete review approve "+request.ID[:4], "^"+shortid.Of(request.ID)+"\t")
 
 		hung := o.Serve(":0", func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 		for _, address := range []string{hung, rig.Refused} {

@@ -20,7 +20,9 @@ func (w *world) editNow(z *tenant) bool {
 
 	as := w.editor(z)
 	r := w.run(as, command...)
-	if !r.ok && len(r.effects) > 0 {
+	// The new backend may be private, so this person never agrees to leave out a saved protection.
+	omitsProtection := strings.Contains(r.output, "which is only saved")
+	if !r.ok && len(r.effects) > 0 && !omitsProtection {
 		for _, flag := range acceptFlag.FindAllStringSubmatch(r.output, -1) {
 			command = append(command, flag[0])
 			w.allowAccepted(z, r.effects[flag[1]])
