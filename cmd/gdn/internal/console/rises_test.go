@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
@@ -47,6 +48,7 @@ func TestRollbackDuringTheWaitShowsAFailure(t *testing.T) {
 			s.crowd(5, "POST", "/order")
 			time.Sleep(time.Second)
 		}
+		synctest.Wait()
 		s.get(shown.path).want(200, "Failed and rolled back", "no write that the new origin accepted")
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"testing/synctest"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -45,6 +46,7 @@ func (o outcome) offersUndo() bool {
 // undoAsAdvised checks that the webhook has named the change, and that its undo repairs the site.
 func (d *drill) undoAsAdvised(c drillCase, r *result) {
 	time.Sleep(10 * time.Second) // for the delivery
+	synctest.Wait()
 	if _, ok := d.announced.Load(r.change.ID); !ok {
 		d.t.Error("the webhook has not named the change")
 	}
