@@ -177,6 +177,8 @@ type Request struct {
 	Redo bool `json:"redo,omitzero"`
 	// Partial means that a KindRevert leaves out the items that later changes have edited.
 	Partial bool `json:"partial,omitzero"`
+	// Reopens is part of the released API. It is ignored, because it excused every opening.
+	Reopens bool `json:"reopens,omitzero"`
 	// Warned has an entry for each zone in which a warning offers this KindRevert. It holds the rules and
 	// settings whose refusals those warnings name; see exposure.Undo.Warned.
 	Warned map[zone.ID][]string `json:"warned,omitempty"`
