@@ -29,7 +29,7 @@ func withValidValues(line string) string {
 	line = validValues.Replace(line)
 	// Only these commands reject a timeout of 0. The others must continue to accept it.
 	command := strings.Fields(line)[1]
-	waitsForChange := slices.Contains([]string{"change", "record", "sync", "undo"}, command)
+	waitsForChange := slices.Contains([]string{"change", "record", "sync", "tls", "undo"}, command)
 	if waitsForChange {
 		return strings.Replace(line, "--timeout=0", "--timeout=1s", 1)
 	}

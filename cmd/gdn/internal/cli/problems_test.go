@@ -13,7 +13,7 @@ import (
 
 func TestCommandOfEveryDeclaredFixParses(t *testing.T) {
 	target := remedy.Target{
-		Zone: "example.com", Workspace: "Shop", Host: "www.example.com", Name: "name", Pool: "app",
+		Zone: "example.com", Workspace: "Shop", Host: "www.example.com", Name: "name", Pool: "app", Rule: "custom rule 1",
 		Site: []string{"www.example.com", "--path", "/api"}, Backend: []string{"--origin", "URL"}, Parts: []string{"www"},
 	}
 	checked := map[string]bool{}

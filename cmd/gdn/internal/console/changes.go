@@ -110,7 +110,7 @@ func retryURL(r *request, c *client.Change) string {
 func methodText(c *client.Change) string {
 	text := map[string]string{
 		client.MethodDirect: "direct", client.MethodCoordinated: "coordinated rollout", client.MethodTrial: "trial",
-		client.MethodWatched: "without a trial, then watched",
+		client.MethodWatched: "direct, then watched without a trial",
 	}[c.Method]
 	return pick(c.Safe, strings.TrimSuffix("Safe: "+text, ": "), Capitalize(text))
 }

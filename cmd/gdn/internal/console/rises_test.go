@@ -52,3 +52,9 @@ func TestRollbackDuringTheWaitShowsAFailure(t *testing.T) {
 		s.get(shown.path).want(200, "Failed and rolled back", "no write that the new origin accepted")
 	})
 }
+
+// rollsBackOnHarm gives the fleet the setting of an upgraded installation.
+func (s *site) rollsBackOnHarm() {
+	_, _, err := s.API.PutClusterSettings(s.visitor.t.Context(), client.ClusterSettingsEdit{OnBakeHarm: new("rollback")}, client.WriteOptions{})
+	check(err)
+}

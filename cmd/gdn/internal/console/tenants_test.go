@@ -183,6 +183,7 @@ func TestAdminRetriesWhatABakeRolledBack(t *testing.T) {
 	withSite(t, func(t *testing.T, s *site) {
 		ctx, admin := t.Context(), s.becomeAdmin(t)
 		must(s.API.PutAdminPublish(ctx, must(s.API.Whoami(ctx)).Workspace, client.AdminPublish{Enabled: true}))
+		s.rollsBackOnHarm()
 		var restarting atomic.Bool
 		s.setOrigin(s.Serve(":0", func(w http.ResponseWriter, _ *http.Request) {
 			if restarting.Load() {

@@ -42,6 +42,7 @@ func (p *page) reads(patterns ...string) *page {
 
 func TestNoRaceChangeShowsWhyABakeRolledItBack(t *testing.T) {
 	withSite(t, func(t *testing.T, s *site) {
+		s.rollsBackOnHarm()
 		var lost atomic.Bool
 		s.browse(time.Minute, "/", "/cart")
 		s.setOrigin(s.Serve(":0", func(w http.ResponseWriter, r *http.Request) {
@@ -54,7 +55,7 @@ func TestNoRaceChangeShowsWhyABakeRolledItBack(t *testing.T) {
 		lost.Store(true)
 		s.browse(3*time.Minute, "/", "/cart")
 
-		s.get(moved).want(200, ">Undone<", "!--accept").reads(
+		s.get(moved).want(200, ">Failed and rolled back<", "!--accept").reads(
 			`Rolled back automatically .* returned 4xx .* Open the undo`, `What was checked Method Safe: trial`,
 			`Before \S+ \S+ [1-9]\d+ 0% 0% [\d.]+ ms`, `After \S+ \S+ \d+ [1-9][\d.]*% 0%`, `After the undo \S+ \S+ [1-9]\d* 0% 0%`)
 		s.get(example+"/history").want(200, "returned 4xx", "!--accept", "Undo of version ", "!Rolled back to version")

@@ -129,7 +129,7 @@ func TestDSWaitsForTheZonesOwnNameServers(t *testing.T) {
 		f.Publish()
 		f.Must(f.API.EnableDNSSEC(t.Context(), rig.Zone, client.EnableDNSSEC{}))
 		f.wantNoDSOffer(f.stays(zonedns.Publishing, "correct_ns_records", "ns.provider.test"))
-		f.stays(zonedns.Publishing, "correct_ns_records", "--zone "+rig.Zone) // other zones may have drafts
+		f.stays(zonedns.Publishing, "correct_ns_records", "--now") // colleagues may have drafts
 		f.Edit(shortSOA, "@ 2 NS "+nodeServer)
 		f.Publish()
 		f.setDS(f.reaches(rig.Zone, zonedns.AwaitingDS).DS)

@@ -107,6 +107,7 @@ func TestConsentToAnOpeningThatOnlyTheTrialFinds(t *testing.T) {
 		out, errs := f.gdn(exitReverted, "apply", "--safe")
 		wantText(t, out+errs, "trying")
 		f.gdn(exitGood, "apply", "--safe", regexp.MustCompile(`--accept=\w+`).FindString(out+errs))
+		elapse(time.Second) // a node learns nothing until the confirmation has reached it
 		f.crowd(8, "GET", adminURL)
 		elapse(time.Minute)
 		out, _ = f.gdn(exitGood, "check", "list", rig.Zone)

@@ -276,7 +276,7 @@ func TestEditsWhileNoFoldIsPossible(t *testing.T) {
 		f.answers("host."+u.zone, dns.TypeDHCID, digest)
 		editor.gdn(exitGood, "record", "set", u.zone, "edited", "TXT", "draft")
 		editor.prints([]string{"record", "list", u.zone}, "draft")
-		editor.rejects([]string{"record", "rm", u.zone, "removed", "TXT"}, "its dynamic update waits", "--publish")
+		editor.rejects([]string{"record", "rm", u.zone, "removed", "TXT"}, "its dynamic update waits", "--now")
 		removal := u.send(changeSet(op("remove", "removed", "TXT", "lease")))
 		u.revertTrial(id)
 		u.await(removal, client.ChangeServed)

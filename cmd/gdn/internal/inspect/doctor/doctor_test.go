@@ -46,7 +46,7 @@ func TestHealthySetupsHaveNoProblem(t *testing.T) {
 		s.wantOutline(www, healthy)
 		s.wantOutline("example.com", healthy)
 		s.wantOutline("ns1.example.com", "published:ok delegation:ok dnssec:ok site:ok address:ok checks:ok problems:ok")
-		s.wantOutline("", "control_plane:ok database:ok signing_key:ok secret_key:ok clocks:ok nodes:ok queue:ok acme:skipped problems:ok")
+		s.wantOutline("", "control_plane:ok database:ok signing_key:ok secret_key:ok clocks:ok nodes:ok queue:ok acme:skipped webhook:skipped problems:ok")
 
 		// A redirect that ends once the browser returns its cookie is no loop.
 		s.respond(func(w http.ResponseWriter, r *http.Request) {
