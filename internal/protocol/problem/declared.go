@@ -27,7 +27,7 @@ func readFailures(text string) fixes {
 // editPool is the fix for a server that belongs to a pool, or else to a proxied record.
 func editPool(text string) fixes {
 	return fixes{
-		{Text: text, Action: remedy.EditPools, Command: "gdn pool set {zone} {pool} FILE", Edits: true},
+		{Text: text, Action: remedy.EditPools, Command: "gdn pool set {zone} {pool} FILE", Saves: remedy.ByFlag},
 		{Text: text, Action: remedy.EditRecords, Command: "gdn record list {zone} --name {host}"},
 		{Text: text, Action: remedy.EditPools},
 	}
@@ -35,7 +35,7 @@ func editPool(text string) fixes {
 
 // editSite sets options of a site, or falls back on its pool.
 func editSite(text, options string) fixes {
-	ofSite := remedy.Fix{Text: text, Action: remedy.EditSite, Command: "gdn site set {site} " + options, Edits: true}
+	ofSite := remedy.Fix{Text: text, Action: remedy.EditSite, Command: "gdn site set {site} " + options, Saves: remedy.ByFlag}
 	return append(fixes{ofSite}, editPool(text)...)
 }
 
@@ -43,7 +43,7 @@ func replaceServer(text string) fixes { return editSite(text, "{backend}") }
 
 func replaceDirectory(text string) fixes {
 	return fixes{
-		{Text: text, Action: remedy.EditSite, Command: "gdn site set {site} --files DIRECTORY", Edits: true},
+		{Text: text, Action: remedy.EditSite, Command: "gdn site set {site} --files DIRECTORY", Saves: remedy.ByFlag},
 		{Text: text, Action: remedy.EditSite},
 	}
 }
@@ -66,15 +66,15 @@ func checkNodes(text string) fixes {
 
 func uploadCertificate(text string) fixes {
 	return fixes{
-		{Text: text, Action: remedy.EditTLS, Command: "gdn tls add {zone} {name} --cert FILE --key FILE", Edits: true},
+		{Text: text, Action: remedy.EditTLS, Command: "gdn tls add {zone} {name} --cert FILE --key FILE", Saves: remedy.ByFlag},
 		{Text: text, Action: remedy.EditTLS},
 	}
 }
 
 func uploadClientCertificate(text string) fixes {
 	return fixes{
-		{Text: text, Action: remedy.EditPools, Command: "gdn pool tls {zone} {pool} --cert FILE --key FILE", Edits: true},
-		{Text: text, Action: remedy.EditPools, Command: "gdn pool tls {zone} POOL --cert FILE --key FILE", Edits: true},
+		{Text: text, Action: remedy.EditPools, Command: "gdn pool tls {zone} {pool} --cert FILE --key FILE", Saves: remedy.ByFlag},
+		{Text: text, Action: remedy.EditPools, Command: "gdn pool tls {zone} POOL --cert FILE --key FILE", Saves: remedy.ByFlag},
 	}
 }
 
@@ -87,7 +87,7 @@ func testFunction(text string) fixes {
 
 func correctAlias(text string) fixes {
 	return fixes{
-		{Text: text, Action: remedy.EditRecords, Command: "gdn record set {zone} {host} ALIAS TARGET", Edits: true},
+		{Text: text, Action: remedy.EditRecords, Command: "gdn record set {zone} {host} ALIAS TARGET", Saves: remedy.ByFlag},
 		{Text: text, Action: remedy.EditRecords, Command: "gdn record list {zone} --type ALIAS"},
 	}
 }
@@ -211,7 +211,7 @@ var ofPaths = []Declaration{{
 }, {
 	Code: LinkRefused, Severity: Failing, Subject: Directory, Cause: "A symbolic link leads out of the directory.",
 	Fixes: fixes{
-		{Text: "let the site follow links into the target's directory, or remove the link", Action: remedy.EditSite, Command: "gdn site set {site} --file-links DIRECTORY", Edits: true},
+		{Text: "let the site follow links into the target's directory, or remove the link", Action: remedy.EditSite, Command: "gdn site set {site} --file-links DIRECTORY", Saves: remedy.ByFlag},
 		{Text: "list the target's directory in the site's --file-links, within the workspace's grants, or remove the link", Action: remedy.EditSite},
 	},
 }}

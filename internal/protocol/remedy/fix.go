@@ -11,8 +11,17 @@ type Fix struct {
 	Text    string // names no command, so that it suits every front end
 	Action  Action // decides the permission and the console's page
 	Command string // may be empty
-	Edits   bool   // the command edits a zone, and takes --now
+	Saves   Saving
 }
+
+// Saving says how the edit that a command makes gets published.
+type Saving int
+
+// The kinds of Saving.
+const (
+	NoEdit Saving = iota
+	ByFlag        // the command takes --now
+)
 
 // Target holds what a fix acts on. A field is empty if it is unknown or does not apply.
 type Target struct {
@@ -88,7 +97,7 @@ func (f Fix) offer(t Target, reader Rights) (o Offer, suits bool) {
 	publisher := reader.Performer(Publish)
 	switch {
 	case command == "":
-	case !f.Edits:
+	case f.Saves == NoEdit:
 		o.Commands = []string{command}
 	case reader.Review:
 		o.Commands = []string{command, ReviewCommand(t.Zone)}

@@ -24,8 +24,8 @@ func TestPerformer(t *testing.T) {
 func TestReaderGetsOnlyAFixThatTheyMayUse(t *testing.T) {
 	fixes := []Fix{
 		{Text: "grant it", Action: GrantOrigin, Command: "gdn origin-grant add RANGE {workspace}"},
-		{Text: "move it", Action: EditSite, Command: "gdn site set {site} --origin URL", Edits: true},
-		{Text: "move it", Action: EditPools, Command: "gdn pool set {zone} POOL FILE", Edits: true},
+		{Text: "move it", Action: EditSite, Command: "gdn site set {site} --origin URL", Saves: ByFlag},
+		{Text: "move it", Action: EditPools, Command: "gdn pool set {zone} POOL FILE", Saves: ByFlag},
 	}
 	pool := Target{Zone: "example.com", Workspace: "My Shop"}
 	site := Target{Zone: "example.com", Site: []string{"*.example.com"}}
