@@ -157,6 +157,20 @@ func TestRenewalAtAnOriginsLimitFailsNoRead(t *testing.T) {
 	})
 }
 
+// The node may notice the end of a new connection before, during or after its first request. The
+// repetitions reach each of those orders.
+func TestConnectionThatClosesAtOnceIsNotReused(t *testing.T) {
+	withService(t, func(_ *testing.T, n *namedNode, relay *serviceRelay) {
+		n.serve("127.0.1.1")
+		for range 100 {
+			relay.isFull.Store(true)
+			n.post("/") // it fails, and must not be repeated
+			n.expectFor(time.Second, "1")
+			time.Sleep(100 * time.Second) // the idle connection expires
+		}
+	})
+}
+
 func TestPinnedConnectionIsNotRenewed(t *testing.T) {
 	withService(t, func(t *testing.T, n *namedNode, relay *serviceRelay) {
 		n.serve("127.0.1.1")

@@ -178,12 +178,17 @@ func (c *Call) openStream(call context.Context, cc *http2Conn, grpc bool) (err e
 	}
 	c.Sent = time.Now()
 	s.response, err = roundTrip(ctx, cc.ClientConn, r)
-	closedBefore := err != nil && ctx.Err() == nil && !opened.Load() && !cc.CanTakeNewRequest()
-	if closedBefore && cc.used.Load() {
+	failedToOpen := err != nil && ctx.Err() == nil && !opened.Load()
+	switch {
+	case err == nil:
+		cc.used.Store(true)
+	case failedToOpen && !cc.used.Load():
+		// If a connection closes before its first stream, the library offers it to every later
+		// request, and fails them all.
+		c.client.http2.retire(cc)
+	case failedToOpen && !cc.CanTakeNewRequest():
 		// The origin had closed a working connection before the stream could be opened.
 		err = errRefused
-	} else if err == nil {
-		cc.used.Store(true)
 	}
 	interim.close()
 	if s.body != nil && err == nil {

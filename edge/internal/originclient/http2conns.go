@@ -30,6 +30,7 @@ type http2Conns struct {
 // http2Conn is a pooled connection.
 type http2Conn struct {
 	*http2.ClientConn
+	key http2Key // where the pool holds it
 	// charge is how far the window of each stream exceeds baseWindow.
 	charge int
 	// missing is how far that window is below what the distance to the origin calls for.
@@ -115,7 +116,7 @@ func (p *http2Conns) conn(ctx context.Context, o *Client, t *Target, r *route, g
 		mayReuse := old != nil || r.unresolved()
 		switch {
 		case err == nil && old != nil:
-			p.retire(key, old)
+			p.retire(old)
 		case err != nil && ctx.Err() == nil && mayReuse:
 			if cc := p.reserveAnywhere(t, r, grpc, account); cc != nil {
 				return cc, nil, true, nil
@@ -188,14 +189,14 @@ func (p *http2Conns) remove(key http2Key, i int) []*http2Conn {
 }
 
 // retire takes a connection out of the pool, and closes it once its streams have ended.
-func (p *http2Conns) retire(key http2Key, cc *http2Conn) {
+func (p *http2Conns) retire(cc *http2Conn) {
 	p.mu.Lock()
-	i := slices.Index(p.conns[key], cc)
+	i := slices.Index(p.conns[cc.key], cc)
 	if i < 0 {
 		p.mu.Unlock()
 		return
 	}
-	p.remove(key, i)
+	p.remove(cc.key, i)
 	p.mu.Unlock()
 	cc.release()
 }
@@ -219,11 +220,11 @@ func (p *http2Conns) open(ctx context.Context, o *Client, t *Target, r *route, k
 			p.closeIdle()
 		}
 		// Another address than the chosen one may have accepted the connection.
-		actual, pooled := http2Key{c.key, key.grpc}, cc
-		p.conns[actual] = append(p.conns[actual], cc)
+		cc.key = http2Key{c.key, key.grpc}
+		p.conns[cc.key] = append(p.conns[cc.key], cc)
 		p.n.Add(1)
 		if c.listed != nil {
-			cc.stopRetiring = context.AfterFunc(c.listed, func() { p.retire(actual, pooled) })
+			cc.stopRetiring = context.AfterFunc(c.listed, func() { p.retire(cc) })
 		}
 	}()
 	c, protocol, err := o.dial(ctx, t, r, []string{"h2", "http/1.1"})
