@@ -40,7 +40,8 @@ type Checker struct {
 	secret  [16]byte
 	// A check takes its client's turn, then its site's, and then the processor. The sites with many
 	// wrong passwords first compete for suspects, so that together they count as one. However many are
-	// flooded, a user of another site thus waits for one wrong check and its rest.
+	// flooded, a user of another site thus waits for one wrong check and its rest, and for the
+	// sites that are not yet suspects or have been forgotten.
 	clients   turns[siteClient]
 	sites     turns[string]
 	suspects  *fair.Turns[fair.Owner]

@@ -180,6 +180,11 @@ func TestFloodedSitesCannotStarveAnother(t *testing.T) {
 				time.Sleep(slowCost - cost)
 				return fast(hash, password)
 			}
+			// Old typing errors must not count against the first user's site.
+			for mistake := range toleratedFailures + 1 {
+				_ = c.Check(attempt("other0", 1, fmt.Sprint(mistake)))
+			}
+			time.Sleep(forgetFailures)
 			var all sync.WaitGroup
 			t.Cleanup(all.Wait)
 			for client := range 100 {
@@ -189,15 +194,18 @@ func TestFloodedSitesCannotStarveAnother(t *testing.T) {
 					}
 				})
 			}
+			// By then each flooded site is a suspect. After forgetFailures, one whose guesses have all
+			// timed out would be forgotten, and get three more checks.
+			time.Sleep(forgetFailures - 2*time.Minute)
 			for user := range 5 {
-				time.Sleep(forgetFailures + time.Second)
+				time.Sleep(time.Duration(user) * time.Second)
 				own := fmt.Sprint("password", user)
 				for _, try := range []struct {
 					password string
 					want     error
 				}{{"mistyped", ErrWrong}, {own, nil}} {
 					start := time.Now()
-					err := c.Check(Attempt{Site: "other", Hash: own, Authorization: basic(try.password)})
+					err := c.Check(Attempt{Site: fmt.Sprint("other", user), Hash: own, Authorization: basic(try.password)})
 					if took := time.Since(start); err != try.want || took > 2*(slowCost+maxRest) {
 						t.Errorf("beside %d flooded sites, %s got %v after %s", sites, try.password, err, took)
 					}
