@@ -101,8 +101,10 @@ func (s *syncHandler) serve(c *call, dryRun bool) error {
 
 func (s *syncHandler) sync(ctx context.Context, p control.Principal, wanted []*gitops.Zone, o gitops.Options, in SyncRequest) (out SyncResult, err error) {
 	var res filesync.Result
+	consents := in.Override != "" || len(in.Accept) > 0
+	hasPublishOptions := consents || in.Message != "" || in.Alone
 	switch {
-	case !in.Publish && (in.Message != "" || in.Override != "" || len(in.Accept) > 0 || in.Alone):
+	case !in.Publish && hasPublishOptions:
 		err = model.Malformed("", "publish", "malformed", "alone, message, accept and override apply only to a sync with publish")
 	case !in.Publish:
 		res.Edits, err = s.syncer.Sync(ctx, p, wanted, o)

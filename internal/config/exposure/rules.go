@@ -141,7 +141,10 @@ func (c *comparison) preparesOthers(g guard, headerRules []*zone.Rule, host zone
 	}
 	prepares := func(a zone.Action) bool {
 		editsHeader := a == zone.ActionSetHeader || a == zone.ActionRemoveHeader
-		return isSkip(a) || a == zone.ActionRewrite || (editsHeader && len(headerRules) > 0)
+		if editsHeader {
+			return len(headerRules) > 0
+		}
+		return isSkip(a) || a == zone.ActionRewrite
 	}
 	was, now := c.was.rulesFor(host, prepares), c.now.rulesFor(host, prepares)
 	return !reflect.DeepEqual(was, now) || c.now.listsDiffer(c.was, now...)

@@ -77,7 +77,8 @@ func (s *Publisher) Sync(ctx context.Context, p model.Principal, files []*gitops
 		res.Refusal = joinRefusals(res.Refusal, why)
 		err = nil
 	}
-	if err == nil && sync.RefusedOrigins != nil && res.Plan == nil && p.Operator {
+	replayPrevented := err == nil && sync.RefusedOrigins != nil && res.Plan == nil
+	if replayPrevented && p.Operator {
 		err = s.addDirectories(ctx, res.Refusal, sync, published)
 	}
 	return res, err

@@ -54,8 +54,11 @@ func (n *nowEdit) explain(ctx context.Context, err error) error {
 		return n.explainUnpublished(ctx, err)
 	case code == change.CodeReview && !wasQueued:
 		return hint(withoutFix(refusal), "save the edit, and then ask for a review with %s; %s", remedy.ReviewCommand(n.result.Zone), a.saveInstead())
-	case code == change.CodeExposure && n.result.Refusal != nil && n.result.Site != nil && len(refusal.Effects) == 0:
-		a.alternatives = append(a.alternatives, a.saveInstead())
+	case code == change.CodeExposure && n.result.Refusal != nil:
+		takesConsent := len(refusal.Effects) > 0
+		if n.result.Site != nil && !takesConsent {
+			a.alternatives = append(a.alternatives, a.saveInstead())
+		}
 	case code == change.CodeProblems && n.result.NewZone && n.result.Refusal == nil: // such as a zone that needs a proof
 		for i, p := range refusal.Errors {
 			if p.Code == string(problem.Unverified) { // its TXT record has the ID of the deleted zone
