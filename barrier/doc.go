@@ -24,13 +24,17 @@
 //  5. Call [NewCoordinator] and [Coordinator.Run] in at least one process. A lease elects one.
 //  6. Start a rollout with [Proposer.Propose] and wait for its outcome with [Await].
 //
+// Serve requests only after the host's first swap, because it has no configuration until then. That
+// also applies after a restart: NewMember does not swap, and Run does so in its own time.
+//
 // [Member.Status] and the subpackage metrics report a member's state. [Rollout.Resolution] gives
 // the reason code of an aborted or reverted rollout.
 //
 // # The first rollout
 //
 // A newly elected coordinator decides nothing for one lease period, 10 seconds by default. The
-// first rollout after a start or a failover can take that long; see [CoordinatorOptions].
+// first rollout after a start can take that long. After a coordinator's crash, its lease must first
+// expire, so a decision takes about 20 seconds; see [CoordinatorOptions].
 //
 // Members must join before the proposal, or the rollout aborts. A member joins on its first
 // successful poll.

@@ -19,7 +19,18 @@ import (
 // server is a host whose configuration is its number of workers.
 type server struct {
 	barrier.HostDefaults
-	workers atomic.Int64
+	workers    atomic.Int64
+	firstSwap  sync.Once
+	configured chan struct{} // closed by the first swap
+}
+
+// serve stands for the server's work. It must not begin without a configuration, even after a restart.
+func (s *server) serve(ctx context.Context) {
+	select {
+	case <-s.configured:
+		log.Printf("serving with %d workers", s.workers.Load()) // a real server would listen here
+	case <-ctx.Done():
+	}
 }
 
 // Prepare validates a configuration without applying it. An error aborts the rollout.
@@ -30,6 +41,7 @@ func (s *server) Prepare(_ context.Context, _ barrier.Pointer, config []byte) (b
 	}
 	return barrier.SwapFunc(func(context.Context) error {
 		s.workers.Store(n)
+		s.firstSwap.Do(func() { close(s.configured) })
 		return nil
 	}), nil
 }
@@ -77,8 +89,10 @@ func runServers() error {
 		if err != nil {
 			return err
 		}
+		host := &server{configured: make(chan struct{})}
+		running.Go(func() { host.serve(ctx) })
 		member, err := barrier.NewMember(ctx, barrier.MemberOptions{
-			ID: id, Store: store, Artefacts: store, Slots: slots, Host: &server{},
+			ID: id, Store: store, Artefacts: store, Slots: slots, Host: host,
 		})
 		if err != nil {
 			return err

@@ -13,8 +13,9 @@ import (
 // CoordinatorOptions configures a Coordinator.
 //
 // A newly elected coordinator waits for one Lease before it decides anything, so that its
-// predecessor's requests can arrive. The first rollout after a start or a failover therefore takes
-// up to 10 seconds longer by default. A shorter Lease reduces the delay but tolerates shorter pauses.
+// predecessor's requests can arrive. The first rollout after a start therefore takes up to 10 seconds
+// longer by default. After a crash it takes about 20, because the predecessor's lease must first expire.
+// A shorter Lease reduces the delay but tolerates shorter pauses.
 type CoordinatorOptions struct {
 	Store  Decider
 	Leases Leases

@@ -27,6 +27,7 @@ type Status struct {
 
 	// Observed is the time of the last successful store read, on the member's monotonic clock.
 	// Observation is its age. Stale is set when the age exceeds three poll intervals.
+	// Despite their JSON names, encoding/json writes both durations in nanoseconds.
 	Observed    time.Duration `json:"observed_ms"`
 	Observation time.Duration `json:"observation_age_ms"`
 	Stale       bool          `json:"stale"`
