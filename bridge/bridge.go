@@ -27,7 +27,8 @@ type Runner interface {
 	// Drain stops intake on every session. It waits until each in-flight message is delivered or
 	// dead-lettered, and acknowledged to its source. If ctx ends first, the error describes the
 	// remaining messages, which their sources will redeliver. Sessions stay connected, but accept
-	// no messages until the next Swap.
+	// no messages until the next Swap. Intake may first continue while messages wait that their
+	// sources would not redeliver.
 	Drain(ctx context.Context) error
 
 	// Stop disconnects all sessions, releases all leases and waits for all goroutines. Prepare and
@@ -136,7 +137,13 @@ type RouteStatus struct {
 	Stalled    int       `json:"stalled"`          // in flight and overdue
 	LastError  string    `json:"last_error,omitzero"`
 
-	// Converged is true if the route's sessions have converged, no message is stalled or was
+	// OldestAgeMillis is how long ago the oldest message in flight, waiting or held was received.
+	OldestAgeMillis int64 `json:"oldest_age_ms,omitzero"`
+	// TrialLetters counts the dead letters that the running trial has caused. A revert does not
+	// forward them.
+	TrialLetters int `json:"trial_letters,omitzero"`
+
+	// Converged is true if the route's sessions have converged, no message is stalled, late or was
 	// recently lost, and its failure rate has not risen by more than the health margin since the
 	// last swap. Otherwise Detail gives the reason.
 	Converged bool   `json:"converged"`

@@ -48,6 +48,8 @@ var (
 	descInFlight  = desc("route_in_flight", "Messages received but not yet confirmed by the target.", "route")
 	descHeld      = desc("route_held", "Messages left unacknowledged until the trial is decided.", "route")
 	descStalled   = desc("route_stalled", "Messages whose confirmation by the target is overdue.", "route")
+	descWaiting   = desc("route_waiting", "Messages queued in the bridge behind those in flight.", "route")
+	descOldest    = desc("route_oldest_message_age_seconds", "Time that the route's oldest undelivered message has spent in the bridge, or 0.", "route")
 
 	descResolved = rolloutDesc("resolved_total", "Finished rollouts observed by this member, by outcome and "+
 		"reason category.", "outcome", "reason")
@@ -125,6 +127,8 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 			s.count(descMessages, n, r.ID, outcome)
 		}
 		s.gauge(descInFlight, float64(r.InFlight), r.ID)
+		s.gauge(descWaiting, float64(r.Waiting), r.ID)
+		s.gauge(descOldest, float64(r.OldestAgeMillis)/1000, r.ID)
 		s.gauge(descHeld, float64(r.Held), r.ID)
 		s.gauge(descStalled, float64(r.Stalled), r.ID)
 	}

@@ -45,7 +45,8 @@ func progressOf(row barrier.Row) progress {
 	}
 	p.overdue = ro.Voting() && len(p.waitingFor) > 0 && row.Now.Sub(ro.ProposedAt) >= slowVote
 	for _, seat := range row.Seats {
-		if note := seat.Ballot.Detail; note != "" {
+		// A member that has withdrawn has given a newer report as its reason.
+		if note := seat.Ballot.Detail; note != "" && seat.Ballot.Withdrawn == "" {
 			p.notes = append(p.notes, fmt.Sprintf("%s: %s", seat.Member, note))
 		}
 	}

@@ -27,8 +27,9 @@ const (
 const (
 	prepareTimeout = time.Minute
 	swapTimeout    = 30 * time.Second
-	// leastStop is the minimum time allowed for stopping, however long draining took.
-	leastStop = time.Second
+	// leastStop is the minimum time allowed for stopping, however long draining took. It exceeds
+	// what an unresponsive broker (2s) and an unresponsive lease store (5s) can take together.
+	leastStop = 8 * time.Second
 )
 
 // start runs d or the cohort's committed document. d is nil if the source has no valid document. A

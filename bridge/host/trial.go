@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
+	"github.com/guardyn-edge/guardyn/bridge/internal/letters"
 )
 
 // trialHost extends cohort for a runner that protects messages. It implements barrier.Host. It also
@@ -95,10 +96,38 @@ func (t *trialHost) Prepare(ctx context.Context, p barrier.Pointer, artefact []b
 	})
 }
 
-// Converged implements barrier.Host. It evaluates only the effects of the change: routes count only if the trial has
+// Converged implements barrier.Host. Every result counts the trial's dead letters, because another member
+// or an operator may be the one that reverts it.
+func (t *trialHost) Converged(context.Context) (barrier.Health, error) {
+	health := t.evaluate()
+	switch stored := t.describeLetters(); {
+	case stored == "":
+	case health.Detail == "":
+		health.Detail = stored
+	case len(health.Detail)+len(stored) > barrier.MaxReasonBytes-barrier.MaxNameBytes: // the store may cut the end
+		health.Detail = stored + "; " + health.Detail
+	default:
+		health.Detail += "; " + stored
+	}
+	return health, nil
+}
+
+func (t *trialHost) describeLetters() string {
+	running := t.h.Running()
+	var all []string
+	for _, s := range t.runner.Status().Routes {
+		if s.TrialLetters > 0 && running != nil {
+			route, _ := running.Route(s.ID)
+			all = append(all, letters.DescribeTrial(route, s.TrialLetters))
+		}
+	}
+	return firstFew(all)
+}
+
+// evaluate considers only the effects of the change: routes count only if the trial has
 // harmed them, and unchanged sessions only if they worked before and share a route or broker with it. The
 // detail of a healthy result names what it ignores or could not test.
-func (t *trialHost) Converged(context.Context) (barrier.Health, error) {
+func (t *trialHost) evaluate() barrier.Health {
 	status, running := t.runner.Status(), t.h.Running()
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -112,7 +141,7 @@ func (t *trialHost) Converged(context.Context) (barrier.Health, error) {
 	status.Routes = nil
 	health := t.health(status)
 	if len(found.failed) > 0 {
-		return barrier.Health{Failed: true, Detail: firstFew(found.failed)}, nil
+		return barrier.Health{Failed: true, Detail: firstFew(found.failed)}
 	}
 	var healthyFor time.Duration
 	if !t.healthySince.IsZero() {
@@ -124,7 +153,7 @@ func (t *trialHost) Converged(context.Context) (barrier.Health, error) {
 		if !health.Converged {
 			harm = append([]string{health.Detail}, harm...) // the likely cause
 		}
-		return barrier.Health{Failed: true, Detail: firstFew(harm)}, nil
+		return barrier.Health{Failed: true, Detail: firstFew(harm)}
 	}
 	if len(suspects) > 0 {
 		health.Detail += "; " + firstFew(suspects)
@@ -140,5 +169,5 @@ func (t *trialHost) Converged(context.Context) (barrier.Health, error) {
 		slices.Reverse(notes) // what was not tested matters most, and the list may be cut
 		health.Detail = firstFew(notes)
 	}
-	return health, nil
+	return health
 }

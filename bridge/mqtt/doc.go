@@ -13,7 +13,7 @@
 //
 //   - With MQTT 5, unsettled incoming messages are limited by the receive maximum in CONNECT (MQTT
 //     5.0 §3.1.2.11.3). That is the sum of the routes' in_flight, or readAheadWindow within
-//     maxReadAheadBytes.
+//     maxReadAheadBytes. With either version, session.Config.MemoryShare limits their size.
 //   - With MQTT 3.1.1 or QoS 0, the session stops reading at twice that number. A session that also
 //     publishes must keep reading to see acknowledgements. Its limits are the 65,535 packet
 //     identifiers and, for QoS 0, the route queues.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"hash/maphash"
+	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge/session"
 )
@@ -22,6 +23,10 @@ type inbox struct {
 	run       uint32 // counts calls of Run; held covers only the latest
 	freed     chan struct{}
 	sinks     []session.Sink // of the latest message, to reuse the array; Session.delivering guards it
+
+	// fullSince is when the memory became full, with fullBytes. It is zero once half of them are free.
+	fullSince time.Time
+	fullBytes int
 }
 
 // incoming is one message of QoS 1 or 2.
@@ -80,7 +85,7 @@ func (in *inbox) again(p packet) *incoming {
 func (s *Session) awaitRoom(l *link) bool {
 	for {
 		s.mu.Lock()
-		paused := s.readerPaused(l)
+		paused := s.readerPaused(l) && !l.leaving // only a reader sees the broker close the connection
 		s.mu.Unlock()
 		if !paused {
 			return true
@@ -116,6 +121,8 @@ func (s *Session) take(l *link, p packet) {
 		s.mu.Unlock()
 		return
 	}
+	now := s.cfg.Now()
+	l.consecutiveMessages++
 	m := (*incoming)(nil)
 	if p.msg.QoS > 0 {
 		s.noteIdentifier(l, p.id)
@@ -127,6 +134,7 @@ func (s *Session) take(l *link, p packet) {
 		}
 		if m = s.in.again(p); m != nil {
 			s.in.order = append(s.in.order, m)
+			l.arrivals.add(now)
 			s.countQueued()
 			s.acknowledge()
 			s.mu.Unlock()
@@ -139,6 +147,7 @@ func (s *Session) take(l *link, p packet) {
 		m = &incoming{id: p.id, qos: p.msg.QoS, topic: p.msg.Topic, payload: p.msg.Payload}
 		s.in.byID[p.id] = m
 		s.in.order = append(s.in.order, m)
+		l.arrivals.add(now)
 		s.countQueued()
 	}
 	s.retention.received = s.retention.received || p.msg.Retain
@@ -150,6 +159,9 @@ func (s *Session) take(l *link, p packet) {
 	if left > 0 {
 		s.in.held++
 		s.in.heldBytes += memory
+		if s.in.fullSince.IsZero() && s.memoryFull(l) {
+			s.in.fullSince, s.in.fullBytes = now, s.in.heldBytes
+		}
 	} else {
 		s.dropUnmatched(p.msg.Topic, m)
 	}
@@ -162,12 +174,16 @@ func (s *Session) take(l *link, p packet) {
 		}
 		s.in.held--
 		s.in.heldBytes -= memory
+		if s.in.heldBytes < s.in.fullBytes/2 {
+			s.in.fullSince = time.Time{}
+		}
 		s.in.wakeReader()
 		s.settle(m)
 	}
 	for _, sink := range sinks {
 		d := session.NewDelivery(p.msg, settle)
 		d.Oversized = p.oversized
+		d.Received = now
 		sink(d)
 	}
 	clear(sinks)

@@ -53,6 +53,9 @@ type link struct {
 	deferring  bool // see defers
 	incomplete bool // the broker awaits acknowledgements for messages that no route has received
 	numbering  numbering
+	arrivals   arrivals
+	// consecutiveMessages counts the incoming messages since the last response to a ping or a message.
+	consecutiveMessages int
 
 	leaving bool
 	old     bool        // MQTT 3.1.1
@@ -185,6 +188,7 @@ func (s *Session) handle(l *link, p packet) error {
 	case pingresp:
 		s.mu.Lock()
 		l.pings.answered()
+		l.consecutiveMessages = 0
 		s.queueProbed(l)
 		s.mu.Unlock()
 	case disconnect:

@@ -243,6 +243,7 @@ func (s *Session) confirmed(l *link, p packet) {
 	o := s.out.byID[p.id]
 	refused, final := s.codec.refused(p.reason)
 	l.confirmations++
+	l.consecutiveMessages = 0
 	l.rejected = refused && p.kind != pubcomp
 	switch {
 	case p.kind == pubcomp && s.out.orphans.pending[p.id]:

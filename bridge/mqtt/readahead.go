@@ -14,7 +14,7 @@ import (
 // loses messages at 250 a second. So an MQTT 5 session reads ahead: it announces a large window, and
 // the messages wait in its routes. They stay unacknowledged, so the broker still has them after a crash.
 //
-// MQTT has no window in bytes. At maxReadAheadBytes the session stops reading, and keeps sending pings.
+// MQTT has no window in bytes. When its memory is full, the session stops reading, and keeps sending pings.
 // A session that also publishes must read on to see its acknowledgements. It discards further messages
 // without acknowledging them, and reconnects once it has caught up, so that the broker sends them again.
 const (
@@ -66,16 +66,24 @@ func memoryOf(p *packet) int {
 	return messageOverhead + len(p.msg.Payload) + 2*fields + propertyOverhead*len(p.msg.Properties)
 }
 
-// memoryFull reports whether the session has read as far ahead as it may. The routes get their in_flight
-// messages whatever their size. mu is held.
+// memoryFull reports whether the session holds as much as it may. The last message can exceed the limit,
+// so one of any size gets through. mu is held.
 func (s *Session) memoryFull(l *link) bool {
+	if s.cfg.MemoryShare != nil && s.in.held > 0 && s.in.heldBytes >= s.cfg.MemoryShare() {
+		return true
+	}
+	// Within the share, the routes get their in_flight messages whatever their size.
 	return l.readsAhead && s.in.heldBytes >= maxReadAheadBytes && s.in.held >= s.cfg.Window()
 }
 
 // defers reports whether a new message of QoS 1 or 2 must be left to the next connection. To keep the
 // order, that then applies to all later ones. mu is held.
 func (s *Session) defers(l *link) bool {
-	if s.memoryFull(l) && s.cfg.IsTarget() {
+	if !s.memoryFull(l) || !s.cfg.IsTarget() {
+		return l.deferring
+	}
+	// Any other session would lose the message, and has a small window to limit it.
+	if l.readsAhead || s.cfg.Session.Durable() {
 		l.deferring = true
 		l.incomplete = true
 	}

@@ -127,6 +127,7 @@ func (s *Session) Run(ctx context.Context) {
 	s.mu.Lock()
 	s.in.run, s.in.held = s.in.run+1, 0 // routes may never settle the previous run's messages
 	s.in.heldBytes = 0
+	s.in.fullSince = time.Time{}
 	s.interruptedSource = false // another member has run the session since
 	s.queue, s.interruptedAt = queueGauge{}, time.Time{}
 	s.restores.forgetOrder()
@@ -200,6 +201,7 @@ func (s *Session) resume(l *link, ack packet) {
 	defer s.mu.Unlock()
 	present := ack.present && !s.cfg.Session.CleanStart
 	s.link, s.state, s.since, s.err = l, bridge.Connected, s.cfg.Now(), ""
+	l.arrivals.times[0] = s.since
 	s.connects++
 	s.refused = false
 	if text, _ := s.shortfall(); text != "" {
@@ -306,6 +308,7 @@ func (s *Session) leaveLocked(l *link) {
 	}
 	s.putDisconnect(l)
 	l.leaving = true
+	s.in.wakeReader()
 	_ = l.nc.SetWriteDeadline(time.Now().Add(disconnectTimeout))
 	time.AfterFunc(disconnectTimeout, l.close)
 	l.signal()
@@ -346,6 +349,9 @@ func (s *Session) Status() bridge.SessionStatus {
 			st.Converged, st.Detail = false, fmt.Sprintf("the subscription %s is not granted yet", sub.Filter)
 			if sub.Error != "" {
 				st.Detail = fmt.Sprintf("the subscription %s is not granted: %s", sub.Filter, sub.Error)
+			} else if s.link != nil && s.delaysResponses(s.link) {
+				st.Detail += ", because the broker's response waits behind the session's backlog; " +
+					"let that drain, or give the route a second session with another client_id"
 			}
 		}
 	}

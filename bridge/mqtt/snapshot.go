@@ -102,10 +102,16 @@ func (s *Session) whileConnected(ctx context.Context, filters []string, read asi
 		received = received || p.msg.Retain
 		return read(p, settled)
 	})
-	closedAtOnce := l.closed() && !received
-	if closedAtOnce || errors.Is(err, errDisplaced) {
+	s.mu.Lock()
+	planned := l.leaving && l.overdue == nil
+	s.mu.Unlock()
+	switch {
+	case errors.Is(err, errDisplaced):
 		s.displacements++
-	} else {
+	case planned: // the session closed it, as it does for each share of a backlog
+	case l.closed() && !received:
+		s.displacements++
+	default:
 		s.displacements = 0
 	}
 	return err

@@ -136,6 +136,10 @@ func (r *Route) mended(torn durable.Torn) {
 
 // lost drops a message that the dead-letter destination also rejected.
 func (r *Route) lost(w *work, reason string, err error) {
+	if w.storedOnTrial { // a revert can still save it
+		r.holdUnstored(w)
+		return
+	}
 	r.cfg.Log.Warn("dropping a permanently rejected message: the dead-letter destination also rejected it",
 		"route", r.cfg.Route.ID, "topic", w.d.Topic, "bytes", len(w.d.Payload), "reason", reason, "error", err)
 	r.drop(w, reason+"; dead letter: "+err.Error())

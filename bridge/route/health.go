@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge"
+	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
 )
 
 const (
 	// stallAfter is how long a message may stay unconfirmed before Status reports it as stalled.
 	stallAfter = 10 * time.Second
-	// lateAfter is how long a message may stay unconfirmed, even while others make progress.
+	// lateAfter is how long a message may stay in the bridge, even while others make progress.
 	lateAfter = 30 * time.Second
 	// period is the number of messages in a measurement period. Recent rates cover the current
 	// period and the one before it.
@@ -177,6 +178,7 @@ func (r *Route) inherit(previous *Route) {
 	}
 	if t := r.trial; t != nil {
 		t.previous = previous.rules
+		t.replayed = r.sample.working
 		t.filterWorks = t.MayExcludeAll || r.cfg.Route.Filter == nil || r.cfg.Route.Filter.String() == r.sample.passed
 	}
 }
@@ -221,15 +223,23 @@ func (r *Route) stalled(limit time.Duration) (n int, blocked bool) {
 	return n, silent && n > 0
 }
 
-// late counts the messages that have been in flight for lateAfter. The caller must hold r.mu.
-func (r *Route) late() (n int) {
-	cutoff := r.cfg.Now().Add(-lateAfter)
-	for w := range r.open {
-		if !w.began.After(cutoff) {
-			n++
-		}
+// oldestAges returns how long ago the route received its oldest message that awaits the target, and its
+// oldest held one. The caller must hold r.mu.
+func (r *Route) oldestAges() (pending, held time.Duration) {
+	now := r.cfg.Now()
+	age := func(d *session.Delivery) time.Duration {
+		return now.Sub(cmp.Or(d.Received, r.since)) // the caller of Start may have set no time
 	}
-	return n
+	if len(r.waiting.all) > 0 {
+		pending = age(r.waiting.all[0])
+	}
+	for w := range r.open {
+		pending = max(pending, age(w.d))
+	}
+	for _, w := range r.held {
+		held = max(held, age(w.d))
+	}
+	return pending, held
 }
 
 // Status returns the route's counters and health, without considering its sessions.
@@ -247,7 +257,11 @@ func (r *Route) Status() bridge.RouteStatus {
 		s.LastError = r.stuck
 	}
 	s.Stalled, _ = r.stalled(stallAfter)
-	late := r.late()
+	pendingAge, heldAge := r.oldestAges()
+	s.OldestAgeMillis = max(pendingAge, heldAge).Milliseconds()
+	if r.trial != nil {
+		s.TrialLetters = r.trial.letters
+	}
 	switch {
 	case !r.active && len(r.waiting.all)+len(r.open) > 0 && termOf(r.cfg.SourceTerm) == r.tenure.source:
 		s.Detail = fmt.Sprintf("%d message(s) wait on this member, which does not hold the leases that the route needs; "+
@@ -256,8 +270,14 @@ func (r *Route) Status() bridge.RouteStatus {
 		s.Detail = r.stuck
 	case s.Stalled > 0:
 		s.Detail = describeStall(s.Stalled, stallAfter)
-	case late > 0:
-		s.Detail = fmt.Sprintf("the target is slower than the source: %d messages have waited for at least %s", late, lateAfter)
+	case pendingAge >= lateAfter:
+		s.Detail = fmt.Sprintf("the target is slower than the source: a backlog of %d messages has waited for up to %s",
+			s.InFlight+s.Waiting, pendingAge.Round(time.Second))
+		if lost := r.loss.Detail(r.cfg.Now()); lost != "" { // a backlog can last, and must not hide that
+			s.Detail += "; " + lost
+		}
+	case heldAge >= lateAfter:
+		s.Detail = fmt.Sprintf("the trial has held %d messages for up to %s, and releases them when it ends", s.Held, heldAge.Round(time.Second))
 	default:
 		s.Detail = cmp.Or(r.failureDetail(), r.loss.Detail(r.cfg.Now()), r.recentRejection())
 	}

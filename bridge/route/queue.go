@@ -19,10 +19,14 @@ func queueOf(all []*session.Delivery) queue {
 func weight(d *session.Delivery) int { return deliveryOverhead + sizeOf(&d.Message) }
 
 // push adds d, unless it has QoS 0 and the queue is full. Other messages are limited by their source.
-func (q *queue) push(d *session.Delivery) bool {
+// share is Config.QueueBytes. The last message may exceed it, so that one of any size gets through.
+func (q *queue) push(d *session.Delivery, share func() int) bool {
 	bytes := q.bytes + weight(d)
-	if d.QoS == 0 && bytes > maxWaitingBytes {
-		return false
+	if d.QoS == 0 {
+		exceedsShare := share != nil && q.bytes > share()
+		if exceedsShare || bytes > maxWaitingBytes {
+			return false
+		}
 	}
 	q.all, q.bytes = append(q.all, d), bytes
 	return true

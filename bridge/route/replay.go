@@ -40,13 +40,14 @@ func (r *Route) Replay(ctx context.Context, d *document.Document, next document.
 		}
 	}
 	accepted := consent.FromContext(ctx).Has(consent.Excluded, next.ID)
-	switch {
-	case !accepted && c.excludesAll(candidate) == verdict.Clear:
+	if !accepted && c.excludesAll(candidate) == verdict.Clear {
 		return fmt.Errorf("route %s: %s", next.ID, c.describeExcluded(d, next.ID))
-	case c.filterWorks && next.Filter != nil:
-		r.mu.Lock()
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.sample.working = c.broken.Total - c.broken.Failed
+	if c.filterWorks && next.Filter != nil {
 		r.sample.passed = next.Filter.String()
-		r.mu.Unlock()
 	}
 	return nil
 }

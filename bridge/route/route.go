@@ -43,6 +43,9 @@ type Config struct {
 	// Loops is shared by the routes of one runner. If it is nil, the route knows only the sessions
 	// of Document.
 	Loops *loop.Bridge
+	// QueueBytes returns the size of the queue beyond which QoS 0 messages are dropped. It can only lower
+	// the limit of 32 MiB, and may be nil.
+	QueueBytes func() int
 }
 
 // Route forwards messages from a source session to a target. Its work runs on the goroutines that
@@ -99,12 +102,12 @@ type work struct {
 	captures [][]string
 	seq      uint64
 	tenure   *tenure
-	began    time.Time
 	sent     time.Time // zero while it waits in a lane
 
-	trial       *trial // the trial during which it was taken, if any
-	provisional bool   // the previous route might deliver it, so a refusal is not final
-	filtered    bool   // held because the trial's filter excludes it
+	trial         *trial // the trial during which it was taken, if any
+	provisional   bool   // the previous route might deliver it, so a refusal is not final
+	filtered      bool   // held because the trial's filter excludes it
+	storedOnTrial bool   // see storeIfRare
 }
 
 // lane queues the messages of one topic behind the one being sent.
@@ -256,8 +259,15 @@ func (r *Route) take(d *session.Delivery) {
 		r.mu.Unlock()
 		return // the source redelivers it to the lease holder
 	}
-	queued := !r.stopped && r.waiting.push(d)
-	overflowed := !queued && !r.stopped
+	if d.Received.IsZero() {
+		d.Received = r.cfg.Now()
+	}
+	if !r.stopped && r.waiting.push(d, r.cfg.QueueBytes) {
+		r.pumpLocked(d.Received)
+		r.mu.Unlock()
+		return
+	}
+	overflowed := !r.stopped
 	if overflowed {
 		r.counts.taken++
 		r.counts.overflowed++
@@ -267,28 +277,34 @@ func (r *Route) take(d *session.Delivery) {
 	if overflowed {
 		r.noteLoss(overflowDetail)
 	}
-	if queued {
-		r.pump()
-	} else if d.QoS == 0 {
+	if d.QoS == 0 {
 		d.Drop("the route is stopped, or its queue is full")
 	}
 }
 
-var overflowDetail = fmt.Sprintf("dropped QoS 0 or core NATS messages, because %d MiB of messages were waiting: "+
-	"use QoS 1 or JetStream, or check the target and in_flight", maxWaitingBytes>>20)
+const overflowDetail = "dropped QoS 0 or core NATS messages, because the route's queue was full: " +
+	"use QoS 1 or JetStream, or check the target, in_flight and the memory limit"
 
 // pump processes queued messages up to the in_flight limit. To preserve order, only one goroutine
 // pumps at a time. Concurrent calls return immediately.
 func (r *Route) pump() {
 	r.mu.Lock()
+	r.pumpLocked(time.Time{})
+	r.mu.Unlock()
+}
+
+// pumpLocked is pump for a caller that holds r.mu, which it releases for each message. A caller that
+// has just read the clock passes now, and any other passes zero.
+func (r *Route) pumpLocked(now time.Time) {
 	if r.pumping {
-		r.mu.Unlock()
 		return
 	}
 	r.pumping = true
 	for r.checkLeases(); !r.stopped && !r.starting && r.ready() && len(r.open) < r.cfg.Route.InFlight; r.checkLeases() {
-		now := r.cfg.Now()
-		w := &work{d: r.waiting.pop(), seq: r.seq, tenure: r.tenure, began: now, sent: now, trial: r.trial}
+		if now.IsZero() {
+			now = r.cfg.Now()
+		}
+		w := &work{d: r.waiting.pop(), seq: r.seq, tenure: r.tenure, sent: now, trial: r.trial}
 		r.seq++
 		r.open[w] = true
 		if r.requeued > 0 {
@@ -301,9 +317,9 @@ func (r *Route) pump() {
 		r.mu.Unlock()
 		r.work(w)
 		r.mu.Lock()
+		now = time.Time{}
 	}
 	r.pumping = false
-	r.mu.Unlock()
 }
 
 // work forwards, discards or dead-letters one message.
@@ -422,10 +438,10 @@ func (r *Route) answered(w *work, err error) {
 	case errors.Is(err, session.ErrExpired):
 		r.count(&r.counts.expired)
 		r.drop(w, err.Error())
-	case isRefusal(err) && w.provisional:
-		r.holdRefused(w, err)
 	case isRefusal(err):
-		r.refuse(w, err)
+		if !w.provisional || !r.holdRefused(w, err) {
+			r.refuse(w, err)
+		}
 	default:
 		return // still unsettled: Stop returns it, or the source redelivers it
 	}
@@ -497,6 +513,17 @@ func (r *Route) Wait(ctx context.Context) error {
 			return fmt.Errorf("route %s: the target has not confirmed %d messages", r.cfg.Route.ID, left)
 		}
 	}
+}
+
+// WouldLoseBacklog reports whether the route is working through queued messages that a stop would lose,
+// because their source does not deliver them again.
+func (r *Route) WouldLoseBacklog() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.reports || !r.ready() {
+		return false
+	}
+	return !r.redelivers || slices.ContainsFunc(r.waiting.all, func(d *session.Delivery) bool { return d.QoS == 0 })
 }
 
 // Unsubscribe ends the subscription. Messages already received are still processed.

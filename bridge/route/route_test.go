@@ -166,6 +166,16 @@ func TestQoS0QueueIsBoundedByBytes(t *testing.T) {
 	}
 }
 
+func TestQoS0QueueStaysWithinItsShare(t *testing.T) {
+	b := newBench(t, true, plain, func(c *route.Config) { c.QueueBytes = func() int { return 1000 } })
+	for range 10 {
+		b.take(0, "x", strings.Repeat("x", 2000))
+	}
+	if s := b.Route.Status(); s.InFlight != 3 || s.Waiting != 1 || s.Overflowed != 6 {
+		t.Errorf("the status is %+v", s)
+	}
+}
+
 // RabbitMQ delivers spBv1.0/x as spBv1/0/x.
 func TestMessageOutsideTheFilterIsNotFiltered(t *testing.T) {
 	b := newBench(t, true, strings.Replace(plain, `"#"`, `"spBv1.0/#"`, 1))

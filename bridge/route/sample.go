@@ -35,7 +35,8 @@ type sample struct {
 	byAge      *list.List // of *sampledTopic, oldest first
 	topicBytes int
 
-	passed string // the latest candidate filter that a sampled message passed
+	passed  string // the latest candidate filter that a sampled message passed
+	working uint64 // how many sampled messages the latest candidate handled without an error
 }
 
 type sampledTopic struct {

@@ -21,15 +21,20 @@ type Trial struct {
 //
 // Each message is also evaluated with the previous rules. A failure that they share is handled at
 // once: a revert would not save the message, and holding it would block the source. Any other
-// failed message is held until the trial is decided.
+// failed message is held until the trial is decided, unless storeIfRare takes it.
 type trial struct {
 	Trial
 	previous *rules // nil for a new route
+	replayed uint64 // see sample.working
 
 	// Route.mu guards the remaining fields.
 	comparison
-	refused uint64          // held after a refusal by the target
+	refused uint64          // held or stored after a refusal by the target
 	blocked map[string]bool // source topics whose later messages must not overtake a held one
+
+	letters        int    // failures that became dead letters instead of being held
+	storedRefusals uint64 // those among them that the target refused
+	letterRejected bool   // the dead-letter destination has rejected one
 }
 
 // holdForTrial records the action for w and reports whether the caller must skip it.
@@ -50,6 +55,9 @@ func (r *Route) holdForTrial(w *work, act action, err error) bool {
 	t.add(before, act, err)
 	switch {
 	case act.failed() && !(before.failed() && t.SameDeadLetter):
+		if t.working() > 0 && r.storeIfRare(w, t.broken, 0) {
+			return false
+		}
 		r.err, t.blocked[w.d.Topic] = err.Error(), true
 	case act == drop && before == send && !t.filterWorks && !r.rules.mayExcludeAll():
 		w.filtered = true
@@ -87,12 +95,20 @@ func (r *Route) releaseFiltered(t *trial) {
 	}
 }
 
-func (r *Route) holdRefused(w *work, err error) {
+// holdRefused records a provisional refusal and reports whether the caller must skip w.
+func (r *Route) holdRefused(w *work, err error) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	w.trial.refused++
+	t := w.trial
+	t.refused++
+	refusals := verdict.Proportion{Failed: t.refused, Total: t.refused + r.counts.delivered}
+	if r.counts.delivered > 0 && r.storeIfRare(w, refusals, r.health.baseline.refusals().Rate()) {
+		t.storedRefusals++
+		return false
+	}
 	r.err = err.Error()
 	r.hold(w)
+	return true
 }
 
 // hold frees w's in-flight slot without settling it. The caller must hold r.mu.
@@ -122,6 +138,7 @@ type Criteria struct {
 	Routes     int           // how many routes are evaluated in the same way, across all members
 	StallAfter time.Duration // how long a message may stay unconfirmed
 	Final      bool          // there is no time to wait for more evidence
+	WindowFull time.Duration // how long an MQTT source has been unable to deliver more
 }
 
 // Harm describes how the running trial has harmed the route, or returns "". A route that the trial
@@ -145,6 +162,9 @@ func (r *Route) Harm(c Criteria) string {
 	}
 	stalled, blocked := r.stalled(c.StallAfter)
 	before, after := r.health.baseline.refusals(), r.counts.refusals()
+	countedTwice := min(t.storedRefusals, after.Failed) // they are among the suspects too
+	after.Failed -= countedTwice
+	after.Total -= countedTwice
 	if before.Failed == 0 {
 		after.Failed = 0 // the previous route would have had these refusals too
 	}
@@ -154,12 +174,12 @@ func (r *Route) Harm(c Criteria) string {
 	switch {
 	case blocked:
 		return describeStall(stalled, c.StallAfter)
-	case harmful(verdict.Proportion{Total: t.broken.Total}, t.broken):
+	case harmful(verdict.Proportion{Total: t.broken.Total}, t.broken) && !r.hasOneOddMessage(t):
 		return t.describeBroken()
 	case suspects > 0 && harmful(before, after):
 		return describeRise("were refused or stalled", before, after, cmp.Or(r.err, "the target has not confirmed them"))
 	case c.Final && t.excludesAll(r.rules) >= verdict.Likely:
 		return t.describeExcluded(r.cfg.Document, r.cfg.Route.ID)
 	}
-	return ""
+	return r.holdHarm(t, c.WindowFull)
 }

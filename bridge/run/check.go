@@ -52,6 +52,7 @@ func (r *Runner) Check(ctx context.Context, d *document.Document, purpose bridge
 	}
 	found.Problems = append(found.Problems, r.tryMoves(ctx, edits, purpose)...)
 	found.Problems = append(found.Problems, describeGaps(edits)...)
+	found.Notes = append(found.Notes, r.describeRepeats(edits)...)
 	if purpose == bridge.ForPlan {
 		found.Notes = append(found.Notes, r.describeStandby(edits)...)
 		return found
@@ -100,6 +101,30 @@ func (r *Runner) describeStandby(edits []edit) (notes []string) {
 			strings.Join(routes, ", "), holder))
 	}
 	slices.Sort(notes)
+	return notes
+}
+
+// describeRepeats names the sources whose restart repeats more messages than their routes have in flight.
+func (r *Runner) describeRepeats(edits []edit) (notes []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	seen := map[string]bool{}
+	for _, e := range edits {
+		was := e.wasSource
+		u := r.sessions[was.ID]
+		restarts := was.ID == e.isSource.ID && was != e.isSource
+		if !restarts || !was.Durable() {
+			continue
+		}
+		if u == nil || seen[was.ID] { // the runner has stopped, or another route has the same source
+			continue
+		}
+		seen[was.ID] = true
+		if n := u.backlog().Forwarded; int64(n) > u.window.Load() {
+			notes = append(notes, fmt.Sprintf("the restart of session %s repeats about %d messages that were forwarded behind "+
+				"one route's backlog; to prevent that, %s", was.ID, n, secondSession))
+		}
+	}
 	return notes
 }
 

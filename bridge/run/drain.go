@@ -10,6 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/mqtt"
+	"github.com/guardyn-edge/guardyn/bridge/route"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
@@ -166,4 +167,22 @@ func (p *prepared) mayHaveQueue(s bridge.SessionStatus, err error) bool {
 	neverExisted := p.reverting && s.Connects == 0
 	justAcquired := s.LastError == "" && !errors.Is(err, context.DeadlineExceeded) // the previous holder has drained it
 	return held && !neverExisted && !justAcquired
+}
+
+// awaitBacklogs lets the routes forward the queued messages that a shutdown would lose. All routes keep
+// running, because a paused one would only collect more. It leaves time for the messages in flight.
+func awaitBacklogs(ctx context.Context, all []*route.Route) {
+	if deadline, limited := ctx.Deadline(); limited {
+		reserve := min(quickDrain, time.Until(deadline)/4)
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-reserve))
+		defer cancel()
+	}
+	for _, x := range all {
+		for x.WouldLoseBacklog() {
+			if !wait.Sleep(ctx, drainCheck) {
+				return
+			}
+		}
+	}
 }

@@ -16,3 +16,6 @@ func (r *Runner) SetProbes(try func(context.Context, session.Config, probe.Depth
 ) {
 	r.probe, r.listen = try, listen
 }
+
+// SetBudget replaces the result of processBudget.
+func (r *Runner) SetBudget(bytes int) { r.budget = bytes }

@@ -24,6 +24,7 @@ import (
 type network struct {
 	mu          sync.Mutex
 	source      *simulated // the connected source session
+	window      int        // the least that the source grants
 	published   []session.Message
 	settled     map[int]bool
 	acked, next int      // indexes into published
@@ -82,7 +83,7 @@ func (n *network) flush() {
 			n.acked++
 		}
 		i := n.next
-		if n.source == nil || i == len(n.published) || i-n.acked >= n.source.cfg.Window() {
+		if n.source == nil || i == len(n.published) || i-n.acked >= max(n.window, n.source.cfg.Window()) {
 			n.mu.Unlock()
 			return
 		}

@@ -32,6 +32,7 @@ type Runner struct {
 	watch      atomic.Pointer[watch] // of the latest change; may be nil
 	onTrial    atomic.Bool           // the running document is not confirmed yet
 	loops      *loop.Bridge
+	budget     int // bytes; see processBudget
 
 	losing     sync.Mutex // guards the next two fields; lock it last
 	loss       loss.Latest
@@ -77,6 +78,7 @@ func (l longLock) Unlock() { <-l }
 func New(o Options) *Runner {
 	r := &Runner{o: o.withDefaults(), process: rand.Text(), newSession: newSession, sessions: map[string]*unit{}, routes: map[string]*route.Route{}}
 	r.probe, r.listen = probeSession, mqtt.Listen
+	r.budget = processBudget()
 	r.loops = loop.New(r.o.Origin, r.o.Member)
 	r.orphans.pathOf, r.orphans.files, r.orphans.kept = map[string]string{}, map[string]*letters.File{}, map[string]int{}
 	r.swapping, r.balancing = make(longLock, 1), make(longLock, 1)
@@ -120,13 +122,14 @@ func (r *Runner) Status() bridge.Status {
 	if r.doc == nil {
 		return s
 	}
-	byID := map[string]bridge.SessionStatus{}
+	byID, backlogs := map[string]bridge.SessionStatus{}, map[string]mqtt.Backlog{}
 	for _, d := range r.doc.Sessions {
 		st := r.sessions[d.ID].status(r.doc.Bridge.Cluster.Members)
 		if r.paused && st.State != bridge.Standby {
 			st.State = bridge.Stopping
 		}
 		byID[d.ID] = st
+		backlogs[d.ID] = r.sessions[d.ID].backlog()
 		s.Sessions = append(s.Sessions, st)
 	}
 	for _, d := range r.doc.Routes {
@@ -141,6 +144,7 @@ func (r *Runner) Status() bridge.Status {
 				st.Converged, st.Detail = false, fmt.Sprintf("it is at least 30s behind its stream, where %d messages wait", sub.Backlog)
 			}
 		}
+		explainBacklog(&st, d, backlogs)
 		s.Routes = append(s.Routes, st)
 	}
 	markBlocked(r.doc.Routes, s.Routes, byID)
@@ -219,6 +223,7 @@ func (r *Runner) Drain(ctx context.Context) error {
 	r.paused = true
 	all := slices.Collect(maps.Values(r.routes))
 	r.mu.Unlock()
+	awaitBacklogs(ctx, all)
 	for _, x := range all {
 		x.Pause()
 	}

@@ -116,6 +116,7 @@ func (p *prepared) swap(ctx context.Context) {
 	}
 	p.emptyQueues(ctx, leaving)
 	p.releaseBacklogs(ctx, backlogs)
+	p.noteTrialLetters(leaving)
 	p.noteInterrupted(leaving)
 	if err := p.endSessions(ctx); err != nil {
 		// Continuing is safe. The broker allows one connection per client ID, and a lease that is
@@ -352,6 +353,7 @@ func (p *prepared) install(ctx context.Context, replaced map[string]predecessor)
 	for _, id := range p.change.Routes.Stop {
 		delete(r.routes, id)
 	}
+	r.divideBudget(p.next)
 	for _, u := range r.sessions {
 		u.fit(p.next)
 	}
@@ -393,7 +395,7 @@ func (p *prepared) route(d document.Route, previous predecessor) *route.Route {
 		Document: p.next, Route: d, Source: p.sourceOf(d), Target: to.s, Secrets: r.o.Secrets, Origin: r.o.Origin,
 		Owner: r.owner(p.next, d), Inactive: !r.mayTake(d), Backoff: r.o.Backoff, Log: r.o.Logger, Now: r.o.Now,
 		Previous: previous.route, Trial: p.trialOf(previous.was, d), SourceTerm: from.term(), TargetTerm: to.term(),
-		Loops: r.loops,
+		Loops: r.loops, QueueBytes: from.queueBytes,
 	}
 	if u := r.sessions[d.DeadLetter.Session]; u != nil {
 		c.Dead, c.DeadTerm = u.s, u.term()

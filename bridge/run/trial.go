@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
+	"github.com/guardyn-edge/guardyn/bridge/internal/letters"
 	"github.com/guardyn-edge/guardyn/bridge/route"
 )
 
@@ -33,7 +35,7 @@ func (r *Runner) running() (*document.Document, map[string]*route.Route) {
 func (r *Runner) Harm(soak, healthyFor time.Duration) []string {
 	r.mu.Lock()
 	doc, routes, excused := cmp.Or(r.final, r.doc), maps.Clone(r.routes), r.excused
-	related := r.related
+	related, sessions := r.related, maps.Clone(r.sessions)
 	r.mu.Unlock()
 	if doc == nil {
 		return nil
@@ -49,6 +51,7 @@ func (r *Runner) Harm(soak, healthyFor time.Duration) []string {
 			continue // the change cannot have caused its failures
 		}
 		own := c
+		own.WindowFull = sessions[d.From.Session].backlog().WindowFull
 		if excused[d.ID] {
 			own.StallAfter = math.MaxInt64
 		}
@@ -72,6 +75,19 @@ func (r *Runner) Confirm() {
 	defer r.mu.Unlock()
 	r.leaveRestoresToHolders()
 	r.finishLater(nil)
+}
+
+// noteTrialLetters reports the dead letters of a reverted trial, which the restored routes do not forward.
+func (p *prepared) noteTrialLetters(leaving []going) {
+	var all []string
+	for _, g := range leaving {
+		if n := g.route.Status().TrialLetters; n > 0 && p.reverting {
+			all = append(all, letters.DescribeTrial(g.was, n))
+		}
+	}
+	if len(all) > 0 {
+		p.r.noteLoss(strings.Join(all, "; "))
+	}
 }
 
 // noteInterrupted reports the sources that a reverted trial had replaced, and that queue nothing. The

@@ -27,6 +27,8 @@ type unit struct {
 	qos2   atomic.Bool  // a route publishes through it at QoS 2
 	since  time.Time
 
+	share, routeShare atomic.Int64 // in bytes; see divideBudget
+
 	stop context.CancelFunc // nil until started
 	done chan struct{}
 }
@@ -39,7 +41,7 @@ func (r *Runner) build(d document.Session, mode document.Mode) (*unit, error) {
 		Shared: mode == document.Clustered && !d.Exclusive,
 		Window: func() int { return int(max(u.window.Load(), 1)) }, IsTarget: u.target.Load, SendsQoS2: u.qos2.Load,
 		Forgotten: func(since time.Time, published bool) { r.restoreRetained(d.ID, since, published) },
-		Orphaned:  r.keepOrphan,
+		Orphaned:  r.keepOrphan, MemoryShare: u.memoryShare,
 	}
 	var err error
 	if u.s, err = r.newSession(cfg); err != nil {
@@ -149,4 +151,12 @@ func (u *unit) status(roster []string) bridge.SessionStatus {
 		s.Converged, s.Detail = false, division
 	}
 	return s
+}
+
+// backlog returns the backlog of an MQTT session, and zero for any other.
+func (u *unit) backlog() mqtt.Backlog {
+	if m, ok := u.s.(*mqtt.Session); ok {
+		return m.Backlog()
+	}
+	return mqtt.Backlog{}
 }

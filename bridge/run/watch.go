@@ -27,6 +27,8 @@ const (
 	leastMissed = 3
 	// leastShared replaces it, for each member, if the members divide the route's messages.
 	leastShared = 10
+	// notableDelay tells a backlog from a burst that is passing through. It is below minWatch.
+	notableDelay = 500 * time.Millisecond
 )
 
 // A watch follows the routes and sessions of one change after its swap. A trial is reverted for the
@@ -36,6 +38,7 @@ type watch struct {
 	routes   []*watchedRoute // of each edit
 	sessions []string        // new and changed
 	onTrial  bool
+	repeats  []string // see describeRepeats; a trial's result has only the notes of its watch
 	began    time.Time
 	stop     context.CancelFunc
 	found    atomic.Pointer[bridge.Findings]
@@ -57,6 +60,7 @@ type watchedRoute struct {
 	route     *route.Route
 	source    session.Session
 	delivered uint64 // at the swap
+	waiting   int    // at the swap
 	// lingering is the previous route, if that still reads another filter from the same session.
 	lingering      *route.Route
 	lingeringTaken uint64 // at the swap
@@ -71,6 +75,9 @@ func (p *prepared) newWatch() *watch {
 	sessions := p.r.sessionStatuses()
 	w := &watch{sessions: slices.Sorted(maps.Keys(p.units)), onTrial: p.onTrial}
 	w.edits = editsOf(p.old, cmp.Or(p.final, p.next), p.checked.accepted)
+	if p.onTrial {
+		w.repeats = p.r.describeRepeats(w.edits)
+	}
 	for _, e := range w.edits {
 		x := &watchedRoute{edit: e, tally: new(flow.Tally), byTopic: e.sameBroker() && e.is.From.Share == "", wasHealthy: true}
 		if previous := running[e.was.ID]; previous != nil {
@@ -122,7 +129,8 @@ func (p *prepared) startWatch() {
 	witnessed := map[move][]*watchedRoute{}
 	for _, x := range w.routes {
 		x.route, x.source = r.routes[x.is.ID], r.sessions[x.isSource.ID].s
-		x.delivered = x.route.Status().Delivered
+		status := x.route.Status()
+		x.delivered, x.waiting = status.Delivered, status.Waiting
 		for _, id := range []string{x.was.ID, x.was.ID + lingerSuffix} {
 			if d, runs := p.next.Route(id); runs && p.isLingering(id) && d.From.Session == x.isSource.ID {
 				x.lingering, x.lingeringTaken = r.routes[id], r.routes[id].Status().Taken
@@ -171,7 +179,7 @@ func (r *Runner) flowHarm(final bool) []string {
 		return nil
 	}
 	found := r.compareFlow(w, final)
-	w.found.Store(&bridge.Findings{Notes: found.Notes})
+	w.found.Store(&bridge.Findings{Notes: slices.Concat(w.repeats, found.Notes)})
 	if final { // a source may have gone down, or moved to this member, since the vote
 		return append(found.Problems, r.untestable(w.edits)...)
 	}
@@ -190,9 +198,8 @@ func (r *Runner) compareFlow(w *watch, final bool) (found bridge.Findings) {
 			}
 			continue
 		}
-		if s := x.route.Status(); final && s.Held > 0 && s.LastError != "" {
-			note := fmt.Sprintf("route %s: the change makes some messages fail, within its allowed margin (%.150s)", x.is.ID, s.LastError)
-			found.Notes = append(found.Notes, note)
+		if final {
+			found.Notes = append(found.Notes, x.describeDelivery()...)
 		}
 		switch missing := x.missing(); {
 		case missing.Withheld >= leastMissed && !x.accepts(consent.Withheld):
@@ -218,6 +225,20 @@ func (r *Runner) compareFlow(w *watch, final bool) (found bridge.Findings) {
 		found.Notes = append(found.Notes, note)
 	}
 	return found
+}
+
+// describeDelivery returns the notes on failures and delays that do not stop a change. A backlog must not,
+// because the change may be a partial repair of its target.
+func (x *watchedRoute) describeDelivery() (notes []string) {
+	s := x.route.Status()
+	if s.Held+s.TrialLetters > 0 && s.LastError != "" {
+		notes = append(notes, fmt.Sprintf("route %s: the change makes some messages fail, within its allowed margin (%.150s)", x.is.ID, s.LastError))
+	}
+	if s.Waiting > x.waiting && s.OldestAgeMillis >= notableDelay.Milliseconds() {
+		notes = append(notes, fmt.Sprintf("route %s: its backlog has grown from %d to %d messages since the change; "+
+			"check the target and its publish_rate", x.is.ID, x.waiting, s.Waiting))
+	}
+	return notes
 }
 
 // offer returns the advice on how to accept a finding. Without a trial, the change is already final.

@@ -57,6 +57,8 @@ type Delivery struct {
 	// Resent marks a dead letter that is being sent again. Its sender still has it, so a route
 	// reports any failure with Drop.
 	Resent bool
+	// Received is when the message reached the bridge. If it is zero, the route sets it.
+	Received time.Time
 
 	settled atomic.Bool
 	settle  func()
@@ -227,6 +229,9 @@ type Config struct {
 	// Window returns the combined limit on unsettled messages for all routes that read from the
 	// session. It is at least 1.
 	Window func() int
+	// MemoryShare returns the bytes of unsettled messages at which an MQTT session takes no more. It
+	// may be nil.
+	MemoryShare func() int
 	// Shared is true if other members consume the same source concurrently, so message order need
 	// not be preserved.
 	Shared bool

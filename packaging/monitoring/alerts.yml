@@ -402,6 +402,12 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Route {{ $labels.route }} on {{ $labels.instance }} is getting no acknowledgements from its target."
+      - alert: GuardynBridgeBacklog
+        expr: max by (instance, route) (guardyn_bridge_route_oldest_message_age_seconds) >= 30 and max by (instance, route) (guardyn_bridge_route_waiting) > 0
+        for: 1m # the source's window and queue can fill within minutes
+        labels: {severity: page}
+        annotations:
+          summary: "Messages of route {{ $labels.route }} on {{ $labels.instance }} are {{ $value | humanizeDuration }} late."
       - alert: GuardynBridgeDegraded
         expr: max by (instance) (guardyn_bridge_degraded) > 0 or max by (instance) (guardyn_bridge_config_pending) == 1
         for: 10m # a loss degrades a member for 15 minutes

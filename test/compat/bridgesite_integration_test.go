@@ -32,6 +32,7 @@ type bridgeSite struct {
 	stream         jetstream.JetStream
 	broken         *testmosquitto.Proxy // to the broker that is down, if any
 	header         string               // the document's bridge settings
+	body           string               // the rest of the document, before any edit
 	words          *strings.Replacer
 	members        []*bridgeMember
 }
@@ -45,13 +46,20 @@ type bridgeMember struct {
 // newBridgeSite starts one process for each binary. With cluster settings they form a cohort, whose first member
 // coordinates. down names a broker that they cannot reach.
 func newBridgeSite(t *testing.T, cluster, down string, binaries ...string) *bridgeSite {
-	s := &bridgeSite{t: t, dir: t.TempDir()}
+	s := &bridgeSite{t: t, dir: t.TempDir(), body: drillDocument}
 	words := s.startBrokers()
 	if down != "" {
 		s.broken = testmosquitto.NewProxy(t, words[down])
 		s.broken.Refuse(true)
 		words[down] = s.broken.Addr
 	}
+	s.startMembers(words, cluster, binaries...)
+	return s
+}
+
+// startMembers starts the processes. words holds the brokers' addresses.
+func (s *bridgeSite) startMembers(words map[string]string, cluster string, binaries ...string) {
+	t := s.t
 	pairs := []string{"DURABLE", "clean_start: false, session_expiry: 1h", "EXCLUSIVE", fmt.Sprint("exclusive: ", cluster != "")}
 	for word, address := range words {
 		pairs = append(pairs, word, address)
@@ -76,7 +84,6 @@ func newBridgeSite(t *testing.T, cluster, down string, binaries ...string) *brid
 		m.launch()
 		s.members = append(s.members, m)
 	}
-	return s
 }
 
 var drillUsers = []string{"reader", "colleague", "outsider", "half", "writer"}
@@ -107,7 +114,7 @@ func (s *bridgeSite) startBrokers() map[string]string {
 }
 
 func (s *bridgeSite) document(replace ...string) string {
-	return s.header + s.words.Replace(strings.NewReplacer(replace...).Replace(drillDocument))
+	return s.header + s.words.Replace(strings.NewReplacer(replace...).Replace(s.body))
 }
 
 // put saves an edit through m, and returns the command's output and exit code.

@@ -24,3 +24,16 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket}
             exp_annotations: {summary: Signatures on secondaries expire in 13d 0h 0m 0s.}
+  # Only the first route has a backlog. The second holds a message for a trial.
+  - interval: 5m
+    input_series:
+      - {series: 'guardyn_bridge_route_oldest_message_age_seconds{instance="m0", route="slow"}', values: 72x24}
+      - {series: 'guardyn_bridge_route_waiting{instance="m0", route="slow"}', values: 15000x24}
+      - {series: 'guardyn_bridge_route_oldest_message_age_seconds{instance="m0", route="quiet"}', values: 72x24}
+      - {series: 'guardyn_bridge_route_waiting{instance="m0", route="quiet"}', values: 0x24}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: GuardynBridgeBacklog
+        exp_alerts:
+          - exp_labels: {instance: m0, route: slow, severity: page}
+            exp_annotations: {summary: Messages of route slow on m0 are 1m 12s late.}

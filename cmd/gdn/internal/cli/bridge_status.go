@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -97,6 +98,9 @@ func (a *app) printBridgeStatus(s host.Status) error {
 	for _, x := range s.Routes {
 		if counts := undelivered(x); counts != "" {
 			a.printf("route %s has not delivered: %s\n", safetext.Terminal(x.ID), counts)
+		}
+		if age := time.Duration(x.OldestAgeMillis) * time.Millisecond; age >= time.Second {
+			a.printf("route %s received its oldest undelivered message %s ago\n", safetext.Terminal(x.ID), age.Round(time.Second))
 		}
 		if x.Downgraded > 0 {
 			a.printf("route %s has delivered %d at a lower QoS or without the retain flag, because of the target's limits\n",

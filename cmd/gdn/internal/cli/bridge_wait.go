@@ -27,6 +27,8 @@ const (
 	bridgeSlowVote = 5 * time.Second
 	// bridgeFindings limits the wait for what a member finds after it has applied a change.
 	bridgeFindings = 10 * time.Second
+	// bridgeRevertNotes covers a few of a member's polls.
+	bridgeRevertNotes = 3 * time.Second
 )
 
 const bridgeExitHelp = `
@@ -98,7 +100,11 @@ func rolloutRemarks(s host.Status, saved *host.Outcome, elapsed time.Duration) [
 	if voting && len(s.WaitingFor) > 0 && elapsed >= bridgeSlowVote {
 		return []string{"waits for " + strings.Join(s.WaitingFor, ", ") + "; " + cmp.Or(s.Advice, "gdn bridge abort ends the rollout")}
 	}
-	if r.ConfirmPending || s.Findings.Pending {
+	pending := r.ConfirmPending || s.Findings.Pending
+	if r.State == barrier.Reverted {
+		pending = r.Reason == "" // a member reads the last notes together with the reason
+	}
+	if pending {
 		return nil // the notes grow until the end of the trial
 	}
 	var notes []string
@@ -131,6 +137,7 @@ func (a *app) awaitBridge(ctx context.Context, c *admin.Client, saved *host.Outc
 			remark(s)
 			final, err := bridgeOutcome(s, saved)
 			if err != nil {
+				awaitRevertNotes(ctx, c, s, remark)
 				return a.offerBridgeConsent(err, s, saved.Version)
 			}
 			if final {
@@ -148,6 +155,23 @@ func (a *app) awaitBridge(ctx context.Context, c *admin.Client, saved *host.Outc
 		case !wait.Sleep(ctx, bridgePoll):
 			return ctx.Err()
 		}
+	}
+}
+
+// awaitRevertNotes waits briefly for the notes of a reverted trial, which count the other members' dead letters.
+func awaitRevertNotes(ctx context.Context, c *admin.Client, s host.Status, remark func(host.Status)) {
+	limited, cancel := context.WithTimeout(ctx, bridgeRevertNotes)
+	defer cancel()
+	for s.Rollout != nil && s.Rollout.State == barrier.Reverted && s.Rollout.Reason == "" {
+		if !wait.Sleep(limited, bridgePoll) {
+			return
+		}
+		next, err := c.Status(limited)
+		if err != nil {
+			return
+		}
+		s = next
+		remark(s)
 	}
 }
 
