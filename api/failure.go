@@ -63,7 +63,7 @@ var sentinels = []struct {
 	{control.ErrAuditExport, http.StatusConflict, "audit_export_mismatch", ""},
 	{control.ErrHistoryUnsupported, http.StatusNotImplemented, "history_unsupported", ""},
 	{control.ErrSyncUnsupported, http.StatusNotImplemented, "sync_unsupported", ""},
-	{control.ErrKeyMismatch, http.StatusInternalServerError, "key_mismatch", "The signing key does not match the public keys that nodes trust; nothing was published. Check GUARDYN_CONFIG_SIGNING_KEY."},
+	{control.ErrKeyMismatch, http.StatusInternalServerError, "key_mismatch", "The signing key does not match this control plane's GUARDYN_CONFIG_PUBLIC_KEYS; nothing was published. Check that list and GUARDYN_CONFIG_SIGNING_KEY."},
 	{control.ErrKeyReused, http.StatusUnprocessableEntity, "idempotency_key_reused", "This Idempotency-Key was already used for a " +
 		"different request; nothing was changed."},
 	{idempotency.ErrInUse, http.StatusConflict, "idempotency_key_in_use", "A request with this Idempotency-Key has taken effect, but " +

@@ -156,7 +156,8 @@ func (k *Keys) CheckTrusted() error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%w: the signing key is %s, but nodes trust %v", model.ErrKeyMismatch, k.Signing.ID(), k.Trusted.IDs())
+	return fmt.Errorf("%w: the signing key is %s, but this control plane's GUARDYN_CONFIG_PUBLIC_KEYS has %v",
+		model.ErrKeyMismatch, k.Signing.ID(), k.Trusted.IDs())
 }
 
 // Refused wraps an error from verifying this process's own signature. Key and signature failures
