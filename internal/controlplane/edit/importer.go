@@ -139,6 +139,11 @@ func (r *importRun) attempt(ctx context.Context) (*ImportReport, error) {
 	if err != nil {
 		return nil, err
 	}
+	stored := have
+	have, err = r.withUpdates(ctx, stored)
+	if err != nil {
+		return nil, err
+	}
 	ch, res := compareRecords(spared.without(have), r.file.Records, o.Replace)
 	if total := len(have) + res.Added - res.Removed; total > max(r.ceiling, len(have)) {
 		return nil, model.Malformed(apex.String(), "", "ceiling_exceeded", "the plan allows %d records and the zone would have %d; "+
@@ -176,6 +181,9 @@ func (r *importRun) attempt(ctx context.Context) (*ImportReport, error) {
 	}
 	// Nearly every export has NS records, so a strict import must not fail because of them.
 	report.Warnings = append(report.Warnings, advice...)
+	if !o.Replace { // adding to a set loses nothing of it
+		named = named.only(ch.Update)
+	}
 	overwritten, err := r.zones.overwritten(ctx, r.p.Workspace, r.zone, named, after, fixFile)
 	if err != nil {
 		return nil, err
@@ -201,6 +209,7 @@ func (r *importRun) attempt(ctx context.Context) (*ImportReport, error) {
 	if res.Added+res.Removed+res.Updated == 0 && !res.Settings && len(steered.rows) == 0 {
 		return report, nil
 	}
+	ch = rebase(ch, have, stored)
 	a := r.zones.importEntry(r.p, apex, res, o.Replace, changes)
 	if len(steered.rows) == 0 {
 		err = r.store.ChangeRecords(ctx, r.p.Workspace, r.zone.ID, ch, revision, a)

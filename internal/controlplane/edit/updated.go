@@ -129,6 +129,46 @@ func (s *Zones) withUpdates(ctx context.Context, z model.ZoneRow, saved []zone.R
 	return records, err
 }
 
+// withUpdates returns the stored rows, in which the sets that the file names have their logged updates.
+// It is to imports what catchUp is to single records. An edit between the two reads would look like an
+// update, but also makes the import's write fail.
+func (r *importRun) withUpdates(ctx context.Context, stored []model.RecordRow) ([]model.RecordRow, error) {
+	if r.isNew {
+		return stored, nil
+	}
+	updated, err := r.zones.updated.UpdatedRecords(ctx, r.p.Workspace, r.zone.ID, Selector{})
+	if err != nil || slices.Equal(stored, updated) {
+		return stored, err
+	}
+	named := map[change.Item]bool{}
+	for _, record := range r.file.Records {
+		named[change.SetOf(record)] = true
+	}
+	return slices.Concat(rowsIn(stored, named, false), rowsIn(updated, named, true)), nil
+}
+
+// rowsIn returns the rows that are in one of the sets, or those that are not.
+func rowsIn(rows []model.RecordRow, sets map[change.Item]bool, in bool) []model.RecordRow {
+	return slices.DeleteFunc(slices.Clone(rows), func(r model.RecordRow) bool { return sets[change.SetOf(r.Record)] != in })
+}
+
+// rebase turns a change of the updated rows into one of the stored rows. A set that it does not edit is
+// left to the fold.
+func rebase(ch model.RecordChange, updated, stored []model.RecordRow) model.RecordChange {
+	if slices.Equal(updated, stored) {
+		return ch
+	}
+	after := applyChange(ch, updated)
+	removed := changeBetween(after, updated).Insert
+	edited := map[change.Item]bool{}
+	for _, r := range slices.Concat(ch.Insert, ch.Update, removed) {
+		edited[change.SetOf(r.Record)] = true
+	}
+	rebased := changeBetween(rowsIn(stored, edited, true), rowsIn(after, edited, true))
+	rebased.Settings = ch.Settings
+	return rebased
+}
+
 // withoutUpdates is the UpdatedReader for a store that has no dynamic updates.
 type withoutUpdates struct {
 	store Store

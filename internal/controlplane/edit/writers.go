@@ -110,3 +110,14 @@ func (w Writers) without(rows []model.RecordRow) []model.RecordRow {
 	}
 	return slices.DeleteFunc(slices.Clone(rows), func(r model.RecordRow) bool { return w.Has(r.Record) })
 }
+
+// only returns the writers of the sets that the rows are in.
+func (w Writers) only(rows []model.RecordRow) Writers {
+	some := Writers{}
+	for _, r := range rows {
+		if w.Has(r.Record) {
+			some[change.SetOf(r.Record)] = w.Of(r.Record)
+		}
+	}
+	return some
+}

@@ -294,7 +294,7 @@ func TestOverwritingAnUpdatedSetWarns(t *testing.T) {
 			warnsOf(want, "sync", "-f", yaml, "--dry-run")
 			warnsOf(want, "sync", "-f", yaml, "--dry-run", "--publish")
 			warnsOf(want, "zone", "import", rig.Zone, file, "--replace", "--strict", "--dry-run")
-			warnsOf(want, "zone", "import", rig.Zone, file, "--dry-run")
+			warnsOf("", "zone", "import", rig.Zone, file, "--dry-run") // it only adds records
 		}
 		filesWarnOf("")
 		u.folded("delete router A", "add router 60 A 192.0.2.7", "add laptop 60 A 192.0.2.8")
