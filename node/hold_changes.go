@@ -49,10 +49,12 @@ func storedChanges(newest *installed, stored []seal.Activation, open func(string
 }
 
 // listChanges describes up to limit stored changes. It takes a.work for one snapshot at a time, so that
-// a long listing does not delay a repair.
-func (a *Agent) listChanges(ctx context.Context, limit int) (changes []StoredChange, err error) {
+// a long listing does not delay a repair. With fromDefault, it starts at the change that the zero
+// HoldRequest reverts, which gdn then requests by its version.
+func (a *Agent) listChanges(ctx context.Context, limit int, fromDefault bool) (changes []StoredChange, err error) {
 	a.work.Lock()
 	newest, stored := a.served, a.stored()
+	skipsRenewals := fromDefault && a.cfg.PrepareHeld != nil && a.lastChangeBesideRenewals() != 0
 	a.work.Unlock()
 	if newest == nil {
 		return nil, errNoConfiguration
@@ -66,7 +68,8 @@ func (a *Agent) listChanges(ctx context.Context, limit int) (changes []StoredCha
 		a.work.Lock()
 		edited := a.editsBetween(before, after)
 		a.work.Unlock()
-		if len(edited) > 0 {
+		isSkipped := skipsRenewals && changes == nil && edited.OnlyRenews()
+		if len(edited) > 0 && !isSkipped {
 			changes = append(changes, describeChange(before, after, edited))
 		}
 		if len(changes) == limit || ctx.Err() != nil {

@@ -17,7 +17,7 @@ var errNoConfiguration = errors.New("this node has no configuration yet")
 const listAdvice = "gdn node hold --list shows the stored changes"
 
 // HoldRequest begins, replaces or ends a hold. The zero value reverts the newest change, unless the
-// node is already on hold. Dynamic updates are not changes, and stay.
+// node is already on hold. Dynamic updates are not changes, and stay. It also looks past renewed certificates.
 type HoldRequest struct {
 	// Version reverts every change after one of the stored snapshots.
 	Version uint64 `json:"version,omitzero"`
@@ -49,7 +49,7 @@ type HoldResult struct {
 	// Stored lists the versions on which the node can be held, most recent first.
 	Stored []uint64 `json:"stored"`
 	// Changes has all stored changes for List, and the last few for a dry run of the zero request.
-	// The most recent comes first.
+	// The most recent comes first, or for that dry run the one that it would revert.
 	Changes []StoredChange `json:"changes,omitempty"`
 	// Unsaved, if set, is the disk error because of which a restart would reverse the request.
 	Unsaved string `json:"unsaved,omitempty"`
@@ -63,13 +63,13 @@ type HoldResult struct {
 // the change did not add.
 func (a *Agent) Hold(ctx context.Context, req HoldRequest) (HoldResult, error) {
 	if req.List {
-		changes, err := a.listChanges(ctx, math.MaxInt)
+		changes, err := a.listChanges(ctx, math.MaxInt, false)
 		return HoldResult{Changes: changes}, err
 	}
 	res, err := a.changeHold(ctx, req)
 	if err == nil && req == (HoldRequest{DryRun: true}) {
 		// The newest change may not be the mistake.
-		res.Changes, err = a.listChanges(ctx, recentSlots)
+		res.Changes, err = a.listChanges(ctx, recentSlots, true)
 	}
 	return res, err
 }
@@ -140,12 +140,29 @@ func (a *Agent) holdOnVersion(version uint64) (*hold, error) {
 	if err != nil || a.cfg.PrepareHeld == nil {
 		return h, err
 	}
+	if version == 0 && h.edits.OnlyRenews() {
+		// With no other change, the renewal itself must be meant.
+		if older := a.lastChangeBesideRenewals(); older != 0 {
+			return a.holdOfChange(older)
+		}
+	}
 	if version == 0 {
 		return a.beginHold(h)
 	}
 	// A whole version is the last resort, so it is never refused.
 	h = h.following(a.home)
 	return h, a.compose(h)
+}
+
+// lastChangeBesideRenewals returns the version of the newest stored change that does more than renew
+// certificates, or 0. A hook may have run between a mistake and its hold.
+func (a *Agent) lastChangeBesideRenewals() uint64 {
+	for before, after := range storedChanges(a.served, a.stored(), a.openStored) {
+		if !a.editsBetween(before, after).OnlyRenews() {
+			return after.Activation().Version
+		}
+	}
+	return 0
 }
 
 // lastEdited returns the oldest stored activation after which only dynamic updates were installed.

@@ -109,11 +109,21 @@ func TestIntegrationCertbotRenewsWithTheGuidesHook(t *testing.T) {
 	f.gdn("apply", "--accept-disruption", "--wait")
 	wantOnlyRenewed()
 
+	repository := t.TempDir()
+	f.gdn("export", "-o", repository)
+	zoneFile := filepath.Join(repository, "example.com.yaml")
+	exported := string(must(os.ReadFile(zoneFile))) + "ignore_certificates: [example.com, '*.example.com']\n"
+	merge := func(address string) {
+		writeFile(t, zoneFile, exported+"lists: {office: {kind: ip, items: ["+address+"]}}\n")
+		f.wantOutput(f.gdnBoth("sync", "-f", repository, "--now"), "keeps what it has")
+	}
+
 	// Beside a broken draft.
 	f.gdn("site", "set", wwwHost, "--origin", freeAddr(t))
 	f.gdn("record", "add", "example.com", "draft", "TXT", "x")
 	f.gdn("record", "add", "example.com", "draft", "CNAME", "www.example.com.")
 	renew()
+	merge("192.0.2.1")
 	wantOnlyRenewed()
 
 	// During another zone's trial.
@@ -131,6 +141,7 @@ func TestIntegrationCertbotRenewsWithTheGuidesHook(t *testing.T) {
 	})
 	f.gdn("undo", trial)
 	renewing.Wait()
+	merge("192.0.2.2")
 	wantOnlyRenewed()
 
 	// Before a rollback.

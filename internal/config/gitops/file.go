@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/go-json-experiment/json"
@@ -50,7 +51,7 @@ func (s *Zone) Export(modules map[string][]byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return rest.document(sites, modules)
+	return rest.withoutIgnoredCertificates().document(sites, modules)
 }
 
 func (s *Zone) document(sites map[string]site.Config, modules map[string][]byte) ([]byte, error) {
@@ -67,6 +68,14 @@ func (s *Zone) document(sites map[string]site.Config, modules map[string][]byte)
 		}
 		w.token(jsontext.String("ignore"))
 		w.value(patterns)
+	}
+	if len(s.IgnoreCertificates) > 0 {
+		hosts, err := encodeBody(slices.Sorted(maps.Keys(s.IgnoreCertificates)))
+		if err != nil {
+			return nil, err
+		}
+		w.token(jsontext.String(IgnoreCertificatesKey))
+		w.value(hosts)
 	}
 	if len(sites) > 0 {
 		text, err := encodeBody(sites)

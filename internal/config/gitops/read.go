@@ -65,10 +65,12 @@ func (r *zoneReader) zone(text jsontext.Value) (*Zone, bool) {
 		case m.name == "zone", m.name == "ignore":
 		case m.name == "sites":
 			sites = m
-		case m.name != "records" && !isObject:
-			fields := append(slices.Sorted(maps.Keys(byKey)), "zone", "ignore", "sites", "records")
+		case m.name != "records" && m.name != IgnoreCertificatesKey && !isObject:
+			fields := append(slices.Sorted(maps.Keys(byKey)), "zone", "ignore", IgnoreCertificatesKey, "sites", "records")
 			r.problem(m.at, "%s", strictyaml.UnknownField(m.name, m.name, fields))
 		case !known: // relative names cannot be parsed without the zone name
+		case m.name == IgnoreCertificatesKey:
+			r.ignoreCertificates(m)
 		case m.name == "records":
 			r.records(m)
 		case k.Singleton():

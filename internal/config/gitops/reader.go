@@ -95,6 +95,9 @@ func (d *Reader) addDocument(file string, source strictyaml.Source) {
 		return
 	}
 	for _, p := range y.Problems() {
+		if y.RepeatedKey(p) == "zone" {
+			p.Message += "; to start another zone, put a line with --- before it"
+		}
 		d.Report(file, p)
 	}
 	if len(y.Problems()) == 0 {

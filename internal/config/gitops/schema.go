@@ -31,10 +31,11 @@ func Schema() ([]byte, error) {
 	record := anyOf(ofType("string"), g.of(reflect.TypeFor[fileRecord]()))
 	origins := inSite.of(reflect.TypeFor[[]string]())
 	sections := schema{
-		"zone":    ofType("string"),
-		"ignore":  g.of(reflect.TypeFor[[]Pattern]()),
-		"sites":   mappingOf(anyOf(origins, inSite.of(reflect.TypeFor[site.Config]()))),
-		"records": mappingOf(withKeys(mappingOf(listOf(record)), recordTypes())),
+		"zone":                ofType("string"),
+		"ignore":              g.of(reflect.TypeFor[[]Pattern]()),
+		IgnoreCertificatesKey: listOf(ofType("string")),
+		"sites":               mappingOf(anyOf(origins, inSite.of(reflect.TypeFor[site.Config]()))),
+		"records":             mappingOf(withKeys(mappingOf(listOf(record)), recordTypes())),
 	}
 	for _, k := range kinds.All() {
 		switch {
@@ -62,6 +63,7 @@ func Schema() ([]byte, error) {
 var sectionDescriptions = map[string]string{
 	"zone":                 "The zone's name, such as example.com.",
 	"ignore":               "Patterns for the records that a sync leaves alone.",
+	IgnoreCertificatesKey:  "The TLS hosts that a sync leaves alone, such as those that a hook renews.",
 	"sites":                "Sites by host. Each has its origins, or a mapping of options.",
 	"records":              "DNS records by name, and then by type. @ is the apex.",
 	kinds.Ruleset.Key:      "The rules of each request phase, in the order in which they run.",

@@ -108,6 +108,9 @@ func (r *zoneReader) site(m member) *Zone {
 		}
 		c.TLS = ""
 	}
+	if c.TLS == site.TLSUploaded && r.state.IgnoreCertificates[host.String()] {
+		c.TLS = "" // the upload is not in the file
+	}
 	parts, err := expandSite(r.state.Name, host, c)
 	for _, e := range kinds.Unjoin(err) {
 		if of, ok := errors.AsType[*zone.ObjectError](e); ok && of.Object == site.Whole {
@@ -191,7 +194,7 @@ func (s *Zone) splitSites() (sites map[string]site.Config, rest *Zone, err error
 			addresses[r.Name] = append(addresses[r.Name], r)
 		}
 	}
-	sites, rest = map[string]site.Config{}, &Zone{Name: s.Name, Ignore: s.Ignore, Objects: maps.Clone(s.Objects)}
+	sites, rest = map[string]site.Config{}, &Zone{Name: s.Name, Ignore: s.Ignore, IgnoreCertificates: s.IgnoreCertificates, Objects: maps.Clone(s.Objects)}
 	for _, host := range hosts {
 		c, _ := site.Read(config, host)
 		c = site.WithoutDefaults(c)

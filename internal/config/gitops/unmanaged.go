@@ -82,20 +82,24 @@ func (r *zoneReader) ignore(m member) {
 	}
 }
 
-// IgnorePatterns returns the valid patterns in a zone's YAML file.
-func IgnorePatterns(data []byte) []Pattern {
-	if !bytes.Contains(data, []byte("ignore")) {
-		return nil
+// IgnoreLike makes s ignore the same records and certificates as its YAML file. It skips what is invalid.
+func (s *Zone) IgnoreLike(file []byte) {
+	if !bytes.Contains(file, []byte("ignore")) {
+		return
 	}
-	y := strictyaml.ReadLimited(data, maxFileValues, maxExpansion)
+	y := strictyaml.ReadLimited(file, maxFileValues, maxExpansion)
 	if len(y.Problems()) > 0 {
-		return nil
+		return
 	}
-	r := zoneReader{d: new(Reader), state: new(Zone)}
+	r := zoneReader{d: new(Reader), state: &Zone{Name: s.Name}}
 	for m := range r.mapping("", y.Text()) {
-		if m.name == "ignore" {
+		switch m.name {
+		case "ignore":
 			r.ignore(m)
+		case IgnoreCertificatesKey:
+			r.ignoreCertificates(m)
 		}
 	}
-	return r.state.Ignore
+	s.SetIgnore(r.state.Ignore)
+	s.IgnoreCertificates = r.state.IgnoreCertificates
 }

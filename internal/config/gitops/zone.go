@@ -30,6 +30,8 @@ type Zone struct {
 	Ignore []Pattern
 	// Spared, if set, selects more such records.
 	Spared func(zone.Record) bool
+	// IgnoreCertificates holds the TLS hosts that other tools manage. Only a file has it.
+	IgnoreCertificates map[string]bool
 }
 
 // emptyBody is the JSON of a singleton that has only default values.

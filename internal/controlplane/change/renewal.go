@@ -1,10 +1,7 @@
 package change
 
 import (
-	"crypto/x509"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/text/certfile"
@@ -46,23 +43,7 @@ func IsRenewalOf(live *zone.Zone, c *Change) bool {
 
 // Renews reports whether two uploaded certificates have the same names, and next expires later.
 func Renews(old, next zone.TLSHost) bool {
-	if old.Managed || next.Managed || old.Certificate == next.Certificate {
-		return false
-	}
-	was, _ := certfile.Certificates([]byte(old.Certificate))
-	now, _ := certfile.Certificates([]byte(next.Certificate))
-	if len(was) == 0 || len(now) == 0 {
-		return false
-	}
-	return now[0].NotAfter.After(was[0].NotAfter) && slices.Equal(namesIn(was[0]), namesIn(now[0]))
-}
-
-func namesIn(leaf *x509.Certificate) (names []string) {
-	for _, name := range leaf.DNSNames {
-		names = append(names, strings.ToLower(name))
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	return !old.Managed && !next.Managed && certfile.Renews(old.Certificate, next.Certificate)
 }
 
 // RenewalStays says that an undo or a rollback leaves a renewal, whose content must be loaded. advice is

@@ -187,6 +187,8 @@ func (r *syncRun) completeFile(ctx context.Context, row model.ZoneRow, have, wan
 		r.plan.Warnings = append(r.plan.Warnings, warnings...)
 		return err
 	}
+	r.plan.Warnings = append(r.plan.Warnings, uploadWarnings(have, want)...)
+	want.KeepCertificates(have)
 	if have != nil {
 		spared, named, err := r.zones.updatedSets(ctx, row.ID, want.Records)
 		if err != nil {

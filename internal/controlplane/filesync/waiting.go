@@ -68,7 +68,8 @@ func spoiledBy(earlier change.ZoneContent, t edit.SyncTarget) (what string, err 
 	}
 	for _, e := range edits {
 		records := slices.Concat(e.Before.Records, e.After.Records)
-		if rewritten[e.Item] || slices.ContainsFunc(records, t.File.Ignores) {
+		isIgnored := slices.ContainsFunc(records, t.File.Ignores) || t.File.IgnoresObject(e.Kind, e.Name)
+		if rewritten[e.Item] || isIgnored {
 			continue
 		}
 		current, err := live.Get(e.Item)

@@ -25,7 +25,9 @@ type collection struct {
 	keys  map[string]int // the line of each key
 }
 
-func newBuilder(l limits) *builder { return &builder{Document: Document{limits: l}} }
+func newBuilder(l limits) *builder {
+	return &builder{Document: Document{limits: l, repeated: map[Problem]string{}}}
+}
 
 // convert builds a Document from a whole tree.
 func convert(root *yaml.Node, l limits) *Document {
@@ -170,7 +172,11 @@ func (b *builder) setKey(key *yaml.Node) bool {
 		return false
 	}
 	if line, repeated := open.keys[key.Value]; repeated {
+		at := len(b.problems)
 		b.report(key.Line, "%q is already defined on line %d", key.Value, line)
+		if len(b.stack) == 1 && at < len(b.problems) {
+			b.repeated[b.problems[at]] = key.Value
+		}
 		return false
 	}
 	if open.keys == nil {

@@ -49,7 +49,11 @@ type Document struct {
 	limits      limits
 	expanded    int
 	collections int
+	repeated    map[Problem]string // see RepeatedKey
 }
+
+// RepeatedKey returns the key if one of d's problems is that its top-level mapping has that twice.
+func (d *Document) RepeatedKey(p Problem) string { return d.repeated[p] }
 
 // Read parses one YAML document. Check [Document.Problems] before using its content.
 func Read(data []byte) *Document { return ReadLimited(data, MaxValues, maxExpansion) }

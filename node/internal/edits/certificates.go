@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/text/certfile"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -46,4 +47,25 @@ func (r Reverted) WithoutExpired(now time.Time) (_ *zone.Zone, expired []zone.Na
 	}
 	slices.SortFunc(expired, zone.Name.Compare)
 	return &z, expired
+}
+
+// OnlyRenews reports whether s has no edits but renewals of uploaded certificates.
+func (s Set) OnlyRenews() bool {
+	for _, e := range s {
+		if e.before == nil || e.after == nil {
+			return false
+		}
+		renewed := *e.before
+		renewed.TLSHosts = maps.Clone(renewed.TLSHosts)
+		for host, old := range e.before.TLSHosts {
+			next := e.after.TLSHosts[host]
+			if !old.Managed && !next.Managed && certfile.Renews(old.Certificate, next.Certificate) {
+				renewed.TLSHosts[host] = next
+			}
+		}
+		if !Same(&renewed, e.after) {
+			return false
+		}
+	}
+	return true
 }

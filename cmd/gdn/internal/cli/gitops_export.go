@@ -83,8 +83,9 @@ func (a *app) writeZones(zones []string, dir string, read func(name string) (*gi
 			return fmt.Errorf("zone %s: %w", name, err)
 		}
 		if existing, err := textfile.ReadFile(filepath.Join(dir, zoneFileName(state.Name.String())), maxZoneYAML); err == nil {
-			state.SetIgnore(gitops.IgnorePatterns(existing))
+			state.IgnoreLike(existing)
 		}
+		a.noteExportedUploads(state)
 		text, modules, err := formatZone(state)
 		if err != nil {
 			return err
@@ -226,4 +227,14 @@ func writeChanged(path string, data []byte) (changed bool, err error) {
 		return false, err
 	}
 	return true, os.Rename(f.Name(), path)
+}
+
+// noteExportedUploads points out that a sync of z would take back later renewals.
+func (a *app) noteExportedUploads(z *gitops.Zone) {
+	for host, h := range z.Uploads() {
+		if !h.Managed && !z.IgnoreCertificates[host] && !a.json {
+			a.notef("note: the file of %s has uploaded certificates; list those that a hook renews under %s\n", z.Name.String(), gitops.IgnoreCertificatesKey)
+			return
+		}
+	}
 }

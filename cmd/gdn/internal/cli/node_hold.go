@@ -33,7 +33,7 @@ func (a *app) nodeHoldCommand() *cobra.Command {
 It needs no control plane, database, token or free disk space.
 
 The node stores the changes of the last day. Find the mistake with --list, and pass its version to
---undo. Without a flag, the command takes back the newest change.
+--undo. Without a flag, the command takes back the newest change, and looks past renewed certificates.
 
 The command prints the changes first, and asks for confirmation on a terminal. Run it on each node, as
 root or as the server's user. DIR is the state directory or data directory, and is found if omitted.

@@ -88,7 +88,7 @@ leaves this machine unencrypted. Decrypting it requires the matching identity, w
 The edit is saved, and gdn apply --safe publishes it. With --now, the command publishes only this
 certificate, and waits until the nodes serve it. Repeating that changes nothing. If the certificate has
 the names of the served one and expires later, the change is a renewal, which outlasts the rollback of
-other changes. An older certificate needs consent.
+other changes. An older certificate needs consent, and so does one that replaces a managed certificate.
 See docs/guide/tls.md for certbot, lego and mkcert.
 
 With --managed, nothing is uploaded. Once that is published, the control plane obtains a certificate
@@ -117,6 +117,15 @@ with ACME and keeps renewing it. A certificate that was uploaded earlier is serv
 				return err
 			}
 			saved, _, err := c.TLSHost(cmd.Context(), args[0], args[1])
+			guardsManaged := err == nil && saved.Managed && !force
+			repeatsFallback := guardsManaged && sameCertificate(*saved, host)
+			// A hook must not publish a colleague's draft that makes the host managed.
+			if repeatsFallback && (!f.publish || isPublished(cmd.Context(), c, args[0], args[1], *saved)) {
+				host.Managed, host.Challenge = true, saved.Challenge
+				if !a.json {
+					a.notef("note: %s stays managed, with this certificate as its fallback; --force ends that\n", name)
+				}
+			}
 			isSaved := err == nil && !force && sameUpload(*saved, host, recipient)
 			if isSaved {
 				host.SealedKey = saved.SealedKey // another encryption of it would count as an edit
@@ -124,6 +133,13 @@ with ACME and keeps renewing it. A certificate that was uploaded earlier is serv
 			// With --json, the result is always a change, which says if it had no effect.
 			maySkip := f.publish && isSaved && !a.json
 			isServed := maySkip && nodesServe(cmd.Context(), c, args[0], args[1], host)
+			mayEndManaged := guardsManaged && !host.Managed
+			if f.publish && !isServed && mayEndManaged {
+				f.accept, err = a.consentToUnmanage(cmd.Context(), c, args[0], name, *saved, host, f.changeFlags)
+				if err != nil {
+					return err
+				}
+			}
 			if f.publish && !isServed {
 				return a.publishUpload(cmd.Context(), c, args[0], args[1], host, saved, f.changeFlags)
 			}
@@ -149,7 +165,7 @@ with ACME and keeps renewing it. A certificate that was uploaded earlier is serv
 	})
 	cmd.Flags().StringVar(&certFile, "cert", "", "PEM or DER `FILE` with the certificate chain")
 	cmd.Flags().StringVar(&keyFile, "key", "", "PEM or DER `FILE` with the private key")
-	cmd.Flags().BoolVar(&force, "force", false, "encrypt and upload the key even if the certificate and recipient are unchanged")
+	cmd.Flags().BoolVar(&force, "force", false, "encrypt and upload the key even if the certificate and recipient are unchanged, or the host is managed")
 	cmd.Flags().StringVar(&recipient, "recipient", "", "encrypt the private key for the age recipient `AGE1…` "+
 		"instead of the one configured on the control plane")
 	f.wait = true

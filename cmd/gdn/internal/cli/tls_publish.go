@@ -3,6 +3,8 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/go-json-experiment/json"
 
@@ -42,6 +44,27 @@ func (a *app) publishUpload(ctx context.Context, c *api.Client, zoneName, host s
 		a.printf("%s: uploading %s\n", name, certificateEnd(next))
 	}
 	return a.publishTLSHost(ctx, c, zoneName, host, next, f)
+}
+
+// consentToUnmanage keeps a forgotten hook from ending the automatic renewals of a managed host. It
+// returns the accepted effects. The first upload for a host that has no certificate yet needs no consent.
+func (a *app) consentToUnmanage(ctx context.Context, c *api.Client, zoneName, host string, saved, next zone.TLSHost, f changeFlags) ([]string, error) {
+	if f.acceptDisruption {
+		return f.accept, nil
+	}
+	if saved.Certificate == "" {
+		issued, err := listCertificates(ctx, c, zoneName, false)
+		if err != nil {
+			return nil, fmt.Errorf("read the managed certificate of %s: %w", host, err)
+		}
+		isIssued := func(s client.Certificate) bool { return strings.EqualFold(s.Host, host) && !s.NotAfter.IsZero() }
+		if !slices.ContainsFunc(issued, isIssued) {
+			return f.accept, nil
+		}
+	}
+	effect := removalEffect(host, certificateEnd(saved), certificateEnd(next)+", without automatic renewal", next.Certificate)
+	refusal := fmt.Errorf("%s has a managed certificate, so it needs no hook; nothing was published", host)
+	return a.consentInstead(ctx, refusal, []client.ImpactEffect{effect}, f.accept)
 }
 
 // isOlderUpload reports whether next expires before current. That does not count if it was issued later,

@@ -18,6 +18,10 @@ func (r recipientLabel) Wrap([]byte) ([]*age.Stanza, error) {
 // sameUpload reports whether saved has the certificate of next, and therefore its private key,
 // encrypted to recipient. Encryption is randomised, so the encrypted keys always differ.
 func sameUpload(saved, next zone.TLSHost, recipient string) bool {
+	return sameCertificate(saved, next) && sealedkey.Recipient(saved.SealedKey) == recipient
+}
+
+func sameCertificate(saved, next zone.TLSHost) bool {
 	next, err := next.Normalize()
-	return err == nil && saved.Certificate == next.Certificate && sealedkey.Recipient(saved.SealedKey) == recipient
+	return err == nil && saved.Certificate == next.Certificate
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
+	"github.com/guardyn-edge/guardyn/node"
 )
 
 // uploadFleet serves www.example.com with an uploaded certificate.
@@ -267,5 +268,19 @@ func TestOnlyOperatorsAddSitesWithOneLabel(t *testing.T) {
 		tenant.isRefused("site add nas"+options, "only an operator", "nas.internal")
 		tenant.isRefused("site add nas --zone nas"+options, "only an operator")
 		tenant.succeeds("site add nas.internal" + options)
+	})
+}
+
+func TestHoldLooksPastARenewal(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startUploadFleet(t)
+		f.setText("v", "mistake")
+		renewed := f.renew(60)
+		preview, err := f.Nodes[0].Hold(t.Context(), node.HoldRequest{DryRun: true})
+		f.Must(preview, err)
+		wantText(t, fmt.Sprint(preview.Changes[0].Edits), "mistake")
+		f.holdAll()
+		f.answers("v.example.com", dns.TypeTXT, "good")
+		f.presents(renewed)
 	})
 }
