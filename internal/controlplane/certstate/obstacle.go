@@ -30,12 +30,16 @@ type Obstacle struct {
 }
 
 // Obstacles returns the reasons, ordered by host, why managed hosts of z will get no certificate. It
-// uses only the configuration, and contacts neither DNS nor the CA.
-func Obstacles(z *zone.Zone, directory string, nodes []Node) (found []Obstacle) {
+// uses only the configuration, and contacts neither DNS nor the CA. identities holds the CA's own names
+// for CAA records, if they are known.
+func Obstacles(z *zone.Zone, directory string, nodes []Node, identities ...string) (found []Obstacle) {
 	if directory == "" || len(z.TLSHosts) == 0 {
 		return nil
 	}
 	issuer, sets := caa.Issuer(directory), sync.OnceValue(func() map[zone.Name][]*dns.CAA { return caaSets(z) })
+	if issuer != "" {
+		identities = append([]string{issuer}, identities...)
+	}
 	for _, name := range slices.SortedFunc(maps.Keys(z.TLSHosts), zone.Name.Compare) {
 		h := z.TLSHosts[name]
 		if !h.Managed {
@@ -45,13 +49,13 @@ func Obstacles(z *zone.Zone, directory string, nodes []Node) (found []Obstacle) 
 		if challenge == zone.ChallengeDNS && DNSOff(nodes) {
 			found = append(found, Obstacle{name, "dns_off", "no certificate is ordered, because " + NoDNS})
 		}
-		if issuer == "" {
+		if len(identities) == 0 {
 			continue // a private CA has its own rules
 		}
-		if suffix := PrivateSuffix(name); suffix != "" {
+		if suffix := PrivateSuffix(name); suffix != "" && issuer != "" {
 			found = append(found, Obstacle{name, "name_not_public", fmt.Sprintf(
 				"public CAs issue no certificate under .%s; upload one from mkcert (see docs/guide/tls.md), use a public domain, or go without HTTPS", suffix)})
-		} else if message := forbiddenByCAA(sets(), z.Name, name, issuer, challenge); message != "" {
+		} else if message := forbiddenByCAA(sets(), z.Name, name, identities, challenge); message != "" {
 			found = append(found, Obstacle{name, "caa_forbids", message})
 		}
 	}
@@ -83,7 +87,7 @@ func caaSets(z *zone.Zone) map[zone.Name][]*dns.CAA {
 }
 
 // forbiddenByCAA explains why the zone's own CAA records forbid a certificate, or returns "".
-func forbiddenByCAA(sets map[zone.Name][]*dns.CAA, apex, host zone.Name, issuer, challenge string) string {
+func forbiddenByCAA(sets map[zone.Name][]*dns.CAA, apex, host zone.Name, identities []string, challenge string) string {
 	owner := host
 	if host.IsWildcard() {
 		owner = host.Parent()
@@ -94,8 +98,10 @@ func forbiddenByCAA(sets map[zone.Name][]*dns.CAA, apex, host zone.Name, issuer,
 	if i := slices.IndexFunc(sets[owner], caa.UnknownCritical); i >= 0 {
 		return fmt.Sprintf("the critical CAA record of %s with the unknown tag %q forbids every CA; delete it", owner, sets[owner][i].Tag)
 	}
-	if tag, values := caa.IssueValues(sets[owner], host.IsWildcard()); values != nil && !caa.Permits(values, issuer, challenge) {
-		return fmt.Sprintf("the CAA records of %s do not allow the CA; add one with the content 0 %s %q", owner, tag, issuer)
+	tag, values := caa.IssueValues(sets[owner], host.IsWildcard())
+	isPermitted := func(identity string) bool { return caa.Permits(values, identity, challenge) }
+	if values != nil && !slices.ContainsFunc(identities, isPermitted) {
+		return fmt.Sprintf("the CAA records of %s do not allow the CA; add one with the content 0 %s %q", owner, tag, identities[0])
 	}
 	return ""
 }

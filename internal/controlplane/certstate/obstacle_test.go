@@ -54,3 +54,18 @@ func TestObstacles(t *testing.T) {
 		}
 	}
 }
+
+func TestCAAIdentitiesOfAnotherCA(t *testing.T) {
+	apex := zone.MustName("corp.internal")
+	z := &zone.Zone{
+		Name: apex, TLSHosts: map[zone.Name]zone.TLSHost{apex: {Managed: true}},
+		Records: []zone.Record{{Name: apex, Type: zone.TypeCAA, Content: `0 issue "second.test"`}},
+	}
+	const directory = "https://ca.test/directory"
+	if got := Obstacles(z, directory, nil, "first.test"); len(got) != 1 || got[0].Code != "caa_forbids" {
+		t.Errorf("with another name: got %v", got)
+	}
+	if got := Obstacles(z, directory, nil, "first.test", "second.test"); got != nil {
+		t.Errorf("with one of the CA's names: got %v", got)
+	}
+}

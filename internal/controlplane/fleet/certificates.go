@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
@@ -24,6 +25,8 @@ import (
 // Certificates reports on managed certificates and delivers them to nodes. It never publishes
 // configuration or contacts a CA.
 type Certificates struct {
+	caaIdentities atomic.Pointer[[]string] // nil until this process has read the CA's directory
+
 	store    Store
 	clock    *model.Clock
 	audit    *access.AuditLog
@@ -122,8 +125,14 @@ func issuerNode(n *model.Node) certstate.Node {
 // their certificates with the given nodes.
 func (c *Certificates) Obstacles(active Active) func(*zone.Zone) []certstate.Obstacle {
 	nodes := active.forIssuer()
-	return func(z *zone.Zone) []certstate.Obstacle { return certstate.Obstacles(z, c.target.Directory, nodes) }
+	identities := model.Given(c.caaIdentities.Load(), nil)
+	return func(z *zone.Zone) []certstate.Obstacle {
+		return certstate.Obstacles(z, c.target.Directory, nodes, identities...)
+	}
 }
+
+// SetCAAIdentities makes Obstacles use the names that the CA's directory lists (RFC 8555 §7.1.1).
+func (c *Certificates) SetCAAIdentities(names []string) { c.caaIdentities.Store(&names) }
 
 func (a Active) forIssuer() (nodes []certstate.Node) {
 	for i := range a {

@@ -36,6 +36,7 @@ func (ca *authority) checkSettings(ctx context.Context) (url string, _ error) {
 	if err != nil {
 		return "", err
 	}
+	ca.reportIdentities(meta)
 	// Only a new account needs the binding (RFC 8555 §7.3.4).
 	needsBinding := isNew && (meta.ExternalAccountRequired || problem == acme.ProblemTypeExternalAccountRequired)
 	if needsBinding && ca.cfg.EABKeyID == "" {
@@ -82,4 +83,11 @@ func (ca *authority) checkProfile(meta *acme.DirectoryMeta) error {
 		fix += ", or choose from: " + strings.Join(offered, ", ")
 	}
 	return fmt.Errorf("%w %q; %s", errProfile, ca.cfg.Profile, fix)
+}
+
+// reportIdentities passes on the CAA names in meta, which may be nil.
+func (ca *authority) reportIdentities(meta *acme.DirectoryMeta) {
+	if meta != nil && ca.cfg.OnCAAIdentities != nil {
+		ca.cfg.OnCAAIdentities(meta.CAAIdentities)
+	}
 }

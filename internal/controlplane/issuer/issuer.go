@@ -43,6 +43,9 @@ type NameServers interface {
 
 // Config configures an Issuer. Email, Profile, APIHost, NameServers and the EAB fields are optional.
 type Config struct {
+	// OnCAAIdentities, if not nil, receives the CA's names for CAA records whenever its directory is read.
+	OnCAAIdentities func([]string)
+
 	certstate.Target
 	Email, Profile   string
 	EABKeyID, EABKey string

@@ -193,6 +193,7 @@ func (a *attempt) placeOrder(ctx context.Context) (acme.Order, error) {
 	if err != nil {
 		return acme.Order{}, err
 	}
+	a.ca.reportIdentities(directory.Meta)
 	if err := a.ca.checkProfile(directory.Meta); err != nil {
 		return acme.Order{}, err
 	}

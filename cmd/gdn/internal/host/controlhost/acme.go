@@ -147,6 +147,6 @@ func (c *Control) newIssuer() (*issuer.Issuer, error) {
 		Resolver: issuer.NewResolver(resolvers), CheckTransport: issuer.NewCheckTransport(),
 		Store: c.db.Certificates(), Fleet: c.plane.Fleet().Certificates, Lease: c.cfg.Lease, Logger: c.cfg.Logger, Now: now,
 		Database:    c.sharing,
-		NameServers: c.plane.Authority().Challenges,
+		NameServers: c.plane.Authority().Challenges, OnCAAIdentities: c.plane.Fleet().Certificates.SetCAAIdentities,
 	})
 }
