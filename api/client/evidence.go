@@ -22,6 +22,10 @@ type (
 	EditCoverage = evidence.EditCoverage
 	// Audience counts page loads and clients.
 	Audience = evidence.Audience
+	// EffectRepair holds the edits that avoid an effect.
+	EffectRepair = evidence.EffectRepair
+	// RepairRecords is a record set of an EffectRepair.
+	RepairRecords = evidence.RepairRecords
 	// MissingNode is a node that gave no current evidence.
 	MissingNode = evidence.MissingNode
 	// RolloutEvidence holds the results of a rollout's replay, trial and bake.

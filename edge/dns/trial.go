@@ -26,8 +26,7 @@ func (r *responder) record(t *traffic.Recorder, v *edge.View, from netip.Addr) {
 		return
 	}
 	if r.zone != nil {
-		t.CountQuery(r.zone)
-		traffic.QueryFrom(t, from, r.zone, r.node, q.name, q.qtype)
+		traffic.RecordQuery(t, from, r.zone, r.node, q.name, q.qtype)
 	}
 	if r.last != nil && r.last != r.zone && !r.zone.Config.Settings.NoReplay {
 		traffic.QueryFrom(t, from, r.last, 0, q.name, q.qtype) // through an alias, the answer also depends on that zone

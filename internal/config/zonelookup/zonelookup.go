@@ -3,6 +3,7 @@ package zonelookup
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -132,4 +133,32 @@ func (x *Index) Follow(n zone.Name, isLink func(zone.Record) bool) ([]zone.Recor
 		n = rs[link].Target()
 	}
 	return nil, NeverEnds
+}
+
+// IsHostLink reports whether r gives a host the addresses of another name, without proxying it. A name
+// such as _dmarc or s1._domainkey is not a host (RFC 8552).
+func IsHostLink(r zone.Record) bool {
+	if r.Proxied || (r.Type != zone.TypeCNAME && r.Type != zone.TypeALIAS) {
+		return false
+	}
+	return !strings.Contains("."+r.Name.String(), "._")
+}
+
+// Set returns the records that the zone lists for a name and type. The caller owns the result.
+func (x *Index) Set(n zone.Name, t zone.RRType) []zone.Record {
+	return slices.DeleteFunc(slices.Clone(x.Saved(n)), func(r zone.Record) bool { return r.Type != t })
+}
+
+// Sets yields the zone's record sets, which must not be modified.
+func (x *Index) Sets(yield func([]zone.Record) bool) {
+	for rest := x.zone.Records; len(rest) > 0; {
+		end := 1
+		for end < len(rest) && rest[end].Name == rest[0].Name && rest[end].Type == rest[0].Type {
+			end++
+		}
+		if !yield(rest[:end]) {
+			return
+		}
+		rest = rest[end:]
+	}
 }

@@ -31,7 +31,7 @@ func (z *ZoneCoverage) details() *CoverageDetails { return cmp.Or(z.Details, new
 
 // EditCoverage says how much of one part of a change replay or the comparison of backends checked.
 type EditCoverage struct {
-	Kind string `json:"kind" doc:"What is counted: edit, learned, admitted, signed_in, urls, unrepeatable, checks, auth or files."`
+	Kind string `json:"kind" doc:"What is counted: edit, learned, admitted, signed_in, urls, unrepeatable, checks, auth, files or targets."`
 	// Name is the rule or option for an edit, and the host for a backend.
 	Name    string `json:"name,omitempty" doc:"The edited rule or option, or the host whose backend changes."`
 	Checked uint64 `json:"checked" doc:"The samples that matched, or the URLs that were compared."`
@@ -49,6 +49,7 @@ const (
 	CoverageUnrepeatable = "unrepeatable" // the samples of a host that no comparison can repeat
 	CoverageChecks       = "checks"       // the declared checks that the change can affect, on the node that passed most
 	CoverageFiles        = "files"        // a directory that was tested for files which its origin refuses
+	CoverageTargets      = "targets"      // the new targets of records outside the hosted zones
 	// CoverageAuth tests a guard with a stranger's request. If it ran, Reason describes how that
 	// was refused. It is empty after any other outcome, which a warning describes.
 	CoverageAuth = "auth"
@@ -108,6 +109,11 @@ func (c *EditCoverage) text(zone string) string {
 		return fmt.Sprintf("%s: %s passed", zone, plural.Count(int(c.Total), "check"))
 	case c.Kind == CoverageChecks:
 		return fmt.Sprintf("%s: %d of %s passed: %s", zone, c.Checked, plural.Count(int(c.Total), "check"), c.Reason)
+	case c.Kind == CoverageTargets && !c.isGap():
+		return fmt.Sprintf("%s: looked up %s", zone, plural.Count(int(c.Total), "outside target"))
+	case c.Kind == CoverageTargets:
+		left := c.Total - c.Checked
+		return fmt.Sprintf("%s: %s %s not checked", zone, plural.Count(int(left), "outside target"), wasOrWere(left))
 	case !c.isGap():
 		return ""
 	case c.Kind == CoverageSignedIn:

@@ -8,12 +8,15 @@ import (
 
 // Examined names what a replay was able to use, such as "267 recent requests".
 func Examined(i *Impact) (parts []string) {
-	var urls, checks uint64
+	var urls, checks, targets uint64
 	for _, z := range i.Zones {
 		urls += z.Compared
 		for _, c := range z.details().Items {
-			if c.Kind == CoverageChecks {
+			switch c.Kind {
+			case CoverageChecks:
 				checks += c.Checked
+			case CoverageTargets:
+				targets += c.Checked
 			}
 		}
 	}
@@ -22,6 +25,9 @@ func Examined(i *Impact) (parts []string) {
 	}
 	if i.Queries > 0 {
 		parts = append(parts, plural.Count(int(i.Queries), "DNS lookup"))
+	}
+	if targets > 0 {
+		parts = append(parts, plural.Count(int(targets), "outside target"))
 	}
 	if urls > 0 {
 		parts = append(parts, plural.Count(int(urls), "URL")+" on the old and the new backend")

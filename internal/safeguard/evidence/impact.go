@@ -95,6 +95,12 @@ const (
 	CauseFiles = "files"
 	// CauseAuth marks a warning about a password or an authentication service. Its After ends with the fix.
 	CauseAuth = "authentication"
+	// CauseDNS marks a warning about a record. Its After ends with the fix.
+	CauseDNS = "DNS record"
+	// CauseDiverted marks a name, or its mail, that would lead to nodes which do not serve it.
+	CauseDiverted = "proxied target"
+	// CauseMissingTarget marks a record whose new target does not exist.
+	CauseMissingTarget = "missing target"
 	// CauseUndo marks an effect of an undo that comes from comparing versions, and not from a node.
 	CauseUndo = "undo"
 	// CauseNoOrigin marks an unreachable origin whose pool has no other that works. A trial would
@@ -140,6 +146,21 @@ type ImpactEffect struct {
 	LatencyMS int64 `json:"latency_ms,omitzero"`
 	// Example is a method and a path without its query string.
 	Example string `json:"example,omitempty"`
+	// Repair is a pointer so that the struct stays comparable.
+	Repair *EffectRepair `json:"repair,omitzero" doc:"Edits of the zone that avoid the effect, if any are known."`
+}
+
+// EffectRepair holds the ways to keep a name working whose target becomes proxied. Either one is enough.
+type EffectRepair struct {
+	RedirectTo string          `json:"redirect_to,omitempty" doc:"A site that can have the name in its redirect_from."`
+	Records    []RepairRecords `json:"records,omitempty" doc:"Record sets to publish first, in order. They keep the name at its present server."`
+}
+
+// RepairRecords is a record set of an EffectRepair.
+type RepairRecords struct {
+	Name     string   `json:"name" doc:"The name, relative to the zone."`
+	Type     string   `json:"type" doc:"The record type."`
+	Contents []string `json:"contents" doc:"The content of each record."`
 }
 
 // Change describes the effect without its name, counts and example.

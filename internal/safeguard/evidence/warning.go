@@ -8,11 +8,17 @@ func Warnings(effects []ImpactEffect) (lines []string) {
 	for _, e := range effects {
 		switch {
 		case e.Kind != KindWarning:
-		case e.Cause == CauseFiles, e.Cause == CauseAuth:
+		case e.Cause == CauseFiles, e.Cause == CauseAuth, e.Cause == CauseDNS:
 			lines = append(lines, e.Name+": "+e.After)
 		default:
 			lines = append(lines, e.Name+": "+e.After+"; "+warningFix)
 		}
 	}
 	return lines
+}
+
+// DNSWarning returns a warning about the records of a name. topic tells it from the name's other warnings.
+func DNSWarning(zone, name, topic, text string) ImpactEffect {
+	id := EffectID(KindWarning, zone, name, topic)
+	return ImpactEffect{ID: id, Kind: KindWarning, Cause: CauseDNS, Zone: zone, Name: name, Before: topic, After: text}
 }

@@ -17,7 +17,8 @@ import (
 const (
 	maxWorking  = 256 // requests that worked
 	maxRefusals = 64  // requests that were refused, or found no page
-	maxNames    = 128 // DNS questions
+	// assuredNames is no limit. The DNS questions beyond it are the first to go when memory is short.
+	assuredNames = 128
 	// MaxAge is how long an entry lasts after a client last used it.
 	MaxAge = 7 * 24 * time.Hour
 	// These are the memory of an entry without its texts, and of a list without its entries.
@@ -148,7 +149,7 @@ const (
 	names
 )
 
-var sectionLimits = [...]int{working: maxWorking, refusals: maxRefusals, names: maxNames}
+var sectionLimits = [...]int{working: maxWorking, refusals: maxRefusals, names: assuredNames}
 
 func (e *Entry) section() section {
 	switch {
@@ -167,16 +168,19 @@ type List struct {
 	entries map[uint64]*Entry
 	counts  [len(sectionLimits)]int
 	bytes   int64
+	// askedOnce holds the Unix time of the questions that are not entries yet, by key. It is never stored.
+	askedOnce map[uint64]int64
 	// mayHaveMoves saves most requests a search of the entries.
 	mayHaveMoves bool
 }
 
 // Size returns the memory that l uses, in bytes.
 func (l *List) Size() int64 {
+	size := l.Sightings.size() + l.askedOnceSize()
 	if len(l.entries) == 0 {
-		return l.Sightings.size()
+		return size
 	}
-	return listOverhead + l.bytes + l.Sightings.size()
+	return listOverhead + l.bytes + size
 }
 
 // Has reports whether Put would update an entry instead of adding e.
@@ -296,19 +300,31 @@ func (l *List) Expire(now time.Time) (changed bool) {
 		l.entries = maps.Collect(maps.All(l.entries)) // a map does not shrink
 	}
 	l.Sightings.expire(now)
+	l.expireAskedOnce(now)
 	return changed
 }
 
-// Trim removes entries until l is within its limits, and uses at most the given memory.
-func (l *List) Trim(bytes int64) {
+// Trim removes entries until l is within its limits, and uses at most the given memory. It reports
+// whether that has cost a DNS question.
+func (l *List) Trim(bytes int64) (droppedQuestion bool) {
 	l.Sightings.trim(bytes / 2)
-	for len(l.entries) > 0 {
-		fullest := l.fullest()
-		if l.counts[fullest] <= sectionLimits[fullest] && l.Size() <= bytes {
-			return
+	for _, s := range [...]section{working, refusals} {
+		for l.counts[s] > sectionLimits[s] {
+			l.remove(l.leastNeeded(s))
 		}
-		l.remove(l.leastNeeded(fullest))
 	}
+	if l.askedOnceSize() > max(bytes/2, 0) {
+		l.askedOnce, droppedQuestion = nil, true
+	}
+	for len(l.entries) > 0 && l.Size() > bytes {
+		if fullest := l.fullest(); fullest == names {
+			l.dropQuestions()
+			droppedQuestion = true
+		} else {
+			l.remove(l.leastNeeded(fullest))
+		}
+	}
+	return droppedQuestion
 }
 
 // fullest returns the section that has used most of its limit.

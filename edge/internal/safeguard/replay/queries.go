@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	mdns "github.com/miekg/dns"
+
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/dns"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
@@ -41,7 +43,7 @@ func (z *zoneRun) nextQuery(comparer *dns.Comparer) bool {
 	if !z.ownsQuery(wire) {
 		return true
 	}
-	if s.Learned == nil {
+	if s.Learned == nil && !z.isDelegationCheck(wire, qtype) {
 		z.coverage.Samples++
 	}
 	z.queriesDone++
@@ -59,6 +61,13 @@ func (z *zoneRun) nextQuery(comparer *dns.Comparer) bool {
 	}
 	z.add(f)
 	return true
+}
+
+// isDelegationCheck reports whether the control plane or a secondary may have sent a query. Such a query
+// does not show that clients use the zone, so it must not spare a change its bake.
+func (z *zoneRun) isDelegationCheck(name []byte, qtype uint16) bool {
+	isUpkeep := qtype == mdns.TypeSOA || qtype == mdns.TypeNS || qtype == mdns.TypeDNSKEY
+	return isUpkeep && string(name) == z.change.Zone().Apex()
 }
 
 // answerChange describes a changed answer.
@@ -125,6 +134,9 @@ func (z *zoneRun) demand() *demand {
 		d.repeats[name] = addTo(types, name, qtype) < d.names[name]
 		addTo(d.labels, z.change.Label(z.Before, name), name)
 	}
+	for _, e := range traffic.Learned(z.recorder, z.change.Before) {
+		d.repeats[e.Name] = d.repeats[e.Name] || e.Type != 0
+	}
 	for _, r := range z.change.After.Config.Records {
 		d.targets[r.Target().String()] = true
 	}
@@ -144,9 +156,9 @@ func (z *zoneRun) expectedLoss(s *traffic.Sample, name, label string, rrtype zon
 		return "used ACME challenge"
 	}
 	switch d := z.demand(); {
-	case s.Learned != nil: // it has been asked more than once
+	case s.Learned != nil, d.repeats[name]: // it has been asked more than once
 	case d.targets[name] || z.Before.ZoneFor(name) != z.change.Before:
-	case label != name && !d.repeats[name] && len(d.labels[label]) >= minRandomNames:
+	case label != name && len(d.labels[label]) >= minRandomNames:
 		return "names queried once"
 	case d.names[name] == 1 && len(z.sampledQueries) >= minZoneQueries && s.Every <= maxNoiseEvery:
 		return "queried once"

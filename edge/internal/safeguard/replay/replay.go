@@ -54,6 +54,7 @@ type zoneRun struct {
 
 	sampled, sampledQueries []traffic.Sample // all of them
 	mayExpose               bool
+	recorder                *traffic.Recorder
 
 	// These are reported once the zone's samples have been replayed.
 	effects    []sampleEffect
@@ -126,6 +127,7 @@ func (z *zoneRun) report(comparer *dns.Comparer) {
 	z.reportCertificates()
 	z.reportForcedHTTPS()
 	z.reportRecords(comparer)
+	z.reportUncheckedRemovals(comparer)
 	z.excuseRefusals()
 	z.combineEffects()
 	z.coverage.Details.Items = z.edits.report()
@@ -145,12 +147,14 @@ func (z *zoneRun) load(recorder *traffic.Recorder) {
 		return
 	}
 	z.inherited = source.Config.ID != z.change.Zone().Config.ID
+	z.recorder = recorder
 	z.coverage.OptedOut = source.Config.Settings.NoReplay
 	z.requests, z.queries = recorder.Samples(source)
 	z.sampled, z.sampledQueries = z.requests, z.queries
 	for _, s := range [][]traffic.Sample{z.requests, z.queries} {
 		rand.Shuffle(len(s), func(i, j int) { s[i], s[j] = s[j], s[i] })
 	}
+	z.putRemovedNamesFirst()
 	// Replay a successful request first, because only such a request can show harm.
 	if i := slices.IndexFunc(z.requests, func(s traffic.Sample) bool { return !s.Local && s.Status < http.StatusBadRequest }); i > 0 {
 		z.requests[0], z.requests[i] = z.requests[i], z.requests[0]

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/learned"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/privacy"
 	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
@@ -273,37 +272,4 @@ func (l *lesson) responseHeader() learned.Lines {
 		}
 	}
 	return learned.Lines(b.String())
-}
-
-// learnQuery adds a sampled question to the list of z once it has been asked twice. The entry has the
-// configured name that answers it, so no client chooses the stored name.
-func (r *Recorder) learnQuery(s *zoneState, z *edge.Zone, wire []byte, qtype uint16) {
-	r.editList(s, z.Owner(), func(list *learned.List) bool {
-		name := NameOf(wire)
-		e := learned.Entry{Name: answeringName(z, name), Type: qtype, Seen: r.now()}
-		if e.Name == "" || qtype == 0 {
-			return false
-		}
-		isKnown := e.Name == name && list.Has(&e)
-		return (isKnown || list.Sightings.Again([...]string{"query", name, string(rune(qtype))})) && list.Put(e)
-	})
-}
-
-// answeringName returns name if z has records for it, and otherwise the wildcard or the delegation that
-// covers it. It returns "" for a name of another zone.
-func answeringName(z *edge.Zone, name string) string {
-	if configures(z, name) {
-		return name
-	}
-	for _, parent, ok := strings.Cut(name, "."); ok; _, parent, ok = strings.Cut(parent, ".") {
-		switch {
-		case configures(z, "*."+parent):
-			return "*." + parent
-		case parent == z.Config.Name.String():
-			return ""
-		case configures(z, parent):
-			return strings.Clone(parent)
-		}
-	}
-	return ""
 }

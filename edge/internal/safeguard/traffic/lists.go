@@ -33,12 +33,12 @@ type zoneList struct {
 
 // editList calls edit with the list of a zone, unless the memory limit leaves no room for a list.
 // edit reports whether the list must be stored again.
-func (r *Recorder) editList(s *zoneState, owner fair.Owner, edit func(*learned.List) bool) {
+func (r *Recorder) editList(s *zoneState, owner fair.Owner, edit func(*learned.List) bool) (hasRoom bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	isFull := s.list == nil && r.listBytes.Used()+leastListShare > MaxLearnedMemory
 	if s.optedOut || isFull {
-		return
+		return !isFull
 	}
 	if s.list == nil {
 		s.list = &zoneList{owner: owner}
@@ -47,15 +47,22 @@ func (r *Recorder) editList(s *zoneState, owner fair.Owner, edit func(*learned.L
 		r.listEdits.Add(1)
 	}
 	r.chargeList(s, owner)
+	return true
 }
 
 // chargeList trims the list of s to its share, and charges its memory to owner. s.mu must be held.
 func (r *Recorder) chargeList(s *zoneState, owner fair.Owner) {
 	l := s.list
 	r.listBytes.Release(l.owner, l.charged)
-	l.Trim(max(shareOf(MaxLearnedMemory, r.listHolders.Load(), owner), leastListShare))
+	share := shareOf(MaxLearnedMemory, r.listHolders.Load(), owner)
+	whole := shareOf(MaxLearnedMemory, nil, owner)
+	allowed := min(share+r.listLoan.Load(), whole)
+	dropped := l.Trim(max(allowed, leastListShare))
 	for l.Size() > 0 && !r.listBytes.Take(owner, l.Size()) {
-		l.Trim(l.Size() * 3 / 4)
+		dropped = l.Trim(l.Size()*3/4) || dropped
+	}
+	if dropped {
+		r.noteDropped(s)
 	}
 	l.owner, l.charged = owner, l.Size()
 	if l.charged == 0 {
@@ -91,6 +98,7 @@ func (r *Recorder) ageLists(states []*zoneState) {
 		}
 		s.mu.Unlock()
 	}
+	r.listLoan.Store(loanOf(states, &holders))
 	r.listHolders.Store(&holders)
 	for _, s := range states {
 		s.mu.Lock()
@@ -102,6 +110,26 @@ func (r *Recorder) ageLists(states []*zoneState) {
 		}
 		s.mu.Unlock()
 	}
+}
+
+// loanOf divides half of the unused shares between the lists that have nearly used theirs. One large zone
+// among fifty small ones thus gets about half of the memory, and not a fiftieth. The other half lets the
+// lenders grow until the next call, which takes back what they need.
+func loanOf(states []*zoneState, holders *map[fair.Owner]int64) int64 {
+	var unused, borrowers int64
+	for _, s := range states {
+		s.mu.Lock()
+		if l := s.list; l != nil {
+			share := shareOf(MaxLearnedMemory, holders, l.owner)
+			if l.charged > share*3/4 {
+				borrowers++
+			} else {
+				unused += share - l.charged
+			}
+		}
+		s.mu.Unlock()
+	}
+	return unused / 2 / max(borrowers, 1)
 }
 
 // ListVersion changes whenever the stored form of the lists does.
@@ -121,6 +149,7 @@ func EncodeLists(r *Recorder) (data []byte) {
 	r.mu.Lock()
 	zones := maps.Clone(r.zones)
 	r.mu.Unlock()
+	data = r.appendDrops(data, zones)
 	for id, s := range zones {
 		data = learned.AppendLines(data, id, s.entries())
 	}
@@ -142,6 +171,7 @@ func (s *zoneState) entries() []learned.Entry {
 // RestoreLists adds the stored entries of the zones that view serves. It keeps every entry that it can
 // read, even if it returns an error.
 func RestoreLists(r *Recorder, view *edge.View, data []byte) error {
+	data = r.restoreDrops(view, data)
 	outdated, err := learned.ParseLines(r.restoreTables(view, data), func(id zone.ID, e learned.Entry) {
 		z := view.ZoneFor(e.Name)
 		if z == nil || z.Config.ID != id || z.Config.Settings.NoReplay || r.now().Sub(e.Seen) > learned.MaxAge {

@@ -87,8 +87,8 @@ func TestOnlyConfiguredNamesAreLearned(t *testing.T) {
 	for i := range 600 {
 		s.learnQuery(s.state(s.view.Host(agedHost)), s.view.Host(agedHost), wire, uint16(1000+i/2))
 	}
-	if all := s.listed(); len(all) != 128 || !slices.Contains(all, "www.z0.example A") {
-		t.Errorf("%d entries, or the types of one name have displaced another name", len(all))
+	if all := s.listed(); len(all) != 2 || !slices.Contains(all, "www.z0.example A") {
+		t.Errorf("%d entries, so questions without an answer were learned", len(all))
 	}
 }
 

@@ -50,6 +50,8 @@ type Recorder struct {
 	// listHolders is like exemplarHolders for learned lists, at the last decay.
 	listHolders          atomic.Pointer[map[fair.Owner]int64]
 	listEdits, listDrops atomic.Int64 // see ListVersion
+	// listLoan is the memory that a list may use beyond its share, because others leave theirs unused.
+	listLoan atomic.Int64
 
 	unreportedHTTP atomic.Int64 // zones that have request counters for a summary
 
@@ -66,6 +68,7 @@ type Recorder struct {
 // zoneState holds a zone's samples and counts. It persists across configuration changes, so that
 // the samples survive a reverted trial.
 type zoneState struct {
+	marks      atomic.Pointer[questionMarks] // may be nil; each query reads it with unreported
 	unreported unreported
 	events     atomic.Pointer[events.Zone] // see EventCache
 
@@ -77,6 +80,7 @@ type zoneState struct {
 	requests, queries reservoirSlot
 	exemplars         *exemplars   // may be nil
 	list              *zoneList    // may be nil
+	droppedAt         atomic.Int64 // when the list last had no room for a question, in Unix time
 	open              *Fingerprint // the sampled requests in flight, newest first
 	removed           bool         // the live view lacks the zone
 	optedOut          bool
@@ -119,6 +123,7 @@ func (r *Recorder) state(z *edge.Zone) *zoneState {
 	s := r.zones[z.Config.ID]
 	if s == nil {
 		s = new(zoneState)
+		r.resetMarks(s, z)
 		r.zones[z.Config.ID] = s
 	}
 	z.TrafficState().Store(s)
@@ -169,6 +174,7 @@ func (r *Recorder) changeState(c Change) *zoneState {
 	s.removed, s.optedOut = c.After == nil, c.After != nil && c.After.Config.Settings.NoReplay
 	r.expire(s)
 	r.pruneTable(s, c)
+	r.resetMarks(s, c.After)
 	if s.optedOut {
 		r.dropList(s)
 	}
@@ -253,6 +259,7 @@ func (r *Recorder) decayZones() {
 	for _, s := range states {
 		s.mu.Lock()
 		r.expire(s)
+		r.ageMarks(s)
 		s.history.decay()
 		hosts += len(s.history.all())
 		s.mu.Unlock()

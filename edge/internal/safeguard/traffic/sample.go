@@ -212,6 +212,26 @@ func (r *Recorder) Query(z *edge.Zone, node int, name []byte, qtype uint16) {
 // QueryFrom offers a query for sampling. node is the name's index in z, or -1 if it does not exist.
 // Names that do not exist share one stratum, so that a flood of them displaces nothing else.
 func QueryFrom(r *Recorder, resolver netip.Addr, z *edge.Zone, node int, name []byte, qtype uint16) {
+	r.offerQuery(resolver, z, node, name, qtype, false)
+}
+
+// RecordQuery combines CountQuery and QueryFrom, at less cost.
+func RecordQuery(r *Recorder, resolver netip.Addr, z *edge.Zone, node int, name []byte, qtype uint16) {
+	r.offerQuery(resolver, z, node, name, qtype, true)
+}
+
+func (r *Recorder) offerQuery(resolver netip.Addr, z *edge.Zone, node int, name []byte, qtype uint16, count bool) {
+	s := r.state(z)
+	if count {
+		s.unreported.queries.Add(1)
+	}
+	marks := s.marks.Load()
+	// An alias from another zone has the node of the apex, but must not use up its marks.
+	isFresh := marks.lacks(node, qtype) && (node > 0 || string(name) == z.Apex())
+	if isFresh {
+		s.mark(marks, node, qtype)
+		r.learnQuery(s, z, name, qtype)
+	}
 	shift, ok := r.admit(&r.taken)
 	if !ok {
 		return
@@ -220,10 +240,9 @@ func QueryFrom(r *Recorder, resolver netip.Addr, z *edge.Zone, node int, name []
 	if node >= 0 {
 		stratum = 1 + uint8((uint(node)*4+uint(qtype))%(strataPerSet-1))
 	}
-	s := r.state(z)
 	if shift, take := r.draw(&s.queries, stratum, shift); take && !z.Config.Settings.NoReplay {
 		r.insert(z.Owner(), s, &s.queries, item{data: packQuery(resolver, name, qtype), at: r.now().UnixNano(), stratum: stratum, shift: shift})
-		if node >= 0 {
+		if node >= 0 && !isFresh {
 			r.learnQuery(s, z, name, qtype)
 		}
 	}

@@ -284,7 +284,7 @@ func BenchmarkOverhead(b *testing.B) {
 			},
 			{
 				"query", func(i int) *edge.Zone { z, _ := view.ZoneForWire(names[i]); return z },
-				func(i int, z *edge.Zone) { r.CountQuery(z); r.Query(z, 1, names[i], dns.TypeA) },
+				func(i int, z *edge.Zone) { RecordQuery(r, netip.Addr{}, z, 1, names[i], dns.TypeA) },
 			},
 		}
 		for i := range 4 * n { // fill every reservoir
