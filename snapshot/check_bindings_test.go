@@ -1,6 +1,7 @@
 package snapshot_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -40,6 +41,7 @@ func TestWarningsAboutServiceBindings(t *testing.T) {
 			zoneWith(t, 2, "example.net", proxied), zoneWith(t, 3, "stranger.example", proxied))
 		in[2].Workspace = "stranger"
 		_, got, err := snapshot.Build(snapshot.Input{Zones: in}, snapshot.Meta{})
+		got = slices.DeleteFunc(got, func(w snapshot.Problem) bool { return w.Code == "target_proxied" }) // of the aliases on the way
 		object := "record " + strings.Join(strings.Fields(records)[:2], " ")
 		if err != nil || len(got) != min(len(want), 1) ||
 			want != "" && (got[0].Code != "binding_proxied" || got[0].Object != object || !strings.Contains(got[0].Message, want)) {

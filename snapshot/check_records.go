@@ -62,6 +62,9 @@ func (j *judge) name(rs []zone.Record) {
 			j.targetAddress(r)
 			j.targetProxied(r)
 		}
+		if zonelookup.IsHostLink(*r) {
+			j.linkUnserved(r)
+		}
 		if j.index().IsServedCNAME(*r) {
 			j.cnameLoop(r)
 		}

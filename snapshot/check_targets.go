@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/config/recordlint"
 	"github.com/guardyn-edge/guardyn/internal/config/zonelookup"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -37,6 +38,15 @@ func (j *judge) targetProxied(r *zone.Record) {
 	if slices.ContainsFunc(rs, isProxied) {
 		j.warn(j.label(r), "target_proxied", "the target %s is proxied, so it resolves to the nodes, which forward only "+
 			"HTTP; stop proxying %s, or point the record at a name that is not proxied", r.Target(), rs[0].Name)
+	}
+}
+
+// linkUnserved warns if a CNAME or alias leads visitors to nodes that have no site for its name.
+func (j *judge) linkUnserved(r *zone.Record) {
+	rs, _ := j.index().Follow(r.Target(), zonelookup.IsHostLink)
+	if slices.ContainsFunc(rs, isProxied) && !balancer.Serves(j.z, r.Name) {
+		j.warn(j.label(r), "target_proxied", "the name leads to the proxied %s, but the nodes have no site for %s; "+
+			"give it a site or a redirect, or point it at a name that is not proxied", rs[0].Name, r.Name)
 	}
 }
 

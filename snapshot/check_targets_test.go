@@ -19,7 +19,7 @@ func TestWarningsAboutTargetsAndMailPolicies(t *testing.T) {
 	for records, want := range map[string]string{
 		mx + "|" + proxied:                                         "record @ MX target_proxied",
 		mx + "|* CNAME example.net. proxied":                       "record @ MX target_proxied",
-		mx + "|mail ALIAS example.com.|@ A 192.0.2.7 proxied":      "record @ MX target_proxied",
+		mx + "|mail ALIAS example.com.|@ A 192.0.2.7 proxied":      "record @ MX target_proxied|record mail ALIAS target_proxied",
 		mx + "|mail A 192.0.2.1|* A 192.0.2.7 proxied":             "",
 		mx + "|mail ALIAS example.net.":                            "",
 		mx + "|mail NS ns.example.net.|* A 192.0.2.7 proxied":      "",

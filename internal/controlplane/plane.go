@@ -340,6 +340,7 @@ func New(cfg Config) (*Plane, error) {
 		p.fleet.Problems.AddSource(p.authority.Keeper.Problems)
 		p.fleet.Problems.AddSource(p.observer.Problems)
 		p.rollout.Previews.UsePredictor(p.observer)
+		p.rollout.Previews.UseTargetResolver(p.observer)
 		builder.UseSignedZones(p.authority.Keeper)
 	}
 	if cfg.Tables.Names != nil {

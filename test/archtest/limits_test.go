@@ -212,8 +212,8 @@ var inOrder = []namedLimit{
 	{"Exemplar age", limit{"edge/internal/safeguard/traffic maxExemplarAge", "t", "edge/internal/safeguard/traffic TestExemplarsLastAWeek"}},
 	{"Memory for learned entries", limit{"edge/internal/safeguard/traffic MaxLearnedMemory", "b", "edge/internal/safeguard/traffic TestListsAreBounded"}},
 	{"Learned requests that worked, per zone", limit{"edge/internal/safeguard/learned maxWorking", "n", "edge/internal/safeguard/traffic TestListsAreBounded"}},
-	{"Learned DNS questions per zone", limit{"edge/internal/safeguard/learned maxNames", "n", "edge/internal/safeguard/traffic TestOnlyConfiguredNamesAreLearned"}},
 	{"Age of a learned entry", limit{"edge/internal/safeguard/learned MaxAge", "t", "edge/internal/safeguard/traffic TestListsAreStoredAndExpire"}},
+	{"Outside targets that are looked up for a change, old and new, per zone", limit{"internal/controlplane/rollout maxZoneLookups", "n", "cmd/gdn/internal/fleettest TestLookupsOfTargetsAreLimited"}},
 	{"Replay time", limit{"edge/internal/safeguard/replay timeLimit", "t", "edge/internal/safeguard/replay TestEveryZoneIsReplayedDespiteTheTimeLimit"}},
 	{"Replay time for the first 10 requests and queries of all zones", limit{"edge/probe replayTimeout", "t", "edge/probe TestVoteWithoutReplayOfASampledZone"}},
 	{"Hosts with their own counters, per zone", limit{"edge/internal/safeguard/traffic maxZoneHosts", "n", "edge/internal/safeguard/traffic TestHostsAreBounded"}},
@@ -353,6 +353,7 @@ var inOrder = []namedLimit{
 // unlisted has the limits that a user neither sets, plans for, nor needs to understand an output.
 // They have no row on the page, but still need a test.
 var unlisted = []namedLimit{
+	{"Ignored certificates in a file", limit{"internal/config/gitops maxIgnoredCertificates", "n", "internal/config/gitops TestIgnoredCertificatesInFiles"}},
 	{"Held zones in an acknowledgement", limit{"internal/protocol/nodeproto maxHeldZonesBytes", "b", "internal/protocol/nodeproto TestHeldZonesAreLimited"}},
 	{"Descriptors kept for the requests of idle connections", limit{"edge/internal/capacity maxPromised", "n", "edge/web TestFullNodeReclaimsIdleConnections"}},
 	{"Precedence of a connection after a large response", limit{"edge/internal/capacity maxReadSeconds", "n", "edge/internal/capacity TestOrderOfReclaiming"}},

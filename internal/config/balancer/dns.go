@@ -137,3 +137,15 @@ func UndialedPools(z *zone.Zone) map[string]bool {
 	}
 	return undialed
 }
+
+// Serves reports whether z has a site for host: its own, a wildcard above it, or one that it redirects to.
+func Serves(z *zone.Zone, host zone.Name) bool {
+	for name, b := range z.LoadBalancers {
+		covers := name.IsWildcard() && host.Parent().Under(name.Parent())
+		matches := name == host || covers || slices.Contains(b.RedirectFrom, host)
+		if matches && !b.DNSOnly {
+			return true
+		}
+	}
+	return false
+}

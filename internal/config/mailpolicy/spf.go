@@ -17,6 +17,7 @@ type spfCheck struct {
 	Checker
 	lookups int
 	path    []zone.Name // the references that are being followed
+	outside []string    // the references that leave the zone
 }
 
 // policy checks an SPF policy and those that it refers to. at is the name by which another policy
@@ -79,6 +80,7 @@ func (c *spfCheck) follow(target string) *Fault {
 	}
 	records, end := c.Names.Follow(name, c.Names.IsServedCNAME)
 	if end == zonelookup.LeavesZone {
+		c.outside = append(c.outside, name.String())
 		return nil
 	}
 	policies := slices.DeleteFunc(slices.Clone(records), func(r zone.Record) bool { return Of(r) != spfPolicy })

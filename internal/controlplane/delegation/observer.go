@@ -100,8 +100,9 @@ type Config struct {
 
 // Observer checks the delegations of published zones. Its callers must check permissions.
 type Observer struct {
-	cfg    Config
-	budget budget
+	cfg         Config
+	budget      budget
+	slowTargets slowNames
 	// fleet is the last result of Platform.Fleet.
 	fleet atomic.Pointer[datedFleet]
 

@@ -318,6 +318,11 @@ func (s *Sites) editIn(ctx context.Context, p model.Principal, row model.ZoneRow
 	for _, m := range sitecheck.Mistakes(saved, z.LoadBalancers[host]) {
 		warn(m.Code, "%s", m.Message)
 	}
+	// localhost is the one such name that people commonly mean.
+	if !exists && !strings.Contains(host.String(), ".") && host.String() != "localhost" {
+		warn("host_top_level", "%s has no domain, so it is a top-level zone of its own; "+
+			"if you meant a name such as %[1]s.example.com, remove this zone and use the full name", host)
+	}
 	if res.DefaultsSkipped {
 		warn("feature_unsupported", "the site does not get the defaults of a new site, because a node does not support them; "+
 			"upgrade the nodes, then run gdn site set %s --cache=false --stream=false%s", host, w.fixFlag)

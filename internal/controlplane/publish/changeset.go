@@ -200,6 +200,9 @@ func (s *Changes) dryRun(ctx context.Context, p model.Principal, c *change.Chang
 	}
 	res.Plan = mg.Plan
 	res.Plan.Warnings = append(res.Plan.Warnings, ofSaved...)
+	if c.IsUndo() {
+		res.Plan.Warnings = append(res.Plan.Warnings, mg.cacheWarnings()...)
+	}
 	if !p.Operator {
 		build.ConcealPlan(res.Plan)
 		res.Repeats = mg.HideRepeats(p)

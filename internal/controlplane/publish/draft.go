@@ -1,6 +1,8 @@
 package publish
 
 import (
+	"slices"
+
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
@@ -67,3 +69,13 @@ func termsOf(c *change.Change, rules []rule, zones []snapshot.ZoneChange) terms 
 
 // everyConsent is the consent of a dry run, which shows what needs consent instead of failing.
 var everyConsent = change.Consent{Disruption: true, RolledBack: true, Expired: true}
+
+// Sides returns what replay compares. Neither a way back nor the client of a dynamic update can wait
+// for a resolver.
+func (d *draft) Sides() rollout.Sides {
+	sides := d.Preview.Sides()
+	canWait := func(c *change.Change) bool { return !c.IsUndo() && !isUpdate(c) }
+	noneCanWait := len(d.changes) > 0 && !slices.ContainsFunc(d.changes, canWait)
+	sides.NoLookups = d.rollback || noneCanWait
+	return sides
+}

@@ -234,7 +234,9 @@ func (s *Rollbacks) aim(ctx context.Context, p model.Principal, r RollbackReques
 	if err != nil {
 		return nil, err
 	}
+	t.rollback = true
 	t.warnOfOpenings()
+	t.Plan.Warnings = append(t.Plan.Warnings, t.cacheWarnings()...)
 	if err := s.pipeline.check(ctx, &t.draft, r.terms(t)); err != nil {
 		return nil, err
 	}
@@ -244,7 +246,6 @@ func (s *Rollbacks) aim(ctx context.Context, p model.Principal, r RollbackReques
 		}
 		rollout.MarkHarm(t.Plan, t.impact.Effects)
 	}
-	t.rollback = true
 	if err := s.scheduler.overtake(ctx, &t.draft); err != nil {
 		return nil, err
 	}

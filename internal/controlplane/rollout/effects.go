@@ -22,7 +22,9 @@ type Sides struct {
 	Urgent bool
 	// TooLarge means that there is no memory to replay an urgent undo.
 	TooLarge bool
-	list     string // see seal.Preview
+	// NoLookups means that the change must not wait for the lookups of its records' targets.
+	NoLookups bool
+	list      string // see seal.Preview
 }
 
 // EffectsOf returns the effects of changing the given zones, harmful ones first.

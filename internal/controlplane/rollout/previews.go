@@ -47,7 +47,8 @@ type Previews struct {
 	evidence  *Evidence
 	resolver  *access.Resolver
 	refused   refused.Memory
-	predictor Predictor // may be nil
+	predictor Predictor      // may be nil
+	targets   TargetResolver // may be nil
 	advise    func(variable, value string) string
 
 	open       watch.Value[[]Observation] // never nil
@@ -250,7 +251,7 @@ func (s *Previews) complete(ctx context.Context, change Sides, impact *Impact) (
 		return impact, err
 	}
 	// These effects need no samples, so they are not remembered.
-	predicted, err := s.predict(ctx, change)
+	predicted, err := s.predict(ctx, change, impact)
 	if err != nil || len(predicted) == 0 {
 		return impact, err
 	}
@@ -265,8 +266,12 @@ func (s *Previews) complete(ctx context.Context, change Sides, impact *Impact) (
 	return &completed, nil
 }
 
-func (s *Previews) predict(ctx context.Context, change Sides) ([]evidence.ImpactEffect, error) {
-	effects := brokenAliases(change)
+func (s *Previews) predict(ctx context.Context, change Sides, impact *Impact) ([]evidence.ImpactEffect, error) {
+	effects, err := s.checkDestinations(ctx, change, impact)
+	if err != nil {
+		return nil, err
+	}
+	effects = append(effects, brokenAliases(change)...)
 	if s.predictor == nil {
 		return effects, nil
 	}

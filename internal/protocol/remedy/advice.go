@@ -45,6 +45,7 @@ const (
 
 	CreateZone  Advice = "to create the zone first"
 	ReplaceSite Advice = "to replace what the host has now"
+	KeepNames   Advice = "to keep those names working"
 	GrantPath   Advice = "to grant it as an operator"
 	ShareGrant  Advice = "to grant it to its present users too"
 )

@@ -28,8 +28,8 @@ var codesWithFix = []string{change.CodeDraft, change.CodeConflict, change.CodeEx
 
 // advise completes the message and the hint of an error.
 func (a *app) advise(err error, message, general string) (_, hints string) {
-	var ways []string
 	stop := stoppingEffects(err)
+	ways := a.dnsRepairs(stop)
 	if stop.repair != "" {
 		ways = append(ways, stop.repair)
 	}

@@ -49,6 +49,7 @@ func TestChangesPrintEditsChecksAndOneResult(t *testing.T) {
 			"checked: *",
 			"✓ v4"+result)
 		f.wantLines("rollback --safe",
+			"warning: example.com: resolvers may keep the undone answer for mail.example.com for up to 5m",
 			"mail.example.com: removed A 192.0.2.25",
 			"checked: *",
 			"✓ v3"+result,

@@ -296,7 +296,8 @@ func TestNowAndPublishWarnOfRecords(t *testing.T) {
 				w.matches("record add example.com c CNAME absent.example.com."+flags, "warning: .*absent.example.com does not exist")
 				cut := "v=DKIM1;k=rsa;p=MIIBIjANBgkqhkiG9w0BAQEFAAOCAQ8AMIIBCgKCAQEA" + strings.Repeat("A", 195)
 				w.matches("record add example.com s._domainkey TXT "+cut+flags, "warning: .*_domainkey")
-				w.matches("record set example.com mail A 192.0.2.25 --proxied"+flags, "warning: .*MX")
+				proxy := "record set example.com mail A 192.0.2.25 --proxied" + flags
+				w.matches(proxy+w.isRefused(proxy, "accept no mail"), "warning: .*MX")
 			})
 		})
 	}

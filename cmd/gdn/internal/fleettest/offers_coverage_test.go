@@ -18,6 +18,7 @@ var sourceTree = os.DirFS("../../../..")
 // or a parent zone. Each has the file of the test that follows it, and the text with which it does.
 var followedElsewhere = map[remedy.Advice]struct{ file, text string }{
 	remedy.AwaitOutcome:           {here + "bake_warn_test.go", "remedy.AwaitOutcome"},
+	remedy.KeepNames:              {here + "destinations_test.go", "takes(remedy.KeepNames"},
 	remedy.SaveInstead:            {here + "now_risks_test.go", "takes(remedy.SaveInstead"},
 	remedy.RepeatEdit:             {here + "now_risks_test.go", "takes(remedy.RepeatEdit"},
 	remedy.ApplyFirst:             {here + "now_risks_test.go", "takes(remedy.ApplyFirst"},

@@ -217,6 +217,8 @@ func (h *host) checkRecords(ctx context.Context) Step {
 	all := slices.Concat(v4, v6)
 	slices.SortFunc(saved, netip.Addr.Compare)
 	switch {
+	case len(all) == 0 && h.records[0].Type == "CNAME":
+		return h.checkCNAME(ctx)
 	case len(all) == 0 && saved == nil:
 		return h.checkType(ctx, h.records[0].Type)
 	case len(all) == 0:

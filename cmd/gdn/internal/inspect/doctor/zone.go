@@ -112,6 +112,7 @@ func (c *Checker) run(ctx context.Context, name zone.Name, requested *url.URL) (
 	if more {
 		report.add("sites", Skipped.saying("only the first %d sites were checked; run gdn doctor HOST for another", MaxSites))
 	}
+	z.addMail(ctx, report, name)
 	z.addAuth(ctx, report, name)
 	z.addChecks(report)
 	if z.addProblems(ctx, report, name); ctx.Err() != nil {
@@ -232,6 +233,7 @@ func (z *zoneRun) appendSites(ctx context.Context, names []zone.Name) (_ []zone.
 		}
 	}
 	scanned := 0
+	var links []client.Record
 	for r, err := range client.All(ctx, func(ctx context.Context, o client.PageOptions) (*client.Page[client.Record], error) {
 		return z.API.Records(ctx, z.zone.String(), client.RecordFilter{}, o)
 	}) {
@@ -240,9 +242,18 @@ func (z *zoneRun) appendSites(ctx context.Context, names []zone.Name) (_ []zone.
 		}
 		if r.Proxied {
 			names = appendNames(names, r.Name)
+		} else if r.Type == "CNAME" || r.Type == "ALIAS" {
+			links = append(links, r)
 		}
 		if scanned++; len(names) > MaxSites || scanned > maxScannedRecords {
 			return names[:min(len(names), MaxSites)], true, nil
+		}
+	}
+	// A name that points at a site leads to the nodes too.
+	for _, r := range links {
+		target, _ := zone.ParseName(r.Content)
+		if slices.Contains(names, target) && !strings.Contains("."+r.Name, "._") {
+			names = appendNames(names, r.Name)
 		}
 	}
 	return names[:min(len(names), MaxSites)], len(names) > MaxSites, nil
