@@ -97,8 +97,12 @@ func (h *Handler) searchSites(c *call) (out client.SiteStatePage, err error) {
 	l := cut(found.Items, func(s status.SiteState) string { return s.Zone + " " + s.Host }, page)
 	out = client.SiteStatePage{Counts: found.Counts, HealthCounts: found.HealthCounts, Next: cursor(l.Next)}
 	for _, s := range l.Items {
-		out.Items = append(out.Items, client.SiteState{Site: s.Saved, State: s.State, Health: client.Health(s.Health)})
+		item := client.SiteState{Site: s.Saved, State: s.State, Health: client.Health(s.Health), Live: s.Live}
+		item.SavedRestricted, item.Restricted = s.Restricted()
+		out.Items = append(out.Items, item)
 	}
+	const listed = 100
+	out.Removed = found.Removed[:min(len(found.Removed), listed)]
 	return out, nil
 }
 

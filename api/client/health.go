@@ -45,11 +45,16 @@ type SiteState struct {
 	Site   SavedSite `json:"site" doc:"The site as it is saved."`
 	State  string    `json:"state" enum:"live,pending,held,rejected,rolled_back" doc:"live if the site is published as it is saved, and otherwise the state of its zone."`
 	Health Health    `json:"health" doc:"Whether the published site works."`
+
+	Live            *SavedSite `json:"live,omitzero" doc:"The published site, if there is one and it differs from the saved site."`
+	Restricted      bool       `json:"restricted,omitzero" doc:"Whether the zone's live rules may refuse some of the host's visitors. Rate limits do not count."`
+	SavedRestricted bool       `json:"saved_restricted,omitzero" doc:"The same for the zone's saved rules."`
 }
 
 // SiteStatePage is one page of [Client.FindSites].
 type SiteStatePage struct {
 	Items        []SiteState    `json:"items" doc:"The sites, by zone and host."`
+	Removed      []SavedSite    `json:"removed,omitempty" doc:"Up to 100 live sites that match the search, and whose removal is only saved."`
 	Counts       map[string]int `json:"counts" doc:"The number of sites in each state whose host matches the search."`
 	HealthCounts map[string]int `json:"health_counts" doc:"The number of those sites by health."`
 	Next         string         `json:"next,omitempty" doc:"The cursor of the next page, if there is one."`

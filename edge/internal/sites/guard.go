@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/password"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/config/filepaths"
+	"github.com/guardyn-edge/guardyn/internal/config/guards"
 	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -33,7 +34,7 @@ type Guard struct {
 }
 
 // GuardName returns the name of the rules of a site's or a prefix's authentication.
-func GuardName(host, prefix string) string { return "the auth of " + host + prefix }
+func GuardName(host, prefix string) string { return guards.AuthName(host, prefix) }
 
 // compileGuard returns nil if a is nil.
 func (s *Site) compileGuard(prefix string, a *zone.Auth) *Guard {

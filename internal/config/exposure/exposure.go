@@ -176,3 +176,17 @@ func (c *comparison) rulesOnHost(host zone.Name) Findings {
 	c.ofClass[class] = c.liftedRules(host)
 	return c.ofClass[class]
 }
+
+// RestrictedByRules returns a test for the sites of the served zone z whose visitors its rules may refuse.
+// Rate limits do not count.
+func RestrictedByRules(z *zone.Zone) func(host zone.Name) bool {
+	withoutRules := *z
+	withoutRules.Rulesets = nil
+	restricted := map[zone.Name]bool{}
+	isIncomplete := false
+	for _, f := range Opened(z, &withoutRules).WithoutRateLimits() {
+		restricted[f.Host] = true
+		isIncomplete = isIncomplete || f.Protection == uncompared
+	}
+	return func(host zone.Name) bool { return restricted[host] || isIncomplete }
+}

@@ -19,3 +19,6 @@ func FixedResponseName(host, path string) string { return "the fixed response of
 
 // BlockedBy returns how replay describes a request that the named rule or setting refuses.
 func BlockedBy(name string) string { return "blocked by " + name }
+
+// AuthName returns the cause under which nodes report the authentication of a site or prefix.
+func AuthName(host, prefix string) string { return "the auth of " + host + prefix }

@@ -42,9 +42,7 @@ func exceptUnder(prefixes []string) string {
 }
 
 func rulesMayRestrict(z *zone.Zone, host zone.Name) bool {
-	withoutRules := *z
-	withoutRules.Rulesets = nil
-	return slices.Contains(exposure.Opened(z, &withoutRules).WithoutRateLimits().Hosts(), host)
+	return exposure.RestrictedByRules(z)(host)
 }
 
 // missingProtections describes what next protects and live serves without that protection, or returns "".

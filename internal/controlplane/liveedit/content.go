@@ -86,6 +86,10 @@ func unchangedValue(item change.Item, base, live *zone.Zone) (change.Value, erro
 	if err == nil && !item.ServesAs(was, now) {
 		err = change.Because(change.CodePrecondition, "another change has edited %s since it was read", item)
 	}
+	// The queue compares with the served zone, which lacks a phase whose rules are all disabled.
+	if item.ServesAs(now, change.Value{}) {
+		now = change.Value{}
+	}
 	return now, err
 }
 

@@ -5,10 +5,12 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/go-json-experiment/json"
 
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
+	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
@@ -23,11 +25,18 @@ type SiteState struct {
 	// State is model.ZoneLive if the site is published as it is saved, and otherwise that of its zone.
 	State  string
 	Health Health
+	// Live is the published site if that differs from the saved one, or else nil.
+	Live *site.Saved
+	// Restricted reports whether the saved and the live rules may refuse some of the site's visitors. It
+	// analyses those rules, so call it only for the sites that are shown.
+	Restricted func() (saved, live bool)
 }
 
 // FoundSites is the result of a Search for sites.
 type FoundSites struct {
 	Items []SiteState // by zone and host
+	// Removed holds the live sites whose removal is only saved, by host.
+	Removed []site.Saved
 	Tally
 }
 
@@ -50,6 +59,7 @@ func (s *Status) SearchSites(ctx context.Context, p model.Principal, ref string,
 		var withSites firstZones
 		var ids []zone.ID
 		err := v.each(ctx, func(z *surveyedZone) {
+			found.Removed = append(found.Removed, removedSites(p, z, q.Text)...)
 			if z.saved != nil && len(z.saved.LoadBalancers) > 0 {
 				withSites.add(z)
 				ids = append(ids, z.ID)
@@ -71,21 +81,56 @@ func (s *Status) SearchSites(ctx context.Context, p model.Principal, ref string,
 		}
 		return nil
 	})
+	slices.SortFunc(found.Removed, func(a, b site.Saved) int { return cmp.Compare(a.Host, b.Host) })
 	return found, err
+}
+
+// removedSites describes the live sites that have text in their host, and that the saved zone lacks.
+func removedSites(p model.Principal, z *surveyedZone, text string) (removed []site.Saved) {
+	if z.live == nil || z.State == model.ZoneLive {
+		return nil
+	}
+	if z.saved == nil && !z.Deleted { // its saved content is unknown
+		return nil
+	}
+	saved := cmp.Or(z.saved, new(zone.Zone))
+	for _, host := range site.Hosts(z.live) {
+		if _, isSaved := balancer.Site(saved, host); !isSaved && strings.Contains(host.String(), text) {
+			removed = append(removed, edit.DescribeSite(p, z.live, host))
+		}
+	}
+	return removed
+}
+
+// restrictedIn is like exposure.RestrictedByRules, but analyses z on first use. z may be nil.
+func restrictedIn(z *zone.Zone) func(host zone.Name) bool {
+	analyse := sync.OnceValue(func() func(zone.Name) bool { return exposure.RestrictedByRules(z.Served()) })
+	return func(host zone.Name) bool {
+		if z == nil || len(z.Rulesets) == 0 {
+			return false
+		}
+		isRestricted := analyse()
+		return isRestricted(host)
+	}
 }
 
 // sitesOf describes the saved sites of a zone that have text in their host.
 func (v *survey) sitesOf(p model.Principal, z surveyedZone, text string) (all []SiteState) {
 	saved, live := z.saved, z.live
+	bySaved := restrictedIn(saved)
+	byLive := restrictedIn(live)
 	for _, host := range site.Hosts(saved) {
 		if !strings.Contains(host.String(), text) {
 			continue
 		}
 		state := SiteState{Saved: edit.DescribeSite(p, saved, host), State: z.State, Health: evidence{}.health()}
+		state.Restricted = func() (bool, bool) { return bySaved(host), byLive(host) }
 		if published, ok := site.Describe(cmp.Or(live, new(zone.Zone)), host); ok {
 			state.Health = v.siteEvidence(z.ID, published).health()
 			if published.Revision == state.Revision && sameObjects(saved, live, host) {
 				state.State = model.ZoneLive
+			} else {
+				state.Live = new(edit.DescribeSite(p, live, host))
 			}
 		}
 		all = append(all, state)

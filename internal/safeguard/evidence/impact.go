@@ -84,6 +84,10 @@ const (
 	KindPartial      = "partial"   // an undo leaves the items that later changes have edited
 )
 
+// InMaintenance is the After of the effect that a site is paused. Released nodes send it, so it must not
+// be reworded.
+const InMaintenance = "503 for maintenance"
+
 // Causes that are neither a rule nor a name.
 const (
 	CauseTLS  = "TLS configuration"

@@ -10,11 +10,11 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -89,24 +89,16 @@ func fixOf(e *api.Error) string {
 // would fail in the trial too, so it offers the result of repair instead of consent. The same
 // holds for a site without a working origin.
 func (a *app) checkRefusal(missing []client.ImpactEffect, repair func(checks []client.ImpactEffect) string) error {
-	if i := slices.IndexFunc(missing, lacksOrigin); i >= 0 {
-		detail := fmt.Sprintf("%s would have no working origin; nothing was published.", missing[i].Name)
+	switch needed, causes := advice.FirstRepair(missing); needed {
+	case advice.RepairOrigin:
+		detail := fmt.Sprintf("%s would have no working origin; nothing was published.", causes[0].Name)
 		return a.beyondConsent(detail, missing, "correct the address, or "+a.repeatSafely(remedy.AfterRepair))
+	case advice.RepairCheck:
+		detail := fmt.Sprintf("The change makes %s fail; nothing was published.", count(len(causes), "declared check"))
+		return a.beyondConsent(detail, missing, repair(causes))
 	}
-	var checks []client.ImpactEffect
-	for _, e := range missing {
-		if e.Kind == evidence.KindCheck {
-			checks = append(checks, e)
-		}
-	}
-	if checks == nil {
-		return nil
-	}
-	detail := fmt.Sprintf("The change makes %s fail; nothing was published.", count(len(checks), "declared check"))
-	return a.beyondConsent(detail, missing, repair(checks))
+	return nil // consentTo refuses a directory
 }
-
-func lacksOrigin(e client.ImpactEffect) bool { return e.Cause == evidence.CauseNoOrigin }
 
 // beyondConsent returns a refusal that offers a repair, and no --accept.
 func (a *app) beyondConsent(detail string, missing []client.ImpactEffect, repair string) error {

@@ -111,7 +111,7 @@ func TestSitesAreCopiedWithinTheCeilings(t *testing.T) {
 	must(p.client.PutPlan(ctx, zone.Plan{Name: "standard", Ceilings: zone.Ceilings{Pools: 3}}))
 	must(p.client.PutSite(ctx, "a.example.com", client.SiteConfig{Origins: []string{"192.0.2.1"}, TLS: "none", BodyLimit: 1 << 20}, client.SiteWriteOptions{}))
 	v := p.signIn("editor")
-	v.get("/sites").want(200, `href="http://a.example.com/"`)
+	v.get(example+"/sites/view?host=a.example.com").want(200, `href="http://a.example.com/"`)
 	v.get(example+"/sites/copy?host=a.example.com").submit("copy", "host", "b.example.com").want(303)
 	v.get(example+"/sites/copy?host=b.example.com").submit("copy", "host", "c.example.com", "rename", "on").want(303)
 	wantCode(t, errorOf(p.client.Site(ctx, "b.example.com")), "not_found")

@@ -24,6 +24,9 @@ func (r *request) under(path string) bool { return strings.HasPrefix(r.route.pat
 
 // section returns the menu item to which the page belongs.
 func (r *request) section() string {
+	if r.hasOwnHeader || r.under("/new/site") {
+		return "sites"
+	}
 	switch first, _, _ := strings.Cut(strings.TrimPrefix(r.route.pattern, "/"), "/"); first {
 	case "new":
 		return "zones"
@@ -65,10 +68,12 @@ func fieldID(f *form.Form, field *form.Field) string { return f.ID + "-" + field
 func controlAttributes(f *form.Form, field *form.Field) templ.Attributes {
 	id := fieldID(f, field)
 	notes := strings.TrimSpace(pick(field.Error != nil, id+"-note ", "") + pick(field.Help+field.HintParent != "", id+"-hint", ""))
+	isFirstInvalid := field.Error != nil && f.FirstInvalid() == field
+	startsFocused := field.Focus && f.Valid() && f.Failure == nil // a failure takes the focus itself
 	optional := func(on bool, value string) any { return pick[any](on, value, false) }
 	return templ.Attributes{
 		"id": id, "name": field.Name, "data-no-private-key": field.NoPrivateKey,
-		"autofocus":        field.Error != nil && f.FirstInvalid() == field || field.Focus && f.Valid(),
+		"autofocus":        isFirstInvalid || startsFocused,
 		"data-encrypt-to":  optional(field.EncryptTo != "", field.EncryptTo),
 		"data-age":         optional(field.EncryptTo != "", asset("age.min.js")),
 		"autocomplete":     optional(field.NewPassword, "new-password"),

@@ -69,7 +69,7 @@ func TestAuthorizationMatrix(t *testing.T) {
 	request := must(p.as("editor").RequestReview(t.Context(), "example.com", client.NewReview{}))
 	fill := strings.NewReplacer("{request}", request.ID, "{change}", change.ID, "{node}", "fra-1", "{id}", "current", "secrets", "secrets?name=none",
 		"sites/edit", "sites/edit?host=app.example.com", "sites/copy", "sites/copy?host=app.example.com",
-		"sites/pause", "sites/pause?host=app.example.com")
+		"sites/view", "sites/view?host=app.example.com", "sites/pause", "sites/pause?host=app.example.com")
 	rank := map[string]int{"anonymous": 0, "viewer": 1, "scoped": 1, "editor": 2, "admin": 3, "operator": 4, "person": 3}
 	for role := range rank {
 		v, body := p.visitor(), ""

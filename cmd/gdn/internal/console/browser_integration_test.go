@@ -45,6 +45,7 @@ func TestIntegrationBrowser(t *testing.T) {
 	b.run(t, "node_modules/.bin/tsc")
 	t.Run("people", b.people)
 	t.Run("incident", b.incident)
+	t.Run("sites", b.sites)
 	t.Run("pages", b.pages)
 }
 
@@ -109,6 +110,12 @@ func (b browserTests) incident(t *testing.T) {
 		check(p.Store().(*store.DB).Tables().Events.PutCounts(t.Context(), "past", time.Now().Unix()/60-ago-1, map[zone.ID]events.Counts{id: quiet}))
 	}
 	b.runFile(t, "incident", map[string]any{"url": p.url, "tokens": p.tokens, "nodes": p.startNodes("fra-1")})
+}
+
+func (b browserTests) sites(t *testing.T) {
+	p := newPlane(t)
+	publishAutomatically(t, p.client)
+	b.runFile(t, "sites", map[string]any{"url": p.url, "tokens": p.tokens, "nodes": p.startNodes("fra-1")})
 }
 
 func (b browserTests) pages(t *testing.T) {

@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -57,7 +58,75 @@ func showChange(r *request) error {
 	if err != nil {
 		return err
 	}
-	return r.page(r.entryTitle(e), changePage(r, e, r.compareTraffic(e)))
+	if !r.followsForm(e) {
+		return r.page(r.entryTitle(e), changePage(r, e, r.compareTraffic(e)))
+	}
+	warnings := strings.FieldsFunc(r.cookie(warningsCookie), func(c rune) bool { return c == '\n' })
+	r.setCookie(warningsCookie, "", -time.Second)
+	return r.page(r.entryTitle(e), changePage(r, e, nil), mayNotWork(warnings))
+}
+
+// siteAfter describes the live state of the site whose form has made a change, or returns "".
+func (r *request) siteAfter(c *client.Change) string {
+	if r.param("site") == "" || !c.Done() {
+		return ""
+	}
+	s, err := r.findSite(c.Zones[0], r.param("site"))
+	switch {
+	case err != nil || !s.isLive():
+		return ""
+	case s.isPaused():
+		return s.Host + " is paused. Its visitors get status 503."
+	}
+	return "Access to " + s.Host + ": " + s.access() + "."
+}
+
+// followsForm reports whether the page shows e as the result of a form; see publication.showResult.
+func (r *request) followsForm(e *client.TimelineEntry) bool {
+	hasOneZone := e.Change != nil && len(e.Change.Zones) == 1
+	return hasOneZone && pagesBeside(r.param("tab")) != nil && r.formURL() != ""
+}
+
+// formURL returns the form whose result the page shows, with more parameters, or "".
+func (r *request) formURL(pairs ...any) string {
+	u, err := url.Parse(r.param("form"))
+	if err != nil || u.Path == "" {
+		return ""
+	}
+	within := url.URL{Path: root + path.Clean("/"+u.Path)}
+	return withQuery(within.EscapedPath(), u.Query(), pairs)
+}
+
+// progressText says how far the change of a form has come.
+func (r *request) progressText(e *client.TimelineEntry) string {
+	c := e.Change
+	nodes := number(c.Serving) + " of " + count(c.Nodes, "node")
+	switch {
+	case e.Undone:
+		return "The edit was undone."
+	case c.State == client.ChangeQueued:
+		return "The edit waits in the queue, and is not live yet."
+	case c.State == client.ChangeOnTrial:
+		return r.trialText(c) + " It continues if you leave this page."
+	case !wasPublished(e):
+		return "The edit is neither live nor saved."
+	case c.Nodes == 0:
+		return "Published, but no node is connected."
+	case c.Unsettled:
+		return "Live on " + nodes + ". Failures rose, so it may still be rolled back."
+	}
+	return "Live on " + nodes + "."
+}
+
+func (r *request) trialText(c *client.Change) string {
+	if status, err := r.api.ZoneStatus(r.ctx, c.Zones[0]); err == nil {
+		for _, z := range status.Zones.Items {
+			if p := z.Progress; p != nil && p.Change == c.ID && p.Stage > 0 {
+				return "The edit is on trial with live traffic, in stage " + number(p.Stage) + " of " + number(p.Stages) + "."
+			}
+		}
+	}
+	return "The nodes are checking the edit."
 }
 
 // undoneURL returns the page of the entry that c undoes, or a page below it. A version or a rollback
@@ -99,6 +168,8 @@ func retryURL(r *request, c *client.Change) string {
 	switch {
 	case c.Kind == "revert":
 		return undoneURL(c, "/undo", "stopped", c.ID)
+	case r.formURL() != "" && r.publishesEdits():
+		return r.formURL("stopped", c.ID)
 	case (c.Kind == "apply" || c.Kind == "automatic") && r.can(publisher):
 		// A longer selection might not fit in a URL.
 		return withQuery(link("/review"), url.Values{"zone": first(c.Zones, maxChoices)}, []any{"stopped", c.ID})

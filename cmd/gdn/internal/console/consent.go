@@ -8,6 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
@@ -32,6 +33,7 @@ var boxLabels = map[string]string{
 
 var (
 	errUnaccepted = problem(http.StatusConflict, "Nothing was published. Accept each item below if it is intended, or change the configuration.")
+	errUnrepaired = problem(http.StatusConflict, "Nothing was published. Correct the cause below first.")
 	errEffectGone = problem(http.StatusConflict, "Nothing was published, because you did not accept a harmful effect. The latest replay no longer shows it.")
 
 	errNeedsOperator       = problem(http.StatusForbidden, "Nothing was published. Replay cannot evaluate this disruption, so ask an operator to publish it.")
@@ -49,6 +51,8 @@ type consent struct {
 	failed   error
 	// requireReplay is the cluster's setting of that name.
 	requireReplay bool
+	// isUndo means that the user has no edit to repair.
+	isUndo bool
 
 	findings []client.ImpactEffect // of earlier trials; see loadFindings
 	refused  []client.ImpactEffect // for which the API has refused this submission
@@ -118,6 +122,12 @@ func (c *consent) effects() (all []client.ImpactEffect) {
 	return all
 }
 
+// needsRepair reports whether to offer a repair of e instead of consent.
+func (c *consent) needsRepair(e client.ImpactEffect) bool {
+	repair := advice.RepairOf(e)
+	return repair == advice.RepairDirectory || (repair != advice.NoRepair && !c.isUndo)
+}
+
 // accepted returns the accept values of the ticked effects.
 func (c *consent) accepted() []string {
 	return slices.DeleteFunc(slices.Clone(c.r.PostForm[fieldAccept]), func(text string) bool { return acceptedID(text) == "" })
@@ -180,7 +190,14 @@ func (c *consent) publish(safe bool, send func(grant) error) error {
 			}
 		}
 	}
-	if err := c.checkEffects(); err != nil || len(c.missing) > 0 {
+	if safe && len(c.accepted()) > 0 {
+		c.replay() // a box may have been ticked for another method
+	}
+	err := c.checkEffects()
+	if safe && slices.ContainsFunc(c.effects(), c.needsRepair) {
+		return errUnrepaired
+	}
+	if err != nil || len(c.missing) > 0 {
 		return pick(len(c.missing) > 0, error(errUnaccepted), err)
 	}
 	if safe {
@@ -220,6 +237,9 @@ func (c *consent) noteRefusal(safe bool, err error) error {
 		return err
 	}
 	c.refused = e.Effects
+	if safe && slices.ContainsFunc(c.refused, c.needsRepair) {
+		return errUnrepaired
+	}
 	disruptive := e.Code == "disruptive" && (safe || len(e.Effects) == 0)
 	if model.PublishesAsAdmin(c.r.user) {
 		switch {

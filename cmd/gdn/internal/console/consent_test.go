@@ -101,8 +101,9 @@ func (s *site) wantLive(version uint64) {
 func (s *site) outcome(submitted *page, traffic ...func()) *page {
 	t, shown := s.visitor.t, submitted.follow()
 	t.Helper()
+	id, _, _ := strings.Cut(strings.TrimPrefix(shown.path, "/changes/"), "?")
 	for range 300 {
-		if must(s.API.Change(t.Context(), strings.TrimPrefix(shown.path, "/changes/"))).Done() {
+		if must(s.API.Change(t.Context(), id)).Done() {
 			return s.get(shown.path)
 		}
 		for _, send := range traffic {

@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -55,8 +56,14 @@ func editDNS(r *request) error {
 		if f, done, err = editRecord(r, z.Name, id); err != nil {
 			return err
 		}
+		if p := r.publicationOf(f); done && p != nil && p.isRequested() {
+			if r.editsRecordOfSite(z.Name) {
+				p.preview.Warnings = []client.Problem{{Message: movesNoTraffic}}
+			}
+			return p.showResult("dns")
+		}
 		if done {
-			return r.redirect(r.self("edit", ""), r.recordNotice(z.Name))
+			return r.redirect(r.self("edit", ""), pick(r.editsRecordOfSite(z.Name), "Saved, but "+movesNoTraffic, saved))
 		}
 	}
 	records, err := listRecords(r, z)
@@ -69,17 +76,18 @@ func editDNS(r *request) error {
 	return r.page("DNS", dnsPage(r, z, records, f))
 }
 
-// recordNotice confirms the submitted record, and warns if it is that of a site.
-func (r *request) recordNotice(apex string) string {
+const movesNoTraffic = "this moves no traffic, because the name is a site. Change its origin on the Sites page."
+
+// editsRecordOfSite reports whether the submitted record is the proxied one of a site.
+func (r *request) editsRecordOfSite(apex string) bool {
 	parent, _ := zone.ParseName(apex) // validated when the zone was created
 	name, err := zone.ParseNameIn(parent, r.PostForm.Get("name"))
-	if err != nil || r.PostForm.Get("proxied") == "" || r.PostForm.Has("delete") {
-		return saved
+	deletes := r.PostForm.Has("delete") || (r.publication != nil && r.publication.intent() == intentDelete)
+	if err != nil || r.PostForm.Get("proxied") == "" || deletes {
+		return false
 	}
-	if _, err := r.api.Site(r.ctx, name.String()); err != nil {
-		return saved
-	}
-	return "Saved, but this moves no traffic, because the name is a site. Change its origin on the Sites page."
+	_, err = r.api.Site(r.ctx, name.String())
+	return err == nil
 }
 
 // editRecord handles the editor and the proxy switch of one record.
@@ -124,7 +132,11 @@ func editRecord(r *request, apex, id string) (f *form.Form, done bool, err error
 		}), nil
 	}
 	f.Diagnose = func() { blameRecordFields(f, apex, e) }
-	return f, r.submit(f, func() (err error) {
+	f.Cancel = r.self("edit", "", "stopped", "")
+	pub := r.offerPublication(f)
+	pub.checkDraft(change.RecordsKind, record.Name+" "+record.Type, "This record set")
+	old := pick(id == newRecord, nil, record)
+	save := func() (err error) {
 		e.TTL, e.ZeroTTL = *cmp.Or(ttl, new(uint32)), ttl != nil && *ttl == 0
 		if refused := checkRecord(r, id, &e); refused != nil {
 			for _, p := range refused.Errors {
@@ -134,14 +146,19 @@ func editRecord(r *request, apex, id string) (f *form.Form, done bool, err error
 			}
 			return refused
 		}
-		if id == newRecord {
+		switch {
+		case pub.isRequested():
+			err = pub.publishRecord(apex, old, &e)
+		case id == newRecord:
 			_, err = r.api.AddRecord(r.ctx, r.zone, e)
-		} else {
+		default:
 			_, _, err = r.api.UpdateRecordIf(r.ctx, r.zone, id, e, o)
 		}
 		rejectExisting(f, "content", err, "edit that record instead")
 		return err
-	}), nil
+	}
+	remove := func() error { return pub.publishRecord(apex, old, nil) }
+	return f, pub.submit(save, remove), nil
 }
 
 // checkRecord refuses an edit that would keep the zone from being published. e is nil for a deletion.
@@ -179,7 +196,7 @@ func recordForm(e *client.RecordEdit, ttl **uint32) *form.Form {
 	if e.Type != "" && !slices.Contains(recordTypes, e.Type) {
 		types.Choose(e.Type, e.Type)
 	}
-	f := form.New("record", "Save", types,
+	f := form.New("record", "", types,
 		form.Bind("name", "Name", &e.Name).Require().Hint("Use @ for the zone itself."),
 		form.Bind("content", "Content", &e.Content).Require().HintBy("type", contentHints),
 		form.Bind("ttl", "TTL", ttl).Example("Auto").Hint("In seconds."),

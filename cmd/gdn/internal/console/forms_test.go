@@ -241,7 +241,7 @@ func TestAllErrorsAppearAtOnce(t *testing.T) {
 	p.addObjects()
 	v := p.signIn("editor")
 	for _, tt := range []struct{ path, form, input, invalid string }{
-		{"/new/site", "site", "host,http://a,zone,a..b,origins,[::1]:1", "host zone origins"},
+		{"/new/site", "site", "host,http://a,zone,a..b,origins,[::1]:1", "host origins zone"},
 		{"/new/site", "site", "origins,ftp://192.0.2.1", "host origins"},
 		{"/new/site", "site", "host,www.example.com,origins,192.0.2.9", "host"},
 		{"/new/site", "site", "host,a.example.com,zone,example.org,origins,192.0.2.9", "zone"},

@@ -21,9 +21,15 @@ func trialZones(i *client.Impact) (zones []string) {
 
 // impactBadge is good only if a replay of some traffic has evaluated the whole change.
 func impactBadge(i *client.Impact) (tone, string) {
+	harm := slices.DeleteFunc(slices.Clone(i.Effects), func(e client.ImpactEffect) bool { return !e.Harmful })
+	isOtherHarm := func(e client.ImpactEffect) bool { return !isNewSignIn(e) }
 	switch {
+	case len(harm) > 0 && !slices.ContainsFunc(harm, isOtherHarm):
+		return warning, "Restricts access"
 	case i.Harmful:
 		return bad, "Harm predicted"
+	case slices.ContainsFunc(i.Effects, isPause):
+		return warning, "Pauses a site"
 	case i.Nodes == 0:
 		return warning, "Not replayed"
 	case evidence.Warnings(i.Effects) != nil:
@@ -58,6 +64,10 @@ func impactSummary(i *client.Impact) string {
 
 func effectBadge(e client.ImpactEffect) (tone, string) {
 	switch {
+	case isNewSignIn(e):
+		return warning, "Restricts access"
+	case isPause(e):
+		return warning, "Pause"
 	case e.Harmful:
 		return bad, "Harmful"
 	case e.Kind == evidence.KindWarning:

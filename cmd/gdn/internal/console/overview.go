@@ -99,13 +99,17 @@ const (
 
 // zoneActivity is what a zone serves.
 type zoneActivity struct {
-	sites     *client.SiteStatePage
+	sites     []siteView
 	day       client.TrafficSummary
 	published bool // some version of the zone went live
 }
 
 func readActivity(r *request) (a zoneActivity, err error) {
-	if a.sites, err = r.api.FindSites(r.ctx, r.zone, client.StateFilter{}, client.PageOptions{Limit: overviewSites}); err != nil {
+	found, err := r.api.FindSites(r.ctx, r.zone, client.StateFilter{}, client.PageOptions{Limit: overviewSites})
+	if err != nil {
+		return a, err
+	}
+	if a.sites, err = r.siteViews(found.Items); err != nil {
 		return a, err
 	}
 	traffic, err := r.api.TrafficHistory(r.ctx, r.zone, "day")
@@ -113,12 +117,17 @@ func readActivity(r *request) (a zoneActivity, err error) {
 		return a, err
 	}
 	a.day = totalOf(traffic)
+	a.published, err = r.wasZonePublished()
+	return a, err
+}
+
+// wasZonePublished reports whether some version of the page's zone went live.
+func (r *request) wasZonePublished() (bool, error) {
 	versions, err := r.api.ZoneHistory(r.ctx, r.zone, false, client.PageOptions{Limit: pageSize})
 	if err != nil {
-		return a, err
+		return false, err
 	}
-	a.published = versions.Next != "" || slices.ContainsFunc(versions.Items, func(v client.ZoneVersion) bool { return v.Activated })
-	return a, nil
+	return versions.Next != "" || slices.ContainsFunc(versions.Items, func(v client.ZoneVersion) bool { return v.Activated }), nil
 }
 
 // isSetUp reports whether visitors reach the zone, so that its instructions can be folded.

@@ -32,7 +32,7 @@ func TestOverviewShowsWhatToSetAndRunsTheChecks(t *testing.T) {
 		}
 		v := signIn(f.Token)
 		added := v.get("/new/site").submit("site", "host", "www.example.com", "origins", origin, "https_only", "", "no_tls", "on").want(303)
-		if to := added.Header.Get("Location"); to != "/console"+example+"/overview" {
+		if to := added.Header.Get("Location"); to != "/console"+wwwPage {
 			t.Errorf("a new site leads to %s", to)
 		}
 		v.get(example+"/overview").want(200, "Do not point the domain at the nodes yet", "<pre>ns1 3600 A 127.0.0.9\n@ 3600 NS ns1.example.com.\n</pre>", "Checking DNS", "!<td class=\"name\">").

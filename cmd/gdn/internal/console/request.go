@@ -59,6 +59,10 @@ type request struct {
 	requested *client.Review
 	// preselected is nil unless the review leaves zones out by default.
 	preselected *preselection
+	// publication belongs to the page's form that can publish its edit. It is nil without one.
+	publication *publication
+	// hasOwnHeader leaves out the header of the zone; see pageOfSite.
+	hasOwnHeader bool
 }
 
 // problem returns an error for the user in the form that the API uses.
@@ -224,7 +228,10 @@ func (r *request) page(title string, content ...templ.Component) error {
 		case err != nil:
 			return err
 		default:
-			r.status, title, body = state, title+" · "+state.Name, zoneFrame(r, state, body)
+			r.status, title = state, title+" · "+state.Name
+			if !r.hasOwnHeader {
+				body = zoneFrame(r, state, body)
+			}
 			if r.notice == saved && state.State == control.ZoneHeld {
 				r.notice = "Saved, but the zone cannot be published until its problems are fixed."
 			}

@@ -12,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/diff"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
@@ -263,7 +264,9 @@ var errPlanChanged = &client.Error{Status: http.StatusConflict, Code: codePlanCh
 // replaySelected replays the selected zones, whose plan must still have this hash. It sets c.plan if
 // the request has none.
 func (c *consent) replaySelected(hash string) (*client.Impact, error) {
-	p, err := c.r.api.PlanImpact(c.r.ctx, c.r.planOptions())
+	o := c.r.planOptions()
+	o.Verbose = c.r.PostForm.Get("verbose") != "" // see asksForPassword
+	p, err := c.r.api.PlanImpact(c.r.ctx, o)
 	switch {
 	case err != nil:
 		return nil, err
@@ -320,14 +323,20 @@ func zoneLines(r *request, z plan.ZoneChange, size int) (lines []diff.Line, _ pa
 	return lines, pages
 }
 
-// newZoneLines describes a new zone as the CLI does, if it has nothing but a few sites. Otherwise it returns
-// nil, because a reviewer must see each rule and record.
-func newZoneLines(z plan.ZoneChange) (lines []diff.Line) {
-	if z.Action != plan.ActionAdd || len(z.Objects) > planZones || !timeline.AddsOnlySites(z) {
+// siteLines describes the change of a zone as the CLI does, if it concerns nothing but a few sites. Otherwise
+// it returns nil, because a reviewer must see each rule and record.
+func siteLines(z plan.ZoneChange) (lines []diff.Line) {
+	if len(z.Objects) == 0 || len(z.Objects) > planZones || z.Warning != "" {
+		return nil
+	}
+	isOther := func(o plan.ObjectChange) bool { return o.Kind != kinds.LoadBalancer.ID }
+	addsSites := z.Action == plan.ActionAdd && timeline.AddsOnlySites(z)
+	editsOptions := z.Action == plan.ActionChange && !slices.ContainsFunc(z.Objects, isOther)
+	if !addsSites && !editsOptions {
 		return nil
 	}
 	for _, text := range timeline.Lines(z, nil) {
-		lines = append(lines, diff.Line{Kind: diff.Added, Text: safetext.Visible(text)})
+		lines = append(lines, diff.Line{Kind: pick(addsSites, diff.Added, diff.Changed), Text: safetext.Visible(text)})
 	}
 	return lines
 }

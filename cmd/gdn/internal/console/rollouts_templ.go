@@ -515,7 +515,7 @@ func rolloutPage(r *request, ro *client.Rollout) templ.Component {
 					}()
 				}
 				ctx = templ.InitializeContext(ctx)
-				templ_7745c5c3_Err = impactView(i).Render(ctx, templ_7745c5c3_Buffer)
+				templ_7745c5c3_Err = impactView(i, nil).Render(ctx, templ_7745c5c3_Buffer)
 				if templ_7745c5c3_Err != nil {
 					return templ_7745c5c3_Err
 				}

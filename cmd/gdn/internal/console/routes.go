@@ -3,6 +3,7 @@ package console
 import (
 	"net/http"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -56,6 +57,7 @@ func routes() []route {
 		{"/zones/{zone}/dns/dnssec", viewer, editor, showDNSSEC},
 		{"/zones/{zone}/dns/keys", viewer, editor, listTSIGKeys},
 		{"/zones/{zone}/sites", viewer, nobody, listSites},
+		{"/zones/{zone}" + sitePath, viewer, nobody, showSite},
 		{"/zones/{zone}/sites/edit", viewer, editor, editSite},
 		{"/zones/{zone}/sites/copy", editor, editor, copySite},
 		{"/zones/{zone}/sites/pause", editor, editor, pauseSite},
@@ -175,14 +177,38 @@ func home(r *request) error {
 	if _, err := r.user.For(control.TokenRead, control.TokenPlan); err != nil && r.can(purger) && len(r.user.Scope.Zones) > 0 {
 		return r.redirect(zoneURL(r.user.Scope.Zones[0], "/cache"), "") // the token cannot list zones
 	}
+	onSites := r.startsOnSites()
 	if r.can(operator) {
 		// If this fails, the other pages may still work.
 		attention, err := r.api.Attention(r.ctx)
+		if err == nil && onSites {
+			attention.Failing.Count = 0 // the list of sites leads with its workspace's failures
+		}
 		if err == nil && describe.StartsWithPlatform(*attention) {
 			return r.redirect(link("/all-zones"), "")
 		}
 	}
+	if onSites {
+		return r.redirect(link("/sites"), "")
+	}
 	return r.redirect(root+pick(r.can(viewer), "/zones", "/review"), "")
+}
+
+// startsOnSites reports whether the user has one workspace, unless that uses only DNS.
+func (r *request) startsOnSites() bool {
+	if !r.can(viewer) || len(r.workspaces) > 1 {
+		return false
+	}
+	one := client.PageOptions{Limit: 1}
+	sites, err := r.api.FindSites(r.ctx, "", client.StateFilter{}, one)
+	if err != nil {
+		return false
+	}
+	if len(sites.Items) > 0 {
+		return true
+	}
+	zones, err := r.api.FindZones(r.ctx, client.StateFilter{}, one)
+	return err == nil && len(zones.Items) == 0
 }
 
 // Routes returns who may use each route, by method and pattern. It is exported for the tests, which

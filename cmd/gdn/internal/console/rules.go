@@ -8,13 +8,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/a-h/templ"
+	"github.com/go-json-experiment/json"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/config/listfile"
 	"github.com/guardyn-edge/guardyn/internal/config/rulecheck"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/syntax/expr"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -87,6 +88,27 @@ func putRules(r *request, phase string, rules []zone.Rule) error {
 	return err
 }
 
+// writeRules saves or publishes the rules of a phase, in place of those that the form showed.
+func (p *publication) writeRules(phase zone.Phase, shown, rules []zone.Rule) (err error) {
+	if !p.isRequested() {
+		return putRules(p.r, string(phase), rules)
+	}
+	op := client.Operation{Op: string(change.Delete), Kind: kinds.Ruleset.ID, Name: string(phase)}
+	op.If = &client.Precondition{Exists: new(len(shown) > 0)}
+	if len(shown) > 0 {
+		if op.If.Value, err = json.Marshal(shown); err != nil {
+			return err
+		}
+	}
+	if len(rules) > 0 {
+		op.Op = string(change.Set)
+		if op.Value, err = json.Marshal(rules); err != nil {
+			return err
+		}
+	}
+	return p.send(client.Edit{Zone: p.r.zone, Operations: []client.Operation{op}})
+}
+
 // editRule edits the rule at position n of a phase, or appends one if there is no n.
 func editRule(r *request) error {
 	phase, err := zone.ParsePhase(r.param("phase"))
@@ -99,12 +121,13 @@ func editRule(r *request) error {
 	} else if err != nil {
 		return err
 	}
-	i, title, remove := r.intParam("n")-1, "new rule", templ.Component(templ.NopComponent)
+	shown := slices.Clone(set.Rules)
+	i, title := r.intParam("n")-1, "new rule"
 	if i >= len(set.Rules) && r.Method != http.MethodPost {
 		return errNoPage
 	}
 	if i >= 0 && i < len(set.Rules) {
-		title, remove = fmt.Sprint("rule ", i+1), destroy(r, "Delete", "Delete this rule?", "revision", revision)
+		title = fmt.Sprint("rule ", i+1)
 	} else {
 		i, set.Rules = len(set.Rules), append(set.Rules, zone.Rule{Action: phase.Actions()[0]})
 	}
@@ -112,6 +135,8 @@ func editRule(r *request) error {
 	rewriteQuery := rule.Parameters.Query != nil
 	f := ruleForm(phase, rule, &rewriteQuery)
 	f.Revision, f.Cancel = fmt.Sprint(revision), r.zoneURL("/rules")
+	pub := r.offerPublication(f)
+	pub.checkDraft(kinds.Ruleset.ID, string(phase), "This phase")
 	lists, listsErr := collectInZone(r, r.api.Lists)
 	pools, poolsErr := objectNames(r, r.api.Pools)
 	functions, err := objectNames(r, r.api.Functions)
@@ -157,13 +182,26 @@ func editRule(r *request) error {
 		if prepare(); !f.Valid() {
 			return nil
 		}
-		return putRules(r, string(phase), set.Rules)
+		return pub.writeRules(phase, shown, set.Rules)
 	}
-	if !builder.apply(r, f) && r.submit(f, save) || r.act("delete", func() error { return putRules(r, string(phase), slices.Delete(set.Rules, i, i+1)) }) {
+	remove := func() error {
+		others := slices.Concat(set.Rules[:i], set.Rules[i+1:])
+		return pub.writeRules(phase, shown, others)
+	}
+	addsCondition := pub.intent() != intentDelete && builder.apply(r, f)
+	isSubmitted := !addsCondition && pub.submit(save, remove)
+	if isSubmitted || r.act("delete", remove) {
+		if pub.isRequested() {
+			return pub.showResult("rules")
+		}
 		return r.redirect(f.Cancel, saved)
 	}
 	title = phaseTitles[phase][0] + ": " + title
-	return r.page(title, ruleEditor(formCard(r, title, phaseTitles[phase][1], f, remove)))
+	help := phaseTitles[phase][1]
+	if isNew := i == len(shown); isNew {
+		return r.page(title, ruleEditor(formCard(r, title, help, f)))
+	}
+	return r.page(title, ruleEditor(deletableFormCard(pub, title, help, "Delete", "Delete this rule?", revision)))
 }
 
 func ruleForm(phase zone.Phase, rule *zone.Rule, rewriteQuery *bool) *form.Form {
@@ -176,7 +214,7 @@ func ruleForm(phase zone.Phase, rule *zone.Rule, rewriteQuery *bool) *form.Form 
 	for _, later := range zone.Phases()[slices.Index(zone.Phases(), phase):] {
 		skipped.Choose(string(later), phaseTitles[later][0])
 	}
-	f := form.New("rule", "Save rule",
+	f := form.New("rule", "",
 		form.Bind("description", "Description", &rule.Description).Stretch(),
 		form.Bind("expression", "Expression", &rule.Expression).As(form.Area).Require().Example(`http.path.startsWith("/admin")`).
 			Hint("A condition in CEL. Write true to match every request."))

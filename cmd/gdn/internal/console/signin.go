@@ -18,6 +18,8 @@ const (
 	sessionCookie = "gdn_session"
 	noticeCookie  = "gdn_notice"
 	oidcCookie    = "gdn_oidc"
+	// warningsCookie takes the warnings of a published form to the page of its result, one on each line.
+	warningsCookie = "gdn_warnings"
 	// browserCookie ties the challenge of a sign-in to the browser that requested it.
 	browserCookie = "gdn_browser"
 	// idTokenCookie holds the ID token, which identifies the provider's session at sign-out.

@@ -46,7 +46,7 @@ func copySite(r *request) error {
 		rename bool
 		result *client.Site
 	)
-	f := form.New("copy", "Save",
+	f := form.New("copy", "Save as draft",
 		form.Bind("host", "New host name", &host).Require().Stretch(),
 		form.Bind("rename", "Remove "+original.Host+" afterwards", &rename).Hint("Its redirecting names are removed with it."))
 	f.Revision, f.Cancel = fingerprint(original.Revision), r.zoneURL("/sites")

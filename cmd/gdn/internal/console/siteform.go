@@ -9,11 +9,9 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
-	"github.com/guardyn-edge/guardyn/internal/config/password"
 	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -26,8 +24,7 @@ type siteForm struct {
 	// run repeatedly.
 	config  func() client.SiteConfig
 	replace bool
-	// posted is the submission, if there is one.
-	posted url.Values
+	r       *request
 }
 
 // The choices of authentication. The empty one means none for a site, and inherited for a prefix.
@@ -44,8 +41,10 @@ const withoutOrigins = "Files or a redirect instead"
 // changes that.
 func isBlank(field *form.Field) bool { return strings.TrimSpace(field.Value) == "" }
 
+const originsLabel = "Origins"
+
 func originsField(name string, urls *[]string) *form.Field {
-	return form.Bind(name, "Origins", urls).Example("http://192.0.2.10:3000")
+	return form.Bind(name, originsLabel, urls).Example("http://192.0.2.10:3000")
 }
 
 const filesLabel = "Directory of files"
@@ -81,29 +80,28 @@ func caField(name, label string, pem *string) *form.Field {
 	return field
 }
 
-func newSiteForm(c client.SiteConfig, posted url.Values) *siteForm {
-	f := &siteForm{posted: posted}
+func newSiteForm(r *request, c client.SiteConfig) *siteForm {
+	f := &siteForm{r: r}
 	cache, buffer := enabled(c.Cache), enabled(c.Buffer)
 	tls := form.Bind("tls", "Certificate", &c.TLS).Choose(site.TLSManaged, "Managed", site.TLSNone, "None of its own")
 	if c.TLS == site.TLSUploaded {
 		tls.Choose(site.TLSUploaded, "Uploaded")
 	}
-	f.Form = form.New("site", "Save site", originsField("origins", &c.Origins).Hint("One URL on each line. Leave it empty for files, a redirect or only paths."))
+	f.Form = form.New("site", "", originsField("origins", &c.Origins).Hint("One URL on each line. Leave it empty for files, a redirect or only paths."))
+	f.Unshown = fingerprint() // bindAuth adds the users
+	auth := f.bindAuth("auth.", c.Auth, nil)
 	f.Section(withoutOrigins, "",
 		filesField("files", &c.Files), fallbackField("fallback", &c.Fallback), cleanURLsField("clean_urls", &c.CleanURLs),
 		fileLinksField("file_links", &c.FileLinks), redirectField("redirect", &c.Redirect),
 	).Folded = c.Files == "" && c.Redirect == ""
 	switches, limits := siteOptionFields("", settings.Site, &c)
-	f.Section("HTTPS and delivery", "", tls)
+	f.Section("HTTPS and delivery", "", tls).Folded = true
 	f.Add(switches...)
 	f.Add(form.Bind("cache", "Cache responses", &cache).Hint("Applies the zone's cache policy and cache rules."),
 		form.Bind("buffer", "Buffer requests and responses", &buffer).Hint("Keeps slow clients from holding an origin. gRPC, WebSockets and event streams always stream."),
 		form.Bind("redirect_from", "Names that redirect here", &c.RedirectFrom).Hint("One on each line, such as the zone's own name."),
 		form.Bind("maintenance_exempt", "Clients that are served during maintenance", &c.MaintenanceExempt).Hint("One address or prefix on each line."),
 		form.Bind("replace", "Replace addresses and pools that are in the way", &f.replace))
-	f.Unshown = fingerprint() // bindAuth adds the users
-	f.Section("Authentication", "")
-	auth := f.bindAuth("auth.", c.Auth, nil)
 	f.Section("Headers", "").Folded = len(c.RequestHeaders)+len(c.ResponseHeaders)+len(c.CORS) == 0
 	headers := f.bindHeaders("", site.Root(c))
 	f.Section("Limits and timeouts", "", limits...).Folded = true
@@ -146,7 +144,7 @@ func removedKeys[T any](posted url.Values, name string, saved map[string]T) (key
 func bindKeyed[T any](f *siteForm, name string, texts keyed, saved map[string]T, parseKey func(string) (string, error),
 	bind func(id string, value T) func() T,
 ) func() map[string]T {
-	keys := slices.Concat(sortedKeys(saved), removedKeys(f.posted, name, saved), []string{""})
+	keys := slices.Concat(sortedKeys(saved), removedKeys(f.r.PostForm, name, saved), []string{""})
 	var collect []func(map[string]T)
 	for i := range keys {
 		id, isNew, remove := entryID(name, keys[i]), keys[i] == "", false
@@ -273,9 +271,7 @@ func (f *siteForm) bindAuth(id string, saved *client.SiteAuth, public *bool) fun
 	secretField := form.Bind(id+"password", "Password", &secret).As(form.Password).Hint("Only its hash is saved.").When(mode, authPassword)
 	secretField.Wide, secretField.NewPassword = false, true
 	f.Add(choice.Choose(authPassword, "A password", authForward, "Approval by a service"),
-		form.Bind(id+"user", "User to add or change", &user).When(mode, authPassword), secretField)
-	f.Add(form.Bind(id+"keep_authorization", "Send the password to the origins too", &a.KeepAuthorization).When(mode, authPassword))
-	f.Add(form.Bind(id+"realm", "Realm", &a.Realm).Example("the host and path").When(mode, authPassword))
+		form.Bind(id+"user", pick(len(a.Users) > 0, "User to add or change", "User"), &user).When(mode, authPassword), secretField)
 	if len(a.Users) > 0 {
 		users := form.Bind(id+"removed", "Users (select to remove)", &removed).When(mode, authPassword)
 		for _, name := range sortedKeys(a.Users) {
@@ -285,10 +281,15 @@ func (f *siteForm) bindAuth(id string, saved *client.SiteAuth, public *bool) fun
 		f.Unshown = fingerprint(f.Unshown, id, a.Users)
 	}
 	f.Add(form.Bind(id+"forward", "URL of the service", &a.Forward).Example("http://192.0.2.10:4180/oauth2/auth").When(mode, authForward),
-		form.Bind(id+"sign_in", "Sign-in page after a 401", &a.SignIn).Example("/oauth2/start?rd={url}").When(mode, authForward),
-		form.Bind(id+"copy_headers", "Identity headers to copy", &a.CopyHeaders).Hint("One on each line.").When(mode, authForward),
+		form.Bind(id+"sign_in", "Sign-in page after a 401", &a.SignIn).Example("/oauth2/start?rd={url}").When(mode, authForward))
+	if public == nil { // the fields of a prefix are folded already
+		f.Section("More authentication options", "").Folded = true
+	}
+	f.Add(form.Bind(id+"keep_authorization", "Send the password to the origins too", &a.KeepAuthorization).When(mode, authPassword))
+	f.Add(form.Bind(id+"realm", "Realm", &a.Realm).Example("the host and path").When(mode, authPassword))
+	f.Add(form.Bind(id+"copy_headers", "Identity headers to copy", &a.CopyHeaders).Hint("One on each line.").When(mode, authForward),
 		caField(id+"forward_ca", "Trusted certificates of the service", &a.ForwardCA).When(mode, authForward))
-	hash := sync.OnceValues(func() (string, error) { return password.Hash(secret) })
+	typed := f.r.keepPassword(f.Form, secretField)
 	return func() *client.SiteAuth {
 		if public != nil {
 			*public = chosen == authPublic
@@ -303,17 +304,16 @@ func (f *siteForm) bindAuth(id string, saved *client.SiteAuth, public *bool) fun
 			for _, name := range removed {
 				delete(users, name)
 			}
+			removesLastUser := len(users) == 0 && len(a.Users) > 0
 			switch {
-			case isBlank(f.Field(id+"user")) && secret == "" && len(users) == 0 && len(a.Users) > 0:
+			case isBlank(f.Field(id+"user")) && !typed.given && removesLastUser:
 				f.Reject(id+"removed", errors.New("a password needs at least one user. To remove the last user, change “Visitors need”"))
-			case isBlank(f.Field(id+"user")) && (secret != "" || len(users) == 0):
+			case isBlank(f.Field(id+"user")) && (typed.given || len(users) == 0):
 				f.Reject(id+"user", errors.New("enter a user name and a password"))
+			case user != "" && typed.err != nil:
+				f.Reject(id+"password", typed.err)
 			case user != "":
-				var err error
-				if users[user], err = hash(); err != nil {
-					f.Reject(id+"password", err)
-					delete(users, user)
-				}
+				users[user] = typed.hash
 			}
 			return pick(len(users) == 0, nil, &client.SiteAuth{Users: users, KeepAuthorization: a.KeepAuthorization, Realm: a.Realm}) // without users, a field is rejected
 		}

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"cmp"
 	"net/http"
 	"slices"
 	"strconv"
@@ -9,6 +8,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -35,57 +36,72 @@ func customRules(r *request, zoneName string) ([]zone.Rule, int64, error) {
 	return set.Rules, revision, nil
 }
 
-// pausedSites returns the hosts on a page of sites that are paused in their saved zones.
-func pausedSites(r *request, page *client.SiteStatePage) (map[string]bool, error) {
-	paused := map[string]bool{}
-	byZone := map[string][]zone.Rule{}
-	for _, item := range page.Items {
-		s := item.Site
-		rules, known := byZone[s.Zone]
-		if !known {
-			var err error
-			if rules, _, err = customRules(r, cmp.Or(r.zone, s.Zone)); err != nil {
-				return nil, err
-			}
-			byZone[s.Zone] = rules
-		}
-		paused[s.Host] = s.Config.Maintenance || slices.ContainsFunc(rules, pauses(s.Host))
+// resumes reports whether to offer Resume instead of Pause. Those who can only save act on the draft.
+func (r *request) resumes(s siteView) bool {
+	if r.publishesEdits() && s.isLive() && !s.hasPauseRule {
+		return s.isPaused()
 	}
-	return paused, nil
+	return s.isPausedInDraft()
 }
 
 // pauseSite pauses a site, or resumes a paused one.
 func pauseSite(r *request) error {
-	s, err := r.api.Site(r.ctx, r.param("host"))
-	if err != nil {
-		return err
-	}
-	if !strings.EqualFold(s.Zone, r.zone) || strings.HasPrefix(s.Host, "*") {
+	host, err := site.ParseHost(r.param("host"))
+	if err != nil || strings.HasPrefix(host.String(), "*") {
 		return errNoPage
 	}
-	rules, rulesRevision, err := customRules(r, r.zone)
+	s, err := r.findSite(r.zone, host.String())
 	if err != nil {
 		return err
 	}
-	verb, help := "Pause", "Turns on maintenance, so that visitors get status 503 and the site's error page. It takes effect once you publish it."
-	if s.Config.Maintenance {
-		verb, help = "Resume", "Turns off maintenance. Visitors reach the site again once you publish that."
+	pausing := !r.resumes(s)
+	verb, effect := "Resume", "Visitors will reach "+s.Host+" again."
+	if pausing {
+		verb, effect = "Pause", "Visitors of "+s.Host+" will get status 503 until you resume it."
 	}
-	save := func() error {
-		s.Config.Maintenance = !s.Config.Maintenance
-		_, err := r.api.PutSite(r.ctx, s.Host, s.Config, client.SiteWriteOptions{WriteOptions: r.unchanged()})
-		return err
+	f := form.New("pause", "")
+	f.Revision, f.Cancel = fingerprint(s.Revision, s.state.Site.Revision, pausing), r.siteLink(s.SavedSite, sitePath)
+	p := r.offerPublication(f)
+	p.label = verb + " now"
+	if !s.isLive() {
+		p.draft = "This site is only a draft."
 	}
-	revision := s.Revision
-	if slices.ContainsFunc(rules, pauses(s.Host)) {
-		verb, help = "Resume", "Deletes the rule that pauses the site. Visitors reach it again once you publish that."
-		save = func() error { return putRules(r, string(zone.PhaseCustom), slices.DeleteFunc(rules, pauses(s.Host))) }
-		revision = rulesRevision
+	save := func() error { return p.setMaintenance(s, pausing) }
+	if s.hasPauseRule {
+		rules, revision, err := customRules(r, r.zone)
+		if err != nil {
+			return err
+		}
+		f.Revision = strconv.FormatInt(revision, 10)
+		p.checkDraft(kinds.Ruleset.ID, string(zone.PhaseCustom), "The phase of its rule")
+		effect = "This deletes the rule that pauses " + s.Host + "."
+		rest := slices.DeleteFunc(slices.Clone(rules), pauses(s.Host))
+		save = func() error { return p.writeRules(zone.PhaseCustom, rules, rest) }
 	}
-	f := form.New("pause", verb+" site")
-	f.Revision, f.Cancel = strconv.FormatInt(revision, 10), r.zoneURL("/sites")
 	if r.submit(f, save) {
+		if p.isRequested() {
+			return p.showResult("sites")
+		}
 		return r.redirect(f.Cancel, saved)
 	}
-	return r.page(verb+" site", formCard(r, verb+" "+s.Host, help, f))
+	var help string
+	if exempt := s.Config.MaintenanceExempt; pausing && len(exempt) > 0 {
+		help = "These clients are still served: " + some(exempt) + "."
+	}
+	return r.pageOfSite(verb+" site", siteHeading(r, s.SavedSite, verb+" site"), formCard(r, effect, help, f))
+}
+
+// setMaintenance edits the live site or else the saved one, so that a pause never publishes a draft.
+func (p *publication) setMaintenance(s siteView, on bool) error {
+	if p.isRequested() {
+		s.Config.Maintenance = on
+		return p.publishSite(s.SavedSite, client.Edit{PutSite: &client.SiteEdit{Host: s.Host, Config: s.Config}})
+	}
+	draft, err := p.r.api.Site(p.r.ctx, s.Host)
+	if err != nil {
+		return err
+	}
+	draft.Config.Maintenance = on
+	unchanged := client.WriteOptions{IfRevision: draft.Revision}
+	return errorOf(p.r.api.PutSite(p.r.ctx, s.Host, draft.Config, client.SiteWriteOptions{WriteOptions: unchanged}))
 }

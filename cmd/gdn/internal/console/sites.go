@@ -26,11 +26,17 @@ func listSites(r *request) error {
 	if err != nil {
 		return err
 	}
-	paused, err := pausedSites(r, found)
+	sites, err := r.siteViews(found.Items)
 	if err != nil {
 		return err
 	}
-	return r.page("Sites", sitesPage(r, found, paused, problems))
+	var reviews []client.Review
+	if r.zone == "" {
+		if reviews, err = r.waitingReviews(); err != nil {
+			return err
+		}
+	}
+	return r.page("Sites", sitesPage(r, found, sites, problems, reviews))
 }
 
 func siteCertificate(s client.SavedSite) string {
@@ -55,7 +61,6 @@ func siteSummary(c client.SiteConfig) string {
 		}
 	}
 	add(c.HTTPSOnly, "HTTPS only")
-	add(c.Auth != nil, "authentication")
 	add(len(c.RedirectFrom) > 0, count(len(c.RedirectFrom), "redirect"))
 	add(len(c.Paths) > 0, count(len(c.Paths), "path"))
 	add(len(c.Responses) > 0, count(len(c.Responses), "fixed response"))
@@ -73,22 +78,29 @@ func addSite(r *request) error {
 	)
 	c, o := client.SiteConfig{HTTPSOnly: true}, client.SiteWriteOptions{WriteOptions: client.WriteOptions{IfAbsent: true}}
 	o.Zone = r.param("zone")
-	f := form.New("site", "Add site",
+	f := form.New("site", "",
 		form.Bind("host", "Host name", &host).Require().Example("www."+cmp.Or(o.Zone, "example.com")),
-		form.Bind("zone", "Zone", &o.Zone).Example("automatic"),
 		originsField("origins", &c.Origins).Hint("The servers that run the site, one URL on each line."))
+	f.Cancel = link("/sites")
+	p := r.offerPublication(f)
+	// The authentication is part of the same edit, so that the site never exists without it.
+	fields := &siteForm{Form: f, r: r}
+	auth := fields.bindAuth("auth.", nil, nil)
 	f.Section(withoutOrigins, "", filesField("files", &c.Files), fallbackField("fallback", &c.Fallback), redirectField("redirect", &c.Redirect)).Folded = true
-	f.Section("HTTPS and delivery", "",
+	options := f.Section("HTTPS, caching and zone", "",
 		httpsOnlyField(&c),
 		form.Bind("cache", "Cache responses", &cache).Hint("A new site is not cached unless you select this. A host that is already proxied stays cached."),
 		form.Bind("no_tls", "Do not request a certificate", &noTLS),
-		form.Bind("replace", "Replace the host's existing addresses and origins", &o.Replace))
+		form.Bind("replace", "Replace the host's existing addresses and origins", &o.Replace),
+		form.Bind("zone", "Zone", &o.Zone).Example("automatic"))
+	options.Folded = true
 	checkDirectory, err := r.offerDirectories(f)
 	if err != nil {
 		return err
 	}
 	checkNames := func() {
 		checkDirectory()
+		c.Auth = auth()
 		f.Reject("host", errorOf(site.ParseHost(host)))
 		if isBlank(f.Field("origins")) && isBlank(f.Field("files")) && isBlank(f.Field("redirect")) {
 			f.Reject("origins", errors.New("enter an origin, or files or a redirect below"))
@@ -113,14 +125,22 @@ func addSite(r *request) error {
 			return nil
 		}
 		c.TLS, c.Cache = pick(noTLS, site.TLSNone, ""), pick(cache, &cache, nil)
-		result, err = r.putNewSite(host, c, o)
-		if isStatus(err, http.StatusPreconditionFailed) {
+		if p.isRequested() {
+			err = p.publishNewSite(host, c, o)
+		} else {
+			result, err = r.putNewSite(host, c, o)
+		}
+		options.Folded = !hasCode(err, "exists") && p.preview.Refusal == nil // it has their remedies
+		if isStatus(err, http.StatusPreconditionFailed) && err != errConflict {
 			f.Reject("host", errors.New("this site already exists; change it on the Sites page"))
 		}
 		rejectExisting(f, "host", err, "to overwrite that, select Replace below")
 		rejectProblems(f, "host", err)
 		return err
 	}) {
+		if p.isRequested() {
+			return p.showResult("sites")
+		}
 		if claim, err := r.api.Claim(r.ctx, result.Zone); err == nil && claim.Proof != nil && result.ZoneCreated && len(result.Warnings) > 0 {
 			// Without warnings, the next page is the Overview itself.
 			result.Warnings = append(result.Warnings, client.Problem{Message: "the zone is unverified; its Overview page shows how to prove that you own the domain"})
@@ -135,10 +155,55 @@ func (r *request) siteSaved(title string, s *client.Site) error {
 	if len(s.Warnings) > 0 {
 		return r.page(title, siteNotes(r, title, s.Zone, "The site may not work yet.", withinZone(s.Warnings)))
 	}
-	if r.zone == "" { // a new site
+	if claim, err := r.api.Claim(r.ctx, s.Zone); err == nil && claim.Proof != nil && r.zone == "" {
 		return r.redirect(zoneURL(s.Zone, "/overview"), saved+" This page shows the next steps.")
 	}
-	return r.redirect(zoneURL(s.Zone, "/sites"), saved)
+	return r.redirect(zoneURL(s.Zone, sitePath, "host", s.Host), saved)
+}
+
+// publishNewSite publishes a site that is neither saved nor live.
+func (p *publication) publishNewSite(host string, c client.SiteConfig, o client.SiteWriteOptions) error {
+	r := p.r
+	o.DryRun = true
+	if _, err := r.api.PutSite(r.ctx, host, c, o); err != nil {
+		return err
+	}
+	live, err := r.api.LiveSite(r.ctx, host, o.Zone)
+	if err != nil {
+		return err
+	}
+	if live.Site != nil {
+		return problem(http.StatusPreconditionFailed, "This site is live already.")
+	}
+	put := &client.SiteEdit{Host: host, Config: c, Replace: o.Replace}
+	return p.send(client.Edit{Zone: o.Zone, PutSite: put, BaseVersion: &live.BaseVersion})
+}
+
+// publishSite publishes an edit of a site, if that is live as the form showed it.
+func (p *publication) publishSite(shown client.SavedSite, e client.Edit) error {
+	if !p.isOffered() {
+		return errOnlyDraft
+	}
+	live, err := p.r.api.LiveSite(p.r.ctx, shown.Host, "")
+	if err != nil {
+		return err
+	}
+	if live.Site == nil || live.Site.Revision != shown.Revision {
+		return errConflict
+	}
+	e.BaseVersion = &live.BaseVersion
+	return p.send(e)
+}
+
+// checkSiteDraft is like checkDraft for a saved site.
+func (p *publication) checkSiteDraft(s *client.SavedSite) {
+	if !p.isOffered() {
+		return
+	}
+	live, err := p.r.api.LiveSite(p.r.ctx, s.Host, "")
+	if err == nil && (live.Site == nil || live.Site.Revision != s.Revision) {
+		p.draft = "This site has a draft, which this form shows."
+	}
 }
 
 func editSite(r *request) error {
@@ -155,8 +220,10 @@ func editSite(r *request) error {
 	case !strings.EqualFold(s.Zone, r.zone):
 		return errNoPage
 	}
-	f := newSiteForm(s.Config, r.PostForm)
-	f.Revision, f.Cancel = fmt.Sprint(s.Revision), r.zoneURL("/sites")
+	f := newSiteForm(r, s.Config)
+	f.Revision, f.Cancel = fmt.Sprint(s.Revision), r.siteLink(*s, sitePath)
+	p := r.offerPublication(f.Form)
+	p.checkSiteDraft(s)
 	f.Diagnose = func() {
 		f.Blame(func() error {
 			_, err := r.api.PutSite(r.ctx, s.Host, f.config(), client.SiteWriteOptions{DryRun: true})
@@ -168,16 +235,25 @@ func editSite(r *request) error {
 		return err
 	}
 	var result *client.Site
-	if r.submit(f.Form, func() error {
+	save := func() error {
 		c := f.config()
 		checkDirectories()
 		if !f.Valid() {
 			return nil
 		}
-		result, err = r.api.PutSite(r.ctx, s.Host, c, client.SiteWriteOptions{WriteOptions: r.unchanged(), Replace: f.replace})
+		if p.isRequested() {
+			err = p.publishSite(*s, client.Edit{PutSite: &client.SiteEdit{Host: s.Host, Config: c, Replace: f.replace}})
+		} else {
+			result, err = r.api.PutSite(r.ctx, s.Host, c, client.SiteWriteOptions{WriteOptions: r.unchanged(), Replace: f.replace})
+		}
 		rejectExisting(f.Form, pick(f.Field("redirect_from").Edited(), "redirect_from", "replace"), err, "to overwrite that, select Replace")
 		return err
-	}) {
+	}
+	remove := func() error { return p.publishSite(*s, client.Edit{RemoveSite: s.Host}) }
+	if p.submit(save, remove) {
+		if p.isRequested() {
+			return p.showResult("sites")
+		}
 		return r.siteSaved("Site saved", result)
 	}
 	var removal *client.SiteRemoval
@@ -191,14 +267,15 @@ func editSite(r *request) error {
 	if len(s.Pools) == 0 {
 		help = "The nodes serve this site without an origin."
 	}
-	remove := destroy(r, "Remove site", "Remove "+s.Host+" with its records, pools and managed certificates?", "revision", s.Revision)
-	return r.page(s.Host, formCard(r, s.Host, help, f.Form, remove))
+	question := "Remove " + s.Host + " with its records, pools and managed certificates?"
+	return r.pageOfSite(s.Host, siteHeading(r, *s, pick(r.can(editor), "Edit site", "Options")),
+		deletableFormCard(p, s.Host, help, "Remove", question, s.Revision))
 }
 
 // siteGone responds to a form whose site no longer exists. It repeats the input, so that the user can
 // copy it.
 func (r *request) siteGone(host string) error {
-	f := newSiteForm(client.SiteConfig{}, r.PostForm).Form
+	f := newSiteForm(r, client.SiteConfig{}).Form
 	f.Read(r.PostForm)
 	return r.page(host, siteGonePage(r, host, pick(r.posted(f.ID), f, nil)))
 }

@@ -66,8 +66,8 @@ func TestNewSiteIsHTTPSOnlyAndNotCached(t *testing.T) {
 	opened = v.get(appSite)
 	opened.submit("delete").want(303)
 	v.get(example+"/sites").want(200, "No sites")
-	opened.submit("site", "origins", "127.0.0.1:9").want(200, "This site was removed", "127.0.0.1:9", "!Someone else", "!Pools:", "!Remove site", "!Save site")
-	opened.submit("delete").want(200, "This site was removed", "!Someone else", "!Pools:", "!Remove site")
+	opened.submit("site", "origins", "127.0.0.1:9").want(200, "This site was removed", "127.0.0.1:9", "!Someone else", "!Pools:", "!as draft")
+	opened.submit("delete").want(200, "This site was removed", "!Someone else", "!Pools:", "!as draft")
 }
 
 func TestSiteWithOnlyFiles(t *testing.T) {
@@ -301,16 +301,17 @@ func TestSiteIsPausedAndResumed(t *testing.T) {
 	if !inMaintenance() {
 		t.Error("the paused site is not in maintenance")
 	}
-	v.get("/sites").want(200, "Paused", "Resume…")
-	v.get(pausePage).want(200, "Resume app.example.com").submit("pause").want(303)
+	v.get("/sites").want(200, "!Paused", "Resume…")
+	v.get(pausePage).want(200, "Resume site").submit("pause").want(303)
 	if inMaintenance() {
 		t.Error("the resumed site is in maintenance")
 	}
 
 	// Earlier releases paused a site with this rule.
 	putRules(zone.Rule{Expression: `http.host == "app.example.com"`, Action: zone.ActionBlock, Parameters: zone.Parameters{Status: 503}}, allow)
+	p.apply()
 	v.get("/sites").want(200, "Paused", "Resume…")
-	v.get(pausePage).want(200, "Resume app.example.com").submit("pause").want(303)
+	v.get(pausePage).want(200, "Resume site").submit("pause").want(303)
 	if rules := savedRules(); len(rules) != 1 || rules[0].Action != allow.Action {
 		t.Errorf("the rules of a resumed site are %+v", rules)
 	}

@@ -94,8 +94,8 @@ func TestOperatorReadsZonesWithoutARole(t *testing.T) {
 	outsider.get("/all-zones?q=river&state=pending").want(200, "!>example.com<", ">river.example<")
 	outsider.get("/").follow().want(200, "Needs attention", "river.example")
 	for list, v := range map[string]*visitor{"/all-zones": outsider, "/zones": viewer, "/sites": viewer, example + "/sites": viewer} {
-		v.get(list+"?state=live").want(200, `data-label="Health"`, ">Live</span>", " live</a>")
-		v.get(list+"?health=serving").want(200, `!data-label="Health"`, " live</a>")
+		v.get(list+"?state=live").want(200, "example.com</a>", "! match<", " live</a>")
+		v.get(list+"?health=serving").want(200, " match<", " live</a>")
 	}
 	outsider.get("/all-zones?workspace=none").want(200, "No zones match")
 	outsider.get(view+example+"/dns").want(200, "192.0.2.1", "Read-only", "Zones of Northwind", ">Riverside</p>")

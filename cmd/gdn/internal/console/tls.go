@@ -24,12 +24,20 @@ func listCertificates(r *request) error {
 	if r.act("retry", func() error { return errorOf(r.api.RenewCertificate(r.ctx, r.zone, r.PostForm.Get("host"))) }) {
 		return r.redirect(r.self(), "Another attempt is requested.")
 	}
+	rows, err := readCertificates(r)
+	if err != nil {
+		return err
+	}
+	return r.page("TLS", tlsPage(r, rows))
+}
+
+// readCertificates describes the saved TLS hosts of the page's zone.
+func readCertificates(r *request) (rows []certificate, _ error) {
 	hosts, hostErr := collectInZone(r, r.api.TLSHosts)
 	issued, err := collectInZone(r, r.api.ZoneCertificates)
 	if err := cmp.Or(hostErr, err); err != nil {
-		return err
+		return nil, err
 	}
-	var rows []certificate
 	for _, h := range hosts {
 		row := uploadedCertificate(h.Value.Certificate)
 		if row.name, row.managed = h.Name, h.Value.Managed; row.managed {
@@ -46,7 +54,7 @@ func listCertificates(r *request) error {
 		}
 		rows = append(rows, row)
 	}
-	return r.page("TLS", tlsPage(r, rows))
+	return rows, nil
 }
 
 func uploadedCertificate(chain string) certificate {

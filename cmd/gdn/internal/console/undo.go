@@ -115,7 +115,7 @@ func undoConsent(r *request, preview *client.UndoResult) (*consent, error) {
 			p.Zones[i].Repeat = ""
 		}
 	}
-	agreed := &consent{r: r, plan: p, run: func() (*client.Impact, error) { return p.Impact, nil }}
+	agreed := &consent{r: r, plan: p, isUndo: true, run: func() (*client.Impact, error) { return p.Impact, nil }}
 	agreed.replay()
 	return agreed, agreed.loadFindings()
 }

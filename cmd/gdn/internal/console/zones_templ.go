@@ -53,7 +53,7 @@ func zonesPage(r *request, found *client.ZoneStatePage, reviews []client.Review)
 			}
 			return nil
 		})
-		templ_7745c5c3_Err = heading("Zones", "Edits are saved at once, and served after they are published.").Render(templ.WithChildren(ctx, templ_7745c5c3_Var2), templ_7745c5c3_Buffer)
+		templ_7745c5c3_Err = heading("Zones", "A zone holds a domain's records, sites and rules.").Render(templ.WithChildren(ctx, templ_7745c5c3_Var2), templ_7745c5c3_Buffer)
 		if templ_7745c5c3_Err != nil {
 			return templ_7745c5c3_Err
 		}

@@ -9,7 +9,7 @@ func (z *zoneRun) reportMaintenance() {
 		if edit.Row.Key != "maintenance" || edit.AddedOrRemoved {
 			continue
 		}
-		e := evidence.ImpactEffect{Kind: evidence.KindRequest, Zone: z.change.Name(), Name: edit.Site.String(), Before: "served", After: "503 for maintenance"}
+		e := evidence.ImpactEffect{Kind: evidence.KindRequest, Zone: z.change.Name(), Name: edit.Site.String(), Before: "served", After: evidence.InMaintenance}
 		if !z.change.After.Config.LoadBalancers[edit.Site].Maintenance {
 			e.Before, e.After = e.After, e.Before
 		}

@@ -75,20 +75,21 @@ api A 192.0.2.1 ; not proxied yet\ndocs CNAME xn--bcher-kva.example.\nnote TXT "
 
   await tenant.click("Add record");
   await tenant.fill({ Name: "temporary", Content: "192.0.2.9" });
-  await tenant.click("Save");
+  await tenant.click("Save as draft");
   await tenant.click("Edit temporary.example.com A");
-  await tenant.click("Delete");
+  await tenant.click("Delete as draft");
   await tenant.sees("7 records");
 
   await tenant.open("/new/site");
   await tenant.fill({ "Host name": "www", Origins: "ftp://127.0.0.1" });
-  await tenant.click("Add site");
+  await tenant.click("Save as draft");
   await tenant.sees("Origin 1", ".field .error");
   await tenant.fill({ "Host name": "www.example.com", Origins: `http://${await origin()}` });
+  await tenant.unfold("HTTPS");
   await tenant.field("HTTPS only").uncheck();
   await tenant.field("Do not request a certificate").check();
   await tenant.inspect("site");
-  await tenant.click("Add site");
+  await tenant.click("Save as draft");
   await tenant.notified("Saved.");
   await tenant.click("View changes");
   await tenant.sees("192.0.2.7", "ins");
@@ -125,11 +126,11 @@ step("replay shows a bad change, which needs its own consent", async () => {
   await tenant.page.keyboard.press("Enter");
   await tenant.holds("Expression", '" || cidr("192.0.2.0/24")');
   await tenant.fill({ Expression: 'http.path !== "/admin"' });
-  await tenant.click("Save rule");
+  await tenant.click("Save as draft");
   await tenant.sees("Line 1, column 13");
   await tenant.inspect("rule");
   await tenant.fill({ Expression: 'http.path != "/admin"' });
-  await tenant.click("Save rule");
+  await tenant.click("Save as draft");
   await tenant.sees(markup);
   await tenant.click("Enabled");
   await tenant.sees("disabled: block");
@@ -144,7 +145,7 @@ step("replay shows a bad change, which needs its own consent", async () => {
   const mail = { name: "@", type: "MX", contents: ["10 mail.example.com"] };
   await api("POST", "/zones/example.org/record-sets", mail, fleet.tokens.admin);
   await operator.open("/review");
-  await operator.sees("200 → blocked by custom rule 1", "#effects");
+  await operator.sees("will be blocked by custom rule 1", "#effects");
   await operator.sees(markup);
   await operator.inspect("review-markup");
 
@@ -153,7 +154,7 @@ step("replay shows a bad change, which needs its own consent", async () => {
   await api("PUT", `${zone}/rulesets/custom`, { rules: [rule] });
   await operator.open("/review");
   await operator.fill({ Message: "Block the admin area" });
-  await operator.sees("200 → blocked by custom rule 1", "#effects");
+  await operator.sees("will be blocked by custom rule 1", "#effects");
   assert.equal(await operator.field("Rollout method").inputValue(), "safe");
   assert.equal(await operator.field(consent).isVisible(), false);
   await operator.inspect("review");
@@ -217,7 +218,7 @@ step("an operator reverts a trial, and rolls back a zone", async () => {
   await api("POST", "/config/apply", { message: "Renumber the servers", accept_disruption: true });
   await resolves("api.example.com", "192.0.2.8");
   await operator.open("/history?zone=example.com");
-  await operator.page.locator(".timeline", { hasText: "Move both" }).getByText("Roll back").click();
+  for (const text of ["More", "Roll back"]) await operator.page.locator(".timeline", { hasText: "Move both" }).getByText(text, { exact: text === "More" }).click();
   await operator.sees("192.0.2.8", "del");
   await operator.inspect("rollback");
   for (const box of await operator.field(consent).all()) await box.check();
@@ -310,34 +311,39 @@ step("a phone's first screen has a failing site's host, cause and action", async
 step("a tenant protects a site, adds a path and removes the site", async () => {
   await tenant.open("/sites");
   await tenant.click("Add site");
+  await tenant.unfold("HTTPS");
   assert.ok(await tenant.field("HTTPS only").isChecked());
   await tenant.sees("A new site is not cached");
   await tenant.fill({ "Host name": "wiki.example.net", Origins: "http://127.0.0.1:3000" });
   await tenant.field("HTTPS only").uncheck();
   await tenant.field("Do not request a certificate").check();
-  await tenant.click("Add site");
+  await tenant.click("Save as draft");
   await tenant.sees("has not shown that it owns example.net", "#checks");
   await tenant.inspect("overview");
   await tenant.open("/zones/example.net/sites");
   await tenant.sees("Not cached", "table");
   await tenant.click("wiki.example.net");
+  await tenant.click("Edit");
   assert.equal(await tenant.field("Password").isVisible(), false);
   await tenant.field("Visitors need").selectOption("password");
   await tenant.page.locator("summary", { hasText: "Add a path" }).click();
   const path = tenant.page.getByRole("group", { name: "Add a path" });
-  await tenant.fill({ "User to add or change": "guest", Password: "first try", Prefix: "/api" });
+  await tenant.fill({ User: "guest", Password: "first try", Prefix: "/api" });
   await path.getByLabel("Origins", { exact: true }).fill("ftp://127.0.0.1");
-  await tenant.click("Save site");
+  await tenant.click("Save as draft");
   await tenant.sees("Origin 1", ".field .error");
   await tenant.inspect("site-edit");
   await path.getByLabel("Origins", { exact: true }).fill("http://127.0.0.1:3001");
   await tenant.fill({ Password: "correct horse" });
-  await tenant.click("Save site");
-  await tenant.sees("Not cached, authentication, 1 path");
+  await tenant.click("Save as draft");
+  await tenant.sees("Draft: Password");
+  await tenant.inspect("site-unpublished");
+  await tenant.open("/zones/example.net/sites");
   await tenant.inspect("zone-sites");
   await tenant.click("wiki.example.net");
+  await tenant.click("Edit");
   await tenant.sees("guest");
-  await tenant.click("Remove site");
+  await tenant.click("Remove as draft");
   await tenant.notified("Saved.");
   assert.equal(await tenant.page.getByRole("link", { name: "wiki.example.net" }).count(), 0);
 });
@@ -417,6 +423,7 @@ step("a tenant takes the ID from a 403 page and reaches the rule", async () => {
   await visitor.close();
 
   await tenant.open(`${zone}/rules`);
+  await tenant.page.getByRole("navigation", { name: "Zone" }).getByText("Traffic").click();
   await tenant.click("Events");
   const path = "/<b/id=injected>%zz</b>";
   assert.equal(await requestTarget(path), 400);

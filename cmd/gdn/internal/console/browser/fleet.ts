@@ -94,9 +94,9 @@ export function visit(...paths: string[]) {
   return Promise.all(fleet.nodes.flatMap((node) => paths.map((path) => get(`http://${node.http}${path}`))));
 }
 
-/** Sends the first node a request target without escaping it, and returns the status. */
-export async function requestTarget(path: string, host = "www.example.com") {
-  const [response] = await once(http.get(`http://${fleet.nodes[0].http}`, { path, headers: { Host: host } }), "response");
+/** Sends the first node a request target without escaping it, and returns the status. auth is USER:PASSWORD. */
+export async function requestTarget(path: string, host = "www.example.com", auth?: string) {
+  const [response] = await once(http.get(`http://${fleet.nodes[0].http}`, { path, auth, headers: { Host: host } }), "response");
   return (response as http.IncomingMessage).resume().statusCode;
 }
 

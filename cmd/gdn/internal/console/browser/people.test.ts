@@ -71,15 +71,18 @@ step("an operator adds a tenant, who registers a passkey and signs in with it", 
   await tenant.click("Sign out");
   await tenant.inspect("sign-in-passkey");
   await tenant.click("Sign in with a passkey");
-  await tenant.sees("No zones yet");
+  await tenant.sees("No sites");
 });
 
 step("the tenant adds and proves a domain, and publishes a site", async () => {
   await tenant.click("Add site");
   await tenant.fill({ "Host name": "www.example.com", Origins: `http://${await origin()}` });
+  await tenant.unfold("HTTPS");
   await tenant.field("HTTPS only").uncheck();
   await tenant.field("Do not request a certificate").check();
-  await tenant.click("Add site");
+  await tenant.click("Publish");
+  await tenant.sees("needs a proof of ownership");
+  await tenant.click("Save as draft");
   await tenant.sees("has not shown that it owns", "#checks");
   await tenant.inspect("overview-unverified");
   assert.doesNotMatch(await tenant.page.innerText("main"), /gdn /);
@@ -104,7 +107,7 @@ step("the tenant invites a colleague, and undoes the colleague's change", async 
   await addPasskey(colleague);
   await colleague.open("/zones/example.com/dns?edit=new");
   await colleague.fill({ Name: "api", Content: "192.0.2.7" });
-  await colleague.click("Save");
+  await colleague.click("Save as draft");
   await colleague.sees("An admin reviews and publishes");
 
   await tenant.open("/zones/example.com/dns");
@@ -179,7 +182,7 @@ step("the colleague joins a second workspace, and opens its URLs on both devices
 async function requestReview(name: string, address: string) {
   await colleague.open("/zones/example.com/dns?edit=new");
   await colleague.fill({ Name: name, Content: address });
-  await colleague.click("Save");
+  await colleague.click("Save as draft");
   await colleague.open("/zones/example.com/dns");
   await colleague.click("Request a review…");
   await colleague.fill({ Message: `Add ${name}` });
@@ -221,7 +224,7 @@ step("a second person reviews and publishes, and a later edit of the record void
 
   await tenant.open("/zones/example.com/dns?edit=new");
   await tenant.fill({ Name: "own", Content: "192.0.2.10" });
-  await tenant.click("Save");
+  await tenant.click("Save as draft");
   await tenant.open("/review");
   await tenant.sees("A second person must publish");
   await tenant.inspect("review-own");

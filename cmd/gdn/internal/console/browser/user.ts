@@ -53,6 +53,10 @@ export class User {
     await page.waitForLoadState();
   }
 
+  async unfold(summary: string) {
+    await this.page.locator("details:not([open]) > summary", { hasText: summary }).first().click();
+  }
+
   field(label: string) {
     return this.page.getByLabel(label, { exact: true }).first();
   }
@@ -84,20 +88,21 @@ export class User {
     await this.page.locator("main .toast", { hasText: text }).waitFor({ state: "attached" });
   }
 
-  /** Checks the page in the dark theme on a phone, and in the light theme on a desktop. */
+  /** Checks the page in the dark theme on a phone, and in the light theme on a desktop. With screenshots, it checks both on both. */
   async inspect(name: string) {
     const { page } = this;
     inspected.add(new URL(page.url()).pathname);
     await page.evaluate(`window.axe || (() => { ${axeSource}\n})(); 0`);
-    for (const [width, theme] of [[390, "dark"], [1440, "light"]] as const) {
+    const usual = [[390, "dark"], [1280, "light"]] as const;
+    const more = [[390, "light"], [1280, "dark"], [1440, "dark"], [1440, "light"]] as const;
+    for (const [width, theme] of screenshots ? [...more, ...usual] : usual) {
       await page.setViewportSize({ width, height: 900 });
-      for (const colorScheme of screenshots ? (["light", "dark"] as const) : []) {
-        await page.emulateMedia({ colorScheme });
-        await page.screenshot({ path: `${screenshots}/${name}-${colorScheme}-${width}.png`, fullPage: true, caret: "initial" });
-      }
       await page.emulateMedia({ colorScheme: theme });
-      // The markup is the same in both passes, so one repeats only the rules that depend on style.
-      const runOnly = theme === "dark" ? ["color-contrast", "link-in-text-block", "scrollable-region-focusable"] : undefined;
+      if (screenshots) await page.screenshot({ path: `${screenshots}/${name}-${theme}-${width}.png`, fullPage: true, caret: "initial" });
+      if (width === 1440) continue; // only the manual's pictures have this width
+      // The markup is the same in each pass, so the others repeat only the rules that depend on style.
+      const checksAll = width === 1280 && theme === "light";
+      const runOnly = checksAll ? undefined : ["color-contrast", "link-in-text-block", "scrollable-region-focusable"];
       const found = await page.evaluate(findFaults, runOnly);
       faults.push(...found.map((fault) => `${name} (${theme}, ${width}): ${fault}`));
     }
@@ -111,7 +116,7 @@ async function findFaults(runOnly?: string[]) {
   const rules = Object.fromEntries(lesser.map(({ id }) => [id, { enabled: false }]));
   const { violations } = await axe.run({ runOnly, rules, preload: false, resultTypes: ["violations"] });
   const serious = violations.filter((v) => v.impact === "serious" || v.impact === "critical");
-  const clipped = [...document.querySelectorAll("html, .card")].filter((e) => e.scrollWidth > e.clientWidth + 1);
+  const clipped = [...document.querySelectorAll("html, .card, .tabs")].filter((e) => e.scrollWidth > e.clientWidth + 1);
   const broken = [...document.querySelectorAll(".stat strong, td.owner")].filter((e) => {
     const text = new Range();
     text.selectNodeContents(e);

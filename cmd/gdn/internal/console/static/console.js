@@ -43,13 +43,18 @@ on("click", "[data-copy]", HTMLElement, async (button) => {
   }
 });
 
-on("change", "form", HTMLFormElement, (form) => {
+/** @param {HTMLFormElement} form */
+function showApplicableFields(form) {
   const values = new FormData(form);
   for (const field of form.querySelectorAll("div")) {
     const { parent, values: shownFor = "" } = field.dataset;
     if (parent) field.hidden = !shownFor.split(" ").includes(String(values.get(parent)));
   }
-});
+}
+
+on("change", "form", HTMLFormElement, showApplicableFields);
+// A replay can add fields after the user has chosen a method.
+document.addEventListener("htmx:after:settle", () => [...document.forms].forEach(showApplicableFields));
 
 /**
  * Returns a file as text. This runs in the browser so that a private key is never sent. It detects

@@ -1,0 +1,159 @@
+package console
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// A siteView describes a site as visitors get it, and how its draft differs.
+type siteView struct {
+	// SavedSite is the live site, or the draft of one that is not live.
+	client.SavedSite
+	state client.SiteState
+	// hasPauseRule reports whether the saved zone has the rule with which earlier releases paused it.
+	hasPauseRule bool
+}
+
+func (r *request) siteViews(states []client.SiteState) (views []siteView, err error) {
+	byZone := map[string][]zone.Rule{}
+	for _, state := range states {
+		s := state.Site
+		rules, known := byZone[s.Zone]
+		if !known {
+			if rules, _, err = customRules(r, cmp.Or(r.zone, s.Zone)); err != nil {
+				return nil, err
+			}
+			byZone[s.Zone] = rules
+		}
+		shown := cmp.Or(state.Live, &s)
+		views = append(views, siteView{*shown, state, slices.ContainsFunc(rules, pauses(s.Host))})
+	}
+	return views, nil
+}
+
+// findSite returns a saved site of a zone.
+func (r *request) findSite(zoneName, host string) (siteView, error) {
+	page := client.PageOptions{Limit: control.MaxPage}
+	for {
+		found, err := r.api.FindSites(r.ctx, zoneName, client.StateFilter{Search: host}, page)
+		if err != nil {
+			return siteView{}, err
+		}
+		// The search also finds longer hosts.
+		exact := slices.DeleteFunc(found.Items, func(s client.SiteState) bool { return s.Site.Host != host })
+		views, err := r.siteViews(exact)
+		switch {
+		case err != nil:
+			return siteView{}, err
+		case len(views) > 0:
+			return views[0], nil
+		case found.Next == "":
+			return siteView{}, errNoPage
+		}
+		page.Cursor = found.Next
+	}
+}
+
+func (s siteView) hasDraft() bool { return s.state.State != control.ZoneLive }
+
+func (s siteView) isLive() bool { return !s.hasDraft() || s.state.Live != nil }
+
+func (s siteView) isPaused() bool {
+	isPausedByRule := s.hasPauseRule && s.state.Restricted
+	return s.isLive() && (s.Config.Maintenance || isPausedByRule)
+}
+
+func (s siteView) isPausedInDraft() bool { return s.state.Site.Config.Maintenance || s.hasPauseRule }
+
+// badge returns the state of the live site.
+func (s siteView) badge() (tone, string) {
+	switch health := s.state.Health.State; {
+	case !s.isLive():
+		return active, "Draft"
+	case s.isPaused():
+		return warning, "Paused"
+	case health == "unknown":
+		return neutral, "Published"
+	default:
+		return toneOf(health), label(health)
+	}
+}
+
+// draftNote describes the draft, or returns "".
+func (s siteView) draftNote() string {
+	switch {
+	case !s.isLive():
+		return "Not published yet"
+	case s.isPausedInDraft() != s.isPaused():
+		return pick(s.isPaused(), "A draft resumes it", "A draft pauses it")
+	case !s.hasDraft():
+		return ""
+	case s.state.State != control.ZonePending:
+		return "It has a draft: " + strings.ToLower(label(s.state.State))
+	}
+	return "It has a draft"
+}
+
+// access says who can reach the live site.
+func (s siteView) access() string {
+	if !s.isLive() {
+		return "Not live"
+	}
+	return accessText(s.Config, s.state.Restricted)
+}
+
+// draftAccess says who can reach the site with its draft, or returns "" if that stays the same.
+func (s siteView) draftAccess() string {
+	saved := accessText(s.state.Site.Config, s.state.SavedRestricted)
+	hasPublicRoot := s.isLive() && s.Config.Auth == nil && !s.state.Restricted
+	switch live := s.access(); {
+	case live == saved:
+		return ""
+	case live == accessPublic, hasPublicRoot && s.state.Site.Config.Auth != nil:
+		return "Draft: " + saved + ". Public until this is published."
+	}
+	return "Draft: " + saved
+}
+
+const accessPublic = "Public"
+
+// accessText describes the authentication of a site, as in "Public; password for /admin". If rules may
+// restrict the site, it calls no part of it public.
+func accessText(c client.SiteConfig, restricted bool) string {
+	open := pick(restricted, "no sign-in", strings.ToLower(accessPublic))
+	needOf := func(a *client.SiteAuth) string {
+		if a == nil {
+			return open
+		}
+		return pick(a.Forward != "", "sign-in", "password")
+	}
+	exceptions := map[string][]string{}
+	for _, prefix := range sortedKeys(c.Paths) {
+		if p := c.Paths[prefix]; p.Auth != nil || p.Public {
+			need := needOf(p.Auth)
+			exceptions[need] = append(exceptions[need], prefix)
+		}
+	}
+	parts := []string{needOf(c.Auth)}
+	for _, need := range sortedKeys(exceptions) {
+		// A prefix with the site's own need matters only as an exception to another prefix.
+		if need != parts[0] || len(exceptions) > 1 {
+			parts = append(parts, need+" for "+some(exceptions[need]))
+		}
+	}
+	if restricted {
+		parts = append(parts, "rules may restrict it")
+	}
+	return excerpt(Capitalize(strings.Join(parts, "; ")))
+}
+
+// draftBackends names the backends of the draft, or returns "" if they are those that are shown.
+func (s siteView) draftBackends() string {
+	saved := siteBackends(s.state.Site.Config)
+	return pick(saved == siteBackends(s.Config), "", "Draft: "+excerpt(saved))
+}
