@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -47,6 +48,10 @@ func effectSentence(e client.ImpactEffect, p *client.Plan) string {
 		text = visitors + " of " + e.Name + " will be " + e.After
 		if e.Example != "" {
 			text += ", for example at " + e.Example
+		}
+		// A few visitors can be all that the site has.
+		if e.Share >= 0.01 {
+			text += fmt.Sprintf(" (%.0f%% of its requests)", 100*e.Share)
 		}
 	case losesAnswer && e.Samples > 0:
 		text = e.Name + " was looked up recently, and the result of its " + e.Type + " queries will be: " + e.After

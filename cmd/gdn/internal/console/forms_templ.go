@@ -325,7 +325,7 @@ func formView(r *request, f *form.Form) templ.Component {
 				if templ_7745c5c3_Err != nil {
 					return templ_7745c5c3_Err
 				}
-				var templ_7745c5c3_Var16 = []any{"row", templ.KV("pinned", r.publicationOf(f) != nil && f.Failure != errStopped && len(f.Sections) > 1)}
+				var templ_7745c5c3_Var16 = []any{"row", templ.KV("pinned", f.Pinned && f.Failure != errStopped)}
 				templ_7745c5c3_Err = templ.RenderCSSItems(ctx, templ_7745c5c3_ElementWriter, templ_7745c5c3_Var16...)
 				if templ_7745c5c3_Err != nil {
 					return templ_7745c5c3_Err

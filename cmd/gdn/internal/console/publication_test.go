@@ -193,7 +193,7 @@ func TestPublishedRulesKeepDisabledOnes(t *testing.T) {
 		s.get("/sites").want(200, "Public", "!may restrict")
 		s.crowd(3, "GET", "/admin")
 		asked := s.get(newRule).publish("rule", "expression", `http.path == "/admin"`, "action", "block")
-		asked.want(200, "3 recent visitors of www.example.com will be blocked")
+		asked.want(200, "3 recent visitors of www.example.com will be blocked", "% of its requests")
 		s.outcome(asked.submit("rule", "confirm", "edit")).want(200, isLive)
 		s.wantStatus("/admin", 403)
 		s.get(wwwPage).want(200, "No sign-in; rules may restrict it", "!Public")
@@ -230,6 +230,23 @@ func TestDraftsAreMarkedAndNeverPublishedByAForm(t *testing.T) {
 		s.wantLive(2)
 		s.outcome(s.get(wwwPause).publish("pause")).want(200, isLive)
 		s.wantDrafts(0)
+	})
+}
+
+func TestRemovingAndDiscardingASiteLeavesOtherDrafts(t *testing.T) {
+	withLiveSite(t, func(t *testing.T, s *site) {
+		s.get(example+"/dns?edit=new").submit("record", "name", "later", "content", "192.0.2.9").want(303)
+		for host, zoneName := range map[string]string{"new.example.com": "example.com", "www.first.example": "first.example"} {
+			discard := "/zones/" + zoneName + "/history/restore?only=" + host
+			added := s.get("/new/site").submit("site", "host", host, "origins", "127.0.0.1:9", "no_tls", "on", "https_only", "")
+			added.follow().want(200, "Not live", discard)
+			s.get(discard).submit("restore").want(303)
+		}
+		asked := s.get(wwwSite).submit("site", "publish", "delete").want(200, "Yes, delete")
+		s.outcome(asked.submit("site", "confirm", "delete")).want(200, isLive, "Back to Sites")
+		s.wantStatus("/", 404)
+		s.get("/sites").want(200, "No sites")
+		s.wantDrafts(1)
 	})
 }
 

@@ -88,6 +88,7 @@ func newSiteForm(r *request, c client.SiteConfig) *siteForm {
 		tls.Choose(site.TLSUploaded, "Uploaded")
 	}
 	f.Form = form.New("site", "", originsField("origins", &c.Origins).Hint("One URL on each line. Leave it empty for files, a redirect or only paths."))
+	f.Pinned = true
 	f.Unshown = fingerprint() // bindAuth adds the users
 	auth := f.bindAuth("auth.", c.Auth, nil)
 	f.Section(withoutOrigins, "",

@@ -271,7 +271,7 @@ func sitePage(r *request, s siteView, facts siteFacts) templ.Component {
 					return templ_7745c5c3_Err
 				}
 			}
-			templ_7745c5c3_Err = draftActions(r, z, pick(s.state.Live != nil, s.Host, "")).Render(ctx, templ_7745c5c3_Buffer)
+			templ_7745c5c3_Err = draftActions(r, z, pick(s.hasDraft(), s.Host, "")).Render(ctx, templ_7745c5c3_Buffer)
 			if templ_7745c5c3_Err != nil {
 				return templ_7745c5c3_Err
 			}
