@@ -50,6 +50,10 @@ test-host: ## follow the manual under systemd and Docker, in an emulated guest (
 	$(MAKE) dist TARGETS=linux/amd64
 	@TESTFLAGS="-v -timeout=3h $(if $(ONLY),-run=$(ONLY)) $$TESTFLAGS" $(SUITE) $@
 
+test-pods: ## follow the manual's Kubernetes chapter under a kubelet, in an emulated guest
+	$(MAKE) dist TARGETS=linux/amd64
+	@TESTFLAGS="-v -timeout=3h $$TESTFLAGS" $(SUITE) $@
+
 test-newest-go: ## run the quick tests and those of the origin client with the newest Go (or GO_VERSION=1.27.0)
 	@hack/newest-go.sh $(SUITE) $@
 

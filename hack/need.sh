@@ -36,7 +36,7 @@ packages_for() {
 	qemu-system-x86_64) echo qemu-system-x86 ;;
 	systemd-analyze) echo systemd ;;
 	varnishd) echo varnish ;;
-	cpio | curl | dnsperf | git | gunicorn | haproxy | knot | ldnsutils | lego | mosquitto | npm | nsd | openssl | pgbouncer | postgresql | skopeo | unbound | wrk | zip) echo "$1" ;;
+	cpio | curl | dnsperf | git | gunicorn | haproxy | jq | knot | ldnsutils | lego | mosquitto | npm | nsd | openssl | pgbouncer | postgresql | skopeo | unbound | wrk | zip) echo "$1" ;;
 	*) echo "error: unknown program $1; add it to $0" >&2; exit 2 ;;
 	esac
 }
@@ -148,8 +148,8 @@ for program; do
 		continue
 		;;
 	kubernetes)
-		[ -x "$conda_prefix/kubernetes/bin/kube-apiserver" ] ||
-			install_from_conda kubernetes kubernetes-server=1.34 kubernetes-helm=4.2 etcd docker-compose
+		[ -x "$conda_prefix/kubernetes/bin/kubelet" ] ||
+			install_from_conda kubernetes kubernetes-{server,node,client}=1.34 kubernetes-helm=4.2 etcd docker-compose
 		continue
 		;;
 	php-apps | prometheus-web | radicale)

@@ -361,13 +361,52 @@ func TestDistChartChangesValuesOrSaysHow(t *testing.T) {
 	s.wantDefaults()
 
 	const larger = "node.storage.size=20Gi"
-	out, err := exec.Command(containerTool(t, "helm"), s.helmArgs("upgrade", "--set", larger)...).CombinedOutput()
-	if err == nil || !strings.Contains(string(out), "delete statefulset edge-node --cascade=orphan") {
-		t.Fatalf("an upgrade with larger volumes: %v\n%s", err, out)
-	}
+	s.refusesUpgrade(larger, "delete statefulset edge-node --cascade=orphan")
 	// Orphaning would wait for a controller, and there are no pods.
 	s.send("DELETE", "/apis/apps/v1/namespaces/guardyn/statefulsets/edge-node", object{})
 	s.helm("upgrade", "--set", larger)
+}
+
+func (s *apiServer) refusesUpgrade(values, advice string) {
+	s.t.Helper()
+	out, err := exec.Command(containerTool(s.t, "helm"), s.helmArgs("upgrade", "--reuse-values", "--set", values)...).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), advice) {
+		s.t.Fatalf("an upgrade with %s: %v\n%s", values, err, out)
+	}
+}
+
+func TestDistChartRefusesToDropARange(t *testing.T) {
+	s := startAPIServer(t)
+	s.send("POST", "/api/v1/namespaces", object{"metadata": object{"name": "guardyn"}})
+	s.helm("install", "--set", "allowedOrigins={10.96.0.0/12,10.0.0.9/32}")
+	const pods, all = "allowedOrigins={10.0.0.9,10.244.0.0/24}", "allowedOrigins={10.96.0.0/12,10.0.0.9,10.244.0.0/24}"
+	s.refusesUpgrade(pods, all)
+	s.helm("upgrade", "--reuse-values", "--set", all)
+	s.refusesUpgrade(pods+",dropOrigins={10.0.0.0/8}", "drops 10.96.0.0/12 from")
+	s.refusesUpgrade(pods, "dropOrigins={10.96.0.0/12}")
+	s.helm("upgrade", "--reuse-values", "--set", pods, "--set", "dropOrigins={10.96.0.0/12}")
+	s.helm("upgrade", "--reuse-values")
+
+	// The confirmation does not outlast the range's return.
+	s.refusesUpgrade(all, "--set-json 'dropOrigins=[]'")
+	s.helm("upgrade", "--reuse-values", "--set", all, "--set-json", "dropOrigins=[]")
+	s.refusesUpgrade(pods, "drops 10.96.0.0/12 from")
+}
+
+func TestDistChartRefusesALeftoverClaim(t *testing.T) {
+	s := startAPIServer(t)
+	s.send("POST", "/api/v1/namespaces", object{"metadata": object{"name": "guardyn"}})
+	for n := range 3 {
+		s.send("POST", "/api/v1/namespaces/guardyn/persistentvolumeclaims", object{
+			"metadata": object{"name": fmt.Sprint("state-edge-node-", n)},
+			"spec":     object{"accessModes": []string{"ReadWriteOnce"}, "resources": object{"requests": object{"storage": "1Gi"}}},
+		})
+	}
+	s.helm("install")
+	for _, replicas := range []string{"4", "0", "3", "2", "2"} {
+		s.helm("upgrade", "--set", "node.replicas="+replicas)
+	}
+	s.refusesUpgrade("node.replicas=4", `"kubectl -n guardyn delete pvc state-edge-node-2"`)
 }
 
 // wantDefaults checks that an upgrade has returned the strategy and HTTP/3 to the chart's defaults.

@@ -12,4 +12,6 @@
 // Steps are subtests, as in ONLY='Compose/(serve|restore)'. Include those that set up the site.
 // The power cut loses the guest's page cache, but reorders no writes. The guest's clock follows its
 // instructions, so a busy machine only makes the run longer.
+//
+// "make test-pods" runs TestPods, which adds a kubelet to that guest, and tests the Helm chart.
 package host

@@ -28,6 +28,8 @@ type guest struct {
 	t     *testing.T // of the current step
 	image string     // the output of guest/build.sh
 	dir   string
+	// hardware has the options of QEMU that differ between guests, and setUp runs after each boot.
+	hardware, setUp string
 
 	qemu    *testproc.Process
 	agent   net.Conn
@@ -41,18 +43,26 @@ type guest struct {
 // newGuest boots a guest. earlier is the commit of the release in EARLIER.deb, or empty.
 func newGuest(t *testing.T, earlier string) *guest {
 	g := &guest{t: t, dir: t.TempDir(), pages: map[string]int{site + "/": 200, site + "/admin/": 401}}
-	g.image = g.outside("guest/build.sh")
+	g.hardware = "-icount shift=1 -m 1536 -nic none"
+	g.setUp = "[ -e dist ] || /mnt/prepare.sh; /mnt/network.sh"
 	g.outside(`
 		cp -R testdata "$1/files"
 		mkdir "$1/files/dist"
 		cp "$2"/dist/*_amd64.deb "$2"/dist/*_oci.tar "$1/files/dist"
 		cp "$2/packaging/compose/compose.yaml" "$1/files"
-		[ -z "$3" ] || cp "$(./released.sh "$3")" "$1/files/EARLIER.deb"
-		PATH=$PATH:/usr/sbin:/sbin mke2fs -q -t ext4 -d "$1/files" "$1/files.img" 1G
-		qemu-img create -q -f qcow2 -F raw -b "$4/base.img" "$1/disk.qcow2"`, g.dir, *tree, earlier, g.image)
-	t.Cleanup(g.cutPower)
-	g.boot()
+		[ -z "$3" ] || cp "$(./released.sh "$3")" "$1/files/EARLIER.deb"`, g.dir, *tree, earlier)
+	g.start()
 	return g
+}
+
+// start makes the disks, of which one has the directory files, and boots.
+func (g *guest) start() {
+	g.image = g.outside("guest/build.sh")
+	g.outside(`
+		PATH=$PATH:/usr/sbin:/sbin mke2fs -q -t ext4 -d "$1/files" "$1/files.img" 1G
+		qemu-img create -q -f qcow2 -F raw -b "$2/base.img" "$1/disk.qcow2"`, g.dir, g.image)
+	g.t.Cleanup(g.cutPower)
+	g.boot()
 }
 
 func (g *guest) must(err error) {
@@ -78,8 +88,8 @@ func (g *guest) boot() {
 	g.must(err)
 	defer listener.Close()
 	// With -icount, the guest's clock follows its instructions, so a busy machine causes no timeouts there.
-	args := strings.Fields(`-accel tcg,tb-size=512 -icount shift=1 -cpu Westmere,+rdrand -smp 1 -m 1536
-		-nodefaults -nic none -display none -no-reboot -serial stdio
+	args := strings.Fields(g.hardware + ` -accel tcg,tb-size=512 -cpu Westmere,+rdrand -smp 1
+		-nodefaults -display none -no-reboot -serial stdio
 		-drive file=disk.qcow2,if=virtio,cache=unsafe -drive file=files.img,if=virtio,format=raw,readonly=on
 		-device virtio-serial -chardev socket,id=agent,path=agent -device virtserialport,chardev=agent`)
 	// With norandmaps, a program has the same addresses each time, so QEMU translates it only once.
@@ -95,7 +105,7 @@ func (g *guest) boot() {
 	}
 	g.replies = bufio.NewReader(g.agent)
 	g.readReply()
-	g.run(`mount -o ro /dev/vdb /mnt; [ -e dist ] || /mnt/prepare.sh; /mnt/network.sh`)
+	g.run("mount -o ro /dev/vdb /mnt; " + g.setUp)
 	if g.hasTraffic {
 		g.startTraffic()
 	}
@@ -155,18 +165,18 @@ func (g *guest) try(script string) (output string, succeeded bool) {
 // run requires a script to succeed, and to print each of the texts.
 func (g *guest) run(script string, texts ...string) string {
 	g.t.Helper()
-	return g.expect(true, script, texts)
+	return g.expect(g.try, true, script, texts)
 }
 
 // refuses is like run for a script that must fail.
 func (g *guest) refuses(script string, texts ...string) string {
 	g.t.Helper()
-	return g.expect(false, script, texts)
+	return g.expect(g.try, false, script, texts)
 }
 
-func (g *guest) expect(success bool, script string, texts []string) string {
+func (g *guest) expect(try func(script string) (string, bool), success bool, script string, texts []string) string {
 	g.t.Helper()
-	out, succeeded := g.try(script)
+	out, succeeded := try(script)
 	if succeeded != success {
 		g.t.Fatalf("want success: %t", success)
 	}

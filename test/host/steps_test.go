@@ -21,16 +21,22 @@ const (
 	interrupted downtime = true
 )
 
-// step runs do as a subtest, and then checks what visitors got and get. A fatal failure ends the test,
-// because later steps build on this one.
+// step runs do as a subtest, and then checks what visitors got and get.
 func (g *guest) step(name string, mayFail downtime, do func()) {
-	parent, aborted := g.t, false
-	parent.Run(name, func(t *testing.T) {
-		g.t, aborted = t, true
+	g.subtest(name, func() {
 		defer g.logFailure()
 		do()
 		g.checkPages()
 		g.checkTraffic(mayFail)
+	})
+}
+
+// subtest ends the whole test after a fatal failure, because later steps build on this one.
+func (g *guest) subtest(name string, do func()) {
+	parent, aborted := g.t, false
+	parent.Run(name, func(t *testing.T) {
+		g.t, aborted = t, true
+		do()
 		aborted = false
 	})
 	g.t = parent
@@ -62,7 +68,12 @@ func (g *guest) startTraffic() {
 func (g *guest) checkTraffic(mayFail downtime) {
 	// Requests are sequential, so this also waits for one that began during the downtime.
 	g.await(`tail -n 1 /run/visits | grep -E ' (200|401)$'`)
-	for line := range strings.Lines(g.run("mv /run/visits /run/checked; sort /run/checked | uniq -c")) {
+	g.checkVisits(g.run("mv /run/visits /run/checked; sort /run/checked | uniq -c"), mayFail)
+}
+
+// checkVisits takes lines with a count, a path and a result.
+func (g *guest) checkVisits(counts string, mayFail downtime) {
+	for line := range strings.Lines(counts) {
 		count, result, _ := strings.Cut(strings.TrimSpace(line), " ")
 		isRight := result == "/ 200" || result == "/admin/ 401"
 		if result == "/admin/ 200" || (!isRight && mayFail == seamless) {

@@ -21,7 +21,7 @@ type Mode struct {
 	accepts filter
 }
 
-const integrationPrograms = "apache2 bind9-utils caddy certbot chromium clang curl dig docker-registry git " +
+const integrationPrograms = "apache2 bind9-utils caddy certbot chromium clang curl dig docker-registry git haproxy " +
 	"gitweb gtlsclient gunicorn h2load ip java knot ldnsutils lego minio mosquitto mosquitto_pub named " +
 	"nginx npm nsd openssl pgbouncer php-fpm postgresql skopeo tofu unbound"
 
@@ -59,7 +59,11 @@ var (
 	}
 	guest = &Mode{
 		Name: "guest", Tags: []string{"dist"}, Programs: "git mke2fs qemu-img qemu-system-x86_64",
-		accepts: under("test/host"),
+		accepts: under("test/host").and(named("^TestHost")),
+	}
+	pods = &Mode{
+		Name: "pods", Tags: []string{"dist"}, Programs: guest.Programs + " curl ip jq kubernetes postgresql",
+		accepts: under("test/host").and(named("^TestPods")),
 	}
 )
 

@@ -79,7 +79,7 @@ func Release() []Step {
 		Step{Name: "timed", Tests: []Selection{integration.of(rest.and(timed))}},
 		Step{Name: "race-rest", Tests: []Selection{race.of(raced.except(racedInLanding))}},
 	)
-	for _, target := range []string{"builds", "test-newest-go", "compat", "test-dist", "test-host", "test-provider", "test-alerts", "interop"} {
+	for _, target := range []string{"builds", "test-newest-go", "compat", "test-dist", "test-host", "test-pods", "test-provider", "test-alerts", "interop"} {
 		steps = append(steps, Step{Name: target, Make: []string{target}})
 	}
 	return append(steps, Step{Name: "drills", Make: []string{"drills-simulated"}})

@@ -62,6 +62,7 @@ var Suites = map[string][]Selection{
 	"test-provider":    {acceptance.of(everything)},
 	"test-dist":        {dist.of(everything)},
 	"test-host":        {guest.of(everything)},
+	"test-pods":        {pods.of(everything)},
 	"test-newest-go":   {quick.of(quickTests.except(originClient)), plain.of(originClient)},
 	"race":             {race.of(raced)},
 	"builds":           {plain.of(otherBuilds)},

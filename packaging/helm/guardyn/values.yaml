@@ -17,8 +17,10 @@ image:
 #   secret-recipient  its recipient
 secret: guardyn
 
-# The private ranges that origins may use, such as the cluster's Service range.
+# The private ranges that origins may use, such as the cluster's pod range.
 allowedOrigins: []
+# An upgrade that removes a range from allowedOrigins must name it here.
+dropOrigins: []
 
 control:
   replicas: 2

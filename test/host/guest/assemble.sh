@@ -9,7 +9,8 @@ cd "$1"
 
 # Docker starts no container without apparmor.
 packages='systemd systemd-sysv libpam-systemd udev dbus sudo curl ca-certificates iproute2 iptables procps kmod
-	openssl logrotate python3 nginx-light busybox-static pebble dnsmasq-base docker.io apparmor skopeo'
+	openssl logrotate python3 nginx-light busybox-static pebble dnsmasq-base docker.io apparmor skopeo
+	containernetworking-plugins postgresql'
 
 # The kernel is only downloaded, because its installation needs /proc, which a container may not mount.
 download_kernel='export APT_CONFIG=$MMDEBSTRAP_APT_CONFIG
@@ -47,7 +48,7 @@ echo 'nameserver 127.0.0.1' >root/etc/resolv.conf
 
 # An emulated CPU is slow, so the guest starts only what a test enables.
 units=root/etc/systemd/system
-rm -rf $units/timers.target.wants $units/*.wants/{docker,containerd,nginx,e2scrub_reap}.*
+rm -rf $units/timers.target.wants $units/*.wants/{docker,containerd,nginx,postgresql,e2scrub_reap}.*
 ln -s /dev/null $units/getty.target
 ln -s /dev/null $units/systemd-udev-trigger.service
 ln -s ../agent.service $units/multi-user.target.wants/

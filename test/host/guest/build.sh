@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Usage: test/host/guest/build.sh
-# Builds a Debian 12 guest with systemd and Docker, unless it is cached, and prints its directory.
+# Builds a Debian 12 guest with systemd, Docker and PostgreSQL, unless it is cached, and prints its directory.
 # That holds a kernel (vmlinuz), an initrd and a root file system (base.img), but nothing of Guardyn.
 set -euo pipefail
 PATH=$PATH:/usr/sbin:/sbin

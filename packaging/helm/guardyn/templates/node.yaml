@@ -1,5 +1,7 @@
 {{- $this := list . "node" }}
 {{- $admin := list . "node-admin" }}
+{{- include "guardyn.checkOrigins" . }}
+{{- include "guardyn.checkClaims" . }}
 {{- /* Kubernetes normalises a size, so an annotation records the values as they were written. */}}
 {{- $name := include "guardyn.name" $this }}
 {{- $storage := printf "%v %s" .Values.node.storage.size .Values.node.storage.className | trim }}
