@@ -22,6 +22,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/sys/dberr"
 	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -57,6 +58,7 @@ var sentinels = []struct {
 	{control.ErrExists, http.StatusConflict, "exists", ""},
 	{control.ErrNodeAhead, http.StatusConflict, "node_ahead", "This node has a newer configuration than the " +
 		"control plane, whose database may have been restored from an old backup. The node keeps serving."},
+	{nodeproto.ErrRecoveryPending, http.StatusConflict, nodeproto.CodeRecoveryPending, ""},
 	{control.ErrConflict, http.StatusConflict, "conflict", ""},
 	{gitops.ErrPruneRequired, http.StatusConflict, "prune_required", ""},
 	{gitops.ErrMassRemoval, http.StatusConflict, "mass_removal", ""},

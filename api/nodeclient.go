@@ -281,6 +281,8 @@ func (n *NodeClient) refused(err error) error {
 	case !errors.As(err, &e):
 	case e.Status == http.StatusConflict && e.Code == "node_ahead":
 		return fmt.Errorf("%w: %w", nodeproto.ErrAhead, err)
+	case e.Code == nodeproto.CodeRecoveryPending:
+		return fmt.Errorf("%w: %w", nodeproto.ErrRecoveryPending, err)
 	case e.Code == archive.CodeDamaged:
 		return fmt.Errorf("%w: %w", archive.ErrDamaged, err)
 	case e.Code == "unauthenticated" || e.Code == "not_found":

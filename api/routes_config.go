@@ -281,7 +281,7 @@ func (h *Handler) rollback(c *call, in RollbackRequest) (*RollbackResult, error)
 }
 
 func (h *Handler) recover(c *call, in RecoverRequest) (RecoverResult, error) {
-	options := publish.RecoverOptions{AcceptDisruption: in.AcceptDisruption}
+	options := publish.RecoverOptions{AcceptDisruption: in.AcceptDisruption, DryRun: in.DryRun}
 	options.RecoverRequest = publish.RecoverRequest{BumpEpoch: in.BumpEpoch, Message: in.Message, Adopt: in.Adopt}
 	res, ended, err := h.plane.Publish().Recovery.RecoverAndList(c.r.Context(), c.principal, options)
 	if err != nil {

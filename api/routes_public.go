@@ -100,8 +100,6 @@ func (h *Handler) serveReady(c *call) error {
 func notReady(err error) Problem {
 	p := Problem{Object: "database", Code: "database_unavailable", Message: "the database is not responding"}
 	switch {
-	case errors.Is(err, control.ErrHistoryLost):
-		p.Code, p.Message = "history_lost", control.ErrHistoryLost.Error()+"; run gdn recover with --adopt or --bump-epoch"
 	case errors.Is(err, archive.ErrDamaged):
 		p.Code, p.Message = archive.CodeDamaged, "the live version is damaged in the database; run gdn apply to repair it"
 	case errors.Is(err, control.ErrRefreshOverdue):
@@ -116,7 +114,8 @@ func notReady(err error) Problem {
 func (h *Handler) readiness(ctx context.Context) []Problem {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	if err := h.plane.Ready(ctx); err != nil {
+	// All control planes lose history together, so that is an obstacle instead.
+	if err := h.plane.Ready(ctx); err != nil && !errors.Is(err, control.ErrHistoryLost) {
 		// /readyz is unauthenticated, so log the database error instead of returning it.
 		h.log.Warn("not ready", "error", err)
 		return []Problem{notReady(err)}

@@ -449,7 +449,9 @@ func (s Situation) beginTrial() (Action, bool) {
 
 func (s Situation) lowGeneration(ro Rollout) string {
 	return fmt.Sprintf("the proposed generation %d is not newer than generation %d, "+
-		"which this member has applied: was the store restored? Propose a higher generation", ro.Generation, s.Memory.Highest)
+		"which this member has applied: was the store restored? Propose a higher generation. "+
+		"If the member's state is from an earlier installation, stop the member, and delete its state directory or volume claim",
+		ro.Generation, s.Memory.Highest)
 }
 
 // vote returns the next action for a rollout that needs this process's vote.

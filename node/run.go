@@ -219,6 +219,10 @@ func (a *Agent) poll(ctx context.Context) outcome {
 		a.reportAgain() // the ack carries the signed activation as proof
 		return outcomeFailed
 	}
+	if errors.Is(err, nodeproto.ErrRecoveryPending) {
+		a.log.Warn("no configuration yet", "error", err)
+		return outcomeCurrent // a back-off would prolong the outage after the recovery
+	}
 	if err != nil {
 		a.log.Warn("poll failed; still serving the current configuration", "error", err)
 		var r *seal.Refusal

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 // restores implements live.RestoreStore. A restore changes the identity of the database, but not the
@@ -21,19 +22,22 @@ type restores struct {
 	opened time.Time // sessions that began since then are not from a backup
 }
 
-func (s restores) Identify(ctx context.Context, verified bool) error {
+func (s restores) Identify(ctx context.Context, verified bool, entry model.AuditEntry) (replaced bool, _ error) {
 	var recorded string
 	if err := s.db.single().row(ctx, `SELECT identity FROM edge.database_copy`).Scan(&recorded); err != nil {
-		return err
+		return false, err
 	}
 	actual, err := s.db.dialect.copyIdentity(ctx, s.db.single())
 	if err != nil || actual == recorded {
-		return err
+		return false, err
 	}
-	restored := recorded != "" && !verified
-	return s.db.write(ctx, func(q querier) error {
+	err = s.db.write(ctx, func(q querier) error {
 		changed, err := q.exec(ctx, `UPDATE edge.database_copy SET identity = $1 WHERE identity = $2`, actual, recorded)
-		if err != nil || changed == 0 || !restored {
+		replaced = changed > 0 && recorded != ""
+		if err != nil || !replaced {
+			return err
+		}
+		if err := q.appendAudit(ctx, entry); err != nil || verified {
 			return err
 		}
 		// Restore has done this, unless another tool restored the database.
@@ -57,6 +61,7 @@ func (s restores) Identify(ctx context.Context, verified bool) error {
 		_, err = q.exec(ctx, `INSERT INTO edge.unreported_node (node) SELECT id FROM edge.node WHERE last_seen IS NOT NULL ON CONFLICT DO NOTHING`)
 		return err
 	})
+	return replaced, err
 }
 
 func (s restores) Progress(ctx context.Context) (live.RestoreProgress, error) {

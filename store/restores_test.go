@@ -29,7 +29,10 @@ func TestEachRestoreAwaitsTheNodes(t *testing.T) {
 			wantHeld := func(want bool) {
 				t.Helper()
 				restores := controlplane.PrivateOf(db.Tables()).Restores
-				check(restores.Identify(ctx, false))
+				notice := control.AuditEntry{ID: model.NewID(), At: now, Actor: "test", Action: "test", Outcome: "ok"}
+				if replaced, err := restores.Identify(ctx, false, notice); err != nil || replaced != want {
+					t.Fatalf("replaced: %t, %v; want %t", replaced, err, want)
+				}
 				if p, err := restores.Progress(ctx); err != nil || p.Held != want || !p.FirstReport.IsZero() {
 					t.Fatalf("got %+v, %v; want held: %t", p, err, want)
 				}

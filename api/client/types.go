@@ -254,6 +254,7 @@ type RecoverRequest struct {
 	Adopt     bool   `json:"adopt,omitzero" doc:"Raise the epoch if necessary, publish the lost version that nodes serve, and load it into the saved zones."`
 
 	AcceptDisruption bool `json:"accept_disruption,omitzero" doc:"Adopt the lost version even if that replaces a version that was published after it."`
+	DryRun           bool `json:"dry_run,omitzero" doc:"With adopt, return the edits and the drafts that they would replace, and change nothing."`
 }
 
 // RecoverResult is the outcome of a recovery.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/sys/dberr"
 	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 )
@@ -30,7 +31,9 @@ func (p *Plane) Obstacles() (found []model.Problem) {
 			Object: "database", Code: "database_disk_failed", Message: dberr.ErrDisk.Error() + "; free some space on it, or repair it",
 		})
 	}
-	if p.live.State.Restore.Holding() {
+	if p.live.State.AwaitsRecovery() {
+		found = append(found, model.Problem{Object: "database", Code: string(problem.HistoryLost), Message: live.LossAdvice})
+	} else if p.live.State.Restore.Holding() {
 		found = append(found, model.Problem{Object: "database", Code: live.CodeUnreported, Message: live.ErrUnreported.Error()})
 	}
 	if p.live.Keys.CheckTrusted() != nil {

@@ -200,6 +200,10 @@ func (p *Plane) Ready(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("store: %w", err)
 	}
+	// Obstacles then also reports a loss that a node or another process has recorded.
+	if _, err := p.live.State.CheckedPlatform(ctx); err != nil {
+		return fmt.Errorf("store: %w", err)
+	}
 	if p.live.State.HistoryLost(rev.Epoch) {
 		return live.ErrHistoryLost
 	}

@@ -106,6 +106,12 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "A node rejected a snapshot that failed the {{ $labels.reason }} check."
+      - alert: GuardynRecoveryPending
+        expr: max by (code) (guardyn_open_problems{code=~"history_lost|nodes_unreported|recovery_incomplete"}) > 0
+        for: 3m
+        labels: {severity: page}
+        annotations:
+          summary: "The database was restored or has lost published changes ({{ $labels.code }}). Run gdn status."
       - alert: GuardynNodeAhead
         expr: guardyn_edge_ahead_of_control_plane == 1
         for: 1m

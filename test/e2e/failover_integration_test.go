@@ -3,7 +3,10 @@
 package e2e_test
 
 import (
+	"encoding/json"
 	"fmt"
+	"io"
+	"net/http"
 	"net/url"
 	"path/filepath"
 	"strings"
@@ -107,6 +110,102 @@ func (r *replicated) awaitReadiness(code string) {
 	r.t.Logf("readiness %q after %s", code, time.Since(began).Round(time.Millisecond))
 }
 
+// awaitObstacle waits until a control plane is ready, but says that it cannot publish.
+func (r *replicated) awaitObstacle(address, code string) {
+	r.t.Helper()
+	r.awaitResponse("http://"+address+"/readyz", http.StatusOK, "cannot publish: "+code)
+}
+
+// awaitResponse sends its requests with the site's Host header.
+func (r *replicated) awaitResponse(url string, status int, text string) {
+	r.t.Helper()
+	r.await(url, func() error {
+		req, err := http.NewRequestWithContext(r.t.Context(), http.MethodGet, url, nil)
+		if err != nil {
+			return err
+		}
+		req.Host = "www.example.com"
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			return err
+		}
+		defer resp.Body.Close()
+		body, err := io.ReadAll(resp.Body)
+		if status == http.StatusUnauthorized && resp.StatusCode == http.StatusOK {
+			r.t.Fatalf("a stranger gets %s", url)
+		}
+		if resp.StatusCode != status || !strings.Contains(string(body), text) {
+			return fmt.Errorf("got %s: %s", resp.Status, body)
+		}
+		return err
+	})
+}
+
+// behindHAProxy replaces the control plane with two, and gives its address to their load balancer.
+func (r *replicated) behindHAProxy() (planes []*fleet) {
+	r.control.Kill()
+	config := "defaults\n mode http\n timeout connect 1m\n timeout client 6m\n timeout server 6m\n timeout check 1m\n" +
+		" option redispatch 1\nlisten api\n bind " + r.apiAddr + "\n option httpchk GET /readyz\n"
+	for _, name := range []string{"a", "b"} {
+		plane := *r.fleet
+		plane.apiAddr = freeAddr(r.t)
+		plane.startControl()
+		planes = append(planes, &plane)
+		config += fmt.Sprintf(" server %s %s check inter 1s rise 1\n", name, plane.apiAddr)
+	}
+	startBinary(r.t, "haproxy", "haproxy", nil, "-db", "-f", r.file("haproxy.cfg", config))
+	r.awaitReadiness("")
+	return planes
+}
+
+func TestIntegrationRecoveryThroughTheBalancer(t *testing.T) {
+	t.Parallel()
+	r := newReplicated(t)
+	planes := r.behindHAProxy()
+	r.gdn("site", "add", "www.example.com", "--origin", "http://"+r.origin, "--no-tls")
+	r.gdn("apply", "--wait")
+	r.gdn("record", "add", "example.com", "draft", "TXT", "draft")
+	r.awaitSQL(r.primary, `SELECT replay_lsn = pg_current_wal_lsn() FROM pg_stat_replication`)
+	r.stopReplication()
+	r.gdn("discard", "example.com")
+	r.gdn("site", "set", "www.example.com", "--htpasswd", r.file("users", "admin:$apr1$43/F/xRX$c0/ARkKR6S2MSp/RC.azg0\n"))
+	r.gdn("apply", "--wait", "--accept-disruption")
+	r.promote()
+
+	for _, plane := range planes {
+		r.awaitObstacle(plane.apiAddr, "history_lost")
+	}
+	planes[0].control.Kill() // it then has only the database's version
+	planes[0].startControl()
+	r.awaitObstacle(planes[0].apiAddr, "history_lost")
+	r.awaitResponse("http://"+planes[0].apiAddr+"/metrics", http.StatusOK, `guardyn_open_problems{code="history_lost",severity="failing"} 1`)
+	r.awaitObstacle(r.apiAddr, "history_lost")
+	r.wantOutput(r.refused("apply"), "gdn recover")
+	r.wantOutput(r.gdn("audit", "--all"), "database.replaced")
+
+	var added struct {
+		Token string `json:"token"`
+	}
+	if err := json.Unmarshal([]byte(r.gdn("node", "add", "new", "--json")), &added); err != nil {
+		t.Fatal(err)
+	}
+	fresh := &edgeNode{f: r.fleet, name: "new", token: added.Token, dir: filepath.Join(r.dir, "new"), dns: freeAddr(t), http: freeAddr(t), admin: freeAddr(t)}
+	fresh.start()
+	r.awaitResponse("http://"+fresh.admin+"/readyz", http.StatusServiceUnavailable, "waits for the recovery")
+	wantPassword := func(nodes ...*edgeNode) {
+		for _, n := range nodes {
+			r.awaitResponse("http://"+n.http, http.StatusUnauthorized, "")
+		}
+	}
+	wantPassword(r.nodes...)
+
+	r.wantOutput(r.gdnBoth("recover", "--adopt", "--dry-run"), "drafts of example.com: record draft.example.com TXT\n")
+	r.gdn("recover", "--adopt")
+	wantPassword(fresh)
+	r.publishTXT("recovered")
+	wantPassword(append(r.nodes, fresh)...)
+}
+
 func TestIntegrationPromotionLosesApply(t *testing.T) {
 	t.Parallel()
 	r := newReplicated(t)
@@ -114,7 +213,7 @@ func TestIntegrationPromotionLosesApply(t *testing.T) {
 	r.publishTXT("lost")
 	r.promote()
 
-	r.awaitReadiness("history_lost")
+	r.awaitObstacle(r.apiAddr, "history_lost")
 	r.wantOutput(r.gdn("status"), "the database has lost published changes")
 	r.wantOutput(r.gdnBoth("node", "list"), " AHEAD ")
 	r.gdn("record", "add", "example.com", "after", "TXT", "after")

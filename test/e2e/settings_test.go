@@ -47,7 +47,9 @@ func TestStartAndRestartNameTheSitesThatSettingsBreak(t *testing.T) {
 		t.Errorf("after the repair, gdn restart warns:\n%s", warnings)
 	}
 	m.await("the site", func() error { return postPage(m.client(false, false), "https") })
-	if warnings := restartWith("127.0.0.1", ""); !strings.Contains(warnings, "✗ "+siteHost) {
+	restartWith("127.0.0.1", "127.0.0.0/24")
+	const restore = "to restore the previous ranges, run gdn restart --allow-origins 127.0.0.0/24\n"
+	if warnings := restartWith("127.0.0.0/24", ""); !strings.Contains(warnings, "✗ "+siteHost) || !strings.Contains(warnings, restore) {
 		t.Errorf("after the mistake, gdn restart warns:\n%s", warnings)
 	}
 }

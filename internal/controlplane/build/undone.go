@@ -77,7 +77,7 @@ func (u Undone) Problem(name zone.Name, reader remedy.Rights) model.Problem {
 		text += " (" + u.reason + ")"
 	}
 	if u.missing != "" {
-		text += ", so nodes serve the zone without " + u.missing
+		text += ", so the live version has the zone without " + u.missing
 	}
 	if u.How == undoneRolledBack && !u.ByOperator && reader.Publish {
 		text += "; " + remedy.TryAgain.Run(remedy.RetryCommand(name.String(), u.effectID()))

@@ -43,6 +43,7 @@ type Delivery struct {
 // If q.Epoch and q.Generation are both 0, Poll compares versions for equality. Otherwise it orders
 // by (epoch, generation) and returns ErrNodeAhead if the node is ahead. If q.ContentHash is set,
 // the node is current only if that matches too, and also counts as ahead if the history lacks its version.
+// During a recovery, a node that serves nothing gets nodeproto.ErrRecoveryPending.
 //
 // Poll waits up to q.Wait for a newer activation or, if q.Purged is set, a new purge. It reports no
 // change if ctx is done or Plane.Run returns first. If Config.MaxLongPolls polls are already
@@ -80,6 +81,11 @@ func (s *Delivery) Poll(ctx context.Context, p model.Principal, q nodeproto.Poll
 		}
 		if place, o = placeOf(l, t, &p, &q); place == nodeAhead {
 			s.foundAhead(&p, l, q.Epoch, q.Generation, q.Have)
+		}
+	}
+	if place == nodeBehind && q.Have == 0 {
+		if err := s.state.CheckFirstConfig(ctx, p, l); err != nil {
+			return PollAnswer{}, err
 		}
 	}
 	if place == nodeBehind {

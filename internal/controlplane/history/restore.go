@@ -171,6 +171,8 @@ type Restoration struct {
 	// The last load has replaced before, which may be nil, with after.
 	before *gitops.Zone
 	after  *zone.Zone
+	// adopting is set only for an adoption.
+	adopting *build.Saved
 }
 
 // savedContent is a saved zone. It is zero if the zone does not exist.
@@ -269,6 +271,11 @@ func (r *Restoration) add(ctx context.Context, p model.Principal, have savedCont
 	}
 	if change.Create {
 		change.Zone.ID = want.ID
+	}
+	if r.adopting != nil {
+		if err := r.noteReplacedDrafts(diff.Zone, change.Zone.ID, have.zone); err != nil {
+			return err
+		}
 	}
 	a := r.audit.Entry(p, p.Workspace, r.action, diff.Zone)
 	a.Detail = model.AuditDetail(map[string]any{"version": version, "edits": len(diff.Edits)})

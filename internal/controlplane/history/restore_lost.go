@@ -3,8 +3,11 @@ package history
 import (
 	"context"
 	"fmt"
+	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -16,7 +19,7 @@ const actionAdopt = "zone.adopt"
 // differs from the database's live version.
 func (s *Restorer) Adopt(ctx context.Context, p model.Principal, saved *build.Saved) (*Restoration, error) {
 	version := saved.Lost.Activation.Version
-	r := &Restoration{Restorer: s, action: actionAdopt, Restored: Restored{Version: version}}
+	r := &Restoration{Restorer: s, action: actionAdopt, Restored: Restored{Version: version}, adopting: saved}
 	versionOf := func(zone.ID) uint64 { return version }
 	newOwner := func(z *zone.Zone) string { return r.adoptiveOwner(p, saved, z) }
 	if err := r.loadAll(ctx, p, saved.Old, saved.Lost.Snapshot, versionOf, newOwner); err != nil {
@@ -24,6 +27,44 @@ func (s *Restorer) Adopt(ctx context.Context, p model.Principal, saved *build.Sa
 	}
 	r.noteRemovedChildren(saved)
 	return r, nil
+}
+
+// noteReplacedDrafts names the saved items of a zone that neither the live nor the lost version has in
+// that form. rows is nil if the zone is not saved.
+func (r *Restoration) noteReplacedDrafts(name string, id zone.ID, rows *gitops.Zone) error {
+	live := model.ZoneIn(r.adopting.Old, id)
+	if rows == nil {
+		if live != nil {
+			r.Notes = append(r.Notes, "this replaces the unpublished deletion of "+name)
+		}
+		return nil
+	}
+	saved, err := rows.Config()
+	if err != nil {
+		return err
+	}
+	drafts, err := change.Between(live, saved.Served())
+	if err != nil {
+		return err
+	}
+	edits, err := change.Between(saved.Served(), r.adopting.Lost.Snapshot.Zone(id))
+	if err != nil {
+		return err
+	}
+	isEdited := map[change.Item]bool{}
+	for _, e := range edits {
+		isEdited[e.Item] = true
+	}
+	var replaced []string
+	for _, draft := range drafts {
+		if isEdited[draft.Item] {
+			replaced = append(replaced, draft.Item.String())
+		}
+	}
+	if replaced != nil {
+		r.Notes = append(r.Notes, fmt.Sprintf("this replaces the drafts of %s: %s", name, strings.Join(replaced, ", ")))
+	}
+	return nil
 }
 
 // adoptiveOwner chooses the workspace for a zone whose creation was lost. Snapshots do not record

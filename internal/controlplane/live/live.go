@@ -39,7 +39,7 @@ func New(c Config, a access.Services) Services {
 	state := &State{
 		store: c.Store, cohort: c.Cohort, archive: c.Archive, clock: c.Clock, log: c.Log,
 		audit: a.Audit, auth: a.Auth, keys: c.Keys, onJoin: c.OnJoin, lost: c.Lost,
-		Restore: RestoreGuard{store: c.Restores, clock: c.Clock, log: c.Log, builtIn: c.BuiltInNode},
+		Restore: RestoreGuard{store: c.Restores, clock: c.Clock, log: c.Log, audit: a.Audit, builtIn: c.BuiltInNode},
 	}
 	return Services{
 		Keys: c.Keys, State: state,

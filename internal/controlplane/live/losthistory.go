@@ -18,6 +18,12 @@ import (
 // seen.
 var ErrHistoryLost = errors.New("the database has lost published changes")
 
+// LossAdvice describes a recorded loss, and how to overcome it.
+const LossAdvice = "the database has lost published changes; run gdn recover with --adopt or --bump-epoch"
+
+// AwaitsRecovery reports whether the database had recorded a loss at the last CheckedPlatform.
+func (s *State) AwaitsRecovery() bool { return s.lossRecorded.Load() }
+
 // HistoryLost reports whether this process has detected a loss that epoch has not yet overcome.
 func (s *State) HistoryLost(epoch uint64) bool { return s.lostEpoch.Load() >= epoch }
 
@@ -82,10 +88,13 @@ func (s *State) CheckedPlatform(ctx context.Context) (model.Platform, error) {
 		return model.Platform{}, err
 	}
 	trialLost, err := s.checkTrial(ctx, t)
-	if err != nil || !liveLost && !trialLost {
-		return platform, err
+	if err == nil && (liveLost || trialLost) {
+		platform, err = s.store.Platform(ctx)
 	}
-	return s.store.Platform(ctx)
+	if err == nil {
+		s.lossRecorded.Store(platform.Ahead != nil)
+	}
+	return platform, err
 }
 
 // RecordLoss stops signing because the database lacks the activation that n describes.

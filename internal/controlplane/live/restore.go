@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
@@ -49,11 +50,15 @@ func RecoveryProblem(platform model.Platform, row *model.SnapshotRow, holding bo
 	return "", false
 }
 
+// actionReplaced is the audit log action for a failover or a restore.
+const actionReplaced = "database.replaced"
+
 // RestoreStore records which nodes have reported since the database was restored.
 type RestoreStore interface {
 	// Identify records which copy of the database this is. If it was another one before, every node that
-	// has ever connected becomes unreported, unless the caller has verified the history itself.
-	Identify(ctx context.Context, verified bool) error
+	// has ever connected becomes unreported, unless the caller has verified the history itself. Of all
+	// processes, only the one that records the new copy gets replaced, and appends entry to the audit log.
+	Identify(ctx context.Context, verified bool, entry model.AuditEntry) (replaced bool, _ error)
 	// Progress returns only RestoredAt if no node is unreported.
 	Progress(ctx context.Context) (RestoreProgress, error)
 	// MarkReported also sets FirstReport, unless that is set or at is zero.
@@ -75,6 +80,7 @@ type RestoreGuard struct {
 	store RestoreStore // may be nil
 	clock *model.Clock
 	log   *slog.Logger
+	audit *access.AuditLog
 	// builtIn names the node in this process. Its report does not show that other machines can connect.
 	builtIn string
 
@@ -168,8 +174,12 @@ func (g *RestoreGuard) refresh(ctx context.Context) error {
 
 func (g *RestoreGuard) read(ctx context.Context) error {
 	// A process that runs through a failover compares the database with its memory, and needs no nodes.
-	if err := g.store.Identify(ctx, g.settled()); err != nil {
+	replaced, err := g.store.Identify(ctx, g.settled(), g.audit.Entry(model.Principal{}, "", actionReplaced, "database"))
+	if err != nil {
 		return err
+	}
+	if replaced {
+		g.log.Warn("the database is now a promoted standby or a restored copy; if it was behind, repeat the last edits, cancellations and revocations")
 	}
 	p, err := g.store.Progress(ctx)
 	if err != nil {

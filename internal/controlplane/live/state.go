@@ -65,6 +65,9 @@ type State struct {
 	issues     issues
 	earlier    openedSnapshot // the last version other than the live one that was read or signed
 	lostEpoch  atomic.Uint64  // the last epoch in which this process saw the database lose history
+
+	lossRecorded  atomic.Bool // see AwaitsRecovery
+	platformReads model.SharedCall[model.Platform]
 }
 
 // Loaded returns the view in memory, or nil before the first read of the store.

@@ -45,6 +45,11 @@ func (s *Recovery) adopt(ctx context.Context, p model.Principal, r RecoverOption
 			"repeat the changes that you made since the restore", saved.Live.Version))
 	}
 	res = RecoverResult{EpochBefore: saved.Platform.Epoch, Epoch: saved.Platform.Epoch}
+	if r.DryRun {
+		res.Ahead = saved.Platform.Ahead
+		res.Adopted = &edits.Restored
+		return res, nil
+	}
 	if saved.Platform.Ahead != nil {
 		res, err = s.recoverEpoch(ctx, p, r)
 		if err != nil {

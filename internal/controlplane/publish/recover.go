@@ -31,6 +31,8 @@ type RecoverOptions struct {
 	RecoverRequest
 	// AcceptDisruption lets Adopt take a lost version whose generation the database has passed.
 	AcceptDisruption bool
+	// DryRun makes Adopt only describe its edits.
+	DryRun bool
 }
 
 // RecoverResult describes a completed recovery. Ahead is the proof that had blocked signing, if
@@ -80,6 +82,9 @@ func (s *Recovery) recoverWith(ctx context.Context, p model.Principal, r Recover
 	if !r.BumpEpoch && !r.Adopt {
 		kind = &model.Problem{Object: "bump_epoch", Code: "recovery_unspecified", Message: "no recovery method given: set bump_epoch to raise the epoch, or adopt to keep the lost version"}
 	}
+	if r.DryRun && !r.Adopt {
+		kind = &model.Problem{Object: "dry_run", Code: "malformed", Message: "a dry run applies only to adopt; raising the epoch changes no zone"}
+	}
 	if err := model.JoinProblems(kind, model.CheckMessage(r.Message)); err != nil {
 		return RecoverResult{}, err
 	}
@@ -88,6 +93,9 @@ func (s *Recovery) recoverWith(ctx context.Context, p model.Principal, r Recover
 		method = s.adopt
 	}
 	res, err := method(ctx, p, r)
+	if r.DryRun {
+		return res, err
+	}
 	if err != nil {
 		s.audit.RecordRefusal(ctx, p, actionRecover, "", err)
 		return RecoverResult{}, err

@@ -22,6 +22,13 @@ const (
 // plane knows. This can happen after restoring an old database backup.
 var ErrAhead = errors.New("this node has a newer configuration than the control plane")
 
+// ErrRecoveryPending refuses the poll of a node that serves nothing, while the live version may be older
+// than the one that other nodes serve.
+var ErrRecoveryPending = errors.New("a new node waits for the recovery")
+
+// CodeRecoveryPending is the API's code for ErrRecoveryPending.
+const CodeRecoveryPending = "recovery_pending"
+
 // Poll is a node's request for a newer configuration.
 type Poll struct {
 	Have        uint64 // version being served, or 0

@@ -134,7 +134,8 @@ var ofOrigins = []Declaration{{
 	Fixes: replaceServer("correct the name, or create its DNS record"),
 }, {
 	Code: NotAllowed, Severity: Failing, Subject: Origin, Cause: "The server has a private address that the nodes do not allow.",
-	Fixes: replaceServer("use a public address, or have an operator allow its range with GUARDYN_ALLOWED_ORIGINS (--allow-origins)"),
+	Fixes: replaceServer("use a public address, or have an operator allow its range with GUARDYN_ALLOWED_ORIGINS (--allow-origins), " +
+		"which is allowedOrigins in the Helm chart"),
 }, {
 	Code: NotGranted, Severity: Failing, Subject: Origin, Cause: "The server's address is reserved for other workspaces.",
 	Fixes: grant("address", "RANGE", replaceServer),

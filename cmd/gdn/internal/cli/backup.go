@@ -13,6 +13,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/launcher"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
 	"github.com/guardyn-edge/guardyn/store"
 )
@@ -195,6 +196,9 @@ func databaseError(err error) error {
 	var old *store.ToolVersionError
 	var missing *store.MissingToolError
 	switch {
+	case errors.As(err, &missing) && launcher.InContainer():
+		return hint(err, "the image has no PostgreSQL client; run the command on a machine that has %s and reaches the database, "+
+			"and keep a copy of the keys, which the Helm chart reads from a Secret", store.PostgresTools)
 	case errors.As(err, &missing):
 		return hint(err, "apt-get install %s", store.PostgresTools)
 	case errors.As(err, &old):

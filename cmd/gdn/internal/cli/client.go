@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/launcher"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
 	"github.com/guardyn-edge/guardyn/internal/syntax/gateway"
 )
@@ -55,6 +57,11 @@ func (a *app) confirm(err error, format string, args ...any) error {
 // fileToken reads the token that --token-file names.
 func (a *app) fileToken() (string, error) {
 	data, _, err := a.readText(a.tokenFile, maxToken)
+	// The kubelet mounts a directory in place of a missing key, and keeps it for the life of the pod.
+	if errors.Is(err, syscall.EISDIR) && launcher.InPod(a.Getenv) {
+		return "", hint(fmt.Errorf("token file: %w", err),
+			"add a token under this pod's name to the Secret in the chart's value node.tokenSecret, and then delete the pod")
+	}
 	if err != nil {
 		return "", fmt.Errorf("token file: %w", err)
 	}

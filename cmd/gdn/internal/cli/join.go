@@ -236,7 +236,8 @@ func findControlPlane(ctx context.Context, addresses []string, r nodejoin.Reques
 	}
 	err := errors.Join(failures...)
 	if errors.Is(err, nodejoin.ErrOtherServer) {
-		return "", nodejoin.Response{}, hint(err, "check the address, and that no proxy terminates TLS; after a rotation of the signing key, get a new token with gdn join-token create")
+		return "", nodejoin.Response{}, hint(err, "check the address, and that no proxy terminates TLS; after a rotation of the signing key, get a new token with gdn join-token create; "+
+			"if the server was restored from before a rotation, do not: its token would make this node trust the retired key again")
 	}
 	if r.Secret == "" {
 		return "", nodejoin.Response{}, hint(err, "check that it runs, and the firewall; if it has a new address, run gdn join ADDRESS")

@@ -57,6 +57,12 @@ func (a *app) knownNode() string {
 // onlyNode returns the node of this machine, unless a control plane or a token is selected.
 func (a *app) onlyNode() (joinhost.Home, bool) {
 	t, err := a.selectTarget()
+	// A node's own environment, as in a pod, names its control plane but has no user token.
+	isNodeEnvironment := a.Getenv(envStateDir) != "" && a.Getenv(envAPIURL) != ""
+	selectsAPI := a.apiURL != "" || a.context != "" || t.ownToken
+	if err == nil && isNodeEnvironment && !selectsAPI {
+		return a.findNode()
+	}
 	named := a.apiURL != "" || a.Getenv(envAPIURL) != ""
 	if err != nil || named || t.ownToken || t.savedContext != (savedContext{URL: localhost.Default(defaultAPIURL)}) {
 		return joinhost.Home{}, false

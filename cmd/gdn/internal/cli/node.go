@@ -63,6 +63,7 @@ The --json output also lists the keys that each node trusts.`,
 				return err
 			}
 			a.printf("removed node %s; its token no longer works\n", args[0])
+			a.notef("note: it can still serve what it has stored; stop it, and delete its state directory or its pod's volume claim\n")
 			return nil
 		},
 	}

@@ -154,6 +154,12 @@ func (a *app) warnOfRefusedSites(check edgehost.SettingsCheck, advise func(varia
 	for _, way := range waysToAllow(check, advise) {
 		a.notef("  %s\n", way)
 	}
+	if check.RunningOrigins != "" {
+		a.notef("  to restore the previous ranges, %s\n", advise(envAllowedOrigins, check.RunningOrigins))
+	}
+	if check.RunningFiles != "" {
+		a.notef("  to restore the previous directories, %s\n", advise(envAllowedFiles, check.RunningFiles))
+	}
 }
 
 // waysToAllow returns the advice for each allow-list that refuses a site.

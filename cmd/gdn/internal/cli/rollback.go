@@ -381,8 +381,8 @@ a node is provably ahead of the database. Raising the epoch makes every future a
 all previous ones.
 
 --adopt also keeps what nodes serve. It publishes their version again, and loads the zones that the
-database has lost changes of into the saved configuration. That replaces any edits to them, and
-deletes the zones that the lost version had removed.
+database has lost changes of into the saved configuration. That replaces their drafts, and
+deletes the zones that the lost version had removed. Add --dry-run to list both first.
 
 --bump-epoch publishes nothing. Run gdn plan to see which changes of the nodes an apply would undo.
 Then run gdn apply, even if the configuration is unchanged.`,
@@ -396,7 +396,7 @@ Then run gdn apply, even if the configuration is unchanged.`,
 				return err
 			}
 			var held []string
-			if r.Adopt { // right after the recovery, nodes have yet to report again
+			if r.Adopt && !r.DryRun { // right after the recovery, nodes have yet to report again
 				held = heldNodes(cmd.Context(), c)
 			}
 			unreported := unreportedNodes(cmd.Context(), c)
@@ -418,6 +418,10 @@ Then run gdn apply, even if the configuration is unchanged.`,
 			}
 			if adopted := res.Adopted; adopted != nil {
 				a.printEdits(adopted)
+				if r.DryRun {
+					a.printf("would adopt the lost version %d; nothing was changed\n", adopted.Version)
+					return nil
+				}
 				a.printf("✓ adopted the lost version %d as v%d, in epoch %d\n", adopted.Version, res.Version, res.Epoch)
 				return nil
 			}
@@ -429,6 +433,7 @@ Then run gdn apply, even if the configuration is unchanged.`,
 	cmd.Flags().BoolVar(&r.BumpEpoch, "bump-epoch", false, "raise the epoch (recovery counter) so that nodes "+
 		"accept versions published from the restored database")
 	cmd.Flags().BoolVar(&r.AcceptDisruption, "accept-disruption", false, "with --adopt, also replace what was published after the restore")
+	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "with --adopt, print the edits and the drafts that they replace, and change nothing")
 	cmd.Flags().BoolVar(&r.Adopt, "adopt", false, "raise the epoch, and take back the version that nodes serve")
 	cmd.Flags().StringVarP(&r.Message, "message", "m", "", "`TEXT` to record in the audit log as the reason")
 	return cmd

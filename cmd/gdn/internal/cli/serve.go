@@ -13,6 +13,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/launcher"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodejoin"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -115,6 +116,9 @@ func (a *app) controlConfig() (controlhost.ControlConfig, error) {
 	}
 	if cfg.Console, err = a.consoleConfig(); err != nil {
 		return cfg, err
+	}
+	if launcher.InPod(a.Getenv) {
+		cfg.AdviseSetting = launcher.AdviseChart
 	}
 	cfg.AllowedOrigins, err = a.prefixes(envAllowedOrigins)
 	return cfg, err

@@ -214,8 +214,8 @@ func newSiteProblem(ctx context.Context, err error, anyName bool) string {
 
 // connectionProblem describes err without its text, which may contain addresses of the node.
 func connectionProblem(err error) string {
-	if _, ok := errors.AsType[*staticfiles.SocketError](err); ok {
-		code, cause := originclient.Diagnose(err)
+	_, isSocket := errors.AsType[*staticfiles.SocketError](err)
+	if code, cause := originclient.Diagnose(err); isSocket || code == problem.NotAllowed {
 		return "cannot be used, because " + cause + remedy(code)
 	}
 	if _, ok := errors.AsType[*net.DNSError](err); ok {

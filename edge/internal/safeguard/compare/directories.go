@@ -52,6 +52,8 @@ func checkDirectories(ctx context.Context, change traffic.Change, recorder *traf
 
 func remedy(code problem.Code) string {
 	switch code {
+	case problem.NotAllowed:
+		return " (see --allow-origins, or allowedOrigins in the Helm chart)"
 	case problem.DirectoryNotAllowed, problem.SocketNotAllowed:
 		return " (see --allow-files)"
 	case problem.DirectoryNotGranted, problem.SocketNotGranted:

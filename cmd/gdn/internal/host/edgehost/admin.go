@@ -87,6 +87,9 @@ func unreadiness(e *Edge) string {
 	case e.cfg.NoVisitors:
 		return "closed to visitors; gdn status says how to open it"
 	case !e.managed.examined.Load():
+		if refusal := e.pollRefusal.Load(); refusal != nil && refusal.Code == nodeproto.CodeRecoveryPending {
+			return "no configuration yet: " + refusal.Detail
+		}
 		return "no configuration yet"
 	case e.managed.awaitsGrants():
 		return "downloading origin grants"

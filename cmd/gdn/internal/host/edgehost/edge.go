@@ -89,6 +89,7 @@ type Edge struct {
 	unready       atomic.Bool
 	fence         *fence
 	proof         atomic.Pointer[seal.SignedActivation] // from the last acknowledgement
+	pollRefusal   atomic.Pointer[api.Error]             // of the last poll, if the control plane has refused it
 	unlock        func() error                          // closes state once
 	stopUpdates   func()                                // stops the goroutines that use state, and waits for them
 	stop          context.CancelFunc

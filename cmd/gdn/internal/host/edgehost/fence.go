@@ -173,13 +173,14 @@ func (f *fence) answered(offered bool) {
 // fencedSource shows the fence what the node and the control plane tell each other.
 type fencedSource struct {
 	reportingSource
-	fence  *fence
-	failed <-chan struct{} // closed if the process stops because of a fault
-	proof  *atomic.Pointer[seal.SignedActivation]
+	fence   *fence
+	failed  <-chan struct{} // closed if the process stops because of a fault
+	proof   *atomic.Pointer[seal.SignedActivation]
+	refusal *atomic.Pointer[api.Error]
 }
 
 func newFencedSource(e *Edge) fencedSource {
-	return fencedSource{reportingSource{e.source, e.problems}, e.fence, e.failed, &e.proof}
+	return fencedSource{reportingSource{e.source, e.problems}, e.fence, e.failed, &e.proof, &e.pollRefusal}
 }
 
 func (s fencedSource) Self(ctx context.Context) (nodeproto.Self, error) {
@@ -195,6 +196,8 @@ func (s fencedSource) Poll(ctx context.Context, p nodeproto.Poll) (nodeproto.Ans
 	answer, err := s.reportingSource.Poll(ctx, p)
 	if ctx.Err() == nil { // the agent repeats a poll that it has interrupted
 		s.fence.answered(answer.Artefact != nil)
+		refusal, _ := errors.AsType[*api.Error](err)
+		s.refusal.Store(refusal)
 	}
 	return answer, err
 }

@@ -43,6 +43,9 @@ type SettingsCheck struct {
 	// Origins and Files are the whole values that would allow the sites, or empty if no change is needed.
 	Origins string `json:"origins"`
 	Files   string `json:"files"`
+	// RunningOrigins and RunningFiles are the values of the running node, if they refuse less.
+	RunningOrigins string `json:"running_origins,omitzero"`
+	RunningFiles   string `json:"running_files,omitzero"`
 }
 
 // CheckSettings tests the sites that e serves against settings that it may not have.
@@ -62,12 +65,17 @@ func CheckSettings(ctx context.Context, e *Edge, s SiteSettings) (out SettingsCh
 			continue
 		}
 		known := running.refusals(ctx, site)
-		isNew := func(cause string) bool { return !slices.Contains(known, cause) }
-		out.Worse = out.Worse || slices.ContainsFunc(causes, isNew)
+		out.Worse = out.Worse || hasOthers(causes, known)
 		out.Total++
 		if len(out.Refused) < listedSites {
 			out.Refused = append(out.Refused, SiteFailure{Host: site.host, Causes: causes})
 		}
+	}
+	if hasOthers(proposed.addresses, running.addresses) {
+		out.RunningOrigins = nodeproto.FormatRanges(running.Origins)
+	}
+	if hasOthers(proposed.directories, running.directories) {
+		out.RunningFiles = strings.Join(running.Files, ",")
 	}
 	if proposed.addresses != nil {
 		out.Origins = nodeproto.FormatRanges(s.Origins, proposed.addresses...)
@@ -77,6 +85,11 @@ func CheckSettings(ctx context.Context, e *Edge, s SiteSettings) (out SettingsCh
 		out.Files = strings.Join(slices.Concat(s.Files, slices.Compact(proposed.directories)), ",")
 	}
 	return out
+}
+
+// hasOthers reports whether list has an element that known lacks.
+func hasOthers[T comparable](list, known []T) bool {
+	return slices.ContainsFunc(list, func(v T) bool { return !slices.Contains(known, v) })
 }
 
 // settingsJudge collects what its settings lack.

@@ -42,6 +42,8 @@ type Launcher struct {
 	Kind Kind `json:"kind"`
 	// Unit is set only for a packaged service.
 	Unit string `json:"unit"`
+	// Pod means that Kubernetes has started the container.
+	Pod bool `json:"pod,omitzero"`
 	// Standalone means that the server saves its settings. Only then are the other fields set.
 	Standalone bool `json:"standalone"`
 	// Given names the variables that the start has set or cleared. Flags has the flag that did so, if any.
@@ -53,7 +55,7 @@ type Launcher struct {
 func OfProcess(getenv func(string) string, dir string) Launcher {
 	switch {
 	case InContainer():
-		return Launcher{Kind: Container}
+		return Launcher{Kind: Container, Pod: InPod(getenv)}
 	// Every release passes NOTIFY_SOCKET on to its replacement. Only Type=notify sets it.
 	case getenv("NOTIFY_SOCKET") != "", getenv("SYSTEMD_EXEC_PID") == fmt.Sprint(os.Getpid()):
 		return Launcher{Kind: Systemd, Unit: packagedUnits[dir]}
@@ -103,6 +105,8 @@ func (l Launcher) Source() string {
 // Apply returns the instruction that makes an edit of Source take effect.
 func (l Launcher) Apply() string {
 	switch {
+	case l.Pod:
+		return "replace its pod"
 	case l.Kind == Container:
 		return "recreate it (docker compose up -d)"
 	case l.Unit != "":
@@ -124,6 +128,9 @@ var RestartFlags = map[string]string{
 
 // Advise returns instructions for setting a variable permanently. "" restores the default.
 func (l Launcher) Advise(variable, value string) string {
+	if l.Pod && !l.Standalone { // the chart has no standalone server
+		return AdviseChart(variable, value)
+	}
 	takesRestartFlags := l.Kind == Terminal && l.Standalone
 	if flag := RestartFlags[variable]; flag != "" && value != "" && takesRestartFlags {
 		return "run " + remedy.Line("restart", "--"+flag, value)
