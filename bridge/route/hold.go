@@ -19,8 +19,6 @@ const (
 	maxFullWindow = time.Second
 	// maxBehindHold is half of a broker's usual queue. The rest is for the time that a revert takes.
 	maxBehindHold = 500
-	// leastWorking is how many messages must work before a trial accepts that a single one is dropped.
-	leastWorking = 5
 )
 
 // storeIfRare reports whether the failed message w becomes a dead letter during its trial, and then counts
@@ -70,16 +68,8 @@ func (t *trial) working() uint64 {
 }
 
 // hasOneOddMessage reports whether the change works, except for a single message. On a quiet route, that
-// one exceeds any margin. The caller must hold r.mu.
-func (r *Route) hasOneOddMessage(t *trial) bool {
-	if t.broken.Failed != 1 {
-		return false
-	}
-	if r.trustsDeadLetter(t) && !t.letterRejected {
-		return t.working() > 0
-	}
-	return t.working() >= leastWorking
-}
+// one exceeds any margin. Route.mu is held.
+func (t *trial) hasOneOddMessage() bool { return t.broken.Failed == 1 && t.working() > 0 }
 
 // holdHarm describes a hold that must end, with a way to publish the change, or returns "". The caller
 // must hold r.mu.

@@ -1,19 +1,33 @@
 package route
 
-import "github.com/guardyn-edge/guardyn/bridge/session"
+import (
+	"sync/atomic"
+
+	"github.com/guardyn-edge/guardyn/bridge/session"
+)
 
 // queue holds the messages that a route has not processed yet. The zero value is empty.
 type queue struct {
 	all   []*session.Delivery
 	bytes int
+	total *atomic.Int64 // see Config.SourceQueued
 }
 
-func queueOf(all []*session.Delivery) queue {
-	q := queue{all: all}
+// replace makes all the queue's content.
+func (q *queue) replace(all []*session.Delivery) {
+	bytes := 0
 	for _, d := range all {
-		q.bytes += weight(d)
+		bytes += weight(d)
 	}
-	return q
+	q.all = all
+	q.setBytes(bytes)
+}
+
+func (q *queue) setBytes(bytes int) {
+	if q.total != nil {
+		q.total.Add(int64(bytes - q.bytes))
+	}
+	q.bytes = bytes
 }
 
 func weight(d *session.Delivery) int { return deliveryOverhead + sizeOf(&d.Message) }
@@ -28,13 +42,15 @@ func (q *queue) push(d *session.Delivery, share func() int) bool {
 			return false
 		}
 	}
-	q.all, q.bytes = append(q.all, d), bytes
+	q.all = append(q.all, d)
+	q.setBytes(bytes)
 	return true
 }
 
 func (q *queue) pop() *session.Delivery {
 	d := q.all[0]
-	q.all[0], q.bytes = nil, q.bytes-weight(d)
+	q.all[0] = nil
+	q.setBytes(q.bytes - weight(d))
 	switch {
 	case len(q.all) > 1:
 		q.all = q.all[1:]

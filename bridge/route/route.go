@@ -46,6 +46,8 @@ type Config struct {
 	// QueueBytes returns the size of the queue beyond which QoS 0 messages are dropped. It can only lower
 	// the limit of 32 MiB, and may be nil.
 	QueueBytes func() int
+	// SourceQueued counts the bytes in the queues of all routes that share it. It may be nil.
+	SourceQueued *atomic.Int64
 }
 
 // Route forwards messages from a source session to a target. Its work runs on the goroutines that
@@ -122,6 +124,7 @@ func New(cfg Config) *Route {
 	r := &Route{
 		cfg: cfg, since: cfg.Now(), open: map[*work]bool{}, active: !cfg.Inactive,
 		rules: newRules(cfg.Document, cfg.Route, &cfg), health: health{share: cfg.Share},
+		waiting: queue{total: cfg.SourceQueued},
 	}
 	r.tenure = r.newTenure(r.terms())
 	if cfg.Trial != nil {
@@ -170,7 +173,7 @@ func (r *Route) Start(prior func() []*session.Delivery) {
 	r.continueCounts(len(left))
 	r.set(func() {
 		if r.checkLeases(); r.tenure.source == term {
-			r.waiting = queueOf(append(left, r.waiting.all...))
+			r.waiting.replace(append(left, r.waiting.all...))
 		}
 		r.starting = false
 	})
@@ -240,7 +243,7 @@ func (r *Route) giveBack() {
 		return
 	}
 	r.recall(r.tenure.leaseTerms)
-	r.waiting = queueOf(slices.DeleteFunc(r.waiting.all, (*session.Delivery).Return))
+	r.waiting.replace(slices.DeleteFunc(r.waiting.all, (*session.Delivery).Return))
 	r.requeued = min(r.requeued, len(r.waiting.all))
 	r.signalIdle()
 }
@@ -537,7 +540,7 @@ func (r *Route) Stop() []*session.Delivery {
 	r.stopped = true
 	r.recall(r.tenure.leaseTerms)
 	left := r.waiting.all
-	r.waiting = queue{}
+	r.waiting.replace(nil)
 	r.signalIdle()
 	letter := r.letter
 	r.mu.Unlock()

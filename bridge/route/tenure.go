@@ -64,7 +64,8 @@ func (r *Route) checkLeases() {
 		if !r.redelivers {
 			r.loss.Note(r.cfg.Now(), fmt.Sprintf("lost %d messages with the lease of a source that is not durable", len(r.waiting.all)))
 		}
-		r.waiting, r.requeued = queue{}, 0
+		r.waiting.replace(nil)
+		r.requeued = 0
 	}
 	r.signalIdle()
 }
@@ -88,6 +89,6 @@ func (r *Route) requeue(all []*work) {
 	for _, w := range all {
 		front = append(front, w.d)
 	}
-	r.waiting = queueOf(append(front, r.waiting.all...))
+	r.waiting.replace(append(front, r.waiting.all...))
 	r.requeued += len(all)
 }

@@ -171,11 +171,15 @@ func (r *Route) Harm(c Criteria) string {
 	suspects := t.refused + uint64(stalled)
 	after.Failed += suspects
 	after.Total += suspects
+	breaksMessages := harmful(verdict.Proportion{Total: t.broken.Total}, t.broken)
+	keepsFailures := r.trustsDeadLetter(t) && !t.letterRejected
 	switch {
 	case blocked:
 		return describeStall(stalled, c.StallAfter)
-	case harmful(verdict.Proportion{Total: t.broken.Total}, t.broken) && !r.hasOneOddMessage(t):
+	case breaksMessages && !t.hasOneOddMessage():
 		return t.describeBroken()
+	case breaksMessages && !keepsFailures: // a confirmation would drop the odd message
+		return t.describeBroken() + ", or " + r.wayToAcceptFailures(t)
 	case suspects > 0 && harmful(before, after):
 		return describeRise("were refused or stalled", before, after, cmp.Or(r.err, "the target has not confirmed them"))
 	case c.Final && t.excludesAll(r.rules) >= verdict.Likely:

@@ -44,7 +44,7 @@ func (p *prepared) subscribeAhead(leaving []going) {
 		d.ID, d.DeadLetter = id+"+next", document.DeadLetter{} // no route's ID has a plus sign
 		placeholder := route.New(route.Config{
 			Document: p.next, Route: d, Source: source, Target: from.s, Origin: r.o.Origin, Loops: r.loops,
-			Log: r.o.Logger, Now: r.o.Now, SourceTerm: from.term(), QueueBytes: from.queueBytes,
+			Log: r.o.Logger, Now: r.o.Now, SourceTerm: from.term(), QueueBytes: from.queueBytes, SourceQueued: &from.queued,
 		})
 		placeholder.Pause()
 		placeholder.Start(nil)

@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/host"
 	"github.com/guardyn-edge/guardyn/bridge/run"
+	"github.com/guardyn-edge/guardyn/bridge/session"
 	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
@@ -64,7 +65,7 @@ func TestFailuresDuringATrial(t *testing.T) {
 		"one":                            {file, oneOdd, 100, barrier.Confirmed, "left 1 dead letter", 1},
 		"one on a quiet route":           {file, oneOdd, 1, barrier.Confirmed, "left 1 dead letter", 1},
 		"one without dead_letter":        {"id: r", oneOdd, 100, barrier.Reverted, "give the route dead_letter", 0},
-		"one, quiet, no dead_letter":     {"id: r", oneOdd, 1, barrier.Confirmed, "makes some messages fail", 1},
+		"one, quiet, no dead_letter":     {"id: r", oneOdd, 1, barrier.Reverted, "give the route dead_letter", 0},
 		"a letter is rejected":           {"id: r, dead_letter: {session: b, topic: denied}", aFifth, 100, barrier.Reverted, "no such key", 0},
 		"the first":                      {file, "payload.n > 0.0 || payload.c", 100, barrier.Reverted, "with a health_margin", 0},
 		"a fifth":                        {file, aFifth, 100, barrier.Reverted, "left 1 dead letter", 1},
@@ -223,4 +224,56 @@ routes:
 	}
 	dead.Refuse(false)
 	client.AwaitCount(1 + 2*sent)
+}
+
+func TestBusyRouteBorrowsTheQueuesOfIdleOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const readers, size, fitting = 10, 10_000, 200
+		n, m := newNetwork(), &member{run.New(run.Options{}), t}
+		var source *simulated
+		m.SetSessions(func(cfg session.Config) (session.Session, error) {
+			s, err := n.session(cfg)
+			if cfg.Session.ID == "a" {
+				source = s.(*simulated)
+			}
+			return s, err
+		})
+		m.SetBudget(2 * fitting * size)
+		defer m.stop()
+		routes := []string{"{id: back, from: {session: b, topic: commands}, to: {session: a, topic: local}}"}
+		for i := range readers {
+			routes = append(routes, fmt.Sprintf("{id: r%[1]d, from: {session: a, topic: r%[1]d}, to: {session: b, topic: out}}", i))
+		}
+		text := doc("mqtt://source", "mqtt://slow", routes...)
+		m.swap(text)
+		synctest.Wait()
+		flood := func(id string) (waiting int) {
+			for range 2 * fitting {
+				source.sinks[id](session.NewDelivery(session.Message{Topic: id, Payload: make([]byte, size)}, func() {}))
+			}
+			return m.route(id).Waiting
+		}
+
+		first := flood("r0")
+		if first < fitting/2 {
+			t.Errorf("the only busy route queues %d messages of its session's %d", first, fitting)
+		}
+		total := first
+		for i := 1; i < readers; i++ {
+			waiting := flood(fmt.Sprint("r", i))
+			if waiting < fitting/readers/2 {
+				t.Errorf("route %d has room for only %d messages", i, waiting)
+			}
+			total += waiting
+		}
+		if total > fitting {
+			t.Errorf("%d messages wait, but only %d fit", total, fitting)
+		}
+
+		m.swap(strings.ReplaceAll(text, "topic: out", "topic: new")) // the new routes inherit the queues
+		<-time.After(time.Minute)
+		if again := flood("r0"); again != first {
+			t.Errorf("after catching up, the route queues %d messages instead of %d", again, first)
+		}
+	})
 }

@@ -37,15 +37,26 @@ func (r *Runner) divideBudget(d *document.Document) {
 	}
 	share := r.budget / max(len(readers), 1)
 	for id, u := range r.sessions {
-		queueBytes := share
+		reserve, borrowLimit := share, share
 		// Such a session cannot stop reading at QoS 0, so its routes have to enforce the share.
 		if u.doc.Core || targets[id] {
-			queueBytes /= max(readers[id], 1)
+			routes := max(readers[id], 1)
+			reserve = share / (2 * routes)
+			borrowLimit -= (routes - 1) * reserve
 		}
 		u.share.Store(int64(share))
-		u.routeShare.Store(int64(queueBytes))
+		u.routeShare.Store(int64(reserve))
+		u.borrowLimit.Store(int64(borrowLimit))
 	}
 }
 
 func (u *unit) memoryShare() int { return int(u.share.Load()) }
-func (u *unit) queueBytes() int  { return int(u.routeShare.Load()) }
+
+// queueBytes returns how much a route of the session may queue now. Traffic is rarely even, so only half
+// of the share is reserved. With 20 MiB and 10 routes, a busy one can take 11 MiB, and each other still has 1.
+func (u *unit) queueBytes() int {
+	if u.queued.Load() < u.borrowLimit.Load() {
+		return u.memoryShare()
+	}
+	return int(u.routeShare.Load())
+}

@@ -395,7 +395,7 @@ func (p *prepared) route(d document.Route, previous predecessor) *route.Route {
 		Document: p.next, Route: d, Source: p.sourceOf(d), Target: to.s, Secrets: r.o.Secrets, Origin: r.o.Origin,
 		Owner: r.owner(p.next, d), Inactive: !r.mayTake(d), Backoff: r.o.Backoff, Log: r.o.Logger, Now: r.o.Now,
 		Previous: previous.route, Trial: p.trialOf(previous.was, d), SourceTerm: from.term(), TargetTerm: to.term(),
-		Loops: r.loops, QueueBytes: from.queueBytes,
+		Loops: r.loops, QueueBytes: from.queueBytes, SourceQueued: &from.queued,
 	}
 	if u := r.sessions[d.DeadLetter.Session]; u != nil {
 		c.Dead, c.DeadTerm = u.s, u.term()

@@ -27,7 +27,11 @@ type unit struct {
 	qos2   atomic.Bool  // a route publishes through it at QoS 2
 	since  time.Time
 
-	share, routeShare atomic.Int64 // in bytes; see divideBudget
+	// These are in bytes. See divideBudget and queueBytes.
+	share       atomic.Int64
+	routeShare  atomic.Int64 // reserved for each route
+	borrowLimit atomic.Int64 // the share, less the reserves of all routes but one
+	queued      atomic.Int64 // in the queues of all routes
 
 	stop context.CancelFunc // nil until started
 	done chan struct{}
