@@ -17,7 +17,7 @@ const maxReachObjects = 50
 // Reach describes the requests that an entry can affect. The zero value means any.
 type Reach struct {
 	DNSOnly bool
-	Hosts   []string // if it edits only these sites or their records
+	Hosts   []string // if it edits only these sites, or their records or certificates
 }
 
 func reachOf(zones []plan.ZoneChange) Reach {
@@ -39,6 +39,9 @@ func reachOf(zones []plan.ZoneChange) Reach {
 			if object.Type.Proxiable() { // a delegation also affects the names below it
 				host = object.Name
 			}
+		}
+		if object.Kind == zonediff.TLSHost && host == "" { // nodes select a certificate by this name alone
+			host = object.Name
 		}
 		if host == "" || strings.HasPrefix(host, "*") {
 			return Reach{}
