@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -26,8 +27,13 @@ type vendorFleet struct {
 }
 
 func startVendorFleet(t *testing.T, records ...string) *vendorFleet {
+	return startVendorFleetBehind(t, nil, records...)
+}
+
+// startVendorFleetBehind is like startVendorFleet, but lists other resolvers first.
+func startVendorFleetBehind(t *testing.T, others []netip.AddrPort, records ...string) *vendorFleet {
 	const address = "127.0.0.1:53"
-	resolvers := []netip.AddrPort{netip.MustParseAddrPort(address)}
+	resolvers := append(slices.Clone(others), netip.MustParseAddrPort(address))
 	f := &vendorFleet{fleet: startFleet(t, 1,
 		rig.WithControl(func(c *controlhost.ControlConfig) { c.Console.Resolvers = resolvers }),
 		rig.WithNodes(func(c *edgehost.EdgeConfig) {
@@ -163,6 +169,22 @@ func TestDeadResolverLeavesTargetsUnchecked(t *testing.T) {
 		if n := f.queries.Load(); n > 0 {
 			t.Errorf("the ways back have sent %d queries", n)
 		}
+	})
+}
+
+func TestSecondResolverChecksTargets(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		unresponsive := netip.MustParseAddrPort("127.0.0.1:54")
+		f := startVendorFleetBehind(t, []netip.AddrPort{unresponsive}, outsideRecords...)
+		listener, err := f.Local.Listen(unresponsive.String())
+		f.Must(listener, err)
+		testdns.Serve(t, listener, dns.HandlerFunc(func(dns.ResponseWriter, *dns.Msg) {}))
+
+		wantText(t, f.setRecords(exitError, mistypedEdits[0]), "which does not exist")
+		if output := f.setRecords(exitGood, "shop CNAME host2.example.net."); strings.Contains(output, "not checked") {
+			t.Errorf("the target was not checked:\n%s", output)
+		}
+		elapse(5 * time.Second) // ends the queries to the first resolver
 	})
 }
 
