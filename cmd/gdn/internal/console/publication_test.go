@@ -84,6 +84,23 @@ func TestPrivateDraftIsNeverPublishedOpen(t *testing.T) {
 	})
 }
 
+func TestLastChangeSkipsAFailedEditOfAnotherName(t *testing.T) {
+	withLiveSite(t, func(t *testing.T, s *site) {
+		edit := func(op, content string) error {
+			ops := []client.Operation{{Op: op, Name: "shop", Type: "CNAME", Contents: []string{content}}}
+			_, err := s.API.ChangeZone(t.Context(), rig.Zone, client.ChangeSet{Operations: ops})
+			time.Sleep(time.Minute)
+			return err
+		}
+		check(edit("add", "shops.example.net."))
+		if edit("set", "www.example.com.") == nil {
+			t.Fatal("shop now leads to nodes that have no site for it")
+		}
+		s.get(example+"/history").want(200, "Failed", "shop: set")
+		s.get(wwwPage).want(200, "Last change", "!shop: ")
+	})
+}
+
 func TestConsentPublishesTheTypedPassword(t *testing.T) {
 	withLiveSite(t, func(t *testing.T, s *site) {
 		s.get(example+"/dns?edit=new").submit("record", "name", "later", "content", "192.0.2.9").want(303)

@@ -73,7 +73,8 @@ func (r *request) liveCertificate(s siteView) *certificate {
 func (r *request) lastChangeOf(host string) *client.TimelineEntry {
 	recent, _ := r.api.Timeline(r.ctx, client.TimelineOptions{Zone: r.zone, PageOptions: client.PageOptions{Limit: pageSize}})
 	for _, e := range cmp.Or(recent, new(client.Page[client.TimelineEntry])).Items {
-		affectsAllHosts := len(e.Hosts) == 0 && !e.DNSOnly
+		// A change that was never published may list no hosts, whatever it edits.
+		affectsAllHosts := len(e.Hosts) == 0 && !e.DNSOnly && wasPublished(&e)
 		if affectsAllHosts || slices.Contains(e.Hosts, host) {
 			return &e
 		}
