@@ -282,7 +282,7 @@ func (n *NodeClient) refused(err error) error {
 	case e.Status == http.StatusConflict && e.Code == "node_ahead":
 		return fmt.Errorf("%w: %w", nodeproto.ErrAhead, err)
 	case e.Code == nodeproto.CodeRecoveryPending:
-		return fmt.Errorf("%w: %w", nodeproto.ErrRecoveryPending, err)
+		return fmt.Errorf("%.0w%w", nodeproto.ErrRecoveryPending, err) // err already has that text
 	case e.Code == archive.CodeDamaged:
 		return fmt.Errorf("%w: %w", archive.ErrDamaged, err)
 	case e.Code == "unauthenticated" || e.Code == "not_found":

@@ -47,7 +47,7 @@ func (s *Delivery) Ack(ctx context.Context, p model.Principal, a nodeproto.Ack) 
 	if err := s.wasIssued(ctx, &p, a); err != nil {
 		return err
 	}
-	s.state.Restore.Heard(p)
+	s.state.Restore.Heard(p, a.Version)
 	switch {
 	case a.Error == nil:
 	case a.Error.Code == nodeproto.CodeHostFailed:

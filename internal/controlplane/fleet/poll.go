@@ -103,7 +103,7 @@ func (s *Delivery) Poll(ctx context.Context, p model.Principal, q nodeproto.Poll
 			fmt.Errorf("node %s reports epoch %d, generation %d, version %d: %w", p.NodeName, q.Epoch, q.Generation, q.Have, model.ErrNodeAhead)
 	}
 	if place == nodeCurrent { // other nodes acknowledge what they are offered
-		s.state.Restore.Heard(p)
+		s.state.Restore.Heard(p, q.Have)
 	}
 	if s.state.HistoryLost(l.EpochNow) && place == nodeCurrent {
 		s.count.Ahead.Add(1) // the node agrees with this process, but is ahead of the database

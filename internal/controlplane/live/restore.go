@@ -84,16 +84,17 @@ type RestoreGuard struct {
 	// builtIn names the node in this process. Its report does not show that other machines can connect.
 	builtIn string
 
-	heard    sync.Map                        // whether each node that is not ahead is remote, by ID, until that is stored
+	heard    sync.Map                        // whether each node that is not ahead starts stragglerTime, by ID, until that is stored
 	progress atomic.Pointer[RestoreProgress] // nil before the first read
 	reads    model.SharedCall[struct{}]
 	followed time.Time // only Follow uses it
 }
 
-// Heard records that a node serves nothing that the database lacks.
-func (g *RestoreGuard) Heard(node model.Principal) {
+// Heard records that a node serves nothing that the database lacks. A node that has lost its disk
+// reports version 0. That says nothing about the fleet's version, so it does not start stragglerTime.
+func (g *RestoreGuard) Heard(node model.Principal, version uint64) {
 	if p := g.progress.Load(); p == nil || p.Unreported[node.NodeID] {
-		g.heard.Store(node.NodeID, node.NodeName != g.builtIn)
+		g.heard.Store(node.NodeID, node.NodeName != g.builtIn && version != 0)
 	}
 }
 
@@ -208,13 +209,13 @@ func (g *RestoreGuard) storeReports(ctx context.Context, p *RestoreProgress) err
 	var reachedAt time.Time
 	for id := range p.Unreported {
 		// If the write fails, the node's next poll adds it again.
-		remote, heard := g.heard.LoadAndDelete(id)
+		startsWait, heard := g.heard.LoadAndDelete(id)
 		if !heard {
 			continue
 		}
 		reported = append(reported, id)
 		delete(p.Unreported, id)
-		if remote.(bool) {
+		if startsWait.(bool) {
 			reachedAt = g.clock.DatabaseNow()
 		}
 	}

@@ -1,6 +1,7 @@
 package fleettest_test
 
 import (
+	"os"
 	"io"
 	"strings"
 	"testing"
@@ -75,6 +76,22 @@ func TestNewNodeGetsTheBackupIfAllNodesAreLost(t *testing.T) {
 		f.wantWaiting(fresh, "--bump-epoch")
 		f.gdn(exitGood, "recover", "--bump-epoch")
 		f.wantServing(fresh, "first.t0.example")
+	})
+}
+
+func TestNodeWithANewDiskDoesNotSpeakForTheFleet(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startRestorable(t)
+		f.publishText()
+		f.restore()
+		for _, n := range f.Nodes {
+			f.Must(nil, os.RemoveAll(n.StateDir()))
+		}
+		f.Nodes[0].Start()
+		elapse(2 * time.Minute)
+		f.wantWaiting(f.Nodes[0], "have reported")
+		f.Nodes[1].Start() // now no node can have anything newer
+		f.wantServing(f.Nodes[0], "first.t0.example")
 	})
 }
 

@@ -67,6 +67,6 @@ fleet's only copies, and a recovery may need them.
   {{- end }}
 {{- end }}
 {{- if $leftover }}
-  {{- fail (printf "Raising node.replicas would reuse the volume of an earlier pod, whose outdated configuration may lack a password. Run \"kubectl -n %s delete pvc %s\", and upgrade again." .Release.Namespace (join " " $leftover)) }}
+  {{- fail (printf "Raising node.replicas would reuse the volume of an earlier pod, whose outdated configuration may lack a password. Run \"kubectl -n %s delete pvc %s\", and upgrade again. If a recovery may need that copy, keep it, and use kubectl scale instead." .Release.Namespace (join " " $leftover)) }}
 {{- end }}
 {{- end }}
