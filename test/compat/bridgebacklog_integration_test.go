@@ -208,7 +208,7 @@ func (c holdCase) drill(s *backlogSite) {
 		s.body = strings.Replace(s.body, "id: temps", `id: temps, dead_letter: {file: "file:dead.jsonl"}`, 1)
 	}
 	s.start(source.Addr, s.target.Addr, "confirm_window: 3m, soak: "+cmp.Or(c.soak, "10s"))
-	s.subscribe(1, time.Second / time.Duration(2*c.rate))
+	s.subscribe(1, time.Second/time.Duration(2*c.rate))
 	stop := s.stream(c.rate)
 	<-time.After(3 * time.Second)
 	var out string

@@ -1,8 +1,8 @@
 package fleettest_test
 
 import (
-	"os"
 	"io"
+	"os"
 	"strings"
 	"testing"
 	"time"
