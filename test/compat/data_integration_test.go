@@ -61,7 +61,7 @@ func TestIntegrationReleasedQueuePostgres(t *testing.T) {
 		g := r.unpack(t, "queue-postgres")
 		url := loadInPlace(g, r)
 		renewPostgresChanges(g, url)
-		checkQueue(g, r, url)
+		checkQueue(g, r, url, inPlace)
 	})
 }
 
@@ -70,7 +70,7 @@ func TestIntegrationReleasedQueuePostgresBackup(t *testing.T) {
 		g, url := r.unpack(t, "queue-postgres"), testpg.URL(t)
 		g.with("GUARDYN_DATABASE_URL=" + url).run("restore backup")
 		renewPostgresChanges(g, url)
-		checkQueue(g, r, url)
+		checkQueue(g, r, url, fromBackup)
 	})
 }
 

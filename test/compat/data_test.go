@@ -98,6 +98,13 @@ func forgetFreshness(nodes []any) {
 	}
 }
 
+// auditBeforeRestore returns the n audit entries that precede the one for the restore.
+func (g gdn) auditBeforeRestore(n int) []any {
+	entries := decode[[]any](g.t, g.run(fmt.Sprint("audit --all --json --limit ", n+1)))
+	check(g.t, contains("the newest audit entry", entries[0], object{"action": "database.replaced"}))
+	return entries[1:]
+}
+
 // checkFleet upgrades a released database and its nodes, compares their data and publishes again.
 func checkFleet(g gdn, r release, database string, from provenance) {
 	t := g.t
@@ -113,7 +120,11 @@ func checkFleet(g gdn, r release, database string, from provenance) {
 		if command == "node list" && from == fromBackup {
 			forgetFreshness(want.([]any))
 		}
-		check(t, contains(command, decode[any](t, g.run(command+" --json")), want))
+		got := decode[any](t, g.run(command+" --json"))
+		if command == "audit --all" && from == fromBackup {
+			got = g.auditBeforeRestore(len(want.([]any)))
+		}
+		check(t, contains(command, got, want))
 	}
 	if r.atLeast(fourthRelease) {
 		checkPasskey(g)

@@ -20,7 +20,7 @@ import (
 var waitingNames = []string{"set.example.com", "waiting.dyn.example.com", "applied.example.com"}
 
 // checkQueue opens a frozen queue with waiting changes, and a zone with DNSSEC and TSIG keys.
-func checkQueue(g gdn, r release, database string) {
+func checkQueue(g gdn, r release, database string, from provenance) {
 	t := g.t
 	g = g.upgrade(database)
 	record, err := dns.NewRR(readFile(t, g.dir, "dnskey"))
@@ -57,6 +57,16 @@ func checkQueue(g gdn, r release, database string) {
 	// has no state, and can only get the keys from the database.
 	check(t, os.RemoveAll(filepath.Join(g.dir, "b")))
 	b := g.startNode("b")
+	if from == fromBackup {
+		// After a restore, b waits until the other node has reported. That one must not have the keys either.
+		state := filepath.Join(g.dir, "a")
+		check(t, os.Rename(state, state+".kept"))
+		emptied := g.startNode("a")
+		b.expectSigned(t, "staged.example.com", dnskey)
+		emptied.stop()
+		check(t, os.RemoveAll(state))
+		check(t, os.Rename(state+".kept", state))
+	}
 	b.expectSigned(t, "staged.example.com", dnskey)
 	b.expectUpdate(t, tsig, "new.dyn.example.com", dns.RcodeSuccess)
 	b.expectUpdate(t, tsig, "outside-the-grant.example.com", dns.RcodeRefused)
@@ -117,7 +127,7 @@ func TestReleasedQueueSQLite(t *testing.T) {
 	each(t, since(thirdRelease), func(t *testing.T, r release) {
 		g := r.unpack(t, "queue-sqlite")
 		renewSQLiteChanges(g, "control.db")
-		checkQueue(g, r, sqliteURL)
+		checkQueue(g, r, sqliteURL, inPlace)
 	})
 }
 
@@ -126,6 +136,6 @@ func TestReleasedQueueSQLiteBackup(t *testing.T) {
 		g := r.unpack(t, "queue-sqlite")
 		g.with("GUARDYN_DATABASE_URL=sqlite:restored.db").run("restore backup")
 		renewSQLiteChanges(g, "restored.db")
-		checkQueue(g, r, "sqlite:restored.db")
+		checkQueue(g, r, "sqlite:restored.db", fromBackup)
 	})
 }

@@ -57,7 +57,7 @@ func TestEveryNameInUseIsLearned(t *testing.T) {
 	// The entries must outlast a week of use.
 	for day := range 10 {
 		s.ask(z, "h%d", hosts)
-		s.ask(z, fmt.Sprint("r%d-", day, ".any"), 2000)
+		s.ask(z, fmt.Sprintf("r%%d-%d.any", day), 2000)
 		s.ask(z, "missing%d", 2000)
 		s.after(24 * time.Hour)
 		if got, want := len(Learned(s.Recorder, z)), min(day, 1)*2*hosts; got != want || DroppedQuestions(s.Recorder, z) {
