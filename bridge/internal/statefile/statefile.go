@@ -14,6 +14,13 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/sys/durable"
 )
 
+// writers limits concurrent writes, because each blocks a thread. Without it, 200 sessions that connect
+// beside a slow disk start 200 threads. In a build with cgo, ulimit -d counts 8 MiB for each.
+var writers = make(chan struct{}, 4)
+
+// writeFile is replaced in tests.
+var writeFile = durable.WriteFile
+
 // File holds one T, whose zero value must encode as {}. It is not safe for concurrent use.
 type File[T any] struct {
 	Path string
@@ -49,10 +56,7 @@ func (f *File[T]) Save(v T) {
 		return
 	}
 	if err == nil {
-		err = os.MkdirAll(filepath.Dir(f.Path), 0o700)
-	}
-	if err == nil {
-		err = durable.WriteFile(f.Path, data, 0o600)
+		err = f.write(data)
 	}
 	if err == nil {
 		f.content = data
@@ -60,4 +64,13 @@ func (f *File[T]) Save(v T) {
 		f.Log.Warn("cannot save state for the next start; set --state-dir to a writable directory", "file", f.Path, "error", err)
 	}
 	f.failing = err != nil
+}
+
+func (f *File[T]) write(data []byte) error {
+	writers <- struct{}{}
+	defer func() { <-writers }()
+	if err := os.MkdirAll(filepath.Dir(f.Path), 0o700); err != nil {
+		return err
+	}
+	return writeFile(f.Path, data, 0o600)
 }
