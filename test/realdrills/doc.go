@@ -34,4 +34,5 @@
 //	-artifacts -outputdir DIR  save each drill's commands, their output and the failed visits
 //
 // Add no rule to the safeguards for a held-out case, or its result is no longer independent.
+// The limit on warnings does not apply to those cases.
 package realdrills

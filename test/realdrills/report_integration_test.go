@@ -119,7 +119,8 @@ func report(t *testing.T, s state, results []*result) {
 	}
 	figures := testoutput.Measure(outputs)
 	fmt.Printf("  %s\n", figures)
-	if err := figures.Check(s == withTraffic); err != nil {
+	// No rule may be tuned for the held-out cases, so their warnings are only counted.
+	if err := figures.Check(s == withTraffic && !*heldOut); err != nil {
 		t.Errorf("%s: %v", s, err)
 	}
 	if (stopped+warned)*10 < len(harmful)*9 {
