@@ -40,7 +40,7 @@ type TimelineEntry struct {
 
 	BuiltAt time.Time `json:"built_at,omitzero" doc:"When its version was built. A listing without a zone omits it."`
 	DNSOnly bool      `json:"dns_only,omitzero" doc:"It is known to edit only records that cannot affect HTTP."`
-	Hosts   []string  `json:"hosts,omitempty" doc:"The hosts whose sites or addresses it edits, if it edits nothing that all hosts share."`
+	Hosts   []string  `json:"hosts,omitempty" doc:"The hosts whose sites, addresses or certificates it edits, if it edits nothing that all hosts share."`
 
 	// These fields are set only when one entry is requested.
 	UndoneBy        *TimelineUndo     `json:"undone_by,omitzero" doc:"What has undone it, if that is among the zone's latest entries. Listings omit it."`
