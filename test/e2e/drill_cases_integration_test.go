@@ -74,7 +74,7 @@ func harmfulDrills() []drillCase {
 		{name: "certificate from an unknown CA", stoppedBy: "trial", change: func(d *drill) { d.roots = nil; d.issueCertificate() }},
 		{name: "rule blocks api, no_replay", stoppedBy: "trial", before: noReplay, change: withRules("custom", blockAPI)},
 		{name: "address deleted, no_replay", stoppedBy: "trial", before: noReplay, change: withCommand("record", "rm", "example.com", "db", "A")},
-		{name: "rule blocks a zone without visitors", stoppedBy: "trial", change: func(d *drill) { d.setRules("example.net", "custom", blockAll) }},
+		{name: "rule blocks a zone without visitors", stoppedBy: "replay", change: func(d *drill) { d.setRules("example.net", "custom", blockAll) }},
 		{
 			name: "accepted block hides a failing origin", stoppedBy: "trial", flags: "--accept-impact",
 			change: inOrder(withRules("custom", blockAPI), withOrigin(statusUnder("/shop", 500))),
@@ -120,12 +120,12 @@ func outageDrills() []drillCase {
 		},
 		{
 			// The wide margin tolerates the latency that other tests cause on a shared machine.
-			name: "daily quota runs out after confirmation", stoppedBy: "bake", short: true, flags: "--bake 5m --margin 50%",
-			change: withRules("ratelimit", `{expression: "true", action: rate_limit, parameters: {limit: 150, period: 24h, status: 503}}`),
+			name: "new origin fails after confirmation", stoppedBy: "bake", short: true, flags: "--bake 5m --margin 50%",
+			change: func(d *drill) { d.setOrigin("example.com", d.newOrigin(d.inOutage)) },
 			after: func(d *drill) {
 				d.gdn("record", "add", "example.net", "later", "TXT", "unrelated")
 				d.gdn("apply", "--direct", "--zone", "example.net")
-				d.browse(d.nodes[0], 400, &d.tally, "http://www.example.com/shop/1")
+				d.outage.Store(true)
 				d.outcome()
 				if plan := d.gdn("plan"); !strings.Contains(plan, "example.com") || strings.Contains(plan, "example.net") {
 					d.t.Errorf("want only example.com to be rolled back:\n%s", plan)
