@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"net/textproto"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/sys/filename"
+	"github.com/guardyn-edge/guardyn/internal/text/lazyregexp"
 )
 
 // Files makes nodes serve a directory of their own file system.
@@ -160,7 +160,7 @@ func checkHostHeader(value string) error {
 }
 
 // webOrigin matches an origin as browsers send it (RFC 6454 §6.2), with an optional wildcard.
-var webOrigin = regexp.MustCompile(`^[a-z][a-z0-9+.-]{0,31}://((\*\.)?[a-z0-9_-][a-z0-9_.-]{0,252}|\[[0-9a-f:]{2,45}\])(:\d{1,5})?$`)
+var webOrigin = lazyregexp.New(`^[a-z][a-z0-9+.-]{0,31}://((\*\.)?[a-z0-9_-][a-z0-9_.-]{0,252}|\[[0-9a-f:]{2,45}\])(:\d{1,5})?$`)
 
 func normalWebOrigins(bad *problems, in []string) (out []string) {
 	if len(in) > maxSiteHeaders {
@@ -169,7 +169,7 @@ func normalWebOrigins(bad *problems, in []string) (out []string) {
 	}
 	for _, text := range in {
 		origin := strings.TrimSuffix(strings.ToLower(text), "/")
-		if origin != "*" && !webOrigin.MatchString(origin) {
+		if origin != "*" && !webOrigin().MatchString(origin) {
 			bad.addf("cors: %s is not a web origin; write one such as https://app.example.com or https://*.example.com, or *", quote(text))
 		}
 		// Browsers omit a default port.

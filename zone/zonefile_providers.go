@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/miekg/dns"
+
+	"github.com/guardyn-edge/guardyn/internal/text/lazyregexp"
 )
 
 // Values of Translations.Provider.
@@ -216,17 +218,17 @@ func (f *fileReader) joinAliases(r Record) bool {
 }
 
 var (
-	routingPolicy = regexp.MustCompile(`(?i)^AWS\b.*\brouting="?(\w{1,32})`)
+	routingPolicy = lazyregexp.New(`(?i)^AWS\b.*\brouting="?(\w{1,32})`)
 	standbyRoute  = regexp.MustCompile(`(?i)\b(failover="?SECONDARY|weight="?0)\b`)
 	routeWeight   = regexp.MustCompile(`(?i)\bweight="?(\d{1,3})\b`)
-	routeSet      = regexp.MustCompile(`(?i)\bidentifier=("[^"]{0,128}"|\S{1,128})`)
+	routeSet      = lazyregexp.New(`(?i)\bidentifier=("[^"]{0,128}"|\S{1,128})`)
 	routeHealth   = regexp.MustCompile(`(?i)\bhealthCheckId="?\w`)
 )
 
 // inspectRouting warns of the routing policy in a cli53 comment. It reports whether the record is a
 // standby, which Route 53 serves only if the others are unhealthy.
 func (f *fileReader) inspectRouting(e entry, r Record) (standby bool) {
-	m := routingPolicy.FindStringSubmatch(e.comment)
+	m := routingPolicy().FindStringSubmatch(e.comment)
 	if m == nil {
 		return false
 	}
@@ -241,7 +243,7 @@ func (f *fileReader) inspectRouting(e entry, r Record) (standby bool) {
 	f.warn(warning.Line, warning.Code, "%s", warning.Message)
 	if (policy == "FAILOVER" || policy == "WEIGHTED") && f.hasRoom(e.line, r, len(f.routed)) {
 		routed := RoutedRecord{Record: r, Line: e.line, Standby: standby, HealthChecked: routeHealth.MatchString(e.comment), Warning: warning}
-		if m := routeSet.FindStringSubmatch(e.comment); m != nil {
+		if m := routeSet().FindStringSubmatch(e.comment); m != nil {
 			routed.Set = strings.Clone(m[1])
 		}
 		if m := routeWeight.FindStringSubmatch(e.comment); m != nil {

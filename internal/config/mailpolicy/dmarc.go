@@ -4,18 +4,19 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/text/lazyregexp"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // dmarcTag describes the values of a tag (RFC 7489 §6.4), and what becomes of the record with another.
 type dmarcTag struct {
-	values   *regexp.Regexp
+	values   func() *regexp.Regexp
 	want     string
 	severity Severity
 }
 
 func dmarcValues(pattern, want string, severity Severity) dmarcTag {
-	return dmarcTag{regexp.MustCompile(`(?i)^(?:` + pattern + `)$`), want, severity}
+	return dmarcTag{lazyregexp.New(`(?i)^(?:` + pattern + `)$`), want, severity}
 }
 
 // reportURI matches a URI with a scheme.
@@ -55,7 +56,7 @@ func checkDMARC(name zone.Name, text string) *Fault {
 	// Such a record only consents to receiving another domain's reports (RFC 7489 §7.1).
 	authorisesReports := strings.Contains(name.String(), "._report._dmarc.")
 	// Receivers take a record that has only rua= for p=none, unless p= was meant and is mistyped.
-	onlyMonitors := len(malformed) == 0 && recipients.values.MatchString(values["rua"])
+	onlyMonitors := len(malformed) == 0 && recipients.values().MatchString(values["rua"])
 	if _, hasPolicy := values["p"]; !hasPolicy && !authorisesReports && !onlyMonitors {
 		return unusable("it has no p= tag (RFC 7489 §6.6.3)", "add p=none, p=quarantine or p=reject after the version")
 	}
@@ -66,7 +67,7 @@ func checkDMARC(name zone.Name, text string) *Fault {
 	}
 	for _, t := range tags {
 		rule, known := dmarcTags[t.name]
-		if !known || rule.values.MatchString(t.value) {
+		if !known || rule.values().MatchString(t.value) {
 			continue
 		}
 		fault := &Fault{rule.severity, quote(t.value) + " is not a value of " + t.name + "= (RFC 7489 §6.4)", "write " + rule.want + ", and then a semicolon"}

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/guardyn-edge/guardyn/internal/text/lazyregexp"
 )
 
 // These follow the grammar of RFC 7208 §12, in lower case.
@@ -22,12 +24,12 @@ const (
 
 // termSyntax describes what follows the name of a term. The first group of pattern is its target.
 type termSyntax struct {
-	pattern *regexp.Regexp
+	pattern func() *regexp.Regexp
 	example string
 }
 
 func syntax(pattern, example string) termSyntax {
-	return termSyntax{regexp.MustCompile(`^` + pattern + `$`), example}
+	return termSyntax{lazyregexp.New(`^` + pattern + `$`), example}
 }
 
 var (
@@ -102,7 +104,7 @@ func parseTerm(word string) (spfTerm, *Fault) {
 	if !known {
 		return invalid(knownTerms)
 	}
-	match := want.pattern.FindStringSubmatch(rest)
+	match := want.pattern().FindStringSubmatch(rest)
 	needsAddress := name == "ip4" || name == "ip6"
 	if match == nil || (needsAddress && !isAddress(match[1])) {
 		return invalid("write it like " + want.example)

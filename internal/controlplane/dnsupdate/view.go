@@ -1,7 +1,6 @@
 package dnsupdate
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/config/dnsrecord"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
+	"github.com/guardyn-edge/guardyn/internal/text/lazyregexp"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -40,18 +40,18 @@ func (v *View) withoutWaiting() *View {
 }
 
 // challengeValue matches the TXT contents that are equal to their only string.
-var challengeValue = regexp.MustCompile(`^[ !#-\[\]-~]{1,255}$`)
+var challengeValue = lazyregexp.New(`^[ !#-\[\]-~]{1,255}$`)
 
 // digestValue matches the value of a DNS-01 challenge (RFC 8555 §8.4).
-var digestValue = regexp.MustCompile(`^[\w-]{43}$`)
+var digestValue = lazyregexp.New(`^[\w-]{43}$`)
 
 // isChallenge reports whether a new record lives only in the State, until it expires. Other values at
 // the name of a challenge are ordinary records, unless they would then wait or hide a wildcard.
 func (v *View) isChallenge(r zone.Record) bool {
-	if !isChallengeSet(r.Name, r.Type) || !challengeValue.MatchString(r.Content) {
+	if !isChallengeSet(r.Name, r.Type) || !challengeValue().MatchString(r.Content) {
 		return false
 	}
-	return digestValue.MatchString(r.Content) || !v.AtOnce || underWildcard(v.Next, r.Name)
+	return digestValue().MatchString(r.Content) || !v.AtOnce || underWildcard(v.Next, r.Name)
 }
 
 func isChallengeSet(name zone.Name, t zone.RRType) bool {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/text/lazyregexp"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -92,7 +92,7 @@ func (s *Delivery) noteStop(ctx context.Context, p model.Principal, a nodeproto.
 	return s.stoppedOnTrial(ctx, t.Rollout.ID, barrier.MemberID(p.NodeID))
 }
 
-var errorCode = regexp.MustCompile(`^[a-z][a-z0-9_]{0,63}$`)
+var errorCode = lazyregexp.New(`^[a-z][a-z0-9_]{0,63}$`)
 
 // cleanAck validates a and returns a deep copy of it.
 func cleanAck(a nodeproto.Ack) (nodeproto.Ack, error) {
@@ -136,7 +136,7 @@ func cleanAck(a nodeproto.Ack) (nodeproto.Ack, error) {
 	}
 	if a.Error != nil {
 		e := *a.Error
-		if !errorCode.MatchString(e.Code) {
+		if !errorCode().MatchString(e.Code) {
 			refuse("error", "error code must be snake_case and at most 64 characters long")
 		}
 		e.Message = strings.ToValidUTF8(e.Message[:min(len(e.Message), maxAckMessage)], "\uFFFD")

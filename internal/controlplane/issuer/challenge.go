@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/internal/text/lazyregexp"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -28,7 +28,7 @@ const (
 )
 
 // keyAuthorization matches a token and a key thumbprint, both in base64url (RFC 8555 §8.1).
-var keyAuthorization = regexp.MustCompile(`^[\w-]{1,512}\.[\w-]{43}$`)
+var keyAuthorization = lazyregexp.New(`^[\w-]{1,512}\.[\w-]{43}$`)
 
 // authorize returns nil once the authorization is valid. Unless solve is set, it only reports an
 // earlier failure.
@@ -71,7 +71,7 @@ func (a *attempt) solve(ctx context.Context, authz acme.Authorization) error {
 		return rejection{fmt.Errorf("the CA does not offer the %s challenge for this name", a.challenge)}
 	}
 	c := authz.Challenges[i]
-	if !keyAuthorization.MatchString(c.KeyAuthorization) {
+	if !keyAuthorization().MatchString(c.KeyAuthorization) {
 		return rejection{errors.New("the CA returned a malformed challenge token")}
 	}
 	record := a.challengeRecord(map[string]string{managed.FieldType: c.Type, managed.FieldKeyAuthorization: c.KeyAuthorization})

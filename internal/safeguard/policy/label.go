@@ -2,8 +2,9 @@ package policy
 
 import (
 	"errors"
-	"regexp"
 	"strings"
+
+	"github.com/guardyn-edge/guardyn/internal/text/lazyregexp"
 )
 
 // MaxLabels is the maximum number of labels on a node.
@@ -12,11 +13,11 @@ const MaxLabels = 32
 // Label is a node label in the form KEY=VALUE.
 type Label string
 
-var labelSyntax = regexp.MustCompile(`^[A-Za-z0-9._/-]{1,63}=[A-Za-z0-9._/-]{1,63}$`)
+var labelSyntax = lazyregexp.New(`^[A-Za-z0-9._/-]{1,63}=[A-Za-z0-9._/-]{1,63}$`)
 
 // Check returns an error if l is malformed.
 func (l Label) Check() error {
-	if !labelSyntax.MatchString(string(l)) {
+	if !labelSyntax().MatchString(string(l)) {
 		return errors.New("want KEY=VALUE, each of 1 to 63 letters, digits, dots, slashes, underscores or hyphens")
 	}
 	return nil

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"runtime"
 
 	"github.com/go-json-experiment/json"
@@ -15,12 +14,13 @@ import (
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
 	"github.com/guardyn-edge/guardyn/internal/sys/durable"
+	"github.com/guardyn-edge/guardyn/internal/text/lazyregexp"
 	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
 
 const contextsFile = "contexts.json"
 
-var contextName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,252}$`)
+var contextName = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]{0,252}$`)
 
 // savedContext is either a URL with its credentials, or the data directory of a standalone server.
 type savedContext struct {
@@ -46,7 +46,7 @@ func (s *savedContexts) get(name string) (savedContext, error) {
 }
 
 func (s *savedContexts) put(name string, c savedContext) error {
-	if !contextName.MatchString(name) {
+	if !contextName().MatchString(name) {
 		return fmt.Errorf("invalid context name %q: pass --context with letters, digits, dots, hyphens and underscores", name)
 	}
 	if s.Contexts == nil {

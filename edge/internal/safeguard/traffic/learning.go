@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/safeguard/privacy"
 	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
 	"github.com/guardyn-edge/guardyn/internal/syntax/fieldname"
+	"github.com/guardyn-edge/guardyn/internal/text/lazyregexp"
 )
 
 // This file turns samples into entries of a zone's learned list. The list is stored, so an entry has
@@ -94,7 +94,7 @@ func (l *lesson) countClient(kind, text string) int {
 // isShared is like countClient, and reports whether other clients have used the text too.
 func (l *lesson) isShared(kind, text string) bool { return l.countClient(kind, text) >= sharedBy }
 
-var programName = regexp.MustCompile(`^[A-Za-z][A-Za-z_-]{0,30}`)
+var programName = lazyregexp.New(`^[A-Za-z][A-Za-z_-]{0,30}`)
 
 // describe fills in the request and the response. The path may still be private.
 func (l *lesson) describe(e *learned.Entry) {
@@ -102,13 +102,13 @@ func (l *lesson) describe(e *learned.Entry) {
 	e.Name, e.Method = strings.Clone(r.Host), strings.Clone(r.Method)
 	e.Path, e.From = strings.Clone(r.Path), maphash.String(pageSeed, r.Path)
 	e.HadQuery, e.TLSVersion, e.BodySize = r.Query != "", r.TLSVersion, max(r.ContentLength, 0)
-	e.Program = strings.Clone(redactText(programName.FindString(r.Header.Get("User-Agent"))))
+	e.Program = strings.Clone(redactText(programName().FindString(r.Header.Get("User-Agent"))))
 	e.Parameters = l.parameters()
 	e.Header, e.Response = l.requestHeader(), l.responseHeader()
 	e.WaitMS, e.IdleMS = l.response.Wait.Milliseconds(), l.response.Idle.Milliseconds()
 }
 
-var parameterName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]{0,23}$`)
+var parameterName = lazyregexp.New(`^[A-Za-z_][A-Za-z0-9_.-]{0,23}$`)
 
 // parameters returns the names of the query parameters that may select the page, if other clients have
 // sent them too.
@@ -117,7 +117,7 @@ func (l *lesson) parameters() string {
 	for pair := range strings.SplitSeq(l.request.Query, "&") {
 		// A parameter without a value is the query itself.
 		name, _, hasValue := strings.Cut(pair, "=")
-		isPlain := hasValue && parameterName.MatchString(name) && redactText(name) == name
+		isPlain := hasValue && parameterName().MatchString(name) && redactText(name) == name
 		selectsPage := !Tracking(name) && !credential.InRequest(nil, name, nil)
 		if isPlain && selectsPage && len(names) < learnedNames && l.isShared("parameter", name) {
 			names = append(names, name)
@@ -183,7 +183,7 @@ func (l *lesson) sharedDirectory() string {
 }
 
 // plainWord matches the values that are too simple to be about one client, such as media types.
-var plainWord = regexp.MustCompile(`^[a-zA-Z*]{1,16}([/+-][a-zA-Z*]{1,16}){0,4}$`)
+var plainWord = lazyregexp.New(`^[a-zA-Z*]{1,16}([/+-][a-zA-Z*]{1,16}){0,4}$`)
 
 // requestHeader returns the headers that rules commonly test, without what identifies the client.
 func (l *lesson) requestHeader() learned.Lines {
@@ -213,7 +213,7 @@ func (l *lesson) requestHeader() learned.Lines {
 		default:
 			isOwn := credential.Header(name) || strings.HasPrefix(name, "X-")
 			isFromProxy := strings.HasPrefix(name, "X-Forwarded-") || fieldname.AddressClaim(name)
-			value, keep = redacted, isOwn && !isFromProxy && named < learnedNames && plainWord.MatchString(name)
+			value, keep = redacted, isOwn && !isFromProxy && named < learnedNames && plainWord().MatchString(name)
 			if keep {
 				named++
 			}
@@ -229,7 +229,7 @@ func (l *lesson) mayStore(name, value string) bool {
 	if len(value) > longestLearnedText || redactText(value) != value {
 		return false
 	}
-	return plainWord.MatchString(value) || l.isShared(name, value)
+	return plainWord().MatchString(value) || l.isShared(name, value)
 }
 
 // site reduces the URL in a header to its origin, and reports whether that may be stored.

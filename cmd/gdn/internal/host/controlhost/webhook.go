@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,6 +24,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/alert"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
+	"github.com/guardyn-edge/guardyn/internal/text/lazyregexp"
 )
 
 // minWebhookKey is the shortest key that the Standard Webhooks specification allows, in bytes.
@@ -140,7 +140,7 @@ func (w *webhook) post(ctx context.Context, e rollout.EventDocument) error {
 }
 
 // plainAnswer matches a short explanation such as invalid_payload, but no page of HTML.
-var plainAnswer = regexp.MustCompile(`^[\w .,:'"{}()!-]{1,200}$`)
+var plainAnswer = lazyregexp.New(`^[\w .,:'"{}()!-]{1,200}$`)
 
 // refusal describes a response that is not 2xx. It omits a body that repeats a part of the URL.
 func (w *webhook) refusal(target *url.URL, resp *http.Response) error {
@@ -149,7 +149,7 @@ func (w *webhook) refusal(target *url.URL, resp *http.Response) error {
 	answer := strings.TrimSpace(string(body))
 	secrets := strings.FieldsFunc(target.User.String()+target.RequestURI(), func(r rune) bool { return strings.ContainsRune("/?&=:%", r) })
 	repeatsURL := slices.ContainsFunc(secrets, func(secret string) bool { return strings.Contains(answer, secret) })
-	if plainAnswer.MatchString(answer) && !repeatsURL {
+	if plainAnswer().MatchString(answer) && !repeatsURL {
 		message += " (" + answer + ")"
 	}
 	if !w.chat && resp.StatusCode == http.StatusBadRequest {
