@@ -32,13 +32,23 @@ func (db *DB) editList(ctx context.Context, q querier) (editList, error) {
 		list.stamps[zone.ID(id)] = stamp
 		return err
 	}, `SELECT id, `+q.dialect.zoneStamp()+` FROM edge.edited_zone LIMIT $1`, maxEditedZones+1)
-	tooMany := len(list.stamps) > maxEditedZones
-	db.tooManyEdits.Store(tooMany)
-	if err != nil || tooMany {
+	db.tooManyEdits.Store(len(list.stamps) > db.usefulEdits())
+	if err != nil || len(list.stamps) > maxEditedZones {
 		return editList{}, err
 	}
 	err = q.row(ctx, `SELECT id FROM edge.edit_period`).Scan(&list.period)
 	return list, err
+}
+
+// usefulEdits returns the length beyond which the list is emptied. Every read pays for the whole list,
+// and a small platform pays little for comparing all stamps. For example, the result is 110 for 1,000
+// zones, and maxEditedZones from 90,000 on.
+func (db *DB) usefulEdits() int {
+	last := db.lastRead.Load()
+	if last == nil {
+		return maxEditedZones
+	}
+	return min(maxEditedZones/10+len(last.zones)/100, maxEditedZones)
 }
 
 // continues reports whether l has every zone that has changed since earlier was read.

@@ -68,9 +68,11 @@ func (s savedZones) want(labels string) {
 }
 
 // overflow fills the list of edited zones with deleted ones.
-func (s savedZones) overflow() {
+func (s savedZones) overflow() { s.listMoreThan(store.MaxEditedZones) }
+
+func (s savedZones) listMoreThan(rows int) {
 	s.exec(fmt.Sprintf(`WITH RECURSIVE n(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i < %d)
-		INSERT INTO edge.edited_zone (id) SELECT CAST(i AS text) FROM n`, store.MaxEditedZones))
+		INSERT INTO edge.edited_zone (id) SELECT CAST(i AS text) FROM n`, rows))
 }
 
 func (s savedZones) trim(db *store.DB) {
@@ -94,6 +96,19 @@ func TestReadConfigurationLeavesUneditedZonesUnread(t *testing.T) {
 	s.exec(`DELETE FROM edge.edited_zone`)
 	s.exec(renaming("b", "y"))
 	s.want("a y z")
+}
+
+func TestSmallPlatformTrimsItsEditsEarly(t *testing.T) {
+	t.Parallel()
+	s := newSavedZones(t)
+	s.listMoreThan(store.MaxEditedZones / 2)
+	s.trim(s.db)
+	var rows int
+	s.must(s.raw.QueryRowContext(t.Context(), inDialect(databases[0].name, `SELECT count(*) FROM edge.edited_zone`)).Scan(&rows))
+	if rows != 0 {
+		t.Errorf("the list still has %d rows", rows)
+	}
+	s.want("a b c")
 }
 
 func TestReadConfigurationSeesEditsThatAnotherProcessTrimmed(t *testing.T) {

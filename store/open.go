@@ -34,7 +34,7 @@ type DB struct {
 	hints   hints
 	listen  *pgx.ConnConfig        // connection settings for Changes; nil on SQLite
 	cohort  func(*sql.Tx) CohortTx // set by JoinCohort; may be nil
-	// tooManyEdits is set if the last editList call found more than maxEditedZones.
+	// tooManyEdits is set if the last editList call found more than usefulEdits.
 	tooManyEdits atomic.Bool
 	// lastOwners is the last search for outdated owner records that found none.
 	lastOwners atomic.Pointer[ownersPass]
