@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/time/rate"
 
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
@@ -38,6 +39,13 @@ type Replayer func(context.Context, seal.Preview) (*Impact, error)
 // previewPause is the first delay after a failed poll for previews.
 const previewPause = 250 * time.Millisecond
 
+// A list of previews that keeps changing is read every listInterval, after listBurst reads without a
+// pause. One command changes it up to six times: its plan, publication and bake each come and go.
+const (
+	listInterval = 25 * time.Millisecond
+	listBurst    = 6
+)
+
 // RunPreviews replays previews, up to Config.MaxPreviews at a time, until ctx is done. It holds none of
 // the agent's locks, so a preview never delays an installation or a vote. After an outage, it ends the
 // back-off of Run as soon as the control plane responds.
@@ -48,6 +56,7 @@ func (a *Agent) RunPreviews(ctx context.Context, source PreviewSource, replay Re
 	defer running.Wait() //nolint:errcheck // no goroutine returns an error
 	var lostAt time.Time // zero while the control plane responds
 	standby := false
+	reads := rate.NewLimiter(rate.Every(listInterval), listBurst)
 	for ctx.Err() == nil {
 		began, limit := time.Now(), a.cfg.Wait
 		reconnecting := !lostAt.IsZero()
@@ -86,7 +95,8 @@ func (a *Agent) RunPreviews(ctx context.Context, source PreviewSource, replay Re
 					})
 				}
 			}
-			last, pause = pending, previewPause/10
+			last = pending
+			pause = reads.Reserve().Delay()
 		}
 		wait.Sleep(ctx, pause)
 	}

@@ -29,6 +29,7 @@ type Census struct {
 	restored        bool // nodes are ahead of the database
 	cohort          cohortState
 	index           map[string]int // of Nodes, by ID
+	lastAcks        *batch         // the last that this process had stored before the census
 }
 
 // Standing is a node with what a census found out about it. Node.Cohort is set.

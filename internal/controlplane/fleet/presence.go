@@ -45,6 +45,7 @@ type Presence struct {
 	latest    atomic.Pointer[Census]
 	recent    atomic.Pointer[Census] // the last that RecentCensus took
 	reads     model.SharedCall[*Census]
+	awaiting  atomic.Int64 // the calls of AwaitAcks in progress
 }
 
 // Listened records whether this process could follow the database and store contacts in it. Silence
@@ -101,22 +102,6 @@ func (s *Presence) Census(ctx context.Context) (*Census, error) {
 	return pin.census, err
 }
 
-// recentTime is the age up to which RecentCensus reuses a census.
-const recentTime = 100 * time.Millisecond
-
-// RecentCensus is Census for the requests that wait for nodes, of which there can be many.
-func (s *Presence) RecentCensus(ctx context.Context) (*Census, error) {
-	if c := s.recent.Load(); c != nil && time.Since(c.takenAt) < recentTime {
-		return c, nil
-	}
-	c, err := s.Census(ctx)
-	// A census without nodes can end a wait, so it must not outlive the arrival of the first one.
-	if err == nil && len(c.Awaited()) > 0 {
-		s.recent.Store(c)
-	}
-	return c, err
-}
-
 // lastCensus returns the newest census of any age. It reads the store only the first time.
 func (s *Presence) lastCensus(ctx context.Context) (*Census, error) {
 	if c := s.latest.Load(); c != nil {
@@ -129,6 +114,7 @@ func (s *Presence) takeCensus(ctx context.Context) (*Census, error) {
 	// A slow read must not count as silence, so the time is taken first.
 	now := s.clock.DatabaseNow()
 	c := &Census{now: now, listened: s.listening.length(now), heard: s.reports.contacts.length(now)}
+	c.lastAcks = s.reports.stored.Load()
 	var err error
 	c.cohort, err = s.membership.read(ctx)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/sys/dberr"
 	"github.com/guardyn-edge/guardyn/internal/sys/idle"
+	"github.com/guardyn-edge/guardyn/internal/sys/watch"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -70,7 +71,8 @@ type Reports struct {
 	batch   *batch // acks awaiting the next write, or nil
 	delayed bool   // FlushDue has put off a write
 
-	contacts streak // from any node
+	contacts streak             // from any node
+	stored   watch.Value[batch] // the last acks that were written
 
 	writing chan struct{} // semaphore of capacity 1, held while writing
 }
@@ -424,6 +426,9 @@ func (r *Reports) flushAck(ctx context.Context, b *batch) error {
 	if acks != nil {
 		acks.err = err
 		close(acks.done)
+		if err == nil {
+			r.stored.Store(acks)
+		}
 	}
 	return err
 }

@@ -212,12 +212,9 @@ func (s *Changes) List(ctx context.Context, p model.Principal, q ChangeQuery, pa
 	return l, nil
 }
 
-// Await reads a waiting change every queuedPoll, and counts the nodes of a published one every
-// servedPoll.
-const (
-	queuedPoll = time.Second
-	servedPoll = 200 * time.Millisecond
-)
+// queuedPoll is how often Await reads a waiting change without a notification. Another control plane
+// may have ended it.
+const queuedPoll = time.Second
 
 // Await returns a change with its content. It first waits until the change's Seen value differs from
 // seen, the change is done, wait elapses or stop is closed. wait must be between 0 and
@@ -233,10 +230,16 @@ func (s *Changes) Await(ctx context.Context, p model.Principal, id, seen string,
 	}
 	for end := time.Now().Add(wait); ; {
 		published := s.state.Loaded()
+		settled := s.queue.settled.Load()
 		c, err := s.find(ctx, p, id)
-		if err == nil {
-			v, err = s.view(ctx, p, c)
+		if err != nil {
+			return v, err
 		}
+		nodes, err := s.presence.RecentCensus(ctx)
+		if err != nil {
+			return v, err
+		}
+		v, err = s.viewOf(ctx, p, c, nodes)
 		if err != nil {
 			return v, err
 		}
@@ -246,13 +249,15 @@ func (s *Changes) Await(ctx context.Context, p model.Principal, id, seen string,
 			}
 			return v, s.store.LoadContent(ctx, []*change.Change{v.Change})
 		}
-		pause, changed := queuedPoll, s.state.Changed(published)
+		pause := min(queuedPoll, time.Until(end))
 		if v.State == change.Published {
-			pause, changed = servedPoll, nil
+			s.presence.AwaitAcks(ctx, nodes)
+			pause = 0
 		}
 		select {
-		case <-changed:
-		case <-time.After(min(pause, time.Until(end))):
+		case <-s.state.Changed(published):
+		case <-s.queue.settled.Changed(settled):
+		case <-time.After(pause):
 		case <-stop:
 			end = time.Now()
 		case <-s.waiters.Stopping():

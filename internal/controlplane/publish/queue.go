@@ -45,6 +45,8 @@ type Queue struct {
 	wake   chan struct{}
 	empty  atomic.Bool
 	urgent watch.Value[change.Change] // the last urgent change that this process has submitted
+	// settled is the last failed rollout whose changes this process has ended or queued again.
+	settled watch.Value[barrier.RolloutID]
 	// failures maps the ID of a waiting change to the error that kept it from being published. The
 	// request that submitted the change reads it here if another caller ran the step that failed.
 	failures atomic.Pointer[map[string]error]

@@ -64,6 +64,7 @@ func (q *Queue) settle(ctx context.Context, b *change.Backlog, open *barrier.Rol
 		if err := q.store.Settle(ctx, id, changes, guilty, now); err != nil {
 			return false, err
 		}
+		q.settled.Store(&id)
 		for _, workspace := range guilty {
 			s := b.Workspaces[workspace]
 			b.Workspaces[workspace] = change.Standing{Turn: s.Turn, Failures: s.Failures + 1, FailedAt: now}

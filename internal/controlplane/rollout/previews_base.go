@@ -70,12 +70,12 @@ func (s *Previews) awaitVersion(ctx context.Context, names map[string]bool, vers
 	ctx, cancel := context.WithTimeout(ctx, installWait)
 	defer cancel()
 	isBehind := func(n model.Node) bool { return names[n.Name] && (n.Acked == nil || n.Acked.Version < version) }
-	for {
+	for began := time.Now(); ; {
 		nodes, err := s.nodes.Active(ctx)
 		if err == nil && !slices.ContainsFunc(nodes, isBehind) {
 			return true
 		}
-		if !wait.Sleep(ctx, previewPoll) {
+		if !wait.Sleep(ctx, wait.Pace(began, previewPoll)) {
 			return false
 		}
 	}

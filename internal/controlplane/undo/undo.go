@@ -140,7 +140,7 @@ func (r *Result) explain(cause, advice string) {
 }
 
 // A change whose rollout has failed stays on trial until the nodes' last reports are in. Undo checks
-// every settlePoll whether it has returned to the queue, for up to settleWait.
+// at least every settlePoll whether it has returned to the queue, for up to settleWait.
 const (
 	settlePoll = 100 * time.Millisecond
 	settleWait = rollout.LateReports + 5*time.Second
@@ -206,7 +206,7 @@ func (s *Undo) undo(ctx context.Context, p model.Principal, r Request) (res Resu
 	}
 	res.Target = t.ChangeView
 	// The change can move on at any moment, so each step is followed by a look at its new state.
-	for end := time.Now().Add(settleWait); !t.State.Final(); {
+	for began := time.Now(); !t.State.Final(); {
 		res.Action, err = s.withdraw(ctx, p, t, r.DryRun)
 		if err != nil || r.DryRun {
 			return res, err
@@ -215,7 +215,7 @@ func (s *Undo) undo(ctx context.Context, p model.Principal, r Request) (res Resu
 		if err != nil {
 			return res, err
 		}
-		if t.State == change.OnTrial && (time.Now().After(end) || !wait.Sleep(ctx, settlePoll)) {
+		if t.State == change.OnTrial && (time.Since(began) > settleWait || !wait.Sleep(ctx, wait.Pace(began, settlePoll))) {
 			return res, change.Because(change.CodeState, "the rollout of change %s has not been settled yet, so it may be tried again; repeat the command", id)
 		}
 	}

@@ -39,3 +39,15 @@ func TestJitterRemovesAtMostHalf(t *testing.T) {
 		}
 	}
 }
+
+func TestPaceGrowsToItsLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for waited, want := range map[time.Duration]time.Duration{
+			-time.Hour: firstPause, 0: firstPause, 100 * time.Millisecond: 29 * time.Millisecond, time.Hour: time.Second,
+		} {
+			if got := Pace(time.Now().Add(-waited), time.Second); got != want {
+				t.Errorf("after %s: got %s, want %s", waited, got, want)
+			}
+		}
+	})
+}

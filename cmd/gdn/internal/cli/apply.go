@@ -218,6 +218,7 @@ func (a *app) apply(ctx context.Context, c *api.Client, f applyFlags) (err error
 
 // printApplyPlan prints the plan of an apply, briefly if it can. disruptive is as for consent.
 func (a *app) printApplyPlan(ctx context.Context, c *api.Client, plan *api.Plan, disruptive bool, f *applyFlags) error {
+	a.inDoubt = leavesDoubt(plan)
 	if a.json {
 		return nil
 	}

@@ -188,6 +188,7 @@ func omitsZone(w plan.Problem) bool {
 // if the change will not simply go ahead, because its edits follow with the result.
 func (a *app) previewChange(p *api.Plan, accepted []string, dryRun bool) error {
 	a.reviewed = p
+	a.inDoubt = leavesDoubt(p)
 	if dryRun || !a.goesAheadBriefly(p, accepted) {
 		return a.printPlan(p, false)
 	}

@@ -118,7 +118,8 @@ func (w *changeWait) showBriefly(ch *client.Change) {
 // until polls a change and shows its progress until stop accepts its state. Network and server errors
 // are retried, because the queue continues regardless.
 func (w *changeWait) until(ctx context.Context, id string, stop func(*client.Change) bool) error {
-	seen, heard := "", time.Now()
+	began := time.Now()
+	seen, heard := "", began
 	for first := true; ; first = false {
 		asked := time.Now()
 		end := cmp.Or(w.deadline, heard.Add(nodesTimeout))
@@ -126,7 +127,7 @@ func (w *changeWait) until(ctx context.Context, id string, stop func(*client.Cha
 		ch, err := w.c.AwaitChange(ask, id, seen, changePoll)
 		expired := ask.Err() != nil
 		cancel()
-		pace := followPace
+		pace := wait.Pace(began, followPace)
 		switch status := refusalOf(err).Status; {
 		case err == nil:
 			if ch.Seen == seen {
@@ -231,6 +232,7 @@ func (w *changeWait) conclude(ctx context.Context, follow bool, ch **client.Chan
 // finish is like finishChange. If nodes serve the change, it also prints the problems of its zones.
 func (w *changeWait) finish(ctx context.Context, result any, err error) error {
 	if err = w.a.finishChange(ctx, w.c, w.change, result, err); err == nil && w.change != nil && w.change.State == client.ChangeServed {
+		w.a.awaitVisitors(ctx, liveResult{change: w.change})
 		w.a.warnProblems(ctx, ownProblems(w.c), w.change.Zones, w.change.Version)
 	}
 	return err

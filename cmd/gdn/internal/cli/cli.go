@@ -107,6 +107,8 @@ type app struct {
 	detailed bool
 	// reviewed is the plan that the command publishes, if it has read one.
 	reviewed *api.Plan
+	// inDoubt means that requests may fail under that plan. See awaitVisitors.
+	inDoubt bool
 	// editsShown and warningsShown mean that the output already has these parts of the change.
 	editsShown, warningsShown bool
 	// alternatives holds the ways on from a refusal that follow its own hint.

@@ -12,7 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
-// purgeEvery is the polling interval for purge progress.
+// purgeEvery is the longest polling interval for purge progress.
 const purgeEvery = 250 * time.Millisecond
 
 // purgeFlags are the flags of gdn purge.
@@ -126,8 +126,7 @@ func (a *app) waitForPurge(ctx context.Context, c *api.Client, zone string, p *a
 	began := time.Now()
 	deadline, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	tick := time.NewTicker(purgeEvery)
-	defer tick.Stop()
+	asked := began
 	for {
 		if p.Done == p.Nodes {
 			a.waitProgress("")
@@ -137,7 +136,7 @@ func (a *app) waitForPurge(ctx context.Context, c *api.Client, zone string, p *a
 		}
 		a.waitProgress(purgeLine(p, time.Since(began)))
 		select {
-		case <-tick.C:
+		case <-nextPoll(began, asked, purgeEvery):
 		case <-deadline.Done():
 			a.waitProgress("")
 			if ctx.Err() != nil {
@@ -153,6 +152,7 @@ func (a *app) waitForPurge(ctx context.Context, c *api.Client, zone string, p *a
 			return nil, hint(fmt.Errorf("timed out after %s: %d of %s have not applied the purge%s", timeout, p.Nodes-p.Done, count(p.Nodes, "node"), who),
 				"the purge is still in effect; offline nodes apply it when they reconnect")
 		}
+		asked = time.Now()
 		// Retry failed requests until the timeout.
 		if now, err := c.PurgeByID(deadline, zone, p.ID); err == nil {
 			p = now

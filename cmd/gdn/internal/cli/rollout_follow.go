@@ -16,7 +16,7 @@ import (
 // Timing for following a rollout.
 const (
 	followWait  = time.Second            // long-poll wait; limits the delay in seeing acks
-	followPace  = 100 * time.Millisecond // minimum time between requests
+	followPace  = 100 * time.Millisecond // minimum time between requests, once wait.Pace has grown to it
 	followSlack = 30 * time.Second       // extra wait beyond the rollout's deadlines
 )
 
@@ -76,7 +76,8 @@ func (a *app) follow(ctx context.Context, c *api.Client, id string, timeout time
 			}
 			return last, &endedError{rollout: last, exit: exitOpen, after: waited(time.Since(began))}
 		}
-		if !wait.Sleep(ctx, min(followPace-time.Since(asked), time.Until(until))) {
+		pace := wait.Pace(began, followPace)
+		if !wait.Sleep(ctx, min(pace-time.Since(asked), time.Until(until))) {
 			return last, a.interrupted(ctx.Err(), last)
 		}
 	}

@@ -12,11 +12,20 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
-// waitEvery is the interval between polls of the node list.
+// waitEvery is the longest interval between polls of the node list.
 const waitEvery = 500 * time.Millisecond
+
+// nextPoll signals when to repeat a request that reads every node. The last one started at asked. A
+// large fleet or a busy control plane responds slowly, and then gets time for its other work.
+func nextPoll(began, asked time.Time, limit time.Duration) <-chan time.Time {
+	took := time.Since(asked)
+	pause := max(wait.Pace(began, limit), 2*took)
+	return time.After(min(pause, limit-took))
+}
 
 // published identifies the activation that the nodes are expected to serve.
 type published struct{ version, generation uint64 }
@@ -138,10 +147,9 @@ func (a *app) awaitArrival(ctx context.Context, c *api.Client, p published, ro *
 	began := time.Now()
 	deadline, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	tick := time.NewTicker(waitEvery)
-	defer tick.Stop()
 	var behind []string
 	for {
+		asked := time.Now()
 		nodes, err := nodesInHistory(deadline, c, p)
 		if problem, ok := errors.AsType[*api.Error](err); ok && problem.NothingHere() {
 			arrived(uncounted)
@@ -174,13 +182,16 @@ func (a *app) awaitArrival(ctx context.Context, c *api.Client, p published, ro *
 					a.notef("  did not wait for these nodes, which are not yet on this version: %s\n",
 						safetext.Terminal(strings.Join(state.skipped, ", ")))
 				}
+				if state.serving > 0 {
+					a.awaitVisitors(ctx, liveResult{rollout: ro})
+				}
 				a.warnProblems(ctx, c.AllProblems, a.zonesOfConcern(), p.version)
 				return nil
 			}
 			a.waitProgress(waitLine(state.serving+len(behind), behind, p.version, time.Since(began)))
 		}
 		select {
-		case <-tick.C:
+		case <-nextPoll(began, asked, waitEvery):
 		case <-deadline.Done():
 			a.waitProgress("")
 			if ctx.Err() != nil {

@@ -3,12 +3,15 @@ package console
 import (
 	"errors"
 	"strings"
+	"time"
 
 	"github.com/a-h/templ"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/diff"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
 	"github.com/guardyn-edge/guardyn/internal/syntax/expr"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
 
 // theme returns the theme that console.js has stored in a cookie.
@@ -52,6 +55,25 @@ func swap(method, to, id string) templ.Attributes {
 // refresh marks the part of a page that updates itself while on is true.
 func (r *request) refresh(on bool, every string) templ.Attributes {
 	return poll("live", r.self(), pick(on, every, ""))
+}
+
+// fastestRefresh leaves a browser time to load the page between two updates.
+const fastestRefresh = 200 * time.Millisecond
+
+// paceSince returns the interval for a page that follows something from began on. Each update brings
+// the next interval, which grows to limit.
+func paceSince(began time.Time, limit time.Duration) string {
+	return max(wait.Pace(began, limit), fastestRefresh).Round(fastestRefresh).String()
+}
+
+// purgeRefresh returns the interval for the newest purge that is in progress, or "".
+func purgeRefresh(newestFirst []client.Purge) string {
+	for _, p := range newestFirst {
+		if p.Done < p.Nodes {
+			return paceSince(p.At, time.Second)
+		}
+	}
+	return ""
 }
 
 // poll marks an element that replaces itself with its counterpart at a URL, unless every is empty.

@@ -876,7 +876,7 @@ func cachePage(r *request, f *form.Form, purges *client.Page[client.Purge]) temp
 		}
 		ctx = templ.InitializeContext(ctx)
 		ctx = templ.ClearChildren(ctx)
-		running := slices.ContainsFunc(purges.Items, func(p client.Purge) bool { return p.Done < p.Nodes })
+		every := purgeRefresh(purges.Items)
 		templ_7745c5c3_Err = formCard(r, "Purge the cache", "A purge reaches the nodes within seconds, without publishing.", f, linkButton(r, viewer, "", r.zoneURL("/cache/policy"), "Cache policy")).Render(ctx, templ_7745c5c3_Buffer)
 		if templ_7745c5c3_Err != nil {
 			return templ_7745c5c3_Err
@@ -901,7 +901,7 @@ func cachePage(r *request, f *form.Form, purges *client.Page[client.Purge]) temp
 				if templ_7745c5c3_Err != nil {
 					return templ_7745c5c3_Err
 				}
-				templ_7745c5c3_Err = templruntime.RenderAttributes(ctx, templ_7745c5c3_Buffer, templ_7745c5c3_ElementWriter, "div", r.refresh(running, "1s"))
+				templ_7745c5c3_Err = templruntime.RenderAttributes(ctx, templ_7745c5c3_Buffer, templ_7745c5c3_ElementWriter, "div", r.refresh(every != "", every))
 				if templ_7745c5c3_Err != nil {
 					return templ_7745c5c3_Err
 				}

@@ -281,7 +281,7 @@ func TestFormFollowsItsTrial(t *testing.T) {
 		for i := 0; i < 60 && strings.Contains(sent.follow().body, "The nodes are checking"); i++ {
 			time.Sleep(time.Second)
 		}
-		sent.follow().want(200, "on trial with live traffic, in stage 1 of 1", "every 2s", "Undo…")
+		sent.follow().want(200, "on trial with live traffic, in stage 1 of 1", `hx-trigger="every `, "Undo…")
 		result := s.outcome(sent, orders).want(200, "neither live nor saved", "Edit again")
 		s.wantDrafts(0)
 		again := strings.ReplaceAll(retryLink.FindStringSubmatch(result.body)[1], "&amp;", "&")

@@ -43,7 +43,7 @@ func TestRollbackDuringTheWaitShowsAFailure(t *testing.T) {
 		}))
 		// Two clients are too few to revert the trial.
 		shown := s.outcome(s.get("/review").submit("publish"), func() { s.crowd(2, "POST", "/order") })
-		shown.want(200, "May still be rolled back", "every 2s")
+		shown.want(200, "May still be rolled back", `hx-trigger="every `)
 		for range 40 {
 			s.crowd(5, "POST", "/order")
 			time.Sleep(time.Second)

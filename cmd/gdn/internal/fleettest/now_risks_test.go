@@ -115,10 +115,11 @@ func TestQueuedNowNeedsTheProtectionThatItWasPlannedBehind(t *testing.T) {
 	withSharedWiki(t, func(w sharedWiki) {
 		w.succeeds("rules set example.com custom --now " + w.fileWith(blockHR))
 		w.succeeds("change freeze -m release")
-		w.ann.enqueue("rules rm example.com custom")
+		removal := w.ann.enqueue("rules rm example.com custom")
 		waiting := w.bob.enqueue("site add hr.example.com --no-tls --origin " + w.Origin("private"))
 		w.succeeds("change resume")
 		wantText(w.t, w.refusal("change wait "+waiting), "planned behind the block rule")
+		w.succeeds("change wait " + removal)
 		w.strangerGets("http://hr.example.com/", http.StatusNotFound)
 	})
 }

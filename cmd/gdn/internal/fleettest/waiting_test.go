@@ -1,0 +1,60 @@
+package fleettest_test
+
+import (
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// Work takes no virtual time, so a command lasts as long as the pauses on its path.
+func TestCommandsEndWithTheirResult(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startFleet(t, 3)
+		f.succeeds("site add www.example.com --no-tls --cache --now --origin " + f.Origin("page"))
+		const setHeader = "site set www.example.com --response-header X-Team:"
+		for _, command := range []string{
+			setHeader + "a --now", "undo", setHeader + "b", "apply --safe",
+			"record add example.com note TXT text --publish --wait", "purge example.com --all --wait",
+		} {
+			elapse(5 * time.Second)
+			began := time.Now()
+			f.succeeds(command)
+			if paused := time.Since(began); paused >= 25*time.Millisecond {
+				t.Errorf("gdn %s paused for %s", command, paused)
+			}
+		}
+	})
+}
+
+func TestResultInDoubtShowsTheFirstVisitorsFailure(t *testing.T) {
+	for _, test := range []struct {
+		name, flags  string
+		firstVersion bool
+	}{
+		{"first version", "--now", true},
+		{"edit", "--now", false},
+		{"edit with JSON", "--now --json", false},
+		{"apply", "--publish", false},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				f := startFleet(t, 1)
+				if !test.firstVersion {
+					f.Publish()
+				}
+				elapse(5 * time.Second)
+				var visitor sync.WaitGroup
+				defer visitor.Wait()
+				visitor.Go(func() {
+					elapse(400 * time.Millisecond)
+					if _, _, err := f.Nodes[0].Request("http://www.example.org/"); err != nil {
+						t.Error(err)
+					}
+				})
+				command := "site add www.example.org --no-tls --origin 127.0.0.1:3999 " + test.flags
+				f.prints(strings.Fields(command), "! www.example.org: origin: 127.0.0.1:3999: connection refused")
+			})
+		})
+	}
+}
