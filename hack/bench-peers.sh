@@ -8,6 +8,8 @@
 #                        password, function, cache, h2-cache, file, large-file, script, script-gz,
 #                        upload, h3, h3-upload, idle, h2-idle, slow-readers and bridge
 #   ONLY=idle-server     the cost of a server without traffic; takes six minutes, and TMPDIR must be on a disk
+#   ONLY=change          the wait for an edit among 1,000 sites, with TMPDIR on a disk; also change-10,
+#                        change-10000, change-tls, change-fleet and change-heap
 #   CONGESTION=cubic     the congestion control of download and urgent, which need root
 #   PEERS=PROGRAM,...    compare only with these programs
 #   PROFILES=DIR         save a CPU profile of the node for each benchmark
@@ -36,7 +38,10 @@ peer nsd nsd
 peer named named
 peer haproxy haproxy
 peer varnishd varnishd
+! selected "${ONLY:-}" change-fleet || programs+=(postgresql)
+[[ ${ONLY:-change} != *change* ]] || peer traefik traefik
 hack/need.sh "${programs[@]}"
+PATH=$PATH:${XDG_CACHE_HOME:-$HOME/.cache}/guardyn/traefik/bin
 # Peers that are written in Go are built once, into bin/.
 build() { # build PROGRAM PACKAGE
 	[ -x "bin/$1" ] && return
@@ -45,11 +50,11 @@ build() { # build PROGRAM PACKAGE
 	hack/go-install.sh bin "$2"
 }
 [ "${ONLY:-}" = bridge ] || build caddy github.com/caddyserver/caddy/v2/cmd/caddy@v2.11.9
-[ "${ONLY:-}" = bridge ] || build coredns github.com/coredns/coredns@v1.15.0
+[[ ${ONLY:-dns} != *dns* ]] || build coredns github.com/coredns/coredns@v1.15.0
 
 gdn=${GDN:-bin/gdn}
 [ -n "${GDN:-}" ] || go build -o bin/gdn ./cmd/gdn
-go build -o bin/peerbench ./tools/peerbench
+go build -tags integration -o bin/peerbench ./tools/peerbench # the tag lets it start PostgreSQL
 
 # The slow link is a device with a route, so everything runs in a network namespace if it can.
 # See tools/peerbench/link.go.

@@ -61,7 +61,7 @@ installed() {
 	esac >/dev/null
 }
 
-# Debian does not package MinIO, OpenTofu, Kubernetes or a RabbitMQ with MQTT 5.
+# Debian does not package MinIO, OpenTofu, Traefik, Kubernetes or a RabbitMQ with MQTT 5.
 conda_prefix=${XDG_CACHE_HOME:-$HOME/.cache}/guardyn
 install_from_conda() {
 	if ! command -v micromamba >/dev/null; then
@@ -141,6 +141,10 @@ for program; do
 		;;
 	tofu)
 		installed tofu || install_from_conda tofu opentofu=1.11.5
+		continue
+		;;
+	traefik)
+		installed traefik || [ -x "$conda_prefix/traefik/bin/traefik" ] || install_from_conda traefik traefik=3.7
 		continue
 		;;
 	tofu-dns)

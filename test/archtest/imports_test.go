@@ -90,7 +90,7 @@ var never = map[string][]string{
 // only maps a library to the directories that may import it. Test support may import any library.
 var only = map[string][]string{
 	"github.com/spf13/cobra":   {"cmd/gdn/internal/cli"},
-	"github.com/coder":         {"cmd/gdn/internal/host/devfleet", "examples", "bridge/mqtt"},
+	"github.com/coder":         {"cmd/gdn/internal/host/devfleet", "examples", "bridge/mqtt", "tools/peerbench"},
 	"github.com/jackc/pgx":     {"store", "barrier/sqlstore", "internal/sys/sqlconn"},
 	"github.com/aws":           {"barrier/dynamo", "bridge/source/dynamosource", "internal/sys/dynamoconn"},
 	"modernc.org/sqlite":       {"store", "barrier/sqlstore", "internal/sys/sqlconn"},

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
 	"github.com/guardyn-edge/guardyn/internal/testing/wat"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -54,12 +55,17 @@ type bench struct {
 	oldBuild  *bench     // nil unless two builds are compared
 	unsigned  row        // the servers of the DNS benchmarks, once started
 	signed    row        // the servers of the DNSSEC benchmarks, once started
+
+	postgres *testpg.Cluster // replaces SQLite unless it is nil
 }
 
 // stop stops all processes in reverse start order.
 func (b *bench) stop() {
 	for i := len(b.processes) - 1; i >= 0; i-- {
 		b.processes[i].stop()
+	}
+	if b.postgres != nil {
+		_ = b.postgres.Stop() // it also ends with this process
 	}
 }
 
@@ -71,7 +77,7 @@ func (b *bench) start() (err error) {
 	if err := os.MkdirAll(b.dir, 0o700); err != nil {
 		return err
 	}
-	if slices.Equal(b.only, []string{"bridge"}) { // it needs no edge node
+	if slices.Equal(b.only, []string{"bridge"}) || onlyChanges(b.only) { // these start their own servers
 		return nil
 	}
 	if err := b.writeZone(); err != nil {
@@ -156,12 +162,17 @@ func (b *bench) startFleet() (err error) {
 	}
 	path := filepath.Join(b.dir, "guardyn.db")
 	database := "GUARDYN_DATABASE_URL=sqlite:" + path
+	if b.postgres != nil {
+		database = "GUARDYN_DATABASE_URL=" + b.postgres.URL("postgres")
+	}
 	b.token, err = given(b.command([]string{database}, "migrate", "--bootstrap-operator", "op@example.com", "--workspace", "bench", "--json"))
 	if err != nil {
 		return err
 	}
-	if err := liftCeiling(path); err != nil {
-		return fmt.Errorf("raise the request rate quota: %w", err)
+	if b.postgres == nil { // the other fleet gets few requests
+		if err := liftCeiling(path); err != nil {
+			return fmt.Errorf("raise the request rate quota: %w", err)
+		}
 	}
 	if err := b.writeCertificate(); err != nil {
 		return err

@@ -130,6 +130,9 @@ func rowNames() (names []string) {
 	for _, r := range rows {
 		names = append(names, r.name)
 	}
+	for _, w := range changeWorkloads {
+		names = append(names, w.name)
+	}
 	return append(names, restingName)
 }
 
@@ -173,6 +176,9 @@ func run(o options) error {
 		if err := b.runRow(entry.name, entry.setUp); err != nil {
 			return fmt.Errorf("%s: %w", entry.name, err)
 		}
+	}
+	if err := b.measureChanges(); err != nil {
+		return err
 	}
 	if selected(o.only, restingName) {
 		if err := b.measureResting(); err != nil {
