@@ -18,6 +18,7 @@ func (j *judge) pools() {
 	for _, name := range slices.Sorted(maps.Keys(j.z.Pools)) {
 		p := j.z.Pools[name]
 		j.originTLS(name, &p)
+		j.fastCGIPool(name, &p)
 		if len(p.Origins) == 0 {
 			j.problem("pool "+name, "pool_without_origin", "the pool has no enabled origin; add one or enable one")
 		}
@@ -38,6 +39,7 @@ func (j *judge) balancers() {
 	for _, host := range slices.SortedFunc(maps.Keys(j.z.LoadBalancers), zone.Name.Compare) {
 		b := j.z.LoadBalancers[host]
 		j.siteOptions("load balancer "+host.In(j.z.Name), host, &b)
+		j.siteProtocols("load balancer "+host.In(j.z.Name), &b)
 		for _, p := range balancer.Pools(&b) {
 			j.usedPools[p] = true
 			if _, ok := j.z.Pools[p]; !ok {

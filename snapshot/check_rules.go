@@ -93,6 +93,7 @@ func (j *judge) rule(phase zone.Phase, r *zone.Rule, object string) {
 	}
 	if p := r.Parameters.Pool; p != "" {
 		j.usedPools[p] = true
+		j.poolProtocol(object, p, nil)
 		if _, ok := j.z.Pools[p]; !ok {
 			j.problem(object, "pool_unknown", "the rule uses pool %s, which does not exist in this zone; "+
 				"create it or use another pool", safetext.Quote(p))

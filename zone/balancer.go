@@ -59,6 +59,9 @@ type LoadBalancer struct {
 	MaintenanceExempt []string `json:"maintenance_exempt,omitempty" doc:"The addresses and prefixes of the clients that are served during maintenance."`
 	// MaintenanceRetryAfter is sent in Retry-After. It ranges from 1s to 24h (default 5m).
 	MaintenanceRetryAfter Duration `json:"maintenance_retry_after,omitzero" doc:"The Retry-After time during maintenance, from 1s to 24h (default 5m)."`
+
+	// PHP, if not nil, is the application that Pools run. It excludes Files.
+	PHP *PHP `json:"php,omitzero" doc:"The PHP application that the pools run. Their origins must have the scheme fastcgi."`
 }
 
 // Sticky configures cookie-based session affinity.
@@ -97,6 +100,8 @@ type PathOptions struct {
 	OriginTimeout Duration `json:"origin_timeout,omitzero" doc:"How long to wait for an origin's response."`
 	// Redirect is as in LoadBalancer, but replaces the prefix. A prefix with a Pool or Files inherits none.
 	Redirect string `json:"redirect,omitempty" doc:"A URL or path to which requests are redirected, with what follows the prefix appended."`
+	// PHP is as in LoadBalancer, and needs Pool. A prefix with a Pool or Files inherits none.
+	PHP *PHP `json:"php,omitzero" doc:"The PHP application that the prefix's pool runs."`
 }
 
 // Auth requires either basic authentication (RFC 7617) or the consent of an authentication service.

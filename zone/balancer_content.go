@@ -192,7 +192,11 @@ func normalWebOrigins(bad *problems, in []string) (out []string) {
 func (b *LoadBalancer) checkFallbackOrigins(bad *problems) {
 	for _, prefix := range sortedKeys(b.Paths) {
 		p := b.Paths[prefix]
-		if p.Files != nil && p.Files.reachesOrigins() && p.Pool == "" && len(b.Pools) == 0 {
+		inheritsOrigins := p.Files != nil && p.Files.reachesOrigins() && p.Pool == ""
+		switch {
+		case inheritsOrigins && b.belowPHP(prefix):
+			bad.addf("paths: %s: the fallback %q cannot lead to PHP; list the files in php_static, or give the prefix an origin", prefix, FallbackOrigin)
+		case inheritsOrigins && len(b.Pools) == 0:
 			bad.addf("paths: %s: the fallback %q needs origins; add one to the prefix or the site", prefix, FallbackOrigin)
 		}
 	}

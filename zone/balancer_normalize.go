@@ -113,6 +113,7 @@ func (b *LoadBalancer) normalizeSite(bad *problems) {
 	b.Paths = normalByPath(bad, "paths", b.Paths, parsePathPrefix, PathOptions.normalize)
 	b.Responses = normalByPath(bad, "responses", b.Responses, parseSitePath, FixedResponse.normalize)
 	b.Files = normalFiles(bad, b.Files, len(b.Pools) > 0)
+	b.PHP = normalPHP(bad, b.PHP, len(b.Pools) > 0, b.Files != nil)
 	b.Headers = normalHeaders(bad, b.Headers)
 	b.checkFallbackOrigins(bad)
 	b.Redirect = normalRedirect(bad, b.Redirect, len(b.Pools) > 0 || b.Files != nil)
@@ -196,6 +197,7 @@ func parsePathPrefix(s string) (string, error) {
 func (p PathOptions) normalize() (PathOptions, error) {
 	var bad problems
 	p.Files = normalFiles(&bad, p.Files, p.Pool != "")
+	p.PHP = normalPHP(&bad, p.PHP, p.Pool != "", p.Files != nil)
 	p.Headers = normalHeaders(&bad, p.Headers)
 	p.Redirect = normalRedirect(&bad, p.Redirect, p.Pool != "" || p.Files != nil)
 	switch {

@@ -13,6 +13,8 @@ const (
 	SchemeHTTPS Scheme = "https"
 	// SchemeH2C is HTTP/2 without TLS, by prior knowledge (RFC 9113 §3.3).
 	SchemeH2C Scheme = "h2c"
+	// SchemeFastCGI is for PHP-FPM. Only a site or prefix with [PHP] may use such an origin.
+	SchemeFastCGI Scheme = "fastcgi"
 )
 
 // Pool is a named set of interchangeable origins. In normal form, they are sorted by name.

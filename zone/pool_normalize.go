@@ -74,15 +74,18 @@ func (o Origin) Normalize() (Origin, error) {
 	_, err := ParseObjectName(o.Name)
 	bad.add(err)
 	switch o.Scheme {
-	case "", SchemeHTTPS, SchemeH2C:
+	case "", SchemeHTTPS, SchemeH2C, SchemeFastCGI:
 	case SchemeHTTP:
 		o.Scheme = ""
 	default:
-		bad.addf("scheme %s: use http, https or h2c", quote(string(o.Scheme)))
+		bad.addf("scheme %s: use http, https or h2c, or fastcgi for PHP", quote(string(o.Scheme)))
 	}
 	port := "80"
-	if o.Scheme == SchemeHTTPS {
+	switch o.Scheme {
+	case SchemeHTTPS:
 		port = "443"
+	case SchemeFastCGI:
+		port = "9000"
 	}
 	o.Address, err = parseOriginAddress(o.Address, port)
 	bad.in("address", err)

@@ -60,7 +60,7 @@ func (d *Decision) ServedFiles() zone.Files {
 	return *d.Files
 }
 
-// FilesOwner returns the site and the prefix that have the option in d.Files, which must not be nil.
+// FilesOwner returns the site and the prefix that have the option in d.Files or [PHP].
 func (d *Decision) FilesOwner() (host, prefix string) { return d.site.Host, d.route.FilesPrefix }
 
 // SameFiles reports whether both serve the same directory with the same options, or neither serves one.
@@ -102,7 +102,7 @@ func SameBackend(a, b Forwarding) bool {
 		f, g := a.Zone.Functions[a.Decision.Function], b.Zone.Functions[b.Decision.Function]
 		return f != nil && g != nil && f.Identity() == g.Identity()
 	}
-	if !a.Decision.SameFiles(b.Decision) {
+	if !a.Decision.SameFiles(b.Decision) || !reflect.DeepEqual(a.Decision.php, b.Decision.php) {
 		return false
 	}
 	if !a.Decision.ReachesOrigin() {

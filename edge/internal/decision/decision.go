@@ -103,6 +103,7 @@ type Decision struct {
 
 	site          *sites.Site // nil unless a load balancer of the zone has options
 	route         *sites.Route
+	php           *zone.PHP    // see PHP
 	responseRoute *sites.Route // see RespondAs
 	webOrigin     string       // the visitor's Origin header, if the route has CORS
 	limitedBy     *sites.Route // nil if MaxBody is the zone's ceiling
@@ -168,6 +169,9 @@ func Decide(d *Decision, z *edge.Zone, r *Request, o Observer) {
 		d.selectSiteBackend()
 		if d.Fixed == nil {
 			d.editRequest(r)
+		}
+		if d.php != nil {
+			d.distinguishPHP(r)
 		}
 	}
 	if d.Cache.Bypass == "" {

@@ -43,6 +43,9 @@ func (d *Decision) guardTarget(r *Request, readings []string, lifted *sites.Guar
 	if d.route.Files != nil && len(d.site.Config.Paths) > 0 {
 		paths = d.appendImpliedFiles(paths, r)
 	}
+	if d.route.PHP != nil && len(d.site.Config.Paths) > 0 {
+		paths = appendPHPNames(paths, r)
+	}
 	if prefix := d.route.Strip; !sites.Under(r.Path, prefix) {
 		// A rewrite has left the stripped prefix, but the backend stays the same. What the backend of /api
 		// calls /keys is the site's /api/keys.

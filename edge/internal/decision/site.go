@@ -130,7 +130,7 @@ func (d *Decision) selectSiteBackend() {
 		d.Auth = nil
 	default:
 		d.Pool, d.Cache.Policy.Pool, d.Prefix = d.route.Pool, d.route.Pool, d.route.Strip
-		d.Files = d.route.Files
+		d.Files, d.php = d.route.Files, d.route.PHP
 		d.guardFallback()
 		if !d.ReachesOrigin() {
 			d.Cache.Bypass = BypassDisabled // a changed file must be served at once

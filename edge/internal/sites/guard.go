@@ -33,6 +33,11 @@ type Guard struct {
 	users map[string]*rules.Rule
 }
 
+type prefixGuard struct {
+	prefix string
+	guard  *Guard
+}
+
 // GuardName returns the name of the rules of a site's or a prefix's authentication.
 func GuardName(host, prefix string) string { return guards.AuthName(host, prefix) }
 
@@ -107,6 +112,9 @@ func (s *Site) setGuard(r *Route, o zone.PathOptions) {
 	case o.Auth != nil:
 		r.guard, r.Lifted = s.compileGuard(r.Prefix, o.Auth), nil
 		s.guardFilesBeside(r)
+		if short, ok := filepaths.ShortPrefix(s.Config, r.Prefix); ok {
+			s.shortGuards = append(s.shortGuards, prefixGuard{short, r.guard})
+		}
 	case o.Public && r.guard != nil:
 		r.guard, r.Lifted = nil, r.guard
 	}
@@ -129,6 +137,9 @@ func foldPath(path string) string { return strings.ToLower(requesttarget.DecodeP
 
 // fallbackPath returns the value of r.FallbackPath. All routes must be compiled.
 func (s *Site) fallbackPath(r *Route) string {
+	if s.protected && r.PHP != nil {
+		return s.frontScriptPath(r)
+	}
 	if !s.protected || r.Files == nil || r.Files.Fallback == "" || r.Files.Fallback == zone.FallbackOrigin {
 		return ""
 	}
@@ -141,6 +152,17 @@ func (s *Site) fallbackPath(r *Route) string {
 	return path
 }
 
+// frontScriptPath is fallbackPath for a PHP application.
+func (s *Site) frontScriptPath(r *Route) string {
+	path := r.Strip + filepaths.FrontScript
+	served := s.Route(path).PHP
+	sameRoot := served != nil && served.Root == r.PHP.Root
+	if !Under(path, r.FilesPrefix) && !sameRoot {
+		return ""
+	}
+	return path
+}
+
 // guardsOf appends the guards of one reading, both for origins that respect case and for those that
 // ignore it, as Express and IIS do.
 func (s *Site) guardsOf(all []*Guard, path string) []*Guard {
@@ -149,6 +171,11 @@ func (s *Site) guardsOf(all []*Guard, path string) []*Guard {
 	if s.fileGuards != nil {
 		for _, g := range s.fileGuards[foldPath(path)] {
 			all = addGuard(all, g)
+		}
+	}
+	for _, short := range s.shortGuards {
+		if underFold(path, short.prefix) {
+			all = addGuard(all, short.guard)
 		}
 	}
 	for _, r := range s.prefixes {

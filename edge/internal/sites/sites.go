@@ -44,6 +44,8 @@ type Site struct {
 	responses map[string]*rules.Rule
 	// fileGuards holds the guards of a protected prefix's siblings, such as /a.html, by foldPath.
 	fileGuards map[string][]*Guard
+	// shortGuards holds the guard of a prefix such as /index.php/admin, with its other name /admin.
+	shortGuards []prefixGuard
 }
 
 // Route holds the options of a site or of one of its prefixes, including those that it inherits.
@@ -55,8 +57,9 @@ type Route struct {
 	// MaxBody is 0 if the site sets no limit. LimitPrefix is the prefix that sets it.
 	MaxBody     int64
 	LimitPrefix string
-	// Files is nil if origins serve every request. FilesPrefix is the prefix that sets it.
+	// Files is nil if origins serve every request. FilesPrefix is the prefix that sets it or PHP.
 	Files         *zone.Files
+	PHP           *zone.PHP // nil unless the pool runs an application
 	FilesPrefix   string
 	Headers       *Headers      // never nil
 	OriginTimeout time.Duration // 0 for the pool's
@@ -64,7 +67,7 @@ type Route struct {
 	Redirect       *rules.Rule
 	RedirectPrefix string
 
-	// FallbackPath is the path whose authentication covers the fallback file, or "".
+	// FallbackPath is the path whose authentication covers the fallback file or script, or "".
 	FallbackPath string
 	// Lifted is the guard that a public prefix would otherwise inherit, or nil.
 	Lifted *Guard
@@ -109,6 +112,7 @@ func compileSite(host string, b zone.LoadBalancer) *Site {
 	}
 	s.root = Route{Buffer: b.Buffer, MaxBody: int64(b.BodyLimit), guard: s.compileGuard("", b.Auth)}
 	s.root.Files, s.root.OriginTimeout = b.Files, time.Duration(b.OriginTimeout)
+	s.root.PHP = b.PHP
 	s.root.Headers = Headers{}.with(host, b.Headers)
 	s.root.setRedirect(host, b.Redirect)
 	// Shorter prefixes come first, so that each route can inherit from a complete one.
@@ -156,14 +160,14 @@ func (r *Route) setBackend(o zone.PathOptions) {
 	default:
 		r.Pool, r.Files, r.Strip = "", o.Files, ""
 	}
-	if o.Files != nil {
+	if o.Files != nil || o.PHP != nil {
 		r.FilesPrefix = r.Prefix
 	}
 	if o.Strip {
 		r.Strip = r.Prefix
 	}
 	if o.Pool != "" || o.Files != nil {
-		r.Redirect = nil
+		r.Redirect, r.PHP = nil, o.PHP
 	}
 }
 

@@ -40,10 +40,10 @@ func Directories(z *zone.Zone) (all []Directory) {
 	return all
 }
 
-// UsedDirectories is like Directories, but adds an entry for each directory that links may lead to. All
-// of them need the same permissions.
+// UsedDirectories is like DirectoriesAndRoots, but adds an entry for each directory that links may lead
+// to. All of them need the same permissions.
 func UsedDirectories(z *zone.Zone) (all []Directory) {
-	for _, d := range Directories(z) {
+	for _, d := range DirectoriesAndRoots(z) {
 		all = append(all, d)
 		for _, linked := range d.LinkDirectories() {
 			all = append(all, Directory{d.Host, d.Prefix, zone.Files{Directory: linked}})

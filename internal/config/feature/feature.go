@@ -5,6 +5,7 @@ package feature
 
 import (
 	"reflect"
+	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/syntax/expr"
@@ -79,6 +80,7 @@ func All() []Feature {
 		{"request_id_headers", anySite(sendsRequestID)},
 		{"password_hashes", anySite(hasLegacyHash)},
 		{"costly_password_hashes", anySite(hasCostlyHash)},
+		{settings.FeaturePHP, hasFastCGIOrigins},
 	})
 }
 
@@ -114,6 +116,15 @@ func hasSocketOrigins(z *zone.Zone) bool {
 			if _, ok := filename.Socket(o.Address); ok {
 				return true
 			}
+		}
+	}
+	return false
+}
+
+func hasFastCGIOrigins(z *zone.Zone) bool {
+	for _, p := range z.Pools {
+		if slices.ContainsFunc(p.Origins, balancer.IsFastCGI) {
+			return true
 		}
 	}
 	return false

@@ -30,7 +30,7 @@ var CopyExtensions = [...]string{Brotli, Zstd, Gzip}
 //
 // The fallback is not among them, because it is shared by all paths that have no file.
 func Beside(site zone.LoadBalancer, prefix string) (paths []string) {
-	files, outer := FilesAt(site, prefix), FilesAt(site, path.Dir(prefix))
+	files, outer := directoryAt(site, prefix), directoryAt(site, path.Dir(prefix))
 	// Otherwise the prefix's sibling paths lead to other files, or to an origin.
 	sameDirectory := files != nil && outer != nil && files.Directory == outer.Directory
 	if !sameDirectory || site.Paths[prefix].Strip {
@@ -47,6 +47,14 @@ func Beside(site zone.LoadBalancer, prefix string) (paths []string) {
 		}
 	}
 	return paths
+}
+
+// directoryAt is like FilesAt, but also returns the root of a PHP application.
+func directoryAt(site zone.LoadBalancer, name string) *zone.Files {
+	if php := PHPAt(site, name); php != nil {
+		return &zone.Files{Directory: php.Root}
+	}
+	return FilesAt(site, name)
 }
 
 // FilesAt returns the directory in which a site looks for an absolute path, or nil.

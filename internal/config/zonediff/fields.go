@@ -28,7 +28,7 @@ const (
 
 func shapeOf(v Value) shape {
 	switch v.(type) {
-	case zone.Check, encoding.TextMarshaler:
+	case zone.Check, *zone.PHP, encoding.TextMarshaler:
 		return indivisible
 	case *zone.HealthCheck, *zone.Sticky, zone.FixedResponse:
 		return part

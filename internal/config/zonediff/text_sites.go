@@ -61,6 +61,8 @@ func optionWords(e Edit, path []string) string {
 		return authWords(e, path)
 	case name == "headers" && len(path) == 3:
 		return headerWords(e, path[1], path[2])
+	case name == "php":
+		return phpWords(as[*zone.PHP](e.Before), as[*zone.PHP](e.After))
 	case name == "error_pages":
 		return "error page " + path[1] + " " + e.verb()
 	case name == "sticky" && len(path) == 1:
@@ -85,6 +87,32 @@ func (e Edit) fieldWords(f field) string {
 		return f.label + " " + f.after
 	}
 	return f.String()
+}
+
+// phpWords names every entry that differs, because each decides what is public.
+func phpWords(before, after *zone.PHP) string {
+	var words []string
+	switch {
+	case after == nil:
+		return "PHP in " + before.Root + " removed"
+	case before == nil:
+		words = append(words, "in "+after.Root)
+		before = new(zone.PHP)
+	case before.Root != after.Root:
+		words = append(words, transition("root", before.Root, after.Root))
+	}
+	compare := func(label string, was, now []string) {
+		if added := without(now, was); len(added) > 0 {
+			words = append(words, label+" "+strings.Join(added, ", ")+" added")
+		}
+		if removed := without(was, now); len(removed) > 0 {
+			words = append(words, label+" "+strings.Join(removed, ", ")+" removed")
+		}
+	}
+	compare("static files", before.Static, after.Static)
+	compare("scripts", before.Scripts, after.Scripts)
+	compare("file links", before.Links, after.Links)
+	return "PHP " + strings.Join(words, "; ")
 }
 
 func headerWords(e Edit, direction, name string) string {

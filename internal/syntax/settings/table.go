@@ -7,6 +7,7 @@ const (
 	FeatureSiteOptions     = "site_options"
 	FeatureSiteFiles       = "site_files"
 	FeatureSiteRedirects   = "site_redirects"
+	FeaturePHP             = "php"
 )
 
 // Sections returns a zone's settings in the order of the console and the help. A map has a section

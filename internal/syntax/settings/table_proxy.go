@@ -162,6 +162,9 @@ var otherOptions = []*Setting{
 		Feature: "file_links", Affects: Backend, Replay: Evaluated, Disruptive: true,
 	},
 
+	// One row, because a root with the lists of another version could publish files that neither did.
+	{Key: "php", Scope: Site | Prefix, Name: "PHP", Feature: FeaturePHP, Affects: Backend, Replay: Evaluated, Disruptive: true},
+
 	{Key: "headers.request", Scope: Site | Prefix, Name: "request header", Feature: "site_headers", Affects: Request, Replay: Evaluated},
 	{Key: "headers.response", Scope: Site | Prefix, Name: "response header", Feature: "site_headers", Affects: Response, Replay: Evaluated},
 	{Key: "headers.cors", Scope: Site | Prefix, Name: "CORS", Feature: "site_headers", Affects: Response, Replay: Evaluated},

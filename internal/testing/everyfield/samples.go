@@ -17,6 +17,7 @@ var texts = map[string][2]string{
 	".address":         {"192.0.2.2:80", "192.0.2.3:80"},
 	".action":          {"log", "allow"},
 	".directory":       {"/srv/one", "/srv/two"},
+	".root":            {"/srv/one", "/srv/two"},
 	".tls_min_version": {"1.3", "1.3"},
 	".scheme":          {"https", "https"},
 	".sealed_key":      {Secret + "1", Secret + "2"},
@@ -90,6 +91,7 @@ func smallest(t reflect.Type) reflect.Value {
 		zone.PathOptions{Pool: "web"},
 		zone.Auth{Users: map[string]string{"ann": Secret}},
 		zone.Files{Directory: "/srv"},
+		zone.PHP{Root: "/srv"},
 		zone.Function{Module: []byte("module")},
 		zone.Check{URL: "https://www.example.com/"},
 	} {

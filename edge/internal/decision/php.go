@@ -1,0 +1,40 @@
+package decision
+
+import (
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/internal/config/filepaths"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// PHP returns the application that serves a forwarded request, or nil. Only the disk can tell whether
+// the request gets a file or runs a script. Before it falls back to /index.php, it needs [FallbackAuth].
+func PHP(d *Decision) *zone.PHP { return d.php }
+
+// appendPHPNames appends the other names that paths have in a PHP application: /admin for
+// /index.php/admin, and /a/index.php for /a/.
+func appendPHPNames(paths []string, r *Request) []string {
+	for _, path := range paths {
+		if short, ok := filepaths.WithoutFrontScript(path); ok {
+			paths = append(paths, short)
+		}
+	}
+	for _, path := range paths {
+		directory, hasSlash := strings.CutSuffix(path, "/")
+		if hasSlash || VisitsDirectory(r) {
+			paths = append(paths, directory+filepaths.FrontScript)
+		}
+	}
+	return paths
+}
+
+// distinguishPHP adds to the cache key what selects a script's response besides the pool and the
+// forwarded target.
+func (d *Decision) distinguishPHP(r *Request) {
+	d.distinguish("php root", d.php.Root)
+	d.distinguish("php scripts", d.php.Scripts...)
+	d.distinguish("php static", d.php.Static...)
+	if r.Original != r.Forwarded() { // REQUEST_URI is the target from before any rewrite
+		d.distinguish("php target", r.Original)
+	}
+}
