@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/edge/internal/cgiheader"
 	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
 )
 
@@ -50,9 +51,7 @@ func sortedVariables(m map[string]string) []variable {
 // appendEnvironment appends the CGI variables (RFC 3875 §4.1) and common extensions as
 // NUL-terminated strings, and returns their offsets. Request variables override the function's own.
 //
-// Headers with characters other than letters, digits and "-" in their names are omitted, because
-// they could collide. Proxy is omitted because programs treat HTTP_PROXY as a proxy address. The
-// protocol does not reflect what the client sent, because it is not part of the cache key.
+// The protocol does not reflect what the client sent, because it is not part of the cache key.
 func appendEnvironment(b []byte, own []variable, r *Request) ([]byte, []uint32) {
 	offsets := make([]uint32, 0, 20+len(own)+len(r.Header))
 	add := func(name, value string) {
@@ -99,32 +98,13 @@ func appendEnvironment(b []byte, own []variable, r *Request) ([]byte, []uint32) 
 	}
 	add("HTTP_HOST", cmp.Or(r.Authority, r.Host))
 	for name, values := range r.Header {
-		if len(values) == 0 || name == "Host" || name == "Content-Type" || name == "Content-Length" || name == "Proxy" || !plainName(name) {
+		if !cgiheader.Passes(name, values) {
 			continue
 		}
-		separator := ", "
-		if name == "Cookie" {
-			separator = "; " // RFC 9113 §8.2.3
-		}
 		offsets = append(offsets, uint32(len(b)))
-		b = append(b, "HTTP_"...)
-		for i := range len(name) {
-			switch c := name[i]; {
-			case c == '-':
-				b = append(b, '_')
-			case 'a' <= c && c <= 'z':
-				b = append(b, c-'a'+'A')
-			default:
-				b = append(b, c)
-			}
-		}
+		b = cgiheader.AppendName(b, name)
 		b = append(b, '=')
-		for i, v := range values {
-			if i > 0 {
-				b = append(b, separator...)
-			}
-			b = append(b, strings.ReplaceAll(v, "\x00", "")...)
-		}
+		b = append(b, cgiheader.Value(name, values)...)
 		b = append(b, 0)
 	}
 	for _, v := range own {
@@ -147,13 +127,4 @@ func given(b []byte, offsets []uint32, name string) bool {
 		}
 	}
 	return slices.Contains([]string{"AUTH_TYPE", "REMOTE_USER", "REMOTE_IDENT", "CONTENT_LENGTH", "CONTENT_TYPE", "HTTPS", "PATH_TRANSLATED"}, name)
-}
-
-func plainName(name string) bool {
-	for i := range len(name) {
-		if c := name[i]; c != '-' && (c < '0' || c > '9') && (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') {
-			return false
-		}
-	}
-	return name != ""
 }

@@ -153,8 +153,9 @@ func (c *Client) dial(ctx context.Context, t *Target) (net.Conn, error) {
 
 // Check probes t once and returns nil if it is healthy. If h is nil or of type tcp, Check only
 // connects. Otherwise it requests h's path and checks the status, without following redirects.
+// A FastCGI origin is never sent a request, because that would run a script.
 func (c *Client) Check(ctx context.Context, h *zone.HealthCheck, t Target) error {
-	if h == nil || h.Type == "tcp" {
+	if h == nil || h.Type == "tcp" || t.Scheme == zone.SchemeFastCGI {
 		conn, err := c.dial(ctx, &t)
 		if err != nil {
 			return err

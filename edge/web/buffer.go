@@ -26,7 +26,20 @@ const streamInstead = ", or turn off buffering (gdn site set HOST --stream)"
 
 // buffers reports whether the request and its response may be buffered.
 func (x *exchange) buffers() bool {
-	return x.decision.Buffer && !x.tunnelSlot && x.repetition == nil && !originclient.IsGRPC(x.rule.Method, x.rule.Header)
+	if !x.decision.Buffer || x.tunnelSlot || x.repetition != nil {
+		return false
+	}
+	return x.php != nil || !originclient.IsGRPC(x.rule.Method, x.rule.Header)
+}
+
+// buffersRequest reports whether the whole request body is read before the backend gets any of it.
+func (x *exchange) buffersRequest() bool {
+	if x.php != nil {
+		// PHP reads no body without a length. It also has no use for a stream, so no Content-Type lets a
+		// slow client hold a worker.
+		return x.buffers() || x.rule.ContentLength < 0
+	}
+	return x.buffers() && !isStream(x.rule.Header.Get("Content-Type"))
 }
 
 // isStream reports whether a body consists of events, or of the messages of a Connect stream.
@@ -39,7 +52,7 @@ func isStream(contentType string) bool {
 // bufferRequest reads the whole request body if the site asks for that. It reports whether to
 // continue; if not, it has sent the response.
 func (x *exchange) bufferRequest() bool {
-	if x.body == nil || !x.buffers() || isStream(x.rule.Header.Get("Content-Type")) {
+	if x.body == nil || !x.buffersRequest() {
 		return true
 	}
 	whole, size, err := x.readBody()
@@ -183,8 +196,13 @@ func (x *exchange) warnTooLarge(limit int64, setting string) {
 
 // readAhead returns the hooks for buffering a response, or nil if it streams. A response that fits
 // in one block also fits in the origin's socket, so it cannot hold a worker.
-func (x *exchange) readAhead(h *originclient.Head) originclient.ReadAhead {
-	if 0 <= h.Length && h.Length <= spool.BlockSize || !x.buffers() ||
+func (x *exchange) readAhead(call *originclient.Call) originclient.ReadAhead {
+	h := &call.Head
+	workerIsFree := 0 <= h.Length && h.Length <= spool.BlockSize
+	if x.php != nil {
+		workerIsFree = call.Buffered() // PHP-FPM's worker waits until the node has read everything
+	}
+	if workerIsFree || !x.buffers() ||
 		isStream(h.Get("Content-Type")) || http1.EqualFold(h.Get("X-Accel-Buffering"), "no") {
 		return nil
 	}

@@ -101,6 +101,7 @@ func (x *exchange) fetch(f *cache.Flight) bool {
 	}).WithContext(s.life)
 	b.view, b.zone, b.peer, b.chain, b.scheme = x.view, x.zone, x.peer, slices.Clone(x.chain), x.scheme
 	b.decision, b.function, b.room = x.decision, x.function, x.room
+	b.php = x.php
 	b.initCache()
 	b.cache.LeadInBackground(&x.cache, f)
 	s.fetching.Go(func() {

@@ -53,6 +53,7 @@ type exchange struct {
 	standsIn bool
 
 	decision decision.Decision
+	php      *phpRequest // nil unless a PHP application serves the request
 	// function, if not nil, handles the request instead of an origin.
 	function  *function.Function
 	target    *originclient.Target

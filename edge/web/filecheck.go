@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/internal/phproot"
+	"github.com/guardyn-edge/guardyn/internal/config/filepaths"
 	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/filesample"
@@ -15,7 +17,7 @@ import (
 )
 
 // phpFix is the advice for a directory that has PHP files.
-const phpFix = "send such requests to the application with --origin URL --fallback origin"
+const phpFix = "run the application with --php and --php-root, or send such requests to it with --origin URL --fallback origin"
 
 func (p repeater) CheckFiles(z *edge.Zone, files zone.Files) (warnings []string, _ error) {
 	store, site := p.server.config.Files, siteOfFiles(z, &files)
@@ -33,12 +35,38 @@ func (p repeater) CheckFiles(z *edge.Zone, files zone.Files) (warnings []string,
 		warnings = append(warnings, found.Link.Error()+"; "+problem.LinkRefused.Fix())
 	}
 	if found.PHP != "" && files.Fallback != zone.FallbackOrigin {
-		warnings = append(warnings, "nodes neither run nor send PHP files such as "+files.Directory+found.PHP+"; "+phpFix)
+		warnings = append(warnings, "sites with --files neither run nor send PHP files such as "+files.Directory+found.PHP+"; "+phpFix)
 	}
 	if found.Htaccess != "" {
 		warnings = append(warnings, staticfiles.HtaccessWarning(files.Directory+found.Htaccess))
 	}
 	return warnings, nil
+}
+
+// CheckPHP is like CheckFiles for the root of a PHP application.
+func (p repeater) CheckPHP(z *edge.Zone, php *zone.PHP) (warnings []string, _ error) {
+	store, site := p.server.config.Files, phproot.Site(z.Config.ID, php)
+	err := checkFiles(store, site, "")
+	if errors.Is(err, origingrant.ErrDirectoryUndecided) {
+		return nil, checkFiles(store.WithoutPermit(), site, "")
+	}
+	if err != nil {
+		return nil, err
+	}
+	tree, err := staticfiles.TreeOf(store, site)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range slices.Concat([]string{filepaths.FrontScript}, php.Static, php.Scripts) {
+		_, err := tree.Find(name)
+		if link, ok := errors.AsType[*staticfiles.LinkError](err); ok {
+			warnings = append(warnings, link.Error()+"; "+problem.LinkRefused.Fix())
+		} else if err != nil {
+			warnings = append(warnings, "the node cannot find "+name+" in the PHP root "+php.Root)
+		}
+	}
+	slices.Sort(warnings)
+	return slices.Compact(warnings), nil
 }
 
 func (p repeater) SampleFiles(z *edge.Zone, files zone.Files, start string) filesample.Sample {

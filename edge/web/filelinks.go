@@ -16,17 +16,12 @@ import (
 func (x *exchange) noteRefusedLink(refusal *staticfiles.LinkError, name string) {
 	x.warn("a link in a site's directory is not followed", problem.LinkRefused.Fix(),
 		slog.String("link", refusal.Link), slog.String("target", refusal.Target))
-	if x.decision.ReachesOrigin() { // the origin may well serve the file
+	if x.php == nil && x.decision.ReachesOrigin() { // the origin may well serve the file
 		return
 	}
-	store, site, mount := x.server.config.Files, x.fileSite(), x.mount()
+	store, site := x.server.config.Files, x.fileSite()
 	name = strings.Clone(name)
-	f := problem.Failure{Problem: problem.Problem{
-		Object: problem.Object{Kind: problem.Directory, Name: mount.Host + mount.Prefix},
-		Code:   problem.LinkRefused, Cause: refusal.Error(), Host: x.rule.Host,
-	}}
-	host, _ := zone.ParseName(mount.Host)
-	f.Current = x.whileSame(func(z *zone.Zone) any { return z.LoadBalancers[host] })
+	f := x.directoryFailure(problem.LinkRefused, refusal.Error())
 	f.Retry = func(context.Context) error {
 		file, err := staticfiles.Open(store, site, name)
 		file.Close()
@@ -36,4 +31,17 @@ func (x *exchange) noteRefusedLink(refusal *staticfiles.LinkError, name string) 
 		return nil
 	}
 	x.board().Failed(site.ZoneID, f)
+}
+
+// directoryFailure describes a problem of the request's directory, which ends if the site is edited.
+func (x *exchange) directoryFailure(code problem.Code, cause string) problem.Failure {
+	mount := x.mount()
+	host, _ := zone.ParseName(mount.Host)
+	return problem.Failure{
+		Problem: problem.Problem{
+			Object: problem.Object{Kind: problem.Directory, Name: mount.Host + mount.Prefix},
+			Code:   code, Cause: cause, Host: x.rule.Host,
+		},
+		Current: x.whileSame(func(z *zone.Zone) any { return z.LoadBalancers[host] }),
+	}
 }

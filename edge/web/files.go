@@ -11,6 +11,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/internal/phproot"
 	"github.com/guardyn-edge/guardyn/internal/config/filepaths"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
@@ -34,34 +35,48 @@ func (x *exchange) serveFiles() bool {
 	if err == nil {
 		defer f.Close()
 	}
+	switch {
+	case errors.Is(err, fs.ErrNotExist) && toOrigin:
+		return false
+	case err != nil:
+		x.fileFailed(err)
+	case !reads:
+		x.refuseWriteToFile()
+	default:
+		x.sendExpanded(f)
+	}
+	return true
+}
+
+const noSuchFile = "There is no such file."
+
+// fileFailed responds to an error of staticfiles.Open.
+func (x *exchange) fileFailed(err error) {
 	_, unusable := errors.AsType[*staticfiles.DirectoryError](err)
 	switch {
 	case unusable:
 		x.filesFailed(err, problem.OfDirectory(err).Fix())
-	case errors.Is(err, fs.ErrNotExist) && toOrigin:
-		return false
 	case errors.Is(err, fs.ErrNotExist):
-		x.fail(http.StatusNotFound, "There is no such file.")
+		x.fail(http.StatusNotFound, noSuchFile)
 		if link, ok := errors.AsType[*staticfiles.LinkError](err); ok {
 			x.log.refusal = link.Error() + "; see --file-links" // visitors must not learn the paths
 		}
 		if errors.Is(err, staticfiles.ErrPHP) {
-			x.log.refusal = "Nodes neither run nor send PHP files; " + phpFix
+			x.log.refusal = "Sites with --files neither run nor send PHP files; " + phpFix
 		}
 	case errors.Is(err, staticfiles.ErrIsDirectory):
 		x.redirectToDirectory()
 	case errors.Is(err, fs.ErrPermission):
 		x.warn("a file cannot be read", "let the node's user read it", slog.String("error", err.Error()))
 		x.fail(http.StatusForbidden, "This file cannot be read.")
-	case err != nil:
-		x.filesFailed(err, "check the directory's disk")
-	case !reads:
-		x.w.Header().Set("Allow", "GET, HEAD")
-		x.fail(http.StatusMethodNotAllowed, "Files can only be read.")
 	default:
-		x.sendExpanded(f)
+		x.filesFailed(err, "check the directory's disk")
 	}
-	return true
+}
+
+func (x *exchange) refuseWriteToFile() {
+	x.w.Header().Set("Allow", "GET, HEAD")
+	x.fail(http.StatusMethodNotAllowed, "Files can only be read.")
 }
 
 func (x *exchange) sendExpanded(f staticfiles.File) {
@@ -98,8 +113,11 @@ func (x *exchange) findFile() (staticfiles.File, error) {
 	return x.openInstead(x.decision.Files.Fallback)
 }
 
-// needsFallback reports whether findFile would open the fallback file.
+// needsFallback reports whether findFile would open the fallback file, or servePHP fall back to /index.php.
 func (x *exchange) needsFallback() bool {
+	if decision.PHP(&x.decision) != nil {
+		return x.resolvePHP().Kind == phproot.Fallback
+	}
 	f, name, err := x.findRequested()
 	f.Close()
 	return errors.Is(err, fs.ErrNotExist) && x.mayFallBack(name)
@@ -170,8 +188,8 @@ func (x *exchange) openRequested(name string) (staticfiles.File, error) {
 		return x.openIndex(name)
 	}
 	f, err := x.openFile(name)
-	noSuchFile := errors.Is(err, fs.ErrNotExist) || errors.Is(err, staticfiles.ErrIsDirectory)
-	if noSuchFile && x.decision.Files.CleanURLs {
+	isMissing := errors.Is(err, fs.ErrNotExist) || errors.Is(err, staticfiles.ErrIsDirectory)
+	if isMissing && x.decision.Files.CleanURLs {
 		page, err := x.openInstead(name + filepaths.PageExtension)
 		if !errors.Is(err, fs.ErrNotExist) {
 			return page, err
@@ -223,7 +241,12 @@ func (x *exchange) openFile(name string) (staticfiles.File, error) {
 	return f, err
 }
 
-func (x *exchange) fileSite() staticfiles.Site { return siteOfFiles(x.zone, x.decision.Files) }
+func (x *exchange) fileSite() staticfiles.Site {
+	if php := decision.PHP(&x.decision); php != nil {
+		return phproot.Site(x.zone.Config.ID, php)
+	}
+	return siteOfFiles(x.zone, x.decision.Files)
+}
 
 func siteOfFiles(z *edge.Zone, files *zone.Files) staticfiles.Site {
 	return staticfiles.Site{ZoneID: string(z.Config.ID), Directory: files.Directory, Links: files.LinkDirectories()}

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/edge/internal/fastcgi"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient"
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
@@ -65,6 +66,10 @@ func (x *exchange) forward() {
 		ContentLength: r.ContentLength, Body: x.body, Spellings: x.w.conn.Spellings(), Windows: x.windows(),
 		Timeout: x.decision.OriginTimeout, OriginHost: x.decision.OriginHost, Sticky: x.isSticky,
 	}
+	if x.php != nil {
+		call.Request.Script = &x.php.script
+		defer x.logStderr(call)
+	}
 	err := call.Do()
 	if err == nil {
 		x.noteOrigin(problem.Origin, x.target, pool.Result{Status: call.Head.Status})
@@ -117,6 +122,10 @@ func (x *exchange) originFailed(call *originclient.Call, err error) {
 	if x.canceller.Cancelled() {
 		x.clientLeft()
 	}
+	if errors.Is(err, fastcgi.ErrTooLarge) {
+		x.failBody(http.StatusRequestHeaderFieldsTooLarge, "A header or the URL is too large for PHP.")
+		return
+	}
 	if call.DeadlinePassed(err) {
 		x.fail(http.StatusRequestTimeout, "The request's own deadline has passed.")
 		return
@@ -144,6 +153,8 @@ func (x *exchange) originFailed(call *originclient.Call, err error) {
 	switch {
 	case errors.Is(err, originclient.ErrMalformed):
 		x.fail(http.StatusBadGateway, "The site's server sent an invalid response.")
+	case errors.Is(err, originclient.ErrScriptUnknown):
+		x.fail(http.StatusBadGateway, "The site's server cannot find the script.")
 	case !call.Sent.IsZero():
 		x.fail(http.StatusBadGateway, "The site's server closed the connection without a response.")
 	default:

@@ -140,6 +140,9 @@ func (x *exchange) handle(start time.Time) {
 	if !x.decide() {
 		return
 	}
+	if decision.PHP(&x.decision) != nil && x.servePHP() {
+		return
+	}
 	if len(r.Header["Upgrade"]) > 0 && !x.admitTunnel() {
 		return
 	}

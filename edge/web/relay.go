@@ -37,7 +37,7 @@ func (x *exchange) relay(call *originclient.Call) bool {
 	x.cache.Style.Reason, x.cache.Style.Names = head.Reason, head.Spellings
 	x.cache.Origin = x.target.Origin
 	x.cache.WriteHead(head.Status, head.Connection, call.Buffered())
-	written, trailer, err := call.CopyBody(&x.cache, x.readAhead(head))
+	written, trailer, err := call.CopyBody(&x.cache, x.readAhead(call))
 	if err == nil {
 		x.completeFingerprint()
 		return x.relayTrailer(head, trailer, announced)

@@ -87,11 +87,15 @@ func (x *exchange) lacksFinalSlash() bool {
 // correctLocations applies the options strip and rewrite_redirects to an origin's response headers.
 func (x *exchange) correctLocations() {
 	d := &x.decision
-	if d.Prefix == "" && !d.RewritesRedirects() {
+	prefix := d.Prefix
+	if x.php != nil {
+		prefix = "" // a script sees the visitor's whole path
+	}
+	if prefix == "" && !d.RewritesRedirects() {
 		return
 	}
 	s := sites.Forwarded{
-		Prefix: d.Prefix, Host: x.rule.Host, Path: x.rule.Path,
+		Prefix: prefix, Host: x.rule.Host, Path: x.rule.Path,
 		Redirects: d.RewritesRedirects(), Secure: x.rule.Scheme == "https", Authority: x.rule.Authority,
 	}
 	if o := x.target.Origin; o != nil {

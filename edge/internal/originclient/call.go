@@ -55,7 +55,7 @@ type Call struct {
 	route        route
 	firstFailure time.Time // see awaitOrigin
 
-	// HTTP/1.1 state.
+	// HTTP/1.1 and FastCGI state.
 	conn   *conn  // watched connection that carries the response
 	out    []byte // request headers, followed by an inline body
 	length int64  // request body size, noBody or chunkedBody
@@ -65,6 +65,7 @@ type Call struct {
 	upload *upload
 	// repaired reports that a header section needed repair, so the connection is not reused.
 	repaired bool
+	output   scriptOutput // only for FastCGI
 
 	// HTTP/2 state.
 	stream         http2Stream
@@ -87,6 +88,9 @@ func (c *Client) NewCall(canceller Canceller, hooks Hooks) *Call {
 // Do sends the request and reads the response headers.
 func (c *Call) Do() error {
 	c.beginRoute()
+	if c.Request.Script != nil {
+		return c.doFastCGI()
+	}
 	if c.Request.usesHTTP2() {
 		return c.doHTTP2()
 	}
@@ -109,6 +113,9 @@ func (c *Call) failover(err error) bool {
 
 // Buffered reports whether the whole response body arrived with the headers.
 func (c *Call) Buffered() bool {
+	if c.Request.Script != nil {
+		return c.output.decoder.Ended()
+	}
 	b := &c.body
 	return c.conn != nil && (b.state == bodyEnded || b.state == bodyCounted && b.left <= int64(len(b.in)))
 }

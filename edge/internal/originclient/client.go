@@ -1,6 +1,6 @@
-// Package originclient is the proxy's HTTP/1.1 and HTTP/2 client. It dials through the origin
-// guard, pools connections, retries when that is safe and parses responses strictly. Choosing an
-// origin, caching and responding to the downstream client are left to the caller.
+// Package originclient is the proxy's HTTP/1.1, HTTP/2 and FastCGI client. It dials through the
+// origin guard, pools connections, retries when that is safe and parses responses strictly. Choosing
+// an origin, caching and responding to the downstream client are left to the caller.
 package originclient
 
 import (

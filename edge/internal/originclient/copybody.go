@@ -72,11 +72,15 @@ func (c *Call) CopyBody(w BodyWriter, ahead ReadAhead) (written int64, trailer [
 
 // next returns the next piece of the response body, valid until the following call. An empty piece
 // means that the following call may wait for the origin.
-func (c *Call) next() ([]byte, error) {
-	if c.conn == nil {
+func (c *Call) next() (p []byte, err error) {
+	switch {
+	case c.conn == nil:
 		return c.nextHTTP2()
+	case c.Request.Script != nil:
+		p, err = c.nextOfScript()
+	default:
+		p, err = c.body.next()
 	}
-	p, err := c.body.next()
 	if err == errPaused {
 		return nil, nil
 	}

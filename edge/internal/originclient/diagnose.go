@@ -68,6 +68,8 @@ func Diagnose(err error) (code problem.Code, cause string) {
 		return problem.Unreachable, network.Redact(err)
 	case IsTimeout(err):
 		return problem.TimedOut, "it did not respond in time"
+	case errors.Is(err, ErrScriptUnknown):
+		return problem.PHPRootUnseen, err.Error()
 	case errors.Is(err, ErrMalformed):
 		return problem.InvalidResponse, err.Error()
 	}

@@ -90,6 +90,23 @@ func (d *dialer) dialSocket(ctx context.Context, t *Target) (net.Conn, error) {
 	return conn, err
 }
 
+// dialAtOnce connects to t if it is a Unix socket that accepts without waiting. Otherwise it returns
+// nil, and dial finds the reason.
+func (c *Client) dialAtOnce(t *Target) *conn {
+	if t.socket == "" {
+		return nil
+	}
+	begun := time.Now()
+	stream := staticfiles.DialAtOnce(c.config.Files, string(t.key.zone), t.socket)
+	if stream == nil {
+		return nil
+	}
+	c.connects.Observe(time.Since(begun))
+	conn := newConn(stream, stream, t.key, c.timeouts(&t.key).write, nil)
+	conn.unwatch = origingrant.WatchSocket(c.config.Grants, t.key.zone, t.socket, stream)
+	return conn
+}
+
 // dialRecords tries the addresses of a proxied name in turn.
 func (d *dialer) dialRecords(ctx context.Context, t *Target, timeout time.Duration) (net.Conn, error) {
 	var errs []error

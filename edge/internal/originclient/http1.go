@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"time"
@@ -28,6 +29,9 @@ func (c *Call) doHTTP1(conn *conn) error {
 		return err
 	}
 	for fresh := false; ; c.rebuildHead() {
+		if c.Request.Target.usesFastCGI() { // after a failover
+			return errWrongProtocol
+		}
 		if conn == nil {
 			if conn, err = c.getConn(fresh); err != nil {
 				if c.canceller.Cancelled() || !c.tryAgainHTTP1(err) {
@@ -76,9 +80,7 @@ func (c *Call) doHTTP1(conn *conn) error {
 // that one write sends both. streamed reports that the body must be streamed instead.
 func (c *Call) prepare() (streamed bool, err error) {
 	r := &c.Request
-	if c.in == nil {
-		c.out, c.in = make([]byte, 0, headBufferSize), make([]byte, headBufferSize)
-	}
+	c.allocateBuffers()
 	c.inline = 0
 	r.Body.rewind()
 	switch c.length = r.ContentLength; {
@@ -107,6 +109,12 @@ func (c *Call) prepare() (streamed bool, err error) {
 	}
 	c.Request.Body.ended.Store(true)
 	return false, nil
+}
+
+func (c *Call) allocateBuffers() {
+	if c.in == nil {
+		c.out, c.in = make([]byte, 0, headBufferSize), make([]byte, headBufferSize)
+	}
 }
 
 // getConn returns an HTTP/1.1 connection to the target. It reuses an idle one unless fresh is
@@ -181,7 +189,11 @@ func (c *Call) send(conn *conn, streamed bool) (received bool, err error) {
 	} else if err := conn.SetReadDeadline(c.Sent.Add(c.firstWait(conn))); err != nil {
 		return false, err
 	}
-	received, err = c.readHead(conn)
+	if c.Request.Script != nil {
+		received, err = c.readScriptHead(conn)
+	} else {
+		received, err = c.readHead(conn)
+	}
 	if err != nil && c.upload != nil {
 		err = errors.Join(c.upload.failure(), err)
 	}
@@ -195,33 +207,10 @@ const MaxInterim = 16
 func (c *Call) readHead(conn *conn) (received bool, err error) {
 	in := c.in[:0]
 	for range MaxInterim {
-		var scan lineScan
 		var n int
-		for {
-			if n, err = scan.scan(in); err != nil {
-				return true, err
-			}
-			if n > maxHeaderBytes || n == 0 && len(in) >= maxHeaderBytes {
-				return true, malformed("headers exceed 64 KiB")
-			}
-			if n > 0 {
-				break
-			}
-			if len(in) == len(c.in) {
-				c.in = append(c.in, make([]byte, len(c.in))...)
-				in = c.in[:len(in)]
-			}
-			m, err := conn.Read(c.in[len(in):])
-			in = c.in[:len(in)+m]
-			if m == 0 && err != nil {
-				if c.extendDeadline(conn, err) {
-					continue
-				}
-				if errors.Is(err, os.ErrDeadlineExceeded) {
-					err = fmt.Errorf("%w: %w", errHeaderTimeout, err)
-				}
-				return received || len(in) > 0, unexpectedEOF(err)
-			}
+		in, n, err = c.readSection(conn, conn, in)
+		if err != nil {
+			return received || len(in) > 0, err
 		}
 		received = true
 		if err := c.Head.parseResponse(string(in[:n]), c.Request.Method); err != nil {
@@ -230,19 +219,7 @@ func (c *Call) readHead(conn *conn) (received bool, err error) {
 		c.repaired = c.repaired || c.Head.repaired
 		rest := in[n:]
 		if !c.Head.interim() {
-			if c.upload == nil {
-				if more := c.Head.Length < 0 || int64(len(rest)) < c.Head.Length; more {
-					c.canceller.Slow()
-					conn.stream(newIdleClock(c.timeouts().stream))
-				}
-			} else {
-				idle := newIdleClock(c.timeouts().stream)
-				if c.upload.gotResponse() {
-					c.Early = c.Request.Body.Unread()
-					c.Request.Body.stream(idle)
-				}
-				conn.stream(idle)
-			}
+			c.awaitBody(conn, c.Head.Length < 0 || int64(len(rest)) < c.Head.Length)
 			c.body.begin(conn, &c.Head, c.Request.Method, c.in, rest)
 			c.body.announce, c.body.conn = true, conn
 			return true, nil
@@ -255,6 +232,56 @@ func (c *Call) readHead(conn *conn) (received bool, err error) {
 		in = c.in[:copy(c.in, rest)]
 	}
 	return true, malformed("too many interim responses")
+}
+
+// readSection extends in, which is the start of c.in, until its first n bytes are a header section.
+// from is conn, or decodes it.
+func (c *Call) readSection(conn *conn, from io.Reader, in []byte) (_ []byte, n int, err error) {
+	var scan lineScan
+	for {
+		if n, err = scan.scan(in); err != nil {
+			return in, 0, err
+		}
+		if n > maxHeaderBytes || n == 0 && len(in) >= maxHeaderBytes {
+			return in, 0, malformed("headers exceed 64 KiB")
+		}
+		if n > 0 {
+			return in, n, nil
+		}
+		if len(in) == len(c.in) {
+			c.in = append(c.in, make([]byte, len(c.in))...)
+			in = c.in[:len(in)]
+		}
+		m, err := from.Read(c.in[len(in):])
+		in = c.in[:len(in)+m]
+		if m == 0 && err != nil {
+			if c.extendDeadline(conn, err) {
+				continue
+			}
+			if errors.Is(err, os.ErrDeadlineExceeded) {
+				err = fmt.Errorf("%w: %w", errHeaderTimeout, err)
+			}
+			return in, 0, unexpectedEOF(err)
+		}
+	}
+}
+
+// awaitBody replaces the response header timeout with the idle timeout. more means that part of the
+// response has yet to arrive.
+func (c *Call) awaitBody(conn *conn, more bool) {
+	if c.upload == nil {
+		if more {
+			c.canceller.Slow()
+			conn.stream(newIdleClock(c.timeouts().stream))
+		}
+		return
+	}
+	idle := newIdleClock(c.timeouts().stream)
+	if c.upload.gotResponse() {
+		c.Early = c.Request.Body.Unread()
+		c.Request.Body.stream(idle)
+	}
+	conn.stream(idle)
 }
 
 // firstWait returns the initial read timeout for the response headers. If conn cannot survive a

@@ -33,6 +33,8 @@ type Request struct {
 	Timeout time.Duration
 	// Sticky keeps the client with one of the addresses of a named origin.
 	Sticky bool
+	// Script is nil unless the target uses FastCGI. A body must then have a known length.
+	Script *Script
 }
 
 // replayable reports whether r may be sent again although the origin may have received it. That

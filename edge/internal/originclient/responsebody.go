@@ -47,7 +47,7 @@ var errPaused = errors.New("the origin has paused")
 func (b *bodyReader) begin(from io.Reader, h *Head, method string, buf, in []byte) {
 	*b = bodyReader{from: from, buf: buf, in: in}
 	switch {
-	case method == http.MethodHead || h.Status == http.StatusNoContent || h.Status == http.StatusNotModified || h.Length == 0:
+	case h.forbidsBody(method) || h.Length == 0:
 	case h.Chunked:
 		b.state = bodyChunkSize
 	case h.Length > 0:
@@ -55,6 +55,11 @@ func (b *bodyReader) begin(from io.Reader, h *Head, method string, buf, in []byt
 	default:
 		b.state = bodyUntilClose
 	}
+}
+
+// forbidsBody reports whether the response ends with its headers, whatever they say.
+func (h *Head) forbidsBody(method string) bool {
+	return method == http.MethodHead || h.Status == http.StatusNoContent || h.Status == http.StatusNotModified
 }
 
 // next returns the next piece of the body, valid until the following call. It returns io.EOF at the

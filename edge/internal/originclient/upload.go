@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/edge/http1"
+	"github.com/guardyn-edge/guardyn/edge/internal/fastcgi"
 )
 
 // upload streams a request body to the origin on its own goroutine, because the response may arrive
@@ -15,6 +16,7 @@ type upload struct {
 	body    *RequestBody
 	conn    *conn
 	chunked bool
+	fastCGI bool
 	// proceed is closed when the origin sends 100 Continue. It is nil without Expect: 100-continue
 	// (RFC 9110 §10.1.1).
 	proceed   chan struct{}
@@ -37,9 +39,9 @@ const expectWait = time.Second
 func startUpload(client *Client, to *conn, r *Request) *upload {
 	u := &upload{
 		client: client, body: r.Body, conn: to, chunked: r.ContentLength < 0, timeout: r.Timeout,
-		stop: make(chan struct{}), done: make(chan struct{}),
+		fastCGI: r.Script != nil, stop: make(chan struct{}), done: make(chan struct{}),
 	}
-	if http1.Lists(r.Header["Expect"], "100-continue") {
+	if !u.fastCGI && http1.Lists(r.Header["Expect"], "100-continue") {
 		u.proceed = make(chan struct{})
 	}
 	r.Body.enableFullDuplex()
@@ -60,14 +62,17 @@ func (u *upload) run() {
 			return
 		}
 	}
-	const offset = 8 // space for the chunk-size line
+	const offset = fastcgi.HeaderSize // also enough for a chunk-size line
 	buf := u.client.buffers.Get()
 	defer u.client.buffers.Put(buf)
 	for {
 		n, err := u.body.Read(buf[offset : len(buf)-2])
 		if n > 0 {
 			piece := buf[offset : offset+n]
-			if u.chunked {
+			if u.fastCGI {
+				fastcgi.AppendStdinHeader(buf[:0], n)
+				piece = buf[:offset+n]
+			} else if u.chunked {
 				piece = chunk(buf, offset, n)
 			}
 			if !u.write(piece) {
@@ -81,6 +86,10 @@ func (u *upload) run() {
 			u.conn.release() // the origin must not treat a partial body as complete
 			return
 		}
+	}
+	if u.fastCGI {
+		u.whole = u.write(fastcgi.AppendStdinHeader(buf[:0], 0))
+		return
 	}
 	u.whole = !u.chunked || u.write([]byte("0\r\n\r\n"))
 }

@@ -128,7 +128,8 @@ func (b *Board) Failed(zone string, f Failure) {
 		return
 	}
 	// An application sends X-Accel-Redirect only for its downloads, while its pages work.
-	k := key{zone: zone, object: f.Object, lasting: f.Code == AccelRedirect}
+	// They also work without a refused asset.
+	k := key{zone: zone, object: f.Object, lasting: f.Code == AccelRedirect || f.Code == PHPFileRefused}
 	now := time.Now()
 	b.mu.Lock()
 	defer b.mu.Unlock()

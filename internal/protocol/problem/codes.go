@@ -63,6 +63,12 @@ const (
 	SocketUnusable   Code = "socket_unusable"
 )
 
+// The problems of PHP applications.
+const (
+	PHPRootUnseen  Code = "php_root_unseen"
+	PHPFileRefused Code = "php_file_refused"
+)
+
 // The problems of signing and transfers, which the control plane finds.
 const (
 	DSMismatch      Code = "ds_mismatch"

@@ -116,6 +116,7 @@ func discardEdits(text string) fixes {
 var requestFailures = []Code{
 	NotAllowed, NotGranted, GrantsUnknown, NameUnresolved, ConnectionRefused, Unreachable, NotTLS, Untrusted, WrongName, PeerExpired,
 	HandshakeFailed, TimedOut, NoResponse, InvalidResponse, ServerError, SocketNotAllowed, SocketNotGranted, SocketMissing, SocketUnusable,
+	PHPRootUnseen,
 }
 
 // hostFailures make requests for a host fail.
@@ -164,7 +165,7 @@ var ofOrigins = []Declaration{{
 	Code: NoResponse, Severity: Failing, Subject: Origin, Cause: "The server closes the connection without a response.",
 	Fixes: readFailures("read the server's log; it may have crashed, or expect another scheme (http, https or h2c)"),
 }, {
-	Code: InvalidResponse, Severity: Failing, Subject: Origin, Cause: "The server's response is not HTTP.",
+	Code: InvalidResponse, Severity: Failing, Subject: Origin, Cause: "The server's response is not valid HTTP or FastCGI.",
 	Fixes: replaceServer("check that the port serves HTTP, and use https:// if it expects TLS"),
 }, {
 	Code: ServerError, Severity: Failing, Subject: Origin, Cause: "The server has returned five 5xx responses in a row.",
@@ -215,7 +216,18 @@ var ofPaths = []Declaration{{
 		{Text: "let the site follow links into the target's directory, or remove the link", Action: remedy.EditSite, Command: "gdn site set {site} --file-links DIRECTORY", Saves: remedy.ByFlag},
 		{Text: "list the target's directory in the site's --file-links, within the workspace's grants, or remove the link", Action: remedy.EditSite},
 	},
+}, {
+	Code: PHPRootUnseen, Severity: Failing, Subject: Origin, Cause: "PHP-FPM cannot see a script that the node has found.",
+	Fixes: diagnose("let the user of PHP-FPM read the root, at the same path as on the node"),
+}, {
+	Code: PHPFileRefused, Severity: Warning, Subject: Directory, Cause: "Within the last hour, a page has requested an asset that its PHP application does not list.",
+	Fixes: fixes{
+		{Text: listPHPFile, Action: remedy.EditSite, Command: "gdn site show {host}"},
+		{Text: listPHPFile, Action: remedy.EditSite},
+	},
 }}
+
+const listPHPFile = "if the file is meant to be public, add it to the site's --php-static or --php-scripts"
 
 var ofOtherObjects = []Declaration{{
 	Code: AliasUnresolved, Severity: Failing, Subject: Alias, Cause: "The alias's target has no address, so queries get SERVFAIL.",

@@ -50,31 +50,39 @@ func (s *Store) permitsAll(site Site, through []passage) bool {
 // how links are read here. Only someone who can write to the directory could change a link in
 // between, and they could copy the file instead.
 func (s *Store) follow(site Site, name string) (*os.File, []passage, error) {
-	var through []passage
+	d, resolved, through, err := s.locate(site, name)
+	if err != nil {
+		return nil, nil, err
+	}
+	file, err := d.open(resolved)
+	return file, through, err
+}
+
+// locate returns the site's directory to which the links in name lead, and the path within it.
+func (s *Store) locate(site Site, name string) (_ *directory, _ string, through []passage, _ error) {
 	for dir := site.Directory; len(through) < maxLinks; {
 		d, err := s.directory(site.ZoneID, dir)
 		if err != nil {
-			return nil, nil, err
+			return nil, "", nil, err
 		}
 		through = append(through, passage{dir, d.resolved})
 		if !filename.Public(name) {
-			return nil, nil, fs.ErrNotExist
+			return nil, "", nil, fs.ErrNotExist
 		}
 		resolved, exit, err := walk(d.root, name)
 		if err != nil {
-			return nil, nil, err
+			return nil, "", nil, err
 		}
 		if exit == nil {
-			file, err := d.open(resolved)
-			return file, through, err
+			return d, resolved, through, nil
 		}
 		next, below := s.reenter(site, d.destination(exit))
 		if next == "" {
-			return nil, nil, &LinkError{dir + exit.link, exit.target}
+			return nil, "", nil, &LinkError{dir + exit.link, exit.target}
 		}
 		dir, name = next, below+exit.rest
 	}
-	return nil, nil, fs.ErrNotExist
+	return nil, "", nil, fs.ErrNotExist
 }
 
 // ErrPHP is the error for a PHP file, whose source often has secrets. It matches fs.ErrNotExist.

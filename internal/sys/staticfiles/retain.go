@@ -128,7 +128,7 @@ func (s *Store) beginRetention() {
 		return
 	}
 	s.directories, s.small, s.idle = map[string]*directory{}, map[fileKey]*knownFile{}, map[fileKey][]*knownFile{}
-	s.absent = map[fileKey]bool{}
+	s.absent, s.sockets = map[fileKey]bool{}, map[string]socketHandle{}
 	time.AfterFunc(retention, s.endRetention)
 }
 
@@ -143,6 +143,10 @@ func (s *Store) endRetention() {
 			f.Disk.Close()
 		}
 	}
+	for _, handle := range s.sockets {
+		handle.file.Close()
+	}
+	s.sockets = nil
 	s.directories, s.small, s.idle, s.absent = nil, nil, nil, nil
 	s.cached, s.idleCount = 0, 0
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"net"
+	"os"
 	"path"
 	"strings"
 	"syscall"
@@ -56,6 +57,12 @@ func (s *Store) DialSocket(ctx context.Context, zoneID, socket string) (net.Conn
 	}
 }
 
+// socketHandle is a socket's file whose path has been checked. alias leads to it while it is open.
+type socketHandle struct {
+	file  *os.File
+	alias string
+}
+
 // locateSocket checks that a zone may use a socket. It splits the path into a directory that the
 // node's operator has named, and the segments that must not be links.
 func (s *Store) locateSocket(zoneID, socket string) (base string, below []string, _ error) {
@@ -96,7 +103,7 @@ func (s *Store) locateSocket(zoneID, socket string) (base string, below []string
 // socketError classifies an error of connectBelow, which may name another path than the zone's.
 func socketError(socket string, err error) error {
 	switch {
-	case errors.Is(err, ErrLinked), errors.Is(err, ErrNotSocket):
+	case errors.Is(err, ErrLinked), errors.Is(err, ErrNotSocket), errors.Is(err, ErrUnwritable):
 		return &SocketError{socket, err}
 	case errors.Is(err, fs.ErrPermission):
 		return &SocketError{socket, ErrUnwritable}

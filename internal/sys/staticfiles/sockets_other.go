@@ -46,3 +46,6 @@ func checkSocket(name string, segments []string) (string, error) {
 	}
 	return name, nil
 }
+
+// DialAtOnce returns nil, because only Linux can connect to a socket that was checked earlier.
+func DialAtOnce(*Store, string, string) net.Conn { return nil }

@@ -35,7 +35,8 @@ type Store struct {
 	cached      int                      // bytes in small and absent
 	idle        map[fileKey][]*knownFile // large files that are open, but not being read
 	idleCount   int
-	absent      map[fileKey]bool // precompressed copies that could not be opened
+	absent      map[fileKey]bool        // precompressed copies that could not be opened
+	sockets     map[string]socketHandle // by configured path
 
 	hashes   memo[stamp, string]
 	copies   memo[filePair, bool] // whether a precompressed copy has the content of its file
