@@ -109,6 +109,9 @@ func describeBalancer(b zone.LoadBalancer) string {
 	if len(b.Pools) == 0 && b.Files != nil {
 		text = "files in " + b.Files.Directory
 	}
+	if b.PHP != nil {
+		text += ", PHP in " + b.PHP.Root
+	}
 	if balancer.HasOnlyPaths(b) {
 		text = "only paths"
 	}

@@ -18,6 +18,11 @@ func Add(z *zone.Zone, host zone.Name, origins []zone.Origin, managedTLS bool, o
 	if c.Redirect != "" {
 		w.overwrote("a redirect to " + c.Redirect)
 		c.Redirect = ""
+	} else if c.PHPRoot != "" {
+		w.overwrote("the PHP application in " + c.PHPRoot)
+		root := Root(c)
+		RemovePHP(&root)
+		SetRoot(&c, root)
 	} else if c.Files != "" && c.Fallback != zone.FallbackOrigin {
 		w.overwrote("the files in " + c.Files)
 		root := Root(c)

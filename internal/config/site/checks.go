@@ -62,6 +62,9 @@ func isValid(b zone.LoadBalancer) bool {
 // usual ones, the name may lead straight to the service, so only a node can tell.
 func (w *writer) checkService(origin, target string) error {
 	o, _ := parseOrigin(origin) // the pool reports an invalid one
+	if balancer.IsFastCGI(o) {
+		return errors.New("PHP-FPM cannot be an authentication service; use an http or https URL")
+	}
 	host, _ := zone.ParseName(hostOf(o))
 	service, isSite := Read(w.z, host)
 	usualPort := strings.HasSuffix(o.Address, ":443") || strings.HasSuffix(o.Address, ":80")

@@ -20,7 +20,7 @@ const (
 // Config describes a site. Package api/client aliases the types in this file, so their fields are
 // permanent, and they have no exported methods.
 type Config struct {
-	Origins  []string `json:"origins" doc:"Up to 64 URLs with scheme http, https or h2c, and no path: the enabled origins of the first pool. A site with files, a redirect or only paths needs none."`
+	Origins  []string `json:"origins" doc:"Up to 64 URLs with scheme http, https or h2c, and no path: the enabled origins of the first pool. A site with files, PHP, a redirect or only paths needs none."`
 	OriginCA string   `json:"origin_ca,omitempty" doc:"PEM certificates to trust for https origins: a private CA, or the origin's own."`
 	// TLS, Cache and Buffer keep their saved values if they are omitted.
 	TLS    string `json:"tls,omitempty" enum:"managed,uploaded,none" doc:"The host's own certificate. Omit it to keep the saved one, or to get a managed one for a new site."`
@@ -53,6 +53,11 @@ type Config struct {
 	Maintenance           bool          `json:"maintenance,omitzero" doc:"Whether visitors get status 503 with Retry-After."`
 	MaintenanceExempt     []string      `json:"maintenance_exempt,omitempty" doc:"The addresses and prefixes of the clients that are served during maintenance."`
 	MaintenanceRetryAfter zone.Duration `json:"maintenance_retry_after,omitzero" doc:"The Retry-After time during maintenance, from 1s to 24h (default 5m)."`
+
+	PHP        []string `json:"php,omitempty" doc:"The addresses of PHP-FPM, each unix:SOCKET or HOST:PORT, instead of origins or files. It needs php_root."`
+	PHPRoot    string   `json:"php_root,omitempty" doc:"The absolute path of the PHP application, for both the nodes and PHP."`
+	PHPStatic  []string `json:"php_static,omitempty" doc:"The directories or files within php_root that nodes may send, such as /assets."`
+	PHPScripts []string `json:"php_scripts,omitempty" doc:"The directories or files within php_root whose scripts may run, besides those at the top level."`
 }
 
 // Path holds the options of a path prefix. A zero field inherits from the next shorter prefix, or
@@ -76,6 +81,11 @@ type Path struct {
 	Redirect        string            `json:"redirect,omitempty" doc:"A URL or path to which requests are redirected, with what follows the prefix appended."`
 
 	FileLinks []string `json:"file_links,omitempty" doc:"The absolute paths of other directories that symbolic links in the directory may lead to."`
+
+	PHP        []string `json:"php,omitempty" doc:"The addresses of PHP-FPM, each unix:SOCKET or HOST:PORT, instead of origins or files. It needs php_root."`
+	PHPRoot    string   `json:"php_root,omitempty" doc:"The absolute path of the PHP application, for both the nodes and PHP."`
+	PHPStatic  []string `json:"php_static,omitempty" doc:"The directories or files within php_root that nodes may send, such as /assets."`
+	PHPScripts []string `json:"php_scripts,omitempty" doc:"The directories or files within php_root whose scripts may run, besides those at the top level."`
 }
 
 // Auth requires either a user's password or the consent of an authentication service.
@@ -128,6 +138,7 @@ func Root(c Config) Path {
 		Origins: c.Origins, OriginCA: c.OriginCA, Auth: c.Auth, Buffer: c.Buffer, Files: c.Files, Fallback: c.Fallback,
 		RequestHeaders: c.RequestHeaders, ResponseHeaders: c.ResponseHeaders, CORS: c.CORS,
 		CleanURLs: c.CleanURLs, FileLinks: c.FileLinks, Redirect: c.Redirect,
+		PHP: c.PHP, PHPRoot: c.PHPRoot, PHPStatic: c.PHPStatic, PHPScripts: c.PHPScripts,
 	}
 	settings.Copy(settings.Site|settings.Prefix, &p, &c)
 	return p
@@ -138,6 +149,8 @@ func SetRoot(c *Config, p Path) {
 	c.Origins, c.OriginCA = p.Origins, p.OriginCA
 	c.Auth, c.Buffer = p.Auth, p.Buffer
 	c.Files, c.Fallback, c.FileLinks = p.Files, p.Fallback, p.FileLinks
+	c.PHP, c.PHPRoot = p.PHP, p.PHPRoot
+	c.PHPStatic, c.PHPScripts = p.PHPStatic, p.PHPScripts
 	c.CleanURLs, c.Redirect = p.CleanURLs, p.Redirect
 	c.RequestHeaders, c.ResponseHeaders, c.CORS = p.RequestHeaders, p.ResponseHeaders, p.CORS
 	settings.Copy(settings.Site|settings.Prefix, c, &p)
@@ -145,14 +158,20 @@ func SetRoot(c *Config, p Path) {
 
 // RemoveFiles removes the directory of p, and the options that need it.
 func RemoveFiles(p *Path) {
-	p.Files, p.Fallback, p.CleanURLs, p.FileLinks = "", "", false, nil
+	p.Files, p.Fallback, p.CleanURLs = "", "", false
+	if p.PHPRoot == "" {
+		p.FileLinks = nil
+	}
 }
 
 // Backends returns the directory and the origins of p, in the order in which nodes try them, or
-// its redirect.
+// its redirect or PHP application.
 func Backends(p Path) []string {
 	if p.Redirect != "" {
 		return []string{"redirect to " + p.Redirect}
+	}
+	if p.PHPRoot != "" {
+		return []string{"PHP in " + p.PHPRoot}
 	}
 	if p.Files == "" {
 		return p.Origins
@@ -175,7 +194,7 @@ func HasOnlyPaths(c Config) bool {
 
 // URLs returns the URLs of every server that c names.
 func URLs(c Config) []string {
-	all := slices.Clone(c.Origins)
+	all := poolURLs(Root(c))
 	addService := func(a *Auth) {
 		if a != nil && a.Forward != "" {
 			origin, _ := splitURL(a.Forward)
@@ -184,7 +203,7 @@ func URLs(c Config) []string {
 	}
 	addService(c.Auth)
 	for _, prefix := range slices.Sorted(maps.Keys(c.Paths)) {
-		all = append(all, c.Paths[prefix].Origins...)
+		all = append(all, poolURLs(c.Paths[prefix])...)
 		addService(c.Paths[prefix].Auth)
 	}
 	return all

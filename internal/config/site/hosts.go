@@ -34,7 +34,7 @@ const PlaceholderAddress = "192.0.2.1"
 // hostRecord returns the proxied record of a site. DNS never reveals its content, and the load
 // balancer takes precedence over it.
 func (w *writer) hostRecord(c Config) (zone.Record, error) {
-	urls := c.Origins
+	urls := poolURLs(Root(c))
 	if len(urls) == 0 && (c.Files != "" || c.Redirect != "" || HasOnlyPaths(c)) {
 		urls = []string{PlaceholderAddress}
 	}

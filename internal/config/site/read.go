@@ -32,6 +32,9 @@ func Read(z *zone.Zone, host zone.Name) (c Config, ok bool) {
 	c.Files, c.Fallback, c.CleanURLs, c.FileLinks = readFiles(b.Files)
 	c.RequestHeaders, c.ResponseHeaders, c.CORS = readHeaders(b.Headers)
 	settings.Copy(settings.Site, &c, &b)
+	if b.PHP != nil {
+		SetRoot(&c, withPHP(Root(c), b.PHP))
+	}
 	for _, name := range b.RedirectFrom {
 		c.RedirectFrom = append(c.RedirectFrom, name.String())
 	}
@@ -44,7 +47,7 @@ func Read(z *zone.Zone, host zone.Name) (c Config, ok bool) {
 		p.Files, p.Fallback, p.CleanURLs, p.FileLinks = readFiles(o.Files)
 		p.RequestHeaders, p.ResponseHeaders, p.CORS = readHeaders(o.Headers)
 		settings.Copy(settings.Prefix, &p, &o)
-		put(&c.Paths, prefix, p)
+		put(&c.Paths, prefix, withPHP(p, o.PHP))
 	}
 	return c, true
 }

@@ -77,10 +77,14 @@ func (w *writer) write(c Config) {
 		return
 	}
 	before, _ := Read(w.z, w.host)
+	if err := checkPHP(Root(before), Root(c)); err != nil {
+		w.reject(Whole, err)
+		return
+	}
 	b := zone.LoadBalancer{
 		Pools: slices.Clone(saved.Pools), Fallback: saved.Fallback, Sticky: saved.Sticky, NoCache: saved.NoCache, Buffer: saved.Buffer,
 		ErrorPages: c.ErrorPages, Responses: c.Responses, Redirect: c.Redirect, MaintenanceExempt: c.MaintenanceExempt,
-		Files: w.files(Whole, Root(c)), Headers: headersOf(Root(c)),
+		Files: w.files(Whole, Root(c)), PHP: phpOf(Root(c)), Headers: headersOf(Root(c)),
 	}
 	settings.Copy(settings.Site, &b, &c)
 	if !exists {
@@ -119,11 +123,12 @@ func (w *writer) write(c Config) {
 // sitePools saves the origins of the whole site. A site that only serves files or paths, or
 // redirects, has no pools.
 func (w *writer) sitePools(b *zone.LoadBalancer, before, c Config) {
+	old, wanted := servers{poolURLs(Root(before)), before.OriginCA}, servers{poolURLs(Root(c)), c.OriginCA}
 	onlyFiles := c.Files != "" && c.Fallback != zone.FallbackOrigin
 	// A pool without enabled origins is described by no URLs, but the site still uses it.
-	keepsEmptyPool := len(b.Pools) > 0 && len(before.Origins) == 0
+	keepsEmptyPool := len(b.Pools) > 0 && len(old.urls) == 0
 	onlyPaths := HasOnlyPaths(c) && !keepsEmptyPool
-	if len(c.Origins) == 0 && (onlyFiles || onlyPaths || c.Redirect != "") {
+	if len(wanted.urls) == 0 && (onlyFiles || onlyPaths || c.Redirect != "") {
 		b.Pools, b.Fallback, b.Sticky = nil, "", nil
 		if c.OriginCA != "" {
 			w.reject("origin_ca", errors.New("the site has no origins; remove origin_ca"))
@@ -133,7 +138,7 @@ func (w *writer) sitePools(b *zone.LoadBalancer, before, c Config) {
 	if len(b.Pools) == 0 {
 		b.Pools = []string{""}
 	}
-	b.Pools[0] = w.pool("origins", "origin_ca", b.Pools[0], balancer.PoolName(w.z.Name, w.host), servers{before.Origins, before.OriginCA}, servers{c.Origins, c.OriginCA})
+	b.Pools[0] = w.pool("origins", "origin_ca", b.Pools[0], balancer.PoolName(w.z.Name, w.host), old, wanted)
 }
 
 func (w *writer) files(field string, p Path) *zone.Files {
@@ -146,7 +151,7 @@ func (w *writer) files(field string, p Path) *zone.Files {
 	if p.CleanURLs {
 		w.reject(field, errors.New("clean_urls needs a directory at the same place; set files too"))
 	}
-	if len(p.FileLinks) > 0 {
+	if len(p.FileLinks) > 0 && p.PHPRoot == "" {
 		w.reject(field, errors.New("file_links needs a directory at the same place; set files too"))
 	}
 	return nil
@@ -177,13 +182,17 @@ func (w *writer) paths(saved map[string]zone.PathOptions, before, wanted map[str
 			continue
 		}
 		p, old, field := wanted[key], before[prefix], "paths: "+prefix
-		o := zone.PathOptions{Public: p.Public, Buffer: p.Buffer, Redirect: p.Redirect, Files: w.files(field, p), Headers: headersOf(p)}
+		if err := checkPHP(old, p); err != nil {
+			w.reject(field, err)
+			continue
+		}
+		o := zone.PathOptions{Public: p.Public, Buffer: p.Buffer, Redirect: p.Redirect, Files: w.files(field, p), PHP: phpOf(p), Headers: headersOf(p)}
 		settings.Copy(settings.Prefix, &o, &p)
 		// A pool without enabled origins is described by no URLs, but the prefix still uses it.
-		keepsEmptyPool := saved[prefix].Pool != "" && len(old.Origins) == 0 && p.Files == old.Files && p.Redirect == ""
-		if len(p.Origins) > 0 || keepsEmptyPool {
+		keepsEmptyPool := saved[prefix].Pool != "" && len(poolURLs(old)) == 0 && p.Files == old.Files && p.Redirect == ""
+		if len(poolURLs(p)) > 0 || keepsEmptyPool {
 			own := balancer.PartPoolName(w.z.Name, w.host, prefix, balancer.RolePath)
-			o.Pool = w.pool(field, field+": origin_ca", saved[prefix].Pool, own, servers{old.Origins, old.OriginCA}, servers{p.Origins, p.OriginCA})
+			o.Pool = w.pool(field, field+": origin_ca", saved[prefix].Pool, own, servers{poolURLs(old), old.OriginCA}, servers{poolURLs(p), p.OriginCA})
 		} else if p.OriginCA != "" {
 			w.reject(field, errors.New("origin_ca requires the prefix to have its own origins"))
 		}

@@ -202,7 +202,7 @@ func (s *Builder) compose(r *Saved, src snapshot.Sources, forOperator bool, refu
 	c := s.composer.Compose(snapshot.Input{
 		IsTopLevel: recordcheck.IsTopLevel,
 		Zones:      r.Zones, Now: s.clock.Now(), AllowedOrigins: s.allowedOrigins, Live: r.Old,
-		Check: check, CheckChanged: r.checkDirectories,
+		Check: check, CheckChanged: r.checkGrants,
 	}, src)
 	s.count.Builds.Add(1)
 	s.count.BuildNanos.Add(uint64(time.Since(began)))

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
@@ -55,6 +56,9 @@ func (d describer) describeInPool(p *Problem) {
 	// The user has never seen the names of this pool and its origins.
 	p.subject, p.Target.Pool, p.Target.Host = "origin", "", ""
 	p.Target.Site = siteArguments(use.Host.String(), use.Prefix)
+	if slices.ContainsFunc(origins, balancer.IsFastCGI) {
+		p.subject = "PHP-FPM"
+	}
 	if use.Auth {
 		p.subject = "authentication service"
 		p.Target.Site = nil // the options for origins do not apply to it
@@ -67,10 +71,14 @@ func (d describer) describeInPool(p *Problem) {
 		p.subject += ": " + p.server
 	}
 	for i, o := range origins {
+		flag, placeholder, value := "--origin", "URL", site.URL(o)
+		if balancer.IsFastCGI(o) {
+			flag, placeholder, value = "--php", "ADDRESS", o.Address
+		}
 		if i == at {
-			p.Target.Backend = append(p.Target.Backend, "--origin", "URL")
+			p.Target.Backend = append(p.Target.Backend, flag, placeholder)
 		} else if o.Enabled == nil || *o.Enabled {
-			p.Target.Backend = append(p.Target.Backend, "--origin", site.URL(o))
+			p.Target.Backend = append(p.Target.Backend, flag, value)
 		}
 	}
 }

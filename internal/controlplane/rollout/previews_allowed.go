@@ -157,7 +157,7 @@ func (s *Previews) refusedSockets(nodes reportingNodes, live, z *zone.Zone) (eff
 }
 
 func (s *Previews) refusedDirectories(nodes reportingNodes, z *zone.Zone) (effects []evidence.ImpactEffect) {
-	for _, d := range balancer.Directories(z) {
+	for _, d := range balancer.DirectoriesAndRoots(z) {
 		effects = append(effects, evidence.ImpactEffect{
 			ID: evidence.EffectID(causeAllowList, d.Host.String(), d.Prefix), Kind: evidence.KindDirectory,
 			Zone: z.Name.String(), Name: d.Host.String(), Before: "requests for " + d.Prefix + "/", Harmful: true,
@@ -174,7 +174,7 @@ func (s *Previews) explainDirectories(nodes reportingNodes, effects []evidence.I
 		if e.Kind != evidence.KindDirectory || e.Zone != z.Name.String() {
 			continue
 		}
-		for _, d := range balancer.Directories(z) {
+		for _, d := range balancer.DirectoriesAndRoots(z) {
 			if d.Host.String() != e.Name {
 				continue
 			}

@@ -35,7 +35,7 @@ func (a *app) siteAddCommand() *cobra.Command {
 	var noTLS bool
 	var publishing sitePublishFlags
 	cmd := a.jsonFlag(&cobra.Command{
-		Use:   "add HOST {--origin URL | --files DIR | --redirect URL}",
+		Use:   "add HOST {--origin URL | --files DIR | --php ADDRESS --php-root DIR | --redirect URL}",
 		Short: "Proxy a host to its origins or serve its files, with an automatic certificate",
 		Long: `Proxy a host to its origins or serve its files, with an automatic certificate. This makes a proxied
 record, a pool, a load balancer and a managed TLS host in one transaction. If only paths have origins,
@@ -54,12 +54,13 @@ A zone's first proxied host also turns on its compression setting, if all active
 		Example: `  gdn site add www.example.com --origin http://192.0.2.10:3000 --https-only --now
   gdn site add app.example.com --origin localhost:3000 --path /api --origin localhost:8080 --strip --now
   gdn site add hr.example.com --origin http://192.0.2.12:3000 --user alice --now
-  gdn site add docs.example.com --files /srv/www/docs --fallback /index.html --now`,
+  gdn site add docs.example.com --files /srv/www/docs --fallback /index.html --now
+  gdn site add shop.example.com --php unix:/run/php/php-fpm.sock --php-root /srv/shop --php-static /assets --now`,
 		Args: args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			origins := flags.siteValues("origin")
 			if !slices.ContainsFunc(flags, siteFlag.namesBackend) {
-				return usagef(cmd, "--origin is required, or --files for a directory, or --redirect")
+				return usagef(cmd, "--origin is required, or --files for a directory, or --redirect, or --php")
 			}
 			c, err := a.client()
 			if err != nil {
@@ -153,6 +154,9 @@ func (a *app) additionOf(cmd *cobra.Command, c *api.Client, s client.NewSite, fl
 	}
 	return host, func(saved *client.SavedSite) error {
 		exists, config := saved.Revision != 0, &saved.Config
+		if !s.Replace && replacesPHP(config, flags) {
+			return a.offerReplace(cmd.Context(), c, s.Host, fmt.Errorf("site %s already exists with the PHP application in %s", host, config.PHPRoot))
+		}
 		if exists && !s.Replace && !site.SameOrigins(config.Origins, s.Origins) {
 			return a.offerReplace(cmd.Context(), c, s.Host, fmt.Errorf("site %s already exists with other origins", host))
 		}
@@ -322,6 +326,8 @@ func (a *app) printSavedSite(s *client.Site, awaitsCertificate bool, o siteOutpu
 	switch {
 	case s.Saved != nil && s.Saved.Config.Redirect != "":
 		a.printf("%s → a redirect\n", s.Host)
+	case s.Saved != nil && s.Saved.Config.PHPRoot != "":
+		a.printf("%s → a PHP application\n", s.Host)
 	case s.Pool == "" && s.Saved != nil && site.HasOnlyPaths(s.Saved.Config):
 		a.printf("%s → only its paths; other requests get 404\n", s.Host)
 	case s.Pool == "":

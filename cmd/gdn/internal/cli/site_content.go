@@ -25,7 +25,7 @@ func fileOptions() []*siteOption {
 			},
 		).unsetBy(false, func(t *siteTarget, _ string) error {
 			site.RemoveFiles(&t.path)
-			t.path.Strip = t.path.Strip && len(t.path.Origins) > 0
+			t.path.Strip = t.path.Strip && len(t.path.Origins)+len(t.path.PHP) > 0
 			return nil
 		}),
 		valueOption("fallback", siteOrPrefix, "if no file matches, serve this `PATH` of the directory, such as /index.html; the word origin uses the origins",
@@ -34,7 +34,7 @@ func fileOptions() []*siteOption {
 				t.path.Fallback = fallback
 			}),
 		switchOption("clean-urls", siteOrPrefix, "with --files, let /about find the file about.html", func(t *siteTarget, on bool) { t.path.CleanURLs = on }),
-		valueOption("file-links", siteOrPrefix, "with --files, follow symbolic links into `DIR`, an absolute path on the nodes; repeatable",
+		valueOption("file-links", siteOrPrefix, "with --files or --php, follow symbolic links into `DIR`, an absolute path on the nodes; repeatable",
 			parsedBy(filename.ParseDirectory), func(t *siteTarget, dir string) {
 				if t.first() {
 					t.path.FileLinks = nil
@@ -47,10 +47,11 @@ func fileOptions() []*siteOption {
 	}
 }
 
-// replaceBackends removes the backend that a command has replaced. Files, origins and a redirect exclude
+// replaceBackends removes the backend that a command has replaced. Files, PHP, origins and a redirect exclude
 // each other, unless the files fall back to the origins. seen holds the options that were given, as in siteTarget.
 func replaceBackends(c *client.SiteConfig, seen map[[2]string]bool) {
 	replace := func(prefix string, p client.SitePath) client.SitePath {
+		switchPHP(&p, func(option string) bool { return seen[[2]string{prefix, option}] })
 		files, origin := seen[[2]string{prefix, "files"}], seen[[2]string{prefix, "origin"}]
 		redirect := seen[[2]string{prefix, "redirect"}] && p.Redirect != ""
 		if (files || origin) && !redirect {
@@ -94,17 +95,21 @@ func replacesRedirect(saved *client.SiteConfig, given []string) bool {
 
 func servesFiles(c client.SiteConfig) bool {
 	for _, p := range c.Paths {
-		if p.Files != "" {
+		if p.Files != "" || p.PHPRoot != "" {
 			return true
 		}
 	}
-	return c.Files != ""
+	return c.Files != "" || c.PHPRoot != ""
 }
 
 // noteUnstripped points out a prefix that is probably meant to be the directory itself.
 func (a *app) noteUnstripped(c client.SiteConfig) {
 	for _, prefix := range slices.Sorted(maps.Keys(c.Paths)) {
-		if p := c.Paths[prefix]; p.Files != "" && !p.Strip && path.Base(p.Files) == path.Base(prefix) {
+		p := c.Paths[prefix]
+		if p.PHPRoot != "" && !p.Strip {
+			a.notef("note: %s/x.php is the script %s%s/x.php; to make it %s/x.php, add --strip\n", prefix, p.PHPRoot, prefix, p.PHPRoot)
+		}
+		if p.Files != "" && !p.Strip && path.Base(p.Files) == path.Base(prefix) {
 			a.notef("note: %s/x is the file %s%s/x; to make it %s/x, add --strip\n", prefix, p.Files, prefix, p.Files)
 		}
 	}
@@ -167,11 +172,15 @@ func headerOption(name, usage string, headers func(*client.SitePath) *map[string
 	return &siteOption{name: name, usage: usage, scope: siteOrPrefix, keyed: true, load: load, unset: unset}
 }
 
-// addContent describes the files, redirect and headers of a site or prefix.
+// addContent describes the files, PHP, redirect and headers of a site or prefix.
 func (l *labelled) addContent(p client.SitePath) {
 	l.add(p.Files != "", "files", p.Files)
 	l.add(p.Fallback != "", "fallback", p.Fallback)
 	l.add(p.CleanURLs, "clean URLs", "on")
+	l.add(len(p.PHP) > 0, "PHP", join(p.PHP))
+	l.add(p.PHPRoot != "", "PHP root", p.PHPRoot)
+	l.add(len(p.PHPStatic) > 0, "PHP static", join(p.PHPStatic))
+	l.add(len(p.PHPScripts) > 0, "PHP scripts", join(p.PHPScripts))
 	l.add(len(p.FileLinks) > 0, "file links", join(p.FileLinks))
 	l.add(p.Redirect != "", "redirect", p.Redirect)
 	l.add(len(p.CORS) > 0, "CORS", join(p.CORS))

@@ -76,7 +76,7 @@ func (a *app) warnOfPHP(c client.SiteConfig) {
 		entries, _ := os.ReadDir(p.Files) // the directory need not exist here
 		i := slices.IndexFunc(entries, func(e fs.DirEntry) bool { return filename.IsPHP(e.Name()) })
 		if i >= 0 {
-			a.notef("warning: nodes neither run nor send PHP files such as %s; send their requests to the application with --origin URL --fallback origin\n",
+			a.notef("warning: nodes neither run nor send PHP files such as %s; use --php in place of --files, or send their requests to the application with --origin URL --fallback origin\n",
 				safetext.Terminal(path.Join(p.Files, entries[i].Name())))
 		}
 	}

@@ -32,7 +32,7 @@ func (f siteFlag) startsPath() bool { return f.option.name == "path" && !f.unset
 
 // namesBackend reports whether f gives the site or a path something to serve.
 func (f siteFlag) namesBackend() bool {
-	return !f.unset && (f.option.scope == responseOnly || slices.Contains([]string{"origin", "files", "redirect"}, f.option.name))
+	return !f.unset && (f.option.scope == responseOnly || slices.Contains([]string{"origin", "files", "php", "php-root", "redirect"}, f.option.name))
 }
 
 func (f siteFlag) String() string {

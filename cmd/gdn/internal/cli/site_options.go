@@ -64,7 +64,7 @@ func (in *optionInput) file(path string) (string, error) {
 func (in *optionInput) ca(path string) (string, error) { return readCA(path) }
 
 func siteOptions() []*siteOption {
-	return slices.Concat(plainOptions(), wholeSiteOptions(), routingOptions(), fileOptions(), headerOptions(), authOptions(), responseOptions())
+	return slices.Concat(plainOptions(), wholeSiteOptions(), routingOptions(), fileOptions(), phpOptions(), headerOptions(), authOptions(), responseOptions())
 }
 
 func noTLSOption() *siteOption {
@@ -130,11 +130,12 @@ func routingOptions() []*siteOption {
 		).unsetBy(false, func(t *siteTarget, _ string) error {
 			rest := *t.config
 			rest.Origins = nil
-			if t.prefix == "" && t.path.Files == "" && !site.HasOnlyPaths(rest) {
+			hasDirectory := t.path.Files != "" || t.path.PHPRoot != ""
+			if t.prefix == "" && !hasDirectory && !site.HasOnlyPaths(rest) {
 				return errors.New("a site needs an origin; replace it with --origin or --files, or remove the site with gdn site rm")
 			}
 			t.path.Origins, t.path.OriginCA = nil, ""
-			t.path.Strip = t.path.Strip && t.path.Files != ""
+			t.path.Strip = t.path.Strip && hasDirectory
 			return nil
 		}),
 		valueOption("origin-ca", siteOrPrefix, "trust only the certificates in `FILE` for https origins: a private CA, or the origin's own",

@@ -42,7 +42,7 @@ func (a *app) siteDirectories(ctx context.Context, o *siteverify.Options) ([]sit
 func directoriesOf(config client.SiteConfig) (all []siteverify.Directory) {
 	paths := map[string]site.Path{"": site.Root(config)}
 	maps.Copy(paths, config.Paths)
-	maps.DeleteFunc(paths, func(_ string, p site.Path) bool { return p.Files == "" && len(p.Origins) == 0 })
+	maps.DeleteFunc(paths, func(_ string, p site.Path) bool { return p.Files == "" && len(p.Origins)+len(p.PHP) == 0 })
 	prefixes := slices.Sorted(maps.Keys(paths)) // a longer prefix follows a shorter one
 	for _, prefix := range prefixes {
 		if paths[prefix].Files == "" {

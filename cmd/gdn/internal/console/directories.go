@@ -20,7 +20,7 @@ func (r *request) offerDirectories(f *form.Form) (check func(), _ error) {
 	if err != nil {
 		return nil, err
 	}
-	fields := slices.DeleteFunc(f.Fields(), func(field *form.Field) bool { return field.Label != filesLabel })
+	fields := slices.DeleteFunc(f.Fields(), func(field *form.Field) bool { return field.Label != filesLabel && field.Label != phpRootLabel })
 	for _, field := range fields {
 		field.Suggest(dirs.Granted...)
 		if len(dirs.Granted) > 0 {

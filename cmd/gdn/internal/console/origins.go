@@ -78,7 +78,7 @@ func bindOrigins(f *form.Form, existing []zone.Origin) func() []zone.Origin {
 		f.Section(pick(extra, "Add another origin", "Origin "+o.Name), "",
 			form.Bind(key+"name", "Origin name", &o.Name).Example("automatic"),
 			form.Bind(key+"address", "Address", &o.Address).Example("192.0.2.10:8080"),
-			form.Bind(key+"scheme", "Protocol", &o.Scheme).Choose("", "HTTP", "https", "HTTPS", "h2c", "HTTP/2 without TLS"),
+			form.Bind(key+"scheme", "Protocol", &o.Scheme).Choose("", "HTTP", "https", "HTTPS", "h2c", "HTTP/2 without TLS", "fastcgi", "FastCGI, for PHP"),
 			form.Bind(key+"weight", "Weight", &o.Weight).Example("1"),
 			form.Bind(key+"host", "Host header", &o.HostHeader).Example("the request's host"),
 			form.Bind(key+"sni", "TLS server name", &o.SNI).Example("the Host header").When(key+"scheme", "https"),

@@ -62,7 +62,22 @@ func cleanURLsField(name string, on *bool) *form.Field {
 }
 
 func fileLinksField(name string, directories *[]string) *form.Field {
-	return form.Bind(name, "Directories that links may lead to", directories).Example("/srv/www/shared").Hint("One path on each line.")
+	return form.Bind(name, "Directories that links may lead to", directories).Example("/srv/www/shared").Hint("One path on each line, for files or PHP.")
+}
+
+const (
+	phpTitle     = "A PHP application instead"
+	phpRootLabel = "PHP root"
+)
+
+// phpFields returns the fields of the application of a site or prefix. id starts their names.
+func phpFields(id string, addresses *[]string, root *string, static, scripts *[]string) []*form.Field {
+	return []*form.Field{
+		form.Bind(id+"php", "PHP-FPM", addresses).Example("unix:/run/php/php-fpm.sock").Hint("One socket or HOST:PORT on each line, instead of origins or files."),
+		form.Bind(id+"php_root", phpRootLabel, root).Example("/srv/blog").Hint("The application's path, for both the nodes and PHP."),
+		form.Bind(id+"php_static", "Public files of the PHP root", static).Example("/assets").Hint("One directory or file on each line. Other files are private."),
+		form.Bind(id+"php_scripts", "Public scripts of the PHP root", scripts).Example("/admin").Hint("One directory or file on each line. Scripts at the top level always run."),
+	}
 }
 
 func redirectField(name string, to *string) *form.Field {
@@ -87,14 +102,15 @@ func newSiteForm(r *request, c client.SiteConfig) *siteForm {
 	if c.TLS == site.TLSUploaded {
 		tls.Choose(site.TLSUploaded, "Uploaded")
 	}
-	f.Form = form.New("site", "", originsField("origins", &c.Origins).Hint("One URL on each line. Leave it empty for files, a redirect or only paths."))
+	f.Form = form.New("site", "", originsField("origins", &c.Origins).Hint("One URL on each line. Leave it empty for files, PHP, a redirect or only paths."))
 	f.Pinned = true
 	f.Unshown = fingerprint() // bindAuth adds the users
 	auth := f.bindAuth("auth.", c.Auth, nil)
 	f.Section(withoutOrigins, "",
 		filesField("files", &c.Files), fallbackField("fallback", &c.Fallback), cleanURLsField("clean_urls", &c.CleanURLs),
 		fileLinksField("file_links", &c.FileLinks), redirectField("redirect", &c.Redirect),
-	).Folded = c.Files == "" && c.Redirect == ""
+	).Folded = c.Files == "" && c.Redirect == "" && len(c.FileLinks) == 0
+	f.Section(phpTitle, "", phpFields("", &c.PHP, &c.PHPRoot, &c.PHPStatic, &c.PHPScripts)...).Folded = c.PHPRoot == ""
 	switches, limits := siteOptionFields("", settings.Site, &c)
 	f.Section("HTTPS and delivery", "", tls).Folded = true
 	f.Add(switches...)
@@ -189,6 +205,7 @@ func (f *siteForm) bindPath(id string, p client.SitePath) func() client.SitePath
 	f.Add(originsField(id+"origins", &p.Origins).Hint("One URL on each line. Leave it empty to inherit the origins."),
 		filesField(id+"files", &p.Files), fallbackField(id+"fallback", &p.Fallback), cleanURLsField(id+"clean_urls", &p.CleanURLs),
 		fileLinksField(id+"file_links", &p.FileLinks))
+	f.Add(phpFields(id, &p.PHP, &p.PHPRoot, &p.PHPStatic, &p.PHPScripts)...)
 	f.Add(switches...)
 	f.Add(redirectField(id+"redirect", &p.Redirect),
 		form.Bind(id+"buffer", "Buffering", &buffer).Choose("", "Inherited", "on", "Buffer", "off", "Stream"))

@@ -87,6 +87,8 @@ func addSite(r *request) error {
 	fields := &siteForm{Form: f, r: r}
 	auth := fields.bindAuth("auth.", nil, nil)
 	f.Section(withoutOrigins, "", filesField("files", &c.Files), fallbackField("fallback", &c.Fallback), redirectField("redirect", &c.Redirect)).Folded = true
+	f.Section(phpTitle, "", phpFields("", &c.PHP, &c.PHPRoot, &c.PHPStatic, &c.PHPScripts)...).Folded = true
+	f.Add(fileLinksField("file_links", &c.FileLinks))
 	options := f.Section("HTTPS, caching and zone", "",
 		httpsOnlyField(&c),
 		form.Bind("cache", "Cache responses", &cache).Hint("A new site is not cached unless you select this. A host that is already proxied stays cached."),
@@ -102,7 +104,7 @@ func addSite(r *request) error {
 		checkDirectory()
 		c.Auth = auth()
 		f.Reject("host", errorOf(site.ParseHost(host)))
-		if isBlank(f.Field("origins")) && isBlank(f.Field("files")) && isBlank(f.Field("redirect")) {
+		if isBlank(f.Field("origins")) && isBlank(f.Field("files")) && isBlank(f.Field("redirect")) && isBlank(f.Field("php")) && isBlank(f.Field("php_root")) {
 			f.Reject("origins", errors.New("enter an origin, or files or a redirect below"))
 		}
 		if o.Zone != "" {
