@@ -24,6 +24,10 @@ func (a *Agent) beginHold(h *hold) (*hold, error) {
 		if _, expired := z.WithoutExpired(a.cfg.Now()); expired != nil {
 			cause = fmt.Errorf("the earlier certificate of %s has expired", expired[0])
 		}
+		// The directory was public before, but the application has since kept its logs and backups there.
+		if roots := exposure.Opened(z.Published, z.Held).OfUnlistedFiles().Where(exposure.Finding.IsGone); len(roots) > 0 {
+			cause = fmt.Errorf("it would serve a PHP application as plain files, without %s", roots.Names())
+		}
 		if cause != nil {
 			return nil, fmt.Errorf("cannot take back v%d in %s: %w; nothing was changed. %s", h.over.Version, name, cause, a.alternativeTo(h))
 		}

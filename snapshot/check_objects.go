@@ -36,6 +36,7 @@ func (j *judge) pools() {
 }
 
 func (j *judge) balancers() {
+	j.publicRoots()
 	for _, host := range slices.SortedFunc(maps.Keys(j.z.LoadBalancers), zone.Name.Compare) {
 		b := j.z.LoadBalancers[host]
 		j.siteOptions("load balancer "+host.In(j.z.Name), host, &b)

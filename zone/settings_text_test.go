@@ -33,7 +33,8 @@ func optionKeys(t reflect.Type, parent string) (keys []string) {
 		if optional {
 			inner = inner.Elem()
 		}
-		if inner.Kind() != reflect.Struct || inner.Implements(reflect.TypeFor[encoding.TextMarshaler]()) {
+		isOneOption := inner == reflect.TypeFor[PHP]()
+		if inner.Kind() != reflect.Struct || isOneOption || inner.Implements(reflect.TypeFor[encoding.TextMarshaler]()) {
 			keys = append(keys, key)
 			continue
 		}

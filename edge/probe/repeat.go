@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/runner"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
@@ -25,28 +27,32 @@ func (s *session) mayRepeat(host string) bool {
 	return was != nil && now != nil && was.Config.ID == now.Config.ID && !was.Config.Settings.NoCompare && !now.Config.Settings.NoCompare
 }
 
-// send sends the requests at once with a view, and returns the replies to those that were sent.
+// send sends the requests concurrently with a view, and returns the replies to those that were sent.
 // origin may be nil; see traffic.SendTo.
 func (m *Monitor) send(ctx context.Context, view *edge.View, origin *pool.Origin, requests ...traffic.Request) (replies []traffic.Reply) {
 	ctx, cancel := context.WithTimeout(ctx, repeatTimeout)
 	defer cancel()
-	var all sync.WaitGroup
+	var all errgroup.Group
+	if slices.ContainsFunc(requests, func(r traffic.Request) bool { return traffic.ReachesPHP(&r, view.Host(r.Host)) }) {
+		all.SetLimit(traffic.ConcurrentPHP)
+	}
 	var mu sync.Mutex
 	for i := range requests {
-		all.Go(func() {
+		all.Go(func() error {
 			reply, err := traffic.SendTo(ctx, m.c.Traffic, view, &requests[i], origin)
 			if errors.Is(err, context.DeadlineExceeded) {
 				reply = traffic.Reply{Status: http.StatusGatewayTimeout, Failure: err}
 			} else if err != nil {
-				return
+				return nil
 			}
 			reply.Header, reply.Body = nil, nil
 			mu.Lock()
 			defer mu.Unlock()
 			replies = append(replies, reply)
+			return nil
 		})
 	}
-	all.Wait()
+	_ = all.Wait() // no task returns an error
 	return replies
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/sites"
 	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/config/filepaths"
 	"github.com/guardyn-edge/guardyn/internal/config/ruletest"
 	"github.com/guardyn-edge/guardyn/internal/syntax/fieldname"
 	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
@@ -100,11 +101,16 @@ func (s *simulation) siteEffects() (effects []string) {
 	if d.Prefix != "" {
 		effects = append(effects, "the prefix "+d.Prefix+" is stripped")
 	}
+	fallback := filepaths.FrontScript
+	if php := decision.PHP(d); php != nil {
+		effects = append(effects, "the PHP application in "+php.Root+" is served")
+	}
 	if d.Files != nil {
+		fallback = d.Files.Fallback
 		effects = append(effects, "the files in "+d.Files.Directory+" are served")
 	}
 	for _, rule := range decision.FallbackAuth(d) {
-		effects = append(effects, "if the file is missing, "+decision.RuleName(rule)+" protects the fallback "+d.Files.Fallback)
+		effects = append(effects, "if the file is missing, "+decision.RuleName(rule)+" protects the fallback "+fallback)
 	}
 	request, response := d.HeaderRules()
 	for _, rule := range slices.Concat(request, response) {

@@ -9,6 +9,8 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/http"
+	"net/http/fcgi"
+	"os"
 	"path"
 	"regexp"
 	"slices"
@@ -21,13 +23,14 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-var guardSeeds = flag.Uint64("guard-seeds", 60, "the number of sites that the test of protected paths generates")
+var guardSeeds = flag.Uint64("guard-seeds", 90, "the number of sites that the test of protected paths generates")
 
 // The tree of every generated site. Each file holds its own path in brackets, and so does its
 // compressed copy.
 var (
 	seededDirectories = []string{"", "/a", "/a/a", "/a/b", "/a/b/a", "/b", "/b/a"}
 	seededNames       = []string{"/index.html", "/page.html", "/k.txt"}
+	seededScripts     = []string{"/index.php", "/run.php"}
 	contentMark       = regexp.MustCompile(`\[(/[^]]*)]`)
 )
 
@@ -103,6 +106,59 @@ func (s *seededSite) generate(dir string, auths ...*zone.Auth) {
 	}
 }
 
+// makePHP turns the site into a PHP application, and protects or exempts some of its scripts.
+func (s *seededSite) makePHP(dir string, auth *zone.Auth) {
+	application := func(root string) *zone.PHP {
+		return &zone.PHP{Root: root, Static: []string{"/"}, Scripts: []string{"/"}}
+	}
+	s.Pools, s.Files, s.SSI, s.PHP = []string{"php"}, nil, false, application(dir)
+	if own := s.Paths["/b"]; own.Files != nil {
+		own.Pool, own.Files, own.PHP = "php", nil, application(dir+"/b")
+		s.Paths["/b"] = own
+	}
+	for range s.IntN(3) {
+		script := s.pick("", s.pick(seededDirectories...)) + s.pick(seededScripts...)
+		s.Paths[script] = zone.PathOptions{Auth: auth}
+		if s.IntN(4) == 0 {
+			s.Paths[script] = zone.PathOptions{Public: true}
+		}
+	}
+	if s.IntN(2) == 0 {
+		s.Paths["/index.php"+s.pick("/a/page", "/missing")] = zone.PathOptions{Auth: auth}
+	}
+}
+
+// startSeededPHP adds the pool php. Each script sends its own mark. The front script adds that of the
+// requested page, which it finds with or without /index.php.
+func startSeededPHP(t testing.TB) func(*zone.Zone) {
+	l := newTestListener(t)
+	t.Cleanup(func() { l.Close() })
+	go fcgi.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		mark, _ := os.ReadFile(fcgi.ProcessEnv(r)["SCRIPT_FILENAME"])
+		w.Header().Set("Cache-Control", "public, max-age=600")
+		w.Write(mark)
+		page := strings.TrimPrefix(readLeniently(r), "/index.php")
+		if string(mark) == "[/index.php]" && page != "" {
+			io.WriteString(w, "["+page+"]")
+		}
+	}))
+	return func(z *zone.Zone) {
+		z.Pools["php"] = zone.Pool{Origins: []zone.Origin{{Name: "a", Address: l.Addr().String(), Scheme: zone.SchemeFastCGI}}}
+	}
+}
+
+// visitedPHPPath adds the paths that only a PHP application has.
+func (s *seededSite) visitedPHPPath() string {
+	if s.IntN(3) == 0 {
+		return s.pick(seededDirectories...) + s.pick("/", "/index.php", "/run.php", "/run.php/x", "/page", "/missing")
+	}
+	name := s.visitedPath()
+	if strings.Contains(name, ".php") {
+		return strings.Replace(name, "/index.php/", s.pick("/index.php/", "/"), 1)
+	}
+	return s.pick("", "/index.php") + name
+}
+
 func (s *seededSite) addRewrites(z *zone.Zone) {
 	for _, r := range [][2]string{{"^/en/", "/"}, {"^/a/v1/", "/a/"}, {"^/b/v1/", "/"}, {"^.*/alias$", s.file()}, {"(.)/$", "$1"}} {
 		if s.IntN(4) > 0 {
@@ -143,9 +199,12 @@ func serveLeniently(w http.ResponseWriter, r *http.Request) {
 	if strings.HasPrefix(r.Host, openHost) {
 		return
 	}
-	name := strings.NewReplacer(`\`, "/", ";v=1", "").Replace(strings.ToLower(r.URL.Path))
 	w.Header().Set("Cache-Control", "public, max-age=600")
-	io.WriteString(w, "["+path.Clean(name)+"]")
+	io.WriteString(w, "["+readLeniently(r)+"]")
+}
+
+func readLeniently(r *http.Request) string {
+	return path.Clean(strings.NewReplacer(`\`, "/", ";v=1", "").Replace(strings.ToLower(r.URL.Path)))
 }
 
 // storedCopy returns text in gzip format, but uncompressed, so that its marker stays visible.
@@ -160,7 +219,7 @@ func storedCopy(text string) string {
 func TestStrangersGetNoProtectedContentFromGeneratedSites(t *testing.T) {
 	dir := t.TempDir()
 	for i, directory := range seededDirectories {
-		for _, name := range seededNames {
+		for _, name := range slices.Concat(seededNames, seededScripts) {
 			file := directory + name
 			marker := "[" + file + "]"
 			writeFiles(t, dir, map[string]string{file: marker, file + ".gz": storedCopy(marker)})
@@ -178,6 +237,9 @@ func TestStrangersGetNoProtectedContentFromGeneratedSites(t *testing.T) {
 			withGuardedNode(t, func(t *testing.T, n *guardedNode) {
 				s := &seededSite{Rand: rand.New(rand.NewPCG(seed, 0))}
 				s.generate(dir, password, forward)
+				if seed%3 == 2 {
+					s.makePHP(dir, password)
+				}
 				s.visit(t, n, served)
 			}, allowFiles(dir), withSmallCache)
 		})
@@ -193,10 +255,13 @@ func TestStrangersGetNoProtectedContentFromGeneratedSites(t *testing.T) {
 // the user gets through each entrance in served.
 func (s *seededSite) visit(t *testing.T, n *guardedNode, served map[string]int) {
 	service := s.pick(serviceByAddress, serviceByAddress, serviceByName, serviceByName, serviceAtNode)
-	view := n.publishGuarded(service, s.addRewrites, options(func(b *zone.LoadBalancer) { *b = s.LoadBalancer }))
+	view := n.publishGuarded(service, s.addRewrites, startSeededPHP(n.t), options(func(b *zone.LoadBalancer) { *b = s.LoadBalancer }))
 	entrances := n.entrances()
 	for range 40 {
 		visited := s.visitedPath()
+		if s.PHP != nil {
+			visited = s.visitedPHPPath()
+		}
 		e := entrances[s.IntN(len(entrances))]
 		for _, target := range []string{visited, s.respell(visited)} {
 			// The user goes first, and fills the cache.
@@ -238,7 +303,7 @@ func (s *seededSite) leaks(visited, body string) (files []string) {
 		// An include is a request of its own, so its path can be the public one.
 		isIncluded := strings.HasSuffix(visited, "/parts.html") && s.allows("/en"+file, file)
 		isAllowed := readable || s.allows(visited, file) || isIncluded
-		if !isAllowed || s.Paths[s.cleanURL(file)].Auth != nil {
+		if !isAllowed || s.Paths[s.cleanURL(file)].Auth != nil || s.Paths["/index.php"+file].Auth != nil {
 			files = append(files, file)
 		}
 	}

@@ -112,7 +112,13 @@ func (x *exchange) skipGuards() bool {
 	d := &x.decision
 	// Unless it is for one origin, a request that is forwarded may as well reach files or a function.
 	if d.Outcome != decision.Forward || x.repetition.origin != nil {
-		*d = decision.Decision{OriginHost: d.OriginHost, MaxBody: d.MaxBody, Cache: decision.Cache{Bypass: decision.BypassDisabled}}
+		bare := decision.Decision{OriginHost: d.OriginHost, MaxBody: d.MaxBody, Cache: decision.Cache{Bypass: decision.BypassDisabled}}
+		poolName := ""
+		if x.repetition.origin != nil {
+			poolName = x.repetition.origin.Pool
+		}
+		decision.KeepPHP(&bare, d, poolName)
+		*d = bare
 	}
 	return true
 }

@@ -241,6 +241,7 @@ var inOrder = []namedLimit{
 	{"Zones named in a plan, apply or rollback", limit{"internal/controlplane/build MaxScopeZones", "n", "internal/controlplane TestScopeLimits"}},
 	{"Earlier versions in one rollback of zones", limit{"internal/controlplane/publish maxRollbackVersions", "n", "internal/controlplane TestScopeLimits"}},
 	{"Origins in `gdn site add`", limit{"internal/config/site maxOrigins", "n", "api TestRejectedSiteSavesNothing"}},
+	{"Entries in `php_static` and in `php_scripts`, each", limit{"zone maxPHPEntries", "n", "cmd/gdn/internal/fleettest TestPHPOptions"}},
 	{"Request headers, response headers and CORS origins of a site or path, each", limit{"zone maxSiteHeaders", "n", "internal/config/site TestFilesAndHeadersAreLimited"}},
 	{"Path of a site's directory", limit{"internal/sys/filename MaxDirectory", "n", "internal/config/site TestFilesAndHeadersAreLimited"}},
 	{"Time for which a site's previous directory supplies assets", limit{"cmd/gdn/internal/host/releases overlap", "t", "cmd/gdn/internal/host/releases TestTheOverlapIsLimited"}},

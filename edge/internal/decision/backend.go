@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/internal/sites"
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -66,6 +67,9 @@ func (d *Decision) FilesOwner() (host, prefix string) { return d.site.Host, d.ro
 // SameFiles reports whether both serve the same directory with the same options, or neither serves one.
 func (d *Decision) SameFiles(other *Decision) bool { return reflect.DeepEqual(d.Files, other.Files) }
 
+// BackendOf returns a decision that has only the backend of a route.
+func BackendOf(r *sites.Route) *Decision { return &Decision{Pool: r.Pool, Files: r.Files, php: r.PHP} }
+
 // SiteName returns the name of the site that serves host, which may be a wildcard, or else host.
 func SiteName(z *zone.Zone, host string) string {
 	name, _ := balancerOf(z, host)
@@ -102,7 +106,7 @@ func SameBackend(a, b Forwarding) bool {
 		f, g := a.Zone.Functions[a.Decision.Function], b.Zone.Functions[b.Decision.Function]
 		return f != nil && g != nil && f.Identity() == g.Identity()
 	}
-	if !a.Decision.SameFiles(b.Decision) || !reflect.DeepEqual(a.Decision.php, b.Decision.php) {
+	if !a.Decision.SameFiles(b.Decision) || !SamePHP(a.Decision, b.Decision) {
 		return false
 	}
 	if !a.Decision.ReachesOrigin() {

@@ -1,6 +1,7 @@
 package decision
 
 import (
+	"reflect"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/config/filepaths"
@@ -36,5 +37,20 @@ func (d *Decision) distinguishPHP(r *Request) {
 	d.distinguish("php static", d.php.Static...)
 	if r.Original != r.Forwarded() { // REQUEST_URI is the target from before any rewrite
 		d.distinguish("php target", r.Original)
+	}
+}
+
+// SamePHP reports whether both have the same application with the same lists, or neither has one.
+func SamePHP(a, b *Decision) bool { return reflect.DeepEqual(a.php, b.php) }
+
+// KeepPHP gives bare, a decision that was made without rules, the application that a pool runs in the
+// site of d, if any. PHP-FPM can serve nothing without one. An empty pool stands for the site's own.
+func KeepPHP(bare, d *Decision, pool string) {
+	if d.site == nil {
+		return
+	}
+	if route := d.site.RouteOfPool(pool); route != nil && route.PHP != nil {
+		bare.site, bare.route, bare.responseRoute = d.site, route, route
+		bare.Pool, bare.php = route.Pool, route.PHP
 	}
 }

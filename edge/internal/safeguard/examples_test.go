@@ -46,6 +46,7 @@ func fieldsOf(t reflect.Type, parent string) (all []field) {
 			inner = inner.Elem()
 		}
 		nested := inner.Kind() == reflect.Struct && !inner.Implements(reflect.TypeFor[encoding.TextMarshaler]())
+		nested = nested && inner != reflect.TypeFor[zone.PHP]() // it is one option
 		if optional || !nested {
 			all = append(all, field{parent + name, inner})
 		}
@@ -134,6 +135,8 @@ func (w *world) examples() map[string]example {
 		"headers.response":        {first: object{"X-Tier": "edge"}, second: object{"X-Tier": "core"}},
 		"maintenance_exempt":      {first: list("192.0.2.0/24"), second: list("198.51.100.0/24")},
 		"paths":                   {first: object{"/api": object{"pool": "broken"}}},
+		"site php":                {given: object{"pools": list("php")}, first: object{"root": w.root + "/php/a"}, second: object{"root": w.root + "/php/b"}, required: true},
+		"prefix php":              {given: object{"pool": "php"}, first: object{"root": w.root + "/php/a"}, second: object{"root": w.root + "/php/b"}, required: true},
 		"pool":                    {first: "spare", second: "broken"},
 		"pools":                   {first: list("main"), second: list("broken"), required: true},
 		"prefix redirect":         {first: "https://example.net", second: "https://example.org"},
@@ -175,6 +178,9 @@ func (w *world) examples() map[string]example {
 	}
 }
 
+// fpm runs the application in the directory a, and fails in any other.
+const fpm = "192.0.2.10:9000"
+
 func originAt(name, address string) object { return object{"name": name, "address": address} }
 
 // document returns the JSON form of the example zone's options, in which one field has a value or is
@@ -203,6 +209,9 @@ func (w *world) document(p place, key string, given object, value any) object {
 	pools := object{"main": pool}
 	for name, address := range map[string]string{"spare": spare, "broken": broken, "down": down} {
 		pools[name] = object{"origins": []any{originAt("a", address)}}
+	}
+	if key == "php" {
+		pools["php"] = object{"origins": []any{object{"name": "a", "address": fpm, "scheme": "fastcgi"}}}
 	}
 	return object{"settings": ofZone, "pools": pools, "load_balancers": object{www: site}}
 }

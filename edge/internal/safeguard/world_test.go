@@ -9,6 +9,7 @@ import (
 	"log"
 	"net"
 	"net/http"
+	"net/http/fcgi"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -77,7 +78,7 @@ func newWorld(t *testing.T) *world {
 	for i, password := range []string{"secret", "another"} {
 		w.hashes[i] = string(must(bcrypt.GenerateFromPassword([]byte(password), bcrypt.MinCost)))
 	}
-	for _, name := range []string{"a/index.html", "a/api/items.html", "b/index.html"} {
+	for _, name := range []string{"a/index.html", "a/api/items.html", "b/index.html", "php/a/index.php", "php/b/index.php"} {
 		path := filepath.Join(w.root, name)
 		must(0, os.MkdirAll(filepath.Dir(path), 0o755))
 		must(0, os.WriteFile(path, []byte("<html>"+name), 0o644))
@@ -87,7 +88,17 @@ func newWorld(t *testing.T) *world {
 	w.serve(w.listen(app), application)
 	w.serve(w.listen(spare), application)
 	w.serve(w.listen(broken), func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) })
+	l := w.listen(fpm)
+	go fcgi.Serve(l, http.HandlerFunc(phpApplication))
+	t.Cleanup(func() { l.Close() })
 	return w
+}
+
+func phpApplication(w http.ResponseWriter, r *http.Request) {
+	if filepath.Base(fcgi.ProcessEnv(r)["DOCUMENT_ROOT"]) != "a" {
+		w.WriteHeader(http.StatusInternalServerError)
+	}
+	fmt.Fprint(w, "<html><main>", r.URL.Path)
 }
 
 // Unseal implements edge.Secrets.

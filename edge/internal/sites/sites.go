@@ -237,6 +237,19 @@ func (s *Site) Route(path string) *Route {
 	return &s.root
 }
 
+// RouteOfPool returns the shortest route that a pool serves, or nil. "" stands for the site's own pools.
+func (s *Site) RouteOfPool(pool string) *Route {
+	if pool == "" || pool == s.Config.Fallback || slices.Contains(s.Config.Pools, pool) {
+		return &s.root
+	}
+	for _, r := range slices.Backward(s.prefixes) {
+		if r.Pool == pool {
+			return r
+		}
+	}
+	return nil
+}
+
 // Readings returns the other paths that origins could take a request to mean, if that matters to the
 // site. path is in normal form, and sent is its spelling in the request. If there are too many to
 // list, the result includes every prefix.

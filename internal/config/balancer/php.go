@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -17,6 +18,9 @@ type Application struct {
 
 // Equal reports whether both are served at the same place with the same options.
 func (a Application) Equal(other Application) bool { return reflect.DeepEqual(a, other) }
+
+// Directory returns the root of a.
+func (a Application) Directory() Directory { return Directory{a.Host, a.Prefix, RootFiles(a.PHP)} }
 
 // Applications returns the PHP applications in z, which may be nil, by host and prefix.
 func Applications(z *zone.Zone) (all []Application) {
@@ -44,9 +48,15 @@ func RootFiles(php *zone.PHP) zone.Files { return zone.Files{Directory: php.Root
 func DirectoriesAndRoots(z *zone.Zone) []Directory {
 	all := Directories(z)
 	for _, a := range Applications(z) {
-		all = append(all, Directory{a.Host, a.Prefix, RootFiles(a.PHP)})
+		all = append(all, a.Directory())
 	}
 	return all
+}
+
+// SharesFiles reports whether a directory holds files of an application, as far as its path shows.
+func SharesFiles(php *zone.PHP, directory string) bool {
+	overlaps := func(own string) bool { return filename.Overlap(own, directory) }
+	return overlaps(php.Root) || slices.ContainsFunc(php.Links, overlaps)
 }
 
 // IsFastCGI reports whether o is an address of PHP-FPM.

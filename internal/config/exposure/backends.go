@@ -90,11 +90,11 @@ func (v *version) backendsAt(host zone.Name, path string) (all []string) {
 
 // serversOf identifies the origins and directories of a route.
 func (v *version) serversOf(r route) (all []string) {
+	if r.php != nil {
+		return v.applicationOf(r)
+	}
 	if r.files != nil {
-		all = append(all, r.files.Directory)
-		if r.files.Links != nil {
-			all = append(all, *r.files.Links...)
-		}
+		all = directoriesOf(r.files)
 	}
 	if r.files == nil || r.files.Fallback == zone.FallbackOrigin {
 		all = append(all, v.originsOf(r.pools...)...)
@@ -106,13 +106,14 @@ func (v *version) serversOf(r route) (all []string) {
 type route struct {
 	pools      []string
 	files      *zone.Files
+	php        *zone.PHP
 	redirects  bool
 	stripped   string
 	hostHeader string
 }
 
 func routeOf(site zone.LoadBalancer, path string) route {
-	r := route{pools: append(slices.Clip(site.Pools), site.Fallback), files: site.Files}
+	r := route{pools: append(slices.Clip(site.Pools), site.Fallback), files: site.Files, php: site.PHP}
 	r.addHeaders(site.Headers)
 	for _, prefix := range slices.Sorted(maps.Keys(site.Paths)) { // a longer prefix follows a shorter one
 		o := site.Paths[prefix]
@@ -123,7 +124,7 @@ func routeOf(site zone.LoadBalancer, path string) route {
 			r.pools = []string{o.Pool}
 		}
 		if o.Pool != "" || o.Files != nil {
-			r.files = o.Files
+			r.files, r.php = o.Files, o.PHP
 			r.redirects = false
 			r.stripped = ""
 		}

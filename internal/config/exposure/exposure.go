@@ -2,8 +2,9 @@
 // the one check for content that Guardyn composes itself: a bake's rollback, a part of a draft, a partial
 // discard, an undo and a hold. Replay and the adjacent release use the same definition.
 //
-// A protection is a block or forward_auth rule, the authentication of a site or prefix, or a fixed
-// response with an error status. An edit can lift one without touching it: a block of /admin also
+// A protection is a block or forward_auth rule, the authentication of a site or prefix, a fixed
+// response with an error status, or the lists of a PHP application.
+// An edit can lift one without touching it: a block of /admin also
 // depends on the allow rules before it, on the lists that it reads, and on a rewrite of /en/admin.
 //
 // A page can also open although the live version loses no protection:
@@ -22,6 +23,7 @@ package exposure
 import (
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -38,7 +40,7 @@ func HasProtection(z *zone.Zone) bool {
 			return true
 		}
 	}
-	return hasRule(z, Protects)
+	return hasRule(z, Protects) || len(balancer.Applications(z)) > 0
 }
 
 // Opened returns the protections and rate limits of was that now may lift, for each host. It omits the

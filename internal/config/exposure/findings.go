@@ -19,6 +19,7 @@ const (
 	Authentication Kind = iota + 1 // a password or an authentication service
 	Refusal                        // a block rule, or a fixed response with an error status
 	RateLimit
+	Unlisted // the lists of a PHP application do not name the file
 )
 
 // A Finding is a protection that may be lifted on one host.

@@ -13,8 +13,9 @@ import (
 // A version finds the site, records and rules that apply to a name in one version of a zone.
 type version struct {
 	*zone.Zone
-	sites   map[zone.Name]zone.LoadBalancer
-	proxied map[zone.Name][]zone.Record
+	sites        map[zone.Name]zone.LoadBalancer
+	proxied      map[zone.Name][]zone.Record
+	applications []balancer.Application
 
 	// These cache results that each prefix, finding or host would compute again.
 	routes    map[zone.Name]map[string]route
@@ -37,6 +38,7 @@ func memo[K comparable, V any](cache *map[K]V, key K, compute func() V) V {
 func versionOf(z *zone.Zone) *version {
 	z = cmp.Or(z, new(zone.Zone))
 	v := &version{Zone: z, sites: balancer.Sites(z), proxied: map[zone.Name][]zone.Record{}}
+	v.applications = balancer.Applications(z)
 	for _, r := range z.Records {
 		if r.Proxied {
 			v.proxied[r.Name] = append(v.proxied[r.Name], r)

@@ -27,7 +27,7 @@ func changedRoutes(was, now *version, host zone.Name) []paths {
 	for _, prefix := range prefixesOf(before, after) {
 		old, next := routeOf(before, prefix), routeOf(after, prefix)
 		// The Host header also applies to the pool that a rule selects.
-		if old.hostHeader != next.hostHeader || !reflect.DeepEqual(old.files, next.files) {
+		if old.hostHeader != next.hostHeader || !reflect.DeepEqual(old.files, next.files) || !reflect.DeepEqual(old.php, next.php) {
 			where = append(where, paths{prefix})
 		}
 	}
@@ -83,7 +83,7 @@ func changedSteering(was, now *version, host zone.Name) (changed []*zone.Rule) {
 func (v *version) mixesPaths(host zone.Name) bool {
 	return memo(&v.mixes, host, func() bool {
 		for prefix, r := range v.routesOf(host) {
-			if r.fallbackPage() != "" || v.servesElsewhere(host, prefix, r, v) {
+			if r.php != nil || r.fallbackPage() != "" || v.servesElsewhere(host, prefix, r, v) {
 				return true
 			}
 		}

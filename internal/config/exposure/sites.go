@@ -12,9 +12,10 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// liftedOptions returns the authentications and fixed refusals of a host's site that may be lifted.
+// liftedOptions returns the authentications, fixed refusals and PHP lists of a host's site that may be lifted.
 func (c *comparison) liftedOptions(host zone.Name) Findings {
-	return c.liftedBetween(host, c.was.siteOf(host), c.now.siteOf(host))
+	found := c.liftedBetween(host, c.was.siteOf(host), c.now.siteOf(host))
+	return append(found, c.openedRoots(host)...)
 }
 
 func (c *comparison) liftedBetween(host zone.Name, was, now zone.LoadBalancer) (found Findings) {

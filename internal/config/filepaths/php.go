@@ -111,3 +111,10 @@ func PHPAt(site zone.LoadBalancer, name string) *zone.PHP {
 	}
 	return site.PHP
 }
+
+// NamesScript reports whether a path within an application names a script other than FrontScript. Such a
+// script can act on any request, as /wp-cron.php does, so Guardyn does not request it by itself.
+func NamesScript(name string) bool {
+	script, _, ok := SplitScript(name)
+	return ok && script != FrontScript
+}

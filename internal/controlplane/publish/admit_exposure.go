@@ -156,6 +156,11 @@ func (d *draft) undoEffects(c *change.Change, z change.ZoneRef, impact *rollout.
 	if len(relied) > 0 {
 		add(evidence.KindExposure, relied.Hosts(), relied.Clauses(), "protected", "may be open; later changes rely on "+relied.Names())
 	}
+	// Replay reads no disk, and nobody requests an application's private files, so it cannot see them open.
+	if unlisted := undo.Lifted().OfUnlistedFiles().Except(relied); len(unlisted) > 0 {
+		add(evidence.KindExposure, unlisted.Hosts(), unlisted.Clauses(), "private files", "may be open, because "+unlisted.String())
+		relied = append(relied, unlisted...)
+	}
 	var unnamed exposure.Findings
 	if causes, isOffered := c.Warned[z.ID]; isOffered {
 		causes, unnamed = undo.Warned(causes)

@@ -29,6 +29,8 @@ type URL struct {
 	Clients int
 	// NoStore means that its successful response had Cache-Control: no-store.
 	NoStore bool
+	// Script means that it names a script of a PHP application other than /index.php, such as /cron.php.
+	Script bool
 }
 
 // MayRepeat reports whether Guardyn may send a GET or HEAD for u automatically.
@@ -39,7 +41,7 @@ func MayRepeat(u URL) bool {
 	case u.Source == Asset:
 		// Every reader of the page requests it, so a generated word in it is a version.
 		return !namesCredential(u.Query)
-	case HasSecret(u.Path, u.Query):
+	case u.Script, HasSecret(u.Path, u.Query):
 		return false
 	case u.Source == Refused:
 		// A refused request has no effect, whatever the URL does for those who are admitted.

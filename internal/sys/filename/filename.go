@@ -38,6 +38,9 @@ func Within(name, dir string) bool {
 	return ok && (rest == "" || rest[0] == '/')
 }
 
+// Overlap reports whether one of two directories is within the other.
+func Overlap(a, b string) bool { return Within(a, b) || Within(b, a) }
+
 // Public reports whether no segment of name begins with a dot, except for .well-known (RFC 8615).
 func Public(name string) bool {
 	for segment := range strings.SplitSeq(name, "/") {

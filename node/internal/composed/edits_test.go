@@ -22,6 +22,7 @@ var (
 	backendEdits = []edit{
 		{"origin", (*editor).moveOrigin},
 		{"directory", (*editor).moveDirectory},
+		{"PHP root", (*editor).movePHP},
 		{"Host header", (*editor).setHostHeader},
 		{"route", (*editor).route},
 		{"function", (*editor).function},
@@ -38,6 +39,7 @@ var (
 	}
 	allEdits = slices.Concat(backendEdits, protectionEdits, []edit{
 		{"options of files", (*editor).fileOptions},
+		{"PHP lists", (*editor).phpLists},
 		{"strip", (*editor).strip},
 		{"redirect", (*editor).redirect},
 		{"default pool", (*editor).defaultPool},
@@ -64,6 +66,8 @@ var themes = [][]edit{
 	named("password", "fixed error", "rewrite"),
 	named("password", "public prefix", "options of files"),
 	named("password", "block", "origin"),
+	named("PHP lists", "options of files", "origin"),
+	named("PHP lists", "PHP root", "password", "strip"),
 	named("password", "proxied record", "default pool", "removed site"),
 	named("authentication service", "forward_auth rule", "service's address", "origin"),
 }
@@ -125,16 +129,17 @@ func (e *editor) options(change func(*zone.PathOptions)) {
 			site.Paths[e.path] = o
 			return
 		}
-		o := zone.PathOptions{Pool: strings.Join(site.Pools, ""), Auth: site.Auth, Files: site.Files, Headers: site.Headers}
+		o := zone.PathOptions{Pool: strings.Join(site.Pools, ""), Auth: site.Auth, Files: site.Files, PHP: site.PHP, Headers: site.Headers}
 		change(&o)
 		site.Pools = strings.Fields(o.Pool)
 		site.Auth, site.Files, site.Headers = o.Auth, o.Files, o.Headers
+		site.PHP = o.PHP
 	})
 }
 
 func (e *editor) moveOrigin() {
 	e.options(func(o *zone.PathOptions) {
-		o.Pool = e.newPool(e.path)
+		o.Pool, o.PHP = e.newPool(e.path), nil
 		if o.Files != nil && o.Files.Fallback != zone.FallbackOrigin {
 			o.Files = nil
 		}
@@ -147,10 +152,9 @@ func (e *editor) fileOptions()   { e.serveFiles(false) }
 func (e *editor) serveFiles(moves bool) {
 	e.options(func(o *zone.PathOptions) {
 		files := zone.Files{Fallback: pick(e.history, "", "", zone.FallbackOrigin, "/admin/a"), CleanURLs: e.chance(50)}
-		if moves || o.Files == nil {
-			files.Directory = e.node.directory(e.newBackend())
-		} else {
-			files.Directory = o.Files.Directory
+		files.Directory = e.directoryFor(o, moves)
+		if o.PHP != nil {
+			o.Pool, o.PHP = "", nil
 		}
 		o.Files = &files
 		if files.Fallback != zone.FallbackOrigin {
@@ -158,6 +162,27 @@ func (e *editor) serveFiles(moves bool) {
 		} else if o.Pool == "" {
 			o.Pool = e.newPool(e.path)
 		}
+	})
+}
+
+// directoryFor returns the directory or root of o, or a new one.
+func (e *editor) directoryFor(o *zone.PathOptions, moves bool) string {
+	switch {
+	case !moves && o.Files != nil:
+		return o.Files.Directory
+	case !moves && o.PHP != nil:
+		return o.PHP.Root
+	}
+	return e.node.directory(e.newBackend())
+}
+
+func (e *editor) movePHP()  { e.servePHP(true) }
+func (e *editor) phpLists() { e.servePHP(false) }
+
+func (e *editor) servePHP(moves bool) {
+	e.options(func(o *zone.PathOptions) {
+		o.PHP = &zone.PHP{Root: e.directoryFor(o, moves), Static: pick(e.history, nil, nil, []string{"/admin.html"}, []string{"/"})}
+		o.Pool, o.Files = "php", nil
 	})
 }
 

@@ -53,6 +53,7 @@ func (h *history) firstVersion() *zone.Zone {
 	z := clone(&zone.Zone{ID: "00000000-0000-4000-8000-000000000001", Name: zone.MustName(apex)})
 	z.Records = []zone.Record{aliasTarget}
 	z.Pools["sso"] = poolAt(strictService)
+	z.Pools["php"] = zone.Pool{Origins: []zone.Origin{{Name: "a", Address: phpIP + ":9000", Scheme: zone.SchemeFastCGI}}}
 	z.Lists["office"] = zone.List{Kind: "ip", Items: []string{officeIP}}
 	z.Lists["bans"] = zone.List{Kind: "ip", Items: []string{"192.0.2.200"}}
 	z.Lists["closed"] = zone.List{Kind: "string", Items: []string{"/admin/a"}}
@@ -141,9 +142,11 @@ func withoutProtections(z *zone.Zone) *zone.Zone {
 	delete(z.Rulesets, zone.PhaseCustom)
 	for host, site := range z.LoadBalancers {
 		site.Auth = nil
+		site.PHP = withAllFiles(site.PHP)
 		site.Paths = maps.Clone(site.Paths)
 		for prefix, options := range site.Paths {
 			options.Auth = nil
+			options.PHP = withAllFiles(options.PHP)
 			options.Public = true // a prefix must have some option
 			site.Paths[prefix] = options
 		}
@@ -152,6 +155,13 @@ func withoutProtections(z *zone.Zone) *zone.Zone {
 		z.LoadBalancers[host] = site
 	}
 	return z
+}
+
+func withAllFiles(php *zone.PHP) *zone.PHP {
+	if php == nil {
+		return nil
+	}
+	return &zone.PHP{Root: php.Root, Static: []string{"/"}}
 }
 
 // describe prints the first version, and the edits that lead to the others and to result.

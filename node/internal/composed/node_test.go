@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/fcgi"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -37,14 +38,15 @@ const (
 	// The strict authentication service admits everyone only at laxPath, and the lax one at any path.
 	strictService = "198.51.100.201"
 	laxService    = "198.51.100.202"
+	phpIP         = "198.51.100.203"
 	laxPath       = "/ping"
 
 	backends = 24 // the number of origins, and of directories
 )
 
 var (
-	visitedPaths = []string{"/", "/admin", "/admin.html", "/admin/a", "/docs/a", "/docs/admin/a", "/en/a"}
-	storedFiles  = []string{"/index.html", "/admin.html", "/admin/a", "/docs/a", "/a"}
+	visitedPaths = []string{"/", "/admin", "/admin.html", "/admin/a", "/docs/a", "/docs/admin/a", "/en/a", "/index.php/admin"}
+	storedFiles  = []string{"/index.html", "/admin.html", "/admin/a", "/docs/a", "/a", "/index.php"}
 	originRange  = []netip.Prefix{netip.MustParsePrefix("198.51.100.0/24")}
 )
 
@@ -81,6 +83,9 @@ func startNode(t *testing.T) *node {
 		go server.Serve(must(wires.Host(ip).Listen(ip + ":80")))
 		t.Cleanup(func() { server.Close() })
 	}
+	fpm := must(wires.Host(phpIP).Listen(phpIP + ":9000"))
+	go fcgi.Serve(fpm, http.HandlerFunc(runPHP))
+	t.Cleanup(func() { fpm.Close() })
 	files := staticfiles.Config{Roots: []string{n.root}, Permit: func(_, _, _ string) error { return nil }}
 	proxy := web.NewServer(web.Config{View: n.view.Load, AllowedOrigins: originRange, Files: staticfiles.New(files)})
 	proxy.Adopt(must(wires.Host(nodeIP).Listen(nodeIP+":80")), nil)
@@ -120,6 +125,12 @@ func backendAt(ip string) http.HandlerFunc {
 		w.Header().Set("Content-Type", "text/plain")
 		io.WriteString(w, ip+" "+r.Host+r.URL.Path)
 	}
+}
+
+// runPHP is an application with a resource for each path, in which /index.php/admin is /admin.
+func runPHP(w http.ResponseWriter, r *http.Request) {
+	root := filepath.Base(fcgi.ProcessEnv(r)["DOCUMENT_ROOT"])
+	io.WriteString(w, "php "+root+strings.TrimPrefix(r.URL.Path, "/index.php"))
 }
 
 // validate returns the problems for which a control plane would not publish z.

@@ -106,7 +106,8 @@ func servesFiles(c client.SiteConfig) bool {
 func (a *app) noteUnstripped(c client.SiteConfig) {
 	for _, prefix := range slices.Sorted(maps.Keys(c.Paths)) {
 		p := c.Paths[prefix]
-		if p.PHPRoot != "" && !p.Strip {
+		listsPrefix := slices.ContainsFunc(p.PHPStatic, func(entry string) bool { return filename.Within(entry, prefix) })
+		if p.PHPRoot != "" && !p.Strip && !listsPrefix {
 			a.notef("note: %s/x.php is the script %s%s/x.php; to make it %s/x.php, add --strip\n", prefix, p.PHPRoot, prefix, p.PHPRoot)
 		}
 		if p.Files != "" && !p.Strip && path.Base(p.Files) == path.Base(prefix) {

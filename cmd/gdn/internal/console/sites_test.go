@@ -99,6 +99,22 @@ func TestSiteThatRedirects(t *testing.T) {
 	p.signIn("viewer").get(appSite).want(200, "Authorization: (hidden)", "!s3cret")
 }
 
+func TestSiteFormSetsAndKeepsPHP(t *testing.T) {
+	p := newPlane(t)
+	p.addApp(client.SiteConfig{})
+	v := p.signIn("editor")
+	v.get(appSite).submit("site", "origins", "", "php", "127.0.0.1", "php_root", "/srv/blog", "php_static", "/b\r\n/a", "php_scripts", "/admin",
+		"file_links", "/srv/shared", "path.key", "/wiki", "path.php", "unix:/run/wiki.sock", "path.php_root", "/srv/wiki", "path.php_static", "/skins",
+		"path.php_scripts", "/api").stored()
+	v.get(appSite).submit("site", "https_only", "on").stored()
+	c := p.appConfig()
+	wiki := c.Paths["/wiki"]
+	got := fmt.Sprintln(c.PHP, c.PHPRoot, c.PHPStatic, c.PHPScripts, c.FileLinks, wiki.PHP, wiki.PHPRoot, wiki.PHPStatic, wiki.PHPScripts)
+	if want := "[127.0.0.1:9000] /srv/blog [/a /b] [/admin] [/srv/shared] [unix:/run/wiki.sock] /srv/wiki [/skins] [/api]\n"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestSiteFormSetsEveryOptionAndLosesNone(t *testing.T) {
 	p := newPlane(t)
 	p.addApp(client.SiteConfig{})
@@ -138,7 +154,7 @@ func TestSiteFormSetsEveryOptionAndLosesNone(t *testing.T) {
 		Responses: map[string]zone.FixedResponse{"/gone": {Status: 410, ContentType: "text/html", Body: markup}},
 	}
 	for field, value := range reflect.ValueOf(want).Fields() {
-		if value.IsZero() && field.Name != "Redirect" { // that excludes origins
+		if value.IsZero() && field.Name != "Redirect" && !strings.HasPrefix(field.Name, "PHP") { // those exclude origins
 			t.Errorf("the form does not set %s", field.Name)
 		}
 	}

@@ -80,7 +80,7 @@ func (p *plan) namingPages() []*namingPage {
 // loadAssets requests the assets of the pages from the candidate.
 func (p *plan) loadAssets(ctx context.Context, pages []*namingPage) {
 	var loading errgroup.Group
-	loading.SetLimit(concurrentURLs)
+	loading.SetLimit(concurrencyIn(p.change.After))
 	for _, page := range pages {
 		for i := range page.after {
 			a := &assetCase{Asset: &page.after[i], page: page}

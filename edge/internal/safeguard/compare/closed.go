@@ -29,7 +29,7 @@ func (p *plan) testClosed(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var running errgroup.Group
-	running.SetLimit(concurrentURLs)
+	running.SetLimit(concurrencyIn(p.change.After))
 	for _, c := range p.cases[:p.urls] {
 		// If anonymous visitors also get the page, its stored refusal may be out of date.
 		if c.storedStatus != 0 && !c.public && !c.group.moved {

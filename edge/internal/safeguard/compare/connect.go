@@ -32,6 +32,7 @@ type endpoint struct {
 	name   string // for reports
 	text   string // identifies its configuration
 	secure bool
+	root   string // see withRoot
 }
 
 // connectCase checks that a new origin accepts connections. This covers the origins that get no URL,

@@ -9,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // checkDirectories reports the directories that a change adds and this node cannot serve. It contacts
@@ -17,16 +18,12 @@ func checkDirectories(ctx context.Context, change traffic.Change, recorder *traf
 	if change.After == nil {
 		return &evidence.Impact{}, true
 	}
-	var known []balancer.Directory
+	var live *zone.Zone
 	if change.Before != nil {
-		known = balancer.Directories(change.Before.Config)
+		live = change.Before.Config
 	}
 	var effects, warnings []evidence.ImpactEffect
-	for _, d := range balancer.Directories(change.After.Config) {
-		if slices.ContainsFunc(known, d.Equal) {
-			continue
-		}
-		mistakes, err := traffic.CheckFiles(ctx, recorder, change.After, d.Files)
+	report := func(d balancer.Directory, mistakes []string, err error) {
 		for _, text := range mistakes {
 			warnings = append(warnings, evidence.ImpactEffect{
 				Kind: evidence.KindWarning, Cause: evidence.CauseFiles, Zone: change.Name(), Name: d.Host.String(),
@@ -34,13 +31,26 @@ func checkDirectories(ctx context.Context, change traffic.Change, recorder *traf
 			})
 		}
 		if err == nil || errors.Is(err, traffic.ErrNotSent) {
-			continue
+			return
 		}
 		effects = append(effects, evidence.ImpactEffect{
 			ID:   evidence.EffectID(harmConnect, change.Name(), d.Host.String(), d.Prefix, d.Directory, d.Fallback),
 			Kind: evidence.KindDirectory, Zone: change.Name(), Name: d.Host.String(), Harmful: true,
 			Before: "requests for " + d.Prefix + "/", After: err.Error() + remedy(problem.OfDirectory(err)),
 		})
+	}
+	knownDirectories, knownApplications := balancer.Directories(live), balancer.Applications(live)
+	for _, d := range balancer.Directories(change.After.Config) {
+		if !slices.ContainsFunc(knownDirectories, d.Equal) {
+			mistakes, err := traffic.CheckFiles(ctx, recorder, change.After, d.Files)
+			report(d, mistakes, err)
+		}
+	}
+	for _, a := range balancer.Applications(change.After.Config) {
+		if !slices.ContainsFunc(knownApplications, a.Equal) {
+			mistakes, err := traffic.CheckPHP(ctx, recorder, change.After, a.PHP)
+			report(a.Directory(), mistakes, err)
+		}
 	}
 	if effects == nil {
 		return &evidence.Impact{Effects: warnings}, true

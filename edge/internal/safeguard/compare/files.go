@@ -60,6 +60,7 @@ func (p *plan) addFiles(ctx context.Context) {
 			p.addFilesOf(ctx, d)
 		}
 	}
+	p.addListedFiles(ctx)
 	slices.SortStableFunc(p.files, func(a, b *fileCase) int { return a.turn - b.turn })
 	for _, c := range p.files[min(len(p.files), maxZoneFiles):] {
 		c.gap = gapLimit
@@ -161,9 +162,9 @@ func (c *fileCase) isTakenOverBy(d balancer.Directory) bool {
 	before, after := c.route.before, c.route.after
 	was, now := before.Decision, after.Decision
 	switch {
-	case !was.ReachesOrigin() || len(was.Auth) > 0 || was.SameFiles(now):
+	case !was.ReachesOrigin() || len(was.Auth) > 0 || was.SameFiles(now) && decision.SamePHP(was, now):
 		return false
-	case now.Files == nil || now.Files.Directory != d.Directory:
+	case directoryOf(now) != d.Directory:
 		return false
 	case before.Request.Path != c.request.Path || after.Request.Path != c.request.Path:
 		return false // a redirect or rewrite leads elsewhere, perhaps to a script

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/replay"
 	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
@@ -26,6 +27,8 @@ func (p *plan) refusal(c *fileCase) string {
 		return strconv.Itoa(status)
 	case exposure.AsksToSignIn(status, c.old.Header.Get("Location")):
 		return "redirected to sign in"
+	case replay.Missing(status) && c.wasInRoot():
+		return "a private file of the PHP application"
 	case replay.Missing(status) && c.Kind == filesample.Data && !c.Extra && p.originHasDirectoryOf(c):
 		return strconv.Itoa(status) // as for nginx's "internal"
 	}
@@ -52,7 +55,8 @@ func (p *plan) originHasDirectoryOf(c *fileCase) (has bool) {
 
 // hasSameSides reports whether both compare the same directory with the same origin.
 func (c *fileCase) hasSameSides(other *fileCase) bool {
-	return c.route.after.Decision.Files == other.route.after.Decision.Files && c.newOrigin == other.newOrigin
+	a, b := c.route.after.Decision, other.route.after.Decision
+	return a.Files == b.Files && decision.PHP(a) == decision.PHP(b) && c.newOrigin == other.newOrigin
 }
 
 func (c *fileCase) isOnOrigin() bool {
@@ -100,10 +104,13 @@ func (p *plan) addExposedFiles(all findings) (needsTrial bool) {
 			}
 		}
 		if c.partial && c.turn == 0 && c.isFirstTakeover() {
-			text := "the sample covers only a part of " + c.route.after.Decision.Files.Directory + "; test its subdirectories with gdn site verify --files"
+			text := "the sample covers only a part of " + directoryOf(c.route.after.Decision) + "; test its subdirectories with gdn site verify --files"
 			all.add(p.fileWarning(c.route.host, text, text))
 		}
 		needsTrial = needsTrial || c.gap == gapTime
+	}
+	for host, scripts := range p.closedScripts {
+		paths[warning{host, "PHP would run scripts that the origin refuses"}] = scripts
 	}
 	for w, named := range paths {
 		all.add(p.fileWarning(w.host, w.finding, filesample.Warning(w.finding, named)))

@@ -40,6 +40,10 @@ func (p *plan) addLearned() {
 	for i := range entries {
 		e := &entries[i]
 		r := anonymousRequest(e)
+		if traffic.NamesScript(&r, p.change.Before, p.change.After) {
+			p.noteClosedScript(e, &r)
+			continue
+		}
 		// Another entry or a sample can show that the response has become no-store.
 		if e.Outcome() == learned.Worked && !p.known.MayRepeat(&r, privacy.Visited) {
 			continue

@@ -57,9 +57,9 @@ func (b *Backends) List(ctx context.Context, view *edge.View, recorder *traffic.
 	l.entries = slices.DeleteFunc(l.entries, func(e *listed) bool { return request.Host != "" && e.Host != request.Host })
 	l.entries = l.entries[:min(len(l.entries), evidence.MaxListEntries-runner.MaxAssets)]
 	b.ration(l, min(budget, listedURLs))
-	runAll(ctx, l.entries)
+	l.runAll(ctx, l.entries)
 	assets := l.assets()
-	runAll(ctx, assets)
+	l.runAll(ctx, assets)
 
 	firstLearned := slices.IndexFunc(l.entries, func(e *listed) bool { return e.Source == evidence.SourceLearned })
 	if firstLearned < 0 {
@@ -102,9 +102,9 @@ func (b *Backends) ration(l *listing, budget int) {
 	}
 }
 
-func runAll(ctx context.Context, entries []*listed) {
+func (l *listing) runAll(ctx context.Context, entries []*listed) {
 	var running errgroup.Group
-	running.SetLimit(concurrentURLs)
+	running.SetLimit(concurrencyIn(l.zone))
 	for _, e := range entries {
 		e.Result = cmp.Or(e.Result, evidence.ListNotRun)
 		if e.run == nil {

@@ -58,7 +58,7 @@ func (e endpoint) sameServer(other endpoint) bool {
 	if e.origin == nil || other.origin == nil {
 		return e.name == other.name
 	}
-	return e.origin.Address == other.origin.Address
+	return e.origin.Address == other.origin.Address && e.root == other.root
 }
 
 func without(all, others []endpoint) []endpoint {

@@ -52,6 +52,8 @@ type plan struct {
 	files    []*fileCase
 	sampled  []string // the sites and prefixes whose directories were read for files
 	guards   []*guardCase
+	// closedScripts holds, by host, the scripts that an origin refuses and PHP would run.
+	closedScripts map[string][]string
 	// These are the numbers of cases, connects, remote checks and scans that may run.
 	urls, origins, checked, scanned int
 	mayContact                      bool // the plan may send requests to the live version's origins
@@ -69,7 +71,7 @@ func (b *Backends) newPlan(c *replay.Comparison, recorder *traffic.Recorder, pag
 		handling: sync.OnceValue(func() *traffic.Handling { return traffic.HandlingOf(change) }),
 		edits:    sync.OnceValue(change.Edits),
 		configs:  sync.OnceValue(func() [32]byte { return hashConfigs(change) }),
-		groups:   map[groupKey]*group{}, ruleTexts: map[*rules.Rule]string{},
+		groups:   map[groupKey]*group{}, ruleTexts: map[*rules.Rule]string{}, closedScripts: map[string][]string{},
 	}
 }
 
@@ -248,7 +250,7 @@ func (p *plan) routeOf(r *traffic.Request) *route {
 	was, now := before.Forwarding, after.Forwarding
 	if !decision.SameBackend(was, now) {
 		out.fresh, out.backend = freshOrigins(was, now)
-		out.backend = out.backend || !was.Decision.SameFiles(now.Decision)
+		out.backend = out.backend || !was.Decision.SameFiles(now.Decision) || !decision.SamePHP(was.Decision, now.Decision)
 	}
 	if !out.backend && decision.SameRequest(was, now) {
 		return nil
@@ -317,6 +319,9 @@ func backendText(f decision.Forwarding) string {
 	var texts []string
 	if files := f.Decision.Files; files != nil {
 		texts = append(texts, files.Directory, files.Fallback)
+	}
+	if php := decision.PHP(f.Decision); php != nil {
+		texts = append(texts, fmt.Sprint(*php))
 	}
 	for _, o := range replay.PrimaryOrigins(f) {
 		texts = append(texts, originText(f.Zone, o))

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -67,6 +68,9 @@ func (p *plan) run(ctx context.Context) {
 	if slowest >= slowPage {
 		concurrent *= 2
 	}
+	if slices.ContainsFunc(p.cases[:p.urls], p.reachesPHP) {
+		concurrent = traffic.ConcurrentPHP / 2 // each URL goes to both versions at once
+	}
 	slots, late := make(chan struct{}, concurrent), time.Now().Add(max(startWithin, slowest*3/2))
 	for i, c := range p.cases[:p.urls] {
 		slots <- struct{}{}
@@ -92,7 +96,7 @@ func (p *plan) run(ctx context.Context) {
 // runChecks runs the checks that need no server, and as many others as the plan was allotted.
 func (p *plan) runChecks(ctx context.Context) {
 	var running errgroup.Group
-	running.SetLimit(concurrentURLs)
+	running.SetLimit(concurrencyIn(p.change.After))
 	remote := 0
 	for _, c := range p.checks {
 		if c.remote {
@@ -246,5 +250,10 @@ func (p *plan) fetch(ctx context.Context, v *edge.View, c *urlCase, origin *pool
 }
 
 func (p *plan) runner(v *edge.View, origin *pool.Origin) *runner.Runner {
-	return runner.InProcess(p.node, p.recorder, v, origin)
+	r := runner.InProcess(p.node, p.recorder, v, origin)
+	r.Other = p.change.Before
+	if v == p.Before {
+		r.Other = p.change.After
+	}
+	return r
 }

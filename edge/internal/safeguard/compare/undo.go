@@ -165,8 +165,7 @@ func siteBackend(z *edge.Zone, host, path string) *decision.Decision {
 	if site == nil {
 		return new(decision.Decision)
 	}
-	route := site.Route(path)
-	return &decision.Decision{Pool: route.Pool, Files: route.Files}
+	return decision.BackendOf(site.Route(path))
 }
 
 // endpointsOf returns the origins that serve d while they are healthy, and those that take over.
@@ -180,7 +179,7 @@ func endpointsOf(z *edge.Zone, host string, d *decision.Decision) (primary, stan
 	}
 	for i, name := range pools {
 		if primary = poolEndpoints(z, name); len(primary) > 0 {
-			return primary, poolEndpoints(z, pools[i+1:]...)
+			return withRoot(primary, decision.PHP(d)), poolEndpoints(z, pools[i+1:]...)
 		}
 	}
 	return nil, nil

@@ -104,7 +104,7 @@ func (p *plan) addSampled(g *group) {
 }
 
 func (p *plan) mayRepeat(url page, source privacy.Source) bool {
-	return p.known.MayRepeat(&traffic.Request{Host: url.host, Path: url.path, Query: url.query}, source)
+	return p.known.MayRepeat(&traffic.Request{Host: url.host, Path: url.path, Query: url.query}, source, p.change.Before, p.change.After)
 }
 
 // popular returns the pages that several clients requested, starting with the busiest.
@@ -206,7 +206,7 @@ func (p *plan) addTarget(g *group) {
 		}
 		r, route := p.commonRequest(g, nil, v, "")
 		isWritten := route != nil && route.moved && strings.HasSuffix(route.after.Location, route.after.Last.Target())
-		if isWritten && p.known.MayRepeat(route.after.Last, privacy.Redirect) {
+		if isWritten && p.known.MayRepeat(route.after.Last, privacy.Redirect, p.change.Before, p.change.After) {
 			c := p.addCase(r, route)
 			c.public, c.target = true, route.after.Last
 		}

@@ -146,6 +146,7 @@ func (o *outcome) unserved() bool {
 func (o *outcome) same(p *outcome) bool {
 	if o.served && p.served {
 		return o.Pool == p.Pool && o.Function == p.Function && o.SameFiles(&p.Decision) && o.fixedBody() == p.fixedBody() &&
+			decision.SamePHP(&o.Decision, &p.Decision) &&
 			o.request.Target == p.request.Target && o.request.Authority == p.request.Authority &&
 			o.AddedAuth(&p.Decision) == nil && p.AddedAuth(&o.Decision) == nil
 	}
@@ -182,6 +183,8 @@ func (o *outcome) describe(r *traffic.Request) string {
 		return "handled by function " + o.Function
 	case o.Files != nil:
 		return "served from " + shorten(o.Files.Directory)
+	case decision.PHP(&o.Decision) != nil:
+		return "served by PHP from " + shorten(decision.PHP(&o.Decision).Root)
 	case o.Pool != "":
 		return "routed to pool " + o.Pool
 	case o.computedBy != nil:

@@ -47,6 +47,8 @@ type Runner struct {
 	View *edge.View
 	// URLs, if set, keeps Fetch from following a redirect to a URL that was no-store.
 	URLs traffic.URLs
+	// Other, if set, is the version of the zone with which View is compared. Both must follow the same redirects.
+	Other *edge.Zone
 	// Send serves one request. It may stop reading the body once that contains text, unless text is empty.
 	Send  func(ctx context.Context, r *traffic.Request, text string) (traffic.Reply, error)
 	Query func(ctx context.Context, name zone.Name, qtype zone.RRType) (*mdns.Msg, error)
@@ -161,7 +163,7 @@ func (r *Runner) follow(from *traffic.Request, location string, source privacy.S
 		return next, false
 	}
 	unreachable := r.NoHTTPS && next.TLSVersion != 0 && from.TLSVersion == 0
-	return next, !unreachable && r.URLs.MayRepeat(&next, source)
+	return next, !unreachable && r.URLs.MayRepeat(&next, source, r.View.Host(next.Host), r.Other)
 }
 
 func sameURL(a, b *traffic.Request) bool {

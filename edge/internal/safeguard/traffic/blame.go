@@ -221,7 +221,7 @@ func (z *ZoneWatch) describe(o *outcome, r *watchedRequest, c class) {
 		again := copyOf(r.original)
 		// A dead link that many visitors follow is not personal, although it has never worked.
 		z.urls.AddClient(again, s.client)
-		if z.urls.MayRepeat(again, privacy.Visited) {
+		if z.urls.MayRepeat(again, privacy.Visited, z.Before, z.After) {
 			o.packed = again.pack()
 		}
 	}

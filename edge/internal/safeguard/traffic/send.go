@@ -51,6 +51,8 @@ type Proxy interface {
 	Connect(ctx context.Context, z *edge.Zone, host string, origin *pool.Origin, record edge.Origin) error
 	// CheckFiles implements CheckFiles.
 	CheckFiles(z *edge.Zone, files zone.Files) (warnings []string, _ error)
+	// CheckPHP implements CheckPHP.
+	CheckPHP(z *edge.Zone, php *zone.PHP) (warnings []string, _ error)
 	// SampleFiles implements SampleFiles.
 	SampleFiles(z *edge.Zone, files zone.Files, start string) filesample.Sample
 }
@@ -126,6 +128,15 @@ func Connect(ctx context.Context, r *Recorder, z *edge.Zone, host string, origin
 // CheckFiles returns an error unless the node can serve a directory and its fallback for z. Each warning
 // describes a likely mistake in the directory, and its fix.
 func CheckFiles(ctx context.Context, r *Recorder, z *edge.Zone, files zone.Files) ([]string, error) {
+	return checkDirectory(ctx, r, files.Directory, func(p Proxy) ([]string, error) { return p.CheckFiles(z, files) })
+}
+
+// CheckPHP is like CheckFiles for the root of an application. It runs no script.
+func CheckPHP(ctx context.Context, r *Recorder, z *edge.Zone, php *zone.PHP) ([]string, error) {
+	return checkDirectory(ctx, r, php.Root, func(p Proxy) ([]string, error) { return p.CheckPHP(z, php) })
+}
+
+func checkDirectory(ctx context.Context, r *Recorder, directory string, check func(Proxy) ([]string, error)) ([]string, error) {
 	p, err := r.loadProxy()
 	if err != nil {
 		return nil, err
@@ -135,14 +146,14 @@ func CheckFiles(ctx context.Context, r *Recorder, z *edge.Zone, files zone.Files
 	result := make(chan error, 1)
 	go func() {
 		var err error
-		warnings, err = p.CheckFiles(z, files)
+		warnings, err = check(p)
 		result <- err
 	}()
 	select {
 	case err := <-result:
 		return warnings, err
 	case <-ctx.Done():
-		return nil, errors.New("directory " + files.Directory + " could not be opened in time")
+		return nil, errors.New("directory " + directory + " could not be opened in time")
 	}
 }
 

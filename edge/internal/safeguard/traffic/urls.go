@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/learned"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/privacy"
 )
@@ -91,10 +92,12 @@ func (u *URLs) update(r *Request, change func(*urlFacts)) {
 	u.exact.set(key, facts)
 }
 
-// MayRepeat reports whether the node may request the URL of r without credentials.
-func (u *URLs) MayRepeat(r *Request, source privacy.Source) bool {
+// MayRepeat reports whether the node may request the URL of r without credentials, from the given
+// versions of its zone.
+func (u *URLs) MayRepeat(r *Request, source privacy.Source, versions ...*edge.Zone) bool {
 	facts, _ := u.exact.get(urlKey(r))
 	url := privacy.URL{Path: r.Path, Query: r.Query, Source: source, Clients: max(len(facts.clients), facts.listedClients)}
+	url.Script = NamesScript(r, versions...)
 	switch {
 	case facts.anonymous.seen: // many applications make every page no-store for their editors
 		url.NoStore = facts.anonymous.noStore

@@ -40,7 +40,7 @@ func (z *zoneRun) runList(ctx context.Context, name zone.Name) (*client.CheckLis
 }
 
 // addChecks adds the results of the zone's list.
-func (z *zoneRun) addChecks(r *Report) {
+func (z *zoneRun) addChecks(ctx context.Context, r *Report) {
 	all, err := z.checks()
 	if reason := whyNoList(all, err); reason != "" {
 		s := Skipped.saying("the zone's checks did not run: %s", reason)
@@ -50,7 +50,7 @@ func (z *zoneRun) addChecks(r *Report) {
 	}
 	steps := z.compareOrigins(filter(all.Items, isOfOneOrigin))
 	if steps == nil { // otherwise the other results depend on the origin that each request happened to reach
-		steps = z.judgeList(filter(all.Items, func(i client.CheckItem) bool { return !isOfOneOrigin(i) && !isOfGuard(i) && !r.explains(i) }))
+		steps = z.judgeList(ctx, filter(all.Items, func(i client.CheckItem) bool { return !isOfOneOrigin(i) && !isOfGuard(i) && !r.explains(i) }))
 	}
 	for _, s := range steps[:min(len(steps), maxListed)] {
 		r.add("checks", s)
@@ -95,7 +95,7 @@ func whyNoList(all *client.CheckList, err error) string {
 }
 
 // judgeList returns a step for each fault, or else one that counts the results. Failed steps come first.
-func (z *zoneRun) judgeList(items []client.CheckItem) (steps []Step) {
+func (z *zoneRun) judgeList(ctx context.Context, items []client.CheckItem) (steps []Step) {
 	failed := func(source client.CheckSource) []client.CheckItem {
 		return filter(items, func(i client.CheckItem) bool { return i.Source == source && i.Result == evidence.ListFailed })
 	}
@@ -108,7 +108,8 @@ func (z *zoneRun) judgeList(items []client.CheckItem) (steps []Step) {
 	}
 	for _, assets := range groupBy(failed(evidence.SourceAsset), func(i client.CheckItem) string { return i.Page }) {
 		s := Failed.saying("%s names scripts or styles that do not load: %s", assets[0].Page, showItems(assets))
-		steps = append(steps, s.fix("deploy those files with the page, or build the application with the base path at which it is served"))
+		s = s.fix("deploy those files with the page, or build the application with the base path at which it is served")
+		steps = append(steps, z.explainPHPAsset(ctx, s, assets[0]))
 	}
 	if pages := slices.Concat(failed(evidence.SourceFrontPage), failed(evidence.SourceRequested)); len(pages) > 0 {
 		s := Warning.saying("the nodes' own requests fail: %s", showItems(pages))

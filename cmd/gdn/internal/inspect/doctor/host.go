@@ -207,7 +207,9 @@ func (h *host) checkSaved(ctx context.Context) Step {
 	case h.site != nil && site.HasOnlyPaths(h.site.Config):
 		return OK.saying("only its paths are served")
 	case h.site != nil && h.originsArePending():
-		return Skipped.saying("the saved origins (%s) are not published, so the steps below test the live ones", list(h.site.Config.Origins, ", "))
+		return Skipped.saying("the saved origins (%s) are not published, so the steps below test the live ones", list(slices.Concat(h.site.Config.Origins, h.site.Config.PHP), ", "))
+	case h.site != nil && h.site.Config.PHPRoot != "":
+		return OK.saying("PHP-FPM at %s runs %s", list(h.site.Config.PHP, ", "), h.site.Config.PHPRoot)
 	case h.site != nil:
 		return OK.saying("proxied to %s", list(h.site.Config.Origins, ", "))
 	case h.proxied():

@@ -163,6 +163,7 @@ func (h *host) explainClientError(ctx context.Context, v visit, route *client.Ru
 	notFound := last.status == http.StatusNotFound
 	prefixHasOrigins := len(b.prefix) > 1 && len(b.Origins) > 0
 	fromFiles := final.onlyFiles() && route.Function == "" && (route.Pool == "" || slices.Contains(h.site.Pools, route.Pool))
+	fromPHP := final.PHPRoot != "" && route.Function == ""
 	learned, _ := h.entryBelow(v, evidence.SourceLearned)
 	switch {
 	case len(route.AuthPools) > 0 && last.status == http.StatusForbidden:
@@ -177,6 +178,10 @@ func (h *host) explainClientError(ctx context.Context, v visit, route *client.Ru
 	case notFound && h.isBarePrefix(last.url.Path) && h.visitorsReach(last.url.Path):
 		return Skipped.saying("%s, but visitors' requests below it have succeeded in the last hour", last).
 			fix("check one of their URLs with gdn doctor URL").plainly("declare a check of one of their URLs")
+	case fromPHP && notFound:
+		return h.explainPHPNotFound(ctx, s, final, cmp.Or(route.Path, last.url.Path))
+	case fromPHP:
+		return s.fix("read the application's log, and check that the nodes and PHP-FPM may read the files in %s", final.PHPRoot)
 	case fromFiles && notFound:
 		return h.explainMissingFile(ctx, v, final, cmp.Or(route.Path, last.url.Path))
 	case fromFiles:

@@ -23,7 +23,7 @@ func (h *host) paths() []string {
 	if h.site != nil {
 		paths = append(paths, slices.Sorted(maps.Keys(h.site.Config.Paths))...)
 	}
-	return slices.Compact(paths)
+	return slices.DeleteFunc(slices.Compact(paths), h.namesScript)
 }
 
 // pageURL returns the URL of an element of paths.

@@ -44,7 +44,8 @@ func (h *host) explainFailure(ctx context.Context, s Step, failed hop, route *cl
 	requested := failed.url.Hostname()
 	p, found := h.awaitProblem(ctx, requested, func(p client.RuntimeProblem) bool {
 		backend := !slices.Contains([]problem.Kind{problem.Certificate, problem.Alias, problem.Check}, problem.Kind(p.Kind))
-		return backend && (requested != h.name.String() || h.mayUsePool(route, p.Pool))
+		isOtherFile := problem.Code(p.Code) == problem.PHPFileRefused // it causes only a 404
+		return backend && !isOtherFile && (requested != h.name.String() || h.mayUsePool(route, p.Pool))
 	})
 	if found {
 		s.Observed += "; " + showProblem(p)

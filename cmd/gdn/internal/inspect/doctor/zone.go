@@ -114,7 +114,7 @@ func (c *Checker) run(ctx context.Context, name zone.Name, requested *url.URL) (
 	}
 	z.addMail(ctx, report, name)
 	z.addAuth(ctx, report, name)
-	z.addChecks(report)
+	z.addChecks(ctx, report)
 	if z.addProblems(ctx, report, name); ctx.Err() != nil {
 		report.add("time", Failed.saying("the checks did not finish within %s", Timeout).fix("check one host at a time, or use another resolver"))
 	}
