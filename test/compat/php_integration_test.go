@@ -5,6 +5,7 @@ package compat
 import (
 	"fmt"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 
@@ -79,6 +80,7 @@ func TestIntegrationMigrationIsNotUndoneWithPHP(t *testing.T) {
 	t.Parallel()
 	root, add := phpRoot(t)
 	s := newStandalone(seventhRelease.unpack(t, "standalone").with("GUARDYN_ALLOWED_FILES=" + root))
+	check(t, os.Chmod(s.dir+"/data/secrets.json", 0o600))
 	stop := s.start(nil)
 	s.run(strings.Replace(add, "www.example.com", "php.example", 1))
 	testwait.Eventually(t, "the upgraded node's report", func() error {

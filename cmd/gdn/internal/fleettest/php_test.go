@@ -66,7 +66,7 @@ func (s *phpShop) runScript(w http.ResponseWriter, r *http.Request) {
 	s.countCron(r)
 	if r.Header.Get("X-Guardyn-Repeat") != "" {
 		s.mostRunning.Store(max(s.running.Add(1), s.mostRunning.Load()))
-		time.Sleep(5 * time.Millisecond)
+		<-time.After(5 * time.Millisecond)
 		s.running.Add(-1)
 	}
 	content, _ := os.ReadFile(fcgi.ProcessEnv(r)["SCRIPT_FILENAME"])
@@ -240,6 +240,14 @@ func TestPHPAssetWorksAfterDoctorsFix(t *testing.T) {
 		s.strangerGets(phpHome+"/theme/b.css", http.StatusOK)
 		s.strangerGets(phpHome+"/assets/a.css", http.StatusOK)
 		s.wantNoCron()
+	})
+}
+
+func TestPHPDoctorNamesAStoppedServer(t *testing.T) {
+	runPHPShop(t, func(s *phpShop) {
+		s.add("--php 127.0.0.5:9001 --php-root " + s.root + "/v1")
+		out, _ := s.gdn(exitError, "doctor", "shop.example.com", "--resolver", s.Nodes[0].DNSAddr())
+		wantText(s.t, out, "PHP-FPM: 127.0.0.5:9001", "gdn site set shop.example.com --php ADDRESS")
 	})
 }
 

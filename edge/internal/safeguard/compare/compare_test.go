@@ -483,4 +483,6 @@ func TestRequestsAreBounded(t *testing.T) {
 	})
 }
 
+func (*node) CheckPHP(*edge.Zone, *zone.PHP) ([]string, error) { return nil, nil }
+
 func (*node) CheckFiles(*edge.Zone, zone.Files) ([]string, error) { return nil, nil }
