@@ -5,7 +5,6 @@ package compat
 import (
 	"fmt"
 	"net/http"
-	"os"
 	"strings"
 	"testing"
 
@@ -79,9 +78,13 @@ func TestIntegrationReleaseWithoutPHPKeepsTheRootPrivate(t *testing.T) {
 func TestIntegrationMigrationIsNotUndoneWithPHP(t *testing.T) {
 	t.Parallel()
 	root, add := phpRoot(t)
-	s := newStandalone(seventhRelease.unpack(t, "standalone").with("GUARDYN_ALLOWED_FILES=" + root))
-	check(t, os.Chmod(s.dir+"/data/secrets.json", 0o600))
+	s := newStandalone(newGDN(t, seventhRelease.binary(t)).with("GUARDYN_ALLOWED_FILES=" + root))
 	stop := s.start(nil)
+	s.run("site add earlier.example --no-tls --path /a --respond earlier")
+	s.run(applyDirect)
+	stop()
+	s.gdn = s.using(current(t))
+	stop = s.start(nil)
 	s.run(strings.Replace(add, "www.example.com", "php.example", 1))
 	testwait.Eventually(t, "the upgraded node's report", func() error {
 		_, err := s.try(applyDirect)
