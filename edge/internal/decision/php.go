@@ -50,7 +50,8 @@ func KeepPHP(bare, d *Decision, pool string) {
 		return
 	}
 	if route := d.site.RouteOfPool(pool); route != nil && route.PHP != nil {
-		bare.site, bare.route, bare.responseRoute = d.site, route, route
+		bare.site = d.site
+		bare.route, bare.responseRoute = route, route
 		bare.Pool, bare.php = route.Pool, route.PHP
 	}
 }

@@ -79,7 +79,9 @@ func (v *version) applicationsIn(directories []string) (all []*zone.PHP) {
 // gainedDirectories returns the directories from which next, which has files, may send more than old.
 func gainedDirectories(old, next route) []string {
 	all := directoriesOf(next.files)
-	if old.files == nil || old.redirects || old.stripped != next.stripped || old.fallbackPage() != next.fallbackPage() {
+	hadFiles := old.files != nil && !old.redirects
+	reachesSameFiles := old.stripped == next.stripped && old.fallbackPage() == next.fallbackPage()
+	if !hadFiles || !reachesSameFiles {
 		return all
 	}
 	return slices.DeleteFunc(all, func(dir string) bool { return slices.Contains(directoriesOf(old.files), dir) })

@@ -16,7 +16,8 @@ const fastCGIPrefix = string(zone.SchemeFastCGI) + "://"
 
 // RemovePHP removes the application of p, and the options that need it.
 func RemovePHP(p *Path) {
-	p.PHP, p.PHPRoot, p.PHPStatic, p.PHPScripts = nil, "", nil, nil
+	p.PHP, p.PHPRoot = nil, ""
+	p.PHPStatic, p.PHPScripts = nil, nil
 	if p.Files == "" {
 		p.FileLinks = nil
 	}
@@ -56,7 +57,8 @@ func withPHP(p Path, php *zone.PHP) Path {
 	for _, url := range p.Origins {
 		p.PHP = append(p.PHP, strings.TrimPrefix(url, fastCGIPrefix))
 	}
-	p.Origins, p.PHPRoot, p.FileLinks = nil, php.Root, slices.Clone(php.Links)
+	p.Origins = nil
+	p.PHPRoot, p.FileLinks = php.Root, slices.Clone(php.Links)
 	p.PHPStatic, p.PHPScripts = slices.Clone(php.Static), slices.Clone(php.Scripts)
 	return p
 }
@@ -85,7 +87,7 @@ func checkPHP(before, p Path) error {
 		return nil
 	case len(p.PHP) == 0 && !keepsEmptyPool:
 		return errors.New("php_root needs the address of PHP-FPM at the same place; set php (--php) too")
-	case len(p.Origins) > 0 || p.OriginCA != "" || p.Files != "" || p.Redirect != "":
+	case len(p.Origins) > 0, p.OriginCA != "", p.Files != "", p.Redirect != "":
 		return errors.New("php cannot be combined with origins, files or a redirect at the same place; remove one of them")
 	case p.Fallback != "" || p.CleanURLs:
 		return errors.New("php takes neither fallback nor clean_urls, because /index.php gets the requests that match no file; remove them")

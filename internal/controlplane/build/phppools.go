@@ -39,7 +39,8 @@ func (r *Saved) checkPHPAddresses(z *zone.Zone) (problems []snapshot.Problem) {
 		parsed, err := netip.ParseAddrPort(address)
 		isPrivate := err == nil && originguard.Check(parsed.Addr(), nil) != nil
 		holders := r.Grants.Ranges.Holders(parsed.Addr())
-		if live[address] != "" || isPrivate && slices.Equal(holders, []string{workspace}) {
+		isOwn := isPrivate && slices.Equal(holders, []string{workspace})
+		if isOwn || live[address] != "" {
 			continue
 		}
 		cause := fmt.Sprintf("PHP-FPM at %s is not granted to this workspace alone, which a platform with several workspaces requires", address)

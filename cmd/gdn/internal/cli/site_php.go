@@ -69,11 +69,13 @@ func phpListOption(name, usage string, listOf func(*client.SitePath) *[]string) 
 // switchPHP is the part of replaceBackends in which PHP replaces another backend, or is replaced. given
 // reports whether the command has an option for p. Options that it has stay, so that a conflict is refused.
 func switchPHP(p *client.SitePath, given func(option string) bool) {
-	givesOther := given("files") || given("origin") || given("redirect") && p.Redirect != ""
+	redirects := given("redirect") && p.Redirect != "" // --unset redirect also counts as given
+	givesOther := given("files") || given("origin") || redirects
 	switchesDirectory := p.Files != "" && p.PHPRoot != ""
 	switch {
 	case given("php") && !givesOther && !given("fallback"):
-		p.Origins, p.OriginCA, p.Redirect = nil, "", ""
+		p.Origins, p.OriginCA = nil, ""
+		p.Redirect = ""
 		site.RemoveFiles(p)
 	case givesOther && p.PHPRoot != "" && !slices.ContainsFunc([]string{"php", "php-root", "php-static", "php-scripts"}, given):
 		site.RemovePHP(p)

@@ -161,8 +161,9 @@ func (p *plan) addForNewOrigin(c fileCase, d balancer.Directory) {
 func (c *fileCase) isTakenOverBy(d balancer.Directory) bool {
 	before, after := c.route.before, c.route.after
 	was, now := before.Decision, after.Decision
+	isSameDirectory := was.SameFiles(now) && decision.SamePHP(was, now)
 	switch {
-	case !was.ReachesOrigin() || len(was.Auth) > 0 || was.SameFiles(now) && decision.SamePHP(was, now):
+	case !was.ReachesOrigin() || len(was.Auth) > 0 || isSameDirectory:
 		return false
 	case directoryOf(now) != d.Directory:
 		return false

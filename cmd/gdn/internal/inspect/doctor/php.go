@@ -74,9 +74,11 @@ func (z *zoneRun) explainPHPAsset(ctx context.Context, s Step, asset client.Chec
 // explainUnlisted adds the option that would serve a file of a PHP application, if its lists lack that.
 // The command opens only that file, because doctor cannot see what else its directory holds.
 func (h *host) explainUnlisted(s Step, b backend, name string) (_ Step, isUnlisted bool) {
-	flag, entries, entryOf := "--php-static", b.PHPStatic, filepaths.StaticEntry
+	flag, entries := "--php-static", b.PHPStatic
+	entryOf := filepaths.StaticEntry
 	if script, _, isScript := filepaths.SplitScript(name); isScript {
-		flag, entries, entryOf = "--php-scripts", b.PHPScripts, filepaths.ScriptEntry
+		flag, entries = "--php-scripts", b.PHPScripts
+		entryOf = filepaths.ScriptEntry
 		name = script
 	} else if staticfiles.TypeOf(name) == "" {
 		return s, false
