@@ -59,9 +59,11 @@ func (p repeater) CheckPHP(z *edge.Zone, php *zone.PHP) (warnings []string, _ er
 	}
 	for _, name := range slices.Concat([]string{filepaths.FrontScript}, php.Static, php.Scripts) {
 		_, err := tree.Find(name)
+		// A root may hold only assets, as Debian's directory for the uploads of WordPress does.
+		isOptional := name == filepaths.FrontScript && len(php.Static) > 0
 		if link, ok := errors.AsType[*staticfiles.LinkError](err); ok {
 			warnings = append(warnings, link.Error()+"; "+problem.LinkRefused.Fix())
-		} else if err != nil {
+		} else if err != nil && !isOptional {
 			warnings = append(warnings, "the node cannot find "+name+" in the PHP root "+php.Root)
 		}
 	}

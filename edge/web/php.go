@@ -51,8 +51,6 @@ func (x *exchange) servePHP() bool {
 		x.sendPHPFile()
 	case found.Kind == phproot.Directory && !decision.VisitsDirectory(&x.rule): // a rule may remove the slash
 		x.redirectToDirectory()
-	case strings.Contains(found.PathInfo, "\x00"): // PHP would see only what precedes it
-		x.fail(http.StatusBadRequest, "The path contains a NUL character.")
 	default:
 		x.prepareScript()
 		return false

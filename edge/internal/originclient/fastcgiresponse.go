@@ -131,7 +131,7 @@ func (h *Head) fitLength(body []byte) error {
 // checkExcess examines output beyond Content-Length. White space is harmless, and common after a final
 // "?>". Anything else means that the body has lost its end, for example to a warning before it.
 func checkExcess(excess []byte) error {
-	if len(bytes.TrimSpace(excess)) > 0 {
+	if len(bytes.TrimLeft(excess, " \t\r\n")) > 0 {
 		return malformed("the body is longer than its Content-Length")
 	}
 	return nil

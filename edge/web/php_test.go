@@ -1,0 +1,210 @@
+package web
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/fcgi"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/guardyn-edge/guardyn/edge/health"
+	"github.com/guardyn-edge/guardyn/edge/internal/originclient/origintest"
+	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
+	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
+	"github.com/guardyn-edge/guardyn/internal/sys/staticfiles"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// phpZone returns a zone whose only site is a PHP application.
+func phpZone(address string, php zone.PHP, change ...func(*zone.Zone)) *zone.Zone {
+	z := site(address, scheme(zone.SchemeFastCGI), options(func(b *zone.LoadBalancer) { b.PHP, b.Buffer = &php, true }))
+	delete(z.LoadBalancers, zone.MustName("*.wild.example.com"))
+	for _, f := range change {
+		f(z)
+	}
+	return z
+}
+
+// namesScripts serves FastCGI on l. It responds with the name of the script that PHP would run.
+func namesScripts(l net.Listener) string {
+	go fcgi.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		env := fcgi.ProcessEnv(r)
+		fmt.Fprint(w, "ran ", strings.TrimPrefix(env["SCRIPT_FILENAME"], env["DOCUMENT_ROOT"]))
+	}))
+	return l.Addr().String()
+}
+
+func listenUntilCleanup(t *testing.T, network, address string) net.Listener {
+	l, err := net.Listen(network, address)
+	noError(t, err)
+	t.Cleanup(func() { l.Close() })
+	return l
+}
+
+func withProblemBoard(c *Config) { c.Problems = problem.NewBoard(nil) }
+
+// problemText returns the code and the cause of each current problem.
+func (n *node) problemText() (text string) {
+	for _, p := range problem.OpenOn(n.config.Problems) {
+		text += fmt.Sprintf("%s: %s\n", p.Code, p.Cause)
+	}
+	return text
+}
+
+func TestPHPServesOnlyWhatIsListed(t *testing.T) {
+	dir := t.TempDir()
+	root := dir + "/app"
+	writeTree(t, dir, "/shared/lib.js", "/shared/api.php", "/other/a.js", "/other/a.php")
+	writeTree(t, root, strings.Fields(`/index.php /cron.php /A.PHP /.hidden.php /.env /robots.txt /readme.txt /config.php.bak
+		/admin/index.php /admin/lib/a.php /admin/lib/.htaccess /admin2/a.php /data/a.png /data/index.php /storage/a.png
+		/up/.htaccess /up/a.jpg /up/é.jpg /up/a.php /up/a.php.jpg /up/debug.log /up/.git/a.txt /up/dir.php/a.css /up/old/b/a.jpg
+		/up/plugin/.htaccess /up/plugin/a.css /up/plugin/inc/a.css`)...)
+	for link, target := range map[string]string{
+		"/up/same.jpg": "a.jpg", "/up/data": "../data", "/up/log.txt": "debug.log", "/up/env.txt": "../.env", "/media": "storage",
+		"/up/lib.js": dir + "/shared/lib.js", "/api.php": "../shared/api.php", "/up/other.js": dir + "/other/a.js",
+		"/other.php": "../other/a.php", "/picture.php": "up/a.jpg", "/admin/up": "../up",
+	} {
+		noError(t, os.Symlink(target, root+link))
+	}
+	n := startNode(t, allowFiles(dir))
+	n.publish(phpZone(namesScripts(listenUntilCleanup(t, "tcp", "127.0.0.1:0")), zone.PHP{
+		Root: root, Static: []string{"/media", "/up", "/up/plugin/inc"}, Scripts: []string{"/admin"}, Links: []string{dir + "/shared"},
+	}))
+	for want, targets := range map[string]string{
+		"200 ran /index.php": "/ /page /none.php /index.php/.a /up/ /data /data/ /up/a.jpg/x.php /up/a.jpg/ " +
+			"/admin%2findex.php /up%2Fa.jpg /up/dir.php /" + strings.Repeat("a", 300),
+		"200 ran /cron.php":        "/cron.php //cron.ph%70 /cron.php/ /cron.php/a%2Fb.php /up/../cron.php",
+		"200 ran /admin/index.php": "/admin/", "301 /admin/?a": "/admin?a", "200 ran /api.php": "/api.php", "400": "/cron.php/a%00b /up/a.jpg%00.php",
+		"200 /up/a.jpg": "/up/a.jpg /up/same.jpg", "200 /up/é.jpg": "/up/%C3%A9.jpg", "200 /robots.txt": "/robots.txt",
+		"200 /shared/lib.js": "/up/lib.js", "200 /storage/a.png": "/media/a.png", "200 /up/dir.php/a.css": "/up/dir.php/a.css",
+		"200 /up/plugin/inc/a.css": "/up/plugin/inc/a.css", "200 /up/old/b/a.jpg": "/up/old/b/a.jpg",
+		"404": `/A.PHP /.hidden.php /.env /readme.txt /config.php.bak /admin/lib/a.php /admin2/a.php /data/a.png /data/index.php
+			/up/a.php /up/a.php/b.jpg /up/a.php.jpg /up/debug.log /up/.git/a.txt /up/.htaccess /up/plugin/a.css
+			/up/data/a.png /up/log.txt /up/other.js /other.php /picture.php /admin/up/a.php`,
+	} {
+		for target := range strings.FieldsSeq(targets) {
+			wantSummaries(t, n, map[string]string{"GET " + target: want})
+		}
+	}
+	writeTree(t, root, "/up/old/.htaccess")
+	noError(t, os.Remove(root+"/index.php"))
+	wantSummaries(t, n, map[string]string{"GET /up/old/b/a.jpg": "404", "GET /up/env.txt": "404", "GET /page": "404", "POST /up/a.jpg": "405"})
+}
+
+func TestOnlyAPagesRefusedAssetIsAProblem(t *testing.T) {
+	root := t.TempDir()
+	writeTree(t, root, "/lib/a.css", "/lib/a.php", "/backup.zip")
+	n := startNode(t, allowFiles(root), withProblemBoard)
+	n.publish(phpZone("unix:"+root+"/s", zone.PHP{Root: root}))
+	const ownPage = "Referer: https://www.example.com/"
+	n.get("/lib/a.css")
+	n.get("/lib/a.css", "Referer: https://example.net/")
+	n.get("/lib/a.php", ownPage)
+	n.get("/backup.zip", ownPage)
+	if got := n.problemText(); got != "" {
+		t.Errorf("a scanner caused %s", got)
+	}
+	if got := n.get("/lib/a.css", ownPage); strings.Contains(got.body, "php") {
+		t.Errorf("the visitor learns the reason: %s", got.body)
+	}
+	if got := n.problemText(); got != "php_file_refused: /lib/a.css is not listed; it needs --php-static /lib\n" {
+		t.Errorf("got %q", got)
+	}
+	n.publish(phpZone("unix:"+root+"/s", zone.PHP{Root: root, Static: []string{"/lib"}}))
+	if got := n.get("/lib/a.css", ownPage); got.status != http.StatusOK || n.problemText() != "" {
+		t.Errorf("after the advice: got %d and %q", got.status, n.problemText())
+	}
+}
+
+func TestPHPSocketIsCheckedForEveryRequest(t *testing.T) {
+	dir := t.TempDir()
+	writeTree(t, dir, "/index.php")
+	socket := dir + "/s"
+	var revoked atomic.Bool
+	files := staticfiles.New(staticfiles.Config{Roots: []string{dir}, Permit: func(_, name, _ string) error {
+		if name == socket && revoked.Load() {
+			return origingrant.ErrDirectoryDenied
+		}
+		return nil
+	}})
+	n := startNode(t, withProblemBoard, func(c *Config) { c.Files = files })
+	want := func(address string, code problem.Code) {
+		t.Helper()
+		n.publish(phpZone("unix:"+address, zone.PHP{Root: dir}))
+		status := n.get("/").status
+		got, _, _ := strings.Cut(n.problemText(), ":")
+		if got != string(code) || (status == http.StatusOK) != (code == "") {
+			t.Errorf("got %d and %q, want %q", status, n.problemText(), code)
+		}
+	}
+	first := listenUntilCleanup(t, "unix", socket)
+	want(namesScripts(first), "")
+	revoked.Store(true)
+	want(socket, problem.SocketNotGranted)
+	revoked.Store(false)
+	first.Close()
+	want(socket, problem.SocketMissing)
+	want(namesScripts(listenUntilCleanup(t, "unix", socket)), "")
+
+	outside := namesScripts(listenUntilCleanup(t, "unix", t.TempDir()+"/s"))
+	want(outside, problem.SocketNotAllowed)
+	noError(t, os.Symlink(outside, dir+"/link"))
+	want(dir+"/link", problem.SocketUnusable)
+}
+
+// rawFastCGI gives every connection the same response, and reports how many bytes each has sent.
+func rawFastCGI(t *testing.T, response string) (address string, received <-chan int64) {
+	l, sizes := listenUntilCleanup(t, "tcp", "127.0.0.1:0"), make(chan int64, 8)
+	go func() {
+		for {
+			c, err := l.Accept()
+			if err != nil {
+				return
+			}
+			io.WriteString(c, response)
+			c.(*net.TCPConn).CloseWrite()
+			size, _ := io.Copy(io.Discard, c)
+			c.Close()
+			sizes <- size
+		}
+	}()
+	return l.Addr().String(), sizes
+}
+
+func TestOnlyCompletePHPResponsesAreCached(t *testing.T) {
+	root := t.TempDir()
+	writeTree(t, root, "/index.php")
+	body, end := strings.Repeat("a", 20_000), origintest.EndRequest
+	for name, tt := range map[string]struct {
+		header, ending string
+		cached         bool
+	}{
+		"complete":          {"", end, true},
+		"with a length":     {"Content-Length: 20000\r\n", end, true},
+		"cut":               {"", "", false},
+		"cut, with length":  {"Content-Length: 20000\r\n", "", false},
+		"beyond its length": {"Content-Length: 19000\r\n", end, false},
+		"malformed":         {"", "not a record" + end, false},
+	} {
+		address, _ := rawFastCGI(t, origintest.Stdout("Cache-Control: max-age=600\r\n"+tt.header+"\r\n"+body)+tt.ending)
+		n := startNode(t, allowFiles(root), withSmallCache)
+		n.publish(phpZone(address, zone.PHP{Root: root}))
+		n.get("/")
+		if got := ownCacheStatus(n.get("/").header); strings.Contains(got, "hit") != tt.cached {
+			t.Errorf("%s: the second response has the cache status %q", name, got)
+		}
+	}
+}
+
+func TestHealthCheckOfFastCGIOnlyConnects(t *testing.T) {
+	address, received := rawFastCGI(t, "")
+	checks := health.NewClient(health.ClientConfig{AllowedOrigins: loopback})
+	noError(t, checks.Check(t.Context(), &zone.HealthCheck{Type: "http"}, health.Target{Scheme: zone.SchemeFastCGI, Address: address}))
+	if size := <-received; size != 0 {
+		t.Errorf("the health check sent %d bytes", size)
+	}
+}
