@@ -6,7 +6,7 @@
 #                        tls, h2, tls-fixed, h2-fixed, large, handshake, rules, buffer, buffer-post,
 #                        overload, h2-overload, h2-large, download, urgent,
 #                        password, function, cache, h2-cache, file, large-file, script, script-gz,
-#                        upload, h3, h3-upload, idle, h2-idle, slow-readers and bridge
+#                        php, upload, h3, h3-upload, idle, h2-idle, slow-readers and bridge
 #   ONLY=idle-server     the cost of a server without traffic; takes six minutes, and TMPDIR must be on a disk
 #   ONLY=change          the wait for an edit among 1,000 sites, with TMPDIR on a disk; also change-10,
 #                        change-10000, change-tls, change-fleet and change-heap
@@ -33,6 +33,7 @@ fi
 ! selected "${ONLY:-}" bridge || programs+=(mosquitto)
 [ "${ONLY:-}" = bridge ] || programs+=(nginx wrk h2load)
 [[ ${ONLY:-dns} != *dns* ]] || programs+=(dnsperf)
+! selected "${ONLY:-}" php || programs+=(php-fpm)
 peer knotd knot
 peer nsd nsd
 peer named named

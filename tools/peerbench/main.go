@@ -118,6 +118,7 @@ var rows = []struct {
 	{"large-file", (*bench).largeFileRow},
 	{"script", (*bench).scriptRow},
 	{"script-gz", (*bench).precompressedRow},
+	{"php", (*bench).phpRow},
 	{"upload", (*bench).uploadRow},
 	{"download", (*bench).downloadRow},
 	{"urgent", (*bench).urgentRow},
@@ -192,7 +193,7 @@ func run(o options) error {
 // runRow sets up a benchmark and prints its results.
 func (b *bench) runRow(name string, setUp func(*bench) (row, error)) error {
 	r, err := setUp(b)
-	if errors.Is(err, errNoTun) {
+	if errors.Is(err, errNoTun) || errors.Is(err, errNoPHP) {
 		fmt.Printf("%s: left out, because %v\n\n", name, err)
 		return nil
 	}
