@@ -51,7 +51,8 @@ var (
 	}
 	interop = &Mode{
 		Name: "interop", Tags: []string{"integration", "interop"},
-		Programs: "certbot knot nsd kea-dhcp-ddns tofu tofu-dns", accepts: named("^TestIntegrationInterop"),
+		Programs: "certbot chromium knot nsd kea-dhcp-ddns mariadb mediawiki mediawiki-libraries npm php-apps php-fpm tofu tofu-dns",
+		accepts: named("^TestIntegrationInterop"),
 	}
 	dist = &Mode{
 		Name: "dist", Tags: []string{"integration", "dist"}, Postgres: true,
