@@ -6,7 +6,7 @@ PATH=$PATH:/usr/sbin:/sbin
 retry=$(dirname "$0")/retry.sh
 
 php_libraries='libacl1 libapparmor1 libargon2-1 libsodium23 libxml2 tzdata'
-mediawiki_libraries='libedit2 libgd3 libonig5'
+php_site_libraries='libedit2 libgd3 libonig5'
 
 packages_for() {
 	case $1 in
@@ -26,7 +26,7 @@ packages_for() {
 	java) echo default-jre-headless ;;
 	kea-dhcp-ddns) echo kea-dhcp-ddns-server ;;
 	mariadb) echo mariadb-server-core mariadb-client-core ;; # these have no service
-	mediawiki-libraries) echo "$mediawiki_libraries" ;;
+	php-site-libraries) echo "$php_site_libraries" ;;
 	mke2fs) echo e2fsprogs ;;
 	mmdebstrap) echo mmdebstrap debian-archive-keyring ;;
 	mosquitto_pub) echo mosquitto-clients ;;
@@ -54,7 +54,7 @@ installed() {
 	mariadb) command -v mariadbd && command -v mariadb-install-db && command -v my_print_defaults ;;
 	gcc) command -v gcc && [ -e /usr/include/stdlib.h ] ;;
 	gitweb) [ -e /usr/share/gitweb/gitweb.cgi ] && perl -MCGI -e1 2>/dev/null ;;
-	mediawiki-libraries) dpkg -s $mediawiki_libraries 2>/dev/null ;;
+	php-site-libraries) dpkg -s $php_site_libraries 2>/dev/null ;;
 	minio) command -v minio || [ -x "$conda_prefix/minio/bin/minio" ] ;;
 	tofu) command -v tofu || [ -x "$conda_prefix/tofu/bin/tofu" ] ;;
 	knot) command -v knotd ;;
@@ -91,9 +91,10 @@ unpack() (
 trees=${XDG_CACHE_HOME:-$HOME/.cache}/guardyn
 tree_packages() {
 	case $1 in
-	mediawiki) # with the extensions that php-apps lacks
+	php-sites) # what the PHP applications of the manual need besides php-apps
 		php=$(apt-cache depends php-fpm | grep -o 'php[0-9.]\+-fpm')
-		echo "${php%-fpm}"-{cli,gd,intl,mbstring} mediawiki mediawiki-classes
+		echo "${php%-fpm}"-{cli,gd,intl,mbstring} mediawiki mediawiki-classes phpmyadmin roundcube-core
+		apt-cache depends --recurse --important phpmyadmin roundcube-core | grep -E '^(php-|libjs-|node-jquery|node-popper)'
 		;;
 	php-apps)
 		php=$(apt-cache depends php-fpm | grep -o 'php[0-9.]\+-fpm')
@@ -163,7 +164,7 @@ for program; do
 			install_from_conda kubernetes kubernetes-{server,node,client}=1.34 kubernetes-helm=4.2 etcd docker-compose
 		continue
 		;;
-	mediawiki | php-apps | prometheus-web | radicale)
+	php-apps | php-sites | prometheus-web | radicale)
 		[ -d "$trees/$program" ] || servers+=" $program"
 		continue
 		;;
@@ -180,7 +181,7 @@ done
 unpack_servers() {
 	for server in $servers; do
 		case $server in
-		mediawiki | php-apps | prometheus-web | radicale) [ -d "$trees/$server" ] || unpack_tree "$server" || return ;;
+		php-apps | php-sites | prometheus-web | radicale) [ -d "$trees/$server" ] || unpack_tree "$server" || return ;;
 		*) [ -x "$unpacked/$server" ] || unpack "$server" || return ;;
 		esac
 	done

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	phpManual     = "../../docs/guide/php.md"
+	phpManual     = "../../docs/guide/sites.md"
 	adminPassword = "correct-horse-battery-7"
 )
 
@@ -32,13 +32,17 @@ type debianHost struct {
 }
 
 func startDebianHost(t *testing.T, host string) *debianHost {
-	h := &debianHost{machine: newMachine(t, gdn), t: t, tree: t.TempDir(), host: host}
+	h := &debianHost{machine: newMachine(t, gdn), t: t, host: host}
+	tree, err := os.MkdirTemp("", "php") // the test's name could make a socket's path too long
+	h.must(err)
+	t.Cleanup(func() { os.RemoveAll(tree) })
+	h.tree = tree
 	_, port, _ := net.SplitHostPort(h.http)
 	h.url = "http://" + host + ":" + port
 	cache, err := os.UserCacheDir()
 	h.must(err)
 	const browser = "../../cmd/gdn/internal/console/browser/" // its packages include Playwright
-	h.run("cp", "-a", cache+"/guardyn/php-apps/.", cache+"/guardyn/mediawiki/.", "testdata/php/.",
+	h.run("cp", "-a", cache+"/guardyn/php-apps/.", cache+"/guardyn/php-sites/.", "testdata/php/.",
 		browser+"package.json", browser+"package-lock.json", h.tree)
 	h.run("npm", "ci", "--prefix", h.tree, "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier")
 
@@ -48,11 +52,12 @@ func startDebianHost(t *testing.T, host string) *debianHost {
 		"--no-defaults", "--datadir=" + h.tree + "/db", "--user=" + account.Username, "--innodb-log-file-size=16M", "--skip-name-resolve",
 	}
 	h.run("mariadb-install-db", append(database, "--auth-root-authentication-method=normal")...)
-	setup := h.file("setup.sql", "CREATE DATABASE wordpress;\n")
+	setup := h.file("setup.sql", "CREATE DATABASE wordpress;\nGRANT ALL ON *.* TO admin@localhost IDENTIFIED BY '"+adminPassword+"';\n")
 	h.serve("/db.sock", "mariadbd", append(database, "--skip-networking", "--socket="+h.tree+"/db.sock", "--init-file="+setup)...)
 
 	extensions := filepath.Dir(h.find("/usr/lib/php/*/mysqli.so"))
-	h.appendTo("/php.ini", fmt.Sprintf("extension_dir = %s\nmysqli.default_socket = %[2]s/db.sock\nsys_temp_dir = %[2]s\n", extensions, h.tree))
+	h.appendTo("/php.ini", fmt.Sprintf("extension_dir = %s\nmysqli.default_socket = %[2]s/db.sock\nsys_temp_dir = %[2]s\nsession.save_path = %[2]s\n", extensions, h.tree))
+	h.appendTo("/php.ini", "include_path = .:"+h.tree+"/usr/share/php\n")
 	const socket = "/run/php/php8.2-fpm.sock"
 	h.appendTo("/run/php/conf", fmt.Sprintf("[global]\nerror_log = %[1]s/php.log\n[www]\nlisten = %[1]s%s\npm = static\npm.max_children = 5\n", h.tree, socket))
 	h.serve(socket, "php-fpm", "-n", "-F", "-R", "-c", h.tree+"/php.ini", "-y", h.tree+"/run/php/conf")
@@ -99,26 +104,33 @@ func (h *debianHost) appendTo(name, text string) {
 	h.must(os.WriteFile(h.tree+name, append(old, text...), 0o644))
 }
 
+var debianPath = regexp.MustCompile(`/(usr/share|var/lib|etc|run/php)/`)
+
 // relocated returns the text of a file, with Debian's absolute paths moved into the tree.
 func (h *debianHost) relocated(file string) string {
 	text, err := os.ReadFile(file)
 	h.must(err)
-	return regexp.MustCompile(`/(usr/share|var/lib|etc|run/php)/`).ReplaceAllString(string(text), h.tree+"$0")
+	return debianPath.ReplaceAllString(string(text), h.tree+"$0")
 }
 
-// followManual runs the commands in the manual's block for the host.
+// relocate rewrites the scripts in the given files and directories that have Debian's absolute paths.
+func (h *debianHost) relocate(names ...string) {
+	for _, name := range names {
+		found := h.run("grep", "-rlE", "--include=*.php", debianPath.String(), h.tree+name)
+		for file := range strings.FieldsSeq(found) {
+			h.must(os.WriteFile(file, []byte(h.relocated(file)), 0o644))
+		}
+	}
+}
+
+// followManual runs the manual's command for the host.
 func (h *debianHost) followManual() {
-	block := regexp.MustCompile("gdn site add " + h.host + " [^`]*").FindString(h.relocated(phpManual))
-	if block == "" {
+	command := regexp.MustCompile("site add " + h.host + " --php [^`]*").FindString(h.relocated(phpManual))
+	if command == "" {
 		h.t.Fatalf("%s has no command for %s", phpManual, h.host)
 	}
-	for line := range strings.Lines(strings.ReplaceAll(block, "\\\n", "")) {
-		args := strings.Fields(line)[1:]
-		if args[1] == "add" {
-			args = append(args, "--no-tls")
-		}
-		h.t.Log(h.gdn(args...))
-	}
+	args := strings.Fields(strings.ReplaceAll(command, "\\\n", ""))
+	h.t.Log(h.gdn(append(args, "--no-tls")...))
 }
 
 func (h *debianHost) useInChromium(application string) {
@@ -146,7 +158,7 @@ func (h *debianHost) wantRefused(paths ...string) {
 func TestIntegrationInteropWordPress(t *testing.T) {
 	h := startDebianHost(t, "blog.example.com")
 	config := h.tree + "/usr/share/wordpress/wp-config.php"
-	h.must(os.WriteFile(config, []byte(h.relocated(config)), 0o644))
+	h.relocate("/usr/share/wordpress/wp-config.php")
 	h.must(os.Rename(h.tree+"/wordpress-config.php", h.tree+"/etc/wordpress/config-"+h.host+".php"))
 	h.php("/wordpress-install.php", filepath.Dir(config), h.url, adminPassword)
 	h.followManual()
@@ -170,4 +182,23 @@ func TestIntegrationInteropMediaWiki(t *testing.T) {
 	const root = "/var/lib/mediawiki"
 	deleted := strings.TrimPrefix(h.find(root+"/images/deleted/*/*/*/*.png"), h.tree+root)
 	h.wantRefused(deleted, "/composer.json", "/maintenance/update.php", "/mw-config/index.php")
+}
+
+func TestIntegrationInteropPHPMyAdmin(t *testing.T) {
+	h := startDebianHost(t, "db.example.com")
+	h.relocate("/usr/share/php", "/usr/share/phpmyadmin", "/etc/phpmyadmin")
+	h.appendTo("/etc/phpmyadmin/conf.d/offline.php", "<?php $cfg['VersionCheck'] = false;")
+	h.followManual()
+	h.useInChromium("phpmyadmin")
+	h.wantRefused("/libraries/vendor_config.php", "/sql/create_tables.sql")
+}
+
+func TestIntegrationInteropRoundcube(t *testing.T) {
+	h := startDebianHost(t, "mail.example.com")
+	h.relocate("/usr/share/php", "/usr/share/roundcube")
+	h.appendTo("/etc/roundcube/config.inc.php",
+		"<?php $config = ['db_dsnw' => 'mysql://root@unix("+h.tree+"/db.sock)/mysql', 'session_storage' => 'php'];")
+	h.followManual()
+	h.useInChromium("roundcube")
+	h.wantRefused("/plugins/jqueryui/jqueryui.php")
 }

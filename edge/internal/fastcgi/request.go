@@ -51,6 +51,9 @@ type Params struct {
 }
 
 // Begin starts a request at the end of b. It asks the server to close the connection afterwards.
+//
+// The worker then waits until the node closes it too. FCGI_KEEP_CONN and a further record would save that
+// wait, but PHP-FPM's status page would count each request twice, and ever more workers as active.
 func Begin(b []byte) Params {
 	body := [8]byte{1: responder}
 	b = appendHeader(b, typeBeginRequest, len(body))

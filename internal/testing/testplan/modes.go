@@ -51,7 +51,7 @@ var (
 	}
 	interop = &Mode{
 		Name: "interop", Tags: []string{"integration", "interop"},
-		Programs: "certbot chromium knot nsd kea-dhcp-ddns mariadb mediawiki mediawiki-libraries npm php-apps php-fpm tofu tofu-dns",
+		Programs: "certbot chromium knot nsd kea-dhcp-ddns mariadb npm php-apps php-fpm php-sites php-site-libraries tofu tofu-dns",
 		accepts: named("^TestIntegrationInterop"),
 	}
 	dist = &Mode{

@@ -1,5 +1,5 @@
 // Usage: node visit.mjs APPLICATION URL PASSWORD CHROMIUM
-// Signs in, edits a page and uploads a picture. It fails if any request to the site does.
+// Uses an application as its administrator would. It fails if any request to the site does.
 import assert from 'node:assert/strict';
 import { chromium } from 'playwright-core';
 
@@ -84,8 +84,25 @@ async function mediawiki() {
   await submit('#mw-content-text button[type=submit]');
 }
 
+async function phpmyadmin() {
+  await page.goto('/');
+  await page.fill('#input_username', 'admin');
+  await page.fill('#input_password', password);
+  await submit('#input_go');
+  await page.goto('/index.php?route=/sql&db=mysql&table=global_priv');
+  assert.match(await page.innerText('.table_results'), /admin/);
+  await page.goto('/doc/html/index.html');
+}
+
+// Signing in would need a mail server.
+async function roundcube() {
+  await page.goto('/');
+  await page.waitForSelector('#rcmloginuser.form-control'); // a script adds the class
+  await wantPicture('#logo');
+}
+
 try {
-  await { wordpress, mediawiki }[application]();
+  await { wordpress, mediawiki, phpmyadmin, roundcube }[application]();
 } catch (error) {
   console.log(page.url(), await page.innerText('body'));
   throw error;
