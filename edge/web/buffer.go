@@ -202,8 +202,10 @@ func (x *exchange) readAhead(call *originclient.Call) originclient.ReadAhead {
 	if x.php != nil {
 		workerIsFree = call.Buffered() // PHP-FPM's worker waits until the node has read everything
 	}
-	if workerIsFree || !x.buffers() ||
-		isStream(h.Get("Content-Type")) || http1.EqualFold(h.Get("X-Accel-Buffering"), "no") {
+	if workerIsFree || !x.buffers() {
+		return nil
+	}
+	if isStream(h.Get("Content-Type")) || http1.EqualFold(h.Get("X-Accel-Buffering"), "no") {
 		return nil
 	}
 	return responseBuffer{x}

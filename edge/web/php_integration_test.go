@@ -241,10 +241,14 @@ func TestIntegrationPHPFollowsASwitchedLink(t *testing.T) {
 }
 
 func TestIntegrationRootThatPHPCannotSeeIsAProblem(t *testing.T) {
-	// PHP-FPM sees an empty directory, as in a container that lacks the volume.
-	r := startPHPRig(t, "unshare", "--map-root-user", "--mount", "sh", "-ec", `mount -t tmpfs none v1; exec "$@"`, "sh")
-	wantSummaries(t, r.node, map[string]string{"GET /": "502"})
-	if got := r.problemText(); !strings.HasPrefix(got, "php_root_unseen") || !strings.Contains(got, "/v1/index.php") {
-		t.Errorf("got %q", got)
+	for name, script := range map[string]string{
+		"a container without the volume": `mount -t tmpfs none v1; exec "$@"`,
+		"open_basedir":                   `exec "$@" -d open_basedir=/none -d log_errors=1 -d display_errors=0`,
+	} {
+		r := startPHPRig(t, "unshare", "--map-root-user", "--mount", "sh", "-ec", script, "sh")
+		wantSummaries(t, r.node, map[string]string{"GET /": "502"})
+		if got := r.problemText(); !strings.HasPrefix(got, "php_root_unseen") || !strings.Contains(got, "/v1/index.php") {
+			t.Errorf("%s: got %q", name, got)
+		}
 	}
 }

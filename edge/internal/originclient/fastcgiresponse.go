@@ -46,12 +46,22 @@ func (o *scriptOutput) Read(p []byte) (int, error) {
 // Stderr returns the start of what the script of c has written to its error output.
 func Stderr(c *Call) []byte { return c.output.decoder.Stderr }
 
-// ErrScriptUnknown reports that PHP-FPM cannot find a file that the node has found.
+// ErrScriptUnknown reports that PHP-FPM cannot find or open a file that the node has found.
 var ErrScriptUnknown = errors.New("PHP-FPM cannot see the script")
 
-// scriptUnknown is the only sign that a 404 comes from PHP-FPM itself. A script's own messages begin
-// with "PHP message".
-const scriptUnknown = "Primary script unknown"
+// lacksScript reports whether a response comes from PHP-FPM itself, because it could not start the script.
+// Its text is the only sign of that. Scripts log what visitors send, but after the words "PHP message".
+func lacksScript(status int, stderr, body []byte) bool {
+	if status != http.StatusNotFound && status != http.StatusForbidden {
+		return false
+	}
+	if bytes.HasPrefix(stderr, []byte("Primary script unknown")) {
+		return true
+	}
+	// Permissions and open_basedir can cause a warning first, so the body must confirm this message.
+	isOwnPage := string(body) == "Access denied.\n" || string(body) == "No input file specified.\n"
+	return isOwnPage && bytes.Contains(stderr, []byte("Unable to open primary script"))
+}
 
 // impliedStatusLine turns the header section of a CGI response into that of an HTTP response.
 const impliedStatusLine = "HTTP/1.1 200 OK\r\n"
@@ -68,7 +78,7 @@ func (c *Call) readScriptHead(conn *conn) (received bool, err error) {
 	if err := h.parseCGI(string(in[:n])); err != nil {
 		return true, err
 	}
-	if s := c.Request.Script; h.Status == http.StatusNotFound && bytes.HasPrefix(Stderr(c), []byte(scriptUnknown)) {
+	if s := c.Request.Script; lacksScript(h.Status, Stderr(c), rest) {
 		return true, fmt.Errorf("%w %s%s", ErrScriptUnknown, s.Root, s.Name)
 	}
 	ended := c.output.decoder.Ended()
