@@ -392,6 +392,8 @@ var unlisted = []namedLimit{
 	{"Log lines about 413s and buffers", limit{"edge/web maxWarnings", "n", "edge/web TestWarningsOfAllZonesAreLimited TestEvery413IsLoggedAtALimitedRate"}},
 	{"Retries after an HTTP/2 origin retires a connection", limit{"edge/internal/originclient maxRetired", "n", "edge/web TestUnprocessedRequestIsRetried"}},
 	{"Window of a stream from a near HTTP/2 origin", limit{"edge/internal/originclient baseWindow", "b", "edge/web TestSlowReaderHoldsBackItsHTTP2Origin"}},
+	{"FastCGI variable", limit{"edge/internal/fastcgi maxContent", "b", "edge/internal/originclient TestRequestsThatFastCGICannotCarry"}},
+	{"Logged error output of a PHP script", limit{"edge/internal/fastcgi maxStderr", "b", "edge/internal/originclient TestScriptHeadersAndErrorsHaveSeparateLimits"}},
 	{"Health check response header size", limit{"edge/health maxHead", "b", "edge/health TestClient"}},
 	{"Stored origin error length", limit{"edge/pool maxReason", "b", "cmd/gdn/internal/host/edgehost TestPoolReport"}},
 	{"Previous releases in a node's report", limit{"internal/protocol/problem MaxTotal", "n", "internal/protocol/problem TestOverlapsDoNotDisplaceProblems"}},
