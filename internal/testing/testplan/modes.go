@@ -52,7 +52,7 @@ var (
 	interop = &Mode{
 		Name: "interop", Tags: []string{"integration", "interop"},
 		Programs: "certbot chromium knot nsd kea-dhcp-ddns mariadb npm php-apps php-fpm php-sites php-site-libraries tofu tofu-dns",
-		accepts: named("^TestIntegrationInterop"),
+		accepts:  named("^TestIntegrationInterop"),
 	}
 	dist = &Mode{
 		Name: "dist", Tags: []string{"integration", "dist"}, Postgres: true,
