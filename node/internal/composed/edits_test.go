@@ -180,6 +180,9 @@ func (e *editor) movePHP()  { e.servePHP(true) }
 func (e *editor) phpLists() { e.servePHP(false) }
 
 func (e *editor) servePHP(moves bool) {
+	if e.chance(60) {
+		e.path = "/" // the only file that a list can name is at the top
+	}
 	e.options(func(o *zone.PathOptions) {
 		o.PHP = &zone.PHP{Root: e.directoryFor(o, moves), Static: pick(e.history, nil, nil, []string{"/admin.html"}, []string{"/"})}
 		o.Pool, o.Files = "php", nil

@@ -191,7 +191,7 @@ func TestOfferedCommandsWork(t *testing.T) {
 var readingFixes = []string{
 	"gdn change show {name}", "gdn check list {zone}", "gdn dnssec status {zone}", "gdn doctor", "gdn doctor {host}", "gdn doctor {zone}",
 	"gdn events {zone} --kind failed", "gdn node list", "gdn record list {zone} --name {host}", "gdn record list {zone} --type ALIAS",
-	"gdn tls status {zone}", "gdn tsig list {zone}", "gdn zone delegation {zone}", "gdn zone serial {zone}",
+	"gdn site show {host}", "gdn tls status {zone}", "gdn tsig list {zone}", "gdn zone delegation {zone}", "gdn zone serial {zone}",
 }
 
 func TestOfferedReadsChangeNothing(t *testing.T) {
