@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
+	"github.com/guardyn-edge/guardyn/internal/config/filepaths"
 	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -105,6 +106,31 @@ func whyWider(was, now *zone.PHP) string {
 	}
 	if was.Root != now.Root && filename.Overlap(was.Root, now.Root) { // the same lists then name other files
 		return "moves php_root to " + now.Root
+	}
+	return ""
+}
+
+// openedPHPName returns a path that loses the authentication which a prefix keeps, or "". That happens to
+// /index.php/admin when PHP goes. It counts only if a rule may send that path to the same backend as
+// before, because otherwise the content goes with PHP.
+func (c *comparison) openedPHPName(host zone.Name, was, now zone.LoadBalancer, prefix string) string {
+	if was.Paths[prefix].Auth == nil || now.Paths[prefix].Auth == nil {
+		return ""
+	}
+	var names []string
+	if short, ok := filepaths.WithoutFrontScript(prefix); ok {
+		names = append(names, short)
+	}
+	for i, char := range prefix {
+		if char == '/' {
+			names = append(names, prefix[:i]+filepaths.FrontScript+prefix[i:])
+		}
+	}
+	losesPHP := func(name string) bool { return filepaths.PHPAt(was, name) != nil && filepaths.PHPAt(now, name) == nil }
+	for _, name := range names {
+		if losesPHP(name) && !NeedsAuth(now, name) && len(c.now.rulesFor(host, selectsBackend)) > 0 {
+			return name
+		}
 	}
 	return ""
 }

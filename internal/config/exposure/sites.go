@@ -1,6 +1,7 @@
 package exposure
 
 import (
+	"cmp"
 	"maps"
 	"net/http"
 	"slices"
@@ -36,7 +37,7 @@ func (c *comparison) liftedBetween(host zone.Name, was, now zone.LoadBalancer) (
 		if f, lifted := c.liftedAuth(host, prefix, authOf(was, prefix), remaining); lifted {
 			found = append(found, f)
 		}
-		if file := openedFile(was, now, prefix); file != "" {
+		if file := cmp.Or(openedFile(was, now, prefix), c.openedPHPName(host, was, now, prefix)); file != "" {
 			f, _ := c.liftedAuth(host, prefix, authOf(was, prefix), nil)
 			f.Cause, f.paths = "separates "+file+" from "+prefix, paths{file}
 			found = append(found, f)
