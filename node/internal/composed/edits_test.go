@@ -66,7 +66,7 @@ var themes = [][]edit{
 	named("password", "fixed error", "rewrite"),
 	named("password", "public prefix", "options of files"),
 	named("password", "block", "origin"),
-	named("PHP lists", "options of files", "origin"),
+	named("PHP lists", "options of files"),
 	named("PHP lists", "PHP root", "password", "strip"),
 	named("password", "proxied record", "default pool", "removed site"),
 	named("authentication service", "forward_auth rule", "service's address", "origin"),
