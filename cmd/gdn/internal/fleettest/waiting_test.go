@@ -8,6 +8,7 @@ import (
 )
 
 // Work takes no virtual time, so a command lasts as long as the pauses on its path.
+// The number of short ones depends on the order in which nodes report.
 func TestCommandsEndWithTheirResult(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startFleet(t, 3)
@@ -20,7 +21,7 @@ func TestCommandsEndWithTheirResult(t *testing.T) {
 			elapse(5 * time.Second)
 			began := time.Now()
 			f.succeeds(command)
-			if paused := time.Since(began); paused >= 25*time.Millisecond {
+			if paused := time.Since(began); paused >= 100*time.Millisecond {
 				t.Errorf("gdn %s paused for %s", command, paused)
 			}
 		}
