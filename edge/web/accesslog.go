@@ -52,8 +52,8 @@ func (x *exchange) notePassword(rule *rules.Rule, err error) {
 
 // findZone sets the zone of a request that was rejected before its host was looked up.
 func (x *exchange) findZone() {
-	if x.view == nil {
-		x.view = x.server.config.View()
+	if x.zone == nil && x.view == nil {
+		x.takeView()
 	}
 	if x.zone != nil || x.view == nil {
 		return

@@ -104,6 +104,7 @@ type exchange struct {
 	authCookies        []string // Set-Cookie values from authentication services
 
 	// Access log data.
+	version   uint64 // of view, which a tunnel gives up
 	log       logDetails
 	logged    []string // matched log rules and the rule that ended the request
 	originErr error

@@ -33,10 +33,18 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, conn *http1.Conn)
 	x.ended = true
 }
 
+// takeView fixes the configuration that serves the request.
+func (x *exchange) takeView() {
+	x.view = x.server.config.View()
+	if x.view != nil {
+		x.version = x.view.Version()
+	}
+}
+
 // handle validates, routes and responds to a request that arrived at start.
 func (x *exchange) handle(start time.Time) {
 	s, r := x.server, x.r
-	x.view = s.config.View()
+	x.takeView()
 	if x.serveLocalChallenge() {
 		return
 	}

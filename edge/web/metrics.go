@@ -180,7 +180,7 @@ func (s *Server) finish(x *exchange, start, end time.Time) {
 		attrs = append(attrs, slog.String("tls", strings.TrimPrefix(tls.VersionName(x.r.TLS.Version), "TLS ")))
 	}
 	if x.zone != nil {
-		attrs = append(attrs, slog.String("zone", x.zone.Config.Name.String()), slog.Uint64("version", x.view.Version()))
+		attrs = append(attrs, slog.String("zone", x.zone.Config.Name.String()), slog.Uint64("version", x.version))
 	}
 	if x.cache.Outcome() != "" {
 		attrs = append(attrs, slog.String("cache", x.cache.Outcome()))

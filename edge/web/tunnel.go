@@ -60,6 +60,8 @@ func (x *exchange) tunnel(call *originclient.Call) {
 		return
 	}
 	x.endTrace(x.server.config.Now()) // a tunnel may last for days
+	// A view holds every zone, so each tunnel would keep a whole old configuration in memory.
+	x.view, x.cache.View = nil, nil
 	x.w.bytes += int64(len(t.Buffered))
 	x.w.bytes += t.Join(client)
 }

@@ -7,9 +7,11 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"weak"
 
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
@@ -47,6 +49,26 @@ func TestUpgradeResponseHasTheRequestID(t *testing.T) {
 		synctest.Wait()
 		if id, got := res.Header.Get(requestIDHeader), strings.Join(log.lines(), "\n"); id == "" || !strings.Contains(got, id) {
 			t.Errorf("request ID %q, log %s", id, got)
+		}
+	})
+}
+
+func TestTunnelDoesNotKeepItsView(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log logBuffer
+		n := startTunnelNode(t, func(c *Config) { c.AccessLog = slog.New(slog.NewJSONHandler(&log, nil)) })
+		first := weak.Make(n.live.Load())
+		c := n.openTunnel(http.StatusSwitchingProtocols)
+		n.publish(site(memoryOrigin))
+		synctest.Wait()
+		runtime.GC()
+		if first.Value() != nil {
+			t.Error("the first view is still in memory")
+		}
+		c.Close()
+		synctest.Wait()
+		if got := strings.Join(log.lines(), "\n"); !strings.Contains(got, `"version":1`) {
+			t.Errorf("want the version that opened the tunnel in %s", got)
 		}
 	})
 }
