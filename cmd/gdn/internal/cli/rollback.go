@@ -118,6 +118,7 @@ func (a *app) rollback(ctx context.Context, c *api.Client, f rollbackFlags) erro
 	passesLaterWrites := keptBy(target) != "" || hasWarning(target, "renewal_lost")
 	isUnusual := !isRoutine(target.Plan) || target.Resealed || passesLaterWrites
 	a.detailed = choosesMethod || isUnusual || refused
+	a.inDoubt = leavesDoubt(target.Plan)
 	if !a.json {
 		if err := a.previewChange(target.Plan, f.accept, f.DryRun); err != nil {
 			return err

@@ -9,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
 
 // visitorWait is enough for a busy site to get a request, and for its node to report the failure.
@@ -29,6 +30,9 @@ func (a *app) awaitVisitors(ctx context.Context, res liveResult) {
 
 // leavesDoubt reports whether the replay of a plan has predicted failures, or could not rule them out.
 func leavesDoubt(p *api.Plan) bool {
+	if slices.ContainsFunc(p.Zones, mayBringBackend) {
+		return true
+	}
 	impact := p.Impact
 	if impact == nil || impact.Nodes == 0 || len(impact.Unreplayed) > 0 {
 		return true
@@ -37,4 +41,11 @@ func leavesDoubt(p *api.Plan) bool {
 		return true
 	}
 	return slices.ContainsFunc(impact.Zones, func(z evidence.ZoneCoverage) bool { return z.OptedOut || z.NeedsTrial })
+}
+
+// mayBringBackend reports whether a change can add an origin or a function. Replay has no requests for
+// a new site, and an origin that accepts its test connection can still fail them.
+func mayBringBackend(z plan.ZoneChange) bool {
+	isBackend := func(l plan.Line) bool { return l.Kind == "pools" || l.Kind == "functions" }
+	return z.Action == plan.ActionAdd || slices.ContainsFunc(z.Lines, isBackend)
 }

@@ -1,6 +1,7 @@
 package fleettest_test
 
 import (
+	"net/http"
 	"strings"
 	"sync"
 	"testing"
@@ -44,18 +45,37 @@ func TestResultInDoubtShowsTheFirstVisitorsFailure(t *testing.T) {
 				if !test.firstVersion {
 					f.Publish()
 				}
-				elapse(5 * time.Second)
-				var visitor sync.WaitGroup
-				defer visitor.Wait()
-				visitor.Go(func() {
-					elapse(400 * time.Millisecond)
-					if _, _, err := f.Nodes[0].Request("http://www.example.org/"); err != nil {
-						t.Error(err)
-					}
-				})
 				command := "site add www.example.org --no-tls --origin 127.0.0.1:3999 " + test.flags
-				f.prints(strings.Fields(command), "! www.example.org: origin: 127.0.0.1:3999: connection refused")
+				f.printsWithLateVisitor(command, "! www.example.org: origin: 127.0.0.1:3999: connection refused")
 			})
 		})
 	}
+}
+
+func TestOriginThatOnlyConnectsIsInDoubt(t *testing.T) {
+	for name, earlierHost := range map[string]string{"new zone": "a.example.com", "new site": "a.example.org"} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				f := startFleet(t, 1)
+				f.succeeds("site add " + earlierHost + " --no-tls --now --origin " + f.Origin("page"))
+				closing := f.Serve(":0", func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+				f.printsWithLateVisitor("site add www.example.org --no-tls --publish --origin "+closing, "without a usable response")
+			})
+		})
+	}
+}
+
+// printsWithLateVisitor runs a command, and requests www.example.org shortly after its start.
+func (f fleet) printsWithLateVisitor(command, want string) {
+	f.t.Helper()
+	elapse(5 * time.Second)
+	var visitor sync.WaitGroup
+	defer visitor.Wait()
+	visitor.Go(func() {
+		elapse(400 * time.Millisecond)
+		if _, _, err := f.Nodes[0].Request("http://www.example.org/"); err != nil {
+			f.t.Error(err)
+		}
+	})
+	f.prints(strings.Fields(command), want)
 }
