@@ -108,10 +108,10 @@ func (x *exchange) refusePHPFile() {
 	found := x.php
 	x.fail(http.StatusNotFound, noSuchFile)
 	x.log.refusal = found.Name + " " + found.Reason
-	if found.Option == "" {
+	if found.Fix == "" {
 		return
 	}
-	x.log.refusal += "; it needs " + found.Option
+	x.log.refusal += "; " + found.Fix
 	if x.requestsOwnAsset(found.Name) {
 		x.board().Failed(string(x.zone.Config.ID), x.directoryFailure(problem.PHPFileRefused, x.log.refusal))
 	}

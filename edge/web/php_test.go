@@ -111,7 +111,7 @@ func TestOnlyAPagesRefusedAssetIsAProblem(t *testing.T) {
 	if got := n.get("/lib/a.css", ownPage); strings.Contains(got.body, "php") {
 		t.Errorf("the visitor learns the reason: %s", got.body)
 	}
-	if got := n.problemText(); got != "php_file_refused: /lib/a.css is not listed; it needs --php-static /lib\n" {
+	if got := n.problemText(); got != "php_file_refused: /lib/a.css is not listed; if it is meant to be public, add /lib to the entries of --php-static\n" {
 		t.Errorf("got %q", got)
 	}
 	n.publish(phpZone("unix:"+root+"/s", zone.PHP{Root: root, Static: []string{"/lib"}}))

@@ -43,8 +43,8 @@ type Result struct {
 	Root string
 	// Name is the script or file within Root. PathInfo follows a script in the path.
 	Name, PathInfo string
-	// Reason completes a sentence that begins with a refused Name. Option would serve it, if any does.
-	Reason, Option string
+	// Reason completes a sentence that begins with a refused Name. Fix says how to serve it, if an option can.
+	Reason, Fix string
 }
 
 // Site returns the directories of an application.
@@ -184,7 +184,7 @@ func (a *application) admit(l *list, name string, found staticfiles.Entry) Resul
 	}
 	entry, reason := a.entryOf(l, name)
 	if reason != "" {
-		return l.refuse(name, reason, name)
+		return a.refuse(l, name, reason, name)
 	}
 	target := strings.TrimPrefix(found.Path, a.tree.Root)
 	if target == name || !filename.Within(found.Path, a.tree.Root) {
@@ -194,7 +194,7 @@ func (a *application) admit(l *list, name string, found staticfiles.Entry) Resul
 		return Result{Kind: l.kind, Name: name}
 	}
 	if _, reason := a.entryOf(l, target); reason != "" {
-		return l.refuse(name, "leads to "+target+", which "+reason, target)
+		return a.refuse(l, name, "leads to "+target+", which "+reason, target)
 	}
 	return Result{Kind: l.kind, Name: name}
 }
@@ -217,10 +217,15 @@ func (a *application) entryOf(l *list, name string) (entry, reason string) {
 }
 
 // refuse suggests a narrow entry for the file unlisted: a script itself, or the directory of an asset.
-func (l *list) refuse(name, reason, unlisted string) Result {
+func (a *application) refuse(l *list, name, reason, unlisted string) Result {
+	if _, isStatic := filepaths.StaticEntry(a.php, path.Dir(unlisted)); isStatic && l.kind == Script {
+		reason += ", and is among the static files, where a visitor may have uploaded it"
+	}
 	entry := unlisted
 	if dir := path.Dir(unlisted); l.kind == File && dir != "/" {
 		entry = dir
 	}
-	return Result{Name: name, Reason: reason, Option: l.option + " " + entry}
+	// The option replaces its list, so this must not read like a flag to paste.
+	fix := "if it is meant to be public, add " + entry + " to the entries of " + l.option
+	return Result{Name: name, Reason: reason, Fix: fix}
 }

@@ -53,6 +53,9 @@ func (s *Sites) headline(p zonediff.Phrase) []string {
 	if b.Files != nil {
 		words = append(words, "files "+b.Files.Directory)
 	}
+	if b.PHP != nil {
+		words = append(words, phpOf(p.Edit))
+	}
 	if b.Redirect != "" {
 		words = append(words, "redirect to "+b.Redirect)
 	}
@@ -68,8 +71,18 @@ func (s *Sites) headline(p zonediff.Phrase) []string {
 	return words
 }
 
+// phpOf describes the PHP application of a whole site.
+func phpOf(site zonediff.Edit) string {
+	for _, p := range site.Fields().Phrases() {
+		if slices.Equal(p.Path, []string{"php"}) {
+			return p.Words
+		}
+	}
+	return "PHP"
+}
+
 // ofEveryNewSite holds the options that the headline has, and those that a new site gets by default.
-var ofEveryNewSite = []string{"pools", "files.directory", "redirect", "redirect_from", "https_only", "no_cache", "buffer"}
+var ofEveryNewSite = []string{"pools", "files.directory", "php", "redirect", "redirect_from", "https_only", "no_cache", "buffer"}
 
 // isImplied reports whether the phrase of a load balancer's field adds nothing to the site's other phrases.
 func (s *Sites) isImplied(p zonediff.Phrase) bool {

@@ -251,6 +251,13 @@ func TestPHPDoctorNamesAStoppedServer(t *testing.T) {
 	})
 }
 
+func TestPHPResultNamesWhatIsPublic(t *testing.T) {
+	runPHPShop(t, func(s *phpShop) {
+		out := s.succeeds("site add shop.example.org --no-tls --now " + s.php("/assets"))
+		wantText(s.t, out, "added site, PHP in "+s.root+"/v1; static files /assets")
+	})
+}
+
 func TestPHPOptions(t *testing.T) {
 	runPHPShop(t, func(s *phpShop) {
 		const add = "site add shop.example.com "
