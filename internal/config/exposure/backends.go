@@ -22,6 +22,8 @@ func GainsBackend(current, next *zone.Zone) bool {
 // Moved returns the hosts that both versions serve, but not from the same backends. Either may be nil.
 func Moved(current, next *zone.Zone) (moved []zone.Name) {
 	was, now := versionOf(current), versionOf(next)
+	// With other lists, an application still has the same server and data.
+	was.ignoresPHPLists, now.ignoresPHPLists = true, true
 	for _, host := range hostsOf(was, now) {
 		differences := slices.Concat(newBackends(was, now, host), newBackends(now, was, host))
 		if len(differences) > 0 && was.serves(host) && now.serves(host) {

@@ -16,6 +16,8 @@ type version struct {
 	sites        map[zone.Name]zone.LoadBalancer
 	proxied      map[zone.Name][]zone.Record
 	applications []balancer.Application
+	// ignoresPHPLists identifies an application only by its root and its servers.
+	ignoresPHPLists bool
 
 	// These cache results that each prefix, finding or host would compute again.
 	routes    map[zone.Name]map[string]route

@@ -138,10 +138,14 @@ func (c *comparison) openedPHPName(host zone.Name, was, now zone.LoadBalancer, p
 // applicationOf identifies what a route with PHP serves. Each name includes the root, because one
 // PHP-FPM can run unrelated applications.
 func (v *version) applicationOf(r route) []string {
-	all := append([]string{r.php.Root}, r.php.Links...)
+	all := []string{r.php.Root}
 	for _, origin := range v.originsOf(r.pools...) {
 		all = append(all, r.php.Root+" runs on "+origin)
 	}
+	if v.ignoresPHPLists {
+		return all
+	}
+	all = append(all, r.php.Links...)
 	for _, entry := range r.php.Static {
 		all = append(all, r.php.Root+" sends "+entry)
 	}
