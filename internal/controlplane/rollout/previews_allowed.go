@@ -36,13 +36,18 @@ func (s *Previews) withRefusals(ctx context.Context, change Sides, impact *Impac
 	out := *impact
 	out.Effects = slices.Clone(impact.Effects)
 	var refusals []evidence.ImpactEffect
-	for _, z := range change.Next.Delta(change.Live).Changed {
+	changed := change.Next.Delta(change.Live).Changed
+	var needed []string
+	for _, z := range changed {
+		needed = append(needed, newDirectories(model.ZoneIn(change.Live, z.ID), z)...)
+	}
+	for _, z := range changed {
 		live := model.ZoneIn(change.Live, z.ID)
 		refusals = append(refusals, s.refusedOrigins(nodes, live, z)...)
-		refusals = append(refusals, s.refusedSockets(nodes, live, z)...)
-		s.explainDirectories(nodes, out.Effects, z)
+		refusals = append(refusals, s.refusedSockets(nodes, live, z, needed)...)
+		s.explainDirectories(nodes, out.Effects, z, needed)
 		if change.Live == nil { // nodes replay no first version, so they have reported nothing
-			refusals = append(refusals, s.refusedDirectories(nodes, z)...)
+			refusals = append(refusals, s.refusedDirectories(nodes, z, needed)...)
 		}
 	}
 	refusals = refusals[:min(len(refusals), evidence.MaxEffects)]
@@ -107,7 +112,7 @@ func (s *Previews) DirectoryProblems(ctx context.Context, z *zone.Zone) (problem
 	if err != nil {
 		return nil, err
 	}
-	for _, e := range s.refusedDirectories(nodes, z) {
+	for _, e := range s.refusedDirectories(nodes, z, newDirectories(nil, z)) {
 		problems = append(problems, model.Problem{Zone: e.Zone, Object: "site " + e.Name, Code: string(problem.DirectoryUnusable), Message: e.After})
 	}
 	return problems, nil
@@ -143,32 +148,32 @@ func (s *Previews) refusedOrigins(nodes reportingNodes, live, z *zone.Zone) (eff
 	return effects
 }
 
-func (s *Previews) refusedSockets(nodes reportingNodes, live, z *zone.Zone) (effects []evidence.ImpactEffect) {
+func (s *Previews) refusedSockets(nodes reportingNodes, live, z *zone.Zone, needed []string) (effects []evidence.ImpactEffect) {
 	published := origingrant.Paths(live)
 	for _, p := range origingrant.Paths(z) {
 		if !p.Socket || slices.Contains(published, p) {
 			continue
 		}
-		if text := s.refusalOfDirectory(nodes, path.Dir(p.Name)); text != "" {
+		if text := s.refusalOfDirectory(nodes, path.Dir(p.Name), needed); text != "" {
 			effects = append(effects, refusalEffect(z, p.Object, p.String(), text))
 		}
 	}
 	return effects
 }
 
-func (s *Previews) refusedDirectories(nodes reportingNodes, z *zone.Zone) (effects []evidence.ImpactEffect) {
+func (s *Previews) refusedDirectories(nodes reportingNodes, z *zone.Zone, needed []string) (effects []evidence.ImpactEffect) {
 	for _, d := range balancer.DirectoriesAndRoots(z) {
 		effects = append(effects, evidence.ImpactEffect{
 			ID: evidence.EffectID(causeAllowList, d.Host.String(), d.Prefix), Kind: evidence.KindDirectory,
 			Zone: z.Name.String(), Name: d.Host.String(), Before: "requests for " + d.Prefix + "/", Harmful: true,
 		})
 	}
-	s.explainDirectories(nodes, effects, z)
+	s.explainDirectories(nodes, effects, z, needed)
 	return slices.DeleteFunc(effects, func(e evidence.ImpactEffect) bool { return e.Cause != causeAllowList })
 }
 
 // explainDirectories adds the nodes and the fix to the refusals of directories, which nodes report themselves.
-func (s *Previews) explainDirectories(nodes reportingNodes, effects []evidence.ImpactEffect, z *zone.Zone) {
+func (s *Previews) explainDirectories(nodes reportingNodes, effects []evidence.ImpactEffect, z *zone.Zone, needed []string) {
 	for i := range effects {
 		e := &effects[i]
 		if e.Kind != evidence.KindDirectory || e.Zone != z.Name.String() {
@@ -178,20 +183,42 @@ func (s *Previews) explainDirectories(nodes reportingNodes, effects []evidence.I
 			if d.Host.String() != e.Name {
 				continue
 			}
-			if text := s.refusalOfDirectory(nodes, d.Directory); text != "" {
+			if text := s.refusalOfDirectory(nodes, d.Directory, needed); text != "" {
 				e.After, e.Cause = "directory "+d.Directory+" is "+text, causeAllowList
 			}
 		}
 	}
 }
 
-// refusalOfDirectory returns "" if every node allows a directory.
-func (s *Previews) refusalOfDirectory(nodes reportingNodes, dir string) string {
+// newDirectories returns the directories of the files and sockets that z adds to live, which may be nil.
+func newDirectories(live, z *zone.Zone) (dirs []string) {
+	published := origingrant.Paths(live)
+	for _, p := range origingrant.Paths(z) {
+		switch {
+		case slices.Contains(published, p):
+		case p.Socket:
+			dirs = append(dirs, path.Dir(p.Name))
+		default:
+			dirs = append(dirs, p.Name)
+		}
+	}
+	return dirs
+}
+
+// refusalOfDirectory returns "" if every node allows a directory. A new value replaces the whole
+// setting, so the advice also allows the other directories that the change needs.
+func (s *Previews) refusalOfDirectory(nodes reportingNodes, dir string, needed []string) string {
 	names, lists := nodes.refusing(func(l *nodeproto.AllowLists) bool { return fleet.AllowsPath(l, dir) })
 	if names == nil {
 		return ""
 	}
-	value := strings.Join(append(slices.Clone(lists.Files), dir), ",")
+	advised := nodeproto.AllowLists{Files: slices.Clone(lists.Files)}
+	for _, d := range append(slices.Clip(needed), dir) {
+		if !fleet.AllowsPath(&advised, d) {
+			advised.Files = append(advised.Files, d)
+		}
+	}
+	value := strings.Join(advised.Files, ",")
 	if len(names) < len(nodes) {
 		return refusedBy(names, "GUARDYN_ALLOWED_FILES="+value)
 	}
