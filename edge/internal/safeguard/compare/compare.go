@@ -164,6 +164,9 @@ func (b *Backends) recall(p *plan) *evidence.Impact {
 	for _, c := range p.files {
 		groups = append(groups, urlOf(&c.request))
 	}
+	for _, g := range p.unlistedGroups() {
+		groups = append(groups, "unlisted "+g.String())
+	}
 	slices.Sort(groups)
 	p.key = blake3.Sum256(fmt.Appendf(nil, "%x %q", p.configs(), slices.Compact(groups)))
 

@@ -245,6 +245,7 @@ func (p *plan) result() *evidence.Impact {
 		coverage.NeedsTrial = coverage.NeedsTrial || len(g.samples) > 0 && !judged[g]
 	}
 	coverage.NeedsTrial = p.addLatency(all) || coverage.NeedsTrial
+	p.addUnlisted(all)
 	p.addBrokenAssets(all)
 	p.addHeaders(all)
 	tests := p.tests(all) // the findings below have other sources

@@ -7,10 +7,13 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/internal/phproot"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/learned"
+	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/replay"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/config/filepaths"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/filesample"
 	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 	"github.com/guardyn-edge/guardyn/internal/sys/staticfiles"
@@ -42,6 +45,44 @@ func withRoot(endpoints []endpoint, php *zone.PHP) []endpoint {
 		e.name += " with the root " + php.Root
 	}
 	return endpoints
+}
+
+// unlists reports whether a successful request got a file or script that its application no longer
+// lists. Say that php_scripts loses /admin. No comparison may run /admin/edit.php, or repeat the URL
+// of one client, but the lists alone show that the node will refuse it.
+func (r *route) unlists(s *traffic.Sample) bool {
+	was, now := decision.PHP(r.before.Decision), decision.PHP(r.after.Decision)
+	if was == nil || now == nil || r.moved || r.target || s.Local || s.Status == 0 {
+		return false
+	}
+	name := requesttarget.Decode(strings.TrimPrefix(r.before.Request.Path, r.before.Decision.Prefix))
+	if script, _, isScript := filepaths.SplitScript(name); isScript {
+		name = script
+	} else if s.Response().Header["Accept-Ranges"] == nil {
+		return false // the node sends that header with files, so this came from /index.php
+	}
+	return phproot.Listed(was, name) && !phproot.Listed(now, name)
+}
+
+// unlistedGroups returns the groups that have an unlisted sample, in a stable order.
+func (p *plan) unlistedGroups() (groups []*group) {
+	for _, g := range p.groups {
+		if g.unlisted != nil {
+			groups = append(groups, g)
+		}
+	}
+	slices.SortFunc(groups, func(a, b *group) int { return strings.Compare(a.String(), b.String()) })
+	return groups
+}
+
+// addUnlisted reports those groups with the ID of a compared 404, so that one consent covers both.
+func (p *plan) addUnlisted(all findings) {
+	for _, g := range p.unlistedGroups() {
+		e := p.effect(g.host, &harm{harmStatus, "served", "no longer listed in php_static or php_scripts"}, g.cause)
+		e.Example = replay.Example(&g.unlisted.Request)
+		e.Cause = evidence.BackendCause(evidence.ClientErrors, g.unlisted.Method+" "+g.path)
+		all.add(e, g)
+	}
 }
 
 // addListedFiles adds a sample of the files that each application sends in place of an origin.

@@ -108,6 +108,8 @@ type group struct {
 	samples        []*visit // the successful ones
 	volume         float64
 	splitsSessions bool // see addSessions
+	// unlisted is one of the samples whose file or script leaves the lists of a PHP application, or nil.
+	unlisted *visit
 }
 
 // visit is a sampled request.
@@ -169,6 +171,9 @@ func (p *plan) addForwarded(ctx context.Context) {
 			g.samples = append(g.samples, v)
 			if route.splitsSessions() && v.usesCookies() {
 				g.splitsSessions = true
+			}
+			if g.unlisted == nil && route.unlists(&s) {
+				g.unlisted = v
 			}
 			g.volume += s.Volume
 		}
