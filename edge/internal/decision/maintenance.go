@@ -19,7 +19,8 @@ func (d *Decision) ApplyMaintenance(r *Request) bool {
 	}
 	d.respond(Block, m.Rule)
 	d.RetryAfter = m.RetryAfter
-	d.Auth, d.Fixed, d.Files, d.php = nil, nil, nil, nil
+	d.Auth, d.Fixed = nil, nil
+	d.Files, d.php = nil, nil
 	d.Pool, d.Function = "", ""
 	return true
 }

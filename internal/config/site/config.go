@@ -158,7 +158,8 @@ func SetRoot(c *Config, p Path) {
 
 // RemoveFiles removes the directory of p, and the options that need it.
 func RemoveFiles(p *Path) {
-	p.Files, p.Fallback, p.CleanURLs = "", "", false
+	p.Files, p.Fallback = "", ""
+	p.CleanURLs = false
 	if p.PHPRoot == "" {
 		p.FileLinks = nil
 	}

@@ -128,7 +128,8 @@ func (w *writer) sitePools(b *zone.LoadBalancer, before, c Config) {
 	// A pool without enabled origins is described by no URLs, but the site still uses it.
 	keepsEmptyPool := len(b.Pools) > 0 && len(old.urls) == 0
 	onlyPaths := HasOnlyPaths(c) && !keepsEmptyPool
-	if len(wanted.urls) == 0 && (onlyFiles || onlyPaths || c.Redirect != "") {
+	needsNoPool := onlyFiles || onlyPaths || c.Redirect != ""
+	if len(wanted.urls) == 0 && needsNoPool {
 		b.Pools, b.Fallback, b.Sticky = nil, "", nil
 		if c.OriginCA != "" {
 			w.reject("origin_ca", errors.New("the site has no origins; remove origin_ca"))
@@ -188,8 +189,9 @@ func (w *writer) paths(saved map[string]zone.PathOptions, before, wanted map[str
 		}
 		o := zone.PathOptions{Public: p.Public, Buffer: p.Buffer, Redirect: p.Redirect, Files: w.files(field, p), PHP: phpOf(p), Headers: headersOf(p)}
 		settings.Copy(settings.Prefix, &o, &p)
+		keepsBackend := p.Files == old.Files && p.Redirect == ""
 		// A pool without enabled origins is described by no URLs, but the prefix still uses it.
-		keepsEmptyPool := saved[prefix].Pool != "" && len(poolURLs(old)) == 0 && p.Files == old.Files && p.Redirect == ""
+		keepsEmptyPool := saved[prefix].Pool != "" && len(poolURLs(old)) == 0 && keepsBackend
 		if len(poolURLs(p)) > 0 || keepsEmptyPool {
 			own := balancer.PartPoolName(w.z.Name, w.host, prefix, balancer.RolePath)
 			o.Pool = w.pool(field, field+": origin_ca", saved[prefix].Pool, own, servers{poolURLs(old), old.OriginCA}, servers{poolURLs(p), p.OriginCA})

@@ -71,9 +71,11 @@ func (d describer) describeInPool(p *Problem) {
 		p.subject += ": " + p.server
 	}
 	for i, o := range origins {
-		flag, placeholder, value := "--origin", "URL", site.URL(o)
+		flag, placeholder := "--origin", "URL"
+		value := site.URL(o)
 		if balancer.IsFastCGI(o) {
-			flag, placeholder, value = "--php", "ADDRESS", o.Address
+			flag, placeholder = "--php", "ADDRESS"
+			value = o.Address
 		}
 		if i == at {
 			p.Target.Backend = append(p.Target.Backend, flag, placeholder)

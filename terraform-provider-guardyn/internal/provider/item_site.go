@@ -98,7 +98,9 @@ func siteFields(z *zone.Zone, host zone.Name) (fields, error) {
 		if site.HasOnlyPaths(c) {
 			c.Paths, c.Responses = nil, nil
 		}
-		c.Origins, c.PHP, c.Files, c.Redirect = nil, nil, "", "" // without its record, the site sends no request to them
+		// Without its record, the site sends no request to these.
+		c.Origins, c.PHP = nil, nil
+		c.Files, c.Redirect = "", ""
 	}
 	return convert[fields](c)
 }

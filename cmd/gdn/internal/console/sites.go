@@ -104,7 +104,8 @@ func addSite(r *request) error {
 		checkDirectory()
 		c.Auth = auth()
 		f.Reject("host", errorOf(site.ParseHost(host)))
-		if isBlank(f.Field("origins")) && isBlank(f.Field("files")) && isBlank(f.Field("redirect")) && isBlank(f.Field("php")) && isBlank(f.Field("php_root")) {
+		isFilled := func(name string) bool { return !isBlank(f.Field(name)) }
+		if !slices.ContainsFunc([]string{"origins", "files", "redirect", "php", "php_root"}, isFilled) {
 			f.Reject("origins", errors.New("enter an origin, or files or a redirect below"))
 		}
 		if o.Zone != "" {

@@ -52,7 +52,10 @@ func withRoot(endpoints []endpoint, php *zone.PHP) []endpoint {
 // of one client, but the lists alone show that the node will refuse it.
 func (r *route) unlists(s *traffic.Sample) bool {
 	was, now := decision.PHP(r.before.Decision), decision.PHP(r.after.Decision)
-	if was == nil || now == nil || r.moved || r.target || s.Local || s.Status == 0 {
+	staysPHP := was != nil && now != nil
+	isSameFile := !r.moved && !r.target
+	wasServed := !s.Local && s.Status != 0
+	if !staysPHP || !isSameFile || !wasServed {
 		return false
 	}
 	name := requesttarget.Decode(strings.TrimPrefix(r.before.Request.Path, r.before.Decision.Prefix))

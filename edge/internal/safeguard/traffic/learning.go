@@ -213,7 +213,9 @@ func (l *lesson) requestHeader() learned.Lines {
 		default:
 			isOwn := credential.Header(name) || strings.HasPrefix(name, "X-")
 			isFromProxy := strings.HasPrefix(name, "X-Forwarded-") || fieldname.AddressClaim(name)
-			value, keep = redacted, isOwn && !isFromProxy && named < learnedNames && plainWord().MatchString(name)
+			isFromClient := isOwn && !isFromProxy
+			value = redacted
+			keep = isFromClient && named < learnedNames && plainWord().MatchString(name)
 			if keep {
 				named++
 			}

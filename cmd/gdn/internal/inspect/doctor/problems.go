@@ -45,7 +45,8 @@ func (h *host) explainFailure(ctx context.Context, s Step, failed hop, route *cl
 	p, found := h.awaitProblem(ctx, requested, func(p client.RuntimeProblem) bool {
 		backend := !slices.Contains([]problem.Kind{problem.Certificate, problem.Alias, problem.Check}, problem.Kind(p.Kind))
 		isOtherFile := problem.Code(p.Code) == problem.PHPFileRefused // it causes only a 404
-		return backend && !isOtherFile && (requested != h.name.String() || h.mayUsePool(route, p.Pool))
+		mayBeOnRoute := requested != h.name.String() || h.mayUsePool(route, p.Pool)
+		return backend && !isOtherFile && mayBeOnRoute
 	})
 	if found {
 		s.Observed += "; " + showProblem(p)
