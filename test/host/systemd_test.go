@@ -4,6 +4,7 @@ package host
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -22,10 +23,12 @@ func (g *guest) installPackage() {
 }
 
 // startWithSite starts the service with the given settings, and publishes the migration guide's site.
-func (g *guest) startWithSite(settings string) {
+// publishFlag replaces the guide's --now, which releases up to 0.7.0 lack.
+func (g *guest) startWithSite(settings, publishFlag string) {
 	g.write(settingsFile, settings)
 	g.run(g.manual(migrating, "Start on spare ports").block("systemctl enable"))
-	g.run(g.manual(migrating, "Translate the configuration").block("gdn site add"))
+	add := g.manual(migrating, "Translate the configuration").block("gdn site add")
+	g.run(strings.Replace(add, "--now", publishFlag, 1))
 	g.run(g.manual(migrating, "Bring the certificates").block("gdn tls add"))
 }
 
@@ -44,7 +47,7 @@ func TestHostSystemd(t *testing.T) {
 	g.step("install", seamless, func() {
 		g.installPackage()
 		g.run("stat -c %a "+settingsFile, "600")
-		g.startWithSite(g.manual(migrating, "Start on spare ports").block("GUARDYN_HTTP_LISTEN"))
+		g.startWithSite(g.manual(migrating, "Start on spare ports").block("GUARDYN_HTTP_LISTEN"), "--now")
 	})
 	g.step("rehearse", seamless, func() {
 		g.run(g.manual(migrating, "Rehearse with the access log").line("--against"))
@@ -99,7 +102,7 @@ func TestHostSystemd(t *testing.T) {
 func upgradeFrom(t *testing.T, commit string) *guest {
 	g := newGuest(t, commit)
 	g.run("ln -s /mnt/EARLIER.deb; dpkg -i EARLIER.deb")
-	g.startWithSite(g.manual(migrating, "Switch").block("GUARDYN_ALLOWED_ORIGINS"))
+	g.startWithSite(g.manual(migrating, "Switch").block("GUARDYN_ALLOWED_ORIGINS"), "--publish")
 	g.startTraffic()
 	g.step("upgrade", seamless, func() {
 		g.run("sha256sum /etc/guardyn/* >sums")
