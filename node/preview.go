@@ -39,8 +39,8 @@ type Replayer func(context.Context, seal.Preview) (*Impact, error)
 // previewPause is the first delay after a failed poll for previews.
 const previewPause = 250 * time.Millisecond
 
-// A list of previews that keeps changing is read every listInterval, after listBurst reads without a
-// pause. One command changes it up to six times: its plan, publication and bake each come and go.
+// Reads of the list of previews are limited to one per listInterval, with a burst of listBurst. The
+// burst covers one command, which adds and removes an entry for its plan, publication and bake.
 const (
 	listInterval = 25 * time.Millisecond
 	listBurst    = 6

@@ -43,7 +43,7 @@ func (p repeater) CheckFiles(z *edge.Zone, files zone.Files) (warnings []string,
 	return warnings, nil
 }
 
-// CheckPHP is like CheckFiles for the root of a PHP application.
+// CheckPHP fails if the node cannot use an application's root, and warns of likely mistakes in it.
 func (p repeater) CheckPHP(z *edge.Zone, php *zone.PHP) (warnings []string, _ error) {
 	store, site := p.server.config.Files, phproot.Site(z.Config.ID, php)
 	err := checkFiles(store, site, "")

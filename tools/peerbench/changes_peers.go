@@ -141,7 +141,7 @@ func (r *changeRun) preparePeer() (s peerSites, err error) {
 	return s, nil
 }
 
-// starter starts the peer from path. Writing its file is not timed.
+// starter returns a function that starts the program at path. Writing its configuration is not timed.
 func (p reloadingPeer) starter(path string) starter {
 	config := template.Must(template.New(p.name).Parse(p.config))
 	return func(r *changeRun) ([]editMethod, error) {

@@ -43,7 +43,7 @@ var ErrTooLarge = errors.New("a header or the URL exceeds FastCGI's limit of 64 
 // Params builds the records that precede the request body.
 //
 // The specification lets a variable continue in the next record, but PHP-FPM parses each record
-// separately. It would read the rest of a visitor's header as variables. So no variable is split.
+// separately. If a header were split, a visitor could inject variables. Params never splits one.
 type Params struct {
 	out    []byte
 	record int // the offset of the open record's content

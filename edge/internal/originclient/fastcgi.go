@@ -77,7 +77,7 @@ func (c *Call) connectFastCGI() (*conn, error) {
 	return c.getConn(true)
 }
 
-// prepareFastCGI is like prepare. It includes only a stored body, which a later attempt can read again.
+// prepareFastCGI encodes the request. It includes the body only if that is small and buffered.
 func (c *Call) prepareFastCGI() (streamed bool, err error) {
 	r := &c.Request
 	c.allocateBuffers()

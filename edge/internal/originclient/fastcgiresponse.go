@@ -139,7 +139,7 @@ func (h *Head) fitLength(body []byte) error {
 }
 
 // checkExcess examines output beyond Content-Length. White space is harmless, and common after a final
-// "?>". Anything else means that the body has lost its end, for example to a warning before it.
+// "?>". Other output is an error, because the visitor would get a truncated body.
 func checkExcess(excess []byte) error {
 	if len(bytes.TrimLeft(excess, " \t\r\n")) > 0 {
 		return malformed("the body is longer than its Content-Length")

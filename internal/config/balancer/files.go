@@ -40,8 +40,8 @@ func Directories(z *zone.Zone) (all []Directory) {
 	return all
 }
 
-// UsedDirectories is like DirectoriesAndRoots, but adds an entry for each directory that links may lead
-// to. All of them need the same permissions.
+// UsedDirectories returns a zone's file directories and PHP roots, and the directories that their
+// symbolic links may point into. All of them need the same permissions.
 func UsedDirectories(z *zone.Zone) (all []Directory) {
 	for _, d := range DirectoriesAndRoots(z) {
 		all = append(all, d)

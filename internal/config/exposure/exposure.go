@@ -3,7 +3,7 @@
 // discard, an undo and a hold. Replay and the adjacent release use the same definition.
 //
 // A protection is a block or forward_auth rule, the authentication of a site or prefix, a fixed
-// response with an error status, or the lists of a PHP application.
+// response with an error status, or a PHP application's lists of public files and scripts.
 // An edit can lift one without touching it: a block of /admin also
 // depends on the allow rules before it, on the lists that it reads, and on a rewrite of /en/admin.
 //

@@ -49,7 +49,7 @@ func poolURLs(p Path) []string {
 	return urls
 }
 
-// withPHP completes the description p, whose origins hold the URLs of its pool. php may be nil.
+// withPHP returns p with the options of php, if not nil. Its origins become PHP-FPM addresses.
 func withPHP(p Path, php *zone.PHP) Path {
 	if php == nil {
 		return p

@@ -131,7 +131,7 @@ func CheckFiles(ctx context.Context, r *Recorder, z *edge.Zone, files zone.Files
 	return checkDirectory(ctx, r, files.Directory, func(p Proxy) ([]string, error) { return p.CheckFiles(z, files) })
 }
 
-// CheckPHP is like CheckFiles for the root of an application. It runs no script.
+// CheckPHP checks that the node can serve an application's root. It runs no script.
 func CheckPHP(ctx context.Context, r *Recorder, z *edge.Zone, php *zone.PHP) ([]string, error) {
 	return checkDirectory(ctx, r, php.Root, func(p Proxy) ([]string, error) { return p.CheckPHP(z, php) })
 }
