@@ -71,18 +71,21 @@ func (d *drill) apply(ctx context.Context, as *api.Client, zone string, accept [
 var acceptFlag = regexp.MustCompile(`--accept=\S+`)
 
 func (d *drill) run(ctx context.Context, as *api.Client, args ...string) *applied {
-	token := d.Token
-	if secret, ok := d.tokens.Load(as); ok {
-		token = secret.(string)
-	}
 	a := &applied{next: d.HTTP.Transport}
 	var out strings.Builder
 	a.exit = cli.Run(ctx, args, cli.Env{
 		Stdin: strings.NewReader(""), Stdout: &out, Stderr: &out, Transport: a,
-		Environ: []string{"GUARDYN_API_URL=" + d.URL, "GUARDYN_TOKEN=" + token},
+		Environ: []string{"GUARDYN_API_URL=" + d.URL, "GUARDYN_TOKEN=" + d.tokenOf(as)},
 	})
 	a.output = testoutput.Output(out.String())
 	return a
+}
+
+func (d *drill) tokenOf(c *api.Client) string {
+	if secret, ok := d.tokens.Load(c); ok {
+		return secret.(string)
+	}
+	return d.Token
 }
 
 // missingConsent returns the effects for which the command or the control plane has refused the change.

@@ -49,6 +49,7 @@ type drill struct {
 	authority *testcert.Pair
 	rules     map[string][]string // by phase
 	origins   map[string]string   // by pool
+	author    *api.Client         // saves the edits
 	neighbour *api.Client
 	tokens    sync.Map       // the secret of each *api.Client but the operator's
 	announced sync.Map       // the IDs of the changes that the webhook has reported as failing
@@ -94,7 +95,7 @@ func newDrill(t *testing.T, shape fleet, s situation) *drill {
 	// Neighbours meet the same traffic as the drill without them.
 	_, _ = name.Write([]byte(strings.TrimSuffix(t.Name(), "_("+string(amongNeighbours)+")")))
 	d := &drill{
-		Fleet: f, t: t, ctx: t.Context(), random: rand.New(rand.NewPCG(*seed, name.Sum64())), entrances: f.Nodes[shape.idle:],
+		Fleet: f, author: f.API, t: t, ctx: t.Context(), random: rand.New(rand.NewPCG(*seed, name.Sum64())), entrances: f.Nodes[shape.idle:],
 		authority: testcert.New(testcert.Authority("Drill CA"), nil), rules: map[string][]string{}, origins: map[string]string{},
 	}
 	d.sessions = map[*rig.Node]tls.ClientSessionCache{}

@@ -33,7 +33,7 @@ type drillCase struct {
 	fleet    fleet
 	quiet    bool          // the zone has one visitor a minute
 	pause    time.Duration // lengthens the time before the change
-	pipeline bool          // a scoped token publishes
+	pipeline bool          // a scoped token edits and publishes
 	failing  []string      // the audiences whose visits may fail
 
 	// before edits the first version, and change makes the second. meanwhile runs just before the
@@ -239,14 +239,13 @@ func (c drillCase) expecting(s situation) drillCase {
 }
 
 func (d *drill) runOrdinary(c drillCase) (r result) {
-	author := d.API
 	if c.pipeline {
-		author = d.pipeline("Acme", rig.Zone)
+		d.author = d.pipeline("Acme", rig.Zone)
 	}
 	all(c.change, c.meanwhile)(d)
 	d.neighbourhood.accompany()
 	began, sent, received := time.Now(), d.sent.all.Load(), d.received.all.Load()
-	r.outcome = d.publish(author, rig.Zone, nil)
+	r.outcome = d.publish(d.author, rig.Zone, nil)
 	// Without traffic, the table's limit applies to needless consent. With it, none is expected.
 	mayAsk := c.deliberate || !d.situation.hasTraffic()
 	if accept := r.acceptances(""); len(accept) > 0 && mayAsk {
@@ -254,7 +253,7 @@ func (d *drill) runOrdinary(c drillCase) (r result) {
 		if d.t.Log(r.outcome); slices.ContainsFunc(r.effects, func(e client.ImpactEffect) bool { return !strings.Contains(describe(e), c.only) }) {
 			d.t.Errorf("an effect other than %q needs consent", c.only)
 		}
-		r.outcome, r.accepted = d.publish(author, rig.Zone, accept), len(accept)
+		r.outcome, r.accepted = d.publish(d.author, rig.Zone, accept), len(accept)
 	}
 	r.took = time.Since(began)
 	if c.fewProbes {

@@ -53,7 +53,7 @@ func (d *drill) gdn(input string, args ...string) {
 	var out strings.Builder
 	if exit := cli.Run(d.t.Context(), args, cli.Env{
 		Stdin: strings.NewReader(input), Stdout: &out, Stderr: &out, Transport: d.HTTP.Transport,
-		Environ: []string{"GUARDYN_API_URL=" + d.URL, "GUARDYN_TOKEN=" + d.Token},
+		Environ: []string{"GUARDYN_API_URL=" + d.URL, "GUARDYN_TOKEN=" + d.tokenOf(d.author)},
 	}); exit != 0 {
 		d.t.Fatalf("gdn %s: exit code %d:\n%s", strings.Join(args, " "), exit, &out)
 	}
