@@ -49,19 +49,10 @@ func (c *Call) doFastCGI() error {
 			continue
 		}
 		c.hooks.Connected(conn.RemoteAddr(), "1.0", false)
-		c.canceller.Watch(&conn.release)
-		received, err := c.send(conn, streamed)
-		c.noteAttempt(err)
-		if err == nil {
-			c.conn = conn
-			return nil
-		}
-		needed := c.canceller.Unwatch()
-		conn.Close()
-		if received || !needed || !c.Request.replayable() || IsTimeout(err) {
+		mayRetry, err := c.attemptOn(conn, streamed)
+		if !mayRetry {
 			return err
 		}
-		c.StopUpload()
 		if !c.failover(err) {
 			return err
 		}

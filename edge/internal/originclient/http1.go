@@ -48,19 +48,10 @@ func (c *Call) doHTTP1(conn *conn) error {
 			}
 		}
 		c.hooks.Connected(conn.RemoteAddr(), "1.1", conn.reused)
-		c.canceller.Watch(&conn.release)
-		received, err := c.send(conn, streamed)
-		c.noteAttempt(err)
-		if err == nil {
-			c.conn = conn
-			return nil
-		}
-		needed := c.canceller.Unwatch()
-		conn.Close()
-		if received || !needed || !c.Request.replayable() || IsTimeout(err) {
+		mayRetry, err := c.attemptOn(conn, streamed)
+		if !mayRetry {
 			return err
 		}
-		c.StopUpload()
 		switch {
 		case (conn.reused || conn.overlapped) && !fresh:
 			// The origin probably closed the idle connection, or was at its limit during the renewal.
@@ -74,6 +65,25 @@ func (c *Call) doHTTP1(conn *conn) error {
 			conn, fresh = nil, false
 		}
 	}
+}
+
+// attemptOn sends the prepared request, and keeps conn for the response. After an error, it closes conn,
+// and reports whether the request may be sent again.
+func (c *Call) attemptOn(conn *conn, streamed bool) (mayRetry bool, _ error) {
+	c.canceller.Watch(&conn.release)
+	received, err := c.send(conn, streamed)
+	c.noteAttempt(err)
+	if err == nil {
+		c.conn = conn
+		return false, nil
+	}
+	needed := c.canceller.Unwatch()
+	conn.Close()
+	if received || !needed || !c.Request.replayable() || IsTimeout(err) {
+		return false, err
+	}
+	c.StopUpload()
+	return true, err
 }
 
 // prepare serialises the request headers and appends a small body, unless Expect is set, so
