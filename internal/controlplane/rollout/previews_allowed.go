@@ -3,6 +3,7 @@ package rollout
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"path"
 	"slices"
 	"strings"
@@ -25,6 +26,8 @@ const (
 	// causeAllowList marks an effect whose After has names and settings of nodes, which tenants must not see.
 	causeAllowList     = "allow-list"
 	concealedAllowList = "not allowed on some nodes; an operator must allow it there (see --allow-origins and --allow-files)"
+	// maxAdvisedOrigins keeps the advice readable after a large import. The next refusal names more.
+	maxAdvisedOrigins = 16
 )
 
 // withRefusals adds the backends that a change introduces and a present node does not allow.
@@ -38,12 +41,19 @@ func (s *Previews) withRefusals(ctx context.Context, change Sides, impact *Impac
 	var refusals []evidence.ImpactEffect
 	changed := change.Next.Delta(change.Live).Changed
 	var needed []string
-	for _, z := range changed {
-		needed = append(needed, newDirectories(model.ZoneIn(change.Live, z.ID), z)...)
-	}
+	var addresses []netip.Addr
 	for _, z := range changed {
 		live := model.ZoneIn(change.Live, z.ID)
-		refusals = append(refusals, s.refusedOrigins(nodes, live, z)...)
+		needed = append(needed, newDirectories(live, z)...)
+		for _, o := range s.newOrigins(live, z) {
+			addresses = append(addresses, o.Addr)
+		}
+	}
+	slices.SortFunc(addresses, netip.Addr.Compare)
+	addresses = slices.Compact(addresses)
+	for _, z := range changed {
+		live := model.ZoneIn(change.Live, z.ID)
+		refusals = append(refusals, s.refusedOrigins(nodes, live, z, addresses)...)
 		refusals = append(refusals, s.refusedSockets(nodes, live, z, needed)...)
 		s.explainDirectories(nodes, out.Effects, z, needed)
 		if change.Live == nil { // nodes replay no first version, so they have reported nothing
@@ -129,21 +139,31 @@ func (nodes reportingNodes) refusing(allows func(*nodeproto.AllowLists) bool) (n
 	return names, first
 }
 
-func (s *Previews) refusedOrigins(nodes reportingNodes, live, z *zone.Zone) (effects []evidence.ImpactEffect) {
+// newOrigins returns the private origins that z adds to live, which may be nil.
+func (s *Previews) newOrigins(live, z *zone.Zone) []origingrant.Origin {
 	published := map[string]bool{}
 	for _, o := range origingrant.PrivateOrigins(live) {
 		published[o.Endpoint] = true
 	}
-	for _, o := range origingrant.PrivateOrigins(z) {
+	return slices.DeleteFunc(origingrant.PrivateOrigins(z), func(o origingrant.Origin) bool {
 		// What the control plane does not allow either is a name, or a further address of one, such as ::1.
-		if published[o.Endpoint] || !s.nodes.AllowsOrigin(o.Addr) {
+		return published[o.Endpoint] || !s.nodes.AllowsOrigin(o.Addr)
+	})
+}
+
+// refusedOrigins describes the new origins of z that a node does not allow. As for directories, the advice
+// also allows the others that the change needs.
+func (s *Previews) refusedOrigins(nodes reportingNodes, live, z *zone.Zone, needed []netip.Addr) (effects []evidence.ImpactEffect) {
+	for _, o := range s.newOrigins(live, z) {
+		names, lists := nodes.refusing(func(l *nodeproto.AllowLists) bool { return originguard.Check(o.Addr, l.Origins) == nil })
+		if names == nil {
 			continue
 		}
-		names, lists := nodes.refusing(func(l *nodeproto.AllowLists) bool { return originguard.Check(o.Addr, l.Origins) == nil })
-		if names != nil {
-			text := refusedBy(names, "GUARDYN_ALLOWED_ORIGINS="+nodeproto.FormatRanges(lists.Origins, o.Addr))
-			effects = append(effects, refusalEffect(z, o.Object, "origin "+o.Endpoint, text))
-		}
+		isAllowed := func(a netip.Addr) bool { return originguard.Check(a, lists.Origins) == nil }
+		missing := slices.DeleteFunc(slices.Clone(needed), isAllowed)
+		missing = append(missing[:min(len(missing), maxAdvisedOrigins)], o.Addr)
+		text := refusedBy(names, "GUARDYN_ALLOWED_ORIGINS="+nodeproto.FormatRanges(lists.Origins, missing...))
+		effects = append(effects, refusalEffect(z, o.Object, "origin "+o.Endpoint, text))
 	}
 	return effects
 }

@@ -51,6 +51,31 @@ func TestAdviceHasTheWholeAllowList(t *testing.T) {
 	})
 }
 
+func TestAdviceAllowsAllNewOrigins(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startFleet(t, 2)
+		allow := func(addresses ...string) {
+			var ranges []netip.Prefix
+			for _, a := range addresses {
+				ranges = append(ranges, netip.MustParsePrefix(a+"/32"))
+			}
+			f.Nodes[1].Reconfigure(func(c *edgehost.EdgeConfig) { c.AllowedOrigins = ranges })
+			elapse(5 * time.Second)
+		}
+		allow("127.0.0.9")
+		f.gdn(exitGood, "site", "add", "www.example.com", "--origin", "127.0.0.2:3000", "--no-tls")
+		f.gdn(exitGood, "site", "add", "www.example.net", "--origin", "127.0.0.3:3000", "--no-tls")
+
+		out, errs := f.gdn(exitError, "apply", "--safe")
+		advice := regexp.MustCompile(`GUARDYN_ALLOWED_ORIGINS=(\S+)`).FindStringSubmatch(out + errs)
+		if advice == nil {
+			t.Fatalf("the refusal has no setting:\n%s%s", out, errs)
+		}
+		allow(strings.Split(advice[1], ",")...)
+		f.gdn(exitGood, "apply", "--safe")
+	})
+}
+
 // Only the node finds this refusal, because the control plane ignores the addresses that it does not allow.
 func TestOriginWhoseNameANodeRefusesNeedsConsent(t *testing.T) {
 	simulate(t, func(t *testing.T) {
