@@ -339,7 +339,7 @@ var ofZones = []Declaration{{
 	Fixes: diagnose("none is needed; if in doubt, check that the zone works"),
 }, {
 	Code: BakeStopped, Severity: Warning, Subject: Change, Cause: "A publication that nothing watches has replaced a watched change.",
-	Fixes: diagnose("check that the zone works, because nothing rolls the later publication back"),
+	Fixes: diagnose("check that the zone works, because nothing watches the later publication"),
 }, {
 	Code: BakeFailed, Severity: Warning, Subject: Change, Cause: "A change does harm, and could not be rolled back.",
 	Fixes: diagnose("find the cause, then repair the origin or publish a fix"),
