@@ -13,9 +13,8 @@ type ProblemDetail struct {
 	Cause string
 	// Host and Subject are what the fix of a zone's warning acts on, such as the ID of a change.
 	Host, Subject string
-	// Rule names the rule whose refusals a warning counts. LikelyIntended means that they leave health alone.
-	Rule           string
-	LikelyIntended bool
+	// Rule names the rule whose refusals a warning counts.
+	Rule string
 	// parts has one line for each of remedy.Target.Parts. A slice would make a Problem incomparable.
 	parts string
 }
@@ -36,8 +35,8 @@ func About(p Problem, host, subject string) Problem {
 }
 
 // AboutRule makes p a warning about the refusals of a rule.
-func AboutRule(p Problem, rule string, likelyIntended bool) Problem {
-	p.detail.Rule, p.detail.LikelyIntended = rule, likelyIntended
+func AboutRule(p Problem, rule string) Problem {
+	p.detail.Rule = rule
 	return p
 }
 

@@ -74,9 +74,17 @@ type finding struct {
 	refusal  refusal
 }
 
-// find returns the most urgent regressions of a zone. It leaves out those whose changes have been
-// undone, and those that their author has accepted.
+// find returns those results of findAll that get a warning.
 func (s *Regressions) find(ctx context.Context, id zone.ID, reported []problem.Regression) ([]finding, error) {
+	found, err := s.findAll(ctx, id, reported)
+	return mostUrgent(found), err
+}
+
+func mostUrgent(found []finding) []finding { return found[:min(len(found), maxWarnings)] }
+
+// findAll returns the regressions of a zone, most urgent first. It leaves out those whose changes have
+// been undone, and those that their author has accepted.
+func (s *Regressions) findAll(ctx context.Context, id zone.ID, reported []problem.Regression) ([]finding, error) {
 	var found []finding
 	for _, r := range reported {
 		key := suspectKey{zone: id, swaps: r.Swaps, limit: maxSuspects, withDNS: r.FromBake && r.Host == ""}
@@ -99,7 +107,7 @@ func (s *Regressions) find(ctx context.Context, id zone.ID, reported []problem.R
 		found = merge(found, f)
 	}
 	slices.SortFunc(found, func(a, b finding) int { return cmp.Or(cmp.Compare(a.refusal, b.refusal), a.Compare(b.Regression)) })
-	return found[:min(len(found), maxWarnings)], nil
+	return found, nil
 }
 
 // merge adds f to the findings, or to the one that another node has reported for the same requests. The
@@ -166,16 +174,25 @@ func (s *Regressions) suspectsOf(ctx context.Context, key suspectKey) ([]*timeli
 }
 
 // Warnings describes the regressions that nodes report, by zone. They name no node and no author.
-func (s *Regressions) Warnings(ctx context.Context, reported map[zone.ID][]problem.Regression) (map[zone.ID][]model.Problem, error) {
-	warnings := map[zone.ID][]model.Problem{}
+// failingHosts has the hosts whose health they affect, including those beyond the limit on warnings.
+func (s *Regressions) Warnings(
+	ctx context.Context, reported map[zone.ID][]problem.Regression,
+) (warnings map[zone.ID][]model.Problem, failingHosts map[zone.ID][]string, _ error) {
+	warnings = map[zone.ID][]model.Problem{}
+	failingHosts = map[zone.ID][]string{}
 	for id, all := range reported {
-		found, err := s.find(ctx, id, all)
+		found, err := s.findAll(ctx, id, all)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		for _, f := range found {
+		for _, f := range mostUrgent(found) {
 			warnings[id] = append(warnings[id], s.warning(ctx, &f))
 		}
+		for _, f := range found {
+			if f.refusal != likelyIntended {
+				failingHosts[id] = append(failingHosts[id], f.Host)
+			}
+		}
 	}
-	return warnings, nil
+	return warnings, failingHosts, nil
 }

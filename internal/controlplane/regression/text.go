@@ -21,7 +21,7 @@ func (s *Regressions) warning(ctx context.Context, f *finding) model.Problem {
 	w := model.Problem{Zone: suspect.Zone.String(), Code: string(problem.FailingAfterChange), Message: f.cause()}
 	if f.refusal != noRule {
 		w.Message += ". Intended refusals need no action. An undo opens these pages, and all others that " + f.Cause + " newly refuses"
-		w = model.AboutRule(w, f.Cause, f.refusal == likelyIntended)
+		w = model.AboutRule(w, f.Cause)
 	}
 	if c := suspect.Change; c != nil && c.Checks.Moved != nil {
 		// The warning matters more than the count, so an error leaves only that out.

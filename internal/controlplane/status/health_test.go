@@ -5,7 +5,6 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/internal/protocol/events"
-	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -59,7 +58,7 @@ func TestHealthNeedsAnObservation(t *testing.T) {
 func TestSiteGetsOnlyItsOwnFaults(t *testing.T) {
 	ofZone := evidence{published: true, nodes: 1, regressed: "www", requests: map[string]responses{"www": {succeeded: 1}, "app": {succeeded: 1}}}
 	var o Observations
-	o.Problems.Regressions = map[zone.ID][]problem.Regression{"z": {{Host: "www"}}}
+	o.failingHosts = map[zone.ID][]string{"z": {"www"}}
 	want := func(host, state string) {
 		t.Helper()
 		o.evidence = map[zone.ID]evidence{"z": ofZone}

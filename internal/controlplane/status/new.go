@@ -56,7 +56,9 @@ type Config struct {
 
 // RegressionWarner describes the requests that fail since a change.
 type RegressionWarner interface {
-	Warnings(ctx context.Context, reported map[zone.ID][]problem.Regression) (map[zone.ID][]model.Problem, error)
+	Warnings(
+		ctx context.Context, reported map[zone.ID][]problem.Regression,
+	) (warnings map[zone.ID][]model.Problem, failingHosts map[zone.ID][]string, _ error)
 }
 
 // New returns a Status. It does not access the store.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
@@ -29,8 +28,9 @@ type Observations struct {
 	Delegations map[zone.ID]zonedns.Delegation // empty if the store has none
 	Bakes       map[zone.ID]rollout.RunningBake
 
-	failing  map[zone.ID][]model.Problem // the warnings about requests that fail since a change
-	evidence map[zone.ID]evidence
+	failing      map[zone.ID][]model.Problem // the warnings about requests that fail since a change
+	failingHosts map[zone.ID][]string        // the hosts whose health such requests affect
+	evidence     map[zone.ID]evidence
 }
 
 // readReports begins the Observations of some zones. It can need a build slot, so the caller must not
@@ -40,7 +40,7 @@ func (s *Status) readReports(ctx context.Context, p model.Principal, q fleet.Pro
 	if err != nil || s.regressions == nil {
 		return o, err
 	}
-	o.failing, err = s.regressions.Warnings(ctx, o.Problems.Regressions)
+	o.failing, o.failingHosts, err = s.regressions.Warnings(ctx, o.Problems.Regressions)
 	return o, err
 }
 
@@ -49,17 +49,7 @@ func (o *Observations) reportsFault(id zone.ID) bool {
 	return o.Problems.ByZone[id] > 0 || len(o.failing[id]) > 0
 }
 
-// isFailure reports whether a warning in Observations.failing affects health.
-func isFailure(w model.Problem) bool { return !model.DetailOf(w).LikelyIntended }
-
-func (o *Observations) hasFailure() bool {
-	for _, warnings := range o.failing {
-		if slices.ContainsFunc(warnings, isFailure) {
-			return true
-		}
-	}
-	return false
-}
+func (o *Observations) hasFailure() bool { return len(o.failingHosts) > 0 }
 
 func idsOf(zones []model.ZoneState) []zone.ID {
 	ids := make([]zone.ID, len(zones))
@@ -128,8 +118,8 @@ func (o *Observations) evidenceOf(live *zone.Zone, requests events.Minutes, dele
 	if p := o.Problems.Failing[live.ID]; p != nil {
 		e.failure, e.others = p.Summary(), o.Problems.ByZone[live.ID]-1
 	}
-	if i := slices.IndexFunc(o.failing[live.ID], isFailure); i >= 0 {
-		e.regressed = cmp.Or(model.DetailOf(o.failing[live.ID][i]).Host, live.Name.String())
+	if hosts := o.failingHosts[live.ID]; len(hosts) > 0 {
+		e.regressed = cmp.Or(hosts[0], live.Name.String())
 	}
 	// A site that has been removed no longer counts.
 	maps.DeleteFunc(e.requests, func(host string, _ responses) bool { return !proxied[host] })

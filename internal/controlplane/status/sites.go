@@ -161,11 +161,7 @@ func (o *Observations) siteEvidence(id zone.ID, s site.Saved) evidence {
 	e.failure, e.regressed, e.others = "", "", 0
 	e.maintenance = s.Config.Maintenance
 	e.requests = map[string]responses{s.Host: ofZone.requests[s.Host]}
-	fails := func(r problem.Regression) bool {
-		isIntended := func(w model.Problem) bool { return !isFailure(w) && model.DetailOf(w).Rule == r.Cause }
-		return belongs(r.Host) && !slices.ContainsFunc(o.failing[id], isIntended)
-	}
-	if ofZone.regressed != "" && slices.ContainsFunc(o.Problems.Regressions[id], fails) {
+	if slices.ContainsFunc(o.failingHosts[id], belongs) {
 		e.regressed = s.Host
 	}
 	attributed := 0

@@ -68,3 +68,43 @@ func TestListsShowHealthApartFromPublication(t *testing.T) {
 		f.matches("zone list", "example.com .* live +unknown")
 	})
 }
+
+// The zone has more broken sites than it lists warnings.
+func TestSiteFailsOnlyForItsOwnWarnings(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startFleet(t, 1)
+		broken := []string{"a", "b", "c", "d"}
+		visit := func(name, method, path string) {
+			for range 3 {
+				f.crowd(5, method, "http://"+name+".example.com"+path)
+			}
+		}
+		origin := f.Origin("page")
+		for _, name := range append(broken, "wiki") {
+			f.gdn(exitGood, "site", "add", name+".example.com", "--origin", origin, "--no-tls", "--now")
+			visit(name, "GET", "/")
+			visit(name, "POST", "/save")
+		}
+
+		protect := strings.Fields("site set wiki.example.com --now" + passwordFlag(t))
+		_, hint := f.gdn(exitError, protect...)
+		f.gdn(exitGood, append(protect, acceptFlag.FindString(hint))...)
+		visit("wiki", "GET", "/")
+		f.wantNoFailure()
+
+		rejectsWrites := f.uploadLimit()
+		for _, name := range broken {
+			f.gdn(exitGood, "site", "set", name+".example.com", "--origin", rejectsWrites)
+		}
+		f.gdn(exitGood, "apply", "--accept-disruption", "--wait")
+		for _, name := range broken {
+			visit(name, "POST", "/save")
+		}
+		visit("wiki", "GET", "/")
+		elapse(reportTime)
+		if listed := f.failures(f.API); len(listed) >= len(broken) {
+			t.Fatalf("every broken site has a warning: %q", listed)
+		}
+		f.matches("site list", "!wiki.* live +failing", "health: 4 failing")
+	})
+}
