@@ -47,7 +47,7 @@ func (d *drill) createZone() {
 	)(d)
 }
 
-// gdn runs a command as the operator, with input on standard input.
+// gdn runs a command as the author of the edits, with input on standard input.
 func (d *drill) gdn(input string, args ...string) {
 	d.t.Helper()
 	var out strings.Builder
