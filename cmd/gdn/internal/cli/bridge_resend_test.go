@@ -18,17 +18,20 @@ import (
 func TestBridgeResend(t *testing.T) {
 	t.Parallel()
 	received := make(chan string, 100)
-	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	// The path keeps out the polls of other tests, whose stopped server may have had this port.
+	mux := http.NewServeMux()
+	mux.HandleFunc("/letters/", func(w http.ResponseWriter, r *http.Request) {
 		if body, _ := io.ReadAll(r.Body); string(body) == "bad" {
 			w.WriteHeader(http.StatusUnprocessableEntity)
 		} else {
 			received <- string(body)
 		}
-	}))
+	})
+	hook := httptest.NewServer(mux)
 	defer hook.Close()
 	dir := t.TempDir()
 	document := fmt.Sprintf(`sessions: [{id: a, kind: mqtt, url: "mqtt://127.0.0.1:1"}, {id: b, kind: http, url: %q}]
-routes: [{id: r, from: {session: a, topic: x}, to: {session: b}, dead_letter: {file: "file:dead.jsonl"}}]`, hook.URL)
+routes: [{id: r, from: {session: a, topic: x}, to: {session: b}, dead_letter: {file: "file:dead.jsonl"}}]`, hook.URL+"/letters")
 	if err := os.WriteFile(filepath.Join(dir, "bridge.yaml"), []byte(document), 0o600); err != nil {
 		t.Fatal(err)
 	}
