@@ -541,6 +541,16 @@ step("an operator sets up a tenant and reads its zone", async () => {
   await operator.inspect("review-unverified");
 });
 
+step("the audit log fits a long address and the issuer of its token", async () => {
+  const user = "platform-engineering-deployments@infrastructure.example.com";
+  await api("PUT", `/members/${user}`, { role: "editor" });
+  const { secret } = await api<{ secret: string }>("POST", `/members/${user}/tokens`, { name: "deployments" });
+  await api("POST", "/zones", { name: "deployments.example" }, secret);
+  await operator.open("/audit");
+  await operator.sees(`${user} (token issued by operator@example.com)`, "table");
+  await operator.inspect("audit-long-actor");
+});
+
 step("every page is inspected", async () => {
   const remaining = `/zones /sites /new/zone /quotas /audit /rollouts /history /history/compare?from=1&to=2 /fleet /policy /origin-grants
     ${zone}/checks ${zone}/rules/list ${zone}/origins/balancer?name=www ${zone}/cache/policy /zones/example.org/traffic
@@ -575,5 +585,5 @@ test("the inspection finds planted faults", async () => {
 });
 
 test("no page has a browser error, an accessibility violation or clipped content", () => {
-  assert.deepEqual(faults, []);
+  assert.deepEqual(faults, [], faults.join("\n"));
 });

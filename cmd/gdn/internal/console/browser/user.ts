@@ -122,7 +122,10 @@ async function findFaults(runOnly?: string[]) {
     text.selectNodeContents(e);
     return /^[\w.]{1,16}$/.test(e.textContent ?? "") && text.getClientRects().length > 1;
   });
+  // The tests' addresses are short, so a cell that a real one would widen does not show as clipped.
+  const rigid = [...document.querySelectorAll("td")].filter((e) => /\w@example\./.test(e.innerText) && getComputedStyle(e).whiteSpace === "nowrap");
   return [
+    ...rigid.map((e) => `an address cannot wrap: ${e.innerText}`),
     ...broken.map((e) => `a short word wraps: ${e.textContent}`),
     ...serious.map((v) => `${v.id}: ${v.nodes[0].html} ${v.nodes[0].failureSummary}`),
     ...clipped.map((e) => `too wide: ${e.textContent?.slice(0, 40)}`),
