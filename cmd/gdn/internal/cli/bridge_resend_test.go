@@ -18,7 +18,7 @@ import (
 func TestBridgeResend(t *testing.T) {
 	t.Parallel()
 	received := make(chan string, 100)
-	// The path keeps out the polls of other tests, whose stopped server may have had this port.
+	// Any process can connect to the port, so only requests for the session's path count.
 	mux := http.NewServeMux()
 	mux.HandleFunc("/letters/", func(w http.ResponseWriter, r *http.Request) {
 		if body, _ := io.ReadAll(r.Body); string(body) == "bad" {
