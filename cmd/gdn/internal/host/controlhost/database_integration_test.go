@@ -125,6 +125,9 @@ func TestIntegrationBrokenDatabaseConnectionCanBeRetried(t *testing.T) {
 			return err
 		},
 	}
+	// A background job reads the audit log every second, and waits for the lock too. The text of the
+	// statement tells a request from that job.
+	statements := map[string]string{"read": `%outcome, detail FROM edge.audit%`, "write": `%INSERT INTO edge.audit%`}
 	faults := map[string]func(){
 		"the network fails": relay.cut,
 		"the server ends the session": func() {
@@ -132,11 +135,11 @@ func TestIntegrationBrokenDatabaseConnectionCanBeRetried(t *testing.T) {
 			must(t, err)
 		},
 	}
-	awaitBlocked := func(t *testing.T, want bool) {
+	awaitBlocked := func(t *testing.T, statement string, want bool) {
 		t.Helper()
 		testwait.Until(t, "the request reaches or leaves the lock", func() bool {
 			var waits bool
-			must(t, observer.QueryRow(t.Context(), `SELECT count(*) > 0`+blocked).Scan(&waits))
+			must(t, observer.QueryRow(t.Context(), `SELECT count(*) > 0`+blocked+` AND query LIKE $1`, statement).Scan(&waits))
 			return waits == want
 		})
 	}
@@ -147,13 +150,13 @@ func TestIntegrationBrokenDatabaseConnectionCanBeRetried(t *testing.T) {
 				must(t, err)
 				result := make(chan error, 1)
 				go func() { result <- request() }()
-				awaitBlocked(t, true)
+				awaitBlocked(t, statements[kind], true)
 				fault()
 				wantUnavailable(t, <-result)
 
 				_, err = locker.Exec(t.Context(), `ROLLBACK`)
 				must(t, err)
-				awaitBlocked(t, false)
+				awaitBlocked(t, statements[kind], false)
 				testwait.Eventually(t, "a retry succeeds", request)
 			})
 		}
