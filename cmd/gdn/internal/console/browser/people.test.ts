@@ -220,7 +220,7 @@ step("a second person reviews and publishes, and a later edit of the record void
   await phone.sees("Published by", ".facts");
   await phone.inspect("change-reviewed");
   await phone.click("Review requests");
-  await phone.inspect("review-requests");
+  await phone.inspect("review-requests", 1200); // the narrowest window that has the table beside another card
 
   await tenant.open("/zones/example.com/dns?edit=new");
   await tenant.fill({ Name: "own", Content: "192.0.2.10" });

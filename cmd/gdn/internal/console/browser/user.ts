@@ -89,19 +89,19 @@ export class User {
   }
 
   /** Checks the page in the dark theme on a phone, and in the light theme on a desktop. With screenshots, it checks both on both. */
-  async inspect(name: string) {
+  async inspect(name: string, desktop = 1280) {
     const { page } = this;
     inspected.add(new URL(page.url()).pathname);
     await page.evaluate(`window.axe || (() => { ${axeSource}\n})(); 0`);
-    const usual = [[390, "dark"], [1280, "light"]] as const;
-    const more = [[390, "light"], [1280, "dark"], [1440, "dark"], [1440, "light"]] as const;
+    const usual = [[390, "dark"], [desktop, "light"]] as const;
+    const more = [[390, "light"], [desktop, "dark"], [1440, "dark"], [1440, "light"]] as const;
     for (const [width, theme] of screenshots ? [...more, ...usual] : usual) {
       await page.setViewportSize({ width, height: 900 });
       await page.emulateMedia({ colorScheme: theme });
       if (screenshots) await page.screenshot({ path: `${screenshots}/${name}-${theme}-${width}.png`, fullPage: true, caret: "initial" });
       if (width === 1440) continue; // only the manual's pictures have this width
       // The markup is the same in each pass, so the others repeat only the rules that depend on style.
-      const checksAll = width === 1280 && theme === "light";
+      const checksAll = width === desktop && theme === "light";
       const runOnly = checksAll ? undefined : ["color-contrast", "link-in-text-block", "scrollable-region-focusable"];
       const found = await page.evaluate(findFaults, runOnly);
       faults.push(...found.map((fault) => `${name} (${theme}, ${width}): ${fault}`));
