@@ -52,7 +52,7 @@ var rolloutFaults = map[string]func(*mixedCohort){
 	"deposed coordinator": func(c *mixedCohort) {
 		var token barrier.Token
 		c.beforeLastVote(func() {
-			c.first.signal(syscall.SIGSTOP)
+			c.pause(c.first)
 			token = c.row().Claim
 		})
 		c.ends(barrier.Committed, "")
@@ -82,14 +82,8 @@ var rolloutFaults = map[string]func(*mixedCohort){
 		testwait.Until(c.t, "the member is degraded", func() bool { return strings.Contains(fmt.Sprint(c.second.status().Degraded), "refused the connection") })
 	},
 	"store that takes no writes": func(c *mixedCohort) {
-		db, err := sql.Open("sqlite", "file:"+c.dir+"/rollouts.db?_txlock=immediate&_pragma=busy_timeout(10000)")
-		check(c.t, err)
-		defer db.Close()
 		var lock *sql.Tx
-		c.beforeLastVote(func() {
-			lock, err = db.Begin()
-			check(c.t, err)
-		})
+		c.beforeLastVote(func() { lock = c.lockStore() })
 		<-time.After(20 * time.Second)
 		c.run(1)
 		check(c.t, lock.Rollback())
@@ -144,6 +138,25 @@ func (m *bridgeMember) kill() {
 	m.stop()
 }
 
+// lockStore takes SQLite's write lock, until the transaction ends.
+func (c *mixedCohort) lockStore() *sql.Tx {
+	db, err := sql.Open("sqlite", "file:"+c.dir+"/rollouts.db?_txlock=immediate&_pragma=busy_timeout(10000)")
+	check(c.t, err)
+	c.t.Cleanup(func() { _ = db.Close() })
+	lock, err := db.Begin()
+	check(c.t, err)
+	return lock
+}
+
+// pause suspends a member between its writes. During one, it would keep the store locked for all members.
+func (c *mixedCohort) pause(m *bridgeMember) {
+	lock := c.lockStore()
+	m.signal(syscall.SIGSTOP)
+	_, err := syscall.Wait4(*m.pid, nil, syscall.WUNTRACED, nil)
+	check(c.t, err)
+	check(c.t, lock.Rollback())
+}
+
 func (c *mixedCohort) row() barrier.Row {
 	row, err := c.store.Current(c.t.Context())
 	check(c.t, err)
@@ -152,7 +165,7 @@ func (c *mixedCohort) row() barrier.Row {
 
 // beforeLastVote proposes an edit, and calls fault while only the third member's vote is missing.
 func (c *mixedCohort) beforeLastVote(fault func()) {
-	c.third.signal(syscall.SIGSTOP)
+	c.pause(c.third)
 	defer c.third.signal(syscall.SIGCONT)
 	c.put(c.second, "", "> 0.0", "> 1.0")
 	testwait.Until(c.t, "two members vote", func() bool {
