@@ -17,7 +17,7 @@ func accepts(e *timeline.Entry, r *problem.Regression) bool {
 		return false
 	}
 	if isUnusable := r.Status != 0 && r.Status < http.StatusBadRequest; isUnusable {
-		return len(e.Change.Accept) > 0 // the status does not show which effect this is
+		return mayAcceptOnHost(e, r.Host) // the status does not show which effect this is
 	}
 	signal := evidence.ClientErrors
 	if r.Status >= http.StatusInternalServerError {
@@ -35,6 +35,24 @@ func accepts(e *timeline.Entry, r *problem.Regression) bool {
 		}
 		return predicted.Cause == r.Cause && sameAudience(&predicted, r.Group)
 	})
+}
+
+// mayAcceptOnHost reports whether any acceptance of e can concern host. An acceptance has only an ID,
+// so its host is known only if replay predicted that effect. For example, consent to a password on
+// wiki.example.com does not cover app.example.com, but consent to a finding of an earlier trial may.
+func mayAcceptOnHost(e *timeline.Entry, host string) bool {
+	for _, accepted := range e.Change.Accept {
+		var hosts []string
+		for _, predicted := range e.Change.Content.Effects {
+			if evidence.Accepts([]string{accepted}, &predicted) {
+				hosts = append(hosts, predicted.Name)
+			}
+		}
+		if len(hosts) == 0 || slices.Contains(hosts, host) {
+			return true
+		}
+	}
+	return false
 }
 
 // wasSafe reports whether e is a change whose author had to accept each harmful effect.

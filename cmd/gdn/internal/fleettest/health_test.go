@@ -1,6 +1,7 @@
 package fleettest_test
 
 import (
+	"fmt"
 	"net/http"
 	"regexp"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/internal/protocol/reachcheck"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 )
 
 // matches checks a command's output against patterns. One that starts with ! must not match.
@@ -107,4 +109,56 @@ func TestSiteFailsOnlyForItsOwnWarnings(t *testing.T) {
 		}
 		f.matches("site list", "!wiki.* live +failing", "health: 4 failing")
 	})
+}
+
+// One change protects the wiki, and moves the application to an origin that sends HTML in place of
+// JSON. The author accepts all that replay predicts. That includes the HTML only for GET, because
+// nodes repeat no writes.
+func TestConsentCoversUnusableResponsesOnlyOnItsOwnSite(t *testing.T) {
+	finding := evidence.FindingID("example.com", "app.example.com", evidence.UnaskedPage, "POST /api")
+	for name, c := range map[string]struct {
+		method, flags string
+		warns         bool
+	}{
+		"only the password":    {method: "POST", warns: true},
+		"a prediction":         {method: "GET"},
+		"a finding of a trial": {method: "POST", flags: "--accept=" + finding},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				f := startFleet(t, 1)
+				withAPI := func(contentType, body string) string {
+					return f.Serve(":0", func(w http.ResponseWriter, r *http.Request) {
+						if r.URL.Path == "/api" && r.Method == c.method {
+							w.Header().Set("Content-Type", contentType)
+							fmt.Fprint(w, body)
+						}
+					})
+				}
+				visit := func() {
+					for range 3 {
+						f.crowd(5, "GET", "http://wiki.example.com/")
+						f.crowd(5, c.method, "http://app.example.com/api")
+					}
+				}
+				f.gdn(exitGood, "site", "add", "wiki.example.com", "--origin", f.Origin("page"), "--no-tls", "--now")
+				f.gdn(exitGood, "site", "add", "app.example.com", "--origin", withAPI("application/json", "{}"), "--no-tls", "--now")
+				visit()
+
+				f.gdn(exitGood, strings.Fields("site set wiki.example.com"+passwordFlag(t))...)
+				f.gdn(exitGood, "site", "set", "app.example.com", "--origin", withAPI("text/html", "<html></html>"))
+				apply := strings.Fields("apply --safe --bake 0 " + c.flags)
+				_, hint := f.gdn(exitError, apply...)
+				f.gdn(exitGood, append(apply, acceptFlag.FindAllString(hint, -1)...)...)
+				visit()
+
+				if !c.warns {
+					f.wantNoFailure()
+					return
+				}
+				f.wantFailure("app.example.com", "POST /api")
+				f.matches("site list", "app.* live +failing", "health: 1 failing")
+			})
+		})
+	}
 }
