@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import { after, test } from "node:test";
 import { api, fleet, identityProvider, origin, requestTarget, resolves, step, stoppedOrigin, until, visit, visitUntil } from "./fleet.js";
-import { browser, faults, inspected, User } from "./user.js";
+import { assertNoFaults, browser, faults, inspected, User } from "./user.js";
 
 const zone = "/zones/example.com";
 const markup = "<b id=injected>text</b>";
@@ -584,6 +584,4 @@ test("the inspection finds planted faults", async () => {
   for (const fault of [/label: <input>/, /became markup/, /Content Security Policy/]) assert.match(found, fault);
 });
 
-test("no page has a browser error, an accessibility violation or clipped content", () => {
-  assert.deepEqual(faults, [], faults.join("\n"));
-});
+test("no page has a browser error, an accessibility violation or clipped content", assertNoFaults);

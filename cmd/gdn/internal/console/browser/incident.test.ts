@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { api, fleet, origin, requestTarget, step, until } from "./fleet.js";
-import { browser, faults, User } from "./user.js";
+import { assertNoFaults, browser, User } from "./user.js";
 
 const host = "shop.example.com";
 const markup = "/<b>text";
@@ -125,6 +125,4 @@ step("the review of a first site has two lines", async () => {
   await operator.inspect("first-site-review");
 });
 
-test("no page has a browser error, an accessibility violation or clipped content", () => {
-  assert.deepEqual(faults, []);
-});
+test("no page has a browser error, an accessibility violation or clipped content", assertNoFaults);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { fleet, origin, resolves, step, until, visit } from "./fleet.js";
-import { browser, faults, User } from "./user.js";
+import { assertNoFaults, browser, User } from "./user.js";
 
 const [operator, tenant, colleague, phone] = [await User.create(), await User.create(), await User.create(), await User.create()];
 after(() => browser.close());
@@ -262,6 +262,4 @@ step("a new link recovers an account, and removal ends a session", async () => {
   await colleague.sees("Northwind", "nav");
 });
 
-test("no page has a browser error, an accessibility violation or clipped content", () => {
-  assert.deepEqual(faults, []);
-});
+test("no page has a browser error, an accessibility violation or clipped content", assertNoFaults);

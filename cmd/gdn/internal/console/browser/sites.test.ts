@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { api, fleet, origin, requestTarget, resolves, step, stoppedOrigin, until, visit, visitUntil } from "./fleet.js";
-import { browser, faults, User } from "./user.js";
+import { assertNoFaults, browser, User } from "./user.js";
 
 const [host, wiki] = ["www.example.com", "wiki.example.com"];
 const password = "correct horse";
@@ -160,6 +160,4 @@ step("an editor's password is marked as a draft, and its review asks one questio
   await operator.inspect("review-password");
 });
 
-test("no page has a browser error, an accessibility violation or clipped content", () => {
-  assert.deepEqual(faults, []);
-});
+test("no page has a browser error, an accessibility violation or clipped content", assertNoFaults);

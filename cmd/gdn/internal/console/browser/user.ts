@@ -1,3 +1,4 @@
+import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { chromium, type Page } from "playwright-core";
@@ -131,4 +132,9 @@ async function findFaults(runOnly?: string[]) {
     ...clipped.map((e) => `too wide: ${e.textContent?.slice(0, 40)}`),
     ...(document.querySelector("#injected") ? ["user text became markup"] : []),
   ];
+}
+
+/** Fails if any page had a fault. The message lists them all, because the default one is cut short. */
+export function assertNoFaults(): void {
+  assert.deepEqual(faults, [], faults.join("\n"));
 }
