@@ -148,7 +148,8 @@ func (c *mixedCohort) lockStore() *sql.Tx {
 	return lock
 }
 
-// pause suspends a member between its writes. During one, it would keep the store locked for all members.
+// pause suspends a member between its writes. A member that is suspended during a write keeps the
+// store locked.
 func (c *mixedCohort) pause(m *bridgeMember) {
 	lock := c.lockStore()
 	m.signal(syscall.SIGSTOP)
