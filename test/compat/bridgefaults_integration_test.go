@@ -148,8 +148,8 @@ func (c *mixedCohort) lockStore() *sql.Tx {
 	return lock
 }
 
-// pause suspends a member between its writes. A member that is suspended during a write keeps the
-// store locked.
+// pause suspends a member while the test holds SQLite's write lock. Otherwise the member could be
+// suspended with that lock, and block all the others.
 func (c *mixedCohort) pause(m *bridgeMember) {
 	lock := c.lockStore()
 	m.signal(syscall.SIGSTOP)

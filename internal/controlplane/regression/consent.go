@@ -37,9 +37,9 @@ func accepts(e *timeline.Entry, r *problem.Regression) bool {
 	})
 }
 
-// mayAcceptOnHost reports whether any acceptance of e can concern host. An acceptance has only an ID,
-// so its host is known only if replay predicted that effect. For example, consent to a password on
-// wiki.example.com does not cover app.example.com, but consent to a finding of an earlier trial may.
+// mayAcceptOnHost reports whether the author of e may have accepted an effect on host. If replay
+// predicted the effect, consent counts only for its host: accepting a password on wiki.example.com
+// hides nothing on app.example.com. Any other accepted ID has no known host, so it counts for all.
 func mayAcceptOnHost(e *timeline.Entry, host string) bool {
 	for _, accepted := range e.Change.Accept {
 		var hosts []string

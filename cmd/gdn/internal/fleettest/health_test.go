@@ -111,9 +111,9 @@ func TestSiteFailsOnlyForItsOwnWarnings(t *testing.T) {
 	})
 }
 
-// One change protects the wiki, and moves the application to an origin that sends HTML in place of
-// JSON. The author accepts all that replay predicts. That includes the HTML only for GET, because
-// nodes repeat no writes.
+// One change adds a password to the wiki, and moves the app to an origin that returns HTML instead
+// of JSON. The author accepts every predicted effect. Nodes test the new origin with GET but never
+// with POST, so an API that uses POST breaks without a prediction.
 func TestConsentCoversUnusableResponsesOnlyOnItsOwnSite(t *testing.T) {
 	finding := evidence.FindingID("example.com", "app.example.com", evidence.UnaskedPage, "POST /api")
 	for name, c := range map[string]struct {
