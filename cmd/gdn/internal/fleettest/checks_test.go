@@ -32,11 +32,12 @@ func (f fleet) restartNodes() {
 }
 
 // acceptAll publishes the saved edits with the consent that the plan asks for, and returns the number of flags.
-func (f fleet) acceptAll() int {
+func (f fleet) acceptAll(options ...string) int {
 	f.t.Helper()
-	_, hint := f.gdn(exitError, applySafely...)
+	apply := append([]string{"apply", "--safe"}, options...)
+	_, hint := f.gdn(exitError, apply...)
 	flags := acceptFlag.FindAllString(hint, -1)
-	f.gdn(exitGood, append([]string{"apply", "--safe"}, flags...)...)
+	f.gdn(exitGood, append(apply, flags...)...)
 	return len(flags)
 }
 

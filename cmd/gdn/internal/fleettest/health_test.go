@@ -147,9 +147,7 @@ func TestConsentCoversUnusableResponsesOnlyOnItsOwnSite(t *testing.T) {
 
 				f.gdn(exitGood, strings.Fields("site set wiki.example.com"+passwordFlag(t))...)
 				f.gdn(exitGood, "site", "set", "app.example.com", "--origin", withAPI("text/html", "<html></html>"))
-				apply := strings.Fields("apply --safe --bake 0 " + c.flags)
-				_, hint := f.gdn(exitError, apply...)
-				f.gdn(exitGood, append(apply, acceptFlag.FindAllString(hint, -1)...)...)
+				f.acceptAll(strings.Fields("--bake 0 " + c.flags)...)
 				visit()
 
 				if !c.warns {
