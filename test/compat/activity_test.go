@@ -110,7 +110,11 @@ func checkActivity(g gdn, r release, database string) {
 
 	g.serve(database)
 	g.expectBake()
-	check(t, contains("cluster", decode[any](t, g.run("cluster show --json")), object{"on_bake_harm": "rollback"}))
+	onHarm := "warn"
+	if !r.atLeast(eighthRelease) { // it lacks the setting, and its bakes always roll back
+		onHarm = "rollback"
+	}
+	check(t, contains("cluster", decode[any](t, g.run("cluster show --json")), object{"on_bake_harm": onHarm}))
 	checkBurstChange(g)
 
 	g.run("node release joined --yes")

@@ -72,6 +72,29 @@ func generateHolds(g gdn) {
 	g.remove("users", "rules.json")
 }
 
+// writePHPApplication writes the files that expectPHPSite requests. Each contains its own name.
+func (g gdn) writePHPApplication() {
+	for _, name := range []string{"index.php", "admin/login.php", "lib/setup.php", "assets/site.css", "backup.txt"} {
+		path := filepath.Join("www/app", name)
+		check(g.t, os.MkdirAll(filepath.Join(g.dir, filepath.Dir(path)), 0o755))
+		writeFile(g.t, g.dir, path, name)
+	}
+}
+
+// generatePHP publishes a PHP site.
+func generatePHP(g gdn) {
+	g = g.bootstrapFixture(sqliteURL).with(allowFiles)
+	defer g.serve(sqliteURL)()
+	g.writePHPApplication()
+	defer g.serveScripts()()
+	n := g.addNode("node", "")
+	g.run(fmt.Sprintf("site add php.example.com --no-tls --php unix:%s/php.sock --php-root %[1]s/app "+
+		"--php-static /assets --php-scripts /admin --now", fixtureFiles))
+	n.expectPHPSite(g.t)
+	n.stop()
+	g.keepNodeState("node", 1)
+}
+
 // generateTraffic leaves a node whose table of outcomes has one visit from each of several clients.
 func generateTraffic(g gdn) {
 	g = g.bootstrapFixture(sqliteURL).with(allowFiles)

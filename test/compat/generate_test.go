@@ -46,6 +46,9 @@ func TestGenerate(t *testing.T) {
 		"node-traffic":    generateTraffic,
 		"holds":           generateHolds,
 		"renewal":         generateRenewal,
+		"php":             generatePHP,
+		"bake-warn":       func(g gdn) { generateSharedBake(g, "warn") },
+		"bake-rollback":   func(g gdn) { generateSharedBake(g, "rollback") },
 		"migrated":        generateMigrated,
 		"terraform":       generateTerraform,
 		"activity-sqlite": func(g gdn) { generateActivity(g, sqliteURL) },
@@ -447,7 +450,9 @@ func generateTerraform(g gdn) {
 	// An origin that the node cannot use would need consent.
 	origin := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer origin.Close()
-	n := g.with(allowOrigins).addNode("node", "")
+	g.writePHPApplication()
+	defer g.serveScripts()()
+	n := g.with(allowOrigins, allowFiles).addNode("node", "")
 	module, err := wat.Answer("hello", 200)
 	check(t, err)
 	writeFile(t, g.dir, "hello.wasm", string(module))

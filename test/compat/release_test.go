@@ -17,11 +17,14 @@ const (
 	fifthRelease   release = "e4882ca4eee67043dbd06ec1cc5f17c5834167bd"
 	sixthRelease   release = "974d913a1001ed9a4538e184c578a87f0bde0714"
 	seventhRelease release = "0c8c5434ea0a79dba29385e9720d842a205e3b4f"
+	eighthRelease  release = "cd57f89d5f1dbbffa2fb03b7a0216376b7901f60"
 
-	lastRelease = seventhRelease
+	lastRelease = eighthRelease
 )
 
-var releases = []release{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease}
+var releases = []release{
+	firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease, eighthRelease,
+}
 
 // since returns r and the releases after it.
 func since(r release) []release { return releases[slices.Index(releases, r):] }

@@ -66,6 +66,8 @@ pools:
     outlier_detection: {enabled: false}
   socket:
     origins: [{name: d, address: 'unix:/srv/fixture/app.sock'}]
+  php:
+    origins: [{name: e, address: 'unix:/srv/fixture/php.sock', scheme: fastcgi}]
 load_balancers:
   www.example.com: {pools: [web], fallback: spare, sticky: {cookie: server, ttl: 2h}}
   direct.example.com: {pools: [spare], dns_only: true, dns_ttl: 45}
@@ -92,6 +94,11 @@ load_balancers:
       /blog: {redirect: 'https://blog.example.net'}
     responses: {/ping: {status: 202, content_type: text/plain, body: pong}, /home: {status: 301, body: /}}
   docs.example.com: {files: {directory: /srv/fixture/docs, fallback: /index.html, clean_urls: true, links: [/srv/fixture/shared]}, ssi: true}
+  php.example.com:
+    pools: [php]
+    php: {root: /srv/fixture/php, static: [/assets], scripts: [/admin], links: [/srv/fixture/shared]}
+    paths:
+      /wiki: {pool: php, strip: true, php: {root: /srv/fixture/wiki, static: [/skins]}}
   old.example.com: {redirect: 'https://www.example.com'}
 cache_policy:
   disabled: true

@@ -50,6 +50,16 @@ resource "guardyn_site" "it" {
   maintenance_retry_after = "120s"
 }
 
+resource "guardyn_site" "php" {
+  zone        = guardyn_zone.it.name
+  host        = "php"
+  tls         = "none"
+  php         = ["unix:/proc/self/cwd/www/php.sock"]
+  php_root    = "/proc/self/cwd/www/app"
+  php_static  = ["/assets"]
+  php_scripts = ["/admin"]
+}
+
 resource "guardyn_list" "it" {
   zone  = guardyn_zone.it.name
   name  = "banned"
