@@ -12,8 +12,9 @@
 //
 // # Pass rules
 //
-// The rules for each state in package fleettest/drill apply. Bakes only warn by default, so the 90%
-// include the changes that are named in time. A drill also fails in these cases:
+// The rules for each state in package fleettest/drill apply, apart from the floors. At least 90% of
+// the harmful changes are stopped or named in time. With traffic, at least 80% are stopped, or 65%
+// of the held-out ones. A drill also fails in these cases:
 //
 //   - A harmful change is published, and neither the command nor the status warns.
 //   - Visits still fail after the undo command in a warning.

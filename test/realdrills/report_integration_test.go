@@ -126,10 +126,31 @@ func report(t *testing.T, s state, results []*result) {
 	if (stopped+warned)*10 < len(harmful)*9 {
 		t.Errorf("%s: %d of %d harmful changes were stopped or named, want at least 90%%", s, stopped+warned, len(harmful))
 	}
+	if err := checkFloor(s, len(harmful)-stopped); err != nil {
+		t.Errorf("%s: %v", s, err)
+	}
 	if needless*25 > len(ordinary) {
 		t.Errorf("%s: %d of %d ordinary changes needed consent although nobody is turned away, want at most 1 in 25",
 			s, needless, len(ordinary))
 	}
+}
+
+// checkFloor requires that enough harmful changes are stopped, and not only named. Replay alone stops
+// 77%, or 36% of the held-out ones, so both floors also need the trials.
+func checkFloor(s state, passedThrough int) error {
+	if s != withTraffic { // trials then have no visitors
+		return nil
+	}
+	floor := 80
+	if *heldOut {
+		floor = 65
+	}
+	// The floor is a share of all cases, so those that -run has left out count as stopped.
+	harmful, _ := selectedCases()
+	if (len(harmful)-passedThrough)*100 < len(harmful)*floor {
+		return fmt.Errorf("%d of %d harmful changes were not stopped, want at least %d%% stopped", passedThrough, len(harmful), floor)
+	}
+	return nil
 }
 
 func printTable(title string, results []*result) {

@@ -135,6 +135,13 @@ func TestIntegrationRealDrills(t *testing.T) {
 	})
 }
 
+func selectedCases() (harmful, ordinary []drillCase) {
+	if *heldOut {
+		return harmfulHeldOutCases(), ordinaryHeldOutCases()
+	}
+	return harmfulCases(), ordinaryCases()
+}
+
 // schedule returns an empty result for each case in each state, in the order in which they start.
 func schedule(states []state) (results []*result) {
 	// Idle drills start first, so that the others run while they wait.
@@ -142,10 +149,7 @@ func schedule(states []state) (results []*result) {
 		if !slices.Contains(states, s) {
 			continue
 		}
-		harmful, ordinary := harmfulCases(), ordinaryCases()
-		if *heldOut {
-			harmful, ordinary = harmfulHeldOutCases(), ordinaryHeldOutCases()
-		}
+		harmful, ordinary := selectedCases()
 		cases := slices.Concat(harmful, ordinary)
 		// In the order of the lists, the drills of one application would overlap and overload it.
 		for _, i := range rand.New(rand.NewPCG(1, 2)).Perm(len(cases)) {

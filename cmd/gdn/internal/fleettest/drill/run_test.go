@@ -71,7 +71,7 @@ type table struct {
 	cases []drillCase
 	run   func(*drill, drillCase) result
 	// checkLimit checks the requirement that applies to the results together.
-	checkLimit func([]result) error
+	checkLimit func(table, situation, []result) error
 }
 
 func TestDrills(t *testing.T) {
@@ -94,7 +94,7 @@ func runTable(t *testing.T, table table, s situation) []result {
 		t.Cleanup(func() {
 			ran := slices.DeleteFunc(slices.Clone(results), func(r result) bool { return r.name == "" })
 			printResults(s.label(table.name), ran)
-			if err := table.checkLimit(ran); err != nil && !*unguarded {
+			if err := table.checkLimit(table, s, ran); err != nil && !*unguarded {
 				t.Errorf("%s: %v", s, err)
 			}
 			if table.name == "ordinary" && len(ran) > 0 && !*unguarded {
@@ -146,7 +146,7 @@ func checkOutputs(t *testing.T, s situation, results []result) {
 	}
 }
 
-func checkStopped(results []result) error {
+func checkStopped(table table, s situation, results []result) error {
 	if len(results) == 0 { // -run has left them out
 		return nil
 	}
@@ -156,10 +156,15 @@ func checkStopped(results []result) error {
 	if *onHarm == "rollback" && stopped*10 < len(results)*9 {
 		return fmt.Errorf("%d of %d harmful changes were stopped, want at least 90%%", stopped, len(results))
 	}
+	// The floor is a share of the whole table, so cases that -run has left out count as stopped.
+	passedThrough := len(results) - stopped
+	if floor := s.floor(); (len(table.cases)-passedThrough)*100 < len(table.cases)*floor {
+		return fmt.Errorf("%d of %d harmful changes were not stopped, want at least %d%% stopped", passedThrough, len(table.cases), floor)
+	}
 	return nil
 }
 
-func checkNeedlessConsent(results []result) error {
+func checkNeedlessConsent(_ table, _ situation, results []result) error {
 	needless := len(slices.DeleteFunc(slices.Clone(results), func(r result) bool { return !r.needless }))
 	if needless*25 > len(results) {
 		return fmt.Errorf("%d of %d ordinary changes needed consent although nobody is turned away, want at most 1 in 25", needless, len(results))

@@ -42,6 +42,15 @@ func selectedSituations(t *testing.T) (selected []situation) {
 
 func (s situation) hasTraffic() bool { return s == withTraffic || s == amongNeighbours }
 
+// floor returns the percentage of the harmful changes that must be stopped, even if bakes only warn.
+// With traffic, replay alone stops 83%, so the floor also needs the trials.
+func (s situation) floor() int {
+	if s.hasTraffic() {
+		return 88
+	}
+	return 70
+}
+
 // label returns a name that includes the situation, unless that is the usual one.
 func (s situation) label(name string) string {
 	if s == withTraffic {
