@@ -63,7 +63,12 @@ var independent = [][]string{
 	{"bridge/host", "bridge/lease", "bridge/mqtt", "bridge/nats", "bridge/route", "bridge/webhook"},
 	{"bridge/host", "bridge/run"},
 	{"cmd/gdn/internal/console", "store"},
+	{cli + "accesscmd", cli + "bridgecmd", cli + "publishcmd", cli + "servercmd"},
+	{cli + "accesscmd", cli + "bridgecmd", cli + "fleetcmd", cli + "sitecmd", cli + "zonecmd"},
+	{cli + "servercmd", cli + "sitecmd", cli + "zonecmd"},
 }
+
+const cli = "cmd/gdn/internal/cli/"
 
 // controlPlane lists the control plane's packages. Each may depend only on earlier ones.
 var controlPlane = []string{
@@ -272,6 +277,10 @@ func TestViolationsAreSeen(t *testing.T) {
 		{"the barrier reaches zone", p("barrier/slotfile", module+"/internal/durable", module+"/zone"), true},
 		{"the control plane imports its wrapper", p("internal/controlplane/edit", module+"/control"), true},
 		{"the control plane imports backwards", p("internal/controlplane/edit", module+"/internal/controlplane/fleet"), true},
+		{"server commands import publishing ones", p(cli+"servercmd", module+"/"+cli+"publishcmd"), true},
+		{"site commands import server ones", p(cli+"sitecmd", module+"/"+cli+"servercmd"), true},
+		{"zone commands import site ones", p(cli+"zonecmd", module+"/"+cli+"sitecmd"), true},
+		{"fleet commands import server ones", p(cli+"fleetcmd", module+"/"+cli+"servercmd"), false},
 		{"gdn imports test support", p("cmd/gdn", module+"/internal/testing/testpg"), true},
 		{"a package outside every layer", p("util"), true},
 	}

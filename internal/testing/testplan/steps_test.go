@@ -23,7 +23,7 @@ func TestLandingRunsWhatAChangeConcerns(t *testing.T) {
 		{"api/client/types.go", "core provider race", "TestIntegrationLifecycle", "race api "},
 		{"docs/guide/dns.md", "core manual", `TellTheTruth$/^((dns\.md)`, "TestIntegrationScripts"},
 		{"docs/operations/incidents.md", "core manual", "TestIntegrationIncidentProcedures", "TestIntegrationGuide"},
-		{cli + "/apply.go", "core manual", "TestIntegrationScripts", "IntegrationDocumentsTellTheTruth$\n"},
+		{cli + "/publishcmd/apply.go", "core manual", "TestIntegrationScripts", "IntegrationDocumentsTellTheTruth$\n"},
 		{"test/e2e/alias_integration_test.go", "core", "TestIntegrationAliasOutlives", "TestIntegrationDrills"},
 		{"go.mod", "core postgres barrier bridge browser edge provider manual race", "IntegrationDocumentsTellTheTruth$\n", "test/failpoint"},
 	} {

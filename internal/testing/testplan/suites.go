@@ -18,7 +18,7 @@ const (
 
 var (
 	// These tests have real deadlines.
-	processes = in("test/.*|examples|" + cli)
+	processes = in("test/.*|examples|" + cli + "(/.*)?")
 	// These wait for real leases and confirm windows, which a busy CPU can make them miss.
 	timed = named("^TestIntegrationTimed")
 	// These packages are too slow to build or run for "make test".

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
+
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 )
 
 // synonyms lists the verbs that are interchangeable in every group of commands.
@@ -13,7 +15,7 @@ var synonyms = [][]string{{"add", "create"}, {"rm", "delete", "remove"}, {"list"
 func addSynonyms(parent *cobra.Command) {
 	for _, cmd := range parent.Commands() {
 		addSynonyms(cmd)
-		if cmd.Annotations[onlyGroups] != "" { // gdn list is a noun
+		if cmd.Annotations[cmdutil.OnlyGroups] != "" { // gdn list is a noun
 			continue
 		}
 		named := func(verb string) bool { return cmd.Name() == verb || cmd.HasAlias(verb) }

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 )
 
 func TestCommandNamesAreUniqueAndHaveTheirSynonyms(t *testing.T) {
@@ -25,7 +27,7 @@ func TestCommandNamesAreUniqueAndHaveTheirSynonyms(t *testing.T) {
 			t.Errorf("%s lacks a synonym", parent.CommandPath())
 		}
 	}
-	visit(new(app).root())
+	visit(newApp(cmdutil.Invocation{}).root())
 }
 
 func TestHelpNamesTheValueOfEveryFlag(t *testing.T) {
@@ -41,7 +43,7 @@ func TestHelpNamesTheValueOfEveryFlag(t *testing.T) {
 func TestListingsReportAnUnreachableControlPlane(t *testing.T) {
 	for _, line := range []string{"site list", "site show example.com", "site rm example.com", "node show a", "user show a@example.com", "pool list example.com"} {
 		code, _, stderr := run([]string{"GUARDYN_API_URL=http://127.0.0.1:1"}, strings.Fields(line)...)
-		if code != exitError || !strings.Contains(stderr, "is the control plane running") {
+		if code != cmdutil.ExitError || !strings.Contains(stderr, "is the control plane running") {
 			t.Errorf("%s: exit code %d, printed %q", line, code, stderr)
 		}
 	}

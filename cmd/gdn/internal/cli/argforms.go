@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 )
 
 // Some commands take a zone or a file as an argument, and others as a flag. This file makes each of
@@ -14,7 +16,7 @@ import (
 func addArgumentForms(parent *cobra.Command) {
 	for _, cmd := range parent.Commands() {
 		addArgumentForms(cmd)
-		if cmd.Annotations[onlyGroups] != "" {
+		if cmd.Annotations[cmdutil.OnlyGroups] != "" {
 			continue
 		}
 		words := strings.Fields(cmd.Use)[1:]
@@ -28,11 +30,11 @@ func addZoneForm(cmd *cobra.Command, words []string) {
 	switch {
 	case hasFlag && len(words) == 0:
 		// Without a dot, the word is more likely a mistyped subcommand or a stray value.
-		acceptArgumentFor(cmd, "zone", 0, func(word string) bool { return strings.Contains(word, ".") })
+		cmdutil.AcceptArgumentFor(cmd, "zone", 0, func(word string) bool { return strings.Contains(word, ".") })
 	case !hasFlag && len(words) > 0 && namesZone(cmd, words[0]):
 		zone := cmd.Flags().String("zone", "", "")
 		cmd.Flag("zone").Hidden = true
-		rewriteArguments(cmd, func(given []string) ([]string, error) {
+		cmdutil.RewriteArguments(cmd, func(given []string) ([]string, error) {
 			if !cmd.Flags().Changed("zone") {
 				return given, nil
 			}
@@ -58,47 +60,10 @@ func addFileForm(cmd *cobra.Command, words []string) {
 	}
 	file := cmd.Flags().StringP("file", "f", "", "")
 	cmd.Flag("file").Hidden = true
-	rewriteArguments(cmd, func(given []string) ([]string, error) {
+	cmdutil.RewriteArguments(cmd, func(given []string) ([]string, error) {
 		if !cmd.Flags().Changed("file") {
 			return given, nil
 		}
 		return append(slices.Clone(given), *file), nil
 	})
-}
-
-// acceptArgumentFor lets a last argument, at the given index, stand for a flag that is not set.
-func acceptArgumentFor(cmd *cobra.Command, flag string, index int, plausible func(string) bool) {
-	taken := false
-	rewriteArguments(cmd, func(given []string) ([]string, error) {
-		if taken { // the arguments are rewritten once for each stage of the command
-			return given[:index], nil
-		}
-		if len(given) != index+1 || cmd.Flags().Changed(flag) || !plausible(given[index]) {
-			return given, nil
-		}
-		taken = true
-		if err := cmd.Flags().Set(flag, given[index]); err != nil {
-			return nil, flagError(cmd, err)
-		}
-		return given[:index], nil
-	})
-}
-
-// rewriteArguments passes the arguments through rewrite before each stage of cmd sees them.
-func rewriteArguments(cmd *cobra.Command, rewrite func([]string) ([]string, error)) {
-	wrap := func(stage func(*cobra.Command, []string) error) func(*cobra.Command, []string) error {
-		if stage == nil {
-			return nil
-		}
-		return func(cmd *cobra.Command, given []string) error {
-			given, err := rewrite(given)
-			if err != nil {
-				return err
-			}
-			return stage(cmd, given)
-		}
-	}
-	cmd.Args = wrap(cmd.Args)
-	cmd.PreRunE = wrap(cmd.PreRunE)
-	cmd.RunE = wrap(cmd.RunE)
 }

@@ -3,6 +3,8 @@ package cli
 import (
 	"strings"
 	"testing"
+
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 )
 
 func TestSafeCommandRepeatsTheArguments(t *testing.T) {
@@ -23,7 +25,7 @@ func TestSafeCommandRepeatsTheArguments(t *testing.T) {
 		{"end of flags", []string{"record", "add", "--publish", "--", "a.example", "x", "TXT", "-y"}, "gdn record add --publish --accept=1 -- a.example x TXT -y"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			a := &app{args: tt.args}
+			a := newApp(cmdutil.Invocation{Args: tt.args})
 			cmd, rest, err := a.root().Find(tt.args)
 			if err != nil {
 				t.Fatal(err)
@@ -31,8 +33,8 @@ func TestSafeCommandRepeatsTheArguments(t *testing.T) {
 			if err := cmd.ParseFlags(rest); err != nil {
 				t.Fatal(err)
 			}
-			a.command = cmd
-			if got := a.safeCommand("--accept=1"); got != tt.want {
+			a.Command = cmd
+			if got := a.SafeCommand("--accept=1"); got != tt.want {
 				t.Errorf("got  %s\nwant %s", got, tt.want)
 			}
 		})

@@ -11,6 +11,9 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/zonecmd"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -27,7 +30,7 @@ type completer func(context.Context, *api.Client) ([]string, error)
 func (a *app) addCompletions(parent *cobra.Command) {
 	for _, cmd := range parent.Commands() {
 		a.addCompletions(cmd)
-		_ = cmd.RegisterFlagCompletionFunc("zone", a.completeWith(zoneChoices)) // it fails if there is no such flag
+		_ = cmd.RegisterFlagCompletionFunc("zone", a.completeWith(cmdutil.ZoneChoices)) // it fails if there is no such flag
 		lists := completersOf(cmd)
 		if lists == nil {
 			continue
@@ -49,13 +52,13 @@ func completersOf(cmd *cobra.Command) []completer {
 	takesNewName := cmd.CommandPath() == "gdn site add" || cmd.CommandPath() == "gdn zone create"
 	switch {
 	case cmd.Name() == "doctor":
-		return []completer{zoneChoices, hostChoices}
+		return []completer{cmdutil.ZoneChoices, hostChoices}
 	case len(words) == 1 && cmd.Flags().Lookup("zone") != nil: // see addZoneForm
-		return []completer{zoneChoices}
+		return []completer{cmdutil.ZoneChoices}
 	case len(words) == 1, takesNewName:
 		return nil
 	case namesZone(cmd, words[1]):
-		return []completer{zoneChoices}
+		return []completer{cmdutil.ZoneChoices}
 	case words[1] == "HOST":
 		return []completer{hostChoices}
 	case words[1] == "[CHANGE]", words[1] == "ID" && group == "change":
@@ -83,10 +86,10 @@ func completerAfter(cmd *cobra.Command, args []string) completer {
 func (a *app) completeWith(lists ...completer) cobra.CompletionFunc {
 	const directive = cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveKeepOrder
 	return func(cmd *cobra.Command, _ []string, prefix string) (choices []string, _ cobra.ShellCompDirective) {
-		if a.tokenFile == "-" { // that would read from the terminal
+		if a.TokenFile == "-" { // that would read from the terminal
 			return nil, directive
 		}
-		c, err := a.client()
+		c, err := a.Client()
 		if err != nil {
 			return nil, directive
 		}
@@ -100,46 +103,22 @@ func (a *app) completeWith(lists ...completer) cobra.CompletionFunc {
 	}
 }
 
-func zoneChoices(ctx context.Context, c *api.Client) (names []string, _ error) {
-	for z, err := range api.All(ctx, c.Zones) {
-		if err != nil {
-			return names, err
-		}
-		names = append(names, z.Name)
-	}
-	return names, nil
-}
-
 func hostChoices(ctx context.Context, c *api.Client) (hosts []string, _ error) {
-	sites, err := allSites(ctx, c)
+	sites, err := cmdutil.AllSites(ctx, c)
 	for _, s := range sites {
 		hosts = append(hosts, s.Host)
 	}
 	return hosts, err
 }
 
-// allSites returns the sites of all zones, or those that it has read before an error.
-func allSites(ctx context.Context, c *api.Client) (sites []client.SavedSite, _ error) {
-	ofAllZones := func(ctx context.Context, o api.PageOptions) (*api.Page[client.SavedSite], error) {
-		return c.Sites(ctx, "", o)
-	}
-	for s, err := range api.All(ctx, ofAllZones) {
-		if err != nil {
-			return sites, err
-		}
-		sites = append(sites, s)
-	}
-	return sites, nil
-}
-
 // changeChoices lists the recent changes, newest first.
 func changeChoices(ctx context.Context, c *api.Client) (ids []string, _ error) {
-	page, err := c.Changes(ctx, client.ChangeOptions{PageOptions: api.PageOptions{Limit: maxEditLines}})
+	page, err := c.Changes(ctx, client.ChangeOptions{PageOptions: api.PageOptions{Limit: publishcmd.MaxEditLines}})
 	if err != nil {
 		return nil, err
 	}
 	for _, ch := range page.Items {
-		about := fmt.Sprintf("%s, %s by %s %s", ch.State, join(ch.Zones), ch.Author, ch.Message)
+		about := fmt.Sprintf("%s, %s by %s %s", ch.State, cmdutil.Join(ch.Zones), ch.Author, ch.Message)
 		ids = append(ids, shortid.Of(ch.ID)+"\t"+safetext.Visible(strings.TrimSpace(about)))
 	}
 	return ids, nil
@@ -147,7 +126,7 @@ func changeChoices(ctx context.Context, c *api.Client) (ids []string, _ error) {
 
 // reviewChoices lists the recent requests that are open.
 func reviewChoices(ctx context.Context, c *api.Client) (ids []string, _ error) {
-	for _, r := range recentReviews(ctx, c) {
+	for _, r := range publishcmd.RecentReviews(ctx, c) {
 		if r.State == client.ReviewOpen {
 			ids = append(ids, shortid.Of(r.ID)+"\t"+safetext.Visible(r.Summary))
 		}
@@ -165,14 +144,14 @@ func phaseChoices(context.Context, *api.Client) (names []string, _ error) {
 // recordChoices lists the names of a zone's records, or the types of the name that is given.
 func recordChoices(zoneName string, given []string) completer {
 	return func(ctx context.Context, c *api.Client) (choices []string, _ error) {
-		records, err := collect(ctx, 0, func(ctx context.Context, o api.PageOptions) (*api.Page[api.Record], error) {
+		records, err := cmdutil.Collect(ctx, 0, func(ctx context.Context, o api.PageOptions) (*api.Page[api.Record], error) {
 			return c.Records(ctx, zoneName, api.RecordFilter{}, o)
 		})
 		for _, r := range records {
 			switch {
 			case len(given) == 0:
 				choices = append(choices, strings.TrimSuffix(r.Name, "."+zoneName))
-			case len(given) == 1 && r.Name == absolute(zoneName, given[0]):
+			case len(given) == 1 && r.Name == zonecmd.Absolute(zoneName, given[0]):
 				choices = append(choices, r.Type)
 			}
 		}

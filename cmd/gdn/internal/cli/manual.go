@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 )
 
 // WriteManual writes a man page for each command to dir/man, and shell completions to
@@ -18,7 +20,7 @@ func WriteManual(dir string) error {
 	if err := errors.Join(os.MkdirAll(man, 0o755), os.MkdirAll(completions, 0o755)); err != nil {
 		return err
 	}
-	root := (&app{}).root()
+	root := newApp(cmdutil.Invocation{}).root()
 	return errors.Join(
 		writeManPages(man, root),
 		root.GenBashCompletionFileV2(filepath.Join(completions, "gdn.bash"), true),

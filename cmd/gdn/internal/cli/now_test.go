@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 )
 
 // withoutNow records why the commands without --now need none. A name that ends in * stands for a group.
@@ -38,7 +40,7 @@ func TestEveryEditHasNowOrAReason(t *testing.T) {
 			visit(sub)
 		}
 		onlyReads := cmd.Name() == "list" || cmd.Name() == "show"
-		if onlyReads || cmd.Annotations[onlyGroups] != "" || cmd.Flags().Lookup("now") != nil {
+		if onlyReads || cmd.Annotations[cmdutil.OnlyGroups] != "" || cmd.Flags().Lookup("now") != nil {
 			return
 		}
 		name := strings.TrimPrefix(cmd.CommandPath(), "gdn ")
@@ -52,7 +54,7 @@ func TestEveryEditHasNowOrAReason(t *testing.T) {
 		}
 		delete(unused, recorded[at])
 	}
-	visit(new(app).root())
+	visit(newApp(cmdutil.Invocation{}).root())
 	for name := range unused {
 		t.Errorf("withoutNow lists %s, which is gone or has the flag", name)
 	}
@@ -67,7 +69,7 @@ func TestNowRejectsContradictoryFlags(t *testing.T) {
 		"rules rm example.com custom --accept=3f9a2c1b":       "--accept needs --now",
 		"site rm www.example.com --publish --timeout 1m":      "--timeout needs --now",
 	} {
-		if code, _, stderr := run(nil, strings.Fields(command)...); code != exitUsage || !strings.Contains(stderr, want) {
+		if code, _, stderr := run(nil, strings.Fields(command)...); code != cmdutil.ExitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("gdn %s: exit code %d, want %q in:\n%s", command, code, want, stderr)
 		}
 	}

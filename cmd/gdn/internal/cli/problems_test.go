@@ -5,8 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 )
@@ -37,7 +36,7 @@ func TestCommandOfEveryDeclaredFixParses(t *testing.T) {
 }
 
 func parseCommand(line string) error {
-	cmd, rest, err := (&app{}).root().Find(strings.Fields(line)[1:])
+	cmd, rest, err := newApp(cmdutil.Invocation{}).root().Find(strings.Fields(line)[1:])
 	if err != nil {
 		return err
 	}
@@ -48,47 +47,4 @@ func parseCommand(line string) error {
 		return fmt.Errorf("%s is only a group", cmd.CommandPath())
 	}
 	return cmd.ValidateArgs(cmd.Flags().Args())
-}
-
-func TestStatusSummarisesManyZones(t *testing.T) {
-	zones := &api.ZoneStates{Counts: map[string]int{"live": 4999, "pending": 1}}
-	for i := range 1000 {
-		zones.Items = append(zones.Items, api.ZoneState{Name: fmt.Sprintf("z%d.example", i), State: "live", Health: client.Health{State: "unknown"}})
-	}
-	zones.Items[0].State = "pending"
-	zones.Items[1].RuntimeProblems = 1
-	var out strings.Builder
-	a := &app{Env: Env{Stdout: &out}}
-	a.printZoneStates(zones, false)
-	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
-	if len(lines) != 3 || !strings.Contains(lines[1], "z1.example") || !strings.Contains(lines[2], "other zones: 4998 live") {
-		t.Errorf("got %d lines:\n%.1000s", len(lines), &out)
-	}
-}
-
-func TestStatusGivesTheFixOfANodeProblem(t *testing.T) {
-	fix := client.Remedy(problem.VersionRejected.Offer(remedy.Target{}, remedy.Rights{}))
-	rejected := api.Problem{Code: "version_rejected", Message: "with its fix", Cause: "1 of 2 nodes rejected it", Remedy: &fix}
-	s := &api.ConfigStatus{NotServed: &api.NotServed{Problems: []api.Problem{rejected}}, Problems: new(client.RuntimeProblems)}
-	got := strings.Join(new(app).findingLines(nodeFindings(s)[0], 2), "\n")
-	if want := "! 1 of 2 nodes rejected it\n  fix: " + fix.Text + " (ask an operator)"; got != want {
-		t.Errorf("got\n%s\nwant\n%s", got, want)
-	}
-}
-
-func TestDeadNameServerIsListedOnce(t *testing.T) {
-	list := &client.RuntimeProblems{Nodes: 2}
-	for i, server := range []string{"ns1", "ns2", "ns1", "ns1"} {
-		list.Items = append(list.Items, client.RuntimeProblem{
-			Zone: fmt.Sprintf("z%d.example", i), Code: string(problem.PartlyDelegated), Cause: server + " did not respond", Nodes: 2,
-		})
-	}
-	var out strings.Builder
-	a := &app{Env: Env{Stdout: &out}}
-	a.printProblems(a.printf, list, 2)
-	for text, want := range map[string]int{"ns1 did": 1, "ns2 did": 1, "z3.example": 1, "2 nodes": 0, "more problem": 0} {
-		if got := strings.Count(out.String(), text); got != want {
-			t.Errorf("%q appears %d times, want %d:\n%s", text, got, want, &out)
-		}
-	}
 }

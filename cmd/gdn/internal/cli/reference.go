@@ -7,6 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 )
 
 // WriteReference writes the reference of every command as Markdown.
@@ -18,7 +20,7 @@ func WriteReference(w io.Writer) error {
 		"* An argument `FILE` can be given as `-f FILE` or `--file FILE`. `gdn sync` and `gdn settings set` take their `--file` as a last argument.\n" +
 		"* `gdn cache purge` is `gdn purge`, `gdn lists` is `gdn list`, and `gdn --version` is `gdn version`.\n\n" +
 		"These flags apply to every command:\n")
-	root := (&app{}).root()
+	root := newApp(cmdutil.Invocation{}).root()
 	writeFlags(&b, root.PersistentFlags())
 	writeCommands(&b, root)
 	_, err := io.WriteString(w, b.String())
@@ -50,7 +52,7 @@ func writeCommands(b *strings.Builder, parent *cobra.Command) {
 		if cmd.Example != "" {
 			fmt.Fprintf(b, "\nFor example:\n\n%s\n", indent(cmd.Example, "  "))
 		}
-		everyday, advanced := splitFlags(cmd.NonInheritedFlags())
+		everyday, advanced := cmdutil.SplitFlags(cmd.NonInheritedFlags())
 		writeFlags(b, everyday)
 		if advanced.HasFlags() {
 			b.WriteString("\nAdvanced flags:\n")

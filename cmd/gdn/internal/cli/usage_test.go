@@ -5,6 +5,8 @@ import (
 	"context"
 	"strings"
 	"testing"
+
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 )
 
 // run runs a command line in an empty world.
@@ -54,7 +56,7 @@ func TestUnknownEnvironment(t *testing.T) {
 	if code != 1 || !strings.Contains(stderr, "unknown environment variable GUARDYN_TOKNE\nhint: did you mean GUARDYN_TOKEN?") {
 		t.Errorf("exit code %d, printed %q", code, stderr)
 	}
-	for _, name := range knownEnviron() {
+	for _, name := range cmdutil.KnownEnviron() {
 		if code, _, stderr := run([]string{name + "=x"}, "version"); code != 0 {
 			t.Errorf("%s is refused: %s", name, stderr)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
@@ -16,10 +17,10 @@ func versionLine() string {
 }
 
 func (a *app) versionCommand() *cobra.Command {
-	return a.jsonFlag(&cobra.Command{
+	return a.JSONFlag(&cobra.Command{
 		Use:   "version",
 		Short: "Print the version of this build",
-		Args:  args(0, 0),
+		Args:  cmdutil.Args(0, 0),
 		RunE: func(*cobra.Command, []string) error {
 			v := struct {
 				Version        string `json:"version"`
@@ -35,10 +36,10 @@ func (a *app) versionCommand() *cobra.Command {
 					}
 				}
 			}
-			if a.json {
-				return a.printJSON(v)
+			if a.JSON {
+				return a.PrintJSON(v)
 			}
-			a.printf("%s\n", versionLine())
+			a.Printf("%s\n", versionLine())
 			return nil
 		},
 	})

@@ -83,7 +83,7 @@ func TestEveryOfferedCommandHasACase(t *testing.T) {
 
 // An offer that a guard words itself would escape TestEveryOfferedCommandHasACase.
 func TestOnlyRemedyWordsOffers(t *testing.T) {
-	for _, pattern := range []string{"cmd/gdn/internal/cli/*.go", "internal/controlplane/*/*.go", "internal/safeguard/*/*.go", "api/*.go"} {
+	for _, pattern := range []string{"cmd/gdn/internal/cli/*.go", "cmd/gdn/internal/cli/*/*.go", "internal/controlplane/*/*.go", "internal/safeguard/*/*.go", "api/*.go"} {
 		files, err := fs.Glob(sourceTree, pattern)
 		if len(files) == 0 {
 			t.Fatalf("no file matches %s: %v", pattern, err)

@@ -1,0 +1,287 @@
+package publishcmd
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// This file prints the end of a brief output: the checks, and the result with its undo.
+
+// A liveResult is a publication that has succeeded.
+type liveResult struct {
+	version uint64
+	change  *client.Change // nil if it did not go through the queue
+	rollout *api.Rollout   // nil if it had none, or the caller may not read it
+}
+
+// printLive prints the result. where counts the nodes that are known to serve it, and starts with a separator.
+func (a *Publisher) printLive(res liveResult, where string) {
+	a.printResult(res, fmt.Sprintf("v%d is live%s", res.version, where))
+}
+
+// printResult prints the checks, and then result with its undo.
+func (a *Publisher) printResult(res liveResult, result string) {
+	a.Printf("checked: %s\n", a.checkedText(res))
+	if note := a.oldOriginNote(res); note != "" {
+		a.Notef("note: %s\n", note)
+	}
+	for _, warning := range a.cautions(res) {
+		a.Notef("warning: %s\n", warning)
+	}
+	if rises := res.rises(); rises != "" {
+		a.printRises(result, rises)
+		a.printHowToUndo()
+		return
+	}
+	if a.undoID != "" {
+		result += "; to undo it: gdn undo " + shortid.Of(a.undoID)
+	}
+	a.Printf("✓ %s\n", result)
+}
+
+// onNodes is the second argument of printLive for a version that serving of all nodes have reported.
+func onNodes(serving, all int) string {
+	switch {
+	case all == 0:
+		return ", but no node is connected"
+	case serving == 0:
+		return ", and reaches the nodes at their next poll"
+	case serving < all:
+		return fmt.Sprintf(", on %d of %s so far", serving, cmdutil.Count(all, "node"))
+	}
+	return " on " + cmdutil.Count(all, "node")
+}
+
+// concludeChange prints the brief output of a live change.
+func (a *Publisher) concludeChange(ctx context.Context, c *api.Client, ch *client.Change) {
+	a.printEditsOf(ctx, c, ch)
+	res := liveResult{version: ch.Version, change: ch}
+	if ch.Method == client.MethodTrial && ch.Rollout != "" {
+		ctx, cancel := context.WithTimeout(ctx, describeTimeout)
+		defer cancel()
+		res.rollout, _ = c.Rollout(ctx, ch.Rollout) // without it, the trial only counts for less
+	}
+	a.printLive(res, onNodes(ch.Serving, ch.Nodes))
+	if ch.Absent != nil {
+		a.Printf("  absent: %s\n", describe.Absence(ch.Absent))
+	}
+	if undoMissesHeldNode(ch) {
+		a.Printf("  if a node stays on hold, run gdn node release on it\n")
+	}
+}
+
+func (res liveResult) trial() *evidence.HealthAssessment {
+	if res.rollout == nil {
+		return new(evidence.HealthAssessment)
+	}
+	return trialOf(res.rollout)
+}
+
+func (res liveResult) method() string {
+	switch {
+	case res.rollout != nil && res.rollout.ConfirmWindow > 0:
+		return client.MethodTrial
+	case res.change != nil:
+		return res.change.Method
+	}
+	return ""
+}
+
+func (res liveResult) rises() string {
+	if res.change != nil && res.change.FailuresRose != "" {
+		return res.change.FailuresRose
+	}
+	return evidence.RiseText(res.trial(), nil)
+}
+
+// checkedText lists the evidence for the publication.
+func (a *Publisher) checkedText(res liveResult) string {
+	var parts []string
+	switch {
+	case a.reviewed != nil && a.reviewed.Impact != nil:
+		parts = evidence.Examined(a.reviewed.Impact)
+	case res.change != nil && res.change.Replay != "":
+		parts = []string{res.change.Replay}
+	}
+	if requests := res.trial().Requests; requests > 0 {
+		parts = append(parts, "a trial with "+cmdutil.Count(int(requests), "request"))
+	} else if res.method() == client.MethodTrial {
+		parts = append(parts, "health probes in a trial")
+	}
+	text := strings.Join(parts, ", ")
+	if a.reviewed != nil && a.reviewed.Impact != nil {
+		if seen := evidence.RefusedStrangers(a.reviewed.Impact); seen != "" {
+			text = strings.TrimPrefix(text+"; "+seen, "; ")
+		}
+	}
+	if text == "" {
+		text = "only that the configuration is valid"
+	}
+	if a.Now && a.reviewed != nil && a.reviewed.LiveVersion == 0 {
+		text += "; a first version gets no replay, no test of its origins or directories, and no trial"
+	} else if a.reviewed != nil && wasNotReplayed(a.reviewed.Impact) {
+		text += "; no node replayed it"
+	}
+	if a.reviewed != nil && len(harmOf(a.reviewed)) > 0 {
+		text += "; accepted " + cmdutil.Count(len(harmOf(a.reviewed)), "effect")
+	}
+	if res.method() == client.MethodWatched && onlyWarns(res.change) {
+		text += "; it had no trial, so nodes watch it and only warn"
+	} else if res.method() == client.MethodWatched {
+		text += "; nodes keep watching it"
+	}
+	return text
+}
+
+// wasNotReplayed reports whether there are nodes, but none has replayed the change. impact may be nil.
+func wasNotReplayed(impact *evidence.Impact) bool {
+	return impact != nil && impact.Nodes == 0 && len(impact.Missing) > 0
+}
+
+// unshownWarnings returns those warnings of a change that were not printed with its plan.
+func (a *Publisher) unshownWarnings(ch *client.Change) []string {
+	return slices.DeleteFunc(slices.Clone(ch.Warnings), func(text string) bool {
+		return a.reviewed != nil && slices.ContainsFunc(a.reviewed.Warnings, func(w plan.Problem) bool { return w.String() == text })
+	})
+}
+
+// cautions returns what the author should look into, each with the way to do so.
+func (a *Publisher) cautions(res liveResult) (warnings []string) {
+	if res.change != nil && !a.warningsShown {
+		warnings = a.unshownWarnings(res.change)
+	}
+	trial := res.trial()
+	for _, f := range trial.Findings {
+		// A failed probe means that a host does not work, even if the change is not to blame.
+		if f.Shared && f.Signal != evidence.ProbeFailed {
+			continue
+		}
+		action := "gdn status shows the state of the nodes"
+		if f.Zone != "" {
+			action = "gdn events " + f.Zone + " lists the failed requests"
+		}
+		warnings = append(warnings, f.Message+"; "+action)
+	}
+	// An urgent undo returns to content that visitors have just used.
+	restores := res.change != nil && res.change.Reverts != "" && res.change.Method == client.MethodDirect
+	if a.reviewed != nil && a.reviewed.Impact != nil && !restores {
+		for _, e := range evidence.Unobservable(a.reviewed.Impact) {
+			warnings = append(warnings, e.Name+": requests are "+e.After+"; if they do not, turn on sticky sessions")
+		}
+		warnings = append(warnings, gapWarnings(a.reviewed, trial.Verdict == verdict.Healthy)...)
+	}
+	return warnings
+}
+
+// gapWarnings describes the edits that can interrupt traffic and that nothing has tested. tried means that
+// a trial has seen enough traffic to call the change healthy.
+func gapWarnings(p *api.Plan, tried bool) (warnings []string) {
+	impact := p.Impact
+	if couldReplay := p.LiveVersion != 0 && len(p.Zones) > 0; couldReplay && impact.Nodes == 0 && !tried {
+		return []string{"no node has replayed this change; try it yourself, and see gdn status for the state of the nodes"}
+	}
+	for _, z := range p.Zones {
+		name := z.Name.String()
+		coverage := &evidence.ZoneCoverage{Zone: name}
+		if at := slices.IndexFunc(impact.Zones, func(c evidence.ZoneCoverage) bool { return c.Zone == name }); at >= 0 {
+			coverage = &impact.Zones[at]
+		}
+		if skipped := evidence.SkippedChecks(coverage); skipped != "" {
+			warnings = append(warnings, fmt.Sprintf("%s; correct that, or drop the check with gdn check rm %s NAME --now", skipped, name))
+		}
+		// The options of a removed site do not matter. Replay has shown whether it had visitors.
+		// Likewise, a new page that matches no request takes nothing from them.
+		judgedAsAWhole := impact.Requests > 0 && (onlyRemovesSites(z) || onlyAddsPages(z))
+		if tried || judgedAsAWhole || !z.Disruptive || z.Action == plan.ActionAdd {
+			continue
+		}
+		if gap := zoneGap(impact, coverage, !onlyLimitsBodies(z)); gap != "" {
+			warnings = append(warnings, gap)
+		}
+	}
+	if more := len(warnings) - ProblemsAfterChange; more > 0 {
+		warnings = append(warnings[:ProblemsAfterChange], fmt.Sprintf("and %d more; publish fewer zones at a time to see them", more))
+	}
+	return warnings
+}
+
+func onlyRemovesSites(z plan.ZoneChange) bool {
+	isSite := func(c plan.ObjectChange) bool { return c.Kind == kinds.LoadBalancer.ID }
+	remains := func(c plan.ObjectChange) bool { return c.After != nil }
+	return slices.ContainsFunc(z.Objects, isSite) && !slices.ContainsFunc(z.Objects, remains)
+}
+
+// onlyAddsPages reports whether z only gives sites new fixed responses that succeed.
+func onlyAddsPages(z plan.ZoneChange) bool {
+	for _, c := range z.Objects {
+		var before, after zone.LoadBalancer
+		if c.Kind != kinds.LoadBalancer.ID || json.Unmarshal(c.Before, &before) != nil || json.Unmarshal(c.After, &after) != nil {
+			return false
+		}
+		maps.DeleteFunc(after.Responses, func(path string, r zone.FixedResponse) bool {
+			_, existed := before.Responses[path]
+			return !existed && r.Status < http.StatusMultipleChoices
+		})
+		if !maps.Equal(before.Responses, after.Responses) {
+			return false
+		}
+		before.Responses, after.Responses = nil, nil
+		if !reflect.DeepEqual(before, after) {
+			return false
+		}
+	}
+	return len(z.Objects) > 0
+}
+
+// onlyLimitsBodies reports whether z only edits body limits. No check can test one, because it sends no body.
+func onlyLimitsBodies(z plan.ZoneChange) bool {
+	isOther := func(e zonediff.Edit) bool { return !slices.Contains(e.Path, "body_limit") }
+	for _, c := range z.Objects {
+		if c.Kind != kinds.LoadBalancer.ID {
+			return false
+		}
+		edits, err := zonediff.BetweenObjects(zonediff.Object{Kind: c.Kind, Name: c.Name}, c.Before, c.After)
+		if err != nil || slices.ContainsFunc(edits, isOther) {
+			return false
+		}
+	}
+	return len(z.Objects) > 0
+}
+
+// zoneGap returns why the edits of a zone were not tested and what to do about it, or "".
+func zoneGap(impact *evidence.Impact, z *evidence.ZoneCoverage, checkCanHelp bool) string {
+	declare := "try it yourself"
+	if checkCanHelp {
+		declare += fmt.Sprintf(", and declare what must keep working with gdn check add %s NAME URL --now", z.Zone)
+	}
+	switch untested := evidence.Untested(z); {
+	case z.OptedOut:
+		return fmt.Sprintf("%s was not checked; to check later changes, run gdn settings set %[1]s no_replay=off --now", z.Zone)
+	case slices.Contains(impact.Unreplayed, z.Zone):
+		return z.Zone + " was not checked in time; try it yourself, and publish fewer zones at a time"
+	case untested != "" && impact.Requests > 0:
+		return untested + "; " + declare
+	case untested != "", z.Samples == 0 && z.Details == nil && z.Compared == 0:
+		return z.Zone + " has no recent traffic to check this against; " + declare
+	}
+	return ""
+}

@@ -1,0 +1,155 @@
+package publishcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+	"github.com/guardyn-edge/guardyn/internal/text/shortid"
+)
+
+const (
+	// bakeWait is how long after a trial with failures a rollback is awaited.
+	bakeWait = 90 * time.Second
+	bakePoll = 2 * time.Second
+)
+
+// awaitBake keeps the command open if failures rose in the trial of a change, for as long as the control
+// plane may roll it back for that. The result is nil unless the change is undone, because it was live when
+// it was last seen.
+func (w *changeWait) awaitBake(ctx context.Context) error {
+	if w.change.FailuresRose != "" && w.change.Undone { // the rollback was quicker than the command
+		return w.undoneError(ctx)
+	}
+	if !w.mustAwaitBake(ctx) {
+		return nil
+	}
+	// The control plane ends the wait. The limit is for one that cannot be reached.
+	ctx, cancel := context.WithDeadline(ctx, cmp.Or(w.deadline, time.Now().Add(bakeWait+nodesTimeout)))
+	defer cancel()
+	if !w.a.JSON {
+		w.a.Notef("waiting up to %.0f s for a rollback, because %s\n", bakeWait.Seconds(), safetext.Terminal(w.change.FailuresRose))
+	}
+	for wait.Sleep(ctx, bakePoll) {
+		now, err := w.c.Change(ctx, w.change.ID)
+		if err != nil {
+			continue
+		}
+		now.FailuresRose = w.change.FailuresRose
+		w.change = now
+		if describe.IsTakenBack(now) {
+			return w.undoneError(ctx)
+		}
+		if !w.mustAwaitBake(ctx) {
+			return nil
+		}
+	}
+	offer := w.a.Offer(remedy.AwaitOutcome, "gdn change wait "+shortid.Of(w.change.ID))
+	w.a.Notef("warning: stopped waiting while a rollback is still possible; %s\n", offer)
+	return nil
+}
+
+func (w *changeWait) mustAwaitBake(ctx context.Context) bool {
+	ch := w.change
+	if ch.Bake != nil {
+		return ch.Unsettled
+	}
+	// A control plane of an earlier release leaves the wait to the client.
+	isRecent := time.Since(ch.UpdatedAt).Abs() < bakeWait
+	mayRollBack := ch.FailuresRose != "" && ch.Reverts == ""
+	return mayRollBack && isRecent && w.bakes(ctx)
+}
+
+// noteWrites says whether the new origin of a move that is taken back has accepted writes.
+func (a *Publisher) noteWrites(ch *client.Change) {
+	if ch.Writes != "" && !a.JSON {
+		a.Notef("note: %s\n", safetext.Terminal(ch.Writes))
+	}
+}
+
+// onlyWarns reports whether ch, which may be nil, has a bake that will not roll it back.
+func onlyWarns(ch *client.Change) bool {
+	return ch != nil && ch.Bake != nil && ch.Bake.RollbackUntil.IsZero()
+}
+
+func UntilMoment(t time.Time) string { return "until " + cmdutil.Moment(t) }
+
+// undoneError returns the reason that the change was undone, with the next command.
+func (w *changeWait) undoneError(ctx context.Context) error {
+	ch := w.change
+	e := &changeError{change: ch, code: "change_undone", exit: cmdutil.ExitReverted, hint: "gdn status says what is still live"}
+	e.message = fmt.Sprintf("change %s was undone", shortid.Of(ch.ID))
+	if !ch.Undone { // a bake keeps the change's protections
+		e.message += " in part: " + reasonOf(ch).Message + "\n  undone"
+	}
+	undo := new(client.TimelineUndo)
+	page, err := w.c.Timeline(ctx, client.TimelineOptions{Entry: ch.ID})
+	if err == nil && len(page.Items) > 0 {
+		undo = cmp.Or(page.Items[0].UndoneBy, undo)
+	}
+	e.message += fmt.Sprintf(" by %s: %s", cmp.Or(undo.Author, "a later change"), cmp.Or(undo.Reason, "gdn history says why"))
+	e.hint = cmp.Or(w.retryHint(ctx), e.hint)
+	return e
+}
+
+// retryHint returns the commands that publish the rolled-back edits of the change again, or "".
+func (w *changeWait) retryHint(ctx context.Context) string {
+	plan, err := w.c.Plan(ctx, api.PlanOptions{Scope: &client.Scope{Zones: w.change.Zones}})
+	if err != nil {
+		return ""
+	}
+	var hints []string
+	for _, e := range evidence.Repetitions(plan.Zones) {
+		retry := w.a.Offer(remedy.TryAgain, remedy.RetryCommand(e.Zone, e.ID))
+		hints = append(hints, "the edits of "+e.Zone+" are still saved; "+retry)
+	}
+	return strings.Join(hints, "\n")
+}
+
+// oldOriginNote says what can return to an origin that the change has left, or returns "".
+func (a *Publisher) oldOriginNote(res liveResult) string {
+	var impact *evidence.Impact
+	if a.reviewed != nil {
+		impact = a.reviewed.Impact
+	}
+	period := "until the bake ends, by default for 30 minutes"
+	bakes := res.method() == client.MethodTrial || res.method() == client.MethodWatched
+	if r := res.rollout; r != nil && r.Evidence != nil {
+		impact = cmp.Or(impact, r.Evidence.Impact)
+		bakes = r.Evidence.Bake != nil
+		if bakes {
+			minutes := math.Ceil(time.Until(r.Evidence.Bake.Until).Minutes())
+			period = "for " + cmdutil.Count(max(int(minutes), 1), "minute")
+		}
+	}
+	isUndo := res.change != nil && res.change.Reverts != "" // its bake only reports
+	if !bakes || isUndo || !evidence.LeavesOrigin(impact) {
+		return ""
+	}
+	if ch := res.change; ch != nil && ch.Bake != nil && !ch.Bake.RollbackUntil.Equal(ch.Bake.Until) {
+		if ch.Unsettled {
+			return "keep the old origin running; nodes may return to it " + UntilMoment(ch.Bake.RollbackUntil)
+		}
+		return "keep the old origin running in case you undo this; if the new one does worse, nodes only warn"
+	}
+	return "keep the old origin running " + period + "; nodes return to it if the new one does worse"
+}
+
+func (w *changeWait) bakes(ctx context.Context) bool {
+	r, err := w.c.Rollout(ctx, w.change.Rollout)
+	if err != nil || r.Evidence == nil { // not every caller may read it
+		return w.change.Safe
+	}
+	return r.Evidence.Bake != nil
+}
