@@ -42,6 +42,8 @@ type conn struct {
 	renewal renewal
 	// reused reports whether the connection served an earlier request.
 	reused bool
+	// replaced reports whether a renewal has opened its successor. idleConns.mu guards it.
+	replaced bool
 	// overlapped reports whether it was opened while the one that it renews was still open.
 	overlapped bool
 	// renegotiates reports whether a read may run a TLS handshake, which cannot resume after a

@@ -146,24 +146,25 @@ func (c *Call) getConn(fresh bool) (*conn, error) {
 	return c.openConn(conn)
 }
 
-// openConn connects to the target, and then closes old, which is nil or due for renewal. If a renewal
+// openConn connects to the target, and then retires old, which is nil or due for renewal. If a renewal
 // fails, or the target's name does not resolve, it returns an open connection instead.
 func (c *Call) openConn(old *conn) (*conn, error) {
 	t := c.Request.Target
 	ctx, release := c.canceller.Context()
 	defer release()
+	if old != nil { // the dial may hang, and other requests need a connection meanwhile
+		old.renewal.postpone()
+		c.client.idle.putBack(old)
+	}
 	conn, _, err := c.client.dial(ctx, t, &c.route, nil)
 	switch {
 	case err == nil:
 		if old != nil {
-			old.Close()
+			c.client.idle.retire(old)
 			conn.overlapped = true
 		}
 		return conn, nil
-	case old != nil:
-		old.renewal.postpone()
-		c.client.idle.putBack(old)
-	case !c.route.unresolved():
+	case old == nil && !c.route.unresolved():
 		return nil, err
 	}
 	takeIdle := func(key connKey) bool {

@@ -69,7 +69,17 @@ func (c *http2Conn) reserve(account flow.Account) bool {
 	return false
 }
 
-// http2Key separates gRPC connections, which must not be pinged.
+// confirm waits until the origin has replied to a PING. gRPC servers tolerate a single one.
+func (c *http2Conn) confirm(ctx context.Context, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if err := c.Ping(ctx); err != nil {
+		return connectError{error: err}
+	}
+	return nil
+}
+
+// http2Key separates gRPC connections, which must not be pinged regularly.
 type http2Key struct {
 	connKey
 	grpc bool
@@ -112,7 +122,7 @@ func (p *http2Conns) conn(ctx context.Context, o *Client, t *Target, r *route, g
 				return nil, nil, false, context.Cause(ctx)
 			}
 		}
-		cc, plain, err = p.open(ctx, o, t, r, key, account)
+		cc, plain, err = p.open(ctx, o, t, r, key, account, old != nil)
 		mayReuse := old != nil || r.unresolved()
 		switch {
 		case err == nil && old != nil:
@@ -201,8 +211,9 @@ func (p *http2Conns) retire(cc *http2Conn) {
 	cc.release()
 }
 
-// open dials t and then wakes the requests waiting for the connection.
-func (p *http2Conns) open(ctx context.Context, o *Client, t *Target, r *route, key http2Key, account flow.Account) (cc *http2Conn, plain *conn, err error) {
+// open dials t and then wakes the requests waiting for the connection. One that renews another joins
+// the pool only after the origin has replied on it.
+func (p *http2Conns) open(ctx context.Context, o *Client, t *Target, r *route, key http2Key, account flow.Account, renews bool) (cc *http2Conn, plain *conn, err error) {
 	var c *conn
 	defer func() {
 		p.mu.Lock()
@@ -238,7 +249,11 @@ func (p *http2Conns) open(ctx context.Context, o *Client, t *Target, r *route, k
 	if account.Take(cc.missing) {
 		cc.charge, cc.missing = cc.missing, 0
 	}
-	if cc.ClientConn, err = o.startHTTP2(c, baseWindow+cc.charge, key.grpc); err != nil {
+	cc.ClientConn, err = o.startHTTP2(c, baseWindow+cc.charge, key.grpc)
+	if err == nil && renews {
+		err = cc.confirm(ctx, o.timeouts(&c.key).dial)
+	}
+	if err != nil {
 		account.Release(cc.charge)
 		c.Close()
 		return nil, nil, err

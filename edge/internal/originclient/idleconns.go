@@ -65,9 +65,26 @@ func (p *idleConns) putBack(c *conn) {
 	}
 }
 
+// retire closes c now if it is idle, and otherwise when its request puts it back.
+func (p *idleConns) retire(c *conn) {
+	p.mu.Lock()
+	c.replaced = true
+	isIdle := c.newer != nil || p.newest == c
+	if isIdle {
+		p.remove(c)
+	}
+	p.mu.Unlock()
+	if isIdle {
+		c.Close()
+	}
+}
+
 func (p *idleConns) push(c *conn) (spare *conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if c.replaced {
+		return c
+	}
 	s := p.stacks[c.key]
 	isSurplus := !p.closed && (s.n >= p.perKey || p.n >= p.max) && p.allowSurplus()
 	if p.closed || (s.n >= p.perKey && !isSurplus) {

@@ -18,8 +18,12 @@ const (
 //
 // A Kubernetes Service chooses a pod for each connection. When it drops that pod, the connection
 // stays open, and steady traffic would keep it in use indefinitely. So the first request that finds
-// the connection a minute old opens another. Only if that succeeds is the old one closed, after its
-// last stream. Otherwise the request uses the old one.
+// the connection a minute old opens another, while other requests continue to use the old one. Only if
+// that succeeds is the old one closed, after its last request. Otherwise the request uses it too.
+//
+// An origin at its limit can accept a connection and then close it, so over HTTP/2 success includes
+// the reply to a PING. HTTP/1.1 has no such test: a single-threaded origin would not respond on the new
+// connection while the old one is open.
 type renewal struct{ at time.Time }
 
 func (c *Client) newRenewal(key *connKey) renewal {
