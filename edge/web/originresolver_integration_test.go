@@ -20,21 +20,24 @@ import (
 // Each case has its own resolv.conf, and a network with only loopback. The first name server knows
 // lan.example, and the second is a public one.
 func TestIntegrationOriginsOutliveTheSystemResolver(t *testing.T) {
-	const both = "nameserver 127.0.0.53\nnameserver 127.0.0.54"
+	const private = "search lan.example\nnameserver 127.0.0.53"
 	for _, c := range []struct {
-		host, servers string
-		rcode         int
-		newConn       int // the status of a request that needs a new connection
+		host, conf string
+		rcode      int
+		newConn    int // the status of a request that needs a new connection
 	}{
-		{"app", "nameserver 127.0.0.53", dns.RcodeServerFailure, 200},
-		{"web.shop", "nameserver 127.0.0.53", dns.RcodeServerFailure, 200},
-		{"app.lan.example", both, dns.RcodeRefused, 502},
+		{"app", private, dns.RcodeServerFailure, 200},
+		{"web.shop", private, dns.RcodeServerFailure, 200},
+		{"full.lan.example", private, dns.RcodeServerFailure, 200},
+		{"app.lan.example", private + "\nnameserver 127.0.0.54", dns.RcodeRefused, 502},
+		// Another server may have the address of a removed name, whatever the search domains return.
+		{"removed.lan.example", "search failing.example\nnameserver 127.0.0.53", dns.RcodeNameError, 502},
 	} {
 		for _, library := range []string{"go", "cgo"} {
 			t.Run(library+"-"+c.host, func(t *testing.T) {
 				t.Parallel()
 				if os.Getenv("GUARDYN_TEST_NAMESPACE") == "" {
-					rerunWithResolver(t, library, "search lan.example\n"+c.servers)
+					rerunWithResolver(t, library, c.conf)
 					return
 				}
 				disturbResolver(t, c.host, c.rcode, c.newConn)
@@ -98,6 +101,7 @@ func disturbResolver(t *testing.T, host string, rcode, newConn int) {
 }
 
 // serveLAN starts a name server that knows only lan.example, and returns its response code for that.
+// It fails for failing.example.
 func serveLAN(t *testing.T, address string) *atomic.Int32 {
 	conn, err := net.ListenPacket("udp", address)
 	if err != nil {
@@ -111,6 +115,9 @@ func serveLAN(t *testing.T, address string) *atomic.Int32 {
 		m.RecursionAvailable = true
 		if strings.HasSuffix(q.Name, ".lan.example.") {
 			m.Rcode = int(rcode.Load())
+		}
+		if strings.HasSuffix(q.Name, ".failing.example.") {
+			m.Rcode = dns.RcodeServerFailure
 		}
 		if m.Rcode == dns.RcodeSuccess && q.Qtype == dns.TypeA {
 			record, _ := dns.NewRR(q.Name + " A 127.0.0.1")

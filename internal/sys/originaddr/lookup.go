@@ -31,18 +31,21 @@ type answer struct {
 //   - So is a name that ends in .svc. It is a Kubernetes Service, which must not depend on outside DNS.
 //   - Any other name is first taken as fully qualified. The search domains apply only if it does
 //     not exist, so they never delay or capture a name that does. A final dot disables them.
-func lookUp(ctx context.Context, r Resolver, host string) ([]netip.Addr, error) {
+//
+// form is host with a final dot if that has given the result, and otherwise host.
+func lookUp(ctx context.Context, r Resolver, host string) (addrs []netip.Addr, form string, err error) {
 	if host == localhost {
-		return []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback()}, nil
+		return []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback()}, host, nil
 	}
-	if !strings.Contains(host, ".") || strings.HasSuffix(host, ".svc") || strings.HasSuffix(host, ".") {
-		return r.LookupNetIP(ctx, "ip", host)
+	triesFullName := strings.Contains(host, ".") && !strings.HasSuffix(host, ".svc") && !strings.HasSuffix(host, ".")
+	if triesFullName {
+		addrs, err = r.LookupNetIP(ctx, "ip", host+".")
+		if !isNotFound(err) {
+			return addrs, host + ".", err
+		}
 	}
-	addrs, err := r.LookupNetIP(ctx, "ip", host+".")
-	if isNotFound(err) {
-		return r.LookupNetIP(ctx, "ip", host)
-	}
-	return addrs, err
+	addrs, err = r.LookupNetIP(ctx, "ip", host)
+	return addrs, host, err
 }
 
 // strictResolver returns a resolver that confirms a "not found" from r.

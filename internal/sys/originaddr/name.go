@@ -32,7 +32,8 @@ type name struct {
 	mu      sync.Mutex // also guards the sets
 	sets    map[setKey]*Set
 	answer  answer
-	err     error // of the last lookup
+	form    string // of host, which gave the answer; see lookUp
+	err     error  // of the last lookup
 	used    time.Time
 	began   time.Time     // when the last lookup began
 	ended   time.Time     // when the last finished one ended
@@ -114,16 +115,23 @@ func (n *name) startLookup() {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	n.cancel = cancel
 	hasAnswer := len(n.answer.addrs) > 0 && !n.gone
+	host := n.host
+	// Search domains say nothing about a name that was found without them. If app.example.com is
+	// removed, a failed query for app.example.com.lan.example must not keep its address in use.
+	if hasAnswer {
+		host = n.form
+	}
 	go func() {
 		defer cancel()
-		found, err := lookUp(ctx, n.table.resolver, n.host)
+		found, form, err := lookUp(ctx, n.table.resolver, host)
 		if hasAnswer && isNotFound(err) {
-			found, err = lookUp(ctx, n.table.strict, n.host)
+			found, form, err = lookUp(ctx, n.table.strict, host)
 		}
 
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		if err == nil {
+			n.form = form
 			n.record(newAnswer(found, n.table.allowed))
 		} else if hasAnswer && isNotFound(err) {
 			n.recordGone()

@@ -284,6 +284,38 @@ func TestANameThatReturnsKeepsItsAddresses(t *testing.T) {
 	})
 }
 
+func TestSearchDomainsSayNothingAboutAFullName(t *testing.T) {
+	for name, test := range map[string]struct {
+		searched string // the result of the search domains once the full name is removed
+		want     string
+	}{
+		"they fail":            {"fail", "[]"},
+		"the name moves there": {"192.0.2.2", "[192.0.2.2:80]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				table, h := follow(t, "")
+				h.set("web.example.", "192.0.2.1")
+				s, err := find(t, table, "web.example:80")
+				if err != nil {
+					t.Fatal(err)
+				}
+				old := s.Addresses()[0]
+				h.set("web.example.", "")
+				h.set("web.example", test.searched)
+				time.Sleep(refreshInterval + time.Second)
+				if s.CheckNewConn(old) == nil {
+					t.Error("the removed address still gets new connections")
+				}
+				time.Sleep(goneGrace)
+				if got := fmt.Sprint(s.Addresses()); got != test.want {
+					t.Errorf("got %s, want %s", got, test.want)
+				}
+			})
+		})
+	}
+}
+
 func TestUnusedNameIsNotRefreshed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		table, h := follow(t, "192.0.2.1")
