@@ -78,6 +78,29 @@ func requestedPriority(header http.Header) (priority, bool) {
 	return parsePriority(strings.Join(values, ", "))
 }
 
+// purpose is what a browser will do with a response.
+type purpose uint8
+
+const (
+	otherPurpose purpose = iota
+	pageCode             // a script or style sheet, which is useless until it is complete
+	pageImage
+)
+
+func purposeOf(header http.Header) purpose {
+	destination := header["Sec-Fetch-Dest"]
+	if len(destination) == 0 {
+		return otherPurpose
+	}
+	switch destination[0] {
+	case "script", "style":
+		return pageCode
+	case "image":
+		return pageImage
+	}
+	return otherPurpose
+}
+
 // earlyUpdate is a PRIORITY_UPDATE for a stream that the client has not opened yet.
 type earlyUpdate struct {
 	stream   uint32
@@ -89,6 +112,7 @@ func (c *conn) setFirstPriority(s *Stream) {
 	s.priority = noPriority
 	if p, ok := requestedPriority(s.requestHeader); ok {
 		c.setPriority(s, p)
+		s.purpose = purposeOf(s.requestHeader)
 	}
 	// An update overrides the header, even if it arrived first.
 	for _, update := range c.earlyUpdates {

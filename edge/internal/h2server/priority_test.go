@@ -199,6 +199,28 @@ func TestLargeResponseOvertakesNobody(t *testing.T) {
 	}
 }
 
+func TestLargeScriptOvertakesOnlyImages(t *testing.T) {
+	for _, destination := range []string{"script", "style"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := congested(t, sized)
+			c.useFullWrites()
+			c.request(100, "priority", "u=1", "sec-fetch-dest", destination)
+			c.request(2, "priority", "u=5, i", "sec-fetch-dest", "image")
+			c.expectOrder(strings.Repeat("3 ", 69) + "3") // over 1 MiB
+
+			c.request(2, "priority", "u=1", "sec-fetch-dest", "script")
+			c.expectOrder("3 3 7 3 7 3")
+			c.request(2, "priority", "u=4", "sec-fetch-dest", "script")
+			c.expectOrder("3 3 9 3 9 3")
+			c.request(2, "priority", "u=4, i", "sec-fetch-dest", "empty")
+			c.expectOrder("3 3 11 3 11 3")
+
+			time.Sleep(patience)
+			c.expectOrder("3 5 3 5")
+		})
+	}
+}
+
 func TestLargeResponsesShareTheLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := congested(t, sized)

@@ -45,6 +45,7 @@ type Stream struct {
 	credit    int64 // the send window, less the connection's initial window
 	queued    int64 // bytes of the response body
 	priority  priority
+	purpose   purpose
 	overtaken time.Duration // how long other streams have gone first
 	inTurn    bool          // in conn.senders
 	blocked   bool          // a write waits for wake

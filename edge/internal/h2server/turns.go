@@ -10,7 +10,7 @@ import (
 // origin gives up on a response that nobody reads, which is a minute in nginx.
 const patience = 10 * time.Second
 
-// headStart is how much of a response can overtake others. Most scripts and style sheets are smaller.
+// headStart is how much of a response can overtake any other.
 const headStart = 1 << 20
 
 // turns decides which stream queues the next DATA frame. It has only the streams that could send
@@ -29,6 +29,9 @@ const headStart = 1 << 20
 // A stream that has used its headStart overtakes nobody. A browser requests a linked ZIP file as it
 // does a page, with "u=0, i". After its first MiB, that download sends a frame only when every stream
 // that was waiting before it has sent one.
+//
+// A large script or style sheet still overtakes images, because its page cannot work without it. Any
+// other stream that it overtakes loses its patience at once, and so shares the link with it.
 type turns struct {
 	waiting []*Stream // in the order in which they began to wait
 	// since is when the last turn was taken, or the first stream began to wait.
@@ -60,7 +63,7 @@ func (t *turns) leave(s *Stream) {
 // contenders yields the waiting streams, except those that would overtake without a head start.
 func (t *turns) contenders(yield func(*Stream) bool) {
 	for position, s := range t.waiting {
-		if position > 0 && s.queued >= headStart {
+		if position > 0 && s.queued >= headStart && s.purpose != pageCode {
 			continue
 		}
 		if !yield(s) {
@@ -94,9 +97,10 @@ func (t *turns) next() *Stream {
 func (t *turns) take(s *Stream) {
 	now := s.conn.server.now()
 	position := slices.Index(t.waiting, s)
+	isLarge := s.queued >= headStart
 	for _, other := range t.waiting[:position] {
 		other.overtaken += now - t.since
-		if other.overtaken >= patience {
+		if other.overtaken >= patience || isLarge && other.purpose != pageImage {
 			other.priority = priority{urgency: s.priority.urgency, incremental: true}
 			other.overtaken = 0
 		}
