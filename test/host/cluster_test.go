@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -42,7 +43,7 @@ func (g *guest) kubernetesTools() string {
 func repeatInNamespace(t *testing.T) {
 	g := &guest{t: t, dir: t.TempDir()}
 	g.outside("guest/build.sh")
-	g.outside(`testdata/pods/prepare.sh "$1" "$2" "$3" "$(./released.sh "$4")" "$4"`, g.dir, *tree, g.kubernetesTools(), "0c8c543")
+	g.outside(`testdata/pods/prepare.sh "$1" "$2" "$3" "$(./released.sh "$4")" "$4"`, g.dir, *tree, g.kubernetesTools(), "cd57f89")
 	args := append([]string{"--map-root-user", "--net"}, os.Args...)
 	cmd := exec.Command("unshare", append(args, "-prepared", g.dir)...)
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
@@ -132,19 +133,39 @@ func (c *cluster) until(command string) {
 	c.shell(fmt.Sprintf("until (%s) &>last; do [ $SECONDS -lt %.0f ] || { cat last; false; }; sleep 4; done", command, scriptTimeout.Seconds()))
 }
 
-// serveDNS resolves Services. Names outside the cluster get SERVFAIL.
+// dnsCacheTime is how long many clusters' resolvers cache an answer.
+const dnsCacheTime = 30 * time.Second
+
+type cachedAnswer struct {
+	addresses []string
+	rcode     int
+	expires   time.Time
+}
+
+// serveDNS resolves Services through a cache. Names outside the cluster get SERVFAIL.
 func (c *cluster) serveDNS() {
+	var mu sync.Mutex
+	cache := map[string]cachedAnswer{}
+	lookUp := func(name string) cachedAnswer {
+		mu.Lock()
+		defer mu.Unlock()
+		if time.Now().After(cache[name].expires) {
+			addresses, rcode := c.resolve(name)
+			cache[name] = cachedAnswer{addresses, rcode, time.Now().Add(dnsCacheTime)}
+		}
+		return cache[name]
+	}
 	conn, err := net.ListenPacket("udp", "192.0.2.1:53")
 	c.must(err)
 	c.test.Cleanup(func() { conn.Close() })
 	go dns.ActivateAndServe(nil, conn, dns.HandlerFunc(func(w dns.ResponseWriter, query *dns.Msg) {
 		q := query.Question[0]
-		addresses, rcode := c.resolve(q.Name)
-		reply := new(dns.Msg).SetRcode(query, rcode)
+		answer := lookUp(q.Name)
+		reply := new(dns.Msg).SetRcode(query, answer.rcode)
 		reply.Authoritative = true
 		if q.Qtype == dns.TypeA {
-			header := dns.RR_Header{Name: q.Name, Rrtype: dns.TypeA, Class: dns.ClassINET, Ttl: 5}
-			for _, address := range addresses {
+			header := dns.RR_Header{Name: q.Name, Rrtype: dns.TypeA, Class: dns.ClassINET, Ttl: uint32(time.Until(answer.expires).Seconds())}
+			for _, address := range answer.addresses {
 				reply.Answer = append(reply.Answer, &dns.A{Hdr: header, A: net.ParseIP(address)})
 			}
 		}

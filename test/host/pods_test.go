@@ -67,7 +67,13 @@ func (r *release) install() {
 	r.shell(page.line("gdn login"))
 	r.follow("Install", "gdn node add")
 	r.until("[ $(gdn node list --json | grep -c last_seen) = 3 ]")
-	r.shell("kubectl -n team wait --for condition=Ready --timeout 10m pod/web-b")
+	r.until("kubectl -n team get pods | grep ' 1/1 '")
+}
+
+// updateApplication replaces its pods, and waits until the old ones have stopped.
+func (r *release) updateApplication() {
+	r.shell("kubectl -n team rollout restart deployment web; kubectl -n team rollout status deployment web")
+	r.until("[ $(kubectl -n team get pods -o name | wc -l) = 2 ]")
 }
 
 const addPassword = "echo secret | gdn site set www.example.com --path /admin --user admin"
@@ -130,15 +136,33 @@ func TestPods(t *testing.T) {
 	r.step("advice", seamless, func() {
 		r.shellRefuses("kubectl exec deploy/edge-control -- gdn backup /tmp/backup", "on a machine that has")
 		r.shell("kubectl exec edge-node-0 -- gdn status", "edge-node-0 serves version")
-		r.shellRefuses("gdn site set www.example.com --origin 10.96.0.9:8000 --now", "--set 'allowedOrigins={10.244.0.0/16,10.96.0.9}'")
-		r.shell("kubectl -n team expose pod web-a --name virtual --port 8000")
-		r.shellRefuses("gdn site set www.example.com --origin http://virtual.team.svc.cluster.local:8000 --now", "allowedOrigins")
-		r.shellRefuses(setValues+"--set 'allowedOrigins={10.96.0.0/12}'", "dropOrigins")
+		r.shellRefuses("gdn site set www.example.com --origin 10.244.0.9:8000 --now", "--set 'allowedOrigins={10.96.0.0/12,10.244.0.9}'")
+		r.shell("kubectl -n team expose deployment web --name direct --cluster-ip None --port 8000")
+		r.until("kubectl -n team get endpoints direct | grep 10.244")
+		r.shellRefuses("gdn site set www.example.com --origin http://direct.team.svc.cluster.local:8000 --now", "allowedOrigins")
+		r.shellRefuses(setValues+"--set 'allowedOrigins={10.244.0.0/16}'", "dropOrigins")
+		r.shell("gdn status || true", "node.dns=false")
+	})
+	r.step("application_updates", seamless, func() {
+		for range 10 {
+			r.updateApplication()
+		}
+	})
+	r.step("headless_service", seamless, func() {
+		r.shell(setValues + "--set 'allowedOrigins={10.96.0.0/12,10.244.0.0/16}' --set node.dns=false")
+		r.connect()
+		r.awaitNodes()
+		r.until("status=$(gdn status); [[ $status != *node.dns* ]]")
+		r.follow("Headless Services", "preStop")
+		for range 3 {
+			r.updateApplication()
+		}
+		r.shell("gdn site set www.example.com --origin http://web.team.svc.cluster.local:8000 --now")
 	})
 	r.step("unready_application", interrupted, func() {
-		r.shell("kubectl -n team wait --for condition=Ready --timeout 10m pod/web-a")
-		r.shell("kubectl -n team exec web-a -- /bin/busybox rm /srv/index.html")
-		r.shell("kubectl -n team wait --for condition=Ready=false --timeout 10m pod/web-a")
+		pod := strings.Fields(r.shell("kubectl -n team get pods -o name"))[0]
+		r.shell("kubectl -n team exec " + pod + " -- /bin/busybox rm /srv/index.html")
+		r.shell("kubectl -n team wait --for condition=Ready=false --timeout 10m " + pod)
 		// The pod stays unready, so the next steps fail if it gets any request.
 		r.until("for i in $(seq 60); do " + visitPods + " -f || exit; done")
 	})

@@ -17,7 +17,7 @@ image:
 #   secret-recipient  its recipient
 secret: guardyn
 
-# The private ranges that origins may use, such as the cluster's pod range.
+# The private ranges that origins may use, such as the cluster's Service range. A headless Service needs the pod range.
 allowedOrigins: []
 # An upgrade that removes a range from allowedOrigins must name it here.
 dropOrigins: []

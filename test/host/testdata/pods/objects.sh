@@ -17,17 +17,20 @@ spec:
   nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: Exists}]}]}}
 END
 done | kubectl create -f -
-for name in web-a web-b; do
-	cat <<END
----
-apiVersion: v1
-kind: Pod
-metadata: {name: $name, namespace: team, labels: {app: web}}
+kubectl create -f - <<END
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web, namespace: team}
 spec:
-  containers:
-    - name: web
-      image: registry.example.com/app:1
-      command: [/bin/busybox, httpd, -f, -p, "8000", -h, /srv]
-      readinessProbe: {httpGet: {path: /, port: 8000}, periodSeconds: 3, timeoutSeconds: 10}
+  replicas: 2
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      terminationGracePeriodSeconds: 5 # the server ignores SIGTERM, so it drains for this long
+      containers:
+        - name: web
+          image: registry.example.com/app:1
+          command: [/bin/busybox, httpd, -f, -p, "8000", -h, /srv]
+          readinessProbe: {httpGet: {path: /, port: 8000}, periodSeconds: 3, timeoutSeconds: 10}
 END
-done | kubectl create -f -
