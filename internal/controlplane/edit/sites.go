@@ -222,24 +222,32 @@ func parseSiteHost(name, requestedZone string) (host zone.Name, problems []model
 
 // checkOrigins rejects the origins whose known addresses are all refused. Nodes check other host names
 // when they resolve them.
-func (s *Sites) checkOrigins(p model.Principal, origins []string) (problems []model.Problem) {
+func (s *Sites) checkOrigins(p model.Principal, origins []string) []model.Problem {
+	var mistakes, problems []model.Problem
 	var missing []netip.Addr
 	for _, text := range origins {
 		url, addrs := site.Addresses(text)
-		if refused := s.refusalOf(addrs); refused != nil {
-			missing = append(missing, refused.Addr)
-			problems = append(problems, model.Problem{Object: "origins", Code: "origin_refused", Message: fmt.Sprintf("the address of %s is %s", url, refused.Reason)})
+		refused := s.refusalOf(addrs)
+		if refused == nil {
+			continue
 		}
+		found := model.Problem{Object: "origins", Code: "origin_refused", Message: fmt.Sprintf("the address of %s is %s", url, refused.Reason)}
+		if fix := refused.Correction(); fix != "" {
+			mistakes = append(mistakes, model.WithFix(found, fix))
+			continue
+		}
+		missing = append(missing, refused.Addr)
+		problems = append(problems, found)
 	}
 	// The value replaces the list, so the advice has all of it. Only operators may see that.
-	fix := "use a public address, or have an operator add it to GUARDYN_ALLOWED_ORIGINS (--allow-origins)"
+	fix := "use a public address, or have an operator add it to " + originguard.Setting
 	if p.Operator {
 		fix = "to allow it, " + s.AdviseSetting("GUARDYN_ALLOWED_ORIGINS", nodeproto.FormatRanges(s.AllowedOrigins, missing...))
 	}
 	for i := range problems {
 		problems[i] = model.WithFix(problems[i], fix)
 	}
-	return problems
+	return append(mistakes, problems...)
 }
 
 // refusalOf returns why the first address is refused, or nil if any is allowed.

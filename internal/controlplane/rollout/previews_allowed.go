@@ -97,7 +97,7 @@ func nameRefusingNodes(impact *Impact, members []evidence.Member) *Impact {
 				names = append(names, m.Name)
 			}
 		}
-		e.After += " that is not allowed on " + fleet.NameNodes(names) + "; add it to the entries of GUARDYN_ALLOWED_ORIGINS there"
+		e.After += " that is not allowed on " + fleet.NameNodes(names) + "; add it there to " + originguard.Setting
 	}
 	return impact
 }

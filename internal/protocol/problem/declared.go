@@ -131,8 +131,8 @@ var ofOrigins = []Declaration{{
 	Code: Unreachable, Severity: Failing, Subject: Origin, Cause: "The nodes cannot connect to the server.",
 	Fixes: replaceServer("correct the address, or let the nodes through the server's firewall"),
 }, {
-	Code: NameUnresolved, Severity: Failing, Subject: Origin, Cause: "The server's name has no address.",
-	Fixes: replaceServer("correct the name, or create its DNS record"),
+	Code: NameUnresolved, Severity: Failing, Subject: Origin, Cause: "The server's name has no address, or the nodes' resolver fails.",
+	Fixes: replaceServer("if the nodes' resolver fails, repair it; otherwise correct the name, or create its DNS record"),
 }, {
 	Code: NotAllowed, Severity: Failing, Subject: Origin, Cause: "The server has a private address that the nodes do not allow.",
 	Fixes: replaceServer("use a public address, or have an operator allow its range with GUARDYN_ALLOWED_ORIGINS (--allow-origins), " +
@@ -415,7 +415,8 @@ var ofNodes = []Declaration{{
 	Fixes: checkNodes("remove the cause, then publish again or restart the node"),
 }, {
 	Code: NoAddresses, Severity: Failing, Subject: Node, Cause: "A node has no address to return for proxied names, so queries get SERVFAIL.",
-	Fixes: checkNodes("set GUARDYN_EDGE_ADDRESSES (--addresses) on the nodes, or turn their DNS off"),
+	Fixes: checkNodes("set GUARDYN_EDGE_ADDRESSES (--addresses) on the nodes, or turn their DNS off; " +
+		"in the Helm chart, set node.addresses or node.dns=false"),
 }, {
 	Code: LimitReached, Severity: Warning, Subject: Node, Cause: "A node has reached a limit on connections, open files, requests, tunnels or buffers within the last 30 seconds.",
 	Fixes: checkNodes("block the load if it is unwanted; otherwise raise the named limit on the node, or add a node"),

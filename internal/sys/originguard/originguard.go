@@ -3,6 +3,7 @@
 package originguard
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -22,7 +23,24 @@ func (e *RefusedError) Redacted() string {
 }
 
 func (e *RefusedError) Error() string {
-	return fmt.Sprintf("origin address %s is refused: it is %s; an operator can allow the range with GUARDYN_ALLOWED_ORIGINS", e.Addr, e.Reason)
+	fix := cmp.Or(e.Correction(), "an operator can allow the range with "+Setting)
+	return fmt.Sprintf("origin address %s is refused: it is %s; %s", e.Addr, e.Reason, fix)
+}
+
+// Setting names the list of allowed ranges, for advice that cannot know how the servers are started.
+const Setting = "GUARDYN_ALLOWED_ORIGINS (--allow-origins, or allowedOrigins in the Helm chart)"
+
+// Correction returns the advice for an address that is a mistake, or "" if it only needs to be allowed.
+// People copy 0.0.0.0 from a server's "listening on" message.
+func (e *RefusedError) Correction() string {
+	if !e.Addr.IsUnspecified() {
+		return ""
+	}
+	loopback := "127.0.0.1"
+	if e.Addr.Is6() {
+		loopback = "[::1]"
+	}
+	return "a server can only listen on it; write " + loopback + " for a server on the node's own machine"
 }
 
 type refusal struct {
