@@ -100,7 +100,8 @@ func (t *turns) take(s *Stream) {
 	isLarge := s.queued >= headStart
 	for _, other := range t.waiting[:position] {
 		other.overtaken += now - t.since
-		if other.overtaken >= patience || isLarge && other.purpose != pageImage {
+		mustShare := isLarge && other.purpose != pageImage
+		if mustShare || other.overtaken >= patience {
 			other.priority = priority{urgency: s.priority.urgency, incremental: true}
 			other.overtaken = 0
 		}
