@@ -114,8 +114,8 @@ func TestRejectedSiteSavesNothing(t *testing.T) {
 		rejected("editor", newSite("c.example", origin, local), 422, "have an operator add it to GUARDYN_ALLOWED_ORIGINS")
 	}
 	rejected("editor", newSite("c.example", "10.0.0.9:80"), 422, "allowedOrigins in the Helm chart")
-	rejected("editor", newSite("c.example", "0.0.0.0:3001"), 422, "write 127.0.0.1 ")
-	rejected("editor", newSite("c.example", "[::]:3001"), 422, "write [::1] ")
+	rejected("editor", newSite("c.example", "0.0.0.0:3001"), 422, "replace it with 127.0.0.1 ")
+	rejected("editor", newSite("c.example", "[::]:3001"), 422, "replace it with [::1] ")
 	rejected("editor", newSite("c.example", slices.Repeat([]string{origin}, 65)...), 422, "64")
 	rejected("editor", client.NewSite{Host: "c.example", Origins: []string{origin}, Zone: "a.example"}, 422, "outside")
 	rejected("editor", newSite("www.a.example", origin), 409, "--replace")

@@ -132,7 +132,7 @@ var ofOrigins = []Declaration{{
 	Fixes: replaceServer("correct the address, or let the nodes through the server's firewall"),
 }, {
 	Code: NameUnresolved, Severity: Failing, Subject: Origin, Cause: "The server's name has no address, or the nodes' resolver fails.",
-	Fixes: replaceServer("if the nodes' resolver fails, repair it; otherwise correct the name, or create its DNS record"),
+	Fixes: replaceServer("repair the nodes' resolver if it fails, create the name's DNS record, or correct the name"),
 }, {
 	Code: NotAllowed, Severity: Failing, Subject: Origin, Cause: "The server has a private address that the nodes do not allow.",
 	Fixes: replaceServer("use a public address, or have an operator allow its range with GUARDYN_ALLOWED_ORIGINS (--allow-origins), " +

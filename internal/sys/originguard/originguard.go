@@ -40,7 +40,7 @@ func (e *RefusedError) Correction() string {
 	if e.Addr.Is6() {
 		loopback = "[::1]"
 	}
-	return "a server can only listen on it; write " + loopback + " for a server on the node's own machine"
+	return "that host is only for listening, so replace it with " + loopback + " and keep the port, if the server is on the node's own machine"
 }
 
 type refusal struct {

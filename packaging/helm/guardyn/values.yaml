@@ -61,6 +61,7 @@ node:
   tokenSecret: guardyn-nodes
   # The addresses of the Service below, which DNS returns for proxied names.
   addresses: []
+  # Turn this off if another provider serves your DNS.
   dns: true
   # Passes UDP port 443 to the nodes, for the zones that use HTTP/3. Turning it on later needs a
   # server-side apply.
