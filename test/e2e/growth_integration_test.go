@@ -25,7 +25,8 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 )
 
-// TestIntegrationFromStandaloneToFleet adds nodes by hand, and follows "Move to PostgreSQL" in standalone.md.
+// TestIntegrationFromStandaloneToFleet adds nodes by hand, and follows "Move to PostgreSQL" in
+// high-availability.md.
 func TestIntegrationFromStandaloneToFleet(t *testing.T) {
 	t.Parallel()
 	m, database := newMachine(t, gdn), "GUARDYN_DATABASE_URL="+testpg.URL(t)
