@@ -29,7 +29,12 @@ func (g *guest) startWithSite(settings, publishFlag string) {
 	g.run(g.manual(migrating, "Start on spare ports").block("systemctl enable"))
 	add := g.manual(migrating, "Translate the configuration").block("gdn site add")
 	g.run(strings.Replace(add, "--now", publishFlag, 1))
-	g.run(g.manual(migrating, "Bring the certificates").block("gdn tls add"))
+	upload := g.manual(migrating, "Bring the certificates").block("gdn tls add")
+	if publishFlag != "--now" {
+		// In 0.5.0, gdn tls add has no --publish either.
+		upload = strings.Replace(upload, " --now", "\ngdn apply --safe", 1)
+	}
+	g.run(upload)
 }
 
 // protectReports publishes a password that any earlier version lacks.
