@@ -221,6 +221,24 @@ func TestLargeScriptOvertakesOnlyImages(t *testing.T) {
 	}
 }
 
+func TestImageBehindALargeScriptDelaysNoOtherResponse(t *testing.T) {
+	for _, video := range []string{"u=0", "u=3, i"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := congested(t, sized)
+			c.useFullWrites()
+			c.request(200, "priority", video, "sec-fetch-dest", "video")
+			c.order(70)
+			c.request(200, "priority", "u=1", "sec-fetch-dest", "script")
+			c.request(2, "priority", "u=5, i", "sec-fetch-dest", "image")
+			c.order(70)
+			got := c.order(20)
+			if strings.Count(got, "3") != 10 || strings.Count(got, "5") != 10 {
+				t.Errorf("beside a video with %s: frames came from streams %s, want half from 3 and half from 5", video, got)
+			}
+		})
+	}
+}
+
 func TestLargeResponsesShareTheLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := congested(t, sized)

@@ -62,15 +62,21 @@ func (t *turns) leave(s *Stream) {
 
 // contenders yields the waiting streams, except those that would overtake without a head start.
 func (t *turns) contenders(yield func(*Stream) bool) {
-	for position, s := range t.waiting {
-		if position > 0 && s.queued >= headStart && s.purpose != pageCode {
-			continue
-		}
-		if !yield(s) {
+	imagesWait := slices.ContainsFunc(t.waiting, isLargeCode)
+	isFirst := true
+	for _, s := range t.waiting {
+		mayOvertake := s.queued < headStart || s.purpose == pageCode
+		if (isFirst || mayOvertake) && !yield(s) {
 			return
+		}
+		// An image that waits for a script must not hold up a large video behind it.
+		if !imagesWait || s.purpose != pageImage {
+			isFirst = false
 		}
 	}
 }
+
+func isLargeCode(s *Stream) bool { return s.purpose == pageCode && s.queued >= headStart }
 
 // next returns the stream whose turn it is, or nil if none waits.
 func (t *turns) next() *Stream {
