@@ -4,6 +4,7 @@ package originclient
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -69,12 +70,14 @@ func (c *http2Conn) reserve(account flow.Account) bool {
 	return false
 }
 
+var errUnconfirmed = errors.New("the origin has not replied on a new connection")
+
 // confirm waits until the origin has replied to a PING. gRPC servers tolerate a single one.
 func (c *http2Conn) confirm(ctx context.Context, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if err := c.Ping(ctx); err != nil {
-		return connectError{error: err}
+	if c.Ping(ctx) != nil {
+		return errUnconfirmed
 	}
 	return nil
 }
@@ -130,6 +133,10 @@ func (p *http2Conns) conn(ctx context.Context, o *Client, t *Target, r *route, g
 		case err != nil && ctx.Err() == nil && mayReuse:
 			if cc := p.reserveAnywhere(t, r, grpc, account); cc != nil {
 				return cc, nil, true, nil
+			}
+			// The old connection has ended or is full, so the request needs a new one, however slow.
+			if err == errUnconfirmed {
+				continue
 			}
 		}
 		return cc, plain, false, err

@@ -227,6 +227,19 @@ func TestConnectionIsRenewedAfterAboutAMinute(t *testing.T) {
 	}
 }
 
+// An origin that is starting can be too slow for the PING of a renewal, but in time for a request.
+func TestRequestOutlivesARenewalWhoseOldConnectionEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := startOrigin(t, zone.SchemeH2C, renewalAge+renewalJitter+2*time.Second)
+		o.post(0)
+		time.Sleep(renewalAge + renewalJitter)
+		o.admission.Store(int32(ignores))
+		time.AfterFunc(time.Second, func() { o.admission.Store(int32(accepts)) })
+		o.expect(o.post(0), "2")
+		time.Sleep(dialTimeout) // the ignored connection ends
+	})
+}
+
 // An origin that limits its connections must not count the old one against the renewing request.
 func TestIdleConnectionClosesBeforeItsSuccessorIsUsed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
