@@ -1,6 +1,7 @@
 package originaddr
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -47,6 +48,8 @@ type name struct {
 
 	gone  bool        // a lookup has confirmed that the name does not exist, and none has found it since
 	grace *time.Timer // drops the answer of a name that is gone
+
+	cancelSearch context.CancelFunc // nil unless the lookup of startSearch is running
 }
 
 type setKey struct {
@@ -115,12 +118,9 @@ func (n *name) startLookup() {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	n.cancel = cancel
 	hasAnswer := len(n.answer.addrs) > 0 && !n.gone
-	host := n.host
 	// Search domains say nothing about a name that was found without them. If app.example.com is
 	// removed, a failed query for app.example.com.lan.example must not keep its address in use.
-	if hasAnswer {
-		host = n.form
-	}
+	host := cmp.Or(n.form, n.host)
 	go func() {
 		defer cancel()
 		found, form, err := lookUp(ctx, n.table.resolver, host)
@@ -136,6 +136,9 @@ func (n *name) startLookup() {
 		} else if hasAnswer && isNotFound(err) {
 			n.recordGone()
 		}
+		if host != n.host && isNotFound(err) {
+			n.startSearch()
+		}
 		n.ended = time.Now()
 		took := n.ended.Sub(n.began)
 		resolverFailed := err != nil && !isNotFound(err)
@@ -143,6 +146,28 @@ func (n *name) startLookup() {
 		close(n.pending)
 		n.err, n.pending, n.current = err, nil, true
 		n.schedule(refreshInterval - time.Since(n.began))
+	}()
+}
+
+// startSearch looks for a removed name in the search domains. It runs beside the regular lookups,
+// so a search domain that hangs does not delay the name's return. n.mu must be held.
+func (n *name) startSearch() {
+	if n.cancelSearch != nil || n.table.closed.Load() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+	n.cancelSearch = cancel
+	go func() {
+		defer cancel()
+		found, form, err := lookUp(ctx, n.table.resolver, n.host)
+
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.cancelSearch = nil
+		if err == nil && n.gone { // the name may have returned meanwhile
+			n.form, n.err = form, nil
+			n.record(newAnswer(found, n.table.allowed))
+		}
 	}()
 }
 
@@ -164,12 +189,15 @@ func (n *name) schedule(wait time.Duration) {
 	n.timer.Reset(wait)
 }
 
-// stop cancels the running lookup and the next one.
+// stop cancels the running lookups and the next one.
 func (n *name) stop() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.cancel != nil {
 		n.cancel()
+	}
+	if n.cancelSearch != nil {
+		n.cancelSearch()
 	}
 	if n.timer != nil {
 		n.timer.Stop()

@@ -316,6 +316,41 @@ func TestSearchDomainsSayNothingAboutAFullName(t *testing.T) {
 	}
 }
 
+func TestSearchDomainThatHangsDoesNotDelayAFullName(t *testing.T) {
+	for _, absence := range []time.Duration{2 * refreshInterval, 2 * goneGrace} {
+		synctest.Test(t, func(t *testing.T) {
+			table, h := follow(t, "")
+			h.set("web.example.", "192.0.2.1")
+			h.set("web.example", "hang")
+			dial := func() error {
+				s, err := find(t, table, "web.example:80")
+				if err != nil {
+					return err
+				}
+				_, _, err = s.Dial(t.Context(), nil, netip.Addr{}, nil, func(context.Context, string) (net.Conn, error) { return nil, nil })
+				return err
+			}
+			if err := dial(); err != nil {
+				t.Fatal(err)
+			}
+			start := time.Now()
+			h.set("web.example.", "")
+			time.Sleep(absence + time.Second)
+			if err := dial(); !isNotFound(err) {
+				t.Errorf("while the name is gone: %v", err)
+			}
+			h.set("web.example.", "192.0.2.1")
+			time.Sleep(time.Second)
+			if err := dial(); err != nil {
+				t.Errorf("once it has returned: %v", err)
+			}
+			if waited := time.Since(start) - absence - 2*time.Second; waited != 0 {
+				t.Errorf("the connections waited for %s", waited)
+			}
+		})
+	}
+}
+
 func TestUnusedNameIsNotRefreshed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		table, h := follow(t, "192.0.2.1")
