@@ -88,8 +88,10 @@ func renewRows(g gdn, database string) {
 	check(t, err)
 	defer db.Close()
 	for _, statement := range []string{
-		// A bake starts at its rollout's decision, which cannot be edited. Its hour becomes a century.
+		// A bake starts at its rollout's decision, which cannot be edited. Its hour or half hour
+		// becomes a century.
 		`UPDATE edge.observation SET created_at = $1, terms = replace(terms, ':3600000,', ':3153600000000,')`,
+		`UPDATE edge.observation SET created_at = $1, terms = replace(terms, ':1800000,', ':3153600000000,')`,
 		"UPDATE edge.change SET created_at = $1, updated_at = $1",
 	} {
 		_, err := db.Exec(dialect.Replace(statement), storedNow)

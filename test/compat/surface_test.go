@@ -27,10 +27,11 @@ var validValues = strings.NewReplacer("--expect=0", "--expect="+strings.Repeat("
 // withValidValues returns a line of commands.txt with flag values that its release accepted.
 func withValidValues(line string) string {
 	line = validValues.Replace(line)
-	// Only these commands reject a timeout of 0. The others must continue to accept it.
+	// Only these commands, and those with --now, reject a timeout of 0. The others must continue to
+	// accept it.
 	command := strings.Fields(line)[1]
 	waitsForChange := slices.Contains([]string{"change", "record", "sync", "tls", "undo"}, command)
-	if waitsForChange {
+	if waitsForChange || strings.Contains(line, " --now ") {
 		return strings.Replace(line, "--timeout=0", "--timeout=1s", 1)
 	}
 	return line
