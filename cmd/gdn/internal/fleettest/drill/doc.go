@@ -8,6 +8,7 @@
 //   - With on_bake_harm=rollback, at least 90% of the harmful changes are refused, reverted or rolled back.
 //   - With warn, that floor is 88% with traffic, and 70% after a restart or an idle hour. Cases that
 //     did not run count as stopped.
+//   - With traffic, a trial itself reverts at least one harmful change, unless ONLY selects cases.
 //   - gdn status and the webhook name each of the others, and the offered undo repairs the site. With
 //     rollback, that warning comes within 60 s of the third failed visit. No node can see the failures
 //     of split sessions, so those must show bake_blind.

@@ -2,6 +2,7 @@ package drill
 
 import (
 	"cmp"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -160,6 +161,12 @@ func checkStopped(table table, s situation, results []result) error {
 	passedThrough := len(results) - stopped
 	if floor := s.floor(); (len(table.cases)-passedThrough)*100 < len(table.cases)*floor {
 		return fmt.Errorf("%d of %d harmful changes were not stopped, want at least %d%% stopped", passedThrough, len(table.cases), floor)
+	}
+	// The wait after a trial could meet the floor alone, although visits would fail for longer.
+	isWholeTable := len(results) == len(table.cases)
+	hasRevert := slices.ContainsFunc(results, func(r result) bool { return r.state == reverted })
+	if isWholeTable && s.hasTraffic() && !hasRevert {
+		return errors.New("no trial reverted a harmful change")
 	}
 	return nil
 }
