@@ -199,12 +199,12 @@ func TestConnectionStaysInUseWhileItsOriginTakesNoNewOnes(t *testing.T) {
 				o := startOrigin(t, test.scheme, test.keepAlive)
 				o.expect(o.post(0), "1")
 				o.admission.Store(int32(test.admission))
-				if results := o.visit(150 * time.Second); results["1"] != 300 {
-					t.Fatalf("got %v, want all 300 responses from the first connection", results)
+				// The visits must not pause, or the old connection could expire during the last failed renewal.
+				time.AfterFunc(150*time.Second, func() { o.admission.Store(int32(accepts)) })
+				results := o.visit(170 * time.Second)
+				if results["1"] < 300 || results["1"]+results["2"] != 340 {
+					t.Fatalf("got %v, want the first connection for 150 s or more, and then the second", results)
 				}
-
-				o.admission.Store(int32(accepts))
-				o.visit(renewalRetry + 2*time.Second)
 				o.expect(o.post(0), "2")
 				o.expectOpen(1)
 			})
