@@ -31,7 +31,7 @@ const headStart = 1 << 20
 // that was waiting before it has sent one.
 //
 // A large script or style sheet still overtakes images, because its page cannot work without it. Any
-// other stream that it overtakes loses its patience at once, and so shares the link with it.
+// other stream that it overtakes gets the script's urgency at once, so the two share the link.
 type turns struct {
 	waiting []*Stream // in the order in which they began to wait
 	// since is when the last turn was taken, or the first stream began to wait.

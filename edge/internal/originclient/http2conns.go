@@ -4,7 +4,6 @@ package originclient
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -21,8 +20,10 @@ import (
 type http2Conns struct {
 	max int
 
+	alive context.Context // ends when the pool is closed
+	stop  context.CancelFunc
+
 	mu      sync.Mutex
-	closed  bool
 	n       atomic.Int64 // atomic so that Stats never waits for mu
 	conns   map[http2Key][]*http2Conn
 	opening map[http2Key]chan struct{} // closed when the pending dial completes
@@ -37,7 +38,9 @@ type http2Conn struct {
 	// missing is how far that window is below what the distance to the origin calls for.
 	missing int
 	used    atomic.Bool // it has carried a response
-	// stopRetiring ends the watch of a named origin's address. It is nil for other origins.
+	// listed ends when a named origin no longer has the address, and stopRetiring ends the watch of
+	// it. Both are nil for other origins.
+	listed       context.Context
 	stopRetiring func() bool
 	renewal      renewal // guarded by http2Conns.mu
 	// holders counts the requests that have reserved a stream, and the pool until it retires the connection.
@@ -70,18 +73,6 @@ func (c *http2Conn) reserve(account flow.Account) bool {
 	return false
 }
 
-var errUnconfirmed = errors.New("the origin has not replied on a new connection")
-
-// confirm waits until the origin has replied to a PING. gRPC servers tolerate a single one.
-func (c *http2Conn) confirm(ctx context.Context, timeout time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	if c.Ping(ctx) != nil {
-		return errUnconfirmed
-	}
-	return nil
-}
-
 // http2Key separates gRPC connections, which must not be pinged regularly.
 type http2Key struct {
 	connKey
@@ -95,8 +86,9 @@ const (
 )
 
 func newHTTP2Conns(c *Config) *http2Conns {
+	alive, stop := context.WithCancel(context.Background())
 	return &http2Conns{
-		max:   c.MaxIdleConns,
+		max: c.MaxIdleConns, alive: alive, stop: stop,
 		conns: make(map[http2Key][]*http2Conn), opening: make(map[http2Key]chan struct{}),
 	}
 }
@@ -125,26 +117,27 @@ func (p *http2Conns) conn(ctx context.Context, o *Client, t *Target, r *route, g
 				return nil, nil, false, context.Cause(ctx)
 			}
 		}
-		cc, plain, err = p.open(ctx, o, t, r, key, account, old != nil)
-		mayReuse := old != nil || r.unresolved()
-		switch {
-		case err == nil && old != nil:
-			p.retire(old)
-		case err != nil && ctx.Err() == nil && mayReuse:
-			if cc := p.reserveAnywhere(t, r, grpc, account); cc != nil {
-				return cc, nil, true, nil
-			}
-			// The old connection has ended or is full, so the request needs a new one, however slow.
-			if err == errUnconfirmed {
-				continue
-			}
+		if old != nil {
+			plain, err = p.renew(ctx, o, t, r, old, account)
+		} else {
+			cc, plain, err = p.open(ctx, o, t, r, key, account)
 		}
-		return cc, plain, false, err
+		mayReuse := ctx.Err() == nil && (old != nil || r.unresolved())
+		if cc != nil || plain != nil || err != nil && !mayReuse {
+			return cc, plain, false, err
+		}
+		if cc := p.reserveAnywhere(t, r, grpc, account); cc != nil {
+			return cc, nil, true, nil
+		}
+		if err != nil {
+			return nil, nil, false, err
+		}
+		// The old connection has ended or is full, so the request needs a new one, however slow.
 	}
 }
 
 // reserve reserves a stream on an existing connection, or returns a channel for a pending dial. If
-// cc and wait are nil, the caller must call open. The new connection then replaces old, if that is set.
+// cc and wait are nil, the caller must call open, or renew if old is set.
 func (p *http2Conns) reserve(key http2Key, r *route, account flow.Account) (cc, old *http2Conn, wait <-chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -218,56 +211,100 @@ func (p *http2Conns) retire(cc *http2Conn) {
 	cc.release()
 }
 
-// open dials t and then wakes the requests waiting for the connection. One that renews another joins
-// the pool only after the origin has replied on it.
-func (p *http2Conns) open(ctx context.Context, o *Client, t *Target, r *route, key http2Key, account flow.Account, renews bool) (cc *http2Conn, plain *conn, err error) {
-	var c *conn
-	defer func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		close(p.opening[key])
-		delete(p.opening, key)
-		if cc == nil {
+// open dials t, and returns the connection with a stream reserved.
+func (p *http2Conns) open(ctx context.Context, o *Client, t *Target, r *route, key http2Key, account flow.Account) (*http2Conn, *conn, error) {
+	cc, plain, err := o.dialHTTP2(ctx, t, r, key.grpc, account)
+	if cc != nil {
+		cc.ReserveNewRequest()
+		cc.holders.Add(1)
+	}
+	p.endDial(key, cc)
+	return cc, plain, err
+}
+
+// renew dials t to replace old, which it does once the origin has replied to a PING. gRPC servers
+// tolerate a single one. renew waits for that reply only as long as for a dial, so that the request can
+// still use old, but a later reply counts too. It returns a connection only for HTTP/1.1.
+func (p *http2Conns) renew(ctx context.Context, o *Client, t *Target, r *route, old *http2Conn, account flow.Account) (plain *conn, err error) {
+	next, plain, err := o.dialHTTP2(ctx, t, r, old.key.grpc, account)
+	if next == nil {
+		p.endDial(old.key, nil)
+		if plain != nil {
+			p.retire(old)
+		}
+		return plain, err
+	}
+	account.Release(next.charge) // the request pays when it reserves a stream
+
+	limits := o.timeouts(&next.key.connKey)
+	settled := make(chan struct{})
+	go func() {
+		defer close(settled)
+		pingCtx, cancel := context.WithTimeout(p.alive, limits.dial+limits.header)
+		defer cancel()
+		if next.Ping(pingCtx) != nil {
+			next.Close()
+			p.endDial(old.key, nil)
 			return
 		}
-		if p.closed {
-			cc.Close()
-			return
-		}
-		if int(p.n.Load()) >= p.max {
-			p.closeIdle()
-		}
-		// Another address than the chosen one may have accepted the connection.
-		cc.key = http2Key{c.key, key.grpc}
-		p.conns[cc.key] = append(p.conns[cc.key], cc)
-		p.n.Add(1)
-		if c.listed != nil {
-			cc.stopRetiring = context.AfterFunc(c.listed, func() { p.retire(cc) })
-		}
+		p.retire(old)
+		p.endDial(old.key, next)
 	}()
-	c, protocol, err := o.dial(ctx, t, r, []string{"h2", "http/1.1"})
+	select {
+	case <-settled:
+	case <-time.After(limits.dial):
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	return nil, nil
+}
+
+// endDial adds the connection of a dial to the pool, if there is one, and wakes the waiting requests.
+func (p *http2Conns) endDial(key http2Key, cc *http2Conn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	close(p.opening[key])
+	delete(p.opening, key)
+	if cc == nil {
+		return
+	}
+	if p.alive.Err() != nil {
+		cc.Close()
+		return
+	}
+	if int(p.n.Load()) >= p.max {
+		p.closeIdle()
+	}
+	p.conns[cc.key] = append(p.conns[cc.key], cc)
+	p.n.Add(1)
+	if cc.listed != nil {
+		cc.stopRetiring = context.AfterFunc(cc.listed, func() { p.retire(cc) })
+	}
+}
+
+// dialHTTP2 connects to t, and charges the window of one stream to account. If the origin negotiates
+// HTTP/1.1, it returns plain instead.
+func (c *Client) dialHTTP2(ctx context.Context, t *Target, r *route, grpc bool, account flow.Account) (cc *http2Conn, plain *conn, err error) {
+	dialed, protocol, err := c.dial(ctx, t, r, []string{"h2", "http/1.1"})
 	if err != nil {
 		return nil, nil, err
 	}
 	if t.secure() && protocol != "h2" {
-		return nil, c, nil
+		return nil, dialed, nil
 	}
-	cc = &http2Conn{missing: windowFor(socket.RoundTrip(c.tcp)) - baseWindow}
+	// Another address than the chosen one may have accepted the connection.
+	cc = &http2Conn{key: http2Key{dialed.key, grpc}, listed: dialed.listed, renewal: dialed.renewal}
+	cc.missing = windowFor(socket.RoundTrip(dialed.tcp)) - baseWindow
 	if account.Take(cc.missing) {
 		cc.charge, cc.missing = cc.missing, 0
 	}
-	cc.ClientConn, err = o.startHTTP2(c, baseWindow+cc.charge, key.grpc)
-	if err == nil && renews {
-		err = cc.confirm(ctx, o.timeouts(&c.key).dial)
-	}
+	cc.ClientConn, err = c.startHTTP2(dialed, baseWindow+cc.charge, grpc)
 	if err != nil {
 		account.Release(cc.charge)
-		c.Close()
+		dialed.Close()
 		return nil, nil, err
 	}
-	cc.ReserveNewRequest()
-	cc.renewal = c.renewal
-	cc.holders.Store(2) // the pool and this request
+	cc.holders.Store(1) // the pool
 	return cc, nil, nil
 }
 
@@ -304,7 +341,7 @@ func (p *http2Conns) closeIdle() {
 func (p *http2Conns) close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.closed = true
+	p.stop()
 	for _, all := range p.conns {
 		for _, cc := range all {
 			cc.Close()

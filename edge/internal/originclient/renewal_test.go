@@ -26,6 +26,7 @@ const (
 	drops             // as a firewall or a full backlog does
 	closes            // as a server at its connection limit does
 	ignores           // as a server that serves one connection at a time does
+	delays            // as a server that starts a process for each connection does
 )
 
 // renewedOrigin is an origin with a client, and the network between them.
@@ -43,6 +44,7 @@ type renewedOrigin struct {
 const (
 	originAddress = "192.0.2.1:80"
 	dialTimeout   = 5 * time.Second
+	replyDelay    = 7 * time.Second // of an origin that delays
 )
 
 type connectionNumber struct{}
@@ -101,7 +103,22 @@ func (o *renewedOrigin) DialContext(ctx context.Context, network, address string
 		return strayConn(dialTimeout + time.Second), nil
 	}
 	time.Sleep(time.Second)
-	return o.Host.DialContext(ctx, network, address)
+	c, err := o.Host.DialContext(ctx, network, address)
+	if err == nil && admission(o.admission.Load()) == delays {
+		c = lateConn{c, time.Now().Add(replyDelay)}
+	}
+	return c, err
+}
+
+// lateConn receives nothing before a time.
+type lateConn struct {
+	net.Conn
+	until time.Time
+}
+
+func (c lateConn) Read(p []byte) (int, error) {
+	time.Sleep(time.Until(c.until))
+	return c.Conn.Read(p)
 }
 
 // strayConn returns a connection whose peer says nothing, and closes it after a time.
@@ -115,7 +132,7 @@ func strayConn(lifetime time.Duration) net.Conn {
 	return near
 }
 
-// plainCall implements the Canceller and the Hooks of a visitor who stays, and has no other origin.
+// plainCall is the Canceller and the Hooks of a call that is never cancelled and cannot fail over.
 type plainCall struct{}
 
 func (plainCall) Context() (context.Context, func()) {
@@ -237,6 +254,29 @@ func TestRequestOutlivesARenewalWhoseOldConnectionEnds(t *testing.T) {
 		time.AfterFunc(time.Second, func() { o.admission.Store(int32(accepts)) })
 		o.expect(o.post(0), "2")
 		time.Sleep(dialTimeout) // the ignored connection ends
+	})
+}
+
+func TestConnectionIsRenewedIfItsSuccessorRepliesLate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := startOrigin(t, zone.SchemeH2C, time.Minute)
+		o.post(0)
+		o.admission.Store(int32(delays))
+		results := o.visit(85 * time.Second)
+		if results["2"] == 0 || results["1"]+results["2"] != 170 {
+			t.Errorf("got %v, want the first connection, and then the second", results)
+		}
+		o.expectOpen(1)
+	})
+}
+
+func TestRequestWaitsForALateSuccessorIfTheOldConnectionEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := startOrigin(t, zone.SchemeH2C, renewalAge+renewalJitter+2*time.Second)
+		o.post(0)
+		time.Sleep(renewalAge + renewalJitter)
+		o.admission.Store(int32(delays))
+		o.expect(o.post(0), "2")
 	})
 }
 
