@@ -2,7 +2,7 @@ package probe
 
 import (
 	"context"
-	"sync"
+	"sync/atomic"
 
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/compare"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
@@ -15,10 +15,15 @@ func (e harmError) Error() string { return (&Impact{Effects: e}).Harm() }
 
 // finishOnce returns a probe for each host of a comparison that had no time to finish before the trial.
 func finishOnce(finish func(context.Context) []evidence.ImpactEffect) func(ctx context.Context, host string) error {
-	var once sync.Once
+	var started atomic.Bool
 	var effects []evidence.ImpactEffect
+	finished := make(chan struct{}) // not a sync.Once, because its holder waits for origins
 	return func(ctx context.Context, host string) error {
-		once.Do(func() { effects = finish(ctx) })
+		if started.CompareAndSwap(false, true) {
+			effects = finish(ctx)
+			close(finished)
+		}
+		<-finished
 		return harmTo(host, effects)
 	}
 }

@@ -61,7 +61,8 @@ type recurring struct {
 	applies func(live *edge.Zone, amended bool) bool
 	// requests holds what the probe sends, if it is an HTTP probe.
 	requests []traffic.Request
-	pool     string // set for the probe of a pool
+	// For the probe of a pool, site is one of the sites that use it, if any does.
+	pool, site string
 	// failsWithout, if not nil, reports whether the probe fails without the change too.
 	failsWithout func(context.Context) bool
 
@@ -136,7 +137,7 @@ func (s *session) planProbes(ctx context.Context, live, candidate *edge.View) {
 	for _, r := range subjects.pools {
 		p := add("pools", r.String(), r.apex, func(ctx context.Context) error { return m.client.askPool(ctx, r) })
 		p.host, p.unvisited = "*."+r.apex, !visitors.reachesPool(r)
-		p.pool = r.name
+		p.pool, p.site = r.name, siteUsing(p.zone.Config, r.name)
 		p.applies = func(live *edge.Zone, amended bool) bool {
 			return !amended || sameProbe(r.pool, live.Config.Pools[r.name])
 		}
@@ -355,7 +356,7 @@ var overdue = verdict.Proportion{Failed: 1, Total: 1}
 func (p *recurring) unanswered(waited time.Duration) evidence.HealthFinding {
 	zone := p.zone.Config.Name.String()
 	f := evidence.HealthFinding{
-		Verdict: verdict.Inconclusive, Signal: evidence.ProbeFailed, Zone: zone, Host: p.host, Shared: p.onlyWarns,
+		Verdict: verdict.Inconclusive, Signal: evidence.ProbeFailed, Zone: zone, Host: p.host, Site: p.site, Shared: p.onlyWarns,
 		Message: fmt.Sprintf("%s: no response after %s", p.name, waited.Truncate(time.Second)),
 	}
 	// The page has responded within baselineTimeout before the change, or the probe would count as passed.
@@ -389,7 +390,7 @@ func (s *session) probeFindings() (failed []evidence.HealthFinding) {
 		}
 		text := p.err.Error()
 		f := evidence.HealthFinding{
-			Verdict: verdict.Inconclusive, Signal: evidence.ProbeFailed, Zone: p.zone.Config.Name.String(), Host: p.host,
+			Verdict: verdict.Inconclusive, Signal: evidence.ProbeFailed, Zone: p.zone.Config.Name.String(), Host: p.host, Site: p.site,
 			Message: safetext.Clip(text, maxDetail), Shared: p.shared, Effect: p.effect(),
 		}
 		switch {

@@ -293,10 +293,11 @@ func (s *session) addRecent(subjects []evidence.TrafficSubject, elapsed time.Dur
 // maxGroupedSubjects is the number of hosts whose path groups are reported.
 const maxGroupedSubjects = 100
 
-// selectSubjects returns the subjects that fit in a report: alarming ones, then the busiest.
+// selectSubjects returns the subjects that fit in a report: alarming ones, those that the change affects,
+// and then the busiest.
 func selectSubjects(all []evidence.TrafficSubject, margin float64) (selected []evidence.TrafficSubject, omitted int) {
 	slices.SortFunc(all, func(a, b evidence.TrafficSubject) int {
-		return cmp.Or(cmp.Compare(b.Before.Requests+b.After.Requests, a.Before.Requests+a.After.Requests),
+		return cmp.Or(evidence.AffectedFirst(&a, &b), cmp.Compare(b.Before.Requests+b.After.Requests, a.Before.Requests+a.After.Requests),
 			cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.Host, b.Host))
 	})
 	var quiet []evidence.TrafficSubject

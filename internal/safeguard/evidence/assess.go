@@ -85,6 +85,7 @@ type assessor struct {
 	rises       []string
 	widespread  bool
 	changesHTTP bool
+	otherRises  map[string]int // by zone, the unaffected hosts in HostRises
 	// excusedHarm holds the findings that would be harmful if the previous version did better.
 	excusedHarm []HealthFinding
 	// newest and oldest are the shortest and longest times for which a node has served the change.
@@ -111,6 +112,7 @@ type nodeSubject struct {
 func Assess(c Criteria, members []Member) *HealthAssessment {
 	a := &assessor{Criteria: c, index: map[[2]string]*pooled{}, expected: map[[2]string]bool{}, newest: -1, nodes: len(members)}
 	a.test.Margin, a.followed = c.Margin, map[[2]string]bool{}
+	a.otherRises = map[string]int{}
 	a.AcceptDecisions = c.AcceptDecisions || c.Rollback
 	for i := range members {
 		a.add(&members[i])
@@ -233,7 +235,7 @@ func (a *assessor) noteUntestedZones() {
 func (a *assessor) addNodeFindings(members []Member) {
 	seen, excused := map[string]bool{}, a.out.Excused()
 	add := func(f HealthFinding) {
-		if a.watches(f.Zone, f.Host) && !seen[string(f.Verdict)+f.Message] {
+		if a.watches(f.Zone, HostOf(f)) && !seen[string(f.Verdict)+f.Message] {
 			seen[string(f.Verdict)+f.Message] = true
 			a.out.Findings = append(slices.DeleteFunc(a.out.Findings, f.explains), f)
 		}
@@ -284,6 +286,11 @@ func (f HealthFinding) explains(g HealthFinding) bool {
 	return f.Effect.ID == AssetID(g.Zone, g.Host, g.Effect.Cause)
 }
 
+// AffectedFirst orders subjects so that a limit drops those first that the change does not affect.
+func AffectedFirst(a, b *TrafficSubject) int {
+	return trueFirst(a.HTTPChanged || a.Host == "", b.HTTPChanged || b.Host == "")
+}
+
 // conclude derives the verdict from the findings and the amount of traffic.
 func (a *assessor) conclude() {
 	out := &a.out
@@ -291,7 +298,7 @@ func (a *assessor) conclude() {
 		return cmp.Or(trueFirst(x.Verdict == verdict.Harmful, y.Verdict == verdict.Harmful), cmp.Compare(y.Trial.Failed, x.Trial.Failed))
 	})
 	slices.SortFunc(out.Subjects, func(x, y TrafficSubject) int {
-		return cmp.Or(cmp.Compare(y.After.Requests, x.After.Requests), cmp.Compare(x.Zone, y.Zone), cmp.Compare(x.Host, y.Host))
+		return cmp.Or(AffectedFirst(&x, &y), cmp.Compare(y.After.Requests, x.After.Requests), cmp.Compare(x.Zone, y.Zone), cmp.Compare(x.Host, y.Host))
 	})
 	var messages []string
 	for _, f := range out.Findings {
@@ -304,6 +311,12 @@ func (a *assessor) conclude() {
 		}
 	}
 	out.Findings, out.Subjects = limit(out.Findings, MaxFindings), limit(out.Subjects, MaxSubjects)
+	out.Affected = []HostRequests{}
+	for i := range out.Subjects {
+		if s := &out.Subjects[i]; s.HTTPChanged && s.Host != "" {
+			out.Affected = append(out.Affected, HostRequests{s.Zone, s.Host, s.After.Requests})
+		}
+	}
 	out.Verdict = verdict.Inconclusive
 	traffic := TrafficText(out.Requests, out.Queries)
 	tooLittle := out.Requests+out.Queries < minTraffic || (a.changesHTTP && out.Requests < minTraffic)

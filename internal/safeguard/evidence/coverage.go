@@ -31,7 +31,7 @@ func (z *ZoneCoverage) details() *CoverageDetails { return cmp.Or(z.Details, new
 
 // EditCoverage says how much of one part of a change replay or the comparison of backends checked.
 type EditCoverage struct {
-	Kind string `json:"kind" doc:"What is counted: edit, learned, admitted, signed_in, urls, unrepeatable, checks, auth, files or targets."`
+	Kind string `json:"kind" doc:"What is counted: edit, learned, admitted, signed_in, urls, closed, unrepeatable, checks, auth, files or targets."`
 	// Name is the rule or option for an edit, and the host for a backend.
 	Name    string `json:"name,omitempty" doc:"The edited rule or option, or the host whose backend changes."`
 	Checked uint64 `json:"checked" doc:"The samples that matched, or the URLs that were compared."`
@@ -46,6 +46,7 @@ const (
 	CoverageAdmitted     = "admitted"     // the sampled bodies within a limit that matches none
 	CoverageSignedIn     = "signed_in"    // the request samples that have credentials
 	CoverageURLs         = "urls"         // the URLs of a host, on the node that compared most
+	CoverageClosed       = "closed"       // the URLs of a host that its origin refuses, on the node that tested most
 	CoverageUnrepeatable = "unrepeatable" // the samples of a host that no comparison can repeat
 	CoverageChecks       = "checks"       // the declared checks that the change can affect, on the node that passed most
 	CoverageFiles        = "files"        // a directory that was tested for files which its origin refuses
@@ -121,6 +122,9 @@ func (c *EditCoverage) text(zone string) string {
 	case c.Kind == CoverageURLs:
 		left := c.Total - c.Checked
 		return fmt.Sprintf("%s: %d of %s %s not compared: %s", c.Name, left, plural.Count(int(c.Total), "URL"), wasOrWere(left), c.Reason)
+	case c.Kind == CoverageClosed:
+		left := c.Total - c.Checked
+		return fmt.Sprintf("%s: %d of %s that the old backend refuses %s not tested: %s", c.Name, left, plural.Count(int(c.Total), "URL"), wasOrWere(left), c.Reason)
 	case c.Kind == CoverageUnrepeatable && c.Total == 1:
 		return c.Name + ": 1 sampled write or signed-in request was not compared"
 	case c.Kind == CoverageUnrepeatable:
@@ -262,7 +266,7 @@ func (c *EditCoverage) add(other EditCoverage) {
 		}
 		return
 	}
-	if c.Kind != CoverageURLs && c.Kind != CoverageChecks {
+	if c.Kind != CoverageURLs && c.Kind != CoverageClosed && c.Kind != CoverageChecks {
 		c.Checked, c.Total = c.Checked+other.Checked, c.Total+other.Total
 		return
 	}

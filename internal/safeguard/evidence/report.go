@@ -1,6 +1,7 @@
 package evidence
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -87,6 +88,7 @@ type HealthFinding struct {
 	Signal  Signal          `json:"signal"`
 	Zone    string          `json:"zone,omitempty"` // empty if the whole node is affected
 	Host    string          `json:"host,omitempty"`
+	Site    string          `json:"site,omitempty" doc:"For the probe of a pool, one of the sites that use it."`
 	Node    string          `json:"node,omitempty"` // empty for pooled counts
 	// Shared means that the failure also occurs on nodes without the change, so it is not
 	// attributed to the change.
@@ -96,6 +98,19 @@ type HealthFinding struct {
 	Message  string             `json:"message"`
 	// Effect describes a finding that the author of the change can accept.
 	Effect *ImpactEffect `json:"effect,omitzero"`
+}
+
+// HostOf returns the host that f is about, as exactly as it is known.
+func HostOf(f HealthFinding) string { return cmp.Or(f.Site, f.Host) }
+
+// HarmedHosts returns HostOf each harmful finding about a zone. Harm to a whole node has an empty one.
+func HarmedHosts(zone string, findings []HealthFinding) (hosts []string) {
+	for _, f := range findings {
+		if f.Verdict == verdict.Harmful && (f.Zone == zone || f.Zone == "") {
+			hosts = append(hosts, HostOf(f))
+		}
+	}
+	return hosts
 }
 
 // HarmTo describes the harmful findings about one zone, or returns "". The text mentions no node
@@ -127,12 +142,31 @@ type HealthAssessment struct {
 	// Waiting reports that more time is likely to improve the evidence.
 	Waiting bool `json:"waiting,omitzero"`
 	// Rises rules out a healthy verdict.
-	Rises map[string][]string `json:"rises,omitempty" doc:"The failures that became more frequent, by zone, whether or not the change is blamed."`
+	Rises map[string][]string `json:"rises,omitempty" doc:"The failures that became more frequent on the affected hosts, by zone, whether or not the change is blamed."`
+	// Affected is empty, and not nil, if no such host has had traffic.
+	Affected []HostRequests `json:"affected,omitzero" doc:"The hosts that the change can affect and that have had traffic, with their part of requests."`
+	// HostRises has those of Rises, and the first few on other hosts of each zone.
+	HostRises []HostRise `json:"host_rises,omitempty" doc:"The failures that became more frequent, by host, including hosts that the change does not affect."`
 	// Writes is the result of AcceptedWrites.
 	Writes map[string]uint64 `json:"writes,omitempty" doc:"By changed host, the least number of writes that have succeeded with the change."`
 
 	accepted  []string // hosts whose failing probes the author has accepted
 	tolerable bool     // see Tolerable
+}
+
+// HostRequests counts the requests of one host on the nodes that serve a change.
+type HostRequests struct {
+	Zone     string `json:"zone" doc:"The host's zone."`
+	Host     string `json:"host" doc:"The host, or a wildcard for the hosts that share their counts."`
+	Requests uint64 `json:"requests" doc:"The number of requests."`
+}
+
+// HostRise describes the failures of one host that have become more frequent.
+type HostRise struct {
+	Zone       string `json:"zone" doc:"The host's zone."`
+	Host       string `json:"host" doc:"The host, or a wildcard for the hosts that share their counts."`
+	Message    string `json:"message" doc:"The counts before and after the change."`
+	Unaffected bool   `json:"unaffected,omitzero" doc:"The change has affected none of the host's requests."`
 }
 
 // Excused returns the hosts whose origin also fails without the change. For each, it also returns
@@ -206,8 +240,19 @@ type BakeStatus struct {
 
 // Watches reports whether harm to a changed zone would still cause a rollback or a warning.
 func (b *BakeStatus) Watches(zone string) bool {
-	return !slices.Contains(b.Republished, zone) &&
-		!slices.ContainsFunc(b.Rollbacks, func(r BakeRollback) bool { return !r.Expired && slices.Contains(r.Zones, zone) })
+	endsWatch := func(r BakeRollback) bool {
+		return !r.Expired && slices.Contains(r.Zones, zone) && r.Spared[zone] == nil
+	}
+	return !slices.Contains(b.Republished, zone) && !slices.ContainsFunc(b.Rollbacks, endsWatch)
+}
+
+// WatchesHost is like b.Watches for one host. After a rollback that has spared some changes, the bake
+// goes on for all hosts but the harmed ones.
+func WatchesHost(b *BakeStatus, zone, host string) bool {
+	isHarmed := func(r BakeRollback) bool {
+		return !r.Expired && r.Spared[zone] != nil && slices.Contains(HarmedHosts(zone, r.Findings), host)
+	}
+	return b.Watches(zone) && !slices.ContainsFunc(b.Rollbacks, isHarmed)
 }
 
 // Attempted records the result of an attempt at b.Rollbacks[i], and returns the webhook event to
@@ -230,7 +275,7 @@ func (b *BakeStatus) Attempted(i int, version uint64, err error, refused bool) (
 		r.Done, r.Error = true, err.Error()
 		for _, zone := range r.Zones {
 			own := slices.DeleteFunc(slices.Clone(r.Findings), func(f HealthFinding) bool { return f.Zone != zone })
-			b.Rollbacks = append(b.Rollbacks, BakeRollback{Zones: []string{zone}, Reason: r.Reason, Findings: own})
+			b.Rollbacks = append(b.Rollbacks, BakeRollback{Zones: []string{zone}, Reason: r.Reason, Findings: own, Spared: r.Spared})
 		}
 	default:
 		r.Done, r.Error, b.State = true, err.Error(), BakeFailed
@@ -244,6 +289,8 @@ type BakeRollback struct {
 	Zones    []string        `json:"zones"`
 	Reason   string          `json:"reason"`
 	Findings []HealthFinding `json:"findings,omitempty"`
+	// Spared has no entry for a zone in which the rollback concerns the whole version.
+	Spared map[string][]string `json:"spared,omitempty" doc:"By zone, the IDs of the version's changes that stay, because they cannot affect a harmed host."`
 	// Done is false while the rollback is retried. Error says why the last attempt failed.
 	Done    bool   `json:"done"`
 	Error   string `json:"error,omitempty"`

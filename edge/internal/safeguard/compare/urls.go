@@ -57,9 +57,10 @@ type urlCase struct {
 	judged   bool // the responses show what visitors would get
 	harm     *harm
 
-	// storedStatus is the refusal that the list has for a closed URL. opens is set by testClosed.
-	storedStatus int
-	opens        bool
+	// storedStatus is the refusal that the list has for a closed URL. testClosed sets the other fields.
+	storedStatus        int
+	closedTested, opens bool
+	closedGap           gap
 }
 
 func countClients(visits []*visit) int {

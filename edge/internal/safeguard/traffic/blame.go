@@ -144,12 +144,17 @@ func (z *ZoneWatch) finish(r *watchedRequest, status int, c class, waited time.D
 
 // observe adds a request that the change served to the raw counts.
 func (l *hostLedger) observe(r *watchedRequest, c class) {
-	if !r.changed && !r.zone.responses {
+	if r.isUnaffected() {
 		l.unaffected++
 	}
 	if r.looped || (c != succeeded && c != redirected) {
 		l.failing.Count(bucketOf(r.subject.client))
 	}
+}
+
+func (r *watchedRequest) isUnaffected() bool {
+	mayRespondDifferently := r.zone.responses && r.zone.covers(r.subject.host)
+	return !r.changed && !mayRespondDifferently
 }
 
 func denies(status int) bool {
@@ -266,7 +271,7 @@ func (z *ZoneWatch) countHandshake(counts *hostCounts, c class, client netip.Add
 	o := &outcome{began: z.watch.recorder.now(), handshake: true, bucket: bucketOf(client)}
 	if c == handshakeFailed {
 		record, _ := z.witnesses.clients.get(client)
-		o.failures = []failure{{key: string(evidence.HandshakeFailures), blamed: z.tls && record.standing > mostlyFails}}
+		o.failures = []failure{{key: string(evidence.HandshakeFailures), blamed: z.coversHandshakes(counts.name) && record.standing > mostlyFails}}
 	}
 	z.ledgerOf(counts.name).add(o)
 }

@@ -156,9 +156,13 @@ func (r *Recorder) Swapping(before, after *edge.View) {
 		r.markMoved(c, swapBetween(before, after))
 		s := r.changeState(c)
 		for _, w := range watches {
-			if z := w.zones[c.Zone().Apex()]; z != nil && z.replaced(now, s) && s != nil {
-				r.forgetFailures(s, w.switchedAt)
-				s.rewindTable(z.table, w.switchedAt)
+			z := w.zones[c.Zone().Apex()]
+			if z == nil {
+				continue
+			}
+			if restored := z.replaced(now, s); restored != nil && s != nil {
+				r.forgetFailures(s, w.switchedAt, restored)
+				s.rewindTable(z.table, w.switchedAt, restored)
 			}
 		}
 	})

@@ -248,8 +248,9 @@ func (r *Recorder) expire(s *zoneState) {
 	r.trimExemplars(s)
 }
 
-// forgetFailures applies forgetFailure to the requests sampled since an undone change went live.
-func (r *Recorder) forgetFailures(s *zoneState, since time.Time) {
+// forgetFailures applies forgetFailure to the requests sampled since an undone change went live,
+// on the hosts that it has affected.
+func (r *Recorder) forgetFailures(s *zoneState, since time.Time, ofHost func(string) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	res := s.requests.Load()
@@ -257,7 +258,11 @@ func (r *Recorder) forgetFailures(s *zoneState, since time.Time) {
 		return
 	}
 	for i := len(res.items) - 1; i >= 0; i-- {
-		if it := &res.items[i]; it.at >= since.UnixNano() && !it.forgetFailure() {
+		it := &res.items[i]
+		if it.at < since.UnixNano() {
+			continue
+		}
+		if request, _ := unpackRequest(it.data); ofHost(request.Host) && !it.forgetFailure() {
 			r.remove(res, i)
 		}
 	}

@@ -48,7 +48,7 @@ func Resume(w *Watch, live *edge.View, switchedAt time.Time, baselines map[strin
 	for name, z := range w.named {
 		z.restore(baselines[name])
 		z.amended.Store(z.amendmentTo(z.versionIn(live)))
-		if !z.httpUndone() {
+		if !z.httpUndone("") {
 			w.recorder.follow(z.Change, swapBetween(w.Before, w.After), switchedAt)
 		}
 	}

@@ -168,7 +168,7 @@ func (f *followUp) suspects(tested uint64, e *ending) (named [problem.MaxSwaps]p
 		age := e.At.Sub(c.at)
 		isFollowed := age < followTime || (tested&later == 0 && age < longestFollow)
 		switch {
-		case c.spares(e.kind.Host), !isFollowed, c.isClearedOf(e):
+		case c.hosts.Spares(e.kind.Host), !isFollowed, c.isClearedOf(e):
 		case !c.explains(e):
 			if c.narrow.misleads {
 				indirect = append(indirect, c.Swap)

@@ -173,10 +173,13 @@ func (r *Recorder) copyTable(s *zoneState, z *edge.Zone) (rows outcomes.Table) {
 
 // rewindTable forgets the outcomes of a change that was live since a time, and has been undone. The same
 // change would otherwise pass at the second attempt.
-func (s *zoneState) rewindTable(before outcomes.Table, since time.Time) {
+func (s *zoneState) rewindTable(before outcomes.Table, since time.Time, ofHost func(string) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, row := range s.rows() {
+		if !ofHost(row.Host) {
+			continue
+		}
 		if row.Run != nil && !row.Run.Since.Before(since) {
 			row.End()
 		}
