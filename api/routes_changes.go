@@ -204,7 +204,8 @@ func changeOf(v *publish.ChangeView) *client.Change {
 		Editors: v.Editors, AgreedWith: v.AgreedWith,
 	}
 	seen := publish.AftermathOf(v)
-	out.Writes = seen.Writes
+	out.Writes, out.OthersFailed = seen.Writes, seen.OtherRises
+	out.AffectedHosts = change.HostsOf(v.Change).List()
 	if !v.Undone {
 		out.Bake = bakeOf(seen.Bake)
 		out.Unsettled = seen.Awaited

@@ -106,6 +106,9 @@ type Change struct {
 	Unsettled bool   `json:"unsettled,omitzero" doc:"Failures rose in its trial, and a rollback may follow within 90 s. Poll the change until this is false before you report success. Listings omit it."`
 	Writes    string `json:"writes,omitempty" doc:"For a move, whether the new origin accepted writes during the trial and bake. Listings omit it."`
 
+	AffectedHosts []string `json:"affected_hosts,omitzero" doc:"The hosts that the change can affect, once it has a version. A wildcard stands for the names below it. It is absent if that may be every host of its zones."`
+	OthersFailed  string   `json:"others_failed,omitempty" doc:"The failures that rose during its trial on hosts that the change does not affect. Listings omit it."`
+
 	// These four fields are set only when one change is requested by its ID.
 	FailuresRose string    `json:"failures_rose,omitempty" doc:"The failures that rose during the trial that confirmed the change. Listings omit it."`
 	CanCancel    bool      `json:"can_cancel,omitzero" doc:"The caller may cancel the change now. Listings omit it."`

@@ -18,7 +18,7 @@ import (
 // To find out what an edit protects, it is reverted alone and the result is compared with the live zone.
 // There is no search for a combination. Admission checks the whole result again.
 type BakeRevert struct {
-	// Before and After are the zone around the change. Either may be nil.
+	// Before and After are the zone around the change. Either may be nil. Both have the spared edits.
 	Before, After *zone.Zone
 	Edits         zonediff.Edits
 	// Kept is what reverting the remaining edits would open.
@@ -29,10 +29,14 @@ type BakeRevert struct {
 // larger change is rolled back only if that opens nothing.
 const maxTestedParts = 200
 
-// PlanBakeRevert chooses among the edits from before to after, either of which may be nil.
-func PlanBakeRevert(before, after, live *zone.Zone) BakeRevert {
-	edits := FieldsBetween(before, after)
+// PlanBakeRevert chooses among the edits from before to after, either of which may be nil. It leaves
+// the spared items alone, but a backend that returns still needs all the protections of before.
+func PlanBakeRevert(before, after, live *zone.Zone, spared ...Item) BakeRevert {
 	plan := BakeRevert{Before: before, After: after}
+	staying, edits := divide(FieldsBetween(before, after), spared)
+	if len(staying) > 0 {
+		plan.Before = without(edits, after)
+	}
 	plan.Kept = exposure.OpenedByRevert(before, live, without(edits, live))
 	if len(plan.Kept) == 0 {
 		plan.Edits = edits

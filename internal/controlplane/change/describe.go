@@ -39,6 +39,8 @@ func (c *Change) describe(withValues bool) (lines []string) {
 	}
 	for i, z := range c.Content.Zones {
 		switch name := c.Zones[i].Name; {
+		case len(z.Spares) > 0:
+			add("~ zone %s: undo version %d, except for %s", name, z.Undoes, plural.Count(len(z.Spares), "change"))
 		case z.Undoes != 0:
 			add("~ zone %s: undo version %d", name, z.Undoes)
 		case z.From != 0:

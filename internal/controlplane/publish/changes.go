@@ -286,7 +286,11 @@ func (s *Changes) withAftermath(ctx context.Context, p model.Principal, v Change
 		}
 		v = reread
 	}
-	v.FailuresRose = watched.Rises
+	// Until a rollback is ruled out, a rise that a colleague has caused can still take this change back.
+	if watched.Awaited || v.Undone {
+		watched.OwnRises, watched.OtherRises = watched.Rises, ""
+	}
+	v.FailuresRose = watched.OwnRises
 	v.watched = watched
 	return v, nil
 }

@@ -59,6 +59,7 @@ func (m *merger) describe(ctx context.Context, mg *merged) error {
 	if len(mg.changes) == 1 {
 		mg.scope = first.Scope
 	}
+	mg.noteHosts()
 	mg.storeCacheWarnings()
 	if first.Kind == change.KindRollback {
 		return m.describeRollback(ctx, mg)

@@ -8,6 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
@@ -46,8 +47,9 @@ func (m *merger) replay(ctx context.Context, method *rollout.Method, mg *merged)
 	planned := mg.planned()
 	for _, c := range mg.changes {
 		c.Content.Effects = rollout.EffectsOf(mg.impact.Effects, planned[c])
-		c.Checks.Replay = rollout.CoverageOf(mg.impact, planned[c])
-		c.Checks.Warnings = rollout.WarningsOf(mg.Sides().Conceal(c.Content.Effects, planned[c]))
+		own := evidence.WithoutHosts(mg.impact, func(_, host string) bool { return mg.isColleagues(c, host) })
+		c.Checks.Replay = rollout.CoverageOf(own, planned[c])
+		c.Checks.Warnings = mg.Sides().WarningsOf(own, planned[c])
 		why := admitEffects(method, termsOf(c, nil, planned[c]), mg.harmOf(c, c.Content.Effects))
 		if why == nil {
 			continue

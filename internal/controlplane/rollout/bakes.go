@@ -280,8 +280,7 @@ func (b *Bakes) start(ctx context.Context, o *observed) (*bake, error) {
 		baked := newBakedZone(z.ID, before.Snap.Zone(z.ID), after.Snap.Zone(z.ID))
 		state.zones[z.Name.String()] = append(state.zones[z.Name.String()], baked)
 	}
-	state.ofUndo, err = b.isUndo(ctx, o.rollout.Version)
-	return state, err
+	return state, b.readChanges(ctx, state, o.rollout.Version)
 }
 
 // watch evaluates a bake once.
@@ -373,9 +372,10 @@ func (s *bake) rollbackFor(o *observed, results *RolloutEvidence) evidence.BakeR
 		isHarmed := slices.ContainsFunc(r.Findings, func(f evidence.HealthFinding) bool { return concerns(f, name) })
 		if isHarmed && s.mayRollBack(o, results, name) {
 			r.Zones = append(r.Zones, name)
+			s.spare(&r, name)
 		}
 	}
-	if writes := s.writesIn(o, r.Zones...); writes != "" {
+	if writes := s.writesIn(o, &r, r.Zones...); writes != "" {
 		r.Reason += "; " + writes
 	}
 	return r

@@ -51,7 +51,7 @@ func (s *bake) nextWarnings(o *observed, results *RolloutEvidence) (next []evide
 
 	calm := map[warningKey]time.Time{}
 	for _, w := range status.Warnings {
-		isReplaced := !status.Watches(w.Zone) || (w.Host != "" && o.dnsOnly[w.Zone])
+		isReplaced := !evidence.WatchesHost(status, w.Zone, w.Host) || (w.Host != "" && o.dnsOnly[w.Zone])
 		switch i := indexOf(found, w); {
 		case isReplaced:
 			continue
@@ -81,7 +81,7 @@ func (s *bake) warningsIn(health *evidence.HealthAssessment, o *observed, result
 		if f.Verdict != verdict.Harmful {
 			continue
 		}
-		w := evidence.BakeWarning{Host: f.Host, Since: o.readAt.UTC().Truncate(time.Second)}
+		w := evidence.BakeWarning{Host: evidence.HostOf(f), Since: o.readAt.UTC().Truncate(time.Second)}
 		if s.isProtectionAtWork(f) {
 			w.Protection, w.Example = f.Effect.Cause, f.Effect.Example
 			w.OnlyStrangers = !o.refusesReturningClient(f)

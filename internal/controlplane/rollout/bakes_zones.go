@@ -25,7 +25,8 @@ type bakedZone struct {
 	from  string         // the hash of the zone before the change
 	seen  *zone.Zone     // the live zone that was last compared
 
-	moved []string // see change.MovedHosts
+	moved   []string         // see change.MovedHosts
+	sharing []*change.Change // the version's changes of the zone with their content, if there are several
 	// protections holds those that the change has added or tightened. If there are any, protected is the
 	// zone that it published.
 	protections exposure.Findings
@@ -37,7 +38,7 @@ type bakedZone struct {
 	undone   bool // the change was replaced by the zone's earlier content
 	dnsOnly  bool // a rollback would undo nothing that can affect HTTP, although the change could
 
-	remaining string // names an edit that may still be in effect, once the zone has changed again
+	remaining zonediff.Edits // those that may still be in effect, once the zone has changed again
 }
 
 // newBakedZone describes a change from before to after. Either may be nil.
@@ -73,7 +74,7 @@ func (z *bakedZone) follow(live *zone.Zone) {
 	wasUndone := z.undone || hash == z.from
 	previous := z.seen
 	z.seen, z.replaced, z.undone, z.dnsOnly = live, false, false, false
-	z.remaining = ""
+	z.remaining = nil
 	if hash == z.hash {
 		return
 	}
@@ -92,7 +93,7 @@ func (z *bakedZone) follow(live *zone.Zone) {
 	z.undone = z.replaced && (wasUndone || reverted)
 	z.dnsOnly = slices.ContainsFunc(z.edits, affectsHTTP) && !slices.ContainsFunc(left, affectsHTTP)
 	if !z.replaced {
-		z.remaining = change.NameOf(left[0])
+		z.remaining = left
 	}
 	// The bake stops watching now. The edits can be large, such as both versions of a function.
 	if z.replaced {
@@ -187,16 +188,17 @@ func (s *bake) failureOf(r *evidence.BakeRollback, name string) string {
 	refused := r.Done && r.Error != "" && len(r.Zones) == 1 // a refused rollback of several zones is split
 	isLive := r.Version != 0 && r.Version <= s.liveVersion
 	z := cmp.Or(s.published(name), new(bakedZone))
+	left := z.leftBy(r, name)
 	switch {
 	case r.Expired: // the harm has a warning instead
 	case refused && s.ofUndo:
 		return "found that the content that an undo restored fails too; it stays live"
 	case refused && !z.replaced && r.Protections[name] != "":
 		return fmt.Sprintf("found harm (%s), but %s", cmp.Or(evidence.HarmTo(name, r.Findings), "to a node"), r.Protections[name])
-	case isLive && z.remaining != "" && r.Protections[name] != "":
+	case isLive && left != "" && r.Protections[name] != "":
 		return "found harm, but rolled back only a part of the change: " + r.Protections[name]
-	case (refused || isLive) && z.remaining != "":
-		return "found harm, but could not roll back " + z.remaining
+	case (refused || isLive) && left != "":
+		return "found harm, but could not roll back " + left
 	case refused && !z.replaced:
 		return "found harm, but could not roll this zone back"
 	}

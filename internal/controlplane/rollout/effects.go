@@ -172,9 +172,10 @@ func CoverageOf(impact *Impact, zones []snapshot.ZoneChange) string {
 // maxChangeWarnings limits the warnings that are stored with a change.
 const maxChangeWarnings = 10
 
-// WarningsOf describes the first warnings among effects. It returns nil if there is none.
-func WarningsOf(effects []evidence.ImpactEffect) *[]string {
-	lines := evidence.Warnings(effects)
+// WarningsOf describes the first warnings of a replay about the zones. It returns nil if there is none.
+func (s Sides) WarningsOf(impact *Impact, zones []snapshot.ZoneChange) *[]string {
+	lines := evidence.UntestedClosed(&Impact{Zones: coverageIn(impact, zones)})
+	lines = append(lines, evidence.Warnings(s.Conceal(EffectsOf(impact.Effects, zones), zones))...)
 	if len(lines) == 0 {
 		return nil
 	}

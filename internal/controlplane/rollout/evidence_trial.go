@@ -164,7 +164,9 @@ func (o *observed) complete(out *RolloutEvidence) {
 func (o *observed) assessBake(results *RolloutEvidence, members []evidence.Member) *evidence.HealthAssessment {
 	c := o.criteria()
 	c.Bake = true
-	c.Watched = func(zone, host string) bool { return results.Bake.Watches(zone) && (host == "" || !o.dnsOnly[zone]) }
+	c.Watched = func(zone, host string) bool {
+		return evidence.WatchesHost(results.Bake, zone, host) && (host == "" || !o.dnsOnly[zone])
+	}
 	c.Awaited = func(zone string) bool { return o.onlyWarns && o.mayRollBack(results, zone) }
 	a := evidence.Assess(c, members)
 	a.Waiting = false

@@ -71,7 +71,7 @@ func (r *reader) findUndo(ctx context.Context, e *Entry, newestFirst []*Entry) (
 		if err != nil {
 			return nil, err
 		}
-		namesVersion := target != 0 && target == e.Version
+		namesVersion := target != 0 && target == e.Version && !spares(u, e)
 		if namesVersion || (u.Change != nil && u.Change.Reverts == e.ID) {
 			found = u
 			break
@@ -84,6 +84,12 @@ func (r *reader) findUndo(ctx context.Context, e *Entry, newestFirst []*Entry) (
 		return nil, nil
 	}
 	return found, r.summarize(ctx, []*Entry{found})
+}
+
+// spares reports whether u is the rollback of a bake that has left e in place. It must follow targetOf.
+func spares(u, e *Entry) bool {
+	content := model.Given(u.Change.Content, change.Content{})
+	return slices.ContainsFunc(content.Zones, func(z change.ZoneContent) bool { return slices.Contains(z.Spares, e.ID) })
 }
 
 // targetOf returns the one version whose edits u undoes, as the rollback of a bake does, or 0.

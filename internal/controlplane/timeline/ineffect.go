@@ -6,16 +6,25 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // InEffect returns up to limit entries of a zone that are live or on trial, and whose position is
-// selected. Unless withDNS is set, it leaves out the changes that cannot affect HTTP. The entries are among
-// the zone's last model.MaxPage, newest first, and as an operator sees them. Changes have their content.
-func (t *Timeline) InEffect(ctx context.Context, id zone.ID, limit int, withDNS bool, selects func(Position) bool) ([]*Entry, error) {
+// selected. It leaves out the bystanders of harm to a host and, unless withDNS is set, the changes that
+// cannot affect HTTP. The entries are among the zone's last model.MaxPage, newest first, and as an operator
+// sees them. Changes have their content.
+func (t *Timeline) InEffect(ctx context.Context, id zone.ID, host string, limit int, withDNS bool, selects func(Position) bool) ([]*Entry, error) {
 	entries, err := t.Served(ctx, id, withDNS, selects)
-	entries = slices.DeleteFunc(entries, func(e *Entry) bool { return e.Undone })
+	// These include the undone changes, so that the blame does not pass to a bystander after the right undo.
+	var served []*change.Change
+	for _, e := range entries {
+		served = append(served, model.Given(e.Change, publish.ChangeView{}).Change) // nil for a bare version
+	}
+	entries = slices.DeleteFunc(entries, func(e *Entry) bool {
+		return e.Undone || (e.Change != nil && change.IsBystander(e.Change.Change, served, host))
+	})
 	return entries[:min(len(entries), limit)], err
 }
 
