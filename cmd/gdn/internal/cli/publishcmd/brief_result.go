@@ -47,7 +47,9 @@ func (a *Publisher) printResult(res liveResult, result string) {
 	for _, warning := range a.cautions(res) {
 		a.Notef("warning: %s\n", warning)
 	}
-	if rises := res.rises(); rises != "" {
+	rises, otherRises := res.rises()
+	a.noteOtherRises(otherRises)
+	if rises != "" {
 		a.printRises(result, rises)
 		a.printHowToUndo()
 		return
@@ -106,11 +108,15 @@ func (res liveResult) method() string {
 	return ""
 }
 
-func (res liveResult) rises() string {
-	if res.change != nil && res.change.FailuresRose != "" {
-		return res.change.FailuresRose
+// lastReplay returns the replay that preceded the publication, or else that of the plan, or nil.
+func (a *Publisher) lastReplay(res liveResult) *evidence.Impact {
+	if r := res.rollout; r != nil && r.Evidence != nil && r.Evidence.Impact != nil {
+		return evidence.WithoutHosts(r.Evidence.Impact, func(zone, host string) bool { return !res.isAbout(zone, host) })
 	}
-	return evidence.RiseText(res.trial(), nil)
+	if a.reviewed == nil {
+		return nil
+	}
+	return a.reviewed.Impact
 }
 
 // checkedText lists the evidence for the publication.
@@ -122,7 +128,7 @@ func (a *Publisher) checkedText(res liveResult) string {
 	case res.change != nil && res.change.Replay != "":
 		parts = []string{res.change.Replay}
 	}
-	if requests := res.trial().Requests; requests > 0 {
+	if requests := evidence.AffectedRequests(res.trial(), res.hasZone, res.hosts()); requests > 0 {
 		parts = append(parts, "a trial with "+cmdutil.Count(int(requests), "request"))
 	} else if res.method() == client.MethodTrial {
 		parts = append(parts, "health probes in a trial")
@@ -168,11 +174,13 @@ func (a *Publisher) unshownWarnings(ch *client.Change) []string {
 func (a *Publisher) cautions(res liveResult) (warnings []string) {
 	if res.change != nil && !a.warningsShown {
 		warnings = a.unshownWarnings(res.change)
+	} else if impact := a.lastReplay(res); impact != nil { // the warnings of a plan lack these
+		warnings = evidence.UntestedClosed(impact)
 	}
 	trial := res.trial()
 	for _, f := range trial.Findings {
 		// A failed probe means that a host does not work, even if the change is not to blame.
-		if f.Shared && f.Signal != evidence.ProbeFailed {
+		if f.Shared && f.Signal != evidence.ProbeFailed || !res.isAbout(f.Zone, evidence.HostOf(f)) {
 			continue
 		}
 		action := "gdn status shows the state of the nodes"

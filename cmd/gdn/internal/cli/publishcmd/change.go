@@ -117,6 +117,7 @@ func (a *Publisher) changeShowCommand() *cobra.Command {
 			{"accepts", strings.Join(accepts, ", ")},
 			{"checks", cmp.Or(methodText(ch), ch.Replay)},
 			{"failures", ch.FailuresRose},
+			{"elsewhere", ch.OthersFailed},
 			{"reverts", ch.Reverts},
 			{"rollout", ch.Rollout},
 			{"created", cmdutil.Moment(ch.CreatedAt)},
@@ -150,7 +151,7 @@ func (a *Publisher) noteAftermath(ctx context.Context, c *api.Client, ch *client
 	case ch.Undone:
 		a.Notef("gdn history --zone %s shows who undid it, and why\n", ch.Zones[0])
 	case ch.State == client.ChangeServed, ch.State == client.ChangePublished:
-		a.warnProblems(ctx, ownProblems(c), ch.Zones, ch.Version)
+		a.warnProblems(ctx, ownProblems(c), ch.Zones, liveResult{version: ch.Version, change: ch})
 	}
 }
 

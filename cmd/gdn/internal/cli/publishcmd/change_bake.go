@@ -46,7 +46,9 @@ func (w *changeWait) awaitBake(ctx context.Context) error {
 		if err != nil {
 			continue
 		}
-		now.FailuresRose = w.change.FailuresRose
+		if now.OthersFailed == "" { // otherwise the rise has turned out to be a colleague's
+			now.FailuresRose = cmp.Or(now.FailuresRose, w.change.FailuresRose)
+		}
 		w.change = now
 		if describe.IsTakenBack(now) {
 			return w.undoneError(ctx)
@@ -126,7 +128,11 @@ func (a *Publisher) oldOriginNote(res liveResult) string {
 	period := "until the bake ends, by default for 30 minutes"
 	bakes := res.method() == client.MethodTrial || res.method() == client.MethodWatched
 	if r := res.rollout; r != nil && r.Evidence != nil {
-		impact = cmp.Or(impact, r.Evidence.Impact)
+		// That replay is of the whole version, in which only a colleague may have moved a site.
+		isMove := res.change != nil && res.change.Writes != ""
+		if isMove || !res.sharesVersion() {
+			impact = cmp.Or(impact, r.Evidence.Impact)
+		}
 		bakes = r.Evidence.Bake != nil
 		if bakes {
 			minutes := math.Ceil(time.Until(r.Evidence.Bake.Until).Minutes())

@@ -234,7 +234,7 @@ func (w *changeWait) conclude(ctx context.Context, follow bool, ch **client.Chan
 func (w *changeWait) finish(ctx context.Context, result any, err error) error {
 	if err = w.a.finishChange(ctx, w.c, w.change, result, err); err == nil && w.change != nil && w.change.State == client.ChangeServed {
 		w.a.awaitVisitors(ctx, liveResult{change: w.change})
-		w.a.warnProblems(ctx, ownProblems(w.c), w.change.Zones, w.change.Version)
+		w.a.warnProblems(ctx, ownProblems(w.c), w.change.Zones, liveResult{version: w.change.Version, change: w.change})
 	}
 	return err
 }
@@ -265,6 +265,7 @@ func (a *Publisher) finishChange(ctx context.Context, c *api.Client, ch *client.
 		a.concludeChange(ctx, c, ch)
 	default:
 		outcome := fmt.Sprintf("change %s is %s", shortid.Of(ch.ID), changeState(ch))
+		a.noteOtherRises(ch.OthersFailed)
 		if ch.FailuresRose != "" {
 			a.undoID = ch.ID // a command that only waits has not set it
 			a.printRises(outcome, ch.FailuresRose)

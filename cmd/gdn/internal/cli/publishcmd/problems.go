@@ -121,8 +121,8 @@ func (a *Publisher) fixLines(fix remedy.Offer) (lines []string) {
 
 // warnProblems prints the runtime problems of some zones, or of all that the caller may see. The
 // change is live in any case, so an error only causes a note. It also prints the overlaps of releases
-// that began with version.
-func (a *Publisher) warnProblems(ctx context.Context, read func(context.Context) (*client.RuntimeProblems, error), zones []string, version uint64) {
+// that began with its version.
+func (a *Publisher) warnProblems(ctx context.Context, read func(context.Context) (*client.RuntimeProblems, error), zones []string, res liveResult) {
 	list, err := read(ctx)
 	if e := cmdutil.RefusalOf(err); err != nil {
 		if !e.NothingHere() { // an older control plane has no such route
@@ -134,9 +134,14 @@ func (a *Publisher) warnProblems(ctx context.Context, read func(context.Context)
 		list.Items = slices.DeleteFunc(list.Items, func(p client.RuntimeProblem) bool { return !slices.Contains(zones, p.Zone) })
 		list.Omitted = 0
 	}
+	if res.change != nil && !a.Verbose {
+		if others := withoutOtherSites(list, res.change); others != "" {
+			a.Notef("note: %s\n", safetext.Terminal(others))
+		}
+	}
 	for _, o := range list.Overlaps {
 		isConcerned := len(zones) == 0 || slices.Contains(zones, o.Zone)
-		if isConcerned && o.Version == version {
+		if isConcerned && o.Version == res.version {
 			a.Notef("  %s\n", describe.OverlapWithPurge(o))
 		}
 	}

@@ -115,7 +115,7 @@ func refusedBy(n api.Node, p published, ro *api.Rollout) error {
 // rejects it. On success it lists any skipped nodes that are still behind. ro is nil for a direct
 // apply.
 func (a *Publisher) waitForNodes(ctx context.Context, c *api.Client, p published, ro *api.Rollout, timeout time.Duration) error {
-	return a.awaitArrival(ctx, c, p, ro, timeout, func(serving int) {
+	return a.awaitArrival(ctx, c, liveResult{version: p.version, rollout: ro}, p.generation, timeout, func(serving int) {
 		switch {
 		case serving == uncounted:
 			a.Notef("version %d is live; only an operator's token can check that each node serves it\n", p.version)
@@ -127,7 +127,7 @@ func (a *Publisher) waitForNodes(ctx context.Context, c *api.Client, p published
 
 // waitAndConclude is like waitForNodes, and then prints the brief result.
 func (a *Publisher) waitAndConclude(ctx context.Context, c *api.Client, res liveResult, generation uint64, timeout time.Duration) error {
-	err := a.awaitArrival(ctx, c, published{res.version, generation}, res.rollout, timeout, func(serving int) {
+	err := a.awaitArrival(ctx, c, res, generation, timeout, func(serving int) {
 		if serving == uncounted {
 			a.printLive(res, "")
 		} else {
@@ -144,7 +144,8 @@ func (a *Publisher) waitAndConclude(ctx context.Context, c *api.Client, res live
 const uncounted = -1
 
 // awaitArrival implements waitForNodes. It calls arrived to print the success.
-func (a *Publisher) awaitArrival(ctx context.Context, c *api.Client, p published, ro *api.Rollout, timeout time.Duration, arrived func(serving int)) error {
+func (a *Publisher) awaitArrival(ctx context.Context, c *api.Client, res liveResult, generation uint64, timeout time.Duration, arrived func(serving int)) error {
+	p, ro := published{res.version, generation}, res.rollout
 	began := time.Now()
 	deadline, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -154,7 +155,7 @@ func (a *Publisher) awaitArrival(ctx context.Context, c *api.Client, p published
 		nodes, err := nodesInHistory(deadline, c, p)
 		if problem, ok := errors.AsType[*api.Error](err); ok && problem.NothingHere() {
 			arrived(uncounted)
-			a.warnProblems(ctx, ownProblems(c), a.zonesOfConcern(), p.version)
+			a.warnProblems(ctx, ownProblems(c), a.zonesOfConcern(), res)
 			return nil
 		}
 		if err == nil {
@@ -186,7 +187,7 @@ func (a *Publisher) awaitArrival(ctx context.Context, c *api.Client, p published
 				if state.serving > 0 {
 					a.awaitVisitors(ctx, liveResult{rollout: ro})
 				}
-				a.warnProblems(ctx, c.AllProblems, a.zonesOfConcern(), p.version)
+				a.warnProblems(ctx, c.AllProblems, a.zonesOfConcern(), res)
 				return nil
 			}
 			a.WaitProgress(waitLine(state.serving+len(behind), behind, p.version, time.Since(began)))
