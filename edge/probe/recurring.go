@@ -258,7 +258,7 @@ func (s *session) runProbes(ctx context.Context) {
 		all.Go(func() {
 			defer p.running.Store(false)
 			pause := s.runProbe(ctx, p)
-			for ran(); pause > 0 && wait.Sleep(ctx, pause); {
+			for ran(); pause > 0 && wait.Sleep(ctx, pause) && !s.waitsForTurn(p); {
 				pause = s.runProbe(ctx, p)
 			}
 		})
@@ -278,6 +278,13 @@ func (s *session) runProbes(ctx context.Context) {
 			next = (next + 1) % len(probes)
 		}
 	}
+}
+
+// waitsForTurn reports whether p has passed and the trial has ended. The bake's slower pace then applies.
+func (s *session) waitsForTurn(p *recurring) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return p.err == nil && s.watch.Phase() == traffic.Confirmed
 }
 
 // runProbe runs p once. It returns the time until its next run, or zero if it waits for its turn.
