@@ -143,6 +143,39 @@ func TestStoredStatusStandsInForTheOldBackend(t *testing.T) {
 	}
 }
 
+func TestClosedURLsAreTestedBeyondTheLimit(t *testing.T) {
+	const closed = maxZoneURLs + 4
+	isReport := func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/report") }
+	guarded, open := unless(isReport, fixed(403, "")), unless(isReport, fixed(200, "<html><table>salaries</table>"))
+	for name, c := range map[string]struct {
+		old, next http.HandlerFunc
+		exposed   int
+		warns     bool
+	}{
+		"still closed": {guarded, guarded, 0, false},
+		"opened":       {guarded, open, closed, false},
+		"already open": {open, open, 0, false},
+		"no response":  {guarded, unless(isReport, after(time.Hour)), 0, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n := newNode(site())
+			n.apps["old"], n.apps["next"] = c.old, c.next
+			n.browse()
+			n.status = 403
+			for i := range closed {
+				n.visit(8, fmt.Sprintf("GET /%c/report", 'a'+i))
+			}
+			impact := n.compare(100, site(serve("next")))
+			if got := exposures(impact); strings.Count(got, "/report: 403") != c.exposed {
+				t.Errorf("%s: got %q, want %d exposures", name, got, c.exposed)
+			}
+			if warnings := evidence.UntestedClosed(impact); (warnings != nil) != c.warns {
+				t.Errorf("%s: the warnings are %q", name, warnings)
+			}
+		})
+	}
+}
+
 func TestWarningsNameTheFilesInDoubt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(site())

@@ -385,6 +385,9 @@ func leaveClosedUntested(c *company) {
 	if j := c.do("apply --safe"); j.exit == 0 && !j.prints("that the old backend refuses") {
 		c.t.Error("the result does not warn of the untested pages")
 	}
+	if !c.must("check list " + rig.Zone).prints("site29.example.com/reports/pay") {
+		c.t.Error("the advice does not lead to the pages")
+	}
 }
 
 func moveToRateLimit(c *company) {
