@@ -27,6 +27,11 @@
 // public and signed-in sites on one node and on three. An event such as a slow spell or a crawler
 // then hits both versions. At most 1 in 15 may be undone, and no rollback may make requests fail.
 //
+// # Many sites
+//
+// The cases that ONLY=sites selects run on three nodes, in a zone of 30 sites with visitors. Colleagues'
+// edits share a version, or another site has a scanner or an outage. Each case has its own expectations.
+//
 // # Flags
 //
 //	-v                 print the reason for each refusal and rollback
