@@ -123,7 +123,8 @@ func (p *http2Conns) conn(ctx context.Context, o *Client, t *Target, r *route, g
 			cc, plain, err = p.open(ctx, o, t, r, key, account)
 		}
 		mayReuse := ctx.Err() == nil && (old != nil || r.unresolved())
-		if cc != nil || plain != nil || err != nil && !mayReuse {
+		hasFailed := err != nil && !mayReuse
+		if cc != nil || plain != nil || hasFailed {
 			return cc, plain, false, err
 		}
 		if cc := p.reserveAnywhere(t, r, grpc, account); cc != nil {

@@ -179,8 +179,11 @@ func (a *Publisher) cautions(res liveResult) (warnings []string) {
 	}
 	trial := res.trial()
 	for _, f := range trial.Findings {
+		if !res.isAbout(f.Zone, evidence.HostOf(f)) {
+			continue
+		}
 		// A failed probe means that a host does not work, even if the change is not to blame.
-		if f.Shared && f.Signal != evidence.ProbeFailed || !res.isAbout(f.Zone, evidence.HostOf(f)) {
+		if f.Shared && f.Signal != evidence.ProbeFailed {
 			continue
 		}
 		action := "gdn status shows the state of the nodes"
