@@ -160,6 +160,8 @@ func (m *merger) describeRollback(ctx context.Context, mg *merged) (err error) {
 	for i, a := range mg.record.RolledBack {
 		at := slices.IndexFunc(c.Zones, func(z change.ZoneRef) bool { return z.ID == a.Zone })
 		mg.record.RolledBack[i].Reason = change.HarmOf(c.Content.Zones[at])
+		// A bake knows its version. The live one may be the rollback of another part of that.
+		mg.record.RolledBack[i].Version = cmp.Or(c.Content.Zones[at].Undoes, a.Version)
 	}
 	return c.NoteRollback(mg.Old, mg.Snap)
 }

@@ -45,10 +45,10 @@ func (res liveResult) rises() (own, others string) {
 	return evidence.RisesFor(res.trial(), res.hasZone, res.hosts())
 }
 
-// noteOtherRises prints the failures that rose on other hosts. They call for no undo.
+// noteOtherRises prints the failures that rose on other hosts or paths. They call for no undo.
 func (a *Publisher) noteOtherRises(rises string) {
 	if rises != "" {
-		a.Notef("note: another site began to fail during the trial: %s\n", safetext.Terminal(rises))
+		a.Notef("note: requests that this change does not affect began to fail during the trial: %s\n", safetext.Terminal(rises))
 	}
 }
 

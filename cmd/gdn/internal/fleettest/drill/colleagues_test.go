@@ -38,6 +38,7 @@ var siteDrills = []siteDrill{
 	{"rollback for a stopped origin spares colleagues", true, "rollback", func(c *company) { rollBackLate(c, stops) }},
 	{"second broken move is rolled back too", true, "rollback", rollBackTwice},
 	{"rollback takes an edit that needs the broken one", true, "rollback", rollBackDependentEdit},
+	{"rollback leaves no site without its rule", true, "rollback", rollBackRuleWithItsSite},
 	{"shared pool and rule stay suspects", false, "warn", listSeveralSuspects},
 	{"one of ten moves is broken", true, "", tenMoves},
 	{"scanner on another site", true, "", moveBesideScanner},
@@ -206,6 +207,9 @@ func rollBackTwice(c *company) {
 	if got := c.statusOf(urlOf("shop")); got != http.StatusServiceUnavailable {
 		c.t.Errorf("the paused shop returns %d", got)
 	}
+	if !c.must("status").prints("rolled back version 2,") {
+		c.t.Error("the status does not name the shared version")
+	}
 }
 
 func rollBackDependentEdit(c *company) {
@@ -230,6 +234,22 @@ func rollBackDependentEdit(c *company) {
 	time.Sleep(45 * time.Second)
 	if !c.servers["pay"].isServing() {
 		c.t.Errorf("pay is not back on its old origin:\n%s", c.must("status").output)
+	}
+}
+
+func rollBackRuleWithItsSite(c *company) {
+	c.openForBusiness("pay")
+	next := c.start(office)
+	confine := c.file([]byte("rules: [" + rule(`http.host == "new.example.com"`, "rewrite", "path: /about") + "]"))
+	c.together(move("pay", next), "rules set example.com transform_request --now "+confine,
+		"site add new.example.com --no-tls --now --origin "+c.start(office).address)()
+	fails(next)
+	time.Sleep(45 * time.Second)
+	if !c.servers["pay"].isServing() {
+		c.t.Error("pay is not back on its old origin")
+	}
+	if got := c.statusOf(urlOf("new") + "/invoice/1"); got != http.StatusNotFound {
+		c.t.Errorf("the site returns %d without its rule", got)
 	}
 }
 
