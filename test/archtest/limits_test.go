@@ -197,6 +197,8 @@ var inOrder = []namedLimit{
 	{"Identities for decrypting TLS keys", limit{"cmd/gdn/internal/host/edgehost maxIdentities", "n", "cmd/gdn/internal/host/edgehost TestIdentities"}},
 	{"Zones probed during a trial", limit{"edge/probe MaxZones", "n", "edge/probe TestBounds"}},
 	{"Hosts probed during a trial", limit{"edge/probe MaxHosts", "n", "edge/probe TestBounds"}},
+	{"[Affected hosts](safeguards.md#affected-hosts) of one change", limit{"internal/config/affected maxNames", "n", "internal/config/affected TestMoveAffectsOneSiteAmongMany"}},
+	{"Changes of one zone and version that have their own affected hosts", limit{"internal/controlplane/change maxToldApart", "n", "internal/controlplane/change TestTooManyChangesShareTheirHosts"}},
 	{"URLs compared for one change, in the fleet", limit{"internal/controlplane/rollout maxComparedURLs", "n", "internal/controlplane/rollout TestComparisonsAreBoundedAcrossTheFleet"}},
 	{"Files requested from a replaced origin, per zone and node", limit{"edge/internal/safeguard/compare maxZoneFiles", "n", "edge/internal/safeguard/compare TestFilesAreBoundedAndNoScriptIsRequested"}},
 	{"URLs compared per zone and node", limit{"edge/internal/safeguard/compare maxZoneURLs", "n", "edge/internal/safeguard/compare TestRequestsAreBounded"}},

@@ -163,7 +163,10 @@ func TestFullDatabaseIsNamedUntilRepaired(t *testing.T) {
 		f := startRestorable(t)
 		f.publishText()
 		// SQLite reports its page limit as a full disk. The triggers make these writes need new pages.
+		// The deleted row leaves free pages, so that other writes do not fail by where a page happens to end.
 		f.execSQL(`CREATE TABLE ballast (data BLOB);
+			INSERT INTO ballast VALUES (zeroblob(100000));
+			DELETE FROM ballast;
 			CREATE TRIGGER grow_activation AFTER INSERT ON activation BEGIN INSERT INTO ballast VALUES (zeroblob(1000000)); END;
 			CREATE TRIGGER grow_node AFTER UPDATE ON node BEGIN INSERT INTO ballast VALUES (zeroblob(1000000)); END;
 			PRAGMA max_page_count = 1`)

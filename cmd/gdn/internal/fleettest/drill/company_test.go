@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"testing/synctest"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api"
@@ -123,6 +124,7 @@ func (c *company) openForBusiness(busy ...string) {
 		c.visit(label, 2)
 	}
 	time.Sleep(time.Minute)
+	synctest.Wait()
 	c.wantNoFailedVisit("before the change")
 }
 
