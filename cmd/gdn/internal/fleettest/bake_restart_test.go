@@ -24,6 +24,7 @@ func TestProbesOfABakeContinueAfterARestart(t *testing.T) {
 func TestBakePassesDespiteRestarts(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		b := startBake(t, "60s", 2)
+		elapse(time.Millisecond) // a node that stops before it learns of the confirmation has no bake to continue
 		for range 2 {
 			b.f.restartNodes()
 			b.wantNoRollback("/page")
