@@ -10,6 +10,9 @@
 #   ONLY=idle-server     the cost of a server without traffic; takes six minutes, and TMPDIR must be on a disk
 #   ONLY=change          the wait for an edit among 1,000 sites, with TMPDIR on a disk; also change-10,
 #                        change-10000, change-tls, change-fleet and change-heap
+#   ONLY=zone            the same with all sites in one zone; also zone-100 and zone-10000
+#   ONLY=moves           the cost of adding a site to that zone, of a move and of its undo; also moves-100
+#   ONLY=bakes           requests beside 20 bakes of other sites; own-bakes has five of their own site
 #   CONGESTION=cubic     the congestion control of download and urgent, which need root
 #   PEERS=PROGRAM,...    compare only with these programs
 #   PROFILES=DIR         save a CPU profile of the node for each benchmark
@@ -40,7 +43,7 @@ peer named named
 peer haproxy haproxy
 peer varnishd varnishd
 ! selected "${ONLY:-}" change-fleet || programs+=(postgresql)
-[[ ${ONLY:-change} != *change* ]] || peer traefik traefik
+[[ ! ${ONLY:-change} =~ change|zone ]] || peer traefik traefik
 hack/need.sh "${programs[@]}"
 PATH=$PATH:${XDG_CACHE_HOME:-$HOME/.cache}/guardyn/traefik/bin
 # Peers that are written in Go are built once, into bin/.

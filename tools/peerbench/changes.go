@@ -23,9 +23,13 @@ const (
 type changeWorkload struct {
 	name         string
 	sites, edits int
+	oneZone      bool // all sites share a zone, instead of having one each
 	tls          bool // each site has its own certificate
 	fleet        bool // Guardyn runs three nodes on PostgreSQL, and there are no peers
 	heap         bool // only Guardyn's live heap is measured
+	moves        bool // only Guardyn is measured, and it adds and moves sites instead
+	bakes        int  // if set, only Guardyn's requests beside that many bakes are measured
+	ownBakes     bool // the bakes are those of the site that gets the requests
 }
 
 var changeWorkloads = []changeWorkload{
@@ -35,7 +39,16 @@ var changeWorkloads = []changeWorkload{
 	{name: "change-tls", sites: 1000, edits: 10, tls: true},
 	{name: "change-fleet", sites: 1000, edits: 20, fleet: true},
 	{name: "change-heap", sites: 1000, edits: 1000, heap: true},
+	{name: "zone-100", sites: 100, edits: 20, oneZone: true},
+	{name: "zone", sites: 1000, edits: 20, oneZone: true},
+	{name: "zone-10000", sites: 10_000, edits: 5, oneZone: true},
+	{name: "moves-100", sites: 100, edits: 5, oneZone: true, moves: true},
+	{name: "moves", sites: 1000, edits: 5, oneZone: true, moves: true},
+	{name: "bakes", sites: 31, oneZone: true, bakes: 20},
+	{name: "own-bakes", sites: 31, oneZone: true, bakes: 5, ownBakes: true},
 }
+
+func (w changeWorkload) hasPeers() bool { return !w.fleet && !w.heap && !w.moves && w.bakes == 0 }
 
 // onlyChanges reports whether a filter selects nothing but changeWorkloads.
 func onlyChanges(filter []string) bool {
@@ -51,6 +64,7 @@ func onlyChanges(filter []string) bool {
 type changeRun struct {
 	*bench
 	changeWorkload
+	build  string   // names the build of gdn in the table
 	fronts []string // the listen address of each node, or of the peer
 }
 
@@ -64,8 +78,18 @@ type editMethod struct {
 // A starter starts a server that serves revision 0.
 type starter func(*changeRun) ([]editMethod, error)
 
-func siteZone(site int) string { return fmt.Sprintf("site%d.test", site) }
-func siteHost(site int) string { return "www." + siteZone(site) }
+// siteName returns the label of a site, and its zone.
+func (w changeWorkload) siteName(site int) (label, zone string) {
+	if w.oneZone {
+		return fmt.Sprintf("site%d", site), "sites.test"
+	}
+	return "www", fmt.Sprintf("site%d.test", site)
+}
+
+func (w changeWorkload) siteHost(site int) string {
+	label, zone := w.siteName(site)
+	return label + "." + zone
+}
 
 func revisionText(revision int) string { return fmt.Sprintf("r%d", revision) }
 
@@ -77,13 +101,7 @@ func (b *bench) measureChanges() error {
 		if !selected(b.only, w.name) {
 			continue
 		}
-		title := fmt.Sprintf("%s: %d sites, %d edits", w.name, w.sites, w.edits)
-		if w.heap {
-			fmt.Println(title)
-		} else {
-			fmt.Printf("%-38s %8s %11s %10s %9s %7s %14s %15s\n", title,
-				"wait ms", "MiB before", "MiB after", "requests", "failed", "reconnections", "WebSockets cut")
-		}
+		w.printHeading()
 		for _, start := range b.startersFor(w) {
 			own := &bench{options: b.options, dir: filepath.Join(b.dir, w.name), origin: origin.Listener.Addr().String()}
 			r := &changeRun{bench: own, changeWorkload: w}
@@ -96,13 +114,28 @@ func (b *bench) measureChanges() error {
 	return nil
 }
 
+func (w changeWorkload) printHeading() {
+	title := fmt.Sprintf("%s: %d sites, %d edits", w.name, w.sites, w.edits)
+	switch {
+	case w.bakes > 0:
+		fmt.Printf("%s: %d sites, %d bakes\n", w.name, w.sites, w.bakes)
+	case w.heap:
+		fmt.Println(title)
+	case w.moves:
+		fmt.Printf("%-38s %8s %8s\n", title, "wait ms", "CPU ms")
+	default:
+		fmt.Printf("%-38s %8s %11s %10s %9s %7s %14s %15s\n", title,
+			"wait ms", "MiB before", "MiB after", "requests", "failed", "reconnections", "WebSockets cut")
+	}
+}
+
 func (b *bench) startersFor(w changeWorkload) []starter {
 	all := []starter{guardynStarter("gdn", b.options.gdn)}
 	if b.oldBuild != nil {
 		return append(all, guardynStarter("old gdn", b.oldBuild.options.gdn))
 	}
 	for _, p := range reloadingPeers {
-		if w.fleet || w.heap || !selected(b.peers, p.program) {
+		if !w.hasPeers() || !selected(b.peers, p.program) {
 			continue
 		}
 		path, err := b.find(p.program)
@@ -128,15 +161,20 @@ func (r *changeRun) run(start starter) error {
 	if err := r.awaitRevision(0); err != nil {
 		return err
 	}
-	if r.heap {
+	switch {
+	case r.heap:
 		return r.measureHeap(methods[0])
+	case r.moves:
+		return r.measureMoves()
+	case r.bakes > 0:
+		return r.measureBakes()
 	}
 	for i, m := range methods {
 		if err := r.measureEdits(m, 1+i*r.edits); err != nil {
 			return fmt.Errorf("%s: %w", m.name, err)
 		}
 	}
-	return nil
+	return r.profileEdits(methods[0], 1+len(methods)*r.edits)
 }
 
 // measureEdits publishes the revisions from first on under traffic, and prints a line of the table.
@@ -190,7 +228,7 @@ func (r *changeRun) awaitRevision(revision int) error {
 	began := time.Now()
 	for _, addr := range r.fronts {
 		for {
-			resp, _, err := fetch(r.scheme(), server{addr: addr, host: siteHost(0)})
+			resp, _, err := fetch(r.scheme(), server{addr: addr, host: r.siteHost(0)})
 			if err == nil && resp.Header.Get(revisionHeader) == revisionText(revision) {
 				break
 			}

@@ -18,7 +18,7 @@ import (
 // guardynStarter starts a build of gdn with its default safeguards.
 func guardynStarter(name, program string) starter {
 	return func(r *changeRun) ([]editMethod, error) {
-		r.options.gdn = program
+		r.build, r.options.gdn = name, program
 		start := r.startSingleServer
 		if r.fleet {
 			start = r.startThreeNodes
@@ -29,7 +29,7 @@ func guardynStarter(name, program string) starter {
 		if err := r.publishSites(); err != nil {
 			return nil, err
 		}
-		return r.guardynMethods(name), nil
+		return r.guardynMethods(), nil
 	}
 }
 
@@ -38,9 +38,9 @@ func (r *changeRun) do(args ...string) error {
 	return err
 }
 
-func (r *changeRun) guardynMethods(name string) []editMethod {
+func (r *changeRun) guardynMethods() []editMethod {
 	set := func(value string, flags ...string) error {
-		args := []string{"site", "set", siteHost(0), "--response-header", revisionHeader + ": " + value}
+		args := []string{"site", "set", r.siteHost(0), "--response-header", revisionHeader + ": " + value}
 		return r.do(append(args, flags...)...)
 	}
 	now := func(revision int) error { return set(revisionText(revision), "--now") }
@@ -52,9 +52,9 @@ func (r *changeRun) guardynMethods(name string) []editMethod {
 		return set("not-"+revisionText(revision), "--now")
 	}
 	return []editMethod{
-		{name: name + " site set --now", publish: now},
-		{name: name + " apply --safe", prepare: save, publish: func(int) error { return r.do("apply", "--safe") }},
-		{name: name + " undo", prepare: makeMistake, publish: func(int) error { return r.do("undo") }},
+		{name: r.build + " site set --now", publish: now},
+		{name: r.build + " apply --safe", prepare: save, publish: func(int) error { return r.do("apply", "--safe") }},
+		{name: r.build + " undo", prepare: makeMistake, publish: func(int) error { return r.do("undo") }},
 	}
 }
 
@@ -116,7 +116,6 @@ func (r *changeRun) startThreeNodes() (err error) {
 	return nil
 }
 
-// publishSites gives each site its own zone.
 func (r *changeRun) publishSites() error {
 	recipient, err := r.recipient()
 	if err != nil {
@@ -124,13 +123,16 @@ func (r *changeRun) publishSites() error {
 	}
 	var zones strings.Builder
 	for site := range r.sites {
-		fmt.Fprintf(&zones, "---\nzone: %s\nsites:\n  www:\n    origins: http://%s\n    response_headers: {%s: %s}\n",
-			siteZone(site), r.origin, revisionHeader, revisionText(0))
+		label, zone := r.siteName(site)
+		if site == 0 || !r.oneZone {
+			fmt.Fprintf(&zones, "---\nzone: %s\nsites:\n", zone)
+		}
+		fmt.Fprintf(&zones, "  %s:\n    origins: http://%s\n    response_headers: {%s: %s}\n", label, r.origin, revisionHeader, revisionText(0))
 		if !r.tls {
 			zones.WriteString("    tls: none\n")
 			continue
 		}
-		pair := testcert.SelfSigned(siteHost(site))
+		pair := testcert.SelfSigned(r.siteHost(site))
 		fmt.Fprintf(&zones, "tls_hosts:\n  www: {certificate: %q, sealed_key: %q}\n", pair.CertPEM, pair.SealedKey(recipient))
 	}
 	file := filepath.Join(r.dir, "zones.yaml")
@@ -143,9 +145,13 @@ func (r *changeRun) publishSites() error {
 	return r.do("apply", "--wait")
 }
 
+func (r *changeRun) client() (*client.Client, error) {
+	return client.New("http://"+r.api, r.token, nil)
+}
+
 // recipient returns the key for which private keys are encrypted.
 func (r *changeRun) recipient() (age.Recipient, error) {
-	c, err := client.New("http://"+r.api, r.token, nil)
+	c, err := r.client()
 	if err != nil {
 		return nil, err
 	}

@@ -128,7 +128,7 @@ func (r *changeRun) preparePeer() (s peerSites, err error) {
 		return s, err
 	}
 	for i := range r.sites {
-		site := peerSite{Host: siteHost(i), Revision: revisionText(0), PEM: filepath.Join(s.Certificates, siteHost(i)+".pem")}
+		site := peerSite{Host: r.siteHost(i), Revision: revisionText(0), PEM: filepath.Join(s.Certificates, r.siteHost(i)+".pem")}
 		s.Sites = append(s.Sites, site)
 		if !r.tls {
 			continue

@@ -70,7 +70,7 @@ func (r *changeRun) startVisitors() *visitors {
 
 func (v *visitors) url(visitor int) string {
 	site := 1 + visitor%min(visitorCount, v.run.sites-1)
-	return v.run.scheme() + "://" + siteHost(site)
+	return v.run.scheme() + "://" + v.run.siteHost(site)
 }
 
 // client returns an HTTP/1.1 client that should need only one connection. On a starved machine, it can drop

@@ -1,0 +1,149 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+)
+
+// This file measures changes of origins, which get a comparison, a trial and a bake.
+
+// bakeRate is the number of requests per second beside bakes. It is within a zone's default quota.
+const bakeRate = 4000
+
+// commandCost holds the results of one command, in the order of its runs.
+type commandCost struct {
+	waits, cpu []time.Duration
+	checks     []string // what replay and the comparison of backends covered
+}
+
+// measureMoves adds a site, moves one that has visitors, and undoes that move. It prints the medians
+// of several rounds. The CPU time includes that of the visitors' requests during the command.
+func (r *changeRun) measureMoves() error {
+	v := r.startVisitors()
+	defer v.leave()
+	time.Sleep(time.Second)
+	names := []string{"site add --now", "site set --origin --now", "undo"}
+	costs := make([]commandCost, len(names))
+	for round := range r.edits {
+		origin := newEchoOrigin()
+		defer origin.Close()
+		commands := [][]string{
+			{"site", "add", r.siteHost(r.sites + round), "--origin", "http://" + r.origin, "--no-tls", "--now"},
+			{"site", "set", r.siteHost(1 + round), "--origin", origin.URL, "--now"},
+			{"undo"},
+		}
+		for i, args := range commands {
+			if err := r.addCost(&costs[i], args); err != nil {
+				return err
+			}
+		}
+	}
+	for i, c := range costs {
+		fmt.Printf("  %-36s %8d %8d\n", r.build+" "+names[i], median(c.waits).Milliseconds(), median(c.cpu).Milliseconds())
+		for _, checks := range slices.Compact(c.checks) {
+			fmt.Printf("    replay: %s\n", checks)
+		}
+	}
+	return nil
+}
+
+// addCost runs a command that makes a change, and adds its results to c.
+func (r *changeRun) addCost(c *commandCost, args []string) error {
+	before, err := r.node.cpu()
+	if err != nil {
+		return err
+	}
+	began := time.Now()
+	if err := r.do(args...); err != nil {
+		return err
+	}
+	c.waits = append(c.waits, time.Since(began))
+	time.Sleep(editPause)
+	after, err := r.node.cpu()
+	if err != nil {
+		return err
+	}
+	c.cpu = append(c.cpu, after-before)
+	changes, err := r.latestChanges(1)
+	if err != nil {
+		return err
+	}
+	c.checks = append(c.checks, changes[0].Replay)
+	return nil
+}
+
+// latestChanges returns changes with their bakes, newest first.
+func (r *changeRun) latestChanges(count int) (changes []*client.Change, _ error) {
+	c, err := r.client()
+	if err != nil {
+		return nil, err
+	}
+	page, err := c.Changes(context.Background(), client.ChangeOptions{})
+	if err != nil {
+		return nil, err
+	}
+	if len(page.Items) < count {
+		return nil, fmt.Errorf("the server lists %d changes, want at least %d", len(page.Items), count)
+	}
+	for _, listed := range page.Items[:count] {
+		change, err := c.Change(context.Background(), listed.ID)
+		if err != nil {
+			return nil, err
+		}
+		changes = append(changes, change)
+	}
+	return changes, nil
+}
+
+// measureBakes moves sites, and then loads the first site in turn with that of a server without bakes.
+func (r *changeRun) measureBakes() error {
+	plain := &changeRun{changeWorkload: r.changeWorkload}
+	plain.bench = &bench{options: r.options, dir: filepath.Join(r.dir, "plain"), origin: r.origin}
+	if err := os.Mkdir(plain.dir, 0o700); err != nil {
+		return err
+	}
+	defer plain.stop()
+	if _, err := guardynStarter(r.build, r.options.gdn)(plain); err != nil {
+		return err
+	}
+	for i := range r.bakes {
+		origin := newEchoOrigin()
+		defer origin.Close()
+		host := r.siteHost(1 + i)
+		if r.ownBakes {
+			host = r.siteHost(0)
+		}
+		if err := r.do("site", "set", host, "--origin", origin.URL, "--now"); err != nil {
+			return err
+		}
+	}
+	loaded := row{title: fmt.Sprintf("  %s at %d/s", r.build, bakeRate), load: r.paced(bakeRate)}
+	loaded.servers = []server{r.site("beside bakes", r.siteHost(0)), plain.site("without", r.siteHost(0))}
+	if err := r.measure(loaded); err != nil {
+		return err
+	}
+	if err := r.profileNode(r.profileName(), loaded); err != nil {
+		return err
+	}
+	return r.checkBakesRun()
+}
+
+// checkBakesRun fails if a bake has ended, because the figures would then be too low.
+func (r *changeRun) checkBakesRun() error {
+	changes, err := r.latestChanges(r.bakes)
+	if err != nil {
+		return err
+	}
+	for _, c := range changes {
+		if c.Bake == nil {
+			return fmt.Errorf("change %s has no running bake", c.ID)
+		}
+	}
+	return nil
+}
