@@ -31,8 +31,9 @@ func (b LoadBalancer) Normalize() (LoadBalancer, error) {
 		bad.addf("%d pools are listed, but the limit is %d", len(b.Pools), maxBalancerPools)
 	}
 	for i, name := range b.Pools {
-		_, err := ParseObjectName(name)
-		bad.in(fmt.Sprintf("pool %d", i+1), err)
+		if _, err := ParseObjectName(name); err != nil {
+			bad.in(fmt.Sprintf("pool %d", i+1), err)
+		}
 		if slices.Contains(b.Pools[:i], name) {
 			bad.addf("pool %d: %s is named twice", i+1, quote(name))
 		}
@@ -296,9 +297,15 @@ func checkUser(name, hash string) error {
 // checkRedirectNames checks that each name that redirects to a site belongs to z and to that site
 // alone.
 func (z *Zone) checkRedirectNames(bad *problems) {
+	redirecting := map[Name][]Name{}
+	for host, b := range z.LoadBalancers {
+		if len(b.RedirectFrom) > 0 {
+			redirecting[host] = b.RedirectFrom
+		}
+	}
 	targets := map[Name]Name{}
-	for _, host := range sortedKeys(z.LoadBalancers) {
-		for _, name := range z.LoadBalancers[host].RedirectFrom {
+	for _, host := range sortedKeys(redirecting) {
+		for _, name := range redirecting[host] {
 			var err error
 			switch _, isSite := z.LoadBalancers[name]; {
 			case host.IsWildcard():

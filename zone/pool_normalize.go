@@ -26,9 +26,9 @@ func (p Pool) Normalize() (Pool, error) {
 	out.Origins, out.OutlierDetection = nil, nil
 	seen := make(map[string]bool, len(p.Origins))
 	for i, o := range p.Origins {
-		label := fmt.Sprintf("origin %d", i+1)
-		if _, err := ParseObjectName(o.Name); err == nil {
-			label = "origin " + o.Name
+		label := "origin " + o.Name
+		if _, err := ParseObjectName(o.Name); err != nil {
+			label = fmt.Sprintf("origin %d", i+1)
 		}
 		n, err := o.Normalize()
 		bad.in(label, err)

@@ -4,11 +4,11 @@ package pool
 import (
 	"errors"
 	"fmt"
-	"reflect"
 	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
+	"github.com/guardyn-edge/guardyn/internal/config/deep"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -82,7 +82,7 @@ func (s *Set) compilePool(id zone.ID, name string, config zone.Pool, old *Set, m
 	shared := new(sharedPool)
 	if old != nil {
 		if p := old.pools[name]; p != nil {
-			if p.monitor == m && transport == old.Transport(name) && reflect.DeepEqual(p.config, config) {
+			if p.monitor == m && transport == old.Transport(name) && deep.EqualPools(p.config, config) {
 				for _, o := range p.origins {
 					s.states[o.identity()] = o.state
 				}

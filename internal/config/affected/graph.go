@@ -1,13 +1,13 @@
 package affected
 
 import (
-	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
+	"github.com/guardyn-edge/guardyn/internal/config/deep"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -48,7 +48,7 @@ func newGraph(was, now *zone.Zone) *graph {
 // add adds the objects of z, and marks those that differ in other.
 func (g *graph) add(z, other *zone.Zone) {
 	for name, p := range z.Pools {
-		if was, existed := other.Pools[name]; !existed || !reflect.DeepEqual(was, p) {
+		if was, existed := other.Pools[name]; !existed || !deep.EqualPools(was, p) {
 			g.edit(poolKey(name))
 		}
 		for _, o := range p.Origins {
@@ -75,7 +75,7 @@ func (g *graph) add(z, other *zone.Zone) {
 func (g *graph) addSite(name zone.Name, z, other *zone.Zone) {
 	host, site := name.String(), z.LoadBalancers[name]
 	was, existed := other.LoadBalancers[name]
-	isEdited := !existed || !reflect.DeepEqual(was, site)
+	isEdited := !existed || !deep.EqualSites(was, site)
 	if isEdited {
 		g.edit(host)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"github.com/guardyn-edge/guardyn/internal/config/deep"
 	"github.com/guardyn-edge/guardyn/internal/config/pair"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -55,13 +56,13 @@ type kind struct {
 type visitor func(o Object, before, after Value)
 
 var kinds = []kind{
-	named(Ruleset, plainKey, func(z *zone.Zone) *map[zone.Phase][]zone.Rule { return &z.Rulesets }),
-	named(List, plainKey, func(z *zone.Zone) *map[string]zone.List { return &z.Lists }),
-	named(Pool, plainKey, func(z *zone.Zone) *map[string]zone.Pool { return &z.Pools }),
-	named(LoadBalancer, hostKey, func(z *zone.Zone) *map[zone.Name]zone.LoadBalancer { return &z.LoadBalancers }),
+	named(Ruleset, plainKey, equalAs, func(z *zone.Zone) *map[zone.Phase][]zone.Rule { return &z.Rulesets }),
+	named(List, plainKey, equalAs, func(z *zone.Zone) *map[string]zone.List { return &z.Lists }),
+	named(Pool, plainKey, deep.EqualPools, func(z *zone.Zone) *map[string]zone.Pool { return &z.Pools }),
+	named(LoadBalancer, hostKey, deep.EqualSites, func(z *zone.Zone) *map[zone.Name]zone.LoadBalancer { return &z.LoadBalancers }),
 	singleton(CachePolicy, func(z *zone.Zone) *zone.CachePolicy { return &z.CachePolicy }),
-	named(TLSHost, hostKey, func(z *zone.Zone) *map[zone.Name]zone.TLSHost { return &z.TLSHosts }),
-	named(Function, plainKey, func(z *zone.Zone) *map[string]zone.Function { return &z.Functions }),
+	named(TLSHost, hostKey, identical, func(z *zone.Zone) *map[zone.Name]zone.TLSHost { return &z.TLSHosts }),
+	named(Function, plainKey, equalAs, func(z *zone.Zone) *map[string]zone.Function { return &z.Functions }),
 	singleton(Settings, func(z *zone.Zone) *zone.Settings { return &z.Settings }),
 	singleton(Ceilings, func(z *zone.Zone) *zone.Ceilings { return &z.Ceilings }),
 }
@@ -73,7 +74,11 @@ func hostKey(name string) zone.Name {
 	return host
 }
 
-func named[K comparable, V any](id string, key func(string) K, field func(*zone.Zone) *map[K]V) kind {
+func equalAs[V any](a, b V) bool { return equal(a, b) }
+
+func identical[V comparable](a, b V) bool { return a == b }
+
+func named[K comparable, V any](id string, key func(string) K, same func(a, b V) bool, field func(*zone.Zone) *map[K]V) kind {
 	lookup := func(z *zone.Zone, k K) Value {
 		if v, ok := (*field(z))[k]; ok {
 			return v
@@ -98,15 +103,22 @@ func named[K comparable, V any](id string, key func(string) K, field func(*zone.
 	}
 	k.unshare = func(z *zone.Zone) { *field(z) = maps.Clone(*field(z)) }
 	k.differing = func(before, after *zone.Zone, visit visitor) {
-		keys := map[string]K{}
-		for k, v := range *field(before) {
-			if !equal(v, lookup(after, k)) {
+		was, now := *field(before), *field(after)
+		keys, common := map[string]K{}, 0
+		for k, old := range was {
+			next, remains := now[k]
+			if remains {
+				common++
+			}
+			if !remains || !same(old, next) {
 				keys[fmt.Sprint(k)] = k
 			}
 		}
-		for k := range *field(after) {
-			if _, existed := (*field(before))[k]; !existed {
-				keys[fmt.Sprint(k)] = k
+		if common < len(now) { // some objects are new
+			for k := range now {
+				if _, existed := was[k]; !existed {
+					keys[fmt.Sprint(k)] = k
+				}
 			}
 		}
 		for _, name := range slices.Sorted(maps.Keys(keys)) {
@@ -156,6 +168,21 @@ func (o Object) In(z *zone.Zone) Value {
 		end++
 	}
 	return listValue(z.Records[start:end:end])
+}
+
+// RemoveFrom removes an object other than a record set from z, or resets a singleton. See [ShallowCopy].
+func (o Object) RemoveFrom(z *zone.Zone) { o.kind().set(z, o.Name, nil) }
+
+// ShallowCopy returns a copy of z with its own maps. Its objects can be replaced or removed, but still
+// share their content with those of z.
+func ShallowCopy(z *zone.Zone) *zone.Zone {
+	out := new(*z)
+	for _, k := range kinds {
+		if !k.singleton {
+			k.unshare(out)
+		}
+	}
+	return out
 }
 
 func setOf(r zone.Record) Object { return Object{Name: r.Name.String(), Type: r.Type} }

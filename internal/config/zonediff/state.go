@@ -77,12 +77,7 @@ func Overall(states []State) State {
 // Revert returns z without the edits that are live in it. The conflicts are those that are replaced or
 // unclear, and those whose object would become invalid. Only a build checks references between objects.
 func (es Edits) Revert(z *zone.Zone) (result *zone.Zone, conflicts Edits) {
-	result = new(*z)
-	for _, k := range kinds {
-		if !k.singleton {
-			k.unshare(result)
-		}
-	}
+	result = ShallowCopy(z)
 	sets := map[Object][]zone.Record{}
 	for _, group := range es.ByObject() {
 		o := group[0].Object

@@ -12,6 +12,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/zeebo/blake3"
 
+	"github.com/guardyn-edge/guardyn/internal/config/deep"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -38,6 +39,9 @@ func SourceOf(saved, served *zone.Zone) (model.ZoneSource, error) {
 	}
 	sum := blake3.Sum256(plain)
 	source := model.ZoneSource{Zone: served.ID, Served: fmt.Sprintf("%x", sum[:16])}
+	if deep.EqualZones(&zone.Zone{Rulesets: saved.Rulesets, Pools: saved.Pools}, &zone.Zone{Rulesets: served.Rulesets, Pools: served.Pools}) {
+		return source, nil // most zones have no description or disabled entry, and need no second encoding
+	}
 	full, err := model.Encode(sourceParts{saved.Rulesets, saved.Pools})
 	if string(full) != string(plain) {
 		source.Body = string(full)
@@ -193,7 +197,7 @@ func servesAs(saved, served *zone.Zone) bool {
 // which may be nil. It takes each ruleset and pool from the last form that nodes would serve alike.
 func WithSources(served *zone.Zone, forms ...*zone.Zone) *zone.Zone {
 	z := *served
-	z.Rulesets, z.Pools = map[zone.Phase][]zone.Rule{}, map[string]zone.Pool{}
+	z.Rulesets, z.Pools = map[zone.Phase][]zone.Rule{}, make(map[string]zone.Pool, len(served.Pools))
 	maps.Copy(z.Rulesets, served.Rulesets)
 	maps.Copy(z.Pools, served.Pools)
 	for _, form := range forms {
@@ -213,7 +217,9 @@ func takeSources(z, served, current *zone.Zone) {
 	}
 	for name, pool := range current.Pools {
 		only := func(p zone.Pool) *zone.Zone { return &zone.Zone{Pools: map[string]zone.Pool{name: p}} }
-		if was, ok := served.Pools[name]; ok && servesAs(only(pool), only(was)) {
+		was, isServed := served.Pools[name]
+		// Most pools are saved as they are served, which shows without encoding them.
+		if isServed && (deep.EqualPools(pool, was) || servesAs(only(pool), only(was))) {
 			z.Pools[name] = pool
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"sort"
@@ -13,7 +12,6 @@ import (
 	"github.com/miekg/dns"
 	"github.com/zeebo/blake3"
 
-	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -110,33 +108,13 @@ func Inverse(edits []Edit) []Edit {
 // Items gives access to the items of a zone, whose records must be sorted. It never modifies the
 // zone.
 type Items struct {
-	zone    *zone.Zone
-	objects map[Item]Value // nil until an object is needed
+	zone *zone.Zone
 	// pending holds the record sets that Project has replaced so far.
 	pending map[Item]Value
 }
 
 // ItemsOf returns the items of z. A nil zone has none.
 func ItemsOf(z *zone.Zone) *Items { return &Items{zone: cmp.Or(z, new(zone.Zone))} }
-
-func (s *Items) loadObjects() error {
-	if s.objects != nil {
-		return nil
-	}
-	bare := *s.zone
-	bare.Records = nil
-	all, err := gitops.FromConfig(&bare)
-	if err != nil {
-		return err
-	}
-	s.objects = map[Item]Value{}
-	for key, body := range all.Objects {
-		if v := ObjectValue(key.Kind, body); v.Exists() {
-			s.objects[Item{Kind: key.Kind.ID, Name: key.Name}] = v
-		}
-	}
-	return nil
-}
 
 // Get returns the value of an item.
 func (s *Items) Get(i Item) (Value, error) {
@@ -221,29 +199,24 @@ func Project(z *zone.Zone, changes []*Change) (*zone.Zone, error) {
 	return items.With(edits)
 }
 
-// With returns a copy of the zone in which each edited item has its new value.
+// With returns a copy of the zone in which each edited item has its new value. The copy shares the other
+// items, so neither zone may be modified while the other is in use.
 func (s *Items) With(edits []Edit) (*zone.Zone, error) {
-	next, sets := new(*s.zone), make([]Edit, 0, len(edits))
-	var objects map[Item]Value
+	next := new(*s.zone)
+	if slices.ContainsFunc(edits, func(e Edit) bool { return !e.IsRecords() }) {
+		next = zonediff.ShallowCopy(next)
+	}
+	sets := make([]Edit, 0, len(edits))
 	for _, e := range edits {
 		if e.IsRecords() {
 			sets = append(sets, e)
 			continue
 		}
-		if objects == nil {
-			if err := s.loadObjects(); err != nil {
-				return nil, err
-			}
-			objects = maps.Clone(s.objects)
+		if err := addObject(next, e.Item, e.After); err != nil {
+			return nil, err
 		}
-		objects[e.Item] = e.After
-	}
-	if objects != nil {
-		next = &zone.Zone{ID: next.ID, Name: next.Name, Records: next.Records, Ceilings: next.Ceilings}
-		for item, v := range objects {
-			if err := addObject(next, item, v); err != nil {
-				return nil, err
-			}
+		if !e.After.Exists() {
+			zonediff.Object(e.Item).RemoveFrom(next)
 		}
 	}
 	if len(sets) > 0 {

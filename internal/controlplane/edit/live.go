@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/config/gitops"
+	"github.com/guardyn-edge/guardyn/internal/config/deep"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -39,8 +39,9 @@ func (s *Zones) OpenLive(ctx context.Context, p model.Principal, published Publi
 func (s *Zones) copyLive(ctx context.Context, p model.Principal, published Published, row model.ZoneRow) (z *LiveZone, err error) {
 	z = &LiveZone{Row: row, IsNew: row.ID == "", Live: published.Zone(row.ID)}
 	if z.Live != nil {
-		z.Next, err = normalCopy(z.Live)
-		return z, err
+		z.Next = deep.Copy(z.Live)
+		z.Next.ID, z.Next.Ceilings = "", zone.Ceilings{} // no edit can change these
+		return z, nil
 	}
 	names, err := s.nameServers.Get(ctx)
 	if err != nil {
@@ -54,23 +55,15 @@ func (s *Zones) copyLive(ctx context.Context, p model.Principal, published Publi
 	return z, err
 }
 
-// normalCopy returns a deep copy of z with sorted records.
-func normalCopy(z *zone.Zone) (*zone.Zone, error) {
-	encoded, err := gitops.FromConfig(z)
-	if err != nil {
-		return nil, err
-	}
-	decoded, err := encoded.Config()
-	if err != nil {
-		return nil, err
-	}
-	decoded.Records = slices.SortedFunc(slices.Values(decoded.Records), zone.Record.Compare)
-	return decoded, nil
-}
-
 // Edits returns the edits from z.Live to z.Next. It enforces the size limits of objects.
 func (z *LiveZone) Edits() (edits []change.Edit, err error) {
-	z.Next, err = normalCopy(z.Next)
+	slices.SortFunc(z.Next.Records, zone.Record.Compare)
+	edits, err = change.Between(z.Live, z.Next)
+	if err != nil {
+		return nil, err
+	}
+	// An edit only counts if it survives being stored: an empty map, for example, is read back as none.
+	z.Next, err = change.ItemsOf(z.Next).With(edits)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package origingrant
 
 import (
+	"cmp"
 	"net"
 	"net/netip"
 	"slices"
@@ -54,7 +55,9 @@ func PrivateOrigins(z *zone.Zone) []Origin {
 			}
 		}
 	}
-	slices.SortFunc(f.found, func(a, b Origin) int { return strings.Compare(a.Endpoint+" "+a.Object, b.Endpoint+" "+b.Object) })
+	slices.SortFunc(f.found, func(a, b Origin) int {
+		return cmp.Or(strings.Compare(a.Endpoint, b.Endpoint), strings.Compare(a.Object, b.Object))
+	})
 	return slices.CompactFunc(f.found, func(a, b Origin) bool { return a.Endpoint == b.Endpoint })
 }
 
