@@ -167,9 +167,10 @@ type judge struct {
 	out    *cachedZone
 
 	usedLists, usedPools map[string]bool
-	names                *zonelookup.Index // see index
-	lint                 *recordlint.Zone  // see linter
-	mistakes             map[string]int    // counts by code
+	names                *zonelookup.Index  // see index
+	lint                 *recordlint.Zone   // see linter
+	redirecting          map[zone.Name]bool // see redirectsToSite
+	mistakes             map[string]int     // counts by code
 }
 
 func (j *judge) problem(object, code, format string, args ...any) {

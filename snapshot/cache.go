@@ -11,8 +11,8 @@ import (
 )
 
 // Builder builds successive snapshots and validates only the zones that changed. It recognises an
-// unchanged zone by its pointer, and caches the results for the zones of the last input. The
-// zero value is ready to use and is safe for concurrent use.
+// unchanged zone by its pointer or else by its content, and caches the results for the zones of the
+// last input. The zero value is ready to use and is safe for concurrent use.
 type Builder struct {
 	cache  atomic.Pointer[buildCache]
 	hashed atomic.Pointer[content] // the last result; an apply usually repeats its plan

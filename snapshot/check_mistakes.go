@@ -97,7 +97,7 @@ func (j *judge) replacesService(r *zone.Record, s *recordlint.Service) bool {
 		return false
 	}
 	_, hasDefault := j.z.Pools[zone.DefaultPool]
-	if _, balanced := balancer.For(j.z, r.Name); balanced || hasDefault || redirectsToSite(j.z, r.Name) {
+	if _, balanced := balancer.For(j.z, r.Name); balanced || hasDefault || j.redirectsToSite(r.Name) {
 		return true
 	}
 	return s.Placeholder && j.hasRule(zone.ActionRoute, zone.ActionFunction, zone.ActionRedirect)

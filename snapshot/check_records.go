@@ -133,7 +133,7 @@ func (j *judge) checkBesideHiddenCNAME(cname *zone.Record, rs []zone.Record) {
 
 // proxied checks that a proxied record has a usable origin.
 func (j *judge) proxied(r *zone.Record) {
-	if _, ok := balancer.For(j.z, r.Name); ok || redirectsToSite(j.z, r.Name) {
+	if _, ok := balancer.For(j.z, r.Name); ok || j.redirectsToSite(r.Name) {
 		return // the load balancer's pools supply the origin
 	}
 	if _, ok := j.z.Pools[zone.DefaultPool]; ok {

@@ -54,12 +54,15 @@ func (j *judge) warnOfMissingTLS(object, cause string) {
 	j.out.warnings = append(j.out.warnings, warning)
 }
 
-// redirectsToSite reports whether a load balancer of z lists name in redirect_from.
-func redirectsToSite(z *zone.Zone, name zone.Name) bool {
-	for _, b := range z.LoadBalancers {
-		if slices.Contains(b.RedirectFrom, name) {
-			return true
+// redirectsToSite reports whether a load balancer lists name in redirect_from.
+func (j *judge) redirectsToSite(name zone.Name) bool {
+	if j.redirecting == nil {
+		j.redirecting = map[zone.Name]bool{}
+		for _, b := range j.z.LoadBalancers {
+			for _, from := range b.RedirectFrom {
+				j.redirecting[from] = true
+			}
 		}
 	}
-	return false
+	return j.redirecting[name]
 }

@@ -50,7 +50,7 @@ func (j *judge) dnsBalancer(object string, host zone.Name, b *zone.LoadBalancer)
 				"serve %s; add it to a pool, or remove the record", r.Content)
 		}
 	}
-	if redirectsToSite(j.z, host) {
+	if j.redirectsToSite(host) {
 		j.problem(object, "balancer_conflict", "the name redirects to a site, so it must be proxied; remove the load balancer or the redirect")
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/config/deep"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -77,12 +78,30 @@ func mergeZones(saved []ZoneInput, live []*entry, old []builtZone, owners map[zo
 				zones = append(zones, deletedZone(id, live[0], owners))
 			}
 		}
+		if !known && len(old) > 0 {
+			b.result = old[0].resultFor(&b)
+		}
 		zones, previous, wasKnown = append(zones, b), b.id, known
 	}
 	for _, e := range live {
 		zones = append(zones, deletedZone(e.zone.ID, e, owners))
 	}
 	return zones, true
+}
+
+// resultFor returns the validation of was if next is an equal copy of the zone beside the same live
+// content, and otherwise nil. For example, the dry run of an edit validates one copy of the edited zone.
+// The queue then makes the same edit in another copy.
+func (was *builtZone) resultFor(next *builtZone) *cachedZone {
+	if was.result == nil || was.saved == nil || next.saved == nil || was.live != next.live {
+		return nil
+	}
+	if !deep.EqualZones(was.saved, next.saved) {
+		return nil
+	}
+	result := new(*was.result)
+	result.source = next.saved
+	return result
 }
 
 // spareZones is capacity for the deleted zones of a build that also adds zones.

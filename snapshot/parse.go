@@ -267,15 +267,16 @@ func (z *zoneParts) split(s *scanner, expect int) ([]byte, error) {
 // decodeZones decodes the parts in parallel and returns the error of the first invalid one.
 func decodeZones(parts []part, prev *Snapshot) error {
 	rules := newRuleMemo()
+	live, previewed := contentOf(prev), contentOf(prev).lastOverlay()
 	each(len(parts), func(i int, scratch *[]byte) {
 		p := &parts[i]
-		if prev != nil {
-			if j, ok := prev.content.find(zone.ID(p.key)); ok && prev.content.zones[j].text == string(p.raw) {
-				p.entry = prev.content.zones[j]
-				return
-			}
+		p.entry = p.entryIn(live)
+		if p.entry == nil {
+			p.entry = p.entryIn(previewed)
 		}
-		p.err = p.decode(rules, scratch)
+		if p.entry == nil {
+			p.err = p.decode(rules, scratch)
+		}
 	})
 	for i := range parts {
 		if err := parts[i].err; err != nil {
@@ -283,6 +284,18 @@ func decodeZones(parts []part, prev *Snapshot) error {
 		}
 	}
 	return nil
+}
+
+// entryIn returns the entry of c that has exactly the key and the bytes of p, or nil. c may be nil.
+func (p *part) entryIn(c *content) *entry {
+	if c == nil {
+		return nil
+	}
+	i, found := c.find(zone.ID(p.key))
+	if !found || c.zones[i].text != string(p.raw) {
+		return nil
+	}
+	return c.zones[i]
 }
 
 func (p *part) decode(rules *ruleMemo, scratch *[]byte) error {

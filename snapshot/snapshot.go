@@ -57,7 +57,7 @@ type content struct {
 	delta   Delta
 	deltaTo string
 	// overlaid is the last result of Overlay. A node usually receives that content next, and then need
-	// not hash it again.
+	// not decode or hash it again.
 	overlaid atomic.Pointer[weak.Pointer[content]]
 }
 

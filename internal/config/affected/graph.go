@@ -8,6 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/config/deep"
+	"github.com/guardyn-edge/guardyn/internal/config/pair"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -30,7 +31,11 @@ const everyHost = "every host"
 func poolKey(name string) string { return "pool " + name }
 
 func newGraph(was, now *zone.Zone) *graph {
-	g := &graph{apex: now.Name.String(), users: map[string][]string{}, hosts: map[string]bool{}}
+	g := &graph{apex: now.Name.String()}
+	g.users = make(map[string][]string, len(now.Pools))
+	g.hosts = make(map[string]bool, len(now.LoadBalancers))
+	g.addPools(was, now)
+	g.addSites(was, now)
 	g.add(was, now)
 	g.add(now, was)
 	hasImpliedRecords := len(balancer.DNSOnly(was))+len(balancer.DNSOnly(now)) > 0
@@ -45,16 +50,58 @@ func newGraph(was, now *zone.Zone) *graph {
 	return g
 }
 
-// add adds the objects of z, and marks those that differ in other.
-func (g *graph) add(z, other *zone.Zone) {
-	for name, p := range z.Pools {
-		if was, existed := other.Pools[name]; !existed || !deep.EqualPools(was, p) {
-			g.edit(poolKey(name))
-		}
+// addPools adds the pools of both versions, and marks those that differ. Most are equal, and are added once.
+func (g *graph) addPools(was, now *zone.Zone) {
+	add := func(name string, p zone.Pool) {
 		for _, o := range p.Origins {
 			g.connect(poolKey(name), o.Address, o.HostHeader, o.SNI)
 		}
 	}
+	for name, p := range now.Pools {
+		add(name, p)
+	}
+	pair.Differing(was.Pools, now.Pools, deep.EqualPools, func(name string) {
+		g.edit(poolKey(name))
+		add(name, was.Pools[name])
+	})
+}
+
+// addSites is like addPools for load balancers.
+func (g *graph) addSites(was, now *zone.Zone) {
+	hasCertificates := len(was.TLSHosts)+len(now.TLSHosts) > 0
+	for name, site := range now.LoadBalancers {
+		g.addSite(name.String(), &site)
+		// Unlike a wildcard site, a wildcard certificate also covers the names that have their own site.
+		if hasCertificates && !site.DNSOnly {
+			if wildcard := wildcardBeside(name); was.TLSHosts[wildcard] != now.TLSHosts[wildcard] {
+				g.edit(name.String())
+			}
+		}
+	}
+	pair.Differing(was.LoadBalancers, now.LoadBalancers, deep.EqualSites, func(name zone.Name) {
+		g.edit(name.String())
+		if site, existed := was.LoadBalancers[name]; existed {
+			g.addSite(name.String(), &site)
+		}
+		g.editCheckedPools(name, was, now)
+		g.editCheckedPools(name, now, was)
+	})
+}
+
+// editCheckedPools marks the pools with health checks that a site uses in z, but not in other. Those checks
+// send the name of the pool's first site.
+func (g *graph) editCheckedPools(name zone.Name, z, other *zone.Zone) {
+	site, otherSite := z.LoadBalancers[name], other.LoadBalancers[name]
+	otherPools := balancer.Pools(&otherSite)
+	for _, pool := range balancer.Pools(&site) {
+		if z.Pools[pool].Health != nil && !slices.Contains(otherPools, pool) {
+			g.edit(poolKey(pool))
+		}
+	}
+}
+
+// add adds the rules, certificates and records of z, and marks those that differ in other.
+func (g *graph) add(z, other *zone.Zone) {
 	for _, rules := range z.Rulesets {
 		for i := range rules {
 			g.use(everyHost, poolKey(rules[i].Parameters.Pool))
@@ -66,37 +113,18 @@ func (g *graph) add(z, other *zone.Zone) {
 			g.edit(name.String())
 		}
 	}
-	for name := range z.LoadBalancers {
-		g.addSite(name, z, other)
-	}
 	g.addRecords(z, other)
 }
 
-func (g *graph) addSite(name zone.Name, z, other *zone.Zone) {
-	host, site := name.String(), z.LoadBalancers[name]
-	was, existed := other.LoadBalancers[name]
-	isEdited := !existed || !deep.EqualSites(was, site)
-	if isEdited {
-		g.edit(host)
-	}
-	for _, pool := range balancer.Pools(&site) {
+func (g *graph) addSite(host string, site *zone.LoadBalancer) {
+	for _, pool := range balancer.Pools(site) {
 		g.use(host, poolKey(pool))
-		// Health checks send the name of the pool's first site.
-		if isEdited && z.Pools[pool].Health != nil && !slices.Contains(balancer.Pools(&was), pool) {
-			g.edit(poolKey(pool))
-		}
 	}
 	if site.DNSOnly {
 		g.serve(host)
 		return
 	}
 	g.hosts[host] = true
-	// Unlike a wildcard site, a wildcard certificate also covers the names that have their own site.
-	if len(z.TLSHosts) > 0 {
-		if wildcard := wildcardBeside(name); z.TLSHosts[wildcard] != other.TLSHosts[wildcard] {
-			g.edit(host)
-		}
-	}
 	for _, from := range site.RedirectFrom {
 		g.serve(from.String())
 		g.use(from.String(), host)
@@ -120,14 +148,18 @@ func (g *graph) addHostHeader(host string, h *zone.Headers) {
 }
 
 func (g *graph) addRecords(z, other *zone.Zone) {
-	others := make(map[zone.Record]bool, len(other.Records))
-	for _, r := range other.Records {
-		others[withoutTTL(r)] = true
+	allEqual := slices.Equal(z.Records, other.Records)
+	var others map[zone.Record]bool
+	if !allEqual {
+		others = make(map[zone.Record]bool, len(other.Records))
+		for _, r := range other.Records {
+			others[withoutTTL(r)] = true
+		}
 	}
 	for _, r := range z.Records {
 		name, rrtype := r.Name.String(), uint16(r.Type)
 		switch {
-		case others[withoutTTL(r)]:
+		case allEqual, others[withoutTTL(r)]:
 		case r.Type.Proxiable():
 			g.edit(name)
 		case rrtype == dns.TypeNS, rrtype == dns.TypeDNAME:

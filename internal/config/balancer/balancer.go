@@ -26,6 +26,9 @@ func Pools(b *zone.LoadBalancer) []string {
 		}
 	}
 	add(b.Fallback, b.Auth)
+	if len(b.Paths) == 0 { // sorting allocates even then, and callers visit every site
+		return pools
+	}
 	for _, prefix := range slices.Sorted(maps.Keys(b.Paths)) {
 		add(b.Paths[prefix].Pool, b.Paths[prefix].Auth)
 	}
@@ -49,7 +52,7 @@ func ProxyTerminatesTLS(z *zone.Zone) bool {
 	return len(z.TLSHosts) == 0 && len(z.Settings.TrustedProxies) > 0
 }
 
-// For returns the load balancer that proxies host, preferring an exact match to a wildcard.
+// For returns the load balancer that proxies host, preferring an exact match to the closest wildcard.
 func For(z *zone.Zone, host zone.Name) (zone.LoadBalancer, bool) {
 	if len(z.LoadBalancers) == 0 {
 		return zone.LoadBalancer{}, false
@@ -57,8 +60,9 @@ func For(z *zone.Zone, host zone.Name) (zone.LoadBalancer, bool) {
 	if b, ok := Site(z, host); ok {
 		return b, true
 	}
-	for name, b := range z.LoadBalancers {
-		if !b.DNSOnly && name.IsWildcard() && host != name.Parent() && host.Under(name.Parent()) {
+	for parent := host.Parent(); !parent.IsZero(); parent = parent.Parent() {
+		wildcard, _ := zone.ParseName("*." + parent.String()) // no site has an invalid name
+		if b, ok := Site(z, wildcard); ok {
 			return b, true
 		}
 	}

@@ -15,6 +15,28 @@ func Maps[K comparable, V any](before, after map[K]V, order func(a, b K) int, vi
 	}
 }
 
+// Differing calls visit, in no order, for each key that only one map has, or whose values are not equal.
+func Differing[K comparable, V any](before, after map[K]V, equal func(a, b V) bool, visit func(key K)) {
+	common := 0
+	for key, was := range before {
+		now, remains := after[key]
+		if remains {
+			common++
+		}
+		if !remains || !equal(was, now) {
+			visit(key)
+		}
+	}
+	if common == len(after) { // no key is new
+		return
+	}
+	for key := range after {
+		if _, existed := before[key]; !existed {
+			visit(key)
+		}
+	}
+}
+
 func lookup[K comparable, V any](m map[K]V, key K) *V {
 	if v, ok := m[key]; ok {
 		return &v

@@ -103,24 +103,8 @@ func named[K comparable, V any](id string, key func(string) K, same func(a, b V)
 	}
 	k.unshare = func(z *zone.Zone) { *field(z) = maps.Clone(*field(z)) }
 	k.differing = func(before, after *zone.Zone, visit visitor) {
-		was, now := *field(before), *field(after)
-		keys, common := map[string]K{}, 0
-		for k, old := range was {
-			next, remains := now[k]
-			if remains {
-				common++
-			}
-			if !remains || !same(old, next) {
-				keys[fmt.Sprint(k)] = k
-			}
-		}
-		if common < len(now) { // some objects are new
-			for k := range now {
-				if _, existed := was[k]; !existed {
-					keys[fmt.Sprint(k)] = k
-				}
-			}
-		}
+		keys := map[string]K{}
+		pair.Differing(*field(before), *field(after), same, func(k K) { keys[fmt.Sprint(k)] = k })
 		for _, name := range slices.Sorted(maps.Keys(keys)) {
 			visit(Object{Kind: id, Name: name}, lookup(before, keys[name]), lookup(after, keys[name]))
 		}

@@ -54,9 +54,10 @@ type Builder struct {
 	allowedOrigins []netip.Prefix
 	started        time.Time
 
-	slots    *fair.Turns[string] // for builds, by workspace
-	composer snapshot.Builder
-	lastSet  atomic.Pointer[zoneSet]
+	slots      *fair.Turns[string] // for builds, by workspace
+	composer   snapshot.Builder
+	lastSet    atomic.Pointer[zoneSet]
+	lastHashed atomic.Pointer[hashedEdit]
 }
 
 // BuildSlot waits for a free build slot for the platform's own work, such as publishing. The caller
@@ -190,7 +191,7 @@ func (s *Builder) PreviewFrom(ctx context.Context, saved *Saved, src snapshot.So
 	pre.MarkUnseenChanges()
 	pre.markOperatorOnly()
 	err = s.markTakeovers(ctx, &pre)
-	pre.Plan.PlanHash = pre.planHash()
+	pre.Plan.PlanHash = s.planHash(&pre)
 	return pre, err
 }
 

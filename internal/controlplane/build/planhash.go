@@ -19,13 +19,30 @@ import (
 // planHash identifies what a plan publishes, and how that can interrupt traffic. It covers both forms
 // of each zone that changes, except for the record sets that are the same in both. So a plan that adds
 // www keeps its hash when a DHCP server registers laptop, or when another zone is published.
-func (pre *Preview) planHash() string {
+func (s *Builder) planHash(pre *Preview) string {
 	old := pre.Baseline()
 	if old == nil {
 		return wholeZonesHash(nil, pre.Snap, pre.Plan)
 	}
 	before, _ := old.Changes(pre.Snap)
 	after, _ := pre.Snap.Changes(old)
+	whole := contentHashes{before.ContentHash(), after.ContentHash()}
+	last := s.lastHashed.Load()
+	if last == nil || last.whole != whole {
+		last = &hashedEdit{whole, hashEdited(before, after)}
+		s.lastHashed.Store(last)
+	}
+	return hashOf(pre.Plan, last.edited.before, last.edited.after)
+}
+
+type contentHashes struct{ before, after string }
+
+// A hashedEdit is a result of hashEdited, which depends only on the content that whole identifies. A change
+// is planned for its dry run and again at its turn, and each hash encodes both forms of its zones.
+type hashedEdit struct{ whole, edited contentHashes }
+
+// hashEdited hashes both forms of some zones without the record sets that they share.
+func hashEdited(before, after *snapshot.Snapshot) contentHashes {
 	var was, now []*zone.Zone
 	for z := range before.Zones() {
 		if next := after.Zone(z.ID); next != nil {
@@ -40,7 +57,7 @@ func (pre *Preview) planHash() string {
 		before = before.Overlay(editedBefore, nil)
 		after = after.Overlay(editedAfter, nil)
 	}
-	return hashOf(pre.Plan, before.ContentHash(), after.ContentHash())
+	return contentHashes{before.ContentHash(), after.ContentHash()}
 }
 
 // withoutCommonSets returns two forms of a zone without the record sets that they share.
@@ -71,9 +88,9 @@ func wholeZonesHash(old, next *snapshot.Snapshot, plan *snapshot.Plan) string {
 	return hashOf(plan, before.ContentHash(), after.ContentHash())
 }
 
-func hashOf(plan *snapshot.Plan, contentHashes ...any) string {
+func hashOf(plan *snapshot.Plan, hashes ...any) string {
 	h := blake3.New()
-	fmt.Fprintln(h, contentHashes...)
+	fmt.Fprintln(h, hashes...)
 	fmt.Fprintln(h, plan.Disruptive, Disruptions(plan.Zones))
 	return fmt.Sprintf("%x", h.Sum(nil))
 }

@@ -56,6 +56,7 @@ type Bakes struct {
 
 	// Only Run uses these.
 	cache      map[string]*bake // by rollout ID
+	hashes     zoneHashes       // during step
 	live       *snapshot.Snapshot
 	generation uint64 // of live
 }
@@ -166,6 +167,8 @@ func (b *Bakes) Run(ctx context.Context) {
 // step advances the open observations, newest first. It skips the bakes for which nothing has
 // happened, so that they cost no reads.
 func (b *Bakes) step(ctx context.Context, open []Observation) error {
+	b.hashes = zoneHashes{}
+	defer clear(b.hashes) // it would keep old versions in memory
 	var errs []error
 	if len(b.cache) == 0 {
 		b.live, b.generation = nil, 0
@@ -177,7 +180,7 @@ func (b *Bakes) step(ctx context.Context, open []Observation) error {
 	b.evidence.acceptances.retain(open)
 	for _, o := range open {
 		if state := cached[o.ID]; state != nil {
-			if b.cache[o.ID] = state; state.follow(b.live, b.generation) || reported[o.ID] {
+			if b.cache[o.ID] = state; state.follow(b.live, b.generation, b.hashes) || reported[o.ID] {
 				state.dueAt = time.Time{}
 			}
 			if now.Before(state.dueAt) {
@@ -256,7 +259,7 @@ func (b *Bakes) advance(ctx context.Context, open Observation, state *bake) (err
 	if err := b.readLive(ctx); err != nil {
 		return err
 	}
-	state.follow(b.live, b.generation)
+	state.follow(b.live, b.generation, b.hashes)
 	return b.watch(ctx, o, state)
 }
 
@@ -277,7 +280,7 @@ func (b *Bakes) start(ctx context.Context, o *observed) (*bake, error) {
 	}
 	state, delta := &bake{zones: map[string][]*bakedZone{}, generation: o.rollout.Generation}, after.Snap.Delta(before.Snap)
 	for _, z := range slices.Concat(delta.Changed, delta.Removed) {
-		baked := newBakedZone(z.ID, before.Snap.Zone(z.ID), after.Snap.Zone(z.ID))
+		baked := newBakedZone(z.ID, before.Snap.Zone(z.ID), after.Snap.Zone(z.ID), b.hashes)
 		state.zones[z.Name.String()] = append(state.zones[z.Name.String()], baked)
 	}
 	return state, b.readChanges(ctx, state, o.rollout.Version)

@@ -41,10 +41,21 @@ type bakedZone struct {
 	remaining zonediff.Edits // those that may still be in effect, once the zone has changed again
 }
 
+// zoneHashes caches change.ZoneHash for one pass over the bakes. With 20 bakes of a zone, each would
+// otherwise encode its new version.
+type zoneHashes map[*zone.Zone]string
+
+func (h zoneHashes) of(z *zone.Zone) string {
+	if _, known := h[z]; !known {
+		h[z] = change.ZoneHash(z)
+	}
+	return h[z]
+}
+
 // newBakedZone describes a change from before to after. Either may be nil.
-func newBakedZone(id zone.ID, before, after *zone.Zone) *bakedZone {
+func newBakedZone(id zone.ID, before, after *zone.Zone, hashes zoneHashes) *bakedZone {
 	edits := change.FieldsBetween(before, after)
-	z := &bakedZone{id: id, edits: edits, hash: change.ZoneHash(after), from: change.ZoneHash(before), seen: after, removed: after == nil}
+	z := &bakedZone{id: id, edits: edits, hash: hashes.of(after), from: hashes.of(before), seen: after, removed: after == nil}
 	z.moved = change.MovedHosts(before, after)
 	z.protections = exposure.Opened(after, before)
 	if len(z.protections) > 0 {
@@ -69,8 +80,8 @@ func (s *bake) isProtectionAtWork(f evidence.HealthFinding) bool {
 }
 
 // follow compares the change with the live zone, which may be nil, as its rollback would.
-func (z *bakedZone) follow(live *zone.Zone) {
-	hash := change.ZoneHash(live)
+func (z *bakedZone) follow(live *zone.Zone, hashes zoneHashes) {
+	hash := hashes.of(live)
 	wasUndone := z.undone || hash == z.from
 	previous := z.seen
 	z.seen, z.replaced, z.undone, z.dnsOnly = live, false, false, false
@@ -104,7 +115,7 @@ func (z *bakedZone) follow(live *zone.Zone) {
 func affectsHTTP(e zonediff.Edit) bool { return change.Item(e.Object).AffectsHTTP() }
 
 // follow compares the bake's zones with the live version, and reports whether any has changed.
-func (s *bake) follow(live *snapshot.Snapshot, generation uint64) (changed bool) {
+func (s *bake) follow(live *snapshot.Snapshot, generation uint64, hashes zoneHashes) (changed bool) {
 	if generation <= s.generation {
 		return false
 	}
@@ -112,7 +123,7 @@ func (s *bake) follow(live *snapshot.Snapshot, generation uint64) (changed bool)
 	for _, zones := range s.zones {
 		for _, z := range zones {
 			if now := live.Zone(z.id); now != z.seen {
-				z.follow(now)
+				z.follow(now, hashes)
 				changed = true
 			}
 		}

@@ -42,10 +42,12 @@ func (s *Previews) withRefusals(ctx context.Context, change Sides, impact *Impac
 	changed := change.Next.Delta(change.Live).Changed
 	var needed []string
 	var addresses []netip.Addr
+	origins := map[zone.ID][]origingrant.Origin{}
 	for _, z := range changed {
 		live := model.ZoneIn(change.Live, z.ID)
 		needed = append(needed, newDirectories(live, z)...)
-		for _, o := range s.newOrigins(live, z) {
+		origins[z.ID] = s.newOrigins(live, z)
+		for _, o := range origins[z.ID] {
 			addresses = append(addresses, o.Addr)
 		}
 	}
@@ -53,7 +55,7 @@ func (s *Previews) withRefusals(ctx context.Context, change Sides, impact *Impac
 	addresses = slices.Compact(addresses)
 	for _, z := range changed {
 		live := model.ZoneIn(change.Live, z.ID)
-		refusals = append(refusals, s.refusedOrigins(nodes, live, z, addresses)...)
+		refusals = append(refusals, refusedOrigins(nodes, z, origins[z.ID], addresses)...)
 		refusals = append(refusals, s.refusedSockets(nodes, live, z, needed)...)
 		s.explainDirectories(nodes, out.Effects, z, needed)
 		if change.Live == nil { // nodes replay no first version, so they have reported nothing
@@ -153,8 +155,8 @@ func (s *Previews) newOrigins(live, z *zone.Zone) []origingrant.Origin {
 
 // refusedOrigins describes the new origins of z that a node does not allow. As for directories, the advice
 // also allows the others that the change needs.
-func (s *Previews) refusedOrigins(nodes reportingNodes, live, z *zone.Zone, needed []netip.Addr) (effects []evidence.ImpactEffect) {
-	for _, o := range s.newOrigins(live, z) {
+func refusedOrigins(nodes reportingNodes, z *zone.Zone, added []origingrant.Origin, needed []netip.Addr) (effects []evidence.ImpactEffect) {
+	for _, o := range added {
 		names, lists := nodes.refusing(func(l *nodeproto.AllowLists) bool { return originguard.Check(o.Addr, l.Origins) == nil })
 		if names == nil {
 			continue

@@ -1,8 +1,8 @@
 package origingrant
 
 import (
-	"maps"
 	"slices"
+	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/sys/filename"
@@ -35,13 +35,15 @@ func Paths(z *zone.Zone) (all []Path) {
 	for _, d := range balancer.UsedDirectories(z) {
 		all = append(all, Path{Name: d.Directory, Object: "site " + d.Host.String() + d.Prefix})
 	}
-	for _, pool := range slices.Sorted(maps.Keys(z.Pools)) {
-		for _, o := range z.Pools[pool].Origins {
+	var sockets []Path
+	for pool, p := range z.Pools {
+		for _, o := range p.Origins {
 			enabled := o.Enabled == nil || *o.Enabled
 			if socket, ok := filename.Socket(o.Address); ok && enabled {
-				all = append(all, Path{Name: socket, Object: "pool " + pool, Socket: true})
+				sockets = append(sockets, Path{Name: socket, Object: "pool " + pool, Socket: true})
 			}
 		}
 	}
-	return all
+	slices.SortStableFunc(sockets, func(a, b Path) int { return strings.Compare(a.Object, b.Object) })
+	return append(all, sockets...)
 }

@@ -30,6 +30,7 @@ func (z *zoneRun) reportRestrictions() {
 		return
 	}
 	was, now := z.change.Before, z.change.After
+	places := responseHeadersOf(was, now)
 	for i := range restrictive.Headers {
 		h := &restrictive.Headers[i]
 		if h.Name == "X-Frame-Options" && z.servesNoPages() {
@@ -41,7 +42,7 @@ func (z *zoneRun) reportRestrictions() {
 			contents = append(contents, configuredContent(now.Config, zone.PhaseTransformResponse, &rule))
 			restricts = restricts || tightens(h, rule, rulesSetting(was.Config, h.Name))
 		}
-		siteValues, stricter := siteRestrictions(h, was, now)
+		siteValues, stricter := siteRestrictions(h, was, places)
 		contents = append(contents, siteValues...)
 		if restricts || stricter {
 			z.out.Effects = append(z.out.Effects, Restriction(z.change.Name(), h, digest(contents)))
@@ -69,22 +70,36 @@ func (z *zoneRun) servesNoPages() bool {
 	return typed >= minTyped
 }
 
-// siteRestrictions returns the values that the sites of now give a header, and whether one is stricter
-// than before. A new host has no visitors who depend on the old value.
-func siteRestrictions(h *restrictive.Header, was, now *edge.Zone) (values []string, stricter bool) {
+// placedHeaders holds the response headers that a site or one of its prefixes sets.
+type placedHeaders struct {
+	host, prefix string
+	values       map[string]string
+}
+
+// responseHeadersOf returns the headers of the sites of now. It omits new hosts, which have no visitors
+// who depend on an old value.
+func responseHeadersOf(was, now *edge.Zone) (all []placedHeaders) {
 	for host, b := range now.Config.LoadBalancers {
 		if !new(decision.Decision).HasBackend(was, host.String()) {
 			continue
 		}
 		for prefix, options := range balancer.ResponseHeaders(b) {
-			value := options.Response[h.Name]
-			if value == "" {
-				continue
-			}
-			values = append(values, host.String()+prefix+" "+value)
-			old := siteValue(decision.SiteOf(was, host.String()), prefix, h.Name)
-			stricter = stricter || h.Tightens([]string{old}, []string{value})
+			all = append(all, placedHeaders{host.String(), prefix, options.Response})
 		}
+	}
+	return all
+}
+
+// siteRestrictions returns the values that the places give a header, and whether one is stricter than in was.
+func siteRestrictions(h *restrictive.Header, was *edge.Zone, places []placedHeaders) (values []string, stricter bool) {
+	for _, place := range places {
+		value := place.values[h.Name]
+		if value == "" {
+			continue
+		}
+		values = append(values, place.host+place.prefix+" "+value)
+		old := siteValue(decision.SiteOf(was, place.host), place.prefix, h.Name)
+		stricter = stricter || h.Tightens([]string{old}, []string{value})
 	}
 	slices.Sort(values)
 	return values, stricter
