@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
+	"reflect"
 	"runtime"
 	"slices"
 	"strings"
@@ -184,4 +185,54 @@ func TestParseAfterOverlay(t *testing.T) {
 	if _, err := snapshot.Parse(forged, live); err == nil {
 		t.Error("accepted other zones under the overlay's content hash")
 	}
+}
+
+func TestBuilderReusesOnlyTheResultOfAnEqualZone(t *testing.T) {
+	var b snapshot.Builder
+	served := func(text string, live *snapshot.Snapshot) *zone.Zone {
+		in := snapshot.Input{Zones: inputs(textZone(1, 40, text)), Live: live}
+		next, err := b.Compose(in, snapshot.Sources{}).Snapshot(snapshot.Meta{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if want := mustBuild(t, snapshot.Meta{}, in.Zones[0].Zone); next.ContentHash() != want.ContentHash() {
+			t.Errorf("%s: got the content hash %s, want %s", text, next.ContentHash(), want.ContentHash())
+		}
+		return next.Zone(in.Zones[0].Zone.ID)
+	}
+	live := mustBuild(t, snapshot.Meta{}, textZone(1, 40, "live"))
+	first := served("edited", live)
+	if served("edited", live) != first {
+		t.Error("an equal copy was validated again")
+	}
+	if served("edited", mustBuild(t, snapshot.Meta{}, textZone(1, 40, "later"))) == first {
+		t.Error("a result was reused beside another live version")
+	}
+	served("edited", live)
+	served("other", live)
+}
+
+func TestParseReusesOnlyAnIdenticalPreviewedZone(t *testing.T) {
+	live := mustBuild(t, snapshot.Meta{}, textZone(1, 40, "live"))
+	changed, err := snapshot.Of(textZone(1, 40, "previewed"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	preview := live.Overlay(changed, nil)
+	for text, wantShared := range map[string]bool{"previewed": true, "published": false} {
+		z := textZone(1, 40, text)
+		want := mustBuild(t, snapshot.Meta{}, z)
+		got := parse(t, want.JSON(), live)
+		if !reflect.DeepEqual(got.Zone(z.ID), want.Zone(z.ID)) {
+			t.Errorf("%s: got %v, want %v", text, got.Zone(z.ID), want.Zone(z.ID))
+		}
+		if shared := got.Zone(z.ID) == preview.Zone(z.ID); shared != wantShared {
+			t.Errorf("%s: got shared %t, want %t", text, shared, wantShared)
+		}
+	}
+	altered := bytes.ReplaceAll(live.JSON(), []byte("live"), []byte("previewed"))
+	if _, err := snapshot.Parse(altered, live); err == nil {
+		t.Error("the previewed zone was accepted under the content hash of another")
+	}
+	runtime.KeepAlive(preview)
 }

@@ -115,11 +115,11 @@ func (r *changeRun) measureBakes() error {
 	for i := range r.bakes {
 		origin := newEchoOrigin()
 		defer origin.Close()
-		host := r.siteHost(1 + i)
-		if r.ownBakes {
-			host = r.siteHost(0)
+		move := []string{"site", "set", r.siteHost(1 + i)}
+		if r.ownBakes { // another move of the whole site would end the earlier bake
+			move = []string{"site", "set", r.siteHost(0), "--path", fmt.Sprintf("/part%d", i)}
 		}
-		if err := r.do("site", "set", host, "--origin", origin.URL, "--now"); err != nil {
+		if err := r.do(append(move, "--origin", origin.URL, "--now")...); err != nil {
 			return err
 		}
 	}

@@ -24,3 +24,21 @@ func TestSiteOfPool(t *testing.T) {
 		}
 	}
 }
+
+func TestForPrefersTheClosestSite(t *testing.T) {
+	z := &zone.Zone{LoadBalancers: map[zone.Name]zone.LoadBalancer{}}
+	for _, host := range []string{"www.a.example", "*.a.example", "*.b.a.example", "*.dns.a.example"} {
+		z.LoadBalancers[zone.MustName(host)] = zone.LoadBalancer{Fallback: host, DNSOnly: host == "*.dns.a.example"}
+	}
+	for host, want := range map[string]string{
+		"a.example":       "",
+		"www.a.example":   "www.a.example",
+		"b.a.example":     "*.a.example",
+		"y.x.b.a.example": "*.b.a.example",
+		"x.dns.a.example": "*.a.example",
+	} {
+		if b, ok := For(z, zone.MustName(host)); b.Fallback != want || ok != (want != "") {
+			t.Errorf("%s: got %q and %t, want %q", host, b.Fallback, ok, want)
+		}
+	}
+}

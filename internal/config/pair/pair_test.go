@@ -3,6 +3,7 @@ package pair
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -27,4 +28,20 @@ func TestItemsAreMatchedInOrder(t *testing.T) {
 	check("a1> >b2 c1>c2 >d2 ")
 	Groups([]string{"b1", "b2", "c1"}, []string{"a1", "a2", "b3"}, byLetter, func(before, after []string) { fmt.Fprint(&got, before, after, ";") })
 	check("[] [a1 a2];[b1 b2] [b3];[c1] [];")
+}
+
+func TestDifferingVisitsEditedAddedAndRemovedKeys(t *testing.T) {
+	before := map[int]string{1: "same", 2: "old", 3: "removed"}
+	for want, after := range map[string]map[int]string{
+		"[]":      before,
+		"[2 3 4]": {1: "same", 2: "new", 4: ""},
+		"[1 2 3]": nil,
+	} {
+		var keys []int
+		Differing(before, after, strings.EqualFold, func(key int) { keys = append(keys, key) })
+		slices.Sort(keys)
+		if got := fmt.Sprint(keys); got != want {
+			t.Errorf("%v: got %s, want %s", after, got, want)
+		}
+	}
 }

@@ -16,7 +16,8 @@
 // Likewise, a record that replaced another is Replaced once a third has taken its place.
 // [Edits.Revert] reverts the Live edits, and returns the Replaced and Unclear ones as conflicts.
 //
-// Fields are found by reflection, so a new field of a zone's object needs no code here.
+// Fields are found by reflection, so a new field of a zone's object needs no code here. Package deep only
+// decides which sites and pools need that search.
 package zonediff
 
 import (

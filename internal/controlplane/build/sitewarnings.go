@@ -1,9 +1,10 @@
 package build
 
 import (
-	"maps"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/config/deep"
+	"github.com/guardyn-edge/guardyn/internal/config/pair"
 	"github.com/guardyn-edge/guardyn/internal/config/sitecheck"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -15,7 +16,10 @@ func siteWarnings(before, z *zone.Zone) (warnings []snapshot.Problem) {
 	if before != nil {
 		live = before.LoadBalancers
 	}
-	for _, host := range slices.SortedFunc(maps.Keys(z.LoadBalancers), zone.Name.Compare) {
+	var edited []zone.Name
+	pair.Differing(live, z.LoadBalancers, deep.EqualSites, func(host zone.Name) { edited = append(edited, host) })
+	slices.SortFunc(edited, zone.Name.Compare)
+	for _, host := range edited {
 		for _, m := range sitecheck.Mistakes(live[host], z.LoadBalancers[host]) {
 			warnings = append(warnings, snapshot.Problem{Zone: z.Name, ID: z.ID, Object: "site " + host.String(), Code: m.Code, Message: m.Message})
 		}

@@ -2,12 +2,15 @@ package change
 
 import (
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 
 	"github.com/go-json-experiment/json"
 
+	"github.com/guardyn-edge/guardyn/internal/config/deep"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/testing/everyfield"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -57,6 +60,26 @@ func TestRevertKeepsOtherFieldsOfEveryKind(t *testing.T) {
 		}
 		if _, err := undoFirst(version(3, 1), version(3, 1)); err == nil || !strings.Contains(err.Error(), o.named) {
 			t.Errorf("%s: got %v, want a conflict of %s", key, err, o.named)
+		}
+	}
+}
+
+func TestWithEditsEveryFieldAndLeavesTheZone(t *testing.T) {
+	for _, c := range everyfield.Cases() {
+		edits, err := Between(c.Before, c.After)
+		if err != nil {
+			t.Fatalf("%s: %v", c, err)
+		}
+		original := deep.Copy(c.Before)
+		edited, err := ItemsOf(c.Before).With(edits)
+		if err != nil {
+			t.Fatalf("%s: %v", c, err)
+		}
+		if rest, err := Between(edited, c.After); len(rest) > 0 || err != nil {
+			t.Errorf("%s: %v remain, and the error is %v", c, rest, err)
+		}
+		if !reflect.DeepEqual(c.Before, original) {
+			t.Errorf("%s: the zone was modified", c)
 		}
 	}
 }

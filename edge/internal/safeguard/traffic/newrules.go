@@ -58,7 +58,7 @@ func (c ruleChange) and(next ruleChange) ruleChange {
 func (all newRules) after(was, now *zone.Zone, at time.Time) newRules {
 	next := newRules{}
 	// Rules see a request before the options of its site edit it.
-	zoneEdits := zonediff.OptionsBetween(was, now).In(settings.Zone)
+	zoneEdits := zonediff.OptionsBetween(&zone.Zone{Settings: was.Settings}, &zone.Zone{Settings: now.Settings}).In(settings.Zone)
 	sameRequests := !zoneEdits.Affect(settings.Client|settings.Request) &&
 		reflect.DeepEqual(was.Rulesets[zone.PhaseTransformRequest], now.Rulesets[zone.PhaseTransformRequest])
 	sameReach := sameRequests && sameExemptions(was, now)
