@@ -72,18 +72,22 @@ func For(z *zone.Zone, host zone.Name) (zone.LoadBalancer, bool) {
 // SitePoolPrefix starts the name of each pool that a site generates.
 const SitePoolPrefix = "site"
 
-// SiteOfPool returns the only site that uses a generated pool. Its user knows the host, not the pool.
-func SiteOfPool(z *zone.Zone, pool string) (host zone.Name, ok bool) {
-	isGenerated := pool == SitePoolPrefix || strings.HasPrefix(pool, SitePoolPrefix+"-") || strings.HasPrefix(pool, SitePoolPrefix+"_")
-	if !isGenerated {
-		return host, false
-	}
-	users := 0
-	for name, b := range z.LoadBalancers {
-		if slices.Contains(Pools(&b), pool) {
-			host = name
-			users++
+// SitesOfPools returns the site of each generated pool that only one site uses. Its user knows the host,
+// not the pool. It reads every site, so call it once for all pools.
+func SitesOfPools(z *zone.Zone) map[string]zone.Name {
+	sites, shared := map[string]zone.Name{}, map[string]bool{}
+	for host, b := range z.LoadBalancers {
+		for _, pool := range Pools(&b) {
+			if other, isUsed := sites[pool]; isUsed && other != host {
+				shared[pool] = true
+			}
+			sites[pool] = host
 		}
 	}
-	return host, users == 1
+	maps.DeleteFunc(sites, func(pool string, _ zone.Name) bool { return shared[pool] || !isGenerated(pool) })
+	return sites
+}
+
+func isGenerated(pool string) bool {
+	return pool == SitePoolPrefix || strings.HasPrefix(pool, SitePoolPrefix+"-") || strings.HasPrefix(pool, SitePoolPrefix+"_")
 }

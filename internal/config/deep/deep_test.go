@@ -1,20 +1,21 @@
-package deep
+package deep_test
 
 import (
 	"reflect"
 	"slices"
 	"testing"
 
+	"github.com/guardyn-edge/guardyn/internal/config/deep"
 	"github.com/guardyn-edge/guardyn/internal/testing/everyfield"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 func TestEqualZonesReadsEveryField(t *testing.T) {
 	for _, c := range everyfield.Cases() {
-		if EqualZones(c.Before, c.After) || EqualZones(c.After, c.Before) {
+		if deep.EqualZones(c.Before, c.After) || deep.EqualZones(c.After, c.Before) {
 			t.Errorf("%s: the zones count as equal; add the field to EqualSites or EqualPools", c)
 		}
-		if !EqualZones(c.After, Copy(c.After)) {
+		if !deep.EqualZones(c.After, deep.Copy(c.After)) {
 			t.Errorf("%s: a copy counts as different", c)
 		}
 	}
@@ -22,18 +23,18 @@ func TestEqualZonesReadsEveryField(t *testing.T) {
 
 func TestEmptyDiffersFromNil(t *testing.T) {
 	for _, site := range []zone.LoadBalancer{{Pools: []string{}}, {ErrorPages: map[string]string{}}, {Headers: new(zone.Headers)}} {
-		if EqualSites(site, zone.LoadBalancer{}) {
+		if deep.EqualSites(site, zone.LoadBalancer{}) {
 			t.Errorf("%+v counts as zero", site)
 		}
 	}
-	if EqualPools(zone.Pool{Origins: []zone.Origin{}}, zone.Pool{}) {
+	if deep.EqualPools(zone.Pool{Origins: []zone.Origin{}}, zone.Pool{}) {
 		t.Error("a pool with an empty list of origins counts as zero")
 	}
 }
 
 func TestCopySharesNothing(t *testing.T) {
 	for _, c := range everyfield.Cases() {
-		copied := Copy(c.After)
+		copied := deep.Copy(c.After)
 		if !reflect.DeepEqual(copied, c.After) {
 			t.Errorf("%s: got %+v, want %+v", c, copied, c.After)
 		}

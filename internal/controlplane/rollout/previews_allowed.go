@@ -254,7 +254,7 @@ func refusedBy(names []string, assignment string) string {
 // refusalEffect describes a refused backend of a pool or record.
 func refusalEffect(z *zone.Zone, object, backend, text string) evidence.ImpactEffect {
 	name := z.Name
-	if host, isSite := balancer.SiteOfPool(z, strings.TrimPrefix(object, "pool ")); isSite {
+	if host, isSite := balancer.SitesOfPools(z)[strings.TrimPrefix(object, "pool ")]; isSite {
 		name = host
 	}
 	id := evidence.EffectID(causeAllowList, z.Name.String(), backend)

@@ -22,7 +22,6 @@ import (
 	"github.com/guardyn-edge/guardyn/edge/pool"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
-	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -35,9 +34,9 @@ type plan struct {
 	pages    *replay.Pages
 	recorder *traffic.Recorder
 	// These are computed on first use.
-	handling func() *traffic.Handling
-	edits    func() zonediff.Options
-	configs  func() [32]byte // a hash of both versions of the zone
+	handling  func() *traffic.Handling
+	poolSites func() map[string]zone.Name // of the new version
+	configs   func() [32]byte             // a hash of both versions of the zone
 
 	// forwards is set if the change can alter where a request of an existing zone goes, or its form.
 	forwards bool
@@ -68,10 +67,10 @@ type plan struct {
 func (b *Backends) newPlan(c *replay.Comparison, recorder *traffic.Recorder, pages *replay.Pages, change traffic.Change) *plan {
 	return &plan{
 		Comparison: c, node: b.Node, change: change, pages: pages, recorder: recorder, forwards: mayChangeForwarding(change),
-		handling: sync.OnceValue(func() *traffic.Handling { return traffic.HandlingOf(change) }),
-		edits:    sync.OnceValue(change.Edits),
-		configs:  sync.OnceValue(func() [32]byte { return hashConfigs(change) }),
-		groups:   map[groupKey]*group{}, ruleTexts: map[*rules.Rule]string{}, closedScripts: map[string][]string{},
+		handling:  sync.OnceValue(func() *traffic.Handling { return traffic.HandlingOf(change) }),
+		poolSites: sync.OnceValue(func() map[string]zone.Name { return balancer.SitesOfPools(change.After.Config) }),
+		configs:   sync.OnceValue(func() [32]byte { return hashConfigs(change) }),
+		groups:    map[groupKey]*group{}, ruleTexts: map[*rules.Rule]string{}, closedScripts: map[string][]string{},
 	}
 }
 

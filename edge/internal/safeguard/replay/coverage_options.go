@@ -3,6 +3,7 @@ package replay
 import (
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/guardyn-edge/guardyn/edge/internal/decision"
 	"github.com/guardyn-edge/guardyn/edge/internal/safeguard/traffic"
@@ -16,8 +17,9 @@ import (
 // addOptions adds the edited options that HTTP visitors can notice.
 func (c *editCounts) addOptions(change traffic.Change) {
 	added := map[string]bool{} // the origins of a pool share names, as do the fields of a fixed response
+	poolSites := sync.OnceValue(func() map[string]zone.Name { return balancer.SitesOfPools(change.After.Config) })
 	for _, e := range change.Edits() {
-		name := optionName(change.After.Config, e)
+		name := optionName(e, poolSites)
 		if added[name] || !reachesVisitors(change, e) {
 			continue
 		}
@@ -48,7 +50,7 @@ func reachesVisitors(change traffic.Change, e zonediff.Option) bool {
 	return new(decision.Decision).HasBackend(change.Before, host)
 }
 
-func optionName(z *zone.Zone, e zonediff.Option) string {
+func optionName(e zonediff.Option, poolSites func() map[string]zone.Name) string {
 	key := e.Row.Key + " option"
 	switch {
 	case e.Scope == settings.Zone:
@@ -60,13 +62,13 @@ func optionName(z *zone.Zone, e zonediff.Option) string {
 	case e.Row.Key == "no_cache": // the field is the opposite of the option that users set
 		key = "caching"
 	}
-	if host, ok := balancer.SiteOfPool(z, e.Pool); ok {
+	if e.Pool == "" {
+		return "the " + key + " of " + e.Site.String() + e.Path
+	}
+	if host, ok := poolSites()[e.Pool]; ok {
 		return "the " + key + " of " + host.String()
 	}
-	if e.Pool != "" {
-		return "the " + key + " of pool " + e.Pool
-	}
-	return "the " + key + " of " + e.Site.String() + e.Path
+	return "the " + key + " of pool " + e.Pool
 }
 
 // scopeMatcher matches the requests that reach the zone, pool, site or path of an edit.

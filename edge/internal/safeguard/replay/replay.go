@@ -70,7 +70,7 @@ type zoneRun struct {
 	contents       map[*rules.Rule]string
 	blankets       map[hostRule]bool
 	addedRefusals  map[*edge.Zone]string
-	editedBackends map[traffic.Change]bool
+	editedBackends map[[2]*edge.Zone]bool
 	passwords      map[[2]string]bool // whether a hash matches a password
 }
 

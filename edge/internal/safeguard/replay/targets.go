@@ -121,7 +121,7 @@ func (z *zoneRun) knownMissing(r *traffic.Request) bool {
 
 // sameBackends reports whether c leaves the zone's backends and the origin of host unchanged.
 func (z *zoneRun) sameBackends(c traffic.Change, host string) bool {
-	edited := memo(&z.editedBackends, c, func() bool {
+	edited := memo(&z.editedBackends, [2]*edge.Zone{c.Before, c.After}, func() bool {
 		return c.Edits().Affect(settings.Backend) || !reflect.DeepEqual(c.Before.Config.Functions, c.After.Config.Functions)
 	})
 	was, _ := c.Before.ProxiedOrigin(host)

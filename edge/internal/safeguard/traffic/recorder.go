@@ -148,7 +148,7 @@ func (r *Recorder) Swapping(before, after *edge.View) {
 		w.swapping(after, r.now())
 	}
 	after.Changed(before, func(was, now *edge.Zone) {
-		c := Change{was, now}
+		c := changeOf(was, now)
 		if c.replacesZone() {
 			r.changeState(Change{Before: was})
 		}
