@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"time"
 
@@ -16,26 +17,32 @@ import (
 // bakeRate is the number of requests per second beside bakes. It is within a zone's default quota.
 const bakeRate = 4000
 
+// checkedLine shows in the table whether the nodes have replayed and compared a change in time.
+var checkedLine = regexp.MustCompile(`checked: .*`)
+
 // commandCost holds the results of one command, in the order of its runs.
 type commandCost struct {
 	waits, cpu []time.Duration
-	checks     []string // what replay and the comparison of backends covered
+	checks     []string
 }
 
-// measureMoves adds a site, moves one that has visitors, and undoes that move. It prints the medians
-// of several rounds. The CPU time includes that of the visitors' requests during the command.
+// measureMoves adds a site, moves one that has had visitors, and undoes that move. It prints the medians
+// of several rounds. No requests arrive during a command, so the server's CPU time is that of the change.
 func (r *changeRun) measureMoves() error {
-	v := r.startVisitors()
-	defer v.leave()
-	time.Sleep(time.Second)
 	names := []string{"site add --now", "site set --origin --now", "undo"}
 	costs := make([]commandCost, len(names))
 	for round := range r.edits {
 		origin := newEchoOrigin()
 		defer origin.Close()
+		moved := r.site("", r.siteHost(1+round))
+		for range visitorCount {
+			if _, _, err := fetch("http", moved); err != nil {
+				return err
+			}
+		}
 		commands := [][]string{
 			{"site", "add", r.siteHost(r.sites + round), "--origin", "http://" + r.origin, "--no-tls", "--now"},
-			{"site", "set", r.siteHost(1 + round), "--origin", origin.URL, "--now"},
+			{"site", "set", moved.host, "--origin", origin.URL, "--now"},
 			{"undo"},
 		}
 		for i, args := range commands {
@@ -47,7 +54,7 @@ func (r *changeRun) measureMoves() error {
 	for i, c := range costs {
 		fmt.Printf("  %-36s %8d %8d\n", r.build+" "+names[i], median(c.waits).Milliseconds(), median(c.cpu).Milliseconds())
 		for _, checks := range slices.Compact(c.checks) {
-			fmt.Printf("    replay: %s\n", checks)
+			fmt.Printf("    %s\n", checks)
 		}
 	}
 	return nil
@@ -60,7 +67,8 @@ func (r *changeRun) addCost(c *commandCost, args []string) error {
 		return err
 	}
 	began := time.Now()
-	if err := r.do(args...); err != nil {
+	out, err := r.gdn(args...)
+	if err != nil {
 		return err
 	}
 	c.waits = append(c.waits, time.Since(began))
@@ -70,11 +78,7 @@ func (r *changeRun) addCost(c *commandCost, args []string) error {
 		return err
 	}
 	c.cpu = append(c.cpu, after-before)
-	changes, err := r.latestChanges(1)
-	if err != nil {
-		return err
-	}
-	c.checks = append(c.checks, changes[0].Replay)
+	c.checks = append(c.checks, checkedLine.FindString(out))
 	return nil
 }
 
