@@ -93,10 +93,10 @@ func mergeZones(saved []ZoneInput, live []*entry, old []builtZone, owners map[zo
 // content, and otherwise nil. For example, the dry run of an edit validates one copy of the edited zone.
 // The queue then makes the same edit in another copy.
 func (was *builtZone) resultFor(next *builtZone) *cachedZone {
-	if was.result == nil || was.saved == nil || next.saved == nil || was.live != next.live {
+	if was.result == nil || was.live != next.live {
 		return nil
 	}
-	if !deep.EqualZones(was.saved, next.saved) {
+	if was.saved == nil || next.saved == nil || !deep.EqualZones(was.saved, next.saved) {
 		return nil
 	}
 	result := new(*was.result)

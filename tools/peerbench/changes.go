@@ -48,7 +48,10 @@ var changeWorkloads = []changeWorkload{
 	{name: "own-bakes", sites: 31, oneZone: true, bakes: 5, ownBakes: true},
 }
 
-func (w changeWorkload) hasPeers() bool { return !w.fleet && !w.heap && !w.moves && w.bakes == 0 }
+func (w changeWorkload) hasPeers() bool {
+	measuresSafeguards := w.moves || w.bakes > 0
+	return !w.fleet && !w.heap && !measuresSafeguards
+}
 
 // onlyChanges reports whether a filter selects nothing but changeWorkloads.
 func onlyChanges(filter []string) bool {

@@ -1,7 +1,8 @@
 // Package deep compares and copies the objects of zones.
 //
 // A change of one site compares all sites and pools of its zone many times. The comparisons here have the
-// results of reflect.DeepEqual, and take a tenth of its time. A test fails if one omits a field.
+// results of reflect.DeepEqual, but avoid reflection for the common fields.
+// A test fails if one omits a field.
 package deep
 
 import (
@@ -17,15 +18,20 @@ func EqualZones(a, b *zone.Zone) bool {
 	if a == b {
 		return true
 	}
-	rest := func(z zone.Zone) zone.Zone {
-		z.Records, z.Pools, z.LoadBalancers, z.TLSHosts = nil, nil, nil, nil
-		return z
+	if !equalSlices(a.Records, b.Records) || !equalMaps(a.TLSHosts, b.TLSHosts) {
+		return false
 	}
-	return equalSlices(a.Records, b.Records) &&
-		equalMaps(a.TLSHosts, b.TLSHosts) &&
-		equalMapsFunc(a.Pools, b.Pools, EqualPools) &&
-		equalMapsFunc(a.LoadBalancers, b.LoadBalancers, EqualSites) &&
-		reflect.DeepEqual(rest(*a), rest(*b))
+	if !equalMapsFunc(a.Pools, b.Pools, EqualPools) || !equalMapsFunc(a.LoadBalancers, b.LoadBalancers, EqualSites) {
+		return false
+	}
+	return reflect.DeepEqual(otherFields(*a), otherFields(*b))
+}
+
+// otherFields returns z without the fields that grow with its sites.
+func otherFields(z zone.Zone) zone.Zone {
+	z.Records, z.TLSHosts = nil, nil
+	z.Pools, z.LoadBalancers = nil, nil
+	return z
 }
 
 // EqualPools reports whether two pools are deeply equal.
