@@ -205,6 +205,7 @@ func changeOf(v *publish.ChangeView) *client.Change {
 	}
 	seen := publish.AftermathOf(v)
 	out.Writes, out.OthersFailed = seen.Writes, seen.OtherRises
+	out.Untried = seen.Untried
 	out.AffectedHosts = change.HostsOf(v.Change).List()
 	if !v.Undone {
 		out.Bake = bakeOf(seen.Bake)

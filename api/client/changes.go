@@ -105,6 +105,7 @@ type Change struct {
 	Bake      *Bake  `json:"bake,omitzero" doc:"Its bake, while that runs. Listings omit it."`
 	Unsettled bool   `json:"unsettled,omitzero" doc:"Failures rose in its trial, and a rollback may follow within 90 s. Poll the change until this is false before you report success. Listings omit it."`
 	Writes    string `json:"writes,omitempty" doc:"For a move, whether the new origin accepted writes during the trial and bake. Listings omit it."`
+	Untried   string `json:"untried,omitempty" doc:"The first kinds of writes and signed-in requests that used to succeed, and that its trial did not see. Listings omit it."`
 
 	AffectedHosts []string `json:"affected_hosts,omitzero" doc:"The hosts that the change can affect, once it has a version. A wildcard stands for the names below it. It is absent if that may be every host of its zones."`
 	OthersFailed  string   `json:"others_failed,omitempty" doc:"The failures that rose during its trial on hosts that the change does not affect. Listings omit it."`

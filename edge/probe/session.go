@@ -310,7 +310,7 @@ func selectSubjects(all []evidence.TrafficSubject, margin float64) (selected []e
 	}
 	selected = append(selected, quiet...)[:min(len(all), evidence.MaxSubjects)]
 	for i := maxGroupedSubjects; i < len(selected); i++ {
-		selected[i].Groups = nil
+		selected[i].Groups, selected[i].Unrepeatable = nil, nil
 	}
 	return selected, len(all) - len(selected)
 }

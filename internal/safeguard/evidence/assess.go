@@ -175,6 +175,7 @@ func (a *assessor) add(m *Member) {
 		p.Before.Add(&s.Before)
 		p.Waiting.Add(&s.Waiting)
 		p.addGroups(s.Groups, m)
+		p.Unrepeatable = append(p.Unrepeatable, limit(s.Unrepeatable, MaxGroups)...)
 		if r.Switched {
 			p.courses.add(s.Trends, m.ReportedAt)
 			p.own.Add(&s.Before)
@@ -314,7 +315,8 @@ func (a *assessor) conclude() {
 	out.Affected = []HostRequests{}
 	for i := range out.Subjects {
 		if s := &out.Subjects[i]; s.HTTPChanged && s.Host != "" {
-			out.Affected = append(out.Affected, HostRequests{s.Zone, s.Host, s.After.Requests})
+			untried := a.index[[2]string{s.Zone, s.Host}].untried()
+			out.Affected = append(out.Affected, HostRequests{s.Zone, s.Host, s.After.Requests, untried})
 		}
 	}
 	out.Verdict = verdict.Inconclusive

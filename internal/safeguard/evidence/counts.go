@@ -188,4 +188,6 @@ type TrafficSubject struct {
 	// reports of nodes.
 	Trends map[string]Trend `json:"trends,omitempty"`
 	Groups []TrafficGroup   `json:"groups,omitempty"`
+
+	Unrepeatable []string `json:"unrepeatable,omitempty" doc:"In a node's report, the kinds of writes and signed-in requests that succeeded before the change."`
 }

@@ -159,6 +159,8 @@ type HostRequests struct {
 	Zone     string `json:"zone" doc:"The host's zone."`
 	Host     string `json:"host" doc:"The host, or a wildcard for the hosts that share their counts."`
 	Requests uint64 `json:"requests" doc:"The number of requests."`
+
+	Untried []string `json:"untried,omitempty" doc:"The kinds of writes and signed-in requests that used to succeed, and have not been requested since the change."`
 }
 
 // HostRise describes the failures of one host that have become more frequent.

@@ -34,17 +34,25 @@ func AcceptedWrites(members []Member) map[string]uint64 {
 func (s *TrafficSubject) acceptedWrites() (n uint64) {
 	for i := range s.Groups {
 		g := &s.Groups[i]
-		switch method, _, _ := strings.Cut(g.Name, " "); method {
-		case http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete:
+		if isWrite(g.Name) {
 			n += minus(g.After.Requests, g.After.failures())
 		}
 	}
 	return n
 }
 
+// isWrite reports whether a path group, such as "POST /orders", has a method that changes data.
+func isWrite(group string) bool {
+	switch method, _, _ := strings.Cut(group, " "); method {
+	case http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete:
+		return true
+	}
+	return false
+}
+
 // WritesText says whether the moved hosts have accepted writes, which a return to the old origin can hide.
-// It returns "" if no host has moved.
-func WritesText(moved []string, writes map[string]uint64) string {
+// It returns "" if no host has moved. counted means that nodes have been counting since the move.
+func WritesText(moved []string, writes map[string]uint64, counted bool) string {
 	if len(moved) == 0 {
 		return ""
 	}
@@ -53,6 +61,9 @@ func WritesText(moved []string, writes map[string]uint64) string {
 		if n := writes[host]; n > 0 {
 			counts = append(counts, fmt.Sprintf("%s accepted at least %s after the move", host, plural.Count(int(n), "write")))
 		}
+	}
+	if counts == nil && !counted {
+		return "the new origin may have accepted writes, which nodes count only during a trial or bake"
 	}
 	if counts == nil {
 		return "nodes counted no write that the new origin accepted"

@@ -19,6 +19,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -142,6 +143,9 @@ func (a *Publisher) checkedText(res liveResult) string {
 	if text == "" {
 		text = "only that the configuration is valid"
 	}
+	if untried := res.untried(); untried != "" {
+		text += "; not yet requested: " + safetext.Terminal(untried)
+	}
 	if a.Now && a.reviewed != nil && a.reviewed.LiveVersion == 0 {
 		text += "; a first version gets no replay, no test of its origins or directories, and no trial"
 	} else if a.reviewed != nil && wasNotReplayed(a.reviewed.Impact) {
@@ -156,6 +160,14 @@ func (a *Publisher) checkedText(res liveResult) string {
 		text += "; nodes keep watching it"
 	}
 	return text
+}
+
+// untried names the writes and signed-in requests that the trial has not seen, or returns "".
+func (res liveResult) untried() string {
+	if res.change != nil && res.change.Untried != "" { // not every caller may read the rollout
+		return res.change.Untried
+	}
+	return evidence.UntriedText(res.trial(), res.hasZone, res.hosts())
 }
 
 // wasNotReplayed reports whether there are nodes, but none has replayed the change. impact may be nil.

@@ -118,6 +118,7 @@ func (a *Publisher) changeShowCommand() *cobra.Command {
 			{"checks", cmp.Or(methodText(ch), ch.Replay)},
 			{"failures", ch.FailuresRose},
 			{"elsewhere", ch.OthersFailed},
+			{"untried", ch.Untried},
 			{"reverts", ch.Reverts},
 			{"rollout", ch.Rollout},
 			{"created", cmdutil.Moment(ch.CreatedAt)},
