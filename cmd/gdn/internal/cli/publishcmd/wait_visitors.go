@@ -40,6 +40,11 @@ func leavesDoubt(p *api.Plan) bool {
 	if impact.Harmful || len(evidence.Warnings(impact.Effects)) > 0 {
 		return true
 	}
+	// Replay sees through maintenance, so it does not test an origin that has broken during the pause.
+	endsMaintenance := func(e evidence.ImpactEffect) bool { return e.Before == evidence.InMaintenance }
+	if slices.ContainsFunc(impact.Effects, endsMaintenance) {
+		return true
+	}
 	return slices.ContainsFunc(impact.Zones, func(z evidence.ZoneCoverage) bool { return z.OptedOut || z.NeedsTrial })
 }
 
