@@ -51,6 +51,7 @@ func (h *Handler) publishEdit(c *call, in client.Edit) (*client.EditResult, erro
 		Change: c.submitted(res.ChangeResult), Plan: dryRunOf(res.ChangeResult), Refusal: reasonOf(res.Refusal),
 		Zone: res.Zone.String(), NewZone: res.NewZone, BaseVersion: res.Base,
 		Site: res.Site, Access: res.Access, Warnings: problemsOf(res.Warnings), IfUnpublished: res.IfUnpublished,
+		Revocable: changeOf(res.Revocable),
 	}
 	if res.Refusal != nil {
 		out.Drafts = res.Refusal.Drafts

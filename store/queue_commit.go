@@ -2,6 +2,8 @@ package store
 
 import (
 	"context"
+	"database/sql"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -172,5 +174,39 @@ func (q querier) takeEffect(ctx context.Context, changes []*change.Change, versi
 			return err
 		}
 	}
-	return q.eachIn(ctx, nil, `UPDATE edge.queue_standing SET failures = 0 WHERE failures > 0 AND workspace IN (?)`, textArgs(workspacesOf(changes)))
+	return q.forgetFailures(ctx, changes)
+}
+
+// forgetFailures ends the penalty of the workspaces that have published the changes. A pause that has
+// passed the penalty does not end it, or a failing pipeline could pause a site to avoid its wait.
+func (q querier) forgetFailures(ctx context.Context, changes []*change.Change) error {
+	var forgiven []*change.Change
+	for _, c := range changes {
+		isWaiting := false
+		if c.Pauses && !c.Author.Operator {
+			var err error
+			if isWaiting, err = q.isPenalised(ctx, c.Workspace); err != nil {
+				return err
+			}
+		}
+		if !isWaiting {
+			forgiven = append(forgiven, c)
+		}
+	}
+	return q.eachIn(ctx, nil, `UPDATE edge.queue_standing SET failures = 0 WHERE failures > 0 AND workspace IN (?)`, textArgs(workspacesOf(forgiven)))
+}
+
+// isPenalised reports whether a workspace's changes must still wait because its rollouts have failed.
+func (q querier) isPenalised(ctx context.Context, workspace string) (bool, error) {
+	var s change.Standing
+	row := q.row(ctx, `SELECT failures, failed_at FROM edge.queue_standing WHERE workspace = $1`, workspace)
+	err := row.Scan(&s.Failures, timeColumn{&s.FailedAt})
+	if errors.Is(err, sql.ErrNoRows) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	now, err := q.now(ctx)
+	return now.Before(s.PausedUntil()), err
 }

@@ -60,6 +60,8 @@ type EditResult struct {
 	Access        string     `json:"access,omitempty" doc:"Who can reach the site, if it is new."`
 	Warnings      []Problem  `json:"warnings,omitempty" doc:"What will not work on the site."`
 	IfUnpublished string     `json:"if_unpublished,omitempty" doc:"The protections that live pages lack unless the edit of a dry run is published."`
+
+	Revocable *Change `json:"revocable,omitzero" doc:"If the edit is live already, a change of the same site, record set or object that a bake may still roll back."`
 }
 
 // LiveSite is a site as it is published.

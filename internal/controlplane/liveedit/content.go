@@ -3,11 +3,15 @@ package liveedit
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/config/exposure"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -31,8 +35,16 @@ func (r *run) content(ctx context.Context) (*change.ZoneContent, error) {
 	for _, op := range r.merging {
 		named[op.Item] = true
 	}
+	r.pauses, err = r.onlyPauses(edits)
+	if err != nil {
+		return nil, err
+	}
 	ops := change.OpsFor(edits)
 	for _, item := range r.stated {
+		// A pause is right for any origin, so a move that is on trial must not make it fail.
+		if r.pauses && item.Kind == kinds.Pool.ID {
+			continue
+		}
 		ops = append(ops, change.Condition(item, true))
 	}
 	for _, op := range ops {
@@ -55,8 +67,73 @@ func (r *run) content(ctx context.Context) (*change.ZoneContent, error) {
 	if err != nil || len(rivals) > 0 {
 		return content, err
 	}
-	return nil, r.missing
+	if r.missing != nil {
+		return nil, r.missing
+	}
+	r.result.Revocable, err = r.revocableChangeOf(ctx, named)
+	return nil, err
 }
+
+// maintenanceFields are the options of a load balancer that a pause may set.
+var maintenanceFields = []string{"maintenance", "maintenance_exempt", "maintenance_retry_after"}
+
+// onlyPauses reports whether the edits put a live site into maintenance, and do nothing else.
+func (r *run) onlyPauses(edits []change.Edit) (bool, error) {
+	if len(edits) != 1 || edits[0].Kind != kinds.LoadBalancer.ID || !edits[0].Before.Exists() {
+		return false, nil
+	}
+	host, err := zone.ParseOwner(edits[0].Name)
+	if err != nil {
+		return false, err
+	}
+	if r.zone.Live.LoadBalancers[host].Maintenance || !r.zone.Next.LoadBalancers[host].Maintenance {
+		return false, nil
+	}
+	fields, err := change.FieldsOf(edits...)
+	if err != nil {
+		return false, err
+	}
+	isOther := func(e zonediff.Edit) bool { return len(e.Path) == 0 || !slices.Contains(maintenanceFields, e.Path[0]) }
+	return !slices.ContainsFunc(fields, isOther), nil
+}
+
+// revocableChangeOf returns a change that has written the live value of one of the items, and that a bake
+// may still roll back. It returns nil if there is none among the zone's recent changes.
+func (r *run) revocableChangeOf(ctx context.Context, items map[change.Item]bool) (*publish.ChangeView, error) {
+	recent, err := r.Queue.List(ctx, change.Filter{Zones: []string{string(r.zone.Row.ID)}}, model.Page{Limit: recentChanges})
+	if err != nil {
+		return nil, err
+	}
+	recent = slices.DeleteFunc(recent, func(c *change.Change) bool {
+		return !change.IsWatched(c) || !c.HadEffect() || c.Undone || !c.VisibleTo(r.p)
+	})
+	if err := r.Queue.LoadContent(ctx, recent); err != nil {
+		return nil, err
+	}
+	unwritten := maps.Clone(items)
+	for _, c := range recent { // newest first, so only the last writer of each item counts
+		before := len(unwritten)
+		for i, content := range c.Content.Zones {
+			if c.Zones[i].ID != r.zone.Row.ID {
+				continue
+			}
+			for _, e := range content.Edits {
+				delete(unwritten, e.Item)
+			}
+		}
+		if len(unwritten) == before {
+			continue
+		}
+		view := r.Changes.Receipt(ctx, r.p, c)
+		if !publish.AftermathOf(view).Bake.RollbackUntil.IsZero() {
+			return view, nil
+		}
+	}
+	return nil, nil
+}
+
+// recentChanges limits the search of revocableChangeOf, which every edit without an effect pays for.
+const recentChanges = 100
 
 // baseZone returns the served zone that the edit is based on, or nil if it was not published.
 func (r *run) baseZone(ctx context.Context) (*zone.Zone, error) {
@@ -105,6 +182,9 @@ func (r *run) whyOvertaken(ctx context.Context, content change.ZoneContent) (why
 	for _, c := range rivals {
 		isEdit := c.Kind == change.KindOps || c.Kind == change.KindApply
 		if !isEdit || c.Author.Key != nil || change.HoldersOf(c.Author).User != author {
+			continue
+		}
+		if r.pauses && c.State == change.Queued && c.Priority() < change.PriorityPause { // the pause goes first
 			continue
 		}
 		why = change.Because(change.CodeConflict, "your unfinished change %s edits the same site, record or object, so this edit was not queued", c.ID)

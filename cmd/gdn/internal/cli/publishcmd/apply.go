@@ -337,6 +337,9 @@ func (a *Publisher) Publish(ctx context.Context, c *api.Client, f ApplyFlags, pl
 	} else if plan != nil && plan.Changes > 0 {
 		a.printUnchanged(result)
 	}
+	if result.Reason == "no_changes" && f.How.wait {
+		a.noteRevocableIn(ctx, c, cmp.Or(f.Scope, new(api.Scope)).Zones)
+	}
 	if f.How.wait && result.Applied {
 		return a.waitForNodes(ctx, c, published{result.Version, result.Generation}, nil, f.How.timeout)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -77,6 +78,47 @@ func (w *changeWait) mustAwaitBake(ctx context.Context) bool {
 func (a *Publisher) noteWrites(ch *client.Change) {
 	if ch.Writes != "" && !a.JSON {
 		a.Notef("note: %s\n", safetext.Terminal(ch.Writes))
+	}
+}
+
+// noteRevocable follows a result with nothing to publish. The command may repeat one that was interrupted,
+// and must not pass for its success while ch can be rolled back. ch may be nil.
+func (a *Publisher) noteRevocable(ch *client.Change) {
+	if ch == nil || ch.Bake == nil || onlyWarns(ch) {
+		return
+	}
+	id := shortid.Of(ch.ID)
+	// That command does not wait through a whole bake.
+	next := a.ForThisTarget("gdn change wait "+id) + " shows whether it is still live"
+	if ch.Unsettled {
+		next = a.Offer(remedy.AwaitOutcome, "gdn change wait "+id)
+	}
+	a.Notef("note: change %s may still be rolled back %s; %s\n", id, UntilMoment(ch.Bake.RollbackUntil), next)
+}
+
+// noteRevocableIn is like noteRevocable for a command that publishes whole zones. It considers their newest
+// change that had a trial or a bake. No zones stand for all.
+func (a *Publisher) noteRevocableIn(ctx context.Context, c *api.Client, zones []string) {
+	if a.JSON {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
+	defer cancel()
+	recent, err := c.Changes(ctx, client.ChangeOptions{})
+	if err != nil { // the result stands without the note
+		return
+	}
+	isSelected := func(name string) bool { return slices.Contains(zones, name) }
+	for _, ch := range recent.Items {
+		isLive := ch.State == client.ChangePublished || ch.State == client.ChangeServed
+		isWatched := ch.Method == client.MethodTrial || ch.Method == client.MethodWatched
+		if !isLive || !isWatched || (len(zones) > 0 && !slices.ContainsFunc(ch.Zones, isSelected)) {
+			continue
+		}
+		if whole, err := c.Change(ctx, ch.ID); err == nil { // listings omit the bake
+			a.noteRevocable(whole)
+		}
+		return
 	}
 }
 

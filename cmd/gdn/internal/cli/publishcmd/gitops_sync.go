@@ -173,6 +173,13 @@ func (a *Publisher) syncRequest(f syncFlags) (request api.SyncRequest, _ error) 
 	return request, nil
 }
 
+func zonesOf(request api.SyncRequest) (names []string) {
+	for _, file := range request.Files {
+		names = append(names, file.Name)
+	}
+	return names
+}
+
 // sync runs the command. The result is nil if it fails before the comparison.
 func (a *Publisher) sync(ctx context.Context, f syncFlags) (*syncResult, error) {
 	request, err := a.syncRequest(f)
@@ -199,6 +206,10 @@ func (a *Publisher) sync(ctx context.Context, f syncFlags) (*syncResult, error) 
 	switch {
 	case err != nil:
 		return result, a.withSyncResult(result, err)
+	case len(diff.Zones) == 0 && f.publish:
+		err := a.finishSync(result, f)
+		a.noteRevocableIn(ctx, c, zonesOf(request))
+		return result, err
 	case len(diff.Zones) == 0 || f.dryRun:
 		return result, a.finishSync(result, f)
 	case f.publish:

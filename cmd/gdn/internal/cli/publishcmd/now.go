@@ -220,7 +220,7 @@ func (n *nowEdit) publishPlan(ctx context.Context) (err error) {
 	err = n.submit(ctx, true, func() error {
 		sent, err := n.c.PublishEdit(ctx, n.edit)
 		if err == nil {
-			n.result.Change = sent.Change
+			n.result.Change, n.result.Revocable = sent.Change, sent.Revocable
 		}
 		return err
 	})
@@ -272,6 +272,7 @@ func (n *nowEdit) concludeUnchanged(ctx context.Context) error {
 		return n.a.PrintJSON(n.result)
 	}
 	n.a.Printf("nothing to publish: the live version has this already\n")
+	n.a.noteRevocable(n.result.Revocable)
 	n.noteDraftOfSite(ctx)
 	return nil
 }
