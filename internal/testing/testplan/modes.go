@@ -22,7 +22,7 @@ type Mode struct {
 }
 
 const integrationPrograms = "apache2 bind9-utils caddy certbot chromium clang curl dig docker-registry git haproxy " +
-	"gitweb gtlsclient gunicorn h2load ip java knot ldnsutils lego minio mosquitto mosquitto_pub named " +
+	"gitweb gtlsclient gunicorn h2load ip java jq knot ldnsutils lego minio mosquitto mosquitto_pub named " +
 	"nginx npm nsd openssl pgbouncer php-fpm postgresql skopeo tofu unbound"
 
 var (

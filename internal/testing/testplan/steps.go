@@ -113,6 +113,9 @@ func manualTests(c Change) []Selection {
 	if c.touches("examples") {
 		selections = append(selections, integration.of(under("examples")))
 	}
+	if c.touches(`examples/deploy\.sh`) {
+		selections = append(selections, integration.of(named("DeployScript")))
+	}
 	// Any page can use the example files, and the example zone in the index.
 	if !c.touches(`examples|docs/README\.md`) {
 		slices.Sort(pages)

@@ -1,0 +1,543 @@
+//go:build integration
+
+package e2e_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
+	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
+)
+
+// Exit codes of examples/deploy.sh.
+const (
+	scriptDeployed    = 0
+	scriptNotDeployed = 1
+	scriptKeptBoth    = 3
+)
+
+// A deployment is a fleet with a shop, for which a test runs examples/deploy.sh.
+//
+// The script's START and STOP call the test, which runs the releases. So does its sleep for the grace period,
+// which therefore lasts until the test has finished its slow requests, however busy the machine is.
+type deployment struct {
+	*fleet
+	t         *testing.T
+	old, next *runningShop
+	env       []string
+	// files is the guide's directory of assets, if the site has one.
+	files string
+	// duringGrace, if set, runs in the grace period.
+	duringGrace func()
+
+	visitors  []*shopVisitor
+	endVisits func()
+}
+
+const graceMarker = "86400"
+
+func newDeployment(t *testing.T, nodes int, next shopRelease) *deployment {
+	allowed := t.TempDir()
+	f := newFleet(t, "", nodes, func(f *fleet) {
+		f.cohort = true
+		f.nodeEnv = []string{"GUARDYN_ALLOWED_FILES=" + allowed}
+	})
+	d := &deployment{fleet: f, t: t, files: allowed, endVisits: func() {}}
+	d.old = &runningShop{address: freeAddr(t)}
+	d.next = &runningShop{address: freeAddr(t), shopRelease: next}
+	t.Cleanup(func() { _ = errors.Join(d.old.server.Close(), d.next.server.Close()) })
+	hooks := httptest.NewServer(http.HandlerFunc(d.serveHook))
+	t.Cleanup(hooks.Close)
+
+	sleep, err := exec.LookPath("sleep")
+	d.must(err)
+	call := `exec curl -fsS -d "origin=$1" ` + hooks.URL
+	for name, line := range map[string]string{
+		"start": call + "/start",
+		"stop":  call + "/stop",
+		"sleep": `[ "$1" = ` + graceMarker + ` ] || exec ` + sleep + ` "$1"; ` + call + "/grace",
+	} {
+		d.must(os.Chmod(f.file(name, "#!/bin/sh\n"+line+"\n"), 0o700))
+	}
+	d.env = []string{
+		"PATH=" + f.dir + ":" + filepath.Dir(gdn) + ":" + os.Getenv("PATH"), "GUARDYN_API_URL=http://" + f.apiAddr,
+		"START=start", "STOP=stop", "GRACE=" + graceMarker, "READY_TIMEOUT=600",
+	}
+	return d
+}
+
+func (d *deployment) must(err error) {
+	d.t.Helper()
+	if err != nil {
+		d.t.Fatal(err)
+	}
+}
+
+// open publishes the old release, and gives it visitors.
+func (d *deployment) open(visitors int, siteOptions ...string) {
+	d.must(d.start(d.old))
+	d.gdn("site", "add", deployedHost, "--no-tls", "--origin", d.old.url())
+	if siteOptions != nil {
+		d.gdn(append([]string{"site", "set", deployedHost}, siteOptions...)...)
+	}
+	d.gdn("apply", "--safe")
+	d.serving(1)
+	token := d.gdn("token", "create", "deploy", "--zone", "example.com", "--allow", "edit,publish")
+	d.env = append(d.env, "GUARDYN_TOKEN="+regexp.MustCompile(`gdn_\S+`).FindString(token))
+
+	ctx, cancel := context.WithCancel(context.Background())
+	var browsing sync.WaitGroup
+	for i := range visitors {
+		// The last of three nodes gets none, so that a test can kill it.
+		v := newShopVisitor(i, d.nodes[i%min(len(d.nodes), 2)])
+		d.visitors = append(d.visitors, v)
+		browsing.Go(func() { v.browse(ctx) })
+	}
+	d.endVisits = func() {
+		cancel()
+		browsing.Wait()
+	}
+	d.t.Cleanup(d.endVisits)
+	d.must(d.awaitRounds(4))
+}
+
+// start copies the release's assets beside those of earlier ones, as the guide says, and starts it.
+func (d *deployment) start(s *runningShop) error {
+	err := os.MkdirAll(filepath.Join(d.files, "assets"), 0o700)
+	for name, content := range s.assets() {
+		if _, missing := os.Stat(filepath.Join(d.files, name)); missing != nil {
+			err = errors.Join(err, os.WriteFile(filepath.Join(d.files, name), []byte(content), 0o600))
+		}
+	}
+	return errors.Join(err, s.start())
+}
+
+func (d *deployment) serveHook(w http.ResponseWriter, r *http.Request) {
+	var err error
+	s := map[string]*runningShop{d.old.url(): d.old, d.next.url(): d.next}[r.FormValue("origin")]
+	switch {
+	case r.URL.Path == "/grace":
+		if d.duringGrace != nil {
+			d.duringGrace()
+		}
+		err = d.awaitRounds(2)
+	case s == nil:
+		err = fmt.Errorf("unknown release %q", r.FormValue("origin"))
+	case r.URL.Path == "/start":
+		err = d.start(s)
+	default:
+		s.stopped.Store(true)
+		err = s.server.Shutdown(r.Context())
+	}
+	if err != nil {
+		d.t.Errorf("%s: %v", r.URL.Path, err)
+		w.WriteHeader(http.StatusInternalServerError)
+	}
+}
+
+// awaitRounds waits until each visitor has finished n more rounds.
+func (d *deployment) awaitRounds(n int64) error {
+	ctx, cancel := context.WithTimeout(context.Background(), testwait.Timeout)
+	defer cancel()
+	var goals []int64
+	for _, v := range d.visitors {
+		goals = append(goals, v.rounds.Load()+n)
+	}
+	return testwait.Poll(ctx, func() error {
+		for i, v := range d.visitors {
+			if v.rounds.Load() < goals[i] {
+				return errors.New("a visitor is stuck")
+			}
+		}
+		return nil
+	})
+}
+
+// launch starts the script. wait returns its exit code and output, and kill ends it as a CI runner does.
+func (d *deployment) launch(env ...string) (wait func() (int, string), kill func()) {
+	var output strings.Builder
+	cmd := testproc.Command("../../examples/deploy.sh", []string{"TMPDIR=" + d.dir}, deployedHost, d.next.url())
+	cmd.Env = append(append(cmd.Env, d.env...), env...)
+	cmd.Stdout, cmd.Stderr = &output, &output
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	d.must(cmd.Start())
+	kill = func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	hang := time.AfterFunc(3*testwait.Timeout, kill)
+	wait = sync.OnceValues(func() (int, string) {
+		_ = cmd.Wait() // the exit code is the result
+		hang.Stop()
+		d.t.Logf("deploy.sh: exit code %d\n%s", cmd.ProcessState.ExitCode(), &output)
+		return cmd.ProcessState.ExitCode(), output.String()
+	})
+	d.t.Cleanup(func() {
+		if cmd.ProcessState == nil {
+			kill()
+			wait()
+		}
+	})
+	return wait, kill
+}
+
+// deploy runs the script, which must end with an exit code.
+func (d *deployment) deploy(want int, env ...string) string {
+	d.t.Helper()
+	wait, _ := d.launch(env...)
+	exit, output := wait()
+	if exit != want {
+		d.t.Fatalf("the script exits with %d, want %d", exit, want)
+	}
+	return output
+}
+
+// wantServing checks which release gets new requests, and which one, if any, the script has stopped.
+func (d *deployment) wantServing(serving, stopped *runningShop) {
+	d.t.Helper()
+	v := newShopVisitor(99, d.nodes[0])
+	defer v.client.CloseIdleConnections()
+	_, header, err := v.request(http.MethodGet, "/api/items", "application/json", nil)
+	if got := header.Get("X-Release"); got != serving.address {
+		d.t.Errorf("visitors get the release %q (%v), want %s", got, err, serving.address)
+	}
+	for _, s := range []*runningShop{d.old, d.next} {
+		if s.stopped.Load() != (s == stopped) {
+			d.t.Errorf("has the script stopped %s? got %t", s.address, s.stopped.Load())
+		}
+	}
+}
+
+// failedRequests ends the visits after one more round.
+func (d *deployment) failedRequests() (failures []string) {
+	d.must(d.awaitRounds(1))
+	d.endVisits()
+	for _, v := range d.visitors {
+		failures = append(failures, v.failures...)
+	}
+	d.t.Logf("%d requests failed", len(failures))
+	return failures
+}
+
+func (d *deployment) wantNoFailedRequest() {
+	d.t.Helper()
+	if failures := d.failedRequests(); len(failures) > 0 {
+		d.t.Errorf("requests have failed:\n%s", strings.Join(failures, "\n"))
+	}
+}
+
+// follow runs the gdn command that the script has printed after a text, as an operator.
+func (d *deployment) follow(output, after string, more ...string) string {
+	d.t.Helper()
+	_, rest, found := strings.Cut(output, after+": gdn ")
+	if !found {
+		d.t.Fatalf("the script prints no command after %q", after)
+	}
+	line, _, _ := strings.Cut(rest, "\n")
+	cmd := testproc.Command("bash", nil, "-c", "gdn "+line+" "+strings.Join(more, " "))
+	cmd.Env = append(append(cmd.Env, d.env...), "GUARDYN_TOKEN="+d.token)
+	out, err := cmd.CombinedOutput()
+	d.t.Logf("gdn %s: %v\n%s", line, err, out)
+	return string(out)
+}
+
+// releaseWhere returns a release that handles the requests that match in its own way.
+func releaseWhere(matches func(n int64, r *http.Request) bool, handle func(*runningShop, http.ResponseWriter) bool) shopRelease {
+	return shopRelease{intercept: func(s *runningShop, n int64, w http.ResponseWriter, r *http.Request) bool {
+		return matches(n, r) && handle(s, w)
+	}}
+}
+
+func hasPathPrefix(prefix string) func(int64, *http.Request) bool {
+	return func(_ int64, r *http.Request) bool { return strings.HasPrefix(r.URL.Path, prefix) }
+}
+
+func amongFirst(limit int64) func(int64, *http.Request) bool {
+	return func(n int64, _ *http.Request) bool { return n <= limit }
+}
+
+// isOrder matches only visitors' requests, because nodes repeat no write.
+func isOrder(_ int64, r *http.Request) bool { return r.Method == http.MethodPost }
+
+func failWith(status int) func(*runningShop, http.ResponseWriter) bool {
+	return func(_ *runningShop, w http.ResponseWriter) bool {
+		http.Error(w, http.StatusText(status), status)
+		return true
+	}
+}
+
+func delayBy(delay time.Duration) func(*runningShop, http.ResponseWriter) bool {
+	return func(*runningShop, http.ResponseWriter) bool {
+		time.Sleep(delay)
+		return false
+	}
+}
+
+const shopVisitors = 8
+
+func TestIntegrationDeployScriptDeploysGoodReleases(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		release  shopRelease
+		visitors int
+	}{
+		"no traffic":  {shopRelease{}, 0},
+		"starts late": {shopRelease{listensAfter: 5 * time.Second}, shopVisitors},
+		"warms up":    {releaseWhere(amongFirst(10), failWith(http.StatusServiceUnavailable)), shopVisitors},
+		"cold cache":  {releaseWhere(amongFirst(30), delayBy(400*time.Millisecond)), shopVisitors},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			d := newDeployment(t, 1, c.release)
+			d.open(c.visitors)
+			d.deploy(scriptDeployed)
+			d.wantServing(d.next, d.old)
+			d.wantNoFailedRequest()
+		})
+	}
+}
+
+func TestIntegrationDeployScriptKeepsOldAssets(t *testing.T) {
+	t.Parallel()
+	for name, release := range map[string]shopRelease{"script": {script: newBuild}, "lazy chunk": {script: newBuild, chunk: newBuild}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			d := newDeployment(t, 1, release)
+			d.open(shopVisitors, "--path", "/assets", "--files", d.files)
+			d.deploy(scriptDeployed)
+			d.wantServing(d.next, d.old)
+			for name := range d.old.assets() { // a page that is still open
+				d.visitors[0].fetch(http.MethodGet, name, "text/javascript", nil)
+			}
+			d.wantNoFailedRequest()
+		})
+	}
+}
+
+func TestIntegrationDeployScriptFinishesSlowRequests(t *testing.T) {
+	t.Parallel()
+	d := newDeployment(t, 1, shopRelease{})
+	// The export lasts until the old release has begun to stop.
+	exporting, stopping := make(chan struct{}), make(chan struct{})
+	d.old.server.RegisterOnShutdown(func() { close(stopping) })
+	d.old.shopRelease = releaseWhere(hasPathPrefix("/export"), func(*runningShop, http.ResponseWriter) bool {
+		close(exporting)
+		select {
+		case <-stopping:
+		case <-t.Context().Done():
+		}
+		return false
+	})
+	// The time that the switch takes on a busy machine must not end either request.
+	d.open(shopVisitors, "--origin-timeout", "10m")
+	var export, upload sync.WaitGroup
+	export.Go(func() { d.visitors[0].fetch(http.MethodPost, "/export", "application/json", nil) })
+	<-exporting
+
+	// The upload's body arrives slowly, and ends only after the switch.
+	body, sender := io.Pipe()
+	sending, endUpload := context.WithCancel(t.Context())
+	upload.Go(func() {
+		defer sender.Close()
+		for tick := time.Tick(time.Second); sending.Err() == nil; <-tick {
+			_, _ = sender.Write(make([]byte, 10_000))
+		}
+	})
+	upload.Go(func() {
+		_, header := d.visitors[1].fetch(http.MethodPost, "/upload", "application/json", body)
+		if got := header.Get("X-Release"); got != d.old.address {
+			t.Errorf("the upload reached %q, want the release with which it began", got)
+		}
+	})
+	d.duringGrace = func() {
+		endUpload()
+		upload.Wait()
+	}
+	d.must(d.awaitRounds(2))
+
+	output := d.deploy(scriptDeployed)
+	export.Wait()
+	d.wantServing(d.next, d.old)
+	d.wantNoFailedRequest()
+	if undo := d.follow(output, "must run"); !strings.Contains(undo, "--accept") {
+		t.Error("the undo returns to a stopped release without consent")
+	}
+}
+
+func TestIntegrationDeployScriptStopsHarmfulReleases(t *testing.T) {
+	t.Parallel()
+	isPage := func(_ int64, r *http.Request) bool { return r.URL.Path != "/up" }
+	missingAssets := releaseWhere(hasPathPrefix("/assets/"), failWith(http.StatusNotFound))
+	missingAssets.script = newBuild
+	for name, c := range map[string]struct {
+		release shopRelease
+		env     []string
+		onTrial bool // only visitors can reveal the harm
+	}{
+		"never starts":   {release: shopRelease{listensAfter: -1}, env: []string{"READY_TIMEOUT=1"}},
+		"slow":           {release: releaseWhere(isPage, delayBy(2500*time.Millisecond)), env: []string{"READY_TIMEOUT=4"}},
+		"page fails":     {release: releaseWhere(hasPathPrefix("/products"), failWith(http.StatusInternalServerError))},
+		"assets missing": {release: missingAssets},
+		"API sends HTML": {release: releaseWhere(hasPathPrefix("/api/items"), func(s *runningShop, w http.ResponseWriter) bool {
+			sendAs(w, "text/html", s.page())
+			return true
+		})},
+		"writes fail": {release: releaseWhere(isOrder, failWith(http.StatusInternalServerError)), onTrial: true},
+		"crashes": {release: releaseWhere(isOrder, func(s *runningShop, _ http.ResponseWriter) bool {
+			return s.server.Close() == nil
+		}), onTrial: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			d := newDeployment(t, 1, c.release)
+			d.open(shopVisitors)
+			output := d.deploy(scriptNotDeployed, c.env...)
+			if c.onTrial && !strings.Contains(output, "nodes counted no write that the new origin accepted") {
+				t.Error("the script does not say that no write is stranded")
+			}
+			d.wantServing(d.old, d.next)
+			if failures := d.failedRequests(); len(failures) > 0 && !c.onTrial {
+				t.Errorf("visitors have got the release:\n%s", strings.Join(failures, "\n"))
+			}
+		})
+	}
+}
+
+func TestIntegrationDeployScriptLeavesTheWayBack(t *testing.T) {
+	t.Parallel()
+	d := newDeployment(t, 1, shopRelease{})
+	d.open(shopVisitors)
+	d.gdn("cluster", "set", "on_bake_harm=rollback")
+	output := d.deploy(scriptDeployed)
+	d.wantServing(d.next, nil)
+	if again := d.deploy(scriptKeptBoth); !strings.Contains(again, "gdn change wait") {
+		t.Error("a second run does not name the change that may be rolled back")
+	}
+	d.follow(output, "must run")
+	d.wantServing(d.old, nil)
+
+	// The release still runs, so START has nothing to do.
+	refusal := d.deploy(scriptKeptBoth, "START=true")
+	d.wantServing(d.old, nil)
+	question := d.follow(refusal, "an operator runs")
+	d.follow(refusal, "an operator runs", regexp.MustCompile(`--accept=\w+`).FindString(question))
+	d.wantServing(d.next, nil)
+	d.wantNoFailedRequest()
+}
+
+func TestIntegrationDeployScriptChecksAgainAfterTheGrace(t *testing.T) {
+	t.Parallel()
+	t.Run("undo", func(t *testing.T) {
+		t.Parallel()
+		d := newDeployment(t, 1, shopRelease{})
+		d.open(shopVisitors)
+		d.duringGrace = func() { d.follow("run: gdn undo v2", "run") }
+		d.deploy(scriptKeptBoth)
+		d.wantServing(d.old, nil)
+		d.wantNoFailedRequest()
+	})
+	t.Run("late failures", func(t *testing.T) {
+		t.Parallel()
+		broken := make(chan struct{})
+		isLateOrder := func(n int64, r *http.Request) bool {
+			select {
+			case <-broken:
+				return isOrder(n, r)
+			default:
+				return false
+			}
+		}
+		d := newDeployment(t, 1, releaseWhere(isLateOrder, failWith(http.StatusInternalServerError)))
+		d.open(shopVisitors)
+		d.duringGrace = func() {
+			close(broken)
+			testwait.Until(t, "a warning", func() bool { return strings.Contains(d.gdn("status", "--json"), "failing_after_change") })
+		}
+		d.deploy(scriptKeptBoth)
+		d.wantServing(d.next, nil)
+	})
+}
+
+// onTrial returns a deployment on three nodes, and a channel that is closed once its trial has begun.
+func onTrial(t *testing.T) (*deployment, <-chan struct{}) {
+	began := make(chan struct{})
+	note := sync.OnceFunc(func() { close(began) })
+	d := newDeployment(t, 3, releaseWhere(isOrder, func(*runningShop, http.ResponseWriter) bool {
+		note()
+		return false
+	}))
+	d.open(shopVisitors)
+	return d, began
+}
+
+func awaitTrialOfRelease(t *testing.T, began <-chan struct{}) {
+	select {
+	case <-began:
+	case <-time.After(testwait.Timeout):
+		t.Fatal("no visitor has reached the new release")
+	}
+}
+
+func TestIntegrationDeployScriptIsKilled(t *testing.T) {
+	t.Parallel()
+	d, began := onTrial(t)
+	wait, kill := d.launch()
+	awaitTrialOfRelease(t, began)
+	kill()
+	wait()
+	// Whether or not the trial has ended by now, the repeated job must touch neither release.
+	d.deploy(scriptKeptBoth)
+	d.awaitOutcome()
+	d.deploy(scriptKeptBoth)
+	d.wantServing(d.next, nil)
+	d.wantNoFailedRequest()
+}
+
+func (d *deployment) awaitOutcome() {
+	testwait.Until(d.t, "the end of the change", func() bool { return strings.TrimSpace(d.gdn("change", "list", "--open", "--json")) == "[]" })
+	d.must(d.awaitRounds(1))
+}
+
+func TestIntegrationDeployScriptLosesANode(t *testing.T) {
+	t.Parallel()
+	d, began := onTrial(t)
+	wait, _ := d.launch()
+	awaitTrialOfRelease(t, began)
+	d.nodes[2].Kill()
+	if exit, output := wait(); exit != scriptKeptBoth || !strings.Contains(output, "A node is absent") {
+		t.Errorf("the script exits with %d, want it to report the node", exit)
+	}
+	if d.old.stopped.Load() || d.next.stopped.Load() {
+		t.Error("the script has stopped a release that the node may use")
+	}
+	d.wantNoFailedRequest()
+}
+
+func TestIntegrationDeployScriptLosesTheControlPlane(t *testing.T) {
+	t.Parallel()
+	d, began := onTrial(t)
+	// The script survives the first outage, which leaves it with some outcome. The second one lasts.
+	d.duringGrace = func() { d.control.Kill() }
+	wait, _ := d.launch()
+	awaitTrialOfRelease(t, began)
+	d.control.Kill()
+	d.startControl()
+	if exit, _ := wait(); exit != scriptKeptBoth {
+		t.Errorf("the script exits with %d, want %d", exit, scriptKeptBoth)
+	}
+	if d.old.stopped.Load() || d.next.stopped.Load() {
+		t.Error("the script has stopped a release without knowing what is live")
+	}
+	d.wantNoFailedRequest()
+}
