@@ -314,7 +314,8 @@ func TestIntegrationDeployScriptKeepsOldAssets(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			d := newDeployment(t, 1, release)
-			d.open(shopVisitors, "--path", "/assets", "--files", d.files)
+			d.open(shopVisitors)
+			d.gdn("site", "set", deployedHost, "--path", "/assets", "--files", d.files, "--now")
 			d.deploy(scriptDeployed)
 			d.wantServing(d.next, d.old)
 			for name := range d.old.assets() { // a page that is still open

@@ -110,7 +110,8 @@ func pauseTwelveSites(c *company) {
 	}
 }
 
-// pauseAfterFaults restarts the control plane and kills a node while a pause waits behind a move.
+// pauseAfterFaults stops the database, restarts the control plane and kills a node while a pause waits
+// behind a move.
 func pauseAfterFaults(c *company) {
 	c.openForBusiness()
 	c.must("change freeze -m drill")
@@ -119,6 +120,10 @@ func pauseAfterFaults(c *company) {
 	open := c.openChanges()
 	c.door.close()
 	defer c.door.open()
+	c.Must(nil, c.Control.Store().Close())
+	if pause := c.do(pauseOf("blog")); pause.exit == 0 || c.statusOf(urlOf("blog")) != http.StatusOK {
+		c.t.Error("a pause without a database should fail, and change nothing")
+	}
 	c.RestartControl()
 	c.Nodes[2].Crash()
 	time.Sleep(30 * time.Second)
