@@ -79,7 +79,8 @@ var maintenanceFields = []string{"maintenance", "maintenance_exempt", "maintenan
 
 // onlyPauses reports whether the edits put a live site into maintenance, and do nothing else.
 func (r *run) onlyPauses(edits []change.Edit) (bool, error) {
-	if len(edits) != 1 || edits[0].Kind != kinds.LoadBalancer.ID || !edits[0].Before.Exists() {
+	editsOneSite := len(edits) == 1 && edits[0].Kind == kinds.LoadBalancer.ID
+	if !editsOneSite || !edits[0].Before.Exists() {
 		return false, nil
 	}
 	host, err := zone.ParseOwner(edits[0].Name)
@@ -100,12 +101,14 @@ func (r *run) onlyPauses(edits []change.Edit) (bool, error) {
 // revocableChangeOf returns a change that has written the live value of one of the items, and that a bake
 // may still roll back. It returns nil if there is none among the zone's recent changes.
 func (r *run) revocableChangeOf(ctx context.Context, items map[change.Item]bool) (*publish.ChangeView, error) {
-	recent, err := r.Queue.List(ctx, change.Filter{Zones: []string{string(r.zone.Row.ID)}}, model.Page{Limit: recentChanges})
+	ofZone := change.Filter{Zones: []string{string(r.zone.Row.ID)}}
+	recent, err := r.Queue.List(ctx, ofZone, model.Page{Limit: recentChanges})
 	if err != nil {
 		return nil, err
 	}
 	recent = slices.DeleteFunc(recent, func(c *change.Change) bool {
-		return !change.IsWatched(c) || !c.HadEffect() || c.Undone || !c.VisibleTo(r.p)
+		isInEffect := c.HadEffect() && !c.Undone
+		return !isInEffect || !change.IsWatched(c) || !c.VisibleTo(r.p)
 	})
 	if err := r.Queue.LoadContent(ctx, recent); err != nil {
 		return nil, err

@@ -112,7 +112,8 @@ func (a *Publisher) noteRevocableIn(ctx context.Context, c *api.Client, zones []
 	for _, ch := range recent.Items {
 		isLive := ch.State == client.ChangePublished || ch.State == client.ChangeServed
 		isWatched := ch.Method == client.MethodTrial || ch.Method == client.MethodWatched
-		if !isLive || !isWatched || (len(zones) > 0 && !slices.ContainsFunc(ch.Zones, isSelected)) {
+		isConcerned := len(zones) == 0 || slices.ContainsFunc(ch.Zones, isSelected)
+		if !isLive || !isWatched || !isConcerned {
 			continue
 		}
 		if whole, err := c.Change(ctx, ch.ID); err == nil { // listings omit the bake
