@@ -252,10 +252,13 @@ func (d *deployment) follow(output, after string, more ...string) string {
 	return string(out)
 }
 
+// A shopHandler reports whether it has responded. Otherwise the shop responds as usual.
+type shopHandler func(*runningShop, http.ResponseWriter, *http.Request) bool
+
 // releaseWhere returns a release that handles the requests that match in its own way.
-func releaseWhere(matches func(n int64, r *http.Request) bool, handle func(*runningShop, http.ResponseWriter) bool) shopRelease {
+func releaseWhere(matches func(n int64, r *http.Request) bool, handle shopHandler) shopRelease {
 	return shopRelease{intercept: func(s *runningShop, n int64, w http.ResponseWriter, r *http.Request) bool {
-		return matches(n, r) && handle(s, w)
+		return matches(n, r) && handle(s, w, r)
 	}}
 }
 
@@ -270,16 +273,19 @@ func amongFirst(limit int64) func(int64, *http.Request) bool {
 // isOrder matches only visitors' requests, because nodes repeat no write.
 func isOrder(_ int64, r *http.Request) bool { return r.Method == http.MethodPost }
 
-func failWith(status int) func(*runningShop, http.ResponseWriter) bool {
-	return func(_ *runningShop, w http.ResponseWriter) bool {
+func failWith(status int) shopHandler {
+	return func(_ *runningShop, w http.ResponseWriter, _ *http.Request) bool {
 		http.Error(w, http.StatusText(status), status)
 		return true
 	}
 }
 
-func delayBy(delay time.Duration) func(*runningShop, http.ResponseWriter) bool {
-	return func(*runningShop, http.ResponseWriter) bool {
-		time.Sleep(delay)
+func delayBy(delay time.Duration) shopHandler {
+	return func(_ *runningShop, _ http.ResponseWriter, r *http.Request) bool {
+		select {
+		case <-time.After(delay):
+		case <-r.Context().Done():
+		}
 		return false
 	}
 }
@@ -332,7 +338,7 @@ func TestIntegrationDeployScriptFinishesSlowRequests(t *testing.T) {
 	// The export lasts until the old release has begun to stop.
 	exporting, stopping := make(chan struct{}), make(chan struct{})
 	d.old.server.RegisterOnShutdown(func() { close(stopping) })
-	d.old.shopRelease = releaseWhere(hasPathPrefix("/export"), func(*runningShop, http.ResponseWriter) bool {
+	d.old.shopRelease = releaseWhere(hasPathPrefix("/export"), func(*runningShop, http.ResponseWriter, *http.Request) bool {
 		close(exporting)
 		select {
 		case <-stopping:
@@ -390,12 +396,12 @@ func TestIntegrationDeployScriptStopsHarmfulReleases(t *testing.T) {
 		"slow":           {release: releaseWhere(isPage, delayBy(2500*time.Millisecond)), env: []string{"READY_TIMEOUT=4"}},
 		"page fails":     {release: releaseWhere(hasPathPrefix("/products"), failWith(http.StatusInternalServerError))},
 		"assets missing": {release: missingAssets},
-		"API sends HTML": {release: releaseWhere(hasPathPrefix("/api/items"), func(s *runningShop, w http.ResponseWriter) bool {
+		"API sends HTML": {release: releaseWhere(hasPathPrefix("/api/items"), func(s *runningShop, w http.ResponseWriter, _ *http.Request) bool {
 			sendAs(w, "text/html", s.page())
 			return true
 		})},
 		"writes fail": {release: releaseWhere(isOrder, failWith(http.StatusInternalServerError)), onTrial: true},
-		"crashes": {release: releaseWhere(isOrder, func(s *runningShop, _ http.ResponseWriter) bool {
+		"crashes": {release: releaseWhere(isOrder, func(s *runningShop, _ http.ResponseWriter, _ *http.Request) bool {
 			return s.server.Close() == nil
 		}), onTrial: true},
 	} {
@@ -474,7 +480,7 @@ func TestIntegrationDeployScriptChecksAgainAfterTheGrace(t *testing.T) {
 func onTrial(t *testing.T) (*deployment, <-chan struct{}) {
 	began := make(chan struct{})
 	note := sync.OnceFunc(func() { close(began) })
-	d := newDeployment(t, 3, releaseWhere(isOrder, func(*runningShop, http.ResponseWriter) bool {
+	d := newDeployment(t, 3, releaseWhere(isOrder, func(*runningShop, http.ResponseWriter, *http.Request) bool {
 		note()
 		return false
 	}))
