@@ -1,9 +1,11 @@
 package decision
 
 import (
+	"net/http"
 	"reflect"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/config/filepaths"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -12,13 +14,19 @@ import (
 // the request gets a file or runs a script. Before it falls back to /index.php, it needs [FallbackAuth].
 func PHP(d *Decision) *zone.PHP { return d.php }
 
-// appendPHPNames appends the other names that paths have in a PHP application: /admin for
-// /index.php/admin, and /a/index.php for /a/.
-func appendPHPNames(paths []string, r *Request) []string {
+// appendPHPNames appends the other names that paths have in a PHP application. /index.php/admin is also
+// /admin, on any backend, because an origin can run PHP too. On a route with PHP, /a/ is also /a/index.php.
+func (d *Decision) appendPHPNames(paths []string, r *Request) []string {
 	for _, path := range paths {
+		if !filepaths.HasFrontScript(path) {
+			continue
+		}
 		if short, ok := filepaths.WithoutFrontScript(path); ok {
 			paths = append(paths, short)
 		}
+	}
+	if d.route.PHP == nil {
+		return paths
 	}
 	for _, path := range paths {
 		directory, hasSlash := strings.CutSuffix(path, "/")
@@ -27,6 +35,30 @@ func appendPHPNames(paths []string, r *Request) []string {
 		}
 	}
 	return paths
+}
+
+// liftsPHPNames reports whether the route's public prefix also lifts its password from the other names
+// of a path, as a public /index.php/share does from /share. On a route with PHP, the prefix must name
+// a page, because a public /index.php would otherwise open all of them.
+func (d *Decision) liftsPHPNames() bool {
+	if d.route.Lifted == nil {
+		return false
+	}
+	_, namesPage := filepaths.WithoutFrontScript(d.route.Prefix)
+	return namesPage || d.route.PHP == nil
+}
+
+// refusalOfShortName returns the fixed error of another name of a path, or nil.
+func (d *Decision) refusalOfShortName(path string) *rules.Rule {
+	if d.route.PHP == nil || len(d.site.Config.Responses) == 0 {
+		return nil
+	}
+	for _, name := range filepaths.ShortNames(path) {
+		if fixed := d.site.Response(name); fixed != nil && fixed.Parameters.Status >= http.StatusBadRequest {
+			return fixed
+		}
+	}
+	return nil
 }
 
 // distinguishPHP adds to the cache key what selects a script's response besides the pool and the
