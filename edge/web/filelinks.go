@@ -21,7 +21,7 @@ func (x *exchange) noteRefusedLink(refusal *staticfiles.LinkError, name string) 
 	}
 	store, site := x.server.config.Files, x.fileSite()
 	name = strings.Clone(name)
-	f := x.directoryFailure(problem.LinkRefused, refusal.Error())
+	f := x.directoryFailure(problem.LinkRefused, linkAdvice(refusal))
 	f.Retry = func(context.Context) error {
 		file, err := staticfiles.Open(store, site, name)
 		file.Close()
@@ -31,6 +31,11 @@ func (x *exchange) noteRefusedLink(refusal *staticfiles.LinkError, name string) 
 		return nil
 	}
 	x.board().Failed(site.ZoneID, f)
+}
+
+// linkAdvice does not read like a flag to paste, because the option replaces its list.
+func linkAdvice(refusal *staticfiles.LinkError) string {
+	return refusal.Error() + "; to follow it, add " + refusal.Directory + " to the entries of --file-links"
 }
 
 // directoryFailure describes a problem of the request's directory, which ends if the site is edited.

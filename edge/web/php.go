@@ -4,7 +4,9 @@ import (
 	"errors"
 	"io/fs"
 	"log/slog"
+	"net"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"strings"
 	"time"
@@ -62,7 +64,10 @@ func (x *exchange) prepareScript() {
 	found := x.php
 	found.script = originclient.Script{
 		Root: found.Root, Name: found.Name, PathInfo: found.PathInfo,
-		Prefix: requesttarget.Decode(x.decision.Prefix), RequestURI: x.rule.Original,
+		Prefix: requesttarget.Decode(x.decision.Prefix), RequestURI: x.rule.Original, Server: x.localAddr(),
+	}
+	if peer, err := netip.ParseAddrPort(x.r.RemoteAddr); err == nil && x.rule.Client == x.peer {
+		found.script.ClientPort = peer.Port()
 	}
 	for _, rule := range x.decision.Auth {
 		if rule.Action == sites.ActionBasicAuth {
@@ -75,6 +80,20 @@ func (x *exchange) prepareScript() {
 	if x.decision.Prefix != "" {
 		delete(x.rule.Header, sites.PrefixHeader) // SCRIPT_NAME has it, and a framework would add both
 	}
+}
+
+// localAddr returns the address to which the client has connected. A node's own requests come over loopback.
+func (x *exchange) localAddr() netip.Addr {
+	var local net.Addr
+	if stream, isQUIC := x.w.ResponseWriter.(*http3Writer); isQUIC {
+		local = stream.conn.established.LocalAddr()
+	} else if x.w.client != nil {
+		local = x.w.client.NetConn().LocalAddr()
+	}
+	if a, ok := local.(interface{ AddrPort() netip.AddrPort }); ok {
+		return a.AddrPort().Addr().Unmap().WithZone("")
+	}
+	return netip.AddrFrom4([4]byte{127, 0, 0, 1})
 }
 
 func (x *exchange) sendPHPFile() {

@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -112,9 +113,13 @@ func TestIntegrationPHPVariables(t *testing.T) {
 	wantVariables(t, got, map[string]string{
 		"SCRIPT_FILENAME": r.dir + "/v1/env.php", "SCRIPT_NAME": "/env.php", "PATH_INFO": "/a b/.c", "PHP_SELF": "/env.php/a b/.c",
 		"REQUEST_URI": "/env.php/a%20b/.c?d=%20", "QUERY_STRING": "d=%20", "REMOTE_ADDR": "127.0.0.1", "PHP_AUTH_PW": "secret",
-		"SERVER_NAME": "www.example.com", "SERVER_PORT": "8080", "HTTP_HOST": "www.example.com:8080",
+		"SERVER_NAME": "www.example.com", "SERVER_PORT": "8080", "SERVER_ADDR": "127.0.0.1", "HTTP_HOST": "www.example.com:8080",
 		"HTTPS": "", "HTTP_PROXY": "", "HTTP_X_USER": "", "PHP_VALUE": "", "REMOTE_USER": "",
 	})
+
+	if !regexp.MustCompile(`"REMOTE_PORT":"[1-9]`).MatchString(got.body) {
+		t.Errorf("REMOTE_PORT is missing: %s", got.body)
+	}
 
 	// The query is in two variables, so these need a second record.
 	query, cookie := strings.Repeat("q", 8000), "a="+strings.Repeat("c", 54_000)
@@ -151,6 +156,13 @@ func TestIntegrationPHPKeepsPrivateFilesAndPagesClosed(t *testing.T) {
 		}
 		wantSummaries(t, r.node, map[string]string{"GET /text.php?n=1": "200 a"})
 	}
+}
+
+func TestIntegrationRefusalsCoverWhatPHPRuns(t *testing.T) {
+	r := startPHPRig(t)
+	wantSummaries(t, r.node, map[string]string{"GET /index.php/secret": "200 front", "GET /text.php/x?n=1": "200 a"})
+	r.configure(blocks(`http.path in ["/secret", "/text.php"]`))
+	wantSummaries(t, r.node, map[string]string{"GET /index.php/secret": "403", "GET /text.php/x?n=1": "403", "GET /index.php/page": "200 front"})
 }
 
 func TestIntegrationPHPUploadsArriveWhole(t *testing.T) {

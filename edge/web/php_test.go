@@ -7,10 +7,12 @@ import (
 	"net/http"
 	"net/http/fcgi"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 
+	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/edge/health"
 	"github.com/guardyn-edge/guardyn/edge/internal/originclient/origintest"
 	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
@@ -75,14 +77,14 @@ func TestPHPServesOnlyWhatIsListed(t *testing.T) {
 		Root: root, Static: []string{"/media", "/up", "/up/plugin/inc"}, Scripts: []string{"/admin"}, Links: []string{dir + "/shared"},
 	}))
 	for want, targets := range map[string]string{
-		"200 ran /index.php": "/ /page /none.php /index.php/.a /up/ /data /data/ /up/a.jpg/x.php /up/a.jpg/ " +
+		"200 ran /index.php": "/ /page /none.php /index.php/.a /up/ /up/a.jpg/x.php /up/a.jpg/ " +
 			"/admin%2findex.php /up%2Fa.jpg /up/dir.php /" + strings.Repeat("a", 300),
 		"200 ran /cron.php":        "/cron.php //cron.ph%70 /cron.php/ /cron.php/a%2Fb.php /up/../cron.php",
 		"200 ran /admin/index.php": "/admin/", "301 /admin/?a": "/admin?a", "200 ran /api.php": "/api.php", "400": "/cron.php/a%00b /up/a.jpg%00.php",
 		"200 /up/a.jpg": "/up/a.jpg /up/same.jpg", "200 /up/é.jpg": "/up/%C3%A9.jpg", "200 /robots.txt": "/robots.txt",
 		"200 /shared/lib.js": "/up/lib.js", "200 /storage/a.png": "/media/a.png", "200 /up/dir.php/a.css": "/up/dir.php/a.css",
 		"200 /up/plugin/inc/a.css": "/up/plugin/inc/a.css", "200 /up/old/b/a.jpg": "/up/old/b/a.jpg",
-		"404": `/A.PHP /.hidden.php /.env /readme.txt /config.php.bak /admin/lib/a.php /admin2/a.php /data/a.png /data/index.php
+		"404": `/A.PHP /.hidden.php /.env /readme.txt /config.php.bak /admin/lib/a.php /admin2/a.php /data/a.png /data/index.php /data /data/
 			/up/a.php /up/a.php/b.jpg /up/a.php.jpg /up/debug.log /up/.git/a.txt /up/.htaccess /up/plugin/a.css
 			/up/data/a.png /up/log.txt /up/other.js /other.php /picture.php /admin/up/a.php`,
 	} {
@@ -120,6 +122,69 @@ func TestOnlyAPagesRefusedAssetIsAProblem(t *testing.T) {
 	}
 }
 
+func TestPHPSendsDocumentsButNoDataOrKeys(t *testing.T) {
+	root := t.TempDir()
+	n := startNode(t, allowFiles(root))
+	n.publish(phpZone("unix:"+root+"/s", zone.PHP{Root: root, Static: []string{"/up"}}))
+	for want, extensions := range map[int]string{200: "ods odp HEIC avi xlsm mkv", 404: "log sql sqlite db mdb key pem bak dump php.ods"} {
+		for extension := range strings.FieldsSeq(extensions) {
+			writeTree(t, root, "/up/a."+extension)
+			if got := n.get("/up/a." + extension).status; got != want {
+				t.Errorf("a.%s returns %d, want %d", extension, got, want)
+			}
+		}
+	}
+}
+
+func TestAdviceNamesEveryHtaccessThatAnEntryOverrides(t *testing.T) {
+	root := t.TempDir()
+	writeTree(t, root, "/index.php", "/.htaccess", "/data/.htaccess", "/data/check/.htaccess", "/data/check/probe.png", "/admin/.htaccess", "/css/a.css")
+	n := startNode(t, allowFiles(root), withProblemBoard)
+	n.publish(phpZone("unix:"+root+"/s", zone.PHP{Root: root}))
+	n.get("/data/check/probe.png", "Referer: https://www.example.com/")
+	if got := n.problemText(); !strings.Contains(got, "change nothing if /data/check/.htaccess or /data/.htaccess or /.htaccess denies it") {
+		t.Errorf("got %q", got)
+	}
+	for entry, want := range map[string][]string{
+		"/css": nil, "/css/a.css": nil, "/": {"/.htaccess"}, "/admin": {"/admin/.htaccess"},
+		"/data/check/probe.png": {"/data/.htaccess", "/data/check/.htaccess"},
+	} {
+		for i, name := range want {
+			want[i] = staticfiles.HtaccessWarning(name)
+		}
+		z := &edge.Zone{Config: phpZone("unix:"+root+"/s", zone.PHP{Root: root})}
+		got, err := repeater{server: n.Server}.CheckPHP(z, &zone.PHP{Root: root, Static: []string{entry}})
+		if err != nil || !slices.Equal(got, want) {
+			t.Errorf("the entry %s gets %q and %v, want %q", entry, got, err, want)
+		}
+	}
+}
+
+func TestAdviceNamesTheDirectoryThatAChainOfLinksLacks(t *testing.T) {
+	dir := t.TempDir()
+	writeTree(t, dir, "/app/index.php", "/share/b.js", "/lib/js/a.js")
+	noError(t, os.Symlink("../share", dir+"/app/skins"))
+	noError(t, os.Symlink("../lib/js/a.js", dir+"/share/a.js"))
+	noError(t, os.Symlink(dir+"/share/a.js", dir+"/app/a.js"))
+	n := startNode(t, allowFiles(dir), withProblemBoard)
+	for _, c := range []struct{ target, lacks string }{{"/skins/b.js", "/share"}, {"/a.js", "/lib/js"}} {
+		php := zone.PHP{Root: dir + "/app", Static: []string{"/"}}
+		if c.lacks != "/share" {
+			php.Links = []string{dir + "/share"}
+		}
+		n.publish(phpZone("unix:"+dir+"/s", php))
+		n.get(c.target)
+		if got := n.problemText(); !strings.Contains(got, "add "+dir+c.lacks+" to the entries of --file-links") {
+			t.Errorf("%s: got %q", c.target, got)
+		}
+		php.Links = append(php.Links, dir+c.lacks)
+		n.publish(phpZone("unix:"+dir+"/s", php))
+		if got := n.get(c.target).status; got != http.StatusOK {
+			t.Errorf("after the advice, %s returns %d", c.target, got)
+		}
+	}
+}
+
 func TestPHPSocketIsCheckedForEveryRequest(t *testing.T) {
 	dir := t.TempDir()
 	writeTree(t, dir, "/index.php")
@@ -154,6 +219,15 @@ func TestPHPSocketIsCheckedForEveryRequest(t *testing.T) {
 	want(outside, problem.SocketNotAllowed)
 	noError(t, os.Symlink(outside, dir+"/link"))
 	want(dir+"/link", problem.SocketUnusable)
+	if got := n.problemText(); strings.Contains(got, outside) {
+		t.Errorf("the problem reveals a path that the zone may not use: %s", got)
+	}
+	noError(t, os.Symlink(socket, dir+"/alternative"))
+	noError(t, os.Symlink("alternative", dir+"/default"))
+	want(dir+"/default", problem.SocketUnusable)
+	if got := n.problemText(); !strings.Contains(got, "use its target, "+socket) {
+		t.Errorf("the problem does not name the target: %s", got)
+	}
 }
 
 // rawFastCGI gives every connection the same response, and reports how many bytes each has sent.

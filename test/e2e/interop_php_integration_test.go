@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	phpManual     = "../../docs/guide/sites.md"
+	phpManual     = "../../docs/guide/php.md"
 	adminPassword = "correct-horse-battery-7"
 )
 

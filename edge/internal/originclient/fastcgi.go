@@ -3,6 +3,7 @@ package originclient
 import (
 	"errors"
 	"io"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,6 +25,10 @@ type Script struct {
 	RequestURI string
 	// User is the visitor whose password the node has checked, if any.
 	User string
+	// Server is the node's address on the visitor's connection.
+	Server netip.Addr
+	// ClientPort is 0 if it is unknown, as behind a trusted proxy.
+	ClientPort uint16
 }
 
 var errWrongProtocol = errors.New("a PHP application needs FastCGI origins, and nothing else can use them")
@@ -106,8 +111,12 @@ func (r *Request) appendParams(b []byte) ([]byte, error) {
 	p.Add("SERVER_SOFTWARE", "Guardyn")
 	p.Add("SERVER_PROTOCOL", "HTTP/1.1") // the visitor's version is not in the cache key
 	p.Add("SERVER_NAME", host)
-	p.Add("SERVER_PORT", port)
+	p.Add("SERVER_PORT", port) // unlike in RFC 3875 §4.1.15, because applications build their links from it
+	p.Add("SERVER_ADDR", string(s.Server.AppendTo(scratch[:0])))
 	p.Add("REMOTE_ADDR", string(r.Client.AppendTo(scratch[:0])))
+	if s.ClientPort != 0 {
+		p.Add("REMOTE_PORT", string(strconv.AppendUint(scratch[:0], uint64(s.ClientPort), 10)))
+	}
 	p.Add("REQUEST_METHOD", r.Method)
 	p.Add("REQUEST_SCHEME", r.Scheme)
 	p.Add("REQUEST_URI", s.RequestURI)

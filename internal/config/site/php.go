@@ -35,7 +35,7 @@ func ParsePHPAddress(text string) (string, error) {
 	case err != nil && socketOrigin.MatchString(fastCGIPrefix+text):
 		return "", err
 	case err != nil, isOnlyPort: // the text is omitted because it may contain a password
-		return "", errors.New("write the address of PHP-FPM as unix:SOCKET or HOST:PORT, such as unix:/run/php/php-fpm.sock or 127.0.0.1:9000")
+		return "", errors.New("write the address of PHP-FPM as unix:SOCKET or HOST:PORT, such as unix:/run/php/php8.2-fpm.sock or 127.0.0.1:9000")
 	}
 	return o.Address, nil
 }

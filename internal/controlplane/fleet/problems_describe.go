@@ -48,6 +48,9 @@ func (d describer) describeInPool(p *Problem) {
 	at := slices.IndexFunc(origins, func(o zone.Origin) bool { return o.Name == p.Object.Name })
 	if at >= 0 {
 		p.server = origins[at].Address
+		if balancer.IsFastCGI(origins[at]) {
+			p.Target.PHP = p.server
+		}
 	}
 	use, isGenerated := d.generated[p.Object.Pool]
 	if !isGenerated {

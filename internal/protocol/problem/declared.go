@@ -166,7 +166,10 @@ var ofOrigins = []Declaration{{
 	Fixes: readFailures("read the server's log; it may have crashed, or expect another scheme (http, https or h2c)"),
 }, {
 	Code: InvalidResponse, Severity: Failing, Subject: Origin, Cause: "The server's response is not valid HTTP or FastCGI.",
-	Fixes: replaceServer("check that the port serves HTTP, and use https:// if it expects TLS"),
+	Fixes: slices.Concat(
+		readFailures("if a body is longer than its Content-Length, remove the script's stray output; otherwise check that {php} is PHP-FPM"),
+		replaceServer("check that the port serves HTTP, and use https:// if it expects TLS"),
+	),
 }, {
 	Code: ServerError, Severity: Failing, Subject: Origin, Cause: "The server has returned five 5xx responses in a row.",
 	Fixes: readFailures("read the server's log"),
@@ -175,7 +178,10 @@ var ofOrigins = []Declaration{{
 	Fixes: editPool("find out whether the server is slow or holds many long polls; for those, raise GUARDYN_MAX_ZONE_REQUESTS on the nodes, or the pool's max_requests"),
 }, {
 	Code: AccelRedirect, Severity: Warning, Subject: Origin, Cause: "The server has sent X-Accel-Redirect within the last hour, which nodes do not follow.",
-	Fixes: replaceServer("set the application to send files itself, or use nginx as the origin in front of it"),
+	Fixes: slices.Concat(
+		fixes{{Text: "set the application to send files itself, or use nginx as the origin in front of {php}", Action: remedy.EditSite}},
+		replaceServer("set the application to send files itself, or use nginx as the origin in front of it"),
+	),
 }, {
 	Code: Ejected, Severity: Failing, Subject: Origin, Cause: "The server is out of service after failed requests.",
 	Fixes:   diagnose("repair the server; nodes try it again by themselves"),
@@ -200,7 +206,7 @@ var ofPaths = []Declaration{{
 	Fixes: replaceServer("start the server on every node, or correct the socket's path"),
 }, {
 	Code: SocketUnusable, Severity: Failing, Subject: Origin, Cause: "The nodes cannot open the socket.",
-	Fixes: replaceServer("name the socket by a path without links, and let the user of every node write to it"),
+	Fixes: diagnose("let the user of every node write to the socket, and name it by a path without links"),
 }, {
 	Code: DirectoryNotAllowed, Severity: Failing, Subject: Directory, Cause: "The directory is outside those that the nodes allow.",
 	Fixes: replaceDirectory("use another directory, or have an operator allow it with --allow-files (GUARDYN_ALLOWED_FILES) on every node"),
@@ -213,8 +219,8 @@ var ofPaths = []Declaration{{
 }, {
 	Code: LinkRefused, Severity: Failing, Subject: Directory, Cause: "A symbolic link leads out of the directory.",
 	Fixes: fixes{
-		{Text: "let the site follow links into the target's directory, or remove the link", Action: remedy.EditSite, Command: "gdn site set {site} --file-links DIRECTORY", Saves: remedy.ByFlag},
-		{Text: "list the target's directory in the site's --file-links, within the workspace's grants, or remove the link", Action: remedy.EditSite},
+		{Text: listLinkTarget, Action: remedy.EditSite, Command: "gdn site show {host}"},
+		{Text: listLinkTarget, Action: remedy.EditSite},
 	},
 }, {
 	Code: PHPRootUnseen, Severity: Failing, Subject: Origin, Cause: "PHP-FPM cannot see a script that the node has found.",
@@ -227,7 +233,10 @@ var ofPaths = []Declaration{{
 	},
 }}
 
-const listPHPFile = "if the file is meant to be public, add it to the site's --php-static or --php-scripts"
+const (
+	listLinkTarget = "list the target's directory in the site's --file-links, within the workspace's grants, or remove the link"
+	listPHPFile    = "if the file is meant to be public and no .htaccess denies it, add it to the site's --php-static or --php-scripts"
+)
 
 var ofOtherObjects = []Declaration{{
 	Code: AliasUnresolved, Severity: Failing, Subject: Alias, Cause: "The alias's target has no address, so queries get SERVFAIL.",

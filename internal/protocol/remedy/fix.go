@@ -33,6 +33,8 @@ type Target struct {
 	Rule string
 	// Pool is set only for a pool that a user has named.
 	Pool string
+	// PHP is the address of the server that has the problem, if that is PHP-FPM.
+	PHP string
 	// Site holds the arguments that select a site or its prefix. Backend holds the options that
 	// replace the server which has the problem, and keep the others.
 	Site, Backend []string
@@ -46,7 +48,7 @@ var variable = regexp.MustCompile(`\{[a-z]+\}`)
 func (t Target) expand(text string, format func(string) string) (expanded string, complete bool) {
 	values := map[string][]string{
 		"{zone}": {t.Zone}, "{workspace}": {t.Workspace}, "{host}": {t.Host}, "{name}": {t.Name},
-		"{pool}": {t.Pool}, "{site}": t.Site, "{backend}": t.Backend, "{parts}": t.Parts, "{rule}": {t.Rule},
+		"{pool}": {t.Pool}, "{site}": t.Site, "{backend}": t.Backend, "{parts}": t.Parts, "{rule}": {t.Rule}, "{php}": {t.PHP},
 	}
 	complete = true
 	expanded = variable.ReplaceAllStringFunc(text, func(name string) string {

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -84,6 +85,18 @@ func (s *Store) describe(f *File, name string, info fs.FileInfo) (err error) {
 // TypeOf returns the media type for a file's extension, or "". It ignores the system's tables, so that
 // all nodes agree.
 func TypeOf(name string) string { return mediaTypes[strings.ToLower(path.Ext(name))] }
+
+// IsForVisitors reports whether a file has the extension of a page, an asset, a document or a medium.
+// Logs, dumps, databases and keys do not.
+func IsForVisitors(name string) bool {
+	extension := strings.ToLower(strings.TrimPrefix(path.Ext(name), "."))
+	return TypeOf(name) != "" || slices.Contains(downloads, extension)
+}
+
+// downloads are common uploads and assets that are sent without a media type. They are not in mediaTypes,
+// which also decides whether a missing file gets a site's fallback page.
+var downloads = strings.Fields(`3g2 3gp 3gpp asf avi bcmap divx dmg docm dotm dotx exe flv ftl gpx heic heif jpe kml m4b mid midi mka mkv
+	msi numbers odg odp ods pages potx pps ppsx pptm psd rar srt tsv vcf wma wmv xcf xlsb xlsm xltx xps`)
 
 // IsPage reports whether a result of TypeOf is HTML.
 func IsPage(media string) bool {

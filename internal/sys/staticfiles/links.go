@@ -22,6 +22,8 @@ const maxLinks = 40
 type LinkError struct {
 	// Link is an absolute path, and Target is the link's own text.
 	Link, Target string
+	// Directory holds the target, or is the target if the path continues below it. It is absolute.
+	Directory string
 }
 
 func (e *LinkError) Error() string {
@@ -78,11 +80,36 @@ func (s *Store) locate(site Site, name string) (_ *directory, _ string, through 
 		}
 		next, below := s.reenter(site, d.destination(exit))
 		if next == "" {
-			return nil, "", nil, &LinkError{dir + exit.link, exit.target}
+			return nil, "", nil, s.lastLink(site, dir, d, exit)
 		}
 		dir, name = next, below+exit.rest
 	}
 	return nil, "", nil, fs.ErrNotExist
+}
+
+// lastLink describes the link at which a chain leaves the site's directories. If /app/a.js leads to
+// /share/a.js in another of them, and that leads to /lib/a.js, it is the second link.
+func (s *Store) lastLink(site Site, dir string, d *directory, exit *exitLink) *LinkError {
+	for range maxLinks {
+		nextDir, below := s.reenter(site, d.writtenTarget(exit))
+		if nextDir == "" {
+			break
+		}
+		next, err := s.directory(site.ZoneID, nextDir)
+		if err != nil {
+			break
+		}
+		_, nextExit, _ := walk(next.root, below+exit.rest)
+		if nextExit == nil {
+			break
+		}
+		dir, d, exit = nextDir, next, nextExit
+	}
+	refusal := &LinkError{Link: dir + exit.link, Target: exit.target, Directory: d.writtenTarget(exit)}
+	if exit.rest == "" && path.Ext(exit.link) != "" { // a look at the target would reveal what is outside
+		refusal.Directory = path.Dir(refusal.Directory)
+	}
+	return refusal
 }
 
 // ErrPHP is the error for a PHP file, whose source often has secrets. It matches fs.ErrNotExist.
@@ -159,6 +186,11 @@ func (d *directory) destination(exit *exitLink) string {
 		return target
 	}
 	// A dangling link is a missing file only if it points into the site's directories.
+	return d.writtenTarget(exit)
+}
+
+// writtenTarget returns the text of a link of d as an absolute path, without following further links.
+func (d *directory) writtenTarget(exit *exitLink) string {
 	if path.IsAbs(exit.target) {
 		return path.Clean(exit.target)
 	}

@@ -3,6 +3,7 @@ package staticfiles
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"net"
 	"os"
@@ -49,12 +50,27 @@ func (s *Store) DialSocket(ctx context.Context, zoneID, socket string) (net.Conn
 		if err == nil {
 			return conn, nil
 		}
+		if errors.Is(err, ErrLinked) {
+			return nil, s.linkedSocket(zoneID, socket)
+		}
 		// Unlike TCP, a Unix socket does not let a client wait while its backlog is full.
 		if !errors.Is(err, syscall.EAGAIN) {
 			return nil, socketError(socket, err)
 		}
 		wait.Sleep(ctx, backlogPause)
 	}
+}
+
+// linkedSocket returns the error for a link. It names the target only if the zone may use that path.
+func (s *Store) linkedSocket(zoneID, socket string) error {
+	target, err := realPath(socket)
+	if err != nil || target == socket { // a hard link has no target
+		return &SocketError{socket, ErrLinked}
+	}
+	if _, _, err := s.locateSocket(zoneID, target); err != nil {
+		return &SocketError{socket, ErrLinked}
+	}
+	return &SocketError{socket, fmt.Errorf("%w; use its target, %s", ErrLinked, target)}
 }
 
 // socketHandle is a socket's file whose path has been checked. alias leads to it while it is open.
@@ -103,7 +119,7 @@ func (s *Store) locateSocket(zoneID, socket string) (base string, below []string
 // socketError classifies an error of connectBelow, which may name another path than the zone's.
 func socketError(socket string, err error) error {
 	switch {
-	case errors.Is(err, ErrLinked), errors.Is(err, ErrNotSocket), errors.Is(err, ErrUnwritable):
+	case errors.Is(err, ErrNotSocket), errors.Is(err, ErrUnwritable):
 		return &SocketError{socket, err}
 	case errors.Is(err, fs.ErrPermission):
 		return &SocketError{socket, ErrUnwritable}

@@ -73,7 +73,7 @@ const (
 // phpFields returns the fields of the application of a site or prefix. id starts their names.
 func phpFields(id string, addresses *[]string, root *string, static, scripts *[]string) []*form.Field {
 	return []*form.Field{
-		form.Bind(id+"php", "PHP-FPM", addresses).Example("unix:/run/php/php-fpm.sock").Hint("One socket or HOST:PORT on each line, instead of origins or files."),
+		form.Bind(id+"php", "PHP-FPM", addresses).Example("unix:/run/php/php8.2-fpm.sock").Hint("One socket or HOST:PORT on each line, instead of origins or files."),
 		form.Bind(id+"php_root", phpRootLabel, root).Example("/srv/blog").Hint("The application's path, for both the nodes and PHP."),
 		form.Bind(id+"php_static", "Public files of the PHP root", static).Example("/assets").Hint("One directory or file on each line. Other files are private."),
 		form.Bind(id+"php_scripts", "Public scripts of the PHP root", scripts).Example("/admin").Hint("One directory or file on each line. Scripts at the top level always run."),

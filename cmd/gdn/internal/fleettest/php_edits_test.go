@@ -70,3 +70,34 @@ func TestPHPListEditIsNoMove(t *testing.T) {
 		undoAfterWrites("--php-root "+s.root+"/v2", "after the move")
 	})
 }
+
+func TestPHPEntryWarnsOnceOfItsHtaccess(t *testing.T) {
+	runPHPShop(t, func(s *phpShop) {
+		s.write("/v1/data/.htaccess", "Require all denied")
+		s.write("/v2/data/.htaccess", "Require all denied")
+		s.add(s.php("/assets"))
+		wantText(s.t, s.succeeds(setShop+"--now --php-static /assets,/data"), "nodes ignore /data/.htaccess")
+		if out := s.succeeds(setShop + "--now --php-root " + s.root + "/v2"); strings.Contains(out, ".htaccess") {
+			t.Errorf("a release repeats the warning:\n%s", out)
+		}
+	})
+}
+
+func TestPHPDoctorOffersAnEntryForADocument(t *testing.T) {
+	runPHPShop(t, func(s *phpShop) {
+		s.write("/v1/forms/a.ods", "sheet")
+		s.add(s.php("/assets"))
+		out, _ := s.gdn(exitError, "doctor", phpHome+"/forms/a.ods", "--resolver", s.Nodes[0].DNSAddr())
+		wantText(s.t, out, "--php-static does not list /forms/a.ods", "no .htaccess above it denies it")
+	})
+}
+
+func TestPHPStrayOutputGetsItsOwnAdvice(t *testing.T) {
+	runPHPShop(t, func(s *phpShop) {
+		s.write("/v1/index.php", overlongScript)
+		s.add(s.php("/assets"))
+		s.browse(15, "/")
+		out, _ := s.gdn(exitOK, "status")
+		wantText(s.t, out, "longer than its Content-Length", "remove the script's stray output")
+	})
+}

@@ -24,6 +24,8 @@ const (
 	phpBackup  = phpHome + "/data/backup.zip"
 	// brokenScript is the content of a script that fails.
 	brokenScript = "fatal error"
+	// overlongScript is the content of a script that prints more than its Content-Length.
+	overlongScript = "download and footer"
 )
 
 // phpShop is a fleet with the releases v1 and v2 of an application. Its PHP-FPM sends each script's content.
@@ -74,6 +76,8 @@ func (s *phpShop) runScript(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case string(content) == brokenScript:
 		w.WriteHeader(http.StatusInternalServerError)
+	case string(content) == overlongScript:
+		w.Header().Set("Content-Length", "8")
 	case r.URL.Path == "/to-cron":
 		http.Redirect(w, r, "/wp-cron.php", http.StatusFound)
 	}
@@ -183,13 +187,15 @@ func TestPHPReplacesAnOriginAndKeepsItsRefusals(t *testing.T) {
 		s.add("--origin " + s.Serve(":0", func(w http.ResponseWriter, r *http.Request) {
 			s.countCron(r)
 			w.Header().Set("Content-Type", "text/html")
-			if r.URL.Path == "/data/backup.zip" || r.URL.Path == "/wp-cron.php" {
+			if r.URL.Path == "/data/backup.zip" || r.URL.Path == "/wp-cron.php" || r.URL.Path == "/forms/pay.ods" {
 				w.WriteHeader(http.StatusForbidden)
 			}
 			fmt.Fprint(w, "Welcome to ", r.URL.Path)
 		}))
 		s.browse(4, "/", "/wp-cron.php")
 		s.isRefused(setShop+"--now "+s.php("/assets,/data"), "/data/backup.zip", "served to anyone")
+		s.write("/v1/forms/pay.ods", "sheet")
+		s.isRefused(setShop+"--now "+s.php("/assets,/forms"), "/forms/pay.ods", "served to anyone")
 		s.matches(setShop+"--now "+s.php("/assets"), "PHP would run scripts that the origin refuses: /wp-cron.php")
 		s.strangerGets(phpBackup, http.StatusNotFound)
 

@@ -60,7 +60,7 @@ A zone's first proxied host also turns on its compression setting, if all active
   gdn site add app.example.com --origin localhost:3000 --path /api --origin localhost:8080 --strip --now
   gdn site add hr.example.com --origin http://192.0.2.12:3000 --user alice --now
   gdn site add docs.example.com --files /srv/www/docs --fallback /index.html --now
-  gdn site add shop.example.com --php unix:/run/php/php-fpm.sock --php-root /srv/shop --php-static /assets --now`,
+  gdn site add shop.example.com --php unix:/run/php/php8.2-fpm.sock --php-root /srv/shop --php-static /assets --now`,
 		Args: cmdutil.Args(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			origins := flags.siteValues("origin")

@@ -134,6 +134,9 @@ func (s Step) fixProblem(p client.RuntimeProblem) Step {
 // remedy sets a declared fix. Its commands are part of the text, because they are only one of the ways
 // to apply it.
 func (s Step) remedy(fix remedy.Offer) Step {
+	if remedy.Action(fix.Action) == remedy.Diagnose { // its command is the one that is running
+		fix.Commands = nil
+	}
 	return s.fix("%s", fix).plainly("%s", fix.Text).by(remedy.Action(fix.Action))
 }
 

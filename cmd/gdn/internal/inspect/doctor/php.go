@@ -68,7 +68,8 @@ func (z *zoneRun) explainPHPAsset(ctx context.Context, s Step, asset client.Chec
 	if explained, isUnlisted := h.explainUnlisted(s, b, b.nameOf(visited)); isUnlisted {
 		return explained
 	}
-	return s.fix("check that %s has those files; a directory with a .htaccess needs its own entry in --php-static, and a link needs --file-links", b.PHPRoot)
+	return s.fix("check that %s has those files; if a node keeps one private, its event says why", b.PHPRoot).
+		by(remedy.ShowEvents).run("gdn events %s --host %s", h.zone, quote(h.name.String()))
 }
 
 // explainUnlisted adds the option that would serve a file of a PHP application, if its lists lack that.
@@ -80,7 +81,7 @@ func (h *host) explainUnlisted(s Step, b backend, name string) (_ Step, isUnlist
 		flag, entries = "--php-scripts", b.PHPScripts
 		entryOf = filepaths.ScriptEntry
 		name = script
-	} else if staticfiles.TypeOf(name) == "" {
+	} else if !staticfiles.IsForVisitors(name) {
 		return s, false
 	}
 	_, isListed := entryOf(&zone.PHP{Static: b.PHPStatic, Scripts: b.PHPScripts}, name)
@@ -89,7 +90,7 @@ func (h *host) explainUnlisted(s Step, b backend, name string) (_ Step, isUnlist
 		return s, false
 	}
 	s.Observed += "; " + flag + " does not list " + name
-	s = s.fix("if %s exists and is meant to be public, list it or its directory", path.Join(b.PHPRoot, name)).by(remedy.EditSite)
+	s = s.fix("if %s exists and is meant to be public, and no .htaccess above it denies it, list it", path.Join(b.PHPRoot, name)).by(remedy.EditSite)
 	entries = append(slices.Clip(entries), name)
 	return h.publish(s.run("%s %s %s", h.setCommand(b), flag, quote(strings.Join(entries, ",")))), true
 }
