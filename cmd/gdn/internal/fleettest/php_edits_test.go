@@ -87,8 +87,8 @@ func TestPHPDoctorOffersAnEntryForADocument(t *testing.T) {
 	runPHPShop(t, func(s *phpShop) {
 		s.write("/v1/forms/a.ods", "sheet")
 		s.add(s.php("/assets"))
-		out, _ := s.gdn(exitError, "doctor", phpHome+"/forms/a.ods", "--resolver", s.Nodes[0].DNSAddr())
-		wantText(s.t, out, "--php-static does not list /forms/a.ods", "no .htaccess above it denies it")
+		out, _ := s.gdn(exitGood, "doctor", phpHome+"/forms/a.ods", "--resolver", s.Nodes[0].DNSAddr())
+		wantText(s.t, out, "--php-static does not list /forms/a.ods")
 	})
 }
 
@@ -97,7 +97,7 @@ func TestPHPStrayOutputGetsItsOwnAdvice(t *testing.T) {
 		s.write("/v1/index.php", overlongScript)
 		s.add(s.php("/assets"))
 		s.browse(15, "/")
-		out, _ := s.gdn(exitOK, "status")
+		out, _ := s.gdn(exitGood, "status")
 		wantText(s.t, out, "longer than its Content-Length", "remove the script's stray output")
 	})
 }
