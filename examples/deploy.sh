@@ -8,7 +8,7 @@ set -uo pipefail
 health=${HEALTH:-/up}               # the path that succeeds once the release has started
 read -ra pages <<<"${PAGES:-/}"     # the paths to warm up, separated by spaces
 page_time=${PAGE_TIME:-0.3}         # seconds within which each of them must respond
-ready_timeout=${READY_TIMEOUT:-120} # seconds for the start and the warm-up together
+ready_timeout=${READY_TIMEOUT:-120} # seconds for the start and the warm-up, and for other trials to end
 grace=${GRACE:-60}                  # seconds for which the release that lost keeps listening
 
 say() { printf '%s\n' "$*" >&2; }
@@ -67,15 +67,22 @@ keep_both() {
 # require_settled ends the script unless every node uses the origin $1, and is going to stay with it.
 require_settled() {
 	local open site status unknown='The control plane does not respond, so the outcome is unknown.'
-	# In this order, a change that ends between two requests shows in the later one.
-	open=$(open_change) || keep_both "$unknown"
-	site=$(live_site) || keep_both "$unknown"
-	status=$(gdn status --zone "$zone" --json) || keep_both "$unknown"
-	[[ -z $open ]] || keep_both "A change is unfinished. For its outcome, run: gdn change wait $open"
+	local deadline=$((SECONDS + ready_timeout))
+	while true; do
+		# In this order, a change that ends between two requests shows in the later one.
+		open=$(open_change) || keep_both "$unknown"
+		site=$(live_site) || keep_both "$unknown"
+		status=$(gdn status --zone "$zone" --json) || keep_both "$unknown"
+		[[ -z $open ]] || keep_both "A change is unfinished. For its outcome, run: gdn change wait $open"
+		# Nodes do not serve the live zone during the trial of another of its sites, so wait for the end of that.
+		jq -e '.delivery | .absent == null and .serving < .nodes' <<<"$status" >/dev/null || break
+		((SECONDS < deadline)) || break
+		sleep 0.2
+	done
 	jq -e --arg origin "$1" '.config.origins == [$origin]' <<<"$site" >/dev/null ||
 		keep_both "The live origin is not $1. To see why, run: gdn history --zone $zone"
 	jq -e '.delivery | .absent == null and .serving == .nodes' <<<"$status" >/dev/null ||
-		keep_both "A node is absent or behind, and may use either release. To follow it, run: gdn status --zone $zone"
+		keep_both "A node is absent, behind or busy with trials, and may use either release. To follow it, run: gdn status --zone $zone"
 	# The old release is the way back from a new one that fails.
 	[[ $1 == "$old" ]] || jq -e --arg host "$host" '
 		any(.zones.items[].warnings[]?; .code == "failing_after_change" and .host == $host) or
@@ -128,7 +135,7 @@ if ! "${move[@]}" -m "$message" --json >"$work/result" 2>"$work/log"; then
 fi
 
 id=$(jq -er .change.id "$work/result") || keep_both "Another command has published $new."
-say "$new is live. To undo that, $old must run: gdn undo $id"
+say "$new is live. To undo that, have $old running, and run: gdn undo $id"
 jq -r '.change | (.replay // empty | "checked: \(.)"), (.untried // empty | "not yet requested: \(.)"),
 	(.warnings[]? | "warning: \(.)")' "$work/result" >&2
 rises=$(jq -r '.change.failures_rose // empty' "$work/result")

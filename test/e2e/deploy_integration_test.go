@@ -377,7 +377,7 @@ func TestIntegrationDeployScriptFinishesSlowRequests(t *testing.T) {
 	export.Wait()
 	d.wantServing(d.next, d.old)
 	d.wantNoFailedRequest()
-	if undo := d.follow(output, "must run"); !strings.Contains(undo, "--accept") {
+	if undo := d.follow(output, "and run"); !strings.Contains(undo, "--accept") {
 		t.Error("the undo returns to a stopped release without consent")
 	}
 }
@@ -431,7 +431,7 @@ func TestIntegrationDeployScriptLeavesTheWayBack(t *testing.T) {
 	if again := d.deploy(scriptKeptBoth); !strings.Contains(again, "gdn change wait") {
 		t.Error("a second run does not name the change that may be rolled back")
 	}
-	d.follow(output, "must run")
+	d.follow(output, "and run")
 	d.wantServing(d.old, nil)
 
 	// The release still runs, so START has nothing to do.
@@ -453,6 +453,21 @@ func TestIntegrationDeployScriptChecksAgainAfterTheGrace(t *testing.T) {
 		d.deploy(scriptKeptBoth)
 		d.wantServing(d.old, nil)
 		d.wantNoFailedRequest()
+	})
+	t.Run("another site's trial", func(t *testing.T) {
+		t.Parallel()
+		d := newDeployment(t, 1, shopRelease{})
+		d.open(shopVisitors)
+		d.duringGrace = func() {
+			d.gdn("site", "add", "blog.example.com", "--no-tls", "--origin", d.next.url())
+			d.gdn("apply", "--coordinated", "--confirm-window", "10m", "--soak", "3s")
+			testwait.Until(t, "the trial", func() bool {
+				status := d.gdn("status", "--json")
+				return regexp.MustCompile(`"serving": ?0`).MatchString(status) || strings.TrimSpace(d.gdn("change", "list", "--open", "--json")) == "[]"
+			})
+		}
+		d.deploy(scriptDeployed)
+		d.wantServing(d.next, d.old)
 	})
 	t.Run("late failures", func(t *testing.T) {
 		t.Parallel()
