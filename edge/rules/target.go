@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/guardyn-edge/guardyn/internal/config/filepaths"
 	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 )
 
@@ -66,6 +67,10 @@ func (r *Request) Rewrite(path, query string) {
 }
 
 func (r *Request) rewrite(t requesttarget.Target) {
+	// A rule that leads /shop to /app.php/shop has named the application's front script.
+	if script, _, ok := filepaths.SplitScript(t.Path); ok && r.FrontScript != "" && !strings.Contains(r.Path, script) {
+		r.FrontScript = script
+	}
 	r.Target, r.Path, r.Query = t.Forwarded, t.Path, t.Query
 	r.show(t.Path, t.Query)
 	r.findReadings()

@@ -78,6 +78,15 @@ func TestRefusalsCoverTheLongNamesOfPHP(t *testing.T) {
 	} {
 		r.want(name, r.php(c.edit), c.want)
 	}
+	underPrefix := options(func(b *zone.LoadBalancer) {
+		b.Paths = pathOptions{"/blog": {Pool: "main", PHP: b.PHP, Strip: true}}
+		b.Responses = map[string]zone.FixedResponse{"/blog/index.php": {Status: 404}}
+	})
+	r.want("the front script of a prefix", r.php(underPrefix, blocks(`http.path in ["/blog/index.php", "/blog/a.php"]`)),
+		"/blog/index.php/post=200 /blog/a.php/x=403")
+	toScript := rule(zone.PhaseTransformRequest, `!http.path.startsWith("/a.php")`, zone.ActionRewrite, zone.Parameters{PathExpression: `"/a.php" + http.path`})
+	withoutQuery := rule(zone.PhaseTransformRequest, `http.query != ""`, zone.ActionRewrite, zone.Parameters{PathExpression: `http.path`})
+	r.want("another front script", r.php(toScript, withoutQuery, blocks(`http.path == "/a.php"`)), "/shop=200 /a.php/x=403 /a.php/x?q=403")
 	r.want("an origin", r.origin(closed, blocks(`http.path == "/admin"`)), "/index.php/admin=200 /a.php/x=200")
 }
 
@@ -95,6 +104,9 @@ func TestPasswordCoversTheLongNameOnEveryBackend(t *testing.T) {
 		r.want(name, backend(paths(ann, pathOptions{"/index.php/share": {Public: true}, "/share/own": {Auth: users(t, "bob")}})),
 			"/index.php/share/own=401")
 	}
+	exempt := paths(nil, pathOptions{"/maintenance": {Auth: ann}, "/index.php/Maintenance": {Public: true}})
+	r.want("origin", r.origin(exempt), "/index.php/Maintenance=200 /maintenance=401")
+	r.want("PHP", r.php(exempt), "/index.php/Maintenance=401")
 	front := paths(ann, pathOptions{"/index.php": {Public: true}})
 	r.want("PHP", r.php(front), "/index.php=200 /index.php/a=401")
 	r.want("origin", r.origin(front), "/index.php/a=200")

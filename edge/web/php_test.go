@@ -150,7 +150,7 @@ func TestAdviceNamesEveryHtaccessThatAnEntryOverrides(t *testing.T) {
 		"/data/check/probe.png": {"/data/.htaccess", "/data/check/.htaccess"},
 	} {
 		for i, name := range want {
-			want[i] = staticfiles.HtaccessWarning(name)
+			want[i] = "for the entry " + entry + ", " + staticfiles.HtaccessWarning(name)
 		}
 		z := &edge.Zone{Config: phpZone("unix:"+root+"/s", zone.PHP{Root: root})}
 		got, err := repeater{server: n.Server}.CheckPHP(z, &zone.PHP{Root: root, Static: []string{entry}})

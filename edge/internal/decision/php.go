@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/edge/internal/sites"
 	"github.com/guardyn-edge/guardyn/edge/rules"
 	"github.com/guardyn-edge/guardyn/internal/config/filepaths"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -37,23 +38,37 @@ func (d *Decision) appendPHPNames(paths []string, r *Request) []string {
 	return paths
 }
 
-// liftsPHPNames reports whether the route's public prefix also lifts its password from the other names
-// of a path, as a public /index.php/share does from /share. On a route with PHP, the prefix must name
-// a page, because a public /index.php would otherwise open all of them.
-func (d *Decision) liftsPHPNames() bool {
-	if d.route.Lifted == nil {
-		return false
-	}
-	_, namesPage := filepaths.WithoutFrontScript(d.route.Prefix)
-	return namesPage || d.route.PHP == nil
-}
-
-// refusalOfShortName returns the fixed error of another name of a path, or nil.
-func (d *Decision) refusalOfShortName(path string) *rules.Rule {
-	if d.route.PHP == nil || len(d.site.Config.Responses) == 0 {
+// liftedFromPHPNames returns the guards that the route's public prefix lifts from the other names of a
+// path, or nil. A public /index.php/share lifts the password that /share inherits.
+func (d *Decision) liftedFromPHPNames() []*sites.Guard {
+	if d.route.PublicPrefix == "" {
 		return nil
 	}
-	for _, name := range filepaths.ShortNames(path) {
+	inherited := []*sites.Guard{d.route.Lifted}
+	short, namesPage := filepaths.WithoutFrontScript(d.route.PublicPrefix)
+	switch isPHP := d.route.PHP != nil; {
+	case isPHP && !namesPage: // a public /index.php would open every page
+		return nil
+	case !isPHP && namesPage: // the origin may have two pages there, so the password of /share itself goes too
+		return d.site.Guards(inherited, short, nil)
+	}
+	return inherited
+}
+
+// frontScript returns the path of the route's index.php, or "" if it has no PHP application.
+func (d *Decision) frontScript() string {
+	if d.route.PHP == nil {
+		return ""
+	}
+	return d.route.Strip + filepaths.FrontScript
+}
+
+// refusalOfShortName returns the fixed error of another name of r's path, or nil.
+func (d *Decision) refusalOfShortName(r *Request) *rules.Rule {
+	if r.FrontScript == "" || len(d.site.Config.Responses) == 0 {
+		return nil
+	}
+	for _, name := range filepaths.ShortNames(r.Path, r.FrontScript) {
 		if fixed := d.site.Response(name); fixed != nil && fixed.Parameters.Status >= http.StatusBadRequest {
 			return fixed
 		}

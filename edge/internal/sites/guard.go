@@ -111,12 +111,14 @@ func (s *Site) setGuard(r *Route, o zone.PathOptions) {
 	switch {
 	case o.Auth != nil:
 		r.guard, r.Lifted = s.compileGuard(r.Prefix, o.Auth), nil
+		r.PublicPrefix = ""
 		s.guardFilesBeside(r)
 		if short, ok := filepaths.ShortPrefix(s.Config, r.Prefix); ok {
 			s.shortGuards = append(s.shortGuards, prefixGuard{short, r.guard})
 		}
-	case o.Public && r.guard != nil:
-		r.guard, r.Lifted = nil, r.guard
+	case o.Public:
+		r.guard, r.Lifted = nil, cmp.Or(r.guard, r.Lifted)
+		r.PublicPrefix = r.Prefix
 	}
 }
 

@@ -71,6 +71,8 @@ type Route struct {
 	FallbackPath string
 	// Lifted is the guard that a public prefix would otherwise inherit, or nil.
 	Lifted *Guard
+	// PublicPrefix is the prefix that has made the route public, or "".
+	PublicPrefix string
 
 	guard *Guard // nil if the route is public
 }

@@ -241,7 +241,7 @@ func TestPHPAssetWorksAfterDoctorsFix(t *testing.T) {
 		s.write("/v1/theme/b.css", "b {}")
 		s.add(s.php("/assets") + " --path /wp-cron.php --body-limit 1KiB")
 		out, _ := s.gdn(exitError, "doctor", "shop.example.com", "--resolver", s.Nodes[0].DNSAddr())
-		wantText(s.t, out, "--php-static does not list /theme/b.css", "no .htaccess above it denies it")
+		wantText(s.t, out, "--php-static does not list /theme/b.css", "/theme/.htaccess or one above it denies it")
 		s.succeeds(regexp.MustCompile(`site set \S+ --php-static .*`).FindString(out))
 		s.strangerGets(phpHome+"/theme/b.css", http.StatusOK)
 		s.strangerGets(phpHome+"/assets/a.css", http.StatusOK)

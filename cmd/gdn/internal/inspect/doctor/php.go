@@ -90,7 +90,9 @@ func (h *host) explainUnlisted(s Step, b backend, name string) (_ Step, isUnlist
 		return s, false
 	}
 	s.Observed += "; " + flag + " does not list " + name
-	s = s.fix("if %s exists and is meant to be public, and no .htaccess above it denies it, list it", path.Join(b.PHPRoot, name)).by(remedy.EditSite)
+	file := path.Join(b.PHPRoot, name)
+	rules := path.Join(path.Dir(file), staticfiles.Htaccess)
+	s = s.fix("change nothing if %s or one above it denies it; otherwise, if %s exists and is meant to be public, list it", rules, file).by(remedy.EditSite)
 	entries = append(slices.Clip(entries), name)
 	return h.publish(s.run("%s %s %s", h.setCommand(b), flag, quote(strings.Join(entries, ",")))), true
 }
