@@ -127,7 +127,7 @@ func (p *http2Conns) conn(ctx context.Context, o *Client, t *Target, r *route, g
 		if cc != nil || plain != nil || hasFailed {
 			return cc, plain, false, err
 		}
-		if cc := p.reserveAnywhere(t, r, grpc, account); cc != nil {
+		if cc := p.reserveAnywhere(t, r, grpc, account, err == nil); cc != nil {
 			return cc, nil, true, nil
 		}
 		if err != nil {
@@ -167,11 +167,12 @@ func (p *http2Conns) reserve(key http2Key, r *route, account flow.Account) (cc, 
 	return nil, old, nil
 }
 
-// reserveAnywhere reserves a stream on a connection of any age to any address of t, or returns nil.
-func (p *http2Conns) reserveAnywhere(t *Target, r *route, grpc bool, account flow.Account) (found *http2Conn) {
+// reserveAnywhere reserves a stream on a connection of any age to any address of t, or returns nil. If
+// the current address has accepted a dial, it goes first, because it is that address's turn.
+func (p *http2Conns) reserveAnywhere(t *Target, r *route, grpc bool, account flow.Account, dialed bool) (found *http2Conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	r.findOpen(t, func(key connKey) bool {
+	take := func(key connKey) bool {
 		for _, cc := range p.conns[http2Key{key, grpc}] {
 			if cc.reserve(account) {
 				found = cc
@@ -179,7 +180,10 @@ func (p *http2Conns) reserveAnywhere(t *Target, r *route, grpc bool, account flo
 			}
 		}
 		return false
-	})
+	}
+	if !dialed || !take(r.key(t)) {
+		r.findOpen(t, take)
+	}
 	return found
 }
 
