@@ -8,7 +8,7 @@ set -uo pipefail
 health=${HEALTH:-/up}               # the path that succeeds once the release has started
 read -ra pages <<<"${PAGES:-/}"     # the paths to warm up, separated by spaces
 page_time=${PAGE_TIME:-0.3}         # seconds within which each of them must respond
-ready_timeout=${READY_TIMEOUT:-120} # seconds for the start and the warm-up, and for other trials to end
+ready_timeout=${READY_TIMEOUT:-120} # seconds for the start and the warm-up, and for the zone's other changes to end
 grace=${GRACE:-60}                  # seconds for which the release that lost keeps listening
 
 say() { printf '%s\n' "$*" >&2; }
@@ -66,28 +66,43 @@ keep_both() {
 
 # require_settled ends the script unless every node uses the origin $1, and is going to stay with it.
 require_settled() {
-	local open site status unknown='The control plane does not respond, so the outcome is unknown.'
+	local open others site status unknown='The control plane does not respond, so the outcome is unknown.'
 	local deadline=$((SECONDS + ready_timeout))
 	while true; do
 		# In this order, a change that ends between two requests shows in the later one.
 		open=$(open_change) || keep_both "$unknown"
+		others=$(gdn change list --zone "$zone" --open --json 2>/dev/null | jq length) || keep_both "$unknown"
 		site=$(live_site) || keep_both "$unknown"
 		status=$(gdn status --zone "$zone" --json) || keep_both "$unknown"
 		[[ -z $open ]] || keep_both "A change is unfinished. For its outcome, run: gdn change wait $open"
-		# Nodes do not serve the live zone during the trial of another of its sites, so wait for the end of that.
-		jq -e '.delivery | .absent == null and .serving < .nodes' <<<"$status" >/dev/null || break
+		# Any change of the zone may lead to either release, and during its trial nodes do not serve the live zone.
+		jq -e --argjson others "$others" '.delivery | .absent == null and ($others > 0 or .serving < .nodes)' <<<"$status" >/dev/null || break
 		((SECONDS < deadline)) || break
-		sleep 0.2
+		sleep 0.5
 	done
 	jq -e --arg origin "$1" '.config.origins == [$origin]' <<<"$site" >/dev/null ||
 		keep_both "The live origin is not $1. To see why, run: gdn history --zone $zone"
 	jq -e '.delivery | .absent == null and .serving == .nodes' <<<"$status" >/dev/null ||
-		keep_both "A node is absent, behind or busy with trials, and may use either release. To follow it, run: gdn status --zone $zone"
+		keep_both "A node is absent, behind or on trial, and may use either release. To follow it, run: gdn status --zone $zone"
+	((others == 0)) || keep_both "Other changes of $zone are unfinished. To see them, run: gdn change list --zone $zone --open"
 	# The old release is the way back from a new one that fails.
 	[[ $1 == "$old" ]] || jq -e --arg host "$host" '
 		any(.zones.items[].warnings[]?; .code == "failing_after_change" and .host == $host) or
 		any(.problems.items[]?; .severity == "failing" and any(.hosts[]?; . == $host)) | not' <<<"$status" >/dev/null ||
 		keep_both "Requests fail with the new release. For the details, run: gdn status --zone $zone"
+}
+
+# stop_unused stops the release $1, unless a path or another site of the live zone names it.
+stop_unused() {
+	local version
+	if ! version=$(gdn status --zone "$zone" --json | jq -e .live.version) ||
+		! gdn export "$zone" --version "$version" -o "$work/live" &>/dev/null; then
+		keep_both 'Could not read the live zone.'
+	fi
+	if grep -ohE '[][A-Za-z0-9._:-]+' "$work"/live/*.yaml | grep -xF -- "${1#*://}" >/dev/null; then
+		keep_both "Another site or path of $zone uses $1. To find it, run: gdn export $zone --version $version -o DIRECTORY"
+	fi
+	"$STOP" "$1" || end 3 "Could not stop $1. Nothing in $zone uses it."
 }
 
 # retire stops the release $1 in favour of $2. A request that began before the switch reaches its origin
@@ -97,7 +112,7 @@ retire() {
 	say "stopping $1 in $grace s"
 	sleep "$grace"
 	require_settled "$2"
-	"$STOP" "$1" || end 3 "Could not stop $1. No node uses it."
+	stop_unused "$1"
 }
 
 site=$(live_site) || end 1 "Could not read the live site $host. Nothing was started."
@@ -118,7 +133,7 @@ trap 'keep_both "Interrupted. A change continues without this script: gdn change
 "$START" "$new" || end 1 "Could not start $new. $old still serves."
 if ! is_ready; then
 	require_settled "$old"
-	"$STOP" "$new" || end 3 "Could not stop $new. No node uses it."
+	stop_unused "$new"
 	end 1 "Not deployed. $old still serves."
 fi
 

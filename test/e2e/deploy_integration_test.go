@@ -469,6 +469,28 @@ func TestIntegrationDeployScriptChecksAgainAfterTheGrace(t *testing.T) {
 		d.deploy(scriptDeployed)
 		d.wantServing(d.next, d.old)
 	})
+	t.Run("another site on the old release", func(t *testing.T) {
+		t.Parallel()
+		d := newDeployment(t, 1, shopRelease{})
+		d.open(shopVisitors)
+		d.duringGrace = func() { d.gdn("site", "add", "blog.example.com", "--no-tls", "--origin", d.old.url(), "--now") }
+		d.deploy(scriptKeptBoth)
+		d.wantServing(d.next, nil)
+	})
+	t.Run("queued move back", func(t *testing.T) {
+		t.Parallel()
+		d := newDeployment(t, 1, shopRelease{})
+		d.open(shopVisitors)
+		d.duringGrace = func() {
+			d.gdn("change", "freeze", "-m", "release")
+			d.follow("run: gdn site set "+deployedHost+" --origin "+d.old.url()+" --now --timeout 2s", "run")
+			testwait.Until(t, "the queued move", func() bool { return strings.Contains(d.gdn("change", "list", "--open", "--json"), "queued") })
+		}
+		// The script waits for the queue as long as for the release, which is therefore started here.
+		d.must(d.start(d.next))
+		d.deploy(scriptKeptBoth, "START=true", "READY_TIMEOUT=20", "PAGE_TIME=20")
+		d.wantServing(d.next, nil)
+	})
 	t.Run("late failures", func(t *testing.T) {
 		t.Parallel()
 		broken := make(chan struct{})
