@@ -177,13 +177,13 @@ func (q querier) takeEffect(ctx context.Context, changes []*change.Change, versi
 	return q.forgetFailures(ctx, changes)
 }
 
-// forgetFailures ends the penalty of the workspaces that have published the changes. A pause that has
+// forgetFailures ends the penalty of the workspaces that have published the changes. A pause or its end that has
 // passed the penalty does not end it, or a failing pipeline could pause a site to avoid its wait.
 func (q querier) forgetFailures(ctx context.Context, changes []*change.Change) error {
 	var forgiven []*change.Change
 	for _, c := range changes {
 		isWaiting := false
-		if c.Pauses && !c.Author.Operator {
+		if (c.Pauses || c.Resumes) && !c.Author.Operator {
 			var err error
 			if isWaiting, err = q.isPenalised(ctx, c.Workspace); err != nil {
 				return err

@@ -35,8 +35,7 @@ func (r *run) content(ctx context.Context) (*change.ZoneContent, error) {
 	for _, op := range r.merging {
 		named[op.Item] = true
 	}
-	r.pauses, err = r.onlyPauses(edits)
-	if err != nil {
+	if err := r.noteMaintenance(edits); err != nil {
 		return nil, err
 	}
 	ops := change.OpsFor(edits)
@@ -77,25 +76,30 @@ func (r *run) content(ctx context.Context) (*change.ZoneContent, error) {
 // maintenanceFields are the options of a load balancer that a pause may set.
 var maintenanceFields = []string{"maintenance", "maintenance_exempt", "maintenance_retry_after"}
 
-// onlyPauses reports whether the edits put a live site into maintenance, and do nothing else.
-func (r *run) onlyPauses(edits []change.Edit) (bool, error) {
+// noteMaintenance sets r.pauses or r.resumes if the edits switch a live site's maintenance, and do nothing else.
+func (r *run) noteMaintenance(edits []change.Edit) error {
+	r.pauses, r.resumes = false, false
 	editsOneSite := len(edits) == 1 && edits[0].Kind == kinds.LoadBalancer.ID
 	if !editsOneSite || !edits[0].Before.Exists() {
-		return false, nil
+		return nil
 	}
 	host, err := zone.ParseOwner(edits[0].Name)
 	if err != nil {
-		return false, err
+		return err
 	}
-	if r.zone.Live.LoadBalancers[host].Maintenance || !r.zone.Next.LoadBalancers[host].Maintenance {
-		return false, nil
+	wasPaused, isPaused := r.zone.Live.LoadBalancers[host].Maintenance, r.zone.Next.LoadBalancers[host].Maintenance
+	if wasPaused == isPaused {
+		return nil
 	}
 	fields, err := change.FieldsOf(edits...)
 	if err != nil {
-		return false, err
+		return err
 	}
 	isOther := func(e zonediff.Edit) bool { return len(e.Path) == 0 || !slices.Contains(maintenanceFields, e.Path[0]) }
-	return !slices.ContainsFunc(fields, isOther), nil
+	if !slices.ContainsFunc(fields, isOther) {
+		r.pauses, r.resumes = isPaused, wasPaused
+	}
+	return nil
 }
 
 // revocableChangeOf returns a change that has written the live value of one of the items, and that a bake

@@ -69,6 +69,8 @@ func TestPausePassesThePenaltyWithoutEndingIt(t *testing.T) {
 		}
 		deployer.succeeds(setShop + "--maintenance --now --timeout 5s")
 		s.strangerGets(shopHome, http.StatusServiceUnavailable)
+		deployer.succeeds(setShop + "--maintenance=false --now --timeout 5s")
+		s.strangerGets(shopHome, http.StatusOK)
 		record := deployer.enqueue("record add example.com t TXT waits")
 		s.wantQueuedFor(record, "workspace_failing")
 		s.succeeds("change wait " + record)
@@ -87,7 +89,7 @@ func TestPauseAfterThePenaltyEndsIt(t *testing.T) {
 		elapse(time.Minute)
 		deployer.succeeds(setShop + "--maintenance --now")
 		deployer.gdn(exitReverted, move...)
-		deployer.succeeds(setShop + "--maintenance=false --now --timeout 10s")
+		deployer.succeeds("record add example.com t TXT prompt --now --timeout 10s")
 	})
 }
 
