@@ -88,8 +88,10 @@ type sixEdits struct {
 func queueSixEdits(c *company, app application) *sixEdits {
 	c.openForBusiness("pay", "blog")
 	e := &sixEdits{company: c, pay: c.start(app), blog: c.start(office)}
+	// Without the header, the pause would go ahead in a version of its own.
+	const pause = "site set shop.example.com --maintenance --response-header X-Team:shop --now"
 	e.wait = c.together(
-		move("pay", e.pay), move("blog", e.blog), "site set shop.example.com --maintenance --now", "site rm retired.example.com --now",
+		move("pay", e.pay), move("blog", e.blog), pause, "site rm retired.example.com --now",
 		"record set example.com mail A 192.0.2.26 --now", "site set hr.example.com --unset user=leaver --now")
 	c.awaitTrial()
 	return e
