@@ -48,7 +48,7 @@ func (res liveResult) rises() (own, others string) {
 // noteOtherRises prints the failures that rose on other hosts or paths. They call for no undo.
 func (a *Publisher) noteOtherRises(rises string) {
 	if rises != "" {
-		a.Notef("note: during the trial, failures rose on requests that this change does not affect: %s\n", safetext.Terminal(rises))
+		a.Notef("note: requests that this change does not affect failed more often during the trial: %s\n", safetext.Terminal(rises))
 	}
 }
 
