@@ -13,7 +13,7 @@ import (
 func TestCommandOfEveryDeclaredFixParses(t *testing.T) {
 	target := remedy.Target{
 		Zone: "example.com", Workspace: "Shop", Host: "www.example.com", Name: "name", Pool: "app", Rule: "custom rule 1",
-		Site: []string{"www.example.com", "--path", "/api"}, Backend: []string{"--origin", "URL"}, Parts: []string{"www"},
+		Site: []string{"www.example.com", "--path", "/api"}, Backend: []string{"--origin", "URL"}, Parts: []string{"www"}, PHP: "127.0.0.1:9000",
 	}
 	checked := map[string]bool{}
 	for _, d := range problem.Declarations() {
