@@ -104,8 +104,11 @@ func TestTrafficLeavesADroppedBackend(t *testing.T) {
 				t.Errorf("the stream got %+v", got)
 			}
 		})
-		for range 4 {
+		for i := range 4 {
 			visitors.Go(func() {
+				// A request may use an old connection while another renews it, so no two arrive at once later.
+				n.post("/")
+				time.Sleep(time.Duration(i+1) * 100 * time.Millisecond)
 				for time.Since(start) < 190*time.Second {
 					sent := time.Since(start)
 					got := n.post("/")
