@@ -100,13 +100,19 @@ func TestPasswordCoversTheLongNameOnEveryBackend(t *testing.T) {
 		r.want(name, backend(paths(nil, pathOptions{"/admin": {Auth: ann}})),
 			"/index.php/admin=401 /Index.PHP/admin/a=401 /index.php%2Fadmin=401 /index.php/a=200")
 		r.want(name, backend(paths(ann, pathOptions{"/index.php/share": {Public: true}})),
-			"/index.php/share/a=200 /share/a=401 /index.php/a=401")
+			"/share/a=401 /index.php/a=401")
 		r.want(name, backend(paths(ann, pathOptions{"/index.php/share": {Public: true}, "/share/own": {Auth: users(t, "bob")}})),
 			"/index.php/share/own=401")
 	}
 	exempt := paths(nil, pathOptions{"/maintenance": {Auth: ann}, "/index.php/Maintenance": {Public: true}})
 	r.want("origin", r.origin(exempt), "/index.php/Maintenance=200 /maintenance=401")
 	r.want("PHP", r.php(exempt), "/index.php/Maintenance=401")
+	shared := paths(ann, pathOptions{"/index.php/share": {Public: true}})
+	r.want("origin", r.origin(shared), "/index.php/share/a=200")
+	r.want("PHP", r.php(shared), "/index.php/share/a=401")
+	service, signIn := namedPool("auth", r.refusesAnyone), paths(nil, pathOptions{"/admin": {Auth: &zone.Auth{Pool: "auth", Path: "/"}}})
+	r.want("origin", r.origin(service, signIn), "/admin=401 /index.php/admin=200")
+	r.want("PHP", r.php(service, signIn), "/index.php/admin=401")
 	front := paths(ann, pathOptions{"/index.php": {Public: true}})
 	r.want("PHP", r.php(front), "/index.php=200 /index.php/a=401")
 	r.want("origin", r.origin(front), "/index.php/a=200")

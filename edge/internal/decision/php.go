@@ -38,21 +38,24 @@ func (d *Decision) appendPHPNames(paths []string, r *Request) []string {
 	return paths
 }
 
-// liftedFromPHPNames returns the guards that the route's public prefix lifts from the other names of a
-// path, or nil. A public /index.php/share lifts the password that /share inherits.
-func (d *Decision) liftedFromPHPNames() []*sites.Guard {
-	if d.route.PublicPrefix == "" {
-		return nil
+// guardPHPNames requires the authentication of names, which come from appendPHPNames.
+//
+// An origin may have an unrelated page under such a name. So only passwords apply there, and a public
+// /index.php/share lifts the password of /share.
+func (d *Decision) guardPHPNames(names []string, lifted *sites.Guard) {
+	if d.route.PHP != nil {
+		d.requireAuthOf(names, lifted)
+		return
 	}
-	inherited := []*sites.Guard{d.route.Lifted}
-	short, namesPage := filepaths.WithoutFrontScript(d.route.PublicPrefix)
-	switch isPHP := d.route.PHP != nil; {
-	case isPHP && !namesPage: // a public /index.php would open every page
-		return nil
-	case !isPHP && namesPage: // the origin may have two pages there, so the password of /share itself goes too
-		return d.site.Guards(inherited, short, nil)
+	exempt := []*sites.Guard{lifted, d.route.Lifted}
+	if short, namesPage := filepaths.WithoutFrontScript(d.route.PublicPrefix); namesPage {
+		exempt = d.site.Guards(exempt, short, nil)
 	}
-	return inherited
+	for _, rule := range d.appendAuth(nil, names, exempt...) {
+		if rule.Action == sites.ActionBasicAuth {
+			d.requireAuth(rule)
+		}
+	}
 }
 
 // frontScript returns the path of the route's index.php, or "" if it has no PHP application.
