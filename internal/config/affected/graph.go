@@ -135,7 +135,7 @@ func (g *graph) addSite(host string, site *zone.LoadBalancer) {
 	}
 }
 
-// addHostHeader covers a site whose origin is a node, and which so forwards to another site.
+// addHostHeader links a site to the host in its Host header, because its origin may be a node.
 func (g *graph) addHostHeader(host string, h *zone.Headers) {
 	if h == nil {
 		return

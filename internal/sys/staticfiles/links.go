@@ -103,7 +103,9 @@ func (s *Store) lastLink(site Site, dir string, d *directory, exit *exitLink) *L
 		if nextExit == nil {
 			break
 		}
-		dir, d, exit = nextDir, next, nextExit
+		dir = nextDir
+		d = next
+		exit = nextExit
 	}
 	refusal := &LinkError{Link: dir + exit.link, Target: exit.target, Directory: d.writtenTarget(exit)}
 	if exit.rest == "" && path.Ext(exit.link) != "" { // a look at the target would reveal what is outside
