@@ -58,6 +58,10 @@ func UnknownCommand(cmd *cobra.Command, name string) error {
 
 // FlagError converts a flag parsing error to a usage error that describes the expected format.
 func FlagError(cmd *cobra.Command, err error) error {
+	// In "gdn site ad HOST --now", the flag is unknown only because the command is.
+	if parsed := cmd.Flags().Args(); cmd.Annotations[OnlyGroups] != "" && len(parsed) > 0 {
+		return UnknownCommand(cmd, parsed[0])
+	}
 	var invalid *pflag.InvalidValueError
 	if !errors.As(err, &invalid) {
 		return Usagef(cmd, "%s", err)

@@ -11,8 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/config/site"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -181,6 +183,9 @@ func authOptions() []*siteOption {
 		if users := t.auth().Users; len(users) == 1 && users[name] != "" {
 			return fmt.Errorf("%s is the last user; add another first, or remove the protection with --unset user", name)
 		}
+		if name != "" && t.auth().Users[name] == "" {
+			return t.userNotSet(name)
+		}
 		if name == "" {
 			t.auth().KeepAuthorization, t.auth().Realm = false, ""
 		}
@@ -214,6 +219,28 @@ func authOptions() []*siteOption {
 			(*optionInput).required, func(t *siteTarget, url string) { t.auth().SignIn = url }),
 		switchOption("public", prefixOnly, "exempt the path from authentication", func(t *siteTarget, on bool) { t.path.Public = on }),
 	}
+}
+
+// userNotSet returns the error for a user whom the target lacks. Another part of the site may admit them.
+func (t *siteTarget) userNotSet(name string) error {
+	hasUser := func(a *client.SiteAuth) bool { return a != nil && a.Users[name] != "" }
+	unset := "--unset " + remedy.Quote("user="+name)
+	var places, flags []string
+	if t.prefix != "" && hasUser(t.config.Auth) {
+		places = append(places, "the whole site")
+		flags = append(flags, unset)
+	}
+	for _, prefix := range slices.Sorted(maps.Keys(t.config.Paths)) {
+		if prefix != t.prefix && hasUser(t.config.Paths[prefix].Auth) {
+			places = append(places, prefix)
+			flags = append(flags, "--path", remedy.Quote(prefix), unset)
+		}
+	}
+	if places == nil {
+		return notSet(name, slices.Collect(maps.Keys(t.auth().Users)))
+	}
+	elsewhere := cmdutil.NotFoundError(fmt.Sprintf("%q is not set here, but is a user of %s", name, cmdutil.Join(places)))
+	return cmdutil.Hint(elsewhere, "to remove the user there, write %s", strings.Join(flags, " "))
 }
 
 func responseOptions() []*siteOption {
