@@ -62,7 +62,7 @@ func queryParameters() map[string]parameter {
 			"has changed since that response.", text},
 		"changed":      {"Include the zones that each version changed.", yes},
 		"open":         {"Only the changes that are queued or on trial.", yes},
-		"accepted":     {"Only the live entries of the last day whose harm was accepted or overridden, on one page.", yes},
+		"accepted":     {"Only the live entries of the last day whose harm was accepted or overridden, on one page. A new password or sign-in does not count.", yes},
 		"runs":         {"Of consecutive dynamic updates or their folds, list only the last.", yes},
 		"summaries":    {"Include the zones that each version changed, and a summary of its edits.", yes},
 		"entry":        {"Only the entry with this ID, and with its differences.", text},

@@ -30,6 +30,14 @@ func (g Guard) Name() string {
 	return g.Host + cmp.Or(g.Prefix, "/")
 }
 
+// Cause returns the name under which nodes report the requests that g turns away.
+func (g Guard) Cause() string {
+	if g.Host == "" {
+		return g.Name()
+	}
+	return AuthName(g.Host, g.Prefix)
+}
+
 // Of returns the guards of a published zone, which may be nil.
 func Of(z *zone.Zone) (all []Guard) {
 	if z == nil {

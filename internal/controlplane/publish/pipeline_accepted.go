@@ -6,12 +6,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/config/guards"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // This file records the harm that an author has accepted or overridden. It goes into the zone's audit
@@ -59,6 +61,10 @@ func (c *candidate) addAccepted(detail map[string]any, z snapshot.ZoneChange, qu
 	if len(parts) > 0 {
 		detail["accepted_predicted"] = true
 	}
+	hasOtherParts := len(parts) > len(harm) || len(c.overrides(z)) > 0
+	if !hasOtherParts && onlyRequireAuth(harm, model.ZoneIn(c.Snap, z.ID)) {
+		detail["accepted_only_auth"] = true
+	}
 	// A way back overrides guards as a matter of course, and a responder must not take it for the mistake.
 	isWayBack := c.rollback || (queued != nil && queued.Restores())
 	if !isWayBack {
@@ -79,6 +85,21 @@ func (c *candidate) addAccepted(detail map[string]any, z snapshot.ZoneChange, qu
 	if c.stored != nil {
 		detail["from_version"] = c.Live.Version
 	}
+}
+
+// onlyRequireAuth reports whether there are effects, and each is that visitors must pass a password or a
+// sign-in of z, which may be nil.
+func onlyRequireAuth(effects []evidence.ImpactEffect, z *zone.Zone) bool {
+	if len(effects) == 0 {
+		return false
+	}
+	causes := map[string]bool{}
+	for _, g := range guards.Of(z) {
+		causes[g.Cause()] = true
+	}
+	// A page that an edit exempts from a password has the same cause, but another kind.
+	isOther := func(e evidence.ImpactEffect) bool { return e.Kind != evidence.KindRequest || !causes[e.Cause] }
+	return !slices.ContainsFunc(effects, isOther)
 }
 
 // unpredictedHarm describes what an author has accepted if replay has predicted nothing.

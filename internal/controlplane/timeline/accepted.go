@@ -32,6 +32,8 @@ type Acceptance struct {
 	Share float64 `json:"accepted_share"` // the largest share of a host's traffic, if replay knows one
 	// Predicted is false if the author has only overridden a guard.
 	Predicted bool `json:"accepted_predicted"`
+	// OnlyAuth means that the only harm is a new password or sign-in, which is the purpose of the edit.
+	OnlyAuth bool `json:"accepted_only_auth"`
 	// These fields identify the entry. From is set for a rollback of all zones.
 	Change  string `json:"change"`
 	Version uint64 `json:"version"`
@@ -57,6 +59,7 @@ type AcceptanceStore interface {
 
 // Accepted returns up to page.Limit entries of the last day whose harm was accepted or overridden, and
 // that are still in effect. If ref is not empty, it selects a zone. The entries have Zone and Accepted.
+// It omits those that only require authentication, because undoing one opens a private page.
 func (t *Timeline) Accepted(ctx context.Context, p model.Principal, ref string, page model.Page) (entries []*Entry, _ error) {
 	page, err := model.CheckPage(page)
 	if err != nil {
@@ -85,7 +88,7 @@ func (t *Timeline) Accepted(ctx context.Context, p model.Principal, ref string, 
 	if err != nil {
 		return nil, err
 	}
-	all = slices.DeleteFunc(all, func(a Acceptance) bool { return !model.ScopeCoversRef(p.Scope, a.Zone) })
+	all = slices.DeleteFunc(all, func(a Acceptance) bool { return a.OnlyAuth || !model.ScopeCoversRef(p.Scope, a.Zone) })
 	listed := map[string]bool{}
 	for _, a := range inTurns(all)[:min(len(all), maxExamined)] {
 		if len(entries) == page.Limit {

@@ -27,6 +27,7 @@ last published edits. Until then, the output gives the number of nodes that have
 
 The output begins with what needs attention, each with its cause and a fix that you may use. It ends
 with the live changes of the last day whose harm was accepted or overridden, each with its undo.
+A new password or sign-in does not count as harm.
 
 Each zone has a publication state, a health and a delegation. It is failing if an origin, alias,
 certificate or function does not work, or if requests have been failing since a change. It is serving
