@@ -106,6 +106,8 @@ type Problem struct {
 	Message string    `json:"message"`          // explains how to fix the problem
 	// Cause is Message without its fix, if the two are known apart.
 	Cause string `json:"cause,omitempty"`
+	// Older is set only in a verbose plan or a dry run, and only for the zones that it changes.
+	Older bool `json:"older,omitzero" doc:"Whether the live content of the changed zone has this warning too."`
 	// ID identifies the zone unambiguously, since two zones may have the same name.
 	ID zone.ID `json:"-"`
 }

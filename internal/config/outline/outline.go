@@ -54,9 +54,24 @@ func (o *Outline) addObject(sites *Sites, edits zonediff.Edits) {
 		o.Add(e.Object.Title(), e.Text()+" DNS load balancer")
 	case isWhole && e.Object.Kind == zonediff.Pool:
 		o.Add(e.Object.Title(), e.Text()+" "+originsOf(e, "origin"))
+	case e.Object.Kind == zonediff.Ruleset:
+		o.Add(e.Object.Title(), blocksFirst(edits).Texts()...)
 	default:
 		o.Add(e.Object.Title(), edits.Texts()...)
 	}
+}
+
+// blocksFirst reorders the edits of a ruleset, so that those which are only counted hide no new or changed block.
+func blocksFirst(edits zonediff.Edits) zonediff.Edits {
+	var blocks, others zonediff.Edits
+	for _, e := range edits {
+		if rule, _ := e.After.(zone.Rule); rule.Action == zone.ActionBlock && !e.Moved {
+			blocks = append(blocks, e)
+		} else {
+			others = append(others, e)
+		}
+	}
+	return append(blocks, others...)
 }
 
 // Add adds phrases to a subject.

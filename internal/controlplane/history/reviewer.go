@@ -82,6 +82,7 @@ func (r *Reviewer) Plan(ctx context.Context, p model.Principal, req PlanRequest)
 		err = build.ConcealError(err)
 	}
 	if err == nil && req.Verbose {
+		r.builder.MarkOlderWarnings(&pre)
 		err = addObjects(pre.Plan, pre.Baseline(), pre.Snap, r.liveSource(ctx, pre.Saved), savedSource(pre.Built))
 	}
 	if namesEditors := req.Verbose || req.forApply; err == nil && (namesEditors || pre.AnyReview()) {

@@ -193,6 +193,7 @@ func (s *Changes) dryRun(ctx context.Context, p model.Principal, c *change.Chang
 	if err != nil {
 		return res, err
 	}
+	s.queue.merger.builder.MarkOlderWarnings(&mg.Preview)
 	mg.warnOfUncompared()
 	ofSaved, err := mg.savedWarnings(c)
 	if err != nil {

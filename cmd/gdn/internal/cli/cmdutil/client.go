@@ -88,7 +88,7 @@ func Collect[T any](ctx context.Context, limit int, list func(context.Context, a
 	return items, nil
 }
 
-// NextApply is the reminder, printed after each edit, that saved changes are not yet live.
+// NextApply is the reminder that saved changes are not yet live, if --now is no way to publish them.
 const NextApply = "not live yet: gdn status shows whether it can be published"
 
 func ZoneChoices(ctx context.Context, c *api.Client) (names []string, _ error) {

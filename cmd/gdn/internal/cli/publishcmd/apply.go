@@ -231,7 +231,7 @@ func (a *Publisher) printApplyPlan(ctx context.Context, c *api.Client, plan *api
 	if !a.IsBrief() || f.dryRun || !canSummarise(plan) {
 		return a.printPlan(a.reviewed, false)
 	}
-	a.printBriefPlan(ctx, c, plan)
+	a.printBriefPlan(ctx, c, a.reviewed)
 	a.printMissingEffects(plan, f.accept)
 	return nil
 }

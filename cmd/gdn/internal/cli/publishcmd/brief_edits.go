@@ -124,7 +124,12 @@ func (a *Publisher) itemsOf(ctx context.Context, c *api.Client, ch *client.Chang
 
 // printBriefPlan prints the edits of a plan that canSummarise, and its warnings.
 func (a *Publisher) printBriefPlan(ctx context.Context, c *api.Client, p *api.Plan) {
-	a.printEditedZones(ctx, c, p.Zones)
+	var mark string
+	if a.Now && p.Disruptive { // the first line stands for the one edit
+		mark = "! "
+	}
+	a.editsShown = true
+	a.Write(mark + strings.Join(editLines(ctx, c, p.Zones), "\n") + "\n")
 	a.warnOfPlan(p)
 }
 
@@ -139,7 +144,7 @@ func (a *Publisher) warnOfPlan(p *api.Plan) {
 	}
 	for _, w := range p.Warnings {
 		refusalFollows := w.Code == client.CodeReviewRequired || (w.Code == change.CodeExposure && !needsSecondPerson(p))
-		if refusalFollows {
+		if refusalFollows || a.restatesRequest(w) {
 			continue
 		}
 		z := changed[w.Zone]
@@ -156,15 +161,16 @@ func (a *Publisher) warnOfPlan(p *api.Plan) {
 	a.warningsShown = true
 }
 
-// localWarnings holds the codes of the warnings that matter only if their object is edited.
-var localWarnings = []string{"mail_policy_invalid", "mail_policy_duplicate", "ttl_differs", "origin_without_tls", "list_unused", "pool_unused"}
-
-// predates reports whether a warning is about something that z leaves as it is.
+// predates reports whether the live zone has a warning already, and z leaves its record, pool or list alone.
 func predates(w plan.Problem, z *plan.ZoneChange) bool {
-	if !slices.Contains(localWarnings, w.Code) || z.Action == plan.ActionAdd {
-		return false
-	}
-	return !slices.ContainsFunc(z.Objects, func(c plan.ObjectChange) bool { return objectLabel(z.Name, c) == w.Object })
+	isAboutEdit := func(c plan.ObjectChange) bool { return objectLabel(z.Name, c) == w.Object }
+	return w.Older && !slices.ContainsFunc(z.Objects, isAboutEdit)
+}
+
+// restatesRequest reports whether a warning says only what the command line does. An apply or a file can
+// contain a pause that its user does not know of.
+func (a *Publisher) restatesRequest(w plan.Problem) bool {
+	return a.Now && w.Code == "maintenance" && a.Command.Flags().Changed("maintenance")
 }
 
 // objectLabel returns the Object of a warning about c, if that is a record set, a pool or a list.

@@ -3,13 +3,8 @@ package publishcmd
 import (
 	"context"
 	"fmt"
-	"maps"
-	"net/http"
-	"reflect"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
@@ -22,7 +17,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
-	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // This file prints the end of a brief output: the checks, and the result with its undo.
@@ -232,10 +226,12 @@ func gapWarnings(p *api.Plan, tried bool) (warnings []string) {
 			warnings = append(warnings, fmt.Sprintf("%s; correct that, or drop the check with gdn check rm %s NAME --now", skipped, name))
 		}
 		// The options of a removed site do not matter. Replay has shown whether it had visitors.
-		// Likewise, a new page that matches no request takes nothing from them.
-		judgedAsAWhole := impact.Requests > 0 && (onlyRemovesSites(z) || onlyAddsPages(z))
+		judgedAsAWhole := impact.Requests > 0 && onlyRemovesSites(z)
 		if tried || judgedAsAWhole || !z.Disruptive || z.Action == plan.ActionAdd {
 			continue
+		}
+		if impact.Requests > 0 && onlyAddsContent(z) {
+			coverage = evidence.WithoutEdits(coverage)
 		}
 		if gap := zoneGap(impact, coverage, !onlyLimitsBodies(z)); gap != "" {
 			warnings = append(warnings, gap)
@@ -251,28 +247,6 @@ func onlyRemovesSites(z plan.ZoneChange) bool {
 	isSite := func(c plan.ObjectChange) bool { return c.Kind == kinds.LoadBalancer.ID }
 	remains := func(c plan.ObjectChange) bool { return c.After != nil }
 	return slices.ContainsFunc(z.Objects, isSite) && !slices.ContainsFunc(z.Objects, remains)
-}
-
-// onlyAddsPages reports whether z only gives sites new fixed responses that succeed.
-func onlyAddsPages(z plan.ZoneChange) bool {
-	for _, c := range z.Objects {
-		var before, after zone.LoadBalancer
-		if c.Kind != kinds.LoadBalancer.ID || json.Unmarshal(c.Before, &before) != nil || json.Unmarshal(c.After, &after) != nil {
-			return false
-		}
-		maps.DeleteFunc(after.Responses, func(path string, r zone.FixedResponse) bool {
-			_, existed := before.Responses[path]
-			return !existed && r.Status < http.StatusMultipleChoices
-		})
-		if !maps.Equal(before.Responses, after.Responses) {
-			return false
-		}
-		before.Responses, after.Responses = nil, nil
-		if !reflect.DeepEqual(before, after) {
-			return false
-		}
-	}
-	return len(z.Objects) > 0
 }
 
 // onlyLimitsBodies reports whether z only edits body limits. No check can test one, because it sends no body.

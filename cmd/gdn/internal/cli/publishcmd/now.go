@@ -8,6 +8,7 @@ import (
 	"net/http"
 
 	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
@@ -26,8 +27,9 @@ const NowUsage = "publish only this edit, and wait until the nodes serve it; if 
 
 const NowHelp = `
 
-With --now, the edit is checked against real traffic and published alone, or nothing changes. The exit
-codes are those of gdn change wait. Without it, the edit joins the zone's draft for gdn apply --safe.`
+With --now, the edit is checked against real traffic and published alone, or nothing changes. An edit
+marked ! can interrupt traffic. The exit codes are those of gdn change wait. Without --now, the edit
+joins the zone's draft for gdn apply --safe.`
 
 // AddNow gives a command --now, and the flags that need it.
 func (f *ChangeFlags) AddNow(a *Publisher, cmd *cobra.Command) {
@@ -67,6 +69,8 @@ type nowEdit struct {
 	edit client.Edit
 	// Vet, if set, can refuse the plan before anything is printed.
 	Vet func(*api.Plan) error
+	// Losses, if set, describes what the edit removes from the live form of an object.
+	Losses func(live jsontext.Value) []string
 	// result is that of the dry run. It gains the change once there is one.
 	result client.EditResult
 	// passesProtection is set once a person has agreed to publish without a saved protection.
@@ -92,15 +96,21 @@ func OperationEdit(zoneName string, op client.Operation) client.Edit {
 
 // SetNow publishes a whole object. value has the form of the kind's API routes.
 func (a *Publisher) SetNow(ctx context.Context, c *api.Client, zoneName string, k *kinds.Kind, name string, value any, f ChangeFlags) error {
+	edit, err := SetEdit(zoneName, k, name, value)
+	if err != nil {
+		return err
+	}
+	return a.PublishNow(ctx, c, edit, f)
+}
+
+// SetEdit returns the edit that SetNow publishes.
+func SetEdit(zoneName string, k *kinds.Kind, name string, value any) (client.Edit, error) {
 	if ruleset, isWrapped := value.(api.Ruleset); isWrapped {
 		value = ruleset.Rules
 	}
 	body, err := json.Marshal(value, json.Deterministic(true))
-	if err != nil {
-		return err
-	}
 	op := client.Operation{Op: string(change.Set), Kind: k.ID, Name: name, Value: body}
-	return a.PublishNow(ctx, c, OperationEdit(zoneName, op), f)
+	return OperationEdit(zoneName, op), err
 }
 
 func (n *nowEdit) Run(ctx context.Context) error {
@@ -160,6 +170,7 @@ func (n *nowEdit) preview(ctx context.Context) error {
 	}
 	n.a.warningsShown = true
 	n.warnOfSite()
+	n.warnOfLosses()
 	n.a.warnOfUnprovedNames(result.Plan)
 	return nil
 }
@@ -172,6 +183,18 @@ func (n *nowEdit) warnOfSite() {
 	n.a.NoteUnstripped(n.result.Site.Config)
 	n.a.WarnOfPHP(n.result.Site.Config)
 	n.a.WarnOfSite(&client.Site{Warnings: n.result.Warnings}, SiteOutput{Publishes: true})
+}
+
+// warnOfLosses prints the Losses of the edited object. A token that may not read gets none.
+func (n *nowEdit) warnOfLosses() {
+	if n.Losses == nil || n.a.JSON {
+		return
+	}
+	for _, object := range n.result.Plan.Zones[0].Objects {
+		for _, loss := range n.Losses(object.Before) {
+			n.a.Notef("warning: %s\n", loss)
+		}
+	}
 }
 
 // checkBeforeDiscard returns what would stop the previewed edit once a conflicting draft is gone. A discard

@@ -157,20 +157,6 @@ func (a *Publisher) PrintSiteJSON(result any, o SiteOutput) error {
 	return a.PrintJSON(result)
 }
 
-func (a *Publisher) PrintNotLive(zoneName string, o SiteOutput) {
-	c, err := a.Client()
-	switch {
-	case o.DryRun:
-		a.Notef("dry run: nothing was changed\n")
-	case o.Publishes:
-		a.Printf("\n")
-	case err == nil && requiresReview(a.Command.Context(), c):
-		a.Printf("not live yet; %s\n", a.Offer(remedy.RequestReview, remedy.ReviewCommand(zoneName)))
-	default:
-		a.Printf("not live yet: gdn apply --safe publishes it, if your token may publish\n")
-	}
-}
-
 // ShellHost quotes a wildcard for a command that the user may paste.
 func ShellHost(host string) string {
 	if strings.HasPrefix(host, "*") {

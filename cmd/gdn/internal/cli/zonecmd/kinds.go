@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
@@ -20,23 +22,36 @@ func (a *Commands) RulesCommand() *cobra.Command {
 	size := func(r api.Ruleset) string { return kinds.Ruleset.Describe(r.Rules) }
 	cmd := objectCommand(a, objects[api.Ruleset, api.Ruleset]{
 		verb: "rules", short: "Manage the ruleset of each request phase", kind: kinds.Ruleset.Kind,
-		size: size, summary: size, check: requireRules, notes: matchNotes, losses: removedRules,
+		size: size, summary: size, check: requireRules, notes: matchNotes, losses: removedSavedRules, liveLosses: removedLiveRules,
 		warnings: func(r api.Ruleset) []api.Problem { return r.Warnings },
 	})
 	cmd.AddCommand(a.rulesTestCommand())
 	return cmd
 }
 
-// removedRules names the saved rules that a file lacks. A colleague may have added them since it was written.
-func removedRules(was, now api.Ruleset) (losses []string) {
-	for _, old := range was.Rules {
+func removedSavedRules(was, now api.Ruleset) []string {
+	return removedRules(was.Rules, now.Rules, "if a live or saved site needs it, add it again before anyone applies")
+}
+
+func removedLiveRules(live jsontext.Value, now api.Ruleset) []string {
+	var was []zone.Rule
+	if json.Unmarshal(live, &was) != nil { // the phase has no rules yet
+		return nil
+	}
+	return removedRules(was, now.Rules, "if a site needs it, add it to the file and repeat the command")
+}
+
+// removedRules names the rules that a file lacks. A colleague may have added them since it was written.
+// fix follows the name of a protection.
+func removedRules(was, now []zone.Rule, fix string) (losses []string) {
+	for _, old := range was {
 		isSame := func(r zone.Rule) bool { return r.Action == old.Action && r.Expression == old.Expression }
-		if slices.ContainsFunc(now.Rules, isSame) {
+		if slices.ContainsFunc(now, isSame) {
 			continue
 		}
 		loss := fmt.Sprintf("the file removes the rule `%s if %s`", old.Action, safetext.Visible(old.Expression))
 		if exposure.Protects(old.Action) {
-			loss += "; if a live or saved site needs it, add it again before anyone applies"
+			loss += "; " + fix
 		}
 		losses = append(losses, loss)
 	}
@@ -105,7 +120,7 @@ func (a *Commands) CacheCommand() *cobra.Command {
 			if a.JSON {
 				return a.PrintJSON(now)
 			}
-			a.Printf("%s: cache policy replaced; %s\n", args[0], cmdutil.NextApply)
+			a.Printf("%s: cache policy replaced; %s\n", args[0], a.NotLive())
 			return nil
 		},
 	})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
@@ -32,6 +33,8 @@ type objects[T, S any] struct {
 	warnings func(T) []api.Problem
 	// losses, if set, describes the parts of a saved object that its replacement lacks.
 	losses func(was, now T) []string
+	// liveLosses is like losses for --now. It receives the live object as a plan has it.
+	liveLosses func(live jsontext.Value, now T) []string
 	// size describes an object briefly, as in "3 items". summary does the same for a listing entry.
 	size    func(T) string
 	summary func(S) string
@@ -92,7 +95,7 @@ func objectCommand[T, S any](a *Commands, k objects[T, S]) *cobra.Command {
 				}
 			}
 			if a.Now {
-				return a.SetNow(cmd.Context(), c, args[0], k.kind, args[1], v, f)
+				return k.setNow(cmd.Context(), a, c, args, v, f)
 			}
 			var was *T
 			if k.losses != nil {
@@ -120,7 +123,7 @@ func objectCommand[T, S any](a *Commands, k objects[T, S]) *cobra.Command {
 			if k.kind.Naming == kinds.ByHost {
 				name = Absolute(args[0], name)
 			}
-			a.Printf("%s: %s %s has %s; %s\n", args[0], k.kind.Noun, name, k.size(*now), cmdutil.NextApply)
+			a.Printf("%s: %s %s has %s; %s\n", args[0], k.kind.Noun, name, k.size(*now), a.NotLive())
 			return nil
 		},
 	})
@@ -148,13 +151,26 @@ func objectCommand[T, S any](a *Commands, k objects[T, S]) *cobra.Command {
 			if err := k.on(c).Delete(cmd.Context(), args[0], args[1], api.WriteOptions{}); err != nil {
 				return err
 			}
-			a.Printf("%s: removed %s %s; %s\n", args[0], k.kind.Noun, args[1], cmdutil.NextApply)
+			a.Printf("%s: removed %s %s; %s\n", args[0], k.kind.Noun, args[1], a.NotLive())
 			return nil
 		},
 	}
 	f.AddNow(a.Publisher, set)
 	f.AddNow(a.Publisher, remove)
 	return cmdutil.Group(k.verb, k.short, set, list, show, remove)
+}
+
+// setNow publishes v as the object args[1] of the zone args[0].
+func (k objects[T, S]) setNow(ctx context.Context, a *Commands, c *api.Client, args []string, v T, f publishcmd.ChangeFlags) error {
+	edit, err := publishcmd.SetEdit(args[0], k.kind, args[1], v)
+	if err != nil {
+		return err
+	}
+	n := a.NewNowEdit(c, edit, f)
+	if k.liveLosses != nil {
+		n.Losses = func(live jsontext.Value) []string { return k.liveLosses(live, v) }
+	}
+	return n.Run(ctx)
 }
 
 // print lists the objects of the zone args[0], or prints the one named args[1].

@@ -58,7 +58,7 @@ func (a *Commands) SettingsCommand() *cobra.Command {
 			if a.JSON {
 				return a.PrintJSON(now)
 			}
-			a.Printf("%s: settings changed; %s\n", args[0], cmdutil.NextApply)
+			a.Printf("%s: settings changed; %s\n", args[0], a.NotLive())
 			return nil
 		},
 	})

@@ -1,0 +1,69 @@
+package publishcmd
+
+import (
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
+)
+
+// This file words the end of a command that has only saved its edit.
+
+// draftNotice does not advise repeating the command with --now. After two related edits, that would
+// fail or publish only one of them. Nor does it advise a blind apply, which publishes colleagues' drafts.
+const draftNotice = "not live yet: without --now, edits wait in the zone's draft; gdn plan -v shows all that gdn apply --safe would publish"
+
+// NotLive returns the reminder that a saved edit is not live, with a next step that the user can take.
+func (a *Publisher) NotLive() string {
+	hasNow := a.Command.Flags().Lookup("now") != nil
+	if me := a.user(); hasNow && publishesAlone(me) {
+		return draftNotice
+	}
+	return cmdutil.NextApply
+}
+
+// user returns who runs the command, or nil. The edit has succeeded, so an error must not hide that.
+func (a *Publisher) user() *client.Whoami {
+	c, err := a.Client()
+	if err != nil {
+		return nil
+	}
+	me, _ := c.Whoami(a.Command.Context())
+	return me
+}
+
+// publishesAlone reports whether a user, who may be nil, can plan and publish without a second person.
+func publishesAlone(me *client.Whoami) bool {
+	switch {
+	case me == nil, me.RequireReview:
+		return false
+	case me.Scope != nil:
+		mayPlan := slices.Contains(me.Scope.Actions, string(model.TokenPlan))
+		return mayPlan && slices.Contains(me.Scope.Actions, string(model.TokenPublish))
+	}
+	return me.Operator || (me.AdminPublish && me.Role == string(model.RoleAdmin))
+}
+
+// NoteDraft prints NotLive for a person. Scripts may read every line of the commands that call it.
+func (a *Publisher) NoteDraft() {
+	if a.Interactive() {
+		a.Printf("%s\n", a.NotLive())
+	}
+}
+
+// PrintNotLive ends a command that edits a site or check.
+func (a *Publisher) PrintNotLive(zoneName string, o SiteOutput) {
+	c, err := a.Client()
+	switch {
+	case o.DryRun:
+		a.Notef("dry run: nothing was changed\n")
+	case o.Publishes:
+		a.Printf("\n")
+	case err == nil && requiresReview(a.Command.Context(), c):
+		a.Printf("not live yet; %s\n", a.Offer(remedy.RequestReview, remedy.ReviewCommand(zoneName)))
+	default:
+		a.Printf("%s\n", a.NotLive())
+	}
+}

@@ -1,0 +1,58 @@
+package build
+
+import (
+	"slices"
+
+	"github.com/guardyn-edge/guardyn/internal/config/recordcheck"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/snapshot"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// MarkOlderWarnings sets Older on those warnings of the changed zones that their live content has too.
+//
+// For example, the CNAME "old" has long been dangling, and an edit removes the target of the CNAME
+// "shop". The edit touches neither record, but only the warning about "shop" is news to its author.
+// This validates the zones a second time, so call it only for a plan that a person may read.
+func (s *Builder) MarkOlderWarnings(pre *Preview) {
+	warned := map[zone.Name]bool{}
+	for _, w := range pre.Plan.Warnings {
+		warned[w.Zone] = true
+	}
+	live := map[zone.ID]*zone.Zone{}
+	for _, z := range pre.Plan.Zones {
+		if before := model.ZoneIn(pre.Old, z.ID); before != nil && warned[z.Name] {
+			live[z.ID] = before
+		}
+	}
+	if len(live) == 0 {
+		return
+	}
+	known := map[snapshot.Problem]bool{}
+	for _, w := range s.liveWarnings(pre.Saved, live) {
+		known[w] = true
+	}
+	for i, w := range pre.Plan.Warnings {
+		pre.Plan.Warnings[i].Older = known[w]
+	}
+}
+
+// liveWarnings returns the warnings that some live zones would get if they were saved as they are.
+func (s *Builder) liveWarnings(r *Saved, live map[zone.ID]*zone.Zone) []snapshot.Problem {
+	zones := slices.Clone(r.Zones)
+	for i, in := range zones {
+		if z := live[in.Zone.ID]; z != nil {
+			zones[i].Zone = z
+		}
+	}
+	in := snapshot.Input{IsTopLevel: recordcheck.IsTopLevel, Zones: zones, Now: s.clock.Now(), AllowedOrigins: s.allowedOrigins, Live: r.Old}
+	isListed := func(z *zone.Zone, _ string) bool { return live[z.ID] != nil }
+	// The shared builder would lose what it knows of the saved zones.
+	built := new(snapshot.Builder).Compose(in, snapshot.Sources{Saved: isListed, Owners: r.Deleted, Only: r.Only})
+	return slices.Concat(
+		built.Warnings(),
+		s.certificateWarnings(r, slices.Collect(built.Selected())),
+		r.grantWarnings(built),
+		s.childWarnings(built, r.Old),
+	)
+}
