@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -228,6 +229,31 @@ func TestIntegrationPromotionLosesApply(t *testing.T) {
 	r.wantTXT("after", true)
 	r.wantTXT("lost", false)
 	r.wantOutput(r.gdn("status"), allServed)
+}
+
+// The dead node may be the only one that knows of a lost version.
+func TestIntegrationEmptyNodeWaitsForADeadOneAfterAPromotion(t *testing.T) {
+	t.Parallel()
+	r := newReplicated(t)
+	r.awaitSQL(r.primary, `SELECT replay_lsn = pg_current_wal_lsn() FROM pg_stat_replication`)
+	r.control.Kill()
+	for _, n := range r.nodes {
+		n.process.Kill()
+	}
+	r.promote()
+	r.startControl()
+	empty := r.nodes[0]
+	if err := os.RemoveAll(empty.dir); err != nil {
+		t.Fatal(err)
+	}
+	empty.start()
+
+	r.awaitObstacle(r.apiAddr, "nodes_unreported")
+	r.awaitResponse("http://"+empty.admin+"/readyz", http.StatusServiceUnavailable, "--bump-epoch")
+	r.gdn("recover", "--bump-epoch")
+	r.awaitResponse("http://"+empty.admin+"/readyz", http.StatusOK, "")
+	r.nodes = r.nodes[:1]
+	r.wantTXT("first", true)
 }
 
 func TestIntegrationSwitchover(t *testing.T) {
