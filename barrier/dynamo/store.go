@@ -94,6 +94,7 @@ func (o Options) check() error {
 	}{
 		{"clock skew", o.ClockSkew},
 		{"request timeout", o.RequestTimeout},
+		{"read timeout", o.ReadTimeout},
 		{"transfer timeout", o.TransferTimeout},
 		{"poll", o.Poll},
 	} {

@@ -97,8 +97,8 @@ func TestIntegrationOpenRefusesAForeignTable(t *testing.T) {
 }
 
 func TestIntegrationOpenRefusesOptions(t *testing.T) {
-	_, err := dynamo.Open(t.Context(), testdynamo.Client(t), dynamo.Options{Cohort: "a#b", ClockSkew: -time.Second})
-	for _, want := range []string{"table name is required", `cohort "a#b" must be`, "clock skew is -1s"} {
+	_, err := dynamo.Open(t.Context(), testdynamo.Client(t), dynamo.Options{Cohort: "a#b", ClockSkew: -time.Second, ReadTimeout: -time.Minute})
+	for _, want := range []string{"table name is required", `cohort "a#b" must be`, "clock skew is -1s", "read timeout is -1m0s"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("error = %v, want %q in it", err, want)
 		}
