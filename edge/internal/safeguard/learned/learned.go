@@ -337,9 +337,6 @@ func (l *List) fullest() (fullest section) {
 	return fullest
 }
 
-// areas is the number of buckets for Entry.area.
-const areas = 128
-
 // area is the same for the entries of one name, method and first path segment. All missing pages
 // share one, because scanners ask for many.
 func (e *Entry) area() uint64 {
@@ -347,7 +344,7 @@ func (e *Entry) area() uint64 {
 		return 0
 	}
 	segment, _, _ := strings.Cut(strings.TrimPrefix(e.Path, "/"), "/")
-	return maphash.Comparable(seed, [...]string{e.Name, e.Method, segment}) % areas
+	return maphash.Comparable(seed, [...]string{e.Name, e.Method, segment})
 }
 
 // leastNeeded returns an entry of the largest area of a section, so that a busy part of a site does
@@ -358,7 +355,7 @@ func (l *List) leastNeeded(s section) *Entry {
 		area uint64
 	}
 	candidates := make([]candidate, 0, l.counts[s])
-	var sizes [areas]int
+	sizes := map[uint64]int{}
 	for _, e := range l.entries {
 		if e.section() == s {
 			c := candidate{e, e.area()}
