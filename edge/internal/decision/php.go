@@ -19,9 +19,6 @@ func PHP(d *Decision) *zone.PHP { return d.php }
 // /admin, on any backend, because an origin can run PHP too. On a route with PHP, /a/ is also /a/index.php.
 func (d *Decision) appendPHPNames(paths []string, r *Request) []string {
 	for _, path := range paths {
-		if !filepaths.HasFrontScript(path) {
-			continue
-		}
 		if short, ok := filepaths.WithoutFrontScript(path); ok {
 			paths = append(paths, short)
 		}
