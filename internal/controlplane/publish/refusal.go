@@ -85,7 +85,7 @@ func (r *refusal) asReason(d *draft, c *change.Change) *change.Reason {
 // errRolledBack returns the reason for refusing a repetition. missing holds all the effects that the
 // author has to accept, and is nil if the author may not.
 func errRolledBack(missing []evidence.ImpactEffect) *change.Reason {
-	const text = "the change repeats an edit that was rolled back; "
+	const text = "the change repeats an edit that was rolled back or undone; "
 	if missing == nil {
 		return change.Because(change.CodeRolledBack, text+"publish a different value, or ask an operator, or use a token with the action republish")
 	}

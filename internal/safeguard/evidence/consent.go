@@ -119,7 +119,7 @@ func Repetitions(zones []plan.ZoneChange) (effects []ImpactEffect) {
 		if z.Repeat != "" {
 			effects = append(effects, ImpactEffect{
 				ID: z.Repeat, Accept: z.Repeat, Kind: KindRepeat, Zone: z.Name.String(), Name: z.Name.String(),
-				Before: "an edit that was rolled back", After: "published again", Harmful: true,
+				Before: "an edit that was rolled back or undone", After: "published again", Harmful: true,
 			})
 		}
 	}

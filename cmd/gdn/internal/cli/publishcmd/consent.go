@@ -171,7 +171,7 @@ func directoryRefusal(effects []client.ImpactEffect) error {
 func consentRefusal(operation string, needed, missing []client.ImpactEffect, accepted []string) *api.Error {
 	harm := slices.DeleteFunc(slices.Clone(missing), isRepetition)
 	if len(harm) == 0 {
-		detail := fmt.Sprintf("This %s repeats an edit that was rolled back; nothing was published.", operation)
+		detail := fmt.Sprintf("This %s repeats an edit that was rolled back or undone; nothing was published.", operation)
 		return &api.Error{Status: http.StatusConflict, Code: "rolled_back", Detail: detail}
 	}
 	detail := fmt.Sprintf("Replay predicts %s that this %s does not accept; nothing was published.", cmdutil.Count(len(harm), "harmful effect"), operation)
@@ -186,7 +186,7 @@ func consentRefusal(operation string, needed, missing []client.ImpactEffect, acc
 		}
 	}
 	if len(harm) < len(missing) {
-		detail += " It also repeats an edit that was rolled back."
+		detail += " It also repeats an edit that was rolled back or undone."
 	}
 	return &api.Error{Status: http.StatusConflict, Code: "consent_required", Detail: detail}
 }
