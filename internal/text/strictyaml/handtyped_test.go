@@ -38,6 +38,7 @@ func TestProblemsNameTheFix(t *testing.T) {
 		`b: "open`: "closing quote", "b: [1, 2": "closing bracket", "b: *none": "earlier anchor",
 		"  b: x": "align", "b:x": "a space", "<<<<<<< HEAD": "conflict", "b: &x [*x]": "itself",
 		"b: &x {<<: *x}": "itself", "b: [&x ! y, *x]": "tags", "b: [&x 010, *x]": "leading zeros",
+		"```": "Markdown code block", "```yaml": "Markdown code block",
 		"<<: {c: 1, c: 2}": "already defined", "b: {<<: {}, <<: {}}": "one merge key",
 	} {
 		p := strictyaml.Read([]byte("a: 1\n" + line + "\n")).Problems()

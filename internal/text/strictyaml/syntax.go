@@ -26,6 +26,7 @@ var causes = []struct {
 	{regexp.MustCompile(`^[ -]*\t`), "YAML does not allow a tab in indentation; use spaces"},
 	{regexp.MustCompile(`^ *\x{a0}|:\x{a0}`), noBreakMessage},
 	{regexp.MustCompile(`^(<{7}|={7}|>{7})`), "this is a merge conflict marker; resolve the conflict"},
+	{regexp.MustCompile("^ *```"), "this line starts or ends a Markdown code block; remove the lines that start with ```"},
 	{regexp.MustCompile(`^%`), "unsupported directive; remove it, or write %YAML 1.2 followed by a line with ---"},
 	{regexp.MustCompile(`(^|[{,])\s*[@*]\S*:(\s|$)`), `a key that starts with @ or * needs quotes, as in "@": or "*.dev":`},
 	{
