@@ -74,11 +74,17 @@ func TestHookLeavesAManagedHostManaged(t *testing.T) {
 			f.matches("tls show example.com", "managed")
 			f.wantNoDraft()
 		}
+
+		// Until the first issue, only the hook can renew the host.
+		f.renew(45)
 		renewed := f.issue(60, "www.example.com")
-		f.succeeds(renewed.publish() + f.isRefused(renewed.publish(), "has a managed certificate"))
+		f.matches(renewed.publish(), "stays managed", "uploading a certificate valid until")
+		f.presents(renewed)
+		f.matches("tls show example.com", "managed")
+		f.wantNoDraft()
+		f.isRefused(f.first.publish(), "already has a newer certificate", "a certificate valid until")
 		f.presents(renewed)
 
-		f.succeeds("tls add example.com www --managed --now")
 		f.succeeds(renewed.publish() + " --force")
 		f.matches("tls show example.com", "!managed")
 
@@ -87,5 +93,15 @@ func TestHookLeavesAManagedHostManaged(t *testing.T) {
 		token := regexp.MustCompile(`gdn_\S+`).FindString(f.succeeds("token create hook --zone example.com --allow edit,publish"))
 		first := strings.Replace(f.issue(60, "new.example.com").publish(), " www ", " new ", 1)
 		f.succeeds(first + " --token-file " + f.saveFile("token", token))
+	})
+}
+
+func TestHookDoesNotPublishADraftThatMakesItsHostManaged(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startUploadFleet(t)
+		f.succeeds("tls add example.com www --managed")
+		f.isRefused(f.issue(60, "www.example.com").publish())
+		f.presents(f.first)
+		f.matches("tls status", "no managed certificate is published")
 	})
 }

@@ -43,7 +43,8 @@ leaves this machine unencrypted. Decrypting it requires the matching identity, w
 The edit is saved, and gdn apply --safe publishes it. With --now, the command publishes only this
 certificate, and waits until the nodes serve it. Repeating that changes nothing. If the certificate has
 the names of the served one and expires later, the change is a renewal, which outlasts the rollback of
-other changes. An older certificate needs consent, and so does one that replaces a managed certificate.
+other changes. An older certificate needs consent, and so does one that replaces an issued managed
+certificate. Before the first issue, it renews a managed host's fallback, and --force ends the management.
 See docs/guide/tls.md for certbot, lego and mkcert.
 
 With --managed, nothing is uploaded. Once that is published, the control plane obtains a certificate
@@ -73,13 +74,18 @@ with ACME and keeps renewing it. A certificate that was uploaded earlier is serv
 			}
 			saved, _, err := c.TLSHost(cmd.Context(), args[0], args[1])
 			guardsManaged := err == nil && saved.Managed && !force
-			repeatsFallback := guardsManaged && sameCertificate(*saved, host)
-			// A hook must not publish a colleague's draft that makes the host managed.
-			if repeatsFallback && (!f.publish || isPublished(cmd.Context(), c, args[0], args[1], *saved)) {
-				host.Managed, host.Challenge = true, saved.Challenge
-				if !a.JSON {
-					a.Notef("note: %s stays managed, with this certificate as its fallback; --force ends that\n", name)
+			isFallback := guardsManaged && sameCertificate(*saved, host)
+			var isIssued bool
+			if guardsManaged && f.publish && !isFallback {
+				if isIssued, err = hasIssuedCertificate(cmd.Context(), c, args[0], name); err != nil {
+					return err
 				}
+				// Until the first issue, nodes serve the fallback, and only an upload can renew it.
+				isFallback = saved.Certificate != "" && !isIssued
+			}
+			// A hook must not publish a colleague's draft that makes the host managed.
+			if isFallback && (!f.publish || isPublished(cmd.Context(), c, args[0], args[1], *saved)) {
+				host.Managed, host.Challenge = true, saved.Challenge
 			}
 			isSaved := err == nil && !force && sameUpload(*saved, host, recipient)
 			if isSaved {
@@ -88,9 +94,10 @@ with ACME and keeps renewing it. A certificate that was uploaded earlier is serv
 			// With --json, the result is always a change, which says if it had no effect.
 			maySkip := f.publish && isSaved && !a.JSON
 			isServed := maySkip && nodesServe(cmd.Context(), c, args[0], args[1], host)
-			mayEndManaged := guardsManaged && !host.Managed
+			// The first upload for a host that has no certificate yet needs no consent.
+			mayEndManaged := guardsManaged && !host.Managed && (saved.Certificate != "" || isIssued)
 			if f.publish && !isServed && mayEndManaged {
-				f.Accept, err = a.consentToUnmanage(cmd.Context(), c, args[0], name, *saved, host, f.ChangeFlags)
+				f.Accept, err = a.consentToUnmanage(cmd.Context(), name, *saved, host, f.ChangeFlags)
 				if err != nil {
 					return err
 				}
@@ -98,6 +105,7 @@ with ACME and keeps renewing it. A certificate that was uploaded earlier is serv
 			if f.publish && !isServed {
 				return a.publishUpload(cmd.Context(), c, args[0], args[1], host, saved, f.ChangeFlags)
 			}
+			a.noteFallback(name, host)
 			if isSaved {
 				if a.JSON {
 					return a.PrintJSON(saved)
@@ -233,6 +241,11 @@ func certificateEnd(h zone.TLSHost) string {
 	if h.Managed {
 		return "a managed certificate"
 	}
+	return uploadEnd(h)
+}
+
+// uploadEnd is like certificateEnd, but describes the fallback of a managed host.
+func uploadEnd(h zone.TLSHost) string {
 	block, _ := pem.Decode([]byte(h.Certificate))
 	if block == nil {
 		return "no certificate"

@@ -35,34 +35,42 @@ func (a *Commands) publishUpload(ctx context.Context, c *api.Client, zoneName, h
 	// A hook with stale files must not replace what someone has uploaded since.
 	isStale := saved != nil && isOlderUpload(next, *saved)
 	if isStale && !f.AcceptDisruption && isPublished(ctx, c, zoneName, host, *saved) {
-		effect := publishcmd.RemovalEffect(name, certificateEnd(*saved), certificateEnd(next), saved.Certificate, next.Certificate)
+		effect := publishcmd.RemovalEffect(name, uploadEnd(*saved), uploadEnd(next), saved.Certificate, next.Certificate)
 		refusal := fmt.Errorf("%s already has a newer certificate; nothing was published", name)
 		f.Accept, err = a.ConsentInstead(ctx, refusal, []client.ImpactEffect{effect}, f.Accept)
 		if err != nil {
 			return err
 		}
 	}
+	a.noteFallback(name, next)
 	if !a.JSON {
-		a.Printf("%s: uploading %s\n", name, certificateEnd(next))
+		a.Printf("%s: uploading %s\n", name, uploadEnd(next))
 	}
 	return a.publishTLSHost(ctx, c, zoneName, host, next, f)
 }
 
+// noteFallback explains an upload that leaves its host managed.
+func (a *Commands) noteFallback(host string, next zone.TLSHost) {
+	if next.Managed && !a.JSON {
+		a.Notef("note: %s stays managed, with this certificate as its fallback; --force ends that\n", host)
+	}
+}
+
+// hasIssuedCertificate reports whether a CA has issued a managed certificate for host.
+func hasIssuedCertificate(ctx context.Context, c *api.Client, zoneName, host string) (bool, error) {
+	managed, err := listCertificates(ctx, c, zoneName, false)
+	if err != nil {
+		return false, fmt.Errorf("read the managed certificate of %s: %w", host, err)
+	}
+	isIssued := func(s client.Certificate) bool { return strings.EqualFold(s.Host, host) && !s.NotAfter.IsZero() }
+	return slices.ContainsFunc(managed, isIssued), nil
+}
+
 // consentToUnmanage keeps a forgotten hook from ending the automatic renewals of a managed host. It
-// returns the accepted effects. The first upload for a host that has no certificate yet needs no consent.
-func (a *Commands) consentToUnmanage(ctx context.Context, c *api.Client, zoneName, host string, saved, next zone.TLSHost, f publishcmd.ChangeFlags) ([]string, error) {
+// returns the accepted effects.
+func (a *Commands) consentToUnmanage(ctx context.Context, host string, saved, next zone.TLSHost, f publishcmd.ChangeFlags) ([]string, error) {
 	if f.AcceptDisruption {
 		return f.Accept, nil
-	}
-	if saved.Certificate == "" {
-		issued, err := listCertificates(ctx, c, zoneName, false)
-		if err != nil {
-			return nil, fmt.Errorf("read the managed certificate of %s: %w", host, err)
-		}
-		isIssued := func(s client.Certificate) bool { return strings.EqualFold(s.Host, host) && !s.NotAfter.IsZero() }
-		if !slices.ContainsFunc(issued, isIssued) {
-			return f.Accept, nil
-		}
 	}
 	effect := publishcmd.RemovalEffect(host, certificateEnd(saved), certificateEnd(next)+", without automatic renewal", next.Certificate)
 	refusal := fmt.Errorf("%s has a managed certificate, so it needs no hook; nothing was published", host)
@@ -74,7 +82,8 @@ func (a *Commands) consentToUnmanage(ctx context.Context, c *api.Client, zoneNam
 func isOlderUpload(next, current zone.TLSHost) bool {
 	offered, _ := certfile.Certificates([]byte(next.Certificate))
 	served, _ := certfile.Certificates([]byte(current.Certificate))
-	if current.Managed || len(offered) == 0 || len(served) == 0 {
+	endsManagement := current.Managed && !next.Managed // that has a consent of its own
+	if endsManagement || len(offered) == 0 || len(served) == 0 {
 		return false
 	}
 	return offered[0].NotAfter.Before(served[0].NotAfter) && !offered[0].NotBefore.After(served[0].NotBefore)
