@@ -142,7 +142,17 @@ func UndialedPools(z *zone.Zone) map[string]bool {
 func Serves(z *zone.Zone, host zone.Name) bool {
 	for name, b := range z.LoadBalancers {
 		covers := name.IsWildcard() && host.Parent().Under(name.Parent())
-		matches := name == host || covers || slices.Contains(b.RedirectFrom, host)
+		if covers && !b.DNSOnly {
+			return true
+		}
+	}
+	return ServesByName(z, host)
+}
+
+// ServesByName is like Serves, but ignores the wildcard sites above host.
+func ServesByName(z *zone.Zone, host zone.Name) bool {
+	for name, b := range z.LoadBalancers {
+		matches := name == host || slices.Contains(b.RedirectFrom, host)
 		if matches && !b.DNSOnly {
 			return true
 		}

@@ -111,11 +111,12 @@ func (s *Previews) checkDestinations(ctx context.Context, change Sides, impact *
 	return slices.Concat(diverted, ofTargets, warnings), ctx.Err()
 }
 
-func (s *Previews) nodeAddresses(ctx context.Context) (all []netip.Addr, _ error) {
+// nodeAddresses returns the addresses of each node that has reported some.
+func (s *Previews) nodeAddresses(ctx context.Context) (all [][]netip.Addr, _ error) {
 	nodes, err := s.nodes.Active(ctx)
 	for i := range nodes {
-		if build := model.BuildOf(&nodes[i]); build != nil {
-			all = append(all, build.Addresses...)
+		if build := model.BuildOf(&nodes[i]); build != nil && len(build.Addresses) > 0 {
+			all = append(all, build.Addresses)
 		}
 	}
 	return all, err

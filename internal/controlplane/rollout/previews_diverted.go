@@ -24,7 +24,7 @@ const listedDiversions = 20
 // diversions finds the names that a change newly leads to nodes which do not serve them.
 type diversions struct {
 	live, next hostedZones
-	nodes      []netip.Addr
+	nodes      [][]netip.Addr // the addresses of each node
 }
 
 func (d diversions) effects(edited []*zone.Zone) (all []evidence.ImpactEffect) {
@@ -82,18 +82,35 @@ func (d diversions) find(z hostedZone, set []zone.Record) (to zone.Name, diverte
 	records := before.Exact(r.Name)
 	wasServed := slices.ContainsFunc(records, func(old zone.Record) bool { return old.Proxied })
 	worked := wasServed || (records != nil && d.ledElsewhere(r.Name))
-	return to, worked && !balancer.Serves(z.config, r.Name)
+	if !worked {
+		return to, false
+	}
+	// A name's own record has kept it out of a wildcard (RFC 4592 §2.2.1). So a wildcard site is meant
+	// for it only if the change gives that record its target.
+	hasNewTarget := withOtherTargets(set, before.Set(r.Name, r.Type)) != nil
+	if hasNewTarget {
+		return to, !balancer.Serves(z.config, r.Name)
+	}
+	return to, !balancer.ServesByName(z.config, r.Name)
 }
 
-// ledElsewhere reports whether a name leads to a machine other than a node in the live version. What
-// already runs on a node's machine, such as a mail server, keeps its address.
+// ledElsewhere reports whether proxying would take a name from its servers in the live version. It would
+// not if every node has one of the name's addresses. A mail server on the machine of the only node
+// stays reachable, for example, but a second node would get half of its connections.
 func (d diversions) ledElsewhere(name zone.Name) bool {
 	was := d.live.destinationOf(name)
-	isNode := func(r zone.Record) bool {
-		address, _ := netip.ParseAddr(r.Content)
-		return r.Proxied || slices.Contains(d.nodes, address)
+	wasProxied := slices.ContainsFunc(was.records, func(r zone.Record) bool { return r.Proxied })
+	if name.IsZero() || !was.mayHaveAddress() || wasProxied {
+		return false
 	}
-	return !name.IsZero() && was.mayHaveAddress() && !slices.ContainsFunc(was.records, isNode)
+	hadAddress := func(address netip.Addr) bool {
+		return slices.ContainsFunc(was.records, func(r zone.Record) bool {
+			old, _ := netip.ParseAddr(r.Content) // no node has the zero address
+			return old == address
+		})
+	}
+	isOtherMachine := func(node []netip.Addr) bool { return !slices.ContainsFunc(node, hadAddress) }
+	return len(d.nodes) == 0 || slices.ContainsFunc(d.nodes, isOtherMachine)
 }
 
 // responsibleZone returns the zone of the first edited record on the way from r to the nodes. Its
@@ -128,7 +145,7 @@ func (d diversions) effectOn(z hostedZone, set []zone.Record, to, cause zone.Nam
 	e := evidence.ImpactEffect{
 		ID: id, Accept: id, Kind: evidence.KindQuery, Cause: evidence.CauseDiverted, Harmful: true,
 		Zone: cause.String(), Name: r.Name.String(), Type: r.Type.String(),
-		Before: "its server", After: fmt.Sprintf("nodes that have no site for it, because it leads to the proxied %s", to),
+		Before: "its server", After: fmt.Sprintf("nodes that have no site of that name, because it leads to the proxied %s", to),
 	}
 	if r.Type == zone.TypeMX {
 		e.Before = "its mail server"
@@ -138,6 +155,9 @@ func (d diversions) effectOn(z hostedZone, set []zone.Record, to, cause zone.Nam
 		return e
 	}
 	repair := evidence.EffectRepair{Records: d.bypass(z, set)}
+	if repair.Records != nil {
+		repair.TTL = r.EffectiveTTL()
+	}
 	// Any other name, such as ftp or blog, may have content of its own.
 	isTwin := r.Name.String() == "www."+to.String() || to.String() == "www."+r.Name.String()
 	if _, isSite := balancer.Site(z.config, to); isSite && isTwin && r.Type != zone.TypeMX {

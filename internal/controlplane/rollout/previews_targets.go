@@ -15,8 +15,11 @@ import (
 
 // This file looks up the outside targets that replace others. Changing "shop CNAME shops.example.net" to
 // shosp.example.net needs consent if the first exists and the second does not. Without the first, the
-// resolver may just not see that part of the DNS. A record that replaces nothing is not looked up,
-// because vendors often create their side later.
+// resolver may just not see that part of the DNS.
+//
+// A target that joins an MX or NS set may be the first of two steps that replace one, so it gets a
+// warning if it is missing. Other additions are not looked up. Vendors often create their side later,
+// and the resolver would cache the name's absence.
 
 // Limits on the names that are looked up. That for a zone leaves some to the other zones of a batch.
 const (
@@ -37,7 +40,7 @@ type TargetResolver interface {
 	LookUpTargets(ctx context.Context, names []zone.Name) map[zone.Name]dnstarget.Result
 }
 
-// UseTargetResolver makes each replay look up replaced targets. Call it before any other method.
+// UseTargetResolver makes each replay look up new targets. Call it before any other method.
 func (s *Previews) UseTargetResolver(r TargetResolver) { s.targets = r }
 
 // newTarget is a record that newly leads out of the hosted zones.
@@ -51,6 +54,7 @@ type newTarget struct {
 type zoneTargets struct {
 	apex      zone.Name
 	replacing []newTarget
+	joining   []newTarget // they join an existing set, and replace nothing
 	coverage  evidence.EditCoverage
 }
 
@@ -100,8 +104,11 @@ func (c *targetCheck) collectSet(found *zoneTargets, old, set []zone.Record) {
 			continue
 		}
 		found.coverage.Total++
+		target := newTarget{Record: r, to: end.name, replaces: replaced}
 		if replaced != nil {
-			found.replacing = append(found.replacing, newTarget{Record: r, to: end.name, replaces: replaced})
+			found.replacing = append(found.replacing, target)
+		} else if len(old) > 0 {
+			found.joining = append(found.joining, target)
 		}
 	}
 }
@@ -123,20 +130,27 @@ func withOtherTargets(records, others []zone.Record) (found []zone.Record) {
 // names returns the names to look up, within the limits.
 func (c *targetCheck) names() []zone.Name {
 	all := map[zone.Name]bool{}
-	for _, z := range c.zones {
-		limit := min(len(all)+maxZoneLookups, maxChangeLookups)
-		add := func(name zone.Name) {
-			if len(all) < limit {
-				all[name] = true
-			}
+	counts := map[zone.Name]int{} // by zone
+	add := func(z *zoneTargets, name zone.Name) {
+		if !all[name] && counts[z.apex] < maxZoneLookups && len(all) < maxChangeLookups {
+			all[name] = true
+			counts[z.apex]++
 		}
+	}
+	for _, z := range c.zones {
 		for _, t := range z.replacing {
-			add(t.to)
+			add(z, t.to)
 			for _, old := range t.replaces {
 				if old.outside {
-					add(old.name)
+					add(z, old.name)
 				}
 			}
+		}
+	}
+	// Only a replacement can be refused, so additions get what those of all zones have left.
+	for _, z := range c.zones {
+		for _, t := range z.joining {
+			add(z, t.to)
 		}
 	}
 	return slices.Collect(maps.Keys(all))
@@ -148,7 +162,7 @@ func (c *targetCheck) run(ctx context.Context, resolver TargetResolver) (effects
 	}
 	for _, z := range c.zones {
 		var warnings []evidence.ImpactEffect
-		for _, t := range z.replacing {
+		for _, t := range slices.Concat(z.replacing, z.joining) {
 			now := c.stateAfter(t.to)
 			if now.State != dnstarget.Unknown {
 				z.coverage.Checked++
@@ -223,6 +237,8 @@ func (t newTarget) evaluate(apex zone.Name, was, now dnstarget.Result) (_ eviden
 	}
 	losesAddress := was.State == dnstarget.HasAddress && now.State == dnstarget.NoAddress
 	switch {
+	case now.State == dnstarget.Unknown && t.replaces == nil: // the set keeps its other targets
+		return evidence.ImpactEffect{}, false
 	case now.State == dnstarget.Unknown:
 		return warning(fmt.Sprintf("was not checked (%v); look it up yourself", now.Err)), true
 	case was.Suits(t.Type) && !now.Suits(t.Type):

@@ -46,6 +46,8 @@ const (
 	CreateZone  Advice = "to create the zone first"
 	ReplaceSite Advice = "to replace what the host has now"
 	KeepNames   Advice = "to keep those names working"
+	AfterWait   Advice = "after that wait"
+	SaveSwap    Advice = "to save this edit and the removal of the old records as a draft"
 	GrantPath   Advice = "to grant it as an operator"
 	ShareGrant  Advice = "to grant it to its present users too"
 )

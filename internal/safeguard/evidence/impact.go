@@ -158,6 +158,7 @@ type ImpactEffect struct {
 type EffectRepair struct {
 	RedirectTo string          `json:"redirect_to,omitempty" doc:"A site that can have the name in its redirect_from."`
 	Records    []RepairRecords `json:"records,omitempty" doc:"Record sets to publish first, in order. They keep the name at its present server."`
+	TTL        uint32          `json:"ttl,omitzero" doc:"The TTL of the record that those replace. Wait for that many seconds before the change, because resolvers cache it."`
 }
 
 // RepairRecords is a record set of an EffectRepair.

@@ -95,15 +95,19 @@ func TestSiteThatDivertsOtherNamesOffersARepair(t *testing.T) {
 	for _, flag := range []string{"--now", "--publish"} {
 		t.Run(flag, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
-				f := startVendorFleet(t, "@ A 192.0.2.10", "www CNAME @", "ftp CNAME @", "@ MX 0 @")
+				f := startVendorFleet(t, "@ A 192.0.2.10", "www 86400 CNAME @", "ftp 3600 CNAME @", "@ 600 MX 0 @")
 				add := f.addSiteCommand(rig.Zone) + " " + flag
 				refusal := f.refusal(add)
-				wantText(t, refusal, "3 harmful effects", "no site for it", "accept no mail", "hint: "+string(remedy.KeepNames), "--accept=")
+				wantText(t, refusal, "3 harmful effects", "no site of that name", "accept no mail", "hint: "+string(remedy.KeepNames), "--accept=")
 				f.answers(rig.Zone, dns.TypeA, "192.0.2.10")
 
 				f.takes(remedy.KeepNames, refusal)
+				f.answers(rig.Zone, dns.TypeA, "192.0.2.10")
+				wantText(t, refusal, "then wait 1h,") // www gets a redirect, so its TTL does not count
 				if flag == "--publish" {
 					f.succeeds(add)
+				} else {
+					f.takes(remedy.AfterWait, refusal)
 				}
 				f.strangerGets("http://example.com/", http.StatusOK)
 				f.matches("site show example.com", "www.example.com")
@@ -111,6 +115,70 @@ func TestSiteThatDivertsOtherNamesOffersARepair(t *testing.T) {
 				f.answers("ftp.example.com", dns.TypeA, "direct.example.com.", "192.0.2.10")
 				f.matches("record list example.com", "0 direct.example.com")
 				f.wantNoDraft()
+			})
+		})
+	}
+}
+
+func TestRepairAfterAnApplySaysHowLongToWait(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startVendorFleet(t, "@ A 192.0.2.10", "@ 7200 MX 0 @", "mail 60 CNAME @")
+		f.succeeds(f.addSiteCommand(rig.Zone))
+		refusal := f.refusal("apply --safe")
+		wantText(t, refusal, "then wait 2h,")
+		f.takes(remedy.KeepNames, refusal)
+		f.answers(rig.Zone, dns.TypeA, "192.0.2.10")
+		f.succeeds("apply --safe")
+	})
+}
+
+func TestWildcardSiteDoesNotExcuseADivertedName(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startVendorFleet(t, "@ A 192.0.2.10", "mail CNAME @", "www CNAME @", "shop CNAME host.example.net.")
+		f.succeeds(f.addSiteCommand("*.example.com") + " --now")
+		add := f.addSiteCommand(rig.Zone)
+		f.isRefused(add+" --now", "2 harmful effects", "mail.example.com")
+
+		// Another TTL does not choose the wildcard site.
+		f.succeeds(add + " --redirect-from www.example.com")
+		f.succeeds("record set example.com mail CNAME example.com. --ttl 60")
+		f.isRefused("apply --safe", "1 harmful effect", "mail.example.com")
+
+		// Another target does.
+		f.succeeds("record set example.com mail CNAME host.example.net.")
+		f.succeeds("record set example.com shop CNAME example.com.")
+		f.succeeds("apply --safe")
+	})
+}
+
+func TestServerBesideOneNodeIsNotSpreadOverAll(t *testing.T) {
+	for _, c := range []struct {
+		name      string
+		nodes     []string
+		apex      []string
+		isRefused bool
+	}{
+		{"one node", []string{"192.0.2.1"}, []string{"@ A 192.0.2.1"}, false},
+		{"one of two", []string{"192.0.2.1", "192.0.2.2"}, []string{"@ A 192.0.2.1"}, true},
+		{"both", []string{"192.0.2.1", "192.0.2.2"}, []string{"@ A 192.0.2.1", "@ A 192.0.2.2"}, false},
+		{"shared address", []string{"192.0.2.1", "192.0.2.1"}, []string{"@ A 192.0.2.1"}, false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				started := 0
+				f := startFleet(t, len(c.nodes), rig.WithNodes(func(config *edgehost.EdgeConfig) {
+					config.ServiceAddresses = []netip.Addr{netip.MustParseAddr(c.nodes[started])}
+					started++
+				}))
+				f.Edit(append(c.apex, "@ MX 0 @", "mail CNAME @")...)
+				f.Publish()
+				elapse(5 * time.Second)
+				add := f.addSiteCommand(rig.Zone) + " --now"
+				if c.isRefused {
+					f.isRefused(add, "2 harmful effects", "accept no mail", "direct A 192.0.2.1")
+				} else {
+					f.succeeds(add)
+				}
 			})
 		})
 	}
@@ -132,7 +200,7 @@ func TestDivertedNamesNeedConsent(t *testing.T) {
 		f.succeeds(add + f.isRefused(add, "app.example.org", "hint: first give"))
 		f.strangerGets("http://app.example.org/", http.StatusNotFound)
 
-		wantText(t, f.setRecords(exitError, "old CNAME app.example.com."), "no site for it")
+		wantText(t, f.setRecords(exitError, "old CNAME app.example.com."), "no site of that name")
 		wantText(t, f.setRecords(exitGood, "new CNAME app.example.com."), "no site for new.example.com")
 	})
 }
@@ -151,6 +219,101 @@ func TestMissingTargetNeedsConsent(t *testing.T) {
 		wantText(t, f.setRecords(exitError, "@ MX 10 text.example.net."), "which has no address")
 		wantText(t, f.setRecords(exitGood, "shop CNAME host2.example.net."), "1 outside target")
 		f.consents("record set example.com shop CNAME later.example.net. --now")
+	})
+}
+
+func TestTargetThatJoinsASetGetsAWarning(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startVendorFleet(t, outsideRecords...)
+		add := func(name, rrtype, content string) string {
+			stdout, stderr := f.gdn(exitGood, "record", "add", "--now", rig.Zone, name, rrtype, content)
+			return stdout + stderr
+		}
+		wantText(t, add("@", "MX", "20 hsot.example.net."), "warning", "hsot.example.net does not exist")
+		wantText(t, add("lab", "NS", "hsot.example.net."), "warning", "hsot.example.net does not exist")
+
+		f.queries.Store(0)
+		add("help", "CNAME", "not-yet.example.net.")
+		add("bounce", "MX", "10 not-yet.example.net.")
+		if n := f.queries.Load(); n > 0 {
+			t.Errorf("new record sets have caused %d queries", n)
+		}
+		for _, target := range []string{"host2", "failing"} {
+			if output := add("@", "MX", "30 "+target+".example.net."); strings.Contains(output, "warning") {
+				t.Errorf("%s warns:\n%s", target, output)
+			}
+		}
+	})
+}
+
+func TestAdditionsLeaveTheLookupsToReplacements(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startVendorFleet(t, "@ TXT text")
+		// Together, the additions exceed the limit of the change.
+		const zones = 6
+		for i := range zones {
+			name := fmt.Sprintf("z%d.example", i)
+			f.succeeds("zone create " + name)
+			f.gdn(exitGood, "record", "set", name, "@", "MX", "10 host.example.net.")
+			f.succeeds("record set " + name + " shop CNAME host.example.net.")
+		}
+		f.Publish()
+		for i := range zones {
+			name := fmt.Sprintf("z%d.example", i)
+			set := []string{"record", "set", name, "@", "MX", "10 host.example.net."}
+			for j := range 45 {
+				set = append(set, fmt.Sprintf("20 host-%d-%d.example.net.", i, j))
+			}
+			f.gdn(exitGood, set...)
+			f.succeeds(fmt.Sprintf("record set %s shop CNAME hsot%d.example.net.", name, i))
+		}
+		f.queries.Store(0)
+		f.matches("plan --impact", "!too many targets")
+		if n := f.queries.Load(); n != 200+zones { // a missing name takes two
+			t.Errorf("got %d queries, want %d", n, 200+zones)
+		}
+		f.isRefused("apply --safe", "6 harmful effects")
+	})
+}
+
+func TestSwapOfAddressesAndACNAMEIsOffered(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startVendorFleet(t, "vpn A 192.0.2.7", "vpn A 192.0.2.8", "vpn AAAA 2001:db8::7", "box A 192.0.2.9", "box TXT text")
+		swap := func(command string) {
+			t.Helper()
+			refusal := f.refusal(command)
+			wantText(t, refusal, "then gdn apply --safe --zone example.com publishes", "other drafts")
+			f.takes(remedy.SaveSwap, refusal)
+		}
+		swap("record set example.com vpn CNAME hsot.example.net. --now")
+		f.isRefused("apply --safe --zone example.com", "does not exist")
+		f.succeeds("discard example.com")
+
+		swap("record set example.com vpn CNAME host.example.net. --now -m move")
+		f.succeeds("apply --safe --zone example.com")
+		f.answers("vpn.example.com", dns.TypeA, "host.example.net.")
+		swap("record add example.com vpn A 192.0.2.7 --publish --wait")
+		f.succeeds("apply --safe --zone example.com")
+		f.answers("vpn.example.com", dns.TypeA, "192.0.2.7")
+
+		// The first would take a site off the nodes, and the second would still conflict.
+		f.succeeds(f.addSiteCommand("app.example.com") + " --now")
+		for _, edit := range []string{"app CNAME host.example.net.", "box CNAME host.example.net.", "vpn CNAME host.example.net. --proxied"} {
+			if refusal := f.refusal("record set example.com " + edit + " --now"); strings.Contains(refusal, string(remedy.SaveSwap)) {
+				t.Errorf("%s offers the swap:\n%s", edit, refusal)
+			}
+		}
+	})
+}
+
+func TestRecordEditOmitsOlderWarningsAboutTargets(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startVendorFleet(t, "old MX 10 gone", "@ MX 10 mail", "mail A 192.0.2.9", "key TXT text", "_key CNAME key",
+			"*.lab A 192.0.2.9", "lab MX 10 mx.lab")
+		f.matches("record set example.com v TXT text --now", "!warning")
+		f.isRefused("record rm example.com mail A --now", "target mail.example.com does not exist")
+		f.matches("record rm example.com key TXT --now", "_key CNAME", "!gone")
+		f.isRefused("record rm example.com *.lab A --now", "target mx.lab.example.com does not exist")
 	})
 }
 

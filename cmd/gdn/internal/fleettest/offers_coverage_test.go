@@ -19,6 +19,8 @@ var sourceTree = os.DirFS("../../../..")
 var followedElsewhere = map[remedy.Advice]struct{ file, text string }{
 	remedy.AwaitOutcome:           {here + "bake_warn_test.go", "remedy.AwaitOutcome"},
 	remedy.KeepNames:              {here + "destinations_test.go", "takes(remedy.KeepNames"},
+	remedy.AfterWait:              {here + "destinations_test.go", "takes(remedy.AfterWait"},
+	remedy.SaveSwap:               {here + "destinations_test.go", "takes(remedy.SaveSwap"},
 	remedy.SaveInstead:            {here + "now_risks_test.go", "takes(remedy.SaveInstead"},
 	remedy.RepeatEdit:             {here + "now_risks_test.go", "takes(remedy.RepeatEdit"},
 	remedy.ApplyFirst:             {here + "now_risks_test.go", "takes(remedy.ApplyFirst"},

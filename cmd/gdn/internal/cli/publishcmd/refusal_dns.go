@@ -1,18 +1,25 @@
 package publishcmd
 
 import (
+	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 const (
-	divertedAdvice = "first give each of those names a site or a redirect, or point it at a name that is not proxied; mail needs the latter"
-	targetAdvice   = "correct the target's spelling, or publish again once it exists"
+	divertedAdvice = "first give each of those names a site or a redirect, or point it at a name that is not proxied; mail needs the latter" +
+		hintIndent + "after changing a record, wait for its old TTL, because resolvers keep it for that long"
+	targetAdvice = "correct the target's spelling, or publish again once it exists; the resolver may remember for minutes or hours that it did not"
 )
 
 // dnsRepairs returns the hints that avoid the effects on where answers lead.
@@ -38,6 +45,7 @@ func (a *Publisher) repairDiverted(effects []client.ImpactEffect) string {
 		return divertedAdvice
 	}
 	var commands []string
+	var ttls []uint32                  // of the replaced records
 	redirects := map[string][]string{} // flags by site
 	for _, e := range effects {
 		switch {
@@ -49,6 +57,7 @@ func (a *Publisher) repairDiverted(effects []client.ImpactEffect) string {
 			return divertedAdvice
 		default:
 			commands = appendRecordCommands(commands, e)
+			ttls = append(ttls, e.Repair.TTL)
 		}
 	}
 	var flags []string
@@ -58,9 +67,13 @@ func (a *Publisher) repairDiverted(effects []client.ImpactEffect) string {
 			commands = append(commands, remedy.Line(slices.Concat([]string{"site", "set", host}, flags)...))
 		}
 	}
+	repair := a.Offer(remedy.KeepNames, commands...)
+	if ttls != nil {
+		repair += hintIndent + waitAdvice(slices.Max(ttls))
+	}
 	// The repair changes the plan, so no apply that is limited to the shown edits can follow it.
 	if isSaved || !a.canPrintCommand() {
-		return a.Offer(remedy.KeepNames, commands...) + hintIndent + "then repeat your command"
+		return repair + hintIndent + "then repeat your command"
 	}
 	again := a.CommandWith(nil, nil)
 	if flags != nil {
@@ -69,7 +82,17 @@ func (a *Publisher) repairDiverted(effects []client.ImpactEffect) string {
 	if commands == nil {
 		return remedy.KeepNames.Run(again)
 	}
-	return remedy.Then(a.Offer(remedy.KeepNames, commands...), again)
+	return repair + hintIndent + remedy.AfterWait.Run(again)
+}
+
+// waitAdvice asks for a pause after a repair. A resolver that still has "mail CNAME @" would follow it to
+// the nodes as soon as the address of the apex expires (RFC 1035 §3.2.1).
+func waitAdvice(ttl uint32) string {
+	if ttl == 0 { // an earlier control plane does not report it
+		return "then wait for the TTL of the replaced records, because resolvers keep them for that long"
+	}
+	wait := zone.Duration(time.Duration(ttl) * time.Second)
+	return fmt.Sprintf("then wait %s, because resolvers keep the replaced records for that long", wait)
 }
 
 // canAddRedirect reports whether this command edits a site, and can end with --redirect-from.
@@ -88,4 +111,34 @@ func appendRecordCommands(commands []string, e client.ImpactEffect) []string {
 		}
 	}
 	return commands
+}
+
+// publishingFlags holds the flags that a command does not take if it only saves its edit.
+var publishingFlags = []string{"now", "publish", "message", "accept", "accept-disruption", "accept-rolled-back", "override", "timeout", "wait"}
+
+// OfferSwap adds a hint to the refusal of a CNAME in place of addresses, or the reverse. One apply must
+// publish both edits, or resolvers would cache the gap between them.
+func (a *Publisher) OfferSwap(ctx context.Context, c *api.Client, zoneName string, op client.Operation, refusal error) error {
+	old, err := a.Records(ctx, c, zoneName, api.RecordFilter{Name: op.Name})
+	if err != nil || len(old) == 0 || (op.Proxied != nil && *op.Proxied) {
+		return refusal
+	}
+	// The conflict keeps others from publishing the draft until the last removal is saved.
+	commands := []string{a.CommandWith(nil, publishingFlags)}
+	for _, r := range old {
+		// The swap of a proxied record would take its site off the nodes, without a question.
+		if r.Proxied || !areSwappable(strings.ToUpper(op.Type), r.Type) {
+			return refusal
+		}
+		commands = append(commands, a.ForThisTarget(remedy.Line("record", "rm", zoneName, op.Name, r.Type, r.Content)))
+	}
+	save := remedy.SaveSwap.Run(commands...)
+	apply := a.ForThisTarget(remedy.ApplyCommand(zoneName))
+	return cmdutil.Hint(refusal, "%sthen %s publishes them without a gap, but also the zone's other drafts", save+hintIndent, apply)
+}
+
+// areSwappable reports whether one of two record types is CNAME, and the other is that of an address.
+func areSwappable(x, y string) bool {
+	isAddress := func(rrtype string) bool { return rrtype == "A" || rrtype == "AAAA" }
+	return (x == "CNAME" && isAddress(y)) || (y == "CNAME" && isAddress(x))
 }

@@ -64,7 +64,12 @@ func recordOperation(cmd *cobra.Command, verb string, args []string, ttl string,
 }
 
 func (a *Commands) publishRecords(ctx context.Context, c *api.Client, zoneName string, op client.Operation, f publishcmd.ChangeFlags) error {
-	return a.NewChangeWait(c, f.Limit).Publish(ctx, zoneName, op, op.Name+" "+op.Type, f)
+	err := a.NewChangeWait(c, f.Limit).Publish(ctx, zoneName, op, op.Name+" "+op.Type, f)
+	isConflict := func(p client.Problem) bool { return p.Code == "cname_conflict" }
+	if slices.ContainsFunc(cmdutil.RefusalOf(err).Errors, isConflict) {
+		return a.OfferSwap(ctx, c, zoneName, op, err)
+	}
+	return err
 }
 
 // publishRemoval publishes the removal of the record that has the ID, or else matches what.
