@@ -10,7 +10,12 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
+	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
 	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 func TestSyncKeepsTheCertificatesOfAHook(t *testing.T) {
@@ -93,6 +98,33 @@ func TestHookLeavesAManagedHostManaged(t *testing.T) {
 		token := regexp.MustCompile(`gdn_\S+`).FindString(f.succeeds("token create hook --zone example.com --allow edit,publish"))
 		first := strings.Replace(f.issue(60, "new.example.com").publish(), " www ", " new ", 1)
 		f.succeeds(first + " --token-file " + f.saveFile("token", token))
+	})
+}
+
+func TestHookNeedsConsentAfterTheFirstIssue(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f, ctx := startUploadFleet(t), t.Context()
+		f.succeeds("tls add example.com www --managed --now")
+		hosts, err := f.API.ZoneCertificates(ctx, rig.Zone, client.PageOptions{})
+		f.Must(hosts, err)
+		workspace, err := f.Control.Store().WorkspaceByName(ctx, "Acme")
+		f.Must(workspace, err)
+		issued := certstate.Host{
+			Key: certstate.Key{Zone: zone.ID(hosts.Items[0].ZoneID), Name: "www.example.com"}, Workspace: workspace.ID,
+			Issued: certstate.Issued{NotBefore: time.Now(), NotAfter: time.Now().AddDate(0, 0, 90)},
+		}
+		store := f.Control.Store().(interface {
+			Certificates() control.CertificateStore
+		}).Certificates()
+		f.Must(nil, store.AcquireLease(ctx, "test", time.Hour))
+		f.Must(store.Save(ctx, "test", certstate.Change{Host: issued}))
+
+		renewed := f.issue(60, "www.example.com")
+		accept := f.isRefused(renewed.publish(), "has a managed certificate")
+		f.matches("tls show example.com", "managed")
+		f.succeeds(renewed.publish() + accept)
+		f.presents(renewed)
+		f.matches("tls show example.com", "!managed")
 	})
 }
 
