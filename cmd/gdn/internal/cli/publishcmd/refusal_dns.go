@@ -19,7 +19,7 @@ import (
 const (
 	divertedAdvice = "first give each of those names a site or a redirect, or point it at a name that is not proxied; mail needs the latter" +
 		hintIndent + "after changing a record, wait for its old TTL, because resolvers keep it for that long"
-	targetAdvice = "correct the target's spelling, or publish again once it exists; the resolver may remember for minutes or hours that it did not"
+	targetAdvice = "correct the target's spelling, or publish again once it exists and the resolver no longer caches its absence"
 )
 
 // dnsRepairs returns the hints that avoid the effects on where answers lead.
@@ -88,7 +88,7 @@ func (a *Publisher) repairDiverted(effects []client.ImpactEffect) string {
 // waitAdvice asks for a pause after a repair. A resolver that still has "mail CNAME @" would follow it to
 // the nodes as soon as the address of the apex expires (RFC 1035 §3.2.1).
 func waitAdvice(ttl uint32) string {
-	if ttl == 0 { // an earlier control plane does not report it
+	if ttl == 0 { // an earlier control plane may not have reported it
 		return "then wait for the TTL of the replaced records, because resolvers keep them for that long"
 	}
 	wait := zone.Duration(time.Duration(ttl) * time.Second)
@@ -119,8 +119,11 @@ var publishingFlags = []string{"now", "publish", "message", "accept", "accept-di
 // OfferSwap adds a hint to the refusal of a CNAME in place of addresses, or the reverse. One apply must
 // publish both edits, or resolvers would cache the gap between them.
 func (a *Publisher) OfferSwap(ctx context.Context, c *api.Client, zoneName string, op client.Operation, refusal error) error {
+	if op.Proxied != nil && *op.Proxied { // gdn site add --replace does that in one edit
+		return refusal
+	}
 	old, err := a.Records(ctx, c, zoneName, api.RecordFilter{Name: op.Name})
-	if err != nil || len(old) == 0 || (op.Proxied != nil && *op.Proxied) {
+	if err != nil || len(old) == 0 {
 		return refusal
 	}
 	// The conflict keeps others from publishing the draft until the last removal is saved.
@@ -139,6 +142,9 @@ func (a *Publisher) OfferSwap(ctx context.Context, c *api.Client, zoneName strin
 
 // areSwappable reports whether one of two record types is CNAME, and the other is that of an address.
 func areSwappable(x, y string) bool {
-	isAddress := func(rrtype string) bool { return rrtype == "A" || rrtype == "AAAA" }
-	return (x == "CNAME" && isAddress(y)) || (y == "CNAME" && isAddress(x))
+	if x == "CNAME" {
+		return y == "A" || y == "AAAA"
+	}
+	isAddress := x == "A" || x == "AAAA"
+	return isAddress && y == "CNAME"
 }

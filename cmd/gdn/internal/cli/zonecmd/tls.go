@@ -74,14 +74,16 @@ with ACME and keeps renewing it. A certificate that was uploaded earlier is serv
 			}
 			saved, _, err := c.TLSHost(cmd.Context(), args[0], args[1])
 			guardsManaged := err == nil && saved.Managed && !force
-			isFallback := guardsManaged && sameCertificate(*saved, host)
+			hasFallback := guardsManaged && saved.Certificate != ""
+			isFallback := hasFallback && sameCertificate(*saved, host)
 			var isIssued bool
 			if guardsManaged && f.publish && !isFallback {
-				if isIssued, err = hasIssuedCertificate(cmd.Context(), c, args[0], name); err != nil {
+				isIssued, err = hasIssuedCertificate(cmd.Context(), c, args[0], name)
+				if err != nil {
 					return err
 				}
 				// Until the first issue, nodes serve the fallback, and only an upload can renew it.
-				isFallback = saved.Certificate != "" && !isIssued
+				isFallback = hasFallback && !isIssued
 			}
 			// A hook must not publish a colleague's draft that makes the host managed.
 			if isFallback && (!f.publish || isPublished(cmd.Context(), c, args[0], args[1], *saved)) {
@@ -95,7 +97,8 @@ with ACME and keeps renewing it. A certificate that was uploaded earlier is serv
 			maySkip := f.publish && isSaved && !a.JSON
 			isServed := maySkip && nodesServe(cmd.Context(), c, args[0], args[1], host)
 			// The first upload for a host that has no certificate yet needs no consent.
-			mayEndManaged := guardsManaged && !host.Managed && (saved.Certificate != "" || isIssued)
+			hasCertificate := hasFallback || isIssued
+			mayEndManaged := hasCertificate && !host.Managed
 			if f.publish && !isServed && mayEndManaged {
 				f.Accept, err = a.consentToUnmanage(cmd.Context(), name, *saved, host, f.ChangeFlags)
 				if err != nil {
