@@ -66,20 +66,25 @@ func TestIntegrationEditsThatLeadNowhereAreStopped(t *testing.T) {
 	defer origin.Close()
 	refusal := f.refused("site", "add", "example.com", "--origin", origin.URL, "--no-tls", "--replace", "--now")
 	resolves("www.example.com.", dns.TypeA, "192.0.2.10")
-	_, repair, offered := strings.Cut(refusal, "hint: to keep those names working, run: ")
-	if !offered {
-		t.Fatalf("no repair is offered:\n%s", refusal)
-	}
-	repair, _, _ = strings.Cut(repair, "\n")
-	for command := range strings.SplitSeq(repair, " && ") {
-		var words []string
-		for _, word := range regexp.MustCompile(`'[^']*'|\S+`).FindAllString(command, -1) {
-			words = append(words, strings.Trim(word, "'"))
+	follow := func(advice string) {
+		t.Helper()
+		_, commands, offered := strings.Cut(refusal, advice+", run: ")
+		if !offered {
+			t.Fatalf("want %q in:\n%s", advice, refusal)
 		}
-		f.gdn(words[1:]...)
+		commands, _, _ = strings.Cut(commands, "\n")
+		for command := range strings.SplitSeq(commands, " && ") {
+			var words []string
+			for _, word := range regexp.MustCompile(`'[^']*'|\S+`).FindAllString(command, -1) {
+				words = append(words, strings.Trim(word, "'"))
+			}
+			f.gdn(words[1:]...)
+		}
 	}
+	follow("hint: to keep those names working")
 	resolves("example.com.", dns.TypeMX, "direct.example.com.")
 	resolves("direct.example.com.", dns.TypeA, "192.0.2.10")
+	follow("after that wait") // the resolver already has the new records
 	resolves("www.example.com.", dns.TypeA, "192.0.2.53")
 	visit := httptest.NewRequest(http.MethodGet, "http://"+f.nodes[0].http+"/", nil)
 	visit.Host = "www.example.com"
