@@ -195,9 +195,6 @@ func (s *Changes) dryRun(ctx context.Context, p model.Principal, c *change.Chang
 	}
 	s.queue.merger.builder.MarkOlderWarnings(&mg.Preview)
 	mg.warnOfUncompared()
-	if isChangeSet(c) && c.ChecksDrafts { // the plan of an edit that is published alone
-		mg.dropOlderWarnings(c)
-	}
 	ofSaved, err := mg.savedWarnings(c)
 	if err != nil {
 		return res, err

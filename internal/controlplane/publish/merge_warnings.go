@@ -72,39 +72,7 @@ type recordWarning struct {
 }
 
 func (w recordWarning) concerns(e change.Edit) bool {
-	// A record of any type makes a name exist.
-	affectsTarget := e.Type.Proxiable() || (e.IsRecords() && w.Code == "target_missing")
-	return e.Item == w.set || (affectsTarget && e.Name == w.target)
-}
-
-// targetCodes holds the codes of the warnings that depend on a record and its target.
-var targetCodes = []string{"target_dangling", "target_missing", "target_cname", "target_proxied", "missing_dot", "glue_missing"}
-
-// dropOlderWarnings removes from the plan of a change set the warnings about targets that its edits
-// cannot have caused. gdn status still has them.
-func (mg *merged) dropOlderWarnings(c *change.Change) {
-	affectsOtherNames := func(e change.Edit) bool {
-		delegates := e.AffectsHTTP() && !e.Type.Proxiable() // NS or DNAME
-		return !e.IsRecords() || delegates || strings.HasPrefix(e.Name, "*.")
-	}
-	for i, ref := range c.Zones {
-		edits := c.Content.Zones[i].Edits
-		if slices.ContainsFunc(edits, affectsOtherNames) {
-			continue
-		}
-		// A warning about a set is listed once for each of its records.
-		isOlder := map[snapshot.Problem]bool{}
-		all := mg.recordWarnings(mg.zones[ref.ID])
-		for _, w := range all {
-			isOlder[w.Problem] = slices.Contains(targetCodes, w.Code)
-		}
-		for _, w := range all {
-			if slices.ContainsFunc(edits, w.concerns) {
-				isOlder[w.Problem] = false
-			}
-		}
-		mg.Plan.Warnings = slices.DeleteFunc(mg.Plan.Warnings, func(w snapshot.Problem) bool { return isOlder[w] })
-	}
+	return e.Item == w.set || (e.Type.Proxiable() && e.Name == w.target)
 }
 
 func (mg *merged) recordWarnings(z *mergedZone) (warnings []recordWarning) {
