@@ -80,8 +80,7 @@ func (s *Session) reportDropped(now statistics, began time.Time, evidence string
 	}
 	s.reportOverflow(began, fmt.Sprintf("%s, and since %s the broker has dropped %d messages for all its clients; "+
 		"raise its max_queued_messages or max_queued_bytes", evidence, since.UTC().Format(time.RFC3339), dropped))
-	// Mosquitto also applies its limit to the packets that wait for the socket. It keeps the messages of
-	// those that it drops there, but sends them again only on a new connection.
+	// The count includes skipped messages, which Mosquitto sends again only on a new connection.
 	if l := s.link; l != nil && l.readsAhead && s.cfg.Session.Durable() {
 		l.incomplete = true
 	}

@@ -8,8 +8,8 @@ import (
 
 // Mosquitto numbers a client's messages before it decides whether to drop them. If packet identifier 1064
 // is followed by 1501, it has probably dropped 436, whichever of its limits was reached. MQTT does not
-// promise consecutive identifiers, and an expired message leaves a gap too. So a gap only makes the
-// session read the broker's count of dropped messages.
+// promise consecutive identifiers, and an expired message leaves a gap too. So a gap proves no loss. It
+// makes the session read the broker's count of dropped messages, and look for skipped ones.
 const (
 	// A gap is checked this long after one for which the broker had dropped nothing, or had no count.
 	harmlessGapPause  = time.Minute
@@ -39,16 +39,21 @@ func (n *numbering) skips(id uint16) bool {
 // gaps schedules the checks of a session's gaps. Session.mu guards it.
 type gaps struct {
 	unchecked bool
+	uncounted bool // the latest check could not read the count
 	notBefore time.Time
 }
 
 // noteIdentifier looks for a gap before a message of QoS 1 or 2. mu is held.
-func (s *Session) noteIdentifier(l *link, id uint16) {
+func (s *Session) noteIdentifier(l *link, p *packet) {
 	// With MQTT 3.1.1, Mosquitto numbers a message for each matching subscription, and sends it once.
 	mayOverlap := l.old && len(s.subs.all) > 1
-	if l.numbering.skips(id) && !mayOverlap {
+	previous := l.numbering.latest
+	var gapAfter uint16
+	if l.numbering.skips(p.id) && !mayOverlap {
 		s.gaps.unchecked = true
+		gapAfter = previous
 	}
+	s.noteSkipped(l, p, gapAfter)
 }
 
 // checkGap reports a loss if there was a gap, and the broker has dropped messages.
@@ -65,9 +70,12 @@ func (s *Session) checkGap(l *link) {
 	now, err := s.readStatistics()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch {
-	case err != nil && l.closed() && !errors.Is(err, errDisplaced):
+	if err != nil && l.closed() && !errors.Is(err, errDisplaced) {
 		s.gaps.unchecked = true // the next connection tries again
+		return
+	}
+	s.gaps.uncounted = err != nil
+	switch {
 	case err != nil:
 		s.gaps.notBefore = time.Now().Add(uncountedGapPause)
 	case !s.reportDropped(now, time.Time{}, "the session's messages have a gap"):

@@ -125,7 +125,7 @@ func (s *Session) take(l *link, p packet) {
 	l.consecutiveMessages++
 	m := (*incoming)(nil)
 	if p.msg.QoS > 0 {
-		s.noteIdentifier(l, p.id)
+		s.noteIdentifier(l, &p)
 		if s.in.received[p.id] {
 			putAck(&l.buf, pubrec, p.id)
 			s.mu.Unlock()
@@ -159,8 +159,11 @@ func (s *Session) take(l *link, p packet) {
 	if left > 0 {
 		s.in.held++
 		s.in.heldBytes += memory
-		if s.in.fullSince.IsZero() && s.memoryFull(l) {
-			s.in.fullSince, s.in.fullBytes = now, s.in.heldBytes
+		if s.memoryFull(l) {
+			l.wasFull = true
+			if s.in.fullSince.IsZero() {
+				s.in.fullSince, s.in.fullBytes = now, s.in.heldBytes
+			}
 		}
 	} else {
 		s.dropUnmatched(p.msg.Topic, m)

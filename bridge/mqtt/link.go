@@ -54,8 +54,16 @@ type link struct {
 	incomplete bool // the broker awaits acknowledgements for messages that no route has received
 	numbering  numbering
 	arrivals   arrivals
+
+	wasFull     bool // the session's memory has been full
+	hasGap      bool // the broker may have skipped messages
+	recovered   bool // a message has arrived that an earlier connection skipped
+	pastResends bool // a new message has arrived
+
 	// consecutiveMessages counts the incoming messages since the last response to a ping or a message.
 	consecutiveMessages int
+
+	redelivering bool // the session has ended the connection to receive messages again
 
 	leaving bool
 	old     bool        // MQTT 3.1.1

@@ -45,6 +45,8 @@ type queueGauge struct {
 	resuming   bool       // the queue from the time offline is still filling the window
 	paused     bool       // the session has stopped reading during the measurement
 
+	recoveredUntil uint64 // the position of the latest skipped message to arrive; 0 once a restore is requested
+
 	ping        uint64 // the number of the ping that tests for an empty queue; 0 if no such ping is pending
 	pingedAt    uint64 // the position when it was sent
 	pingUnacked int
@@ -73,7 +75,9 @@ func (s *Session) checkQueue(l *link) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	q, unacked := &s.queue, len(s.in.order)
-	if acked := q.received - uint64(unacked); unacked > 0 && acked < q.checks[0] {
+	acked := q.received - uint64(unacked)
+	lags := unacked > 0 && acked < q.checks[0]
+	if lags {
 		from := max(q.checks[1], q.idleAt)
 		if l.readsAhead {
 			from = min(from+uint64(unacked), q.received)
@@ -85,6 +89,9 @@ func (s *Session) checkQueue(l *link) {
 	if q.resuming && unacked > 0 { // a blocked session sends no acknowledgement that a ping could follow
 		s.probeQueue()
 	}
+	s.restoreAfterRecovery()
+	keepsUp := !lags && unacked <= s.cfg.Window()
+	s.fetchSkipped(l, keepsUp)
 	s.requestRedelivery(l)
 	q.checks = [2]uint64{q.received, q.checks[0]}
 }
@@ -174,13 +181,20 @@ func (s *Session) queueProbed(l *link) {
 // the queue would replace them with older ones. mu is held.
 func (s *Session) endMeasurement() {
 	q := &s.queue
-	for _, r := range s.subs.states {
-		if q.overflowed && r.retains {
-			s.restores.request(r.ID)
-		}
+	if q.overflowed {
+		s.requestRestores()
 	}
 	q.measuring, q.overflowed, q.window = false, false, 0
 	q.paused = false
+}
+
+// requestRestores requests a restore for each route that retains messages. mu is held.
+func (s *Session) requestRestores() {
+	for _, r := range s.subs.states {
+		if r.retains {
+			s.restores.request(r.ID)
+		}
+	}
 }
 
 // DrainQueue ends the session's subscriptions at the broker, and waits until the routes have settled

@@ -97,9 +97,18 @@ func (s *Session) requestRedelivery(l *link) {
 		return
 	}
 	if len(s.in.order) == 0 && !s.memoryFull(l) {
-		s.redeliveryAt = time.Now()
-		s.reconnect("reconnecting to receive the rest of the broker's unacknowledged messages")
+		s.redeliver(l)
 	}
+}
+
+// redeliver replaces l, so that the broker sends its unacknowledged messages again. mu is held.
+func (s *Session) redeliver(l *link) {
+	s.redeliveryAt = time.Now()
+	l.redelivering = true
+	if l.hasGap && !l.deferring {
+		s.skipped.fetchedAt = s.redeliveryAt
+	}
+	s.reconnect("reconnecting to receive the rest of the broker's unacknowledged messages")
 }
 
 // reconnect replaces the current connection without a backoff. mu is held.

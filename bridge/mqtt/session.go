@@ -72,10 +72,11 @@ type Session struct {
 	lost, unmatched   uint64
 	loss              loss.Latest
 	interruptedAt     time.Time // when this run's latest connection ended; zero before the first
-	redeliveryAt      time.Time // when requestRedelivery last ended a connection
+	redeliveryAt      time.Time // when redeliver last ended a connection
 	queue             queueGauge
 	drops             dropRecord
 	gaps              gaps
+	skipped           skipped
 	overflows         uint64
 	retention         retention
 	restores          restores
@@ -186,7 +187,8 @@ func (s *Session) connection(ctx context.Context) (held time.Duration, err error
 	err = s.noteTakeover(l, held, cmp.Or(l.overdue, err))
 	s.lose(l, err)
 	err = s.withSuspect(l, err)
-	if ctx.Err() == nil {
+	// Only this server has the messages that a redelivery is for.
+	if ctx.Err() == nil && !l.redelivering {
 		s.chooseAddress(held, err)
 	}
 	return held, err

@@ -1,0 +1,113 @@
+package mqtt
+
+import (
+	"math"
+	"math/big"
+	"slices"
+	"time"
+
+	"github.com/guardyn-edge/guardyn/bridge/document"
+)
+
+// Mosquitto also applies its queue limit to the packets that wait for the socket. It skips the excess, keeps
+// those messages, and sends them only on the next connection. Only a gap in the identifiers shows that.
+//
+// Suppose that a session stops reading at message 900, because its target is down. The socket and a queue
+// of 1,000 take those up to 2,400, and Mosquitto skips the rest. Later, the session sees 3,001 follow 2,400.
+// It defers that message and all later ones, and reconnects once the earlier ones are acknowledged. The new
+// connection begins with 2,401, so the order is preserved.
+//
+// Deferring stops every route of the session, so it needs a likely skip and a single target. At any other
+// gap, 3,001 passes, and the session reconnects when it has caught up. 2,401 then arrives late and can
+// replace a newer retained value, so a restore follows.
+//
+// An expired message leaves a gap too, and no connection brings it. So each of the two ways waits for
+// fruitlessPause after a reconnect that recovered nothing.
+const fruitlessPause = time.Hour
+
+// skipped tracks the messages that the broker may have skipped. Session.mu guards it.
+type skipped struct {
+	identifiers big.Int // has a bit for each one in a gap
+	// The latest reconnects of each way. Both are zero once a skipped message has arrived.
+	deferredAt, fetchedAt time.Time
+}
+
+// add records the identifiers between two others.
+func (k *skipped) add(previous, next uint16) {
+	for id := previous%math.MaxUint16 + 1; id != next; id = id%math.MaxUint16 + 1 {
+		k.identifiers.SetBit(&k.identifiers, int(id), 1)
+	}
+}
+
+// noteSkipped follows the skipped messages as p arrives. gapAfter is the identifier before a gap that p
+// leaves, or 0. mu is held.
+func (s *Session) noteSkipped(l *link, p *packet, gapAfter uint16) {
+	if !l.readsAhead || !s.cfg.Session.Durable() {
+		return // a small window fits in the queue, and only a durable session gets messages again
+	}
+	k := &s.skipped
+	if gapAfter != 0 && s.shouldDeferAtGap(l) {
+		l.deferring = true
+		l.incomplete = true
+		k.deferredAt = time.Now()
+	}
+	if p.dup && k.identifiers.Bit(int(p.id)) == 1 && !l.deferring {
+		l.recovered = true
+		k.deferredAt, k.fetchedAt = time.Time{}, time.Time{}
+		s.queue.recoveredUntil = s.queue.received + 1
+	}
+	// A broker resends before it sends anything new, so no more can come from the earlier gaps.
+	if !p.dup && !l.deferring && !l.pastResends {
+		l.pastResends = true
+		k.identifiers.SetInt64(0)
+	}
+	if gapAfter != 0 {
+		l.hasGap = true
+		k.add(gapAfter, p.id)
+	}
+}
+
+// shouldDeferAtGap reports whether the messages after a gap must wait for the next connection. mu is held.
+func (s *Session) shouldDeferAtGap(l *link) bool {
+	// Mosquitto resends a backlog at once, and so can skip again even if the session keeps reading.
+	longResend := l.recovered && l.arrivals.count >= s.fullQueue()
+	switch {
+	case !l.wasFull && !longResend:
+		return false
+	case s.queueLimit() >= readAheadWindow:
+		return false // the queue has room for the whole window
+	case time.Since(s.skipped.deferredAt) < fruitlessPause:
+		return false
+	}
+	// With several targets, a dead one would prevent the reconnect, and so stop the others.
+	hasOtherTarget := func(r document.Route) bool { return r.To.Session != s.subs.reading[0].To.Session }
+	return !slices.ContainsFunc(s.subs.reading, hasOtherTarget)
+}
+
+// fetchSkipped reconnects after a gap that later messages have passed. keepsUp means that the routes have
+// no backlog. mu is held.
+func (s *Session) fetchSkipped(l *link, keepsUp bool) {
+	if !l.hasGap || l.numbering.irregular || l.deferring || l.leaving {
+		return
+	}
+	// If the broker counts its dropped messages, reportDropped decides.
+	if s.gaps.uncounted && time.Since(s.skipped.fetchedAt) >= fruitlessPause {
+		l.incomplete = true
+	}
+	// A busy session always has some messages in flight. It recognises them when they arrive again.
+	if l.incomplete && keepsUp {
+		s.redeliver(l)
+	}
+}
+
+// restoreAfterRecovery requests a restore once skipped messages have stopped arriving, and are settled.
+// Earlier, they could replace the restored values. mu is held.
+func (s *Session) restoreAfterRecovery() {
+	q := &s.queue
+	acked := q.received - uint64(len(s.in.order))
+	if q.recoveredUntil == 0 || q.recoveredUntil > min(acked, q.checks[0]) {
+		return
+	}
+	q.recoveredUntil = 0
+	s.requestRestores()
+}
