@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
 )
 
@@ -85,15 +86,24 @@ func (r *Route) holdHarm(t *trial, windowFull time.Duration) string {
 	if len(r.held) <= maxBehindHold && min(windowFull, heldFor) < maxFullWindow {
 		return ""
 	}
-	const ending = "the trial ends early, before the messages that it holds back overflow a queue"
+	const ending = "; the trial ends early, because messages wait for it"
 	if slices.ContainsFunc(r.held, func(w *work) bool { return w.filtered }) {
-		return ending + ": " + t.describeExcluded(r.cfg.Document, r.cfg.Route.ID)
+		return t.describeExcluded(r.cfg.Document, r.cfg.Route.ID) + ending
 	}
-	cause := fmt.Sprintf("a message has failed (%.300s); correct that", r.err)
-	if t.broken.Failed > 0 {
-		cause = t.describeBroken()
+	if t.broken.Failed == 0 { // the target has refused it, or the previous route would fail too
+		cause := fmt.Sprintf("a message has failed (%.300s)", r.err)
+		return remedy.Attach(cause+ending, r.wayToAcceptFailures(t))
 	}
-	return fmt.Sprintf("%s: %s, or %s", ending, cause, r.wayToAcceptFailures(t))
+	return remedy.Attach(t.describeBroken()+ending, r.remedyForBroken(t))
+}
+
+// remedyForBroken returns the advice for messages that only the new rules fail on. A single one suggests an
+// odd message, and more a mistake in the rules. The caller must hold r.mu.
+func (r *Route) remedyForBroken(t *trial) string {
+	if t.hasOneOddMessage() {
+		return r.wayToAcceptFailures(t)
+	}
+	return correctRoute
 }
 
 // wayToAcceptFailures returns the advice for failures that the operator expects. The caller must hold r.mu.

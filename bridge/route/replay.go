@@ -36,7 +36,7 @@ func (r *Route) Replay(ctx context.Context, d *document.Document, next document.
 		}
 		healthy := verdict.Proportion{Total: c.broken.Total}.PresumeHealthy()
 		if candidate.test(1).Compare(healthy, c.broken) >= verdict.Likely {
-			return fmt.Errorf("route %s: %s", next.ID, c.describeBroken())
+			return fmt.Errorf("route %s: %s; %s", next.ID, c.describeBroken(), correctRoute)
 		}
 	}
 	accepted := consent.FromContext(ctx).Has(consent.Excluded, next.ID)
@@ -87,9 +87,11 @@ func (c *comparison) excludesAll(next *rules) verdict.Level {
 	return next.test(1).Compare(verdict.Proportion{Total: c.excluded}, verdict.Proportion{Failed: c.excluded, Total: c.excluded})
 }
 
+// correctRoute is the advice for a filter or transform that fails.
+const correctRoute = "correct the route, and guard optional fields with has()"
+
 func (c *comparison) describeBroken() string {
-	return fmt.Sprintf("the change makes %d of %d messages fail (%.300v); correct the route, and guard optional fields with has()",
-		c.broken.Failed, c.broken.Total, c.cause)
+	return fmt.Sprintf("the change makes %d of %d messages fail (%.300v)", c.broken.Failed, c.broken.Total, c.cause)
 }
 
 func (c *comparison) describeExcluded(d *document.Document, route string) string {

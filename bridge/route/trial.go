@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge/session"
+	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
 )
 
@@ -177,9 +178,9 @@ func (r *Route) Harm(c Criteria) string {
 	case blocked:
 		return describeStall(stalled, c.StallAfter)
 	case breaksMessages && !t.hasOneOddMessage():
-		return t.describeBroken()
+		return remedy.Attach(t.describeBroken(), correctRoute)
 	case breaksMessages && !keepsFailures: // a confirmation would drop the odd message
-		return t.describeBroken() + ", or " + r.wayToAcceptFailures(t)
+		return remedy.Attach(t.describeBroken(), r.wayToAcceptFailures(t))
 	case suspects > 0 && harmful(before, after):
 		return describeRise("were refused or stalled", before, after, cmp.Or(r.err, "the target has not confirmed them"))
 	case c.Final && t.excludesAll(r.rules) >= verdict.Likely:

@@ -277,3 +277,59 @@ func TestBusyRouteBorrowsTheQueuesOfIdleOnes(t *testing.T) {
 		}
 	})
 }
+
+func TestRevertHasOneRemedy(t *testing.T) {
+	file := deadLetterFile(t)
+	for name, tt := range map[string]struct{ route, filter, remedy string }{
+		"one odd message":    {"id: r", "payload.n != 3.0 || payload.c", "dead_letter"},
+		"three odd in a row": {file, "payload.n < 50.0 || payload.n > 52.0 || payload.c", "has()"},
+		"all fail":           {file, "payload.c", "has()"},
+		"none passes":        {file, "payload.n < 0.0", "save it again"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := readingAhead()
+				c := startCohort(t, strings.Replace(cohortDocument("mqtt://source", "mqtt://target"), "id: r", tt.route, 1), n)
+				_, s := c.try(n, 100, nil, "payload.n >= 0.0", tt.filter)
+				c.decided(barrier.Reverted, "")
+				for _, advice := range []string{"dead_letter", "has()", "health_margin", "save it again"} {
+					if strings.Contains(s.Source.Reason, advice) != (advice == tt.remedy) {
+						t.Errorf("want only the remedy %q, got %q", tt.remedy, s.Source.Reason)
+						return
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestRevertWarnsOfAPlausibleOverflow(t *testing.T) {
+	for name, tt := range map[string]struct {
+		rate   int
+		source string
+		warns  bool
+	}{
+		"quiet":        {40, "id: a", false},
+		"busy":         {800, "id: a", true},
+		"raised queue": {800, "id: a, queue_limit: 100000", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := newNetwork()
+				c := startCohort(t, strings.Replace(cohortDocument("mqtt://source", "mqtt://target"), "id: a", tt.source, 1), n)
+				if _, err := c.put(0, 1, "out/", "silent/"); err != nil {
+					t.Fatal(err)
+				}
+				for i := 0; c.rollout().Open(); i++ {
+					<-time.After(time.Second / time.Duration(tt.rate))
+					n.publish("in/x", numbered(i))
+					n.flush()
+				}
+				c.decided(barrier.Reverted, "")
+				if reason := c.rollout().Reason; strings.Contains(reason, "overflow") != tt.warns {
+					t.Errorf("the reason is %q", reason)
+				}
+			})
+		})
+	}
+}

@@ -107,3 +107,26 @@ func TestBridgePutOffersConsent(t *testing.T) {
 		t.Errorf("exit status %d: %s", code, &out)
 	}
 }
+
+func TestBridgePutPrintsTheCauseOfARevertAndOneRemedy(t *testing.T) {
+	for reason, want := range map[string]string{
+		"the cause (remedy: guard it with has()); to drop it, undo": "is not applied: the cause\nhint: guard it with has()\n",
+		"the cause of an earlier release: to retry, save it":        "is not applied: the cause of an earlier release: to retry, save it\n",
+	} {
+		member := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodPut {
+				fmt.Fprint(w, `{"version": 2, "digest": "new", "verb": "underway"}`)
+				return
+			}
+			fmt.Fprintf(w, `{"source": {"version": 2, "verb": "refused", "reason": %q},
+				"rollout": {"version": 2, "state": "reverted", "reason": "the cause"}}`, reason)
+		}))
+		defer member.Close()
+		var out strings.Builder
+		env := cli.Env{Stdin: strings.NewReader("version: 1"), Stdout: &out, Stderr: &out}
+		code := cli.Run(t.Context(), []string{"bridge", "put", "-", "--url", member.URL, "--wait"}, env)
+		if code != 4 || !strings.HasSuffix(out.String(), want) {
+			t.Errorf("exit status %d: %s", code, &out)
+		}
+	}
+}

@@ -228,16 +228,19 @@ func bridgeOutcome(s host.Status, saved *host.Outcome) (final bool, err error) {
 		return false, nil
 	}
 	saved.Verb, saved.Reason = source.Verb, source.Reason
-	e := &cmdutil.BridgeWaitError{Exit: cmdutil.ExitError, Message: fmt.Sprintf("version %d was saved, but is not applied: %s", saved.Version, source.Reason)}
+	cause, advice := remedy.Cut(source.Reason)
+	e := &cmdutil.BridgeWaitError{Exit: cmdutil.ExitError, Message: fmt.Sprintf("version %d was saved, but is not applied: %s", saved.Version, cause)}
 	switch {
 	case r == nil || r.Version != saved.Version:
 	case r.State == barrier.Aborted:
 		e.Code, e.Exit = "rollout_aborted", cmdutil.ExitAborted
 	case r.State == barrier.Reverted:
 		e.Code, e.Exit = "rollout_reverted", cmdutil.ExitReverted
-		return true, cmdutil.Hint(e, "a busy source's queue can overflow during a trial; gdn bridge status reports that within 15 seconds")
 	case r.State != barrier.Confirmed && (r.State != barrier.Committed || r.ConfirmPending):
 		return false, nil // the member's view of the rollout is a moment behind
+	}
+	if advice != "" {
+		return true, cmdutil.Hint(e, "%s", advice)
 	}
 	return true, e
 }
