@@ -35,14 +35,14 @@ bridge:
   drain_timeout: 5s
   cluster: {rollout: coordinated, members: [node-a, node-b, node-c], confirm_window: 14s, soak: 4s}
 sessions:
-  - {id: plant, kind: mqtt, url: "mqtt://$plant", client_id: $2, clean_start: false, session_expiry: 1h, exclusive: true}
+  - {id: plant, kind: mqtt, url: "mqtt://$plant", client_id: $2, clean_start: false, session_expiry: 1h, queue_limit: 60000, exclusive: true}
   - {id: cloud, kind: mqtt, url: "mqtt://$cloud", client_id: "gdn-cloud-{member}"}
 routes:
   - {id: temps, from: {session: plant, topic: "plant/+/temp"}, filter: "$3", to: {session: cloud, topic: "t/{1}"}}
 TEXT
 	if [ -n "${4:-}" ]; then echo "  - $4"; fi
 }
-document 1 gdn-plant 'payload.c > 0.0' >"$data/first.yaml"
+document 1 gdn-plant 'has(payload.c) && payload.c > 0.0' >"$data/first.yaml"
 cat "$data/first.yaml"
 
 # The members share a rollout store, but each has a separate configuration file.
@@ -76,7 +76,7 @@ message 'plant/press/temp {"c": 61.5}'
 want 't/press {"c": 61.5}'
 
 say 'A coordinated rollout: every member tries the change and confirms it'
-document 1 gdn-plant 'payload.c > 50.0' >"$data/warmer.yaml"
+document 1 gdn-plant 'has(payload.c) && payload.c > 50.0' >"$data/warmer.yaml"
 run gdn bridge plan "$data/warmer.yaml"
 want 'live-safe'
 want '2 unchanged'
@@ -92,7 +92,7 @@ message 'plant/press/temp {"c": 70}'
 want 't/press {"c": 70}'
 
 say 'The broker denies one member a new subscription, so all members revert the change'
-document 2 gdn-plant 'payload.c > 50.0' '{id: orders, from: {session: cloud, topic: "orders/#", share: bridge}, to: {session: cloud, topic: "accepted/{1}"}}' >"$data/orders.yaml"
+document 2 gdn-plant 'has(payload.c) && payload.c > 50.0' '{id: orders, from: {session: cloud, topic: "orders/#", share: bridge}, to: {session: cloud, topic: "accepted/{1}"}}' >"$data/orders.yaml"
 run gdn bridge put "$data/orders.yaml"
 want 'saved version 3'
 for url in "${urls[@]}"; do
@@ -106,7 +106,7 @@ message 'plant/press/temp {"c": 71}'
 want 't/press {"c": 71}'
 
 say 'Changing a durable client ID is rejected, because it would strand queued messages'
-document 3 gdn-works 'payload.c > 50.0' >"$data/renamed.yaml"
+document 3 gdn-works 'has(payload.c) && payload.c > 50.0' >"$data/renamed.yaml"
 try gdn bridge put "$data/renamed.yaml"
 want_code 1
 want 'replacement-required'

@@ -23,6 +23,9 @@ import (
 	"github.com/mochi-mqtt/server/v2/packets"
 )
 
+// queueLimit is how many messages a broker queues for a client. The demo states it as queue_limit.
+const queueLimit = 60_000
+
 func main() {
 	plant := flag.String("plant", "127.0.0.1:1883", "listen `ADDRESS` of the source broker")
 	cloud := flag.String("cloud", "127.0.0.1:1884", "listen `ADDRESS` of the destination broker")
@@ -75,7 +78,10 @@ func run(plant, cloud string, r rights, in io.Reader, out io.Writer) error {
 
 // serve starts a broker, which the caller closes.
 func serve(addr string, r rights) (*mqtt.Server, error) {
-	s := mqtt.New(&mqtt.Options{InlineClient: true, Logger: slog.New(slog.DiscardHandler)})
+	limits := mqtt.NewDefaultServerCapabilities()
+	limits.MaximumInflight = queueLimit
+	limits.MaximumClientWritesPending = queueLimit
+	s := mqtt.New(&mqtt.Options{Capabilities: limits, InlineClient: true, Logger: slog.New(slog.DiscardHandler)})
 	err := s.AddHook(&r, nil)
 	if err == nil {
 		err = s.AddListener(listeners.NewTCP(listeners.Config{ID: "mqtt", Address: addr}))
