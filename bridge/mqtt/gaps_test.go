@@ -242,6 +242,22 @@ func TestRestoreWaitsForSkippedMessages(t *testing.T) {
 	})
 }
 
+// During a reconnect, the messages of an unfinished download would count against the broker's queue.
+func TestSessionFinishesItsDownloadBeforeItReconnects(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newSkippingBroker(t, 0, "b")
+		b.skip(2, 4, 1)
+		b.publish(6)
+		acknowledge := b.discard
+		b.discard = func(kind byte) bool { return kind == packets.PINGREQ || acknowledge(kind) }
+		b.forward(10 * time.Second)
+		b.expect(3, true, 1)
+		b.discard = acknowledge
+		b.forward(10 * time.Second)
+		b.expect(6, false, 2)
+	})
+}
+
 func TestBusySessionFetchesSkippedMessages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newSkippingBroker(t, 0, "b")

@@ -55,10 +55,11 @@ type link struct {
 	numbering  numbering
 	arrivals   arrivals
 
-	wasFull     bool // the session's memory has been full
-	hasGap      bool // the broker may have skipped messages
-	recovered   bool // a message has arrived that an earlier connection skipped
-	pastResends bool // a new message has arrived
+	wasFull      bool   // the session's memory has been full
+	hasGap       bool   // the broker may have skipped messages
+	gapPing      uint64 // see pingAfterGap
+	resumesOrder bool   // it has brought a skipped message, for which the previous one deferred others
+	pastResends  bool   // a new message has arrived
 
 	// consecutiveMessages counts the incoming messages since the last response to a ping or a message.
 	consecutiveMessages int

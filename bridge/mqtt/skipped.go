@@ -1,6 +1,7 @@
 package mqtt
 
 import (
+	"cmp"
 	"math"
 	"math/big"
 	"slices"
@@ -52,7 +53,7 @@ func (s *Session) noteSkipped(l *link, p *packet, gapAfter uint16) {
 		k.deferredAt = time.Now()
 	}
 	if p.dup && k.identifiers.Bit(int(p.id)) == 1 && !l.deferring {
-		l.recovered = true
+		l.resumesOrder = l.resumesOrder || !k.deferredAt.IsZero()
 		k.deferredAt, k.fetchedAt = time.Time{}, time.Time{}
 		s.queue.recoveredUntil = s.queue.received + 1
 	}
@@ -70,7 +71,7 @@ func (s *Session) noteSkipped(l *link, p *packet, gapAfter uint16) {
 // shouldDeferAtGap reports whether the messages after a gap must wait for the next connection. mu is held.
 func (s *Session) shouldDeferAtGap(l *link) bool {
 	// Mosquitto resends a backlog at once, and so can skip again even if the session keeps reading.
-	longResend := l.recovered && l.arrivals.count >= s.fullQueue()
+	longResend := l.resumesOrder && l.arrivals.count >= s.fullQueue()
 	switch {
 	case !l.wasFull && !longResend:
 		return false
@@ -91,13 +92,25 @@ func (s *Session) fetchSkipped(l *link, keepsUp bool) {
 		return
 	}
 	// If the broker counts its dropped messages, reportDropped decides.
-	if s.gaps.uncounted && time.Since(s.skipped.fetchedAt) >= fruitlessPause {
-		l.incomplete = true
+	due := s.gaps.uncounted && time.Since(s.skipped.fetchedAt) >= fruitlessPause
+	if due && !l.incomplete {
+		l.incomplete = l.pingAfterGap()
 	}
 	// A busy session always has some messages in flight. It recognises them when they arrive again.
 	if l.incomplete && keepsUp {
 		s.redeliver(l)
 	}
+}
+
+// pingAfterGap reports whether the download that had a gap has ended, and otherwise sends a ping. The rest of
+// a download would fill the broker's queue during a reconnect. Session.mu is held.
+func (l *link) pingAfterGap() (answered bool) {
+	if l.gapPing != 0 && l.pings.hasResponse(l.gapPing) {
+		return true
+	}
+	l.sendPing() // again each time, because the broker can skip a response too
+	l.gapPing = cmp.Or(l.gapPing, l.pings.sent)
+	return false
 }
 
 // restoreAfterRecovery requests a restore once skipped messages have stopped arriving, and are settled.
