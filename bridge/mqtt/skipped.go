@@ -88,8 +88,11 @@ func (s *Session) shouldDeferAtGap(l *link) bool {
 // fetchSkipped reconnects after a gap that later messages have passed. keepsUp means that the routes have
 // no backlog. mu is held.
 func (s *Session) fetchSkipped(l *link, keepsUp bool) {
-	if !l.hasGap || l.numbering.irregular || l.deferring || l.leaving {
-		return
+	switch {
+	case !l.hasGap, l.numbering.irregular:
+		return // nothing suggests a skipped message
+	case l.deferring, l.leaving:
+		return // the connection ends anyway
 	}
 	// If the broker counts its dropped messages, reportDropped decides.
 	due := s.gaps.uncounted && time.Since(s.skipped.fetchedAt) >= fruitlessPause

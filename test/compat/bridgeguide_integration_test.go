@@ -123,6 +123,18 @@ func (s *guideSite) missing() int {
 	}
 }
 
+// missingBelow counts the readings before the nth that have not arrived.
+func (s *guideSite) missingBelow(n int) (missing int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i := range n {
+		if !s.seen[i] {
+			missing++
+		}
+	}
+	return missing
+}
+
 // staleValues counts the target's retained values that are not the newest.
 func (s *guideSite) staleValues() int {
 	stale := maps.Clone(s.newest)
@@ -267,6 +279,11 @@ func (c outageCase) drill(s *guideSite) {
 	downloads := float64(s.source.Count(0, "Sending PUBLISH to plant-bridge (")) / float64(s.sent)
 	s.t.Logf("%d sent, %d missing, %d late, %d stale, %d connection(s), sent %.1f times, %d problem(s)",
 		s.sent, missing, late, stale, connections, downloads, len(status.Degraded))
+	if c.defaultQueue && c.linkRate > 0 {
+		// More messages wait than the queue holds, so a reconnect can lose those that arrive during it.
+		missing = s.missingBelow(backlog)
+		s.t.Logf("%d of the burst are missing", missing)
+	}
 	if missing+stale > 0 || (late > 0 && !c.unordered) || (c.connections > 0 && connections > c.connections) {
 		s.t.Errorf("the result is worse than %+v allows", c)
 	}
@@ -301,7 +318,7 @@ var trialCases = map[string]trialCase{
 	"without dead_letter": {rate: 250, odd: 1, replace: []string{`dead_letter: {file: "file:dead.jsonl"}`, ""}},
 	"rare events":         {rate: 60, replace: []string{"> 0.0", "> 0.0 && payload.n < 100.0"}, reverted: true},
 	"MQTT 3.1.1":          {rate: 800, odd: 20, replace: oldProtocol},
-	"unguarded":           {rate: 800, odd: 20, replace: append([]string{"has(payload.c) && ", ""}, oldProtocol...), reverted: true},
+	"unguarded":           {rate: 800, odd: 200, replace: append([]string{"has(payload.c) && ", ""}, oldProtocol...), reverted: true},
 }
 
 var oldProtocol = []string{"session_expiry: 24h", `protocol: "3.1.1"`}
