@@ -27,7 +27,7 @@ func findTests(t *testing.T, repository fs.FS) []testplan.Test {
 var runByHand = []string{
 	"test/compat TestGenerate", "test/realdrills TestIntegrationRealDrills",
 	"test/compat TestIntegrationBridgeDrills", "test/compat TestIntegrationBridgeDrillsOfAMixedCohort",
-	"test/compat TestIntegrationBacklogDrills",
+	"test/compat TestIntegrationBacklogDrills", "test/compat TestIntegrationGuideDrills",
 }
 
 // neverRun returns the tests that no step runs. The release check includes the steps of a landing.

@@ -157,6 +157,7 @@ type outageCase struct {
 	statistics     bool   // the bridge may read $SYS
 	messages, size int    // 3,000 of 10 kB by default
 	linkRate       int    // bytes a second, for a burst at a single source without an outage
+	paced          bool   // the publisher waits for the subscriber, so that no queue overflows
 	secondSession  bool   // the route back has its own
 	deadTarget     bool   // of another route, for the first reading
 	expiring       bool   // the bridge is stopped instead, and a message expires after every 100 readings
@@ -173,7 +174,7 @@ var outageCases = map[string]outageCase{
 		defaultQueue: true, linkRate: 1 << 20, statistics: true, unordered: true,
 	},
 	"default dead target":       {defaultQueue: true, messages: 3300, deadTarget: true, unordered: true},
-	"default wrap":              {defaultQueue: true, messages: 67_000, size: 1, linkRate: 1 << 30, connections: 1},
+	"default wrap":              {defaultQueue: true, messages: 67_000, size: 1, linkRate: 1 << 30, paced: true, connections: 1},
 	"default expiry":            {defaultQueue: true, messages: 950, size: 40_000, expiring: true, unordered: true, connections: 3},
 	"guide hub":                 {connections: 1},
 	"guide hub with statistics": {statistics: true, connections: 1},
@@ -299,6 +300,12 @@ func (c outageCase) publishBacklog(s *guideSite) {
 		hundredth := n%100 == 99
 		if c.linkRate == 0 || hundredth { // to wait for each would be no burst on a busy machine
 			s.await(published)
+		}
+		if c.paced && hundredth {
+			testwait.Until(s.t, "the subscriber follows", func() bool {
+				arrived, _, _ := s.progress()
+				return s.sent-arrived < 800
+			})
 		}
 		if c.expiring && hundredth {
 			expiring.Send(&paho.Publish{Topic: "plant/x/temp", QoS: 1, Properties: &paho.PublishProperties{MessageExpiry: &second}})
