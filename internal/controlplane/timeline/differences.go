@@ -84,7 +84,7 @@ func ObjectsOf(edits []change.Edit) ([]plan.ObjectChange, error) {
 		if !k.Singleton() {
 			o.Name = e.Name
 		}
-		o.Before, o.After = k.JSON.Review(e.Before.JSON(), e.After.JSON())
+		o.Before, o.After = k.JSON.Review(e.Before.JSON(), afterValue(e))
 		objects = append(objects, o)
 	}
 	slices.SortFunc(before.Records, zone.Record.Compare)
