@@ -96,9 +96,11 @@ func (h *Handler) searchSites(c *call) (out client.SiteStatePage, err error) {
 	}
 	l := cut(found.Items, func(s status.SiteState) string { return s.Zone + " " + s.Host }, page)
 	out = client.SiteStatePage{Counts: found.Counts, HealthCounts: found.HealthCounts, Next: cursor(l.Next)}
+	strangers := strangerTests{compile: h.strangerTestFor(c.principal)}
 	for _, s := range l.Items {
 		item := client.SiteState{Site: s.Saved, State: s.State, Health: client.Health(s.Health), Live: s.Live}
 		item.SavedRestricted, item.Restricted = s.Restricted()
+		strangers.addTo(&item, s)
 		out.Items = append(out.Items, item)
 	}
 	const listed = 100

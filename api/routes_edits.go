@@ -50,7 +50,8 @@ func (h *Handler) publishEdit(c *call, in client.Edit) (*client.EditResult, erro
 	out := &client.EditResult{
 		Change: c.submitted(res.ChangeResult), Plan: dryRunOf(res.ChangeResult), Refusal: reasonOf(res.Refusal),
 		Zone: res.Zone.String(), NewZone: res.NewZone, BaseVersion: res.Base,
-		Site: res.Site, Access: res.Access, Warnings: problemsOf(res.Warnings), IfUnpublished: res.IfUnpublished,
+		Site: res.Site, Access: res.Access(h.strangerTestFor(c.principal)), IfUnpublished: res.IfUnpublished,
+		Warnings: problemsOf(res.Warnings), Doubts: problemsOf(res.Doubts),
 		Revocable: changeOf(res.Revocable),
 	}
 	if res.Refusal != nil {

@@ -60,6 +60,7 @@ func timelineEntryOf(e *timeline.Entry) client.TimelineEntry {
 		Version: e.Version, Previous: e.Previous, Restores: e.Restores, Live: e.Live, Pruned: e.Pruned, Diff: e.Zones, NoDiff: e.NoDiff,
 		Editors: e.Editors, Zone: e.Zone.String(), Accepted: e.Accepted, Predicted: e.Predicted, Conflict: e.Conflict,
 		BuiltAt: utc(e.BuiltAt), DNSOnly: e.Reach.DNSOnly, Hosts: e.Reach.Hosts, AcceptedEffects: e.AcceptedEffects, Undoes: e.Undoes,
+		Names: (*client.TimelineNames)(e.Reach.Names),
 	}
 	if u := e.UndoneBy; u != nil {
 		out.UndoneBy = &client.TimelineUndo{ID: u.ID, Author: u.Author, Reason: u.Message, At: cmp.Or(u.BuiltAt, u.At).UTC()}

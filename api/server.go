@@ -17,9 +17,11 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/remote"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/config/ruletest"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // Server limits. Together with the listener's connection limit, they cap the resources that clients
@@ -65,6 +67,9 @@ type Options struct {
 	SecretRecipient string
 	// SimulateRules serves POST /v1/zones/{zone}/rule-test. If nil, that route is disabled.
 	SimulateRules RuleSimulator
+	// SimulateStrangers compiles a zone, and returns a test of what its rules do with strangers at a site.
+	// Strangers in package edge/simulator does that. If nil, the outcome is reported as unknown.
+	SimulateStrangers func(*zone.Zone) func(host string) client.StrangerResult
 	// PrivateMetrics makes /metrics require an operator's token. Set it if another listener serves
 	// Registry.
 	PrivateMetrics bool
@@ -100,6 +105,7 @@ type Handler struct {
 	undrain  func() bool     // unregisters the callback on draining
 	// recipient is Options.SecretRecipient.
 	recipient string
+	strangers ruletest.StrangerTest // may be nil
 	signInURL string
 	onSync    func(size int) (done func())
 	checkACME func(context.Context) *client.ACMEAccount
@@ -114,7 +120,7 @@ func NewHandler(svc *control.Service, o Options) (*Handler, error) {
 	h := &Handler{
 		plane: (*controlplane.Plane)(svc), log: o.Logger, now: o.Now, ready: o.Ready, draining: o.Draining,
 		routes: newRouter(), signInURL: o.SignInURL, recipient: o.SecretRecipient, simulate: o.SimulateRules, privateMetrics: o.PrivateMetrics,
-		onSync: o.OnSync, checkACME: o.CheckACME, lookupTXT: o.LookupTXT,
+		onSync: o.OnSync, checkACME: o.CheckACME, lookupTXT: o.LookupTXT, strangers: o.SimulateStrangers,
 	}
 	if h.log == nil {
 		h.log = slog.New(slog.DiscardHandler)

@@ -3,11 +3,9 @@ package snapshot
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/config/filepaths"
-	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -57,24 +55,7 @@ func (j *judge) fastCGIPool(name string, p *zone.Pool) {
 // publicRoots warns of a directory that is served whole, although it holds the root of a PHP application
 // in this or the live version.
 func (j *judge) publicRoots() {
-	directories := balancer.Directories(j.z)
-	if len(directories) == 0 {
-		return
-	}
-	applications := slices.Concat(balancer.Applications(j.z), balancer.Applications(j.live))
-	for _, d := range directories {
-		served := d.Directory
-		if !j.z.LoadBalancers[d.Host].Paths[d.Prefix].Strip {
-			served += d.Prefix
-		}
-		i := slices.IndexFunc(applications, func(a balancer.Application) bool {
-			// An application at /blog takes the requests for the site's own folder blog.
-			place := d.Prefix + strings.TrimPrefix(a.Root, served)
-			return filename.Within(a.Root, served) && filepaths.PHPAt(j.z.LoadBalancers[d.Host], place) == nil
-		})
-		if i >= 0 {
-			j.warn("load balancer "+d.Host.In(j.z.Name), "php_root_public", "the files in %s include the PHP application in %s, with its logs "+
-				"and backups; serve another directory, or list its public parts in php_static", d.Directory, applications[i].Root)
-		}
+	for _, root := range filepaths.PublicRoots(j.z, j.live) {
+		j.warn("load balancer "+root.Host.In(j.z.Name), filepaths.CodePublicRoot, "%s", root.Warning())
 	}
 }

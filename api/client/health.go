@@ -49,6 +49,9 @@ type SiteState struct {
 	Live            *SavedSite `json:"live,omitzero" doc:"The published site, if there is one and it differs from the saved site."`
 	Restricted      bool       `json:"restricted,omitzero" doc:"Whether the zone's live rules may refuse some of the host's visitors. Rate limits do not count."`
 	SavedRestricted bool       `json:"saved_restricted,omitzero" doc:"The same for the zone's saved rules."`
+
+	Stranger      StrangerResult `json:"stranger,omitzero" doc:"What the live rules do with a stranger's request for /, if restricted is set."`
+	SavedStranger StrangerResult `json:"saved_stranger,omitzero" doc:"The same for the saved rules, if saved_restricted is set."`
 }
 
 // SiteStatePage is one page of [Client.FindSites].

@@ -16,6 +16,8 @@ type (
 	RuleOutcome = ruletest.RuleOutcome
 	// CacheOutcome describes how the cache would handle the request.
 	CacheOutcome = ruletest.CacheOutcome
+	// StrangerResult says what a zone's rules do with a stranger's request for a site's front page.
+	StrangerResult = ruletest.StrangerResult
 )
 
 // TestRules simulates a request against a zone's saved rules and changes nothing. If the control

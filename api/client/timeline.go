@@ -42,11 +42,19 @@ type TimelineEntry struct {
 	DNSOnly bool      `json:"dns_only,omitzero" doc:"It is known to edit only records that cannot affect HTTP."`
 	Hosts   []string  `json:"hosts,omitempty" doc:"The hosts whose sites, addresses or certificates it edits, if it edits nothing that all hosts share."`
 
+	Names *TimelineNames `json:"names,omitzero" doc:"What its edits name, if it edits something that hosts may share. It is absent if that is unknown."`
+
 	// These fields are set only when one entry is requested.
 	UndoneBy        *TimelineUndo     `json:"undone_by,omitzero" doc:"What has undone it, if that is among the zone's latest entries. Listings omit it."`
 	AcceptedEffects []string          `json:"accepted_effects,omitempty" doc:"The effects that its author accepted, in words. Listings omit it."`
 	Diff            []plan.ZoneChange `json:"diff,omitempty" doc:"The objects of each zone before and after, as in a verbose plan. Operations have none until they leave the queue. Listings omit it."`
 	NoDiff          string            `json:"no_diff,omitempty" doc:"Why the differences are unknown, such as a pruned version. Listings omit it."`
+}
+
+// TimelineNames lists what the edits of an entry name.
+type TimelineNames struct {
+	Hosts []string `json:"hosts,omitempty" doc:"The hosts of the edited sites, addresses and certificates, and those in the edited rules."`
+	Pools []string `json:"pools,omitempty" doc:"The edited pools."`
 }
 
 // TimelineUndo is the entry that has undone another.

@@ -53,6 +53,9 @@ func compile(expression string) condition {
 	return condition{hosts: need.Host, paths: slices.Concat(need.Path.Exact, need.Path.Prefixes), lists: expr.ListDirections(checked)}
 }
 
+// HostsOf returns the names to which a rule is limited, if it lists any.
+func HostsOf(r *zone.Rule) []string { return conditionOf(r).hosts.Exact }
+
 // anyHost stands for every host, so that all rules can match.
 var anyHost zone.Name
 

@@ -83,3 +83,6 @@ func Edited(was, now *zone.Zone) []Guard {
 type scope struct{ host, prefix, expression string }
 
 func (g Guard) scope() scope { return scope{g.Host, g.Prefix, g.Expression} }
+
+// HasScopeOf reports whether both cover the same site, prefix or condition.
+func (g Guard) HasScopeOf(other Guard) bool { return g.scope() == other.scope() }

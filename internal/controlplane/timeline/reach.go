@@ -1,14 +1,17 @@
 package timeline
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/config/outline"
 	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // maxReachObjects limits the edited objects of an entry whose Reach is worked out.
@@ -18,7 +21,12 @@ const maxReachObjects = 50
 type Reach struct {
 	DNSOnly bool
 	Hosts   []string // if it edits only these sites, or their records or certificates
+	// Names is set instead if it edits something that hosts may share, and its edits are known.
+	Names *Names
 }
+
+// Names lists the hosts and pools that the edits of an entry name.
+type Names struct{ Hosts, Pools []string }
 
 func reachOf(zones []plan.ZoneChange) Reach {
 	if len(zones) != 1 || zones[0].Action != snapshot.ActionChange || len(zones[0].Objects) > maxReachObjects {
@@ -29,7 +37,8 @@ func reachOf(zones []plan.ZoneChange) Reach {
 		return Reach{}
 	}
 	sites := outline.SitesOf(zones[0].Name, objects, func() Prefixes { return nil })
-	var hosts []string
+	var named Names
+	isShared := false
 	for _, edits := range objects {
 		object, host := edits[0].Object, sites.HostOf(edits)
 		if object.Kind == zonediff.Records {
@@ -44,10 +53,39 @@ func reachOf(zones []plan.ZoneChange) Reach {
 			host = object.Name
 		}
 		if host == "" || strings.HasPrefix(host, "*") {
-			return Reach{}
+			isShared = true
 		}
-		hosts = append(hosts, host)
+		if host != "" {
+			named.Hosts = append(named.Hosts, host)
+		}
+		switch object.Kind {
+		case zonediff.Pool:
+			named.Pools = append(named.Pools, object.Name)
+		case zonediff.Ruleset:
+			named.Hosts = append(named.Hosts, hostsOfEditedRules(edits[0])...)
+		}
 	}
-	slices.Sort(hosts)
-	return Reach{DNSOnly: hosts == nil, Hosts: slices.Compact(hosts)}
+	slices.Sort(named.Hosts)
+	named.Hosts = slices.Compact(named.Hosts)
+	switch {
+	case !isShared:
+		return Reach{DNSOnly: named.Hosts == nil, Hosts: named.Hosts}
+	case len(named.Hosts) > maxReachObjects:
+		return Reach{}
+	}
+	return Reach{Names: &named}
+}
+
+// hostsOfEditedRules returns the hosts to which the added, removed and changed rules of a ruleset are limited.
+func hostsOfEditedRules(e zonediff.Edit) (hosts []string) {
+	before, after := e.Versions()
+	was, _ := before.([]zone.Rule)
+	now, _ := after.([]zone.Rule)
+	for _, r := range slices.Concat(was, now) {
+		isSame := func(other zone.Rule) bool { return other.Expression == r.Expression && reflect.DeepEqual(other, r) }
+		if !slices.ContainsFunc(was, isSame) || !slices.ContainsFunc(now, isSame) {
+			hosts = append(hosts, exposure.HostsOf(&r)...)
+		}
+	}
+	return hosts
 }

@@ -132,6 +132,8 @@ type ImpactEffect struct {
 	// Cause identifies the responsible rule or name within the zone. If the effect is accepted, the
 	// trial ignores changed decisions with this cause.
 	Cause string `json:"cause,omitempty"`
+	// Code identifies a warning that programs act on. It is not part of the ID.
+	Code string `json:"code,omitempty" doc:"stranger_admitted if the warning is about an authentication service that newly admits a stranger. Older nodes omit it."`
 	// Harmful means that requests or queries that succeed now would fail after the change.
 	Harmful bool `json:"harmful"`
 	// Samples counts the affected samples, and Volume estimates the traffic that they stand for.
@@ -312,6 +314,9 @@ func (i *Impact) addEffect(index map[[2]string]int, e ImpactEffect) {
 	}
 	sum := &i.Effects[at]
 	sum.Clients, sum.LatencyMS = max(sum.Clients, e.Clients), max(sum.LatencyMS, e.LatencyMS)
+	if sum.Code == "" && e.Code != "" { // an older node has reported it first
+		sum.Code, sum.Example = e.Code, e.Example
+	}
 	sum.Samples += e.Samples
 	sum.Volume += e.Volume
 	sum.Audience = sum.Audience.plus(e.Audience)

@@ -22,3 +22,29 @@ func DNSWarning(zone, name, topic, text string) ImpactEffect {
 	id := EffectID(KindWarning, zone, name, topic)
 	return ImpactEffect{ID: id, Kind: KindWarning, Cause: CauseDNS, Zone: zone, Name: name, Before: topic, After: text}
 }
+
+// CodeStrangerAdmitted marks the warning that an authentication service admits a stranger, unless it did
+// that at the same place before the change. The Example is the stranger's request.
+const CodeStrangerAdmitted = "stranger_admitted"
+
+// AdmittedStrangers returns the warnings with CodeStrangerAdmitted. i may be nil.
+func AdmittedStrangers(i *Impact) (found []ImpactEffect) {
+	if i == nil {
+		return nil
+	}
+	for _, e := range i.Effects {
+		if e.Code == CodeStrangerAdmitted {
+			found = append(found, e)
+		}
+	}
+	return found
+}
+
+// RefusedStranger reports whether the nodes have tested a guard, and it has refused the stranger. i may be nil.
+func RefusedStranger(i *Impact, zone, guard string) bool {
+	if i == nil {
+		return false
+	}
+	item := CoverageItem(i, zone, CoverageAuth, guard)
+	return item.refusedStranger()
+}

@@ -214,7 +214,7 @@ func TestNowStartsAnInstallationAndSaysWhoCanReachASite(t *testing.T) {
 		f.matches(add+" a.first.example"+passwordFlag(t), "visitors of a.first.example need a password", "a stranger gets 401")
 		f.matches(add+" b.first.example --path /admin"+passwordFlag(t), "anyone can reach b.first.example, except under /admin")
 		f.succeeds("rules set first.example custom --now " + f.fileWith(`rules: [{expression: 'http.host == "c.first.example"', action: block}]`))
-		f.matches(add+" c.first.example", "rules may restrict it", "!anyone")
+		f.matches(add+" c.first.example", "custom rule 1 blocks strangers at c.first.example/", "!anyone")
 		f.matches(add+" d.first.example", "anyone can reach")
 		f.matches("plan", "!first.example")
 	})

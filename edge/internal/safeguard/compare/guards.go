@@ -29,6 +29,8 @@ type guardCase struct {
 	result runner.Result
 	// seenLive is how the live version refuses the stranger. It is tested only after a failure.
 	seenLive string
+	// admittedLive means that the guard exists in the live version, and admits the stranger there too.
+	admittedLive bool
 }
 
 // liveConfig returns the zone before the change, or nil if it is new.
@@ -99,14 +101,20 @@ func (p *plan) testGuards(ctx context.Context) {
 	_ = running.Wait() // no task returns an error
 }
 
-// testLiveGuard sets c.seenLive if the new guard admits the stranger, or its service fails.
+// testLiveGuard sets c.seenLive and c.admittedLive if the new guard admits the stranger, or its service fails.
 func (p *plan) testLiveGuard(ctx context.Context, c *guardCase) {
 	mayHarm := errors.Is(c.result.Failure, runner.ErrAdmitted) || errors.Is(c.result.Failure, runner.ErrServiceFailed)
 	if !mayHarm || p.liveConfig() == nil {
 		return
 	}
-	if live, guarded := c.In(p.change.Before); guarded {
-		c.seenLive, _ = live.Run(ctx, p.recorder, p.Before)
+	live, guarded := c.In(p.change.Before)
+	if !guarded {
+		return
+	}
+	seen, result := live.Run(ctx, p.recorder, p.Before)
+	c.seenLive = seen
+	if errors.Is(result.Failure, runner.ErrAdmitted) {
+		c.admittedLive = slices.ContainsFunc(guards.Of(p.liveConfig()), c.Guard.HasScopeOf)
 	}
 }
 
@@ -158,6 +166,9 @@ func (p *plan) guardWarning(c *guardCase) evidence.ImpactEffect {
 	e := p.effect(site, &harm{harmExposure, evidence.CauseAuth, text}, text)
 	e.Kind, e.Cause = evidence.KindWarning, evidence.CauseAuth
 	e.Harmful = false
+	if errors.Is(c.result.Failure, runner.ErrAdmitted) && !c.admittedLive {
+		e.Code, e.Example = evidence.CodeStrangerAdmitted, replay.Example(&c.Request)
+	}
 	return e
 }
 

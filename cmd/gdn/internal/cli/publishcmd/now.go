@@ -236,6 +236,9 @@ func (n *nowEdit) publishPlan(ctx context.Context) (err error) {
 	if !n.passesProtection {
 		doubts = doubtsAbout(n.result.Plan)
 	}
+	for _, p := range n.result.Doubts {
+		doubts = append(doubts, doubtOf(p.Message))
+	}
 	if err := n.consent(ctx, doubts...); err != nil {
 		return err
 	}
@@ -271,10 +274,14 @@ func (n *nowEdit) publishPlan(ctx context.Context) (err error) {
 func doubtsAbout(p *api.Plan) (doubts []doubt) {
 	for _, w := range p.Warnings {
 		if w.Code == "may_open" {
-			doubts = append(doubts, doubt{fact: safetext.Terminal(w.String()), question: "Is that intended?", declined: errors.New("nothing was published")})
+			doubts = append(doubts, doubtOf(w.String()))
 		}
 	}
 	return doubts
+}
+
+func doubtOf(fact string) doubt {
+	return doubt{fact: safetext.Terminal(fact), question: "Is that intended?", declined: errors.New("nothing was published")}
 }
 
 // concludeUnchanged reports an edit that the live version has already. It fails unless the nodes have

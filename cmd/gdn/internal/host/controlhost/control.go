@@ -139,7 +139,7 @@ func (c *Control) start(ctx context.Context) (err error) {
 	draining, drain := context.WithCancel(background)
 	handler, err := api.NewHandler(c.Service(), api.Options{
 		Logger: c.cfg.Logger, Registry: reg, Now: c.cfg.Now, Ready: checks.problems, Draining: draining,
-		Rollouts: c.cohort, SecretRecipient: c.cfg.SecretRecipient, SimulateRules: simulator.Run,
+		Rollouts: c.cohort, SecretRecipient: c.cfg.SecretRecipient, SimulateRules: simulator.Run, SimulateStrangers: simulator.Strangers,
 		PrivateMetrics: c.cfg.MetricsListen != "" || c.cfg.APIHost != "", SignInURL: c.cfg.Console.SignInURL(), OnSync: host.CollectEagerly,
 		CheckACME: c.acmeCheck(), LookupTXT: doctor.LookupTXT(c.cfg.Console.Resolvers, c.cfg.Network),
 	})

@@ -1,0 +1,125 @@
+package simulator
+
+import (
+	"net/url"
+	"strings"
+
+	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/edge/internal/decision"
+	"github.com/guardyn-edge/guardyn/edge/internal/sites"
+	"github.com/guardyn-edge/guardyn/edge/rules"
+	"github.com/guardyn-edge/guardyn/internal/config/ruletest"
+	"github.com/guardyn-edge/guardyn/zone"
+)
+
+// StrangerResult says what a zone's rules do with a stranger's request for a site's front page.
+type StrangerResult = ruletest.StrangerResult
+
+// strangers holds the visitors that a site must all refuse to count as restricted. Nothing is sent to or
+// from their addresses. Those of the documentation would not do, because lists of bogons contain them.
+var strangers = []Request{
+	{Client: "93.184.216.34", Version: "2", Headers: browserHeaders},
+	{Client: "2606:2800:220:1::1946", Version: "2", Headers: browserHeaders},
+	{Client: "151.101.1.67", Headers: map[string]string{"User-Agent": "curl/8.0.0", "Accept": "*/*"}},
+}
+
+var browserHeaders = map[string]string{
+	"User-Agent":      "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0",
+	"Accept":          "text/html,*/*",
+	"Accept-Language": "en",
+	"Accept-Encoding": "gzip",
+}
+
+const (
+	// otherPage stands for the pages that no rule names.
+	otherPage = "/any-other-page"
+	// maxOwnRedirects limits the redirects within a site that a stranger follows.
+	maxOwnRedirects = 5
+)
+
+// strangerPrograms spares each view of a list of sites the compilation of the same expressions.
+var strangerPrograms = rules.NewPrograms(1024)
+
+// Strangers returns a function that simulates strangers at the sites of a zone, and reports the most
+// that any of them achieves. Rule numbers are positions in z.
+func Strangers(z *zone.Zone) func(host string) StrangerResult {
+	set, rulesErr := rules.Compile(z, rules.Options{Programs: strangerPrograms})
+	compiled, hostsErr := edge.CompileHosts(z)
+	if rulesErr != nil || hostsErr != nil { // a draft may be invalid
+		return func(string) StrangerResult { return StrangerResult{Outcome: ruletest.StrangerUnknown} }
+	}
+	compiled.Rules = set
+	return func(host string) StrangerResult {
+		name := strings.Replace(host, "*", "any", 1)
+		result := mostOpen(compiled, name, "/")
+		if result.Outcome != ruletest.StrangerBlocked {
+			return result
+		}
+		if name != host { // the rule may let other names below the wildcard pass
+			return StrangerResult{Outcome: ruletest.StrangerUnknown}
+		}
+		result.OnlyRoot = mostOpen(compiled, name, otherPage).Outcome == ruletest.StrangerPasses
+		return result
+	}
+}
+
+// mostOpen tries every stranger with both schemes, until one is not blocked.
+func mostOpen(z *edge.Zone, host, path string) (first StrangerResult) {
+	for _, scheme := range []string{"https", "http"} {
+		for _, stranger := range strangers {
+			result := visit(z, stranger, &url.URL{Scheme: scheme, Host: host, Path: path})
+			if result.Outcome != ruletest.StrangerBlocked {
+				return result
+			}
+			if first.Outcome == "" {
+				first = result
+			}
+		}
+	}
+	return first
+}
+
+// visit requests a URL, and follows the redirects that stay on its host.
+func visit(z *edge.Zone, stranger Request, u *url.URL) StrangerResult {
+	for range maxOwnRedirects {
+		stranger.URL = u.String()
+		parsed, err := Parse(stranger, z.Config.Name, &z.Config.Settings)
+		if err != nil {
+			break
+		}
+		request := decision.Request{Request: *parsed, AssumeCertificates: true, NoCache: true}
+		request.DryRun = true
+		var d decision.Decision
+		decision.Decide(&d, z, &request, nil)
+		if d.Outcome != decision.Redirect {
+			return resultOf(&d)
+		}
+		next, err := u.Parse(d.Location)
+		if err != nil || next.Host != u.Host {
+			return StrangerResult{Outcome: ruletest.StrangerPasses}
+		}
+		u = next
+	}
+	return StrangerResult{Outcome: ruletest.StrangerUnknown}
+}
+
+func resultOf(d *decision.Decision) StrangerResult {
+	if d.Outcome == decision.Block && isZoneRule(d.Rule) {
+		return StrangerResult{Outcome: ruletest.StrangerBlocked, Rule: d.Rule.Index + 1}
+	}
+	if d.Outcome == decision.Rejected {
+		return StrangerResult{Outcome: ruletest.StrangerUnknown}
+	}
+	for _, rule := range d.Auth {
+		if isZoneRule(rule) {
+			return StrangerResult{Outcome: ruletest.StrangerService, Rule: rule.Index + 1}
+		}
+	}
+	return StrangerResult{Outcome: ruletest.StrangerPasses}
+}
+
+// isZoneRule is false for the rules that stand for a site's options.
+func isZoneRule(r *rules.Rule) bool {
+	_, isOption := sites.OptionName(r)
+	return !isOption
+}
