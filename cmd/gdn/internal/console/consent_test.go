@@ -20,6 +20,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
+	"github.com/guardyn-edge/guardyn/edge/simulator"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -50,7 +51,7 @@ func withSite(t *testing.T, test func(*testing.T, *site)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &site{Fleet: rig.NewFleet(t, 1)}
 		service, log := s.Control.Service(), slog.New(slog.DiscardHandler)
-		handler := must(api.NewHandler(service, api.Options{Logger: log}))
+		handler := must(api.NewHandler(service, api.Options{Logger: log, SimulateStrangers: simulator.Strangers}))
 		address := s.Serve(":0", console.New(console.Config{}, interceptedAPI{handler, s}, (*controlplane.Plane)(service).Access().Sessions, log).ServeHTTP)
 		s.visitor = newVisitor(t, "http://"+address, s.HTTP.Transport)
 		s.get("/sign-in").submit("token", "token", s.Token).want(303)

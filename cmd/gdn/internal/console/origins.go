@@ -11,6 +11,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -51,7 +52,10 @@ func editPool(r *request) error {
 	if err != nil {
 		return err
 	}
-	const help = `The pool named "default" serves every proxied name that has no load balancer.`
+	help := `The pool named "default" serves every proxied name that has no load balancer.`
+	if users := r.poolUsers()[r.param("name")]; len(users) > 1 {
+		help = "This pool is shared, so an edit changes " + some(users) + ". " + help
+	}
 	return editObject(r, kinds.Pool, "/origins", help, func(f *form.Form, p *zone.Pool) func() error {
 		f.Add(form.Bind("policy", "Balancing", &p.Policy).Choose("", "Round robin", "least_connections", "Least connections",
 			"random_two_choices", "Best of two random", "client_ip_hash", "Client address hash"))
@@ -65,6 +69,19 @@ func editPool(r *request) error {
 			return nil
 		}
 	})
+}
+
+// poolUsers returns the hosts whose saved load balancers use each pool. It is empty if those cannot be
+// read, because that must not keep anyone from moving a site.
+func (r *request) poolUsers() map[string][]string {
+	balancers, _ := collectInZone(r, r.api.LoadBalancers)
+	users := map[string][]string{}
+	for _, b := range balancers {
+		for _, pool := range balancer.Pools(&b.Value) {
+			users[pool] = append(users[pool], b.Name)
+		}
+	}
+	return users
 }
 
 // bindOrigins adds a section for each origin, and one for another.

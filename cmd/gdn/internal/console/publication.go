@@ -196,23 +196,34 @@ func (p *publication) dryRun(e client.Edit) error {
 	needed := &consent{r: p.r, plan: result.Plan, impact: result.Plan.Impact}
 	err = needed.loadFindings()
 	p.effects = needed.effects()
-	p.doubts = doubtsAbout(result.Plan)
+	p.doubts = doubtsAbout(result)
 	return err
 }
 
-// doubtsAbout returns the facts of a plan that a person should confirm, although the API does not ask.
-func doubtsAbout(p *client.Plan) (doubts []string) {
-	for _, w := range p.Warnings {
+// doubtsAbout returns the facts of a dry run that a person should confirm, although the API does not ask.
+func doubtsAbout(result *client.EditResult) (doubts []string) {
+	for _, d := range result.Doubts {
+		doubts = append(doubts, Capitalize(d.Message)+".")
+	}
+	for _, w := range result.Plan.Warnings {
 		if w.Code == "may_open" {
 			doubts = append(doubts, Capitalize(cmp.Or(w.Cause, w.Message))+".")
 		}
 	}
-	for _, z := range p.Zones {
+	for _, z := range result.Plan.Zones {
 		if z.Unverified {
 			doubts = append(doubts, "The workspace has not proved that it owns "+z.Name.String()+". Publishing gives it the name.")
 		}
 	}
 	return doubts
+}
+
+// admissions returns the warnings about admitted strangers, which name the likely causes.
+func (p *publication) admissions() []string {
+	if p.preview.Plan == nil {
+		return nil
+	}
+	return evidence.Warnings(evidence.AdmittedStrangers(p.preview.Plan.Impact))
 }
 
 func (p *publication) isStoppedBy(e client.ImpactEffect) bool {

@@ -207,13 +207,13 @@ func TestPublishedRulesKeepDisabledOnes(t *testing.T) {
 		disabled := zone.Rule{Description: "For later", Expression: "true", Action: zone.ActionBlock, Enabled: new(false)}
 		_, _, err := s.API.PutRuleset(t.Context(), rig.Zone, "custom", client.Ruleset{Rules: []zone.Rule{disabled}}, client.WriteOptions{})
 		check(err)
-		s.get("/sites").want(200, "Public", "!may restrict")
+		s.get("/sites").want(200, "Public", "!rules block")
 		s.crowd(3, "GET", "/admin")
 		asked := s.get(newRule).publish("rule", "expression", `http.path == "/admin"`, "action", "block")
 		asked.want(200, "3 recent visitors of www.example.com will be blocked", "% of its requests")
 		s.outcome(asked.submit("rule", "confirm", "edit")).want(200, isLive)
 		s.wantStatus("/admin", 403)
-		s.get(wwwPage).want(200, "No sign-in; rules may restrict it", "!Public")
+		s.get(wwwPage).want(200, "Public; rules block some requests")
 
 		s.outcome(s.get(newRule+"&n=2").publish("rule", "description", "Closed")).want(200, isLive)
 		asked = s.get(newRule+"&n=2").want(200, "Closed").submit("rule", "publish", "delete").want(200, "Yes, delete")

@@ -1,13 +1,18 @@
 package console
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
+	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/config/site"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // siteURL returns the address at which visitors open a site, or "" for a wildcard.
@@ -50,6 +55,11 @@ func copySite(r *request) error {
 		form.Bind("host", "New host name", &host).Require().Stretch(),
 		form.Bind("rename", "Remove "+original.Host+" afterwards", &rename).Hint("Its redirecting names are removed with it."))
 	f.Revision, f.Cancel = fingerprint(original.Revision), r.zoneURL("/sites")
+	rules, _, err := customRules(r, r.zone)
+	if err != nil {
+		return err
+	}
+	decisive := r.decisiveRule(original.Host) // a rename removes the original
 	if r.submit(f, func() error {
 		f.Reject("host", errorOf(site.ParseHost(host)))
 		if !f.Valid() {
@@ -72,8 +82,45 @@ func copySite(r *request) error {
 				result.Warnings = append(result.Warnings, client.Problem{Message: original.Host + " was not removed: " + r.explain(err).Detail})
 			}
 		}
+		if r.decisiveRule(result.Host) == decisive {
+			decisive = 0
+		}
+		if notes := rulesLeftBehind(rules, original.Host, result.Host, decisive); notes != nil {
+			notes = append(notes, withinZone(result.Warnings)...)
+			return r.page("Site saved", siteNotes(r, "Site saved", result.Zone, "Check who can reach "+result.Host+".", notes))
+		}
 		return r.siteSaved("Site saved", result)
 	}
 	const help = "The new site gets the same options, and a managed certificate if this one has any. Pool settings and rules are not copied."
-	return r.page("Copy or rename", formCard(r, "Copy or rename "+original.Host, help, f))
+	// With automatic publishing, a warning only after the form would come too late.
+	notes := rulesLeftBehind(rules, original.Host, "", decisive)
+	return r.page("Copy or rename", ruleNotes(notes), formCard(r, "Copy or rename "+original.Host, help, f))
+}
+
+// decisiveRule returns the position of the saved custom rule that stops a stranger at a site, or 0.
+func (r *request) decisiveRule(host string) int {
+	s, _ := r.findSite(r.zone, host) // without it, only the rules that name the host are reported
+	return s.state.SavedStranger.Rule
+}
+
+// rulesLeftBehind describes the protections that name the original host but not its copy, and the rule at
+// the position decisive, which may find the host by a list or pattern. It gives no advice, because a rule
+// may exempt the host that it names. copied is empty while the name is unknown.
+func rulesLeftBehind(rules []zone.Rule, original, copied string, decisive int) (notes []string) {
+	for i, rule := range rules {
+		if !enabled(rule.Enabled) || !exposure.Protects(rule.Action) {
+			continue
+		}
+		names := func(host string) bool {
+			return host != "" && strings.Contains(strings.ToLower(rule.Expression), strconv.Quote(host))
+		}
+		title := fmt.Sprintf("Custom rule %d (%s)", i+1, cmp.Or(excerpt(rule.Description), string(rule.Action)))
+		switch {
+		case names(original) && !names(copied):
+			notes = append(notes, title+" names "+original+pick(copied == "", ".", ", but not "+copied+"."))
+		case i+1 == decisive:
+			notes = append(notes, title+" stops strangers at "+original+", but "+pick(copied == "", "perhaps not at its copy.", "not at "+copied+"."))
+		}
+	}
+	return first(notes, pageSize)
 }

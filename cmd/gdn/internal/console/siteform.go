@@ -202,6 +202,7 @@ func bindKeyed[T any](f *siteForm, name string, texts keyed, saved map[string]T,
 func (f *siteForm) bindPath(id string, p client.SitePath) func() client.SitePath {
 	buffer := pick(p.Buffer == nil, "", pick(enabled(p.Buffer), "on", "off"))
 	switches, limits := siteOptionFields(id, settings.Prefix, &p)
+	auth := f.bindAuth(id+"auth.", p.Auth, &p.Public)
 	f.Add(originsField(id+"origins", &p.Origins).Hint("One URL on each line. Leave it empty to inherit the origins."),
 		filesField(id+"files", &p.Files), fallbackField(id+"fallback", &p.Fallback), cleanURLsField(id+"clean_urls", &p.CleanURLs),
 		fileLinksField(id+"file_links", &p.FileLinks))
@@ -212,7 +213,6 @@ func (f *siteForm) bindPath(id string, p client.SitePath) func() client.SitePath
 	f.Add(limits...)
 	f.Add(caField(id+"origin_ca", "Trusted certificates", &p.OriginCA))
 	headers := f.bindHeaders(id, p)
-	auth := f.bindAuth(id+"auth.", p.Auth, &p.Public)
 	return func() client.SitePath {
 		p.Auth, p.Buffer = auth(), pick(buffer == "", nil, new(buffer == "on"))
 		p.RequestHeaders, p.ResponseHeaders, p.CORS = headers()

@@ -8,7 +8,9 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/config/site"
+	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // sitePath is the page of a site within its zone.
@@ -47,7 +49,7 @@ func showSite(r *request) error {
 	}
 	var facts siteFacts
 	if s.isLive() {
-		facts = siteFacts{certificate: r.liveCertificate(s), lastChange: r.lastChangeOf(s.Host)}
+		facts = siteFacts{certificate: r.liveCertificate(s), lastChange: r.lastChangeOf(s.SavedSite)}
 		if traffic, err := readTraffic(r.ctx, r.api, trafficPeriods[1], r.zone, s.Host); err == nil {
 			facts.day = new(totalOf(traffic.history))
 		}
@@ -69,17 +71,36 @@ func (r *request) liveCertificate(s siteView) *certificate {
 	return &all[at]
 }
 
-// lastChangeOf returns the newest of the zone's recent entries that can affect a host, or nil.
-func (r *request) lastChangeOf(host string) *client.TimelineEntry {
+// lastChangeOf returns the newest of the zone's recent entries that names a site. If there is none, it
+// returns the newest that can affect the site, or nil.
+func (r *request) lastChangeOf(s client.SavedSite) (shared *client.TimelineEntry) {
 	recent, _ := r.api.Timeline(r.ctx, client.TimelineOptions{Zone: r.zone, PageOptions: client.PageOptions{Limit: pageSize}})
+	pools := poolsOfSite(s)
+	isOwnPool := func(name string) bool { return slices.Contains(pools, name) }
 	for _, e := range cmp.Or(recent, new(client.Page[client.TimelineEntry])).Items {
-		// A change that was never published may list no hosts, whatever it edits.
-		affectsAllHosts := len(e.Hosts) == 0 && !e.DNSOnly && wasPublished(&e)
-		if affectsAllHosts || slices.Contains(e.Hosts, host) {
+		if slices.Contains(e.Hosts, s.Host) {
 			return &e
 		}
+		// A change that was never published may list no hosts, whatever it edits.
+		affectsAllHosts := len(e.Hosts) == 0 && !e.DNSOnly && wasPublished(&e)
+		if !affectsAllHosts {
+			continue
+		}
+		mayName := e.Names == nil || slices.Contains(e.Names.Hosts, s.Host) || slices.ContainsFunc(e.Names.Pools, isOwnPool)
+		if mayName {
+			return &e
+		}
+		shared = cmp.Or(shared, &e)
 	}
-	return nil
+	return shared
+}
+
+// poolsOfSite returns the pools of a site, and those that its paths and authentication may have.
+func poolsOfSite(s client.SavedSite) []string {
+	apex, _ := zone.ParseName(s.Zone) // the API has formatted both
+	host, _ := site.ParseHost(s.Host)
+	own := balancer.OwnPools(apex, host, sortedKeys(s.Config.Paths))
+	return append(sortedKeys(own), s.Pools...)
 }
 
 // failuresOf returns the zone's failures that may concern a failing site.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
+	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/internal/sys/filename"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -82,6 +83,7 @@ func addSite(r *request) error {
 		form.Bind("host", "Host name", &host).Require().Example("www."+cmp.Or(o.Zone, "example.com")),
 		originsField("origins", &c.Origins).Hint("The servers that run the site, one URL on each line."))
 	f.Cancel = link("/sites")
+	f.NeedsButton = true // a site that is sent before its authentication is filled in would be public
 	p := r.offerPublication(f)
 	// The authentication is part of the same edit, so that the site never exists without it.
 	fields := &siteForm{Form: f, r: r}
@@ -227,6 +229,7 @@ func editSite(r *request) error {
 	f.Revision, f.Cancel = fmt.Sprint(s.Revision), r.siteLink(*s, sitePath)
 	p := r.offerPublication(f.Form)
 	p.checkSiteDraft(s)
+	r.noteSharedPools(f.Form, s)
 	f.Diagnose = func() {
 		f.Blame(func() error {
 			_, err := r.api.PutSite(r.ctx, s.Host, f.config(), client.SiteWriteOptions{DryRun: true})
@@ -273,6 +276,30 @@ func editSite(r *request) error {
 	question := "Remove " + s.Host + " with its records, pools and managed certificates?"
 	return r.pageOfSite(s.Host, siteHeading(r, *s, pick(r.can(editor), "Edit site", "Options")),
 		deletableFormCard(p, s.Host, help, "Remove", question, s.Revision))
+}
+
+// noteSharedPools names the other sites beside each field that edits a pool which they use. A site edits
+// only its own pools in place, and gets a copy of any other.
+func (r *request) noteSharedPools(f *form.Form, s *client.SavedSite) {
+	apex, _ := zone.ParseName(s.Zone) // the API has formatted both
+	host, _ := site.ParseHost(s.Host)
+	users := r.poolUsers()
+	note := func(name, pool string) {
+		isOwn := func(user string) bool { return user == s.Host }
+		if !slices.ContainsFunc(users[pool], isOwn) || len(users[pool]) == 1 {
+			return
+		}
+		others := slices.DeleteFunc(slices.Clone(users[pool]), isOwn)
+		field := f.Field(name)
+		field.Help = strings.TrimSpace(field.Help + " The pool " + pool + " is shared, so an edit here also changes " + some(others) + ".")
+	}
+	note(pick(len(s.Config.PHP) > 0, "php", "origins"), balancer.PoolName(apex, host))
+	note("auth.forward", balancer.PartPoolName(apex, host, "", balancer.RoleAuth))
+	for prefix, path := range s.Config.Paths {
+		id := entryID("path", prefix)
+		note(id+pick(len(path.PHP) > 0, "php", "origins"), balancer.PartPoolName(apex, host, prefix, balancer.RolePath))
+		note(id+"auth.forward", balancer.PartPoolName(apex, host, prefix, balancer.RoleAuth))
+	}
 }
 
 // siteGone responds to a form whose site no longer exists. It repeats the input, so that the user can

@@ -3,10 +3,12 @@ package console
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/config/ruletest"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -104,17 +106,18 @@ func (s siteView) access() string {
 	if !s.isLive() {
 		return "Not live"
 	}
-	return accessText(s.Config, s.state.Restricted)
+	return accessText(s.Config, s.state.Stranger)
 }
 
 // draftAccess says who can reach the site with its draft, or returns "" if that stays the same.
 func (s siteView) draftAccess() string {
-	saved := accessText(s.state.Site.Config, s.state.SavedRestricted)
-	hasPublicRoot := s.isLive() && s.Config.Auth == nil && !s.state.Restricted
+	saved := accessText(s.state.Site.Config, s.state.SavedStranger)
+	hasPublicRoot := s.isLive() && s.Config.Auth == nil && passes(s.state.Stranger)
+	closesRoot := s.state.Site.Config.Auth != nil || s.state.SavedStranger.Outcome == ruletest.StrangerBlocked
 	switch live := s.access(); {
 	case live == saved:
 		return ""
-	case live == accessPublic, hasPublicRoot && s.state.Site.Config.Auth != nil:
+	case live == accessPublic, hasPublicRoot && closesRoot:
 		return "Draft: " + saved + ". Public until this is published."
 	}
 	return "Draft: " + saved
@@ -122,15 +125,43 @@ func (s siteView) draftAccess() string {
 
 const accessPublic = "Public"
 
-// accessText describes the authentication of a site, as in "Public; password for /admin". If rules may
-// restrict the site, it calls no part of it public.
-func accessText(c client.SiteConfig, restricted bool) string {
-	open := pick(restricted, "no sign-in", strings.ToLower(accessPublic))
+// passes reports whether the rules let a stranger reach the front page. There is no outcome if no rule
+// can restrict the site.
+func passes(byRules client.StrangerResult) bool {
+	return byRules.Outcome == "" || byRules.Outcome == ruletest.StrangerPasses
+}
+
+// accessText says what a stranger gets at the front page, and which paths differ, as in "Public; password
+// for /admin". Only a request shows whom an authentication service admits, so that is called unknown.
+func accessText(c client.SiteConfig, byRules client.StrangerResult) string {
+	const service = "authentication service"
+	isOpen := passes(byRules) || byRules.OnlyRoot
+	open := pick(isOpen, strings.ToLower(accessPublic), "no password")
 	needOf := func(a *client.SiteAuth) string {
 		if a == nil {
 			return open
 		}
-		return pick(a.Forward != "", "sign-in", "password")
+		return pick(a.Forward != "", service, "password")
+	}
+	rule := pick(byRules.Rule == 0, "a rule", "rule "+strconv.Itoa(byRules.Rule))
+	own := needOf(c.Auth)
+	var parts []string
+	switch {
+	case isOpen && own == service:
+		parts = []string{"unknown: an " + service + " decides"}
+	case isOpen:
+		parts = []string{own}
+	case byRules.Outcome == ruletest.StrangerBlocked:
+		parts = []string{"restricted by " + rule}
+	case own == "password": // that holds whatever the rules do
+		parts = []string{own}
+	case byRules.Outcome == ruletest.StrangerService:
+		parts = []string{"unknown: the " + service + " of " + rule + " decides"}
+	default:
+		parts = []string{"unknown: rules may restrict it"}
+	}
+	if c.Auth != nil && !isOpen && parts[0] != own {
+		parts = append(parts, own)
 	}
 	exceptions := map[string][]string{}
 	for _, prefix := range sortedKeys(c.Paths) {
@@ -139,17 +170,31 @@ func accessText(c client.SiteConfig, restricted bool) string {
 			exceptions[need] = append(exceptions[need], prefix)
 		}
 	}
-	parts := []string{needOf(c.Auth)}
 	for _, need := range sortedKeys(exceptions) {
 		// A prefix with the site's own need matters only as an exception to another prefix.
-		if need != parts[0] || len(exceptions) > 1 {
+		if need != own || len(exceptions) > 1 {
 			parts = append(parts, need+" for "+some(exceptions[need]))
 		}
 	}
-	if restricted {
-		parts = append(parts, "rules may restrict it")
+	hasPublicPart := c.Auth == nil || exceptions[open] != nil
+	switch {
+	case byRules.OnlyRoot:
+		parts = append(parts, rule+" blocks /")
+	case byRules.Outcome == ruletest.StrangerPasses && hasPublicPart:
+		parts = append(parts, "rules block some requests")
 	}
 	return excerpt(Capitalize(strings.Join(parts, "; ")))
+}
+
+// dependsOnService reports whether an authentication service decides on some of the live site's visitors.
+func (s siteView) dependsOnService() bool {
+	asks := func(a *client.SiteAuth) bool { return a != nil && a.Forward != "" }
+	for _, p := range s.Config.Paths {
+		if asks(p.Auth) {
+			return true
+		}
+	}
+	return asks(s.Config.Auth) || s.state.Stranger.Outcome == ruletest.StrangerService
 }
 
 // draftBackends names the backends of the draft, or returns "" if they are those that are shown.

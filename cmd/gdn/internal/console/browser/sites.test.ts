@@ -31,6 +31,15 @@ async function press(name: string) {
   await Promise.all([page.waitForEvent("load"), page.keyboard.press("Enter")]);
 }
 
+/** Presses Enter in a field, and puts the focus back. */
+async function enterSendsNothing(label: string) {
+  const focused = await page.locator(":focus").elementHandle();
+  await operator.field(label).press("Enter");
+  assert.equal(await page.locator("form[aria-busy]").count(), 0);
+  assert.notEqual(await operator.field(label).inputValue(), "");
+  await focused?.focus();
+}
+
 async function onFirstScreen(user: User, ...selectors: string[]) {
   for (const screen of [{ width: 390, height: 664 }, { width: 1280, height: 720 }]) {
     await user.page.setViewportSize(screen);
@@ -57,6 +66,7 @@ step("a private site is added in one form by keyboard, and no stranger gets it",
   for (const [label, text] of Object.entries(input)) {
     await tabTo(label);
     await page.keyboard.type(text);
+    if (label === "Origins") await enterSendsNothing("Host name");
   }
   await operator.inspect("add-private-site");
   // This node cannot use certificates.

@@ -48,6 +48,8 @@ type Form struct {
 	Sections []*Section
 	// Pinned keeps the buttons in view. It suits a long form whose later sections are optional.
 	Pinned bool
+	// NeedsButton keeps the Enter key in a text field from submitting the form.
+	NeedsButton bool
 	// Failure is an error that belongs to no single field.
 	Failure *client.Error
 	// Diagnose, if set, runs after invalid input was refused. It finds the errors of the remaining
