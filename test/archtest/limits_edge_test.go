@@ -19,6 +19,7 @@ var elsewhere = map[string]string{
 
 	"internal/safeguard/filesample":  "maxFiles maxDirectories maxEntries maxListed",
 	"edge/internal/h2server":         "maxBudget maxIdleWorkers",
+	"edge/simulator":                 "maxOwnRedirects",
 	"edge/internal/password":         "maxRest",
 	"internal/safeguard/shape":       "maxDepth maxName",
 	"edge/internal/compress":         "maxBodies maxStreams maxZstdWindow", // docs/reference/limits.md, under Compression

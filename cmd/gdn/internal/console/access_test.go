@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
@@ -26,6 +27,12 @@ func (s *site) putRules(rules ...zone.Rule) {
 func (s *site) putSite(host string, c client.SiteConfig) {
 	c.TLS = "none"
 	must(s.API.PutSite(s.visitor.t.Context(), host, c, client.SiteWriteOptions{}))
+}
+
+// elapse advances virtual time.
+func elapse(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
 }
 
 func blocking(expression string) zone.Rule {
@@ -134,7 +141,7 @@ func TestUndoOfAMoveNamesItsWrites(t *testing.T) {
 		orders := func() { s.crowd(8, "POST", "/orders") }
 		result := s.outcome(s.get(wwwSite).publish("site", "origins", s.Origin("page")), orders).want(200, isLive)
 		orders()
-		time.Sleep(time.Minute)
+		elapse(time.Minute)
 		change, _, _ := strings.Cut(result.path, "?")
 		s.get(change+"/undo").want(200, "which the old origin may lack")
 	})
@@ -154,7 +161,7 @@ func TestLastChangePrefersOneThatNamesTheHost(t *testing.T) {
 			live := must(s.API.Site(t.Context(), "www.example.com")).Config
 			live.Paths = map[string]client.SitePath{"/api": {Origins: []string{origin}}}
 			must(s.API.PublishEdit(t.Context(), client.Edit{PutSite: &client.SiteEdit{Host: "www.example.com", Config: live}}))
-			time.Sleep(3 * time.Minute)
+			elapse(3 * time.Minute)
 		}
 		block := func(expression string) {
 			s.outcome(s.get(newRule).publish("rule", "expression", expression, "action", "block")).want(200, isLive)
@@ -169,6 +176,15 @@ func TestLastChangePrefersOneThatNamesTheHost(t *testing.T) {
 		setPath(moved)
 		block(`http.path == "/.git"`)
 		wantLast(moved)
+	})
+}
+
+func TestLastChangeDoesNotPreferTheCreationOfTheZone(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		s.putSite("www.example.org", client.SiteConfig{Origins: []string{s.Origin("page")}})
+		s.Publish()
+		s.outcome(s.get("/zones/example.org/rules/edit?phase=custom").publish("rule", "expression", scanners, "action", "block"))
+		s.get("/zones/example.org/sites/view?host=www.example.org").want(200, "/.env", "!added zone")
 	})
 }
 
@@ -217,7 +233,7 @@ func TestHistoryCallsNothingDisabledAdded(t *testing.T) {
 		wantSummary("/.env", "/later", "/.git", "Scanners", "more")
 		added := must(s.API.Timeline(t.Context(), client.TimelineOptions{Zone: rig.Zone})).Items[0]
 		must(s.API.Undo(t.Context(), client.UndoRequest{Change: added.ID}))
-		time.Sleep(time.Minute)
+		elapse(time.Minute)
 		wantSummary("removed", "/later", "/.git", "Scanners", "more")
 		s.get(example+"/rules").want(200, "/later", "Scanners")
 		s.outcome(s.get(wwwSite).publish("site", "origins", pool.Origins[0].Address+"\n"+s.Origin("page"))).want(200, isLive)

@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/config/site"
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -87,7 +88,8 @@ func (r *request) lastChangeOf(s client.SavedSite) (shared *client.TimelineEntry
 			continue
 		}
 		mayName := e.Names == nil || slices.Contains(e.Names.Hosts, s.Host) || slices.ContainsFunc(e.Names.Pools, isOwnPool)
-		if mayName {
+		// The creation of the zone names every site, but its undo would remove them all.
+		if mayName && e.Action != plan.ActionAdd {
 			return &e
 		}
 		shared = cmp.Or(shared, &e)
