@@ -67,8 +67,8 @@ type Options struct {
 	SecretRecipient string
 	// SimulateRules serves POST /v1/zones/{zone}/rule-test. If nil, that route is disabled.
 	SimulateRules RuleSimulator
-	// SimulateStrangers compiles a zone, and returns a test of what its rules do with strangers at a site.
-	// Strangers in package edge/simulator does that. If nil, the outcome is reported as unknown.
+	// SimulateStrangers compiles a zone, and returns a test of what its rules do with strangers at a
+	// site. Strangers in package edge/simulator does that. If nil, the outcome is reported as unknown.
 	SimulateStrangers func(*zone.Zone) func(host string) client.StrangerResult
 	// PrivateMetrics makes /metrics require an operator's token. Set it if another listener serves
 	// Registry.

@@ -20,8 +20,8 @@ func (h *Handler) strangerTestFor(p model.Principal) ruletest.StrangerTest {
 	}
 }
 
-// strangerTests serves one page of sites. The page is sorted by zone, so only the compiled versions of
-// one zone are in memory at a time.
+// strangerTests serves one page of sites. The page is sorted by zone, so only the compiled versions
+// of one zone are in memory at a time.
 type strangerTests struct {
 	compile     ruletest.StrangerTest
 	zone        string
@@ -52,8 +52,8 @@ func (t *strangerTests) addTo(item *client.SiteState, s status.SiteState) {
 	}
 }
 
-// savedPosition returns the number under which people see a live custom rule, or 0. The saved zone also
-// has drafts and disabled rules.
+// savedPosition returns the number under which people see a live custom rule, or 0. The saved zone
+// also has drafts and disabled rules.
 func savedPosition(n int, live, saved *zone.Zone) int {
 	if n == 0 {
 		return 0

@@ -15,8 +15,9 @@ import (
 // StrangerResult says what a zone's rules do with a stranger's request for a site's front page.
 type StrangerResult = ruletest.StrangerResult
 
-// strangers holds the visitors that a site must all refuse to count as restricted. Nothing is sent to or
-// from their addresses. Those of the documentation would not do, because lists of bogons contain them.
+// strangers holds the visitors that a site must all refuse to count as restricted. Nothing is sent
+// to or from their addresses. Those of the documentation would not do, because lists of bogons
+// contain them.
 var strangers = []Request{
 	{Client: "93.184.216.34", Version: "2", Headers: browserHeaders},
 	{Client: "2606:2800:220:1::1946", Version: "2", Headers: browserHeaders},
@@ -40,8 +41,8 @@ const (
 // strangerPrograms spares each view of a list of sites the compilation of the same expressions.
 var strangerPrograms = rules.NewPrograms(1024)
 
-// Strangers returns a function that simulates strangers at the sites of a zone, and reports the most
-// that any of them achieves. Rule numbers are positions in z.
+// Strangers returns a function that simulates strangers at the sites of a zone, and reports the
+// most that any of them achieves. Rule numbers are positions in z.
 func Strangers(z *zone.Zone) func(host string) StrangerResult {
 	set, rulesErr := rules.Compile(z, rules.Options{Programs: strangerPrograms})
 	compiled, hostsErr := edge.CompileHosts(z)

@@ -13,7 +13,8 @@ import (
 // CodePublicRoot is the code of the warning about a PublicRoot.
 const CodePublicRoot = "php_root_public"
 
-// A PublicRoot is a directory that a site serves whole, although it holds the root of a PHP application.
+// A PublicRoot is a directory that a site serves whole, although it holds the root of a PHP
+// application.
 type PublicRoot struct {
 	Host                    zone.Name
 	Prefix, Directory, Root string
@@ -25,7 +26,8 @@ func (r PublicRoot) Warning() string {
 		"serve another directory, or list its public parts in php_static", r.Directory, r.Root)
 }
 
-// PublicRoots returns the directories of z that hold an application of z or of live, which may be nil.
+// PublicRoots returns the directories of z that hold an application of z or of live, which may be
+// nil.
 func PublicRoots(z, live *zone.Zone) (found []PublicRoot) {
 	directories := balancer.Directories(z)
 	if len(directories) == 0 {

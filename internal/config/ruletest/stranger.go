@@ -2,8 +2,8 @@ package ruletest
 
 import "github.com/guardyn-edge/guardyn/zone"
 
-// A StrangerResult says what a zone's rules do with a stranger's request for a site's front page. It
-// ignores the site's own authentication and maintenance.
+// A StrangerResult says what a zone's rules do with a stranger's request for a site's front page.
+// It ignores the site's own authentication and maintenance.
 type StrangerResult struct {
 	Outcome  string `json:"outcome" enum:"passes,blocked,service,unknown" doc:"Whether the request passes the rules, is blocked, or needs the approval of a rule's authentication service."`
 	Rule     int    `json:"rule,omitzero" doc:"The position of the deciding rule among the saved custom rules, from 1. It is absent if a draft edits or removes that rule."`

@@ -15,8 +15,9 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Access says what a stranger gets at the front page of a new site, or returns "" for any other edit. An
-// authentication service counts as a protection only if a node has seen it refuse a stranger.
+// Access says what a stranger gets at the front page of a new site, or returns "" for any other
+// edit. An authentication service counts as a protection only if a node has seen it refuse a
+// stranger.
 func (r *Result) Access(test ruletest.StrangerTest) string {
 	if r.next == nil {
 		return ""

@@ -14,8 +14,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// This file finds the warnings that a person should confirm, because the edit leaves something open. Only
-// new ones count. Otherwise one useless rule would interrupt every later ban.
+// This file finds the warnings that a person should confirm, because the edit leaves something
+// open. Only new ones count. Otherwise one useless rule would interrupt every later ban.
 
 // doubts returns those of a dry run that has a plan.
 func (r *run) doubts() []model.Problem {
@@ -29,7 +29,8 @@ func (r *run) doubts() []model.Problem {
 	return found
 }
 
-// admittedStrangers names the pages whose new authentication service has let a stranger in. impact may be nil.
+// admittedStrangers names the pages whose new authentication service has let a stranger in. impact
+// may be nil.
 func admittedStrangers(impact *evidence.Impact) (found []model.Problem) {
 	for _, e := range evidence.AdmittedStrangers(impact) {
 		opensPage := func(other evidence.ImpactEffect) bool {
@@ -56,8 +57,8 @@ func newPublicRoots(live, next *zone.Zone) (found []model.Problem) {
 	return found
 }
 
-// newUselessRules names the protections with a test that can never match. Rules have no identity, so each
-// finding of the live zone excuses one that is like it.
+// newUselessRules names the protections with a test that can never match. Rules have no identity,
+// so each finding of the live zone excuses one that is like it.
 func newUselessRules(live, next *zone.Zone) (found []model.Problem) {
 	compile := rulecheck.Cached()
 	old := uselessProtections(live, compile)

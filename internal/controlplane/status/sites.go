@@ -30,8 +30,8 @@ type SiteState struct {
 	// Restricted reports whether the saved and the live rules may refuse some of the site's visitors. It
 	// analyses those rules, so call it only for the sites that are shown.
 	Restricted func() (saved, live bool)
-	// SavedZone and LiveZone are the versions of the site's zone, which must not be modified. The second
-	// may be nil. IsZoneLive means that they serve the same.
+	// SavedZone and LiveZone are the versions of the site's zone, which must not be modified. The
+	// second may be nil. IsZoneLive means that they serve the same.
 	SavedZone, LiveZone *zone.Zone
 	IsZoneLive          bool
 }
@@ -129,7 +129,8 @@ func (v *survey) sitesOf(p model.Principal, z surveyedZone, text string) (all []
 		}
 		state := SiteState{Saved: edit.DescribeSite(p, saved, host), State: z.State, Health: evidence{}.health()}
 		state.Restricted = func() (bool, bool) { return bySaved(host), byLive(host) }
-		state.SavedZone, state.LiveZone, state.IsZoneLive = saved, live, z.State == model.ZoneLive
+		state.SavedZone, state.LiveZone = saved, live
+		state.IsZoneLive = z.State == model.ZoneLive
 		if published, ok := site.Describe(cmp.Or(live, new(zone.Zone)), host); ok {
 			state.Health = v.siteEvidence(z.ID, published).health()
 			if published.Revision == state.Revision && sameObjects(saved, live, host) {

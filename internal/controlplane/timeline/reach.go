@@ -76,7 +76,8 @@ func reachOf(zones []plan.ZoneChange) Reach {
 	return Reach{Names: &named}
 }
 
-// hostsOfEditedRules returns the hosts to which the added, removed and changed rules of a ruleset are limited.
+// hostsOfEditedRules returns the hosts to which the added, removed and changed rules of a ruleset
+// are limited.
 func hostsOfEditedRules(e zonediff.Edit) (hosts []string) {
 	before, after := e.Versions()
 	was, _ := before.([]zone.Rule)

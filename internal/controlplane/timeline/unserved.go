@@ -12,8 +12,8 @@ import (
 )
 
 // afterValue returns the new value of an edit, as it compares with the old one. The old value of an
-// operation comes from the live zone, which has neither descriptions nor disabled rules and origins. The
-// new value has them all, so they would seem to be added.
+// operation comes from the live zone, which has neither descriptions nor disabled rules and
+// origins. The new value has them all, so they would seem to be added.
 func afterValue(e change.Edit) []byte {
 	mayBeDisabled := e.Kind == zonediff.Ruleset || e.Kind == zonediff.Pool
 	if !mayBeDisabled || !e.After.Exists() {
@@ -44,8 +44,8 @@ func afterValue(e change.Edit) []byte {
 	return text
 }
 
-// comparableRules keeps a rule that the edit has disabled. It keeps a description that was may lack only if
-// the edit changes nothing that is served, because it is then the likely subject.
+// comparableRules keeps a rule that the edit has disabled. It keeps the description of an old rule
+// only if the edit changes nothing that is served, because it is then the likely subject.
 func comparableRules(was, now []zone.Rule, servesTheSame bool) (kept []zone.Rule) {
 	for _, r := range now {
 		at := slices.IndexFunc(was, func(old zone.Rule) bool {

@@ -23,8 +23,8 @@ func DNSWarning(zone, name, topic, text string) ImpactEffect {
 	return ImpactEffect{ID: id, Kind: KindWarning, Cause: CauseDNS, Zone: zone, Name: name, Before: topic, After: text}
 }
 
-// CodeStrangerAdmitted marks the warning that an authentication service admits a stranger, unless it did
-// that at the same place before the change. The Example is the stranger's request.
+// CodeStrangerAdmitted marks the warning that an authentication service admits a stranger, unless
+// it did that at the same place before the change. The Example is the stranger's request.
 const CodeStrangerAdmitted = "stranger_admitted"
 
 // AdmittedStrangers returns the warnings with CodeStrangerAdmitted. i may be nil.
@@ -40,7 +40,8 @@ func AdmittedStrangers(i *Impact) (found []ImpactEffect) {
 	return found
 }
 
-// RefusedStranger reports whether the nodes have tested a guard, and it has refused the stranger. i may be nil.
+// RefusedStranger reports whether the nodes have tested a guard, and it has refused the stranger. i
+// may be nil.
 func RefusedStranger(i *Impact, zone, guard string) bool {
 	if i == nil {
 		return false

@@ -71,8 +71,8 @@ func editPool(r *request) error {
 	})
 }
 
-// poolUsers returns the hosts whose saved load balancers use each pool. It is empty if those cannot be
-// read, because that must not keep anyone from moving a site.
+// poolUsers returns the hosts whose saved load balancers use each pool. It is empty if those cannot
+// be read, because that must not keep anyone from moving a site.
 func (r *request) poolUsers() map[string][]string {
 	balancers, _ := collectInZone(r, r.api.LoadBalancers)
 	users := map[string][]string{}

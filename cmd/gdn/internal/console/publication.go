@@ -200,7 +200,8 @@ func (p *publication) dryRun(e client.Edit) error {
 	return err
 }
 
-// doubtsAbout returns the facts of a dry run that a person should confirm, although the API does not ask.
+// doubtsAbout returns the facts of a dry run that a person should confirm, although the API does
+// not ask.
 func doubtsAbout(result *client.EditResult) (doubts []string) {
 	for _, d := range result.Doubts {
 		doubts = append(doubts, Capitalize(d.Message)+".")

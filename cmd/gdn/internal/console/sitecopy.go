@@ -103,9 +103,9 @@ func (r *request) decisiveRule(host string) int {
 	return s.state.SavedStranger.Rule
 }
 
-// rulesLeftBehind describes the protections that name the original host but not its copy, and the rule at
-// the position decisive, which may find the host by a list or pattern. It gives no advice, because a rule
-// may exempt the host that it names. copied is empty while the name is unknown.
+// rulesLeftBehind describes the protections that name the original host but not its copy, and the
+// rule at the position decisive, which may find the host by a list or pattern. It gives no advice,
+// because a rule may exempt the host that it names. copied is empty while the name is unknown.
 func rulesLeftBehind(rules []zone.Rule, original, copied string, decisive int) (notes []string) {
 	for i, rule := range rules {
 		if !enabled(rule.Enabled) || !exposure.Protects(rule.Action) {

@@ -72,8 +72,8 @@ func (r *request) liveCertificate(s siteView) *certificate {
 	return &all[at]
 }
 
-// lastChangeOf returns the newest of the zone's recent entries that names a site. If there is none, it
-// returns the newest that can affect the site, or nil.
+// lastChangeOf returns the newest of the zone's recent entries that names a site. If there is none,
+// it returns the newest that can affect the site, or nil.
 func (r *request) lastChangeOf(s client.SavedSite) (shared *client.TimelineEntry) {
 	recent, _ := r.api.Timeline(r.ctx, client.TimelineOptions{Zone: r.zone, PageOptions: client.PageOptions{Limit: pageSize}})
 	pools := poolsOfSite(s)

@@ -278,8 +278,8 @@ func editSite(r *request) error {
 		deletableFormCard(p, s.Host, help, "Remove", question, s.Revision))
 }
 
-// noteSharedPools names the other sites beside each field that edits a pool which they use. A site edits
-// only its own pools in place, and gets a copy of any other.
+// noteSharedPools names the other sites beside each field that edits a pool which they use. A site
+// edits only its own pools in place, and gets a copy of any other.
 func (r *request) noteSharedPools(f *form.Form, s *client.SavedSite) {
 	apex, _ := zone.ParseName(s.Zone) // the API has formatted both
 	host, _ := site.ParseHost(s.Host)

@@ -125,14 +125,15 @@ func (s siteView) draftAccess() string {
 
 const accessPublic = "Public"
 
-// passes reports whether the rules let a stranger reach the front page. There is no outcome if no rule
-// can restrict the site.
+// passes reports whether the rules let a stranger reach the front page. There is no outcome if no
+// rule can restrict the site.
 func passes(byRules client.StrangerResult) bool {
 	return byRules.Outcome == "" || byRules.Outcome == ruletest.StrangerPasses
 }
 
-// accessText says what a stranger gets at the front page, and which paths differ, as in "Public; password
-// for /admin". Only a request shows whom an authentication service admits, so that is called unknown.
+// accessText says what a stranger gets at the front page, and which paths differ, as in "Public;
+// password for /admin". Only a request shows whom an authentication service admits, so that is
+// called unknown.
 func accessText(c client.SiteConfig, byRules client.StrangerResult) string {
 	const service = "authentication service"
 	isOpen := passes(byRules) || byRules.OnlyRoot
@@ -186,7 +187,8 @@ func accessText(c client.SiteConfig, byRules client.StrangerResult) string {
 	return excerpt(Capitalize(strings.Join(parts, "; ")))
 }
 
-// dependsOnService reports whether an authentication service decides on some of the live site's visitors.
+// dependsOnService reports whether an authentication service decides on some of the live site's
+// visitors.
 func (s siteView) dependsOnService() bool {
 	asks := func(a *client.SiteAuth) bool { return a != nil && a.Forward != "" }
 	for _, p := range s.Config.Paths {

@@ -68,8 +68,8 @@ func undoEntry(r *request) error {
 	return r.page(title, undoPage(r, e, preview, agreed, f, nil))
 }
 
-// writesOf says whether the new origin of a move has accepted writes, or returns "". A timeline lacks that,
-// and a version without a change has no counts.
+// writesOf says whether the new origin of a move has accepted writes, or returns "". A timeline
+// lacks that, and a version without a change has no counts.
 func (r *request) writesOf(e *client.TimelineEntry) string {
 	if e.Change == nil {
 		return ""

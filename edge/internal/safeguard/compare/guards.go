@@ -101,7 +101,8 @@ func (p *plan) testGuards(ctx context.Context) {
 	_ = running.Wait() // no task returns an error
 }
 
-// testLiveGuard sets c.seenLive and c.admittedLive if the new guard admits the stranger, or its service fails.
+// testLiveGuard sets c.seenLive and c.admittedLive if the new guard admits the stranger, or its
+// service fails.
 func (p *plan) testLiveGuard(ctx context.Context, c *guardCase) {
 	mayHarm := errors.Is(c.result.Failure, runner.ErrAdmitted) || errors.Is(c.result.Failure, runner.ErrServiceFailed)
 	if !mayHarm || p.liveConfig() == nil {
