@@ -1,9 +1,13 @@
 package build
 
 import (
+	"cmp"
 	"slices"
 
+	"github.com/go-json-experiment/json"
+
 	"github.com/guardyn-edge/guardyn/internal/config/recordcheck"
+	"github.com/guardyn-edge/guardyn/internal/config/rulecheck"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -28,13 +32,51 @@ func (s *Builder) MarkOlderWarnings(pre *Preview) {
 	if len(live) == 0 {
 		return
 	}
+	before, after := ruleContents{}, ruleContents{}
+	for z := range pre.Built.Selected() {
+		if live[z.ID] != nil && z.Served != nil {
+			before.add(live[z.ID], live[z.ID])
+			after.add(z.Saved, z.Served)
+		}
+	}
 	known := map[snapshot.Problem]bool{}
 	for _, w := range s.liveWarnings(pre.Saved, live) {
-		known[w] = true
+		known[before.withoutNumber(w)] = true
 	}
 	for i, w := range pre.Plan.Warnings {
-		pre.Plan.Warnings[i].Older = known[w]
+		pre.Plan.Warnings[i].Older = known[after.withoutNumber(w)]
 	}
+}
+
+// ruleContents holds the content of each rule under the name that its warnings have. That name
+// contains a number, which a new or disabled rule above it changes.
+type ruleContents map[zoneObject]string
+
+type zoneObject struct {
+	zone   zone.ID
+	object string
+}
+
+// add adds the rules of a zone. served is the served form of saved, which lacks the disabled ones.
+func (all ruleContents) add(saved, served *zone.Zone) {
+	for phase, rules := range saved.Rulesets {
+		enabled := served.Rulesets[phase]
+		for i, r := range rules {
+			if !model.Given(r.Enabled, true) {
+				continue
+			}
+			content, _ := json.Marshal(enabled[0], json.Deterministic(true)) // the snapshot has encoded it
+			enabled = enabled[1:]
+			name := rulecheck.Finding{Phase: phase, Index: i}.Object()
+			all[zoneObject{saved.ID, name}] = string(content)
+		}
+	}
+}
+
+// withoutNumber returns w with the content of its rule as the object, if it is about a rule.
+func (all ruleContents) withoutNumber(w snapshot.Problem) snapshot.Problem {
+	w.Object = cmp.Or(all[zoneObject{w.ID, w.Object}], w.Object)
+	return w
 }
 
 // liveWarnings returns the warnings that some live zones would get if they were saved as they are.

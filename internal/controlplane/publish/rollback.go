@@ -235,9 +235,6 @@ func (s *Rollbacks) aim(ctx context.Context, p model.Principal, r RollbackReques
 		return nil, err
 	}
 	t.rollback = true
-	if r.DryRun {
-		s.builder.MarkOlderWarnings(&t.Preview)
-	}
 	t.warnOfOpenings()
 	t.Plan.Warnings = append(t.Plan.Warnings, t.cacheWarnings()...)
 	if err := s.pipeline.check(ctx, &t.draft, r.terms(t)); err != nil {
