@@ -32,15 +32,18 @@ func TestNowAsksAboutASignInThatAdmitsStrangers(t *testing.T) {
 	})
 }
 
-func TestNowAsksOnlyAboutANewRuleThatCannotMatch(t *testing.T) {
+func TestNowWarnsOnlyOfANewRuleThatCannotMatch(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startWiki(t)
 		const useless, ban = `{expression: 'http.path.startsWith("admin")', action: block}`, `{expression: 'ip.src == ip("203.0.113.7")', action: block}`
 		set := func(rules string) string {
 			return "rules set example.com custom --now " + f.fileWith("rules: ["+rules+"]")
 		}
-		f.declines(set(useless), "can never match")
-		f.succeeds(set(useless))
-		f.agrees(0, strings.Fields(set(ban+", "+useless))...)
+		wantText(t, f.agrees(0, strings.Fields(set(useless))...), "can never match")
+		f.matches(set(useless+", "+ban), "!can never match")
+		f.matches(set(ban+", "+useless), "!can never match")
+		f.matches(set(`{expression: "true", action: log, enabled: false}, `+useless), "!can never match")
+		f.matches("record add example.com note TXT 1 --now", "!can never match")
+		f.matches(set(useless+`, {expression: 'http.path.startsWith("admin")', action: log}`), "rule 2 of custom", "!rule 1 of custom")
 	})
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
@@ -237,7 +238,10 @@ func (n *nowEdit) publishPlan(ctx context.Context) (err error) {
 		doubts = doubtsAbout(n.result.Plan)
 	}
 	for _, p := range n.result.Doubts {
-		doubts = append(doubts, doubtOf(p.Message))
+		// The others only get their warning, because a script can run on a terminal too.
+		if p.Code == evidence.CodeStrangerAdmitted {
+			doubts = append(doubts, doubtOf(p.Message))
+		}
 	}
 	if err := n.consent(ctx, doubts...); err != nil {
 		return err
