@@ -181,7 +181,7 @@ func unsetPath(t *siteTarget, text string) error {
 func authOptions() []*siteOption {
 	removeUser := func(t *siteTarget, name string) error {
 		if users := t.auth().Users; len(users) == 1 && users[name] != "" {
-			return fmt.Errorf("%s is the last user; add another first, or remove the protection with --unset user", name)
+			return fmt.Errorf("%s is the last user of %s; add another first, or remove the protection with --unset user", name, t.site.Host+t.prefix)
 		}
 		if name != "" && t.auth().Users[name] == "" {
 			return t.userNotSet(name)
@@ -223,23 +223,32 @@ func authOptions() []*siteOption {
 
 // userNotSet returns the error for a user whom the target lacks. Another part of the site may admit them.
 func (t *siteTarget) userNotSet(name string) error {
-	hasUser := func(a *client.SiteAuth) bool { return a != nil && a.Users[name] != "" }
-	unset := "--unset " + remedy.Quote("user="+name)
 	var places, flags []string
-	if t.prefix != "" && hasUser(t.config.Auth) {
-		places = append(places, "the whole site")
-		flags = append(flags, unset)
+	isLastUser := false
+	visit := func(place string, a *client.SiteAuth, pathFlag ...string) {
+		if a == nil || a.Users[name] == "" {
+			return
+		}
+		places = append(places, place)
+		flags = append(flags, pathFlag...)
+		flags = append(flags, "--unset", remedy.Quote("user="+name))
+		isLastUser = isLastUser || len(a.Users) == 1
+	}
+	if t.prefix != "" {
+		visit("the whole site", t.config.Auth)
 	}
 	for _, prefix := range slices.Sorted(maps.Keys(t.config.Paths)) {
-		if prefix != t.prefix && hasUser(t.config.Paths[prefix].Auth) {
-			places = append(places, prefix)
-			flags = append(flags, "--path", remedy.Quote(prefix), unset)
+		if prefix != t.prefix {
+			visit(prefix, t.config.Paths[prefix].Auth, "--path", remedy.Quote(prefix))
 		}
 	}
 	if places == nil {
 		return notSet(name, slices.Collect(maps.Keys(t.auth().Users)))
 	}
 	elsewhere := cmdutil.NotFoundError(fmt.Sprintf("%q is not set here, but is a user of %s", name, cmdutil.Join(places)))
+	if isLastUser {
+		return cmdutil.Hint(elsewhere, "a password cannot lose its last user, so add another first; then write %s", strings.Join(flags, " "))
+	}
 	return cmdutil.Hint(elsewhere, "to remove the user there, write %s", strings.Join(flags, " "))
 }
 
