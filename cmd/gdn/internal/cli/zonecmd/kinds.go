@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -33,12 +34,30 @@ func removedSavedRules(was, now api.Ruleset) []string {
 	return removedRules(was.Rules, now.Rules, "if a live or saved site needs it, add it again before anyone applies")
 }
 
+// listedLosses limits the removed rules that --now names.
+const listedLosses = 10
+
 func removedLiveRules(live jsontext.Value, now api.Ruleset) []string {
 	var was []zone.Rule
 	if json.Unmarshal(live, &was) != nil { // the phase has no rules yet
 		return nil
 	}
-	return removedRules(was, now.Rules, "if a site needs it, add it to the file and repeat the command")
+	// A file that extends a rule was not written without it.
+	was = slices.DeleteFunc(was, func(old zone.Rule) bool {
+		extends := func(r zone.Rule) bool {
+			return r.Action == old.Action && strings.Contains(r.Expression, old.Expression)
+		}
+		return slices.ContainsFunc(now.Rules, extends)
+	})
+	// Protections come first, because only so many are listed.
+	isOther := func(r zone.Rule) bool { return !exposure.Protects(r.Action) }
+	protections := slices.DeleteFunc(slices.Clone(was), isOther)
+	others := slices.DeleteFunc(was, func(r zone.Rule) bool { return exposure.Protects(r.Action) })
+	losses := removedRules(append(protections, others...), now.Rules, "if a site needs it, add it to the file and repeat the command")
+	if more := len(losses) - listedLosses; more > 0 {
+		return append(losses[:listedLosses], "the file also removes "+cmdutil.Count(more, "more rule"))
+	}
+	return losses
 }
 
 // removedRules names the rules that a file lacks. A colleague may have added them since it was written.
