@@ -12,6 +12,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
@@ -295,6 +296,11 @@ func TestSwapOfAddressesAndACNAMEIsOffered(t *testing.T) {
 		swap("record add example.com vpn A 192.0.2.7 --publish --wait")
 		f.succeeds("apply --safe --zone example.com")
 		f.answers("vpn.example.com", dns.TypeA, "192.0.2.7")
+
+		// This token could save the CNAME, but not the removal.
+		scope := &client.TokenScope{Actions: []string{"edit", "publish"}, Zones: []string{rig.Zone}, RecordTypes: []string{"CNAME"}}
+		limited, _ := (&pipeline{f: f.fleet, zone: "Acme"}).asUser("dns@example.com", "editor", scope)
+		wantNoOffer(t, limited.refusal("record set example.com vpn CNAME host.example.net. --now"), remedy.SaveSwap)
 
 		// The first would take a site off the nodes, and the second would still conflict.
 		f.succeeds(f.addSiteCommand("app.example.com") + " --now")

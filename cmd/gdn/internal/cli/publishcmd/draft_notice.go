@@ -1,8 +1,6 @@
 package publishcmd
 
 import (
-	"slices"
-
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -13,7 +11,7 @@ import (
 
 // draftNotice does not advise repeating the command with --now. After two related edits, that would
 // fail or publish only one of them. Nor does it advise a blind apply, which publishes colleagues' drafts.
-const draftNotice = "not live yet: without --now, edits wait in the zone's draft; gdn plan -v shows all that gdn apply --safe would publish"
+const draftNotice = "not live yet: without --now, an edit joins the zone's draft; gdn plan -v shows all that gdn apply --safe would publish"
 
 // NotLive returns the reminder that a saved edit is not live, with a next step that the user can take.
 func (a *Publisher) NotLive() string {
@@ -40,10 +38,18 @@ func publishesAlone(me *client.Whoami) bool {
 	case me == nil, me.RequireReview:
 		return false
 	case me.Scope != nil:
-		mayPlan := slices.Contains(me.Scope.Actions, string(model.TokenPlan))
-		return mayPlan && slices.Contains(me.Scope.Actions, string(model.TokenPublish))
+		return mayApply(me.Scope)
 	}
 	return me.Operator || (me.AdminPublish && me.Role == string(model.RoleAdmin))
+}
+
+// mayApply reports whether a scope allows an apply. One that is limited to some records does not.
+func mayApply(s *client.TokenScope) bool {
+	var scope model.TokenScope
+	for _, action := range s.Actions {
+		scope.Actions = append(scope.Actions, model.TokenAction(action))
+	}
+	return model.ScopeAllows(&scope, model.TokenPublish) && len(s.RecordNames)+len(s.RecordTypes) == 0
 }
 
 // NoteDraft prints NotLive for a person. Scripts may read every line of the commands that call it.

@@ -122,6 +122,10 @@ func (a *Publisher) OfferSwap(ctx context.Context, c *api.Client, zoneName strin
 	if op.Proxied != nil && *op.Proxied { // gdn site add --replace does that in one edit
 		return refusal
 	}
+	// Otherwise the hint would leave a draft behind, perhaps one that stops every apply.
+	if !publishesAlone(a.user()) {
+		return refusal
+	}
 	old, err := a.Records(ctx, c, zoneName, api.RecordFilter{Name: op.Name})
 	if err != nil || len(old) == 0 {
 		return refusal
