@@ -3,9 +3,11 @@ package build
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/go-json-experiment/json"
 
+	"github.com/guardyn-edge/guardyn/internal/config/pair"
 	"github.com/guardyn-edge/guardyn/internal/config/recordcheck"
 	"github.com/guardyn-edge/guardyn/internal/config/rulecheck"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -35,8 +37,8 @@ func (s *Builder) MarkOlderWarnings(pre *Preview) {
 	before, after := ruleContents{}, ruleContents{}
 	for z := range pre.Built.Selected() {
 		if live[z.ID] != nil && z.Served != nil {
-			before.add(live[z.ID], live[z.ID])
-			after.add(z.Saved, z.Served)
+			before.add(live[z.ID], live[z.ID], nil)
+			after.add(z.Saved, z.Served, editedLists(live[z.ID], z.Served))
 		}
 	}
 	known := map[snapshot.Problem]bool{}
@@ -58,7 +60,8 @@ type zoneObject struct {
 }
 
 // add adds the rules of a zone. served is the served form of saved, which lacks the disabled ones.
-func (all ruleContents) add(saved, served *zone.Zone) {
+// It omits the rules that name one of the lists, so those count as new.
+func (all ruleContents) add(saved, served *zone.Zone, lists []string) {
 	for phase, rules := range saved.Rulesets {
 		enabled := served.Rulesets[phase]
 		for i, r := range rules {
@@ -67,10 +70,19 @@ func (all ruleContents) add(saved, served *zone.Zone) {
 			}
 			content, _ := json.Marshal(enabled[0], json.Deterministic(true)) // the snapshot has encoded it
 			enabled = enabled[1:]
+			if slices.ContainsFunc(lists, func(list string) bool { return strings.Contains(r.Expression, list) }) {
+				continue
+			}
 			name := rulecheck.Finding{Phase: phase, Index: i}.Object()
 			all[zoneObject{saved.ID, name}] = string(content)
 		}
 	}
+}
+
+func editedLists(was, now *zone.Zone) (names []string) {
+	isSame := func(a, b zone.List) bool { return a.Kind == b.Kind && slices.Equal(a.Items, b.Items) }
+	pair.Differing(was.Lists, now.Lists, isSame, func(name string) { names = append(names, name) })
+	return names
 }
 
 // withoutNumber returns w with the content of its rule as the object, if it is about a rule.

@@ -1,6 +1,7 @@
 package fleettest_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -55,6 +56,24 @@ func TestAnEditRepeatsNoOlderWarning(t *testing.T) {
 		f.matches("record add example.com alias CNAME host.example.com. --now", "!warning")
 		f.matches("record rm example.com host A --now", "warning: .*record alias CNAME", "!record old CNAME")
 		f.matches("record set example.com old CNAME gone.example.com. --ttl 60 --now", "warning: .*record old CNAME")
+	})
+}
+
+func TestAnEditRepeatsTheWarningsOfWhatItEdits(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		f := startQuietWiki(t)
+		f.succeeds("site add shop.example.com --no-tls --maintenance --now --origin " + f.Origin("shop"))
+		f.matches("site set shop.example.com --now --origin "+f.Origin("new shop"), "in maintenance")
+		f.matches("site set wiki.example.com --now --response-header X-A:b", "!in maintenance")
+
+		setList := func(name, items string) string { return "list set example.com " + name + " --now " + f.fileWith(items) }
+		f.succeeds(setList("banned", "192.0.2.1\n"))
+		f.succeeds(setList("office", "192.0.2.2\n"))
+		const ban, office = `block http.path.startsWith("login") && in_list(ip.src, "banned")`, `allow in_list(ip.src, "office")`
+		f.succeeds(f.customRules(office, ban))
+		f.matches(setList("office", "192.0.2.3\n"), "!can never match")
+		f.matches(setList("banned", "192.0.2.4\n"), "can never match")
+		f.matches(f.customRules(office, ban+` && http.method == "POST"`), "can never match")
 	})
 }
 
@@ -124,6 +143,16 @@ func TestNowNamesTheRulesThatAFileRemoves(t *testing.T) {
 		f.matches(f.customRules(scanner, `log http.path == "/new"`),
 			"warning: the file removes the rule `block if http.host", "!removes the rule `block if http.path")
 
+		var many []string
+		for i := range 12 {
+			many = append(many, fmt.Sprintf(`log http.path == "/%d"`, i))
+		}
+		f.succeeds(f.customRules(append(many, scanner)...))
+		f.matches(f.customRules(`log http.path == "/new"`), "removes the rule `block if", "also removes 3 more rules")
+		f.succeeds(f.customRules(scanner))
+		f.matches(f.customRules(scanner+` || http.path == "/.git"`), "!removes")
+		f.succeeds(f.customRules(scanner, `log http.path == "/new"`))
+
 		disabled := "rules:\n- {action: block, expression: 'http.path == \"/.env\"'}\n- {action: log, enabled: false, expression: 'http.path == \"/new\"'}\n"
 		f.matches("rules set example.com custom --now "+f.fileWith(disabled), "!removes")
 	})
@@ -155,7 +184,7 @@ func TestStatusOmitsAcceptedAuthentication(t *testing.T) {
 func TestASavedEditSaysHowToPublishAlone(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		o := startOffice(t)
-		const advice = "not live yet: without --now, edits wait in the zone's draft; gdn plan -v shows all that gdn apply --safe would publish"
+		const advice = "not live yet: without --now, an edit joins the zone's draft; gdn plan -v shows all that gdn apply --safe would publish"
 		for _, command := range []string{
 			"site set wiki.example.com --body-limit 5MiB", "settings set example.com compression=off", "list set example.com office " + o.fileWith("192.0.2.1\n"),
 		} {
@@ -186,5 +215,6 @@ func TestUnsettingAUserNamesItsPaths(t *testing.T) {
 		wantText(t, refusal, `"ann" is not set here, but is a user of /admin`, "/staff")
 		f.succeeds("site set wiki.example.com --now " + f.lineAfter("there, write ", refusal))
 		f.matches("site show wiki.example.com", "bob", "!ann")
+		wantText(t, f.refusal("site set wiki.example.com --now --unset user=bob"), "add another first; then write --path /admin")
 	})
 }

@@ -12,12 +12,8 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
-	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // This file prints the first part of a brief output: one line for each edited site or record.
@@ -131,64 +127,6 @@ func (a *Publisher) printBriefPlan(ctx context.Context, c *api.Client, p *api.Pl
 	a.editsShown = true
 	a.Write(mark + strings.Join(editLines(ctx, c, p.Zones), "\n") + "\n")
 	a.warnOfPlan(p)
-}
-
-// warnOfPlan prints those warnings of a plan that can concern its edits. gdn status has the others.
-func (a *Publisher) warnOfPlan(p *api.Plan) {
-	changed := map[zone.Name]*plan.ZoneChange{}
-	for i, z := range p.Zones {
-		changed[z.Name] = &p.Zones[i]
-		if z.Warning != "" {
-			a.Printf("warning: %s: %s; check that this is intended\n", z.Name.String(), z.Warning)
-		}
-	}
-	for _, w := range p.Warnings {
-		refusalFollows := w.Code == client.CodeReviewRequired || (w.Code == change.CodeExposure && !needsSecondPerson(p))
-		if refusalFollows || a.restatesRequest(w) {
-			continue
-		}
-		z := changed[w.Zone]
-		concernsEdit := z != nil && !predates(w, z)
-		if concernsEdit || w.Zone.IsZero() || omitsZone(w) {
-			a.Printf("warning: %s\n", w.String())
-		}
-	}
-	if p.Impact != nil {
-		for _, warning := range evidence.Warnings(p.Impact.Effects) {
-			a.Printf("warning: %s\n", warning)
-		}
-	}
-	a.warningsShown = true
-}
-
-// predates reports whether the live zone has a warning already, and z leaves its record, pool or list alone.
-func predates(w plan.Problem, z *plan.ZoneChange) bool {
-	isAboutEdit := func(c plan.ObjectChange) bool { return objectLabel(z.Name, c) == w.Object }
-	return w.Older && !slices.ContainsFunc(z.Objects, isAboutEdit)
-}
-
-// restatesRequest reports whether a warning says only what the command line does. An apply or a file can
-// contain a pause that its user does not know of.
-func (a *Publisher) restatesRequest(w plan.Problem) bool {
-	return a.Now && w.Code == "maintenance" && a.Command.Flags().Changed("maintenance")
-}
-
-// objectLabel returns the Object of a warning about c, if that is a record set, a pool or a list.
-func objectLabel(apex zone.Name, c plan.ObjectChange) string {
-	if c.Kind != change.RecordsKind {
-		return c.Kind + " " + c.Name
-	}
-	owner, rrtype, _ := strings.Cut(c.Name, " ")
-	name, _ := zone.ParseOwner(owner) // the control plane has formatted it
-	return "record " + name.In(apex) + " " + rrtype
-}
-
-// omitsZone reports whether a warning says that the plan leaves out a zone with saved edits.
-func omitsZone(w plan.Problem) bool {
-	return slices.Contains([]string{
-		"zone_unverified", "zone_contested", "zone_reserved", "zone_taken", "origin_shared", model.CodeConsentMissing,
-		model.CodeZoneLeftOut, model.CodeEditRejected,
-	}, w.Code)
 }
 
 // previewChange prints the plan of a change that has no objects to summarise. A brief output needs it only
