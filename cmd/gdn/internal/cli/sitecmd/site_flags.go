@@ -174,6 +174,9 @@ func (f siteFlags) load(a *Commands, cmd *cobra.Command) (func(*client.SavedSite
 				path = flag.value
 				continue
 			}
+			if path == "" && flag.unset && flag.option.name == "user" && flag.value == "" {
+				a.noteOtherPasswords(s.Config)
+			}
 			t := &siteTarget{site: s, config: &s.Config, seen: seen}
 			if err := t.edit(path, flag.option, edits[i]); err != nil {
 				return fmt.Errorf("%s: %w", flag, err)

@@ -181,7 +181,11 @@ func unsetPath(t *siteTarget, text string) error {
 func authOptions() []*siteOption {
 	removeUser := func(t *siteTarget, name string) error {
 		if users := t.auth().Users; len(users) == 1 && users[name] != "" {
-			return fmt.Errorf("%s is the last user of %s; add another first, or remove the protection with --unset user", name, t.site.Host+t.prefix)
+			removal := "--unset user"
+			if t.prefix != "" {
+				removal = "--path " + remedy.Quote(t.prefix) + " " + removal
+			}
+			return fmt.Errorf("%s is the last user; add another first, or remove the protection with %s", name, removal)
 		}
 		if name != "" && t.auth().Users[name] == "" {
 			return t.userNotSet(name)

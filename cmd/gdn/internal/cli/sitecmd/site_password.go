@@ -3,10 +3,13 @@ package sitecmd
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/config/password"
 )
@@ -122,4 +125,19 @@ func (in *optionInput) htpasswd(path string) (map[string]string, error) {
 		in.Notef("the site gets a copy of the users in %s; after you edit the file, pass --htpasswd again\n", name)
 	}
 	return users, nil
+}
+
+// noteOtherPasswords explains an --unset user that has no effect, because only paths have users.
+func (a *Commands) noteOtherPasswords(c client.SiteConfig) {
+	hasUsers := func(auth *client.SiteAuth) bool { return auth != nil && len(auth.Users) > 0 }
+	var prefixes []string
+	for _, prefix := range slices.Sorted(maps.Keys(c.Paths)) {
+		if hasUsers(c.Paths[prefix].Auth) {
+			prefixes = append(prefixes, prefix)
+		}
+	}
+	if prefixes == nil || hasUsers(c.Auth) || a.JSON {
+		return
+	}
+	a.Notef("note: --unset user leaves the passwords of %s, unless it follows --path\n", cmdutil.Join(prefixes))
 }
