@@ -184,7 +184,7 @@ func TestStatusOmitsAcceptedAuthentication(t *testing.T) {
 func TestASavedEditSaysHowToPublishAlone(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		o := startOffice(t)
-		const advice = "not live yet: without --now, an edit joins the zone's draft; gdn plan -v shows all that gdn apply --safe would publish"
+		const advice = "not live yet: without --now, an edit joins the zone's draft; gdn plan -v --zone example.com shows all that gdn apply --safe --zone example.com would publish"
 		for _, command := range []string{
 			"site set wiki.example.com --body-limit 5MiB", "settings set example.com compression=off", "list set example.com office " + o.fileWith("192.0.2.1\n"),
 		} {
@@ -197,7 +197,9 @@ func TestASavedEditSaysHowToPublishAlone(t *testing.T) {
 		for _, verb := range []string{"add", "set", "rm"} {
 			wantText(t, o.atTerminal(exitGood, strings.NewReader(""), "record", verb, rig.Zone, "b", "TXT", "1"), advice)
 		}
-		o.matches("plan -v", "5MiB")
+		o.matches("plan -v --zone example.com", "5MiB", "!anns-idea")
+		o.succeeds("apply --safe --zone example.com")
+		o.wantOthersUntouched()
 
 		editor := o.colleague("ed", "editor")
 		editor.matches("site set wiki.example.com --body-limit 6MiB", "not live yet: .*gdn status", "!--now", "!gdn (plan|apply)")
@@ -216,5 +218,7 @@ func TestUnsettingAUserNamesItsPaths(t *testing.T) {
 		f.succeeds("site set wiki.example.com --now " + f.lineAfter("there, write ", refusal))
 		f.matches("site show wiki.example.com", "bob", "!ann")
 		wantText(t, f.refusal("site set wiki.example.com --now --unset user=bob"), "add another first; then write --path /admin")
+		wantText(t, f.refusal("site set wiki.example.com --now --path /admin --unset user=bob"), "with --path /admin --unset user")
+		f.matches("site set wiki.example.com --now --unset user", "note: .*passwords of /admin.*/staff")
 	})
 }

@@ -9,17 +9,18 @@ import (
 
 // This file words the end of a command that has only saved its edit.
 
-// draftNotice does not advise repeating the command with --now. After two related edits, that would
-// fail or publish only one of them. Nor does it advise a blind apply, which publishes colleagues' drafts.
-const draftNotice = "not live yet: without --now, an edit joins the zone's draft; gdn plan -v shows all that gdn apply --safe would publish"
-
 // NotLive returns the reminder that a saved edit is not live, with a next step that the user can take.
-func (a *Publisher) NotLive() string {
+//
+// It does not advise repeating the command with --now. After two related edits, that would fail or
+// publish only one of them. Nor does it advise a blind apply, which publishes colleagues' drafts.
+func (a *Publisher) NotLive(zoneName string) string {
 	hasNow := a.Command.Flags().Lookup("now") != nil
-	if me := a.user(); hasNow && publishesAlone(me) {
-		return draftNotice
+	if !hasNow || !publishesAlone(a.user()) {
+		return cmdutil.NextApply
 	}
-	return cmdutil.NextApply
+	plan := a.ForThisTarget(remedy.Line("plan", "-v", "--zone", zoneName))
+	apply := a.ForThisTarget(remedy.ApplyCommand(zoneName))
+	return "not live yet: without --now, an edit joins the zone's draft; " + plan + " shows all that " + apply + " would publish"
 }
 
 // user returns who runs the command, or nil. The edit has succeeded, so an error must not hide that.
@@ -53,9 +54,9 @@ func mayApply(s *client.TokenScope) bool {
 }
 
 // NoteDraft prints NotLive for a person. Scripts may read every line of the commands that call it.
-func (a *Publisher) NoteDraft() {
+func (a *Publisher) NoteDraft(zoneName string) {
 	if a.Interactive() {
-		a.Printf("%s\n", a.NotLive())
+		a.Printf("%s\n", a.NotLive(zoneName))
 	}
 }
 
@@ -70,6 +71,6 @@ func (a *Publisher) PrintNotLive(zoneName string, o SiteOutput) {
 	case err == nil && requiresReview(a.Command.Context(), c):
 		a.Printf("not live yet; %s\n", a.Offer(remedy.RequestReview, remedy.ReviewCommand(zoneName)))
 	default:
-		a.Printf("%s\n", a.NotLive())
+		a.Printf("%s\n", a.NotLive(zoneName))
 	}
 }

@@ -156,7 +156,7 @@ To call the function, add a rule to the function phase.`,
 			if a.JSON {
 				return a.PrintJSON(now)
 			}
-			a.Printf("%s: function %s has %d bytes; %s\n", args[0], args[1], len(now.Module), a.NotLive())
+			a.Printf("%s: function %s has %d bytes; %s\n", args[0], args[1], len(now.Module), a.NotLive(args[0]))
 			return nil
 		},
 	})

@@ -30,7 +30,7 @@ func (a *Commands) functionSecretCommand() *cobra.Command {
 				return err
 			}
 			err = c.SetFunctionSecret(ctx, args[0], args[1], args[2], value)
-			return a.Confirm(err, "%s: function %s has secret %s; %s", args[0], args[1], args[2], a.NotLive())
+			return a.Confirm(err, "%s: function %s has secret %s; %s", args[0], args[1], args[2], a.NotLive(args[0]))
 		})
 	set.Flags().StringVarP(&file, "file", "f", "-", "read the value from `FILE`")
 	list := a.JSONFlag(a.APICommand("list ZONE FUNCTION", "List the names of a function's secrets", 2,
@@ -48,7 +48,7 @@ func (a *Commands) functionSecretCommand() *cobra.Command {
 	remove := a.APICommand("rm ZONE FUNCTION NAME", "Remove a secret", 3,
 		func(ctx context.Context, c *api.Client, args []string) error {
 			err := c.DeleteFunctionSecret(ctx, args[0], args[1], args[2])
-			return a.Confirm(err, "%s: removed secret %s of function %s; %s", args[0], args[2], args[1], a.NotLive())
+			return a.Confirm(err, "%s: removed secret %s of function %s; %s", args[0], args[2], args[1], a.NotLive(args[0]))
 		})
 	return cmdutil.Group("secret", "Manage a function's write-only environment variables", set, list, remove)
 }

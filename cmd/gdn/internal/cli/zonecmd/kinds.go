@@ -139,7 +139,7 @@ func (a *Commands) CacheCommand() *cobra.Command {
 			if a.JSON {
 				return a.PrintJSON(now)
 			}
-			a.Printf("%s: cache policy replaced; %s\n", args[0], a.NotLive())
+			a.Printf("%s: cache policy replaced; %s\n", args[0], a.NotLive(args[0]))
 			return nil
 		},
 	})

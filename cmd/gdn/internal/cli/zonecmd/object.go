@@ -123,7 +123,7 @@ func objectCommand[T, S any](a *Commands, k objects[T, S]) *cobra.Command {
 			if k.kind.Naming == kinds.ByHost {
 				name = Absolute(args[0], name)
 			}
-			a.Printf("%s: %s %s has %s; %s\n", args[0], k.kind.Noun, name, k.size(*now), a.NotLive())
+			a.Printf("%s: %s %s has %s; %s\n", args[0], k.kind.Noun, name, k.size(*now), a.NotLive(args[0]))
 			return nil
 		},
 	})
@@ -151,7 +151,7 @@ func objectCommand[T, S any](a *Commands, k objects[T, S]) *cobra.Command {
 			if err := k.on(c).Delete(cmd.Context(), args[0], args[1], api.WriteOptions{}); err != nil {
 				return err
 			}
-			a.Printf("%s: removed %s %s; %s\n", args[0], k.kind.Noun, args[1], a.NotLive())
+			a.Printf("%s: removed %s %s; %s\n", args[0], k.kind.Noun, args[1], a.NotLive(args[0]))
 			return nil
 		},
 	}

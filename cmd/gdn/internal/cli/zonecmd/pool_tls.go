@@ -69,7 +69,7 @@ The private key is encrypted on this machine, as with gdn tls add, and cannot be
 			if saved.TLS.CA != "" {
 				roots = "its own CA"
 			}
-			a.Printf("%s: pool %s trusts %s and presents %s; %s\n", args[0], args[1], roots, certificateEnd(saved.TLS.KeyPair()), a.NotLive())
+			a.Printf("%s: pool %s trusts %s and presents %s; %s\n", args[0], args[1], roots, certificateEnd(saved.TLS.KeyPair()), a.NotLive(args[0]))
 			return nil
 		},
 	})

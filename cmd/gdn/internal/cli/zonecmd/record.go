@@ -73,7 +73,7 @@ func (a *Commands) recordAddCommand() *cobra.Command {
 			}
 			a.Printf("added %s\n", publishcmd.RecordLine(*r))
 			a.warnAboutRecords(cmd.Context(), c, args[0], r.Name, r.Type)
-			a.NoteDraft()
+			a.NoteDraft(args[0])
 			return nil
 		},
 	})
@@ -127,7 +127,7 @@ func (a *Commands) recordSetCommand() (cmd *cobra.Command) {
 				a.Printf("set %s\n", publishcmd.RecordLine(r))
 			}
 			a.warnAboutRecords(ctx, c, args[0], op.Name, op.Type)
-			a.NoteDraft()
+			a.NoteDraft(args[0])
 			return nil
 		}))
 	cmd.Args = cmdutil.Args(4, -1)
@@ -234,7 +234,7 @@ func (a *Commands) recordRemoveCommand() *cobra.Command {
 				return a.PrintJSON(r)
 			}
 			a.Printf("removed %s\n", name)
-			a.NoteDraft()
+			a.NoteDraft(args[0])
 			return nil
 		},
 	})

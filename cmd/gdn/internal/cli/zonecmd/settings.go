@@ -58,7 +58,7 @@ func (a *Commands) SettingsCommand() *cobra.Command {
 			if a.JSON {
 				return a.PrintJSON(now)
 			}
-			a.Printf("%s: settings changed; %s\n", args[0], a.NotLive())
+			a.Printf("%s: settings changed; %s\n", args[0], a.NotLive(args[0]))
 			return nil
 		},
 	})

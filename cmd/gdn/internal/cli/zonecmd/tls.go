@@ -125,7 +125,7 @@ with ACME and keeps renewing it. A certificate that was uploaded earlier is serv
 			}
 			a.Printf("%s: saved TLS host %s; the certificate expires on %s and the private key is encrypted "+
 				"for age recipient %s; %s\n",
-				args[0], name, leaf.NotAfter.UTC().Format(time.DateOnly), recipient, a.NotLive())
+				args[0], name, leaf.NotAfter.UTC().Format(time.DateOnly), recipient, a.NotLive(args[0]))
 			return nil
 		},
 	})

@@ -44,7 +44,7 @@ func (a *Commands) withManagedFlags(add *cobra.Command, f *recordPublishFlags) *
 		if err == nil && a.JSON {
 			return a.PrintJSON(saved)
 		}
-		return a.Confirm(err, "%s: saved managed TLS host %s; %s", args[0], Absolute(args[0], args[1]), a.NotLive())
+		return a.Confirm(err, "%s: saved managed TLS host %s; %s", args[0], Absolute(args[0], args[1]), a.NotLive(args[0]))
 	}
 	return add
 }

@@ -62,7 +62,7 @@ func (a *Commands) ZoneCommand() *cobra.Command {
 			if err := c.DeleteZone(cmd.Context(), args[0]); err != nil {
 				return err
 			}
-			a.Printf("deleted zone %s; %s\n", args[0], a.NotLive())
+			a.Printf("deleted zone %s; %s\n", args[0], a.NotLive(args[0]))
 			if unknown == nil && len(signing.Keys) > 0 {
 				a.Notef("warning: the zone is signed; remove its DS record at the registrar before you move the domain elsewhere\n")
 			}
