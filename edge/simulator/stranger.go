@@ -16,12 +16,13 @@ import (
 type StrangerResult = ruletest.StrangerResult
 
 // strangers holds the visitors that a site must all refuse to count as restricted. Nothing is sent
-// to or from their addresses. Those of the documentation would not do, because lists of bogons
-// contain them.
+// to or from their addresses. Those are from consumer networks on three continents, because
+// public sites often block bogons and hosting providers.
 var strangers = []Request{
-	{Client: "93.184.216.34", Version: "2", Headers: browserHeaders},
-	{Client: "2606:2800:220:1::1946", Version: "2", Headers: browserHeaders},
-	{Client: "151.101.1.67", Headers: map[string]string{"User-Agent": "curl/8.0.0", "Accept": "*/*"}},
+	{Client: "73.0.0.1", Version: "2", Headers: browserHeaders},
+	{Client: "2003:c0::1", Version: "2", Headers: browserHeaders},
+	{Client: "126.0.0.1", Version: "2", Headers: browserHeaders},
+	{Client: "79.192.0.1", Headers: map[string]string{"User-Agent": "curl/8.0.0", "Accept": "*/*"}},
 }
 
 var browserHeaders = map[string]string{
@@ -29,6 +30,9 @@ var browserHeaders = map[string]string{
 	"Accept":          "text/html,*/*",
 	"Accept-Language": "en",
 	"Accept-Encoding": "gzip",
+	"Sec-Fetch-Dest":  "document",
+	"Sec-Fetch-Mode":  "navigate",
+	"Sec-Fetch-Site":  "none",
 }
 
 const (
@@ -96,10 +100,16 @@ func visit(z *edge.Zone, stranger Request, u *url.URL) StrangerResult {
 			return resultOf(&d)
 		}
 		next, err := u.Parse(d.Location)
-		if err != nil || next.Host != u.Host {
+		switch {
+		case err == nil && next.Host == u.Host:
+			u = next
+		case u.Path != otherPage: // a front page that leads elsewhere shows nothing of the site
+			u = &url.URL{Scheme: u.Scheme, Host: u.Host, Path: otherPage}
+		case d.Rule != nil && isZoneRule(d.Rule): // it may send only strangers away
+			return StrangerResult{Outcome: ruletest.StrangerUnknown}
+		default:
 			return StrangerResult{Outcome: ruletest.StrangerPasses}
 		}
-		u = next
 	}
 	return StrangerResult{Outcome: ruletest.StrangerUnknown}
 }
