@@ -153,6 +153,12 @@ func TestNowNamesTheRulesThatAFileRemoves(t *testing.T) {
 		f.matches(f.customRules(scanner+` || http.path == "/.git"`), "!removes")
 		f.succeeds(f.customRules(scanner, `log http.path == "/new"`))
 
+		// The control plane stores these with other spaces and quotes.
+		loose := f.fileWith("rules: [{action: block, expression: \"http.path=='/.svn'\"}, {action: log, expression: 'http.path==\"/1\"'}]")
+		f.succeeds("rules set example.com custom --now " + loose)
+		f.matches(f.customRules(`block http.path=="/.svn"`), "!removes the rule `block", "removes the rule `log")
+		f.succeeds(f.customRules(scanner, `log http.path == "/new"`))
+
 		disabled := "rules:\n- {action: block, expression: 'http.path == \"/.env\"'}\n- {action: log, enabled: false, expression: 'http.path == \"/new\"'}\n"
 		f.matches("rules set example.com custom --now "+f.fileWith(disabled), "!removes")
 	})

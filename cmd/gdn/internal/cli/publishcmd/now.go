@@ -8,7 +8,6 @@ import (
 	"net/http"
 
 	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
@@ -20,6 +19,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
 
 // This file implements --now. A command supplies only its edit; package liveedit explains the rest.
@@ -70,8 +70,8 @@ type nowEdit struct {
 	edit client.Edit
 	// Vet, if set, can refuse the plan before anything is printed.
 	Vet func(*api.Plan) error
-	// Losses, if set, describes what the edit removes from the live form of an object.
-	Losses func(live jsontext.Value) []string
+	// Losses, if set, describes what the edit removes from an object.
+	Losses func(plan.ObjectChange) []string
 	// result is that of the dry run. It gains the change once there is one.
 	result client.EditResult
 	// passesProtection is set once a person has agreed to publish without a saved protection.
@@ -192,7 +192,7 @@ func (n *nowEdit) warnOfLosses() {
 		return
 	}
 	for _, object := range n.result.Plan.Zones[0].Objects {
-		for _, loss := range n.Losses(object.Before) {
+		for _, loss := range n.Losses(object) {
 			n.a.Notef("warning: %s\n", loss)
 		}
 	}

@@ -2,20 +2,13 @@ package zonecmd
 
 import (
 	"errors"
-	"fmt"
-	"slices"
-	"strings"
 
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
-	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
-	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -28,53 +21,6 @@ func (a *Commands) RulesCommand() *cobra.Command {
 	})
 	cmd.AddCommand(a.rulesTestCommand())
 	return cmd
-}
-
-func removedSavedRules(was, now api.Ruleset) []string {
-	return removedRules(was.Rules, now.Rules, "if a live or saved site needs it, add it again before anyone applies")
-}
-
-// listedLosses limits the removed rules that --now names.
-const listedLosses = 10
-
-func removedLiveRules(live jsontext.Value, now api.Ruleset) []string {
-	var was []zone.Rule
-	if json.Unmarshal(live, &was) != nil { // the phase has no rules yet
-		return nil
-	}
-	// A file that extends a rule was not written without it.
-	was = slices.DeleteFunc(was, func(old zone.Rule) bool {
-		extends := func(r zone.Rule) bool {
-			return r.Action == old.Action && strings.Contains(r.Expression, old.Expression)
-		}
-		return slices.ContainsFunc(now.Rules, extends)
-	})
-	// Protections come first, because only so many are listed.
-	isOther := func(r zone.Rule) bool { return !exposure.Protects(r.Action) }
-	protections := slices.DeleteFunc(slices.Clone(was), isOther)
-	others := slices.DeleteFunc(was, func(r zone.Rule) bool { return exposure.Protects(r.Action) })
-	losses := removedRules(append(protections, others...), now.Rules, "if a site needs it, add it to the file and repeat the command")
-	if more := len(losses) - listedLosses; more > 0 {
-		return append(losses[:listedLosses], "the file also removes "+cmdutil.Count(more, "more rule"))
-	}
-	return losses
-}
-
-// removedRules names the rules that a file lacks. A colleague may have added them since it was written.
-// fix follows the name of a protection.
-func removedRules(was, now []zone.Rule, fix string) (losses []string) {
-	for _, old := range was {
-		isSame := func(r zone.Rule) bool { return r.Action == old.Action && r.Expression == old.Expression }
-		if slices.ContainsFunc(now, isSame) {
-			continue
-		}
-		loss := fmt.Sprintf("the file removes the rule `%s if %s`", old.Action, safetext.Visible(old.Expression))
-		if exposure.Protects(old.Action) {
-			loss += "; " + fix
-		}
-		losses = append(losses, loss)
-	}
-	return losses
 }
 
 func (a *Commands) ListCommand() *cobra.Command {

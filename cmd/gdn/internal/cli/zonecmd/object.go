@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/cobra"
 
 	"github.com/guardyn-edge/guardyn/api"
@@ -14,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/snapshot/plan"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -33,8 +33,8 @@ type objects[T, S any] struct {
 	warnings func(T) []api.Problem
 	// losses, if set, describes the parts of a saved object that its replacement lacks.
 	losses func(was, now T) []string
-	// liveLosses is like losses for --now. It receives the live object as a plan has it.
-	liveLosses func(live jsontext.Value, now T) []string
+	// liveLosses is like losses for --now. It also receives the file.
+	liveLosses func(c plan.ObjectChange, file T) []string
 	// size describes an object briefly, as in "3 items". summary does the same for a listing entry.
 	size    func(T) string
 	summary func(S) string
@@ -168,7 +168,7 @@ func (k objects[T, S]) setNow(ctx context.Context, a *Commands, c *api.Client, a
 	}
 	n := a.NewNowEdit(c, edit, f)
 	if k.liveLosses != nil {
-		n.Losses = func(live jsontext.Value) []string { return k.liveLosses(live, v) }
+		n.Losses = func(c plan.ObjectChange) []string { return k.liveLosses(c, v) }
 	}
 	return n.Run(ctx)
 }
