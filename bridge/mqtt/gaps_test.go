@@ -54,6 +54,8 @@ type skippingBroker struct {
 	blocked  bool // the route settles nothing
 	waiting  []*session.Delivery
 	received []int
+	stale    []int
+	topics   map[int]string // of the retained messages
 }
 
 // unreadyTargets leaves every restore waiting.
@@ -87,7 +89,7 @@ func newSkippingBroker(t *testing.T, queueLimit int, targets ...string) *skippin
 	}
 	var routes []string
 	for _, id := range targets {
-		routes = append(routes, fmt.Sprintf("{id: %s, from: {session: a, topic: in}, to: {session: %[1]s, topic: out}}", id))
+		routes = append(routes, fmt.Sprintf("{id: %s, from: {session: a, topic: in/#}, to: {session: %[1]s, topic: out}}", id))
 	}
 	d, err := document.Parse([]byte(`sessions: [{id: a, kind: mqtt, url: "mqtt://a"}, {id: b, kind: mqtt, url: "mqtt://b"},
   {id: c, kind: mqtt, url: "mqtt://c"}]
@@ -102,7 +104,7 @@ routes: [` + strings.Join(routes, ", ") + "]"))
 	s.addresses.all = []*url.URL{{Host: "first"}, {Host: "second"}}
 	s.SetTargets(unreadyTargets{})
 	s.Fit(d)
-	filter, _ := topic.ParseFilter(topic.MQTT, "in")
+	filter, _ := topic.ParseFilter(topic.MQTT, "in/#")
 	s.Subscribe(targets[0], session.Subscription{Filter: filter, QoS: 1}, b.take)
 	b.run(s)
 	b.settle()
@@ -115,6 +117,9 @@ func (b *skippingBroker) take(d *session.Delivery) {
 	defer b.mu.Unlock()
 	b.received = append(b.received, number)
 	b.waiting = append(b.waiting, d)
+	if d.Stale {
+		b.stale = append(b.stale, number)
+	}
 }
 
 // write sends a message, unless it has expired or is skipped. A negative count marks it as sent.
@@ -129,6 +134,9 @@ func (b *skippingBroker) write(number int, dup bool) {
 	var packet bytes.Buffer
 	id := uint16(number%math.MaxUint16 + 1)
 	message := session.Message{Topic: "in", Payload: []byte(strconv.Itoa(number)), QoS: 1}
+	if name := b.topics[number]; name != "" {
+		message.Topic, message.Retain = "in/"+name, true
+	}
 	b.session.codec.publish(&packet, id, dup, &message, time.Now())
 	b.conn.replies = append(b.conn.replies, packet.Bytes())
 }
@@ -220,6 +228,44 @@ func TestSkippedMessagesFollowWithoutStatistics(t *testing.T) {
 		b.publish(1) // this reveals the second gap
 		b.forward(time.Minute)
 		b.expect(10, false, 3)
+	})
+}
+
+func TestOvertakenValueIsStale(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newSkippingBroker(t, 0, "b")
+		b.topics = map[int]string{1: "lamp", 2: "door", 3: "lamp", 4: "lamp", 6: "door", 7: "fan", 8: "door"}
+		b.skip(2, 7, 1)
+		b.skip(5, 7, 2)
+		b.publish(9)
+		b.forward(time.Minute)
+		b.publish(1)
+		b.forward(time.Minute)
+		b.expect(10, false, 3)
+		if want := []int{2, 6}; !slices.Equal(b.stale, want) {
+			t.Errorf("%v are stale, want %v", b.stale, want)
+		}
+	})
+}
+
+func TestOnlyAReconnectAfterAGapSparesTheWill(t *testing.T) {
+	for hasGap, wantsWill := range map[bool]bool{true: false, false: true} {
+		s := &Session{codec: codec5{}}
+		l := &link{will: document.Will{Online: "online"}, redelivering: true, hasGap: hasGap}
+		s.putDisconnect(l)
+		if sent := l.buf.Bytes(); bytes.Contains(sent, []byte{packets.DisconnectDisconnectWithWillMessage}) != wantsWill {
+			t.Errorf("with gap = %t, the session sends %x", hasGap, sent)
+		}
+	}
+}
+
+func TestGapInALargeQueueCausesNoReconnect(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newSkippingBroker(t, readAheadWindow, "b")
+		b.expired[2] = true
+		b.publish(5)
+		b.forward(time.Minute)
+		b.expect(4, true, 1)
 	})
 }
 

@@ -151,7 +151,10 @@ func (s *Session) take(l *link, p packet) {
 		s.countQueued()
 	}
 	s.retention.received = s.retention.received || p.msg.Retain
-	s.restores.received(&p.msg)
+	p.msg.Stale = s.skipped.isStale(&p, s.restores.setsRetain)
+	if !p.msg.Stale {
+		s.restores.received(&p.msg)
+	}
 	sinks := s.sinksOf(p, s.in.sinks[:0])
 	s.in.sinks = sinks
 	left, run := len(sinks), s.in.run

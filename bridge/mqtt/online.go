@@ -29,7 +29,7 @@ func (s *Session) announce(l *link) {
 // will even at a normal shutdown (MQTT 5.0 §3.14.2.1). mu is held.
 func (s *Session) putDisconnect(l *link) {
 	switch {
-	case l.will.Online == "":
+	case l.will.Online == "", l.redelivering && l.hasGap: // after a gap, the session is back at once
 		s.codec.disconnect(&l.buf)
 	case l.old: // MQTT 3.1.1 publishes the will only if there is no DISCONNECT
 	default:

@@ -2,11 +2,10 @@ package mqtt
 
 import (
 	"math"
-	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge"
-	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/internal/readahead"
 )
 
 // A broker sends as many unacknowledged messages as the session's Receive Maximum allows, queues some
@@ -18,9 +17,7 @@ import (
 // A session that also publishes must read on to see its acknowledgements. It discards further messages
 // without acknowledging them, and reconnects once it has caught up, so that the broker sends them again.
 const (
-	// readAheadWindow covers two minutes at 250 messages a second. It leaves half of the packet
-	// identifiers free, because Mosquitto also assigns them to queued messages.
-	readAheadWindow = 30_000
+	readAheadWindow = readahead.Window
 	// maxReadAheadBytes limits the unsettled messages. Each counts messageOverhead more.
 	maxReadAheadBytes = 32 << 20
 	messageOverhead   = 512
@@ -32,15 +29,7 @@ const (
 
 // readsAhead reports whether the next connection should have the large window. mu is held.
 func (s *Session) readsAhead() bool {
-	if s.cfg.Session.Protocol == document.MQTT311 {
-		return false // only the broker sets the window
-	}
-	hasDefault := func(r document.Route) bool { return r.InFlight == document.DefaultInFlight }
-	if !slices.ContainsFunc(s.subs.reading, hasDefault) {
-		return false
-	}
-	// Only a durable session gets discarded messages again.
-	return s.cfg.Session.Durable() || !s.cfg.IsTarget()
+	return readahead.Applies(s.cfg.Session, s.subs.reading, s.cfg.IsTarget())
 }
 
 // nextWindow returns the Receive Maximum for a new connection.

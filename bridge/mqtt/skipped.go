@@ -2,8 +2,8 @@ package mqtt
 
 import (
 	"cmp"
+	"hash/maphash"
 	"math"
-	"math/big"
 	"slices"
 	"time"
 
@@ -19,25 +19,68 @@ import (
 // connection begins with 2,401, so the order is preserved.
 //
 // Deferring stops every route of the session, so it needs a likely skip and a single target. At any other
-// gap, 3,001 passes, and the session reconnects when it has caught up. 2,401 then arrives late and can
-// replace a newer retained value, so a restore follows.
+// gap, 3,001 passes, and the session reconnects when it has caught up. 2,401 then arrives late. If 3,001
+// was a retained value of the same topic, 2,401 is stale, and is forwarded without being retained. A
+// restore follows, for the newer values that the session has not seen or could not remember.
 //
 // An expired message leaves a gap too, and no connection brings it. So each of the two ways waits for
 // fruitlessPause after a reconnect that recovered nothing.
 const fruitlessPause = time.Hour
 
+// maxOvertakingTopics limits the topics that a session remembers after a gap.
+const maxOvertakingTopics = 100_000
+
 // skipped tracks the messages that the broker may have skipped. Session.mu guards it.
 type skipped struct {
-	identifiers big.Int // has a bit for each one in a gap
+	// A position is a message's place in the broker's order. Unlike an identifier, it does not wrap.
+	lastPosition uint64
+	positions    map[uint16]uint64 // of the identifiers in the gaps
+	newest       map[uint64]uint64 // the position of each topic's newest value since a gap, by the topic's hash
 	// The latest reconnects of each way. Both are zero once a skipped message has arrived.
 	deferredAt, fetchedAt time.Time
 }
 
-// add records the identifiers between two others.
-func (k *skipped) add(previous, next uint16) {
-	for id := previous%math.MaxUint16 + 1; id != next; id = id%math.MaxUint16 + 1 {
-		k.identifiers.SetBit(&k.identifiers, int(id), 1)
+var topicSeed = maphash.MakeSeed()
+
+// add records the identifiers between two others. One that was skipped before keeps its earlier position.
+func (k *skipped) add(previous, next uint16, earlier map[uint16]uint64) {
+	if k.positions == nil {
+		k.positions = map[uint16]uint64{}
 	}
+	for id := previous%math.MaxUint16 + 1; id != next; id = id%math.MaxUint16 + 1 {
+		k.lastPosition++
+		k.positions[id] = cmp.Or(earlier[id], k.lastPosition)
+	}
+}
+
+// isStale reports whether a newer value of its topic has overtaken p, and otherwise records p's value.
+// setsRetain means that a route retains every message.
+func (k *skipped) isStale(p *packet, setsRetain bool) bool {
+	if len(k.positions) == 0 {
+		k.newest = nil
+		return false
+	}
+	position := k.positions[p.id]
+	if !p.dup {
+		k.lastPosition++
+		position = k.lastPosition
+	}
+	isValue := p.msg.Retain || setsRetain
+	if position == 0 || !isValue { // a message that was only deferred has no position
+		return false
+	}
+	topic := maphash.String(topicSeed, p.msg.Topic)
+	newest, isKnown := k.newest[topic]
+	if newest > position {
+		return true
+	}
+	if k.newest == nil {
+		k.newest = map[uint64]uint64{}
+	}
+	if isKnown || len(k.newest) < maxOvertakingTopics {
+		k.newest[topic] = position
+	}
+	return false
 }
 
 // noteSkipped follows the skipped messages as p arrives. gapAfter is the identifier before a gap that p
@@ -52,19 +95,26 @@ func (s *Session) noteSkipped(l *link, p *packet, gapAfter uint16) {
 		l.incomplete = true
 		k.deferredAt = time.Now()
 	}
-	if p.dup && k.identifiers.Bit(int(p.id)) == 1 && !l.deferring {
+	if p.dup && k.positions[p.id] != 0 && !l.deferring {
 		l.resumesOrder = l.resumesOrder || !k.deferredAt.IsZero()
 		k.deferredAt, k.fetchedAt = time.Time{}, time.Time{}
 		s.queue.recoveredUntil = s.queue.received + 1
 	}
+	var earlier map[uint16]uint64
+	if !l.pastResends {
+		earlier = k.positions
+	}
 	// A broker resends before it sends anything new, so no more can come from the earlier gaps.
 	if !p.dup && !l.deferring && !l.pastResends {
 		l.pastResends = true
-		k.identifiers.SetInt64(0)
+		k.positions = nil
+	}
+	if !p.dup { // the identifier has come round again
+		delete(k.positions, p.id)
 	}
 	if gapAfter != 0 {
 		l.hasGap = true
-		k.add(gapAfter, p.id)
+		k.add(gapAfter, p.id, earlier)
 	}
 }
 
@@ -95,7 +145,8 @@ func (s *Session) fetchSkipped(l *link, keepsUp bool) {
 		return // the connection ends anyway
 	}
 	// If the broker counts its dropped messages, reportDropped decides.
-	due := s.gaps.uncounted && time.Since(s.skipped.fetchedAt) >= fruitlessPause
+	maySkip := s.gaps.uncounted && s.queueLimit() < readAheadWindow
+	due := maySkip && time.Since(s.skipped.fetchedAt) >= fruitlessPause
 	if due && !l.incomplete {
 		l.incomplete = l.pingAfterGap()
 	}

@@ -185,6 +185,17 @@ func TestMessageOutsideTheFilterIsNotFiltered(t *testing.T) {
 	}
 }
 
+func TestStaleMessageIsNotRetained(t *testing.T) {
+	for _, to := range []string{`topic: "{topic}"`, `topic: "{topic}", retain: set`} {
+		b := newBench(t, true, strings.Replace(plain, `topic: "{topic}"`, to, 1))
+		b.from.sink(session.NewDelivery(session.Message{Topic: "door", QoS: 1, Retain: true}, func() {}))
+		b.from.sink(session.NewDelivery(session.Message{Topic: "door", QoS: 1, Retain: true, Stale: true}, func() {}))
+		if sent := b.to.sent; len(sent) != 2 || !sent[0].Retain || sent[1].Retain {
+			t.Errorf("%s: the target has received %+v", to, sent)
+		}
+	}
+}
+
 // confirming is a session that confirms every message at once.
 type confirming struct{ *end }
 

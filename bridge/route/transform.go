@@ -161,6 +161,9 @@ func (r *rules) apply(d *session.Message, captures [][]string, out *session.Mess
 	case document.RetainClear:
 		out.Retain = false
 	}
+	if d.Stale {
+		out.Retain = false
+	}
 	out.ID = r.key(in, out)
 	out.Properties = append(r.properties(d, captures), r.path.Mark(in, out))
 	return send, nil

@@ -25,6 +25,8 @@ type Message struct {
 	Properties []Property // user properties or headers, as received
 	QoS        int        // incoming or outgoing QoS
 	Retain     bool
+	// Stale means that a newer value of the topic has overtaken the message, so no target may retain it.
+	Stale bool
 
 	// MQTT 5 properties (§3.3.2.3). Other protocols carry them where possible.
 	ContentType   string
