@@ -11,7 +11,6 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
 	"github.com/guardyn-edge/guardyn/bridge/source"
-	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 )
 
 // judgement is a coordinated member's decision about its source's document.
@@ -98,7 +97,7 @@ func (c considered) explain(ended *barrier.Outcome) string {
 		}
 	}
 	if ended.State == barrier.Reverted {
-		return explainRevert(ended.Reason, p.undo)
+		return explainRevert(c.want, ended.Reason, p.undo)
 	}
 	if p.undo {
 		return ended.Reason + ": to retry, " + retry
@@ -107,20 +106,6 @@ func (c considered) explain(ended *barrier.Outcome) string {
 		return ended.Reason + "; to drop it, run gdn bridge undo"
 	}
 	return ended.Reason + ": to retry, save it again as a new version; to drop it, run gdn bridge undo"
-}
-
-// explainRevert returns the causes that the members have reported, and then one remedy.
-func explainRevert(reason string, undo bool) string {
-	cause := remedy.Remove(reason)
-	if undo {
-		return remedy.Attach(cause, "correct the cause, and run gdn bridge undo again")
-	}
-	_, advice := remedy.Cut(reason)
-	if advice == "" {
-		advice = "correct the cause, and save it again as a new version"
-	}
-	// Health is degraded while the source holds the document, so the status also tells how to end that.
-	return remedy.Attach(cause, advice) + "; to drop it, run gdn bridge undo"
 }
 
 // concernsDurable reports whether a changed field belongs to a durable session of d, or to one of its

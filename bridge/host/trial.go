@@ -27,7 +27,6 @@ type trialHost struct {
 	soak         time.Duration
 	scope        *scope
 	healthySince time.Time // when the trial first converged on this member
-	inflows      inflows   // since the latest vote
 }
 
 // Save implements barrier.Slots. A member saves a trial before it swaps to it.
@@ -37,9 +36,7 @@ func (t *trialHost) Save(ctx context.Context, m barrier.Memory) error {
 	case m.Trial != nil && m.Trial.Pointer != t.trial:
 		t.trial, t.healthySince = m.Trial.Pointer, time.Time{}
 		running := t.h.Running()
-		status := t.runner.Status()
-		t.scope = newScope(running, status)
-		t.observeInflows(running, status)
+		t.scope = newScope(running, t.runner.Status())
 		if running != nil {
 			t.soak = running.Bridge.Cluster.Soak
 		}
@@ -62,11 +59,6 @@ func (t *trialHost) Classify(ctx context.Context, _ barrier.Pointer, artefact []
 	if class.Refused {
 		return class, nil
 	}
-	running, status := t.h.Running(), t.runner.Status()
-	t.mu.Lock()
-	t.inflows = nil
-	t.observeInflows(running, status)
-	t.mu.Unlock()
 	if problem := t.objection(ctx, d); problem != "" {
 		return barrier.Class{Refused: true, Name: "check before the vote", Reason: problem}, nil
 	}
@@ -108,9 +100,6 @@ func (t *trialHost) Prepare(ctx context.Context, p barrier.Pointer, artefact []b
 // or an operator may be the one that reverts it.
 func (t *trialHost) Converged(context.Context) (barrier.Health, error) {
 	health := t.evaluate()
-	if warning := t.describeOverflow(); warning != "" && health.Failed {
-		health.Detail += "; " + warning
-	}
 	switch stored := t.describeLetters(); {
 	case stored == "":
 	case health.Detail == "":
@@ -121,21 +110,6 @@ func (t *trialHost) Converged(context.Context) (barrier.Health, error) {
 		health.Detail += "; " + stored
 	}
 	return health, nil
-}
-
-// observeInflows records how many messages the sources have delivered. The caller must hold t.mu.
-func (t *trialHost) observeInflows(running *document.Document, status bridge.Status) {
-	if t.inflows == nil {
-		t.inflows = inflows{}
-	}
-	t.inflows.observe(running, status, time.Now())
-}
-
-func (t *trialHost) describeOverflow() string {
-	running := t.h.Running()
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.inflows.describeOverflow(running, time.Now())
 }
 
 func (t *trialHost) describeLetters() string {
@@ -157,7 +131,6 @@ func (t *trialHost) evaluate() barrier.Health {
 	status, running := t.runner.Status(), t.h.Running()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.observeInflows(running, status)
 	var found findings
 	var suspects []string
 	if t.scope != nil && running != nil {

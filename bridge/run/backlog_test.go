@@ -305,29 +305,26 @@ func TestRevertHasOneRemedy(t *testing.T) {
 
 func TestRevertWarnsOfAPlausibleOverflow(t *testing.T) {
 	for name, tt := range map[string]struct {
-		rate   int
-		source string
-		warns  bool
+		source, route string
+		warns         bool
 	}{
-		"quiet":        {40, "id: a", false},
-		"busy":         {800, "id: a", true},
-		"raised queue": {800, "id: a, queue_limit: 100000", false},
+		"reads ahead":  {"id: a", "id: r", false},
+		"small window": {"id: a", "id: r, in_flight: 100", true},
+		"MQTT 3.1.1":   {"id: a, protocol: 3.1.1", "id: r", true},
+		"raised queue": {"id: a, queue_limit: 100000", "id: r, in_flight: 100", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := newNetwork()
-				c := startCohort(t, strings.Replace(cohortDocument("mqtt://source", "mqtt://target"), "id: a", tt.source, 1), n)
-				if _, err := c.put(0, 1, "out/", "silent/"); err != nil {
-					t.Fatal(err)
+				n := readingAhead()
+				text := strings.NewReplacer("id: a", tt.source, "id: r", tt.route).Replace(cohortDocument("mqtt://source", "mqtt://target"))
+				if name == "MQTT 3.1.1" {
+					text = strings.Replace(text, ", session_expiry: 1h", "", 1)
 				}
-				for i := 0; c.rollout().Open(); i++ {
-					<-time.After(time.Second / time.Duration(tt.rate))
-					n.publish("in/x", numbered(i))
-					n.flush()
-				}
+				c := startCohort(t, text, n)
+				_, s := c.try(n, 40, nil, "out/", "silent/")
 				c.decided(barrier.Reverted, "")
-				if reason := c.rollout().Reason; strings.Contains(reason, "overflow") != tt.warns {
-					t.Errorf("the reason is %q", reason)
+				if strings.Contains(s.Source.Reason, "overflow") != tt.warns {
+					t.Errorf("the reason is %q", s.Source.Reason)
 				}
 			})
 		})
