@@ -34,7 +34,8 @@ func (a *Publisher) warnOfPlan(p *api.Plan) {
 		}
 		objects, isChanged := edited[w.Zone]
 		needsOwnEdit := w.Older || slices.Contains(localWarnings, w.Code)
-		concernsEdit := isChanged && (!needsOwnEdit || objects[w.Object] || added[w.Zone])
+		isAboutEdit := objects[w.Object] || added[w.Zone]
+		concernsEdit := isChanged && (isAboutEdit || !needsOwnEdit)
 		if concernsEdit || w.Zone.IsZero() || omitsZone(w) {
 			a.Printf("warning: %s\n", w.String())
 		}

@@ -174,7 +174,8 @@ func (f siteFlags) load(a *Commands, cmd *cobra.Command) (func(*client.SavedSite
 				path = flag.value
 				continue
 			}
-			if path == "" && flag.unset && flag.option.name == "user" && flag.value == "" {
+			unsetsUsers := flag.unset && flag.option.name == "user" && flag.value == ""
+			if unsetsUsers && path == "" {
 				a.noteOtherPasswords(s.Config)
 			}
 			t := &siteTarget{site: s, config: &s.Config, seen: seen}
