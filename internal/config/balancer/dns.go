@@ -140,13 +140,8 @@ func UndialedPools(z *zone.Zone) map[string]bool {
 
 // Serves reports whether z has a site for host: its own, a wildcard above it, or one that it redirects to.
 func Serves(z *zone.Zone, host zone.Name) bool {
-	for name, b := range z.LoadBalancers {
-		covers := name.IsWildcard() && host.Parent().Under(name.Parent())
-		if covers && !b.DNSOnly {
-			return true
-		}
-	}
-	return ServesByName(z, host)
+	_, hasSite := For(z, host)
+	return hasSite || ServesByName(z, host)
 }
 
 // ServesByName is like Serves, but ignores the wildcard sites above host.
