@@ -32,7 +32,9 @@ func sourceThatMayOverflow(d *document.Document) string {
 			continue
 		}
 		reading := slices.DeleteFunc(slices.Clone(d.Routes), func(r document.Route) bool { return r.From.Session != s.ID })
-		isTarget := slices.ContainsFunc(d.Routes, func(r document.Route) bool { return r.To.Session == s.ID })
+		isTarget := func() bool {
+			return slices.ContainsFunc(d.Routes, func(r document.Route) bool { return r.To.Session == s.ID })
+		}
 		if len(reading) > 0 && !readahead.Applies(s, reading, isTarget) {
 			return s.ID
 		}

@@ -29,7 +29,7 @@ const (
 
 // readsAhead reports whether the next connection should have the large window. mu is held.
 func (s *Session) readsAhead() bool {
-	return readahead.Applies(s.cfg.Session, s.subs.reading, s.cfg.IsTarget())
+	return readahead.Applies(s.cfg.Session, s.subs.reading, s.cfg.IsTarget)
 }
 
 // nextWindow returns the Receive Maximum for a new connection.

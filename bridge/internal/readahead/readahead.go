@@ -12,8 +12,8 @@ import (
 const Window = 30_000
 
 // Applies reports whether a session reads ahead. reading holds the routes that read from it, and
-// isTarget means that it also publishes.
-func Applies(s document.Session, reading []document.Route, isTarget bool) bool {
+// isTarget reports whether it also publishes. A session without routes, such as a probe's, may pass nil.
+func Applies(s document.Session, reading []document.Route, isTarget func() bool) bool {
 	if s.Protocol == document.MQTT311 {
 		return false // only the broker sets the window
 	}
@@ -22,5 +22,5 @@ func Applies(s document.Session, reading []document.Route, isTarget bool) bool {
 		return false
 	}
 	// Only a durable session gets discarded messages again.
-	return s.Durable() || !isTarget
+	return s.Durable() || !isTarget()
 }
