@@ -317,13 +317,14 @@ func (c outageCase) publishBacklog(s *guideSite) {
 type trialCase struct {
 	rate, odd int
 	replace   []string // in the guide's document
+	quiet     bool     // nothing arrives before the trial, as after a restart
 	reverted  bool
 }
 
 var trialCases = map[string]trialCase{
 	"three odd":           {rate: 60, odd: 3},
 	"without dead_letter": {rate: 250, odd: 1, replace: []string{`dead_letter: {file: "file:dead.jsonl"}`, ""}},
-	"rare events":         {rate: 60, replace: []string{"> 0.0", "> 0.0 && payload.n < 100.0"}, reverted: true},
+	"rare events":         {rate: 60, replace: []string{"> 0.0", "> 100.0"}, quiet: true, reverted: true},
 	"MQTT 3.1.1":          {rate: 800, odd: 20, replace: oldProtocol},
 	"unguarded":           {rate: 800, odd: 200, replace: append([]string{"has(payload.c) && ", ""}, oldProtocol...), reverted: true},
 }
@@ -343,12 +344,17 @@ func (c trialCase) drill(s *guideSite) {
 			s.send(0, false)
 		}
 	}
-	publish(2 * time.Second)
-	testwait.Until(s.t, "the first readings arrive", func() bool { return s.missing() == 0 })
+	if !c.quiet {
+		publish(2 * time.Second)
+		testwait.Until(s.t, "the first readings arrive", func() bool { return s.missing() == 0 })
+	}
 	var out string
 	var code int
 	var saving sync.WaitGroup
 	saving.Go(func() { out, code = s.put(s.members[2], "--wait", "#filter:", "filter:") })
+	if c.quiet {
+		<-time.After(5 * time.Second) // the vote must find no message to replay
+	}
 	publish(6 * time.Second)
 	for range c.odd {
 		s.publisher.Publish(fmt.Sprintf("plant/%d/temp", s.sent%10), 1, false, `{"n": 0}`)
