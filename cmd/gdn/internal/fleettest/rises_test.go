@@ -133,7 +133,7 @@ func TestNoRaceUnblamedRiseIsReportedUntilItEnds(t *testing.T) {
 func TestNoRaceHostAndItsKindAreReportedOnce(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		r := saveBadRelease(t)
-		r.gdn(exitGood, "apply", "--safe", "--timeout", "30s")
+		r.gdn(exitGood, "apply", "--safe") // until it returns, the outage below could cause a rollback
 		change := undoInWarning.FindStringSubmatch(r.wantFailure("requests have failed with 404"))[1]
 		r.down.Store(true)
 		r.wantFailure("GET / requests have failed with 500")
