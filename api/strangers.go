@@ -20,8 +20,8 @@ func (h *Handler) strangerTestFor(p model.Principal) ruletest.StrangerTest {
 	}
 }
 
-// strangerTests serves one page of sites. The page is sorted by zone, so only the compiled versions
-// of one zone are in memory at a time.
+// strangerTests simulates a stranger's request for each site in a listing. The listing is sorted by
+// zone, so only one zone's compiled rules are in memory at a time.
 type strangerTests struct {
 	compile     ruletest.StrangerTest
 	zone        string

@@ -83,8 +83,8 @@ func (k *skipped) isStale(p *packet, setsRetain bool) bool {
 	return false
 }
 
-// noteSkipped follows the skipped messages as p arrives. gapAfter is the identifier before a gap that p
-// leaves, or 0. mu is held.
+// noteSkipped updates the record of skipped messages when p arrives. If identifiers are missing before
+// p, gapAfter is the last one before that gap. Otherwise it is 0. mu is held.
 func (s *Session) noteSkipped(l *link, p *packet, gapAfter uint16) {
 	if !l.readsAhead || !s.cfg.Session.Durable() {
 		return // a small window fits in the queue, and only a durable session gets messages again

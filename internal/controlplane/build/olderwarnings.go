@@ -59,8 +59,8 @@ type zoneObject struct {
 	object string
 }
 
-// add adds the rules of a zone. served is the served form of saved, which lacks the disabled ones.
-// It omits the rules that name one of the lists, so those count as new.
+// add records the enabled rules of a zone. Their numbers come from saved, and their content from served,
+// which is the same zone as nodes get it. It omits the rules that name one of lists, so those count as new.
 func (all ruleContents) add(saved, served *zone.Zone, lists []string) {
 	for phase, rules := range saved.Rulesets {
 		enabled := served.Rulesets[phase]
