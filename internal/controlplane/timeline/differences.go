@@ -30,7 +30,7 @@ func (r *reader) differences(ctx context.Context, e *Entry) (zones []plan.ZoneCh
 	for i, content := range r.contents(e.Change.Change) {
 		ref := e.Change.Zones[i]
 		z := plan.ZoneChange{ID: ref.ID, Name: ref.Name, Action: actionOf(content)}
-		z.Objects, err = ObjectsOf(content.Edits)
+		z.Objects, err = ObjectsOf(change.ComparableEdits(content))
 		if err != nil {
 			return nil, "", fmt.Errorf("describing change %s: %w", e.ID, err)
 		}
@@ -84,7 +84,7 @@ func ObjectsOf(edits []change.Edit) ([]plan.ObjectChange, error) {
 		if !k.Singleton() {
 			o.Name = e.Name
 		}
-		o.Before, o.After = k.JSON.Review(e.Before.JSON(), afterValue(e))
+		o.Before, o.After = k.JSON.Review(e.Before.JSON(), e.After.JSON())
 		objects = append(objects, o)
 	}
 	slices.SortFunc(before.Records, zone.Record.Compare)

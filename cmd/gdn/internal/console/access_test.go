@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/go-json-experiment/json"
+
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -238,5 +240,29 @@ func TestHistoryCallsNothingDisabledAdded(t *testing.T) {
 		s.get(example+"/rules").want(200, "/later", "Scanners")
 		s.outcome(s.get(wwwSite).publish("site", "origins", pool.Origins[0].Address+"\n"+s.Origin("page"))).want(200, isLive)
 		wantSummary("added", "127.0.0.1:9\\b", "spare")
+
+		// What is really added disabled, or described anew, is part of the change.
+		rules := []zone.Rule{disabled, described}
+		publishRules := func() {
+			t.Helper()
+			op := client.Operation{Op: "set", Kind: "ruleset", Name: "custom", Value: must(json.Marshal(rules))}
+			must(s.API.ChangeZone(t.Context(), rig.Zone, client.ChangeSet{Operations: []client.Operation{op}}))
+			elapse(time.Minute)
+		}
+		rules[1].Description = "Ticket 8"
+		rules = append(rules, blocking(`http.path == "/q"`))
+		publishRules()
+		wantSummary("Scanners → Ticket 8", "/later", "more")
+		parked := blocking(`http.path == "/parked"`)
+		parked.Enabled = new(false)
+		rules = append(rules, parked, blocking(`http.path == "/r"`))
+		publishRules()
+		wantSummary("/parked", "/later", "/q", "Ticket", "more")
+
+		// Operations that repeat a draft are listed like its apply.
+		rules = append(rules, blocking(`http.path == "/draft"`))
+		s.putRules(rules...)
+		publishRules()
+		wantSummary("/draft", "/later", "/parked", "Ticket", "more")
 	})
 }
