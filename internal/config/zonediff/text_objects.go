@@ -66,7 +66,8 @@ func rulePhrases(e Edit) (phrases []Phrase) {
 	case e.Moved:
 		return e.say("", fmt.Sprintf("moved %s from position %d to %d", ruleName(after), e.From+1, e.To+1))
 	case e.Before == nil, e.After == nil:
-		return e.say("", e.verb()+" "+ruleName(either(e.Before, e.After).(zone.Rule)))
+		rule := either(e.Before, e.After).(zone.Rule)
+		return e.say("", e.verbFor(rule.Enabled)+" "+ruleName(rule))
 	}
 	hasCredential := setsCredential(before) || setsCredential(after)
 	for _, part := range fieldEdits(e, before, after) {
@@ -76,6 +77,14 @@ func rulePhrases(e Edit) (phrases []Phrase) {
 		phrases = append(phrases, Phrase{e, "rule " + e.Path[0], f.shortened()})
 	}
 	return phrases
+}
+
+// verbFor says that a rule or origin was added or removed, and whether nodes ignore it.
+func (e Edit) verbFor(enabled *bool) string {
+	if enabled != nil && !*enabled {
+		return e.verb() + " disabled"
+	}
+	return e.verb()
 }
 
 func setsCredential(r zone.Rule) bool {

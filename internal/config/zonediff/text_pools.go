@@ -13,7 +13,7 @@ func poolPhrases(e Edit) []Phrase {
 		return e.say("", poolWords(e))
 	}
 	if origin, isWhole := either(e.Before, e.After).(zone.Origin); isWhole {
-		return e.say("", e.verb()+" origin "+origin.Address)
+		return e.say("", e.verbFor(origin.Enabled)+" origin "+origin.Address)
 	}
 	f := e.fieldAt(e.Path[2:])
 	if e.Path[2] == "address" {

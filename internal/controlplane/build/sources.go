@@ -174,17 +174,28 @@ func SavedFormAround(ctx context.Context, store SourceReader, served *zone.Zone,
 	}
 	forms := []*zone.Zone{newest}
 	for _, version := range []uint64{undone - 1, undone} {
-		body, err := store.ZoneSource(ctx, served.ID, "", version)
-		if err != nil && !errors.Is(err, model.ErrNotFound) {
+		form, err := LastSource(ctx, store, served.ID, version)
+		if err != nil {
 			return nil, err
 		}
-		// The body is empty if the zone had no descriptions or disabled entries.
-		var parts sourceParts
-		if json.Unmarshal([]byte(body), &parts) == nil {
-			forms = append(forms, &zone.Zone{Rulesets: parts.Rulesets, Pools: parts.Pools})
-		}
+		forms = append(forms, form)
 	}
 	return WithSources(served, forms...), nil
+}
+
+// LastSource returns a zone with only the rulesets and pools of the newest source up to a version, or nil.
+// They need not be those of that version, because a return to earlier content records no source.
+func LastSource(ctx context.Context, store SourceReader, id zone.ID, version uint64) (*zone.Zone, error) {
+	body, err := store.ZoneSource(ctx, id, "", version)
+	if err != nil && !errors.Is(err, model.ErrNotFound) {
+		return nil, err
+	}
+	// The body is empty if the zone had no descriptions or disabled entries.
+	var parts sourceParts
+	if json.Unmarshal([]byte(body), &parts) != nil {
+		return nil, nil
+	}
+	return &zone.Zone{Rulesets: parts.Rulesets, Pools: parts.Pools}, nil
 }
 
 // servesAs reports whether the rulesets and pools of saved have the given served form.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
@@ -30,7 +31,7 @@ func (r *reader) differences(ctx context.Context, e *Entry) (zones []plan.ZoneCh
 	for i, content := range r.contents(e.Change.Change) {
 		ref := e.Change.Zones[i]
 		z := plan.ZoneChange{ID: ref.ID, Name: ref.Name, Action: actionOf(content)}
-		z.Objects, err = ObjectsOf(change.ComparableEdits(content))
+		z.Objects, err = r.objectsOf(ctx, ref.ID, content, e.Change.Version)
 		if err != nil {
 			return nil, "", fmt.Errorf("describing change %s: %w", e.ID, err)
 		}
@@ -64,6 +65,18 @@ func actionOf(content change.ZoneContent) string {
 		return snapshot.ActionRemove
 	}
 	return snapshot.ActionChange
+}
+
+// objectsOf returns what a change that a version contains does to the objects of one zone.
+func (r *reader) objectsOf(ctx context.Context, id zone.ID, content change.ZoneContent, version uint64) ([]plan.ObjectChange, error) {
+	lastSource := sync.OnceValues(func() (*zone.Zone, error) {
+		return build.LastSource(ctx, r.store, id, max(version, 1)-1)
+	})
+	edits, err := change.ComparableEdits(content, lastSource)
+	if err != nil {
+		return nil, err
+	}
+	return ObjectsOf(edits)
 }
 
 // ObjectsOf returns edits as a verbose plan shows them.

@@ -3,6 +3,7 @@ package console_test
 import (
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -257,12 +258,30 @@ func TestHistoryCallsNothingDisabledAdded(t *testing.T) {
 		parked.Enabled = new(false)
 		rules = append(rules, parked, blocking(`http.path == "/r"`))
 		publishRules()
-		wantSummary("/parked", "/later", "/q", "Ticket", "more")
+		wantSummary(`added disabled block if http.path == "/parked"`, "/later", "/q", "Ticket", "more")
 
-		// Operations that repeat a draft are listed like its apply.
-		rules = append(rules, blocking(`http.path == "/draft"`))
+		// Operations that repeat a draft leave the saved zone as it is.
+		draft := blocking(`http.path == "/draft"`)
+		draft.Description = "Saved first"
+		rules = append(rules, draft)
 		s.putRules(rules...)
 		publishRules()
-		wantSummary("/draft", "/later", "/parked", "Ticket", "more")
+		wantSummary("added “Saved first”", "/later", "/parked", "Ticket", "more")
+
+		// A colleague's draft was never published, so it is not the old value.
+		unpublished := blocking(`http.path == "/unpublished"`)
+		unpublished.Enabled = new(false)
+		s.putRules(append(slices.Clone(rules), unpublished)...)
+		rules = append(rules, blocking(`http.path == "/mine"`))
+		publishRules()
+		wantSummary(`added block if http.path == "/mine"`, "/unpublished", "/later", "more")
+
+		// After an undo, the newest recorded rules are those that it removed.
+		added = must(s.API.Timeline(t.Context(), client.TimelineOptions{Zone: rig.Zone})).Items[0]
+		must(s.API.Undo(t.Context(), client.UndoRequest{Change: added.ID}))
+		elapse(time.Minute)
+		rules[len(rules)-1] = blocking(`http.path == "/again"`)
+		publishRules()
+		wantSummary(`added block if http.path == "/again"`, "/mine", "/later", "Ticket", "more")
 	})
 }
