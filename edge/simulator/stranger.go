@@ -45,8 +45,8 @@ const (
 // strangerPrograms spares each view of a list of sites the compilation of the same expressions.
 var strangerPrograms = rules.NewPrograms(1024)
 
-// Strangers returns a function that simulates strangers at the sites of a zone, and reports a site
-// as blocked only if every stranger is. Rule numbers are positions among the custom rules of z.
+// Strangers returns a function that simulates requests from several strangers to a site of z. It reports
+// the site as blocked only if all of them are blocked. Rule numbers are positions among z's custom rules.
 func Strangers(z *zone.Zone) func(host string) StrangerResult {
 	set, rulesErr := rules.Compile(z, rules.Options{Programs: strangerPrograms})
 	compiled, hostsErr := edge.CompileHosts(z)

@@ -79,7 +79,7 @@ func rulePhrases(e Edit) (phrases []Phrase) {
 	return phrases
 }
 
-// verbFor says that a rule or origin was added or removed, and whether nodes ignore it.
+// verbFor returns "added" or "removed" for a rule or origin, followed by "disabled" if it is.
 func (e Edit) verbFor(enabled *bool) string {
 	if enabled != nil && !*enabled {
 		return e.verb() + " disabled"

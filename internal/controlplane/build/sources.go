@@ -183,8 +183,8 @@ func SavedFormAround(ctx context.Context, store SourceReader, served *zone.Zone,
 	return WithSources(served, forms...), nil
 }
 
-// LastSource returns a zone with only the rulesets and pools of the newest source up to a version, or nil.
-// They need not be those of that version, because a return to earlier content records no source.
+// LastSource returns a zone that has only the rulesets and pools of the newest source up to a version, or
+// nil. They may differ from that version's: if A is edited to B and then undone, the newest source is B.
 func LastSource(ctx context.Context, store SourceReader, id zone.ID, version uint64) (*zone.Zone, error) {
 	body, err := store.ZoneSource(ctx, id, "", version)
 	if err != nil && !errors.Is(err, model.ErrNotFound) {

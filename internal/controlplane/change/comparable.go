@@ -7,14 +7,15 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// ComparableEdits returns the edits of content, with both values of each in the same form.
+// ComparableEdits returns the edits of content, and adds the descriptions and disabled entries that
+// their old values lack.
 //
 // The old value of an operation comes from the live zone, which has no descriptions or disabled
 // entries, but its new value has them. If the rules [disabled A, B] gain C, the edit is
 // [B] → [disabled A, B, C], and A seems to be new. In the result, both values have A.
 //
-// lastSource returns the rulesets and pools that were last recorded before the change, or nil if they
-// had no such parts.
+// lastSource returns the zone's rulesets and pools as they were last stored with a version before the
+// change. It returns nil if they had no descriptions or disabled entries.
 func ComparableEdits(content ZoneContent, lastSource func() (*zone.Zone, error)) ([]Edit, error) {
 	if len(content.Ops) == 0 {
 		return content.Edits, nil

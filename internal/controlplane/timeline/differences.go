@@ -67,7 +67,8 @@ func actionOf(content change.ZoneContent) string {
 	return snapshot.ActionChange
 }
 
-// objectsOf returns what a change that a version contains does to the objects of one zone.
+// objectsOf returns the edits of a change in one zone, as a verbose plan shows them. version is the one
+// that published the change, or 0.
 func (r *reader) objectsOf(ctx context.Context, id zone.ID, content change.ZoneContent, version uint64) ([]plan.ObjectChange, error) {
 	lastSource := sync.OnceValues(func() (*zone.Zone, error) {
 		return build.LastSource(ctx, r.store, id, max(version, 1)-1)
