@@ -174,7 +174,7 @@ func SavedFormAround(ctx context.Context, store SourceReader, served *zone.Zone,
 	}
 	forms := []*zone.Zone{newest}
 	for _, version := range []uint64{undone - 1, undone} {
-		form, err := LastSource(ctx, store, served.ID, version)
+		form, err := LastSource(ctx, store, served.ID, "", version)
 		if err != nil {
 			return nil, err
 		}
@@ -183,10 +183,11 @@ func SavedFormAround(ctx context.Context, store SourceReader, served *zone.Zone,
 	return WithSources(served, forms...), nil
 }
 
-// LastSource returns a zone that has only the rulesets and pools of the newest source up to a version, or
-// nil. They may differ from that version's: if A is edited to B and then undone, the newest source is B.
-func LastSource(ctx context.Context, store SourceReader, id zone.ID, version uint64) (*zone.Zone, error) {
-	body, err := store.ZoneSource(ctx, id, "", version)
+// LastSource returns a zone that has only the rulesets and pools of the newest matching source up to a
+// version, or nil. An empty served matches any source, which may not be that version's: if A is edited to
+// B and then undone, the newest source is B.
+func LastSource(ctx context.Context, store SourceReader, id zone.ID, served string, version uint64) (*zone.Zone, error) {
+	body, err := store.ZoneSource(ctx, id, served, version)
 	if err != nil && !errors.Is(err, model.ErrNotFound) {
 		return nil, err
 	}

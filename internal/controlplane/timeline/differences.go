@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
@@ -70,10 +69,22 @@ func actionOf(content change.ZoneContent) string {
 // objectsOf returns the edits of a change in one zone, as a verbose plan shows them. version is the one
 // that published the change, or 0.
 func (r *reader) objectsOf(ctx context.Context, id zone.ID, content change.ZoneContent, version uint64) ([]plan.ObjectChange, error) {
-	lastSource := sync.OnceValues(func() (*zone.Zone, error) {
-		return build.LastSource(ctx, r.store, id, max(version, 1)-1)
-	})
-	edits, err := change.ComparableEdits(content, lastSource)
+	if content.OldSource == "" {
+		return ObjectsOf(content.Edits)
+	}
+	// After a rollback, the replaced version is not the one with the previous number.
+	found, err := r.store.ZoneVersionsAmong(ctx, []zone.ID{id}, []uint64{version})
+	if err != nil {
+		return nil, err
+	}
+	if len(found) == 0 {
+		return ObjectsOf(content.Edits)
+	}
+	source, err := build.LastSource(ctx, r.store, id, content.OldSource, found[0].ParentVersion)
+	if err != nil {
+		return nil, err
+	}
+	edits, err := change.ComparableEdits(content.Edits, source)
 	if err != nil {
 		return nil, err
 	}

@@ -234,9 +234,13 @@ func TestHistoryCallsNothingDisabledAdded(t *testing.T) {
 		}
 		s.outcome(s.get(newRule).publish("rule", "expression", scanners, "action", "block")).want(200, isLive)
 		wantSummary("/.env", "/later", "/.git", "Scanners", "more")
-		added := must(s.API.Timeline(t.Context(), client.TimelineOptions{Zone: rig.Zone})).Items[0]
-		must(s.API.Undo(t.Context(), client.UndoRequest{Change: added.ID}))
-		elapse(time.Minute)
+		undoLast := func() {
+			t.Helper()
+			last := must(s.API.Timeline(t.Context(), client.TimelineOptions{Zone: rig.Zone})).Items[0]
+			must(s.API.Undo(t.Context(), client.UndoRequest{Change: last.ID}))
+			elapse(time.Minute)
+		}
+		undoLast()
 		wantSummary("removed", "/later", "/.git", "Scanners", "more")
 		s.get(example+"/rules").want(200, "/later", "Scanners")
 		s.outcome(s.get(wwwSite).publish("site", "origins", pool.Origins[0].Address+"\n"+s.Origin("page"))).want(200, isLive)
@@ -277,11 +281,45 @@ func TestHistoryCallsNothingDisabledAdded(t *testing.T) {
 		wantSummary(`added block if http.path == "/mine"`, "/unpublished", "/later", "more")
 
 		// After an undo, the newest recorded rules are those that it removed.
-		added = must(s.API.Timeline(t.Context(), client.TimelineOptions{Zone: rig.Zone})).Items[0]
-		must(s.API.Undo(t.Context(), client.UndoRequest{Change: added.ID}))
-		elapse(time.Minute)
+		undoLast()
 		rules[len(rules)-1] = blocking(`http.path == "/again"`)
 		publishRules()
 		wantSummary(`added block if http.path == "/again"`, "/mine", "/later", "Ticket", "more")
+
+		// After an undo and a draft, neither the recorded nor the saved rules are the old value.
+		undoLast()
+		rules = rules[:len(rules)-1]
+		s.putRules(append(slices.Clone(rules), unpublished)...)
+		rules = append(rules, blocking(`http.path == "/third"`))
+		publishRules()
+		wantSummary(`added block if http.path == "/third"`, "/unpublished", "/again", "/later", "Ticket", "more")
+
+		// Rules without descriptions and disabled entries are recorded as an empty source.
+		kept := rules
+		pool, _, err = s.API.Pool(t.Context(), rig.Zone, name)
+		check(err)
+		pool.Origins = pool.Origins[:1] // without the disabled spare
+		_, _, err = s.API.PutPool(t.Context(), rig.Zone, name, *pool, client.WriteOptions{})
+		check(err)
+		s.Publish()
+		rules = []zone.Rule{blocking(`http.path == "/plain"`)}
+		publishRules()
+		undoLast()
+		rules = append(kept, blocking(`http.path == "/fourth"`))
+		publishRules()
+		wantSummary(`added block if http.path == "/fourth"`, "/plain", "/later", "Ticket", "more")
+
+		// A rollback leaves its edits saved. Nodes serve the rules alike with and without them.
+		rules = append(rules, unpublished)
+		s.putRules(rules...)
+		pool.Origins = append(pool.Origins, zone.Origin{Name: "second", Address: s.Origin("other")})
+		_, _, err = s.API.PutPool(t.Context(), rig.Zone, name, *pool, client.WriteOptions{})
+		check(err)
+		s.Publish()
+		must(s.API.Rollback(t.Context(), client.RollbackRequest{AcceptDisruption: true}))
+		elapse(time.Minute)
+		rules = append(rules, blocking(`http.path == "/fifth"`))
+		publishRules()
+		wantSummary(`added disabled block if http.path == "/unpublished"`, "/later", "Ticket", "more")
 	})
 }
