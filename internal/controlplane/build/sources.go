@@ -183,9 +183,11 @@ func SavedFormAround(ctx context.Context, store SourceReader, served *zone.Zone,
 	return WithSources(served, forms...), nil
 }
 
-// LastSource returns a zone that has only the rulesets and pools of the newest matching source up to a
-// version, or nil. An empty served matches any source, which may not be that version's: if A is edited to
-// B and then undone, the newest source is B.
+// LastSource reads the newest source that was stored up to a version under the key served. It returns a
+// zone with only rulesets and pools, or nil.
+//
+// An empty key matches any source, so the result may not belong to that version. If A is edited to B and
+// then undone, the newest source is still B.
 func LastSource(ctx context.Context, store SourceReader, id zone.ID, served string, version uint64) (*zone.Zone, error) {
 	body, err := store.ZoneSource(ctx, id, served, version)
 	if err != nil && !errors.Is(err, model.ErrNotFound) {

@@ -7,8 +7,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// ComparableEdits returns a copy of edits whose old values have their descriptions and disabled entries.
-// source holds the rulesets and pools of the replaced zone in their saved form, and may be nil.
+// ComparableEdits returns a copy of edits, and restores the descriptions and disabled entries of their old
+// values. It takes those from source, which is the zone before the edits and may be nil.
 //
 // The old value of an operation comes from the live zone, which has no descriptions or disabled
 // entries, but its new value has them. If the rules [disabled A, B] gain C, the edit is
@@ -31,7 +31,8 @@ func ComparableEdits(edits []Edit, source *zone.Zone) ([]Edit, error) {
 	return edits, nil
 }
 
-// HasUnservedParts reports whether the new value of e has a description or a disabled entry.
+// HasUnservedParts reports whether the new value of e has something that nodes never receive: a
+// description, a disabled rule or a disabled origin.
 func HasUnservedParts(e Edit) bool {
 	if e.Kind != zonediff.Ruleset && e.Kind != zonediff.Pool {
 		return false

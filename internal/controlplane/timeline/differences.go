@@ -66,13 +66,13 @@ func actionOf(content change.ZoneContent) string {
 	return snapshot.ActionChange
 }
 
-// objectsOf returns the edits of a change in one zone, as a verbose plan shows them. version is the one
-// that published the change, or 0.
+// objectsOf returns the edits of a change in one zone, as a verbose plan shows them. version is the
+// version that contains the change, or 0 if it is not published.
 func (r *reader) objectsOf(ctx context.Context, id zone.ID, content change.ZoneContent, version uint64) ([]plan.ObjectChange, error) {
 	if content.OldSource == "" {
 		return ObjectsOf(content.Edits)
 	}
-	// After a rollback, the replaced version is not the one with the previous number.
+	// The parent is not always version-1. If v5 is rolled back to v4, the parent of v6 is v4.
 	found, err := r.store.ZoneVersionsAmong(ctx, []zone.ID{id}, []uint64{version})
 	if err != nil {
 		return nil, err

@@ -286,7 +286,7 @@ func TestHistoryCallsNothingDisabledAdded(t *testing.T) {
 		publishRules()
 		wantSummary(`added block if http.path == "/again"`, "/mine", "/later", "Ticket", "more")
 
-		// After an undo and a draft, neither the recorded nor the saved rules are the old value.
+		// The entry mentions neither the undone rule nor a draft that was saved after the undo.
 		undoLast()
 		rules = rules[:len(rules)-1]
 		s.putRules(append(slices.Clone(rules), unpublished)...)
