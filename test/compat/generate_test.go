@@ -50,6 +50,7 @@ func TestGenerate(t *testing.T) {
 		"bake-warn":       func(g gdn) { generateSharedBake(g, "warn") },
 		"bake-rollback":   func(g gdn) { generateSharedBake(g, "rollback") },
 		"migrated":        generateMigrated,
+		"pause":           generatePause,
 		"terraform":       generateTerraform,
 		"activity-sqlite": func(g gdn) { generateActivity(g, sqliteURL) },
 		"activity-postgres": func(g gdn) {

@@ -18,12 +18,14 @@ const (
 	sixthRelease   release = "974d913a1001ed9a4538e184c578a87f0bde0714"
 	seventhRelease release = "0c8c5434ea0a79dba29385e9720d842a205e3b4f"
 	eighthRelease  release = "cd57f89d5f1dbbffa2fb03b7a0216376b7901f60"
+	ninthRelease   release = "8642380f02c02f844963b0b2ffceb57d3b8d8bb8"
 
-	lastRelease = eighthRelease
+	lastRelease = ninthRelease
 )
 
 var releases = []release{
 	firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease, eighthRelease,
+	ninthRelease,
 }
 
 // since returns r and the releases after it.

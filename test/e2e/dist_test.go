@@ -30,7 +30,7 @@ func TestDistDeb(t *testing.T) {
 	installScript(t, root, `
 		(cd dist && sha256sum --check SHA256SUMS)
 		version=$(dpkg-deb --field dist/guardyn_*_$ARCH.deb Version)
-		dpkg --compare-versions "$version" gt 0.8.0
+		dpkg --compare-versions "$version" gt 0.9.0
 		dpkg --compare-versions "$version" le "${version%%[~+]*}"
 		mkdir -p "$ROOT/var/lib/dpkg"
 		`+dpkg+`--path-include='/*' --install dist/guardyn_*_$ARCH.deb

@@ -9,7 +9,7 @@ import (
 )
 
 // comingVersion is the number of the next release. hack/dist.sh reads it too.
-const comingVersion = "v0.9.0"
+const comingVersion = "v0.10.0"
 
 // buildVersion is set by the linker in "make dist".
 var buildVersion string
@@ -30,7 +30,7 @@ func Version() string {
 }
 
 // versionOfModule returns a tag as it is, and otherwise the coming version with the commit, if Go
-// recorded one. For example, v0.0.0-20270102060443-6d577eb8a1b2 becomes v0.9.0-dev+g6d577eb8a1b2.
+// recorded one. For example, v0.0.0-20270102060443-6d577eb8a1b2 becomes v0.10.0-dev+g6d577eb8a1b2.
 func versionOfModule(module string) string {
 	if module == "" || module == "(devel)" {
 		return comingVersion + "-dev"

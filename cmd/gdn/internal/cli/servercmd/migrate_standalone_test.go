@@ -11,7 +11,7 @@ import (
 )
 
 func TestDowngradeKnowsTheSettingsOfEachRelease(t *testing.T) {
-	for release, schema := range map[string]int64{"4857706": 14, "4d88fc8": 28, "3491672": 34, "e4882ca": 45, "974d913": 47, "0c8c543": 47, "cd57f89": 48} {
+	for release, schema := range map[string]int64{"4857706": 14, "4d88fc8": 28, "3491672": 34, "e4882ca": 45, "974d913": 47, "0c8c543": 47, "cd57f89": 48, "8642380": 48} {
 		text, err := os.ReadFile("../../../../../test/compat/testdata/released/" + release + "/variables.txt")
 		if err != nil {
 			t.Fatal(err)
