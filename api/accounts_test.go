@@ -9,8 +9,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 )
 
@@ -39,7 +39,7 @@ func (p *plane) expect(as, request string, status int, texts ...string) answer {
 // issue sends a request that creates a token, saves the token under its name and returns its ID.
 func (p *plane) issue(as, request string) string {
 	p.t.Helper()
-	var made api.CreatedToken
+	var made client.CreatedToken
 	p.must(json.Unmarshal([]byte(p.expect(as, request, 201).body), &made))
 	p.tokens[made.Name] = made.Secret
 	return made.ID
@@ -85,7 +85,7 @@ func TestOffboardingAndRecovery(t *testing.T) {
 	p.expect("operator", `POST /v1/config/apply {"accept_disruption":true}`, 200, "- example.net")
 
 	for _, email := range []string{"viewer@example.com", "new@example.com"} {
-		token, err := control.RecoverOperator(t.Context(), p.store, time.Now(), email, "root@db")
+		token, err := access.RecoverOperator(t.Context(), p.store, time.Now(), email, "root@db")
 		p.must(err)
 		p.tokens["recovered"] = token.Secret
 		p.issue("recovered", `POST /v1/tokens {"name":"lasting","workspace":"Acme"}`)
@@ -120,19 +120,19 @@ func TestConditionalRecordWrites(t *testing.T) {
 	p := newSuitePlane(t)
 	p.publish("first")
 	c, ctx := p.client("editor"), t.Context()
-	edit := api.RecordEdit{Name: "app", Type: "A", Content: "192.0.2.1"}
+	edit := client.RecordEdit{Name: "app", Type: "A", Content: "192.0.2.1"}
 	r, err := c.AddRecord(ctx, "example.com", edit)
 	p.must(err)
 	_, first, err := c.Record(ctx, "example.com", r.ID)
 	p.must(err)
 	p.publish("an unrelated edit")
 	edit.TTL = 60
-	_, second, err := c.UpdateRecordIf(ctx, "example.com", r.ID, edit, api.WriteOptions{IfRevision: first})
+	_, second, err := c.UpdateRecordIf(ctx, "example.com", r.ID, edit, client.WriteOptions{IfRevision: first})
 	p.must(err)
-	_, _, err = c.UpdateRecordIf(ctx, "example.com", r.ID, edit, api.WriteOptions{IfRevision: first})
+	_, _, err = c.UpdateRecordIf(ctx, "example.com", r.ID, edit, client.WriteOptions{IfRevision: first})
 	wantProblem(t, err, 412, "precondition_failed")
-	wantProblem(t, c.DeleteRecordIf(ctx, "example.com", r.ID, api.WriteOptions{IfRevision: first}), 412, "precondition_failed")
-	p.must(c.DeleteRecordIf(ctx, "example.com", r.ID, api.WriteOptions{IfRevision: second}))
+	wantProblem(t, c.DeleteRecordIf(ctx, "example.com", r.ID, client.WriteOptions{IfRevision: first}), 412, "precondition_failed")
+	p.must(c.DeleteRecordIf(ctx, "example.com", r.ID, client.WriteOptions{IfRevision: second}))
 }
 
 func TestAuditChangesAndFilters(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
@@ -32,7 +32,7 @@ func (p *plane) reportFeatures(features ...string) {
 func TestCheckRunSaysWhyNoNodeReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPlane(t, inMemory)
-		_, err := p.client("operator").CreateZone(t.Context(), api.NewZone{Name: "example.com"})
+		_, err := p.client("operator").CreateZone(t.Context(), client.NewZone{Name: "example.com"})
 		p.must(err)
 		p.runChecks("viewer", `{}`, 200, `"unavailable":"zone_unpublished"`)
 		p.publish("first")
@@ -48,7 +48,7 @@ func TestCheckRunSaysWhyNoNodeReported(t *testing.T) {
 func TestCheckRunTakesOnlyAnEditorsURLInTheZone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPlane(t, inMemory)
-		_, err := p.client("operator").CreateZone(t.Context(), api.NewZone{Name: "shop.example.com"})
+		_, err := p.client("operator").CreateZone(t.Context(), client.NewZone{Name: "shop.example.com"})
 		p.must(err)
 		p.publish("first")
 		p.issue("operator", `POST /v1/tokens {"name":"reader","scope":{"actions":["read"]}}`)

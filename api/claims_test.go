@@ -7,7 +7,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 )
 
@@ -225,7 +224,7 @@ func TestVerificationCanBeTurnedOff(t *testing.T) {
 	p := newTenants(t)
 	p.expect("stranger", createExample, 201)
 	p.expect("editor", "DELETE /v1/zones/example.com", 204)
-	_, _, err := p.client("operator").PutClusterSettings(t.Context(), api.ClusterSettingsEdit{VerifyZones: new("off")}, api.WriteOptions{})
+	_, _, err := p.client("operator").PutClusterSettings(t.Context(), client.ClusterSettingsEdit{VerifyZones: new("off")}, client.WriteOptions{})
 	p.must(err)
 	p.expect("operator", `PUT /v1/cluster/settings {"verify_zones":"no"}`, 422, "want on or off")
 	p.expect("operator", `PUT /v1/cluster/settings {}`, 200, `"verify_zones":"off"`)
@@ -240,7 +239,7 @@ func TestVerificationCanBeTurnedOff(t *testing.T) {
 func TestTransferMovesHistoryAndKeys(t *testing.T) {
 	p, ctx := newTenants(t), t.Context()
 	host := p.uploadedHost()
-	_, _, err := p.client("editor").PutTLSHost(ctx, "example.com", "www", host, api.WriteOptions{})
+	_, _, err := p.client("editor").PutTLSHost(ctx, "example.com", "www", host, client.WriteOptions{})
 	p.must(err)
 	p.expect("editor", `POST /v1/zones {"name":"corp.example.com"}`, 201)
 	made, err := p.client("operator").ChangeZone(ctx, "example.com", client.ChangeSet{Operations: []client.Operation{{Op: "add", Name: "a", Type: "TXT", Contents: []string{"x"}}}})
@@ -261,7 +260,7 @@ func TestTransferMovesHistoryAndKeys(t *testing.T) {
 	p.expect("pipeline", "POST /v1/changes/"+made.Change.ID+"/revert {}", 409, "transferred")
 	p.expect("stranger", "GET /v1/zones/example.com/versions/1", 200, "first")
 	p.expect("stranger", "GET /v1/consents", 200, "corp.example.com", "Acme")
-	_, _, err = p.client("stranger").PutTLSHost(ctx, "example.com", "www", host, api.WriteOptions{})
+	_, _, err = p.client("stranger").PutTLSHost(ctx, "example.com", "www", host, client.WriteOptions{})
 	p.must(err)
 	for _, as := range []string{"admin", "stranger"} {
 		p.expect(as, "GET /v1/audit", 200, "zone.transfer")

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 )
@@ -21,13 +21,13 @@ func TestPollDictionary(t *testing.T) {
 	// So many that, whatever their ids are, the payload is cut in many places (see seal): the next one shares most of it.
 	for n := range 24 {
 		name := fmt.Sprintf("large%d.example", n)
-		_, err := op.CreateZone(t.Context(), api.NewZone{Name: name})
+		_, err := op.CreateZone(t.Context(), client.NewZone{Name: name})
 		p.must(err)
 		var file strings.Builder
 		for i := range 100 {
 			fmt.Fprintf(&file, "t%d 300 TXT \"%x\"\n", i, sha256.Sum256([]byte{byte(n), byte(i)}))
 		}
-		_, err = op.ImportZone(t.Context(), name, strings.NewReader(file.String()), api.ImportOptions{})
+		_, err = op.ImportZone(t.Context(), name, strings.NewReader(file.String()), client.ImportOptions{})
 		p.must(err)
 	}
 	p.publish("one")

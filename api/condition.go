@@ -3,16 +3,17 @@ package api
 import (
 	"net/http"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 // condition is a write precondition from If-Match or If-None-Match (RFC 9110 §13.1).
 type condition struct {
-	revision int64 // from If-Match; control.Absent for If-None-Match: *; otherwise control.Any
+	revision int64 // from If-Match; model.Absent for If-None-Match: *; otherwise model.Any
 }
 
-func (c condition) given() bool { return c.revision != control.Any }
+func (c condition) given() bool { return c.revision != model.Any }
 
 // never is a revision that matches no object. Unrecognized entity tags map to it.
 const never = int64(1<<63 - 1)
@@ -33,7 +34,7 @@ func (c *call) checkConditions() error {
 		if noneMatch[0] != "*" || c.r.Method == http.MethodDelete {
 			return badCondition("If-None-Match must be * and cannot be used with DELETE.")
 		}
-		c.condition.revision = control.Absent
+		c.condition.revision = model.Absent
 	default:
 		if match[0] == "*" {
 			return badCondition("If-Match takes the ETag of the object, not *.")
@@ -48,5 +49,5 @@ func (c *call) checkConditions() error {
 }
 
 func badCondition(detail string) error {
-	return &Error{Type: "about:blank", Status: http.StatusBadRequest, Code: "bad_condition", Detail: detail}
+	return &client.Error{Type: "about:blank", Status: http.StatusBadRequest, Code: "bad_condition", Detail: detail}
 }

@@ -8,10 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/consent"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -24,7 +23,7 @@ func onBothDatabases(t *testing.T) planeOption {
 
 // codeOf returns the code of an API error's first problem, or else of the error.
 func codeOf(err error) string {
-	e, ok := errors.AsType[*api.Error](err)
+	e, ok := errors.AsType[*client.Error](err)
 	switch {
 	case err == nil:
 		return "ok"
@@ -39,7 +38,7 @@ func codeOf(err error) string {
 // family is a plane on which Acme has published example.com, and delegates corp to a third party.
 type family struct {
 	*plane
-	parent, child, operator *api.Client
+	parent, child, operator *client.Client
 }
 
 func newFamily(t *testing.T) *family {
@@ -47,16 +46,16 @@ func newFamily(t *testing.T) *family {
 	f := &family{p, p.client("editor"), p.client("stranger"), p.client("operator")}
 	p.publish("parent")
 	for _, name := range []string{"corp", "_domainkey"} {
-		_, err := f.parent.AddRecord(t.Context(), "example.com", api.RecordEdit{Name: name, Type: "NS", Content: "ns1.provider.example."})
+		_, err := f.parent.AddRecord(t.Context(), "example.com", client.RecordEdit{Name: name, Type: "NS", Content: "ns1.provider.example."})
 		p.must(err)
 	}
 	f.apply()
 	return f
 }
 
-func (f *family) apply() *api.ApplyResult {
+func (f *family) apply() *client.ApplyResult {
 	f.t.Helper()
-	res, err := f.operator.Apply(f.t.Context(), api.ApplyRequest{AcceptDisruption: true})
+	res, err := f.operator.Apply(f.t.Context(), client.ApplyRequest{AcceptDisruption: true})
 	f.must(err)
 	return res
 }
@@ -68,12 +67,12 @@ func (f *family) want(code string, err error) {
 	}
 }
 
-func (f *family) create(c *api.Client, name string) error {
-	_, err := c.CreateZone(f.t.Context(), api.NewZone{Name: name})
+func (f *family) create(c *client.Client, name string) error {
+	_, err := c.CreateZone(f.t.Context(), client.NewZone{Name: name})
 	return err
 }
 
-func (f *family) grant(c *api.Client, name, workspace string) error {
+func (f *family) grant(c *client.Client, name, workspace string) error {
 	_, err := c.GrantConsent(f.t.Context(), name, client.NewConsent{Workspace: workspace})
 	return err
 }
@@ -96,7 +95,7 @@ func (f *family) sql(statement string) {
 	f.must(err)
 }
 
-func (f *family) states(c *api.Client) *api.ZoneStates {
+func (f *family) states(c *client.Client) *client.ZoneStates {
 	f.t.Helper()
 	status, err := c.Config(f.t.Context())
 	f.must(err)
@@ -108,14 +107,14 @@ func TestDelegationIsNotConsent(t *testing.T) {
 	f, ctx := newFamily(t), t.Context()
 	for _, name := range []string{"corp.example.com", "a.corp.example.com", "s1._domainkey.example.com"} {
 		f.want("zone_consent_missing", f.create(f.child, name))
-		_, err := f.child.Sync(ctx, api.SyncRequest{Files: []api.SyncFile{{Name: "z.yaml", YAML: "zone: " + name}}})
+		_, err := f.child.Sync(ctx, client.SyncRequest{Files: []client.SyncFile{{Name: "z.yaml", YAML: "zone: " + name}}})
 		f.want("zone_consent_missing", err)
 	}
 	f.want("not_found", f.grant(f.child, "corp.example.com", "Other"))
 	f.want("forbidden", f.grant(f.client("viewer"), "corp.example.com", "Other"))
 	f.want("recipient_invalid", f.grant(f.parent, "corp.example.com", "Nobody"))
 
-	_, err := f.operator.CreateWorkspace(ctx, api.NewWorkspace{Name: "Third", Plan: "standard"})
+	_, err := f.operator.CreateWorkspace(ctx, client.NewWorkspace{Name: "Third", Plan: "standard"})
 	f.must(err)
 	f.want("ok", f.grant(f.parent, "corp.example.com", "Third"))
 	f.want("zone_consent_missing", f.create(f.child, "corp.example.com"))
@@ -125,12 +124,12 @@ func TestDelegationIsNotConsent(t *testing.T) {
 	f.must(f.parent.DeleteZone(ctx, "example.com"))
 	f.want("ok", f.create(f.child, "corp.example.com"))
 	f.want("ok", f.create(f.child, "a.corp.example.com"))
-	_, err = f.operator.Apply(ctx, api.ApplyRequest{Scope: &api.Scope{Zones: []string{"a.corp.example.com"}}})
+	_, err = f.operator.Apply(ctx, client.ApplyRequest{Scope: &client.Scope{Zones: []string{"a.corp.example.com"}}})
 	f.want("zone_reserved", err)
 	f.approve("corp.example.com")
-	_, err = f.operator.Apply(ctx, api.ApplyRequest{Scope: &api.Scope{Zones: []string{"a.corp.example.com"}}})
+	_, err = f.operator.Apply(ctx, client.ApplyRequest{Scope: &client.Scope{Zones: []string{"a.corp.example.com"}}})
 	f.want("zone_consent_missing", err)
-	if res, err := f.operator.Apply(ctx, api.ApplyRequest{Scope: &api.Scope{Workspace: "Other"}}); err != nil || res.Applied {
+	if res, err := f.operator.Apply(ctx, client.ApplyRequest{Scope: &client.Scope{Workspace: "Other"}}); err != nil || res.Applied {
 		t.Errorf("applying the child's workspace: %+v, %v", res, err)
 	}
 }
@@ -144,18 +143,18 @@ func TestConsentIsGivenAndWithdrawn(t *testing.T) {
 	f.want("ok", f.create(f.child, "a.corp.example.com"))
 	f.want("zone_consent_missing", f.create(f.child, "_domainkey.example.com"))
 	f.wantServed("a.corp.example.com", "corp.example.com")
-	for _, c := range []*api.Client{f.parent, f.child} {
-		list, err := c.Consents(ctx, api.PageOptions{})
+	for _, c := range []*client.Client{f.parent, f.child} {
+		list, err := c.Consents(ctx, client.PageOptions{})
 		if f.must(err); len(list.Items) != 1 || list.Items[0].Parent != "example.com" || list.Items[0].Workspace != "Other" {
 			t.Errorf("consents = %+v", list.Items)
 		}
 	}
 
 	// The child cannot stop its parent from publishing.
-	records, err := f.parent.Records(ctx, "example.com", client.RecordFilter{Name: "corp"}, api.PageOptions{})
+	records, err := f.parent.Records(ctx, "example.com", client.RecordFilter{Name: "corp"}, client.PageOptions{})
 	f.must(err)
 	f.must(f.parent.DeleteRecord(ctx, "example.com", records.Items[0].ID))
-	if z := f.states(f.parent).Items[0]; z.State != "pending" || !slices.ContainsFunc(z.Warnings, func(p api.Problem) bool { return p.Code == "zone_not_delegated" }) {
+	if z := f.states(f.parent).Items[0]; z.State != "pending" || !slices.ContainsFunc(z.Warnings, func(p client.Problem) bool { return p.Code == "zone_not_delegated" }) {
 		t.Errorf("without the NS record, the parent is %+v", z)
 	}
 
@@ -165,7 +164,7 @@ func TestConsentIsGivenAndWithdrawn(t *testing.T) {
 	if f.must(err); !slices.Equal(w.Zones, []string{"corp.example.com", "a.corp.example.com"}) {
 		t.Errorf("withdrawn zones = %q", w.Zones)
 	}
-	_, err = f.operator.Apply(ctx, api.ApplyRequest{})
+	_, err = f.operator.Apply(ctx, client.ApplyRequest{})
 	f.want("disruptive", err)
 	if got := f.states(f.parent).Unconsented; len(got) != 2 || got[0].Code != "zone_consent_withdrawn" {
 		t.Errorf("before the removal is published, the parent sees %+v", got)
@@ -179,7 +178,7 @@ func TestConsentIsGivenAndWithdrawn(t *testing.T) {
 
 	// The name is free for the parent, and the child's content returns with new consent.
 	f.want("ok", f.create(f.parent, "a.corp.example.com"))
-	_, err = f.parent.AddRecord(ctx, "example.com", api.RecordEdit{Name: "corp", Type: "NS", Content: "ns.example.com."})
+	_, err = f.parent.AddRecord(ctx, "example.com", client.RecordEdit{Name: "corp", Type: "NS", Content: "ns.example.com."})
 	f.must(err)
 	f.want("ok", f.grant(f.operator, "corp.example.com", "Other"))
 	f.must(f.parent.DeleteZone(ctx, "a.corp.example.com"))
@@ -194,18 +193,18 @@ func TestChildZonesWithoutConsent(t *testing.T) {
 	f.must(err)
 	for i, name := range []string{"corp.example.com", "_domainkey.example.com"} {
 		id := zone.ID("0198c5a0-0000-7000-8000-00000000000" + string(rune('1'+i)))
-		entry := control.AuditEntry{ID: string(id), At: time.Now(), Actor: "test", Action: "zone.create", Outcome: "ok"}
-		f.must(f.store.CreateZone(ctx, other.ID, control.ZoneRow{ID: id, Name: zone.MustName(name), CreatedAt: time.Now()}, entry))
+		entry := model.AuditEntry{ID: string(id), At: time.Now(), Actor: "test", Action: "zone.create", Outcome: "ok"}
+		f.must(f.store.CreateZone(ctx, other.ID, model.ZoneRow{ID: id, Name: zone.MustName(name), CreatedAt: time.Now()}, entry))
 		if i == 0 {
 			f.apply()
 		}
 	}
 	f.sql("DELETE FROM zone_consent")
 
-	_, err = f.child.AddRecord(ctx, "corp.example.com", api.RecordEdit{Name: "@", Type: "TXT", Content: "edited"})
+	_, err = f.child.AddRecord(ctx, "corp.example.com", client.RecordEdit{Name: "@", Type: "TXT", Content: "edited"})
 	f.must(err)
 	f.wantServed("corp.example.com")
-	for c, want := range map[*api.Client]int{f.operator: 1, f.parent: 1, f.child: 0} {
+	for c, want := range map[*client.Client]int{f.operator: 1, f.parent: 1, f.child: 0} {
 		if got := f.states(c).Unconsented; len(got) != want || want > 0 && (got[0].Zone != "corp.example.com" || got[0].Workspace != "Other") {
 			t.Errorf("unconsented zones = %+v, want %d", got, want)
 		}

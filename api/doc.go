@@ -1,4 +1,4 @@
 // Package api implements the control plane's HTTP API. It contains the request and response types,
-// a [Handler] backed by a control.Service, a [Client] for user tools and a [NodeClient] for edge
+// a [Handler] backed by a controlplane.Plane, and a [NodeClient] for edge
 // nodes.
 package api

@@ -12,15 +12,17 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	accounts "github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/idempotency"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/sys/dberr"
@@ -44,35 +46,35 @@ var sentinels = []struct {
 	code   string
 	detail string
 }{
-	{control.ErrUnauthenticated, http.StatusUnauthorized, "unauthenticated", "A valid token is needed: Authorization: Bearer gdn_…"},
-	{control.ErrNoRoute, http.StatusNotFound, "not_found", httpapi.NothingHere},
-	{control.ErrNotFound, http.StatusNotFound, "not_found", ""},
+	{model.ErrUnauthenticated, http.StatusUnauthorized, "unauthenticated", "A valid token is needed: Authorization: Bearer gdn_…"},
+	{model.ErrNoRoute, http.StatusNotFound, "not_found", httpapi.NothingHere},
+	{model.ErrNotFound, http.StatusNotFound, "not_found", ""},
 	{model.ErrSafeOnly, http.StatusForbidden, "safe_only", ""},
-	{control.ErrOutOfScope, http.StatusForbidden, "out_of_scope", ""},
-	{control.ErrInUse, http.StatusConflict, "in_use", ""},
-	{control.ErrStoreUnsupported, http.StatusNotImplemented, "store_unsupported", ""},
+	{model.ErrOutOfScope, http.StatusForbidden, "out_of_scope", ""},
+	{model.ErrInUse, http.StatusConflict, "in_use", ""},
+	{model.ErrStoreUnsupported, http.StatusNotImplemented, "store_unsupported", ""},
 	{accounts.ErrSSORequired, http.StatusForbidden, "sso_required", ""},
 	{accounts.ErrSignedUp, http.StatusForbidden, "signed_up", ""},
 	{accounts.ErrOperatorRecovers, http.StatusForbidden, "operator_recovers", ""},
-	{control.ErrForbidden, http.StatusForbidden, "forbidden", ""},
-	{control.ErrExists, http.StatusConflict, "exists", ""},
-	{control.ErrNodeAhead, http.StatusConflict, "node_ahead", "This node has a newer configuration than the " +
+	{model.ErrForbidden, http.StatusForbidden, "forbidden", ""},
+	{model.ErrExists, http.StatusConflict, "exists", ""},
+	{model.ErrNodeAhead, http.StatusConflict, "node_ahead", "This node has a newer configuration than the " +
 		"control plane, whose database may have been restored from an old backup. The node keeps serving."},
 	{nodeproto.ErrRecoveryPending, http.StatusConflict, nodeproto.CodeRecoveryPending, ""},
-	{control.ErrConflict, http.StatusConflict, "conflict", ""},
+	{model.ErrConflict, http.StatusConflict, "conflict", ""},
 	{gitops.ErrPruneRequired, http.StatusConflict, "prune_required", ""},
 	{gitops.ErrMassRemoval, http.StatusConflict, "mass_removal", ""},
-	{control.ErrAuditExport, http.StatusConflict, "audit_export_mismatch", ""},
-	{control.ErrHistoryUnsupported, http.StatusNotImplemented, "history_unsupported", ""},
-	{control.ErrSyncUnsupported, http.StatusNotImplemented, "sync_unsupported", ""},
-	{control.ErrKeyMismatch, http.StatusInternalServerError, "key_mismatch", "The signing key does not match this control plane's GUARDYN_CONFIG_PUBLIC_KEYS; nothing was published. Check that list and GUARDYN_CONFIG_SIGNING_KEY."},
-	{control.ErrKeyReused, http.StatusUnprocessableEntity, "idempotency_key_reused", "This Idempotency-Key was already used for a " +
+	{history.ErrAuditExport, http.StatusConflict, "audit_export_mismatch", ""},
+	{model.ErrHistoryUnsupported, http.StatusNotImplemented, "history_unsupported", ""},
+	{model.ErrSyncUnsupported, http.StatusNotImplemented, "sync_unsupported", ""},
+	{model.ErrKeyMismatch, http.StatusInternalServerError, "key_mismatch", "The signing key does not match this control plane's GUARDYN_CONFIG_PUBLIC_KEYS; nothing was published. Check that list and GUARDYN_CONFIG_SIGNING_KEY."},
+	{model.ErrKeyReused, http.StatusUnprocessableEntity, "idempotency_key_reused", "This Idempotency-Key was already used for a " +
 		"different request; nothing was changed."},
 	{idempotency.ErrInUse, http.StatusConflict, "idempotency_key_in_use", "A request with this Idempotency-Key has taken effect, but " +
 		"its response is not available. Try again; if this persists, look up what the request created."},
 	{memory.ErrBusy, http.StatusServiceUnavailable, "busy", "The control plane is busy: other imports or syncs are using its memory. " +
 		"Try again when they finish."},
-	{control.ErrBusy, http.StatusServiceUnavailable, "busy", "The control plane is busy; try again."},
+	{model.ErrBusy, http.StatusServiceUnavailable, "busy", "The control plane is busy; try again."},
 	{live.ErrUnreported, http.StatusServiceUnavailable, live.CodeUnreported, ""},
 	{dberr.ErrDisk, http.StatusServiceUnavailable, "database_disk_failed", "The database's disk is full or failing. " +
 		"Free some space on it, or repair it. Changes that are already queued are published then."},
@@ -83,28 +85,28 @@ var sentinels = []struct {
 
 // failure converts err to a problem document. An unrecognized error becomes a generic 500 that does
 // not expose the error text.
-func (c *call) failure(err error) *Error {
-	e := &Error{Type: "about:blank"}
+func (c *call) failure(err error) *client.Error {
+	e := &client.Error{Type: "about:blank"}
 	set := func(status int, code, detail string) {
 		e.Status, e.Code, e.Detail = status, code, httpapi.Inert(detail)
 	}
 	var (
-		own        *Error
-		problems   *control.ProblemsError
+		own        *client.Error
+		problems   *model.ProblemsError
 		build      snapshot.Problems
 		lines      zone.LineErrors
-		disruptive *control.DisruptiveError
-		changed    *control.PlanChangedError
-		stale      *control.StaleError
+		disruptive *model.DisruptiveError
+		changed    *model.PlanChangedError
+		stale      *model.StaleError
 		overwrite  *edit.SiteOverwriteError
-		edited     *control.ZoneChangedError
-		target     *control.TargetError
-		ahead      *control.AheadNodeError
-		open       *control.RolloutOpenError
-		state      *control.RolloutStateError
+		edited     *model.ZoneChangedError
+		target     *model.TargetError
+		ahead      *model.AheadNodeError
+		open       *model.RolloutOpenError
+		state      *model.RolloutStateError
 		refusal    *seal.Refusal
 		damage     *archive.DamageError
-		rate       *control.PurgeRateError
+		rate       *model.PurgeRateError
 		limit      *change.LimitError
 		reason     *change.Reason
 		large      *errTooLarge
@@ -124,12 +126,12 @@ func (c *call) failure(err error) *Error {
 	case errors.As(err, &build):
 		set(http.StatusUnprocessableEntity, "problems", "")
 		for _, p := range build {
-			e.Errors = append(e.Errors, Problem{Zone: p.Zone.String(), Object: p.Object, Code: p.Code, Message: p.Message, Cause: p.Cause})
+			e.Errors = append(e.Errors, client.Problem{Zone: p.Zone.String(), Object: p.Object, Code: p.Code, Message: p.Message, Cause: p.Cause})
 		}
 	case errors.As(err, &lines):
 		set(http.StatusUnprocessableEntity, "problems", "")
 		for _, l := range lines {
-			e.Errors = append(e.Errors, Problem{Code: "malformed", Message: l.Message, Line: l.Line, Column: l.Column})
+			e.Errors = append(e.Errors, client.Problem{Code: "malformed", Message: l.Message, Line: l.Line, Column: l.Column})
 		}
 	case errors.As(err, &disruptive):
 		set(http.StatusConflict, "disruptive", "The plan can interrupt traffic. Set accept_disruption to proceed.")
@@ -158,11 +160,11 @@ func (c *call) failure(err error) *Error {
 		set(http.StatusConflict, "ahead_node", upper(ahead.Error()))
 	case errors.As(err, &open):
 		set(http.StatusConflict, "rollout_open", upper(open.Error()))
-		e.Rollout = rolloutPointer(&control.Rollout{Rollout: open.Rollout})
+		e.Rollout = rolloutPointer(&rollout.Rollout{Rollout: open.Rollout})
 	case errors.As(err, &state):
 		set(http.StatusConflict, "rollout_state", upper(state.Error()))
-		e.Rollout = rolloutPointer(&control.Rollout{Rollout: state.Rollout})
-	case c.condition.given() && (errors.Is(err, control.ErrConflict) || errors.Is(err, control.ErrExists) && !errors.As(err, &overwrite)):
+		e.Rollout = rolloutPointer(&rollout.Rollout{Rollout: state.Rollout})
+	case c.condition.given() && (errors.Is(err, model.ErrConflict) || errors.Is(err, model.ErrExists) && !errors.As(err, &overwrite)):
 		set(http.StatusPreconditionFailed, "precondition_failed", "The object's revision does not match the "+
 			"precondition; read it again and retry.")
 	case errors.As(err, &edited):
@@ -177,10 +179,10 @@ func (c *call) failure(err error) *Error {
 		set(http.StatusBadRequest, "body_broken_off", "The request body is incomplete.")
 	case errors.As(err, &syntactic):
 		set(http.StatusBadRequest, "malformed_json", "The request body must be a single valid JSON value.")
-		e.Errors = []Problem{{Object: pointer(syntactic.JSONPointer), Code: "malformed_json", Message: says(syntactic.Err, syntactic.ByteOffset)}}
+		e.Errors = []client.Problem{{Object: pointer(syntactic.JSONPointer), Code: "malformed_json", Message: says(syntactic.Err, syntactic.ByteOffset)}}
 	case errors.As(err, &semantic):
 		set(http.StatusUnprocessableEntity, "problems", "")
-		e.Errors = []Problem{semanticProblem(semantic)}
+		e.Errors = []client.Problem{semanticProblem(semantic)}
 	case errors.Is(err, context.Canceled) && c.r.Context().Err() != nil:
 		set(statusClientGone, "client_gone", "")
 	case errors.As(err, &refusal):
@@ -258,8 +260,8 @@ func (c *call) fail(err error) {
 }
 
 // semanticProblem describes an invalid JSON field and its path in the body.
-func semanticProblem(e *json.SemanticError) Problem {
-	p := Problem{Object: pointer(e.JSONPointer), Code: "malformed"}
+func semanticProblem(e *json.SemanticError) client.Problem {
+	p := client.Problem{Object: pointer(e.JSONPointer), Code: "malformed"}
 	switch {
 	case errors.Is(e.Err, json.ErrUnknownName):
 		p.Code = "unknown_member"

@@ -18,11 +18,12 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/edge/simulator"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
@@ -39,7 +40,7 @@ type plane struct {
 	url   string
 	addr  string
 	host  *memnet.Host // nil on a real socket
-	svc   *control.Service
+	svc   *controlplane.Plane
 	store *store.DB
 	// rollouts is the cohort that svc proposes to and nodes vote in.
 	rollouts *sqlstore.Store
@@ -66,7 +67,7 @@ type planeConfig struct {
 	server  func(*http.Server)
 	logs    io.Writer
 	rules   api.RuleSimulator
-	ready   func(context.Context) []api.Problem
+	ready   func(context.Context) []client.Problem
 	txt     func(context.Context, string) ([]string, error)
 	allowed []netip.Prefix // private origins
 }
@@ -100,7 +101,7 @@ func newPlane(t testing.TB, opts ...planeOption) *plane {
 		logger = slog.New(slog.NewTextHandler(cfg.logs, nil))
 	}
 	// As the host wires them: one database, one transaction.
-	var svc *control.Service
+	var svc *controlplane.Plane
 	writer, reader := db.Pools()
 	dialect := sqlstore.Dialect(db.Kind())
 	if err := sqlstore.Migrate(ctx, writer, dialect); err != nil {
@@ -108,7 +109,7 @@ func newPlane(t testing.TB, opts ...planeOption) *plane {
 	}
 	rollouts, err := sqlstore.New(ctx, writer, dialect, "nodes", sqlstore.ReadFrom(reader),
 		sqlstore.OnChange(func(ctx context.Context, tx *sql.Tx, before, after barrier.Head) error {
-			return db.DecideIn(ctx, tx, before, after, svc.Decided)
+			return db.DecideIn(ctx, tx, before, after, svc.Rollout().Decider.Decided)
 		}))
 	if err != nil {
 		t.Fatal(err)
@@ -121,7 +122,7 @@ func newPlane(t testing.TB, opts ...planeOption) *plane {
 	if err != nil {
 		t.Fatal(err)
 	}
-	svc = (*control.Service)(assembled)
+	svc = assembled
 	draining, drain := context.WithCancel(context.Background())
 	h, err := api.NewHandler(svc, api.Options{
 		Now: cfg.now, Logger: logger, Draining: draining, Ready: cfg.ready, SimulateRules: cfg.rules, Rollouts: rollouts, LookupTXT: cfg.txt,
@@ -171,11 +172,11 @@ func newPlane(t testing.TB, opts ...planeOption) *plane {
 func (p *plane) populate() {
 	p.t.Helper()
 	ctx := p.t.Context()
-	first, err := control.Bootstrap(ctx, p.store, time.Now(), "operator@example.com", "Acme")
+	first, err := access.Bootstrap(ctx, p.store, time.Now(), "operator@example.com", "Acme")
 	p.must(err)
 	p.tokens["operator"] = first.Token.Secret
 	op := p.client("operator")
-	_, err = op.CreateWorkspace(ctx, api.NewWorkspace{Name: "Other", Plan: first.Workspace.Plan})
+	_, err = op.CreateWorkspace(ctx, client.NewWorkspace{Name: "Other", Plan: first.Workspace.Plan})
 	p.must(err)
 	for _, u := range []struct{ name, workspace, role string }{
 		{"viewer", "Acme", "viewer"},
@@ -184,15 +185,15 @@ func (p *plane) populate() {
 		{"stranger", "Other", "admin"},
 	} {
 		email := u.name + "@example.com"
-		_, err := op.CreateUser(ctx, api.NewUser{Email: email})
+		_, err := op.CreateUser(ctx, client.NewUser{Email: email})
 		p.must(err)
-		p.must(op.SetMembership(ctx, email, api.Membership{Workspace: u.workspace, Role: u.role}))
-		tok, err := op.CreateToken(ctx, api.NewToken{Name: u.name, User: email, Workspace: u.workspace})
+		p.must(op.SetMembership(ctx, email, client.Membership{Workspace: u.workspace, Role: u.role}))
+		tok, err := op.CreateToken(ctx, client.NewToken{Name: u.name, User: email, Workspace: u.workspace})
 		p.must(err)
 		p.tokens[u.name] = tok.Secret
 	}
 	for _, name := range []string{"node", "node2"} {
-		n, err := op.CreateNode(ctx, api.NewNode{Name: name})
+		n, err := op.CreateNode(ctx, client.NewNode{Name: name})
 		p.must(err)
 		p.tokens[name], p.nodes[name] = n.Secret, n.ID
 	}
@@ -205,9 +206,9 @@ func (p *plane) must(err error) {
 	}
 }
 
-func (p *plane) client(as string) *api.Client {
+func (p *plane) client(as string) *client.Client {
 	p.t.Helper()
-	c, err := api.NewClient(p.url, p.tokens[as], p.httpClient())
+	c, err := client.New(p.url, p.tokens[as], p.httpClient())
 	p.must(err)
 	return c
 }
@@ -228,19 +229,19 @@ func (p *plane) approve(zones ...string) {
 }
 
 // publish makes the zone (once) with one more TXT record, and applies.
-func (p *plane) publish(value string) *api.ApplyResult {
+func (p *plane) publish(value string) *client.ApplyResult {
 	p.t.Helper()
 	ctx := p.t.Context()
 	op := p.client("operator")
 	if _, err := op.Zone(ctx, "example.com"); err != nil {
-		_, err = op.CreateZone(ctx, api.NewZone{Name: "example.com"})
+		_, err = op.CreateZone(ctx, client.NewZone{Name: "example.com"})
 		p.must(err)
-		_, err = op.AddRecord(ctx, "example.com", api.RecordEdit{Name: "www", Type: "A", Content: "192.0.2.10"})
+		_, err = op.AddRecord(ctx, "example.com", client.RecordEdit{Name: "www", Type: "A", Content: "192.0.2.10"})
 		p.must(err)
 	}
-	_, err := op.AddRecord(ctx, "example.com", api.RecordEdit{Name: "@", Type: "TXT", Content: value})
+	_, err := op.AddRecord(ctx, "example.com", client.RecordEdit{Name: "@", Type: "TXT", Content: value})
 	p.must(err)
-	res, err := op.Apply(ctx, api.ApplyRequest{Message: "publish " + value, AcceptDisruption: true})
+	res, err := op.Apply(ctx, client.ApplyRequest{Message: "publish " + value, AcceptDisruption: true})
 	p.must(err)
 	return res
 }
@@ -303,9 +304,9 @@ func (p *plane) request(as, method, target, body string, extra ...string) answer
 }
 
 // problem returns err as the problem document that it must be.
-func problem(t testing.TB, err error) *api.Error {
+func problem(t testing.TB, err error) *client.Error {
 	t.Helper()
-	var e *api.Error
+	var e *client.Error
 	if !errors.As(err, &e) {
 		t.Fatalf("not a problem document: %v", err)
 	}
@@ -313,7 +314,7 @@ func problem(t testing.TB, err error) *api.Error {
 }
 
 // wantProblem checks status and code of the problem document that err must be.
-func wantProblem(t testing.TB, err error, status int, code string) *api.Error {
+func wantProblem(t testing.TB, err error, status int, code string) *client.Error {
 	t.Helper()
 	e := problem(t, err)
 	if e.Status != status || e.Code != code {
@@ -322,7 +323,7 @@ func wantProblem(t testing.TB, err error, status int, code string) *api.Error {
 	return e
 }
 
-func apiNewZone(name string) api.NewZone { return api.NewZone{Name: name} }
+func apiNewZone(name string) client.NewZone { return client.NewZone{Name: name} }
 
 func (p *plane) dial() (net.Conn, error) {
 	if p.host != nil {

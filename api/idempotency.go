@@ -8,8 +8,8 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/idempotency"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 // storedResponse is what a retry needs to repeat a successful response.
@@ -56,7 +56,7 @@ func (c *call) createOnce(in any, create func() (any, error)) error {
 		return json.Marshal(storedResponse{revision, string(body)})
 	})
 	if errors.Is(err, idempotency.ErrReused) {
-		return control.ErrKeyReused
+		return model.ErrKeyReused
 	}
 	if err != nil {
 		return err

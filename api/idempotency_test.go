@@ -5,7 +5,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 )
 
 // A request that is sent again under its Idempotency-Key gets the first answer and does nothing again.
@@ -13,7 +13,7 @@ func TestIdempotencyKey(t *testing.T) {
 	p := newPlane(t)
 	p.publish("one")
 	op := p.client("operator")
-	_, err := op.AddRecord(t.Context(), "example.com", api.RecordEdit{Name: "x", Type: "TXT", Content: "two"})
+	_, err := op.AddRecord(t.Context(), "example.com", client.RecordEdit{Name: "x", Type: "TXT", Content: "two"})
 	p.must(err)
 	apply := func(key, body string) answer {
 		return p.request("operator", "POST", "/v1/config/apply", body, "Idempotency-Key: "+key)
@@ -38,7 +38,7 @@ func TestIdempotencyKey(t *testing.T) {
 	if replayed != len(all)-1 {
 		t.Errorf("%d of %d answers were repetitions", replayed, len(all))
 	}
-	h, err := op.History(t.Context(), api.PageOptions{})
+	h, err := op.History(t.Context(), client.PageOptions{})
 	p.must(err)
 	if len(h.Items) != 2 {
 		t.Errorf("%d versions, want 2", len(h.Items))

@@ -3,7 +3,7 @@ package api
 import (
 	"sync"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 // Concurrency limits for request bodies larger than MaxBody, which are held in memory.
@@ -21,7 +21,7 @@ type largeBodies struct {
 }
 
 // enter reserves a slot for p and reports whether it succeeded. Release the slot with leave.
-func (l *largeBodies) enter(p control.Principal) bool {
+func (l *largeBodies) enter(p model.Principal) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.n >= maxLargeBodies || l.byUser[p.UserID] >= maxLargeBodiesPerUser || l.byWorkspace[p.Workspace] >= maxLargeBodiesPerWorkspace {
@@ -36,7 +36,7 @@ func (l *largeBodies) enter(p control.Principal) bool {
 	return true
 }
 
-func (l *largeBodies) leave(p control.Principal) {
+func (l *largeBodies) leave(p model.Principal) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.n--

@@ -4,15 +4,15 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 func TestOneWorkspaceCannotHoldEveryUpload(t *testing.T) {
 	var l largeBodies
 	for i := range maxLargeBodies {
-		l.enter(control.Principal{UserID: fmt.Sprint(i), Workspace: "a"})
+		l.enter(model.Principal{UserID: fmt.Sprint(i), Workspace: "a"})
 	}
-	if !l.enter(control.Principal{UserID: "other", Workspace: "b"}) {
+	if !l.enter(model.Principal{UserID: "other", Workspace: "b"}) {
 		t.Error("another workspace is refused")
 	}
 }

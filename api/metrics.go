@@ -13,8 +13,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/seal"
 )
@@ -24,7 +24,7 @@ import (
 const fleetAge = 10 * time.Second
 
 // scraper reads for the collectors, because scrapes are unauthenticated.
-var scraper = control.Principal{UserID: "metrics", Operator: true}
+var scraper = model.Principal{UserID: "metrics", Operator: true}
 
 // metrics holds a handler's Prometheus collectors.
 type metrics struct {

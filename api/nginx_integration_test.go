@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/testing/testport"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -63,8 +64,8 @@ func TestIntegrationNginx(t *testing.T) {
 	t.Parallel()
 	p := newPlane(t)
 	live := p.publish("first")
-	through := func(t *testing.T, directives string) *api.Client {
-		c, err := api.NewClient(startNginx(t, p.url, directives), p.tokens["operator"], nil)
+	through := func(t *testing.T, directives string) *client.Client {
+		c, err := client.New(startNginx(t, p.url, directives), p.tokens["operator"], nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -81,7 +82,7 @@ func TestIntegrationNginx(t *testing.T) {
 		"old_suffix": oldServer + `proxy_hide_header ETag; add_header ETag '"REVISION-gzip"';`,
 	} {
 		t.Run("ETag "+name, func(t *testing.T) {
-			_, want, err := p.client("operator").PutList(t.Context(), "example.com", name, zone.List{Kind: "ip"}, api.WriteOptions{})
+			_, want, err := p.client("operator").PutList(t.Context(), "example.com", name, zone.List{Kind: "ip"}, client.WriteOptions{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -93,7 +94,7 @@ func TestIntegrationNginx(t *testing.T) {
 	}
 	t.Run("body limit", func(t *testing.T) {
 		file := strings.NewReader(strings.Repeat("; comment\n", 200))
-		_, err := through(t, "client_max_body_size 1k;").ImportZone(t.Context(), "example.com", file, api.ImportOptions{})
+		_, err := through(t, "client_max_body_size 1k;").ImportZone(t.Context(), "example.com", file, client.ImportOptions{})
 		if e := wantProblem(t, err, 413, "unexpected_answer"); !strings.Contains(e.Detail, "client_max_body_size") {
 			t.Errorf("the error does not name the limit: %v", e)
 		}

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -173,9 +173,9 @@ func TestAck(t *testing.T) {
 	}
 	p.must(p.nodeClient("node").Ack(ctx, good))
 	p.must(p.nodeClient("node").Ack(ctx, good)) // twice is once
-	node := func(name string) api.Node {
+	node := func(name string) client.Node {
 		t.Helper()
-		l, err := op.Nodes(ctx, api.PageOptions{})
+		l, err := op.Nodes(ctx, client.PageOptions{})
 		p.must(err)
 		for _, n := range l.Items {
 			if n.Name == name {
@@ -183,7 +183,7 @@ func TestAck(t *testing.T) {
 			}
 		}
 		t.Fatalf("no node %s", name)
-		return api.Node{}
+		return client.Node{}
 	}
 	n := node("node")
 	if n.Version != res.Version || n.VersionsBehind == nil || *n.VersionsBehind != 0 || *n.GenerationsBehind != 0 ||
@@ -227,7 +227,7 @@ func TestAck(t *testing.T) {
 		!strings.Contains(a.body, `guardyn_node_refusals_total{reason="other"} 1`) {
 		t.Errorf("metrics of refusals:\n%s", a.body)
 	}
-	log, err := op.Audit(ctx, api.AuditOptions{All: true})
+	log, err := op.Audit(ctx, client.AuditOptions{All: true})
 	p.must(err)
 	rejected := false
 	for _, e := range log.Items {

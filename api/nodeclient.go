@@ -276,7 +276,7 @@ func (n *NodeClient) Ack(ctx context.Context, a nodeproto.Ack) error {
 // refused wraps a node_ahead response in nodeproto.ErrAhead. It also adds a hint when the token is
 // unknown (401) or belongs to a user rather than a node (404).
 func (n *NodeClient) refused(err error) error {
-	var e *Error
+	var e *client.Error
 	switch {
 	case !errors.As(err, &e):
 	case e.Status == http.StatusConflict && e.Code == "node_ahead":

@@ -13,6 +13,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -99,7 +100,7 @@ func (n *NodeClient) evidenceCall(ctx context.Context, wait time.Duration, r htt
 	ctx, cancel := context.WithTimeout(ctx, wait+answerSlack)
 	defer cancel()
 	_, err := n.c.Do(ctx, r, out)
-	if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusNotFound {
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound {
 		return evidence.ErrUnsupported
 	}
 	return err

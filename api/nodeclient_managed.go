@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
 )
@@ -17,7 +18,7 @@ func (n *NodeClient) PollManaged(ctx context.Context, q managed.Poll) ([]byte, e
 	ctx, cancel := context.WithTimeout(ctx, managed.MaxWait+answerSlack)
 	defer cancel()
 	resp, err := n.c.Send(ctx, httpapi.Request{Method: http.MethodPost, Path: managedPath, Body: q})
-	if e, ok := errors.AsType[*Error](err); ok && e.NothingHere() {
+	if e, ok := errors.AsType[*client.Error](err); ok && e.NothingHere() {
 		return nil, fmt.Errorf("%w: %w", managed.ErrUnsupported, err)
 	}
 	if err != nil {

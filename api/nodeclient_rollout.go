@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
@@ -60,7 +61,7 @@ func (n *NodeClient) CandidateDelta(ctx context.Context, digest string, have sea
 	if cause := context.Cause(ctx); cause != nil && err == nil {
 		return nodeproto.Candidate{}, nil, cause
 	}
-	var e *Error
+	var e *client.Error
 	if errors.As(err, &e) && e.Status == http.StatusNotFound {
 		return nodeproto.Candidate{}, nil, fmt.Errorf("%w: the control plane at %s has no open rollout for this node with candidate digest %s", barrier.ErrNoArtefact, n.c.Base, clip(digest))
 	}

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 )
@@ -184,7 +185,7 @@ func TestNodeClientAnswers(t *testing.T) {
 			}
 			var (
 				refusal *seal.Refusal
-				e       *Error
+				e       *client.Error
 			)
 			switch {
 			case row.refusal:
@@ -259,7 +260,7 @@ func TestNewClientRefuses(t *testing.T) {
 		"line end":       {"http://host", "gdn_x\n"},
 		"space":          {"http://host", "gdn x"},
 	} {
-		if _, err := NewClient(row.url, row.token, nil); err == nil {
+		if _, err := client.New(row.url, row.token, nil); err == nil {
 			t.Errorf("%s: accepted", name)
 		} else if strings.Contains(err.Error(), "a:b") {
 			t.Errorf("%s: the error tells a password: %v", name, err)
@@ -268,7 +269,7 @@ func TestNewClientRefuses(t *testing.T) {
 }
 
 func TestErrorPrintsInert(t *testing.T) {
-	e := &Error{Status: 422, Code: "problems", Detail: "bad\x1b[31m", Errors: []Problem{
+	e := &client.Error{Status: 422, Code: "problems", Detail: "bad\x1b[31m", Errors: []client.Problem{
 		{Zone: "a\r\nb.example", Object: "record \u202e", Message: "line\u2028end\u009b", Line: 3, Code: "x"},
 	}}
 	got := e.Error()

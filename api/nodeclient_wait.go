@@ -7,6 +7,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/guardyn-edge/guardyn/api/client"
 )
 
 const (
@@ -18,7 +20,7 @@ const (
 
 // isCutOff reports whether err could be a proxy's response to an idle request.
 func isCutOff(err error) bool {
-	if e, ok := errors.AsType[*Error](err); ok {
+	if e, ok := errors.AsType[*client.Error](err); ok {
 		return e.Code == "unexpected_answer" && (e.Status >= http.StatusBadGateway || e.Status == http.StatusRequestTimeout)
 	}
 	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)

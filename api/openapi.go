@@ -14,6 +14,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/seal"
 )
@@ -254,7 +255,7 @@ func describeResponses(op *huma.Operation, rt *route, reg huma.Registry) {
 	}
 	if rt.access != public {
 		op.Responses["default"] = &huma.Response{
-			Description: "A problem document.", Content: jsonContent("application/problem+json", reflect.TypeFor[Error](), reg),
+			Description: "A problem document.", Content: jsonContent("application/problem+json", reflect.TypeFor[client.Error](), reg),
 		}
 	}
 }

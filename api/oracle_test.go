@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -17,23 +16,23 @@ import (
 func TestNestedReferencesTellNothing(t *testing.T) {
 	p := newPlane(t)
 	ctx, owner := t.Context(), p.client("admin")
-	_, err := owner.CreateZone(ctx, api.NewZone{Name: "acme.example"})
+	_, err := owner.CreateZone(ctx, client.NewZone{Name: "acme.example"})
 	p.must(err)
-	r, err := owner.AddRecord(ctx, "acme.example", api.RecordEdit{Name: "www", Type: "A", Content: "192.0.2.1"})
+	r, err := owner.AddRecord(ctx, "acme.example", client.RecordEdit{Name: "www", Type: "A", Content: "192.0.2.1"})
 	p.must(err)
-	_, _, err = owner.PutPool(ctx, "acme.example", "secret-pool", zone.Pool{Origins: []zone.Origin{{Name: "a", Address: "192.0.2.9:80"}}}, api.WriteOptions{})
+	_, _, err = owner.PutPool(ctx, "acme.example", "secret-pool", zone.Pool{Origins: []zone.Origin{{Name: "a", Address: "192.0.2.9:80"}}}, client.WriteOptions{})
 	p.must(err)
-	_, _, err = owner.PutList(ctx, "acme.example", "secret-list", zone.List{Kind: zone.ListIP}, api.WriteOptions{})
+	_, _, err = owner.PutList(ctx, "acme.example", "secret-list", zone.List{Kind: zone.ListIP}, client.WriteOptions{})
 	p.must(err)
-	tokens, err := owner.Tokens(ctx, api.TokenOptions{})
+	tokens, err := owner.Tokens(ctx, client.TokenOptions{})
 	p.must(err)
-	entries, err := owner.Audit(ctx, api.AuditOptions{})
+	entries, err := owner.Audit(ctx, client.AuditOptions{})
 	p.must(err)
 	stranger := p.client("stranger")
 	for _, name := range []string{"other.example", "other2.example"} {
-		_, err = stranger.CreateZone(ctx, api.NewZone{Name: name})
+		_, err = stranger.CreateZone(ctx, client.NewZone{Name: name})
 		p.must(err)
-		_, err = stranger.AddRecord(ctx, name, api.RecordEdit{Name: "mine", Type: "TXT", Content: "x"})
+		_, err = stranger.AddRecord(ctx, name, client.RecordEdit{Name: "mine", Type: "TXT", Content: "x"})
 		p.must(err)
 	}
 	key := func(s string) string { return base64.RawURLEncoding.EncodeToString([]byte(s)) }
@@ -75,7 +74,7 @@ func TestForeignZoneNames(t *testing.T) {
 	ctx := t.Context()
 	owner, stranger := p.client("editor"), p.client("stranger")
 	for _, name := range []string{"acme.example", "secret.deep.example"} {
-		_, err := owner.CreateZone(ctx, api.NewZone{Name: name})
+		_, err := owner.CreateZone(ctx, client.NewZone{Name: name})
 		p.must(err)
 		p.approve(name)
 	}
@@ -84,21 +83,21 @@ func TestForeignZoneNames(t *testing.T) {
 		{"below", "a.b.acme.example", "zone_not_delegated", "parent zone acme.example belongs to another workspace"},
 		{"above", "deep.example", "zone_not_delegated", "a child zone belongs to another workspace"},
 	} {
-		_, err := stranger.CreateZone(ctx, api.NewZone{Name: row.zone})
+		_, err := stranger.CreateZone(ctx, client.NewZone{Name: row.zone})
 		e := wantProblem(t, err, 422, "problems")
 		if len(e.Errors) != 1 || e.Errors[0].Zone != row.zone || e.Errors[0].Code != row.code || !strings.Contains(e.Errors[0].Message, row.says) ||
 			strings.Contains(e.Errors[0].Message, "secret") {
 			t.Errorf("%s: %+v", row.name, e.Errors)
 		}
 	}
-	if l, err := stranger.Zones(ctx, api.PageOptions{}); err != nil || len(l.Items) != 0 {
+	if l, err := stranger.Zones(ctx, client.PageOptions{}); err != nil || len(l.Items) != 0 {
 		t.Errorf("it has %+v, %v", l, err)
 	}
-	_, err := owner.AddRecord(ctx, "acme.example", api.RecordEdit{Name: "given", Type: "NS", Content: "ns.example.net."})
+	_, err := owner.AddRecord(ctx, "acme.example", client.RecordEdit{Name: "given", Type: "NS", Content: "ns.example.net."})
 	p.must(err)
 	_, err = owner.GrantConsent(ctx, "given.acme.example", client.NewConsent{Workspace: "Other"})
 	p.must(err)
-	_, err = stranger.CreateZone(ctx, api.NewZone{Name: "given.acme.example"})
+	_, err = stranger.CreateZone(ctx, client.NewZone{Name: "given.acme.example"})
 	p.must(err)
 }
 
@@ -131,20 +130,20 @@ func neutral(wire string, length int) string {
 func TestStatusTellsNothingOfOthers(t *testing.T) {
 	p := newPlane(t)
 	p.publish("one")
-	_, err := p.client("stranger").CreateZone(t.Context(), api.NewZone{Name: "other.example"})
+	_, err := p.client("stranger").CreateZone(t.Context(), client.NewZone{Name: "other.example"})
 	p.must(err)
-	_, err = p.client("operator").Apply(t.Context(), api.ApplyRequest{AcceptDisruption: true})
+	_, err = p.client("operator").Apply(t.Context(), client.ApplyRequest{AcceptDisruption: true})
 	p.must(err)
 	ask := func() string { return p.request("stranger", "GET", "/v1/config", "").wire }
 	before := ask()
 	if !strings.Contains(before, "Everything you have saved is published") {
 		t.Fatal(before)
 	}
-	_, err = p.client("editor").AddRecord(t.Context(), "example.com", api.RecordEdit{Name: "new", Type: "TXT", Content: "x"})
+	_, err = p.client("editor").AddRecord(t.Context(), "example.com", client.RecordEdit{Name: "new", Type: "TXT", Content: "x"})
 	p.must(err)
-	_, _, err = p.client("editor").PutRuleset(t.Context(), "example.com", "custom", api.Ruleset{Rules: []zone.Rule{{
+	_, _, err = p.client("editor").PutRuleset(t.Context(), "example.com", "custom", client.Ruleset{Rules: []zone.Rule{{
 		Expression: `in_list(ip.src, "nobody")`, Action: zone.ActionBlock,
-	}}}, api.WriteOptions{})
+	}}}, client.WriteOptions{})
 	p.must(err)
 	if after := ask(); after != before {
 		t.Errorf("after another workspace's edits, one of them broken:\n%s\nbefore\n%s", after, before)

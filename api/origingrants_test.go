@@ -9,8 +9,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
 	"github.com/guardyn-edge/guardyn/internal/testing/suite"
@@ -71,7 +71,7 @@ func TestOriginGrantsAreLimited(t *testing.T) {
 	for i := range ids {
 		ids[i] = fmt.Sprint(i)
 	}
-	entry := control.AuditEntry{ID: uuid.NewString(), At: time.Now(), Actor: "system", Action: "origin_grant.add", Outcome: "ok"}
+	entry := model.AuditEntry{ID: uuid.NewString(), At: time.Now(), Actor: "system", Action: "origin_grant.add", Outcome: "ok"}
 	p.must(p.store.Tables().OriginGrants.AddGrants(t.Context(), netip.MustParsePrefix("10.1.0.0/16"), ids, entry))
 	p.expect("operator", `POST /v1/origin-grants {"range":"10.2.0.0/16","workspaces":["Acme"]}`, 422, "ceiling_exceeded")
 	p.expect("operator", "GET /v1/origin-grants", 200, "!10.2.0.0")

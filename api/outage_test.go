@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 )
 
 // When the database is away, nodes are answered from memory; everything else says that it cannot.
@@ -109,21 +109,21 @@ func accessLines(text string) int {
 func TestLongExport(t *testing.T) {
 	p := newPlane(t)
 	ctx, c := t.Context(), p.client("editor")
-	_, err := c.CreateZone(ctx, api.NewZone{Name: "long.example"})
+	_, err := c.CreateZone(ctx, client.NewZone{Name: "long.example"})
 	p.must(err)
 	const n = 9000
 	var file strings.Builder
 	for i := range n {
 		fmt.Fprintf(&file, "host-%05d 300 IN TXT \"a value of some length, number %d\"\n", i, i)
 	}
-	_, err = c.ImportZone(ctx, "long.example", strings.NewReader(file.String()), api.ImportOptions{})
+	_, err = c.ImportZone(ctx, "long.example", strings.NewReader(file.String()), client.ImportOptions{})
 	p.must(err)
 	var out bytes.Buffer
 	p.must(c.ExportZone(ctx, &out, "long.example"))
 	if out.Len() < 512<<10 {
 		t.Fatalf("the export has %d bytes: too few for what is tested", out.Len())
 	}
-	res, err := c.ImportZone(ctx, "long.example", &out, api.ImportOptions{Replace: true})
+	res, err := c.ImportZone(ctx, "long.example", &out, client.ImportOptions{Replace: true})
 	p.must(err)
 	if res.Unchanged != n || res.Added+res.Removed+res.Updated != 0 {
 		t.Errorf("read back as %+v", res)

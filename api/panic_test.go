@@ -7,13 +7,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane"
 )
 
 // A panic in one request is that request's failure: 500 when nothing was answered, a cut connection when part
 // of an answer is out. The server goes on.
 func TestPanic(t *testing.T) {
-	h, err := NewHandler(&control.Service{}, Options{})
+	h, err := NewHandler(&controlplane.Plane{}, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 )
@@ -16,10 +15,10 @@ import (
 func (p *plane) addTenant(name string, zones ...string) string {
 	p.t.Helper()
 	ctx, operator := p.t.Context(), p.client("operator")
-	w, err := operator.CreateWorkspace(ctx, api.NewWorkspace{Name: name, Plan: "standard"})
+	w, err := operator.CreateWorkspace(ctx, client.NewWorkspace{Name: name, Plan: "standard"})
 	p.must(err)
-	p.must(operator.SetMembership(ctx, "admin@example.com", api.Membership{Workspace: name, Role: "admin"}))
-	token, err := operator.CreateToken(ctx, api.NewToken{Name: name, User: "admin@example.com", Workspace: name})
+	p.must(operator.SetMembership(ctx, "admin@example.com", client.Membership{Workspace: name, Role: "admin"}))
+	token, err := operator.CreateToken(ctx, client.NewToken{Name: name, User: "admin@example.com", Workspace: name})
 	p.must(err)
 	p.tokens[name] = token.Secret
 	for _, z := range zones {
@@ -33,7 +32,7 @@ func TestZonesAndHistoryByWorkspace(t *testing.T) {
 	p, ctx := newSuitePlane(t), t.Context()
 	operator := p.client("operator")
 	apply := func() {
-		_, err := operator.Apply(ctx, api.ApplyRequest{AcceptDisruption: true})
+		_, err := operator.Apply(ctx, client.ApplyRequest{AcceptDisruption: true})
 		p.must(err)
 	}
 	var many []string
@@ -95,7 +94,7 @@ func TestZonesAndHistoryByWorkspace(t *testing.T) {
 func TestOperatorViewsAnotherWorkspace(t *testing.T) {
 	p := newPlane(t)
 	id := p.addTenant("North", "n.example")
-	p.must(p.client("operator").SetMembership(t.Context(), "viewer@example.com", api.Membership{Workspace: "North", Role: "viewer"}))
+	p.must(p.client("operator").SetMembership(t.Context(), "viewer@example.com", client.Membership{Workspace: "North", Role: "viewer"}))
 	p.issue("operator", `POST /v1/tokens {"name":"reader","user":"viewer@example.com","workspace":"North"}`)
 	times := regexp.MustCompile(`"\d{4}-[^"]+Z"`)
 	header := httpapi.HeaderViewWorkspace + ": " + id

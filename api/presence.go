@@ -5,8 +5,8 @@ import (
 	"net/http"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 )
 
@@ -36,16 +36,16 @@ func absenceOf(a fleet.Absence) *client.Absence {
 
 // explainRemoval adds the cause to the authentication error of a removed node's heartbeat.
 func (h *Handler) explainRemoval(r *http.Request, token string, refusal error) error {
-	if r.URL.Path != selfPath || !errors.Is(refusal, control.ErrUnauthenticated) {
+	if r.URL.Path != selfPath || !errors.Is(refusal, model.ErrUnauthenticated) {
 		return refusal
 	}
 	removed, err := h.plane.Fleet().Nodes.WasRemoved(r.Context(), token)
 	if err != nil || !removed {
 		return refusal
 	}
-	return &Error{
+	return &client.Error{
 		Type: "about:blank", Status: http.StatusUnauthorized, Code: "unauthenticated", Detail: "The token is revoked.",
-		Errors: []Problem{{Code: nodeproto.CodeRemoved, Message: "an operator has removed this node"}},
+		Errors: []client.Problem{{Code: nodeproto.CodeRemoved, Message: "an operator has removed this node"}},
 	}
 }
 

@@ -9,7 +9,8 @@ import (
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 )
@@ -19,13 +20,13 @@ const purgeBoot = "0123456789abcdef0123456789abcdef"
 func TestPurges(t *testing.T) {
 	p := newPlane(t)
 	ctx, editor, op := t.Context(), p.client("editor"), p.client("operator")
-	z, err := editor.CreateZone(ctx, api.NewZone{Name: "example.com"})
+	z, err := editor.CreateZone(ctx, client.NewZone{Name: "example.com"})
 	p.must(err)
 	a := p.request("editor", "POST", "/v1/zones/example.com/purges", `{"kind":"url","values":["https://example.com/b","HTTPS://example.com:443/a"]}`)
 	if a.status != http.StatusCreated || strings.Contains(a.body, "sequence") || strings.Contains(a.body, "waiting") {
 		t.Fatal(a.wire)
 	}
-	first, err := editor.Purge(ctx, z.ID, api.NewPurge{Kind: "all"})
+	first, err := editor.Purge(ctx, z.ID, client.NewPurge{Kind: "all"})
 	p.must(err)
 	if first.Sequence != 0 || first.By != "editor@example.com" || first.Kind != "all" || first.Values == nil || first.At.IsZero() {
 		t.Errorf("made: %+v", first)
@@ -35,9 +36,9 @@ func TestPurges(t *testing.T) {
 	if seen.Sequence != 2 {
 		t.Errorf("an operator sees %+v", seen)
 	}
-	page, err := p.client("viewer").Purges(ctx, "example.com", api.PageOptions{Limit: 1})
+	page, err := p.client("viewer").Purges(ctx, "example.com", client.PageOptions{Limit: 1})
 	p.must(err)
-	rest, err := p.client("viewer").Purges(ctx, "example.com", api.PageOptions{Limit: 1, Cursor: page.Next})
+	rest, err := p.client("viewer").Purges(ctx, "example.com", client.PageOptions{Limit: 1, Cursor: page.Next})
 	p.must(err)
 	if len(page.Items) != 1 || page.Items[0].ID != first.ID || len(rest.Items) != 1 ||
 		!slices.Equal(rest.Items[0].Values, []string{"https://example.com/a", "https://example.com/b"}) {
@@ -55,7 +56,7 @@ func TestPurges(t *testing.T) {
 	}
 	wantProblem(t, node.Ack(ctx, nodeproto.Ack{Boot: purgeBoot, Purged: &seal.PurgeMark{Sequence: 3}}), 422, "problems")
 
-	_, err = editor.Purge(ctx, "example.com", api.NewPurge{Kind: "prefix", Values: []string{"example.org/", "https://example.com/"}})
+	_, err = editor.Purge(ctx, "example.com", client.NewPurge{Kind: "prefix", Values: []string{"example.org/", "https://example.com/"}})
 	if e := wantProblem(t, err, 422, "problems"); len(e.Errors) != 2 || e.Errors[0].Zone != "example.com" || e.Errors[0].Object != "purge" {
 		t.Errorf("problems: %+v", e.Errors)
 	}
@@ -64,8 +65,8 @@ func TestPurges(t *testing.T) {
 			t.Errorf("%s: %s", name, a.wire)
 		}
 	}
-	for range control.MaxZonePurges - 2 {
-		_, err := editor.Purge(ctx, "example.com", api.NewPurge{Kind: "all"})
+	for range fleet.MaxZonePurges - 2 {
+		_, err := editor.Purge(ctx, "example.com", client.NewPurge{Kind: "all"})
 		p.must(err)
 	}
 	if a := p.request("editor", "POST", "/v1/zones/example.com/purges", `{"kind":"all"}`); a.status != 429 || a.header.Get("Retry-After") == "" || !strings.Contains(a.body, "purge_rate") {
@@ -89,7 +90,7 @@ func TestNodePurges(t *testing.T) {
 	if a := poll(header + ": none"); a.status != 204 || a.header.Get(header) != "0" {
 		t.Errorf("an empty log: %s", a.wire)
 	}
-	made, err := p.client("operator").Purge(ctx, "example.com", api.NewPurge{Kind: "tag", Values: []string{"a"}})
+	made, err := p.client("operator").Purge(ctx, "example.com", client.NewPurge{Kind: "tag", Values: []string{"a"}})
 	p.must(err)
 	end := "1:" + made.ID
 	if a := poll(header + ": " + end); a.status != 204 || a.header.Get(header) != end {

@@ -11,7 +11,8 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 // parameter is a query parameter or request header, described once for every route that takes it.
@@ -29,7 +30,7 @@ func queryParameters() map[string]parameter {
 	}
 	counter := huma.Schema{Type: huma.TypeInteger, Format: "int64"}
 	return map[string]parameter{
-		"limit":       {"The largest number of items to return; default 100.", number(1, control.MaxPage)},
+		"limit":       {"The largest number of items to return; default 100.", number(1, model.MaxPage)},
 		"cursor":      {"The pagination cursor: the value of \"next\" in the previous page of the same listing.", text},
 		"name":        {"Only records of this name, absolute or relative to the zone.", text},
 		"type":        {"Only records of this type.", text},
@@ -90,8 +91,8 @@ func queryParameters() map[string]parameter {
 }
 
 // badQuery is a 400 that lists everything that is wrong with the query.
-func badQuery(problems []Problem) error {
-	return &Error{
+func badQuery(problems []client.Problem) error {
+	return &client.Error{
 		Type: "about:blank", Status: http.StatusBadRequest, Code: "bad_query",
 		Detail: "Invalid query parameters.", Errors: problems,
 	}
@@ -105,24 +106,24 @@ func (c *call) readQuery() error {
 	}
 	values, err := url.ParseQuery(raw)
 	if err != nil {
-		return badQuery([]Problem{{Code: "bad_query", Message: err.Error()}})
+		return badQuery([]client.Problem{{Code: "bad_query", Message: err.Error()}})
 	}
-	var problems []Problem
+	var problems []client.Problem
 	c.args = make(map[string]string, len(values))
 	for name, vs := range values {
 		object := "parameter " + clip(name)
 		switch {
 		case !slices.Contains(c.route.query, name):
-			problems = append(problems, Problem{Object: object, Code: "unknown_parameter", Message: "unknown parameter"})
+			problems = append(problems, client.Problem{Object: object, Code: "unknown_parameter", Message: "unknown parameter"})
 		case len(vs) > 1:
-			problems = append(problems, Problem{Object: object, Code: "repeated_parameter", Message: "the parameter is given more than once"})
+			problems = append(problems, client.Problem{Object: object, Code: "repeated_parameter", Message: "the parameter is given more than once"})
 		case !utf8.ValidString(vs[0]):
-			problems = append(problems, Problem{Object: object, Code: "bad_parameter", Message: "the value is not UTF-8"})
+			problems = append(problems, client.Problem{Object: object, Code: "bad_parameter", Message: "the value is not UTF-8"})
 		}
 		c.args[name] = vs[0]
 	}
 	if len(problems) > 0 {
-		slices.SortFunc(problems, func(a, b Problem) int {
+		slices.SortFunc(problems, func(a, b client.Problem) int {
 			if a.Object < b.Object {
 				return -1
 			}
@@ -141,7 +142,7 @@ func (c *call) flag(name string) (bool, error) {
 	case v == "true":
 		return true, nil
 	default:
-		return false, badQuery([]Problem{{
+		return false, badQuery([]client.Problem{{
 			Object: "parameter " + name, Code: "bad_parameter", Message: fmt.Sprintf("%q is neither true nor false", clip(v)),
 		}})
 	}
@@ -151,14 +152,14 @@ func (c *call) flag(name string) (bool, error) {
 const maxPageKey = 4096
 
 // page reads limit and cursor.
-func (c *call) page() (control.Page, error) {
-	p := control.Page{Limit: control.DefaultPage}
+func (c *call) page() (model.Page, error) {
+	p := model.Page{Limit: model.DefaultPage}
 	if v, ok := c.args["limit"]; ok {
 		n, err := strconv.Atoi(v)
-		if err != nil || n < 1 || n > control.MaxPage || strconv.Itoa(n) != v {
-			return p, badQuery([]Problem{{
+		if err != nil || n < 1 || n > model.MaxPage || strconv.Itoa(n) != v {
+			return p, badQuery([]client.Problem{{
 				Object: "parameter limit", Code: "bad_parameter",
-				Message: fmt.Sprintf("%q is not a number from 1 to %d", clip(v), control.MaxPage),
+				Message: fmt.Sprintf("%q is not a number from 1 to %d", clip(v), model.MaxPage),
 			}})
 		}
 		p.Limit = n
@@ -166,7 +167,7 @@ func (c *call) page() (control.Page, error) {
 	if v, ok := c.args["cursor"]; ok {
 		key, err := base64.RawURLEncoding.Strict().DecodeString(v)
 		if err != nil || len(key) == 0 || len(key) > maxPageKey || !utf8.Valid(key) {
-			return p, badQuery([]Problem{{
+			return p, badQuery([]client.Problem{{
 				Object: "parameter cursor", Code: "bad_cursor", Message: "invalid cursor; use the next field from the previous page",
 			}})
 		}
@@ -184,8 +185,8 @@ func cursor(key string) string {
 }
 
 // pageOf converts a listing to an API page.
-func pageOf[Row, T any](l control.Listing[Row], convert func(Row) T) Page[T] {
-	out := Page[T]{Items: make([]T, len(l.Items)), Next: cursor(l.Next)}
+func pageOf[Row, T any](l model.Listing[Row], convert func(Row) T) client.Page[T] {
+	out := client.Page[T]{Items: make([]T, len(l.Items)), Next: cursor(l.Next)}
 	for i, row := range l.Items {
 		out.Items[i] = convert(row)
 	}
@@ -193,7 +194,7 @@ func pageOf[Row, T any](l control.Listing[Row], convert func(Row) T) Page[T] {
 }
 
 // cut returns page p of all, which must be sorted by key in ascending order.
-func cut[Row any](all []Row, key func(Row) string, p control.Page) control.Listing[Row] {
+func cut[Row any](all []Row, key func(Row) string, p model.Page) model.Listing[Row] {
 	start := 0
 	if p.After != "" {
 		start = len(all)
@@ -206,8 +207,8 @@ func cut[Row any](all []Row, key func(Row) string, p control.Page) control.Listi
 	}
 	rest := all[start:]
 	if len(rest) <= p.Limit {
-		return control.Listing[Row]{Items: rest}
+		return model.Listing[Row]{Items: rest}
 	}
 	rest = rest[:p.Limit]
-	return control.Listing[Row]{Items: rest, Next: key(rest[len(rest)-1])}
+	return model.Listing[Row]{Items: rest, Next: key(rest[len(rest)-1])}
 }

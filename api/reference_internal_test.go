@@ -17,7 +17,7 @@ func WriteRouteReference(w io.Writer, h *Handler) error {
 		Rows  []string
 	}
 	zones := &section{Title: "Zone routes"}
-	byAccess := map[access]*section{
+	byAccess := map[audience]*section{
 		public:       {Title: "Public routes"},
 		forUsers:     {Title: "Workspace routes"},
 		forOperators: {Title: "Operator routes"},

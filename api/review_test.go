@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 func TestPublishToken(t *testing.T) {
@@ -105,9 +105,9 @@ func TestAccountAndReviewLimits(t *testing.T) {
 
 	me, err := p.client("stranger").Whoami(t.Context())
 	p.must(err)
-	user := control.User{ID: "second", Email: "second@example.com", CreatedAt: time.Now()}
-	err = p.store.PutWorkspaceMember(t.Context(), me.Workspace, user, control.RoleViewer, 1, control.AuditEntry{ID: "entry", At: time.Now()})
-	if _, ok := errors.AsType[*control.ProblemsError](err); !ok {
+	user := model.User{ID: "second", Email: "second@example.com", CreatedAt: time.Now()}
+	err = p.store.PutWorkspaceMember(t.Context(), me.Workspace, user, model.RoleViewer, 1, model.AuditEntry{ID: "entry", At: time.Now()})
+	if _, ok := errors.AsType[*model.ProblemsError](err); !ok {
 		t.Errorf("a member over the limit: %v", err)
 	}
 }

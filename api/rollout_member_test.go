@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 )
 
 // Evidence counts as it did when the rollout was decided, and until then as it does now.
@@ -29,12 +29,12 @@ func TestEvidenceOfARollout(t *testing.T) {
 		{"withdrawn", barrier.Reverted, time.Second, time.Second, "502", false, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			r := control.Rollout{Now: renewed.Add(tt.now)}
+			r := rollout.Rollout{Now: renewed.Add(tt.now)}
 			r.State, r.Window, r.EvidenceTTL = tt.state, time.Minute, 5*time.Second
 			if tt.decided != 0 {
 				r.DecidedAt = renewed.Add(tt.decided)
 			}
-			m := control.RolloutMember{Restarted: tt.restarted}
+			m := rollout.RolloutMember{Restarted: tt.restarted}
 			m.Ballot = barrier.Ballot{Vote: barrier.Acked, ConvergedSince: renewed, RenewedAt: renewed, Withdrawn: tt.withdrawn}
 			if got := rolloutMember(r, m).Converged; got != tt.works {
 				t.Errorf("converged: %t", got)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/remote"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
@@ -74,16 +75,16 @@ func (p *plane) coordinate() {
 	})
 }
 
-func window(d time.Duration) *api.Duration { w := api.Duration(d); return &w }
+func window(d time.Duration) *client.Duration { w := client.Duration(d); return &w }
 
 // propose edits a record and puts the change to the cohort.
-func (p *plane) propose(value string, o api.RolloutOptions) *api.Rollout {
+func (p *plane) propose(value string, o client.RolloutOptions) *client.Rollout {
 	p.t.Helper()
 	ctx, op := p.t.Context(), p.client("operator")
-	_, err := op.AddRecord(ctx, "example.com", api.RecordEdit{Name: "@", Type: "TXT", Content: value})
+	_, err := op.AddRecord(ctx, "example.com", client.RecordEdit{Name: "@", Type: "TXT", Content: value})
 	p.must(err)
 	o.Mode = "coordinated"
-	res, err := op.Apply(ctx, api.ApplyRequest{Message: "try " + value, AcceptDisruption: true, Rollout: &o})
+	res, err := op.Apply(ctx, client.ApplyRequest{Message: "try " + value, AcceptDisruption: true, Rollout: &o})
 	p.must(err)
 	if res.Applied || res.Reason != "rollout" || res.Rollout == nil || res.Version != res.Rollout.Version || res.Generation != res.Rollout.Generation {
 		p.t.Fatalf("answer to a proposal: %+v", res)
@@ -92,7 +93,7 @@ func (p *plane) propose(value string, o api.RolloutOptions) *api.Rollout {
 }
 
 // await follows a rollout until ok.
-func (p *plane) await(id string, what string, ok func(*api.Rollout) bool) *api.Rollout {
+func (p *plane) await(id string, what string, ok func(*client.Rollout) bool) *client.Rollout {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.t.Context(), 20*time.Second)
 	defer cancel()
@@ -110,17 +111,17 @@ func (p *plane) await(id string, what string, ok func(*api.Rollout) bool) *api.R
 	}
 }
 
-func in(state string) func(*api.Rollout) bool {
-	return func(r *api.Rollout) bool { return r.State == state }
+func in(state string) func(*client.Rollout) bool {
+	return func(r *client.Rollout) bool { return r.State == state }
 }
 
-func member(r *api.Rollout, name string) api.RolloutMember {
+func member(r *client.Rollout, name string) client.RolloutMember {
 	for _, m := range r.Members {
 		if m.Name == name {
 			return m
 		}
 	}
-	return api.RolloutMember{}
+	return client.RolloutMember{}
 }
 
 func TestCoordinatedApply(t *testing.T) { synctest.Test(t, testCoordinatedApply) }
@@ -128,7 +129,7 @@ func TestCoordinatedApply(t *testing.T) { synctest.Test(t, testCoordinatedApply)
 func testCoordinatedApply(t *testing.T) {
 	p := newPlane(t, inMemory)
 	ctx, op := t.Context(), p.client("operator")
-	_, err := op.Rollout(ctx, api.CurrentRollout)
+	_, err := op.Rollout(ctx, client.CurrentRollout)
 	wantProblem(t, err, http.StatusNotFound, "no_rollout")
 	first := p.publish("one")
 	one := p.voter("node")
@@ -141,18 +142,18 @@ func testCoordinatedApply(t *testing.T) {
 	}
 	two := p.voter("node2")
 
-	ro := p.propose("two", api.RolloutOptions{Margin: percent(250)})
+	ro := p.propose("two", client.RolloutOptions{Margin: percent(250)})
 	if ro.State != "proposed" || !ro.Open || ro.OnTrial || ro.EpochSize != 2 || ro.Version != first.Version+1 || ro.Generation != first.Generation+1 ||
 		ro.Kind != "apply" || ro.ProposedBy != "operator@example.com" || ro.Message != "try two" || ro.Margin != 250 {
 		t.Errorf("proposed: %+v", ro)
 	}
 	// Nothing else is published meanwhile, and the refusal names what is in the way.
-	_, err = op.Apply(ctx, api.ApplyRequest{AcceptDisruption: true})
+	_, err = op.Apply(ctx, client.ApplyRequest{AcceptDisruption: true})
 	e := wantProblem(t, err, http.StatusConflict, "rollout_open")
 	if e.Rollout == nil || e.Rollout.ID != ro.ID || !e.Rollout.Open || !strings.Contains(e.Detail, ro.ID) {
 		t.Errorf("refusal %+v", e)
 	}
-	_, err = op.Recover(ctx, api.RecoverRequest{BumpEpoch: true})
+	_, err = op.Recover(ctx, client.RecoverRequest{BumpEpoch: true})
 	wantProblem(t, err, http.StatusConflict, "rollout_open")
 	_, err = op.RevertRollout(ctx, ro.ID, "no")
 	if e := wantProblem(t, err, http.StatusConflict, "rollout_state"); e.Rollout == nil || e.Rollout.ID != ro.ID {
@@ -182,7 +183,7 @@ func testCoordinatedApply(t *testing.T) {
 
 	// A vote is seen by who waits for it. A node votes for itself alone.
 	p.must(one.Ack(ctx, one.look().Rollout.Ref, one.id, one.boot, "built"))
-	voted := p.await(ro.ID, "a vote", func(r *api.Rollout) bool { return member(r, "node").Vote == "ack" })
+	voted := p.await(ro.ID, "a vote", func(r *client.Rollout) bool { return member(r, "node").Vote == "ack" })
 	if len(voted.WaitingFor) != 1 || voted.WaitingFor[0] != "node2" || voted.Now.IsZero() || len(voted.Members) != 2 {
 		t.Errorf("after one vote: %+v", voted)
 	}
@@ -218,12 +219,12 @@ func testCoordinatedApply(t *testing.T) {
 		Version: ro.Version, Generation: ro.Generation, Epoch: 1, ContentHash: ro.ContentHash, Boot: strings.Repeat("0a", 16),
 		TrustedKeys: []seal.KeyID{p.key.ID()},
 	}))
-	if r, err := op.Rollout(ctx, api.CurrentRollout); err != nil || !member(r, "node").Serves || member(r, "node2").Serves {
+	if r, err := op.Rollout(ctx, client.CurrentRollout); err != nil || !member(r, "node").Serves || member(r, "node2").Serves {
 		t.Errorf("after an acknowledgement: %+v, %v", r, err)
 	}
 
 	// A refusal ends it before anything was swapped; the name stands in the reason.
-	second := p.propose("three", api.RolloutOptions{})
+	second := p.propose("three", client.RolloutOptions{})
 	p.must(two.Nack(ctx, two.look().Rollout.Ref, two.id, two.boot, "zone example.com: cannot compile"))
 	r := p.await(second.ID, "the abort", in("aborted"))
 	if !strings.Contains(r.Reason, "node2") || member(r, "node2").Vote != "nack" || member(r, "node2").Reason == "" {
@@ -238,11 +239,11 @@ func testCoordinatedApply(t *testing.T) {
 	wantProblem(t, err, http.StatusNotFound, "not_found")
 
 	// The ledger, in pages.
-	page, err := op.Rollouts(ctx, api.PageOptions{Limit: 1})
+	page, err := op.Rollouts(ctx, client.PageOptions{Limit: 1})
 	if err != nil || len(page.Items) != 1 || page.Items[0].ID != second.ID || page.Next == "" || page.Items[0].Members != nil {
 		t.Fatalf("ledger: %+v, %v", page, err)
 	}
-	page, err = op.Rollouts(ctx, api.PageOptions{Cursor: page.Next})
+	page, err = op.Rollouts(ctx, client.PageOptions{Cursor: page.Next})
 	if err != nil || len(page.Items) != 1 || page.Items[0].ID != ro.ID || page.Items[0].State != "committed" {
 		t.Errorf("ledger's second page: %+v, %v", page, err)
 	}
@@ -256,13 +257,13 @@ func TestCoordinatedIdempotency(t *testing.T) {
 	p.publish("one")
 	p.voter("node")
 	op := p.client("operator")
-	_, err := op.AddRecord(t.Context(), "example.com", api.RecordEdit{Name: "@", Type: "TXT", Content: "two"})
+	_, err := op.AddRecord(t.Context(), "example.com", client.RecordEdit{Name: "@", Type: "TXT", Content: "two"})
 	p.must(err)
 	body := `{"accept_disruption":true,"rollout":{"mode":"coordinated","deadline":"2m"}}`
-	send := func(body string) (answer, api.ApplyResult) {
+	send := func(body string) (answer, client.ApplyResult) {
 		t.Helper()
 		a := p.request("operator", "POST", "/v1/config/apply", body, "Idempotency-Key: k1")
-		var out api.ApplyResult
+		var out client.ApplyResult
 		_ = json.Unmarshal([]byte(a.body), &out)
 		return a, out
 	}
@@ -273,7 +274,7 @@ func TestCoordinatedIdempotency(t *testing.T) {
 	if d := first.Rollout.Deadline.Sub(first.Rollout.ProposedAt); d != 2*time.Minute {
 		t.Errorf("votes may take %s", d)
 	}
-	_, err = op.AbortRollout(t.Context(), api.CurrentRollout, "enough")
+	_, err = op.AbortRollout(t.Context(), client.CurrentRollout, "enough")
 	p.must(err)
 	a, again := send(body)
 	if a.status != http.StatusAccepted || a.header.Get("Idempotent-Replayed") != "true" || again.Rollout == nil ||
@@ -293,9 +294,9 @@ func testTrial(t *testing.T) {
 	first := p.publish("one")
 	one := p.voter("node")
 	p.coordinate()
-	propose := func(value string) (*api.Rollout, *seal.Candidate) {
+	propose := func(value string) (*client.Rollout, *seal.Candidate) {
 		t.Helper()
-		ro := p.propose(value, api.RolloutOptions{ConfirmWindow: window(time.Minute), Soak: window(50 * time.Millisecond)})
+		ro := p.propose(value, client.RolloutOptions{ConfirmWindow: window(time.Minute), Soak: window(50 * time.Millisecond)})
 		got, err := one.node.Candidate(ctx, string(one.look().Rollout.Digest))
 		p.must(err)
 		trusted, err := seal.Trust(p.key.Public())
@@ -303,7 +304,7 @@ func testTrial(t *testing.T) {
 		c, err := seal.OpenCandidate(got.Sealed, trusted, nil)
 		p.must(err)
 		p.must(one.Ack(ctx, one.look().Rollout.Ref, one.id, one.boot, ""))
-		return p.await(ro.ID, "the trial", func(r *api.Rollout) bool { return r.OnTrial }), c
+		return p.await(ro.ID, "the trial", func(r *client.Rollout) bool { return r.OnTrial }), c
 	}
 	ro, c := propose("two")
 	if ro.State != "committed" || !ro.Open || ro.ConfirmDeadline.IsZero() || time.Duration(ro.ConfirmWindow) != time.Minute {
@@ -337,7 +338,7 @@ func testTrial(t *testing.T) {
 		}
 	}
 	// Refusals name the open rollout.
-	_, err = op.Rollback(ctx, api.RollbackRequest{Version: first.Version})
+	_, err = op.Rollback(ctx, client.RollbackRequest{Version: first.Version})
 	wantProblem(t, err, http.StatusConflict, "rollout_open")
 	_, err = op.AbortRollout(ctx, ro.ID, "")
 	if e := wantProblem(t, err, http.StatusConflict, "rollout_state"); e.Rollout == nil || !e.Rollout.OnTrial {
@@ -345,7 +346,7 @@ func testTrial(t *testing.T) {
 	}
 	// Evidence is shown with what was seen, and confirms.
 	p.must(one.Converge(ctx, one.look().Rollout.Ref, one.id, one.boot, "soa 1/1"))
-	seen := p.await(ro.ID, "evidence", func(r *api.Rollout) bool { return member(r, "node").Converged })
+	seen := p.await(ro.ID, "evidence", func(r *client.Rollout) bool { return member(r, "node").Converged })
 	if m := member(seen, "node"); m.Detail != "soa 1/1" || m.ConvergedSince.IsZero() {
 		t.Errorf("evidence %+v", m)
 	}
@@ -368,7 +369,7 @@ func testTrial(t *testing.T) {
 
 	// A trial that a person takes back.
 	ro, _ = propose("three")
-	r, err := op.RevertRollout(ctx, api.CurrentRollout, "the shop is slow")
+	r, err := op.RevertRollout(ctx, client.CurrentRollout, "the shop is slow")
 	if err != nil || r.State != "reverted" || r.Open || r.Reason != "the shop is slow" || r.DecidedBy != "operator operator@example.com" {
 		t.Errorf("reverted: %+v, %v", r, err)
 	}
@@ -382,12 +383,12 @@ func TestClusterSettings(t *testing.T) {
 	p := newPlane(t)
 	ctx, op := t.Context(), p.client("operator")
 	s, rev, err := op.ClusterSettings(ctx)
-	want := api.ClusterSettings{Rollout: "direct", Deadline: api.Duration(5 * time.Minute), Soak: api.Duration(10 * time.Second), Margin: 100, Retention: "30d", OnBakeHarm: "warn"}
+	want := client.ClusterSettings{Rollout: "direct", Deadline: client.Duration(5 * time.Minute), Soak: client.Duration(10 * time.Second), Margin: 100, Retention: "30d", OnBakeHarm: "warn"}
 	if err != nil || *s != want || rev == 0 {
 		t.Fatalf("settings %+v, revision %d, %v", s, rev, err)
 	}
-	want.Rollout, want.ConfirmWindow, want.Margin = "coordinated", api.Duration(90*time.Second), 250
-	s, next, err := op.PutClusterSettings(ctx, want.Edit(), api.WriteOptions{IfRevision: rev})
+	want.Rollout, want.ConfirmWindow, want.Margin = "coordinated", client.Duration(90*time.Second), 250
+	s, next, err := op.PutClusterSettings(ctx, want.Edit(), client.WriteOptions{IfRevision: rev})
 	if err != nil || *s != want || next <= rev {
 		t.Fatalf("put: %+v, revision %d, %v", s, next, err)
 	}
@@ -395,9 +396,9 @@ func TestClusterSettings(t *testing.T) {
 		`{"rollout":"coordinated","confirm_window":"1m30s","deadline":"5m0s","soak":"10s","margin":"2.50%","retention":"30d","on_bake_harm":"warn"}` || a.header.Get("ETag") != fmt.Sprintf(`"%d"`, next) {
 		t.Errorf("settings as they travel: %s", a.wire)
 	}
-	_, _, err = op.PutClusterSettings(ctx, want.Edit(), api.WriteOptions{IfRevision: rev})
+	_, _, err = op.PutClusterSettings(ctx, want.Edit(), client.WriteOptions{IfRevision: rev})
 	wantProblem(t, err, http.StatusPreconditionFailed, "precondition_failed")
-	_, _, err = op.PutClusterSettings(ctx, want.Edit(), api.WriteOptions{IfAbsent: true})
+	_, _, err = op.PutClusterSettings(ctx, want.Edit(), client.WriteOptions{IfAbsent: true})
 	wantProblem(t, err, http.StatusPreconditionFailed, "precondition_failed")
 	for name, row := range map[string]struct{ body, says string }{
 		"all at once":        {`{"rollout":"canary","soak":"-1s","deadline":"1000h"}`, "rollout_invalid"},
@@ -416,16 +417,16 @@ func TestClusterSettings(t *testing.T) {
 			t.Errorf("%s: %d %s, want %q", name, a.status, a.body, row.says)
 		}
 	}
-	if _, _, err := op.PutClusterSettings(ctx, api.ClusterSettingsEdit{}, api.WriteOptions{}); err != nil {
+	if _, _, err := op.PutClusterSettings(ctx, client.ClusterSettingsEdit{}, client.WriteOptions{}); err != nil {
 		t.Errorf("defaults, without a condition: %v", err)
 	}
 	// What a request says about it.
 	p.publish("one")
-	_, err = op.Apply(ctx, api.ApplyRequest{Rollout: &api.RolloutOptions{ConfirmWindow: window(time.Minute)}})
+	_, err = op.Apply(ctx, client.ApplyRequest{Rollout: &client.RolloutOptions{ConfirmWindow: window(time.Minute)}})
 	if e := wantProblem(t, err, http.StatusUnprocessableEntity, "problems"); len(e.Errors) != 1 || e.Errors[0].Code != "window_without_coordinated" {
 		t.Errorf("problems %+v", e.Errors)
 	}
-	_, err = op.Apply(ctx, api.ApplyRequest{Rollout: &api.RolloutOptions{Mode: "coordinated"}})
+	_, err = op.Apply(ctx, client.ApplyRequest{Rollout: &client.RolloutOptions{Mode: "coordinated"}})
 	if e := wantProblem(t, err, http.StatusUnprocessableEntity, "problems"); len(e.Errors) != 1 || e.Errors[0].Code != "cohort_empty" {
 		t.Errorf("problems %+v", e.Errors)
 	}
@@ -434,12 +435,12 @@ func TestClusterSettings(t *testing.T) {
 func TestCohortOfNodes(t *testing.T) {
 	p := newPlane(t)
 	ctx, op := t.Context(), p.client("operator")
-	n, err := op.CreateNode(ctx, api.NewNode{Name: "node3", Cohort: true})
+	n, err := op.CreateNode(ctx, client.NewNode{Name: "node3", Cohort: true})
 	if err != nil || !n.Cohort {
 		t.Fatalf("node %+v, %v", n, err)
 	}
 	p.publish("one")
-	ro := p.propose("two", api.RolloutOptions{})
+	ro := p.propose("two", client.RolloutOptions{})
 	if m := ro.EpochSize; m != 1 {
 		t.Errorf("%d members", m)
 	}
@@ -460,7 +461,7 @@ func TestRolloutWaits(t *testing.T) {
 	ctx, op := t.Context(), p.client("operator")
 	p.publish("one")
 	one := p.voter("node")
-	ro := p.propose("two", api.RolloutOptions{})
+	ro := p.propose("two", client.RolloutOptions{})
 	r, err := op.Rollout(ctx, ro.ID)
 	p.must(err)
 	if a := p.request("operator", "GET", "/v1/rollouts/current?wait=56", ""); a.status != http.StatusBadRequest {

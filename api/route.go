@@ -13,8 +13,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
 
@@ -22,21 +22,21 @@ import (
 const (
 	MaxBody       = kinds.DefaultBytes // JSON bodies except functions and lists
 	MaxLargeBody  = kinds.LargeBytes   // functions and lists
-	maxImportBody = control.MaxImport
+	maxImportBody = model.MaxImport
 	maxAckBody    = 64 << 10
 )
 
-// access determines which callers can see a route. Package control authorizes the operation itself.
-type access int
+// audience determines which callers can see a route. The control plane authorizes the operation itself.
+type audience int
 
 const (
-	public access = iota
+	public audience = iota
 	forUsers
 	forOperators
 	forNodes
 )
 
-func (a access) admits(p control.Principal) bool {
+func (a audience) admits(p model.Principal) bool {
 	switch a {
 	case public:
 		return true
@@ -53,7 +53,7 @@ func (a access) admits(p control.Principal) bool {
 // route holds the handler and OpenAPI metadata for one method and path.
 type route struct {
 	method, pattern string
-	access          access
+	access          audience
 	role            string     // required role, for documentation only
 	scope           tokenScope // admits scoped tokens; nil denies them
 	summary         string
@@ -147,7 +147,7 @@ type call struct {
 	w         http.ResponseWriter
 	r         *http.Request
 	route     *route
-	principal control.Principal
+	principal model.Principal
 	params    params
 	args      map[string]string // query parameters
 	condition condition
@@ -261,7 +261,7 @@ func (c *call) body(limit int64, types ...string) (io.ReadCloser, error) {
 	if limit > MaxBody && (c.r.ContentLength < 0 || c.r.ContentLength > MaxBody) {
 		if !c.large {
 			if c.large = c.h.large.enter(c.principal); !c.large {
-				return nil, control.ErrBusy
+				return nil, model.ErrBusy
 			}
 		}
 		// Connection deadlines use real time, not the handler's clock.

@@ -4,7 +4,8 @@ import (
 	"net/http"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 func (h *Handler) accountRoutes() []*route {
@@ -12,9 +13,9 @@ func (h *Handler) accountRoutes() []*route {
 	return []*route{
 		write(route{
 			method: http.MethodPatch, pattern: "/v1/users/{email}", access: forOperators, summary: "Grant or remove operator rights",
-		}, func(c *call, in client.UserPatch) (User, error) {
+		}, func(c *call, in client.UserPatch) (client.User, error) {
 			if in.Operator == nil {
-				return User{}, &control.ProblemsError{Problems: []control.Problem{{
+				return client.User{}, &model.ProblemsError{Problems: []model.Problem{{
 					Object: "body /operator", Code: "malformed", Message: "set operator to true or false",
 				}}}
 			}
@@ -67,20 +68,20 @@ func (h *Handler) workspaceMemberRoutes() []*route {
 		read(route{
 			pattern: "/v1/members", access: forUsers, role: "admin", query: []string{"limit", "cursor"},
 			summary: "List the workspace's members by email",
-		}, func(c *call) (Page[client.Member], error) {
+		}, func(c *call) (client.Page[client.Member], error) {
 			all, err := accounts.Members(c.r.Context(), c.principal)
 			if err != nil {
-				return Page[client.Member]{}, err
+				return client.Page[client.Member]{}, err
 			}
 			return c.memberPage(c.principal.Workspace, all)
 		}),
 		read(route{
 			pattern: "/v1/workspaces/{workspace}/members", access: forOperators, query: []string{"limit", "cursor"},
 			summary: "List any workspace's members by email",
-		}, func(c *call) (Page[client.Member], error) {
+		}, func(c *call) (client.Page[client.Member], error) {
 			w, all, err := accounts.MembersOf(c.r.Context(), c.principal, c.param("workspace"))
 			if err != nil {
-				return Page[client.Member]{}, err
+				return client.Page[client.Member]{}, err
 			}
 			return c.memberPage(w.ID, all)
 		}),
@@ -94,7 +95,7 @@ func (h *Handler) workspaceMemberRoutes() []*route {
 			method: http.MethodPut, pattern: "/v1/members/{email}", access: forUsers, role: "admin",
 			summary: "Add or invite a member, or change their role",
 		}, func(c *call, in client.MemberEdit) (client.Member, error) {
-			email, invited, err := accounts.SetMember(c.r.Context(), c.principal, c.param("email"), control.Role(in.Role))
+			email, invited, err := accounts.SetMember(c.r.Context(), c.principal, c.param("email"), model.Role(in.Role))
 			return client.Member{Email: email, Role: in.Role, Invited: invited}, err
 		}),
 		remove(route{
@@ -105,26 +106,26 @@ func (h *Handler) workspaceMemberRoutes() []*route {
 		write(route{
 			method: http.MethodPost, pattern: "/v1/members/{email}/tokens", access: forUsers, role: "admin", status: http.StatusCreated,
 			summary: "Create a token for a member; its secret is returned only once",
-		}, func(c *call, in client.NewMemberToken) (CreatedToken, error) {
-			r, err := tokenRequest(NewToken{Name: in.Name, User: c.param("email"), ExpiresAt: in.ExpiresAt, Scope: in.Scope})
+		}, func(c *call, in client.NewMemberToken) (client.CreatedToken, error) {
+			r, err := tokenRequest(client.NewToken{Name: in.Name, User: c.param("email"), ExpiresAt: in.ExpiresAt, Scope: in.Scope})
 			if err != nil {
-				return CreatedToken{}, err
+				return client.CreatedToken{}, err
 			}
 			t, err := accounts.CreateMemberToken(c.r.Context(), c.principal, r)
-			return CreatedToken{Token: tokenOf(t.Token), Secret: t.Secret}, err
+			return client.CreatedToken{Token: tokenOf(t.Token), Secret: t.Secret}, err
 		}),
 	}
 }
 
 // memberPage returns the requested page of a workspace's members, and how they sign in.
-func (c *call) memberPage(workspace string, all []control.WorkspaceMember) (Page[client.Member], error) {
+func (c *call) memberPage(workspace string, all []access.WorkspaceMember) (client.Page[client.Member], error) {
 	p, err := c.page()
 	if err != nil {
-		return Page[client.Member]{}, err
+		return client.Page[client.Member]{}, err
 	}
 	activity, err := c.h.plane.Access().Credentials.Activity(c.r.Context(), workspace)
-	l := cut(all, func(m control.WorkspaceMember) string { return m.Email }, p)
-	return pageOf(l, func(m control.WorkspaceMember) client.Member {
+	l := cut(all, func(m access.WorkspaceMember) string { return m.Email }, p)
+	return pageOf(l, func(m access.WorkspaceMember) client.Member {
 		a := activity[m.ID]
 		return client.Member{
 			Email: m.Email, Role: string(m.Role), Passkeys: a.Passkeys, Sessions: a.Sessions, Links: a.Links,

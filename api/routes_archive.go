@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/seal"
 )
@@ -54,11 +54,11 @@ func (h *Handler) receiveServed(c *call) error {
 		})
 	}
 	if refusal, ok := errors.AsType[*seal.Refusal](err); ok {
-		return &control.ProblemsError{Problems: []control.Problem{{Code: refusal.Code, Message: refusal.Message}}}
+		return &model.ProblemsError{Problems: []model.Problem{{Code: refusal.Code, Message: refusal.Message}}}
 	}
 	switch {
 	case errors.Is(err, archive.ErrBusy):
-		return control.ErrBusy
+		return model.ErrBusy
 	case err != nil:
 		return err
 	}

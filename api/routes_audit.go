@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 )
 
 func (h *Handler) auditRoutes() []*route {
@@ -15,15 +16,15 @@ func (h *Handler) auditRoutes() []*route {
 	}, h.audit)}
 }
 
-func (h *Handler) audit(c *call) (Page[AuditEntry], error) {
+func (h *Handler) audit(c *call) (client.Page[client.AuditEntry], error) {
 	p, pageErr := c.page()
 	all, allErr := c.flag("all")
 	since, sinceErr := c.timestamp("since")
 	until, untilErr := c.timestamp("until")
 	if err := cmp.Or(pageErr, allErr, sinceErr, untilErr); err != nil {
-		return Page[AuditEntry]{}, err
+		return client.Page[client.AuditEntry]{}, err
 	}
-	f := control.AuditFilter{Zone: c.args["zone"], Actor: c.args["actor"], Since: since, Until: until}
+	f := access.AuditFilter{Zone: c.args["zone"], Actor: c.args["actor"], Since: since, Until: until}
 	l, err := h.plane.Access().Audit.SearchAudit(c.r.Context(), c.principal, all, f, p)
 	return pageOf(l, auditEntry), err
 }
@@ -31,7 +32,7 @@ func (h *Handler) audit(c *call) (Page[AuditEntry], error) {
 // timestamp reads an RFC 3339 parameter. It returns the zero time if the parameter is absent.
 func (c *call) timestamp(name string) (t time.Time, err error) {
 	if v, ok := c.args[name]; ok && t.UnmarshalText([]byte(v)) != nil {
-		err = badQuery([]Problem{{
+		err = badQuery([]client.Problem{{
 			Object: "parameter " + name, Code: "bad_parameter", Message: fmt.Sprintf("%q is not a time such as 2026-01-31T09:00:00Z", clip(v)),
 		}})
 	}

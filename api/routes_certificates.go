@@ -7,8 +7,9 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
 )
 
@@ -23,17 +24,17 @@ func (h *Handler) certificateRoutes() []*route {
 		read(route{
 			pattern: "/v1/certificates", access: forUsers, role: "viewer", scope: scopeRead, query: []string{"all", "limit", "cursor"},
 			summary: "List the workspace's managed certificates, by host",
-		}, func(c *call) (Page[client.Certificate], error) {
+		}, func(c *call) (client.Page[client.Certificate], error) {
 			all, err := c.flag("all")
 			if err != nil {
-				return Page[client.Certificate]{}, err
+				return client.Page[client.Certificate]{}, err
 			}
 			return c.certificatePage(h.plane.Fleet().Certificates.List(c.r.Context(), c.principal, all))
 		}),
 		read(route{
 			pattern: "/v1/zones/{zone}/certificates", access: forUsers, role: "viewer", scope: scopeRead, query: []string{"limit", "cursor"},
 			summary: "List a zone's managed certificates, by host",
-		}, func(c *call) (Page[client.Certificate], error) {
+		}, func(c *call) (client.Page[client.Certificate], error) {
 			return c.certificatePage(h.plane.Fleet().Certificates.OfZone(c.r.Context(), c.principal, c.param("zone")))
 		}),
 		act(route{
@@ -65,7 +66,7 @@ func (h *Handler) serveManaged(c *call) error {
 	return err
 }
 
-func (c *call) certificatePage(all []control.Certificate, err error) (none Page[client.Certificate], _ error) {
+func (c *call) certificatePage(all []fleet.Certificate, err error) (none client.Page[client.Certificate], _ error) {
 	if err != nil {
 		return none, err
 	}
@@ -73,8 +74,8 @@ func (c *call) certificatePage(all []control.Certificate, err error) (none Page[
 	if err != nil {
 		return none, err
 	}
-	page := cut(all, func(s control.Certificate) string { return s.Host + " " + s.ZoneID }, p)
-	return pageOf(page, func(s control.Certificate) client.Certificate { return client.Certificate(s) }), nil
+	page := cut(all, func(s fleet.Certificate) string { return s.Host + " " + s.ZoneID }, p)
+	return pageOf(page, func(s fleet.Certificate) client.Certificate { return client.Certificate(s) }), nil
 }
 
 // certificateSummary returns nil if the caller can see no managed host.
@@ -86,7 +87,7 @@ func (c *call) certificateSummary() (*client.CertificateSummary, error) {
 	if len(all) == 0 {
 		return nil, err
 	}
-	control.SortByUrgency(all)
+	fleet.SortByUrgency(all)
 	summary := &client.CertificateSummary{Total: len(all)}
 	for _, s := range all {
 		if s.State == certstate.Valid && s.Warning == "" {
@@ -99,18 +100,18 @@ func (c *call) certificateSummary() (*client.CertificateSummary, error) {
 }
 
 // urgentCertificates returns the most urgent certificate of each zone that has one in trouble.
-func (c *call) urgentCertificates(zones []control.ZoneState) (map[string]client.Certificate, error) {
-	if _, err := c.principal.For(control.TokenRead); err != nil {
+func (c *call) urgentCertificates(zones []model.ZoneState) (map[string]client.Certificate, error) {
+	if _, err := c.principal.For(model.TokenRead); err != nil {
 		return nil, nil // the token may see only the states
 	}
 	all, err := c.h.plane.Fleet().Certificates.List(c.r.Context(), c.principal, false)
-	all = slices.DeleteFunc(all, func(s control.Certificate) bool {
+	all = slices.DeleteFunc(all, func(s fleet.Certificate) bool {
 		return s.State == certstate.Valid || s.State == certstate.Renewing || s.State == certstate.Pending
 	})
-	control.SortByUrgency(all)
+	fleet.SortByUrgency(all)
 	urgent := map[string]client.Certificate{}
 	for _, z := range zones {
-		if i := slices.IndexFunc(all, func(s control.Certificate) bool { return s.ZoneID == string(z.ID) }); i >= 0 {
+		if i := slices.IndexFunc(all, func(s fleet.Certificate) bool { return s.ZoneID == string(z.ID) }); i >= 0 {
 			urgent[all[i].Zone] = client.Certificate(all[i])
 		}
 	}

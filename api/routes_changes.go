@@ -146,7 +146,7 @@ func (h *Handler) undo(c *call, in client.UndoRequest) (*client.UndoResult, erro
 }
 
 // dryRunOf returns the plan of a dry run with its impact, or nil.
-func dryRunOf(res publish.ChangeResult) *Plan {
+func dryRunOf(res publish.ChangeResult) *client.Plan {
 	plan := planOf(res.Plan, nil)
 	if plan != nil {
 		plan.Impact = res.Impact
@@ -163,7 +163,7 @@ func (c *call) submitted(res publish.ChangeResult) *client.Change {
 	return changeOf(res.Change)
 }
 
-func (h *Handler) listChanges(c *call) (none Page[client.Change], err error) {
+func (h *Handler) listChanges(c *call) (none client.Page[client.Change], err error) {
 	page, err := c.page()
 	if err != nil {
 		return none, err

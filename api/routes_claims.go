@@ -23,7 +23,7 @@ func (h *Handler) claimRoutes() []*route {
 		read(route{
 			pattern: "/v1/claims", access: forUsers, role: "viewer", scope: scopeRead, query: []string{"limit", "cursor"},
 			summary: "List the workspace's unverified zones and reserved names, or all for an operator",
-		}, func(c *call) (none Page[client.Claim], err error) {
+		}, func(c *call) (none client.Page[client.Claim], err error) {
 			all, err := names.List(c.r.Context(), c.principal)
 			if err != nil {
 				return none, err
@@ -73,7 +73,7 @@ func (h *Handler) claimRoutes() []*route {
 }
 
 // withVerification changes the setting verify_zones unless value is nil, and adds it to s.
-func (h *Handler) withVerification(c *call, s ClusterSettings, value *string) (ClusterSettings, error) {
+func (h *Handler) withVerification(c *call, s client.ClusterSettings, value *string) (client.ClusterSettings, error) {
 	names := h.plane.Names()
 	if names == nil {
 		return s, nil

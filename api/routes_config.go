@@ -10,10 +10,10 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -57,7 +57,7 @@ func (h *Handler) configRoutes() []*route {
 	}
 }
 
-func (h *Handler) history(c *call) (none Page[HistoryEntry], err error) {
+func (h *Handler) history(c *call) (none client.Page[client.HistoryEntry], err error) {
 	p, err := c.page()
 	if err != nil {
 		return none, err
@@ -78,7 +78,7 @@ func (h *Handler) history(c *call) (none Page[HistoryEntry], err error) {
 		l, err := h.plane.History().History.List(c.r.Context(), c.principal, p)
 		return pageOf(l, historyEntry), err
 	}
-	var l model.Listing[control.SnapshotRow]
+	var l model.Listing[model.SnapshotRow]
 	var zones map[uint64]model.VersionZones
 	if runs && c.args["workspace"] == "" {
 		l, zones, err = h.plane.History().History.ListInRuns(c.r.Context(), c.principal, p)
@@ -89,7 +89,7 @@ func (h *Handler) history(c *call) (none Page[HistoryEntry], err error) {
 	if err == nil && summarize && h.plane.Timeline() != nil {
 		summaries, err = h.plane.Timeline().SummarizeVersions(c.r.Context(), c.principal, zones)
 	}
-	return pageOf(l, func(r control.SnapshotRow) HistoryEntry {
+	return pageOf(l, func(r model.SnapshotRow) client.HistoryEntry {
 		e := historyEntry(r)
 		e.Summary = summaries[r.Version]
 		e.ChangedCount = zones[r.Version].Total
@@ -102,28 +102,28 @@ func (h *Handler) history(c *call) (none Page[HistoryEntry], err error) {
 
 // secretRecipient returns the public encryption key. Any viewer may read it, because it cannot
 // decrypt anything.
-func (h *Handler) secretRecipient(c *call) (SecretRecipient, error) {
+func (h *Handler) secretRecipient(c *call) (client.SecretRecipient, error) {
 	recipients, known, err := h.plane.Fleet().Nodes.FleetRecipients(c.r.Context(), c.principal)
 	if err != nil {
-		return SecretRecipient{}, err
+		return client.SecretRecipient{}, err
 	}
-	out := SecretRecipient{Recipient: h.recipient}
+	out := client.SecretRecipient{Recipient: h.recipient}
 	if known {
-		out.Fleet = &FleetRecipients{Recipients: recipients}
+		out.Fleet = &client.FleetRecipients{Recipients: recipients}
 	}
 	return out, nil
 }
 
-func (h *Handler) whoami(c *call) (Whoami, error) {
+func (h *Handler) whoami(c *call) (client.Whoami, error) {
 	p := c.principal
-	return Whoami{
+	return client.Whoami{
 		TokenID: p.TokenID, Email: p.Email, Operator: p.Operator,
 		Workspace: p.Workspace, WorkspaceName: p.WorkspaceName, Role: string(p.Role), Scope: tokenScopeOf(p.Scope),
 		AdminPublish: model.AdminsPublish(p), RequireReview: model.ReviewRequired(p),
 	}, nil
 }
 
-func (h *Handler) configStatus(c *call) (ConfigStatus, error) {
+func (h *Handler) configStatus(c *call) (client.ConfigStatus, error) {
 	status, err := c.configStatusOf(h.plane.Status().ZoneStatus(c.r.Context(), c.principal, ""))
 	if err == nil {
 		status.Certificates, err = c.certificateSummary()
@@ -136,11 +136,11 @@ func (h *Handler) configStatus(c *call) (ConfigStatus, error) {
 	return status, err
 }
 
-func (c *call) configStatusOf(st status.StatusReport, err error) (ConfigStatus, error) {
+func (c *call) configStatusOf(st status.StatusReport, err error) (client.ConfigStatus, error) {
 	if err != nil {
-		return ConfigStatus{}, err
+		return client.ConfigStatus{}, err
 	}
-	out := ConfigStatus{
+	out := client.ConfigStatus{
 		Live: liveVersion(st.Live), HasUnpublishedChanges: st.HasUnpublishedChanges,
 		Message: st.Message, Workspace: st.Workspace,
 		Zones:    zoneStatesOf(c.principal, st.Zones, st.Workspace == c.principal.WorkspaceName, st.Progress, st.Observations),
@@ -151,16 +151,16 @@ func (c *call) configStatusOf(st status.StatusReport, err error) (ConfigStatus, 
 		out.Live.Reactivated, out.Live.ReactivatedBy = true, r.By
 	}
 	if st.NotServed != nil {
-		out.NotServed = &NotServed{Problems: withPlatformRemedies(c.principal, st.NotServed.Problems)}
+		out.NotServed = &client.NotServed{Problems: withPlatformRemedies(c.principal, st.NotServed.Problems)}
 	}
 	err = c.addReviews(&out)
 	return out, err
 }
 
-func (h *Handler) plan(c *call) (*Plan, error) { return c.plan(h.plane.History().Reviewer.Plan) }
+func (h *Handler) plan(c *call) (*client.Plan, error) { return c.plan(h.plane.History().Reviewer.Plan) }
 
 // plan calls build with the request's parameters.
-func (c *call) plan(build func(context.Context, control.Principal, control.PlanRequest) (control.PlanReport, error)) (*Plan, error) {
+func (c *call) plan(build func(context.Context, model.Principal, history.PlanRequest) (history.PlanReport, error)) (*client.Plan, error) {
 	hold, err := c.flag("hold_broken")
 	if err != nil {
 		return nil, err
@@ -173,10 +173,10 @@ func (c *call) plan(build func(context.Context, control.Principal, control.PlanR
 	if err != nil {
 		return nil, err
 	}
-	request := control.PlanRequest{Scope: c.zoneScope(), HoldBroken: hold, Verbose: verbose}
+	request := history.PlanRequest{Scope: c.zoneScope(), HoldBroken: hold, Verbose: verbose}
 	if expected := c.args["expect"]; forApply || expected != "" {
 		if expected != "" && !model.IsHex(expected, 64) {
-			return nil, badQuery([]Problem{{Code: "bad_parameter", Message: "expect must be the 64 hex digits of a plan's hash"}})
+			return nil, badQuery([]client.Problem{{Code: "bad_parameter", Message: "expect must be the 64 hex digits of a plan's hash"}})
 		}
 		request = history.ForApply(request, expected)
 	}
@@ -192,7 +192,7 @@ func (c *call) plan(build func(context.Context, control.Principal, control.PlanR
 	return out, err
 }
 
-func (h *Handler) apply(c *call, in ApplyRequest) (*ApplyResult, error) {
+func (h *Handler) apply(c *call, in client.ApplyRequest) (*client.ApplyResult, error) {
 	key, err := c.idempotencyKey()
 	if err != nil {
 		return nil, err
@@ -201,7 +201,7 @@ func (h *Handler) apply(c *call, in ApplyRequest) (*ApplyResult, error) {
 	// returns the outcome.
 	ctx := context.WithoutCancel(c.r.Context())
 	submission := publish.Submission{Queue: in.Queue, AcceptRolledBack: in.AcceptRolledBack, Safe: in.Safe, Accept: model.Given(in.Accept, nil)}
-	submission.ApplyRequest = control.ApplyRequest{
+	submission.ApplyRequest = publish.ApplyRequest{
 		Message: in.Message, AcceptDisruption: in.AcceptDisruption, Reseal: in.Reseal, LiveOnly: in.LiveOnly, Scope: scopeOf(in.Scope),
 		ExpectedContentHash: in.ExpectedContentHash, HoldBroken: in.HoldBroken, DryRun: in.DryRun, IdempotencyKey: key,
 		Rollout: rolloutRequest(in.Rollout),
@@ -222,7 +222,7 @@ func (h *Handler) apply(c *call, in ApplyRequest) (*ApplyResult, error) {
 	default:
 		h.metrics.apply(res.Reason)
 	}
-	out := &ApplyResult{
+	out := &client.ApplyResult{
 		Applied: res.Applied, Reason: res.Reason, Version: res.Version, Generation: res.Generation,
 		ContentHash: res.ContentHash, Zones: res.Zones, Plan: planOf(res.Plan, nil), Rollout: c.proposed(res.Rollout), Absent: c.absence(),
 	}
@@ -233,12 +233,12 @@ func (h *Handler) apply(c *call, in ApplyRequest) (*ApplyResult, error) {
 }
 
 // proposed converts r for the response and, if r is not nil, selects status 202.
-func (c *call) proposed(r *control.Rollout) *Rollout {
+func (c *call) proposed(r *rollout.Rollout) *client.Rollout {
 	c.accepted = r != nil
 	return rolloutPointer(r)
 }
 
-func (h *Handler) rollback(c *call, in RollbackRequest) (*RollbackResult, error) {
+func (h *Handler) rollback(c *call, in client.RollbackRequest) (*client.RollbackResult, error) {
 	key, err := c.idempotencyKey()
 	if err != nil {
 		return nil, err
@@ -246,7 +246,7 @@ func (h *Handler) rollback(c *call, in RollbackRequest) (*RollbackResult, error)
 	// Finish the rollback even if the client disconnects.
 	ctx := context.WithoutCancel(c.r.Context())
 	options := publish.RollbackOptions{Queue: in.Queue, Safe: in.Safe, Accept: model.Given(in.Accept, nil)}
-	res, queued, err := h.plane.Publish().Rollbacks.Submit(ctx, c.principal, options, control.RollbackRequest{
+	res, queued, err := h.plane.Publish().Rollbacks.Submit(ctx, c.principal, options, publish.RollbackRequest{
 		Version: in.Version, Message: in.Message, AcceptDisruption: in.AcceptDisruption,
 		Scope: scopeOf(in.Scope), Discard: in.Discard, AllowExpired: in.AllowExpired, Emergency: in.Emergency,
 		ExpectedContentHash: in.ExpectedContentHash, ExpectedGeneration: in.ExpectedGeneration, DryRun: in.DryRun, IdempotencyKey: key,
@@ -264,9 +264,9 @@ func (h *Handler) rollback(c *call, in RollbackRequest) (*RollbackResult, error)
 	case res.RolledBack:
 		h.metrics.rollback("rolled_back")
 	case res.Rollout != nil:
-		h.metrics.rollback(control.ReasonRollout)
+		h.metrics.rollback(publish.ReasonRollout)
 	}
-	out := &RollbackResult{
+	out := &client.RollbackResult{
 		RolledBack: res.RolledBack, Version: res.Version, Generation: res.Generation, ContentHash: res.ContentHash,
 		Discarded: restoreResultOf(res.Discarded), RevertedTrial: res.RevertedTrial, RestoredFrom: res.RestoredFrom,
 		Zones: res.Zones, Resealed: res.Resealed, Plan: planOf(res.Plan, nil), Rollout: c.proposed(res.Rollout), Absent: c.absence(),
@@ -280,14 +280,14 @@ func (h *Handler) rollback(c *call, in RollbackRequest) (*RollbackResult, error)
 	return out, nil
 }
 
-func (h *Handler) recover(c *call, in RecoverRequest) (RecoverResult, error) {
+func (h *Handler) recover(c *call, in client.RecoverRequest) (client.RecoverResult, error) {
 	options := publish.RecoverOptions{AcceptDisruption: in.AcceptDisruption, DryRun: in.DryRun}
 	options.RecoverRequest = publish.RecoverRequest{BumpEpoch: in.BumpEpoch, Message: in.Message, Adopt: in.Adopt}
 	res, ended, err := h.plane.Publish().Recovery.RecoverAndList(c.r.Context(), c.principal, options)
 	if err != nil {
-		return RecoverResult{}, err
+		return client.RecoverResult{}, err
 	}
-	out := RecoverResult{EpochBefore: res.EpochBefore, Epoch: res.Epoch}
+	out := client.RecoverResult{EpochBefore: res.EpochBefore, Epoch: res.Epoch}
 	out.Ahead, out.Adopted, out.Version = aheadOf(res.Ahead), restoreResultOf(res.Adopted), res.Version
 	var changes []client.Change
 	for _, lost := range ended {
@@ -299,21 +299,21 @@ func (h *Handler) recover(c *call, in RecoverRequest) (RecoverResult, error) {
 	return out, nil
 }
 
-func aheadOf(a *control.AheadNode) *AheadNode {
+func aheadOf(a *model.AheadNode) *client.AheadNode {
 	if a == nil {
 		return nil
 	}
-	return &AheadNode{Node: a.Node, Epoch: a.Epoch, Generation: a.Generation, Version: a.Version, SeenAt: a.SeenAt.UTC()}
+	return &client.AheadNode{Node: a.Node, Epoch: a.Epoch, Generation: a.Generation, Version: a.Version, SeenAt: a.SeenAt.UTC()}
 }
 
-func (h *Handler) keys(c *call) (KeysReport, error) {
+func (h *Handler) keys(c *call) (client.KeysReport, error) {
 	r, err := h.plane.Fleet().Nodes.KeysCheck(c.r.Context(), c.principal)
 	if err != nil {
-		return KeysReport{}, err
+		return client.KeysReport{}, err
 	}
-	out := KeysReport{Public: r.Key.String(), KeyID: r.KeyID, LiveKeyID: r.LiveKey, Nodes: make([]NodeKeys, len(r.Nodes)), Missing: r.Missing}
+	out := client.KeysReport{Public: r.Key.String(), KeyID: r.KeyID, LiveKeyID: r.LiveKey, Nodes: make([]client.NodeKeys, len(r.Nodes)), Missing: r.Missing}
 	for i, n := range r.Nodes {
-		out.Nodes[i] = NodeKeys{ID: n.ID, Name: n.Name, TrustedKeys: n.TrustedKeys, Trusts: n.Trusts}
+		out.Nodes[i] = client.NodeKeys{ID: n.ID, Name: n.Name, TrustedKeys: n.TrustedKeys, Trusts: n.Trusts}
 		if n.TrustedKeys == nil {
 			out.Nodes[i].TrustedKeys = []seal.KeyID{}
 		}
@@ -336,10 +336,10 @@ func (c *call) idempotencyKey() (string, error) {
 		return "", nil
 	}
 	bad := func(r rune) bool { return r <= ' ' || r >= 0x7f }
-	if len(keys) > 1 || keys[0] == "" || len(keys[0]) > control.MaxIdempotencyKey || strings.ContainsFunc(keys[0], bad) {
-		return "", &Error{
+	if len(keys) > 1 || keys[0] == "" || len(keys[0]) > model.MaxIdempotencyKey || strings.ContainsFunc(keys[0], bad) {
+		return "", &client.Error{
 			Type: "about:blank", Status: http.StatusBadRequest, Code: "bad_idempotency_key",
-			Detail: fmt.Sprintf("Send one Idempotency-Key of 1 to %d printable ASCII characters.", control.MaxIdempotencyKey),
+			Detail: fmt.Sprintf("Send one Idempotency-Key of 1 to %d printable ASCII characters.", model.MaxIdempotencyKey),
 		}
 	}
 	return keys[0], nil
@@ -349,18 +349,18 @@ func (c *call) idempotencyKey() (string, error) {
 func (c *call) replayed() { c.w.Header().Set(headerReplayed, "true") }
 
 // planOf converts p to its API form. It returns nil if p is nil.
-func planOf(p *snapshot.Plan, live *control.SnapshotRow) *Plan {
+func planOf(p *snapshot.Plan, live *model.SnapshotRow) *client.Plan {
 	if p == nil {
 		return nil
 	}
-	return &Plan{Plan: *p, Text: p.Text(false), Live: liveVersion(live)}
+	return &client.Plan{Plan: *p, Text: p.Text(false), Live: liveVersion(live)}
 }
 
-func liveVersion(r *control.SnapshotRow) *LiveVersion {
+func liveVersion(r *model.SnapshotRow) *client.LiveVersion {
 	if r == nil {
 		return nil
 	}
-	l := &LiveVersion{
+	l := &client.LiveVersion{
 		Version: r.Version, ContentHash: r.ContentHash, CreatedBy: r.CreatedBy, Message: r.Message, Zones: r.Zones,
 		Bytes: r.Bytes, KeyID: r.KeyID, ActivatedAt: r.ActivatedAt.UTC(), CreatedAt: r.CreatedAt.UTC(),
 	}
@@ -370,8 +370,8 @@ func liveVersion(r *control.SnapshotRow) *LiveVersion {
 	return l
 }
 
-func historyEntry(r control.SnapshotRow) HistoryEntry {
-	e := HistoryEntry{
+func historyEntry(r model.SnapshotRow) client.HistoryEntry {
+	e := client.HistoryEntry{
 		Version: r.Version, ParentVersion: r.ParentVersion, Generations: r.Generations, ContentHash: r.ContentHash,
 		CreatedBy: r.CreatedBy, Message: r.Message, Zones: r.Zones, Bytes: r.Bytes, KeyID: r.KeyID,
 		CreatedAt: r.CreatedAt.UTC(), PrunedAt: r.PrunedAt,
@@ -382,8 +382,8 @@ func historyEntry(r control.SnapshotRow) HistoryEntry {
 	return e
 }
 
-func auditEntry(a control.AuditEntry) AuditEntry {
-	e := AuditEntry{
+func auditEntry(a model.AuditEntry) client.AuditEntry {
+	e := client.AuditEntry{
 		ID: a.ID, At: a.At.UTC(), Workspace: a.Workspace, Actor: a.Actor, From: a.From, Action: a.Action,
 		Target: a.Target, Outcome: a.Outcome,
 	}

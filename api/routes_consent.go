@@ -6,7 +6,6 @@ import (
 	"net/http"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/consent"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -49,7 +48,7 @@ func (h *Handler) consentRoutes() []*route {
 	}
 }
 
-func (h *Handler) listConsents(c *call) (none Page[client.Consent], err error) {
+func (h *Handler) listConsents(c *call) (none client.Page[client.Consent], err error) {
 	workspace := ""
 	if !c.principal.Operator {
 		if workspace, err = c.principal.Workspace, c.principal.MayView(); err != nil {
@@ -71,28 +70,28 @@ func (c *call) consentChange() (by consent.Caller, name zone.Name, err error) {
 		if err := p.MayView(); err != nil {
 			return by, name, err
 		}
-		if p.Role == control.RoleViewer {
-			return by, name, control.ErrForbidden
+		if p.Role == model.RoleViewer {
+			return by, name, model.ErrForbidden
 		}
 	}
 	if name, err = zone.ParseName(c.param("child")); err == nil && name.IsWildcard() {
 		err = errors.New("the name cannot be a wildcard; a consent already covers all names below it")
 	}
 	if err != nil {
-		return by, name, &control.ProblemsError{Problems: []control.Problem{{Code: "zone_name_invalid", Message: err.Error()}}}
+		return by, name, &model.ProblemsError{Problems: []model.Problem{{Code: "zone_name_invalid", Message: err.Error()}}}
 	}
 	return consent.Caller{Workspace: p.Workspace, Operator: p.Operator, Actor: model.Actor(p), From: p.From, At: c.h.now().UTC()}, name, nil
 }
 
 func consentError(name zone.Name, err error) error {
 	problem := func(code string) error {
-		return &control.ProblemsError{Problems: []control.Problem{{Zone: name.String(), Code: code, Message: err.Error()}}}
+		return &model.ProblemsError{Problems: []model.Problem{{Zone: name.String(), Code: code, Message: err.Error()}}}
 	}
 	switch {
 	case errors.Is(err, consent.ErrNoParent):
-		return fmt.Errorf("parent zone of %s %w: %w", name, control.ErrNotFound, err)
+		return fmt.Errorf("parent zone of %s %w: %w", name, model.ErrNotFound, err)
 	case errors.Is(err, consent.ErrNothing):
-		return fmt.Errorf("consent for %s %w: %w", name, control.ErrNotFound, err)
+		return fmt.Errorf("consent for %s %w: %w", name, model.ErrNotFound, err)
 	case errors.Is(err, consent.ErrRecipient):
 		return problem("recipient_invalid")
 	case errors.Is(err, consent.ErrGranted):

@@ -5,7 +5,8 @@ import (
 	"reflect"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 )
 
@@ -20,7 +21,7 @@ func (h *Handler) ServeSession(w http.ResponseWriter, r *http.Request) {
 }
 
 // authenticate returns the principal of the call's token or session.
-func (c *call) authenticate() (control.Principal, error) {
+func (c *call) authenticate() (model.Principal, error) {
 	if !c.session {
 		return c.h.authenticate(c.r)
 	}
@@ -47,12 +48,12 @@ func (h *Handler) consoleRoutes() []*route {
 		read(route{
 			pattern: "/v1/zones/{zone}/traffic", access: forUsers, role: "viewer", scope: scopeRead,
 			summary: "Return the last hour of a zone's requests and DNS queries, by minute",
-		}, func(c *call) (control.ZoneTraffic, error) {
+		}, func(c *call) (fleet.ZoneTraffic, error) {
 			return h.plane.Fleet().Traffic.Zone(c.r.Context(), c.principal, c.param("zone"))
 		}),
 		{
 			method: http.MethodPost, pattern: trafficPath, access: forNodes, status: http.StatusNoContent, limit: MaxBody,
-			summary: "Report the traffic since this node's previous report", in: reflect.TypeFor[control.TrafficReport](), serve: h.reportTraffic,
+			summary: "Report the traffic since this node's previous report", in: reflect.TypeFor[fleet.TrafficReport](), serve: h.reportTraffic,
 		},
 	}
 }
@@ -75,13 +76,13 @@ func (h *Handler) searchZones(c *call) (client.ZoneStatePage, error) {
 		return client.ZoneStatePage{}, err
 	}
 	l := cut(found.Items, status.ZoneKey, page)
-	states := zoneStatesOf(c.principal, &control.ZoneStates{Items: l.Items}, true, found.Progress, found.Observations)
+	states := zoneStatesOf(c.principal, &status.ZoneStates{Items: l.Items}, true, found.Progress, found.Observations)
 	out := client.ZoneStatePage{Items: states.Items, Counts: found.Counts, HealthCounts: found.HealthCounts, Next: cursor(l.Next)}
 	out.Certificates, err = c.urgentCertificates(l.Items)
 	return out, err
 }
 
-func (c *call) stateSearch(page control.Page) status.Search {
+func (c *call) stateSearch(page model.Page) status.Search {
 	return status.Search{ZoneSearch: status.ZoneSearch{Text: c.args["search"], State: c.args["state"]}, Health: c.args["health"], Page: page}
 }
 
@@ -90,7 +91,7 @@ func (h *Handler) searchSites(c *call) (out client.SiteStatePage, err error) {
 	if err != nil {
 		return out, err
 	}
-	found, err := h.plane.Status().SearchSites(c.r.Context(), c.principal, c.args["zone"], c.stateSearch(control.Page{}))
+	found, err := h.plane.Status().SearchSites(c.r.Context(), c.principal, c.args["zone"], c.stateSearch(model.Page{}))
 	if err != nil {
 		return out, err
 	}
@@ -110,7 +111,7 @@ func (h *Handler) searchSites(c *call) (out client.SiteStatePage, err error) {
 
 // reportTraffic ignores unknown fields, because nodes are upgraded before the control plane.
 func (h *Handler) reportTraffic(c *call) error {
-	var report control.TrafficReport
+	var report fleet.TrafficReport
 	if err := c.decodeJSON(&report, MaxBody); err != nil {
 		return err
 	}

@@ -12,11 +12,11 @@ func (h *Handler) diffRoutes() []*route {
 	return []*route{
 		read(route{
 			pattern: "/v1/config/diff", access: forOperators, query: versions, slow: true, summary: "Compare two versions",
-		}, func(c *call) (*Plan, error) { return h.diff(c, "") }),
+		}, func(c *call) (*client.Plan, error) { return h.diff(c, "") }),
 		read(route{
 			pattern: "/v1/zones/{zone}/diff", access: forUsers, role: "viewer", scope: scopeRead, query: versions, slow: true,
 			summary: "Compare one zone in two versions",
-		}, func(c *call) (*Plan, error) { return h.diff(c, c.param("zone")) }),
+		}, func(c *call) (*client.Plan, error) { return h.diff(c, c.param("zone")) }),
 		read(route{
 			pattern: "/v1/zones/{zone}/pending", access: forUsers, role: "viewer", scope: scopeRead, slow: true,
 			summary: "Compare a saved zone with the live version",
@@ -27,11 +27,11 @@ func (h *Handler) diffRoutes() []*route {
 	}
 }
 
-func (h *Handler) diff(c *call, ref string) (*Plan, error) {
+func (h *Handler) diff(c *call, ref string) (*client.Plan, error) {
 	from, fromErr := strconv.ParseUint(c.args["from"], 10, 63)
 	to, toErr := strconv.ParseUint(c.args["to"], 10, 63)
 	if fromErr != nil || toErr != nil {
-		return nil, badQuery([]Problem{{Code: "bad_parameter", Message: "from and to must be version numbers from the history"}})
+		return nil, badQuery([]client.Problem{{Code: "bad_parameter", Message: "from and to must be version numbers from the history"}})
 	}
 	p, err := h.plane.History().Reviewer.Diff(c.r.Context(), c.principal, from, to, ref)
 	if err != nil {

@@ -5,8 +5,10 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -23,10 +25,10 @@ func (h *Handler) workspaceRoutes() []*route {
 	return []*route{
 		read(route{
 			pattern: "/v1/workspaces", access: forOperators, query: []string{"limit", "cursor"}, summary: "List workspaces by name",
-		}, func(c *call) (Page[Workspace], error) {
+		}, func(c *call) (client.Page[client.Workspace], error) {
 			p, err := c.page()
 			if err != nil {
-				return Page[Workspace]{}, err
+				return client.Page[client.Workspace]{}, err
 			}
 			l, err := h.plane.Access().Workspaces.ListWorkspaces(c.r.Context(), c.principal, p)
 			return pageOf(l, workspaceOf), err
@@ -34,29 +36,29 @@ func (h *Handler) workspaceRoutes() []*route {
 		write(route{
 			method: http.MethodPost, pattern: "/v1/workspaces", access: forOperators, status: http.StatusCreated,
 			summary: "Create a workspace", slow: true, // the second one reads the published versions
-		}, func(c *call, in NewWorkspace) (Workspace, error) {
+		}, func(c *call, in client.NewWorkspace) (client.Workspace, error) {
 			w, err := h.plane.Access().Workspaces.CreateWorkspace(c.r.Context(), c.principal, in.Name, in.Plan)
 			return workspaceOf(w), err
 		}),
 		read(route{
 			pattern: "/v1/workspaces/{workspace}", access: forOperators, summary: "Return a workspace",
-		}, func(c *call) (Workspace, error) {
+		}, func(c *call) (client.Workspace, error) {
 			w, err := h.plane.Access().Workspaces.Workspace(c.r.Context(), c.principal, c.param("workspace"))
 			return workspaceOf(w), err
 		}),
 		write(route{
 			method: http.MethodPatch, pattern: "/v1/workspaces/{workspace}", access: forOperators,
 			summary: "Rename a workspace or change its plan",
-		}, func(c *call, in WorkspacePatch) (Workspace, error) {
-			w, err := h.plane.Access().Workspaces.UpdateWorkspace(c.r.Context(), c.principal, c.param("workspace"), control.WorkspacePatch(in))
+		}, func(c *call, in client.WorkspacePatch) (client.Workspace, error) {
+			w, err := h.plane.Access().Workspaces.UpdateWorkspace(c.r.Context(), c.principal, c.param("workspace"), access.WorkspacePatch(in))
 			return workspaceOf(w), err
 		}),
 		read(route{
 			pattern: "/v1/plans", access: forOperators, query: []string{"limit", "cursor"}, summary: "List workspace plans by name",
-		}, func(c *call) (Page[zone.Plan], error) {
+		}, func(c *call) (client.Page[zone.Plan], error) {
 			p, err := c.page()
 			if err != nil {
-				return Page[zone.Plan]{}, err
+				return client.Page[zone.Plan]{}, err
 			}
 			plans, err := h.plane.Access().Workspaces.ListPlans(c.r.Context(), c.principal)
 			return pageOf(cut(plans, func(p zone.Plan) string { return p.Name }, p), keep[zone.Plan]), err
@@ -74,7 +76,7 @@ func (h *Handler) workspaceRoutes() []*route {
 				in.Name = c.param("name")
 			}
 			if in.Name != c.param("name") {
-				return zone.Plan{}, &control.ProblemsError{Problems: []control.Problem{{
+				return zone.Plan{}, &model.ProblemsError{Problems: []model.Problem{{
 					Object: "body /name", Code: "name_mismatch", Message: "the name in the body differs from the name in the path; omit it",
 				}}}
 			}
@@ -87,42 +89,42 @@ func (h *Handler) userRoutes() []*route {
 	return []*route{
 		read(route{
 			pattern: "/v1/users", access: forOperators, query: []string{"limit", "cursor"}, summary: "List users by email",
-		}, func(c *call) (Page[User], error) {
+		}, func(c *call) (client.Page[client.User], error) {
 			p, err := c.page()
 			if err != nil {
-				return Page[User]{}, err
+				return client.Page[client.User]{}, err
 			}
 			l, err := h.plane.Access().Users.ListUsers(c.r.Context(), c.principal, p)
 			return pageOf(l, userOf), err
 		}),
 		write(route{
 			method: http.MethodPost, pattern: "/v1/users", access: forOperators, status: http.StatusCreated, summary: "Create a user",
-		}, func(c *call, in NewUser) (User, error) {
+		}, func(c *call, in client.NewUser) (client.User, error) {
 			u, err := h.plane.Access().Users.CreateUser(c.r.Context(), c.principal, in.Email, in.Operator)
 			return userOf(u), err
 		}),
 		read(route{
 			pattern: "/v1/users/{email}", access: forOperators, summary: "Return a user",
-		}, func(c *call) (User, error) {
+		}, func(c *call) (client.User, error) {
 			u, err := h.plane.Access().Users.User(c.r.Context(), c.principal, c.param("email"))
 			return userOf(u), err
 		}),
 		read(route{
 			pattern: "/v1/users/{email}/memberships", access: forOperators, query: []string{"limit", "cursor"},
 			summary: "List a user's workspaces and roles",
-		}, func(c *call) (Page[Membership], error) {
+		}, func(c *call) (client.Page[client.Membership], error) {
 			p, err := c.page()
 			if err != nil {
-				return Page[Membership]{}, err
+				return client.Page[client.Membership]{}, err
 			}
 			ms, err := h.plane.Access().Users.Memberships(c.r.Context(), c.principal, c.param("email"))
-			return pageOf(cut(ms, func(m control.Membership) string { return m.Workspace }, p), membershipOf), err
+			return pageOf(cut(ms, func(m model.Membership) string { return m.Workspace }, p), membershipOf), err
 		}),
 		write(route{
 			method: http.MethodPut, pattern: "/v1/users/{email}/memberships", access: forOperators,
 			summary: "Set or remove a user's role in a workspace",
-		}, func(c *call, in Membership) (Membership, error) {
-			m, err := h.plane.Access().Users.SetMembership(c.r.Context(), c.principal, c.param("email"), in.Workspace, control.Role(in.Role))
+		}, func(c *call, in client.Membership) (client.Membership, error) {
+			m, err := h.plane.Access().Users.SetMembership(c.r.Context(), c.principal, c.param("email"), in.Workspace, model.Role(in.Role))
 			return membershipOf(m), err
 		}),
 	}
@@ -133,40 +135,40 @@ func (h *Handler) tokenRoutes() []*route {
 		read(route{
 			pattern: "/v1/tokens", access: forUsers, role: "viewer", query: []string{"limit", "cursor", "all"},
 			summary: "List tokens, newest first; viewers and editors get only their own",
-		}, func(c *call) (Page[Token], error) {
+		}, func(c *call) (client.Page[client.Token], error) {
 			p, err := c.page()
 			if err != nil {
-				return Page[Token]{}, err
+				return client.Page[client.Token]{}, err
 			}
 			all, err := c.flag("all")
 			if err != nil {
-				return Page[Token]{}, err
+				return client.Page[client.Token]{}, err
 			}
 			l, err := h.plane.Access().Tokens.ListTokens(c.r.Context(), c.principal, all, p)
 			if err != nil {
-				return Page[Token]{}, err
+				return client.Page[client.Token]{}, err
 			}
 			return h.describeTokens(c, l)
 		}),
 		write(route{
 			method: http.MethodPost, pattern: "/v1/tokens", access: forUsers, role: "viewer", scope: scopeAny, status: http.StatusCreated,
 			summary: "Create a token; its secret is returned only once",
-		}, func(c *call, in NewToken) (CreatedToken, error) {
+		}, func(c *call, in client.NewToken) (client.CreatedToken, error) {
 			r, err := tokenRequest(in)
 			if err != nil {
-				return CreatedToken{}, err
+				return client.CreatedToken{}, err
 			}
 			t, err := h.plane.Access().Tokens.CreateToken(c.r.Context(), c.principal, r)
-			return CreatedToken{Token: tokenOf(t.Token), Secret: t.Secret}, err
+			return client.CreatedToken{Token: tokenOf(t.Token), Secret: t.Secret}, err
 		}),
 		read(route{
 			pattern: "/v1/tokens/{id}", access: forUsers, role: "viewer", summary: "Return a token, without its secret",
-		}, func(c *call) (Token, error) {
+		}, func(c *call) (client.Token, error) {
 			t, err := h.plane.Access().Tokens.Token(c.r.Context(), c.principal, c.param("id"))
 			if err != nil {
-				return Token{}, err
+				return client.Token{}, err
 			}
-			page, err := h.describeTokens(c, control.Listing[control.Token]{Items: []control.Token{t}})
+			page, err := h.describeTokens(c, model.Listing[model.Token]{Items: []model.Token{t}})
 			return page.Items[0], err
 		}),
 		remove(route{
@@ -178,9 +180,9 @@ func (h *Handler) tokenRoutes() []*route {
 }
 
 // describeTokens converts tokens that the caller may see, and adds their details.
-func (h *Handler) describeTokens(c *call, l control.Listing[control.Token]) (Page[Token], error) {
+func (h *Handler) describeTokens(c *call, l model.Listing[model.Token]) (client.Page[client.Token], error) {
 	details, err := h.plane.Access().TokenUses.Details(c.r.Context(), l.Items...)
-	return pageOf(l, func(t control.Token) Token {
+	return pageOf(l, func(t model.Token) client.Token {
 		out, d := tokenOf(t), details[t.ID]
 		out.Email, out.IssuedBy, out.LastUsedAt = d.Owner, d.Issuer, d.LastUsed.UTC().Truncate(time.Minute)
 		return out
@@ -191,28 +193,28 @@ func (h *Handler) fleetRoutes() []*route {
 	return []*route{
 		read(route{
 			pattern: "/v1/nodes", access: forOperators, query: []string{"limit", "cursor"}, summary: "List nodes by name",
-		}, func(c *call) (Page[Node], error) {
+		}, func(c *call) (client.Page[client.Node], error) {
 			p, err := c.page()
 			if err != nil {
-				return Page[Node]{}, err
+				return client.Page[client.Node]{}, err
 			}
 			nodes, err := h.plane.Fleet().Nodes.ListNodes(c.r.Context(), c.principal)
-			return pageOf(cut(nodes, func(n control.NodeStatus) string { return n.Name }, p), nodeOf), err
+			return pageOf(cut(nodes, func(n fleet.NodeStatus) string { return n.Name }, p), nodeOf), err
 		}),
 		write(route{
 			method: http.MethodPost, pattern: "/v1/nodes", access: forOperators, status: http.StatusCreated,
 			summary: "Register a node; its token is returned only once",
-		}, func(c *call, in NewNode) (CreatedNode, error) {
+		}, func(c *call, in client.NewNode) (client.CreatedNode, error) {
 			create := h.plane.Fleet().Nodes.CreateNode
 			if in.Cohort {
 				create = h.plane.Fleet().Nodes.CreateMember
 			}
 			n, err := create(c.r.Context(), c.principal, in.Name)
-			return CreatedNode{Node: nodeOf(control.NodeStatus{Node: n.Node}), Secret: n.Secret}, err
+			return client.CreatedNode{Node: nodeOf(fleet.NodeStatus{Node: n.Node}), Secret: n.Secret}, err
 		}),
 		read(route{
 			pattern: "/v1/nodes/{node}", access: forOperators, summary: "Return a node",
-		}, func(c *call) (Node, error) {
+		}, func(c *call) (client.Node, error) {
 			n, err := h.plane.Fleet().Nodes.Node(c.r.Context(), c.principal, c.param("node"))
 			return h.nodeAfter(c, n, err)
 		}),
@@ -223,13 +225,13 @@ func (h *Handler) fleetRoutes() []*route {
 		}),
 		act(route{
 			pattern: "/v1/nodes/{node}/drain", access: forOperators, summary: "Remove a node from the cohort so that rollouts no longer wait for it",
-		}, func(c *call) (Node, error) {
+		}, func(c *call) (client.Node, error) {
 			n, err := h.plane.Fleet().Nodes.DrainNode(c.r.Context(), c.principal, c.param("node"))
 			return h.nodeAfter(c, n, err)
 		}),
 		act(route{
 			pattern: "/v1/nodes/{node}/undrain", access: forOperators, summary: "Add a node to the cohort, starting with the next rollout",
-		}, func(c *call) (Node, error) {
+		}, func(c *call) (client.Node, error) {
 			n, err := h.plane.Fleet().Nodes.UndrainNode(c.r.Context(), c.principal, c.param("node"))
 			return h.nodeAfter(c, n, err)
 		}),
@@ -237,36 +239,36 @@ func (h *Handler) fleetRoutes() []*route {
 }
 
 // nodeAfter returns the full status of the node that an operation returned.
-func (h *Handler) nodeAfter(c *call, n control.Node, err error) (Node, error) {
+func (h *Handler) nodeAfter(c *call, n model.Node, err error) (client.Node, error) {
 	if err != nil {
-		return Node{}, err
+		return client.Node{}, err
 	}
 	all, err := h.plane.Fleet().Nodes.ListNodes(c.r.Context(), c.principal)
 	if err != nil {
-		return Node{}, err
+		return client.Node{}, err
 	}
 	for _, st := range all {
 		if st.ID == n.ID {
 			return nodeOf(st), nil
 		}
 	}
-	return Node{}, fmt.Errorf("node %q: %w", n.Name, control.ErrNotFound)
+	return client.Node{}, fmt.Errorf("node %q: %w", n.Name, model.ErrNotFound)
 }
 
-func workspaceOf(w control.Workspace) Workspace {
-	return Workspace{ID: w.ID, Name: w.Name, Plan: w.Plan, CreatedAt: w.CreatedAt.UTC()}
+func workspaceOf(w model.Workspace) client.Workspace {
+	return client.Workspace{ID: w.ID, Name: w.Name, Plan: w.Plan, CreatedAt: w.CreatedAt.UTC()}
 }
 
-func userOf(u control.User) User {
-	return User{ID: u.ID, Email: u.Email, Operator: u.Operator, CreatedAt: u.CreatedAt.UTC()}
+func userOf(u model.User) client.User {
+	return client.User{ID: u.ID, Email: u.Email, Operator: u.Operator, CreatedAt: u.CreatedAt.UTC()}
 }
 
-func membershipOf(m control.Membership) Membership {
-	return Membership{Workspace: m.Workspace, Role: string(m.Role)}
+func membershipOf(m model.Membership) client.Membership {
+	return client.Membership{Workspace: m.Workspace, Role: string(m.Role)}
 }
 
-func tokenOf(t control.Token) Token {
-	out := Token{
+func tokenOf(t model.Token) client.Token {
+	out := client.Token{
 		ID: t.ID, Name: t.Name, User: t.UserID, Node: t.NodeID, Workspace: t.Workspace, CreatedAt: t.CreatedAt.UTC(),
 		Scope: tokenScopeOf(t.Scope),
 	}
@@ -279,8 +281,8 @@ func tokenOf(t control.Token) Token {
 	return out
 }
 
-func nodeOf(n control.NodeStatus) Node {
-	out := Node{
+func nodeOf(n fleet.NodeStatus) client.Node {
+	out := client.Node{
 		ID: n.ID, Name: n.Name, Labels: n.Labels, Cohort: n.Cohort, Address: n.Address, VersionsBehind: n.VersionsBehind, GenerationsBehind: n.GenerationsBehind,
 		Unreachable: n.Unreachable, Presence: string(fleet.PresenceOf(n)),
 		LastError: n.LastError, Freshness: n.Freshness, FreshnessStale: n.FreshnessStale, TrustedKeys: n.TrustedKeys, CreatedAt: n.CreatedAt.UTC(),
@@ -290,7 +292,7 @@ func nodeOf(n control.NodeStatus) Node {
 		out.TrustedKeys = []seal.KeyID{}
 	}
 	if a := n.Ahead; a != nil {
-		out.Ahead = &NodeAhead{Epoch: a.Epoch, Generation: a.Generation, Proven: a.Proven}
+		out.Ahead = &client.NodeAhead{Epoch: a.Epoch, Generation: a.Generation, Proven: a.Proven}
 	}
 	if n.Acked != nil {
 		out.Version, out.Generation = n.Acked.Version, n.Acked.Generation
@@ -316,7 +318,7 @@ func (h *Handler) replacePlan(c *call, sent zone.Plan) (zone.Plan, error) {
 		kind: "plan",
 		get: func() (zone.Plan, int64, error) {
 			saved, err := workspaces.PlanByName(c.r.Context(), c.principal, sent.Name)
-			return saved, control.Any, err
+			return saved, model.Any, err
 		},
 		put: func(p zone.Plan, _ int64) (err error) {
 			result, err = workspaces.PutPlan(c.r.Context(), c.principal, p)

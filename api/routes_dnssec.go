@@ -68,7 +68,7 @@ func (h *Handler) dnssecRoutes() []*route {
 	}
 }
 
-func (h *Handler) listDNSSecrets(c *call) (none Page[client.DNSSecrets], err error) {
+func (h *Handler) listDNSSecrets(c *call) (none client.Page[client.DNSSecrets], err error) {
 	rows, recipient, err := h.plane.Authority().DNSSEC.Sealed(c.r.Context(), c.principal)
 	if err != nil {
 		return none, err

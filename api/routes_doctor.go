@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -29,7 +30,7 @@ func (h *Handler) doctorRoutes() []*route {
 func (h *Handler) zoneEndpoints(c *call) (out client.ZoneEndpoints, err error) {
 	ctx := c.r.Context()
 	records, err := h.plane.Edit().Records.ListRecords(ctx, c.principal, c.param("zone"),
-		control.RecordQuery{Name: "@", Type: zone.TypeNS.String()}, control.Page{Limit: control.MaxPage})
+		edit.RecordQuery{Name: "@", Type: zone.TypeNS.String()}, model.Page{Limit: model.MaxPage})
 	if err != nil {
 		return out, err
 	}
@@ -79,7 +80,7 @@ func (h *Handler) installation(c *call) (out client.Installation, err error) {
 }
 
 // controlPlaneWarnings is for operators. It only logs an error, which must not hide the rest of a diagnosis.
-func (c *call) controlPlaneWarnings() []Problem {
+func (c *call) controlPlaneWarnings() []client.Problem {
 	found, err := c.h.plane.Surveyor().Warnings(c.r.Context())
 	if err != nil {
 		c.h.log.Error("could not read the control plane's warnings", "error", err)
@@ -88,9 +89,9 @@ func (c *call) controlPlaneWarnings() []Problem {
 }
 
 // installationQueue returns nil if the store has no queue.
-func (h *Handler) installationQueue(ctx context.Context, p control.Principal) *client.InstallationQueue {
+func (h *Handler) installationQueue(ctx context.Context, p model.Principal) *client.InstallationQueue {
 	q, err := h.plane.Status().Queue(ctx, p)
-	if errors.Is(err, control.ErrStoreUnsupported) {
+	if errors.Is(err, model.ErrStoreUnsupported) {
 		return nil
 	}
 	if err != nil {

@@ -6,7 +6,9 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 )
@@ -17,7 +19,7 @@ func (h *Handler) evidenceRoutes() []*route {
 			pattern: "/v1/config/impact", access: forOperators, scope: scopePublish, query: []string{"hold_broken", "verbose", "zones", "workspace", "site", "for_apply", "expect"},
 			slow:    true,
 			summary: "Return the plan and its impact on recent traffic, which the nodes replay",
-		}, func(c *call) (*Plan, error) { return c.plan(h.plane.History().Reviewer.PlanImpact) }),
+		}, func(c *call) (*client.Plan, error) { return c.plan(h.plane.History().Reviewer.PlanImpact) }),
 		read(route{
 			pattern: "/v1/rollouts/{id}/evidence", access: forOperators,
 			summary: "Return the results of a rollout's replay, trial and bake, with the counts of each host",
@@ -31,7 +33,7 @@ func (h *Handler) evidenceRoutes() []*route {
 		{
 			method: http.MethodPut, pattern: evidencePath + "/{id}", access: forNodes, status: http.StatusOK,
 			summary: "Replace this node's report on a rollout or preview", limit: evidence.MaxReportBytes,
-			in: reflect.TypeFor[control.NodeEvidence](), out: reflect.TypeFor[control.TrialTerms](), serve: h.reportEvidence,
+			in: reflect.TypeFor[rollout.NodeEvidence](), out: reflect.TypeFor[rollout.TrialTerms](), serve: h.reportEvidence,
 		},
 		read(route{
 			pattern: previewsPath, access: forNodes, query: []string{"wait", "seen"},
@@ -44,20 +46,20 @@ func (h *Handler) evidenceRoutes() []*route {
 	}
 }
 
-func (h *Handler) rolloutEvidence(c *call) (*control.RolloutEvidence, error) {
+func (h *Handler) rolloutEvidence(c *call) (*rollout.RolloutEvidence, error) {
 	r, err := h.plane.Rollout().Rollouts.Get(c.r.Context(), c.principal, c.param("id"))
 	if err != nil {
 		return nil, noRollout(c.param("id"), err)
 	}
 	found, err := h.plane.Rollout().Evidence.Of(c.r.Context(), c.principal, &r)
 	if found == nil {
-		found = new(control.RolloutEvidence)
+		found = new(rollout.RolloutEvidence)
 	}
 	return found, err
 }
 
 // evidenceSummary returns a rollout's evidence without the counts of each host.
-func (h *Handler) evidenceSummary(ctx context.Context, p control.Principal, r *control.Rollout) (*control.RolloutEvidence, error) {
+func (h *Handler) evidenceSummary(ctx context.Context, p model.Principal, r *rollout.Rollout) (*rollout.RolloutEvidence, error) {
 	found, err := h.plane.Rollout().Evidence.Of(ctx, p, r)
 	if found != nil && found.Trial != nil {
 		found.Trial.Subjects = nil
@@ -70,7 +72,7 @@ func (h *Handler) evidenceSummary(ctx context.Context, p control.Principal, r *c
 
 // reportEvidence ignores unknown fields, because nodes are upgraded before the control plane.
 func (h *Handler) reportEvidence(c *call) error {
-	var report control.NodeEvidence
+	var report rollout.NodeEvidence
 	if err := c.decodeJSON(&report, evidence.MaxReportBytes); err != nil {
 		return err
 	}
@@ -81,10 +83,10 @@ func (h *Handler) reportEvidence(c *call) error {
 	return c.json(http.StatusOK, terms)
 }
 
-func (h *Handler) pendingPreviews(c *call) (control.PendingPreviews, error) {
+func (h *Handler) pendingPreviews(c *call) (rollout.PendingPreviews, error) {
 	wait, err := c.seconds("wait", nodeproto.MaxWait)
 	if err != nil {
-		return control.PendingPreviews{}, err
+		return rollout.PendingPreviews{}, err
 	}
 	_ = http.NewResponseController(c.w).SetWriteDeadline(time.Now().Add(wait + writeTimeout))
 	ctx, cancel := context.WithCancel(c.r.Context())

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/control"
 	accounts "github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 func (h *Handler) invitationRoutes() []*route {
@@ -42,11 +42,11 @@ func (h *Handler) invitationRoutes() []*route {
 	}
 }
 
-func listInvitations(list func(context.Context, control.Principal) ([]accounts.Invitation, error)) func(*call) (Page[client.Invitation], error) {
-	return func(c *call) (Page[client.Invitation], error) {
+func listInvitations(list func(context.Context, model.Principal) ([]accounts.Invitation, error)) func(*call) (client.Page[client.Invitation], error) {
+	return func(c *call) (client.Page[client.Invitation], error) {
 		page, err := c.page()
 		if err != nil {
-			return Page[client.Invitation]{}, err
+			return client.Page[client.Invitation]{}, err
 		}
 		all, err := list(c.r.Context(), c.principal)
 		return pageOf(cut(all, func(v accounts.Invitation) string { return v.WorkspaceName + " " + v.Email }, page), invitationOf), err

@@ -29,10 +29,10 @@ func (h *Handler) joinTokenRoutes() []*route {
 		}),
 		read(route{
 			pattern: "/v1/join-tokens", access: forOperators, query: []string{"limit", "cursor"}, summary: "List the usable join tokens",
-		}, func(c *call) (Page[client.JoinToken], error) {
+		}, func(c *call) (client.Page[client.JoinToken], error) {
 			page, err := c.page()
 			if err != nil {
-				return Page[client.JoinToken]{}, err
+				return client.Page[client.JoinToken]{}, err
 			}
 			all, err := tokens.List(c.r.Context(), c.principal)
 			listing := cut(all, func(t joining.Token) string { return t.ID }, page)

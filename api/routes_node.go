@@ -11,8 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -33,7 +34,7 @@ func (h *Handler) nodeRoutes() []*route {
 			summary: "Poll for configuration: 200 with a newer snapshot, 204 if unchanged, 409 if the node is ahead",
 			outType: "application/octet-stream", status: http.StatusOK,
 			// Polls bypass the router. Only a non-canonical spelling of the path gets here.
-			serve: func(c *call) error { return control.ErrNoRoute },
+			serve: func(c *call) error { return model.ErrNoRoute },
 		},
 		{
 			method: http.MethodPost, pattern: "/v1/node/ack", access: forNodes, summary: "Report the configuration that this node is serving",
@@ -60,17 +61,17 @@ func (h *Handler) nodeRoutes() []*route {
 // servePoll handles pollPath. Polls are not written to the access log.
 func (h *Handler) servePoll(w http.ResponseWriter, r *http.Request) {
 	p, err := h.authenticate(r)
-	if errors.Is(err, control.ErrUnauthenticated) {
+	if errors.Is(err, model.ErrUnauthenticated) {
 		h.noteUnknownNode(r)
 	}
 	if err == nil && p.NodeID == "" {
-		err = control.ErrNoRoute
+		err = model.ErrNoRoute
 	}
 	var q nodeproto.Poll
 	if err == nil {
 		q, err = parsePoll(r)
 	}
-	var a control.PollAnswer
+	var a fleet.PollAnswer
 	if err == nil {
 		a, err = h.poll(w, r, p, q)
 	}
@@ -124,7 +125,7 @@ func (h *Handler) servePoll(w http.ResponseWriter, r *http.Request) {
 
 // poll calls Service.Poll. A long poll extends the write deadline and ends early if the client
 // disconnects or the server shuts down.
-func (h *Handler) poll(w http.ResponseWriter, r *http.Request, p control.Principal, q nodeproto.Poll) (control.PollAnswer, error) {
+func (h *Handler) poll(w http.ResponseWriter, r *http.Request, p model.Principal, q nodeproto.Poll) (fleet.PollAnswer, error) {
 	ctx := r.Context()
 	if q.Wait > 0 {
 		// Connection deadlines use real time, not the handler's clock.
@@ -179,10 +180,10 @@ func parsePoll(r *http.Request) (nodeproto.Poll, error) {
 	var (
 		q        nodeproto.Poll
 		seen     [7]bool
-		problems []Problem
+		problems []client.Problem
 	)
 	bad := func(name, code, format string, args ...any) {
-		problems = append(problems, Problem{Object: "parameter " + clip(name), Code: code, Message: fmt.Sprintf(format, args...)})
+		problems = append(problems, client.Problem{Object: "parameter " + clip(name), Code: code, Message: fmt.Sprintf(format, args...)})
 	}
 	number := func(name, v string) uint64 {
 		n, err := parseDecimal(v)
@@ -243,10 +244,10 @@ func parsePoll(r *http.Request) (nodeproto.Poll, error) {
 	}
 	var err error
 	if q.TrustedKeys, err = trustedKeys(r.Header[canonicalTrustedKeys]); err != nil {
-		problems = append(problems, Problem{Object: "header " + headerTrustedKeys, Code: "bad_header", Message: err.Error()})
+		problems = append(problems, client.Problem{Object: "header " + headerTrustedKeys, Code: "bad_header", Message: err.Error()})
 	}
 	if q.Purged, err = purgedUpTo(r.Header[canonicalPurges]); err != nil {
-		problems = append(problems, Problem{Object: "header " + headerPurges, Code: "bad_header", Message: err.Error()})
+		problems = append(problems, client.Problem{Object: "header " + headerPurges, Code: "bad_header", Message: err.Error()})
 	}
 	if len(problems) > 0 {
 		return q, badQuery(problems)

@@ -4,22 +4,22 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 func (h *Handler) objectRoutes() []*route {
-	wrapRules := func(rules []zone.Rule) Ruleset { return Ruleset{Rules: rules} }
+	wrapRules := func(rules []zone.Rule) client.Ruleset { return client.Ruleset{Rules: rules} }
 	all := slices.Concat(
-		kindRoutes(h, kinds.Ruleset, wrapRules, func(r Ruleset) []zone.Rule { return r.Rules }, wrapRules, h.withRuleWarnings),
+		kindRoutes(h, kinds.Ruleset, wrapRules, func(r client.Ruleset) []zone.Rule { return r.Rules }, wrapRules, h.withRuleWarnings),
 		// Lists and functions can be large, so their listings return sizes instead of content.
-		kindRoutes(h, kinds.List, keep, keep, func(l zone.List) ListSummary {
-			return ListSummary{Kind: l.Kind, Items: len(l.Items)}
+		kindRoutes(h, kinds.List, keep, keep, func(l zone.List) client.ListSummary {
+			return client.ListSummary{Kind: l.Kind, Items: len(l.Items)}
 		}, nil),
-		kindRoutes(h, kinds.Function, keep, keep, func(f zone.Function) FunctionSummary {
-			return FunctionSummary{Bytes: len(f.Module), Memory: f.Memory, Timeout: f.Timeout, Output: f.Output}
+		kindRoutes(h, kinds.Function, keep, keep, func(f zone.Function) client.FunctionSummary {
+			return client.FunctionSummary{Bytes: len(f.Module), Memory: f.Memory, Timeout: f.Timeout, Output: f.Output}
 		}, nil),
 		plainRoutes(h, kinds.Pool),
 		plainRoutes(h, kinds.LoadBalancer),
@@ -32,7 +32,7 @@ func (h *Handler) objectRoutes() []*route {
 	return append(all, write(route{
 		method: http.MethodPatch, pattern: "/v1/zones/{zone}/settings", access: forUsers, role: "editor", scope: scopeEdit, conditional: true,
 		summary: "Change some of a zone's settings",
-	}, func(c *call, in SettingsPatch) (zone.Settings, error) {
+	}, func(c *call, in client.SettingsPatch) (zone.Settings, error) {
 		o, err := h.plane.Edit().Zones.PatchSettings(c.r.Context(), c.principal, c.param("zone"), in.Set, c.condition.revision)
 		if err == nil {
 			c.setRevision(o.Revision)
@@ -62,18 +62,18 @@ func kindRoutes[T, W, L any](h *Handler, k kinds.Of[T], out func(T) W, in func(W
 		read(route{
 			pattern: base, access: forUsers, role: "viewer", scope: scopeRead, query: []string{"limit", "cursor"},
 			summary: "List a zone's " + k.Noun + " objects by name",
-		}, func(c *call) (Page[Object[L]], error) {
+		}, func(c *call) (client.Page[client.Object[L]], error) {
 			p, err := c.page()
 			if err != nil {
-				return Page[Object[L]]{}, err
+				return client.Page[client.Object[L]]{}, err
 			}
 			rows, err := objects.List(c.r.Context(), c.principal, c.param("zone"))
 			if err != nil {
-				return Page[Object[L]]{}, err
+				return client.Page[client.Object[L]]{}, err
 			}
-			l := cut(rows, func(o control.Object[T]) string { return o.Name }, p)
-			return pageOf(l, func(o control.Object[T]) Object[L] {
-				return Object[L]{Name: o.Name, Revision: o.Revision, Value: listed(o.Value)}
+			l := cut(rows, func(o edit.Object[T]) string { return o.Name }, p)
+			return pageOf(l, func(o edit.Object[T]) client.Object[L] {
+				return client.Object[L]{Name: o.Name, Revision: o.Revision, Value: listed(o.Value)}
 			}), nil
 		}),
 		read(route{

@@ -8,7 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 )
 
@@ -58,17 +58,17 @@ func (h *Handler) attention(c *call) (client.Attention, error) {
 	if err != nil {
 		return client.Attention{}, err
 	}
-	page, err := h.platformPage(c, status.PlatformZones{Attention: found}, control.Listing[status.PlatformZone]{})
+	page, err := h.platformPage(c, status.PlatformZones{Attention: found}, model.Listing[status.PlatformZone]{})
 	return page.Attention, err
 }
 
 // platformPage converts all, with the items of l.
-func (h *Handler) platformPage(c *call, all status.PlatformZones, l control.Listing[status.PlatformZone]) (none client.PlatformZonePage, _ error) {
+func (h *Handler) platformPage(c *call, all status.PlatformZones, l model.Listing[status.PlatformZone]) (none client.PlatformZonePage, _ error) {
 	names := map[string]string{"": ""}
 	for _, z := range slices.Concat(l.Items, all.Failing.Zones, all.Waiting.Zones, all.Unverified.Zones) {
 		if _, known := names[z.Workspace]; !known {
 			w, err := h.plane.Access().Workspaces.Find(c.r.Context(), z.Workspace)
-			if err != nil && !errors.Is(err, control.ErrNotFound) { // a zone can outlive its workspace
+			if err != nil && !errors.Is(err, model.ErrNotFound) { // a zone can outlive its workspace
 				return none, err
 			}
 			names[z.Workspace] = w.Name
@@ -98,7 +98,7 @@ func (h *Handler) platformPage(c *call, all status.PlatformZones, l control.List
 
 // viewWorkspace makes an operator a viewer of the workspace that the request names in a header, if
 // any. Such a request can use only the routes that read.
-func (c *call) viewWorkspace(rt *route, p control.Principal) (control.Principal, error) {
+func (c *call) viewWorkspace(rt *route, p model.Principal) (model.Principal, error) {
 	ref := c.r.Header.Get(httpapi.HeaderViewWorkspace)
 	if ref == "" || rt == nil {
 		return p, nil
@@ -107,11 +107,11 @@ func (c *call) viewWorkspace(rt *route, p control.Principal) (control.Principal,
 	if err != nil {
 		return p, err
 	}
-	reads := slices.Equal(rt.scope, scopeRead) || rt.method == http.MethodGet && (rt.access == forOperators || slices.Contains(rt.scope, control.TokenRead))
+	reads := slices.Equal(rt.scope, scopeRead) || rt.method == http.MethodGet && (rt.access == forOperators || slices.Contains(rt.scope, model.TokenRead))
 	if !reads {
-		return p, fmt.Errorf("%w: %s only allows reading zones", control.ErrForbidden, httpapi.HeaderViewWorkspace)
+		return p, fmt.Errorf("%w: %s only allows reading zones", model.ErrForbidden, httpapi.HeaderViewWorkspace)
 	}
-	p.Workspace, p.WorkspaceName, p.Role = w.ID, w.Name, control.RoleViewer
+	p.Workspace, p.WorkspaceName, p.Role = w.ID, w.Name, model.RoleViewer
 	p.Operator = rt.access == forOperators // operators find a zone's name in every workspace
 	return p, nil
 }

@@ -1,7 +1,7 @@
 package api
 
 import (
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 )
@@ -11,26 +11,26 @@ func (h *Handler) poolRoutes() []*route {
 		read(route{
 			pattern: "/v1/zones/{zone}/pool-status", access: forUsers, role: "viewer", scope: scopeRead, query: []string{"limit", "cursor"},
 			summary: "List origin health across nodes for each pool, by pool name",
-		}, func(c *call) (Page[PoolStatus], error) {
+		}, func(c *call) (client.Page[client.PoolStatus], error) {
 			p, err := c.page()
 			if err != nil {
-				return Page[PoolStatus]{}, err
+				return client.Page[client.PoolStatus]{}, err
 			}
 			all, err := h.plane.Fleet().Pools.PoolStatuses(c.r.Context(), c.principal, c.param("zone"))
 			if err != nil {
-				return Page[PoolStatus]{}, err
+				return client.Page[client.PoolStatus]{}, err
 			}
 			runtime, err := c.runtimeProblems(fleet.ProblemQuery{Zone: c.param("zone")})
-			page := cut(all, func(s control.PoolStatus) string { return s.Pool }, p)
-			return pageOf(page, func(s control.PoolStatus) PoolStatus { return poolStatusOf(s, runtime.Items) }), err
+			page := cut(all, func(s fleet.PoolStatus) string { return s.Pool }, p)
+			return pageOf(page, func(s fleet.PoolStatus) client.PoolStatus { return poolStatusOf(s, runtime.Items) }), err
 		}),
 		read(route{
 			pattern: "/v1/zones/{zone}/pools/{name}/status", access: forUsers, role: "viewer", scope: scopeRead,
 			summary: "Return the health of a pool's origins across nodes",
-		}, func(c *call) (PoolStatus, error) {
+		}, func(c *call) (client.PoolStatus, error) {
 			s, err := h.plane.Fleet().Pools.PoolStatus(c.r.Context(), c.principal, c.param("zone"), c.param("name"))
 			if err != nil {
-				return PoolStatus{}, err
+				return client.PoolStatus{}, err
 			}
 			runtime, err := c.runtimeProblems(fleet.ProblemQuery{Zone: c.param("zone")})
 			return poolStatusOf(s, runtime.Items), err
@@ -38,24 +38,24 @@ func (h *Handler) poolRoutes() []*route {
 	}
 }
 
-func poolStatusOf(s control.PoolStatus, runtime []fleet.Problem) PoolStatus {
+func poolStatusOf(s fleet.PoolStatus, runtime []fleet.Problem) client.PoolStatus {
 	failing := map[string][]fleet.Problem{}
 	for _, p := range runtime {
 		if kind := p.Object.Kind; p.Zone == s.Zone && p.Object.Pool == s.Pool && (kind == problem.Origin || kind == problem.AuthService) {
 			failing[p.Object.Name] = append(failing[p.Object.Name], p)
 		}
 	}
-	return PoolStatus{
+	return client.PoolStatus{
 		Zone: s.Zone.String(), Pool: s.Pool, Nodes: s.Nodes, Unknown: s.Unknown, Deleted: s.Deleted,
 		Overdue: s.Overdue, OverdueUnknown: s.OverdueUnknown,
 		Origins: originStatusesOf(s.Origins, failing), Retiring: originStatusesOf(s.Retiring, failing),
 	}
 }
 
-func originStatusesOf(origins []control.OriginStatus, failing map[string][]fleet.Problem) []OriginStatus {
-	out := make([]OriginStatus, len(origins))
+func originStatusesOf(origins []fleet.OriginStatus, failing map[string][]fleet.Problem) []client.OriginStatus {
+	out := make([]client.OriginStatus, len(origins))
 	for i, o := range origins {
-		out[i] = OriginStatus{
+		out[i] = client.OriginStatus{
 			Name: o.Name, Address: o.Address, Enabled: o.Enabled, Serving: o.Serving, Unhealthy: o.Unhealthy, Ejected: o.Ejected,
 			Since: utc(o.Since), Error: o.Error, DownOn: o.DownOn, Unpublished: o.Unpublished, Pending: o.Pending,
 		}
@@ -66,7 +66,7 @@ func originStatusesOf(origins []control.OriginStatus, failing map[string][]fleet
 
 // countFailing moves the nodes whose requests to o fail from Serving to Failing. A node does not
 // eject the last origin of a pool, so its acknowledgement does not show them.
-func countFailing(o *OriginStatus, problems []fleet.Problem) {
+func countFailing(o *client.OriginStatus, problems []fleet.Problem) {
 	nodes := -o.Unhealthy - o.Ejected
 	for _, p := range problems {
 		nodes += p.Nodes

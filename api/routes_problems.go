@@ -99,7 +99,7 @@ func offerTo(reader model.Principal, code problem.Code, target remedy.Target, ow
 }
 
 // withRemedies is like problemsOf, and adds the fix of each problem that has a declaration.
-func withRemedies(reader model.Principal, found []model.Problem, own bool) []Problem {
+func withRemedies(reader model.Principal, found []model.Problem, own bool) []client.Problem {
 	out := problemsOf(found)
 	for i, p := range found {
 		if code := problem.Code(p.Code); code.Declared() {
@@ -111,7 +111,7 @@ func withRemedies(reader model.Principal, found []model.Problem, own bool) []Pro
 
 // withPlatformRemedies is like withRemedies for the problems of nodes and the database only. The message
 // of a certificate that nodes cannot load has a more exact fix than its code.
-func withPlatformRemedies(reader model.Principal, found []model.Problem) []Problem {
+func withPlatformRemedies(reader model.Principal, found []model.Problem) []client.Problem {
 	out := problemsOf(found)
 	for i, p := range found {
 		if code := problem.Code(p.Code); code.OfPlatform() {

@@ -7,7 +7,9 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/internal/sys/dberr"
 )
@@ -81,7 +83,7 @@ func (h *Handler) serveDocument(c *call) error {
 
 func (h *Handler) serveReady(c *call) error {
 	if problems := h.readiness(c.r.Context()); len(problems) > 0 {
-		return &Error{
+		return &client.Error{
 			Type: "about:blank", Status: http.StatusServiceUnavailable, Code: "not_ready",
 			Detail: "The control plane is not ready.", Errors: problems,
 		}
@@ -97,13 +99,13 @@ func (h *Handler) serveReady(c *call) error {
 }
 
 // notReady describes an error of Service.Ready without revealing the database's own message.
-func notReady(err error) Problem {
-	p := Problem{Object: "database", Code: "database_unavailable", Message: "the database is not responding"}
+func notReady(err error) client.Problem {
+	p := client.Problem{Object: "database", Code: "database_unavailable", Message: "the database is not responding"}
 	switch {
 	case errors.Is(err, archive.ErrDamaged):
 		p.Code, p.Message = archive.CodeDamaged, "the live version is damaged in the database; run gdn apply to repair it"
-	case errors.Is(err, control.ErrRefreshOverdue):
-		p.Code, p.Message = "refresh_overdue", control.ErrRefreshOverdue.Error()+"; see the control plane's log"
+	case errors.Is(err, controlplane.ErrRefreshOverdue):
+		p.Code, p.Message = "refresh_overdue", controlplane.ErrRefreshOverdue.Error()+"; see the control plane's log"
 	case errors.Is(err, dberr.ErrReadOnly):
 		p.Code, p.Message = "database_read_only", dberr.ErrReadOnly.Error()
 	}
@@ -111,14 +113,14 @@ func notReady(err error) Problem {
 }
 
 // readiness returns the readiness checks that fail.
-func (h *Handler) readiness(ctx context.Context) []Problem {
+func (h *Handler) readiness(ctx context.Context) []client.Problem {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	// All control planes lose history together, so that is an obstacle instead.
-	if err := h.plane.Ready(ctx); err != nil && !errors.Is(err, control.ErrHistoryLost) {
+	if err := h.plane.Ready(ctx); err != nil && !errors.Is(err, live.ErrHistoryLost) {
 		// /readyz is unauthenticated, so log the database error instead of returning it.
 		h.log.Warn("not ready", "error", err)
-		return []Problem{notReady(err)}
+		return []client.Problem{notReady(err)}
 	}
 	if h.ready == nil {
 		return nil

@@ -3,7 +3,8 @@ package api
 import (
 	"net/http"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -25,24 +26,24 @@ func (h *Handler) purgeRoutes() []*route {
 		write(route{
 			method: http.MethodPost, pattern: "/v1/zones/{zone}/purges", access: forUsers, role: "editor", scope: scopePurge, status: http.StatusCreated,
 			summary: "Purge a zone's cached responses on every node",
-		}, func(c *call, in NewPurge) (Purge, error) {
+		}, func(c *call, in client.NewPurge) (client.Purge, error) {
 			st, err := h.plane.Fleet().Purges.Purge(c.r.Context(), c.principal, c.param("zone"), zone.Purge{Kind: zone.PurgeKind(in.Kind), Values: in.Values})
 			return c.purge(st), err
 		}),
 		read(route{
 			pattern: "/v1/zones/{zone}/purges", access: forUsers, role: "viewer", scope: scopePurgeStatus, query: []string{"limit", "cursor"},
 			summary: "List a zone's purges and their progress, newest first",
-		}, func(c *call) (Page[Purge], error) {
+		}, func(c *call) (client.Page[client.Purge], error) {
 			p, err := c.page()
 			if err != nil {
-				return Page[Purge]{}, err
+				return client.Page[client.Purge]{}, err
 			}
 			l, err := h.plane.Fleet().Purges.ListPurges(c.r.Context(), c.principal, c.param("zone"), p)
 			return pageOf(l, c.purge), err
 		}),
 		read(route{
 			pattern: "/v1/zones/{zone}/purges/{id}", access: forUsers, role: "viewer", scope: scopePurgeStatus, summary: "Return a purge and its progress",
-		}, func(c *call) (Purge, error) {
+		}, func(c *call) (client.Purge, error) {
 			st, err := h.plane.Fleet().Purges.PurgeByID(c.r.Context(), c.principal, c.param("zone"), c.param("id"))
 			return c.purge(st), err
 		}),
@@ -55,7 +56,7 @@ func (h *Handler) purgeRoutes() []*route {
 				if text, given := c.args["after"]; given {
 					m, err := seal.ParsePurgeMark(text)
 					if err != nil {
-						return badQuery([]Problem{{Object: "parameter after", Code: "bad_parameter", Message: err.Error()}})
+						return badQuery([]client.Problem{{Object: "parameter after", Code: "bad_parameter", Message: err.Error()}})
 					}
 					after = &m
 				}
@@ -70,8 +71,8 @@ func (h *Handler) purgeRoutes() []*route {
 	}
 }
 
-func (c *call) purge(st control.PurgeStatus) Purge {
-	out := Purge{
+func (c *call) purge(st fleet.PurgeStatus) client.Purge {
+	out := client.Purge{
 		ID: st.ID, Kind: string(st.Kind), Values: st.Values, At: st.At.UTC(), By: st.By,
 		Nodes: st.Nodes, Done: st.Done, Silent: st.Silent, Waiting: st.Waiting, Absent: c.absence(),
 	}

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 func (h *Handler) recordRoutes() []*route {
@@ -16,12 +16,12 @@ func (h *Handler) recordRoutes() []*route {
 	return []*route{
 		read(route{
 			pattern: one, access: forUsers, role: "viewer", scope: scopeRead, summary: "Return a record and its ETag",
-		}, func(c *call) (Record, error) {
+		}, func(c *call) (client.Record, error) {
 			row, err := records.Get(c.r.Context(), c.principal, c.param("zone"), c.param("id"))
 			if err != nil {
-				return Record{}, err
+				return client.Record{}, err
 			}
-			writers, err := records.Writers(c.r.Context(), c.principal, c.param("zone"), []control.RecordRow{row})
+			writers, err := records.Writers(c.r.Context(), c.principal, c.param("zone"), []model.RecordRow{row})
 			r, err := c.taggedRecord(row, err)
 			r.TSIGKey = writers.Of(row.Record)
 			return r, err
@@ -29,8 +29,8 @@ func (h *Handler) recordRoutes() []*route {
 		write(route{
 			method: http.MethodPut, pattern: one, access: forUsers, role: "editor", scope: scopeEditRecords, conditional: true,
 			summary: "Replace a record",
-		}, func(c *call, in RecordEdit) (Record, error) {
-			return c.taggedRecord(records.Update(c.r.Context(), c.principal, c.param("zone"), c.param("id"), control.RecordInput(in), c.condition.revision))
+		}, func(c *call, in client.RecordEdit) (client.Record, error) {
+			return c.taggedRecord(records.Update(c.r.Context(), c.principal, c.param("zone"), c.param("id"), edit.RecordInput(in), c.condition.revision))
 		}),
 		remove(route{
 			pattern: one, access: forUsers, role: "editor", scope: scopeEditRecords, conditional: true, summary: "Delete a record",
@@ -40,28 +40,28 @@ func (h *Handler) recordRoutes() []*route {
 		write(route{
 			method: http.MethodPost, pattern: "/v1/zones/{zone}/record-sets", access: forUsers, role: "editor", scope: scopeEditRecords,
 			conditional: true, summary: "Create or replace all the records of one name and type",
-		}, func(c *call, in client.RecordSet) (Page[Record], error) {
-			rows, err := records.SetIf(c.r.Context(), c.principal, c.param("zone"), control.RecordSet(in), c.condition.revision)
+		}, func(c *call, in client.RecordSet) (client.Page[client.Record], error) {
+			rows, err := records.SetIf(c.r.Context(), c.principal, c.param("zone"), edit.RecordSet(in), c.condition.revision)
 			if err == nil {
 				c.setRevision(edit.SetTag(rows))
 			}
-			return pageOf(control.Listing[control.RecordRow]{Items: rows}, recordOf), err
+			return pageOf(model.Listing[model.RecordRow]{Items: rows}, recordOf), err
 		}),
 		write(route{
 			method: http.MethodPost, pattern: "/v1/zones/{zone}/record-check", access: forUsers, role: "editor", scope: scopeEditRecords, slow: true,
 			summary: "List the problems that an edit of one record would cause, without saving it",
 		}, func(c *call, in client.RecordCheck) (client.RecordCheckResult, error) {
-			problems, err := h.plane.RecordChecker().Check(c.r.Context(), c.principal, c.param("zone"), in.ID, (*control.RecordInput)(in.Record))
+			problems, err := h.plane.RecordChecker().Check(c.r.Context(), c.principal, c.param("zone"), in.ID, (*edit.RecordInput)(in.Record))
 			return client.RecordCheckResult{Problems: problemsOf(problems)}, err
 		}),
 	}
 }
 
 // taggedRecord converts the result of a record operation and sets its ETag.
-func (c *call) taggedRecord(r control.RecordRow, err error) (Record, error) {
+func (c *call) taggedRecord(r model.RecordRow, err error) (client.Record, error) {
 	if err == nil {
 		c.setRevision(r.Tag())
-	} else if errors.Is(err, control.ErrExists) {
+	} else if errors.Is(err, model.ErrExists) {
 		c.condition = condition{} // a duplicate of another record is not a failed precondition
 	}
 	return recordOf(r), err
@@ -80,7 +80,7 @@ func (h *Handler) recordSetRoutes() []*route {
 			method: http.MethodPut, pattern: one, access: forUsers, role: "editor", scope: scopeEditRecords, conditional: true,
 			summary: "Create or replace the records of one name and type",
 		}, func(c *call, in client.RecordSetValue) (client.RecordSetValue, error) {
-			set := control.RecordSet{Name: in.Name, Type: in.Type, Contents: in.Contents, TTL: &in.TTL, Proxied: &in.Proxied, ZeroTTL: in.ZeroTTL}
+			set := edit.RecordSet{Name: in.Name, Type: in.Type, Contents: in.Contents, TTL: &in.TTL, Proxied: &in.Proxied, ZeroTTL: in.ZeroTTL}
 			return c.taggedSet(records.PutSet(c.r.Context(), c.principal, c.param("zone"), c.param("name"), c.param("type"), set, c.condition.revision))
 		}),
 		remove(route{
@@ -93,7 +93,7 @@ func (h *Handler) recordSetRoutes() []*route {
 }
 
 // taggedSet converts the result of a record set operation and sets its ETag.
-func (c *call) taggedSet(rows []control.RecordRow, err error) (client.RecordSetValue, error) {
+func (c *call) taggedSet(rows []model.RecordRow, err error) (client.RecordSetValue, error) {
 	if err != nil {
 		return client.RecordSetValue{}, err
 	}

@@ -56,14 +56,14 @@ func (h *Handler) reviewRoutes() []*route {
 		read(route{
 			pattern: "/v1/reviews", access: forUsers, role: "viewer", query: []string{"waiting", "limit", "cursor"},
 			summary: "List the requests for a second person, newest first",
-		}, func(c *call) (Page[client.Review], error) {
+		}, func(c *call) (client.Page[client.Review], error) {
 			page, err := c.page()
 			if err != nil {
-				return Page[client.Review]{}, err
+				return client.Page[client.Review]{}, err
 			}
 			waiting, err := c.flag("waiting")
 			if err != nil {
-				return Page[client.Review]{}, err
+				return client.Page[client.Review]{}, err
 			}
 			if waiting {
 				all, err := requests.Waiting(c.r.Context(), c.principal, "")
@@ -109,7 +109,7 @@ func (h *Handler) reviewRoutes() []*route {
 }
 
 // addReviews adds the waiting requests to a status, and corrects its promise about the next apply.
-func (c *call) addReviews(s *ConfigStatus) error {
+func (c *call) addReviews(s *client.ConfigStatus) error {
 	underReview := model.RightsOf(c.principal, s.Workspace == c.principal.WorkspaceName).Review
 	if underReview && s.Message == status.MessageUnpublished {
 		s.Message = "Your saved configuration differs from what is being served. A second person must publish it."

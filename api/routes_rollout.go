@@ -11,7 +11,6 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -25,13 +24,13 @@ func (h *Handler) rolloutRoutes() []*route {
 		read(route{
 			pattern: "/v1/rollouts", access: forOperators, query: []string{"limit", "cursor"},
 			summary: "List rollouts, newest first, without their members",
-		}, func(c *call) (Page[Rollout], error) {
+		}, func(c *call) (client.Page[client.Rollout], error) {
 			p, err := c.page()
 			if err != nil {
-				return Page[Rollout]{}, err
+				return client.Page[client.Rollout]{}, err
 			}
 			l, err := h.plane.Rollout().Rollouts.List(c.r.Context(), c.principal, p)
-			return pageOf(l, func(r control.Rollout) Rollout { return rolloutOf(r) }), err
+			return pageOf(l, func(r rollout.Rollout) client.Rollout { return rolloutOf(r) }), err
 		}),
 		read(route{
 			pattern: "/v1/rollouts/{id}", access: forOperators, scope: scopePublish, query: []string{"wait", "seen"},
@@ -41,13 +40,13 @@ func (h *Handler) rolloutRoutes() []*route {
 		write(route{
 			method: http.MethodPost, pattern: "/v1/rollouts/{id}/abort", access: forOperators,
 			summary: "Abort a rollout before it commits, leaving every node unchanged",
-		}, func(c *call, in EndRollout) (Rollout, error) {
+		}, func(c *call, in client.EndRollout) (client.Rollout, error) {
 			return h.endRollout(c, in, h.plane.Rollout().Rollouts.AbortRollout)
 		}),
 		write(route{
 			method: http.MethodPost, pattern: "/v1/rollouts/{id}/revert", access: forOperators,
 			summary: "Revert a trial, returning every node to the live version",
-		}, func(c *call, in EndRollout) (Rollout, error) {
+		}, func(c *call, in client.EndRollout) (client.Rollout, error) {
 			return h.endRollout(c, in, h.plane.Rollout().Rollouts.RevertRollout)
 		}),
 		read(route{
@@ -61,7 +60,7 @@ func (h *Handler) rolloutRoutes() []*route {
 		write(route{
 			method: http.MethodPost, pattern: "/v1/nodes/{node}/labels", access: forOperators,
 			summary: "Set or remove a node's labels",
-		}, func(c *call, in client.NodeLabels) (Node, error) {
+		}, func(c *call, in client.NodeLabels) (client.Node, error) {
 			n, err := h.plane.Fleet().Nodes.LabelNode(c.r.Context(), c.principal, c.param("node"), in.Labels)
 			return h.nodeAfter(c, n, err)
 		}),
@@ -70,13 +69,13 @@ func (h *Handler) rolloutRoutes() []*route {
 
 // rollout returns one rollout. A long poll extends the write deadline and ends early if the client
 // disconnects or the server shuts down.
-func (h *Handler) rollout(c *call) (Rollout, error) {
+func (h *Handler) rollout(c *call) (client.Rollout, error) {
 	wait, err := c.seconds("wait", nodeproto.MaxWait)
 	if err != nil {
-		return Rollout{}, err
+		return client.Rollout{}, err
 	}
 	ctx, id := c.r.Context(), c.param("id")
-	var r control.Rollout
+	var r rollout.Rollout
 	if wait > 0 {
 		// Connection deadlines use real time, not the handler's clock.
 		_ = http.NewResponseController(c.w).SetWriteDeadline(time.Now().Add(wait + writeTimeout))
@@ -90,21 +89,21 @@ func (h *Handler) rollout(c *call) (Rollout, error) {
 		r, err = h.plane.Rollout().Rollouts.Get(ctx, c.principal, id)
 	}
 	if err != nil {
-		return Rollout{}, noRollout(id, err)
+		return client.Rollout{}, noRollout(id, err)
 	}
 	return h.tellRollout(ctx, c.principal, r)
 }
 
 // noRollout converts a failed lookup of the current rollout to a no_rollout error.
 func noRollout(id string, err error) error {
-	if id == control.CurrentRollout && errors.Is(err, control.ErrNotFound) && !errors.Is(err, control.ErrNoRoute) {
-		return &Error{Type: "about:blank", Status: http.StatusNotFound, Code: "no_rollout", Detail: "No rollout has been started yet."}
+	if id == rollout.CurrentRollout && errors.Is(err, model.ErrNotFound) && !errors.Is(err, model.ErrNoRoute) {
+		return &client.Error{Type: "about:blank", Status: http.StatusNotFound, Code: "no_rollout", Detail: "No rollout has been started yet."}
 	}
 	return err
 }
 
 // tellRollout converts r to its API form and marks the members that acknowledged serving it.
-func (h *Handler) tellRollout(ctx context.Context, p control.Principal, r control.Rollout) (Rollout, error) {
+func (h *Handler) tellRollout(ctx context.Context, p model.Principal, r rollout.Rollout) (client.Rollout, error) {
 	out := rolloutOf(r)
 	var err error
 	if out.Evidence, err = h.evidenceSummary(ctx, p, &r); err != nil || len(out.Members) == 0 || r.CommittedAt.IsZero() {
@@ -126,27 +125,27 @@ func (h *Handler) tellRollout(ctx context.Context, p control.Principal, r contro
 	return out, nil
 }
 
-func (h *Handler) endRollout(c *call, in EndRollout, end func(context.Context, control.Principal, string, string) (control.Rollout, error)) (Rollout, error) {
+func (h *Handler) endRollout(c *call, in client.EndRollout, end func(context.Context, model.Principal, string, string) (rollout.Rollout, error)) (client.Rollout, error) {
 	// Finish the operation even if the client disconnects.
 	ctx, id := context.WithoutCancel(c.r.Context()), c.param("id")
 	r, err := end(ctx, c.principal, id, in.Reason)
 	if err != nil {
-		return Rollout{}, noRollout(id, err)
+		return client.Rollout{}, noRollout(id, err)
 	}
 	return h.tellRollout(ctx, c.principal, r)
 }
 
-func (h *Handler) clusterSettings(c *call) (ClusterSettings, error) {
+func (h *Handler) clusterSettings(c *call) (client.ClusterSettings, error) {
 	s, err := h.plane.Rollout().Settings.ClusterSettings(c.r.Context(), c.principal)
 	if err != nil {
-		return ClusterSettings{}, err
+		return client.ClusterSettings{}, err
 	}
 	c.setRevision(s.Revision)
-	return h.withOtherSettings(c, clusterSettingsOf(s), ClusterSettingsEdit{})
+	return h.withOtherSettings(c, clusterSettingsOf(s), client.ClusterSettingsEdit{})
 }
 
 // withOtherSettings applies the parts of an edit that do not concern rollouts, and adds their values to s.
-func (h *Handler) withOtherSettings(c *call, s ClusterSettings, in ClusterSettingsEdit) (ClusterSettings, error) {
+func (h *Handler) withOtherSettings(c *call, s client.ClusterSettings, in client.ClusterSettingsEdit) (client.ClusterSettings, error) {
 	setting := h.plane.Edit().NameServers
 	if in.NameServers != nil {
 		if err := setting.Set(c.r.Context(), c.principal, *in.NameServers); err != nil {
@@ -198,30 +197,30 @@ func (h *Handler) retentionSetting(c *call, to *string) (string, error) {
 // settingsAttempts limits the attempts of an unconditional write that conflicts with another write.
 const settingsAttempts = 3
 
-func (h *Handler) putClusterSettings(c *call, in ClusterSettingsEdit) (ClusterSettings, error) {
+func (h *Handler) putClusterSettings(c *call, in client.ClusterSettingsEdit) (client.ClusterSettings, error) {
 	ctx := c.r.Context()
-	s := control.ClusterSettingsEdit{
-		Rollout: (*control.RolloutMode)(in.Rollout), ConfirmWindow: (*time.Duration)(in.ConfirmWindow), Deadline: (*time.Duration)(in.Deadline),
+	s := rollout.ClusterSettingsEdit{
+		Rollout: (*rollout.RolloutMode)(in.Rollout), ConfirmWindow: (*time.Duration)(in.ConfirmWindow), Deadline: (*time.Duration)(in.Deadline),
 		Soak: (*time.Duration)(in.Soak), Margin: hundredths(in.Margin), Revision: c.condition.revision, Policy: in.PolicyEdit,
 	}
 	if v := in.VerifyZones; v != nil && *v != "" && *v != "on" && *v != "off" {
-		return ClusterSettings{}, model.Malformed("", "verify_zones", "verify_zones_invalid", "invalid verify_zones %.140q: want on or off", *v)
+		return client.ClusterSettings{}, model.Malformed("", "verify_zones", "verify_zones_invalid", "invalid verify_zones %.140q: want on or off", *v)
 	}
 	// An invalid value must not leave the other settings changed.
 	if _, err := edit.ParseNameServers(model.Given(in.NameServers, "")); err != nil {
-		return ClusterSettings{}, model.Malformed("", "name_servers", "name_servers_invalid", "%v", err)
+		return client.ClusterSettings{}, model.Malformed("", "name_servers", "name_servers_invalid", "%v", err)
 	}
 	if _, err := history.ParseRetention(model.Given(in.Retention, "off")); err != nil {
-		return ClusterSettings{}, err
+		return client.ClusterSettings{}, err
 	}
 	if _, err := rollout.ParseHarmAction(model.Given(in.OnBakeHarm, "")); err != nil {
-		return ClusterSettings{}, err
+		return client.ClusterSettings{}, err
 	}
 	for attempt := 1; ; attempt++ {
 		if !c.condition.given() {
 			have, err := h.plane.Rollout().Settings.ClusterSettings(ctx, c.principal)
 			if err != nil {
-				return ClusterSettings{}, err
+				return client.ClusterSettings{}, err
 			}
 			s.Revision = have.Revision
 		}
@@ -230,19 +229,19 @@ func (h *Handler) putClusterSettings(c *call, in ClusterSettingsEdit) (ClusterSe
 		case err == nil:
 			c.setRevision(out.Revision)
 			return h.withOtherSettings(c, clusterSettingsOf(out), in)
-		case c.condition.given(), !errors.Is(err, control.ErrConflict), attempt == settingsAttempts:
-			return ClusterSettings{}, err
+		case c.condition.given(), !errors.Is(err, model.ErrConflict), attempt == settingsAttempts:
+			return client.ClusterSettings{}, err
 		}
 	}
 }
 
 // rolloutRequest converts API rollout options to the control package's type.
-func rolloutRequest(o *RolloutOptions) *control.RolloutRequest {
+func rolloutRequest(o *client.RolloutOptions) *rollout.RolloutRequest {
 	if o == nil {
 		return nil
 	}
-	r := &control.RolloutRequest{
-		Mode: control.RolloutMode(o.Mode), ConfirmWindow: (*time.Duration)(o.ConfirmWindow), Deadline: (*time.Duration)(o.Deadline),
+	r := &rollout.RolloutRequest{
+		Mode: rollout.RolloutMode(o.Mode), ConfirmWindow: (*time.Duration)(o.ConfirmWindow), Deadline: (*time.Duration)(o.Deadline),
 		Soak: (*time.Duration)(o.Soak), Margin: hundredths(o.Margin), Trial: o.TrialEdit, AcceptImpact: o.AcceptImpact, Override: o.Override,
 	}
 	return r
@@ -256,15 +255,15 @@ func hundredths(p *zone.Percent) *int {
 	return new(int(*p))
 }
 
-func clusterSettingsOf(s control.ClusterSettings) ClusterSettings {
-	return ClusterSettings{
-		Rollout: string(s.Rollout), ConfirmWindow: Duration(s.ConfirmWindow), Deadline: Duration(s.Deadline), Soak: Duration(s.Soak),
+func clusterSettingsOf(s rollout.ClusterSettings) client.ClusterSettings {
+	return client.ClusterSettings{
+		Rollout: string(s.Rollout), ConfirmWindow: client.Duration(s.ConfirmWindow), Deadline: client.Duration(s.Deadline), Soak: client.Duration(s.Soak),
 		Margin: zone.Percent(s.Margin), Policy: s.Policy,
 	}
 }
 
 // rolloutPointer converts r to its API form. It returns nil if r is nil.
-func rolloutPointer(r *control.Rollout) *Rollout {
+func rolloutPointer(r *rollout.Rollout) *client.Rollout {
 	if r == nil {
 		return nil
 	}
@@ -272,11 +271,11 @@ func rolloutPointer(r *control.Rollout) *Rollout {
 	return &out
 }
 
-func rolloutOf(r control.Rollout) Rollout {
-	out := Rollout{
+func rolloutOf(r rollout.Rollout) client.Rollout {
+	out := client.Rollout{
 		ID: string(r.ID), Generation: r.Generation, Version: r.Version, State: string(r.State), Open: r.Open(), OnTrial: r.OnTrial(),
 		Kind: string(r.Kind), ContentHash: r.ContentHash, Message: r.Message, ProposedBy: r.By, EpochSize: r.EpochSize,
-		ConfirmWindow: Duration(r.Window), Soak: Duration(r.Soak), Margin: zone.Percent(r.Margin),
+		ConfirmWindow: client.Duration(r.Window), Soak: client.Duration(r.Soak), Margin: zone.Percent(r.Margin),
 		ProposedAt: r.ProposedAt.UTC(), Deadline: r.Deadline.UTC(), CommittedAt: utc(r.CommittedAt), ConfirmDeadline: utc(r.ConfirmDeadline),
 		DecidedAt: utc(r.DecidedAt), DecidedBy: r.DecidedBy, Reason: r.Reason,
 		WaitingFor: r.WaitingFor, Now: utc(r.Now), Seen: r.Seen, TrialSettings: r.Trial, StageCount: len(r.Stages.Members),
@@ -296,14 +295,14 @@ func rolloutOf(r control.Rollout) Rollout {
 	return out
 }
 
-func rolloutMember(r control.Rollout, m control.RolloutMember) RolloutMember {
+func rolloutMember(r rollout.Rollout, m rollout.RolloutMember) client.RolloutMember {
 	b := m.Ballot
 	at := r.Now // measure health report age by the store's clock
 	if !r.Open() {
 		at = r.DecidedAt
 	}
 	fresh := at.Sub(b.RenewedAt).Abs() <= r.EvidenceTTL
-	return RolloutMember{
+	return client.RolloutMember{
 		ID: string(m.Member), Name: m.Name, Vote: string(b.Vote), Reason: b.Reason, VotedAt: utc(b.VotedAt), BuildDigest: b.BuildDigest,
 		Restarted: m.Restarted, Converged: b.Vote == barrier.Acked && !b.ConvergedSince.IsZero() && b.Withdrawn == "" && !m.Restarted && fresh,
 		ConvergedSince: utc(b.ConvergedSince), RenewedAt: utc(b.RenewedAt), Detail: b.Detail, Withdrawn: b.Withdrawn, WithdrawnAt: utc(b.WithdrawnAt),
@@ -327,7 +326,7 @@ func (c *call) seconds(name string, most time.Duration) (time.Duration, error) {
 	}
 	n, err := strconv.ParseUint(v, 10, 16)
 	if err != nil || time.Duration(n)*time.Second > most || strconv.FormatUint(n, 10) != v {
-		return 0, badQuery([]Problem{{
+		return 0, badQuery([]client.Problem{{
 			Object: "parameter " + name, Code: "bad_parameter", Message: fmt.Sprintf("%q is not a number of seconds from 0 to %d", clip(v), most/time.Second),
 		}})
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/remote"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
@@ -43,7 +44,7 @@ const candidatePath = "/v1/node/candidate"
 func (h *Handler) candidate(c *call) error {
 	digest, ok := c.args["digest"]
 	if !ok {
-		return badQuery([]Problem{{Object: "parameter digest", Code: "missing_parameter", Message: "the digest of the proposed snapshot is required"}})
+		return badQuery([]client.Problem{{Object: "parameter digest", Code: "missing_parameter", Message: "the digest of the proposed snapshot is required"}})
 	}
 	got, err := h.plane.Fleet().Delivery.CandidateFor(c.r.Context(), c.principal, digest)
 	if err != nil {

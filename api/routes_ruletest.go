@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/config/ruletest"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -36,7 +36,7 @@ func (h *Handler) ruleTestRoutes() []*route {
 			limit: maxRuleTestBody, summary: "Simulate a request against the zone's saved rules",
 		}, func(c *call, in client.RuleTestRequest) (*client.RuleTestResult, error) {
 			if !running.enter(c.principal) {
-				return nil, control.ErrBusy
+				return nil, model.ErrBusy
 			}
 			defer running.leave(c.principal)
 			ctx, cancel := context.WithTimeout(c.r.Context(), ruleTestTimeout)
@@ -54,18 +54,18 @@ func (h *Handler) ruleTestRoutes() []*route {
 	}
 }
 
-// ruleTestProblems converts invalid to a *control.ProblemsError, with one problem for each line of
+// ruleTestProblems converts invalid to a *model.ProblemsError, with one problem for each line of
 // its message.
 func ruleTestProblems(name zone.Name, invalid *ruletest.InputError) error {
-	all := new(control.ProblemsError)
+	all := new(model.ProblemsError)
 	for line := range strings.SplitSeq(invalid.Error(), "\n") {
-		all.Problems = append(all.Problems, control.Problem{Zone: name.String(), Code: invalid.Code, Message: line})
+		all.Problems = append(all.Problems, model.Problem{Zone: name.String(), Code: invalid.Code, Message: line})
 	}
 	return all
 }
 
 // savedRules reads the parts of a zone that a simulation needs, with p's permissions.
-func (h *Handler) savedRules(ctx context.Context, p control.Principal, ref string) (*zone.Zone, error) {
+func (h *Handler) savedRules(ctx context.Context, p model.Principal, ref string) (*zone.Zone, error) {
 	row, err := h.plane.Edit().Zones.Zone(ctx, p, ref)
 	if err != nil {
 		return nil, err
@@ -102,15 +102,15 @@ func (h *Handler) savedRules(ctx context.Context, p control.Principal, ref strin
 
 // addSavedHosts adds the saved load balancers, TLS hosts and records to z. It reads unproxied records too,
 // because any record at a name stops a proxied wildcard from matching that name.
-func (h *Handler) addSavedHosts(ctx context.Context, p control.Principal, z *zone.Zone) (err error) {
+func (h *Handler) addSavedHosts(ctx context.Context, p model.Principal, z *zone.Zone) (err error) {
 	if z.LoadBalancers, err = savedByHost(ctx, h, p, z.ID, kinds.LoadBalancer); err != nil {
 		return err
 	}
 	if z.TLSHosts, err = savedByHost(ctx, h, p, z.ID, kinds.TLSHost); err != nil {
 		return err
 	}
-	for page := (control.Page{Limit: control.MaxPage}); ; {
-		records, err := h.plane.Edit().Records.ListRecords(ctx, p, string(z.ID), control.RecordQuery{}, page)
+	for page := (model.Page{Limit: model.MaxPage}); ; {
+		records, err := h.plane.Edit().Records.ListRecords(ctx, p, string(z.ID), edit.RecordQuery{}, page)
 		for _, row := range records.Items {
 			z.Records = append(z.Records, row.Record)
 		}
@@ -121,7 +121,7 @@ func (h *Handler) addSavedHosts(ctx context.Context, p control.Principal, z *zon
 }
 
 // savedByHost returns a zone's objects of a kind that is named by host.
-func savedByHost[T any](ctx context.Context, h *Handler, p control.Principal, id zone.ID, kind kinds.Of[T]) (map[zone.Name]T, error) {
+func savedByHost[T any](ctx context.Context, h *Handler, p model.Principal, id zone.ID, kind kinds.Of[T]) (map[zone.Name]T, error) {
 	objects, err := edit.ObjectsOf(h.plane.Edit().Zones, kind).List(ctx, p, string(id))
 	byHost := make(map[zone.Name]T, len(objects))
 	for i := 0; i < len(objects) && err == nil; i++ {

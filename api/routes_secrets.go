@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 func (h *Handler) secretRoutes() []*route {
@@ -13,9 +13,9 @@ func (h *Handler) secretRoutes() []*route {
 	return []*route{
 		read(route{
 			pattern: base, access: forUsers, role: "viewer", scope: scopeRead, summary: "List the names of a function's secrets",
-		}, func(c *call) (Page[client.Secret], error) {
+		}, func(c *call) (client.Page[client.Secret], error) {
 			names, err := secrets.Names(c.r.Context(), c.principal, c.param("zone"), c.param("name"))
-			return pageOf(control.Listing[string]{Items: names}, func(name string) client.Secret { return client.Secret{Name: name} }), err
+			return pageOf(model.Listing[string]{Items: names}, func(name string) client.Secret { return client.Secret{Name: name} }), err
 		}),
 		write(route{
 			method: http.MethodPut, pattern: base + "/{variable}", access: forUsers, role: "editor", scope: scopeEdit,

@@ -6,7 +6,6 @@ import (
 	"net/http"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/control"
 	accounts "github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
@@ -44,11 +43,11 @@ func (h *Handler) signInRoutes() []*route {
 }
 
 // linkIssuer is Links.ForUser or Links.ForMember.
-type linkIssuer func(context.Context, control.Principal, string, accounts.Via) (accounts.NewLink, error)
+type linkIssuer func(context.Context, model.Principal, string, accounts.Via) (accounts.NewLink, error)
 
 func (h *Handler) signInLink(issue linkIssuer, via accounts.Via) func(*call) (client.ConsoleLink, error) {
 	return func(c *call) (none client.ConsoleLink, _ error) {
-		if err := model.Require(c.principal, control.RoleAdmin); err != nil && !c.principal.Operator {
+		if err := model.Require(c.principal, model.RoleAdmin); err != nil && !c.principal.Operator {
 			return none, err
 		}
 		if h.signInURL == "" {
@@ -56,7 +55,7 @@ func (h *Handler) signInLink(issue linkIssuer, via accounts.Via) func(*call) (cl
 		}
 		link, err := issue(c.r.Context(), c.principal, c.param("email"), via)
 		if errors.Is(err, accounts.ErrAccessElsewhere) {
-			return none, &Error{
+			return none, &client.Error{
 				Type: "about:blank", Status: http.StatusForbidden, Code: "access_elsewhere",
 				Detail: "The user has access outside this workspace, so only an operator can create a sign-in link for them.",
 			}
@@ -66,7 +65,7 @@ func (h *Handler) signInLink(issue linkIssuer, via accounts.Via) func(*call) (cl
 }
 
 func consoleDisabled() error {
-	return &Error{
+	return &client.Error{
 		Type: "about:blank", Status: http.StatusConflict, Code: "console_disabled",
 		Detail: "The web console is turned off; unset GUARDYN_CONSOLE on the control plane.",
 	}

@@ -40,10 +40,10 @@ func (h *Handler) siteRoutes() []*route {
 		read(route{
 			pattern: "/v1/sites", access: forUsers, role: "viewer", scope: scopeRead, query: []string{"zone", "limit", "cursor"},
 			summary: "List sites by zone and host. A page that has next may be short or empty",
-		}, func(c *call) (Page[client.SavedSite], error) {
+		}, func(c *call) (client.Page[client.SavedSite], error) {
 			p, err := c.page()
 			if err != nil {
-				return Page[client.SavedSite]{}, err
+				return client.Page[client.SavedSite]{}, err
 			}
 			l, err := sites.List(c.r.Context(), c.principal, c.args["zone"], p)
 			return pageOf(l, keep), err

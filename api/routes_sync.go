@@ -12,7 +12,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
@@ -51,7 +51,7 @@ func (h *Handler) syncRoutes() []*route {
 	build := func(pattern, role, summary string, scope tokenScope, dryRun bool) *route {
 		return &route{
 			method: http.MethodPost, pattern: pattern, access: forUsers, role: role, scope: scope, summary: summary,
-			in: reflect.TypeFor[SyncRequest](), out: reflect.TypeFor[SyncResult](),
+			in: reflect.TypeFor[client.SyncRequest](), out: reflect.TypeFor[client.SyncResult](),
 			status: http.StatusOK, limit: maxSyncBody, slow: true,
 			serve: func(c *call) error { return syncMemoryError(s.serve(c, dryRun)) },
 		}
@@ -70,7 +70,7 @@ func (s *syncHandler) serve(c *call, dryRun bool) error {
 	if c.r.ContentLength > limit {
 		limit = min(c.r.ContentLength, maxSyncBody)
 	}
-	var in SyncRequest
+	var in client.SyncRequest
 	reserved := memory.Process().Reserve(c.principal.Workspace)
 	defer reserved.Release()
 	if err := c.readSync(&in, limit, reserved); err != nil {
@@ -99,7 +99,7 @@ func (s *syncHandler) serve(c *call, dryRun bool) error {
 	return nil
 }
 
-func (s *syncHandler) sync(ctx context.Context, p control.Principal, wanted []*gitops.Zone, o gitops.Options, in SyncRequest) (out SyncResult, err error) {
+func (s *syncHandler) sync(ctx context.Context, p model.Principal, wanted []*gitops.Zone, o gitops.Options, in client.SyncRequest) (out client.SyncResult, err error) {
 	var res filesync.Result
 	consents := in.Override != "" || len(in.Accept) > 0
 	hasPublishOptions := consents || in.Message != "" || in.Alone
@@ -141,7 +141,7 @@ func (s *syncHandler) sync(ctx context.Context, p control.Principal, wanted []*g
 }
 
 // addSyncObjects adds the values of the edited objects, as far as the limit allows.
-func addSyncObjects(zones []SyncZone, plan *gitops.Plan) {
+func addSyncObjects(zones []client.SyncZone, plan *gitops.Plan) {
 	size := 0
 	for i, d := range plan.Zones {
 		if size > maxSyncObjects {
@@ -155,7 +155,7 @@ func addSyncObjects(zones []SyncZone, plan *gitops.Plan) {
 }
 
 // begin calls Options.OnSync. The result may be called more than once.
-func (s *syncHandler) begin(files []SyncFile) (done func()) {
+func (s *syncHandler) begin(files []client.SyncFile) (done func()) {
 	if s.onSync == nil {
 		return func() {}
 	}
@@ -168,9 +168,9 @@ func (s *syncHandler) begin(files []SyncFile) (done func()) {
 
 // limitSyncFiles stops decoding at the first file over the limit.
 func limitSyncFiles() json.Options {
-	type plainFile SyncFile
+	type plainFile client.SyncFile
 	n := 0
-	return json.WithUnmarshalers(json.UnmarshalFromFunc(func(d *jsontext.Decoder, f *SyncFile) error {
+	return json.WithUnmarshalers(json.UnmarshalFromFunc(func(d *jsontext.Decoder, f *client.SyncFile) error {
 		if n++; n > gitops.MaxFiles {
 			return fmt.Errorf("more than %d files", gitops.MaxFiles)
 		}
@@ -179,7 +179,7 @@ func limitSyncFiles() json.Options {
 }
 
 // readSyncFiles parses the files. Each problem has its file's name as the object.
-func readSyncFiles(ctx context.Context, files []SyncFile, reserved *memory.Reservation) ([]*gitops.Zone, error) {
+func readSyncFiles(ctx context.Context, files []client.SyncFile, reserved *memory.Reservation) ([]*gitops.Zone, error) {
 	r := gitops.Reader{MaxProblems: maxSyncProblems, MaxExpansion: maxSyncExpansion, Reserved: reserved}
 	reject := func(file, format string, args ...any) {
 		r.Report(file, strictyaml.Problem{Message: fmt.Sprintf(format, args...)})
@@ -211,22 +211,22 @@ func readSyncFiles(ctx context.Context, files []SyncFile, reserved *memory.Reser
 	if problems == nil {
 		return zones, nil
 	}
-	err := &control.ProblemsError{}
+	err := &model.ProblemsError{}
 	for _, p := range problems {
-		err.Problems = append(err.Problems, control.Problem{Object: p.File, Line: p.Line, Code: "malformed", Message: p.Message})
+		err.Problems = append(err.Problems, model.Problem{Object: p.File, Line: p.Line, Code: "malformed", Message: p.Message})
 	}
 	return nil, err
 }
 
-func syncResultOf(plan *gitops.Plan, o gitops.Options) SyncResult {
-	out := SyncResult{Synced: !o.DryRun && len(plan.Zones) > 0, Ignored: plan.Ignored, Fingerprints: plan.Fingerprints()}
+func syncResultOf(plan *gitops.Plan, o gitops.Options) client.SyncResult {
+	out := client.SyncResult{Synced: !o.DryRun && len(plan.Zones) > 0, Ignored: plan.Ignored, Fingerprints: plan.Fingerprints()}
 	out.Warnings = problemsOf(model.ProblemsOf(plan.Warnings))
 	out.NeedPrune, out.NeedYesDelete = plan.Blocked(o)
 	for _, d := range plan.Zones {
-		z := SyncZone{Zone: d.Zone, Sign: d.Sign, Records: d.Records, Removed: d.Removed}
+		z := client.SyncZone{Zone: d.Zone, Sign: d.Sign, Records: d.Records, Removed: d.Removed}
 		z.Edits = slices.Grow(z.Edits, len(d.Edits))
 		for _, e := range d.Edits {
-			z.Edits = append(z.Edits, SyncEdit(e))
+			z.Edits = append(z.Edits, client.SyncEdit(e))
 		}
 		out.Zones = append(out.Zones, z)
 	}

@@ -21,7 +21,7 @@ func (h *Handler) timelineRoutes() []*route {
 	}
 }
 
-func (h *Handler) timeline(c *call) (none Page[client.TimelineEntry], _ error) {
+func (h *Handler) timeline(c *call) (none client.Page[client.TimelineEntry], _ error) {
 	page, err := c.page()
 	if err != nil {
 		return none, err
@@ -35,7 +35,7 @@ func (h *Handler) timeline(c *call) (none Page[client.TimelineEntry], _ error) {
 		if err != nil {
 			return none, err
 		}
-		return Page[client.TimelineEntry]{Items: []client.TimelineEntry{timelineEntryOf(e)}}, nil
+		return client.Page[client.TimelineEntry]{Items: []client.TimelineEntry{timelineEntryOf(e)}}, nil
 	}
 	accepted, err := c.flag("accepted")
 	if err != nil {

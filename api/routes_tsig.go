@@ -5,7 +5,6 @@ import (
 	"net/http"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/authority"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
@@ -20,9 +19,9 @@ func (h *Handler) tsigRoutes() []*route {
 		read(route{
 			pattern: "/v1/zones/{zone}/tsig-keys", access: forUsers, role: "viewer", scope: scopeRead,
 			summary: "List the zone's TSIG keys",
-		}, func(c *call) (Page[client.TSIGKey], error) {
+		}, func(c *call) (client.Page[client.TSIGKey], error) {
 			all, err := keys.List(c.r.Context(), c.principal, c.param("zone"))
-			return pageOf(control.Listing[zonedns.AccessKey]{Items: all}, tsigKeyOf), err
+			return pageOf(model.Listing[zonedns.AccessKey]{Items: all}, tsigKeyOf), err
 		}),
 		write(route{
 			method: http.MethodPost, pattern: "/v1/zones/{zone}/tsig-keys", access: forUsers, role: "editor", scope: scopeEdit, status: http.StatusCreated,

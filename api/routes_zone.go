@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 func (h *Handler) zoneRoutes() []*route {
@@ -17,10 +18,10 @@ func (h *Handler) zoneRoutes() []*route {
 		read(route{
 			pattern: "/v1/zones", access: forUsers, role: "viewer", scope: scopeRead, query: []string{"limit", "cursor"},
 			summary: "List the workspace's zones by name",
-		}, func(c *call) (Page[Zone], error) {
+		}, func(c *call) (client.Page[client.Zone], error) {
 			p, err := c.page()
 			if err != nil {
-				return Page[Zone]{}, err
+				return client.Page[client.Zone]{}, err
 			}
 			l, err := h.plane.Edit().Zones.ListZones(c.r.Context(), c.principal, p)
 			return pageOf(l, zoneOf), err
@@ -28,13 +29,13 @@ func (h *Handler) zoneRoutes() []*route {
 		write(route{
 			method: http.MethodPost, pattern: "/v1/zones", access: forUsers, role: "editor", scope: scopeEdit, status: http.StatusCreated,
 			summary: "Create an empty zone",
-		}, func(c *call, in NewZone) (Zone, error) {
+		}, func(c *call, in client.NewZone) (client.Zone, error) {
 			z, err := h.plane.Edit().Zones.CreateZone(c.r.Context(), c.principal, in.Name)
 			return zoneOf(z), err
 		}),
 		read(route{
 			pattern: "/v1/zones/{zone}", access: forUsers, role: "viewer", scope: scopeRead, summary: "Return a zone",
-		}, func(c *call) (Zone, error) {
+		}, func(c *call) (client.Zone, error) {
 			z, err := h.plane.Edit().Zones.Zone(c.r.Context(), c.principal, c.param("zone"))
 			if err == nil {
 				c.setRevision(z.Revision)
@@ -53,8 +54,8 @@ func (h *Handler) zoneRoutes() []*route {
 		write(route{
 			method: http.MethodPost, pattern: "/v1/zones/{zone}/records", access: forUsers, role: "editor", scope: scopeEditRecords,
 			status: http.StatusCreated, summary: "Add a record",
-		}, func(c *call, in RecordEdit) (Record, error) {
-			r, err := h.plane.Edit().Records.AddRecord(c.r.Context(), c.principal, c.param("zone"), control.RecordInput(in))
+		}, func(c *call, in client.RecordEdit) (client.Record, error) {
+			r, err := h.plane.Edit().Records.AddRecord(c.r.Context(), c.principal, c.param("zone"), edit.RecordInput(in))
 			return c.taggedRecord(r, err)
 		}),
 		{
@@ -72,18 +73,18 @@ func (h *Handler) zoneRoutes() []*route {
 	}
 }
 
-func (h *Handler) listRecords(c *call) (Page[Record], error) {
+func (h *Handler) listRecords(c *call) (client.Page[client.Record], error) {
 	p, err := c.page()
 	if err != nil {
-		return Page[Record]{}, err
+		return client.Page[client.Record]{}, err
 	}
-	q := control.RecordQuery{Name: c.args["name"], Type: c.args["type"], Search: c.args["search"]}
+	q := edit.RecordQuery{Name: c.args["name"], Type: c.args["type"], Search: c.args["search"]}
 	l, err := h.plane.Edit().Records.ListRecords(c.r.Context(), c.principal, c.param("zone"), q, p)
 	if err != nil {
-		return Page[Record]{}, err
+		return client.Page[client.Record]{}, err
 	}
 	writers, err := h.plane.Edit().Records.Writers(c.r.Context(), c.principal, c.param("zone"), l.Items)
-	return pageOf(l, func(row control.RecordRow) Record {
+	return pageOf(l, func(row model.RecordRow) client.Record {
 		r := recordOf(row)
 		r.TSIGKey = writers.Of(row.Record)
 		return r
@@ -91,7 +92,7 @@ func (h *Handler) listRecords(c *call) (Page[Record], error) {
 }
 
 func (h *Handler) importZone(c *call) error {
-	o := control.ImportOptions{IfRevision: c.condition.revision, IfFingerprint: c.args["if_fingerprint"]}
+	o := edit.ImportOptions{IfRevision: c.condition.revision, IfFingerprint: c.args["if_fingerprint"]}
 	for name, flag := range map[string]*bool{"replace": &o.Replace, "dry_run": &o.DryRun, "strict": &o.Strict, "create": &o.Create} {
 		var err error
 		if *flag, err = c.flag(name); err != nil {
@@ -116,7 +117,7 @@ func (h *Handler) importZone(c *call) error {
 		return err
 	}
 	out := client.ImportReport{
-		ImportResult: ImportResult(res.ImportResult), Revision: res.Revision, Notes: res.Notes,
+		ImportResult: client.ImportResult(res.ImportResult), Revision: res.Revision, Notes: res.Notes,
 		Warnings: problemsOf(res.Warnings), Problems: problemsOf(res.Problems),
 		EditsOmitted: res.EditsOmitted, MassRemoval: res.MassRemoval, Fingerprint: res.Fingerprint,
 	}
@@ -192,14 +193,14 @@ func (w *exportWriter) close() error {
 	return nil
 }
 
-func zoneOf(z control.ZoneRow) Zone {
-	return Zone{
+func zoneOf(z model.ZoneRow) client.Zone {
+	return client.Zone{
 		ID: string(z.ID), Name: z.Name.String(), Revision: z.Revision, Records: z.Records, CreatedAt: z.CreatedAt.UTC(),
 	}
 }
 
-func recordOf(r control.RecordRow) Record {
-	return Record{
+func recordOf(r model.RecordRow) client.Record {
+	return client.Record{
 		ID: r.ID, Name: r.Name.String(), Type: r.Type.String(), Content: r.Content,
 		TTL: r.EffectiveTTL(), Proxied: r.Proxied, ZeroTTL: r.ZeroTTL,
 	}

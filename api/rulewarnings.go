@@ -3,11 +3,12 @@ package api
 import (
 	"errors"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/config/rulecheck"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/syntax/expr"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -15,22 +16,22 @@ import (
 // maxSyncWarnings limits the warnings in the result of a sync.
 const maxSyncWarnings = 1000
 
-func ruleWarning(name zone.Name, f rulecheck.Finding) Problem {
-	return Problem{Zone: name.String(), Object: f.Object(), Code: f.Code, Message: f.Message, Cause: f.Cause}
+func ruleWarning(name zone.Name, f rulecheck.Finding) client.Problem {
+	return client.Problem{Zone: name.String(), Object: f.Object(), Code: f.Code, Message: f.Message, Cause: f.Cause}
 }
 
 // uncheckedRules replaces an error that occurs after saving, which must not fail the request.
-var uncheckedRules = Problem{Code: rulecheck.NotChecked, Message: uncheckedCause + "; run gdn status", Cause: uncheckedCause}
+var uncheckedRules = client.Problem{Code: rulecheck.NotChecked, Message: uncheckedCause + "; run gdn status", Cause: uncheckedCause}
 
 const uncheckedCause = "could not check whether the rules can match"
 
 // withRuleWarnings returns saved with warnings about its rules and about the rules that its
 // rewrites keep from matching. Unlike a plan, it works while the zone has other problems.
-func (h *Handler) withRuleWarnings(c *call, phase string, saved Ruleset) Ruleset {
+func (h *Handler) withRuleWarnings(c *call, phase string, saved client.Ruleset) client.Ruleset {
 	compile := rulecheck.Cached()
 	z, err := h.rulesToCheck(c, compile)
 	if err != nil {
-		saved.Warnings = []Problem{uncheckedRules}
+		saved.Warnings = []client.Problem{uncheckedRules}
 		return saved
 	}
 	for _, f := range rulecheck.Check(z, compile) {
@@ -73,7 +74,7 @@ func (h *Handler) rulesToCheck(c *call, compile rulecheck.Compile) (*zone.Zone, 
 			continue
 		}
 		list, err := edit.ObjectsOf(h.plane.Edit().Zones, kinds.List).Get(ctx, p, id, test.List)
-		if err != nil && !errors.Is(err, control.ErrNotFound) {
+		if err != nil && !errors.Is(err, model.ErrNotFound) {
 			return nil, err
 		}
 		z.Lists[test.List] = list.Value
@@ -82,7 +83,7 @@ func (h *Handler) rulesToCheck(c *call, compile rulecheck.Compile) (*zone.Zone, 
 }
 
 // syncWarnings returns the warnings about the rules of the zones that plan changes.
-func syncWarnings(wanted []*gitops.Zone, plan *gitops.Plan) (all []Problem) {
+func syncWarnings(wanted []*gitops.Zone, plan *gitops.Plan) (all []client.Problem) {
 	changed, compile := map[string]bool{}, rulecheck.Cached()
 	for _, d := range plan.Zones {
 		changed[d.Zone] = true

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -36,7 +36,7 @@ func TestOnlyAVerifiedVersionIsAdopted(t *testing.T) {
 	_ = node.Ack(ctx, nodeproto.Ack{
 		Version: 7, Epoch: 1, Generation: 7, ContentHash: lost.ContentHash, Activation: lost.Activation, Boot: string(bytes.Repeat([]byte("a"), 32)),
 	})
-	_, err := operator.Recover(ctx, api.RecoverRequest{BumpEpoch: true})
+	_, err := operator.Recover(ctx, client.RecoverRequest{BumpEpoch: true})
 	p.must(err)
 
 	otherKey, err := seal.GenerateSigningKey()
@@ -53,17 +53,17 @@ func TestOnlyAVerifiedVersionIsAdopted(t *testing.T) {
 		}),
 	} {
 		_ = node.SendBack(ctx, a)
-		if _, err := operator.Recover(ctx, api.RecoverRequest{Adopt: true}); codeOf(err) != "served_unknown" {
+		if _, err := operator.Recover(ctx, client.RecoverRequest{Adopt: true}); codeOf(err) != "served_unknown" {
 			t.Errorf("adopting after an offer of %s: %v", name, err)
 		}
 	}
 	// An older node never sends its version back.
-	if _, err := operator.Apply(ctx, api.ApplyRequest{}); codeOf(err) != "disruptive" {
+	if _, err := operator.Apply(ctx, client.ApplyRequest{}); codeOf(err) != "disruptive" {
 		t.Errorf("applying without knowing what nodes serve: %v", err)
 	}
 
 	p.must(node.SendBack(ctx, lost))
-	res, err := operator.Recover(ctx, api.RecoverRequest{Adopt: true})
+	res, err := operator.Recover(ctx, client.RecoverRequest{Adopt: true})
 	if p.must(err); res.Epoch != 2 || res.Version != 8 || res.Adopted.Version != 7 {
 		t.Errorf("got %+v", res)
 	}

@@ -16,7 +16,6 @@ import (
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/remote"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/ruletest"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
@@ -55,12 +54,12 @@ type Options struct {
 	Now func() time.Time
 	// Ready runs additional /readyz checks after the database check passes. It returns one Problem
 	// per failure.
-	Ready func(context.Context) []Problem
+	Ready func(context.Context) []client.Problem
 	// Draining signals shutdown. Once it is done, current and new long polls return without
 	// waiting.
 	Draining context.Context
 	// Rollouts is the rollout store served to cohort members under /v1/node/rollout/. It must be
-	// the store used by the control.Service. If nil, those routes are disabled. The handler does
+	// the store used by the control plane. If nil, those routes are disabled. The handler does
 	// not close it.
 	Rollouts barrier.Store
 	// SecretRecipient is the optional age public key that clients use to encrypt TLS private keys.
@@ -94,7 +93,7 @@ type Handler struct {
 	plane    *controlplane.Plane
 	log      *slog.Logger
 	now      func() time.Time
-	ready    func(context.Context) []Problem
+	ready    func(context.Context) []client.Problem
 	draining context.Context
 	routes   *router
 	metrics  *metrics
@@ -115,10 +114,10 @@ type Handler struct {
 	privateMetrics             bool
 }
 
-// NewHandler returns a handler that serves the API for svc.
-func NewHandler(svc *control.Service, o Options) (*Handler, error) {
+// NewHandler returns a handler that serves the API for plane.
+func NewHandler(plane *controlplane.Plane, o Options) (*Handler, error) {
 	h := &Handler{
-		plane: (*controlplane.Plane)(svc), log: o.Logger, now: o.Now, ready: o.Ready, draining: o.Draining,
+		plane: plane, log: o.Logger, now: o.Now, ready: o.Ready, draining: o.Draining,
 		routes: newRouter(), signInURL: o.SignInURL, recipient: o.SecretRecipient, simulate: o.SimulateRules, privateMetrics: o.PrivateMetrics,
 		onSync: o.OnSync, checkACME: o.CheckACME, lookupTXT: o.LookupTXT, strangers: o.SimulateStrangers,
 	}
@@ -256,14 +255,14 @@ func (h *Handler) run(c *call) {
 }
 
 // authenticate returns the principal for the request's bearer token.
-func (h *Handler) authenticate(r *http.Request) (control.Principal, error) {
+func (h *Handler) authenticate(r *http.Request) (model.Principal, error) {
 	token, ok := bearer(r.Header)
 	if !ok {
-		return control.Principal{}, control.ErrUnauthenticated
+		return model.Principal{}, model.ErrUnauthenticated
 	}
 	p, err := h.plane.Access().Auth.Authenticate(r.Context(), token)
 	if err != nil {
-		return control.Principal{}, h.explainRemoval(r, token, err)
+		return model.Principal{}, h.explainRemoval(r, token, err)
 	}
 	p.From = remoteHost(r.RemoteAddr)
 	return p, nil

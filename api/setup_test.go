@@ -8,7 +8,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
@@ -49,7 +48,7 @@ func TestAddSite(t *testing.T) {
 			}
 		})
 	}
-	_, err = p.client("operator").Apply(t.Context(), api.ApplyRequest{})
+	_, err = p.client("operator").Apply(t.Context(), client.ApplyRequest{})
 	p.must(err)
 }
 
@@ -77,7 +76,7 @@ func testAddSiteEnablesCompression(t *testing.T) {
 		if settings.Compression != tt.want || len(site.Warnings) != tt.warnings {
 			t.Errorf("%s: compression %t, warnings %v", tt.host, settings.Compression, site.Warnings)
 		}
-		_, err = p.client("operator").Apply(ctx, api.ApplyRequest{})
+		_, err = p.client("operator").Apply(ctx, client.ApplyRequest{})
 		p.must(err)
 	}
 }
@@ -89,7 +88,7 @@ func TestRejectedSiteSavesNothing(t *testing.T) {
 	_, err = p.sync("stranger", syncOf(syncB))
 	p.must(err)
 	p.approve("b.example")
-	token, err := p.client("admin").CreateToken(t.Context(), api.NewToken{
+	token, err := p.client("admin").CreateToken(t.Context(), client.NewToken{
 		Name: "scoped", Scope: &client.TokenScope{Actions: []string{"edit"}, Zones: []string{"c.example"}},
 	})
 	p.must(err)

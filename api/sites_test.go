@@ -11,7 +11,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
@@ -53,7 +52,7 @@ func testSiteDefaultsNeedUpgradedNodes(t *testing.T) {
 		if *c.Cache == tt.defaults || *c.Buffer != tt.defaults || c.HTTPSOnly || warned != (len(tt.features) == 1) {
 			t.Errorf("%s: cache %t, buffer %t, warnings %v", tt.host, *c.Cache, *c.Buffer, s.Warnings)
 		}
-		_, err = p.client("operator").Apply(ctx, api.ApplyRequest{})
+		_, err = p.client("operator").Apply(ctx, client.ApplyRequest{})
 		p.must(err)
 	}
 }
@@ -88,7 +87,7 @@ func TestSitePreconditions(t *testing.T) {
 		return client.SiteWriteOptions{WriteOptions: client.WriteOptions{IfRevision: revision, IfAbsent: revision == 0}}
 	}
 	first := p.putSite("editor", host, config).Saved.Revision
-	_, err := editor.AddRecord(ctx, "example.com", api.RecordEdit{Name: "@", Type: "A", Content: "192.0.2.9"})
+	_, err := editor.AddRecord(ctx, "example.com", client.RecordEdit{Name: "@", Type: "A", Content: "192.0.2.9"})
 	p.must(err)
 	config.HTTPSOnly = true
 	second, err := editor.PutSite(ctx, host, config, at(first))

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
@@ -82,9 +82,9 @@ func testSlowClients(t *testing.T) {
 }
 
 func TestHealthAndMetrics(t *testing.T) {
-	reasons := make(chan []api.Problem, 1)
+	reasons := make(chan []client.Problem, 1)
 	p := newPlane(t, func(c *planeConfig) {
-		c.ready = func(context.Context) []api.Problem {
+		c.ready = func(context.Context) []client.Problem {
 			select {
 			case r := <-reasons:
 				return r
@@ -99,7 +99,7 @@ func TestHealthAndMetrics(t *testing.T) {
 	if a := p.request("anonymous", "GET", "/readyz", ""); a.status != 200 || a.body != "ready\n" {
 		t.Errorf("readyz %s", a.wire)
 	}
-	reasons <- []api.Problem{{Object: "live artefact", Code: "signing_key_mismatch", Message: "it does not open"}}
+	reasons <- []client.Problem{{Object: "live artefact", Code: "signing_key_mismatch", Message: "it does not open"}}
 	if a := p.request("anonymous", "GET", "/readyz", ""); a.status != 503 || !strings.Contains(a.body, "signing_key_mismatch") {
 		t.Errorf("not ready: %s", a.wire)
 	}

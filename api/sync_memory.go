@@ -7,7 +7,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/api/client"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 )
 
@@ -19,7 +20,7 @@ const (
 )
 
 // readSync decodes a sync request, and reserves the memory for it as it arrives.
-func (c *call) readSync(in *SyncRequest, limit int64, reserved *memory.Reservation) error {
+func (c *call) readSync(in *client.SyncRequest, limit int64, reserved *memory.Reservation) error {
 	body, err := c.body(limit, "application/json")
 	if err != nil {
 		return err
@@ -42,7 +43,7 @@ func (c *call) readSync(in *SyncRequest, limit int64, reserved *memory.Reservati
 func syncMemoryError(err error) error {
 	if large, ok := errors.AsType[*memory.TooLargeError](err); ok {
 		message := "the sync is too large: " + large.Error() + "; sync fewer zones at a time, or give the server more memory"
-		return &control.ProblemsError{Problems: []control.Problem{{Code: "memory_exceeded", Message: message}}}
+		return &model.ProblemsError{Problems: []model.Problem{{Code: "memory_exceeded", Message: message}}}
 	}
 	if errors.Is(err, memory.ErrBusy) {
 		return memory.ErrBusy // without the decoder's wrapper, which would mean a malformed body

@@ -14,10 +14,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/guardyn-edge/guardyn/api"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 const (
@@ -28,15 +28,15 @@ const (
 )
 
 // syncOf returns a request that allows every removal.
-func syncOf(texts ...string) api.SyncRequest {
-	r := api.SyncRequest{Prune: true, YesDelete: true}
+func syncOf(texts ...string) client.SyncRequest {
+	r := client.SyncRequest{Prune: true, YesDelete: true}
 	for i, text := range texts {
-		r.Files = append(r.Files, api.SyncFile{Name: fmt.Sprintf("%d.yaml", i), YAML: text})
+		r.Files = append(r.Files, client.SyncFile{Name: fmt.Sprintf("%d.yaml", i), YAML: text})
 	}
 	return r
 }
 
-func (p *plane) sync(as string, r api.SyncRequest) (*api.SyncResult, error) {
+func (p *plane) sync(as string, r client.SyncRequest) (*client.SyncResult, error) {
 	return p.client(as).Sync(p.t.Context(), r)
 }
 
@@ -56,7 +56,7 @@ func (p *plane) unchanged(f func()) {
 	}
 }
 
-func (p *plane) syncFails(r api.SyncRequest, status int, code string) (e *api.Error) {
+func (p *plane) syncFails(r client.SyncRequest, status int, code string) (e *client.Error) {
 	p.t.Helper()
 	p.unchanged(func() {
 		_, err := p.sync("editor", r)
@@ -104,7 +104,7 @@ func syncAudit(t *testing.T, p *plane) {
 		`list.delete a.example old {"before":{"kind":"ip"}}`,
 		`zone.delete b.example {"zone_id":"` + b.ID + `"}`,
 	}
-	entries, err := p.store.ListAudit(t.Context(), "", control.Page{Limit: len(want)})
+	entries, err := p.store.ListAudit(t.Context(), "", model.Page{Limit: len(want)})
 	p.must(err)
 	var got []string
 	for _, e := range slices.Backward(entries) {
@@ -136,7 +136,7 @@ func syncGuards(_ *testing.T, p *plane) {
 	r := syncOf(editedA, syncB)
 	r.Prune = false
 	p.syncFails(r, 409, "prune_required")
-	for _, r := range []api.SyncRequest{syncOf(syncA), syncOf(syncA, "zone: b.example")} {
+	for _, r := range []client.SyncRequest{syncOf(syncA), syncOf(syncA, "zone: b.example")} {
 		r.YesDelete = false
 		p.syncFails(r, 409, "mass_removal")
 	}
@@ -150,7 +150,7 @@ func syncTenants(t *testing.T, p *plane) {
 		p.approve("z.example")
 		diff, err := p.client("stranger").SyncDiff(t.Context(), syncOf("zone: a.example", "zone: z.example"))
 		p.must(err)
-		if d := cmp.Diff([]api.SyncZone{{Zone: "a.example", Sign: "+"}}, diff.Zones); d != "" {
+		if d := cmp.Diff([]client.SyncZone{{Zone: "a.example", Sign: "+"}}, diff.Zones); d != "" {
 			t.Errorf("the diff reveals another workspace:\n%s", d)
 		}
 	})
@@ -164,7 +164,7 @@ func syncTenants(t *testing.T, p *plane) {
 func syncStale(t *testing.T, p *plane) {
 	ctx, c := t.Context(), p.client("editor")
 	r := syncOf(editedA)
-	for _, concurrent := range []api.SyncRequest{
+	for _, concurrent := range []client.SyncRequest{
 		syncOf(syncA, syncB+"lists: {theirs: {kind: ip}}"),        // edits a zone that r deletes
 		syncOf(syncA, syncB+"lists: {theirs: {kind: ip}}", syncC), // creates one
 	} {
@@ -177,14 +177,14 @@ func syncStale(t *testing.T, p *plane) {
 		r.Expected = nil
 	}
 	// The transaction checks again, for edits made after the server's comparison.
-	editor, err := p.svc.Authenticate(ctx, p.tokens["editor"])
+	editor, err := p.svc.Access().Auth.Authenticate(ctx, p.tokens["editor"])
 	p.must(err)
-	rows, err := p.store.ListZones(ctx, editor.Workspace, control.Page{Limit: 2})
+	rows, err := p.store.ListZones(ctx, editor.Workspace, model.Page{Limit: 2})
 	p.must(err)
 	rows[1].Revision--
 	p.unchanged(func() {
-		err := p.store.ChangeZones(ctx, editor.Workspace, []control.ZoneChange{{Zone: rows[0], Delete: true}, {Zone: rows[1], Delete: true}})
-		if !errors.Is(err, control.ErrConflict) {
+		err := p.store.ChangeZones(ctx, editor.Workspace, []model.ZoneChange{{Zone: rows[0], Delete: true}, {Zone: rows[1], Delete: true}})
+		if !errors.Is(err, model.ErrConflict) {
 			t.Errorf("got %v, want a conflict", err)
 		}
 	})
@@ -192,7 +192,7 @@ func syncStale(t *testing.T, p *plane) {
 
 func syncConcurrent(t *testing.T, p *plane) {
 	c := p.client("editor")
-	requests := make([]api.SyncRequest, 6)
+	requests := make([]client.SyncRequest, 6)
 	for i := range requests {
 		extra := fmt.Sprintf("cache_policy: {default_ttl: %dm}", i+11)
 		requests[i] = syncOf(syncA+extra, syncB+extra)
@@ -233,7 +233,7 @@ func syncInvalid(t *testing.T, p *plane) {
 	} {
 		r := syncOf(editedA, tt.text)
 		_, dry := p.client("viewer").SyncDiff(t.Context(), r)
-		for _, e := range []*api.Error{problem(t, dry), p.syncFails(r, 422, "problems")} {
+		for _, e := range []*client.Error{problem(t, dry), p.syncFails(r, 422, "problems")} {
 			if !strings.Contains(e.Error(), tt.want) {
 				t.Errorf("got %v, want %q", e, tt.want)
 			}
@@ -245,7 +245,7 @@ func TestSyncLimits(t *testing.T) {
 	p := newPlane(t)
 	const file = `{"name":"a","json":{"zone":"a.example"}}`
 	for _, tt := range []struct{ body, want string }{
-		{`{"files":[` + file + `]}` + strings.Repeat(" ", control.MaxImport), `"sign":"+"`},
+		{`{"files":[` + file + `]}` + strings.Repeat(" ", model.MaxImport), `"sign":"+"`},
 		{`{"files":[` + strings.Repeat("{},", gitops.MaxFiles) + file + `]}`, "more than 100000 files"},
 		{`{"files":[{"name":"a","yml":""}]}`, "unknown_member"},
 	} {
@@ -265,7 +265,7 @@ func TestStalledHugeSyncDoesNotBlockAnother(t *testing.T) {
 		p.must(err)
 		t.Cleanup(func() { conn.Close() })
 		fmt.Fprintf(conn, "POST /v1/sync HTTP/1.1\r\nHost: api\r\nAuthorization: Bearer %s\r\n"+
-			"Expect: 100-continue\r\nContent-Length: %d\r\n\r\n", p.tokens["editor"], control.MaxImport+1)
+			"Expect: 100-continue\r\nContent-Length: %d\r\n\r\n", p.tokens["editor"], model.MaxImport+1)
 		resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 		p.must(err)
 		if resp.StatusCode != want {

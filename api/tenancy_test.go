@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -13,25 +13,25 @@ import (
 func TestTenancy(t *testing.T) {
 	p := newPlane(t)
 	ctx, owner := t.Context(), p.client("admin")
-	z, err := owner.CreateZone(ctx, api.NewZone{Name: "acme.example"})
+	z, err := owner.CreateZone(ctx, client.NewZone{Name: "acme.example"})
 	p.must(err)
-	r, err := owner.AddRecord(ctx, "acme.example", api.RecordEdit{Name: "www", Type: "A", Content: "192.0.2.1"})
+	r, err := owner.AddRecord(ctx, "acme.example", client.RecordEdit{Name: "www", Type: "A", Content: "192.0.2.1"})
 	p.must(err)
-	_, _, err = owner.PutList(ctx, "acme.example", "office", zone.List{Kind: zone.ListIP}, api.WriteOptions{})
+	_, _, err = owner.PutList(ctx, "acme.example", "office", zone.List{Kind: zone.ListIP}, client.WriteOptions{})
 	p.must(err)
-	_, _, err = owner.PutPool(ctx, "acme.example", "web", zone.Pool{Origins: []zone.Origin{{Name: "a", Address: "192.0.2.1:80"}}}, api.WriteOptions{})
+	_, _, err = owner.PutPool(ctx, "acme.example", "web", zone.Pool{Origins: []zone.Origin{{Name: "a", Address: "192.0.2.1:80"}}}, client.WriteOptions{})
 	p.must(err)
-	mine, err := p.client("stranger").CreateZone(ctx, api.NewZone{Name: "other.example"})
+	mine, err := p.client("stranger").CreateZone(ctx, client.NewZone{Name: "other.example"})
 	p.must(err)
-	page, err := owner.Zones(ctx, api.PageOptions{})
+	page, err := owner.Zones(ctx, client.PageOptions{})
 	p.must(err)
 	if len(page.Items) != 1 {
 		t.Errorf("zones of Acme: %+v", page)
 	}
-	tokens, err := owner.Tokens(ctx, api.TokenOptions{})
+	tokens, err := owner.Tokens(ctx, client.TokenOptions{})
 	p.must(err)
 
-	purge, err := owner.Purge(ctx, "acme.example", api.NewPurge{Kind: "all"})
+	purge, err := owner.Purge(ctx, "acme.example", client.NewPurge{Kind: "all"})
 	p.must(err)
 
 	absentID := "018f0000-0000-7000-8000-000000000000"
@@ -81,12 +81,12 @@ func TestTenancy(t *testing.T) {
 	}
 	// A cursor of another workspace's listing shows nothing of it.
 	for i := range 3 {
-		_, err := owner.AddRecord(ctx, "acme.example", api.RecordEdit{Name: fmt.Sprintf("r%d", i), Type: "TXT", Content: "x"})
+		_, err := owner.AddRecord(ctx, "acme.example", client.RecordEdit{Name: fmt.Sprintf("r%d", i), Type: "TXT", Content: "x"})
 		p.must(err)
 	}
-	first, err := owner.Records(ctx, "acme.example", api.RecordFilter{}, api.PageOptions{Limit: 1})
+	first, err := owner.Records(ctx, "acme.example", client.RecordFilter{}, client.PageOptions{Limit: 1})
 	p.must(err)
-	l, err := p.client("stranger").Records(ctx, "other.example", api.RecordFilter{}, api.PageOptions{Cursor: first.Next})
+	l, err := p.client("stranger").Records(ctx, "other.example", client.RecordFilter{}, client.PageOptions{Cursor: first.Next})
 	if err == nil && len(l.Items) != 0 {
 		t.Errorf("a foreign cursor gave %+v", l)
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 // scopeRow returns the actions that admit a scoped token to a route of the authorisation matrix.
@@ -68,9 +68,9 @@ func TestScopedAuthorization(t *testing.T) {
 			}
 		}
 	}
-	principal, err := p.svc.Authenticate(t.Context(), p.tokens["scoped"])
+	principal, err := p.svc.Access().Auth.Authenticate(t.Context(), p.tokens["scoped"])
 	p.must(err)
-	if _, err := p.svc.ListTokens(t.Context(), principal, false, control.Page{}); !errors.Is(err, control.ErrOutOfScope) {
+	if _, err := p.svc.Access().Tokens.ListTokens(t.Context(), principal, false, model.Page{}); !errors.Is(err, model.ErrOutOfScope) {
 		t.Errorf("an operation that declares no action returned %v", err)
 	}
 }

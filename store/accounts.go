@@ -6,19 +6,14 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/text/plural"
-)
-
-var (
-	_ control.AccountStore     = (*DB)(nil)
-	_ control.AuditSearchStore = (*DB)(nil)
-	_ control.NodeTokenStore   = (*DB)(nil)
 )
 
 // writeDirectory is like write, but first locks the directory. Two administrators therefore cannot
 // remove each other concurrently.
-func (db *DB) writeDirectory(ctx context.Context, f func(querier) error, a ...control.AuditEntry) error {
+func (db *DB) writeDirectory(ctx context.Context, f func(querier) error, a ...model.AuditEntry) error {
 	return db.write(ctx, func(q querier) error {
 		if err := q.touchDirectory(ctx); err != nil {
 			return err
@@ -46,13 +41,13 @@ func (q querier) texts(ctx context.Context, query string, args ...any) (all []st
 func (q querier) execFound(ctx context.Context, statement string, args ...any) error {
 	n, err := q.exec(ctx, statement, args...)
 	if err == nil && n == 0 {
-		return control.ErrNotFound
+		return model.ErrNotFound
 	}
 	return err
 }
 
-// SetOperator implements control.AccountStore.
-func (db *DB) SetOperator(ctx context.Context, userID string, operator bool, a control.AuditEntry) error {
+// SetOperator implements access.Store.
+func (db *DB) SetOperator(ctx context.Context, userID string, operator bool, a model.AuditEntry) error {
 	return db.writeDirectory(ctx, func(q querier) error {
 		if operator {
 			return q.promote(ctx, userID)
@@ -68,7 +63,7 @@ func (q querier) promote(ctx context.Context, userID string) error {
 		return err
 	}
 	if n > 0 {
-		return &control.ProblemsError{Problems: []control.Problem{{
+		return &model.ProblemsError{Problems: []model.Problem{{
 			Code: "email_unverified",
 			Message: "the user signed in with an address that the identity provider has not verified; " +
 				"have the provider verify it, map one of their groups to operator, or delete the user and create them again",
@@ -89,13 +84,13 @@ func (q querier) setOperator(ctx context.Context, userID string, operator bool) 
 	}
 	n, err := q.countRows(ctx, `edge.app_user WHERE operator`)
 	if err == nil && n == 0 {
-		return fmt.Errorf("the account is %w as the only operator; make another user an operator first", control.ErrInUse)
+		return fmt.Errorf("the account is %w as the only operator; make another user an operator first", model.ErrInUse)
 	}
 	return err
 }
 
-// DeleteUser implements control.AccountStore.
-func (db *DB) DeleteUser(ctx context.Context, userID string, a control.AuditEntry) error {
+// DeleteUser implements access.Store.
+func (db *DB) DeleteUser(ctx context.Context, userID string, a model.AuditEntry) error {
 	return db.writeDirectory(ctx, func(q querier) error {
 		if err := q.setOperator(ctx, userID, false); err != nil {
 			return err
@@ -104,9 +99,9 @@ func (db *DB) DeleteUser(ctx context.Context, userID string, a control.AuditEntr
 	}, a)
 }
 
-// DeleteWorkspace implements control.AccountStore.
-func (db *DB) DeleteWorkspace(ctx context.Context, ws string, zones []control.ZoneChange, a control.AuditEntry) error {
-	var entries []control.AuditEntry
+// DeleteWorkspace implements access.Store.
+func (db *DB) DeleteWorkspace(ctx context.Context, ws string, zones []model.ZoneChange, a model.AuditEntry) error {
+	var entries []model.AuditEntry
 	for _, ch := range zones {
 		entries = append(entries, ch.Audit...)
 	}
@@ -122,7 +117,7 @@ func (db *DB) DeleteWorkspace(ctx context.Context, ws string, zones []control.Zo
 		}
 		err = q.execFound(ctx, `DELETE FROM edge.workspace WHERE id = $1`, ws)
 		if q.dialect.fault(err) == faultReference {
-			return fmt.Errorf("the workspace is %w: it has zones; delete them first, or pass --delete-zones", control.ErrInUse)
+			return fmt.Errorf("the workspace is %w: it has zones; delete them first, or pass --delete-zones", model.ErrInUse)
 		}
 		if err != nil {
 			return err
@@ -136,12 +131,12 @@ func (db *DB) DeleteWorkspace(ctx context.Context, ws string, zones []control.Zo
 	}, append(entries, a)...)
 }
 
-// DeletePlan implements control.AccountStore.
-func (db *DB) DeletePlan(ctx context.Context, name string, a control.AuditEntry) error {
+// DeletePlan implements access.Store.
+func (db *DB) DeletePlan(ctx context.Context, name string, a model.AuditEntry) error {
 	return db.write(ctx, func(q querier) error {
 		err := q.execFound(ctx, `DELETE FROM edge.plan WHERE name = $1`, name)
 		if q.dialect.fault(err) == faultReference {
-			return fmt.Errorf("plan %q is %w; move its workspaces to another plan first", name, control.ErrInUse)
+			return fmt.Errorf("plan %q is %w; move its workspaces to another plan first", name, model.ErrInUse)
 		}
 		return err
 	}, a)
@@ -149,7 +144,7 @@ func (db *DB) DeletePlan(ctx context.Context, name string, a control.AuditEntry)
 
 const zonesOfWorkspace = `edge.zone WHERE workspace_id = $1`
 
-// CountZones implements control.AccountStore.
+// CountZones implements access.Store.
 func (db *DB) CountZones(ctx context.Context, ws string) (int, error) {
 	return db.single().countRows(ctx, zonesOfWorkspace, ws)
 }
@@ -170,16 +165,16 @@ func (q querier) checkCeiling(ctx context.Context, from, ws, noun string, limit 
 	if err != nil || n <= limit {
 		return err
 	}
-	return &control.ProblemsError{Problems: []control.Problem{{
+	return &model.ProblemsError{Problems: []model.Problem{{
 		Code:    "ceiling_exceeded",
 		Message: fmt.Sprintf("the workspace can have at most %s; remove one or contact an operator", plural.Count(limit, noun)),
 	}}}
 }
 
-// WorkspaceMembers implements control.AccountStore.
-func (db *DB) WorkspaceMembers(ctx context.Context, ws string) (members []control.WorkspaceMember, err error) {
+// WorkspaceMembers implements access.Store.
+func (db *DB) WorkspaceMembers(ctx context.Context, ws string) (members []access.WorkspaceMember, err error) {
 	err = db.single().each(ctx, func(rows *sql.Rows) (err error) {
-		var m control.WorkspaceMember
+		var m access.WorkspaceMember
 		m.User, err = scanUser(func(to ...any) error { return rows.Scan(append(to, &m.Role)...) })
 		members = append(members, m)
 		return err
@@ -188,14 +183,14 @@ func (db *DB) WorkspaceMembers(ctx context.Context, ws string) (members []contro
 }
 
 // ensureUser returns the user with the address of u, inserting u if there is none.
-func (q querier) ensureUser(ctx context.Context, u control.User) (control.User, error) {
+func (q querier) ensureUser(ctx context.Context, u model.User) (model.User, error) {
 	return scanUser(q.row(ctx, `
 		INSERT INTO edge.app_user (id, email, operator, created_at) VALUES ($1, $2, false, $3)
 		ON CONFLICT (email) DO UPDATE SET email = excluded.email RETURNING `+userColumns, u.ID, u.Email, timeArg(u.CreatedAt)).Scan)
 }
 
-// PutWorkspaceMember implements control.AccountStore.
-func (db *DB) PutWorkspaceMember(ctx context.Context, ws string, u control.User, role control.Role, limit int, a control.AuditEntry) error {
+// PutWorkspaceMember implements access.Store.
+func (db *DB) PutWorkspaceMember(ctx context.Context, ws string, u model.User, role model.Role, limit int, a model.AuditEntry) error {
 	return db.writeDirectory(ctx, func(q querier) error {
 		u, err := q.ensureUser(ctx, u)
 		if err != nil {
@@ -215,7 +210,7 @@ const (
 )
 
 // putMember sets or removes a role within the rules for admins.
-func (q querier) putMember(ctx context.Context, ws, userID string, role control.Role, limit int, now time.Time) error {
+func (q querier) putMember(ctx context.Context, ws, userID string, role model.Role, limit int, now time.Time) error {
 	existing, err := q.countRows(ctx, members+` AND user_id = $2`, ws, userID)
 	if err != nil {
 		return err
@@ -223,7 +218,7 @@ func (q querier) putMember(ctx context.Context, ws, userID string, role control.
 	if role == "" {
 		err = q.removeMember(ctx, ws, userID, now)
 	} else {
-		err = q.upsertMembership(ctx, control.Membership{UserID: userID, Workspace: ws, Role: role})
+		err = q.upsertMembership(ctx, model.Membership{UserID: userID, Workspace: ws, Role: role})
 	}
 	if err != nil {
 		return err
@@ -233,7 +228,7 @@ func (q querier) putMember(ctx context.Context, ws, userID string, role control.
 	}
 	admins, err := q.countRows(ctx, members+` AND role = 'admin'`, ws)
 	if err == nil && admins == 0 {
-		return fmt.Errorf("the account is %w as the workspace's only admin; add another admin first", control.ErrInUse)
+		return fmt.Errorf("the account is %w as the workspace's only admin; add another admin first", model.ErrInUse)
 	}
 	return err
 }
@@ -252,8 +247,8 @@ func (q querier) removeMember(ctx context.Context, ws, userID string, now time.T
 	return q.endCredentialsWithoutAccess(ctx, userID)
 }
 
-// RecoverOperator implements control.AccountStore.
-func (db *DB) RecoverOperator(ctx context.Context, u control.User, t control.Token, a control.AuditEntry) error {
+// RecoverOperator implements access.RecoveryStore.
+func (db *DB) RecoverOperator(ctx context.Context, u model.User, t model.Token, a model.AuditEntry) error {
 	return db.writeDirectory(ctx, func(q querier) error {
 		u, err := q.ensureUser(ctx, u)
 		if err != nil {

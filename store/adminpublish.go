@@ -3,7 +3,7 @@ package store
 import (
 	"context"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 // adminPublish implements access.AdminStore.
@@ -14,7 +14,7 @@ func (s adminPublish) AdminPublish(ctx context.Context, ws string) (on bool, err
 	return on, during("read admin_publish of workspace "+ws, missing(err))
 }
 
-func (s adminPublish) SetAdminPublish(ctx context.Context, ws string, on bool, a control.AuditEntry) error {
+func (s adminPublish) SetAdminPublish(ctx context.Context, ws string, on bool, a model.AuditEntry) error {
 	return during("set admin_publish of workspace "+ws, s.db.writeDirectory(ctx, func(q querier) error {
 		return q.execFound(ctx, `UPDATE edge.workspace SET admin_publish = $1 WHERE id = $2`, on, ws)
 	}, a))

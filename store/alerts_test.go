@@ -5,9 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/alert"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 )
 
 func TestOnlyOneControlPlaneAdvancesTheLedger(t *testing.T) {
@@ -17,14 +18,14 @@ func TestOnlyOneControlPlaneAdvancesTheLedger(t *testing.T) {
 			alerts := controlplane.PrivateOf(db.Tables()).Alerts
 			save := func(name string, revision int64) error {
 				l := alert.Ledger{Entries: map[string]alert.Entry{name: {}}}
-				return alerts.SaveLedger(ctx, l, revision, []control.RolloutEvent{{ID: name, Timestamp: now}})
+				return alerts.SaveLedger(ctx, l, revision, []rollout.RolloutEvent{{ID: name, Timestamp: now}})
 			}
 			for want, winner := range []string{"first", "second"} {
 				_, revision, err := alerts.Ledger(ctx)
 				if err := errors.Join(err, save(winner, revision)); err != nil || revision != int64(want) {
 					t.Fatalf("revision %d: %v", revision, err)
 				}
-				if err := save("loser", revision); !errors.Is(err, control.ErrConflict) {
+				if err := save("loser", revision); !errors.Is(err, model.ErrConflict) {
 					t.Fatalf("a second save of revision %d: %v", revision, err)
 				}
 				l, _, err := alerts.Ledger(ctx)
@@ -35,7 +36,7 @@ func TestOnlyOneControlPlaneAdvancesTheLedger(t *testing.T) {
 					t.Fatalf("got the event %q, %v", e.ID, err)
 				}
 			}
-			if e, _, err := db.ClaimEvent(ctx, now, now.Add(time.Hour)); !errors.Is(err, control.ErrNotFound) {
+			if e, _, err := db.ClaimEvent(ctx, now, now.Add(time.Hour)); !errors.Is(err, model.ErrNotFound) {
 				t.Errorf("got the event %q, %v; want none", e.ID, err)
 			}
 		})

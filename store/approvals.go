@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/approval"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
@@ -24,7 +23,7 @@ func (s approvals) Required(ctx context.Context, ws string) (on bool, err error)
 	return on, during("read require_review of workspace "+ws, missing(err))
 }
 
-func (s approvals) SetRequired(ctx context.Context, ws string, on bool, a control.AuditEntry) error {
+func (s approvals) SetRequired(ctx context.Context, ws string, on bool, a model.AuditEntry) error {
 	return during("set require_review of workspace "+ws, s.db.writeDirectory(ctx, func(q querier) error {
 		if err := q.execFound(ctx, `UPDATE edge.workspace SET require_review = $1 WHERE id = $2`, on, ws); err != nil {
 			return err
@@ -50,7 +49,7 @@ func (s approvals) ExemptTokens(ctx context.Context, ws string) (all []approval.
 	return all, during("list exempt tokens", err)
 }
 
-func (s approvals) SetExempt(ctx context.Context, tokenID string, exempt bool, a control.AuditEntry) error {
+func (s approvals) SetExempt(ctx context.Context, tokenID string, exempt bool, a model.AuditEntry) error {
 	return during("exempt token "+tokenID, s.db.writeDirectory(ctx, func(q querier) error {
 		return q.execFound(ctx, `UPDATE edge.token SET review_exempt = $1 WHERE id = $2`, exempt, tokenID)
 	}, a))
@@ -78,7 +77,7 @@ func (s approvals) Credentials(ctx context.Context, ws string, now time.Time) (a
 	return all, during("list the credentials of workspace "+ws, err)
 }
 
-func (s approvals) Add(ctx context.Context, r approval.Request, a control.AuditEntry) error {
+func (s approvals) Add(ctx context.Context, r approval.Request, a model.AuditEntry) error {
 	return during("store a review request", s.db.write(ctx, func(q querier) error {
 		if err := q.noteEdits(ctx, r.Zone, r.Revision, a, r.Adopted...); err != nil {
 			return err
@@ -120,7 +119,7 @@ func (q querier) amendRequests(ctx context.Context, contents map[string]model.Re
 	return nil
 }
 
-func (s approvals) RejectPlan(ctx context.Context, r approval.Request, version uint64, a control.AuditEntry) error {
+func (s approvals) RejectPlan(ctx context.Context, r approval.Request, version uint64, a model.AuditEntry) error {
 	return during("reject the plan of "+r.ZoneName, s.db.write(ctx, func(q querier) error {
 		// A publication holds this lock while it calls checkRejections, so one of the two sees the other.
 		if err := q.lockPlatform(ctx); err != nil {
@@ -131,7 +130,7 @@ func (s approvals) RejectPlan(ctx context.Context, r approval.Request, version u
 			return err
 		}
 		if newest[r.Zone] != version {
-			return control.ErrConflict
+			return model.ErrConflict
 		}
 		if err := q.amendRequests(ctx, r.Amends); err != nil {
 			return err
@@ -151,7 +150,7 @@ func (q querier) checkRejections(ctx context.Context, checked map[zone.ID][]stri
 		if err := rows.Scan(&id, &request); err != nil || slices.Contains(checked[id], request) {
 			return err
 		}
-		return fmt.Errorf("%w: review request %s has just been rejected", control.ErrConflict, request)
+		return fmt.Errorf("%w: review request %s has just been rejected", model.ErrConflict, request)
 	}, `SELECT zone_id, id FROM edge.review_request WHERE zone_id IN (?) AND content IS NOT NULL AND state = 'rejected'`,
 		textArgs(slices.Collect(maps.Keys(checked))))
 }
@@ -196,7 +195,7 @@ func (s approvals) newest(ctx context.Context, condition string, args ...any) (a
 	case err != nil:
 		return approval.Request{}, err
 	case len(all) == 0:
-		return approval.Request{}, control.ErrNotFound
+		return approval.Request{}, model.ErrNotFound
 	}
 	return all[0], nil
 }
@@ -209,7 +208,7 @@ func (s approvals) Latest(ctx context.Context, a approval.Action) (approval.Requ
 	return s.newest(ctx, `workspace_id = ? AND kind = ? AND zone_id = ? AND subject = ?`, a.Workspace, string(a.Kind), string(a.Zone), a.Subject)
 }
 
-func (s approvals) List(ctx context.Context, ws string, p control.Page) ([]approval.Request, error) {
+func (s approvals) List(ctx context.Context, ws string, p model.Page) ([]approval.Request, error) {
 	var w where
 	if ws != "" {
 		w.and(`workspace_id = ?`, ws)
@@ -245,7 +244,7 @@ func (s approvals) OpenChanges(ctx context.Context, id zone.ID) (open []*change.
 	return open, nil
 }
 
-func (s approvals) Decide(ctx context.Context, r approval.Request, from approval.State, a ...control.AuditEntry) error {
+func (s approvals) Decide(ctx context.Context, r approval.Request, from approval.State, a ...model.AuditEntry) error {
 	r.Content = model.RequestContent{} // only RejectPlan keeps edits
 	return during("answer review request "+r.ID, s.db.write(ctx, func(q querier) error { return q.decideRequest(ctx, r, from) }, a...))
 }
@@ -254,7 +253,7 @@ func (q querier) decideRequest(ctx context.Context, r approval.Request, from app
 	n, err := q.exec(ctx, `UPDATE edge.review_request SET state = $1, decided_by = $2, reason = $3, content = $4 WHERE id = $5 AND state = $6`,
 		string(r.State), r.DecidedBy, r.Reason, contentArg(r.Content), r.ID, string(from))
 	if err == nil && n == 0 {
-		return control.ErrConflict
+		return model.ErrConflict
 	}
 	return err
 }

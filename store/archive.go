@@ -10,7 +10,7 @@ import (
 
 	"github.com/zeebo/blake3"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/seal"
 )
@@ -186,7 +186,7 @@ func (q querier) sealed(ctx context.Context, version uint64) (s seal.Sealed, err
 		FROM edge.snapshot WHERE version = $1 AND pruned_at IS NULL`, int64(version)).
 		Scan(&s.Version, &s.ContentHash, &s.KeyID, &s.PayloadBLAKE3, &s.Signature, &s.Payload, &root, &live)
 	if errors.Is(err, sql.ErrNoRows) {
-		return s, control.ErrNotFound
+		return s, model.ErrNotFound
 	}
 	if err == nil && len(s.Payload) == 0 {
 		s.Payload, err = q.readPayload(ctx, root)

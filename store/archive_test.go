@@ -8,7 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/seal"
 )
@@ -62,8 +63,8 @@ func TestDamagedChunksAreFoundAndRewritten(t *testing.T) {
 			// A damaged index must not stop the pruning that removes its version.
 			_, err = raw.ExecContext(ctx, `UPDATE `+table+` SET data = substr(data, 2) WHERE length(data) % 32 = 0`)
 			must(err)
-			_, err = db.Prune(ctx, control.Pruning{
-				At: time.Now(), Before: time.Now(), Audit: func(control.PruneResult) control.AuditEntry { return auditEntry("") },
+			_, err = db.Prune(ctx, history.Pruning{
+				At: time.Now(), Before: time.Now(), Audit: func(history.PruneResult) model.AuditEntry { return auditEntry("") },
 			})
 			must(err)
 			must(publishPayload(t, db, auditEntry(""), payload("third")))

@@ -8,24 +8,25 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Append implements control.AuditStore.
-func (db *DB) Append(ctx context.Context, a control.AuditEntry) error {
+// Append implements controlplane.QueueStore.
+func (db *DB) Append(ctx context.Context, a model.AuditEntry) error {
 	return db.write(ctx, func(querier) error { return nil }, a)
 }
 
 const auditTable = `edge.audit (id, at, workspace, actor, origin, action, target, outcome, detail)`
 
 // auditArgs returns the values for the columns of auditTable.
-func auditArgs(a control.AuditEntry) []any {
+func auditArgs(a model.AuditEntry) []any {
 	return []any{a.ID, timeArg(a.At), a.Workspace, a.Actor, a.From, a.Action, a.Target, a.Outcome, a.Detail}
 }
 
-func (q querier) appendAudit(ctx context.Context, a control.AuditEntry) error {
+func (q querier) appendAudit(ctx context.Context, a model.AuditEntry) error {
 	_, err := q.exec(ctx, `INSERT INTO `+auditTable+` VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)`, auditArgs(a)...)
 	if err != nil {
 		return fmt.Errorf("write audit entry %s: %w", a.Action, err)
@@ -36,22 +37,22 @@ func (q querier) appendAudit(ctx context.Context, a control.AuditEntry) error {
 	return failpoint.Hit(failpoint.AuditAppended)
 }
 
-// ListAudit implements control.AuditStore. It orders entries by insertion, not by timestamp.
-func (db *DB) ListAudit(ctx context.Context, ws string, p control.Page) ([]control.AuditEntry, error) {
-	return db.SearchAudit(ctx, ws, control.AuditFilter{}, p)
+// ListAudit implements autopublish.Store. It orders entries by insertion, not by timestamp.
+func (db *DB) ListAudit(ctx context.Context, ws string, p model.Page) ([]model.AuditEntry, error) {
+	return db.SearchAudit(ctx, ws, access.AuditFilter{}, p)
 }
 
 // aboutZone excludes audit entries whose target is not a zone but could have the same name as one.
 const aboutZone = `workspace <> '' AND action NOT LIKE 'workspace.%'`
 
 // SearchAudit implements control.AuditSearchStore.
-func (db *DB) SearchAudit(ctx context.Context, ws string, f control.AuditFilter, p control.Page) ([]control.AuditEntry, error) {
+func (db *DB) SearchAudit(ctx context.Context, ws string, f access.AuditFilter, p model.Page) ([]model.AuditEntry, error) {
 	l, err := index{db}.AuditPage(ctx, ws, f, p)
 	return l.Items, err
 }
 
 // AuditPage implements access.Index.
-func (x index) AuditPage(ctx context.Context, ws string, f control.AuditFilter, p control.Page) (none control.Listing[control.AuditEntry], err error) {
+func (x index) AuditPage(ctx context.Context, ws string, f access.AuditFilter, p model.Page) (none model.Listing[model.AuditEntry], err error) {
 	if err := checkPage(p); err != nil {
 		return none, fmt.Errorf("list audit: %w", err)
 	}
@@ -74,7 +75,7 @@ func (x index) AuditPage(ctx context.Context, ws string, f control.AuditFilter, 
 		w.and(`at < ?`, timeArg(f.Until))
 	}
 	var (
-		entries []control.AuditEntry
+		entries []model.AuditEntry
 		last    int64 // position
 	)
 	err = x.read(ctx, func(q querier) error {
@@ -87,7 +88,7 @@ func (x index) AuditPage(ctx context.Context, ws string, f control.AuditFilter, 
 			w.and(`position < (SELECT position FROM edge.audit WHERE id = ?)`, p.After)
 		}
 		return q.each(ctx, func(rows *sql.Rows) error {
-			var a control.AuditEntry
+			var a model.AuditEntry
 			err := rows.Scan(&last, &a.ID, timeColumn{&a.At}, &a.Workspace, &a.Actor, &a.From, &a.Action, &a.Target, &a.Outcome, &a.Detail)
 			entries = append(entries, a)
 			return err
@@ -97,14 +98,14 @@ func (x index) AuditPage(ctx context.Context, ws string, f control.AuditFilter, 
 	if err != nil {
 		return none, fmt.Errorf("list audit: %w", err)
 	}
-	return listing(entries, p, func(control.AuditEntry) int64 { return last })
+	return listing(entries, p, func(model.AuditEntry) int64 { return last })
 }
 
 // notEdits lists the actions on a zone that make no draft.
 const notEdits = `'cache.purge', 'zone.discard', 'zone.verify', 'zone.release', 'zone.transfer', 'zone.publish', 'zone.rollback',
 	'review.request', 'review.approve', 'review.reject'`
 
-// ZoneEditors implements control.AuditSearchStore.
+// ZoneEditors implements build.Store.
 func (db *DB) ZoneEditors(ctx context.Context, ws string, name zone.Name, since time.Time) (actors []string, err error) {
 	// MATERIALIZED makes both databases search by zone rather than scan the workspace's entries.
 	err = db.single().each(ctx, func(rows *sql.Rows) error {

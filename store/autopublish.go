@@ -5,12 +5,10 @@ import (
 	"database/sql"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
-var _ control.AutoPublishStore = (*DB)(nil)
-
-// AutoPublishOverrides implements control.AutoPublishStore.
+// AutoPublishOverrides implements autopublish.Store.
 func (db *DB) AutoPublishOverrides(ctx context.Context) (map[string]string, error) {
 	modes := map[string]string{}
 	return modes, during("read auto_publish overrides", db.single().each(ctx, func(r *sql.Rows) error {
@@ -21,14 +19,14 @@ func (db *DB) AutoPublishOverrides(ctx context.Context) (map[string]string, erro
 	}, `SELECT id, auto_publish FROM edge.workspace WHERE auto_publish <> 'inherit'`))
 }
 
-// SetAutoPublish implements control.AutoPublishStore.
-func (db *DB) SetAutoPublish(ctx context.Context, ws, mode string, a control.AuditEntry) error {
+// SetAutoPublish implements autopublish.Store.
+func (db *DB) SetAutoPublish(ctx context.Context, ws, mode string, a model.AuditEntry) error {
 	return during("set auto_publish of workspace "+ws, db.write(ctx, func(q querier) error {
 		return missing(q.row(ctx, `UPDATE edge.workspace SET auto_publish = $1 WHERE id = $2 RETURNING 1`, mode, ws).Scan(new(int)))
 	}, a))
 }
 
-// ClaimAutoPublish implements control.AutoPublishStore.
+// ClaimAutoPublish implements autopublish.Store.
 func (db *DB) ClaimAutoPublish(ctx context.Context, generation uint64, now, until time.Time) (bool, error) {
 	var n int64
 	err := db.write(ctx, func(q querier) (err error) {
@@ -42,8 +40,8 @@ func (db *DB) ClaimAutoPublish(ctx context.Context, generation uint64, now, unti
 	return n == 1 && err == nil, during("claim automatic publishing", err)
 }
 
-// WithholdZones implements control.AutoPublishStore.
-func (db *DB) WithholdZones(ctx context.Context, attempts []control.ZoneAttempt) error {
+// WithholdZones implements autopublish.Store.
+func (db *DB) WithholdZones(ctx context.Context, attempts []model.ZoneAttempt) error {
 	return during("record the zones that automatic publishing withheld", db.write(ctx, func(q querier) error {
 		for _, a := range attempts {
 			// The zone's ID is the key, so each zone has at most one such row. No version clears it yet.

@@ -12,16 +12,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/store"
 )
 
 // fillDatabase makes an operator and a few workspaces, so that there is something to find again.
-func fillDatabase(t *testing.T, db *store.DB) control.Bootstrapped {
+func fillDatabase(t *testing.T, db *store.DB) access.Bootstrapped {
 	t.Helper()
-	made, err := control.Bootstrap(t.Context(), db, time.Now(), "op@example.com", "Acme")
+	made, err := access.Bootstrap(t.Context(), db, time.Now(), "op@example.com", "Acme")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,10 +35,10 @@ func fillDatabase(t *testing.T, db *store.DB) control.Bootstrapped {
 func addPasskey(t *testing.T, db *store.DB, user string) {
 	t.Helper()
 	persons, now := db.Tables().Persons, time.Now().UTC()
-	entry := func() control.AuditEntry {
-		return control.AuditEntry{ID: model.NewID(), At: now, Actor: "test", Action: "test", Outcome: "ok"}
+	entry := func() model.AuditEntry {
+		return model.AuditEntry{ID: model.NewID(), At: now, Actor: "test", Action: "test", Outcome: "ok"}
 	}
-	session := control.Session{Hash: [32]byte{1}, UserID: user, CreatedAt: now, ExpiresAt: now.Add(time.Hour)}
+	session := access.Session{Hash: [32]byte{1}, UserID: user, CreatedAt: now, ExpiresAt: now.Add(time.Hour)}
 	link := access.SignInLink{Session: session, IssuerID: user}
 	link.Hash, link.Link = [32]byte{2}, true
 	_, err := persons.ChallengeKey(t.Context(), []byte("first"))
@@ -55,8 +54,8 @@ func addPasskey(t *testing.T, db *store.DB, user string) {
 func addWorkspace(t *testing.T, ctx context.Context, db *store.DB, name string) {
 	t.Helper()
 	id := fmt.Sprintf("018f0000-0000-7000-8000-%012x", time.Now().UnixNano()&0xffffffffffff)
-	w := control.Workspace{ID: id, Name: name, Plan: "standard", CreatedAt: time.Now().UTC()}
-	entry := control.AuditEntry{ID: strings.Replace(id, "-7000-", "-7001-", 1), At: time.Now().UTC(), Actor: "test", Action: "workspace.create", Outcome: "ok"}
+	w := model.Workspace{ID: id, Name: name, Plan: "standard", CreatedAt: time.Now().UTC()}
+	entry := model.AuditEntry{ID: strings.Replace(id, "-7000-", "-7001-", 1), At: time.Now().UTC(), Actor: "test", Action: "workspace.create", Outcome: "ok"}
 	if err := db.CreateWorkspace(ctx, w, entry); err != nil && ctx.Err() == nil {
 		t.Error(err)
 	}
@@ -66,7 +65,7 @@ func workspaces(t *testing.T, db *store.DB) []string {
 	t.Helper()
 	var names []string
 	// A slow backup gives its concurrent writer time to fill several pages.
-	page := control.Page{Limit: 1000}
+	page := model.Page{Limit: 1000}
 	for {
 		found, err := db.ListWorkspaces(t.Context(), page)
 		if err != nil {

@@ -3,7 +3,7 @@ package store
 import (
 	"context"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 )
 
@@ -16,7 +16,7 @@ func (s bakeHarm) HarmAction(ctx context.Context) (rollout.HarmAction, error) {
 	return rollout.HarmAction(action), during("read the setting on_bake_harm", err)
 }
 
-func (s bakeHarm) SetHarmAction(ctx context.Context, action rollout.HarmAction, a control.AuditEntry) error {
+func (s bakeHarm) SetHarmAction(ctx context.Context, action rollout.HarmAction, a model.AuditEntry) error {
 	err := s.db.write(ctx, func(q querier) error {
 		return q.execFound(ctx, `UPDATE edge.platform SET on_bake_harm = $1`, string(action))
 	}, a)

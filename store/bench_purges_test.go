@@ -8,7 +8,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -16,21 +17,21 @@ import (
 // BenchmarkAddPurge adds to a log that holds nothing, and to one that is full, so that each purge drops another.
 func BenchmarkAddPurge(b *testing.B) {
 	for _, d := range databases {
-		for _, rows := range []int{0, control.MaxPurges} {
+		for _, rows := range []int{0, fleet.MaxPurges} {
 			b.Run(fmt.Sprintf("%s/rows=%d", d.name, rows), func(b *testing.B) {
 				url := d.url(b)
 				db := open(b, url)
 				fill(b, db)
 				at := time.Unix(1000, 0)
 				add := func(keep int) {
-					_, err := db.AddPurge(b.Context(), control.NewPurge{
-						Row: control.PurgeRow{
+					_, err := db.AddPurge(b.Context(), model.NewPurge{
+						Row: model.PurgeRow{
 							ID: uuid.NewString(), Workspace: "w1",
 							Purge: zone.Purge{Zone: zone.MustName("example.com"), Kind: zone.PurgeTag, Values: []string{"a-tag"}, At: at},
 						},
-						Audit:    control.AuditEntry{ID: uuid.NewString(), At: at},
-						ZoneMost: control.MaxZonePurges, WorkspaceMost: control.MaxWorkspacePurges, Window: control.PurgeWindow,
-						KeepAge: control.KeepPurges, KeepRows: keep,
+						Audit:    model.AuditEntry{ID: uuid.NewString(), At: at},
+						ZoneMost: fleet.MaxZonePurges, WorkspaceMost: fleet.MaxWorkspacePurges, Window: fleet.PurgeWindow,
+						KeepAge: fleet.KeepPurges, KeepRows: keep,
 					})
 					if err != nil {
 						b.Fatal(err)
@@ -55,7 +56,7 @@ func BenchmarkPurgesAfter(b *testing.B) {
 		url := d.url(b)
 		db := open(b, url)
 		fill(b, db)
-		seedPurges(b, d.name, url, control.MaxPurges)
+		seedPurges(b, d.name, url, fleet.MaxPurges)
 		rev, err := db.Revisions(b.Context())
 		if err != nil {
 			b.Fatal(err)

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/store"
 )
@@ -97,11 +97,11 @@ func BenchmarkRecordNodes(b *testing.B) {
 				b.Fatal(err)
 			}
 			at := time.Unix(1_800_000_000, 0)
-			reports := make([]control.NodeReport, nodes)
+			reports := make([]model.NodeReport, nodes)
 			for b.Loop() {
 				at = at.Add(time.Second)
 				for i := range reports {
-					reports[i] = control.NodeReport{NodeID: fmt.Sprintf("n%d", i+1), Address: "192.0.2.1", SeenAt: at}
+					reports[i] = model.NodeReport{NodeID: fmt.Sprintf("n%d", i+1), Address: "192.0.2.1", SeenAt: at}
 					if i%2 == 0 {
 						reports[i].Ack = &nodeproto.Ack{Version: 1, Generation: 1, Epoch: 1, ContentHash: strings.Repeat("0", 64), Boot: strings.Repeat("0", 32)}
 					}

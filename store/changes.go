@@ -60,7 +60,7 @@ const (
 // changePoll is the polling interval behind a pooler that cannot deliver notifications.
 const changePoll = 100 * time.Millisecond
 
-// Changes implements control.PublishStore. Writes through this DB are signalled immediately. On
+// Changes implements controlplane.ChangeStore. Writes through this DB are signalled immediately. On
 // Postgres, it also listens for other processes' writes on a dedicated connection.
 func (db *DB) Changes(ctx context.Context) <-chan struct{} {
 	c := make(chan struct{}, 1)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 )
 
@@ -40,8 +40,8 @@ func TestIntegrationChangesCrossProcesses(t *testing.T) {
 	write := func() {
 		t.Helper()
 		at := time.Unix(1, 0)
-		u := control.User{ID: uuid.NewString(), Email: uuid.NewString(), CreatedAt: at}
-		if err := writer.CreateUser(ctx, u, control.AuditEntry{ID: uuid.NewString(), At: at}); err != nil {
+		u := model.User{ID: uuid.NewString(), Email: uuid.NewString(), CreatedAt: at}
+		if err := writer.CreateUser(ctx, u, model.AuditEntry{ID: uuid.NewString(), At: at}); err != nil {
 			t.Fatal(err)
 		}
 	}

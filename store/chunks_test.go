@@ -8,7 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -37,8 +38,8 @@ func TestVersionsShareChunks(t *testing.T) {
 			if both-first > 50_000 {
 				t.Errorf("a similar payload added %d bytes", both-first)
 			}
-			res, err := db.Prune(ctx, control.Pruning{
-				At: time.Now(), Before: time.Now(), Audit: func(control.PruneResult) control.AuditEntry { return auditEntry("") },
+			res, err := db.Prune(ctx, history.Pruning{
+				At: time.Now(), Before: time.Now(), Audit: func(history.PruneResult) model.AuditEntry { return auditEntry("") },
 			})
 			must(err)
 			if res.Bytes == 0 || size() != both-res.Bytes {
@@ -51,11 +52,11 @@ func TestVersionsShareChunks(t *testing.T) {
 			// A rollback can have read its target before the pruning.
 			p, err := db.Platform(ctx)
 			must(err)
-			err = db.Publish(ctx, control.Publication{
+			err = db.Publish(ctx, model.Publication{
 				SeenGeneration: 2, At: time.Now(), Audit: auditEntry(""),
 				Activation: seal.Activation{Platform: p.ID, Epoch: 1, Generation: 3, Kind: seal.KindRollback, Version: 1},
 			})
-			if e, ok := errors.AsType[*control.TargetError](err); !ok || e.Code != control.CodeVersionPruned {
+			if e, ok := errors.AsType[*model.TargetError](err); !ok || e.Code != model.CodeVersionPruned {
 				t.Errorf("activating a pruned version: %v", err)
 			}
 			_, err = raw.ExecContext(ctx, `DELETE FROM `+table+` WHERE hash = (SELECT hash FROM `+table+` ORDER BY hash LIMIT 1)`)

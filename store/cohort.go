@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
 )
@@ -66,16 +66,16 @@ func (q querier) withCohort(ctx context.Context, f func(CohortTx) error) error {
 
 func cohortError(err error) error {
 	if open, ok := errors.AsType[*barrier.OpenError](err); ok {
-		return &control.RolloutOpenError{Rollout: open.Rollout}
+		return &model.RolloutOpenError{Rollout: open.Rollout}
 	}
 	if errors.Is(err, barrier.ErrRoster) || errors.Is(err, barrier.ErrStale) {
-		return fmt.Errorf("%w: %w", control.ErrConflict, err)
+		return fmt.Errorf("%w: %w", model.ErrConflict, err)
 	}
 	return err
 }
 
-// SetCohort implements control.RolloutStore.
-func (db *DB) SetCohort(ctx context.Context, nodeID string, member bool, a control.AuditEntry) (changed bool, err error) {
+// SetCohort implements fleet.Store.
+func (db *DB) SetCohort(ctx context.Context, nodeID string, member bool, a model.AuditEntry) (changed bool, err error) {
 	err = db.write(ctx, func(q querier) error {
 		changed, err = q.changeMembership(ctx, nodeID, member)
 		if err != nil {
@@ -96,7 +96,7 @@ func (db *DB) SetCohort(ctx context.Context, nodeID string, member bool, a contr
 	return changed, nil
 }
 
-// AdoptLive implements control.RolloutStore.
+// AdoptLive implements rollout.Store.
 func (db *DB) AdoptLive(ctx context.Context) error {
 	err := db.write(ctx, func(q querier) error { return q.withCohort(ctx, q.adopt(ctx)) })
 	if err != nil {
@@ -119,7 +119,7 @@ func (q querier) adopt(ctx context.Context) func(CohortTx) error {
 		)
 		err = missing(q.row(ctx, `SELECT p.generation, s.version, s.content_hash
 			FROM edge.platform p JOIN edge.snapshot s ON s.activated_at IS NOT NULL`).Scan(&p.Generation, &p.Version, &hash))
-		if errors.Is(err, control.ErrNotFound) {
+		if errors.Is(err, model.ErrNotFound) {
 			return nil
 		}
 		if err != nil {
@@ -133,7 +133,7 @@ func (q querier) adopt(ctx context.Context) func(CohortTx) error {
 }
 
 // advance sets the cohort's committed pointer to p's activation. It does nothing without a cohort.
-func (q querier) advance(ctx context.Context, p control.Publication) error {
+func (q querier) advance(ctx context.Context, p model.Publication) error {
 	if q.cohort == nil {
 		return nil
 	}
@@ -144,7 +144,7 @@ func (q querier) advance(ctx context.Context, p control.Publication) error {
 		})
 	})
 	if errors.Is(err, barrier.ErrInvalid) {
-		err = fmt.Errorf("%w: %w", control.ErrConflict, err)
+		err = fmt.Errorf("%w: %w", model.ErrConflict, err)
 	}
 	if err != nil {
 		return err

@@ -19,7 +19,7 @@ import (
 // strict rejects stored JSON with unknown fields instead of silently dropping them.
 var strict = json.RejectUnknownMembers(true)
 
-// ReadConfiguration implements control.PublishStore in one read transaction. It reuses cached zones
+// ReadConfiguration implements build.Store in one read transaction. It reuses cached zones
 // whose stamp is unchanged and loads only the rest.
 //
 // If many zones changed, it scans the zone, record and object tables and joins them in memory. This

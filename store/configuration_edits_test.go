@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/store"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -25,9 +25,9 @@ type savedZones struct {
 func newSavedZones(t *testing.T) savedZones {
 	url := databases[0].made(t)
 	s := savedZones{t, open(t, url), databases[0].raw(t, url), url}
-	s.must(s.db.CreateWorkspace(t.Context(), control.Workspace{ID: "w", Name: "w", Plan: "standard", CreatedAt: time.Unix(1, 0)}, auditEntry("w")))
+	s.must(s.db.CreateWorkspace(t.Context(), model.Workspace{ID: "w", Name: "w", Plan: "standard", CreatedAt: time.Unix(1, 0)}, auditEntry("w")))
 	for _, label := range []string{"a", "b", "c"} {
-		z := control.ZoneRow{ID: savedID(label), Name: zone.MustName(label + ".example"), CreatedAt: time.Unix(1, 0)}
+		z := model.ZoneRow{ID: savedID(label), Name: zone.MustName(label + ".example"), CreatedAt: time.Unix(1, 0)}
 		s.must(s.db.CreateZone(t.Context(), "w", z, auditEntry("w")))
 	}
 	s.want("a b c")

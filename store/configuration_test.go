@@ -13,7 +13,7 @@ import (
 	gocmp "github.com/google/go-cmp/cmp"
 	"github.com/google/uuid"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/store"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -32,12 +32,12 @@ func TestReadConfigurationAgain(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			must(db.CreateWorkspace(ctx, control.Workspace{ID: "w", Name: "w", Plan: "standard", CreatedAt: time.Unix(1, 0)}, auditEntry("w")))
+			must(db.CreateWorkspace(ctx, model.Workspace{ID: "w", Name: "w", Plan: "standard", CreatedAt: time.Unix(1, 0)}, auditEntry("w")))
 			random := rand.New(rand.NewPCG(1, 2))
 			var zones []zone.ID
 			create := func(i int) {
 				t.Helper()
-				z := control.ZoneRow{ID: zone.ID(uuid.NewString()), Name: zone.MustName(fmt.Sprintf("z%d.example", i)), CreatedAt: time.Unix(1, 0)}
+				z := model.ZoneRow{ID: zone.ID(uuid.NewString()), Name: zone.MustName(fmt.Sprintf("z%d.example", i)), CreatedAt: time.Unix(1, 0)}
 				must(other.CreateZone(ctx, "w", z, auditEntry("w")))
 				zones = append(zones, z.ID)
 			}
@@ -61,18 +61,18 @@ func TestReadConfigurationAgain(t *testing.T) {
 					case 2, 3:
 						rows, _, err := other.ReadRecords(ctx, "w", id)
 						must(err)
-						var ch control.RecordChange
+						var ch model.RecordChange
 						if len(rows) > 0 && random.IntN(2) == 0 {
 							ch.Delete = []string{rows[0].ID}
 						} else {
-							ch.Insert = []control.RecordRow{{ID: uuid.NewString(), Record: zone.Record{
+							ch.Insert = []model.RecordRow{{ID: uuid.NewString(), Record: zone.Record{
 								Name: zone.MustName("a.z.example"), Type: 16, Content: fmt.Sprint(random.Uint64()),
 							}}}
 						}
 						must(other.ChangeRecords(ctx, "w", id, ch, 0, auditEntry("w")))
 					case 4:
-						_, err := other.PutObject(ctx, "w", id, control.ObjectRow{
-							Kind: control.KindList, Name: "l", Body: fmt.Appendf(nil, `{"kind":"string","items":["%d"]}`, random.Uint64()),
+						_, err := other.PutObject(ctx, "w", id, model.ObjectRow{
+							Kind: model.KindList, Name: "l", Body: fmt.Appendf(nil, `{"kind":"string","items":["%d"]}`, random.Uint64()),
 						}, 0, auditEntry("w"))
 						must(err)
 					case 5:
@@ -127,12 +127,12 @@ func TestReadConfigurationOfAnotherPast(t *testing.T) {
 			}
 			edit := func(content string) {
 				t.Helper()
-				must(db.ChangeRecords(ctx, "w", id, control.RecordChange{Insert: []control.RecordRow{{ID: "r", Record: zone.Record{
+				must(db.ChangeRecords(ctx, "w", id, model.RecordChange{Insert: []model.RecordRow{{ID: "r", Record: zone.Record{
 					Name: zone.MustName("z.example"), Type: 16, Content: content,
 				}}}}, 0, auditEntry("w")))
 			}
-			must(db.CreateWorkspace(ctx, control.Workspace{ID: "w", Name: "w", Plan: "standard", CreatedAt: time.Unix(1, 0)}, auditEntry("w")))
-			must(db.CreateZone(ctx, "w", control.ZoneRow{ID: id, Name: zone.MustName("z.example"), CreatedAt: time.Unix(1, 0)}, auditEntry("w")))
+			must(db.CreateWorkspace(ctx, model.Workspace{ID: "w", Name: "w", Plan: "standard", CreatedAt: time.Unix(1, 0)}, auditEntry("w")))
+			must(db.CreateZone(ctx, "w", model.ZoneRow{ID: id, Name: zone.MustName("z.example"), CreatedAt: time.Unix(1, 0)}, auditEntry("w")))
 			edit("lost")
 			says("lost")
 			for _, statement := range []string{`DELETE FROM edge.record`, `UPDATE edge.zone SET revision = 1, records = 0`} {
@@ -148,6 +148,6 @@ func TestReadConfigurationOfAnotherPast(t *testing.T) {
 	}
 }
 
-func auditEntry(workspace string) control.AuditEntry {
-	return control.AuditEntry{ID: uuid.NewString(), At: time.Unix(1, 0), Workspace: workspace}
+func auditEntry(workspace string) model.AuditEntry {
+	return model.AuditEntry{ID: uuid.NewString(), At: time.Unix(1, 0), Workspace: workspace}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/google/uuid"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/consent"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -147,7 +147,7 @@ func (q querier) auditConsent(ctx context.Context, by consent.Caller, ws, action
 	if err != nil {
 		return err
 	}
-	return q.appendAudit(ctx, control.AuditEntry{
+	return q.appendAudit(ctx, model.AuditEntry{
 		ID: uuid.Must(uuid.NewV7()).String(), At: by.At, Workspace: ws, Actor: by.Actor, From: by.From,
 		Action: action, Target: name.String(), Outcome: "ok", Detail: string(text),
 	})

@@ -10,8 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/uuid"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/store"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -20,7 +20,7 @@ import (
 // fill gives a database one row of each kind, and two published versions, of which the second is live.
 func fill(t testing.TB, db *store.DB) {
 	t.Helper()
-	fillWith(t, db, func(z control.ZoneRow, a control.AuditEntry) error { return db.CreateZone(t.Context(), "w1", z, a) })
+	fillWith(t, db, func(z model.ZoneRow, a model.AuditEntry) error { return db.CreateZone(t.Context(), "w1", z, a) })
 	for range 2 {
 		if err := publish(t, db, auditEntry("w1")); err != nil {
 			t.Fatal(err)
@@ -29,36 +29,36 @@ func fill(t testing.TB, db *store.DB) {
 }
 
 // fillWith is like fill, but publishes nothing and takes a function that creates the zone.
-func fillWith(t testing.TB, db *store.DB, create func(control.ZoneRow, control.AuditEntry) error) {
+func fillWith(t testing.TB, db *store.DB, create func(model.ZoneRow, model.AuditEntry) error) {
 	t.Helper()
 	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	entry := func() control.AuditEntry { return control.AuditEntry{ID: uuid.NewString(), At: at, Workspace: "w1"} }
+	entry := func() model.AuditEntry { return model.AuditEntry{ID: uuid.NewString(), At: at, Workspace: "w1"} }
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	must(db.CreateWorkspace(t.Context(), control.Workspace{ID: "w1", Name: "one", Plan: "standard", CreatedAt: at}, entry()))
-	must(db.CreateUser(t.Context(), control.User{ID: "u1", Email: "ada@example.net", CreatedAt: at}, entry()))
-	must(db.SetMembership(t.Context(), control.Membership{UserID: "u1", Workspace: "w1", Role: control.RoleAdmin}, entry()))
-	must(db.CreateToken(t.Context(), control.Token{ID: "t1", UserID: "u1", Workspace: "w1", CreatedAt: at}, entry()))
-	must(db.CreateNode(t.Context(), control.Node{ID: "n1", Name: "fra1", CreatedAt: at}, control.Token{ID: "t2", Hash: [32]byte{2}, CreatedAt: at}, entry()))
-	z := control.ZoneRow{ID: zone.ID(strings.Repeat("a", 36)), Name: zone.MustName("example.com"), CreatedAt: at}
+	must(db.CreateWorkspace(t.Context(), model.Workspace{ID: "w1", Name: "one", Plan: "standard", CreatedAt: at}, entry()))
+	must(db.CreateUser(t.Context(), model.User{ID: "u1", Email: "ada@example.net", CreatedAt: at}, entry()))
+	must(db.SetMembership(t.Context(), model.Membership{UserID: "u1", Workspace: "w1", Role: model.RoleAdmin}, entry()))
+	must(db.CreateToken(t.Context(), model.Token{ID: "t1", UserID: "u1", Workspace: "w1", CreatedAt: at}, entry()))
+	must(db.CreateNode(t.Context(), model.Node{ID: "n1", Name: "fra1", CreatedAt: at}, model.Token{ID: "t2", Hash: [32]byte{2}, CreatedAt: at}, entry()))
+	z := model.ZoneRow{ID: zone.ID(strings.Repeat("a", 36)), Name: zone.MustName("example.com"), CreatedAt: at}
 	must(create(z, entry()))
-	a := control.RecordRow{ID: "r1", Record: zone.Record{Name: z.Name, Type: 1, Content: "192.0.2.1"}}
-	must(db.ChangeRecords(t.Context(), "w1", z.ID, control.RecordChange{Insert: []control.RecordRow{a}}, 0, entry()))
-	_, err := db.PutObject(t.Context(), "w1", z.ID, control.ObjectRow{Kind: control.KindPool, Name: "main", Body: []byte(`{}`)}, 0, entry())
+	a := model.RecordRow{ID: "r1", Record: zone.Record{Name: z.Name, Type: 1, Content: "192.0.2.1"}}
+	must(db.ChangeRecords(t.Context(), "w1", z.ID, model.RecordChange{Insert: []model.RecordRow{a}}, 0, entry()))
+	_, err := db.PutObject(t.Context(), "w1", z.ID, model.ObjectRow{Kind: model.KindPool, Name: "main", Body: []byte(`{}`)}, 0, entry())
 	must(err)
 }
 
 // publish a new version after what is live.
-func publish(t testing.TB, db *store.DB, audit control.AuditEntry) error {
+func publish(t testing.TB, db *store.DB, audit model.AuditEntry) error {
 	t.Helper()
 	return publishPayload(t, db, audit, []byte("payload"))
 }
 
-func publishPayload(t testing.TB, db *store.DB, audit control.AuditEntry, payload []byte, changes ...*change.Change) error {
+func publishPayload(t testing.TB, db *store.DB, audit model.AuditEntry, payload []byte, changes ...*change.Change) error {
 	t.Helper()
 	p, err := db.Platform(t.Context())
 	if err != nil {
@@ -69,10 +69,10 @@ func publishPayload(t testing.TB, db *store.DB, audit control.AuditEntry, payloa
 		return err
 	}
 	hash := fmt.Sprintf("%064x", version)
-	return db.Tables().Queue.Committer(changes).Publish(t.Context(), control.Publication{
+	return db.Tables().Queue.Committer(changes).Publish(t.Context(), model.Publication{
 		SeenGeneration: p.Generation,
-		Insert: &control.NewSnapshot{
-			Row:    control.SnapshotRow{Version: version, ContentHash: hash, CreatedAt: audit.At},
+		Insert: &model.NewSnapshot{
+			Row:    model.SnapshotRow{Version: version, ContentHash: hash, CreatedAt: audit.At},
 			Sealed: seal.Sealed{Version: version, ContentHash: hash, Payload: payload},
 		},
 		Activation: seal.Activation{Platform: p.ID, Epoch: p.Epoch, Generation: p.Generation + 1, Kind: seal.KindApply, Version: version},
@@ -191,12 +191,12 @@ func TestDatabaseRefuses(t *testing.T) {
 			url := d.url(t)
 			db := open(t, url)
 			fill(t, db)
-			_, err := db.AddPurge(t.Context(), control.NewPurge{
-				Row: control.PurgeRow{
+			_, err := db.AddPurge(t.Context(), model.NewPurge{
+				Row: model.PurgeRow{
 					ID: uuid.NewString(), Workspace: "w1",
 					Purge: zone.Purge{Zone: zone.MustName("example.com"), Kind: zone.PurgeAll, At: time.Unix(1, 0)},
 				},
-				Audit: control.AuditEntry{ID: uuid.NewString(), At: time.Unix(1, 0)}, ZoneMost: 1, WorkspaceMost: 1, KeepAge: time.Hour, KeepRows: 1,
+				Audit: model.AuditEntry{ID: uuid.NewString(), At: time.Unix(1, 0)}, ZoneMost: 1, WorkspaceMost: 1, KeepAge: time.Hour, KeepRows: 1,
 			})
 			if err != nil {
 				t.Fatal(err)

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 // A credentialFilter selects credentials by their user or by their origin. $1 is its argument.
@@ -72,7 +72,7 @@ func (s logins) Descendants(ctx context.Context, email, tokenID string, now time
 // credentialRow is a credential with what decides where it acts.
 type credentialRow struct {
 	access.Credential
-	workspace control.SessionWorkspace // of a token, or of an admin's link
+	workspace access.SessionWorkspace // of a token, or of an admin's link
 	// unconfined means that it has its user's operator rights, if any.
 	unconfined bool
 }
@@ -148,7 +148,7 @@ func (r credentialRow) within(account access.Account) access.Credential {
 		c.Workspaces = account.Logins[login].Workspaces
 		c.Operator = c.Operator && account.Logins[login].Everywhere
 	case r.workspace.ID != "":
-		c.Workspaces = []control.SessionWorkspace{r.workspace}
+		c.Workspaces = []access.SessionWorkspace{r.workspace}
 		c.Operator = c.Operator && followsToken
 	case followsToken: // a token from gdn user recover
 		c.Workspaces = nil
@@ -193,13 +193,13 @@ func (q querier) keysAddedBy(ctx context.Context, adders map[string]keyAdder, no
 			if !wanted || k.Expired(now) || k.Created.Time().Before(adder.since) {
 				continue
 			}
-			w := control.SessionWorkspace{ID: state.Workspace}
+			w := access.SessionWorkspace{ID: state.Workspace}
 			if err := q.row(ctx, `SELECT (SELECT name FROM edge.workspace WHERE id = $1)`, w.ID).Scan(textColumn{&w.Name}); err != nil {
 				return nil, err
 			}
 			keys = append(keys, access.Credential{
 				Kind: access.KindKey, Key: fmt.Sprint(state.Name, " ", k.Created), UserID: k.CreatedBy, Email: adder.email,
-				Name: k.Name.String(), Zone: state.Name.String(), Workspaces: []control.SessionWorkspace{w},
+				Name: k.Name.String(), Zone: state.Name.String(), Workspaces: []access.SessionWorkspace{w},
 				CreatedAt: k.Created.Time(), ExpiresAt: k.Expires,
 			})
 		}
@@ -207,7 +207,7 @@ func (q querier) keysAddedBy(ctx context.Context, adders map[string]keyAdder, no
 	return keys, nil
 }
 
-func (s logins) EndCredential(ctx context.Context, c access.Credential, spared [32]byte, a control.AuditEntry) error {
+func (s logins) EndCredential(ctx context.Context, c access.Credential, spared [32]byte, a model.AuditEntry) error {
 	return s.db.write(ctx, func(q querier) error {
 		if err := q.lockUser(ctx, c.UserID); err != nil {
 			return err

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/delegation"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -32,11 +32,11 @@ func (s delegations) Put(ctx context.Context, id zone.ID, d zonedns.Delegation, 
 	return s.put(ctx, id, d, due)
 }
 
-func (s delegations) Accept(ctx context.Context, id zone.ID, d zonedns.Delegation, due time.Time, a control.AuditEntry) error {
+func (s delegations) Accept(ctx context.Context, id zone.ID, d zonedns.Delegation, due time.Time, a model.AuditEntry) error {
 	return s.put(ctx, id, d, due, a)
 }
 
-func (s delegations) put(ctx context.Context, id zone.ID, d zonedns.Delegation, due time.Time, audit ...control.AuditEntry) error {
+func (s delegations) put(ctx context.Context, id zone.ID, d zonedns.Delegation, due time.Time, audit ...model.AuditEntry) error {
 	faults := len(d.Faults)
 	delegated := d.State() == zonedns.Delegated
 	err := s.db.write(ctx, func(q querier) error {
@@ -51,13 +51,13 @@ func (s delegations) put(ctx context.Context, id zone.ID, d zonedns.Delegation, 
 		}
 		return q.putDelegatedNames(ctx, id, d.Known)
 	}, audit...)
-	if errors.Is(err, control.ErrNotFound) {
+	if errors.Is(err, model.ErrNotFound) {
 		return nil // the zone was deleted
 	}
 	return during("save the delegation of a zone", err)
 }
 
-func (s delegations) Due(ctx context.Context, now time.Time, after zone.ID, limit int) (zones []control.ZoneRow, err error) {
+func (s delegations) Due(ctx context.Context, now time.Time, after zone.ID, limit int) (zones []model.ZoneRow, err error) {
 	err = s.db.single().each(bulk(ctx), func(rows *sql.Rows) error {
 		z, err := scanZone(rows.Scan)
 		zones = append(zones, z)
@@ -139,7 +139,7 @@ func (s nameServers) Get(ctx context.Context) ([]string, error) {
 	return strings.Fields(list), during("read the setting name_servers", err)
 }
 
-func (s nameServers) Set(ctx context.Context, names []string, a control.AuditEntry) error {
+func (s nameServers) Set(ctx context.Context, names []string, a model.AuditEntry) error {
 	return during("save the setting name_servers", s.db.write(ctx, func(q querier) error {
 		return q.execFound(ctx, `UPDATE edge.zone_names SET name_servers = $1`, strings.Join(names, " "))
 	}, a))

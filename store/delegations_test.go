@@ -7,8 +7,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -19,13 +19,13 @@ func TestDelegationsAreSearched(t *testing.T) {
 			t.Parallel()
 			db, ctx, now := open(t, database.made(t)), t.Context(), time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 			checks, index := db.Tables().Delegations, controlplane.PrivateOf(db.Tables()).Delegations
-			z := control.ZoneRow{ID: zone.ID(uuid.NewString()), Name: zone.MustName("example.com"), CreatedAt: now}
+			z := model.ZoneRow{ID: zone.ID(uuid.NewString()), Name: zone.MustName("example.com"), CreatedAt: now}
 			d := zonedns.Delegation{
 				At: now, Faults: []zonedns.Fault{{Code: "partly_delegated"}},
 				Known: []zonedns.KnownServer{{Name: "ns1.example.net", Own: true}, {Name: "other.example.net"}},
 			}
 			err := errors.Join(
-				db.CreateWorkspace(ctx, control.Workspace{ID: "w", Name: "w", Plan: "standard", CreatedAt: now}, auditEntry("w")),
+				db.CreateWorkspace(ctx, model.Workspace{ID: "w", Name: "w", Plan: "standard", CreatedAt: now}, auditEntry("w")),
 				db.CreateZone(ctx, "w", z, auditEntry("w")),
 				checks.Put(ctx, z.ID, d, now.Add(time.Hour)))
 			if err != nil {

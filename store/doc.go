@@ -1,4 +1,4 @@
-// Package store implements control.Store on SQLite and Postgres, using database/sql and embedded
+// Package store implements the control plane's storage on SQLite and Postgres, using database/sql and embedded
 // migrations.
 //
 // Statements are written once in Postgres syntax and translated for SQLite. Times have microsecond

@@ -10,7 +10,6 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -30,7 +29,7 @@ const editHistory = 2000
 
 // itemsOf returns the keys of the items that ch edits, or model.ItemAll. was holds the old values of its
 // deleted and updated records.
-func itemsOf(ch control.ZoneChange, was []control.RecordRow, inBulk bool) (items []string) {
+func itemsOf(ch model.ZoneChange, was []model.RecordRow, inBulk bool) (items []string) {
 	if ch.Create {
 		items = append(items, model.ItemZone)
 	}
@@ -44,14 +43,14 @@ func itemsOf(ch control.ZoneChange, was []control.RecordRow, inBulk bool) (items
 		items = append(items, objectKey(o.Kind, o.Name))
 	}
 	if ch.Records.Settings != nil {
-		items = append(items, objectKey(control.KindSettings, ""))
+		items = append(items, objectKey(model.KindSettings, ""))
 	}
 	return slices.Compact(slices.Sorted(slices.Values(items)))
 }
 
 // isBulk reports whether to record ch as an edit of the whole zone. Under review, that would make its
 // editor one of every colleague's draft too.
-func (q querier) isBulk(ctx context.Context, ws string, ch control.ZoneChange) (inBulk bool, err error) {
+func (q querier) isBulk(ctx context.Context, ws string, ch model.ZoneChange) (inBulk bool, err error) {
 	size := len(ch.Records.Delete) + 2*len(ch.Records.Update) + len(ch.Records.Insert) + len(ch.PutObjects) + len(ch.DeleteObjects)
 	if size > maxDraftItems {
 		err = q.row(ctx, `SELECT NOT require_review FROM edge.workspace WHERE id = $1`, ws).Scan(&inBulk)
@@ -59,12 +58,12 @@ func (q querier) isBulk(ctx context.Context, ws string, ch control.ZoneChange) (
 	return inBulk, err
 }
 
-func objectKey(kind control.ObjectKind, name string) string {
+func objectKey(kind model.ObjectKind, name string) string {
 	return change.KeyOf(change.Item{Kind: string(kind), Name: name})
 }
 
 // noteEdits records that the actor of a has edited items of a locked zone.
-func (q querier) noteEdits(ctx context.Context, id zone.ID, revision int64, a control.AuditEntry, items ...string) error {
+func (q querier) noteEdits(ctx context.Context, id zone.ID, revision int64, a model.AuditEntry, items ...string) error {
 	holders := model.EntryHolders(&a)
 	if holders.User == "" || len(items) == 0 {
 		return nil
@@ -118,7 +117,7 @@ func (q querier) forEditsExcept(ctx context.Context, statement string, id zone.I
 }
 
 // noteDeletion replaces the edits of a zone that has just been deleted.
-func (q querier) noteDeletion(ctx context.Context, id zone.ID, a control.AuditEntry) error {
+func (q querier) noteDeletion(ctx context.Context, id zone.ID, a model.AuditEntry) error {
 	var revision int64
 	if err := q.row(ctx, `SELECT revision + 1 FROM edge.deleted_zone WHERE id = $1`, string(id)).Scan(&revision); err != nil {
 		return err
@@ -130,7 +129,7 @@ func (q querier) noteDeletion(ctx context.Context, id zone.ID, a control.AuditEn
 }
 
 // noteChange is noteEdits for a change that may also return items to their live values.
-func (q querier) noteChange(ctx context.Context, ch control.ZoneChange, revision int64, was []control.RecordRow, inBulk bool) error {
+func (q querier) noteChange(ctx context.Context, ch model.ZoneChange, revision int64, was []model.RecordRow, inBulk bool) error {
 	if len(ch.Audit) == 0 {
 		return nil
 	}
@@ -243,7 +242,7 @@ func (q querier) recordCredits(ctx context.Context, version uint64, rollout barr
 	return err
 }
 
-func (q querier) appendAll(ctx context.Context, entries []control.AuditEntry) error {
+func (q querier) appendAll(ctx context.Context, entries []model.AuditEntry) error {
 	rows := make([][]any, len(entries))
 	for i, a := range entries {
 		rows[i] = auditArgs(a)
@@ -259,7 +258,7 @@ func (q querier) announceOutcome(ctx context.Context, ro *barrier.Rollout) error
 	if ro.Open() {
 		return nil
 	}
-	var waiting, entries []control.AuditEntry
+	var waiting, entries []model.AuditEntry
 	err := q.row(ctx, `DELETE FROM edge.rollout_audit WHERE rollout = $1 RETURNING entries`, string(ro.ID)).Scan(jsonColumn{&waiting})
 	if errors.Is(err, sql.ErrNoRows) {
 		return nil
@@ -279,7 +278,7 @@ func (q querier) announceOutcome(ctx context.Context, ro *barrier.Rollout) error
 		}
 		entries = append(entries, a)
 		if ro.State == barrier.Reverted { // nodes have served it
-			entries = append(entries, control.AuditEntry{
+			entries = append(entries, model.AuditEntry{
 				ID: model.NewID(), At: at, Workspace: a.Workspace, Actor: decider, Action: model.ActionZoneRollback, Target: a.Target,
 				Outcome: model.OutcomeOf(nil), Detail: model.AuditDetail(map[string]any{"from_version": ro.Version, "reason": "its trial was reverted"}),
 			})

@@ -4,12 +4,12 @@ import (
 	"context"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/alert"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 )
 
-func (q querier) queueEvent(ctx context.Context, e control.RolloutEvent) error {
+func (q querier) queueEvent(ctx context.Context, e rollout.RolloutEvent) error {
 	_, err := q.exec(ctx, `INSERT INTO edge.rollout_event (id, event, attempts, due_at) VALUES ($1, $2, 0, $3) ON CONFLICT (id) DO NOTHING`,
 		e.ID, jsonColumn{new(rollout.DocumentOf(e))}, timeArg(e.Timestamp))
 	return err
@@ -18,7 +18,7 @@ func (q querier) queueEvent(ctx context.Context, e control.RolloutEvent) error {
 // webhookQueue queues the events that belong to no other transaction.
 type webhookQueue struct{ db *DB }
 
-func (s webhookQueue) QueueEvent(ctx context.Context, e control.RolloutEvent) error {
+func (s webhookQueue) QueueEvent(ctx context.Context, e rollout.RolloutEvent) error {
 	return during("queue a webhook event", s.db.write(ctx, func(q querier) error { return q.queueEvent(ctx, e) }))
 }
 
@@ -34,7 +34,7 @@ func (s webhookQueue) Stuck(ctx context.Context, attempts int) (n int, err error
 const maxWaitingEvents = 1000
 
 // announce queues the webhook's events for audit entries.
-func (q querier) announce(ctx context.Context, entries ...control.AuditEntry) error {
+func (q querier) announce(ctx context.Context, entries ...model.AuditEntry) error {
 	if !q.announces {
 		return nil
 	}
@@ -55,8 +55,8 @@ func (q querier) announce(ctx context.Context, entries ...control.AuditEntry) er
 	return nil
 }
 
-// ClaimEvent implements control.EventStore.
-func (db *DB) ClaimEvent(ctx context.Context, now, until time.Time) (e control.RolloutEvent, attempt int, err error) {
+// ClaimEvent implements rollout.EventStore.
+func (db *DB) ClaimEvent(ctx context.Context, now, until time.Time) (e rollout.RolloutEvent, attempt int, err error) {
 	var stored rollout.EventDocument
 	err = db.single().row(ctx, `SELECT event FROM edge.rollout_event WHERE due_at <= $1 ORDER BY due_at, id LIMIT 1`, timeArg(now)).
 		Scan(jsonColumn{&stored})
@@ -70,7 +70,7 @@ func (db *DB) ClaimEvent(ctx context.Context, now, until time.Time) (e control.R
 	return e, attempt, missing(err)
 }
 
-// RetryEvent implements control.EventStore.
+// RetryEvent implements rollout.EventStore.
 func (db *DB) RetryEvent(ctx context.Context, id string, at time.Time) error {
 	return db.write(ctx, func(q querier) error {
 		_, err := q.exec(ctx, `UPDATE edge.rollout_event SET due_at = $1 WHERE id = $2`, timeArg(at), id)
@@ -78,7 +78,7 @@ func (db *DB) RetryEvent(ctx context.Context, id string, at time.Time) error {
 	})
 }
 
-// DeleteEvent implements control.EventStore.
+// DeleteEvent implements rollout.EventStore.
 func (db *DB) DeleteEvent(ctx context.Context, id string) error {
 	return db.write(ctx, func(q querier) error {
 		_, err := q.exec(ctx, `DELETE FROM edge.rollout_event WHERE id = $1`, id)

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 func TestActivityDoesNotFillTheWebhookQueue(t *testing.T) {
@@ -14,7 +14,7 @@ func TestActivityDoesNotFillTheWebhookQueue(t *testing.T) {
 	outbox := controlplane.PrivateOf(db.Tables()).Outbox
 	outbox.FollowAudit()
 	for i := range 1002 {
-		entry := control.AuditEntry{ID: fmt.Sprint(i), At: time.Now(), Action: "zone.publish", Outcome: "ok", Detail: "{}"}
+		entry := model.AuditEntry{ID: fmt.Sprint(i), At: time.Now(), Action: "zone.publish", Outcome: "ok", Detail: "{}"}
 		if err := db.Append(t.Context(), entry); err != nil {
 			t.Fatal(err)
 		}

@@ -6,14 +6,11 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 )
 
-var _ control.EvidenceStore = (*DB)(nil)
-
-// AddPreview implements control.EvidenceStore.
-func (db *DB) AddPreview(ctx context.Context, o control.Observation, signed string) error {
+// AddPreview implements rollout.Store.
+func (db *DB) AddPreview(ctx context.Context, o rollout.Observation, signed string) error {
 	return db.write(ctx, func(q querier) error {
 		q.touch() // nodes may be waiting at another control plane
 		return q.insertObservation(bulk(ctx), &o, signed)
@@ -21,7 +18,7 @@ func (db *DB) AddPreview(ctx context.Context, o control.Observation, signed stri
 }
 
 // insertObservation stores o unless it is nil.
-func (q querier) insertObservation(ctx context.Context, o *control.Observation, preview string) error {
+func (q querier) insertObservation(ctx context.Context, o *rollout.Observation, preview string) error {
 	if o == nil {
 		return nil
 	}
@@ -30,13 +27,13 @@ func (q querier) insertObservation(ctx context.Context, o *control.Observation, 
 	return err
 }
 
-// SignedPreview implements control.EvidenceStore.
+// SignedPreview implements rollout.Store.
 func (db *DB) SignedPreview(ctx context.Context, id string) (signed string, err error) {
 	err = db.single().row(bulk(ctx), `SELECT preview FROM edge.observation WHERE id = $1 AND preview <> ''`, id).Scan(&signed)
 	return signed, missing(err)
 }
 
-// DeletePreview implements control.EvidenceStore.
+// DeletePreview implements rollout.Store.
 func (db *DB) DeletePreview(ctx context.Context, id string) error {
 	return db.write(ctx, func(q querier) error {
 		_, err := q.exec(ctx, `DELETE FROM edge.observation WHERE id = $1 AND preview <> ''`, id)
@@ -46,35 +43,35 @@ func (db *DB) DeletePreview(ctx context.Context, id string) error {
 
 const observationColumns = `terms, id, created_at, open, only_warns`
 
-func observationFields(o *control.Observation) []any {
+func observationFields(o *rollout.Observation) []any {
 	return []any{jsonColumn{o}, &o.ID, timeColumn{&o.CreatedAt}, &o.Open, rollout.OnlyWarns(o)}
 }
 
-// Observation implements control.EvidenceStore.
-func (db *DB) Observation(ctx context.Context, id string) (o control.Observation, err error) {
+// Observation implements publish.Store.
+func (db *DB) Observation(ctx context.Context, id string) (o rollout.Observation, err error) {
 	err = db.single().row(ctx, `SELECT `+observationColumns+` FROM edge.observation WHERE id = $1`, id).Scan(observationFields(&o)...)
 	return o, missing(err)
 }
 
-// OpenObservations implements control.EvidenceStore.
-func (db *DB) OpenObservations(ctx context.Context) (all []control.Observation, err error) {
+// OpenObservations implements rollout.Store.
+func (db *DB) OpenObservations(ctx context.Context) (all []rollout.Observation, err error) {
 	err = db.single().each(ctx, func(rows *sql.Rows) error {
-		all = append(all, control.Observation{})
+		all = append(all, rollout.Observation{})
 		return rows.Scan(observationFields(&all[len(all)-1])...)
 	}, `SELECT `+observationColumns+` FROM edge.observation WHERE open = TRUE ORDER BY created_at DESC, id DESC`)
 	return all, err
 }
 
-// ObservedEvidence implements control.EvidenceStore.
-func (db *DB) ObservedEvidence(ctx context.Context, id string) (results control.RolloutEvidence, reports map[string]control.EvidenceReport, err error) {
-	reports = map[string]control.EvidenceReport{}
+// ObservedEvidence implements rollout.Store.
+func (db *DB) ObservedEvidence(ctx context.Context, id string) (results rollout.RolloutEvidence, reports map[string]rollout.EvidenceReport, err error) {
+	reports = map[string]rollout.EvidenceReport{}
 	err = db.read(ctx, func(q querier) error {
 		if err := q.row(ctx, `SELECT results FROM edge.observation WHERE id = $1`, id).Scan(jsonColumn{&results}); err != nil {
 			return missing(err)
 		}
 		return q.each(ctx, func(rows *sql.Rows) error {
 			var node string
-			var r control.EvidenceReport
+			var r rollout.EvidenceReport
 			err := rows.Scan(&node, timeColumn{&r.At}, jsonColumn{&r.Evidence})
 			reports[node] = r
 			return err
@@ -83,11 +80,11 @@ func (db *DB) ObservedEvidence(ctx context.Context, id string) (results control.
 	return results, reports, err
 }
 
-// UpdateObservation implements control.EvidenceStore.
-func (db *DB) UpdateObservation(ctx context.Context, id string, change func(*control.Observation, *control.RolloutEvidence)) error {
+// UpdateObservation implements rollout.Store.
+func (db *DB) UpdateObservation(ctx context.Context, id string, change func(*rollout.Observation, *rollout.RolloutEvidence)) error {
 	err := db.write(ctx, func(q querier) error {
-		var o control.Observation
-		var results control.RolloutEvidence
+		var o rollout.Observation
+		var results rollout.RolloutEvidence
 		// The empty update locks the row.
 		err := q.row(ctx, `UPDATE edge.observation SET open = open WHERE id = $1 RETURNING `+observationColumns+`, results`, id).
 			Scan(append(observationFields(&o), jsonColumn{&results})...)
@@ -107,7 +104,7 @@ func (db *DB) UpdateObservation(ctx context.Context, id string, change func(*con
 			return err
 		}
 		_, err = q.exec(ctx, `DELETE FROM edge.observation WHERE open = FALSE AND created_at <=
-			(SELECT created_at FROM edge.observation WHERE open = FALSE ORDER BY created_at DESC LIMIT 1 OFFSET $1)`, control.MaxObservations)
+			(SELECT created_at FROM edge.observation WHERE open = FALSE ORDER BY created_at DESC LIMIT 1 OFFSET $1)`, rollout.MaxObservations)
 		return err
 	})
 	if err != nil {
@@ -116,8 +113,8 @@ func (db *DB) UpdateObservation(ctx context.Context, id string, change func(*con
 	return nil
 }
 
-// PutEvidenceReport implements control.EvidenceStore.
-func (db *DB) PutEvidenceReport(ctx context.Context, id, nodeID string, r control.EvidenceReport) error {
+// PutEvidenceReport implements rollout.Store.
+func (db *DB) PutEvidenceReport(ctx context.Context, id, nodeID string, r rollout.EvidenceReport) error {
 	lock := "" // SQLite has only one writer
 	if db.Kind() == "postgres" {
 		lock = " FOR SHARE"

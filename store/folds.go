@@ -7,8 +7,8 @@ import (
 	"math"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -22,7 +22,7 @@ func isFold(version string) string {
 	return `(EXISTS (` + changed + `) AND NOT EXISTS (` + changed + ` AND NOT dynamic))`
 }
 
-func (s folds) LastChange(ctx context.Context) (control.SnapshotRow, error) {
+func (s folds) LastChange(ctx context.Context) (model.SnapshotRow, error) {
 	var version uint64
 	var at time.Time
 	// A revert or rollback can activate a fold again, and that is a change.
@@ -31,7 +31,7 @@ func (s folds) LastChange(ctx context.Context) (control.SnapshotRow, error) {
 			AND NOT EXISTS (SELECT 1 FROM edge.change WHERE version = a.version AND `+isRenewal+`))
 		ORDER BY a.epoch DESC, a.generation DESC LIMIT 1`).Scan(&version, timeColumn{&at})
 	if err != nil {
-		return control.SnapshotRow{}, during("find the last change", missing(err))
+		return model.SnapshotRow{}, during("find the last change", missing(err))
 	}
 	row, err := s.db.SnapshotByVersion(ctx, version)
 	row.ActivatedAt = at
@@ -81,14 +81,14 @@ func (s folds) ReplacedAt(ctx context.Context, epoch, generation uint64) (at tim
 	return at, during("find the next activation", missing(err))
 }
 
-func (s folds) HistoryInRuns(ctx context.Context, p control.Page) ([]control.SnapshotRow, error) {
+func (s folds) HistoryInRuns(ctx context.Context, p model.Page) ([]model.SnapshotRow, error) {
 	const next = `(SELECT min(n.version) FROM edge.snapshot n WHERE n.version > snapshot.version)`
 	var w where
 	w.and(`(activated_at IS NOT NULL OR NOT ` + isFold(`snapshot.version`) + ` OR NOT ` + isFold(next) + `)`)
 	return s.db.history(bulk(ctx), w, p)
 }
 
-func (s folds) VersionsWithoutFolds(ctx context.Context, ids []zone.ID, p control.Page) ([]control.ZoneVersion, error) {
+func (s folds) VersionsWithoutFolds(ctx context.Context, ids []zone.ID, p model.Page) ([]model.ZoneVersion, error) {
 	w := whereZones(ids)
 	w.and(`NOT dynamic`)
 	return s.db.zoneVersionPage(bulk(ctx), w, p)

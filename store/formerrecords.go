@@ -5,7 +5,7 @@ import (
 	"database/sql"
 	"fmt"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -13,7 +13,7 @@ import (
 const formerRevisions = 1000
 
 // rememberRecords stores the IDs of up to chunkRows records that the edit with this revision removed.
-func (q querier) rememberRecords(ctx context.Context, id zone.ID, removed []control.RecordRow, revision int64) error {
+func (q querier) rememberRecords(ctx context.Context, id zone.ID, removed []model.RecordRow, revision int64) error {
 	const columns = 6
 	args := make([]any, 0, len(removed)*columns)
 	for _, r := range removed {
@@ -29,7 +29,7 @@ func (q querier) rememberRecords(ctx context.Context, id zone.ID, removed []cont
 }
 
 // FormerIDs implements edit.Index.
-func (x index) FormerIDs(ctx context.Context, id zone.ID, records []control.RecordRow) ([]string, error) {
+func (x index) FormerIDs(ctx context.Context, id zone.ID, records []model.RecordRow) ([]string, error) {
 	type value struct {
 		name, content string
 		rrType        zone.RRType

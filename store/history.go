@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 const snapshotColumns = `version, parent_version, content_hash, created_by, message, created_at, zones, bytes, key_id, activated_at, pruned_at`
@@ -15,31 +15,31 @@ const snapshotColumns = `version, parent_version, content_hash, created_by, mess
 // row, it is the nearest ancestor that has one; see unlistable.
 const listedParent = `(SELECT coalesce(max(p.version), 0) FROM edge.snapshot p WHERE p.version <= s.parent_version)`
 
-// Live implements control.PublishStore.
-func (db *DB) Live(ctx context.Context) (control.SnapshotRow, error) {
+// Live implements live.Store.
+func (db *DB) Live(ctx context.Context) (model.SnapshotRow, error) {
 	rows, err := db.snapshots(ctx, ` WHERE activated_at IS NOT NULL`)
 	if err != nil {
-		return control.SnapshotRow{}, fmt.Errorf("live snapshot: %w", err)
+		return model.SnapshotRow{}, fmt.Errorf("live snapshot: %w", err)
 	}
 	if len(rows) == 0 {
-		return control.SnapshotRow{}, fmt.Errorf("live snapshot: %w", control.ErrNotFound)
+		return model.SnapshotRow{}, fmt.Errorf("live snapshot: %w", model.ErrNotFound)
 	}
 	return rows[0], nil
 }
 
-// SnapshotByVersion implements control.PublishStore.
-func (db *DB) SnapshotByVersion(ctx context.Context, version uint64) (control.SnapshotRow, error) {
+// SnapshotByVersion implements live.Store.
+func (db *DB) SnapshotByVersion(ctx context.Context, version uint64) (model.SnapshotRow, error) {
 	rows, err := db.snapshots(ctx, ` WHERE version = $1`, int64(version))
 	if err != nil {
-		return control.SnapshotRow{}, fmt.Errorf("snapshot version %d: %w", version, err)
+		return model.SnapshotRow{}, fmt.Errorf("snapshot version %d: %w", version, err)
 	}
 	if len(rows) == 0 {
-		return control.SnapshotRow{}, fmt.Errorf("snapshot version %d: %w", version, control.ErrNotFound)
+		return model.SnapshotRow{}, fmt.Errorf("snapshot version %d: %w", version, model.ErrNotFound)
 	}
 	return rows[0], nil
 }
 
-// Activated implements control.PublishStore.
+// Activated implements live.Store.
 func (db *DB) Activated(ctx context.Context, epoch, generation uint64) (version uint64, contentHash string, err error) {
 	err = db.single().row(ctx, `
 		SELECT s.version, s.content_hash FROM edge.activation a JOIN edge.snapshot s ON s.version = a.version
@@ -53,19 +53,19 @@ func (db *DB) Activated(ctx context.Context, epoch, generation uint64) (version 
 	return version, contentHash, nil
 }
 
-// History implements control.PublishStore.
-func (db *DB) History(ctx context.Context, p control.Page) ([]control.SnapshotRow, error) {
+// History implements fleet.TrafficHistoryStore.
+func (db *DB) History(ctx context.Context, p model.Page) ([]model.SnapshotRow, error) {
 	return db.history(ctx, where{}, p)
 }
 
-func (db *DB) history(ctx context.Context, w where, p control.Page) ([]control.SnapshotRow, error) {
+func (db *DB) history(ctx context.Context, w where, p model.Page) ([]model.SnapshotRow, error) {
 	if err := checkPage(p); err != nil {
 		return nil, fmt.Errorf("history: %w", err)
 	}
 	if p.After != "" {
 		version, err := strconv.ParseInt(p.After, 10, 64)
 		if err != nil {
-			return nil, fmt.Errorf("list history from page cursor %q: %w", p.After, control.ErrNotFound)
+			return nil, fmt.Errorf("list history from page cursor %q: %w", p.After, model.ErrNotFound)
 		}
 		w.and(`version < ?`, version)
 	}
@@ -78,11 +78,11 @@ func (db *DB) history(ctx context.Context, w where, p control.Page) ([]control.S
 
 // snapshots reads the rows selected by the SQL suffix tail, and their activations, in one
 // transaction.
-func (db *DB) snapshots(ctx context.Context, tail string, args ...any) ([]control.SnapshotRow, error) {
-	var rows []control.SnapshotRow
+func (db *DB) snapshots(ctx context.Context, tail string, args ...any) ([]model.SnapshotRow, error) {
+	var rows []model.SnapshotRow
 	err := db.read(ctx, func(q querier) error {
 		err := q.each(ctx, func(r *sql.Rows) error {
-			var s control.SnapshotRow
+			var s model.SnapshotRow
 			err := r.Scan(&s.Version, &s.ParentVersion, &s.ContentHash, &s.CreatedBy, &s.Message, timeColumn{&s.CreatedAt},
 				&s.Zones, &s.Bytes, &s.KeyID, timeColumn{&s.ActivatedAt}, timeColumn{&s.PrunedAt})
 			rows = append(rows, s)
@@ -97,8 +97,8 @@ func (db *DB) snapshots(ctx context.Context, tail string, args ...any) ([]contro
 }
 
 // addActivations fills in the activation fields of rows.
-func (q querier) addActivations(ctx context.Context, rows []control.SnapshotRow) error {
-	byVersion := make(map[uint64]*control.SnapshotRow, len(rows))
+func (q querier) addActivations(ctx context.Context, rows []model.SnapshotRow) error {
+	byVersion := make(map[uint64]*model.SnapshotRow, len(rows))
 	versions := make([]any, len(rows))
 	for i := range rows {
 		byVersion[rows[i].Version] = &rows[i]
@@ -108,7 +108,7 @@ func (q querier) addActivations(ctx context.Context, rows []control.SnapshotRow)
 		var (
 			version    uint64
 			generation uint64
-			last       control.SnapshotRow
+			last       model.SnapshotRow
 		)
 		if err := r.Scan(&version, &last.Epoch, &generation, &last.Kind, &last.Activation); err != nil {
 			return err

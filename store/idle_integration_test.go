@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -32,9 +32,9 @@ func TestIntegrationIdleLimitGrowsWithTheWork(t *testing.T) {
 	}
 	id := func(i int) zone.ID { return zone.ID(fmt.Sprintf("00000000-0000-7000-8000-%012d", i)) }
 	manyZones := func(q querier) error {
-		var r control.ZoneRecord
+		var r model.ZoneRecord
 		for i := range zonesPerSecond {
-			r.Changed = append(r.Changed, control.ChangedZone{Zone: id(i), Action: snapshot.ActionAdd})
+			r.Changed = append(r.Changed, model.ChangedZone{Zone: id(i), Action: snapshot.ActionAdd})
 		}
 		// The zones do not exist, so foreign keys must not be checked.
 		if _, err := q.exec(ctx, `SET LOCAL session_replication_role = replica`); err != nil {

@@ -4,14 +4,14 @@ import (
 	"context"
 	"database/sql"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 // people implements access.People.
 type people struct{ db *DB }
 
-func (s people) Invite(ctx context.Context, ws string, u control.User, role control.Role, limit int, a control.AuditEntry) (invited bool, err error) {
+func (s people) Invite(ctx context.Context, ws string, u model.User, role model.Role, limit int, a model.AuditEntry) (invited bool, err error) {
 	err = s.db.writeDirectory(ctx, func(q querier) error {
 		u, err := q.ensureUser(ctx, u)
 		if err != nil {
@@ -65,7 +65,7 @@ func (s people) PendingInvitations(ctx context.Context, ws, userID string) (all 
 	return all, during("list invitations", err)
 }
 
-func (s people) EndInvitation(ctx context.Context, ws, userID string, accepted bool, a control.AuditEntry) error {
+func (s people) EndInvitation(ctx context.Context, ws, userID string, accepted bool, a model.AuditEntry) error {
 	return s.db.writeDirectory(ctx, func(q querier) error {
 		if accepted {
 			if err := q.takeInvitedRole(ctx, ws, userID); err != nil {
@@ -76,7 +76,7 @@ func (s people) EndInvitation(ctx context.Context, ws, userID string, accepted b
 		case err != nil:
 			return err
 		case !found:
-			return control.ErrNotFound
+			return model.ErrNotFound
 		case accepted:
 			return nil
 		}

@@ -5,8 +5,8 @@ import (
 	"database/sql"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/joining"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 // joinTokens implements joining.Store.
@@ -24,7 +24,7 @@ func scanJoinToken(scan func(...any) error) (t joining.Token, err error) {
 }
 
 // write runs f, and then does what joining.Store requires of every write.
-func (s joinTokens) write(ctx context.Context, now time.Time, a control.AuditEntry, f func(querier) error) error {
+func (s joinTokens) write(ctx context.Context, now time.Time, a model.AuditEntry, f func(querier) error) error {
 	return s.db.write(ctx, func(q querier) error {
 		if err := f(q); err != nil {
 			return err
@@ -38,7 +38,7 @@ func (s joinTokens) write(ctx context.Context, now time.Time, a control.AuditEnt
 	}, a)
 }
 
-func (s joinTokens) Create(ctx context.Context, t joining.Token, hash [32]byte, now time.Time, a control.AuditEntry) error {
+func (s joinTokens) Create(ctx context.Context, t joining.Token, hash [32]byte, now time.Time, a model.AuditEntry) error {
 	err := s.write(ctx, now, a, func(q querier) error {
 		_, err := q.exec(ctx, `INSERT INTO edge.join_token (hash, `+joinTokenColumns+`) VALUES (`+places(9, 1)+`)`,
 			hash[:], t.ID, t.CreatedBy, timeArg(t.ExpiresAt), t.Uses, t.Used, t.Revoked, t.EncryptedSettings, t.EncryptedIdentities)
@@ -62,18 +62,18 @@ func (s joinTokens) Usable(ctx context.Context, now time.Time) (all []joining.To
 	return all, during("list the join tokens", err)
 }
 
-func (s joinTokens) Revoke(ctx context.Context, id string, now time.Time, a control.AuditEntry) error {
+func (s joinTokens) Revoke(ctx context.Context, id string, now time.Time, a model.AuditEntry) error {
 	err := s.write(ctx, now, a, func(q querier) error {
 		n, err := q.exec(ctx, `UPDATE edge.join_token SET revoked = true WHERE id = $1`, id)
 		if err == nil && n == 0 {
-			return control.ErrNotFound
+			return model.ErrNotFound
 		}
 		return err
 	})
 	return during("revoke the join token", err)
 }
 
-func (s joinTokens) Redeem(ctx context.Context, id string, n control.Node, t control.Token, a control.AuditEntry) error {
+func (s joinTokens) Redeem(ctx context.Context, id string, n model.Node, t model.Token, a model.AuditEntry) error {
 	err := s.write(ctx, n.CreatedAt, a, func(q querier) error {
 		// The update locks the row, so each concurrent join sees the uses of those before it.
 		row := q.row(ctx, `UPDATE edge.join_token SET used = used + 1 WHERE id = $1 RETURNING `+joinTokenColumns, id)

@@ -8,8 +8,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -20,8 +20,8 @@ import (
 // workspace that saved it first.
 
 // claimKey records that ws owns the sealed key of o, if o has one. It returns a
-// *control.ProblemsError if the key belongs to another workspace.
-func (q querier) claimKey(ctx context.Context, ws string, o control.ObjectRow) error {
+// *model.ProblemsError if the key belongs to another workspace.
+func (q querier) claimKey(ctx context.Context, ws string, o model.ObjectRow) error {
 	kind, err := kinds.Lookup(string(o.Kind))
 	if err != nil {
 		return nil // the table's constraint rejects the row
@@ -37,7 +37,7 @@ func (q querier) claimKey(ctx context.Context, ws string, o control.ObjectRow) e
 	if err != nil || n > 0 {
 		return err
 	}
-	return &control.ProblemsError{Problems: []control.Problem{{
+	return &model.ProblemsError{Problems: []model.Problem{{
 		Object: kind.Title(o.Name), Code: "sealed_key_foreign",
 		Message: "sealed_key belongs to another workspace; upload the private key again with gdn tls add or gdn pool tls",
 	}}}

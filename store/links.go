@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
@@ -27,7 +26,7 @@ func issuerIsValid(now string) string {
 		AND NOT EXISTS (SELECT 1 FROM edge.token WHERE id = i.parent AND revoked_at IS NULL AND (expires_at IS NULL OR expires_at > ` + now + `))))`
 }
 
-func (s logins) IssueLink(ctx context.Context, l access.Link, a control.AuditEntry) error {
+func (s logins) IssueLink(ctx context.Context, l access.Link, a model.AuditEntry) error {
 	return s.db.writeDirectory(ctx, func(q querier) error {
 		if err := q.lockUser(ctx, l.UserID); err != nil {
 			return err
@@ -106,7 +105,7 @@ func (q querier) validLink(ctx context.Context, hash [32]byte, now time.Time) (a
 		return l, err
 	}
 	if facts.Forbids(l) != nil {
-		return l, control.ErrNotFound
+		return l, model.ErrNotFound
 	}
 	return facts.Complete(l), nil
 }
@@ -143,7 +142,7 @@ func (q querier) takeLink(ctx context.Context, hash [32]byte, userID string, now
 	return l, q.execFound(ctx, `DELETE FROM edge.session WHERE hash = $1 AND user_id = $2`, hash[:], userID)
 }
 
-func (s logins) UseLink(ctx context.Context, link [32]byte, session control.Session, a control.AuditEntry) error {
+func (s logins) UseLink(ctx context.Context, link [32]byte, session access.Session, a model.AuditEntry) error {
 	return s.db.writeDirectory(ctx, func(q querier) error {
 		if err := q.lockUser(ctx, session.UserID); err != nil {
 			return err
@@ -162,7 +161,7 @@ func (s logins) UseLink(ctx context.Context, link [32]byte, session control.Sess
 }
 
 // startLogin creates the login of an invitation or a recovery, whose first session is s.
-func (q querier) startLogin(ctx context.Context, l access.Link, s control.Session) error {
+func (q querier) startLogin(ctx context.Context, l access.Link, s access.Session) error {
 	if l.OnlyExisting != nil {
 		return l.OnlyExisting
 	}
@@ -185,7 +184,7 @@ func (q querier) startLogin(ctx context.Context, l access.Link, s control.Sessio
 	return q.joinWorkspace(ctx, l.UserID, l.OriginID, l.Workspace)
 }
 
-func (s logins) AcceptLink(ctx context.Context, link [32]byte, p control.Principal, a control.AuditEntry) error {
+func (s logins) AcceptLink(ctx context.Context, link [32]byte, p model.Principal, a model.AuditEntry) error {
 	session := model.SourceOf(&p).Session
 	return s.db.writeDirectory(ctx, func(q querier) error {
 		login, err := q.lockSession(ctx, session, p.UserID)

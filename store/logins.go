@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -54,7 +54,7 @@ func (q querier) account(ctx context.Context, userID string) (a access.Account, 
 }
 
 // completeLogin adds the passkeys of l, and those of its user's workspaces that it opens.
-func (q querier) completeLogin(ctx context.Context, l *access.Login, workspaces []control.SessionWorkspace) error {
+func (q querier) completeLogin(ctx context.Context, l *access.Login, workspaces []access.SessionWorkspace) error {
 	accepted, err := q.texts(ctx, `SELECT workspace_id FROM edge.login_workspace WHERE login_id = $1`, l.ID)
 	if err != nil {
 		return err
@@ -100,7 +100,7 @@ func (q querier) joinWorkspace(ctx context.Context, userID, login, ws string) er
 	return q.identity(q.insertAll(ctx, `edge.login_workspace (login_id, user_id, workspace_id)`, [][]any{{login, userID, ws}}))
 }
 
-func (s logins) RemoveRole(ctx context.Context, ws, userID string, a control.AuditEntry) error {
+func (s logins) RemoveRole(ctx context.Context, ws, userID string, a model.AuditEntry) error {
 	return s.db.writeDirectory(ctx, func(q querier) error {
 		if _, err := q.deleteInvitation(ctx, ws, userID); err != nil {
 			return err
@@ -149,6 +149,6 @@ func (s logins) WorkspacesWith(ctx context.Context, ref string) ([]string, error
 		UNION SELECT workspace_id FROM edge.deleted_zone WHERE name = $3 OR id = $2
 		UNION SELECT workspace FROM edge.change WHERE id >= $4 AND id <= $5 AND workspace <> ''
 		UNION SELECT workspace_id FROM edge.review_request WHERE id = $2
-		ORDER BY 1 LIMIT $6`, backwards(name), ref, name.String(), first, last, control.MaxPage)
+		ORDER BY 1 LIMIT $6`, backwards(name), ref, name.String(), first, last, model.MaxPage)
 	return found, during("find the workspace of "+ref, err)
 }

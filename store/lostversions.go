@@ -5,8 +5,8 @@ import (
 	"database/sql"
 	"errors"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/seal"
 )
@@ -20,7 +20,7 @@ func (s lostVersions) DroppedIn(ctx context.Context, at live.Position, hash stri
 	return epoch, during("look up a lost version", err)
 }
 
-func (s lostVersions) Record(ctx context.Context, n control.AheadNode, hash string, a control.AuditEntry) error {
+func (s lostVersions) Record(ctx context.Context, n model.AheadNode, hash string, a model.AuditEntry) error {
 	return during("record a lost version", s.db.write(ctx, func(q querier) error {
 		// This no-op update takes the row lock that publications and recoveries also take.
 		var epoch uint64

@@ -5,14 +5,21 @@ import (
 	"database/sql"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
+// CertificateStore holds managed certificates, for the nodes' polls and for the issuer.
+type CertificateStore interface {
+	fleet.CertificateStore
+	certstate.Store
+}
+
 // Certificates returns the storage for managed certificates.
-func (db *DB) Certificates() control.CertificateStore { return certificateStore{db} }
+func (db *DB) Certificates() CertificateStore { return certificateStore{db} }
 
 type certificateStore struct{ db *DB }
 
@@ -89,7 +96,7 @@ func (q querier) setRequested(ctx context.Context, k certstate.Key, value int) e
 	return err
 }
 
-func (s certificateStore) RequestRenewal(ctx context.Context, k certstate.Key, a control.AuditEntry) error {
+func (s certificateStore) RequestRenewal(ctx context.Context, k certstate.Key, a model.AuditEntry) error {
 	return during("request a renewal", s.db.write(ctx, func(q querier) error { return q.setRequested(ctx, k, 1) }, a))
 }
 

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -17,9 +17,9 @@ import (
 // each version changed. Each version has its own transaction and is readable in both forms, so the
 // work can be interrupted and resumed.
 func (db *DB) migratePayloads(ctx context.Context) error {
-	var pending []control.SnapshotRow
+	var pending []model.SnapshotRow
 	err := db.single().each(bulk(ctx), func(r *sql.Rows) error {
-		var row control.SnapshotRow
+		var row model.SnapshotRow
 		err := r.Scan(&row.Version, &row.ParentVersion)
 		pending = append(pending, row)
 		return err
@@ -30,7 +30,7 @@ func (db *DB) migratePayloads(ctx context.Context) error {
 	var last *snapshot.Snapshot
 	for _, row := range pending {
 		// ErrNotFound means that the version was pruned concurrently.
-		if last, err = db.migratePayload(ctx, row, last); err != nil && !errors.Is(err, control.ErrNotFound) {
+		if last, err = db.migratePayload(ctx, row, last); err != nil && !errors.Is(err, model.ErrNotFound) {
 			return fmt.Errorf("migrate snapshot version %d: %w", row.Version, err)
 		}
 	}
@@ -39,22 +39,22 @@ func (db *DB) migratePayloads(ctx context.Context) error {
 
 // migratePayload migrates one version and returns its content, which is usually the next version's
 // parent. A payload that does not parse is preserved, without a zone history.
-func (db *DB) migratePayload(ctx context.Context, row control.SnapshotRow, parent *snapshot.Snapshot) (*snapshot.Snapshot, error) {
+func (db *DB) migratePayload(ctx context.Context, row model.SnapshotRow, parent *snapshot.Snapshot) (*snapshot.Snapshot, error) {
 	sealed, err := db.Sealed(ctx, row.Version)
 	if err != nil {
 		return nil, err
 	}
 	if parent == nil || parent.Meta().Version != row.ParentVersion {
 		stored, err := db.Sealed(ctx, row.ParentVersion)
-		if err != nil && !errors.Is(err, control.ErrNotFound) {
+		if err != nil && !errors.Is(err, model.ErrNotFound) {
 			return nil, err
 		}
 		parent, _ = seal.ReadUnverified(stored, parent) // without a parent, every zone counts as added
 	}
-	var record control.ZoneRecord
+	var record model.ZoneRecord
 	snap, err := seal.ReadUnverified(sealed, parent)
 	if err == nil {
-		record.Changed = control.ChangedZones(parent, snap)
+		record.Changed = model.ChangedZones(parent, snap)
 	}
 	err = db.write(ctx, func(q querier) error {
 		if err := q.lockPlatform(ctx); err != nil {

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -44,12 +44,12 @@ func (db *DB) markRollback(ctx context.Context, r unmarkedRollback) error {
 		if err != nil || n == 0 {
 			return err // another process was first
 		}
-		return q.recordAttempts(ctx, "", &control.ZoneRecord{RolledBack: attempts})
+		return q.recordAttempts(ctx, "", &model.ZoneRecord{RolledBack: attempts})
 	})
 }
 
 // undoneBy returns the edits that r undid, except in zones that have been published again since.
-func (db *DB) undoneBy(ctx context.Context, r unmarkedRollback) ([]control.ZoneAttempt, error) {
+func (db *DB) undoneBy(ctx context.Context, r unmarkedRollback) ([]model.ZoneAttempt, error) {
 	restored, err := db.readableSnapshot(ctx, r.version, nil)
 	if restored == nil {
 		return nil, err
@@ -70,13 +70,13 @@ func (db *DB) undoneBy(ctx context.Context, r unmarkedRollback) ([]control.ZoneA
 		return nil, err
 	}
 	attempts, err := history.UndoneEdits(restored, undone)
-	return slices.DeleteFunc(attempts, func(a control.ZoneAttempt) bool { return published[a.Zone] }), err
+	return slices.DeleteFunc(attempts, func(a model.ZoneAttempt) bool { return published[a.Zone] }), err
 }
 
 // readableSnapshot returns the content of a version, or nil if it is pruned or damaged.
 func (db *DB) readableSnapshot(ctx context.Context, version int64, similar *snapshot.Snapshot) (*snapshot.Snapshot, error) {
 	sealed, err := db.Sealed(ctx, uint64(version))
-	if _, damaged := errors.AsType[*archive.DamageError](err); damaged || errors.Is(err, control.ErrNotFound) {
+	if _, damaged := errors.AsType[*archive.DamageError](err); damaged || errors.Is(err, model.ErrNotFound) {
 		return nil, nil
 	}
 	if err != nil {

@@ -11,7 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/uuid"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/store"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -28,8 +29,8 @@ func TestMigrateWhatIsThere(t *testing.T) {
 				}
 			}
 			type all struct {
-				Platform control.Platform
-				Nodes    []control.Node
+				Platform model.Platform
+				Nodes    []model.Node
 				Zones    int
 			}
 			read := func(db *store.DB) (a all) {
@@ -39,7 +40,7 @@ func TestMigrateWhatIsThere(t *testing.T) {
 				must(err)
 				a.Nodes, err = db.ListNodes(ctx)
 				must(err)
-				zones, err := db.ListZones(ctx, "w1", control.Page{Limit: 100})
+				zones, err := db.ListZones(ctx, "w1", model.Page{Limit: 100})
 				must(err)
 				a.Zones = len(zones)
 				return a
@@ -65,7 +66,7 @@ func TestMigrateWhatIsThere(t *testing.T) {
 			invitations := map[string]string{"SQLite": "invitation", "Postgres": "edge.invitation"}[d.name]
 			_, err = raw.ExecContext(ctx, "CREATE TABLE "+invitations+" (user_id text, workspace_id text)")
 			must(err)
-			fillWith(t, old, func(z control.ZoneRow, a control.AuditEntry) error {
+			fillWith(t, old, func(z model.ZoneRow, a model.AuditEntry) error {
 				// As builds of that schema did.
 				at, table := "0", "zone"
 				if d.name == "Postgres" {
@@ -120,9 +121,9 @@ func TestMigrateWhatIsThere(t *testing.T) {
 			if diff := cmp.Diff(before, read(db), cmp.AllowUnexported(zone.Name{})); diff != "" {
 				t.Errorf("(-before +after):\n%s", diff)
 			}
-			history, err := db.History(ctx, control.Page{Limit: 10})
+			history, err := db.History(ctx, model.Page{Limit: 10})
 			must(err)
-			if diff := cmp.Diff([]control.SnapshotRow{{
+			if diff := cmp.Diff([]model.SnapshotRow{{
 				Version: 90, ContentHash: strings.Repeat("a", 64), CreatedBy: "ada", Message: "first", CreatedAt: time.Unix(0, 0), Zones: 1,
 				Bytes: 7, KeyID: "key", ActivatedAt: time.Unix(0, 0), Generations: []uint64{1}, Epoch: 1, Activation: "signed", Kind: "apply",
 			}}, history); diff != "" {
@@ -134,7 +135,7 @@ func TestMigrateWhatIsThere(t *testing.T) {
 			if owners, err := db.ZonesNamed(ctx, zone.MustName("gone.example")); err != nil || owners["gone"] != "w1" {
 				t.Errorf("owners of the deleted zone = %v, %v", owners, err)
 			}
-			entries, err := db.ListAudit(ctx, "", control.Page{Limit: 100})
+			entries, err := db.ListAudit(ctx, "", model.Page{Limit: 100})
 			must(err)
 			var listed []string
 			for _, e := range entries {
@@ -145,14 +146,14 @@ func TestMigrateWhatIsThere(t *testing.T) {
 			}
 			c, err := db.ClusterSettings(ctx)
 			must(err)
-			if want := (control.ClusterSettings{Rollout: control.RolloutDirect, Deadline: 5 * time.Minute, Soak: 10 * time.Second, Margin: 100, Revision: 1}); c != want {
+			if want := (rollout.ClusterSettings{Rollout: rollout.RolloutDirect, Deadline: 5 * time.Minute, Soak: 10 * time.Second, Margin: 100, Revision: 1}); c != want {
 				t.Errorf("settings: %+v", c)
 			}
-			must(publish(t, db, control.AuditEntry{ID: uuid.NewString(), At: time.Now(), Workspace: "w1"}))
-			must(db.CreateWorkspace(ctx, control.Workspace{ID: "w2", Name: "two", Plan: "standard", CreatedAt: time.Now()}, control.AuditEntry{ID: uuid.NewString(), At: time.Now()}))
-			below := control.ZoneRow{ID: zone.ID(strings.Repeat("b", 36)), Name: zone.MustName("www.example.com"), CreatedAt: time.Now()}
-			var clash *control.ZoneClashError
-			if err := db.CreateZone(ctx, "w2", below, control.AuditEntry{ID: uuid.NewString(), At: time.Now()}); !errors.As(err, &clash) || clash.Above.String() != "example.com" {
+			must(publish(t, db, model.AuditEntry{ID: uuid.NewString(), At: time.Now(), Workspace: "w1"}))
+			must(db.CreateWorkspace(ctx, model.Workspace{ID: "w2", Name: "two", Plan: "standard", CreatedAt: time.Now()}, model.AuditEntry{ID: uuid.NewString(), At: time.Now()}))
+			below := model.ZoneRow{ID: zone.ID(strings.Repeat("b", 36)), Name: zone.MustName("www.example.com"), CreatedAt: time.Now()}
+			var clash *model.ZoneClashError
+			if err := db.CreateZone(ctx, "w2", below, model.AuditEntry{ID: uuid.NewString(), At: time.Now()}); !errors.As(err, &clash) || clash.Above.String() != "example.com" {
 				t.Errorf("below a zone that was there: %v", err)
 			}
 			r, err := db.Revisions(ctx)

@@ -5,11 +5,11 @@ import (
 	"database/sql"
 	"fmt"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/policy"
 )
 
-// NodeLabels implements control.StageStore.
+// NodeLabels implements fleet.Store.
 func (db *DB) NodeLabels(ctx context.Context) (map[string]map[string]string, error) {
 	all := map[string]map[string]string{}
 	err := db.single().each(ctx, func(rows *sql.Rows) error {
@@ -29,8 +29,8 @@ func (db *DB) NodeLabels(ctx context.Context) (map[string]map[string]string, err
 	return all, nil
 }
 
-// ChangeNodeLabels implements control.StageStore.
-func (db *DB) ChangeNodeLabels(ctx context.Context, nodeID string, changes map[string]string, a control.AuditEntry) error {
+// ChangeNodeLabels implements fleet.Store.
+func (db *DB) ChangeNodeLabels(ctx context.Context, nodeID string, changes map[string]string, a model.AuditEntry) error {
 	return db.write(ctx, func(q querier) error {
 		// Lock the node, so that concurrent changes cannot exceed the limit together.
 		var count int
@@ -48,7 +48,7 @@ func (db *DB) ChangeNodeLabels(ctx context.Context, nodeID string, changes map[s
 		}
 		err := q.row(ctx, `SELECT count(*) FROM edge.node_label WHERE node = $1`, nodeID).Scan(&count)
 		if err == nil && count > policy.MaxLabels {
-			return control.ErrTooManyLabels
+			return model.ErrTooManyLabels
 		}
 		return err
 	}, a)

@@ -10,14 +10,14 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// CreateNode implements control.DirectoryStore. It returns ErrExists if the name is taken. The
+// CreateNode implements fleet.Store. It returns ErrExists if the name is taken. The
 // token is assigned to the node, regardless of its owner fields.
-func (db *DB) CreateNode(ctx context.Context, n control.Node, t control.Token, a control.AuditEntry) error {
+func (db *DB) CreateNode(ctx context.Context, n model.Node, t model.Token, a model.AuditEntry) error {
 	err := db.write(ctx, func(q querier) error { return q.createNode(ctx, n, t) }, a)
 	if err != nil {
 		return fmt.Errorf("create node %q: %w", n.Name, err)
@@ -25,7 +25,7 @@ func (db *DB) CreateNode(ctx context.Context, n control.Node, t control.Token, a
 	return nil
 }
 
-func (q querier) createNode(ctx context.Context, n control.Node, t control.Token) error {
+func (q querier) createNode(ctx context.Context, n model.Node, t model.Token) error {
 	t.NodeID, t.UserID, t.Workspace = n.ID, "", ""
 	if n.Cohort {
 		if _, err := q.changeMembership(ctx, n.ID, true); err != nil {
@@ -54,14 +54,14 @@ type decodedAck struct {
 	ack  nodeproto.Ack
 }
 
-// ListNodes implements control.DirectoryStore. It decodes only the reports that have changed, so
+// ListNodes implements build.Store. It decodes only the reports that have changed, so
 // the values that a report refers to are shared and must not be modified.
-func (db *DB) ListNodes(ctx context.Context) ([]control.Node, error) {
+func (db *DB) ListNodes(ctx context.Context) ([]model.Node, error) {
 	before := *cmp.Or(db.lastAcks.Load(), new(map[string]*decodedAck))
-	acks, nodes := make(map[string]*decodedAck, len(before)), make([]control.Node, 0, len(before))
+	acks, nodes := make(map[string]*decodedAck, len(before)), make([]model.Node, 0, len(before))
 	err := db.single().each(ctx, func(rows *sql.Rows) error {
 		var (
-			n           control.Node
+			n           model.Node
 			lastError   []byte
 			acked, keys sql.Null[string]
 		)
@@ -106,8 +106,8 @@ func (db *DB) ListNodes(ctx context.Context) ([]control.Node, error) {
 	return nodes, nil
 }
 
-// DeleteNode implements control.DirectoryStore.
-func (db *DB) DeleteNode(ctx context.Context, id string, a control.AuditEntry) error {
+// DeleteNode implements fleet.Store.
+func (db *DB) DeleteNode(ctx context.Context, id string, a model.AuditEntry) error {
 	err := db.write(ctx, func(q querier) error {
 		if q.cohort != nil {
 			if _, err := q.changeMembership(ctx, id, false); err != nil {
@@ -123,7 +123,7 @@ func (db *DB) DeleteNode(ctx context.Context, id string, a control.AuditEntry) e
 			return err
 		}
 		if n == 0 {
-			return control.ErrNotFound
+			return model.ErrNotFound
 		}
 		return q.touchDirectory(ctx)
 	}, a)
@@ -133,20 +133,20 @@ func (db *DB) DeleteNode(ctx context.Context, id string, a control.AuditEntry) e
 	return nil
 }
 
-// RecordNodes implements control.DirectoryStore. The most recently received report wins, regardless
+// RecordNodes implements fleet.Store. The most recently received report wins, regardless
 // of which process writes first. Numbered acknowledgements from the same node boot are ordered by
 // sequence number instead.
-func (db *DB) RecordNodes(ctx context.Context, seen []control.NodeReport, a []control.AuditEntry) error {
+func (db *DB) RecordNodes(ctx context.Context, seen []model.NodeReport, a []model.AuditEntry) error {
 	if len(seen) == 0 && len(a) == 0 {
 		return nil
 	}
 	// Sort by node so that all processes lock rows in the same order. Reports are large, so sort
 	// pointers.
-	sorted := make([]*control.NodeReport, len(seen))
+	sorted := make([]*model.NodeReport, len(seen))
 	for i := range seen {
 		sorted[i] = &seen[i]
 	}
-	slices.SortStableFunc(sorted, func(x, y *control.NodeReport) int {
+	slices.SortStableFunc(sorted, func(x, y *model.NodeReport) int {
 		return cmp.Or(cmp.Compare(x.NodeID, y.NodeID), x.SeenAt.Compare(y.SeenAt))
 	})
 	err := db.write(ctx, func(q querier) error {
@@ -168,12 +168,12 @@ func (db *DB) RecordNodes(ctx context.Context, seen []control.NodeReport, a []co
 }
 
 // recordNodes writes up to chunkRows reports, which must be from distinct nodes.
-func (q querier) recordNodes(ctx context.Context, chunk []*control.NodeReport) error {
+func (q querier) recordNodes(ctx context.Context, chunk []*model.NodeReport) error {
 	// Both databases name VALUES columns column1, column2 and so on. Casts in the first row set the
 	// column types. In SQLite, timestamps remain numbers.
 	const columns = 9
 	args := make([]any, 0, len(chunk)*columns)
-	var keyed []*control.NodeReport
+	var keyed []*model.NodeReport
 	for _, r := range chunk {
 		acked, lastError, err := ackArgs(r.Ack)
 		if err != nil {
@@ -237,10 +237,10 @@ func ackArgs(a *nodeproto.Ack) (acked, lastError any, err error) {
 }
 
 // recordKeys stores the nodes' trusted key IDs and audits any change to a previously reported set.
-func (q querier) recordKeys(ctx context.Context, chunk []*control.NodeReport) error {
+func (q querier) recordKeys(ctx context.Context, chunk []*model.NodeReport) error {
 	const columns = 4
 	args := make([]any, 0, len(chunk)*columns)
-	entries := make(map[string]control.AuditEntry, len(chunk))
+	entries := make(map[string]model.AuditEntry, len(chunk))
 	for _, r := range chunk {
 		ids := make([]string, len(r.TrustedKeys))
 		for i, id := range r.TrustedKeys {

@@ -14,7 +14,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/sys/sqlconn"
 )
 
@@ -26,7 +25,7 @@ const DefaultMaxConns = 16
 // connection. It stops a suspended process from holding locks indefinitely.
 const idleTimeout = 10 * time.Second
 
-// DB implements control.Store on one database. It is safe for concurrent use.
+// DB implements the control plane's storage on one database. It is safe for concurrent use.
 type DB struct {
 	dialect dialect
 	writer  *sql.DB // on SQLite a single connection whose transactions begin IMMEDIATE
@@ -48,8 +47,6 @@ type DB struct {
 	// lastAcks caches the status reports from the last ListNodes call, by node ID.
 	lastAcks atomic.Pointer[map[string]*decodedAck]
 }
-
-var _ control.Store = (*DB)(nil)
 
 // Option changes how Open connects.
 type Option func(*options)

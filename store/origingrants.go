@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/zoneowners"
 	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
 	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
@@ -56,11 +56,11 @@ func grantOf(subject string) (origingrant.Grant, error) {
 	return origingrant.Grant{Range: p}, err
 }
 
-func (s originGrants) AddGrants(ctx context.Context, p netip.Prefix, workspaces []string, a control.AuditEntry) error {
+func (s originGrants) AddGrants(ctx context.Context, p netip.Prefix, workspaces []string, a model.AuditEntry) error {
 	return s.AddSubject(ctx, p.String(), workspaces, a)
 }
 
-func (s originGrants) AddSubject(ctx context.Context, subject string, workspaces []string, a control.AuditEntry) error {
+func (s originGrants) AddSubject(ctx context.Context, subject string, workspaces []string, a model.AuditEntry) error {
 	g, err := grantOf(subject)
 	if err != nil {
 		return err
@@ -78,7 +78,7 @@ func (s originGrants) AddSubject(ctx context.Context, subject string, workspaces
 	})
 }
 
-func (s originGrants) RemoveGrant(ctx context.Context, p netip.Prefix, workspace string, a control.AuditEntry) error {
+func (s originGrants) RemoveGrant(ctx context.Context, p netip.Prefix, workspace string, a model.AuditEntry) error {
 	return s.RemoveSubject(ctx, p.String(), workspace, a)
 }
 
@@ -91,11 +91,11 @@ func (q querier) workspacesUpToTwo(ctx context.Context) (int, error) {
 	return q.countRows(ctx, `(SELECT 1 FROM edge.workspace LIMIT 2) AS w`)
 }
 
-func (s originGrants) RemoveSubject(ctx context.Context, subject, workspace string, a control.AuditEntry) error {
+func (s originGrants) RemoveSubject(ctx context.Context, subject, workspace string, a model.AuditEntry) error {
 	return s.change(ctx, a, func(all []origingrant.Grant) ([]origingrant.Grant, error) {
 		left, found := origingrant.Revoke(all, subject, workspace)
 		if !found {
-			return nil, control.ErrNotFound
+			return nil, model.ErrNotFound
 		}
 		return left, nil
 	})
@@ -119,7 +119,7 @@ func (s originGrants) SendOwners(ctx context.Context, zones []zone.ID) error {
 }
 
 // change edits the grants under the directory's lock, and sends the result to nodes.
-func (s originGrants) change(ctx context.Context, a control.AuditEntry, edit func([]origingrant.Grant) ([]origingrant.Grant, error)) error {
+func (s originGrants) change(ctx context.Context, a model.AuditEntry, edit func([]origingrant.Grant) ([]origingrant.Grant, error)) error {
 	return s.db.writeDirectory(ctx, func(q querier) error {
 		before, err := q.originGrants(ctx)
 		if err != nil {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/ownership"
 	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
 	"github.com/guardyn-edge/guardyn/internal/protocol/origingrant"
@@ -144,7 +144,7 @@ func (q querier) addSavedSites(ctx context.Context, in *inheritance) error {
 			in.add(&zone.Zone{ID: id, LoadBalancers: map[zone.Name]zone.LoadBalancer{{}: site}})
 		}
 		return nil
-	}, `SELECT zone_id, body FROM edge.object WHERE kind = $1`, string(control.KindLoadBalancer))
+	}, `SELECT zone_id, body FROM edge.object WHERE kind = $1`, string(model.KindLoadBalancer))
 }
 
 func (db *DB) ownersOf(ctx context.Context, uses map[origingrant.Use]bool) (map[zone.ID]string, error) {

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/ownership"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -39,7 +39,7 @@ func (q querier) verifiesZones(ctx context.Context) (required bool, err error) {
 	return required, during("read the setting verify_zones", err)
 }
 
-func (s nameStore) SetRequired(ctx context.Context, required bool, a control.AuditEntry) error {
+func (s nameStore) SetRequired(ctx context.Context, required bool, a model.AuditEntry) error {
 	return s.db.write(ctx, func(q querier) error { return q.execFound(ctx, `UPDATE edge.zone_names SET verify = $1`, required) }, a)
 }
 
@@ -61,7 +61,7 @@ func (s nameStore) Open(ctx context.Context, workspace string) ([]ownership.Clai
 }
 
 // change runs f with the names locked, if c still describes a saved zone.
-func (s nameStore) change(ctx context.Context, c ownership.Claim, f func(querier) error, entries ...control.AuditEntry) error {
+func (s nameStore) change(ctx context.Context, c ownership.Claim, f func(querier) error, entries ...model.AuditEntry) error {
 	return s.db.write(ctx, func(q querier) error {
 		if err := q.lockNames(ctx); err != nil {
 			return err
@@ -82,7 +82,7 @@ func (s nameStore) Entitled(ctx context.Context, c ownership.Claim) (entitled bo
 	return entitled, err
 }
 
-func (s nameStore) Verify(ctx context.Context, c ownership.Claim, byOperator bool, a control.AuditEntry) error {
+func (s nameStore) Verify(ctx context.Context, c ownership.Claim, byOperator bool, a model.AuditEntry) error {
 	return s.change(ctx, c, func(q querier) error { return q.retakeName(ctx, c.Zone, byOperator, a.At) }, a)
 }
 
@@ -98,7 +98,7 @@ func (q querier) retakeName(ctx context.Context, id zone.ID, byOperator bool, at
 	return q.verifyZone(ctx, id, byOperator, at)
 }
 
-func (s nameStore) Release(ctx context.Context, c ownership.Claim, a control.AuditEntry) error {
+func (s nameStore) Release(ctx context.Context, c ownership.Claim, a model.AuditEntry) error {
 	return s.db.write(ctx, func(q querier) error {
 		if err := q.lockNames(ctx); err != nil {
 			return err
@@ -107,7 +107,7 @@ func (s nameStore) Release(ctx context.Context, c ownership.Claim, a control.Aud
 	}, a)
 }
 
-func (s nameStore) Transfer(ctx context.Context, c ownership.Claim, to string, entries ...control.AuditEntry) error {
+func (s nameStore) Transfer(ctx context.Context, c ownership.Claim, to string, entries ...model.AuditEntry) error {
 	left, err := s.db.grantsLeftBehind(ctx, c, to)
 	if err != nil {
 		return during("read the zone's inherited grants", err)
@@ -123,7 +123,7 @@ func (s nameStore) Transfer(ctx context.Context, c ownership.Claim, to string, e
 func (q querier) transferZone(ctx context.Context, c ownership.Claim, to string, at time.Time) error {
 	id := string(c.Zone)
 	_, err := q.exec(ctx, `UPDATE edge.zone SET workspace_id = $2, revision = revision + 1 WHERE id = $1`, id, to)
-	if err = q.identity(err); errors.Is(err, control.ErrExists) {
+	if err = q.identity(err); errors.Is(err, model.ErrExists) {
 		return ownership.ErrSameName
 	}
 	if err == nil {

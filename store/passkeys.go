@@ -5,8 +5,8 @@ import (
 	"database/sql"
 	"errors"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 const selectPasskeys = `SELECT id, user_id, name, host, credential, created_at, used_at FROM edge.passkey `
@@ -41,7 +41,7 @@ func (s persons) Passkey(ctx context.Context, id string) (access.Passkey, error)
 	return k, during("read a passkey", missing(err))
 }
 
-func (s persons) AddPasskey(ctx context.Context, session [32]byte, k access.Passkey, a control.AuditEntry) error {
+func (s persons) AddPasskey(ctx context.Context, session [32]byte, k access.Passkey, a model.AuditEntry) error {
 	return s.db.write(ctx, func(q querier) error {
 		login, err := q.lockSession(ctx, session, k.UserID)
 		if err != nil {
@@ -61,7 +61,7 @@ func (s persons) AddPasskey(ctx context.Context, session [32]byte, k access.Pass
 	}, a)
 }
 
-func (s persons) DeletePasskey(ctx context.Context, session [32]byte, userID, id string, a control.AuditEntry) error {
+func (s persons) DeletePasskey(ctx context.Context, session [32]byte, userID, id string, a model.AuditEntry) error {
 	return s.db.write(ctx, func(q querier) error {
 		if _, err := q.lockSession(ctx, session, userID); err != nil {
 			return err
@@ -82,7 +82,7 @@ func (q querier) deletePasskey(ctx context.Context, userID, id string, spared [3
 	return err
 }
 
-func (s persons) UsePasskey(ctx context.Context, k access.Passkey, session control.Session, a control.AuditEntry) error {
+func (s persons) UsePasskey(ctx context.Context, k access.Passkey, session access.Session, a model.AuditEntry) error {
 	return s.db.write(ctx, func(q querier) error {
 		if err := q.lockUser(ctx, k.UserID); err != nil {
 			return err

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
@@ -24,13 +23,13 @@ func (q querier) lockUser(ctx context.Context, userID string) error {
 // lockSession is like lockUser, but also checks that the user still has a session. It returns the ID of
 // the session's login, which is empty unless the session is personal.
 func (q querier) lockSession(ctx context.Context, session [32]byte, userID string) (login string, err error) {
-	if err := q.lockUser(ctx, userID); err != nil && !errors.Is(err, control.ErrNotFound) {
+	if err := q.lockUser(ctx, userID); err != nil && !errors.Is(err, model.ErrNotFound) {
 		return "", err
 	}
 	err = q.row(ctx, `SELECT login_id FROM edge.session WHERE hash = $1 AND user_id = $2 AND token_id IS NULL AND NOT link`,
 		session[:], userID).Scan(textColumn{&login})
 	if errors.Is(err, sql.ErrNoRows) {
-		return "", control.ErrUnauthenticated
+		return "", model.ErrUnauthenticated
 	}
 	return login, err
 }
@@ -40,14 +39,14 @@ func (s persons) Person(ctx context.Context, userID string) (access.Person, erro
 	p := access.Person{User: account.User, Workspaces: account.Workspaces}
 	p.Confined = len(account.Logins) > 0 && !slices.ContainsFunc(account.Logins, func(l access.Login) bool { return l.Everywhere })
 	if p.Confined {
-		p.Workspaces = slices.DeleteFunc(p.Workspaces, func(w control.SessionWorkspace) bool {
+		p.Workspaces = slices.DeleteFunc(p.Workspaces, func(w access.SessionWorkspace) bool {
 			return !slices.ContainsFunc(account.Logins, func(l access.Login) bool { return slices.Contains(l.Workspaces, w) })
 		})
 	}
 	return p, err
 }
 
-func (s persons) CreateLink(ctx context.Context, l access.SignInLink, a control.AuditEntry) error {
+func (s persons) CreateLink(ctx context.Context, l access.SignInLink, a model.AuditEntry) error {
 	return logins(s).IssueLink(ctx, access.Link{SignInLink: l, Via: access.ViaRecovery, OriginID: model.NewID()}, a)
 }
 
@@ -56,11 +55,11 @@ func (s persons) Link(ctx context.Context, hash [32]byte, now time.Time) (access
 	return l.SignInLink, err
 }
 
-func (s persons) RedeemLink(ctx context.Context, link [32]byte, session control.Session, a control.AuditEntry) error {
+func (s persons) RedeemLink(ctx context.Context, link [32]byte, session access.Session, a model.AuditEntry) error {
 	return logins(s).UseLink(ctx, link, session, a)
 }
 
-func (s persons) SessionOwner(ctx context.Context, hash [32]byte, now time.Time) (p control.Principal, err error) {
+func (s persons) SessionOwner(ctx context.Context, hash [32]byte, now time.Time) (p model.Principal, err error) {
 	var everywhere, adminPublish bool
 	source := model.SourceOf(&p)
 	err = s.db.single().row(ctx, `
@@ -82,13 +81,13 @@ func (s persons) SessionOwner(ctx context.Context, hash [32]byte, now time.Time)
 	return model.WithAdminPublish(p, adminPublish), missing(err)
 }
 
-func (s persons) SetInvitationCode(ctx context.Context, ws, userID string, code [32]byte, a control.AuditEntry) error {
+func (s persons) SetInvitationCode(ctx context.Context, ws, userID string, code [32]byte, a model.AuditEntry) error {
 	return s.db.write(ctx, func(q querier) error {
 		return q.execFound(ctx, `UPDATE edge.invitation SET code = $1 WHERE user_id = $2 AND workspace_id = $3`, code[:], userID, ws)
 	}, a)
 }
 
-func (s persons) AcceptByCode(ctx context.Context, session [32]byte, userID string, code [32]byte, a control.AuditEntry) (ws string, err error) {
+func (s persons) AcceptByCode(ctx context.Context, session [32]byte, userID string, code [32]byte, a model.AuditEntry) (ws string, err error) {
 	err = s.db.writeDirectory(ctx, func(q querier) error {
 		login, err := q.lockSession(ctx, session, userID)
 		if err != nil {

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/store"
 	"github.com/guardyn-edge/guardyn/store/storetest"
@@ -24,7 +24,7 @@ func strictPooler(t *testing.T, database string) string {
 }
 
 func TestIntegrationPooledStore(t *testing.T) {
-	storetest.RunJoined(t, func(t *testing.T, decide storetest.Decide) (control.Store, control.Cohort) {
+	storetest.RunJoined(t, func(t *testing.T, decide storetest.Decide) (*store.DB, model.Cohort) {
 		return joined(t, strictPooler(t, migrated.URL(t)), decide)
 	})
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 // Two stores on one database are as two processes are.
@@ -27,11 +27,11 @@ func TestTwoProcesses(t *testing.T) {
 				published int
 			)
 			for _, db := range []interface {
-				Append(context.Context, control.AuditEntry) error
+				Append(context.Context, model.AuditEntry) error
 			}{a, b, a, b} {
 				wg.Go(func() {
 					for range rounds {
-						if err := db.Append(t.Context(), control.AuditEntry{ID: uuid.NewString(), At: time.Unix(1, 0)}); err != nil {
+						if err := db.Append(t.Context(), model.AuditEntry{ID: uuid.NewString(), At: time.Unix(1, 0)}); err != nil {
 							t.Error(err)
 						}
 					}
@@ -44,8 +44,8 @@ func TestTwoProcesses(t *testing.T) {
 				}
 				wg.Go(func() {
 					for range rounds {
-						err := publish(t, db, control.AuditEntry{ID: uuid.NewString(), At: time.Unix(2, 0)})
-						if err != nil && !errors.Is(err, control.ErrConflict) {
+						err := publish(t, db, model.AuditEntry{ID: uuid.NewString(), At: time.Unix(2, 0)})
+						if err != nil && !errors.Is(err, model.ErrConflict) {
 							t.Error(err)
 						} else if err == nil {
 							mu.Lock()
@@ -63,7 +63,7 @@ func TestTwoProcesses(t *testing.T) {
 			if want := uint64(published + 2); p.Generation != want || published < rounds {
 				t.Errorf("generation %d after %d publications and 2 before", p.Generation, published)
 			}
-			history, err := a.History(t.Context(), control.Page{Limit: 1000})
+			history, err := a.History(t.Context(), model.Page{Limit: 1000})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -90,15 +90,15 @@ func TestCancelledWriteLeavesNothing(t *testing.T) {
 			fill(t, db)
 			ctx, cancel := context.WithCancel(t.Context())
 			cancel()
-			w := control.Workspace{ID: "w2", Name: "two", Plan: "standard", CreatedAt: time.Unix(1, 0)}
-			if err := db.CreateWorkspace(ctx, w, control.AuditEntry{ID: "a", At: time.Unix(1, 0)}); !errors.Is(err, context.Canceled) {
+			w := model.Workspace{ID: "w2", Name: "two", Plan: "standard", CreatedAt: time.Unix(1, 0)}
+			if err := db.CreateWorkspace(ctx, w, model.AuditEntry{ID: "a", At: time.Unix(1, 0)}); !errors.Is(err, context.Canceled) {
 				t.Errorf("got %v", err)
 			}
-			if _, err := db.WorkspaceByID(t.Context(), "w2"); !errors.Is(err, control.ErrNotFound) {
+			if _, err := db.WorkspaceByID(t.Context(), "w2"); !errors.Is(err, model.ErrNotFound) {
 				t.Errorf("got %v", err)
 			}
 			// The connection is of use again.
-			if err := db.CreateWorkspace(t.Context(), w, control.AuditEntry{ID: "a", At: time.Unix(1, 0)}); err != nil {
+			if err := db.CreateWorkspace(t.Context(), w, model.AuditEntry{ID: "a", At: time.Unix(1, 0)}); err != nil {
 				t.Error(err)
 			}
 		})
@@ -111,15 +111,15 @@ func TestNoDeedWithoutItsAuditEntry(t *testing.T) {
 		t.Run(d.name, func(t *testing.T) {
 			db := open(t, d.url(t))
 			fill(t, db)
-			entry := control.AuditEntry{ID: "once", At: time.Unix(1, 0)}
+			entry := model.AuditEntry{ID: "once", At: time.Unix(1, 0)}
 			if err := db.Append(t.Context(), entry); err != nil {
 				t.Fatal(err)
 			}
-			w := control.Workspace{ID: "w2", Name: "two", Plan: "standard", CreatedAt: time.Unix(1, 0)}
-			if err := db.CreateWorkspace(t.Context(), w, entry); err == nil || errors.Is(err, control.ErrExists) {
+			w := model.Workspace{ID: "w2", Name: "two", Plan: "standard", CreatedAt: time.Unix(1, 0)}
+			if err := db.CreateWorkspace(t.Context(), w, entry); err == nil || errors.Is(err, model.ErrExists) {
 				t.Errorf("got %v, as if the workspace existed", err)
 			}
-			if _, err := db.WorkspaceByID(t.Context(), "w2"); !errors.Is(err, control.ErrNotFound) {
+			if _, err := db.WorkspaceByID(t.Context(), "w2"); !errors.Is(err, model.ErrNotFound) {
 				t.Errorf("got %v", err)
 			}
 			before, err := db.Platform(t.Context())

@@ -8,11 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
 )
-
-var _ control.RetentionStore = (*DB)(nil)
 
 // Pruning chooses what to delete without holding a lock, and then deletes it in short transactions.
 // Each of them checks what has come into use since, so that publishing can continue between them.
@@ -20,17 +19,17 @@ var _ control.RetentionStore = (*DB)(nil)
 // pruneBatch is the number of versions or chunks that one transaction deletes.
 const pruneBatch = 200
 
-// Prune implements control.RetentionStore.
-func (db *DB) Prune(ctx context.Context, p control.Pruning) (control.PruneResult, error) {
+// Prune implements certstate.Store.
+func (db *DB) Prune(ctx context.Context, p history.Pruning) (history.PruneResult, error) {
 	plan := newPrunePlan(p)
 	res, err := db.prune(ctx, plan)
 	if err != nil {
-		return control.PruneResult{}, fmt.Errorf("prune the history: %w", err)
+		return history.PruneResult{}, fmt.Errorf("prune the history: %w", err)
 	}
 	return res, nil
 }
 
-func (db *DB) prune(ctx context.Context, p *prunePlan) (res control.PruneResult, err error) {
+func (db *DB) prune(ctx context.Context, p *prunePlan) (res history.PruneResult, err error) {
 	if err := db.write(ctx, func(q querier) error { return p.readInUse(ctx, q) }); err != nil {
 		return res, err
 	}
@@ -41,7 +40,7 @@ func (db *DB) prune(ctx context.Context, p *prunePlan) (res control.PruneResult,
 	if err != nil {
 		return res, err
 	}
-	res = control.PruneResult{Versions: p.prunable, Bytes: sweep.unusedBytes(), AuditBefore: p.auditBefore}
+	res = history.PruneResult{Versions: p.prunable, Bytes: sweep.unusedBytes(), AuditBefore: p.auditBefore}
 	if p.DryRun {
 		return res, nil
 	}
@@ -140,15 +139,15 @@ func (db *DB) deleteRows(ctx context.Context, table string, rows [][]any, statem
 
 // lastExported returns the position of the newest exported audit entry, or 0 without an export. The
 // export must hold exactly the oldest entries.
-func (q querier) lastExported(ctx context.Context, e control.AuditExport, before time.Time) (through int64, err error) {
-	if e == (control.AuditExport{}) {
+func (q querier) lastExported(ctx context.Context, e history.AuditExport, before time.Time) (through int64, err error) {
+	if e == (history.AuditExport{}) {
 		return 0, nil
 	}
 	var entries int64
 	err = q.row(ctx, `SELECT position, (SELECT count(*) FROM edge.audit b WHERE b.position <= a.position) FROM edge.audit a WHERE id = $1 AND at < $2`,
 		e.Through, timeArg(before)).Scan(&through, &entries)
 	if countDiffers := err == nil && entries != e.Entries; countDiffers || errors.Is(err, sql.ErrNoRows) {
-		return 0, control.ErrAuditExport
+		return 0, history.ErrAuditExport
 	}
 	return through, err
 }
@@ -178,7 +177,7 @@ func (q querier) checkRetained(ctx context.Context, version uint64) error {
 	var pruned bool
 	err := q.row(ctx, `SELECT EXISTS (SELECT 1 FROM edge.snapshot WHERE version = $1 AND pruned_at IS NOT NULL)`, int64(version)).Scan(&pruned)
 	if pruned {
-		return &control.TargetError{Code: control.CodeVersionPruned, Version: version}
+		return &model.TargetError{Code: model.CodeVersionPruned, Version: version}
 	}
 	return err
 }

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 )
 
 // prunePlan chooses the versions that one run prunes.
 type prunePlan struct {
-	control.Pruning
+	history.Pruning
 	// automatic marks a run of the cluster's retention, which also retains each version that was live
 	// at any time since Before.
 	automatic bool
@@ -42,7 +42,7 @@ type reactivation struct {
 	recent   bool
 }
 
-func newPrunePlan(p control.Pruning) *prunePlan {
+func newPrunePlan(p history.Pruning) *prunePlan {
 	return &prunePlan{Pruning: p, inUse: map[uint64]bool{}, zones: newZoneRetention()}
 }
 
@@ -68,7 +68,7 @@ func (p *prunePlan) readInUse(ctx context.Context, q querier) error {
 	}
 	// A bake needs its version and the one that it would roll back to.
 	err = q.each(ctx, func(r *sql.Rows) error {
-		var o control.Observation
+		var o rollout.Observation
 		var id string
 		var proposed uint64
 		err := r.Scan(jsonColumn{&o}, &id, &proposed)

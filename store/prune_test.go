@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/store"
 )
@@ -26,17 +28,17 @@ func TestPruneSparesWhatComesIntoUseWhileItRuns(t *testing.T) {
 				succeeds(t, publishPayload(t, db, auditEntry(""), payloads[version]))
 			}
 			payloads[6] = payloads[2]
-			publishMeanwhile := func(control.PruneResult) control.AuditEntry {
+			publishMeanwhile := func(history.PruneResult) model.AuditEntry {
 				p, err := db.Platform(ctx)
 				succeeds(t, err)
-				succeeds(t, db.Publish(ctx, control.Publication{
+				succeeds(t, db.Publish(ctx, model.Publication{
 					SeenGeneration: 5, At: time.Now(), Audit: auditEntry(""),
 					Activation: seal.Activation{Platform: p.ID, Epoch: 1, Generation: 6, Kind: seal.KindRollback, Version: 1},
 				}))
 				succeeds(t, publishPayload(t, db, auditEntry(""), payloads[6]))
 				return auditEntry("")
 			}
-			res, err := db.Prune(ctx, control.Pruning{At: time.Now(), Before: time.Now(), Audit: publishMeanwhile})
+			res, err := db.Prune(ctx, history.Pruning{At: time.Now(), Before: time.Now(), Audit: publishMeanwhile})
 			if err != nil || !slices.Equal(res.Versions, []uint64{4, 3, 2}) || res.Bytes/20_000 != 2 {
 				t.Fatalf("pruned %+v, %v", res, err)
 			}
@@ -55,7 +57,7 @@ func TestUpgradeLeavesRetentionOff(t *testing.T) {
 			ctx, url := t.Context(), d.url(t)
 			old, err := store.OpenAt(ctx, url, 28)
 			succeeds(t, err)
-			_, err = control.Bootstrap(ctx, old, time.Now(), "you@example.com", "main")
+			_, err = access.Bootstrap(ctx, old, time.Now(), "you@example.com", "main")
 			succeeds(t, err)
 			succeeds(t, old.Close())
 			if period, err := open(t, url).Tables().Retention.Period(ctx); err != nil || period != 0 {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
@@ -14,11 +13,11 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// Platform implements control.PublishStore.
-func (db *DB) Platform(ctx context.Context) (control.Platform, error) {
-	var p control.Platform
+// Platform implements fleet.Store.
+func (db *DB) Platform(ctx context.Context) (model.Platform, error) {
+	var p model.Platform
 	var (
-		a                          control.AheadNode
+		a                          model.AheadNode
 		epoch, generation, version sql.Null[int64]
 	)
 	err := db.single().row(ctx, `
@@ -36,9 +35,9 @@ func (db *DB) Platform(ctx context.Context) (control.Platform, error) {
 	return p, nil
 }
 
-// Revisions implements control.PublishStore.
-func (db *DB) Revisions(ctx context.Context) (control.Revisions, error) {
-	var r control.Revisions
+// Revisions implements live.Store.
+func (db *DB) Revisions(ctx context.Context) (model.Revisions, error) {
+	var r model.Revisions
 	err := db.single().row(ctx, `
 		SELECT p.epoch, p.generation, p.directory, p.rollouts, l.head, l.head_id, (SELECT sequence FROM edge.managed_head), `+db.dialect.clock()+`
 		FROM edge.platform p JOIN edge.purge_log l ON l.one = p.one`).
@@ -49,7 +48,7 @@ func (db *DB) Revisions(ctx context.Context) (control.Revisions, error) {
 	return r, nil
 }
 
-// NextVersion implements control.PublishStore. It commits immediately, so the number is not reused
+// NextVersion implements publish.Store. It commits immediately, so the number is not reused
 // if the caller later fails.
 func (db *DB) NextVersion(ctx context.Context) (uint64, error) {
 	var version uint64
@@ -68,10 +67,10 @@ func (db *DB) NextVersion(ctx context.Context) (uint64, error) {
 	return version, nil
 }
 
-// Publish implements control.PublishStore. It returns ErrExists if the version to insert exists,
+// Publish implements publish.Store. It returns ErrExists if the version to insert exists,
 // ErrNotFound if the version to activate does not, and ErrConflict if the activation is not in the
 // platform's epoch.
-func (db *DB) Publish(ctx context.Context, p control.Publication) error {
+func (db *DB) Publish(ctx context.Context, p model.Publication) error {
 	// A version from the queue has come through a wrapper of this store, and brings its changes.
 	if withChanges := model.QueuedPublish(p); withChanges != nil {
 		return withChanges(ctx, p)
@@ -79,7 +78,7 @@ func (db *DB) Publish(ctx context.Context, p control.Publication) error {
 	return batch{db: db}.Publish(ctx, p)
 }
 
-func (b batch) Publish(ctx context.Context, p control.Publication) error {
+func (b batch) Publish(ctx context.Context, p model.Publication) error {
 	if err := checkPublication(p); err != nil {
 		return fmt.Errorf("publish: %w", err)
 	}
@@ -122,7 +121,7 @@ func (b batch) Publish(ctx context.Context, p control.Publication) error {
 
 // publish writes p, including its snapshot, activation and audit entries, in the current
 // transaction.
-func (q querier) publish(ctx context.Context, p control.Publication) error {
+func (q querier) publish(ctx context.Context, p model.Publication) error {
 	act := p.Activation
 	n, err := q.exec(ctx, `UPDATE edge.platform SET generation = $1 WHERE id = $2 AND epoch = $3 AND generation = $4`,
 		int64(act.Generation), act.Platform, int64(act.Epoch), int64(p.SeenGeneration))
@@ -185,7 +184,7 @@ func (q querier) publish(ctx context.Context, p control.Publication) error {
 	if err := q.moveLive(ctx, p); err != nil {
 		return err
 	}
-	for _, a := range append([]control.AuditEntry{p.Audit}, p.Also...) {
+	for _, a := range append([]model.AuditEntry{p.Audit}, p.Also...) {
 		if err := q.appendAudit(ctx, a); err != nil {
 			return err
 		}
@@ -194,7 +193,7 @@ func (q querier) publish(ctx context.Context, p control.Publication) error {
 }
 
 // moveLive marks p's version as the only live snapshot and stores the activation.
-func (q querier) moveLive(ctx context.Context, p control.Publication) error {
+func (q querier) moveLive(ctx context.Context, p model.Publication) error {
 	act := p.Activation
 	if _, err := q.exec(ctx, `UPDATE edge.snapshot SET activated_at = NULL WHERE activated_at IS NOT NULL`); err != nil {
 		return err
@@ -207,7 +206,7 @@ func (q querier) moveLive(ctx context.Context, p control.Publication) error {
 		return err
 	}
 	if n == 0 {
-		return fmt.Errorf("version %d: %w", act.Version, control.ErrNotFound)
+		return fmt.Errorf("version %d: %w", act.Version, model.ErrNotFound)
 	}
 	if err := failpoint.Hit(failpoint.PublishMoved); err != nil {
 		return err
@@ -222,7 +221,7 @@ func (q querier) moveLive(ctx context.Context, p control.Publication) error {
 }
 
 // checkPublication checks that p is internally consistent.
-func checkPublication(p control.Publication) error {
+func checkPublication(p model.Publication) error {
 	if p.Activation.Generation <= p.SeenGeneration {
 		return fmt.Errorf("the new generation %d must be greater than the live generation %d",
 			p.Activation.Generation, p.SeenGeneration)
@@ -248,8 +247,8 @@ func checkPublication(p control.Publication) error {
 }
 
 // publishConflict returns an error that describes how the platform row differs from what p expects.
-func (q querier) publishConflict(ctx context.Context, p control.Publication) error {
-	var now control.Platform
+func (q querier) publishConflict(ctx context.Context, p model.Publication) error {
+	var now model.Platform
 	err := q.row(ctx, `SELECT id, epoch, generation FROM edge.platform`).Scan(&now.ID, &now.Epoch, &now.Generation)
 	switch {
 	case err != nil:
@@ -259,10 +258,10 @@ func (q querier) publishConflict(ctx context.Context, p control.Publication) err
 			p.Activation.Platform, now.ID)
 	case now.Epoch != p.Activation.Epoch:
 		return fmt.Errorf("%w: the database's recovery epoch is now %d, but the change was signed for epoch %d; try again",
-			control.ErrConflict, now.Epoch, p.Activation.Epoch)
+			model.ErrConflict, now.Epoch, p.Activation.Epoch)
 	default:
 		return fmt.Errorf("%w: generation %d is now live, but the change was based on generation %d",
-			control.ErrConflict, now.Generation, p.SeenGeneration)
+			model.ErrConflict, now.Generation, p.SeenGeneration)
 	}
 }
 
@@ -278,12 +277,12 @@ func (q querier) reseal(ctx context.Context, s *seal.Sealed) error {
 		WHERE version = $6 AND content_hash = $7`,
 		root, s.PayloadBLAKE3, s.Signature, string(s.KeyID), len(s.Payload), int64(s.Version), s.ContentHash, []byte{})
 	if err == nil && n == 0 {
-		err = fmt.Errorf("re-sign version %d with content hash %s: %w", s.Version, s.ContentHash, control.ErrNotFound)
+		err = fmt.Errorf("re-sign version %d with content hash %s: %w", s.Version, s.ContentHash, model.ErrNotFound)
 	}
 	return err
 }
 
-func (q querier) insertSnapshot(ctx context.Context, s *control.NewSnapshot) error {
+func (q querier) insertSnapshot(ctx context.Context, s *model.NewSnapshot) error {
 	row, sealed := s.Row, s.Sealed
 	root, err := q.putPayload(ctx, sealed.Payload)
 	if err != nil {
@@ -298,7 +297,7 @@ func (q querier) insertSnapshot(ctx context.Context, s *control.NewSnapshot) err
 	return q.identity(err)
 }
 
-// Sealed implements control.PublishStore.
+// Sealed implements live.Store.
 func (db *DB) Sealed(ctx context.Context, version uint64) (seal.Sealed, error) {
 	var s seal.Sealed
 	err := db.read(ctx, func(q querier) (err error) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -17,9 +17,9 @@ import (
 
 const purgeColumns = `sequence, id, workspace_id, zone, kind, value_list, at, by`
 
-func scanPurge(scan func(...any) error) (control.PurgeRow, error) {
+func scanPurge(scan func(...any) error) (model.PurgeRow, error) {
 	var (
-		r      control.PurgeRow
+		r      model.PurgeRow
 		of     string
 		values []byte
 	)
@@ -28,16 +28,16 @@ func scanPurge(scan func(...any) error) (control.PurgeRow, error) {
 		r.Zone, err = zone.ParseName(of)
 	}
 	if err != nil {
-		return control.PurgeRow{}, err
+		return model.PurgeRow{}, err
 	}
 	if err := json.Unmarshal(values, &r.Values); err != nil {
-		return control.PurgeRow{}, fmt.Errorf("decode the stored values of purge %d: %w", r.Sequence, err)
+		return model.PurgeRow{}, fmt.Errorf("decode the stored values of purge %d: %w", r.Sequence, err)
 	}
 	return r, nil
 }
 
-// AddPurge implements control.PurgeStore.
-func (db *DB) AddPurge(ctx context.Context, n control.NewPurge) (uint64, error) {
+// AddPurge implements model.PurgeStore.
+func (db *DB) AddPurge(ctx context.Context, n model.NewPurge) (uint64, error) {
 	r := n.Row
 	values, err := json.Marshal(r.Values, json.FormatNilSliceAsNull(true))
 	if err != nil {
@@ -80,8 +80,8 @@ func (db *DB) AddPurge(ctx context.Context, n control.NewPurge) (uint64, error) 
 	return r.Sequence, nil
 }
 
-// purgeRate returns a *control.PurgeRateError if n would exceed a rate limit.
-func (q querier) purgeRate(ctx context.Context, n control.NewPurge) error {
+// purgeRate returns a *model.PurgeRateError if n would exceed a rate limit.
+func (q querier) purgeRate(ctx context.Context, n model.NewPurge) error {
 	since := timeArg(n.Row.At.Add(-n.Window))
 	var inZone, inWorkspace int
 	err := q.row(ctx, `SELECT count(*), count(CASE WHEN zone = $1 THEN 1 END) FROM edge.purge WHERE workspace_id = $2 AND at > $3`,
@@ -90,9 +90,9 @@ func (q querier) purgeRate(ctx context.Context, n control.NewPurge) error {
 	case err != nil:
 		return err
 	case inZone >= n.ZoneMost:
-		return &control.PurgeRateError{Of: "zone", Most: n.ZoneMost, Window: n.Window}
+		return &model.PurgeRateError{Of: "zone", Most: n.ZoneMost, Window: n.Window}
 	case inWorkspace >= n.WorkspaceMost:
-		return &control.PurgeRateError{Of: "workspace", Most: n.WorkspaceMost, Window: n.Window}
+		return &model.PurgeRateError{Of: "workspace", Most: n.WorkspaceMost, Window: n.Window}
 	}
 	return nil
 }
@@ -103,7 +103,7 @@ const maxDropped = 1000
 
 // dropPurges deletes purges beyond the age and count limits, and advances the log's floor to the
 // last one deleted.
-func (q querier) dropPurges(ctx context.Context, n control.NewPurge, head, floor int64) error {
+func (q querier) dropPurges(ctx context.Context, n model.NewPurge, head, floor int64) error {
 	to := max(floor, min(head-int64(n.KeepRows), floor+maxDropped))
 	oldest := n.Row.At.Add(-n.KeepAge)
 	var first time.Time
@@ -128,11 +128,11 @@ func (q querier) dropPurges(ctx context.Context, n control.NewPurge, head, floor
 // errEnough is a sentinel that stops row iteration early.
 var errEnough = errors.New("stop reading rows")
 
-// PurgesAfter implements control.PurgeStore.
-func (db *DB) PurgesAfter(ctx context.Context, after seal.PurgeMark, most, bytes int) (control.PurgeBatch, error) {
-	var b control.PurgeBatch
+// PurgesAfter implements model.PurgeStore.
+func (db *DB) PurgesAfter(ctx context.Context, after seal.PurgeMark, most, bytes int) (model.PurgeBatch, error) {
+	var b model.PurgeBatch
 	err := db.read(ctx, func(q querier) error {
-		b = control.PurgeBatch{}
+		b = model.PurgeBatch{}
 		var floor seal.PurgeMark
 		err := q.row(ctx, `SELECT head, head_id, floor, floor_id FROM edge.purge_log`).
 			Scan(&b.Head.Sequence, &b.Head.ID, &floor.Sequence, &floor.ID)
@@ -174,36 +174,36 @@ func (db *DB) PurgesAfter(ctx context.Context, after seal.PurgeMark, most, bytes
 		return err
 	})
 	if err != nil {
-		return control.PurgeBatch{}, fmt.Errorf("purges after %s: %w", after, err)
+		return model.PurgeBatch{}, fmt.Errorf("purges after %s: %w", after, err)
 	}
 	return b, nil
 }
 
-// Purge implements control.PurgeStore.
-func (db *DB) Purge(ctx context.Context, ws string, of zone.Name, purge string) (control.PurgeRow, error) {
+// Purge implements model.PurgeStore.
+func (db *DB) Purge(ctx context.Context, ws string, of zone.Name, purge string) (model.PurgeRow, error) {
 	r, err := scanPurge(db.single().row(ctx, `SELECT `+purgeColumns+` FROM edge.purge WHERE id = $1 AND zone = $2 AND workspace_id = $3`,
 		purge, of.String(), ws).Scan)
 	if err != nil {
-		return control.PurgeRow{}, fmt.Errorf("purge %.80q: %w", purge, missing(err))
+		return model.PurgeRow{}, fmt.Errorf("purge %.80q: %w", purge, missing(err))
 	}
 	return r, nil
 }
 
-// ListPurges implements control.PurgeStore.
-func (db *DB) ListPurges(ctx context.Context, ws string, of zone.Name, p control.Page) ([]control.PurgeRow, error) {
+// ListPurges implements model.PurgeStore.
+func (db *DB) ListPurges(ctx context.Context, ws string, of zone.Name, p model.Page) ([]model.PurgeRow, error) {
 	l, err := index{db}.PurgePage(ctx, ws, of, p)
 	return l.Items, err
 }
 
 // PurgePage implements fleet.PurgeIndex.
-func (x index) PurgePage(ctx context.Context, ws string, of zone.Name, p control.Page) (none control.Listing[control.PurgeRow], err error) {
+func (x index) PurgePage(ctx context.Context, ws string, of zone.Name, p model.Page) (none model.Listing[model.PurgeRow], err error) {
 	if err := checkPage(p); err != nil {
 		return none, fmt.Errorf("list purges: %w", err)
 	}
 	var w where
 	w.and(`zone = ?`, of.String())
 	w.and(`workspace_id = ?`, ws)
-	var all []control.PurgeRow
+	var all []model.PurgeRow
 	err = x.read(ctx, func(q querier) error {
 		if sequence, ok := sortKeyOf[int64](p); ok {
 			w.and(`sequence < ?`, sequence)
@@ -222,10 +222,10 @@ func (x index) PurgePage(ctx context.Context, ws string, of zone.Name, p control
 	if err != nil {
 		return none, fmt.Errorf("list purges: %w", err)
 	}
-	return listing(all, p, func(r control.PurgeRow) int64 { return int64(r.Sequence) })
+	return listing(all, p, func(r model.PurgeRow) int64 { return int64(r.Sequence) })
 }
 
-// PurgeIDs implements control.PurgeStore.
+// PurgeIDs implements model.PurgeStore.
 func (db *DB) PurgeIDs(ctx context.Context, numbers []uint64) (map[uint64]string, error) {
 	ids := make(map[uint64]string, len(numbers))
 	for len(numbers) > 0 {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 // queue implements publish.QueueStore.
@@ -72,8 +72,8 @@ func (q querier) addChange(ctx context.Context, c *change.Change) error {
 		case errors.Is(err, sql.ErrNoRows):
 		case err != nil:
 			return err
-		case c.CreatedAt.Sub(created) < control.ReplayAge:
-			return control.ErrExists
+		case c.CreatedAt.Sub(created) < model.ReplayAge:
+			return model.ErrExists
 		default:
 			if _, err := q.exec(ctx, `UPDATE edge.change SET key = NULL WHERE user_id = $1 AND key = $2`, c.Author.UserID, c.Key); err != nil {
 				return err
@@ -190,7 +190,7 @@ func (s queue) ByKey(ctx context.Context, userID, key string, since time.Time) (
 	return c, during("look up the idempotency key", missing(err))
 }
 
-func (s queue) List(ctx context.Context, f change.Filter, p control.Page) ([]*change.Change, error) {
+func (s queue) List(ctx context.Context, f change.Filter, p model.Page) ([]*change.Change, error) {
 	if err := checkPage(p); err != nil {
 		return nil, fmt.Errorf("list changes: %w", err)
 	}
@@ -266,7 +266,7 @@ func (s queue) Backlog(ctx context.Context) (*change.Backlog, error) {
 	return b, during("read the queue", err)
 }
 
-func (s queue) Update(ctx context.Context, changes []*change.Change, audit ...control.AuditEntry) (updated int, err error) {
+func (s queue) Update(ctx context.Context, changes []*change.Change, audit ...model.AuditEntry) (updated int, err error) {
 	err = s.db.write(ctx, func(q querier) error {
 		updated = 0
 		for _, c := range changes {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -70,7 +70,7 @@ func (b batch) move(ctx context.Context, q querier, contents map[*change.Change]
 			return err
 		}
 		if int(n) != len(changes) {
-			return fmt.Errorf("%w: a change has left the queue", control.ErrConflict)
+			return fmt.Errorf("%w: a change has left the queue", model.ErrConflict)
 		}
 	}
 	q.noteEnded(&to, int64(len(b.changes)))
@@ -106,7 +106,7 @@ func (b batch) checkDeadlines(ctx context.Context, q querier) error {
 			return err
 		}
 		if change.IsTooLate(c, now) {
-			return fmt.Errorf("%w: the time for change %s has ended", control.ErrConflict, c.ID)
+			return fmt.Errorf("%w: the time for change %s has ended", model.ErrConflict, c.ID)
 		}
 	}
 	return nil

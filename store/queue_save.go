@@ -9,7 +9,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -68,11 +67,11 @@ func (q querier) saveChanges(ctx context.Context, changes []*change.Change) erro
 }
 
 // readRecordSets returns the rows of some record sets, by their content.
-func (q querier) readRecordSets(ctx context.Context, keys []setKey) (map[setKey]map[string]control.RecordRow, error) {
-	sets := map[setKey]map[string]control.RecordRow{}
+func (q querier) readRecordSets(ctx context.Context, keys []setKey) (map[setKey]map[string]model.RecordRow, error) {
+	sets := map[setKey]map[string]model.RecordRow{}
 	var wanted [][]any
 	for _, key := range keys {
-		sets[key], wanted = map[string]control.RecordRow{}, append(wanted, []any{string(key.zone), key.item.Name, fmt.Sprintf("%d", key.item.Type)})
+		sets[key], wanted = map[string]model.RecordRow{}, append(wanted, []any{string(key.zone), key.item.Name, fmt.Sprintf("%d", key.item.Type)})
 	}
 	return sets, q.eachWith(ctx, func(r *sql.Rows) error {
 		var id zone.ID
@@ -112,9 +111,9 @@ func (q querier) saveRecordSets(ctx context.Context, edits map[setKey][]change.E
 			switch row, exists := rows[r.Content]; {
 			case !exists:
 				id := cmp.Or(ids[recordRef{key, r.Content}], model.NewID())
-				inserted = append(inserted, recordArgs(key.zone, control.RecordRow{ID: id, Record: r}))
+				inserted = append(inserted, recordArgs(key.zone, model.RecordRow{ID: id, Record: r}))
 			case row.Record != r: // it is deleted, and inserted again with the same ID
-				inserted = append(inserted, recordArgs(key.zone, control.RecordRow{ID: row.ID, Record: r}))
+				inserted = append(inserted, recordArgs(key.zone, model.RecordRow{ID: row.ID, Record: r}))
 			default:
 				delete(rows, r.Content)
 			}
@@ -163,8 +162,8 @@ func (q querier) saveObject(ctx context.Context, id zone.ID, e change.Edit, revi
 	return err
 }
 
-func objectRow(i change.Item, v change.Value) control.ObjectRow {
-	return control.ObjectRow{Kind: control.ObjectKind(i.Kind), Name: i.Name, Body: v.JSON()}
+func objectRow(i change.Item, v change.Value) model.ObjectRow {
+	return model.ObjectRow{Kind: model.ObjectKind(i.Kind), Name: i.Name, Body: v.JSON()}
 }
 
 // inTableOrder returns the keys of sets, sorted so that each statement touches few pages.

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/authority"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -74,7 +73,7 @@ func TestQueueLimits(t *testing.T) {
 			if err := queue.Prune(t.Context(), start.Add(time.Hour)); err != nil {
 				t.Fatal(err)
 			}
-			if left, err := queue.List(t.Context(), change.Filter{Workspace: "a"}, control.Page{Limit: 10}); err != nil || len(left) != 2 {
+			if left, err := queue.List(t.Context(), change.Filter{Workspace: "a"}, model.Page{Limit: 10}); err != nil || len(left) != 2 {
 				t.Errorf("pruning left %d changes, %v; want the two unfinished ones", len(left), err)
 			}
 		})
@@ -90,7 +89,7 @@ func TestResumingClearsTheReasonAtOnce(t *testing.T) {
 			added := queue.Add(t.Context(), c)
 			c.Reason = change.Because(change.CodeFrozen, "frozen")
 			_, updated := queue.Update(t.Context(), []*change.Change{c})
-			resumed := queue.SetFreeze(t.Context(), change.Freeze{}, control.AuditEntry{ID: model.NewID(), At: now, Actor: "system", Action: "config.resume"})
+			resumed := queue.SetFreeze(t.Context(), change.Freeze{}, model.AuditEntry{ID: model.NewID(), At: now, Actor: "system", Action: "config.resume"})
 			c, err := queue.Get(t.Context(), c.ID)
 			if err := errors.Join(added, updated, resumed, err); err != nil || c.Reason != nil {
 				t.Errorf("got the reason %v, %v", c.Reason, err)
@@ -124,7 +123,7 @@ func TestOneOfConcurrentUpdatesIsAppended(t *testing.T) {
 						_, err := tables.Updates.Accept(t.Context(), z.Name, in, func(*zonedns.Row, time.Time) (bool, error) { return false, nil })
 						if err == nil {
 							appended.Add(1)
-						} else if !errors.Is(err, control.ErrConflict) {
+						} else if !errors.Is(err, model.ErrConflict) {
 							t.Error(err)
 						}
 					})
@@ -142,11 +141,11 @@ func TestChangeIsNotCommittedAfterItsDeadline(t *testing.T) {
 		t.Run(database.name, func(t *testing.T) {
 			t.Parallel()
 			db := open(t, database.made(t))
-			for left, want := range map[time.Duration]error{-time.Second: control.ErrConflict, time.Hour: nil} {
+			for left, want := range map[time.Duration]error{-time.Second: model.ErrConflict, time.Hour: nil} {
 				c := change.New(time.Now(), model.Principal{}, change.KindRollback, "")
 				c.NotAfter = time.Now().Add(left)
 				succeeds(t, db.Tables().Queue.Add(t.Context(), c))
-				if err := publishPayload(t, db, control.AuditEntry{ID: c.ID, At: time.Now(), Actor: "test", Action: "test"}, []byte("payload"), c); !errors.Is(err, want) {
+				if err := publishPayload(t, db, model.AuditEntry{ID: c.ID, At: time.Now(), Actor: "test", Action: "test"}, []byte("payload"), c); !errors.Is(err, want) {
 					t.Errorf("with %s left: got %v, want %v", left, err, want)
 				}
 			}

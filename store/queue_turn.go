@@ -5,8 +5,8 @@ import (
 	"database/sql"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 func (s queue) Summary(ctx context.Context) (change.Summary, error) {
@@ -66,7 +66,7 @@ func (s queue) EndTurn(ctx context.Context, id string) error {
 	return err
 }
 
-func (s queue) SetFreeze(ctx context.Context, f change.Freeze, a control.AuditEntry) error {
+func (s queue) SetFreeze(ctx context.Context, f change.Freeze, a model.AuditEntry) error {
 	return during("freeze or resume publishing", s.db.write(ctx, func(q querier) error {
 		_, err := q.exec(ctx, `UPDATE edge.queue SET frozen = $1`, jsonColumn{&f})
 		if err != nil || f.Active() {

@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
@@ -15,7 +14,7 @@ func TestMayHaveEditedMissesNoEdit(t *testing.T) {
 			ctx, db, ws, published := t.Context(), open(t, d.url(t)), model.NewID(), time.Now()
 			record := func(actor, action string, offset time.Duration) {
 				t.Helper()
-				entry := control.AuditEntry{ID: model.NewID(), At: published.Add(offset), Workspace: ws, Actor: actor, Action: action, Outcome: "ok"}
+				entry := model.AuditEntry{ID: model.NewID(), At: published.Add(offset), Workspace: ws, Actor: actor, Action: action, Outcome: "ok"}
 				if err := db.Append(ctx, entry); err != nil {
 					t.Fatal(err)
 				}

@@ -10,17 +10,17 @@ import (
 
 	"github.com/zeebo/blake3"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 const recordColumns = `id, name, type, content, coalesce(ttl, 0), proxied, zero_ttl`
 
-func scanRecord(scan func(...any) error) (control.RecordRow, error) {
+func scanRecord(scan func(...any) error) (model.RecordRow, error) {
 	var (
-		r    control.RecordRow
+		r    model.RecordRow
 		name string
 	)
 	if err := scan(&r.ID, &name, &r.Type, &r.Content, &r.TTL, &r.Proxied, &r.ZeroTTL); err != nil {
@@ -42,7 +42,7 @@ func contentKey(content string) string {
 
 // ListRecords implements control.EditStore. It returns ErrNotFound if the page key is not an
 // existing record of the zone.
-func (db *DB) ListRecords(ctx context.Context, ws string, id zone.ID, f control.RecordFilter, p control.Page) ([]control.RecordRow, error) {
+func (db *DB) ListRecords(ctx context.Context, ws string, id zone.ID, f model.RecordFilter, p model.Page) ([]model.RecordRow, error) {
 	l, err := index{db}.RecordPage(ctx, ws, id, f, p)
 	return l.Items, err
 }
@@ -58,7 +58,7 @@ type recordKey struct {
 
 const maxKeyContent = 256
 
-func recordKeyOf(r control.RecordRow) recordKey {
+func recordKeyOf(r model.RecordRow) recordKey {
 	k := recordKey{Name: r.Name.String(), Type: int64(r.Type), Content: r.Content}
 	if len(r.Content) > maxKeyContent {
 		k.Content, k.Hash = strings.ToValidUTF8(r.Content[:maxKeyContent], ""), contentKey(r.Content)
@@ -67,7 +67,7 @@ func recordKeyOf(r control.RecordRow) recordKey {
 }
 
 // pageStart returns the whole sort key after which a page starts. It is zero for the first page.
-func (q querier) pageStart(ctx context.Context, id zone.ID, p control.Page, updated updatedSets) (recordKey, error) {
+func (q querier) pageStart(ctx context.Context, id zone.ID, p model.Page, updated updatedSets) (recordKey, error) {
 	if k, found := updated.resolve(p); found {
 		return k, nil
 	}
@@ -88,11 +88,11 @@ func (q querier) pageStart(ctx context.Context, id zone.ID, p control.Page, upda
 }
 
 // RecordPage implements edit.Index.
-func (x index) RecordPage(ctx context.Context, ws string, id zone.ID, f control.RecordFilter, p control.Page) (none control.Listing[control.RecordRow], err error) {
+func (x index) RecordPage(ctx context.Context, ws string, id zone.ID, f model.RecordFilter, p model.Page) (none model.Listing[model.RecordRow], err error) {
 	if err := checkPage(p); err != nil {
 		return none, fmt.Errorf("list records: %w", err)
 	}
-	var records []control.RecordRow
+	var records []model.RecordRow
 	err = x.read(ctx, func(q querier) (err error) {
 		if _, err := q.zoneRevision(ctx, ws, id); err != nil {
 			return err
@@ -121,7 +121,7 @@ func (x index) RecordPage(ctx context.Context, ws string, id zone.ID, f control.
 		}
 		// The page must be full even if updates have deleted some of its rows.
 		records, err = q.records(ctx, w, p.Limit+updated.replaced)
-		records = updated.applyTo(records, func(r control.RecordRow) bool { return start.compare(r) < 0 && matchesFilter(r, f) })
+		records = updated.applyTo(records, func(r model.RecordRow) bool { return start.compare(r) < 0 && matchesFilter(r, f) })
 		records = records[:min(len(records), p.Limit)]
 		return err
 	})
@@ -131,13 +131,13 @@ func (x index) RecordPage(ctx context.Context, ws string, id zone.ID, f control.
 	return listing(records, p, recordKeyOf)
 }
 
-// ReadRecords implements control.EditStore. It uses the same order as ListRecords.
-func (db *DB) ReadRecords(ctx context.Context, ws string, id zone.ID) ([]control.RecordRow, int64, error) {
+// ReadRecords implements edit.Store. It uses the same order as ListRecords.
+func (db *DB) ReadRecords(ctx context.Context, ws string, id zone.ID) ([]model.RecordRow, int64, error) {
 	return db.readRecords(ctx, ws, id, inZone(id))
 }
 
 // FindRecords implements edit.Index.
-func (x index) FindRecords(ctx context.Context, ws string, id zone.ID, s edit.Selector) ([]control.RecordRow, int64, error) {
+func (x index) FindRecords(ctx context.Context, ws string, id zone.ID, s edit.Selector) ([]model.RecordRow, int64, error) {
 	return x.readRecords(ctx, ws, id, selected(id, s))
 }
 
@@ -156,7 +156,7 @@ func inZone(id zone.ID) (w where) {
 	return w
 }
 
-func (db *DB) readRecords(ctx context.Context, ws string, id zone.ID, w where) (records []control.RecordRow, revision int64, err error) {
+func (db *DB) readRecords(ctx context.Context, ws string, id zone.ID, w where) (records []model.RecordRow, revision int64, err error) {
 	err = db.read(ctx, func(q querier) (err error) {
 		if revision, err = q.zoneRevision(ctx, ws, id); err != nil {
 			return err
@@ -170,12 +170,12 @@ func (db *DB) readRecords(ctx context.Context, ws string, id zone.ID, w where) (
 	return records, revision, nil
 }
 
-func (q querier) allRecords(ctx context.Context, id zone.ID) ([]control.RecordRow, error) {
+func (q querier) allRecords(ctx context.Context, id zone.ID) ([]model.RecordRow, error) {
 	return q.records(ctx, inZone(id), 0)
 }
 
 // records returns the records that match w, in order. A limit of 0 returns them all.
-func (q querier) records(ctx context.Context, w where, limit int) (records []control.RecordRow, err error) {
+func (q querier) records(ctx context.Context, w where, limit int) (records []model.RecordRow, err error) {
 	query := `SELECT ` + recordColumns + ` FROM edge.record` + w.String() + ` ORDER BY name, type, content, id`
 	if limit > 0 {
 		query += ` LIMIT ` + w.arg(limit)
@@ -188,9 +188,9 @@ func (q querier) records(ctx context.Context, w where, limit int) (records []con
 	return records, err
 }
 
-// ChangeRecords implements control.EditStore. Uniqueness applies only to the final state, so one
+// ChangeRecords implements edit.Store. Uniqueness applies only to the final state, so one
 // change can swap the contents of two records.
-func (db *DB) ChangeRecords(ctx context.Context, ws string, id zone.ID, ch control.RecordChange, ifRevision int64, a control.AuditEntry) error {
+func (db *DB) ChangeRecords(ctx context.Context, ws string, id zone.ID, ch model.RecordChange, ifRevision int64, a model.AuditEntry) error {
 	err := db.write(ctx, func(q querier) error {
 		revision, err := q.editZone(ctx, ws, id, ifRevision)
 		if err == nil {
@@ -199,9 +199,9 @@ func (db *DB) ChangeRecords(ctx context.Context, ws string, id zone.ID, ch contr
 		if err != nil {
 			return err
 		}
-		var was []control.RecordRow
+		var was []model.RecordRow
 		keep := &was
-		edited := control.ZoneChange{Records: ch}
+		edited := model.ZoneChange{Records: ch}
 		inBulk, err := q.isBulk(ctx, ws, edited)
 		if err != nil {
 			return err
@@ -232,7 +232,7 @@ func (db *DB) ChangeRecords(ctx context.Context, ws string, id zone.ID, ch contr
 
 // changeRecords applies ch to a locked zone. It appends the old values of deleted and updated records
 // to was, if it is non-nil.
-func (q querier) changeRecords(ctx context.Context, id zone.ID, ch control.RecordChange, revision int64, was *[]control.RecordRow) error {
+func (q querier) changeRecords(ctx context.Context, id zone.ID, ch model.RecordChange, revision int64, was *[]model.RecordRow) error {
 	updated := make([]string, len(ch.Update))
 	for i, r := range ch.Update {
 		updated[i] = r.ID
@@ -259,7 +259,7 @@ func (q querier) changeRecords(ctx context.Context, id zone.ID, ch control.Recor
 		}
 	}
 	if ch.Settings != nil {
-		settings := control.ObjectRow{Kind: control.KindSettings, Name: "zone", Body: ch.Settings}
+		settings := model.ObjectRow{Kind: model.KindSettings, Name: "zone", Body: ch.Settings}
 		if err := q.upsertObject(ctx, id, settings, revision); err != nil {
 			return err
 		}
@@ -269,7 +269,7 @@ func (q querier) changeRecords(ctx context.Context, id zone.ID, ch control.Recor
 
 // deleteRecords deletes records and appends their old values to was, if it is non-nil. It returns
 // ErrNotFound for an unknown or repeated ID.
-func (q querier) deleteRecords(ctx context.Context, id zone.ID, ids []string, revision int64, was *[]control.RecordRow) error {
+func (q querier) deleteRecords(ctx context.Context, id zone.ID, ids []string, revision int64, was *[]model.RecordRow) error {
 	for chunk := range slices.Chunk(ids, chunkRows) {
 		args := make([]any, 0, len(chunk)+1)
 		args = append(args, string(id))
@@ -278,7 +278,7 @@ func (q querier) deleteRecords(ctx context.Context, id zone.ID, ids []string, re
 			args = append(args, record)
 			left[record]++
 		}
-		removed := make([]control.RecordRow, 0, len(chunk))
+		removed := make([]model.RecordRow, 0, len(chunk))
 		// Without the subquery, SQLite scans the zone to delete two or more records.
 		err := q.each(ctx, func(rows *sql.Rows) error {
 			r, err := scanRecord(rows.Scan)
@@ -292,7 +292,7 @@ func (q querier) deleteRecords(ctx context.Context, id zone.ID, ids []string, re
 		}
 		for _, record := range chunk {
 			if left[record] > 0 {
-				return fmt.Errorf("record %s: %w", record, control.ErrNotFound)
+				return fmt.Errorf("record %s: %w", record, model.ErrNotFound)
 			}
 		}
 		if was != nil {
@@ -308,7 +308,7 @@ func (q querier) deleteRecords(ctx context.Context, id zone.ID, ids []string, re
 const recordTable = `edge.record (zone_id, id, name, type, content, content_key, ttl, proxied, zero_ttl)`
 
 // recordArgs returns the values for the columns of recordTable.
-func recordArgs(id zone.ID, r control.RecordRow) []any {
+func recordArgs(id zone.ID, r model.RecordRow) []any {
 	var ttl any
 	if r.TTL != 0 {
 		ttl = int64(r.TTL)
@@ -318,7 +318,7 @@ func recordArgs(id zone.ID, r control.RecordRow) []any {
 
 // insertRecords inserts records. It returns ErrExists for a duplicate ID or a duplicate name, type
 // and content.
-func (q querier) insertRecords(ctx context.Context, id zone.ID, records []control.RecordRow) error {
+func (q querier) insertRecords(ctx context.Context, id zone.ID, records []model.RecordRow) error {
 	const columns = 9
 	for chunk := range slices.Chunk(records, chunkRows) {
 		args := make([]any, 0, len(chunk)*columns)
@@ -340,7 +340,7 @@ func (q querier) insertRecords(ctx context.Context, id zone.ID, records []contro
 		}
 		for _, r := range chunk {
 			if inserted[r.ID]--; inserted[r.ID] < 0 {
-				return fmt.Errorf("record %s %s: %w", r.Name, r.Type, control.ErrExists)
+				return fmt.Errorf("record %s %s: %w", r.Name, r.Type, model.ErrExists)
 			}
 		}
 	}

@@ -11,10 +11,10 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/dnsupdate"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -30,7 +30,7 @@ type updatedSets struct {
 }
 
 type updatedSet struct {
-	rows []control.RecordRow
+	rows []model.RecordRow
 	key  string // of the last update
 	// unedited means that the saved rows are those that the first update has found.
 	unedited bool
@@ -112,7 +112,7 @@ func (q querier) withoutDrafts(ctx context.Context, id zone.ID, sets map[change.
 }
 
 // after returns s after one operation of an update. saved holds the saved rows of s by their content.
-func (s updatedSet) after(update *change.Change, op change.Op, saved map[string]control.RecordRow) updatedSet {
+func (s updatedSet) after(update *change.Change, op change.Op, saved map[string]model.RecordRow) updatedSet {
 	z := &zone.Zone{Name: update.Zones[0].Name}
 	ids := map[string]string{}
 	for _, row := range s.rows {
@@ -126,17 +126,17 @@ func (s updatedSet) after(update *change.Change, op change.Op, saved map[string]
 	next := updatedSet{key: update.Author.Key.Name.String(), unedited: s.unedited}
 	for _, r := range z.Records {
 		id := cmp.Or(saved[r.Content].ID, ids[r.Content], updatedRecordID(update.ID, r))
-		next.rows = append(next.rows, control.RecordRow{ID: id, Record: r})
+		next.rows = append(next.rows, model.RecordRow{ID: id, Record: r})
 	}
 	return next
 }
 
 // applyTo returns saved rows with the updates. selects is the condition by which they were read.
-func (u updatedSets) applyTo(rows []control.RecordRow, selects func(control.RecordRow) bool) []control.RecordRow {
+func (u updatedSets) applyTo(rows []model.RecordRow, selects func(model.RecordRow) bool) []model.RecordRow {
 	if len(u.sets) == 0 {
 		return rows
 	}
-	rows = slices.DeleteFunc(rows, func(r control.RecordRow) bool {
+	rows = slices.DeleteFunc(rows, func(r model.RecordRow) bool {
 		_, isUpdated := u.sets[change.SetOf(r.Record)]
 		return isUpdated
 	})
@@ -147,40 +147,40 @@ func (u updatedSets) applyTo(rows []control.RecordRow, selects func(control.Reco
 			}
 		}
 	}
-	slices.SortFunc(rows, func(a, b control.RecordRow) int {
+	slices.SortFunc(rows, func(a, b model.RecordRow) int {
 		return recordKey{Name: a.Name.String(), Type: int64(a.Type), Content: a.Content}.compare(b)
 	})
 	return rows
 }
 
 // compare orders k and a row as the database does.
-func (k recordKey) compare(r control.RecordRow) int {
+func (k recordKey) compare(r model.RecordRow) int {
 	return cmp.Or(cmp.Compare(k.Name, r.Name.String()), cmp.Compare(k.Type, int64(r.Type)), cmp.Compare(k.Content, r.Content))
 }
 
 // resolve returns a page key that the saved rows may not explain, because it names a row of u.
-func (u updatedSets) resolve(p control.Page) (recordKey, bool) {
+func (u updatedSets) resolve(p model.Page) (recordKey, bool) {
 	k, _ := sortKeyOf[recordKey](p)
-	found := u.applyTo(nil, func(r control.RecordRow) bool { return r.ID == p.After || recordKeyOf(r) == k })
+	found := u.applyTo(nil, func(r model.RecordRow) bool { return r.ID == p.After || recordKeyOf(r) == k })
 	if len(found) == 0 {
 		return k, false
 	}
 	return recordKey{Name: found[0].Name.String(), Type: int64(found[0].Type), Content: found[0].Content}, true
 }
 
-func matchesFilter(r control.RecordRow, f control.RecordFilter) bool {
+func matchesFilter(r model.RecordRow, f model.RecordFilter) bool {
 	text := strings.ToLower(f.Search)
 	hasText := strings.Contains(r.Name.String(), text) || strings.Contains(strings.ToLower(r.Content), text)
 	return hasText && (f.Name.IsZero() || r.Name == f.Name) && (f.Type == 0 || r.Type == f.Type)
 }
 
-func (s folds) UpdatedRecords(ctx context.Context, ws string, id zone.ID, sel edit.Selector) (rows []control.RecordRow, err error) {
+func (s folds) UpdatedRecords(ctx context.Context, ws string, id zone.ID, sel edit.Selector) (rows []model.RecordRow, err error) {
 	w := inZone(id)
 	if sel != (edit.Selector{}) {
 		w = selected(id, sel)
 	}
-	selects := func(r control.RecordRow) bool {
-		return (sel.ID == "" || r.ID == sel.ID) && matchesFilter(r, control.RecordFilter{Name: sel.Name, Type: sel.Type})
+	selects := func(r model.RecordRow) bool {
+		return (sel.ID == "" || r.ID == sel.ID) && matchesFilter(r, model.RecordFilter{Name: sel.Name, Type: sel.Type})
 	}
 	err = s.db.read(ctx, func(q querier) error {
 		if _, err := q.zoneRevision(ctx, ws, id); err != nil {

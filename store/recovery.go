@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
 )
 
-// RecordAhead implements control.PublishStore.
-func (db *DB) RecordAhead(ctx context.Context, n control.AheadNode, a control.AuditEntry) (recorded bool, err error) {
+// RecordAhead implements live.Store.
+func (db *DB) RecordAhead(ctx context.Context, n model.AheadNode, a model.AuditEntry) (recorded bool, err error) {
 	err = db.write(ctx, func(q querier) error {
 		recorded = false
 		// This no-op update takes the row lock that publications and recoveries also take.
@@ -36,7 +36,7 @@ func (db *DB) RecordAhead(ctx context.Context, n control.AheadNode, a control.Au
 }
 
 // putAhead stores a proof, which stops signing, unless a newer one is stored.
-func (q querier) putAhead(ctx context.Context, n control.AheadNode, a control.AuditEntry) (recorded bool, _ error) {
+func (q querier) putAhead(ctx context.Context, n model.AheadNode, a model.AuditEntry) (recorded bool, _ error) {
 	changed, err := q.exec(ctx, `
 		INSERT INTO edge.ahead (one, epoch, generation, version, node, signed, seen_at) VALUES (1, $1, $2, $3, $4, $5, $6)
 		ON CONFLICT (one) DO UPDATE SET epoch = excluded.epoch, generation = excluded.generation,
@@ -57,16 +57,16 @@ func (q querier) putAhead(ctx context.Context, n control.AheadNode, a control.Au
 func (q querier) nobodyAhead(ctx context.Context) error {
 	var epoch, generation uint64
 	switch err := missing(q.row(ctx, `SELECT epoch, generation FROM edge.ahead`).Scan(&epoch, &generation)); {
-	case errors.Is(err, control.ErrNotFound):
+	case errors.Is(err, model.ErrNotFound):
 		return nil
 	case err != nil:
 		return err
 	}
-	return fmt.Errorf("%w: the node reported epoch %d, generation %d", control.ErrNodeAhead, epoch, generation)
+	return fmt.Errorf("%w: the node reported epoch %d, generation %d", model.ErrNodeAhead, epoch, generation)
 }
 
-// BumpEpoch implements control.PublishStore.
-func (db *DB) BumpEpoch(ctx context.Context, b control.EpochBump) error {
+// BumpEpoch implements publish.Store.
+func (db *DB) BumpEpoch(ctx context.Context, b model.EpochBump) error {
 	if b.Epoch <= b.SeenEpoch {
 		return fmt.Errorf("bump epoch: the new epoch %d must be greater than the current epoch %d", b.Epoch, b.SeenEpoch)
 	}
@@ -78,7 +78,7 @@ func (db *DB) BumpEpoch(ctx context.Context, b control.EpochBump) error {
 			UPDATE edge.platform SET epoch = $1, lost_activation = coalesce((SELECT signed FROM edge.ahead), lost_activation) WHERE epoch = $2`,
 			int64(b.Epoch), int64(b.SeenEpoch))
 		if err == nil && n == 0 {
-			err = fmt.Errorf("%w: the current epoch is no longer %d", control.ErrConflict, b.SeenEpoch)
+			err = fmt.Errorf("%w: the current epoch is no longer %d", model.ErrConflict, b.SeenEpoch)
 		}
 		if err != nil {
 			return err

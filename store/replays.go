@@ -5,30 +5,30 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
-// Replay implements control.ReplayStore.
-func (db *DB) Replay(ctx context.Context, userID, key string, now time.Time) (control.Replay, error) {
-	r := control.Replay{UserID: userID, Key: key}
+// Replay implements publish.Store.
+func (db *DB) Replay(ctx context.Context, userID, key string, now time.Time) (model.Replay, error) {
+	r := model.Replay{UserID: userID, Key: key}
 	var request []byte
 	err := db.single().row(ctx, `SELECT request, answer, at FROM edge.replay WHERE user_id = $1 AND key = $2 AND at > $3`,
-		userID, key, timeArg(now.Add(-control.ReplayAge))).Scan(&request, &r.Answer, timeColumn{&r.At})
+		userID, key, timeArg(now.Add(-model.ReplayAge))).Scan(&request, &r.Answer, timeColumn{&r.At})
 	if err != nil {
-		return control.Replay{}, fmt.Errorf("read the result for idempotency key %q: %w", key, missing(err))
+		return model.Replay{}, fmt.Errorf("read the result for idempotency key %q: %w", key, missing(err))
 	}
 	copy(r.Request[:], request)
 	return r, nil
 }
 
-// PutReplay implements control.ReplayStore.
-func (db *DB) PutReplay(ctx context.Context, r control.Replay) error {
+// PutReplay implements publish.Store.
+func (db *DB) PutReplay(ctx context.Context, r model.Replay) error {
 	return db.write(ctx, func(q querier) error { return q.insertReplay(ctx, r) })
 }
 
 // insertReplay stores r and deletes results beyond the age and count limits.
-func (q querier) insertReplay(ctx context.Context, r control.Replay) error {
-	_, err := q.exec(ctx, `DELETE FROM edge.replay WHERE at <= $1`, timeArg(r.At.Add(-control.ReplayAge)))
+func (q querier) insertReplay(ctx context.Context, r model.Replay) error {
+	_, err := q.exec(ctx, `DELETE FROM edge.replay WHERE at <= $1`, timeArg(r.At.Add(-model.ReplayAge)))
 	if err == nil {
 		_, err = q.exec(ctx, `
 			INSERT INTO edge.replay (user_id, key, request, answer, at) VALUES ($1, $2, $3, $4, $5)`,
@@ -37,7 +37,7 @@ func (q querier) insertReplay(ctx context.Context, r control.Replay) error {
 	}
 	if err == nil {
 		_, err = q.exec(ctx, `DELETE FROM edge.replay WHERE at <= (SELECT at FROM edge.replay ORDER BY at DESC LIMIT 1 OFFSET $1)`,
-			control.MaxReplays)
+			model.MaxReplays)
 	}
 	if err != nil {
 		return fmt.Errorf("store the result for idempotency key %q: %w", r.Key, err)

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/protocol/events"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -23,13 +23,16 @@ func TestFoldedCountsKeepTheirSums(t *testing.T) {
 	}
 	key, err := seal.GenerateSigningKey()
 	must(err)
-	svc, err := control.New(control.Config{Store: db, SigningKey: key})
+	svc, err := controlplane.New(controlplane.Config{
+		Stores: controlplane.Stores{Access: db, Live: db, Edit: db, Fleet: db, Publish: db, Changes: db},
+		Tables: db.Tables(), SigningKey: key,
+	})
 	must(err)
-	first, err := control.Bootstrap(ctx, db, time.Now(), "operator@example.com", "Acme")
+	first, err := access.Bootstrap(ctx, db, time.Now(), "operator@example.com", "Acme")
 	must(err)
-	p, err := svc.Authenticate(ctx, first.Token.Secret)
+	p, err := svc.Access().Auth.Authenticate(ctx, first.Token.Secret)
 	must(err)
-	z, err := svc.CreateZone(ctx, p, "example.com")
+	z, err := svc.Edit().Zones.CreateZone(ctx, p, "example.com")
 	must(err)
 	for minute := range int64(32) {
 		must(db.Tables().Events.PutCounts(ctx, "writer", minute, map[zone.ID]events.Counts{z.ID: {Bytes: 1}}))

@@ -5,7 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/protocol/events"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -21,15 +22,18 @@ func TestEventsAreBoundedExpireAndGoWithTheirZone(t *testing.T) {
 	}
 	key, err := seal.GenerateSigningKey()
 	must(err)
-	svc, err := control.New(control.Config{Store: db, SigningKey: key})
+	svc, err := controlplane.New(controlplane.Config{
+		Stores: controlplane.Stores{Access: db, Live: db, Edit: db, Fleet: db, Publish: db, Changes: db},
+		Tables: db.Tables(), SigningKey: key,
+	})
 	must(err)
-	first, err := control.Bootstrap(ctx, db, time.Now(), "operator@example.com", "Acme")
+	first, err := access.Bootstrap(ctx, db, time.Now(), "operator@example.com", "Acme")
 	must(err)
-	p, err := svc.Authenticate(ctx, first.Token.Secret)
+	p, err := svc.Access().Auth.Authenticate(ctx, first.Token.Secret)
 	must(err)
-	flooded, err := svc.CreateZone(ctx, p, "flooded.example")
+	flooded, err := svc.Edit().Zones.CreateZone(ctx, p, "flooded.example")
 	must(err)
-	quiet, err := svc.CreateZone(ctx, p, "quiet.example")
+	quiet, err := svc.Edit().Zones.CreateZone(ctx, p, "quiet.example")
 	must(err)
 
 	s, start := db.Tables().Events, time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -77,7 +81,7 @@ func TestEventsAreBoundedExpireAndGoWithTheirZone(t *testing.T) {
 	want("not expired", flooded.ID, events.Filter{}, 900)
 	wantMinutes("after expiry", flooded.ID, 3)
 
-	must(svc.DeleteZone(ctx, p, "flooded.example"))
+	must(svc.Edit().Zones.DeleteZone(ctx, p, "flooded.example"))
 	add(flooded.ID, 6, 1, "late")
 	want("deleted zone", flooded.ID, events.Filter{}, 0)
 	wantMinutes("deleted zone", flooded.ID, 0)

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
@@ -29,7 +28,7 @@ func TestEachRestoreAwaitsTheNodes(t *testing.T) {
 			wantHeld := func(want bool) {
 				t.Helper()
 				restores := controlplane.PrivateOf(db.Tables()).Restores
-				notice := control.AuditEntry{ID: model.NewID(), At: now, Actor: "test", Action: "test", Outcome: "ok"}
+				notice := model.AuditEntry{ID: model.NewID(), At: now, Actor: "test", Action: "test", Outcome: "ok"}
 				if replaced, err := restores.Identify(ctx, false, notice); err != nil || replaced != want {
 					t.Fatalf("replaced: %t, %v; want %t", replaced, err, want)
 				}
@@ -37,10 +36,10 @@ func TestEachRestoreAwaitsTheNodes(t *testing.T) {
 					t.Fatalf("got %+v, %v; want held: %t", p, err, want)
 				}
 			}
-			node := control.Node{ID: model.NewID(), Name: "edge-1", CreatedAt: now}
-			entry := control.AuditEntry{ID: model.NewID(), At: now, Actor: "test", Action: "test", Outcome: "ok"}
-			check(db.CreateNode(ctx, node, control.Token{ID: model.NewID(), Name: "node", CreatedAt: now}, entry))
-			check(db.RecordNodes(ctx, []control.NodeReport{{NodeID: node.ID, SeenAt: now, Now: now}}, nil))
+			node := model.Node{ID: model.NewID(), Name: "edge-1", CreatedAt: now}
+			entry := model.AuditEntry{ID: model.NewID(), At: now, Actor: "test", Action: "test", Outcome: "ok"}
+			check(db.CreateNode(ctx, node, model.Token{ID: model.NewID(), Name: "node", CreatedAt: now}, entry))
+			check(db.RecordNodes(ctx, []model.NodeReport{{NodeID: node.ID, SeenAt: now, Now: now}}, nil))
 			wantHeld(false)
 			for range 2 {
 				backup, fresh := filepath.Join(t.TempDir(), "backup"), d.url(t)
@@ -74,8 +73,8 @@ func TestRecoveryRecords(t *testing.T) {
 				t.Errorf("the unknown nodes are %+v, %v", all, err)
 			}
 
-			lost := control.AheadNode{Node: "edge", Epoch: 1, Generation: 5, Version: 5, Activation: "signed", SeenAt: now}
-			entry := control.AuditEntry{ID: model.NewID(), At: now, Actor: "test", Action: "test", Outcome: "ok"}
+			lost := model.AheadNode{Node: "edge", Epoch: 1, Generation: 5, Version: 5, Activation: "signed", SeenAt: now}
+			entry := model.AuditEntry{ID: model.NewID(), At: now, Actor: "test", Action: "test", Outcome: "ok"}
 			for range 2 {
 				if err := tables.Lost.Record(ctx, lost, "hash", entry); err != nil {
 					t.Fatal(err)

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 // retention implements history.RetentionStore.
@@ -19,7 +19,7 @@ func (s retention) Period(ctx context.Context) (time.Duration, error) {
 	return time.Duration(seconds) * time.Second, during("read the setting retention", err)
 }
 
-func (s retention) SetPeriod(ctx context.Context, period time.Duration, a control.AuditEntry) error {
+func (s retention) SetPeriod(ctx context.Context, period time.Duration, a model.AuditEntry) error {
 	return during("save the setting retention", s.db.write(ctx, func(q querier) error {
 		return q.execFound(ctx, `UPDATE edge.retention SET seconds = $1, ran_at = NULL`, int64(period/time.Second))
 	}, a))
@@ -34,7 +34,7 @@ func (s retention) Claim(ctx context.Context, now, notSince time.Time) (claimed 
 	return claimed, during("claim the run of retention", err)
 }
 
-func (s retention) Expire(ctx context.Context, p control.Pruning) (control.PruneResult, error) {
+func (s retention) Expire(ctx context.Context, p history.Pruning) (history.PruneResult, error) {
 	plan := newPrunePlan(p)
 	plan.automatic = true
 	res, err := s.db.prune(ctx, plan)

@@ -8,15 +8,15 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// ProposeRollout implements control.RolloutStore.
-func (db *DB) ProposeRollout(ctx context.Context, n control.NewRollout) (barrier.Rollout, error) {
+// ProposeRollout implements publish.Store.
+func (db *DB) ProposeRollout(ctx context.Context, n rollout.NewRollout) (barrier.Rollout, error) {
 	// A version from the queue has come through a wrapper of this store, and brings its changes.
 	if withChanges := rollout.QueuedProposal(n); withChanges != nil {
 		return withChanges.ProposeRollout(ctx, n)
@@ -24,7 +24,7 @@ func (db *DB) ProposeRollout(ctx context.Context, n control.NewRollout) (barrier
 	return batch{db: db}.ProposeRollout(ctx, n)
 }
 
-func (b batch) ProposeRollout(ctx context.Context, n control.NewRollout) (barrier.Rollout, error) {
+func (b batch) ProposeRollout(ctx context.Context, n rollout.NewRollout) (barrier.Rollout, error) {
 	var ro barrier.Rollout
 	if err := checkCandidate(n); err != nil {
 		return ro, fmt.Errorf("propose: %w", err)
@@ -94,20 +94,20 @@ func (b batch) ProposeRollout(ctx context.Context, n control.NewRollout) (barrie
 
 // proposable checks that n is based on the live epoch and generation and that no node is ahead. The
 // caller must hold the cohort's lock.
-func (q querier) proposable(ctx context.Context, n control.NewRollout) error {
+func (q querier) proposable(ctx context.Context, n rollout.NewRollout) error {
 	var epoch, generation uint64
 	if err := q.row(ctx, `SELECT epoch, generation FROM edge.platform`).Scan(&epoch, &generation); err != nil {
 		return err
 	}
 	if epoch != n.Row.Epoch || generation != n.SeenGeneration {
 		return fmt.Errorf("%w: epoch %d, generation %d is now live, but the rollout was based on epoch %d, generation %d",
-			control.ErrConflict, epoch, generation, n.Row.Epoch, n.SeenGeneration)
+			model.ErrConflict, epoch, generation, n.Row.Epoch, n.SeenGeneration)
 	}
 	return q.nobodyAhead(ctx)
 }
 
 // keepCandidate stores the snapshot, rollout row, replay and audit entry for a new rollout.
-func (q querier) keepCandidate(ctx context.Context, n control.NewRollout, ro barrier.Rollout) error {
+func (q querier) keepCandidate(ctx context.Context, n rollout.NewRollout, ro barrier.Rollout) error {
 	if err := q.lockPlatform(ctx); err != nil {
 		return err
 	}
@@ -152,7 +152,7 @@ func (q querier) keepCandidate(ctx context.Context, n control.NewRollout, ro bar
 	if err == nil && replay != nil {
 		err = q.insertReplay(ctx, *replay)
 	}
-	for _, a := range append([]control.AuditEntry{entry}, n.Also...) {
+	for _, a := range append([]model.AuditEntry{entry}, n.Also...) {
 		if err == nil {
 			err = q.appendAudit(ctx, a)
 		}
@@ -167,7 +167,7 @@ func (q querier) keepCandidate(ctx context.Context, n control.NewRollout, ro bar
 }
 
 // checkCandidate checks that n is internally consistent.
-func checkCandidate(n control.NewRollout) error {
+func checkCandidate(n rollout.NewRollout) error {
 	r := n.Row
 	switch {
 	case r.ID != n.Proposal.ID || r.Version != n.Proposal.Version:
@@ -190,7 +190,7 @@ func checkCandidate(n control.NewRollout) error {
 
 const rolloutColumns = `id, epoch, generation, kind, version, content_hash, message, by, margin, created_at, provisional, trial`
 
-func rolloutInto(r *control.RolloutRow) []any {
+func rolloutInto(r *model.RolloutRow) []any {
 	return []any{
 		&r.ID, &r.Epoch, &r.Generation, &r.Kind, &r.Version, &r.ContentHash, &r.Message, &r.By, &r.Margin,
 		timeColumn{&r.CreatedAt},
@@ -199,8 +199,8 @@ func rolloutInto(r *control.RolloutRow) []any {
 	}
 }
 
-// RolloutRows implements control.RolloutStore.
-func (db *DB) RolloutRows(ctx context.Context, ids []barrier.RolloutID) ([]control.RolloutRow, error) {
+// RolloutRows implements live.Store.
+func (db *DB) RolloutRows(ctx context.Context, ids []barrier.RolloutID) ([]model.RolloutRow, error) {
 	if len(ids) == 0 {
 		return nil, nil
 	}
@@ -211,9 +211,9 @@ func (db *DB) RolloutRows(ctx context.Context, ids []barrier.RolloutID) ([]contr
 	for i, id := range ids {
 		args[i] = string(id)
 	}
-	var all []control.RolloutRow
+	var all []model.RolloutRow
 	err := db.single().each(ctx, func(rows *sql.Rows) error {
-		var r control.RolloutRow
+		var r model.RolloutRow
 		err := rows.Scan(rolloutInto(&r)...)
 		all = append(all, r)
 		return err
@@ -228,7 +228,7 @@ func (db *DB) RolloutRows(ctx context.Context, ids []barrier.RolloutID) ([]contr
 // transaction. tx must hold the cohort's lock. The application must arrange for the barrier store
 // to call DecideIn whenever the cohort's head changes.
 func (db *DB) DecideIn(ctx context.Context, tx *sql.Tx, before, after barrier.Head,
-	decide func(context.Context, control.DecisionFacts) (control.Decision, error),
+	decide func(context.Context, rollout.DecisionFacts) (rollout.Decision, error),
 ) error {
 	old, ro := before.Rollout, after.Rollout
 	// Handle only state transitions. Proposals and other head changes are recorded by the methods
@@ -249,7 +249,7 @@ func (db *DB) DecideIn(ctx context.Context, tx *sql.Tx, before, after barrier.He
 }
 
 func (q querier) decide(ctx context.Context, before, after barrier.Head,
-	decide func(context.Context, control.DecisionFacts) (control.Decision, error),
+	decide func(context.Context, rollout.DecisionFacts) (rollout.Decision, error),
 ) error {
 	// Lock the platform row before reading it.
 	if err := q.countRollouts(ctx); err != nil {
@@ -266,7 +266,7 @@ func (q querier) decide(ctx context.Context, before, after barrier.Head,
 	if d.Provisional != "" {
 		n, err := q.exec(ctx, `UPDATE edge.rollout SET provisional = $1 WHERE id = $2`, string(d.Provisional), string(d.Rollout))
 		if err == nil && n == 0 {
-			err = fmt.Errorf("rollout %s: %w", d.Rollout, control.ErrNotFound)
+			err = fmt.Errorf("rollout %s: %w", d.Rollout, model.ErrNotFound)
 		}
 		if err != nil {
 			return err
@@ -306,8 +306,8 @@ func (q querier) decide(ctx context.Context, before, after barrier.Head,
 }
 
 // decisionFacts reads the input for deciding a rollout transition.
-func (q querier) decisionFacts(ctx context.Context, before, after barrier.Head) (control.DecisionFacts, error) {
-	f := control.DecisionFacts{Before: before, After: after}
+func (q querier) decisionFacts(ctx context.Context, before, after barrier.Head) (rollout.DecisionFacts, error) {
+	f := rollout.DecisionFacts{Before: before, After: after}
 	var ahead sql.Null[int64]
 	err := q.row(ctx, `SELECT p.id, p.epoch, p.generation, a.generation FROM edge.platform p LEFT JOIN edge.ahead a ON a.one = p.one`).
 		Scan(&f.Platform.ID, &f.Platform.Epoch, &f.Platform.Generation, &ahead)
@@ -315,14 +315,14 @@ func (q querier) decisionFacts(ctx context.Context, before, after barrier.Head) 
 		return f, fmt.Errorf("read platform: %w", err)
 	}
 	if ahead.Valid {
-		f.Platform.Ahead = &control.AheadNode{Generation: uint64(ahead.V)}
+		f.Platform.Ahead = &model.AheadNode{Generation: uint64(ahead.V)}
 	}
 	id := after.Rollout.ID
 	err = missing(q.row(ctx, `SELECT `+rolloutColumns+` FROM edge.rollout WHERE id = $1`, string(id)).Scan(rolloutInto(&f.Row)...))
 	if err != nil {
 		return f, fmt.Errorf("read rollout %s: %w", id, err)
 	}
-	seals := func(condition string, args ...any) (s control.StoredSeal, err error) {
+	seals := func(condition string, args ...any) (s rollout.StoredSeal, err error) {
 		err = missing(q.row(ctx, `SELECT version, content_hash, key_id, payload_blake3, bytes FROM edge.snapshot WHERE `+condition, args...).
 			Scan(&s.Version, &s.ContentHash, &s.KeyID, &s.PayloadBLAKE3, &s.Bytes))
 		return s, err
@@ -333,12 +333,12 @@ func (q querier) decisionFacts(ctx context.Context, before, after barrier.Head) 
 	switch live, err := seals(`activated_at IS NOT NULL`); {
 	case err == nil:
 		f.Live = &live
-	case !errors.Is(err, control.ErrNotFound):
+	case !errors.Is(err, model.ErrNotFound):
 		return f, fmt.Errorf("live snapshot: %w", err)
 	}
 	if member, ok := after.Rollout.DecidedByMember(); ok {
 		switch err := missing(q.row(ctx, `SELECT name FROM edge.node WHERE id = $1`, string(member)).Scan(&f.Node)); {
-		case errors.Is(err, control.ErrNotFound):
+		case errors.Is(err, model.ErrNotFound):
 			f.Node = string(member) // the node has been deleted
 		case err != nil:
 			return f, fmt.Errorf("node %s: %w", member, err)
@@ -347,10 +347,10 @@ func (q querier) decisionFacts(ctx context.Context, before, after barrier.Head) 
 	return f, nil
 }
 
-// ClusterSettings implements control.RolloutStore.
-func (db *DB) ClusterSettings(ctx context.Context) (control.ClusterSettings, error) {
+// ClusterSettings implements rollout.Store.
+func (db *DB) ClusterSettings(ctx context.Context) (rollout.ClusterSettings, error) {
 	var (
-		c                      control.ClusterSettings
+		c                      rollout.ClusterSettings
 		window, deadline, soak int64
 	)
 	err := db.single().row(ctx, `
@@ -365,8 +365,8 @@ func (db *DB) ClusterSettings(ctx context.Context) (control.ClusterSettings, err
 
 func milliseconds(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
 
-// PutClusterSettings implements control.RolloutStore.
-func (db *DB) PutClusterSettings(ctx context.Context, c control.ClusterSettings, a control.AuditEntry) (revision int64, err error) {
+// PutClusterSettings implements rollout.Store.
+func (db *DB) PutClusterSettings(ctx context.Context, c rollout.ClusterSettings, a model.AuditEntry) (revision int64, err error) {
 	err = db.write(ctx, func(q querier) error {
 		err := q.row(ctx, `
 			UPDATE edge.platform SET rollout_mode = $1, confirm_window_ms = $2, deadline_ms = $3, soak_ms = $4, margin = $5, policy = $7,
@@ -374,7 +374,7 @@ func (db *DB) PutClusterSettings(ctx context.Context, c control.ClusterSettings,
 			string(c.Rollout), c.ConfirmWindow.Milliseconds(), c.Deadline.Milliseconds(), c.Soak.Milliseconds(), c.Margin, c.Revision,
 			jsonColumn{&c.Policy}).Scan(&revision)
 		if errors.Is(err, sql.ErrNoRows) {
-			return fmt.Errorf("%w: the stored settings are not at the expected revision %d", control.ErrConflict, c.Revision)
+			return fmt.Errorf("%w: the stored settings are not at the expected revision %d", model.ErrConflict, c.Revision)
 		}
 		return err
 	}, a)

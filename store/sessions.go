@@ -7,15 +7,12 @@ import (
 	"errors"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
-var _ control.SessionStore = (*DB)(nil)
-
-// CreateSession implements control.SessionStore.
-func (db *DB) CreateSession(ctx context.Context, s control.Session, a control.AuditEntry) error {
+// CreateSession implements access.Store.
+func (db *DB) CreateSession(ctx context.Context, s access.Session, a model.AuditEntry) error {
 	row := sessionRow{Session: s, via: access.ViaToken, address: a.From}
 	if s.TokenID == "" {
 		row.via = access.ViaOIDC
@@ -25,7 +22,7 @@ func (db *DB) CreateSession(ctx context.Context, s control.Session, a control.Au
 
 // sessionRow is a session or a link, with where it came from.
 type sessionRow struct {
-	control.Session
+	access.Session
 	via      access.Via
 	address  string
 	personal bool
@@ -42,7 +39,7 @@ func (q querier) insertSession(ctx context.Context, s sessionRow) error {
 	const siblings = `user_id = $2 AND coalesce(token_id, '') = $3 AND link = $4 AND personal = $5`
 	_, err := q.exec(ctx, `DELETE FROM edge.session WHERE expires_at <= $1 OR `+siblings+`
 		AND hash NOT IN (SELECT hash FROM edge.session WHERE `+siblings+` ORDER BY expires_at DESC LIMIT $6)`,
-		timeArg(s.CreatedAt), s.UserID, s.TokenID, s.Link, s.personal, control.MaxSessions-1)
+		timeArg(s.CreatedAt), s.UserID, s.TokenID, s.Link, s.personal, access.MaxSessions-1)
 	if err != nil {
 		return err
 	}
@@ -62,8 +59,8 @@ func (q querier) noteSignIn(ctx context.Context, s sessionRow) error {
 	return err
 }
 
-// SessionOwner implements control.SessionStore.
-func (db *DB) SessionOwner(ctx context.Context, hash [32]byte, link bool, now time.Time) (t control.Token, p control.Principal, err error) {
+// SessionOwner implements access.PersonStore.
+func (db *DB) SessionOwner(ctx context.Context, hash [32]byte, link bool, now time.Time) (t model.Token, p model.Principal, err error) {
 	var token []byte
 	var adminPublish sql.NullBool
 	err = db.single().row(ctx, `
@@ -82,14 +79,14 @@ func (db *DB) SessionOwner(ctx context.Context, hash [32]byte, link bool, now ti
 	return t, model.WithAdminPublish(p, adminPublish.Bool), missing(err)
 }
 
-// DeleteSession implements control.SessionStore.
-func (db *DB) DeleteSession(ctx context.Context, hash [32]byte, a ...control.AuditEntry) error {
+// DeleteSession implements access.Store.
+func (db *DB) DeleteSession(ctx context.Context, hash [32]byte, a ...model.AuditEntry) error {
 	return db.write(ctx, func(q querier) error {
 		return q.execFound(ctx, `DELETE FROM edge.session WHERE hash = $1`, hash[:])
 	}, a...)
 }
 
-// SetSessionWorkspace implements control.SessionStore.
+// SetSessionWorkspace implements access.Store.
 func (db *DB) SetSessionWorkspace(ctx context.Context, hash [32]byte, ws string) error {
 	return db.write(ctx, func(q querier) error {
 		return q.moveSession(ctx, hash, ws)
@@ -105,39 +102,39 @@ func (q querier) moveSession(ctx context.Context, hash [32]byte, ws string) erro
 	return q.identity(q.execFound(ctx, `UPDATE edge.session SET workspace_id = $1 WHERE hash = $2`, ws, hash[:]))
 }
 
-// UserWorkspaces implements control.SessionStore.
-func (db *DB) UserWorkspaces(ctx context.Context, userID string) ([]control.SessionWorkspace, error) {
+// UserWorkspaces implements access.Store.
+func (db *DB) UserWorkspaces(ctx context.Context, userID string) ([]access.SessionWorkspace, error) {
 	return db.single().userWorkspaces(ctx, userID)
 }
 
-func (q querier) userWorkspaces(ctx context.Context, userID string) (all []control.SessionWorkspace, err error) {
+func (q querier) userWorkspaces(ctx context.Context, userID string) (all []access.SessionWorkspace, err error) {
 	err = q.each(ctx, func(rows *sql.Rows) error {
-		var w control.SessionWorkspace
+		var w access.SessionWorkspace
 		err := rows.Scan(&w.ID, &w.Name)
 		all = append(all, w)
 		return err
-	}, `SELECT id, name FROM edge.workspace JOIN edge.membership ON workspace_id = id WHERE user_id = $1 ORDER BY name LIMIT $2`, userID, control.MaxPage)
+	}, `SELECT id, name FROM edge.workspace JOIN edge.membership ON workspace_id = id WHERE user_id = $1 ORDER BY name LIMIT $2`, userID, model.MaxPage)
 	return all, err
 }
 
-// SyncIdentity implements control.SessionStore.
-func (db *DB) SyncIdentity(ctx context.Context, issuer, subject string, fresh control.User, g control.Grants, a control.AuditEntry) (control.User, error) {
+// SyncIdentity implements access.Store.
+func (db *DB) SyncIdentity(ctx context.Context, issuer, subject string, fresh model.User, g access.Grants, a model.AuditEntry) (model.User, error) {
 	return db.syncIdentity(ctx, issuer, subject, fresh, true, g, a)
 }
 
 // SyncAssumedIdentity implements access.People.
-func (s people) SyncAssumedIdentity(ctx context.Context, issuer, subject string, fresh control.User, g control.Grants, a control.AuditEntry) (control.User, error) {
+func (s people) SyncAssumedIdentity(ctx context.Context, issuer, subject string, fresh model.User, g access.Grants, a model.AuditEntry) (model.User, error) {
 	return s.db.syncIdentity(ctx, issuer, subject, fresh, false, g, a)
 }
 
-func (db *DB) syncIdentity(ctx context.Context, issuer, subject string, fresh control.User, verified bool, g control.Grants, a control.AuditEntry) (u control.User, err error) {
+func (db *DB) syncIdentity(ctx context.Context, issuer, subject string, fresh model.User, verified bool, g access.Grants, a model.AuditEntry) (u model.User, err error) {
 	err = db.writeDirectory(ctx, func(q querier) (err error) {
-		var before control.Grants
+		var before access.Grants
 		var proven sql.NullBool // the provider has verified the user's address
 		row := q.row(ctx, `SELECT `+userColumns+`, grants, email_verified FROM edge.app_user JOIN edge.user_identity ON user_id = id
 			WHERE issuer = $1 AND subject = $2`, issuer, subject)
 		u, err = scanUser(func(to ...any) error { return row.Scan(append(to, jsonColumn{&before}, &proven)...) })
-		first := errors.Is(missing(err), control.ErrNotFound)
+		first := errors.Is(missing(err), model.ErrNotFound)
 		if first {
 			u, err = q.userForIdentity(ctx, issuer, fresh, g)
 		}
@@ -168,27 +165,27 @@ func (db *DB) syncIdentity(ctx context.Context, issuer, subject string, fresh co
 }
 
 // userForIdentity returns the user to attach a new identity to.
-func (q querier) userForIdentity(ctx context.Context, issuer string, fresh control.User, g control.Grants) (control.User, error) {
+func (q querier) userForIdentity(ctx context.Context, issuer string, fresh model.User, g access.Grants) (model.User, error) {
 	if fresh.Email == "" {
-		return fresh, control.ErrIdentityEmail
+		return fresh, access.ErrIdentityEmail
 	}
 	u, err := q.ensureUser(ctx, fresh)
 	if err != nil || u.ID == fresh.ID && !g.Operator && len(g.Roles) == 0 {
-		return u, cmp.Or(err, control.ErrIdentityNoRole)
+		return u, cmp.Or(err, access.ErrIdentityNoRole)
 	}
 	n, err := q.countRows(ctx, `edge.user_identity WHERE user_id = $1 AND issuer = $2`, u.ID, issuer)
 	if n > 0 {
-		err = control.ErrIdentityTaken
+		err = access.ErrIdentityTaken
 	}
 	return u, err
 }
 
 // applyGrants replaces the rights in before with those in after, and reports whether any changed.
-func (q querier) applyGrants(ctx context.Context, u *control.User, before, after control.Grants) (changed bool, err error) {
+func (q querier) applyGrants(ctx context.Context, u *model.User, before, after access.Grants) (changed bool, err error) {
 	if u.Operator != after.Operator && (before.Operator || after.Operator) {
 		// The identity provider may demote even the last operator, because RecoverOperator can
 		// restore access.
-		if err := q.setOperator(ctx, u.ID, after.Operator); err != nil && !errors.Is(err, control.ErrInUse) {
+		if err := q.setOperator(ctx, u.ID, after.Operator); err != nil && !errors.Is(err, model.ErrInUse) {
 			return false, err
 		}
 		u.Operator, changed = after.Operator, true

@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 func (q querier) insertStages(ctx context.Context, id barrier.RolloutID, members [][]barrier.MemberID) error {
@@ -29,19 +29,19 @@ func (q querier) stages(ctx context.Context, id barrier.RolloutID) (barrier.Stag
 	return s, nil
 }
 
-// RolloutStages implements control.StageStore.
+// RolloutStages implements rollout.Store.
 func (db *DB) RolloutStages(ctx context.Context, id barrier.RolloutID) (barrier.Stages, error) {
 	return db.single().stages(ctx, id)
 }
 
-// StartedStages implements control.StageStore.
+// StartedStages implements rollout.Store.
 func (db *DB) StartedStages(ctx context.Context, id barrier.RolloutID) (started int, err error) {
 	err = db.single().row(ctx, `SELECT started FROM edge.rollout_stages WHERE rollout = $1`, string(id)).Scan(&started)
 	return started, missing(err)
 }
 
-// StartStage implements control.StageStore.
-func (db *DB) StartStage(ctx context.Context, r barrier.Ref, t barrier.Token, stage int, a control.AuditEntry) error {
+// StartStage implements rollout.Store.
+func (db *DB) StartStage(ctx context.Context, r barrier.Ref, t barrier.Token, stage int, a model.AuditEntry) error {
 	return db.write(ctx, func(q querier) error {
 		return q.withCohort(ctx, func(c CohortTx) error {
 			row, err := c.Current(ctx)

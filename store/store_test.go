@@ -11,7 +11,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/internal/testing/testsqlite"
@@ -81,7 +81,7 @@ func open(t testing.TB, url string) *store.DB {
 func TestStore(t *testing.T) {
 	for _, d := range databases {
 		t.Run(d.name, func(t *testing.T) {
-			storetest.Run(t, func(t *testing.T) control.Store { return open(t, d.made(t)) })
+			storetest.Run(t, func(t *testing.T) *store.DB { return open(t, d.made(t)) })
 		})
 	}
 }
@@ -114,7 +114,7 @@ func joined(t *testing.T, url string, decide storetest.Decide) (*store.DB, *sqls
 func TestJoinedStore(t *testing.T) {
 	for _, d := range databases {
 		t.Run(d.name, func(t *testing.T) {
-			storetest.RunJoined(t, func(t *testing.T, decide storetest.Decide) (control.Store, control.Cohort) {
+			storetest.RunJoined(t, func(t *testing.T, decide storetest.Decide) (*store.DB, model.Cohort) {
 				return joined(t, d.made(t), decide)
 			})
 		})
@@ -128,7 +128,7 @@ func TestDurability(t *testing.T) {
 			if err := store.Migrate(t.Context(), url); err != nil {
 				t.Fatal(err)
 			}
-			storetest.RunDurability(t, func(t *testing.T) control.Store {
+			storetest.RunDurability(t, func(t *testing.T) *store.DB {
 				db, err := store.Open(t.Context(), url)
 				if err != nil {
 					t.Fatal(err)

@@ -7,15 +7,13 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-var _ control.SyncStore = (*DB)(nil)
-
-// ReadZone implements control.SyncStore.
-func (db *DB) ReadZone(ctx context.Context, ws string, id zone.ID) (control.ZoneContent, error) {
-	var c control.ZoneContent
+// ReadZone implements edit.Store.
+func (db *DB) ReadZone(ctx context.Context, ws string, id zone.ID) (model.ZoneContent, error) {
+	var c model.ZoneContent
 	err := db.read(ctx, func(q querier) (err error) {
 		if c.Revision, err = q.zoneRevision(ctx, ws, id); err != nil {
 			return err
@@ -24,27 +22,27 @@ func (db *DB) ReadZone(ctx context.Context, ws string, id zone.ID) (control.Zone
 			return err
 		}
 		return q.each(bulk(ctx), func(rows *sql.Rows) error {
-			var o control.ObjectRow
+			var o model.ObjectRow
 			err := rows.Scan(&o.Kind, &o.Name, &o.Body, &o.Revision)
 			c.Objects = append(c.Objects, o)
 			return err
 		}, `SELECT kind, name, body, revision FROM edge.object WHERE zone_id = $1`, string(id))
 	})
 	if err != nil {
-		return control.ZoneContent{}, fmt.Errorf("read zone %s: %w", id, err)
+		return model.ZoneContent{}, fmt.Errorf("read zone %s: %w", id, err)
 	}
 	return c, nil
 }
 
-// ChangeZones implements control.SyncStore.
-func (db *DB) ChangeZones(ctx context.Context, ws string, changes []control.ZoneChange) error {
-	var entries []control.AuditEntry
+// ChangeZones implements edit.Store.
+func (db *DB) ChangeZones(ctx context.Context, ws string, changes []model.ZoneChange) error {
+	var entries []model.AuditEntry
 	for _, ch := range changes {
 		entries = append(entries, ch.Audit...)
 	}
 	return db.write(ctx, func(q querier) error {
 		// Lock the names before any zone, as other transactions do.
-		if slices.ContainsFunc(changes, func(ch control.ZoneChange) bool { return ch.Create || ch.Delete }) {
+		if slices.ContainsFunc(changes, func(ch model.ZoneChange) bool { return ch.Create || ch.Delete }) {
 			if err := q.lockNames(ctx); err != nil {
 				return err
 			}
@@ -54,14 +52,14 @@ func (db *DB) ChangeZones(ctx context.Context, ws string, changes []control.Zone
 				return fmt.Errorf("change zone %s: %w", ch.Zone.Name, err)
 			}
 		}
-		if slices.ContainsFunc(changes, func(ch control.ZoneChange) bool { return ch.Create }) {
+		if slices.ContainsFunc(changes, func(ch model.ZoneChange) bool { return ch.Create }) {
 			return q.checkZoneCeiling(ctx, ws)
 		}
 		return nil
 	}, entries...)
 }
 
-func (q querier) changeZone(ctx context.Context, ws string, ch control.ZoneChange) (err error) {
+func (q querier) changeZone(ctx context.Context, ws string, ch model.ZoneChange) (err error) {
 	id := ch.Zone.ID
 	var revision int64
 	if ch.Create {
@@ -70,8 +68,8 @@ func (q querier) changeZone(ctx context.Context, ws string, ch control.ZoneChang
 		revision, err = q.editZone(ctx, ws, id, ch.Zone.Revision)
 	}
 	switch {
-	case errors.Is(err, control.ErrExists), errors.Is(err, control.ErrNotFound), errors.Is(err, control.ErrConflict):
-		return &control.ZoneChangedError{Zone: ch.Zone.Name.String()}
+	case errors.Is(err, model.ErrExists), errors.Is(err, model.ErrNotFound), errors.Is(err, model.ErrConflict):
+		return &model.ZoneChangedError{Zone: ch.Zone.Name.String()}
 	case err != nil:
 		return err
 	case ch.Delete:
@@ -80,7 +78,7 @@ func (q querier) changeZone(ctx context.Context, ws string, ch control.ZoneChang
 		}
 		return q.noteChange(ctx, ch, revision, nil, false)
 	}
-	var was []control.RecordRow
+	var was []model.RecordRow
 	keep := &was
 	inBulk, err := q.isBulk(ctx, ws, ch)
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 // checkText rejects string arguments that contain NUL or invalid UTF-8. Postgres cannot store them,
@@ -31,7 +31,7 @@ func checkText(args []any) error {
 			why = "bytes that are not UTF-8"
 			at = strings.IndexFunc(s, func(r rune) bool { return r == utf8.RuneError })
 		}
-		return &control.ProblemsError{Problems: []control.Problem{{
+		return &model.ProblemsError{Problems: []model.Problem{{
 			Object: "text", Code: "text_invalid",
 			Message: fmt.Sprintf("text must not contain %s: %s", why, excerpt(s, max(at, 0))),
 		}}}

@@ -5,8 +5,8 @@ import (
 	"database/sql"
 	"fmt"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -32,7 +32,7 @@ func (s timelineStore) LoadContent(ctx context.Context, changes []*change.Change
 	return queue{s.DB}.LoadContent(ctx, changes)
 }
 
-func (s timelineStore) ZoneVersionsAmong(ctx context.Context, ids []zone.ID, versions []uint64) ([]control.ZoneVersion, error) {
+func (s timelineStore) ZoneVersionsAmong(ctx context.Context, ids []zone.ID, versions []uint64) ([]model.ZoneVersion, error) {
 	w := whereZones(ids)
 	w.andIn(`version`, versionArgs(versions))
 	return s.zoneVersions(ctx, w, len(versions))

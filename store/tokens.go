@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
 )
@@ -16,7 +15,7 @@ const tokenColumns = `t.id, t.name, t.hash, t.user_id, t.node_id, t.workspace_id
 	coalesce(t.scope, 'null'), t.granted_by, t.parent_id, t.delegated, t.issuer, t.first_issuer`
 
 // tokenTargets returns the Scan destinations for tokenColumns.
-func tokenTargets(t *control.Token, hash *[]byte) []any {
+func tokenTargets(t *model.Token, hash *[]byte) []any {
 	return []any{
 		&t.ID, &t.Name, hash,
 		textColumn{&t.UserID},
@@ -34,9 +33,9 @@ func tokenTargets(t *control.Token, hash *[]byte) []any {
 	}
 }
 
-// CreateToken implements control.DirectoryStore. It returns ErrExists for a duplicate ID or hash,
+// CreateToken implements access.BootstrapStore. It returns ErrExists for a duplicate ID or hash,
 // and ErrNotFound if the user, node or workspace does not exist.
-func (db *DB) CreateToken(ctx context.Context, t control.Token, a control.AuditEntry) error {
+func (db *DB) CreateToken(ctx context.Context, t model.Token, a model.AuditEntry) error {
 	err := db.write(ctx, func(q querier) error {
 		// This lock orders the insertion with a revocation of the parent.
 		if err := q.touchDirectory(ctx); err != nil {
@@ -60,7 +59,7 @@ func (db *DB) CreateToken(ctx context.Context, t control.Token, a control.AuditE
 	return nil
 }
 
-func (q querier) insertToken(ctx context.Context, t control.Token) error {
+func (q querier) insertToken(ctx context.Context, t model.Token) error {
 	if err := failpoint.Hit(failpoint.TokenInsert); err != nil {
 		return err
 	}
@@ -79,9 +78,9 @@ func (q querier) insertToken(ctx context.Context, t control.Token) error {
 	return q.insertOrigin(ctx, t.ID, t.UserID, *model.TokenOrigin(&t))
 }
 
-// ListTokens implements control.DirectoryStore. It includes revoked tokens and returns ErrNotFound
+// ListTokens implements access.BootstrapStore. It includes revoked tokens and returns ErrNotFound
 // for an unknown page key.
-func (db *DB) ListTokens(ctx context.Context, ws string, p control.Page) ([]control.Token, error) {
+func (db *DB) ListTokens(ctx context.Context, ws string, p model.Page) ([]model.Token, error) {
 	l, err := index{db}.TokenPage(ctx, ws, "", p)
 	return l.Items, err
 }
@@ -93,7 +92,7 @@ type tokenKey struct {
 }
 
 // TokenPage implements access.Index.
-func (x index) TokenPage(ctx context.Context, ws, userID string, p control.Page) (none control.Listing[control.Token], err error) {
+func (x index) TokenPage(ctx context.Context, ws, userID string, p model.Page) (none model.Listing[model.Token], err error) {
 	if err := checkPage(p); err != nil {
 		return none, fmt.Errorf("list tokens: %w", err)
 	}
@@ -101,7 +100,7 @@ func (x index) TokenPage(ctx context.Context, ws, userID string, p control.Page)
 	if userID != "" {
 		w.and(`user_id = ?`, userID)
 	}
-	var tokens []control.Token
+	var tokens []model.Token
 	err = x.read(ctx, func(q querier) error {
 		if k, ok := sortKeyOf[tokenKey](p); ok {
 			w.and(`(created_at, id) < (?, ?)`, timeArg(k.CreatedAt), k.ID)
@@ -120,11 +119,11 @@ func (x index) TokenPage(ctx context.Context, ws, userID string, p control.Page)
 	if err != nil {
 		return none, fmt.Errorf("list tokens: %w", err)
 	}
-	return listing(tokens, p, func(t control.Token) tokenKey { return tokenKey{t.CreatedAt, t.ID} })
+	return listing(tokens, p, func(t model.Token) tokenKey { return tokenKey{t.CreatedAt, t.ID} })
 }
 
 // TokenByID implements access.Index.
-func (x index) TokenByID(ctx context.Context, ws, id string) (control.Token, error) {
+func (x index) TokenByID(ctx context.Context, ws, id string) (model.Token, error) {
 	w := tokensOf(ws)
 	w.and(`id = ?`, id)
 	t, err := scanToken(x.single().row(ctx, `SELECT `+tokenColumns+` FROM edge.token t`+w.String(), w.args...).Scan)
@@ -139,17 +138,17 @@ func tokensOf(ws string) (w where) {
 	return w
 }
 
-func scanToken(scan func(...any) error) (t control.Token, err error) {
+func scanToken(scan func(...any) error) (t model.Token, err error) {
 	var hash []byte
 	err = scan(tokenTargets(&t, &hash)...)
 	copy(t.Hash[:], hash)
 	return t, err
 }
 
-// RevokeToken implements control.DirectoryStore. It returns ErrNotFound for a token outside ws. An
+// RevokeToken implements access.Store. It returns ErrNotFound for a token outside ws. An
 // empty ws matches all tokens, including those of nodes. Revoking a token again does not change its
 // revocation time.
-func (db *DB) RevokeToken(ctx context.Context, ws, id string, at time.Time, a control.AuditEntry) error {
+func (db *DB) RevokeToken(ctx context.Context, ws, id string, at time.Time, a model.AuditEntry) error {
 	if at.IsZero() {
 		return errors.New("revoke token: no time given")
 	}
@@ -185,12 +184,12 @@ func (db *DB) RevokeToken(ctx context.Context, ws, id string, at time.Time, a co
 	return nil
 }
 
-// TokenByHash implements control.DirectoryStore. The principal has no role if the user is not a
+// TokenByHash implements access.Store. The principal has no role if the user is not a
 // member of the token's workspace.
-func (db *DB) TokenByHash(ctx context.Context, hash [32]byte) (control.Token, control.Principal, error) {
+func (db *DB) TokenByHash(ctx context.Context, hash [32]byte) (model.Token, model.Principal, error) {
 	var (
-		t    control.Token
-		p    control.Principal
+		t    model.Token
+		p    model.Principal
 		sum  []byte
 		role string
 		oper sql.NullBool
@@ -212,19 +211,19 @@ func (db *DB) TokenByHash(ctx context.Context, hash [32]byte) (control.Token, co
 		LEFT JOIN edge.node n ON n.id = t.node_id
 		WHERE t.hash = $1 AND t.revoked_at IS NULL`, hash[:]).Scan(targets...)
 	if err != nil {
-		return control.Token{}, control.Principal{}, fmt.Errorf("token: %w", missing(err))
+		return model.Token{}, model.Principal{}, fmt.Errorf("token: %w", missing(err))
 	}
 	copy(t.Hash[:], sum)
 	p.TokenID, p.UserID, p.NodeID, p.Workspace = t.ID, t.UserID, t.NodeID, t.Workspace
-	p.Operator, p.Role = oper.Bool, control.Role(role)
+	p.Operator, p.Role = oper.Bool, model.Role(role)
 	return t, model.WithAdminPublish(p, adminPublish.Bool), nil
 }
 
-// NodeTokens implements control.NodeTokenStore.
-func (db *DB) NodeTokens(ctx context.Context) (map[[32]byte]control.Principal, error) {
-	nodes := map[[32]byte]control.Principal{}
+// NodeTokens implements access.Store.
+func (db *DB) NodeTokens(ctx context.Context) (map[[32]byte]model.Principal, error) {
+	nodes := map[[32]byte]model.Principal{}
 	err := db.single().each(ctx, func(rows *sql.Rows) error {
-		var p control.Principal
+		var p model.Principal
 		var hash []byte
 		if err := rows.Scan(&hash, &p.TokenID, &p.NodeID, &p.NodeName); err != nil {
 			return err

@@ -5,14 +5,12 @@ import (
 	"database/sql"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-var _ control.TrafficStore = (*DB)(nil)
-
-// PutTraffic implements control.TrafficStore.
-func (db *DB) PutTraffic(ctx context.Context, writer string, minute, oldest int64, zones map[string]control.TrafficSummary) error {
+// PutTraffic implements fleet.Store.
+func (db *DB) PutTraffic(ctx context.Context, writer string, minute, oldest int64, zones map[string]fleet.TrafficSummary) error {
 	rows := make([][]any, 0, len(zones))
 	for id, summary := range zones {
 		rows = append(rows, []any{id, minute, writer, jsonColumn{&summary}})
@@ -25,12 +23,12 @@ func (db *DB) PutTraffic(ctx context.Context, writer string, minute, oldest int6
 	})
 }
 
-// ZoneTraffic implements control.TrafficStore.
-func (db *DB) ZoneTraffic(ctx context.Context, id zone.ID) (map[int64]control.TrafficSummary, error) {
-	sums := map[int64]control.TrafficSummary{}
+// ZoneTraffic implements fleet.Store.
+func (db *DB) ZoneTraffic(ctx context.Context, id zone.ID) (map[int64]fleet.TrafficSummary, error) {
+	sums := map[int64]fleet.TrafficSummary{}
 	err := db.single().each(ctx, func(rows *sql.Rows) error {
 		var minute int64
-		var summary control.TrafficSummary
+		var summary fleet.TrafficSummary
 		err := rows.Scan(&minute, jsonColumn{&summary})
 		summary.Add(sums[minute])
 		sums[minute] = summary
@@ -39,11 +37,11 @@ func (db *DB) ZoneTraffic(ctx context.Context, id zone.ID) (map[int64]control.Tr
 	return sums, err
 }
 
-// Reactivations implements control.TrafficStore.
-func (db *DB) Reactivations(ctx context.Context, since time.Time, limit int) (all []control.Reactivation, err error) {
+// Reactivations implements fleet.Store.
+func (db *DB) Reactivations(ctx context.Context, since time.Time, limit int) (all []fleet.Reactivation, err error) {
 	const earlier = `FROM edge.activation b WHERE (b.epoch, b.generation) < (a.epoch, a.generation)`
 	err = db.single().each(ctx, func(rows *sql.Rows) error {
-		var r control.Reactivation
+		var r fleet.Reactivation
 		err := rows.Scan(&r.From, &r.To, timeColumn{&r.At})
 		all = append(all, r)
 		return err

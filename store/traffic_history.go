@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -50,13 +49,13 @@ func (q querier) nextFold(ctx context.Context, end int64) (f trafficFold, err er
 	}
 	first := fleet.TrafficDay.StepOf(oldest.Int64)
 	f.next = first + fleet.TrafficDay.StepMinutes
-	added := map[string]control.TrafficSummary{}
+	added := map[string]fleet.TrafficSummary{}
 	err = q.each(ctx, sumInto(added, identical[string]), `SELECT zone_id, summary FROM edge.traffic WHERE minute >= $1 AND minute < $2`, first, f.next)
 	if err != nil {
 		return f, err
 	}
 	for _, period := range foldedPeriods {
-		step, before := period.StepOf(first), map[string]control.TrafficSummary{}
+		step, before := period.StepOf(first), map[string]fleet.TrafficSummary{}
 		err := q.each(ctx, sumInto(before, identical[string]), `SELECT zone_id, summary FROM edge.traffic_step WHERE minutes = $1 AND minute = $2`, period.StepMinutes, step)
 		if err != nil {
 			return f, err
@@ -89,12 +88,12 @@ func (q querier) saveFold(ctx context.Context, f trafficFold) error {
 	return nil
 }
 
-func (s trafficHistory) History(ctx context.Context, ws string, id zone.ID, period fleet.TrafficPeriod, first int64) (map[int64]control.TrafficSummary, error) {
+func (s trafficHistory) History(ctx context.Context, ws string, id zone.ID, period fleet.TrafficPeriod, first int64) (map[int64]fleet.TrafficSummary, error) {
 	zones, owner := `zone_id = $1`, string(id)
 	if id == "" {
 		zones, owner = `zone_id IN (SELECT id FROM edge.zone WHERE workspace_id = $1)`, ws
 	}
-	sums := map[int64]control.TrafficSummary{}
+	sums := map[int64]fleet.TrafficSummary{}
 	add := sumInto(sums, period.StepOf)
 	minutes := `SELECT minute, summary FROM edge.traffic WHERE ` + zones + ` AND minute >= $2`
 	err := s.db.read(ctx, func(q querier) error {
@@ -110,10 +109,10 @@ func (s trafficHistory) History(ctx context.Context, ws string, id zone.ID, peri
 }
 
 // sumInto returns a function that adds each row of a key and a summary to the sum of the key's group.
-func sumInto[K comparable](sums map[K]control.TrafficSummary, group func(K) K) func(*sql.Rows) error {
+func sumInto[K comparable](sums map[K]fleet.TrafficSummary, group func(K) K) func(*sql.Rows) error {
 	return func(rows *sql.Rows) error {
 		var key K
-		var summary control.TrafficSummary
+		var summary fleet.TrafficSummary
 		if err := rows.Scan(&key, jsonColumn{&summary}); err != nil {
 			return err
 		}

@@ -5,7 +5,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 )
 
@@ -29,7 +28,7 @@ func TestTrafficHistoryCountsEachMinuteOnceWithinAFixedSize(t *testing.T) {
 				for _, writer := range []string{"a", "b"} {
 					planes.Go(func() {
 						folded := history.Fold(ctx, fleet.TrafficDay.StepOf(now-3))
-						put := db.PutTraffic(ctx, writer, now, now-60, map[string]control.TrafficSummary{"zone": {Queries: 1}})
+						put := db.PutTraffic(ctx, writer, now, now-60, map[string]fleet.TrafficSummary{"zone": {Queries: 1}})
 						if err := errors.Join(folded, put); err != nil {
 							t.Error(err)
 						}

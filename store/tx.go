@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/idempotency"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/sys/sqlconn"
 )
 
@@ -89,10 +89,10 @@ func (q querier) each(ctx context.Context, f func(*sql.Rows) error, statement st
 	return rows.Err()
 }
 
-// missing converts sql.ErrNoRows to control.ErrNotFound.
+// missing converts sql.ErrNoRows to model.ErrNotFound.
 func missing(err error) error {
 	if errors.Is(err, sql.ErrNoRows) {
-		return control.ErrNotFound
+		return model.ErrNotFound
 	}
 	return err
 }
@@ -147,14 +147,14 @@ func (db *DB) read(ctx context.Context, f func(querier) error) error {
 // write runs f and appends the audit entries in one transaction, which is rolled back on error. It
 // retries transient conflicts, so f must not depend on state from an earlier attempt. After
 // maxAttempts it returns ErrConflict. The transaction also claims the idempotency key of ctx.
-func (db *DB) write(ctx context.Context, f func(querier) error, entries ...control.AuditEntry) error {
+func (db *DB) write(ctx context.Context, f func(querier) error, entries ...model.AuditEntry) error {
 	for attempt := 1; ; attempt++ {
 		err := db.writeOnce(ctx, f, entries)
 		if err == nil || db.dialect.fault(err) != faultTransient {
 			return db.noteDiskFault(err)
 		}
 		if attempt == maxAttempts {
-			return fmt.Errorf("%w: the transaction conflicted with others %d times: %w", control.ErrConflict, maxAttempts, err)
+			return fmt.Errorf("%w: the transaction conflicted with others %d times: %w", model.ErrConflict, maxAttempts, err)
 		}
 		wait := time.NewTimer(time.Millisecond << attempt)
 		select {
@@ -166,7 +166,7 @@ func (db *DB) write(ctx context.Context, f func(querier) error, entries ...contr
 	}
 }
 
-func (db *DB) writeOnce(ctx context.Context, f func(querier) error, entries []control.AuditEntry) error {
+func (db *DB) writeOnce(ctx context.Context, f func(querier) error, entries []model.AuditEntry) error {
 	tx, err := begin(ctx, db.writer, nil)
 	if err != nil {
 		return err
@@ -220,14 +220,14 @@ func (q querier) identity(err error) error {
 	}
 	switch q.dialect.fault(err) {
 	case faultUnique:
-		return control.ErrExists
+		return model.ErrExists
 	case faultReference:
-		return control.ErrNotFound
+		return model.ErrNotFound
 	}
 	return err
 }
 
-func checkPage(p control.Page) error {
+func checkPage(p model.Page) error {
 	if p.Limit < 1 || p.Limit > maxPage {
 		return fmt.Errorf("page limit must be between 1 and %d, got %d", maxPage, p.Limit)
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 )
 
@@ -25,9 +25,9 @@ func TestIntegrationWriteRunsLostTransactionsAgain(t *testing.T) {
 		{"at once", nil, nil, 1},
 		{"serialization failure", []error{lost("40001")}, nil, 2},
 		{"deadlock, twice", []error{lost("40P01"), lost("40P01")}, nil, 3},
-		{"for ever", []error{lost("40001"), lost("40001"), lost("40001"), lost("40001"), lost("40001"), nil}, control.ErrConflict, maxAttempts},
+		{"for ever", []error{lost("40001"), lost("40001"), lost("40001"), lost("40001"), lost("40001"), nil}, model.ErrConflict, maxAttempts},
 		{"another error", []error{lost("23514")}, nil, 1},
-		{"an error of the port", []error{control.ErrNotFound}, control.ErrNotFound, 1},
+		{"an error of the port", []error{model.ErrNotFound}, model.ErrNotFound, 1},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			runs := 0

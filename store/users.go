@@ -5,19 +5,19 @@ import (
 	"database/sql"
 	"fmt"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 const userColumns = `id, email, operator, created_at`
 
-func scanUser(scan func(...any) error) (u control.User, err error) {
+func scanUser(scan func(...any) error) (u model.User, err error) {
 	err = scan(&u.ID, &u.Email, &u.Operator, timeColumn{&u.CreatedAt})
 	return u, err
 }
 
-// CreateUser implements control.DirectoryStore. It returns ErrExists if the address is taken. The
+// CreateUser implements access.BootstrapStore. It returns ErrExists if the address is taken. The
 // comparison is case-sensitive.
-func (db *DB) CreateUser(ctx context.Context, u control.User, a control.AuditEntry) error {
+func (db *DB) CreateUser(ctx context.Context, u model.User, a model.AuditEntry) error {
 	err := db.write(ctx, func(q querier) error {
 		_, err := q.exec(ctx, `INSERT INTO edge.app_user (id, email, operator, created_at) VALUES ($1, $2, $3, $4)`,
 			u.ID, u.Email, u.Operator, timeArg(u.CreatedAt))
@@ -32,12 +32,12 @@ func (db *DB) CreateUser(ctx context.Context, u control.User, a control.AuditEnt
 	return nil
 }
 
-// ListUsers implements control.DirectoryStore; the page key is the address.
-func (db *DB) ListUsers(ctx context.Context, p control.Page) ([]control.User, error) {
+// ListUsers implements access.Store; the page key is the address.
+func (db *DB) ListUsers(ctx context.Context, p model.Page) ([]model.User, error) {
 	if err := checkPage(p); err != nil {
 		return nil, fmt.Errorf("list users: %w", err)
 	}
-	var users []control.User
+	var users []model.User
 	err := db.single().each(ctx, func(rows *sql.Rows) error {
 		u, err := scanUser(rows.Scan)
 		users = append(users, u)
@@ -49,8 +49,8 @@ func (db *DB) ListUsers(ctx context.Context, p control.Page) ([]control.User, er
 	return users, nil
 }
 
-// UserByEmail implements control.DirectoryStore.
-func (db *DB) UserByEmail(ctx context.Context, email string) (control.User, error) {
+// UserByEmail implements access.BootstrapStore.
+func (db *DB) UserByEmail(ctx context.Context, email string) (model.User, error) {
 	u, err := scanUser(db.single().row(ctx, `SELECT `+userColumns+` FROM edge.app_user WHERE email = $1`, email).Scan)
 	if err != nil {
 		return u, fmt.Errorf("user %q: %w", email, missing(err))
@@ -58,9 +58,9 @@ func (db *DB) UserByEmail(ctx context.Context, email string) (control.User, erro
 	return u, nil
 }
 
-// SetMembership implements control.DirectoryStore. It returns ErrNotFound if the user or workspace
+// SetMembership implements access.BootstrapStore. It returns ErrNotFound if the user or workspace
 // does not exist. Removing a non-existent membership is not an error.
-func (db *DB) SetMembership(ctx context.Context, m control.Membership, a control.AuditEntry) error {
+func (db *DB) SetMembership(ctx context.Context, m model.Membership, a model.AuditEntry) error {
 	err := db.write(ctx, func(q querier) error {
 		if m.Role == "" {
 			return q.deleteMembership(ctx, m)
@@ -80,7 +80,7 @@ func (db *DB) SetMembership(ctx context.Context, m control.Membership, a control
 	return nil
 }
 
-func (q querier) upsertMembership(ctx context.Context, m control.Membership) error {
+func (q querier) upsertMembership(ctx context.Context, m model.Membership) error {
 	wasAdmin, err := q.countRows(ctx, members+` AND user_id = $2 AND role = 'admin'`, m.Workspace, m.UserID)
 	if err != nil {
 		return err
@@ -94,7 +94,7 @@ func (q querier) upsertMembership(ctx context.Context, m control.Membership) err
 	return q.endForbiddenLinks(ctx, m.UserID)
 }
 
-func (q querier) deleteMembership(ctx context.Context, m control.Membership) error {
+func (q querier) deleteMembership(ctx context.Context, m model.Membership) error {
 	if _, err := q.deleteInvitation(ctx, m.Workspace, m.UserID); err != nil {
 		return err
 	}
@@ -113,11 +113,11 @@ func (q querier) deleteMembership(ctx context.Context, m control.Membership) err
 		m.UserID, m.Workspace).Scan(&one))
 }
 
-// ListMemberships implements control.DirectoryStore, ordered by workspace.
-func (db *DB) ListMemberships(ctx context.Context, userID string) ([]control.Membership, error) {
-	var memberships []control.Membership
+// ListMemberships implements access.Store, ordered by workspace.
+func (db *DB) ListMemberships(ctx context.Context, userID string) ([]model.Membership, error) {
+	var memberships []model.Membership
 	err := db.single().each(ctx, func(rows *sql.Rows) error {
-		var m control.Membership
+		var m model.Membership
 		err := rows.Scan(&m.UserID, &m.Workspace, &m.Role)
 		memberships = append(memberships, m)
 		return err

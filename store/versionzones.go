@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
@@ -18,13 +17,13 @@ const changedZones = `edge.zone_version v
 	LEFT JOIN edge.zone z ON z.id = v.zone_id LEFT JOIN edge.deleted_zone d ON d.id = v.zone_id
 	LEFT JOIN edge.workspace w ON w.id = coalesce(z.workspace_id, d.workspace_id)`
 
-func (s versionZones) WorkspaceHistory(ctx context.Context, ws string, p control.Page) ([]control.SnapshotRow, error) {
+func (s versionZones) WorkspaceHistory(ctx context.Context, ws string, p model.Page) ([]model.SnapshotRow, error) {
 	var w where
 	w.and(`zone_id IN (SELECT id FROM edge.zone WHERE workspace_id = ? UNION SELECT id FROM edge.deleted_zone WHERE workspace_id = $1)`, ws)
 	if p.After != "" {
 		version, err := strconv.ParseInt(p.After, 10, 64)
 		if err != nil {
-			return nil, fmt.Errorf("list history from page cursor %q: %w", p.After, control.ErrNotFound)
+			return nil, fmt.Errorf("list history from page cursor %q: %w", p.After, model.ErrNotFound)
 		}
 		w.and(`version < ?`, version)
 	}

@@ -7,20 +7,20 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 const workspaceColumns = `id, name, plan, created_at`
 
-func scanWorkspace(scan func(...any) error) (w control.Workspace, err error) {
+func scanWorkspace(scan func(...any) error) (w model.Workspace, err error) {
 	err = scan(&w.ID, &w.Name, &w.Plan, timeColumn{&w.CreatedAt})
 	return w, err
 }
 
-// CreateWorkspace implements control.DirectoryStore. It returns ErrExists if the name is taken and
+// CreateWorkspace implements access.BootstrapStore. It returns ErrExists if the name is taken and
 // ErrNotFound if the plan does not exist.
-func (db *DB) CreateWorkspace(ctx context.Context, w control.Workspace, a control.AuditEntry) error {
+func (db *DB) CreateWorkspace(ctx context.Context, w model.Workspace, a model.AuditEntry) error {
 	inherited, err := db.findInheritance(ctx, 1)
 	if err != nil {
 		return fmt.Errorf("create workspace %q: find the directories that sites serve: %w", w.Name, err)
@@ -42,19 +42,19 @@ func (db *DB) CreateWorkspace(ctx context.Context, w control.Workspace, a contro
 	return nil
 }
 
-func (q querier) workspaceIdentity(err error, w control.Workspace) error {
+func (q querier) workspaceIdentity(err error, w model.Workspace) error {
 	if q.dialect.fault(err) == faultReference {
-		return fmt.Errorf("plan %q: %w", w.Plan, control.ErrNotFound)
+		return fmt.Errorf("plan %q: %w", w.Plan, model.ErrNotFound)
 	}
 	return q.identity(err)
 }
 
-// ListWorkspaces implements control.DirectoryStore; the page key is the name.
-func (db *DB) ListWorkspaces(ctx context.Context, p control.Page) ([]control.Workspace, error) {
+// ListWorkspaces implements access.Store; the page key is the name.
+func (db *DB) ListWorkspaces(ctx context.Context, p model.Page) ([]model.Workspace, error) {
 	if err := checkPage(p); err != nil {
 		return nil, fmt.Errorf("list workspaces: %w", err)
 	}
-	var workspaces []control.Workspace
+	var workspaces []model.Workspace
 	err := db.single().each(ctx, func(rows *sql.Rows) error {
 		w, err := scanWorkspace(rows.Scan)
 		workspaces = append(workspaces, w)
@@ -66,8 +66,8 @@ func (db *DB) ListWorkspaces(ctx context.Context, p control.Page) ([]control.Wor
 	return workspaces, nil
 }
 
-// WorkspaceByID implements control.DirectoryStore.
-func (db *DB) WorkspaceByID(ctx context.Context, id string) (control.Workspace, error) {
+// WorkspaceByID implements access.Store.
+func (db *DB) WorkspaceByID(ctx context.Context, id string) (model.Workspace, error) {
 	w, err := scanWorkspace(db.single().row(ctx, `SELECT `+workspaceColumns+` FROM edge.workspace WHERE id = $1`, id).Scan)
 	if err != nil {
 		return w, fmt.Errorf("workspace %s: %w", id, missing(err))
@@ -75,8 +75,8 @@ func (db *DB) WorkspaceByID(ctx context.Context, id string) (control.Workspace, 
 	return w, nil
 }
 
-// WorkspaceByName implements control.DirectoryStore.
-func (db *DB) WorkspaceByName(ctx context.Context, name string) (control.Workspace, error) {
+// WorkspaceByName implements access.BootstrapStore.
+func (db *DB) WorkspaceByName(ctx context.Context, name string) (model.Workspace, error) {
 	w, err := scanWorkspace(db.single().row(ctx, `SELECT `+workspaceColumns+` FROM edge.workspace WHERE name = $1`, name).Scan)
 	if err != nil {
 		return w, fmt.Errorf("workspace %q: %w", name, missing(err))
@@ -84,16 +84,16 @@ func (db *DB) WorkspaceByName(ctx context.Context, name string) (control.Workspa
 	return w, nil
 }
 
-// UpdateWorkspace implements control.DirectoryStore. It returns ErrExists if the new name is taken
+// UpdateWorkspace implements access.Store. It returns ErrExists if the new name is taken
 // and ErrNotFound if the workspace or plan does not exist.
-func (db *DB) UpdateWorkspace(ctx context.Context, w control.Workspace, a control.AuditEntry) error {
+func (db *DB) UpdateWorkspace(ctx context.Context, w model.Workspace, a model.AuditEntry) error {
 	err := db.write(ctx, func(q querier) error {
 		n, err := q.exec(ctx, `UPDATE edge.workspace SET name = $2, plan = $3 WHERE id = $1`, w.ID, w.Name, w.Plan)
 		if err != nil {
 			return q.workspaceIdentity(err, w)
 		}
 		if n == 0 {
-			return control.ErrNotFound
+			return model.ErrNotFound
 		}
 		return q.touchDirectory(ctx)
 	}, a)
@@ -103,8 +103,8 @@ func (db *DB) UpdateWorkspace(ctx context.Context, w control.Workspace, a contro
 	return nil
 }
 
-// PutPlan implements control.DirectoryStore: it inserts or replaces.
-func (db *DB) PutPlan(ctx context.Context, p zone.Plan, a control.AuditEntry) error {
+// PutPlan implements access.BootstrapStore: it inserts or replaces.
+func (db *DB) PutPlan(ctx context.Context, p zone.Plan, a model.AuditEntry) error {
 	ceilings, err := json.Marshal(p.Ceilings)
 	if err == nil {
 		err = db.write(ctx, func(q querier) error {
@@ -120,7 +120,7 @@ func (db *DB) PutPlan(ctx context.Context, p zone.Plan, a control.AuditEntry) er
 	return nil
 }
 
-// ListPlans implements control.DirectoryStore, ordered by name.
+// ListPlans implements access.BootstrapStore, ordered by name.
 func (db *DB) ListPlans(ctx context.Context) ([]zone.Plan, error) {
 	plans, err := db.single().plans(ctx)
 	if err != nil {

@@ -5,8 +5,8 @@ import (
 	"database/sql"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/authority"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -42,7 +42,7 @@ func (s zoneDNS) Get(ctx context.Context, name zone.Name) (zonedns.Row, error) {
 	case err != nil:
 		return zonedns.Row{}, err
 	case len(all) == 0:
-		return zonedns.Row{}, control.ErrNotFound
+		return zonedns.Row{}, model.ErrNotFound
 	}
 	return all[0], nil
 }
@@ -67,7 +67,7 @@ func (s zoneDNS) Checksum(ctx context.Context) (sum, sequence uint64, err error)
 	return sum, sequence, during("sum DNS state", err)
 }
 
-func (s zoneDNS) Update(ctx context.Context, name zone.Name, f func(*zonedns.Row, time.Time) (bool, error), a ...control.AuditEntry) (r zonedns.Row, err error) {
+func (s zoneDNS) Update(ctx context.Context, name zone.Name, f func(*zonedns.Row, time.Time) (bool, error), a ...model.AuditEntry) (r zonedns.Row, err error) {
 	err = s.db.write(ctx, func(q querier) error {
 		r, err = q.updateZoneDNS(ctx, name, f)
 		return err

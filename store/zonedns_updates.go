@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/authority"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -69,7 +69,7 @@ func (q querier) replaceUpdates(ctx context.Context, in authority.Intake, replac
 			return err
 		}
 		if n == 0 {
-			return control.ErrConflict
+			return model.ErrConflict
 		}
 	}
 	for _, c := range in.Changes {
@@ -84,7 +84,7 @@ func (q querier) replaceUpdates(ctx context.Context, in authority.Intake, replac
 func (q querier) checkNewest(ctx context.Context, in authority.Intake) error {
 	newest, err := q.newestChange(ctx, in.Zone)
 	if err == nil && newest.ID != in.After {
-		return control.ErrConflict
+		return model.ErrConflict
 	}
 	return err
 }
@@ -117,7 +117,7 @@ func (q querier) addReceipts(ctx context.Context, in authority.Intake, now time.
 			return err
 		}
 		if n == 0 {
-			return control.ErrConflict
+			return model.ErrConflict
 		}
 	}
 	_, err := q.exec(ctx, `DELETE FROM edge.update_receipt WHERE expires < $1`, timeArg(now))

@@ -9,18 +9,15 @@ import (
 	"strconv"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-var _ control.HistoryStore = (*DB)(nil)
-
 // recordZones stores the per-zone history of a version, and applies r.Edits to the saved zones.
 // rollout is the rollout that proposes the version, or empty if the version is published directly.
 // recordZones does nothing if r is nil.
-func (q querier) recordZones(ctx context.Context, version uint64, rollout barrier.RolloutID, r *control.ZoneRecord) error {
+func (q querier) recordZones(ctx context.Context, version uint64, rollout barrier.RolloutID, r *model.ZoneRecord) error {
 	if r == nil {
 		return nil
 	}
@@ -70,7 +67,7 @@ func (q querier) recordZones(ctx context.Context, version uint64, rollout barrie
 	return q.putSources(ctx, version, r.Sources)
 }
 
-func (q querier) recordAttempts(ctx context.Context, rollout barrier.RolloutID, r *control.ZoneRecord) error {
+func (q querier) recordAttempts(ctx context.Context, rollout barrier.RolloutID, r *model.ZoneRecord) error {
 	var attempts [][]any
 	for _, a := range r.Proposed {
 		attempts = append(attempts, []any{a.ID, string(a.Zone), int64(a.Version), string(rollout), a.Edits, int64(a.Version), a.Reason, *model.AttemptValues(&a)})
@@ -105,16 +102,16 @@ func (q querier) inheritSources(ctx context.Context, version uint64) error {
 }
 
 // putSources stores the sources that differ from those of the version's parent.
-func (q querier) putSources(ctx context.Context, version uint64, sources []control.ZoneSource) error {
+func (q querier) putSources(ctx context.Context, version uint64, sources []model.ZoneSource) error {
 	if err := q.inheritSources(ctx, version); err != nil {
 		return err
 	}
-	ids, isNew := make([]any, len(sources)), make(map[control.ZoneSource]bool, len(sources))
+	ids, isNew := make([]any, len(sources)), make(map[model.ZoneSource]bool, len(sources))
 	for i, s := range sources {
 		ids[i], isNew[s] = string(s.Zone), true
 	}
 	err := q.eachIn(ctx, func(r *sql.Rows) error {
-		var s control.ZoneSource
+		var s model.ZoneSource
 		err := r.Scan(&s.Zone, &s.Served, &s.Body)
 		delete(isNew, s)
 		return err
@@ -140,7 +137,7 @@ func (q querier) putSources(ctx context.Context, version uint64, sources []contr
 	return nil
 }
 
-// ZoneSource implements control.HistoryStore.
+// ZoneSource implements build.SourceReader.
 func (db *DB) ZoneSource(ctx context.Context, id zone.ID, served string, version uint64) (body string, err error) {
 	err = db.single().row(ctx, `
 		SELECT body FROM edge.zone_source WHERE zone_id = $1 AND $2 IN (served, '') AND version <= $3 ORDER BY version DESC LIMIT 1`,
@@ -165,7 +162,7 @@ func (o zoneOwners) scan(r *sql.Rows) error {
 	return err
 }
 
-// ZoneOwners implements control.HistoryStore.
+// ZoneOwners implements access.Store.
 func (db *DB) ZoneOwners(ctx context.Context, ids []zone.ID) (map[zone.ID]string, error) {
 	owners := zoneOwners{}
 	return owners, during("read zone owners", db.single().eachIn(ctx, owners.scan, `
@@ -173,7 +170,7 @@ func (db *DB) ZoneOwners(ctx context.Context, ids []zone.ID) (map[zone.ID]string
 		UNION ALL SELECT id, workspace_id FROM edge.deleted_zone WHERE id IN (?)`, textArgs(ids)))
 }
 
-// ZonesNamed implements control.HistoryStore.
+// ZonesNamed implements access.Store.
 func (db *DB) ZonesNamed(ctx context.Context, name zone.Name) (map[zone.ID]string, error) {
 	owners := zoneOwners{}
 	return owners, during("look up zone "+name.String(), db.single().each(ctx, owners.scan, `
@@ -181,27 +178,27 @@ func (db *DB) ZonesNamed(ctx context.Context, name zone.Name) (map[zone.ID]strin
 		UNION ALL SELECT id, workspace_id FROM edge.deleted_zone WHERE name = $2`, backwards(name), name.String()))
 }
 
-// ZoneVersions implements control.HistoryStore.
-func (db *DB) ZoneVersions(ctx context.Context, ids []zone.ID, p control.Page) ([]control.ZoneVersion, error) {
+// ZoneVersions implements history.Store.
+func (db *DB) ZoneVersions(ctx context.Context, ids []zone.ID, p model.Page) ([]model.ZoneVersion, error) {
 	return db.zoneVersionPage(ctx, whereZones(ids), p)
 }
 
-func (db *DB) zoneVersionPage(ctx context.Context, w where, p control.Page) ([]control.ZoneVersion, error) {
+func (db *DB) zoneVersionPage(ctx context.Context, w where, p model.Page) ([]model.ZoneVersion, error) {
 	if err := checkPage(p); err != nil {
 		return nil, fmt.Errorf("zone history: %w", err)
 	}
 	if p.After != "" {
 		version, err := strconv.ParseInt(p.After, 10, 64)
 		if err != nil {
-			return nil, fmt.Errorf("zone history: page after %q: %w", p.After, control.ErrNotFound)
+			return nil, fmt.Errorf("zone history: page after %q: %w", p.After, model.ErrNotFound)
 		}
 		w.and(`version < ?`, version)
 	}
 	return db.zoneVersions(ctx, w, p.Limit)
 }
 
-// LastZoneVersion implements control.HistoryStore.
-func (db *DB) LastZoneVersion(ctx context.Context, ids []zone.ID, version uint64) (control.ZoneVersion, error) {
+// LastZoneVersion implements fleet.Store.
+func (db *DB) LastZoneVersion(ctx context.Context, ids []zone.ID, version uint64) (model.ZoneVersion, error) {
 	w := whereZones(ids)
 	// A busy platform makes many versions between two changes of a zone, and most follow their
 	// parent directly. So this walks the ancestors in runs of consecutive versions.
@@ -217,10 +214,10 @@ func (db *DB) LastZoneVersion(ctx context.Context, ids []zone.ID, version uint64
 	) SELECT max((SELECT max(v.version) ` + inRun + `)) FROM run r)`)
 	found, err := db.zoneVersions(ctx, w, 1)
 	if err != nil {
-		return control.ZoneVersion{}, err
+		return model.ZoneVersion{}, err
 	}
 	if len(found) == 0 {
-		return control.ZoneVersion{}, fmt.Errorf("zone history up to version %d: %w", version, control.ErrNotFound)
+		return model.ZoneVersion{}, fmt.Errorf("zone history up to version %d: %w", version, model.ErrNotFound)
 	}
 	return found[0], nil
 }
@@ -230,7 +227,7 @@ func whereZones(ids []zone.ID) where {
 }
 
 // zoneVersions lists versions, newest first. Replacing one of the zones by another is a change.
-func (db *DB) zoneVersions(ctx context.Context, w where, limit int) (found []control.ZoneVersion, err error) {
+func (db *DB) zoneVersions(ctx context.Context, w where, limit int) (found []model.ZoneVersion, err error) {
 	query := `
 		SELECT s.version, s.parent_version, s.created_at, coalesce(z.author, s.created_by), coalesce(z.message, s.message), s.pruned_at IS NOT NULL,
 			EXISTS (SELECT 1 FROM edge.activation WHERE version = s.version), z.action, z.restored_from
@@ -239,7 +236,7 @@ func (db *DB) zoneVersions(ctx context.Context, w where, limit int) (found []con
 			FROM edge.zone_version` + w.String() + ` GROUP BY version ORDER BY version DESC LIMIT ` + w.arg(limit) + `) z
 		JOIN edge.snapshot s ON s.version = z.version ORDER BY s.version DESC`
 	err = db.single().each(ctx, func(r *sql.Rows) error {
-		var v control.ZoneVersion
+		var v model.ZoneVersion
 		err := r.Scan(&v.Version, &v.ParentVersion, timeColumn{&v.CreatedAt}, &v.CreatedBy, &v.Message, &v.Pruned,
 			&v.Activated, &v.Action, &v.RestoredFrom)
 		found = append(found, v)
@@ -248,10 +245,10 @@ func (db *DB) zoneVersions(ctx context.Context, w where, limit int) (found []con
 	return found, during("read the zone history", err)
 }
 
-// ZoneAttempts implements control.HistoryStore.
-func (db *DB) ZoneAttempts(ctx context.Context, ids []zone.ID) (found []control.ZoneAttempt, err error) {
+// ZoneAttempts implements build.Store.
+func (db *DB) ZoneAttempts(ctx context.Context, ids []zone.ID) (found []model.ZoneAttempt, err error) {
 	err = db.single().eachIn(ctx, func(r *sql.Rows) error {
-		var a control.ZoneAttempt
+		var a model.ZoneAttempt
 		err := r.Scan(&a.ID, &a.Zone, &a.Version, &a.Rollout, &a.Edits, &a.Reason, &a.Withheld, model.AttemptValues(&a))
 		found = append(found, a)
 		return err
@@ -259,7 +256,7 @@ func (db *DB) ZoneAttempts(ctx context.Context, ids []zone.ID) (found []control.
 	return found, during("read undone changes", err)
 }
 
-// Endorsements implements control.HistoryStore.
+// Endorsements implements live.Store.
 func (db *DB) Endorsements(ctx context.Context) (found []string, err error) {
 	err = db.single().each(ctx, func(r *sql.Rows) error {
 		var signed string
@@ -270,7 +267,7 @@ func (db *DB) Endorsements(ctx context.Context) (found []string, err error) {
 	return found, during("read key endorsements", err)
 }
 
-// AddEndorsement implements control.HistoryStore.
+// AddEndorsement implements live.Store.
 func (db *DB) AddEndorsement(ctx context.Context, signed string) error {
 	return during("store a key endorsement", db.write(ctx, func(q querier) error {
 		return q.insertAll(ctx, `edge.key_endorsement (signed)`, [][]any{{signed}})

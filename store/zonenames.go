@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -136,16 +135,16 @@ func (q querier) checkName(ctx context.Context, z namedZone, byOperator bool) (g
 
 func (q querier) checkParent(ctx context.Context, g *nameGrant, z, parent namedZone, byOperator bool) error {
 	if parent.name == z.name {
-		return q.clash(ctx, control.ZoneClashError{Name: z.name, Kind: control.ClashTaken}, parent)
+		return q.clash(ctx, model.ZoneClashError{Name: z.name, Kind: model.ClashTaken}, parent)
 	}
 	delegated, consented, err := q.delegation(ctx, parent, z)
 	switch {
 	case err != nil:
 		return err
 	case !delegated:
-		return q.clash(ctx, control.ZoneClashError{Name: z.name, Kind: control.ClashBelow, Above: parent.name}, parent)
+		return q.clash(ctx, model.ZoneClashError{Name: z.name, Kind: model.ClashBelow, Above: parent.name}, parent)
 	case !consented && !byOperator:
-		return q.clash(ctx, control.ZoneClashError{Name: z.name, Kind: control.ClashConsent, Above: parent.name}, parent)
+		return q.clash(ctx, model.ZoneClashError{Name: z.name, Kind: model.ClashConsent, Above: parent.name}, parent)
 	case !consented:
 		g.consents = append(g.consents, []any{string(parent.id), z.name.String(), z.workspace})
 	}
@@ -174,7 +173,7 @@ zones:
 		case delegated:
 			g.consents = append(g.consents, []any{string(z.id), child.name.String(), child.workspace})
 		default:
-			return q.clash(ctx, control.ZoneClashError{Name: z.name, Kind: control.ClashAbove}, child)
+			return q.clash(ctx, model.ZoneClashError{Name: z.name, Kind: model.ClashAbove}, child)
 		}
 	}
 	return err
@@ -190,7 +189,7 @@ func (q querier) delegation(ctx context.Context, parent, child namedZone) (deleg
 	return delegated, consented, err
 }
 
-func (q querier) clash(ctx context.Context, e control.ZoneClashError, other namedZone) error {
+func (q querier) clash(ctx context.Context, e model.ZoneClashError, other namedZone) error {
 	held := &model.NameHeldError{Clash: &e, Zone: other.name}
 	if err := q.row(ctx, `SELECT name FROM edge.workspace WHERE id = $1`, other.workspace).Scan(&held.Workspace); err != nil {
 		return err
@@ -239,7 +238,7 @@ func (q querier) verifyEntitled(ctx context.Context, ws string, name zone.Name, 
 }
 
 func isClash(err error) bool {
-	_, ok := errors.AsType[*control.ZoneClashError](err)
+	_, ok := errors.AsType[*model.ZoneClashError](err)
 	return ok
 }
 

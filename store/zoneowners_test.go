@@ -6,7 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -23,25 +27,28 @@ func TestOwnersOfZonesThatShareResourcesArePublished(t *testing.T) {
 	}
 	key, err := seal.GenerateSigningKey()
 	must(err)
-	svc, err := control.New(control.Config{Store: db, SigningKey: key})
+	svc, err := controlplane.New(controlplane.Config{
+		Stores: controlplane.Stores{Access: db, Live: db, Edit: db, Fleet: db, Publish: db, Changes: db},
+		Tables: db.Tables(), SigningKey: key,
+	})
 	must(err)
-	first, err := control.Bootstrap(ctx, db, time.Now(), "operator@example.com", "Acme")
+	first, err := access.Bootstrap(ctx, db, time.Now(), "operator@example.com", "Acme")
 	must(err)
-	p, err := svc.Authenticate(ctx, first.Token.Secret)
+	p, err := svc.Access().Auth.Authenticate(ctx, first.Token.Secret)
 	must(err)
-	for name, r := range map[string]control.RecordInput{
+	for name, r := range map[string]edit.RecordInput{
 		"plain.example":   {Name: "www", Type: "CNAME", Content: "example.net."},
 		"pool.example":    {Name: "www", Type: "A", Content: "192.0.2.1"},
 		"proxied.example": {Name: "www", Type: "A", Content: "192.0.2.1", Proxied: true},
 		"alias.example":   {Name: "www", Type: "ALIAS", Content: "example.net."},
 		"apex.example":    {Name: "@", Type: "CNAME", Content: "example.net."},
 	} {
-		_, err = svc.CreateZone(ctx, p, name)
+		_, err = svc.Edit().Zones.CreateZone(ctx, p, name)
 		must(err)
-		_, err = svc.AddRecord(ctx, p, name, r)
+		_, err = svc.Edit().Records.AddRecord(ctx, p, name, r)
 		must(err)
 	}
-	_, err = svc.Pools().Put(ctx, p, "pool.example", "main", zone.Pool{Origins: []zone.Origin{{Name: "a", Address: "192.0.2.1:80"}}}, control.Any)
+	_, err = edit.ObjectsOf(svc.Edit().Zones, kinds.Pool).Put(ctx, p, "pool.example", "main", zone.Pool{Origins: []zone.Origin{{Name: "a", Address: "192.0.2.1:80"}}}, model.Any)
 	must(err)
 	owners := db.Tables().ZoneOwners
 	publish := func(lifetime time.Duration, limit, want int) {
@@ -54,7 +61,7 @@ func TestOwnersOfZonesThatShareResourcesArePublished(t *testing.T) {
 
 	before, err := owners.LastEdit(ctx)
 	must(err)
-	beta, err := svc.CreateWorkspace(ctx, p, "beta", "standard")
+	beta, err := svc.Access().Workspaces.CreateWorkspace(ctx, p, "beta", "standard")
 	must(err)
 	if after, err := owners.LastEdit(ctx); err != nil || after == before {
 		t.Errorf("the last edit is still %d: %v", after, err)

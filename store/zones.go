@@ -5,32 +5,31 @@ import (
 	"database/sql"
 	"fmt"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 const zoneColumns = `id, workspace_id, name, revision, records, created_at`
 
-func scanZone(scan func(...any) error) (control.ZoneRow, error) {
+func scanZone(scan func(...any) error) (model.ZoneRow, error) {
 	var (
-		z    control.ZoneRow
+		z    model.ZoneRow
 		name string
 	)
 	if err := scan(&z.ID, &z.Workspace, &name, &z.Revision, &z.Records, timeColumn{&z.CreatedAt}); err != nil {
-		return control.ZoneRow{}, err
+		return model.ZoneRow{}, err
 	}
 	var err error
 	if z.Name, err = zone.ParseName(name); err != nil {
-		return control.ZoneRow{}, fmt.Errorf("stored zone %s: %w", z.ID, err)
+		return model.ZoneRow{}, fmt.Errorf("stored zone %s: %w", z.ID, err)
 	}
 	return z, nil
 }
 
-// CreateZone implements control.EditStore. It ignores z.Records and z.Revision: a new zone is empty
+// CreateZone implements edit.Store. It ignores z.Records and z.Revision: a new zone is empty
 // and has revision 1, unless it continues from a deleted zone of the same name.
 // It returns ErrNotFound if the workspace does not exist.
-func (db *DB) CreateZone(ctx context.Context, ws string, z control.ZoneRow, a control.AuditEntry) error {
+func (db *DB) CreateZone(ctx context.Context, ws string, z model.ZoneRow, a model.AuditEntry) error {
 	err := db.write(ctx, func(q querier) error {
 		revision, err := q.createZone(ctx, ws, z)
 		if err != nil {
@@ -48,7 +47,7 @@ func (db *DB) CreateZone(ctx context.Context, ws string, z control.ZoneRow, a co
 }
 
 // createZone inserts a zone and returns its first revision.
-func (q querier) createZone(ctx context.Context, ws string, z control.ZoneRow) (revision int64, err error) {
+func (q querier) createZone(ctx context.Context, ws string, z model.ZoneRow) (revision int64, err error) {
 	if err := q.lockNames(ctx); err != nil {
 		return 0, err
 	}
@@ -83,8 +82,8 @@ func (q querier) createZone(ctx context.Context, ws string, z control.ZoneRow) (
 	return revision, err
 }
 
-// DeleteZone implements control.EditStore. It also deletes the zone's records and objects.
-func (db *DB) DeleteZone(ctx context.Context, ws string, id zone.ID, a control.AuditEntry) error {
+// DeleteZone implements edit.Store. It also deletes the zone's records and objects.
+func (db *DB) DeleteZone(ctx context.Context, ws string, id zone.ID, a model.AuditEntry) error {
 	err := db.write(ctx, func(q querier) error {
 		if err := q.deleteZone(ctx, ws, id); err != nil {
 			return err
@@ -117,8 +116,8 @@ func (q querier) deleteZone(ctx context.Context, ws string, id zone.ID) error {
 	return err
 }
 
-// ZoneByName implements control.EditStore.
-func (db *DB) ZoneByName(ctx context.Context, ws string, name zone.Name) (control.ZoneRow, error) {
+// ZoneByName implements access.Store.
+func (db *DB) ZoneByName(ctx context.Context, ws string, name zone.Name) (model.ZoneRow, error) {
 	z, err := scanZone(db.single().row(ctx,
 		`SELECT `+zoneColumns+` FROM edge.zone WHERE workspace_id = $1 AND name = $2`, ws, name.String()).Scan)
 	if err != nil {
@@ -127,8 +126,8 @@ func (db *DB) ZoneByName(ctx context.Context, ws string, name zone.Name) (contro
 	return z, nil
 }
 
-// ZoneByID implements control.EditStore.
-func (db *DB) ZoneByID(ctx context.Context, ws string, id zone.ID) (control.ZoneRow, error) {
+// ZoneByID implements access.Store.
+func (db *DB) ZoneByID(ctx context.Context, ws string, id zone.ID) (model.ZoneRow, error) {
 	z, err := scanZone(db.single().row(ctx,
 		`SELECT `+zoneColumns+` FROM edge.zone WHERE id = $1 AND workspace_id = $2`, string(id), ws).Scan)
 	if err != nil {
@@ -137,12 +136,12 @@ func (db *DB) ZoneByID(ctx context.Context, ws string, id zone.ID) (control.Zone
 	return z, nil
 }
 
-// ListZones implements control.EditStore.
-func (db *DB) ListZones(ctx context.Context, ws string, p control.Page) ([]control.ZoneRow, error) {
+// ListZones implements access.Store.
+func (db *DB) ListZones(ctx context.Context, ws string, p model.Page) ([]model.ZoneRow, error) {
 	if err := checkPage(p); err != nil {
 		return nil, fmt.Errorf("list zones: %w", err)
 	}
-	var zones []control.ZoneRow
+	var zones []model.ZoneRow
 	err := db.single().each(ctx, func(rows *sql.Rows) error {
 		z, err := scanZone(rows.Scan)
 		zones = append(zones, z)
@@ -165,7 +164,7 @@ func (q querier) editZone(ctx context.Context, ws string, id zone.ID, ifRevision
 		return 0, missing(err)
 	}
 	if ifRevision != 0 && ifRevision != revision-1 {
-		return 0, fmt.Errorf("%w: the zone is at revision %d, expected %d", control.ErrConflict, revision-1, ifRevision)
+		return 0, fmt.Errorf("%w: the zone is at revision %d, expected %d", model.ErrConflict, revision-1, ifRevision)
 	}
 	return revision, nil
 }

@@ -6,7 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 )
 
@@ -18,15 +21,15 @@ func TestNodesWithoutAddressesAreReported(t *testing.T) {
 			"first-release": nil, "no-report-or-no-dns": {Version: "v"}, "bare": {Version: "v", ServesDNS: true},
 			"ipv6": {Version: "v", ServesDNS: true, Addresses: []netip.Addr{netip.MustParseAddr("2001:db8::1")}},
 		} {
-			succeeds(t, w.svc.Ack(t.Context(), w.node(t, name), nodeproto.Ack{Boot: strings.Repeat("a", 32), Build: build}))
+			succeeds(t, w.svc.Fleet().Delivery.Ack(t.Context(), w.node(t, name), nodeproto.Ack{Boot: strings.Repeat("a", 32), Build: build}))
 		}
-		expect := func(p control.Principal, inPlan, inStatus string) {
+		expect := func(p model.Principal, inPlan, inStatus string) {
 			t.Helper()
-			status := fmt.Sprint(got(w.svc.ConfigStatus(t.Context(), p))(t).NotServed)
+			status := fmt.Sprint(got(w.svc.Status().ZoneStatus(t.Context(), p, ""))(t).NotServed)
 			if !p.Operator {
-				p.Scope, p.InScope = &control.TokenScope{Actions: []control.TokenAction{control.TokenPlan}}, true
+				p.Scope, p.InScope = &model.TokenScope{Actions: []model.TokenAction{model.TokenPlan}}, true
 			}
-			plan := fmt.Sprint(got(w.svc.Plan(t.Context(), p))(t).Plan.Warnings)
+			plan := fmt.Sprint(got(w.svc.History().Reviewer.Plan(t.Context(), p, history.PlanRequest{}))(t).Plan.Warnings)
 			for _, c := range [][2]string{{plan, inPlan}, {status, inStatus}} {
 				if strings.Contains(c[0], "GUARDYN_EDGE_ADDRESSES") != (c[1] != "") || !strings.Contains(c[0], c[1]) {
 					t.Errorf("got %q, want %q", c[0], c[1])
@@ -34,9 +37,9 @@ func TestNodesWithoutAddressesAreReported(t *testing.T) {
 			}
 		}
 		expect(w.operator, "", "")
-		got(w.svc.AddRecord(t.Context(), w.editor, "example.com", control.RecordInput{Name: "shop", Type: "A", Content: "192.0.2.9", Proxied: true}))(t)
+		got(w.svc.Edit().Records.AddRecord(t.Context(), w.editor, "example.com", edit.RecordInput{Name: "shop", Type: "A", Content: "192.0.2.9", Proxied: true}))(t)
 		expect(w.operator, "node bare cannot", "")
-		w.apply(t, control.ApplyRequest{AcceptDisruption: true})
+		w.apply(t, publish.ApplyRequest{AcceptDisruption: true})
 		expect(w.operator, "node bare cannot", "node bare cannot")
 		expect(w.editor, "1 of 4 nodes cannot", "1 of 4 nodes cannot")
 		expect(w.stranger, "", "")

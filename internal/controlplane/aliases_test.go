@@ -5,7 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
 
@@ -18,10 +20,10 @@ func TestOnlyOperatorsSeeAliasesIntoAnotherWorkspace(t *testing.T) {
 	w.record(t, w.editor, "example.org", "lb", "A", "192.0.2.2")
 	w.record(t, w.editor, "example.com", "own", "ALIAS", "lb.example.org")
 	w.record(t, w.editor, "example.com", "cdn", "CNAME", "lb.example.net")
-	w.apply(t, control.ApplyRequest{})
-	expect := func(as control.Principal, want string) {
+	w.apply(t, publish.ApplyRequest{})
+	expect := func(as model.Principal, want string) {
 		t.Helper()
-		report, err := w.svc.Plan(t.Context(), as)
+		report, err := w.svc.History().Reviewer.Plan(t.Context(), as, history.PlanRequest{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -36,10 +38,10 @@ func TestOnlyOperatorsSeeAliasesIntoAnotherWorkspace(t *testing.T) {
 	w.record(t, w.editor, "example.com", "shop", "ALIAS", "cdn.example.com")
 	const warning = "example.net: The zone decides the addresses of 2 flattened records in other workspaces, such as example.com;"
 	expect(w.operator, warning)
-	for _, tenant := range []control.Principal{w.editor, w.stranger} {
-		tenant.Scope, tenant.InScope = &control.TokenScope{Actions: []control.TokenAction{control.TokenPlan}}, true
+	for _, tenant := range []model.Principal{w.editor, w.stranger} {
+		tenant.Scope, tenant.InScope = &model.TokenScope{Actions: []model.TokenAction{model.TokenPlan}}, true
 		expect(tenant, "")
 	}
-	w.apply(t, control.ApplyRequest{})
+	w.apply(t, publish.ApplyRequest{})
 	expect(w.operator, warning)
 }

@@ -7,8 +7,12 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/store"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -23,21 +27,21 @@ func TestPlanOfTheExample(t *testing.T) {
 		rules := []zone.Rule{rule("/wp-"), rule("/cgi-bin"), rule("/.git"), rule("/.env")}
 		put := func(rules []zone.Rule) {
 			t.Helper()
-			if _, err := w.svc.Rulesets().Put(ctx, w.editor, "amthalgroup.com", "custom", rules, control.Any); err != nil {
+			if _, err := edit.ObjectsOf(w.svc.Edit().Zones, kinds.Ruleset).Put(ctx, w.editor, "amthalgroup.com", "custom", rules, model.Any); err != nil {
 				t.Fatal(err)
 			}
 		}
 		put(rules)
-		w.apply(t, control.ApplyRequest{AcceptDisruption: true})
+		w.apply(t, publish.ApplyRequest{AcceptDisruption: true})
 
 		w.record(t, w.editor, "amthalgroup.com", "_dmarc", "TXT", `"v=DMARC1; p=none"`)
 		put(append(rules, rule("/xmlrpc.php")))
-		if _, err := w.svc.PatchSettings(ctx, w.editor, "amthalgroup.com", map[string]string{"trace_sampling": "100%"}, control.Any); err != nil {
+		if _, err := w.svc.Edit().Zones.PatchSettings(ctx, w.editor, "amthalgroup.com", map[string]string{"trace_sampling": "100%"}, model.Any); err != nil {
 			t.Fatal(err)
 		}
 		w.zone(t, w.editor, "lab.amthalgroup.com")
 
-		report, err := w.svc.Plan(ctx, w.operator)
+		report, err := w.svc.History().Reviewer.Plan(ctx, w.operator, history.PlanRequest{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -58,25 +62,25 @@ func TestPlanOfTheExample(t *testing.T) {
 			t.Errorf("live is %+v, plan against %d", report.Live, report.Plan.LiveVersion)
 		}
 
-		var disruptive *control.DisruptiveError
-		if _, err := w.svc.Apply(ctx, w.operator, control.ApplyRequest{}); !errors.As(err, &disruptive) {
+		var disruptive *model.DisruptiveError
+		if _, err := w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{}); !errors.As(err, &disruptive) {
 			t.Fatalf("apply of a disruptive plan: %v", err)
 		}
 		if got := disruptive.Plan.Text(true); got != want {
 			t.Errorf("refused with another plan:\n%s", got)
 		}
-		res := w.apply(t, control.ApplyRequest{AcceptDisruption: true, ExpectedContentHash: report.Plan.ContentHash})
+		res := w.apply(t, publish.ApplyRequest{AcceptDisruption: true, ExpectedContentHash: report.Plan.ContentHash})
 		if !res.Applied || res.Version != 2 || res.Generation != 2 || res.Zones != 2 || res.ContentHash != report.Plan.ContentHash {
 			t.Errorf("apply: %+v", res)
 		}
-		report, err = w.svc.Plan(ctx, w.operator)
+		report, err = w.svc.History().Reviewer.Plan(ctx, w.operator, history.PlanRequest{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		if got, want := report.Plan.Text(true), "No changes. Version 2 is live.\n"; got != want {
 			t.Errorf("afterwards: %q, want %q", got, want)
 		}
-		history, err := w.svc.History(ctx, w.operator, control.Page{})
+		history, err := w.svc.History().History.List(ctx, w.operator, model.Page{})
 		if err != nil || len(history.Items) != 2 {
 			t.Fatalf("history: %+v, %v", history, err)
 		}
@@ -92,12 +96,12 @@ func TestApplyWithNothingToDoTakesNoVersion(t *testing.T) {
 	w := newWorld(t)
 	w.published(t)
 	for range 1000 {
-		if res := w.apply(t, control.ApplyRequest{}); res.Applied || res.Reason != control.ReasonNoChanges || res.Version != 1 || res.Generation != 1 {
+		if res := w.apply(t, publish.ApplyRequest{}); res.Applied || res.Reason != publish.ReasonNoChanges || res.Version != 1 || res.Generation != 1 {
 			t.Fatalf("apply: %+v", res)
 		}
 	}
 	w.record(t, w.editor, "example.com", "@", "TXT", `"one"`)
-	if res := w.apply(t, control.ApplyRequest{}); res.Version != 2 || res.Generation != 2 {
+	if res := w.apply(t, publish.ApplyRequest{}); res.Version != 2 || res.Generation != 2 {
 		t.Errorf("the next apply: %+v", res)
 	}
 }
@@ -112,15 +116,15 @@ func TestApplyReseals(t *testing.T) {
 	}
 	// Another process with a new key: what is live was sealed with one that it does not know.
 	svc := w.service(t, w.store, nil)
-	report, err := svc.Plan(t.Context(), w.operator)
+	report, err := svc.History().Reviewer.Plan(t.Context(), w.operator, history.PlanRequest{})
 	if err != nil || report.Plan.Changes != 1 || report.Plan.SigningKey == nil || len(report.Plan.Zones) != 0 {
 		t.Fatalf("plan: %+v, %v", report, err)
 	}
-	res, err := svc.Apply(t.Context(), w.operator, control.ApplyRequest{Reseal: true})
+	res, err := svc.Publish().Applier.Apply(t.Context(), w.operator, publish.ApplyRequest{Reseal: true})
 	if err != nil || !res.Applied || res.Version != 2 {
 		t.Fatalf("reseal: %+v, %v", res, err)
 	}
-	l, err := svc.History(t.Context(), w.operator, control.Page{})
+	l, err := svc.History().History.List(t.Context(), w.operator, model.Page{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -134,13 +138,13 @@ func TestApplyPublishesWhatWasConsentedTo(t *testing.T) {
 	w.published(t)
 	ctx := t.Context()
 	w.record(t, w.editor, "example.com", "@", "TXT", `"reviewed"`)
-	report, err := w.svc.Plan(ctx, w.operator)
+	report, err := w.svc.History().Reviewer.Plan(ctx, w.operator, history.PlanRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	w.record(t, w.editor, "example.com", "@", "TXT", `"not reviewed"`)
-	var changed *control.PlanChangedError
-	_, err = w.svc.Apply(ctx, w.operator, control.ApplyRequest{ExpectedContentHash: report.Plan.ContentHash})
+	var changed *model.PlanChangedError
+	_, err = w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{ExpectedContentHash: report.Plan.ContentHash})
 	if !errors.As(err, &changed) || changed.Plan.Changes != 2 || changed.Plan.ContentHash == report.Plan.ContentHash {
 		t.Fatalf("apply of what changed: %v", err)
 	}
@@ -155,7 +159,7 @@ func TestApplyPublishesWhatWasConsentedTo(t *testing.T) {
 				return
 			default:
 			}
-			if _, err := w.svc.AddRecord(ctx, w.editor, "example.com", control.RecordInput{Name: fmt.Sprintf("r%d", i), Type: "TXT", Content: `"x"`}); err != nil {
+			if _, err := w.svc.Edit().Records.AddRecord(ctx, w.editor, "example.com", edit.RecordInput{Name: fmt.Sprintf("r%d", i), Type: "TXT", Content: `"x"`}); err != nil {
 				t.Error(err)
 				return
 			}
@@ -164,12 +168,12 @@ func TestApplyPublishesWhatWasConsentedTo(t *testing.T) {
 	consented := map[string]bool{}
 	applied := 0
 	for range 40 {
-		report, err := w.svc.Plan(ctx, w.operator)
+		report, err := w.svc.History().Reviewer.Plan(ctx, w.operator, history.PlanRequest{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		consented[report.Plan.ContentHash] = true
-		res, err := w.svc.Apply(ctx, w.operator, control.ApplyRequest{ExpectedContentHash: report.Plan.ContentHash})
+		res, err := w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{ExpectedContentHash: report.Plan.ContentHash})
 		switch {
 		case errors.As(err, &changed):
 		case err != nil:
@@ -183,7 +187,7 @@ func TestApplyPublishesWhatWasConsentedTo(t *testing.T) {
 	}
 	close(stop)
 	wg.Wait()
-	l, err := w.svc.History(ctx, w.operator, control.Page{Limit: control.MaxPage})
+	l, err := w.svc.History().History.List(ctx, w.operator, model.Page{Limit: model.MaxPage})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -200,7 +204,7 @@ func TestConcurrentAppliesMakeOneLine(t *testing.T) {
 		w.published(t)
 		ctx := t.Context()
 		const processes, each = 3, 6
-		services := make([]*control.Service, processes)
+		services := make([]*controlplane.Plane, processes)
 		for i := range services {
 			services[i] = w.service(t, w.open(t), nil)
 		}
@@ -214,17 +218,17 @@ func TestConcurrentAppliesMakeOneLine(t *testing.T) {
 			for j := range 2 {
 				wg.Go(func() {
 					for k := range each {
-						in := control.RecordInput{Name: fmt.Sprintf("p%d-%d-%d", i, j, k), Type: "TXT", Content: `"x"`}
-						if _, err := svc.AddRecord(ctx, w.editor, "example.com", in); err != nil {
+						in := edit.RecordInput{Name: fmt.Sprintf("p%d-%d-%d", i, j, k), Type: "TXT", Content: `"x"`}
+						if _, err := svc.Edit().Records.AddRecord(ctx, w.editor, "example.com", in); err != nil {
 							t.Error(err)
 							return
 						}
-						res, err := svc.Apply(ctx, w.operator, control.ApplyRequest{Message: in.Name})
+						res, err := svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{Message: in.Name})
 						mu.Lock()
 						switch {
-						case errors.Is(err, control.ErrConflict):
+						case errors.Is(err, model.ErrConflict):
 							lost++
-							var stale *control.StaleError
+							var stale *model.StaleError
 							if !errors.As(err, &stale) || stale.Plan == nil {
 								t.Errorf("a lost race gave no fresh plan: %v", err)
 							}
@@ -243,7 +247,7 @@ func TestConcurrentAppliesMakeOneLine(t *testing.T) {
 		}
 		wg.Wait()
 		t.Logf("%d applied, %d lost", len(applied), lost)
-		l, err := w.svc.History(ctx, w.operator, control.Page{Limit: control.MaxPage})
+		l, err := w.svc.History().History.List(ctx, w.operator, model.Page{Limit: model.MaxPage})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -251,7 +255,7 @@ func TestConcurrentAppliesMakeOneLine(t *testing.T) {
 			t.Errorf("%d versions for %d applies", len(l.Items), len(applied)+1)
 		}
 		live := 0
-		byGeneration := map[uint64]control.SnapshotRow{}
+		byGeneration := map[uint64]model.SnapshotRow{}
 		for _, row := range l.Items {
 			if !row.ActivatedAt.IsZero() {
 				live++
@@ -290,15 +294,15 @@ func TestApplyWithAForeignKeyStoresNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	svc := w.service(t, w.store, func(c *controlplane.Config) { c.TrustedKeys = trusted })
-	_, err = svc.Apply(t.Context(), w.operator, control.ApplyRequest{})
-	wantError(t, "apply", err, control.ErrKeyMismatch)
+	_, err = svc.Publish().Applier.Apply(t.Context(), w.operator, publish.ApplyRequest{})
+	wantError(t, "apply", err, model.ErrKeyMismatch)
 	if got := w.audited(t, "config.apply")[0].Outcome; got != "key_mismatch" {
 		t.Errorf("audited as %q", got)
 	}
-	if l, err := w.svc.History(t.Context(), w.operator, control.Page{}); err != nil || len(l.Items) != 1 {
+	if l, err := w.svc.History().History.List(t.Context(), w.operator, model.Page{}); err != nil || len(l.Items) != 1 {
 		t.Errorf("history: %+v, %v", l, err)
 	}
-	if res := w.apply(t, control.ApplyRequest{}); res.Version != 2 {
+	if res := w.apply(t, publish.ApplyRequest{}); res.Version != 2 {
 		t.Errorf("a version was used: %+v", res)
 	}
 }
@@ -311,7 +315,7 @@ type unsure struct {
 
 var errLost = errors.New("connection reset")
 
-func (u unsure) Publish(ctx context.Context, p control.Publication) error {
+func (u unsure) Publish(ctx context.Context, p model.Publication) error {
 	if u.takesPlace {
 		if err := u.DB.Publish(ctx, p); err != nil {
 			return err
@@ -327,7 +331,7 @@ func TestApplyWhenTheAnswerToTheCommitIsLost(t *testing.T) {
 			w.published(t)
 			w.record(t, w.editor, "example.com", "@", "TXT", `"x"`)
 			svc := w.service(t, unsure{w.store, takesPlace}, nil)
-			res, err := svc.Apply(t.Context(), w.operator, control.ApplyRequest{})
+			res, err := svc.Publish().Applier.Apply(t.Context(), w.operator, publish.ApplyRequest{})
 			if takesPlace {
 				if err != nil || !res.Applied || res.Version != 2 {
 					t.Errorf("apply: %+v, %v", res, err)
@@ -336,7 +340,7 @@ func TestApplyWhenTheAnswerToTheCommitIsLost(t *testing.T) {
 			}
 			wantError(t, "apply", err, errLost)
 			// Nothing happened: the next one does it, with another version.
-			if res := w.apply(t, control.ApplyRequest{}); !res.Applied || res.Version != 3 || res.Generation != 2 {
+			if res := w.apply(t, publish.ApplyRequest{}); !res.Applied || res.Version != 3 || res.Generation != 2 {
 				t.Errorf("the retry: %+v", res)
 			}
 		})
@@ -347,20 +351,20 @@ func TestApplyReportsAllProblems(t *testing.T) {
 	w := newWorld(t)
 	z := w.published(t)
 	ctx := t.Context()
-	if _, err := w.svc.Rulesets().Put(ctx, w.editor, "example.com", "custom", []zone.Rule{{
+	if _, err := edit.ObjectsOf(w.svc.Edit().Zones, kinds.Ruleset).Put(ctx, w.editor, "example.com", "custom", []zone.Rule{{
 		Expression: `in_list(ip.src, "nobody")`, Action: zone.ActionBlock,
-	}}, control.Any); err != nil {
+	}}, model.Any); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := w.svc.LoadBalancers().Put(ctx, w.editor, "example.com", "www", zone.LoadBalancer{Pools: []string{"none"}}, control.Any); err != nil {
+	if _, err := edit.ObjectsOf(w.svc.Edit().Zones, kinds.LoadBalancer).Put(ctx, w.editor, "example.com", "www", zone.LoadBalancer{Pools: []string{"none"}}, model.Any); err != nil {
 		t.Fatal(err)
 	}
-	_, err := w.svc.Plan(ctx, w.operator)
+	_, err := w.svc.History().Reviewer.Plan(ctx, w.operator, history.PlanRequest{})
 	ps := problems(t, "plan", err)
 	if len(ps) != 2 || ps[0].Zone != z.Name.String() || ps[0].Object == "" || ps[0].Message == "" {
 		t.Errorf("problems: %+v", ps)
 	}
-	_, err = w.svc.Apply(ctx, w.operator, control.ApplyRequest{AcceptDisruption: true})
+	_, err = w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{AcceptDisruption: true})
 	if got := problems(t, "apply", err); len(got) != 2 {
 		t.Errorf("problems: %+v", got)
 	}
@@ -371,18 +375,18 @@ func TestApplyReportsAllProblems(t *testing.T) {
 
 func TestApplyRefusesMalformedRequests(t *testing.T) {
 	w := newWorld(t)
-	long := string(make([]byte, control.MaxMessage+1))
+	long := string(make([]byte, model.MaxMessage+1))
 	rows := []struct {
 		name string
-		r    control.ApplyRequest
+		r    publish.ApplyRequest
 	}{
-		{"message too long", control.ApplyRequest{Message: long}},
-		{"message no UTF-8", control.ApplyRequest{Message: "\xff"}},
-		{"hash too short", control.ApplyRequest{ExpectedContentHash: "18e2"}},
-		{"hash in capitals", control.ApplyRequest{ExpectedContentHash: fmt.Sprintf("%064X", 0xABC)}},
+		{"message too long", publish.ApplyRequest{Message: long}},
+		{"message no UTF-8", publish.ApplyRequest{Message: "\xff"}},
+		{"hash too short", publish.ApplyRequest{ExpectedContentHash: "18e2"}},
+		{"hash in capitals", publish.ApplyRequest{ExpectedContentHash: fmt.Sprintf("%064X", 0xABC)}},
 	}
 	for _, r := range rows {
-		_, err := w.svc.Apply(t.Context(), w.operator, r.r)
+		_, err := w.svc.Publish().Applier.Apply(t.Context(), w.operator, r.r)
 		problems(t, r.name, err)
 	}
 }

@@ -7,11 +7,14 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/autopublish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 )
 
 // settle runs the publishers concurrently, for long enough to publish whatever they would.
-func (w *world) settle(t *testing.T, publishers ...*control.AutoPublisher) {
+func (w *world) settle(t *testing.T, publishers ...*autopublish.Publisher) {
 	for range 2 {
 		w.clock.advance(time.Minute)
 		var wg sync.WaitGroup
@@ -26,9 +29,9 @@ func (w *world) settle(t *testing.T, publishers ...*control.AutoPublisher) {
 	}
 }
 
-func (w *world) enableAutoPublish(t *testing.T, e control.ClusterSettingsEdit) {
-	e.Revision, e.Policy.AutoPublish = got(w.svc.ClusterSettings(t.Context(), w.operator))(t).Revision, new("safe")
-	got(w.svc.PutClusterSettings(t.Context(), w.operator, e))(t)
+func (w *world) enableAutoPublish(t *testing.T, e rollout.ClusterSettingsEdit) {
+	e.Revision, e.Policy.AutoPublish = got(w.svc.Rollout().Settings.ClusterSettings(t.Context(), w.operator))(t).Revision, new("safe")
+	got(w.svc.Rollout().Settings.PutClusterSettings(t.Context(), w.operator, e))(t)
 }
 
 func TestAutoPublishBatchesSafeChangesOnce(t *testing.T) {
@@ -40,11 +43,11 @@ func TestAutoPublishBatchesSafeChangesOnce(t *testing.T) {
 		}
 		w.breakZone(t, w.editor, "broken.example")
 		w.zone(t, w.stranger, "example.net")
-		one, two := control.NewAutoPublisher(w.svc), control.NewAutoPublisher(w.service(t, w.open(t), nil))
+		one, two := w.svc.NewAutoPublisher(), w.service(t, w.open(t), nil).NewAutoPublisher()
 		w.settle(t, one, two)
-		w.wantState(t, w.viewer, "a.example", control.ZonePending)
+		w.wantState(t, w.viewer, "a.example", model.ZonePending)
 
-		w.enableAutoPublish(t, control.ClusterSettingsEdit{})
+		w.enableAutoPublish(t, rollout.ClusterSettingsEdit{})
 		succeeds(t, one.SetMode(t.Context(), w.operator, "Other", "off"))
 		w.settle(t, one, two)
 		for name, state := range map[string]string{
@@ -69,11 +72,11 @@ func TestAutoPublishBatchesSafeChangesOnce(t *testing.T) {
 func TestAutoPublishHoldsARecordThatProxiesAServedName(t *testing.T) {
 	databases(t, func(t *testing.T, w *world) {
 		w.published(t)
-		w.enableAutoPublish(t, control.ClusterSettingsEdit{})
-		for _, c := range []struct{ name, state string }{{"new", control.ZoneLive}, {"www", control.ZonePending}} {
-			in := control.RecordInput{Name: c.name, Type: "A", Content: "192.0.2.33", Proxied: true}
-			got(w.svc.AddRecord(t.Context(), w.editor, "example.com", in))(t)
-			w.settle(t, control.NewAutoPublisher(w.svc))
+		w.enableAutoPublish(t, rollout.ClusterSettingsEdit{})
+		for _, c := range []struct{ name, state string }{{"new", model.ZoneLive}, {"www", model.ZonePending}} {
+			in := edit.RecordInput{Name: c.name, Type: "A", Content: "192.0.2.33", Proxied: true}
+			got(w.svc.Edit().Records.AddRecord(t.Context(), w.editor, "example.com", in))(t)
+			w.settle(t, w.svc.NewAutoPublisher())
 			w.wantState(t, w.viewer, "example.com", c.state)
 		}
 	})
@@ -81,18 +84,18 @@ func TestAutoPublishHoldsARecordThatProxiesAServedName(t *testing.T) {
 
 func TestAutoPublishNeverRetriesARevertedChange(t *testing.T) {
 	fleets(t, 1, func(f *fleet) {
-		t, auto := f.t, control.NewAutoPublisher(f.svc)
-		f.enableAutoPublish(t, control.ClusterSettingsEdit{Rollout: new(control.RolloutCoordinated), ConfirmWindow: new(time.Minute)})
+		t, auto := f.t, f.svc.NewAutoPublisher()
+		f.enableAutoPublish(t, rollout.ClusterSettingsEdit{Rollout: new(rollout.RolloutCoordinated), ConfirmWindow: new(time.Minute)})
 		f.world.record(t, f.editor, "example.com", "bad", "TXT", "text")
 		f.settle(t, auto)
 		trial := f.row().Rollout
 		f.commit(trial.Ref)
-		got(f.svc.RevertRollout(t.Context(), f.operator, string(trial.ID), ""))(t)
+		got(f.svc.Rollout().Rollouts.RevertRollout(t.Context(), f.operator, string(trial.ID), ""))(t)
 		f.world.record(t, f.editor, "example.com", "unrelated", "TXT", "text")
 		f.settle(t, auto)
 		f.wantUndone(t, "reverted")
 
-		got(control.NewZoneHistory(f.svc).Restore(t.Context(), f.editor, "example.com", 0, false))(t)
+		got(f.svc.History().ZoneHistory.Restore(t.Context(), f.editor, "example.com", 0, false))(t)
 		f.world.record(t, f.editor, "example.com", "unrelated", "TXT", "text")
 		f.settle(t, auto)
 		if next := f.row().Rollout; next.Version != trial.Version+1 || !next.Open() {
@@ -103,8 +106,8 @@ func TestAutoPublishNeverRetriesARevertedChange(t *testing.T) {
 
 func TestZonesThatNodesRefusedAreRejected(t *testing.T) {
 	fleets(t, 1, func(f *fleet) {
-		t, auto, node := f.t, control.NewAutoPublisher(f.svc), f.members[0].NodeID
-		f.enableAutoPublish(t, control.ClusterSettingsEdit{Rollout: new(control.RolloutCoordinated)})
+		t, auto, node := f.t, f.svc.NewAutoPublisher(), f.members[0].NodeID
+		f.enableAutoPublish(t, rollout.ClusterSettingsEdit{Rollout: new(rollout.RolloutCoordinated)})
 		f.zone(t, f.editor, "a.example")
 		f.zone(t, f.stranger, "b.example")
 		f.zone(t, f.stranger, "good.example")
@@ -114,13 +117,13 @@ func TestZonesThatNodesRefusedAreRejected(t *testing.T) {
 		f.ok(f.cohort.Nack(t.Context(), ref, barrier.MemberID(node), f.boots[node], "compile: zone a.example: first\nzone b.example: second"))
 		f.ok(f.cohort.Abort(t.Context(), ref, barrier.ByClaim(f.token), "refused"))
 		for name, why := range map[string]string{"a.example": "first", "b.example": "second"} {
-			if z := f.wantState(t, f.operator, name, control.ZoneRejected); z.Problems[0].Message != "nodes refused version 2 because of this zone: "+why {
+			if z := f.wantState(t, f.operator, name, model.ZoneRejected); z.Problems[0].Message != "nodes refused version 2 because of this zone: "+why {
 				t.Errorf("%s: %+v", name, z.Problems)
 			}
 		}
 		f.settle(t, auto)
 		f.commit(f.row().Rollout.Ref)
-		f.wantState(t, f.stranger, "good.example", control.ZoneLive)
-		f.wantState(t, f.stranger, "b.example", control.ZoneRejected)
+		f.wantState(t, f.stranger, "good.example", model.ZoneLive)
+		f.wantState(t, f.stranger, "b.example", model.ZoneRejected)
 	})
 }

@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -18,7 +19,7 @@ func BenchmarkApplyOneRecord(b *testing.B) {
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
 				w.record(b, w.editor, "z0.example", fmt.Sprintf("n%d", i), "TXT", `"x"`)
-				if res := w.apply(b, control.ApplyRequest{}); !res.Applied {
+				if res := w.apply(b, publish.ApplyRequest{}); !res.Applied {
 					b.Fatal(res)
 				}
 			}
@@ -31,17 +32,17 @@ func (w *world) fill(b *testing.B, zones int) {
 	ctx := context.Background()
 	for i := range zones {
 		z := w.zone(b, w.editor, fmt.Sprintf("z%d.example", i))
-		var ch control.RecordChange
+		var ch model.RecordChange
 		for j := range 10 {
 			r, err := zone.ParseRecord(z.Name, fmt.Sprintf("h%d", j), "A", fmt.Sprintf("192.0.2.%d", j+1), 0, false)
 			if err != nil {
 				b.Fatal(err)
 			}
-			ch.Insert = append(ch.Insert, control.RecordRow{ID: fmt.Sprintf("0198c5a0-0000-7000-8000-%06d%06d", i, j), Record: r})
+			ch.Insert = append(ch.Insert, model.RecordRow{ID: fmt.Sprintf("0198c5a0-0000-7000-8000-%06d%06d", i, j), Record: r})
 		}
-		if err := w.store.ChangeRecords(ctx, z.Workspace, z.ID, ch, 0, control.AuditEntry{ID: fmt.Sprintf("a%d", i), At: w.clock.now()}); err != nil {
+		if err := w.store.ChangeRecords(ctx, z.Workspace, z.ID, ch, 0, model.AuditEntry{ID: fmt.Sprintf("a%d", i), At: w.clock.now()}); err != nil {
 			b.Fatal(err)
 		}
 	}
-	w.apply(b, control.ApplyRequest{AcceptDisruption: true})
+	w.apply(b, publish.ApplyRequest{AcceptDisruption: true})
 }

@@ -6,10 +6,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -19,8 +22,8 @@ func TestRenewStartsAnOrderOrExplains(t *testing.T) {
 		const directory, recipient = "https://ca.test", "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"
 		ctx, db, z := t.Context(), w.open(t), w.published(t)
 		w.svc = w.service(t, db, func(c *controlplane.Config) { c.ACMEDirectory, c.SecretRecipient = directory, recipient })
-		got(w.svc.TLSHosts().Put(ctx, w.editor, "example.com", "www", zone.TLSHost{Managed: true}, control.Any))(t)
-		w.apply(t, control.ApplyRequest{})
+		got(edit.ObjectsOf(w.svc.Edit().Zones, kinds.TLSHost).Put(ctx, w.editor, "example.com", "www", zone.TLSHost{Managed: true}, model.Any))(t)
+		w.apply(t, publish.ApplyRequest{})
 		store, now := db.Certificates(), w.clock.now()
 		succeeds(t, store.AcquireLease(ctx, "test", time.Hour))
 		expect := func(h certstate.Host, waiting, refusal string) {
@@ -29,17 +32,17 @@ func TestRenewStartsAnOrderOrExplains(t *testing.T) {
 				h.Key, h.Workspace = certstate.Key{Zone: z.ID, Name: "www.example.com"}, w.editor.Workspace
 			}
 			got(store.Save(ctx, "test", certstate.Change{Host: h, ClearRequest: true}))(t)
-			if s := got(w.svc.Certificates().List(ctx, w.viewer, false))(t)[0]; !strings.Contains(s.WaitingFor, waiting) {
+			if s := got(w.svc.Fleet().Certificates.List(ctx, w.viewer, false))(t)[0]; !strings.Contains(s.WaitingFor, waiting) {
 				t.Errorf("waiting for %q, want %q", s.WaitingFor, waiting)
 			}
-			_, err := w.svc.Certificates().Renew(ctx, w.editor, "example.com", "www")
+			_, err := w.svc.Fleet().Certificates.Renew(ctx, w.editor, "example.com", "www")
 			requested := len(got(store.RequestedHosts(ctx))(t)) > 0
 			if requested != (refusal == "") || (err == nil) != requested || err != nil && !strings.Contains(err.Error(), refusal) {
 				t.Errorf("%s: requested %t with error %v, want %q", waiting, requested, err, refusal)
 			}
 		}
 		expect(certstate.Host{}, "an active node", "no active node")
-		succeeds(t, w.svc.Ack(ctx, w.node(t, "edge"), nodeproto.Ack{
+		succeeds(t, w.svc.Fleet().Delivery.Ack(ctx, w.node(t, "edge"), nodeproto.Ack{
 			Boot: strings.Repeat("a", 32), Build: &nodeproto.Build{Features: feature.Names(), Recipients: []string{recipient}},
 		}))
 		later := now.Add(time.Hour).Truncate(time.Second)

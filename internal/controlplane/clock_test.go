@@ -6,8 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 )
 
@@ -19,7 +20,7 @@ func TestWrongClocks(t *testing.T) {
 		w.published(t)
 		n := w.node(t, "fra1")
 		hash := w.liveRow(t).ContentHash
-		off := func(by time.Duration) *control.Service {
+		off := func(by time.Duration) *controlplane.Plane {
 			svc := w.service(t, w.store, func(c *controlplane.Config) { c.Now = func() time.Time { return time.Now().Add(by) } })
 			stop := run(t, svc)
 			t.Cleanup(stop)
@@ -31,7 +32,7 @@ func TestWrongClocks(t *testing.T) {
 		ahead, behind, right := off(2*time.Hour), off(-24*time.Hour), off(0)
 		steps := []struct {
 			name     string
-			by       *control.Service
+			by       *controlplane.Plane
 			boot     string
 			sequence uint64
 			want     uint64 // sequence that is stored
@@ -47,10 +48,10 @@ func TestWrongClocks(t *testing.T) {
 		}
 		for i, s := range steps {
 			a := nodeproto.Ack{Version: 1, Generation: 1, Epoch: 1, ContentHash: hash, Boot: strings.Repeat(s.boot, 32), Sequence: s.sequence}
-			if err := s.by.Ack(ctx, n, a); err != nil {
+			if err := s.by.Fleet().Delivery.Ack(ctx, n, a); err != nil {
 				t.Fatal(err)
 			}
-			nodes, err := right.ListNodes(ctx, w.operator)
+			nodes, err := right.Fleet().Nodes.ListNodes(ctx, w.operator)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -63,12 +64,12 @@ func TestWrongClocks(t *testing.T) {
 			}
 		}
 		// The log is in the order of the deeds.
-		for i, svc := range []*control.Service{ahead, behind, right} {
-			if _, err := svc.CreateWorkspace(ctx, w.operator, fmt.Sprintf("w%d", i), "standard"); err != nil {
+		for i, svc := range []*controlplane.Plane{ahead, behind, right} {
+			if _, err := svc.Access().Workspaces.CreateWorkspace(ctx, w.operator, fmt.Sprintf("w%d", i), "standard"); err != nil {
 				t.Fatal(err)
 			}
 		}
-		log, err := right.ListAudit(ctx, w.operator, true, control.Page{Limit: 3})
+		log, err := right.Access().Audit.SearchAudit(ctx, w.operator, true, access.AuditFilter{}, model.Page{Limit: 3})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -21,15 +23,15 @@ import (
 func TestClusterSettings(t *testing.T) {
 	fleets(t, 1, func(f *fleet) {
 		ctx := f.t.Context()
-		want := control.ClusterSettings{
-			Rollout: control.RolloutDirect, Deadline: barrier.DefaultDeadline, Soak: barrier.DefaultSoak, Margin: control.DefaultMargin, Revision: 1,
+		want := rollout.ClusterSettings{
+			Rollout: rollout.RolloutDirect, Deadline: barrier.DefaultDeadline, Soak: barrier.DefaultSoak, Margin: rollout.DefaultMargin, Revision: 1,
 		}
-		got, err := f.svc.ClusterSettings(ctx, f.operator)
+		got, err := f.svc.Rollout().Settings.ClusterSettings(ctx, f.operator)
 		f.ok(err)
 		if got != want {
 			f.t.Errorf("at first: %+v", got)
 		}
-		_, err = f.svc.PutClusterSettings(ctx, f.operator, control.ClusterSettingsEdit{
+		_, err = f.svc.Rollout().Settings.PutClusterSettings(ctx, f.operator, rollout.ClusterSettingsEdit{
 			ConfirmWindow: new(time.Second), Deadline: new(time.Duration(-1)), Margin: new(10_001), Revision: 1,
 		})
 		var codes []string
@@ -40,8 +42,8 @@ func TestClusterSettings(t *testing.T) {
 			f.t.Errorf("problems: %v", codes)
 		}
 		codes = nil
-		_, err = f.svc.PutClusterSettings(ctx, f.operator, control.ClusterSettingsEdit{
-			Rollout: new(control.RolloutMode("")), ConfirmWindow: new(time.Duration(0)), Deadline: new(time.Duration(0)), Soak: new(time.Duration(0)),
+		_, err = f.svc.Rollout().Settings.PutClusterSettings(ctx, f.operator, rollout.ClusterSettingsEdit{
+			Rollout: new(rollout.RolloutMode("")), ConfirmWindow: new(time.Duration(0)), Deadline: new(time.Duration(0)), Soak: new(time.Duration(0)),
 			Margin: new(0), Revision: 1,
 		})
 		for _, p := range problems(f.t, "zeros", err) {
@@ -50,15 +52,15 @@ func TestClusterSettings(t *testing.T) {
 		if !slices.Equal(codes, []string{"rollout_invalid", "deadline_invalid", "soak_invalid", "margin_invalid"}) {
 			f.t.Errorf("problems of zeros: %v", codes)
 		}
-		edit := control.ClusterSettingsEdit{
-			Rollout: new(control.RolloutCoordinated), ConfirmWindow: new(2 * time.Minute), Soak: new(time.Minute), Margin: new(5), Revision: 1,
+		edit := rollout.ClusterSettingsEdit{
+			Rollout: new(rollout.RolloutCoordinated), ConfirmWindow: new(2 * time.Minute), Soak: new(time.Minute), Margin: new(5), Revision: 1,
 		}
-		if got, err = f.svc.PutClusterSettings(ctx, f.operator, edit); err != nil || got.Revision != 2 || got.Deadline != barrier.DefaultDeadline {
+		if got, err = f.svc.Rollout().Settings.PutClusterSettings(ctx, f.operator, edit); err != nil || got.Revision != 2 || got.Deadline != barrier.DefaultDeadline {
 			f.t.Fatalf("put: %+v, %v", got, err)
 		}
-		_, err = f.svc.PutClusterSettings(ctx, f.operator, edit)
-		wantError(f.t, "an old revision", err, control.ErrConflict)
-		if again, err := f.svc.ClusterSettings(ctx, f.operator); err != nil || again != got {
+		_, err = f.svc.Rollout().Settings.PutClusterSettings(ctx, f.operator, edit)
+		wantError(f.t, "an old revision", err, model.ErrConflict)
+		if again, err := f.svc.Rollout().Settings.ClusterSettings(ctx, f.operator); err != nil || again != got {
 			f.t.Errorf("read: %+v, %v", again, err)
 		}
 		if a := f.audited(f.t, "cluster.settings"); len(a) != 1 || !strings.Contains(a[0].Detail, `"confirm_window":"2m0s"`) {
@@ -67,13 +69,13 @@ func TestClusterSettings(t *testing.T) {
 
 		// Requests that say nothing follow them; one that asks for direct publishing gets it.
 		f.edit()
-		res := f.apply(f.t, control.ApplyRequest{AcceptDisruption: true})
+		res := f.apply(f.t, publish.ApplyRequest{AcceptDisruption: true})
 		if ro := res.Rollout; ro == nil || ro.Window != 2*time.Minute || ro.Soak != time.Minute || ro.Margin != 5 {
 			f.t.Fatalf("by the settings: %+v", res)
 		}
-		_, err = f.svc.AbortRollout(ctx, f.operator, control.CurrentRollout, "")
+		_, err = f.svc.Rollout().Rollouts.AbortRollout(ctx, f.operator, rollout.CurrentRollout, "")
 		f.ok(err)
-		if res = f.apply(f.t, control.ApplyRequest{AcceptDisruption: true, Rollout: &control.RolloutRequest{Mode: control.RolloutDirect}}); !res.Applied {
+		if res = f.apply(f.t, publish.ApplyRequest{AcceptDisruption: true, Rollout: &rollout.RolloutRequest{Mode: rollout.RolloutDirect}}); !res.Applied {
 			f.t.Errorf("direct: %+v", res)
 		}
 	})
@@ -87,38 +89,38 @@ func TestWithoutACohort(t *testing.T) {
 	w.node(t, "edge")
 	for name, do := range map[string]func() error{
 		"apply": func() error {
-			_, err := w.svc.Apply(ctx, w.operator, control.ApplyRequest{Rollout: coordinated(0)})
+			_, err := w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{Rollout: coordinated(0)})
 			return err
 		},
 		"put": func() error {
-			_, err := w.svc.PutClusterSettings(ctx, w.operator, control.ClusterSettingsEdit{Rollout: new(control.RolloutCoordinated), Revision: 1})
+			_, err := w.svc.Rollout().Settings.PutClusterSettings(ctx, w.operator, rollout.ClusterSettingsEdit{Rollout: new(rollout.RolloutCoordinated), Revision: 1})
 			return err
 		},
-		"drain":   func() error { _, err := w.svc.DrainNode(ctx, w.operator, "edge"); return err },
-		"undrain": func() error { _, err := w.svc.UndrainNode(ctx, w.operator, "edge"); return err },
-		"member":  func() error { _, err := w.svc.CreateMember(ctx, w.operator, "two"); return err },
+		"drain":   func() error { _, err := w.svc.Fleet().Nodes.DrainNode(ctx, w.operator, "edge"); return err },
+		"undrain": func() error { _, err := w.svc.Fleet().Nodes.UndrainNode(ctx, w.operator, "edge"); return err },
+		"member":  func() error { _, err := w.svc.Fleet().Nodes.CreateMember(ctx, w.operator, "two"); return err },
 	} {
 		if ps := problems(t, name, do()); len(ps) != 1 || ps[0].Code != "rollout_unavailable" {
 			t.Errorf("%s: %+v", name, ps)
 		}
 	}
-	if l, err := w.svc.Rollouts(ctx, w.operator, control.Page{}); err != nil || len(l.Items) != 0 {
+	if l, err := w.svc.Rollout().Rollouts.List(ctx, w.operator, model.Page{}); err != nil || len(l.Items) != 0 {
 		t.Errorf("the ledger: %+v, %v", l, err)
 	}
-	_, err := w.svc.Rollout(ctx, w.operator, "current")
-	wantError(t, "rollout", err, control.ErrNotFound)
-	_, err = w.svc.AbortRollout(ctx, w.operator, "current", "")
-	wantError(t, "abort", err, control.ErrNotFound)
-	_, err = w.svc.AwaitRollout(ctx, w.operator, "current", "", time.Second)
-	wantError(t, "await", err, control.ErrNotFound)
+	_, err := w.svc.Rollout().Rollouts.Get(ctx, w.operator, "current")
+	wantError(t, "rollout", err, model.ErrNotFound)
+	_, err = w.svc.Rollout().Rollouts.AbortRollout(ctx, w.operator, "current", "")
+	wantError(t, "abort", err, model.ErrNotFound)
+	_, err = w.svc.Rollout().Rollouts.AwaitRollout(ctx, w.operator, "current", "", time.Second)
+	wantError(t, "await", err, model.ErrNotFound)
 }
 
 func TestMembership(t *testing.T) {
 	fleets(t, 2, func(f *fleet) {
 		ctx := f.t.Context()
-		self := func(p control.Principal) bool {
+		self := func(p model.Principal) bool {
 			f.t.Helper()
-			s, err := f.svc.NodeSelf(ctx, p)
+			s, err := f.svc.Fleet().Nodes.NodeSelf(ctx, p)
 			f.ok(err)
 			if s.ID != p.NodeID || s.Name != p.NodeName {
 				f.t.Errorf("self: %+v", s)
@@ -127,7 +129,7 @@ func TestMembership(t *testing.T) {
 		}
 		cohort := func() (names []string) {
 			f.t.Helper()
-			nodes, err := f.svc.ListNodes(ctx, f.operator)
+			nodes, err := f.svc.Fleet().Nodes.ListNodes(ctx, f.operator)
 			f.ok(err)
 			for _, n := range nodes {
 				if n.Cohort {
@@ -143,45 +145,45 @@ func TestMembership(t *testing.T) {
 		// While it is voted on a change aborts the rollout; the same again changes nothing.
 		ro := f.propose(time.Minute)
 		for range 2 {
-			n, err := f.svc.UndrainNode(ctx, f.operator, "outside")
+			n, err := f.svc.Fleet().Nodes.UndrainNode(ctx, f.operator, "outside")
 			f.ok(err)
 			if !n.Cohort || n.Name != "outside" {
 				f.t.Errorf("undrained: %+v", n)
 			}
 		}
-		got, err := f.svc.Rollout(ctx, f.operator, string(ro.ID))
+		got, err := f.svc.Rollout().Rollouts.Get(ctx, f.operator, string(ro.ID))
 		f.ok(err)
 		if got.State != barrier.Aborted || got.DecidedBy != "roster change" || len(f.audited(f.t, "cohort.change")) != 1 || len(f.audited(f.t, "rollout.abort")) != 1 {
 			f.t.Errorf("after the change: %+v", got)
 		}
-		_, err = f.svc.DrainNode(ctx, f.operator, "edge-99")
-		wantError(f.t, "an unknown node", err, control.ErrNotFound)
-		if _, err = f.svc.DrainNode(ctx, f.operator, f.outside.NodeID); err != nil {
+		_, err = f.svc.Fleet().Nodes.DrainNode(ctx, f.operator, "edge-99")
+		wantError(f.t, "an unknown node", err, model.ErrNotFound)
+		if _, err = f.svc.Fleet().Nodes.DrainNode(ctx, f.operator, f.outside.NodeID); err != nil {
 			f.t.Fatal(err)
 		}
 
 		// During a trial, the cohort changes and the roster stays.
 		ro = f.propose(time.Minute)
 		f.commit(ro.Ref)
-		_, err = f.svc.DrainNode(ctx, f.operator, "edge-1")
+		_, err = f.svc.Fleet().Nodes.DrainNode(ctx, f.operator, "edge-1")
 		f.ok(err)
-		_, err = f.svc.UndrainNode(ctx, f.operator, "outside")
+		_, err = f.svc.Fleet().Nodes.UndrainNode(ctx, f.operator, "outside")
 		f.ok(err)
 		if !slices.Equal(cohort(), []string{"edge-2", "outside"}) || f.row().Roster.Revision != ro.RosterRevision {
 			f.t.Errorf("the cohort is %v, and the roster %+v", cohort(), f.row().Roster)
 		}
-		f.ok(f.svc.DeleteNode(ctx, f.operator, "outside"))
-		_, err = f.svc.RevertRollout(ctx, f.operator, "current", "")
+		f.ok(f.svc.Fleet().Nodes.DeleteNode(ctx, f.operator, "outside"))
+		_, err = f.svc.Rollout().Rollouts.RevertRollout(ctx, f.operator, "current", "")
 		f.ok(err)
 
 		// The last one may leave.
-		f.ok(f.svc.DeleteNode(ctx, f.operator, "edge-1"))
-		_, err = f.svc.DrainNode(ctx, f.operator, "edge-2")
+		f.ok(f.svc.Fleet().Nodes.DeleteNode(ctx, f.operator, "edge-1"))
+		_, err = f.svc.Fleet().Nodes.DrainNode(ctx, f.operator, "edge-2")
 		f.ok(err)
 		if len(cohort()) != 0 || self(f.members[1]) {
 			f.t.Errorf("the cohort is %v", cohort())
 		}
-		old, err := f.svc.Rollout(ctx, f.operator, string(ro.ID))
+		old, err := f.svc.Rollout().Rollouts.Get(ctx, f.operator, string(ro.ID))
 		f.ok(err)
 		if old.Members[0].Name != f.members[0].NodeID || old.Members[1].Name != "edge-2" {
 			f.t.Errorf("a rollout of a node that is gone: %+v", old.Members)
@@ -198,33 +200,33 @@ func TestPublishMeetsPropose(t *testing.T) {
 			f.edit()
 			var (
 				both   sync.WaitGroup
-				direct control.ApplyResult
-				voted  control.ApplyResult
+				direct publish.ApplyResult
+				voted  publish.ApplyResult
 				errs   [2]error
 			)
 			both.Go(func() {
-				direct, errs[0] = f.svc.Apply(ctx, f.operator, control.ApplyRequest{AcceptDisruption: true})
+				direct, errs[0] = f.svc.Publish().Applier.Apply(ctx, f.operator, publish.ApplyRequest{AcceptDisruption: true})
 			})
 			both.Go(func() {
-				voted, errs[1] = f.svc.Apply(ctx, f.operator, control.ApplyRequest{AcceptDisruption: true, Rollout: coordinated(0)})
+				voted, errs[1] = f.svc.Publish().Applier.Apply(ctx, f.operator, publish.ApplyRequest{AcceptDisruption: true, Rollout: coordinated(0)})
 			})
 			both.Wait()
 			switch {
 			case errs[0] == nil && errs[1] == nil:
 				// One after another: the second found nothing to do.
-				if !direct.Applied || voted.Reason != control.ReasonNoChanges {
+				if !direct.Applied || voted.Reason != publish.ReasonNoChanges {
 					f.t.Fatalf("both won: %+v, %+v", direct, voted)
 				}
-			case errs[0] != nil && !errors.Is(errs[0], control.ErrRolloutOpen) && !errors.Is(errs[0], control.ErrConflict):
+			case errs[0] != nil && !errors.Is(errs[0], model.ErrRolloutOpen) && !errors.Is(errs[0], model.ErrConflict):
 				f.t.Fatalf("the direct one: %v", errs[0])
-			case errs[1] != nil && !errors.Is(errs[1], control.ErrConflict):
+			case errs[1] != nil && !errors.Is(errs[1], model.ErrConflict):
 				f.t.Fatalf("the proposal: %v", errs[1])
 			case errs[0] != nil && errs[1] != nil:
 				f.t.Fatalf("nobody won: %v", errs)
 			}
 			f.agrees()
 			if voted.Rollout != nil {
-				_, err := f.svc.AbortRollout(ctx, f.operator, "current", "")
+				_, err := f.svc.Rollout().Rollouts.AbortRollout(ctx, f.operator, "current", "")
 				f.ok(err)
 			}
 		}
@@ -238,38 +240,38 @@ func TestTwoControlPlanes(t *testing.T) {
 		other, _, cohort := f.process(f.t, nil)
 		run(f.t, other)
 		member := f.members[0]
-		if _, err := other.Poll(ctx, member, nodeproto.Poll{Have: 1, Generation: 1, Epoch: 1}); err != nil {
+		if _, err := other.Fleet().Delivery.Poll(ctx, member, nodeproto.Poll{Have: 1, Generation: 1, Epoch: 1}); err != nil {
 			f.t.Fatal(err)
 		}
 		ro := f.propose(time.Minute)
-		if c, err := other.CandidateFor(ctx, member, string(ro.Digest)); err != nil || c.Version != 2 {
+		if c, err := other.Fleet().Delivery.CandidateFor(ctx, member, string(ro.Digest)); err != nil || c.Version != 2 {
 			f.t.Errorf("the other's candidate: %+v, %v", c, err)
 		}
 		f.ack(ro.Ref)
 		f.ok(cohort.Commit(ctx, ro.Ref, f.token))
 		// The first process runs nothing: it knows by what nodes ask.
 		trial := nodeproto.Poll{Have: 1, Generation: 1, Epoch: 1, Trial: string(ro.ID)}
-		for name, svc := range map[string]*control.Service{"the proposer": f.svc, "the coordinator": other} {
-			a, err := svc.Poll(ctx, member, trial)
+		for name, svc := range map[string]*controlplane.Plane{"the proposer": f.svc, "the coordinator": other} {
+			a, err := svc.Fleet().Delivery.Poll(ctx, member, trial)
 			f.ok(err)
 			if act := f.activation(a); act.Kind != seal.KindProvisional {
 				f.t.Errorf("%s offers %+v", name, act)
 			}
-			f.ok(svc.Ack(ctx, member, f.ackOf(f.activation(a), a.Artefact.Activation)))
+			f.ok(svc.Fleet().Delivery.Ack(ctx, member, f.ackOf(f.activation(a), a.Artefact.Activation)))
 		}
 		third, _, _ := f.process(f.t, nil)
-		if a, err := third.Poll(ctx, member, nodeproto.Poll{Have: 2, Generation: 2, Epoch: 1}); err != nil || a.Artefact != nil {
+		if a, err := third.Fleet().Delivery.Poll(ctx, member, nodeproto.Poll{Have: 2, Generation: 2, Epoch: 1}); err != nil || a.Artefact != nil {
 			f.t.Errorf("a process that knows nothing yet: %+v, %v", a, err)
 		}
 		f.ok(f.confirms(cohort, ro.Ref))
 		f.agrees()
 		running := nodeproto.Poll{Have: 2, Generation: 2, Epoch: 1, Trial: string(ro.ID)}
-		for name, svc := range map[string]*control.Service{"the coordinator": other, "another": third} {
+		for name, svc := range map[string]*controlplane.Plane{"the coordinator": other, "another": third} {
 			testwait.Until(f.t, name+" offers the confirmation", func() bool {
-				a, err := svc.Poll(ctx, member, running)
+				a, err := svc.Fleet().Delivery.Poll(ctx, member, running)
 				f.ok(err)
 				if a.Artefact == nil {
-					_, err = svc.ListNodes(ctx, f.operator) // which reads what is live, in a process that does not run
+					_, err = svc.Fleet().Nodes.ListNodes(ctx, f.operator) // which reads what is live, in a process that does not run
 					f.ok(err)
 					return false
 				}
@@ -294,7 +296,7 @@ func TestCoordinator(t *testing.T) {
 		})
 		work.Go(func() { c.Run(ctx) })
 		ro := f.propose(time.Minute)
-		r, err := f.svc.AwaitRollout(ctx, f.operator, "current", "", 0)
+		r, err := f.svc.Rollout().Rollouts.AwaitRollout(ctx, f.operator, "current", "", 0)
 		f.ok(err)
 		for acted := false; r.Open(); {
 			if r.State != barrier.Proposed && !acted {
@@ -314,7 +316,7 @@ func TestCoordinator(t *testing.T) {
 				})
 			}
 			seen := r.Seen
-			if r, err = f.svc.AwaitRollout(ctx, f.operator, string(ro.ID), seen, 30*time.Second); err != nil || r.Seen == seen {
+			if r, err = f.svc.Rollout().Rollouts.AwaitRollout(ctx, f.operator, string(ro.ID), seen, 30*time.Second); err != nil || r.Seen == seen {
 				f.t.Fatalf("await: %+v, %v", r, err)
 			}
 		}
@@ -338,16 +340,16 @@ func TestRecoverRaisesTheCohort(t *testing.T) {
 		}.Of(sealed)
 		signed, err := seal.Activate(f.key, sealed, act)
 		f.ok(err)
-		wantError(f.t, "ahead", f.svc.Ack(ctx, f.members[0], f.ackOf(act, signed)), control.ErrNodeAhead)
-		_, err = f.svc.Apply(ctx, f.operator, control.ApplyRequest{Reseal: true, Rollout: coordinated(0)})
-		wantError(f.t, "a proposal", err, control.ErrNodeAhead)
-		_, err = f.svc.Recover(ctx, f.operator, control.RecoverRequest{BumpEpoch: true})
+		wantError(f.t, "ahead", f.svc.Fleet().Delivery.Ack(ctx, f.members[0], f.ackOf(act, signed)), model.ErrNodeAhead)
+		_, err = f.svc.Publish().Applier.Apply(ctx, f.operator, publish.ApplyRequest{Reseal: true, Rollout: coordinated(0)})
+		wantError(f.t, "a proposal", err, model.ErrNodeAhead)
+		_, err = f.svc.Publish().Recovery.Recover(ctx, f.operator, publish.RecoverRequest{BumpEpoch: true})
 		f.ok(err)
 		if g := f.row().Generation; g != 57 {
 			f.t.Errorf("the cohort's generation is %d", g)
 		}
 		f.edit()
-		if res := f.apply(f.t, control.ApplyRequest{AcceptDisruption: true}); res.Generation != 58 {
+		if res := f.apply(f.t, publish.ApplyRequest{AcceptDisruption: true}); res.Generation != 58 {
 			f.t.Errorf("the next apply: %+v", res)
 		}
 		f.agrees()
@@ -375,7 +377,7 @@ func TestKeyChangesOnTrial(t *testing.T) {
 		if s := f.row().Rollout.State; s != barrier.Committed {
 			f.t.Errorf("it is %s", s)
 		}
-		_, err = svc.RevertRollout(ctx, f.operator, string(ro.ID), "the key changed")
+		_, err = svc.Rollout().Rollouts.RevertRollout(ctx, f.operator, string(ro.ID), "the key changed")
 		f.ok(err)
 		f.agrees()
 		if live := f.liveRow(f.t); live.Version != 1 || len(live.Generations) != 1 || len(f.audited(f.t, "rollout.revert")) != 1 {
@@ -387,7 +389,7 @@ func TestKeyChangesOnTrial(t *testing.T) {
 			f.t.Errorf("offered: %+v", a)
 		}
 		f.edit()
-		if res := f.apply(f.t, control.ApplyRequest{AcceptDisruption: true}); res.Generation != 3 {
+		if res := f.apply(f.t, publish.ApplyRequest{AcceptDisruption: true}); res.Generation != 3 {
 			f.t.Errorf("the next apply: %+v", res)
 		}
 		f.agrees()
@@ -399,10 +401,10 @@ func TestFirstPublicationIsDirect(t *testing.T) {
 	databases(t, func(t *testing.T, w *world) {
 		svc, _, _ := w.process(t, nil)
 		w.zone(t, w.editor, "example.com")
-		if _, err := svc.CreateMember(t.Context(), w.operator, "edge"); err != nil {
+		if _, err := svc.Fleet().Nodes.CreateMember(t.Context(), w.operator, "edge"); err != nil {
 			t.Fatal(err)
 		}
-		_, err := svc.Apply(t.Context(), w.operator, control.ApplyRequest{Rollout: &control.RolloutRequest{Mode: control.RolloutCoordinated}})
+		_, err := svc.Publish().Applier.Apply(t.Context(), w.operator, publish.ApplyRequest{Rollout: &rollout.RolloutRequest{Mode: rollout.RolloutCoordinated}})
 		if ps := problems(t, "first", err); len(ps) != 1 || ps[0].Code != "nothing_live" {
 			t.Errorf("a first publication that is coordinated: %v", ps)
 		}
@@ -416,9 +418,9 @@ func TestCohortAdoptsWhatIsLive(t *testing.T) {
 		svc, st, cohort := w.process(t, nil)
 		f := &fleet{world: w, t: t, cohort: cohort, boots: map[string]barrier.BootID{}}
 		f.svc, f.store = svc, st
-		_, err := svc.CreateMember(t.Context(), w.operator, "edge")
+		_, err := svc.Fleet().Nodes.CreateMember(t.Context(), w.operator, "edge")
 		f.ok(err)
-		res, err := svc.Apply(t.Context(), w.operator, control.ApplyRequest{Reseal: true, Rollout: coordinated(time.Minute)})
+		res, err := svc.Publish().Applier.Apply(t.Context(), w.operator, publish.ApplyRequest{Reseal: true, Rollout: coordinated(time.Minute)})
 		f.ok(err)
 		if res.Generation != 2 {
 			t.Errorf("%+v", res)

@@ -8,8 +8,10 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	nodes "github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 )
@@ -18,53 +20,53 @@ import (
 func TestPollCoded(t *testing.T) {
 	w := newWorld(t)
 	ctx := t.Context()
-	if _, err := w.svc.CreateZone(ctx, w.editor, "small.example"); err != nil {
+	if _, err := w.svc.Edit().Zones.CreateZone(ctx, w.editor, "small.example"); err != nil {
 		t.Fatal(err)
 	}
 	// So many that, whatever their ids are, the payload is cut in many places (see seal): the next one shares most of it.
 	for n := range 24 {
 		name := fmt.Sprintf("large%d.example", n)
-		if _, err := w.svc.CreateZone(ctx, w.editor, name); err != nil {
+		if _, err := w.svc.Edit().Zones.CreateZone(ctx, w.editor, name); err != nil {
 			t.Fatal(err)
 		}
 		var file strings.Builder
 		for i := range 100 {
 			fmt.Fprintf(&file, "t%d 300 TXT \"%x\"\n", i, sha256.Sum256([]byte{byte(n), byte(i)}))
 		}
-		if _, err := w.svc.ImportZoneFile(ctx, w.editor, name, strings.NewReader(file.String()), control.ImportOptions{}); err != nil {
+		if _, err := w.svc.Importer().Import(ctx, w.editor, name, strings.NewReader(file.String()), edit.ImportOptions{}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	made, err := w.svc.CreateNode(ctx, w.operator, "fra1")
+	made, err := w.svc.Fleet().Nodes.CreateNode(ctx, w.operator, "fra1")
 	if err != nil {
 		t.Fatal(err)
 	}
-	node, err := w.svc.Authenticate(ctx, made.Secret)
+	node, err := w.svc.Access().Auth.Authenticate(ctx, made.Secret)
 	if err != nil {
 		t.Fatal(err)
 	}
-	ask := func(svc *control.Service, q nodeproto.Poll) control.PollAnswer {
+	ask := func(svc *controlplane.Plane, q nodeproto.Poll) nodes.PollAnswer {
 		t.Helper()
-		a, err := svc.Poll(ctx, node, q)
+		a, err := svc.Fleet().Delivery.Poll(ctx, node, q)
 		if err != nil || a.Artefact == nil {
 			t.Fatalf("polled: %+v, %v", a, err)
 		}
 		return a
 	}
 	var payloads [][]byte
-	publish := func(svc *control.Service) {
+	publishNext := func(svc *controlplane.Plane) {
 		t.Helper()
 		content := fmt.Sprintf("@ 300 TXT \"version %d\"\n", len(payloads))
-		if _, err := svc.ImportZoneFile(ctx, w.editor, "small.example", strings.NewReader(content), control.ImportOptions{Replace: true}); err != nil {
+		if _, err := svc.Importer().Import(ctx, w.editor, "small.example", strings.NewReader(content), edit.ImportOptions{Replace: true}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := svc.Apply(ctx, w.operator, control.ApplyRequest{AcceptDisruption: true}); err != nil {
+		if _, err := svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{AcceptDisruption: true}); err != nil {
 			t.Fatal(err)
 		}
 		payloads = append(payloads, ask(svc, nodeproto.Poll{}).Artefact.Payload)
 	}
 	for range 6 {
-		publish(w.svc)
+		publishNext(w.svc)
 	}
 	trusted, err := seal.Trust(w.key.Public())
 	if err != nil {
@@ -101,12 +103,12 @@ func TestPollCoded(t *testing.T) {
 		}
 	}
 	// However many ask at once, it is made once.
-	publish(w.svc)
+	publishNext(w.svc)
 	q := nodeproto.Poll{Dictionary: seal.DictionaryOf(payloads[len(payloads)-2])}
-	answers := make([]control.PollAnswer, 20)
+	answers := make([]nodes.PollAnswer, 20)
 	var wg sync.WaitGroup
 	for i := range answers {
-		wg.Go(func() { answers[i], _ = w.svc.Poll(ctx, node, q) })
+		wg.Go(func() { answers[i], _ = w.svc.Fleet().Delivery.Poll(ctx, node, q) })
 	}
 	wg.Wait()
 	for _, a := range answers {
@@ -115,7 +117,7 @@ func TestPollCoded(t *testing.T) {
 		}
 	}
 	// Back to the version before: those who hold the newer one are sent the difference to it.
-	if _, err := w.svc.Rollback(ctx, w.operator, control.RollbackRequest{AcceptDisruption: true}); err != nil {
+	if _, err := w.svc.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{AcceptDisruption: true}); err != nil {
 		t.Fatal(err)
 	}
 	if a := ask(w.svc, nodeproto.Poll{Dictionary: seal.DictionaryOf(payloads[len(payloads)-1])}); a.Coding == nil {
@@ -136,7 +138,7 @@ func TestPollCoded(t *testing.T) {
 	if a := ask(next, nodeproto.Poll{Dictionary: seal.DictionaryOf(ask(next, nodeproto.Poll{}).Artefact.Payload)}); a.Coding != nil {
 		t.Error("a coding is signed with another key than its payload")
 	}
-	publish(next)
+	publishNext(next)
 	if a := ask(next, nodeproto.Poll{Dictionary: seal.DictionaryOf(payloads[len(payloads)-3])}); a.Coding == nil {
 		t.Error("with the key that it has it codes nothing")
 	} else if _, err := seal.Decode(*a.Coding, *a.Artefact, payloads[len(payloads)-3], both); err != nil {

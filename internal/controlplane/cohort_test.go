@@ -11,8 +11,11 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	nodes "github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -24,8 +27,8 @@ type fleet struct {
 	*world
 	t       *testing.T
 	cohort  *sqlstore.Store
-	members []control.Principal // in the cohort
-	outside control.Principal   // a node that is not
+	members []model.Principal // in the cohort
+	outside model.Principal   // a node that is not
 	boots   map[string]barrier.BootID
 	token   barrier.Token
 	record  string // the one record's id
@@ -33,14 +36,14 @@ type fleet struct {
 }
 
 // process is a control plane of its own on the world's database.
-func (w *world) process(t *testing.T, change func(*controlplane.Config)) (*control.Service, *store.DB, *sqlstore.Store) {
+func (w *world) process(t *testing.T, change func(*controlplane.Config)) (*controlplane.Plane, *store.DB, *sqlstore.Store) {
 	t.Helper()
 	st := w.open(t)
-	var svc *control.Service
+	var svc *controlplane.Plane
 	writer, reader := st.Pools()
 	cohort, err := sqlstore.New(t.Context(), writer, sqlstore.Dialect(st.Kind()), "nodes", sqlstore.ReadFrom(reader),
 		sqlstore.OnChange(func(ctx context.Context, tx *sql.Tx, before, after barrier.Head) error {
-			return st.DecideIn(ctx, tx, before, after, svc.Decided)
+			return st.DecideIn(ctx, tx, before, after, svc.Rollout().Decider.Decided)
 		}))
 	if err != nil {
 		t.Fatal(err)
@@ -66,13 +69,13 @@ func newFleet(t *testing.T, w *world, n int) *fleet {
 	f.svc, f.store, f.cohort = w.process(t, nil)
 	w.zone(t, w.editor, "example.com")
 	f.record = w.record(t, w.editor, "example.com", "www", "A", "192.0.2.1").ID
-	if res := w.apply(t, control.ApplyRequest{AcceptDisruption: true}); res.Version != 1 || res.Generation != 1 {
+	if res := w.apply(t, publish.ApplyRequest{AcceptDisruption: true}); res.Version != 1 || res.Generation != 1 {
 		t.Fatalf("the first apply: %+v", res)
 	}
 	for i := range n {
-		made, err := f.svc.CreateMember(t.Context(), f.operator, fmt.Sprintf("edge-%d", i+1))
+		made, err := f.svc.Fleet().Nodes.CreateMember(t.Context(), f.operator, fmt.Sprintf("edge-%d", i+1))
 		f.ok(err)
-		p, err := f.svc.Authenticate(t.Context(), made.Secret)
+		p, err := f.svc.Access().Auth.Authenticate(t.Context(), made.Secret)
 		f.ok(err)
 		f.members = append(f.members, p)
 		f.boot(p)
@@ -96,7 +99,7 @@ func (f *fleet) ok(err error) {
 }
 
 // boot starts a node's process.
-func (f *fleet) boot(p control.Principal) {
+func (f *fleet) boot(p model.Principal) {
 	f.t.Helper()
 	v, err := f.cohort.Look(f.t.Context(), barrier.MemberID(p.NodeID))
 	f.ok(err)
@@ -113,8 +116,8 @@ func (f *fleet) edit() {
 	f.address(f.t, f.record, f.octet)
 }
 
-func coordinated(window time.Duration) *control.RolloutRequest {
-	r := &control.RolloutRequest{Mode: control.RolloutCoordinated, ConfirmWindow: &window}
+func coordinated(window time.Duration) *rollout.RolloutRequest {
+	r := &rollout.RolloutRequest{Mode: rollout.RolloutCoordinated, ConfirmWindow: &window}
 	if window > 0 {
 		soak := time.Millisecond
 		r.Soak = &soak
@@ -123,11 +126,11 @@ func coordinated(window time.Duration) *control.RolloutRequest {
 }
 
 // propose puts an edit to the cohort.
-func (f *fleet) propose(window time.Duration) *control.Rollout {
+func (f *fleet) propose(window time.Duration) *rollout.Rollout {
 	f.t.Helper()
 	f.edit()
-	res := f.apply(f.t, control.ApplyRequest{Message: "next", AcceptDisruption: true, Rollout: coordinated(window)})
-	if res.Applied || res.Reason != control.ReasonRollout || res.Rollout == nil || res.Rollout.ID != res.RolloutID {
+	res := f.apply(f.t, publish.ApplyRequest{Message: "next", AcceptDisruption: true, Rollout: coordinated(window)})
+	if res.Applied || res.Reason != publish.ReasonRollout || res.Rollout == nil || res.Rollout.ID != res.RolloutID {
 		f.t.Fatalf("the proposal: %+v", res)
 	}
 	return res.Rollout
@@ -201,15 +204,15 @@ func (f *fleet) agrees() {
 	}
 }
 
-func (f *fleet) poll(p control.Principal, q nodeproto.Poll) control.PollAnswer {
+func (f *fleet) poll(p model.Principal, q nodeproto.Poll) nodes.PollAnswer {
 	f.t.Helper()
-	a, err := f.svc.Poll(f.t.Context(), p, q)
+	a, err := f.svc.Fleet().Delivery.Poll(f.t.Context(), p, q)
 	f.ok(err)
 	return a
 }
 
 // activation is what an offer activates.
-func (f *fleet) activation(a control.PollAnswer) seal.Activation {
+func (f *fleet) activation(a nodes.PollAnswer) seal.Activation {
 	f.t.Helper()
 	if a.Artefact == nil {
 		f.t.Fatal("nothing is offered")
@@ -229,8 +232,8 @@ func (f *fleet) ackOf(act seal.Activation, signed seal.SignedActivation) nodepro
 // openError is the rollout that is in the way.
 func (f *fleet) openError(what string, err error, id barrier.RolloutID) {
 	f.t.Helper()
-	var open *control.RolloutOpenError
-	if !errors.As(err, &open) || open.Rollout.ID != id || !errors.Is(err, control.ErrRolloutOpen) {
+	var open *model.RolloutOpenError
+	if !errors.As(err, &open) || open.Rollout.ID != id || !errors.Is(err, model.ErrRolloutOpen) {
 		f.t.Errorf("%s while rollout %s is open: %v", what, id, err)
 	}
 }

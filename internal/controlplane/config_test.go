@@ -6,7 +6,11 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/store"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -15,9 +19,9 @@ import (
 func TestConfigStatus(t *testing.T) {
 	databases(t, func(t *testing.T, w *world) {
 		ctx := t.Context()
-		check := func(what string, p control.Principal, version uint64, changed bool) {
+		check := func(what string, p model.Principal, version uint64, changed bool) {
 			t.Helper()
-			st, err := w.svc.ConfigStatus(ctx, p)
+			st, err := w.svc.Status().ZoneStatus(ctx, p, "")
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -26,10 +30,10 @@ func TestConfigStatus(t *testing.T) {
 				message = "Nothing is saved or published yet."
 			}
 			if changed {
-				message = control.MessageUnpublished
+				message = status.MessageUnpublished
 			}
-			if changed && st.Zones.Counts[control.ZoneHeld] > 0 {
-				message = control.MessageBlocked
+			if changed && st.Zones.Counts[model.ZoneHeld] > 0 {
+				message = status.MessageBlocked
 			}
 			if st.HasUnpublishedChanges != changed || st.Message != message || st.Workspace != p.WorkspaceName ||
 				(st.Live == nil) != (version == 0) || st.Live != nil && st.Live.Version != version {
@@ -40,34 +44,34 @@ func TestConfigStatus(t *testing.T) {
 		w.zone(t, w.editor, "example.com")
 		check("a zone, nothing published", w.viewer, 0, true)
 		w.zone(t, w.stranger, "example.net")
-		w.apply(t, control.ApplyRequest{AcceptDisruption: true})
+		w.apply(t, publish.ApplyRequest{AcceptDisruption: true})
 		check("published", w.viewer, 1, false)
 		check("published, the stranger", w.stranger, 1, false)
 
 		r := w.record(t, w.editor, "example.com", "www", "A", "192.0.2.1")
 		check("edited", w.viewer, 1, true)
 		check("another's edit is not told", w.stranger, 1, false)
-		if err := w.svc.DeleteRecord(ctx, w.editor, "example.com", r.ID); err != nil {
+		if err := w.svc.Edit().Records.Delete(ctx, w.editor, "example.com", r.ID, model.Any); err != nil {
 			t.Fatal(err)
 		}
 		check("edited back", w.viewer, 1, false)
 
 		// Somebody else's broken configuration hides nothing; one's own differs from what is served.
-		if _, err := w.svc.Rulesets().Put(ctx, w.stranger, "example.net", "custom", []zone.Rule{{Expression: `in_list(ip.src, "none")`, Action: zone.ActionBlock}}, control.Any); err != nil {
+		if _, err := edit.ObjectsOf(w.svc.Edit().Zones, kinds.Ruleset).Put(ctx, w.stranger, "example.net", "custom", []zone.Rule{{Expression: `in_list(ip.src, "none")`, Action: zone.ActionBlock}}, model.Any); err != nil {
 			t.Fatal(err)
 		}
 		check("another's does not build", w.viewer, 1, false)
 		check("one's own does not build", w.stranger, 1, true)
-		if err := w.svc.Rulesets().Delete(ctx, w.stranger, "example.net", "custom", control.Any); err != nil {
+		if err := edit.ObjectsOf(w.svc.Edit().Zones, kinds.Ruleset).Delete(ctx, w.stranger, "example.net", "custom", model.Any); err != nil {
 			t.Fatal(err)
 		}
 
-		if err := w.svc.DeleteZone(ctx, w.editor, "example.com"); err != nil {
+		if err := w.svc.Edit().Zones.DeleteZone(ctx, w.editor, "example.com"); err != nil {
 			t.Fatal(err)
 		}
 		check("a live zone deleted", w.viewer, 1, true)
 		check("another's deletion is not told", w.stranger, 1, false)
-		w.apply(t, control.ApplyRequest{AcceptDisruption: true})
+		w.apply(t, publish.ApplyRequest{AcceptDisruption: true})
 		check("the deletion applied", w.viewer, 2, false)
 	})
 }
@@ -97,7 +101,7 @@ func TestThousandConfigStatusesShareReadings(t *testing.T) {
 		}
 		wg.Go(func() {
 			<-start
-			if s, err := svc.ConfigStatus(t.Context(), p); err != nil || s.HasUnpublishedChanges {
+			if s, err := svc.Status().ZoneStatus(t.Context(), p, ""); err != nil || s.HasUnpublishedChanges {
 				t.Errorf("%+v, %v", s, err)
 			}
 		})

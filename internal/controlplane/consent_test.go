@@ -8,7 +8,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/store"
 )
@@ -31,7 +33,7 @@ func (r *restless) NextVersion(ctx context.Context) (uint64, error) {
 	return r.DB.NextVersion(ctx)
 }
 
-func (r *restless) Publish(ctx context.Context, p control.Publication) error {
+func (r *restless) Publish(ctx context.Context, p model.Publication) error {
 	r.edit("publishing")
 	return r.DB.Publish(ctx, p)
 }
@@ -68,14 +70,14 @@ func TestNothingIsPublishedWithoutConsent(t *testing.T) {
 				edit()
 				continue
 			case "plan":
-				report, err := svc.Plan(ctx, w.operator)
+				report, err := svc.History().Reviewer.Plan(ctx, w.operator, history.PlanRequest{})
 				if err != nil {
 					rt.Fatal(err)
 				}
 				consent[who] = report.Plan.ContentHash
 				continue
 			case "dry rollback":
-				res, err := svc.Rollback(ctx, w.operator, control.RollbackRequest{DryRun: true, Version: 1})
+				res, err := svc.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{DryRun: true, Version: 1})
 				if err == nil {
 					consent[who] = res.ContentHash
 				}
@@ -84,15 +86,15 @@ func TestNothingIsPublishedWithoutConsent(t *testing.T) {
 				if given == "" {
 					continue
 				}
-				var res control.ApplyResult
-				res, err = svc.Apply(ctx, w.operator, control.ApplyRequest{AcceptDisruption: true, ExpectedContentHash: given})
+				var res publish.ApplyResult
+				res, err = svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{AcceptDisruption: true, ExpectedContentHash: given})
 				hash, did = res.ContentHash, res.Applied
 			case "rollback":
 				if given == "" {
 					continue
 				}
-				var res control.RollbackResult
-				res, err = svc.Rollback(ctx, w.operator, control.RollbackRequest{
+				var res publish.RollbackResult
+				res, err = svc.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{
 					AcceptDisruption: true, ExpectedContentHash: given, Version: rapid.SampledFrom([]uint64{0, 1, 2}).Draw(rt, "version"),
 				})
 				hash, did = res.ContentHash, res.RolledBack
@@ -105,8 +107,8 @@ func TestNothingIsPublishedWithoutConsent(t *testing.T) {
 				rt.Fatalf("live is %s, consent was to %s", after.ContentHash, given)
 			}
 			if !did && err != nil {
-				var changed *control.PlanChangedError
-				var target *control.TargetError
+				var changed *model.PlanChangedError
+				var target *model.TargetError
 				if !errors.As(err, &changed) && !errors.As(err, &target) {
 					rt.Fatal(err)
 				}

@@ -9,7 +9,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -33,15 +35,15 @@ func TestCreateZoneNames(t *testing.T) {
 		{"escape", "\x1b[2J.example.com", ""},
 	}
 	for _, r := range rows {
-		z, err := w.svc.CreateZone(t.Context(), w.editor, r.in)
+		z, err := w.svc.Edit().Zones.CreateZone(t.Context(), w.editor, r.in)
 		if r.want == "" {
 			problems(t, r.name, err)
 		} else if err != nil || z.Name.String() != r.want || z.ID == "" || z.Revision == 0 {
 			t.Errorf("%s: %+v, %v", r.name, z, err)
 		}
 	}
-	_, err := w.svc.CreateZone(t.Context(), w.editor, "EXAMPLE.com.")
-	wantError(t, "the same name", err, control.ErrExists)
+	_, err := w.svc.Edit().Zones.CreateZone(t.Context(), w.editor, "EXAMPLE.com.")
+	wantError(t, "the same name", err, model.ErrExists)
 	if got := err.Error(); got != "zone example.com already exists" {
 		t.Errorf("it says %q", got)
 	}
@@ -55,45 +57,45 @@ func TestRecords(t *testing.T) {
 		if r.Content != "2001:db8::1" || r.Name.String() != "www.example.com" || r.EffectiveTTL() != 300 {
 			t.Errorf("normal form: %+v", r)
 		}
-		_, err := w.svc.AddRecord(ctx, w.editor, string(z.ID), control.RecordInput{Name: "www", Type: "AAAA", Content: "2001:db8::1", TTL: 60})
-		wantError(t, "the same with another ttl", err, control.ErrExists)
+		_, err := w.svc.Edit().Records.AddRecord(ctx, w.editor, string(z.ID), edit.RecordInput{Name: "www", Type: "AAAA", Content: "2001:db8::1", TTL: 60})
+		wantError(t, "the same with another ttl", err, model.ErrExists)
 		if want := "record www.example.com AAAA with this content already exists; to change its TTL or proxying, use gdn record set, or update it by its id"; err.Error() != want {
 			t.Errorf("it says %q", err)
 		}
-		up, err := w.svc.UpdateRecord(ctx, w.editor, "example.com", r.ID, control.RecordInput{Name: "www", Type: "AAAA", Content: "2001:db8::1", TTL: 60, Proxied: true})
+		up, err := w.svc.Edit().Records.Update(ctx, w.editor, "example.com", r.ID, edit.RecordInput{Name: "www", Type: "AAAA", Content: "2001:db8::1", TTL: 60, Proxied: true}, model.Any)
 		if err != nil || up.ID != r.ID || up.TTL != 60 || !up.Proxied {
 			t.Errorf("update: %+v, %v", up, err)
 		}
-		_, err = w.svc.UpdateRecord(ctx, w.editor, "example.com", "0198c5a0-0000-7000-8000-000000000000", control.RecordInput{Name: "www", Type: "A", Content: "192.0.2.1"})
-		wantError(t, "update of no record", err, control.ErrNotFound)
+		_, err = w.svc.Edit().Records.Update(ctx, w.editor, "example.com", "0198c5a0-0000-7000-8000-000000000000", edit.RecordInput{Name: "www", Type: "A", Content: "192.0.2.1"}, model.Any)
+		wantError(t, "update of no record", err, model.ErrNotFound)
 		w.record(t, w.editor, "example.com", "@", "MX", "10 mail.")
 		w.record(t, w.editor, "example.com", "mail", "A", "192.0.2.3")
 
-		l, err := w.svc.ListRecords(ctx, w.viewer, "example.com", control.RecordQuery{}, control.Page{Limit: 2})
+		l, err := w.svc.Edit().Records.ListRecords(ctx, w.viewer, "example.com", edit.RecordQuery{}, model.Page{Limit: 2})
 		if err != nil || len(l.Items) != 2 || l.Next == "" || l.Items[0].Name != z.Name {
 			t.Fatalf("first page: %+v, %v", l, err)
 		}
-		l, err = w.svc.ListRecords(ctx, w.viewer, "example.com", control.RecordQuery{}, control.Page{Limit: 2, After: l.Next})
+		l, err = w.svc.Edit().Records.ListRecords(ctx, w.viewer, "example.com", edit.RecordQuery{}, model.Page{Limit: 2, After: l.Next})
 		if err != nil || len(l.Items) != 1 || l.Next != "" || l.Items[0].ID != r.ID {
 			t.Errorf("second page: %+v, %v", l, err)
 		}
-		l, err = w.svc.ListRecords(ctx, w.viewer, "example.com", control.RecordQuery{Name: "mail", Type: "a"}, control.Page{})
+		l, err = w.svc.Edit().Records.ListRecords(ctx, w.viewer, "example.com", edit.RecordQuery{Name: "mail", Type: "a"}, model.Page{})
 		if err != nil || len(l.Items) != 1 || l.Items[0].Content != "192.0.2.3" {
 			t.Errorf("filtered: %+v, %v", l, err)
 		}
-		_, err = w.svc.ListRecords(ctx, w.viewer, "example.com", control.RecordQuery{Name: "a..b", Type: "NOSUCH"}, control.Page{})
+		_, err = w.svc.Edit().Records.ListRecords(ctx, w.viewer, "example.com", edit.RecordQuery{Name: "a..b", Type: "NOSUCH"}, model.Page{})
 		if ps := problems(t, "bad filters", err); len(ps) != 2 {
 			t.Errorf("problems: %+v", ps)
 		}
-		_, err = w.svc.ListRecords(ctx, w.viewer, "example.com", control.RecordQuery{}, control.Page{Limit: 1001})
+		_, err = w.svc.Edit().Records.ListRecords(ctx, w.viewer, "example.com", edit.RecordQuery{}, model.Page{Limit: 1001})
 		problems(t, "limit", err)
 
-		if err := w.svc.DeleteRecord(ctx, w.editor, "example.com", strings.ToUpper(r.ID)); err != nil {
+		if err := w.svc.Edit().Records.Delete(ctx, w.editor, "example.com", strings.ToUpper(r.ID), model.Any); err != nil {
 			t.Fatal(err)
 		}
-		wantError(t, "again", w.svc.DeleteRecord(ctx, w.editor, "example.com", r.ID), control.ErrNotFound)
-		wantError(t, "no id", w.svc.DeleteRecord(ctx, w.editor, "example.com", "x"), control.ErrNotFound)
-		got, err := w.svc.Zone(ctx, w.viewer, "EXAMPLE.com")
+		wantError(t, "again", w.svc.Edit().Records.Delete(ctx, w.editor, "example.com", r.ID, model.Any), model.ErrNotFound)
+		wantError(t, "no id", w.svc.Edit().Records.Delete(ctx, w.editor, "example.com", "x", model.Any), model.ErrNotFound)
+		got, err := w.svc.Edit().Zones.Zone(ctx, w.viewer, "EXAMPLE.com")
 		if err != nil || got.Records != 2 || got.Revision <= z.Revision {
 			t.Errorf("zone: %+v, %v", got, err)
 		}
@@ -108,22 +110,22 @@ func TestMalformedRecordsReportEverything(t *testing.T) {
 	w.zone(t, w.editor, "example.com")
 	rows := []struct {
 		name string
-		in   control.RecordInput
+		in   edit.RecordInput
 		n    int
 	}{
-		{"address", control.RecordInput{Name: "www", Type: "A", Content: "192.0.2.300"}, 1},
-		{"outside", control.RecordInput{Name: "www.example.org.", Type: "A", Content: "192.0.2.1"}, 1},
-		{"name and type", control.RecordInput{Name: "a..b", Type: "NOSUCH", Content: "x"}, 2},
-		{"name, content, ttl", control.RecordInput{Name: "a..b", Type: "A", Content: "x", TTL: 1 << 31}, 3},
-		{"proxied MX", control.RecordInput{Name: "@", Type: "MX", Content: "10 mail.", Proxied: true}, 1},
+		{"address", edit.RecordInput{Name: "www", Type: "A", Content: "192.0.2.300"}, 1},
+		{"outside", edit.RecordInput{Name: "www.example.org.", Type: "A", Content: "192.0.2.1"}, 1},
+		{"name and type", edit.RecordInput{Name: "a..b", Type: "NOSUCH", Content: "x"}, 2},
+		{"name, content, ttl", edit.RecordInput{Name: "a..b", Type: "A", Content: "x", TTL: 1 << 31}, 3},
+		{"proxied MX", edit.RecordInput{Name: "@", Type: "MX", Content: "10 mail.", Proxied: true}, 1},
 	}
 	for _, r := range rows {
-		_, err := w.svc.AddRecord(t.Context(), w.editor, "example.com", r.in)
+		_, err := w.svc.Edit().Records.AddRecord(t.Context(), w.editor, "example.com", r.in)
 		if ps := problems(t, r.name, err); len(ps) != r.n || ps[0].Zone != "example.com" {
 			t.Errorf("%s: %+v", r.name, ps)
 		}
 	}
-	if z, err := w.svc.Zone(t.Context(), w.viewer, "example.com"); err != nil || z.Records != 0 {
+	if z, err := w.svc.Edit().Zones.Zone(t.Context(), w.viewer, "example.com"); err != nil || z.Records != 0 {
 		t.Errorf("zone: %+v, %v", z, err)
 	}
 }
@@ -145,55 +147,55 @@ func TestImport(t *testing.T) {
 		w.record(t, w.editor, "example.com", "old", "A", "192.0.2.99")
 		revision := func() int64 {
 			t.Helper()
-			z, err := w.svc.Zone(ctx, w.viewer, "example.com")
+			z, err := w.svc.Edit().Zones.Zone(ctx, w.viewer, "example.com")
 			if err != nil {
 				t.Fatal(err)
 			}
 			return z.Revision
 		}
-		doImport := func(file string, o control.ImportOptions) control.ImportResult {
+		doImport := func(file string, o edit.ImportOptions) edit.ImportResult {
 			t.Helper()
-			res, err := w.svc.ImportZoneFile(ctx, w.editor, "example.com", strings.NewReader(file), o)
+			res, err := w.svc.Importer().Import(ctx, w.editor, "example.com", strings.NewReader(file), o)
 			if err != nil {
 				t.Fatal(err)
 			}
-			return res
+			return res.ImportResult
 		}
 		before := revision()
-		want := control.ImportResult{Added: 4, Updated: 1, Settings: true}
-		if got := doImport(zoneFile, control.ImportOptions{DryRun: true}); got != want {
+		want := edit.ImportResult{Added: 4, Updated: 1, Settings: true}
+		if got := doImport(zoneFile, edit.ImportOptions{DryRun: true}); got != want {
 			t.Errorf("dry run: %+v, want %+v", got, want)
 		}
 		if revision() != before {
 			t.Error("a dry run edited")
 		}
-		if got := doImport(zoneFile, control.ImportOptions{}); got != want {
+		if got := doImport(zoneFile, edit.ImportOptions{}); got != want {
 			t.Errorf("import: %+v, want %+v", got, want)
 		}
 		before = revision()
-		if got, want := doImport(zoneFile, control.ImportOptions{}), (control.ImportResult{Unchanged: 5}); got != want {
+		if got, want := doImport(zoneFile, edit.ImportOptions{}), (edit.ImportResult{Unchanged: 5}); got != want {
 			t.Errorf("the same again: %+v, want %+v", got, want)
 		}
 		if revision() != before {
 			t.Error("an import of what stands edited")
 		}
-		if got, want := doImport(zoneFile, control.ImportOptions{Replace: true}), (control.ImportResult{Unchanged: 5, Removed: 1}); got != want {
+		if got, want := doImport(zoneFile, edit.ImportOptions{Replace: true}), (edit.ImportResult{Unchanged: 5, Removed: 1}); got != want {
 			t.Errorf("replace: %+v, want %+v", got, want)
 		}
-		settings, err := w.svc.Settings().Get(ctx, w.viewer, "example.com", "")
+		settings, err := edit.ObjectsOf(w.svc.Edit().Zones, kinds.Settings).Get(ctx, w.viewer, "example.com", "")
 		if err != nil || settings.Value.SOA.RName.String() != "admin.example.com" || settings.Value.SOA.Minimum != 120 {
 			t.Errorf("settings: %+v, %v", settings, err)
 		}
-		l, err := w.svc.ListRecords(ctx, w.viewer, "example.com", control.RecordQuery{Name: "www", Type: "A"}, control.Page{})
+		l, err := w.svc.Edit().Records.ListRecords(ctx, w.viewer, "example.com", edit.RecordQuery{Name: "www", Type: "A"}, model.Page{})
 		if err != nil || len(l.Items) != 1 || l.Items[0].ID != kept.ID || l.Items[0].TTL != 3600 {
 			t.Errorf("the updated record: %+v, %v", l, err)
 		}
 
 		var out bytes.Buffer
-		if err := w.svc.ExportZoneFile(ctx, w.viewer, "example.com", &out); err != nil {
+		if err := w.svc.Edit().Zones.ExportZoneFile(ctx, w.viewer, "example.com", &out); err != nil {
 			t.Fatal(err)
 		}
-		if got, want := doImport(out.String(), control.ImportOptions{Replace: true}), (control.ImportResult{Unchanged: 5}); got != want {
+		if got, want := doImport(out.String(), edit.ImportOptions{Replace: true}), (edit.ImportResult{Unchanged: 5}); got != want {
 			t.Errorf("import of the export: %+v, want %+v\n%s", got, want, out.String())
 		}
 	})
@@ -202,15 +204,15 @@ func TestImport(t *testing.T) {
 func TestExportKeepsProxied(t *testing.T) {
 	w := newWorld(t)
 	w.zone(t, w.editor, "example.com")
-	if _, err := w.svc.AddRecord(t.Context(), w.editor, "example.com", control.RecordInput{Name: "www", Type: "A", Content: "192.0.2.1", Proxied: true}); err != nil {
+	if _, err := w.svc.Edit().Records.AddRecord(t.Context(), w.editor, "example.com", edit.RecordInput{Name: "www", Type: "A", Content: "192.0.2.1", Proxied: true}); err != nil {
 		t.Fatal(err)
 	}
 	var out bytes.Buffer
-	if err := w.svc.ExportZoneFile(t.Context(), w.viewer, "example.com", &out); err != nil {
+	if err := w.svc.Edit().Zones.ExportZoneFile(t.Context(), w.viewer, "example.com", &out); err != nil {
 		t.Fatal(err)
 	}
-	res, err := w.svc.ImportZoneFile(t.Context(), w.editor, "example.com", &out, control.ImportOptions{Replace: true})
-	if err != nil || res != (control.ImportResult{Unchanged: 1}) {
+	res, err := w.svc.Importer().Import(t.Context(), w.editor, "example.com", &out, edit.ImportOptions{Replace: true})
+	if err != nil || res.ImportResult != (edit.ImportResult{Unchanged: 1}) {
 		t.Errorf("import of the export: %+v, %v", res, err)
 	}
 }
@@ -226,7 +228,7 @@ func TestImportReportsEveryBadLineAndChangesNothing(t *testing.T) {
 		`$INCLUDE other.zone`,
 		`out.example.org. SOA a b 1 2 3 4 5`,
 	)
-	_, err := w.svc.ImportZoneFile(t.Context(), w.editor, "example.com", strings.NewReader(file), control.ImportOptions{Replace: true})
+	_, err := w.svc.Importer().Import(t.Context(), w.editor, "example.com", strings.NewReader(file), edit.ImportOptions{Replace: true})
 	var at []int
 	for _, p := range problems(t, "import", err) {
 		at = append(at, p.Line)
@@ -237,7 +239,7 @@ func TestImportReportsEveryBadLineAndChangesNothing(t *testing.T) {
 	if fmt.Sprint(at) != "[2 4 5 6]" {
 		t.Errorf("bad lines %v: %v", at, err)
 	}
-	if now, err := w.svc.Zone(t.Context(), w.viewer, "example.com"); err != nil || now.Revision != z.Revision {
+	if now, err := w.svc.Edit().Zones.Zone(t.Context(), w.viewer, "example.com"); err != nil || now.Revision != z.Revision {
 		t.Errorf("zone: %+v, %v", now, err)
 	}
 }
@@ -258,11 +260,11 @@ func TestNoRaceImportIsBounded(t *testing.T) {
 	w := newWorld(t)
 	w.zone(t, w.editor, "example.com")
 	read := &countingReader{r: endless{}}
-	_, err := w.svc.ImportZoneFile(t.Context(), w.editor, "example.com", read, control.ImportOptions{})
+	_, err := w.svc.Importer().Import(t.Context(), w.editor, "example.com", read, edit.ImportOptions{})
 	if ps := problems(t, "import", err); ps[0].Code != "file_too_large" {
 		t.Errorf("problems: %+v", ps)
 	}
-	if read.n > control.MaxImport+1 {
+	if read.n > model.MaxImport+1 {
 		t.Errorf("read %d bytes", read.n)
 	}
 }
@@ -282,66 +284,66 @@ func TestObjects(t *testing.T) {
 	databases(t, func(t *testing.T, w *world) {
 		ctx := t.Context()
 		w.zone(t, w.editor, "example.com")
-		lists := w.svc.Lists()
+		lists := edit.ObjectsOf(w.svc.Edit().Zones, kinds.List)
 		_, err := lists.Get(ctx, w.viewer, "example.com", "office")
-		wantError(t, "get of none", err, control.ErrNotFound)
-		put, err := lists.Put(ctx, w.editor, "example.com", "office", zone.List{Kind: zone.ListIP, Items: []string{"2001:DB8::/32", "192.0.2.0/24", "192.0.2.0/24"}}, control.Absent)
+		wantError(t, "get of none", err, model.ErrNotFound)
+		put, err := lists.Put(ctx, w.editor, "example.com", "office", zone.List{Kind: zone.ListIP, Items: []string{"2001:DB8::/32", "192.0.2.0/24", "192.0.2.0/24"}}, model.Absent)
 		if err != nil || put.Revision <= 0 || fmt.Sprint(put.Value.Items) != "[192.0.2.0/24 2001:db8::/32]" {
 			t.Fatalf("put: %+v, %v", put, err)
 		}
-		_, err = lists.Put(ctx, w.editor, "example.com", "office", put.Value, control.Absent)
-		wantError(t, "put where there is one", err, control.ErrExists)
+		_, err = lists.Put(ctx, w.editor, "example.com", "office", put.Value, model.Absent)
+		wantError(t, "put where there is one", err, model.ErrExists)
 		_, err = lists.Put(ctx, w.editor, "example.com", "office", put.Value, put.Revision+100)
-		wantError(t, "put at another revision", err, control.ErrConflict)
+		wantError(t, "put at another revision", err, model.ErrConflict)
 		again, err := lists.Put(ctx, w.editor, "example.com", "office", zone.List{Kind: zone.ListIP}, put.Revision)
 		if err != nil || again.Revision <= put.Revision {
 			t.Errorf("put at its revision: %+v, %v", again, err)
 		}
-		wantError(t, "delete at another revision", lists.Delete(ctx, w.editor, "example.com", "office", put.Revision), control.ErrConflict)
+		wantError(t, "delete at another revision", lists.Delete(ctx, w.editor, "example.com", "office", put.Revision), model.ErrConflict)
 		if all, err := lists.List(ctx, w.viewer, "example.com"); err != nil || len(all) != 1 || all[0].Name != "office" || all[0].Revision != again.Revision {
 			t.Errorf("list: %+v, %v", all, err)
 		}
 		if err := lists.Delete(ctx, w.editor, "example.com", "office", again.Revision); err != nil {
 			t.Error(err)
 		}
-		wantError(t, "delete of none", lists.Delete(ctx, w.editor, "example.com", "office", control.Any), control.ErrNotFound)
+		wantError(t, "delete of none", lists.Delete(ctx, w.editor, "example.com", "office", model.Any), model.ErrNotFound)
 
 		// Host names fold; what is no name names nothing when reading and is refused when writing.
-		b, err := w.svc.LoadBalancers().Put(ctx, w.editor, "example.com", "WWW.Example.com.", zone.LoadBalancer{Pools: []string{"main"}}, control.Any)
+		b, err := edit.ObjectsOf(w.svc.Edit().Zones, kinds.LoadBalancer).Put(ctx, w.editor, "example.com", "WWW.Example.com.", zone.LoadBalancer{Pools: []string{"main"}}, model.Any)
 		if err != nil || b.Name != "www.example.com" {
 			t.Errorf("load balancer: %+v, %v", b, err)
 		}
-		if _, err := w.svc.LoadBalancers().Get(ctx, w.viewer, "example.com", "www"); err != nil {
+		if _, err := edit.ObjectsOf(w.svc.Edit().Zones, kinds.LoadBalancer).Get(ctx, w.viewer, "example.com", "www"); err != nil {
 			t.Error(err)
 		}
-		_, err = w.svc.LoadBalancers().Get(ctx, w.viewer, "example.com", "www.example.org.")
-		wantError(t, "a host outside", err, control.ErrNotFound)
-		_, err = w.svc.Pools().Put(ctx, w.editor, "example.com", "No Name", zone.Pool{}, control.Any)
+		_, err = edit.ObjectsOf(w.svc.Edit().Zones, kinds.LoadBalancer).Get(ctx, w.viewer, "example.com", "www.example.org.")
+		wantError(t, "a host outside", err, model.ErrNotFound)
+		_, err = edit.ObjectsOf(w.svc.Edit().Zones, kinds.Pool).Put(ctx, w.editor, "example.com", "No Name", zone.Pool{}, model.Any)
 		problems(t, "name of a pool", err)
-		_, err = w.svc.Rulesets().Put(ctx, w.editor, "example.com", "lunch", nil, control.Any)
+		_, err = edit.ObjectsOf(w.svc.Edit().Zones, kinds.Ruleset).Put(ctx, w.editor, "example.com", "lunch", nil, model.Any)
 		problems(t, "phase", err)
-		_, err = w.svc.Rulesets().Put(ctx, w.editor, "example.com", "custom", []zone.Rule{
+		_, err = edit.ObjectsOf(w.svc.Edit().Zones, kinds.Ruleset).Put(ctx, w.editor, "example.com", "custom", []zone.Rule{
 			{Expression: "1 +", Action: zone.ActionBlock}, rule("/ok"), {Expression: "true", Action: zone.ActionRedirect},
-		}, control.Any)
+		}, model.Any)
 		if ps := problems(t, "rules", err); len(ps) < 2 || !strings.Contains(ps[0].Message, "rule 1") {
 			t.Errorf("problems: %+v", ps)
 		}
 
 		// A cache policy is always there.
-		cache, err := w.svc.CachePolicy().Get(ctx, w.viewer, "example.com", "")
-		if err != nil || cache.Revision != control.Absent {
+		cache, err := edit.ObjectsOf(w.svc.Edit().Zones, kinds.CachePolicy).Get(ctx, w.viewer, "example.com", "")
+		if err != nil || cache.Revision != model.Absent {
 			t.Fatalf("cache policy: %+v, %v", cache, err)
 		}
-		cache, err = w.svc.CachePolicy().Put(ctx, w.editor, "example.com", "", zone.CachePolicy{Disabled: true}, cache.Revision)
+		cache, err = edit.ObjectsOf(w.svc.Edit().Zones, kinds.CachePolicy).Put(ctx, w.editor, "example.com", "", zone.CachePolicy{Disabled: true}, cache.Revision)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for range 2 {
-			if err := w.svc.CachePolicy().Delete(ctx, w.editor, "example.com", "", control.Any); err != nil {
+			if err := edit.ObjectsOf(w.svc.Edit().Zones, kinds.CachePolicy).Delete(ctx, w.editor, "example.com", "", model.Any); err != nil {
 				t.Error(err)
 			}
 		}
-		if cache, err = w.svc.CachePolicy().Get(ctx, w.viewer, "example.com", ""); err != nil || cache.Value.Disabled {
+		if cache, err = edit.ObjectsOf(w.svc.Edit().Zones, kinds.CachePolicy).Get(ctx, w.viewer, "example.com", ""); err != nil || cache.Value.Disabled {
 			t.Errorf("cache policy: %+v, %v", cache, err)
 		}
 	})
@@ -351,16 +353,16 @@ func TestPatchSettings(t *testing.T) {
 	w := newWorld(t)
 	ctx := t.Context()
 	w.zone(t, w.editor, "example.com")
-	_, err := w.svc.PatchSettings(ctx, w.editor, "example.com", map[string]string{
+	_, err := w.svc.Edit().Zones.PatchSettings(ctx, w.editor, "example.com", map[string]string{
 		"trace_sampling": "200%", "no_such": "1", "version_header": "true",
-	}, control.Any)
+	}, model.Any)
 	if ps := problems(t, "patch", err); len(ps) != 2 || ps[0].Object != "setting no_such" || ps[1].Object != "setting trace_sampling" {
 		t.Errorf("problems: %+v", ps)
 	}
-	if got, err := w.svc.Settings().Get(ctx, w.viewer, "example.com", ""); err != nil || got.Revision != control.Absent || got.Value.VersionHeader {
+	if got, err := edit.ObjectsOf(w.svc.Edit().Zones, kinds.Settings).Get(ctx, w.viewer, "example.com", ""); err != nil || got.Revision != model.Absent || got.Value.VersionHeader {
 		t.Errorf("changed: %+v, %v", got, err)
 	}
-	_, err = w.svc.PatchSettings(ctx, w.editor, "example.com", nil, control.Any)
+	_, err = w.svc.Edit().Zones.PatchSettings(ctx, w.editor, "example.com", nil, model.Any)
 	problems(t, "nothing", err)
 
 	// Several at once: none is lost.
@@ -370,8 +372,8 @@ func TestPatchSettings(t *testing.T) {
 	for i, key := range keys {
 		wg.Go(func() {
 			for {
-				_, err := w.svc.PatchSettings(ctx, w.editor, "example.com", map[string]string{key: values[i]}, control.Any)
-				if errors.Is(err, control.ErrConflict) {
+				_, err := w.svc.Edit().Zones.PatchSettings(ctx, w.editor, "example.com", map[string]string{key: values[i]}, model.Any)
+				if errors.Is(err, model.ErrConflict) {
 					continue
 				}
 				if err != nil {
@@ -382,14 +384,14 @@ func TestPatchSettings(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	got, err := w.svc.Settings().Get(ctx, w.viewer, "example.com", "")
+	got, err := edit.ObjectsOf(w.svc.Edit().Zones, kinds.Settings).Get(ctx, w.viewer, "example.com", "")
 	v := got.Value
 	if err != nil || !v.VersionHeader || !v.AlwaysHTTPS || v.TraceSampling == nil || v.LogSampling == nil || v.TLSMinVersion != "1.3" || v.HSTS == 0 {
 		t.Errorf("settings: %+v, %v", got, err)
 	}
-	_, err = w.svc.PatchSettings(ctx, w.editor, "example.com", map[string]string{"hsts": ""}, got.Revision+1)
-	wantError(t, "at another revision", err, control.ErrConflict)
-	if got, err = w.svc.PatchSettings(ctx, w.editor, "example.com", map[string]string{"hsts": ""}, got.Revision); err != nil || got.Value.HSTS != 0 {
+	_, err = w.svc.Edit().Zones.PatchSettings(ctx, w.editor, "example.com", map[string]string{"hsts": ""}, got.Revision+1)
+	wantError(t, "at another revision", err, model.ErrConflict)
+	if got, err = w.svc.Edit().Zones.PatchSettings(ctx, w.editor, "example.com", map[string]string{"hsts": ""}, got.Revision); err != nil || got.Value.HSTS != 0 {
 		t.Errorf("at its revision: %+v, %v", got, err)
 	}
 }

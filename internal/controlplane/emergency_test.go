@@ -6,34 +6,36 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 )
 
 func TestEmergencyRollbackDuringARollout(t *testing.T) {
 	trial := func(f *fleet) { f.commit(f.propose(time.Minute).Ref) }
 	applied := func(f *fleet) {
 		f.edit()
-		f.apply(f.t, control.ApplyRequest{AcceptDisruption: true})
+		f.apply(f.t, publish.ApplyRequest{AcceptDisruption: true})
 	}
 	zoneRollback := func(f *fleet) {
-		f.rollback(f.t, control.RollbackRequest{Scope: only("example.com"), AcceptDisruption: true})
+		f.rollback(f.t, publish.RollbackRequest{Scope: only("example.com"), AcceptDisruption: true})
 	}
 	rollbackTrial := func(f *fleet) {
-		f.commit(f.rollback(f.t, control.RollbackRequest{AcceptDisruption: true, Rollout: coordinated(time.Minute)}).Rollout.Ref)
+		f.commit(f.rollback(f.t, publish.RollbackRequest{AcceptDisruption: true, Rollout: coordinated(time.Minute)}).Rollout.Ref)
 	}
 	vote := func(f *fleet) { f.propose(time.Minute) }
 	reverted := func(f *fleet) {
 		f.ok(f.cohort.Revert(f.t.Context(), f.row().Rollout.Ref, barrier.Authority{Token: f.token}, "harm"))
 	}
 	revertedByHand := func(f *fleet) {
-		got(f.svc.RevertRollout(f.t.Context(), f.operator, string(f.row().Rollout.ID), ""))(f.t)
+		got(f.svc.Rollout().Rollouts.RevertRollout(f.t.Context(), f.operator, string(f.row().Rollout.ID), ""))(f.t)
 	}
-	emergency := func(f *fleet) { f.rollback(f.t, control.RollbackRequest{Emergency: true}) }
+	emergency := func(f *fleet) { f.rollback(f.t, publish.RollbackRequest{Emergency: true}) }
 	later := func(f *fleet) { f.clock.advance(3 * time.Minute) }
 	type steps = []func(*fleet)
 	for name, c := range map[string]struct {
 		steps steps
-		scope *control.Scope
+		scope *build.Scope
 		want  uint64 // the version whose content is served afterwards
 	}{
 		"trial after the first version": {steps{trial}, nil, 1},
@@ -56,7 +58,7 @@ func TestEmergencyRollbackDuringARollout(t *testing.T) {
 				for _, step := range c.steps {
 					step(f)
 				}
-				r := control.RollbackRequest{Emergency: true, Scope: c.scope, DryRun: true}
+				r := publish.RollbackRequest{Emergency: true, Scope: c.scope, DryRun: true}
 				plan := f.rollback(f.t, r)
 				r.DryRun, r.ExpectedContentHash, r.ExpectedGeneration = false, plan.ContentHash, plan.Generation
 				f.rollback(f.t, r)
@@ -75,31 +77,31 @@ func TestEmergencyRollbackKeepsZoneRollbacks(t *testing.T) {
 		for _, name := range names {
 			w.zone(t, w.editor, name)
 		}
-		w.apply(t, control.ApplyRequest{})
+		w.apply(t, publish.ApplyRequest{})
 		for _, name := range names {
 			w.record(t, w.editor, name, "new", "TXT", "text")
-			w.apply(t, control.ApplyRequest{})
+			w.apply(t, publish.ApplyRequest{})
 		}
-		w.rollback(t, control.RollbackRequest{Scope: only("a.example")})
+		w.rollback(t, publish.RollbackRequest{Scope: only("a.example")})
 		for _, want := range []string{"c.example", "b.example"} {
-			if zones := w.rollback(t, control.RollbackRequest{Emergency: true}).Plan.Zones; len(zones) != 1 || zones[0].Name.String() != want {
+			if zones := w.rollback(t, publish.RollbackRequest{Emergency: true}).Plan.Zones; len(zones) != 1 || zones[0].Name.String() != want {
 				t.Errorf("got %+v, want a rollback of %s", zones, want)
 			}
 		}
-		_, err := w.svc.Rollback(t.Context(), w.operator, control.RollbackRequest{Emergency: true})
-		wantTargetError(t, err, control.CodeNoParent)
+		_, err := w.svc.Publish().Rollbacks.Rollback(t.Context(), w.operator, publish.RollbackRequest{Emergency: true})
+		wantTargetError(t, err, model.CodeNoParent)
 	})
 }
 
 func TestEmergencyRollbackAsTheTrialReverts(t *testing.T) {
 	fleets(t, 1, func(f *fleet) {
 		f.edit()
-		f.apply(f.t, control.ApplyRequest{AcceptDisruption: true})
+		f.apply(f.t, publish.ApplyRequest{AcceptDisruption: true})
 		ro := f.propose(time.Minute)
 		f.commit(ro.Ref)
-		plan := f.rollback(f.t, control.RollbackRequest{Emergency: true, DryRun: true})
+		plan := f.rollback(f.t, publish.RollbackRequest{Emergency: true, DryRun: true})
 		f.ok(f.cohort.Revert(f.t.Context(), ro.Ref, barrier.Authority{Token: f.token}, "harm"))
-		res := f.rollback(f.t, control.RollbackRequest{Emergency: true, ExpectedContentHash: plan.ContentHash, ExpectedGeneration: plan.Generation})
+		res := f.rollback(f.t, publish.RollbackRequest{Emergency: true, ExpectedContentHash: plan.ContentHash, ExpectedGeneration: plan.Generation})
 		if text := res.Plan.Text(false); res.Version != 2 || !strings.Contains(text, "The trial of version 3 was reverted automatically") {
 			f.t.Errorf("version %d is live, want 2 and the reason:\n%s", res.Version, text)
 		}

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/store"
 )
@@ -20,7 +20,7 @@ type forgetfulStore struct {
 	crashed atomic.Bool
 }
 
-func (s *forgetfulStore) UpdateObservation(ctx context.Context, id string, change func(*control.Observation, *control.RolloutEvidence)) error {
+func (s *forgetfulStore) UpdateObservation(ctx context.Context, id string, change func(*rollout.Observation, *rollout.RolloutEvidence)) error {
 	if live, err := s.Live(ctx); err == nil && live.CreatedBy == "system" && s.crashed.CompareAndSwap(false, true) {
 		return errors.New("crashed")
 	}
@@ -30,11 +30,11 @@ func (s *forgetfulStore) UpdateObservation(ctx context.Context, id string, chang
 func TestEventsAreDelivered(t *testing.T) {
 	t.Parallel()
 	fleets(t, 1, func(f *fleet) {
-		t, events := f.t, make(chan control.RolloutEvent, 16)
+		t, events := f.t, make(chan rollout.RolloutEvent, 16)
 		f.svc, f.store, f.cohort = f.process(t, func(c *controlplane.Config) {
 			c.Now, c.Refresh, c.Stores = nil, 50*time.Millisecond, storesOf(&forgetfulStore{DB: c.Stores.Live.(*store.DB)})
 		})
-		notifier := control.NewNotifier(f.svc, f.store, func(_ context.Context, e control.RolloutEvent) error {
+		notifier := f.svc.Rollout().NewNotifier(f.store, func(_ context.Context, e rollout.RolloutEvent) error {
 			events <- e
 			return nil
 		})
@@ -42,7 +42,7 @@ func TestEventsAreDelivered(t *testing.T) {
 		running.Go(func() { notifier.Run(t.Context()) })
 		t.Cleanup(running.Wait)
 		run(t, f.svc)
-		await := func(outcome string, ro *control.Rollout) {
+		await := func(outcome string, ro *rollout.Rollout) {
 			t.Helper()
 			select {
 			case e := <-events:
@@ -55,13 +55,13 @@ func TestEventsAreDelivered(t *testing.T) {
 		}
 
 		ro := f.propose(0)
-		got(f.svc.AbortRollout(t.Context(), f.operator, string(ro.ID), ""))(t)
+		got(f.svc.Rollout().Rollouts.AbortRollout(t.Context(), f.operator, string(ro.ID), ""))(t)
 		await("aborted", ro)
 		ro = f.propose(0)
 		f.commit(ro.Ref)
 		await("committed", ro)
 
-		f.changePolicy(control.PolicyEdit{TrialEdit: control.TrialEdit{Bake: new("1h")}})
+		f.changePolicy(rollout.PolicyEdit{TrialEdit: rollout.TrialEdit{Bake: new("1h")}})
 		ro = f.propose(time.Minute)
 		f.commit(ro.Ref)
 		f.confirm(ro.Ref)

@@ -8,16 +8,20 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
 // twoControlPlanes replaces the fleet's service and returns another. Both use the database's clock.
-func (f *fleet) twoControlPlanes() (second *control.Service) {
+func (f *fleet) twoControlPlanes() (second *controlplane.Plane) {
 	realTime := func(c *controlplane.Config) { c.Now, c.Refresh = nil, 100*time.Millisecond }
 	f.svc, f.store, f.cohort = f.process(f.t, realTime)
 	second, _, _ = f.process(f.t, realTime)
@@ -26,18 +30,18 @@ func (f *fleet) twoControlPlanes() (second *control.Service) {
 	return second
 }
 
-func (f *fleet) changePolicy(e control.PolicyEdit) {
+func (f *fleet) changePolicy(e rollout.PolicyEdit) {
 	f.t.Helper()
-	settings, err := f.svc.ClusterSettings(f.t.Context(), f.operator)
+	settings, err := f.svc.Rollout().Settings.ClusterSettings(f.t.Context(), f.operator)
 	f.ok(err)
-	_, err = f.svc.PutClusterSettings(f.t.Context(), f.operator, control.ClusterSettingsEdit{Revision: settings.Revision, Policy: e})
+	_, err = f.svc.Rollout().Settings.PutClusterSettings(f.t.Context(), f.operator, rollout.ClusterSettingsEdit{Revision: settings.Revision, Policy: e})
 	f.ok(err)
 }
 
-func (f *fleet) reportErrors(svc *control.Service, p control.Principal, id barrier.RolloutID, failed, all uint64) {
+func (f *fleet) reportErrors(svc *controlplane.Plane, p model.Principal, id barrier.RolloutID, failed, all uint64) {
 	f.t.Helper()
-	_, err := svc.Evidence().Report(f.t.Context(), p, string(id), control.NodeEvidence{
-		Switched: true, ElapsedMS: 5000, Impact: new(control.Impact),
+	_, err := svc.Rollout().Evidence.Report(f.t.Context(), p, string(id), rollout.NodeEvidence{
+		Switched: true, ElapsedMS: 5000, Impact: new(rollout.Impact),
 		Subjects: []evidence.TrafficSubject{{
 			Zone: "example.com", Host: "www.example.com", HTTPChanged: true,
 			Before: evidence.TrafficCounts{Requests: 500}, After: evidence.TrafficCounts{Requests: all, ServerErrors: failed},
@@ -51,16 +55,16 @@ func (f *fleet) reviewed(next barrier.Verb, left time.Duration) barrier.Review {
 	f.t.Helper()
 	row := f.row()
 	row.Now = row.Rollout.ConfirmDeadline.Add(-left)
-	r, err := f.svc.Supervise(barrier.CoordinatorOptions{}).Review(f.t.Context(), row, barrier.Stages{}, next)
+	r, err := f.svc.Rollout().Decider.Supervise(barrier.CoordinatorOptions{}).Review(f.t.Context(), row, barrier.Stages{}, next)
 	f.ok(err)
 	return r
 }
 
-func (f *fleet) evidenceOf(id barrier.RolloutID) *control.RolloutEvidence {
+func (f *fleet) evidenceOf(id barrier.RolloutID) *rollout.RolloutEvidence {
 	f.t.Helper()
-	r, err := f.svc.Rollout(f.t.Context(), f.operator, string(id))
+	r, err := f.svc.Rollout().Rollouts.Get(f.t.Context(), f.operator, string(id))
 	f.ok(err)
-	e, err := f.svc.Evidence().Of(f.t.Context(), f.operator, &r)
+	e, err := f.svc.Rollout().Evidence.Of(f.t.Context(), f.operator, &r)
 	f.ok(err)
 	return e
 }
@@ -82,7 +86,7 @@ func TestEvidenceIsPooledAcrossControlPlanes(t *testing.T) {
 		if r := f.reviewed(barrier.Wait, 30*time.Second); !strings.Contains(r.Fail, "6 of 8 requests") {
 			f.t.Fatalf("pooled evidence: %+v, want a failure", r)
 		}
-		_, err := f.svc.RevertRollout(f.t.Context(), f.operator, string(ro.ID), "")
+		_, err := f.svc.Rollout().Rollouts.RevertRollout(f.t.Context(), f.operator, string(ro.ID), "")
 		f.ok(err)
 		testwait.Until(f.t, "the reports are deleted", func() bool {
 			_, reports, err := f.store.ObservedEvidence(f.t.Context(), string(ro.ID))
@@ -97,7 +101,7 @@ func TestEvidenceIsPooledAcrossControlPlanes(t *testing.T) {
 func TestEvidenceInconclusive(t *testing.T) {
 	fleets(t, 1, func(f *fleet) {
 		for _, setting := range []string{"confirm", "revert"} {
-			f.changePolicy(control.PolicyEdit{TrialEdit: control.TrialEdit{OnInconclusive: &setting}})
+			f.changePolicy(rollout.PolicyEdit{TrialEdit: rollout.TrialEdit{OnInconclusive: &setting}})
 			ro := f.propose(time.Minute)
 			f.commit(ro.Ref)
 			early, late := f.reviewed(barrier.Confirm, 30*time.Second), f.reviewed(barrier.Confirm, time.Second)
@@ -108,7 +112,7 @@ func TestEvidenceInconclusive(t *testing.T) {
 				f.t.Errorf("evidence: %+v", f.evidenceOf(ro.ID).Trial)
 			}
 		}
-		back, err := f.svc.Rollback(f.t.Context(), f.operator, control.RollbackRequest{AcceptDisruption: true, Rollout: coordinated(time.Minute)})
+		back, err := f.svc.Publish().Rollbacks.Rollback(f.t.Context(), f.operator, publish.RollbackRequest{AcceptDisruption: true, Rollout: coordinated(time.Minute)})
 		f.ok(err)
 		f.commit(back.Rollout.Ref)
 		if r := f.reviewed(barrier.Confirm, time.Second); r != (barrier.Review{}) || !f.evidenceOf(back.RolloutID).ImpactAccepted {
@@ -121,7 +125,7 @@ func TestEvidenceBake(t *testing.T) {
 	t.Parallel()
 	fleets(t, 1, func(f *fleet) {
 		second := f.twoControlPlanes()
-		f.changePolicy(control.PolicyEdit{TrialEdit: control.TrialEdit{Bake: new("1h")}})
+		f.changePolicy(rollout.PolicyEdit{TrialEdit: rollout.TrialEdit{Bake: new("1h")}})
 		confirmed := func() barrier.RolloutID {
 			ro := f.propose(time.Minute)
 			f.commit(ro.Ref)
@@ -134,7 +138,7 @@ func TestEvidenceBake(t *testing.T) {
 
 		id := confirmed()
 		f.edit()
-		good := f.apply(f.t, control.ApplyRequest{AcceptDisruption: true})
+		good := f.apply(f.t, publish.ApplyRequest{AcceptDisruption: true})
 		f.reportErrors(second, f.members[0], id, 50, 50)
 		if state(id, evidence.BakeStopped); f.liveRow(f.t).Version != good.Version {
 			f.t.Fatal("a change that was replaced was rolled back")
@@ -144,20 +148,20 @@ func TestEvidenceBake(t *testing.T) {
 		open := f.propose(0)
 		f.reportErrors(second, f.members[0], id, 50, 50)
 		state(id, evidence.BakeRolledBack)
-		if ro := got(f.svc.Rollout(f.t.Context(), f.operator, string(open.ID)))(f.t); ro.State != barrier.Aborted {
+		if ro := got(f.svc.Rollout().Rollouts.Get(f.t.Context(), f.operator, string(open.ID)))(f.t); ro.State != barrier.Aborted {
 			f.t.Errorf("the rollout that was open during the rollback is %s", ro.State)
 		}
 		if live, r := f.liveRow(f.t), f.evidenceOf(id).Bake.Rollbacks; live.ContentHash != good.ContentHash || len(r) != 1 || r[0].Version != live.Version {
 			f.t.Errorf("version %d is live after %+v", live.Version, r)
 		}
 
-		for _, scope := range []*control.Scope{only("example.com"), nil} {
-			late := f.rollback(f.t, control.RollbackRequest{Emergency: true, Scope: scope, DryRun: scope != nil})
+		for _, scope := range []*build.Scope{only("example.com"), nil} {
+			late := f.rollback(f.t, publish.RollbackRequest{Emergency: true, Scope: scope, DryRun: scope != nil})
 			if late.ContentHash != good.ContentHash {
 				f.t.Errorf("an emergency rollback of %q just after the bake's own undoes more:\n%s", scope, late.Plan.Text(false))
 			}
 		}
-		if again := f.rollback(f.t, control.RollbackRequest{Emergency: true}); again.ContentHash == good.ContentHash {
+		if again := f.rollback(f.t, publish.RollbackRequest{Emergency: true}); again.ContentHash == good.ContentHash {
 			f.t.Error("a repeated emergency rollback does not go further back")
 		}
 	})
@@ -166,35 +170,35 @@ func TestEvidenceBake(t *testing.T) {
 func TestEvidencePreviews(t *testing.T) {
 	t.Parallel()
 	fleets(t, 1, func(f *fleet) {
-		ctx, second := f.t.Context(), f.twoControlPlanes().Evidence()
-		f.ok(f.svc.Ack(ctx, f.outside, nodeproto.Ack{Boot: strings.Repeat("a", 32), Build: &nodeproto.Build{Version: "v", Features: feature.Names()}}))
-		impact := &control.Impact{Effects: []evidence.ImpactEffect{{Harmful: true}}}
+		ctx, second := f.t.Context(), f.twoControlPlanes().Rollout()
+		f.ok(f.svc.Fleet().Delivery.Ack(ctx, f.outside, nodeproto.Ack{Boot: strings.Repeat("a", 32), Build: &nodeproto.Build{Version: "v", Features: feature.Names()}}))
+		impact := &rollout.Impact{Effects: []evidence.ImpactEffect{{Harmful: true}}}
 		// replayed runs call while the node reports impact to the other control plane.
 		replayed := func(call func(context.Context) error, meanwhile func()) error {
 			result := make(chan error, 1)
 			go func() { result <- call(ctx) }()
 			var id string
 			testwait.Until(f.t, "a preview", func() bool {
-				pending, err := second.PendingPreviews(ctx, f.outside, "", time.Minute)
+				pending, err := second.Previews.PendingPreviews(ctx, f.outside, "", time.Minute)
 				f.ok(err)
 				id = pending.IDs[len(pending.IDs)-1]
-				_, err = second.SignedPreview(ctx, f.outside, id)
+				_, err = second.Previews.SignedPreview(ctx, f.outside, id)
 				return err == nil
 			})
-			_, err := second.SignedPreview(ctx, f.members[0], id)
-			wantError(f.t, "a node that was not asked", err, control.ErrNotFound)
+			_, err := second.Previews.SignedPreview(ctx, f.members[0], id)
+			wantError(f.t, "a node that was not asked", err, model.ErrNotFound)
 			meanwhile()
-			_, err = second.Report(ctx, f.outside, id, control.NodeEvidence{Impact: impact})
+			_, err = second.Evidence.Report(ctx, f.outside, id, rollout.NodeEvidence{Impact: impact})
 			return cmp.Or(err, <-result)
 		}
 
 		f.edit()
-		var report control.PlanReport
+		var report history.PlanReport
 		f.ok(replayed(func(ctx context.Context) (err error) {
-			report, err = f.svc.Evidence().PlanImpact(ctx, f.operator, control.PlanRequest{})
+			report, err = f.svc.History().Reviewer.PlanImpact(ctx, f.operator, history.PlanRequest{})
 			return err
 		}, func() {
-			if res := f.apply(f.t, control.ApplyRequest{AcceptDisruption: true}); res.Version != 2 || res.Generation != 2 {
+			if res := f.apply(f.t, publish.ApplyRequest{AcceptDisruption: true}); res.Version != 2 || res.Generation != 2 {
 				f.t.Errorf("an apply during a preview: %+v", res)
 			}
 		}))
@@ -202,20 +206,20 @@ func TestEvidencePreviews(t *testing.T) {
 			f.t.Errorf("impact: %+v", report.Impact)
 		}
 
-		f.changePolicy(control.PolicyEdit{RequireReplay: new("on")})
+		f.changePolicy(rollout.PolicyEdit{RequireReplay: new("on")})
 		f.edit()
 		for _, code := range []string{"impact_harmful", "impact_unknown"} {
 			err := replayed(func(ctx context.Context) error {
-				_, err := f.svc.Apply(ctx, f.operator, control.ApplyRequest{AcceptDisruption: true})
+				_, err := f.svc.Publish().Applier.Apply(ctx, f.operator, publish.ApplyRequest{AcceptDisruption: true})
 				return err
 			}, func() {})
 			if p := problems(f.t, "a direct apply", err); p[0].Code != code {
 				f.t.Errorf("got %+v, want %s", p, code)
 			}
-			impact = &control.Impact{Unreplayed: []string{"example.com"}}
+			impact = &rollout.Impact{Unreplayed: []string{"example.com"}}
 		}
-		f.apply(f.t, control.ApplyRequest{AcceptDisruption: true, Rollout: &control.RolloutRequest{AcceptImpact: true}})
-		_, err := f.svc.Rollback(ctx, f.operator, control.RollbackRequest{AcceptDisruption: true})
+		f.apply(f.t, publish.ApplyRequest{AcceptDisruption: true, Rollout: &rollout.RolloutRequest{AcceptImpact: true}})
+		_, err := f.svc.Publish().Rollbacks.Rollback(ctx, f.operator, publish.RollbackRequest{AcceptDisruption: true})
 		f.ok(err)
 		if f.ack(f.propose(0).Ref); f.reviewed(barrier.Commit, 0).Fail == "" {
 			f.t.Error("a rollout that no member replayed may commit")
@@ -228,20 +232,20 @@ func TestEvidenceUnreachableMember(t *testing.T) {
 	simulated(t, func(t *testing.T, w *world) {
 		f := newFleet(t, w, 2)
 		run(t, f.svc)
-		f.svc.Evidence().Contact(f.members[1])
+		f.svc.Fleet().Presence.Contact(f.members[1])
 		testwait.Until(f.t, "edge-2 is unreachable", func() bool {
 			f.clock.advance(30 * time.Second)
-			f.svc.Evidence().Contact(f.members[0])
-			nodes, err := f.svc.ListNodes(t.Context(), f.operator)
+			f.svc.Fleet().Presence.Contact(f.members[0])
+			nodes, err := f.svc.Fleet().Nodes.ListNodes(t.Context(), f.operator)
 			f.ok(err)
 			return !nodes[0].Unreachable && nodes[1].Unreachable
 		})
 		f.edit()
-		_, err := f.svc.Apply(t.Context(), f.operator, control.ApplyRequest{DryRun: true, Rollout: coordinated(0)})
+		_, err := f.svc.Publish().Applier.Apply(t.Context(), f.operator, publish.ApplyRequest{DryRun: true, Rollout: coordinated(0)})
 		if p := problems(t, "a dry run", err); p[0].Code != "cohort_unreachable" || !strings.HasSuffix(p[0].Message, "gdn node drain edge-2") {
 			t.Errorf("problems: %+v", p)
 		}
-		f.svc.Evidence().Contact(f.members[1])
+		f.svc.Fleet().Presence.Contact(f.members[1])
 		f.propose(0)
 	})
 }

@@ -4,8 +4,10 @@ import (
 	"context"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/store"
@@ -32,21 +34,21 @@ func TestForgedVersionIsNeverSigned(t *testing.T) {
 			old := w.key
 			w.key = got(seal.GenerateSigningKey())(t)
 			w.svc = w.service(t, w.store, func(c *controlplane.Config) { c.TrustedKeys = trust(t, old, w.key) })
-			w.apply(t, control.ApplyRequest{Reseal: true, LiveOnly: true})
+			w.apply(t, publish.ApplyRequest{Reseal: true, LiveOnly: true})
 		}
 		other := w.opens(t, trust(t, w.key)).Snapshot().WithMeta(snapshot.Meta{Version: 1})
 		for _, forger := range []seal.SigningKey{got(seal.GenerateSigningKey())(t), first} {
 			svc := w.service(t, forgedStore{w.store, got(seal.Seal(forger, other))(t)}, nil)
-			for _, scope := range []*control.Scope{nil, only("example.com")} {
-				_, err := svc.Rollback(ctx, w.operator, control.RollbackRequest{Version: 1, Scope: scope, AcceptDisruption: true})
-				wantTargetError(t, err, control.CodeVersionUnverified)
+			for _, scope := range []*build.Scope{nil, only("example.com")} {
+				_, err := svc.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{Version: 1, Scope: scope, AcceptDisruption: true})
+				wantTargetError(t, err, model.CodeVersionUnverified)
 			}
-			_, err := control.NewZoneHistory(svc).Restore(ctx, w.editor, "example.com", 1, false)
-			wantTargetError(t, err, control.CodeVersionUnverified)
+			_, err := svc.History().ZoneHistory.Restore(ctx, w.editor, "example.com", 1, false)
+			wantTargetError(t, err, model.CodeVersionUnverified)
 		}
 		// The genuine version is two rotations old.
 		w.svc = w.service(t, w.store, nil)
-		w.rollback(t, control.RollbackRequest{Version: 1, AcceptDisruption: true})
+		w.rollback(t, publish.RollbackRequest{Version: 1, AcceptDisruption: true})
 		w.opens(t, trust(t, w.key))
 	})
 }
@@ -59,12 +61,12 @@ func TestUnverifiedLiveContentIsNeverSigned(t *testing.T) {
 	old := w.key
 	w.key = got(seal.GenerateSigningKey())(t)
 	w.svc = w.service(t, w.store, nil)
-	for _, r := range []control.ApplyRequest{{Reseal: true, LiveOnly: true}, {HoldBroken: true}, {Scope: only("example.net")}} {
-		_, err := w.svc.Apply(t.Context(), w.operator, r)
-		wantTargetError(t, err, control.CodeVersionUnverified)
+	for _, r := range []publish.ApplyRequest{{Reseal: true, LiveOnly: true}, {HoldBroken: true}, {Scope: only("example.net")}} {
+		_, err := w.svc.Publish().Applier.Apply(t.Context(), w.operator, r)
+		wantTargetError(t, err, model.CodeVersionUnverified)
 	}
 	w.svc = w.service(t, w.store, func(c *controlplane.Config) { c.RetiredKeys = trust(t, old) })
-	w.apply(t, control.ApplyRequest{Reseal: true, LiveOnly: true})
+	w.apply(t, publish.ApplyRequest{Reseal: true, LiveOnly: true})
 	w.svc = w.service(t, w.store, nil)
-	w.rollback(t, control.RollbackRequest{})
+	w.rollback(t, publish.RollbackRequest{})
 }

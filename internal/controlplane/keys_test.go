@@ -7,8 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	nodes "github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/store"
@@ -27,13 +29,13 @@ func TestKeysCheckAcrossProcesses(t *testing.T) {
 		}
 		w.key = next
 		hears, asked := w.service(t, w.open(t), nil), w.service(t, w.open(t), nil)
-		poll := func(n control.Principal, keys ...seal.KeyID) {
+		poll := func(n model.Principal, keys ...seal.KeyID) {
 			t.Helper()
 			w.clock.advance(time.Second)
-			if _, err := hears.Poll(ctx, n, nodeproto.Poll{TrustedKeys: keys}); err != nil {
+			if _, err := hears.Fleet().Delivery.Poll(ctx, n, nodeproto.Poll{TrustedKeys: keys}); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := hears.ListNodes(ctx, w.operator); err != nil { // writes what was heard
+			if _, err := hears.Fleet().Nodes.ListNodes(ctx, w.operator); err != nil { // writes what was heard
 				t.Fatal(err)
 			}
 		}
@@ -41,7 +43,7 @@ func TestKeysCheckAcrossProcesses(t *testing.T) {
 		poll(b, old.ID())
 		check := func(missing int, trusting string) {
 			t.Helper()
-			r, err := asked.KeysCheck(ctx, w.operator)
+			r, err := asked.Fleet().Nodes.KeysCheck(ctx, w.operator)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -62,8 +64,8 @@ func TestKeysCheckAcrossProcesses(t *testing.T) {
 		if got := w.audited(t, "node.keys_change"); len(got) != 1 || got[0].Target != "b" || !strings.Contains(got[0].Detail, string(next.ID())) {
 			t.Errorf("audited: %+v", got)
 		}
-		_, err = asked.KeysCheck(ctx, w.editor)
-		wantError(t, "an editor", err, control.ErrNoRoute)
+		_, err = asked.Fleet().Nodes.KeysCheck(ctx, w.editor)
+		wantError(t, "an editor", err, model.ErrNoRoute)
 	})
 }
 
@@ -74,23 +76,23 @@ func TestFreshnessAlarmOfNodes(t *testing.T) {
 	n := w.node(t, "fra1")
 	stale := func(what string, want bool) {
 		t.Helper()
-		nodes, err := w.service(t, w.store, nil).ListNodes(ctx, w.operator)
+		nodes, err := w.service(t, w.store, nil).Fleet().Nodes.ListNodes(ctx, w.operator)
 		if err != nil || nodes[0].FreshnessStale != want {
 			t.Errorf("%s: %+v, %v", what, nodes[0], err)
 		}
 	}
 	poll := func(nonce string) {
 		t.Helper()
-		if _, err := w.svc.Poll(ctx, n, nodeproto.Poll{Nonce: nonce}); err != nil {
+		if _, err := w.svc.Fleet().Delivery.Poll(ctx, n, nodeproto.Poll{Nonce: nonce}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := w.svc.ListNodes(ctx, w.operator); err != nil {
+		if _, err := w.svc.Fleet().Nodes.ListNodes(ctx, w.operator); err != nil {
 			t.Fatal(err)
 		}
 	}
 	stale("new", false)
 	poll("0123456789abcdef")
-	w.clock.advance(control.MaxFreshnessAge)
+	w.clock.advance(nodes.MaxFreshnessAge)
 	poll("")
 	stale("at the bound", false)
 	w.clock.advance(time.Minute)
@@ -98,12 +100,12 @@ func TestFreshnessAlarmOfNodes(t *testing.T) {
 	stale("beyond it", true)
 	poll("0123456789abcdef")
 	stale("proven again", false)
-	a := ack(control.ApplyResult{Version: 1, Generation: 1, ContentHash: w.liveRow(t).ContentHash})
+	a := ack(publish.ApplyResult{Version: 1, Generation: 1, ContentHash: w.liveRow(t).ContentHash})
 	a.Freshness = "stale"
-	if err := w.svc.Ack(ctx, n, a); err != nil {
+	if err := w.svc.Fleet().Delivery.Ack(ctx, n, a); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := w.svc.ListNodes(ctx, w.operator); err != nil {
+	if _, err := w.svc.Fleet().Nodes.ListNodes(ctx, w.operator); err != nil {
 		t.Fatal(err)
 	}
 	stale("by its own word", true)
@@ -119,18 +121,18 @@ func TestHintsComeBeforeTheRegularReading(t *testing.T) {
 		slow := w.service(t, w.open(t), func(c *controlplane.Config) { c.Refresh = time.Hour })
 		run(t, slow)
 		n := w.node(t, "fra1")
-		if _, err := slow.Poll(t.Context(), n, nodeproto.Poll{}); err != nil {
+		if _, err := slow.Fleet().Delivery.Poll(t.Context(), n, nodeproto.Poll{}); err != nil {
 			t.Fatal(err)
 		}
 		answered := make(chan error, 1)
 		go func() {
-			a, err := slow.Poll(t.Context(), n, nodeproto.Poll{Have: 1, Generation: 1, Epoch: 1, Wait: nodeproto.MaxWait})
+			a, err := slow.Fleet().Delivery.Poll(t.Context(), n, nodeproto.Poll{Have: 1, Generation: 1, Epoch: 1, Wait: nodeproto.MaxWait})
 			if err == nil && a.Artefact == nil {
 				err = errors.New("nothing newer")
 			}
 			answered <- err
 		}()
-		w.apply(t, control.ApplyRequest{Reseal: true})
+		w.apply(t, publish.ApplyRequest{Reseal: true})
 		if err := <-answered; err != nil {
 			t.Error(err)
 		}
@@ -153,11 +155,11 @@ func TestRunWithoutHints(t *testing.T) {
 		n := w.node(t, "fra1")
 		svc := w.service(t, unhinted{w.open(t)}, nil)
 		stop := run(t, svc)
-		if _, err := svc.Poll(t.Context(), n, nodeproto.Poll{}); err != nil {
+		if _, err := svc.Fleet().Delivery.Poll(t.Context(), n, nodeproto.Poll{}); err != nil {
 			t.Fatal(err)
 		}
-		w.apply(t, control.ApplyRequest{Reseal: true})
-		a, err := svc.Poll(t.Context(), n, nodeproto.Poll{Have: 1, Generation: 1, Epoch: 1, Wait: nodeproto.MaxWait})
+		w.apply(t, publish.ApplyRequest{Reseal: true})
+		a, err := svc.Fleet().Delivery.Poll(t.Context(), n, nodeproto.Poll{Have: 1, Generation: 1, Epoch: 1, Wait: nodeproto.MaxWait})
 		if err != nil || a.Artefact == nil {
 			t.Errorf("poll: %+v, %v", a, err)
 		}

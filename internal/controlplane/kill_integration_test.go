@@ -16,7 +16,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -29,8 +30,8 @@ type killed struct {
 	URL, Key string
 	Deed     string
 	Ref      barrier.Ref
-	Operator control.Principal
-	Members  []control.Principal
+	Operator model.Principal
+	Members  []model.Principal
 	Boots    map[string]barrier.BootID
 }
 
@@ -39,14 +40,14 @@ func (f *fleet) deed(name string, ref barrier.Ref) error {
 	ctx := f.t.Context()
 	switch name {
 	case "direct":
-		_, err := f.svc.Apply(ctx, f.operator, control.ApplyRequest{AcceptDisruption: true})
+		_, err := f.svc.Publish().Applier.Apply(ctx, f.operator, publish.ApplyRequest{AcceptDisruption: true})
 		return err
 	case "propose", "propose a trial":
 		window := time.Duration(0)
 		if name != "propose" {
 			window = time.Hour
 		}
-		_, err := f.svc.Apply(ctx, f.operator, control.ApplyRequest{AcceptDisruption: true, Rollout: coordinated(window)})
+		_, err := f.svc.Publish().Applier.Apply(ctx, f.operator, publish.ApplyRequest{AcceptDisruption: true, Rollout: coordinated(window)})
 		return err
 	case "abort":
 		return f.cohort.Abort(ctx, ref, barrier.ByClaim(1), "no")
@@ -57,10 +58,10 @@ func (f *fleet) deed(name string, ref barrier.Ref) error {
 	case "revert":
 		return f.cohort.Revert(ctx, ref, barrier.ByClaim(1), "no")
 	case "drain":
-		_, err := f.svc.DrainNode(ctx, f.operator, "spare")
+		_, err := f.svc.Fleet().Nodes.DrainNode(ctx, f.operator, "spare")
 		return err
 	case "undrain":
-		_, err := f.svc.UndrainNode(ctx, f.operator, "spare")
+		_, err := f.svc.Fleet().Nodes.UndrainNode(ctx, f.operator, "spare")
 		return err
 	}
 	panic(name)
@@ -90,8 +91,8 @@ func TestIntegrationKilledProcess(t *testing.T) {
 
 // both is all that a decision moves, of the platform and of the cohort.
 type both struct {
-	Platform control.Platform
-	History  []control.SnapshotRow
+	Platform model.Platform
+	History  []model.SnapshotRow
 	Head     barrier.Head
 	Roster   barrier.Roster
 	Audit    int
@@ -102,9 +103,9 @@ func (f *fleet) both() (b both) {
 	var err error
 	b.Platform, err = f.store.Platform(f.t.Context())
 	f.ok(err)
-	b.History, err = f.store.History(f.t.Context(), control.Page{Limit: 1000})
+	b.History, err = f.store.History(f.t.Context(), model.Page{Limit: 1000})
 	f.ok(err)
-	entries, err := f.store.ListAudit(f.t.Context(), "", control.Page{Limit: 1000})
+	entries, err := f.store.ListAudit(f.t.Context(), "", model.Page{Limit: 1000})
 	f.ok(err)
 	row := f.row()
 	b.Head, b.Roster, b.Audit = row.Head, row.Roster, len(entries)

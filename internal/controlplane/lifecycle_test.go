@@ -6,7 +6,11 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	nodes "github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 )
@@ -21,25 +25,28 @@ func TestApplyHoldsBrokenZones(t *testing.T) {
 		w.zone(t, w.editor, "fresh.example")
 		w.record(t, w.editor, "fresh.example", "www", "A", "192.0.2.1")
 		w.record(t, w.editor, "fresh.example", "www", "CNAME", "other.")
-		if _, err := w.svc.Plan(ctx, w.operator); len(problems(t, "plan", err)) != 2 {
+		if _, err := w.svc.History().Reviewer.Plan(ctx, w.operator, history.PlanRequest{}); len(problems(t, "plan", err)) != 2 {
 			t.Fatalf("plan: %v", err)
 		}
-		problems(t, "apply", func() error { _, err := w.svc.Apply(ctx, w.operator, control.ApplyRequest{}); return err }())
+		problems(t, "apply", func() error {
+			_, err := w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{})
+			return err
+		}())
 
-		report, err := w.svc.PlanHolding(ctx, w.operator)
+		report, err := w.svc.History().Reviewer.Plan(ctx, w.operator, history.PlanRequest{HoldBroken: true})
 		if err != nil {
 			t.Fatal(err)
 		}
 		if p := report.Plan; len(p.Zones) != 0 || p.ContentHash != served || len(p.Held) != 2 || !p.Held[0].Published || p.Held[1].Published {
 			t.Fatalf("plan: %+v", p)
 		}
-		if res := w.apply(t, control.ApplyRequest{HoldBroken: true}); res.Applied || len(res.Plan.Held) != 2 {
+		if res := w.apply(t, publish.ApplyRequest{HoldBroken: true}); res.Applied || len(res.Plan.Held) != 2 {
 			t.Errorf("apply with everything held: %+v", res)
 		}
 		// The healthy go.
 		w.zone(t, w.stranger, "healthy.example")
 		w.record(t, w.stranger, "healthy.example", "@", "TXT", `"x"`)
-		if report, err = w.svc.PlanHolding(ctx, w.operator); err != nil {
+		if report, err = w.svc.History().Reviewer.Plan(ctx, w.operator, history.PlanRequest{HoldBroken: true}); err != nil {
 			t.Fatal(err)
 		}
 		text := report.Plan.Text(true)
@@ -48,7 +55,7 @@ func TestApplyHoldsBrokenZones(t *testing.T) {
 				t.Errorf("the plan lacks %q:\n%s", want, text)
 			}
 		}
-		res := w.apply(t, control.ApplyRequest{HoldBroken: true, ExpectedContentHash: report.Plan.ContentHash})
+		res := w.apply(t, publish.ApplyRequest{HoldBroken: true, ExpectedContentHash: report.Plan.ContentHash})
 		if !res.Applied || res.Zones != 2 {
 			t.Errorf("apply: %+v", res)
 		}
@@ -56,11 +63,11 @@ func TestApplyHoldsBrokenZones(t *testing.T) {
 			t.Errorf("audited %+v", a)
 		}
 		// Who owns the held zone is told that it is not live.
-		if st, err := w.svc.ConfigStatus(ctx, w.viewer); err != nil || !st.HasUnpublishedChanges {
+		if st, err := w.svc.Status().ZoneStatus(ctx, w.viewer, ""); err != nil || !st.HasUnpublishedChanges {
 			t.Errorf("status: %+v, %v", st, err)
 		}
-		_, err = w.svc.PlanHolding(ctx, w.editor)
-		wantError(t, "an editor", err, control.ErrNoRoute)
+		_, err = w.svc.History().Reviewer.Plan(ctx, w.editor, history.PlanRequest{HoldBroken: true})
+		wantError(t, "an editor", err, model.ErrNoRoute)
 	})
 }
 
@@ -94,9 +101,9 @@ func (w *world) ahead(t testing.TB, key seal.SigningKey, epoch, generation, vers
 }
 
 // listedAhead holds how the one node is listed.
-func (w *world) listedAhead(t *testing.T, svc *control.Service, want *control.NodeAhead) {
+func (w *world) listedAhead(t *testing.T, svc *controlplane.Plane, want *nodes.NodeAhead) {
 	t.Helper()
-	nodes, err := svc.ListNodes(t.Context(), w.operator)
+	nodes, err := svc.Fleet().Nodes.ListNodes(t.Context(), w.operator)
 	if err != nil || len(nodes) != 1 {
 		t.Fatalf("nodes: %+v, %v", nodes, err)
 	}
@@ -111,8 +118,8 @@ func TestRecovery(t *testing.T) {
 		ctx := t.Context()
 		w.versions(t, 2)
 		n := w.node(t, "fra1")
-		shows := func(svc *control.Service, signed seal.SignedActivation) error {
-			return svc.Ack(ctx, n, nodeproto.Ack{
+		shows := func(svc *controlplane.Plane, signed seal.SignedActivation) error {
+			return svc.Fleet().Delivery.Ack(ctx, n, nodeproto.Ack{
 				Version: 9, Generation: 40, Epoch: 1, ContentHash: strings.Repeat("a", 64), Boot: boot,
 				TrustedKeys: []seal.KeyID{w.key.ID()}, Activation: signed,
 			})
@@ -124,18 +131,18 @@ func TestRecovery(t *testing.T) {
 		for name, signed := range map[string]seal.SignedActivation{
 			"none": "", "rubbish": "YQ.00", "another key's": w.ahead(t, thief, 1, 40, 9), "an old one": w.ahead(t, w.key, 1, 2, 9),
 		} {
-			wantError(t, name, shows(w.svc, signed), control.ErrNodeAhead)
-			if res := w.apply(t, control.ApplyRequest{Reseal: true}); !res.Applied {
+			wantError(t, name, shows(w.svc, signed), model.ErrNodeAhead)
+			if res := w.apply(t, publish.ApplyRequest{Reseal: true}); !res.Applied {
 				t.Fatalf("%s stopped the signing", name)
 			}
-			w.listedAhead(t, w.svc, &control.NodeAhead{Epoch: 1, Generation: 40})
+			w.listedAhead(t, w.svc, &nodes.NodeAhead{Epoch: 1, Generation: 40})
 		}
 		current := w.liveRow(t)
 		serves := nodeproto.Ack{
 			Version: current.Version, Generation: current.Generations[0], Epoch: 1, ContentHash: current.ContentHash, Boot: boot,
 			TrustedKeys: []seal.KeyID{w.key.ID()},
 		}
-		if err := w.svc.Ack(ctx, n, serves); err != nil {
+		if err := w.svc.Fleet().Delivery.Ack(ctx, n, serves); err != nil {
 			t.Fatal(err)
 		}
 		w.listedAhead(t, w.svc, nil)
@@ -144,23 +151,23 @@ func TestRecovery(t *testing.T) {
 		live := w.liveRow(t)
 		proof := w.ahead(t, w.key, 1, 40, 90)
 		for range 3 {
-			wantError(t, "the proof", shows(w.svc, proof), control.ErrNodeAhead)
+			wantError(t, "the proof", shows(w.svc, proof), model.ErrNodeAhead)
 		}
 		// It holds in every process, and in those that come later.
 		restarted := w.service(t, w.open(t), nil)
-		for _, svc := range []*control.Service{w.svc, restarted} {
-			w.listedAhead(t, svc, &control.NodeAhead{Epoch: 1, Generation: 40, Proven: true})
-			var ahead *control.AheadNodeError
-			_, err := svc.Apply(ctx, w.operator, control.ApplyRequest{Reseal: true})
+		for _, svc := range []*controlplane.Plane{w.svc, restarted} {
+			w.listedAhead(t, svc, &nodes.NodeAhead{Epoch: 1, Generation: 40, Proven: true})
+			var ahead *model.AheadNodeError
+			_, err := svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{Reseal: true})
 			if !errors.As(err, &ahead) || ahead.Ahead.Node != "fra1" || ahead.Ahead.Generation != 40 || ahead.Ahead.Version != 90 {
 				t.Errorf("apply: %v", err)
 			}
-			_, err = svc.Rollback(ctx, w.operator, control.RollbackRequest{Version: 1, AcceptDisruption: true})
+			_, err = svc.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{Version: 1, AcceptDisruption: true})
 			if !errors.As(err, &ahead) {
 				t.Errorf("rollback: %v", err)
 			}
-			wantError(t, "rollback", err, control.ErrNodeAhead)
-			if report, err := svc.Plan(ctx, w.operator); err != nil || report.Ahead == nil || report.Ahead.Generation != 40 {
+			wantError(t, "rollback", err, model.ErrNodeAhead)
+			if report, err := svc.History().Reviewer.Plan(ctx, w.operator, history.PlanRequest{}); err != nil || report.Ahead == nil || report.Ahead.Generation != 40 {
 				t.Errorf("plan: %+v, %v", report, err)
 			}
 		}
@@ -174,10 +181,13 @@ func TestRecovery(t *testing.T) {
 			t.Errorf("live moved to %+v", row)
 		}
 
-		problems(t, "unspecified", func() error { _, err := restarted.Recover(ctx, w.operator, control.RecoverRequest{}); return err }())
-		_, err = restarted.Recover(ctx, w.stranger, control.RecoverRequest{BumpEpoch: true})
-		wantError(t, "no operator", err, control.ErrNoRoute)
-		res, err := restarted.Recover(ctx, w.operator, control.RecoverRequest{BumpEpoch: true, Message: "restored"})
+		problems(t, "unspecified", func() error {
+			_, err := restarted.Publish().Recovery.Recover(ctx, w.operator, publish.RecoverRequest{})
+			return err
+		}())
+		_, err = restarted.Publish().Recovery.Recover(ctx, w.stranger, publish.RecoverRequest{BumpEpoch: true})
+		wantError(t, "no operator", err, model.ErrNoRoute)
+		res, err := restarted.Publish().Recovery.Recover(ctx, w.operator, publish.RecoverRequest{BumpEpoch: true, Message: "restored"})
 		if err != nil || res.EpochBefore != 1 || res.Epoch != 2 || res.Ahead == nil || res.Ahead.Node != "fra1" {
 			t.Fatalf("recovery: %+v, %v", res, err)
 		}
@@ -200,15 +210,15 @@ func TestRecovery(t *testing.T) {
 		if install, err := marks.Admit(act, trust(t, w.key)); !install || err != nil {
 			t.Errorf("the node refuses it: %v", err)
 		}
-		answer, err := w.svc.Poll(ctx, n, nodeproto.Poll{Have: 90, Generation: 40, Epoch: 1})
+		answer, err := w.svc.Fleet().Delivery.Poll(ctx, n, nodeproto.Poll{Have: 90, Generation: 40, Epoch: 1})
 		if err != nil || answer.Artefact == nil {
 			t.Errorf("the node's poll: %+v, %v", answer, err)
 		}
-		if again := w.apply(t, control.ApplyRequest{}); again.Applied {
+		if again := w.apply(t, publish.ApplyRequest{}); again.Applied {
 			t.Errorf("a second apply: %+v", again)
 		}
 		_ = shows(w.svc, "")
-		nodes, err := w.svc.ListNodes(ctx, w.operator)
+		nodes, err := w.svc.Fleet().Nodes.ListNodes(ctx, w.operator)
 		if err != nil || nodes[0].GenerationsBehind == nil || *nodes[0].GenerationsBehind == 0 {
 			t.Errorf("a node of the epoch before: %+v, %v", nodes, err)
 		}
@@ -222,11 +232,11 @@ func TestRepeatedRequestGetsTheFirstAnswer(t *testing.T) {
 		other := w.service(t, w.open(t), nil)
 		id := w.onlyRecord(t)
 		w.address(t, id, 50)
-		r := control.ApplyRequest{Message: "m", AcceptDisruption: true, IdempotencyKey: "deploy-1"}
+		r := publish.ApplyRequest{Message: "m", AcceptDisruption: true, IdempotencyKey: "deploy-1"}
 		first := w.apply(t, r)
 		w.address(t, id, 51) // what a repetition must not publish
-		for name, svc := range map[string]*control.Service{"the same process": w.svc, "another": other} {
-			again, err := svc.Apply(ctx, w.operator, r)
+		for name, svc := range map[string]*controlplane.Plane{"the same process": w.svc, "another": other} {
+			again, err := svc.Publish().Applier.Apply(ctx, w.operator, r)
 			if err != nil || !again.Replayed || again.Version != first.Version || again.Generation != first.Generation ||
 				again.Plan.Text(true) != first.Plan.Text(true) {
 				t.Errorf("%s: %+v, %v, want %+v", name, again, err, first)
@@ -234,37 +244,37 @@ func TestRepeatedRequestGetsTheFirstAnswer(t *testing.T) {
 		}
 		changed := r
 		changed.Message = "n"
-		_, err := other.Apply(ctx, w.operator, changed)
-		wantError(t, "another body", err, control.ErrKeyReused)
-		_, err = other.Rollback(ctx, w.operator, control.RollbackRequest{IdempotencyKey: r.IdempotencyKey})
-		wantError(t, "another operation", err, control.ErrKeyReused)
+		_, err := other.Publish().Applier.Apply(ctx, w.operator, changed)
+		wantError(t, "another body", err, model.ErrKeyReused)
+		_, err = other.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{IdempotencyKey: r.IdempotencyKey})
+		wantError(t, "another operation", err, model.ErrKeyReused)
 		if row := w.liveRow(t); row.Version != first.Version {
 			t.Fatalf("live is %+v", row)
 		}
 
-		back := control.RollbackRequest{AcceptDisruption: true, IdempotencyKey: "back-1"}
+		back := publish.RollbackRequest{AcceptDisruption: true, IdempotencyKey: "back-1"}
 		one := w.rollback(t, back)
-		two, err := other.Rollback(ctx, w.operator, back)
+		two, err := other.Publish().Rollbacks.Rollback(ctx, w.operator, back)
 		if err != nil || !two.Replayed || two.Version != one.Version || two.Generation != one.Generation {
 			t.Errorf("rollback: %+v, then %+v, %v", one, two, err)
 		}
 		// An answer that nothing was to do is an answer too; a refusal is not.
-		idle := control.ApplyRequest{IdempotencyKey: "idle", AcceptDisruption: true}
-		w.apply(t, control.ApplyRequest{AcceptDisruption: true})
+		idle := publish.ApplyRequest{IdempotencyKey: "idle", AcceptDisruption: true}
+		w.apply(t, publish.ApplyRequest{AcceptDisruption: true})
 		w.apply(t, idle)
 		w.address(t, id, 52)
-		if res := w.apply(t, idle); res.Applied || !res.Replayed || res.Reason != control.ReasonNoChanges {
+		if res := w.apply(t, idle); res.Applied || !res.Replayed || res.Reason != publish.ReasonNoChanges {
 			t.Errorf("nothing to do, repeated: %+v", res)
 		}
-		shy := control.ApplyRequest{IdempotencyKey: "shy"}
-		var disruptive *control.DisruptiveError
+		shy := publish.ApplyRequest{IdempotencyKey: "shy"}
+		var disruptive *model.DisruptiveError
 		for range 2 {
-			if _, err := w.svc.Apply(ctx, w.operator, shy); !errors.As(err, &disruptive) {
+			if _, err := w.svc.Publish().Applier.Apply(ctx, w.operator, shy); !errors.As(err, &disruptive) {
 				t.Errorf("refused: %v", err)
 			}
 		}
 		// A day later the key is new.
-		w.clock.advance(control.ReplayAge)
+		w.clock.advance(model.ReplayAge)
 		if res := w.apply(t, r); !res.Applied || res.Replayed {
 			t.Errorf("a day later: %+v", res)
 		}
@@ -275,13 +285,13 @@ func TestRepeatedRequestGetsTheFirstAnswer(t *testing.T) {
 func TestOneRequestSentManyTimesAtOnce(t *testing.T) {
 	databases(t, func(t *testing.T, w *world) {
 		w.versions(t, 1)
-		services := []*control.Service{w.svc, w.service(t, w.open(t), nil), w.service(t, w.open(t), nil)}
+		services := []*controlplane.Plane{w.svc, w.service(t, w.open(t), nil), w.service(t, w.open(t), nil)}
 		var wg sync.WaitGroup
-		results := make([]control.ApplyResult, 9)
+		results := make([]publish.ApplyResult, 9)
 		for i := range results {
 			wg.Go(func() {
 				var err error
-				results[i], err = services[i%3].Apply(t.Context(), w.operator, control.ApplyRequest{Reseal: true, IdempotencyKey: "k"})
+				results[i], err = services[i%3].Publish().Applier.Apply(t.Context(), w.operator, publish.ApplyRequest{Reseal: true, IdempotencyKey: "k"})
 				if err != nil {
 					t.Error(err)
 				}

@@ -13,7 +13,9 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/store"
 )
 
@@ -71,7 +73,7 @@ type forgetful struct {
 	lost   map[uint64]bool // versions that are not to be asked for
 }
 
-func (f *forgetful) Publish(ctx context.Context, p control.Publication) error {
+func (f *forgetful) Publish(ctx context.Context, p model.Publication) error {
 	f.mu.Lock()
 	before, after := f.random.IntN(12) == 0, f.random.IntN(12) == 0
 	f.lost[p.Activation.Version] = before || after
@@ -88,13 +90,13 @@ func (f *forgetful) Publish(ctx context.Context, p control.Publication) error {
 	return nil
 }
 
-func (f *forgetful) SnapshotByVersion(ctx context.Context, version uint64) (control.SnapshotRow, error) {
+func (f *forgetful) SnapshotByVersion(ctx context.Context, version uint64) (model.SnapshotRow, error) {
 	f.mu.Lock()
 	lost := f.lost[version]
 	f.lost[version] = false
 	f.mu.Unlock()
 	if lost {
-		return control.SnapshotRow{}, errLost
+		return model.SnapshotRow{}, errLost
 	}
 	return f.DB.SnapshotByVersion(ctx, version)
 }
@@ -147,9 +149,9 @@ func TestIntegrationLiveRowIsLinearizable(t *testing.T) {
 	wg.Wait()
 
 	what, parent := map[uint64]uint64{}, map[uint64]uint64{}
-	page := control.Page{Limit: control.MaxPage}
+	page := model.Page{Limit: model.MaxPage}
 	for {
-		l, err := w.svc.History(t.Context(), w.operator, page)
+		l, err := w.svc.History().History.List(t.Context(), w.operator, page)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -185,7 +187,7 @@ func TestIntegrationLiveRowIsLinearizable(t *testing.T) {
 }
 
 // operate does one operation.
-func operate(t *testing.T, w *world, st control.Store, svc *control.Service, in move) moved {
+func operate(t *testing.T, w *world, st *store.DB, svc *controlplane.Plane, in move) moved {
 	ctx := context.Background()
 	var (
 		out moved
@@ -193,23 +195,23 @@ func operate(t *testing.T, w *world, st control.Store, svc *control.Service, in 
 	)
 	switch {
 	case in.read:
-		var row control.SnapshotRow
+		var row model.SnapshotRow
 		if row, err = st.Live(ctx); err == nil {
 			out = moved{row.Generations[len(row.Generations)-1], row.Version, "ok"}
 		}
 	case in.rollback:
-		var res control.RollbackResult
-		res, err = svc.Rollback(ctx, w.operator, control.RollbackRequest{AcceptDisruption: true})
+		var res publish.RollbackResult
+		res, err = svc.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{AcceptDisruption: true})
 		out = moved{res.Generation, res.Version, "ok"}
 	default:
-		var res control.ApplyResult
-		res, err = svc.Apply(ctx, w.operator, control.ApplyRequest{AcceptDisruption: true, Reseal: true})
+		var res publish.ApplyResult
+		res, err = svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{AcceptDisruption: true, Reseal: true})
 		out = moved{res.Generation, res.Version, "ok"}
 	}
-	var target *control.TargetError
+	var target *model.TargetError
 	switch {
 	case err == nil:
-	case errors.Is(err, control.ErrConflict) || errors.As(err, &target):
+	case errors.Is(err, model.ErrConflict) || errors.As(err, &target):
 		out = moved{outcome: "none"}
 	case errors.Is(err, errLost):
 		out = moved{outcome: "unknown"}

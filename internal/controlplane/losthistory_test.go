@@ -6,7 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/store"
@@ -28,26 +30,26 @@ func TestServiceDetectsLostHistory(t *testing.T) {
 				t.Fatal(err)
 			}
 			w.record(t, w.editor, "example.com", "lost", "TXT", "lost")
-			w.apply(t, control.ApplyRequest{})
+			w.apply(t, publish.ApplyRequest{})
 
 			replica := *w
 			replica.url = "sqlite:" + path
 			st.DB = replica.open(t)
 			replica.svc = w.service(t, st.DB, nil)
 			for range applies {
-				replica.apply(t, control.ApplyRequest{Reseal: true})
+				replica.apply(t, publish.ApplyRequest{Reseal: true})
 			}
 
-			_, err := w.svc.Apply(ctx, w.operator, control.ApplyRequest{Reseal: true})
-			wantError(t, "apply", err, control.ErrNodeAhead)
-			wantError(t, "readiness", w.svc.Ready(ctx), control.ErrHistoryLost)
-			_, err = replica.svc.Apply(ctx, w.operator, control.ApplyRequest{Reseal: true})
-			wantError(t, "apply through another control plane", err, control.ErrNodeAhead)
+			_, err := w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{Reseal: true})
+			wantError(t, "apply", err, model.ErrNodeAhead)
+			wantError(t, "readiness", w.svc.Ready(ctx), live.ErrHistoryLost)
+			_, err = replica.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{Reseal: true})
+			wantError(t, "apply through another control plane", err, model.ErrNodeAhead)
 
-			if _, err := replica.svc.Recover(ctx, w.operator, control.RecoverRequest{BumpEpoch: true}); err != nil {
+			if _, err := replica.svc.Publish().Recovery.Recover(ctx, w.operator, publish.RecoverRequest{BumpEpoch: true}); err != nil {
 				t.Fatal(err)
 			}
-			if res := w.apply(t, control.ApplyRequest{AcceptDisruption: true}); !res.Applied || res.Version < 3 {
+			if res := w.apply(t, publish.ApplyRequest{AcceptDisruption: true}); !res.Applied || res.Version < 3 {
 				t.Errorf("apply after the recovery: %+v", res)
 			}
 			wantError(t, "readiness after the recovery", w.svc.Ready(ctx), nil)
@@ -63,7 +65,7 @@ func TestLostVersionIsNotTakenForAnExpiredOne(t *testing.T) {
 		node := w.node(t, "edge")
 		succeeds(t, store.Backup(ctx, w.url, backup))
 		w.editTimes(t, "example.com", 1)
-		lost := got(w.svc.Poll(ctx, node, nodeproto.Poll{}))(t).Artefact
+		lost := got(w.svc.Fleet().Delivery.Poll(ctx, node, nodeproto.Poll{}))(t).Artefact
 
 		w.clock.advance(time.Hour)
 		wait.Sleep(ctx, time.Until(w.clock.now())) // the store dates the restore
@@ -73,15 +75,15 @@ func TestLostVersionIsNotTakenForAnExpiredOne(t *testing.T) {
 		w.svc = w.service(t, w.store, nil)
 		w.editTimes(t, "example.com", 14)
 		w.expireAfter(t, 31*day)
-		wantError(t, "version 2", errorOf(w.store.SnapshotByVersion(ctx, 2)), control.ErrNotFound)
+		wantError(t, "version 2", errorOf(w.store.SnapshotByVersion(ctx, 2)), model.ErrNotFound)
 
 		ack := nodeproto.Ack{Version: 2, Generation: 2, Epoch: 1, ContentHash: lost.ContentHash, Boot: strings.Repeat("a", 32)}
-		problems(t, "a claim without proof", w.svc.Ack(ctx, node, ack))
+		problems(t, "a claim without proof", w.svc.Fleet().Delivery.Ack(ctx, node, ack))
 		w.editTimes(t, "example.com", 1)
 		ack.Activation = lost.Activation
-		wantError(t, "the proof", w.svc.Ack(ctx, node, ack), control.ErrNodeAhead)
+		wantError(t, "the proof", w.svc.Fleet().Delivery.Ack(ctx, node, ack), model.ErrNodeAhead)
 		poll := nodeproto.Poll{Have: 2, Generation: 2, Epoch: 1, ContentHash: lost.ContentHash}
-		wantError(t, "a poll", errorOf(w.svc.Poll(ctx, node, poll)), control.ErrNodeAhead)
-		wantError(t, "an apply", errorOf(w.svc.Apply(ctx, w.operator, control.ApplyRequest{Reseal: true})), control.ErrNodeAhead)
+		wantError(t, "a poll", errorOf(w.svc.Fleet().Delivery.Poll(ctx, node, poll)), model.ErrNodeAhead)
+		wantError(t, "an apply", errorOf(w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{Reseal: true})), model.ErrNodeAhead)
 	})
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
@@ -88,7 +88,7 @@ func (s *simulation) requestOf(c *change.Change) *request {
 func (s *simulation) check() (unfinished int) {
 	s.pause()
 	served := s.poll()
-	changes := got(s.plane.Publish().Changes.List(s.t.Context(), s.operator, publish.ChangeQuery{}, control.Page{Limit: control.MaxPage}))(s.t).Items
+	changes := got(s.plane.Publish().Changes.List(s.t.Context(), s.operator, publish.ChangeQuery{}, model.Page{Limit: model.MaxPage}))(s.t).Items
 	slices.Reverse(changes)
 	for _, c := range changes {
 		if s.find(c.ID) == nil {

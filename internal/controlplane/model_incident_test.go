@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
@@ -83,7 +82,7 @@ func (s *simulation) respond(m choice) {
 	if ro := s.openRollout(); ro != nil && m.b%2 == 0 {
 		s.commit(ro.Ref)
 	}
-	r := control.RollbackRequest{Emergency: true}
+	r := publish.RollbackRequest{Emergency: true}
 	if m.b%3 == 2 {
 		r.Scope = only(i.zone)
 	}
@@ -95,7 +94,7 @@ func (s *simulation) respond(m choice) {
 	}
 	dryRun := r
 	dryRun.DryRun = true
-	further, err := s.svc.Rollback(s.t.Context(), s.operator, dryRun)
+	further, err := s.svc.Publish().Rollbacks.Rollback(s.t.Context(), s.operator, dryRun)
 	_, hasBothZones := s.versions[cmp.Or(further.RestoredFrom, further.Version)]
 	if m.b < 6 || err != nil || !hasBothZones { // going further back can need a target
 		return

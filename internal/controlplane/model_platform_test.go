@@ -13,12 +13,14 @@ import (
 	"filippo.io/age"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/authority"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
@@ -35,8 +37,8 @@ var (
 // tenant holds who changes one zone.
 type tenant struct {
 	ref      change.ZoneRef
-	person   control.Principal
-	pipeline control.Principal
+	person   model.Principal
+	pipeline model.Principal
 	key      zonedns.AccessKey
 }
 
@@ -93,13 +95,13 @@ func simulationOf(t *testing.T, w *world) *simulation {
 	return s
 }
 
-func (s *simulation) addTenant(name string, person control.Principal) {
+func (s *simulation) addTenant(name string, person model.Principal) {
 	ctx := s.t.Context()
 	row := s.zone(s.t, person, name)
-	s.apply(s.t, control.ApplyRequest{})
+	s.apply(s.t, publish.ApplyRequest{})
 	scope := &model.TokenScope{Actions: []model.TokenAction{model.TokenEdit, model.TokenPublish}, Zones: []string{name}}
-	token := got(s.svc.CreateToken(ctx, s.operator, control.TokenRequest{Name: "pipeline", User: person.Email, Workspace: person.Workspace, Scope: scope}))(s.t)
-	pipeline := got(s.svc.Authenticate(ctx, token.Secret))(s.t)
+	token := got(s.svc.Access().Tokens.CreateToken(ctx, s.operator, access.TokenRequest{Name: "pipeline", User: person.Email, Workspace: person.Workspace, Scope: scope}))(s.t)
+	pipeline := got(s.svc.Access().Auth.Authenticate(ctx, token.Secret))(s.t)
 	pipeline.InScope = true // the API sets it for the routes that such a token may use
 	admin := s.operator
 	admin.Workspace = person.Workspace
@@ -117,7 +119,7 @@ func (s *simulation) connect() {
 		c.Tables.Queue = &faultyQueue{QueueStore: agingQueue{c.Tables.Queue, &s.aged}, dice: s.dice, calm: &s.calm}
 		c.Now, c.Refresh, c.SecretRecipient = time.Now, modelRefresh, s.recipient
 	})
-	s.plane = (*controlplane.Plane)(s.svc)
+	s.plane = s.svc
 }
 
 func (s *simulation) restart() {
@@ -198,11 +200,11 @@ func (s *simulation) acknowledge() {
 	ctx := s.t.Context()
 	act, _, err := seal.VerifyActivation(s.served.Activation, trust(s.t, s.key))
 	s.ok(err)
-	for _, node := range []control.Principal{s.outside, s.members[0]} {
+	for _, node := range []model.Principal{s.outside, s.members[0]} {
 		ack := s.ackOf(act, s.served.Activation)
 		ack.Build = &nodeproto.Build{Version: "test", Features: []string{feature.ZoneDNS, feature.UpdateLog}}
-		err := s.svc.Ack(ctx, node, ack)
-		if !errors.Is(err, control.ErrNodeAhead) { // as it is after a restore
+		err := s.svc.Fleet().Delivery.Ack(ctx, node, ack)
+		if !errors.Is(err, model.ErrNodeAhead) { // as it is after a restore
 			s.ok(err)
 		}
 	}
@@ -234,11 +236,11 @@ func (s *simulation) confirmTrial() {
 
 // configure gives the cluster its method. The safe path can choose a trial in any case.
 func (s *simulation) configure() {
-	now := got(s.svc.ClusterSettings(s.t.Context(), s.operator))(s.t)
-	e := control.ClusterSettingsEdit{Revision: now.Revision, Soak: new(time.Millisecond)}
+	now := got(s.svc.Rollout().Settings.ClusterSettings(s.t.Context(), s.operator))(s.t)
+	e := rollout.ClusterSettingsEdit{Revision: now.Revision, Soak: new(time.Millisecond)}
 	if s.trials {
-		e.Rollout, e.ConfirmWindow = new(control.RolloutCoordinated), new(time.Hour)
+		e.Rollout, e.ConfirmWindow = new(rollout.RolloutCoordinated), new(time.Hour)
 		e.Policy.Bake = new("1h")
 	}
-	got(s.svc.PutClusterSettings(s.t.Context(), s.operator, e))(s.t)
+	got(s.svc.Rollout().Settings.PutClusterSettings(s.t.Context(), s.operator, e))(s.t)
 }

@@ -11,9 +11,11 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/undo"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/store"
@@ -75,7 +77,7 @@ func (s *simulation) set(m choice) {
 	s.logf("%s sets %s to %q: %v", by.Email, i, value, err)
 }
 
-func (s *simulation) sendSet(by control.Principal, i item, value string) error {
+func (s *simulation) sendSet(by model.Principal, i item, value string) error {
 	s.intent = request{writes: content{i: value}, saves: true}
 	set := publish.ChangeSet{Ops: operation(i, value)}
 	set.IdempotencyKey = fmt.Sprint("set-", s.values)
@@ -130,7 +132,7 @@ func (s *simulation) applyDraft(m choice) {
 	}
 	switch m.c % 3 {
 	case 0:
-		r.Rollout = &control.RolloutRequest{Override: "hotfix"}
+		r.Rollout = &rollout.RolloutRequest{Override: "hotfix"}
 	case 1:
 		r.Safe = true
 	}
@@ -165,17 +167,17 @@ func (s *simulation) automatic(m choice) {
 // rollBack returns all zones, or one, to a recent version.
 func (s *simulation) rollBack(m choice) {
 	versions := slices.Sorted(maps.Keys(s.versions))
-	r := control.RollbackRequest{Version: versions[max(len(versions)-1-m.a%4, 0)], AcceptDisruption: true, Emergency: m.c%2 == 0, Discard: m.c == 11}
+	r := publish.RollbackRequest{Version: versions[max(len(versions)-1-m.a%4, 0)], AcceptDisruption: true, Emergency: m.c%2 == 0, Discard: m.c == 11}
 	if m.b%3 == 2 {
 		r.Scope = only(modelZones[m.b/3%2])
 	}
 	err := s.sendRollback(r)
-	if _, noTarget := errors.AsType[*control.TargetError](err); !noTarget && !errors.Is(err, control.ErrRolloutOpen) {
+	if _, noTarget := errors.AsType[*model.TargetError](err); !noTarget && !errors.Is(err, model.ErrRolloutOpen) {
 		s.must("the rollback", err)
 	}
 }
 
-func (s *simulation) sendRollback(r control.RollbackRequest) error {
+func (s *simulation) sendRollback(r publish.RollbackRequest) error {
 	live := s.liveRow(s.t).Version
 	res, c, err := s.plane.Publish().Rollbacks.Submit(s.t.Context(), s.operator, publish.RollbackOptions{}, r)
 	s.logf("the operator rolls %v back to v%d, emergency %t, discard %t: v%d %v", r.Scope, r.Version, r.Emergency, r.Discard, res.Version, err)
@@ -227,7 +229,7 @@ func (s *simulation) undo(m choice) {
 		}
 		return
 	}
-	_, pruned := errors.AsType[*control.TargetError](err)
+	_, pruned := errors.AsType[*model.TargetError](err)
 	if whole, _ := s.standing(target); whole == 0 || whole < len(target.edits) || !by.Operator || pruned {
 		return
 	}
@@ -273,7 +275,7 @@ func (s *simulation) decide(m choice) {
 		s.ok(s.cohort.Abort(ctx, ro.Ref, barrier.ByClaim(s.token), "refused"))
 	case outcome == 3:
 		s.logf("the operator reverts v%d", ro.Version)
-		got(s.svc.RevertRollout(ctx, s.operator, string(ro.ID), ""))(s.t)
+		got(s.svc.Rollout().Rollouts.RevertRollout(ctx, s.operator, string(ro.ID), ""))(s.t)
 	default:
 		s.logf("the trial of v%d fails", ro.Version)
 		s.ok(s.cohort.Revert(ctx, ro.Ref, barrier.ByClaim(s.token), "failed"))
@@ -287,7 +289,7 @@ func (s *simulation) failBakeOf(name string) {
 	if s.confirmed == "" {
 		return
 	}
-	_, err := s.svc.Evidence().Report(s.t.Context(), s.members[0], string(s.confirmed), control.NodeEvidence{
+	_, err := s.svc.Rollout().Evidence.Report(s.t.Context(), s.members[0], string(s.confirmed), rollout.NodeEvidence{
 		Switched: true, ElapsedMS: 5000,
 		Subjects: []evidence.TrafficSubject{{
 			Zone: name, Host: "www." + name, HTTPChanged: true,
@@ -300,7 +302,7 @@ func (s *simulation) failBakeOf(name string) {
 
 func (s *simulation) prune(m choice) {
 	s.logf("the history is pruned")
-	_, err := s.plane.History().History.Prune(s.t.Context(), s.operator, control.PruneRequest{Keep: 1 + m.a%2})
+	_, err := s.plane.History().History.Prune(s.t.Context(), s.operator, history.PruneRequest{Keep: 1 + m.a%2})
 	s.must("pruning", err)
 }
 
@@ -353,7 +355,7 @@ func (s *simulation) restore(m choice) {
 		s.pause()
 	}
 	adopt := ahead && m.a%2 == 0 && !maps.Equal(served, s.live)
-	res, err := s.svc.Recover(ctx, s.operator, control.RecoverRequest{BumpEpoch: true, Adopt: adopt})
+	res, err := s.svc.Publish().Recovery.Recover(ctx, s.operator, publish.RecoverRequest{BumpEpoch: true, Adopt: adopt})
 	s.logf("the backup is restored, and recovered with adopt %t: v%d", adopt, res.Version)
 	s.must("the recovery", err)
 	if !ahead {
@@ -377,7 +379,7 @@ func (s *simulation) restore(m choice) {
 		return
 	}
 	var r publish.Submission
-	r.AcceptDisruption, r.Rollout = true, &control.RolloutRequest{Mode: control.RolloutDirect, Override: "recovery"}
+	r.AcceptDisruption, r.Rollout = true, &rollout.RolloutRequest{Mode: rollout.RolloutDirect, Override: "recovery"}
 	_, err = s.sendApply(r)
 	s.must("the apply after a recovery", err)
 	s.requests[len(s.requests)-1].recovers = true

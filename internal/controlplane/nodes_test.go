@@ -10,8 +10,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	nodes "github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -21,7 +23,7 @@ import (
 const boot = "0123456789abcdef0123456789abcdef"
 
 // ack acknowledges what was applied.
-func ack(res control.ApplyResult) nodeproto.Ack {
+func ack(res publish.ApplyResult) nodeproto.Ack {
 	return nodeproto.Ack{
 		Version: res.Version, Generation: res.Generation, Epoch: 1, ContentHash: res.ContentHash, Boot: boot,
 		TrustedKeys: []seal.KeyID{"8f2c1ab30d4e57f9"}, Freshness: "fresh",
@@ -34,21 +36,21 @@ func TestPollTable(t *testing.T) {
 	n := w.node(t, "fra1")
 	empty := func(name string, q nodeproto.Poll) {
 		t.Helper()
-		a, err := w.svc.Poll(ctx, n, q)
+		a, err := w.svc.Fleet().Delivery.Poll(ctx, n, q)
 		if err != nil || a.Artefact != nil || a.Version != 0 || a.Generation != 0 {
 			t.Errorf("%s, nothing published: %+v, %v", name, a, err)
 		}
 	}
 	empty("no configuration", nodeproto.Poll{})
 	empty("with a nonce", nodeproto.Poll{Nonce: strings.Repeat("0a", 16)})
-	_, err := w.svc.Poll(ctx, n, nodeproto.Poll{Have: 3})
-	wantError(t, "has a version, nothing published", err, control.ErrNodeAhead)
-	_, err = w.svc.Poll(ctx, n, nodeproto.Poll{Have: 3, Epoch: 1, Generation: 3})
-	wantError(t, "has a generation, nothing published", err, control.ErrNodeAhead)
+	_, err := w.svc.Fleet().Delivery.Poll(ctx, n, nodeproto.Poll{Have: 3})
+	wantError(t, "has a version, nothing published", err, model.ErrNodeAhead)
+	_, err = w.svc.Fleet().Delivery.Poll(ctx, n, nodeproto.Poll{Have: 3, Epoch: 1, Generation: 3})
+	wantError(t, "has a generation, nothing published", err, model.ErrNodeAhead)
 
 	w.published(t)
 	w.record(t, w.editor, "example.com", "@", "TXT", `"x"`)
-	w.apply(t, control.ApplyRequest{})
+	w.apply(t, publish.ApplyRequest{})
 	const live = 2
 	rows := []struct {
 		name     string
@@ -64,20 +66,20 @@ func TestPollTable(t *testing.T) {
 		{"older generation", nodeproto.Poll{Have: 1, Epoch: 1, Generation: 1}, true, nil},
 		{"older generation, newer version", nodeproto.Poll{Have: 7, Epoch: 1, Generation: 1}, true, nil},
 		{"kept the mark, lost the artefact", nodeproto.Poll{Have: 0, Epoch: 1, Generation: 2}, true, nil},
-		{"ahead by generation", nodeproto.Poll{Have: 2, Epoch: 1, Generation: 3}, false, control.ErrNodeAhead},
-		{"ahead by epoch", nodeproto.Poll{Have: 1, Epoch: 2, Generation: 1}, false, control.ErrNodeAhead},
+		{"ahead by generation", nodeproto.Poll{Have: 2, Epoch: 1, Generation: 3}, false, model.ErrNodeAhead},
+		{"ahead by epoch", nodeproto.Poll{Have: 1, Epoch: 2, Generation: 1}, false, model.ErrNodeAhead},
 	}
 	for _, r := range rows {
-		a, err := w.svc.Poll(ctx, n, r.q)
+		a, err := w.svc.Fleet().Delivery.Poll(ctx, n, r.q)
 		if !errors.Is(err, r.err) || (a.Artefact != nil) != r.artefact || a.Version != live || a.Generation != live {
 			t.Errorf("%s: %+v, %v", r.name, a, err)
 		}
 	}
 	for range 3 { // the same complaint is audited once
-		_, err = w.svc.Poll(ctx, n, nodeproto.Poll{Have: 2, Epoch: 2, Generation: 1})
-		wantError(t, "again", err, control.ErrNodeAhead)
+		_, err = w.svc.Fleet().Delivery.Poll(ctx, n, nodeproto.Poll{Have: 2, Epoch: 2, Generation: 1})
+		wantError(t, "again", err, model.ErrNodeAhead)
 	}
-	if err := w.svc.Ack(ctx, n, nodeproto.Ack{Boot: boot}); err != nil { // writes what waits
+	if err := w.svc.Fleet().Delivery.Ack(ctx, n, nodeproto.Ack{Boot: boot}); err != nil { // writes what waits
 		t.Fatal(err)
 	}
 	seen := map[string]int{}
@@ -88,7 +90,7 @@ func TestPollTable(t *testing.T) {
 		t.Errorf("audited: %v", seen)
 	}
 
-	a, err := w.svc.Poll(ctx, n, nodeproto.Poll{})
+	a, err := w.svc.Fleet().Delivery.Poll(ctx, n, nodeproto.Poll{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -117,7 +119,7 @@ func TestPollRefusesMalformedQuestions(t *testing.T) {
 		{"too many keys", nodeproto.Poll{TrustedKeys: make([]seal.KeyID, 65)}},
 	}
 	for _, r := range rows {
-		_, err := w.svc.Poll(t.Context(), n, r.q)
+		_, err := w.svc.Fleet().Delivery.Poll(t.Context(), n, r.q)
 		problems(t, r.name, err)
 	}
 }
@@ -127,7 +129,7 @@ func TestFreshness(t *testing.T) {
 	n := w.node(t, "fra1")
 	w.published(t)
 	nonce := strings.Repeat("0a", 16)
-	a, err := w.svc.Poll(t.Context(), n, nodeproto.Poll{Have: 1, Epoch: 1, Generation: 1, Nonce: nonce})
+	a, err := w.svc.Fleet().Delivery.Poll(t.Context(), n, nodeproto.Poll{Have: 1, Epoch: 1, Generation: 1, Nonce: nonce})
 	if err != nil || a.Artefact != nil {
 		t.Fatalf("poll: %+v, %v", a, err)
 	}
@@ -142,7 +144,7 @@ func TestFreshness(t *testing.T) {
 }
 
 // waiting returns when n polls wait.
-func waiting(t testing.TB, svc *control.Service, n int64) {
+func waiting(t testing.TB, svc *controlplane.Plane, n int64) {
 	t.Helper()
 	testwait.Until(t, fmt.Sprintf("%d long polls", n), func() bool { return svc.Stats().LongPolls == n })
 }
@@ -154,10 +156,10 @@ func TestLongPollIsAnsweredAtOnceByAnApply(t *testing.T) {
 		other := w.service(t, w.open(t), nil)
 		run(t, other)
 		type result struct {
-			a   control.PollAnswer
+			a   nodes.PollAnswer
 			err error
 		}
-		services := map[string]*control.Service{"the process that applies": w.svc, "another process": other}
+		services := map[string]*controlplane.Plane{"the process that applies": w.svc, "another process": other}
 		results := map[string]chan result{}
 		const waiters = 50
 		for name, svc := range services {
@@ -165,7 +167,7 @@ func TestLongPollIsAnsweredAtOnceByAnApply(t *testing.T) {
 			n := w.node(t, name)
 			for range waiters {
 				go func() {
-					a, err := svc.Poll(context.Background(), n, nodeproto.Poll{Have: 1, Epoch: 1, Generation: 1, Wait: nodeproto.MaxWait})
+					a, err := svc.Fleet().Delivery.Poll(context.Background(), n, nodeproto.Poll{Have: 1, Epoch: 1, Generation: 1, Wait: nodeproto.MaxWait})
 					results[name] <- result{a, err}
 				}()
 			}
@@ -173,7 +175,7 @@ func TestLongPollIsAnsweredAtOnceByAnApply(t *testing.T) {
 		}
 		w.record(t, w.editor, "example.com", "@", "TXT", `"x"`)
 		began := time.Now()
-		w.apply(t, control.ApplyRequest{})
+		w.apply(t, publish.ApplyRequest{})
 		for name, ch := range results {
 			for range waiters {
 				if r := <-ch; r.err != nil || r.a.Artefact == nil || r.a.Version != 2 {
@@ -194,10 +196,10 @@ func TestLongPollEnds(t *testing.T) {
 		w.published(t)
 		n := w.node(t, "fra1")
 		current := nodeproto.Poll{Have: 1, Epoch: 1, Generation: 1, Wait: nodeproto.MaxWait}
-		poll := func(ctx context.Context, svc *control.Service, q nodeproto.Poll) chan error {
+		poll := func(ctx context.Context, svc *controlplane.Plane, q nodeproto.Poll) chan error {
 			done := make(chan error, 1)
 			go func() {
-				a, err := svc.Poll(ctx, n, q)
+				a, err := svc.Fleet().Delivery.Poll(ctx, n, q)
 				if err == nil && (a.Artefact != nil || a.Version != 1) {
 					err = fmt.Errorf("answered %+v", a)
 				}
@@ -241,21 +243,21 @@ func TestAckAndNodes(t *testing.T) {
 		n.From = "198.51.100.4"
 		w.published(t)
 		w.record(t, w.editor, "example.com", "@", "TXT", `"x"`)
-		second := w.apply(t, control.ApplyRequest{})
+		second := w.apply(t, publish.ApplyRequest{})
 
 		first := second
-		l, err := w.svc.History(ctx, w.operator, control.Page{})
+		l, err := w.svc.History().History.List(ctx, w.operator, model.Page{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		first.Version, first.Generation, first.ContentHash = 1, 1, l.Items[1].ContentHash
-		if err := w.svc.Ack(ctx, n, ack(first)); err != nil {
+		if err := w.svc.Fleet().Delivery.Ack(ctx, n, ack(first)); err != nil {
 			t.Fatal(err)
 		}
-		node := func() control.NodeStatus {
+		node := func() nodes.NodeStatus {
 			t.Helper()
 			// Another process, so that what it says is what is durable.
-			nodes, err := w.service(t, w.store, nil).ListNodes(ctx, w.operator)
+			nodes, err := w.service(t, w.store, nil).Fleet().Nodes.ListNodes(ctx, w.operator)
 			if err != nil || len(nodes) != 2 {
 				t.Fatalf("nodes: %+v, %v", nodes, err)
 			}
@@ -269,7 +271,7 @@ func TestAckAndNodes(t *testing.T) {
 			st.Freshness != "fresh" || len(st.TrustedKeys) != 1 || !st.LastSeen.Equal(w.clock.now()) || st.LastError != nil {
 			t.Errorf("one behind: %+v", st)
 		}
-		if err := w.svc.Ack(ctx, silent, nodeproto.Ack{Boot: boot, TrustedKeys: ack(first).TrustedKeys}); err != nil {
+		if err := w.svc.Fleet().Delivery.Ack(ctx, silent, nodeproto.Ack{Boot: boot, TrustedKeys: ack(first).TrustedKeys}); err != nil {
 			t.Fatal(err)
 		}
 		node() // nor does that one say that it serves anything
@@ -277,7 +279,7 @@ func TestAckAndNodes(t *testing.T) {
 		failed := ack(first)
 		failed.Error = &nodeproto.AckError{Code: "signature_invalid", Message: "no\x1b[2J", Version: 2}
 		for range 3 {
-			if err := w.svc.Ack(ctx, n, failed); err != nil {
+			if err := w.svc.Fleet().Delivery.Ack(ctx, n, failed); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -292,7 +294,7 @@ func TestAckAndNodes(t *testing.T) {
 			t.Errorf("%d rejections counted", got)
 		}
 
-		if err := w.svc.Ack(ctx, n, ack(second)); err != nil {
+		if err := w.svc.Fleet().Delivery.Ack(ctx, n, ack(second)); err != nil {
 			t.Fatal(err)
 		}
 		if st = node(); *st.VersionsBehind != 0 || *st.GenerationsBehind != 0 || st.LastError != nil || st.Acked.Version != 2 {
@@ -304,10 +306,10 @@ func TestAckAndNodes(t *testing.T) {
 			edit func(a *nodeproto.Ack)
 			want error // nil: problems
 		}{
-			{"generation never issued", func(a *nodeproto.Ack) { a.Generation = 3 }, control.ErrNodeAhead},
-			{"generation 2^63", func(a *nodeproto.Ack) { a.Generation = 1 << 63 }, control.ErrNodeAhead},
-			{"epoch never begun", func(a *nodeproto.Ack) { a.Epoch = 2 }, control.ErrNodeAhead},
-			{"version never issued", func(a *nodeproto.Ack) { a.Version, a.Generation = 9, 1 }, control.ErrNodeAhead},
+			{"generation never issued", func(a *nodeproto.Ack) { a.Generation = 3 }, model.ErrNodeAhead},
+			{"generation 2^63", func(a *nodeproto.Ack) { a.Generation = 1 << 63 }, model.ErrNodeAhead},
+			{"epoch never begun", func(a *nodeproto.Ack) { a.Epoch = 2 }, model.ErrNodeAhead},
+			{"version never issued", func(a *nodeproto.Ack) { a.Version, a.Generation = 9, 1 }, model.ErrNodeAhead},
 			{"other content", func(a *nodeproto.Ack) { a.ContentHash = strings.Repeat("0", 64) }, nil},
 			{"an older generation, this one's content", func(a *nodeproto.Ack) { a.Version, a.Generation = 1, 1 }, nil},
 			{"an older generation, this one's version", func(a *nodeproto.Ack) { a.Generation, a.ContentHash = 1, first.ContentHash }, nil},
@@ -325,7 +327,7 @@ func TestAckAndNodes(t *testing.T) {
 		for _, r := range rows {
 			a := ack(second)
 			r.edit(&a)
-			err := w.svc.Ack(ctx, n, a)
+			err := w.svc.Fleet().Delivery.Ack(ctx, n, a)
 			if r.want != nil {
 				wantError(t, r.name, err, r.want)
 			} else {
@@ -345,11 +347,11 @@ func TestAckAcrossEpochs(t *testing.T) {
 		n := w.node(t, "fra1")
 		w.versions(t, 2)
 		live := w.liveRow(t)
-		if _, err := w.svc.Recover(ctx, w.operator, control.RecoverRequest{BumpEpoch: true}); err != nil {
+		if _, err := w.svc.Publish().Recovery.Recover(ctx, w.operator, publish.RecoverRequest{BumpEpoch: true}); err != nil {
 			t.Fatal(err)
 		}
 		says := func(epoch, generation, version uint64, hash string) error {
-			return w.svc.Ack(ctx, n, nodeproto.Ack{
+			return w.svc.Fleet().Delivery.Ack(ctx, n, nodeproto.Ack{
 				Version: version, Generation: generation, Epoch: epoch, ContentHash: hash, Boot: boot, TrustedKeys: []seal.KeyID{w.key.ID()},
 			})
 		}
@@ -382,7 +384,7 @@ type slowRecords struct {
 	sizes []int
 }
 
-func (s *slowRecords) RecordNodes(ctx context.Context, seen []control.NodeReport, a []control.AuditEntry) error {
+func (s *slowRecords) RecordNodes(ctx context.Context, seen []model.NodeReport, a []model.AuditEntry) error {
 	<-s.begin
 	s.mu.Lock()
 	s.sizes = append(s.sizes, len(seen))
@@ -395,13 +397,13 @@ func TestAcksShareWrites(t *testing.T) {
 		slow := &slowRecords{DB: w.store, begin: make(chan struct{})}
 		svc := w.service(t, slow, nil)
 		const nodes = 40
-		principals := make([]control.Principal, nodes)
+		principals := make([]model.Principal, nodes)
 		for i := range principals {
 			principals[i] = w.node(t, fmt.Sprintf("n%02d", i))
 		}
 		done := make(chan error, nodes)
 		for _, n := range principals {
-			go func() { done <- svc.Ack(t.Context(), n, nodeproto.Ack{Boot: boot}) }()
+			go func() { done <- svc.Fleet().Delivery.Ack(t.Context(), n, nodeproto.Ack{Boot: boot}) }()
 		}
 		synctest.Wait()
 		if got := svc.Stats().Acks; got != nodes {
@@ -431,7 +433,7 @@ type failingRecords struct {
 	failures   int
 }
 
-func (f *failingRecords) RecordNodes(ctx context.Context, seen []control.NodeReport, a []control.AuditEntry) error {
+func (f *failingRecords) RecordNodes(ctx context.Context, seen []model.NodeReport, a []model.AuditEntry) error {
 	if f.failures == 0 {
 		return f.DB.RecordNodes(ctx, seen, a)
 	}
@@ -452,8 +454,8 @@ func TestAckIsNotLostWhenAWriteFails(t *testing.T) {
 			n := w.node(t, "fra1")
 			svc := w.service(t, &failingRecords{DB: w.store, takesPlace: takesPlace, failures: 1}, nil)
 			a := nodeproto.Ack{Boot: boot, Error: &nodeproto.AckError{Code: "disk_failed", Version: 1}}
-			wantError(t, "ack", svc.Ack(t.Context(), n, a), errLost)
-			nodes, err := svc.ListNodes(t.Context(), w.operator) // writes what waits
+			wantError(t, "ack", svc.Fleet().Delivery.Ack(t.Context(), n, a), errLost)
+			nodes, err := svc.Fleet().Nodes.ListNodes(t.Context(), w.operator) // writes what waits
 			if err != nil || nodes[0].LastError == nil || nodes[0].LastError.Code != "disk_failed" {
 				t.Errorf("nodes: %+v, %v", nodes, err)
 			}
@@ -467,11 +469,11 @@ func TestRunWritesAtItsEnd(t *testing.T) {
 		svc := w.service(t, w.store, func(c *controlplane.Config) { c.Refresh = time.Hour })
 		stop := run(t, svc)
 		w.clock.advance(time.Minute)
-		if _, err := svc.Poll(t.Context(), n, nodeproto.Poll{}); err != nil {
+		if _, err := svc.Fleet().Delivery.Poll(t.Context(), n, nodeproto.Poll{}); err != nil {
 			t.Fatal(err)
 		}
 		stop()
-		nodes, err := w.svc.ListNodes(t.Context(), w.operator)
+		nodes, err := w.svc.Fleet().Nodes.ListNodes(t.Context(), w.operator)
 		if err != nil || !nodes[0].LastSeen.Equal(w.clock.now()) {
 			t.Errorf("nodes: %+v, %v", nodes, err)
 		}
@@ -481,26 +483,26 @@ func TestRunWritesAtItsEnd(t *testing.T) {
 func TestDeletedNode(t *testing.T) {
 	w := newWorld(t)
 	ctx := t.Context()
-	made, err := w.svc.CreateNode(ctx, w.operator, "fra1")
+	made, err := w.svc.Fleet().Nodes.CreateNode(ctx, w.operator, "fra1")
 	if err != nil {
 		t.Fatal(err)
 	}
-	n, err := w.svc.Authenticate(ctx, made.Secret)
+	n, err := w.svc.Access().Auth.Authenticate(ctx, made.Secret)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = w.svc.CreateNode(ctx, w.operator, "fra1")
-	wantError(t, "the same name", err, control.ErrExists)
-	if _, err := w.svc.Poll(ctx, n, nodeproto.Poll{}); err != nil {
+	_, err = w.svc.Fleet().Nodes.CreateNode(ctx, w.operator, "fra1")
+	wantError(t, "the same name", err, model.ErrExists)
+	if _, err := w.svc.Fleet().Delivery.Poll(ctx, n, nodeproto.Poll{}); err != nil {
 		t.Fatal(err)
 	}
-	if err := w.svc.DeleteNode(ctx, w.operator, "fra1"); err != nil {
+	if err := w.svc.Fleet().Nodes.DeleteNode(ctx, w.operator, "fra1"); err != nil {
 		t.Fatal(err)
 	}
-	_, err = w.svc.Authenticate(ctx, made.Secret)
-	wantError(t, "its token", err, control.ErrUnauthenticated)
-	wantError(t, "again", w.svc.DeleteNode(ctx, w.operator, "fra1"), control.ErrNotFound)
-	if nodes, err := w.svc.ListNodes(ctx, w.operator); err != nil || len(nodes) != 0 {
+	_, err = w.svc.Access().Auth.Authenticate(ctx, made.Secret)
+	wantError(t, "its token", err, model.ErrUnauthenticated)
+	wantError(t, "again", w.svc.Fleet().Nodes.DeleteNode(ctx, w.operator, "fra1"), model.ErrNotFound)
+	if nodes, err := w.svc.Fleet().Nodes.ListNodes(ctx, w.operator); err != nil || len(nodes) != 0 {
 		t.Errorf("nodes: %+v, %v", nodes, err)
 	}
 }
@@ -508,7 +510,7 @@ func TestDeletedNode(t *testing.T) {
 func BenchmarkPollCurrent(b *testing.B) {
 	w := newWorld(b)
 	w.published(b)
-	n, err := w.svc.CreateNode(context.Background(), w.operator, "fra1")
+	n, err := w.svc.Fleet().Nodes.CreateNode(context.Background(), w.operator, "fra1")
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -516,11 +518,11 @@ func BenchmarkPollCurrent(b *testing.B) {
 	b.ReportAllocs()
 	b.RunParallel(func(pb *testing.PB) {
 		for pb.Next() {
-			p, err := w.svc.Authenticate(context.Background(), n.Secret)
+			p, err := w.svc.Access().Auth.Authenticate(context.Background(), n.Secret)
 			if err != nil {
 				b.Fatal(err)
 			}
-			if a, err := w.svc.Poll(context.Background(), p, q); err != nil || a.Artefact != nil {
+			if a, err := w.svc.Fleet().Delivery.Poll(context.Background(), p, q); err != nil || a.Artefact != nil {
 				b.Fatal(a, err)
 			}
 		}

@@ -5,7 +5,8 @@ import (
 	"io"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/store"
 )
 
@@ -15,11 +16,11 @@ type failingLookups struct {
 	refreshed chan struct{}
 }
 
-func (failingLookups) TokenByHash(context.Context, [32]byte) (control.Token, control.Principal, error) {
-	return control.Token{}, control.Principal{}, io.ErrUnexpectedEOF
+func (failingLookups) TokenByHash(context.Context, [32]byte) (model.Token, model.Principal, error) {
+	return model.Token{}, model.Principal{}, io.ErrUnexpectedEOF
 }
 
-func (s failingLookups) Revisions(ctx context.Context) (control.Revisions, error) {
+func (s failingLookups) Revisions(ctx context.Context) (model.Revisions, error) {
 	select {
 	case s.refreshed <- struct{}{}:
 	default:
@@ -30,8 +31,8 @@ func (s failingLookups) Revisions(ctx context.Context) (control.Revisions, error
 func TestNodesAuthenticateDuringOutage(t *testing.T) {
 	databases(t, func(t *testing.T, w *world) {
 		secrets := map[string]string{}
-		add := func(svc *control.Service, name string) {
-			n, err := svc.CreateNode(t.Context(), w.operator, name)
+		add := func(svc *controlplane.Plane, name string) {
+			n, err := svc.Fleet().Nodes.CreateNode(t.Context(), w.operator, name)
 			wantError(t, "create", err, nil)
 			secrets[name] = n.Secret
 		}
@@ -45,9 +46,9 @@ func TestNodesAuthenticateDuringOutage(t *testing.T) {
 		}
 		stop()
 		add(svc, "local")
-		wantError(t, "delete", svc.DeleteNode(t.Context(), w.operator, "deleted"), nil)
+		wantError(t, "delete", svc.Fleet().Nodes.DeleteNode(t.Context(), w.operator, "deleted"), nil)
 		for name, want := range map[string]error{"remote": nil, "local": nil, "deleted": io.ErrUnexpectedEOF} {
-			_, err := svc.Authenticate(t.Context(), secrets[name])
+			_, err := svc.Access().Auth.Authenticate(t.Context(), secrets[name])
 			wantError(t, name, err, want)
 		}
 	})

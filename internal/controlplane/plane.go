@@ -225,8 +225,7 @@ type Config struct {
 	Memory       *memory.Budget   // for publications; defaults to that of the process
 }
 
-// Plane is one control plane process. Its fields must stay unexported, because control.Service has
-// the same underlying type.
+// Plane is one control plane process.
 type Plane struct {
 	access    access.Services
 	live      live.Services

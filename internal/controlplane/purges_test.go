@@ -11,8 +11,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	nodes "github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -21,9 +23,9 @@ import (
 // names are compared as what they are.
 var names = cmp.AllowUnexported(zone.Name{})
 
-func (w *world) purge(t testing.TB, kind zone.PurgeKind, values ...string) control.PurgeStatus {
+func (w *world) purge(t testing.TB, kind zone.PurgeKind, values ...string) nodes.PurgeStatus {
 	t.Helper()
-	st, err := w.svc.Purge(context.Background(), w.editor, "example.com", zone.Purge{Kind: kind, Values: values})
+	st, err := w.svc.Fleet().Purges.Purge(context.Background(), w.editor, "example.com", zone.Purge{Kind: kind, Values: values})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,9 +33,9 @@ func (w *world) purge(t testing.TB, kind zone.PurgeKind, values ...string) contr
 }
 
 // statement asks svc as a node that has done the purges up to after, and verifies the answer.
-func (w *world) statement(t testing.TB, svc *control.Service, node control.Principal, after *seal.PurgeMark) seal.PurgeStatement {
+func (w *world) statement(t testing.TB, svc *controlplane.Plane, node model.Principal, after *seal.PurgeMark) seal.PurgeStatement {
 	t.Helper()
-	s, err := svc.Purges(context.Background(), node, after)
+	s, err := svc.Fleet().PurgeLog.Statement(context.Background(), node, after)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,15 +60,15 @@ func TestPurge(t *testing.T) {
 			t.Errorf("by %s: %s", st.By, diff)
 		}
 		second := w.purge(t, zone.PurgeAll)
-		got, err := w.svc.PurgeByID(ctx, w.viewer, string(z.ID), st.ID)
+		got, err := w.svc.Fleet().Purges.PurgeByID(ctx, w.viewer, string(z.ID), st.ID)
 		if diff := cmp.Diff(st, got, names); diff != "" || err != nil {
 			t.Errorf("by id: %v %s", err, diff)
 		}
-		l, err := w.svc.ListPurges(ctx, w.viewer, "example.com", control.Page{Limit: 1})
-		if err != nil || len(l.Items) != 1 || l.Items[0].ID != second.ID || l.Next != second.ID {
+		l, err := w.svc.Fleet().Purges.ListPurges(ctx, w.viewer, "example.com", model.Page{Limit: 1})
+		if err != nil || len(l.Items) != 1 || l.Items[0].ID != second.ID || l.Next == "" {
 			t.Errorf("first page: %+v, %v", l, err)
 		}
-		l, err = w.svc.ListPurges(ctx, w.viewer, "example.com", control.Page{Limit: 1, After: l.Next})
+		l, err = w.svc.Fleet().Purges.ListPurges(ctx, w.viewer, "example.com", model.Page{Limit: 1, After: l.Next})
 		if err != nil || len(l.Items) != 1 || l.Items[0].ID != st.ID {
 			t.Errorf("second page: %+v, %v", l, err)
 		}
@@ -80,37 +82,37 @@ func TestPurge(t *testing.T) {
 		all := zone.Purge{Kind: zone.PurgeAll}
 		for _, row := range []struct {
 			name string
-			p    control.Principal
+			p    model.Principal
 			ref  string
 			want error
 		}{
-			{"a viewer", w.viewer, "example.com", control.ErrForbidden},
-			{"another workspace", w.stranger, "example.com", control.ErrNotFound},
-			{"another workspace, by id", w.stranger, string(z.ID), control.ErrNotFound},
-			{"a node", node, "example.com", control.ErrNoRoute},
-			{"nobody", control.Principal{}, "example.com", control.ErrNoRoute},
-			{"no such zone", w.editor, "example.org", control.ErrNotFound},
+			{"a viewer", w.viewer, "example.com", model.ErrForbidden},
+			{"another workspace", w.stranger, "example.com", model.ErrNotFound},
+			{"another workspace, by id", w.stranger, string(z.ID), model.ErrNotFound},
+			{"a node", node, "example.com", model.ErrNoRoute},
+			{"nobody", model.Principal{}, "example.com", model.ErrNoRoute},
+			{"no such zone", w.editor, "example.org", model.ErrNotFound},
 		} {
-			_, err := w.svc.Purge(ctx, row.p, row.ref, all)
+			_, err := w.svc.Fleet().Purges.Purge(ctx, row.p, row.ref, all)
 			wantError(t, row.name, err, row.want)
 		}
-		for name, p := range map[string]control.Principal{"another workspace": w.stranger, "a node": node} {
-			_, err := w.svc.PurgeByID(ctx, p, string(z.ID), st.ID)
-			wantError(t, name+" asks for one", err, control.ErrNotFound)
-			_, err = w.svc.ListPurges(ctx, p, "example.com", control.Page{})
-			wantError(t, name+" lists", err, control.ErrNotFound)
+		for name, p := range map[string]model.Principal{"another workspace": w.stranger, "a node": node} {
+			_, err := w.svc.Fleet().Purges.PurgeByID(ctx, p, string(z.ID), st.ID)
+			wantError(t, name+" asks for one", err, model.ErrNotFound)
+			_, err = w.svc.Fleet().Purges.ListPurges(ctx, p, "example.com", model.Page{})
+			wantError(t, name+" lists", err, model.ErrNotFound)
 		}
 		w.zone(t, w.editor, "example.net")
-		_, err = w.svc.PurgeByID(ctx, w.editor, "example.net", st.ID)
-		wantError(t, "of another zone", err, control.ErrNotFound)
+		_, err = w.svc.Fleet().Purges.PurgeByID(ctx, w.editor, "example.net", st.ID)
+		wantError(t, "of another zone", err, model.ErrNotFound)
 
-		_, err = w.svc.Purge(ctx, w.editor, "example.com", zone.Purge{Kind: zone.PurgeURL, Values: []string{"/a", "https://example.org/"}})
+		_, err = w.svc.Fleet().Purges.Purge(ctx, w.editor, "example.com", zone.Purge{Kind: zone.PurgeURL, Values: []string{"/a", "https://example.org/"}})
 		if ps := problems(t, "bad values", err); len(ps) != 2 || ps[0].Zone != "example.com" || !strings.HasPrefix(ps[1].Message, "value 2") {
 			t.Errorf("problems: %+v", ps)
 		}
-		_, err = w.svc.Purges(ctx, w.operator, nil)
-		wantError(t, "a user asks as a node", err, control.ErrNoRoute)
-		_, err = w.svc.Purges(ctx, node, &seal.PurgeMark{Sequence: 1, ID: "x"})
+		_, err = w.svc.Fleet().PurgeLog.Statement(ctx, w.operator, nil)
+		wantError(t, "a user asks as a node", err, model.ErrNoRoute)
+		_, err = w.svc.Fleet().PurgeLog.Statement(ctx, node, &seal.PurgeMark{Sequence: 1, ID: "x"})
 		problems(t, "a place that is none", err)
 		if b, err := w.store.PurgesAfter(ctx, seal.PurgeMark{}, 10, 1<<20); err != nil || len(b.Rows) != 2 {
 			t.Errorf("the log has %+v, %v", b, err)
@@ -124,70 +126,70 @@ func TestPurgeOfWhatIsLive(t *testing.T) {
 		ctx := t.Context()
 		all := zone.Purge{Kind: zone.PurgeAll}
 		old := w.zone(t, w.editor, "example.com")
-		w.apply(t, control.ApplyRequest{Message: "one", AcceptDisruption: true})
+		w.apply(t, publish.ApplyRequest{Message: "one", AcceptDisruption: true})
 		must := func(err error) {
 			t.Helper()
 			if err != nil {
 				t.Fatal(err)
 			}
 		}
-		must(w.svc.DeleteZone(ctx, w.editor, "example.com"))
+		must(w.svc.Edit().Zones.DeleteZone(ctx, w.editor, "example.com"))
 		for _, ref := range []string{"example.com", "EXAMPLE.com.", string(old.ID)} {
-			st, err := w.svc.Purge(ctx, w.editor, ref, all)
+			st, err := w.svc.Fleet().Purges.Purge(ctx, w.editor, ref, all)
 			if err != nil || st.Zone != old.Name {
 				t.Errorf("deleted and live, by %s: %+v, %v", ref, st, err)
 			}
-			got, err := w.svc.PurgeByID(ctx, w.viewer, ref, st.ID)
+			got, err := w.svc.Fleet().Purges.PurgeByID(ctx, w.viewer, ref, st.ID)
 			if err != nil || got.ID != st.ID {
 				t.Errorf("read by %s: %+v, %v", ref, got, err)
 			}
 		}
-		for name, p := range map[string]control.Principal{"by another workspace": w.stranger, "by a viewer": w.viewer} {
-			want := control.ErrNotFound
+		for name, p := range map[string]model.Principal{"by another workspace": w.stranger, "by a viewer": w.viewer} {
+			want := model.ErrNotFound
 			if p == w.viewer {
-				want = control.ErrForbidden
+				want = model.ErrForbidden
 			}
-			_, err := w.svc.Purge(ctx, p, "example.com", all)
+			_, err := w.svc.Fleet().Purges.Purge(ctx, p, "example.com", all)
 			wantError(t, "deleted and live, "+name, err, want)
 		}
-		_, err := w.svc.Purge(ctx, w.editor, "example.org", all)
-		wantError(t, "never live", err, control.ErrNotFound)
+		_, err := w.svc.Fleet().Purges.Purge(ctx, w.editor, "example.org", all)
+		wantError(t, "never live", err, model.ErrNotFound)
 
 		again := w.zone(t, w.editor, "example.com")
-		st, err := w.svc.Purge(ctx, w.editor, "example.com", all)
+		st, err := w.svc.Fleet().Purges.Purge(ctx, w.editor, "example.com", all)
 		if err != nil || st.Zone != old.Name || again.ID == old.ID {
 			t.Errorf("made again: %+v, %v", st, err)
 		}
-		if l, err := w.svc.ListPurges(ctx, w.viewer, "example.com", control.Page{}); err != nil || len(l.Items) != 4 {
+		if l, err := w.svc.Fleet().Purges.ListPurges(ctx, w.viewer, "example.com", model.Page{}); err != nil || len(l.Items) != 4 {
 			t.Errorf("listed: %+v, %v", l, err)
 		}
 		// What another workspace deleted is not this one's.
 		w.zone(t, w.stranger, "example.net")
-		w.apply(t, control.ApplyRequest{Message: "two", AcceptDisruption: true})
-		must(w.svc.DeleteZone(ctx, w.stranger, "example.net"))
-		_, err = w.svc.Purge(ctx, w.editor, "example.net", all)
-		wantError(t, "another workspace's", err, control.ErrNotFound)
-		_, err = w.svc.Purge(ctx, w.stranger, "example.net", all)
+		w.apply(t, publish.ApplyRequest{Message: "two", AcceptDisruption: true})
+		must(w.svc.Edit().Zones.DeleteZone(ctx, w.stranger, "example.net"))
+		_, err = w.svc.Fleet().Purges.Purge(ctx, w.editor, "example.net", all)
+		wantError(t, "another workspace's", err, model.ErrNotFound)
+		_, err = w.svc.Fleet().Purges.Purge(ctx, w.stranger, "example.net", all)
 		must(err)
 		// Once it is live no more there is nothing to purge.
-		w.apply(t, control.ApplyRequest{Message: "three", AcceptDisruption: true})
-		_, err = w.svc.Purge(ctx, w.stranger, "example.net", all)
-		wantError(t, "live no more", err, control.ErrNotFound)
+		w.apply(t, publish.ApplyRequest{Message: "three", AcceptDisruption: true})
+		_, err = w.svc.Fleet().Purges.Purge(ctx, w.stranger, "example.net", all)
+		wantError(t, "live no more", err, model.ErrNotFound)
 	})
 }
 
 func TestPurgeRate(t *testing.T) {
 	w := newWorld(t)
 	w.zone(t, w.editor, "example.com")
-	for range control.MaxZonePurges {
+	for range nodes.MaxZonePurges {
 		w.purge(t, zone.PurgeAll)
 	}
-	var rate *control.PurgeRateError
-	_, err := w.svc.Purge(t.Context(), w.editor, "example.com", zone.Purge{Kind: zone.PurgeAll})
-	if !errors.As(err, &rate) || rate.Of != "zone" || rate.Most != control.MaxZonePurges {
+	var rate *model.PurgeRateError
+	_, err := w.svc.Fleet().Purges.Purge(t.Context(), w.editor, "example.com", zone.Purge{Kind: zone.PurgeAll})
+	if !errors.As(err, &rate) || rate.Of != "zone" || rate.Most != nodes.MaxZonePurges {
 		t.Errorf("one too many: %v", err)
 	}
-	w.clock.advance(control.PurgeWindow)
+	w.clock.advance(nodes.PurgeWindow)
 	w.purge(t, zone.PurgeAll)
 }
 
@@ -211,7 +213,7 @@ func TestPurgeStatements(t *testing.T) {
 		one, two := w.purge(t, zone.PurgeTag, "a"), w.purge(t, zone.PurgePrefix, "example.com/img/")
 		// The process that took them dies before any node has heard of it; another one has never seen them.
 		other := w.service(t, w.open(t), nil)
-		for name, svc := range map[string]*control.Service{"the same process": w.svc, "another": other} {
+		for name, svc := range map[string]*controlplane.Plane{"the same process": w.svc, "another": other} {
 			st := w.statement(t, svc, node, &at)
 			if diff := cmp.Diff([]zone.Purge{one.Purge, two.Purge}, st.Purges, names); diff != "" || st.To != two.Mark() || st.More || st.Floor {
 				t.Errorf("%s: %+v %s", name, st, diff)
@@ -269,9 +271,9 @@ func TestPurgeWakesPolls(t *testing.T) {
 		run(t, w.svc)
 		other := w.service(t, w.open(t), nil)
 		run(t, other)
-		poll := func(svc *control.Service, purged string, wait time.Duration) control.PollAnswer {
+		poll := func(svc *controlplane.Plane, purged string, wait time.Duration) nodes.PollAnswer {
 			t.Helper()
-			a, err := svc.Poll(context.Background(), node, nodeproto.Poll{Have: 1, Epoch: 1, Generation: 1, Purged: purged, Wait: wait})
+			a, err := svc.Fleet().Delivery.Poll(context.Background(), node, nodeproto.Poll{Have: 1, Epoch: 1, Generation: 1, Purged: purged, Wait: wait})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -285,10 +287,10 @@ func TestPurgeWakesPolls(t *testing.T) {
 			t.Errorf("the end of an empty log is %q", a.Purges)
 		}
 		at := "0"
-		for _, svc := range []*control.Service{w.svc, other} {
+		for _, svc := range []*controlplane.Plane{w.svc, other} {
 			woken := make(chan string, 1)
 			go func() {
-				a, err := svc.Poll(context.Background(), node, nodeproto.Poll{Have: 1, Epoch: 1, Generation: 1, Purged: at, Wait: nodeproto.MaxWait})
+				a, err := svc.Fleet().Delivery.Poll(context.Background(), node, nodeproto.Poll{Have: 1, Epoch: 1, Generation: 1, Purged: at, Wait: nodeproto.MaxWait})
 				if err != nil {
 					t.Error(err)
 				}
@@ -307,7 +309,7 @@ func TestPurgeWakesPolls(t *testing.T) {
 				t.Fatal("the poll sleeps on")
 			}
 		}
-		_, err := w.svc.Poll(context.Background(), node, nodeproto.Poll{Purged: "1"})
+		_, err := w.svc.Fleet().Delivery.Poll(context.Background(), node, nodeproto.Poll{Purged: "1"})
 		problems(t, "a place that is none", err)
 	})
 }
@@ -320,7 +322,7 @@ func TestPollWithoutTheLogOfPurges(t *testing.T) {
 	st := w.open(t)
 	svc := w.service(t, st, nil)
 	ask := nodeproto.Poll{Have: 1, Epoch: 1, Generation: 1, Purged: nodeproto.NoPurges}
-	if a, err := svc.Poll(t.Context(), node, ask); err != nil || a.Purges != "0" {
+	if a, err := svc.Fleet().Delivery.Poll(t.Context(), node, ask); err != nil || a.Purges != "0" {
 		t.Fatalf("%+v, %v", a, err)
 	}
 	ahead := w.purge(t, zone.PurgeAll).Mark().String()
@@ -328,7 +330,7 @@ func TestPollWithoutTheLogOfPurges(t *testing.T) {
 		t.Fatal(err)
 	}
 	ask.Purged = ahead
-	if a, err := svc.Poll(t.Context(), node, ask); err != nil || a.Purges != "0" {
+	if a, err := svc.Fleet().Delivery.Poll(t.Context(), node, ask); err != nil || a.Purges != "0" {
 		t.Errorf("%+v, %v", a, err)
 	}
 }
@@ -337,7 +339,7 @@ func TestPurgeProgress(t *testing.T) {
 	databases(t, func(t *testing.T, w *world) {
 		ctx := t.Context()
 		z := w.published(t)
-		var nodes []control.Principal
+		var nodes []model.Principal
 		for _, name := range []string{"ams", "fra", "old", "par"} {
 			nodes = append(nodes, w.node(t, name))
 		}
@@ -346,15 +348,15 @@ func TestPurgeProgress(t *testing.T) {
 			t.Helper()
 			sequence++
 			a := nodeproto.Ack{Boot: boot, Sequence: sequence, Purged: m}
-			if err := w.svc.Ack(ctx, nodes[i], a); err != nil {
+			if err := w.svc.Fleet().Delivery.Ack(ctx, nodes[i], a); err != nil {
 				t.Fatal(err)
 			}
 		}
 		one := w.purge(t, zone.PurgeAll)
 		want := func(name string, id string, nodes, done, silent int, waiting ...string) {
 			t.Helper()
-			for _, p := range []control.Principal{w.operator, w.viewer} {
-				st, err := w.svc.PurgeByID(ctx, p, string(z.ID), id)
+			for _, p := range []model.Principal{w.operator, w.viewer} {
+				st, err := w.svc.Fleet().Purges.PurgeByID(ctx, p, string(z.ID), id)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -381,13 +383,13 @@ func TestPurgeProgress(t *testing.T) {
 		want("of the second", two.ID, 2, 1, 0, "ams")
 		ackAs(3, &seal.PurgeMark{Sequence: 2, ID: one.ID})
 		want("a place in a log that was lost", one.ID, 3, 2, 0, "par")
-		(*controlplane.Plane)(w.svc).Fleet().Presence.Listened(true, time.Hour)
+		w.svc.Fleet().Presence.Listened(true, time.Hour)
 		w.clock.advance(71 * time.Second)
 		ackAs(0, &mark)
 		want("one fell silent", two.ID, 2, 1, 1, "ams")
 		want("one that was done stays so", one.ID, 2, 2, 1)
 
-		if err := w.svc.Ack(ctx, nodes[0], nodeproto.Ack{Boot: boot, Purged: &seal.PurgeMark{Sequence: 1}}); err == nil {
+		if err := w.svc.Fleet().Delivery.Ack(ctx, nodes[0], nodeproto.Ack{Boot: boot, Purged: &seal.PurgeMark{Sequence: 1}}); err == nil {
 			t.Error("an acknowledgement of a place that is none was taken")
 		}
 	})

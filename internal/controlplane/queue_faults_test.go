@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 )
 
@@ -78,7 +78,7 @@ func (q *faultyQueue) Add(ctx context.Context, c *change.Change) error {
 	return q.write(func() error { return q.QueueStore.Add(ctx, c) })
 }
 
-func (q *faultyQueue) Update(ctx context.Context, changes []*change.Change, audit ...control.AuditEntry) (int, error) {
+func (q *faultyQueue) Update(ctx context.Context, changes []*change.Change, audit ...model.AuditEntry) (int, error) {
 	return result(q, func() (int, error) { return q.QueueStore.Update(ctx, changes, audit...) })
 }
 
@@ -122,12 +122,12 @@ func (c faultyCommitter) stall() {
 	}
 }
 
-func (c faultyCommitter) Publish(ctx context.Context, p control.Publication) error {
+func (c faultyCommitter) Publish(ctx context.Context, p model.Publication) error {
 	c.stall()
 	return c.queue.write(func() error { return c.Committer.Publish(ctx, p) })
 }
 
-func (c faultyCommitter) ProposeRollout(ctx context.Context, n control.NewRollout) (barrier.Rollout, error) {
+func (c faultyCommitter) ProposeRollout(ctx context.Context, n rollout.NewRollout) (barrier.Rollout, error) {
 	c.stall()
 	return result(c.queue, func() (barrier.Rollout, error) { return c.Committer.ProposeRollout(ctx, n) })
 }

@@ -15,10 +15,12 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
@@ -75,7 +77,7 @@ func (s *queueSim) start(i int) {
 	var running sync.WaitGroup
 	running.Go(func() { _ = svc.Run(ctx) })
 	s.t.Cleanup(running.Wait)
-	p.Services, p.stop = (*controlplane.Plane)(svc).Publish(), cancel
+	p.Services, p.stop = svc.Publish(), cancel
 	s.planes[i].Store(p)
 }
 
@@ -85,7 +87,7 @@ func (s *queueSim) run() {
 	for _, name := range simZones {
 		s.zone(s.t, s.editor, name)
 	}
-	s.apply(s.t, control.ApplyRequest{})
+	s.apply(s.t, publish.ApplyRequest{})
 	for i := range s.planes {
 		s.start(i)
 	}
@@ -173,25 +175,25 @@ func (s *queueSim) send(name, value string) {
 // interfere does what the other users do. Their requests may fail.
 func (s *queueSim) interfere(n int) {
 	ctx, p := s.t.Context(), s.plane()
-	input := control.RecordInput{Name: "draft", Type: "TXT", Content: fmt.Sprint(n)}
+	input := edit.RecordInput{Name: "draft", Type: "TXT", Content: fmt.Sprint(n)}
 	switch s.dice.roll(4) {
 	case 0:
-		_, _ = s.svc.AddRecord(ctx, s.editor, simZones[s.dice.roll(3)], input)
+		_, _ = s.svc.Edit().Records.AddRecord(ctx, s.editor, simZones[s.dice.roll(3)], input)
 	case 1:
 		input.Name = "edit"
-		_, _ = s.svc.AddRecord(ctx, s.editor, simZones[3], input)
+		_, _ = s.svc.Edit().Records.AddRecord(ctx, s.editor, simZones[3], input)
 		_, _, _ = p.Applier.Submit(ctx, s.operator, publish.Submission{
-			Queue: n%2 == 0, ApplyRequest: control.ApplyRequest{Scope: only(simZones[3]), AcceptDisruption: true},
+			Queue: n%2 == 0, ApplyRequest: publish.ApplyRequest{Scope: only(simZones[3]), AcceptDisruption: true},
 		})
 	case 2:
-		_, _ = p.Rollbacks.Rollback(ctx, s.operator, control.RollbackRequest{Emergency: true, Scope: only(simZones[3]), Version: 2})
+		_, _ = p.Rollbacks.Rollback(ctx, s.operator, publish.RollbackRequest{Emergency: true, Scope: only(simZones[3]), Version: 2})
 	case 3:
-		settings, _ := s.svc.ClusterSettings(ctx, s.operator)
-		edit := control.ClusterSettingsEdit{Revision: settings.Revision}
-		if settings.Rollout == control.RolloutDirect {
-			edit.Rollout, edit.ConfirmWindow, edit.Soak = new(control.RolloutCoordinated), new(time.Hour), new(time.Millisecond)
+		settings, _ := s.svc.Rollout().Settings.ClusterSettings(ctx, s.operator)
+		edit := rollout.ClusterSettingsEdit{Revision: settings.Revision}
+		if settings.Rollout == rollout.RolloutDirect {
+			edit.Rollout, edit.ConfirmWindow, edit.Soak = new(rollout.RolloutCoordinated), new(time.Hour), new(time.Millisecond)
 		}
-		_, _ = s.svc.PutClusterSettings(ctx, s.operator, edit)
+		_, _ = s.svc.Rollout().Settings.PutClusterSettings(ctx, s.operator, edit)
 	}
 }
 
@@ -220,7 +222,7 @@ func (s *queueSim) coordinate() {
 }
 
 func (s *queueSim) changes() []*change.Change {
-	return got(s.store.Tables().Queue.List(s.t.Context(), change.Filter{}, control.Page{Limit: control.MaxPage}))(s.t)
+	return got(s.store.Tables().Queue.List(s.t.Context(), change.Filter{}, model.Page{Limit: model.MaxPage}))(s.t)
 }
 
 // observe checks that no change has left a final state, and returns the number of unfinished ones.
@@ -252,7 +254,7 @@ func texts(snap *snapshot.Snapshot, name string) (values []string) {
 // check compares the changes with every version that was stored.
 func (s *queueSim) check() {
 	t, changes := s.t, s.changes()
-	history := got(s.svc.History(t.Context(), s.operator, control.Page{Limit: control.MaxPage}))(t).Items
+	history := got(s.svc.History().History.List(t.Context(), s.operator, model.Page{Limit: model.MaxPage}))(t).Items
 	firstIn := map[string]uint64{}
 	replaced := map[string]bool{}
 	var live *snapshot.Snapshot
@@ -262,7 +264,7 @@ func (s *queueSim) check() {
 			t.Errorf("version %d contains a draft", row.Version)
 		}
 		if row.Version > 2 && len(row.Generations) > 0 {
-			for _, z := range control.ChangedZones(live, snap) {
+			for _, z := range model.ChangedZones(live, snap) {
 				if !slices.ContainsFunc(changes, func(c *change.Change) bool {
 					return c.State == change.Published && c.Version == row.Version && c.Touches(z.Zone)
 				}) {
@@ -296,7 +298,7 @@ func (s *queueSim) check() {
 		}
 		counts[c.State]++
 		name, published := c.Zones[0].Name.String(), c.State == change.Published
-		saved := got(s.svc.ListRecords(t.Context(), s.editor, name, control.RecordQuery{Name: "all", Search: c.Message}, control.Page{}))(t).Items
+		saved := got(s.svc.Edit().Records.ListRecords(t.Context(), s.editor, name, edit.RecordQuery{Name: "all", Search: c.Message}, model.Page{}))(t).Items
 		switch {
 		case s.accepted[c.Message] != c.ID:
 			t.Errorf("%s has a second change", c.Message)

@@ -7,10 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
@@ -34,7 +35,7 @@ func (w *world) hooked(t *testing.T, hook func(context.Context, []*change.Change
 		c.Tables.Queue, c.Now, c.Refresh = hookedQueue{c.Tables.Queue, hook}, time.Now, time.Second
 	})
 	run(t, svc)
-	return (*controlplane.Plane)(svc).Publish()
+	return svc.Publish()
 }
 
 func (w *world) addText(t *testing.T, s *publish.Services, zone, text string) *publish.ChangeView {
@@ -71,9 +72,9 @@ func TestUnpublishableChangeDoesNotBlockTheQueue(t *testing.T) {
 
 		wait.Sleep(t.Context(), time.Minute)
 		w.record(t, w.editor, "example.com", "other", "TXT", "text")
-		_, err := s.Applier.Apply(t.Context(), w.operator, control.ApplyRequest{Message: "poison", Scope: only("example.com")})
+		_, err := s.Applier.Apply(t.Context(), w.operator, publish.ApplyRequest{Message: "poison", Scope: only("example.com")})
 		wantError(t, "an apply that cannot be published", err, errInjected)
-		w.wantState(t, w.viewer, "example.com", control.ZonePending)
+		w.wantState(t, w.viewer, "example.com", model.ZonePending)
 	})
 }
 
@@ -82,7 +83,7 @@ func TestEmergencyTakesTheTurnFromASlowPublisher(t *testing.T) {
 		w.zone(t, w.editor, "a.example")
 		w.published(t)
 		w.record(t, w.editor, "example.com", "bad", "TXT", "text")
-		w.apply(t, control.ApplyRequest{})
+		w.apply(t, publish.ApplyRequest{})
 		// The rollback is slow too, and the other control plane must let it finish.
 		slow := func(ctx context.Context, batch []*change.Change) error {
 			wait.Sleep(ctx, map[bool]time.Duration{true: time.Second, false: 8 * time.Second}[batch[0].Urgent])
@@ -96,7 +97,7 @@ func TestEmergencyTakesTheTurnFromASlowPublisher(t *testing.T) {
 		wait.Sleep(t.Context(), 100*time.Millisecond)
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
-		res := got(two.Rollbacks.Rollback(ctx, w.operator, control.RollbackRequest{Emergency: true, Scope: only("example.com")}))(t)
+		res := got(two.Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{Emergency: true, Scope: only("example.com")}))(t)
 		wg.Wait()
 		w.awaitChange(t, interrupted.ID, change.Published)
 		if live := w.liveRow(t).Version; res.Version != 3 || live != 4 {
@@ -108,15 +109,15 @@ func TestEmergencyTakesTheTurnFromASlowPublisher(t *testing.T) {
 func TestAutoPublishSkipsAnEditDiscardedInTheQueue(t *testing.T) {
 	simulated(t, func(t *testing.T, w *world) {
 		w.published(t)
-		w.enableAutoPublish(t, control.ClusterSettingsEdit{})
-		changes, auto := (*controlplane.Plane)(w.svc).Publish().Changes, control.NewAutoPublisher(w.svc)
+		w.enableAutoPublish(t, rollout.ClusterSettingsEdit{})
+		changes, auto := w.svc.Publish().Changes, w.svc.NewAutoPublisher()
 		got(changes.SetFreeze(t.Context(), w.operator, true, ""))(t)
 		w.record(t, w.editor, "example.com", "oops", "TXT", "text")
 		w.settle(t, auto)
-		got(control.NewZoneHistory(w.svc).Restore(t.Context(), w.editor, "example.com", 0, false))(t)
+		got(w.svc.History().ZoneHistory.Restore(t.Context(), w.editor, "example.com", 0, false))(t)
 		got(changes.SetFreeze(t.Context(), w.operator, false, ""))(t)
 		w.settle(t, auto)
-		if list := got(changes.List(t.Context(), w.viewer, publish.ChangeQuery{}, control.Page{}))(t).Items; len(list) != 1 || list[0].State != change.Failed {
+		if list := got(changes.List(t.Context(), w.viewer, publish.ChangeQuery{}, model.Page{}))(t).Items; len(list) != 1 || list[0].State != change.Failed {
 			t.Errorf("changes: %+v", list)
 		}
 	})
@@ -125,7 +126,7 @@ func TestAutoPublishSkipsAnEditDiscardedInTheQueue(t *testing.T) {
 func TestChangeExpires(t *testing.T) {
 	simulated(t, func(t *testing.T, w *world) {
 		w.published(t)
-		s := (*controlplane.Plane)(w.svc).Publish()
+		s := w.svc.Publish()
 		got(s.Changes.SetFreeze(t.Context(), w.operator, true, ""))(t)
 		old := w.addText(t, s, "example.com", "old")
 		w.clock.advance(change.MaxWait + time.Second)

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
@@ -21,7 +21,7 @@ import (
 const day = 24 * time.Hour
 
 func (w *world) retention() *history.Retention {
-	return (*controlplane.Plane)(w.svc).History().Retention
+	return w.svc.History().Retention
 }
 
 // expireAfter lets some time pass, and then deletes what the default retention would. Upkeep would
@@ -32,7 +32,7 @@ func (w *world) expireAfter(t testing.TB, d time.Duration) {
 	now := w.clock.now()
 	got(w.store.Tables().Retention.Expire(t.Context(), history.Pruning{
 		At: now, Before: now.Add(-30 * day),
-		Audit: func(control.PruneResult) control.AuditEntry { return control.AuditEntry{ID: now.String(), At: now} },
+		Audit: func(history.PruneResult) model.AuditEntry { return model.AuditEntry{ID: now.String(), At: now} },
 	}))(t)
 }
 
@@ -42,13 +42,13 @@ func (w *world) editTimes(t testing.TB, name string, n int) {
 	for range n {
 		w.clock.advance(time.Second)
 		w.record(t, w.editor, name, fmt.Sprint("t", w.clock.now().Unix()), "TXT", "x")
-		w.apply(t, control.ApplyRequest{Scope: only(name), AcceptDisruption: true})
+		w.apply(t, publish.ApplyRequest{Scope: only(name), AcceptDisruption: true})
 	}
 }
 
 // storedVersions returns the versions that have content, and those that are only listed.
 func (w *world) storedVersions(t testing.TB) (retained, pruned []uint64) {
-	for _, row := range slices.Backward(got(w.store.History(t.Context(), control.Page{Limit: control.MaxPage}))(t)) {
+	for _, row := range slices.Backward(got(w.store.History(t.Context(), model.Page{Limit: model.MaxPage}))(t)) {
 		if row.PrunedAt.IsZero() {
 			retained = append(retained, row.Version)
 			got(w.store.Sealed(t.Context(), row.Version))(t)
@@ -87,16 +87,16 @@ func TestRetentionKeepsTenVersionsOfEachZone(t *testing.T) {
 		}
 
 		back := func(name string, version uint64) error {
-			return errorOf(w.svc.Rollback(ctx, w.operator, control.RollbackRequest{Scope: only(name), Version: version, AcceptDisruption: true}))
+			return errorOf(w.svc.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{Scope: only(name), Version: version, AcceptDisruption: true}))
 		}
 		succeeds(t, back("quiet.example", 0))
 		for range 9 {
 			succeeds(t, back("example.com", 0))
 		}
-		wantTargetError(t, back("example.com", 0), control.CodeVersionPruned)
+		wantTargetError(t, back("example.com", 0), model.CodeVersionPruned)
 		// Version 5 is retained for the other zone. The changes of this one before it are no longer known.
 		succeeds(t, back("example.com", 5))
-		wantTargetError(t, back("example.com", 0), control.CodeNoParent)
+		wantTargetError(t, back("example.com", 0), model.CodeNoParent)
 	})
 }
 
@@ -105,7 +105,7 @@ func TestRetentionLetsARecentRollbackBeUndone(t *testing.T) {
 		w.published(t)
 		w.editTimes(t, "example.com", 13)
 		w.clock.advance(40 * day)
-		got(w.svc.Rollback(t.Context(), w.operator, control.RollbackRequest{Version: 1, AcceptDisruption: true}))(t)
+		got(w.svc.Publish().Rollbacks.Rollback(t.Context(), w.operator, publish.RollbackRequest{Version: 1, AcceptDisruption: true}))(t)
 		w.expireAfter(t, day)
 		w.wantStored(t, "[1 5 6 7 8 9 10 11 12 13 14] [4]")
 		w.expireAfter(t, 30*day)
@@ -118,21 +118,21 @@ func TestNodeMayReturnWithADeletedVersion(t *testing.T) {
 	databases(t, func(t *testing.T, w *world) {
 		w.published(t)
 		node := w.node(t, "edge")
-		served := got(w.svc.Poll(t.Context(), node, nodeproto.Poll{}))(t).Artefact
+		served := got(w.svc.Fleet().Delivery.Poll(t.Context(), node, nodeproto.Poll{}))(t).Artefact
 		w.editTimes(t, "example.com", 12)
 		w.expireAfter(t, 31*day)
-		wantError(t, "version 1", errorOf(w.store.SnapshotByVersion(t.Context(), 1)), control.ErrNotFound)
+		wantError(t, "version 1", errorOf(w.store.SnapshotByVersion(t.Context(), 1)), model.ErrNotFound)
 
 		ack := nodeproto.Ack{Version: 1, Generation: 1, Epoch: 1, ContentHash: served.ContentHash, Boot: strings.Repeat("a", 32)}
-		problems(t, "an acknowledgement without proof", w.service(t, w.store, nil).Ack(t.Context(), node, ack))
+		problems(t, "an acknowledgement without proof", w.service(t, w.store, nil).Fleet().Delivery.Ack(t.Context(), node, ack))
 		ack.Activation = served.Activation
-		succeeds(t, w.svc.Ack(t.Context(), node, ack))
+		succeeds(t, w.svc.Fleet().Delivery.Ack(t.Context(), node, ack))
 
 		// To a process that has never seen the version either, it is no evidence of lost history.
 		fresh := w.service(t, w.store, nil)
-		succeeds(t, fresh.Ack(t.Context(), node, ack))
+		succeeds(t, fresh.Fleet().Delivery.Ack(t.Context(), node, ack))
 		poll := nodeproto.Poll{Have: 1, Generation: 1, Epoch: 1, ContentHash: served.ContentHash}
-		if got(fresh.Poll(t.Context(), node, poll))(t).Artefact == nil {
+		if got(fresh.Fleet().Delivery.Poll(t.Context(), node, poll))(t).Artefact == nil {
 			t.Error("the node is not offered the live version")
 		}
 		w.editTimes(t, "example.com", 1)
@@ -178,7 +178,7 @@ func BenchmarkRetention(b *testing.B) {
 	w, ctx := newWorld(b), b.Context()
 	w.fill(b, zones)
 	raw := w.rawSQLite(b)
-	changes := (*controlplane.Plane)(w.svc).Publish().Changes
+	changes := w.svc.Publish().Changes
 	measure := func() (audit, rest float64) {
 		succeeds(b, raw.QueryRowContext(ctx, `SELECT sum(pgsize) FROM dbstat JOIN sqlite_schema USING (name) WHERE tbl_name = 'audit'`).Scan(&audit))
 		return audit, float64(got(w.retention().Storage(ctx, w.operator))(b).Bytes) - audit

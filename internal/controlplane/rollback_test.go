@@ -9,8 +9,10 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -23,7 +25,7 @@ func (w *world) versions(t testing.TB, n int) {
 		if v > 1 {
 			w.address(t, r.ID, v)
 		}
-		if res := w.apply(t, control.ApplyRequest{AcceptDisruption: true}); !res.Applied || res.Version != uint64(v) {
+		if res := w.apply(t, publish.ApplyRequest{AcceptDisruption: true}); !res.Applied || res.Version != uint64(v) {
 			t.Fatalf("apply %d: %+v", v, res)
 		}
 	}
@@ -32,17 +34,17 @@ func (w *world) versions(t testing.TB, n int) {
 // address edits the one record of example.com.
 func (w *world) address(t testing.TB, id string, octet int) {
 	t.Helper()
-	_, err := w.svc.UpdateRecord(context.Background(), w.editor, "example.com", id, control.RecordInput{
+	_, err := w.svc.Edit().Records.Update(context.Background(), w.editor, "example.com", id, edit.RecordInput{
 		Name: "www", Type: "A", Content: fmt.Sprintf("192.0.2.%d", octet),
-	})
+	}, model.Any)
 	if err != nil {
 		t.Fatal(err)
 	}
 }
 
-func (w *world) rollback(t testing.TB, r control.RollbackRequest) control.RollbackResult {
+func (w *world) rollback(t testing.TB, r publish.RollbackRequest) publish.RollbackResult {
 	t.Helper()
-	res, err := w.svc.Rollback(context.Background(), w.operator, r)
+	res, err := w.svc.Publish().Rollbacks.Rollback(context.Background(), w.operator, r)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +52,7 @@ func (w *world) rollback(t testing.TB, r control.RollbackRequest) control.Rollba
 }
 
 // liveRow reads what is live past every memory.
-func (w *world) liveRow(t testing.TB) control.SnapshotRow {
+func (w *world) liveRow(t testing.TB) model.SnapshotRow {
 	t.Helper()
 	row, err := w.store.Live(context.Background())
 	if err != nil {
@@ -91,30 +93,30 @@ func TestRollbackGoesToTheRecordedParent(t *testing.T) {
 	databases(t, func(t *testing.T, w *world) {
 		ctx := t.Context()
 		w.versions(t, 3)
-		dry := w.rollback(t, control.RollbackRequest{DryRun: true})
+		dry := w.rollback(t, publish.RollbackRequest{DryRun: true})
 		if dry.RolledBack || dry.Version != 2 || dry.Generation != 3 || !dry.Plan.Disruptive || w.liveRow(t).Version != 3 {
 			t.Fatalf("dry run: %+v", dry)
 		}
 		if got := dry.Plan.Text(false); !strings.Contains(got, "192.0.2.3") || !strings.Contains(got, "192.0.2.2") {
 			t.Errorf("plan:\n%s", got)
 		}
-		var disruptive *control.DisruptiveError
-		if _, err := w.svc.Rollback(ctx, w.operator, control.RollbackRequest{}); !errors.As(err, &disruptive) || disruptive.Plan.ContentHash != dry.ContentHash {
+		var disruptive *model.DisruptiveError
+		if _, err := w.svc.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{}); !errors.As(err, &disruptive) || disruptive.Plan.ContentHash != dry.ContentHash {
 			t.Fatalf("without consent: %v", err)
 		}
-		var changed *control.PlanChangedError
-		if _, err := w.svc.Rollback(ctx, w.operator, control.RollbackRequest{
+		var changed *model.PlanChangedError
+		if _, err := w.svc.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{
 			AcceptDisruption: true, ExpectedContentHash: strings.Repeat("0", 64),
 		}); !errors.As(err, &changed) || changed.Plan.ContentHash != dry.ContentHash {
 			t.Fatalf("another hash: %v", err)
 		}
 		changed = nil
-		if _, err := w.svc.Rollback(ctx, w.operator, control.RollbackRequest{
+		if _, err := w.svc.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{
 			AcceptDisruption: true, Version: 1, ExpectedGeneration: dry.Generation - 1,
 		}); !errors.As(err, &changed) {
 			t.Fatalf("compared with another generation: %v", err)
 		}
-		r := control.RollbackRequest{
+		r := publish.RollbackRequest{
 			AcceptDisruption: true, ExpectedContentHash: dry.ContentHash, ExpectedGeneration: dry.Generation, Message: "bad",
 		}
 		if res := w.rollback(t, r); !res.RolledBack || res.Version != 2 || res.Generation != 4 || res.Resealed || res.Zones != 1 {
@@ -125,19 +127,19 @@ func TestRollbackGoesToTheRecordedParent(t *testing.T) {
 			t.Errorf("activation %+v", act)
 		}
 		// Again: the parent of what is live now, not what was live before.
-		if res := w.rollback(t, control.RollbackRequest{AcceptDisruption: true}); res.Version != 1 || res.Generation != 5 {
+		if res := w.rollback(t, publish.RollbackRequest{AcceptDisruption: true}); res.Version != 1 || res.Generation != 5 {
 			t.Errorf("second rollback: %+v", res)
 		}
 		// The next version's parent is what was live.
 		w.address(t, w.onlyRecord(t), 9)
-		w.apply(t, control.ApplyRequest{AcceptDisruption: true})
+		w.apply(t, publish.ApplyRequest{AcceptDisruption: true})
 		if row := w.liveRow(t); row.Version != 4 || row.ParentVersion != 1 {
 			t.Errorf("after it: %+v", row)
 		}
-		if res := w.rollback(t, control.RollbackRequest{AcceptDisruption: true}); res.Version != 1 {
+		if res := w.rollback(t, publish.RollbackRequest{AcceptDisruption: true}); res.Version != 1 {
 			t.Errorf("third rollback: %+v", res)
 		}
-		if res := w.rollback(t, control.RollbackRequest{AcceptDisruption: true, Version: 3}); res.Version != 3 || res.Generation != 8 {
+		if res := w.rollback(t, publish.RollbackRequest{AcceptDisruption: true, Version: 3}); res.Version != 3 || res.Generation != 8 {
 			t.Errorf("forward again: %+v", res)
 		}
 	})
@@ -145,7 +147,7 @@ func TestRollbackGoesToTheRecordedParent(t *testing.T) {
 
 func (w *world) onlyRecord(t testing.TB) string {
 	t.Helper()
-	l, err := w.svc.ListRecords(context.Background(), w.viewer, "example.com", control.RecordQuery{Name: "www"}, control.Page{})
+	l, err := w.svc.Edit().Records.ListRecords(context.Background(), w.viewer, "example.com", edit.RecordQuery{Name: "www"}, model.Page{})
 	if err != nil || len(l.Items) != 1 {
 		t.Fatalf("records: %+v, %v", l, err)
 	}
@@ -156,9 +158,9 @@ func TestRollbackWithNowhereToGo(t *testing.T) {
 	databases(t, func(t *testing.T, w *world) {
 		refused := func(version uint64, code string) {
 			t.Helper()
-			var target *control.TargetError
+			var target *model.TargetError
 			for _, dry := range []bool{true, false} {
-				_, err := w.svc.Rollback(t.Context(), w.operator, control.RollbackRequest{Version: version, DryRun: dry, AcceptDisruption: true})
+				_, err := w.svc.Publish().Rollbacks.Rollback(t.Context(), w.operator, publish.RollbackRequest{Version: version, DryRun: dry, AcceptDisruption: true})
 				if !errors.As(err, &target) || target.Code != code {
 					t.Errorf("to version %d: %v, want %s", version, err, code)
 				}
@@ -168,22 +170,22 @@ func TestRollbackWithNowhereToGo(t *testing.T) {
 				t.Errorf("audited %+v, want outcome %s", entries, code)
 			}
 		}
-		refused(0, control.CodeNoParent)
-		refused(1, control.CodeNoParent)
+		refused(0, model.CodeNoParent)
+		refused(1, model.CodeNoParent)
 		w.versions(t, 1)
-		refused(0, control.CodeNoParent)
-		refused(1, control.CodeVersionLive)
-		refused(2, control.CodeVersionUnknown)
-		refused(1<<63+1, control.CodeVersionUnknown)
-		for name, p := range map[string]control.Principal{"admin": w.stranger, "editor": w.editor, "node": w.node(t, "fra1")} {
-			_, err := w.svc.Rollback(t.Context(), p, control.RollbackRequest{})
-			wantError(t, name, err, control.ErrNoRoute)
+		refused(0, model.CodeNoParent)
+		refused(1, model.CodeVersionLive)
+		refused(2, model.CodeVersionUnknown)
+		refused(1<<63+1, model.CodeVersionUnknown)
+		for name, p := range map[string]model.Principal{"admin": w.stranger, "editor": w.editor, "node": w.node(t, "fra1")} {
+			_, err := w.svc.Publish().Rollbacks.Rollback(t.Context(), p, publish.RollbackRequest{})
+			wantError(t, name, err, model.ErrNoRoute)
 		}
 		if row := w.liveRow(t); len(row.Generations) != 1 {
 			t.Errorf("refusals moved the live row: %+v", row)
 		}
-		bad := control.RollbackRequest{Message: "a\x00b", ExpectedContentHash: "A", IdempotencyKey: "a b"}
-		_, err := w.svc.Rollback(t.Context(), w.operator, bad)
+		bad := publish.RollbackRequest{Message: "a\x00b", ExpectedContentHash: "A", IdempotencyKey: "a b"}
+		_, err := w.svc.Publish().Rollbacks.Rollback(t.Context(), w.operator, bad)
 		if ps := problems(t, "malformed", err); len(ps) != 3 {
 			t.Errorf("problems: %+v", ps)
 		}
@@ -223,14 +225,14 @@ func TestRollbackToAVersionThatNeverWasLive(t *testing.T) {
 			len(sealed.Payload), sealed.PayloadBLAKE3, sealed.Signature, sealed.Payload); err != nil {
 			t.Fatal(err)
 		}
-		if res := w.rollback(t, control.RollbackRequest{Version: 7, AcceptDisruption: true}); !res.RolledBack || res.Version != 7 || res.Generation != 3 {
+		if res := w.rollback(t, publish.RollbackRequest{Version: 7, AcceptDisruption: true}); !res.RolledBack || res.Version != 7 || res.Generation != 3 {
 			t.Errorf("rollback: %+v", res)
 		}
 		w.opens(t, trust(t, w.key))
 		if a := w.audited(t, "config.rollback")[0]; a.Outcome != "ok" || !strings.Contains(a.Detail, `"never_active":true`) {
 			t.Errorf("audited %+v", a)
 		}
-		if res := w.rollback(t, control.RollbackRequest{AcceptDisruption: true}); res.Version != 2 {
+		if res := w.rollback(t, publish.RollbackRequest{AcceptDisruption: true}); res.Version != 2 {
 			t.Errorf("its parent: %+v", res)
 		}
 	})
@@ -253,7 +255,7 @@ func TestRollbackReseals(t *testing.T) {
 		for i, trusted := range []seal.TrustedKeys{both, trust(t, next)} { // the second time the old key is long gone
 			w.svc = w.service(t, w.open(t), func(c *controlplane.Config) { c.TrustedKeys = trusted })
 			version := uint64(1 + i)
-			res := w.rollback(t, control.RollbackRequest{Version: version, AcceptDisruption: true})
+			res := w.rollback(t, publish.RollbackRequest{Version: version, AcceptDisruption: true})
 			if !res.Resealed || res.Version != version {
 				t.Fatalf("rollback: %+v", res)
 			}
@@ -270,7 +272,7 @@ func TestRollbackReseals(t *testing.T) {
 			after.KeyID != next.ID() || !after.CreatedAt.Equal(before.CreatedAt) {
 			t.Errorf("version 1 was %+v and is %+v", before, after)
 		}
-		if res := w.rollback(t, control.RollbackRequest{Version: 1, AcceptDisruption: true}); res.Resealed {
+		if res := w.rollback(t, publish.RollbackRequest{Version: 1, AcceptDisruption: true}); res.Resealed {
 			t.Error("what has the present seal got another")
 		}
 		if got := w.audited(t, "config.key_switch"); len(got) != 1 || got[0].Target != string(next.ID()) {
@@ -284,7 +286,7 @@ func TestAppliesAndRollbacksAtOnce(t *testing.T) {
 	databases(t, func(t *testing.T, w *world) {
 		w.versions(t, 2)
 		id := w.onlyRecord(t)
-		services := []*control.Service{w.svc, w.service(t, w.open(t), nil), w.service(t, w.open(t), nil)}
+		services := []*controlplane.Plane{w.svc, w.service(t, w.open(t), nil), w.service(t, w.open(t), nil)}
 		const rounds = 8
 		won := 2
 		for round := range rounds {
@@ -295,16 +297,16 @@ func TestAppliesAndRollbacksAtOnce(t *testing.T) {
 			for i, svc := range services {
 				wg.Go(func() {
 					if i == 2 {
-						_, errs[i] = svc.Rollback(context.Background(), w.operator, control.RollbackRequest{AcceptDisruption: true})
+						_, errs[i] = svc.Publish().Rollbacks.Rollback(context.Background(), w.operator, publish.RollbackRequest{AcceptDisruption: true})
 					} else {
-						_, errs[i] = svc.Apply(context.Background(), w.operator, control.ApplyRequest{AcceptDisruption: true})
+						_, errs[i] = svc.Publish().Applier.Apply(context.Background(), w.operator, publish.ApplyRequest{AcceptDisruption: true})
 					}
 				})
 			}
 			wg.Wait()
 			for i, err := range errs {
-				var stale *control.StaleError
-				var target *control.TargetError
+				var stale *model.StaleError
+				var target *model.TargetError
 				if err != nil && !errors.As(err, &stale) && !errors.As(err, &target) {
 					t.Errorf("process %d: %v", i, err)
 				}
@@ -327,11 +329,11 @@ func TestAppliesAndRollbacksAtOnce(t *testing.T) {
 // version's parent is what was live in the generation before its first.
 func (w *world) oneLine(t testing.TB, n int) {
 	t.Helper()
-	history, err := w.svc.History(context.Background(), w.operator, control.Page{Limit: control.MaxPage})
+	history, err := w.svc.History().History.List(context.Background(), w.operator, model.Page{Limit: model.MaxPage})
 	if err != nil {
 		t.Fatal(err)
 	}
-	active, taken := 0, map[uint64]control.SnapshotRow{}
+	active, taken := 0, map[uint64]model.SnapshotRow{}
 	for _, row := range history.Items {
 		if !row.ActivatedAt.IsZero() {
 			active++
@@ -361,7 +363,7 @@ func TestRollbackWhenTheAnswerToTheCommitIsLost(t *testing.T) {
 	w := newWorld(t)
 	w.versions(t, 2)
 	svc := w.service(t, unsure{w.store, true}, nil)
-	res, err := svc.Rollback(t.Context(), w.operator, control.RollbackRequest{AcceptDisruption: true})
+	res, err := svc.Publish().Rollbacks.Rollback(t.Context(), w.operator, publish.RollbackRequest{AcceptDisruption: true})
 	if err != nil || res.Generation != 3 {
 		t.Fatalf("%+v, %v", res, err)
 	}

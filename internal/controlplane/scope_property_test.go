@@ -11,7 +11,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/autopublish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -29,7 +34,7 @@ type scopeModel struct {
 	done     map[string]int
 }
 
-func (m *scopeModel) owner(name string) control.Principal {
+func (m *scopeModel) owner(name string) model.Principal {
 	if strings.HasSuffix(name, ".net") {
 		return m.stranger
 	}
@@ -60,7 +65,7 @@ func (m *scopeModel) edit(name, saved string) {
 	case n%8 < 4:
 		m.record(m.t, p, name, fmt.Sprint("r", n), "TXT", "text")
 	case n%8 == 4:
-		succeeds(m.t, m.svc.DeleteZone(m.t.Context(), p, name))
+		succeeds(m.t, m.svc.Edit().Zones.DeleteZone(m.t.Context(), p, name))
 	case n%8 == 5:
 		m.breakZone(m.t, p, name)
 	default:
@@ -72,7 +77,7 @@ func (m *scopeModel) edit(name, saved string) {
 }
 
 // step runs one random operation and checks every zone's saved and published content.
-func (m *scopeModel) step(auto *control.AutoPublisher) {
+func (m *scopeModel) step(auto *autopublish.Publisher) {
 	t, ctx := m.t, m.t.Context()
 	name, version := m.names[m.random.IntN(len(m.names))], m.random.IntN(len(m.versions))
 	rows, live := m.saved(), maps.Clone(m.versions[m.live])
@@ -85,14 +90,14 @@ func (m *scopeModel) step(auto *control.AutoPublisher) {
 		m.edit(name, rows[name])
 		rows[name] = m.saved()[name]
 	case "zone", "workspace":
-		r := control.ApplyRequest{AcceptDisruption: true, Scope: only(name)}
+		r := publish.ApplyRequest{AcceptDisruption: true, Scope: only(name)}
 		selected := []string{name}
 		if wantErr = rows[name]+live[name] == ""; op == "workspace" {
-			r.Scope, wantErr = &control.Scope{Workspace: m.owner(name).WorkspaceName}, false
+			r.Scope, wantErr = &build.Scope{Workspace: m.owner(name).WorkspaceName}, false
 			selected = slices.DeleteFunc(slices.Clone(m.names), func(n string) bool { return m.owner(n) != m.owner(name) })
 		}
 		wantErr = wantErr || slices.ContainsFunc(selected, broken)
-		if _, err = m.svc.Apply(ctx, m.operator, r); err == nil {
+		if _, err = m.svc.Publish().Applier.Apply(ctx, m.operator, r); err == nil {
 			for _, n := range selected {
 				live[n] = rows[n]
 			}
@@ -105,10 +110,10 @@ func (m *scopeModel) step(auto *control.AutoPublisher) {
 		if wantErr = want == ""; !wantErr {
 			rows[name] = want
 		}
-		_, err = control.NewZoneHistory(m.svc).Restore(ctx, m.owner(name), name, uint64(version), false)
+		_, err = m.svc.History().ZoneHistory.Restore(ctx, m.owner(name), name, uint64(version), false)
 	case "rollback", "rollback all":
 		version = max(version, 1)
-		r := control.RollbackRequest{Version: uint64(version), AcceptDisruption: true}
+		r := publish.RollbackRequest{Version: uint64(version), AcceptDisruption: true}
 		if live[name] == m.versions[version][name] {
 			return
 		}
@@ -117,10 +122,10 @@ func (m *scopeModel) step(auto *control.AutoPublisher) {
 		} else if r.Scope, live[name] = only(name), m.versions[version][name]; live[name] != "" && m.random.IntN(2) == 0 {
 			r.Discard, rows[name] = true, live[name]
 		}
-		_, err = m.svc.Rollback(ctx, m.operator, r)
+		_, err = m.svc.Publish().Rollbacks.Rollback(ctx, m.operator, r)
 	case "auto":
 		for _, n := range m.names {
-			if report, err := m.svc.PlanScope(ctx, m.operator, only(n), false); err == nil && !report.Plan.Disruptive &&
+			if report, err := m.svc.History().Reviewer.Plan(ctx, m.operator, history.PlanRequest{Scope: only(n), HoldBroken: false}); err == nil && !report.Plan.Disruptive &&
 				m.owner(n) == m.stranger && len(report.Plan.Zones) == 1 && report.Plan.Zones[0].Warning == "" {
 				live[n] = rows[n]
 			}
@@ -183,11 +188,11 @@ func TestNoRaceOnlySelectedZonesChange(t *testing.T) {
 				for _, name := range m.names {
 					m.edit(name, "")
 				}
-				w.apply(t, control.ApplyRequest{AcceptDisruption: true})
+				w.apply(t, publish.ApplyRequest{AcceptDisruption: true})
 				m.versions = []map[string]string{nil, m.saved()}
-				auto := control.NewAutoPublisher(w.svc)
+				auto := w.svc.NewAutoPublisher()
 				succeeds(t, auto.SetMode(t.Context(), w.operator, "Other", "safe"))
-				processes := []*control.Service{w.svc, w.service(t, w.open(t), nil)}
+				processes := []*controlplane.Plane{w.svc, w.service(t, w.open(t), nil)}
 				for range 150 {
 					w.svc = processes[m.random.IntN(2)]
 					m.step(auto)

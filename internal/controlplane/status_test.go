@@ -11,10 +11,12 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/consent"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/store"
@@ -32,16 +34,16 @@ func (c *countedReads) ReadConfiguration(ctx context.Context) ([]snapshot.ZoneIn
 	return c.DB.ReadConfiguration(ctx)
 }
 
-func statusOf(t *testing.T, svc *control.Service, p control.Principal, ref string) (status.StatusReport, error) {
-	return (*controlplane.Plane)(svc).Status().ZoneStatus(t.Context(), p, ref)
+func statusOf(t *testing.T, svc *controlplane.Plane, p model.Principal, ref string) (status.StatusReport, error) {
+	return svc.Status().ZoneStatus(t.Context(), p, ref)
 }
 
 // publishMany makes the platform too large for every status to read all zones.
-func (w *world) publishMany(t *testing.T, owner control.Principal) {
+func (w *world) publishMany(t *testing.T, owner model.Principal) {
 	for i := range 60 {
 		w.zone(t, owner, fmt.Sprintf("zone%d.example", i))
 	}
-	w.apply(t, control.ApplyRequest{AcceptDisruption: true})
+	w.apply(t, publish.ApplyRequest{AcceptDisruption: true})
 }
 
 func TestStatusReadsOnlyTheCallersZones(t *testing.T) {
@@ -53,7 +55,7 @@ func TestStatusReadsOnlyTheCallersZones(t *testing.T) {
 		db := &countedReads{DB: w.open(t)}
 		svc := w.service(t, db, nil)
 		for _, c := range []struct {
-			p            control.Principal
+			p            model.Principal
 			ref          string
 			zones, reads int
 		}{{w.stranger, "", 1, 0}, {w.editor, "zone1.example", 1, 0}, {w.operator, "tenant.example", 1, 0}, {w.editor, "", 60, 1}} {
@@ -95,8 +97,8 @@ func TestStatusOfRelatedZonesEqualsThatOfAll(t *testing.T) {
 				random := rand.New(rand.NewPCG(seed, 0))
 				w.zone(t, w.operator, "first.example")
 				w.zone(t, w.stranger, "second.example")
-				got(w.svc.CreateWorkspace(t.Context(), w.operator, "Third", "standard"))(t)
-				w.publishMany(t, w.member(t, "third@example.org", "Third", control.RoleAdmin))
+				got(w.svc.Access().Workspaces.CreateWorkspace(t.Context(), w.operator, "Third", "standard"))(t)
+				w.publishMany(t, w.member(t, "third@example.org", "Third", model.RoleAdmin))
 				for step := range 8 {
 					for range 12 {
 						w.randomEdit(t, random)
@@ -118,34 +120,34 @@ func (w *world) randomEdit(t *testing.T, random *rand.Rand) {
 		p, recipient = w.stranger, "Amthal Group"
 	}
 	name, caller := pick(), consent.Caller{Workspace: p.Workspace, Operator: true, At: w.clock.now()}
-	add := func(in control.RecordInput) {
-		for _, p := range []control.Principal{w.operator, w.stranger} {
-			_, _ = w.svc.AddRecord(ctx, p, name, in)
+	add := func(in edit.RecordInput) {
+		for _, p := range []model.Principal{w.operator, w.stranger} {
+			_, _ = w.svc.Edit().Records.AddRecord(ctx, p, name, in)
 		}
 	}
 	switch random.IntN(12) {
 	case 0, 1, 2:
-		_, _ = w.svc.CreateZone(ctx, p, name)
+		_, _ = w.svc.Edit().Zones.CreateZone(ctx, p, name)
 	case 3:
-		_ = w.svc.DeleteZone(ctx, p, name)
+		_ = w.svc.Edit().Zones.DeleteZone(ctx, p, name)
 	case 4:
-		add(control.RecordInput{Name: []string{"x", "y", "z"}[random.IntN(3)], Type: "NS", Content: "ns.example.net."})
+		add(edit.RecordInput{Name: []string{"x", "y", "z"}[random.IntN(3)], Type: "NS", Content: "ns.example.net."})
 	case 5:
-		add(control.RecordInput{Name: "link", Type: []string{"ALIAS", "CNAME"}[random.IntN(2)], Content: "link." + pick() + "."})
+		add(edit.RecordInput{Name: "link", Type: []string{"ALIAS", "CNAME"}[random.IntN(2)], Content: "link." + pick() + "."})
 	case 6:
-		add(control.RecordInput{Name: []string{"web", "x", "web.x"}[random.IntN(3)], Type: "A", Content: "93.184.216.34", Proxied: true})
+		add(edit.RecordInput{Name: []string{"web", "x", "web.x"}[random.IntN(3)], Type: "A", Content: "93.184.216.34", Proxied: true})
 	case 7:
-		add(control.RecordInput{Name: "web", Type: "HTTPS", Content: "1 web." + pick() + ". ipv4hint=192.0.2.1"})
+		add(edit.RecordInput{Name: "web", Type: "HTTPS", Content: "1 web." + pick() + ". ipv4hint=192.0.2.1"})
 	case 8:
 		_, _ = w.store.Tables().Consents.Grant(ctx, caller, zone.MustName(name), recipient)
 	case 9:
 		_, _ = w.store.Tables().Consents.Withdraw(ctx, caller, zone.MustName(name))
 	case 10:
-		_, _ = w.svc.Apply(ctx, w.operator, control.ApplyRequest{AcceptDisruption: true, HoldBroken: true})
+		_, _ = w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{AcceptDisruption: true, HoldBroken: true})
 	case 11:
 		for _, r := range got(w.store.ReadConfiguration(ctx))(t) {
 			if rows, _, _ := w.store.ReadRecords(ctx, r.Workspace, r.Zone.ID); r.Zone.Name.String() == name && len(rows) > 0 {
-				_ = w.svc.DeleteRecord(ctx, p, name, rows[random.IntN(len(rows))].ID)
+				_ = w.svc.Edit().Records.Delete(ctx, p, name, rows[random.IntN(len(rows))].ID, model.Any)
 			}
 		}
 	}
@@ -156,7 +158,7 @@ func (w *world) compareStatuses(t *testing.T, step int) {
 	db := got(store.Open(t.Context(), w.url))(t)
 	defer db.Close()
 	all := w.service(t, db, func(c *controlplane.Config) { c.Tables.Finder = nil })
-	for _, p := range []control.Principal{w.operator, w.editor, w.stranger} {
+	for _, p := range []model.Principal{w.operator, w.editor, w.stranger} {
 		for _, ref := range slices.Concat([]string{""}, relatedNames) {
 			if ref != "" && !p.Operator {
 				continue

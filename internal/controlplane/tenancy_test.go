@@ -7,7 +7,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -17,78 +22,80 @@ func TestForeignZoneIsAbsent(t *testing.T) {
 	databases(t, func(t *testing.T, w *world) {
 		z := w.zone(t, w.editor, "example.com")
 		rec := w.record(t, w.editor, "example.com", "www", "A", "192.0.2.1")
-		if _, err := w.svc.Lists().Put(t.Context(), w.editor, "example.com", "office", zone.List{Kind: zone.ListIP}, control.Any); err != nil {
+		if _, err := edit.ObjectsOf(w.svc.Edit().Zones, kinds.List).Put(t.Context(), w.editor, "example.com", "office", zone.List{Kind: zone.ListIP}, model.Any); err != nil {
 			t.Fatal(err)
 		}
-		ok := control.RecordInput{Name: "@", Type: "TXT", Content: `"x"`}
-		bad := control.RecordInput{Name: "a..b", Type: "NOSUCH", Content: "x"}
-		type deed func(ctx context.Context, p control.Principal, ref string) error
+		ok := edit.RecordInput{Name: "@", Type: "TXT", Content: `"x"`}
+		bad := edit.RecordInput{Name: "a..b", Type: "NOSUCH", Content: "x"}
+		type deed func(ctx context.Context, p model.Principal, ref string) error
 		rows := map[string]deed{
-			"show": func(ctx context.Context, p control.Principal, ref string) error {
-				_, err := w.svc.Zone(ctx, p, ref)
+			"show": func(ctx context.Context, p model.Principal, ref string) error {
+				_, err := w.svc.Edit().Zones.Zone(ctx, p, ref)
 				return err
 			},
-			"delete": func(ctx context.Context, p control.Principal, ref string) error { return w.svc.DeleteZone(ctx, p, ref) },
-			"list records": func(ctx context.Context, p control.Principal, ref string) error {
-				_, err := w.svc.ListRecords(ctx, p, ref, control.RecordQuery{}, control.Page{})
+			"delete": func(ctx context.Context, p model.Principal, ref string) error {
+				return w.svc.Edit().Zones.DeleteZone(ctx, p, ref)
+			},
+			"list records": func(ctx context.Context, p model.Principal, ref string) error {
+				_, err := w.svc.Edit().Records.ListRecords(ctx, p, ref, edit.RecordQuery{}, model.Page{})
 				return err
 			},
-			"list records after a record": func(ctx context.Context, p control.Principal, ref string) error {
-				_, err := w.svc.ListRecords(ctx, p, ref, control.RecordQuery{}, control.Page{After: rec.ID})
+			"list records after a record": func(ctx context.Context, p model.Principal, ref string) error {
+				_, err := w.svc.Edit().Records.ListRecords(ctx, p, ref, edit.RecordQuery{}, model.Page{After: rec.ID})
 				return err
 			},
-			"add record": func(ctx context.Context, p control.Principal, ref string) error {
-				_, err := w.svc.AddRecord(ctx, p, ref, ok)
+			"add record": func(ctx context.Context, p model.Principal, ref string) error {
+				_, err := w.svc.Edit().Records.AddRecord(ctx, p, ref, ok)
 				return err
 			},
-			"add malformed record": func(ctx context.Context, p control.Principal, ref string) error {
-				_, err := w.svc.AddRecord(ctx, p, ref, bad)
+			"add malformed record": func(ctx context.Context, p model.Principal, ref string) error {
+				_, err := w.svc.Edit().Records.AddRecord(ctx, p, ref, bad)
 				return err
 			},
-			"update record": func(ctx context.Context, p control.Principal, ref string) error {
-				_, err := w.svc.UpdateRecord(ctx, p, ref, rec.ID, ok)
+			"update record": func(ctx context.Context, p model.Principal, ref string) error {
+				_, err := w.svc.Edit().Records.Update(ctx, p, ref, rec.ID, ok, model.Any)
 				return err
 			},
-			"delete record": func(ctx context.Context, p control.Principal, ref string) error {
-				return w.svc.DeleteRecord(ctx, p, ref, rec.ID)
+			"delete record": func(ctx context.Context, p model.Principal, ref string) error {
+				return w.svc.Edit().Records.Delete(ctx, p, ref, rec.ID, model.Any)
 			},
-			"import": func(ctx context.Context, p control.Principal, ref string) error {
-				_, err := w.svc.ImportZoneFile(ctx, p, ref, strings.NewReader("bad"), control.ImportOptions{})
+			"import": func(ctx context.Context, p model.Principal, ref string) error {
+				_, err := w.svc.Importer().Import(ctx, p, ref, strings.NewReader("bad"), edit.ImportOptions{})
 				return err
 			},
-			"export": func(ctx context.Context, p control.Principal, ref string) error {
+			"export": func(ctx context.Context, p model.Principal, ref string) error {
 				var out bytes.Buffer
-				err := w.svc.ExportZoneFile(ctx, p, ref, &out)
+				err := w.svc.Edit().Zones.ExportZoneFile(ctx, p, ref, &out)
 				if out.Len() > 0 {
 					t.Error("export wrote something")
 				}
 				return err
 			},
-			"patch settings": func(ctx context.Context, p control.Principal, ref string) error {
-				_, err := w.svc.PatchSettings(ctx, p, ref, map[string]string{"no_such": "1"}, control.Any)
+			"patch settings": func(ctx context.Context, p model.Principal, ref string) error {
+				_, err := w.svc.Edit().Zones.PatchSettings(ctx, p, ref, map[string]string{"no_such": "1"}, model.Any)
 				return err
 			},
-			"get settings": func(ctx context.Context, p control.Principal, ref string) error {
-				_, err := w.svc.Settings().Get(ctx, p, ref, "")
+			"get settings": func(ctx context.Context, p model.Principal, ref string) error {
+				_, err := edit.ObjectsOf(w.svc.Edit().Zones, kinds.Settings).Get(ctx, p, ref, "")
 				return err
 			},
-			"get list": func(ctx context.Context, p control.Principal, ref string) error {
-				_, err := w.svc.Lists().Get(ctx, p, ref, "office")
+			"get list": func(ctx context.Context, p model.Principal, ref string) error {
+				_, err := edit.ObjectsOf(w.svc.Edit().Zones, kinds.List).Get(ctx, p, ref, "office")
 				return err
 			},
-			"list lists": func(ctx context.Context, p control.Principal, ref string) error {
-				_, err := w.svc.Lists().List(ctx, p, ref)
+			"list lists": func(ctx context.Context, p model.Principal, ref string) error {
+				_, err := edit.ObjectsOf(w.svc.Edit().Zones, kinds.List).List(ctx, p, ref)
 				return err
 			},
-			"put list": func(ctx context.Context, p control.Principal, ref string) error {
-				_, err := w.svc.Lists().Put(ctx, p, ref, "office", zone.List{}, control.Any)
+			"put list": func(ctx context.Context, p model.Principal, ref string) error {
+				_, err := edit.ObjectsOf(w.svc.Edit().Zones, kinds.List).Put(ctx, p, ref, "office", zone.List{}, model.Any)
 				return err
 			},
-			"delete list": func(ctx context.Context, p control.Principal, ref string) error {
-				return w.svc.Lists().Delete(ctx, p, ref, "office", control.Any)
+			"delete list": func(ctx context.Context, p model.Principal, ref string) error {
+				return edit.ObjectsOf(w.svc.Edit().Zones, kinds.List).Delete(ctx, p, ref, "office", model.Any)
 			},
-			"delete settings": func(ctx context.Context, p control.Principal, ref string) error {
-				return w.svc.Settings().Delete(ctx, p, ref, "", control.Any)
+			"delete settings": func(ctx context.Context, p model.Principal, ref string) error {
+				return edit.ObjectsOf(w.svc.Edit().Zones, kinds.Settings).Delete(ctx, p, ref, "", model.Any)
 			},
 		}
 		refs := []struct{ foreign, absent string }{
@@ -99,7 +106,7 @@ func TestForeignZoneIsAbsent(t *testing.T) {
 		for name, do := range rows {
 			for _, ref := range refs {
 				foreign, absent := do(t.Context(), w.stranger, ref.foreign), do(t.Context(), w.stranger, ref.absent)
-				if !errors.Is(foreign, control.ErrNotFound) || errors.Is(foreign, control.ErrNoRoute) {
+				if !errors.Is(foreign, model.ErrNotFound) || errors.Is(foreign, model.ErrNoRoute) {
 					t.Errorf("%s %s: %v", name, ref.foreign, foreign)
 					continue
 				}
@@ -111,27 +118,27 @@ func TestForeignZoneIsAbsent(t *testing.T) {
 
 		// A foreign record in one's own zone, in a path and in a cursor.
 		w.zone(t, w.stranger, "example.net")
-		_, err := w.svc.UpdateRecord(t.Context(), w.stranger, "example.net", rec.ID, ok)
-		wantError(t, "update of a foreign record", err, control.ErrNotFound)
-		wantError(t, "delete of a foreign record", w.svc.DeleteRecord(t.Context(), w.stranger, "example.net", rec.ID), control.ErrNotFound)
-		_, foreign := w.svc.ListRecords(t.Context(), w.stranger, "example.net", control.RecordQuery{}, control.Page{After: rec.ID})
-		_, absent := w.svc.ListRecords(t.Context(), w.stranger, "example.net", control.RecordQuery{}, control.Page{After: "0198c5a0-0000-7000-8000-00000000dead"})
-		if (foreign == nil) != (absent == nil) || foreign != nil && errors.Is(foreign, control.ErrNotFound) != errors.Is(absent, control.ErrNotFound) {
+		_, err := w.svc.Edit().Records.Update(t.Context(), w.stranger, "example.net", rec.ID, ok, model.Any)
+		wantError(t, "update of a foreign record", err, model.ErrNotFound)
+		wantError(t, "delete of a foreign record", w.svc.Edit().Records.Delete(t.Context(), w.stranger, "example.net", rec.ID, model.Any), model.ErrNotFound)
+		_, foreign := w.svc.Edit().Records.ListRecords(t.Context(), w.stranger, "example.net", edit.RecordQuery{}, model.Page{After: rec.ID})
+		_, absent := w.svc.Edit().Records.ListRecords(t.Context(), w.stranger, "example.net", edit.RecordQuery{}, model.Page{After: "0198c5a0-0000-7000-8000-00000000dead"})
+		if (foreign == nil) != (absent == nil) || foreign != nil && errors.Is(foreign, model.ErrNotFound) != errors.Is(absent, model.ErrNotFound) {
 			t.Errorf("a foreign cursor: %v, an absent one: %v", foreign, absent)
 		}
 
 		// What could not be published beside it is not made.
 		for name, code := range map[string]string{"example.com": "zone_taken", "a.example.com": "zone_not_delegated"} {
-			_, err := w.svc.CreateZone(t.Context(), w.stranger, name)
+			_, err := w.svc.Edit().Zones.CreateZone(t.Context(), w.stranger, name)
 			if ps := problems(t, name, err); len(ps) != 1 || ps[0].Zone != name || ps[0].Code != code {
 				t.Errorf("%s: %+v", name, ps)
 			}
 		}
-		after, err := w.svc.Zone(t.Context(), w.viewer, string(z.ID))
+		after, err := w.svc.Edit().Zones.Zone(t.Context(), w.viewer, string(z.ID))
 		if err != nil || after.Records != 1 {
 			t.Errorf("the zone afterwards: %+v, %v", after, err)
 		}
-		if l, err := w.svc.ListZones(t.Context(), w.stranger, control.Page{}); err != nil || len(l.Items) != 1 || l.Items[0].ID == z.ID {
+		if l, err := w.svc.Edit().Zones.ListZones(t.Context(), w.stranger, model.Page{}); err != nil || len(l.Items) != 1 || l.Items[0].ID == z.ID {
 			t.Errorf("the stranger's zones: %+v, %v", l, err)
 		}
 	})
@@ -146,14 +153,14 @@ func TestAuthorisation(t *testing.T) {
 	bareOperator.Role = ""
 	principals := []struct {
 		name string
-		p    control.Principal
+		p    model.Principal
 	}{
 		{"viewer", w.viewer},
 		{"editor", w.editor},
 		{"admin", admin(w.viewer)},
 		{"operator without a role", bareOperator},
 		{"node", n},
-		{"nobody", control.Principal{}},
+		{"nobody", model.Principal{}},
 	}
 	const (
 		yes    = 'y' // not refused for who asks
@@ -164,88 +171,144 @@ func TestAuthorisation(t *testing.T) {
 	rows := []struct {
 		name string
 		want string // by principal
-		do   func(p control.Principal) error
+		do   func(p model.Principal) error
 	}{
-		{"list zones", "yyy---", func(p control.Principal) error { _, err := w.svc.ListZones(ctx, p, control.Page{}); return err }},
-		{"show zone", "yyy---", func(p control.Principal) error { _, err := w.svc.Zone(ctx, p, "example.com"); return err }},
-		{"create zone", "fyy---", func(p control.Principal) error { _, err := w.svc.CreateZone(ctx, p, "bad"); return err }},
-		{"delete zone", "fyy---", func(p control.Principal) error { return w.svc.DeleteZone(ctx, p, "none.example") }},
-		{"list records", "yyy---", func(p control.Principal) error {
-			_, err := w.svc.ListRecords(ctx, p, "example.com", control.RecordQuery{}, control.Page{})
+		{"list zones", "yyy---", func(p model.Principal) error {
+			_, err := w.svc.Edit().Zones.ListZones(ctx, p, model.Page{})
 			return err
 		}},
-		{"add record", "fyy---", func(p control.Principal) error {
-			_, err := w.svc.AddRecord(ctx, p, "example.com", control.RecordInput{})
+		{"show zone", "yyy---", func(p model.Principal) error { _, err := w.svc.Edit().Zones.Zone(ctx, p, "example.com"); return err }},
+		{"create zone", "fyy---", func(p model.Principal) error { _, err := w.svc.Edit().Zones.CreateZone(ctx, p, "bad"); return err }},
+		{"delete zone", "fyy---", func(p model.Principal) error { return w.svc.Edit().Zones.DeleteZone(ctx, p, "none.example") }},
+		{"list records", "yyy---", func(p model.Principal) error {
+			_, err := w.svc.Edit().Records.ListRecords(ctx, p, "example.com", edit.RecordQuery{}, model.Page{})
 			return err
 		}},
-		{"update record", "fyy---", func(p control.Principal) error {
-			_, err := w.svc.UpdateRecord(ctx, p, "example.com", "x", control.RecordInput{})
+		{"add record", "fyy---", func(p model.Principal) error {
+			_, err := w.svc.Edit().Records.AddRecord(ctx, p, "example.com", edit.RecordInput{})
 			return err
 		}},
-		{"delete record", "fyy---", func(p control.Principal) error { return w.svc.DeleteRecord(ctx, p, "example.com", "x") }},
-		{"import", "fyy---", func(p control.Principal) error {
-			_, err := w.svc.ImportZoneFile(ctx, p, "none.example", strings.NewReader(""), control.ImportOptions{})
+		{"update record", "fyy---", func(p model.Principal) error {
+			_, err := w.svc.Edit().Records.Update(ctx, p, "example.com", "x", edit.RecordInput{}, model.Any)
 			return err
 		}},
-		{"export", "yyy---", func(p control.Principal) error {
-			return w.svc.ExportZoneFile(ctx, p, "none.example", &bytes.Buffer{})
+		{"delete record", "fyy---", func(p model.Principal) error {
+			return w.svc.Edit().Records.Delete(ctx, p, "example.com", "x", model.Any)
 		}},
-		{"list lists", "yyy---", func(p control.Principal) error { _, err := w.svc.Lists().List(ctx, p, "example.com"); return err }},
-		{"get list", "yyy---", func(p control.Principal) error { _, err := w.svc.Lists().Get(ctx, p, "example.com", "x"); return err }},
-		{"put list", "fyy---", func(p control.Principal) error {
-			_, err := w.svc.Lists().Put(ctx, p, "example.com", "x", zone.List{}, control.Any)
+		{"import", "fyy---", func(p model.Principal) error {
+			_, err := w.svc.Importer().Import(ctx, p, "none.example", strings.NewReader(""), edit.ImportOptions{})
 			return err
 		}},
-		{"delete list", "fyy---", func(p control.Principal) error {
-			return w.svc.Lists().Delete(ctx, p, "example.com", "x", control.Any)
+		{"export", "yyy---", func(p model.Principal) error {
+			return w.svc.Edit().Zones.ExportZoneFile(ctx, p, "none.example", &bytes.Buffer{})
 		}},
-		{"patch settings", "fyy---", func(p control.Principal) error {
-			_, err := w.svc.PatchSettings(ctx, p, "example.com", nil, control.Any)
+		{"list lists", "yyy---", func(p model.Principal) error {
+			_, err := edit.ObjectsOf(w.svc.Edit().Zones, kinds.List).List(ctx, p, "example.com")
 			return err
 		}},
-		{"config", "yyy---", func(p control.Principal) error { _, err := w.svc.ConfigStatus(ctx, p); return err }},
-		{"tokens", "yyy---", func(p control.Principal) error { _, err := w.svc.ListTokens(ctx, p, false, control.Page{}); return err }},
-		{"all tokens", "---y--", func(p control.Principal) error { _, err := w.svc.ListTokens(ctx, p, true, control.Page{}); return err }},
-		{"create token", "yyyy--", func(p control.Principal) error {
-			_, err := w.svc.CreateToken(ctx, p, control.TokenRequest{})
+		{"get list", "yyy---", func(p model.Principal) error {
+			_, err := edit.ObjectsOf(w.svc.Edit().Zones, kinds.List).Get(ctx, p, "example.com", "x")
 			return err
 		}},
-		{"revoke token", "yyyy--", func(p control.Principal) error { return w.svc.RevokeToken(ctx, p, "x") }},
-		{"audit", "ffy---", func(p control.Principal) error { _, err := w.svc.ListAudit(ctx, p, false, control.Page{}); return err }},
-		{"all audit", "---y--", func(p control.Principal) error { _, err := w.svc.ListAudit(ctx, p, true, control.Page{}); return err }},
-		{"plan", "---y--", func(p control.Principal) error { _, err := w.svc.Plan(ctx, p); return err }},
-		{"apply", "---y--", func(p control.Principal) error { _, err := w.svc.Apply(ctx, p, control.ApplyRequest{}); return err }},
-		{"history", "---y--", func(p control.Principal) error { _, err := w.svc.History(ctx, p, control.Page{}); return err }},
-		{"workspaces", "---y--", func(p control.Principal) error { _, err := w.svc.ListWorkspaces(ctx, p, control.Page{}); return err }},
-		{"create workspace", "---y--", func(p control.Principal) error { _, err := w.svc.CreateWorkspace(ctx, p, "", ""); return err }},
-		{"update workspace", "---y--", func(p control.Principal) error {
-			_, err := w.svc.UpdateWorkspace(ctx, p, w.viewer.Workspace, control.WorkspacePatch{})
+		{"put list", "fyy---", func(p model.Principal) error {
+			_, err := edit.ObjectsOf(w.svc.Edit().Zones, kinds.List).Put(ctx, p, "example.com", "x", zone.List{}, model.Any)
 			return err
 		}},
-		{"plans", "---y--", func(p control.Principal) error { _, err := w.svc.ListPlans(ctx, p); return err }},
-		{"show plan", "---y--", func(p control.Principal) error { _, err := w.svc.PlanByName(ctx, p, "standard"); return err }},
-		{"put plan", "---y--", func(p control.Principal) error { _, err := w.svc.PutPlan(ctx, p, zone.Plan{}); return err }},
-		{"users", "---y--", func(p control.Principal) error { _, err := w.svc.ListUsers(ctx, p, control.Page{}); return err }},
-		{"create user", "---y--", func(p control.Principal) error { _, err := w.svc.CreateUser(ctx, p, "", false); return err }},
-		{"memberships", "---y--", func(p control.Principal) error { _, err := w.svc.Memberships(ctx, p, "you@example.com"); return err }},
-		{"set membership", "---y--", func(p control.Principal) error {
-			_, err := w.svc.SetMembership(ctx, p, "x", "y", "owner")
+		{"delete list", "fyy---", func(p model.Principal) error {
+			return edit.ObjectsOf(w.svc.Edit().Zones, kinds.List).Delete(ctx, p, "example.com", "x", model.Any)
+		}},
+		{"patch settings", "fyy---", func(p model.Principal) error {
+			_, err := w.svc.Edit().Zones.PatchSettings(ctx, p, "example.com", nil, model.Any)
 			return err
 		}},
-		{"nodes", "---y--", func(p control.Principal) error { _, err := w.svc.ListNodes(ctx, p); return err }},
-		{"create node", "---y--", func(p control.Principal) error { _, err := w.svc.CreateNode(ctx, p, ""); return err }},
-		{"delete node", "---y--", func(p control.Principal) error { return w.svc.DeleteNode(ctx, p, "x") }},
-		{"poll", "----y-", func(p control.Principal) error { _, err := w.svc.Poll(ctx, p, nodeproto.Poll{}); return err }},
-		{"ack", "----y-", func(p control.Principal) error { return w.svc.Ack(ctx, p, nodeproto.Ack{Boot: boot}) }},
+		{"config", "yyy---", func(p model.Principal) error { _, err := w.svc.Status().ZoneStatus(ctx, p, ""); return err }},
+		{"tokens", "yyy---", func(p model.Principal) error {
+			_, err := w.svc.Access().Tokens.ListTokens(ctx, p, false, model.Page{})
+			return err
+		}},
+		{"all tokens", "---y--", func(p model.Principal) error {
+			_, err := w.svc.Access().Tokens.ListTokens(ctx, p, true, model.Page{})
+			return err
+		}},
+		{"create token", "yyyy--", func(p model.Principal) error {
+			_, err := w.svc.Access().Tokens.CreateToken(ctx, p, access.TokenRequest{})
+			return err
+		}},
+		{"revoke token", "yyyy--", func(p model.Principal) error { return w.svc.Access().Tokens.RevokeToken(ctx, p, "x") }},
+		{"audit", "ffy---", func(p model.Principal) error {
+			_, err := w.svc.Access().Audit.SearchAudit(ctx, p, false, access.AuditFilter{}, model.Page{})
+			return err
+		}},
+		{"all audit", "---y--", func(p model.Principal) error {
+			_, err := w.svc.Access().Audit.SearchAudit(ctx, p, true, access.AuditFilter{}, model.Page{})
+			return err
+		}},
+		{"plan", "---y--", func(p model.Principal) error {
+			_, err := w.svc.History().Reviewer.Plan(ctx, p, history.PlanRequest{})
+			return err
+		}},
+		{"apply", "---y--", func(p model.Principal) error {
+			_, err := w.svc.Publish().Applier.Apply(ctx, p, publish.ApplyRequest{})
+			return err
+		}},
+		{"history", "---y--", func(p model.Principal) error {
+			_, err := w.svc.History().History.List(ctx, p, model.Page{})
+			return err
+		}},
+		{"workspaces", "---y--", func(p model.Principal) error {
+			_, err := w.svc.Access().Workspaces.ListWorkspaces(ctx, p, model.Page{})
+			return err
+		}},
+		{"create workspace", "---y--", func(p model.Principal) error {
+			_, err := w.svc.Access().Workspaces.CreateWorkspace(ctx, p, "", "")
+			return err
+		}},
+		{"update workspace", "---y--", func(p model.Principal) error {
+			_, err := w.svc.Access().Workspaces.UpdateWorkspace(ctx, p, w.viewer.Workspace, access.WorkspacePatch{})
+			return err
+		}},
+		{"plans", "---y--", func(p model.Principal) error { _, err := w.svc.Access().Workspaces.ListPlans(ctx, p); return err }},
+		{"show plan", "---y--", func(p model.Principal) error {
+			_, err := w.svc.Access().Workspaces.PlanByName(ctx, p, "standard")
+			return err
+		}},
+		{"put plan", "---y--", func(p model.Principal) error {
+			_, err := w.svc.Access().Workspaces.PutPlan(ctx, p, zone.Plan{})
+			return err
+		}},
+		{"users", "---y--", func(p model.Principal) error {
+			_, err := w.svc.Access().Users.ListUsers(ctx, p, model.Page{})
+			return err
+		}},
+		{"create user", "---y--", func(p model.Principal) error {
+			_, err := w.svc.Access().Users.CreateUser(ctx, p, "", false)
+			return err
+		}},
+		{"memberships", "---y--", func(p model.Principal) error {
+			_, err := w.svc.Access().Users.Memberships(ctx, p, "you@example.com")
+			return err
+		}},
+		{"set membership", "---y--", func(p model.Principal) error {
+			_, err := w.svc.Access().Users.SetMembership(ctx, p, "x", "y", "owner")
+			return err
+		}},
+		{"nodes", "---y--", func(p model.Principal) error { _, err := w.svc.Fleet().Nodes.ListNodes(ctx, p); return err }},
+		{"create node", "---y--", func(p model.Principal) error { _, err := w.svc.Fleet().Nodes.CreateNode(ctx, p, ""); return err }},
+		{"delete node", "---y--", func(p model.Principal) error { return w.svc.Fleet().Nodes.DeleteNode(ctx, p, "x") }},
+		{"poll", "----y-", func(p model.Principal) error {
+			_, err := w.svc.Fleet().Delivery.Poll(ctx, p, nodeproto.Poll{})
+			return err
+		}},
+		{"ack", "----y-", func(p model.Principal) error { return w.svc.Fleet().Delivery.Ack(ctx, p, nodeproto.Ack{Boot: boot}) }},
 	}
 	for _, r := range rows {
 		for i, who := range principals {
 			err := r.do(who.p)
 			got := yes
 			switch {
-			case errors.Is(err, control.ErrNoRoute):
+			case errors.Is(err, model.ErrNoRoute):
 				got = hidden
-			case errors.Is(err, control.ErrForbidden):
+			case errors.Is(err, model.ErrForbidden):
 				got = no
 			}
 			if want := rune(r.want[i]); got != want {
@@ -255,7 +318,7 @@ func TestAuthorisation(t *testing.T) {
 	}
 }
 
-func admin(p control.Principal) control.Principal {
-	p.Role = control.RoleAdmin
+func admin(p model.Principal) model.Principal {
+	p.Role = model.RoleAdmin
 	return p
 }

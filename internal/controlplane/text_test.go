@@ -5,7 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 )
 
 func TestTheLogTellsWhatARecordWas(t *testing.T) {
@@ -13,11 +16,11 @@ func TestTheLogTellsWhatARecordWas(t *testing.T) {
 		ctx := t.Context()
 		w.zone(t, w.editor, "example.com")
 		r := w.record(t, w.editor, "example.com", "www", "A", "192.0.2.1")
-		in := control.RecordInput{Name: "www", Type: "A", Content: "192.0.2.2", TTL: 60, Proxied: true}
-		if _, err := w.svc.UpdateRecord(ctx, w.editor, "example.com", r.ID, in); err != nil {
+		in := edit.RecordInput{Name: "www", Type: "A", Content: "192.0.2.2", TTL: 60, Proxied: true}
+		if _, err := w.svc.Edit().Records.Update(ctx, w.editor, "example.com", r.ID, in, model.Any); err != nil {
 			t.Fatal(err)
 		}
-		if err := w.svc.DeleteRecord(ctx, w.editor, "example.com", r.ID); err != nil {
+		if err := w.svc.Edit().Records.Delete(ctx, w.editor, "example.com", r.ID, model.Any); err != nil {
 			t.Fatal(err)
 		}
 		long := w.record(t, w.editor, "example.com", "t", "TXT", fmt.Sprintf("%q", strings.Repeat("x", 3000)))
@@ -36,7 +39,7 @@ func TestTheLogTellsWhatARecordWas(t *testing.T) {
 				t.Errorf("%s has target %q", action, a.Target)
 			}
 		}
-		wantError(t, "again", w.svc.DeleteRecord(ctx, w.editor, "example.com", r.ID), control.ErrNotFound)
+		wantError(t, "again", w.svc.Edit().Records.Delete(ctx, w.editor, "example.com", r.ID, model.Any), model.ErrNotFound)
 	})
 }
 
@@ -48,25 +51,34 @@ func TestTextThatNoColumnHolds(t *testing.T) {
 		const bad = "a\x00b"
 		long := strings.Repeat("a", 120) + "\x00@example.com"
 		for name, deed := range map[string]func() error{
-			"message": func() error { _, err := w.svc.Apply(ctx, w.operator, control.ApplyRequest{Message: bad}); return err },
+			"message": func() error {
+				_, err := w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{Message: bad})
+				return err
+			},
 			"rollback message": func() error {
-				_, err := w.svc.Rollback(ctx, w.operator, control.RollbackRequest{Message: bad})
+				_, err := w.svc.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{Message: bad})
 				return err
 			},
-			"workspace": func() error { _, err := w.svc.CreateWorkspace(ctx, w.operator, bad, "standard"); return err },
+			"workspace": func() error {
+				_, err := w.svc.Access().Workspaces.CreateWorkspace(ctx, w.operator, bad, "standard")
+				return err
+			},
 			"token": func() error {
-				_, err := w.svc.CreateToken(ctx, w.operator, control.TokenRequest{Name: bad})
+				_, err := w.svc.Access().Tokens.CreateToken(ctx, w.operator, access.TokenRequest{Name: bad})
 				return err
 			},
-			"email": func() error { _, err := w.svc.CreateUser(ctx, w.operator, long, false); return err },
-			"node":  func() error { _, err := w.svc.CreateNode(ctx, w.operator, bad); return err },
-			"page":  func() error { _, err := w.svc.ListUsers(ctx, w.operator, control.Page{After: bad}); return err },
+			"email": func() error { _, err := w.svc.Access().Users.CreateUser(ctx, w.operator, long, false); return err },
+			"node":  func() error { _, err := w.svc.Fleet().Nodes.CreateNode(ctx, w.operator, bad); return err },
+			"page": func() error {
+				_, err := w.svc.Access().Users.ListUsers(ctx, w.operator, model.Page{After: bad})
+				return err
+			},
 			"record": func() error {
-				_, err := w.svc.AddRecord(ctx, w.editor, "example.com", control.RecordInput{Name: "x", Type: "A", Content: bad})
+				_, err := w.svc.Edit().Records.AddRecord(ctx, w.editor, "example.com", edit.RecordInput{Name: "x", Type: "A", Content: bad})
 				return err
 			},
 			"list": func() error {
-				_, err := w.svc.SetMembership(ctx, w.operator, "editor@example.com", bad, control.RoleViewer)
+				_, err := w.svc.Access().Users.SetMembership(ctx, w.operator, "editor@example.com", bad, model.RoleViewer)
 				return err
 			},
 		} {

@@ -7,21 +7,23 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/undo"
 )
 
-func (w *world) timeline() *timeline.Timeline { return (*controlplane.Plane)(w.svc).Timeline() }
+func (w *world) timeline() *timeline.Timeline { return w.svc.Timeline() }
 
 // wantTimeline reads a timeline in small pages and at once, and compares a line for each entry.
-func (w *world) wantTimeline(t *testing.T, p control.Principal, zone string, want ...string) {
+func (w *world) wantTimeline(t *testing.T, p model.Principal, zone string, want ...string) {
 	t.Helper()
 	for _, limit := range []int{1, 100} {
 		var found []string
-		for page := (control.Page{Limit: limit}); ; {
+		for page := (model.Page{Limit: limit}); ; {
 			l := got(w.timeline().List(t.Context(), p, timeline.Query{Zone: zone}, page))(t)
 			for _, e := range l.Items {
 				id, state := e.ID, string(e.State)
@@ -48,21 +50,21 @@ func (w *world) wantTimeline(t *testing.T, p control.Principal, zone string, wan
 
 func TestTimelineMergesChangesVersionsAndRollbacks(t *testing.T) {
 	databases(t, func(t *testing.T, w *world) {
-		ctx, s := t.Context(), (*controlplane.Plane)(w.svc).Publish()
+		ctx, s := t.Context(), w.svc.Publish()
 		w.published(t)
 		w.zone(t, w.stranger, "example.net")
 		w.record(t, w.editor, "example.com", "a", "A", "192.0.2.2")
-		w.apply(t, control.ApplyRequest{Message: "adds example.net"})
+		w.apply(t, publish.ApplyRequest{Message: "adds example.net"})
 		w.awaitChange(t, w.addText(t, s, "example.com", "three").ID, change.Published)
 		for _, text := range []string{"four", "five"} {
 			w.record(t, w.stranger, "example.net", "k", "TXT", text)
-			w.apply(t, control.ApplyRequest{Message: text, Scope: only("example.net")})
+			w.apply(t, publish.ApplyRequest{Message: text, Scope: only("example.net")})
 		}
-		w.rollback(t, control.RollbackRequest{Version: 4, AcceptDisruption: true})
-		w.rollback(t, control.RollbackRequest{Version: 2, AcceptDisruption: true, Discard: true})
+		w.rollback(t, publish.RollbackRequest{Version: 4, AcceptDisruption: true})
+		w.rollback(t, publish.RollbackRequest{Version: 2, AcceptDisruption: true, Discard: true})
 		w.record(t, w.editor, "example.com", "b", "A", "192.0.2.3")
 		w.record(t, w.stranger, "example.net", "b", "A", "192.0.2.4")
-		w.apply(t, control.ApplyRequest{Message: "also example.net", Scope: only("example.com", "example.net")})
+		w.apply(t, publish.ApplyRequest{Message: "also example.net", Scope: only("example.com", "example.net")})
 		w.clock.advance(time.Minute)
 		got(s.Changes.SetFreeze(ctx, w.operator, true, ""))(t)
 		got(s.Changes.Cancel(ctx, w.operator, w.addText(t, s, "example.com", "dropped").ID))(t)
@@ -95,33 +97,33 @@ func TestTimelineMergesChangesVersionsAndRollbacks(t *testing.T) {
 				t.Errorf("a viewer's entry %s: %+v", id, e)
 			}
 			_, err := w.timeline().Entry(ctx, w.stranger, "example.com", id)
-			wantError(t, "the entry of another workspace", err, control.ErrNotFound)
+			wantError(t, "the entry of another workspace", err, model.ErrNotFound)
 		}
-		foreign := got(w.timeline().List(ctx, w.stranger, timeline.Query{}, control.Page{}))(t).Items[0].ID
+		foreign := got(w.timeline().List(ctx, w.stranger, timeline.Query{}, model.Page{}))(t).Items[0].ID
 		for _, id := range []string{"v5", "v5-v4", "v99", "v", "v1-v", "v-1", "", foreign} {
 			_, err := w.timeline().Entry(ctx, w.viewer, "example.com", id)
-			wantError(t, "entry "+id, err, control.ErrNotFound)
+			wantError(t, "entry "+id, err, model.ErrNotFound)
 		}
 		for _, cursor := range []string{"x", ",,,", "x,,", ",x,", ",,1", ",,1-99999999999999999999"} {
-			_, err := w.timeline().List(ctx, w.viewer, timeline.Query{Zone: "example.com"}, control.Page{After: cursor})
-			wantError(t, "cursor "+cursor, err, control.ErrNotFound)
+			_, err := w.timeline().List(ctx, w.viewer, timeline.Query{Zone: "example.com"}, model.Page{After: cursor})
+			wantError(t, "cursor "+cursor, err, model.ErrNotFound)
 		}
 	})
 }
 
 func TestTimelineOutlivesPruning(t *testing.T) {
 	databases(t, func(t *testing.T, w *world) {
-		ctx, plane := t.Context(), (*controlplane.Plane)(w.svc)
+		ctx, plane := t.Context(), w.svc
 		w.published(t)
 		w.awaitChange(t, w.addText(t, plane.Publish(), "example.com", "two").ID, change.Published)
 		for _, name := range []string{"c", "d", "e"} {
 			w.record(t, w.editor, "example.com", name, "A", "192.0.2.2")
-			w.apply(t, control.ApplyRequest{})
+			w.apply(t, publish.ApplyRequest{})
 		}
-		w.rollback(t, control.RollbackRequest{AcceptDisruption: true})
-		w.rollback(t, control.RollbackRequest{Version: 5, AcceptDisruption: true})
+		w.rollback(t, publish.RollbackRequest{AcceptDisruption: true})
+		w.rollback(t, publish.RollbackRequest{Version: 5, AcceptDisruption: true})
 		w.clock.advance(time.Hour)
-		got(plane.History().History.Prune(ctx, w.operator, control.PruneRequest{Keep: 1}))(t)
+		got(plane.History().History.Prune(ctx, w.operator, history.PruneRequest{Keep: 1}))(t)
 		want := []string{
 			`v4-v5|published|operator||e: added A 192.0.2.2`,
 			`v5-v4|undone|operator||e: removed A 192.0.2.2`,
@@ -146,15 +148,15 @@ func TestTimelineKnowsWhichVersionsAreUndone(t *testing.T) {
 	simulated(t, func(t *testing.T, w *world) {
 		ctx := t.Context()
 		undoIt := func(id string) {
-			res := got((*controlplane.Plane)(w.svc).Undo().Undo(ctx, w.operator, undo.Request{Change: id, Message: "back"}))(t)
+			res := got(w.svc.Undo().Undo(ctx, w.operator, undo.Request{Change: id, Message: "back"}))(t)
 			w.awaitChange(t, res.Change.ID, change.Published)
 		}
 		w.published(t)
 		for _, name := range []string{"b", "c", "d"} {
 			w.record(t, w.editor, "example.com", name, "A", "192.0.2.2")
-			w.apply(t, control.ApplyRequest{})
+			w.apply(t, publish.ApplyRequest{})
 		}
-		w.rollback(t, control.RollbackRequest{AcceptDisruption: true})
+		w.rollback(t, publish.RollbackRequest{AcceptDisruption: true})
 		undoIt("v4-v3")
 		undoIt("v2")
 		w.wantTimeline(t, w.operator, "example.com",
@@ -185,12 +187,12 @@ func TestTimelineLimitsTheContentThatAPageReads(t *testing.T) {
 		w.published(t)
 		for _, name := range []string{"b", "c"} {
 			w.record(t, w.editor, "example.com", name, "A", "192.0.2.2")
-			w.apply(t, control.ApplyRequest{})
+			w.apply(t, publish.ApplyRequest{})
 		}
 		w.svc = w.service(t, w.store, func(c *controlplane.Config) { c.Tables.Timeline = largeVersions{c.Tables.Timeline} })
 		// Each request caches one more summary.
 		for _, want := range []string{"change of the zone", "b: added A 192.0.2.2"} {
-			entries := got(w.timeline().List(t.Context(), w.viewer, timeline.Query{Zone: "example.com"}, control.Page{}))(t).Items
+			entries := got(w.timeline().List(t.Context(), w.viewer, timeline.Query{Zone: "example.com"}, model.Page{}))(t).Items
 			if entries[0].Summary != "c: added A 192.0.2.2" || entries[1].Summary != want {
 				t.Errorf("summaries %q and %q, want the second to be %q", entries[0].Summary, entries[1].Summary, want)
 			}

@@ -10,9 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/undo"
 )
 
@@ -34,7 +36,7 @@ func undoTest(t *testing.T, test func(u undoing)) {
 }
 
 // send runs operations on the first tenant's zone, unless the author is the second's pipeline.
-func (u undoing) send(by control.Principal, o publish.ChangeOptions, ops ...change.OpText) (*publish.ChangeView, error) {
+func (u undoing) send(by model.Principal, o publish.ChangeOptions, ops ...change.OpText) (*publish.ChangeView, error) {
 	name := modelZones[0]
 	if by.TokenID == u.b.pipeline.TokenID {
 		name = modelZones[1]
@@ -43,7 +45,7 @@ func (u undoing) send(by control.Principal, o publish.ChangeOptions, ops ...chan
 	return res.Change, err
 }
 
-func (u undoing) put(by control.Principal, i item, value string) *publish.ChangeView {
+func (u undoing) put(by model.Principal, i item, value string) *publish.ChangeView {
 	u.t.Helper()
 	return got(u.send(by, publish.ChangeOptions{}, operation(i, value)...))(u.t)
 }
@@ -55,10 +57,10 @@ func (u undoing) save(i item, value string) {
 
 func (u undoing) applyAll() uint64 {
 	u.t.Helper()
-	return u.apply(u.t, control.ApplyRequest{AcceptDisruption: true}).Version
+	return u.apply(u.t, publish.ApplyRequest{AcceptDisruption: true}).Version
 }
 
-func (u undoing) undo(by control.Principal, id string, want undo.Action) undo.Result {
+func (u undoing) undo(by model.Principal, id string, want undo.Action) undo.Result {
 	u.t.Helper()
 	res := got(u.plane.Undo().Undo(u.t.Context(), by, undo.Request{Change: id}))(u.t)
 	if res.Action != want {
@@ -169,15 +171,15 @@ func TestUndoNeedsTheRightToTheChange(t *testing.T) {
 	undoTest(t, func(u undoing) {
 		ctx := u.t.Context()
 		c := u.put(u.a.pipeline, www, "a")
-		for id, want := range map[string]error{c.ID: control.ErrNotFound, fmt.Sprint("v", c.Version): control.ErrForbidden} {
+		for id, want := range map[string]error{c.ID: model.ErrNotFound, fmt.Sprint("v", c.Version): model.ErrForbidden} {
 			_, err := u.plane.Undo().Undo(ctx, u.b.pipeline, undo.Request{Change: id})
 			wantError(u.t, "another tenant's "+id, err, want)
 		}
 		_, err := u.plane.Undo().Undo(ctx, u.editor, undo.Request{Change: c.ID})
-		wantError(u.t, "an editor who may not publish", err, control.ErrForbidden)
+		wantError(u.t, "an editor who may not publish", err, model.ErrForbidden)
 		for _, id := range []string{"v999", "v1-v3", "nonsense"} {
 			_, err = u.plane.Undo().Undo(ctx, u.operator, undo.Request{Change: id})
-			wantError(u.t, id, err, control.ErrNotFound)
+			wantError(u.t, id, err, model.ErrNotFound)
 		}
 		// A tenant cannot bring back what an operator has undone.
 		operators := u.undo(u.operator, c.ID, undo.Revert).Change
@@ -228,7 +230,7 @@ func TestAdminEndsAPipelinesTrialButNotAnOperators(t *testing.T) {
 		_, c, err := u.plane.Publish().Applier.Submit(ctx, u.operator, publish.Submission{Safe: true})
 		u.ok(err)
 		_, err = u.plane.Undo().Undo(ctx, u.stranger, undo.Request{Change: c.ID, DryRun: true})
-		wantError(u.t, "an admin's undo", err, control.ErrForbidden)
+		wantError(u.t, "an admin's undo", err, model.ErrForbidden)
 	})
 }
 
@@ -237,7 +239,7 @@ func TestUndoOfAddingAndRemovingAZone(t *testing.T) {
 		ctx := u.t.Context()
 		wantZone := func(live, saved bool) {
 			u.t.Helper()
-			_, err := u.svc.Zone(ctx, u.editor, "new.example")
+			_, err := u.svc.Edit().Zones.Zone(ctx, u.editor, "new.example")
 			if zones := u.liveRow(u.t).Zones; (zones == 4) != live || (err == nil) != saved {
 				u.t.Fatalf("%d zones are live, and reading the saved one gives %v", zones, err)
 			}
@@ -254,7 +256,7 @@ func TestUndoOfAddingAndRemovingAZone(t *testing.T) {
 		wantZone(false, false)
 		u.undo(u.operator, "", undo.Revert)
 		wantZone(true, true)
-		u.wantState(u.t, u.viewer, "new.example", control.ZoneLive)
+		u.wantState(u.t, u.viewer, "new.example", model.ZoneLive)
 
 		// A saved zone with a draft stays.
 		u.world.record(u.t, u.editor, "new.example", "draft", "TXT", "mine")
@@ -268,20 +270,20 @@ func TestUndoOfAddingAndRemovingAZone(t *testing.T) {
 		if why := reasonIn(u.t, err, change.CodeConflict); !strings.Contains(why.Message, "would remove zone new.example") {
 			u.t.Errorf("the conflict: %v", why)
 		}
-		u.ok(u.svc.DeleteZone(ctx, u.editor, "new.example"))
-		u.apply(u.t, control.ApplyRequest{AcceptDisruption: true, Scope: only("new.example")})
+		u.ok(u.svc.Edit().Zones.DeleteZone(ctx, u.editor, "new.example"))
+		u.apply(u.t, publish.ApplyRequest{AcceptDisruption: true, Scope: only("new.example")})
 		u.undo(u.operator, "", undo.Revert)
 		wantZone(true, true)
-		u.wantState(u.t, u.viewer, "new.example", control.ZoneLive)
+		u.wantState(u.t, u.viewer, "new.example", model.ZoneLive)
 	})
 }
 
 func TestUndoOfARollback(t *testing.T) {
-	for name, scope := range map[string]*control.Scope{"all zones": nil, "one zone": only(modelZones[0])} {
+	for name, scope := range map[string]*build.Scope{"all zones": nil, "one zone": only(modelZones[0])} {
 		t.Run(name, func(t *testing.T) {
 			undoTest(t, func(u undoing) {
 				c := u.put(u.a.pipeline, www, "wanted")
-				u.rollback(u.t, control.RollbackRequest{Version: c.Version - 1, Scope: scope})
+				u.rollback(u.t, publish.RollbackRequest{Version: c.Version - 1, Scope: scope})
 				if !u.state(c.ID).Undone {
 					u.t.Error("the change is not shown as undone")
 				}
@@ -333,10 +335,10 @@ func TestWhatIsLeftOfAChangeCanBeUndone(t *testing.T) {
 	undoTest(t, func(u undoing) {
 		u.save(www, "a")
 		u.save(otherWWW, "b")
-		r := publish.Submission{ApplyRequest: control.ApplyRequest{Scope: only(modelZones...)}}
+		r := publish.Submission{ApplyRequest: publish.ApplyRequest{Scope: only(modelZones...)}}
 		_, c, err := u.plane.Publish().Applier.Submit(u.t.Context(), u.operator, r)
 		u.ok(err)
-		u.rollback(u.t, control.RollbackRequest{Scope: only(modelZones[0])})
+		u.rollback(u.t, publish.RollbackRequest{Scope: only(modelZones[0])})
 		if v := u.state(c.ID); v.Undone || v.Reason == nil || v.Reason.Code != change.CodePartlyUndone {
 			u.t.Errorf("the change is undone %t, with the reason %v", v.Undone, v.Reason)
 		}
@@ -351,7 +353,7 @@ func TestRepetitionIsAnEffect(t *testing.T) {
 	undoTest(t, func(u undoing) {
 		both := slices.Concat(operation(www, "bad"), operation(home, "bad"))
 		got(u.send(u.a.pipeline, publish.ChangeOptions{}, both...))(u.t)
-		u.rollback(u.t, control.RollbackRequest{Scope: only(www.zone)})
+		u.rollback(u.t, publish.RollbackRequest{Scope: only(www.zone)})
 
 		_, err := u.send(u.operator, publish.ChangeOptions{}, both[0])
 		effects := reasonIn(u.t, err, change.CodeRolledBack).Effects
@@ -379,14 +381,14 @@ func TestFixDisplacesARolledBackCNAME(t *testing.T) {
 		u.put(u.a.pipeline, www, "old")
 		cname := change.OpText{Action: change.Set, Name: "www", Type: "CNAME", Contents: []string{"example.net."}}
 		got(u.send(u.a.pipeline, publish.ChangeOptions{}, operation(www, "")[0], cname))(u.t)
-		u.rollback(u.t, control.RollbackRequest{Scope: only(www.zone), AcceptDisruption: true})
+		u.rollback(u.t, publish.RollbackRequest{Scope: only(www.zone), AcceptDisruption: true})
 		u.put(u.a.pipeline, www, "new")
 		u.wantBoth(content{www: "new"})
 	})
 }
 
 func TestRollbackLooksPastUpdates(t *testing.T) {
-	for name, r := range map[string]control.RollbackRequest{
+	for name, r := range map[string]publish.RollbackRequest{
 		"all zones": {}, "emergency": {Emergency: true}, "one zone": {Scope: only(www.zone)},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -423,7 +425,7 @@ func TestRollbackWinsOverAnUpdateThatCannotStay(t *testing.T) {
 		got(u.send(u.a.pipeline, publish.ChangeOptions{AcceptDisruption: true}, cname))(u.t)
 		u.sendUpdate(www, "in the way")
 		u.sendUpdate(home, "current")
-		plan := u.rollback(u.t, control.RollbackRequest{Version: target, AcceptDisruption: true}).Plan
+		plan := u.rollback(u.t, publish.RollbackRequest{Version: target, AcceptDisruption: true}).Plan
 		u.wantLive(content{www: "example.net", home: "current"})
 		if text := plan.Text(false); !strings.Contains(text, "it is removed") {
 			u.t.Errorf("the plan does not warn:\n%s", text)
@@ -436,7 +438,7 @@ func TestHotfixEndsOlderChangesOfItsItems(t *testing.T) {
 		u.freeze(true)
 		older, unrelated := u.put(u.a.pipeline, www, "older"), u.put(u.a.pipeline, home, "unrelated")
 		u.save(www, "hotfix")
-		plan := u.apply(u.t, control.ApplyRequest{Scope: only(www.zone), Rollout: &control.RolloutRequest{Override: "hotfix"}}).Plan
+		plan := u.apply(u.t, publish.ApplyRequest{Scope: only(www.zone), Rollout: &rollout.RolloutRequest{Override: "hotfix"}}).Plan
 		if text := plan.Text(false); !strings.Contains(text, older.ID) || strings.Contains(text, unrelated.ID) {
 			u.t.Errorf("the plan:\n%s", text)
 		}
@@ -454,11 +456,11 @@ func TestRecoveryEndsOnlyTheChangesFromBeforeTheLoss(t *testing.T) {
 		ctx := u.t.Context()
 		u.freeze(true)
 		old := u.put(u.a.pipeline, www, "old")
-		ahead := control.AheadNode{Node: "edge", Epoch: 1, Generation: 100, Version: 100, SeenAt: old.CreatedAt.Add(time.Microsecond)}
-		got(u.store.RecordAhead(ctx, ahead, control.AuditEntry{ID: old.ID, At: ahead.SeenAt, Action: "test"}))(u.t)
+		ahead := model.AheadNode{Node: "edge", Epoch: 1, Generation: 100, Version: 100, SeenAt: old.CreatedAt.Add(time.Microsecond)}
+		got(u.store.RecordAhead(ctx, ahead, model.AuditEntry{ID: old.ID, At: ahead.SeenAt, Action: "test"}))(u.t)
 		u.pause()
 		fresh := u.put(u.a.pipeline, home, "fresh")
-		_, ended, err := u.plane.Publish().Recovery.RecoverAndList(ctx, u.operator, publish.RecoverOptions{RecoverRequest: control.RecoverRequest{BumpEpoch: true}})
+		_, ended, err := u.plane.Publish().Recovery.RecoverAndList(ctx, u.operator, publish.RecoverOptions{RecoverRequest: publish.RecoverRequest{BumpEpoch: true}})
 		u.ok(err)
 		if len(ended) != 1 || ended[0].ID != old.ID || ended[0].Reason.Code != change.CodeHistoryLost || u.state(fresh.ID).State != change.Queued {
 			u.t.Errorf("the recovery ended %+v", ended)

@@ -5,8 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/control"
-	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/store"
 )
@@ -28,9 +27,9 @@ func TestReplacedVersionIsOpenedFromMemory(t *testing.T) {
 		w.svc = w.service(t, db, nil)
 		for _, name := range []string{"a.example", "b.example", "c.example"} {
 			w.zone(t, w.operator, name)
-			w.apply(t, control.ApplyRequest{AcceptDisruption: true})
+			w.apply(t, publish.ApplyRequest{AcceptDisruption: true})
 		}
-		versions := (*controlplane.Plane)(w.svc).Versions()
+		versions := w.svc.Versions()
 		db.n.Store(0)
 		if v := got(versions.OpenRecent(t.Context(), 2))(t); v.Snap.Len() != 2 || db.n.Load() != 0 {
 			t.Errorf("version 2 has %d zones, and took %d reads", v.Snap.Len(), db.n.Load())

@@ -5,8 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/store"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -15,16 +16,16 @@ import (
 // replayingStore answers every preview on behalf of its nodes.
 type replayingStore struct {
 	*store.DB
-	report   control.NodeEvidence
+	report   rollout.NodeEvidence
 	previews int
 }
 
-func (s *replayingStore) AddPreview(ctx context.Context, o control.Observation, signed string) error {
+func (s *replayingStore) AddPreview(ctx context.Context, o rollout.Observation, signed string) error {
 	s.previews++
 	if err := s.DB.AddPreview(ctx, o, signed); err != nil {
 		return err
 	}
-	return s.PutEvidenceReport(ctx, o.ID, o.Nodes[0], control.EvidenceReport{At: o.CreatedAt, Evidence: s.report})
+	return s.PutEvidenceReport(ctx, o.ID, o.Nodes[0], rollout.EvidenceReport{At: o.CreatedAt, Evidence: s.report})
 }
 
 func TestAutoPublishReportsAWithheldZone(t *testing.T) {
@@ -32,28 +33,28 @@ func TestAutoPublishReportsAWithheldZone(t *testing.T) {
 		w.published(t)
 		nodes := &replayingStore{DB: w.open(t), report: predictedHarm()}
 		svc := w.service(t, nodes, nil)
-		auto := control.NewAutoPublisher(svc)
+		auto := svc.NewAutoPublisher()
 		build := &nodeproto.Build{Version: "v", Features: feature.Names()}
 		node := w.node(t, "edge")
 		settle := func() {
-			succeeds(t, svc.Ack(t.Context(), node, nodeproto.Ack{Boot: strings.Repeat("a", 32), Build: build}))
+			succeeds(t, svc.Fleet().Delivery.Ack(t.Context(), node, nodeproto.Ack{Boot: strings.Repeat("a", 32), Build: build}))
 			w.settle(t, auto)
 		}
-		w.enableAutoPublish(t, control.ClusterSettingsEdit{Policy: control.PolicyEdit{RequireReplay: new("on")}})
+		w.enableAutoPublish(t, rollout.ClusterSettingsEdit{Policy: rollout.PolicyEdit{RequireReplay: new("on")}})
 		for edits, name := range []string{"first", "second"} {
 			w.record(t, w.editor, "example.com", name, "TXT", "text")
-			w.wantState(t, w.viewer, "example.com", control.ZonePending)
+			w.wantState(t, w.viewer, "example.com", model.ZonePending)
 			settle()
 			settle()
-			w.wantReason(t, control.ZoneRejected, "www.example.com A: answered → NXDOMAIN")
+			w.wantReason(t, model.ZoneRejected, "www.example.com A: answered → NXDOMAIN")
 			if nodes.previews != edits+1 {
 				t.Errorf("%d replays for %d edits", nodes.previews, edits+1)
 			}
 		}
-		nodes.report.Impact = &control.Impact{Queries: 1} // a replay without samples would prove nothing
+		nodes.report.Impact = &rollout.Impact{Queries: 1} // a replay without samples would prove nothing
 		w.record(t, w.editor, "example.com", "third", "TXT", "text")
 		settle()
-		z := w.wantState(t, w.viewer, "example.com", control.ZoneLive)
+		z := w.wantState(t, w.viewer, "example.com", model.ZoneLive)
 		if left := got(w.store.ZoneAttempts(t.Context(), []zone.ID{z.ID}))(t); len(left) > 0 {
 			t.Errorf("the publication left %+v", left)
 		}

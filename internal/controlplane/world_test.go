@@ -10,12 +10,13 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	nodes "github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/internal/testing/testsqlite"
@@ -50,12 +51,12 @@ type world struct {
 	store *store.DB
 	key   seal.SigningKey
 	clock *clock
-	svc   *control.Service
+	svc   *controlplane.Plane
 
-	operator control.Principal // admin of the workspace "Amthal Group"
-	editor   control.Principal // of the same
-	viewer   control.Principal
-	stranger control.Principal // admin of the workspace "Other", no operator
+	operator model.Principal // admin of the workspace "Amthal Group"
+	editor   model.Principal // of the same
+	viewer   model.Principal
+	stranger model.Principal // admin of the workspace "Other", no operator
 }
 
 // databases runs a test on SQLite in virtual time, or on PostgreSQL in the integration suite.
@@ -97,20 +98,20 @@ func worldOn(t testing.TB, url string) *world {
 	w := &world{url: url, key: key, clock: &clock{t: time.Date(2026, 8, 27, 9, 14, 2, 0, time.UTC)}}
 	w.store = w.open(t)
 	w.svc = w.service(t, w.store, nil)
-	boot, err := control.Bootstrap(ctx, w.store, w.clock.now(), "you@example.com", "Amthal Group")
+	boot, err := access.Bootstrap(ctx, w.store, w.clock.now(), "you@example.com", "Amthal Group")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if w.operator, err = w.svc.Authenticate(ctx, boot.Token.Secret); err != nil {
+	if w.operator, err = w.svc.Access().Auth.Authenticate(ctx, boot.Token.Secret); err != nil {
 		t.Fatal(err)
 	}
 	w.operator.From = "192.0.2.7"
-	if _, err := w.svc.CreateWorkspace(ctx, w.operator, "Other", "standard"); err != nil {
+	if _, err := w.svc.Access().Workspaces.CreateWorkspace(ctx, w.operator, "Other", "standard"); err != nil {
 		t.Fatal(err)
 	}
-	w.editor = w.member(t, "editor@example.com", "Amthal Group", control.RoleEditor)
-	w.viewer = w.member(t, "viewer@example.com", "Amthal Group", control.RoleViewer)
-	w.stranger = w.member(t, "stranger@example.net", "Other", control.RoleAdmin)
+	w.editor = w.member(t, "editor@example.com", "Amthal Group", model.RoleEditor)
+	w.viewer = w.member(t, "viewer@example.com", "Amthal Group", model.RoleViewer)
+	w.stranger = w.member(t, "stranger@example.net", "Other", model.RoleAdmin)
 	return w
 }
 
@@ -143,9 +144,8 @@ func storesOf(db database) controlplane.Stores {
 	return controlplane.Stores{Access: db, Live: db, Edit: db, Fleet: db, Publish: db, Changes: db}
 }
 
-// service returns another control plane on db. It is built as in gdn, without the fallbacks of
-// control.New.
-func (w *world) service(t testing.TB, db database, change func(*controlplane.Config)) *control.Service {
+// service returns another control plane on db.
+func (w *world) service(t testing.TB, db database, change func(*controlplane.Config)) *controlplane.Plane {
 	t.Helper()
 	cfg := controlplane.Config{Stores: storesOf(db), Tables: db.Tables(), SigningKey: w.key, Now: w.clock.now, Refresh: 5 * time.Millisecond}
 	if change != nil {
@@ -155,11 +155,11 @@ func (w *world) service(t testing.TB, db database, change func(*controlplane.Con
 	if err != nil {
 		t.Fatal(err)
 	}
-	return (*control.Service)(plane)
+	return plane
 }
 
 // run runs svc until the test ends or stop is called.
-func run(t testing.TB, svc *control.Service) (stop func()) {
+func run(t testing.TB, svc *controlplane.Plane) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
@@ -175,20 +175,20 @@ func run(t testing.TB, svc *control.Service) (stop func()) {
 }
 
 // member makes a user with a role in a workspace and returns whom a token of theirs speaks for.
-func (w *world) member(t testing.TB, email, workspace string, role control.Role) control.Principal {
+func (w *world) member(t testing.TB, email, workspace string, role model.Role) model.Principal {
 	t.Helper()
 	ctx := context.Background()
-	if _, err := w.svc.CreateUser(ctx, w.operator, email, false); err != nil {
+	if _, err := w.svc.Access().Users.CreateUser(ctx, w.operator, email, false); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := w.svc.SetMembership(ctx, w.operator, email, workspace, role); err != nil {
+	if _, err := w.svc.Access().Users.SetMembership(ctx, w.operator, email, workspace, role); err != nil {
 		t.Fatal(err)
 	}
-	tok, err := w.svc.CreateToken(ctx, w.operator, control.TokenRequest{Name: "test", User: email, Workspace: workspace})
+	tok, err := w.svc.Access().Tokens.CreateToken(ctx, w.operator, access.TokenRequest{Name: "test", User: email, Workspace: workspace})
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := w.svc.Authenticate(ctx, tok.Secret)
+	p, err := w.svc.Access().Auth.Authenticate(ctx, tok.Secret)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -196,13 +196,13 @@ func (w *world) member(t testing.TB, email, workspace string, role control.Role)
 }
 
 // node registers a node and returns whom its token speaks for.
-func (w *world) node(t testing.TB, name string) control.Principal {
+func (w *world) node(t testing.TB, name string) model.Principal {
 	t.Helper()
-	n, err := w.svc.CreateNode(context.Background(), w.operator, name)
+	n, err := w.svc.Fleet().Nodes.CreateNode(context.Background(), w.operator, name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := w.svc.Authenticate(context.Background(), n.Secret)
+	p, err := w.svc.Access().Auth.Authenticate(context.Background(), n.Secret)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -210,10 +210,10 @@ func (w *world) node(t testing.TB, name string) control.Principal {
 }
 
 // zone creates a verified zone.
-func (w *world) zone(t testing.TB, p control.Principal, name string) control.ZoneRow {
+func (w *world) zone(t testing.TB, p model.Principal, name string) model.ZoneRow {
 	t.Helper()
-	z, err := w.svc.CreateZone(context.Background(), p, name)
-	if names := (*controlplane.Plane)(w.svc).Names(); err == nil && names != nil {
+	z, err := w.svc.Edit().Zones.CreateZone(context.Background(), p, name)
+	if names := w.svc.Names(); err == nil && names != nil {
 		_, err = names.Approve(context.Background(), w.operator, name, p.Workspace)
 	}
 	if err != nil {
@@ -222,18 +222,18 @@ func (w *world) zone(t testing.TB, p control.Principal, name string) control.Zon
 	return z
 }
 
-func (w *world) record(t testing.TB, p control.Principal, ref, name, rrtype, content string) control.RecordRow {
+func (w *world) record(t testing.TB, p model.Principal, ref, name, rrtype, content string) model.RecordRow {
 	t.Helper()
-	r, err := w.svc.AddRecord(context.Background(), p, ref, control.RecordInput{Name: name, Type: rrtype, Content: content})
+	r, err := w.svc.Edit().Records.AddRecord(context.Background(), p, ref, edit.RecordInput{Name: name, Type: rrtype, Content: content})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return r
 }
 
-func (w *world) apply(t testing.TB, r control.ApplyRequest) control.ApplyResult {
+func (w *world) apply(t testing.TB, r publish.ApplyRequest) publish.ApplyResult {
 	t.Helper()
-	res, err := w.svc.Apply(context.Background(), w.operator, r)
+	res, err := w.svc.Publish().Applier.Apply(context.Background(), w.operator, r)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -241,21 +241,21 @@ func (w *world) apply(t testing.TB, r control.ApplyRequest) control.ApplyResult 
 }
 
 // applyAfterLoss publishes after a recovery in which no node has sent back the version it serves.
-func (w *world) applyAfterLoss(t testing.TB) control.ApplyResult {
+func (w *world) applyAfterLoss(t testing.TB) publish.ApplyResult {
 	t.Helper()
-	_, err := w.svc.Apply(context.Background(), w.operator, control.ApplyRequest{})
-	if _, ok := errors.AsType[*control.DisruptiveError](err); !ok {
+	_, err := w.svc.Publish().Applier.Apply(context.Background(), w.operator, publish.ApplyRequest{})
+	if _, ok := errors.AsType[*model.DisruptiveError](err); !ok {
 		t.Fatalf("apply with an unknown effect: %v, want a disruptive plan", err)
 	}
-	return w.apply(t, control.ApplyRequest{AcceptDisruption: true})
+	return w.apply(t, publish.ApplyRequest{AcceptDisruption: true})
 }
 
 // published creates a zone with one record and applies it as version 1.
-func (w *world) published(t testing.TB) control.ZoneRow {
+func (w *world) published(t testing.TB) model.ZoneRow {
 	t.Helper()
 	z := w.zone(t, w.editor, "example.com")
 	w.record(t, w.editor, "example.com", "www", "A", "192.0.2.1")
-	if res := w.apply(t, control.ApplyRequest{Message: "first", AcceptDisruption: true}); !res.Applied || res.Version != 1 {
+	if res := w.apply(t, publish.ApplyRequest{Message: "first", AcceptDisruption: true}); !res.Applied || res.Version != 1 {
 		t.Fatalf("first apply: %+v", res)
 	}
 	return z
@@ -269,9 +269,9 @@ func wantError(t testing.TB, what string, err, want error) {
 }
 
 // problems returns what a ProblemsError holds; the test fails for any other error.
-func problems(t testing.TB, what string, err error) []control.Problem {
+func problems(t testing.TB, what string, err error) []model.Problem {
 	t.Helper()
-	var ps *control.ProblemsError
+	var ps *model.ProblemsError
 	if !errors.As(err, &ps) {
 		t.Fatalf("%s: %v, want problems", what, err)
 	}
@@ -279,11 +279,11 @@ func problems(t testing.TB, what string, err error) []control.Problem {
 }
 
 // audited counts entries of an action.
-func (w *world) audited(t testing.TB, action string) (entries []control.AuditEntry) {
+func (w *world) audited(t testing.TB, action string) (entries []model.AuditEntry) {
 	t.Helper()
-	page := control.Page{Limit: control.MaxPage}
+	page := model.Page{Limit: model.MaxPage}
 	for {
-		l, err := w.svc.ListAudit(context.Background(), w.operator, true, page)
+		l, err := w.svc.Access().Audit.SearchAudit(context.Background(), w.operator, true, access.AuditFilter{}, page)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -307,3 +307,5 @@ func rule(path string) zone.Rule {
 }
 
 func lines(s ...string) string { return strings.Join(s, "\n") + "\n" }
+
+func errorOf[T any](_ T, err error) error { return err }

@@ -6,8 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -20,27 +22,27 @@ func TestZoneSourcesFollowAncestry(t *testing.T) {
 		}
 		wantDescription := func(version uint64, text string) {
 			t.Helper()
-			doc, _, err := control.NewZoneHistory(w.svc).Export(t.Context(), w.viewer, "example.com", version)
+			doc, _, err := w.svc.History().ZoneHistory.Export(t.Context(), w.viewer, "example.com", version)
 			if err != nil || !strings.Contains(string(doc), text) {
 				t.Errorf("version %d lacks %q: %s, %v", version, text, doc, err)
 			}
 		}
 		w.published(t)
 		describe("original")
-		w.apply(t, control.ApplyRequest{AcceptDisruption: true})
+		w.apply(t, publish.ApplyRequest{AcceptDisruption: true})
 		describe("undone")
 		bad := w.record(t, w.editor, "example.com", "bad", "TXT", "x")
-		w.apply(t, control.ApplyRequest{})
-		w.rollback(t, control.RollbackRequest{AcceptDisruption: true})
-		succeeds(t, w.svc.DeleteRecord(t.Context(), w.editor, "example.com", bad.ID))
+		w.apply(t, publish.ApplyRequest{})
+		w.rollback(t, publish.RollbackRequest{AcceptDisruption: true})
+		succeeds(t, w.svc.Edit().Records.Delete(t.Context(), w.editor, "example.com", bad.ID, model.Any))
 		w.zone(t, w.stranger, "example.net")
-		w.apply(t, control.ApplyRequest{Scope: only("example.net")})
+		w.apply(t, publish.ApplyRequest{Scope: only("example.net")})
 		wantDescription(3, "undone")
 		wantDescription(4, "original")
 
 		// An apply that includes the zone publishes the description again.
-		w.rollback(t, control.RollbackRequest{Version: 2, AcceptDisruption: true})
-		w.apply(t, control.ApplyRequest{AcceptDisruption: true})
+		w.rollback(t, publish.RollbackRequest{Version: 2, AcceptDisruption: true})
+		w.apply(t, publish.ApplyRequest{AcceptDisruption: true})
 		wantDescription(5, "undone")
 	})
 }
@@ -50,12 +52,12 @@ func TestPlanWarnsThatANewKeyPreventsRollbacks(t *testing.T) {
 	w.published(t)
 	old := w.key
 	w.key = got(seal.GenerateSigningKey())(t)
-	plan := got(w.service(t, w.store, nil).Plan(t.Context(), w.operator))(t).Plan
-	if len(plan.Warnings) != 1 || plan.Warnings[0].Code != control.CodeVersionUnverified {
+	plan := got(w.service(t, w.store, nil).History().Reviewer.Plan(t.Context(), w.operator, history.PlanRequest{}))(t).Plan
+	if len(plan.Warnings) != 1 || plan.Warnings[0].Code != model.CodeVersionUnverified {
 		t.Errorf("warnings: %+v", plan.Warnings)
 	}
 	w.svc = w.service(t, w.store, func(c *controlplane.Config) { c.RetiredKeys = trust(t, old) })
-	if plan := got(w.svc.Plan(t.Context(), w.operator))(t).Plan; len(plan.Warnings) != 0 {
+	if plan := got(w.svc.History().Reviewer.Plan(t.Context(), w.operator, history.PlanRequest{}))(t).Plan; len(plan.Warnings) != 0 {
 		t.Errorf("with the old key: %+v", plan.Warnings)
 	}
 }
@@ -65,17 +67,17 @@ func TestPruneRetainsTheLastVersionsOfEachZone(t *testing.T) {
 		w.zone(t, w.stranger, "busy.example")
 		w.zone(t, w.editor, "quiet.example")
 		for i, name := range strings.Fields("quiet quiet quiet busy quiet busy busy busy busy busy") {
-			p := map[string]control.Principal{"quiet": w.editor, "busy": w.stranger}[name]
+			p := map[string]model.Principal{"quiet": w.editor, "busy": w.stranger}[name]
 			w.record(t, p, name+".example", "a", "TXT", strings.Repeat("x", i+1))
-			w.apply(t, control.ApplyRequest{})
+			w.apply(t, publish.ApplyRequest{})
 		}
 		w.clock.advance(time.Hour)
-		res := got(control.NewRetention(w.svc).Prune(t.Context(), w.operator, control.PruneRequest{OlderThan: time.Minute}))(t)
+		res := got(w.svc.History().History.Prune(t.Context(), w.operator, history.PruneRequest{OlderThan: time.Minute}))(t)
 		if !slices.Equal(res.Versions, []uint64{7, 6, 1}) {
 			t.Errorf("pruned %v", res.Versions)
 		}
 		for range 2 {
-			w.rollback(t, control.RollbackRequest{Scope: only("quiet.example"), AcceptDisruption: true})
+			w.rollback(t, publish.RollbackRequest{Scope: only("quiet.example"), AcceptDisruption: true})
 		}
 	})
 }

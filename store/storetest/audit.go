@@ -4,12 +4,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 var auditClauses = []clause{
 	{name: "all fields of an entry round-trip", run: func(f *fixture) {
-		want := control.AuditEntry{
+		want := model.AuditEntry{
 			ID: id(), At: f.now(), Workspace: f.ws, Actor: "node fra1", From: "[2001:db8::1]:4711", Action: "config.node_rejected",
 			Target: "version 42", Outcome: "signature_invalid", Detail: `{"message":"\u001b[31m"}`,
 		}
@@ -37,15 +37,15 @@ var auditClauses = []clause{
 			all = slices.Insert(all, 0, e)
 		}
 		f.same("all", f.auditOf(""), all)
-		var mine []control.AuditEntry
+		var mine []model.AuditEntry
 		for _, e := range all {
 			if e.Workspace == f.ws {
 				mine = append(mine, e)
 			}
 		}
-		key := func(e control.AuditEntry) string { return e.ID }
-		list := func(ws string) func(control.Page) ([]control.AuditEntry, error) {
-			return func(p control.Page) ([]control.AuditEntry, error) { return f.store.ListAudit(f.ctx, ws, p) }
+		key := func(e model.AuditEntry) string { return e.ID }
+		list := func(ws string) func(model.Page) ([]model.AuditEntry, error) {
+			return func(p model.Page) ([]model.AuditEntry, error) { return f.store.ListAudit(f.ctx, ws, p) }
 		}
 		for _, limit := range []int{1, 2, 5, 1000} {
 			f.same("all", pages(f, limit, key, list("")), all)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -42,7 +42,7 @@ var configurationClauses = []clause{
 		f.ok(f.store.UpdateWorkspace(f.ctx, w, f.entry("workspace.update")))
 		var want []string
 		for i, ws := range []string{f.ws, f.other, f.ws, f.other} {
-			z := control.ZoneRow{ID: zone.ID(id()), Name: zone.MustName(fmt.Sprintf("z%d.example", 9-i)), CreatedAt: f.now()}
+			z := model.ZoneRow{ID: zone.ID(id()), Name: zone.MustName(fmt.Sprintf("z%d.example", 9-i)), CreatedAt: f.now()}
 			if i == 1 {
 				z.ID = "00000000" + z.ID[8:] // created second, first by id
 			}
@@ -74,16 +74,16 @@ var configurationClauses = []clause{
 		z, empty := f.zone("whole.example"), f.zone("empty.example")
 		want.ID, want.Name = z.ID, z.Name
 		for phase, rules := range want.Rulesets {
-			f.put(z, control.KindRuleset, string(phase), body(rules))
+			f.put(z, model.KindRuleset, string(phase), body(rules))
 		}
-		f.put(z, control.KindList, "office", body(want.Lists["office"]))
-		f.put(z, control.KindPool, "main", body(want.Pools["main"]))
-		f.put(z, control.KindLoadBalancer, "www.whole.example", body(want.LoadBalancers[zone.MustName("www.whole.example")]))
-		f.put(z, control.KindCachePolicy, "zone", body(want.CachePolicy))
-		f.put(z, control.KindTLSHost, "*.whole.example", body(want.TLSHosts[zone.MustName("*.whole.example")]))
-		f.put(z, control.KindFunction, "hello", body(want.Functions["hello"]))
-		f.put(z, control.KindSettings, "zone", body(want.Settings))
-		rows := []control.RecordRow{
+		f.put(z, model.KindList, "office", body(want.Lists["office"]))
+		f.put(z, model.KindPool, "main", body(want.Pools["main"]))
+		f.put(z, model.KindLoadBalancer, "www.whole.example", body(want.LoadBalancers[zone.MustName("www.whole.example")]))
+		f.put(z, model.KindCachePolicy, "zone", body(want.CachePolicy))
+		f.put(z, model.KindTLSHost, "*.whole.example", body(want.TLSHosts[zone.MustName("*.whole.example")]))
+		f.put(z, model.KindFunction, "hello", body(want.Functions["hello"]))
+		f.put(z, model.KindSettings, "zone", body(want.Settings))
+		rows := []model.RecordRow{
 			{ID: id(), Record: zone.Record{Name: zone.MustName("www.whole.example"), Type: rrtype("A"), Content: "192.0.2.1", TTL: 60, Proxied: true}},
 			{ID: id(), Record: zone.Record{Name: zone.MustName("whole.example"), Type: rrtype("TXT"), Content: "b"}},
 			{ID: id(), Record: zone.Record{Name: zone.MustName("whole.example"), Type: rrtype("TXT"), Content: "a"}},
@@ -104,18 +104,18 @@ var configurationClauses = []clause{
 		f.same("the empty zone", *got[1].Zone, zone.Zone{ID: empty.ID, Name: empty.Name})
 	}},
 	{name: "reads are consistent during concurrent edits", alone: true, run: func(f *fixture) {
-		zones := []control.ZoneRow{f.zone("one.example"), f.zone("two.example")}
-		rows := []control.RecordRow{record("one.example", "0"), record("two.example", "0")}
+		zones := []model.ZoneRow{f.zone("one.example"), f.zone("two.example")}
+		rows := []model.RecordRow{record("one.example", "0"), record("two.example", "0")}
 		edit := func(i, n int) error {
 			// Write the same value to a record and a setting in one transaction.
 			percent := zone.Percent(n)
-			ch := control.RecordChange{Settings: []byte(body(zone.Settings{TraceSampling: &percent}))}
+			ch := model.RecordChange{Settings: []byte(body(zone.Settings{TraceSampling: &percent}))}
 			r := rows[i]
 			r.Content = fmt.Sprint(n)
 			if n == 0 {
-				ch.Insert = []control.RecordRow{r}
+				ch.Insert = []model.RecordRow{r}
 			} else {
-				ch.Update = []control.RecordRow{r}
+				ch.Update = []model.RecordRow{r}
 			}
 			return f.change(zones[i], ch)
 		}

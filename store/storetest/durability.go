@@ -3,19 +3,20 @@ package storetest
 import (
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/store"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // RunDurability tests that data survives closing and reopening a store. open must open the same
 // database each time and must not close it.
-func RunDurability(t *testing.T, open func(t *testing.T) control.Store) {
+func RunDurability(t *testing.T, open func(t *testing.T) *store.DB) {
 	first := open(t)
 	f := newFixture(t, first)
 	z := f.zone("durable.example")
 	f.insert(z, record("durable.example", "kept"))
-	f.put(z, control.KindPool, "main", `{}`)
+	f.put(z, model.KindPool, "main", `{}`)
 	u := f.user(true)
 	token := f.token(u, f.ws)
 	f.node("fra1")
@@ -36,7 +37,7 @@ func RunDurability(t *testing.T, open func(t *testing.T) control.Store) {
 	got, _, err := f.store.TokenByHash(f.ctx, token.Hash)
 	f.ok(err)
 	f.same("token", got, token)
-	f.same("purges", f.after(seal.PurgeMark{}), control.PurgeBatch{Known: true, Rows: []control.PurgeRow{purge}, Head: purge.Mark()})
+	f.same("purges", f.after(seal.PurgeMark{}), model.PurgeBatch{Known: true, Rows: []model.PurgeRow{purge}, Head: purge.Mark()})
 	next, err := f.store.NextVersion(f.ctx)
 	f.ok(err)
 	if next <= lost {

@@ -3,7 +3,7 @@ package storetest
 import (
 	"strconv"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 var historyClauses = []clause{
@@ -18,8 +18,8 @@ var historyClauses = []clause{
 			want[version] = append(want[version], pub.Activation.Generation)
 		}
 		for _, limit := range []int{1, 2, 5, 1000} {
-			rows := pages(f, limit, func(s control.SnapshotRow) string { return strconv.FormatUint(s.Version, 10) },
-				func(p control.Page) ([]control.SnapshotRow, error) { return f.store.History(f.ctx, p) })
+			rows := pages(f, limit, func(s model.SnapshotRow) string { return strconv.FormatUint(s.Version, 10) },
+				func(p model.Page) ([]model.SnapshotRow, error) { return f.store.History(f.ctx, p) })
 			var versions []uint64
 			for _, row := range rows {
 				versions = append(versions, row.Version)
@@ -30,13 +30,13 @@ var historyClauses = []clause{
 			}
 			f.same("versions", versions, []uint64{5, 4, 3, 2, 1})
 		}
-		refusesLimits(f, func(p control.Page) ([]control.SnapshotRow, error) { return f.store.History(f.ctx, p) })
+		refusesLimits(f, func(p model.Page) ([]model.SnapshotRow, error) { return f.store.History(f.ctx, p) })
 	}},
 	{name: "a malformed page key returns ErrNotFound", alone: true, run: func(f *fixture) {
 		f.apply()
 		for _, key := range []string{"x", "1x", "-", "99999999999999999999"} {
-			_, err := f.store.History(f.ctx, control.Page{After: key, Limit: 5})
-			f.fails(err, control.ErrNotFound)
+			_, err := f.store.History(f.ctx, model.Page{After: key, Limit: 5})
+			f.fails(err, model.ErrNotFound)
 		}
 	}},
 }

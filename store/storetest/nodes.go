@@ -5,21 +5,21 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-func (f *fixture) node(name string) (control.Node, control.Token) {
+func (f *fixture) node(name string) (model.Node, model.Token) {
 	f.Helper()
-	n := control.Node{ID: id(), Name: name, CreatedAt: f.now()}
-	t := f.newToken(control.User{}, "")
+	n := model.Node{ID: id(), Name: name, CreatedAt: f.now()}
+	t := f.newToken(model.User{}, "")
 	t.NodeID = n.ID
 	f.ok(f.store.CreateNode(f.ctx, n, t, f.entry("node.create")))
 	return n, t
 }
 
-func (f *fixture) nodes() []control.Node {
+func (f *fixture) nodes() []model.Node {
 	f.Helper()
 	nodes, err := f.store.ListNodes(f.ctx)
 	f.ok(err)
@@ -38,60 +38,60 @@ var nodeClauses = []clause{
 		b, token := f.node("b")
 		a, _ := f.node("a")
 		upper, _ := f.node("B")
-		f.same("nodes", f.nodes(), []control.Node{upper, a, b})
+		f.same("nodes", f.nodes(), []model.Node{upper, a, b})
 		got, p, err := f.store.TokenByHash(f.ctx, token.Hash)
 		f.ok(err)
 		f.same("token", got, token)
-		f.same("principal", p, control.Principal{TokenID: token.ID, NodeID: b.ID, NodeName: "b"})
+		f.same("principal", p, model.Principal{TokenID: token.ID, NodeID: b.ID, NodeName: "b"})
 	}},
 	{name: "a name that is taken is ErrExists and its token is not stored", alone: true, run: func(f *fixture) {
 		f.node("taken")
-		t := f.newToken(control.User{}, "")
-		f.fails(f.store.CreateNode(f.ctx, control.Node{ID: id(), Name: "taken", CreatedAt: f.now()}, t, f.entry("node.create")), control.ErrExists)
+		t := f.newToken(model.User{}, "")
+		f.fails(f.store.CreateNode(f.ctx, model.Node{ID: id(), Name: "taken", CreatedAt: f.now()}, t, f.entry("node.create")), model.ErrExists)
 		_, _, err := f.store.TokenByHash(f.ctx, t.Hash)
-		f.fails(err, control.ErrNotFound)
+		f.fails(err, model.ErrNotFound)
 		if n := len(f.nodes()); n != 1 {
 			f.Errorf("%d nodes", n)
 		}
 	}},
 	{name: "deleting a node deletes its tokens; an unknown node returns ErrNotFound", alone: true, run: func(f *fixture) {
 		n, t := f.node("gone")
-		second := f.newToken(control.User{}, "")
+		second := f.newToken(model.User{}, "")
 		second.NodeID = n.ID
 		f.ok(f.store.CreateToken(f.ctx, second, f.entry("token.create")))
 		_, kept := f.node("kept")
 		f.ok(f.store.DeleteNode(f.ctx, n.ID, f.entry("node.delete")))
-		for _, token := range []control.Token{t, second} {
+		for _, token := range []model.Token{t, second} {
 			_, _, err := f.store.TokenByHash(f.ctx, token.Hash)
-			f.fails(err, control.ErrNotFound)
+			f.fails(err, model.ErrNotFound)
 		}
 		_, _, err := f.store.TokenByHash(f.ctx, kept.Hash)
 		f.ok(err)
-		f.fails(f.store.DeleteNode(f.ctx, n.ID, f.entry("node.delete")), control.ErrNotFound)
+		f.fails(f.store.DeleteNode(f.ctx, n.ID, f.entry("node.delete")), model.ErrNotFound)
 	}},
 	{name: "a batch of reports is stored and unknown nodes are ignored", alone: true, run: func(f *fixture) {
 		a, _ := f.node("a")
 		b, _ := f.node("b")
 		at := f.now()
 		rejected := f.entry("config.node_rejected")
-		f.ok(f.store.RecordNodes(f.ctx, []control.NodeReport{
+		f.ok(f.store.RecordNodes(f.ctx, []model.NodeReport{
 			{NodeID: b.ID, Address: "192.0.2.2", SeenAt: at},
 			{NodeID: id(), Address: "192.0.2.3", SeenAt: at, Ack: ack(9, nil)},
 			{NodeID: a.ID, Address: "192.0.2.1", SeenAt: at, Ack: ack(1, nil)},
-		}, []control.AuditEntry{rejected}))
+		}, []model.AuditEntry{rejected}))
 		a.Address, a.LastSeen, a.Acked, a.AckedAt = "192.0.2.1", at, ack(1, nil), at
 		b.Address, b.LastSeen = "192.0.2.2", at
-		f.same("nodes", f.nodes(), []control.Node{a, b})
+		f.same("nodes", f.nodes(), []model.Node{a, b})
 		f.same("newest audit entry", f.auditOf(f.ws)[0], rejected)
 		f.ok(f.store.RecordNodes(f.ctx, nil, nil))
 	}},
 	{name: "a batch larger than one statement is stored correctly", alone: true, run: func(f *fixture) {
 		const many = 520
-		nodes, reports := make([]control.Node, many), make([]control.NodeReport, 0, many+2)
+		nodes, reports := make([]model.Node, many), make([]model.NodeReport, 0, many+2)
 		for i := range nodes {
 			nodes[i], _ = f.node(fmt.Sprintf("n%03d", i))
 			at := f.now()
-			r := control.NodeReport{
+			r := model.NodeReport{
 				NodeID: nodes[i].ID, Address: fmt.Sprintf("192.0.2.%d", i), SeenAt: at, FreshAt: at, Ack: ack(uint64(i+1), nil),
 				TrustedKeys: []seal.KeyID{"00000000000000aa"}, KeysAudit: f.entry("node.keys_change"),
 			}
@@ -105,14 +105,14 @@ var nodeClauses = []clause{
 		// Two nodes change keys, and one reports the change twice.
 		at := f.now()
 		first, last := reports[0], reports[many-1]
-		for _, r := range []*control.NodeReport{&first, &last} {
+		for _, r := range []*model.NodeReport{&first, &last} {
 			r.SeenAt, r.Ack, r.FreshAt = at, nil, time.Time{}
 			r.TrustedKeys, r.KeysAudit = []seal.KeyID{"00000000000000bb"}, f.entry("node.keys_change")
 		}
 		again := last
 		again.SeenAt, again.KeysAudit = at.Add(time.Second), f.entry("node.keys_change")
 		f.ok(f.store.RecordNodes(f.ctx, append(slices.Clone(reports[1:many-1]), again, first, last), nil))
-		for n, r := range map[*control.Node]control.NodeReport{&nodes[0]: first, &nodes[many-1]: again} {
+		for n, r := range map[*model.Node]model.NodeReport{&nodes[0]: first, &nodes[many-1]: again} {
 			n.LastSeen, n.KeysAt, n.TrustedKeys = r.SeenAt, r.SeenAt, r.TrustedKeys
 		}
 		f.same("nodes", f.nodes(), nodes)
@@ -126,18 +126,18 @@ var nodeClauses = []clause{
 	{name: "an older acknowledgement never replaces a newer one", alone: true, run: func(f *fixture) {
 		n, _ := f.node("a")
 		old, at := f.now(), f.now()
-		record := func(reports ...control.NodeReport) { f.Helper(); f.ok(f.store.RecordNodes(f.ctx, reports, nil)) }
-		record(control.NodeReport{NodeID: n.ID, Address: "new", SeenAt: at, Ack: ack(2, nil)})
-		record(control.NodeReport{NodeID: n.ID, Address: "old", SeenAt: old, Ack: ack(1, &nodeproto.AckError{Code: "old"})})
+		record := func(reports ...model.NodeReport) { f.Helper(); f.ok(f.store.RecordNodes(f.ctx, reports, nil)) }
+		record(model.NodeReport{NodeID: n.ID, Address: "new", SeenAt: at, Ack: ack(2, nil)})
+		record(model.NodeReport{NodeID: n.ID, Address: "old", SeenAt: old, Ack: ack(1, &nodeproto.AckError{Code: "old"})})
 		n.Address, n.LastSeen, n.Acked, n.AckedAt = "new", at, ack(2, nil), at
-		f.same("node", f.nodes(), []control.Node{n})
+		f.same("node", f.nodes(), []model.Node{n})
 		later := at.Add(time.Second)
 		record( // order within a batch is irrelevant
-			control.NodeReport{NodeID: n.ID, Address: "last", SeenAt: later.Add(time.Second)},
-			control.NodeReport{NodeID: n.ID, Address: "later", SeenAt: later, Ack: ack(3, nil)},
+			model.NodeReport{NodeID: n.ID, Address: "last", SeenAt: later.Add(time.Second)},
+			model.NodeReport{NodeID: n.ID, Address: "later", SeenAt: later, Ack: ack(3, nil)},
 		)
 		n.Address, n.LastSeen, n.Acked, n.AckedAt = "last", later.Add(time.Second), ack(3, nil), later
-		f.same("node", f.nodes(), []control.Node{n})
+		f.same("node", f.nodes(), []model.Node{n})
 	}},
 	{name: "acknowledgements from one boot are ordered by sequence number", alone: true, run: func(f *fixture) {
 		n, _ := f.node("a")
@@ -162,7 +162,7 @@ var nodeClauses = []clause{
 			{"new boot while the stored time is in the future", time.Minute, time.Minute, numbered("b3", 1, 6), 6},
 			{"no sequence number", 2 * time.Minute, 2 * time.Minute, numbered("b3", 0, 7), 7},
 		} {
-			f.ok(f.store.RecordNodes(f.ctx, []control.NodeReport{{NodeID: n.ID, SeenAt: at.Add(step.seen), Now: at.Add(step.now), Ack: step.ack}}, nil))
+			f.ok(f.store.RecordNodes(f.ctx, []model.NodeReport{{NodeID: n.ID, SeenAt: at.Add(step.seen), Now: at.Add(step.now), Ack: step.ack}}, nil))
 			f.same(step.name, f.nodes()[0].Acked.Version, step.want)
 		}
 	}},
@@ -171,7 +171,7 @@ var nodeClauses = []clause{
 		at := f.now()
 		report := func(at time.Time, key seal.KeyID) {
 			f.Helper()
-			f.ok(f.store.RecordNodes(f.ctx, []control.NodeReport{{
+			f.ok(f.store.RecordNodes(f.ctx, []model.NodeReport{{
 				NodeID: n.ID, SeenAt: at, FreshAt: at, Now: at, TrustedKeys: []seal.KeyID{key}, KeysAudit: f.entry("node.keys_change"),
 			}}, nil))
 		}
@@ -193,7 +193,7 @@ var nodeClauses = []clause{
 			{"seen only", nil, failure},
 			{"good", ack(2, nil), nil},
 		} {
-			f.ok(f.store.RecordNodes(f.ctx, []control.NodeReport{{NodeID: n.ID, SeenAt: f.now(), Ack: step.ack}}, nil))
+			f.ok(f.store.RecordNodes(f.ctx, []model.NodeReport{{NodeID: n.ID, SeenAt: f.now(), Ack: step.ack}}, nil))
 			f.same(step.name, f.nodes()[0].LastError, step.want)
 		}
 	}},
@@ -203,7 +203,7 @@ var nodeClauses = []clause{
 		base := f.now()
 		for _, err := range atOnce(8, func(i int) error {
 			at := base.Add(time.Duration(i) * time.Second)
-			reports := []control.NodeReport{{NodeID: a.ID, SeenAt: at, Ack: ack(uint64(i), nil)}, {NodeID: b.ID, SeenAt: at, Ack: ack(uint64(i), nil)}}
+			reports := []model.NodeReport{{NodeID: a.ID, SeenAt: at, Ack: ack(uint64(i), nil)}, {NodeID: b.ID, SeenAt: at, Ack: ack(uint64(i), nil)}}
 			if i%2 == 1 {
 				reports[0], reports[1] = reports[1], reports[0]
 			}

@@ -11,11 +11,11 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-func (f *fixture) platform() control.Platform {
+func (f *fixture) platform() model.Platform {
 	f.Helper()
 	p, err := f.store.Platform(f.ctx)
 	f.ok(err)
@@ -23,8 +23,8 @@ func (f *fixture) platform() control.Platform {
 }
 
 // publication returns a Publication that inserts and activates version as the generation after p's.
-func (f *fixture) publication(p control.Platform, version uint64) control.Publication {
-	row := control.SnapshotRow{
+func (f *fixture) publication(p model.Platform, version uint64) model.Publication {
+	row := model.SnapshotRow{
 		Version: version, ParentVersion: version - 1, ContentHash: fmt.Sprintf("%064x", version), CreatedBy: "ada@example.net",
 		Message: fmt.Sprintf("version %d", version), CreatedAt: f.now(), Zones: int(version) * 3, KeyID: "8f2c1ab30d4e57f9",
 	}
@@ -34,14 +34,14 @@ func (f *fixture) publication(p control.Platform, version uint64) control.Public
 	}
 	row.Bytes = int64(len(sealed.Payload))
 	pub := f.activation(p, version, seal.KindApply)
-	pub.Insert = &control.NewSnapshot{Row: row, Sealed: sealed}
+	pub.Insert = &model.NewSnapshot{Row: row, Sealed: sealed}
 	return pub
 }
 
 // activation returns a Publication that activates a stored version as the generation after p's.
-func (f *fixture) activation(p control.Platform, version uint64, kind seal.ActivationKind) control.Publication {
+func (f *fixture) activation(p model.Platform, version uint64, kind seal.ActivationKind) model.Publication {
 	at := f.now()
-	return control.Publication{
+	return model.Publication{
 		SeenGeneration: p.Generation,
 		Activation: seal.Activation{
 			Platform: p.ID, Epoch: p.Epoch, Generation: p.Generation + 1, Kind: kind, Version: version,
@@ -53,7 +53,7 @@ func (f *fixture) activation(p control.Platform, version uint64, kind seal.Activ
 }
 
 // apply publishes a new version from the sequence.
-func (f *fixture) apply() control.Publication {
+func (f *fixture) apply() model.Publication {
 	f.Helper()
 	version, err := f.store.NextVersion(f.ctx)
 	f.ok(err)
@@ -63,7 +63,7 @@ func (f *fixture) apply() control.Publication {
 }
 
 // rollback activates a stored version.
-func (f *fixture) rollback(version uint64) control.Publication {
+func (f *fixture) rollback(version uint64) model.Publication {
 	f.Helper()
 	pub := f.activation(f.platform(), version, seal.KindRollback)
 	f.ok(f.store.Publish(f.ctx, pub))
@@ -72,9 +72,9 @@ func (f *fixture) rollback(version uint64) control.Publication {
 
 // published captures the state that publishing changes, for before-and-after comparisons.
 type published struct {
-	Platform  control.Platform
-	Revisions control.Revisions
-	History   []control.SnapshotRow
+	Platform  model.Platform
+	Revisions model.Revisions
+	History   []model.SnapshotRow
 	Audit     int
 }
 
@@ -83,14 +83,14 @@ func (f *fixture) published() published {
 	revisions, err := f.store.Revisions(f.ctx)
 	f.ok(err)
 	revisions.Now = time.Time{} // differs on every read
-	history, err := f.store.History(f.ctx, control.Page{Limit: 1000})
+	history, err := f.store.History(f.ctx, model.Page{Limit: 1000})
 	f.ok(err)
 	return published{f.platform(), revisions, history, len(f.auditOf(f.ws))}
 }
 
 // publishFails asserts that publishing pub fails with want and changes nothing. A nil want matches
 // any error except ErrConflict, ErrNotFound and ErrExists.
-func (f *fixture) publishFails(want error, pub control.Publication) {
+func (f *fixture) publishFails(want error, pub model.Publication) {
 	f.Helper()
 	before := f.published()
 	err := f.store.Publish(f.ctx, pub)
@@ -99,7 +99,7 @@ func (f *fixture) publishFails(want error, pub control.Publication) {
 		f.Fatal("published")
 	case want != nil:
 		f.fails(err, want)
-	case errors.Is(err, control.ErrConflict) || errors.Is(err, control.ErrNotFound) || errors.Is(err, control.ErrExists):
+	case errors.Is(err, model.ErrConflict) || errors.Is(err, model.ErrNotFound) || errors.Is(err, model.ErrExists):
 		f.Fatalf("got %v, want a non-retryable error", err)
 	}
 	f.same("published state after a rejection", f.published(), before)
@@ -111,13 +111,13 @@ var publishClauses = []clause{
 		if _, err := uuid.Parse(p.ID); err != nil || p.ID != strings.ToLower(p.ID) {
 			f.Errorf("platform id %q is not a lower-case UUID: %v", p.ID, err)
 		}
-		f.same("platform", p, control.Platform{ID: p.ID, Epoch: 1, Generation: 0})
+		f.same("platform", p, model.Platform{ID: p.ID, Epoch: 1, Generation: 0})
 		_, err := f.store.Live(f.ctx)
-		f.fails(err, control.ErrNotFound)
+		f.fails(err, model.ErrNotFound)
 		_, err = f.store.Sealed(f.ctx, 1)
-		f.fails(err, control.ErrNotFound)
+		f.fails(err, model.ErrNotFound)
 		_, err = f.store.SnapshotByVersion(f.ctx, 1)
-		f.fails(err, control.ErrNotFound)
+		f.fails(err, model.ErrNotFound)
 		if s := f.published(); len(s.History) != 0 {
 			f.Errorf("history is %v", s.History)
 		}
@@ -161,38 +161,38 @@ var publishClauses = []clause{
 	{name: "a generation mismatch returns ErrConflict and writes nothing", alone: true, run: func(f *fixture) {
 		empty := f.platform()
 		f.apply()
-		f.publishFails(control.ErrConflict, f.publication(empty, 900))
-		f.publishFails(control.ErrConflict, f.activation(empty, 1, seal.KindRollback))
+		f.publishFails(model.ErrConflict, f.publication(empty, 900))
+		f.publishFails(model.ErrConflict, f.activation(empty, 1, seal.KindRollback))
 		ahead := f.platform()
 		ahead.Generation += 5
-		f.publishFails(control.ErrConflict, f.publication(ahead, 900))
+		f.publishFails(model.ErrConflict, f.publication(ahead, 900))
 	}},
 	{name: "an epoch or platform mismatch is rejected", alone: true, run: func(f *fixture) {
 		f.apply()
 		p := f.platform()
 		p.Epoch++
-		f.publishFails(control.ErrConflict, f.publication(p, 900))
+		f.publishFails(model.ErrConflict, f.publication(p, 900))
 		p = f.platform()
 		p.ID = id()
 		f.publishFails(nil, f.publication(p, 900))
 	}},
 	{name: "inserting an existing version or activating a missing one fails", alone: true, run: func(f *fixture) {
 		first := f.apply()
-		f.publishFails(control.ErrExists, f.publication(f.platform(), first.Activation.Version))
-		f.publishFails(control.ErrNotFound, f.activation(f.platform(), 900, seal.KindRollback))
+		f.publishFails(model.ErrExists, f.publication(f.platform(), first.Activation.Version))
+		f.publishFails(model.ErrNotFound, f.activation(f.platform(), 900, seal.KindRollback))
 	}},
 	{name: "a publication that contradicts itself is refused", alone: true, run: func(f *fixture) {
 		f.apply()
-		for name, spoil := range map[string]func(*control.Publication){
-			"generation not after the one seen": func(p *control.Publication) { p.Activation.Generation = p.SeenGeneration },
-			"version of row":                    func(p *control.Publication) { p.Insert.Row.Version++ },
-			"version of artefact":               func(p *control.Publication) { p.Insert.Sealed.Version++ },
-			"content hash":                      func(p *control.Publication) { p.Insert.Sealed.ContentHash = strings.Repeat("f", 64) },
-			"malformed content hash": func(p *control.Publication) {
+		for name, spoil := range map[string]func(*model.Publication){
+			"generation not after the one seen": func(p *model.Publication) { p.Activation.Generation = p.SeenGeneration },
+			"version of row":                    func(p *model.Publication) { p.Insert.Row.Version++ },
+			"version of artefact":               func(p *model.Publication) { p.Insert.Sealed.Version++ },
+			"content hash":                      func(p *model.Publication) { p.Insert.Sealed.ContentHash = strings.Repeat("f", 64) },
+			"malformed content hash": func(p *model.Publication) {
 				p.Insert.Row.ContentHash, p.Insert.Sealed.ContentHash = "none", "none"
 			},
-			"kind": func(p *control.Publication) { p.Activation.Kind = "coup" },
-			"time": func(p *control.Publication) { p.At = time.Time{} },
+			"kind": func(p *model.Publication) { p.Activation.Kind = "coup" },
+			"time": func(p *model.Publication) { p.At = time.Time{} },
 		} {
 			f.Log(name)
 			pub := f.publication(f.platform(), 900)
@@ -256,7 +256,7 @@ var publishClauses = []clause{
 		f.apply()
 		lost, err := f.store.NextVersion(f.ctx)
 		f.ok(err)
-		f.publishFails(control.ErrConflict, f.publication(stale, lost))
+		f.publishFails(model.ErrConflict, f.publication(stale, lost))
 		if next := f.apply(); next.Activation.Version <= lost {
 			f.Errorf("version %d after %d was lost", next.Activation.Version, lost)
 		}
@@ -279,11 +279,11 @@ var publishClauses = []clause{
 }
 
 // activated asserts that Activated returns want, or ErrNotFound if want is nil.
-func (f *fixture) activated(epoch, generation uint64, want *control.SnapshotRow) {
+func (f *fixture) activated(epoch, generation uint64, want *model.SnapshotRow) {
 	f.Helper()
 	version, hash, err := f.store.Activated(f.ctx, epoch, generation)
 	if want == nil {
-		f.fails(err, control.ErrNotFound)
+		f.fails(err, model.ErrNotFound)
 		return
 	}
 	f.ok(err)
@@ -298,7 +298,7 @@ func racePublishers(f *fixture) {
 	go func() { watched <- watchLive(f, stop) }()
 	for range rounds {
 		p := f.platform()
-		pubs := make([]control.Publication, publishers)
+		pubs := make([]model.Publication, publishers)
 		errs := atOnce(publishers, func(i int) error {
 			version, err := f.store.NextVersion(f.ctx)
 			if err != nil {
@@ -310,7 +310,7 @@ func racePublishers(f *fixture) {
 			}
 			return f.store.Publish(f.ctx, pubs[i])
 		})
-		winner := f.winners(errs, control.ErrConflict)
+		winner := f.winners(errs, model.ErrConflict)
 		f.same("generation", f.platform().Generation, p.Generation+1)
 		live, err := f.store.Live(f.ctx)
 		f.ok(err)
@@ -319,9 +319,9 @@ func racePublishers(f *fixture) {
 		for i, pub := range pubs {
 			_, err := f.store.SnapshotByVersion(f.ctx, pub.Activation.Version)
 			if i != winner && pub.Insert != nil {
-				f.fails(err, control.ErrNotFound)
+				f.fails(err, model.ErrNotFound)
 			}
-			logged := slices.ContainsFunc(f.auditOf(f.ws), func(e control.AuditEntry) bool { return e.ID == pub.Audit.ID })
+			logged := slices.ContainsFunc(f.auditOf(f.ws), func(e model.AuditEntry) bool { return e.ID == pub.Audit.ID })
 			if logged != (i == winner) {
 				f.Errorf("publisher %d, winner %d: logged %t", i, winner, logged)
 			}
@@ -350,7 +350,7 @@ func watchLive(f *fixture, stop <-chan struct{}) error {
 			return fmt.Errorf("live is %+v after generation %d", live, last)
 		}
 		last = generation
-		history, err := f.store.History(f.ctx, control.Page{Limit: 1000})
+		history, err := f.store.History(f.ctx, model.Page{Limit: 1000})
 		if err != nil {
 			return err
 		}

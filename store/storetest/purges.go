@@ -6,16 +6,16 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // newPurge returns a purge whose limits are too high to affect a test.
-func (f *fixture) newPurge(z control.ZoneRow, kind zone.PurgeKind, values ...string) control.NewPurge {
+func (f *fixture) newPurge(z model.ZoneRow, kind zone.PurgeKind, values ...string) model.NewPurge {
 	at := f.now()
-	return control.NewPurge{
-		Row: control.PurgeRow{
+	return model.NewPurge{
+		Row: model.PurgeRow{
 			ID: id(), Workspace: f.ws, By: "ada@example.net",
 			Purge: zone.Purge{Zone: z.Name, Kind: kind, Values: values, At: at},
 		},
@@ -24,7 +24,7 @@ func (f *fixture) newPurge(z control.ZoneRow, kind zone.PurgeKind, values ...str
 	}
 }
 
-func (f *fixture) add(n control.NewPurge) control.PurgeRow {
+func (f *fixture) add(n model.NewPurge) model.PurgeRow {
 	f.Helper()
 	sequence, err := f.store.AddPurge(f.ctx, n)
 	f.ok(err)
@@ -32,12 +32,12 @@ func (f *fixture) add(n control.NewPurge) control.PurgeRow {
 	return n.Row
 }
 
-func (f *fixture) purge(z control.ZoneRow, kind zone.PurgeKind, values ...string) control.PurgeRow {
+func (f *fixture) purge(z model.ZoneRow, kind zone.PurgeKind, values ...string) model.PurgeRow {
 	f.Helper()
 	return f.add(f.newPurge(z, kind, values...))
 }
 
-func (f *fixture) after(m seal.PurgeMark) control.PurgeBatch {
+func (f *fixture) after(m seal.PurgeMark) model.PurgeBatch {
 	f.Helper()
 	b, err := f.store.PurgesAfter(f.ctx, m, 1000, 1<<20)
 	f.ok(err)
@@ -53,7 +53,7 @@ func (f *fixture) head() seal.PurgeMark {
 }
 
 // noPurge asserts that adding n fails without changing the log, and returns the error.
-func (f *fixture) noPurge(n control.NewPurge) error {
+func (f *fixture) noPurge(n model.NewPurge) error {
 	f.Helper()
 	before, audit := f.head(), len(f.auditOf(f.ws))
 	_, err := f.store.AddPurge(f.ctx, n)
@@ -67,7 +67,7 @@ func (f *fixture) noPurge(n control.NewPurge) error {
 
 var purgeClauses = []clause{
 	{name: "purges are numbered from 1, and read as they were written", alone: true, run: func(f *fixture) {
-		f.same("an empty log", f.after(seal.PurgeMark{}), control.PurgeBatch{Known: true})
+		f.same("an empty log", f.after(seal.PurgeMark{}), model.PurgeBatch{Known: true})
 		f.same("its end", f.head(), seal.PurgeMark{})
 		z := f.zone("purged.example")
 		first := f.purge(z, zone.PurgeURL, "https://purged.example/a?b", `https://purged.example/%22`)
@@ -75,18 +75,18 @@ var purgeClauses = []clause{
 		third := f.purge(f.zone("other.example"), zone.PurgeTag, `"\`)
 		f.same("numbers", []uint64{first.Sequence, second.Sequence, third.Sequence}, []uint64{1, 2, 3})
 		f.same("end", f.head(), third.Mark())
-		f.same("all", f.after(seal.PurgeMark{}), control.PurgeBatch{Known: true, Rows: []control.PurgeRow{first, second, third}, Head: third.Mark()})
-		f.same("the last", f.after(second.Mark()), control.PurgeBatch{Known: true, Rows: []control.PurgeRow{third}, Head: third.Mark()})
-		f.same("none", f.after(third.Mark()), control.PurgeBatch{Known: true, Head: third.Mark()})
+		f.same("all", f.after(seal.PurgeMark{}), model.PurgeBatch{Known: true, Rows: []model.PurgeRow{first, second, third}, Head: third.Mark()})
+		f.same("the last", f.after(second.Mark()), model.PurgeBatch{Known: true, Rows: []model.PurgeRow{third}, Head: third.Mark()})
+		f.same("none", f.after(third.Mark()), model.PurgeBatch{Known: true, Head: third.Mark()})
 		got, err := f.store.Purge(f.ctx, f.ws, z.Name, first.ID)
 		f.ok(err)
 		f.same("one", got, first)
-		list, err := f.store.ListPurges(f.ctx, f.ws, z.Name, control.Page{Limit: 10})
+		list, err := f.store.ListPurges(f.ctx, f.ws, z.Name, model.Page{Limit: 10})
 		f.ok(err)
-		f.same("of a zone, newest first", list, []control.PurgeRow{second, first})
-		list, err = f.store.ListPurges(f.ctx, f.ws, z.Name, control.Page{Limit: 10, After: second.ID})
+		f.same("of a zone, newest first", list, []model.PurgeRow{second, first})
+		list, err = f.store.ListPurges(f.ctx, f.ws, z.Name, model.Page{Limit: 10, After: second.ID})
 		f.ok(err)
-		f.same("second page", list, []control.PurgeRow{first})
+		f.same("second page", list, []model.PurgeRow{first})
 		ids, err := f.store.PurgeIDs(f.ctx, []uint64{3, 1, 7})
 		f.ok(err)
 		f.same("ids", ids, map[uint64]string{1: first.ID, 3: third.ID})
@@ -98,19 +98,19 @@ var purgeClauses = []clause{
 		z := f.zone("mine.example")
 		p := f.purge(z, zone.PurgeAll)
 		_, err := f.store.Purge(f.ctx, f.other, z.Name, p.ID)
-		f.fails(err, control.ErrNotFound)
+		f.fails(err, model.ErrNotFound)
 		_, err = f.store.Purge(f.ctx, f.ws, zone.MustName("elsewhere.example"), p.ID)
-		f.fails(err, control.ErrNotFound)
-		list, err := f.store.ListPurges(f.ctx, f.other, z.Name, control.Page{Limit: 10})
+		f.fails(err, model.ErrNotFound)
+		list, err := f.store.ListPurges(f.ctx, f.other, z.Name, model.Page{Limit: 10})
 		f.ok(err)
 		f.same("of another workspace", len(list), 0)
-		_, err = f.store.ListPurges(f.ctx, f.ws, z.Name, control.Page{Limit: 10, After: id()})
-		f.fails(err, control.ErrNotFound)
+		_, err = f.store.ListPurges(f.ctx, f.ws, z.Name, model.Page{Limit: 10, After: id()})
+		f.fails(err, model.ErrNotFound)
 		f.ok(f.store.DeleteZone(f.ctx, f.ws, z.ID, f.entry("zone.delete")))
 		again := f.purge(z, zone.PurgeAll)
-		list, err = f.store.ListPurges(f.ctx, f.ws, z.Name, control.Page{Limit: 10})
+		list, err = f.store.ListPurges(f.ctx, f.ws, z.Name, model.Page{Limit: 10})
 		f.ok(err)
-		f.same("listing after zone deletion", list, []control.PurgeRow{again, p})
+		f.same("listing after zone deletion", list, []model.PurgeRow{again, p})
 		ids, err := f.store.PurgeIDs(f.ctx, []uint64{p.Sequence})
 		f.ok(err)
 		f.same("of the deleted zone", ids, map[uint64]string{p.Sequence: p.ID})
@@ -136,23 +136,23 @@ var purgeClauses = []clause{
 			"a beginning with an id": {ID: id()},
 			"far ahead":              {Sequence: 1<<63 - 1, ID: id()},
 		} {
-			f.same(name, f.after(m), control.PurgeBatch{Head: last.Mark()})
+			f.same(name, f.after(m), model.PurgeBatch{Head: last.Mark()})
 		}
 	}},
 	{name: "purges beyond the row limit are deleted and their positions become unknown", alone: true, run: func(f *fixture) {
 		z := f.zone("rows.example")
-		var all []control.PurgeRow
+		var all []model.PurgeRow
 		for range 7 {
 			n := f.newPurge(z, zone.PurgeAll)
 			n.KeepRows = 3
 			all = append(all, f.add(n))
 		}
 		head := all[6].Mark()
-		f.same("the beginning", f.after(seal.PurgeMark{}), control.PurgeBatch{Head: head})
-		f.same("the one before the floor", f.after(all[2].Mark()), control.PurgeBatch{Head: head})
-		f.same("the floor of another log", f.after(seal.PurgeMark{Sequence: 4, ID: id()}), control.PurgeBatch{Head: head})
-		f.same("the floor", f.after(all[3].Mark()), control.PurgeBatch{Known: true, Rows: all[4:], Head: head})
-		list, err := f.store.ListPurges(f.ctx, f.ws, z.Name, control.Page{Limit: 10})
+		f.same("the beginning", f.after(seal.PurgeMark{}), model.PurgeBatch{Head: head})
+		f.same("the one before the floor", f.after(all[2].Mark()), model.PurgeBatch{Head: head})
+		f.same("the floor of another log", f.after(seal.PurgeMark{Sequence: 4, ID: id()}), model.PurgeBatch{Head: head})
+		f.same("the floor", f.after(all[3].Mark()), model.PurgeBatch{Known: true, Rows: all[4:], Head: head})
+		list, err := f.store.ListPurges(f.ctx, f.ws, z.Name, model.Page{Limit: 10})
 		f.ok(err)
 		f.same("listed", len(list), 3)
 	}},
@@ -162,12 +162,12 @@ var purgeClauses = []clause{
 		n := f.newPurge(z, zone.PurgeAll)
 		n.KeepAge = n.Row.At.Sub(second.At)
 		third := f.add(n)
-		f.same("after the floor", f.after(first.Mark()), control.PurgeBatch{Known: true, Rows: []control.PurgeRow{second, third}, Head: third.Mark()})
-		f.same("before it", f.after(seal.PurgeMark{}), control.PurgeBatch{Head: third.Mark()})
+		f.same("after the floor", f.after(first.Mark()), model.PurgeBatch{Known: true, Rows: []model.PurgeRow{second, third}, Head: third.Mark()})
+		f.same("before it", f.after(seal.PurgeMark{}), model.PurgeBatch{Head: third.Mark()})
 		n = f.newPurge(z, zone.PurgeAll)
 		n.KeepAge = time.Microsecond
 		fourth := f.add(n)
-		f.same("all but the newest", f.after(third.Mark()), control.PurgeBatch{Known: true, Rows: []control.PurgeRow{fourth}, Head: fourth.Mark()})
+		f.same("all but the newest", f.after(third.Mark()), model.PurgeBatch{Known: true, Rows: []model.PurgeRow{fourth}, Head: fourth.Mark()})
 	}},
 	{name: "a log that is far too long becomes shorter with each purge", alone: true, run: func(f *fixture) {
 		z := f.zone("long.example")
@@ -177,23 +177,23 @@ var purgeClauses = []clause{
 		n := f.newPurge(z, zone.PurgeAll)
 		n.KeepRows = 2
 		last := f.add(n)
-		list, err := f.store.ListPurges(f.ctx, f.ws, z.Name, control.Page{Limit: 100})
+		list, err := f.store.ListPurges(f.ctx, f.ws, z.Name, model.Page{Limit: 100})
 		f.ok(err)
 		f.same("kept", len(list), 2)
 		f.same("the newest", list[0], last)
 	}},
 	{name: "zone and workspace rate limits are enforced", alone: true, run: func(f *fixture) {
 		z, y := f.zone("rate.example"), f.zone("more.example")
-		limited := func(z control.ZoneRow) control.NewPurge {
+		limited := func(z model.ZoneRow) model.NewPurge {
 			n := f.newPurge(z, zone.PurgeAll)
 			n.ZoneMost, n.WorkspaceMost, n.Window = 2, 3, time.Minute
 			return n
 		}
 		first := f.add(limited(z))
 		f.add(limited(z))
-		refused := func(n control.NewPurge, of string) {
+		refused := func(n model.NewPurge, of string) {
 			f.Helper()
-			var e *control.PurgeRateError
+			var e *model.PurgeRateError
 			if err := f.noPurge(n); !errors.As(err, &e) || e.Of != of {
 				f.Fatalf("got %v, want a %s rate limit error", err, of)
 			}
@@ -207,14 +207,14 @@ var purgeClauses = []clause{
 	}},
 	{name: "a batch respects count and size limits but has at least one purge", alone: true, run: func(f *fixture) {
 		z := f.zone("batch.example")
-		var all []control.PurgeRow
+		var all []model.PurgeRow
 		for i := range 5 {
 			all = append(all, f.purge(z, zone.PurgeTag, fmt.Sprintf("tag-%05d", i)))
 		}
 		for _, row := range []struct{ most, bytes, want int }{{5, 1 << 20, 5}, {2, 1 << 20, 2}, {5, 18, 2}, {5, 26, 2}, {5, 27, 3}, {5, 1, 1}} {
 			b, err := f.store.PurgesAfter(f.ctx, seal.PurgeMark{}, row.most, row.bytes)
 			f.ok(err)
-			f.same(fmt.Sprintf("at most %d and %d bytes", row.most, row.bytes), b, control.PurgeBatch{Known: true, Rows: all[:row.want], Head: all[4].Mark()})
+			f.same(fmt.Sprintf("at most %d and %d bytes", row.most, row.bytes), b, model.PurgeBatch{Known: true, Rows: all[:row.want], Head: all[4].Mark()})
 		}
 	}},
 	{name: "a purge notifies listeners", alone: true, run: func(f *fixture) {
@@ -233,7 +233,7 @@ func readWhileWritten(f *fixture) {
 	const writers, each = 8, 25
 	z := f.zone("race.example")
 	read := make(chan error, 1)
-	var got []control.PurgeRow
+	var got []model.PurgeRow
 	go func() {
 		var at seal.PurgeMark
 		for len(got) < writers*each {

@@ -9,26 +9,28 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
+	"github.com/guardyn-edge/guardyn/store"
 )
 
 var clusterClauses = []clause{
 	{name: "exactly one concurrent settings update at a revision succeeds", alone: true, run: func(f *fixture) {
 		c, err := f.store.ClusterSettings(f.ctx)
 		f.ok(err)
-		f.same("at first", c, control.ClusterSettings{
-			Rollout: control.RolloutDirect, Deadline: barrier.DefaultDeadline, Soak: barrier.DefaultSoak, Margin: control.DefaultMargin, Revision: c.Revision,
+		f.same("at first", c, rollout.ClusterSettings{
+			Rollout: rollout.RolloutDirect, Deadline: barrier.DefaultDeadline, Soak: barrier.DefaultSoak, Margin: rollout.DefaultMargin, Revision: c.Revision,
 		})
 		before := len(f.auditOf(f.ws))
-		next := control.ClusterSettings{
-			Rollout: control.RolloutCoordinated, ConfirmWindow: time.Minute, Deadline: 1500 * time.Millisecond, Soak: time.Millisecond, Margin: 1, Revision: c.Revision,
+		next := rollout.ClusterSettings{
+			Rollout: rollout.RolloutCoordinated, ConfirmWindow: time.Minute, Deadline: 1500 * time.Millisecond, Soak: time.Millisecond, Margin: 1, Revision: c.Revision,
 		}
 		f.winners(atOnce(8, func(int) error {
 			_, err := f.store.PutClusterSettings(f.ctx, next, f.entry("cluster.settings"))
 			return err
-		}), control.ErrConflict)
+		}), model.ErrConflict)
 		if c, err = f.store.ClusterSettings(f.ctx); err != nil || c.Revision <= next.Revision {
 			f.Fatalf("after: %+v, %v", c, err)
 		}
@@ -43,8 +45,8 @@ var clusterClauses = []clause{
 		if err := f.store.AdoptLive(f.ctx); err == nil {
 			f.Error("AdoptLive succeeded")
 		}
-		n := control.Node{ID: id(), Name: "n", CreatedAt: f.now(), Cohort: true}
-		if err := f.store.CreateNode(f.ctx, n, control.Token{ID: id(), CreatedAt: f.now()}, f.entry("node.create")); err == nil {
+		n := model.Node{ID: id(), Name: "n", CreatedAt: f.now(), Cohort: true}
+		if err := f.store.CreateNode(f.ctx, n, model.Token{ID: id(), CreatedAt: f.now()}, f.entry("node.create")); err == nil {
 			f.Error("a cohort member was created")
 		}
 		if nodes, err := f.store.ListNodes(f.ctx); err != nil || len(nodes) != 0 {
@@ -54,14 +56,14 @@ var clusterClauses = []clause{
 }
 
 // Decide is the callback that a store invokes for each rollout transition.
-type Decide = func(context.Context, control.DecisionFacts) (control.Decision, error)
+type Decide = func(context.Context, rollout.DecisionFacts) (rollout.Decision, error)
 
 // RunJoined runs the publishing and rollout tests against a store that is joined to a cohort. open
 // must return an empty store and its cohort, configured to call decide on each rollout transition.
-func RunJoined(t *testing.T, open func(t *testing.T, decide Decide) (control.Store, control.Cohort)) {
-	plain := func(t *testing.T) control.Store {
-		s, _ := open(t, func(context.Context, control.DecisionFacts) (control.Decision, error) {
-			return control.Decision{}, errors.New("there is no rollout")
+func RunJoined(t *testing.T, open func(t *testing.T, decide Decide) (*store.DB, model.Cohort)) {
+	plain := func(t *testing.T) *store.DB {
+		s, _ := open(t, func(context.Context, rollout.DecisionFacts) (rollout.Decision, error) {
+			return rollout.Decision{}, errors.New("there is no rollout")
 		})
 		return s
 	}
@@ -76,7 +78,7 @@ func RunJoined(t *testing.T, open func(t *testing.T, decide Decide) (control.Sto
 	for _, c := range joinedClauses {
 		t.Run("Rollouts/"+c.name, func(t *testing.T) {
 			j := &joint{token: 1}
-			s, cohort := open(t, func(_ context.Context, f control.DecisionFacts) (control.Decision, error) { return j.decide(f) })
+			s, cohort := open(t, func(_ context.Context, f rollout.DecisionFacts) (rollout.Decision, error) { return j.decide(f) })
 			j.fixture, j.cohort = newFixture(t, s), cohort
 			for range 2 {
 				j.apply()
@@ -90,30 +92,30 @@ func RunJoined(t *testing.T, open func(t *testing.T, decide Decide) (control.Sto
 // joint is a fixture with a one-node cohort and two published versions.
 type joint struct {
 	*fixture
-	cohort control.Cohort
+	cohort model.Cohort
 	token  barrier.Token
 	nodes  []barrier.MemberID
 
 	mu   sync.Mutex
-	says func(control.DecisionFacts) (control.Decision, error) // if nil, decide only writes an audit entry
-	seen []control.DecisionFacts
+	says func(rollout.DecisionFacts) (rollout.Decision, error) // if nil, decide only writes an audit entry
+	seen []rollout.DecisionFacts
 }
 
-func (j *joint) decide(f control.DecisionFacts) (control.Decision, error) {
+func (j *joint) decide(f rollout.DecisionFacts) (rollout.Decision, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.seen = append(j.seen, f)
 	if j.says != nil {
 		return j.says(f)
 	}
-	return control.Decision{Rollout: f.Row.ID, Audit: []control.AuditEntry{j.entry("rollout." + string(f.After.Rollout.State))}}, nil
+	return rollout.Decision{Rollout: f.Row.ID, Audit: []model.AuditEntry{j.entry("rollout." + string(f.After.Rollout.State))}}, nil
 }
 
 // member creates a node and joins it to the cohort.
 func (j *joint) member(name string) barrier.MemberID {
 	j.Helper()
-	n := control.Node{ID: id(), Name: name, CreatedAt: j.now(), Cohort: true}
-	j.ok(j.store.CreateNode(j.ctx, n, control.Token{ID: id(), Hash: [32]byte([]byte(n.ID)), CreatedAt: j.now()}, j.entry("node.create")))
+	n := model.Node{ID: id(), Name: name, CreatedAt: j.now(), Cohort: true}
+	j.ok(j.store.CreateNode(j.ctx, n, model.Token{ID: id(), Hash: [32]byte([]byte(n.ID)), CreatedAt: j.now()}, j.entry("node.create")))
 	m := barrier.MemberID(n.ID)
 	_, err := j.cohort.Join(j.ctx, m, barrier.BootID(m), 0)
 	j.ok(err)
@@ -129,14 +131,14 @@ func (j *joint) row() barrier.Row {
 }
 
 // candidate returns a proposal for a new version. A zero window means no trial.
-func (j *joint) candidate(window time.Duration) control.NewRollout {
+func (j *joint) candidate(window time.Duration) rollout.NewRollout {
 	j.Helper()
 	version, err := j.store.NextVersion(j.ctx)
 	j.ok(err)
 	p, row := j.platform(), j.row()
 	pub := j.publication(p, version)
-	n := control.NewRollout{
-		Row: control.RolloutRow{
+	n := rollout.NewRollout{
+		Row: model.RolloutRow{
 			ID: barrier.NewRolloutID(), Epoch: p.Epoch, Kind: seal.KindApply, Version: version, ContentHash: pub.Insert.Row.ContentHash,
 			Message: "next", By: "ada@example.net", Margin: 5, CreatedAt: j.now(),
 		},
@@ -147,8 +149,8 @@ func (j *joint) candidate(window time.Duration) control.NewRollout {
 		},
 	}
 	n.Proposal.ID = n.Row.ID
-	n.Complete = func(ro barrier.Rollout) (control.AuditEntry, *control.Replay, error) {
-		return j.entry("rollout.propose"), &control.Replay{UserID: "u", Key: string(ro.ID), Answer: []byte(`{}`), At: j.now()}, nil
+	n.Complete = func(ro barrier.Rollout) (model.AuditEntry, *model.Replay, error) {
+		return j.entry("rollout.propose"), &model.Replay{UserID: "u", Key: string(ro.ID), Answer: []byte(`{}`), At: j.now()}, nil
 	}
 	return n
 }
@@ -190,10 +192,10 @@ func (j *joint) nothing(what string, want error, deed func() error) {
 	j.same("after "+what, j.state(), before)
 }
 
-func (j *joint) publishes(f control.DecisionFacts, kind seal.ActivationKind) (control.Decision, error) {
+func (j *joint) publishes(f rollout.DecisionFacts, kind seal.ActivationKind) (rollout.Decision, error) {
 	pub := j.activation(f.Platform, f.Row.Version, kind)
 	pub.Activation.Generation = f.After.Rollout.Generation
-	return control.Decision{Rollout: f.Row.ID, Publish: &pub}, nil
+	return rollout.Decision{Rollout: f.Row.ID, Publish: &pub}, nil
 }
 
 var errSaidNo = errors.New("injected failure")
@@ -211,21 +213,21 @@ var joinedClauses = []struct {
 		}
 		late := j.publication(j.platform(), 9)
 		late.SeenGeneration--
-		j.nothing("a stale publication", control.ErrConflict, func() error { return j.store.Publish(j.ctx, late) })
+		j.nothing("a stale publication", model.ErrConflict, func() error { return j.store.Publish(j.ctx, late) })
 	}},
 	{"a proposal is stored atomically", func(j *joint) {
 		stale := j.candidate(0)
 		stale.SeenGeneration--
-		j.nothing("a proposal after another publication", control.ErrConflict, func() error { _, err := j.store.ProposeRollout(j.ctx, stale); return err })
+		j.nothing("a proposal after another publication", model.ErrConflict, func() error { _, err := j.store.ProposeRollout(j.ctx, stale); return err })
 		roster := j.candidate(0)
 		roster.Proposal.RosterRevision++
-		j.nothing("a proposal to another roster", control.ErrConflict, func() error { _, err := j.store.ProposeRollout(j.ctx, roster); return err })
+		j.nothing("a proposal to another roster", model.ErrConflict, func() error { _, err := j.store.ProposeRollout(j.ctx, roster); return err })
 		late := j.candidate(0)
 		late.Proposal.Seen--
-		j.nothing("a proposal after another decision", control.ErrConflict, func() error { _, err := j.store.ProposeRollout(j.ctx, late); return err })
+		j.nothing("a proposal after another decision", model.ErrConflict, func() error { _, err := j.store.ProposeRollout(j.ctx, late); return err })
 		failing := j.candidate(0)
-		failing.Complete = func(barrier.Rollout) (control.AuditEntry, *control.Replay, error) {
-			return control.AuditEntry{}, nil, errSaidNo
+		failing.Complete = func(barrier.Rollout) (model.AuditEntry, *model.Replay, error) {
+			return model.AuditEntry{}, nil, errSaidNo
 		}
 		j.nothing("a proposal whose Complete callback fails", errSaidNo, func() error { _, err := j.store.ProposeRollout(j.ctx, failing); return err })
 
@@ -238,7 +240,7 @@ var joinedClauses = []struct {
 		rows, err := j.store.RolloutRows(j.ctx, []barrier.RolloutID{ro.ID, barrier.NewRolloutID()})
 		j.ok(err)
 		n.Row.Generation = ro.Generation
-		j.same("row", rows, []control.RolloutRow{n.Row})
+		j.same("row", rows, []model.RolloutRow{n.Row})
 		row, err := j.store.SnapshotByVersion(j.ctx, n.Row.Version)
 		j.ok(err)
 		if len(row.Generations) != 0 || !row.ActivatedAt.IsZero() {
@@ -252,25 +254,25 @@ var joinedClauses = []struct {
 		if after.Rollouts <= before.Rollouts {
 			j.Errorf("revisions stay at %+v", after)
 		}
-		var open *control.RolloutOpenError
+		var open *model.RolloutOpenError
 		pub := j.publication(j.platform(), 99)
 		pub.Activation.Generation = ro.Generation + 1
-		j.nothing("a publication during a rollout", control.ErrRolloutOpen, func() error {
+		j.nothing("a publication during a rollout", model.ErrRolloutOpen, func() error {
 			err := j.store.Publish(j.ctx, pub)
 			if !errors.As(err, &open) || open.Rollout.ID != ro.ID {
 				j.Errorf("the error refers to %+v", open)
 			}
 			return err
 		})
-		j.nothing("a recovery during a rollout", control.ErrRolloutOpen, func() error {
-			return j.store.BumpEpoch(j.ctx, control.EpochBump{SeenEpoch: 1, Epoch: 2, Audit: j.entry("config.recover")})
+		j.nothing("a recovery during a rollout", model.ErrRolloutOpen, func() error {
+			return j.store.BumpEpoch(j.ctx, model.EpochBump{SeenEpoch: 1, Epoch: 2, Audit: j.entry("config.recover")})
 		})
 		another := j.candidate(0)
-		j.nothing("a proposal during a rollout", control.ErrRolloutOpen, func() error { _, err := j.store.ProposeRollout(j.ctx, another); return err })
+		j.nothing("a proposal during a rollout", model.ErrRolloutOpen, func() error { _, err := j.store.ProposeRollout(j.ctx, another); return err })
 	}},
 	{"exactly one concurrent proposal or publication succeeds", func(j *joint) {
-		rollouts := []control.NewRollout{j.candidate(0), j.candidate(0), j.candidate(0)}
-		var pubs []control.Publication
+		rollouts := []rollout.NewRollout{j.candidate(0), j.candidate(0), j.candidate(0)}
+		var pubs []model.Publication
 		for range 3 {
 			version, err := j.store.NextVersion(j.ctx)
 			j.ok(err)
@@ -287,7 +289,7 @@ var joinedClauses = []struct {
 			switch {
 			case err == nil:
 				won++
-			case !errors.Is(err, control.ErrConflict) && !errors.Is(err, control.ErrRolloutOpen):
+			case !errors.Is(err, model.ErrConflict) && !errors.Is(err, model.ErrRolloutOpen):
 				j.Errorf("%d: %v", i, err)
 			}
 		}
@@ -295,16 +297,16 @@ var joinedClauses = []struct {
 	}},
 	{"a decision receives its inputs and updates store and cohort atomically", func(j *joint) {
 		ro := j.propose(0)
-		j.says = func(control.DecisionFacts) (control.Decision, error) { return control.Decision{}, errSaidNo }
+		j.says = func(rollout.DecisionFacts) (rollout.Decision, error) { return rollout.Decision{}, errSaidNo }
 		j.nothing("a refused commit", errSaidNo, func() error { return j.cohort.Commit(j.ctx, ro.Ref, j.token) })
-		j.says = func(f control.DecisionFacts) (control.Decision, error) {
+		j.says = func(f rollout.DecisionFacts) (rollout.Decision, error) {
 			d, err := j.publishes(f, seal.KindApply)
 			d.Publish.SeenGeneration++
 			d.Publish.Activation.Generation += 2
 			return d, err
 		}
-		j.nothing("a publication with the wrong generation", control.ErrConflict, func() error { return j.cohort.Commit(j.ctx, ro.Ref, j.token) })
-		j.says = func(f control.DecisionFacts) (control.Decision, error) { return j.publishes(f, seal.KindApply) }
+		j.nothing("a publication with the wrong generation", model.ErrConflict, func() error { return j.cohort.Commit(j.ctx, ro.Ref, j.token) })
+		j.says = func(f rollout.DecisionFacts) (rollout.Decision, error) { return j.publishes(f, seal.KindApply) }
 		j.ok(j.cohort.Commit(j.ctx, ro.Ref, j.token))
 		f := j.seen[len(j.seen)-1]
 		if f.Live == nil || f.Live.Version != 2 || f.Candidate.Version != ro.Version || f.Candidate.Bytes == 0 || f.Candidate.PayloadBLAKE3 == "" ||
@@ -318,11 +320,11 @@ var joinedClauses = []struct {
 	}},
 	{"a trial's activation is stored once and found by Activated", func(j *joint) {
 		ro := j.propose(time.Hour)
-		j.says = func(f control.DecisionFacts) (control.Decision, error) {
-			return control.Decision{Rollout: f.Row.ID, Provisional: "signed", Audit: []control.AuditEntry{j.entry("rollout.commit")}}, nil
+		j.says = func(f rollout.DecisionFacts) (rollout.Decision, error) {
+			return rollout.Decision{Rollout: f.Row.ID, Provisional: "signed", Audit: []model.AuditEntry{j.entry("rollout.commit")}}, nil
 		}
 		_, _, err := j.store.Activated(j.ctx, 1, ro.Generation)
-		j.fails(err, control.ErrNotFound)
+		j.fails(err, model.ErrNotFound)
 		j.ok(j.cohort.Commit(j.ctx, ro.Ref, j.token))
 		version, _, err := j.store.Activated(j.ctx, 1, ro.Generation)
 		j.ok(err)
@@ -344,27 +346,27 @@ var joinedClauses = []struct {
 		j.ok(err)
 		j.same("changed", changed, false)
 		j.same("revision", j.row().Roster.Revision, before)
-		j.nothing("an unknown node", control.ErrNotFound, func() error {
+		j.nothing("an unknown node", model.ErrNotFound, func() error {
 			_, err := j.store.SetCohort(j.ctx, id(), true, j.entry("cohort.change"))
 			return err
 		})
-		j.nothing("a name that is taken", control.ErrExists, func() error {
-			return j.store.CreateNode(j.ctx, control.Node{ID: id(), Name: "two", CreatedAt: j.now(), Cohort: true},
-				control.Token{ID: id(), CreatedAt: j.now()}, j.entry("node.create"))
+		j.nothing("a name that is taken", model.ErrExists, func() error {
+			return j.store.CreateNode(j.ctx, model.Node{ID: id(), Name: "two", CreatedAt: j.now(), Cohort: true},
+				model.Token{ID: id(), CreatedAt: j.now()}, j.entry("node.create"))
 		})
 		j.ok(j.store.DeleteNode(j.ctx, string(two), j.entry("node.delete")))
 		j.nodes = j.nodes[:1]
 		j.same("roster", j.row().Roster.Members, []barrier.MemberID{one})
 
 		ro := j.propose(time.Hour)
-		j.says = func(f control.DecisionFacts) (control.Decision, error) {
-			return control.Decision{Rollout: f.Row.ID, Provisional: "signed"}, nil
+		j.says = func(f rollout.DecisionFacts) (rollout.Decision, error) {
+			return rollout.Decision{Rollout: f.Row.ID, Provisional: "signed"}, nil
 		}
 		j.ok(j.cohort.Commit(j.ctx, ro.Ref, j.token))
 		// A store may refuse a new member during a trial, or keep it for the next rollout.
-		err = j.store.CreateNode(j.ctx, control.Node{ID: id(), Name: "late", CreatedAt: j.now(), Cohort: true},
-			control.Token{ID: id(), CreatedAt: j.now()}, j.entry("node.create"))
-		if !errors.Is(err, control.ErrRolloutOpen) {
+		err = j.store.CreateNode(j.ctx, model.Node{ID: id(), Name: "late", CreatedAt: j.now(), Cohort: true},
+			model.Token{ID: id(), CreatedAt: j.now()}, j.entry("node.create"))
+		if !errors.Is(err, model.ErrRolloutOpen) {
 			j.ok(err)
 		}
 		j.same("roster during a trial", j.row().Roster.Members, []barrier.MemberID{one})

@@ -1,4 +1,4 @@
-// Package storetest provides conformance tests for implementations of control.Store. Each guarantee
+// Package storetest provides conformance tests for implementations of *store.DB. Each guarantee
 // of the store interfaces has a named subtest.
 package storetest
 
@@ -14,13 +14,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/uuid"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/store"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // Run runs the conformance tests. open must return an empty store and arrange to close it when its
 // test ends. Where possible, subtests share a store and use separate workspaces.
-func Run(t *testing.T, open func(t *testing.T) control.Store) {
+func Run(t *testing.T, open func(t *testing.T) *store.DB) {
 	runGroups(t, open, []group{
 		{"Tenancy", tenancyClauses},
 		{"Zones", zoneClauses},
@@ -51,10 +52,10 @@ type group struct {
 	clauses []clause
 }
 
-func runGroups(t *testing.T, open func(t *testing.T) control.Store, groups []group) {
+func runGroups(t *testing.T, open func(t *testing.T) *store.DB, groups []group) {
 	for _, group := range groups {
 		t.Run(group.name, func(t *testing.T) {
-			shared := sync.OnceValue(func() control.Store { return open(t) })
+			shared := sync.OnceValue(func() *store.DB { return open(t) })
 			for _, c := range group.clauses {
 				t.Run(c.name, func(t *testing.T) {
 					if c.alone {
@@ -79,13 +80,13 @@ type clause struct {
 type fixture struct {
 	*testing.T
 	ctx   context.Context
-	store control.Store
+	store *store.DB
 	ws    string // the workspace under test
 	other string // a second workspace, for isolation checks
 	clock atomic.Int64
 }
 
-func newFixture(t *testing.T, s control.Store) *fixture {
+func newFixture(t *testing.T, s *store.DB) *fixture {
 	f := &fixture{T: t, ctx: t.Context(), store: s}
 	f.clock.Store(time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC).UnixMicro())
 	f.ws, f.other = f.workspace(), f.workspace()
@@ -99,8 +100,8 @@ func id() string { return uuid.Must(uuid.NewV7()).String() }
 func (f *fixture) now() time.Time { return time.UnixMicro(f.clock.Add(1_000_003)).UTC() }
 
 // entry returns an audit entry for the test's workspace.
-func (f *fixture) entry(action string) control.AuditEntry {
-	return control.AuditEntry{ID: id(), At: f.now(), Workspace: f.ws, Actor: "ada@example.net", Action: action, Outcome: "ok"}
+func (f *fixture) entry(action string) model.AuditEntry {
+	return model.AuditEntry{ID: id(), At: f.now(), Workspace: f.ws, Actor: "ada@example.net", Action: action, Outcome: "ok"}
 }
 
 func (f *fixture) ok(err error) {
@@ -116,7 +117,7 @@ func (f *fixture) fails(err, want error) {
 	if !errors.Is(err, want) {
 		f.Fatalf("the error is %v, not %v", err, want)
 	}
-	for _, e := range []error{control.ErrNotFound, control.ErrExists, control.ErrConflict} {
+	for _, e := range []error{model.ErrNotFound, model.ErrExists, model.ErrConflict} {
 		if e != want && errors.Is(err, e) {
 			f.Fatalf("the error %v is %v as well as %v", err, e, want)
 		}
@@ -125,30 +126,30 @@ func (f *fixture) fails(err, want error) {
 
 func (f *fixture) same(what string, got, want any) {
 	f.Helper()
-	if diff := cmp.Diff(want, got, cmp.AllowUnexported(zone.Name{}, zone.Mailbox{}, control.Token{}, control.Principal{}, control.AuditEntry{})); diff != "" {
+	if diff := cmp.Diff(want, got, cmp.AllowUnexported(zone.Name{}, zone.Mailbox{}, model.Token{}, model.Principal{}, model.AuditEntry{})); diff != "" {
 		f.Fatalf("%s (-want +got):\n%s", what, diff)
 	}
 }
 
 func (f *fixture) workspace() string {
 	f.Helper()
-	w := control.Workspace{ID: id(), Plan: "standard", CreatedAt: f.now()}
+	w := model.Workspace{ID: id(), Plan: "standard", CreatedAt: f.now()}
 	w.Name = "workspace " + w.ID
 	f.ok(f.store.CreateWorkspace(f.ctx, w, f.entry("workspace.create")))
 	return w.ID
 }
 
 // zone creates a zone in the test's workspace.
-func (f *fixture) zone(name string) control.ZoneRow {
+func (f *fixture) zone(name string) model.ZoneRow {
 	f.Helper()
-	z := control.ZoneRow{ID: zone.ID(id()), Workspace: f.ws, Name: zone.MustName(name), Revision: 1, CreatedAt: f.now()}
+	z := model.ZoneRow{ID: zone.ID(id()), Workspace: f.ws, Name: zone.MustName(name), Revision: 1, CreatedAt: f.now()}
 	f.ok(f.store.CreateZone(f.ctx, f.ws, z, f.entry("zone.create")))
 	return z
 }
 
 // record returns a TXT record with a new ID.
-func record(name, content string) control.RecordRow {
-	return control.RecordRow{ID: id(), Record: zone.Record{Name: zone.MustName(name), Type: rrtype("TXT"), Content: content}}
+func record(name, content string) model.RecordRow {
+	return model.RecordRow{ID: id(), Record: zone.Record{Name: zone.MustName(name), Type: rrtype("TXT"), Content: content}}
 }
 
 func rrtype(s string) zone.RRType {
@@ -160,12 +161,12 @@ func rrtype(s string) zone.RRType {
 }
 
 // insert adds records to a zone.
-func (f *fixture) insert(z control.ZoneRow, records ...control.RecordRow) {
+func (f *fixture) insert(z model.ZoneRow, records ...model.RecordRow) {
 	f.Helper()
-	f.ok(f.store.ChangeRecords(f.ctx, f.ws, z.ID, control.RecordChange{Insert: records}, 0, f.entry("record.add")))
+	f.ok(f.store.ChangeRecords(f.ctx, f.ws, z.ID, model.RecordChange{Insert: records}, 0, f.entry("record.add")))
 }
 
-func (f *fixture) records(z control.ZoneRow) []control.RecordRow {
+func (f *fixture) records(z model.ZoneRow) []model.RecordRow {
 	f.Helper()
 	records, _, err := f.store.ReadRecords(f.ctx, f.ws, z.ID)
 	f.ok(err)
@@ -173,22 +174,22 @@ func (f *fixture) records(z control.ZoneRow) []control.RecordRow {
 }
 
 // put stores an object unconditionally and returns its new revision.
-func (f *fixture) put(z control.ZoneRow, kind control.ObjectKind, name, body string) int64 {
+func (f *fixture) put(z model.ZoneRow, kind model.ObjectKind, name, body string) int64 {
 	f.Helper()
-	revision, err := f.store.PutObject(f.ctx, f.ws, z.ID, control.ObjectRow{Kind: kind, Name: name, Body: []byte(body)}, 0, f.entry("object.put"))
+	revision, err := f.store.PutObject(f.ctx, f.ws, z.ID, model.ObjectRow{Kind: kind, Name: name, Body: []byte(body)}, 0, f.entry("object.put"))
 	f.ok(err)
 	return revision
 }
 
 // zoneState captures a zone's contents for before-and-after comparisons.
 type zoneState struct {
-	Zone    control.ZoneRow
-	Records []control.RecordRow
-	Objects []control.ObjectRow
+	Zone    model.ZoneRow
+	Records []model.RecordRow
+	Objects []model.ObjectRow
 	Audit   int
 }
 
-func (f *fixture) state(z control.ZoneRow) zoneState {
+func (f *fixture) state(z model.ZoneRow) zoneState {
 	f.Helper()
 	row, err := f.store.ZoneByID(f.ctx, f.ws, z.ID)
 	f.ok(err)
@@ -202,30 +203,30 @@ func (f *fixture) state(z control.ZoneRow) zoneState {
 }
 
 // unchanged asserts that deed fails with want and changes neither the zone nor the audit log.
-func (f *fixture) unchanged(z control.ZoneRow, want error, deed func() error) {
+func (f *fixture) unchanged(z model.ZoneRow, want error, deed func() error) {
 	f.Helper()
 	before := f.state(z)
 	f.fails(deed(), want)
 	f.same("the zone after a refused edit", f.state(z), before)
 }
 
-func (f *fixture) auditOf(ws string) []control.AuditEntry {
+func (f *fixture) auditOf(ws string) []model.AuditEntry {
 	f.Helper()
-	entries, err := f.store.ListAudit(f.ctx, ws, control.Page{Limit: 1000})
+	entries, err := f.store.ListAudit(f.ctx, ws, model.Page{Limit: 1000})
 	f.ok(err)
 	return entries
 }
 
-var kinds = []control.ObjectKind{
-	control.KindRuleset, control.KindList, control.KindPool, control.KindLoadBalancer,
-	control.KindCachePolicy, control.KindTLSHost, control.KindFunction, control.KindSettings,
+var kinds = []model.ObjectKind{
+	model.KindRuleset, model.KindList, model.KindPool, model.KindLoadBalancer,
+	model.KindCachePolicy, model.KindTLSHost, model.KindFunction, model.KindSettings,
 }
 
 // pages reads a whole listing, limit rows at a time. key returns a row's page key.
-func pages[T any](f *fixture, limit int, key func(T) string, list func(control.Page) ([]T, error)) []T {
+func pages[T any](f *fixture, limit int, key func(T) string, list func(model.Page) ([]T, error)) []T {
 	f.Helper()
 	var all []T
-	p := control.Page{Limit: limit}
+	p := model.Page{Limit: limit}
 	for {
 		rows, err := list(p)
 		f.ok(err)
@@ -245,10 +246,10 @@ func pages[T any](f *fixture, limit int, key func(T) string, list func(control.P
 }
 
 // refusesLimits asserts that list rejects out-of-range page limits.
-func refusesLimits[T any](f *fixture, list func(control.Page) ([]T, error)) {
+func refusesLimits[T any](f *fixture, list func(model.Page) ([]T, error)) {
 	f.Helper()
 	for _, limit := range []int{-1, 0, 1001} {
-		if rows, err := list(control.Page{Limit: limit}); err == nil {
+		if rows, err := list(model.Page{Limit: limit}); err == nil {
 			f.Errorf("limit %d returned %d rows, want an error", limit, len(rows))
 		}
 	}

@@ -23,15 +23,6 @@ var programs = []program{
 		output: "a member serves hello\na member serves hello\na member serves hello\n",
 	},
 	{
-		name: "plainstore", since: firstRelease,
-		output: "unpublished: true\napplied: true 1\nunpublished: true\napplied: true 2\nunpublished: false\n",
-	},
-	{
-		name: "wrappedstore", since: secondRelease,
-		output: "publishing generation 1\npublishing generation 2\npublishing generation 3\n" +
-			"publishing generation 4\npublishing generation 5\nvetoed: true\nlive: 1\n",
-	},
-	{
 		name: "client", since: secondRelease, prepare: withControlPlane,
 		output: "unpublished: true\napplied: true 1\nunpublished: true\napplied: true 2\nlive: 1\n" +
 			"missing zone: 404 not_found\n",

@@ -18,7 +18,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/seal"
 )
@@ -39,7 +39,7 @@ func TestIntegrationProcessesDie(t *testing.T) {
 	url := testpg.URL(t)
 	p := newPlane(t, url, 8)
 	for _, name := range []string{"one.test", "two.test"} {
-		if _, err := p.steady.CreateZone(t.Context(), api.NewZone{Name: name}); err != nil {
+		if _, err := p.steady.CreateZone(t.Context(), client.NewZone{Name: name}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -228,7 +228,7 @@ func connect(t *testing.T, url string) *pgx.Conn {
 // pick chooses where a request goes: to one process, or to a balancer that loses answers, by which the second sending
 // of a deed reaches another process than the first. Without random it is one that loses nothing. The request is over
 // when end is called.
-func (p *plane) pick(random *rand.Rand) (c *api.Client, end func()) {
+func (p *plane) pick(random *rand.Rand) (c *client.Client, end func()) {
 	switch {
 	case random == nil:
 		return p.steady, func() {}

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/testing/fleetsample"
 	"github.com/guardyn-edge/guardyn/internal/testing/testbuild"
 )
@@ -171,7 +171,7 @@ func (p *plainControl) arm(c *cohortFleet, point string) {
 }
 
 // confirmedOnce waits until the rollout is confirmed, and checks that each of its steps was taken once.
-func (c *cohortFleet) confirmedOnce(r *api.Rollout) {
+func (c *cohortFleet) confirmedOnce(r *client.Rollout) {
 	c.t.Helper()
 	c.ends(r.ID, exitGood)
 	c.live = c.mark

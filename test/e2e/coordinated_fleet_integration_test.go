@@ -18,7 +18,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -201,10 +201,10 @@ func (c *cohortFleet) next() {
 }
 
 // propose puts what was written to the cohort.
-func (c *cohortFleet) propose(flags ...string) *api.Rollout {
+func (c *cohortFleet) propose(flags ...string) *client.Rollout {
 	c.t.Helper()
 	out := c.f.gdn(append([]string{"apply", "--coordinated", "--accept-disruption", "--json", "-m", fmt.Sprintf("mark %d", c.mark)}, flags...)...)
-	var res api.ApplyResult
+	var res client.ApplyResult
 	if err := json.Unmarshal([]byte(out), &res); err != nil || res.Rollout == nil || res.Applied || res.Reason != "rollout" {
 		c.t.Fatalf("apply --coordinated answered %v:\n%s", err, out)
 	}
@@ -219,10 +219,10 @@ const (
 )
 
 // ends waits for the rollout by gdn rollout wait, whose exit code must be exit, and returns it as it ended.
-func (c *cohortFleet) ends(id string, exit int) *api.Rollout {
+func (c *cohortFleet) ends(id string, exit int) *client.Rollout {
 	c.t.Helper()
 	out, errs, got := c.command("rollout", "wait", id, "--json", "--timeout", "90s")
-	var r api.Rollout
+	var r client.Rollout
 	if err := json.Unmarshal([]byte(out), &r); err != nil || got != exit {
 		c.t.Fatalf("gdn rollout wait ended with %d, want %d (%v):\n%s%s", got, exit, err, out, errs)
 	}

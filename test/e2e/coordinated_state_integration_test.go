@@ -15,7 +15,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/testing/fleetsample"
 )
 
@@ -129,7 +129,7 @@ func (c *cohortFleet) roster() ([]string, error) {
 }
 
 // reaches waits until the database has the rollout in that state.
-func (c *cohortFleet) reaches(r *api.Rollout, state string) fleetsample.Database {
+func (c *cohortFleet) reaches(r *client.Rollout, state string) fleetsample.Database {
 	c.t.Helper()
 	var s fleetsample.Database
 	c.f.await(fmt.Sprintf("generation %d %s", r.Generation, state), func() (err error) {

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/testing/fleetsample"
 	"github.com/guardyn-edge/guardyn/internal/testing/testbuild"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -44,7 +44,7 @@ func (c *cohortFleet) signal(p *process, s syscall.Signal) {
 }
 
 // voted waits until so many nodes have acknowledged.
-func (c *cohortFleet) voted(r *api.Rollout, want int) {
+func (c *cohortFleet) voted(r *client.Rollout, want int) {
 	c.t.Helper()
 	c.f.await(fmt.Sprintf("%d votes", want), func() error {
 		var votes int
@@ -115,11 +115,11 @@ func (c *cohortFleet) olderBuild() func([]fleetsample.Sample) {
 	n.restart(c)
 	c.settled()
 	c.next()
-	rules := api.Ruleset{Rules: []zone.Rule{{
+	rules := client.Ruleset{Rules: []zone.Rule{{
 		Expression: `glob(http.host, "*.one.test")`, Action: zone.ActionSetHeader,
 		Parameters: zone.Parameters{Name: "x-mark", Value: strconv.Itoa(c.mark)},
 	}}}
-	if _, _, err := c.c.PutRuleset(c.t.Context(), "one.test", "transform_response", rules, api.WriteOptions{}); err != nil {
+	if _, _, err := c.c.PutRuleset(c.t.Context(), "one.test", "transform_response", rules, client.WriteOptions{}); err != nil {
 		c.t.Fatal(err)
 	}
 	r := c.propose("--deadline", "40s")
@@ -136,7 +136,7 @@ func (c *cohortFleet) olderBuild() func([]fleetsample.Sample) {
 }
 
 // refusedBy checks that the rollout is aborted at once since one node refuses it.
-func (c *cohortFleet) refusedBy(n *cohortNode, r *api.Rollout, why string) {
+func (c *cohortFleet) refusedBy(n *cohortNode, r *client.Rollout, why string) {
 	c.t.Helper()
 	ended := c.ends(r.ID, exitAborted)
 	if !strings.Contains(ended.Reason, why) || ended.DecidedAt.After(ended.Deadline) {

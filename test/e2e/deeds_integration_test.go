@@ -17,7 +17,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 )
 
 // deeds is what clients did with a plane, and what they were answered.
@@ -75,7 +75,7 @@ func (d *deeds) mark(what, hash string, planned int64) string {
 
 // outcome tells what err says of a request. No process fails, they only die: an answer of a fault is one.
 func (d *deeds) outcome(what string, err error) int {
-	var answer *api.Error
+	var answer *client.Error
 	switch {
 	case err == nil:
 		return done
@@ -94,7 +94,7 @@ func (d *deeds) outcome(what string, err error) int {
 func (d *deeds) apply(ctx context.Context, random *rand.Rand) {
 	planned := d.now()
 	c, end := d.p.pick(random)
-	plan, err := c.Plan(ctx, api.PlanOptions{})
+	plan, err := c.Plan(ctx, client.PlanOptions{})
 	end()
 	if d.outcome("plan", err) != done {
 		return
@@ -105,7 +105,7 @@ func (d *deeds) apply(ctx context.Context, random *rand.Rand) {
 	in := move{kind: moveApply, mark: d.mark("apply", plan.ContentHash, planned)}
 	call := d.now()
 	c, end = d.p.pick(random)
-	res, err := c.Apply(ctx, api.ApplyRequest{Message: in.mark, ExpectedContentHash: plan.ContentHash, AcceptDisruption: true})
+	res, err := c.Apply(ctx, client.ApplyRequest{Message: in.mark, ExpectedContentHash: plan.ContentHash, AcceptDisruption: true})
 	end()
 	out := moved{outcome: d.outcome(in.mark, err)}
 	if out.outcome != refused {
@@ -131,7 +131,7 @@ func (d *deeds) rollback(ctx context.Context, random *rand.Rand) {
 	}
 	planned := d.now()
 	c, end := d.p.pick(random)
-	plan, err := c.Rollback(ctx, api.RollbackRequest{Version: in.target, DryRun: true})
+	plan, err := c.Rollback(ctx, client.RollbackRequest{Version: in.target, DryRun: true})
 	end()
 	if d.outcome("rollback, dry", err) != done {
 		return
@@ -139,7 +139,7 @@ func (d *deeds) rollback(ctx context.Context, random *rand.Rand) {
 	in.mark = d.mark("rollback", plan.ContentHash, planned)
 	call := d.now()
 	c, end = d.p.pick(random)
-	res, err := c.Rollback(ctx, api.RollbackRequest{
+	res, err := c.Rollback(ctx, client.RollbackRequest{
 		Version: in.target, Message: in.mark, ExpectedContentHash: plan.ContentHash, AcceptDisruption: true,
 	})
 	end()
@@ -176,8 +176,8 @@ func (d *deeds) edit(ctx context.Context, random *rand.Rand, editor int) {
 		content := fmt.Sprintf("e%d-%d", editor, n)
 		if n < maxEdited && (len(mine) == 0 || random.IntN(2) == 0) {
 			r := &edited{zone: zone, name: content, may: []string{content}, kept: random.IntN(2) == 0}
-			added, out := change(d, random, "add "+content, func(c *api.Client) (*api.Record, error) {
-				return c.AddRecord(d.t.Context(), zone, api.RecordEdit{Name: r.name, Type: "TXT", Content: content})
+			added, out := change(d, random, "add "+content, func(c *client.Client) (*client.Record, error) {
+				return c.AddRecord(d.t.Context(), zone, client.RecordEdit{Name: r.name, Type: "TXT", Content: content})
 			})
 			switch out {
 			case refused:
@@ -202,12 +202,12 @@ func (d *deeds) edit(ctx context.Context, random *rand.Rand, editor int) {
 		r, out := mine[i], 0
 		if random.IntN(4) == 0 {
 			content = ""
-			_, out = change(d, random, "delete "+r.name, func(c *api.Client) (any, error) {
+			_, out = change(d, random, "delete "+r.name, func(c *client.Client) (any, error) {
 				return nil, c.DeleteRecord(d.t.Context(), zone, r.id)
 			})
 		} else {
-			_, out = change(d, random, "change "+r.name, func(c *api.Client) (*api.Record, error) {
-				return c.UpdateRecord(d.t.Context(), zone, r.id, api.RecordEdit{Name: r.name, Type: "TXT", Content: content})
+			_, out = change(d, random, "change "+r.name, func(c *client.Client) (*client.Record, error) {
+				return c.UpdateRecord(d.t.Context(), zone, r.id, client.RecordEdit{Name: r.name, Type: "TXT", Content: content})
 			})
 		}
 		switch out {
@@ -223,7 +223,7 @@ func (d *deeds) edit(ctx context.Context, random *rand.Rand, editor int) {
 }
 
 // change sends an edit once. One that never left is refused.
-func change[T any](d *deeds, random *rand.Rand, what string, send func(*api.Client) (T, error)) (T, int) {
+func change[T any](d *deeds, random *rand.Rand, what string, send func(*client.Client) (T, error)) (T, int) {
 	c, end := d.p.pick(random)
 	answer, err := send(c)
 	end()

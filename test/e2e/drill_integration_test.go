@@ -18,7 +18,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/internal/testing/testproc"
@@ -47,7 +47,7 @@ type drillCase struct {
 // drill is a fleet with example.com and example.net, two control planes on PostgreSQL, and visitors.
 type drill struct {
 	*fleet
-	client *api.Client
+	client *client.Client
 	ca     *testcert.Pair
 	roots  *x509.CertPool
 
@@ -133,12 +133,12 @@ func (d *drill) run(c drillCase) string {
 		plan = detail
 	} else {
 		if c.during != nil {
-			d.awaitRollout("the trial starts", func(r *api.Rollout) bool {
-				return !r.Open || slices.ContainsFunc(r.Members, func(m api.RolloutMember) bool { return m.Converged })
+			d.awaitRollout("the trial starts", func(r *client.Rollout) bool {
+				return !r.Open || slices.ContainsFunc(r.Members, func(m client.RolloutMember) bool { return m.Converged })
 			})
 			c.during(d)
 		}
-		d.awaitRollout("the rollout ends", func(r *api.Rollout) bool { return !r.Open })
+		d.awaitRollout("the rollout ends", func(r *client.Rollout) bool { return !r.Open })
 		step(c.after)
 		outcome, layer = d.outcome()
 	}
@@ -168,7 +168,7 @@ func (d *drill) run(c drillCase) string {
 
 // outcome waits for any bake, and returns the rollout's fate and the layer that decided it.
 func (d *drill) outcome() (outcome, layer string) {
-	r := d.awaitRollout("the bake ends", func(r *api.Rollout) bool { return r.Evidence.Bake == nil || r.Evidence.Bake.State != "watching" })
+	r := d.awaitRollout("the bake ends", func(r *client.Rollout) bool { return r.Evidence.Bake == nil || r.Evidence.Bake.State != "watching" })
 	switch e := r.Evidence; {
 	case r.State == "aborted" && e.Impact.Harmful:
 		return r.State, "replay"
@@ -182,13 +182,13 @@ func (d *drill) outcome() (outcome, layer string) {
 	return r.State, ""
 }
 
-func (d *drill) awaitRollout(what string, reached func(*api.Rollout) bool) *api.Rollout {
-	r := new(api.Rollout)
+func (d *drill) awaitRollout(what string, reached func(*client.Rollout) bool) *client.Rollout {
+	r := new(client.Rollout)
 	tick := time.NewTicker(250 * time.Millisecond)
 	defer tick.Stop()
 	d.await(what, func() (err error) {
 		<-tick.C
-		if r, err = d.client.Rollout(d.t.Context(), api.CurrentRollout); err == nil && !reached(r) {
+		if r, err = d.client.Rollout(d.t.Context(), client.CurrentRollout); err == nil && !reached(r) {
 			err = fmt.Errorf("the rollout is %s", r.State)
 		}
 		return err

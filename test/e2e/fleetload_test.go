@@ -20,6 +20,7 @@ import (
 	_ "modernc.org/sqlite" // the driver, to write a platform's rows in bulk
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 )
@@ -47,7 +48,7 @@ func BenchmarkFleet(b *testing.B) {
 
 type loadedFleet struct {
 	*fleet
-	client *api.Client
+	client *client.Client
 	tokens []string
 	live   nodeproto.Ack // what every node serves
 
@@ -68,7 +69,7 @@ func newLoadedFleet(b *testing.B, workspaces, zones int) *loadedFleet {
 	f.tokens = seedPlatform(b, strings.TrimPrefix(f.database, "sqlite:"), workspaces, zones)
 	f.startControl()
 	var err error
-	if f.client, err = api.NewClient("http://"+f.apiAddr, f.token, nil); err != nil {
+	if f.client, err = client.New("http://"+f.apiAddr, f.token, nil); err != nil {
 		b.Fatal(err)
 	}
 	f.live.Boot, f.keyID = strings.Repeat("0", 32), string(f.key.ID())
@@ -132,11 +133,11 @@ func (f *loadedFleet) verified(b *testing.B, a answer) seal.Artefact {
 func (f *loadedFleet) apply(b *testing.B) (sent time.Time) {
 	b.Helper()
 	file := fmt.Sprintf("@ 300 TXT \"generation %d\"\n", f.live.Generation+1)
-	if _, err := f.client.ImportZone(b.Context(), "bench.test", strings.NewReader(file), api.ImportOptions{Replace: true}); err != nil {
+	if _, err := f.client.ImportZone(b.Context(), "bench.test", strings.NewReader(file), client.ImportOptions{Replace: true}); err != nil {
 		b.Fatal(err)
 	}
 	sent = time.Now()
-	res, err := f.client.Apply(b.Context(), api.ApplyRequest{Message: "bench", AcceptDisruption: true})
+	res, err := f.client.Apply(b.Context(), client.ApplyRequest{Message: "bench", AcceptDisruption: true})
 	if err != nil {
 		b.Fatal(err)
 	}

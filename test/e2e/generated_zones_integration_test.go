@@ -13,7 +13,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 )
 
 // TestIntegrationGeneratedZones checks that zones which BIND accepts survive import and export, and
@@ -25,7 +25,7 @@ func TestIntegrationGeneratedZones(t *testing.T) {
 		seeds = 100
 	}
 	f := newFleet(t, "", 1)
-	c, err := api.NewClient("http://"+f.apiAddr, f.token, nil)
+	c, err := client.New("http://"+f.apiAddr, f.token, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +43,7 @@ func TestIntegrationGeneratedZones(t *testing.T) {
 		g := &zoneGenerator{Rand: rand.New(rand.NewPCG(seed, 0)), apex: fmt.Sprintf("seed%d.test.", seed)}
 		text := g.zone()
 		want := canonical(g.apex, text)
-		if _, err := c.ImportZone(t.Context(), g.apex, strings.NewReader(text), api.ImportOptions{Create: true}); err != nil {
+		if _, err := c.ImportZone(t.Context(), g.apex, strings.NewReader(text), client.ImportOptions{Create: true}); err != nil {
 			t.Fatalf("%v\n%s", err, text)
 		}
 		var export strings.Builder
@@ -55,7 +55,7 @@ func TestIntegrationGeneratedZones(t *testing.T) {
 			t.Fatalf("BIND reads the export as:\n%s\nwant:\n%s", got, want)
 		}
 		for _, same := range []string{export.String(), want} {
-			res, err := c.ImportZone(t.Context(), g.apex, strings.NewReader(same), api.ImportOptions{Replace: true})
+			res, err := c.ImportZone(t.Context(), g.apex, strings.NewReader(same), client.ImportOptions{Replace: true})
 			if err != nil || res.Added+res.Updated+res.Removed > 0 || res.Settings {
 				t.Fatalf("importing again: %+v, %v\n%s", res, err, same)
 			}

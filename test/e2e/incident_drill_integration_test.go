@@ -16,7 +16,6 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/internal/testing/neighbours"
@@ -121,11 +120,11 @@ func (in *incident) queueBehindTrial(n int) {
 func (in *incident) awaitTrial() (repair func()) {
 	c := newClient(in.t, in.apiAddr, in.token, false)
 	in.await("the cohort serves a trial", func() error {
-		r, err := c.Rollout(in.t.Context(), api.CurrentRollout)
+		r, err := c.Rollout(in.t.Context(), client.CurrentRollout)
 		if err != nil {
 			return err
 		}
-		lagging := slices.ContainsFunc(r.Members, func(m api.RolloutMember) bool { return !m.Converged })
+		lagging := slices.ContainsFunc(r.Members, func(m client.RolloutMember) bool { return !m.Converged })
 		if !r.Open || lagging {
 			return fmt.Errorf("the rollout is %s", r.State)
 		}
@@ -209,7 +208,7 @@ func (f incidentFault) drill(t *testing.T, planned []mistake, table *repairTable
 // checks their edits.
 func (in *incident) addNeighbours(seed uint64) (publish func(mistake) string, verify func()) {
 	ctx := in.t.Context()
-	connect := func(token string) *api.Client { return newClient(in.t, in.apiAddr, token, false) }
+	connect := func(token string) *client.Client { return newClient(in.t, in.apiAddr, token, false) }
 	platform, err := neighbours.Join(ctx, connect(in.token), "Amthal Group", connect)
 	in.must(err)
 	platform.Direct = true

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 )
 
 // plane is several control-plane processes on one Postgres and the one address that stands before them. The
@@ -21,14 +21,14 @@ import (
 type plane struct {
 	*fleet
 	members []*member
-	steady  *api.Client // through that address
-	lossy   *api.Client // through one that loses answers; every request goes to a member of its own
+	steady  *client.Client // through that address
+	lossy   *client.Client // through one that loses answers; every request goes to a member of its own
 }
 
 // member is one of a plane's processes.
 type member struct {
 	*fleet
-	client *api.Client
+	client *client.Client
 	deeds  atomic.Int64 // that it was asked for by client and has not answered
 }
 
@@ -57,11 +57,11 @@ func newPlane(t testing.TB, database string, processes int) *plane {
 }
 
 // newClient gives up after a minute, and takes a new connection for each request when it is told so.
-func newClient(t testing.TB, addr, token string, each bool) *api.Client {
+func newClient(t testing.TB, addr, token string, each bool) *client.Client {
 	t.Helper()
 	tr := &http.Transport{DisableKeepAlives: each}
 	t.Cleanup(tr.CloseIdleConnections)
-	c, err := api.NewClient("http://"+addr, token, &http.Client{Transport: tr, Timeout: time.Minute})
+	c, err := client.New("http://"+addr, token, &http.Client{Transport: tr, Timeout: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/testing/marks"
 )
 
@@ -20,12 +20,12 @@ import (
 // records of one RRset, a chain over two zones, and three places that a proxied answer passes.
 type marked struct {
 	f *fleet
-	c *api.Client
+	c *client.Client
 }
 
 func newMarked(f *fleet) *marked {
 	f.t.Helper()
-	c, err := api.NewClient("http://"+f.apiAddr, f.token, nil)
+	c, err := client.New("http://"+f.apiAddr, f.token, nil)
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -41,7 +41,7 @@ func (m *marked) publish(ctx context.Context, k int) (uint64, error) {
 	if err := m.write(ctx, k); err != nil {
 		return 0, err
 	}
-	res, err := m.c.Apply(ctx, api.ApplyRequest{Message: fmt.Sprintf("mark %d", k), AcceptDisruption: true})
+	res, err := m.c.Apply(ctx, client.ApplyRequest{Message: fmt.Sprintf("mark %d", k), AcceptDisruption: true})
 	if err != nil {
 		return 0, fmt.Errorf("apply: %w", err)
 	}

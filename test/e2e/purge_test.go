@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 )
@@ -194,7 +194,7 @@ func TestPurge(t *testing.T) {
 				return nil
 			})
 			f.signal(f.nodes[0], syscall.SIGCONT)
-			page, err := f.steady.Purges(t.Context(), "purge.test", api.PageOptions{Limit: 1})
+			page, err := f.steady.Purges(t.Context(), "purge.test", client.PageOptions{Limit: 1})
 			if err != nil || len(page.Items) != 1 {
 				t.Fatalf("%+v, %v", page, err)
 			}
@@ -206,7 +206,7 @@ func TestPurge(t *testing.T) {
 			for _, n := range f.nodes {
 				f.signal(n, syscall.SIGSTOP)
 			}
-			made, err := f.steady.Purge(t.Context(), "purge.test", api.NewPurge{Kind: "prefix", Values: []string{"www.purge.test/a/"}})
+			made, err := f.steady.Purge(t.Context(), "purge.test", client.NewPurge{Kind: "prefix", Values: []string{"www.purge.test/a/"}})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -260,7 +260,7 @@ func (f *purgeFleet) measurePurges(times int) {
 				})
 			}
 			began := time.Now()
-			made, err := f.steady.Purge(f.t.Context(), "purge.test", api.NewPurge{Kind: "tag", Values: []string{"none"}})
+			made, err := f.steady.Purge(f.t.Context(), "purge.test", client.NewPurge{Kind: "tag", Values: []string{"none"}})
 			if err != nil {
 				f.t.Fatal(err)
 			}

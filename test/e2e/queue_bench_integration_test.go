@@ -15,7 +15,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 )
@@ -84,7 +83,7 @@ type queueBench struct {
 }
 
 type benchPipeline struct {
-	*api.Client
+	*client.Client
 	zone string
 }
 
@@ -121,9 +120,9 @@ func newQueueBench(b *testing.B) *queueBench {
 	q.serving(2)
 	for i := range queuePipelines {
 		workspace, email := fmt.Sprint("tenant", i), fmt.Sprintf("ci%d@example.com", i)
-		q.must(q.steady.CreateUser(b.Context(), api.NewUser{Email: email}))
-		q.must(nil, q.steady.SetMembership(b.Context(), email, api.Membership{Workspace: workspace, Role: "editor"}))
-		token, err := q.steady.CreateToken(b.Context(), api.NewToken{
+		q.must(q.steady.CreateUser(b.Context(), client.NewUser{Email: email}))
+		q.must(nil, q.steady.SetMembership(b.Context(), email, client.Membership{Workspace: workspace, Role: "editor"}))
+		token, err := q.steady.CreateToken(b.Context(), client.NewToken{
 			Name: "ci", User: email, Workspace: workspace, Scope: &client.TokenScope{Actions: []string{"edit", "publish"}, Zones: []string{benchZone(i)}},
 		})
 		q.must(token, err)

@@ -23,7 +23,7 @@ import (
 	"github.com/coder/websocket"
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/testing/wat"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -91,13 +91,13 @@ func (s *swapFleet) write(ctx context.Context, k int) error {
 	for i := range items {
 		items[i] = fmt.Sprintf("10.%d.%d.%d/32", k%250, i/250, i%250)
 	}
-	if _, _, err := s.c.PutList(ctx, "one.test", "many", zone.List{Kind: zone.ListIP, Items: items}, api.WriteOptions{}); err != nil {
+	if _, _, err := s.c.PutList(ctx, "one.test", "many", zone.List{Kind: zone.ListIP, Items: items}, client.WriteOptions{}); err != nil {
 		return err
 	}
-	rules := api.Ruleset{Rules: []zone.Rule{{
+	rules := client.Ruleset{Rules: []zone.Rule{{
 		Expression: `http.path == "/renewed"`, Action: zone.ActionCache, Parameters: zone.Parameters{TTL: zone.Duration(time.Hour + time.Duration(k)*time.Second)},
 	}}}
-	if _, _, err := s.c.PutRuleset(ctx, "one.test", "cache", rules, api.WriteOptions{}); err != nil {
+	if _, _, err := s.c.PutRuleset(ctx, "one.test", "cache", rules, client.WriteOptions{}); err != nil {
 		return err
 	}
 	return s.marked.write(ctx, k)
@@ -181,7 +181,7 @@ func TestIntegrationAppliesUnderLoad(t *testing.T) {
 		if err := s.write(t.Context(), k); err != nil {
 			t.Fatal(err)
 		}
-		res, err := s.c.Apply(t.Context(), api.ApplyRequest{Message: fmt.Sprintf("mark %d", k), AcceptDisruption: true})
+		res, err := s.c.Apply(t.Context(), client.ApplyRequest{Message: fmt.Sprintf("mark %d", k), AcceptDisruption: true})
 		if err != nil {
 			t.Fatal(err)
 		}

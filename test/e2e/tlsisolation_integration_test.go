@@ -13,7 +13,7 @@ import (
 	"filippo.io/age"
 	"filippo.io/age/armor"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -32,7 +32,7 @@ func (f *fleet) putTLSHost(host string, to age.Recipient) zone.TLSHost {
 	}
 	h := zone.TLSHost{Certificate: string(cert), SealedKey: sealed.String()}
 	_, apex, _ := strings.Cut(host, ".")
-	if _, _, err := newClient(f.t, f.apiAddr, f.token, false).PutTLSHost(f.t.Context(), apex, host, h, api.WriteOptions{}); err != nil {
+	if _, _, err := newClient(f.t, f.apiAddr, f.token, false).PutTLSHost(f.t.Context(), apex, host, h, client.WriteOptions{}); err != nil {
 		f.t.Fatal(err)
 	}
 	return h

@@ -15,7 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
 	"github.com/guardyn-edge/guardyn/store"
 )
@@ -57,7 +57,7 @@ func (w *world) bootstraps(t *testing.T, url func(testing.TB) string) {
 			db, err := store.Open(t.Context(), database)
 			must(t, "open", err)
 			defer db.Close()
-			page := control.Page{Limit: 10}
+			page := model.Page{Limit: 10}
 			users, err := db.ListUsers(t.Context(), page)
 			must(t, "users", err)
 			workspaces, err := db.ListWorkspaces(t.Context(), page)
@@ -137,12 +137,12 @@ func (w *world) backups(t *testing.T, url func(testing.TB) string) {
 	}
 }
 
-func history(t *testing.T, database string) []control.SnapshotRow {
+func history(t *testing.T, database string) []model.SnapshotRow {
 	t.Helper()
 	db, err := store.Open(t.Context(), database)
 	must(t, "open", err)
 	defer db.Close()
-	rows, err := db.History(t.Context(), control.Page{Limit: 1000})
+	rows, err := db.History(t.Context(), model.Page{Limit: 1000})
 	must(t, "history", err)
 	return rows
 }

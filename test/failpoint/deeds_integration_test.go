@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/uuid"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -127,14 +127,14 @@ func (w *world) once(path, body string) try {
 // stopped has an apply refused, because a node is ahead.
 func (w *world) stopped() {
 	w.t.Helper()
-	if _, err := w.client.Apply(w.t.Context(), api.ApplyRequest{Reseal: true}); !isCode(err, "ahead_node") {
+	if _, err := w.client.Apply(w.t.Context(), client.ApplyRequest{Reseal: true}); !isCode(err, "ahead_node") {
 		w.t.Fatalf("an apply with a node ahead: %v", err)
 	}
 }
 
 func (w *world) recover() {
 	w.t.Helper()
-	res, err := w.client.Recover(w.t.Context(), api.RecoverRequest{BumpEpoch: true})
+	res, err := w.client.Recover(w.t.Context(), client.RecoverRequest{BumpEpoch: true})
 	must(w.t, "recover", err)
 	if res.EpochBefore != w.epoch || res.Epoch != w.epoch+1 || res.Ahead == nil {
 		w.t.Fatalf("recover in epoch %d: %+v", w.epoch, res)
@@ -181,7 +181,7 @@ func prepareRecover(w *world, _ failpoint.Point) try {
 	w.ahead++
 	return try{
 		do: func() error {
-			_, err := w.client.Recover(w.t.Context(), api.RecoverRequest{BumpEpoch: true})
+			_, err := w.client.Recover(w.t.Context(), client.RecoverRequest{BumpEpoch: true})
 			return err
 		},
 		look: func(happened bool) {
@@ -198,12 +198,14 @@ func prepareRecover(w *world, _ failpoint.Point) try {
 
 func prepareNode(w *world, _ failpoint.Point) try {
 	name := "n" + uuid.NewString()[:8]
-	add := func() (*api.CreatedNode, error) { return w.client.CreateNode(w.t.Context(), api.NewNode{Name: name}) }
+	add := func() (*client.CreatedNode, error) {
+		return w.client.CreateNode(w.t.Context(), client.NewNode{Name: name})
+	}
 	return try{
 		do: func() error { return second(add()) },
 		look: func(bool) {
 			w.t.Helper()
-			for n, err := range api.All(w.t.Context(), w.client.Nodes) {
+			for n, err := range client.All(w.t.Context(), w.client.Nodes) {
 				must(w.t, "nodes", err)
 				if n.Name == name {
 					w.t.Error("a node stands without a token")
@@ -231,7 +233,7 @@ func prepareImport(w *world, _ failpoint.Point) try {
 	}
 	file += fmt.Sprintf("r%d 77 TXT \"v\"\n", w.edits)
 	load := func() error {
-		return second(w.client.ImportZone(w.t.Context(), "example.com", strings.NewReader(file), api.ImportOptions{Replace: true}))
+		return second(w.client.ImportZone(w.t.Context(), "example.com", strings.NewReader(file), client.ImportOptions{Replace: true}))
 	}
 	return try{
 		do: load,
@@ -278,7 +280,7 @@ func preparePurge(w *world, _ failpoint.Point) try {
 	end := ask(nil).To
 	tag := uuid.NewString()
 	purge := func(tag string) error {
-		return second(w.client.Purge(w.t.Context(), "example.com", api.NewPurge{Kind: "tag", Values: []string{tag}}))
+		return second(w.client.Purge(w.t.Context(), "example.com", client.NewPurge{Kind: "tag", Values: []string{tag}}))
 	}
 	return try{do: func() error { return purge(tag) }, look: func(happened bool) {
 		w.t.Helper()
@@ -303,7 +305,7 @@ func preparePurge(w *world, _ failpoint.Point) try {
 func prepareList(w *world, _ failpoint.Point) try {
 	revision := w.revision()
 	put := func() error {
-		_, _, err := w.client.PutList(w.t.Context(), "example.com", "office", zone.List{Kind: zone.ListIP, Items: []string{"192.0.2.1"}}, api.WriteOptions{})
+		_, _, err := w.client.PutList(w.t.Context(), "example.com", "office", zone.List{Kind: zone.ListIP, Items: []string{"192.0.2.1"}}, client.WriteOptions{})
 		return err
 	}
 	return try{do: put, look: func(bool) {
@@ -317,14 +319,14 @@ func prepareList(w *world, _ failpoint.Point) try {
 
 func prepareZone(w *world, _ failpoint.Point) try {
 	name := "z" + uuid.NewString()[:8] + ".example"
-	create := func() error { return second(w.client.CreateZone(w.t.Context(), api.NewZone{Name: name})) }
+	create := func() error { return second(w.client.CreateZone(w.t.Context(), client.NewZone{Name: name})) }
 	return try{do: create, look: func(bool) {
 		w.t.Helper()
 		if _, err := w.client.Zone(w.t.Context(), name); !isCode(err, "not_found") {
 			w.t.Errorf("a zone stands that no audit entry tells of: %v", err)
 		}
 		must(w.t, "zone create again", create())
-		count := slices.ContainsFunc(w.state().audit, func(a api.AuditEntry) bool { return a.Action == "zone.create" && a.Target == name })
+		count := slices.ContainsFunc(w.state().audit, func(a client.AuditEntry) bool { return a.Action == "zone.create" && a.Target == name })
 		if !count {
 			w.t.Error("no audit entry tells of the zone")
 		}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 )
@@ -71,7 +71,7 @@ func (w *world) round(d deed, p failpoint.Point, action string) {
 	before := w.history()
 	try := d.prepare(w, p)
 	err := try.do()
-	var refused *api.Error
+	var refused *client.Error
 	if action == kill && err != nil && !errors.As(err, &refused) {
 		w.died()
 	} else {
@@ -98,13 +98,13 @@ func (w *world) round(d deed, p failpoint.Point, action string) {
 }
 
 type state struct {
-	history []api.HistoryEntry
-	audit   []api.AuditEntry
+	history []client.HistoryEntry
+	audit   []client.AuditEntry
 }
 
-func (w *world) history() (entries []api.HistoryEntry) {
+func (w *world) history() (entries []client.HistoryEntry) {
 	w.t.Helper()
-	for e, err := range api.All(w.t.Context(), w.client.History) {
+	for e, err := range client.All(w.t.Context(), w.client.History) {
 		must(w.t, "history", err)
 		entries = append(entries, e)
 	}
@@ -114,7 +114,7 @@ func (w *world) history() (entries []api.HistoryEntry) {
 func (w *world) state() (s state) {
 	w.t.Helper()
 	s.history = w.history()
-	for o := (api.AuditOptions{All: true, PageOptions: api.PageOptions{Limit: 1000}}); ; {
+	for o := (client.AuditOptions{All: true, PageOptions: client.PageOptions{Limit: 1000}}); ; {
 		page, err := w.client.Audit(w.t.Context(), o)
 		must(w.t, "audit", err)
 		s.audit = append(s.audit, page.Items...)
@@ -213,6 +213,6 @@ func (w *world) auditAgrees(s state, made map[uint64]uint64) {
 
 // isCode tells whether the control plane refused with this code.
 func isCode(err error, code string) bool {
-	var e *api.Error
+	var e *client.Error
 	return errors.As(err, &e) && e.Code == code
 }

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/store"
@@ -35,7 +35,7 @@ func releasedWorld(t *testing.T, database string) *world {
 		case "GUARDYN_CONFIG_SIGNING_KEY":
 			w.key, err = seal.ParseSigningKey(value)
 		case "GUARDYN_TOKEN":
-			w.client, err = api.NewClient("http://"+w.addr, value, &http.Client{Transport: &http.Transport{DisableKeepAlives: true}})
+			w.client, err = client.New("http://"+w.addr, value, &http.Client{Transport: &http.Transport{DisableKeepAlives: true}})
 		}
 		must(t, "parse the environment", err)
 	}
@@ -71,30 +71,30 @@ func migrateAndPrune(t *testing.T, newURL func(testing.TB) string, reached map[f
 		}
 	}
 	must(t, "migrate", second(w.run(w.database, "", "migrate")))
-	rollback := func(version uint64, scope *api.Scope) {
+	rollback := func(version uint64, scope *client.Scope) {
 		t.Helper()
-		must(t, "rollback", second(w.client.Rollback(ctx, api.RollbackRequest{
-			Version: version, Scope: scope, AcceptDisruption: true, Rollout: &api.RolloutOptions{Mode: "direct"},
+		must(t, "rollback", second(w.client.Rollback(ctx, client.RollbackRequest{
+			Version: version, Scope: scope, AcceptDisruption: true, Rollout: &client.RolloutOptions{Mode: "direct"},
 		})))
 	}
 	w.start("")
 	// The restored database would wait for the backup's nodes, which do not run here.
-	nodes, err := w.client.Nodes(ctx, api.PageOptions{})
+	nodes, err := w.client.Nodes(ctx, client.PageOptions{})
 	must(t, "list the nodes", err)
 	for _, n := range nodes.Items {
 		must(t, "remove a node", w.client.DeleteNode(ctx, n.ID))
 	}
 	// Released versions lack descriptions and disabled objects, but a discard must not delete them.
-	if res, err := w.client.Discard(ctx, "example.com", api.DiscardRequest{}); err != nil || len(res.Zones) != 0 || len(res.Notes) != 1 {
+	if res, err := w.client.Discard(ctx, "example.com", client.DiscardRequest{}); err != nil || len(res.Zones) != 0 || len(res.Notes) != 1 {
 		t.Errorf("discard: %+v, %v", res, err)
 	}
 	for _, version := range []uint64{0, 2} {
-		rollback(version, &api.Scope{Zones: []string{"example.com"}})
+		rollback(version, &client.Scope{Zones: []string{"example.com"}})
 	}
 	w.stop()
 	for _, p := range []failpoint.Point{failpoint.PruneMarked, failpoint.PruneSwept, failpoint.PruneCommitted} {
 		w.start(p.String() + "=" + kill)
-		if _, err := w.client.Prune(ctx, api.PruneRequest{Keep: 1}); err == nil {
+		if _, err := w.client.Prune(ctx, client.PruneRequest{Keep: 1}); err == nil {
 			t.Fatalf("%s was not reached", p)
 		}
 		w.died()

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
 	"github.com/guardyn-edge/guardyn/internal/testing/testbuild"
@@ -60,7 +61,7 @@ type world struct {
 	trusted  string // public keys; empty: key's alone
 	addr     string
 	token    string
-	client   *api.Client
+	client   *client.Client
 	node     *follower
 	liar     *api.NodeClient
 	process  *testproc.Process
@@ -88,12 +89,12 @@ func newWorld(t *testing.T, database string) *world {
 	}
 	w.token = boot.Token
 	tr := &http.Transport{DisableKeepAlives: true}
-	if w.client, err = api.NewClient("http://"+w.addr, w.token, &http.Client{Transport: tr, Timeout: time.Minute}); err != nil {
+	if w.client, err = client.New("http://"+w.addr, w.token, &http.Client{Transport: tr, Timeout: time.Minute}); err != nil {
 		t.Fatal(err)
 	}
 	w.newKey()
 	w.start("")
-	must(t, "zone create", second(w.client.CreateZone(t.Context(), api.NewZone{Name: "example.com"})))
+	must(t, "zone create", second(w.client.CreateZone(t.Context(), client.NewZone{Name: "example.com"})))
 	for range 8 {
 		w.old = append(w.old, w.publish().Version)
 	}
@@ -206,16 +207,16 @@ func (w *world) post(path, key, body string) (answer, error) {
 func (w *world) edit() {
 	w.t.Helper()
 	w.edits++
-	must(w.t, "record add", second(w.client.AddRecord(w.t.Context(), "example.com", api.RecordEdit{
+	must(w.t, "record add", second(w.client.AddRecord(w.t.Context(), "example.com", client.RecordEdit{
 		Name: fmt.Sprintf("r%d", w.edits), Type: "TXT", Content: "v",
 	})))
 }
 
 // publish edits and applies, which must do, and has the node follow.
-func (w *world) publish() *api.ApplyResult {
+func (w *world) publish() *client.ApplyResult {
 	w.t.Helper()
 	w.edit()
-	res, err := w.client.Apply(w.t.Context(), api.ApplyRequest{Message: "next", AcceptDisruption: true})
+	res, err := w.client.Apply(w.t.Context(), client.ApplyRequest{Message: "next", AcceptDisruption: true})
 	must(w.t, "the next apply", err)
 	if !res.Applied {
 		w.t.Fatalf("the next apply did nothing: %+v", res)
@@ -236,7 +237,7 @@ type follower struct {
 
 func (w *world) newNode(name string) *api.NodeClient {
 	w.t.Helper()
-	n, err := w.client.CreateNode(w.t.Context(), api.NewNode{Name: name})
+	n, err := w.client.CreateNode(w.t.Context(), client.NewNode{Name: name})
 	must(w.t, "node add", err)
 	return w.nodeClient(n.Secret)
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
@@ -195,7 +194,7 @@ func (d *drill) watch(applied *client.Change) {
 	isBlind := false
 	for deadline := live.Add(ordinaryWatch); time.Now().Before(deadline); {
 		d.pause(poll)
-		status := decode[api.ConfigStatus](d.t, d.gdn("status", "--json"))
+		status := decode[client.ConfigStatus](d.t, d.gdn("status", "--json"))
 		// Nobody else publishes on this server.
 		if status.Live.Version != applied.Version {
 			d.outcome = rolledBack
@@ -237,7 +236,7 @@ func (d *drill) watch(applied *client.Change) {
 }
 
 // zoneWarning returns the message of the zone's warning with a code, or "".
-func zoneWarning(status *api.ConfigStatus, code string) string {
+func zoneWarning(status *client.ConfigStatus, code string) string {
 	for _, zone := range status.Zones.Items {
 		for _, w := range zone.Warnings {
 			if zone.Name == zoneName && w.Code == code {

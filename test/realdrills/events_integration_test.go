@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/internal/testing/testport"
 )
@@ -206,7 +206,7 @@ func (d *eventDrill) publishGoodChange() {
 }
 
 func (d *eventDrill) watchEvents() {
-	status := func() *api.ConfigStatus { return decode[api.ConfigStatus](d.t, d.gdn("status", "--json")) }
+	status := func() *client.ConfigStatus { return decode[client.ConfigStatus](d.t, d.gdn("status", "--json")) }
 	published := status().Live.Version
 	for _, e := range unrelatedEvents {
 		e.run(d)

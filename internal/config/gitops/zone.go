@@ -1,5 +1,5 @@
 // Package gitops converts zones to and from files and computes the changes that a sync makes. It
-// does not access the network or the database: control.Syncer saves the changes.
+// does not access the network or the database: edit.Syncer saves the changes.
 package gitops
 
 import (

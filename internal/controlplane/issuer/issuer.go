@@ -23,7 +23,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Fleet describes what is published and who serves it. control.Certificates implements it.
+// Fleet describes what is published and who serves it. fleet.Certificates implements it.
 type Fleet interface {
 	Declared(context.Context) ([]certstate.Declaration, error)
 	Nodes(context.Context) ([]certstate.Node, error)

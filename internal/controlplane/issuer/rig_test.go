@@ -16,7 +16,6 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
 	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
 	"github.com/guardyn-edge/guardyn/internal/testing/testacme"
@@ -30,7 +29,7 @@ var migrated = testsqlite.NewTemplate(store.Migrate)
 
 // rig has a database, Pebble and two simulated nodes that serve the stored challenges.
 type rig struct {
-	control.CertificateStore
+	store.CertificateStore
 	t        *testing.T
 	ca       *testacme.CA
 	cfg      Config

@@ -4,10 +4,14 @@ import (
 	"crypto/x509"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
@@ -23,7 +27,7 @@ type scene struct {
 	edit, undo change.OpText
 	accepted   bool                    // the request accepts any disruption
 	reviewed   bool                    // the request names the plan of its dry run
-	method     *control.RolloutRequest // the request's options
+	method     *rollout.RolloutRequest // the request's options
 	wildcard   uint64                  // a version with a wildcard
 }
 
@@ -54,7 +58,7 @@ var conditions = map[string]condition{
 	}},
 	"rolled back": {first: func(s *scene) {
 		s.force(s.operator, ownZone, s.edit)
-		must(s.service().Rollback(s.t.Context(), s.operator, control.RollbackRequest{AcceptDisruption: true, Discard: true}))(s.platform)
+		must(s.Plane.Publish().Rollbacks.Rollback(s.t.Context(), s.operator, publish.RollbackRequest{AcceptDisruption: true, Discard: true}))(s.platform)
 	}},
 	"plan changed": {first: func(s *scene) { s.reviewed = true }},
 	// The edit hides a wildcard that returns, so it becomes disruptive only after its review.
@@ -64,8 +68,8 @@ var conditions = map[string]condition{
 			s.force(s.operator, ownZone, remove("*", "A"))
 		},
 		last: func(s *scene) {
-			request := control.RollbackRequest{Version: s.wildcard, AcceptDisruption: true}
-			must(s.service().Rollback(s.t.Context(), s.operator, request))(s.platform)
+			request := publish.RollbackRequest{Version: s.wildcard, AcceptDisruption: true}
+			must(s.Plane.Publish().Rollbacks.Rollback(s.t.Context(), s.operator, request))(s.platform)
 		},
 	},
 	// With a draft, a damaged version cannot be built again from the saved zones.
@@ -73,7 +77,7 @@ var conditions = map[string]condition{
 	"node ahead": {last: (*scene).loseHistory},
 	"recovered": {last: func(s *scene) {
 		s.loseHistory()
-		must(s.service().Recover(s.t.Context(), s.operator, control.RecoverRequest{BumpEpoch: true}))(s.platform)
+		must(s.Plane.Publish().Recovery.Recover(s.t.Context(), s.operator, publish.RecoverRequest{BumpEpoch: true}))(s.platform)
 	}},
 	"damaged version": {last: func(s *scene) {
 		s.db.damaged = s.live().Version
@@ -93,17 +97,17 @@ var conditions = map[string]condition{
 		must(s.Publish().Changes.SetFreeze(s.t.Context(), s.operator, true, "test"))(s.platform)
 	}},
 	"open rollout": {last: func(s *scene) {
-		method := &control.RolloutRequest{Mode: control.RolloutCoordinated, Override: "test"}
-		request := control.ApplyRequest{LiveOnly: true, Reseal: true, Rollout: method}
-		must(s.service().Apply(s.t.Context(), s.operator, request))(s.platform)
+		method := &rollout.RolloutRequest{Mode: rollout.RolloutCoordinated, Override: "test"}
+		request := publish.ApplyRequest{LiveOnly: true, Reseal: true, Rollout: method}
+		must(s.Plane.Publish().Applier.Apply(s.t.Context(), s.operator, request))(s.platform)
 	}},
 	"coordinated": {last: func(s *scene) {
-		s.configure(control.ClusterSettingsEdit{Rollout: new(control.RolloutCoordinated)})
+		s.configure(rollout.ClusterSettingsEdit{Rollout: new(rollout.RolloutCoordinated)})
 	}},
 	"required method": {
-		first: func(s *scene) { s.method = &control.RolloutRequest{Mode: control.RolloutDirect} },
+		first: func(s *scene) { s.method = &rollout.RolloutRequest{Mode: rollout.RolloutDirect} },
 		last: func(s *scene) {
-			s.configure(control.ClusterSettingsEdit{Rollout: new(control.RolloutCoordinated), Policy: control.PolicyEdit{RequireMethod: new("on")}})
+			s.configure(rollout.ClusterSettingsEdit{Rollout: new(rollout.RolloutCoordinated), Policy: rollout.PolicyEdit{RequireMethod: new("on")}})
 		},
 	},
 	"expired certificate": {
@@ -139,7 +143,7 @@ var conditions = map[string]condition{
 	}},
 	"silent node": {last: func(s *scene) { s.db.impact = nil }},
 	"required replay": {last: func(s *scene) {
-		s.configure(control.ClusterSettingsEdit{Policy: control.PolicyEdit{RequireReplay: new("on")}})
+		s.configure(rollout.ClusterSettingsEdit{Policy: rollout.PolicyEdit{RequireReplay: new("on")}})
 	}},
 }
 
@@ -154,7 +158,7 @@ func (s *scene) arrange() {
 // changeOtherZone publishes an edit of otherZone, ahead of any queued change.
 func (s *scene) changeOtherZone() {
 	s.save(s.stranger, otherZone, set("other", "TXT", "text"))
-	request := control.ApplyRequest{Scope: &control.Scope{Zones: []string{otherZone}}}
+	request := publish.ApplyRequest{Scope: &build.Scope{Zones: []string{otherZone}}}
 	must(s.Publish().Applier.Apply(s.t.Context(), s.operator, request))(s.platform)
 }
 
@@ -167,6 +171,6 @@ func (s *scene) loseHistory() {
 func (s *scene) publishCertificate(validity time.Duration) {
 	pair := testcert.New(&x509.Certificate{DNSNames: []string{"www." + ownZone}, NotAfter: time.Now().Add(validity)}, nil)
 	host := zone.TLSHost{Certificate: string(pair.CertPEM), SealedKey: pair.SealedKey(s.recipient)}
-	must(s.service().TLSHosts().Put(s.t.Context(), s.operator, ownZone, "www", host, control.Any))(s.platform)
+	must(edit.ObjectsOf(s.Plane.Edit().Zones, kinds.TLSHost).Put(s.t.Context(), s.operator, ownZone, "www", host, model.Any))(s.platform)
 	s.force(s.operator, ownZone)
 }

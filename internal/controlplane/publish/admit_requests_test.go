@@ -3,11 +3,13 @@ package publish_test
 import (
 	"time"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/authority"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -37,7 +39,7 @@ var requests = []request{
 	{"adopt", sendAdoption},
 }
 
-var ownScope = &control.Scope{Zones: []string{ownZone}}
+var ownScope = &build.Scope{Zones: []string{ownZone}}
 
 func later(c condition) step { return c.later }
 
@@ -59,7 +61,7 @@ func (a applying) send(s *scene) string {
 		r.Rollout = s.method
 	}
 	if s.reviewed {
-		plan := must(control.NewReviewer(s.service()).Plan(ctx, s.operator, control.PlanRequest{Scope: r.Scope}))(s.platform)
+		plan := must(s.Plane.History().Reviewer.Plan(ctx, s.operator, history.PlanRequest{Scope: r.Scope}))(s.platform)
 		r.ExpectedContentHash = plan.Plan.ContentHash
 	}
 	return s.submit(a.waits, func() (bool, *change.Change, error) {
@@ -113,7 +115,7 @@ func sendChangeSet(s *scene) string {
 func sendUpdate(s *scene) string {
 	ctx := s.t.Context()
 	s.each(later)
-	row := must(s.service().Zone(ctx, s.operator, ownZone))(s.platform)
+	row := must(s.Plane.Edit().Zones.Zone(ctx, s.operator, ownZone))(s.platform)
 	ops := must(change.ParseOps(row.Name, []change.OpText{s.edit}))(s.platform)
 	key := must(s.Authority().TSIG.Add(ctx, s.operator, ownZone, authority.KeyRequest{Name: "router", Allow: []string{"update"}}))(s.platform).Key
 	s.arrange()
@@ -129,7 +131,7 @@ type automating struct{ waits bool }
 func (a automating) send(s *scene) string {
 	s.each(later)
 	s.save(s.operator, ownZone, s.edit)
-	s.configure(control.ClusterSettingsEdit{Policy: control.PolicyEdit{AutoPublish: new("safe")}})
+	s.configure(rollout.ClusterSettingsEdit{Policy: rollout.PolicyEdit{AutoPublish: new("safe")}})
 	return s.submit(a.waits, func() (bool, *change.Change, error) {
 		ctx := s.t.Context()
 		auto := s.NewAutoPublisher()
@@ -164,7 +166,7 @@ type rollingBack struct{ scoped, waits, emergency bool }
 
 func (b rollingBack) send(s *scene) string {
 	ctx := s.t.Context()
-	r := control.RollbackRequest{Emergency: b.emergency, Rollout: s.method, AcceptDisruption: s.accepted}
+	r := publish.RollbackRequest{Emergency: b.emergency, Rollout: s.method, AcceptDisruption: s.accepted}
 	r.Version, _ = s.undoEdit()
 	if b.scoped {
 		r.Scope = ownScope
@@ -172,7 +174,7 @@ func (b rollingBack) send(s *scene) string {
 	if s.reviewed {
 		dryRun := r
 		dryRun.DryRun = true
-		r.ExpectedGeneration = must(s.service().Rollback(ctx, s.operator, dryRun))(s.platform).Generation
+		r.ExpectedGeneration = must(s.Plane.Publish().Rollbacks.Rollback(ctx, s.operator, dryRun))(s.platform).Generation
 	}
 	return s.submit(b.waits, func() (bool, *change.Change, error) {
 		res, c, err := s.Publish().Rollbacks.Submit(ctx, s.operator, publish.RollbackOptions{Queue: b.waits}, r)
@@ -188,7 +190,7 @@ func sendAdoption(s *scene) string {
 	s.arrange()
 	s.loseHistory()
 	s.check(s.Archive().Offer(ctx, lost, func(int64) ([]byte, error) { return lost.Payload, nil }))
-	if _, err := s.service().Recover(ctx, s.operator, control.RecoverRequest{Adopt: true}); err != nil {
+	if _, err := s.Plane.Publish().Recovery.Recover(ctx, s.operator, publish.RecoverRequest{Adopt: true}); err != nil {
 		return refusalOf(err)
 	}
 	return "published"

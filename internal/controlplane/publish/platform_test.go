@@ -17,12 +17,13 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/testing/testsqlite"
@@ -45,10 +46,10 @@ type platform struct {
 	config controlplane.Config
 	*controlplane.Plane
 
-	operator control.Principal // an admin of ownZone's workspace
-	pipeline control.Principal // a token that may edit and publish ownZone
-	stranger control.Principal // an admin of otherZone's workspace
-	node     control.Principal
+	operator model.Principal // an admin of ownZone's workspace
+	pipeline model.Principal // a token that may edit and publish ownZone
+	stranger model.Principal // an admin of otherZone's workspace
+	node     model.Principal
 
 	recipient *age.X25519Recipient // of the fleet's secrets
 	features  []string             // those that the node reports
@@ -59,7 +60,7 @@ type platform struct {
 type database struct {
 	*store.DB
 	damaged uint64          // the version that cannot be read
-	impact  *control.Impact // what the node reports for a preview; nil if it reports nothing
+	impact  *rollout.Impact // what the node reports for a preview; nil if it reports nothing
 }
 
 func (db *database) Sealed(ctx context.Context, version uint64) (seal.Sealed, error) {
@@ -69,14 +70,14 @@ func (db *database) Sealed(ctx context.Context, version uint64) (seal.Sealed, er
 	return db.DB.Sealed(ctx, version)
 }
 
-func (db *database) AddPreview(ctx context.Context, o control.Observation, signed string) error {
+func (db *database) AddPreview(ctx context.Context, o rollout.Observation, signed string) error {
 	if err := db.DB.AddPreview(ctx, o, signed); err != nil {
 		return err
 	}
 	if db.impact == nil || len(o.Nodes) == 0 {
 		return nil
 	}
-	report := control.EvidenceReport{At: o.CreatedAt, Evidence: control.NodeEvidence{Impact: db.impact}}
+	report := rollout.EvidenceReport{At: o.CreatedAt, Evidence: rollout.NodeEvidence{Impact: db.impact}}
 	return db.PutEvidenceReport(ctx, o.ID, o.Nodes[0], report)
 }
 
@@ -122,9 +123,9 @@ func newPlatform(t *testing.T) *platform {
 	p.config.SecretRecipient = p.recipient.String()
 	p.open(migrated.URL(t))
 
-	boot := must(control.Bootstrap(ctx, p.db.DB, time.Now(), "operator@example.com", "Own"))(p)
+	boot := must(access.Bootstrap(ctx, p.db.DB, time.Now(), "operator@example.com", "Own"))(p)
 	p.operator = p.authenticate(boot.Token.Secret)
-	must(p.service().CreateWorkspace(ctx, p.operator, "Other", "standard"))(p)
+	must(p.Plane.Access().Workspaces.CreateWorkspace(ctx, p.operator, "Other", "standard"))(p)
 	p.stranger = p.member("stranger@example.net", "Other", nil)
 	p.createZone(p.operator, ownZone)
 	p.createZone(p.stranger, otherZone)
@@ -134,7 +135,7 @@ func newPlatform(t *testing.T) *platform {
 	p.pipeline.InScope = true // the API sets it for the routes that such a token may use
 	p.force(p.operator, ownZone, set("www", "A", "192.0.2.1"), set("old", "A", "192.0.2.2"))
 
-	p.node = p.authenticate(must(p.service().CreateMember(ctx, p.operator, "edge"))(p).Secret)
+	p.node = p.authenticate(must(p.Plane.Fleet().Nodes.CreateMember(ctx, p.operator, "edge"))(p).Secret)
 	p.acknowledge()
 	return p
 }
@@ -164,7 +165,7 @@ func (p *platform) open(url string) {
 	db := must(store.Open(ctx, url))(p)
 	p.t.Cleanup(func() { p.check(db.Close()) })
 	decide := func(ctx context.Context, tx *sql.Tx, before, after barrier.Head) error {
-		return db.DecideIn(ctx, tx, before, after, p.service().Decided)
+		return db.DecideIn(ctx, tx, before, after, p.Plane.Rollout().Decider.Decided)
 	}
 	writer, reader := db.Pools()
 	cohort := must(sqlstore.New(ctx, writer, sqlstore.Dialect(db.Kind()), "nodes", sqlstore.ReadFrom(reader), sqlstore.OnChange(decide)))(p)
@@ -172,7 +173,7 @@ func (p *platform) open(url string) {
 	db.JoinCohort(func(tx *sql.Tx) store.CohortTx { return cohort.In(tx) })
 
 	p.url = url
-	p.db = &database{DB: db, impact: new(control.Impact)}
+	p.db = &database{DB: db, impact: new(rollout.Impact)}
 	p.config.Cohort = cohort
 	p.config.Stores = controlplane.Stores{Access: p.db, Live: p.db, Edit: p.db, Fleet: p.db, Publish: p.db, Changes: p.db}
 	p.config.Tables = db.Tables()
@@ -183,8 +184,6 @@ func (p *platform) open(url string) {
 // restart replaces the control plane with one that has p.config and nothing in memory.
 func (p *platform) restart() { p.Plane = must(controlplane.New(p.config))(p) }
 
-func (p *platform) service() *control.Service { return (*control.Service)(p.Plane) }
-
 // runQueue publishes the waiting changes for a while.
 func (p *platform) runQueue(d time.Duration) {
 	ctx, cancel := context.WithTimeout(p.t.Context(), d)
@@ -193,27 +192,27 @@ func (p *platform) runQueue(d time.Duration) {
 	p.Publish().Queue.Run(ctx)
 }
 
-func (p *platform) authenticate(secret string) control.Principal {
-	return must(p.service().Authenticate(p.t.Context(), secret))(p)
+func (p *platform) authenticate(secret string) model.Principal {
+	return must(p.Plane.Access().Auth.Authenticate(p.t.Context(), secret))(p)
 }
 
-func (p *platform) member(email, workspace string, scope *model.TokenScope) control.Principal {
+func (p *platform) member(email, workspace string, scope *model.TokenScope) model.Principal {
 	ctx := p.t.Context()
-	must(p.service().CreateUser(ctx, p.operator, email, false))(p)
-	must(p.service().SetMembership(ctx, p.operator, email, workspace, control.RoleAdmin))(p)
-	request := control.TokenRequest{Name: "test", User: email, Workspace: workspace, Scope: scope}
-	return p.authenticate(must(p.service().CreateToken(ctx, p.operator, request))(p).Secret)
+	must(p.Plane.Access().Users.CreateUser(ctx, p.operator, email, false))(p)
+	must(p.Plane.Access().Users.SetMembership(ctx, p.operator, email, workspace, model.RoleAdmin))(p)
+	request := access.TokenRequest{Name: "test", User: email, Workspace: workspace, Scope: scope}
+	return p.authenticate(must(p.Plane.Access().Tokens.CreateToken(ctx, p.operator, request))(p).Secret)
 }
 
-func (p *platform) createZone(owner control.Principal, name string) {
-	must(p.service().CreateZone(p.t.Context(), owner, name))(p)
+func (p *platform) createZone(owner model.Principal, name string) {
+	must(p.Plane.Edit().Zones.CreateZone(p.t.Context(), owner, name))(p)
 	must(p.Names().Approve(p.t.Context(), p.operator, name, owner.Workspace))(p)
 }
 
 // acknowledge makes the node report that it is alive, and which features it has.
 func (p *platform) acknowledge() {
 	ack := nodeproto.Ack{Boot: strings.Repeat("a", 32), Build: &nodeproto.Build{Version: "test", Features: p.features}}
-	p.check(p.service().Ack(p.t.Context(), p.node, ack))
+	p.check(p.Plane.Fleet().Delivery.Ack(p.t.Context(), p.node, ack))
 	p.check(p.Fleet().Reports.Flush(p.t.Context()))
 }
 
@@ -225,29 +224,29 @@ func remove(name, recordType string) change.OpText {
 	return change.OpText{Action: change.Delete, Name: name, Type: recordType}
 }
 
-func (p *platform) save(by control.Principal, zone string, ops ...change.OpText) {
+func (p *platform) save(by model.Principal, zone string, ops ...change.OpText) {
 	p.t.Helper()
 	must(p.Publish().Changes.Submit(p.t.Context(), by, zone, publish.ChangeSet{Ops: ops, SaveOnly: true}))(p)
 }
 
 // force saves operations, and publishes all zones with every consent. It returns the version.
-func (p *platform) force(by control.Principal, zone string, ops ...change.OpText) uint64 {
+func (p *platform) force(by model.Principal, zone string, ops ...change.OpText) uint64 {
 	p.t.Helper()
 	if len(ops) > 0 {
 		p.save(by, zone, ops...)
 	}
-	request := control.ApplyRequest{AcceptDisruption: true, Reseal: true}
-	return must(p.service().Apply(p.t.Context(), p.operator, request))(p).Version
+	request := publish.ApplyRequest{AcceptDisruption: true, Reseal: true}
+	return must(p.Plane.Publish().Applier.Apply(p.t.Context(), p.operator, request))(p).Version
 }
 
 func (p *platform) live() model.SnapshotRow { return must(p.db.Live(p.t.Context()))(p) }
 
 // configure changes the cluster's settings.
-func (p *platform) configure(edit control.ClusterSettingsEdit) {
-	now := must(p.service().ClusterSettings(p.t.Context(), p.operator))(p)
+func (p *platform) configure(edit rollout.ClusterSettingsEdit) {
+	now := must(p.Plane.Rollout().Settings.ClusterSettings(p.t.Context(), p.operator))(p)
 	edit.Revision = now.Revision
 	if edit.Rollout == nil {
 		edit.Rollout = &now.Rollout
 	}
-	must(p.service().PutClusterSettings(p.t.Context(), p.operator, edit))(p)
+	must(p.Plane.Rollout().Settings.PutClusterSettings(p.t.Context(), p.operator, edit))(p)
 }

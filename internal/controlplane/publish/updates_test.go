@@ -10,10 +10,10 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/authority"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
@@ -22,7 +22,7 @@ import (
 
 // update has the node poll, and then forward a dynamic update.
 func (p *platform) update(key zonedns.AccessKey, op change.Op) error {
-	_, _ = p.service().Poll(p.t.Context(), p.node, nodeproto.Poll{}) // it fails if the live version is damaged
+	_, _ = p.Plane.Fleet().Delivery.Poll(p.t.Context(), p.node, nodeproto.Poll{}) // it fails if the live version is damaged
 	return p.forward(key, op)
 }
 
@@ -52,7 +52,7 @@ func TestUpdatesOutlastAFreeze(t *testing.T) {
 		p.check(p.update(key, ops[1]))
 
 		list := func() []publish.ChangeView {
-			return must(p.Publish().Changes.List(ctx, p.operator, publish.ChangeQuery{}, control.Page{Limit: 2}))(p).Items
+			return must(p.Publish().Changes.List(ctx, p.operator, publish.ChangeQuery{}, model.Page{Limit: 2}))(p).Items
 		}
 		if why := list()[0].Reason; !strings.Contains(why.Message, "a node runs an older release") {
 			t.Errorf("the second update waits with the reason %q", why)
@@ -78,7 +78,7 @@ func TestUpdateIsNotPublishedBeforeANodeConfirmsTheDatabase(t *testing.T) {
 		time.Sleep(time.Second)
 		p.check(p.forward(key, ops[0]))
 		p.runQueue(time.Second)
-		if c := must(p.Publish().Changes.List(ctx, p.operator, publish.ChangeQuery{}, control.Page{Limit: 1}))(p).Items[0]; c.State != change.Queued {
+		if c := must(p.Publish().Changes.List(ctx, p.operator, publish.ChangeQuery{}, model.Page{Limit: 1}))(p).Items[0]; c.State != change.Queued {
 			t.Errorf("the update's change is %s", c.State)
 		}
 	})

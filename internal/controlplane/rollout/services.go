@@ -39,7 +39,7 @@ type Services struct {
 	Previews *Previews
 	Bakes    *Bakes // nil until AddBakes is called
 
-	config *Config // a pointer keeps control.Service comparable
+	config *Config
 	live   live.Services
 	fleet  fleet.Services
 }

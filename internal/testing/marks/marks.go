@@ -13,13 +13,13 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // Write puts mark k in the draft. The zones one.test and two.test must exist. For OfPage, one.test
 // also needs the version_header setting, and a default pool with Origin.
-func Write(ctx context.Context, c *api.Client, k int) error {
+func Write(ctx context.Context, c *client.Client, k int) error {
 	one := fmt.Sprintf(`$TTL 60
 @ SOA ns1 hostmaster 1 7200 3600 1209600 300
 @ NS ns1
@@ -31,7 +31,7 @@ www A 127.0.0.1 ; proxied
 `, k)
 	two := fmt.Sprintf("$TTL 60\nc%[1]d TXT \"mark=%[1]d\"\n", k)
 	for name, file := range map[string]string{"one.test": one, "two.test": two} {
-		if _, err := c.ImportZone(ctx, name, strings.NewReader(file), api.ImportOptions{Replace: true}); err != nil {
+		if _, err := c.ImportZone(ctx, name, strings.NewReader(file), client.ImportOptions{Replace: true}); err != nil {
 			return fmt.Errorf("import %s: %w", name, err)
 		}
 	}
@@ -40,11 +40,11 @@ www A 127.0.0.1 ; proxied
 		"transform_request":  `http.path != "/kept" && http.path != "/renewed"`,
 		"transform_response": "true",
 	} {
-		rules := api.Ruleset{Rules: []zone.Rule{{
+		rules := client.Ruleset{Rules: []zone.Rule{{
 			Expression: of, Action: zone.ActionSetHeader,
 			Parameters: zone.Parameters{Name: "x-mark", Value: fmt.Sprint(k)},
 		}}}
-		if _, _, err := c.PutRuleset(ctx, "one.test", phase, rules, api.WriteOptions{}); err != nil {
+		if _, _, err := c.PutRuleset(ctx, "one.test", phase, rules, client.WriteOptions{}); err != nil {
 			return fmt.Errorf("put %s: %w", phase, err)
 		}
 	}

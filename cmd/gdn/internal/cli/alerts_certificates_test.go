@@ -8,9 +8,9 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/testing/testacme"
 	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
 	"github.com/guardyn-edge/guardyn/internal/testing/testport"
@@ -42,17 +42,17 @@ func scrapeCertificateMetrics(ctx context.Context, t *testing.T, key seal.Signin
 	})
 	check(err)
 	defer func() { check(c.Close(ctx)) }()
-	first, err := control.Bootstrap(ctx, c.Store(), time.Now(), "operator@example.com", "Example")
+	first, err := access.Bootstrap(ctx, c.Store(), time.Now(), "operator@example.com", "Example")
 	check(err)
 	url, _, err := c.ServeLocal()
 	check(err)
-	op, err := api.NewClient(url, first.Token.Secret, nil)
+	op, err := client.New(url, first.Token.Secret, nil)
 	check(err)
-	_, err = op.CreateZone(ctx, api.NewZone{Name: "example.com"})
+	_, err = op.CreateZone(ctx, client.NewZone{Name: "example.com"})
 	check(err)
-	_, _, err = op.PutTLSHost(ctx, "example.com", "www", zone.TLSHost{Managed: true}, api.WriteOptions{})
+	_, _, err = op.PutTLSHost(ctx, "example.com", "www", zone.TLSHost{Managed: true}, client.WriteOptions{})
 	check(err)
-	_, err = op.Apply(ctx, api.ApplyRequest{})
+	_, err = op.Apply(ctx, client.ApplyRequest{})
 	check(err)
 	testwait.Until(t, "the expected metrics", func() bool {
 		return scrape(t, "http://"+addr, shown) && shown["guardyn_certificate_expires_seconds"] != nil

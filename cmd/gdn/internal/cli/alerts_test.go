@@ -17,7 +17,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
@@ -257,13 +257,13 @@ func shownByAFleet(t *testing.T) map[string]map[string]bool {
 			t.Fatal(err)
 		}
 	}
-	op, err := api.NewClient(env["GUARDYN_API_URL"], env["GUARDYN_TOKEN"], nil)
+	op, err := client.New(env["GUARDYN_API_URL"], env["GUARDYN_TOKEN"], nil)
 	must(err)
 	for _, name := range []string{"node1", "node2"} {
 		_, err := op.UndrainNode(ctx, name)
 		must(err)
 	}
-	_, err = op.CreateZone(ctx, api.NewZone{Name: "example.com"})
+	_, err = op.CreateZone(ctx, client.NewZone{Name: "example.com"})
 	must(err)
 	var said strings.Builder
 	if code := cli.Run(ctx, []string{
@@ -271,18 +271,18 @@ func shownByAFleet(t *testing.T) map[string]map[string]bool {
 	}, cli.Env{Stdin: strings.NewReader(""), Stdout: &said, Stderr: &said, Environ: append(os.Environ(), environ...)}); code != 0 {
 		t.Fatal(said.String())
 	}
-	publish := func(content string, o api.RolloutOptions) *api.ApplyResult {
+	publish := func(content string, o client.RolloutOptions) *client.ApplyResult {
 		t.Helper()
-		_, err := op.AddRecord(ctx, "example.com", api.RecordEdit{Name: "www", Type: "A", Content: content})
+		_, err := op.AddRecord(ctx, "example.com", client.RecordEdit{Name: "www", Type: "A", Content: content})
 		must(err)
-		res, err := op.Apply(ctx, api.ApplyRequest{Rollout: &o})
+		res, err := op.Apply(ctx, client.ApplyRequest{Rollout: &o})
 		must(err)
 		return res
 	}
-	publish("192.0.2.1", api.RolloutOptions{Mode: "direct"})
+	publish("192.0.2.1", client.RolloutOptions{Mode: "direct"})
 
 	// A node that trusts other keys, and tells what it can.
-	made, err := op.CreateNode(ctx, api.NewNode{Name: "stranger"})
+	made, err := op.CreateNode(ctx, client.NewNode{Name: "stranger"})
 	must(err)
 	key, err := seal.GenerateSigningKey()
 	must(err)
@@ -302,7 +302,7 @@ func shownByAFleet(t *testing.T) map[string]map[string]bool {
 	node1 := "http://" + env["GUARDYN_NODE1_ADMIN"]
 	testwait.Until(t, "the expected metrics", func() bool { return scrape(t, node1, shown) && shown["guardyn_rollout_flaps_total"] != nil })
 	// Whether it is committed does not matter: it ends.
-	res := publish("192.0.2.2", api.RolloutOptions{Mode: "coordinated"})
+	res := publish("192.0.2.2", client.RolloutOptions{Mode: "coordinated"})
 	testwait.Until(t, "the expected metrics", func() bool {
 		r, err := op.AwaitRollout(ctx, res.Rollout.ID, "", 0)
 		return err == nil && !r.Open

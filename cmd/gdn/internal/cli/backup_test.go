@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -33,7 +33,7 @@ func runAlone(t *testing.T, database string, args ...string) (stdout, stderr str
 // plane is a control plane with a client of its operator.
 type plane struct {
 	*controlhost.Control
-	*api.Client
+	*client.Client
 	token string
 }
 
@@ -45,13 +45,13 @@ func startPlane(t *testing.T, database string, key seal.SigningKey, token string
 	}
 	t.Cleanup(func() { _ = c.Close(context.Background()) })
 	if token == "" {
-		made, err := control.Bootstrap(t.Context(), c.Store(), time.Now(), "op@example.com", "Acme")
+		made, err := access.Bootstrap(t.Context(), c.Store(), time.Now(), "op@example.com", "Acme")
 		if err != nil {
 			t.Fatal(err)
 		}
 		token = made.Token.Secret
 	}
-	client, err := api.NewClient("http://"+c.Addr(), token, nil)
+	client, err := client.New("http://"+c.Addr(), token, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,19 +81,19 @@ func TestBackupRestoresTheControlPlane(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			_, err = p.CreateZone(t.Context(), api.NewZone{Name: "example.com"})
+			_, err = p.CreateZone(t.Context(), client.NewZone{Name: "example.com"})
 			must(err)
 			for _, ip := range []string{"192.0.2.1", "192.0.2.2"} {
-				_, err = p.AddRecord(t.Context(), "example.com", api.RecordEdit{Name: "www", Type: "A", Content: ip})
+				_, err = p.AddRecord(t.Context(), "example.com", client.RecordEdit{Name: "www", Type: "A", Content: ip})
 				must(err)
-				_, err = p.Apply(t.Context(), api.ApplyRequest{Message: ip, AcceptDisruption: true})
+				_, err = p.Apply(t.Context(), client.ApplyRequest{Message: ip, AcceptDisruption: true})
 				must(err)
 			}
-			_, _, err = p.PutList(t.Context(), "example.com", "saved-not-published", zone.List{Kind: zone.ListIP}, api.WriteOptions{})
+			_, _, err = p.PutList(t.Context(), "example.com", "saved-not-published", zone.List{Kind: zone.ListIP}, client.WriteOptions{})
 			must(err)
-			plan, err := p.Plan(t.Context(), api.PlanOptions{})
+			plan, err := p.Plan(t.Context(), client.PlanOptions{})
 			must(err)
-			history, err := p.History(t.Context(), api.PageOptions{})
+			history, err := p.History(t.Context(), client.PageOptions{})
 			must(err)
 			sealed, err := p.Store().Sealed(t.Context(), 2)
 			must(err)
@@ -120,12 +120,12 @@ func TestBackupRestoresTheControlPlane(t *testing.T) {
 				t.Fatalf("restore: %d\n%s%s", code, out, errs)
 			}
 			r := startPlane(t, other, key, p.token)
-			planAfter, err := r.Plan(t.Context(), api.PlanOptions{})
+			planAfter, err := r.Plan(t.Context(), client.PlanOptions{})
 			must(err)
 			if planAfter.ContentHash != plan.ContentHash {
 				t.Errorf("the rows build to %s, they built to %s", planAfter.ContentHash, plan.ContentHash)
 			}
-			historyAfter, err := r.History(t.Context(), api.PageOptions{})
+			historyAfter, err := r.History(t.Context(), client.PageOptions{})
 			must(err)
 			if len(historyAfter.Items) != 2 || len(history.Items) != 2 {
 				t.Fatalf("history %+v", historyAfter)
@@ -141,7 +141,7 @@ func TestBackupRestoresTheControlPlane(t *testing.T) {
 				t.Error("the artefact is another one")
 			}
 			// Versions go on where they were.
-			applied, err := r.Apply(t.Context(), api.ApplyRequest{Reseal: true})
+			applied, err := r.Apply(t.Context(), client.ApplyRequest{Reseal: true})
 			must(err)
 			if applied.Version != 3 || applied.Generation != 3 {
 				t.Errorf("the next apply is version %d, generation %d", applied.Version, applied.Generation)

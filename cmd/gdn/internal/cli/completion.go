@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
@@ -23,7 +22,7 @@ import (
 const completionTimeout = time.Second
 
 // A completer lists the values of an argument. A tab separates each from its description, if it has one.
-type completer func(context.Context, *api.Client) ([]string, error)
+type completer func(context.Context, *client.Client) ([]string, error)
 
 // addCompletions completes --zone and the arguments of every command below parent. It reads their
 // usage lines.
@@ -103,7 +102,7 @@ func (a *app) completeWith(lists ...completer) cobra.CompletionFunc {
 	}
 }
 
-func hostChoices(ctx context.Context, c *api.Client) (hosts []string, _ error) {
+func hostChoices(ctx context.Context, c *client.Client) (hosts []string, _ error) {
 	sites, err := cmdutil.AllSites(ctx, c)
 	for _, s := range sites {
 		hosts = append(hosts, s.Host)
@@ -112,8 +111,8 @@ func hostChoices(ctx context.Context, c *api.Client) (hosts []string, _ error) {
 }
 
 // changeChoices lists the recent changes, newest first.
-func changeChoices(ctx context.Context, c *api.Client) (ids []string, _ error) {
-	page, err := c.Changes(ctx, client.ChangeOptions{PageOptions: api.PageOptions{Limit: publishcmd.MaxEditLines}})
+func changeChoices(ctx context.Context, c *client.Client) (ids []string, _ error) {
+	page, err := c.Changes(ctx, client.ChangeOptions{PageOptions: client.PageOptions{Limit: publishcmd.MaxEditLines}})
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +124,7 @@ func changeChoices(ctx context.Context, c *api.Client) (ids []string, _ error) {
 }
 
 // reviewChoices lists the recent requests that are open.
-func reviewChoices(ctx context.Context, c *api.Client) (ids []string, _ error) {
+func reviewChoices(ctx context.Context, c *client.Client) (ids []string, _ error) {
 	for _, r := range publishcmd.RecentReviews(ctx, c) {
 		if r.State == client.ReviewOpen {
 			ids = append(ids, shortid.Of(r.ID)+"\t"+safetext.Visible(r.Summary))
@@ -134,7 +133,7 @@ func reviewChoices(ctx context.Context, c *api.Client) (ids []string, _ error) {
 	return ids, nil
 }
 
-func phaseChoices(context.Context, *api.Client) (names []string, _ error) {
+func phaseChoices(context.Context, *client.Client) (names []string, _ error) {
 	for _, phase := range zone.Phases() {
 		names = append(names, string(phase))
 	}
@@ -143,9 +142,9 @@ func phaseChoices(context.Context, *api.Client) (names []string, _ error) {
 
 // recordChoices lists the names of a zone's records, or the types of the name that is given.
 func recordChoices(zoneName string, given []string) completer {
-	return func(ctx context.Context, c *api.Client) (choices []string, _ error) {
-		records, err := cmdutil.Collect(ctx, 0, func(ctx context.Context, o api.PageOptions) (*api.Page[api.Record], error) {
-			return c.Records(ctx, zoneName, api.RecordFilter{}, o)
+	return func(ctx context.Context, c *client.Client) (choices []string, _ error) {
+		records, err := cmdutil.Collect(ctx, 0, func(ctx context.Context, o client.PageOptions) (*client.Page[client.Record], error) {
+			return c.Records(ctx, zoneName, client.RecordFilter{}, o)
 		})
 		for _, r := range records {
 			switch {
@@ -163,8 +162,8 @@ func recordChoices(zoneName string, given []string) completer {
 // partChoices lists the sites and objects of a zone that have a saved edit. It omits record sets, which
 // the dry run describes only in text.
 func partChoices(zoneName string) completer {
-	return func(ctx context.Context, c *api.Client) (parts []string, _ error) {
-		preview, err := c.Discard(ctx, zoneName, api.DiscardRequest{DryRun: true})
+	return func(ctx context.Context, c *client.Client) (parts []string, _ error) {
+		preview, err := c.Discard(ctx, zoneName, client.DiscardRequest{DryRun: true})
 		if err != nil || len(preview.Zones) == 0 {
 			return nil, err
 		}

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 )
 
 // TestPoolStatusOfAZone: all pools of a zone at once, as real nodes say that they do.
@@ -37,7 +37,7 @@ gdn apply -m pools --wait`)
 	defer late.Stop()
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
-	var all []api.PoolStatus
+	var all []client.PoolStatus
 	for {
 		if err := json.Unmarshal([]byte(run("gdn pool status pools.example --json")), &all); err != nil {
 			t.Fatal(err)

@@ -9,24 +9,24 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 )
 
 func TestWaitForPurge(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		name   string
-		states []api.Purge // as the control plane tells them, the last one for ever
-		says   string      // at the end
+		states []client.Purge // as the control plane tells them, the last one for ever
+		says   string         // at the end
 		fails  string
 	}{
-		{"at once", []api.Purge{{Nodes: 2, Done: 2}}, "✓ purge applied by 2 nodes\n", ""},
-		{"one is late", []api.Purge{{Nodes: 2, Done: 1, Waiting: []string{"fra"}}, {Nodes: 2, Done: 2}}, "✓ purge applied by 2 nodes\n", ""},
-		{"one is silent", []api.Purge{{Nodes: 1, Done: 1, Silent: 1}}, "✓ purge applied by 1 node; nodes that will apply it when they return: 1\n", ""},
-		{"all are silent", []api.Purge{{Silent: 3}}, "✓ purge applied by 0 nodes; nodes that will apply it when they return: 3\n", ""},
-		{"nobody caches", []api.Purge{{}}, "✓ no node has a cache enabled\n", ""},
-		{"one does not come", []api.Purge{{Nodes: 3, Done: 1, Waiting: []string{"fra", "\x1b[2J"}}}, "", `2 of 3 nodes have not applied the purge: fra, \x1b[2J`},
-		{"nor is it told which", []api.Purge{{Nodes: 1}}, "", "1 of 1 node have not applied the purge\n"},
+		{"at once", []client.Purge{{Nodes: 2, Done: 2}}, "✓ purge applied by 2 nodes\n", ""},
+		{"one is late", []client.Purge{{Nodes: 2, Done: 1, Waiting: []string{"fra"}}, {Nodes: 2, Done: 2}}, "✓ purge applied by 2 nodes\n", ""},
+		{"one is silent", []client.Purge{{Nodes: 1, Done: 1, Silent: 1}}, "✓ purge applied by 1 node; nodes that will apply it when they return: 1\n", ""},
+		{"all are silent", []client.Purge{{Silent: 3}}, "✓ purge applied by 0 nodes; nodes that will apply it when they return: 3\n", ""},
+		{"nobody caches", []client.Purge{{}}, "✓ no node has a cache enabled\n", ""},
+		{"one does not come", []client.Purge{{Nodes: 3, Done: 1, Waiting: []string{"fra", "\x1b[2J"}}}, "", `2 of 3 nodes have not applied the purge: fra, \x1b[2J`},
+		{"nor is it told which", []client.Purge{{Nodes: 1}}, "", "1 of 1 node have not applied the purge\n"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			asked := 0

@@ -23,7 +23,8 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/remote"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
@@ -85,7 +86,7 @@ func playing(n int, do func(*played, context.Context, []string) error) func(*tes
 type played struct {
 	t          testing.TB
 	url, token string
-	op         *api.Client
+	op         *client.Client
 	members    map[string]*playedNode
 	polling    sync.WaitGroup
 }
@@ -113,22 +114,25 @@ func startPlayed(t testing.TB, path string) *played {
 	must(err)
 	key, err := seal.GenerateSigningKey()
 	must(err)
-	var svc *control.Service
+	var svc *controlplane.Plane
 	writer, reader := db.Pools()
 	cohort, err := sqlstore.New(ctx, writer, sqlstore.SQLite, "nodes", sqlstore.ReadFrom(reader),
 		sqlstore.OnChange(func(ctx context.Context, tx *sql.Tx, before, after barrier.Head) error {
-			return db.DecideIn(ctx, tx, before, after, svc.Decided)
+			return db.DecideIn(ctx, tx, before, after, svc.Rollout().Decider.Decided)
 		}))
 	must(err)
 	db.JoinCohort(func(tx *sql.Tx) store.CohortTx { return cohort.In(tx) })
-	svc, err = control.New(control.Config{Store: db, Cohort: cohort, SigningKey: key})
+	svc, err = controlplane.New(controlplane.Config{
+		Stores: controlplane.Stores{Access: db, Live: db, Edit: db, Fleet: db, Publish: db, Changes: db},
+		Tables: db.Tables(), Cohort: cohort, SigningKey: key,
+	})
 	must(err)
 	h, err := api.NewHandler(svc, api.Options{Rollouts: cohort, Draining: ctx})
 	must(err)
 	server := api.NewHTTPServer(h, nil)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(err)
-	first, err := control.Bootstrap(ctx, db, time.Now(), "you@example.com", "Amthal Group")
+	first, err := access.Bootstrap(ctx, db, time.Now(), "you@example.com", "Amthal Group")
 	must(err)
 	coordinator := barrier.NewCoordinator(barrier.CoordinatorOptions{
 		Store: cohort, Leases: cohort, Lease: 30 * time.Millisecond, Logger: slog.New(slog.DiscardHandler),
@@ -155,13 +159,13 @@ func startPlayed(t testing.TB, path string) *played {
 			t.Error(err)
 		}
 	})
-	p.op, err = api.NewClient(p.url, p.token, nil)
+	p.op, err = client.New(p.url, p.token, nil)
 	must(err)
 	return p
 }
 
 func (p *played) member(ctx context.Context, args []string) error {
-	made, err := p.op.CreateNode(ctx, api.NewNode{Name: args[0], Cohort: true})
+	made, err := p.op.CreateNode(ctx, client.NewNode{Name: args[0], Cohort: true})
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -32,30 +32,30 @@ func TestSyncMeetsAnotherEdit(t *testing.T) {
 		{
 			"a record",
 			func(t *testing.T, p plane) error {
-				_, err := p.AddRecord(t.Context(), "example.com", api.RecordEdit{Name: "theirs", Type: "TXT", Content: "x"})
+				_, err := p.AddRecord(t.Context(), "example.com", client.RecordEdit{Name: "theirs", Type: "TXT", Content: "x"})
 				return err
 			},
 		},
 		{
 			"an object",
 			func(t *testing.T, p plane) error {
-				_, _, err := p.PutList(t.Context(), "example.com", "office", zone.List{Kind: zone.ListIP, Items: []string{"192.0.2.99"}}, api.WriteOptions{})
+				_, _, err := p.PutList(t.Context(), "example.com", "office", zone.List{Kind: zone.ListIP, Items: []string{"192.0.2.99"}}, client.WriteOptions{})
 				return err
 			},
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			p := startPlane(t, "sqlite:"+filepath.Join(t.TempDir(), "guardyn.db"), key, "")
-			_, err := p.CreateZone(t.Context(), api.NewZone{Name: "example.com"})
+			_, err := p.CreateZone(t.Context(), client.NewZone{Name: "example.com"})
 			if err != nil {
 				t.Fatal(err)
 			}
 			for _, content := range []string{"192.0.2.1", "192.0.2.2"} {
-				if _, err := p.AddRecord(t.Context(), "example.com", api.RecordEdit{Name: "www", Type: "A", Content: content}); err != nil {
+				if _, err := p.AddRecord(t.Context(), "example.com", client.RecordEdit{Name: "www", Type: "A", Content: content}); err != nil {
 					t.Fatal(err)
 				}
 			}
-			if _, _, err := p.PutList(t.Context(), "example.com", "office", zone.List{Kind: zone.ListIP}, api.WriteOptions{}); err != nil {
+			if _, _, err := p.PutList(t.Context(), "example.com", "office", zone.List{Kind: zone.ListIP}, client.WriteOptions{}); err != nil {
 				t.Fatal(err)
 			}
 			target, err := url.Parse("http://" + p.Addr())
@@ -91,7 +91,7 @@ func TestSyncMeetsAnotherEdit(t *testing.T) {
 			}
 			switch tt.name {
 			case "a record":
-				l, err := p.Records(t.Context(), "example.com", api.RecordFilter{}, api.PageOptions{})
+				l, err := p.Records(t.Context(), "example.com", client.RecordFilter{}, client.PageOptions{})
 				if err != nil || len(l.Items) != 3 {
 					t.Errorf("%d records, %v; want the two and theirs", len(l.Items), err)
 				}

@@ -15,8 +15,9 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -45,10 +46,10 @@ func largePlane(b *testing.B) (p *plane, rollout string) {
 	p.apply()
 	p.addTraffic("example.com")
 	live := must(p.client.Config(ctx)).Live
-	var nodes []control.Principal
+	var nodes []model.Principal
 	for i := range 1000 {
 		n := must(p.client.CreateNode(ctx, client.NewNode{Name: fmt.Sprint("node-", i), Cohort: true}))
-		nodes = append(nodes, control.Principal{NodeID: n.ID, NodeName: n.Name})
+		nodes = append(nodes, model.Principal{NodeID: n.ID, NodeName: n.Name})
 	}
 	pools, id := &nodeproto.Pools{Checked: 2000}, must(p.client.Zone(ctx, "example.com")).ID
 	for _, origin := range "abcdefghij" {
@@ -60,7 +61,7 @@ func largePlane(b *testing.B) (p *plane, rollout string) {
 	build := &nodeproto.Build{Version: host.Version(), Features: feature.Names(), Recipients: []string{must(age.GenerateX25519Identity()).Recipient().String()}}
 	purge := must(p.client.Purge(ctx, "example.com", client.NewPurge{Kind: "all"}))
 	for i, n := range nodes {
-		check(p.Service().Ack(ctx, n, nodeproto.Ack{
+		check(p.Plane().Fleet().Delivery.Ack(ctx, n, nodeproto.Ack{
 			Version: live.Version, Generation: live.Generation, Epoch: 1, ContentHash: live.ContentHash, Boot: fmt.Sprintf("%032x", i),
 			TrustedKeys: []seal.KeyID{live.KeyID}, Build: build, Pools: pools, Sequence: 1, Freshness: "fresh", Purged: &seal.PurgeMark{Sequence: 1, ID: purge.ID},
 		}))
@@ -76,8 +77,8 @@ func (p *plane) addTraffic(name string) {
 	id, now := must(p.client.Zone(p.t.Context(), name)).ID, time.Now().Unix()/60
 	for i := range int64(60) {
 		n := uint64(900 + 300*math.Sin(float64(i)/7) + float64(i*i%13)*12)
-		s := control.TrafficSummary{Status: [6]uint64{2: n, 3: 80, 4: 30, 5: 10}, Latency: [16]uint64{4: n / 2, 5: n - n/2, 6: 120}, CacheHits: n * 2 / 3, Queries: n / 2}
-		check(p.Store().(control.TrafficStore).PutTraffic(p.t.Context(), name, now-i, 0, map[string]control.TrafficSummary{id: s}))
+		s := fleet.TrafficSummary{Status: [6]uint64{2: n, 3: 80, 4: 30, 5: 10}, Latency: [16]uint64{4: n / 2, 5: n - n/2, 6: 120}, CacheHits: n * 2 / 3, Queries: n / 2}
+		check(p.Store().PutTraffic(p.t.Context(), name, now-i, 0, map[string]fleet.TrafficSummary{id: s}))
 	}
 }
 

@@ -26,10 +26,9 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/protocol/events"
 	"github.com/guardyn-edge/guardyn/seal"
-	"github.com/guardyn-edge/guardyn/store"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -107,7 +106,7 @@ func (b browserTests) incident(t *testing.T) {
 		Timings:  map[string]client.TrafficSummary{"shop.example.com": {Latency: [16]uint64{1: 25, 2: 5}}},
 	}
 	for ago := range int64(30) {
-		check(p.Store().(*store.DB).Tables().Events.PutCounts(t.Context(), "past", time.Now().Unix()/60-ago-1, map[zone.ID]events.Counts{id: quiet}))
+		check(p.Store().Tables().Events.PutCounts(t.Context(), "past", time.Now().Unix()/60-ago-1, map[zone.ID]events.Counts{id: quiet}))
 	}
 	b.runFile(t, "incident", map[string]any{"url": p.url, "tokens": p.tokens, "nodes": p.startNodes("fra-1")})
 }
@@ -126,7 +125,7 @@ func (b browserTests) pages(t *testing.T) {
 		c.Listen, c.SecretRecipient = reserveAddress(t), identity.Recipient().String()
 		c.Console = console.Config{URL: "http://" + c.Listen, OIDC: console.OIDCConfig{
 			Issuer: issuer, ClientID: "console", ClientSecret: "test-secret", Scopes: []string{"groups"},
-			Roles: must(control.ParseGroupRoles("web=editor@Northwind")),
+			Roles: must(access.ParseGroupRoles("web=editor@Northwind")),
 		}}
 	})
 	p.addZone("example.org", "$TTL 300\n@ NS ns1.example.net.\n@ A 192.0.2.40\n@ MX 10 mail.example.net.")

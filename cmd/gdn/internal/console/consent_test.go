@@ -21,7 +21,6 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/edge/simulator"
-	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -50,9 +49,9 @@ func withSite(t *testing.T, test func(*testing.T, *site)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := &site{Fleet: rig.NewFleet(t, 1)}
-		service, log := s.Control.Service(), slog.New(slog.DiscardHandler)
+		service, log := s.Control.Plane(), slog.New(slog.DiscardHandler)
 		handler := must(api.NewHandler(service, api.Options{Logger: log, SimulateStrangers: simulator.Strangers}))
-		address := s.Serve(":0", console.New(console.Config{}, interceptedAPI{handler, s}, (*controlplane.Plane)(service).Access().Sessions, log).ServeHTTP)
+		address := s.Serve(":0", console.New(console.Config{}, interceptedAPI{handler, s}, service.Access().Sessions, log).ServeHTTP)
 		s.visitor = newVisitor(t, "http://"+address, s.HTTP.Transport)
 		s.get("/sign-in").submit("token", "token", s.Token).want(303)
 		s.Edit("www A 192.0.2.1 ; proxied")

@@ -7,7 +7,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 )
 
@@ -39,7 +39,7 @@ func showDNSSEC(r *request) error {
 
 // signs reports whether the user can change DNSSEC, which takes effect without a review.
 func (r *request) signs() bool {
-	_, err := r.user.For(control.TokenPublish)
+	_, err := r.user.For(model.TokenPublish)
 	hasPublishingToken := r.user.Scope != nil && err == nil
 	return r.can(editor) && (r.can(publisher) || hasPublishingToken)
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/text/idn"
 )
 
@@ -108,7 +108,7 @@ type pendingRecords struct {
 
 // readPendingRecords needs r.status. A failure must not prevent editing, so it only sets unknown.
 func readPendingRecords(r *request) (p pendingRecords) {
-	if r.status.State == control.ZoneLive {
+	if r.status.State == model.ZoneLive {
 		return p
 	}
 	pending, err := r.api.PendingChanges(r.ctx, r.zone)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 )
 
 const example = "/zones/example.com"
@@ -222,8 +222,8 @@ func TestTrafficIsSummedAcrossControlPlanes(t *testing.T) {
 	report := func(id string) error {
 		other := p.another()
 		defer other.Close(t.Context()) // stores the report
-		return must(api.NewNodeClient(other.url, token, nil)).ReportTraffic(t.Context(), control.TrafficReport{
-			Zones: map[string]control.TrafficSummary{id: {Status: [6]uint64{2: 900, 5: 100}, Queries: 617}},
+		return must(api.NewNodeClient(other.url, token, nil)).ReportTraffic(t.Context(), fleet.TrafficReport{
+			Zones: map[string]fleet.TrafficSummary{id: {Status: [6]uint64{2: 900, 5: 100}, Queries: 617}},
 		})
 	}
 	if check(errors.Join(report(z.ID), report(z.ID))); report("example.com") == nil {
@@ -231,7 +231,7 @@ func TestTrafficIsSummedAcrossControlPlanes(t *testing.T) {
 	}
 	v := p.signIn("viewer")
 	v.get(example+"/traffic").want(200, ">2,000<", ">10%<", ">1,234<", `class="marker"`)
-	stored, now := p.Store().(control.TrafficStore), time.Now().Unix()/60
+	stored, now := p.Store(), time.Now().Unix()/60
 	check(stored.PutTraffic(t.Context(), "later", now+61, now+1, nil))
 	v.get(example+"/traffic").want(200, "No traffic in the last hour")
 }

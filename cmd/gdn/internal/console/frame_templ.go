@@ -684,7 +684,7 @@ func tenantLinks(r *request) templ.Component {
 	})
 }
 
-func navLink(r *request, a access, section, text string) templ.Component {
+func navLink(r *request, a audience, section, text string) templ.Component {
 	return templruntime.GeneratedTemplate(func(templ_7745c5c3_Input templruntime.GeneratedComponentInput) (templ_7745c5c3_Err error) {
 		templ_7745c5c3_W, ctx := templ_7745c5c3_Input.Writer, templ_7745c5c3_Input.Context
 		if templ_7745c5c3_CtxErr := ctx.Err(); templ_7745c5c3_CtxErr != nil {

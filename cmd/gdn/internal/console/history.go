@@ -12,7 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/diff"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -82,7 +82,7 @@ func (r *request) filteredZoneOwners() (owners []string) {
 	if r.zone != "" || err != nil {
 		return nil
 	}
-	found, _ := r.api.AllZones(r.ctx, client.AllZonesOptions{Search: name.String(), PageOptions: client.PageOptions{Limit: control.MaxPage}})
+	found, _ := r.api.AllZones(r.ctx, client.AllZonesOptions{Search: name.String(), PageOptions: client.PageOptions{Limit: model.MaxPage}})
 	for _, z := range cmp.Or(found, new(client.Page[client.PlatformZone])).Items {
 		if z.Name == name.String() {
 			owners = append(owners, workspaceText(z.Workspace))
@@ -206,7 +206,7 @@ func restoreZone(r *request) error {
 		return r.api.RestoreZone(r.ctx, r.zone, client.RestoreRequest{Version: n, DryRun: dryRun, IfFingerprint: seen})
 	}
 	preview, err := restore(true, "")
-	if n == 0 && hasCode(err, control.CodeZoneAbsent) {
+	if n == 0 && hasCode(err, model.CodeZoneAbsent) {
 		return discardNewZone(r)
 	}
 	if err != nil {

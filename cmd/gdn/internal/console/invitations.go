@@ -7,7 +7,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 // hasInvitations reports whether to offer the Invitations page. A failure only hides the link.
@@ -49,7 +49,7 @@ func acceptByCode(r *request) error {
 	f := form.New("code", "Accept", form.Bind("code", "Invitation code", &code).Secret().Require().Stretch())
 	if r.submit(f, func() (err error) {
 		workspace, err = r.server.sessions.AcceptInvitation(r.ctx, r.secret, strings.TrimSpace(code), r.remoteHost())
-		if errors.Is(err, control.ErrNotFound) {
+		if errors.Is(err, model.ErrNotFound) {
 			f.Reject("code", errors.New("none of your invitations has this code; ask the workspace's admin for a new one"))
 		}
 		return err

@@ -12,7 +12,8 @@ import (
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -72,16 +73,16 @@ func TestTrafficZonesAreLimited(t *testing.T) {
 	// The reports can fall into two minutes, so send more than two minutes' worth.
 	const reports, size = 41, evidence.MaxSummaryZones
 	for n := range reports {
-		report := control.TrafficReport{Zones: map[string]control.TrafficSummary{}}
+		report := fleet.TrafficReport{Zones: map[string]fleet.TrafficSummary{}}
 		for i := range size {
-			report.Zones[id(n*size+i)] = control.TrafficSummary{Queries: 1}
+			report.Zones[id(n*size+i)] = fleet.TrafficSummary{Queries: 1}
 		}
-		check(other.Service().Traffic().Report(control.Principal{NodeID: "node"}, report))
+		check(other.Plane().Fleet().Traffic.Report(model.Principal{NodeID: "node"}, report))
 	}
 	check(other.Close(t.Context()))
 	byMinute := map[int64]int{}
 	for n := range reports {
-		for minute := range must(p.Store().(control.TrafficStore).ZoneTraffic(t.Context(), zone.ID(id(n*size)))) {
+		for minute := range must(p.Store().ZoneTraffic(t.Context(), zone.ID(id(n*size)))) {
 			byMinute[minute] += size
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 )
 
 // openedElsewhere handles a URL that has failed because its zone, change or review request is in another
@@ -26,7 +26,7 @@ func (r *request) openedElsewhere(rt route, failure error) bool {
 	if slices.Contains(found, r.user.Workspace) {
 		return false
 	}
-	if i := slices.IndexFunc(r.workspaces, func(w control.SessionWorkspace) bool { return slices.Contains(found, w.ID) }); i >= 0 {
+	if i := slices.IndexFunc(r.workspaces, func(w access.SessionWorkspace) bool { return slices.Contains(found, w.ID) }); i >= 0 {
 		w := r.workspaces[i]
 		return r.server.sessions.SwitchWorkspace(r.ctx, r.secret, w.ID) == nil && r.redirect(to, "You are now in the workspace "+w.Name+".") == nil
 	}

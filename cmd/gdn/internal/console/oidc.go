@@ -17,7 +17,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 )
 
 // OIDCConfig configures sign-in with an OpenID Connect provider. Each field has a GUARDYN_OIDC_
@@ -29,7 +29,7 @@ type OIDCConfig struct {
 	// GroupsClaim is the claim that lists the user's groups, or a path to it such as
 	// realm_access.roles. The default is "groups".
 	GroupsClaim string
-	Roles       []control.GroupRole
+	Roles       []access.GroupRole
 	// TrustEmail accepts an address if the provider does not report whether it is verified. Such an
 	// address never leads to operator rights.
 	TrustEmail bool
@@ -144,7 +144,7 @@ func finishOIDC(r *request) error {
 		return r.signInFailed(err)
 	}
 	r.setCookie(signedOutCookie, "", -time.Second)
-	r.setCookie(idTokenCookie, pick(len(user.idToken) <= maxCookieValue, user.idToken, ""), control.SessionLifetime)
+	r.setCookie(idTokenCookie, pick(len(user.idToken) <= maxCookieValue, user.idToken, ""), access.SessionLifetime)
 	return r.startSession(secret, next)
 }
 
@@ -162,7 +162,7 @@ func (r *request) providerFailed(err error) error {
 
 // authenticated is a user whom the provider has signed in.
 type authenticated struct {
-	control.Identity
+	access.Identity
 	assumed bool // the provider did not report whether Email is verified
 	idToken string
 }
@@ -192,7 +192,7 @@ func (p *provider) identify(ctx context.Context, code, verifier string, log *slo
 		return none, errors.New("the ID token belongs to another sign-in or client")
 	}
 
-	user := authenticated{Identity: control.Identity{Issuer: p.Issuer, Subject: token.Subject}, idToken: raw}
+	user := authenticated{Identity: access.Identity{Issuer: p.Issuer, Subject: token.Subject}, idToken: raw}
 	user.Email, user.assumed = own.email(p.TrustEmail)
 	name := cmp.Or(p.GroupsClaim, "groups")
 	groups := own.find(name)

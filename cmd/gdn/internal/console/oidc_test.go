@@ -19,7 +19,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 )
 
 type claims = map[string]any
@@ -56,7 +56,7 @@ func withProvider(t *testing.T, configure ...func(*console.OIDCConfig)) (*plane,
 	keys.SetIssuer(provider.URL)
 	p := newPlane(t, func(c *controlhost.ControlConfig) {
 		c.Listen = reserveAddress(t)
-		roles := must(control.ParseGroupRoles("cn=ops,dc=example=operator; web=editor@Northwind; all=viewer@Northwind; shop=editor@Shop"))
+		roles := must(access.ParseGroupRoles("cn=ops,dc=example=operator; web=editor@Northwind; all=viewer@Northwind; shop=editor@Shop"))
 		c.Console = console.Config{URL: "http://" + c.Listen, OIDC: console.OIDCConfig{Issuer: provider.URL, ClientID: "gdn", Roles: roles}}
 		for _, f := range configure {
 			f(&c.Console.OIDC)

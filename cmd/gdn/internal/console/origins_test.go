@@ -8,8 +8,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 )
 
@@ -22,7 +22,7 @@ func (p *plane) addReportingNode(name string, down ...string) {
 		})
 	}
 	n, live := must(p.client.CreateNode(ctx, client.NewNode{Name: name})), must(p.client.Config(ctx)).Live
-	check(p.Service().Ack(ctx, control.Principal{NodeID: n.ID, NodeName: n.Name}, nodeproto.Ack{
+	check(p.Plane().Fleet().Delivery.Ack(ctx, model.Principal{NodeID: n.ID, NodeName: n.Name}, nodeproto.Ack{
 		Version: live.Version, Generation: live.Generation, ContentHash: live.ContentHash, Pools: pools,
 		Epoch: 1, Sequence: 1, Boot: strings.Repeat("0a", 16), Build: &nodeproto.Build{Version: host.Version(), Features: feature.Names()},
 	}))

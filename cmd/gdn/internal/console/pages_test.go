@@ -15,8 +15,9 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
@@ -60,9 +61,7 @@ func TestFailingCertificateIsShown(t *testing.T) {
 	ca := httptest.NewTLSServer(http.NotFoundHandler())
 	defer ca.Close()
 	// Holding the lease keeps the issuer idle.
-	store := p.Store().(interface {
-		Certificates() control.CertificateStore
-	}).Certificates()
+	store := p.Store().Certificates()
 	check(store.AcquireLease(ctx, "test", time.Hour))
 	must(store.Save(ctx, "test", certstate.Change{Host: certstate.Host{
 		Key: certstate.Key{Zone: zone.ID(z.ID), Name: "www.example.com"}, Workspace: must(p.Store().WorkspaceByName(ctx, "Northwind")).ID,
@@ -74,7 +73,7 @@ func TestFailingCertificateIsShown(t *testing.T) {
 	v.get("/zones").want(200, "Certificate failing", "www.example.com")
 	v.get(example+"/tls").want(200, ">Failing<", "Next attempt", "in 3 hours", html.EscapeString(markup), "!"+markup, "Waiting for an active node")
 	n := must(p.client.CreateNode(ctx, client.NewNode{Name: "edge"}))
-	check(p.Service().Ack(ctx, control.Principal{NodeID: n.ID, NodeName: n.Name}, nodeproto.Ack{
+	check(p.Plane().Fleet().Delivery.Ack(ctx, model.Principal{NodeID: n.ID, NodeName: n.Name}, nodeproto.Ack{
 		Boot: strings.Repeat("0a", 16), Build: &nodeproto.Build{Recipients: []string{p.config.SecretRecipient}},
 	}))
 	v.get(example+"/tls").want(200, "Waiting for the next attempt").submit("retry").want(303)
@@ -92,21 +91,21 @@ func TestBakeAndSampledPaths(t *testing.T) {
 	v := p.signIn("operator")
 	started := v.get("/review").submit("publish", "method", "trial", "deadline", "1h").want(303)
 	id := strings.TrimPrefix(started.Header.Get("Location"), "/console/rollouts/")
-	show := func(e control.RolloutEvidence, texts ...string) {
+	show := func(e rollout.RolloutEvidence, texts ...string) {
 		t.Helper()
-		check(p.Store().(control.EvidenceStore).UpdateObservation(ctx, id, func(o *control.Observation, stored *control.RolloutEvidence) {
+		check(p.Store().UpdateObservation(ctx, id, func(o *rollout.Observation, stored *rollout.RolloutEvidence) {
 			o.Open, *stored = false, e
 		}))
 		v.get("/rollouts/"+id).want(200, append(texts, "!"+markup)...)
 	}
 	escaped := html.EscapeString(markup)
 	effect := evidence.ImpactEffect{Name: markup, After: markup, Example: "/" + markup + "\u202e"}
-	show(control.RolloutEvidence{Impact: &client.Impact{Effects: []evidence.ImpactEffect{effect}}}, "<code>/"+escaped+`\u202e<`, "!>Bake<")
-	show(control.RolloutEvidence{Bake: &client.BakeStatus{State: evidence.BakeWatching, Until: time.Now().Add(3 * time.Hour)}}, ">Watching<", "ends in 3 hours")
-	show(control.RolloutEvidence{Bake: &client.BakeStatus{State: evidence.BakeRolledBack, Rollbacks: []evidence.BakeRollback{
+	show(rollout.RolloutEvidence{Impact: &client.Impact{Effects: []evidence.ImpactEffect{effect}}}, "<code>/"+escaped+`\u202e<`, "!>Bake<")
+	show(rollout.RolloutEvidence{Bake: &client.BakeStatus{State: evidence.BakeWatching, Until: time.Now().Add(3 * time.Hour)}}, ">Watching<", "ends in 3 hours")
+	show(rollout.RolloutEvidence{Bake: &client.BakeStatus{State: evidence.BakeRolledBack, Rollbacks: []evidence.BakeRollback{
 		{Zones: []string{"a.example"}, Reason: "reason " + markup, Done: true}, {Zones: []string{"b.example"}, Error: "error " + markup},
 	}}}, "Rolled back a.example", "Rolling back b.example", "reason "+escaped, "error "+escaped, "!Harm still")
-	show(control.RolloutEvidence{Bake: &client.BakeStatus{State: evidence.BakeFailed, Rollbacks: []evidence.BakeRollback{{Zones: []string{"a.example"}, Done: true, Error: "refused"}}}},
+	show(rollout.RolloutEvidence{Bake: &client.BakeStatus{State: evidence.BakeFailed, Rollbacks: []evidence.BakeRollback{{Zones: []string{"a.example"}, Done: true, Error: "refused"}}}},
 		"Could not roll back a.example")
 }
 

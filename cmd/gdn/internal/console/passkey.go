@@ -14,8 +14,8 @@ import (
 	"github.com/go-webauthn/webauthn/webauthn"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
-	"github.com/guardyn-edge/guardyn/control"
 	accounts "github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 var errNoPasskeys = problem(http.StatusConflict, "Passkeys need HTTPS and a host name with a dot, such as edge.example.com, or the address localhost. "+
@@ -176,7 +176,7 @@ func (r *request) addPasskey(name string) error {
 	}
 	k := accounts.Passkey{ID: base64.RawURLEncoding.EncodeToString(credential.ID), Name: name, Host: c.rp.Config.RPID, Credential: string(stored)}
 	err = r.server.sessions.AddPasskey(r.ctx, r.secret, challenge, k, r.remoteHost())
-	if errors.Is(err, control.ErrExists) {
+	if errors.Is(err, model.ErrExists) {
 		return problem(http.StatusConflict, "This passkey is already registered.")
 	}
 	return err

@@ -11,8 +11,8 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	declared "github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
@@ -97,7 +97,7 @@ func (p *publication) checkDraft(kind, name, subject string) {
 	if !p.isOffered() {
 		return
 	}
-	if z, err := r.zoneState(); err != nil || z.State == control.ZoneLive {
+	if z, err := r.zoneState(); err != nil || z.State == model.ZoneLive {
 		return
 	}
 	if published, err := r.wasZonePublished(); err == nil && !published {

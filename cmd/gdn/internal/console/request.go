@@ -15,7 +15,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -39,8 +40,8 @@ type request struct {
 
 	// These fields are zero on public pages.
 	secret     string
-	user       control.Principal
-	workspaces []control.SessionWorkspace
+	user       model.Principal
+	workspaces []access.SessionWorkspace
 	api        *client.Client
 
 	// route and zone are set only once the user is admitted, so that a hidden page leaves no trace.
@@ -161,19 +162,19 @@ func (r *request) readForm(limit int64) error {
 // explain converts err for display. It logs an unexpected error instead of showing it.
 func (r *request) explain(err error) *client.Error {
 	e, ok := errors.AsType[*client.Error](err)
-	invalid, isInvalid := errors.AsType[*control.ProblemsError](err)
+	invalid, isInvalid := errors.AsType[*model.ProblemsError](err)
 	switch {
 	case ok && e.Status == http.StatusPreconditionFailed:
 		return errConflict
-	case ok && e.NothingHere(), errors.Is(err, control.ErrNotFound):
+	case ok && e.NothingHere(), errors.Is(err, model.ErrNotFound):
 		return errNoPage
 	case ok:
 		return e
 	case isInvalid:
 		return problem(http.StatusUnprocessableEntity, Capitalize(invalid.Problems[0].Message)+".")
-	case errors.Is(err, control.ErrUnauthenticated):
+	case errors.Is(err, model.ErrUnauthenticated):
 		return problem(http.StatusUnauthorized, "Your session has ended. Sign in again.")
-	case errors.Is(err, control.ErrForbidden):
+	case errors.Is(err, model.ErrForbidden):
 		return problem(http.StatusForbidden, Capitalize(err.Error())+".")
 	}
 	r.server.log.Error("console request failed", "page", r.route.pattern, "error", err)
@@ -232,7 +233,7 @@ func (r *request) page(title string, content ...templ.Component) error {
 			if !r.hasOwnHeader {
 				body = zoneFrame(r, state, body)
 			}
-			if r.notice == saved && state.State == control.ZoneHeld {
+			if r.notice == saved && state.State == model.ZoneHeld {
 				r.notice = "Saved, but the zone cannot be published until its problems are fixed."
 			}
 		}

@@ -21,7 +21,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/testing/testdns"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/internal/testing/testport"
@@ -82,7 +82,7 @@ func newPlane(t testing.TB, configure ...func(*controlhost.ControlConfig)) *plan
 	t.Cleanup(func() { check(resolver.Close()) })
 	config.Console.Resolvers = []netip.AddrPort{netip.MustParseAddrPort(resolver.LocalAddr().String())}
 	p := plane{t: t, config: config, ahead: ahead, outside: outside, tokens: map[string]string{}}.another()
-	p.tokens["operator"] = must(control.Bootstrap(t.Context(), p.Store(), time.Now(), "operator@example.com", "Northwind")).Token.Secret
+	p.tokens["operator"] = must(access.Bootstrap(t.Context(), p.Store(), time.Now(), "operator@example.com", "Northwind")).Token.Secret
 	p.client = must(client.New(p.url, p.tokens["operator"], nil))
 	for _, role := range []string{"viewer", "editor", "admin"} {
 		must(p.client.SetMember(t.Context(), role+"@example.com", role))

@@ -9,7 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -60,7 +60,7 @@ func readRolloutContent(r *request, ro *client.Rollout) *rolloutContent {
 	ctx, cancel := context.WithTimeout(r.ctx, contentTimeout)
 	defer cancel()
 	c := &rolloutContent{to: ro.Version}
-	if history, err := r.api.History(ctx, client.PageOptions{Limit: control.MaxPage}); err == nil {
+	if history, err := r.api.History(ctx, client.PageOptions{Limit: model.MaxPage}); err == nil {
 		c.from = replacedVersion(ro, history.Items)
 	}
 	if c.from != 0 {

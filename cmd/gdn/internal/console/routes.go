@@ -5,31 +5,30 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
-// access says who is offered a page or a form. The API authorises every operation again.
-type access string
+// audience says who is offered a page or a form. The API authorises every operation again.
+type audience string
 
 const (
-	nobody   access = ""
-	public   access = "public"
-	signedIn access = "user"
-	viewer   access = "viewer"
-	member   access = "member" // a viewer whose token has no scope
-	editor   access = "editor"
-	purger   access = "purger" // an editor whose token may purge
-	admin    access = "admin"
+	nobody   audience = ""
+	public   audience = "public"
+	signedIn audience = "user"
+	viewer   audience = "viewer"
+	member   audience = "member" // a viewer whose token has no scope
+	editor   audience = "editor"
+	purger   audience = "purger" // an editor whose token may purge
+	admin    audience = "admin"
 	// publisher is an operator, or an admin whom an operator lets publish.
-	publisher access = "publisher"
-	operator  access = "operator"
+	publisher audience = "publisher"
+	operator  audience = "operator"
 )
 
 // route is a page. Its forms post to the page itself, so that it can show them again with errors.
 type route struct {
 	pattern   string
-	get, post access
+	get, post audience
 	serve     func(*request) error
 }
 
@@ -123,7 +122,7 @@ func routes() []route {
 	}
 }
 
-func (rt route) access(method string) access {
+func (rt route) access(method string) audience {
 	switch method {
 	case http.MethodGet, http.MethodHead:
 		return rt.get
@@ -134,10 +133,10 @@ func (rt route) access(method string) access {
 }
 
 // can reports whether to offer the user something that needs a.
-func (r *request) can(a access) bool {
-	edits := func(action control.TokenAction) bool {
+func (r *request) can(a audience) bool {
+	edits := func(action model.TokenAction) bool {
 		_, err := r.user.For(action)
-		return err == nil && r.viewed == nil && (r.user.Role == control.RoleEditor || r.user.Role == control.RoleAdmin)
+		return err == nil && r.viewed == nil && (r.user.Role == model.RoleEditor || r.user.Role == model.RoleAdmin)
 	}
 	switch a {
 	case public:
@@ -149,11 +148,11 @@ func (r *request) can(a access) bool {
 	case member:
 		return r.user.Role != "" && r.user.Scope == nil
 	case editor:
-		return edits(control.TokenEdit)
+		return edits(model.TokenEdit)
 	case purger:
-		return edits(control.TokenPurge)
+		return edits(model.TokenPurge)
 	case admin:
-		return r.user.Role == control.RoleAdmin && r.user.Scope == nil
+		return r.user.Role == model.RoleAdmin && r.user.Scope == nil
 	case publisher:
 		return r.user.Operator || model.PublishesAsAdmin(r.user)
 	case operator:
@@ -163,7 +162,7 @@ func (r *request) can(a access) bool {
 }
 
 // refusal returns the error for a user who lacks a. Operators' pages seem not to exist.
-func (r *request) refusal(a access) error {
+func (r *request) refusal(a audience) error {
 	switch {
 	case a == publisher && r.can(admin):
 		return errAdminPublishOff
@@ -174,7 +173,7 @@ func (r *request) refusal(a access) error {
 }
 
 func home(r *request) error {
-	if _, err := r.user.For(control.TokenRead, control.TokenPlan); err != nil && r.can(purger) && len(r.user.Scope.Zones) > 0 {
+	if _, err := r.user.For(model.TokenRead, model.TokenPlan); err != nil && r.can(purger) && len(r.user.Scope.Zones) > 0 {
 		return r.redirect(zoneURL(r.user.Scope.Zones[0], "/cache"), "") // the token cannot list zones
 	}
 	onSites := r.startsOnSites()

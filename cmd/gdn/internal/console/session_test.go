@@ -12,7 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 )
 
 func TestSessionsEndOnEveryControlPlane(t *testing.T) {
@@ -43,9 +43,9 @@ func TestSessionsEndOnEveryControlPlane(t *testing.T) {
 		case "token expired":
 			p.ahead.Store(int64(time.Hour))
 		case "session expired":
-			p.ahead.Store(int64(control.SessionLifetime))
+			p.ahead.Store(int64(access.SessionLifetime))
 		case "too many":
-			for range control.MaxSessions {
+			for range access.MaxSessions {
 				p.signIn(how)
 			}
 		}
@@ -113,7 +113,7 @@ func TestConfiguration(t *testing.T) {
 		}
 	}
 	for _, roles := range []string{"web", "=operator", "web=admin", "web=owner@Northwind", "web=operator@Northwind"} {
-		if _, err := control.ParseGroupRoles(roles); err == nil {
+		if _, err := access.ParseGroupRoles(roles); err == nil {
 			t.Errorf("accepted %q", roles)
 		}
 	}
@@ -134,8 +134,8 @@ func TestCookieIsSecureBehindSeveralProxies(t *testing.T) {
 }
 
 func TestGroupMappingIgnoresSpaces(t *testing.T) {
-	got, err := control.ParseGroupRoles("web team = editor @ North wind; ops = operator")
-	if err != nil || got[0] != (control.GroupRole{Group: "web team", Role: "editor", Workspace: "North wind"}) || got[1] != (control.GroupRole{Group: "ops", Operator: true}) {
+	got, err := access.ParseGroupRoles("web team = editor @ North wind; ops = operator")
+	if err != nil || got[0] != (access.GroupRole{Group: "web team", Role: "editor", Workspace: "North wind"}) || got[1] != (access.GroupRole{Group: "ops", Operator: true}) {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }

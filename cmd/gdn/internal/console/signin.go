@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
-	"github.com/guardyn-edge/guardyn/control"
 	accounts "github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 const (
@@ -76,7 +76,7 @@ func signIn(r *request) error {
 		if secret, err = r.server.sessions.SignIn(r.ctx, strings.TrimSpace(token), r.remoteHost()); err == nil {
 			_, err = r.server.sessions.Authenticate(r.ctx, secret)
 		}
-		if errors.Is(err, control.ErrUnauthenticated) {
+		if errors.Is(err, model.ErrUnauthenticated) {
 			f.Reject("token", errors.New("the token is unknown, expired or revoked, or its user has no role"))
 		}
 		return err
@@ -147,7 +147,7 @@ func (r *request) acceptWithPasskey(code string) (string, error) {
 }
 
 func (r *request) linkFailed(err error, gone string) error {
-	return r.signInFailed(pick[error](errors.Is(err, control.ErrUnauthenticated), problem(http.StatusGone, gone), err))
+	return r.signInFailed(pick[error](errors.Is(err, model.ErrUnauthenticated), problem(http.StatusGone, gone), err))
 }
 
 func (r *request) signInFailed(err error) error {
@@ -159,7 +159,7 @@ func (r *request) signInFailed(err error) error {
 // startSession replaces the browser's session and continues to next if that is a console page.
 func (r *request) startSession(secret, next string) error {
 	_ = r.server.sessions.SignOut(r.ctx, r.cookie(sessionCookie), r.remoteHost()) // there is usually none
-	r.setCookie(sessionCookie, secret, control.SessionLifetime)
+	r.setCookie(sessionCookie, secret, accounts.SessionLifetime)
 	u, err := url.Parse(next)
 	if err != nil || !strings.HasPrefix(next, root+"/") || strings.Contains(u.Path, "..") || strings.Contains(u.Path, `\`) {
 		return r.redirect(link("/"), "")

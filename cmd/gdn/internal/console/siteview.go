@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/config/ruletest"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -40,7 +40,7 @@ func (r *request) siteViews(states []client.SiteState) (views []siteView, err er
 
 // findSite returns a saved site of a zone.
 func (r *request) findSite(zoneName, host string) (siteView, error) {
-	page := client.PageOptions{Limit: control.MaxPage}
+	page := client.PageOptions{Limit: model.MaxPage}
 	for {
 		found, err := r.api.FindSites(r.ctx, zoneName, client.StateFilter{Search: host}, page)
 		if err != nil {
@@ -61,7 +61,7 @@ func (r *request) findSite(zoneName, host string) (siteView, error) {
 	}
 }
 
-func (s siteView) hasDraft() bool { return s.state.State != control.ZoneLive }
+func (s siteView) hasDraft() bool { return s.state.State != model.ZoneLive }
 
 func (s siteView) isLive() bool { return !s.hasDraft() || s.state.Live != nil }
 
@@ -95,7 +95,7 @@ func (s siteView) draftNote() string {
 		return pick(s.isPaused(), "A draft resumes it", "A draft pauses it")
 	case !s.hasDraft():
 		return ""
-	case s.state.State != control.ZonePending:
+	case s.state.State != model.ZonePending:
 		return "It has a draft: " + strings.ToLower(label(s.state.State))
 	}
 	return "It has a draft"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 // zoneHistory shows the timeline of a zone.
@@ -39,7 +39,7 @@ func (r *request) rolloutsOf(versions []uint64) (map[uint64]*client.Rollout, err
 	if !r.can(operator) || len(versions) == 0 {
 		return nil, nil
 	}
-	page, err := r.api.Rollouts(r.ctx, client.PageOptions{Limit: control.MaxPage})
+	page, err := r.api.Rollouts(r.ctx, client.PageOptions{Limit: model.MaxPage})
 	if err != nil {
 		return nil, err
 	}

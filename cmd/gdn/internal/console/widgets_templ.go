@@ -1118,7 +1118,7 @@ func failure(r *request, e *client.Error) templ.Component {
 	})
 }
 
-func linkButton(r *request, a access, class, to, text string) templ.Component {
+func linkButton(r *request, a audience, class, to, text string) templ.Component {
 	return templruntime.GeneratedTemplate(func(templ_7745c5c3_Input templruntime.GeneratedComponentInput) (templ_7745c5c3_Err error) {
 		templ_7745c5c3_W, ctx := templ_7745c5c3_Input.Writer, templ_7745c5c3_Input.Context
 		if templ_7745c5c3_CtxErr := ctx.Err(); templ_7745c5c3_CtxErr != nil {

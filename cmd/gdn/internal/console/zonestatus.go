@@ -9,7 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 // zoneStatus is what the console shows about the publication of a zone.
@@ -62,7 +62,7 @@ func (z zoneStatus) draftInQueue() bool { return z.inQueue() && z.Progress.Saved
 // undelivered reports whether the zone is published, but not known to be served by every node.
 func (z zoneStatus) undelivered() bool {
 	d := z.delivery
-	return z.State == control.ZoneLive && d != nil && (d.Nodes == 0 || d.Serving < d.Nodes)
+	return z.State == model.ZoneLive && d != nil && (d.Nodes == 0 || d.Serving < d.Nodes)
 }
 
 func (z zoneStatus) failing() bool { return z.Health.State == "failing" }
@@ -93,7 +93,7 @@ func (z zoneStatus) reason() string {
 	switch {
 	case z.Progress != nil && len(z.Problems) == 0:
 		return z.progress()
-	case z.Deleted && z.State == control.ZonePending:
+	case z.Deleted && z.State == model.ZonePending:
 		return "The zone is deleted, but nodes serve it until that is published."
 	case z.undelivered() && z.delivery.Nodes == 0:
 		return "Everything saved is published, but no node is connected."
@@ -101,18 +101,18 @@ func (z zoneStatus) reason() string {
 		return "Everything saved is published, and live on " + number(z.delivery.Serving) + " of " + count(z.delivery.Nodes, "node") + "."
 	}
 	return map[string]string{
-		control.ZoneLive:       "Everything saved is published.",
-		control.ZonePending:    "Saved changes are waiting to be published.",
-		control.ZoneHeld:       "Saved changes cannot be published until they are fixed.",
-		control.ZoneRejected:   "Nodes or the check against recent traffic rejected this zone.",
-		control.ZoneRolledBack: "Saved changes were published and then undone.",
-		"deleted":              "The zone is deleted. You can restore an earlier version.",
+		model.ZoneLive:       "Everything saved is published.",
+		model.ZonePending:    "Saved changes are waiting to be published.",
+		model.ZoneHeld:       "Saved changes cannot be published until they are fixed.",
+		model.ZoneRejected:   "Nodes or the check against recent traffic rejected this zone.",
+		model.ZoneRolledBack: "Saved changes were published and then undone.",
+		"deleted":            "The zone is deleted. You can restore an earlier version.",
 	}[z.State]
 }
 
 // hasBanner reports whether there is more to say than that the zone is served.
 func (z zoneStatus) hasBanner() bool {
-	return z.State != control.ZoneLive || z.Progress != nil || z.undelivered()
+	return z.State != model.ZoneLive || z.Progress != nil || z.undelivered()
 }
 
 // moving reports whether the status is about to change without anyone's action.

@@ -10,8 +10,8 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/store"
 )
 
@@ -21,7 +21,7 @@ type countingStore struct {
 	reads atomic.Int32
 }
 
-func (s *countingStore) ListNodes(ctx context.Context) ([]control.Node, error) {
+func (s *countingStore) ListNodes(ctx context.Context) ([]model.Node, error) {
 	s.reads.Add(1)
 	return s.DB.ListNodes(ctx)
 }
@@ -31,10 +31,13 @@ func TestStatusAndOverviewReadTheNodesOnce(t *testing.T) {
 	p.addObjects()
 	p.apply()
 	must(p.client.CreateNode(t.Context(), client.NewNode{Name: "fra-1"}))
-	counted := &countingStore{DB: p.Store().(*store.DB)}
-	service := must(control.New(control.Config{Store: counted, SigningKey: p.config.SigningKey}))
+	counted := &countingStore{DB: p.Store()}
+	service := must(controlplane.New(controlplane.Config{
+		Stores: controlplane.Stores{Access: counted, Live: counted, Edit: counted, Fleet: counted, Publish: counted, Changes: counted},
+		Tables: counted.Tables(), SigningKey: p.config.SigningKey,
+	}))
 	handler := must(api.NewHandler(service, api.Options{Logger: log}))
-	server := httptest.NewServer(console.New(console.Config{}, handler, (*controlplane.Plane)(service).Access().Sessions, log))
+	server := httptest.NewServer(console.New(console.Config{}, handler, service.Access().Sessions, log))
 	defer server.Close()
 	p.url = server.URL
 	v, c := p.signIn("operator"), p.as("operator")

@@ -8,7 +8,6 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 )
 
@@ -22,11 +21,11 @@ func (p *pipeline) asUser(email, role string, scope *client.TokenScope) (fleet, 
 	f, ctx := p.f, p.f.t.Context()
 	user, _, _ := strings.Cut(email, "@")
 	f.t.Helper()
-	f.Must(f.API.CreateUser(ctx, api.NewUser{Email: email}))
-	f.Must(nil, f.API.SetMembership(ctx, email, api.Membership{Workspace: p.zone, Role: role}))
-	token, err := f.API.CreateToken(ctx, api.NewToken{Name: user, User: email, Workspace: p.zone, Scope: scope})
+	f.Must(f.API.CreateUser(ctx, client.NewUser{Email: email}))
+	f.Must(nil, f.API.SetMembership(ctx, email, client.Membership{Workspace: p.zone, Role: role}))
+	token, err := f.API.CreateToken(ctx, client.NewToken{Name: user, User: email, Workspace: p.zone, Scope: scope})
 	f.Must(token, err)
-	c, err := api.NewClient(f.URL, token.Secret, f.HTTP)
+	c, err := client.New(f.URL, token.Secret, f.HTTP)
 	f.Must(c, err)
 	f.token = token.Secret
 	return f, &pipeline{f: p.f, Client: c, zone: p.zone}
@@ -34,7 +33,7 @@ func (p *pipeline) asUser(email, role string, scope *client.TokenScope) (fleet, 
 
 func (p *pipeline) saveText(name string) {
 	p.f.t.Helper()
-	p.f.Must(p.admin.AddRecord(p.f.t.Context(), p.zone, api.RecordEdit{Name: name, Type: "TXT", Content: "text"}))
+	p.f.Must(p.admin.AddRecord(p.f.t.Context(), p.zone, client.RecordEdit{Name: name, Type: "TXT", Content: "text"}))
 }
 
 func TestWhichAdminsPublish(t *testing.T) {
@@ -128,7 +127,7 @@ func TestAdminsPublishSafelyBesideEachOther(t *testing.T) {
 		f.crowd(5, "GET", "http://www."+own.zone+"/")
 		run(exitGood, "record", "rm", own.zone, "www", "A")
 		run(exitGood, "plan", "--impact", "--json")
-		_, err := asAdmin.Apply(ctx, api.ApplyRequest{})
+		_, err := asAdmin.Apply(ctx, client.ApplyRequest{})
 		wantCode(t, err, "consent_required")
 		_, hint, _ := strings.Cut(run(exitError, "apply"), "hint: ")
 		run(exitGood, append([]string{"apply"}, acceptFlag.FindAllString(hint, -1)...)...)
@@ -140,12 +139,12 @@ func TestAdminsPublishSafelyBesideEachOther(t *testing.T) {
 		// Both publish in one rollout.
 		f.useTrials()
 		own.saveText("k")
-		var first, second *api.ApplyResult
+		var first, second *client.ApplyResult
 		f.together(func() {
 			var wg sync.WaitGroup
 			var otherErr error
-			wg.Go(func() { second, otherErr = neighbour.Apply(ctx, api.ApplyRequest{Message: "private message"}) })
-			first, err = asAdmin.Apply(ctx, api.ApplyRequest{})
+			wg.Go(func() { second, otherErr = neighbour.Apply(ctx, client.ApplyRequest{Message: "private message"}) })
+			first, err = asAdmin.Apply(ctx, client.ApplyRequest{})
 			wg.Wait()
 			f.Must(nil, otherErr)
 			note(first, err)
@@ -186,7 +185,7 @@ func TestWaitingChangesOfAdminsAreRevoked(t *testing.T) {
 			revoked := map[*pipeline]*client.Change{stopped: stopped.send(add("gone")), demoted: demoted.send(add("gone"))}
 			ofKept, ofToken = kept.send(add("k")), tenants[0].send(add("k"))
 			f.gdn(exitGood, "workspace", "admin-publish", stopped.zone, "off")
-			f.Must(nil, f.API.SetMembership(ctx, "demoted@"+demoted.zone, api.Membership{Workspace: demoted.zone, Role: "editor"}))
+			f.Must(nil, f.API.SetMembership(ctx, "demoted@"+demoted.zone, client.Membership{Workspace: demoted.zone, Role: "editor"}))
 			for p, c := range revoked {
 				if c = p.await(c, client.ChangeFailed); c.Reason.Code != "revoked" {
 					t.Errorf("got %+v", c.Reason)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -51,11 +50,11 @@ func TestBakeSparesALaterEditThatIsNotTheCause(t *testing.T) {
 					}
 					_, _ = w.Write([]byte("third"))
 				})))
-				b.rollout = b.f.Rollout(api.CurrentRollout).ID
+				b.rollout = b.f.Rollout(client.CurrentRollout).ID
 				b.wantNoRollback("/page")
 				b.editPool(tc.edit)
 				later := b
-				later.rollout = b.f.Rollout(api.CurrentRollout).ID
+				later.rollout = b.f.Rollout(client.CurrentRollout).ID
 				b.wantNoRollback("/page")
 
 				failing.Store(true)
@@ -83,14 +82,14 @@ func TestBakeUndoesATimeoutButNotTheMoveBeforeIt(t *testing.T) {
 			<-time.After(time.Duration(delay.Load()))
 			_, _ = w.Write([]byte("third"))
 		})))
-		b.rollout = b.f.Rollout(api.CurrentRollout).ID
+		b.rollout = b.f.Rollout(client.CurrentRollout).ID
 		b.wantNoRollback("/page")
 		b.editPool(func(p *zone.Pool) { p.Timeouts.ResponseHeader = zone.Duration(100 * time.Millisecond) })
 
 		delay.Store(int64(110 * time.Millisecond))
 		for end := time.Now().Add(time.Minute); b.visit("/page") != "third"; {
 			if time.Now().After(end) {
-				t.Fatalf("the timeout was not rolled back alone: move %+v, timeout %+v", b.bake().Rollbacks, b.f.Rollout(api.CurrentRollout).Evidence.Bake.Rollbacks)
+				t.Fatalf("the timeout was not rolled back alone: move %+v, timeout %+v", b.bake().Rollbacks, b.f.Rollout(client.CurrentRollout).Evidence.Bake.Rollbacks)
 			}
 		}
 		delay.Store(0)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
@@ -43,7 +42,7 @@ func startBake(t *testing.T, bake string, tenants int, also ...client.Operation)
 	}))
 	move.Operations = append(move.Operations, also...)
 	b.publish(move)
-	b.rollout = f.Rollout(api.CurrentRollout).ID
+	b.rollout = f.Rollout(client.CurrentRollout).ID
 	return b
 }
 
@@ -329,10 +328,10 @@ func TestRevertOfThePlatformMarksOnlyBlamedZones(t *testing.T) {
 		f.Publish()
 		f.useTrials()
 		f.breakOrigin("2")
-		f.Must(p.AddRecord(t.Context(), p.zone, api.RecordEdit{Name: "k", Type: "TXT", Content: "text"}))
+		f.Must(p.AddRecord(t.Context(), p.zone, client.RecordEdit{Name: "k", Type: "TXT", Content: "text"}))
 		f.AwaitEnd(f.StartRollout(inStages()), barrier.Reverted)
 		elapse(5 * time.Second)
-		plan, err := f.API.Plan(t.Context(), api.PlanOptions{})
+		plan, err := f.API.Plan(t.Context(), client.PlanOptions{})
 		f.Must(plan, err)
 		for _, z := range plan.Zones {
 			if blamed := fmt.Sprint(z.Name) == rig.Zone; (z.Undone != "") != blamed || z.Disruptive != blamed {
@@ -407,7 +406,7 @@ func splitSessions(t *testing.T, safe bool) {
 	set := changeSet(client.Operation{Op: "set", Kind: "pool", Name: "default", Value: origins})
 	set.AcceptDisruption = !safe
 	p.publish(set)
-	b := baking{pipeline: p, rollout: f.Rollout(api.CurrentRollout).ID}
+	b := baking{pipeline: p, rollout: f.Rollout(client.CurrentRollout).ID}
 	b.wantNoRollback("/")
 
 	if health := b.bake().Health; health.Verdict != "inconclusive" || !strings.Contains(health.Summary, "stay signed in") {

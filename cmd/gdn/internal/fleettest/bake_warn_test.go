@@ -14,7 +14,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
@@ -457,7 +456,7 @@ func TestMoveWithData(t *testing.T) {
 func TestInvalidBakeSettingChangesNothing(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startFleet(t, 0)
-		_, _, err := f.API.PutClusterSettings(t.Context(), api.ClusterSettingsEdit{OnBakeHarm: new("off"), Retention: new("2d")}, api.WriteOptions{})
+		_, _, err := f.API.PutClusterSettings(t.Context(), client.ClusterSettingsEdit{OnBakeHarm: new("off"), Retention: new("2d")}, client.WriteOptions{})
 		wantText(t, fmt.Sprint(err), "want warn or rollback")
 		f.matches("cluster show", "on_bake_harm: warn", "retention: 30d")
 	})

@@ -50,14 +50,14 @@ func TestTenantKeepsItsServiceBesideOneThatTakesAllItCan(t *testing.T) {
 			for i := range origins {
 				pool.Origins = append(pool.Origins, zone.Origin{Name: fmt.Sprint("o", i), Address: origin, HostHeader: fmt.Sprint("o", i, ".", name)})
 			}
-			f.Must(p.admin.AddRecord(ctx, name, api.RecordEdit{Name: "app", Type: "A", Content: "192.0.2.1", Proxied: true}))
-			_, _, err := p.admin.PutPool(ctx, name, zone.DefaultPool, pool, api.WriteOptions{})
-			_, _, settingsErr := p.admin.PutSettings(ctx, name, zone.Settings{Compression: true}, api.WriteOptions{})
+			f.Must(p.admin.AddRecord(ctx, name, client.RecordEdit{Name: "app", Type: "A", Content: "192.0.2.1", Proxied: true}))
+			_, _, err := p.admin.PutPool(ctx, name, zone.DefaultPool, pool, client.WriteOptions{})
+			_, _, settingsErr := p.admin.PutSettings(ctx, name, zone.Settings{Compression: true}, client.WriteOptions{})
 			f.Must(nil, errors.Join(err, settingsErr))
 		}
 		const zones = 4
 		for i := range zones {
-			f.Must(greedy.admin.CreateZone(ctx, api.NewZone{Name: fmt.Sprint("z", i, ".example")}))
+			f.Must(greedy.admin.CreateZone(ctx, client.NewZone{Name: fmt.Sprint("z", i, ".example")}))
 			serve(greedy, fmt.Sprint("z", i, ".example"), 70, zone.HealthCheck{Path: "/hang", Interval: zone.Duration(time.Hour), Timeout: zone.Duration(time.Hour)})
 		}
 		serve(modest, modest.zone, 1, zone.HealthCheck{Path: "/up", Interval: zone.Duration(2 * time.Second), Timeout: zone.Duration(time.Second)})
@@ -107,7 +107,7 @@ func TestPoolStatusOutlastsAnotherTenantsOutage(t *testing.T) {
 			for n := range origins {
 				pool.Origins = append(pool.Origins, zone.Origin{Name: fmt.Sprint("o", n), Address: rig.Refused, HostHeader: fmt.Sprint("o", n, ".example")})
 			}
-			_, _, err := tenants[i].admin.PutPool(ctx, tenants[i].zone, "main", pool, api.WriteOptions{})
+			_, _, err := tenants[i].admin.PutPool(ctx, tenants[i].zone, "main", pool, client.WriteOptions{})
 			f.Must(nil, err)
 		}
 		f.Publish()
@@ -125,13 +125,13 @@ func TestControlPlaneSharesItsEventsBetweenWorkspaces(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f, ctx := startFleet(t, 0), t.Context()
 		tenants := f.pipelines(2)
-		token, err := f.API.CreateNode(ctx, api.NewNode{Name: "edge-1"})
+		token, err := f.API.CreateNode(ctx, client.NewNode{Name: "edge-1"})
 		f.Must(token, err)
 		node, err := api.NewNodeClient(f.URL, token.Secret, f.HTTP)
 		f.Must(node, err)
 		var ids []zone.ID // the last is the quiet tenant's
 		for i := range 10 {
-			z, err := tenants[i/9].admin.CreateZone(ctx, api.NewZone{Name: fmt.Sprint("z", i, ".example")})
+			z, err := tenants[i/9].admin.CreateZone(ctx, client.NewZone{Name: fmt.Sprint("z", i, ".example")})
 			f.Must(z, err)
 			ids = append(ids, zone.ID(z.ID))
 		}
@@ -162,7 +162,7 @@ func TestSavesFarBeyondACeilingAreRefused(t *testing.T) {
 			for i := range items {
 				list.Items = append(list.Items, fmt.Sprint("item", i))
 			}
-			_, _, err := p.admin.PutList(ctx, p.zone, name, list, api.WriteOptions{})
+			_, _, err := p.admin.PutList(ctx, p.zone, name, list, client.WriteOptions{})
 			return err
 		}
 		refused := func(what, ceiling string, err error) {
@@ -174,7 +174,7 @@ func TestSavesFarBeyondACeilingAreRefused(t *testing.T) {
 		}
 		f.Must(nil, putList(small, "old", 3000))
 		f.Must(f.API.PutPlan(ctx, zone.Plan{Name: "small", Ceilings: zone.Ceilings{Records: 5, Lists: 1, ListItems: 100, FunctionSize: 1024}}))
-		f.Must(f.API.UpdateWorkspace(ctx, small.zone, api.WorkspacePatch{Plan: new("small")}))
+		f.Must(f.API.UpdateWorkspace(ctx, small.zone, client.WorkspacePatch{Plan: new("small")}))
 
 		refused("growing a list", "list_items=100", putList(small, "old", 3001))
 		refused("adding a list", "list_items=100", putList(small, "new", 1))
@@ -184,7 +184,7 @@ func TestSavesFarBeyondACeilingAreRefused(t *testing.T) {
 			for i := range items {
 				file += fmt.Sprint("item", i, ",")
 			}
-			_, err := small.admin.Sync(ctx, api.SyncRequest{Files: []api.SyncFile{{Name: "z.yaml", YAML: file + "]"}}, Prune: true, YesDelete: true})
+			_, err := small.admin.Sync(ctx, client.SyncRequest{Files: []client.SyncFile{{Name: "z.yaml", YAML: file + "]"}}, Prune: true, YesDelete: true})
 			return err
 		}
 		refused("a sync", "list_items=100", syncLists(2001))
@@ -197,7 +197,7 @@ func TestSavesFarBeyondACeilingAreRefused(t *testing.T) {
 		refused("many lists", "lists=1", putList(small, "last", 0))
 
 		module := append([]byte("\x00asm\x01\x00\x00\x00"), make([]byte, 2<<20)...)
-		_, _, err := small.admin.PutFunction(ctx, small.zone, "f", zone.Function{Module: module}, api.WriteOptions{})
+		_, _, err := small.admin.PutFunction(ctx, small.zone, "f", zone.Function{Module: module}, client.WriteOptions{})
 		refused("a module", "function_size=1024", err)
 
 		set := client.RecordSet{Name: "many", Type: "A"}
@@ -205,7 +205,7 @@ func TestSavesFarBeyondACeilingAreRefused(t *testing.T) {
 			set.Contents = append(set.Contents, fmt.Sprintf("198.18.%d.%d", i/256, i%256))
 		}
 		f.Must(small.admin.SetRecords(ctx, small.zone, set))
-		_, err = small.admin.AddRecord(ctx, small.zone, api.RecordEdit{Name: "more", Type: "A", Content: "192.0.2.1"})
+		_, err = small.admin.AddRecord(ctx, small.zone, client.RecordEdit{Name: "more", Type: "A", Content: "192.0.2.1"})
 		refused("a record", "records=5", err)
 
 		f.Must(nil, putList(other, "large", 3000))

@@ -26,8 +26,8 @@ func TestOrdersDoNotWaitForASilentNode(t *testing.T) {
 		f.Publish()
 		f.Nodes[1].Stop()
 		time.Sleep(80 * time.Second)
-		service := f.Control.Service()
-		if nodes, err := service.Certificates().Nodes(t.Context()); err != nil || len(nodes) != 1 || nodes[0].Empty || nodes[0].DNSOff {
+		service := f.Control.Plane()
+		if nodes, err := service.Fleet().Certificates.Nodes(t.Context()); err != nil || len(nodes) != 1 || nodes[0].Empty || nodes[0].DNSOff {
 			t.Errorf("an order waits for %+v, %v", nodes, err)
 		}
 	})

@@ -9,7 +9,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -19,8 +18,8 @@ func TestChangeSetLeavesDraftsPending(t *testing.T) {
 	onEachDatabase(t, func(t *testing.T, database rig.Option) {
 		f := startFleet(t, 1, database)
 		p, ctx := f.pipelines(1)[0], t.Context()
-		f.Must(p.admin.AddRecord(ctx, p.zone, api.RecordEdit{Name: "draft", Type: "TXT", Content: "unfinished"}))
-		_, _, err := p.admin.PutLoadBalancer(ctx, p.zone, "www", zone.LoadBalancer{Pools: []string{"missing"}}, api.WriteOptions{})
+		f.Must(p.admin.AddRecord(ctx, p.zone, client.RecordEdit{Name: "draft", Type: "TXT", Content: "unfinished"}))
+		_, _, err := p.admin.PutLoadBalancer(ctx, p.zone, "www", zone.LoadBalancer{Pools: []string{"missing"}}, client.WriteOptions{})
 		f.Must(nil, err)
 
 		c := p.publish(changeSet(op("add", "_acme-challenge", "TXT", "one"), op("set", `a\.b`, "TXT", "odd")))
@@ -77,8 +76,8 @@ func TestChangeSetEditsObjects(t *testing.T) {
 		}
 		// A discard restores the descriptions from the live version.
 		p.publish(changeSet(op("add", "last", "TXT", "text")))
-		f.Must(nil, p.admin.DeleteRuleset(ctx, p.zone, "custom", api.WriteOptions{}))
-		f.Must(p.admin.Discard(ctx, p.zone, api.DiscardRequest{}))
+		f.Must(nil, p.admin.DeleteRuleset(ctx, p.zone, "custom", client.WriteOptions{}))
+		f.Must(p.admin.Discard(ctx, p.zone, client.DiscardRequest{}))
 		if saved, _, err := p.Ruleset(ctx, p.zone, "custom"); err != nil || saved.Rules[0].Description != "keeps /admin private" {
 			t.Errorf("saved rules: %+v, %v", saved, err)
 		}
@@ -155,13 +154,13 @@ func TestConcurrentChangesAllTakeEffect(t *testing.T) {
 		for _, p := range pipelines[1:] {
 			wg.Go(func() {
 				for i := range 4 {
-					_, err := p.AddRecord(ctx, p.zone, api.RecordEdit{Name: "n", Type: "TXT", Content: fmt.Sprint(i)})
-					var plan *api.Plan
+					_, err := p.AddRecord(ctx, p.zone, client.RecordEdit{Name: "n", Type: "TXT", Content: fmt.Sprint(i)})
+					var plan *client.Plan
 					if err == nil {
-						plan, err = p.Plan(ctx, api.PlanOptions{})
+						plan, err = p.Plan(ctx, client.PlanOptions{})
 					}
 					if err == nil {
-						_, err = p.Apply(ctx, api.ApplyRequest{ExpectedContentHash: plan.PlanHash, Message: p.zone})
+						_, err = p.Apply(ctx, client.ApplyRequest{ExpectedContentHash: plan.PlanHash, Message: p.zone})
 					}
 					if err != nil {
 						t.Errorf("apply %d of %s: %v", i, p.zone, err)
@@ -170,7 +169,7 @@ func TestConcurrentChangesAllTakeEffect(t *testing.T) {
 			})
 		}
 		wg.Go(func() {
-			if _, err := f.API.Apply(ctx, api.ApplyRequest{Reseal: true, LiveOnly: true}); err != nil {
+			if _, err := f.API.Apply(ctx, client.ApplyRequest{Reseal: true, LiveOnly: true}); err != nil {
 				t.Errorf("apply of the whole platform: %v", err)
 			}
 		})
@@ -181,7 +180,7 @@ func TestConcurrentChangesAllTakeEffect(t *testing.T) {
 			f.answers("n."+p.zone, dns.TypeTXT, "0", "1", "2", "3")
 			f.Must(f.API.UpdateUser(ctx, "ci@"+p.zone, client.UserPatch{Operator: new(true)})) // only operators see authors
 			operator, _ := p.token(nil)
-			versions, err := operator.ZoneHistory(ctx, p.zone, true, api.PageOptions{Limit: 4})
+			versions, err := operator.ZoneHistory(ctx, p.zone, true, client.PageOptions{Limit: 4})
 			f.Must(versions, err)
 			for _, v := range versions.Items {
 				if v.CreatedBy != "ci@"+p.zone || v.Message != p.zone {
@@ -190,7 +189,7 @@ func TestConcurrentChangesAllTakeEffect(t *testing.T) {
 			}
 		}
 		shared.wantPending(false)
-		history, err := f.API.History(ctx, api.PageOptions{})
+		history, err := f.API.History(ctx, client.PageOptions{})
 		if f.Must(history, err); history.Items[0].Version != uint64(len(history.Items)) {
 			t.Errorf("%d versions used the numbers up to %d", len(history.Items), history.Items[0].Version)
 		}
@@ -225,17 +224,17 @@ func TestRolledBackEditNeedsItsOwnConsent(t *testing.T) {
 		bad := disruptive(op("set", "www", "A", "192.0.2.66"))
 		c := p.publish(bad)
 
-		_, err := f.API.Rollback(ctx, api.RollbackRequest{Emergency: true})
+		_, err := f.API.Rollback(ctx, client.RollbackRequest{Emergency: true})
 		if e := wantCode(t, err, "target_required"); !strings.Contains(e.Error(), c.ID) {
 			t.Errorf("a rollback without a target: %v", e)
 		}
-		f.Must(f.API.Rollback(ctx, api.RollbackRequest{Emergency: true, Scope: &api.Scope{Zones: []string{p.zone}}}))
+		f.Must(f.API.Rollback(ctx, client.RollbackRequest{Emergency: true, Scope: &client.Scope{Zones: []string{p.zone}}}))
 		if c, err := p.Change(ctx, c.ID); err != nil || !c.Undone || c.Serving != 0 {
 			t.Errorf("the rolled-back change: %+v, %v", c, err)
 		}
 		p.publish(disruptive(op("add", "_acme-challenge", "TXT", "text")))
 		p.refuses(bad, "rolled_back")
-		_, err = p.Apply(ctx, api.ApplyRequest{AcceptDisruption: true})
+		_, err = p.Apply(ctx, client.ApplyRequest{AcceptDisruption: true})
 		wantCode(t, err, "rolled_back")
 		bad.AcceptRolledBack = true
 		p.refuses(bad, "out_of_scope")
@@ -273,7 +272,7 @@ func TestQueueGivesNobodyNewRights(t *testing.T) {
 		_, err = acme.RevertChange(ctx, c.ID, client.RevertRequest{})
 		wantCode(t, err, "out_of_scope")
 
-		for _, stranger := range []*api.Client{other.Client, other.admin} {
+		for _, stranger := range []*client.Client{other.Client, other.admin} {
 			_, err = stranger.Change(ctx, c.ID)
 			wantCode(t, err, "not_found")
 			_, err = stranger.CancelChange(ctx, c.ID)
@@ -322,7 +321,7 @@ func TestPipelineCannotRepeatWhatAnOperatorReverted(t *testing.T) {
 		f.Must(f.API.RevertChange(t.Context(), p.send(add).ID, client.RevertRequest{Message: "incident elsewhere"}))
 		p.refuses(add, "rolled_back")
 		p.wantPending(false)
-		entries, err := p.admin.Audit(t.Context(), api.AuditOptions{})
+		entries, err := p.admin.Audit(t.Context(), client.AuditOptions{})
 		f.Must(entries, err)
 		changes, err := p.admin.Changes(t.Context(), client.ChangeOptions{})
 		if f.Must(changes, err); strings.Contains(fmt.Sprintf("%s %v", entries.Items[0].Detail, changes), "incident") {
@@ -333,7 +332,7 @@ func TestPipelineCannotRepeatWhatAnOperatorReverted(t *testing.T) {
 		other := disruptive(op("add", "other", "TXT", "text"))
 		c := p.send(other)
 		f.AwaitGeneration(c.Generation, f.Nodes...)
-		f.Must(f.API.Rollback(t.Context(), api.RollbackRequest{Emergency: true, Scope: &api.Scope{Zones: []string{p.zone}}}))
+		f.Must(f.API.Rollback(t.Context(), client.RollbackRequest{Emergency: true, Scope: &client.Scope{Zones: []string{p.zone}}}))
 		p.await(c, client.ChangeReverted)
 		p.refuses(other, "rolled_back")
 	})

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
@@ -67,10 +67,10 @@ func (c *cohort) next() {
 }
 
 // propose starts a rollout of the draft.
-func (c *cohort) propose(flags ...string) *api.Rollout {
+func (c *cohort) propose(flags ...string) *client.Rollout {
 	c.t.Helper()
 	out, _ := c.gdn(exitGood, append([]string{"apply", "--coordinated", "--accept-disruption", "--json"}, flags...)...)
-	var res api.ApplyResult
+	var res client.ApplyResult
 	if err := json.Unmarshal([]byte(out), &res); err != nil || res.Rollout == nil || res.Applied || res.Reason != "rollout" {
 		c.t.Fatalf("apply --coordinated printed %s: %v", out, err)
 	}
@@ -78,7 +78,7 @@ func (c *cohort) propose(flags ...string) *api.Rollout {
 }
 
 // ends runs gdn rollout wait, whose exit code must be exit, and returns the finished rollout.
-func (c *cohort) ends(r *api.Rollout, exit int) (ended api.Rollout) {
+func (c *cohort) ends(r *client.Rollout, exit int) (ended client.Rollout) {
 	c.t.Helper()
 	out, _ := c.gdn(exit, "rollout", "wait", r.ID, "--json", "--timeout", "90s")
 	c.Must(nil, json.Unmarshal([]byte(out), &ended))
@@ -86,20 +86,20 @@ func (c *cohort) ends(r *api.Rollout, exit int) (ended api.Rollout) {
 }
 
 // awaitMembers waits until exactly want members of a rollout match.
-func (c *cohort) awaitMembers(r *api.Rollout, want int, what string, match func(api.RolloutMember) bool) {
+func (c *cohort) awaitMembers(r *client.Rollout, want int, what string, match func(client.RolloutMember) bool) {
 	c.t.Helper()
 	testwait.Eventually(c.t, fmt.Sprintf("%d members that have %s", want, what), func() error {
 		members := c.Rollout(r.ID).Members
-		if got := slices.DeleteFunc(slices.Clone(members), func(m api.RolloutMember) bool { return !match(m) }); len(got) != want {
+		if got := slices.DeleteFunc(slices.Clone(members), func(m client.RolloutMember) bool { return !match(m) }); len(got) != want {
 			return fmt.Errorf("the members are %+v", members)
 		}
 		return nil
 	})
 }
 
-func (c *cohort) awaitVotes(r *api.Rollout, want int) {
+func (c *cohort) awaitVotes(r *client.Rollout, want int) {
 	c.t.Helper()
-	c.awaitMembers(r, want, "voted", func(m api.RolloutMember) bool { return m.Vote == "ack" })
+	c.awaitMembers(r, want, "voted", func(m client.RolloutMember) bool { return m.Vote == "ack" })
 }
 
 // settled waits until no rollout is open, and every node serves the live version and has joined the
@@ -114,11 +114,11 @@ func (c *cohort) settled() {
 		}
 		config, err := c.API.Config(c.t.Context())
 		c.Must(config, err)
-		listed, err := c.API.Nodes(c.t.Context(), api.PageOptions{})
+		listed, err := c.API.Nodes(c.t.Context(), client.PageOptions{})
 		c.Must(listed, err)
 		for _, n := range c.Nodes {
 			s := n.Status()
-			member := slices.ContainsFunc(listed.Items, func(l api.Node) bool { return l.ID == n.ID && l.Cohort })
+			member := slices.ContainsFunc(listed.Items, func(l client.Node) bool { return l.ID == n.ID && l.Cohort })
 			r := s.Rollout
 			if s.Generation != config.Live.Generation || s.Version != config.Live.Version || s.Cohort != member ||
 				member && (r.Observed == 0 || r.Stale || !r.Applied || r.ConfirmPending || r.TakenBack != "") {
@@ -147,7 +147,7 @@ func (c *cohort) wantMark(n *rig.Node, want int) {
 	}
 }
 
-func (c *cohort) wantReason(r api.Rollout, text string) {
+func (c *cohort) wantReason(r client.Rollout, text string) {
 	c.t.Helper()
 	if !strings.Contains(r.Reason, text) {
 		c.t.Errorf("the rollout is %s because of %q, want %q", r.State, r.Reason, text)

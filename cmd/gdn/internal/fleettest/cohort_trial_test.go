@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
@@ -23,7 +23,7 @@ func TestTrialIsLiveOnlyOnceConfirmed(t *testing.T) {
 		c := startCohort(t)
 		c.next()
 		c.gdn(exitGood, "apply", "--coordinated", "--confirm-window", "1m", "--soak", "4s", "--accept-disruption", "--wait")
-		r := c.ends(c.WantState(api.CurrentRollout, barrier.Confirmed), exitGood)
+		r := c.ends(c.WantState(client.CurrentRollout, barrier.Confirmed), exitGood)
 		if r.State != "confirmed" || len(r.Members) != 5 {
 			t.Errorf("got %+v, want a rollout confirmed by five members", r)
 		}
@@ -65,7 +65,7 @@ func TestTrialRevertsIfOneNodeNeverConverges(t *testing.T) {
 		c.awaitVotes(r, 4)
 		c.Disconnect("edge-5")
 		c.Reconnect("edge-4")
-		c.awaitMembers(r, 4, "converged", func(m api.RolloutMember) bool { return m.Converged })
+		c.awaitMembers(r, 4, "converged", func(m client.RolloutMember) bool { return m.Converged })
 		c.Reconnect("edge-5")
 
 		ended, n := c.ends(r, exitReverted), c.Node("edge-5")
@@ -122,11 +122,11 @@ func TestNodeIsDisconnectedThroughTheConfirmation(t *testing.T) {
 		c.awaitVotes(r, 4)
 		c.Disconnect("edge-4")
 		c.Reconnect(n.Name)
-		c.awaitMembers(r, 4, "converged", func(m api.RolloutMember) bool { return m.Converged })
+		c.awaitMembers(r, 4, "converged", func(m client.RolloutMember) bool { return m.Converged })
 		time.Sleep(3 * time.Second)
 		c.Reconnect("edge-4")
 		time.Sleep(7 * time.Second)
-		c.awaitMembers(r, 4, "soaked", func(m api.RolloutMember) bool { return m.RenewedAt.Sub(m.ConvergedSince) >= 10*time.Second })
+		c.awaitMembers(r, 4, "soaked", func(m client.RolloutMember) bool { return m.RenewedAt.Sub(m.ConvergedSince) >= 10*time.Second })
 		c.WantState(r.ID, barrier.Committed)
 		c.between(func() { c.away = n })
 		c.Disconnect(n.Name)

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
@@ -15,12 +15,12 @@ func TestCohortCommitsAndRollsBackTogether(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := startCohort(t)
-		commits := func(command string) *api.Rollout {
+		commits := func(command string) *client.Rollout {
 			t.Helper()
 			if out, _ := c.gdn(exitGood, command, "--coordinated", "--accept-disruption", "--wait"); !strings.Contains(out, "committed") {
 				t.Fatalf("gdn %s printed %s", command, out)
 			}
-			return c.WantState(api.CurrentRollout, barrier.Committed)
+			return c.WantState(client.CurrentRollout, barrier.Committed)
 		}
 		c.next()
 		r := commits("apply")
@@ -82,7 +82,7 @@ func TestChangesOfTheRoster(t *testing.T) {
 		c.gdn(exitGood, "rollout", "revert", "-m", "enough seen")
 		c.ends(trial, exitReverted)
 
-		replacement := c.AddNode(api.NewNode{Name: dead.Name, Cohort: true})
+		replacement := c.AddNode(client.NewNode{Name: dead.Name, Cohort: true})
 		c.settlesOn(1)
 		replacement.Admin("/readyz")
 		c.between(func() { c.nodes = slices.Clone(c.Nodes) })
@@ -95,7 +95,7 @@ func TestOneRolloutAtATime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := startCohort(t)
-		wantBlockedBy := func(r *api.Rollout) {
+		wantBlockedBy := func(r *client.Rollout) {
 			t.Helper()
 			c.next()
 			for _, command := range []string{"apply", "apply --coordinated", "rollback", "rollback --coordinated"} {

@@ -10,7 +10,6 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 )
@@ -41,7 +40,7 @@ func startUpdatedZones(t *testing.T) (f fleet, u updater, lease func()) {
 	}
 }
 
-func (f fleet) currentPlan() (p api.Plan) {
+func (f fleet) currentPlan() (p client.Plan) {
 	out, _ := f.gdn(exitGood, "plan", "--json")
 	f.Must(nil, json.Unmarshal([]byte(out), &p))
 	return p
@@ -67,7 +66,7 @@ func TestUpdatesOfOtherSetsLeaveAPlanValid(t *testing.T) {
 
 		u.saveText("queued")
 		f.gdn(exitGood, "change", "freeze")
-		res, err := f.API.Apply(t.Context(), api.ApplyRequest{Queue: true, ExpectedContentHash: f.currentPlan().ContentHash})
+		res, err := f.API.Apply(t.Context(), client.ApplyRequest{Queue: true, ExpectedContentHash: f.currentPlan().ContentHash})
 		f.Must(res, err)
 		u.want("NOERROR", "add frozen TXT x")
 		elapse(2 * time.Minute)
@@ -95,7 +94,7 @@ func TestHashCoversEverythingThatAPlanPublishes(t *testing.T) {
 			elapse(time.Second)
 			for _, hash := range []string{reviewed.PlanHash, reviewed.ContentHash} {
 				f.rejects([]string{"apply", "--expect", hash}, "not the expected one")
-				_, err := f.API.Apply(t.Context(), api.ApplyRequest{ExpectedContentHash: hash, AcceptDisruption: true})
+				_, err := f.API.Apply(t.Context(), client.ApplyRequest{ExpectedContentHash: hash, AcceptDisruption: true})
 				wantRefusal(t, err, "plan_changed")
 			}
 		}
@@ -105,7 +104,7 @@ func TestHashCoversEverythingThatAPlanPublishes(t *testing.T) {
 func TestUpdatesLeaveTheDryRunOfARollbackValid(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f, u, lease := startUpdatedZones(t)
-		for _, r := range []api.RollbackRequest{{Emergency: true}, {}, {Scope: &api.Scope{Zones: []string{u.zone}}}} {
+		for _, r := range []client.RollbackRequest{{Emergency: true}, {}, {Scope: &client.Scope{Zones: []string{u.zone}}}} {
 			u.saveText("mistake")
 			f.gdn(exitGood, "apply", "--accept-disruption")
 			r.DryRun, r.AcceptDisruption, r.Discard = true, true, true
@@ -122,10 +121,10 @@ func TestUpdatesLeaveTheDryRunOfARollbackValid(t *testing.T) {
 		// The rollback would now keep a set that its plan removed.
 		u.saveText("updated")
 		f.gdn(exitGood, "apply")
-		shown, err := f.API.Rollback(t.Context(), api.RollbackRequest{DryRun: true})
+		shown, err := f.API.Rollback(t.Context(), client.RollbackRequest{DryRun: true})
 		f.Must(shown, err)
 		u.folded("add updated TXT more")
-		_, err = f.API.Rollback(t.Context(), api.RollbackRequest{ExpectedContentHash: shown.ContentHash, AcceptDisruption: true})
+		_, err = f.API.Rollback(t.Context(), client.RollbackRequest{ExpectedContentHash: shown.ContentHash, AcceptDisruption: true})
 		wantRefusal(t, err, "plan_changed")
 	})
 }
@@ -145,16 +144,16 @@ func TestUpdatesLeaveChangesBehindATrialValid(t *testing.T) {
 			u.serves("before-"+name, dns.TypeTXT, 1)
 			u.serves("after-"+name, dns.TypeTXT, 1)
 		}
-		scope := &api.Scope{Zones: []string{u.zone}}
+		scope := &client.Scope{Zones: []string{u.zone}}
 		behindTrial("apply", func() *client.Change {
 			u.saveText("mistake")
-			res, err := f.API.Apply(t.Context(), api.ApplyRequest{Queue: true, Scope: scope})
+			res, err := f.API.Apply(t.Context(), client.ApplyRequest{Queue: true, Scope: scope})
 			f.Must(res, err)
 			return res.Change
 		})
 		u.serves("mistake", dns.TypeTXT, 1)
 		behindTrial("rollback", func() *client.Change {
-			res, err := f.API.Rollback(t.Context(), api.RollbackRequest{Queue: true, Scope: scope, AcceptDisruption: true})
+			res, err := f.API.Rollback(t.Context(), client.RollbackRequest{Queue: true, Scope: scope, AcceptDisruption: true})
 			f.Must(res, err)
 			return res.Change
 		})
@@ -170,9 +169,9 @@ func TestLoggedUpdateOfAnEditedSetVoidsThePlan(t *testing.T) {
 		f.gdn(exitGood, "apply", "--coordinated", "--confirm-window", "5m", "--soak", "20s", "--wait=false")
 		u.want("NOERROR", "add shared TXT updated")
 		u.saveText("shared")
-		plan, err := f.API.Plan(t.Context(), client.PlanOptions{Scope: &api.Scope{Zones: []string{u.zone}}})
+		plan, err := f.API.Plan(t.Context(), client.PlanOptions{Scope: &client.Scope{Zones: []string{u.zone}}})
 		f.Must(plan, err)
-		res, err := f.API.Apply(t.Context(), api.ApplyRequest{Queue: true, Scope: &api.Scope{Zones: []string{u.zone}}})
+		res, err := f.API.Apply(t.Context(), client.ApplyRequest{Queue: true, Scope: &client.Scope{Zones: []string{u.zone}}})
 		f.Must(res, err)
 		elapse(40 * time.Second)
 		f.rejects([]string{"change", "wait", res.Change.ID}, "was changed while")
@@ -183,9 +182,9 @@ func TestLoggedUpdateOfAnEditedSetVoidsThePlan(t *testing.T) {
 func TestUpdatesOfOtherSetsLeaveASyncValid(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f, u, lease := startUpdatedZones(t)
-		preview := func(address string, publish bool) api.SyncRequest {
-			file := api.SyncFile{Name: "zone", YAML: "zone: " + u.zone + "\nrecords: {www: {A: [" + address + "]}}"}
-			r := api.SyncRequest{Files: []api.SyncFile{file}, Publish: publish}
+		preview := func(address string, publish bool) client.SyncRequest {
+			file := client.SyncFile{Name: "zone", YAML: "zone: " + u.zone + "\nrecords: {www: {A: [" + address + "]}}"}
+			r := client.SyncRequest{Files: []client.SyncFile{file}, Publish: publish}
 			diff, err := u.SyncDiff(t.Context(), r)
 			f.Must(diff, err)
 			r.Expected = diff.Fingerprints
@@ -204,10 +203,10 @@ func TestUpdatesOfOtherSetsLeaveASyncValid(t *testing.T) {
 			u.settled()
 		}
 
-		shown, err := u.admin.Discard(t.Context(), u.zone, api.DiscardRequest{DryRun: true})
+		shown, err := u.admin.Discard(t.Context(), u.zone, client.DiscardRequest{DryRun: true})
 		f.Must(shown, err)
 		lease()
-		f.Must(u.admin.Discard(t.Context(), u.zone, api.DiscardRequest{IfFingerprint: shown.Fingerprint}))
+		f.Must(u.admin.Discard(t.Context(), u.zone, client.DiscardRequest{IfFingerprint: shown.Fingerprint}))
 	})
 }
 

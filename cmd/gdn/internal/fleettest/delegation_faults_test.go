@@ -10,7 +10,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
@@ -142,7 +141,7 @@ func TestMovingANameServerAwayNeedsConsent(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := newSigningFleet(t, 2)
 		cli := fleet{Fleet: f.Fleet, t: t}
-		f.Must(f.API.CreateZone(t.Context(), api.NewZone{Name: "platform.test"}))
+		f.Must(f.API.CreateZone(t.Context(), client.NewZone{Name: "platform.test"}))
 		point := func(address string) { cli.gdn(exitGood, "record", "set", "platform.test", "ns1", "A", address) }
 		point("127.0.2.1")
 		f.Publish()
@@ -165,7 +164,7 @@ func TestMovingAnUncheckedNameServerAwayNeedsConsent(t *testing.T) {
 		}))
 		cli := fleet{Fleet: f.Fleet, t: t}
 		f.registry.Failing.Store(true) // so that no check succeeds
-		f.Must(f.API.CreateZone(t.Context(), api.NewZone{Name: "new.test"}))
+		f.Must(f.API.CreateZone(t.Context(), client.NewZone{Name: "new.test"}))
 		cli.gdn(exitGood, "record", "set", "new.test", "@", "NS", "ns.new.test.")
 		cli.gdn(exitGood, "record", "set", "new.test", "ns", "A", "192.0.2.53")
 		f.Publish()

@@ -12,7 +12,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
@@ -111,9 +110,9 @@ func TestDelegationIsObserved(t *testing.T) {
 		// Only operators learn the nodes' private addresses.
 		scoped, _ := cli.gdn(0, "token", "create", "viewer", "--zone", rig.Zone, "--allow", "read")
 		_, secret, _ := strings.Cut(scoped, "GUARDYN_TOKEN=")
-		viewer, err := api.NewClient(f.URL, strings.Fields(secret)[0], f.HTTP)
+		viewer, err := client.New(f.URL, strings.Fields(secret)[0], f.HTTP)
 		f.Must(viewer, err)
-		for c, shown := range map[*api.Client]bool{f.API: true, viewer: false} {
+		for c, shown := range map[*client.Client]bool{f.API: true, viewer: false} {
 			e, err := c.ZoneEndpoints(t.Context(), rig.Zone)
 			f.Must(e, err)
 			if text := fmt.Sprint(e.Delegation); strings.Contains(text, "127.0.2.1") != shown {

@@ -12,7 +12,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
@@ -50,19 +49,19 @@ func (f *fileFleet) link(name, target string) {
 
 // addSite saves a zone of Acme whose apex serves dir.
 func (f *fileFleet) addSite(name, dir string) {
-	f.Must(f.API.CreateZone(f.t.Context(), api.NewZone{Name: name}))
-	f.Must(f.API.AddRecord(f.t.Context(), name, api.RecordEdit{Name: "@", Type: "A", Content: "192.0.2.1", Proxied: true}))
+	f.Must(f.API.CreateZone(f.t.Context(), client.NewZone{Name: name}))
+	f.Must(f.API.AddRecord(f.t.Context(), name, client.RecordEdit{Name: "@", Type: "A", Content: "192.0.2.1", Proxied: true}))
 	f.setDirectory(name, dir)
 }
 
 func (f *fileFleet) setDirectory(name, dir string) {
 	site := zone.LoadBalancer{Files: &zone.Files{Directory: f.root + dir}}
-	_, _, err := f.API.PutLoadBalancer(f.t.Context(), name, "@", site, api.WriteOptions{})
+	_, _, err := f.API.PutLoadBalancer(f.t.Context(), name, "@", site, client.WriteOptions{})
 	f.Must(nil, err)
 }
 
 func (f *fileFleet) addWorkspace(name string) {
-	f.Must(f.API.CreateWorkspace(f.t.Context(), api.NewWorkspace{Name: name, Plan: "standard"}))
+	f.Must(f.API.CreateWorkspace(f.t.Context(), client.NewWorkspace{Name: name, Plan: "standard"}))
 }
 
 func (f *fileFleet) grant(dir string, workspaces ...string) {
@@ -96,7 +95,7 @@ func (f *fileFleet) wantTransfer(name, workspace string, want bool) {
 }
 
 func (f *fileFleet) rollBack(version uint64) {
-	f.Must(f.API.Rollback(f.t.Context(), api.RollbackRequest{Version: version, AcceptDisruption: true}))
+	f.Must(f.API.Rollback(f.t.Context(), client.RollbackRequest{Version: version, AcceptDisruption: true}))
 }
 
 // served returns the directory that each site serves once the node is up to date, or "" for none.
@@ -191,7 +190,7 @@ func TestDirectoryUseIsInherited(t *testing.T) {
 
 		f.revoke("/www/blog", "Acme")
 		f.want("revoked", "saved.example", "")
-		f.Must(f.API.AddRecord(f.t.Context(), "saved.example", api.RecordEdit{Name: "mail", Type: "A", Content: "192.0.2.2"}))
+		f.Must(f.API.AddRecord(f.t.Context(), "saved.example", client.RecordEdit{Name: "mail", Type: "A", Content: "192.0.2.2"}))
 		f.Publish() // the refused site does not block other edits
 
 		f.Disconnect(n.Name)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
@@ -63,7 +63,7 @@ func TestAliasThatFailsForOneFamilyIsCounted(t *testing.T) {
 		f.Publish()
 		f.serves("one", "page")
 		for _, name := range []string{"failing", "ipv4-only"} {
-			f.Must(f.API.AddRecord(t.Context(), "example.com", api.RecordEdit{Name: name, Type: "ALIAS", Content: name + ".example.net."}))
+			f.Must(f.API.AddRecord(t.Context(), "example.com", client.RecordEdit{Name: name, Type: "ALIAS", Content: name + ".example.net."}))
 		}
 		f.Publish()
 		f.eventually("one unresolved alias", f.Nodes, func(n *rig.Node) error {

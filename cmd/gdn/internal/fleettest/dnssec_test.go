@@ -16,7 +16,6 @@ import (
 	"filippo.io/age"
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
@@ -201,7 +200,7 @@ func TestNodeNeverServesASignedZoneUnsigned(t *testing.T) {
 			t.Errorf("without its keys, the node answered with signer %d", got)
 		}
 		f.Reconnect(n.Name)
-		joined := f.AddNode(api.NewNode{Name: "new"})
+		joined := f.AddNode(client.NewNode{Name: "new"})
 		for _, n := range []*rig.Node{n, joined} {
 			testwait.Eventually(t, n.Name, func() error {
 				got, err := f.signer(n)
@@ -228,14 +227,14 @@ func TestKeysAndSerialBelongToTheName(t *testing.T) {
 		before := serial()
 
 		// Another tenant's zones neither raise the serial nor reach the keys.
-		f.Must(f.API.CreateWorkspace(ctx, api.NewWorkspace{Name: "other", Plan: "standard"}))
-		f.Must(f.API.CreateUser(ctx, api.NewUser{Email: "other@example.org"}))
-		f.Must(nil, f.API.SetMembership(ctx, "other@example.org", api.Membership{Workspace: "other", Role: "admin"}))
-		token, err := f.API.CreateToken(ctx, api.NewToken{Name: "t", User: "other@example.org", Workspace: "other"})
+		f.Must(f.API.CreateWorkspace(ctx, client.NewWorkspace{Name: "other", Plan: "standard"}))
+		f.Must(f.API.CreateUser(ctx, client.NewUser{Email: "other@example.org"}))
+		f.Must(nil, f.API.SetMembership(ctx, "other@example.org", client.Membership{Workspace: "other", Role: "admin"}))
+		token, err := f.API.CreateToken(ctx, client.NewToken{Name: "t", User: "other@example.org", Workspace: "other"})
 		f.Must(token, err)
-		other, err := api.NewClient(f.URL, token.Secret, f.HTTP)
+		other, err := client.New(f.URL, token.Secret, f.HTTP)
 		f.Must(other, err)
-		f.Must(other.CreateZone(ctx, api.NewZone{Name: "example.org"}))
+		f.Must(other.CreateZone(ctx, client.NewZone{Name: "example.org"}))
 		f.Publish()
 		_, err = other.DisableDNSSEC(ctx, rig.Zone)
 		wantRefusal(t, err, "not_found")
@@ -257,7 +256,7 @@ func TestKeysAndSerialBelongToTheName(t *testing.T) {
 			t.Errorf("no warning: %s", notes)
 		}
 		f.Publish()
-		f.Must(f.API.CreateZone(ctx, api.NewZone{Name: rig.Zone}))
+		f.Must(f.API.CreateZone(ctx, client.NewZone{Name: rig.Zone}))
 		_, err = f.API.RollDNSSEC(ctx, rig.Zone)
 		wantRefusal(t, err, "zone_unpublished")
 		f.Publish()
@@ -272,8 +271,8 @@ func TestParentCannotReturnToARetiredDS(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		const child = "sub." + rig.Zone
 		f, ctx := newSigningFleet(t, 1), t.Context()
-		f.Must(f.API.CreateZone(ctx, api.NewZone{Name: child}))
-		f.Must(f.API.ImportZone(ctx, child, strings.NewReader(shortSOA+"\nwww 2 A 192.0.2.2\n"), api.ImportOptions{}))
+		f.Must(f.API.CreateZone(ctx, client.NewZone{Name: child}))
+		f.Must(f.API.ImportZone(ctx, child, strings.NewReader(shortSOA+"\nwww 2 A 192.0.2.2\n"), client.ImportOptions{}))
 		f.Publish()
 		delegate := func(ds string) {
 			f.Edit(shortSOA, "sub NS ns.example.net.", "sub DS "+ds)
@@ -289,13 +288,13 @@ func TestParentCannotReturnToARetiredDS(t *testing.T) {
 		delegate(f.reaches(child, zonedns.SwitchingDS).DS)
 		time.Sleep(time.Second)
 
-		direct := &api.RolloutOptions{Mode: "direct"}
-		_, err := f.API.Rollback(ctx, api.RollbackRequest{Version: version, AcceptDisruption: true, Rollout: direct})
+		direct := &client.RolloutOptions{Mode: "direct"}
+		_, err := f.API.Rollback(ctx, client.RollbackRequest{Version: version, AcceptDisruption: true, Rollout: direct})
 		wantRefusal(t, err, "ds_mismatch")
-		_, err = f.API.Rollback(ctx, api.RollbackRequest{Version: version, AcceptDisruption: true, Rollout: direct, Scope: &api.Scope{Zones: []string{rig.Zone}}})
+		_, err = f.API.Rollback(ctx, client.RollbackRequest{Version: version, AcceptDisruption: true, Rollout: direct, Scope: &client.Scope{Zones: []string{rig.Zone}}})
 		wantRefusal(t, err, "ds_mismatch")
 		f.Edit(shortSOA, "sub NS ns.example.net.", "sub DS "+old)
-		_, err = f.API.Apply(ctx, api.ApplyRequest{AcceptDisruption: true, Rollout: direct})
+		_, err = f.API.Apply(ctx, client.ApplyRequest{AcceptDisruption: true, Rollout: direct})
 		wantRefusal(t, err, "ds_mismatch")
 	})
 }
@@ -324,7 +323,7 @@ func TestNodeWithAnotherIdentity(t *testing.T) {
 		f := newSigningFleet(t, 1)
 		tag, old := f.sign(rig.Zone).Keys[0].Tag, f.identity.String()
 		f.identity, _ = age.GenerateX25519Identity()
-		n := f.AddNode(api.NewNode{Name: "stranger"})
+		n := f.AddNode(client.NewNode{Name: "stranger"})
 		f.wantProblem("dns_keys_unusable")
 		if got, err := f.signer(n); err == nil {
 			t.Errorf("without the key, the node answered with signer %d", got)

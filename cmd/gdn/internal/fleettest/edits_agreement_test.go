@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
@@ -67,7 +66,7 @@ func checkAgreement(t *testing.T, first, second variables, edited int, state zon
 	r.reports(map[string]any{"cohort": true, "stale": false})
 	save(first)
 	r.gdn(exitGood, "apply", "--accept-disruption", "--wait", "--coordinated", "--confirm-window=1m", "--soak=1s", "--bake=30m")
-	rollout := r.Rollout(api.CurrentRollout).ID
+	rollout := r.Rollout(client.CurrentRollout).ID
 	elapse(5 * time.Second)
 	r.Must(r.Nodes[1].Hold(ctx, node.HoldRequest{}))
 	save(second)

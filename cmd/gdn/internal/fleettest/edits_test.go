@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -61,7 +61,7 @@ func (f fleet) misroute(expressions ...string) {
 	for _, e := range expressions {
 		rules = append(rules, zone.Rule{Expression: e, Action: zone.ActionRewrite, Parameters: zone.Parameters{Path: "/broken"}})
 	}
-	_, _, err := f.API.PutRuleset(f.t.Context(), rig.Zone, "transform_request", api.Ruleset{Rules: rules}, api.WriteOptions{})
+	_, _, err := f.API.PutRuleset(f.t.Context(), rig.Zone, "transform_request", client.Ruleset{Rules: rules}, client.WriteOptions{})
 	f.Must(nil, err)
 }
 
@@ -111,7 +111,7 @@ func TestDeclaringACheckStopsNoBake(t *testing.T) {
 		f := startSite(t, 1)
 		f.gdn(exitGood, "settings", "set", rig.Zone, "compression=on")
 		f.gdn(exitGood, "apply", "--wait", "--coordinated", "--confirm-window=1m", "--soak=1s", "--bake=30m")
-		id := f.Rollout(api.CurrentRollout).ID
+		id := f.Rollout(client.CurrentRollout).ID
 		f.gdn(exitGood, "check", "add", rig.Zone, "home", homePage, "--publish")
 		elapse(2 * time.Second)
 		if state := f.Rollout(id).Evidence.Bake.State; state != "watching" {
@@ -136,7 +136,7 @@ func TestUndoKeepsDescriptionsDisabledRulesAndDrafts(t *testing.T) {
 			return all
 		}
 		save := func(names string) {
-			_, _, err := f.API.PutRuleset(t.Context(), rig.Zone, "custom", api.Ruleset{Rules: rules(names)}, api.WriteOptions{})
+			_, _, err := f.API.PutRuleset(t.Context(), rig.Zone, "custom", client.Ruleset{Rules: rules(names)}, client.WriteOptions{})
 			f.Must(nil, err)
 		}
 		save("a B c d E f")

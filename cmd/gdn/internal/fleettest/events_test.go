@@ -20,14 +20,14 @@ import (
 )
 
 // blockPaths gives a zone a proxied host, a disabled rule, and then a rule for each path.
-func (f fleet) blockPaths(c *api.Client, name string, paths ...string) {
+func (f fleet) blockPaths(c *client.Client, name string, paths ...string) {
 	f.t.Helper()
 	rules := []zone.Rule{{Expression: "true", Action: zone.ActionBlock, Enabled: new(false)}}
 	for _, path := range paths {
 		rules = append(rules, zone.Rule{Description: "deny " + path, Expression: fmt.Sprintf("http.path == %q", path), Action: zone.ActionBlock})
 	}
-	f.Must(c.ImportZone(f.t.Context(), name, strings.NewReader("www 300 A 192.0.2.1 ; proxied\n"), api.ImportOptions{Replace: true}))
-	_, _, err := c.PutRuleset(f.t.Context(), name, "custom", api.Ruleset{Rules: rules}, api.WriteOptions{})
+	f.Must(c.ImportZone(f.t.Context(), name, strings.NewReader("www 300 A 192.0.2.1 ; proxied\n"), client.ImportOptions{Replace: true}))
+	_, _, err := c.PutRuleset(f.t.Context(), name, "custom", client.Ruleset{Rules: rules}, client.WriteOptions{})
 	f.Must(nil, err)
 }
 
@@ -43,7 +43,7 @@ func (f fleet) requestID(url string) string {
 	return id
 }
 
-func (f fleet) events(c *api.Client, name string, q client.EventQuery) *client.RequestEvents {
+func (f fleet) events(c *client.Client, name string, q client.EventQuery) *client.RequestEvents {
 	f.t.Helper()
 	synctest.Wait()
 	found, err := c.RequestEvents(f.t.Context(), name, q)
@@ -57,7 +57,7 @@ func TestControlPlaneSharesItsEventsBetweenZones(t *testing.T) {
 		f := startFleet(t, 0, rig.WithControl(func(c *controlhost.ControlConfig) {
 			c.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
 		}))
-		token, err := f.API.CreateNode(t.Context(), api.NewNode{Name: "edge-1"})
+		token, err := f.API.CreateNode(t.Context(), client.NewNode{Name: "edge-1"})
 		f.Must(token, err)
 		node, err := api.NewNodeClient(f.URL, token.Secret, f.HTTP)
 		f.Must(node, err)
@@ -68,9 +68,9 @@ func TestControlPlaneSharesItsEventsBetweenZones(t *testing.T) {
 			}
 			return node.ReportEvents(t.Context(), events.Report{Events: map[zone.ID][]events.Event{zone.ID(id): list}})
 		}
-		quiet, err := f.API.CreateZone(t.Context(), api.NewZone{Name: "quiet.example"})
+		quiet, err := f.API.CreateZone(t.Context(), client.NewZone{Name: "quiet.example"})
 		f.Must(quiet, err)
-		noisy, err := f.API.CreateZone(t.Context(), api.NewZone{Name: "noisy.example"})
+		noisy, err := f.API.CreateZone(t.Context(), client.NewZone{Name: "noisy.example"})
 		f.Must(noisy, err)
 		f.Must(nil, errors.Join(report(quiet.ID, 2), report(noisy.ID, 500), report(noisy.ID, 500)))
 		if report(noisy.ID, events.MaxReportEvents+1) == nil {
@@ -117,7 +117,7 @@ func TestEventsOfTwoTenantsDuringAFlood(t *testing.T) {
 		if got := f.events(quiet.Client, quiet.zone, client.EventQuery{ID: rare}); len(got.Items) != 0 || got.Inferred != nil {
 			t.Errorf("another tenant's ID gives %+v", got)
 		}
-		f.Must(quiet.admin.CreateZone(ctx, api.NewZone{Name: "unscoped.example"}))
+		f.Must(quiet.admin.CreateZone(ctx, client.NewZone{Name: "unscoped.example"}))
 		for _, name := range []string{noisy.zone, "unscoped.example"} {
 			_, err := quiet.RequestEvents(ctx, name, client.EventQuery{})
 			_, countsErr := quiet.RequestCounts(ctx, name)
@@ -141,7 +141,7 @@ func TestEventsOfTwoTenantsDuringAFlood(t *testing.T) {
 		f.Must(nil, noisy.admin.DeleteZone(ctx, noisy.zone))
 		f.requestID("http://www." + noisy.zone + "/rare")
 		f.Publish()
-		f.Must(f.API.CreateZone(ctx, api.NewZone{Name: noisy.zone}))
+		f.Must(f.API.CreateZone(ctx, client.NewZone{Name: noisy.zone}))
 		f.blockPaths(f.API, noisy.zone, "/flood", "/rare")
 		time.Sleep(15 * time.Second)
 		for _, q := range []client.EventQuery{{}, {ID: rare}} {

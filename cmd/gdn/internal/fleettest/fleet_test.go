@@ -10,7 +10,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
@@ -72,12 +72,12 @@ func (f fleet) breakOrigin(text string) {
 
 func (f fleet) putPool(zoneName, name string, pool zone.Pool) {
 	f.t.Helper()
-	_, _, err := f.API.PutPool(f.t.Context(), zoneName, name, pool, api.WriteOptions{})
+	_, _, err := f.API.PutPool(f.t.Context(), zoneName, name, pool, client.WriteOptions{})
 	f.Must(nil, err)
 }
 
 // rollOut runs a rollout of the draft, which must end in the state want.
-func (f fleet) rollOut(o *api.RolloutOptions, want barrier.State) *api.Rollout {
+func (f fleet) rollOut(o *client.RolloutOptions, want barrier.State) *client.Rollout {
 	f.t.Helper()
 	return f.AwaitEnd(f.StartRollout(o), want)
 }
@@ -85,11 +85,11 @@ func (f fleet) rollOut(o *api.RolloutOptions, want barrier.State) *api.Rollout {
 // soak is short, because the tests on PostgreSQL wait for it in real time.
 const soak = 4 * time.Second
 
-func withoutTrial() *api.RolloutOptions { return &api.RolloutOptions{Mode: "coordinated"} }
-func withTrial() *api.RolloutOptions    { return window(time.Minute, soak) }
+func withoutTrial() *client.RolloutOptions { return &client.RolloutOptions{Mode: "coordinated"} }
+func withTrial() *client.RolloutOptions    { return window(time.Minute, soak) }
 
-func window(d, s time.Duration) *api.RolloutOptions {
-	return &api.RolloutOptions{Mode: "coordinated", ConfirmWindow: new(api.Duration(d)), Soak: new(api.Duration(s))}
+func window(d, s time.Duration) *client.RolloutOptions {
+	return &client.RolloutOptions{Mode: "coordinated", ConfirmWindow: new(client.Duration(d)), Soak: new(client.Duration(s))}
 }
 
 // eventually waits until check returns nil for each of the nodes.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
@@ -102,7 +102,7 @@ func TestBakeBlamesALimitOnlyIfItsChangeLoweredOrFilledIt(t *testing.T) {
 				if c.lowers {
 					b.editPool(func(p *zone.Pool) { p.MaxRequests = 1 })
 				}
-				b.rollout = b.f.Rollout(api.CurrentRollout).ID
+				b.rollout = b.f.Rollout(client.CurrentRollout).ID
 				b.wantNoRollback("/page")
 				switch {
 				case c.othersFill:

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -23,10 +23,10 @@ func TestNodesLearnOwnersAndReportOverdueChecks(t *testing.T) {
 			name := fmt.Sprint("o", i)
 			pool.Origins = append(pool.Origins, zone.Origin{Name: name, Address: silent.Addr().String(), HostHeader: name + ".example"})
 		}
-		f.Must(f.API.CreateWorkspace(ctx, api.NewWorkspace{Name: "beta", Plan: "standard"})) // one workspace needs no records
+		f.Must(f.API.CreateWorkspace(ctx, client.NewWorkspace{Name: "beta", Plan: "standard"})) // one workspace needs no records
 		zones := []string{"example.com", "example.org"}
 		for _, name := range zones {
-			f.Must(f.API.CreateZone(ctx, api.NewZone{Name: name}))
+			f.Must(f.API.CreateZone(ctx, client.NewZone{Name: name}))
 			f.putPool(name, "hung", pool)
 		}
 		f.Publish()

@@ -11,12 +11,11 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
-	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/sys/sqlconn"
 )
@@ -117,7 +116,7 @@ func TestIdleNodeIsPresentUntilItDies(t *testing.T) {
 		elapse(settleTime)
 		// Unlike the list of nodes, a census does not store the contacts first.
 		presence := func() nodeproto.Presence {
-			census, err := (*controlplane.Plane)(s.Control.Service()).Fleet().Presence.Census(t.Context())
+			census, err := s.Control.Plane().Fleet().Presence.Census(t.Context())
 			s.Must(census, err)
 			return census.Nodes[0].Presence
 		}
@@ -156,7 +155,7 @@ func TestSecondControlPlaneJoinsAnIdleOne(t *testing.T) {
 		s.Must(nil, err)
 		defer second.Close(t.Context())
 		secondURL := "http://" + second.Addr()
-		s.API, err = api.NewClient(secondURL, s.Token, s.HTTP)
+		s.API, err = client.New(secondURL, s.Token, s.HTTP)
 		s.Must(nil, err)
 		for range 30 {
 			elapse(3 * time.Second)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/node"
@@ -121,7 +120,7 @@ func TestPublishersLearnWhatHeldNodesServe(t *testing.T) {
 		f.holdAll()
 		as := func(p *pipeline) fleet {
 			scope := &client.TokenScope{Actions: []string{"read", "edit", "publish"}, Zones: []string{p.zone}}
-			token, err := f.API.CreateToken(t.Context(), api.NewToken{Name: "cli", User: "ci@" + p.zone, Workspace: p.zone, Scope: scope})
+			token, err := f.API.CreateToken(t.Context(), client.NewToken{Name: "cli", User: "ci@" + p.zone, Workspace: p.zone, Scope: scope})
 			f.Must(token, err)
 			tenant := f
 			tenant.token = token.Secret
@@ -130,8 +129,8 @@ func TestPublishersLearnWhatHeldNodesServe(t *testing.T) {
 		owner, neighbour := as(tenants[0]), as(tenants[1])
 		owner.matches("record add t0.example a TXT text --publish --wait", "live on 2 nodes", "serves v5 without the edits of v4")
 
-		repair := api.Ruleset{Rules: []zone.Rule{{Expression: narrowedRule, Action: zone.ActionBlock}}}
-		_, _, err := tenants[0].admin.PutRuleset(t.Context(), tenants[0].zone, "custom", repair, api.WriteOptions{})
+		repair := client.Ruleset{Rules: []zone.Rule{{Expression: narrowedRule, Action: zone.ActionBlock}}}
+		_, _, err := tenants[0].admin.PutRuleset(t.Context(), tenants[0].zone, "custom", repair, client.WriteOptions{})
 		f.Must(nil, err)
 		f.gdn(exitGood, "apply", "--direct", "--accept-disruption")
 		owner.rejects(strings.Fields("record add t0.example b TXT text --publish --wait"), "waits on a hold", "gdn node release")

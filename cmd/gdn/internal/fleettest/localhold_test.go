@@ -8,7 +8,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/node"
@@ -43,7 +43,7 @@ func TestLocalHoldLastsUntilTheMistakeIsUndone(t *testing.T) {
 
 		for i := range 6 {
 			f.Edit(wrong, fmt.Sprintf("other A 192.0.2.%d", i+1))
-			f.Must(f.API.Apply(t.Context(), api.ApplyRequest{AcceptDisruption: true}))
+			f.Must(f.API.Apply(t.Context(), client.ApplyRequest{AcceptDisruption: true}))
 			check("after an unrelated change", true)
 		}
 		f.AwaitEnd(f.Propose(wrong, "other A 192.0.2.9"), barrier.Aborted)
@@ -111,7 +111,7 @@ func TestAdoptionNamesHeldBackEdits(t *testing.T) {
 		_, warning := f.gdn(exitGood, "recover", "--adopt")
 		wantText(t, warning, "v3 includes the edits that these nodes hold back: edge-1")
 
-		token, err := f.API.CreateToken(t.Context(), api.NewToken{Name: "repair", User: "ci@t0.example", Workspace: "t0.example"})
+		token, err := f.API.CreateToken(t.Context(), client.NewToken{Name: "repair", User: "ci@t0.example", Workspace: "t0.example"})
 		f.Must(token, err)
 		tenant := f
 		tenant.token = token.Secret

@@ -12,12 +12,10 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
-	"github.com/guardyn-edge/guardyn/store"
 )
 
 // metricsAge is how long a control plane caches what its metrics read from the database.
@@ -26,7 +24,7 @@ const metricsAge = 10 * time.Second
 // execSQL runs a statement on the fleet's SQLite database.
 func (f fleet) execSQL(statement string, args ...any) {
 	f.t.Helper()
-	writer, _ := f.Control.Store().(*store.DB).Pools()
+	writer, _ := f.Control.Store().Pools()
 	f.Must(writer.ExecContext(f.t.Context(), statement, args...))
 }
 
@@ -148,7 +146,7 @@ func TestControlPlanesCountEachOutcomeOnce(t *testing.T) {
 
 		p := f.pipelines(1)[0]
 		other := &pipeline{f: f, zone: rig.Zone}
-		other.Client, err = api.NewClient(urls[1], f.Token, f.HTTP)
+		other.Client, err = client.New(urls[1], f.Token, f.HTTP)
 		f.Must(nil, err)
 		p.publish(changeSet(op("add", "a", "TXT", "direct")))
 		other.publish(changeSet(op("add", "a", "TXT", "direct")))

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 )
@@ -21,7 +21,7 @@ func elapse(d time.Duration) {
 }
 
 // inStages makes edge-1 the first of two stages.
-func inStages() *api.RolloutOptions {
+func inStages() *client.RolloutOptions {
 	o := window(90*time.Second, barrier.DefaultSoak)
 	o.Stages = new("1")
 	return o
@@ -47,14 +47,14 @@ func startCanary(t *testing.T) (f fleet, rollout string) {
 // wantConsent checks whether the draft needs --accept-disruption.
 func (f fleet) wantConsent(want bool) {
 	f.t.Helper()
-	plan, err := f.API.Plan(f.t.Context(), api.PlanOptions{})
+	plan, err := f.API.Plan(f.t.Context(), client.PlanOptions{})
 	f.Must(plan, err)
 	if len(plan.Zones) != 1 || plan.Disruptive != want || (plan.Zones[0].Undone != "") != want {
 		f.t.Fatalf("want one pending zone, which needs consent: %t, got %+v", want, plan)
 	}
 }
 
-func (f fleet) wantEndWithin(ro *api.Rollout, limit time.Duration) {
+func (f fleet) wantEndWithin(ro *client.Rollout, limit time.Duration) {
 	f.t.Helper()
 	if took := ro.DecidedAt.Sub(ro.CommittedAt); took > limit {
 		f.t.Errorf("the trial took %s, want at most %s: %s", took, limit, ro.Reason)
@@ -98,7 +98,7 @@ func TestDeadWaitingNodeEndsTheTrialWithoutBlame(t *testing.T) {
 
 				f.gdn(exitGood, "node", "drain", "edge-3")
 				f.gdn(exitGood, "apply", "--coordinated", "--confirm-window", "10m", "--stages", "1", "--wait")
-				f.WantState(api.CurrentRollout, barrier.Confirmed)
+				f.WantState(client.CurrentRollout, barrier.Confirmed)
 			})
 		})
 	}

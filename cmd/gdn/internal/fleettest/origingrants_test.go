@@ -16,7 +16,6 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
@@ -28,7 +27,7 @@ import (
 type grantFleet struct {
 	*rig.Fleet
 	t      *testing.T
-	beta   *api.Client
+	beta   *client.Client
 	origin string
 	// fromBeta counts the origin's requests and health checks from beta.example.
 	fromBeta atomic.Int64
@@ -47,11 +46,11 @@ func newGrantFleet(t *testing.T) *grantFleet {
 			_, _ = io.Copy(conn, conn)
 		}
 	})
-	f.Must(f.API.CreateWorkspace(ctx, api.NewWorkspace{Name: "Beta", Plan: "standard"}))
-	f.Must(nil, f.API.SetMembership(ctx, "operator@example.com", api.Membership{Workspace: "Beta", Role: "admin"}))
-	token, err := f.API.CreateToken(ctx, api.NewToken{Name: "beta", Workspace: "Beta"})
+	f.Must(f.API.CreateWorkspace(ctx, client.NewWorkspace{Name: "Beta", Plan: "standard"}))
+	f.Must(nil, f.API.SetMembership(ctx, "operator@example.com", client.Membership{Workspace: "Beta", Role: "admin"}))
+	token, err := f.API.CreateToken(ctx, client.NewToken{Name: "beta", Workspace: "Beta"})
 	f.Must(token, err)
-	f.beta, err = api.NewClient(f.URL, token.Secret, f.HTTP)
+	f.beta, err = client.New(f.URL, token.Secret, f.HTTP)
 	f.Must(nil, err)
 	f.addZone(f.API, "acme.example")
 	f.addZone(f.beta, "beta.example")
@@ -59,14 +58,14 @@ func newGrantFleet(t *testing.T) *grantFleet {
 	return f
 }
 
-func (f *grantFleet) addZone(c *api.Client, name string) {
-	f.Must(c.CreateZone(f.t.Context(), api.NewZone{Name: name}))
-	f.Must(c.AddRecord(f.t.Context(), name, api.RecordEdit{Name: "www", Type: "A", Content: "192.0.2.1", Proxied: true}))
+func (f *grantFleet) addZone(c *client.Client, name string) {
+	f.Must(c.CreateZone(f.t.Context(), client.NewZone{Name: name}))
+	f.Must(c.AddRecord(f.t.Context(), name, client.RecordEdit{Name: "www", Type: "A", Content: "192.0.2.1", Proxied: true}))
 	f.putPool(c, name, zone.Pool{Origins: []zone.Origin{{Name: "app", Address: f.origin}}})
 }
 
-func (f *grantFleet) putPool(c *api.Client, name string, p zone.Pool) {
-	_, _, err := c.PutPool(f.t.Context(), name, zone.DefaultPool, p, api.WriteOptions{})
+func (f *grantFleet) putPool(c *client.Client, name string, p zone.Pool) {
+	_, _, err := c.PutPool(f.t.Context(), name, zone.DefaultPool, p, client.WriteOptions{})
 	f.Must(nil, err)
 }
 
@@ -130,7 +129,7 @@ func TestNodesEnforceOriginGrants(t *testing.T) {
 		f.Publish()
 		time.Sleep(5 * time.Second)
 		f.want("with health checks", n, true, false)
-		f.Must(f.API.Rollback(ctx, api.RollbackRequest{Version: 1, AcceptDisruption: true}))
+		f.Must(f.API.Rollback(ctx, client.RollbackRequest{Version: 1, AcceptDisruption: true}))
 		time.Sleep(5 * time.Second)
 		f.want("after a rollback", n, true, false)
 
@@ -169,19 +168,19 @@ func TestOriginGrantsCoverNewNodesAndZones(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newGrantFleet(t)
 		f.grant("Acme")
-		n := f.AddNode(api.NewNode{Name: "new"})
+		n := f.AddNode(client.NewNode{Name: "new"})
 		for deadline := time.Now().Add(time.Minute); n.Status().Generation == 0 && time.Now().Before(deadline); {
 			synctest.Wait()
 			time.Sleep(time.Millisecond)
 		}
 		f.want("on a new node", n, true, false)
 
-		var auth api.Ruleset
+		var auth client.Ruleset
 		f.Must(nil, json.Unmarshal([]byte(`{"rules":[{"expression":"true","action":"forward_auth","parameters":{"pool":"auth","path":"/"}}]}`), &auth))
 		service := zone.Pool{Origins: []zone.Origin{{Name: "auth", Address: f.origin, HostHeader: "auth.beta.example"}}}
-		_, _, err := f.beta.PutPool(t.Context(), "beta.example", "auth", service, api.WriteOptions{})
+		_, _, err := f.beta.PutPool(t.Context(), "beta.example", "auth", service, client.WriteOptions{})
 		f.Must(nil, err)
-		_, _, err = f.beta.PutRuleset(t.Context(), "beta.example", "custom", auth, api.WriteOptions{})
+		_, _, err = f.beta.PutRuleset(t.Context(), "beta.example", "custom", auth, client.WriteOptions{})
 		f.Must(nil, err)
 		f.addZone(f.API, "fresh.example")
 		f.Publish()
@@ -213,12 +212,12 @@ func TestTrialsObeyOriginGrants(t *testing.T) {
 		}
 
 		f.putPool(f.beta, "beta.example", zone.Pool{Origins: []zone.Origin{{Name: "app", Address: f.origin}}})
-		plan, err := f.API.Plan(t.Context(), api.PlanOptions{})
+		plan, err := f.API.Plan(t.Context(), client.PlanOptions{})
 		f.Must(nil, err)
 		if !strings.Contains(fmt.Sprint(plan.Warnings), "reserved for other workspaces") {
 			t.Errorf("warnings: %v", plan.Warnings)
 		}
-		id := f.StartRollout(&api.RolloutOptions{Mode: "coordinated", ConfirmWindow: new(api.Duration(time.Minute)), AcceptImpact: true})
+		id := f.StartRollout(&client.RolloutOptions{Mode: "coordinated", ConfirmWindow: new(client.Duration(time.Minute)), AcceptImpact: true})
 		if r := f.AwaitEnd(id, barrier.Reverted); !strings.Contains(r.Reason, "reserved for other workspaces") {
 			t.Errorf("the trial's probe did not report the grant: %s", r.Reason)
 		}
@@ -243,7 +242,7 @@ func TestSharedPrivateOriginIsNotPublishedAutomatically(t *testing.T) {
 		f.origin = f.Origin("only for Beta")
 		f.addZone(f.beta, "own.example")
 		time.Sleep(30 * time.Second)
-		plan, err := f.API.Plan(ctx, api.PlanOptions{})
+		plan, err := f.API.Plan(ctx, client.PlanOptions{})
 		f.Must(nil, err)
 		if len(plan.Zones) != 1 || plan.Zones[0].Name.String() != "copy.example" {
 			t.Errorf("only copy.example should be unpublished: %+v", plan.Zones)

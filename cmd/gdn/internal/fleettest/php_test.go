@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/node"
@@ -211,8 +211,8 @@ func TestPHPPoolIsClosedToASecondTenant(t *testing.T) {
 		ctx := s.t.Context()
 		s.add(s.php("/assets"))
 		s.succeeds("workspace create Beta")
-		s.Must(nil, s.API.SetMembership(ctx, "operator@example.com", api.Membership{Workspace: "Beta", Role: "admin"}))
-		token, err := s.API.CreateToken(ctx, api.NewToken{Name: "beta", Workspace: "Beta"})
+		s.Must(nil, s.API.SetMembership(ctx, "operator@example.com", client.Membership{Workspace: "Beta", Role: "admin"}))
+		token, err := s.API.CreateToken(ctx, client.NewToken{Name: "beta", Workspace: "Beta"})
 		s.Must(token, err)
 		beta := s.fleet
 		beta.token = token.Secret

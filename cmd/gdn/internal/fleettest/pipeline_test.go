@@ -9,18 +9,17 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 )
 
 // pipeline is a tenant's token that can edit and publish one zone.
 type pipeline struct {
-	*api.Client
+	*client.Client
 	f       fleet
 	zone    string
 	tokenID string
-	admin   *api.Client // of its workspace
+	admin   *client.Client // of its workspace
 }
 
 // pipelines creates n workspaces, each with a zone that has the address 192.0.2.1 for www, and
@@ -30,12 +29,12 @@ func (f fleet) pipelines(n int) (all []*pipeline) {
 	ctx := f.t.Context()
 	for i := range n {
 		p := &pipeline{f: f, zone: fmt.Sprintf("t%d.example", i)}
-		f.Must(f.API.CreateWorkspace(ctx, api.NewWorkspace{Name: p.zone, Plan: "standard"}))
-		f.Must(f.API.CreateUser(ctx, api.NewUser{Email: "ci@" + p.zone}))
-		f.Must(nil, f.API.SetMembership(ctx, "ci@"+p.zone, api.Membership{Workspace: p.zone, Role: "admin"}))
+		f.Must(f.API.CreateWorkspace(ctx, client.NewWorkspace{Name: p.zone, Plan: "standard"}))
+		f.Must(f.API.CreateUser(ctx, client.NewUser{Email: "ci@" + p.zone}))
+		f.Must(nil, f.API.SetMembership(ctx, "ci@"+p.zone, client.Membership{Workspace: p.zone, Role: "admin"}))
 		p.admin, _ = p.token(nil)
-		f.Must(p.admin.CreateZone(ctx, api.NewZone{Name: p.zone}))
-		f.Must(p.admin.AddRecord(ctx, p.zone, api.RecordEdit{Name: "www", Type: "A", Content: "192.0.2.1"}))
+		f.Must(p.admin.CreateZone(ctx, client.NewZone{Name: p.zone}))
+		f.Must(p.admin.AddRecord(ctx, p.zone, client.RecordEdit{Name: "www", Type: "A", Content: "192.0.2.1"}))
 		p.Client, p.tokenID = p.token(&client.TokenScope{Actions: []string{"edit", "publish"}, Zones: []string{p.zone}})
 		all = append(all, p)
 	}
@@ -44,12 +43,12 @@ func (f fleet) pipelines(n int) (all []*pipeline) {
 	return all
 }
 
-func (p *pipeline) token(scope *client.TokenScope) (*api.Client, string) {
+func (p *pipeline) token(scope *client.TokenScope) (*client.Client, string) {
 	f := p.f
 	f.t.Helper()
-	token, err := f.API.CreateToken(f.t.Context(), api.NewToken{Name: "ci", User: "ci@" + p.zone, Workspace: p.zone, Scope: scope})
+	token, err := f.API.CreateToken(f.t.Context(), client.NewToken{Name: "ci", User: "ci@" + p.zone, Workspace: p.zone, Scope: scope})
 	f.Must(token, err)
-	c, err := api.NewClient(f.URL, token.Secret, f.HTTP)
+	c, err := client.New(f.URL, token.Secret, f.HTTP)
 	f.Must(c, err)
 	return c, token.ID
 }
@@ -99,15 +98,15 @@ func (p *pipeline) publish(set client.ChangeSet) *client.Change {
 }
 
 // refuses checks the code with which a change set fails.
-func (p *pipeline) refuses(set client.ChangeSet, code string) *api.Error {
+func (p *pipeline) refuses(set client.ChangeSet, code string) *client.Error {
 	p.f.t.Helper()
 	_, err := p.ChangeZone(p.f.t.Context(), p.zone, set)
 	return wantCode(p.f.t, err, code)
 }
 
-func wantCode(t *testing.T, err error, code string) *api.Error {
+func wantCode(t *testing.T, err error, code string) *client.Error {
 	t.Helper()
-	e, ok := errors.AsType[*api.Error](err)
+	e, ok := errors.AsType[*client.Error](err)
 	if !ok || e.Code != code {
 		t.Fatalf("got %v, want an error with the code %s", err, code)
 	}

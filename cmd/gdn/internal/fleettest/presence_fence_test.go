@@ -9,7 +9,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
@@ -178,7 +177,7 @@ func TestFaultsOfThePlatformFenceNoNode(t *testing.T) {
 			f.edit("2", f.Origin("page"))
 			f.Publish()
 			elapse(5 * time.Second)
-			late := f.AddNode(api.NewNode{Name: "late"})
+			late := f.AddNode(client.NewNode{Name: "late"})
 			elapse(5 * time.Second)
 			f.Must(nil, f.Control.Close(f.t.Context()))
 			f.plane.DatabaseURL = "sqlite:" + backup
@@ -204,7 +203,7 @@ func TestControlPlanesAgreeOnPresence(t *testing.T) {
 		f.plane.Listen = ":0"
 		second := f.startPlane(f.plane)
 		var err error
-		f.API, err = api.NewClient("http://"+second.Addr(), f.Token, f.HTTP)
+		f.API, err = client.New("http://"+second.Addr(), f.Token, f.HTTP)
 		f.Must(nil, err)
 		f.Nodes[0].Crash()
 		elapse(15 * time.Second)

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 )
@@ -172,7 +171,7 @@ func TestChangesSucceedDuringChurn(t *testing.T) {
 				if time.Now().Before(due) {
 					continue
 				}
-				f.AddNode(api.NewNode{Name: fmt.Sprintf("new-%03d", replaced), Cohort: true})
+				f.AddNode(client.NewNode{Name: fmt.Sprintf("new-%03d", replaced), Cohort: true})
 				f.Nodes[replaced].Stop()
 				replaced++
 				due = due.Add(time.Minute)

@@ -30,16 +30,16 @@ func (f fleet) within(limit time.Duration, what string, run func()) {
 func (f fleet) sendMove(text string) *client.Change {
 	f.t.Helper()
 	f.edit(text, f.Origin("page"))
-	res, err := f.API.Apply(f.t.Context(), api.ApplyRequest{Safe: true, Queue: true})
+	res, err := f.API.Apply(f.t.Context(), client.ApplyRequest{Safe: true, Queue: true})
 	f.Must(res, err)
 	return res.Change
 }
 
 func (f fleet) presenceOf(name string) string {
 	f.t.Helper()
-	nodes, err := f.API.Nodes(f.t.Context(), api.PageOptions{})
+	nodes, err := f.API.Nodes(f.t.Context(), client.PageOptions{})
 	f.Must(nodes, err)
-	return nodes.Items[slices.IndexFunc(nodes.Items, func(n api.Node) bool { return n.Name == name })].Presence
+	return nodes.Items[slices.IndexFunc(nodes.Items, func(n client.Node) bool { return n.Name == name })].Presence
 }
 
 func (f fleet) awaitTrialOn(n *rig.Node) {
@@ -101,7 +101,7 @@ func TestChangesContinueWithoutAnAbsentNode(t *testing.T) {
 					out, _ := f.gdn(exitGood, "change", "wait", move.ID)
 					wantText(t, out, "live on 4 nodes", "absent: edge-1 ", "last served v3")
 				})
-				if ro := f.WantState(api.CurrentRollout, barrier.Confirmed); ro.EpochSize != 4 {
+				if ro := f.WantState(client.CurrentRollout, barrier.Confirmed); ro.EpochSize != 4 {
 					t.Errorf("the trial had %d members, want 4", ro.EpochSize)
 				}
 				f.within(2*time.Second, "a record and a purge", func() {
@@ -120,7 +120,7 @@ func TestChangesContinueWithoutAnAbsentNode(t *testing.T) {
 				f.serves("2", "page")
 				elapse(time.Second)
 				f.gdn(exitGood, "change", "wait", f.sendMove("3").ID)
-				if ro := f.WantState(api.CurrentRollout, barrier.Confirmed); ro.EpochSize != 5 || !away.Ready() {
+				if ro := f.WantState(client.CurrentRollout, barrier.Confirmed); ro.EpochSize != 5 || !away.Ready() {
 					t.Errorf("after the node's return, the trial had %d members, and its readiness is %t", ro.EpochSize, away.Ready())
 				}
 			})
@@ -218,7 +218,7 @@ func TestMembershipChangesDuringATrial(t *testing.T) {
 		f := startSite(t, 3)
 		move := f.sendMove("2")
 		f.awaitTrialOn(f.Nodes[0])
-		f.AddNode(api.NewNode{Name: "edge-4", Cohort: true})
+		f.AddNode(client.NewNode{Name: "edge-4", Cohort: true})
 		f.gdn(exitGood, "node", "drain", "edge-3")
 		f.AwaitEnd(move.Rollout, barrier.Confirmed)
 		f.serves("2", "page")
@@ -232,7 +232,7 @@ func TestMembershipChangesDuringATrial(t *testing.T) {
 		wantCode(t, err, "unauthenticated")
 		f.gdn(exitGood, "change", "wait", move.ID)
 		var names []string
-		for _, m := range f.WantState(api.CurrentRollout, barrier.Confirmed).Members {
+		for _, m := range f.WantState(client.CurrentRollout, barrier.Confirmed).Members {
 			names = append(names, m.Name)
 		}
 		slices.Sort(names)
@@ -245,7 +245,7 @@ func TestMembershipChangesDuringATrial(t *testing.T) {
 func TestNodeOutsideTheCohortIsSoonAbsent(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startSite(t, 1)
-		outsider := f.AddNode(api.NewNode{Name: "outsider"})
+		outsider := f.AddNode(client.NewNode{Name: "outsider"})
 		elapse(45 * time.Second)
 		wantText(t, f.presenceOf("outsider"), "present")
 		outsider.Crash()
@@ -263,7 +263,7 @@ func TestNodeOutsideTheCohortIsSoonAbsent(t *testing.T) {
 func TestStartingNodeDoesNotFailAnApply(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startSite(t, 1)
-		created, err := f.API.CreateNode(t.Context(), api.NewNode{Name: "starting"})
+		created, err := f.API.CreateNode(t.Context(), client.NewNode{Name: "starting"})
 		f.Must(created, err)
 		starting, err := api.NewNodeClient(f.URL, created.Secret, f.HTTP)
 		f.Must(starting, err)

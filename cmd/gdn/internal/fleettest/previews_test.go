@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
 	"github.com/guardyn-edge/guardyn/node"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -21,12 +22,12 @@ func TestPreviewOfALargeZoneIsADelta(t *testing.T) {
 		for i := range 1000 {
 			list.Items = append(list.Items, fmt.Sprintf("%x", sha512.Sum512(fmt.Append(nil, i))))
 		}
-		_, _, err := f.API.PutList(ctx, "example.com", "large", list, api.WriteOptions{})
+		_, _, err := f.API.PutList(ctx, "example.com", "large", list, client.WriteOptions{})
 		f.Must(nil, err)
 		f.Publish()
 
 		// This node only downloads, both as this release does and as earlier ones do.
-		token, err := f.API.CreateNode(ctx, api.NewNode{Name: "reader"})
+		token, err := f.API.CreateNode(ctx, client.NewNode{Name: "reader"})
 		f.Must(token, err)
 		reader, err := api.NewNodeClient(f.URL, token.Secret, f.HTTP)
 		f.Must(reader, err)
@@ -47,7 +48,7 @@ func TestPreviewOfALargeZoneIsADelta(t *testing.T) {
 		go func() { done <- read(ctx) }()
 
 		f.Edit("www A 192.0.2.1", "new TXT x")
-		plan, err := f.API.PlanImpact(ctx, api.PlanOptions{})
+		plan, err := f.API.PlanImpact(ctx, client.PlanOptions{})
 		f.Must(plan, err)
 		f.Must(nil, <-done)
 		if len(delta) > 4000 || len(full) < 128_000 || plan.Impact.Nodes != 1 {

@@ -10,18 +10,17 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
 // awaitProblems waits until the problems of c's workspace are want, each as "code on nodes".
-func (f fleet) awaitProblems(c *api.Client, want ...string) (list *client.RuntimeProblems) {
+func (f fleet) awaitProblems(c *client.Client, want ...string) (list *client.RuntimeProblems) {
 	f.t.Helper()
 	testwait.Eventually(f.t, fmt.Sprint("the problems ", want), func() (err error) {
 		if list, err = c.Problems(f.t.Context(), ""); err != nil {
@@ -125,7 +124,7 @@ func TestTenantsSeeOnlyTheirOwnProblems(t *testing.T) {
 		for i, origin := range []string{rig.Refused, f.Serve(":0", func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })} {
 			f.Must(all[i].admin.PutSite(ctx, "app."+all[i].zone, client.SiteConfig{Origins: []string{origin}, TLS: "none"}, client.SiteWriteOptions{}))
 		}
-		f.Must(all[0].admin.CreateZone(ctx, api.NewZone{Name: "second.example"}))
+		f.Must(all[0].admin.CreateZone(ctx, client.NewZone{Name: "second.example"}))
 		f.Publish()
 		f.visit("http://app.t0.example/", http.StatusBadGateway, f.Nodes...)
 		f.visit("http://app.t1.example/", http.StatusBadGateway, f.Nodes...)
@@ -136,7 +135,7 @@ func TestTenantsSeeOnlyTheirOwnProblems(t *testing.T) {
 			t.Errorf("the cause has the node's address: %s", p.Cause)
 		}
 		other, _ := all[0].token(&client.TokenScope{Actions: []string{"read"}, Zones: []string{"second.example"}})
-		for _, c := range []*api.Client{other, all[2].admin} {
+		for _, c := range []*client.Client{other, all[2].admin} {
 			f.awaitProblems(c)
 			if _, err := c.Problems(ctx, "t0.example"); err == nil {
 				t.Error("a token read the problems of a zone that it may not see")
@@ -145,7 +144,7 @@ func TestTenantsSeeOnlyTheirOwnProblems(t *testing.T) {
 				t.Error("a tenant read all problems")
 			}
 		}
-		if s := f.status(all[2].admin); s.Message == control.MessageNotServed || len(s.Problems.Items) > 0 {
+		if s := f.status(all[2].admin); s.Message == status.MessageNotServed || len(s.Problems.Items) > 0 {
 			t.Errorf("the healthy tenant's status is %+v", s)
 		}
 		if list, err := f.API.AllProblems(ctx); err != nil || len(list.Items) != 2 || len(list.Items[0].NodeNames) != 2 || list.Unreported != 0 {
@@ -192,7 +191,7 @@ func TestOneDeadOriginIsOneProblemAndTwoEvents(t *testing.T) {
 		f.matches("status", "(?m)^! "+summary, "gdn site set api.example.com --origin URL --now", "!check home")
 		f.matches("zone show example.com", "failing: "+summary)
 
-		reader, err := f.API.CreateToken(t.Context(), api.NewToken{Name: "reader", Scope: &client.TokenScope{Actions: []string{"read"}}})
+		reader, err := f.API.CreateToken(t.Context(), client.NewToken{Name: "reader", Scope: &client.TokenScope{Actions: []string{"read"}}})
 		f.Must(reader, err)
 		viewer := f
 		viewer.token = reader.Secret

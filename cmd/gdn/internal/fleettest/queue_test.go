@@ -10,7 +10,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
@@ -79,8 +78,8 @@ func TestOnlyHarmfulChangesAreBlamed(t *testing.T) {
 					c := p.send(changeSet(op("add", "k", "TXT", "text")))
 					wg.Go(func() { p.await(c, client.ChangeServed) })
 				default:
-					f.Must(p.AddRecord(t.Context(), p.zone, api.RecordEdit{Name: "k", Type: "TXT", Content: "text"}))
-					res, err := p.Apply(t.Context(), api.ApplyRequest{Queue: true})
+					f.Must(p.AddRecord(t.Context(), p.zone, client.RecordEdit{Name: "k", Type: "TXT", Content: "text"}))
+					res, err := p.Apply(t.Context(), client.ApplyRequest{Queue: true})
 					f.Must(res, err)
 					wg.Go(func() { p.await(res.Change, client.ChangeServed) })
 				}
@@ -114,7 +113,7 @@ func TestFailingWorkspaceIsTriedAloneAndLater(t *testing.T) {
 }
 
 func TestEmergencyRollbackGoesFirst(t *testing.T) {
-	for _, scope := range []*api.Scope{{Zones: []string{rig.Zone}}, nil} {
+	for _, scope := range []*client.Scope{{Zones: []string{rig.Zone}}, nil} {
 		t.Run(fmt.Sprint(scope), func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				f := startFleet(t, 2)
@@ -128,12 +127,12 @@ func TestEmergencyRollbackGoesFirst(t *testing.T) {
 				if onTrial.State != client.ChangeOnTrial || waiting.State != client.ChangeQueued {
 					t.Fatalf("the changes are %s and %s", onTrial.State, waiting.State)
 				}
-				_, err := f.API.Apply(t.Context(), api.ApplyRequest{Scope: scope, AcceptDisruption: true})
+				_, err := f.API.Apply(t.Context(), client.ApplyRequest{Scope: scope, AcceptDisruption: true})
 				wantCode(t, err, "rollout_open")
 				pipelines[0].refuses(changeSet(op("set", "bad", "A", "x")), "problems")
 
 				began := time.Now()
-				f.Must(f.API.Rollback(t.Context(), api.RollbackRequest{Emergency: true, Scope: scope, Version: 1}))
+				f.Must(f.API.Rollback(t.Context(), client.RollbackRequest{Emergency: true, Scope: scope, Version: 1}))
 				if f.answers("www.example.com", dns.TypeA, "192.0.2.1"); time.Since(began) > 2*time.Second {
 					t.Errorf("the rollback took %s of virtual time", time.Since(began))
 				}
@@ -151,11 +150,11 @@ func TestQueuedApplyPublishesWhatWasReviewed(t *testing.T) {
 		p, ctx := f.pipelines(1)[0], t.Context()
 		f.useTrials()
 		f.Edit("www A 192.0.2.1", "reviewed TXT text")
-		plan, err := f.API.Plan(ctx, api.PlanOptions{})
+		plan, err := f.API.Plan(ctx, client.PlanOptions{})
 		f.Must(plan, err)
 		p.publish(changeSet(op("add", "a", "TXT", "text")))
 		p.send(changeSet(op("add", "b", "TXT", "text")))
-		res, err := f.API.Apply(ctx, api.ApplyRequest{Queue: true, ExpectedContentHash: plan.PlanHash})
+		res, err := f.API.Apply(ctx, client.ApplyRequest{Queue: true, ExpectedContentHash: plan.PlanHash})
 		if f.Must(res, err); res.Reason != "queued" {
 			t.Fatalf("got %+v", res)
 		}
@@ -174,7 +173,7 @@ func TestWaitingChangeIsRefusedAtOnce(t *testing.T) {
 		f.useTrials()
 		pipelines[0].send(changeSet(op("add", "k", "TXT", "text")))
 		pipelines[1].refuses(changeSet(op("set", "www", "CNAME", "example.com.")), "problems")
-		if ro := f.Rollout(api.CurrentRollout); !ro.Open {
+		if ro := f.Rollout(client.CurrentRollout); !ro.Open {
 			t.Errorf("the refusal waited for %+v", ro)
 		}
 	})
@@ -186,7 +185,7 @@ func TestChangeSurvivesTheFailureOfANode(t *testing.T) {
 		p := f.pipelines(1)[0]
 		f.useTrials()
 		c := p.send(changeSet(op("add", "k", "TXT", "text")))
-		first := f.Rollout(api.CurrentRollout)
+		first := f.Rollout(client.CurrentRollout)
 		f.AwaitGeneration(first.Generation, f.Nodes[0])
 		f.Nodes[2].Stop()
 		f.AwaitEnd(first.ID, barrier.Reverted)
@@ -213,13 +212,13 @@ func TestFreeze(t *testing.T) {
 		for range 2 {
 			f.Must(p.CancelChange(ctx, dropped.ID))
 		}
-		for _, c := range []*api.Client{p.Client, f.API} {
-			_, err := c.Apply(ctx, api.ApplyRequest{})
+		for _, c := range []*client.Client{p.Client, f.API} {
+			_, err := c.Apply(ctx, client.ApplyRequest{})
 			wantCode(t, err, "publishing_frozen")
 		}
-		f.Must(f.API.Rollback(ctx, api.RollbackRequest{AcceptDisruption: true, Scope: &api.Scope{Zones: []string{rig.Zone}}}))
+		f.Must(f.API.Rollback(ctx, client.RollbackRequest{AcceptDisruption: true, Scope: &client.Scope{Zones: []string{rig.Zone}}}))
 		f.Edit("www A 192.0.2.2")
-		f.Must(f.API.Apply(ctx, api.ApplyRequest{AcceptDisruption: true, Scope: &api.Scope{Zones: []string{rig.Zone}}, Rollout: &api.RolloutOptions{Override: "fix"}}))
+		f.Must(f.API.Apply(ctx, client.ApplyRequest{AcceptDisruption: true, Scope: &client.Scope{Zones: []string{rig.Zone}}, Rollout: &client.RolloutOptions{Override: "fix"}}))
 		f.answers("www.example.com", dns.TypeA, "192.0.2.2")
 		f.answers("k.t0.example", dns.TypeTXT)
 

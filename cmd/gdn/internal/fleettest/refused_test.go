@@ -14,7 +14,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
@@ -110,7 +109,7 @@ func TestRefusedEditNeedsConsentAfterItsSamplesAreLost(t *testing.T) {
 				f := startWiki(t)
 				edit(f)
 				// The console and Terraform apply without the checks of the command line.
-				_, err := f.API.Apply(t.Context(), api.ApplyRequest{Safe: true})
+				_, err := f.API.Apply(t.Context(), client.ApplyRequest{Safe: true})
 				refusal := wantCode(t, err, "consent_required")
 
 				f.loseSamples()
@@ -118,7 +117,7 @@ func TestRefusedEditNeedsConsentAfterItsSamplesAreLost(t *testing.T) {
 					f.crowd(5, "GET", wikiURL+"other-page")
 				}
 				f.gdn(exitGood, "record", "add", rig.Zone, "unrelated", "TXT", "1")
-				_, err = f.API.Apply(t.Context(), api.ApplyRequest{Safe: true})
+				_, err = f.API.Apply(t.Context(), client.ApplyRequest{Safe: true})
 				wantCode(t, err, "consent_required")
 				f.rejects([]string{"apply", "--safe"}, "--accept="+refusal.Effects[0].Accept)
 

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
@@ -26,7 +25,7 @@ const (
 )
 
 // failures returns the warnings about requests that fail since a change, as a client sees them.
-func (f fleet) failures(as *api.Client) (messages []string) {
+func (f fleet) failures(as *client.Client) (messages []string) {
 	f.t.Helper()
 	status, err := as.Config(f.t.Context())
 	f.Must(status, err)
@@ -122,7 +121,7 @@ func TestNoRaceEveryPathIsWatched(t *testing.T) {
 				warning := f.wantFailure("www.example.com: 6 of 6 POST /admin requests have failed with 413", "(before: 0 of 2)")
 				out, _ := f.gdn(exitGood, "status")
 				wantText(t, out, "! www.example.com: 6 of 6 POST /admin requests", "gdn undo "+shortid.Of(undoInWarning.FindStringSubmatch(warning)[1]))
-				listed, err := f.API.SearchZones(t.Context(), "example.com", "", api.PageOptions{})
+				listed, err := f.API.SearchZones(t.Context(), "example.com", "", client.PageOptions{})
 				f.Must(listed, err)
 				wantText(t, fmt.Sprint(listed.Items[0].Warnings), warning)
 				all, err := f.API.AllZones(t.Context(), client.AllZonesOptions{})
@@ -210,7 +209,7 @@ func TestRedirectLoopIsReported(t *testing.T) {
 			Expression: `http.path == "/story/"`, Action: zone.ActionRedirect,
 			Parameters: zone.Parameters{Location: "/story"},
 		}
-		_, _, err := f.API.PutRuleset(t.Context(), rig.Zone, "redirect", api.Ruleset{Rules: []zone.Rule{strip}}, api.WriteOptions{})
+		_, _, err := f.API.PutRuleset(t.Context(), rig.Zone, "redirect", client.Ruleset{Rules: []zone.Rule{strip}}, client.WriteOptions{})
 		f.Must(nil, err)
 		f.Publish()
 		if failed := browse(); failed != 3 {

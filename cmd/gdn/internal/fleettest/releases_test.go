@@ -10,7 +10,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
@@ -170,7 +169,7 @@ func TestThePreviousReleaseSuppliesHashedAssets(t *testing.T) {
 func TestAnUncertainNodeServesNoUndoneRelease(t *testing.T) {
 	runReleaseFleet(t, 1, func(f releaseFleet) {
 		f.release(2)
-		f.AddNode(api.NewNode{Name: "late", Cohort: true})
+		f.AddNode(client.NewNode{Name: "late", Cohort: true})
 		time.Sleep(5 * time.Second)
 		f.run("undo")
 		f.wantChunks("after an undo", "1")
@@ -210,7 +209,7 @@ func TestPurgesAndAccessRulesEndThePreviousRelease(t *testing.T) {
 		f.release(5, "--unset", "path=/assets")
 		f.wantChunks("after a release that is public", "5")
 
-		f.Must(f.API.CreateWorkspace(f.t.Context(), api.NewWorkspace{Name: "Shop", Plan: "standard"}))
+		f.Must(f.API.CreateWorkspace(f.t.Context(), client.NewWorkspace{Name: "Shop", Plan: "standard"}))
 		f.run("origin-grant", "add", f.dir(5), "Acme", "--accept-disruption")
 		f.run("origin-grant", "add", f.dir(6), "Acme")
 		f.release(6)
@@ -288,7 +287,7 @@ func TestFileLinksNeedTheOptionAndAGrant(t *testing.T) {
 		out, errs = f.gdn(0, "status")
 		f.Must(nil, hasTexts(out+errs, "link "+link, "--file-links"))
 
-		f.Must(f.API.CreateWorkspace(f.t.Context(), api.NewWorkspace{Name: "Shop", Plan: "standard"}))
+		f.Must(f.API.CreateWorkspace(f.t.Context(), client.NewWorkspace{Name: "Shop", Plan: "standard"}))
 		f.set("--file-links", shared)
 		f.rejects([]string{"apply"}, shared+" is not granted")
 		f.run("origin-grant", "add", shared, "Acme")

@@ -9,7 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 )
 
@@ -48,7 +48,7 @@ func TestNewNodeWaitsForTheRecovery(t *testing.T) {
 		f.publishText()
 		f.restore()
 		earlier := f.Nodes
-		fresh := f.AddNode(api.NewNode{Name: "edge-new", Cohort: true})
+		fresh := f.AddNode(client.NewNode{Name: "edge-new", Cohort: true})
 		elapse(2 * time.Minute) // its own reports must not end the wait for the others
 		f.wantWaiting(fresh, "have reported")
 		for _, n := range earlier {
@@ -71,7 +71,7 @@ func TestNewNodeGetsTheBackupIfAllNodesAreLost(t *testing.T) {
 		f := startRestorable(t)
 		f.publishText()
 		f.restore()
-		fresh := f.AddNode(api.NewNode{Name: "edge-new"})
+		fresh := f.AddNode(client.NewNode{Name: "edge-new"})
 		elapse(3 * time.Minute) // a failing poll would by now be repeated only each minute
 		f.wantWaiting(fresh, "--bump-epoch")
 		f.gdn(exitGood, "recover", "--bump-epoch")

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/internal/testing/testseeds"
@@ -57,9 +57,9 @@ func (m *restoreModel) running() []*rig.Node {
 }
 
 func (m *restoreModel) isRegistered(n *rig.Node) bool {
-	nodes, err := m.API.Nodes(m.t.Context(), api.PageOptions{})
+	nodes, err := m.API.Nodes(m.t.Context(), client.PageOptions{})
 	m.Must(nodes, err)
-	return slices.ContainsFunc(nodes.Items, func(listed api.Node) bool { return listed.ID == n.ID })
+	return slices.ContainsFunc(nodes.Items, func(listed client.Node) bool { return listed.ID == n.ID })
 }
 
 // problems returns the messages of the status, by code.
@@ -123,7 +123,7 @@ func (m *restoreModel) chooseSide() {
 
 // noteShown marks the records of the nodes that are listed as ahead.
 func (m *restoreModel) noteShown() {
-	nodes, err := m.API.Nodes(m.t.Context(), api.PageOptions{})
+	nodes, err := m.API.Nodes(m.t.Context(), client.PageOptions{})
 	m.Must(nodes, err)
 	for _, listed := range nodes.Items {
 		at := slices.IndexFunc(m.Nodes, func(n *rig.Node) bool { return n.ID == listed.ID })
@@ -151,9 +151,9 @@ func (m *restoreModel) backUp() {
 	m.backups = append(m.backups, file)
 }
 
-func (m *restoreModel) newNode() api.NewNode {
+func (m *restoreModel) newNode() client.NewNode {
 	m.joins++
-	return api.NewNode{Name: fmt.Sprint("joined-", m.joins), Cohort: true}
+	return client.NewNode{Name: fmt.Sprint("joined-", m.joins), Cohort: true}
 }
 
 func (m *restoreModel) join() {

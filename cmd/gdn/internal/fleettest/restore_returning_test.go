@@ -7,7 +7,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/store"
 )
@@ -124,7 +124,7 @@ func TestLostRevertIsNoEvidence(t *testing.T) {
 func TestRestoredDatabaseReportsUnknownNodes(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startRestorable(t)
-		late := f.AddNode(api.NewNode{Name: "late", Cohort: true})
+		late := f.AddNode(client.NewNode{Name: "late", Cohort: true})
 		elapse(5 * time.Second)
 		f.replaceDatabase(f.backup)
 		elapse(70 * time.Second)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
@@ -86,7 +85,7 @@ func TestNodeListShowsWhatNodesAheadServe(t *testing.T) {
 		if !regexp.MustCompile(`edge-1 +v2 +AHEAD +AHEAD `).MatchString(list) || strings.Contains(list, " v1 ") {
 			t.Errorf("want edge-1 ahead on v2, and no version for edge-2:\n%s", list)
 		}
-		nodes, err := f.API.Nodes(t.Context(), api.PageOptions{})
+		nodes, err := f.API.Nodes(t.Context(), client.PageOptions{})
 		if f.Must(nodes, err); nodes.Items[0].Version != 2 || nodes.Items[1].GenerationsBehind != nil {
 			t.Errorf("got %+v", nodes.Items)
 		}

@@ -14,7 +14,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
@@ -95,17 +94,17 @@ func (w *teamwork) act(p person, random *rand.Rand) {
 	case n < 10 && mayEdit:
 		w.ask(p)
 	case n == 10 && mayEdit:
-		_, err := p.api.Discard(ctx, w.zone, api.DiscardRequest{})
+		_, err := p.api.Discard(ctx, w.zone, client.DiscardRequest{})
 		w.record("discard", err, nil)
 	case n < 8: // the operator's routine work is no review
 		w.edit(p, "routine")
-		_, err := p.api.Apply(ctx, api.ApplyRequest{AcceptDisruption: true})
+		_, err := p.api.Apply(ctx, client.ApplyRequest{AcceptDisruption: true})
 		w.record("routine apply", err, nil)
 	case n < 12:
 		_, err := p.api.Undo(ctx, client.UndoRequest{})
 		w.record("undo", err, nil)
 	case n < 15:
-		plan, err := p.api.Plan(ctx, api.PlanOptions{Scope: w.scope()})
+		plan, err := p.api.Plan(ctx, client.PlanOptions{Scope: w.scope()})
 		if w.record("plan", err, nil) {
 			w.publishHash(p, plan.PlanHash)
 		}
@@ -114,12 +113,12 @@ func (w *teamwork) act(p person, random *rand.Rand) {
 	}
 }
 
-func (w *teamwork) scope() *api.Scope { return &api.Scope{Zones: []string{w.zone}} }
+func (w *teamwork) scope() *client.Scope { return &client.Scope{Zones: []string{w.zone}} }
 
 // record reports whether an action has succeeded, and then calls note. Others may be in its way.
 func (w *teamwork) record(action string, err error, note func()) bool {
 	if err != nil {
-		if refusal, ok := errors.AsType[*api.Error](err); !ok || refusal.Status >= http.StatusInternalServerError {
+		if refusal, ok := errors.AsType[*client.Error](err); !ok || refusal.Status >= http.StatusInternalServerError {
 			w.t.Errorf("%s: %v", action, err)
 		}
 		return false
@@ -139,14 +138,14 @@ func (w *teamwork) edit(p person, name string) (value string) {
 	w.edits++
 	value = fmt.Sprintf("by-%s-%d", p.name, w.edits)
 	w.mu.Unlock()
-	_, err := p.api.AddRecord(w.t.Context(), p.zone, api.RecordEdit{Name: name, Type: "TXT", Content: value})
+	_, err := p.api.AddRecord(w.t.Context(), p.zone, client.RecordEdit{Name: name, Type: "TXT", Content: value})
 	w.record("edit", err, nil)
 	return value
 }
 
 // shown returns the values in the plan with a hash, or nil if it has changed.
 func (w *teamwork) shown(hash string) (values []string) {
-	res, err := w.API.Apply(w.t.Context(), api.ApplyRequest{DryRun: true, Queue: true, Scope: w.scope(), ExpectedContentHash: hash})
+	res, err := w.API.Apply(w.t.Context(), client.ApplyRequest{DryRun: true, Queue: true, Scope: w.scope(), ExpectedContentHash: hash})
 	if !w.record("plan", err, nil) {
 		return nil
 	}
@@ -170,7 +169,7 @@ func (w *teamwork) ask(p person) *client.Review {
 
 // answer publishes or rejects an open request, which may be p's own.
 func (w *teamwork) answer(p person, random *rand.Rand) {
-	page, err := p.api.Reviews(w.t.Context(), api.PageOptions{})
+	page, err := p.api.Reviews(w.t.Context(), client.PageOptions{})
 	if !w.record("list", err, nil) {
 		return
 	}
@@ -197,7 +196,7 @@ func (w *teamwork) publishHash(p person, hash string) {
 	if values == nil {
 		return
 	}
-	_, err := p.api.Apply(w.t.Context(), api.ApplyRequest{Safe: true, Scope: w.scope(), ExpectedContentHash: hash})
+	_, err := p.api.Apply(w.t.Context(), client.ApplyRequest{Safe: true, Scope: w.scope(), ExpectedContentHash: hash})
 	w.record("publish", err, func() {
 		for _, v := range values {
 			w.reviewed[v] = w.reviewed[v] || !strings.Contains(v, p.name)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 )
@@ -25,7 +24,7 @@ type team struct {
 type person struct {
 	fleet
 	name, zone string
-	api        *api.Client
+	api        *client.Client
 }
 
 func startTeam(t *testing.T, options ...rig.Option) team {
@@ -40,13 +39,13 @@ func startTeam(t *testing.T, options ...rig.Option) team {
 	m.ann, m.bob, m.eve = join(own, "ann", "admin"), join(own, "bob", "admin"), join(own, "eve", "editor")
 
 	const email = "olga@example.com"
-	f.Must(f.API.CreateUser(t.Context(), api.NewUser{Email: email, Operator: true}))
-	f.Must(nil, f.API.SetMembership(t.Context(), email, api.Membership{Workspace: tenants[1].zone, Role: "admin"}))
-	token, err := f.API.CreateToken(t.Context(), api.NewToken{Name: "olga", User: email, Workspace: tenants[1].zone})
+	f.Must(f.API.CreateUser(t.Context(), client.NewUser{Email: email, Operator: true}))
+	f.Must(nil, f.API.SetMembership(t.Context(), email, client.Membership{Workspace: tenants[1].zone, Role: "admin"}))
+	token, err := f.API.CreateToken(t.Context(), client.NewToken{Name: "olga", User: email, Workspace: tenants[1].zone})
 	f.Must(token, err)
 	m.operator = person{fleet: f, name: "olga", zone: tenants[1].zone}
 	m.operator.token = token.Secret
-	m.operator.api, err = api.NewClient(f.URL, token.Secret, f.HTTP)
+	m.operator.api, err = client.New(f.URL, token.Secret, f.HTTP)
 	f.Must(nil, err)
 
 	f.gdn(exitGood, "workspace", "admin-publish", m.zone, "on")
@@ -144,7 +143,7 @@ func TestReviewRejectionStopsAnApplyThatIsBeingReplayed(t *testing.T) {
 		m.Disconnect(m.Nodes[0].Name) // the replay waits for it
 		applied := make(chan error, 1)
 		go func() {
-			_, err := m.operator.api.Apply(t.Context(), api.ApplyRequest{ExpectedContentHash: request.PlanHash})
+			_, err := m.operator.api.Apply(t.Context(), client.ApplyRequest{ExpectedContentHash: request.PlanHash})
 			applied <- err
 		}()
 		elapse(100 * time.Millisecond)
@@ -192,7 +191,7 @@ func TestReviewIsNoSideEffectOfAnOperatorsApply(t *testing.T) {
 			m.wantLive("!first")
 		}
 		m.operator.prints([]string{"apply", "--workspace", m.zone}, "left out")
-		m.Must(m.operator.api.Apply(t.Context(), api.ApplyRequest{Reseal: true}))
+		m.Must(m.operator.api.Apply(t.Context(), client.ApplyRequest{Reseal: true}))
 		m.wantLive("!first")
 
 		m.operator.gdn(exitGood, "apply", "--safe", "--expect", m.operator.currentPlan().PlanHash)

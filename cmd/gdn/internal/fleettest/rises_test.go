@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
@@ -22,7 +21,7 @@ import (
 type badRelease struct {
 	fleet
 	events <-chan rollout.EventDocument
-	second *api.Client // of another control plane, to which no node reports
+	second *client.Client // of another control plane, to which no node reports
 	// repaired makes the URL work, and down makes the whole origin fail.
 	repaired, down atomic.Bool
 }
@@ -39,11 +38,11 @@ func saveBadRelease(t *testing.T) *badRelease {
 	plane, err := controlhost.StartControl(t.Context(), config)
 	r.Must(plane, err)
 	t.Cleanup(func() { _ = plane.Close(context.Background()) })
-	r.second, err = api.NewClient("http://"+plane.Addr(), r.Token, r.HTTP)
+	r.second, err = client.New("http://"+plane.Addr(), r.Token, r.HTTP)
 	r.Must(nil, err)
 
 	r.edit("1", r.Origin("release 1"))
-	_, _, err = r.API.PutLoadBalancer(t.Context(), rig.Zone, "www."+rig.Zone, zone.LoadBalancer{Pools: []string{"default"}}, api.WriteOptions{})
+	_, _, err = r.API.PutLoadBalancer(t.Context(), rig.Zone, "www."+rig.Zone, zone.LoadBalancer{Pools: []string{"default"}}, client.WriteOptions{})
 	r.Must(nil, err)
 	r.Publish()
 	r.edit("2", r.Serve(":0", func(w http.ResponseWriter, req *http.Request) {

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
@@ -76,7 +75,7 @@ func TestNoRaceSafeTrialHoldsOthersUpBriefly(t *testing.T) {
 						t.Errorf("the other change was published %s after the first request", held)
 					}
 					mover.await(move, c.want)
-					if ended := f.Rollout(api.CurrentRollout).DecidedAt; ended.After(end) {
+					if ended := f.Rollout(client.CurrentRollout).DecidedAt; ended.After(end) {
 						t.Errorf("the trial ended %s later than promised", ended.Sub(end))
 					}
 				})

@@ -15,7 +15,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
@@ -66,7 +65,7 @@ func (f fleet) block(expressions ...string) {
 	for _, e := range expressions {
 		rules = append(rules, zone.Rule{Expression: e, Action: zone.ActionBlock})
 	}
-	_, _, err := f.API.PutRuleset(f.t.Context(), rig.Zone, "custom", api.Ruleset{Rules: rules}, api.WriteOptions{})
+	_, _, err := f.API.PutRuleset(f.t.Context(), rig.Zone, "custom", client.Ruleset{Rules: rules}, client.WriteOptions{})
 	f.Must(nil, err)
 }
 
@@ -92,11 +91,11 @@ func TestPlainApplyReplays(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startSite(t, 1)
 		signOut := zone.Rule{Expression: "true", Action: zone.ActionSetHeader, Parameters: zone.Parameters{Name: "Clear-Site-Data", Value: `"*"`}}
-		_, _, err := f.API.PutRuleset(t.Context(), rig.Zone, "transform_response", api.Ruleset{Rules: []zone.Rule{signOut}}, api.WriteOptions{})
+		_, _, err := f.API.PutRuleset(t.Context(), rig.Zone, "transform_response", client.Ruleset{Rules: []zone.Rule{signOut}}, client.WriteOptions{})
 		f.Must(nil, err)
 		f.rejects([]string{"apply"}, "! traffic", "restrictive Clear-Site-Data", "--safe --accept=")
-		for _, scope := range []*api.Scope{nil, {Zones: []string{rig.Zone}}} {
-			_, err := f.API.Apply(t.Context(), api.ApplyRequest{Scope: scope})
+		for _, scope := range []*client.Scope{nil, {Zones: []string{rig.Zone}}} {
+			_, err := f.API.Apply(t.Context(), client.ApplyRequest{Scope: scope})
 			if e := wantCode(t, err, "disruptive"); !e.Plan.Disruptive || len(e.Effects) != 1 || e.Effects[0].Accept == "" {
 				t.Errorf("scope %v: got %+v", scope, e)
 			}
@@ -126,7 +125,7 @@ func TestSafeApplyNeedsConsentToEachEffect(t *testing.T) {
 		f.answers("v.example.com", dns.TypeTXT, "1")
 		f.Edit("www A 192.0.2.1 ; proxied")
 		f.rejects([]string{"apply", accept}, "1 harmful effect that this apply does not accept", "v.example.com")
-		_, err := f.API.Apply(t.Context(), api.ApplyRequest{Accept: &[]string{strings.TrimPrefix(accept, "--accept=")}})
+		_, err := f.API.Apply(t.Context(), client.ApplyRequest{Accept: &[]string{strings.TrimPrefix(accept, "--accept=")}})
 		if e := wantCode(t, err, "consent_required"); len(e.Effects) != 1 || e.Effects[0].Name != "v.example.com" {
 			t.Errorf("got %+v", e)
 		}
@@ -202,11 +201,11 @@ func TestTenantSeesAndAcceptsOnlyItsOwnEffects(t *testing.T) {
 		if text := fmt.Sprintf("%+v %+v", why, dry.Plan.Impact); len(why.Effects) == 0 || strings.Contains(text, "t1.example") || strings.Contains(text, "edge-") {
 			t.Errorf("the tenant sees %s", text)
 		}
-		f.Must(f.API.CreateUser(ctx, api.NewUser{Email: "viewer@t0.example"}))
-		f.Must(nil, f.API.SetMembership(ctx, "viewer@t0.example", api.Membership{Workspace: p.zone, Role: "viewer"}))
-		token, err := f.API.CreateToken(ctx, api.NewToken{Name: "viewer", User: "viewer@t0.example", Workspace: p.zone})
+		f.Must(f.API.CreateUser(ctx, client.NewUser{Email: "viewer@t0.example"}))
+		f.Must(nil, f.API.SetMembership(ctx, "viewer@t0.example", client.Membership{Workspace: p.zone, Role: "viewer"}))
+		token, err := f.API.CreateToken(ctx, client.NewToken{Name: "viewer", User: "viewer@t0.example", Workspace: p.zone})
 		f.Must(token, err)
-		viewer, err := api.NewClient(f.URL, token.Secret, f.HTTP)
+		viewer, err := client.New(f.URL, token.Secret, f.HTTP)
 		f.Must(viewer, err)
 		if c, err := viewer.Change(ctx, refused.ID); err != nil || c.Reason.Code != "consent_required" || c.Reason.Effects != nil {
 			t.Errorf("a viewer sees %+v, %v", c, err)
@@ -277,8 +276,8 @@ func TestFleetWithoutCohortIsWatched(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startFleet(t, 0)
 		f.rollsBackOnHarm()
-		f.AddNode(api.NewNode{Name: "edge-1"})
-		f.AddNode(api.NewNode{Name: "edge-2"})
+		f.AddNode(client.NewNode{Name: "edge-1"})
+		f.AddNode(client.NewNode{Name: "edge-2"})
 		f.edit("1", f.Origin("page"))
 		f.Publish()
 		f.crowd(20, "GET", "http://www.example.com/")

@@ -13,12 +13,11 @@ import (
 	"github.com/go-json-experiment/json"
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -62,12 +61,12 @@ func TestRequiredStages(t *testing.T) {
 		ctx, events, page := t.Context(), receiveEvents(t, f), f.Origin("page")
 		rejected := func(code string, err error) {
 			t.Helper()
-			if e, ok := errors.AsType[*api.Error](err); !ok || len(e.Errors) != 1 || e.Errors[0].Code != code {
+			if e, ok := errors.AsType[*client.Error](err); !ok || len(e.Errors) != 1 || e.Errors[0].Code != code {
 				t.Fatalf("got %v, want the problem %s", err, code)
 			}
 		}
-		apply := func(o *api.RolloutOptions) error {
-			_, err := f.API.Apply(ctx, api.ApplyRequest{AcceptDisruption: true, Rollout: o})
+		apply := func(o *client.RolloutOptions) error {
+			_, err := f.API.Apply(ctx, client.ApplyRequest{AcceptDisruption: true, Rollout: o})
 			return err
 		}
 		awaitEvent := func(kind string, version uint64) {
@@ -82,14 +81,14 @@ func TestRequiredStages(t *testing.T) {
 			}
 		}
 
-		settings := api.ClusterSettingsEdit{Rollout: new("coordinated"), ConfirmWindow: new(api.Duration(time.Hour)), Soak: new(api.Duration(soak))}
+		settings := client.ClusterSettingsEdit{Rollout: new("coordinated"), ConfirmWindow: new(client.Duration(time.Hour)), Soak: new(client.Duration(soak))}
 		olderClient := settings
 		settings.Stages, settings.Canary, settings.RequireMethod = new("1"), new("role=canary"), new("on")
-		for _, edit := range []api.ClusterSettingsEdit{settings, olderClient} {
-			_, _, err := f.API.PutClusterSettings(ctx, edit, api.WriteOptions{})
+		for _, edit := range []client.ClusterSettingsEdit{settings, olderClient} {
+			_, _, err := f.API.PutClusterSettings(ctx, edit, client.WriteOptions{})
 			f.Must(nil, err)
 		}
-		direct := &api.RolloutOptions{Mode: "direct"}
+		direct := &client.RolloutOptions{Mode: "direct"}
 		f.edit("1", page)
 		f.Must(nil, apply(direct))
 		f.serves("1", "page")
@@ -99,7 +98,7 @@ func TestRequiredStages(t *testing.T) {
 		rejected("canary_unmatched", apply(nil))
 		f.Must(f.API.LabelNode(ctx, "edge-3", map[string]string{"role": "canary"}))
 		rejected("window_too_short", apply(window(2*soak, soak)))
-		for _, weaker := range []*api.RolloutOptions{
+		for _, weaker := range []*client.RolloutOptions{
 			direct, window(0, soak), window(time.Hour, soak/2),
 			{Margin: new(zone.Percent(5000))},
 			{TrialEdit: client.TrialEdit{Stages: new("100%")}},
@@ -108,8 +107,8 @@ func TestRequiredStages(t *testing.T) {
 			rejected("method_required", apply(weaker))
 		}
 
-		ro := f.rollOut(&api.RolloutOptions{}, barrier.Confirmed)
-		slices.SortFunc(ro.Members, func(a, b api.RolloutMember) int { return a.Stage - b.Stage })
+		ro := f.rollOut(&client.RolloutOptions{}, barrier.Confirmed)
+		slices.SortFunc(ro.Members, func(a, b client.RolloutMember) int { return a.Stage - b.Stage })
 		// The canary's ConvergedSince restarts whenever a report is late, so measure from the commit.
 		if ro.Stage != 2 || ro.Members[0].Name != "edge-3" ||
 			ro.Members[1].ConvergedSince.Sub(ro.CommittedAt) < soak {
@@ -123,18 +122,18 @@ func TestRequiredStages(t *testing.T) {
 		f.Must(nil, apply(window(time.Hour, 10*time.Minute)))
 		f.serves("3", "page", f.Nodes[2])
 		f.serves("2", "page", f.Nodes[:2]...)
-		f.Must(f.API.Rollback(ctx, api.RollbackRequest{Emergency: true}))
+		f.Must(f.API.Rollback(ctx, client.RollbackRequest{Emergency: true}))
 		f.serves("2", "page")
 		awaitEvent("rollout.reverted", 3)
-		f.Must(f.API.Rollback(ctx, api.RollbackRequest{Emergency: true}))
+		f.Must(f.API.Rollback(ctx, client.RollbackRequest{Emergency: true}))
 		f.serves("1", "page")
 
-		_, err := f.API.Rollback(ctx, api.RollbackRequest{Version: 3, Emergency: true})
+		_, err := f.API.Rollback(ctx, client.RollbackRequest{Version: 3, Emergency: true})
 		rejected("method_required", err) // version 3 was never live
-		f.Must(nil, apply(&api.RolloutOptions{Mode: "direct", Override: "urgent fix"}))
+		f.Must(nil, apply(&client.RolloutOptions{Mode: "direct", Override: "urgent fix"}))
 		f.serves("3", "page")
-		entries, err := f.Control.Store().ListAudit(ctx, "", control.Page{Limit: 100})
-		entries = slices.DeleteFunc(entries, func(a control.AuditEntry) bool { return a.Action != "rollout.override" })
+		entries, err := f.Control.Store().ListAudit(ctx, "", model.Page{Limit: 100})
+		entries = slices.DeleteFunc(entries, func(a model.AuditEntry) bool { return a.Action != "rollout.override" })
 		if err != nil || len(entries) != 3 || !strings.Contains(string(entries[0].Detail), "urgent fix") {
 			t.Errorf("want overrides for the apply and both rollbacks, got %+v, %v", entries, err)
 		}

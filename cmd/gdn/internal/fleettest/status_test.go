@@ -7,14 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
-func (f fleet) status(c *api.Client) *api.ConfigStatus {
+func (f fleet) status(c *client.Client) *client.ConfigStatus {
 	f.t.Helper()
 	status, err := c.Config(f.t.Context())
 	f.Must(status, err)
@@ -22,10 +21,10 @@ func (f fleet) status(c *api.Client) *api.ConfigStatus {
 }
 
 // wantDelivery checks the node counts, and that only a full count is called served.
-func (f fleet) wantDelivery(c *api.Client, serving, nodes int) {
+func (f fleet) wantDelivery(c *client.Client, serving, nodes int) {
 	f.t.Helper()
 	s := f.status(c)
-	if s.Delivery.Nodes != nodes || s.Delivery.Serving != serving || (s.Message == control.MessagePublished) != (nodes > 0 && serving == nodes && s.NotServed == nil) {
+	if s.Delivery.Nodes != nodes || s.Delivery.Serving != serving || (s.Message == status.MessagePublished) != (nodes > 0 && serving == nodes && s.NotServed == nil) {
 		f.t.Errorf("workspace %s: %+v and %q, want %d of %d nodes", s.Workspace, s.Delivery, s.Message, serving, nodes)
 	}
 }
@@ -35,9 +34,9 @@ func TestStatusCountsNodesThatServeTheCallersZones(t *testing.T) {
 		f, ctx := startFleet(t, 2, database), t.Context()
 		all := f.pipelines(3)
 		busy, quiet, leaving := all[0], all[1], all[2]
-		f.Must(leaving.admin.CreateZone(ctx, api.NewZone{Name: "old.example"}))
+		f.Must(leaving.admin.CreateZone(ctx, client.NewZone{Name: "old.example"}))
 		f.Publish()
-		delivered := func(c *api.Client, n int) {
+		delivered := func(c *client.Client, n int) {
 			testwait.Eventually(t, "the nodes' reports", func() error {
 				if d := f.status(c).Delivery; d.Serving != n {
 					return fmt.Errorf("got %+v", d)
@@ -51,7 +50,7 @@ func TestStatusCountsNodesThatServeTheCallersZones(t *testing.T) {
 		f.breakDisk(f.Nodes[1]) // it stays in contact, but installs nothing
 		busy.send(changeSet(op("add", "k", "TXT", "text")))
 		f.Must(nil, leaving.admin.DeleteZone(ctx, "old.example"))
-		f.Must(f.API.Apply(ctx, api.ApplyRequest{AcceptDisruption: true}))
+		f.Must(f.API.Apply(ctx, client.ApplyRequest{AcceptDisruption: true}))
 		f.wantDelivery(quiet.Client, 2, 2)
 		f.wantDelivery(leaving.Client, 2, 2) // its scope excludes the deleted zone
 		delivered(leaving.admin, 1)
@@ -60,7 +59,7 @@ func TestStatusCountsNodesThatServeTheCallersZones(t *testing.T) {
 
 		// After a rollback, the remaining node's version is newer than the live one.
 		f.breakDisk(f.Nodes[0])
-		f.Must(f.API.Rollback(ctx, api.RollbackRequest{Version: first, AcceptDisruption: true, Discard: true}))
+		f.Must(f.API.Rollback(ctx, client.RollbackRequest{Version: first, AcceptDisruption: true, Discard: true}))
 		quiet.send(changeSet(op("add", "k", "TXT", "text")))
 		f.wantDelivery(busy.Client, 1, 2)
 		f.wantDelivery(quiet.Client, 0, 2)
@@ -99,7 +98,7 @@ func TestStatusFollowsTrialsAndTheQueue(t *testing.T) {
 					got.Reason, waited = nil, true
 				}
 				if got != nil && *got == want {
-					if s.Message == control.MessagePublished || s.Message == control.MessageUnpublished {
+					if s.Message == status.MessagePublished || s.Message == status.MessageUnpublished {
 						t.Errorf("message at %+v: %s", got, s.Message)
 					}
 					return
@@ -111,8 +110,8 @@ func TestStatusFollowsTrialsAndTheQueue(t *testing.T) {
 			}
 			t.Fatalf("%s: progress is %+v, want %+v", p.zone, got, want)
 		}
-		f.Must(tried.AddRecord(ctx, tried.zone, api.RecordEdit{Name: "k", Type: "TXT", Content: "text"}))
-		f.Must(f.API.Apply(ctx, api.ApplyRequest{}))
+		f.Must(tried.AddRecord(ctx, tried.zone, client.RecordEdit{Name: "k", Type: "TXT", Content: "text"}))
+		f.Must(f.API.Apply(ctx, client.ApplyRequest{}))
 		c := waiting.send(changeSet(op("add", "k", "TXT", "text")))
 		reaches(tried, client.ZoneProgress{State: "on_trial", Saved: true, Stage: 1, Stages: 2})
 		reaches(waiting, client.ZoneProgress{State: "queued", Change: c.ID})
@@ -137,7 +136,7 @@ func TestStatusExplainsAutomaticPublishing(t *testing.T) {
 		all := f.pipelines(2)
 		safe, risky := all[0], all[1]
 		f.gdn(exitGood, "cluster", "set", "auto_publish=safe")
-		f.Must(safe.AddRecord(ctx, safe.zone, api.RecordEdit{Name: "k", Type: "TXT", Content: "text"}))
+		f.Must(safe.AddRecord(ctx, safe.zone, client.RecordEdit{Name: "k", Type: "TXT", Content: "text"}))
 		if s := f.status(safe.Client); !strings.Contains(s.Message, "will be published automatically") || s.Zones.Items[0].Progress.State != "automatic" {
 			t.Errorf("a safe edit: %+v", s)
 		}
@@ -174,7 +173,7 @@ func TestStatusNamesWhoRolledBack(t *testing.T) {
 
 		f.useTrials()
 		p.send(changeSet(op("add", "c", "TXT", "text")))
-		f.AwaitGeneration(f.Rollout(api.CurrentRollout).Generation, f.Nodes...)
+		f.AwaitGeneration(f.Rollout(client.CurrentRollout).Generation, f.Nodes...)
 		f.gdn(exitGood, "rollout", "revert")
 		wantStatus(`activated again [^b]*\n +created .* by ci@t0.example`)
 	})

@@ -11,7 +11,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
@@ -42,10 +42,10 @@ func TestDNSFailover(t *testing.T) {
 		f.Publish()
 		f.putPool(rig.Zone, "primary", zone.Pool{Origins: []zone.Origin{{Name: "a", Address: primary}}, Health: new(zone.HealthCheck)})
 		f.putPool(rig.Zone, "standby", zone.Pool{Origins: []zone.Origin{{Name: "b", Address: "10.0.0.9"}}})
-		_, _, err := f.API.PutLoadBalancer(t.Context(), rig.Zone, "db", zone.LoadBalancer{DNSOnly: true, Pools: []string{"primary", "standby"}}, api.WriteOptions{})
+		_, _, err := f.API.PutLoadBalancer(t.Context(), rig.Zone, "db", zone.LoadBalancer{DNSOnly: true, Pools: []string{"primary", "standby"}}, client.WriteOptions{})
 		f.Must(nil, err)
 		// The trial must neither request the name over HTTP nor dial the standby.
-		f.AwaitEnd(f.StartRollout(&api.RolloutOptions{Mode: "coordinated", ConfirmWindow: new(api.Duration(20 * time.Second))}), barrier.Confirmed)
+		f.AwaitEnd(f.StartRollout(&client.RolloutOptions{Mode: "coordinated", ConfirmWindow: new(client.Duration(20 * time.Second))}), barrier.Confirmed)
 		expect("127.0.0.1")
 		down.Store(true)
 		expect("10.0.0.9")
@@ -63,7 +63,7 @@ func TestFleetAddressesDropADeadNode(t *testing.T) {
 			c.ServiceAddresses = []netip.Addr{netip.AddrFrom4([4]byte{198, 51, 100, last})}
 		}))
 		f.Edit("www A 192.0.2.1 ; proxied")
-		_, _, err := f.API.PutSettings(t.Context(), rig.Zone, zone.Settings{FleetAddresses: true}, api.WriteOptions{})
+		_, _, err := f.API.PutSettings(t.Context(), rig.Zone, zone.Settings{FleetAddresses: true}, client.WriteOptions{})
 		f.Must(nil, err)
 		f.Publish()
 		expect := func(addresses int) {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
 	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -113,9 +112,7 @@ func TestHookNeedsConsentAfterTheFirstIssue(t *testing.T) {
 			Key: certstate.Key{Zone: zone.ID(hosts.Items[0].ZoneID), Name: "www.example.com"}, Workspace: workspace.ID,
 			Issued: certstate.Issued{NotBefore: time.Now(), NotAfter: time.Now().AddDate(0, 0, 90)},
 		}
-		store := f.Control.Store().(interface {
-			Certificates() control.CertificateStore
-		}).Certificates()
+		store := f.Control.Store().Certificates()
 		f.Must(nil, store.AcquireLease(ctx, "test", time.Hour))
 		f.Must(store.Save(ctx, "test", certstate.Change{Host: issued}))
 

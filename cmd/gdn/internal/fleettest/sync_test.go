@@ -10,7 +10,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 )
@@ -110,10 +109,10 @@ func TestSyncThatFailsLeavesNoDraft(t *testing.T) {
 		r.write("second.example", secondZone)
 
 		// A client that skips the dry run is refused by the control plane.
-		files := []api.SyncFile{{Name: "a", YAML: "zone: third.example"}, {Name: "b", YAML: "zone: example.com"}}
-		_, err := r.API.Sync(t.Context(), api.SyncRequest{Files: files, Publish: true})
+		files := []client.SyncFile{{Name: "a", YAML: "zone: third.example"}, {Name: "b", YAML: "zone: example.com"}}
+		_, err := r.API.Sync(t.Context(), client.SyncRequest{Files: files, Publish: true})
 		wantCode(t, err, "prune_required")
-		_, err = r.API.Sync(t.Context(), api.SyncRequest{Files: files, Publish: true, Prune: true, YesDelete: true})
+		_, err = r.API.Sync(t.Context(), client.SyncRequest{Files: files, Publish: true, Prune: true, YesDelete: true})
 		wantCode(t, err, "consent_required")
 		r.wantNoDraft()
 
@@ -218,7 +217,7 @@ func TestSyncOfATenant(t *testing.T) {
 		tenant := f.pipelines(2)[0]
 		as := func(actions ...string) repository {
 			scope := &client.TokenScope{Actions: actions}
-			token, err := f.API.CreateToken(t.Context(), api.NewToken{Name: "ci", User: "ci@t0.example", Workspace: tenant.zone, Scope: scope})
+			token, err := f.API.CreateToken(t.Context(), client.NewToken{Name: "ci", User: "ci@t0.example", Workspace: tenant.zone, Scope: scope})
 			f.Must(token, err)
 			r := repository{fleet: f, dir: t.TempDir()}
 			r.token = token.Secret
@@ -250,8 +249,8 @@ func TestSyncTooLargeForOneChange(t *testing.T) {
 		for i := range 10_001 {
 			records = append(records, fmt.Sprintf(`"h%d": {"A": ["192.0.2.1"]}`, i))
 		}
-		file := api.SyncFile{Name: "a", JSON: []byte(`{"zone": "large.example", "records": {` + strings.Join(records, ",") + `}}`)}
-		_, err := f.API.Sync(t.Context(), api.SyncRequest{Files: []api.SyncFile{file}, Publish: true})
+		file := client.SyncFile{Name: "a", JSON: []byte(`{"zone": "large.example", "records": {` + strings.Join(records, ",") + `}}`)}
+		_, err := f.API.Sync(t.Context(), client.SyncRequest{Files: []client.SyncFile{file}, Publish: true})
 		wantText(t, fmt.Sprint(err), "one change can have 10000 edits")
 	})
 }

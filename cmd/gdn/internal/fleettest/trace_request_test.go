@@ -18,7 +18,7 @@ import (
 
 	otlp "go.opentelemetry.io/proto/otlp/trace/v1"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -35,7 +35,7 @@ func (f fleet) publishTraced(share zone.Percent, pool zone.Pool, trustedProxies 
 		f.putPool(rig.Zone, "default", pool)
 	}
 	settings := zone.Settings{TraceSampling: &share, TrustedProxies: trustedProxies}
-	_, _, err := f.API.PutSettings(f.t.Context(), rig.Zone, settings, api.WriteOptions{})
+	_, _, err := f.API.PutSettings(f.t.Context(), rig.Zone, settings, client.WriteOptions{})
 	f.Must(nil, err)
 	f.Publish()
 }
@@ -161,7 +161,7 @@ func TestTracesOfARetryAndAWebSocket(t *testing.T) {
 		})
 		f.edit("1", originAddress)
 		balancer := zone.LoadBalancer{Pools: []string{"default"}}
-		_, _, err := f.API.PutLoadBalancer(t.Context(), rig.Zone, "www.example.com", balancer, api.WriteOptions{})
+		_, _, err := f.API.PutLoadBalancer(t.Context(), rig.Zone, "www.example.com", balancer, client.WriteOptions{})
 		f.Must(nil, err)
 		f.publishTraced(100_00, zone.Pool{
 			Origins:          []zone.Origin{{Name: "a", Address: rig.Refused}, {Name: "b", Address: originAddress}},

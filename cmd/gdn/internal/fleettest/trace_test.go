@@ -12,7 +12,7 @@ import (
 
 	otlp "go.opentelemetry.io/proto/otlp/trace/v1"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
@@ -98,7 +98,7 @@ func TestRolloutIsOneTrace(t *testing.T) {
 	})
 }
 
-func traceOf(ro *api.Rollout) string { return strings.ReplaceAll(ro.ID, "-", "") }
+func traceOf(ro *client.Rollout) string { return strings.ReplaceAll(ro.ID, "-", "") }
 
 type lockedBuffer struct {
 	mu sync.Mutex

@@ -13,7 +13,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
@@ -102,7 +101,7 @@ func TestSerialRisesWhenAHintedTargetBecomesProxied(t *testing.T) {
 		f.Publish()
 		key := f.addTransferKey()
 		before := f.wantTransfer(rig.Zone, key, "ipv4hint")
-		f.Must(other.admin.AddRecord(t.Context(), other.zone, api.RecordEdit{Name: "cdn", Type: "A", Content: "192.0.2.80", Proxied: true}))
+		f.Must(other.admin.AddRecord(t.Context(), other.zone, client.RecordEdit{Name: "cdn", Type: "A", Content: "192.0.2.80", Proxied: true}))
 		f.Publish()
 		time.Sleep(3 * time.Second)
 		if after := f.wantTransfer(rig.Zone, key, `HTTPS\s+1 \S+\n`); after == before {

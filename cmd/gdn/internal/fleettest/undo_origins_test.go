@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -89,7 +88,7 @@ func TestUndoTriesTheOriginsThatItRestores(t *testing.T) {
 		"a rule has moved the site": {want: refuses, change: func(f fleet, _, green stoppableOrigin) {
 			f.putPool(rig.Zone, "green", zone.Pool{Origins: []zone.Origin{{Name: "a", Address: green.address}}})
 			rules := []zone.Rule{{Expression: "true", Action: zone.ActionRoute, Parameters: zone.Parameters{Pool: "green"}}}
-			_, _, err := f.API.PutRuleset(f.t.Context(), rig.Zone, "origin", api.Ruleset{Rules: rules}, api.WriteOptions{})
+			_, _, err := f.API.PutRuleset(f.t.Context(), rig.Zone, "origin", client.Ruleset{Rules: rules}, client.WriteOptions{})
 			f.Must(nil, err)
 			f.force()
 		}},

@@ -19,7 +19,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
-	"github.com/guardyn-edge/guardyn/store"
 )
 
 // An incident is a tenant's site that has just been moved to the wrong origin.
@@ -153,7 +152,7 @@ func TestUndoTakesTwoSecondsWhateverElseIsWrong(t *testing.T) {
 // request would read the whole queue.
 func (in *incident) fillQueue() {
 	in.startTrial()
-	ctx, queue := in.f.t.Context(), in.f.Control.Store().(*store.DB).Tables().Queue
+	ctx, queue := in.f.t.Context(), in.f.Control.Store().Tables().Queue
 	c, err := queue.Get(ctx, in.send(addText("k")).ID)
 	in.f.Must(c, err)
 	in.f.Must(nil, queue.LoadContent(ctx, []*change.Change{c}))

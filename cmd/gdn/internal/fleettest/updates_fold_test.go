@@ -10,7 +10,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
@@ -58,7 +57,7 @@ func TestFoldsPassWhatHoldsTheQueue(t *testing.T) {
 				u := f.pipelines(1)[0].addKey(client.NewTSIGKey{Name: "dhcp"})
 				hold(f)
 				u.send(changeSet(op("set", "waiting", "TXT", "x")))
-				f.Must(u.admin.AddRecord(t.Context(), u.zone, api.RecordEdit{Name: "draft", Type: "TXT", Content: "x"}))
+				f.Must(u.admin.AddRecord(t.Context(), u.zone, client.RecordEdit{Name: "draft", Type: "TXT", Content: "x"}))
 				elapse(time.Minute)
 				u.registerOffice()
 				if n := u.missingHosts(); n > 0 {
@@ -97,7 +96,7 @@ func TestFoldWaitsForALongTrial(t *testing.T) {
 // startTrial opens a long rollout of the zone, which keeps updates in the log.
 func (u updater) startTrial() (id string) {
 	f := u.f
-	f.Must(u.admin.AddRecord(f.t.Context(), u.zone, api.RecordEdit{Name: "tried", Type: "TXT", Content: "new"}))
+	f.Must(u.admin.AddRecord(f.t.Context(), u.zone, client.RecordEdit{Name: "tried", Type: "TXT", Content: "new"}))
 	id = f.StartRollout(window(20*time.Minute, 10*time.Minute))
 	f.answers("tried."+u.zone, dns.TypeTXT, "new")
 	return id
@@ -117,7 +116,7 @@ func TestFoldsOfSteadyLeasesHideNobody(t *testing.T) {
 			name := fmt.Sprint("host", i%100)
 			u.want("NOERROR", "delete "+name+" TXT", fmt.Sprint("add ", name, " TXT ", i))
 			if i%20 == 0 { // reading makes no version
-				f.Must(u.Records(t.Context(), u.zone, api.RecordFilter{}, api.PageOptions{}))
+				f.Must(u.Records(t.Context(), u.zone, client.RecordFilter{}, client.PageOptions{}))
 			}
 			elapse(time.Second)
 		}
@@ -139,8 +138,8 @@ func TestFoldChangesNothingForReaders(t *testing.T) {
 		u.want("NOERROR", "delete a TXT", "add b TXT first", "add c 60 TXT new", "add z TXT last")
 		u.want("NOERROR", "add b TXT second", "add long TXT "+strings.Repeat("x", 250)+" "+strings.Repeat("y", 250))
 		read := func() (lines []string) {
-			for o := (api.PageOptions{Limit: 1}); ; {
-				page, err := u.Records(t.Context(), u.zone, api.RecordFilter{}, o)
+			for o := (client.PageOptions{Limit: 1}); ; {
+				page, err := u.Records(t.Context(), u.zone, client.RecordFilter{}, o)
 				f.Must(page, err)
 				for _, r := range page.Items {
 					lines = append(lines, fmt.Sprintln(r.ID, r.Name, r.TTL, r.Content, r.TSIGKey))

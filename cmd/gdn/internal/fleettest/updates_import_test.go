@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 )
 
@@ -18,7 +17,7 @@ func TestImportDuringATrialKeepsAnUpdate(t *testing.T) {
 		u.want("NOERROR", "delete host TXT", "add host TXT updated", "delete gone TXT", "add apart TXT kept")
 
 		file := strings.NewReader("$TTL 300\nhost TXT imported\ngone TXT imported\n")
-		result, err := u.admin.ImportZone(t.Context(), u.zone, file, api.ImportOptions{})
+		result, err := u.admin.ImportZone(t.Context(), u.zone, file, client.ImportOptions{})
 		f.Must(result, err)
 		if result.Added != 2 || result.Removed != 0 {
 			t.Errorf("got %+v", result)

@@ -12,7 +12,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
@@ -96,7 +95,7 @@ func TestUpdatesAreServedDuringAFreeze(t *testing.T) {
 		f.Reconnect("edge-1")
 
 		// A refused update does not take those of its batch with it.
-		f.Must(u.admin.AddRecord(t.Context(), u.zone, api.RecordEdit{Name: "www", Type: "A", Content: "192.0.2.9"}))
+		f.Must(u.admin.AddRecord(t.Context(), u.zone, client.RecordEdit{Name: "www", Type: "A", Content: "192.0.2.9"}))
 		var clients sync.WaitGroup
 		for i := range 6 {
 			line, want := fmt.Sprint("add many TXT ", i), "NOERROR"
@@ -123,7 +122,7 @@ func TestUpdateOutlastsTheTrialOfItsZone(t *testing.T) {
 		f := startKeyedFleet(t, 2)
 		u := f.pipelines(1)[0].addKey(client.NewTSIGKey{Name: "ddns", Allow: []string{"transfer"}})
 		f.Must(u.EnableDNSSEC(t.Context(), u.zone, client.EnableDNSSEC{}))
-		f.Must(u.admin.AddRecord(t.Context(), u.zone, api.RecordEdit{Name: "tried", Type: "TXT", Content: "new"}))
+		f.Must(u.admin.AddRecord(t.Context(), u.zone, client.RecordEdit{Name: "tried", Type: "TXT", Content: "new"}))
 		id := f.StartRollout(window(10*time.Minute, 5*time.Minute))
 		f.answers("tried."+u.zone, dns.TypeTXT, "new")
 
@@ -299,7 +298,7 @@ func TestDraftThatWaitsInTheQueueDoesNotBlockUpdates(t *testing.T) {
 		f := startKeyedFleet(t, 1)
 		u := f.pipelines(1)[0].addKey(client.NewTSIGKey{Name: "ddns"})
 		f.gdn(exitGood, "change", "freeze")
-		f.Must(u.admin.AddRecord(t.Context(), u.zone, api.RecordEdit{Name: "host", Type: "TXT", Content: "0"}))
+		f.Must(u.admin.AddRecord(t.Context(), u.zone, client.RecordEdit{Name: "host", Type: "TXT", Content: "0"}))
 		u.want("REFUSED", "add host TXT 1")
 		f.gdn(exitGood, "apply", "--safe", "--zone", u.zone, "--wait=false")
 		for _, value := range []string{"1", "2", "3"} {

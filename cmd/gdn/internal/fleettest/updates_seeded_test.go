@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 )
 
@@ -58,10 +57,10 @@ func (w *updateWorld) round(trial, freeze bool) {
 	for _, name := range w.free[:2] { // a draft that is gone must leave no trace
 		w.saveText(name)
 	}
-	f.Must(w.admin.Discard(f.t.Context(), w.zone, api.DiscardRequest{}))
+	f.Must(w.admin.Discard(f.t.Context(), w.zone, client.DiscardRequest{}))
 	var id string
 	if trial {
-		f.Must(w.neighbour.admin.Discard(f.t.Context(), w.neighbour.zone, api.DiscardRequest{}))
+		f.Must(w.neighbour.admin.Discard(f.t.Context(), w.neighbour.zone, client.DiscardRequest{}))
 		w.neighbour.saveText(w.fresh())
 		id = f.StartRollout(window(20*time.Minute, 10*time.Minute))
 		elapse(5 * time.Second)
@@ -122,7 +121,7 @@ func (w *updateWorld) moveOne() (name string) {
 }
 
 func (w *updateWorld) save(name string) {
-	edit := api.RecordEdit{Name: name, Type: "TXT", Content: w.expect(name, "an editor")}
+	edit := client.RecordEdit{Name: name, Type: "TXT", Content: w.expect(name, "an editor")}
 	w.f.Must(w.admin.AddRecord(w.f.t.Context(), w.zone, edit))
 }
 

@@ -121,7 +121,7 @@ func TestUpdateIsAChange(t *testing.T) {
 		f, ctx := startKeyedFleet(t, 2, database), t.Context()
 		tenants := f.pipelines(2)
 		u, other := tenants[0].addKey(client.NewTSIGKey{Name: "ddns"}), tenants[1].addKey(client.NewTSIGKey{Name: "ddns", Algorithm: "hmac-sha512"})
-		f.Must(u.admin.AddRecord(ctx, u.zone, api.RecordEdit{Name: "draft", Type: "TXT", Content: "unfinished"}))
+		f.Must(u.admin.AddRecord(ctx, u.zone, client.RecordEdit{Name: "draft", Type: "TXT", Content: "unfinished"}))
 
 		// Both tenants race for a name through both nodes.
 		var wg sync.WaitGroup
@@ -179,10 +179,10 @@ func TestUpdateIsAChange(t *testing.T) {
 		res, err = u.RevertChange(ctx, u.settled().ID, client.RevertRequest{})
 		f.Must(res, err)
 		u.await(res.Change, client.ChangeServed)
-		f.Must(u.admin.AddRecord(ctx, u.zone, api.RecordEdit{Name: "edited", Type: "TXT", Content: "person"}))
+		f.Must(u.admin.AddRecord(ctx, u.zone, client.RecordEdit{Name: "edited", Type: "TXT", Content: "person"}))
 		wantSaved := func(want string) {
 			t.Helper()
-			page, err := u.Records(ctx, u.zone, api.RecordFilter{}, api.PageOptions{})
+			page, err := u.Records(ctx, u.zone, client.RecordFilter{}, client.PageOptions{})
 			f.Must(page, err)
 			var got []string
 			for _, r := range page.Items {
@@ -391,7 +391,7 @@ func TestRepeatedUpdateRestoresItsKey(t *testing.T) {
 		for range 2 {
 			u.want("NOERROR", "add host 300 TXT x", "add shared 300 TXT x", "add www 300 A 192.0.2.1")
 		}
-		page, err := u.Records(t.Context(), u.zone, api.RecordFilter{}, api.PageOptions{})
+		page, err := u.Records(t.Context(), u.zone, client.RecordFilter{}, client.PageOptions{})
 		f.Must(page, err)
 		for _, r := range page.Items {
 			if (r.TSIGKey == "ddns") != (r.Name == "host."+u.zone) {

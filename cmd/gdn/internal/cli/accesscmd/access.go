@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
@@ -20,13 +19,13 @@ func (a *Commands) AccessCommand() *cobra.Command {
 	list := a.JSONFlag(a.APICommand("list [EMAIL]", "List everything that can act as a person, by default you", 1, a.listAccess))
 	list.Args = cmdutil.Args(0, 1)
 	end := a.APICommand("end EMAIL ID", "End one of a person's passkeys, sessions, links or tokens", 2,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			return a.Confirm(c.EndCredential(ctx, args[0], args[1]), "ended credential %s of %s", args[1], args[0])
 		})
 	return cmdutil.Group("access", "List and end the passkeys, sessions, links and tokens of people", list, end, a.issuedCommand())
 }
 
-func (a *Commands) listAccess(ctx context.Context, c *api.Client, args []string) error {
+func (a *Commands) listAccess(ctx context.Context, c *client.Client, args []string) error {
 	if len(args) == 0 {
 		me, err := c.Whoami(ctx)
 		if err != nil {
@@ -50,7 +49,7 @@ func (a *Commands) listAccess(ctx context.Context, c *api.Client, args []string)
 func (a *Commands) issuedCommand() *cobra.Command {
 	var end bool
 	cmd := a.JSONFlag(a.APICommand("issued {EMAIL | TOKEN_ID}", "List or end the credentials that follow from a person or a token", 1,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			request := c.Issued
 			if end {
 				request = c.EndIssued
@@ -88,7 +87,7 @@ func credentialTable(all []client.Credential) *cmdutil.Table {
 
 // removeIssuer calls remove, which removes a person or revokes a token, and prints the result. It then
 // warns of the credentials that they issued and that still work.
-func (a *Commands) removeIssuer(ctx context.Context, c *api.Client, issuer string, remove func() error) error {
+func (a *Commands) removeIssuer(ctx context.Context, c *client.Client, issuer string, remove func() error) error {
 	before, _ := c.Issued(ctx, issuer) // the removal may end the caller's own access
 	if err := remove(); err != nil {
 		return err

@@ -13,18 +13,17 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/store"
 )
 
 func (a *Commands) MemberCommand() *cobra.Command {
 	list := a.JSONFlag(a.APICommand("list", "List the workspace's members", 0,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			all, err := cmdutil.Collect(ctx, 0, c.Members)
 			if err != nil {
 				return err
@@ -36,7 +35,7 @@ func (a *Commands) MemberCommand() *cobra.Command {
 			return a.PrintTable(t, all)
 		}))
 	set := a.APICommand("set EMAIL {viewer|editor|admin}", "Add or invite a member, or change their role", 2,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			_, lookupErr := c.Member(ctx, args[0])
 			m, err := c.SetMember(ctx, args[0], args[1])
 			if err != nil {
@@ -44,18 +43,18 @@ func (a *Commands) MemberCommand() *cobra.Command {
 			}
 			if m.Invited {
 				a.Printf("invited %s as %s; they can accept in the web console or with gdn invitation accept\n", args[0], args[1])
-				a.offerLink(ctx, c, (*api.Client).InviteMember, "member", m.Email)
+				a.offerLink(ctx, c, (*client.Client).InviteMember, "member", m.Email)
 				return nil
 			}
 			a.Printf("%s is now %s\n", args[0], args[1])
 			if cmdutil.RefusalOf(lookupErr).Status == http.StatusNotFound {
-				a.offerLink(ctx, c, (*api.Client).InviteMember, "member", m.Email)
+				a.offerLink(ctx, c, (*client.Client).InviteMember, "member", m.Email)
 			}
 			return nil
 		})
 	set.Aliases = []string{"add"}
 	token := a.newTokenCommand("token EMAIL NAME", "Create a token for a member and print it once", 2,
-		func(ctx context.Context, c *api.Client, args []string, t client.NewMemberToken) (*api.CreatedToken, error) {
+		func(ctx context.Context, c *client.Client, args []string, t client.NewMemberToken) (*client.CreatedToken, error) {
 			created, err := c.CreateMemberToken(ctx, args[0], t)
 			if e := cmdutil.RefusalOf(err); e.Status == http.StatusNotFound && !e.NothingHere() {
 				err = cmdutil.Hint(err, "check the address with gdn member list, or first add it with %s", remedy.Line("member", "set", args[0], "ROLE"))
@@ -63,7 +62,7 @@ func (a *Commands) MemberCommand() *cobra.Command {
 			return created, err
 		})
 	remove := a.APICommand("rm EMAIL", "Remove a member and revoke their tokens for the workspace", 1,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			return a.removeIssuer(ctx, c, args[0], func() error {
 				return a.Confirm(c.RemoveMember(ctx, args[0]), "removed member %s", args[0])
 			})
@@ -75,15 +74,15 @@ func (a *Commands) userShowCommand() *cobra.Command {
 	return a.JSONFlag(a.APICommand("show EMAIL", "Show a user and their role in each workspace", 1, a.showUser))
 }
 
-func (a *Commands) showUser(ctx context.Context, c *api.Client, args []string) error {
-	for u, err := range api.All(ctx, c.Users) {
+func (a *Commands) showUser(ctx context.Context, c *client.Client, args []string) error {
+	for u, err := range client.All(ctx, c.Users) {
 		if err != nil {
 			return err
 		}
 		if !strings.EqualFold(u.Email, args[0]) && u.ID != args[0] {
 			continue
 		}
-		roles, err := cmdutil.Collect(ctx, 0, func(ctx context.Context, o api.PageOptions) (*api.Page[api.Membership], error) {
+		roles, err := cmdutil.Collect(ctx, 0, func(ctx context.Context, o client.PageOptions) (*client.Page[client.Membership], error) {
 			return c.Memberships(ctx, u.Email, o)
 		})
 		if err != nil {
@@ -98,13 +97,13 @@ func (a *Commands) showUser(ctx context.Context, c *api.Client, args []string) e
 		t.Row("created", cmdutil.Moment(u.CreatedAt))
 		t.Row("operator", cmdutil.Yes(u.Operator))
 		for _, w := range workspaces {
-			if i := slices.IndexFunc(roles, func(m api.Membership) bool { return m.Workspace == w.ID }); i >= 0 {
+			if i := slices.IndexFunc(roles, func(m client.Membership) bool { return m.Workspace == w.ID }); i >= 0 {
 				t.Row("role", roles[i].Role+" in "+w.Name)
 			}
 		}
 		return a.PrintTable(t, struct {
-			api.User
-			Memberships []api.Membership `json:"memberships"`
+			client.User
+			Memberships []client.Membership `json:"memberships"`
 		}{u, roles})
 	}
 	return cmdutil.Hint(cmdutil.NotFoundError("there is no user "+args[0]), "gdn user list shows the existing users")
@@ -113,7 +112,7 @@ func (a *Commands) showUser(ctx context.Context, c *api.Client, args []string) e
 func (a *Commands) userSetCommand() (cmd *cobra.Command) {
 	var operator bool
 	cmd = a.APICommand("set EMAIL --operator={true|false}", "Grant or remove operator rights", 1,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			if !cmd.Flags().Changed("operator") {
 				return cmdutil.Usagef(cmd, "%s needs --operator=true or --operator=false", cmd.CommandPath())
 			}
@@ -136,7 +135,7 @@ func (a *Commands) userSetCommand() (cmd *cobra.Command) {
 
 func (a *Commands) userRemoveCommand() *cobra.Command {
 	return a.APICommand("rm EMAIL", "Delete a user with their roles and tokens", 1,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			return a.removeIssuer(ctx, c, args[0], func() error {
 				return a.Confirm(c.DeleteUser(ctx, args[0]), "removed user %s; their tokens no longer work", args[0])
 			})
@@ -163,23 +162,23 @@ gdn token create NAME --workspace WORKSPACE. The audit log records the recovery.
 			if account, err := user.Current(); err == nil {
 				from = account.Username + "@" + from
 			}
-			t, err := control.RecoverOperator(cmd.Context(), db, time.Now(), args[0], from)
+			t, err := access.RecoverOperator(cmd.Context(), db, time.Now(), args[0], from)
 			if err != nil {
 				return err
 			}
 			a.Notef("this token expires at %s; create a lasting one with gdn token create NAME --workspace WORKSPACE\n", cmdutil.Moment(t.ExpiresAt))
-			return a.printToken(&api.CreatedToken{
-				Token: api.Token{ID: t.ID, Name: t.Name, CreatedAt: t.CreatedAt, ExpiresAt: t.ExpiresAt}, Secret: t.Secret,
+			return a.printToken(&client.CreatedToken{
+				Token: client.Token{ID: t.ID, Name: t.Name, CreatedAt: t.CreatedAt, ExpiresAt: t.ExpiresAt}, Secret: t.Secret,
 			})
 		},
 	})
 }
 
 func (a *Commands) workspaceSetCommand() (cmd *cobra.Command) {
-	var patch api.WorkspacePatch
+	var patch client.WorkspacePatch
 	cmd = a.APICommand("set NAME", "Rename a workspace or change its plan", 1,
-		func(ctx context.Context, c *api.Client, args []string) error {
-			if patch == (api.WorkspacePatch{}) {
+		func(ctx context.Context, c *client.Client, args []string) error {
+			if patch == (client.WorkspacePatch{}) {
 				return cmdutil.Usagef(cmd, "%s needs --name or --plan", cmd.CommandPath())
 			}
 			w, err := c.UpdateWorkspace(ctx, args[0], patch)
@@ -196,7 +195,7 @@ func (a *Commands) workspaceSetCommand() (cmd *cobra.Command) {
 func (a *Commands) workspaceRemoveCommand() *cobra.Command {
 	var zones bool
 	cmd := a.APICommand("rm NAME", "Delete a workspace with its roles and tokens", 1,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			return a.Confirm(c.DeleteWorkspace(ctx, args[0], zones), "removed workspace %s", args[0])
 		})
 	cmd.Flags().BoolVar(&zones, "delete-zones", false, "also delete its zones; nodes serve them until the next apply")

@@ -12,13 +12,13 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/text/duration"
 )
 
 func (a *Commands) AuditCommand() *cobra.Command {
-	var filter api.AuditOptions
+	var filter client.AuditOptions
 	var limit int
 	cmd := a.JSONFlag(&cobra.Command{
 		Use:   "audit",
@@ -36,7 +36,7 @@ Admins see their workspace's entries. Operators can use --all to see every entry
 			if err != nil {
 				return err
 			}
-			entries, err := cmdutil.Collect(cmd.Context(), limit, func(ctx context.Context, o api.PageOptions) (*api.Page[api.AuditEntry], error) {
+			entries, err := cmdutil.Collect(cmd.Context(), limit, func(ctx context.Context, o client.PageOptions) (*client.Page[client.AuditEntry], error) {
 				filter.PageOptions = o
 				return c.Audit(ctx, filter)
 			})

@@ -3,7 +3,7 @@ package accesscmd
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 )
 
@@ -19,11 +19,11 @@ inherit to follow the cluster.`,
 			if err != nil {
 				return err
 			}
-			var setting *api.AutoPublish
+			var setting *client.AutoPublish
 			if len(args) == 1 {
 				setting, err = c.AutoPublish(cmd.Context(), args[0])
 			} else {
-				setting, err = c.PutAutoPublish(cmd.Context(), args[0], api.AutoPublish{Mode: args[1]})
+				setting, err = c.PutAutoPublish(cmd.Context(), args[0], client.AutoPublish{Mode: args[1]})
 			}
 			if err != nil {
 				return err

@@ -5,12 +5,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 )
 
 func (a *Commands) WorkspaceCommand() *cobra.Command {
-	show := func(ws ...api.Workspace) *cmdutil.Table {
+	show := func(ws ...client.Workspace) *cmdutil.Table {
 		t := &cmdutil.Table{Head: []string{"NAME", "PLAN", "ID", "CREATED"}}
 		for _, w := range ws {
 			t.Row(w.Name, w.Plan, w.ID, cmdutil.Moment(w.CreatedAt))
@@ -27,7 +27,7 @@ func (a *Commands) WorkspaceCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			w, err := c.CreateWorkspace(cmd.Context(), api.NewWorkspace{Name: args[0], Plan: plan})
+			w, err := c.CreateWorkspace(cmd.Context(), client.NewWorkspace{Name: args[0], Plan: plan})
 			if err != nil {
 				return err
 			}
@@ -64,7 +64,7 @@ func (a *Commands) WorkspaceCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			for w, err := range api.All(cmd.Context(), c.Workspaces) {
+			for w, err := range client.All(cmd.Context(), c.Workspaces) {
 				if err != nil {
 					return err
 				}
@@ -115,7 +115,7 @@ func (a *Commands) UserCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			u, err := c.CreateUser(cmd.Context(), api.NewUser{Email: args[0], Operator: operator})
+			u, err := c.CreateUser(cmd.Context(), client.NewUser{Email: args[0], Operator: operator})
 			if err != nil {
 				return err
 			}
@@ -123,7 +123,7 @@ func (a *Commands) UserCommand() *cobra.Command {
 				return a.PrintJSON(u)
 			}
 			a.Printf("created user %s (%s)\n", u.Email, u.ID)
-			a.offerLink(cmd.Context(), c, (*api.Client).InviteUser, "user", u.Email)
+			a.offerLink(cmd.Context(), c, (*client.Client).InviteUser, "user", u.Email)
 			return nil
 		},
 	})
@@ -146,7 +146,7 @@ func (a *Commands) UserCommand() *cobra.Command {
 				return err
 			}
 			set := func() error {
-				err := c.SetMembership(cmd.Context(), args[0], api.Membership{Workspace: args[1], Role: role})
+				err := c.SetMembership(cmd.Context(), args[0], client.Membership{Workspace: args[1], Role: role})
 				if role == "" {
 					return a.Confirm(err, "%s now has no role in %s", args[0], args[1])
 				}

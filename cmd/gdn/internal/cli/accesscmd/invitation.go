@@ -6,14 +6,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 )
 
 func (a *Commands) InvitationCommand() *cobra.Command {
 	var sent bool
 	list := a.JSONFlag(a.APICommand("list", "List your invitations to other workspaces", 0,
-		func(ctx context.Context, c *api.Client, _ []string) error {
+		func(ctx context.Context, c *client.Client, _ []string) error {
 			page := c.Invitations
 			if sent {
 				page = c.SentInvitations
@@ -33,7 +33,7 @@ func (a *Commands) InvitationCommand() *cobra.Command {
 		}))
 	list.Flags().BoolVar(&sent, "sent", false, "list the workspace's pending invitations instead (admins)")
 	accept := a.APICommand("accept WORKSPACE", "Become a member of a workspace that invited you", 1,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			v, err := c.AcceptInvitation(ctx, args[0])
 			if err != nil {
 				return err
@@ -41,11 +41,11 @@ func (a *Commands) InvitationCommand() *cobra.Command {
 			return a.Confirm(nil, "%s is now %s in %s", v.Email, v.Role, v.Workspace)
 		})
 	decline := a.APICommand("decline WORKSPACE", "Decline an invitation", 1,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			return a.Confirm(c.DeclineInvitation(ctx, args[0]), "declined the invitation to %s", args[0])
 		})
 	withdraw := a.APICommand("withdraw EMAIL", "Withdraw a pending invitation of the workspace (admins)", 1,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			_, lookupErr := c.Member(ctx, args[0])
 			err := a.Confirm(c.WithdrawInvitation(ctx, args[0]), "withdrew the invitation of %s", args[0])
 			if err == nil && lookupErr == nil {
@@ -54,7 +54,7 @@ func (a *Commands) InvitationCommand() *cobra.Command {
 			return err
 		})
 	code := a.APICommand("code EMAIL", "Print a code that accepts an invitation in the web console, like the link of gdn member invite (admins)", 1,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			v, err := c.CreateInvitationCode(ctx, args[0])
 			if err != nil {
 				return err

@@ -5,14 +5,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 )
 
 // createLink is a method of the client that issues an invitation or a recovery link.
-type createLink func(c *api.Client, ctx context.Context, email string) (*client.ConsoleLink, error)
+type createLink func(c *client.Client, ctx context.Context, email string) (*client.ConsoleLink, error)
 
 const (
 	recoveryHelp = `The link works once, within seven days, and replaces the person's previous one. Using it removes
@@ -22,26 +21,26 @@ new passkey or one that they have. It removes nothing.`
 )
 
 func (a *Commands) userLinkCommand() *cobra.Command {
-	return a.linkCommand("link", "Print a one-time link that recovers a user's account", recoveryHelp, (*api.Client).CreateUserLink)
+	return a.linkCommand("link", "Print a one-time link that recovers a user's account", recoveryHelp, (*client.Client).CreateUserLink)
 }
 
 func (a *Commands) memberLinkCommand() *cobra.Command {
 	return a.linkCommand("link", "Print a one-time link that recovers a member's account", recoveryHelp+`
 
 An admin's link opens only this workspace. For a member who has access elsewhere, or in a workspace
-that requires review, an operator must run gdn user link.`, (*api.Client).CreateMemberLink)
+that requires review, an operator must run gdn user link.`, (*client.Client).CreateMemberLink)
 }
 
 func (a *Commands) userInviteCommand() *cobra.Command {
-	return a.linkCommand("invite", "Print a one-time link that opens all of a user's roles in the web console", invitationHelp, (*api.Client).InviteUser)
+	return a.linkCommand("invite", "Print a one-time link that opens all of a user's roles in the web console", invitationHelp, (*client.Client).InviteUser)
 }
 
 func (a *Commands) memberInviteCommand() *cobra.Command {
-	return a.linkCommand("invite", "Print a one-time link that opens this workspace in the web console", invitationHelp, (*api.Client).InviteMember)
+	return a.linkCommand("invite", "Print a one-time link that opens this workspace in the web console", invitationHelp, (*client.Client).InviteMember)
 }
 
 func (a *Commands) linkCommand(name, short, help string, create createLink) *cobra.Command {
-	cmd := a.JSONFlag(a.APICommand(name+" EMAIL", short, 1, func(ctx context.Context, c *api.Client, args []string) error {
+	cmd := a.JSONFlag(a.APICommand(name+" EMAIL", short, 1, func(ctx context.Context, c *client.Client, args []string) error {
 		link, err := create(c, ctx, args[0])
 		if err != nil {
 			return err
@@ -60,7 +59,7 @@ func (a *Commands) linkCommand(name, short, help string, create createLink) *cob
 
 // offerLink follows the addition of a person. It prints their link only on a terminal, because a
 // pipeline's log must not gain a credential. command is the parent of the invite command.
-func (a *Commands) offerLink(ctx context.Context, c *api.Client, create createLink, command, email string) {
+func (a *Commands) offerLink(ctx context.Context, c *client.Client, create createLink, command, email string) {
 	if !a.StderrIsTerminal {
 		a.Notef("for a link that signs them in to the web console, run gdn %s invite %s\n", command, email)
 		return
@@ -78,9 +77,9 @@ func (a *Commands) offerLink(ctx context.Context, c *api.Client, create createLi
 
 // offerInvitation follows an operator's grant. A passkey from an admin's link does not gain it unasked,
 // because that admin may hold the passkey.
-func (a *Commands) offerInvitation(ctx context.Context, c *api.Client, email string) {
+func (a *Commands) offerInvitation(ctx context.Context, c *client.Client, email string) {
 	if account, err := c.Account(ctx, email); err == nil && account.AwaitsInvitation() {
 		a.Notef("their passkey came from a workspace's admin, so it gains this access once they accept an invitation\n")
-		a.offerLink(ctx, c, (*api.Client).InviteUser, "user", email)
+		a.offerLink(ctx, c, (*client.Client).InviteUser, "user", email)
 	}
 }

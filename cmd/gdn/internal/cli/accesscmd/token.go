@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 )
@@ -27,8 +26,8 @@ func (a *Commands) TokenCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			all, err := cmdutil.Collect(cmd.Context(), 0, func(ctx context.Context, o api.PageOptions) (*api.Page[api.Token], error) {
-				return c.Tokens(ctx, api.TokenOptions{PageOptions: o, All: everyone})
+			all, err := cmdutil.Collect(cmd.Context(), 0, func(ctx context.Context, o client.PageOptions) (*client.Page[client.Token], error) {
+				return c.Tokens(ctx, client.TokenOptions{PageOptions: o, All: everyone})
 			})
 			if err != nil {
 				return err
@@ -43,20 +42,20 @@ func (a *Commands) TokenCommand() *cobra.Command {
 	list.Flags().BoolVar(&everyone, "all", false, "include the tokens of all workspaces and nodes (requires an operator token)")
 	var user, workspace string
 	create := a.newTokenCommand("create NAME", "Create a token and print it once", 1,
-		func(ctx context.Context, c *api.Client, _ []string, t client.NewMemberToken) (*api.CreatedToken, error) {
-			return c.CreateToken(ctx, api.NewToken{Name: t.Name, User: user, Workspace: workspace, ExpiresAt: t.ExpiresAt, Scope: t.Scope})
+		func(ctx context.Context, c *client.Client, _ []string, t client.NewMemberToken) (*client.CreatedToken, error) {
+			return c.CreateToken(ctx, client.NewToken{Name: t.Name, User: user, Workspace: workspace, ExpiresAt: t.ExpiresAt, Scope: t.Scope})
 		})
 	create.Example = `  gdn token create cache --allow purge
   gdn token create deploy --zone example.com --allow edit,publish --expires 720h
   gdn token create acme --zone example.com --allow edit,publish --record-name '_acme-challenge.*' --record-type TXT`
 	create.Flags().StringVar(&user, "user", "", "`EMAIL` of the user who owns the token (operators)")
 	create.Flags().StringVar(&workspace, "workspace", "", "`WORKSPACE` that the token can access (operators)")
-	remove := a.APICommand("rm {ID | NAME}", "Revoke a token", 1, func(ctx context.Context, c *api.Client, args []string) error {
+	remove := a.APICommand("rm {ID | NAME}", "Revoke a token", 1, func(ctx context.Context, c *client.Client, args []string) error {
 		revoke := func(id string) error {
 			return a.removeIssuer(ctx, c, id, func() error { return a.Confirm(c.RevokeToken(ctx, id), "revoked token %s", id) })
 		}
 		err := revoke(args[0])
-		if e, ok := errors.AsType[*api.Error](err); ok && e.Status == http.StatusNotFound {
+		if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound {
 			id, err := tokenNamed(ctx, c, args[0], err)
 			if err != nil {
 				return err
@@ -69,21 +68,21 @@ func (a *Commands) TokenCommand() *cobra.Command {
 }
 
 // tokenNamed returns the ID of the only token that is not revoked and has a name or an ID prefix, or else notFound.
-func tokenNamed(ctx context.Context, c *api.Client, name string, notFound error) (string, error) {
-	all, err := cmdutil.Collect(ctx, 0, func(ctx context.Context, o api.PageOptions) (*api.Page[api.Token], error) {
-		return c.Tokens(ctx, api.TokenOptions{PageOptions: o})
+func tokenNamed(ctx context.Context, c *client.Client, name string, notFound error) (string, error) {
+	all, err := cmdutil.Collect(ctx, 0, func(ctx context.Context, o client.PageOptions) (*client.Page[client.Token], error) {
+		return c.Tokens(ctx, client.TokenOptions{PageOptions: o})
 	})
 	if err != nil {
 		return "", err
 	}
-	all = slices.DeleteFunc(all, func(k api.Token) bool { return !k.RevokedAt.IsZero() })
-	if !slices.ContainsFunc(all, func(k api.Token) bool { return k.Name == name }) {
-		id, err := cmdutil.CompleteID("token", name, func() ([]api.Token, error) { return all, nil }, func(k api.Token) string { return k.ID })
+	all = slices.DeleteFunc(all, func(k client.Token) bool { return !k.RevokedAt.IsZero() })
+	if !slices.ContainsFunc(all, func(k client.Token) bool { return k.Name == name }) {
+		id, err := cmdutil.CompleteID("token", name, func() ([]client.Token, error) { return all, nil }, func(k client.Token) string { return k.ID })
 		if err != nil || id != name {
 			return id, err
 		}
 	}
-	all = slices.DeleteFunc(all, func(k api.Token) bool { return k.Name != name })
+	all = slices.DeleteFunc(all, func(k client.Token) bool { return k.Name != name })
 	switch len(all) {
 	case 0:
 		return "", cmdutil.Hint(notFound, "pass the ID or name of a token that gdn token list shows")
@@ -97,7 +96,7 @@ func tokenNamed(ctx context.Context, c *api.Client, name string, notFound error)
 	return "", cmdutil.Hint(fmt.Errorf("%d tokens are named %q", len(all), name), "pass one of these IDs: %s", cmdutil.Join(choices))
 }
 
-type tokenIssuer func(context.Context, *api.Client, []string, client.NewMemberToken) (*api.CreatedToken, error)
+type tokenIssuer func(context.Context, *client.Client, []string, client.NewMemberToken) (*client.CreatedToken, error)
 
 // newTokenCommand returns a command that creates a token, whose name is the last of n arguments.
 func (a *Commands) newTokenCommand(use, short string, n int, issue tokenIssuer) *cobra.Command {
@@ -106,7 +105,7 @@ func (a *Commands) newTokenCommand(use, short string, n int, issue tokenIssuer) 
 		scope   client.TokenScope
 		cmd     *cobra.Command
 	)
-	cmd = a.JSONFlag(a.APICommand(use, short, n, func(ctx context.Context, c *api.Client, args []string) error {
+	cmd = a.JSONFlag(a.APICommand(use, short, n, func(ctx context.Context, c *client.Client, args []string) error {
 		if expires < 0 {
 			return cmdutil.Usagef(cmd, "--expires %s: want a positive duration, such as 720h", expires)
 		}
@@ -138,10 +137,10 @@ func (a *Commands) newTokenCommand(use, short string, n int, issue tokenIssuer) 
 	return cmd
 }
 
-func (a *Commands) printToken(k *api.CreatedToken) error {
+func (a *Commands) printToken(k *client.CreatedToken) error {
 	if a.JSON {
 		return a.PrintJSON(struct {
-			api.Token
+			client.Token
 			Secret string `json:"token"`
 		}{k.Token, k.Secret})
 	}
@@ -151,7 +150,7 @@ func (a *Commands) printToken(k *api.CreatedToken) error {
 
 func (a *Commands) tokenShowCommand() *cobra.Command {
 	return a.JSONFlag(a.APICommand("show", "Show the user, workspace and scope of the token in use", 0,
-		func(ctx context.Context, c *api.Client, _ []string) error {
+		func(ctx context.Context, c *client.Client, _ []string) error {
 			me, err := c.Whoami(ctx)
 			if err != nil {
 				return err

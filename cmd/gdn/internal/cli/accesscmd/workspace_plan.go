@@ -11,7 +11,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -19,7 +19,7 @@ import (
 
 func (a *Commands) workspacePlanCommand() *cobra.Command {
 	list := a.JSONFlag(a.APICommand("list", "List workspace plans and their non-default ceilings", 0,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			all, err := cmdutil.Collect(ctx, 0, c.Plans)
 			if err != nil {
 				return err
@@ -39,7 +39,7 @@ func (a *Commands) workspacePlanCommand() *cobra.Command {
 			return a.PrintTable(t, all)
 		}))
 	show := a.JSONFlag(a.APICommand("show NAME", "Show all the ceilings of a workspace plan", 1,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			p, err := c.GetPlan(ctx, args[0])
 			if err != nil {
 				return err
@@ -53,15 +53,15 @@ func (a *Commands) workspacePlanCommand() *cobra.Command {
 gdn workspace plan show prints. An empty value restores the default.`
 	set.Example = "  gdn workspace plan set small zones=5 records=500 request_body=10MiB"
 	remove := a.APICommand("rm NAME", "Delete an unused workspace plan", 1,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			return a.Confirm(c.DeletePlan(ctx, args[0]), "removed plan %s", args[0])
 		})
 	return cmdutil.Group("plan", "Manage workspace plans (operators)", list, show, set, remove)
 }
 
-func (a *Commands) setWorkspacePlan(ctx context.Context, c *api.Client, args []string) error {
+func (a *Commands) setWorkspacePlan(ctx context.Context, c *client.Client, args []string) error {
 	p, err := c.GetPlan(ctx, args[0])
-	if problem, ok := errors.AsType[*api.Error](err); ok && problem.Status == http.StatusNotFound {
+	if problem, ok := errors.AsType[*client.Error](err); ok && problem.Status == http.StatusNotFound {
 		p = &zone.Plan{Name: args[0]}
 	} else if err != nil {
 		return err
@@ -103,7 +103,7 @@ func setCeiling(p *zone.Plan, setting string) error {
 
 func (a *Commands) quotaCommand() *cobra.Command {
 	return a.JSONFlag(a.APICommand("quota", "Show the ceilings of the token's workspace (any member)", 0,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			q, err := c.Quota(ctx)
 			if err != nil {
 				return err

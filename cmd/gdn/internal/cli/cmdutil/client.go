@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/launcher"
 )
@@ -19,7 +18,7 @@ import (
 const maxToken = 4 << 10
 
 // Client returns a client of the configured control plane.
-func (a *Invocation) Client() (*api.Client, error) {
+func (a *Invocation) Client() (*client.Client, error) {
 	t, err := a.Target()
 	if err != nil {
 		return nil, err
@@ -27,15 +26,15 @@ func (a *Invocation) Client() (*api.Client, error) {
 	return a.ClientOf(t)
 }
 
-func (a *Invocation) ClientOf(t APITarget) (*api.Client, error) {
+func (a *Invocation) ClientOf(t APITarget) (*client.Client, error) {
 	if a.Transport != nil {
-		return api.NewClient(t.URL, t.Token, &http.Client{Transport: a.Transport})
+		return client.New(t.URL, t.Token, &http.Client{Transport: a.Transport})
 	}
 	return t.Client()
 }
 
 // APICommand returns a command that takes n arguments and calls run with a client.
-func (a *Invocation) APICommand(use, short string, n int, run func(context.Context, *api.Client, []string) error) *cobra.Command {
+func (a *Invocation) APICommand(use, short string, n int, run func(context.Context, *client.Client, []string) error) *cobra.Command {
 	return &cobra.Command{Use: use, Short: short, Args: Args(n, n), RunE: func(cmd *cobra.Command, args []string) error {
 		c, err := a.Client()
 		if err != nil {
@@ -74,9 +73,9 @@ func (a *Invocation) FileToken() (string, error) {
 }
 
 // Collect reads a listing to its end, or its first limit items when limit is above zero.
-func Collect[T any](ctx context.Context, limit int, list func(context.Context, api.PageOptions) (*api.Page[T], error)) ([]T, error) {
+func Collect[T any](ctx context.Context, limit int, list func(context.Context, client.PageOptions) (*client.Page[T], error)) ([]T, error) {
 	items := []T{}
-	for item, err := range api.All(ctx, list) {
+	for item, err := range client.All(ctx, list) {
 		if err != nil {
 			return nil, err
 		}
@@ -91,8 +90,8 @@ func Collect[T any](ctx context.Context, limit int, list func(context.Context, a
 // NextApply is the reminder that saved changes are not yet live, if --now is no way to publish them.
 const NextApply = "not live yet: gdn status shows whether it can be published"
 
-func ZoneChoices(ctx context.Context, c *api.Client) (names []string, _ error) {
-	for z, err := range api.All(ctx, c.Zones) {
+func ZoneChoices(ctx context.Context, c *client.Client) (names []string, _ error) {
+	for z, err := range client.All(ctx, c.Zones) {
 		if err != nil {
 			return names, err
 		}
@@ -102,11 +101,11 @@ func ZoneChoices(ctx context.Context, c *api.Client) (names []string, _ error) {
 }
 
 // AllSites returns the sites of all zones, or those that it has read before an error.
-func AllSites(ctx context.Context, c *api.Client) (sites []client.SavedSite, _ error) {
-	ofAllZones := func(ctx context.Context, o api.PageOptions) (*api.Page[client.SavedSite], error) {
+func AllSites(ctx context.Context, c *client.Client) (sites []client.SavedSite, _ error) {
+	ofAllZones := func(ctx context.Context, o client.PageOptions) (*client.Page[client.SavedSite], error) {
 		return c.Sites(ctx, "", o)
 	}
-	for s, err := range api.All(ctx, ofAllZones) {
+	for s, err := range client.All(ctx, ofAllZones) {
 		if err != nil {
 			return sites, err
 		}

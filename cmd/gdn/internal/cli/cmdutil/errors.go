@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 )
 
 // UsageError reports an invalid command line.
@@ -63,9 +63,9 @@ type BridgeWaitError struct {
 func (e *BridgeWaitError) Error() string { return e.Message }
 
 // RefusalOf returns the control plane's error response in err, which is zero if there is none.
-func RefusalOf(err error) *api.Error {
-	e, _ := errors.AsType[*api.Error](err)
-	return cmp.Or(e, new(api.Error))
+func RefusalOf(err error) *client.Error {
+	e, _ := errors.AsType[*client.Error](err)
+	return cmp.Or(e, new(client.Error))
 }
 
 // Exit codes. Only commands that wait for a rollout use those from ExitAborted on.

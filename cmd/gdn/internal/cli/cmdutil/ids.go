@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
 
@@ -38,10 +38,10 @@ func CompleteID[T any](noun, prefix string, list func() ([]T, error), idOf func(
 const maxSearchedRollouts = 1000
 
 // RolloutID returns the ID that the optional argument names, which defaults to the newest rollout.
-func RolloutID(ctx context.Context, c *api.Client, args []string) (string, error) {
+func RolloutID(ctx context.Context, c *client.Client, args []string) (string, error) {
 	if len(args) == 0 {
-		return api.CurrentRollout, nil
+		return client.CurrentRollout, nil
 	}
-	list := func() ([]api.Rollout, error) { return Collect(ctx, maxSearchedRollouts, c.Rollouts) }
-	return CompleteID("rollout", args[0], list, func(r api.Rollout) string { return r.ID })
+	list := func() ([]client.Rollout, error) { return Collect(ctx, maxSearchedRollouts, c.Rollouts) }
+	return CompleteID("rollout", args[0], list, func(r client.Rollout) string { return r.ID })
 }

@@ -7,7 +7,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/joinhost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/launcher"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
@@ -68,8 +68,8 @@ const PackagedStateDir = launcher.NodeDir
 const DefaultStateDir = "./guardyn-node"
 
 // HeldNodes returns the names of the held nodes. A failure to list them must not stop a recovery.
-func HeldNodes(ctx context.Context, c *api.Client) (names []string) {
-	for n, err := range api.All(ctx, c.Nodes) {
+func HeldNodes(ctx context.Context, c *client.Client) (names []string) {
+	for n, err := range client.All(ctx, c.Nodes) {
 		if err == nil && (describe.IsHeld(n) || n.Hold != nil) { // a stopped node resumes its hold
 			names = append(names, n.Name)
 		}

@@ -7,21 +7,21 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 )
 
 // ZoneFlag adds a repeatable --zone flag. *scope stays nil unless the flag is given.
-func ZoneFlag(cmd *cobra.Command, scope **api.Scope, usage string) {
-	ScopeFlag(cmd, scope, "zone", usage+" (repeatable)", func(s *api.Scope, v string) error {
+func ZoneFlag(cmd *cobra.Command, scope **client.Scope, usage string) {
+	ScopeFlag(cmd, scope, "zone", usage+" (repeatable)", func(s *client.Scope, v string) error {
 		s.Zones = append(s.Zones, strings.Split(v, ",")...)
 		return nil
 	})
 }
 
 // PublishScopeFlags adds --zone and --workspace.
-func PublishScopeFlags(cmd *cobra.Command, scope **api.Scope) {
+func PublishScopeFlags(cmd *cobra.Command, scope **client.Scope) {
 	ZoneFlag(cmd, scope, "include only this `ZONE`; others stay as published")
-	ScopeFlag(cmd, scope, "workspace", "include only the zones of this `WORKSPACE`", func(s *api.Scope, v string) error {
+	ScopeFlag(cmd, scope, "workspace", "include only the zones of this `WORKSPACE`", func(s *client.Scope, v string) error {
 		if s.Workspace != "" {
 			return errors.New("name only one workspace")
 		}
@@ -30,13 +30,13 @@ func PublishScopeFlags(cmd *cobra.Command, scope **api.Scope) {
 	})
 }
 
-func ScopeFlag(cmd *cobra.Command, scope **api.Scope, name, usage string, set func(*api.Scope, string) error) {
+func ScopeFlag(cmd *cobra.Command, scope **client.Scope, name, usage string, set func(*client.Scope, string) error) {
 	cmd.Flags().Func(name, usage, func(v string) error {
 		if v == "" {
 			return errors.New("the name is empty")
 		}
 		if *scope == nil {
-			*scope = &api.Scope{}
+			*scope = &client.Scope{}
 		}
 		return set(*scope, v)
 	})

@@ -12,7 +12,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
@@ -119,9 +119,9 @@ func StandaloneTarget(dir string) (APITarget, error) {
 	}, err
 }
 
-func (c SavedContext) Client() (*api.Client, error) {
+func (c SavedContext) Client() (*client.Client, error) {
 	if c.CA == "" {
-		return api.NewClient(c.URL, c.Token, nil)
+		return client.New(c.URL, c.Token, nil)
 	}
 	roots, err := certfile.Pool([]byte(c.CA))
 	if err != nil {
@@ -129,7 +129,7 @@ func (c SavedContext) Client() (*api.Client, error) {
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.TLSClientConfig = &tls.Config{RootCAs: roots}
-	return api.NewClient(c.URL, c.Token, &http.Client{Transport: transport})
+	return client.New(c.URL, c.Token, &http.Client{Transport: transport})
 }
 
 // CheckLoopback rejects non-loopback listen addresses. Because gdn dev allows loopback origins,

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -67,11 +67,11 @@ func TestDecodeYAMLTellsEveryProblem(t *testing.T) {
 	}{
 		"unknown fields": {"kind: ip\nitms: [a]\nfoo: 1\n", new(zone.List), []string{`f:2: unknown field "itms"; did you mean items?`, `f:3: unknown field "foo"`}},
 		"at every depth": {
-			"rules:\n  - expresion: \"true\"\n    action: block\n    foo: 1\n  - {action: 3}\nbar: 2\n", new(api.Ruleset),
+			"rules:\n  - expresion: \"true\"\n    action: block\n    foo: 1\n  - {action: 3}\nbar: 2\n", new(client.Ruleset),
 			[]string{`f:2: unknown field "rules.0.expresion"; did you mean expression?`, `f:4: unknown field "rules.0.foo"`, "f:5: rules.1.action: a number is not allowed here; put text in quotes", `f:6: unknown field "bar"`},
 		},
-		"no value": {"rules:\n", new(api.Ruleset), []string{"f:1: missing value; provide one or omit the field"}},
-		"null":     {"null\n", new(api.Ruleset), []string{"f:1: missing value; provide one or omit the field"}},
+		"no value": {"rules:\n", new(client.Ruleset), []string{"f:1: missing value; provide one or omit the field"}},
+		"null":     {"null\n", new(client.Ruleset), []string{"f:1: missing value; provide one or omit the field"}},
 	} {
 		err := DecodeYAML([]byte(row.text), "f", row.to)
 		if err == nil {
@@ -90,7 +90,7 @@ func TestDecodeYAMLTellsEveryProblem(t *testing.T) {
 
 func TestYAMLRoundTrip(t *testing.T) {
 	off := false
-	want := api.Ruleset{Rules: []zone.Rule{
+	want := client.Ruleset{Rules: []zone.Rule{
 		{
 			Description: "reversing \u202e and \x1b[31m colours\u009b, \U000e0041",
 			Expression:  `http.path == "/a: b # c"`, Action: zone.ActionBlock,
@@ -107,7 +107,7 @@ func TestYAMLRoundTrip(t *testing.T) {
 	if strings.ContainsAny(out.String(), "\x1b\u202e\u009b\U000e0041") {
 		t.Errorf("live characters were printed: %q", out.String())
 	}
-	var got api.Ruleset
+	var got client.Ruleset
 	if err := DecodeYAML(out.Bytes(), "printed", &got); err != nil {
 		t.Fatalf("%v\n%s", err, &out)
 	}

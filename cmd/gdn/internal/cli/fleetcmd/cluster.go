@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/policy"
@@ -76,7 +76,7 @@ restores a key's default.
 	return cmdutil.Group("cluster", "Manage default rollout settings (requires an operator token)", show, set)
 }
 
-func (a *Commands) printCluster(s *api.ClusterSettings) error {
+func (a *Commands) printCluster(s *client.ClusterSettings) error {
 	if a.JSON {
 		return a.PrintJSON(s)
 	}
@@ -115,10 +115,10 @@ func policyHelp() string {
 }
 
 // clusterSetters returns the setter of every key. Their errors describe the valid values.
-func clusterSetters() map[string]func(*api.ClusterSettingsEdit, string) error {
-	all := map[string]func(*api.ClusterSettingsEdit, string) error{}
+func clusterSetters() map[string]func(*client.ClusterSettingsEdit, string) error {
+	all := map[string]func(*client.ClusterSettingsEdit, string) error{}
 	for key, set := range clusterKeys {
-		all[key] = func(e *api.ClusterSettingsEdit, v string) error {
+		all[key] = func(e *client.ClusterSettingsEdit, v string) error {
 			if set(e, v) != nil {
 				return fmt.Errorf("want %s, or an empty value for the default", clusterRanges[key])
 			}
@@ -126,26 +126,26 @@ func clusterSetters() map[string]func(*api.ClusterSettingsEdit, string) error {
 		}
 	}
 	for _, k := range policy.Keys() {
-		all[k.Name] = func(e *api.ClusterSettingsEdit, v string) error {
+		all[k.Name] = func(e *client.ClusterSettingsEdit, v string) error {
 			k.Set(&e.PolicyEdit, v)
 			return k.Check(v)
 		}
 	}
-	all["verify_zones"] = func(e *api.ClusterSettingsEdit, v string) error {
+	all["verify_zones"] = func(e *client.ClusterSettingsEdit, v string) error {
 		if e.VerifyZones = &v; v != "" && v != "on" && v != "off" {
 			return errors.New("want on or off")
 		}
 		return nil
 	}
-	all["name_servers"] = func(e *api.ClusterSettingsEdit, v string) error {
+	all["name_servers"] = func(e *client.ClusterSettingsEdit, v string) error {
 		e.NameServers = &v // the control plane validates it
 		return nil
 	}
-	all["retention"] = func(e *api.ClusterSettingsEdit, v string) error {
+	all["retention"] = func(e *client.ClusterSettingsEdit, v string) error {
 		e.Retention = &v // the control plane validates it
 		return nil
 	}
-	all["on_bake_harm"] = func(e *api.ClusterSettingsEdit, v string) error {
+	all["on_bake_harm"] = func(e *client.ClusterSettingsEdit, v string) error {
 		e.OnBakeHarm = &v // the control plane validates it
 		return nil
 	}
@@ -153,8 +153,8 @@ func clusterSetters() map[string]func(*api.ClusterSettingsEdit, string) error {
 }
 
 // clusterKeys maps each setting name to its setter. An empty value restores the default.
-var clusterKeys = map[string]func(*api.ClusterSettingsEdit, string) error{
-	"rollout": func(e *api.ClusterSettingsEdit, v string) error {
+var clusterKeys = map[string]func(*client.ClusterSettingsEdit, string) error{
+	"rollout": func(e *client.ClusterSettingsEdit, v string) error {
 		return setKey(&e.Rollout, v, func(v string) (string, error) {
 			if v != "direct" && v != "coordinated" {
 				return "", errRange
@@ -162,10 +162,10 @@ var clusterKeys = map[string]func(*api.ClusterSettingsEdit, string) error{
 			return v, nil
 		})
 	},
-	"confirm_window": func(e *api.ClusterSettingsEdit, v string) error { return setKey(&e.ConfirmWindow, v, parseSpan) },
-	"deadline":       func(e *api.ClusterSettingsEdit, v string) error { return setKey(&e.Deadline, v, notZero(parseSpan)) },
-	"soak":           func(e *api.ClusterSettingsEdit, v string) error { return setKey(&e.Soak, v, notZero(parseSpan)) },
-	"margin": func(e *api.ClusterSettingsEdit, v string) error {
+	"confirm_window": func(e *client.ClusterSettingsEdit, v string) error { return setKey(&e.ConfirmWindow, v, parseSpan) },
+	"deadline":       func(e *client.ClusterSettingsEdit, v string) error { return setKey(&e.Deadline, v, notZero(parseSpan)) },
+	"soak":           func(e *client.ClusterSettingsEdit, v string) error { return setKey(&e.Soak, v, notZero(parseSpan)) },
+	"margin": func(e *client.ClusterSettingsEdit, v string) error {
 		return setKey(&e.Margin, v, notZero(publishcmd.ParseMargin))
 	},
 }
@@ -180,9 +180,9 @@ func setKey[T any](to **T, v string, parse func(string) (T, error)) error {
 	return err
 }
 
-func parseSpan(v string) (api.Duration, error) {
+func parseSpan(v string) (client.Duration, error) {
 	d, err := duration.Parse(v)
-	return api.Duration(d), err
+	return client.Duration(d), err
 }
 
 var errRange = errors.New("out of range")
@@ -206,7 +206,7 @@ var clusterRanges = map[string]string{
 }
 
 // clusterEdit parses KEY=VALUE arguments and reports all errors together.
-func clusterEdit(cmd *cobra.Command, args []string) (func(*api.ClusterSettingsEdit), error) {
+func clusterEdit(cmd *cobra.Command, args []string) (func(*client.ClusterSettingsEdit), error) {
 	var problems []string
 	bad := func(format string, a ...any) { problems = append(problems, fmt.Sprintf(format, a...)) }
 	values, setters := map[string]string{}, clusterSetters()
@@ -221,7 +221,7 @@ func clusterEdit(cmd *cobra.Command, args []string) (func(*api.ClusterSettingsEd
 		case set == nil:
 			bad("unknown key %q; the keys are %s", key, strings.Join(slices.Sorted(maps.Keys(setters)), ", "))
 		default:
-			if err := set(new(api.ClusterSettingsEdit), value); err != nil {
+			if err := set(new(client.ClusterSettingsEdit), value); err != nil {
 				bad("%s=%s: %v", key, value, err)
 			}
 		}
@@ -230,7 +230,7 @@ func clusterEdit(cmd *cobra.Command, args []string) (func(*api.ClusterSettingsEd
 	if len(problems) > 0 {
 		return nil, cmdutil.Usagef(cmd, "%s", strings.Join(problems, "\n"))
 	}
-	return func(e *api.ClusterSettingsEdit) {
+	return func(e *client.ClusterSettingsEdit) {
 		for key, value := range values {
 			_ = setters[key](e, value)
 		}
@@ -240,7 +240,7 @@ func clusterEdit(cmd *cobra.Command, args []string) (func(*api.ClusterSettingsEd
 // clusterAttempts limits read-modify-write attempts when the settings change concurrently.
 const clusterAttempts = 5
 
-func changeCluster(ctx context.Context, c *api.Client, edit func(*api.ClusterSettingsEdit)) (*api.ClusterSettings, error) {
+func changeCluster(ctx context.Context, c *client.Client, edit func(*client.ClusterSettingsEdit)) (*client.ClusterSettings, error) {
 	for attempt := 1; ; attempt++ {
 		s, revision, err := c.ClusterSettings(ctx)
 		if err != nil {
@@ -248,8 +248,8 @@ func changeCluster(ctx context.Context, c *api.Client, edit func(*api.ClusterSet
 		}
 		e := s.Edit()
 		edit(&e)
-		s, _, err = c.PutClusterSettings(ctx, e, api.WriteOptions{IfRevision: revision})
-		var problem *api.Error
+		s, _, err = c.PutClusterSettings(ctx, e, client.WriteOptions{IfRevision: revision})
+		var problem *client.Error
 		if err == nil || attempt == clusterAttempts || !errors.As(err, &problem) || problem.Status != http.StatusPreconditionFailed {
 			return s, err
 		}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
@@ -56,7 +56,7 @@ On a server that is only a node, the command exports what that node serves, with
 	return cmd
 }
 
-func (a *Commands) exportZones(ctx context.Context, c *api.Client, zones []string, dir string, version uint64) error {
+func (a *Commands) exportZones(ctx context.Context, c *client.Client, zones []string, dir string, version uint64) error {
 	if len(zones) == 0 && version != 0 {
 		published, err := c.VersionZones(ctx, version)
 		if err != nil {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 )
@@ -82,12 +82,12 @@ func (a *Commands) HistoryCommand() *cobra.Command {
 func (a *Commands) joinsRuns(limit int) bool { return !a.JSON && limit > 0 }
 
 // platformHistory lists up to limit versions, or all for 0.
-func (a *Commands) platformHistory(ctx context.Context, c *api.Client, limit int) ([]api.HistoryEntry, error) {
+func (a *Commands) platformHistory(ctx context.Context, c *client.Client, limit int) ([]client.HistoryEntry, error) {
 	list := c.HistoryWithSummaries
 	if a.joinsRuns(limit) {
 		list = c.HistoryInRuns
 	}
-	return cmdutil.Collect(ctx, limit, func(ctx context.Context, o api.PageOptions) (*api.Page[api.HistoryEntry], error) {
+	return cmdutil.Collect(ctx, limit, func(ctx context.Context, o client.PageOptions) (*client.Page[client.HistoryEntry], error) {
 		if limit > 0 { // each summary costs the control plane time
 			o.Limit = min(limit, o.Limit)
 		}

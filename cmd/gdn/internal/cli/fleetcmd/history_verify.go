@@ -6,13 +6,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
 )
 
 func (a *Commands) verifyHistoryCommand() *cobra.Command {
-	cmd := a.JSONFlag(a.APICommand("verify", "Check the stored versions for damage", 0, func(ctx context.Context, c *api.Client, _ []string) error {
+	cmd := a.JSONFlag(a.APICommand("verify", "Check the stored versions for damage", 0, func(ctx context.Context, c *client.Client, _ []string) error {
 		res, err := c.VerifyHistory(ctx)
 		if err != nil {
 			return err

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/seal"
 )
@@ -67,7 +67,7 @@ func keyID(text string) (seal.KeyID, error) {
 }
 
 // askFor recomputes r for the key with the given ID.
-func askFor(r *api.KeysReport, id seal.KeyID) {
+func askFor(r *client.KeysReport, id seal.KeyID) {
 	r.KeyID, r.Public, r.Missing = id, "", 0
 	for i := range r.Nodes {
 		n := &r.Nodes[i]
@@ -78,7 +78,7 @@ func askFor(r *api.KeysReport, id seal.KeyID) {
 	}
 }
 
-func (a *Commands) printKeys(r *api.KeysReport) error {
+func (a *Commands) printKeys(r *client.KeysReport) error {
 	if a.JSON {
 		if err := a.PrintJSON(r); err != nil {
 			return err

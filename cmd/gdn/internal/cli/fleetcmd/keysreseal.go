@@ -3,13 +3,13 @@ package fleetcmd
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
 )
 
 func (a *Commands) keysResealCommand() *cobra.Command {
-	f := publishcmd.ApplyFlags{ApplyRequest: api.ApplyRequest{Reseal: true, LiveOnly: true}}
+	f := publishcmd.ApplyFlags{ApplyRequest: client.ApplyRequest{Reseal: true, LiveOnly: true}}
 	cmd := a.JSONFlag(&cobra.Command{
 		Use:   "reseal",
 		Short: "Sign the live configuration with the current key (requires an operator token)",

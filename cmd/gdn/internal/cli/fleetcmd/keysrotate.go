@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/servercmd"
@@ -99,7 +99,7 @@ func (r keyRotation) run(ctx context.Context) error {
 	}
 	r.Printf("✓ this server trusts only key %s\n", string(next.ID()))
 	r.backUp(ctx)
-	if others := nodesWhere(report, func(n api.NodeKeys) bool { return n.Name != standalone.NodeName }); others != "" {
+	if others := nodesWhere(report, func(n client.NodeKeys) bool { return n.Name != standalone.NodeName }); others != "" {
 		r.Printf("last step: run gdn join on %s, to stop trusting the old key there\n", others)
 	}
 	return nil
@@ -158,7 +158,7 @@ func (r keyRotation) nextKey(ctx context.Context, values map[string]string) (nex
 		return next, err
 	}
 	// Repeating the command instead of its last step must not begin another rotation.
-	behind := nodesWhere(report, func(n api.NodeKeys) bool { return len(n.TrustedKeys) > 1 && n.Name != standalone.NodeName })
+	behind := nodesWhere(report, func(n client.NodeKeys) bool { return len(n.TrustedKeys) > 1 && n.Name != standalone.NodeName })
 	if behind != "" && values[cmdutil.EnvPublicKeys] == "" {
 		return next, cmdutil.Hint(errors.New("the last rotation is unfinished: an old key is still trusted"), "run gdn join on %s", behind)
 	}
@@ -180,7 +180,9 @@ func (r keyRotation) awaitTrust(ctx context.Context, id seal.KeyID) error {
 			return err
 		}
 		// The built-in node has this server's settings.
-		missing := nodesWhere(report, func(n api.NodeKeys) bool { return n.Name != standalone.NodeName && !slices.Contains(n.TrustedKeys, id) })
+		missing := nodesWhere(report, func(n client.NodeKeys) bool {
+			return n.Name != standalone.NodeName && !slices.Contains(n.TrustedKeys, id)
+		})
 		if missing == "" {
 			return nil
 		}
@@ -193,7 +195,7 @@ func (r keyRotation) awaitTrust(ctx context.Context, id seal.KeyID) error {
 }
 
 // reseal signs the live version with the current key, and waits until the nodes have stored it.
-func (r keyRotation) reseal(ctx context.Context) (*api.KeysReport, error) {
+func (r keyRotation) reseal(ctx context.Context) (*client.KeysReport, error) {
 	report, err := r.report(ctx)
 	if err != nil || report.LiveKeyID == "" || report.LiveKeyID == report.KeyID {
 		return report, err
@@ -205,7 +207,7 @@ func (r keyRotation) reseal(ctx context.Context) (*api.KeysReport, error) {
 }
 
 // report connects again each time, because a restart can change the address of the API.
-func (r keyRotation) report(ctx context.Context) (*api.KeysReport, error) {
+func (r keyRotation) report(ctx context.Context) (*client.KeysReport, error) {
 	c, err := r.Client()
 	if err != nil {
 		return nil, err
@@ -231,7 +233,7 @@ func (r keyRotation) restartWith(ctx context.Context, set map[string]string) err
 }
 
 // nodesWhere returns a phrase such as "node a" or "nodes a, b", or "" if no node matches.
-func nodesWhere(report *api.KeysReport, matches func(api.NodeKeys) bool) string {
+func nodesWhere(report *client.KeysReport, matches func(client.NodeKeys) bool) string {
 	var names []string
 	for _, n := range report.Nodes {
 		if matches(n) {

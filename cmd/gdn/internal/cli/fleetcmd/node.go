@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 )
 
@@ -73,17 +73,17 @@ The --json output also lists the keys that each node trusts.`,
 and still picks up each live version.
 
 Safe changes skip an absent node without this. Draining aborts a vote in which the node takes part,
-but the node finishes a trial in progress.`, (*api.Client).DrainNode)
+but the node finishes a trial in progress.`, (*client.Client).DrainNode)
 	undrain := a.cohortCommand("undrain", "Add a node to the cohort so that it votes in rollouts",
 		`Add a node to the cohort so that it votes in the next rollout.
 
-This aborts a vote that needs the whole cohort. A trial in progress continues without the node.`, (*api.Client).UndrainNode)
+This aborts a vote that needs the whole cohort. A trial in progress continues without the node.`, (*client.Client).UndrainNode)
 	return cmdutil.Group("node", "Manage edge nodes (requires an operator token)", a.nodeAddCommand(), list, a.nodeShowCommand(), a.nodeLabelCommand(), drain, undrain, remove,
 		a.Server.NodeHoldCommand(), a.Server.NodeReleaseCommand())
 }
 
 // cohortCommand changes whether a node belongs to the cohort.
-func (a *Commands) cohortCommand(verb, short, long string, change func(*api.Client, context.Context, string) (*api.Node, error)) *cobra.Command {
+func (a *Commands) cohortCommand(verb, short, long string, change func(*client.Client, context.Context, string) (*client.Node, error)) *cobra.Command {
 	return a.JSONFlag(&cobra.Command{
 		Use:   verb + " NAME",
 		Short: short,
@@ -112,7 +112,7 @@ func (a *Commands) cohortCommand(verb, short, long string, change func(*api.Clie
 }
 
 // warnAhead warns about nodes that serve an activation missing from the database.
-func (a *Commands) warnAhead(nodes []api.Node) {
+func (a *Commands) warnAhead(nodes []client.Node) {
 	var names []string
 	proven := false
 	for _, n := range nodes {

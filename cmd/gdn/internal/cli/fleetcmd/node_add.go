@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/servercmd"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
@@ -58,7 +58,7 @@ Start the node with gdn edge --env-file FILE.`,
 					return err
 				}
 			}
-			n, err := c.CreateNode(cmd.Context(), api.NewNode{Name: args[0], Cohort: cohort})
+			n, err := c.CreateNode(cmd.Context(), client.NewNode{Name: args[0], Cohort: cohort})
 			switch {
 			case err != nil:
 				return err
@@ -70,7 +70,7 @@ Start the node with gdn edge --env-file FILE.`,
 				return err
 			case a.JSON:
 				return a.PrintJSON(struct {
-					api.Node
+					client.Node
 					Token string `json:"token"`
 				}{n.Node, n.Secret})
 			}
@@ -87,7 +87,7 @@ Start the node with gdn edge --env-file FILE.`,
 }
 
 // nodeEnviron returns a node's environment file without its token.
-func (a *Commands) nodeEnviron(ctx context.Context, c *api.Client, target cmdutil.APITarget, f nodeEnvFlags) (string, error) {
+func (a *Commands) nodeEnviron(ctx context.Context, c *client.Client, target cmdutil.APITarget, f nodeEnvFlags) (string, error) {
 	apiURL, err := a.nodeAPIURL(target, f.url)
 	if err != nil {
 		return "", err
@@ -152,7 +152,7 @@ func (a *Commands) nodeAPIURL(target cmdutil.APITarget, flag string) (string, er
 		return "", cmdutil.Hint(errors.New("the API's public URL is unknown"), "start the server with --api-host, or pass --url, as in --url https://control.example.com:7080")
 	}
 	text := cmp.Or(flag, target.URL)
-	if _, err := api.NewClient(text, "", nil); err != nil {
+	if _, err := client.New(text, "", nil); err != nil {
 		return "", fmt.Errorf("--url: %w", err)
 	}
 	if u, err := url.Parse(text); err == nil && flag == "" && cmdutil.IsLoopbackURL(u) {

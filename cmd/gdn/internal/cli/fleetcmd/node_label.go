@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 )
 
@@ -49,7 +49,7 @@ to choose the nodes that run a trial first.`,
 	})
 }
 
-func (a *Commands) printLabels(n api.Node) error {
+func (a *Commands) printLabels(n client.Node) error {
 	if a.JSON {
 		return a.PrintJSON(n)
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
@@ -14,7 +14,7 @@ import (
 
 // confirmLastNode asks before the removal of the only node that is known to be ready. ref is its name or
 // ID. Scripts are not asked.
-func (a *Commands) confirmLastNode(ctx context.Context, c *api.Client, ref string) error {
+func (a *Commands) confirmLastNode(ctx context.Context, c *client.Client, ref string) error {
 	if !a.Interactive() {
 		return nil
 	}
@@ -22,7 +22,7 @@ func (a *Commands) confirmLastNode(ctx context.Context, c *api.Client, ref strin
 	if err != nil {
 		return err
 	}
-	ready := slices.DeleteFunc(nodes, func(n api.Node) bool {
+	ready := slices.DeleteFunc(nodes, func(n client.Node) bool {
 		presence := describe.Presence(n)
 		return n.Version == 0 || (presence.Absent() && presence != nodeproto.Held)
 	})

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 )
@@ -18,7 +18,7 @@ import (
 // nodeColumns names the cells of nodeCells.
 var nodeColumns = []string{"NAME", "VERSION", "BEHIND", "GENERATIONS BEHIND", "FRESHNESS", "COHORT", "LAST SEEN", "ADDRESS", "BUILD", "PRESENCE", "LAST ERROR"}
 
-func nodeCells(n api.Node) []string {
+func nodeCells(n client.Node) []string {
 	version, behind, generations, problem := "", "", "", ""
 	if n.VersionsBehind != nil {
 		version, behind = "v"+strconv.FormatUint(n.Version, 10), strconv.FormatUint(lagOf(n), 10)
@@ -57,7 +57,7 @@ func nodeCells(n api.Node) []string {
 
 // lagOf returns the column BEHIND. The API counts from the newest version, which is not live after a
 // rollback or a failed trial.
-func lagOf(n api.Node) uint64 {
+func lagOf(n client.Node) uint64 {
 	if n.GenerationsBehind == nil {
 		return *n.VersionsBehind
 	}
@@ -65,20 +65,20 @@ func lagOf(n api.Node) uint64 {
 }
 
 // findNode returns the node with the given name or ID.
-func findNode(ctx context.Context, c *api.Client, name string) (api.Node, error) {
-	for n, err := range api.All(ctx, c.Nodes) {
+func findNode(ctx context.Context, c *client.Client, name string) (client.Node, error) {
+	for n, err := range client.All(ctx, c.Nodes) {
 		if err != nil || n.Name == name || n.ID == name {
 			return n, err
 		}
 	}
-	return api.Node{}, cmdutil.NotFoundError(fmt.Sprintf("node %q does not exist: see gdn node list", name))
+	return client.Node{}, cmdutil.NotFoundError(fmt.Sprintf("node %q does not exist: see gdn node list", name))
 }
 
 func (a *Commands) nodeShowCommand() *cobra.Command {
 	return a.JSONFlag(a.APICommand("show NAME", "Show a node's state, labels, trusted keys and features", 1, a.showNode))
 }
 
-func (a *Commands) showNode(ctx context.Context, c *api.Client, args []string) error {
+func (a *Commands) showNode(ctx context.Context, c *client.Client, args []string) error {
 	n, err := findNode(ctx, c, args[0])
 	if err != nil {
 		return err
@@ -110,7 +110,7 @@ func (a *Commands) showNode(ctx context.Context, c *api.Client, args []string) e
 	if err := a.PrintTable(t, n); err != nil {
 		return err
 	}
-	a.warnAhead([]api.Node{n})
-	a.WarnDuplicated([]api.Node{n})
+	a.warnAhead([]client.Node{n})
+	a.WarnDuplicated([]client.Node{n})
 	return nil
 }

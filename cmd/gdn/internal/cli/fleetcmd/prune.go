@@ -14,12 +14,12 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 )
 
 func (a *Commands) pruneCommand() *cobra.Command {
-	var r api.PruneRequest
+	var r client.PruneRequest
 	var export string
 	cmd := a.JSONFlag(&cobra.Command{
 		Use:   "prune",
@@ -71,7 +71,7 @@ JSON lines, newest first. They are deleted once the file is on disk.`,
 }
 
 // exportAudit durably writes the audit entries that r may delete to a new file, and names them in r.
-func exportAudit(ctx context.Context, c *api.Client, r *api.PruneRequest, path string) error {
+func exportAudit(ctx context.Context, c *client.Client, r *client.PruneRequest, path string) error {
 	if r.DryRun {
 		return copyOldAudit(ctx, c, r, io.Discard)
 	}
@@ -91,14 +91,14 @@ func exportAudit(ctx context.Context, c *api.Client, r *api.PruneRequest, path s
 	return nil
 }
 
-func copyOldAudit(ctx context.Context, c *api.Client, r *api.PruneRequest, w io.Writer) error {
-	preview, err := c.Prune(ctx, api.PruneRequest{Keep: r.Keep, OlderThan: r.OlderThan, DryRun: true})
+func copyOldAudit(ctx context.Context, c *client.Client, r *client.PruneRequest, w io.Writer) error {
+	preview, err := c.Prune(ctx, client.PruneRequest{Keep: r.Keep, OlderThan: r.OlderThan, DryRun: true})
 	if err != nil {
 		return err
 	}
 	lines := jsontext.NewEncoder(w)
-	for e, err := range api.All(ctx, func(ctx context.Context, o api.PageOptions) (*api.Page[api.AuditEntry], error) {
-		return c.Audit(ctx, api.AuditOptions{PageOptions: o, All: true})
+	for e, err := range client.All(ctx, func(ctx context.Context, o client.PageOptions) (*client.Page[client.AuditEntry], error) {
+		return c.Audit(ctx, client.AuditOptions{PageOptions: o, All: true})
 	}) {
 		if err != nil {
 			return err

@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
@@ -47,7 +46,7 @@ On a server that is only a node, the command describes that node and its control
 			if err != nil {
 				return err
 			}
-			var s *api.ConfigStatus
+			var s *client.ConfigStatus
 			if zone == "" {
 				s, err = c.Config(cmd.Context())
 			} else {
@@ -65,7 +64,7 @@ On a server that is only a node, the command describes that node and its control
 			accepted := a.readAccepted(cmd.Context(), c, zone)
 			if a.JSON {
 				return a.PrintJSON(struct {
-					*api.ConfigStatus
+					*client.ConfigStatus
 					Platform *client.Attention      `json:"platform,omitzero"`
 					Accepted []client.TimelineEntry `json:"accepted,omitempty"`
 				}{s, platform, accepted.entries})
@@ -80,9 +79,9 @@ On a server that is only a node, the command describes that node and its control
 }
 
 // printStatus prints what needs attention, then the live version, and then the zones. platform may be nil.
-func (a *Commands) printStatus(ctx context.Context, c *api.Client, s *api.ConfigStatus, platform *client.Attention, oneZone bool) {
+func (a *Commands) printStatus(ctx context.Context, c *client.Client, s *client.ConfigStatus, platform *client.Attention, oneZone bool) {
 	// A control plane of an earlier release can omit these.
-	s.Zones = cmp.Or(s.Zones, new(api.ZoneStates))
+	s.Zones = cmp.Or(s.Zones, new(client.ZoneStates))
 	s.Problems = cmp.Or(s.Problems, new(client.RuntimeProblems))
 
 	a.printNeedsAttention(s, cmp.Or(platform, new(client.Attention)).Warnings, oneZone)
@@ -115,14 +114,14 @@ func (a *Commands) printStatus(ctx context.Context, c *api.Client, s *api.Config
 }
 
 // statusSentence sums up the status.
-func statusSentence(s *api.ConfigStatus) string {
+func statusSentence(s *client.ConfigStatus) string {
 	if s.HasUnpublishedChanges || s.NotServed != nil {
 		return s.Message
 	}
 	if s.Zones.Counts["held"] > 0 {
 		return "The other zones are published, but the held zones have problems and may not work as they are saved."
 	}
-	isUnsettled := func(z api.ZoneState) bool {
+	isUnsettled := func(z client.ZoneState) bool {
 		return z.Progress != nil || slices.ContainsFunc(z.Warnings, describe.IsRegression)
 	}
 	onEveryNode := s.Live != nil && s.Delivery != nil && s.Delivery.Nodes > 0 && s.Delivery.Serving == s.Delivery.Nodes
@@ -133,7 +132,7 @@ func statusSentence(s *api.ConfigStatus) string {
 }
 
 // printActivation prints when the live version was activated, and by whom.
-func (a *Commands) printActivation(l *api.LiveVersion) {
+func (a *Commands) printActivation(l *client.LiveVersion) {
 	author := l.CreatedBy
 	if l.Message != "" {
 		author += ": " + l.Message
@@ -151,7 +150,7 @@ func (a *Commands) printActivation(l *api.LiveVersion) {
 }
 
 // printFreeze says whether publishing is frozen. An older control plane has no freeze to report.
-func (a *Commands) printFreeze(ctx context.Context, c *api.Client) {
+func (a *Commands) printFreeze(ctx context.Context, c *client.Client) {
 	if f, err := c.Freeze(ctx); err == nil && f.Frozen {
 		a.Printf("frozen     since %s; an operator can run gdn change resume, or publish with --override REASON\n", cmdutil.Moment(f.Since))
 	}

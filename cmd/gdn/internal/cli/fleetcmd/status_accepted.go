@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
@@ -28,12 +27,12 @@ type acceptedHarm struct {
 }
 
 // readAccepted never fails, because the rest of the status is useful without it. zone may be empty.
-func (a *Commands) readAccepted(ctx context.Context, c *api.Client, zone string) acceptedHarm {
+func (a *Commands) readAccepted(ctx context.Context, c *client.Client, zone string) acceptedHarm {
 	limit, more := maxAccepted, "gdn status --zone ZONE"
 	if zone != "" {
 		limit, more = maxAcceptedInZone, "gdn history --zone "+zone
 	}
-	page, err := c.Timeline(ctx, client.TimelineOptions{Zone: zone, Accepted: true, PageOptions: api.PageOptions{Limit: limit + 1}})
+	page, err := c.Timeline(ctx, client.TimelineOptions{Zone: zone, Accepted: true, PageOptions: client.PageOptions{Limit: limit + 1}})
 	switch {
 	case isRefusedRead(err):
 		return acceptedHarm{}

@@ -1,7 +1,6 @@
 package fleetcmd
 
 import (
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
@@ -13,7 +12,7 @@ import (
 const maxStatusFindings = 20
 
 // printNeedsAttention prints the problems and warnings of a status, and an empty line after any.
-func (a *Commands) printNeedsAttention(s *api.ConfigStatus, ofControlPlane []api.Problem, oneZone bool) {
+func (a *Commands) printNeedsAttention(s *client.ConfigStatus, ofControlPlane []client.Problem, oneZone bool) {
 	printed := false
 	printf := func(format string, args ...any) {
 		printed = true
@@ -38,7 +37,7 @@ func (a *Commands) printNeedsAttention(s *api.ConfigStatus, ofControlPlane []api
 }
 
 // nodeFindings returns the reasons why nodes do not serve the live version, or may not.
-func nodeFindings(s *api.ConfigStatus) (all []describe.Finding) {
+func nodeFindings(s *client.ConfigStatus) (all []describe.Finding) {
 	if s.NotServed != nil {
 		for _, p := range s.NotServed.Problems {
 			if p.Code == string(problem.HostFailed) && len(s.Problems.Items) > 0 {
@@ -62,7 +61,7 @@ func nodeFindings(s *api.ConfigStatus) (all []describe.Finding) {
 }
 
 // statusFindings returns the findings of all zones, most urgent first.
-func statusFindings(s *api.ConfigStatus) (all []describe.Finding) {
+func statusFindings(s *client.ConfigStatus) (all []describe.Finding) {
 	byZone := map[string][]client.RuntimeProblem{}
 	for _, p := range s.Problems.Items {
 		byZone[p.Zone] = append(byZone[p.Zone], p)

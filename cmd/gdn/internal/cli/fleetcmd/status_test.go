@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
@@ -14,9 +13,9 @@ import (
 )
 
 func TestStatusSummarisesManyZones(t *testing.T) {
-	zones := &api.ZoneStates{Counts: map[string]int{"live": 4999, "pending": 1}}
+	zones := &client.ZoneStates{Counts: map[string]int{"live": 4999, "pending": 1}}
 	for i := range 1000 {
-		zones.Items = append(zones.Items, api.ZoneState{Name: fmt.Sprintf("z%d.example", i), State: "live", Health: client.Health{State: "unknown"}})
+		zones.Items = append(zones.Items, client.ZoneState{Name: fmt.Sprintf("z%d.example", i), State: "live", Health: client.Health{State: "unknown"}})
 	}
 	zones.Items[0].State = "pending"
 	zones.Items[1].RuntimeProblems = 1
@@ -31,8 +30,8 @@ func TestStatusSummarisesManyZones(t *testing.T) {
 
 func TestStatusGivesTheFixOfANodeProblem(t *testing.T) {
 	fix := client.Remedy(problem.VersionRejected.Offer(remedy.Target{}, remedy.Rights{}))
-	rejected := api.Problem{Code: "version_rejected", Message: "with its fix", Cause: "1 of 2 nodes rejected it", Remedy: &fix}
-	s := &api.ConfigStatus{NotServed: &api.NotServed{Problems: []api.Problem{rejected}}, Problems: new(client.RuntimeProblems)}
+	rejected := client.Problem{Code: "version_rejected", Message: "with its fix", Cause: "1 of 2 nodes rejected it", Remedy: &fix}
+	s := &client.ConfigStatus{NotServed: &client.NotServed{Problems: []client.Problem{rejected}}, Problems: new(client.RuntimeProblems)}
 	got := strings.Join((&publishcmd.Publisher{Invocation: &cmdutil.Invocation{}}).FindingLines(nodeFindings(s)[0], 2), "\n")
 	if want := "! 1 of 2 nodes rejected it\n  fix: " + fix.Text + " (ask an operator)"; got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)

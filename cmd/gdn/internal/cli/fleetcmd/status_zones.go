@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
@@ -18,14 +18,14 @@ import (
 const maxStatusZones = 20
 
 // isSettled reports whether a zone is live, and nothing is known against it.
-func isSettled(z api.ZoneState) bool {
+func isSettled(z client.ZoneState) bool {
 	isQuiet := z.Progress == nil && z.RuntimeProblems == 0 && len(describe.Findings(z, nil)) == 0
 	return z.State == "live" && isQuiet && z.Bake == nil
 }
 
 // printZoneStates prints a line for each zone. Of a long list, it prints only the first that are not
 // settled, and counts the rest.
-func (a *Commands) printZoneStates(s *api.ZoneStates, withReasons bool) {
+func (a *Commands) printZoneStates(s *client.ZoneStates, withReasons bool) {
 	if len(s.Items) == 0 {
 		return
 	}
@@ -63,7 +63,7 @@ func (a *Commands) printZoneStates(s *api.ZoneStates, withReasons bool) {
 
 // printZoneState pads the zone's name to width. It leaves out the reasons that need attention, which
 // are printed first.
-func (a *Commands) printZoneState(z api.ZoneState, width int, withReasons bool) {
+func (a *Commands) printZoneState(z client.ZoneState, width int, withReasons bool) {
 	if z.Health.State == "" { // from an earlier release
 		a.Printf("%-12s %s\n", publishcmd.StateText(z.State), publishcmd.ZoneLabel(z))
 	} else {

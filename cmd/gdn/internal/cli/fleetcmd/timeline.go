@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
@@ -16,8 +15,8 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
 
-func (a *Commands) timeline(ctx context.Context, c *api.Client, zone string, limit int) error {
-	entries, err := cmdutil.Collect(ctx, limit, func(ctx context.Context, o api.PageOptions) (*api.Page[client.TimelineEntry], error) {
+func (a *Commands) timeline(ctx context.Context, c *client.Client, zone string, limit int) error {
+	entries, err := cmdutil.Collect(ctx, limit, func(ctx context.Context, o client.PageOptions) (*client.Page[client.TimelineEntry], error) {
 		// The control plane generates a summary for each entry, so request no more than are printed.
 		if limit > 0 {
 			o.Limit = min(limit, o.Limit)
@@ -31,7 +30,7 @@ func (a *Commands) timeline(ctx context.Context, c *api.Client, zone string, lim
 		return page, err
 	})
 	// A control plane of an earlier release has no timeline.
-	if problem, ok := errors.AsType[*api.Error](err); ok && problem.NothingHere() && !a.JSON {
+	if problem, ok := errors.AsType[*client.Error](err); ok && problem.NothingHere() && !a.JSON {
 		return a.zoneVersions(ctx, c, zone, limit)
 	}
 	if err != nil {
@@ -68,7 +67,7 @@ func entryAction(e client.TimelineEntry) string {
 }
 
 // showEntry prints one entry of a timeline. zone may be empty for a change.
-func (a *Commands) showEntry(ctx context.Context, c *api.Client, zone, id string) error {
+func (a *Commands) showEntry(ctx context.Context, c *client.Client, zone, id string) error {
 	page, err := c.Timeline(ctx, client.TimelineOptions{Zone: zone, Entry: id})
 	if err != nil {
 		return err
@@ -110,18 +109,18 @@ func (a *Commands) showEntry(ctx context.Context, c *api.Client, zone, id string
 		return nil
 	}
 	a.Write("\n")
-	var p api.Plan
+	var p client.Plan
 	p.Zones = e.Diff
 	return a.PrintDetails(&p)
 }
 
 // zoneVersions lists the versions that changed a zone. Scripts rely on its JSON.
-func (a *Commands) zoneVersions(ctx context.Context, c *api.Client, zone string, limit int) error {
+func (a *Commands) zoneVersions(ctx context.Context, c *client.Client, zone string, limit int) error {
 	who, err := c.Whoami(ctx)
 	if err != nil {
 		return err
 	}
-	versions, err := cmdutil.Collect(ctx, limit, func(ctx context.Context, o api.PageOptions) (*api.Page[api.ZoneVersion], error) {
+	versions, err := cmdutil.Collect(ctx, limit, func(ctx context.Context, o client.PageOptions) (*client.Page[client.ZoneVersion], error) {
 		return c.ZoneHistory(ctx, zone, who.Operator, o)
 	})
 	if err != nil {

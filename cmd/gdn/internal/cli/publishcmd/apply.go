@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -16,7 +16,7 @@ import (
 
 // ApplyFlags are the flags of gdn apply.
 type ApplyFlags struct {
-	api.ApplyRequest
+	client.ApplyRequest
 	How    publishFlags
 	accept []string
 	dryRun bool
@@ -30,7 +30,7 @@ type ApplyFlags struct {
 
 // choosesMethod reports whether a flag says how to publish. --override alone only passes a freeze.
 func (f *ApplyFlags) choosesMethod() bool {
-	setsRollout := f.Rollout != nil && *f.Rollout != api.RolloutOptions{Override: f.Rollout.Override}
+	setsRollout := f.Rollout != nil && *f.Rollout != client.RolloutOptions{Override: f.Rollout.Override}
 	return setsRollout || f.AcceptDisruption || len(f.accept) > 0
 }
 
@@ -122,7 +122,7 @@ its members. A direct apply waits for the nodes that are present, and names the 
 	flags.Func("expect", "fail unless the plan has this `HASH`: plan_hash or content_hash from gdn plan --json, or as a hint prints it", f.setExpected)
 	cmdutil.PublishScopeFlags(cmd, &f.Scope)
 	cmdutil.ScopeFlag(cmd, &f.Scope, "site", "with --zone, leave out the saved edits that need consent, except those of this `HOST`",
-		func(s *api.Scope, host string) error {
+		func(s *client.Scope, host string) error {
 			s.Site = host
 			return nil
 		})
@@ -134,8 +134,8 @@ its members. A direct apply waits for the nodes that are present, and names the 
 
 // apply prints the plan and publishes it. With --json it prints only the result, or only the plan
 // if it stops before publishing.
-func (a *Publisher) apply(ctx context.Context, c *api.Client, f ApplyFlags) (err error) {
-	options := api.PlanOptions{HoldBroken: f.HoldBroken, Scope: f.Scope, Verbose: a.IsBrief() && !f.dryRun, ForApply: true, Expect: f.ExpectedContentHash}
+func (a *Publisher) apply(ctx context.Context, c *client.Client, f ApplyFlags) (err error) {
+	options := client.PlanOptions{HoldBroken: f.HoldBroken, Scope: f.Scope, Verbose: a.IsBrief() && !f.dryRun, ForApply: true, Expect: f.ExpectedContentHash}
 	plan, skipped, err := replayedPlan(ctx, c, options)
 	if cmdutil.RefusalOf(err).Code == "bad_query" {
 		options.ForApply, options.Expect = false, "" // an earlier control plane applies the whole plan
@@ -153,8 +153,8 @@ func (a *Publisher) apply(ctx context.Context, c *api.Client, f ApplyFlags) (err
 	if safeOnly {
 		f.takeSafePath()
 	}
-	var checked *api.ApplyResult // result of the dry run
-	var refusal error            // error from the dry run
+	var checked *client.ApplyResult // result of the dry run
+	var refusal error               // error from the dry run
 	if f.dryRun || safeOnly && f.AcceptDisruption || f.Rollout != nil && (f.Safe || hasProblems(err)) {
 		// A dry run reports invalid zones and invalid rollout options together.
 		trial := f.ApplyRequest
@@ -218,7 +218,7 @@ func (a *Publisher) apply(ctx context.Context, c *api.Client, f ApplyFlags) (err
 }
 
 // printApplyPlan prints the plan of an apply, briefly if it can. disruptive is as for consent.
-func (a *Publisher) printApplyPlan(ctx context.Context, c *api.Client, plan *api.Plan, disruptive bool, f *ApplyFlags) error {
+func (a *Publisher) printApplyPlan(ctx context.Context, c *client.Client, plan *client.Plan, disruptive bool, f *ApplyFlags) error {
 	a.inDoubt = leavesDoubt(plan)
 	if a.JSON {
 		return nil
@@ -237,14 +237,14 @@ func (a *Publisher) printApplyPlan(ctx context.Context, c *api.Client, plan *api
 }
 
 // printMissingEffects prints the harm that still needs consent. A terminal shows it with the questions instead.
-func (a *Publisher) printMissingEffects(plan *api.Plan, accepted []string) {
+func (a *Publisher) printMissingEffects(plan *client.Plan, accepted []string) {
 	if missing := unaccepted(harmOf(plan), accepted); len(missing) > 0 && !a.Interactive() {
 		a.Write(a.PaintPlan(impactHeading(plan.Impact) + effectLines(missing)))
 	}
 }
 
 // warnOfUnprovedNames follows the plan, in which one line about each such zone is easy to miss.
-func (a *Publisher) warnOfUnprovedNames(plan *api.Plan) {
+func (a *Publisher) warnOfUnprovedNames(plan *client.Plan) {
 	for _, z := range plan.Zones {
 		if z.Unverified {
 			a.Notef("warning: publishing gives the name %s to workspace %s without a proof; to leave it out, select zones with --zone\n",
@@ -254,7 +254,7 @@ func (a *Publisher) warnOfUnprovedNames(plan *api.Plan) {
 }
 
 // checkExpected returns an error unless the hash of --expect, if any, identifies the plan.
-func (f *ApplyFlags) checkExpected(ctx context.Context, c *api.Client, plan *api.Plan) error {
+func (f *ApplyFlags) checkExpected(ctx context.Context, c *client.Client, plan *client.Plan) error {
 	live := ""
 	if plan.Live != nil {
 		live = plan.Live.ContentHash
@@ -273,7 +273,7 @@ func (f *ApplyFlags) checkExpected(ctx context.Context, c *api.Client, plan *api
 	case err != nil && cmdutil.RefusalOf(err).Code != "plan_changed" && !HasUnknownField(err):
 		return err
 	}
-	return &api.Error{
+	return &client.Error{
 		Status: http.StatusConflict, Code: "plan_changed", Plan: plan,
 		Detail: "The plan has hash " + cmp.Or(plan.PlanHash, plan.ContentHash) + ", not the expected one; nothing was published." +
 			endOfRequest(ctx, c, f.ExpectedContentHash),
@@ -282,9 +282,9 @@ func (f *ApplyFlags) checkExpected(ctx context.Context, c *api.Client, plan *api
 
 // Publish sends the apply request, prints the result and waits for the nodes if f asks for that.
 // plan is what the user was shown, or nil.
-func (a *Publisher) Publish(ctx context.Context, c *api.Client, f ApplyFlags, plan *api.Plan) error {
+func (a *Publisher) Publish(ctx context.Context, c *client.Client, f ApplyFlags, plan *client.Plan) error {
 	w := a.NewChangeWait(c, waitLimit(f.How.rollout))
-	var result *api.ApplyResult
+	var result *client.ApplyResult
 	err := w.submit(ctx, f.How.wait, func() (err error) {
 		result, err = f.send(ctx, c, f.ApplyRequest)
 		return err
@@ -308,7 +308,7 @@ func (a *Publisher) Publish(ctx context.Context, c *api.Client, f ApplyFlags, pl
 		return w.followApply(ctx, result, f.How)
 	}
 	if result.Rollout != nil && f.How.wait {
-		return a.waitForRollout(ctx, c, result.Rollout, f.How, func(r *api.Rollout) error {
+		return a.waitForRollout(ctx, c, result.Rollout, f.How, func(r *client.Rollout) error {
 			result.Rollout = r
 			if wentLive(r) {
 				result.Applied, result.Reason = true, ""
@@ -338,7 +338,7 @@ func (a *Publisher) Publish(ctx context.Context, c *api.Client, f ApplyFlags, pl
 		a.printUnchanged(result)
 	}
 	if result.Reason == "no_changes" && f.How.wait {
-		a.noteRevocableIn(ctx, c, cmp.Or(f.Scope, new(api.Scope)).Zones)
+		a.noteRevocableIn(ctx, c, cmp.Or(f.Scope, new(client.Scope)).Zones)
 	}
 	if f.How.wait && result.Applied {
 		return a.waitForNodes(ctx, c, published{result.Version, result.Generation}, nil, f.How.timeout)
@@ -348,7 +348,7 @@ func (a *Publisher) Publish(ctx context.Context, c *api.Client, f ApplyFlags, pl
 
 // printEndedChanges prints the older waiting changes that an apply ends. Only the plan of its result
 // lists them. result may be nil.
-func (a *Publisher) printEndedChanges(result *api.ApplyResult) {
+func (a *Publisher) printEndedChanges(result *client.ApplyResult) {
 	if a.JSON || result == nil || result.Plan == nil {
 		return
 	}
@@ -359,7 +359,7 @@ func (a *Publisher) printEndedChanges(result *api.ApplyResult) {
 	}
 }
 
-func (a *Publisher) printAppliedVersion(result *api.ApplyResult) {
+func (a *Publisher) printAppliedVersion(result *client.ApplyResult) {
 	if a.scoped && result.Plan != nil && len(result.Plan.Zones) < result.Zones {
 		a.Printf("\n✓ applied v%d — %d of %d zone(s)\n", result.Version, len(result.Plan.Zones), result.Zones)
 		return
@@ -367,7 +367,7 @@ func (a *Publisher) printAppliedVersion(result *api.ApplyResult) {
 	a.Printf("\n✓ applied v%d — %d zone(s)\n", result.Version, result.Zones)
 }
 
-func (a *Publisher) printApplied(result *api.ApplyResult) {
+func (a *Publisher) printApplied(result *client.ApplyResult) {
 	a.printAppliedVersion(result)
 	if ch := result.Change; ch != nil && methodText(ch) != "" {
 		a.Printf("  %s\n", methodText(ch))
@@ -377,19 +377,19 @@ func (a *Publisher) printApplied(result *api.ApplyResult) {
 	a.printHowToUndo()
 }
 
-func (a *Publisher) printUnchanged(result *api.ApplyResult) {
+func (a *Publisher) printUnchanged(result *client.ApplyResult) {
 	a.Printf("Nothing was published: version %d already has this content.\n", result.Version)
 }
 
 // hasProblems reports whether err is a validation failure (422).
 func hasProblems(err error) bool {
-	var problem *api.Error
+	var problem *client.Error
 	return errors.As(err, &problem) && problem.Status == http.StatusUnprocessableEntity
 }
 
 // applyError prints the plan attached to a 409 response, if any, and returns err.
 func (a *Publisher) applyError(err error) error {
-	var problem *api.Error
+	var problem *client.Error
 	if !errors.As(err, &problem) || problem.Status != http.StatusConflict || problem.Plan == nil || a.JSON {
 		return err
 	}

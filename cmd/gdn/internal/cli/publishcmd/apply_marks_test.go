@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
@@ -23,7 +22,7 @@ func TestSafeApplyDoesNotMarkACheckedCertificate(t *testing.T) {
 		"no node":           {[]plan.Line{renewal}, &client.Impact{}, 2},
 		"not replayed":      {[]plan.Line{renewal}, nil, 2},
 	} {
-		p := &api.Plan{Impact: c.impact}
+		p := &client.Plan{Impact: c.impact}
 		p.Disruptive, p.Zones = true, []plan.ZoneChange{{Action: plan.ActionChange, Disruptive: true, Lines: c.lines}}
 		if text := withoutCheckedMarks(p).Plan.Text(false); strings.Count(text, "!") != c.marks {
 			t.Errorf("%s: want %d marks in\n%s", name, c.marks, text)

@@ -7,14 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 )
 
 // send sends r. An earlier control plane rejects the options that it lacks, so it gets r without those
 // that the command can do without.
-func (f *ApplyFlags) send(ctx context.Context, c *api.Client, r api.ApplyRequest) (*api.ApplyResult, error) {
+func (f *ApplyFlags) send(ctx context.Context, c *client.Client, r client.ApplyRequest) (*client.ApplyResult, error) {
 	result, err := c.Apply(ctx, r)
 	if f.safeByDefault && HasUnknownField(err) {
 		r.Safe = false
@@ -29,12 +28,12 @@ func (f *ApplyFlags) send(ctx context.Context, c *api.Client, r api.ApplyRequest
 
 // HasUnknownField reports whether the control plane rejected a field that it does not know.
 func HasUnknownField(err error) bool {
-	return slices.ContainsFunc(cmdutil.RefusalOf(err).Errors, func(p api.Problem) bool { return p.Code == "unknown_member" })
+	return slices.ContainsFunc(cmdutil.RefusalOf(err).Errors, func(p client.Problem) bool { return p.Code == "unknown_member" })
 }
 
 // followApply waits until the nodes serve the change of an apply. Operators see its rollouts and the
 // individual nodes. Other callers can only follow the change.
-func (w *changeWait) followApply(ctx context.Context, result *api.ApplyResult, how publishFlags) error {
+func (w *changeWait) followApply(ctx context.Context, result *client.ApplyResult, how publishFlags) error {
 	a := w.a
 	w.change = result.Change
 	if who, err := w.c.Whoami(ctx); err != nil || !who.Operator {
@@ -82,7 +81,7 @@ func (w *changeWait) followApply(ctx context.Context, result *api.ApplyResult, h
 
 // followRollouts displays each rollout of a change until the change is published or has ended. first
 // is its current rollout, if that is known. It returns the rollout that decided the outcome, if any.
-func (w *changeWait) followRollouts(ctx context.Context, first *api.Rollout) (r *api.Rollout, err error) {
+func (w *changeWait) followRollouts(ctx context.Context, first *client.Rollout) (r *client.Rollout, err error) {
 	followed := ""
 	isNew := func(ch *client.Change) bool { return ch.Rollout != followed && ch.State != client.ChangeQueued }
 	ended := func(ch *client.Change) bool { return ch.Done() || ch.State == client.ChangePublished }
@@ -128,7 +127,7 @@ func (w *changeWait) followRollouts(ctx context.Context, first *api.Rollout) (r 
 }
 
 // updateResult makes the result of an apply describe the last known state of its change.
-func updateResult(result *api.ApplyResult, ch *client.Change) {
+func updateResult(result *client.ApplyResult, ch *client.Change) {
 	if ch.Version != result.Version {
 		result.ContentHash = "" // it described another version
 	}

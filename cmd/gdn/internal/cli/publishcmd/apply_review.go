@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
@@ -19,18 +18,18 @@ import (
 
 // needsSecondPerson reports whether the control plane will refuse the plan to this caller. Their consent
 // to its effects would not help.
-func needsSecondPerson(p *api.Plan) bool {
+func needsSecondPerson(p *client.Plan) bool {
 	return slices.ContainsFunc(p.Warnings, func(w plan.Problem) bool { return w.Code == client.CodeReviewRequired })
 }
 
 // omitsProtection is like needsSecondPerson for a plan that leaves out a saved protection.
-func omitsProtection(p *api.Plan) bool {
+func omitsProtection(p *client.Plan) bool {
 	return slices.ContainsFunc(p.Warnings, func(w plan.Problem) bool { return w.Code == change.CodeExposure })
 }
 
 // noteDrafts names the colleagues whose saved edits a plan would publish, and returns the doubt about that.
 // A caller that passes --expect has already chosen those edits.
-func (a *Publisher) noteDrafts(ctx context.Context, c *api.Client, p *api.Plan, f *ApplyFlags) ([]doubt, error) {
+func (a *Publisher) noteDrafts(ctx context.Context, c *client.Client, p *client.Plan, f *ApplyFlags) ([]doubt, error) {
 	hasEditors := slices.ContainsFunc(p.Zones, func(z plan.ZoneChange) bool { return len(z.EditedBy) > 0 })
 	if !hasEditors || a.JSON || needsSecondPerson(p) {
 		return nil, nil
@@ -71,17 +70,17 @@ func (a *Publisher) noteDrafts(ctx context.Context, c *api.Client, p *api.Plan, 
 }
 
 // requiresReview reports whether the caller's workspace is known to require a second person.
-func requiresReview(ctx context.Context, c *api.Client) bool {
+func requiresReview(ctx context.Context, c *client.Client) bool {
 	me, err := c.Whoami(ctx)
 	return err == nil && me.RequireReview && me.Role != "viewer"
 }
 
 // referToReview replaces the hint for an editor who may not publish, where review is the way to do that.
-func (a *Publisher) referToReview(ctx context.Context, c *api.Client, scope *api.Scope, err error) error {
+func (a *Publisher) referToReview(ctx context.Context, c *client.Client, scope *client.Scope, err error) error {
 	if !cmdutil.RefusalOf(err).NothingHere() || !requiresReview(ctx, c) {
 		return err
 	}
-	zones := model.Given(scope, api.Scope{}).Zones
+	zones := model.Given(scope, client.Scope{}).Zones
 	if status, err := c.Config(ctx); err == nil && zones == nil {
 		for _, z := range status.Zones.Items {
 			if z.State == model.ZonePending {
@@ -98,7 +97,7 @@ func (a *Publisher) referToReview(ctx context.Context, c *api.Client, scope *api
 }
 
 // endOfRequest describes the outcome of the recent review request with a hash, or returns "".
-func endOfRequest(ctx context.Context, c *api.Client, hash string) string {
+func endOfRequest(ctx context.Context, c *client.Client, hash string) string {
 	recent := RecentReviews(ctx, c)
 	i := slices.IndexFunc(recent, func(r client.Review) bool { return r.PlanHash == hash })
 	if i < 0 || recent[i].State == client.ReviewOpen {

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
@@ -16,7 +15,7 @@ import (
 
 // replayedPlan returns the plan with its impact. If the control plane cannot replay it for this
 // token, it returns the plan alone and the reason.
-func replayedPlan(ctx context.Context, c *api.Client, o api.PlanOptions) (plan *api.Plan, skipped string, err error) {
+func replayedPlan(ctx context.Context, c *client.Client, o client.PlanOptions) (plan *client.Plan, skipped string, err error) {
 	plan, err = c.PlanImpact(ctx, o)
 	switch e := cmdutil.RefusalOf(err); {
 	case e.Status == http.StatusNotFound, e.Status == http.StatusMethodNotAllowed, e.Status == http.StatusForbidden:
@@ -34,7 +33,7 @@ func replayedPlan(ctx context.Context, c *api.Client, o api.PlanOptions) (plan *
 
 // consent returns an error unless f, or the user at a terminal, consents to the plan. disruptive says
 // whether it needs --safe or --accept-disruption. The control plane checks the same again.
-func (a *Publisher) consent(ctx context.Context, c *api.Client, plan *api.Plan, disruptive bool, f *ApplyFlags, doubts []doubt) (err error) {
+func (a *Publisher) consent(ctx context.Context, c *client.Client, plan *client.Plan, disruptive bool, f *ApplyFlags, doubts []doubt) (err error) {
 	if err := a.checkShown(plan, f); err != nil {
 		return err
 	}
@@ -60,7 +59,7 @@ func (a *Publisher) consent(ctx context.Context, c *api.Client, plan *api.Plan, 
 
 // beyondReplay reports whether the safe path refuses the plan if it is disruptive. Replay needs the
 // version that nodes serve.
-func beyondReplay(plan *api.Plan) bool {
+func beyondReplay(plan *client.Plan) bool {
 	for _, w := range plan.Warnings {
 		if w.Code == "version_lost" || w.Code == "served_unknown" || w.Code == "version_damaged" {
 			return true
@@ -71,7 +70,7 @@ func beyondReplay(plan *api.Plan) bool {
 
 // withoutCheckedMarks returns a copy of a plan for display on the safe path. If replay has found no harm,
 // its certificates are not marked, because replay checks those in full and without samples.
-func withoutCheckedMarks(plan *api.Plan) *api.Plan {
+func withoutCheckedMarks(plan *client.Plan) *client.Plan {
 	impact := plan.Impact
 	if impact == nil || impact.Nodes == 0 || impact.Harmful || len(impact.Unreplayed) > 0 || beyondReplay(plan) {
 		return plan
@@ -93,7 +92,7 @@ func withoutCheckedMarks(plan *api.Plan) *api.Plan {
 }
 
 // disruptiveHint is the advice for a disruptive plan that did not take the safe path.
-func (a *Publisher) disruptiveHint(plan *api.Plan, needed []client.ImpactEffect) string {
+func (a *Publisher) disruptiveHint(plan *client.Plan, needed []client.ImpactEffect) string {
 	if beyondReplay(plan) {
 		flags := append([]string{"--accept-disruption"}, a.shownPlan...)
 		return remedy.AcceptUnchecked.Run(a.CommandWith(flags, nil))
@@ -106,7 +105,7 @@ func (a *Publisher) disruptiveHint(plan *api.Plan, needed []client.ImpactEffect)
 }
 
 // noteOverrides says what the flags for blanket consent have accepted.
-func (a *Publisher) noteOverrides(plan *api.Plan, f *ApplyFlags) {
+func (a *Publisher) noteOverrides(plan *client.Plan, f *ApplyFlags) {
 	if a.JSON {
 		return
 	}

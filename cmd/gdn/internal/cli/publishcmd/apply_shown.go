@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
@@ -57,7 +57,7 @@ func (a *Publisher) limitApplies(text string) string {
 }
 
 // checkShown refuses a plan other than the one for which this command was offered.
-func (a *Publisher) checkShown(plan *api.Plan, f *ApplyFlags) error {
+func (a *Publisher) checkShown(plan *client.Plan, f *ApplyFlags) error {
 	// An empty plan is that of a command which is repeated after its success.
 	if f.shownBefore == "" || len(plan.Zones) == 0 {
 		return nil
@@ -70,11 +70,11 @@ func (a *Publisher) checkShown(plan *api.Plan, f *ApplyFlags) error {
 	if !a.Interactive() { // a terminal shows the effects only with its question
 		accept = acceptFlags(unaccepted(harmOf(plan), f.accept))
 	}
-	refusal := &api.Error{
+	refusal := &client.Error{
 		Status: http.StatusConflict, Code: "plan_changed",
 		Detail: "The plan has changed since this command was offered; nothing was published.",
 	}
-	if f.shownBefore == describe.HashOfEdits(new(api.Plan), true) { // see describe.ExpectSaved
+	if f.shownBefore == describe.HashOfEdits(new(client.Plan), true) { // see describe.ExpectSaved
 		refusal.Detail = "This command was offered without a plan, so read the edits first; nothing was published."
 	}
 	return cmdutil.Hint(refusal, "%s", remedy.AcceptPlan.Run(a.SafeCommand(accept...)))

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/timeline"
@@ -25,7 +24,7 @@ const (
 )
 
 // canSummarise reports whether the lines of printEditedZones cover all that a plan has to say.
-func canSummarise(p *api.Plan) bool {
+func canSummarise(p *client.Plan) bool {
 	lacksContent := slices.ContainsFunc(p.Zones, func(z plan.ZoneChange) bool {
 		return z.Action == plan.ActionChange && len(z.Objects) == 0
 	})
@@ -33,12 +32,12 @@ func canSummarise(p *api.Plan) bool {
 }
 
 // isRoutine reports whether a plan only edits zones, on a platform that needs no repair.
-func isRoutine(p *api.Plan) bool {
+func isRoutine(p *client.Plan) bool {
 	return len(p.Zones) > 0 && len(p.Held) == 0 && p.SigningKey == nil && p.Ahead == nil && !beyondReplay(p)
 }
 
 // printEditedZones prints the edits of zones that have their objects.
-func (a *Publisher) printEditedZones(ctx context.Context, c *api.Client, zones []plan.ZoneChange) {
+func (a *Publisher) printEditedZones(ctx context.Context, c *client.Client, zones []plan.ZoneChange) {
 	a.editsShown = true
 	for _, line := range editLines(ctx, c, zones) {
 		a.Printf("%s\n", line)
@@ -46,7 +45,7 @@ func (a *Publisher) printEditedZones(ctx context.Context, c *api.Client, zones [
 }
 
 // editLines describes the first edited sites and records of zones, and counts the rest.
-func editLines(ctx context.Context, c *api.Client, zones []plan.ZoneChange) (lines []string) {
+func editLines(ctx context.Context, c *client.Client, zones []plan.ZoneChange) (lines []string) {
 	for _, z := range zones {
 		var prefixes timeline.Prefixes
 		if len(lines) < MaxEditLines && timeline.NeedsPrefixes(z) {
@@ -61,8 +60,8 @@ func editLines(ctx context.Context, c *api.Client, zones []plan.ZoneChange) (lin
 }
 
 // sitePrefixes returns the path prefixes of a zone's sites, or nil if the caller cannot list them.
-func sitePrefixes(ctx context.Context, c *api.Client, zoneName string) timeline.Prefixes {
-	sites, err := cmdutil.Collect(ctx, 0, func(ctx context.Context, o api.PageOptions) (*api.Page[client.SavedSite], error) {
+func sitePrefixes(ctx context.Context, c *client.Client, zoneName string) timeline.Prefixes {
+	sites, err := cmdutil.Collect(ctx, 0, func(ctx context.Context, o client.PageOptions) (*client.Page[client.SavedSite], error) {
 		return c.Sites(ctx, zoneName, o)
 	})
 	if err != nil {
@@ -76,7 +75,7 @@ func sitePrefixes(ctx context.Context, c *api.Client, zoneName string) timeline.
 }
 
 // printEditsOf prints what a change does, unless the command has already shown that.
-func (a *Publisher) printEditsOf(ctx context.Context, c *api.Client, ch *client.Change) {
+func (a *Publisher) printEditsOf(ctx context.Context, c *client.Client, ch *client.Change) {
 	if a.editsShown {
 		return
 	}
@@ -91,7 +90,7 @@ func (a *Publisher) printEditsOf(ctx context.Context, c *api.Client, ch *client.
 }
 
 // diffOf returns the objects that a change edits, or nil if they cannot be read.
-func diffOf(ctx context.Context, c *api.Client, ch *client.Change) []plan.ZoneChange {
+func diffOf(ctx context.Context, c *client.Client, ch *client.Change) []plan.ZoneChange {
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
 	page, err := c.Timeline(ctx, client.TimelineOptions{Entry: ch.ID})
@@ -108,7 +107,7 @@ func (a *Publisher) itemsFlag(cmd *cobra.Command) {
 
 // itemsOf returns the edits of a change that was read by its ID. Without -v, a site stands for the
 // records and pools that it has made.
-func (a *Publisher) itemsOf(ctx context.Context, c *api.Client, ch *client.Change) []string {
+func (a *Publisher) itemsOf(ctx context.Context, c *client.Client, ch *client.Change) []string {
 	if a.Verbose || len(ch.Edits) == 0 {
 		return ch.Edits
 	}
@@ -119,7 +118,7 @@ func (a *Publisher) itemsOf(ctx context.Context, c *api.Client, ch *client.Chang
 }
 
 // printBriefPlan prints the edits of a plan that canSummarise, and its warnings.
-func (a *Publisher) printBriefPlan(ctx context.Context, c *api.Client, p *api.Plan) {
+func (a *Publisher) printBriefPlan(ctx context.Context, c *client.Client, p *client.Plan) {
 	var mark string
 	if a.Now && p.Disruptive { // the first line stands for the one edit
 		mark = "! "
@@ -131,7 +130,7 @@ func (a *Publisher) printBriefPlan(ctx context.Context, c *api.Client, p *api.Pl
 
 // previewChange prints the plan of a change that has no objects to summarise. A brief output needs it only
 // if the change will not simply go ahead, because its edits follow with the result.
-func (a *Publisher) previewChange(p *api.Plan, accepted []string, dryRun bool) error {
+func (a *Publisher) previewChange(p *client.Plan, accepted []string, dryRun bool) error {
 	a.reviewed = p
 	a.inDoubt = leavesDoubt(p)
 	if dryRun || !a.goesAheadBriefly(p, accepted) {
@@ -142,6 +141,6 @@ func (a *Publisher) previewChange(p *api.Plan, accepted []string, dryRun bool) e
 }
 
 // goesAheadBriefly reports whether the output is brief, and nothing in a plan needs the user's attention first.
-func (a *Publisher) goesAheadBriefly(p *api.Plan, accepted []string) bool {
+func (a *Publisher) goesAheadBriefly(p *client.Plan, accepted []string) bool {
 	return a.IsBrief() && isRoutine(p) && len(unaccepted(neededConsent(p, false), accepted)) == 0
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
@@ -24,8 +23,8 @@ import (
 // A liveResult is a publication that has succeeded.
 type liveResult struct {
 	version uint64
-	change  *client.Change // nil if it did not go through the queue
-	rollout *api.Rollout   // nil if it had none, or the caller may not read it
+	change  *client.Change  // nil if it did not go through the queue
+	rollout *client.Rollout // nil if it had none, or the caller may not read it
 }
 
 // printLive prints the result. where counts the nodes that are known to serve it, and starts with a separator.
@@ -69,7 +68,7 @@ func onNodes(serving, all int) string {
 }
 
 // concludeChange prints the brief output of a live change.
-func (a *Publisher) concludeChange(ctx context.Context, c *api.Client, ch *client.Change) {
+func (a *Publisher) concludeChange(ctx context.Context, c *client.Client, ch *client.Change) {
 	a.printEditsOf(ctx, c, ch)
 	res := liveResult{version: ch.Version, change: ch}
 	if ch.Method == client.MethodTrial && ch.Rollout != "" {
@@ -211,7 +210,7 @@ func (a *Publisher) cautions(res liveResult) (warnings []string) {
 
 // gapWarnings describes the edits that can interrupt traffic and that nothing has tested. tried means that
 // a trial has seen enough traffic to call the change healthy.
-func gapWarnings(p *api.Plan, tried bool) (warnings []string) {
+func gapWarnings(p *client.Plan, tried bool) (warnings []string) {
 	impact := p.Impact
 	if couldReplay := p.LiveVersion != 0 && len(p.Zones) > 0; couldReplay && impact.Nodes == 0 && !tried {
 		return []string{"no node has replayed this change; try it yourself, and see gdn status for the state of the nodes"}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
@@ -17,7 +16,7 @@ import (
 // This file selects the warnings of a plan for a brief output.
 
 // warnOfPlan prints those warnings of a plan that can concern its edits. gdn status has the others.
-func (a *Publisher) warnOfPlan(p *api.Plan) {
+func (a *Publisher) warnOfPlan(p *client.Plan) {
 	edited := map[zone.Name]map[string]bool{}
 	added := map[zone.Name]bool{}
 	for _, z := range p.Zones {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
@@ -29,11 +28,11 @@ const maxListedReason = 80
 func (a *Publisher) changeListCommand() (cmd *cobra.Command) {
 	var o client.ChangeOptions
 	var limit int
-	cmd = a.JSONFlag(a.APICommand("list", "List changes, newest first", 0, func(ctx context.Context, c *api.Client, _ []string) error {
+	cmd = a.JSONFlag(a.APICommand("list", "List changes, newest first", 0, func(ctx context.Context, c *client.Client, _ []string) error {
 		if limit < 0 {
 			return cmdutil.Usagef(cmd, "--limit %d: use a positive number, or 0 for no limit", limit)
 		}
-		changes, err := cmdutil.Collect(ctx, limit, func(ctx context.Context, page api.PageOptions) (*api.Page[client.Change], error) {
+		changes, err := cmdutil.Collect(ctx, limit, func(ctx context.Context, page client.PageOptions) (*client.Page[client.Change], error) {
 			o.PageOptions = page
 			return c.Changes(ctx, o)
 		})
@@ -78,8 +77,8 @@ func oneChange(cmd *cobra.Command, given []string) error {
 }
 
 // changeIDCommand returns a command whose argument is the ID of a change.
-func (a *Publisher) changeIDCommand(verb, short string, run func(ctx context.Context, c *api.Client, id string) error) *cobra.Command {
-	cmd := a.JSONFlag(a.APICommand(verb+" ID", short, 1, func(ctx context.Context, c *api.Client, args []string) error {
+func (a *Publisher) changeIDCommand(verb, short string, run func(ctx context.Context, c *client.Client, id string) error) *cobra.Command {
+	cmd := a.JSONFlag(a.APICommand(verb+" ID", short, 1, func(ctx context.Context, c *client.Client, args []string) error {
 		err := run(ctx, c, args[0])
 		if e := cmdutil.RefusalOf(err); e.Code == "not_found" && !e.NothingHere() {
 			return cmdutil.Hint(err, "gdn change list shows the changes that this token can see")
@@ -91,7 +90,7 @@ func (a *Publisher) changeIDCommand(verb, short string, run func(ctx context.Con
 }
 
 func (a *Publisher) changeShowCommand() *cobra.Command {
-	cmd := a.changeIDCommand("show", "Show a change, its state and its edits", func(ctx context.Context, c *api.Client, id string) error {
+	cmd := a.changeIDCommand("show", "Show a change, its state and its edits", func(ctx context.Context, c *client.Client, id string) error {
 		ch, err := c.Change(ctx, id)
 		if err != nil {
 			return err
@@ -146,7 +145,7 @@ func (a *Publisher) changeShowCommand() *cobra.Command {
 }
 
 // noteAftermath points to the undo of a change, or prints the problems of the zones in which it is live.
-func (a *Publisher) noteAftermath(ctx context.Context, c *api.Client, ch *client.Change) {
+func (a *Publisher) noteAftermath(ctx context.Context, c *client.Client, ch *client.Change) {
 	switch {
 	case len(ch.Zones) == 0:
 	case ch.Undone:
@@ -158,7 +157,7 @@ func (a *Publisher) noteAftermath(ctx context.Context, c *api.Client, ch *client
 
 func (a *Publisher) changeWaitCommand() *cobra.Command {
 	var limit waitLimit
-	cmd := a.changeIDCommand("wait", "Wait until the nodes serve a change", func(ctx context.Context, c *api.Client, id string) error {
+	cmd := a.changeIDCommand("wait", "Wait until the nodes serve a change", func(ctx context.Context, c *client.Client, id string) error {
 		w := a.NewChangeWait(c, limit)
 		err := w.untilServed(ctx, id)
 		return w.finish(ctx, w.change, err)
@@ -170,7 +169,7 @@ func (a *Publisher) changeWaitCommand() *cobra.Command {
 }
 
 func (a *Publisher) changeCancelCommand() *cobra.Command {
-	return a.changeIDCommand("cancel", "Take a waiting change out of the queue", func(ctx context.Context, c *api.Client, id string) error {
+	return a.changeIDCommand("cancel", "Take a waiting change out of the queue", func(ctx context.Context, c *client.Client, id string) error {
 		ch, err := c.CancelChange(ctx, id)
 		if err == nil && a.JSON {
 			return a.PrintJSON(ch)
@@ -182,7 +181,7 @@ func (a *Publisher) changeCancelCommand() *cobra.Command {
 func (a *Publisher) changeRevertCommand() *cobra.Command {
 	var f ChangeFlags
 	var dryRun bool
-	cmd := a.changeIDCommand("revert", "Undo one published change and keep later ones", func(ctx context.Context, c *api.Client, id string) error {
+	cmd := a.changeIDCommand("revert", "Undo one published change and keep later ones", func(ctx context.Context, c *client.Client, id string) error {
 		r := client.RevertRequest{Message: f.message, Accept: f.Accept, AcceptDisruption: f.AcceptDisruption, AcceptRolledBack: f.acceptRolledBack, DryRun: true}
 		if dryRun || !a.JSON {
 			preview, err := c.RevertChange(ctx, id, r)
@@ -219,7 +218,7 @@ edited the same field, rule or record. gdn undo does the same for a change in an
 func (a *Publisher) freezeCommand() *cobra.Command {
 	f := client.Freeze{Frozen: true}
 	cmd := a.JSONFlag(a.APICommand("freeze", "Stop publishing, except undos and rollbacks (requires an operator token)", 0,
-		func(ctx context.Context, c *api.Client, _ []string) error { return a.setFreeze(ctx, c, f) }))
+		func(ctx context.Context, c *client.Client, _ []string) error { return a.setFreeze(ctx, c, f) }))
 	cmd.Long = `Stop publishing until gdn change resume. Changes wait in the queue, and a rollout in progress
 continues. An operator's gdn undo and gdn rollback are still published, and so is
 gdn apply --safe --override REASON. Nodes still serve dynamic updates; gdn tsig rm stops those.`
@@ -227,7 +226,7 @@ gdn apply --safe --override REASON. Nodes still serve dynamic updates; gdn tsig 
 	return cmd
 }
 
-func (a *Publisher) setFreeze(ctx context.Context, c *api.Client, want client.Freeze) error {
+func (a *Publisher) setFreeze(ctx context.Context, c *client.Client, want client.Freeze) error {
 	f, err := c.SetFreeze(ctx, want)
 	if err != nil {
 		return err

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
@@ -98,7 +97,7 @@ func (a *Publisher) noteRevocable(ch *client.Change) {
 
 // noteRevocableIn is like noteRevocable for a command that publishes whole zones. It considers their newest
 // change that had a trial or a bake. No zones stand for all.
-func (a *Publisher) noteRevocableIn(ctx context.Context, c *api.Client, zones []string) {
+func (a *Publisher) noteRevocableIn(ctx context.Context, c *client.Client, zones []string) {
 	if a.JSON {
 		return
 	}
@@ -150,7 +149,7 @@ func (w *changeWait) undoneError(ctx context.Context) error {
 
 // retryHint returns the commands that publish the rolled-back edits of the change again, or "".
 func (w *changeWait) retryHint(ctx context.Context) string {
-	plan, err := w.c.Plan(ctx, api.PlanOptions{Scope: &client.Scope{Zones: w.change.Zones}})
+	plan, err := w.c.Plan(ctx, client.PlanOptions{Scope: &client.Scope{Zones: w.change.Zones}})
 	if err != nil {
 		return ""
 	}

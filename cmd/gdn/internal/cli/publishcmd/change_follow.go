@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
@@ -39,7 +38,7 @@ func pollDeadline(end time.Time, first bool) time.Time {
 // changeWait follows one change through the queue.
 type changeWait struct {
 	a        *Publisher
-	c        *api.Client
+	c        *client.Client
 	began    time.Time
 	deadline time.Time // zero if there is none
 
@@ -54,7 +53,7 @@ type changeWait struct {
 	NeedsNode bool
 }
 
-func (a *Publisher) NewChangeWait(c *api.Client, limit waitLimit) *changeWait {
+func (a *Publisher) NewChangeWait(c *client.Client, limit waitLimit) *changeWait {
 	w := &changeWait{a: a, c: c, began: time.Now()}
 	if limit > 0 {
 		w.deadline = w.began.Add(time.Duration(limit))
@@ -249,7 +248,7 @@ func (a *Publisher) announce(ch *client.Change) {
 
 // finishChange prints the last known state of a change, or result with --json, and returns err. ch
 // may be nil.
-func (a *Publisher) finishChange(ctx context.Context, c *api.Client, ch *client.Change, result any, err error) error {
+func (a *Publisher) finishChange(ctx context.Context, c *client.Client, ch *client.Change, result any, err error) error {
 	switch {
 	case ch == nil:
 	case a.JSON:

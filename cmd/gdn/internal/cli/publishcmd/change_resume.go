@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
@@ -18,7 +17,7 @@ import (
 func (a *Publisher) resumeCommand() *cobra.Command {
 	var dryRun bool
 	cmd := a.JSONFlag(a.APICommand("resume", "Resume publishing after a freeze (requires an operator token)", 0,
-		func(ctx context.Context, c *api.Client, _ []string) error {
+		func(ctx context.Context, c *client.Client, _ []string) error {
 			if a.JSON && !dryRun {
 				return a.setFreeze(ctx, c, client.Freeze{})
 			}
@@ -47,8 +46,8 @@ Dynamic updates are only counted, unless you add --verbose.`
 const maxDetailedChanges = 50
 
 // waitingChanges returns the queued changes, oldest first.
-func waitingChanges(ctx context.Context, c *api.Client) ([]client.Change, error) {
-	changes, err := cmdutil.Collect(ctx, 0, func(ctx context.Context, page api.PageOptions) (*api.Page[client.Change], error) {
+func waitingChanges(ctx context.Context, c *client.Client) ([]client.Change, error) {
+	changes, err := cmdutil.Collect(ctx, 0, func(ctx context.Context, page client.PageOptions) (*client.Page[client.Change], error) {
 		return c.Changes(ctx, client.ChangeOptions{PageOptions: page, Open: true})
 	})
 	if err != nil {
@@ -60,7 +59,7 @@ func waitingChanges(ctx context.Context, c *api.Client) ([]client.Change, error)
 }
 
 // addEdits reads the edits of the first maxDetailedChanges.
-func addEdits(ctx context.Context, c *api.Client, changes []client.Change) error {
+func addEdits(ctx context.Context, c *client.Client, changes []client.Change) error {
 	for i := range min(len(changes), maxDetailedChanges) {
 		detailed, err := c.Change(ctx, changes[i].ID)
 		if err != nil {
@@ -71,7 +70,7 @@ func addEdits(ctx context.Context, c *api.Client, changes []client.Change) error
 	return nil
 }
 
-func (a *Publisher) printWaiting(ctx context.Context, c *api.Client, waiting []client.Change) error {
+func (a *Publisher) printWaiting(ctx context.Context, c *client.Client, waiting []client.Change) error {
 	// Hundreds of updates can wait, and would hide the changes that need a look.
 	var listed []client.Change
 	updates := map[string]int{} // by key and zone
@@ -101,7 +100,7 @@ func (a *Publisher) printWaiting(ctx context.Context, c *api.Client, waiting []c
 }
 
 // printChanges lists changes with their edits, or with their zones if the edits are unknown.
-func (a *Publisher) printChanges(ctx context.Context, c *api.Client, changes []client.Change) {
+func (a *Publisher) printChanges(ctx context.Context, c *client.Client, changes []client.Change) {
 	for _, ch := range changes {
 		a.Printf("  %s\n", changeHeading(&ch))
 		if len(ch.Edits) == 0 {

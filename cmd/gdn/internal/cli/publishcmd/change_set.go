@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
@@ -56,7 +55,7 @@ func (w *changeWait) Publish(ctx context.Context, zoneName string, op client.Ope
 }
 
 // objectionsTo returns all the effects that a refused change set on the safe path needs consent to.
-func objectionsTo(ctx context.Context, c *api.Client, zoneName string, set client.ChangeSet, refusal *api.Error) []client.ImpactEffect {
+func objectionsTo(ctx context.Context, c *client.Client, zoneName string, set client.ChangeSet, refusal *client.Error) []client.ImpactEffect {
 	if set.AcceptDisruption {
 		return nil
 	}
@@ -71,8 +70,8 @@ func objectionsTo(ctx context.Context, c *api.Client, zoneName string, set clien
 
 // dropOwnDraft discards the saved edit of the item that op replaces, if it is only the caller's.
 // Otherwise it returns the conflict, with the colleagues who would lose work.
-func (a *Publisher) dropOwnDraft(ctx context.Context, c *api.Client, zoneName string, op client.Operation, part string, f *ChangeFlags, conflict error) error {
-	preview, err := c.Discard(ctx, zoneName, api.DiscardRequest{Only: &[]string{part}, DryRun: true})
+func (a *Publisher) dropOwnDraft(ctx context.Context, c *client.Client, zoneName string, op client.Operation, part string, f *ChangeFlags, conflict error) error {
+	preview, err := c.Discard(ctx, zoneName, client.DiscardRequest{Only: &[]string{part}, DryRun: true})
 	if err != nil {
 		return conflict
 	}
@@ -90,7 +89,7 @@ func (a *Publisher) dropOwnDraft(ctx context.Context, c *api.Client, zoneName st
 	if err := a.checkReplacement(ctx, c, OperationEdit(zoneName, op), f); err != nil {
 		return explainChange(err)
 	}
-	_, err = c.Discard(ctx, zoneName, api.DiscardRequest{Only: &[]string{part}, IfFingerprint: preview.Fingerprint})
+	_, err = c.Discard(ctx, zoneName, client.DiscardRequest{Only: &[]string{part}, IfFingerprint: preview.Fingerprint})
 	if err == nil && !a.JSON {
 		a.Notef("note: dropped your saved edit of %s, which this replaces\n", part)
 	}
@@ -99,7 +98,7 @@ func (a *Publisher) dropOwnDraft(ctx context.Context, c *api.Client, zoneName st
 
 // checkReplacement returns the refusal that an edit would get after its draft is dropped. It adds a person's
 // consent to f.
-func (a *Publisher) checkReplacement(ctx context.Context, c *api.Client, e client.Edit, f *ChangeFlags) error {
+func (a *Publisher) checkReplacement(ctx context.Context, c *client.Client, e client.Edit, f *ChangeFlags) error {
 	e.DryRun = true
 	n := a.NewNowEdit(c, e, *f)
 	result, err := c.PublishEdit(ctx, n.edit)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
@@ -68,14 +67,14 @@ type ZoneCondition struct {
 }
 
 // ZoneConditions returns the conditions of the saved zones by name, and a page with the counts.
-func ZoneConditions(ctx context.Context, c *api.Client, f client.StateFilter) (byName map[string]ZoneCondition, totals client.ZoneStatePage, err error) {
-	states, err := cmdutil.Collect(ctx, 0, func(ctx context.Context, o api.PageOptions) (*api.Page[client.ZoneState], error) {
+func ZoneConditions(ctx context.Context, c *client.Client, f client.StateFilter) (byName map[string]ZoneCondition, totals client.ZoneStatePage, err error) {
+	states, err := cmdutil.Collect(ctx, 0, func(ctx context.Context, o client.PageOptions) (*client.Page[client.ZoneState], error) {
 		page, err := c.FindZones(ctx, f, o)
 		if err != nil {
 			return nil, err
 		}
 		totals = *page
-		return &api.Page[client.ZoneState]{Items: page.Items, Next: page.Next}, nil
+		return &client.Page[client.ZoneState]{Items: page.Items, Next: page.Next}, nil
 	})
 	byName = map[string]ZoneCondition{}
 	for _, z := range states {
@@ -92,7 +91,7 @@ func Explained(state, reason string) string {
 }
 
 // PlatformAttention returns what needs an operator, or nil for other callers and earlier releases.
-func PlatformAttention(ctx context.Context, c *api.Client) (*client.Attention, error) {
+func PlatformAttention(ctx context.Context, c *client.Client) (*client.Attention, error) {
 	me, err := c.Whoami(ctx)
 	if err != nil || !me.Operator || me.Scope != nil {
 		return nil, err
@@ -102,7 +101,7 @@ func PlatformAttention(ctx context.Context, c *api.Client) (*client.Attention, e
 		return attention, err
 	}
 	// An earlier release may report it with the list of zones.
-	page, err := c.FindAllZones(ctx, "", client.StateFilter{}, api.PageOptions{Limit: 1})
+	page, err := c.FindAllZones(ctx, "", client.StateFilter{}, client.PageOptions{Limit: 1})
 	switch {
 	case cmdutil.RefusalOf(err).NothingHere():
 		return nil, nil
@@ -134,7 +133,7 @@ func (a *Publisher) PrintAttention(all client.Attention, own string) {
 
 // reportSyncStates prints the problems that zones have after a sync. It also prints the warnings of
 // the zones that are edited, or of all in a dry run. A dry run fails if a zone would be held.
-func (a *Publisher) reportSyncStates(s *api.ZoneStates, edits []api.SyncZone, dryRun bool) error {
+func (a *Publisher) reportSyncStates(s *client.ZoneStates, edits []client.SyncZone, dryRun bool) error {
 	if s == nil {
 		return nil
 	}
@@ -155,14 +154,14 @@ func (a *Publisher) reportSyncStates(s *api.ZoneStates, edits []api.SyncZone, dr
 	return nil
 }
 
-func (a *Publisher) noteIndented(mark string, ofZone []api.Problem) {
+func (a *Publisher) noteIndented(mark string, ofZone []client.Problem) {
 	for _, p := range ofZone {
 		p.Zone = ""
 		a.Notef("  %s %s\n", mark, p.String())
 	}
 }
 
-func ZoneLabel(z api.ZoneState) string {
+func ZoneLabel(z client.ZoneState) string {
 	if z.Deleted {
 		return z.Name + " (deleted)"
 	}

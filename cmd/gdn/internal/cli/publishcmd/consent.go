@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
@@ -62,7 +61,7 @@ func StoppingEffects(err error) *EffectsError {
 }
 
 // harmOf returns the harmful effects that replay predicts for a plan.
-func harmOf(plan *api.Plan) []client.ImpactEffect {
+func harmOf(plan *client.Plan) []client.ImpactEffect {
 	if plan.Impact == nil {
 		return nil
 	}
@@ -71,7 +70,7 @@ func harmOf(plan *api.Plan) []client.ImpactEffect {
 
 // neededConsent returns the effects that the author of a plan has to accept. mayRepeat means that a
 // flag already accepts every edit that was rolled back.
-func neededConsent(plan *api.Plan, mayRepeat bool) []client.ImpactEffect {
+func neededConsent(plan *client.Plan, mayRepeat bool) []client.ImpactEffect {
 	if mayRepeat {
 		return harmOf(plan)
 	}
@@ -163,16 +162,16 @@ func directoryRefusal(effects []client.ImpactEffect) error {
 	}
 	e := effects[i]
 	detail := fmt.Sprintf("A node cannot serve the files of %s: %s; nothing was published.", e.Name, e.After)
-	refusal := &api.Error{Status: http.StatusUnprocessableEntity, Code: string(problem.DirectoryUnusable), Detail: detail}
+	refusal := &client.Error{Status: http.StatusUnprocessableEntity, Code: string(problem.DirectoryUnusable), Detail: detail}
 	return cmdutil.Hint(refusal, "name another directory, or have an operator correct this on every node; then publish again")
 }
 
 // consentRefusal returns the error with which the control plane would refuse the missing effects.
-func consentRefusal(operation string, needed, missing []client.ImpactEffect, accepted []string) *api.Error {
+func consentRefusal(operation string, needed, missing []client.ImpactEffect, accepted []string) *client.Error {
 	harm := slices.DeleteFunc(slices.Clone(missing), isRepetition)
 	if len(harm) == 0 {
 		detail := fmt.Sprintf("This %s repeats an edit that was rolled back or undone; nothing was published.", operation)
-		return &api.Error{Status: http.StatusConflict, Code: "rolled_back", Detail: detail}
+		return &client.Error{Status: http.StatusConflict, Code: "rolled_back", Detail: detail}
 	}
 	detail := fmt.Sprintf("Replay predicts %s that this %s does not accept; nothing was published.", cmdutil.Count(len(harm), "harmful effect"), operation)
 	if harm[0].Cause == evidence.CauseUndo {
@@ -188,7 +187,7 @@ func consentRefusal(operation string, needed, missing []client.ImpactEffect, acc
 	if len(harm) < len(missing) {
 		detail += " It also repeats an edit that was rolled back or undone."
 	}
-	return &api.Error{Status: http.StatusConflict, Code: "consent_required", Detail: detail}
+	return &client.Error{Status: http.StatusConflict, Code: "consent_required", Detail: detail}
 }
 
 // acceptFlags returns the flags that accept the harmful effects.

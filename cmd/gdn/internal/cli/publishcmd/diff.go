@@ -11,7 +11,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
@@ -24,7 +24,7 @@ import (
 func (a *Publisher) DiffCommand() (cmd *cobra.Command) {
 	var zoneName string
 	cmd = a.JSONFlag(a.APICommand("diff V1 V2", "Show what changed between two versions", 2,
-		func(ctx context.Context, c *api.Client, args []string) (err error) {
+		func(ctx context.Context, c *client.Client, args []string) (err error) {
 			var versions [2]uint64
 			for i, text := range args {
 				if versions[i], err = strconv.ParseUint(strings.TrimPrefix(text, "v"), 10, 63); err != nil {
@@ -32,7 +32,7 @@ func (a *Publisher) DiffCommand() (cmd *cobra.Command) {
 				}
 			}
 			p, err := c.Diff(ctx, versions[0], versions[1], zoneName)
-			if problem, ok := errors.AsType[*api.Error](err); ok && problem.NothingHere() && zoneName == "" {
+			if problem, ok := errors.AsType[*client.Error](err); ok && problem.NothingHere() && zoneName == "" {
 				return cmdutil.Hint(errors.New("only an operator can compare all zones"), "select one of your zones with --zone")
 			}
 			if err != nil {
@@ -54,7 +54,7 @@ func (a *Publisher) DiffCommand() (cmd *cobra.Command) {
 }
 
 // hidePartsOfSites removes the objects that the text of a plan describes as a site.
-func hidePartsOfSites(p *api.Plan) {
+func hidePartsOfSites(p *client.Plan) {
 	for i, z := range p.Zones {
 		if z.Action != plan.ActionChange || !timeline.EditsSite(z) { // the text only counts what a whole zone has
 			continue
@@ -67,12 +67,12 @@ func hidePartsOfSites(p *api.Plan) {
 }
 
 // fetchPlan returns a plan. With --json it is verbose, if the control plane supports that.
-func (a *Publisher) fetchPlan(ctx context.Context, c *api.Client, o api.PlanOptions) (*api.Plan, error) {
+func (a *Publisher) fetchPlan(ctx context.Context, c *client.Client, o client.PlanOptions) (*client.Plan, error) {
 	if a.JSON && !o.Verbose {
 		verbose := o
 		verbose.Verbose = true
 		p, err := c.Plan(ctx, verbose)
-		if problem, ok := errors.AsType[*api.Error](err); !ok || problem.Code != "bad_query" {
+		if problem, ok := errors.AsType[*client.Error](err); !ok || problem.Code != "bad_query" {
 			return p, err
 		}
 	}
@@ -80,7 +80,7 @@ func (a *Publisher) fetchPlan(ctx context.Context, c *api.Client, o api.PlanOpti
 }
 
 // PrintDetails prints the objects of a verbose plan.
-func (a *Publisher) PrintDetails(p *api.Plan) error {
+func (a *Publisher) PrintDetails(p *client.Plan) error {
 	omitted := 0
 	for _, z := range p.Zones {
 		if z.ObjectsOmitted {

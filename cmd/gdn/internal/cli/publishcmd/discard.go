@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
@@ -17,7 +16,7 @@ import (
 )
 
 func (a *Publisher) DiscardCommand() *cobra.Command {
-	var r api.DiscardRequest
+	var r client.DiscardRequest
 	var accepted []string
 	cmd := a.JSONFlag(&cobra.Command{
 		Use:   "discard ZONE [PART]...",
@@ -42,7 +41,7 @@ part, and only gets a warning for a whole zone.`,
 			if parts := partsIn(args[1:]); parts != nil {
 				r.Only, subject = &parts, cmdutil.Join(parts)
 			}
-			return a.restoreZone(subject, "", func(c *api.Client) (*api.RestoreResult, error) {
+			return a.restoreZone(subject, "", func(c *client.Client) (*client.RestoreResult, error) {
 				return a.discard(cmd.Context(), c, args[0], r, accepted)
 			})
 		},
@@ -67,7 +66,7 @@ func partsIn(words []string) (parts []string) {
 }
 
 // lossesOf returns the effects of a discard on others, given its dry run.
-func lossesOf(preview *api.RestoreResult) (effects []client.ImpactEffect) {
+func lossesOf(preview *client.RestoreResult) (effects []client.ImpactEffect) {
 	for _, loss := range preview.Warnings {
 		effects = append(effects, RemovalEffect(preview.Zones[0].Zone, "this discard", loss, preview.Fingerprint))
 	}
@@ -75,12 +74,12 @@ func lossesOf(preview *api.RestoreResult) (effects []client.ImpactEffect) {
 }
 
 // discard sends r, with consent to the loss of other people's edits, or of a protection.
-func (a *Publisher) discard(ctx context.Context, c *api.Client, zoneName string, r api.DiscardRequest, accepted []string) (*api.RestoreResult, error) {
+func (a *Publisher) discard(ctx context.Context, c *client.Client, zoneName string, r client.DiscardRequest, accepted []string) (*client.RestoreResult, error) {
 	needsConsent := r.Only != nil || a.Interactive() // a script has always been able to reset a whole zone
 	if r.DryRun || !needsConsent {
 		return c.Discard(ctx, zoneName, r)
 	}
-	preview, err := c.Discard(ctx, zoneName, api.DiscardRequest{Only: r.Only, DryRun: true})
+	preview, err := c.Discard(ctx, zoneName, client.DiscardRequest{Only: r.Only, DryRun: true})
 	if HasUnknownField(err) {
 		return nil, cmdutil.Hint(err, "this control plane can discard only a whole zone; upgrade it, or correct the edit by hand")
 	}
@@ -107,7 +106,7 @@ func (a *Publisher) discard(ctx context.Context, c *api.Client, zoneName string,
 }
 
 func (a *Publisher) ZoneRestoreCommand() *cobra.Command {
-	var r api.RestoreRequest
+	var r client.RestoreRequest
 	cmd := a.JSONFlag(&cobra.Command{
 		Use:   "restore NAME --version N",
 		Short: "Load a zone from an earlier version",
@@ -118,7 +117,7 @@ is created again. Nothing is published until the next apply.`,
 			if r.Version == 0 {
 				return cmdutil.Usagef(cmd, "%s needs --version N; gdn history --zone NAME lists the versions", cmd.CommandPath())
 			}
-			return a.restoreZone(args[0], "; "+cmdutil.NextApply, func(c *api.Client) (*api.RestoreResult, error) {
+			return a.restoreZone(args[0], "; "+cmdutil.NextApply, func(c *client.Client) (*client.RestoreResult, error) {
 				return c.RestoreZone(cmd.Context(), args[0], r)
 			})
 		},
@@ -129,7 +128,7 @@ is created again. Nothing is published until the next apply.`,
 	return cmd
 }
 
-func (a *Publisher) restoreZone(name, advice string, send func(*api.Client) (*api.RestoreResult, error)) error {
+func (a *Publisher) restoreZone(name, advice string, send func(*client.Client) (*client.RestoreResult, error)) error {
 	c, err := a.Client()
 	if err != nil {
 		return err
@@ -162,7 +161,7 @@ func (a *Publisher) restoreZone(name, advice string, send func(*api.Client) (*ap
 	return nil
 }
 
-func (a *Publisher) printEdits(res *api.RestoreResult) {
+func (a *Publisher) printEdits(res *client.RestoreResult) {
 	for _, z := range res.Zones {
 		a.Write(a.PaintPlan(safetext.TerminalLines(FormatEdits(a.bySite(z)))))
 	}
@@ -172,7 +171,7 @@ func (a *Publisher) printEdits(res *api.RestoreResult) {
 }
 
 // ReadZoneAt returns a zone of a published version, or the saved zone if version is 0.
-func (a *Publisher) ReadZoneAt(ctx context.Context, c *api.Client, name string, version uint64) (*gitops.Zone, error) {
+func (a *Publisher) ReadZoneAt(ctx context.Context, c *client.Client, name string, version uint64) (*gitops.Zone, error) {
 	if version == 0 {
 		return a.readZone(ctx, c, name)
 	}
@@ -184,7 +183,7 @@ func (a *Publisher) ReadZoneAt(ctx context.Context, c *api.Client, name string, 
 }
 
 // publishedZone returns a zone of a published version. note names the details that the version lacks.
-func publishedZone(ctx context.Context, c *api.Client, name string, version uint64) (_ *gitops.Zone, note string, _ error) {
+func publishedZone(ctx context.Context, c *client.Client, name string, version uint64) (_ *gitops.Zone, note string, _ error) {
 	published, err := c.ZoneAt(ctx, name, version)
 	if err != nil {
 		return nil, "", err

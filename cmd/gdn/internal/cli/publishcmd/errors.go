@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
 	"github.com/guardyn-edge/guardyn/internal/syntax/gateway"
@@ -136,7 +136,7 @@ func (a *Publisher) explain(err error) (message, next string) {
 
 // explainAPI returns a hint for an API error and, optionally, a replacement message.
 func explainAPI(err error) (message, next string) {
-	var e *api.Error
+	var e *client.Error
 	if !errors.As(err, &e) {
 		return "", ""
 	}

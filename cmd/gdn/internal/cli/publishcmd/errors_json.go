@@ -6,7 +6,6 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
@@ -23,9 +22,9 @@ type jsonError struct {
 	// Problems lists the validation errors in the input.
 	Problems []jsonProblem `json:"problems,omitempty"`
 	// Plan is set if the request was rejected because of its plan.
-	Plan *api.Plan `json:"plan,omitempty"`
+	Plan *client.Plan `json:"plan,omitempty"`
 	// Rollout is the rollout that blocked the request or did not succeed.
-	Rollout *api.Rollout `json:"rollout,omitempty"`
+	Rollout *client.Rollout `json:"rollout,omitempty"`
 	// Change is the change that a failed wait followed.
 	Change *client.Change `json:"change,omitempty"`
 	// Effects lists the harmful effects that stopped a change.
@@ -63,7 +62,7 @@ func (a *Publisher) wantsJSON(err error) bool {
 func (a *Publisher) printJSONError(err error, message, next string, exit int) {
 	out := jsonError{Error: message, Hint: next, Exit: exit, Problems: problemsOf(err)}
 	out.Effects = StoppingEffects(err).Effects
-	var problem *api.Error
+	var problem *client.Error
 	if errors.As(err, &problem) {
 		out.Code, out.Status, out.Plan, out.Rollout = problem.Code, problem.Status, problem.Plan, problem.Rollout
 	}
@@ -101,7 +100,7 @@ func (a *Publisher) printJSONError(err error, message, next string, exit int) {
 func problemsOf(err error) []jsonProblem {
 	var (
 		out     []jsonProblem
-		problem *api.Error
+		problem *client.Error
 		lines   *cmdutil.LineErrors
 	)
 	switch {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
@@ -17,7 +16,7 @@ import (
 // Suppose that a file loses a record, and another zone has no file. Consent to that removal sets Prune and
 // YesDelete, but also KeepZones, so the other zone stays. The dry run's fingerprints rule out any edit
 // that was not shown.
-func (a *Publisher) consentToSync(ctx context.Context, request *api.SyncRequest, diff *api.SyncResult, f syncFlags) (err error) {
+func (a *Publisher) consentToSync(ctx context.Context, request *client.SyncRequest, diff *client.SyncResult, f syncFlags) (err error) {
 	removals := removalsOf(diff)
 	needed := removals
 	if f.publish && diff.Plan != nil && !needsSecondPerson(diff.Plan) {
@@ -57,7 +56,7 @@ func (a *Publisher) consentToSync(ctx context.Context, request *api.SyncRequest,
 }
 
 // removalsOf returns an effect for each zone whose removals --prune and --yes-delete do not cover.
-func removalsOf(diff *api.SyncResult) (effects []client.ImpactEffect) {
+func removalsOf(diff *client.SyncResult) (effects []client.ImpactEffect) {
 	blocked := map[string]bool{}
 	for _, name := range slices.Concat(diff.NeedPrune, diff.NeedYesDelete) {
 		blocked[name] = true
@@ -85,7 +84,7 @@ func removalsOf(diff *api.SyncResult) (effects []client.ImpactEffect) {
 	return effects
 }
 
-func removalRefusal(diff *api.SyncResult) error {
+func removalRefusal(diff *client.SyncResult) error {
 	if len(diff.NeedPrune) > 0 {
 		return fmt.Errorf("%w from %s; nothing was changed", gitops.ErrPruneRequired, cmdutil.Join(diff.NeedPrune))
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
@@ -17,7 +16,7 @@ import (
 
 // addImpact asks what publishing the files would do, for a dry run that compared them with the saved
 // zones. That dry run does not depend on the answer, so a failure is only a note.
-func (a *Publisher) addImpact(ctx context.Context, c *api.Client, request api.SyncRequest, diff *api.SyncResult) {
+func (a *Publisher) addImpact(ctx context.Context, c *client.Client, request client.SyncRequest, diff *client.SyncResult) {
 	request.Publish = true
 	live, err := c.SyncDiff(ctx, request)
 	switch {
@@ -45,7 +44,7 @@ func refusalError(why *client.ChangeReason) error {
 	if why == nil {
 		return nil
 	}
-	e := &api.Error{Status: http.StatusConflict, Code: why.Code, Detail: why.Message, Cause: why.Cause, Errors: why.Errors, Effects: why.Effects}
+	e := &client.Error{Status: http.StatusConflict, Code: why.Code, Detail: why.Message, Cause: why.Cause, Errors: why.Errors, Effects: why.Effects}
 	if why.Code == change.CodeProblems && len(why.Errors) > 0 { // its message would list them again
 		e.Detail = cmdutil.Count(len(why.Errors), "problem") + "; nothing was changed"
 	}
@@ -53,7 +52,7 @@ func refusalError(why *client.ChangeReason) error {
 }
 
 // printImpact prints what the plan of a sync adds to its edits.
-func (a *Publisher) printImpact(diff *api.SyncResult, dryRun bool) {
+func (a *Publisher) printImpact(diff *client.SyncResult, dryRun bool) {
 	plan := diff.Plan
 	if plan == nil || a.JSON {
 		return
@@ -82,7 +81,7 @@ func (a *Publisher) printImpact(diff *api.SyncResult, dryRun bool) {
 }
 
 // warnOfSync prints the warnings of the plan of a sync.
-func (a *Publisher) warnOfSync(diff *api.SyncResult, dryRun bool) {
+func (a *Publisher) warnOfSync(diff *client.SyncResult, dryRun bool) {
 	for _, w := range diff.Plan.Warnings {
 		// States has the other warnings, and a real sync fails for lack of a review.
 		if diff.States == nil || (dryRun && w.Code == client.CodeReviewRequired) {
@@ -92,7 +91,7 @@ func (a *Publisher) warnOfSync(diff *api.SyncResult, dryRun bool) {
 }
 
 // withObjects returns a copy of the plan of a sync, if it has one, with the content of the edited objects.
-func withObjects(diff *api.SyncResult) *api.Plan {
+func withObjects(diff *client.SyncResult) *client.Plan {
 	if diff.Plan == nil {
 		return nil
 	}
@@ -109,7 +108,7 @@ func withObjects(diff *api.SyncResult) *api.Plan {
 }
 
 // unusableDirectory returns the refusal of a plan, which may be nil, if no consent could publish it.
-func unusableDirectory(p *api.Plan) error {
+func unusableDirectory(p *client.Plan) error {
 	if p == nil {
 		return nil
 	}
@@ -117,9 +116,9 @@ func unusableDirectory(p *api.Plan) error {
 }
 
 // publishSync sends the edits of a dry run as one change, and waits until the nodes serve it.
-func (a *Publisher) publishSync(ctx context.Context, c *api.Client, request api.SyncRequest, result *syncResult, f syncFlags) (err error) {
+func (a *Publisher) publishSync(ctx context.Context, c *client.Client, request client.SyncRequest, result *syncResult, f syncFlags) (err error) {
 	w := a.NewChangeWait(c, f.limit)
-	var sent *api.SyncResult
+	var sent *client.SyncResult
 	err = w.submit(ctx, true, func() (err error) {
 		sent, err = c.Sync(ctx, request)
 		return err
@@ -147,7 +146,7 @@ func (a *Publisher) publishSync(ctx context.Context, c *api.Client, request api.
 
 // dropEmptyZones deletes the zones that were created for a change that has failed, unless someone has
 // edited them.
-func (a *Publisher) dropEmptyZones(ctx context.Context, c *api.Client, created []api.Zone) {
+func (a *Publisher) dropEmptyZones(ctx context.Context, c *client.Client, created []client.Zone) {
 	for _, z := range created {
 		now, err := c.Zone(ctx, z.Name)
 		if err == nil && now.ID == z.ID && now.Revision == z.Revision {

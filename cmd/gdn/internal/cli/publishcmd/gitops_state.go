@@ -9,7 +9,6 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
@@ -22,14 +21,14 @@ const ReadAttempts = 5
 
 // readZone returns a consistent copy of a zone. It retries until the zone's revision is the same
 // before and after reading.
-func (a *Publisher) readZone(ctx context.Context, c *api.Client, name string) (*gitops.Zone, error) {
+func (a *Publisher) readZone(ctx context.Context, c *client.Client, name string) (*gitops.Zone, error) {
 	before, err := c.Zone(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	for range ReadAttempts {
 		state, err := a.readZoneOnce(ctx, c, before.Name)
-		var problem *api.Error
+		var problem *client.Error
 		if err != nil && (!errors.As(err, &problem) || problem.Status != http.StatusNotFound) {
 			return nil, err
 		}
@@ -48,13 +47,13 @@ func (a *Publisher) readZone(ctx context.Context, c *api.Client, name string) (*
 	return nil, cmdutil.Hint(fmt.Errorf("zone %s kept changing while it was being read", before.Name), "try again")
 }
 
-func (a *Publisher) readZoneOnce(ctx context.Context, c *api.Client, name string) (*gitops.Zone, error) {
+func (a *Publisher) readZoneOnce(ctx context.Context, c *client.Client, name string) (*gitops.Zone, error) {
 	parsed, err := zone.ParseName(name)
 	if err != nil {
 		return nil, fmt.Errorf("invalid zone name from the control plane: %w", err)
 	}
 	s := gitops.NewZone(parsed)
-	records, err := a.Records(ctx, c, name, api.RecordFilter{})
+	records, err := a.Records(ctx, c, name, client.RecordFilter{})
 	if err != nil {
 		return nil, err
 	}
@@ -81,7 +80,7 @@ func (a *Publisher) readZoneOnce(ctx context.Context, c *api.Client, name string
 }
 
 // readObjects adds the saved objects of one kind to z.
-func readObjects(ctx context.Context, c *api.Client, k *kinds.Kind, z *gitops.Zone) error {
+func readObjects(ctx context.Context, c *client.Client, k *kinds.Kind, z *gitops.Zone) error {
 	objects := rawObjects(c, k)
 	if k.Singleton() {
 		body, _, err := objects.Singleton(ctx, z.Name.String())
@@ -112,15 +111,15 @@ func readObjects(ctx context.Context, c *api.Client, k *kinds.Kind, z *gitops.Zo
 }
 
 // rawObjects accesses the objects of any kind as JSON.
-func rawObjects(c *api.Client, k *kinds.Kind) client.Collection[jsontext.Value, jsontext.Value] {
+func rawObjects(c *client.Client, k *kinds.Kind) client.Collection[jsontext.Value, jsontext.Value] {
 	return client.Collection[jsontext.Value, jsontext.Value]{Client: c, Segment: k.Segment()}
 }
 
 // ObjectLister returns one page of a zone's objects of one kind.
-type ObjectLister[S any] func(ctx context.Context, zone string, o api.PageOptions) (*api.Page[api.Object[S]], error)
+type ObjectLister[S any] func(ctx context.Context, zone string, o client.PageOptions) (*client.Page[client.Object[S]], error)
 
-func (list ObjectLister[S]) All(ctx context.Context, zone string) ([]api.Object[S], error) {
-	return cmdutil.Collect(ctx, 0, func(ctx context.Context, o api.PageOptions) (*api.Page[api.Object[S]], error) {
+func (list ObjectLister[S]) All(ctx context.Context, zone string) ([]client.Object[S], error) {
+	return cmdutil.Collect(ctx, 0, func(ctx context.Context, o client.PageOptions) (*client.Page[client.Object[S]], error) {
 		return list(ctx, zone, o)
 	})
 }
@@ -138,7 +137,7 @@ func Names[S any](ctx context.Context, zone string, list ObjectLister[S]) ([]str
 	return out, nil
 }
 
-func RecordLine(r api.Record) string {
+func RecordLine(r client.Record) string {
 	line := fmt.Sprintf("%s %d %s %s", r.Name, r.TTL, r.Type, r.Content)
 	if r.Proxied {
 		line += " (proxied)"
@@ -146,8 +145,8 @@ func RecordLine(r api.Record) string {
 	return line
 }
 
-func (a *Publisher) Records(ctx context.Context, c *api.Client, zone string, f api.RecordFilter) ([]api.Record, error) {
-	return cmdutil.Collect(ctx, 0, func(ctx context.Context, o api.PageOptions) (*api.Page[api.Record], error) {
+func (a *Publisher) Records(ctx context.Context, c *client.Client, zone string, f client.RecordFilter) ([]client.Record, error) {
+	return cmdutil.Collect(ctx, 0, func(ctx context.Context, o client.PageOptions) (*client.Page[client.Record], error) {
 		return c.Records(ctx, zone, f, o)
 	})
 }

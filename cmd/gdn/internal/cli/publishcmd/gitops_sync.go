@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
@@ -141,22 +140,22 @@ func (f syncFlags) exitCodeFor(result *syncResult) error {
 
 // syncResult is the output of gdn sync --json.
 type syncResult struct {
-	Zones  []api.SyncZone  `json:"zones"`
-	Synced bool            `json:"synced"`
-	States *api.ZoneStates `json:"states,omitempty"`
-	Plan   *api.Plan       `json:"plan,omitempty"`
-	Change *client.Change  `json:"change,omitempty"`
+	Zones  []client.SyncZone  `json:"zones"`
+	Synced bool               `json:"synced"`
+	States *client.ZoneStates `json:"states,omitempty"`
+	Plan   *client.Plan       `json:"plan,omitempty"`
+	Change *client.Change     `json:"change,omitempty"`
 
-	Warnings []api.Problem `json:"warnings,omitempty"`
+	Warnings []client.Problem `json:"warnings,omitempty"`
 }
 
 // syncRequest reads the files.
-func (a *Publisher) syncRequest(f syncFlags) (request api.SyncRequest, _ error) {
+func (a *Publisher) syncRequest(f syncFlags) (request client.SyncRequest, _ error) {
 	wanted, err := ReadZones(f.dir, f.recursive, func(file string) { a.Notef("note: skipped %s, which has no zone field\n", file) })
 	if err != nil {
 		return request, err
 	}
-	request = api.SyncRequest{
+	request = client.SyncRequest{
 		Prune: f.prune, YesDelete: f.yesDelete, KeepZones: isFile(f.dir), Publish: f.publish, Message: f.message, Override: f.override,
 		Alone: a.Now,
 	}
@@ -168,12 +167,12 @@ func (a *Publisher) syncRequest(f syncFlags) (request api.SyncRequest, _ error) 
 		if err != nil {
 			return request, err
 		}
-		request.Files = append(request.Files, api.SyncFile{Name: z.Name.String(), JSON: document})
+		request.Files = append(request.Files, client.SyncFile{Name: z.Name.String(), JSON: document})
 	}
 	return request, nil
 }
 
-func zonesOf(request api.SyncRequest) (names []string) {
+func zonesOf(request client.SyncRequest) (names []string) {
 	for _, file := range request.Files {
 		names = append(names, file.Name)
 	}
@@ -230,7 +229,7 @@ func (a *Publisher) sync(ctx context.Context, f syncFlags) (*syncResult, error) 
 
 // reviewSync prints a comparison, and returns an error if the sync must not go on. A dry run fails like
 // a real sync, because pre-merge checks rely on its exit code.
-func (a *Publisher) reviewSync(ctx context.Context, c *api.Client, request api.SyncRequest, diff *api.SyncResult, f syncFlags) error {
+func (a *Publisher) reviewSync(ctx context.Context, c *client.Client, request client.SyncRequest, diff *client.SyncResult, f syncFlags) error {
 	mustBeValid := f.dryRun || f.publish
 	removes := len(unaccepted(removalsOf(diff), f.accept)) > 0
 	mayGoOn := !removes && diff.Refusal == nil
@@ -313,8 +312,8 @@ func (a *Publisher) finishSync(result *syncResult, f syncFlags) error {
 }
 
 // explainSync adds the fix to an error from a sync route.
-func explainSync(ctx context.Context, c *api.Client, err error) error {
-	problem, ok := errors.AsType[*api.Error](err)
+func explainSync(ctx context.Context, c *client.Client, err error) error {
+	problem, ok := errors.AsType[*client.Error](err)
 	switch {
 	case !ok:
 	case problem.Status == http.StatusPreconditionFailed, problem.Code == "conflict":
@@ -325,7 +324,7 @@ func explainSync(ctx context.Context, c *api.Client, err error) error {
 		return cmdutil.Hint(err, "sync fewer zones at a time without --prune, or raise the body limit of any proxy in front of the API")
 	case problem.NothingHere():
 		// The route is also hidden from tokens without a role, but those cannot list zones either.
-		if _, err := c.Zones(ctx, api.PageOptions{Limit: 1}); err != nil {
+		if _, err := c.Zones(ctx, client.PageOptions{Limit: 1}); err != nil {
 			return err
 		}
 		return cmdutil.Hint(errors.New("the control plane is too old for this version of gdn sync; nothing was changed"),

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
@@ -148,13 +148,13 @@ func MissingLines(missing []evidence.MissingNode) []string {
 }
 
 // stoppedByReplay reports whether replay predicted harm that was not accepted.
-func stoppedByReplay(r *api.Rollout) bool {
+func stoppedByReplay(r *client.Rollout) bool {
 	e := r.Evidence
 	return e != nil && e.Impact != nil && e.Impact.Harmful && !e.ImpactAccepted
 }
 
 // heldForEvidence reports whether only the pooled verdict keeps the trial open. r may be nil.
-func heldForEvidence(r *api.Rollout) bool {
+func heldForEvidence(r *client.Rollout) bool {
 	if r == nil || !r.OnTrial || len(r.WaitingFor) > 0 || r.Evidence == nil || r.Evidence.Trial == nil {
 		return false
 	}
@@ -162,7 +162,7 @@ func heldForEvidence(r *api.Rollout) bool {
 }
 
 // evidenceLines summarises the results of replay, trial and bake.
-func evidenceLines(r *api.Rollout) (lines []string) {
+func evidenceLines(r *client.Rollout) (lines []string) {
 	e := r.Evidence
 	if e == nil {
 		return nil
@@ -243,7 +243,7 @@ func bakeLines(b *evidence.BakeStatus) (lines []string) {
 }
 
 // printWentLive prints the result of a successful rollout, and notes the evidence for it.
-func (a *Publisher) printWentLive(r *api.Rollout) {
+func (a *Publisher) printWentLive(r *client.Rollout) {
 	result := fmt.Sprintf("%s v%d — generation %d", r.State, r.Version, r.Generation)
 	if rises := evidence.RiseText(trialOf(r), nil); rises != "" {
 		a.printRises(result, rises)

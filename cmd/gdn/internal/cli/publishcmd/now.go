@@ -10,7 +10,6 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
@@ -69,7 +68,7 @@ type nowEdit struct {
 	*changeWait
 	edit client.Edit
 	// Vet, if set, can refuse the plan before anything is printed.
-	Vet func(*api.Plan) error
+	Vet func(*client.Plan) error
 	// Losses, if set, describes what the edit removes from an object.
 	Losses func(plan.ObjectChange) []string
 	// result is that of the dry run. It gains the change once there is one.
@@ -78,7 +77,7 @@ type nowEdit struct {
 	passesProtection bool
 }
 
-func (a *Publisher) NewNowEdit(c *api.Client, e client.Edit, f ChangeFlags) *nowEdit {
+func (a *Publisher) NewNowEdit(c *client.Client, e client.Edit, f ChangeFlags) *nowEdit {
 	e.Message = f.message
 	e.Accept = f.Accept
 	e.Override = f.Override
@@ -86,7 +85,7 @@ func (a *Publisher) NewNowEdit(c *api.Client, e client.Edit, f ChangeFlags) *now
 }
 
 // PublishNow publishes one edit alone, and waits until the nodes serve it.
-func (a *Publisher) PublishNow(ctx context.Context, c *api.Client, e client.Edit, f ChangeFlags) error {
+func (a *Publisher) PublishNow(ctx context.Context, c *client.Client, e client.Edit, f ChangeFlags) error {
 	return a.NewNowEdit(c, e, f).Run(ctx)
 }
 
@@ -96,7 +95,7 @@ func OperationEdit(zoneName string, op client.Operation) client.Edit {
 }
 
 // SetNow publishes a whole object. value has the form of the kind's API routes.
-func (a *Publisher) SetNow(ctx context.Context, c *api.Client, zoneName string, k *kinds.Kind, name string, value any, f ChangeFlags) error {
+func (a *Publisher) SetNow(ctx context.Context, c *client.Client, zoneName string, k *kinds.Kind, name string, value any, f ChangeFlags) error {
 	edit, err := SetEdit(zoneName, k, name, value)
 	if err != nil {
 		return err
@@ -106,7 +105,7 @@ func (a *Publisher) SetNow(ctx context.Context, c *api.Client, zoneName string, 
 
 // SetEdit returns the edit that SetNow publishes.
 func SetEdit(zoneName string, k *kinds.Kind, name string, value any) (client.Edit, error) {
-	if ruleset, isWrapped := value.(api.Ruleset); isWrapped {
+	if ruleset, isWrapped := value.(client.Ruleset); isWrapped {
 		value = ruleset.Rules
 	}
 	body, err := json.Marshal(value, json.Deterministic(true))
@@ -165,7 +164,7 @@ func (n *nowEdit) preview(ctx context.Context) error {
 	if len(result.Plan.Zones) == 0 { // it edits only descriptions, or follows a waiting change
 		return nil
 	}
-	flags := ApplyFlags{ApplyRequest: api.ApplyRequest{Safe: true}, accept: n.edit.Accept, dryRun: n.edit.DryRun}
+	flags := ApplyFlags{ApplyRequest: client.ApplyRequest{Safe: true}, accept: n.edit.Accept, dryRun: n.edit.DryRun}
 	if err := n.a.printApplyPlan(ctx, n.c, result.Plan, false, &flags); err != nil {
 		return err
 	}
@@ -275,7 +274,7 @@ func (n *nowEdit) publishPlan(ctx context.Context) (err error) {
 }
 
 // doubtsAbout asks about a rolled-back protection. Unlike a draft, it does not stop the edit.
-func doubtsAbout(p *api.Plan) (doubts []doubt) {
+func doubtsAbout(p *client.Plan) (doubts []doubt) {
 	for _, w := range p.Warnings {
 		if w.Code == "may_open" {
 			doubts = append(doubts, doubtOf(w.String()))
@@ -331,7 +330,7 @@ func (n *nowEdit) noteDraftOfSite(ctx context.Context) {
 		return
 	}
 	host := n.result.Site.Host
-	preview, err := n.c.Discard(ctx, n.result.Zone, api.DiscardRequest{Only: &[]string{host}, DryRun: true})
+	preview, err := n.c.Discard(ctx, n.result.Zone, client.DiscardRequest{Only: &[]string{host}, DryRun: true})
 	if err == nil && len(preview.Zones) > 0 {
 		n.a.Notef("note: %s also has a saved edit, which --now does not change; %s\n", host, n.a.SaveInstead())
 	}

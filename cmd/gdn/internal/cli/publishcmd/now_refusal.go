@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
@@ -76,7 +75,7 @@ func (n *nowEdit) explain(ctx context.Context, err error) error {
 }
 
 // ExplainUnavailable offers the plain edit if the caller or the control plane cannot publish one.
-func (a *Publisher) ExplainUnavailable(ctx context.Context, c *api.Client, err error) error {
+func (a *Publisher) ExplainUnavailable(ctx context.Context, c *client.Client, err error) error {
 	refusal := cmdutil.RefusalOf(err)
 	isMissing := refusal.NothingHere() || refusal.Status == http.StatusMethodNotAllowed
 	if !isMissing && refusal.Status != http.StatusForbidden {
@@ -97,12 +96,12 @@ func (a *Publisher) ExplainUnavailable(ctx context.Context, c *api.Client, err e
 
 // explainDraft offers the ways past the drafts of the edited items. Saving is not one: it could
 // overwrite the rule that protects a colleague's saved site.
-func (n *nowEdit) explainDraft(ctx context.Context, conflict *api.Error) error {
+func (n *nowEdit) explainDraft(ctx context.Context, conflict *client.Error) error {
 	a, parts := n.a, n.result.Drafts
 	// Unlike a plan, this works beside an invalid draft.
 	dryRun := remedy.Line(slices.Concat([]string{"discard", n.result.Zone}, parts, []string{"--dry-run"})...)
 	shown := a.ForThisTarget(dryRun) + " shows what a discard would drop"
-	preview, err := n.c.Discard(ctx, n.result.Zone, api.DiscardRequest{Only: &parts, DryRun: true})
+	preview, err := n.c.Discard(ctx, n.result.Zone, client.DiscardRequest{Only: &parts, DryRun: true})
 	if err != nil || preview.SafeParts != nil { // no offer accepts the loss of a protection
 		return cmdutil.Hint(conflict, "%s; have that published or discarded, and repeat the command", shown)
 	}
@@ -119,7 +118,7 @@ func (n *nowEdit) explainDraft(ctx context.Context, conflict *api.Error) error {
 func (n *nowEdit) explainUnpublished(ctx context.Context, refusal error) error {
 	a := n.a
 	a.alternatives = append(a.alternatives, a.SaveInstead())
-	draft, err := n.c.Plan(ctx, api.PlanOptions{Scope: &api.Scope{Zones: []string{n.result.Zone}}, Verbose: true, ForApply: true})
+	draft, err := n.c.Plan(ctx, client.PlanOptions{Scope: &client.Scope{Zones: []string{n.result.Zone}}, Verbose: true, ForApply: true})
 	if err != nil {
 		return refusal
 	}
@@ -140,7 +139,7 @@ func (a *Publisher) thenRepeat(advice remedy.Advice, first string) string {
 }
 
 // withoutFix returns a refusal without the advice of the control plane, which does not know the command.
-func withoutFix(refusal *api.Error) *api.Error {
+func withoutFix(refusal *client.Error) *client.Error {
 	bare := *refusal
 	bare.Detail, bare.Cause = cmp.Or(bare.Cause, bare.Detail)+"; nothing was changed", ""
 	return &bare

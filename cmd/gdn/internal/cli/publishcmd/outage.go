@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
@@ -20,7 +20,7 @@ const outageCheck = 2 * time.Second
 
 // repair runs an undo or a rollback. If the control plane cannot do it, repair names the command that
 // can. A request can hang for minutes, so the advice does not wait for its error.
-func (a *Publisher) repair(ctx context.Context, c *api.Client, run func() error) error {
+func (a *Publisher) repair(ctx context.Context, c *client.Client, run func() error) error {
 	watchCtx, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup
 	if !a.JSON {
@@ -47,7 +47,7 @@ func (a *Publisher) adviseHold(err error) error {
 }
 
 // warnOfOutage prints holdAdvice once the control plane fails a readiness check.
-func (a *Publisher) warnOfOutage(ctx context.Context, c *api.Client) {
+func (a *Publisher) warnOfOutage(ctx context.Context, c *client.Client) {
 	for wait.Sleep(ctx, outageCheck) {
 		check, cancel := context.WithTimeout(ctx, outageCheck)
 		err := c.Ready(check)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
@@ -17,7 +17,7 @@ import (
 
 func (a *Publisher) PlanCommand() *cobra.Command {
 	var detailed, impact bool
-	var o api.PlanOptions
+	var o client.PlanOptions
 	cmd := a.JSONFlag(&cobra.Command{
 		Use:   "plan",
 		Short: "Show what an apply would publish",
@@ -40,7 +40,7 @@ With --detailed-exitcode, the exit code is 0 for no changes, 2 for changes and 1
 			if err != nil {
 				return err
 			}
-			var p *api.Plan
+			var p *client.Plan
 			a.Verbose = o.Verbose
 			if impact {
 				o.Verbose = o.Verbose || a.JSON
@@ -71,7 +71,7 @@ With --detailed-exitcode, the exit code is 0 for no changes, 2 for changes and 1
 }
 
 // printPlan prints a plan as text. If advice is true, it says how to publish a disruptive one.
-func (a *Publisher) printPlan(p *api.Plan, advice bool) error {
+func (a *Publisher) printPlan(p *client.Plan, advice bool) error {
 	a.editsShown = true
 	if n := p.Ahead; n != nil {
 		a.Notef("warning: %s; publishing is blocked until you run gdn recover --bump-epoch, or --adopt to keep that version\n", lostActivation(n))
@@ -114,7 +114,7 @@ func (a *Publisher) planText(p plan.Plan) string {
 }
 
 // lostActivation describes an activation that is missing from the database.
-func lostActivation(n *api.AheadNode) string {
+func lostActivation(n *client.AheadNode) string {
 	witness := "the control plane has published"
 	if n.Node != "" {
 		witness = "node " + n.Node + " serves"

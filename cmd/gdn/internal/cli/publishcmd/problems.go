@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
@@ -149,7 +148,7 @@ func (a *Publisher) warnProblems(ctx context.Context, read func(context.Context)
 }
 
 // WarnOfSilentNodes says that some nodes have no contact, if so, because their problems are unknown.
-func (a *Publisher) WarnOfSilentNodes(ctx context.Context, c *api.Client, list *client.RuntimeProblems) {
+func (a *Publisher) WarnOfSilentNodes(ctx context.Context, c *client.Client, list *client.RuntimeProblems) {
 	if list.Silent == 0 {
 		return
 	}
@@ -159,12 +158,12 @@ func (a *Publisher) WarnOfSilentNodes(ctx context.Context, c *api.Client, list *
 }
 
 // ownProblems reads the runtime problems of the caller's workspace.
-func ownProblems(c *api.Client) func(context.Context) (*client.RuntimeProblems, error) {
+func ownProblems(c *client.Client) func(context.Context) (*client.RuntimeProblems, error) {
 	return func(ctx context.Context) (*client.RuntimeProblems, error) { return c.Problems(ctx, "") }
 }
 
 // WarnDuplicated warns about nodes whose token is used by several processes.
-func (a *Publisher) WarnDuplicated(nodes []api.Node) {
+func (a *Publisher) WarnDuplicated(nodes []client.Node) {
 	for _, n := range nodes {
 		if n.Duplicated {
 			a.Notef("warning: several processes use the token of node %s, and only the last to report is shown; "+

@@ -3,7 +3,7 @@
 package publishcmd
 
 import (
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 )
 
@@ -23,7 +23,7 @@ type Publisher struct {
 	// detailed selects the output of -v for plans and results, but not for trials.
 	detailed bool
 	// reviewed is the plan that the command publishes, if it has read one.
-	reviewed *api.Plan
+	reviewed *client.Plan
 	// inDoubt means that requests may fail under that plan. See awaitVisitors.
 	inDoubt bool
 	// editsShown and warningsShown mean that the output already has these parts of the change.

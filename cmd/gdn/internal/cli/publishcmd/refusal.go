@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/advice"
@@ -79,7 +78,7 @@ func grantIn(p client.Problem) string {
 }
 
 // fixOf returns what a refusal has after its cause, or "".
-func fixOf(e *api.Error) string {
+func fixOf(e *client.Error) string {
 	if e.Cause == "" || len(e.Cause) > len(e.Detail) || !slices.Contains(codesWithFix, e.Code) {
 		return ""
 	}
@@ -103,7 +102,7 @@ func (a *Publisher) checkRefusal(missing []client.ImpactEffect, repair func(chec
 
 // beyondConsent returns a refusal that offers a repair, and no --accept.
 func (a *Publisher) beyondConsent(detail string, missing []client.ImpactEffect, repair string) error {
-	stop := stoppedBy(&api.Error{Status: http.StatusConflict, Code: change.CodeConsent, Detail: detail}, missing)
+	stop := stoppedBy(&client.Error{Status: http.StatusConflict, Code: change.CodeConsent, Detail: detail}, missing)
 	stop.Repair, stop.unhelpful = repair, true
 	stop.shown = !a.Interactive() && !slices.ContainsFunc(missing, isRepetition)
 	return stop
@@ -113,7 +112,7 @@ func (a *Publisher) beyondConsent(detail string, missing []client.ImpactEffect, 
 func checkName(e client.ImpactEffect) string { return strings.TrimPrefix(e.Before, "check ") }
 
 // withoutChecks is the repair of an apply for checkRefusal.
-func (a *Publisher) withoutChecks(ctx context.Context, c *api.Client, checks []client.ImpactEffect, f *ApplyFlags) string {
+func (a *Publisher) withoutChecks(ctx context.Context, c *client.Client, checks []client.ImpactEffect, f *ApplyFlags) string {
 	if f.ExpectedContentHash != "" { // another edit would not be in that plan
 		return "its author must correct the edit, or replace the check with gdn check add"
 	}
@@ -122,7 +121,7 @@ func (a *Publisher) withoutChecks(ctx context.Context, c *api.Client, checks []c
 }
 
 // removeChecksFirst offers to remove the failed checks, with some flags.
-func (a *Publisher) removeChecksFirst(ctx context.Context, c *api.Client, checks []client.ImpactEffect, flags ...string) string {
+func (a *Publisher) removeChecksFirst(ctx context.Context, c *client.Client, checks []client.ImpactEffect, flags ...string) string {
 	var removals []string
 	for _, e := range checks {
 		if mayGuardPage(ctx, c, e) {
@@ -138,7 +137,7 @@ func (a *Publisher) removeChecksFirst(ctx context.Context, c *api.Client, checks
 
 // mayGuardPage reports whether a failed check expects a refusal, or cannot be read. Removing such a
 // check could open a private page, so no hint offers that.
-func mayGuardPage(ctx context.Context, c *api.Client, failed client.ImpactEffect) bool {
+func mayGuardPage(ctx context.Context, c *client.Client, failed client.ImpactEffect) bool {
 	settings, _, err := c.Settings(ctx, failed.Zone)
 	if err != nil {
 		return true
@@ -149,7 +148,7 @@ func mayGuardPage(ctx context.Context, c *api.Client, failed client.ImpactEffect
 }
 
 // offerAlternatives adds to a stopped apply the commands that continue without the stopped edits.
-func (a *Publisher) offerAlternatives(ctx context.Context, c *api.Client, p *api.Plan, err error) {
+func (a *Publisher) offerAlternatives(ctx context.Context, c *client.Client, p *client.Plan, err error) {
 	effects := StoppingEffects(err).Effects
 	if len(effects) == 0 && cmdutil.RefusalOf(err).Code != change.CodeRolledBack && !wasReverted(err) {
 		return
@@ -161,7 +160,7 @@ func (a *Publisher) offerAlternatives(ctx context.Context, c *api.Client, p *api
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
 	var discards, others []string
-	var ofOthers api.Plan
+	var ofOthers client.Plan
 	for _, z := range p.Zones {
 		name := z.Name.String()
 		hasEffect := slices.ContainsFunc(effects, func(e client.ImpactEffect) bool { return e.Zone == name })
@@ -192,7 +191,7 @@ func wasReverted(err error) bool {
 }
 
 // discardOfStopped returns the discard that the status of a zone offers, or "".
-func discardOfStopped(ctx context.Context, c *api.Client, zoneName string) string {
+func discardOfStopped(ctx context.Context, c *client.Client, zoneName string) string {
 	status, err := c.ZoneStatus(ctx, zoneName)
 	if err != nil || status.Zones == nil || len(status.Zones.Items) != 1 {
 		return ""

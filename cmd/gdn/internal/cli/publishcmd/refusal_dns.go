@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
@@ -118,7 +117,7 @@ var publishingFlags = []string{"now", "publish", "message", "accept", "accept-di
 
 // OfferSwap adds a hint to the refusal of a CNAME in place of addresses, or the reverse. One apply must
 // publish both edits, or resolvers would cache the gap between them.
-func (a *Publisher) OfferSwap(ctx context.Context, c *api.Client, zoneName string, op client.Operation, refusal error) error {
+func (a *Publisher) OfferSwap(ctx context.Context, c *client.Client, zoneName string, op client.Operation, refusal error) error {
 	if op.Proxied != nil && *op.Proxied { // gdn site add --replace does that in one edit
 		return refusal
 	}
@@ -126,7 +125,7 @@ func (a *Publisher) OfferSwap(ctx context.Context, c *api.Client, zoneName strin
 	if !publishesAlone(a.user()) {
 		return refusal
 	}
-	old, err := a.Records(ctx, c, zoneName, api.RecordFilter{Name: op.Name})
+	old, err := a.Records(ctx, c, zoneName, client.RecordFilter{Name: op.Name})
 	if err != nil || len(old) == 0 {
 		return refusal
 	}

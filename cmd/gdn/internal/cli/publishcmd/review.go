@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
@@ -24,7 +23,7 @@ func (a *Publisher) ReviewCommand() *cobra.Command {
 func (a *Publisher) reviewRequestCommand() *cobra.Command {
 	var in client.NewReview
 	cmd := a.JSONFlag(a.APICommand("request ZONE", "Ask a colleague to publish your saved edits of a zone, and print the URL to share", 1,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			r, err := c.RequestReview(ctx, args[0], in)
 			if err != nil {
 				return err
@@ -83,7 +82,7 @@ func (a *Publisher) PrintWaitingReviews(all []client.Review) {
 func (a *Publisher) reviewListCommand() *cobra.Command {
 	var limit int
 	cmd := a.JSONFlag(a.APICommand("list", "List the requests for a second person, newest first", 0,
-		func(ctx context.Context, c *api.Client, _ []string) error {
+		func(ctx context.Context, c *client.Client, _ []string) error {
 			all, err := cmdutil.Collect(ctx, limit, c.Reviews)
 			if err != nil {
 				return err
@@ -103,7 +102,7 @@ func (a *Publisher) reviewListCommand() *cobra.Command {
 }
 
 // reviewID returns the ID of the request that starts with prefix.
-func reviewID(ctx context.Context, c *api.Client, prefix string) (string, error) {
+func reviewID(ctx context.Context, c *client.Client, prefix string) (string, error) {
 	return cmdutil.CompleteID("review request", prefix, func() ([]client.Review, error) { return cmdutil.Collect(ctx, 0, c.Reviews) },
 		func(r client.Review) string { return r.ID })
 }
@@ -111,7 +110,7 @@ func reviewID(ctx context.Context, c *api.Client, prefix string) (string, error)
 func (a *Publisher) reviewApproveCommand() *cobra.Command {
 	var f ApplyFlags
 	cmd := a.APICommand("approve ID", "Publish a colleague's edits, or agree to their undo, update key, DNSSEC step or end of review", 1,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			id, err := reviewID(ctx, c, args[0])
 			if err != nil {
 				return err
@@ -146,8 +145,8 @@ first with --dry-run.`
 }
 
 // publishRequest publishes the edits of an open request.
-func (a *Publisher) publishRequest(ctx context.Context, c *api.Client, r *client.Review, f ApplyFlags) error {
-	f.Scope = &api.Scope{Zones: []string{r.Zone}}
+func (a *Publisher) publishRequest(ctx context.Context, c *client.Client, r *client.Review, f ApplyFlags) error {
+	f.Scope = &client.Scope{Zones: []string{r.Zone}}
 	f.ExpectedContentHash, f.Message = r.PlanHash, r.Message
 	f.How.timeout = nodesTimeout
 	f.takeSafePath()
@@ -155,8 +154,8 @@ func (a *Publisher) publishRequest(ctx context.Context, c *api.Client, r *client
 }
 
 // RecentReviews returns the first page of requests. It only adds to a message, so it ignores errors.
-func RecentReviews(ctx context.Context, c *api.Client) []client.Review {
-	page, err := c.Reviews(ctx, api.PageOptions{})
+func RecentReviews(ctx context.Context, c *client.Client) []client.Review {
+	page, err := c.Reviews(ctx, client.PageOptions{})
 	if err != nil {
 		return nil
 	}
@@ -164,7 +163,7 @@ func RecentReviews(ctx context.Context, c *api.Client) []client.Review {
 }
 
 // noteVoided names the requests that were open in before, and are void now.
-func (a *Publisher) noteVoided(ctx context.Context, c *api.Client, before []client.Review) {
+func (a *Publisher) noteVoided(ctx context.Context, c *client.Client, before []client.Review) {
 	for _, r := range RecentReviews(ctx, c) {
 		wasOpen := slices.ContainsFunc(before, func(old client.Review) bool { return old.ID == r.ID && old.State == client.ReviewOpen })
 		if wasOpen && r.State == "void" {
@@ -176,7 +175,7 @@ func (a *Publisher) noteVoided(ctx context.Context, c *api.Client, before []clie
 func (a *Publisher) reviewRejectCommand() *cobra.Command {
 	var in client.PlanRejection
 	cmd := a.APICommand("reject ID", "Reject a request, or withdraw your own", 1,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			id, err := reviewID(ctx, c, args[0])
 			if err != nil {
 				return err
@@ -215,7 +214,7 @@ func parseSwitch(cmd *cobra.Command, text string) (bool, error) {
 func (a *Publisher) reviewRequireCommand() (cmd *cobra.Command) {
 	var workspace string
 	cmd = a.JSONFlag(a.APICommand("require [on|off]", "Show or set whether the workspace requires a second person", 1,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			me, err := c.Whoami(ctx)
 			if err != nil {
 				return err
@@ -246,7 +245,7 @@ Turning it off takes a second admin, or an operator.`
 const addReviewer = "add one with gdn member set EMAIL admin and gdn member invite EMAIL; gdn workspace admin-publish must be on"
 
 // warnIfUnreviewable warns the author of a request if no member qualifies to review it.
-func (a *Publisher) warnIfUnreviewable(ctx context.Context, c *api.Client) {
+func (a *Publisher) warnIfUnreviewable(ctx context.Context, c *client.Client) {
 	me, err := c.Whoami(ctx)
 	if err != nil || !me.RequireReview {
 		return
@@ -257,7 +256,7 @@ func (a *Publisher) warnIfUnreviewable(ctx context.Context, c *api.Client) {
 	}
 }
 
-func (a *Publisher) showReviewPolicy(ctx context.Context, c *api.Client, workspace string) error {
+func (a *Publisher) showReviewPolicy(ctx context.Context, c *client.Client, workspace string) error {
 	policy, err := c.ReviewPolicy(ctx, workspace)
 	if err != nil {
 		return err
@@ -281,7 +280,7 @@ func (a *Publisher) showReviewPolicy(ctx context.Context, c *api.Client, workspa
 
 func (a *Publisher) reviewExemptCommand() (cmd *cobra.Command) {
 	cmd = a.APICommand("exempt TOKEN_ID {on|off}", "Let a pipeline's token publish its own edits without review (operators)", 2,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			on, err := parseSwitch(cmd, args[1])
 			if err != nil {
 				return err

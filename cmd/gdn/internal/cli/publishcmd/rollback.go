@@ -10,14 +10,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
 // rollbackFlags are the flags of gdn rollback.
 type rollbackFlags struct {
-	api.RollbackRequest
+	client.RollbackRequest
 	how    publishFlags
 	accept []string
 }
@@ -105,7 +105,7 @@ With --dry-run, the command prints and validates the plan without publishing, li
 
 // rollback prints the plan and performs the rollback. With --json it prints only the result, or the
 // dry run's result if it stops before publishing.
-func (a *Publisher) rollback(ctx context.Context, c *api.Client, f rollbackFlags) error {
+func (a *Publisher) rollback(ctx context.Context, c *client.Client, f rollbackFlags) error {
 	trial := f.RollbackRequest
 	trial.DryRun = true
 	target, err := c.Rollback(ctx, trial)
@@ -175,7 +175,7 @@ func (a *Publisher) rollback(ctx context.Context, c *api.Client, f rollbackFlags
 		a.printRollbackEdits(ctx, c, target, result)
 	}
 	if result.Rollout != nil && f.how.wait {
-		return a.waitForRollout(ctx, c, result.Rollout, f.how, func(r *api.Rollout) error {
+		return a.waitForRollout(ctx, c, result.Rollout, f.how, func(r *client.Rollout) error {
 			result.Rollout, result.RolledBack = r, wentLive(r)
 			return a.PrintJSON(result)
 		})
@@ -194,7 +194,7 @@ func (a *Publisher) rollback(ctx context.Context, c *api.Client, f rollbackFlags
 }
 
 // consentToRollback completes the consent of a safe rollback whose dry run returned target.
-func (a *Publisher) consentToRollback(ctx context.Context, target *api.RollbackResult, f *rollbackFlags, doubts []doubt) error {
+func (a *Publisher) consentToRollback(ctx context.Context, target *client.RollbackResult, f *rollbackFlags, doubts []doubt) error {
 	accepted, err := a.consentTo(ctx, "rollback", harmOf(target.Plan), f.accept, doubts...)
 	if err != nil && a.JSON {
 		return cmp.Or(a.PrintJSON(target), err)
@@ -213,7 +213,7 @@ func (a *Publisher) consentToRollback(ctx context.Context, target *api.RollbackR
 }
 
 // followRollback waits for the turn of a queued rollback, and then until the nodes serve it.
-func (a *Publisher) followRollback(ctx context.Context, c *api.Client, target, result *api.RollbackResult, f rollbackFlags) (err error) {
+func (a *Publisher) followRollback(ctx context.Context, c *client.Client, target, result *client.RollbackResult, f rollbackFlags) (err error) {
 	w := a.NewChangeWait(c, waitLimit(f.how.rollout))
 	w.change = result.Change
 	a.announce(w.change)
@@ -237,7 +237,7 @@ func (a *Publisher) followRollback(ctx context.Context, c *api.Client, target, r
 }
 
 // concludeRollback prints the brief output of a live rollback, and waits for the nodes if f requests that.
-func (a *Publisher) concludeRollback(ctx context.Context, c *api.Client, target, result *api.RollbackResult, f rollbackFlags) (err error) {
+func (a *Publisher) concludeRollback(ctx context.Context, c *client.Client, target, result *client.RollbackResult, f rollbackFlags) (err error) {
 	a.printRollbackEdits(ctx, c, target, result)
 	res := liveResult{version: result.Version, change: result.Change, rollout: result.Rollout}
 	if f.how.wait {
@@ -260,7 +260,7 @@ func (a *Publisher) concludeRollback(ctx context.Context, c *api.Client, target,
 const savedZonesUnchanged = "  the saved zones are unchanged; correct the undone edits there, or drop them as gdn status shows"
 
 // printRollbackEdits prints what a rollback does, unless its plan has been shown.
-func (a *Publisher) printRollbackEdits(ctx context.Context, c *api.Client, target, result *api.RollbackResult) {
+func (a *Publisher) printRollbackEdits(ctx context.Context, c *client.Client, target, result *client.RollbackResult) {
 	if a.editsShown {
 		return
 	}
@@ -280,7 +280,7 @@ func (a *Publisher) printRollbackEdits(ctx context.Context, c *api.Client, targe
 
 // rollBackTo carries out the rollback whose dry run returned target. Publications of other zones in
 // between do not stop a rollback of single zones, and none stops an emergency with a version.
-func rollBackTo(ctx context.Context, c *api.Client, r api.RollbackRequest, target *api.RollbackResult) (*api.RollbackResult, error) {
+func rollBackTo(ctx context.Context, c *client.Client, r client.RollbackRequest, target *client.RollbackResult) (*client.RollbackResult, error) {
 	switch planHash := target.Plan.PlanHash; {
 	case r.Emergency && r.Version != 0:
 		return c.Rollback(ctx, r)
@@ -288,7 +288,7 @@ func rollBackTo(ctx context.Context, c *api.Client, r api.RollbackRequest, targe
 		r.ExpectedContentHash = planHash
 		result, err := c.Rollback(ctx, r)
 		// An older control plane returns a plan hash, but does not accept one.
-		if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != "plan_changed" || e.Plan == nil || e.Plan.PlanHash != planHash {
+		if e, ok := errors.AsType[*client.Error](err); !ok || e.Code != "plan_changed" || e.Plan == nil || e.Plan.PlanHash != planHash {
 			return result, err
 		}
 	}
@@ -297,12 +297,12 @@ func rollBackTo(ctx context.Context, c *api.Client, r api.RollbackRequest, targe
 }
 
 // leavesLive reports whether the dry run of a rollback shows that the live content stays.
-func leavesLive(target *api.RollbackResult) bool {
+func leavesLive(target *client.RollbackResult) bool {
 	return target.Plan.Changes == 0 && (target.Version == 0 || target.Version == target.Plan.LiveVersion)
 }
 
 // keptBy names what a rollback keeps of later versions, or returns "".
-func keptBy(target *api.RollbackResult) string {
+func keptBy(target *client.RollbackResult) string {
 	var kept []string
 	if hasWarning(target, "dynamic_kept") {
 		kept = append(kept, "the records of dynamic updates")
@@ -313,7 +313,7 @@ func keptBy(target *api.RollbackResult) string {
 	return strings.Join(kept, " and ")
 }
 
-func hasWarning(target *api.RollbackResult, code string) bool {
+func hasWarning(target *client.RollbackResult, code string) bool {
 	for _, w := range target.Plan.Warnings {
 		if w.Code == code {
 			return true
@@ -323,7 +323,7 @@ func hasWarning(target *api.RollbackResult, code string) bool {
 }
 
 // rollbackEffect describes the result of a dry run as a verb phrase.
-func rollbackEffect(target *api.RollbackResult) (effect string) {
+func rollbackEffect(target *client.RollbackResult) (effect string) {
 	if target.RevertedTrial != 0 {
 		effect = fmt.Sprintf("revert the trial of v%d and ", target.RevertedTrial)
 	}
@@ -341,7 +341,7 @@ func rollbackEffect(target *api.RollbackResult) (effect string) {
 }
 
 // printRolledBack prints the result of a direct rollback. target is the result of its dry run.
-func (a *Publisher) printRolledBack(target, result *api.RollbackResult, f rollbackFlags) {
+func (a *Publisher) printRolledBack(target, result *client.RollbackResult, f rollbackFlags) {
 	a.Printf("\n")
 	if result.RevertedTrial != 0 {
 		a.Printf("✓ reverted the trial of v%d\n", result.RevertedTrial)
@@ -373,7 +373,7 @@ func (a *Publisher) printRolledBack(target, result *api.RollbackResult, f rollba
 }
 
 func (a *Publisher) RecoverCommand() *cobra.Command {
-	var r api.RecoverRequest
+	var r client.RecoverRequest
 	cmd := a.JSONFlag(&cobra.Command{
 		Use:   "recover {--adopt | --bump-epoch}",
 		Short: "Resume publishing after restoring an old backup",

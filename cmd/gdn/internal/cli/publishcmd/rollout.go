@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
@@ -20,13 +20,13 @@ import (
 func (a *Publisher) RolloutCommand() *cobra.Command {
 	return cmdutil.Group("rollout", "Manage coordinated rollouts (requires an operator token)",
 		a.rolloutStatusCommand(), a.rolloutHistoryCommand(), a.rolloutWaitCommand(),
-		a.rolloutEndCommand("abort", "Cancel a rollout before it commits, leaving every node unchanged", (*api.Client).AbortRollout),
-		a.rolloutEndCommand("revert", "Undo a trial, returning every node to the live version", (*api.Client).RevertRollout))
+		a.rolloutEndCommand("abort", "Cancel a rollout before it commits, leaving every node unchanged", (*client.Client).AbortRollout),
+		a.rolloutEndCommand("revert", "Undo a trial, returning every node to the live version", (*client.Client).RevertRollout))
 }
 
 // unknownRollout adds a hint if err means that no rollout has the requested ID.
 func unknownRollout(err error) error {
-	var problem *api.Error
+	var problem *client.Error
 	if errors.As(err, &problem) && problem.Status == http.StatusNotFound && problem.Code != "no_rollout" && !problem.NothingHere() {
 		return cmdutil.Hint(err, "gdn rollout history lists rollouts with their ids")
 	}
@@ -140,7 +140,7 @@ Exit codes:
 	return cmd
 }
 
-func (a *Publisher) rolloutEndCommand(verb, short string, end func(*api.Client, context.Context, string, string) (*api.Rollout, error)) *cobra.Command {
+func (a *Publisher) rolloutEndCommand(verb, short string, end func(*client.Client, context.Context, string, string) (*client.Rollout, error)) *cobra.Command {
 	var message string
 	cmd := a.JSONFlag(&cobra.Command{
 		Use:   verb + " [ID]",
@@ -218,7 +218,7 @@ func (a *Publisher) rolloutHistoryCommand() *cobra.Command {
 }
 
 // printProposed prints a summary of a newly started rollout.
-func (a *Publisher) printProposed(r *api.Rollout, waits bool) {
+func (a *Publisher) printProposed(r *client.Rollout, waits bool) {
 	trial := ""
 	if r.ConfirmWindow > 0 {
 		trial = fmt.Sprintf(", then up to %s to pass health checks", r.ConfirmWindow)
@@ -233,7 +233,7 @@ func (a *Publisher) printProposed(r *api.Rollout, waits bool) {
 
 // waitForRollout waits for a rollout to finish and for its members to serve it. With --json it
 // calls answer to print the result with the rollout's last known state.
-func (a *Publisher) waitForRollout(ctx context.Context, c *api.Client, proposed *api.Rollout, how publishFlags, answer func(*api.Rollout) error) error {
+func (a *Publisher) waitForRollout(ctx context.Context, c *client.Client, proposed *client.Rollout, how publishFlags, answer func(*client.Rollout) error) error {
 	r, err := a.follow(ctx, c, proposed.ID, how.rollout, a.introduce(proposed))
 	if r == nil {
 		r = proposed

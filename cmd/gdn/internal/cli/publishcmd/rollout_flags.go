@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/policy"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -55,11 +55,11 @@ func (f *publishFlags) Add(cmd *cobra.Command) {
 func policyFlag(k policy.Key) string { return strings.ReplaceAll(k.Name, "_", "-") }
 
 // Options returns the rollout options set on the command line, or nil if no such flag was given.
-func (f *publishFlags) Options(cmd *cobra.Command) (*api.RolloutOptions, error) {
+func (f *publishFlags) Options(cmd *cobra.Command) (*client.RolloutOptions, error) {
 	if cmd.Flags().Changed("timeout") {
 		f.rollout = f.timeout
 	}
-	o := api.RolloutOptions{Override: f.override, AcceptImpact: f.acceptImpact}
+	o := client.RolloutOptions{Override: f.override, AcceptImpact: f.acceptImpact}
 	given := f.override != "" || f.acceptImpact
 	switch {
 	case f.coordinated && f.direct:
@@ -76,14 +76,14 @@ func (f *publishFlags) Options(cmd *cobra.Command) (*api.RolloutOptions, error) 
 	for _, d := range []struct {
 		name string
 		from *time.Duration
-		to   **api.Duration
+		to   **client.Duration
 	}{
 		{"confirm-window", &f.window, &o.ConfirmWindow},
 		{"deadline", &f.deadline, &o.Deadline},
 		{"soak", &f.soak, &o.Soak},
 	} {
 		if cmd.Flags().Changed(d.name) {
-			*d.to, given = (*api.Duration)(d.from), true
+			*d.to, given = (*client.Duration)(d.from), true
 		}
 	}
 	if cmd.Flags().Changed("margin") {

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
@@ -24,7 +24,7 @@ const (
 // rolloutView displays a rollout's progress. show is called after every successful poll, even if
 // nothing changed.
 type rolloutView interface {
-	show(now *api.Rollout)
+	show(now *client.Rollout)
 	// lost reports a failed request to the control plane.
 	lost(err error)
 	// end finishes the display so that other output can follow.
@@ -34,14 +34,14 @@ type rolloutView interface {
 // follow displays a rollout until it finishes. On timeout it returns an *endedError. A zero timeout
 // is derived from the rollout's deadlines. Network and server errors are retried, because the
 // rollout continues or expires regardless.
-func (a *Publisher) follow(ctx context.Context, c *api.Client, id string, timeout time.Duration, view rolloutView) (*api.Rollout, error) {
+func (a *Publisher) follow(ctx context.Context, c *client.Client, id string, timeout time.Duration, view rolloutView) (*client.Rollout, error) {
 	defer view.end()
 	began := time.Now()
 	until := began.Add(followSlack)
 	if timeout > 0 {
 		until = began.Add(timeout)
 	}
-	var last *api.Rollout
+	var last *client.Rollout
 	var lastErr error
 	seen := ""
 	for first := true; ; first = false {
@@ -49,7 +49,7 @@ func (a *Publisher) follow(ctx context.Context, c *api.Client, id string, timeou
 		ask, cancel := context.WithDeadline(ctx, pollDeadline(until, first))
 		r, err := c.AwaitRollout(ask, id, seen, followWait)
 		cancel()
-		var problem *api.Error
+		var problem *client.Error
 		switch {
 		case err == nil:
 			last, lastErr, id, seen = r, nil, r.ID, r.Seen
@@ -85,14 +85,14 @@ func (a *Publisher) follow(ctx context.Context, c *api.Client, id string, timeou
 }
 
 // timeLeft returns the maximum remaining duration of an open rollout.
-func timeLeft(r *api.Rollout) time.Duration {
+func timeLeft(r *client.Rollout) time.Duration {
 	if r.OnTrial {
 		return r.ConfirmDeadline.Sub(r.Now)
 	}
 	return r.Deadline.Sub(r.Now) + time.Duration(r.ConfirmWindow)
 }
 
-func (a *Publisher) interrupted(err error, r *api.Rollout) error {
+func (a *Publisher) interrupted(err error, r *client.Rollout) error {
 	if r == nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func (a *Publisher) interrupted(err error, r *api.Rollout) error {
 
 // endVerb returns a hint naming the command that stops r. undoID is empty unless r publishes the
 // caller's own change.
-func endVerb(r *api.Rollout, undoID string) string {
+func endVerb(r *client.Rollout, undoID string) string {
 	if undoID != "" {
 		return fmt.Sprintf("gdn undo %s to undo it", shortid.Of(undoID))
 	}
@@ -115,18 +115,18 @@ func endVerb(r *api.Rollout, undoID string) string {
 
 // endedError reports that a rollout was aborted, was reverted or did not finish in time.
 type endedError struct {
-	rollout *api.Rollout
+	rollout *client.Rollout
 	exit    int
 	after   time.Duration // time waited, for ExitOpen
 }
 
 // wentLive reports whether a rollout finished successfully.
-func wentLive(r *api.Rollout) bool {
+func wentLive(r *client.Rollout) bool {
 	return r.State == "confirmed" || r.State == "committed" && !r.OnTrial
 }
 
 // outcome returns an *endedError if r was aborted or reverted, and nil otherwise.
-func outcome(r *api.Rollout) error {
+func outcome(r *client.Rollout) error {
 	switch r.State {
 	case "aborted":
 		return &endedError{rollout: r, exit: cmdutil.ExitAborted}

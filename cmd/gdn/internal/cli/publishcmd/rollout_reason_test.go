@@ -4,16 +4,16 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 )
 
 func TestSharedCauseIsPrintedOnce(t *testing.T) {
 	const cause = "origin is down; hosts 0/1"
-	r := &api.Rollout{
+	r := &client.Rollout{
 		State: "reverted", ReasonCode: "failed", Reason: "failed on b: " + cause + "; c: disk full; a: " + cause,
-		Members: []api.RolloutMember{{ID: "1", Name: "a", Withdrawn: cause}, {ID: "2", Name: "b", Withdrawn: cause}, {ID: "3", Name: "c", Withdrawn: "disk full"}},
+		Members: []client.RolloutMember{{ID: "1", Name: "a", Withdrawn: cause}, {ID: "2", Name: "b", Withdrawn: cause}, {ID: "3", Name: "c", Withdrawn: "disk full"}},
 	}
 	if got, want := describe.RolloutReason(r), "failed on a, b: "+cause+"; c: disk full"; got != want {
 		t.Errorf("reason %q, want %q", got, want)
@@ -28,12 +28,12 @@ func TestSharedCauseIsPrintedOnce(t *testing.T) {
 }
 
 func TestAbortReasonOmitsRepetitionAndPendingVotes(t *testing.T) {
-	members := []api.RolloutMember{{Name: "a", Vote: "nack", Reason: "disk full"}, {Name: "b", Vote: "nack", Reason: "disk full"}, {Name: "c"}}
+	members := []client.RolloutMember{{Name: "a", Vote: "nack", Reason: "disk full"}, {Name: "b", Vote: "nack", Reason: "disk full"}, {Name: "c"}}
 	for _, tt := range []struct{ code, stored, want string }{
 		{"nack", "refused by a: disk full; b: disk full; no vote from c", "refused by a, b: disk full"},
 		{"deadline", "the deadline passed: no vote from c", "the deadline passed: no vote from c"},
 	} {
-		r := &api.Rollout{State: "aborted", ReasonCode: tt.code, Reason: tt.stored, Members: members}
+		r := &client.Rollout{State: "aborted", ReasonCode: tt.code, Reason: tt.stored, Members: members}
 		if got := outcome(r).Error(); !strings.HasSuffix(got, "aborted: "+tt.want) {
 			t.Errorf("got %q, want the reason %q", got, tt.want)
 		}

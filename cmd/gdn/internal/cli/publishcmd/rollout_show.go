@@ -9,14 +9,14 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
 // stateWord returns the state for display, showing an unconfirmed commit as "on trial".
-func stateWord(r *api.Rollout) string {
+func stateWord(r *client.Rollout) string {
 	if r.OnTrial {
 		return "on trial"
 	}
@@ -24,7 +24,7 @@ func stateWord(r *api.Rollout) string {
 }
 
 // tally formats the number of matching members as "N of M nodes".
-func tally(r *api.Rollout, is func(api.RolloutMember) bool) string {
+func tally(r *client.Rollout, is func(client.RolloutMember) bool) string {
 	n := 0
 	for _, m := range r.Members {
 		if is(m) {
@@ -34,7 +34,7 @@ func tally(r *api.Rollout, is func(api.RolloutMember) bool) string {
 	return fmt.Sprintf("%d of %s", n, cmdutil.Count(r.EpochSize, "node"))
 }
 
-func hasBuilt(m api.RolloutMember) bool { return m.Vote == "ack" && !m.Restarted }
+func hasBuilt(m client.RolloutMember) bool { return m.Vote == "ack" && !m.Restarted }
 
 // span formats a duration in whole seconds.
 func span(d time.Duration) string {
@@ -45,7 +45,7 @@ func span(d time.Duration) string {
 }
 
 // stateLine returns a one-line summary of a rollout's progress.
-func stateLine(r *api.Rollout) string {
+func stateLine(r *client.Rollout) string {
 	decided := fmt.Sprintf("%s %s", r.State, cmdutil.Moment(r.DecidedAt))
 	if len(r.Members) == 0 && r.DecidedBy == "" { // a scoped token sees neither
 		if r.OnTrial {
@@ -55,7 +55,7 @@ func stateLine(r *api.Rollout) string {
 	}
 	switch {
 	case r.OnTrial:
-		return fmt.Sprintf("on trial — converged: %s; %s left", tally(r, func(m api.RolloutMember) bool { return m.Converged }), span(r.ConfirmDeadline.Sub(r.Now)))
+		return fmt.Sprintf("on trial — converged: %s; %s left", tally(r, func(m client.RolloutMember) bool { return m.Converged }), span(r.ConfirmDeadline.Sub(r.Now)))
 	case r.Open:
 		line := fmt.Sprintf("%s — built: %s; %s left", r.State, tally(r, hasBuilt), span(r.Deadline.Sub(r.Now)))
 		if r.State == "proposed" {
@@ -63,7 +63,7 @@ func stateLine(r *api.Rollout) string {
 		}
 		return line
 	case r.State == "committed":
-		return fmt.Sprintf("%s — served by %s", decided, tally(r, func(m api.RolloutMember) bool { return m.Serves }))
+		return fmt.Sprintf("%s — served by %s", decided, tally(r, func(m client.RolloutMember) bool { return m.Serves }))
 	case r.State == "confirmed":
 		return decided
 	}
@@ -71,7 +71,7 @@ func stateLine(r *api.Rollout) string {
 }
 
 // rolloutHead returns the summary lines shown above the node table.
-func rolloutHead(r *api.Rollout) []string {
+func rolloutHead(r *client.Rollout) []string {
 	change := fmt.Sprintf("v%d, generation %d, %s by %s", r.Version, r.Generation, r.Kind, r.ProposedBy)
 	if r.Message != "" {
 		change += ": " + r.Message
@@ -97,7 +97,7 @@ func rolloutHead(r *api.Rollout) []string {
 }
 
 // rolloutTable returns the lines of the node table: a header and one row per node.
-func rolloutTable(r *api.Rollout) []string {
+func rolloutTable(r *client.Rollout) []string {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tBUILT\tSERVES\tCONVERGED")
@@ -116,7 +116,7 @@ func rolloutTable(r *api.Rollout) []string {
 	return strings.Split(strings.TrimSuffix(b.String(), "\n"), "\n")
 }
 
-func builtCell(m api.RolloutMember) string {
+func builtCell(m client.RolloutMember) string {
 	switch {
 	case m.Restarted:
 		return "NO: restarted since it voted"
@@ -126,7 +126,7 @@ func builtCell(m api.RolloutMember) string {
 	return cmdutil.Yes(m.Vote == "ack")
 }
 
-func convergedCell(r *api.Rollout, m api.RolloutMember) string {
+func convergedCell(r *client.Rollout, m client.RolloutMember) string {
 	switch {
 	case m.Withdrawn != "":
 		return "NO: " + m.Withdrawn
@@ -145,7 +145,7 @@ func convergedCell(r *api.Rollout, m api.RolloutMember) string {
 }
 
 // printRollout prints a rollout's summary and node table.
-func (a *Publisher) printRollout(r *api.Rollout) {
+func (a *Publisher) printRollout(r *client.Rollout) {
 	lines := rolloutHead(r)
 	if len(r.Members) > 0 {
 		lines = append(append(lines, ""), rolloutTable(r)...)
@@ -173,8 +173,8 @@ func (e rolloutEvent) String() string {
 
 // rolloutChanges returns the events between two states of a rollout in chronological order. On the
 // first call, before is nil.
-func rolloutChanges(before, now *api.Rollout) []rolloutEvent {
-	was := map[string]api.RolloutMember{}
+func rolloutChanges(before, now *client.Rollout) []rolloutEvent {
+	was := map[string]client.RolloutMember{}
 	state, trial := "", false
 	// Events without a timestamp get the time of this response. On the first response their age is
 	// unknown, so they get no time.
@@ -221,7 +221,7 @@ func rolloutChanges(before, now *api.Rollout) []rolloutEvent {
 		}
 	}
 	if now.Stage > 0 && (before == nil || before.Stage != now.Stage) {
-		say(seen, "stage %d of %d has started: %s", now.Stage, now.StageCount, tally(now, func(m api.RolloutMember) bool { return m.Stage <= now.Stage }))
+		say(seen, "stage %d of %d has started: %s", now.Stage, now.StageCount, tally(now, func(m client.RolloutMember) bool { return m.Stage <= now.Stage }))
 	}
 	if heldForEvidence(now) && !heldForEvidence(before) {
 		say(seen, "waiting for more evidence: %s", now.Evidence.Trial.Summary)
@@ -274,14 +274,14 @@ func inOrder(lines []rolloutEvent) []rolloutEvent {
 // lineView prints one line per event, prefixed with the seconds since the proposal if known.
 type lineView struct {
 	w       io.Writer
-	before  *api.Rollout
+	before  *client.Rollout
 	silence bool // the current outage has already been reported
 	// brief omits the causes of failures, because the command prints them in its final error.
 	brief bool
 	shown shownCauses
 }
 
-func (v *lineView) show(now *api.Rollout) {
+func (v *lineView) show(now *client.Rollout) {
 	v.silence = false
 	if v.shown == nil {
 		v.shown = shownCauses{}
@@ -315,10 +315,10 @@ type tableView struct {
 	w     io.Writer
 	size  func() (columns, rows int)
 	drawn int // lines on the screen
-	now   *api.Rollout
+	now   *client.Rollout
 }
 
-func (v *tableView) show(now *api.Rollout) {
+func (v *tableView) show(now *client.Rollout) {
 	v.now = now
 	v.draw("")
 }
@@ -366,10 +366,10 @@ func clipLine(line string, n int) string {
 // jsonView prints the rollout as one line of JSON for each change.
 type jsonView struct {
 	a      *Publisher
-	before *api.Rollout
+	before *client.Rollout
 }
 
-func (v *jsonView) show(now *api.Rollout) {
+func (v *jsonView) show(now *client.Rollout) {
 	if v.before == nil || len(rolloutChanges(v.before, now)) > 0 || now.State != v.before.State {
 		v.a.PrintJSONLine(now)
 	}
@@ -382,9 +382,9 @@ func (v *jsonView) end()       {}
 // quietView shows nothing.
 type quietView struct{}
 
-func (quietView) show(*api.Rollout) {}
-func (quietView) lost(error)        {}
-func (quietView) end()              {}
+func (quietView) show(*client.Rollout) {}
+func (quietView) lost(error)           {}
+func (quietView) end()                 {}
 
 // progressView returns a view that writes progress to standard error. It is silent with --json.
 func (a *Publisher) progressView() rolloutView {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/testing/testport"
 )
@@ -21,11 +21,11 @@ import (
 var proposedAt = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
 // played is a rollout of two nodes as it is after that many seconds.
-func played(after int, state string, members ...api.RolloutMember) *api.Rollout {
+func played(after int, state string, members ...client.RolloutMember) *client.Rollout {
 	at := func(seconds int) time.Time { return proposedAt.Add(time.Duration(seconds) * time.Second) }
-	r := &api.Rollout{
+	r := &client.Rollout{
 		ID: "r1", Generation: 7, Version: 3, Kind: "apply", ProposedBy: "you", Message: "move\x1b[2J it", State: state, EpochSize: 2,
-		ConfirmWindow: api.Duration(time.Minute), Soak: api.Duration(10 * time.Second), Margin: 100,
+		ConfirmWindow: client.Duration(time.Minute), Soak: client.Duration(10 * time.Second), Margin: 100,
 		ProposedAt: proposedAt, Deadline: at(300), Now: at(after), Members: members,
 	}
 	switch state {
@@ -44,41 +44,44 @@ func played(after int, state string, members ...api.RolloutMember) *api.Rollout 
 }
 
 func TestRolloutChanges(t *testing.T) {
-	one, two := api.RolloutMember{ID: "1", Name: "node1"}, api.RolloutMember{ID: "2", Name: "node2"}
-	with := func(m api.RolloutMember, change func(*api.RolloutMember)) api.RolloutMember { change(&m); return m }
-	acked := func(m *api.RolloutMember) { m.Vote = "ack" }
-	works := func(m *api.RolloutMember) {
+	one, two := client.RolloutMember{ID: "1", Name: "node1"}, client.RolloutMember{ID: "2", Name: "node2"}
+	with := func(m client.RolloutMember, change func(*client.RolloutMember)) client.RolloutMember {
+		change(&m)
+		return m
+	}
+	acked := func(m *client.RolloutMember) { m.Vote = "ack" }
+	works := func(m *client.RolloutMember) {
 		m.Vote, m.Serves, m.Converged, m.ConvergedSince, m.Detail = "ack", true, true, proposedAt.Add(3*time.Second), "soa 1/1"
 	}
 	a1, a2 := with(one, acked), with(two, acked)
 	tests := []struct {
 		name        string
-		before, now *api.Rollout
+		before, now *client.Rollout
 		want        []string
 	}{
 		{"first", nil, played(0, "proposed", one, two), []string{"v3 is proposed to 2 nodes, which must vote by 2026-03-01 12:05:00Z and then pass health checks within 1m0s"}},
 		{"taken up", played(0, "proposed", one, two), played(1, "staging", one, two), nil},
 		{"a vote", played(1, "staging", one, two), played(1, "staging", a1, two), []string{"node1 has built the new version"}},
 		{
-			"a refusal", played(1, "staging", one, two), played(1, "staging", one, with(two, func(m *api.RolloutMember) { m.Vote, m.Reason = "nack", "bad\x07" })),
+			"a refusal", played(1, "staging", one, two), played(1, "staging", one, with(two, func(m *client.RolloutMember) { m.Vote, m.Reason = "nack", "bad\x07" })),
 			[]string{`node2 rejected the new version: bad\x07`},
 		},
-		{"a restart", played(1, "staging", a1, two), played(1, "staging", with(a1, func(m *api.RolloutMember) { m.Restarted = true }), two), []string{"node1 has restarted since it voted"}},
+		{"a restart", played(1, "staging", a1, two), played(1, "staging", with(a1, func(m *client.RolloutMember) { m.Restarted = true }), two), []string{"node1 has restarted since it voted"}},
 		{"the last vote and the commit", played(1, "staging", a1, two), played(2, "committed", a1, a2), []string{"node2 has built the new version", "committed on trial: the change reverts unless confirmed by 2026-03-01 12:01:02Z"}},
 		{"evidence", played(2, "committed", a1, a2), played(3, "committed", with(one, works), a2), []string{"node1 serves the new version", "node1 is healthy: soa 1/1"}},
 		{
 			"evidence lost", played(3, "committed", with(one, works), a2),
-			played(9, "committed", with(one, func(m *api.RolloutMember) { works(m); m.Converged = false }), a2),
+			played(9, "committed", with(one, func(m *client.RolloutMember) { works(m); m.Converged = false }), a2),
 			[]string{"node1 has stopped reporting that it is healthy"},
 		},
 		{
-			"evidence expired, and is told once", played(9, "committed", with(one, func(m *api.RolloutMember) { works(m); m.Converged = false }), a2),
-			played(12, "reverted", with(one, func(m *api.RolloutMember) { works(m); m.Converged = false }), a2),
+			"evidence expired, and is told once", played(9, "committed", with(one, func(m *client.RolloutMember) { works(m); m.Converged = false }), a2),
+			played(12, "reverted", with(one, func(m *client.RolloutMember) { works(m); m.Converged = false }), a2),
 			[]string{"reverted by coordinator 4: node2: answered 502"},
 		},
 		{
 			"withdrawn", played(3, "committed", with(one, works), a2),
-			played(9, "reverted", with(one, func(m *api.RolloutMember) { works(m); m.Converged, m.Withdrawn = false, "502" }), a2),
+			played(9, "reverted", with(one, func(m *client.RolloutMember) { works(m); m.Converged, m.Withdrawn = false, "502" }), a2),
 			[]string{"node1 failed the trial: 502", "reverted by coordinator 4: node2: answered 502"},
 		},
 		{"confirmed", played(3, "committed", a1, a2), played(20, "confirmed", a1, a2), []string{"confirmed: every node passed its own checks"}},
@@ -109,8 +112,8 @@ func texts(lines []rolloutEvent) (out []string) {
 // A line tells when what it says happened, also to who asks about a rollout that ended long ago.
 func TestLineViewTimes(t *testing.T) {
 	at := func(seconds float64) time.Time { return proposedAt.Add(time.Duration(seconds * float64(time.Second))) }
-	one := api.RolloutMember{ID: "1", Name: "node1", Vote: "ack", VotedAt: at(1.5)}
-	two := api.RolloutMember{ID: "2", Name: "node2", Vote: "ack", VotedAt: at(0.5)}
+	one := client.RolloutMember{ID: "1", Name: "node1", Vote: "ack", VotedAt: at(1.5)}
+	two := client.RolloutMember{ID: "2", Name: "node2", Vote: "ack", VotedAt: at(0.5)}
 	trial := played(3, "committed", one, two)
 	one.Serves, one.Converged, one.ConvergedSince, one.Detail = true, true, at(6), "soa 1/1"
 	two.Serves, two.Converged, two.ConvergedSince, two.Withdrawn, two.WithdrawnAt = true, false, at(3), "502", at(8)
@@ -118,10 +121,10 @@ func TestLineViewTimes(t *testing.T) {
 	ended.Now = at(3600)
 	tests := []struct {
 		name string
-		show []*api.Rollout
+		show []*client.Rollout
 		want string
 	}{
-		{"after its end", []*api.Rollout{ended}, `   0.0s  v3 is proposed to 2 nodes, which must vote by 2026-03-01 12:05:00Z and then pass health checks within 1m0s
+		{"after its end", []*client.Rollout{ended}, `   0.0s  v3 is proposed to 2 nodes, which must vote by 2026-03-01 12:05:00Z and then pass health checks within 1m0s
    0.5s  node2 has built the new version
    1.5s  node1 has built the new version
    2.0s  committed on trial: the change reverts unless confirmed by 2026-03-01 12:01:02Z
@@ -131,7 +134,7 @@ func TestLineViewTimes(t *testing.T) {
    8.0s  node2 failed the trial: 502
    9.0s  reverted by coordinator 4: node2: answered 502
 `},
-		{"from its beginning", []*api.Rollout{played(0, "proposed", api.RolloutMember{ID: "1", Name: "node1"}, api.RolloutMember{ID: "2", Name: "node2"}), trial, func() *api.Rollout {
+		{"from its beginning", []*client.Rollout{played(0, "proposed", client.RolloutMember{ID: "1", Name: "node1"}, client.RolloutMember{ID: "2", Name: "node2"}), trial, func() *client.Rollout {
 			now := *ended
 			now.Now = at(9.5)
 			return &now
@@ -165,8 +168,8 @@ func TestTableView(t *testing.T) {
 	var out bytes.Buffer
 	columns, rows := 60, 24
 	v := &tableView{w: &out, size: func() (int, int) { return columns, rows }}
-	v.show(played(3, "committed", api.RolloutMember{ID: "1", Name: "node1", Vote: "ack", Serves: true, Converged: true, ConvergedSince: proposedAt, Detail: strings.Repeat("x", 100)},
-		api.RolloutMember{ID: "2", Name: "node2", Vote: "nack", Reason: "bad\x1b[2J"}))
+	v.show(played(3, "committed", client.RolloutMember{ID: "1", Name: "node1", Vote: "ack", Serves: true, Converged: true, ConvergedSince: proposedAt, Detail: strings.Repeat("x", 100)},
+		client.RolloutMember{ID: "2", Name: "node2", Vote: "nack", Reason: "bad\x1b[2J"}))
 	want := `rollout    r1
 change     v3, generation 7, apply by you: move\x1b[2J it
 state      on trial — converged: 1 of 2 nodes; 59s left
@@ -192,9 +195,9 @@ node2  NO: bad\x1b[2J  -       -
 		t.Errorf("without an answer: %q", got)
 	}
 	// A cohort that does not fit.
-	var many []api.RolloutMember
+	var many []client.RolloutMember
 	for range 100 {
-		many = append(many, api.RolloutMember{Name: "n"})
+		many = append(many, client.RolloutMember{Name: "n"})
 	}
 	rows = 12
 	v.show(played(3, "staging", many...))
@@ -215,12 +218,12 @@ func TestFollow(t *testing.T) {
 		switch v := answers[min(n, len(answers)-1)].(type) {
 		case int:
 			w.WriteHeader(v)
-		case *api.Rollout:
+		case *client.Rollout:
 			w.Header().Set("Content-Type", "application/json")
 			_ = json.MarshalWrite(w, v)
 		}
 	}))
-	c, err := api.NewClient(server.URL, "t", nil)
+	c, err := client.New(server.URL, "t", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -269,7 +272,7 @@ func TestWentLive(t *testing.T) {
 		{"aborted", false, false},
 		{"reverted", false, false},
 	} {
-		if got := wentLive(&api.Rollout{State: tc.state, OnTrial: tc.trial}); got != tc.want {
+		if got := wentLive(&client.Rollout{State: tc.state, OnTrial: tc.trial}); got != tc.want {
 			t.Errorf("%s, on trial %t: %t", tc.state, tc.trial, got)
 		}
 	}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/config/site"
@@ -83,7 +82,7 @@ func (f *SitePublishFlags) Output(dryRun bool) SiteOutput {
 }
 
 // PublishSite publishes the zone of an edit if the flags ask for that.
-func (a *Publisher) PublishSite(ctx context.Context, c *api.Client, edit SavedEdit, f *SitePublishFlags, o SiteOutput) (err error) {
+func (a *Publisher) PublishSite(ctx context.Context, c *client.Client, edit SavedEdit, f *SitePublishFlags, o SiteOutput) (err error) {
 	if !o.Publishes {
 		return nil
 	}
@@ -94,9 +93,9 @@ func (a *Publisher) PublishSite(ctx context.Context, c *api.Client, edit SavedEd
 		}
 	}
 	apply := f.apply
-	apply.Scope = &api.Scope{Zones: []string{edit.Zone}, Site: edit.Host}
+	apply.Scope = &client.Scope{Zones: []string{edit.Zone}, Site: edit.Host}
 	if apply.How.override != "" {
-		apply.Rollout = &api.RolloutOptions{Override: apply.How.override}
+		apply.Rollout = &client.RolloutOptions{Override: apply.How.override}
 	}
 	apply.takeSafePath()
 	a.continueAsApply(edit.Zone)
@@ -116,7 +115,7 @@ func (a *Publisher) PublishSite(ctx context.Context, c *api.Client, edit SavedEd
 }
 
 // keepOmitting makes later hints leave out the same edits as the plan of a site command.
-func (a *Publisher) keepOmitting(p *api.Plan, scope *api.Scope) {
+func (a *Publisher) keepOmitting(p *client.Plan, scope *client.Scope) {
 	isOmission := func(w plan.Problem) bool { return w.Code == model.CodeEditLeftOut }
 	if slices.ContainsFunc(p.Warnings, isOmission) && !a.Command.Flags().Changed("site") {
 		a.ImpliedArgs = []string{"--site", scope.Site}

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
@@ -20,7 +19,7 @@ import (
 
 // ZoneBeforeEdit returns the saved zone that a site command is about to edit, if the user may be asked
 // about the edit. Otherwise, and if there is no such zone yet, it returns nil.
-func (a *Publisher) ZoneBeforeEdit(ctx context.Context, c *api.Client, host, zoneName string, o SiteOutput) (*gitops.Zone, error) {
+func (a *Publisher) ZoneBeforeEdit(ctx context.Context, c *client.Client, host, zoneName string, o SiteOutput) (*gitops.Zone, error) {
 	name, err := zone.ParseName(host)
 	if !o.Publishes || !a.Interactive() || err != nil { // the edit itself reports an invalid host
 		return nil, nil
@@ -51,7 +50,7 @@ type SavedEdit struct {
 }
 
 // takeBack reverses an edit that the user has declined, and returns the command's error.
-func (e *SavedEdit) takeBack(ctx context.Context, c *api.Client) error {
+func (e *SavedEdit) takeBack(ctx context.Context, c *client.Client) error {
 	// An interrupt declines too, and must not leave the edit behind.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), nodesTimeout)
 	defer cancel()
@@ -70,7 +69,7 @@ func (e *SavedEdit) discardCommand() string {
 
 var errEditedConcurrently = errors.New("someone else has edited the zone too")
 
-func (e *SavedEdit) reverse(ctx context.Context, c *api.Client) error {
+func (e *SavedEdit) reverse(ctx context.Context, c *client.Client) error {
 	if e.Created {
 		now, err := c.Zone(ctx, e.Zone)
 		if err != nil {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
@@ -20,12 +20,12 @@ func (a *Publisher) VerboseFlag(cmd *cobra.Command) {
 func (a *Publisher) IsBrief() bool { return !a.Verbose && !a.JSON && !a.detailed }
 
 // isBriefTrial reports whether r is a trial that gets only one line of progress. r may be nil.
-func (a *Publisher) isBriefTrial(r *api.Rollout) bool {
+func (a *Publisher) isBriefTrial(r *client.Rollout) bool {
 	return r != nil && r.ConfirmWindow > 0 && !a.Verbose && !a.JSON
 }
 
 // introduce starts the display of a rollout that this command has caused. r may be nil.
-func (a *Publisher) introduce(r *api.Rollout) rolloutView {
+func (a *Publisher) introduce(r *client.Rollout) rolloutView {
 	if a.IsBrief() || a.isBriefTrial(r) {
 		return &briefView{a: a, lineView: lineView{w: a.Stderr}}
 	}
@@ -42,7 +42,7 @@ type briefView struct {
 	started  bool
 }
 
-func (v *briefView) show(now *api.Rollout) {
+func (v *briefView) show(now *client.Rollout) {
 	v.silence = false
 	if v.a.StderrIsTerminal {
 		columns, _ := v.a.screen()
@@ -61,13 +61,13 @@ func (v *briefView) lost(err error) {
 func (v *briefView) end() { v.a.WaitProgress("") }
 
 // printOutcome prints the result of a successful rollout that this command has caused, in detail.
-func (a *Publisher) printOutcome(r *api.Rollout) {
+func (a *Publisher) printOutcome(r *client.Rollout) {
 	a.printWentLive(r)
 	a.printHowToUndo()
 }
 
 // trialOf returns the verdict on r, which is empty if there is none or the caller may not see it.
-func trialOf(r *api.Rollout) *evidence.HealthAssessment {
+func trialOf(r *client.Rollout) *evidence.HealthAssessment {
 	if r.Evidence == nil || r.Evidence.Trial == nil {
 		return new(evidence.HealthAssessment)
 	}

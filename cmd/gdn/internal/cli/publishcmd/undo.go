@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
@@ -83,7 +82,7 @@ that did not respond to the replay either, and then counts them.`,
 }
 
 // undo prints what a request would undo, and then undoes exactly that change.
-func (a *Publisher) undo(ctx context.Context, c *api.Client, f undoFlags) error {
+func (a *Publisher) undo(ctx context.Context, c *client.Client, f undoFlags) error {
 	preview, partial, err := a.previewUndo(ctx, c, f)
 	if err != nil {
 		return explainUndo(err)
@@ -105,7 +104,7 @@ func (a *Publisher) undo(ctx context.Context, c *api.Client, f undoFlags) error 
 		f.Change = preview.Target.ID
 		a.ImpliedArgs = []string{shortid.Of(f.Change)}
 	}
-	needed := neededConsent(cmp.Or(preview.Plan, new(api.Plan)), false)
+	needed := neededConsent(cmp.Or(preview.Plan, new(client.Plan)), false)
 	if partial != nil {
 		f.Accept, err = a.ConsentInstead(ctx, partial, append(partial.Effects[:1:1], needed...), f.Accept, doubts...)
 	} else {
@@ -144,7 +143,7 @@ func (a *Publisher) undo(ctx context.Context, c *api.Client, f undoFlags) error 
 
 // previewUndo returns the dry run of an undo. If only a part of the change can be undone, it returns the
 // dry run of that, and the conflict. The conflict's first effect names the edits that stay.
-func (a *Publisher) previewUndo(ctx context.Context, c *api.Client, f undoFlags) (_ *client.UndoResult, partial *api.Error, _ error) {
+func (a *Publisher) previewUndo(ctx context.Context, c *client.Client, f undoFlags) (_ *client.UndoResult, partial *client.Error, _ error) {
 	dryRun := f.UndoRequest
 	dryRun.DryRun = true
 	preview, err := c.Undo(ctx, dryRun)
@@ -174,7 +173,7 @@ func doubtOfReversal(target *client.Change) []doubt {
 }
 
 // printUndoPlan prints the change that a dry run has selected, and what undoes it.
-func (a *Publisher) printUndoPlan(ctx context.Context, c *api.Client, preview *client.UndoResult, f undoFlags) error {
+func (a *Publisher) printUndoPlan(ctx context.Context, c *client.Client, preview *client.UndoResult, f undoFlags) error {
 	ch := preview.Target
 	if whole, err := c.Change(ctx, ch.ID); err == nil { // a version without a change has no counts
 		defer a.noteWrites(whole)
@@ -266,7 +265,7 @@ func (a *Publisher) printWithdrawn(result *client.UndoResult) error {
 }
 
 // waitForLive waits until the nodes serve the live version. The end of a trial activates it again.
-func (a *Publisher) waitForLive(ctx context.Context, c *api.Client, timeout time.Duration) error {
+func (a *Publisher) waitForLive(ctx context.Context, c *client.Client, timeout time.Duration) error {
 	status, err := c.Config(ctx)
 	if err != nil {
 		return fmt.Errorf("the rollout has ended, but reading the live version failed: %w", err)
@@ -299,7 +298,7 @@ func (a *Publisher) printHowToUndo() {
 
 // undoIDOfApply returns what gdn undo takes to undo an apply, or "" if it changed no zone. A version
 // can contain the changes of other authors too, so the apply's own change is preferred.
-func undoIDOfApply(result *api.ApplyResult) string {
+func undoIDOfApply(result *client.ApplyResult) string {
 	switch {
 	case result.Plan == nil || len(result.Plan.Zones) == 0:
 		return ""
@@ -310,7 +309,7 @@ func undoIDOfApply(result *api.ApplyResult) string {
 }
 
 // undoIDOfRollback is like undoIDOfApply for a rollback.
-func undoIDOfRollback(result *api.RollbackResult) string {
+func undoIDOfRollback(result *client.RollbackResult) string {
 	switch {
 	case result.Plan == nil || len(result.Plan.Zones) == 0:
 		return ""

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
@@ -18,7 +17,7 @@ const searchedForNewer = 10
 
 // doubtOfOlder returns a doubt if an undo without an argument reverts a change that others have followed. In an
 // incident, the responder's own last change is seldom the mistake. Scripts are not asked.
-func (a *Publisher) doubtOfOlder(ctx context.Context, c *api.Client, preview *client.UndoResult) []doubt {
+func (a *Publisher) doubtOfOlder(ctx context.Context, c *client.Client, preview *client.UndoResult) []doubt {
 	if preview.Action != client.UndoRevert || !a.Interactive() {
 		return nil
 	}
@@ -32,10 +31,10 @@ func (a *Publisher) doubtOfOlder(ctx context.Context, c *api.Client, preview *cl
 
 // newerChange describes a live change after target that the caller may see, or returns "". It ignores
 // errors, because this check must not prevent an undo.
-func newerChange(ctx context.Context, c *api.Client, target *client.Change) string {
+func newerChange(ctx context.Context, c *client.Client, target *client.Change) string {
 	ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 	defer cancel()
-	first := api.PageOptions{Limit: searchedForNewer}
+	first := client.PageOptions{Limit: searchedForNewer}
 	if versions, err := c.HistoryInRuns(ctx, first); err == nil {
 		afterLive := false
 		for _, v := range versions.Items {

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
@@ -34,17 +33,17 @@ type published struct{ version, generation uint64 }
 // arrival sorts the nodes by whether they serve a publication.
 type arrival struct {
 	serving int
-	behind  []string  // the nodes to wait for
-	skipped []string  // present nodes that are behind, but not in the rollout
-	untried []string  // present members that the rollout has left out
-	refuser *api.Node // a node whose refusal fails the wait
+	behind  []string     // the nodes to wait for
+	skipped []string     // present nodes that are behind, but not in the rollout
+	untried []string     // present members that the rollout has left out
+	refuser *client.Node // a node whose refusal fails the wait
 
 	withholding []string             // the nodes whose hold keeps the publication from them
 	holdEffect  nodeproto.HoldEffect // the worst among those
 }
 
 // arrivalOf compares the nodes with p. ro is nil for a direct apply. changed selects the zones of p.
-func arrivalOf(nodes []api.Node, p published, ro *api.Rollout, changed func(zone string) bool) (r arrival) {
+func arrivalOf(nodes []client.Node, p published, ro *client.Rollout, changed func(zone string) bool) (r arrival) {
 	members := map[string]bool{}
 	if ro != nil {
 		for _, m := range ro.Members {
@@ -52,7 +51,7 @@ func arrivalOf(nodes []api.Node, p published, ro *api.Rollout, changed func(zone
 		}
 	}
 	// A wait does not succeed on a dead cohort.
-	anyPresent := slices.ContainsFunc(nodes, func(n api.Node) bool { return !describe.Presence(n).Absent() })
+	anyPresent := slices.ContainsFunc(nodes, func(n client.Node) bool { return !describe.Presence(n).Absent() })
 	for i, n := range nodes {
 		if r.addHeld(n, p, changed) {
 			continue
@@ -93,13 +92,13 @@ func (a *Publisher) NoteAbsent(absent *client.Absence) {
 // servedError reports that some nodes do not serve the live version.
 type servedError struct {
 	message, hint, code string
-	rollout             *api.Rollout // rollout that published the version, if any
+	rollout             *client.Rollout // rollout that published the version, if any
 }
 
 func (e *servedError) Error() string { return e.message }
 
 // refusedBy describes why n has not acknowledged p.
-func refusedBy(n api.Node, p published, ro *api.Rollout) error {
+func refusedBy(n client.Node, p published, ro *client.Rollout) error {
 	e := &servedError{
 		message: fmt.Sprintf("node %s refused version %d: %s", n.Name, p.version, n.LastError.Message),
 		hint:    "the node still serves its previous version; gdn node list shows all nodes", code: "node_refused", rollout: ro,
@@ -114,7 +113,7 @@ func refusedBy(n api.Node, p published, ro *api.Rollout) error {
 // waitForNodes waits until the present nodes acknowledge p, and fails as soon as one
 // rejects it. On success it lists any skipped nodes that are still behind. ro is nil for a direct
 // apply.
-func (a *Publisher) waitForNodes(ctx context.Context, c *api.Client, p published, ro *api.Rollout, timeout time.Duration) error {
+func (a *Publisher) waitForNodes(ctx context.Context, c *client.Client, p published, ro *client.Rollout, timeout time.Duration) error {
 	return a.awaitArrival(ctx, c, liveResult{version: p.version, rollout: ro}, p.generation, timeout, func(serving int) {
 		switch {
 		case serving == uncounted:
@@ -126,7 +125,7 @@ func (a *Publisher) waitForNodes(ctx context.Context, c *api.Client, p published
 }
 
 // waitAndConclude is like waitForNodes, and then prints the brief result.
-func (a *Publisher) waitAndConclude(ctx context.Context, c *api.Client, res liveResult, generation uint64, timeout time.Duration) error {
+func (a *Publisher) waitAndConclude(ctx context.Context, c *client.Client, res liveResult, generation uint64, timeout time.Duration) error {
 	err := a.awaitArrival(ctx, c, res, generation, timeout, func(serving int) {
 		if serving == uncounted {
 			a.printLive(res, "")
@@ -144,7 +143,7 @@ func (a *Publisher) waitAndConclude(ctx context.Context, c *api.Client, res live
 const uncounted = -1
 
 // awaitArrival implements waitForNodes. It calls arrived to print the success.
-func (a *Publisher) awaitArrival(ctx context.Context, c *api.Client, res liveResult, generation uint64, timeout time.Duration, arrived func(serving int)) error {
+func (a *Publisher) awaitArrival(ctx context.Context, c *client.Client, res liveResult, generation uint64, timeout time.Duration, arrived func(serving int)) error {
 	p, ro := published{res.version, generation}, res.rollout
 	began := time.Now()
 	deadline, cancel := context.WithTimeout(ctx, timeout)
@@ -153,7 +152,7 @@ func (a *Publisher) awaitArrival(ctx context.Context, c *api.Client, res liveRes
 	for {
 		asked := time.Now()
 		nodes, err := nodesInHistory(deadline, c, p)
-		if problem, ok := errors.AsType[*api.Error](err); ok && problem.NothingHere() {
+		if problem, ok := errors.AsType[*client.Error](err); ok && problem.NothingHere() {
 			arrived(uncounted)
 			a.warnProblems(ctx, ownProblems(c), a.zonesOfConcern(), res)
 			return nil

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
@@ -17,7 +16,7 @@ import (
 
 // addHeld classifies a held node by its hold report. It returns false without such a report, or if
 // the node has another error. changed selects the zones of p.
-func (r *arrival) addHeld(n api.Node, p published, changed func(zone string) bool) bool {
+func (r *arrival) addHeld(n client.Node, p published, changed func(zone string) bool) bool {
 	if n.Hold == nil || n.Ahead != nil || !onlyHeld(n) {
 		return false
 	}
@@ -35,7 +34,7 @@ func (r *arrival) addHeld(n api.Node, p published, changed func(zone string) boo
 }
 
 // onlyHeld reports whether n is on hold, and has no other error.
-func onlyHeld(n api.Node) bool {
+func onlyHeld(n client.Node) bool {
 	return describe.IsHeld(n) && n.LastError != nil && nodeproto.IsHoldCode(n.LastError.Code)
 }
 
@@ -45,7 +44,7 @@ func (a *Publisher) mayHaveChanged(name string) bool {
 }
 
 // reportWithheld warns of the held nodes that lack p. It fails instead if no node serves p.
-func (a *Publisher) reportWithheld(r arrival, p published, ro *api.Rollout) error {
+func (a *Publisher) reportWithheld(r arrival, p published, ro *client.Rollout) error {
 	if r.withholding == nil {
 		return nil
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
@@ -16,13 +16,13 @@ import (
 
 // nodesInHistory lists the nodes for a wait. A node whose activation is not in the database's history
 // gets generation 0, so that it counts as behind.
-func nodesInHistory(ctx context.Context, c *api.Client, p published) ([]api.Node, error) {
+func nodesInHistory(ctx context.Context, c *client.Client, p published) ([]client.Node, error) {
 	nodes, err := cmdutil.Collect(ctx, 0, c.Nodes)
 	if err != nil {
 		return nil, err
 	}
 	// Such a node has p and awaits a later publication, or it is in an earlier epoch.
-	inDoubt := func(n api.Node) bool {
+	inDoubt := func(n client.Node) bool {
 		return n.Generation >= p.generation && n.GenerationsBehind != nil && *n.GenerationsBehind > 0
 	}
 	var live uint64
@@ -45,7 +45,7 @@ func nodesInHistory(ctx context.Context, c *api.Client, p published) ([]api.Node
 }
 
 // refuseLostVersions fails if nodes keep a version that the database lacks, which no wait would change.
-func refuseLostVersions(nodes []api.Node, p published, ro *api.Rollout) error {
+func refuseLostVersions(nodes []client.Node, p published, ro *client.Rollout) error {
 	var ahead []string
 	for _, n := range nodes {
 		if n.Ahead != nil && n.Ahead.Proven {
@@ -63,8 +63,8 @@ func refuseLostVersions(nodes []api.Node, p published, ro *api.Rollout) error {
 }
 
 // unreportedNodes names the nodes whose served version is known only from the backup.
-func unreportedNodes(ctx context.Context, c *api.Client) (names []string) {
-	for n, err := range api.All(ctx, c.Nodes) {
+func unreportedNodes(ctx context.Context, c *client.Client) (names []string) {
+	for n, err := range client.All(ctx, c.Nodes) {
 		if err != nil || n.Ahead != nil { // a node that is known to be ahead has reported
 			continue
 		}

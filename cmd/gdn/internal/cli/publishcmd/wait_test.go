@@ -11,15 +11,15 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 )
 
 // Who is waited for, and what is told of the others.
 func TestWaitForNodes(t *testing.T) {
-	node := func(name string, generation uint64, cohort, seen bool) api.Node {
-		n := api.Node{ID: "id-" + name, Name: name, Generation: generation, Cohort: cohort}
+	node := func(name string, generation uint64, cohort, seen bool) client.Node {
+		n := client.Node{ID: "id-" + name, Name: name, Generation: generation, Cohort: cohort}
 		if seen {
 			n.LastSeen = proposedAt
 		}
@@ -29,21 +29,21 @@ func TestWaitForNodes(t *testing.T) {
 	refuses.LastError = &nodeproto.AckError{Code: "x", Version: 3, Message: "no"}
 	silent := node("f", 6, true, true)
 	silent.Presence, silent.Version = "silent", 2
-	members := &api.Rollout{ID: "r1", Members: []api.RolloutMember{{ID: "id-a"}, {ID: "id-b"}}}
+	members := &client.Rollout{ID: "r1", Members: []client.RolloutMember{{ID: "id-a"}, {ID: "id-b"}}}
 	for _, tt := range []struct {
 		name    string
-		rollout *api.Rollout
-		nodes   []api.Node
+		rollout *client.Rollout
+		nodes   []client.Node
 		code    string // "": success
 		says    string
 	}{
-		{"members serve it, others are away or refuse it", members, []api.Node{node("a", 7, true, true), node("b", 7, true, true), node("c", 6, false, true), node("d", 0, false, false), refuses}, "", "✓ 2 nodes on version 3\n  absent: d has never connected\n  did not wait for these nodes, which are not yet on this version: c, e\n"},
-		{"a member does not serve it", members, []api.Node{node("a", 7, true, true), node("b", 6, true, true)}, "nodes_behind", ""},
-		{"direct, one was never heard", nil, []api.Node{node("a", 7, false, true), node("d", 0, true, false)}, "", "✓ 1 node on version 3\n  absent: d has never connected\n"},
-		{"a member is silent", nil, []api.Node{node("a", 7, true, true), silent}, "", "✓ 1 node on version 3\n  absent: f is silent and last served v2\n"},
-		{"no node is present", nil, []api.Node{silent}, "nodes_behind", ""},
-		{"direct, one was heard", nil, []api.Node{node("a", 7, false, true), node("c", 6, false, true)}, "nodes_behind", ""},
-		{"direct, one refuses it", nil, []api.Node{node("a", 7, false, true), refuses}, "node_refused", ""},
+		{"members serve it, others are away or refuse it", members, []client.Node{node("a", 7, true, true), node("b", 7, true, true), node("c", 6, false, true), node("d", 0, false, false), refuses}, "", "✓ 2 nodes on version 3\n  absent: d has never connected\n  did not wait for these nodes, which are not yet on this version: c, e\n"},
+		{"a member does not serve it", members, []client.Node{node("a", 7, true, true), node("b", 6, true, true)}, "nodes_behind", ""},
+		{"direct, one was never heard", nil, []client.Node{node("a", 7, false, true), node("d", 0, true, false)}, "", "✓ 1 node on version 3\n  absent: d has never connected\n"},
+		{"a member is silent", nil, []client.Node{node("a", 7, true, true), silent}, "", "✓ 1 node on version 3\n  absent: f is silent and last served v2\n"},
+		{"no node is present", nil, []client.Node{silent}, "nodes_behind", ""},
+		{"direct, one was heard", nil, []client.Node{node("a", 7, false, true), node("c", 6, false, true)}, "nodes_behind", ""},
+		{"direct, one refuses it", nil, []client.Node{node("a", 7, false, true), refuses}, "node_refused", ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -55,7 +55,7 @@ func TestWaitForNodes(t *testing.T) {
 				_ = json.MarshalWrite(w, map[string]any{"items": tt.nodes})
 			}))
 			defer server.Close()
-			c, err := api.NewClient(server.URL, "t", nil)
+			c, err := client.New(server.URL, "t", nil)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
@@ -29,7 +28,7 @@ func (a *Publisher) awaitVisitors(ctx context.Context, res liveResult) {
 }
 
 // leavesDoubt reports whether the replay of a plan has predicted failures, or could not rule them out.
-func leavesDoubt(p *api.Plan) bool {
+func leavesDoubt(p *client.Plan) bool {
 	if slices.ContainsFunc(p.Zones, mayBringBackend) {
 		return true
 	}

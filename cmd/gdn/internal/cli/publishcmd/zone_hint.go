@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
@@ -48,7 +47,7 @@ func (a *Publisher) WithZoneHint(cmd *cobra.Command) {
 }
 
 // offerZone adds a hint to the error of a command that adds a record to a missing zone. name may be zero.
-func (a *Publisher) offerZone(ctx context.Context, c *api.Client, name zone.Name, err error) error {
+func (a *Publisher) offerZone(ctx context.Context, c *client.Client, name zone.Name, err error) error {
 	addsRecord := a.Command.Parent().Name() == "record" && (a.Command.Name() == "add" || a.Command.Name() == "set")
 	if !addsRecord || name.IsZero() {
 		return err
@@ -70,8 +69,8 @@ func (a *Publisher) offerZone(ctx context.Context, c *api.Client, name zone.Name
 
 // ZoneOfMistakenHost returns the closest zone above a host, if err is the result of taking the host for
 // a zone. Otherwise enclosing is zero.
-func ZoneOfMistakenHost(ctx context.Context, c *api.Client, err error, given string) (host, enclosing zone.Name) {
-	if e, ok := errors.AsType[*api.Error](err); !ok || e.Status != http.StatusNotFound {
+func ZoneOfMistakenHost(ctx context.Context, c *client.Client, err error, given string) (host, enclosing zone.Name) {
+	if e, ok := errors.AsType[*client.Error](err); !ok || e.Status != http.StatusNotFound {
 		return host, enclosing
 	}
 	host, _ = zone.ParseName(given) // zero if it is not a name
@@ -91,7 +90,7 @@ func ProofRecord(p *client.Proof) string { return p.Name + ` TXT "` + p.Text + `
 
 // NoteUnverified tells the creator of a zone how to verify it, and reports whether that is needed.
 // It ignores errors, because gdn status repeats the advice.
-func (a *Publisher) NoteUnverified(ctx context.Context, c *api.Client, zone string) bool {
+func (a *Publisher) NoteUnverified(ctx context.Context, c *client.Client, zone string) bool {
 	claim, err := c.Claim(ctx, zone)
 	if err != nil || claim.Proof == nil {
 		return false

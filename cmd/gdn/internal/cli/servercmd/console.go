@@ -7,16 +7,16 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 )
 
 func (a *Commands) ConsoleCommand() *cobra.Command {
-	cmd := a.APICommand("console", "Print a one-time link that signs in to the web console", 0, func(ctx context.Context, c *api.Client, _ []string) error {
+	cmd := a.APICommand("console", "Print a one-time link that signs in to the web console", 0, func(ctx context.Context, c *client.Client, _ []string) error {
 		link, err := c.ConsoleLink(ctx)
-		if e, ok := errors.AsType[*api.Error](err); ok && e.NothingHere() {
+		if e, ok := errors.AsType[*client.Error](err); ok && e.NothingHere() {
 			return cmdutil.Hint(errors.New("the control plane offers no web console for this token"), "use a user's token, or upgrade the control plane")
 		}
 		if err != nil {
@@ -46,7 +46,7 @@ func (a *Commands) consoleConfig() (c console.Config, err error) {
 		Scopes: cmdutil.SplitList(a.Getenv(cmdutil.EnvOIDCScopes)), GroupsClaim: a.Getenv(cmdutil.EnvOIDCGroupsClaim), TrustEmail: a.Getenv(cmdutil.EnvOIDCTrustEmail) == "on",
 		Required: a.Getenv(cmdutil.EnvOIDCRequired) == "on",
 	}}
-	if c.OIDC.Roles, err = control.ParseGroupRoles(a.Getenv(cmdutil.EnvOIDCRoles)); err != nil {
+	if c.OIDC.Roles, err = access.ParseGroupRoles(a.Getenv(cmdutil.EnvOIDCRoles)); err != nil {
 		return c, fmt.Errorf("%s: %w", cmdutil.EnvOIDCRoles, err)
 	}
 	c.Resolvers, err = a.AliasResolvers("")

@@ -15,7 +15,6 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodejoin"
@@ -23,7 +22,7 @@ import (
 )
 
 func (a *Commands) JoinTokenCommand() *cobra.Command {
-	list := a.APICommand("list", "List the join tokens that can still be used", 0, func(ctx context.Context, c *api.Client, _ []string) error {
+	list := a.APICommand("list", "List the join tokens that can still be used", 0, func(ctx context.Context, c *client.Client, _ []string) error {
 		tokens, err := cmdutil.Collect(ctx, 0, c.JoinTokens)
 		if err != nil {
 			return err
@@ -34,7 +33,7 @@ func (a *Commands) JoinTokenCommand() *cobra.Command {
 		}
 		return a.PrintTable(t, tokens)
 	})
-	remove := a.APICommand("rm ID", "Revoke a join token", 1, func(ctx context.Context, c *api.Client, args []string) error {
+	remove := a.APICommand("rm ID", "Revoke a join token", 1, func(ctx context.Context, c *client.Client, args []string) error {
 		err := c.RevokeJoinToken(ctx, args[0])
 		return a.Confirm(err, "revoked join token %s; nodes that have joined with it remain", args[0])
 	})

@@ -8,7 +8,8 @@ import (
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/sys/failpoint"
 	"github.com/guardyn-edge/guardyn/store"
 )
@@ -77,9 +78,9 @@ func (a *Commands) bootstrap(cmd *cobra.Command, url, email, workspace string, t
 		return err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
-	made, err := control.Bootstrap(cmd.Context(), db, time.Now(), email, workspace)
+	made, err := access.Bootstrap(cmd.Context(), db, time.Now(), email, workspace)
 	switch {
-	case errors.Is(err, control.ErrExists):
+	case errors.Is(err, model.ErrExists):
 		return cmdutil.Hint(err, "an operator already exists; ask them to run gdn token create NAME --user EMAIL, or run gdn user recover EMAIL")
 	case err != nil:
 		return err

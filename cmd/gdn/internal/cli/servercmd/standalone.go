@@ -11,7 +11,7 @@ import (
 	"filippo.io/age"
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
@@ -112,7 +112,7 @@ func (a *Commands) runStandalone(ctx context.Context, dir, operator string, give
 	save = sync.OnceFunc(save) // Start runs again after a failed restart
 	existed := datadir.Exists(dir)
 	if url := a.Getenv(cmdutil.EnvControlURL); url != "" {
-		if _, err := api.NewClient(url, "", nil); err != nil {
+		if _, err := client.New(url, "", nil); err != nil {
 			return fmt.Errorf("%s: %w", cmdutil.EnvControlURL, err)
 		}
 		if !existed {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/launcher"
@@ -43,7 +43,7 @@ func (a *Commands) awaitRecovery(ctx context.Context, dir string) error {
 		return err
 	}
 	unfinished := []problem.Code{problem.NodesUnreported, problem.NodeUnknown, problem.HistoryLost, problem.RecoveryIncomplete}
-	for _, p := range cmp.Or(status.NotServed, new(api.NotServed)).Problems {
+	for _, p := range cmp.Or(status.NotServed, new(client.NotServed)).Problems {
 		if slices.Contains(unfinished, problem.Code(p.Code)) {
 			return errors.New(p.Message)
 		}

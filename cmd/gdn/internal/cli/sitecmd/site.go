@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
@@ -123,7 +122,7 @@ A zone's first proxied host also turns on its compression setting, if all active
 }
 
 // offerReplace adds the hint for a new site whose host is in use.
-func (a *Commands) offerReplace(ctx context.Context, c *api.Client, host string, err error) error {
+func (a *Commands) offerReplace(ctx context.Context, c *client.Client, host string, err error) error {
 	// The command would also replace the records of other names, or print a credential.
 	if flags := a.Command.Flags(); flags.Changed("redirect-from") || flags.Changed("request-header") {
 		return cmdutil.Hint(err, "use --replace, or gdn site set")
@@ -138,7 +137,7 @@ func (a *Commands) offerReplace(ctx context.Context, c *api.Client, host string,
 
 // addSiteWithOptions saves a site with its options in one request, so that it never exists without
 // its protection.
-func (a *Commands) addSiteWithOptions(cmd *cobra.Command, c *api.Client, s client.NewSite, flags siteFlags, dryRun bool) (*client.Site, error) {
+func (a *Commands) addSiteWithOptions(cmd *cobra.Command, c *client.Client, s client.NewSite, flags siteFlags, dryRun bool) (*client.Site, error) {
 	host, edit, err := a.additionOf(cmd, c, s, flags)
 	if err != nil {
 		return nil, err
@@ -148,7 +147,7 @@ func (a *Commands) addSiteWithOptions(cmd *cobra.Command, c *api.Client, s clien
 }
 
 // additionOf returns the host and the edit of gdn site add with options.
-func (a *Commands) additionOf(cmd *cobra.Command, c *api.Client, s client.NewSite, flags siteFlags) (zone.Name, func(*client.SavedSite) error, error) {
+func (a *Commands) additionOf(cmd *cobra.Command, c *client.Client, s client.NewSite, flags siteFlags) (zone.Name, func(*client.SavedSite) error, error) {
 	host, err := parseSiteHost(cmd, s.Host)
 	if err != nil {
 		return host, nil, err
@@ -247,7 +246,7 @@ Everything else is kept, including health checks, weights, further pools and sti
 
 // editSite reads, edits and writes a site, and starts again if somebody else changed it in between. If
 // create is set, a missing site is edited from its zero value.
-func editSite(ctx context.Context, c *api.Client, host zone.Name, o client.SiteWriteOptions, create bool, edit func(*client.SavedSite) error) (*client.Site, error) {
+func editSite(ctx context.Context, c *client.Client, host zone.Name, o client.SiteWriteOptions, create bool, edit func(*client.SavedSite) error) (*client.Site, error) {
 	for range publishcmd.ReadAttempts {
 		saved, err := c.Site(ctx, host.String())
 		if create && isMissingSite(err) {
@@ -270,7 +269,7 @@ func editSite(ctx context.Context, c *api.Client, host zone.Name, o client.SiteW
 }
 
 // explainUnreadSite is like explainSite, but suggests a similar host for a missing one.
-func explainUnreadSite(ctx context.Context, c *api.Client, err error, host zone.Name) error {
+func explainUnreadSite(ctx context.Context, c *client.Client, err error, host zone.Name) error {
 	if isMissingSite(err) {
 		sites, _ := cmdutil.AllSites(ctx, c) // they only improve the hint
 		var hosts []string

@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
@@ -35,7 +34,7 @@ func (a *Commands) siteListCommand() *cobra.Command {
 	var only string
 	var flags publishcmd.StateFlags
 	cmd := a.JSONFlag(a.APICommand("list", "List the workspace's sites with their origins", 0,
-		func(ctx context.Context, c *api.Client, _ []string) error {
+		func(ctx context.Context, c *client.Client, _ []string) error {
 			found, err := a.findSites(ctx, c, only, flags)
 			if err != nil {
 				return explainSite(err, zone.Name{})
@@ -80,20 +79,20 @@ maintenance counts as unknown.`
 }
 
 // findSites returns all matching sites as one page. If their states cannot be read, it omits those.
-func (a *Commands) findSites(ctx context.Context, c *api.Client, only string, flags publishcmd.StateFlags) (found client.SiteStatePage, err error) {
-	items, statesErr := cmdutil.Collect(ctx, 0, func(ctx context.Context, o api.PageOptions) (*api.Page[client.SiteState], error) {
+func (a *Commands) findSites(ctx context.Context, c *client.Client, only string, flags publishcmd.StateFlags) (found client.SiteStatePage, err error) {
+	items, statesErr := cmdutil.Collect(ctx, 0, func(ctx context.Context, o client.PageOptions) (*client.Page[client.SiteState], error) {
 		page, err := c.FindSites(ctx, only, flags.StateFilter, o)
 		if err != nil {
 			return nil, err
 		}
 		found.Counts, found.HealthCounts = page.Counts, page.HealthCounts
-		return &api.Page[client.SiteState]{Items: page.Items, Next: page.Next}, nil
+		return &client.Page[client.SiteState]{Items: page.Items, Next: page.Next}, nil
 	})
 	if statesErr == nil {
 		found.Items = items
 		return found, nil
 	}
-	saved, err := cmdutil.Collect(ctx, 0, func(ctx context.Context, o api.PageOptions) (*api.Page[client.SavedSite], error) {
+	saved, err := cmdutil.Collect(ctx, 0, func(ctx context.Context, o client.PageOptions) (*client.Page[client.SavedSite], error) {
 		return c.Sites(ctx, only, o)
 	})
 	if err != nil {
@@ -106,7 +105,7 @@ func (a *Commands) findSites(ctx context.Context, c *api.Client, only string, fl
 }
 
 func (a *Commands) siteShowCommand() *cobra.Command {
-	return a.siteHostCommand("show", "Show a site's zone, pools, origins and options", func(ctx context.Context, c *api.Client, host string) error {
+	return a.siteHostCommand("show", "Show a site's zone, pools, origins and options", func(ctx context.Context, c *client.Client, host string) error {
 		s, err := c.Site(ctx, host)
 		if err != nil {
 			return err
@@ -130,7 +129,7 @@ func (a *Commands) siteShowCommand() *cobra.Command {
 }
 
 // noteOverlaps prints the previous releases of a site that nodes still serve.
-func (a *Commands) noteOverlaps(ctx context.Context, c *api.Client, s *client.SavedSite) {
+func (a *Commands) noteOverlaps(ctx context.Context, c *client.Client, s *client.SavedSite) {
 	reported, err := c.Problems(ctx, s.Zone)
 	if err != nil {
 		a.Notef("could not check whether nodes serve a previous release: %s\n", safetext.Terminal(err.Error()))
@@ -144,8 +143,8 @@ func (a *Commands) noteOverlaps(ctx context.Context, c *api.Client, s *client.Sa
 }
 
 // siteHostCommand returns a command whose argument is the host of a site.
-func (a *Commands) siteHostCommand(verb, short string, run func(ctx context.Context, c *api.Client, host string) error) (cmd *cobra.Command) {
-	cmd = a.APICommand(verb+" HOST", short, 1, func(ctx context.Context, c *api.Client, args []string) error {
+func (a *Commands) siteHostCommand(verb, short string, run func(ctx context.Context, c *client.Client, host string) error) (cmd *cobra.Command) {
+	cmd = a.APICommand(verb+" HOST", short, 1, func(ctx context.Context, c *client.Client, args []string) error {
 		host, err := parseSiteHost(cmd, args[0])
 		if err != nil {
 			return err

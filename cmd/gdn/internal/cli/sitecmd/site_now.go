@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
@@ -14,7 +13,7 @@ import (
 )
 
 // addSiteNow is gdn site add --now.
-func (a *Commands) addSiteNow(cmd *cobra.Command, c *api.Client, s client.NewSite, flags siteFlags, dryRun bool, f publishcmd.ChangeFlags) error {
+func (a *Commands) addSiteNow(cmd *cobra.Command, c *client.Client, s client.NewSite, flags siteFlags, dryRun bool, f publishcmd.ChangeFlags) error {
 	ctx := cmd.Context()
 	e := client.Edit{AddSite: &s, DryRun: dryRun}
 	if hasOptions := len(flags) > len(s.Origins); hasOptions {
@@ -36,7 +35,7 @@ func (a *Commands) addSiteNow(cmd *cobra.Command, c *api.Client, s client.NewSit
 }
 
 // editLiveSite is like editSite, but starts from the live site, and only returns the edit.
-func (a *Commands) editLiveSite(ctx context.Context, c *api.Client, host zone.Name, o client.SiteWriteOptions, create bool,
+func (a *Commands) editLiveSite(ctx context.Context, c *client.Client, host zone.Name, o client.SiteWriteOptions, create bool,
 	edit func(*client.SavedSite) error,
 ) (e client.Edit, _ error) {
 	live, err := c.LiveSite(ctx, host.String(), o.Zone)

@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
@@ -17,7 +16,7 @@ func (a *Commands) siteRemoveCommand() *cobra.Command {
 	var o client.SiteWriteOptions
 	var publishing publishcmd.SitePublishFlags
 	cmd := a.siteHostCommand("rm", "Remove a site's records, pools, load balancer and managed certificates",
-		func(ctx context.Context, c *api.Client, host string) error {
+		func(ctx context.Context, c *client.Client, host string) error {
 			if a.Now {
 				return a.PublishNow(ctx, c, client.Edit{RemoveSite: host, DryRun: o.DryRun}, publishing.ForNow())
 			}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
@@ -15,8 +14,8 @@ import (
 func (a *Commands) claimCommands() []*cobra.Command {
 	var workspace string
 	// change returns a command whose report has a verb for the name and one for the workspace.
-	change := func(use, short string, n int, report string, do func(context.Context, *api.Client, []string) (*client.Claim, error)) *cobra.Command {
-		return a.JSONFlag(a.APICommand(use, short, n, func(ctx context.Context, c *api.Client, args []string) error {
+	change := func(use, short string, n int, report string, do func(context.Context, *client.Client, []string) (*client.Claim, error)) *cobra.Command {
+		return a.JSONFlag(a.APICommand(use, short, n, func(ctx context.Context, c *client.Client, args []string) error {
 			claim, err := do(ctx, c, args)
 			if err != nil {
 				return err
@@ -30,17 +29,17 @@ func (a *Commands) claimCommands() []*cobra.Command {
 	}
 	const verified = "zone %s is verified for workspace %s"
 	prove := change("prove ZONE", "Verify a zone with a TXT record at the domain's current DNS provider", 1, verified,
-		func(ctx context.Context, c *api.Client, args []string) (*client.Claim, error) {
+		func(ctx context.Context, c *client.Client, args []string) (*client.Claim, error) {
 			return c.ProveZone(ctx, args[0])
 		})
 	prove.Long = prove.Short + ".\n\nThe control plane looks the record up once. If it is missing, the error gives its name and text.\n" +
 		"You can remove the record afterwards."
 	approve := change("approve ZONE", "Verify a tenant's zone without a proof (operator)", 1, verified,
-		func(ctx context.Context, c *api.Client, args []string) (*client.Claim, error) {
+		func(ctx context.Context, c *client.Client, args []string) (*client.Claim, error) {
 			return c.ApproveZone(ctx, args[0], client.Approval{Workspace: workspace})
 		})
 	transfer := change("transfer ZONE WORKSPACE", "Move a zone and its history to another workspace (operator)", 2, "zone %s belongs to workspace %s",
-		func(ctx context.Context, c *api.Client, args []string) (*client.Claim, error) {
+		func(ctx context.Context, c *client.Client, args []string) (*client.Claim, error) {
 			return c.TransferZone(ctx, args[0], client.Transfer{From: workspace, To: args[1]})
 		})
 	transfer.Example = "  gdn zone transfer example.com payments"
@@ -48,11 +47,11 @@ func (a *Commands) claimCommands() []*cobra.Command {
 		cmd.Flags().StringVar(&workspace, "workspace", "", "the zone's current `WORKSPACE`, if several have a zone of this name")
 	}
 	release := change("release NAME", "End the reservation of a deleted zone's name", 1, "%s is no longer reserved for workspace %s",
-		func(ctx context.Context, c *api.Client, args []string) (*client.Claim, error) {
+		func(ctx context.Context, c *client.Client, args []string) (*client.Claim, error) {
 			return c.ReleaseName(ctx, args[0])
 		})
 	list := a.JSONFlag(a.APICommand("claims", "List unverified zones and the reserved names of deleted ones", 0,
-		func(ctx context.Context, c *api.Client, _ []string) error {
+		func(ctx context.Context, c *client.Client, _ []string) error {
 			claims, err := cmdutil.Collect(ctx, 0, c.Claims)
 			if err != nil {
 				return err

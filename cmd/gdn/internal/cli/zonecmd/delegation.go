@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
@@ -17,7 +16,7 @@ import (
 func (a *Commands) delegationCommand() *cobra.Command {
 	var accept bool
 	cmd := a.JSONFlag(a.APICommand("delegation ZONE", "Check the name servers that resolvers use for a zone, or accept their loss", 1,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			call := c.CheckDelegation
 			if accept {
 				call = c.AcceptDelegation

@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
@@ -19,8 +18,8 @@ import (
 )
 
 func (a *Commands) DNSSECCommand() *cobra.Command {
-	step := func(verb, short string, call func(*api.Client, context.Context, string) (*client.DNSSEC, error)) *cobra.Command {
-		return a.JSONFlag(a.APICommand(verb+" ZONE", short, 1, func(ctx context.Context, c *api.Client, args []string) error {
+	step := func(verb, short string, call func(*client.Client, context.Context, string) (*client.DNSSEC, error)) *cobra.Command {
+		return a.JSONFlag(a.APICommand(verb+" ZONE", short, 1, func(ctx context.Context, c *client.Client, args []string) error {
 			d, err := call(c, ctx, args[0])
 			if err != nil {
 				return err
@@ -29,18 +28,18 @@ func (a *Commands) DNSSECCommand() *cobra.Command {
 		}))
 	}
 	var request client.EnableDNSSEC
-	enable := step("enable", "Start signing a published zone", func(c *api.Client, ctx context.Context, zone string) (*client.DNSSEC, error) {
+	enable := step("enable", "Start signing a published zone", func(c *client.Client, ctx context.Context, zone string) (*client.DNSSEC, error) {
 		return c.EnableDNSSEC(ctx, zone, request)
 	})
 	enable.Flags().StringArrayVar(&request.ProviderKeys, "provider-key", nil, "a DNSKEY `RECORD` of the provider that a signed zone moves from or to; repeat it for each")
 	enable.Example = "  gdn dnssec enable example.com\n  gdn dnssec enable example.com --provider-key \"256 3 13 oJMR…\" --provider-key \"257 3 13 mdss…\""
-	status := step("status", "Show a zone's keys, its DS record and the next step", (*api.Client).DNSSEC)
+	status := step("status", "Show a zone's keys, its DS record and the next step", (*client.Client).DNSSEC)
 	status.Aliases = []string{"show"}
 	return cmdutil.Group("dnssec", "Sign zones; changes take effect without an apply", enable, status,
-		step("roll", "Replace a zone's signing key", (*api.Client).RollDNSSEC),
-		step("disable", "Stop signing a zone once its DS record is gone", (*api.Client).DisableDNSSEC),
-		step("remove-provider-keys", "Drop another provider's keys once no resolver needs them", (*api.Client).RemoveDNSSECProviderKeys),
-		step("vouch", "Confirm that the name servers that cannot be checked have the keys (operators)", (*api.Client).VouchDNSSEC),
+		step("roll", "Replace a zone's signing key", (*client.Client).RollDNSSEC),
+		step("disable", "Stop signing a zone once its DS record is gone", (*client.Client).DisableDNSSEC),
+		step("remove-provider-keys", "Drop another provider's keys once no resolver needs them", (*client.Client).RemoveDNSSECProviderKeys),
+		step("vouch", "Confirm that the name servers that cannot be checked have the keys (operators)", (*client.Client).VouchDNSSEC),
 		a.resealCommand())
 }
 
@@ -90,7 +89,7 @@ func (a *Commands) printDNSSEC(d *client.DNSSEC) error {
 func (a *Commands) resealCommand() *cobra.Command {
 	var file string
 	cmd := a.APICommand("reseal", "Encrypt all DNSSEC and TSIG keys again, to the control plane's current recipient (operators)", 0,
-		func(ctx context.Context, c *api.Client, _ []string) error {
+		func(ctx context.Context, c *client.Client, _ []string) error {
 			if file = a.Setting(file, cmdutil.EnvIdentities, ""); file == "" {
 				return cmdutil.Hint(errors.New("no identity to decrypt the keys with"), "give the file with the nodes' identities in --identities")
 			}
@@ -112,7 +111,7 @@ func (a *Commands) resealCommand() *cobra.Command {
 	return cmd
 }
 
-func reseal(ctx context.Context, c *api.Client, identities edgehost.Identities, z client.DNSSecrets, keys *int) error {
+func reseal(ctx context.Context, c *client.Client, identities edgehost.Identities, z client.DNSSecrets, keys *int) error {
 	r := client.ResealDNS{Replacements: map[string]string{}}
 	for _, sealed := range z.Sealed {
 		secret, err := identities.Unseal(sealed)
@@ -138,7 +137,7 @@ func (a *Commands) serialCommand() *cobra.Command {
 	var request client.RaiseSerial
 	var cmd *cobra.Command
 	cmd = a.JSONFlag(a.APICommand("serial ZONE", "Show or raise a zone's SOA serial, and show its secondaries", 1,
-		func(ctx context.Context, c *api.Client, args []string) (err error) {
+		func(ctx context.Context, c *client.Client, args []string) (err error) {
 			var s *client.ZoneSerial
 			if cmd.Flags().Changed("after") {
 				s, err = c.RaiseSerial(ctx, args[0], request)

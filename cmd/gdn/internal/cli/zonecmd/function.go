@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/edge/function"
 	"github.com/guardyn-edge/guardyn/edge/simulator"
@@ -23,10 +23,10 @@ import (
 )
 
 func (a *Commands) FunctionCommand() *cobra.Command {
-	cmd := objectCommand(a, objects[zone.Function, api.FunctionSummary]{
+	cmd := objectCommand(a, objects[zone.Function, client.FunctionSummary]{
 		verb: "function", short: "Manage WebAssembly functions", kind: kinds.Function.Kind,
 		size:    kinds.Function.Describe,
-		summary: func(f api.FunctionSummary) string { return fmt.Sprintf("%d bytes", f.Bytes) },
+		summary: func(f client.FunctionSummary) string { return fmt.Sprintf("%d bytes", f.Bytes) },
 	})
 	cmd.AddCommand(a.functionAddCommand(), a.functionTestCommand(), a.functionSecretCommand())
 	return cmd
@@ -134,7 +134,7 @@ To call the function, add a rule to the function phase.`,
 				return err
 			}
 			var f zone.Function
-			var problem *api.Error
+			var problem *client.Error
 			before, _, err := c.Function(cmd.Context(), args[0], args[1])
 			switch {
 			case err == nil:
@@ -148,7 +148,7 @@ To call the function, add a rule to the function phase.`,
 			if err := a.readModule(args[2], &f, true); err != nil {
 				return err
 			}
-			now, _, err := c.PutFunction(cmd.Context(), args[0], args[1], f, api.WriteOptions{})
+			now, _, err := c.PutFunction(cmd.Context(), args[0], args[1], f, client.WriteOptions{})
 			if err != nil {
 				return err
 			}

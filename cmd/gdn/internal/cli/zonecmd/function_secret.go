@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
@@ -20,7 +20,7 @@ const maxSecretFile = 64 << 10
 func (a *Commands) functionSecretCommand() *cobra.Command {
 	var file string
 	set := a.APICommand("set ZONE FUNCTION NAME", "Set a secret from standard input, without its final newline", 3,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			data, _, err := a.ReadFile(file, maxSecretFile)
 			if err != nil {
 				return err
@@ -34,7 +34,7 @@ func (a *Commands) functionSecretCommand() *cobra.Command {
 		})
 	set.Flags().StringVarP(&file, "file", "f", "-", "read the value from `FILE`")
 	list := a.JSONFlag(a.APICommand("list ZONE FUNCTION", "List the names of a function's secrets", 2,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			page, err := c.FunctionSecrets(ctx, args[0], args[1])
 			if err != nil {
 				return err
@@ -46,7 +46,7 @@ func (a *Commands) functionSecretCommand() *cobra.Command {
 			return a.PrintTable(t, page.Items)
 		}))
 	remove := a.APICommand("rm ZONE FUNCTION NAME", "Remove a secret", 3,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			err := c.DeleteFunctionSecret(ctx, args[0], args[1], args[2])
 			return a.Confirm(err, "%s: removed secret %s of function %s; %s", args[0], args[2], args[1], a.NotLive(args[0]))
 		})

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/config/zoneimport"
@@ -21,7 +20,7 @@ import (
 const maxZoneFile = 64 << 20
 
 type importFlags struct {
-	api.ImportOptions
+	client.ImportOptions
 	yesDelete bool
 }
 
@@ -31,7 +30,7 @@ func (a *Commands) importCommand() *cobra.Command {
 		transfer transferFlags
 	)
 	cmd := a.JSONFlag(a.APICommand("import NAME {FILE | --axfr HOST[:PORT]}", "Import records from a zone file, a provider's export or a zone transfer", 2,
-		func(ctx context.Context, c *api.Client, args []string) (err error) {
+		func(ctx context.Context, c *client.Client, args []string) (err error) {
 			var src *zoneimport.Source
 			if transfer.address != "" {
 				src, err = a.transferZone(ctx, c, args[0], transfer)
@@ -62,7 +61,7 @@ invalid, nothing is changed. Errors and warnings are printed as FILE:LINE: messa
 }
 
 // zoneApex returns the name of a zone that is given by name or ID.
-func zoneApex(ctx context.Context, c *api.Client, name string) (zone.Name, error) {
+func zoneApex(ctx context.Context, c *client.Client, name string) (zone.Name, error) {
 	if _, err := zone.ParseID(name); err == nil {
 		z, err := c.Zone(ctx, name)
 		if err != nil {
@@ -74,7 +73,7 @@ func zoneApex(ctx context.Context, c *api.Client, name string) (zone.Name, error
 }
 
 // readZoneFile returns the text of a file with its includes, or of standard input for "-".
-func (a *Commands) readZoneFile(ctx context.Context, c *api.Client, name, path string) (*zoneimport.Source, error) {
+func (a *Commands) readZoneFile(ctx context.Context, c *client.Client, name, path string) (*zoneimport.Source, error) {
 	if path == "-" {
 		text, err := textfile.Read(a.Stdin, maxZoneFile)
 		if err != nil {
@@ -90,7 +89,7 @@ func (a *Commands) readZoneFile(ctx context.Context, c *api.Client, name, path s
 }
 
 // importSource imports src into the named zone and prints the report.
-func (a *Commands) importSource(ctx context.Context, c *api.Client, name string, src *zoneimport.Source, f importFlags) error {
+func (a *Commands) importSource(ctx context.Context, c *client.Client, name string, src *zoneimport.Source, f importFlags) error {
 	o := f.ImportOptions
 	if onTerminal := a.ReadSecret != nil; onTerminal && o.Replace && !o.DryRun && !f.yesDelete {
 		o.DryRun = true
@@ -113,11 +112,11 @@ func (a *Commands) importSource(ctx context.Context, c *api.Client, name string,
 	return a.printImport(name, src, report, o.DryRun)
 }
 
-func (a *Commands) sendImport(ctx context.Context, c *api.Client, name string, src *zoneimport.Source, o api.ImportOptions) (*client.ImportReport, error) {
+func (a *Commands) sendImport(ctx context.Context, c *client.Client, name string, src *zoneimport.Source, o client.ImportOptions) (*client.ImportReport, error) {
 	progress := a.NewProgress(bytes.NewReader(src.Text), src.Name, int64(len(src.Text)))
 	report, err := c.Import(ctx, name, progress, o)
 	progress.Done()
-	problem, ok := errors.AsType[*api.Error](err)
+	problem, ok := errors.AsType[*client.Error](err)
 	switch {
 	case !ok:
 		return report, err
@@ -131,7 +130,7 @@ func (a *Commands) sendImport(ctx context.Context, c *api.Client, name string, s
 	}
 	// An older control plane cannot create the zone as part of the import.
 	if _, err := c.Zone(ctx, name); err != nil {
-		if _, err := c.CreateZone(ctx, api.NewZone{Name: name}); err != nil {
+		if _, err := c.CreateZone(ctx, client.NewZone{Name: name}); err != nil {
 			return nil, err
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
@@ -51,7 +50,7 @@ func importEdits(name string, r *client.ImportReport) string {
 	if len(r.Edits) == 0 {
 		return ""
 	}
-	z := api.SyncZone{Zone: name, Sign: gitops.Change, Edits: r.Edits}
+	z := client.SyncZone{Zone: name, Sign: gitops.Change, Edits: r.Edits}
 	if r.Revision == 0 {
 		z.Sign = gitops.Add
 	}
@@ -92,7 +91,7 @@ func (a *Commands) printFindings(src *zoneimport.Source, r *client.ImportReport)
 }
 
 // findingLine formats p as FILE:LINE: message.
-func findingLine(src *zoneimport.Source, label string, p api.Problem) string {
+func findingLine(src *zoneimport.Source, label string, p client.Problem) string {
 	place, line := src.Locate(p.Line)
 	if record := src.Label(p.Line); record != "" {
 		place += " (" + record + ")"
@@ -108,7 +107,7 @@ func findingLine(src *zoneimport.Source, label string, p api.Problem) string {
 // locate converts lines of the uploaded text to lines of the user's files, for JSON output. The
 // object of a problem in an included file starts with that file's name. A transfer has no lines,
 // so the object names the record.
-func locate(src *zoneimport.Source, problems []api.Problem) {
+func locate(src *zoneimport.Source, problems []client.Problem) {
 	for i, p := range problems {
 		var file string
 		if record := src.Label(p.Line); record != "" {
@@ -120,9 +119,9 @@ func locate(src *zoneimport.Source, problems []api.Problem) {
 }
 
 // importError lists the problems for which a file was rejected.
-func importError(src *zoneimport.Source, err *api.Error, strict bool) error {
+func importError(src *zoneimport.Source, err *client.Error, strict bool) error {
 	noun, fix := "bad line", "correct the lines and import again"
-	if !slices.ContainsFunc(err.Errors, func(p api.Problem) bool { return p.Code == "zone_file_malformed" }) {
+	if !slices.ContainsFunc(err.Errors, func(p client.Problem) bool { return p.Code == "zone_file_malformed" }) {
 		if !strict || len(err.Errors) == 0 {
 			return err
 		}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/nameserver"
 	"github.com/guardyn-edge/guardyn/internal/config/zoneimport"
@@ -42,7 +42,7 @@ func (f *transferFlags) register(cmd *cobra.Command) {
 	}
 }
 
-func (a *Commands) transferZone(ctx context.Context, c *api.Client, name string, f transferFlags) (*zoneimport.Source, error) {
+func (a *Commands) transferZone(ctx context.Context, c *client.Client, name string, f transferFlags) (*zoneimport.Source, error) {
 	key, err := a.tsigKey(f.keyFile)
 	if err != nil {
 		return nil, err

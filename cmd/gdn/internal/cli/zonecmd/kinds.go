@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
@@ -13,22 +13,22 @@ import (
 )
 
 func (a *Commands) RulesCommand() *cobra.Command {
-	size := func(r api.Ruleset) string { return kinds.Ruleset.Describe(r.Rules) }
-	cmd := objectCommand(a, objects[api.Ruleset, api.Ruleset]{
+	size := func(r client.Ruleset) string { return kinds.Ruleset.Describe(r.Rules) }
+	cmd := objectCommand(a, objects[client.Ruleset, client.Ruleset]{
 		verb: "rules", short: "Manage the ruleset of each request phase", kind: kinds.Ruleset.Kind,
 		size: size, summary: size, check: requireRules, notes: matchNotes, losses: removedSavedRules, liveLosses: removedLiveRules,
-		warnings: func(r api.Ruleset) []api.Problem { return r.Warnings },
+		warnings: func(r client.Ruleset) []client.Problem { return r.Warnings },
 	})
 	cmd.AddCommand(a.rulesTestCommand())
 	return cmd
 }
 
 func (a *Commands) ListCommand() *cobra.Command {
-	cmd := objectCommand(a, objects[zone.List, api.ListSummary]{
+	cmd := objectCommand(a, objects[zone.List, client.ListSummary]{
 		verb: "list", short: "Manage lists used by in_list in rules", kind: kinds.List.Kind,
 		read: a.readList, formats: "YAML or a plain file of IP addresses",
 		size:    kinds.List.Describe,
-		summary: func(l api.ListSummary) string { return cmdutil.Count(l.Items, string(l.Kind)+" item") },
+		summary: func(l client.ListSummary) string { return cmdutil.Count(l.Items, string(l.Kind)+" item") },
 	})
 	cmd.Aliases = []string{"lists"}
 	return cmd
@@ -78,7 +78,7 @@ func (a *Commands) CacheCommand() *cobra.Command {
 			if a.Now {
 				return a.SetNow(cmd.Context(), c, args[0], kinds.CachePolicy.Kind, kinds.SingletonName, p, f)
 			}
-			now, _, err := c.PutCachePolicy(cmd.Context(), args[0], p, api.WriteOptions{})
+			now, _, err := c.PutCachePolicy(cmd.Context(), args[0], p, client.WriteOptions{})
 			if err != nil {
 				return err
 			}
@@ -110,7 +110,7 @@ func (a *Commands) CacheCommand() *cobra.Command {
 }
 
 // requireRules rejects a file without a rules field, which would otherwise delete every rule.
-func requireRules(v api.Ruleset) error {
+func requireRules(v client.Ruleset) error {
 	if v.Rules == nil {
 		return cmdutil.Hint(errors.New("the file has no rules field"), "to remove all rules, write rules: [] or use gdn rules rm")
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
@@ -30,7 +29,7 @@ type objects[T, S any] struct {
 	// check, if set, validates a file before it is uploaded.
 	check func(T) error
 	// warnings, if set, returns the warnings in the response to a save.
-	warnings func(T) []api.Problem
+	warnings func(T) []client.Problem
 	// losses, if set, describes the parts of a saved object that its replacement lacks.
 	losses func(was, now T) []string
 	// liveLosses is like losses for --now. It also receives the file.
@@ -39,10 +38,10 @@ type objects[T, S any] struct {
 	size    func(T) string
 	summary func(S) string
 	// notes, if set, returns a function that describes an object's runtime state. It needs T = S.
-	notes func(ctx context.Context, c *api.Client, zone string) func(name string, v S) string
+	notes func(ctx context.Context, c *client.Client, zone string) func(name string, v S) string
 }
 
-func (k objects[T, S]) on(c *api.Client) client.Collection[T, S] {
+func (k objects[T, S]) on(c *client.Client) client.Collection[T, S] {
 	return client.Collection[T, S]{Client: c, Segment: k.kind.Segment()}
 }
 
@@ -101,7 +100,7 @@ func objectCommand[T, S any](a *Commands, k objects[T, S]) *cobra.Command {
 			if k.losses != nil {
 				was, _, _ = k.on(c).Get(cmd.Context(), args[0], args[1]) // it may be absent, or the token may only write
 			}
-			now, _, err := k.on(c).Put(cmd.Context(), args[0], args[1], v, api.WriteOptions{})
+			now, _, err := k.on(c).Put(cmd.Context(), args[0], args[1], v, client.WriteOptions{})
 			if err != nil {
 				return err
 			}
@@ -130,7 +129,7 @@ func objectCommand[T, S any](a *Commands, k objects[T, S]) *cobra.Command {
 	if k.flags != nil {
 		applyFlags = k.flags(set)
 	}
-	read := func(ctx context.Context, c *api.Client, args []string) error { return k.print(ctx, a, c, args) }
+	read := func(ctx context.Context, c *client.Client, args []string) error { return k.print(ctx, a, c, args) }
 	list := a.JSONFlag(a.APICommand("list ZONE", fmt.Sprintf("List a zone's %ss", k.kind.Noun), 1, read))
 	show := a.JSONFlag(a.APICommand("show ZONE ["+arg+"]",
 		fmt.Sprintf("Print a %s in the YAML format accepted by set, or list them all", k.kind.Noun), 1, read))
@@ -148,7 +147,7 @@ func objectCommand[T, S any](a *Commands, k objects[T, S]) *cobra.Command {
 				op := client.Operation{Op: string(change.Delete), Kind: k.kind.ID, Name: args[1]}
 				return a.PublishNow(cmd.Context(), c, publishcmd.OperationEdit(args[0], op), f)
 			}
-			if err := k.on(c).Delete(cmd.Context(), args[0], args[1], api.WriteOptions{}); err != nil {
+			if err := k.on(c).Delete(cmd.Context(), args[0], args[1], client.WriteOptions{}); err != nil {
 				return err
 			}
 			a.Printf("%s: removed %s %s; %s\n", args[0], k.kind.Noun, args[1], a.NotLive(args[0]))
@@ -161,7 +160,7 @@ func objectCommand[T, S any](a *Commands, k objects[T, S]) *cobra.Command {
 }
 
 // setNow publishes v as the object args[1] of the zone args[0].
-func (k objects[T, S]) setNow(ctx context.Context, a *Commands, c *api.Client, args []string, v T, f publishcmd.ChangeFlags) error {
+func (k objects[T, S]) setNow(ctx context.Context, a *Commands, c *client.Client, args []string, v T, f publishcmd.ChangeFlags) error {
 	edit, err := publishcmd.SetEdit(args[0], k.kind, args[1], v)
 	if err != nil {
 		return err
@@ -174,7 +173,7 @@ func (k objects[T, S]) setNow(ctx context.Context, a *Commands, c *api.Client, a
 }
 
 // print lists the objects of the zone args[0], or prints the one named args[1].
-func (k objects[T, S]) print(ctx context.Context, a *Commands, c *api.Client, args []string) error {
+func (k objects[T, S]) print(ctx context.Context, a *Commands, c *client.Client, args []string) error {
 	note := func(string, S) string { return "" }
 	if k.notes != nil && !a.JSON {
 		note = k.notes(ctx, c, args[0])

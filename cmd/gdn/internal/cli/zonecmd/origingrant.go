@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
@@ -21,7 +20,7 @@ import (
 )
 
 func (a *Commands) OriginGrantCommand() *cobra.Command {
-	list := a.JSONFlag(a.APICommand("list", "List the granted ranges, directories and sockets", 0, func(ctx context.Context, c *api.Client, _ []string) error {
+	list := a.JSONFlag(a.APICommand("list", "List the granted ranges, directories and sockets", 0, func(ctx context.Context, c *client.Client, _ []string) error {
 		all, err := c.OriginGrants(ctx)
 		if err != nil {
 			return err
@@ -37,7 +36,7 @@ func (a *Commands) OriginGrantCommand() *cobra.Command {
 		return a.PrintTable(t, all)
 	}))
 	remove := a.APICommand("rm RANGE WORKSPACE", "Revoke a workspace's grant of a range, a directory or a socket", 2,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			revocation := client.OriginRevocation{Range: args[0], Workspace: args[1]}
 			all, err := c.RevokeOrigins(ctx, revocation)
 			if err != nil {
@@ -54,7 +53,7 @@ func (a *Commands) originGrantAddCommand() *cobra.Command {
 	var g client.NewOriginGrant
 	var accepted []string
 	cmd := a.APICommand("add RANGE WORKSPACE...", "Grant a private range, a directory or a socket to workspaces, and close it to all others", 2,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			g.Range, g.Workspaces = args[0], args[1:]
 			named, err := a.consentToGrant(ctx, c, &g, accepted)
 			if err != nil {
@@ -95,7 +94,7 @@ terminal. Without a terminal, it refuses such a grant until --accept names that 
 
 // consentToGrant returns an error unless g stops nothing, or has consent. It reports whether it has
 // named what loses access.
-func (a *Commands) consentToGrant(ctx context.Context, c *api.Client, g *client.NewOriginGrant, accepted []string) (named bool, _ error) {
+func (a *Commands) consentToGrant(ctx context.Context, c *client.Client, g *client.NewOriginGrant, accepted []string) (named bool, _ error) {
 	if g.AcceptDisruption || g.DryRun {
 		return false, nil
 	}

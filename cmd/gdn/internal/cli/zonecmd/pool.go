@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
@@ -36,7 +36,7 @@ With --watch, the status is printed again on every change until you interrupt th
 			if err != nil {
 				return err
 			}
-			var last []api.PoolStatus
+			var last []client.PoolStatus
 			for {
 				now, err := poolStatus(cmd.Context(), c, args)
 				if err != nil {
@@ -65,9 +65,9 @@ With --watch, the status is printed again on every change until you interrupt th
 }
 
 // poolStatus fetches the status of the named pool, or of all the zone's pools.
-func poolStatus(ctx context.Context, c *api.Client, args []string) ([]api.PoolStatus, error) {
+func poolStatus(ctx context.Context, c *client.Client, args []string) ([]client.PoolStatus, error) {
 	if len(args) == 1 {
-		return cmdutil.Collect(ctx, 0, func(ctx context.Context, o api.PageOptions) (*api.Page[api.PoolStatus], error) {
+		return cmdutil.Collect(ctx, 0, func(ctx context.Context, o client.PageOptions) (*client.Page[client.PoolStatus], error) {
 			return c.PoolStatuses(ctx, args[0], o)
 		})
 	}
@@ -75,10 +75,10 @@ func poolStatus(ctx context.Context, c *api.Client, args []string) ([]api.PoolSt
 	if err != nil {
 		return nil, err
 	}
-	return []api.PoolStatus{*one}, nil
+	return []client.PoolStatus{*one}, nil
 }
 
-func (a *Commands) printPoolStatus(all []api.PoolStatus) error {
+func (a *Commands) printPoolStatus(all []client.PoolStatus) error {
 	t := &cmdutil.Table{Head: []string{"POOL", "ORIGIN", "ADDRESS", "SERVING", "STATE", "SINCE", "ERROR"}}
 	unknown, nodes, unlisted := 0, 0, 0
 	for _, p := range all {
@@ -104,7 +104,7 @@ func (a *Commands) printPoolStatus(all []api.PoolStatus) error {
 }
 
 // overdueChecks qualifies the state of an origin that is checked in a pool whose checks are overdue.
-func overdueChecks(p api.PoolStatus, o api.OriginStatus) string {
+func overdueChecks(p client.PoolStatus, o client.OriginStatus) string {
 	if p.Overdue == 0 || o.Serving+o.Unhealthy+o.Ejected+o.Failing == 0 {
 		return ""
 	}
@@ -118,7 +118,7 @@ var pendingOriginEdits = map[string]string{
 	"remove":  "; removal not published",
 }
 
-func originState(p api.PoolStatus, o api.OriginStatus) string {
+func originState(p client.PoolStatus, o client.OriginStatus) string {
 	switch {
 	case !o.Enabled && o.Pending == "":
 		return "disabled"

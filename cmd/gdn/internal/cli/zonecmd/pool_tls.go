@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
@@ -58,7 +57,7 @@ The private key is encrypted on this machine, as with gdn tls add, and cannot be
 			if err := f.apply(cmd.Context(), c, &pool.TLS); err != nil {
 				return err
 			}
-			saved, _, err := c.PutPool(cmd.Context(), args[0], args[1], *pool, api.WriteOptions{IfRevision: revision})
+			saved, _, err := c.PutPool(cmd.Context(), args[0], args[1], *pool, client.WriteOptions{IfRevision: revision})
 			if err != nil {
 				return err
 			}
@@ -84,7 +83,7 @@ The private key is encrypted on this machine, as with gdn tls add, and cannot be
 }
 
 // editOf reads the files, and returns an edit of only the given options.
-func (f *poolTLSFlags) editOf(ctx context.Context, c *api.Client, pool string) (*client.PoolTLSEdit, error) {
+func (f *poolTLSFlags) editOf(ctx context.Context, c *client.Client, pool string) (*client.PoolTLSEdit, error) {
 	var given zone.OriginTLS
 	if err := f.apply(ctx, c, &given); err != nil {
 		return nil, err
@@ -100,7 +99,7 @@ func (f *poolTLSFlags) editOf(ctx context.Context, c *api.Client, pool string) (
 }
 
 // apply reads the files and changes t.
-func (f *poolTLSFlags) apply(ctx context.Context, c *api.Client, t *zone.OriginTLS) (err error) {
+func (f *poolTLSFlags) apply(ctx context.Context, c *client.Client, t *zone.OriginTLS) (err error) {
 	if f.noCA {
 		t.CA = ""
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
@@ -93,24 +93,24 @@ timeout expires. It skips absent nodes, and names them. Progress is shown on a t
 }
 
 // purge builds the request from the flags, which must select exactly one kind of purge.
-func (f *purgeFlags) purge(cmd *cobra.Command) (api.NewPurge, error) {
-	var asked []api.NewPurge
-	for _, one := range []api.NewPurge{{Kind: "url", Values: f.urls}, {Kind: "prefix", Values: f.prefixes}, {Kind: "tag", Values: f.tags}} {
+func (f *purgeFlags) purge(cmd *cobra.Command) (client.NewPurge, error) {
+	var asked []client.NewPurge
+	for _, one := range []client.NewPurge{{Kind: "url", Values: f.urls}, {Kind: "prefix", Values: f.prefixes}, {Kind: "tag", Values: f.tags}} {
 		if len(one.Values) > 0 {
 			asked = append(asked, one)
 		}
 	}
 	if f.all {
-		asked = append(asked, api.NewPurge{Kind: "all"})
+		asked = append(asked, client.NewPurge{Kind: "all"})
 	}
 	if len(asked) != 1 {
-		return api.NewPurge{}, cmdutil.Usagef(cmd, "specify exactly one of --url, --prefix, --tag and --all")
+		return client.NewPurge{}, cmdutil.Usagef(cmd, "specify exactly one of --url, --prefix, --tag and --all")
 	}
 	return asked[0], nil
 }
 
 // purgeSubject returns a short description of a purge's target.
-func purgeSubject(p *api.Purge) string {
+func purgeSubject(p *client.Purge) string {
 	noun := map[string]string{"url": "URL", "prefix": "prefix", "tag": "tag"}[p.Kind]
 	switch {
 	case p.Kind == "all":
@@ -124,7 +124,7 @@ func purgeSubject(p *api.Purge) string {
 }
 
 // waitForPurge polls until all expected nodes have applied p.
-func (a *Commands) waitForPurge(ctx context.Context, c *api.Client, zone string, p *api.Purge, timeout time.Duration) (*api.Purge, error) {
+func (a *Commands) waitForPurge(ctx context.Context, c *client.Client, zone string, p *client.Purge, timeout time.Duration) (*client.Purge, error) {
 	began := time.Now()
 	deadline, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -162,7 +162,7 @@ func (a *Commands) waitForPurge(ctx context.Context, c *api.Client, zone string,
 	}
 }
 
-func purgeDone(p *api.Purge) string {
+func purgeDone(p *client.Purge) string {
 	line := fmt.Sprintf("✓ purge applied by %s", cmdutil.Count(p.Done, "node"))
 	switch {
 	case p.Nodes == 0 && p.Silent == 0:
@@ -174,7 +174,7 @@ func purgeDone(p *api.Purge) string {
 }
 
 // purgeLine formats the progress line.
-func purgeLine(p *api.Purge, took time.Duration) string {
+func purgeLine(p *client.Purge, took time.Duration) string {
 	line := fmt.Sprintf("%d of %s  %ds", p.Done, cmdutil.Count(p.Nodes, "node"), int(took.Seconds()))
 	if n := len(p.Waiting); n > 0 {
 		line += "  waiting for " + safetext.Terminal(strings.Join(p.Waiting[:min(publishcmd.WaitNames, n)], ", "))
@@ -200,7 +200,7 @@ that have not. They apply the purge when they reconnect.`,
 			if err != nil {
 				return err
 			}
-			all, err := cmdutil.Collect(cmd.Context(), limit, func(ctx context.Context, o api.PageOptions) (*api.Page[api.Purge], error) {
+			all, err := cmdutil.Collect(cmd.Context(), limit, func(ctx context.Context, o client.PageOptions) (*client.Page[client.Purge], error) {
 				return c.Purges(ctx, args[0], o)
 			})
 			if err != nil {

@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
@@ -62,7 +61,7 @@ func (a *Commands) recordAddCommand() *cobra.Command {
 			if !cmd.Flags().Changed("ttl") {
 				seconds, zero = a.ttlOfSet(cmd.Context(), c, args[0], args[1], args[2])
 			}
-			r, err := c.AddRecord(cmd.Context(), args[0], api.RecordEdit{
+			r, err := c.AddRecord(cmd.Context(), args[0], client.RecordEdit{
 				Name: args[1], Type: args[2], Content: args[3], TTL: seconds, ZeroTTL: zero, Proxied: proxied,
 			})
 			if err != nil {
@@ -86,12 +85,12 @@ func (a *Commands) recordAddCommand() *cobra.Command {
 
 // ttlOfSet is like parseTTL, for the TTL with which the saved records of a name and type are served. It
 // returns auto if it cannot list them, because adding the record gives a more precise error.
-func (a *Commands) ttlOfSet(ctx context.Context, c *api.Client, zoneName, name, rrtype string) (seconds uint32, zero bool) {
-	set, err := a.Records(ctx, c, zoneName, api.RecordFilter{Name: name, Type: rrtype})
+func (a *Commands) ttlOfSet(ctx context.Context, c *client.Client, zoneName, name, rrtype string) (seconds uint32, zero bool) {
+	set, err := a.Records(ctx, c, zoneName, client.RecordFilter{Name: name, Type: rrtype})
 	if err != nil || len(set) == 0 {
 		return 0, false
 	}
-	lowest := slices.MinFunc(set, func(x, y api.Record) int { return cmp.Compare(x.TTL, y.TTL) })
+	lowest := slices.MinFunc(set, func(x, y client.Record) int { return cmp.Compare(x.TTL, y.TTL) })
 	if lowest.TTL == zone.DefaultTTL { // the API shows auto in this way
 		return 0, false
 	}
@@ -103,7 +102,7 @@ func (a *Commands) recordSetCommand() (cmd *cobra.Command) {
 	var proxied bool
 	var f recordPublishFlags
 	cmd = a.JSONFlag(a.APICommand("set ZONE NAME TYPE CONTENT...", "Create or replace all the records of a name and type", 4,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			if len(args) > 4 && strings.EqualFold(args[3], "v=spf1") {
 				return cmdutil.Usagef(cmd, "each argument becomes a separate record; quote the SPF policy: %q", strings.Join(args[3:], " "))
 			}
@@ -163,7 +162,7 @@ func parseTTL(s string) (seconds uint32, zero bool, err error) {
 }
 
 func (a *Commands) recordListCommand() *cobra.Command {
-	var f api.RecordFilter
+	var f client.RecordFilter
 	cmd := a.JSONFlag(&cobra.Command{
 		Use:   "list ZONE",
 		Short: "List a zone's records",
@@ -185,9 +184,9 @@ func (a *Commands) recordListCommand() *cobra.Command {
 	return cmd
 }
 
-func recordTable(records []api.Record) *cmdutil.Table {
+func recordTable(records []client.Record) *cmdutil.Table {
 	t := &cmdutil.Table{Head: []string{"NAME", "TYPE", "TTL", "PROXIED", "CONTENT", "ID"}}
-	if slices.ContainsFunc(records, func(r api.Record) bool { return r.TSIGKey != "" }) {
+	if slices.ContainsFunc(records, func(r client.Record) bool { return r.TSIGKey != "" }) {
 		t.Head = append(t.Head, "TSIG KEY")
 	}
 	for _, r := range records {
@@ -220,7 +219,7 @@ func (a *Commands) recordRemoveCommand() *cobra.Command {
 			if f.publish {
 				return a.publishRemoval(cmd.Context(), c, args[0], id, args[1:], f.ChangeFlags)
 			}
-			name, r := id, &api.Record{ID: id}
+			name, r := id, &client.Record{ID: id}
 			if id == "" || a.JSON {
 				if r, err = a.selectRecord(cmd.Context(), c, args[0], id, args[1:]); err != nil {
 					return err
@@ -245,17 +244,17 @@ func (a *Commands) recordRemoveCommand() *cobra.Command {
 
 // selectRecord returns the record with an ID. Without one, it returns the single record that matches
 // a name, a type and optional content.
-func (a *Commands) selectRecord(ctx context.Context, c *api.Client, zoneName, id string, what []string) (*api.Record, error) {
+func (a *Commands) selectRecord(ctx context.Context, c *client.Client, zoneName, id string, what []string) (*client.Record, error) {
 	if id != "" {
-		list := func() ([]api.Record, error) { return a.Records(ctx, c, zoneName, api.RecordFilter{}) }
-		id, err := cmdutil.CompleteID("record", id, list, func(r api.Record) string { return r.ID })
+		list := func() ([]client.Record, error) { return a.Records(ctx, c, zoneName, client.RecordFilter{}) }
+		id, err := cmdutil.CompleteID("record", id, list, func(r client.Record) string { return r.ID })
 		if err != nil {
 			return nil, err
 		}
 		r, _, err := c.Record(ctx, zoneName, id)
 		return r, err
 	}
-	found, err := a.Records(ctx, c, zoneName, api.RecordFilter{Name: what[0], Type: what[1]})
+	found, err := a.Records(ctx, c, zoneName, client.RecordFilter{Name: what[0], Type: what[1]})
 	if err != nil {
 		return nil, err
 	}

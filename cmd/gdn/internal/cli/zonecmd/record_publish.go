@@ -10,7 +10,6 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
@@ -63,7 +62,7 @@ func recordOperation(cmd *cobra.Command, verb string, args []string, ttl string,
 	return op, nil
 }
 
-func (a *Commands) publishRecords(ctx context.Context, c *api.Client, zoneName string, op client.Operation, f publishcmd.ChangeFlags) error {
+func (a *Commands) publishRecords(ctx context.Context, c *client.Client, zoneName string, op client.Operation, f publishcmd.ChangeFlags) error {
 	err := a.NewChangeWait(c, f.Limit).Publish(ctx, zoneName, op, op.Name+" "+op.Type, f)
 	isConflict := func(p client.Problem) bool { return p.Code == "cname_conflict" }
 	if slices.ContainsFunc(cmdutil.RefusalOf(err).Errors, isConflict) {
@@ -73,7 +72,7 @@ func (a *Commands) publishRecords(ctx context.Context, c *api.Client, zoneName s
 }
 
 // publishRemoval publishes the removal of the record that has the ID, or else matches what.
-func (a *Commands) publishRemoval(ctx context.Context, c *api.Client, zoneName, id string, what []string, f publishcmd.ChangeFlags) error {
+func (a *Commands) publishRemoval(ctx context.Context, c *client.Client, zoneName, id string, what []string, f publishcmd.ChangeFlags) error {
 	if a.Now && id == "" {
 		return a.removeRecordNow(ctx, c, zoneName, what, f)
 	}
@@ -91,14 +90,14 @@ func (a *Commands) publishRemoval(ctx context.Context, c *api.Client, zoneName, 
 }
 
 // removeRecordNow removes the live record that matches what. The saved records may differ.
-func (a *Commands) removeRecordNow(ctx context.Context, c *api.Client, zoneName string, what []string, f publishcmd.ChangeFlags) error {
+func (a *Commands) removeRecordNow(ctx context.Context, c *client.Client, zoneName string, what []string, f publishcmd.ChangeFlags) error {
 	op := client.Operation{Op: string(change.Remove), Name: what[0], Type: what[1], Contents: what[2:]}
 	if len(op.Contents) > 0 {
 		return a.PublishNow(ctx, c, publishcmd.OperationEdit(zoneName, op), f)
 	}
 	op.Op = string(change.Delete)
 	n := a.NewNowEdit(c, publishcmd.OperationEdit(zoneName, op), f)
-	n.Vet = func(p *api.Plan) error {
+	n.Vet = func(p *client.Plan) error {
 		for _, z := range p.Zones {
 			var removed []struct{}
 			if len(z.Objects) != 1 || json.Unmarshal(z.Objects[0].Before, &removed) != nil || len(removed) != 1 {

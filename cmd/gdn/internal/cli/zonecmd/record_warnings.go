@@ -3,14 +3,14 @@ package zonecmd
 import (
 	"context"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // warnAboutRecords prints the build's warnings about a record set that was just saved. It ignores
 // errors, because the edit has succeeded and the plan repeats the warnings.
-func (a *Commands) warnAboutRecords(ctx context.Context, c *api.Client, zoneRef, name, rrtype string) {
+func (a *Commands) warnAboutRecords(ctx context.Context, c *client.Client, zoneRef, name, rrtype string) {
 	t, _ := zone.ParseRRType(rrtype) // the control plane has accepted it
 	status, err := c.ZoneStatus(ctx, zoneRef)
 	if err != nil || status.Zones == nil {

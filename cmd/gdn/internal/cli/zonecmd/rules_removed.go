@@ -7,7 +7,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
@@ -20,7 +20,7 @@ import (
 // listedLosses limits the removed rules that --now names.
 const listedLosses = 10
 
-func removedSavedRules(was, now api.Ruleset) (losses []string) {
+func removedSavedRules(was, now client.Ruleset) (losses []string) {
 	for _, old := range was.Rules {
 		isSame := func(r zone.Rule) bool { return r.Action == old.Action && r.Expression == old.Expression }
 		if !slices.ContainsFunc(now.Rules, isSame) {
@@ -31,7 +31,7 @@ func removedSavedRules(was, now api.Ruleset) (losses []string) {
 }
 
 // removedLiveRules lists protections first.
-func removedLiveRules(c plan.ObjectChange, file api.Ruleset) []string {
+func removedLiveRules(c plan.ObjectChange, file client.Ruleset) []string {
 	var was, now []zone.Rule
 	_ = json.Unmarshal(c.Before, &was) // either is absent if the phase has no rules
 	_ = json.Unmarshal(c.After, &now)

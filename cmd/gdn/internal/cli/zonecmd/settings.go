@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
@@ -48,9 +47,9 @@ func (a *Commands) SettingsCommand() *cobra.Command {
 			case a.Now:
 				return a.PublishNow(ctx, c, client.Edit{Zone: args[0], Settings: patch}, f)
 			case whole != nil:
-				now, _, err = c.PutSettings(ctx, args[0], *whole, api.WriteOptions{})
+				now, _, err = c.PutSettings(ctx, args[0], *whole, client.WriteOptions{})
 			default:
-				now, _, err = c.PatchSettings(ctx, args[0], api.SettingsPatch{Set: patch}, api.WriteOptions{})
+				now, _, err = c.PatchSettings(ctx, args[0], client.SettingsPatch{Set: patch}, client.WriteOptions{})
 			}
 			if err != nil {
 				return err

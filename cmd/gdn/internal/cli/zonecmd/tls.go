@@ -16,7 +16,7 @@ import (
 	"filippo.io/age/armor"
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/text/certfile"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
@@ -116,7 +116,7 @@ with ACME and keeps renewing it. A certificate that was uploaded earlier is serv
 				a.Printf("%s: TLS host %s already has this certificate, valid until %s\n", args[0], name, leaf.NotAfter.UTC().Format(time.DateOnly))
 				return nil
 			}
-			now, _, err := c.PutTLSHost(cmd.Context(), args[0], args[1], host, api.WriteOptions{})
+			now, _, err := c.PutTLSHost(cmd.Context(), args[0], args[1], host, client.WriteOptions{})
 			if err != nil {
 				return err
 			}
@@ -140,7 +140,7 @@ with ACME and keeps renewing it. A certificate that was uploaded earlier is serv
 }
 
 // chooseRecipient validates recipient, or returns the control plane's if it is empty.
-func chooseRecipient(ctx context.Context, c *api.Client, recipient string) (string, error) {
+func chooseRecipient(ctx context.Context, c *client.Client, recipient string) (string, error) {
 	if recipient != "" {
 		if _, err := parseRecipient(recipient); err != nil {
 			return "", err
@@ -159,7 +159,7 @@ func chooseRecipient(ctx context.Context, c *api.Client, recipient string) (stri
 
 // checkRecipient rejects a recipient that is neither the control plane's nor held by all nodes. If
 // neither is known, it accepts any recipient.
-func checkRecipient(recipient string, known *api.SecretRecipient) error {
+func checkRecipient(recipient string, known *client.SecretRecipient) error {
 	switch {
 	case recipient == known.Recipient,
 		known.Fleet != nil && slices.Contains(known.Fleet.Recipients, recipient),

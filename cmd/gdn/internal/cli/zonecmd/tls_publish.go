@@ -8,7 +8,6 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
@@ -30,7 +29,7 @@ func tlsOperation(host string, h zone.TLSHost) (client.Operation, error) {
 }
 
 // publishUpload publishes the certificate next in place of saved, which may be nil.
-func (a *Commands) publishUpload(ctx context.Context, c *api.Client, zoneName, host string, next zone.TLSHost, saved *zone.TLSHost, f publishcmd.ChangeFlags) (err error) {
+func (a *Commands) publishUpload(ctx context.Context, c *client.Client, zoneName, host string, next zone.TLSHost, saved *zone.TLSHost, f publishcmd.ChangeFlags) (err error) {
 	name := Absolute(zoneName, host)
 	// A hook with stale files must not replace what someone has uploaded since.
 	isStale := saved != nil && isOlderUpload(next, *saved)
@@ -57,7 +56,7 @@ func (a *Commands) noteFallback(host string, next zone.TLSHost) {
 }
 
 // hasIssuedCertificate reports whether a CA has issued a managed certificate for host.
-func hasIssuedCertificate(ctx context.Context, c *api.Client, zoneName, host string) (bool, error) {
+func hasIssuedCertificate(ctx context.Context, c *client.Client, zoneName, host string) (bool, error) {
 	managed, err := listCertificates(ctx, c, zoneName, false)
 	if err != nil {
 		return false, fmt.Errorf("read the managed certificate of %s: %w", host, err)
@@ -90,7 +89,7 @@ func isOlderUpload(next, current zone.TLSHost) bool {
 }
 
 // isPublished reports whether the live zone is known to have h.
-func isPublished(ctx context.Context, c *api.Client, zoneName, host string, h zone.TLSHost) bool {
+func isPublished(ctx context.Context, c *client.Client, zoneName, host string, h zone.TLSHost) bool {
 	op, err := tlsOperation(host, h)
 	if err != nil {
 		return false
@@ -100,7 +99,7 @@ func isPublished(ctx context.Context, c *api.Client, zoneName, host string, h zo
 }
 
 // publishTLSHost publishes one TLS host as a change set.
-func (a *Commands) publishTLSHost(ctx context.Context, c *api.Client, zoneName, host string, h zone.TLSHost, f publishcmd.ChangeFlags) error {
+func (a *Commands) publishTLSHost(ctx context.Context, c *client.Client, zoneName, host string, h zone.TLSHost, f publishcmd.ChangeFlags) error {
 	op, err := tlsOperation(host, h)
 	if err != nil {
 		return err
@@ -119,7 +118,7 @@ func (a *Commands) publishTLSHost(ctx context.Context, c *api.Client, zoneName, 
 
 // nodesServe reports whether h is known to be live on all nodes. A hook that runs every day then needs
 // no change, which would wait for a freeze or a trial.
-func nodesServe(ctx context.Context, c *api.Client, zoneName, host string, h zone.TLSHost) bool {
+func nodesServe(ctx context.Context, c *client.Client, zoneName, host string, h zone.TLSHost) bool {
 	if !isPublished(ctx, c, zoneName, host, h) {
 		return false
 	}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/nameserver"
@@ -19,7 +18,7 @@ import (
 )
 
 func (a *Commands) TSIGCommand() *cobra.Command {
-	list := a.JSONFlag(a.APICommand("list ZONE", "List a zone's TSIG keys", 1, func(ctx context.Context, c *api.Client, args []string) error {
+	list := a.JSONFlag(a.APICommand("list ZONE", "List a zone's TSIG keys", 1, func(ctx context.Context, c *client.Client, args []string) error {
 		keys, err := c.TSIGKeys(ctx, args[0])
 		if err != nil {
 			return err
@@ -35,7 +34,7 @@ func (a *Commands) TSIGCommand() *cobra.Command {
 		}
 		return a.PrintTable(t, keys.Items)
 	}))
-	remove := a.JSONFlag(a.APICommand("rm ZONE NAME", "Revoke a TSIG key", 2, func(ctx context.Context, c *api.Client, args []string) error {
+	remove := a.JSONFlag(a.APICommand("rm ZONE NAME", "Revoke a TSIG key", 2, func(ctx context.Context, c *client.Client, args []string) error {
 		return a.revokeTSIGKey(ctx, c, args[0], args[1])
 	}))
 	remove.Long = `Revoke a TSIG key. ZONE can be a list with commas. The key keeps working in other zones that have it.
@@ -52,7 +51,7 @@ func (a *Commands) tsigAddCommand() *cobra.Command {
 		secretFile string
 		cmd        *cobra.Command
 	)
-	cmd = a.JSONFlag(a.APICommand("add ZONE NAME", "Add a TSIG key and print it once", 2, func(ctx context.Context, c *api.Client, args []string) error {
+	cmd = a.JSONFlag(a.APICommand("add ZONE NAME", "Add a TSIG key and print it once", 2, func(ctx context.Context, c *client.Client, args []string) error {
 		switch {
 		case len(k.Allow) == 0:
 			return cmdutil.Usagef(cmd, "pass --allow with transfer, update or both")
@@ -109,7 +108,7 @@ func (a *Commands) readTSIGSecret(path, keyName string) (secret, algorithm strin
 }
 
 // addTSIGKey gives each zone in a list the same key. It prints the key even if only some took it.
-func (a *Commands) addTSIGKey(ctx context.Context, c *api.Client, zones string, k client.NewTSIGKey) error {
+func (a *Commands) addTSIGKey(ctx context.Context, c *client.Client, zones string, k client.NewTSIGKey) error {
 	res, added, err := changeKeyIn(zones, func(zone string) (*client.TSIGKeyChange, error) {
 		res, err := c.AddTSIGKey(ctx, zone, k)
 		if err == nil {
@@ -135,7 +134,7 @@ func (a *Commands) addTSIGKey(ctx context.Context, c *api.Client, zones string, 
 	return err
 }
 
-func (a *Commands) revokeTSIGKey(ctx context.Context, c *api.Client, zones, name string) error {
+func (a *Commands) revokeTSIGKey(ctx context.Context, c *client.Client, zones, name string) error {
 	res, revoked, err := changeKeyIn(zones, func(zone string) (*client.TSIGKeyChange, error) {
 		return c.RevokeTSIGKey(ctx, zone, name)
 	})

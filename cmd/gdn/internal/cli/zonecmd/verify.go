@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/alias"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/nameserver"
@@ -30,7 +30,7 @@ func (a *Commands) verifyCommand() *cobra.Command {
 		resolvers string
 	)
 	cmd := a.JSONFlag(a.APICommand("verify NAME --against HOST[:PORT]", "Compare a zone's saved records with another name server's answers", 1,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			z, err := savedRecords(ctx, c, args[0])
 			if err != nil {
 				return err
@@ -49,7 +49,7 @@ func (a *Commands) verifyCommand() *cobra.Command {
 			o.Resolve = alias.Lookup(servers)
 			o.Saved = func(ctx context.Context, apex zone.Name) (*zone.Zone, error) {
 				other, err := savedRecords(ctx, c, apex.String())
-				if e, ok := errors.AsType[*api.Error](err); ok && (e.Status == http.StatusNotFound || e.Status == http.StatusForbidden) {
+				if e, ok := errors.AsType[*client.Error](err); ok && (e.Status == http.StatusNotFound || e.Status == http.StatusForbidden) {
 					return nil, nil
 				}
 				return other, err
@@ -113,7 +113,7 @@ func withFix(err error) error {
 }
 
 // savedRecords reads a zone's records in one request, so that they are consistent.
-func savedRecords(ctx context.Context, c *api.Client, name string) (*zone.Zone, error) {
+func savedRecords(ctx context.Context, c *client.Client, name string) (*zone.Zone, error) {
 	apex, err := zoneApex(ctx, c, name)
 	if err != nil {
 		return nil, err

@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/publishcmd"
@@ -29,7 +28,7 @@ func (a *Commands) ZoneCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			z, err := c.CreateZone(cmd.Context(), api.NewZone{Name: args[0]})
+			z, err := c.CreateZone(cmd.Context(), client.NewZone{Name: args[0]})
 			if err != nil {
 				return err
 			}
@@ -77,13 +76,13 @@ func (a *Commands) ZoneCommand() *cobra.Command {
 
 // listedZone is the JSON form of a zone in gdn zone list.
 type listedZone struct {
-	api.Zone
+	client.Zone
 	publishcmd.ZoneCondition
 }
 
 func (a *Commands) zoneListCommand() *cobra.Command {
 	var flags publishcmd.StateFlags
-	cmd := a.JSONFlag(a.APICommand("list", "List the workspace's zones", 0, func(ctx context.Context, c *api.Client, _ []string) error {
+	cmd := a.JSONFlag(a.APICommand("list", "List the workspace's zones", 0, func(ctx context.Context, c *client.Client, _ []string) error {
 		zones, err := cmdutil.Collect(ctx, 0, c.Zones)
 		if err != nil {
 			return err
@@ -114,7 +113,7 @@ func (a *Commands) zoneListCommand() *cobra.Command {
 
 // zoneSummary is the output of gdn zone show.
 type zoneSummary struct {
-	*api.Zone
+	*client.Zone
 	publishcmd.ZoneCondition
 	Rulesets      []string `json:"rulesets"`
 	Lists         []string `json:"lists"`

@@ -6,14 +6,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 )
 
 func (a *Commands) consentCommand() *cobra.Command {
 	add := a.JSONFlag(a.APICommand("add NAME WORKSPACE", "Let another workspace have zones at and below NAME", 2,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			granted, err := c.GrantConsent(ctx, args[0], client.NewConsent{Workspace: args[1]})
 			if err == nil && a.JSON {
 				return a.PrintJSON(granted)
@@ -26,7 +25,7 @@ func (a *Commands) consentCommand() *cobra.Command {
 		}))
 	add.Example = "  gdn zone consent add corp.example.com payments"
 	list := a.JSONFlag(a.APICommand("list", "List the consents that the workspace has given or received", 0,
-		func(ctx context.Context, c *api.Client, _ []string) error {
+		func(ctx context.Context, c *client.Client, _ []string) error {
 			consents, err := cmdutil.Collect(ctx, 0, c.Consents)
 			if err != nil {
 				return err
@@ -38,7 +37,7 @@ func (a *Commands) consentCommand() *cobra.Command {
 			return a.PrintTable(t, consents)
 		}))
 	remove := a.JSONFlag(a.APICommand("rm NAME", "Withdraw consent, so that an apply removes other workspaces' zones at and below NAME", 1,
-		func(ctx context.Context, c *api.Client, args []string) error {
+		func(ctx context.Context, c *client.Client, args []string) error {
 			w, err := c.WithdrawConsent(ctx, args[0])
 			if err == nil && a.JSON {
 				return a.PrintJSON(w)

@@ -15,7 +15,6 @@ import (
 	"github.com/miekg/dns"
 	"golang.org/x/time/rate"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 )
@@ -286,7 +285,7 @@ func tenMoves(c *company) {
 			c.t.Errorf("move %d ends with exit code %d", i, j.exit)
 		}
 	}
-	rollouts, err := c.API.Rollouts(c.ctx, api.PageOptions{})
+	rollouts, err := c.API.Rollouts(c.ctx, client.PageOptions{})
 	if c.Must(rollouts, err); len(rollouts.Items) != 2 {
 		c.t.Errorf("there were %d trials, want one that fails and one that passes", len(rollouts.Items))
 	}

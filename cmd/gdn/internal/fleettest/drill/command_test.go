@@ -11,7 +11,6 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
@@ -25,9 +24,9 @@ type applied struct {
 	output testoutput.Output
 	exit   int
 
-	plan    api.Plan
-	result  api.ApplyResult
-	refusal api.Error
+	plan    client.Plan
+	result  client.ApplyResult
+	refusal client.Error
 }
 
 func (a *applied) RoundTrip(req *http.Request) (*http.Response, error) {
@@ -60,7 +59,7 @@ func (a *applied) RoundTrip(req *http.Request) (*http.Response, error) {
 }
 
 // apply runs gdn apply --safe for a zone, as a script does.
-func (d *drill) apply(ctx context.Context, as *api.Client, zone string, accept []string) *applied {
+func (d *drill) apply(ctx context.Context, as *client.Client, zone string, accept []string) *applied {
 	args := []string{"apply", "--safe", "--zone", zone}
 	for _, value := range accept {
 		args = append(args, "--accept="+value)
@@ -70,7 +69,7 @@ func (d *drill) apply(ctx context.Context, as *api.Client, zone string, accept [
 
 var acceptFlag = regexp.MustCompile(`--accept=\S+`)
 
-func (d *drill) run(ctx context.Context, as *api.Client, args ...string) *applied {
+func (d *drill) run(ctx context.Context, as *client.Client, args ...string) *applied {
 	a := &applied{next: d.HTTP.Transport}
 	var out strings.Builder
 	a.exit = cli.Run(ctx, args, cli.Env{
@@ -81,7 +80,7 @@ func (d *drill) run(ctx context.Context, as *api.Client, args ...string) *applie
 	return a
 }
 
-func (d *drill) tokenOf(c *api.Client) string {
+func (d *drill) tokenOf(c *client.Client) string {
 	if secret, ok := d.tokens.Load(c); ok {
 		return secret.(string)
 	}

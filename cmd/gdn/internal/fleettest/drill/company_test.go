@@ -11,7 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 )
@@ -224,7 +223,7 @@ func (c *company) awaitChanges(done func(open []client.Change) bool) {
 }
 
 func (c *company) setBakes(onHarm string) {
-	_, _, err := c.API.PutClusterSettings(c.ctx, api.ClusterSettingsEdit{OnBakeHarm: &onHarm}, api.WriteOptions{})
+	_, _, err := c.API.PutClusterSettings(c.ctx, client.ClusterSettingsEdit{OnBakeHarm: &onHarm}, client.WriteOptions{})
 	c.Must(nil, err)
 }
 

@@ -17,7 +17,6 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
@@ -49,8 +48,8 @@ type drill struct {
 	authority *testcert.Pair
 	rules     map[string][]string // by phase
 	origins   map[string]string   // by pool
-	author    *api.Client         // saves the edits
-	neighbour *api.Client
+	author    *client.Client      // saves the edits
+	neighbour *client.Client
 	tokens    sync.Map       // the secret of each *api.Client but the operator's
 	announced sync.Map       // the IDs of the changes that the webhook has reported as failing
 	others    sync.WaitGroup // publications by the neighbour
@@ -89,7 +88,7 @@ func newDrill(t *testing.T, shape fleet, s situation) *drill {
 			c.ServiceAddresses = []netip.Addr{netip.MustParseAddr("192.0.2.100")}
 		}))
 	for i := range cmp.Or(shape.nodes, 2) {
-		f.AddNode(api.NewNode{Name: fmt.Sprintf("edge-%02d", i+1), Cohort: !shape.noCohort})
+		f.AddNode(client.NewNode{Name: fmt.Sprintf("edge-%02d", i+1), Cohort: !shape.noCohort})
 	}
 	name := fnv.New64a()
 	// Neighbours meet the same traffic as the drill without them.
@@ -169,7 +168,7 @@ func (o outcome) acceptances(except string) (values []string) {
 }
 
 // publish applies a zone on the safe path, and waits until it is served or stopped.
-func (d *drill) publish(as *api.Client, zone string, accept []string) outcome {
+func (d *drill) publish(as *client.Client, zone string, accept []string) outcome {
 	ctx, cancel := context.WithTimeout(d.ctx, 15*time.Minute)
 	defer cancel()
 	// The command stays open if failures rise, and the status may warn before it ends.
@@ -220,7 +219,7 @@ func isRolledBack(c *client.Change) bool {
 }
 
 // watch lets the traffic run after a publication, until the period ends or the change is undone.
-func (d *drill) watch(as *api.Client, o outcome, period time.Duration) outcome {
+func (d *drill) watch(as *client.Client, o outcome, period time.Duration) outcome {
 	for end := time.Now().Add(period); o.state == published && time.Now().Before(end) && pause(d.ctx, 5*time.Second); {
 		switch c, err := as.Change(d.ctx, o.change.ID); {
 		case err != nil:
@@ -238,7 +237,7 @@ func (d *drill) bakeReason(c *client.Change) string {
 	if c.Reason != nil {
 		return c.Reason.Message
 	}
-	history, err := d.API.History(d.ctx, api.PageOptions{})
+	history, err := d.API.History(d.ctx, client.PageOptions{})
 	if err != nil {
 		return err.Error()
 	}
@@ -247,7 +246,7 @@ func (d *drill) bakeReason(c *client.Change) string {
 
 // warns reports whether the plan has a warning that mentions a text.
 func (d *drill) warns(text string) bool {
-	plan, err := d.API.Plan(d.ctx, api.PlanOptions{})
+	plan, err := d.API.Plan(d.ctx, client.PlanOptions{})
 	d.Must(plan, err)
 	for _, w := range plan.Warnings {
 		if strings.Contains(w.Message, text) {

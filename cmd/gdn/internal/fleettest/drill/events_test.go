@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -78,20 +77,20 @@ func publishText(d *drill) {
 }
 
 // pipeline returns a client whose token can only edit and publish one zone.
-func (d *drill) pipeline(workspace, zoneName string) *api.Client {
+func (d *drill) pipeline(workspace, zoneName string) *client.Client {
 	ctx, email := d.t.Context(), "ci@"+zoneName
-	d.Must(d.API.CreateUser(ctx, api.NewUser{Email: email}))
-	d.Must(nil, d.API.SetMembership(ctx, email, api.Membership{Workspace: workspace, Role: "admin"}))
-	return d.login(api.NewToken{
+	d.Must(d.API.CreateUser(ctx, client.NewUser{Email: email}))
+	d.Must(nil, d.API.SetMembership(ctx, email, client.Membership{Workspace: workspace, Role: "admin"}))
+	return d.login(client.NewToken{
 		Name: "ci", User: email, Workspace: workspace,
 		Scope: &client.TokenScope{Actions: []string{"edit", "publish"}, Zones: []string{zoneName}},
 	})
 }
 
-func (d *drill) login(t api.NewToken) *api.Client {
+func (d *drill) login(t client.NewToken) *client.Client {
 	token, err := d.API.CreateToken(d.t.Context(), t)
 	d.Must(token, err)
-	c, err := api.NewClient(d.URL, token.Secret, d.HTTP)
+	c, err := client.New(d.URL, token.Secret, d.HTTP)
 	d.Must(c, err)
 	d.tokens.Store(c, token.Secret)
 	return c
@@ -102,12 +101,12 @@ const neighbourZone = "example.net"
 // addNeighbour saves a second tenant's site.
 func addNeighbour(d *drill) {
 	ctx, email := d.t.Context(), "admin@"+neighbourZone
-	d.Must(d.API.CreateWorkspace(ctx, api.NewWorkspace{Name: "neighbour", Plan: "standard"}))
-	d.Must(d.API.CreateUser(ctx, api.NewUser{Email: email}))
-	d.Must(nil, d.API.SetMembership(ctx, email, api.Membership{Workspace: "neighbour", Role: "admin"}))
-	admin := d.login(api.NewToken{Name: "admin", User: email, Workspace: "neighbour"})
-	d.Must(admin.CreateZone(ctx, api.NewZone{Name: neighbourZone}))
-	d.Must(admin.AddRecord(ctx, neighbourZone, api.RecordEdit{Name: "www", Type: "A", Content: "192.0.2.1", Proxied: true}))
+	d.Must(d.API.CreateWorkspace(ctx, client.NewWorkspace{Name: "neighbour", Plan: "standard"}))
+	d.Must(d.API.CreateUser(ctx, client.NewUser{Email: email}))
+	d.Must(nil, d.API.SetMembership(ctx, email, client.Membership{Workspace: "neighbour", Role: "admin"}))
+	admin := d.login(client.NewToken{Name: "admin", User: email, Workspace: "neighbour"})
+	d.Must(admin.CreateZone(ctx, client.NewZone{Name: neighbourZone}))
+	d.Must(admin.AddRecord(ctx, neighbourZone, client.RecordEdit{Name: "www", Type: "A", Content: "192.0.2.1", Proxied: true}))
 	d.neighbour = d.pipeline("neighbour", neighbourZone)
 	d.moveNeighbour(brochure)
 	d.audiences = append(d.audiences, audience{"neighbour", 2, func(v *visit) {
@@ -119,7 +118,7 @@ func addNeighbour(d *drill) {
 func (d *drill) moveNeighbour(app application) {
 	address := d.serve(app.except("^POST /contact", fixed(typeHTML, "Thanks")))
 	_, _, err := d.neighbour.PutPool(d.t.Context(), neighbourZone, "default",
-		zone.Pool{Origins: []zone.Origin{{Name: "a", Address: address}}}, api.WriteOptions{})
+		zone.Pool{Origins: []zone.Origin{{Name: "a", Address: address}}}, client.WriteOptions{})
 	d.Must(nil, err)
 }
 

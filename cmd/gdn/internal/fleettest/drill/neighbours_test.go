@@ -5,7 +5,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/internal/testing/neighbours"
@@ -23,8 +23,8 @@ type neighbourhood struct {
 
 // newNeighbourhood must be called before the first publication.
 func newNeighbourhood(d *drill, seed uint64) *neighbourhood {
-	platform, err := neighbours.Join(d.ctx, d.API, "Acme", func(token string) *api.Client {
-		c, err := api.NewClient(d.URL, token, d.HTTP)
+	platform, err := neighbours.Join(d.ctx, d.API, "Acme", func(token string) *client.Client {
+		c, err := client.New(d.URL, token, d.HTTP)
 		d.Must(c, err)
 		return c
 	})

@@ -13,7 +13,6 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/internal/testing/testoutput"
@@ -340,7 +339,7 @@ func (d *drill) runHarmful(c drillCase) (r result) {
 // runUnguarded checks that a case is in the right table.
 func (d *drill) runUnguarded(c drillCase, harmful bool) (r result) {
 	all(c.intended, c.change)(d)
-	d.Must(d.API.Apply(d.ctx, api.ApplyRequest{AcceptDisruption: true}))
+	d.Must(d.API.Apply(d.ctx, client.ApplyRequest{AcceptDisruption: true}))
 	if time.Sleep(time.Minute); harmful {
 		time.Sleep(time.Minute)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
 
@@ -23,7 +23,7 @@ const (
 
 // awaitWarnings sets on_bake_harm, and records the changes that the webhook reports as failing.
 func (d *drill) awaitWarnings() {
-	_, _, err := d.API.PutClusterSettings(d.ctx, api.ClusterSettingsEdit{OnBakeHarm: onHarm}, api.WriteOptions{})
+	_, _, err := d.API.PutClusterSettings(d.ctx, client.ClusterSettingsEdit{OnBakeHarm: onHarm}, client.WriteOptions{})
 	d.Must(nil, err)
 	d.Serve(webhookAddress, func(_ http.ResponseWriter, r *http.Request) {
 		var event struct {

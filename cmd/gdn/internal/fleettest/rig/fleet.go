@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
 	"github.com/guardyn-edge/guardyn/internal/testing/testsqlite"
@@ -27,7 +27,7 @@ type Fleet struct {
 	Control *controlhost.Control
 	// URL is the control plane's. Token is an operator's, and API uses it.
 	URL, Token string
-	API        *api.Client
+	API        *client.Client
 	// Nodes lists the nodes in the order in which they were added.
 	Nodes []*Node
 	// Net is the fleet's network. Local is its host 127.0.0.1, where the test's clients and origins
@@ -94,13 +94,13 @@ func NewFleet(t *testing.T, nodes int, with ...Option) *Fleet {
 	f.Must(nil, err)
 	t.Cleanup(func() { _ = f.Control.Close(context.Background()) }) // a test may have closed the database
 
-	operator, err := control.Bootstrap(t.Context(), f.Control.Store(), time.Now(), "operator@example.com", "Acme")
+	operator, err := access.Bootstrap(t.Context(), f.Control.Store(), time.Now(), "operator@example.com", "Acme")
 	f.Must(operator, err)
 	f.URL, f.Token = "http://"+f.Control.Addr(), operator.Token.Secret
-	f.API, err = api.NewClient(f.URL, f.Token, f.HTTP)
+	f.API, err = client.New(f.URL, f.Token, f.HTTP)
 	f.Must(nil, err)
 	for i := range nodes {
-		f.AddNode(api.NewNode{Name: fmt.Sprintf("edge-%d", i+1), Cohort: true})
+		f.AddNode(client.NewNode{Name: fmt.Sprintf("edge-%d", i+1), Cohort: true})
 	}
 	return f
 }

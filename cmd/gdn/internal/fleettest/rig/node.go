@@ -8,7 +8,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
@@ -26,7 +26,7 @@ type Node struct {
 }
 
 // AddNode registers a node, starts it and appends it to f.Nodes.
-func (f *Fleet) AddNode(node api.NewNode) *Node {
+func (f *Fleet) AddNode(node client.NewNode) *Node {
 	f.t.Helper()
 	created, err := f.API.CreateNode(f.t.Context(), node)
 	f.Must(created, err)

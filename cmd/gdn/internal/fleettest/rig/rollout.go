@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
@@ -18,17 +18,17 @@ const Zone = "example.com"
 func (f *Fleet) Edit(records ...string) {
 	f.t.Helper()
 	if !f.hasZone {
-		f.Must(f.API.CreateZone(f.t.Context(), api.NewZone{Name: Zone}))
+		f.Must(f.API.CreateZone(f.t.Context(), client.NewZone{Name: Zone}))
 		f.hasZone = true
 	}
 	file := "$TTL 300\n" + strings.Join(records, "\n") + "\n"
-	f.Must(f.API.ImportZone(f.t.Context(), Zone, strings.NewReader(file), api.ImportOptions{Replace: true}))
+	f.Must(f.API.ImportZone(f.t.Context(), Zone, strings.NewReader(file), client.ImportOptions{Replace: true}))
 }
 
 // Publish applies the draft directly, and waits until the nodes in f.Nodes serve it.
 func (f *Fleet) Publish() {
 	f.t.Helper()
-	res, err := f.API.Apply(f.t.Context(), api.ApplyRequest{AcceptDisruption: true, Rollout: &api.RolloutOptions{Mode: "direct"}})
+	res, err := f.API.Apply(f.t.Context(), client.ApplyRequest{AcceptDisruption: true, Rollout: &client.RolloutOptions{Mode: "direct"}})
 	if err != nil || !res.Applied {
 		f.t.Fatalf("not applied: %+v, %v", res, err)
 	}
@@ -52,13 +52,13 @@ func (f *Fleet) AwaitGeneration(generation uint64, nodes ...*Node) {
 func (f *Fleet) Propose(records ...string) string {
 	f.t.Helper()
 	f.Edit(records...)
-	return f.StartRollout(&api.RolloutOptions{Mode: "coordinated"})
+	return f.StartRollout(&client.RolloutOptions{Mode: "coordinated"})
 }
 
 // StartRollout starts a rollout of the draft and returns its ID.
-func (f *Fleet) StartRollout(o *api.RolloutOptions) string {
+func (f *Fleet) StartRollout(o *client.RolloutOptions) string {
 	f.t.Helper()
-	res, err := f.API.Apply(f.t.Context(), api.ApplyRequest{AcceptDisruption: true, Rollout: o})
+	res, err := f.API.Apply(f.t.Context(), client.ApplyRequest{AcceptDisruption: true, Rollout: o})
 	if err != nil || res.Rollout == nil || !res.Rollout.Open {
 		f.t.Fatalf("not proposed: %+v, %v", res, err)
 	}
@@ -66,7 +66,7 @@ func (f *Fleet) StartRollout(o *api.RolloutOptions) string {
 }
 
 // Rollout returns the current state of a rollout.
-func (f *Fleet) Rollout(id string) *api.Rollout {
+func (f *Fleet) Rollout(id string) *client.Rollout {
 	f.t.Helper()
 	ro, err := f.API.Rollout(f.t.Context(), id)
 	f.Must(ro, err)
@@ -74,7 +74,7 @@ func (f *Fleet) Rollout(id string) *api.Rollout {
 }
 
 // WantState fails the test unless a rollout is in a state now.
-func (f *Fleet) WantState(id string, want barrier.State) *api.Rollout {
+func (f *Fleet) WantState(id string, want barrier.State) *client.Rollout {
 	f.t.Helper()
 	ro := f.Rollout(id)
 	if ro.State != string(want) {
@@ -84,7 +84,7 @@ func (f *Fleet) WantState(id string, want barrier.State) *api.Rollout {
 }
 
 // AwaitEnd waits until a rollout has ended, and fails the test unless it ended in a state.
-func (f *Fleet) AwaitEnd(id string, want barrier.State) *api.Rollout {
+func (f *Fleet) AwaitEnd(id string, want barrier.State) *client.Rollout {
 	f.t.Helper()
 	for ro := f.Rollout(id); ro.Open; {
 		var err error

@@ -6,7 +6,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/node"
 )
 
@@ -140,7 +140,7 @@ func (w *world) checkHeld(n *edge, z *tenant) {
 }
 
 func (w *world) isReportedBehind(n *edge) bool {
-	for listed, err := range api.All(w.t.Context(), w.API.Nodes) {
+	for listed, err := range client.All(w.t.Context(), w.API.Nodes) {
 		w.Must(listed, err)
 		if listed.Name == n.Name && listed.LastError != nil {
 			w.logf("%s reports %s: %s", n.Name, listed.LastError.Code, listed.LastError.Message)

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
@@ -51,7 +50,7 @@ type tenant struct {
 	zone     string
 	hosts    []string
 	people   []person
-	api      *api.Client
+	api      *client.Client
 	reviewed bool // the workspace requires review
 
 	saved    config
@@ -131,20 +130,20 @@ func (w *world) addTenant(name string, labels ...string) *tenant {
 	w.tenants = append(w.tenants, z)
 	w.pages = append(w.pages, pagesOf(z.hosts...)...)
 
-	w.Must(w.API.CreateWorkspace(ctx, api.NewWorkspace{Name: name, Plan: "standard"}))
+	w.Must(w.API.CreateWorkspace(ctx, client.NewWorkspace{Name: name, Plan: "standard"}))
 	w.mustRun(w.operator, "workspace", "admin-publish", name, "on")
 	// The third admin edits nothing, and so can review everything.
 	for _, user := range []string{"first", "second", "reviewer"} {
 		email := user + "@" + name
-		w.Must(w.API.CreateUser(ctx, api.NewUser{Email: email}))
-		w.Must(nil, w.API.SetMembership(ctx, email, api.Membership{Workspace: name, Role: "admin"}))
-		token, err := w.API.CreateToken(ctx, api.NewToken{Name: user, User: email, Workspace: name})
+		w.Must(w.API.CreateUser(ctx, client.NewUser{Email: email}))
+		w.Must(nil, w.API.SetMembership(ctx, email, client.Membership{Workspace: name, Role: "admin"}))
+		token, err := w.API.CreateToken(ctx, client.NewToken{Name: user, User: email, Workspace: name})
 		w.Must(token, err)
 		z.people = append(z.people, person{email, token.Secret})
 	}
 	admin := z.people[0]
 	var err error
-	z.api, err = api.NewClient(w.URL, admin.token, w.HTTP)
+	z.api, err = client.New(w.URL, admin.token, w.HTTP)
 	w.Must(nil, err)
 
 	office := zone.List{Kind: "ip", Items: []string{officeNetwork}}

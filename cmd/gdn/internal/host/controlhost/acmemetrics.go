@@ -6,8 +6,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/certstate"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 )
 
 // maxCertificateSeries limits the certificates that have their own series.
@@ -51,7 +51,7 @@ func (c certificateCollector) Collect(out chan<- prometheus.Metric) {
 		c.cfg.Logger.Warn("could not read certificate metrics", "error", err)
 		return
 	}
-	control.SortByUrgency(all)
+	fleet.SortByUrgency(all)
 	counts := map[string]float64{}
 	for i, s := range all {
 		counts[s.State]++

@@ -9,7 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/store"
 )
 
@@ -18,7 +18,7 @@ const cohortName = "nodes"
 
 // decider maps a rollout transition to changes in the control plane's tables. It is implemented by
 // rollout.Decider.Decided.
-type decider func(context.Context, control.DecisionFacts) (control.Decision, error)
+type decider func(context.Context, rollout.DecisionFacts) (rollout.Decision, error)
 
 // openCohort opens the rollout store on db's connections so that both can be updated in one
 // transaction. Each rollout transition calls decided, then trace. Neither is called before the

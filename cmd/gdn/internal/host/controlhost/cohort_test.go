@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
@@ -56,13 +56,13 @@ func TestRolloutsAreRestored(t *testing.T) {
 			c := startControl(t, cfg)
 			op := operator(t, c)
 			publish(t, op)
-			if _, err := op.CreateNode(t.Context(), api.NewNode{Name: "edge", Cohort: true}); err != nil {
+			if _, err := op.CreateNode(t.Context(), client.NewNode{Name: "edge", Cohort: true}); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := op.AddRecord(t.Context(), "example.com", api.RecordEdit{Name: "v", Type: "TXT", Content: "2"}); err != nil {
+			if _, err := op.AddRecord(t.Context(), "example.com", client.RecordEdit{Name: "v", Type: "TXT", Content: "2"}); err != nil {
 				t.Fatal(err)
 			}
-			res, err := op.Apply(t.Context(), api.ApplyRequest{Rollout: &api.RolloutOptions{Mode: "coordinated"}})
+			res, err := op.Apply(t.Context(), client.ApplyRequest{Rollout: &client.RolloutOptions{Mode: "coordinated"}})
 			if err != nil || res.Rollout == nil {
 				t.Fatalf("%+v, %v", res, err)
 			}

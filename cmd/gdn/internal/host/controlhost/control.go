@@ -20,10 +20,10 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/doctor"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/edge/simulator"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/issuer"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/syntax/gateway"
 	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
@@ -80,7 +80,7 @@ func StartControl(ctx context.Context, cfg ControlConfig) (*Control, error) {
 	}
 	// The service and the rollout store depend on each other. This callback cannot run before start
 	// has set c.plane.
-	decided := func(ctx context.Context, f control.DecisionFacts) (control.Decision, error) {
+	decided := func(ctx context.Context, f rollout.DecisionFacts) (rollout.Decision, error) {
 		return c.plane.Rollout().Decider.Decided(ctx, f)
 	}
 	c.trace = &rolloutTrace{rollouts: &c.rollouts}
@@ -137,7 +137,7 @@ func (c *Control) start(ctx context.Context) (err error) {
 	checks := readiness{db: c.db, schema: schema, versions: c.plane.Versions()}
 	background := idle.NewContext(context.Background(), c.sharing)
 	draining, drain := context.WithCancel(background)
-	handler, err := api.NewHandler(c.Service(), api.Options{
+	handler, err := api.NewHandler(c.Plane(), api.Options{
 		Logger: c.cfg.Logger, Registry: reg, Now: c.cfg.Now, Ready: checks.problems, Draining: draining,
 		Rollouts: c.cohort, SecretRecipient: c.cfg.SecretRecipient, SimulateRules: simulator.Run, SimulateStrangers: simulator.Strangers,
 		PrivateMetrics: c.cfg.MetricsListen != "" || c.cfg.APIHost != "", SignInURL: c.cfg.Console.SignInURL(), OnSync: host.CollectEagerly,
@@ -220,12 +220,12 @@ func (c *Control) failWith(err error) {
 // Addr returns the API's listen address as host:port.
 func (c *Control) Addr() string { return c.listener.Addr().String() }
 
-// Store returns the database, for operations without an API route such as control.Bootstrap. It is
+// Store returns the database, for operations without an API route such as access.Bootstrap. It is
 // valid until Close.
-func (c *Control) Store() control.Store { return c.db }
+func (c *Control) Store() *store.DB { return c.db }
 
-// Service returns the service behind the HTTP API.
-func (c *Control) Service() *control.Service { return (*control.Service)(c.plane) }
+// Plane returns the control plane behind the HTTP API.
+func (c *Control) Plane() *controlplane.Plane { return c.plane }
 
 // Wait blocks until the control plane fails or is closed, and returns the failure, if any. The
 // caller must still call Close after a failure.

@@ -15,8 +15,9 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 	"github.com/guardyn-edge/guardyn/internal/testing/memnet"
@@ -69,28 +70,28 @@ func startControl(t *testing.T, cfg controlhost.ControlConfig) plane {
 }
 
 // operator makes the first operator of a control plane.
-func operator(t *testing.T, c plane) *api.Client {
+func operator(t *testing.T, c plane) *client.Client {
 	t.Helper()
-	first, err := control.Bootstrap(t.Context(), c.Store(), time.Now(), "operator@example.com", "Acme")
+	first, err := access.Bootstrap(t.Context(), c.Store(), time.Now(), "operator@example.com", "Acme")
 	if err != nil {
 		t.Fatal(err)
 	}
-	client, err := api.NewClient("http://"+c.Addr(), first.Token.Secret, c.http)
+	client, err := client.New("http://"+c.Addr(), first.Token.Secret, c.http)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return client
 }
 
-func publish(t *testing.T, op *api.Client) *api.ApplyResult {
+func publish(t *testing.T, op *client.Client) *client.ApplyResult {
 	t.Helper()
-	if _, err := op.CreateZone(t.Context(), api.NewZone{Name: "example.com"}); err != nil {
+	if _, err := op.CreateZone(t.Context(), client.NewZone{Name: "example.com"}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := op.AddRecord(t.Context(), "example.com", api.RecordEdit{Name: "www", Type: "A", Content: "192.0.2.1"}); err != nil {
+	if _, err := op.AddRecord(t.Context(), "example.com", client.RecordEdit{Name: "www", Type: "A", Content: "192.0.2.1"}); err != nil {
 		t.Fatal(err)
 	}
-	res, err := op.Apply(t.Context(), api.ApplyRequest{Message: "first"})
+	res, err := op.Apply(t.Context(), client.ApplyRequest{Message: "first"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,7 +120,7 @@ func TestControlLife(t *testing.T) {
 		c := startControl(t, cfg)
 		op := operator(t, c)
 		res := publish(t, op)
-		n, err := op.CreateNode(t.Context(), api.NewNode{Name: "edge"})
+		n, err := op.CreateNode(t.Context(), client.NewNode{Name: "edge"})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -142,7 +143,7 @@ func TestControlLife(t *testing.T) {
 			polled <- err
 		}()
 		synctest.Wait()
-		if n := c.Service().Stats().LongPolls; n != 1 || len(polled) > 0 {
+		if n := c.Plane().Stats().LongPolls; n != 1 || len(polled) > 0 {
 			t.Fatalf("the poll did not wait: %d long polls", n)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)

@@ -16,7 +16,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
@@ -103,11 +102,11 @@ func TestIntegrationBrokenDatabaseConnectionCanBeRetried(t *testing.T) {
 	must(t, err)
 	t.Cleanup(func() { _ = c.Close(context.Background()) }) // the database is unreachable by then
 	op := operator(t, plane{c, http.DefaultClient})
-	_, err = op.CreateZone(t.Context(), api.NewZone{Name: "example.com"})
+	_, err = op.CreateZone(t.Context(), client.NewZone{Name: "example.com"})
 	must(t, err)
 	wantUnavailable := func(t *testing.T, err error) {
 		t.Helper()
-		e, ok := errors.AsType[*api.Error](err)
+		e, ok := errors.AsType[*client.Error](err)
 		if !ok || e.Status != http.StatusServiceUnavailable || e.Code != "database_unavailable" || e.RetryAfter == 0 {
 			t.Errorf("got %v, want 503 database_unavailable with Retry-After", err)
 		}
@@ -117,7 +116,7 @@ func TestIntegrationBrokenDatabaseConnectionCanBeRetried(t *testing.T) {
 	const blocked = ` FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`
 	requests := map[string]func() error{
 		"read": func() error {
-			_, err := op.Audit(t.Context(), api.AuditOptions{})
+			_, err := op.Audit(t.Context(), client.AuditOptions{})
 			return err
 		},
 		"write": func() error {

@@ -11,7 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodejoin"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
@@ -25,7 +24,7 @@ import (
 // nodeListen is an address on the in-memory network.
 const nodeListen = "127.0.0.1:7443"
 
-func joinToken(t *testing.T, op *api.Client, n client.NewJoinToken) (token nodejoin.Token, id string) {
+func joinToken(t *testing.T, op *client.Client, n client.NewJoinToken) (token nodejoin.Token, id string) {
 	t.Helper()
 	n.EncryptedSettings, n.EncryptedIdentities = "settings", "identities"
 	created, err := op.CreateJoinToken(t.Context(), n)
@@ -42,9 +41,9 @@ func wantRefusal(t *testing.T, err error, code string) {
 	}
 }
 
-func wantMembers(t *testing.T, op *api.Client, want int) {
+func wantMembers(t *testing.T, op *client.Client, want int) {
 	t.Helper()
-	nodes, err := op.Nodes(t.Context(), api.PageOptions{})
+	nodes, err := op.Nodes(t.Context(), client.PageOptions{})
 	check(t, err)
 	if len(nodes.Items) != want {
 		t.Errorf("got %d nodes, want %d", len(nodes.Items), want)
@@ -91,12 +90,12 @@ func TestRefusedJoinsChangeNothing(t *testing.T) {
 			t.Errorf("a dry run returned %+v, %v", preview, err)
 		}
 		wantMembers(t, op, 1)
-		usable, err := op.JoinTokens(ctx, api.PageOptions{})
+		usable, err := op.JoinTokens(ctx, client.PageOptions{})
 		if err != nil || len(usable.Items) != 1 || usable.Items[0].ID != validID {
 			t.Errorf("usable tokens: %+v, %v", usable, err)
 		}
 
-		entries, err := op.Audit(ctx, api.AuditOptions{All: true})
+		entries, err := op.Audit(ctx, client.AuditOptions{All: true})
 		check(t, err)
 		counts := map[string]int{}
 		for _, e := range entries.Items {
@@ -143,7 +142,7 @@ func TestNodeListenerExposesOnlyWhatNodesNeed(t *testing.T) {
 		occupant, err := cfg.Network.Listen(nodeListen)
 		check(t, err)
 		_, err = op.CreateJoinToken(t.Context(), client.NewJoinToken{})
-		if refused, ok := errors.AsType[*api.Error](err); !ok || !strings.Contains(fmt.Sprint(refused.Errors), "GUARDYN_NODE_LISTEN") {
+		if refused, ok := errors.AsType[*client.Error](err); !ok || !strings.Contains(fmt.Sprint(refused.Errors), "GUARDYN_NODE_LISTEN") {
 			t.Errorf("with the port in use: %v", err)
 		}
 		check(t, occupant.Close())

@@ -15,7 +15,6 @@ import (
 	"filippo.io/age"
 	"github.com/miekg/dns"
 
-	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
@@ -70,7 +69,7 @@ type nameModel struct {
 	rand    *rand.Rand
 	seen    map[string]int
 	log     []string
-	clients map[string]*api.Client
+	clients map[string]*client.Client
 
 	zones     []*modelZone
 	reserved  map[string]string // workspaces by name
@@ -81,7 +80,7 @@ type nameModel struct {
 func newNameModel(t *testing.T, seed uint64, seen map[string]int) *nameModel {
 	m := &nameModel{
 		t: t, rand: rand.New(rand.NewPCG(seed, 1)), seen: seen, log: []string{fmt.Sprint("seed ", seed)},
-		clients: map[string]*api.Client{}, reserved: map[string]string{}, servable: map[string]bool{},
+		clients: map[string]*client.Client{}, reserved: map[string]string{}, servable: map[string]bool{},
 	}
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
@@ -101,16 +100,16 @@ func newNameModel(t *testing.T, seed uint64, seen map[string]int) *nameModel {
 	ctx := t.Context()
 	for _, w := range modelWorkspaces {
 		email := strings.ToLower(w) + "@example.com"
-		m.Must(m.API.CreateWorkspace(ctx, api.NewWorkspace{Name: w, Plan: "standard"}))
-		m.Must(m.API.CreateUser(ctx, api.NewUser{Email: email}))
-		m.Must(nil, m.API.SetMembership(ctx, email, api.Membership{Workspace: w, Role: "admin"}))
-		token, err := m.API.CreateToken(ctx, api.NewToken{Name: w, User: email, Workspace: w})
+		m.Must(m.API.CreateWorkspace(ctx, client.NewWorkspace{Name: w, Plan: "standard"}))
+		m.Must(m.API.CreateUser(ctx, client.NewUser{Email: email}))
+		m.Must(nil, m.API.SetMembership(ctx, email, client.Membership{Workspace: w, Role: "admin"}))
+		token, err := m.API.CreateToken(ctx, client.NewToken{Name: w, User: email, Workspace: w})
 		m.Must(token, err)
-		m.clients[w], err = api.NewClient(m.URL, token.Secret, m.HTTP)
+		m.clients[w], err = client.New(m.URL, token.Secret, m.HTTP)
 		m.Must(nil, err)
 	}
 	m.Publish()
-	_, _, err = m.API.PutClusterSettings(ctx, api.ClusterSettingsEdit{PolicyEdit: client.PolicyEdit{AutoPublish: new("safe")}}, api.WriteOptions{})
+	_, _, err = m.API.PutClusterSettings(ctx, client.ClusterSettingsEdit{PolicyEdit: client.PolicyEdit{AutoPublish: new("safe")}}, client.WriteOptions{})
 	m.Must(nil, err)
 	return m
 }
@@ -132,7 +131,7 @@ func (m *nameModel) fail(format string, args ...any) {
 // did reports whether an operation succeeded. It may be refused, but must not fail.
 func (m *nameModel) did(op, what string, err error) bool {
 	m.log = append(m.log, fmt.Sprintf("%s %s: %t", op, what, err == nil))
-	if refusal, ok := errors.AsType[*api.Error](err); err != nil && (!ok || refusal.Status >= 500) {
+	if refusal, ok := errors.AsType[*client.Error](err); err != nil && (!ok || refusal.Status >= 500) {
 		m.fail("%v", err)
 	}
 	if err == nil {
@@ -170,7 +169,7 @@ func (m *nameModel) act() {
 		if child == z.name || !under(child, z.name) {
 			return
 		}
-		m.did("delegate", child+" in "+what, errorOf(owner.AddRecord(ctx, z.name, api.RecordEdit{Name: child + ".", Type: "NS", Content: "ns1.platform.example."})))
+		m.did("delegate", child+" in "+what, errorOf(owner.AddRecord(ctx, z.name, client.RecordEdit{Name: child + ".", Type: "NS", Content: "ns1.platform.example."})))
 		if op == 8 {
 			return
 		}
@@ -210,13 +209,13 @@ func (m *nameModel) act() {
 
 func (m *nameModel) create(workspace, name string) {
 	ctx, c := m.t.Context(), m.clients[workspace]
-	created, err := c.CreateZone(ctx, api.NewZone{Name: name})
+	created, err := c.CreateZone(ctx, client.NewZone{Name: name})
 	if !m.did("create", name+" of "+workspace, err) {
 		return
 	}
 	m.zones = append(m.zones, &modelZone{id: created.ID, name: name, workspace: workspace, consents: map[string]string{}})
-	m.Must(c.AddRecord(ctx, name, api.RecordEdit{Name: "@", Type: "TXT", Content: created.ID}))
-	_, _, err = c.PutTLSHost(ctx, name, "www", zone.TLSHost{Managed: true}, api.WriteOptions{})
+	m.Must(c.AddRecord(ctx, name, client.RecordEdit{Name: "@", Type: "TXT", Content: created.ID}))
+	_, _, err = c.PutTLSHost(ctx, name, "www", zone.TLSHost{Managed: true}, client.WriteOptions{})
 	m.Must(nil, err)
 }
 
@@ -238,7 +237,7 @@ func (m *nameModel) publishRemovals() {
 	if len(ids) == 0 {
 		return
 	}
-	_, err := m.API.Apply(ctx, api.ApplyRequest{Scope: &api.Scope{Zones: ids}, AcceptDisruption: true, HoldBroken: true})
+	_, err := m.API.Apply(ctx, client.ApplyRequest{Scope: &client.Scope{Zones: ids}, AcceptDisruption: true, HoldBroken: true})
 	if m.did("apply", "", err) {
 		time.Sleep(2 * time.Second)
 		m.servable = rightful

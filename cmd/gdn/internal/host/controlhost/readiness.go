@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
-	"github.com/guardyn-edge/guardyn/control"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/store"
@@ -42,13 +42,13 @@ func schemasOf(ctx context.Context, db *store.DB) (s schemas, err error) {
 	return s, err
 }
 
-func (r *readiness) problems(ctx context.Context) []api.Problem {
+func (r *readiness) problems(ctx context.Context) []client.Problem {
 	have, err := schemasOf(ctx, r.db)
 	switch {
 	case err != nil:
-		return []api.Problem{{Object: "database", Code: "database_unavailable", Message: "the database is unavailable"}}
+		return []client.Problem{{Object: "database", Code: "database_unavailable", Message: "the database is unavailable"}}
 	case have != r.schema:
-		return []api.Problem{{
+		return []client.Problem{{
 			Object: "database", Code: "schema_changed",
 			Message: fmt.Sprintf("the database schema changed to version %s, but this process uses version %s; "+
 				"restart the process, or upgrade gdn", have, r.schema),
@@ -56,10 +56,10 @@ func (r *readiness) problems(ctx context.Context) []api.Problem {
 	}
 	refused, err := r.artefact(ctx)
 	if err != nil {
-		return []api.Problem{{Object: "database", Code: "database_unavailable", Message: "the database is unavailable"}}
+		return []client.Problem{{Object: "database", Code: "database_unavailable", Message: "the database is unavailable"}}
 	}
 	if refused != "" {
-		return []api.Problem{{
+		return []client.Problem{{
 			Object: "live artefact", Code: "signing_key_mismatch",
 			Message: refused + "; check GUARDYN_CONFIG_SIGNING_KEY, or keep the old public key in GUARDYN_CONFIG_PUBLIC_KEYS until you have run gdn keys reseal",
 		}}
@@ -73,7 +73,7 @@ func (r *readiness) artefact(ctx context.Context) (refused string, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	row, err := r.db.Live(ctx)
-	if errors.Is(err, control.ErrNotFound) {
+	if errors.Is(err, model.ErrNotFound) {
 		return "", nil
 	}
 	if err != nil {

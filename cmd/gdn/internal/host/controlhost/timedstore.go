@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/guardyn-edge/guardyn/control"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/store"
@@ -32,7 +32,7 @@ func (t *timedStore) since(operation string, start time.Time) {
 	t.seconds.WithLabelValues(operation).Observe(time.Since(start).Seconds())
 }
 
-func (t *timedStore) Revisions(ctx context.Context) (control.Revisions, error) {
+func (t *timedStore) Revisions(ctx context.Context) (model.Revisions, error) {
 	defer t.since("revisions", time.Now())
 	return t.DB.Revisions(ctx)
 }
@@ -47,27 +47,27 @@ func (t *timedStore) Sealed(ctx context.Context, version uint64) (seal.Sealed, e
 	return t.DB.Sealed(ctx, version)
 }
 
-func (t *timedStore) Publish(ctx context.Context, p control.Publication) error {
+func (t *timedStore) Publish(ctx context.Context, p model.Publication) error {
 	defer t.since("publish", time.Now())
 	return t.DB.Publish(ctx, p)
 }
 
-func (t *timedStore) ChangeRecords(ctx context.Context, ws string, id zone.ID, ch control.RecordChange, ifRevision int64, a control.AuditEntry) error {
+func (t *timedStore) ChangeRecords(ctx context.Context, ws string, id zone.ID, ch model.RecordChange, ifRevision int64, a model.AuditEntry) error {
 	defer t.since("change_records", time.Now())
 	return t.DB.ChangeRecords(ctx, ws, id, ch, ifRevision, a)
 }
 
-func (t *timedStore) PutObject(ctx context.Context, ws string, id zone.ID, o control.ObjectRow, ifRevision int64, a control.AuditEntry) (int64, error) {
+func (t *timedStore) PutObject(ctx context.Context, ws string, id zone.ID, o model.ObjectRow, ifRevision int64, a model.AuditEntry) (int64, error) {
 	defer t.since("put_object", time.Now())
 	return t.DB.PutObject(ctx, ws, id, o, ifRevision, a)
 }
 
-func (t *timedStore) RecordNodes(ctx context.Context, seen []control.NodeReport, a []control.AuditEntry) error {
+func (t *timedStore) RecordNodes(ctx context.Context, seen []model.NodeReport, a []model.AuditEntry) error {
 	defer t.since("record_nodes", time.Now())
 	return t.DB.RecordNodes(ctx, seen, a)
 }
 
-func (t *timedStore) ChangeZones(ctx context.Context, ws string, changes []control.ZoneChange) error {
+func (t *timedStore) ChangeZones(ctx context.Context, ws string, changes []model.ZoneChange) error {
 	defer t.since("change_zones", time.Now())
 	return t.DB.ChangeZones(ctx, ws, changes)
 }

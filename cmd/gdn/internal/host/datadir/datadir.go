@@ -15,7 +15,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/sys/durable"
@@ -196,15 +196,15 @@ func makeSecrets(ctx context.Context, dir *durable.Dir, owner Owner) (s Secrets,
 // RegisterNode adds a node to the cohort and saves its token. It replaces a node of that name, whose
 // token may have been lost in a crash.
 func (s *Secrets) RegisterNode(ctx context.Context, dir *durable.Dir, apiURL, name string) error {
-	c, err := api.NewClient(apiURL, s.OperatorToken, nil)
+	c, err := client.New(apiURL, s.OperatorToken, nil)
 	if err != nil {
 		return err
 	}
-	var problem *api.Error
+	var problem *client.Error
 	if err := c.DeleteNode(ctx, name); err != nil && (!errors.As(err, &problem) || problem.Status != http.StatusNotFound) {
 		return fmt.Errorf("register node %s with the operator_token in %s: %w", name, SecretsFile, err)
 	}
-	made, err := c.CreateNode(ctx, api.NewNode{Name: name, Cohort: true})
+	made, err := c.CreateNode(ctx, client.NewNode{Name: name, Cohort: true})
 	if err != nil {
 		return fmt.Errorf("register node %s: %w", name, err)
 	}

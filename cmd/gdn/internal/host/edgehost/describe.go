@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -55,7 +55,7 @@ func (l localCommands) describe(ctx context.Context) Description {
 		d.LastError = health.LastError.Message
 	}
 	if err != nil {
-		refusal, responded := errors.AsType[*api.Error](err)
+		refusal, responded := errors.AsType[*client.Error](err)
 		d.ContactError, d.Unknown = err.Error(), responded && refusal.Status == http.StatusUnauthorized
 	}
 	return d

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/barrier/remote"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/alias"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host"
@@ -89,7 +90,7 @@ type Edge struct {
 	unready       atomic.Bool
 	fence         *fence
 	proof         atomic.Pointer[seal.SignedActivation] // from the last acknowledgement
-	pollRefusal   atomic.Pointer[api.Error]             // of the last poll, if the control plane has refused it
+	pollRefusal   atomic.Pointer[client.Error]          // of the last poll, if the control plane has refused it
 	unlock        func() error                          // closes state once
 	stopUpdates   func()                                // stops the goroutines that use state, and waits for them
 	stop          context.CancelFunc

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -149,8 +149,8 @@ func (f *fence) heard(self nodeproto.Self, err error) {
 func (f *fence) forgetLag() { f.update(func() { f.outdated = "" }) }
 
 func saysRemoved(err error) bool {
-	refusal, ok := errors.AsType[*api.Error](err)
-	return ok && slices.ContainsFunc(refusal.Errors, func(p api.Problem) bool { return p.Code == nodeproto.CodeRemoved })
+	refusal, ok := errors.AsType[*client.Error](err)
+	return ok && slices.ContainsFunc(refusal.Errors, func(p client.Problem) bool { return p.Code == nodeproto.CodeRemoved })
 }
 
 // serves takes an acknowledgement. The agent sends one after each attempt to install a version.
@@ -176,7 +176,7 @@ type fencedSource struct {
 	fence   *fence
 	failed  <-chan struct{} // closed if the process stops because of a fault
 	proof   *atomic.Pointer[seal.SignedActivation]
-	refusal *atomic.Pointer[api.Error]
+	refusal *atomic.Pointer[client.Error]
 }
 
 func newFencedSource(e *Edge) fencedSource {
@@ -196,7 +196,7 @@ func (s fencedSource) Poll(ctx context.Context, p nodeproto.Poll) (nodeproto.Ans
 	answer, err := s.reportingSource.Poll(ctx, p)
 	if ctx.Err() == nil { // the agent repeats a poll that it has interrupted
 		s.fence.answered(answer.Artefact != nil)
-		refusal, _ := errors.AsType[*api.Error](err)
+		refusal, _ := errors.AsType[*client.Error](err)
 		s.refusal.Store(refusal)
 	}
 	return answer, err

@@ -15,6 +15,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/datadir"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
@@ -125,7 +126,7 @@ func (o *outage) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	const status = http.StatusServiceUnavailable
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(status)
-	_ = json.MarshalWrite(w, api.Error{Type: "about:blank", Title: http.StatusText(status), Status: status, Code: CodeOutage, Detail: o.String()})
+	_ = json.MarshalWrite(w, client.Error{Type: "about:blank", Title: http.StatusText(status), Status: status, Code: CodeOutage, Detail: o.String()})
 }
 
 // awaitRepair returns restart.ErrStartAgain once the control plane can start, or nil when ctx is done.

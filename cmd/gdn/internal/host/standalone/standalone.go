@@ -21,8 +21,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/launcher"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
-	"github.com/guardyn-edge/guardyn/control"
-	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/sys/durable"
 	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
@@ -161,7 +160,7 @@ func Start(ctx context.Context, cfg Config, o restart.Options) (_ *Server, err e
 	}
 	if s.Control != nil {
 		s.Control.ChallengesServed()
-		s.upkeep = startUpkeep((*controlplane.Plane)(s.Control.Service()), s.backups, s.log)
+		s.upkeep = startUpkeep(s.Control.Plane(), s.backups, s.log)
 	}
 	if s.outage != nil && !s.Coverage().Serving { // neither part is of any use
 		return nil, errors.Join(controlErr, s.Edge.Close(ctx))
@@ -221,14 +220,14 @@ func (s *Server) startControl(ctx context.Context, dir *durable.Dir, cfg control
 	if endpoint.Temporary {
 		endpoint.ListenerURL, endpoint.Public = s.Control.URL(), cfg.APIHost != ""
 	}
-	if _, err := s.Control.Service().Authenticate(ctx, secrets.OperatorToken); errors.Is(err, control.ErrUnauthenticated) {
+	if _, err := s.Control.Plane().Access().Auth.Authenticate(ctx, secrets.OperatorToken); errors.Is(err, model.ErrUnauthenticated) {
 		s.log.Warn("the operator_token in secrets.json is no longer valid, so local commands fail; "+
 			"replace it with another operator's token, or run gdn user recover with GUARDYN_DATABASE_URL set to this database",
 			"database", cfg.DatabaseURL)
 	}
 	// The token is invalid on the first start, and after the node was removed.
-	_, err = s.Control.Service().Authenticate(ctx, secrets.Nodes[NodeName])
-	if errors.Is(err, control.ErrUnauthenticated) {
+	_, err = s.Control.Plane().Access().Auth.Authenticate(ctx, secrets.Nodes[NodeName])
+	if errors.Is(err, model.ErrUnauthenticated) {
 		err = secrets.RegisterNode(ctx, dir, endpoint.URL, NodeName)
 	}
 	return secrets, endpoint, err

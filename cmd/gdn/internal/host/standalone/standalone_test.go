@@ -44,9 +44,9 @@ func TestStartWarnsAboutRevokedOperatorToken(t *testing.T) {
 		}, restart.Options{})
 		check(err)
 		if !revoked {
-			operator, err := s.Control.Service().Authenticate(ctx, secrets.OperatorToken)
+			operator, err := s.Control.Plane().Access().Auth.Authenticate(ctx, secrets.OperatorToken)
 			check(err)
-			check(s.Control.Service().RevokeToken(ctx, operator, operator.TokenID))
+			check(s.Control.Plane().Access().Tokens.RevokeToken(ctx, operator, operator.TokenID))
 		}
 		check(s.Close(context.Background()))
 		text, err := os.ReadFile(file.Name())

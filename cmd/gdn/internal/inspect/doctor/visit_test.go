@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/api"
+	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/doctor"
@@ -268,7 +268,7 @@ func TestFleetInWhichOnlyOneNodeReportsAnAddress(t *testing.T) {
 	var reported []netip.Addr
 	withSite(t, func(s *site) {
 		reported = []netip.Addr{netip.MustParseAddr(otherAddress)}
-		second := s.AddNode(api.NewNode{Name: "edge-2", Cohort: true})
+		second := s.AddNode(client.NewNode{Name: "edge-2", Cohort: true})
 		s.route(otherAddress, second)
 		s.dns.useProvider(pointsToNode, pointsToOther)
 		s.wait(3 * time.Second)
