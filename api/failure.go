@@ -52,7 +52,6 @@ var sentinels = []struct {
 	{model.ErrSafeOnly, http.StatusForbidden, "safe_only", ""},
 	{model.ErrOutOfScope, http.StatusForbidden, "out_of_scope", ""},
 	{model.ErrInUse, http.StatusConflict, "in_use", ""},
-	{model.ErrStoreUnsupported, http.StatusNotImplemented, "store_unsupported", ""},
 	{accounts.ErrSSORequired, http.StatusForbidden, "sso_required", ""},
 	{accounts.ErrSignedUp, http.StatusForbidden, "signed_up", ""},
 	{accounts.ErrOperatorRecovers, http.StatusForbidden, "operator_recovers", ""},
@@ -65,8 +64,6 @@ var sentinels = []struct {
 	{gitops.ErrPruneRequired, http.StatusConflict, "prune_required", ""},
 	{gitops.ErrMassRemoval, http.StatusConflict, "mass_removal", ""},
 	{history.ErrAuditExport, http.StatusConflict, "audit_export_mismatch", ""},
-	{model.ErrHistoryUnsupported, http.StatusNotImplemented, "history_unsupported", ""},
-	{model.ErrSyncUnsupported, http.StatusNotImplemented, "sync_unsupported", ""},
 	{model.ErrKeyMismatch, http.StatusInternalServerError, "key_mismatch", "The signing key does not match this control plane's GUARDYN_CONFIG_PUBLIC_KEYS; nothing was published. Check that list and GUARDYN_CONFIG_SIGNING_KEY."},
 	{model.ErrKeyReused, http.StatusUnprocessableEntity, "idempotency_key_reused", "This Idempotency-Key was already used for a " +
 		"different request; nothing was changed."},

@@ -116,7 +116,7 @@ func newPlane(t testing.TB, opts ...planeOption) *plane {
 	}
 	db.JoinCohort(func(tx *sql.Tx) store.CohortTx { return rollouts.In(tx) })
 	assembled, err := controlplane.New(controlplane.Config{
-		Stores: controlplane.Stores{Access: db, Live: db, Edit: db, Fleet: db, Publish: db, Changes: db}, Tables: db.Tables(),
+		Tables: db.Tables(),
 		Cohort: rollouts, SigningKey: key, Now: cfg.now, Logger: logger, AllowedOrigins: cfg.allowed,
 	})
 	if err != nil {
@@ -125,7 +125,7 @@ func newPlane(t testing.TB, opts ...planeOption) *plane {
 	svc = assembled
 	draining, drain := context.WithCancel(context.Background())
 	h, err := api.NewHandler(svc, api.Options{
-		Now: cfg.now, Logger: logger, Draining: draining, Ready: cfg.ready, SimulateRules: cfg.rules, Rollouts: rollouts, LookupTXT: cfg.txt,
+		Now: cfg.now, Logger: logger, Draining: draining, Ready: cfg.ready, SimulateRules: cfg.rules, LookupTXT: cfg.txt,
 	})
 	if err != nil {
 		t.Fatal(err)

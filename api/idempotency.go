@@ -26,7 +26,7 @@ func (c *call) createOnce(in any, create func() (any, error)) error {
 		return err
 	}
 	keys := c.h.plane.RequestKeys()
-	if key == "" || keys == nil {
+	if key == "" {
 		out, err := create()
 		if err != nil {
 			return err

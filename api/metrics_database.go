@@ -18,7 +18,7 @@ var (
 
 // databaseStats exports the size of the database, which it reads at most once per fleetAge.
 type databaseStats struct {
-	retention *history.Retention // may be nil
+	retention *history.Retention
 	now       func() time.Time
 
 	mu      sync.Mutex
@@ -32,9 +32,6 @@ func (d *databaseStats) Describe(chan<- *prometheus.Desc) {}
 
 // Collect omits the values that could not be read.
 func (d *databaseStats) Collect(ch chan<- prometheus.Metric) {
-	if d.retention == nil {
-		return
-	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if now := d.now(); d.readAt.IsZero() || now.Sub(d.readAt) >= fleetAge {

@@ -10,7 +10,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
 )
 
@@ -52,9 +51,6 @@ func (q *queueStats) Collect(ch chan<- prometheus.Metric) {
 		q.readAt = now
 		q.read()
 	}
-	if errors.Is(q.err, model.ErrStoreUnsupported) {
-		return
-	}
 	gauge := func(d *prometheus.Desc, value float64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
 	}
@@ -80,7 +76,7 @@ func (q *queueStats) read() {
 	health, readErr := q.status.Queue(ctx, scraper)
 	outcomes, countErr := q.status.Outcomes(ctx)
 	err := errors.Join(readErr, countErr)
-	if err != nil && q.err == nil && !errors.Is(err, model.ErrStoreUnsupported) {
+	if err != nil && q.err == nil {
 		q.log.Warn("could not read the queue of changes for its metrics", "error", err)
 	}
 	q.health, q.outcomes, q.err = health, outcomes, err

@@ -2,10 +2,14 @@ package api
 
 import (
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 )
@@ -13,10 +17,12 @@ import (
 // A panic in one request is that request's failure: 500 when nothing was answered, a cut connection when part
 // of an answer is out. The server goes on.
 func TestPanic(t *testing.T) {
-	h, err := NewHandler(&controlplane.Plane{}, Options{})
+	log := slog.New(slog.DiscardHandler)
+	m, err := newMetrics(prometheus.NewRegistry(), &controlplane.Plane{}, time.Now, log)
 	if err != nil {
 		t.Fatal(err)
 	}
+	h := &Handler{log: log, now: time.Now, routes: newRouter(), metrics: m}
 	h.routes.add(&route{method: http.MethodGet, pattern: "/before", access: public, serve: func(*call) error { panic("secret of the program") }})
 	h.routes.add(&route{method: http.MethodGet, pattern: "/after", access: public, serve: func(c *call) error {
 		w := &exportWriter{c: c}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
@@ -494,21 +493,4 @@ func TestRolloutWaits(t *testing.T) {
 	}
 	// Votes are still taken.
 	p.must(one.Ack(ctx, one.look().Rollout.Ref, one.id, one.boot, ""))
-
-	bare, err := api.NewHandler(p.svc, api.Options{})
-	p.must(err)
-	bare.Close()
-	want, got := serve(bare, p.tokens["node"], "POST", "/v1/there/is/nothing"), serve(bare, p.tokens["node"], "POST", "/v1/node/rollout/ack")
-	if got != want || !strings.Contains(got, "404") {
-		t.Errorf("without a rollout store: %s, want %s", got, want)
-	}
-}
-
-// serve asks a handler without a network.
-func serve(h http.Handler, token, method, target string) string {
-	r := httptest.NewRequest(method, target, nil)
-	r.Header.Set("Authorization", "Bearer "+token)
-	w := httptest.NewRecorder()
-	h.ServeHTTP(w, r)
-	return fmt.Sprintln(w.Code, w.Body)
 }

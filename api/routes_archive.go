@@ -15,9 +15,6 @@ import (
 const servedPath = "/v1/node/served"
 
 func (h *Handler) archiveRoutes() []*route {
-	if h.plane.Archive() == nil {
-		return nil
-	}
 	return []*route{
 		act(route{
 			pattern: "/v1/config/history/verify", access: forOperators, slow: true,

@@ -18,9 +18,6 @@ import (
 
 func (h *Handler) changeRoutes() []*route {
 	changes := h.plane.Publish().Changes
-	if changes == nil {
-		return nil
-	}
 	keyed := []string{headerIdempotencyKey}
 	return []*route{
 		write(route{

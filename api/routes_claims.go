@@ -11,9 +11,6 @@ import (
 
 func (h *Handler) claimRoutes() []*route {
 	names, lookup := h.plane.Names(), h.lookupTXT
-	if names == nil {
-		return nil
-	}
 	if lookup == nil {
 		lookup = func(context.Context, string) ([]string, error) {
 			return nil, errors.New("this control plane has no resolver")
@@ -75,9 +72,6 @@ func (h *Handler) claimRoutes() []*route {
 // withVerification changes the setting verify_zones unless value is nil, and adds it to s.
 func (h *Handler) withVerification(c *call, s client.ClusterSettings, value *string) (client.ClusterSettings, error) {
 	names := h.plane.Names()
-	if names == nil {
-		return s, nil
-	}
 	required, err := names.Required(c.r.Context())
 	if err == nil && value != nil && required == (*value == "off") {
 		required = !required

@@ -86,7 +86,7 @@ func (h *Handler) history(c *call) (none client.Page[client.HistoryEntry], err e
 		l, zones, err = h.plane.History().History.ListWithZones(c.r.Context(), c.principal, c.args["workspace"], p)
 	}
 	var summaries map[uint64]string
-	if err == nil && summarize && h.plane.Timeline() != nil {
+	if err == nil && summarize {
 		summaries, err = h.plane.Timeline().SummarizeVersions(c.r.Context(), c.principal, zones)
 	}
 	return pageOf(l, func(r model.SnapshotRow) client.HistoryEntry {

@@ -12,9 +12,6 @@ import (
 )
 
 func (h *Handler) consentRoutes() []*route {
-	if h.plane.Consents() == nil {
-		return nil
-	}
 	return []*route{
 		read(route{
 			pattern: "/v1/consents", access: forUsers, role: "viewer", query: []string{"limit", "cursor"},

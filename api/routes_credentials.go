@@ -7,9 +7,6 @@ import (
 
 func (h *Handler) credentialRoutes() []*route {
 	credentials := h.plane.Access().Credentials
-	if credentials == nil {
-		return nil
-	}
 	return []*route{
 		read(route{
 			pattern: "/v1/accounts/{email}", access: forUsers, role: "viewer",

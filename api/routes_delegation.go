@@ -21,7 +21,7 @@ func (h *Handler) checkDelegation(c *call) (*client.Delegation, error) {
 func (h *Handler) addDelegation(c *call, out *client.ZoneEndpoints) (err error) {
 	ctx := c.r.Context()
 	out.PlatformNameServers, err = h.plane.Edit().NameServers.Get(ctx)
-	if err != nil || h.plane.Delegations() == nil {
+	if err != nil {
 		return err
 	}
 	z, err := h.plane.Edit().Zones.Zone(ctx, c.principal, c.param("zone"))

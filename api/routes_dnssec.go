@@ -9,9 +9,6 @@ import (
 )
 
 func (h *Handler) dnssecRoutes() []*route {
-	if h.plane.Authority() == nil {
-		return nil
-	}
 	s := h.plane.Authority().DNSSEC
 	view := func(pattern, summary string) route {
 		return route{pattern: "/v1/zones/{zone}/" + pattern, access: forUsers, role: "viewer", scope: scopeRead, summary: summary}

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
@@ -88,12 +87,8 @@ func (c *call) controlPlaneWarnings() []client.Problem {
 	return withPlatformRemedies(c.principal, found)
 }
 
-// installationQueue returns nil if the store has no queue.
 func (h *Handler) installationQueue(ctx context.Context, p model.Principal) *client.InstallationQueue {
 	q, err := h.plane.Status().Queue(ctx, p)
-	if errors.Is(err, model.ErrStoreUnsupported) {
-		return nil
-	}
 	if err != nil {
 		h.log.Error("could not read the queue of changes", "error", err)
 		return &client.InstallationQueue{Unreadable: true}

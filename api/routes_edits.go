@@ -10,9 +10,6 @@ import (
 )
 
 func (h *Handler) editRoutes() []*route {
-	if h.plane.LiveEdits() == nil {
-		return nil
-	}
 	return []*route{
 		write(route{
 			method: http.MethodPost, pattern: "/v1/edits", access: forUsers, role: "editor", scope: scopeEditRecords,

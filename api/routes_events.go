@@ -15,9 +15,6 @@ const eventsPath = "/v1/node/events"
 
 func (h *Handler) eventRoutes() []*route {
 	service := h.plane.Fleet().Events
-	if service == nil {
-		return nil
-	}
 	return []*route{
 		read(route{
 			pattern: "/v1/zones/{zone}/events", access: forUsers, role: "viewer", scope: scopeRead,

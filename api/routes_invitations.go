@@ -10,9 +10,6 @@ import (
 
 func (h *Handler) invitationRoutes() []*route {
 	invitations := h.plane.Access().Invitations
-	if invitations == nil {
-		return nil
-	}
 	return []*route{
 		read(route{
 			pattern: "/v1/invitations", access: forUsers, role: "viewer", query: []string{"limit", "cursor"},

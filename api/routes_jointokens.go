@@ -10,9 +10,6 @@ import (
 
 func (h *Handler) joinTokenRoutes() []*route {
 	tokens := h.plane.Joining()
-	if tokens == nil {
-		return nil
-	}
 	return []*route{
 		write(route{
 			method: http.MethodPost, pattern: "/v1/join-tokens", access: forOperators, status: http.StatusCreated,

@@ -10,9 +10,6 @@ import (
 
 func (h *Handler) originGrantRoutes() []*route {
 	grants := h.plane.Fleet().Grants
-	if grants == nil {
-		return nil
-	}
 	respond := func(st fleet.GrantStatus, err error) (client.OriginGrants, error) {
 		out := client.OriginGrants{OldNodes: st.OldNodes}
 		for _, g := range st.Grants {

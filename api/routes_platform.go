@@ -22,9 +22,6 @@ func (h *Handler) platformRoutes() []*route {
 		summary: "Return the zones of all workspaces that need an operator",
 	}, h.attention)}
 	admins := h.plane.Publish().Admins
-	if admins == nil {
-		return routes
-	}
 	const pattern = "/v1/workspaces/{workspace}/admin-publish"
 	return append(routes,
 		read(route{

@@ -26,7 +26,7 @@ type checkTurn struct {
 }
 
 func (h *Handler) problemRoutes() []*route {
-	routes := []*route{
+	return []*route{
 		read(route{
 			pattern: "/v1/problems", access: forUsers, role: "viewer", scope: scopeStatus, query: []string{"zone", "all"},
 			summary: "List the workspace's published objects that do not work",
@@ -38,19 +38,17 @@ func (h *Handler) problemRoutes() []*route {
 			list, err := c.runtimeProblems(fleet.ProblemQuery{Zone: c.args["zone"], All: all})
 			return c.runtimeProblemsOf(list), err
 		}),
+		{
+			method: http.MethodPut, pattern: problemsPath, access: forNodes, status: http.StatusNoContent, limit: problem.MaxBytes,
+			summary: "Replace this node's report of runtime problems", in: reflect.TypeFor[problem.Report](), serve: h.reportProblems,
+		},
+		read(route{
+			pattern: checkTurnPath, access: forNodes, summary: "Find out whether this node runs the scheduled checks in this minute",
+		}, func(c *call) (*checkTurn, error) {
+			granted, err := h.plane.Fleet().Problems.TakeCheckTurn(c.principal)
+			return &checkTurn{granted}, err
+		}),
 	}
-	if !h.plane.Fleet().Problems.Stored() {
-		return routes
-	}
-	return append(routes, &route{
-		method: http.MethodPut, pattern: problemsPath, access: forNodes, status: http.StatusNoContent, limit: problem.MaxBytes,
-		summary: "Replace this node's report of runtime problems", in: reflect.TypeFor[problem.Report](), serve: h.reportProblems,
-	}, read(route{
-		pattern: checkTurnPath, access: forNodes, summary: "Find out whether this node runs the scheduled checks in this minute",
-	}, func(c *call) (*checkTurn, error) {
-		granted, err := h.plane.Fleet().Problems.TakeCheckTurn(c.principal)
-		return &checkTurn{granted}, err
-	}))
 }
 
 func (c *call) runtimeProblems(q fleet.ProblemQuery) (fleet.ProblemList, error) {

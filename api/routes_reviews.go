@@ -12,9 +12,6 @@ import (
 )
 
 func (h *Handler) reviewPolicyRoutes() []*route {
-	if h.plane.Approval() == nil {
-		return nil
-	}
 	policy := h.plane.Approval().Policy
 	show := func(c *call) (client.ReviewPolicy, error) {
 		setting, err := policy.Get(c.r.Context(), c.principal, c.param("workspace"))
@@ -48,9 +45,6 @@ func (h *Handler) reviewPolicyRoutes() []*route {
 }
 
 func (h *Handler) reviewRoutes() []*route {
-	if h.plane.Approval() == nil {
-		return nil
-	}
 	requests := h.plane.Approval().Requests
 	return []*route{
 		read(route{
@@ -114,7 +108,7 @@ func (c *call) addReviews(s *client.ConfigStatus) error {
 	if underReview && s.Message == status.MessageUnpublished {
 		s.Message = "Your saved configuration differs from what is being served. A second person must publish it."
 	}
-	if c.h.plane.Approval() == nil || c.principal.Scope != nil {
+	if c.principal.Scope != nil {
 		return nil
 	}
 	zoneName := ""

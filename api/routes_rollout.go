@@ -181,12 +181,7 @@ func (h *Handler) bakeHarmSetting(c *call, to *string) (string, error) {
 // retentionSetting changes the setting retention unless to is nil, and returns its value.
 func (h *Handler) retentionSetting(c *call, to *string) (string, error) {
 	retention := h.plane.History().Retention
-	switch {
-	case retention == nil && to == nil:
-		return "", nil
-	case retention == nil:
-		return "", model.ErrStoreUnsupported
-	case to != nil:
+	if to != nil {
 		if err := retention.Set(c.r.Context(), c.principal, *to); err != nil {
 			return "", err
 		}

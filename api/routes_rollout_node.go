@@ -66,11 +66,8 @@ func (h *Handler) candidate(c *call) error {
 }
 
 // memberRoutes returns the barrier/remote routes that cohort members need. The other barrier routes
-// are not exposed. It returns nil if there is no rollout store.
+// are not exposed.
 func (h *Handler) memberRoutes() []*route {
-	if h.barrier == nil {
-		return nil
-	}
 	type vote struct {
 		Rollout     barrier.Ref      `json:"rollout"`
 		Member      barrier.MemberID `json:"member"`
@@ -181,10 +178,8 @@ func (w *recorder) Write(b []byte) (int, error) {
 func (w *recorder) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // Close stops the handler's background rollout work. Call it after the server has finished all
-// requests. It is not needed if Options.Rollouts was nil.
+// requests.
 func (h *Handler) Close() {
-	if h.barrier != nil {
-		h.undrain()
-		h.barrier.Close()
-	}
+	h.undrain()
+	h.barrier.Close()
 }

@@ -41,7 +41,7 @@ const (
 
 type syncHandler struct {
 	syncer    *edit.Syncer
-	publisher *filesync.Publisher // may be nil
+	publisher *filesync.Publisher
 	status    *status.Status
 	onSync    func(size int) (done func())
 }
@@ -108,8 +108,6 @@ func (s *syncHandler) sync(ctx context.Context, p model.Principal, wanted []*git
 		err = model.Malformed("", "publish", "malformed", "alone, message, accept and override apply only to a sync with publish")
 	case !in.Publish:
 		res.Edits, err = s.syncer.Sync(ctx, p, wanted, o)
-	case s.publisher == nil:
-		err = model.ErrStoreUnsupported
 	default:
 		res, err = s.publisher.Sync(ctx, p, wanted, o, publish.ChangeOptions{Message: in.Message, Accept: in.Accept, Override: in.Override, ChecksDrafts: in.Alone})
 	}

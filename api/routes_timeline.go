@@ -9,9 +9,6 @@ import (
 )
 
 func (h *Handler) timelineRoutes() []*route {
-	if h.plane.Timeline() == nil {
-		return nil
-	}
 	return []*route{
 		read(route{
 			pattern: "/v1/timeline", access: forUsers, role: "viewer", scope: scopeStatus, slow: true,

@@ -8,9 +8,6 @@ import (
 
 func (h *Handler) trafficHistoryRoutes() []*route {
 	traffic := h.plane.Fleet().Traffic
-	if traffic == nil || !traffic.HasHistory() {
-		return nil
-	}
 	history := func(c *call, zone string) (client.TrafficHistory, error) {
 		t, err := traffic.History(c.r.Context(), c.principal, zone, cmp.Or(c.args["period"], "day"))
 		return client.TrafficHistory{Start: t.Start, StepSeconds: int(t.Step.Seconds()), Steps: t.Steps, Rollbacks: t.Rollbacks}, err

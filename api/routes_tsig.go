@@ -11,9 +11,6 @@ import (
 )
 
 func (h *Handler) tsigRoutes() []*route {
-	if h.plane.Authority() == nil {
-		return nil
-	}
 	keys := h.plane.Authority().TSIG
 	return []*route{
 		read(route{

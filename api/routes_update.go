@@ -27,9 +27,6 @@ type forwardedResults struct {
 }
 
 func (h *Handler) updateRoutes() []*route {
-	if a := h.plane.Authority(); a == nil || a.Updates == nil {
-		return nil
-	}
 	return []*route{{
 		method: http.MethodPost, pattern: updatePath, access: forNodes, status: http.StatusOK, limit: maxUpdateBody,
 		summary: "Run a dynamic update whose signature this node has verified",

@@ -12,9 +12,6 @@ import (
 const dnsReportPath = "/v1/node/dns"
 
 func (h *Handler) zoneDNSRoutes() []*route {
-	if h.plane.Authority() == nil {
-		return nil
-	}
 	return []*route{{
 		method: http.MethodPost, pattern: dnsReportPath, access: forNodes, status: http.StatusOK, limit: zonedns.MaxReportBytes,
 		summary: "Report the DNS state that this node holds", in: reflect.TypeFor[zonedns.Report](), out: reflect.TypeFor[zonedns.Answer](),

@@ -14,7 +14,6 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
-	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/remote"
 	"github.com/guardyn-edge/guardyn/internal/config/ruletest"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
@@ -58,10 +57,6 @@ type Options struct {
 	// Draining signals shutdown. Once it is done, current and new long polls return without
 	// waiting.
 	Draining context.Context
-	// Rollouts is the rollout store served to cohort members under /v1/node/rollout/. It must be
-	// the store used by the control plane. If nil, those routes are disabled. The handler does
-	// not close it.
-	Rollouts barrier.Store
 	// SecretRecipient is the optional age public key that clients use to encrypt TLS private keys.
 	SecretRecipient string
 	// SimulateRules serves POST /v1/zones/{zone}/rule-test. If nil, that route is disabled.
@@ -84,8 +79,7 @@ type Options struct {
 	LookupTXT func(ctx context.Context, name string) ([]string, error)
 }
 
-// Handler serves the API. It is safe for concurrent use. If Options.Rollouts is set, call Close
-// after the server stops.
+// Handler serves the API. It is safe for concurrent use. Call Close after the server stops.
 //
 // Every non-public path requires authentication, even one that does not exist. A route that is
 // hidden from the caller returns the same 404 as an unknown path.
@@ -100,8 +94,8 @@ type Handler struct {
 	fleet    headerCache
 	large    largeBodies
 	simulate RuleSimulator
-	barrier  *remote.Handler // nil without Options.Rollouts
-	undrain  func() bool     // unregisters the callback on draining
+	barrier  *remote.Handler
+	undrain  func() bool // unregisters the callback on draining
 	// recipient is Options.SecretRecipient.
 	recipient string
 	strangers ruletest.StrangerTest // may be nil
@@ -130,10 +124,8 @@ func NewHandler(plane *controlplane.Plane, o Options) (*Handler, error) {
 	if h.draining == nil {
 		h.draining = context.Background()
 	}
-	if o.Rollouts != nil {
-		h.barrier = newBarrier(h.plane.Rollout().Decider.MemberStore(o.Rollouts), o)
-		h.undrain = context.AfterFunc(h.draining, h.barrier.Close)
-	}
+	h.barrier = newBarrier(h.plane.Rollout().Decider.MemberStore(plane.Cohort()), o)
+	h.undrain = context.AfterFunc(h.draining, h.barrier.Close)
 	reg := o.Registry
 	if reg == nil {
 		reg = prometheus.NewRegistry()

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/alert"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
@@ -15,7 +14,7 @@ func TestOnlyOneControlPlaneAdvancesTheLedger(t *testing.T) {
 	for _, d := range databases {
 		t.Run(d.name, func(t *testing.T) {
 			ctx, db, now := t.Context(), open(t, d.url(t)), time.Now()
-			alerts := controlplane.PrivateOf(db.Tables()).Alerts
+			alerts := db.Tables().Alerts
 			save := func(name string, revision int64) error {
 				l := alert.Ledger{Entries: map[string]alert.Entry{name: {}}}
 				return alerts.SaveLedger(ctx, l, revision, []rollout.RolloutEvent{{ID: name, Timestamp: now}})

@@ -34,18 +34,18 @@ func fillDatabase(t *testing.T, db *store.DB) access.Bootstrapped {
 // addPasskey gives an operator a personal session and the passkey "laptop".
 func addPasskey(t *testing.T, db *store.DB, user string) {
 	t.Helper()
-	persons, now := db.Tables().Persons, time.Now().UTC()
+	logins, now := db.Tables().Logins, time.Now().UTC()
 	entry := func() model.AuditEntry {
 		return model.AuditEntry{ID: model.NewID(), At: now, Actor: "test", Action: "test", Outcome: "ok"}
 	}
 	session := access.Session{Hash: [32]byte{1}, UserID: user, CreatedAt: now, ExpiresAt: now.Add(time.Hour)}
 	link := access.SignInLink{Session: session, IssuerID: user}
 	link.Hash, link.Link = [32]byte{2}, true
-	_, err := persons.ChallengeKey(t.Context(), []byte("first"))
+	_, err := logins.ChallengeKey(t.Context(), []byte("first"))
 	err = errors.Join(err,
-		persons.CreateLink(t.Context(), link, entry()),
-		persons.RedeemLink(t.Context(), link.Hash, session, entry()),
-		persons.AddPasskey(t.Context(), session.Hash, access.Passkey{ID: "laptop", UserID: user, Credential: "{}", CreatedAt: now}, entry()))
+		logins.IssueLink(t.Context(), access.Link{SignInLink: link, Via: access.ViaRecovery, OriginID: model.NewID()}, entry()),
+		logins.UseLink(t.Context(), link.Hash, session, entry()),
+		logins.AddPasskey(t.Context(), session.Hash, access.Passkey{ID: "laptop", UserID: user, Credential: "{}", CreatedAt: now}, entry()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -137,7 +137,7 @@ func TestBackupAndRestore(t *testing.T) {
 			if _, err := restored.UserByEmail(t.Context(), made.User.Email); err != nil {
 				t.Error(err)
 			}
-			if k, err := restored.Tables().Persons.Passkey(t.Context(), "laptop"); err != nil || k.UserID != made.User.ID {
+			if k, err := restored.Tables().Logins.Passkey(t.Context(), "laptop"); err != nil || k.UserID != made.User.ID {
 				t.Errorf("got the passkey %+v: %v", k, err)
 			}
 			// Its triggers came with it: the audit log stays append-only.

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/store"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -79,7 +78,7 @@ func (s savedZones) trim(db *store.DB) {
 	s.t.Helper()
 	_, err := db.ReadConfiguration(s.t.Context())
 	s.must(err)
-	s.must(controlplane.PrivateOf(db.Tables()).Edited.Trim(s.t.Context()))
+	s.must(db.Tables().Edited.Trim(s.t.Context()))
 }
 
 func TestReadConfigurationLeavesUneditedZonesUnread(t *testing.T) {

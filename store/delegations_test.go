@@ -7,7 +7,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -18,7 +17,7 @@ func TestDelegationsAreSearched(t *testing.T) {
 		t.Run(database.name, func(t *testing.T) {
 			t.Parallel()
 			db, ctx, now := open(t, database.made(t)), t.Context(), time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-			checks, index := db.Tables().Delegations, controlplane.PrivateOf(db.Tables()).Delegations
+			checks, index := db.Tables().Delegations, db.Tables().Delegations
 			z := model.ZoneRow{ID: zone.ID(uuid.NewString()), Name: zone.MustName("example.com"), CreatedAt: now}
 			d := zonedns.Delegation{
 				At: now, Faults: []zonedns.Fault{{Code: "partly_delegated"}},

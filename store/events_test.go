@@ -5,13 +5,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 func TestActivityDoesNotFillTheWebhookQueue(t *testing.T) {
 	db := open(t, databases[0].made(t))
-	outbox := controlplane.PrivateOf(db.Tables()).Outbox
+	outbox := db.Tables().Outbox
 	outbox.FollowAudit()
 	for i := range 1002 {
 		entry := model.AuditEntry{ID: fmt.Sprint(i), At: time.Now(), Action: "zone.publish", Outcome: "ok", Detail: "{}"}

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/protocol/events"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -23,7 +22,7 @@ func TestHealthSigns(t *testing.T) {
 
 	want := func(workspace string, since time.Time, ids ...zone.ID) {
 		t.Helper()
-		signs := controlplane.PrivateOf(tables).Signs
+		signs := tables.Signs
 		delegated, err := signs.Delegated(ctx, workspace, since)
 		s.must(err)
 		requested, err := signs.Requested(ctx, workspace, since)

@@ -8,9 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
-	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/store"
 )
 
@@ -104,9 +102,7 @@ func migratedAccounts(t *testing.T, url string, connect func(testing.TB, string)
 	run(`INSERT INTO edge.session (hash, link, personal, user_id, workspace_id, issuer_id, expires_at)
 		VALUES ($1, TRUE, TRUE, 'linked', 'shop', 'free', :later), ($2, FALSE, TRUE, 'locked', 'shop', NULL, :later)`, link, session)
 	must(0, errors.Join(old.Close(), store.Migrate(ctx, url)))
-	db := open(t, url)
-	stores := controlplane.Stores{Access: db, Live: db, Edit: db, Fleet: db, Publish: db, Changes: db}
-	return must(controlplane.New(controlplane.Config{Stores: stores, Tables: db.Tables(), SigningKey: must(seal.GenerateSigningKey())})).Access().Sessions
+	return planeOn(t, open(t, url)).Access().Sessions
 }
 
 func must[T any](v T, err error) T {

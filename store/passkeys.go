@@ -16,7 +16,7 @@ func scanPasskey(scan func(...any) error) (k access.Passkey, err error) {
 	return k, err
 }
 
-func (s persons) ChallengeKey(ctx context.Context, fresh []byte) (key []byte, err error) {
+func (s logins) ChallengeKey(ctx context.Context, fresh []byte) (key []byte, err error) {
 	err = s.db.single().row(ctx, `SELECT secret FROM edge.challenge_key`).Scan(&key)
 	if errors.Is(err, sql.ErrNoRows) {
 		err = s.db.write(ctx, func(q querier) error {
@@ -27,7 +27,7 @@ func (s persons) ChallengeKey(ctx context.Context, fresh []byte) (key []byte, er
 	return key, during("read the key of passkey challenges", err)
 }
 
-func (s persons) Passkeys(ctx context.Context, userID string) (all []access.Passkey, err error) {
+func (s logins) Passkeys(ctx context.Context, userID string) (all []access.Passkey, err error) {
 	err = s.db.single().each(ctx, func(rows *sql.Rows) error {
 		k, err := scanPasskey(rows.Scan)
 		all = append(all, k)
@@ -36,12 +36,12 @@ func (s persons) Passkeys(ctx context.Context, userID string) (all []access.Pass
 	return all, during("list passkeys", err)
 }
 
-func (s persons) Passkey(ctx context.Context, id string) (access.Passkey, error) {
+func (s logins) Passkey(ctx context.Context, id string) (access.Passkey, error) {
 	k, err := scanPasskey(s.db.single().row(ctx, selectPasskeys+`WHERE id = $1`, id).Scan)
 	return k, during("read a passkey", missing(err))
 }
 
-func (s persons) AddPasskey(ctx context.Context, session [32]byte, k access.Passkey, a model.AuditEntry) error {
+func (s logins) AddPasskey(ctx context.Context, session [32]byte, k access.Passkey, a model.AuditEntry) error {
 	return s.db.write(ctx, func(q querier) error {
 		login, err := q.lockSession(ctx, session, k.UserID)
 		if err != nil {
@@ -61,15 +61,6 @@ func (s persons) AddPasskey(ctx context.Context, session [32]byte, k access.Pass
 	}, a)
 }
 
-func (s persons) DeletePasskey(ctx context.Context, session [32]byte, userID, id string, a model.AuditEntry) error {
-	return s.db.write(ctx, func(q querier) error {
-		if _, err := q.lockSession(ctx, session, userID); err != nil {
-			return err
-		}
-		return q.deletePasskey(ctx, userID, id, session)
-	}, a)
-}
-
 // deletePasskey also ends what the passkey may have begun: the sessions of its login, except spared, and
 // the unused links that they have issued. The user must be locked.
 func (q querier) deletePasskey(ctx context.Context, userID, id string, spared [32]byte) error {
@@ -82,7 +73,7 @@ func (q querier) deletePasskey(ctx context.Context, userID, id string, spared [3
 	return err
 }
 
-func (s persons) UsePasskey(ctx context.Context, k access.Passkey, session access.Session, a model.AuditEntry) error {
+func (s logins) UsePasskey(ctx context.Context, k access.Passkey, session access.Session, a model.AuditEntry) error {
 	return s.db.write(ctx, func(q querier) error {
 		if err := q.lockUser(ctx, k.UserID); err != nil {
 			return err

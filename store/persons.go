@@ -4,15 +4,10 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
-
-// persons implements access.PersonStore.
-type persons struct{ db *DB }
 
 // lockUser orders the changes of a user's personal sessions and passkeys. Without it, a session that a
 // link is ending could still add a passkey.
@@ -34,32 +29,7 @@ func (q querier) lockSession(ctx context.Context, session [32]byte, userID strin
 	return login, err
 }
 
-func (s persons) Person(ctx context.Context, userID string) (access.Person, error) {
-	account, err := logins(s).Account(ctx, userID)
-	p := access.Person{User: account.User, Workspaces: account.Workspaces}
-	p.Confined = len(account.Logins) > 0 && !slices.ContainsFunc(account.Logins, func(l access.Login) bool { return l.Everywhere })
-	if p.Confined {
-		p.Workspaces = slices.DeleteFunc(p.Workspaces, func(w access.SessionWorkspace) bool {
-			return !slices.ContainsFunc(account.Logins, func(l access.Login) bool { return slices.Contains(l.Workspaces, w) })
-		})
-	}
-	return p, err
-}
-
-func (s persons) CreateLink(ctx context.Context, l access.SignInLink, a model.AuditEntry) error {
-	return logins(s).IssueLink(ctx, access.Link{SignInLink: l, Via: access.ViaRecovery, OriginID: model.NewID()}, a)
-}
-
-func (s persons) Link(ctx context.Context, hash [32]byte, now time.Time) (access.SignInLink, error) {
-	l, err := logins(s).FindLink(ctx, hash, now)
-	return l.SignInLink, err
-}
-
-func (s persons) RedeemLink(ctx context.Context, link [32]byte, session access.Session, a model.AuditEntry) error {
-	return logins(s).UseLink(ctx, link, session, a)
-}
-
-func (s persons) SessionOwner(ctx context.Context, hash [32]byte, now time.Time) (p model.Principal, err error) {
+func (s logins) SessionOwner(ctx context.Context, hash [32]byte, now time.Time) (p model.Principal, err error) {
 	var everywhere, adminPublish bool
 	source := model.SourceOf(&p)
 	err = s.db.single().row(ctx, `
@@ -81,13 +51,13 @@ func (s persons) SessionOwner(ctx context.Context, hash [32]byte, now time.Time)
 	return model.WithAdminPublish(p, adminPublish), missing(err)
 }
 
-func (s persons) SetInvitationCode(ctx context.Context, ws, userID string, code [32]byte, a model.AuditEntry) error {
+func (s logins) SetInvitationCode(ctx context.Context, ws, userID string, code [32]byte, a model.AuditEntry) error {
 	return s.db.write(ctx, func(q querier) error {
 		return q.execFound(ctx, `UPDATE edge.invitation SET code = $1 WHERE user_id = $2 AND workspace_id = $3`, code[:], userID, ws)
 	}, a)
 }
 
-func (s persons) AcceptByCode(ctx context.Context, session [32]byte, userID string, code [32]byte, a model.AuditEntry) (ws string, err error) {
+func (s logins) AcceptByCode(ctx context.Context, session [32]byte, userID string, code [32]byte, a model.AuditEntry) (ws string, err error) {
 	err = s.db.writeDirectory(ctx, func(q querier) error {
 		login, err := q.lockSession(ctx, session, userID)
 		if err != nil {

@@ -71,10 +71,6 @@ func (db *DB) NextVersion(ctx context.Context) (uint64, error) {
 // ErrNotFound if the version to activate does not, and ErrConflict if the activation is not in the
 // platform's epoch.
 func (db *DB) Publish(ctx context.Context, p model.Publication) error {
-	// A version from the queue has come through a wrapper of this store, and brings its changes.
-	if withChanges := model.QueuedPublish(p); withChanges != nil {
-		return withChanges(ctx, p)
-	}
 	return batch{db: db}.Publish(ctx, p)
 }
 

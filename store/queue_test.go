@@ -120,7 +120,7 @@ func TestOneOfConcurrentUpdatesIsAppended(t *testing.T) {
 							Progress: change.Progress{State: change.Queued, UpdatedAt: time.Now()}, Content: new(change.Content),
 						}
 						in := authority.Intake{Zone: z.ID, After: newest.ID, Changes: []*change.Change{c}}
-						_, err := tables.Updates.Accept(t.Context(), z.Name, in, func(*zonedns.Row, time.Time) (bool, error) { return false, nil })
+						_, err := tables.DNS.Accept(t.Context(), z.Name, in, func(*zonedns.Row, time.Time) (bool, error) { return false, nil })
 						if err == nil {
 							appended.Add(1)
 						} else if !errors.Is(err, model.ErrConflict) {

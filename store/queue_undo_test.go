@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
@@ -21,7 +20,7 @@ func TestMayHaveEditedMissesNoEdit(t *testing.T) {
 			}
 			check := func(situation string, want bool) {
 				t.Helper()
-				got, err := controlplane.PrivateOf(db.Tables()).Edits.MayHaveEdited(ctx, ws, "me", published)
+				got, err := db.Tables().Edits.MayHaveEdited(ctx, ws, "me", published)
 				if err != nil || got != want {
 					t.Errorf("%s: got %t, %v; want %t", situation, got, err, want)
 				}

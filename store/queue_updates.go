@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/controlplane/authority"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -20,16 +19,6 @@ func (s queue) Newest(ctx context.Context, id zone.ID) (*change.Change, error) {
 func (q querier) newestChange(ctx context.Context, id zone.ID) (*change.Change, error) {
 	found, err := q.changes(ctx, ` WHERE zone_id = $1 ORDER BY position DESC LIMIT 1`, string(id))
 	return append(found, new(change.Change))[0], err
-}
-
-func (s queue) Append(ctx context.Context, c *change.Change, after string) error {
-	return during("queue an update", s.db.write(ctx, func(q querier) error {
-		// The lock makes concurrent updates of the zone see each other.
-		if _, err := q.exec(ctx, `UPDATE edge.zone_dns SET checksum = checksum WHERE name = $1`, c.Zones[0].Name.String()); err != nil {
-			return err
-		}
-		return q.appendUpdates(ctx, authority.Intake{Zone: c.Zones[0].ID, After: after, Changes: []*change.Change{c}})
-	}))
 }
 
 // whereSince selects the changes that may touch zone $1, and that version $2 lacks. SQLite would scan all

@@ -6,10 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/protocol/events"
-	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -21,13 +19,7 @@ func TestFoldedCountsKeepTheirSums(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	key, err := seal.GenerateSigningKey()
-	must(err)
-	svc, err := controlplane.New(controlplane.Config{
-		Stores: controlplane.Stores{Access: db, Live: db, Edit: db, Fleet: db, Publish: db, Changes: db},
-		Tables: db.Tables(), SigningKey: key,
-	})
-	must(err)
+	svc := planeOn(t, db)
 	first, err := access.Bootstrap(ctx, db, time.Now(), "operator@example.com", "Acme")
 	must(err)
 	p, err := svc.Access().Auth.Authenticate(ctx, first.Token.Secret)
@@ -37,7 +29,7 @@ func TestFoldedCountsKeepTheirSums(t *testing.T) {
 	for minute := range int64(32) {
 		must(db.Tables().Events.PutCounts(ctx, "writer", minute, map[zone.ID]events.Counts{z.ID: {Bytes: 1}}))
 	}
-	history, results := controlplane.PrivateOf(db.Tables()).Counts, make(chan error)
+	history, results := db.Tables().Counts, make(chan error)
 	for range 3 {
 		go func() { results <- history.Fold(ctx, 30, events.MaxZoneCounts) }()
 	}

@@ -5,10 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/protocol/events"
-	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -20,13 +18,7 @@ func TestEventsAreBoundedExpireAndGoWithTheirZone(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	key, err := seal.GenerateSigningKey()
-	must(err)
-	svc, err := controlplane.New(controlplane.Config{
-		Stores: controlplane.Stores{Access: db, Live: db, Edit: db, Fleet: db, Publish: db, Changes: db},
-		Tables: db.Tables(), SigningKey: key,
-	})
-	must(err)
+	svc := planeOn(t, db)
 	first, err := access.Bootstrap(ctx, db, time.Now(), "operator@example.com", "Acme")
 	must(err)
 	p, err := svc.Access().Auth.Authenticate(ctx, first.Token.Secret)
@@ -72,7 +64,7 @@ func TestEventsAreBoundedExpireAndGoWithTheirZone(t *testing.T) {
 	want("another zone's ID", quiet.ID, events.Filter{ID: rare[0].ID}, 0)
 	want("quiet zone", quiet.ID, events.Filter{}, 2)
 	wantMinutes("flooded zone", flooded.ID, 4)
-	if recent, err := db.Tables().Requests.Requests(ctx, []zone.ID{flooded.ID, quiet.ID}, 3); err != nil || len(recent) != 1 || len(recent[flooded.ID]) != 2 {
+	if recent, err := db.Tables().Events.Requests(ctx, []zone.ID{flooded.ID, quiet.ID}, 3); err != nil || len(recent) != 1 || len(recent[flooded.ID]) != 2 {
 		t.Errorf("requests from minute 3: %v, %v", recent, err)
 	}
 

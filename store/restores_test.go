@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -27,7 +26,7 @@ func TestEachRestoreAwaitsTheNodes(t *testing.T) {
 			db := open(t, url)
 			wantHeld := func(want bool) {
 				t.Helper()
-				restores := controlplane.PrivateOf(db.Tables()).Restores
+				restores := db.Tables().Restores
 				notice := model.AuditEntry{ID: model.NewID(), At: now, Actor: "test", Action: "test", Outcome: "ok"}
 				if replaced, err := restores.Identify(ctx, false, notice); err != nil || replaced != want {
 					t.Fatalf("replaced: %t, %v; want %t", replaced, err, want)
@@ -47,7 +46,7 @@ func TestEachRestoreAwaitsTheNodes(t *testing.T) {
 				wantHeld(false)
 				url, db = fresh, open(t, fresh)
 				wantHeld(true)
-				check(controlplane.PrivateOf(db.Tables()).Restores.MarkReported(ctx, []string{node.ID}, now))
+				check(db.Tables().Restores.MarkReported(ctx, []string{node.ID}, now))
 				wantHeld(false)
 			}
 		})
@@ -58,7 +57,7 @@ func TestRecoveryRecords(t *testing.T) {
 	for _, d := range databases {
 		t.Run(d.name, func(t *testing.T) {
 			ctx, db, now := t.Context(), open(t, d.url(t)), time.Now()
-			tables, since := controlplane.PrivateOf(db.Tables()), now.Add(-time.Minute)
+			tables, since := db.Tables(), now.Add(-time.Minute)
 			for _, n := range []fleet.UnknownNode{
 				{TokenHash: [32]byte{1}, Address: "gone", SeenAt: now.Add(-time.Hour)},
 				{TokenHash: [32]byte{2}, Rejoined: true, SeenAt: now},

@@ -17,10 +17,6 @@ import (
 
 // ProposeRollout implements publish.Store.
 func (db *DB) ProposeRollout(ctx context.Context, n rollout.NewRollout) (barrier.Rollout, error) {
-	// A version from the queue has come through a wrapper of this store, and brings its changes.
-	if withChanges := rollout.QueuedProposal(n); withChanges != nil {
-		return withChanges.ProposeRollout(ctx, n)
-	}
 	return batch{db: db}.ProposeRollout(ctx, n)
 }
 

@@ -11,10 +11,12 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
+	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/testing/suite"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
 	"github.com/guardyn-edge/guardyn/internal/testing/testsqlite"
+	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/store"
 	"github.com/guardyn-edge/guardyn/store/storetest"
 )
@@ -108,6 +110,24 @@ func joined(t *testing.T, url string, decide storetest.Decide) (*store.DB, *sqls
 	})
 	db.JoinCohort(func(tx *sql.Tx) store.CohortTx { return cohort.In(tx) })
 	return db, cohort
+}
+
+// planeOn returns a control plane on db, for tests that start no rollout.
+func planeOn(t *testing.T, db *store.DB) *controlplane.Plane {
+	t.Helper()
+	writer, reader := db.Pools()
+	dialect := sqlstore.Dialect(db.Kind())
+	if err := sqlstore.Migrate(t.Context(), writer, dialect); err != nil {
+		t.Fatal(err)
+	}
+	cohort := must(sqlstore.New(t.Context(), writer, dialect, "nodes", sqlstore.ReadFrom(reader)))
+	t.Cleanup(func() {
+		if err := cohort.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	db.JoinCohort(func(tx *sql.Tx) store.CohortTx { return cohort.In(tx) })
+	return must(controlplane.New(controlplane.Config{Tables: db.Tables(), Cohort: cohort, SigningKey: must(seal.GenerateSigningKey())}))
 }
 
 // A store that was joined to a cohort keeps what any store keeps, and what rollouts need.

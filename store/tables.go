@@ -6,47 +6,60 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 )
 
-// Tables returns the stores that only the control plane's internal packages can use. A new table
-// gets an unexported type and a field in controlplane.PrivateTables: methods on DB are public.
+// Tables returns the stores of this database, as the control plane uses them.
 func (db *DB) Tables() controlplane.Tables {
-	released := controlplane.Tables{
-		Certificates: certificateStore{db}, Consents: consents{db}, Archive: archiveStore{db}, ZoneOwners: ownerRecords{db: db},
-		Index: index{db}, RequestKeys: requestKeys{db}, Queue: queue{db}, Undo: queue{db}, Outcomes: queue{db}, Problems: problemStore{db},
-		Events: eventStore{db}, People: people{db}, OriginGrants: originGrants{db}, DirectoryGrants: originGrants{db},
-		Admins: adminPublish{db}, Versions: versionZones{db}, Names: nameStore{db}, DNS: zoneDNS{db}, Finder: zoneFinder{db},
-		Timeline: timelineStore{db}, Activations: activations{db}, Webhook: webhookQueue{db},
-		Delegations: delegations{db}, NameServers: nameServers{db}, Retention: retention{db}, Updates: zoneDNS{db}, Requests: eventStore{db},
-		Persons: persons{db}, TrafficHistory: trafficHistory{db},
-	}
-	return controlplane.WithPrivate(released, controlplane.PrivateTables{
-		Migrations: dataMigrations{db},
-		JoinTokens: joinTokens{db},
-		ChangeIDs:  queue{db},
-		Members:    memberships{db},
-		Rollouts:   rolloutFlags{db},
-		BakeHarm:   bakeHarm{db},
-		Restores:   restores{db: db, opened: time.Now()},
-		Lost:       lostVersions{db},
-		Unknown:    unknownNodes{db},
-		Disk:       disk{db},
-		Edits:      editLog{db},
-		Refused:    refusedEdits{db},
-		Edited:     editedZones{db},
-		Signs:      healthSigns{db},
-		Alerts:     alertLedger{db},
-		Outbox:     webhookQueue{db},
-		Counts:     countHistory{db},
+	return controlplane.Tables{
+		Core:  db,
+		Index: index{db},
 
-		Acceptances: acceptances{db},
-		Delegations: delegations{db},
-		Merges:      zoneDNS{db},
-		Folds:       folds{db},
+		People:      people{db},
 		Logins:      logins{db},
-		Drafts:      drafts{db},
-		Approvals:   approvals{db},
-	})
-}
+		Admins:      adminPublish{db},
+		RequestKeys: requestKeys{db},
 
-var _ = controlplane.Stores{
-	Access: (*DB)(nil), Live: (*DB)(nil), Edit: (*DB)(nil), Fleet: (*DB)(nil), Publish: (*DB)(nil), Changes: (*DB)(nil),
+		Names:       nameStore{db},
+		NameServers: nameServers{db},
+		Consents:    consents{db},
+		Finder:      zoneFinder{db},
+		Drafts:      drafts{db},
+		Refused:     refusedEdits{db},
+		Approvals:   approvals{db},
+		Edited:      editedZones{db},
+
+		Queue:       queue{db},
+		Folds:       folds{db},
+		Edits:       editLog{db},
+		Rollouts:    rolloutFlags{db},
+		BakeHarm:    bakeHarm{db},
+		Timeline:    timelineStore{db},
+		Acceptances: acceptances{db},
+		Activations: activations{db},
+		Versions:    versionZones{db},
+		Retention:   retention{db},
+
+		Archive:  archiveStore{db},
+		Restores: restores{db: db, opened: time.Now()},
+		Lost:     lostVersions{db},
+
+		Members:        memberships{db},
+		Unknown:        unknownNodes{db},
+		JoinTokens:     joinTokens{db},
+		Certificates:   certificateStore{db},
+		OriginGrants:   originGrants{db},
+		Problems:       problemStore{db},
+		Events:         eventStore{db},
+		Counts:         countHistory{db},
+		TrafficHistory: trafficHistory{db},
+		Signs:          healthSigns{db},
+
+		DNS:         zoneDNS{db},
+		Delegations: delegations{db},
+
+		Alerts: alertLedger{db},
+		Outbox: webhookQueue{db},
+		Disk:   disk{db},
+
+		ZoneOwners: ownerRecords{db: db},
+		Migrations: dataMigrations{db},
+	}
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
-	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
@@ -25,13 +24,7 @@ func TestOwnersOfZonesThatShareResourcesArePublished(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	key, err := seal.GenerateSigningKey()
-	must(err)
-	svc, err := controlplane.New(controlplane.Config{
-		Stores: controlplane.Stores{Access: db, Live: db, Edit: db, Fleet: db, Publish: db, Changes: db},
-		Tables: db.Tables(), SigningKey: key,
-	})
-	must(err)
+	svc := planeOn(t, db)
 	first, err := access.Bootstrap(ctx, db, time.Now(), "operator@example.com", "Acme")
 	must(err)
 	p, err := svc.Access().Auth.Authenticate(ctx, first.Token.Secret)

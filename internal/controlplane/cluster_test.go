@@ -81,40 +81,6 @@ func TestClusterSettings(t *testing.T) {
 	})
 }
 
-// A control plane without a cohort publishes directly, and says why it does not do otherwise.
-func TestWithoutACohort(t *testing.T) {
-	w := newWorld(t)
-	ctx := t.Context()
-	w.published(t)
-	w.node(t, "edge")
-	for name, do := range map[string]func() error{
-		"apply": func() error {
-			_, err := w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{Rollout: coordinated(0)})
-			return err
-		},
-		"put": func() error {
-			_, err := w.svc.Rollout().Settings.PutClusterSettings(ctx, w.operator, rollout.ClusterSettingsEdit{Rollout: new(rollout.RolloutCoordinated), Revision: 1})
-			return err
-		},
-		"drain":   func() error { _, err := w.svc.Fleet().Nodes.DrainNode(ctx, w.operator, "edge"); return err },
-		"undrain": func() error { _, err := w.svc.Fleet().Nodes.UndrainNode(ctx, w.operator, "edge"); return err },
-		"member":  func() error { _, err := w.svc.Fleet().Nodes.CreateMember(ctx, w.operator, "two"); return err },
-	} {
-		if ps := problems(t, name, do()); len(ps) != 1 || ps[0].Code != "rollout_unavailable" {
-			t.Errorf("%s: %+v", name, ps)
-		}
-	}
-	if l, err := w.svc.Rollout().Rollouts.List(ctx, w.operator, model.Page{}); err != nil || len(l.Items) != 0 {
-		t.Errorf("the ledger: %+v, %v", l, err)
-	}
-	_, err := w.svc.Rollout().Rollouts.Get(ctx, w.operator, "current")
-	wantError(t, "rollout", err, model.ErrNotFound)
-	_, err = w.svc.Rollout().Rollouts.AbortRollout(ctx, w.operator, "current", "")
-	wantError(t, "abort", err, model.ErrNotFound)
-	_, err = w.svc.Rollout().Rollouts.AwaitRollout(ctx, w.operator, "current", "", time.Second)
-	wantError(t, "await", err, model.ErrNotFound)
-}
-
 func TestMembership(t *testing.T) {
 	fleets(t, 2, func(f *fleet) {
 		ctx := f.t.Context()

@@ -1,8 +1,6 @@
 package controlplane_test
 
 import (
-	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"strings"
@@ -22,7 +20,7 @@ import (
 	"github.com/guardyn-edge/guardyn/store"
 )
 
-// fleet is a world whose control plane has a cohort, with one version live and nodes in it.
+// fleet is a world with one version live and nodes in its cohort.
 type fleet struct {
 	*world
 	t       *testing.T
@@ -39,28 +37,7 @@ type fleet struct {
 func (w *world) process(t *testing.T, change func(*controlplane.Config)) (*controlplane.Plane, *store.DB, *sqlstore.Store) {
 	t.Helper()
 	st := w.open(t)
-	var svc *controlplane.Plane
-	writer, reader := st.Pools()
-	cohort, err := sqlstore.New(t.Context(), writer, sqlstore.Dialect(st.Kind()), "nodes", sqlstore.ReadFrom(reader),
-		sqlstore.OnChange(func(ctx context.Context, tx *sql.Tx, before, after barrier.Head) error {
-			return st.DecideIn(ctx, tx, before, after, svc.Rollout().Decider.Decided)
-		}))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := cohort.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	st.JoinCohort(func(tx *sql.Tx) store.CohortTx { return cohort.In(tx) })
-	svc = w.service(t, st, func(c *controlplane.Config) {
-		c.Cohort = cohort
-		if change != nil {
-			change(c)
-		}
-	})
-	return svc, st, cohort
+	return w.service(t, st, change), st, connectionOf(t, st).cohort
 }
 
 func newFleet(t *testing.T, w *world, n int) *fleet {

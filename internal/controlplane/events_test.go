@@ -32,7 +32,7 @@ func TestEventsAreDelivered(t *testing.T) {
 	fleets(t, 1, func(f *fleet) {
 		t, events := f.t, make(chan rollout.RolloutEvent, 16)
 		f.svc, f.store, f.cohort = f.process(t, func(c *controlplane.Config) {
-			c.Now, c.Refresh, c.Stores = nil, 50*time.Millisecond, storesOf(&forgetfulStore{DB: c.Stores.Live.(*store.DB)})
+			c.Now, c.Refresh, c.Tables.Core = nil, 50*time.Millisecond, &forgetfulStore{DB: c.Tables.Core.(*store.DB)}
 		})
 		notifier := f.svc.Rollout().NewNotifier(f.store, func(_ context.Context, e rollout.RolloutEvent) error {
 			events <- e

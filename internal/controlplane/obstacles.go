@@ -26,7 +26,7 @@ const diskProbeInterval = 2 * time.Second
 // Obstacles returns the known reasons why this process cannot publish, although it can serve nodes.
 // They may be shown without authentication.
 func (p *Plane) Obstacles() (found []model.Problem) {
-	if p.disk != nil && p.disk.Failed() {
+	if p.disk.Failed() {
 		found = append(found, model.Problem{
 			Object: "database", Code: "database_disk_failed", Message: dberr.ErrDisk.Error() + "; free some space on it, or repair it",
 		})

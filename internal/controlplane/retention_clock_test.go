@@ -6,18 +6,17 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 // storeAt is a database whose clock shows now.
 type storeAt struct {
-	live.Store
+	controlplane.CoreStore
 	now time.Time
 }
 
 func (s storeAt) Revisions(ctx context.Context) (model.Revisions, error) {
-	rev, err := s.Store.Revisions(ctx)
+	rev, err := s.CoreStore.Revisions(ctx)
 	rev.Now = s.now
 	return rev, err
 }
@@ -26,7 +25,7 @@ func TestRetentionWaitsForClocksToAgree(t *testing.T) {
 	w, ctx := newWorld(t), t.Context()
 	w.zone(t, w.editor, "example.com")
 	w.editTimes(t, "example.com", 13)
-	w.svc = w.service(t, w.store, func(c *controlplane.Config) { c.Stores.Live = storeAt{c.Stores.Live, w.clock.now().Add(40 * day)} })
+	w.svc = w.service(t, w.store, func(c *controlplane.Config) { c.Tables.Core = storeAt{c.Tables.Core, w.clock.now().Add(40 * day)} })
 	succeeds(t, w.svc.Ready(ctx))
 	if w.retention().Upkeep(ctx) == nil {
 		t.Error("the wrong clock was not reported")

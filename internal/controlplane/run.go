@@ -35,25 +35,15 @@ func (p *Plane) Run(ctx context.Context) error {
 	observing.Go(func() { p.access.TokenUses.Run(ctx) })
 	observing.Go(func() { p.fleet.Presence.Run(ctx) })
 	observing.Go(func() { p.fleet.Traffic.Run(ctx) })
-	if p.alerter != nil && p.rollout.SendsEvents() {
+	if p.rollout.SendsEvents() {
 		observing.Go(func() { p.alerter.Run(ctx) })
 	}
-	if p.disk != nil {
-		observing.Go(func() { p.watchDisk(ctx) })
-	}
-	if p.edited != nil {
-		observing.Go(func() { p.trimEditedZones(ctx) })
-	}
-	if p.fleet.Events != nil {
-		observing.Go(func() { p.fleet.Events.Run(ctx) })
-	}
-	if p.history.Retention != nil {
-		observing.Go(func() { p.history.Retention.Run(ctx) })
-	}
-	if p.authority != nil {
-		observing.Go(func() { p.authority.Keeper.Run(ctx) })
-		observing.Go(func() { p.observer.Run(ctx) })
-	}
+	observing.Go(func() { p.watchDisk(ctx) })
+	observing.Go(func() { p.trimEditedZones(ctx) })
+	observing.Go(func() { p.fleet.Events.Run(ctx) })
+	observing.Go(func() { p.history.Retention.Run(ctx) })
+	observing.Go(func() { p.authority.Keeper.Run(ctx) })
+	observing.Go(func() { p.observer.Run(ctx) })
 	watchCtx, cancel := context.WithCancel(ctx)
 	all := p.store.Changes(watchCtx)
 	defer func() {
@@ -62,14 +52,11 @@ func (p *Plane) Run(ctx context.Context) error {
 		}
 	}()
 	changes := all // nil once it is closed
-	var steps <-chan struct{}
-	if p.cohort != nil {
-		// On SQLite, this is the only source of rollout notifications.
-		steps = p.cohort.Watch(watchCtx, barrier.TopicHead)
-		if err := p.store.AdoptLive(ctx); err != nil && ctx.Err() == nil {
-			p.log.Warn("could not record the live snapshot as the starting point for rollouts; the next publish will record it",
-				"error", err)
-		}
+	// On SQLite, this is the only source of rollout notifications.
+	steps := p.cohort.Watch(watchCtx, barrier.TopicHead)
+	if err := p.store.AdoptLive(ctx); err != nil && ctx.Err() == nil {
+		p.log.Warn("could not record the live snapshot as the starting point for rollouts; the next publish will record it",
+			"error", err)
 	}
 	tick := idle.After(p.refresh)
 	revisions := revisionReader{state: p.live.State, reads: idle.FromContext(ctx).NewReader()}
@@ -131,7 +118,7 @@ func (p *Plane) Run(ctx context.Context) error {
 
 // refreshInterval returns the time until the next refresh if no notification arrives.
 func (p *Plane) refreshInterval(ctx context.Context) time.Duration {
-	nothingTimed := p.publish.Queue.Empty() && (p.authority == nil || p.authority.Keeper.Idle())
+	nothingTimed := p.publish.Queue.Empty() && p.authority.Keeper.Idle()
 	if nothingTimed && idle.FromContext(ctx).Alone() {
 		return max(p.refresh, idle.Beat)
 	}
@@ -174,17 +161,11 @@ func (p *Plane) follow(ctx context.Context, revisions *revisionReader) error {
 	}
 	p.access.Auth.Follow(rev.Directory)
 	p.fleet.Certificates.Follow(rev)
-	if p.authority != nil {
-		p.authority.Keeper.Follow(rev)
-	}
+	p.authority.Keeper.Follow(rev)
 	if err := p.fleet.PurgeLog.Follow(ctx, rev.Purges); err != nil {
 		return err
 	}
-	err = errors.Join(p.live.State.Follow(ctx, rev), p.access.Auth.LoadNodes(ctx))
-	if p.joining != nil {
-		err = errors.Join(err, p.joining.Follow(ctx, rev.Directory))
-	}
-	return err
+	return errors.Join(p.live.State.Follow(ctx, rev), p.access.Auth.LoadNodes(ctx), p.joining.Follow(ctx, rev.Directory))
 }
 
 // maxRefreshDelay is how long a refresh may be overdue before the service is not ready.

@@ -67,18 +67,21 @@ func TestStatusReadsOnlyTheCallersZones(t *testing.T) {
 	})
 }
 
-type failingFinder struct{ build.ZoneFinder }
+type failingFinder struct {
+	build.ZoneFinder
+	err error
+}
 
 var errFinder = errors.New("connection lost")
 
-func (failingFinder) FindZones(context.Context, build.ZoneQuery) (build.QueriedZones, error) {
-	return build.QueriedZones{}, errFinder
+func (f failingFinder) FindZones(context.Context, build.ZoneQuery) (build.QueriedZones, error) {
+	return build.QueriedZones{}, f.err
 }
 
 func TestStatusFailsIfItsZonesCannotBeRead(t *testing.T) {
 	simulated(t, func(t *testing.T, w *world) {
 		w.publishMany(t, w.operator)
-		svc := w.service(t, w.store, func(c *controlplane.Config) { c.Tables.Finder = failingFinder{} })
+		svc := w.service(t, w.store, func(c *controlplane.Config) { c.Tables.Finder = failingFinder{err: errFinder} })
 		_, err := statusOf(t, svc, w.editor, "")
 		wantError(t, "status", err, errFinder)
 	})
@@ -155,9 +158,9 @@ func (w *world) randomEdit(t *testing.T, random *rand.Rand) {
 
 func (w *world) compareStatuses(t *testing.T, step int) {
 	t.Helper()
-	db := got(store.Open(t.Context(), w.url))(t)
-	defer db.Close()
-	all := w.service(t, db, func(c *controlplane.Config) { c.Tables.Finder = nil })
+	db := w.open(t)
+	defer closeDatabase(t, db)
+	all := w.service(t, db, func(c *controlplane.Config) { c.Tables.Finder = failingFinder{err: build.ErrReadAll} })
 	for _, p := range []model.Principal{w.operator, w.editor, w.stranger} {
 		for _, ref := range slices.Concat([]string{""}, relatedNames) {
 			if ref != "" && !p.Operator {

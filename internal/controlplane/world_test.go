@@ -2,19 +2,20 @@ package controlplane_test
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
-	nodes "github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/testing/suite"
@@ -115,39 +116,72 @@ func worldOn(t testing.TB, url string) *world {
 	return w
 }
 
+// open opens the world's database again, and joins it to its cohort.
 func (w *world) open(t testing.TB) *store.DB {
 	t.Helper()
 	st, err := store.Open(context.Background(), w.url)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		if err := st.Close(); err != nil {
+	conn := new(connection)
+	decide := func(ctx context.Context, tx *sql.Tx, before, after barrier.Head) error {
+		return st.DecideIn(ctx, tx, before, after, conn.plane.Load().Rollout().Decider.Decided)
+	}
+	writer, reader := st.Pools()
+	dialect := sqlstore.Dialect(st.Kind())
+	conn.cohort, err = sqlstore.New(context.Background(), writer, dialect, "nodes", sqlstore.ReadFrom(reader), sqlstore.OnChange(decide))
+	if err != nil {
+		t.Fatal(err)
+	}
+	st.JoinCohort(func(tx *sql.Tx) store.CohortTx { return conn.cohort.In(tx) })
+	connections.Store(writer, conn)
+	t.Cleanup(func() { closeDatabase(t, st) })
+	return st
+}
+
+// closeDatabase closes what world.open has opened, unless it is closed already.
+func closeDatabase(t testing.TB, st *store.DB) {
+	t.Helper()
+	writer, _ := st.Pools()
+	if conn, found := connections.LoadAndDelete(writer); found {
+		if err := errors.Join(conn.(*connection).cohort.Close(), st.Close()); err != nil {
 			t.Error(err)
 		}
-	})
-	return st
+	}
 }
 
 // database is a *store.DB, or a wrapper that embeds one.
 type database interface {
-	access.Store
-	live.Store
-	edit.Store
-	nodes.Store
-	controlplane.PublishStore
-	controlplane.ChangeStore
+	controlplane.CoreStore
 	Tables() controlplane.Tables
+	Pools() (writer, reader *sql.DB)
 }
 
-func storesOf(db database) controlplane.Stores {
-	return controlplane.Stores{Access: db, Live: db, Edit: db, Fleet: db, Publish: db, Changes: db}
+// connection is an open database with its cohort. The newest control plane on it decides the rollouts.
+type connection struct {
+	cohort *sqlstore.Store
+	plane  atomic.Pointer[controlplane.Plane]
+}
+
+// connections finds a connection by its write pool, which a wrapper of the database shares.
+var connections sync.Map
+
+func connectionOf(t testing.TB, db database) *connection {
+	t.Helper()
+	writer, _ := db.Pools()
+	c, found := connections.Load(writer)
+	if !found {
+		t.Fatal("the database was not opened by world.open")
+	}
+	return c.(*connection)
 }
 
 // service returns another control plane on db.
 func (w *world) service(t testing.TB, db database, change func(*controlplane.Config)) *controlplane.Plane {
 	t.Helper()
-	cfg := controlplane.Config{Stores: storesOf(db), Tables: db.Tables(), SigningKey: w.key, Now: w.clock.now, Refresh: 5 * time.Millisecond}
+	conn := connectionOf(t, db)
+	cfg := controlplane.Config{Tables: db.Tables(), Cohort: conn.cohort, SigningKey: w.key, Now: w.clock.now, Refresh: 5 * time.Millisecond}
+	cfg.Tables.Core = db
 	if change != nil {
 		change(&cfg)
 	}
@@ -155,6 +189,7 @@ func (w *world) service(t testing.TB, db database, change func(*controlplane.Con
 	if err != nil {
 		t.Fatal(err)
 	}
+	conn.plane.Store(plane)
 	return plane
 }
 

@@ -10,29 +10,26 @@ import (
 
 // Services holds the parts of this package.
 type Services struct {
-	Audit      *AuditLog
-	Auth       *Authenticator
-	Resolver   *Resolver
-	Workspaces *Workspaces
-	Users      *Users
-	Tokens     *Tokens
-	TokenUses  *TokenUses
-	Accounts   *Accounts
-	Sessions   *Sessions
-	// Invitations is nil if the database stores none.
+	Audit       *AuditLog
+	Auth        *Authenticator
+	Resolver    *Resolver
+	Workspaces  *Workspaces
+	Users       *Users
+	Tokens      *Tokens
+	TokenUses   *TokenUses
+	Accounts    *Accounts
+	Sessions    *Sessions
 	Invitations *Invitations
-	// Links and Credentials are nil if the database stores no personal sessions.
 	Links       *Links
 	Credentials *Credentials
 }
 
 // Config holds what this package needs.
 type Config struct {
-	Store   Store
-	Index   Index
-	People  People      // may be nil
-	Persons PersonStore // may be nil, and needs People and Logins
-	Logins  LoginStore
+	Store  Store
+	Index  Index
+	People People
+	Logins LoginStore
 	// RequireSSO leaves the console's other ways of signing in to operators.
 	RequireSSO bool
 	Clock      *model.Clock
@@ -51,20 +48,16 @@ func New(c Config) Services {
 	s := Services{
 		Audit: audit, Auth: auth, Resolver: &Resolver{store: store}, Workspaces: workspaces, Users: users, Tokens: tokens, TokenUses: uses,
 		Sessions: &Sessions{
-			store: store, people: people, persons: c.Persons, logins: c.Logins, requireSSO: c.RequireSSO,
+			store: store, people: people, logins: c.Logins, requireSSO: c.RequireSSO,
 			clock: clock, log: log, audit: audit, auth: auth, workspaces: workspaces,
 		},
 		Accounts: &Accounts{store: store, people: people, audit: audit, auth: auth, tokens: tokens, users: users, workspaces: workspaces},
 	}
-	if people != nil {
-		s.Invitations = &Invitations{people: people, audit: audit, auth: auth}
+	s.Invitations = &Invitations{people: people, audit: audit, auth: auth}
+	s.Links = &Links{
+		logins: c.Logins, index: index, audit: audit,
+		users: users, accounts: s.Accounts, invitations: s.Invitations, requireSSO: c.RequireSSO,
 	}
-	if c.Persons != nil {
-		s.Links = &Links{
-			persons: c.Persons, logins: c.Logins, index: index, audit: audit,
-			users: users, accounts: s.Accounts, invitations: s.Invitations, requireSSO: c.RequireSSO,
-		}
-		s.Credentials = &Credentials{logins: c.Logins, clock: clock, audit: audit, uses: uses, users: users, accounts: s.Accounts, tokens: tokens}
-	}
+	s.Credentials = &Credentials{logins: c.Logins, clock: clock, audit: audit, uses: uses, users: users, accounts: s.Accounts, tokens: tokens}
 	return s
 }

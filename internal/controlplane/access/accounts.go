@@ -11,7 +11,7 @@ import (
 // Accounts removes users, workspaces and workspace plans, and manages the members of a workspace.
 type Accounts struct {
 	store      Store
-	people     People // may be nil
+	people     People
 	audit      *AuditLog
 	auth       *Authenticator
 	tokens     *Tokens

@@ -68,7 +68,7 @@ func (c *Accounts) SetMember(ctx context.Context, p model.Principal, email strin
 	if model.RoleRank(role) == 0 {
 		return "", false, unknownRole()
 	}
-	if p.Operator || c.people == nil {
+	if p.Operator {
 		return m.Email, false, c.setRole(ctx, p, m, role)
 	}
 	a := c.audit.membershipEntry(p, p.Workspace, m.Email, m.Role, role)
@@ -103,7 +103,7 @@ func (c *Accounts) CreateMemberToken(ctx context.Context, p model.Principal, r T
 	if err != nil {
 		return NewToken{}, err
 	}
-	pending, err := pendingInvitations(ctx, c.people, p.Workspace, "")
+	pending, err := c.people.PendingInvitations(ctx, p.Workspace, "")
 	switch {
 	case err != nil:
 		return NewToken{}, err

@@ -94,7 +94,7 @@ func (s *Authenticator) Authenticate(ctx context.Context, bearer string) (model.
 		s.remember(hash, c, era)
 	}
 	if restricted && c.principal.Scope == nil && !c.principal.Delegated {
-		return model.Principal{}, model.ErrUnauthenticated // a custom store did not save the restrictions
+		return model.Principal{}, model.ErrUnauthenticated // the secret promises restrictions that its row lacks
 	}
 	if !c.expires.IsZero() && !s.clock.Now().Before(c.expires) {
 		return model.Principal{}, model.ErrUnauthenticated

@@ -296,10 +296,7 @@ func auditedIn(c Credential, p model.Principal) string {
 }
 
 // Activity describes, by user ID, how the members of a workspace sign in. The caller must have checked the
-// right to list them. s may be nil.
+// right to list them.
 func (s *Credentials) Activity(ctx context.Context, ws string) (map[string]MemberActivity, error) {
-	if s == nil {
-		return nil, nil
-	}
 	return s.logins.Activity(ctx, ws, s.clock.Now())
 }

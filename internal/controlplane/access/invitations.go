@@ -104,11 +104,3 @@ func (s *Invitations) end(ctx context.Context, p model.Principal, v Invitation, 
 	defer s.auth.Forget()
 	return s.people.EndInvitation(ctx, v.Workspace, v.UserID, accepted, a)
 }
-
-// pendingInvitations is like People.PendingInvitations, but people may be nil.
-func pendingInvitations(ctx context.Context, people People, ws, userID string) ([]Invitation, error) {
-	if people == nil {
-		return nil, nil
-	}
-	return people.PendingInvitations(ctx, ws, userID)
-}

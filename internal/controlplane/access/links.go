@@ -28,7 +28,6 @@ type NewLink struct {
 
 // Links issues the links of people, and the codes of invitations.
 type Links struct {
-	persons     PersonStore
 	logins      LoginStore
 	index       Index
 	audit       *AuditLog
@@ -114,7 +113,7 @@ func (s *Links) InvitationCode(ctx context.Context, p model.Principal, email str
 	}
 	code := newSessionSecret()
 	a := s.audit.Entry(p, v.Workspace, "invitation.code", v.Email)
-	if err := s.persons.SetInvitationCode(ctx, v.Workspace, v.UserID, HashSecret(code), a); err != nil {
+	if err := s.logins.SetInvitationCode(ctx, v.Workspace, v.UserID, HashSecret(code), a); err != nil {
 		return "", fmt.Errorf("invitation of %s: %w", v.Email, err)
 	}
 	return code, nil

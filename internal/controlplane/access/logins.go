@@ -103,9 +103,12 @@ type MemberActivity struct {
 	NeedsInvitation bool
 }
 
-// LoginStore holds logins and their links, and lists all credentials. Its writes are transactions, like
-// those of Store. It uses the same rows as PersonStore, whose methods a release has fixed.
+// LoginStore holds logins with their sessions, links and passkeys, and lists all credentials. Its writes
+// are transactions, like those of Store. Methods that take a session's hash return ErrUnauthenticated
+// if it has ended.
 type LoginStore interface {
+	PasskeyStore
+
 	Account(ctx context.Context, userID string) (Account, error)
 	// Activity describes the members of a workspace, by user ID.
 	Activity(ctx context.Context, ws string, now time.Time) (map[string]MemberActivity, error)
@@ -137,4 +140,14 @@ type LoginStore interface {
 	// WorkspacesWith returns the IDs of the workspaces that have a zone with this name or ID, or a change or
 	// a review request with this ID.
 	WorkspacesWith(ctx context.Context, ref string) ([]string, error)
+
+	// SessionOwner returns the principal of an unexpired personal session, or ErrNotFound. The principal
+	// of a confined login is delegated, and has no role in a workspace that the login does not open.
+	SessionOwner(ctx context.Context, hash [32]byte, now time.Time) (model.Principal, error)
+
+	// SetInvitationCode replaces the code of an invitation, or returns ErrNotFound.
+	SetInvitationCode(ctx context.Context, ws, userID string, code [32]byte, a model.AuditEntry) error
+	// AcceptByCode accepts the user's invitation that has this code, and lets the session's login open its
+	// workspace. It returns the workspace's ID, or ErrNotFound.
+	AcceptByCode(ctx context.Context, session [32]byte, userID string, code [32]byte, a model.AuditEntry) (string, error)
 }

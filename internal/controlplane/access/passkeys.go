@@ -44,7 +44,7 @@ type Passkey struct {
 	CreatedAt, UsedAt time.Time
 }
 
-// PasskeyStore is the part of PersonStore that holds passkeys.
+// PasskeyStore is the part of LoginStore that holds passkeys.
 type PasskeyStore interface {
 	// ChallengeKey returns the key of challenges. The first call stores fresh as that key.
 	ChallengeKey(ctx context.Context, fresh []byte) ([]byte, error)
@@ -53,8 +53,6 @@ type PasskeyStore interface {
 	Passkey(ctx context.Context, id string) (Passkey, error)
 	// AddPasskey returns ErrExists or ErrPasskeyLimit.
 	AddPasskey(ctx context.Context, session [32]byte, k Passkey, a model.AuditEntry) error
-	// DeletePasskey is LoginStore.EndCredential for a passkey. It remains because a release exposed it.
-	DeletePasskey(ctx context.Context, session [32]byte, userID, id string, a model.AuditEntry) error
 	// UsePasskey saves the Credential and UsedAt of k, and creates s. It returns ErrChallenge unless the
 	// passkey exists and UsedAt has advanced.
 	UsePasskey(ctx context.Context, k Passkey, s Session, a model.AuditEntry) error
@@ -75,15 +73,12 @@ func (c *Sessions) Challenge(ctx context.Context, session string) ([]byte, error
 }
 
 func (c *Sessions) challengeMAC(ctx context.Context, body []byte, session string) ([]byte, error) {
-	if c.persons == nil {
-		return nil, model.ErrStoreUnsupported
-	}
 	release, err := c.auth.lookupSlot(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	key, err := c.persons.ChallengeKey(ctx, []byte(NewSecret()))
+	key, err := c.logins.ChallengeKey(ctx, []byte(NewSecret()))
 	if err != nil {
 		return nil, err
 	}
@@ -112,10 +107,7 @@ func (c *Sessions) checkChallenge(ctx context.Context, challenge []byte, session
 
 // Passkeys lists the passkeys of a session's owner, oldest first.
 func (c *Sessions) Passkeys(ctx context.Context, owner model.Principal) ([]Passkey, error) {
-	if c.persons == nil {
-		return nil, nil
-	}
-	return c.persons.Passkeys(ctx, owner.UserID)
+	return c.logins.Passkeys(ctx, owner.UserID)
 }
 
 // AddPasskey stores k for the user of a personal session. The caller must have verified that the
@@ -136,7 +128,7 @@ func (c *Sessions) AddPasskey(ctx context.Context, secret string, challenge []by
 	}
 	a := c.audit.Entry(p, p.Workspace, "passkey.create", k.Name)
 	k.UserID, k.CreatedAt = p.UserID, a.At
-	return c.persons.AddPasskey(ctx, HashSecret(secret), k, a)
+	return c.logins.AddPasskey(ctx, HashSecret(secret), k, a)
 }
 
 // Assertion is a passkey's response at a sign-in.
@@ -175,7 +167,7 @@ func (c *Sessions) findPasskey(ctx context.Context, id string) (Passkey, Account
 		return Passkey{}, Account{}, err
 	}
 	defer release()
-	k, err := c.persons.Passkey(ctx, id)
+	k, err := c.logins.Passkey(ctx, id)
 	if errors.Is(err, model.ErrNotFound) {
 		return Passkey{}, Account{}, ErrUnknownPasskey
 	}
@@ -198,7 +190,7 @@ func (c *Sessions) usePasskey(ctx context.Context, k Passkey, account Account, l
 	a := c.audit.Entry(p, p.Workspace, "session.create", p.Email)
 	a.Detail = model.AuditDetail(map[string]any{"method": "passkey", "passkey": k.Name})
 	s, secret := newPersonalSession(p.UserID, p.Workspace, a.At, SessionLifetime)
-	if err := c.persons.UsePasskey(ctx, k, s, a); err != nil {
+	if err := c.logins.UsePasskey(ctx, k, s, a); err != nil {
 		return "", unauthenticatedIfMissing(err)
 	}
 	return secret, nil

@@ -33,37 +33,6 @@ type SignInLink struct {
 	IssuerID string
 }
 
-// Person is a user as all their logins together see them.
-type Person struct {
-	model.User
-
-	Confined bool
-	// Workspaces lists, by name, those that the sessions can open.
-	Workspaces []SessionWorkspace
-}
-
-// PersonStore holds personal sessions, recovery links and passkeys. Its writes are transactions, like
-// those of Store. Methods that take a session's hash return ErrUnauthenticated if it has ended.
-type PersonStore interface {
-	PasskeyStore
-
-	// These four methods remain because a release exposed them. LoginStore has their general forms.
-	Person(ctx context.Context, userID string) (Person, error)
-	CreateLink(ctx context.Context, l SignInLink, a model.AuditEntry) error
-	Link(ctx context.Context, hash [32]byte, now time.Time) (SignInLink, error)
-	RedeemLink(ctx context.Context, link [32]byte, s Session, a model.AuditEntry) error
-
-	// SessionOwner returns the principal of an unexpired personal session, or ErrNotFound. The principal
-	// of a confined login is delegated, and has no role in a workspace that the login does not open.
-	SessionOwner(ctx context.Context, hash [32]byte, now time.Time) (model.Principal, error)
-
-	// SetInvitationCode replaces the code of an invitation, or returns ErrNotFound.
-	SetInvitationCode(ctx context.Context, ws, userID string, code [32]byte, a model.AuditEntry) error
-	// AcceptByCode accepts the user's invitation that has this code, and lets the session's login open its
-	// workspace. It returns the workspace's ID, or ErrNotFound.
-	AcceptByCode(ctx context.Context, session [32]byte, userID string, code [32]byte, a model.AuditEntry) (string, error)
-}
-
 // IsPersonal reports whether secret has the form of a personal session or link.
 func IsPersonal(secret string) bool {
 	return len(secret) == sessionSecretLen+len(personalSuffix) && strings.HasSuffix(secret, personalSuffix)
@@ -87,7 +56,7 @@ type LinkOffer struct {
 
 // Offer describes a person's link without using it up.
 func (c *Sessions) Offer(ctx context.Context, code string) (none LinkOffer, _ error) {
-	if !c.isPersonal(code) {
+	if !IsPersonal(code) {
 		return none, model.ErrUnauthenticated
 	}
 	release, err := c.auth.lookupSlot(ctx)
@@ -223,5 +192,5 @@ func (c *Sessions) AcceptInvitation(ctx context.Context, secret, code, from stri
 		return "", err
 	}
 	defer c.auth.Forget()
-	return c.persons.AcceptByCode(ctx, HashSecret(secret), p.UserID, HashSecret(code), c.audit.Entry(p, "", "invitation.accept", p.Email))
+	return c.logins.AcceptByCode(ctx, HashSecret(secret), p.UserID, HashSecret(code), c.audit.Entry(p, "", "invitation.accept", p.Email))
 }

@@ -45,9 +45,8 @@ type SessionWorkspace struct{ ID, Name string }
 // that is unknown, expired or revoked.
 type Sessions struct {
 	store      Store
-	people     People      // may be nil
-	persons    PersonStore // may be nil
-	logins     LoginStore  // needed with persons
+	people     People
+	logins     LoginStore
 	requireSSO bool
 	refusals   refusalLimiter
 	clock      *model.Clock
@@ -80,7 +79,7 @@ func (c *Sessions) CreateLink(ctx context.Context, p model.Principal) (code stri
 
 // LinkOwner returns the user that a link signs in, without using it up.
 func (c *Sessions) LinkOwner(ctx context.Context, code string) (model.Principal, error) {
-	if c.isPersonal(code) {
+	if IsPersonal(code) {
 		offer, err := c.Offer(ctx, code)
 		return offer.Owner, err
 	}
@@ -89,7 +88,7 @@ func (c *Sessions) LinkOwner(ctx context.Context, code string) (model.Principal,
 
 // RedeemLink uses up a link and returns the secret of a new session.
 func (c *Sessions) RedeemLink(ctx context.Context, code, from string) (string, error) {
-	if c.isPersonal(code) {
+	if IsPersonal(code) {
 		return c.usePersonalLink(ctx, code, from)
 	}
 	p, err := c.owner(ctx, code, true)
@@ -130,7 +129,7 @@ func (c *Sessions) Authenticate(ctx context.Context, secret string) (model.Princ
 }
 
 func (c *Sessions) owner(ctx context.Context, secret string, link bool) (model.Principal, error) {
-	if len(secret) != sessionSecretLen && !c.isPersonal(secret) {
+	if len(secret) != sessionSecretLen && !IsPersonal(secret) {
 		return model.Principal{}, model.ErrUnauthenticated
 	}
 	release, err := c.auth.lookupSlot(ctx)
@@ -145,7 +144,7 @@ func (c *Sessions) owner(ctx context.Context, secret string, link bool) (model.P
 	if p.Role == "" && !p.Operator {
 		return model.Principal{}, model.ErrUnauthenticated
 	}
-	isLocal := p.TokenID != "" || c.isPersonal(secret)
+	isLocal := p.TokenID != "" || IsPersonal(secret)
 	if isLocal && c.needsProvider(p) { // it began before the provider was required, or its user was demoted
 		return model.Principal{}, model.ErrUnauthenticated
 	}
@@ -158,12 +157,10 @@ func (c *Sessions) owner(ctx context.Context, secret string, link bool) (model.P
 // ways, for when it fails.
 func (c *Sessions) needsProvider(p model.Principal) bool { return c.requireSSO && !p.Operator }
 
-func (c *Sessions) isPersonal(secret string) bool { return c.persons != nil && IsPersonal(secret) }
-
 func (c *Sessions) storedOwner(ctx context.Context, secret string, link bool) (model.Principal, error) {
 	now := c.clock.Now()
-	if c.isPersonal(secret) {
-		return c.persons.SessionOwner(ctx, HashSecret(secret), now)
+	if IsPersonal(secret) {
+		return c.logins.SessionOwner(ctx, HashSecret(secret), now)
 	}
 	t, p, err := c.store.SessionOwner(ctx, HashSecret(secret), link, now)
 	if err == nil && !t.ExpiresAt.IsZero() && !now.Before(t.ExpiresAt) {
@@ -195,7 +192,7 @@ func (c *Sessions) Workspaces(ctx context.Context, p model.Principal) ([]Session
 	if p.TokenID != "" {
 		return nil, nil
 	}
-	if p.Delegated && c.persons != nil { // its login is confined
+	if p.Delegated { // its login is confined
 		account, err := c.logins.Account(ctx, p.UserID)
 		return account.login(model.SourceOf(&p).Login).Workspaces, err
 	}
@@ -219,7 +216,7 @@ func (c *Sessions) SwitchWorkspace(ctx context.Context, secret, id string) error
 // as far as a session's principal can open them. An operator can read them all.
 func (c *Sessions) Locate(ctx context.Context, p model.Principal, ref string) ([]string, error) {
 	open, err := c.Workspaces(ctx, p)
-	if err != nil || c.logins == nil {
+	if err != nil {
 		return nil, err
 	}
 	found, err := c.logins.WorkspacesWith(ctx, ref)

@@ -74,9 +74,6 @@ func (c *Sessions) SignInIdentity(ctx context.Context, id Identity, mapping []Gr
 // SignInAssumed is like SignInIdentity, but the provider has not verified id.Email. The address
 // therefore never leads to operator rights; only a mapped group does.
 func (c *Sessions) SignInAssumed(ctx context.Context, id Identity, mapping []GroupRole, from string) (string, error) {
-	if c.people == nil {
-		return "", ErrIdentityEmail
-	}
 	secret, err := c.signInIdentity(ctx, id, mapping, from, c.people.SyncAssumedIdentity)
 	if errors.Is(err, ErrIdentityOperator) {
 		c.log.Warn("refused a sign-in with an operator's address, because the provider has not verified it",
@@ -119,11 +116,11 @@ func (c *Sessions) signInIdentity(ctx context.Context, id Identity, mapping []Gr
 // unaccepted returns the IDs of the workspaces that a user may never have agreed to. Their admins may have
 // accepted the invitation themselves.
 func (c *Sessions) unaccepted(ctx context.Context, userID string) (ids []string, _ error) {
-	pending, err := pendingInvitations(ctx, c.people, "", userID)
+	pending, err := c.people.PendingInvitations(ctx, "", userID)
 	for _, v := range pending {
 		ids = append(ids, v.Workspace)
 	}
-	if err != nil || c.logins == nil {
+	if err != nil {
 		return ids, err
 	}
 	account, err := c.logins.Account(ctx, userID)

@@ -14,7 +14,7 @@ import (
 // Users lets an operator manage users and their roles.
 type Users struct {
 	store      Store
-	logins     LoginStore // may be nil
+	logins     LoginStore
 	clock      *model.Clock
 	audit      *AuditLog
 	auth       *Authenticator
@@ -109,7 +109,7 @@ func (s *Users) SetMembership(ctx context.Context, p model.Principal, email, wor
 		return model.Membership{}, err
 	}
 	a := s.audit.membershipEntry(p, w.ID, u.Email, before, role)
-	if role == "" && before != "" && s.logins != nil {
+	if role == "" && before != "" {
 		err = s.logins.RemoveRole(ctx, w.ID, u.ID, a)
 	} else {
 		err = s.store.SetMembership(ctx, m, a)

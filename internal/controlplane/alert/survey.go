@@ -74,9 +74,9 @@ type Surveyor struct {
 	Live        live.Services
 	Bakes       *rollout.Bakes
 	Status      *status.Status
-	Regressions *regression.Regressions // may be nil
-	Activations ActivationReader        // may be nil
-	Now         func() time.Time        // the database's clock
+	Regressions *regression.Regressions
+	Activations ActivationReader
+	Now         func() time.Time // the database's clock
 
 	mu      sync.Mutex
 	sources []WarningSource
@@ -161,7 +161,7 @@ func (v *Surveyor) behindSince(ctx context.Context, row *model.SnapshotRow) func
 	known := map[live.Position]time.Time{}
 	return func(ack *nodeproto.Ack) time.Time {
 		p := live.Position{Epoch: max(ack.Epoch, 1), Generation: ack.Generation}
-		if _, found := known[p]; !found && v.Activations != nil {
+		if _, found := known[p]; !found {
 			known[p], _ = v.Activations.ReplacedAt(ctx, p.Epoch, p.Generation) // the live one is a safe guess
 		}
 		return cmp.Or(known[p], row.ActivatedAt)
@@ -238,9 +238,6 @@ func (s *Survey) addOfZone(z *zone.Zone, code problem.Code, target remedy.Target
 
 // surveyFailures adds the requests that fail since a change.
 func (v *Surveyor) surveyFailures(ctx context.Context, s *Survey) error {
-	if v.Regressions == nil {
-		return nil
-	}
 	// A change can be undone between two surveys.
 	for _, f := range v.Regressions.Recent() {
 		s.uncounted[f.EventID] = s.sightingOfFailure(f)

@@ -49,10 +49,9 @@ type Config struct {
 	Directory       Directory
 	Presence        *fleet.Presence
 	Outside         Outside
-	Queue           *publish.UpdateQueue // may be nil
-	Changes         ChangeStore          // needed with Queue
-	Merges          MergeStore           // may be nil
-	Gate            *approval.Gate       // may be nil
+	Queue           *publish.UpdateQueue
+	Changes         ChangeStore
+	Gate            *approval.Gate
 	SecretRecipient string
 	Clock           *model.Clock
 	Log             *slog.Logger
@@ -60,12 +59,11 @@ type Config struct {
 
 // Services holds the parts of this package.
 type Services struct {
-	States  *States
-	Keeper  *Keeper
-	Reports *Reports
-	TSIG    *TSIG
-	DNSSEC  *DNSSEC
-	// Updates is nil without Config.Queue.
+	States     *States
+	Keeper     *Keeper
+	Reports    *Reports
+	TSIG       *TSIG
+	DNSSEC     *DNSSEC
 	Updates    *Updates
 	Challenges *Challenges
 }
@@ -77,14 +75,11 @@ func New(c Config, a access.Services, l live.Services, nodes *fleet.Nodes) *Serv
 		state: l.State, versions: l.Versions, nodes: nodes, recipient: c.SecretRecipient,
 	}
 	keeper := &Keeper{states: states, outside: c.Outside, log: c.Log, wake: make(chan struct{}, 1)}
-	var updates *Updates
-	if c.Queue != nil {
-		updates = &Updates{
-			states: states, queue: c.Queue, changes: c.Changes, merges: c.Merges, audit: a.Audit, log: c.Log,
-			waiting: map[zone.Name][]*update{}, usage: map[keyID]*keyUsage{}, outside: c.Outside,
-		}
-		keeper.updates = updates
+	updates := &Updates{
+		states: states, queue: c.Queue, changes: c.Changes, audit: a.Audit, log: c.Log,
+		waiting: map[zone.Name][]*update{}, usage: map[keyID]*keyUsage{}, outside: c.Outside,
 	}
+	keeper.updates = updates
 	return &Services{
 		States: states, Keeper: keeper, Updates: updates, Challenges: &Challenges{states, c.Outside},
 		TSIG:    &TSIG{states: states, gate: c.Gate, resolver: a.Resolver, audit: a.Audit},

@@ -23,7 +23,7 @@ type Keeper struct {
 	wake    chan struct{}
 	managed atomic.Uint64 // the newest sequence number of managed state
 	health  health
-	updates *Updates // may be nil
+	updates *Updates
 
 	mu       sync.RWMutex // only follow writes these fields
 	rows     map[zone.Name]*zonedns.State

@@ -94,9 +94,9 @@ func (s *States) accept(ctx context.Context, z change.ZoneRef, in Intake, f edit
 }
 
 // merge is like accept, for updates that replace others.
-func (s *States) merge(ctx context.Context, store MergeStore, z change.ZoneRef, in Intake, replaced []*change.Change, f edit) error {
+func (s *States) merge(ctx context.Context, z change.ZoneRef, in Intake, replaced []*change.Change, f edit) error {
 	_, err := s.changeWith(ctx, rowOf(z), f, func(f edit) (zonedns.Row, error) {
-		return store.Merge(ctx, z.Name, in, replaced, revision(z.Name, zonedns.UserSize, f))
+		return s.updates.Merge(ctx, z.Name, in, replaced, revision(z.Name, zonedns.UserSize, f))
 	})
 	return err
 }

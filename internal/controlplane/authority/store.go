@@ -45,6 +45,12 @@ type UpdateStore interface {
 	Receipts(ctx context.Context, id zone.ID, macs []string) (map[string]Receipt, error)
 	// Outcomes returns those of a zone's changes that have ended, by ID. One that is not stored is nil.
 	Outcomes(ctx context.Context, id zone.ID, changes []string) (map[string]*change.Change, error)
+
+	// IDsSince returns the IDs of at least the changes that ChangeStore.Since does, in no order.
+	IDsSince(ctx context.Context, id zone.ID, version uint64) ([]string, error)
+	// Merge is like Accept, and also stores the end of the replaced changes. It returns
+	// ErrConflict if one of them has left the queue. The limits of the queue do not apply.
+	Merge(ctx context.Context, name zone.Name, in Intake, replaced []*change.Change, f func(*zonedns.Row, time.Time) (publish bool, err error)) (zonedns.Row, error)
 }
 
 // Intake is what dynamic updates store beside the state of their zone.

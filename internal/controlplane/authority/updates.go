@@ -48,7 +48,6 @@ type Updates struct {
 	states  *States
 	queue   *publish.UpdateQueue
 	changes ChangeStore
-	merges  MergeStore
 	audit   *access.AuditLog
 	log     *slog.Logger
 

@@ -9,7 +9,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/dnsupdate"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
-	"github.com/guardyn-edge/guardyn/zone"
 )
 
 const (
@@ -20,19 +19,10 @@ const (
 	stuckAfter = 2 * time.Minute
 )
 
-// MergeStore keeps the cost of an update from growing with the number of those that wait.
-type MergeStore interface {
-	// IDsSince returns the IDs of at least the changes that ChangeStore.Since does, in no order.
-	IDsSince(ctx context.Context, id zone.ID, version uint64) ([]string, error)
-	// Merge is like UpdateStore.Accept, and also stores the end of the replaced changes. It returns
-	// ErrConflict if one of them has left the queue. The limits of the queue do not apply.
-	Merge(ctx context.Context, name zone.Name, in Intake, replaced []*change.Change, f func(*zonedns.Row, time.Time) (publish bool, err error)) (zonedns.Row, error)
-}
-
 // mergeWaiting replaces the zone's waiting updates with their net effect, so that the log and the queue
 // grow with the record sets and not with their history. It reports whether it has done so.
 func (b *batch) mergeWaiting(ctx context.Context) (merged bool, _ error) {
-	if b.merges == nil || b.outlook.Recovering || !zonedns.Crowded(b.row.Updates.Entries) {
+	if b.outlook.Recovering || !zonedns.Crowded(b.row.Updates.Entries) {
 		return false, nil
 	}
 	// A fold is the better relief, because each update keeps its ID.
@@ -71,7 +61,7 @@ func (b *batch) mergeWaiting(ctx context.Context) (merged bool, _ error) {
 		c.State, c.UpdatedAt = change.Cancelled, b.states.clock.DatabaseNow()
 		c.Reason = change.Because(change.CodeMerged, "it was merged with later updates of the same names")
 	}
-	err = b.states.merge(ctx, b.merges, b.outlook.Zone, in, replaced, func(r *zonedns.Row, now time.Time) error {
+	err = b.states.merge(ctx, b.outlook.Zone, in, replaced, func(r *zonedns.Row, now time.Time) error {
 		if r.Updates.Lineage.Last() != b.row.Updates.Lineage.Last() {
 			return model.ErrConflict
 		}

@@ -95,10 +95,7 @@ func (s *Updates) outlookOf(ctx context.Context, z change.ZoneRef, log zonedns.E
 // logHasAllChanges reports whether each change that the live zone lacks has an entry in its log. It
 // sets o.lacking.
 func (s *Updates) logHasAllChanges(ctx context.Context, o *outlook, log zonedns.Entries) (bool, error) {
-	if s.merges == nil {
-		return false, nil
-	}
-	ids, err := s.merges.IDsSince(ctx, o.Zone.ID, o.Version)
+	ids, err := s.states.updates.IDsSince(ctx, o.Zone.ID, o.Version)
 	if err != nil {
 		return false, err
 	}

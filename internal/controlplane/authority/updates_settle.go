@@ -62,9 +62,6 @@ func (s *Updates) outcomesOf(ctx context.Context, state *zonedns.State) (dnsupda
 
 // settleUpdates brings the logs of all zones up to date.
 func (k *Keeper) settleUpdates(ctx context.Context) (err error) {
-	if k.updates == nil {
-		return nil
-	}
 	for name, state := range k.rows {
 		written, failure := k.updates.settle(ctx, state)
 		if written { // that has moved the head too, and the row will be read again

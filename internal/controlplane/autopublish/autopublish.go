@@ -53,7 +53,7 @@ type Publisher struct {
 	builder    *build.Builder
 	rollouts   *rollout.Rollouts
 	previews   *rollout.Previews
-	scheduler  publish.Scheduler
+	queue      *publish.Queue
 
 	enabled bool // for any zone, at the last Step
 	pending map[zone.ID]pendingZone
@@ -157,7 +157,7 @@ func (a *Publisher) Step(ctx context.Context) error {
 	for _, c := range changes {
 		change.AddDrafts(c, drafts)
 	}
-	return a.scheduler.SubmitAutomatic(ctx, slices.Collect(maps.Values(changes)))
+	return a.queue.SubmitAutomatic(ctx, slices.Collect(maps.Values(changes)))
 }
 
 // EnabledZones returns a filter for the zones that may be published, or nil if there are none.
@@ -168,9 +168,6 @@ func (a *Publisher) EnabledZones(ctx context.Context) (func(*zone.Zone, string) 
 	}
 	cluster := settings.Policy.AutoPublish
 	modes, err := a.store.AutoPublishOverrides(ctx)
-	if errors.Is(err, model.ErrHistoryUnsupported) {
-		return nil, nil // a custom store without automatic publishing enables no zone
-	}
 	if err != nil || cluster != autoSafe && !slices.Contains(slices.Collect(maps.Values(modes)), autoSafe) {
 		return nil, err
 	}
@@ -198,7 +195,7 @@ func (a *Publisher) due(ctx context.Context) (bool, error) {
 
 // choose returns a preview of the zones to publish, or nil if there are none.
 func (a *Publisher) choose(ctx context.Context, enabled func(*zone.Zone, string) bool) (_ *build.Preview, err error) {
-	busy, err := a.scheduler.BusyZones(ctx)
+	busy, err := a.queue.BusyZones(ctx)
 	if err != nil {
 		return nil, err
 	}

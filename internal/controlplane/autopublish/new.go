@@ -28,17 +28,17 @@ type Store interface {
 
 // Config holds what a Publisher needs.
 type Config struct {
-	Store     Store
-	Clock     *model.Clock
-	Log       *slog.Logger
-	Builder   *build.Builder
-	Scheduler publish.Scheduler
+	Store   Store
+	Clock   *model.Clock
+	Log     *slog.Logger
+	Builder *build.Builder
+	Queue   *publish.Queue
 }
 
 // New returns a Publisher that has seen no edits yet. It does not access the store.
 func New(c Config, a access.Services, r rollout.Services) *Publisher {
 	return &Publisher{
-		store: c.Store, clock: c.Clock, log: c.Log, builder: c.Builder, scheduler: c.Scheduler,
+		store: c.Store, clock: c.Clock, log: c.Log, builder: c.Builder, queue: c.Queue,
 		audit: a.Audit, workspaces: a.Workspaces, settings: r.Settings, rollouts: r.Rollouts, previews: r.Previews,
 	}
 }

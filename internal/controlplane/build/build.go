@@ -21,14 +21,14 @@ import (
 // Config holds what a Builder needs.
 type Config struct {
 	Store          Store
-	Consents       consent.Reader   // may be nil
-	Names          ownership.Reader // may be nil
-	Archive        *archive.Keeper  // may be nil
-	Finder         ZoneFinder       // may be nil
-	Updates        UpdateReader     // may be nil
-	Folds          FoldReader       // may be nil
-	Refused        refused.Store    // may be nil
-	Drafts         DraftStore       // may be nil
+	Consents       consent.Reader
+	Names          ownership.Reader
+	Archive        *archive.Keeper
+	Finder         ZoneFinder
+	Updates        UpdateReader
+	Folds          FoldReader
+	Refused        refused.Store
+	Drafts         DraftStore
 	Clock          *model.Clock
 	Counters       *model.Counters
 	AllowedOrigins []netip.Prefix

@@ -30,15 +30,15 @@ import (
 // Builder builds snapshots from the saved zones and compares them with the live one.
 type Builder struct {
 	store          Store
-	consents       consent.Reader   // may be nil
-	names          ownership.Reader // may be nil
-	archive        *archive.Keeper  // may be nil
-	finder         ZoneFinder       // may be nil
-	updates        UpdateReader     // may be nil
-	folds          FoldReader       // may be nil
-	signed         SignedZones      // may be nil
-	refused        refused.Store    // may be nil
-	drafts         DraftStore       // may be nil
+	consents       consent.Reader
+	names          ownership.Reader
+	archive        *archive.Keeper
+	finder         ZoneFinder
+	updates        UpdateReader
+	folds          FoldReader
+	signed         SignedZones
+	refused        refused.Store
+	drafts         DraftStore
 	clock          *model.Clock
 	count          *model.Counters
 	budget         *memory.Budget
@@ -48,7 +48,7 @@ type Builder struct {
 	state          *live.State
 	versions       *live.Versions
 	nodes          *fleet.Nodes
-	grants         *fleet.Grants // may be nil
+	grants         *fleet.Grants
 	certificates   *fleet.Certificates
 	rollouts       *rollout.Rollouts
 	allowedOrigins []netip.Prefix

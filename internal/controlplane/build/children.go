@@ -22,7 +22,7 @@ func (s *Builder) UseSignedZones(signed SignedZones) { s.signed = signed }
 // childWarnings warns of the zones that a signed parent does not delegate. The build itself reports
 // a parent in another workspace, signed or not.
 func (s *Builder) childWarnings(built *snapshot.Composition, snap *snapshot.Snapshot) (warnings []snapshot.Problem) {
-	if s.signed == nil || !s.signed.AnySigned() {
+	if !s.signed.AnySigned() {
 		return nil
 	}
 	for child := range built.Selected() {

@@ -26,7 +26,7 @@ func (s *Builder) rebuildLive(ctx context.Context, r *Saved, v live.Version) (li
 	a := seal.Artefact{Sealed: sealed, Activation: r.Live.Activation}
 	if _, err := seal.Open(a, s.keys.Own, snap); err == nil {
 		s.state.KeepLost(ctx, &a)
-		if damage, ok := errors.AsType[*archive.DamageError](v.Unverified); ok && s.archive != nil {
+		if damage, ok := errors.AsType[*archive.DamageError](v.Unverified); ok {
 			s.archive.Note(damage)
 		}
 		v.Sealed, v.Unverified = sealed, nil

@@ -32,12 +32,9 @@ func (r *Saved) AnyReview() bool { return len(r.reviewed) > 0 }
 // NeedsReview reports whether a zone's workspace requires a second person.
 func (r *Saved) NeedsReview(id zone.ID) bool { return r.reviewed[r.Find(id).Workspace] }
 
-// Drafts returns who made the edits of each zone that pre changes, or nil if the store does not know. It
-// reads them after the zones were read, so it cannot miss an editor.
+// Drafts returns who made the edits of each zone that pre changes. It reads them after the zones were
+// read, so it cannot miss an editor.
 func (s *Builder) Drafts(ctx context.Context, pre *Preview) (map[zone.ID]model.Draft, error) {
-	if s.drafts == nil {
-		return nil, nil
-	}
 	delta := pre.Snap.Delta(pre.Old)
 	var ids []zone.ID
 	for _, z := range slices.Concat(delta.Changed, delta.Removed) {
@@ -74,9 +71,6 @@ func (s *Builder) Drafts(ctx context.Context, pre *Preview) (map[zone.ID]model.D
 // OtherEditors returns the users, except one, who have unpublished edits of some zones. The keys are
 // those of model.DraftEdit.Item.
 func (s *Builder) OtherEditors(ctx context.Context, ids []zone.ID, except string) (map[string][]string, error) {
-	if s.drafts == nil {
-		return nil, nil
-	}
 	edits, err := s.drafts.DraftEdits(ctx, ids)
 	users := map[string][]string{}
 	for _, id := range ids {

@@ -27,9 +27,6 @@ type UpdateReader interface {
 
 // SkipUpdates returns the newest of a version and its ancestors that updates did not make alone.
 func (s *Builder) SkipUpdates(ctx context.Context, version uint64) (uint64, error) {
-	if s.updates == nil {
-		return version, nil
-	}
 	return s.updates.SkipUpdates(ctx, nil, version)
 }
 
@@ -52,7 +49,7 @@ type FoldReader interface {
 // RenewalIn returns the renewal that a version consists of, or nil. It ignores errors, because this
 // check must not prevent a rollback.
 func (s *Builder) RenewalIn(ctx context.Context, version uint64) *change.Change {
-	if s.folds == nil || version == 0 {
+	if version == 0 {
 		return nil
 	}
 	c, err := s.folds.RenewalIn(ctx, version)
@@ -65,9 +62,6 @@ func (s *Builder) RenewalIn(ctx context.Context, version uint64) *change.Change 
 // LastChange returns the live row as it was before the folds that have followed the last change. That
 // change can also be a rollback, or the revert of a trial.
 func (s *Builder) LastChange(ctx context.Context, live *model.SnapshotRow) (*model.SnapshotRow, error) {
-	if s.folds == nil {
-		return live, nil
-	}
 	last, err := s.folds.LastChange(ctx)
 	if errors.Is(err, model.ErrNotFound) { // retention has left only folds
 		return live, nil
@@ -79,7 +73,7 @@ func (s *Builder) LastChange(ctx context.Context, live *model.SnapshotRow) (*mod
 // renewal, or else the same one.
 func (s *Builder) WithoutUpdates(ctx context.Context, version uint64) (uint64, error) {
 	version, err := s.SkipUpdates(ctx, version)
-	if err != nil || s.folds == nil {
+	if err != nil {
 		return version, err
 	}
 	if s.RenewalIn(ctx, version) != nil {
@@ -94,7 +88,7 @@ func (s *Builder) WithoutUpdates(ctx context.Context, version uint64) (uint64, e
 func (s *Builder) LastEditByUser(ctx context.Context, ids []zone.ID, version uint64) (model.ZoneVersion, error) {
 	for {
 		last, err := LastEdit(ctx, s.store, ids, version)
-		if err != nil || last.Version == 0 || s.updates == nil {
+		if err != nil || last.Version == 0 {
 			return last, err
 		}
 		if s.RenewalIn(ctx, last.Version) != nil {

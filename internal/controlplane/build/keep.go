@@ -23,7 +23,7 @@ const (
 // in the given zones. If there is nothing, it returns target itself. The warnings list what is kept.
 // harmful holds the versions that a bake rolls back, whose renewals go.
 func (s *Builder) KeepCurrent(ctx context.Context, live, target *snapshot.Snapshot, ids []zone.ID, harmful ...uint64) (*snapshot.Snapshot, []snapshot.Problem, error) {
-	if s.updates == nil || live == nil {
+	if live == nil {
 		return target, nil, nil
 	}
 	ids = slices.Compact(slices.Sorted(slices.Values(ids)))

@@ -16,7 +16,7 @@ import (
 func (s *Builder) keepRenewals(ctx context.Context, live, target *snapshot.Snapshot, ids []zone.ID, harmful []uint64) (*snapshot.Snapshot, []snapshot.Problem, error) {
 	sameHosts := func(id zone.ID) bool { return maps.Equal(live.Zone(id).TLSHosts, target.Zone(id).TLSHosts) }
 	ids = slices.DeleteFunc(slices.Clone(ids), sameHosts)
-	if len(ids) == 0 || s.folds == nil {
+	if len(ids) == 0 {
 		return target, nil, nil
 	}
 	all, err := s.folds.RenewalsAfter(ctx, ids, target.Meta().Version)

@@ -59,9 +59,6 @@ func (s *Builder) keepUpdates(ctx context.Context, live, target *snapshot.Snapsh
 
 // updatesAfter returns all updates of the zones that were folded after a version, or none.
 func (s *Builder) updatesAfter(ctx context.Context, ids []zone.ID, version uint64) (map[zone.ID][]*change.Change, error) {
-	if s.folds == nil {
-		return nil, nil
-	}
 	row, err := s.store.SnapshotByVersion(ctx, version)
 	if err != nil {
 		return nil, err

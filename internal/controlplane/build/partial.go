@@ -33,7 +33,7 @@ type omission struct {
 // review keeps out.
 func (s *Builder) previewReviewed(ctx context.Context, saved *Saved, sel *Selection, r Options) (Preview, error) {
 	// An omitted item keeps its live value, which must be trustworthy.
-	if s.drafts == nil || r.LiveOnly || saved.Unverified != nil {
+	if r.LiveOnly || saved.Unverified != nil {
 		return s.previewWithout(ctx, saved, sel, r, nil, nil)
 	}
 	if pre, found, err := s.previewRequest(ctx, saved, sel, r); found || err != nil {
@@ -150,7 +150,7 @@ func (s *Builder) previewOnly(ctx context.Context, saved *Saved, d *ZoneDraft, e
 // previewWithout builds the selection with some items at their live values, as warnings explain.
 func (s *Builder) previewWithout(ctx context.Context, saved *Saved, sel *Selection, r Options, omitted []omission, warnings []snapshot.Problem) (Preview, error) {
 	preview := s.previewAllowed
-	if forSite := r.Scope != nil && r.Scope.site != ""; forSite && s.refused != nil {
+	if forSite := r.Scope != nil && r.Scope.site != ""; forSite {
 		preview = s.previewForSite
 	}
 	if len(omitted) == 0 {

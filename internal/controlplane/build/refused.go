@@ -76,7 +76,7 @@ func (s *Builder) previewForSite(ctx context.Context, saved *Saved, sel *Selecti
 // FindRefused warns of each selected zone of c whose saved edits replay has predicted harm for.
 func (s *Builder) FindRefused(ctx context.Context, c *snapshot.Composition) (map[zone.ID]model.Problem, error) {
 	zones := pendingIn(c)
-	if s.refused == nil || len(zones) == 0 {
+	if len(zones) == 0 {
 		return nil, nil
 	}
 	var ids []zone.ID

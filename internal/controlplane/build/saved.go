@@ -79,10 +79,8 @@ func (s *Builder) readSaved(ctx context.Context, first map[zone.ID]string) (r *S
 	if err := s.readFleet(ctx, r); err != nil {
 		return nil, err
 	}
-	if s.drafts != nil {
-		if r.reviewed, err = s.drafts.ReviewedWorkspaces(ctx); err != nil {
-			return nil, err
-		}
+	if r.reviewed, err = s.drafts.ReviewedWorkspaces(ctx); err != nil {
+		return nil, err
 	}
 	if r.Live != nil {
 		if err := s.addLive(ctx, r, published); err != nil {
@@ -113,7 +111,7 @@ func (s *Builder) readFleet(ctx context.Context, r *Saved) (err error) {
 // include those of the zones that are above or below another one.
 func (s *Builder) checkNames(ctx context.Context, r *Saved, nested func() []zone.ID) (err error) {
 	var withdrawn map[zone.ID]bool
-	shared := s.consents != nil && len(r.Zones) > 0 && r.HasOtherThan(r.Zones[0].Workspace)
+	shared := len(r.Zones) > 0 && r.HasOtherThan(r.Zones[0].Workspace)
 	if shared {
 		if withdrawn, err = s.consents.Withdrawn(ctx); err != nil {
 			return err

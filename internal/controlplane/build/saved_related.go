@@ -54,9 +54,6 @@ const namesPerZone = 5
 // adds the zones that their validation can depend on. It returns ErrReadAll if only readSaved
 // can describe them. The caller must hold a build slot.
 func (s *Builder) ReadRelated(ctx context.Context, ws string, ids map[zone.ID]string) (r *Saved, err error) {
-	if s.finder == nil {
-		return nil, ErrReadAll
-	}
 	r = &Saved{Deleted: map[zone.ID]string{}}
 	if r.Platform, r.Live, err = s.state.ReadLive(ctx); err != nil {
 		return nil, err

@@ -37,7 +37,7 @@ func (r *Saved) Baseline() *snapshot.Snapshot {
 // FindServed sets r.served during a recovery.
 func (s *Builder) FindServed(ctx context.Context, r *Saved) error {
 	r.unreported = r.Platform.Ahead == nil && s.state.Restore.Holding()
-	if s.archive == nil || !r.Recovering() {
+	if !r.Recovering() {
 		return nil
 	}
 	live := model.Given(r.Live, model.SnapshotRow{})

@@ -57,7 +57,7 @@ func (r *Saved) Contested(sel, others *Selection, message string) map[zone.ID]mo
 // The others stay marked as unverified, unless they are live or the cluster does not verify zones.
 func (r *Saved) checkOwnership(ctx context.Context, store ownership.Reader, withdrawn map[zone.ID]bool) error {
 	claims := r.UnverifiedIn(nil)
-	if len(claims) == 0 || store == nil {
+	if len(claims) == 0 {
 		return nil
 	}
 	required, err := store.Required(ctx)

@@ -106,7 +106,7 @@ func (o *Observer) movesIn(ctx context.Context, edits []edit) (moves []move, _ e
 	for _, e := range edits {
 		byApex[e.before.Name] = e
 	}
-	servers, err := o.cfg.Index.Dependents(ctx, slices.Collect(maps.Keys(byApex)))
+	servers, err := o.cfg.Store.Dependents(ctx, slices.Collect(maps.Keys(byApex)))
 	if err != nil {
 		return nil, err
 	}
@@ -152,9 +152,6 @@ type recheck struct {
 
 // followChanges makes the zones due whose name servers have changed since the last call.
 func (o *Observer) followChanges(ctx context.Context) error {
-	if o.cfg.Index == nil {
-		return nil
-	}
 	live, err := o.cfg.Platform.Live(ctx)
 	if err != nil {
 		return err
@@ -193,7 +190,7 @@ func (o *Observer) followChanges(ctx context.Context) error {
 		}
 	}
 	if len(ids)+len(names) > 0 {
-		if err := o.cfg.Index.Expedite(ctx, ids, names); err != nil {
+		if err := o.cfg.Store.Expedite(ctx, ids, names); err != nil {
 			return err
 		}
 	}

@@ -26,7 +26,7 @@ const updateTimeout = time.Second
 // Effects returns how a change would keep resolvers from reaching the nodes. Replay cannot show that,
 // because the nodes would still give the right answers.
 func (o *Observer) Effects(ctx context.Context, live, next *snapshot.Snapshot) ([]evidence.ImpactEffect, error) {
-	if o.cfg.Index == nil || live == nil {
+	if live == nil {
 		return nil, nil
 	}
 	edits := editsBetween(live, next)
@@ -49,9 +49,6 @@ func (o *Observer) Effects(ctx context.Context, live, next *snapshot.Snapshot) (
 // UpdateEffects is like Effects for dynamic updates of one zone, which cannot edit its NS records. It
 // skips the name servers that may be moved. Unless another one is moved, it sends no query.
 func (o *Observer) UpdateEffects(ctx context.Context, before, after *zone.Zone, mayMove func(zone.Name) bool) ([]evidence.ImpactEffect, error) {
-	if o.cfg.Index == nil {
-		return nil, nil
-	}
 	moves, err := o.movesIn(ctx, []edit{{before, after}})
 	moves = slices.DeleteFunc(moves, func(m move) bool { return mayMove(m.name) })
 	if err != nil || len(moves) == 0 {

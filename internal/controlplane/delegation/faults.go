@@ -99,9 +99,6 @@ func (o *Observer) logFaults(z model.ZoneRow, before, after zonedns.Delegation) 
 
 // Accept ends the faults that a user may have intended. A stale DS record is never one of them.
 func (o *Observer) Accept(ctx context.Context, z model.ZoneRow, a model.AuditEntry) (zonedns.Delegation, error) {
-	if o.cfg.Index == nil {
-		return zonedns.Delegation{}, model.ErrStoreUnsupported
-	}
 	release, err := o.budget.lock(ctx, z.ID)
 	if err != nil {
 		return zonedns.Delegation{}, err
@@ -120,15 +117,12 @@ func (o *Observer) Accept(ctx context.Context, z model.ZoneRow, a model.AuditEnt
 		}
 	}
 	d.Faults = slices.DeleteFunc(d.Faults, func(f zonedns.Fault) bool { return f.Code != string(problem.StaleDS) })
-	return d, o.cfg.Index.Accept(ctx, z.ID, d, o.nextCheck(d), a)
+	return d, o.cfg.Store.Accept(ctx, z.ID, d, o.nextCheck(d), a)
 }
 
 // Problems returns the faults of a workspace's published zones, or of all if it is empty.
 func (o *Observer) Problems(ctx context.Context, workspace string) (found []fleet.Problem, _ error) {
-	if o.cfg.Index == nil {
-		return nil, nil
-	}
-	faulty, err := o.cfg.Index.Faulty(ctx, workspace)
+	faulty, err := o.cfg.Store.Faulty(ctx, workspace)
 	if err != nil || len(faulty) == 0 {
 		return nil, err
 	}

@@ -43,13 +43,10 @@ type Store interface {
 	Put(ctx context.Context, id zone.ID, d zonedns.Delegation, due time.Time) error
 	// Due lists zones that are due or were never checked, by ID. It sets ID, Name and Workspace.
 	Due(ctx context.Context, now time.Time, after zone.ID, limit int) ([]model.ZoneRow, error)
-}
 
-// Index searches the checks of a Store.
-type Index interface {
 	// Faulty returns the zones of a workspace, or of all if it is empty, whose checks have faults.
 	Faulty(ctx context.Context, workspace string) ([]Checked, error)
-	// Accept is like Store.Put, and also appends to the audit log.
+	// Accept is like Put, and also appends to the audit log.
 	Accept(ctx context.Context, id zone.ID, d zonedns.Delegation, due time.Time, a model.AuditEntry) error
 	// Dependents returns, by name, the name servers at or below any of the domains that have led to a
 	// node or secondary of some zone.
@@ -83,9 +80,7 @@ type Owners interface {
 
 // Config holds what an Observer needs.
 type Config struct {
-	Store Store
-	// Index may be nil. Faults are then not reported, and no change is compared with the delegations.
-	Index     Index
+	Store     Store
 	Directory Directory
 	Owners    Owners
 	// NameServers returns the cluster setting name_servers.

@@ -63,7 +63,7 @@ func newWorld(t *testing.T) *world {
 		return m, nil
 	}
 	w.Observer = New(Config{
-		Store: w, Platform: w, Internet: Internet{Resolve: resolve, Network: own},
+		Store: checkStore{world: w}, Platform: w, Internet: Internet{Resolve: resolve, Network: own},
 		Allowed: []netip.Prefix{netip.MustParsePrefix("10.1.0.0/16")}, Now: time.Now, Log: slog.New(slog.DiscardHandler),
 	})
 	w.serve(testdns.Address, w.registry)
@@ -126,20 +126,26 @@ func (w *world) Published(context.Context, zone.ID) (bool, error)         { retu
 func (w *world) Expect(context.Context, model.ZoneRow) (*Expected, error) { return &w.want, nil }
 func (w *world) Fleet(context.Context) (Fleet, error)                     { return w.nodes, nil }
 
-func (w *world) Get(_ context.Context, ids []zone.ID) (map[zone.ID]zonedns.Delegation, error) {
+// checkStore holds the checks in memory. These tests reach none of its other methods.
+type checkStore struct {
+	Store
+	*world
+}
+
+func (w checkStore) Get(_ context.Context, ids []zone.ID) (map[zone.ID]zonedns.Delegation, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return map[zone.ID]zonedns.Delegation{ids[0]: w.checks[ids[0]]}, nil
 }
 
-func (w *world) Put(_ context.Context, id zone.ID, d zonedns.Delegation, due time.Time) error {
+func (w checkStore) Put(_ context.Context, id zone.ID, d zonedns.Delegation, due time.Time) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.checks[id], w.due[id] = d, due
 	return nil
 }
 
-func (w *world) Due(_ context.Context, now time.Time, after zone.ID, limit int) (due []model.ZoneRow, _ error) {
+func (w checkStore) Due(_ context.Context, now time.Time, after zone.ID, limit int) (due []model.ZoneRow, _ error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, z := range w.zones {

@@ -28,9 +28,6 @@ type Services struct {
 
 // New connects the parts of this package. It does not access the store.
 func New(store Store, index Index, updated UpdatedReader, nameServers *NameServers, clock *model.Clock, a access.Services) Services {
-	if updated == nil {
-		updated = withoutUpdates{store, index}
-	}
 	guard := saveGuard{a.Workspaces}
 	zones := &Zones{store: store, guard: guard, index: index, updated: updated, nameServers: nameServers, clock: clock, audit: a.Audit, resolver: a.Resolver}
 	return Services{

@@ -23,12 +23,12 @@ type NameServerStore interface {
 
 // NameServers is the cluster setting that names the platform's name servers.
 type NameServers struct {
-	store    NameServerStore // may be nil
+	store    NameServerStore
 	fallback []string
 	audit    *access.AuditLog
 }
 
-// NewNameServers returns the setting. fallback applies while the store has no names, or is nil.
+// NewNameServers returns the setting. fallback applies while the store has no names.
 func NewNameServers(store NameServerStore, fallback []string, audit *access.AuditLog) *NameServers {
 	return &NameServers{store: store, fallback: fallback, audit: audit}
 }
@@ -52,9 +52,6 @@ func ParseNameServers(text string) (names []string, _ error) {
 
 // Get returns the platform's name servers. There are none unless an operator has named them.
 func (s *NameServers) Get(ctx context.Context) ([]string, error) {
-	if s.store == nil {
-		return s.fallback, nil
-	}
 	names, err := s.store.Get(ctx)
 	if len(names) == 0 {
 		names = s.fallback
@@ -66,9 +63,6 @@ func (s *NameServers) Get(ctx context.Context) ([]string, error) {
 func (s *NameServers) Set(ctx context.Context, p model.Principal, list string) error {
 	if err := model.RequireOperator(p); err != nil {
 		return err
-	}
-	if s.store == nil {
-		return model.ErrStoreUnsupported
 	}
 	names, err := ParseNameServers(list)
 	if err != nil {

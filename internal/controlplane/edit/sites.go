@@ -38,7 +38,7 @@ type Sites struct {
 type SiteConfig struct {
 	AllowedOrigins []netip.Prefix
 	ACMEEnabled    bool
-	Consents       consent.Reader // may be nil
+	Consents       consent.Reader
 	// AdviseSetting is that of controlplane.Config.
 	AdviseSetting func(variable, value string) string
 	// FleetSupports reports whether every active node has a feature.
@@ -359,7 +359,7 @@ func (s *Sites) validWildcards(ctx context.Context, row model.ZoneRow, z *zone.Z
 		if !name.IsWildcard() {
 			continue
 		}
-		if h.Managed && issued == nil && s.IssuedUntil != nil {
+		if h.Managed && issued == nil {
 			if issued, err = s.IssuedUntil(ctx, row.Workspace, row.ID); err != nil {
 				return nil, err
 			}

@@ -182,7 +182,7 @@ func zoneOfLabel(p model.Principal, host zone.Name) (row model.ZoneRow, err erro
 // consentedZone returns the longest name at or above host for which p's workspace has consent, or
 // the zero value.
 func (s *Sites) consentedZone(ctx context.Context, p model.Principal, host zone.Name) (best zone.Name, _ error) {
-	for n := host.Parent(); s.Consents != nil && best.IsZero() && !n.IsZero(); n = n.Parent() {
+	for n := host.Parent(); best.IsZero() && !n.IsZero(); n = n.Parent() {
 		parents, err := s.store.ZonesNamed(ctx, n)
 		if err != nil {
 			return best, err

@@ -17,7 +17,7 @@ import (
 type Syncer struct {
 	store Store
 	zones *Zones
-	sites *Sites // may be nil
+	sites *Sites
 }
 
 // Authorize checks that p may sync. A dry run requires the viewer role, and saving requires editor.

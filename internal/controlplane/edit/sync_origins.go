@@ -19,9 +19,6 @@ func (y *Syncer) CheckOriginsLike(s *Sites) { y.sites = s }
 // refusedOrigins checks the origins that the sites of all zones gain. It checks them together, so that
 // one fix allows them all.
 func (r *syncRun) refusedOrigins() []model.Problem {
-	if r.sites == nil {
-		return nil
-	}
 	var added []string
 	for _, z := range r.plan.Zones {
 		for _, put := range z.Puts {

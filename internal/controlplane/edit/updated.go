@@ -168,18 +168,3 @@ func rebase(ch model.RecordChange, updated, stored []model.RecordRow) model.Reco
 	rebased.Settings = ch.Settings
 	return rebased
 }
-
-// withoutUpdates is the UpdatedReader for a store that has no dynamic updates.
-type withoutUpdates struct {
-	store Store
-	index Index
-}
-
-func (w withoutUpdates) UpdatedRecords(ctx context.Context, ws string, id zone.ID, s Selector) (rows []model.RecordRow, err error) {
-	if s == (Selector{}) {
-		rows, _, err = w.store.ReadRecords(ctx, ws, id)
-	} else {
-		rows, _, err = w.index.FindRecords(ctx, ws, id, s)
-	}
-	return rows, err
-}

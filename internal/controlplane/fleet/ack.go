@@ -81,7 +81,7 @@ func (s *Delivery) OnStopDuringTrial(f func(context.Context, barrier.RolloutID, 
 }
 
 func (s *Delivery) noteStop(ctx context.Context, p model.Principal, a nodeproto.Ack) error {
-	if !a.Stopping || s.stoppedOnTrial == nil {
+	if !a.Stopping {
 		return nil
 	}
 	t := s.state.Trial()

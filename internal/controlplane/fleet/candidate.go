@@ -30,7 +30,7 @@ func (s *Delivery) CandidateFor(ctx context.Context, p model.Principal, digest s
 		if t.Concerns(p.NodeID) && t.Sealed != nil && string(t.Rollout.Digest) == digest {
 			return nodeproto.Candidate{Sealed: *t.Sealed, Margin: t.Row.Margin}, nil
 		}
-		if again || s.cohort == nil {
+		if again {
 			return nodeproto.Candidate{}, fmt.Errorf("node %s has no open rollout with this digest: %w", p.NodeName, model.ErrNotFound)
 		}
 		// Another process may have proposed a rollout since the cached state was read.

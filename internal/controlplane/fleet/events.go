@@ -28,8 +28,9 @@ const (
 	minZoneCounts = 16
 )
 
-// RequestCounts reads the counts that events.Store holds for many zones at once.
-type RequestCounts interface {
+// EventStore holds the events and request counts of zones.
+type EventStore interface {
+	events.Store
 	// Requests returns the request counts of some zones from a minute on.
 	Requests(ctx context.Context, ids []zone.ID, from int64) (map[zone.ID]events.Minutes, error)
 }
@@ -37,8 +38,7 @@ type RequestCounts interface {
 // Events stores the nodes' events and request counts in batches, so that database writes grow with
 // neither the fleet nor a flood.
 type Events struct {
-	store    events.Store
-	requests RequestCounts
+	store    EventStore
 	history  CountHistory
 	clock    *model.Clock
 	log      *slog.Logger
@@ -58,7 +58,7 @@ type Events struct {
 
 func newEvents(c Config, resolver *access.Resolver, zones *edit.Zones) *Events {
 	s := &Events{
-		store: c.Events, requests: c.Requests, zones: c.Store, clock: c.Clock, log: c.Log, resolver: resolver, writer: model.NewID(),
+		store: c.Events, zones: c.Store, clock: c.Clock, log: c.Log, resolver: resolver, writer: model.NewID(),
 		history: c.CountHistory, rulesets: edit.ObjectsOf(zones, kinds.Ruleset), settings: edit.ObjectsOf(zones, kinds.Settings),
 	}
 	s.queue = events.NewQueue(maxFlushedEvents, &s.owners, func(id zone.ID) {
@@ -150,5 +150,5 @@ func (s *Events) storeEvents(ctx context.Context) error {
 
 // RecentRequests returns the request counts of some zones in the last minutes. It checks no permission.
 func (s *Events) RecentRequests(ctx context.Context, ids []zone.ID, minutes int64) (map[zone.ID]events.Minutes, error) {
-	return s.requests.Requests(ctx, ids, s.minute()-minutes+1)
+	return s.store.Requests(ctx, ids, s.minute()-minutes+1)
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/live"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/internal/protocol/events"
 	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
 )
 
@@ -22,16 +21,14 @@ type Config struct {
 	Store           Store
 	Index           PurgeIndex
 	Certificates    CertificateStore
-	Problems        ProblemStore        // may be nil
-	Events          events.Store        // may be nil
-	Requests        RequestCounts       // needed with Events
-	CountHistory    CountHistory        // needed with Events
-	Grants          GrantStore          // may be nil
-	TrafficHistory  TrafficHistoryStore // may be nil
-	DirectoryGrants DirectoryGrantStore // needed with Grants
-	Cohort          model.Cohort        // may be nil
-	Members         MemberStore         // may be nil
-	Unknown         UnknownStore        // may be nil
+	Problems        ProblemStore
+	Events          EventStore
+	CountHistory    CountHistory
+	Grants          GrantStore
+	TrafficHistory  TrafficHistoryStore
+	Cohort          model.Cohort
+	Members         MemberStore
+	Unknown         UnknownStore
 	Reports         *Reports
 	Clock           *model.Clock
 	Log             *slog.Logger
@@ -55,8 +52,8 @@ type Services struct {
 	Certificates *Certificates
 	Problems     *Problems
 	Traffic      *Traffic
-	Events       *Events // nil without Config.Events
-	Grants       *Grants // nil without Config.Grants
+	Events       *Events
+	Grants       *Grants
 }
 
 // New connects the parts of this package. It does not access the store.
@@ -97,13 +94,9 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones) Servic
 		store: c.Store, clock: c.Clock, log: c.Log, resolver: a.Resolver,
 		history: c.TrafficHistory, writer: model.NewID(),
 	}
-	if c.Grants != nil {
-		s.Grants = &Grants{store: c.Grants, directories: c.DirectoryGrants, audit: a.Audit, workspaces: a.Workspaces, nodes: s.Nodes}
-		s.Grants.live = liveZones{store: c.Store, state: l.State, versions: l.Versions}
-	}
-	if c.Events != nil && c.CountHistory != nil {
-		s.Events = newEvents(c, a.Resolver, zones)
-	}
+	s.Grants = &Grants{store: c.Grants, audit: a.Audit, workspaces: a.Workspaces, nodes: s.Nodes}
+	s.Grants.live = liveZones{store: c.Store, state: l.State, versions: l.Versions}
+	s.Events = newEvents(c, a.Resolver, zones)
 	s.Diagnosis = &Diagnosis{nodes: s.Nodes, problems: s.Problems, clock: c.Clock, acmeDirectory: c.ACMEDirectory}
 	return s
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// GrantStore holds the grants of private ranges. Each write also records its audit entry and the
-// managed state that nodes enforce, in one transaction.
+// GrantStore holds the grants of private ranges and directories. Each write also records its audit
+// entry and the managed state that nodes enforce, in one transaction.
 type GrantStore interface {
 	// Grants lists the grants by range, including the revoked ones that deny a directory.
 	Grants(ctx context.Context) ([]origingrant.Grant, error)
@@ -26,10 +26,7 @@ type GrantStore interface {
 	RemoveGrant(ctx context.Context, p netip.Prefix, workspace string, a model.AuditEntry) error
 	// SendOwners writes the missing or wrong owner records of saved zones. It records no audit entry.
 	SendOwners(ctx context.Context, zones []zone.ID) error
-}
 
-// DirectoryGrantStore extends GrantStore, whose methods are fixed because a release exposed them.
-type DirectoryGrantStore interface {
 	// AddSubject and RemoveSubject are like AddGrants and RemoveGrant for a directory. AddSubject can
 	// also return origingrant.ErrPathsTooLong.
 	AddSubject(ctx context.Context, subject string, workspaces []string, a model.AuditEntry) error
@@ -39,12 +36,11 @@ type DirectoryGrantStore interface {
 
 // Grants lets operators reserve private ranges and directories for workspaces.
 type Grants struct {
-	store       GrantStore
-	directories DirectoryGrantStore
-	audit       *access.AuditLog
-	workspaces  *access.Workspaces
-	nodes       *Nodes
-	live        liveZones
+	store      GrantStore
+	audit      *access.AuditLog
+	workspaces *access.Workspaces
+	nodes      *Nodes
+	live       liveZones
 }
 
 // GrantStatus lists the grants, and the active nodes that are too old to enforce them.
@@ -64,11 +60,8 @@ type GrantRequest struct {
 	DryRun           bool
 }
 
-// Table returns the current grants. s may be nil.
+// Table returns the current grants.
 func (s *Grants) Table(ctx context.Context) (origingrant.Table, error) {
-	if s == nil {
-		return nil, nil
-	}
 	all, err := s.store.Grants(ctx)
 	return origingrant.NewTable(all), err
 }
@@ -84,13 +77,10 @@ func (r Reservations) IsEmpty() bool {
 	return len(r.Ranges)+len(r.Directories.Reserved)+len(r.Directories.Inherited) == 0
 }
 
-// Reservations returns the current grants. s may be nil.
+// Reservations returns the current grants.
 func (s *Grants) Reservations(ctx context.Context) (Reservations, error) {
-	if s == nil {
-		return reservationsOf(nil, true), nil // nothing could separate the files of workspaces
-	}
 	// This comes first, because the second workspace is stored together with inherited grants.
-	several, err := s.directories.HasSeveralWorkspaces(ctx)
+	several, err := s.store.HasSeveralWorkspaces(ctx)
 	if err != nil {
 		return Reservations{}, err
 	}
@@ -104,7 +94,7 @@ func (s *Grants) Directories(ctx context.Context, p model.Principal) (granted []
 	if err := model.Require(p, model.RoleViewer); err != nil {
 		return nil, false, err
 	}
-	several, err := s.directories.HasSeveralWorkspaces(ctx)
+	several, err := s.store.HasSeveralWorkspaces(ctx)
 	if err != nil {
 		return nil, false, err
 	}
@@ -205,7 +195,7 @@ func (s *Grants) Add(ctx context.Context, p model.Principal, r GrantRequest) (Gr
 	a := s.audit.Entry(p, "", "origin_grant.add", g.Subject())
 	a.Detail = model.AuditDetail(map[string]any{"workspaces": names})
 	if g.Directory != "" {
-		err = s.directories.AddSubject(ctx, g.Directory, ids, a)
+		err = s.store.AddSubject(ctx, g.Directory, ids, a)
 	} else {
 		err = s.store.AddGrants(ctx, g.Range, ids, a)
 	}
@@ -236,7 +226,7 @@ func (s *Grants) Remove(ctx context.Context, p model.Principal, text, workspace 
 		a := s.audit.Entry(p, "", "origin_grant.remove", revoked.Subject())
 		a.Detail = model.AuditDetail(map[string]any{"workspace": workspace})
 		if revoked.Directory != "" {
-			err = s.directories.RemoveSubject(ctx, revoked.Directory, st.Grants[i].Workspace, a)
+			err = s.store.RemoveSubject(ctx, revoked.Directory, st.Grants[i].Workspace, a)
 		} else {
 			err = s.store.RemoveGrant(ctx, revoked.Range, st.Grants[i].Workspace, a)
 		}

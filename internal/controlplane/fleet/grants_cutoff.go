@@ -81,7 +81,7 @@ func newlyDenied(before, after []backend) []backend {
 }
 
 // CheckTransfer refuses to move a zone to a workspace that could not use one of its saved or published
-// backends. It calls readSaved only if there are grants. s may be nil.
+// backends. It calls readSaved only if there are grants.
 func (s *Grants) CheckTransfer(ctx context.Context, from string, to model.Workspace, readSaved func() (*zone.Zone, error)) error {
 	grants, err := s.Reservations(ctx)
 	if err != nil || grants.IsEmpty() {
@@ -112,7 +112,7 @@ func (s *Grants) cutOff(ctx context.Context, existing, next []origingrant.Grant)
 	if err != nil {
 		return nil, fmt.Errorf("finding the zones that would lose access: %w", err)
 	}
-	several, err := s.directories.HasSeveralWorkspaces(ctx)
+	several, err := s.store.HasSeveralWorkspaces(ctx)
 	if err != nil {
 		return nil, err
 	}

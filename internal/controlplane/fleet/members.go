@@ -37,9 +37,6 @@ func (s *Nodes) setCohort(ctx context.Context, p model.Principal, ref string, me
 	if err := model.RequireOperator(p); err != nil {
 		return model.Node{}, err
 	}
-	if s.cohort == nil {
-		return model.Node{}, model.Malformed("", "cohort", "rollout_unavailable", "%s", model.NoCohort)
-	}
 	n, err := s.findNode(ctx, ref)
 	if err != nil {
 		return model.Node{}, err
@@ -95,10 +92,6 @@ func (s *Nodes) NodeSelf(ctx context.Context, p model.Principal) (nodeproto.Self
 
 // WasRemoved reports whether a token that failed authentication belonged to a removed node.
 func (s *Nodes) WasRemoved(ctx context.Context, token string) (bool, error) {
-	store := s.presence.membership.store
-	if store == nil {
-		return false, nil
-	}
 	// The caller is not authenticated, so all such callers share one database connection.
 	select {
 	case s.removalLookup <- struct{}{}:
@@ -106,5 +99,5 @@ func (s *Nodes) WasRemoved(ctx context.Context, token string) (bool, error) {
 	case <-ctx.Done():
 		return false, ctx.Err()
 	}
-	return store.WasRemoved(ctx, access.HashSecret(token))
+	return s.presence.membership.store.WasRemoved(ctx, access.HashSecret(token))
 }

@@ -22,8 +22,8 @@ type MemberStore interface {
 
 // membership reads which nodes belong to the cohort.
 type membership struct {
-	cohort model.Cohort // may be nil
-	store  MemberStore  // nil with a custom store, whose roster is the cohort
+	cohort model.Cohort
+	store  MemberStore
 
 	reads model.SharedCall[cohortState]
 }
@@ -41,9 +41,6 @@ func (c cohortState) has(nodeID string) bool {
 }
 
 func (m *membership) read(ctx context.Context) (cohortState, error) {
-	if m.cohort == nil {
-		return cohortState{}, nil
-	}
 	return m.reads.Do(ctx, func(ctx context.Context) (c cohortState, _ error) {
 		// In this order, a member that leaves the roster between the reads has its entry.
 		row, err := m.cohort.Current(ctx)
@@ -51,19 +48,13 @@ func (m *membership) read(ctx context.Context) (cohortState, error) {
 			return c, fmt.Errorf("reading the cohort: %w", err)
 		}
 		c.roster = row.Roster
-		if m.store != nil {
-			c.entries, err = m.store.Memberships(ctx)
-		}
+		c.entries, err = m.store.Memberships(ctx)
 		return c, err
 	})
 }
 
 // has reports whether one node belongs to the cohort now. earlier may be of any age.
 func (m *membership) has(ctx context.Context, nodeID string, earlier cohortState) (bool, error) {
-	if m.store == nil || m.cohort == nil {
-		c, err := m.read(ctx)
-		return c.has(nodeID), err
-	}
 	member, found, err := m.store.Membership(ctx, nodeID)
 	if found || err != nil {
 		return member, err

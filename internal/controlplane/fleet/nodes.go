@@ -64,7 +64,7 @@ type NewNode struct {
 // Nodes registers nodes, manages their membership of the cohort and describes them.
 type Nodes struct {
 	store           Store
-	cohort          model.Cohort // may be nil
+	cohort          model.Cohort
 	clock           *model.Clock
 	log             *slog.Logger
 	audit           *access.AuditLog
@@ -210,9 +210,6 @@ func (s *Nodes) Register(ctx context.Context, p model.Principal, name string, co
 	}
 	if _, err := zone.ParseID(name); err == nil {
 		return NewNode{}, model.Malformed("", "node", "name_invalid", "name must not be a UUID")
-	}
-	if cohort && s.cohort == nil {
-		return NewNode{}, model.Malformed("", "cohort", "rollout_unavailable", "%s", model.NoCohort)
 	}
 	now := s.clock.DatabaseNow()
 	n := NewNode{Node: model.Node{ID: model.NewID(), Name: name, CreatedAt: now, Cohort: cohort}, Secret: access.NewSecret()}

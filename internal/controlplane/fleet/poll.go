@@ -23,7 +23,7 @@ type PollAnswer struct {
 // Delivery serves configuration to nodes and records their acknowledgements.
 type Delivery struct {
 	store    Store
-	cohort   model.Cohort // may be nil
+	cohort   model.Cohort
 	clock    *model.Clock
 	log      *slog.Logger
 	count    *model.Counters
@@ -34,7 +34,7 @@ type Delivery struct {
 	reports  *Reports
 	purgeLog *PurgeLog
 
-	stoppedOnTrial func(context.Context, barrier.RolloutID, barrier.MemberID) error // may be nil
+	stoppedOnTrial func(context.Context, barrier.RolloutID, barrier.MemberID) error
 }
 
 // Poll handles a node's configuration poll from memory. Answer.Artefact is nil if the node is up to
@@ -329,7 +329,7 @@ func (s *Delivery) freshness(o offer, nonce string) (string, error) {
 func (s *Delivery) trialOf(ctx context.Context, q *nodeproto.Poll, l *live.View) (*live.Trial, error) {
 	t := s.state.Trial()
 	switch {
-	case q.Trial == "" || s.cohort == nil,
+	case q.Trial == "",
 		t != nil && string(t.Rollout.ID) == q.Trial && !t.Rollout.Voting(),
 		confirms(l, q):
 		return t, nil

@@ -33,7 +33,7 @@ type StoredReport struct {
 // Problems collects what is wrong with published objects at run time.
 type Problems struct {
 	store    Store
-	reports  ProblemStore // may be nil
+	reports  ProblemStore
 	clock    *model.Clock
 	resolver *access.Resolver
 	state    *live.State
@@ -44,7 +44,7 @@ type Problems struct {
 	acknowledged atomic.Pointer[map[ackedFaults]problem.Report]
 	// sources find the problems that all nodes share.
 	sources    []ProblemSource
-	hasConsent ConsentLookup // may be nil
+	hasConsent ConsentLookup
 	// regressions, if not nil, returns those that the control plane has found itself.
 	regressions func() map[zone.ID][]problem.Regression
 	// reported, if not nil, is called with each report once it is stored.
@@ -64,10 +64,6 @@ type ProblemSource func(ctx context.Context, workspace string) ([]Problem, error
 // AddSource adds to the problems of List. Call it before any other method.
 func (s *Problems) AddSource(source ProblemSource) { s.sources = append(s.sources, source) }
 
-// Stored reports whether the store implements [ProblemStore], and so can save the problems that
-// nodes send.
-func (s *Problems) Stored() bool { return s != nil && s.reports != nil }
-
 // Report stores the report of the calling node.
 func (s *Problems) Report(ctx context.Context, p model.Principal, r *problem.Report) error {
 	if err := model.RequireNode(p); err != nil {
@@ -79,7 +75,7 @@ func (s *Problems) Report(ctx context.Context, p model.Principal, r *problem.Rep
 		}
 	}
 	r.Limit(nil)
-	if err := s.reports.Put(ctx, p.NodeID, s.clock.DatabaseNow(), r); err != nil || s.reported == nil {
+	if err := s.reports.Put(ctx, p.NodeID, s.clock.DatabaseNow(), r); err != nil {
 		return err
 	}
 	return s.reported(ctx, r)
@@ -111,11 +107,9 @@ func (s *Problems) nodes(ctx context.Context, workspace string) (all []NodeRepor
 	if err != nil {
 		return nil, 0, err
 	}
-	var stored map[string]StoredReport
-	if s.reports != nil {
-		if stored, err = s.reports.Reports(ctx, workspace); err != nil {
-			return nil, 0, err
-		}
+	stored, err := s.reports.Reports(ctx, workspace)
+	if err != nil {
+		return nil, 0, err
 	}
 	now := s.clock.DatabaseNow()
 	before := model.Given(s.acknowledged.Load(), nil)
@@ -195,11 +189,9 @@ func (s *Problems) collect(ctx context.Context, workspace string, operator bool,
 		}
 		m.addNode(&nodes[i])
 	}
-	if s.regressions != nil {
-		for id, found := range s.regressions() {
-			z := m.zone(id)
-			z.regressions = append(z.regressions, found...)
-		}
+	for id, found := range s.regressions() {
+		z := m.zone(id)
+		z.regressions = append(z.regressions, found...)
 	}
 	var current live.Version
 	if len(m.zones) > 0 {

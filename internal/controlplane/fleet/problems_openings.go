@@ -18,9 +18,6 @@ func (s *Problems) JudgeOpenings(hasConsent ConsentLookup) { s.hasConsent = hasC
 
 // addOpenings adds to the problems of a node each of its openings that has no consent.
 func (s *Problems) addOpenings(ctx context.Context, n *NodeReport) error {
-	if s.hasConsent == nil {
-		return nil
-	}
 	n.Zones = maps.Clone(n.Zones) // reads can share a report
 	for id, share := range n.Zones {
 		for _, o := range share.Openings {

@@ -72,9 +72,6 @@ func (n *Standing) CannotStore(version uint64) bool {
 	return n.DiskFailed() && n.LastError.Version == version && n.Version() != version
 }
 
-// SelectsRosters reports whether the store can keep a roster that differs from the cohort.
-func (s *Presence) SelectsRosters() bool { return s.membership.store != nil }
-
 // CheckReachable returns a problem if a member cannot be expected to vote on a rollout that needs the
 // whole cohort. Such a rollout has its own deadline, so it is proposed unless that is hopeless.
 func (s *Presence) CheckReachable(ctx context.Context, c *Census) (*model.Problem, error) {

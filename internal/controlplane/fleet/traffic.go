@@ -37,8 +37,8 @@ type Reactivation struct {
 // Each process writes its own rows, which makes a repeated write harmless.
 type Traffic struct {
 	store    Store
-	history  TrafficHistoryStore // may be nil
-	folded   int64               // the end of the last fold; only Run uses it
+	history  TrafficHistoryStore
+	folded   int64 // the end of the last fold; only Run uses it
 	clock    *model.Clock
 	log      *slog.Logger
 	resolver *access.Resolver

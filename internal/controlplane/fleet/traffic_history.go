@@ -55,14 +55,11 @@ type TrafficHistory struct {
 	Rollbacks []evidence.TrafficMarker // empty for a workspace
 }
 
-// HasHistory reports whether the database stores more than the last hour.
-func (t *Traffic) HasHistory() bool { return t.history != nil }
-
 // fold moves the minutes that have settled into the history. It must run before a flush, which after a
 // long stop would delete them.
 func (t *Traffic) fold(ctx context.Context, now int64) {
 	end := TrafficDay.StepOf(now - settleMinutes)
-	if t.history == nil || end == t.folded {
+	if end == t.folded {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, foldTimeout)

@@ -46,7 +46,7 @@ type UnknownStore interface {
 // UnknownNodes reports the nodes that joined after the backup of a restored database. They keep serving,
 // and get no changes. Anyone can pose as one, so a report has no other effect.
 type UnknownNodes struct {
-	store UnknownStore // may be nil
+	store UnknownStore
 	nodes *Nodes
 
 	mu      sync.Mutex
@@ -54,7 +54,7 @@ type UnknownNodes struct {
 }
 
 func (u *UnknownNodes) enabled() bool {
-	return u.store != nil && !u.nodes.state.Restore.RestoredAt().IsZero()
+	return !u.nodes.state.Restore.RestoredAt().IsZero()
 }
 
 // Note takes a poll whose token has failed authentication.

@@ -88,9 +88,6 @@ func (h *ZoneHistory) droppedWork(ctx context.Context, p model.Principal, r *Res
 
 // failedChanges predicts which waiting applies the queue will refuse because their edits are gone.
 func (h *ZoneHistory) failedChanges(ctx context.Context, p model.Principal, r *Restoration) (warnings []string, _ error) {
-	if h.queue == nil {
-		return nil, nil
-	}
 	id := r.after.ID
 	open, err := h.queue.List(ctx, change.Filter{Zones: []string{string(id)}, Open: true}, model.Page{Limit: change.MaxOpenWorkspace})
 	if err != nil {

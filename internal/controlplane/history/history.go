@@ -1,7 +1,6 @@
 package history
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -33,8 +32,8 @@ type History struct {
 	clock *model.Clock
 	audit *access.AuditLog
 
-	index      VersionIndex // may be nil
-	runs       RunReader    // may be nil
+	index      VersionIndex
+	runs       RunReader
 	workspaces *access.Workspaces
 }
 
@@ -59,12 +58,9 @@ func (s *History) List(ctx context.Context, p model.Principal, page model.Page) 
 // set, it considers only the zones of that workspace.
 func (s *History) ListWithZones(ctx context.Context, p model.Principal, workspace string, page model.Page) (l model.Listing[model.SnapshotRow], _ map[uint64]model.VersionZones, err error) {
 	var w model.Workspace
-	switch {
-	case s.index == nil:
-		err = cmp.Or(model.RequireOperator(p), model.ErrStoreUnsupported)
-	case workspace == "":
+	if workspace == "" {
 		l, err = s.List(ctx, p, page)
-	default:
+	} else {
 		if w, err = s.workspaces.Workspace(ctx, p, workspace); err == nil {
 			l, err = s.listIn(ctx, w.ID, page)
 		}
@@ -78,9 +74,6 @@ func (s *History) ListWithZones(ctx context.Context, p model.Principal, workspac
 
 // ListInRuns is like ListWithZones for all workspaces, but of consecutive folds it lists only the last.
 func (s *History) ListInRuns(ctx context.Context, p model.Principal, page model.Page) (l model.Listing[model.SnapshotRow], _ map[uint64]model.VersionZones, err error) {
-	if s.runs == nil || s.index == nil {
-		return s.ListWithZones(ctx, p, "", page)
-	}
 	if err := model.RequireOperator(p); err != nil {
 		return l, nil, err
 	}

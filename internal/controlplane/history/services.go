@@ -16,10 +16,10 @@ import (
 // Config holds what this package needs.
 type Config struct {
 	Store     Store
-	Versions  VersionIndex         // may be nil
-	Retention RetentionStore       // may be nil
-	Runs      RunReader            // may be nil
-	Queue     rollout.ChangeReader // may be nil
+	Versions  VersionIndex
+	Retention RetentionStore
+	Runs      RunReader
+	Queue     rollout.ChangeReader
 	Clock     *model.Clock
 	Log       *slog.Logger
 }
@@ -30,7 +30,7 @@ type Services struct {
 	ZoneHistory *ZoneHistory
 	Reviewer    *Reviewer
 	Restorer    *Restorer
-	Retention   *Retention // nil without Config.Retention
+	Retention   *Retention
 }
 
 // New connects the parts of this package. It does not access the store.
@@ -42,8 +42,6 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones, previe
 		store: c.Store, resolver: a.Resolver, state: l.State, versions: l.Versions, builder: builder, restorer: s.Restorer, queue: c.Queue,
 	}
 	s.Reviewer = &Reviewer{store: c.Store, versions: l.Versions, builder: builder, previews: previews, zoneHistory: s.ZoneHistory}
-	if c.Retention != nil {
-		s.Retention = &Retention{store: c.Retention, clock: c.Clock, log: c.Log, audit: a.Audit}
-	}
+	s.Retention = &Retention{store: c.Retention, clock: c.Clock, log: c.Log, audit: a.Audit}
 	return s
 }

@@ -28,7 +28,7 @@ type ZoneHistory struct {
 	versions *live.Versions
 	builder  *build.Builder
 	restorer *Restorer
-	queue    rollout.ChangeReader // may be nil
+	queue    rollout.ChangeReader
 }
 
 // ids returns the IDs that a zone has had in a workspace, or in any if workspace is empty.

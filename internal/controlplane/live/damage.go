@@ -15,9 +15,6 @@ import (
 
 // sealedCopy returns the stored copy of row's payload, or else damage.
 func (s *State) sealedCopy(ctx context.Context, row *model.SnapshotRow, damage *archive.DamageError) (seal.Sealed, error) {
-	if s.archive == nil {
-		return seal.Sealed{}, damage
-	}
 	c, err := s.archive.Copy(ctx)
 	if err != nil {
 		return seal.Sealed{}, err
@@ -32,7 +29,7 @@ func (s *State) sealedCopy(ctx context.Context, row *model.SnapshotRow, damage *
 
 // KeepLost stores the artefact that this process has in memory and the database has lost.
 func (s *State) KeepLost(ctx context.Context, a *seal.Artefact) {
-	if s.archive == nil || a == nil {
+	if a == nil {
 		return
 	}
 	err := s.archive.Offer(ctx, *a, func(int64) ([]byte, error) { return a.Payload, nil })

@@ -40,7 +40,7 @@ func (s *State) CheckFirstConfig(ctx context.Context, node model.Principal, l *V
 		return errAwaitsChoice
 	case holding:
 		return errAwaitsReports
-	case s.archive == nil || l.Epoch >= max(l.EpochNow, platform.Epoch):
+	case l.Epoch >= max(l.EpochNow, platform.Epoch):
 		return nil
 	}
 	return s.checkNothingNewer(ctx, l)

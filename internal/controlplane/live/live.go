@@ -13,11 +13,11 @@ import (
 // Config holds what this package needs.
 type Config struct {
 	Store        Store
-	Restores     RestoreStore    // may be nil
-	Lost         LostStore       // may be nil
-	BuiltInNode  string          // the name of the node in this process, if any
-	Cohort       model.Cohort    // may be nil
-	Archive      *archive.Keeper // may be nil
+	Restores     RestoreStore
+	Lost         LostStore
+	BuiltInNode  string // the name of the node in this process, if any
+	Cohort       model.Cohort
+	Archive      *archive.Keeper
 	Keys         *Keys
 	Clock        *model.Clock
 	Log          *slog.Logger

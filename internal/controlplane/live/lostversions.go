@@ -35,7 +35,7 @@ const lookupTimeout = 2 * time.Second
 // AccountsFor reports whether l may replace the content that a node serves at an earlier position.
 func (s *State) AccountsFor(ctx context.Context, l *View, at Position, served Content) (bool, error) {
 	// After a failover, l itself is the newest of the lost versions.
-	if s.lost == nil || served.Hash == l.Hash || s.HistoryLost(l.EpochNow) {
+	if served.Hash == l.Hash || s.HistoryLost(l.EpochNow) {
 		return true, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
@@ -55,7 +55,7 @@ func (s *State) AccountsFor(ctx context.Context, l *View, at Position, served Co
 // on which no operator has decided, and records it if so.
 func (s *State) Examine(ctx context.Context, by model.Principal, l *View, signed seal.SignedActivation) (undecided bool, _ error) {
 	act, _, err := seal.VerifyActivation(signed, s.keys.Trusted)
-	if err != nil || s.lost == nil || act.Kind == seal.KindProvisional {
+	if err != nil || act.Kind == seal.KindProvisional {
 		return false, nil
 	}
 	droppedIn, err := s.lost.DroppedIn(ctx, Position{act.Epoch, act.Generation}, act.ContentHash)

@@ -77,7 +77,7 @@ type RestoreProgress struct {
 // RestoreGuard keeps a restored database from signing activations before nodes have reported. What it
 // published in the meantime would conflict with the changes that only they have.
 type RestoreGuard struct {
-	store RestoreStore // may be nil
+	store RestoreStore
 	clock *model.Clock
 	log   *slog.Logger
 	audit *access.AuditLog
@@ -163,9 +163,6 @@ func (g *RestoreGuard) Follow(ctx context.Context) error {
 }
 
 func (g *RestoreGuard) refresh(ctx context.Context) error {
-	if g.store == nil {
-		return nil
-	}
 	_, err := g.reads.Do(ctx, func(ctx context.Context) (struct{}, error) { return struct{}{}, g.read(ctx) })
 	if err != nil {
 		return fmt.Errorf("checking whether the database was restored: %w", err)

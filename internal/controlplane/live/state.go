@@ -42,9 +42,9 @@ func Newer(epoch, generation, thanEpoch, thanGeneration uint64) bool {
 // while the database is unavailable.
 type State struct {
 	store   Store
-	lost    LostStore       // may be nil
-	cohort  model.Cohort    // may be nil
-	archive *archive.Keeper // may be nil
+	lost    LostStore
+	cohort  model.Cohort
+	archive *archive.Keeper
 	clock   *model.Clock
 	log     *slog.Logger
 	audit   *access.AuditLog

@@ -36,8 +36,7 @@ func (t *Trial) Artefact() *seal.Artefact {
 	return &seal.Artefact{Sealed: *t.Sealed, Activation: t.Row.Provisional}
 }
 
-// trialState holds the current trial. It is nil until first loaded, and always nil without a
-// cohort.
+// trialState holds the current trial. It is nil until first loaded.
 type trialState struct {
 	current watch.Value[Trial]
 	// counter lets followTrial skip the reload if no rollout has changed. It holds
@@ -56,9 +55,6 @@ func (s *State) TrialChanged(t *Trial) <-chan struct{} { return s.trial.current.
 // RefreshTrial reloads the newest rollout. Calls are serialized, and the result is at least as
 // recent as the call.
 func (s *State) RefreshTrial(ctx context.Context) error {
-	if s.cohort == nil {
-		return nil
-	}
 	s.trial.mu.Lock()
 	defer s.trial.mu.Unlock()
 	row, err := s.cohort.Current(ctx)
@@ -121,7 +117,7 @@ func (s *State) readCandidate(ctx context.Context, t, old *Trial) error {
 
 // followTrial reloads the newest rollout if the transition counter has changed.
 func (s *State) followTrial(ctx context.Context, counter uint64) error {
-	if s.cohort == nil || s.trial.counter.Load() == counter+1 {
+	if s.trial.counter.Load() == counter+1 {
 		return nil
 	}
 	// The counter predates this read, so a concurrent transition triggers another refresh.

@@ -7,9 +7,6 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 )
 
-// NoCohort is the error message for requesting a coordinated rollout without a cohort.
-const NoCohort = "coordinated rollouts are unavailable: this control plane has no cohort and can only publish directly"
-
 // NewProblem returns a problem that concerns no zone.
 func NewProblem(object, code, format string, a ...any) *Problem {
 	return &Problem{Object: object, Code: code, Message: fmt.Sprintf(format, a...)}

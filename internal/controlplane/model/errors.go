@@ -183,12 +183,8 @@ func ClashProblem(e *ZoneClashError) Problem {
 }
 
 // Errors of account management.
-var (
-	// ErrInUse means that something still depends on the object. Nothing was changed.
-	ErrInUse = errors.New("still in use")
-	// ErrStoreUnsupported means that a custom Store lacks an optional interface.
-	ErrStoreUnsupported = errors.New("the control plane's store does not support this operation")
-)
+// ErrInUse means that something still depends on the object. Nothing was changed.
+var ErrInUse = errors.New("still in use")
 
 const (
 	CodeConsentMissing   = "zone_consent_missing"
@@ -201,9 +197,6 @@ func ConsentMissing(child, parent zone.Name) Problem {
 	fix := fmt.Sprintf("its owner or an operator can run gdn zone consent add %s WORKSPACE, with the name of this zone's workspace", child)
 	return WithFix(Problem{Code: CodeConsentMissing, Message: cause}, fix)
 }
-
-// ErrHistoryUnsupported means that a custom store cannot keep or prune the history of zones.
-var ErrHistoryUnsupported = errors.New("the control plane's store does not keep the history of zones")
 
 // ErrTooManyLabels means that a change would give a node more labels than the limit.
 var ErrTooManyLabels = fmt.Errorf("a node can have at most %d labels", policy.MaxLabels)
@@ -256,6 +249,3 @@ func ClashToProblem(err error) error {
 	}
 	return err
 }
-
-// ErrSyncUnsupported means that a custom store cannot change several zones at once.
-var ErrSyncUnsupported = errors.New("the control plane's store does not support syncing")

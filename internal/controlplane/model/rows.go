@@ -1,7 +1,6 @@
 package model
 
 import (
-	"context"
 	"encoding/binary"
 	"fmt"
 	"time"
@@ -127,22 +126,7 @@ type Publication struct {
 	Also           []AuditEntry // additional audit entries
 	Replay         *Replay      // nil without an idempotency key
 	Zones          *ZoneRecord  // may be nil
-
-	queued PublishFunc
 }
-
-// PublishFunc stores a Publication in one transaction.
-type PublishFunc func(context.Context, Publication) error
-
-// WithQueuedPublish returns p with the function that stores it together with its queued changes.
-func WithQueuedPublish(p Publication, publish PublishFunc) Publication {
-	p.queued = publish
-	return p
-}
-
-// QueuedPublish returns the function that WithQueuedPublish set, or nil. It is not a method,
-// because package control exports the type.
-func QueuedPublish(p Publication) PublishFunc { return p.queued }
 
 // NewSnapshot is a snapshot to insert, with its signed payload.
 type NewSnapshot struct {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -92,15 +91,15 @@ const ReasonQueued = "queued"
 
 // Applier publishes the saved configuration.
 type Applier struct {
-	store     Store
-	clock     *model.Clock
-	count     *model.Counters
-	audit     *access.AuditLog
-	settings  *rollout.Settings
-	builder   *build.Builder
-	pipeline  *pipeline
-	rollouts  *rollout.Rollouts
-	scheduler Scheduler
+	store    Store
+	clock    *model.Clock
+	count    *model.Counters
+	audit    *access.AuditLog
+	settings *rollout.Settings
+	builder  *build.Builder
+	pipeline *pipeline
+	rollouts *rollout.Rollouts
+	queue    *Queue
 
 	sources build.RecordedSources
 }
@@ -136,21 +135,20 @@ func (s *Applier) applyAs(ctx context.Context, p model.Principal, r Submission) 
 		return res, nil, err
 	}
 	r.Safe = r.Safe || len(r.Accept) > 0
-	way := s.scheduler.route(route{merge: r.Scope != nil, wait: r.Queue || r.Safe, safe: r.Safe})
 	if r.Safe {
-		if err := s.checkSafe(ctx, &r, way); err != nil {
+		if err := s.settings.CheckSafe(ctx, r.Rollout, r.Accept); err != nil {
 			return res, nil, err
 		}
 	}
-	r.Queue = way.wait
+	r.Queue = r.Queue || r.Safe
 	if r.DryRun {
-		return s.apply(ctx, p, &r, way, keeper[ApplyResult]{})
+		return s.apply(ctx, p, &r, keeper[ApplyResult]{})
 	}
 	if err := s.pipeline.state.Restore.Await(ctx); err != nil {
 		return res, nil, err
 	}
 	res, err = once(ctx, s.store, s.clock, p, actionApply, r.IdempotencyKey, r.identity(), func(keep keeper[ApplyResult]) (res ApplyResult, err error) {
-		res, c, err = s.applyAndFollow(ctx, p, &r, way, keep)
+		res, c, err = s.applyAndFollow(ctx, p, &r, keep)
 		return res, err
 	})
 	if err == nil {
@@ -164,9 +162,9 @@ func (s *Applier) applyAs(ctx context.Context, p model.Principal, r Submission) 
 }
 
 // applyAndFollow is like apply, and also submits the request's change and adds what became of it.
-func (s *Applier) applyAndFollow(ctx context.Context, p model.Principal, r *Submission, way route, keep keeper[ApplyResult]) (ApplyResult, *change.Change, error) {
-	res, out, err := throughQueue(ctx, s.scheduler, s.store, keep, func() (ApplyResult, *change.Change, error) {
-		return s.apply(ctx, p, r, way, keep)
+func (s *Applier) applyAndFollow(ctx context.Context, p model.Principal, r *Submission, keep keeper[ApplyResult]) (ApplyResult, *change.Change, error) {
+	res, out, err := throughQueue(ctx, s.queue, s.store, keep, func() (ApplyResult, *change.Change, error) {
+		return s.apply(ctx, p, r, keep)
 	})
 	// Harm that replay finds at the change's turn is reported as if the request had found it.
 	why, refused := errors.AsType[*change.Reason](err)
@@ -183,18 +181,11 @@ func (s *Applier) applyAndFollow(ctx context.Context, p model.Principal, r *Subm
 	return res, out.change, err
 }
 
-func (s *Applier) checkSafe(ctx context.Context, r *Submission, way route) error {
-	if !way.safe {
-		return fmt.Errorf("a safe apply needs the queue of changes: %w", model.ErrStoreUnsupported)
-	}
-	return s.settings.CheckSafe(ctx, r.Rollout, r.Accept)
-}
-
 // apply carries out a valid request. If the request goes through the queue, it returns a change to
 // submit instead of publishing.
-func (s *Applier) apply(ctx context.Context, p model.Principal, r *Submission, way route, keep keeper[ApplyResult]) (ApplyResult, *change.Change, error) {
+func (s *Applier) apply(ctx context.Context, p model.Principal, r *Submission, keep keeper[ApplyResult]) (ApplyResult, *change.Change, error) {
 	publishesAll := r.Scope == nil && !r.DryRun
-	done, err := s.scheduler.begin(ctx, p, publishesAll, false)
+	done, err := s.queue.begin(ctx, p, publishesAll, false)
 	if err != nil {
 		return ApplyResult{}, nil, err
 	}
@@ -216,12 +207,12 @@ func (s *Applier) apply(ctx context.Context, p model.Principal, r *Submission, w
 
 	// The queue builds on the live version, so it can neither publish the first one nor repair one.
 	canBeSafe := d.Live != nil && !d.Repairs
-	queued := way.merge || blocked || (way.safe && canBeSafe)
+	queued := r.Scope != nil || blocked || (r.Safe && canBeSafe)
 	if err := s.pipeline.check(ctx, d, r.terms(d, queued)); err != nil {
 		return ApplyResult{}, nil, err
 	}
 	if !model.IsTenant(p) { // a tenant's change waits for the older ones
-		if err := s.scheduler.overtake(ctx, d); err != nil {
+		if err := s.queue.overtake(ctx, d); err != nil {
 			return ApplyResult{}, nil, err
 		}
 	}
@@ -356,7 +347,7 @@ func (s *Applier) methodFor(ctx context.Context, r *Submission) (method *rollout
 	if err != nil {
 		return nil, nil, err
 	}
-	freeze, err := s.scheduler.freeze(ctx)
+	freeze, err := s.queue.freeze(ctx)
 	if err != nil {
 		return nil, nil, err
 	}

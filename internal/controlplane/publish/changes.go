@@ -25,7 +25,6 @@ import (
 // their workspace, and scoped tokens those of their zones.
 type Changes struct {
 	store      QueueStore
-	ids        IDStore // may be nil
 	clock      *model.Clock
 	audit      *access.AuditLog
 	resolver   *access.Resolver

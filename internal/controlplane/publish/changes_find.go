@@ -12,12 +12,6 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// IDStore finds changes by the start of their ID.
-type IDStore interface {
-	// Between returns up to limit changes whose IDs are from first to last. An empty workspace matches all.
-	Between(ctx context.Context, workspace, first, last string, limit int) ([]*change.Change, error)
-}
-
 // maxMatches limits the changes that are read for one prefix.
 const maxMatches = 100
 
@@ -58,12 +52,10 @@ func (s *Changes) startingWith(ctx context.Context, p model.Principal, prefix st
 			return nil, nil
 		}
 		return []*change.Change{c}, err
-	case s.ids == nil:
-		return nil, nil
 	case p.Operator:
-		return s.ids.Between(ctx, "", first, last, maxMatches)
+		return s.store.Between(ctx, "", first, last, maxMatches)
 	}
-	return s.ids.Between(ctx, p.Workspace, first, last, maxMatches)
+	return s.store.Between(ctx, p.Workspace, first, last, maxMatches)
 }
 
 // Reverted returns the IDs that were undone by any of the last model.MaxPage changes of some zones. A

@@ -214,9 +214,7 @@ func (s *Changes) dryRun(ctx context.Context, p model.Principal, c *change.Chang
 			return res, err
 		}
 	}
-	if res.Impact, err = s.queue.merger.pipeline.previews.ReplayFor(ctx, p, mg.Sides(), res.Plan); errors.Is(err, model.ErrStoreUnsupported) {
-		err = nil
-	}
+	res.Impact, err = s.queue.merger.pipeline.previews.ReplayFor(ctx, p, mg.Sides(), res.Plan)
 	if res.Impact != nil {
 		mg.addUndoEffects(res.Impact)
 		rollout.MarkHarm(res.Plan, res.Impact.Effects)

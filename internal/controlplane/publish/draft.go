@@ -44,7 +44,7 @@ type draft struct {
 	detail       map[string]any   // is added to the audit entry
 
 	// changes holds the queued changes that the draft consists of, and overtaken the older ones that it
-	// ends. commitTo stores both with it, and is nil if there are none or there is no queue.
+	// ends. commitTo stores both with it, and is nil if there are none.
 	changes   []*change.Change
 	overtaken []*change.Change
 	commitTo  rollout.Committer

@@ -50,7 +50,7 @@ func (s *Rollbacks) aimPastRollout(ctx context.Context, p model.Principal, r Rol
 	}
 	changed := build.ChangedIDs(t.Old, t.Snap)
 	undoesRollout := t.row.Version == t.Live.Version && !r.sparesRollout
-	if err := s.scheduler.spare(ctx, open, func(z change.ZoneRef) bool { return undoesRollout || changed[z.ID] }); err != nil {
+	if err := s.queue.spare(ctx, open, func(z change.ZoneRef) bool { return undoesRollout || changed[z.ID] }); err != nil {
 		return nil, err
 	}
 	reverted, err := s.rollouts.Supersede(ctx, p, open, emergencyReason)

@@ -23,7 +23,7 @@ func (s *Rollbacks) justUndone(ctx context.Context, live uint64, last *model.Sna
 		return live, what
 	}
 	switch {
-	case s.cohort == nil || s.clock.Now().Sub(last.ActivatedAt) > lateEmergency:
+	case s.clock.Now().Sub(last.ActivatedAt) > lateEmergency:
 		return 0, ""
 	case last.Kind == seal.KindRollback && last.CreatedBy == model.Actor((model.Principal{})) && len(last.Generations) == 1:
 		return last.ParentVersion, "A bake rolled back a harmful change automatically"

@@ -24,7 +24,7 @@ func (s *Rollbacks) undoIn(ctx context.Context, version uint64) *change.Change {
 	if version == 0 {
 		return nil
 	}
-	changes, _ := s.scheduler.recent(ctx, change.Filter{Version: version})
+	changes, _ := s.queue.recent(ctx, change.Filter{Version: version})
 	changes = slices.DeleteFunc(changes, func(c *change.Change) bool { return c.State == change.Published && !c.HadEffect() })
 	if len(changes) != 1 || !changes[0].Restores() {
 		return nil
@@ -49,7 +49,7 @@ func (s *Rollbacks) completing(ctx context.Context, r RollbackRequest, undo *cha
 	r.Rollout.Override = cmp.Or(r.Rollout.Override, rollbackOverride(r.Message))
 	r.Discard = false // the undo edits the saved zones itself
 	r.completes = undo
-	return r, s.scheduler.loadContent(ctx, undo)
+	return r, s.queue.loadContent(ctx, undo)
 }
 
 // completionOf returns the urgent form of the undo that r completes.
@@ -81,7 +81,7 @@ func (s *Rollbacks) freshUndo(ctx context.Context, version uint64) string {
 	for _, z := range undo.Zones[:min(len(undo.Zones), build.MaxScopeZones)] {
 		ofZones.Zones = append(ofZones.Zones, string(z.ID))
 	}
-	recent, _ := s.scheduler.recent(ctx, ofZones)
+	recent, _ := s.queue.recent(ctx, ofZones)
 	if slices.ContainsFunc(recent, func(c *change.Change) bool { return c.IsUrgentRollback() && c.Version > version }) {
 		return ""
 	}
@@ -91,7 +91,7 @@ func (s *Rollbacks) freshUndo(ctx context.Context, version uint64) string {
 // predates reports whether all changes of a rollout were already waiting when the last change was
 // activated, as are those that an undo has interrupted.
 func (s *Rollbacks) predates(ctx context.Context, open *barrier.Rollout, last *model.SnapshotRow) bool {
-	changes, _ := s.scheduler.recent(ctx, change.Filter{Version: open.Version})
+	changes, _ := s.queue.recent(ctx, change.Filter{Version: open.Version})
 	return len(changes) > 0 && changes[0].CreatedAt.Before(s.clock.ToDatabase(last.ActivatedAt))
 }
 

@@ -19,7 +19,7 @@ import (
 const actionChangeSaved = "zone.change"
 
 // publish passes the merged version to the pipeline. It updates the progress of the changes in
-// memory; to, which may be nil, stores it.
+// memory; to stores it.
 func (m *merger) publish(ctx context.Context, a *attempt, to rollout.Committer) error {
 	mg := a.merged
 	mg.method = a.method

@@ -34,7 +34,7 @@ func (s *pipeline) sendOwners(ctx context.Context, pre *build.Preview) {
 
 // repair rewrites the damaged chunks of the replaced version that the new one does not share.
 func (s *pipeline) repair(ctx context.Context, pre *build.Preview, version uint64) error {
-	if s.archive == nil || pre.Live == nil || pre.Unverified != nil {
+	if pre.Live == nil || pre.Unverified != nil {
 		return nil
 	}
 	repaired, err := s.archive.Repair(ctx, pre.Sealed, version)

@@ -175,8 +175,8 @@ func (p *platform) open(url string) {
 	p.url = url
 	p.db = &database{DB: db, impact: new(rollout.Impact)}
 	p.config.Cohort = cohort
-	p.config.Stores = controlplane.Stores{Access: p.db, Live: p.db, Edit: p.db, Fleet: p.db, Publish: p.db, Changes: p.db}
 	p.config.Tables = db.Tables()
+	p.config.Tables.Core = p.db
 	p.config.Tables.Queue = pausableQueue{p.config.Tables.Queue, &p.paused}
 	p.restart()
 }

@@ -39,12 +39,10 @@ import (
 // Config holds what this package needs.
 type Config struct {
 	Store    Store
-	Cohort   model.Cohort      // may be nil
-	Archive  *archive.Keeper   // may be nil
-	Queue    QueueStore        // may be nil
-	Refusals RefusalStore      // needed with Queue
-	IDs      IDStore           // may be nil
-	Admins   access.AdminStore // may be nil
+	Cohort   model.Cohort
+	Archive  *archive.Keeper
+	Queue    QueueStore
+	Admins   access.AdminStore
 	Clock    *model.Clock
 	Log      *slog.Logger
 	Counters *model.Counters
@@ -59,10 +57,10 @@ type Services struct {
 	Applier   *Applier
 	Rollbacks *Rollbacks
 	Recovery  *Recovery
-	Queue     Scheduler
-	Changes   *Changes       // nil without Config.Queue
-	Updates   *UpdateQueue   // nil without Config.Queue
-	Admins    *access.Admins // nil without Config.Queue or Config.Admins
+	Queue     *Queue
+	Changes   *Changes
+	Updates   *UpdateQueue
+	Admins    *access.Admins
 }
 
 // New connects the parts of this package. It does not access the store.
@@ -77,37 +75,31 @@ func New(c Config, a access.Services, l live.Services, f fleet.Services, r rollo
 		store: c.Store, clock: c.Clock, audit: a.Audit, versions: l.Versions, nodes: f.Nodes,
 		settings: r.Settings, builder: c.Builder, restorer: c.Restorer, pipeline: pipe,
 	}
-	if c.Queue == nil {
-		s.Queue = immediate{builder: c.Builder, merger: merger, rollouts: r.Rollouts}
-	} else {
-		queue := &Queue{
-			store: c.Queue, cohort: c.Cohort, refusals: c.Refusals, clock: c.Clock, log: c.Log, state: l.State, versions: l.Versions, settings: r.Settings,
-			rollouts: r.Rollouts, builder: c.Builder, merger: merger, turns: turn.NewTurns(c.Queue), wake: make(chan struct{}, 1),
-			folds: foldTimer{started: time.Now()},
-		}
-		s.Queue = queue
-		s.Changes = &Changes{
-			store: c.Queue, ids: c.IDs, clock: c.Clock, audit: a.Audit, resolver: a.Resolver, workspaces: a.Workspaces,
-			state: l.State, waiters: l.Waiters, zones: c.Zones, presence: f.Presence, queue: queue, evidence: r.Evidence,
-		}
-		s.Updates = &UpdateQueue{s.Changes}
-		if c.Admins != nil {
-			s.Admins = access.NewAdmins(c.Admins, a, queue.Wake)
-		}
+	queue := &Queue{
+		store: c.Queue, cohort: c.Cohort, clock: c.Clock, log: c.Log, state: l.State, versions: l.Versions, settings: r.Settings,
+		rollouts: r.Rollouts, builder: c.Builder, merger: merger, turns: turn.NewTurns(c.Queue), wake: make(chan struct{}, 1),
+		folds: foldTimer{started: time.Now()},
 	}
+	s.Queue = queue
+	s.Changes = &Changes{
+		store: c.Queue, clock: c.Clock, audit: a.Audit, resolver: a.Resolver, workspaces: a.Workspaces,
+		state: l.State, waiters: l.Waiters, zones: c.Zones, presence: f.Presence, queue: queue, evidence: r.Evidence,
+	}
+	s.Updates = &UpdateQueue{s.Changes}
+	s.Admins = access.NewAdmins(c.Admins, a, queue.Wake)
 
 	s.Applier = &Applier{
 		store: c.Store, clock: c.Clock, count: c.Counters, audit: a.Audit,
-		settings: r.Settings, rollouts: r.Rollouts, builder: c.Builder, pipeline: pipe, scheduler: s.Queue,
+		settings: r.Settings, rollouts: r.Rollouts, builder: c.Builder, pipeline: pipe, queue: queue,
 	}
 	s.Rollbacks = &Rollbacks{
 		store: c.Store, cohort: c.Cohort, clock: c.Clock, log: c.Log, count: c.Counters, audit: a.Audit,
 		state: l.State, versions: l.Versions, nodes: f.Nodes, settings: r.Settings, rollouts: r.Rollouts,
-		builder: c.Builder, restorer: c.Restorer, pipeline: pipe, scheduler: s.Queue,
+		builder: c.Builder, restorer: c.Restorer, pipeline: pipe, queue: queue,
 	}
 	s.Recovery = &Recovery{
 		store: c.Store, log: c.Log, audit: a.Audit, state: l.State,
-		settings: r.Settings, builder: c.Builder, restorer: c.Restorer, pipeline: pipe, scheduler: s.Queue,
+		settings: r.Settings, builder: c.Builder, restorer: c.Restorer, pipeline: pipe, queue: queue,
 	}
 	return s
 }

@@ -26,8 +26,7 @@ import (
 // A request that waits for its change drives the queue too.
 type Queue struct {
 	store    QueueStore
-	cohort   model.Cohort // may be nil
-	refusals RefusalStore
+	cohort   model.Cohort
 	clock    *model.Clock
 	log      *slog.Logger
 	settings *rollout.Settings
@@ -70,7 +69,7 @@ func (q *Queue) Wake() {
 	}
 }
 
-// Empty implements Scheduler.
+// Empty reports whether Run found no open change when it last looked.
 func (q *Queue) Empty() bool { return q.empty.Load() }
 
 // Run publishes waiting changes until ctx is done. It looks for them after each call of Wake.

@@ -20,6 +20,7 @@ const CodeOvertakes = "ends_change"
 // maxOvertakenListed limits the overtaken changes that a plan names.
 const maxOvertakenListed = 100
 
+// overtake makes d end the unfinished changes that would overwrite it, and lists them in its plan.
 func (q *Queue) overtake(ctx context.Context, d *draft) error {
 	b, err := q.store.Backlog(ctx)
 	if err != nil {
@@ -35,6 +36,7 @@ func (q *Queue) overtake(ctx context.Context, d *draft) error {
 }
 
 // overtakeFor lists in the plan of a dry run the overtaken changes whose authors and zones p may see.
+// overtake makes d end the unfinished changes that would overwrite it, and lists them in its plan.
 func (q *Queue) overtakeFor(ctx context.Context, p model.Principal, d *draft) error {
 	b, err := q.store.Backlog(ctx)
 	if err != nil {

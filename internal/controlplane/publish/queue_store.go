@@ -48,10 +48,9 @@ type QueueStore interface {
 	// Prune deletes some of the finished changes that are older than the given time, except those of
 	// the live version.
 	Prune(ctx context.Context, before time.Time) error
-}
 
-// RefusalStore records which changes their authors never saw accepted.
-type RefusalStore interface {
+	// Between returns up to limit changes whose IDs are from first to last. An empty workspace matches all.
+	Between(ctx context.Context, workspace, first, last string, limit int) ([]*change.Change, error)
 	// MarkRefused stores Retry.Refused of a failed change.
 	MarkRefused(ctx context.Context, c *change.Change) error
 }

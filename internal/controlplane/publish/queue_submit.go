@@ -42,6 +42,8 @@ func (q *Queue) earlier(ctx context.Context, request model.Replay) (*change.Chan
 	return c, err
 }
 
+// rejoin follows the change that an earlier attempt of a request made. It returns nil if there is
+// none, and ErrKeyReused if the key belongs to another request.
 func (q *Queue) rejoin(ctx context.Context, request model.Replay) (*change.Change, error) {
 	first, err := q.earlier(ctx, request)
 	if first == nil || err != nil {
@@ -54,6 +56,7 @@ func (q *Queue) rejoin(ctx context.Context, request model.Replay) (*change.Chang
 	return now, nil
 }
 
+// loadContent sets the content of a stored change.
 func (q *Queue) loadContent(ctx context.Context, c *change.Change) error {
 	return q.store.LoadContent(ctx, []*change.Change{c})
 }
@@ -82,7 +85,7 @@ func (q *Queue) Submit(ctx context.Context, c *change.Change, request model.Repl
 	c, err := q.follow(ctx, c)
 	if err == nil && c.State == change.Failed && c.Version == 0 && !c.Immediate {
 		c.Refused = true
-		_ = q.refusals.MarkRefused(ctx, c) // without the mark, an undo stops at this change
+		_ = q.store.MarkRefused(ctx, c) // without the mark, an undo stops at this change
 	}
 	return c, err
 }
@@ -211,16 +214,17 @@ func (q *Queue) BusyZones(ctx context.Context) (map[zone.ID]bool, error) {
 	return busy, nil
 }
 
-// begin takes a build slot, and before it the turn if the request publishes the whole platform.
+// begin takes a build slot, and before it the turn if the request publishes the whole platform. It
+// returns the function that releases them.
 func (q *Queue) begin(ctx context.Context, p model.Principal, wholePlatform, emergency bool) (done func(), err error) {
 	if !wholePlatform {
-		return takeSlot(ctx, q.builder, p, emergency)
+		return q.takeSlot(ctx, p, emergency)
 	}
 	t, err := q.turns.Await(ctx, emergency)
 	if err != nil {
 		return nil, err
 	}
-	release, err := takeSlot(ctx, q.builder, p, emergency)
+	release, err := q.takeSlot(ctx, p, emergency)
 	if err != nil {
 		t.End()
 		return nil, err
@@ -231,13 +235,20 @@ func (q *Queue) begin(ctx context.Context, p model.Principal, wholePlatform, eme
 	}, nil
 }
 
+// takeSlot waits for a build slot. An emergency does not wait for other builds.
+func (q *Queue) takeSlot(ctx context.Context, p model.Principal, emergency bool) (done func(), err error) {
+	if emergency {
+		return func() {}, nil
+	}
+	return q.builder.BuildSlotFor(ctx, p)
+}
+
 func (q *Queue) freeze(ctx context.Context) (change.Freeze, error) {
 	sum, err := q.store.Summary(ctx)
 	return sum.Freeze, err
 }
 
+// recent returns the newest changes that match f.
 func (q *Queue) recent(ctx context.Context, f change.Filter) ([]*change.Change, error) {
 	return q.store.List(ctx, f, model.Page{Limit: model.MaxPage})
 }
-
-func (q *Queue) route(wanted route) route { return wanted }

@@ -52,15 +52,15 @@ const actionRecover = "config.recover"
 
 // Recovery lets publishing resume after the database has lost history.
 type Recovery struct {
-	store     Store
-	log       *slog.Logger
-	audit     *access.AuditLog
-	state     *live.State
-	settings  *rollout.Settings
-	builder   *build.Builder
-	pipeline  *pipeline
-	scheduler Scheduler
-	restorer  *history.Restorer
+	store    Store
+	log      *slog.Logger
+	audit    *access.AuditLog
+	state    *live.State
+	settings *rollout.Settings
+	builder  *build.Builder
+	pipeline *pipeline
+	queue    *Queue
+	restorer *history.Restorer
 }
 
 // Recover raises the epoch after the database is restored from an old backup, which clears
@@ -116,7 +116,7 @@ func (s *Recovery) RecoverAndList(ctx context.Context, p model.Principal, r Reco
 	if err != nil || res.Epoch == res.EpochBefore {
 		return res, nil, err
 	}
-	ended, err = s.scheduler.recent(ctx, change.Filter{LostIn: res.Epoch})
+	ended, err = s.queue.recent(ctx, change.Filter{LostIn: res.Epoch})
 	if err != nil { // the recovery stands
 		s.log.Warn("could not list the changes that the recovery ended; see gdn change list", "error", err)
 	}

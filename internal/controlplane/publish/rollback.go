@@ -102,21 +102,21 @@ func ImpactOf(res RollbackResult) *rollout.Impact { return res.impact }
 
 // Rollbacks makes earlier content live again.
 type Rollbacks struct {
-	store     Store
-	cohort    model.Cohort // may be nil
-	clock     *model.Clock
-	log       *slog.Logger
-	count     *model.Counters
-	audit     *access.AuditLog
-	state     *live.State
-	versions  *live.Versions
-	nodes     *fleet.Nodes
-	settings  *rollout.Settings
-	builder   *build.Builder
-	pipeline  *pipeline
-	restorer  *history.Restorer
-	rollouts  *rollout.Rollouts
-	scheduler Scheduler
+	store    Store
+	cohort   model.Cohort
+	clock    *model.Clock
+	log      *slog.Logger
+	count    *model.Counters
+	audit    *access.AuditLog
+	state    *live.State
+	versions *live.Versions
+	nodes    *fleet.Nodes
+	settings *rollout.Settings
+	builder  *build.Builder
+	pipeline *pipeline
+	restorer *history.Restorer
+	rollouts *rollout.Rollouts
+	queue    *Queue
 }
 
 // Rollback publishes a stored version under the next generation, directly or by starting a
@@ -140,7 +140,7 @@ func (s *Rollbacks) Submit(ctx context.Context, p model.Principal, o RollbackOpt
 	if err := model.RequireOperator(p); err != nil {
 		return RollbackResult{}, nil, err
 	}
-	o.Queue = s.scheduler.route(route{wait: o.Queue && r.Scope != nil && !r.Emergency}).wait
+	o.Queue = o.Queue && r.Scope != nil && !r.Emergency
 	o.Safe = o.Safe || len(o.Accept) > 0
 	r.options = &o
 	if err := model.JoinProblems(model.CheckMessage(r.Message), checkExpected(r.ExpectedContentHash), checkKey(r.IdempotencyKey), rollout.CheckAccepted(o.Accept)); err != nil {
@@ -158,7 +158,7 @@ func (s *Rollbacks) Submit(ctx context.Context, p model.Principal, o RollbackOpt
 		return RollbackResult{}, nil, err
 	}
 	res, err := once(ctx, s.store, s.clock, p, actionRollback, r.IdempotencyKey, identity, func(keep keeper[RollbackResult]) (RollbackResult, error) {
-		res, out, err := throughQueue(ctx, s.scheduler, s.store, keep, func() (res RollbackResult, c *change.Change, err error) {
+		res, out, err := throughQueue(ctx, s.queue, s.store, keep, func() (res RollbackResult, c *change.Change, err error) {
 			// An emergency may take the turn from a publisher that then commits first.
 			for range maxEvaluations {
 				if res, c, err = s.rollback(ctx, p, r, keep); !r.Emergency || !errors.Is(err, model.ErrConflict) && !errors.Is(err, model.ErrRolloutOpen) {
@@ -246,7 +246,7 @@ func (s *Rollbacks) aim(ctx context.Context, p model.Principal, r RollbackReques
 		}
 		rollout.MarkHarm(t.Plan, t.impact.Effects)
 	}
-	if err := s.scheduler.overtake(ctx, &t.draft); err != nil {
+	if err := s.queue.overtake(ctx, &t.draft); err != nil {
 		return nil, err
 	}
 	if r.Discard {
@@ -278,7 +278,7 @@ func (r RollbackRequest) terms(t *target) terms {
 // submit instead of publishing.
 func (s *Rollbacks) rollback(ctx context.Context, p model.Principal, r RollbackRequest, keep keeper[RollbackResult]) (RollbackResult, *change.Change, error) {
 	publishesAll := r.Scope == nil && !r.DryRun
-	done, err := s.scheduler.begin(ctx, p, publishesAll, r.Emergency)
+	done, err := s.queue.begin(ctx, p, publishesAll, r.Emergency)
 	if err != nil {
 		return RollbackResult{}, nil, err
 	}
@@ -291,14 +291,12 @@ func (s *Rollbacks) rollback(ctx context.Context, p model.Principal, r RollbackR
 	if err != nil {
 		return RollbackResult{}, nil, s.explainNoTarget(ctx, err)
 	}
-	// An emergency may have found that only some zones are left to undo.
-	way := s.scheduler.route(route{merge: r.Scope != nil})
 	switch {
 	case r.DryRun:
 		return t.result(t.Platform.Generation), nil, nil
 	case r.completes != nil:
 		return t.result(0), s.completionOf(p, r), nil
-	case way.merge:
+	case r.Scope != nil: // an emergency may have found that only some zones are left to undo
 		return t.result(0), s.changeOf(p, t, r), nil
 	}
 	t, err = s.aimPastRollout(ctx, p, r, t)

@@ -59,9 +59,6 @@ func (s *Rollbacks) bakeWasChosen(ctx context.Context, id barrier.RolloutID) boo
 // oldestUnbaked returns the oldest of row and its ancestors whose bake period has not ended, or the
 // zero value. A bake that stopped early has proved nothing, so its full period counts.
 func (s *Rollbacks) oldestUnbaked(ctx context.Context, row model.SnapshotRow) (oldest model.SnapshotRow, err error) {
-	if s.cohort == nil {
-		return oldest, nil
-	}
 	recent, err := s.cohort.Rollouts(ctx, recentRollouts, 0)
 	confirmed := map[barrier.RolloutID]barrier.Rollout{}
 	for _, ro := range recent {

@@ -57,7 +57,7 @@ func (s *Rollbacks) requireTarget(ctx context.Context, version uint64) error {
 		return nil
 	}
 	foreign := row.CreatedBy == (change.Author{}).String() && row.Kind != seal.KindRollback
-	changes, _ := s.scheduler.recent(ctx, change.Filter{Version: version})
+	changes, _ := s.queue.recent(ctx, change.Filter{Version: version})
 	changes = slices.DeleteFunc(changes, func(c *change.Change) bool { return !c.HadEffect() })
 	// In a fleet with older nodes, updates can share the version. The rollback keeps them.
 	if others := slices.DeleteFunc(slices.Clone(changes), isUpdate); len(others) > 0 && len(others) < len(changes) {
@@ -67,7 +67,7 @@ func (s *Rollbacks) requireTarget(ctx context.Context, version uint64) error {
 	if !foreign && !unattended && len(changes) < 2 {
 		return nil
 	}
-	recent, _ := s.scheduler.recent(ctx, change.Filter{})
+	recent, _ := s.queue.recent(ctx, change.Filter{})
 	why := change.Because(change.CodeTarget, "a pipeline, automatic publishing or several authors made version %d, so it may not be "+
 		"the change that you want to undo; undo one change with gdn undo ID, or name a version from gdn history, "+
 		"or a zone with --zone", version)

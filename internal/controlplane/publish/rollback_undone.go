@@ -22,7 +22,7 @@ func (s *Rollbacks) warnOfUndone(ctx context.Context, t *target) {
 	if len(ofZones.Zones) == 0 {
 		return
 	}
-	recent, _ := s.scheduler.recent(ctx, ofZones)
+	recent, _ := s.queue.recent(ctx, ofZones)
 	// Dynamic updates may have filled that page since the version that is rolled back.
 	if undo := s.undoIn(ctx, t.undoes); undo != nil {
 		recent = append(recent, undo)

@@ -45,7 +45,7 @@ type SavedZones func(zone.ID) (z *zone.Zone, known bool)
 // Complete returns impact, the replay from live to next, with the earlier effects that it has no
 // evidence against. It stores the harm that impact predicts for saved edits.
 func (m Memory) Complete(ctx context.Context, live, next *snapshot.Snapshot, saved SavedZones, impact *evidence.Impact) (*evidence.Impact, error) {
-	if m.Store == nil || live == nil {
+	if live == nil {
 		return impact, nil
 	}
 	var ids []zone.ID

@@ -38,7 +38,7 @@ const (
 // that rolls it back has an idempotency key.
 type Bakes struct {
 	store    Store
-	cohort   model.Cohort // may be nil
+	cohort   model.Cohort
 	clock    *model.Clock
 	log      *slog.Logger
 	state    *live.State
@@ -47,12 +47,12 @@ type Bakes struct {
 	evidence *Evidence
 	previews *Previews
 	queue    Submitter
-	changes  ChangeReader // may be nil
+	changes  ChangeReader
 	events   *events
 
 	wake     chan struct{}
 	summary  atomic.Pointer[bakeSummary]
-	announce func(context.Context, *problem.Report) error // may be nil
+	announce func(context.Context, *problem.Report) error
 
 	// Only Run uses these.
 	cache      map[string]*bake // by rollout ID
@@ -223,13 +223,10 @@ func (b *Bakes) advance(ctx context.Context, open Observation, state *bake) (err
 	var ro barrier.Rollout
 	var seats []barrier.Seat
 	id := open.ID
-	switch {
-	case WatchedVersion(id) != 0:
+	if WatchedVersion(id) != 0 {
 		ro, seats, err = b.watchedRollout(ctx, open)
-	case b.cohort != nil:
+	} else {
 		ro, seats, err = b.cohort.Rollout(ctx, barrier.RolloutID(id))
-	default:
-		return nil
 	}
 	if errors.Is(err, barrier.ErrUnknown) {
 		return b.store.UpdateObservation(ctx, id, func(o *Observation, _ *RolloutEvidence) { o.Open = false })
@@ -302,7 +299,7 @@ func (b *Bakes) watch(ctx context.Context, o *observed, state *bake) error {
 	if l := b.state.Loaded(); l != nil {
 		state.describe(o, l.Epoch)
 	}
-	if err := b.proceed(ctx, o, state, late); err != nil || b.announce == nil {
+	if err := b.proceed(ctx, o, state, late); err != nil {
 		return err
 	}
 	return b.announce(ctx, &state.harm)

@@ -35,9 +35,6 @@ func ParseHarmAction(text string) (HarmAction, error) {
 
 // HarmAction returns the setting. It checks no permission.
 func (s *Settings) HarmAction(ctx context.Context) (HarmAction, error) {
-	if s.bakeHarm == nil { // a custom store has no such setting
-		return RollBack, nil
-	}
 	return s.bakeHarm.HarmAction(ctx)
 }
 
@@ -50,9 +47,6 @@ func (s *Settings) SetHarmAction(ctx context.Context, p model.Principal, text st
 	action, err := ParseHarmAction(text)
 	if err != nil {
 		return err
-	}
-	if s.bakeHarm == nil {
-		return model.ErrStoreUnsupported
 	}
 	a := s.audit.Entry(p, "", "cluster.on_bake_harm", "cluster")
 	a.Detail = model.AuditDetail(map[string]any{"on_bake_harm": string(action)})

@@ -18,9 +18,6 @@ import (
 
 // readChanges sets what the bake needs to know of the changes of its version.
 func (b *Bakes) readChanges(ctx context.Context, state *bake, version uint64) error {
-	if b.changes == nil {
-		return nil
-	}
 	changes, err := b.changes.List(ctx, change.Filter{Version: version}, model.Page{Limit: model.MaxPage})
 	if err != nil {
 		return err

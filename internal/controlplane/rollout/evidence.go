@@ -71,8 +71,8 @@ const MaxObservations = 1000
 // store, so nodes may report to any control plane.
 type Evidence struct {
 	store    Store
-	cohort   model.Cohort // may be nil
-	flags    FlagStore    // may be nil
+	cohort   model.Cohort
+	flags    FlagStore
 	clock    *model.Clock
 	nodes    *fleet.Nodes
 	presence *fleet.Presence

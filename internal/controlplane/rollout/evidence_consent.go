@@ -22,7 +22,7 @@ type ChangeReader interface {
 // acceptances reads what the authors of a version's changes have accepted. It caches the result while
 // the version is observed.
 type acceptances struct {
-	queue ChangeReader // may be nil
+	queue ChangeReader
 
 	mu    sync.Mutex
 	cache map[string]map[string]evidence.Consent // by observation and zone
@@ -30,7 +30,7 @@ type acceptances struct {
 
 // of returns the consents by zone. Only safe changes have any, and their vote does not replay.
 func (a *acceptances) of(ctx context.Context, o Observation, version uint64) (map[string]evidence.Consent, error) {
-	if a.queue == nil || o.Terms.Replay || !o.Open {
+	if o.Terms.Replay || !o.Open {
 		return nil, nil
 	}
 	a.mu.Lock()

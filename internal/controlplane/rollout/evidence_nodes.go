@@ -23,7 +23,7 @@ const (
 
 // reviewVote aborts a vote among the present members once one of them is no longer present.
 func (e *Evidence) reviewVote(ctx context.Context, row barrier.Row) (barrier.Review, error) {
-	presentOnly, err := hasFlag(ctx, e.flags, row.Rollout.ID, PresentOnly)
+	presentOnly, err := e.flags.Has(ctx, row.Rollout.ID, PresentOnly)
 	if err != nil || !presentOnly {
 		return barrier.Review{}, err
 	}
@@ -69,7 +69,7 @@ func (e *Evidence) findAbsent(ctx context.Context, o *observed, now time.Time) e
 	if err != nil {
 		return err
 	}
-	presentOnly, err := hasFlag(ctx, e.flags, ro.ID, PresentOnly)
+	presentOnly, err := e.flags.Has(ctx, ro.ID, PresentOnly)
 	if err != nil {
 		return err
 	}
@@ -107,7 +107,7 @@ func (e *Evidence) restartedNormally(ctx context.Context, o *observed, seat barr
 	if seat.Counts() {
 		return false, nil // the process that voted is still registered
 	}
-	return hasFlag(ctx, e.flags, o.rollout.ID, stoppedOn(seat.Member))
+	return e.flags.Has(ctx, o.rollout.ID, stoppedOn(seat.Member))
 }
 
 // overdueMembers returns the members that have sent no evidence for too long. Older nodes send no

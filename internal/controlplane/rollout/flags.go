@@ -25,11 +25,3 @@ type FlagStore interface {
 	Set(ctx context.Context, id barrier.RolloutID, f Flag) error
 	Has(ctx context.Context, id barrier.RolloutID, f Flag) (bool, error)
 }
-
-// hasFlag is false if s is nil, as it is with a custom store.
-func hasFlag(ctx context.Context, s FlagStore, id barrier.RolloutID, f Flag) (bool, error) {
-	if s == nil {
-		return false, nil
-	}
-	return s.Has(ctx, id, f)
-}

@@ -89,7 +89,7 @@ func (s *Rollouts) WhyQueued(ctx context.Context, c *change.Change) (*change.Rea
 // behindShortage returns a reason if an earlier change of c's zones waits for nodes.
 func (s *Rollouts) behindShortage(ctx context.Context, c *change.Change) (*change.Reason, error) {
 	census, err := s.evidence.presence.RecentCensus(ctx)
-	if err != nil || s.changes == nil || len(census.Absent()) == 0 {
+	if err != nil || len(census.Absent()) == 0 {
 		return nil, err
 	}
 	filter := change.Filter{Workspace: c.Workspace, Open: true}

@@ -27,7 +27,7 @@ type Outcome struct {
 
 // Outcome returns the zero value if id is empty or unknown.
 func (s *Rollouts) Outcome(ctx context.Context, id barrier.RolloutID) (out Outcome, _ error) {
-	if id == "" || s.cohort == nil {
+	if id == "" {
 		return out, nil
 	}
 	// Only a failed rollout has ballots that matter, and a large cohort's are slow to read.

@@ -9,10 +9,8 @@ import (
 
 // Undo is like Supersede, for a rollout whose change is being undone.
 func (s *Rollouts) Undo(ctx context.Context, p model.Principal, open *barrier.Rollout, reason string) error {
-	if s.flags != nil {
-		if err := s.flags.Set(ctx, open.ID, undone); err != nil {
-			return err
-		}
+	if err := s.flags.Set(ctx, open.ID, undone); err != nil {
+		return err
 	}
 	_, err := s.Supersede(ctx, p, open, reason)
 	return err
@@ -23,5 +21,5 @@ func (s *Rollouts) EndedByUndo(ctx context.Context, ro barrier.Rollout) (bool, e
 	if _, onRequest := ro.DecidedByOperator(); !onRequest {
 		return false, nil
 	}
-	return hasFlag(ctx, s.flags, ro.ID, undone)
+	return s.flags.Has(ctx, ro.ID, undone)
 }

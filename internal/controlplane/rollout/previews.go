@@ -47,8 +47,8 @@ type Previews struct {
 	evidence  *Evidence
 	resolver  *access.Resolver
 	refused   refused.Memory
-	predictor Predictor      // may be nil
-	targets   TargetResolver // may be nil
+	predictor Predictor
+	targets   TargetResolver
 	advise    func(variable, value string) string
 
 	open       watch.Value[[]Observation] // never nil
@@ -200,10 +200,8 @@ func takeTurns(ctx context.Context, turns ...chan struct{}) (release func(), err
 // ReplayIfPossible is replayNow for the publisher. If there can be no preview, all nodes are missing.
 func (s *Previews) ReplayIfPossible(ctx context.Context, change Sides) (*Impact, error) {
 	impact, err := s.replayNow(ctx, change)
-	for _, cause := range []error{seal.ErrPreviewTooLarge, model.ErrStoreUnsupported} {
-		if errors.Is(err, cause) {
-			return s.complete(ctx, change, &Impact{Missing: []evidence.MissingNode{{Node: "every node", Reason: "was not asked: " + cause.Error()}}})
-		}
+	if errors.Is(err, seal.ErrPreviewTooLarge) {
+		return s.complete(ctx, change, &Impact{Missing: []evidence.MissingNode{{Node: "every node", Reason: "was not asked: " + seal.ErrPreviewTooLarge.Error()}}})
 	}
 	return impact, err
 }
@@ -272,9 +270,6 @@ func (s *Previews) predict(ctx context.Context, change Sides, impact *Impact) ([
 		return nil, err
 	}
 	effects = append(effects, brokenAliases(change)...)
-	if s.predictor == nil {
-		return effects, nil
-	}
 	more, err := s.predictor.Effects(ctx, change.Live, change.Next)
 	return append(effects, more...), err
 }

@@ -104,7 +104,7 @@ func (s *Previews) checkDestinations(ctx context.Context, change Sides, impact *
 	targets := targetCheck{live: live, next: next}
 	targets.collect(edited)
 	var ofTargets []evidence.ImpactEffect
-	if s.targets != nil && !change.NoLookups {
+	if !change.NoLookups {
 		ofTargets = targets.run(ctx, s.targets)
 	}
 	targets.addCoverage(impact)

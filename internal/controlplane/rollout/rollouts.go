@@ -25,9 +25,9 @@ import (
 // Rollouts describes coordinated rollouts, and lets an operator end one.
 type Rollouts struct {
 	store    Store
-	changes  ChangeReader // may be nil
-	flags    FlagStore    // may be nil
-	cohort   model.Cohort // may be nil
+	changes  ChangeReader
+	flags    FlagStore
+	cohort   model.Cohort
 	log      *slog.Logger
 	audit    *access.AuditLog
 	state    *live.State
@@ -59,9 +59,6 @@ func (s *Rollouts) List(ctx context.Context, p model.Principal, page model.Page)
 		if before, err = strconv.ParseUint(page.After, 10, 63); err != nil {
 			return model.Listing[Rollout]{}, fmt.Errorf("listing rollouts from page cursor %q: %w", page.After, model.ErrNotFound)
 		}
-	}
-	if s.cohort == nil {
-		return model.Listing[Rollout]{}, nil
 	}
 	found, err := s.cohort.Rollouts(ctx, page.Limit, before)
 	if err != nil {
@@ -104,9 +101,6 @@ func (s *Rollouts) Get(ctx context.Context, p model.Principal, id string) (Rollo
 
 func (s *Rollouts) rollout(ctx context.Context, id barrier.RolloutID) (Rollout, error) {
 	none := fmt.Errorf("rollout %.80q: %w", string(id), model.ErrNotFound)
-	if s.cohort == nil {
-		return Rollout{}, none
-	}
 	row, err := s.cohort.Current(ctx)
 	if err != nil {
 		return Rollout{}, fmt.Errorf("reading the cohort: %w", err)
@@ -213,9 +207,6 @@ func (s *Rollouts) AwaitRollout(ctx context.Context, p model.Principal, id, seen
 	}
 	if wait < 0 || wait > nodeproto.MaxWait {
 		return Rollout{}, model.Malformed("", "wait", "wait_invalid", "wait must be between 0 and %d seconds", nodeproto.MaxWait/time.Second)
-	}
-	if s.cohort == nil {
-		return Rollout{}, fmt.Errorf("rollout %.80q: %w", id, model.ErrNotFound)
 	}
 	watching, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -325,9 +316,6 @@ func (s *Rollouts) end(ctx context.Context, p model.Principal, verb, action, id,
 
 // InProgress returns the rollout in progress, or nil.
 func (s *Rollouts) InProgress(ctx context.Context) (ro *barrier.Rollout, isRollback bool, err error) {
-	if s.cohort == nil {
-		return nil, false, nil
-	}
 	view, err := s.cohort.Look(ctx, "")
 	if ro = view.Head.Rollout; err != nil || ro == nil || !ro.Open() {
 		return nil, false, err
@@ -345,9 +333,6 @@ func (s *Rollouts) IsRollback(ctx context.Context, id barrier.RolloutID) (bool, 
 // TrialStage returns the current stage of the open trial and the number of its stages, or zeros if
 // there is no trial.
 func (s *Rollouts) TrialStage(ctx context.Context) (stage, stages int, err error) {
-	if s.cohort == nil {
-		return 0, 0, nil
-	}
 	newest, err := s.cohort.Rollouts(ctx, 1, 0)
 	if err != nil || len(newest) == 0 || !newest[0].OnTrial() {
 		return 0, 0, err
@@ -378,9 +363,6 @@ func (s *Rollouts) Proposed(ctx context.Context, id barrier.RolloutID, have *Rol
 	if id == "" || have != nil {
 		return have, nil
 	}
-	if s.cohort == nil {
-		return nil, fmt.Errorf("rollout %s: %s: %w", id, model.NoCohort, model.ErrNotFound)
-	}
 	ro, err := s.rollout(ctx, id)
 	if err != nil {
 		return nil, err
@@ -396,7 +378,7 @@ func (s *Rollouts) rolloutFor(ctx context.Context, p model.Principal, id barrier
 		return r, err
 	}
 	var changes []*change.Change
-	if r.By != model.Actor(p) && s.changes != nil {
+	if r.By != model.Actor(p) {
 		if changes, err = s.changes.List(ctx, change.Filter{Workspace: p.Workspace, Version: r.Version}, model.Page{Limit: model.MaxPage}); err != nil {
 			return Rollout{}, err
 		}

@@ -23,7 +23,6 @@ type NewRollout struct {
 	Complete func(barrier.Rollout) (model.AuditEntry, *model.Replay, error)
 	Zones    *model.ZoneRecord // may be nil
 
-	queue       Committer // see WithQueuedProposal
 	roster      []barrier.MemberID
 	presentOnly bool
 }
@@ -69,13 +68,3 @@ type Committer interface {
 	Publish(ctx context.Context, p model.Publication) error
 	ProposeRollout(ctx context.Context, n NewRollout) (barrier.Rollout, error)
 }
-
-// WithQueuedProposal returns n with the Committer that stores it together with its queued changes.
-func WithQueuedProposal(n NewRollout, queue Committer) NewRollout {
-	n.queue = queue
-	return n
-}
-
-// QueuedProposal returns the Committer of [WithQueuedProposal], or nil. Neither is a method, because
-// package control exports the type.
-func QueuedProposal(n NewRollout) Committer { return n.queue }

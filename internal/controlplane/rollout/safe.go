@@ -121,7 +121,7 @@ func (s *Settings) Strengthen(ctx context.Context, floor *Method, r *RolloutRequ
 	onlyWarns := action == Warn && !bakeIsChosen
 	trial := settings.trialFor(*r)
 	// A cluster that is set to coordinate every change promises all of the cohort or none.
-	presentOnly := !floor.Coordinated() && s.presence.SelectsRosters()
+	presentOnly := !floor.Coordinated()
 	resolveTrial := func(options *RolloutRequest) (*Method, error) {
 		h, err := s.resolve(ctx, options, presentOnly)
 		if h == nil {
@@ -141,7 +141,7 @@ func (s *Settings) Strengthen(ctx context.Context, floor *Method, r *RolloutRequ
 		return resolveTrial(r)
 	case floor.Coordinated():
 		return resolveTrial(trial)
-	case need == NeedsTrial && s.cohort != nil:
+	case need == NeedsTrial:
 		census, err := s.presence.Census(ctx)
 		if err != nil {
 			return nil, err

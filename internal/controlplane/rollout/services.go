@@ -17,11 +17,11 @@ import (
 // Config holds what this package needs.
 type Config struct {
 	Store    Store
-	Cohort   model.Cohort    // may be nil
-	Changes  ChangeReader    // may be nil
-	Flags    FlagStore       // may be nil
-	Refused  refused.Store   // may be nil
-	BakeHarm HarmActionStore // may be nil
+	Cohort   model.Cohort
+	Changes  ChangeReader
+	Flags    FlagStore
+	Refused  refused.Store
+	BakeHarm HarmActionStore
 	Clock    *model.Clock
 	Log      *slog.Logger
 	// AdviseSetting is that of controlplane.Config.
@@ -53,9 +53,7 @@ func New(c Config, a access.Services, l live.Services, f fleet.Services) Service
 		store: c.Store, cohort: c.Cohort, flags: c.Flags, clock: c.Clock, nodes: f.Nodes, presence: f.Presence,
 		acceptances: acceptances{queue: c.Changes},
 	}
-	if c.Flags != nil {
-		f.Delivery.OnStopDuringTrial(s.Evidence.noteStop)
-	}
+	f.Delivery.OnStopDuringTrial(s.Evidence.noteStop)
 	s.Previews = &Previews{
 		store: c.Store, clock: c.Clock, keys: l.Keys, state: l.State, versions: l.Versions, waiters: l.Waiters,
 		nodes: f.Nodes, presence: f.Presence, advise: c.AdviseSetting,

@@ -22,11 +22,11 @@ const actionSettings = "cluster.settings"
 // Settings stores the cluster's rollout settings, and resolves them for each request.
 type Settings struct {
 	store    Store
-	cohort   model.Cohort // may be nil
+	cohort   model.Cohort
 	audit    *access.AuditLog
 	presence *fleet.Presence
 	stages   *stages
-	bakeHarm HarmActionStore // may be nil
+	bakeHarm HarmActionStore
 }
 
 // ClusterSettings returns the platform's rollout settings. Only ConfirmWindow can be zero. The
@@ -61,9 +61,6 @@ func (s *Settings) PutClusterSettings(ctx context.Context, p model.Principal, e 
 	c := e.settings()
 	c.Policy = before.Policy.With(e.Policy)
 	problems := append(c.problems(), c.stageWindowProblem(c.Policy.MostStages()))
-	if c.Rollout == RolloutCoordinated && s.cohort == nil {
-		problems = append(problems, model.NewProblem("rollout", "rollout_unavailable", model.NoCohort))
-	}
 	if err := model.JoinProblems(problems...); err != nil {
 		return ClusterSettings{}, err
 	}
@@ -202,12 +199,6 @@ func (s *Settings) resolve(ctx context.Context, r *RolloutRequest, presentOnly b
 		h.Policy.Trial = TrialSettings{}
 	}
 	h.Unmet = settings.unmetBy(h.ClusterSettings)
-	if s.cohort == nil {
-		if h.Coordinated() {
-			problems = append(problems, model.NewProblem("rollout", "rollout_unavailable", model.NoCohort))
-		}
-		return h, model.JoinProblems(problems...)
-	}
 	if h.Coordinated() {
 		found, err := s.ready(ctx, h)
 		if err != nil {

@@ -37,7 +37,7 @@ func (s *Previews) AnnounceWatch(ctx context.Context, h *Method, change Sides, b
 	o := Observation{ID: watchID(change.Next.Meta().Version), Base: base, Margin: h.Margin, Terms: TrialTerms{BakeMS: h.Watch.Milliseconds()}}
 	o.onlyWarns = h.onlyWarns
 	members, err := s.ask(ctx, o, change, maxWatchers)
-	if errors.Is(err, model.ErrStoreUnsupported) || errors.Is(err, seal.ErrPreviewTooLarge) {
+	if errors.Is(err, seal.ErrPreviewTooLarge) {
 		return false, nil
 	}
 	for _, m := range members {

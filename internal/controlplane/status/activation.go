@@ -27,14 +27,11 @@ func (s *Status) reactivation(ctx context.Context, live *model.SnapshotRow) (*Re
 	if live.Kind == seal.KindReverted {
 		return new(Reactivation), nil
 	}
-	var r Reactivation
-	if s.activations != nil {
-		by, err := s.activations.ActivatedBy(ctx, live.Epoch, live.Generations[len(live.Generations)-1])
-		if err != nil {
-			return nil, err
-		}
-		r.By = by
+	by, err := s.activations.ActivatedBy(ctx, live.Epoch, live.Generations[len(live.Generations)-1])
+	if err != nil {
+		return nil, err
 	}
+	r := Reactivation{By: by}
 	// A rollback can also name a version that was never live.
 	byAnother := r.By != "" && r.By != live.CreatedBy
 	if len(live.Generations) == 1 && !byAnother {

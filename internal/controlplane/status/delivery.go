@@ -56,7 +56,7 @@ func (s *Status) delivery(ctx context.Context, p model.Principal, saved *build.S
 			}
 		case ack.ContentHash == live.ContentHash:
 			d.Serving++
-		case s.queue != nil && ack.Version != 0 && ack.Version != live.Version && ack.Epoch == live.Epoch && !saved.Recovering():
+		case ack.Version != 0 && ack.Version != live.Version && ack.Epoch == live.Epoch && !saved.Recovering():
 			others[ack.Version]++ // the history describes this version
 		}
 	}

@@ -32,10 +32,7 @@ type QueueReader interface {
 	// FailedUpdates returns each zone's last dynamic update that has failed or was reverted since a time.
 	// An empty workspace selects all.
 	FailedUpdates(ctx context.Context, workspace string, since time.Time) ([]*change.Change, error)
-}
 
-// OutcomeCounter counts how changes end.
-type OutcomeCounter interface {
 	// Outcomes counts the changes that this process has ended. No other process counts the same ones.
 	// With an error, the latest of them may be missing.
 	Outcomes(ctx context.Context) (map[change.Outcome]uint64, error)
@@ -44,14 +41,13 @@ type OutcomeCounter interface {
 // Config holds what a Status needs.
 type Config struct {
 	Store Store
-	Queue QueueReader // may be nil
+	Queue QueueReader
 	Clock *model.Clock
 
-	Activations ActivationReader // may be nil
-	Outcomes    OutcomeCounter   // may be nil
-	Regressions RegressionWarner // may be nil
-	Delegations DelegationReader // may be nil
-	Signs       SignStore        // needed with Delegations or request counts
+	Activations ActivationReader
+	Regressions RegressionWarner
+	Delegations DelegationReader
+	Signs       SignStore
 }
 
 // RegressionWarner describes the requests that fail since a change.
@@ -66,7 +62,7 @@ func New(c Config, a access.Services, f fleet.Services, r rollout.Services, buil
 	return &Status{
 		store: c.Store, queue: c.Queue, clock: c.Clock, resolver: a.Resolver, workspaces: a.Workspaces,
 		presence: f.Presence, problems: f.Problems, rollouts: r.Rollouts, bakes: r.Bakes, builder: builder, auto: auto,
-		activations: c.Activations, outcomes: c.Outcomes, regressions: c.Regressions, delegations: c.Delegations, events: f.Events,
+		activations: c.Activations, regressions: c.Regressions, delegations: c.Delegations, events: f.Events,
 		signs: c.Signs, unknown: f.Unknown,
 	}
 }

@@ -25,7 +25,7 @@ type DelegationReader interface {
 type Observations struct {
 	Problems    fleet.ProblemList
 	Health      map[zone.ID]Health
-	Delegations map[zone.ID]zonedns.Delegation // empty if the store has none
+	Delegations map[zone.ID]zonedns.Delegation
 	Bakes       map[zone.ID]rollout.RunningBake
 
 	failing      map[zone.ID][]model.Problem // the warnings about requests that fail since a change
@@ -37,7 +37,7 @@ type Observations struct {
 // hold one.
 func (s *Status) readReports(ctx context.Context, p model.Principal, q fleet.ProblemQuery) (o Observations, err error) {
 	o.Problems, err = s.problems.List(ctx, p, q)
-	if err != nil || s.regressions == nil {
+	if err != nil {
 		return o, err
 	}
 	o.failing, o.failingHosts, err = s.regressions.Warnings(ctx, o.Problems.Regressions)
@@ -61,16 +61,12 @@ func idsOf(zones []model.ZoneState) []zone.ID {
 
 // assess completes o for the given zones.
 func (s *Status) assess(ctx context.Context, o *Observations, saved *build.Saved, ids []zone.ID) (err error) {
-	var requests map[zone.ID]events.Minutes
-	if s.events != nil {
-		if requests, err = s.events.RecentRequests(ctx, ids, healthMinutes); err != nil {
-			return err
-		}
+	requests, err := s.events.RecentRequests(ctx, ids, healthMinutes)
+	if err != nil {
+		return err
 	}
-	if s.delegations != nil {
-		if o.Delegations, err = s.delegations.Last(ctx, ids); err != nil {
-			return err
-		}
+	if o.Delegations, err = s.delegations.Last(ctx, ids); err != nil {
+		return err
 	}
 	o.Health, o.evidence = map[zone.ID]Health{}, map[zone.ID]evidence{}
 	refusals := saved.LiveRefusals()

@@ -49,9 +49,6 @@ func (p Progress) has(state string) bool {
 // openChanges returns the unfinished changes of all workspaces, oldest first. Call it before reading
 // the saved zones: a change that is published in between must not look as if it was never queued.
 func (s *Status) openChanges(ctx context.Context) ([]*change.Change, error) {
-	if s.queue == nil {
-		return nil, nil
-	}
 	b, err := s.backlog.Do(ctx, s.queue.Backlog)
 	if err != nil {
 		return nil, err

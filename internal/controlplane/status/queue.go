@@ -35,13 +35,10 @@ type QueueHealth struct {
 	Queued, Updates []*change.Change
 }
 
-// Queue describes the queue to an operator. It returns ErrStoreUnsupported if the store has none.
+// Queue describes the queue to an operator.
 func (s *Status) Queue(ctx context.Context, p model.Principal) (QueueHealth, error) {
 	if err := model.RequireOperator(p); err != nil {
 		return QueueHealth{}, err
-	}
-	if s.queue == nil {
-		return QueueHealth{}, model.ErrStoreUnsupported
 	}
 	sum, err := s.queue.Summary(ctx) // an empty backlog does not show a freeze
 	if err != nil {
@@ -79,10 +76,7 @@ func waitReason(c *change.Change) string {
 
 // Outcomes counts the changes that this process has ended. With an error, the latest may be missing.
 func (s *Status) Outcomes(ctx context.Context) (map[change.Outcome]uint64, error) {
-	if s.outcomes == nil {
-		return nil, model.ErrStoreUnsupported
-	}
-	return s.outcomes.Outcomes(ctx)
+	return s.queue.Outcomes(ctx)
 }
 
 // LostChanges counts the changes that were unfinished when a loss of history was detected. The lost

@@ -66,19 +66,18 @@ type Status struct {
 	workspaces *access.Workspaces
 	builder    *build.Builder
 	bakes      *rollout.Bakes
-	queue      QueueReader    // may be nil
-	outcomes   OutcomeCounter // may be nil
+	queue      QueueReader
 	presence   *fleet.Presence
 	unknown    *fleet.UnknownNodes
 	problems   *fleet.Problems
 	rollouts   *rollout.Rollouts
 	auto       *autopublish.Publisher // only for its settings
 
-	activations ActivationReader // may be nil
-	regressions RegressionWarner // may be nil
-	delegations DelegationReader // may be nil
-	signs       SignStore        // may be nil
-	events      *fleet.Events    // may be nil
+	activations ActivationReader
+	regressions RegressionWarner
+	delegations DelegationReader
+	signs       SignStore
+	events      *fleet.Events
 
 	rows    model.SharedCall[*build.Saved]
 	backlog model.SharedCall[*change.Backlog]

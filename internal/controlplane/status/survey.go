@@ -81,18 +81,13 @@ func (v *survey) each(ctx context.Context, visit func(*surveyedZone)) error {
 // readSigns reads what healthOf needs to tell Serving from Unknown.
 func (v *survey) readSigns(ctx context.Context) (err error) {
 	s := v.status
-	if s.signs == nil {
-		return nil
-	}
 	workspace := model.Given(v.scope.own, build.Selection{}).Workspace
 	if v.ownsMostZones(workspace) {
 		workspace = "" // the few other rows cost less than a lookup for each zone, and go unused
 	}
 	now := s.clock.DatabaseNow()
-	if s.delegations != nil {
-		v.delegated, err = s.signs.Delegated(ctx, workspace, now.Add(-zonedns.MaxCheckAge))
-	}
-	if err != nil || s.events == nil {
+	v.delegated, err = s.signs.Delegated(ctx, workspace, now.Add(-zonedns.MaxCheckAge))
+	if err != nil {
 		return err
 	}
 	requested, err := s.signs.Requested(ctx, workspace, now.Add(-healthMinutes*time.Minute))

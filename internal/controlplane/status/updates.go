@@ -25,9 +25,6 @@ const delayPatience = 10 * time.Second
 // UpdateWarnings returns warnings about the last failed update and the delayed updates of each zone in
 // own, which may be nil.
 func (s *Status) UpdateWarnings(ctx context.Context, own *build.Selection) (map[zone.ID][]model.Problem, error) {
-	if s.queue == nil {
-		return nil, nil
-	}
 	failed, err := s.queue.FailedUpdates(ctx, model.Given(own, build.Selection{}).Workspace, s.clock.DatabaseNow().Add(-updateWarningAge))
 	if err != nil {
 		return nil, err

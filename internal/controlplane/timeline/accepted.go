@@ -73,7 +73,7 @@ func (t *Timeline) Accepted(ctx context.Context, p model.Principal, ref string, 
 		workspace = p.Workspace
 	}
 	selected, err := t.newReader(ctx, p, Query{Zone: ref})
-	if err != nil || t.acceptances == nil || !selected.readsContent() {
+	if err != nil || !selected.readsContent() {
 		return nil, err
 	}
 	zoneName := ""

@@ -141,7 +141,7 @@ func (r *reader) acceptedEffects(ctx context.Context, e *Entry, others []*change
 
 // predictedHarm returns the accepted predictions for each zone of a published change.
 func (r *reader) predictedHarm(ctx context.Context, e *Entry) (lines []string, _ error) {
-	if r.acceptances == nil || e.State != change.Published {
+	if e.State != change.Published {
 		return nil, nil
 	}
 	all, err := r.acceptances.Acceptances(ctx, e.Change.Workspace, "", time.Unix(0, 0))

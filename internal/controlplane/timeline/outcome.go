@@ -65,9 +65,6 @@ func (r *reader) addVersions(ctx context.Context, entries []*Entry) error {
 
 // addEditors names the editors of this zone, where a change has those of all its zones.
 func (r *reader) addEditors(ctx context.Context, entries []*Entry) error {
-	if r.editors == nil {
-		return nil
-	}
 	numbers := make([]uint64, len(entries))
 	for i, e := range entries {
 		numbers[i] = e.Version
@@ -99,7 +96,7 @@ func (r *reader) notePruning(ctx context.Context, entries []*Entry) error {
 // noteOpenRollout corrects the state of the version whose rollout has no outcome yet.
 func (r *reader) noteOpenRollout(ctx context.Context, entries []*Entry) error {
 	unpublished := func(e *Entry) bool { return e.Source == FromVersion && e.State != change.Published }
-	if r.cohort == nil || !slices.ContainsFunc(entries, unpublished) {
+	if !slices.ContainsFunc(entries, unpublished) {
 		return nil
 	}
 	current, err := r.cohort.Current(ctx)

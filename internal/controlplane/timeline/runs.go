@@ -29,7 +29,7 @@ type RunStore interface {
 }
 
 func (r *reader) joinsRuns() bool {
-	return r.query.Runs && !r.query.Open && r.ids != nil && r.runs != nil
+	return r.query.Runs && !r.query.Open && r.ids != nil
 }
 
 // joinRuns leaves one row for each run in a batch of changes.

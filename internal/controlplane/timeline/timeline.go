@@ -83,13 +83,13 @@ type Entry struct {
 // Config holds what this package needs.
 type Config struct {
 	Store   Store
-	Cohort  model.Cohort // may be nil
-	Editors EditorStore  // may be nil
+	Cohort  model.Cohort
+	Editors EditorStore
 	Builder *build.Builder
 	Changes *publish.Changes
 
-	Acceptances AcceptanceStore // may be nil
-	Runs        RunStore        // may be nil
+	Acceptances AcceptanceStore
+	Runs        RunStore
 	Clock       *model.Clock
 }
 
@@ -97,8 +97,8 @@ type Config struct {
 // their zones.
 type Timeline struct {
 	store     Store
-	cohort    model.Cohort // may be nil
-	editors   EditorStore  // may be nil
+	cohort    model.Cohort
+	editors   EditorStore
 	resolver  *access.Resolver
 	state     *live.State
 	versions  *live.Versions
@@ -106,8 +106,8 @@ type Timeline struct {
 	changes   *publish.Changes
 	summaries summaryCache
 
-	acceptances AcceptanceStore // may be nil
-	runs        RunStore        // may be nil
+	acceptances AcceptanceStore
+	runs        RunStore
 	clock       *model.Clock
 }
 

@@ -82,11 +82,9 @@ func (s *Undo) revert(ctx context.Context, p model.Principal, t *target, o publi
 		}
 	}
 	// The command that a warning prints lifts the rule that it names without a question, and nothing else.
-	if s.warnings != nil {
-		c.Warned, err = s.warnings.Offering(ctx, t.ID, t.Zones)
-		if err != nil {
-			return none, err
-		}
+	c.Warned, err = s.warnings.Offering(ctx, t.ID, t.Zones)
+	if err != nil {
+		return none, err
 	}
 	whole := *c // sending a change replaces its edits with those that it makes in the live zones
 	whole.Content = &change.Content{Zones: slices.Clone(c.Content.Zones)}

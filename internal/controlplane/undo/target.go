@@ -66,7 +66,7 @@ func (s *Undo) choose(ctx context.Context, p model.Principal, r Request) (string
 		return "", err
 	}
 	if model.RequireOperator(p) == nil {
-		whole, err := s.past.LastPublication(ctx, model.Actor(p))
+		whole, err := s.queue.LastPublication(ctx, model.Actor(p))
 		if err != nil && !errors.Is(err, model.ErrNotFound) {
 			return "", err
 		}
@@ -97,11 +97,9 @@ func (s *Undo) checkNoNewerDraft(ctx context.Context, p model.Principal, t *targ
 	// The time of a publication is rounded down to a millisecond.
 	since = since.Add(time.Millisecond)
 	// The status builds all of the workspace's pending zones, which would delay every undo.
-	if s.edits != nil {
-		possible, err := s.edits.MayHaveEdited(ctx, p.Workspace, model.Actor(p), since)
-		if err == nil && !possible {
-			return nil
-		}
+	possible, err := s.edits.MayHaveEdited(ctx, p.Workspace, model.Actor(p), since)
+	if err == nil && !possible {
+		return nil
 	}
 	st, err := s.status.ZoneStatus(ctx, p, "")
 	if err != nil {
@@ -111,7 +109,7 @@ func (s *Undo) checkNoNewerDraft(ctx context.Context, p model.Principal, t *targ
 		if z.State == model.ZoneLive {
 			continue
 		}
-		edited, _ := s.past.EditedAfter(ctx, p.Workspace, z.Name, model.Actor(p), since)
+		edited, _ := s.queue.EditedAfter(ctx, p.Workspace, z.Name, model.Actor(p), since)
 		if edited {
 			return change.Because(change.CodeTarget, "your last edits of %s are saved, but not published; gdn discard %[1]s PART drops those of one site or record; "+
 				"to undo the change that you made before them, run gdn undo %[2]s", z.Name, t.ID)
@@ -235,11 +233,11 @@ func (s *Undo) findRollback(ctx context.Context, p model.Principal, from uint64,
 	wanted := change.Publication{From: from, To: row.Version, Rollback: true}
 	c := &change.Change{ID: idOf(wanted), Request: change.Request{Kind: change.KindRollback, Author: change.Author{Email: "an operator", Operator: true}}}
 	t := &target{ChangeView: publish.ChangeView{Change: c}, replaced: from}
-	wentLive, err := s.past.WasReplaced(ctx, from, row.Version)
+	wentLive, err := s.queue.WasReplaced(ctx, from, row.Version)
 	if err != nil {
 		return nil, err
 	}
-	own, err := s.past.LastPublication(ctx, model.Actor(p))
+	own, err := s.queue.LastPublication(ctx, model.Actor(p))
 	if err != nil && !errors.Is(err, model.ErrNotFound) {
 		return nil, err
 	}

@@ -33,14 +33,11 @@ type Store interface {
 	LastZoneVersion(ctx context.Context, ids []zone.ID, version uint64) (model.ZoneVersion, error)
 }
 
-// QueueReader reads changes.
+// QueueReader reads changes, and what users have done without one.
 type QueueReader interface {
 	rollout.ChangeReader
 	ByKey(ctx context.Context, userID, key string, since time.Time) (*change.Change, error)
-}
 
-// PastReader reads what users have done other than through changes.
-type PastReader interface {
 	// LastPublication returns the actor's last request that published without a change, or ErrNotFound.
 	LastPublication(ctx context.Context, actor string) (change.Publication, error)
 	// WasReplaced reports whether version to has ever been activated directly after version from.
@@ -65,27 +62,25 @@ type Warnings interface {
 type Config struct {
 	Store    Store
 	Queue    QueueReader
-	Past     PastReader
-	Edits    EditLog // may be nil
+	Edits    EditLog
 	Clock    *model.Clock
 	Changes  *publish.Changes
 	Restorer *history.Restorer
 	Status   *status.Status
-	Warnings Warnings       // may be nil
-	Gate     *approval.Gate // may be nil
+	Warnings Warnings
+	Gate     *approval.Gate
 }
 
 // Undo undoes changes.
 type Undo struct {
 	store    Store
 	queue    QueueReader
-	past     PastReader
-	edits    EditLog // may be nil
+	edits    EditLog
 	clock    *model.Clock
 	changes  *publish.Changes
 	restorer *history.Restorer
 	status   *status.Status
-	warnings Warnings // may be nil
+	warnings Warnings
 	gate     *approval.Gate
 	state    *live.State
 	versions *live.Versions
@@ -95,7 +90,7 @@ type Undo struct {
 // New returns an Undo. It does not access the store.
 func New(c Config, l live.Services, rollouts *rollout.Rollouts) *Undo {
 	return &Undo{
-		store: c.Store, queue: c.Queue, past: c.Past, clock: c.Clock, changes: c.Changes, restorer: c.Restorer, status: c.Status,
+		store: c.Store, queue: c.Queue, clock: c.Clock, changes: c.Changes, restorer: c.Restorer, status: c.Status,
 		state: l.State, versions: l.Versions, rollouts: rollouts, warnings: c.Warnings, edits: c.Edits, gate: c.Gate,
 	}
 }

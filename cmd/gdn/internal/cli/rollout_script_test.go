@@ -123,11 +123,10 @@ func startPlayed(t testing.TB, path string) *played {
 	must(err)
 	db.JoinCohort(func(tx *sql.Tx) store.CohortTx { return cohort.In(tx) })
 	svc, err = controlplane.New(controlplane.Config{
-		Stores: controlplane.Stores{Access: db, Live: db, Edit: db, Fleet: db, Publish: db, Changes: db},
 		Tables: db.Tables(), Cohort: cohort, SigningKey: key,
 	})
 	must(err)
-	h, err := api.NewHandler(svc, api.Options{Rollouts: cohort, Draining: ctx})
+	h, err := api.NewHandler(svc, api.Options{Draining: ctx})
 	must(err)
 	server := api.NewHTTPServer(h, nil)
 	l, err := net.Listen("tcp", "127.0.0.1:0")

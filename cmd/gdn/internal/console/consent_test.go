@@ -51,6 +51,7 @@ func withSite(t *testing.T, test func(*testing.T, *site)) {
 		s := &site{Fleet: rig.NewFleet(t, 1)}
 		service, log := s.Control.Plane(), slog.New(slog.DiscardHandler)
 		handler := must(api.NewHandler(service, api.Options{Logger: log, SimulateStrangers: simulator.Strangers}))
+		t.Cleanup(handler.Close)
 		address := s.Serve(":0", console.New(console.Config{}, interceptedAPI{handler, s}, service.Access().Sessions, log).ServeHTTP)
 		s.visitor = newVisitor(t, "http://"+address, s.HTTP.Transport)
 		s.get("/sign-in").submit("token", "token", s.Token).want(303)

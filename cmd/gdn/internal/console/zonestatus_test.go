@@ -32,11 +32,11 @@ func TestStatusAndOverviewReadTheNodesOnce(t *testing.T) {
 	p.apply()
 	must(p.client.CreateNode(t.Context(), client.NewNode{Name: "fra-1"}))
 	counted := &countingStore{DB: p.Store()}
-	service := must(controlplane.New(controlplane.Config{
-		Stores: controlplane.Stores{Access: counted, Live: counted, Edit: counted, Fleet: counted, Publish: counted, Changes: counted},
-		Tables: counted.Tables(), SigningKey: p.config.SigningKey,
-	}))
+	tables := p.Store().Tables()
+	tables.Core = counted
+	service := must(controlplane.New(controlplane.Config{Tables: tables, Cohort: p.Plane().Cohort(), SigningKey: p.config.SigningKey}))
 	handler := must(api.NewHandler(service, api.Options{Logger: log}))
+	defer handler.Close()
 	server := httptest.NewServer(console.New(console.Config{}, handler, service.Access().Sessions, log))
 	defer server.Close()
 	p.url = server.URL

@@ -7,7 +7,6 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/fleettest/rig"
-	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -76,7 +75,7 @@ func TestRollbackReadsNoUpdatesBeyondItsLimit(t *testing.T) {
 		u.settled()
 		z, err := u.Zone(t.Context(), u.zone)
 		f.Must(z, err)
-		folds := controlplane.PrivateOf(f.Control.Store().Tables()).Folds
+		folds := f.Control.Store().Tables().Folds
 		for limit, want := range map[int]int{1: 0, 2: 2} {
 			if got, err := folds.UpdatesAfter(t.Context(), []zone.ID{zone.ID(z.ID)}, 1, limit); err != nil || len(got) != want {
 				t.Errorf("with a limit of %d: got %d updates, %v", limit, len(got), err)

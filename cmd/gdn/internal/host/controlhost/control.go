@@ -113,9 +113,10 @@ func (c *Control) start(ctx context.Context) (err error) {
 		return err
 	}
 	reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	tables := c.db.Tables()
+	tables.Core = st
 	c.plane, err = controlplane.New(controlplane.Config{
-		Stores: controlplane.Stores{Access: st, Live: st, Edit: st, Fleet: st, Publish: st, Changes: st}, Tables: c.db.Tables(),
-		ACMEDirectory: c.cfg.ACME.Directory, NameServers: c.cfg.NameServers, Internet: doctor.Internet(c.cfg.Console.Resolvers, c.cfg.Network),
+		Tables: tables, ACMEDirectory: c.cfg.ACME.Directory, NameServers: c.cfg.NameServers, Internet: doctor.Internet(c.cfg.Console.Resolvers, c.cfg.Network),
 		Cohort: c.cohort, SigningKey: c.cfg.SigningKey, TrustedKeys: c.cfg.TrustedKeys, AllowedOrigins: c.cfg.AllowedOrigins,
 		Now: c.cfg.Now, Logger: c.cfg.Logger, RetiredKeys: c.cfg.RetiredKeys, SecretRecipient: c.cfg.SecretRecipient,
 		BuiltInNode: c.cfg.BuiltInNode, NodeSettings: c.cfg.NodeSettings, AdviseSetting: c.cfg.AdviseSetting,
@@ -139,7 +140,7 @@ func (c *Control) start(ctx context.Context) (err error) {
 	draining, drain := context.WithCancel(background)
 	handler, err := api.NewHandler(c.Plane(), api.Options{
 		Logger: c.cfg.Logger, Registry: reg, Now: c.cfg.Now, Ready: checks.problems, Draining: draining,
-		Rollouts: c.cohort, SecretRecipient: c.cfg.SecretRecipient, SimulateRules: simulator.Run, SimulateStrangers: simulator.Strangers,
+		SecretRecipient: c.cfg.SecretRecipient, SimulateRules: simulator.Run, SimulateStrangers: simulator.Strangers,
 		PrivateMetrics: c.cfg.MetricsListen != "" || c.cfg.APIHost != "", SignInURL: c.cfg.Console.SignInURL(), OnSync: host.CollectEagerly,
 		CheckACME: c.acmeCheck(), LookupTXT: doctor.LookupTXT(c.cfg.Console.Resolvers, c.cfg.Network),
 	})

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/barrier/sqlstore"
-	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/store"
 )
 
@@ -48,7 +47,7 @@ func openCurrentSQLite(ctx context.Context, path string) (*store.DB, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := controlplane.PrivateOf(db.Tables()).Migrations.Resume(ctx); err != nil {
+	if err := db.Tables().Migrations.Resume(ctx); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
 	writer, _ := db.Pools()

@@ -20,7 +20,6 @@ import (
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
-	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/alert"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
@@ -66,7 +65,7 @@ func newWebhook(target, secret, format string, transport http.RoundTripper) (*we
 func (c *Control) connectWebhook(w *webhook) (run func(context.Context)) {
 	tables, surveyor := c.db.Tables(), c.plane.Surveyor()
 	sender := &alert.Webhook{
-		Outbox: controlplane.PrivateOf(tables).Outbox, Timeline: c.plane.Timeline(), Versions: tables.Versions,
+		Outbox: tables.Outbox, Timeline: c.plane.Timeline(), Versions: tables.Versions,
 		ConsoleURL: c.consoleURL(), Post: w.post, Now: surveyor.Now, Log: c.cfg.Logger,
 	}
 	sender.Outbox.FollowAudit()

@@ -25,10 +25,10 @@ const maxEvaluations = 3
 // throughQueue submits the change that evaluate returns, if any, unless an earlier attempt of the
 // request has submitted one. If the queue refuses an immediate change, the conditions have changed
 // since the evaluation, and another one gives the precise error or a new change.
-func throughQueue[T answered](ctx context.Context, s Scheduler, store Store, keep keeper[T], evaluate func() (T, *change.Change, error)) (res T, out queueResult, err error) {
+func throughQueue[T answered](ctx context.Context, q *Queue, store Store, keep keeper[T], evaluate func() (T, *change.Change, error)) (res T, out queueResult, err error) {
 	for n := 1; ; n++ {
 		var c *change.Change
-		if res, c, err = submitOnce(ctx, s, keep, evaluate); c == nil || err != nil {
+		if res, c, err = submitOnce(ctx, q, keep, evaluate); c == nil || err != nil {
 			return res, out, err
 		}
 		switch {
@@ -51,25 +51,25 @@ func throughQueue[T answered](ctx context.Context, s Scheduler, store Store, kee
 
 // submitOnce evaluates a request and submits its change, if it has one. If an earlier attempt of the
 // request has a change, it returns that one and its stored result instead.
-func submitOnce[T answered](ctx context.Context, s Scheduler, keep keeper[T], evaluate func() (T, *change.Change, error)) (T, *change.Change, error) {
+func submitOnce[T answered](ctx context.Context, q *Queue, keep keeper[T], evaluate func() (T, *change.Change, error)) (T, *change.Change, error) {
 	var none T
 	replayed := func(first *change.Change, err error) (T, *change.Change, error) {
 		if err != nil {
 			return none, nil, err
 		}
-		if err := s.loadContent(ctx, first); err != nil {
+		if err := q.loadContent(ctx, first); err != nil {
 			return none, nil, err
 		}
 		res, err := keep.replay(first.Content.Answer)
 		return res, first, err
 	}
-	if first, err := s.rejoin(ctx, keep.first); first != nil || err != nil {
+	if first, err := q.rejoin(ctx, keep.first); first != nil || err != nil {
 		return replayed(first, err)
 	}
 	res, own, err := evaluate()
 	if err != nil {
 		// The obstacle may be an earlier attempt of this same request.
-		if first, err := s.rejoin(ctx, keep.first); first != nil {
+		if first, err := q.rejoin(ctx, keep.first); first != nil {
 			return replayed(first, err)
 		}
 		return res, nil, err
@@ -82,7 +82,7 @@ func submitOnce[T answered](ctx context.Context, s Scheduler, keep keeper[T], ev
 		return res, nil, err
 	}
 	own.Content.Answer = model.Given(replay, model.Replay{}).Answer
-	c, err := s.Submit(ctx, own, keep.first)
+	c, err := q.Submit(ctx, own, keep.first)
 	if err == nil && c.ID != own.ID { // a concurrent attempt came first
 		return replayed(c, nil)
 	}
