@@ -63,17 +63,16 @@ func TestCheckRunTakesOnlyAnEditorsURLInTheZone(t *testing.T) {
 	})
 }
 
-func TestReleasedClientKeepsTheHeadersOfChecks(t *testing.T) {
+func TestClientKeepsTheHeadersOfChecksThatItDoesNotKnow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPlane(t, inMemory)
 		p.publish("first")
 		const settings, check = "/v1/zones/example.com/settings", `"checks":{"home":{"url":"https://www.example.com/"`
 		const headers = `"request_headers":"Accept: text/html","response_headers":"Etag:"`
-		for _, client := range []string{releasedCLI, knows + "http3,checks.url"} {
-			p.put(200, settings, check+","+headers+"}}")
-			if got := p.put(200, settings, `"http3":true,`+check+"}}", client); !strings.Contains(got, headers) {
-				t.Errorf("with %s: %s", client, got)
-			}
+		p.put(200, settings, check+","+headers+"}}")
+		got := p.put(200, settings, `"http3":true,`+check+"}}", knows+"http3,checks.url")
+		if !strings.Contains(got, headers) {
+			t.Errorf("the headers are gone: %s", got)
 		}
 	})
 }

@@ -1,7 +1,6 @@
 package api_test
 
 import (
-	"fmt"
 	"strings"
 	"sync"
 	"testing"
@@ -12,11 +11,10 @@ import (
 )
 
 const (
-	knows       = "X-Guardyn-Known-Fields: "
-	releasedCLI = "User-Agent: gdn"
-	wwwSite     = "/v1/sites/www.example.com"
-	oneOrigin   = `"origins":["http://192.0.2.1:80"]`
-	tierHeader  = `"request_headers":{"X-Tier":"edge"}`
+	knows      = "X-Guardyn-Known-Fields: "
+	wwwSite    = "/v1/sites/www.example.com"
+	oneOrigin  = `"origins":["http://192.0.2.1:80"]`
+	tierHeader = `"request_headers":{"X-Tier":"edge"}`
 )
 
 // put replaces an object with the given fields, and returns the response.
@@ -41,7 +39,7 @@ func TestPutRemovesOnlyTheFieldsThatItsClientKnows(t *testing.T) {
 			{objects + "cache-policy", "max_ttl", `"max_ttl":"1h"`, `"store_set_cookie":true`},
 			{"/v1/plans/small", "name", `"name":"small"`, `"zones":7`},
 		} {
-			for header, keeps := range map[string]bool{knows + tt.known: true, knows + "*": false, "User-Agent: curl": false, releasedCLI: false} {
+			for header, keeps := range map[string]bool{knows + tt.known: true, knows + "*": false, "User-Agent: curl": false} {
 				p.put(200, tt.target, tt.fields+","+tt.option, header)
 				if got := p.put(200, tt.target, tt.fields, header); strings.Contains(got, tt.option) != keeps {
 					t.Errorf("%s with %s: %s", tt.target, header, got)
@@ -60,26 +58,20 @@ func TestPutRemovesOnlyTheFieldsThatItsClientKnows(t *testing.T) {
 	})
 }
 
-func TestReleasedClientIsWarnedOfEachGuess(t *testing.T) {
+func TestOwnClientThatListsNoFieldsIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPlane(t, inMemory)
-		const defaults = `"tls":"none","cache":false,"buffer":true,`
-		for _, tt := range []struct{ saved, sent, warning string }{
-			{oneOrigin + "," + tierHeader, oneOrigin + `,"body_limit":"5MiB"`, "keeps request_headers"},
-			{oneOrigin + "," + tierHeader, oneOrigin, "removes request_headers"},
-			{oneOrigin + "," + tierHeader, oneOrigin + `,"cors":["*"]`, ""},
-			{oneOrigin, oneOrigin + `,"body_limit":"5MiB"`, ""},
-			{`"redirect":"https://example.net"`, `"origins":[]`, "keeps redirect"},
-			{`"redirect":"https://example.net"`, oneOrigin, "removes redirect"},
+		p.put(200, wwwSite, oneOrigin+","+tierHeader)
+		for target, fields := range map[string]string{
+			wwwSite: oneOrigin, "/v1/zones/example.com/settings": `"compression":true`, "/v1/plans/small": `"name":"small"`,
 		} {
-			p.put(200, wwwSite, defaults+tt.saved)
-			saved, err := p.client("operator").Site(t.Context(), "www.example.com")
-			p.must(err)
-			got := p.put(200, wwwSite, defaults+tt.sent, releasedCLI, fmt.Sprintf(`If-Match: "%d"`, saved.Revision))
-			warned := strings.Contains(got, "client_outdated")
-			if warned != (tt.warning != "") || !strings.Contains(got, tt.warning) {
-				t.Errorf("%s over %s: want the warning %q, got %s", tt.sent, tt.saved, tt.warning, got)
+			got := p.put(422, target, fields, "User-Agent: gdn")
+			if !strings.Contains(got, "client_outdated") || !strings.Contains(got, "upgrade the client") {
+				t.Errorf("%s: %s", target, got)
 			}
+		}
+		if got := p.request("operator", "GET", wwwSite, ""); !strings.Contains(got.body, tierHeader) {
+			t.Errorf("the site has lost its header: %s", got.body)
 		}
 	})
 }

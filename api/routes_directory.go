@@ -314,8 +314,7 @@ func nodeOf(n fleet.NodeStatus) client.Node {
 func (h *Handler) replacePlan(c *call, sent zone.Plan) (zone.Plan, error) {
 	workspaces := h.plane.Access().Workspaces
 	var result zone.Plan
-	_, err := replacement[zone.Plan]{
-		kind: "plan",
+	err := replacement[zone.Plan]{
 		get: func() (zone.Plan, int64, error) {
 			saved, err := workspaces.PlanByName(c.r.Context(), c.principal, sent.Name)
 			return saved, model.Any, err

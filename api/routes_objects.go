@@ -138,9 +138,7 @@ func replaceObject[T, W any](c *call, k kinds.Of[T], name string, sent W, out fu
 	ctx, zoneName := c.r.Context(), c.param("zone")
 	objects := edit.ObjectsOf(c.h.plane.Edit().Zones, k)
 	var result edit.Object[T]
-	// The response is the saved object, which has no place for warnings.
-	_, err := replacement[W]{
-		kind: k.ID,
+	err := replacement[W]{
 		get: func() (W, int64, error) {
 			saved, err := objects.Get(ctx, c.principal, zoneName, name)
 			return out(saved.Value), saved.Revision, err

@@ -87,8 +87,7 @@ func (h *Handler) siteRoutes() []*route {
 func replaceSite(c *call, sites *edit.Sites, sent client.SiteConfig, w edit.SiteWrite) (edit.SiteOutcome, error) {
 	ctx, host := c.r.Context(), c.param("host")
 	var out edit.SiteOutcome
-	warnings, err := replacement[client.SiteConfig]{
-		kind: "site",
+	err := replacement[client.SiteConfig]{
 		get: func() (client.SiteConfig, int64, error) {
 			saved, err := sites.Get(ctx, c.principal, host)
 			requested, _ := zone.ParseName(w.Zone) // Put reports an invalid name
@@ -104,7 +103,6 @@ func replaceSite(c *call, sites *edit.Sites, sent client.SiteConfig, w edit.Site
 			return err
 		},
 	}.run(c, sent)
-	out.Warnings = append(out.Warnings, warnings...)
 	return out, err
 }
 

@@ -17,8 +17,7 @@ const HeaderViewWorkspace = "X-Guardyn-View-Workspace"
 // HeaderKnownFields lists the fields that the client of a PUT knows. See package knownfields.
 const HeaderKnownFields = "X-Guardyn-Known-Fields"
 
-// UserAgent is the same in every release. The server relies on it to recognise the released clients
-// that do not send HeaderKnownFields.
+// UserAgent identifies this module's clients. The server refuses their PUT without HeaderKnownFields.
 const UserAgent = "gdn"
 
 // FormatETag formats a revision as a quoted decimal entity tag (RFC 9110 §8.8.3).

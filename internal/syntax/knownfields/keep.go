@@ -9,31 +9,20 @@ import (
 	"github.com/go-json-experiment/json"
 )
 
-// A Reading is one meaning of a write.
-type Reading[T any] struct {
-	Value T
-	// Kept has the paths of the saved values that Value has although the client omitted them.
-	Kept []string
-	// Removed has the paths that Value lacks although the client may not know them.
-	Removed []string
-}
-
-// Keep returns sent with the saved values of the fields that it omits and that are not known. It
-// changes neither argument. A map entry, list entry or optional object that sent lacks is removed
-// with all its fields.
-func Keep[T any](sent, saved T, known Set) Reading[T] {
-	var r Reading[T]
+// Keep returns sent with the saved values of the fields that it omits and that are not known, and the
+// paths of those. It changes neither argument. A map entry, list entry or optional object that sent
+// lacks is removed with all its fields.
+func Keep[T any](sent, saved T, known Set) (merged T, kept []string) {
 	keep := chooser(func(path string, sent, saved reflect.Value) reflect.Value {
 		if !sent.IsZero() || saved.IsZero() {
 			return sent
 		}
-		r.Kept = append(r.Kept, strings.TrimPrefix(path, "."))
+		kept = append(kept, strings.TrimPrefix(path, "."))
 		return saved
 	})
-	merged := keep.merge("", reflect.ValueOf(sent), reflect.ValueOf(saved), known)
-	r.Value = merged.Interface().(T)
-	slices.Sort(r.Kept)
-	return r
+	value := keep.merge("", reflect.ValueOf(sent), reflect.ValueOf(saved), known)
+	slices.Sort(kept)
+	return value.Interface().(T), kept
 }
 
 // visible returns the JSON of v as a client with the known fields would write it.

@@ -70,30 +70,12 @@ func TestKeep(t *testing.T) {
 		},
 	} {
 		sent := decode(t, tt.sent)
-		got := Keep(sent, decode(t, tt.saved), parse(t, oldFields))
-		if !reflect.DeepEqual(got.Value, decode(t, tt.want)) || strings.Join(got.Kept, " ") != tt.kept {
+		got, kept := Keep(sent, decode(t, tt.saved), parse(t, oldFields))
+		if !reflect.DeepEqual(got, decode(t, tt.want)) || strings.Join(kept, " ") != tt.kept {
 			t.Errorf("%s: got %+v, want %s with %q kept", name, got, tt.want, tt.kept)
 		}
 		if !reflect.DeepEqual(sent, decode(t, tt.sent)) {
 			t.Errorf("%s: the argument changed", name)
-		}
-	}
-}
-
-func TestEveryReadingKeepsWhatNoReleaseKnows(t *testing.T) {
-	client := Client{parse(t, oldFields), parse(t, oldFields+",new,auth.new")}
-	saved := decode(t, `"old":1,"new":2,"future":3`)
-	for sent, want := range map[string][]string{
-		`"old":5`:                  {"future new", "future"},
-		`"old":1`:                  {"future", "future new"},
-		`"old":5,"auth":{"new":1}`: {"future"},
-	} {
-		var kept []string
-		for _, r := range Readings(decode(t, sent), saved, client) {
-			kept = append(kept, strings.Join(r.Kept, " "))
-		}
-		if !reflect.DeepEqual(kept, want) {
-			t.Errorf("%s keeps %q, want %q", sent, kept, want)
 		}
 	}
 }
@@ -127,7 +109,7 @@ func FuzzParse(f *testing.F) {
 			t.Errorf("%q became %q", s, again)
 		}
 		o := decode(t, `"old":1,"auth":{"new":1},"origins":[{"name":"a","new":2}],"paths":{"/a":{"old":1}}`)
-		if got := Keep(o, o, s); !reflect.DeepEqual(got.Value, o) {
+		if got, _ := Keep(o, o, s); !reflect.DeepEqual(got, o) {
 			t.Errorf("an unchanged object became %+v", got)
 		}
 	})
