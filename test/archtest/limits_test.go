@@ -283,9 +283,8 @@ var inOrder = []namedLimit{
 	{"Notified secondaries per zone", limit{"internal/protocol/zonedns MaxSecondaries", "n", "cmd/gdn/internal/fleettest TestKeyCommands"}},
 	{"Updates per key and control plane in a burst", limit{"internal/controlplane/authority maxKeyBurst", "n", "internal/controlplane/authority TestUpdatesAreLimitedByKey"}},
 	{"Updates per key, control plane and minute, after a burst", limit{"internal/controlplane/authority maxKeyUpdates", "n", "internal/controlplane/authority TestUpdatesAreLimitedByKey"}},
-	{"Updates of a workspace that a freeze holds back beside older nodes", limit{"internal/controlplane/publish maxFrozenUpdates", "n", "internal/controlplane/publish TestFrozenUpdatesPassBeyondTheLimit"}},
 	{"A zone's DNS state with its unpublished updates, compressed", limit{"internal/protocol/zonedns LogSize", "b", "cmd/gdn/internal/fleettest TestUpdateWaitsWhileTheLogIsFull"}},
-	{"Versions of dynamic updates that can be published before `--expect` rejects a content hash, or an earlier release's plan hash", limit{"internal/controlplane/build maxSearchedFolds", "n", "internal/controlplane/build TestSearchBeforeFoldsIsLimited"}},
+	{"Versions of dynamic updates that can be published before `--expect` rejects a content hash", limit{"internal/controlplane/build maxSearchedFolds", "n", "internal/controlplane/build TestSearchBeforeFoldsIsLimited"}},
 	{"ACME challenges per zone", limit{"internal/protocol/zonedns MaxChallenges", "n", "internal/controlplane/dnsupdate TestChallengesAreLimited"}},
 	{"Lifetime of a challenge from an update", limit{"internal/controlplane/dnsupdate ChallengeLifetime", "t", "internal/controlplane/dnsupdate TestChallengesAreLimited"}},
 	// The queue of changes.

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -122,31 +121,17 @@ func (s *Updates) admit(key keyID) error {
 
 // Run evaluates an update and stores its effect. The caller must be a node. An error means that the
 // update may or may not take effect.
-func (s *Updates) Run(ctx context.Context, p model.Principal, in zonedns.Update) (res zonedns.UpdateResult, err error) {
-	results, errs := s.RunAll(ctx, p, []zonedns.Update{in})
-	return results[0], errs[0]
-}
-
-// RunAll is like Run for updates that may share a batch. It evaluates them in order.
-func (s *Updates) RunAll(ctx context.Context, p model.Principal, all []zonedns.Update) ([]zonedns.UpdateResult, []error) {
-	results, errs := make([]zonedns.UpdateResult, len(all)), make([]error, len(all))
+func (s *Updates) Run(ctx context.Context, p model.Principal, in zonedns.Update) (zonedns.UpdateResult, error) {
 	began := time.Now()
-	updates := make([]*update, len(all))
-	for i, in := range all {
-		updates[i], errs[i] = s.newUpdate(ctx, p, in)
+	u, err := s.newUpdate(ctx, p, in)
+	if errors.Is(err, errFlood) {
+		return zonedns.UpdateResult{Rcode: dns.RcodeRefused}, nil
 	}
-	s.enqueue(ctx, slices.DeleteFunc(slices.Clone(updates), func(u *update) bool { return u == nil }))
-	var running sync.WaitGroup
-	for i, u := range updates {
-		switch {
-		case errors.Is(errs[i], errFlood):
-			results[i].Rcode, errs[i] = dns.RcodeRefused, nil
-		case errs[i] == nil:
-			running.Go(func() { results[i], errs[i] = s.await(ctx, u, began) })
-		}
+	if err != nil {
+		return zonedns.UpdateResult{}, err
 	}
-	running.Wait()
-	return results, errs
+	s.enqueue(ctx, u)
+	return s.await(ctx, u, began)
 }
 
 func (s *Updates) newUpdate(ctx context.Context, p model.Principal, in zonedns.Update) (*update, error) {
@@ -182,7 +167,7 @@ func (s *Updates) await(ctx context.Context, u *update, began time.Time) (res zo
 			return res, err
 		}
 		u = &update{in: u.in, mac: u.mac, overLimit: u.overLimit, abandoned: ctx.Err, again: true, decided: make(chan struct{})}
-		s.enqueue(ctx, []*update{u})
+		s.enqueue(ctx, u)
 	}
 }
 

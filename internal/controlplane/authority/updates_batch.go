@@ -1,7 +1,6 @@
 package authority
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -21,7 +20,6 @@ import (
 
 // The reasons why nodes serve an update only once its change is published.
 const (
-	delayOldNode  = "a node runs an older release"
 	delayFull     = "the zone has too many unpublished updates"
 	delayReplay   = "the nodes did not replay it in time"
 	delayFollower = "it depends on an earlier change that is still waiting"
@@ -117,7 +115,7 @@ func (b *batch) read(ctx context.Context) (err error) {
 	b.view.Live = withOwnRecords(b.before.Live)
 	b.view.Next = withOwnRecords(b.before.Next)
 	b.view.Acknowledged = nil
-	if own := b.before.Acknowledged; own != nil && own != b.before.Next {
+	if own := b.before.Acknowledged; own != b.before.Next {
 		b.view.Acknowledged = withOwnRecords(own)
 	}
 	for _, c := range o.Unfinished {
@@ -199,13 +197,10 @@ func (b *batch) addChange(u *update) {
 	u.change = c
 	b.changes = append(b.changes, c)
 	edits := dnsupdate.EditsOf(u.effect.Ops)
-	switch {
-	case b.oldNodes:
-		c.Delay = delayOldNode
-	case b.delayed.HasAny(edits), dnsupdate.MayApply(b.view.Live, u.by.Key.Grant, c.Content.Zones[0].NamedItems()) != nil:
+	if b.delayed.HasAny(edits) || dnsupdate.MayApply(b.view.Live, u.by.Key.Grant, c.Content.Zones[0].NamedItems()) != nil {
 		c.Delay = delayFollower
 		b.delayed.Add(edits)
-	default:
+	} else {
 		b.entries = append(b.entries, zonedns.Entry{ID: c.ID, Key: u.by.Key.Created, Edits: edits})
 		c.Content.Zones[0].Found = change.ValuesIn(b.view.Live, u.effect.Ops)
 		zonedns.ApplyInPlace(b.view.Live, edits)
@@ -231,7 +226,7 @@ func (b *batch) check(ctx context.Context) error {
 	}
 	err = b.checkOn(ctx, b.outlook, saved, b.before.Live, b.changes)
 	// A delayed update may make room for these. A person's waiting change could still be cancelled.
-	ahead := cmp.Or(b.before.Acknowledged, b.before.Next)
+	ahead := b.before.Acknowledged
 	if refusalOf(err) != nil && !slices.Equal(b.before.Live.Records, ahead.Records) {
 		err = b.checkOn(ctx, b.outlook, saved, ahead, b.changes)
 	}
@@ -299,7 +294,7 @@ func (b *batch) commit(ctx context.Context) error {
 		if !sameKeys || !slices.EqualFunc(r.Challenges, b.row.Challenges, zonedns.Challenge.Same) {
 			return model.ErrConflict
 		}
-		if !b.oldNodes && len(b.entries)+len(effects) > 0 {
+		if len(b.entries)+len(effects) > 0 {
 			b.appendTo(&r.State, b.entries) // check has found room, and the limit has a margin
 		}
 		for _, e := range effects {
@@ -336,9 +331,7 @@ func (b *batch) complete(u *update) {
 	}
 	u.waitsFor = c.ID
 	content.JoinsDrafts = true // editors do not see a delayed update
-	if !b.oldNodes {           // a waiting change must not fail what the client was told has succeeded
-		change.DropConditions(c)
-	}
+	change.DropConditions(c)   // a waiting change must not fail what the client was told has succeeded
 }
 
 func (b *batch) challengeEntry(u *update) model.AuditEntry {

@@ -12,16 +12,14 @@ import (
 const maxUpdateBatch = 100
 
 // enqueue adds each update to the next batch of its zone.
-func (s *Updates) enqueue(ctx context.Context, updates []*update) {
+func (s *Updates) enqueue(ctx context.Context, u *update) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, u := range updates {
-		earlier, isRunning := s.waiting[u.in.Zone]
-		s.waiting[u.in.Zone] = append(earlier, u)
-		if !isRunning {
-			// A batch outlives the request that started the goroutine.
-			go s.runBatches(context.WithoutCancel(ctx), u.in.Zone)
-		}
+	earlier, isRunning := s.waiting[u.in.Zone]
+	s.waiting[u.in.Zone] = append(earlier, u)
+	if !isRunning {
+		// A batch outlives the request that started the goroutine.
+		go s.runBatches(context.WithoutCancel(ctx), u.in.Zone)
 	}
 }
 

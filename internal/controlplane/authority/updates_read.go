@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/guardyn-edge/guardyn/internal/config/feature"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/dnsupdate"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
@@ -18,7 +17,6 @@ type basis struct {
 	row      zonedns.Row // as it was read, with its log settled
 	outcomes dnsupdate.Outcomes
 	nodes    fleet.Active
-	oldNodes bool
 	// before is the zone without the batch.
 	before dnsupdate.View
 }
@@ -40,7 +38,6 @@ func (s *Updates) readBasis(ctx context.Context, name zone.Name) (b basis, err e
 	if err != nil {
 		return b, err
 	}
-	b.oldNodes = b.nodes.Lacking(feature.UpdateLog) != nil
 	hasPublished := b.outcomes != nil || slices.ContainsFunc(b.row.Updates.Entries, func(e zonedns.Entry) bool { return !e.Pending() })
 	if hasPublished {
 		b.nodes = s.withoutAbsent(ctx, b.nodes)
@@ -53,10 +50,7 @@ func (s *Updates) readBasis(ctx context.Context, name zone.Name) (b basis, err e
 	}
 	b.before = dnsupdate.View{
 		Published: o.Live, Live: served, Next: next, State: new(b.row.State),
-		AtOnce: !b.oldNodes, Outdated: o.Recovering || b.row.Head.After(o.Epoch, o.Generation),
-	}
-	if b.oldNodes { // every update waits behind the queued changes
-		return b, nil
+		Outdated: o.Recovering || b.row.Head.After(o.Epoch, o.Generation),
 	}
 	updates := slices.DeleteFunc(slices.Clone(o.Unfinished), func(c *change.Change) bool { return c.Author.Key == nil || c.Logged })
 	b.before.Acknowledged, err = project(served, updates)

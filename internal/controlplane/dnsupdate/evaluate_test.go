@@ -17,6 +17,9 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
+// digest has the form of a DNS-01 challenge.
+const digest = "LoqXcYV8q5ONbJQxbmR7SCTNo3tiAXDfowyjxAjEuX0"
+
 var apex = zone.MustName("example.com")
 
 func testView(t testing.TB) *View {
@@ -175,11 +178,12 @@ var updateCases = [][2]string{
 	{"lb 5 IN CNAME docs", "outside_grant"},
 	{"www.shop 5 IN TXT x", "www.shop TXT: x/5"},
 	// Challenges.
-	{"_acme-challenge 5 IN TXT second; _acme-challenge 5 IN TXT first", "+second"},
-	{"_acme-challenge 0 ANY TXT; _acme-challenge 5 IN TXT second", "+second; -first"},
+	{"_acme-challenge 5 IN TXT " + digest + "; _acme-challenge 5 IN TXT " + digest, "+" + digest},
+	{"_acme-challenge 0 ANY TXT; _acme-challenge 5 IN TXT " + digest, "+" + digest + "; -first"},
 	{"_acme-challenge 0 NONE TXT first", "-first"},
 	{"_acme-challenge 5 IN CNAME docs", ""},
-	{"_acme-challenge.old 0 ANY TXT; _acme-challenge.old 5 IN TXT new", "_acme-challenge.old TXT:; +new"},
+	{"_acme-challenge.old 0 ANY TXT; _acme-challenge.old 5 IN TXT " + digest, "_acme-challenge.old TXT:; +" + digest},
+	{"_acme-challenge.new 5 IN TXT short", "_acme-challenge.new TXT: short/5"},
 	{"_acme-challenge.old 300 IN TXT saved", ""},
 	{`_acme-challenge.new 5 IN TXT "a" "b"`, `_acme-challenge.new TXT: "a" "b"/5`},
 }
@@ -212,7 +216,7 @@ func TestGrantCoversTheNetEffect(t *testing.T) {
 		"mail 0 ANY ANY":                                    "outside_grant",
 		"_acme-challenge 5 IN TXT x":                        "outside_grant",
 		"_acme-challenge 0 ANY TXT":                         "outside_grant",
-		"_acme-challenge.a.dyn 5 IN TXT x":                  "+x",
+		"_acme-challenge.a.dyn 5 IN TXT " + digest:          "+" + digest,
 		"new 5 IN A 192.0.2.1; new 0 ANY A; mail 0 ANY TXT": "mail TXT:",
 	} {
 		if got := outcome(t, message(t, script), testView(t), narrow); got != want {

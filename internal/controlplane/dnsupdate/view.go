@@ -22,8 +22,6 @@ type View struct {
 	// because a waiting change of a person may never be published.
 	Acknowledged *zone.Zone
 	State        *zonedns.State
-	// AtOnce means that nodes serve records from the log.
-	AtOnce bool
 	// Outdated means that nodes may serve other records than Live, so that no update is needless.
 	Outdated bool
 	// Unnumbered means that Next has an update that the serial of State does not cover.
@@ -46,12 +44,12 @@ var challengeValue = lazyregexp.New(`^[ !#-\[\]-~]{1,255}$`)
 var digestValue = lazyregexp.New(`^[\w-]{43}$`)
 
 // isChallenge reports whether a new record lives only in the State, until it expires. Other values at
-// the name of a challenge are ordinary records, unless they would then wait or hide a wildcard.
+// the name of a challenge are ordinary records, unless they would then hide a wildcard.
 func (v *View) isChallenge(r zone.Record) bool {
 	if !isChallengeSet(r.Name, r.Type) || !challengeValue().MatchString(r.Content) {
 		return false
 	}
-	return digestValue().MatchString(r.Content) || !v.AtOnce || underWildcard(v.Next, r.Name)
+	return digestValue().MatchString(r.Content) || underWildcard(v.Next, r.Name)
 }
 
 func isChallengeSet(name zone.Name, t zone.RRType) bool {

@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/internal/config/feature"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
@@ -53,21 +52,7 @@ func (t *foldTimer) due(updates int, oldest, now time.Time) bool {
 	return logsAreBack && now.Sub(oldest) >= foldInterval
 }
 
-// foldable returns the test for the changes that folds publish. While a node cannot follow the log,
-// new updates are ordinary changes.
-func (q *Queue) foldable(ctx context.Context, b *change.Backlog) (func(*change.Change) bool, error) {
-	if !slices.ContainsFunc(b.Changes, isDelayed) {
-		return isLogged, nil
-	}
-	nodes, err := q.merger.nodes.Active(ctx)
-	if err != nil || nodes.Lacking(feature.UpdateLog) != nil {
-		return isLogged, err
-	}
-	return isUpdate, nil
-}
-
 func isUpdate(c *change.Change) bool  { return c.Author.Key != nil }
-func isLogged(c *change.Change) bool  { return c.Logged }
 func isDelayed(c *change.Change) bool { return isUpdate(c) && !c.Logged }
 
 // nextFold returns the updates to fold now, if any. Those of b for which mayFold is true can be among

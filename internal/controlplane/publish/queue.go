@@ -176,15 +176,9 @@ func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (next *choice,
 	}
 	// A bake does not interrupt a rollback, because that would bring a faulty version back.
 	blocked := func(c *change.Change) bool { return open != nil && (!c.Urgent || isRollback && !c.Author.Operator) }
-	foldable, err := q.foldable(ctx, b)
-	if err != nil {
-		return nil, nil, err
+	frozen := func(c *change.Change) bool {
+		return !isUpdate(c) && heldByFreeze(b.Freeze, &c.Request, rollout.RequestOf(c).Override)
 	}
-	underFreeze := func(c *change.Change) bool {
-		return !foldable(c) && heldByFreeze(b.Freeze, &c.Request, rollout.RequestOf(c).Override)
-	}
-	passing := updatesThatPass(b, underFreeze)
-	frozen := func(c *change.Change) bool { return underFreeze(c) && !passing[c] }
 	var updated []*change.Change
 	for _, c := range b.Changes {
 		if c.State == change.Queued && reconsider(c, b, now, blocked(c), frozen(c), delays[c.ID]) {
@@ -215,7 +209,7 @@ func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (next *choice,
 	// A frozen change does not hold back the later ones of its zone that may pass the freeze. Nor does a
 	// delayed undo, which may be waiting for one of them, or an update whose fold may be far off.
 	standsAside := func(c *change.Change) bool {
-		if foldable(c) {
+		if isUpdate(c) {
 			return b.Freeze.Active() || !isReady(c)
 		}
 		return frozen(c) || delays[c.ID] != nil
@@ -223,14 +217,14 @@ func (q *Queue) nextBatch(ctx context.Context, b *change.Backlog) (next *choice,
 	choose := func(b *change.Backlog) *choice {
 		thawed := *b
 		thawed.Changes = slices.DeleteFunc(slices.Clone(b.Changes), standsAside)
-		waits := func(c *change.Change) bool { return held(c) || foldable(c) }
+		waits := func(c *change.Change) bool { return held(c) || isUpdate(c) }
 		return &choice{backlog: b, batch: thawed.Next(now, waits, coordinated)}
 	}
 	next = choose(b)
 	// An undo keeps updated records whether or not they are folded, so it need not wait for that.
 	if len(next.batch) == 0 || next.batch[0].Priority() < change.PriorityUndo {
-		mayFold := func(c *change.Change) bool { return foldable(c) && isReady(c) }
-		mayStart := func(c *change.Change) bool { return !foldable(c) && isReady(c) && !standsAside(c) }
+		mayFold := func(c *change.Change) bool { return isUpdate(c) && isReady(c) }
+		mayStart := func(c *change.Change) bool { return !isUpdate(c) && isReady(c) && !standsAside(c) }
 		fold, err := q.nextFold(ctx, b, mayFold, mayStart)
 		if err != nil || len(fold) > 0 {
 			return &choice{backlog: b, batch: fold, isFold: true}, open, err

@@ -59,7 +59,7 @@ func (s *Rollbacks) requireTarget(ctx context.Context, version uint64) error {
 	foreign := row.CreatedBy == (change.Author{}).String() && row.Kind != seal.KindRollback
 	changes, _ := s.queue.recent(ctx, change.Filter{Version: version})
 	changes = slices.DeleteFunc(changes, func(c *change.Change) bool { return !c.HadEffect() })
-	// In a fleet with older nodes, updates can share the version. The rollback keeps them.
+	// Updates can share a version that an earlier release has stored. The rollback keeps them.
 	if others := slices.DeleteFunc(slices.Clone(changes), isUpdate); len(others) > 0 && len(others) < len(changes) {
 		changes, foreign = others, false
 	}

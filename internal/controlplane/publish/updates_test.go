@@ -3,7 +3,6 @@ package publish_test
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,19 +50,14 @@ func TestUpdatesOutlastAFreeze(t *testing.T) {
 		p.acknowledge()
 		p.check(p.update(key, ops[1]))
 
-		list := func() []publish.ChangeView {
-			return must(p.Publish().Changes.List(ctx, p.operator, publish.ChangeQuery{}, model.Page{Limit: 2}))(p).Items
-		}
-		if why := list()[0].Reason; !strings.Contains(why.Message, "a node runs an older release") {
-			t.Errorf("the second update waits with the reason %q", why)
-		}
-		if log := must(p.config.Tables.DNS.Get(ctx, apex))(p).Updates; len(log.Entries) != 1 {
-			t.Errorf("want only the first update in the log, got %+v", log)
-		}
+		// The node no longer follows the log, so only a fold brings it the second update.
 		time.Sleep(change.MaxWait + time.Minute)
 		p.runQueue(time.Second)
-		if changes := list(); changes[0].State != change.Queued || changes[1].State != change.Published {
-			t.Errorf("the delayed update is %s, and the logged one %s", changes[0].State, changes[1].State)
+		changes := must(p.Publish().Changes.List(ctx, p.operator, publish.ChangeQuery{}, model.Page{Limit: 2}))(p).Items
+		for _, c := range changes {
+			if !c.Logged || c.State != change.Published {
+				t.Errorf("the update %s is %s, and logged: %t", c.ID, c.State, c.Logged)
+			}
 		}
 	})
 }
