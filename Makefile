@@ -89,7 +89,7 @@ test-integration: ## run the tests that need other programs, and install those t
 race: ## run the tests of concurrent packages with the race detector
 	@$(SUITE) $@
 
-compat: ## check interfaces, stored data and mixed fleets against every release
+compat: ## check the stored data of every release, and interfaces and mixed fleets against the last
 	@$(SUITE) $@
 
 release-check: ## run every check that a release needs (STEPS="compat interop": only those)
@@ -99,9 +99,6 @@ dependencies:
 	hack/need.sh gcc
 	hack/retry.sh go mod download
 	hack/retry.sh go -C $(PROVIDER) mod download
-
-api: ## accept changes to the exported Go API
-	go test -count=1 -tags integration -run TestIntegrationAPIList ./test/compat -update-api
 
 compat-fixtures: ## regenerate the compatibility fixtures of the last release
 	@hack/need.sh git java npm postgresql tofu

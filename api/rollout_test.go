@@ -382,7 +382,7 @@ func TestClusterSettings(t *testing.T) {
 	p := newPlane(t)
 	ctx, op := t.Context(), p.client("operator")
 	s, rev, err := op.ClusterSettings(ctx)
-	want := client.ClusterSettings{Rollout: "direct", Deadline: client.Duration(5 * time.Minute), Soak: client.Duration(10 * time.Second), Margin: 100, Retention: "30d", OnBakeHarm: "warn"}
+	want := client.ClusterSettings{Rollout: "direct", Deadline: client.Duration(5 * time.Minute), Soak: client.Duration(10 * time.Second), Margin: 100, Retention: "30d"}
 	if err != nil || *s != want || rev == 0 {
 		t.Fatalf("settings %+v, revision %d, %v", s, rev, err)
 	}
@@ -392,7 +392,7 @@ func TestClusterSettings(t *testing.T) {
 		t.Fatalf("put: %+v, revision %d, %v", s, next, err)
 	}
 	if a := p.request("operator", "GET", "/v1/cluster/settings", ""); strings.TrimSpace(a.body) !=
-		`{"rollout":"coordinated","confirm_window":"1m30s","deadline":"5m0s","soak":"10s","margin":"2.50%","retention":"30d","on_bake_harm":"warn"}` || a.header.Get("ETag") != fmt.Sprintf(`"%d"`, next) {
+		`{"rollout":"coordinated","confirm_window":"1m30s","deadline":"5m0s","soak":"10s","margin":"2.50%","retention":"30d"}` || a.header.Get("ETag") != fmt.Sprintf(`"%d"`, next) {
 		t.Errorf("settings as they travel: %s", a.wire)
 	}
 	_, _, err = op.PutClusterSettings(ctx, want.Edit(), client.WriteOptions{IfRevision: rev})

@@ -160,22 +160,7 @@ func (h *Handler) withOtherSettings(c *call, s client.ClusterSettings, in client
 	if s.Retention, err = h.retentionSetting(c, in.Retention); err != nil {
 		return s, err
 	}
-	if s.OnBakeHarm, err = h.bakeHarmSetting(c, in.OnBakeHarm); err != nil {
-		return s, err
-	}
 	return h.withVerification(c, s, in.VerifyZones)
-}
-
-// bakeHarmSetting changes the setting on_bake_harm unless to is nil, and returns its value.
-func (h *Handler) bakeHarmSetting(c *call, to *string) (string, error) {
-	settings := h.plane.Rollout().Settings
-	if to != nil {
-		if err := settings.SetHarmAction(c.r.Context(), c.principal, *to); err != nil {
-			return "", err
-		}
-	}
-	action, err := settings.HarmAction(c.r.Context())
-	return string(action), err
 }
 
 // retentionSetting changes the setting retention unless to is nil, and returns its value.
@@ -206,9 +191,6 @@ func (h *Handler) putClusterSettings(c *call, in client.ClusterSettingsEdit) (cl
 		return client.ClusterSettings{}, model.Malformed("", "name_servers", "name_servers_invalid", "%v", err)
 	}
 	if _, err := history.ParseRetention(model.Given(in.Retention, "off")); err != nil {
-		return client.ClusterSettings{}, err
-	}
-	if _, err := rollout.ParseHarmAction(model.Given(in.OnBakeHarm, "")); err != nil {
 		return client.ClusterSettings{}, err
 	}
 	for attempt := 1; ; attempt++ {

@@ -30,7 +30,6 @@ func (db *DB) Tables() controlplane.Tables {
 		Folds:       folds{db},
 		Edits:       editLog{db},
 		Rollouts:    rolloutFlags{db},
-		BakeHarm:    bakeHarm{db},
 		Timeline:    timelineStore{db},
 		Acceptances: acceptances{db},
 		Activations: activations{db},

@@ -70,7 +70,6 @@ type ClusterSettings struct {
 	VerifyZones string `json:"verify_zones,omitempty"`
 	NameServers string `json:"name_servers,omitempty" doc:"The name servers that new and imported zones get, separated by commas."`
 	Retention   string `json:"retention,omitempty" doc:"How long old versions are retained, such as 30d, or off."`
-	OnBakeHarm  string `json:"on_bake_harm,omitempty" enum:"warn,rollback" doc:"What the safe path's own bake does about harm once its change has been reported as live."`
 }
 
 // ClusterSettingsEdit replaces the cluster settings. Nil fields are reset to their defaults. An
@@ -87,10 +86,9 @@ type ClusterSettingsEdit struct {
 	VerifyZones *string `json:"verify_zones,omitzero"`
 	NameServers *string `json:"name_servers,omitzero" doc:"The platform's name servers, separated by commas. If it is absent, the setting is unchanged. Empty selects the default."`
 	Retention   *string `json:"retention,omitzero" doc:"Whole days, such as 30d, or off. If it is absent, the setting is unchanged."`
-	OnBakeHarm  *string `json:"on_bake_harm,omitzero" doc:"warn or rollback. If it is absent, the setting is unchanged. Empty selects warn."`
 }
 
-// Edit returns an edit that sets every field but NameServers, Retention and OnBakeHarm to its value in s.
+// Edit returns an edit that sets every field but NameServers and Retention to its value in s.
 func (s ClusterSettings) Edit() ClusterSettingsEdit {
 	e := ClusterSettingsEdit{
 		Rollout: &s.Rollout, ConfirmWindow: &s.ConfirmWindow, Deadline: &s.Deadline, Soak: &s.Soak, Margin: &s.Margin,

@@ -257,7 +257,7 @@ func (p *Plane) connectPublishing(cfg Config, clock *model.Clock) *build.Builder
 	store, queue := db.Core, db.Queue
 	p.rollout = rollout.New(rollout.Config{
 		Store: store, Cohort: cfg.Cohort, Changes: queue, Flags: db.Rollouts, Clock: clock, Log: p.log, Refresh: p.refresh,
-		Refused: db.Refused, AdviseSetting: cfg.AdviseSetting, BakeHarm: db.BakeHarm,
+		Refused: db.Refused, AdviseSetting: cfg.AdviseSetting,
 	}, p.access, p.live, p.fleet)
 	builder := build.New(build.Config{
 		Store: store, Consents: p.consents, Names: db.Names, Archive: p.archive, Finder: db.Finder, Updates: queue,

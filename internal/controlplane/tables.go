@@ -52,7 +52,6 @@ type Tables struct {
 	Folds       FoldStore
 	Edits       undo.EditLog
 	Rollouts    rollout.FlagStore
-	BakeHarm    rollout.HarmActionStore
 	Timeline    timeline.Store
 	Acceptances timeline.AcceptanceStore
 	Activations status.ActivationReader

@@ -112,11 +112,10 @@ func checkActivity(g gdn, r release, database string) {
 
 	g.serve(database)
 	g.expectBake()
-	onHarm := "warn"
-	if !r.atLeast(eighthRelease) { // it lacks the setting, and its bakes always roll back
-		onHarm = "rollback"
+	// Releases before the eighth always rolled back, but no operator chose that.
+	if bake := decode[object](t, g.run("cluster show --json"))["bake"]; bake != nil {
+		t.Errorf("the upgrade has set bake=%v", bake)
 	}
-	check(t, contains("cluster", decode[any](t, g.run("cluster show --json")), object{"on_bake_harm": onHarm}))
 	checkBurstChange(g)
 
 	g.run("node release joined --yes")
@@ -157,16 +156,24 @@ func checkReviews(g gdn, r release, n node) {
 	t := g.t
 	want := decode[[]any](t, readFile(t, g.dir, "reviews.json"))
 	check(t, contains("fixture", want[:2], []any{object{"state": "rejected"}, object{"state": "open"}}))
+	open := want[1].(object)
+	listsEdits := r.atLeast(sixthRelease)
+	if !listsEdits { // the migration has closed it
+		want[1] = object{"id": open["id"], "state": "void", "reason": "it was made before release 0.6.0, and does not list its edits"}
+	}
 	check(t, contains("reviews", decode[any](t, g.as("author").run("review list --json")), want))
+	if !listsEdits {
+		open = decode[object](t, g.as("author").run("review request --json open.example"))
+	}
 
-	apply := fmt.Sprint("apply --json --wait --zone open.example --expect ", want[1].(object)["plan_hash"])
+	apply := fmt.Sprint("apply --json --wait --zone open.example --expect ", open["plan_hash"])
 	if _, err := g.as("author").try(apply); !strings.Contains(fmt.Sprint(err), "review_required") {
 		t.Fatalf("the author's own apply: %v", err)
 	}
 	g.as("reviewer").run(apply)
 	n.expectDNS(t, "open.example", dns.TypeTXT, quotedMarker)
 
-	if r.atLeast(sixthRelease) {
+	if listsEdits {
 		checkRejectedNeighbour(g, n)
 	}
 

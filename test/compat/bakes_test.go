@@ -21,7 +21,7 @@ func (g gdn) sharesBake(changes map[string]string, onHarm string) error {
 		}
 		_, rollsBack := change["bake"].(object)["rollback_until"]
 		if rollsBack != (onHarm == "rollback") {
-			return fmt.Errorf("the bake does not follow on_bake_harm=%s:\n%s", onHarm, shown)
+			return fmt.Errorf("the bake does not %s:\n%s", onHarm, shown)
 		}
 	}
 	return nil
@@ -44,8 +44,10 @@ func checkSharedBake(g gdn, onHarm string) {
 	g = g.upgrade(sqliteURL).with(allowFiles)
 	g.serve(sqliteURL)
 	n := g.startNode("node")
-	settings := decode[any](t, g.run("cluster show --json"))
-	check(t, contains("cluster", settings, object{"on_bake_harm": onHarm}))
+	settings := decode[object](t, g.run("cluster show --json"))
+	if requested := settings["bake"] == "30m"; requested != (onHarm == "rollback") {
+		t.Errorf("the bakes used to %s, and the settings are now %v", onHarm, settings)
+	}
 	changes := decode[map[string]string](t, readFile(t, g.dir, "changes.json"))
 	testwait.Eventually(t, "the shared bake", func() error { return g.sharesBake(changes, onHarm) })
 
@@ -53,4 +55,11 @@ func checkSharedBake(g gdn, onHarm string) {
 	g.run("undo " + changes["shop"])
 	n.expectPage(t, "shop.example.com", "shop-old")
 	n.expectPage(t, "blog.example.com", "blog-new")
+
+	// A new change gets the same kind of bake.
+	moved := decode[object](t, g.run("site set blog.example.com --json --now --files "+fixtureFiles+"/shop-new"))
+	bake := moved["change"].(object)["bake"].(object)
+	if _, rollsBack := bake["rollback_until"]; rollsBack != (onHarm == "rollback") {
+		t.Errorf("the bakes used to %s, and a new one is %v", onHarm, bake)
+	}
 }

@@ -27,88 +27,47 @@ func runBridge(t *testing.T, binary, document, flags string) (status func() host
 }
 
 func TestIntegrationLoopWithAReleasedBridgeEnds(t *testing.T) {
-	each(t, liveReleases, func(t *testing.T, r release) {
-		a, b := testmosquitto.Start(t, "persistence false"), testmosquitto.Start(t, "persistence false")
-		const document = `sessions:
+	t.Parallel()
+	a, b := testmosquitto.Start(t, "persistence false"), testmosquitto.Start(t, "persistence false")
+	const document = `sessions:
   - {id: from, kind: mqtt, url: %q}
   - {id: to, kind: mqtt, url: %q}
 routes: [{id: r, from: {session: from, topic: "x/#"}, to: {session: to, topic: "{topic}"}}]`
-		released, _ := runBridge(t, r.binary(t), fmt.Sprintf(document, a.URL(), b.URL()), "--name old")
-		upgraded, _ := runBridge(t, current(t), fmt.Sprintf(document, b.URL(), a.URL()), "--name new")
-		onA, onB := testmosquitto.Dial(t, a.Addr, "#"), testmosquitto.Dial(t, b.Addr, "#")
-		onA.Publish("x/a", "from a")
-		onB.Publish("x/b", "from b")
-		testwait.Until(t, "both loops end", func() bool {
-			return released().Routes[0].Looped == 1 && upgraded().Routes[0].Looped == 1
-		})
-		// Each message returns to its own broker once.
-		if atA, atB := len(onA.AwaitCount(3)), len(onB.AwaitCount(3)); atA != 3 || atB != 3 {
-			t.Errorf("the brokers have %d and %d messages, want 3 each", atA, atB)
-		}
+	released, _ := runBridge(t, lastRelease.binary(t), fmt.Sprintf(document, a.URL(), b.URL()), "--name old")
+	upgraded, _ := runBridge(t, current(t), fmt.Sprintf(document, b.URL(), a.URL()), "--name new")
+	onA, onB := testmosquitto.Dial(t, a.Addr, "#"), testmosquitto.Dial(t, b.Addr, "#")
+	onA.Publish("x/a", "from a")
+	onB.Publish("x/b", "from b")
+	testwait.Until(t, "both loops end", func() bool {
+		return released().Routes[0].Looped == 1 && upgraded().Routes[0].Looped == 1
 	})
+	// Each message returns to its own broker once.
+	if atA, atB := len(onA.AwaitCount(3)), len(onB.AwaitCount(3)); atA != 3 || atB != 3 {
+		t.Errorf("the brokers have %d and %d messages, want 3 each", atA, atB)
+	}
 }
 
 func TestIntegrationExclusiveSessionDuringAnUpgrade(t *testing.T) {
-	each(t, liveReleases, func(t *testing.T, r release) {
-		broker, g := testmosquitto.Start(t, "persistence false"), newGDN(t, r.binary(t))
-		store := "--lease-store sqlite:" + g.dir + "/leases.db"
-		g.run("bridge migrate " + store)
-		g.binary = current(t)
-		g.run("bridge migrate " + store)
-		document := fmt.Sprintf(`bridge: {deployment_mode: clustered, cluster: {members: [m0, m1]}}
-sessions: [{id: plant, kind: mqtt, url: %q, clean_start: false, session_expiry: 1h, exclusive: true}]`, broker.URL())
-		_, stopHolder := runBridge(t, r.binary(t), document, store+" --member-id m0")
-		// The session passes to the new build, and back.
-		for i, binary := range []string{current(t), r.binary(t)} {
-			status, stop := runBridge(t, binary, document, fmt.Sprintf("%s --member-id m%d", store, 1-i))
-			if s := status().Sessions[0]; s.State != "standby" || s.Holder != fmt.Sprint("m", i) {
-				t.Fatalf("while m%d holds the session, the other member's is %+v", i, s)
-			}
-			stopHolder()
-			testwait.Until(t, "the other member connects", func() bool { return status().Sessions[0].State == "connected" })
-			stopHolder = stop
-		}
-		if taken := broker.Lines(0, "already connected"); len(taken) > 0 {
-			t.Errorf("two members took the session: %s", strings.Join(taken, "\n"))
-		}
-	})
-}
-
-func TestIntegrationReleasedMemberRefusesNewlyLiveEdits(t *testing.T) {
 	t.Parallel()
-	broker, g := testmosquitto.Start(t, "persistence false"), newGDN(t, current(t)).with("GUARDYN_BRIDGE_TOKEN=secret")
-	const stores = "--rollout-store sqlite:store.db --lease-store sqlite:store.db"
-	g.run("bridge migrate " + stores)
-	document := fmt.Sprintf(`version: 1
-bridge: {deployment_mode: clustered, cluster: {rollout: coordinated, members: [m0, m1, old]}}
-sessions:
-  - {id: a, kind: mqtt, url: %q, clean_start: false, session_expiry: 1h, exclusive: true}
-  - {id: b, kind: mqtt, url: %[1]q}
-routes:
-  - {id: r, from: {session: a, topic: in}, to: {session: b, topic: out}}
-`, broker.URL())
-	writeFile(t, g.dir, "first.yaml", document)
-	writeFile(t, g.dir, "next.yaml", strings.Replace(document, "topic: in", "topic: other", 1))
-	url := ""
-	for _, id := range []string{"old", "m1", "m0"} {
-		member, addr := g, freeAddr(t)
-		if id == "old" {
-			member.binary = fourthRelease.binary(t)
+	broker, g := testmosquitto.Start(t, "persistence false"), newGDN(t, lastRelease.binary(t))
+	store := "--lease-store sqlite:" + g.dir + "/leases.db"
+	g.run("bridge migrate " + store)
+	g.binary = current(t)
+	g.run("bridge migrate " + store)
+	document := fmt.Sprintf(`bridge: {deployment_mode: clustered, cluster: {members: [m0, m1]}}
+sessions: [{id: plant, kind: mqtt, url: %q, clean_start: false, session_expiry: 1h, exclusive: true}]`, broker.URL())
+	_, stopHolder := runBridge(t, lastRelease.binary(t), document, store+" --member-id m0")
+	// The session passes to the new build, and back.
+	for i, binary := range []string{current(t), lastRelease.binary(t)} {
+		status, stop := runBridge(t, binary, document, fmt.Sprintf("%s --member-id m%d", store, 1-i))
+		if s := status().Sessions[0]; s.State != "standby" || s.Holder != fmt.Sprint("m", i) {
+			t.Fatalf("while m%d holds the session, the other member's is %+v", i, s)
 		}
-		url = "http://" + addr
-		member.start(fmt.Sprintf("bridge --member-id %s --source file:%[1]s.yaml --initial first.yaml --state-dir %[1]s --listen %s %s",
-			id, addr, stores), url+"/readyz")
+		stopHolder()
+		testwait.Until(t, "the other member connects", func() bool { return status().Sessions[0].State == "connected" })
+		stopHolder = stop
 	}
-	_, err := g.try("bridge put next.yaml --wait --url " + url)
-	for _, want := range []string{"exit status 3", "refused by old", "routes.r.from.topic", "runs an earlier release"} {
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Fatalf("the refusal lacks %q: %v", want, err)
-		}
+	if taken := broker.Lines(0, "already connected"); len(taken) > 0 {
+		t.Errorf("two members took the session: %s", strings.Join(taken, "\n"))
 	}
-	t.Log(err)
-	g.run("bridge undo --wait --url " + url)
-	broker.Await(t, 0, "Sending SUBACK to gdn-a")
-	client := testmosquitto.Dial(t, broker.Addr, "out")
-	client.Publish("in", "still forwarded")
-	client.AwaitCount(1)
 }

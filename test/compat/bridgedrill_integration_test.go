@@ -51,7 +51,7 @@ func (r editResult) String() string {
 // build and with two releases. Its cases mostly wait, so run it with -parallel 12.
 func TestIntegrationBridgeDrills(t *testing.T) {
 	builds := []struct{ name, binary string }{
-		{"this build", current(t)}, {lastRelease.String(), lastRelease.binary(t)}, {fifthRelease.String(), fifthRelease.binary(t)},
+		{"this build", current(t)}, {lastRelease.String(), lastRelease.binary(t)},
 	}
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(table, "EDIT\tMEMBERS\t%s\t%s\t%s\n", builds[0].name, builds[1].name, builds[2].name)

@@ -1,4 +1,4 @@
-//go:build integration
+//go:build integration && allreleases
 
 package compat
 
@@ -14,7 +14,7 @@ import (
 
 // The database recognises these edits by fingerprints that a release has computed.
 func TestIntegrationStoredRefusalAndRollbackStillNeedConsent(t *testing.T) {
-	each(t, liveSince(fifthRelease), checkStoredConsent)
+	each(t, since(fifthRelease), checkStoredConsent)
 }
 
 func checkStoredConsent(t *testing.T, r release) {

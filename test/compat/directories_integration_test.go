@@ -78,7 +78,7 @@ func (s fileSites) revoke(host, dir, workspace string, nodes ...node) {
 	}
 }
 
-// One node is upgraded before the control plane, and one after it.
+// The nodes are upgraded while the control plane is stopped, one before the migration and one after it.
 func TestIntegrationUngrantedDirectoriesUpgrade(t *testing.T) {
 	t.Parallel()
 	for name, database := range map[string]string{"sqlite": sqliteURL, "postgres": testpg.URL(t), "restored": sqliteURL} {
@@ -101,11 +101,6 @@ func TestIntegrationUngrantedDirectoriesUpgrade(t *testing.T) {
 			early.stop()
 			early = s.startNode("early")
 			s.expect("without a control plane", early)
-			stop = old.serve(database)
-			old.run("record add www.example @ TXT mixed")
-			old.run(applyDirect)
-			s.expect("with the released control plane", early, late)
-			stop()
 
 			if name == "restored" {
 				old.with("GUARDYN_DATABASE_URL=" + database).run("backup backup.db")
@@ -114,6 +109,9 @@ func TestIntegrationUngrantedDirectoriesUpgrade(t *testing.T) {
 			} else {
 				s.with("GUARDYN_DATABASE_URL=" + database).run("migrate")
 			}
+			late.stop()
+			late = s.startNode("late")
+			s.expect("from the records that the released node stored", late)
 			stop = s.serve(database)
 			s.expect("after the migration", early, late)
 			s.revoke("granted.example", "/granted", "shop", early, late)
@@ -122,7 +120,7 @@ func TestIntegrationUngrantedDirectoriesUpgrade(t *testing.T) {
 
 			late.stop()
 			late = s.startNode("late")
-			s.expect("from the records that the released node stored", late)
+			s.expect("from the stored grants", late)
 			s.serve(database)
 			s.revoke("revoked.example", "/revoked", "main", early, late)
 			s.run("rollback 1 --accept-disruption --wait")

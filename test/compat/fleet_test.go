@@ -44,10 +44,8 @@ func (g gdn) getenv(name string) (value string) {
 }
 
 func (g gdn) serve(database string) (stop func()) {
-	// Lookups of DS records must stay on this machine. The first release refuses the variable.
-	if !strings.Contains(g.binary, string(firstRelease)) {
-		g.env = append([]string{"GUARDYN_ALIAS_RESOLVERS=127.0.0.1:1"}, g.env...) // the caller's value wins
-	}
+	// Lookups of DS records must stay on this machine.
+	g.env = append([]string{"GUARDYN_ALIAS_RESOLVERS=127.0.0.1:1"}, g.env...) // the caller's value wins
 	return g.with("GUARDYN_DATABASE_URL="+database, allowOrigins).
 		start("serve", g.getenv("GUARDYN_API_URL")+"/readyz")
 }

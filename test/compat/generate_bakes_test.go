@@ -10,12 +10,14 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
-// generateSharedBake leaves the bake that bakes_test.go describes, with a value of on_bake_harm.
+// generateSharedBake leaves the bake that bakes_test.go describes. onHarm is warn or rollback.
 func generateSharedBake(g gdn, onHarm string) {
 	t := g.t
 	g = g.bootstrapFixture(sqliteURL).with(allowFiles)
 	defer g.serve(sqliteURL)()
-	g.run("cluster set on_bake_harm=" + onHarm)
+	if onHarm == "rollback" {
+		g.run("cluster set bake=30m")
+	}
 	n := g.addFileSites()
 
 	// The freeze makes both edits wait, so that the queue publishes them together.

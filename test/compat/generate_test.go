@@ -4,6 +4,7 @@ package compat
 
 import (
 	"archive/zip"
+	"crypto/x509"
 	"encoding/pem"
 	"fmt"
 	"net/http"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/guardyn-edge/guardyn/internal/testing/testcert"
 	"github.com/guardyn-edge/guardyn/internal/testing/testdynamo"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpasskey"
 	"github.com/guardyn-edge/guardyn/internal/testing/testpg"
@@ -486,4 +488,21 @@ func generateBridge(g gdn, source, store string) {
 	stored["source"] = pick(status["source"], "state", "version", "digest")
 	stored["rollout"] = pick(status["rollout"], "generation", "version", "state", "epoch", "confirmed")
 	writeFile(g.t, g.dir, "status.json", encode(g.t, stored))
+}
+
+func kill(t testing.TB, pid int) {
+	process, err := os.FindProcess(pid)
+	check(t, err)
+	check(t, process.Kill())
+}
+
+func writeCertificate(t testing.TB, dir string) { writeCertificateFor(t, dir, 200) }
+
+func writeCertificateFor(t testing.TB, dir string, years int) {
+	pair := testcert.New(&x509.Certificate{
+		DNSNames:  []string{"www.example.com"},
+		NotBefore: time.Unix(0, 0), NotAfter: time.Now().AddDate(years, 0, 0),
+	}, nil)
+	writeFile(t, dir, "cert.pem", string(pair.CertPEM))
+	writeFile(t, dir, "key.pem", string(pair.KeyPEM))
 }

@@ -9,24 +9,19 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
+	"regexp"
 	"strings"
 	"testing"
 )
 
 const apidiffVersion = "v0.0.0-20261211212107-2c960c75c82f"
 
-// changedByNextRelease lists the reachable parts of internal types that a release had, and that the
-// next one changed. Restoring them would break that release in turn.
-var changedByNextRelease = map[release][]string{
-	secondRelease: {
-		"edge/internal/traffic.Watch.Replaced",
-		"edge/internal/traffic.Watch.Subjects",
-		"edge/internal/traffic.ZoneWatch.CountQuery",
-		"internal/certstate.Host.NextAttempt",
-		"internal/kinds.Codec",
-	},
-}
+// promised matches the names that other programs may use. The types that they reach are promised too.
+var promised = regexp.MustCompile(
+	`^((api/client|node|barrier(/\w+)*|zone|snapshot(/plan)?|seal)\.|api\.(\(\*)?(New)?NodeClient\b)`)
+
+// removedNames matches what the working tree has removed on purpose; see removed_test.go.
+var removedNames = regexp.MustCompile(`^api/client\.ClusterSettings(Edit)?\.OnBakeHarm:`)
 
 func TestIntegrationGoAPI(t *testing.T) {
 	t.Parallel()
@@ -42,30 +37,31 @@ func TestIntegrationGoAPI(t *testing.T) {
 	}
 	currentAPI := filepath.Join(t.TempDir(), "api")
 	check(t, export(moduleRoot, currentAPI))
-	currentPackages := publicPackages(t, moduleRoot)
-	for _, r := range liveReleases {
-		source, err := r.source()
-		check(t, err)
-		api, err := r.cached("api-"+apidiffVersion, func(path string) error { return export(source, path) })
-		check(t, err)
-		// apidiff exits with 0 even if it finds incompatible changes.
-		report, err := tool(moduleRoot, apidiff, "-m", "-incompatible", api, currentAPI)
-		check(t, err)
-		for line := range strings.Lines(strings.TrimSpace(report)) {
-			// apidiff takes a type that moved to another package for a different type, so changes
-			// of type are left to compareTypes.
-			if !strings.Contains(line, ": changed from ") {
-				t.Errorf("incompatible change to the Go API of %s: %s", r, line)
-			}
+	source, err := lastRelease.source()
+	check(t, err)
+	releasedAPI, err := lastRelease.cached("api-"+apidiffVersion, func(path string) error { return export(source, path) })
+	check(t, err)
+
+	changes := compareTypes(publicPackages(t, source), publicPackages(t, moduleRoot), isPromised)
+	// apidiff exits with 0 even if it finds incompatible changes.
+	report, err := tool(moduleRoot, apidiff, "-m", "-incompatible", releasedAPI, currentAPI)
+	check(t, err)
+	for line := range strings.Lines(report) {
+		change := strings.TrimPrefix(strings.TrimSpace(line), "- ./")
+		// apidiff takes a type that moved to another package for a different type, so changes
+		// of type are left to compareTypes.
+		if isPromised(change) && !strings.Contains(change, ": changed from ") {
+			changes = append(changes, change)
 		}
-		for _, change := range compareTypes(publicPackages(t, source), currentPackages) {
-			name, _, _ := strings.Cut(strings.TrimPrefix(change, module+"/"), ":")
-			if !slices.Contains(changedByNextRelease[r], name) {
-				t.Errorf("incompatible change to the Go API of %s: %s", r, change)
-			}
+	}
+	for _, change := range changes {
+		if !removedNames.MatchString(strings.TrimPrefix(change, module+"/")) {
+			t.Errorf("incompatible change to the Go API: %s", change)
 		}
 	}
 }
+
+func isPromised(name string) bool { return promised.MatchString(strings.TrimPrefix(name, module+"/")) }
 
 // publicPackages returns the packages that other modules can import.
 func publicPackages(t *testing.T, root string) (all []*types.Package) {

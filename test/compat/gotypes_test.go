@@ -22,12 +22,13 @@ const module = "github.com/guardyn-edge/guardyn"
 // in its place. The successor can have any package and name, but it must take that place everywhere
 // and have every released member. This includes internal types that are only reachable through a
 // field, parameter or result.
-func compareTypes(released, current []*types.Package) []string {
+func compareTypes(released, current []*types.Package, isPromised func(name string) bool) []string {
 	c := typeComparison{successors: map[string]string{}}
 	before, after := exportedObjects(released), exportedObjects(current)
 	for _, name := range slices.Sorted(maps.Keys(before)) {
 		was, now := before[name], after[name]
 		switch {
+		case !isPromised(name):
 		case now == nil:
 			c.report("%s: removed", name)
 		case reflect.TypeOf(was) != reflect.TypeOf(now):
@@ -245,7 +246,7 @@ func TestCompareTypes(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			edited := strings.NewReplacer(test.edits...).Replace(released)
-			changes := compareTypes(typeCheck(t, released), typeCheck(t, edited))
+			changes := compareTypes(typeCheck(t, released), typeCheck(t, edited), func(string) bool { return true })
 			report := strings.Join(changes, "\n")
 			if test.want == "" && report != "" {
 				t.Errorf("a compatible change was reported: %s", report)

@@ -23,7 +23,7 @@ func (g gdn) using(binary string) gdn {
 
 // mixedFleet starts a control plane and a cohort of one released and one current node. They proxy
 // www.example.com to an origin whose cacheable response is the value of page.
-func mixedFleet(t *testing.T, r release, control, cli string) (g gdn, nodes []node, page *atomic.Int64) {
+func mixedFleet(t *testing.T, control, cli string) (g gdn, nodes []node, page *atomic.Int64) {
 	page = new(atomic.Int64)
 	origin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=3600")
@@ -34,7 +34,7 @@ func mixedFleet(t *testing.T, r release, control, cli string) (g gdn, nodes []no
 	g = g.with(g.bootstrap(sqliteURL)...)
 	g.serve(sqliteURL)
 	nodes = []node{
-		g.using(r.binary(t)).addNode("old-node", "--cohort"),
+		g.using(lastRelease.binary(t)).addNode("old-node", "--cohort"),
 		g.using(current(t)).addNode("new-node", "--cohort"),
 	}
 	g = g.using(cli)
@@ -51,132 +51,108 @@ func mixedFleet(t *testing.T, r release, control, cli string) (g gdn, nodes []no
 }
 
 func TestIntegrationMixedVersions(t *testing.T) {
-	each(t, liveReleases, func(t *testing.T, r release) {
-		for name, binaries := range map[string][2]string{
-			"current control plane, released CLI": {current(t), r.binary(t)},
-			"released control plane, current CLI": {r.binary(t), current(t)},
-		} {
-			t.Run(name, func(t *testing.T) {
-				t.Parallel()
-				g, nodes, page := mixedFleet(t, r, binaries[0], binaries[1])
-				g.run("record add example.com @ TXT trial")
-				g.run(applyTrial)
-				page.Store(1)
-				g.run("purge example.com --all --wait")
-				for _, n := range nodes {
-					n.expectDNS(t, "example.com", dns.TypeTXT, `"trial"`)
-					n.expectPage(t, "www.example.com", "1")
-				}
-				for _, command := range []string{
-					"status", "plan", "history", "audit", "node list", "keys check", "rollout status",
-					"rollout history", "pool status example.com", "purge list example.com",
-					"zone export example.com", "export -o zones",
-					"rollback --accept-disruption --wait",
-				} {
-					g.run(command)
-				}
-				// The first release has no transactional sync.
-				if _, err := g.try("sync -f zones"); binaries[0] == current(t) || r != firstRelease {
-					check(t, err)
-				} else if !strings.Contains(fmt.Sprint(err), "upgrade the control plane") {
-					t.Errorf("sync against the released control plane: %v", err)
-				}
-				for _, n := range nodes {
-					n.expectDNS(t, "example.com", dns.TypeTXT, "")
-				}
-				compareAdmin(t, "http://"+nodes[0].admin, "http://"+nodes[1].admin)
-			})
-		}
-	})
+	t.Parallel()
+	for name, binaries := range map[string][2]string{
+		"current control plane, released CLI": {current(t), lastRelease.binary(t)},
+		"released control plane, current CLI": {lastRelease.binary(t), current(t)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			g, nodes, page := mixedFleet(t, binaries[0], binaries[1])
+			g.run("record add example.com @ TXT trial")
+			g.run(applyTrial)
+			page.Store(1)
+			g.run("purge example.com --all --wait")
+			for _, n := range nodes {
+				n.expectDNS(t, "example.com", dns.TypeTXT, `"trial"`)
+				n.expectPage(t, "www.example.com", "1")
+			}
+			for _, command := range []string{
+				"status", "plan", "history", "audit", "node list", "keys check", "rollout status",
+				"rollout history", "pool status example.com", "purge list example.com",
+				"zone export example.com", "export -o zones",
+				"rollback --accept-disruption --wait",
+			} {
+				g.run(command)
+			}
+			g.run("sync -f zones")
+			for _, n := range nodes {
+				n.expectDNS(t, "example.com", dns.TypeTXT, "")
+			}
+			compareAdmin(t, "http://"+nodes[0].admin, "http://"+nodes[1].admin)
+		})
+	}
 }
 
 func TestIntegrationStagesWithAReleasedNode(t *testing.T) {
-	each(t, liveReleases, func(t *testing.T, r release) {
-		g, nodes, _ := mixedFleet(t, r, current(t), current(t))
-		g.run("node label new-node role=canary")
-		g.run("node label old-node role=old")
-		g.run("record add example.com @ TXT staged")
-		g.run(applyTrial + " --canary role=old")
-		for _, n := range nodes {
-			n.expectDNS(t, "example.com", dns.TypeTXT, `"staged"`)
-		}
+	t.Parallel()
+	g, nodes, _ := mixedFleet(t, current(t), current(t))
+	g.run("node label new-node role=canary")
+	g.run("node label old-node role=old")
+	g.run("record add example.com @ TXT staged")
+	g.run(applyTrial + " --canary role=old")
+	for _, n := range nodes {
+		n.expectDNS(t, "example.com", dns.TypeTXT, `"staged"`)
+	}
 
-		// The long soak holds this trial in its first stage, which the released node is not in.
-		g.run("record set example.com @ TXT next")
-		g.run("apply --coordinated --confirm-window 1h --soak 10m --canary role=canary")
-		nodes[1].expectDNS(t, "example.com", dns.TypeTXT, `"next"`)
-		nodes[0].expectDNS(t, "example.com", dns.TypeTXT, `"staged"`)
+	// The long soak holds this trial in its first stage, which the released node is not in.
+	g.run("record set example.com @ TXT next")
+	g.run("apply --coordinated --confirm-window 1h --soak 10m --canary role=canary")
+	nodes[1].expectDNS(t, "example.com", dns.TypeTXT, `"next"`)
+	nodes[0].expectDNS(t, "example.com", dns.TypeTXT, `"staged"`)
 
-		// The released node votes again after a restart, and the trial continues.
-		nodes[0].stop()
-		nodes[0] = g.using(r.binary(t)).startNode("old-node")
-		testwait.Eventually(t, "the second vote", func() error {
-			health, err := request("GET", "http://"+nodes[0].admin+"/deephealth", "", nil)
-			if err != nil || decode[object](t, health)["rollout"].(object)["acked"] != true {
-				return fmt.Errorf("%s, %v", health, err)
-			}
-			return nil
-		})
-		if status := decode[object](t, g.run("rollout status --json")); status["on_trial"] != true {
-			t.Errorf("the trial has ended: %v", status)
+	// The released node votes again after a restart, and the trial continues.
+	nodes[0].stop()
+	nodes[0] = g.using(lastRelease.binary(t)).startNode("old-node")
+	testwait.Eventually(t, "the second vote", func() error {
+		health, err := request("GET", "http://"+nodes[0].admin+"/deephealth", "", nil)
+		if err != nil || decode[object](t, health)["rollout"].(object)["acked"] != true {
+			return fmt.Errorf("%s, %v", health, err)
 		}
-		nodes[0].expectDNS(t, "example.com", dns.TypeTXT, `"staged"`)
-		g.run("rollback --emergency --wait")
-		for _, n := range nodes {
-			n.expectDNS(t, "example.com", dns.TypeTXT, `"staged"`)
-		}
+		return nil
 	})
+	if status := decode[object](t, g.run("rollout status --json")); status["on_trial"] != true {
+		t.Errorf("the trial has ended: %v", status)
+	}
+	nodes[0].expectDNS(t, "example.com", dns.TypeTXT, `"staged"`)
+	g.run("rollback --emergency --wait")
+	for _, n := range nodes {
+		n.expectDNS(t, "example.com", dns.TypeTXT, `"staged"`)
+	}
 }
 
 func TestIntegrationMixedFleetSignsAndUpdates(t *testing.T) {
-	each(t, liveSince(thirdRelease), func(t *testing.T, r release) {
-		for name, control := range map[string]string{"current": current(t), "released": r.binary(t)} {
-			t.Run(name+" control plane", func(t *testing.T) {
-				t.Parallel()
-				g, nodes, _ := mixedFleet(t, r, control, current(t))
-				g.run("dnssec enable example.com")
-				key := decode[tsigKey](t, g.run(addTSIGKey))
-				dnskey := nodes[0].awaitDNSKEY(t)
-				for i, receiver := range nodes {
-					name := fmt.Sprintf("node%d.dyn.example.com", i)
-					receiver.expectUpdate(t, key, name, dns.RcodeSuccess)
-					for _, n := range nodes {
-						n.expectSigned(t, name, dnskey)
-					}
+	t.Parallel()
+	for name, control := range map[string]string{"current": current(t), "released": lastRelease.binary(t)} {
+		t.Run(name+" control plane", func(t *testing.T) {
+			t.Parallel()
+			g, nodes, _ := mixedFleet(t, control, current(t))
+			g.run("dnssec enable example.com")
+			key := decode[tsigKey](t, g.run(addTSIGKey))
+			dnskey := nodes[0].awaitDNSKEY(t)
+			for i, receiver := range nodes {
+				name := fmt.Sprintf("node%d.dyn.example.com", i)
+				receiver.expectUpdate(t, key, name, dns.RcodeSuccess)
+				for _, n := range nodes {
+					n.expectSigned(t, name, dnskey)
 				}
-			})
-		}
-	})
-}
-
-func TestIntegrationReleasedNodesRefuseNewSiteOptions(t *testing.T) {
-	each(t, withoutSiteFiles, func(t *testing.T, r release) {
-		g, nodes, _ := mixedFleet(t, r, current(t), current(t))
-		g.run("site add app.example.com --no-tls --files /srv/www --response-header X-A:1 --origin-timeout 5m --rewrite-redirects")
-		g.run("site add api.example.com --no-tls --origin unix:/run/app/app.sock")
-		_, err := g.try(applyDirect)
-		for _, want := range []string{"site_files", "site_headers", "origin_timeout", "site_redirects", "socket_origins", "old-node"} {
-			if !strings.Contains(fmt.Sprint(err), want) {
-				t.Errorf("the apply does not fail for %s: %v", want, err)
 			}
-		}
-		nodes[0].expectPage(t, "www.example.com", "0")
-	})
+		})
+	}
 }
 
 func TestIntegrationMixedBridge(t *testing.T) {
-	each(t, liveReleases, func(t *testing.T, r release) {
-		var urls []string
-		for _, binaries := range [][2]string{{r.binary(t), current(t)}, {current(t), r.binary(t)}} {
-			g := r.unpack(t, "bridge-sqlite").using(binaries[0])
-			g, _ = g.startBridge("file:bridge.yaml", "sqlite:rollouts.db", "")
-			g = g.using(binaries[1])
-			g.rollBridge(3)
-			g.run("bridge plan next.yaml")
-			urls = append(urls, g.getenv("GUARDYN_BRIDGE_URL"))
-		}
-		compareAdmin(t, urls[0], urls[1])
-	})
+	t.Parallel()
+	var urls []string
+	for _, binaries := range [][2]string{{lastRelease.binary(t), current(t)}, {current(t), lastRelease.binary(t)}} {
+		g := lastRelease.unpack(t, "bridge-sqlite").using(binaries[0])
+		g, _ = g.startBridge("file:bridge.yaml", "sqlite:rollouts.db", "")
+		g = g.using(binaries[1])
+		g.rollBridge(3)
+		g.run("bridge plan next.yaml")
+		urls = append(urls, g.getenv("GUARDYN_BRIDGE_URL"))
+	}
+	compareAdmin(t, urls[0], urls[1])
 }
 
 // compareAdmin checks that a current process has the health routes and metrics of a released one.

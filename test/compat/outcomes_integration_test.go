@@ -12,13 +12,12 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
 
-// TestIntegrationExitAndErrorCodes checks that commands still end as they did in each release.
+// TestIntegrationExitAndErrorCodes checks that commands still end as they did in the last release.
 func TestIntegrationExitAndErrorCodes(t *testing.T) {
 	t.Parallel()
 	got := decode[any](t, encode(t, newGDN(t, current(t)).outcomes()))
-	for _, r := range releases {
-		check(t, contains(r.String(), got, decode[any](t, readFile(t, r.fixtures(), "outcomes.json"))))
-	}
+	want := decode[any](t, readFile(t, lastRelease.fixtures(), "outcomes.json"))
+	check(t, contains("outcomes", got, want))
 }
 
 var codeField = regexp.MustCompile(`"(code|status)": ?"?(\w+)`)
@@ -40,8 +39,7 @@ func (g gdn) outcome(command string) object {
 	return result
 }
 
-// outcomes takes a small fleet through every exit code and the common errors. It uses only commands
-// of the first release.
+// outcomes takes a small fleet through every exit code and the common errors.
 func (g gdn) outcomes() object {
 	g.dir = g.t.TempDir()
 	g = g.with(g.bootstrap(sqliteURL)...).at(freeAddr(g.t))

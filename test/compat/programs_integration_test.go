@@ -10,8 +10,7 @@ import (
 // A program uses the Go API as a release offered it. Its source is in testdata/programs, and must
 // not be edited to follow a change of the API.
 type program struct {
-	name  string
-	since release // the first release that it builds with
+	name string
 	// prepare starts what the program needs, and returns g with its variables. It may be nil.
 	prepare func(g gdn) gdn
 	output  string
@@ -19,16 +18,16 @@ type program struct {
 
 var programs = []program{
 	{
-		name: "barrier", since: firstRelease,
+		name:   "barrier",
 		output: "a member serves hello\na member serves hello\na member serves hello\n",
 	},
 	{
-		name: "client", since: secondRelease, prepare: withControlPlane,
+		name: "client", prepare: withControlPlane,
 		output: "unpublished: true\napplied: true 1\nunpublished: true\napplied: true 2\nlive: 1\n" +
 			"missing zone: 404 not_found\n",
 	},
 	{
-		name: "node", since: secondRelease, prepare: withPublishedZone,
+		name: "node", prepare: withPublishedZone,
 		output: "started from state: false\nserving example.org in version 1\n" +
 			"serving example.org in version 1\nstarted from state: true\n",
 	},
@@ -60,21 +59,32 @@ func buildProgram(t testing.TB, root, dir string) (binary string) {
 	return binary
 }
 
-// run builds the program with the packages of the module at root, runs it and checks its output.
-func (p program) run(t *testing.T, root string) {
-	binary := buildProgram(t, root, filepath.Join("testdata", "programs", p.name))
-	g := newGDN(t, current(t))
-	if p.prepare != nil {
-		g = p.prepare(g)
-	}
-	if got := g.using(binary).run(""); got != p.output {
-		t.Errorf("got:\n%swant:\n%s", got, p.output)
-	}
-}
-
 func TestIntegrationReleasedPrograms(t *testing.T) {
 	t.Parallel()
 	for _, p := range programs {
-		t.Run(p.name, func(t *testing.T) { p.run(t, moduleRoot) })
+		t.Run(p.name, func(t *testing.T) {
+			binary := buildProgram(t, moduleRoot, filepath.Join("testdata", "programs", p.name))
+			g := newGDN(t, current(t))
+			if p.prepare != nil {
+				g = p.prepare(g)
+			}
+			if got := g.using(binary).run(""); got != p.output {
+				t.Errorf("got:\n%swant:\n%s", got, p.output)
+			}
+		})
 	}
+}
+
+// The examples in the last release's Go documentation must build, and print what they promise.
+func TestIntegrationReleasedProgramsOfTheDocumentation(t *testing.T) {
+	t.Parallel()
+	source, err := lastRelease.source()
+	check(t, err)
+	for _, pkg := range []string{"api/client", "barrier", "barrier/remote", "node"} {
+		_, err := tool(moduleRoot, "go", "test", "-vet=off", "-count=1", filepath.Join(source, pkg, "example_test.go"))
+		check(t, err)
+	}
+	example := filepath.Join(source, "examples/nginx-rollout")
+	_, err = tool(moduleRoot, "go", "vet", filepath.Join(example, "main.go"), filepath.Join(example, "nginx.go"))
+	check(t, err)
 }

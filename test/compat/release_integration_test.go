@@ -10,16 +10,6 @@ import (
 	"testing"
 )
 
-// liveSince returns those of liveReleases that are not older than first.
-func liveSince(first release) (live []release) {
-	for _, r := range liveReleases {
-		if r.atLeast(first) {
-			live = append(live, r)
-		}
-	}
-	return live
-}
-
 // cached returns a path in the user's cache directory, and calls create if it does not exist yet.
 // A stable source path lets Go reuse its build cache between runs.
 func (r release) cached(name string, create func(path string) error) (string, error) {

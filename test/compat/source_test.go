@@ -18,15 +18,7 @@ import (
 // whatever its Go name or package.
 func TestDeclaredNames(t *testing.T) {
 	t.Parallel()
-	// A CNAME at the apex is valid now, so nothing can return its code.
-	declared := append(declarations(t, moduleRoot), []string{"code:", "cname_apex"})
-	// These are fields of Caddy's log, which gdn only reads. Package accesslog tests that.
-	declared = append(declared, []string{"json:", "msg", "request", "status"})
-	// An open bake stored these notes on a rise in failures. No API showed them, and readers ignore them.
-	declared = append(declared,
-		strings.Fields("json: after before ended excess found_at host lasting mark marked_at since zone"),
-		strings.Fields("json: base error margin nodes preview require_replay revert_inconclusive rises rollback serial terms"),
-		strings.Fields("json: announced hosts swap"), strings.Fields("json: by_client failed requests"))
+	declared := append(declarations(t, moduleRoot), removedDeclarations...)
 	for _, line := range releasedLines(t, "declarations.txt") {
 		want := strings.Fields(line)
 		missing := want

@@ -10,13 +10,10 @@ import (
 	"testing"
 )
 
-// releasedLines returns the distinct lines that the named fixture has in any release.
-func releasedLines(t testing.TB, name string) (lines []string) {
-	for _, r := range releases {
-		lines = append(lines, strings.Split(strings.TrimSpace(readFile(t, r.fixtures(), name)), "\n")...)
-	}
-	slices.Sort(lines)
-	return slices.Compact(lines)
+// releasedLines returns the lines of a fixture of the last release.
+func releasedLines(t testing.TB, name string) []string {
+	text := readFile(t, lastRelease.fixtures(), name)
+	return strings.Split(strings.TrimSpace(text), "\n")
 }
 
 // validValues gives a value to each flag that rejects 0.
@@ -43,7 +40,7 @@ func TestCommandsAndFlags(t *testing.T) {
 	t.Parallel()
 	g := newGDN(t, current(t))
 	for _, line := range releasedLines(t, "commands.txt") {
-		command, flags, _ := strings.Cut(withValidValues(line), " -")
+		command, flags, _ := strings.Cut(withValidValues(withoutRemovedFlags(line)), " -")
 		help, err := g.try(strings.TrimPrefix(command, "gdn") + " --help -" + flags)
 		_, usage, _ := strings.Cut(help, "Usage:")
 		if err != nil {
@@ -70,12 +67,10 @@ func TestVariables(t *testing.T) {
 func TestHTTPAPI(t *testing.T) {
 	t.Parallel()
 	got := flattenAPI(t, newGDN(t, current(t)).openAPI())
-	for _, r := range releases {
-		want := flattenAPI(t, readFile(t, r.unpack(t, "openapi").dir, "openapi.json"))
-		for _, item := range slices.Sorted(maps.Keys(want)) {
-			if !got[item] {
-				t.Errorf("removed or changed since %s: %s", r, item)
-			}
+	want := flattenAPI(t, readFile(t, lastRelease.unpack(t, "openapi").dir, "openapi.json"))
+	for _, item := range slices.Sorted(maps.Keys(want)) {
+		if !got[item] && !removedFields.MatchString(item) {
+			t.Errorf("removed or changed: %s", item)
 		}
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/miekg/dns"
 )
 
 func TestIntegrationReleasedTerraformState(t *testing.T) {
@@ -55,4 +57,18 @@ func checkOnlySensitivityChanges(t *testing.T, tofu gdn) {
 			t.Errorf("%s: %s from %v to %v", r.Type, action, r.Change.Before, r.Change.After)
 		}
 	}
+}
+
+func TestIntegrationReleasedProviderPublishes(t *testing.T) {
+	t.Parallel()
+	g := lastRelease.unpack(t, "terraform").upgrade(sqliteURL)
+	g.serve(sqliteURL)
+	n := g.with(allowOrigins, allowFiles).addNode("edge", "")
+	source, err := lastRelease.source()
+	check(t, err)
+	tofu := g.openTofu(source)
+	tofu.run("plan -detailed-exitcode")
+	writeFile(t, g.dir, "text_override.tf", `resource "guardyn_record_set" "txt" { contents = ["upgraded"] }`)
+	tofu.run("apply -auto-approve")
+	n.expectDNS(t, "note.example.com", dns.TypeTXT, `"upgraded"`)
 }

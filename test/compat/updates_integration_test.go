@@ -149,12 +149,11 @@ func TestIntegrationUpgradeWithAFullLog(t *testing.T) {
 		testwait.Eventually(t, "all hosts "+when, func() error { return f.servesLeases(hosts) })
 	}
 
-	f.upgradeControl()
-	awaitLeases("on the released node, during the freeze")
 	f.nodes[0].stop()
+	f.upgradeControl()
 	upgraded := f.startNode("node0")
 	f.addr = upgraded.dns
-	awaitLeases("on the upgraded node")
+	awaitLeases("during the freeze")
 
 	f.run("change resume")
 	upgraded.expectDNS(t, "note.example.com", dns.TypeTXT, `"hello"`)
@@ -166,7 +165,7 @@ func TestIntegrationUpgradeWithAFullLog(t *testing.T) {
 
 func TestIntegrationReviewOutlastsAnUpgrade(t *testing.T) {
 	t.Parallel()
-	f := newUpdateFleet(t, fifthRelease.binary(t), 1, 3)
+	f := newUpdateFleet(t, lastRelease.binary(t), 1, 3)
 	f.run("zone create example.net")
 	f.run("record add example.net www A 192.0.2.1")
 	f.run(applyDirect)

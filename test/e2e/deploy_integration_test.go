@@ -425,7 +425,7 @@ func TestIntegrationDeployScriptLeavesTheWayBack(t *testing.T) {
 	t.Parallel()
 	d := newDeployment(t, 1, shopRelease{})
 	d.open(shopVisitors)
-	d.gdn("cluster", "set", "on_bake_harm=rollback")
+	d.gdn("cluster", "set", "bake=30m")
 	output := d.deploy(scriptDeployed)
 	d.wantServing(d.next, nil)
 	if again := d.deploy(scriptKeptBoth); !strings.Contains(again, "gdn change wait") {

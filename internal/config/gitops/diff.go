@@ -46,8 +46,6 @@ type Diff struct {
 	Deletes    []Put // After is nil
 	// Fingerprint changes whenever the edits or a saved object do. Other records do not affect it.
 	Fingerprint string
-	// ZoneFingerprint also changes with those. Earlier releases returned it, so it is accepted too.
-	ZoneFingerprint string `json:"-"`
 }
 
 // Compare returns the edits that turn have into want, or nil if they are equal. A nil zone is absent.
@@ -70,11 +68,11 @@ func Compare(have, want *Zone) *Diff {
 	if z.Sign == Change && len(z.Edits) == 0 {
 		return nil
 	}
-	z.ZoneFingerprint = z.hash(have.ID, have.Revision)
-	z.Fingerprint = z.ZoneFingerprint
+	revision := have.Revision
 	if z.Sign == Change { // the deletion of a zone affects all its records, but lists none
-		z.Fingerprint = z.hash(have.ID, have.ObjectRevision)
+		revision = have.ObjectRevision
 	}
+	z.Fingerprint = z.hash(have.ID, revision)
 	return z
 }
 

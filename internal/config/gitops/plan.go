@@ -77,7 +77,7 @@ func (p *Plan) CheckRemovals(o Options) error {
 // change. An expected zone that already matches its file is not a conflict, so retries are safe.
 func (p *Plan) ChangedSince(expected map[string]string) (zone string, changed bool) {
 	for _, z := range p.Zones {
-		if expected != nil && expected[z.Zone] != z.Fingerprint && expected[z.Zone] != z.ZoneFingerprint {
+		if expected != nil && expected[z.Zone] != z.Fingerprint {
 			return z.Zone, true
 		}
 	}

@@ -46,8 +46,7 @@ func (s *Requests) Ask(ctx context.Context, p model.Principal, ref, message stri
 	}
 	own := editsToRequest(d, p.Email)
 	for _, r := range waiting {
-		// An earlier release's request is bound to the whole plan, so its hash may be outdated.
-		if holdsExactly(d, r.review(), own) && !r.Content.Whole {
+		if holdsExactly(d, r.review(), own) {
 			r.Warning = s.warningFor(ctx, saved, d, own)
 			return r, nil
 		}

@@ -101,8 +101,7 @@ func (s *Builder) addReviews(ctx context.Context, pre *Preview, ids []zone.ID, d
 		}
 		for _, r := range z.Requests {
 			own, _, ok := z.Pending(r)
-			onlyInPart := r.Whole && len(d.LeftOut) > 0
-			if ok && !r.Rejected && len(own) > 0 && !onlyInPart {
+			if ok && !r.Rejected && len(own) > 0 {
 				d.Requests = append(d.Requests, r.ID)
 			}
 		}

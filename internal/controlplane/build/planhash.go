@@ -22,7 +22,7 @@ import (
 func (s *Builder) planHash(pre *Preview) string {
 	old := pre.Baseline()
 	if old == nil {
-		return wholeZonesHash(nil, pre.Snap, pre.Plan)
+		return hashOf(pre.Plan, pre.Snap.ContentHash())
 	}
 	before, _ := old.Changes(pre.Snap)
 	after, _ := pre.Snap.Changes(old)
@@ -78,16 +78,6 @@ func editedSets(before, after *zone.Zone) []change.Edit {
 	return edits
 }
 
-// wholeZonesHash is like planHash, but covers every record of the zones. Earlier releases printed it.
-func wholeZonesHash(old, next *snapshot.Snapshot, plan *snapshot.Plan) string {
-	if old == nil {
-		return hashOf(plan, next.ContentHash())
-	}
-	before, _ := old.Changes(next)
-	after, _ := next.Changes(old)
-	return hashOf(plan, before.ContentHash(), after.ContentHash())
-}
-
 func hashOf(plan *snapshot.Plan, hashes ...any) string {
 	h := blake3.New()
 	fmt.Fprintln(h, hashes...)
@@ -95,46 +85,29 @@ func hashOf(plan *snapshot.Plan, hashes ...any) string {
 	return fmt.Sprintf("%x", h.Sum(nil))
 }
 
-// isEarlierPlanHash reports whether some earlier release gave this hash to the plan from old to next.
-func isEarlierPlanHash(hash string, old, next *snapshot.Snapshot, plan *snapshot.Plan) bool {
-	from := ""
-	if old != nil {
-		from = old.ContentHash()
-	}
-	return hash == model.EarlierPlanHash(from, next.ContentHash()) || hash == wholeZonesHash(old, next, plan)
-}
-
 // Matches reports whether the preview is what a reviewer saw. expected may be empty.
 func (pre *Preview) Matches(expected string) bool {
-	if expected == "" || expected == pre.Plan.PlanHash || expected == pre.Snap.ContentHash() {
-		return true
-	}
-	return isEarlierPlanHash(expected, pre.Baseline(), pre.Snap, pre.Plan)
+	return expected == "" || expected == pre.Plan.PlanHash || expected == pre.Snap.ContentHash()
 }
 
 // CurrentHash translates a hash that only folds of other record sets have outdated into one that pre
 // matches. It returns any other hash as it is.
 //
-// A content hash, and a plan hash of an earlier release, also cover records that the plan leaves alone.
+// A content hash also covers records that the plan leaves alone.
 // Suppose that a plan adds www to version 7, and version 8 folds the lease of laptop. pre then adds www
 // to version 8. Making the same edit in version 7 gives the content whose hash the reviewer has.
 func (s *Builder) CurrentHash(ctx context.Context, pre *Preview, hash string) (string, error) {
 	if pre.Matches(hash) {
 		return hash, nil
 	}
-	current := hash
-	_, err := s.searchBeforeFolds(ctx, pre.Saved, func(earlier *snapshot.Snapshot) bool {
-		switch next := pre.rebasedOn(earlier); {
-		case next == nil:
-			return false
-		case hash == next.ContentHash():
-			current = pre.Snap.ContentHash()
-		case isEarlierPlanHash(hash, earlier, next, pre.Plan):
-			current = wholeZonesHash(pre.Old, pre.Snap, pre.Plan)
-		}
-		return current != hash
+	isOutdated, err := s.searchBeforeFolds(ctx, pre.Saved, func(earlier *snapshot.Snapshot) bool {
+		next := pre.rebasedOn(earlier)
+		return next != nil && next.ContentHash() == hash
 	})
-	return current, err
+	if !isOutdated {
+		return hash, err
+	}
+	return pre.Snap.ContentHash(), nil
 }
 
 // rebasedOn makes the edits of pre in a version that differs from the live one only in records. It

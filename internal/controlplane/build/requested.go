@@ -47,9 +47,6 @@ func (e *ItemEdit) Requested() model.RequestedEdit {
 // Pending returns the edits of an open request that are not live yet. needed holds those that it only
 // depends on. ok is false if the request is void.
 func (d *ZoneDraft) Pending(r model.PlanReview) (own, needed ItemEdits, ok bool) {
-	if r.Whole {
-		return d.Edits, nil, r.Revision == d.Revision && !slices.ContainsFunc(d.Edits, (*ItemEdit).IsRejected)
-	}
 	for _, requested := range r.Edits {
 		e := d.byItem[itemOf(requested)]
 		if live, err := valueIn(d.live, itemOf(requested)); err == nil && digestOf(live) == requested.After {

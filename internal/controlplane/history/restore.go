@@ -44,18 +44,9 @@ func RestoredObjects(r *Restored, i int) []plan.ObjectChange { return r.objects[
 
 // Fingerprint changes whenever the edits or the saved objects of their zones change.
 func (r *Restored) Fingerprint() string {
-	return r.hash(func(z *gitops.Diff) string { return z.Fingerprint })
-}
-
-// matches reports whether this or an earlier release has returned the fingerprint for r.
-func (r *Restored) matches(fingerprint string) bool {
-	return fingerprint == r.Fingerprint() || fingerprint == r.hash(func(z *gitops.Diff) string { return z.ZoneFingerprint })
-}
-
-func (r *Restored) hash(fingerprintOf func(*gitops.Diff) string) string {
 	h := sha256.New()
 	for _, z := range r.Zones {
-		fmt.Fprintln(h, z.Zone, fingerprintOf(z))
+		fmt.Fprintln(h, z.Zone, z.Fingerprint)
 	}
 	return fmt.Sprintf("%.16x", h.Sum(nil))
 }
@@ -136,7 +127,7 @@ func (h *ZoneHistory) planRestore(ctx context.Context, p model.Principal, ref st
 	if err := r.load(ctx, p, z, number); err != nil {
 		return nil, err
 	}
-	if in.Fingerprint != "" && !r.matches(in.Fingerprint) {
+	if in.Fingerprint != "" && in.Fingerprint != r.Fingerprint() {
 		return nil, &model.ZoneChangedError{Zone: z.Name.String()}
 	}
 	// A fingerprint shows that the caller has had the warning of a dry run.

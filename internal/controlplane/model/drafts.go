@@ -55,7 +55,7 @@ type PlanReview struct {
 
 // RequestContent identifies the edits of a PlanReview. It is stored as JSON.
 type RequestContent struct {
-	// Whole marks a request of an earlier release, which holds every edit up to its revision.
+	// Whole marks a rejection stored before schema 46, which covers every edit up to its revision.
 	Whole bool            `json:"whole,omitzero"`
 	Edits []RequestedEdit `json:"edits,omitempty"`
 	// These fields describe the plan of the edits when they were requested.

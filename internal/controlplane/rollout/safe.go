@@ -113,12 +113,7 @@ func (s *Settings) Strengthen(ctx context.Context, floor *Method, r *RolloutRequ
 	if err != nil {
 		return nil, err
 	}
-	action, err := s.HarmAction(ctx)
-	if err != nil {
-		return nil, err
-	}
-	bakeIsChosen := r.Trial.Bake != nil || settings.Policy.BakeTime() > 0
-	onlyWarns := action == Warn && !bakeIsChosen
+	onlyWarns := r.Trial.Bake == nil && settings.Policy.BakeTime() == 0 // nobody has requested the bake
 	trial := settings.trialFor(*r)
 	// A cluster that is set to coordinate every change promises all of the cohort or none.
 	presentOnly := !floor.Coordinated()

@@ -16,14 +16,13 @@ import (
 
 // Config holds what this package needs.
 type Config struct {
-	Store    Store
-	Cohort   model.Cohort
-	Changes  ChangeReader
-	Flags    FlagStore
-	Refused  refused.Store
-	BakeHarm HarmActionStore
-	Clock    *model.Clock
-	Log      *slog.Logger
+	Store   Store
+	Cohort  model.Cohort
+	Changes ChangeReader
+	Flags   FlagStore
+	Refused refused.Store
+	Clock   *model.Clock
+	Log     *slog.Logger
 	// AdviseSetting is that of controlplane.Config.
 	AdviseSetting func(variable, value string) string
 	// Refresh is how often a Notifier looks for events.
@@ -48,7 +47,7 @@ type Services struct {
 func New(c Config, a access.Services, l live.Services, f fleet.Services) Services {
 	s := Services{config: &c, live: l, fleet: f}
 	stages := &stages{store: c.Store, audit: a.Audit}
-	s.Settings = &Settings{store: c.Store, cohort: c.Cohort, audit: a.Audit, presence: f.Presence, stages: stages, bakeHarm: c.BakeHarm}
+	s.Settings = &Settings{store: c.Store, cohort: c.Cohort, audit: a.Audit, presence: f.Presence, stages: stages}
 	s.Evidence = &Evidence{
 		store: c.Store, cohort: c.Cohort, flags: c.Flags, clock: c.Clock, nodes: f.Nodes, presence: f.Presence,
 		acceptances: acceptances{queue: c.Changes},

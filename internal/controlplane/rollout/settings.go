@@ -26,7 +26,6 @@ type Settings struct {
 	audit    *access.AuditLog
 	presence *fleet.Presence
 	stages   *stages
-	bakeHarm HarmActionStore
 }
 
 // ClusterSettings returns the platform's rollout settings. Only ConfirmWindow can be zero. The

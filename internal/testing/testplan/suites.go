@@ -45,7 +45,7 @@ var (
 
 	// This part of "make compat" needs no binary but those of the working tree and the last release.
 	compatCore = in("test/compat").and(named(
-		"GoAPI|APIList|ReleasedPrograms|ExitAndErrorCodes|SQLite|Postgres|DynamoDB|MixedVersions"))
+		"GoAPI|ReleasedPrograms|ExitAndErrorCodes|SQLite|Postgres|DynamoDB|MixedVersions"))
 )
 
 func seeded(t Test) bool           { return t.seeded }

@@ -87,11 +87,10 @@ func editPolicy(r *request) error {
 	f := form.New("policy", "Save policy")
 	f.Revision = fmt.Sprint(revision)
 	read := bindRollout(f, s, pick(s.ConfirmWindow > 0, "trial", s.Rollout))
-	nameServers, onBakeHarm := s.NameServers, s.OnBakeHarm
+	nameServers := s.NameServers
 	f.Section("Safeguards and automation", "",
 		form.Bind("require_method", "Weaker methods", &s.RequireMethod).Choose("", "Allowed", "on", "Need an audited reason"),
 		form.Bind("require_replay", "Traffic replay", &s.RequireReplay).Choose("", "Before trials", "on", "Before every apply"),
-		form.Bind("on_bake_harm", "Harm after a safe change is live", &onBakeHarm).Choose("warn", "Warn", "rollback", "Roll back"),
 		form.Bind("auto_publish", "Automatic publishing", &s.AutoPublish).Choose("", "Off", "safe", "Non-disruptive changes"),
 		form.Bind("verify_zones", "Tenants' new zones", &s.VerifyZones).Choose("", "Need a proof of ownership", "off", "Need no proof"),
 		form.Bind("name_servers", "Name servers of new zones", &nameServers).Example("ns1.example.net, ns2.example.net"))
@@ -102,9 +101,6 @@ func editPolicy(r *request) error {
 		// An unchanged value may be the control plane's default, which must not become a setting.
 		if nameServers != s.NameServers {
 			edit.NameServers = &nameServers
-		}
-		if onBakeHarm != "" && onBakeHarm != s.OnBakeHarm { // a page from before an upgrade lacks the field
-			edit.OnBakeHarm = &onBakeHarm
 		}
 		_, _, err := r.api.PutClusterSettings(r.ctx, edit, r.unchanged())
 		return placeError(f, err, map[string]string{"rollout": "method", "confirm_window": "window"})

@@ -55,6 +55,6 @@ func TestRollbackDuringTheWaitShowsAFailure(t *testing.T) {
 
 // rollsBackOnHarm gives the fleet the setting of an upgraded installation.
 func (s *site) rollsBackOnHarm() {
-	_, _, err := s.API.PutClusterSettings(s.visitor.t.Context(), client.ClusterSettingsEdit{OnBakeHarm: new("rollback")}, client.WriteOptions{})
+	_, _, err := s.API.PutClusterSettings(s.visitor.t.Context(), client.ClusterSettingsEdit{PolicyEdit: client.PolicyEdit{TrialEdit: client.TrialEdit{Bake: new("30m")}}}, client.WriteOptions{})
 	check(err)
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/controlhost"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/approval"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/store"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -169,22 +168,6 @@ func TestOneAdminPublishesNoOwnEdit(t *testing.T) {
 	p.expect("viewer", "GET /v1/timeline?zone=example.com", `"editors":["admin@example.com `)
 	p.expect("admin", "GET /v1/audit?limit=2", `"actor":"`+colleague+`"`, `"action":"zone.publish"`, "admin@example.com")
 	t.Logf("tried %d routes with 5 tokens, and 4 sessions", len(routes))
-}
-
-func TestReviewWithTheHashOfAnEarlierRelease(t *testing.T) {
-	p, ctx := newReviewedPlane(t), t.Context()
-	p.saveText("editor", "mail", "first")
-	request := p.signIn("editor").get(example + "/pending").submit("request").follow().path
-	db := must(store.Open(ctx, p.config.DatabaseURL))
-	defer db.Close()
-	writer, _ := db.Pools()
-	reviewer, plan := p.signIn("second"), must(p.client.Plan(ctx, client.PlanOptions{}))
-
-	must(writer.ExecContext(ctx, `UPDATE review_request SET subject = ?`, model.EarlierPlanHash("", plan.ContentHash)))
-	reviewer.get(request).follow().want(200, "The request is void")
-	must(writer.ExecContext(ctx, `UPDATE review_request SET subject = ?`, model.EarlierPlanHash(plan.Live.ContentHash, plan.ContentHash)))
-	reviewer.get(request).follow().want(200, "Publish 1 zone").submit("reject", "drop", "records mail.example.com TXT").want(303)
-	reviewer.get(request).want(200, "Rejected by "+colleague)
 }
 
 func TestReviewIsBoundToItsPlan(t *testing.T) {

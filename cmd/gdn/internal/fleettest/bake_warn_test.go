@@ -27,8 +27,8 @@ const (
 	shopOrder = "http://shop.example.com/order"
 )
 
-// rollsBackOnHarm gives the fleet the setting of an upgraded installation.
-func (f fleet) rollsBackOnHarm() { f.succeeds("cluster set on_bake_harm=rollback") }
+// rollsBackOnHarm requests a bake for every safe change.
+func (f fleet) rollsBackOnHarm() { f.succeeds("cluster set bake=30m") }
 
 // tills is an origin whose orders can fail, which no node can test beforehand.
 type tills struct {
@@ -146,9 +146,8 @@ func TestLateHarmOnlyWarns(t *testing.T) {
 
 func TestRequestedBakeRollsBackLateHarm(t *testing.T) {
 	for name, c := range map[string]struct{ setting, flag string }{
-		"upgraded":       {setting: "on_bake_harm=rollback"},
 		"cluster's bake": {setting: "bake=20m"},
-		"flag":           {setting: "on_bake_harm=warn", flag: " --bake 20m"},
+		"flag":           {setting: "bake=0", flag: " --bake 20m"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
@@ -249,7 +248,6 @@ func TestFleetWithoutACohortIsOnlyWarned(t *testing.T) {
 func TestFailingProbeWarnsUntilTheRepair(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f, _, green := startMembersSite(t, "")
-		f.succeeds("cluster set on_bake_harm=warn")
 		f.succeeds(setShop + "--publish --origin " + green.url)
 		elapse(28 * time.Minute)
 		green.status.Store(http.StatusNotFound)
@@ -316,11 +314,11 @@ func TestLostAnswersWarn(t *testing.T) {
 }
 
 func TestNoBakeLiftsABlock(t *testing.T) {
-	for _, setting := range []string{"warn", "rollback"} {
+	for _, setting := range []string{"bake=0", "bake=30m"} {
 		t.Run(setting, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				s := startBusyShop(t)
-				s.succeeds("cluster set on_bake_harm=" + setting)
+				s.succeeds("cluster set " + setting)
 				s.crowd(1, "GET", shopHome+"admin")
 				s.block(`http.path.startsWith("/admin") && !cidr("127.9.0.0/24").contains(ip.src)`)
 				s.succeeds(setShop + "--origin " + s.green.url)
@@ -422,7 +420,7 @@ func TestMoveWithData(t *testing.T) {
 	pause := func(t *testing.T) (s busyShop, move string) {
 		s = startBusyShop(t)
 		s.rollsBackOnHarm()
-		s.succeeds("cluster set on_bake_harm=warn")
+		s.succeeds("cluster set bake=0")
 		s.succeeds(setShop + "--maintenance --now")
 		elapse(2 * time.Minute)
 		return s, setShop + "--maintenance=false --now --origin " + s.green.url
@@ -450,15 +448,6 @@ func TestMoveWithData(t *testing.T) {
 			elapse(5 * time.Second)
 			s.strangerGets(shopHome, http.StatusServiceUnavailable)
 		})
-	})
-}
-
-func TestInvalidBakeSettingChangesNothing(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		f := startFleet(t, 0)
-		_, _, err := f.API.PutClusterSettings(t.Context(), client.ClusterSettingsEdit{OnBakeHarm: new("off"), Retention: new("2d")}, client.WriteOptions{})
-		wantText(t, fmt.Sprint(err), "want warn or rollback")
-		f.matches("cluster show", "on_bake_harm: warn", "retention: 30d")
 	})
 }
 

@@ -51,9 +51,7 @@ restores a key's default.
   margin          allowed increase in the error rate during a trial, in percentage points (default 1.00%)` + policyHelp() + `
   verify_zones    off: tenants' new zones need no proof of ownership (default on)
   name_servers    comma-separated name servers that new and imported zones get (default none)
-  retention       days for which old versions are retained, or off (default 30d; off after an upgrade)
-  on_bake_harm    warn or rollback: what a safe change's own bake does about harm once the apply
-                  has returned (default warn; rollback after an upgrade)`,
+  retention       days for which old versions are retained, or off (default 30d; off after an upgrade)`,
 		Example: `  gdn cluster set rollout=coordinated confirm_window=90s
   gdn cluster set rollout= confirm_window=`,
 		Args: cmdutil.Args(1, -1),
@@ -99,9 +97,6 @@ func (a *Commands) printCluster(s *client.ClusterSettings) error {
 	if s.Retention != "" {
 		a.Printf("retention: %s\n", s.Retention)
 	}
-	if s.OnBakeHarm != "" {
-		a.Printf("on_bake_harm: %s\n", s.OnBakeHarm)
-	}
 	return nil
 }
 
@@ -143,10 +138,6 @@ func clusterSetters() map[string]func(*client.ClusterSettingsEdit, string) error
 	}
 	all["retention"] = func(e *client.ClusterSettingsEdit, v string) error {
 		e.Retention = &v // the control plane validates it
-		return nil
-	}
-	all["on_bake_harm"] = func(e *client.ClusterSettingsEdit, v string) error {
-		e.OnBakeHarm = &v // the control plane validates it
 		return nil
 	}
 	return all

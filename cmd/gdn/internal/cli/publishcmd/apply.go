@@ -11,7 +11,6 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
-	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
 // ApplyFlags are the flags of gdn apply.
@@ -255,15 +254,11 @@ func (a *Publisher) warnOfUnprovedNames(plan *client.Plan) {
 
 // checkExpected returns an error unless the hash of --expect, if any, identifies the plan.
 func (f *ApplyFlags) checkExpected(ctx context.Context, c *client.Client, plan *client.Plan) error {
-	live := ""
-	if plan.Live != nil {
-		live = plan.Live.ContentHash
-	}
 	switch f.ExpectedContentHash {
-	case "", plan.PlanHash, plan.ContentHash, model.EarlierPlanHash(live, plan.ContentHash):
+	case "", plan.PlanHash, plan.ContentHash:
 		return nil
 	}
-	// Only the control plane can recognise a hash from before an upgrade or a dynamic update.
+	// Only the control plane can recognise a hash from before a dynamic update.
 	trial := f.ApplyRequest
 	trial.DryRun = true
 	checked, err := f.send(ctx, c, trial)

@@ -25,7 +25,7 @@ const exitReverted = 4
 type siteDrill struct {
 	name   string
 	short  bool   // it runs without -drills
-	onHarm string // the only value of on_bake_harm that it suits, if any
+	onHarm string // the only value of -drills.harm that it suits, if any
 	run    func(*company)
 }
 

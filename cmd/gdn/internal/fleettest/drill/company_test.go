@@ -223,7 +223,7 @@ func (c *company) awaitChanges(done func(open []client.Change) bool) {
 }
 
 func (c *company) setBakes(onHarm string) {
-	_, _, err := c.API.PutClusterSettings(c.ctx, client.ClusterSettingsEdit{OnBakeHarm: &onHarm}, client.WriteOptions{})
+	_, _, err := c.API.PutClusterSettings(c.ctx, bakesThat(onHarm), client.WriteOptions{})
 	c.Must(nil, err)
 }
 

@@ -5,7 +5,7 @@
 //
 // In each state, these rules apply to the cases that ran:
 //
-//   - With on_bake_harm=rollback, at least 90% of the harmful changes are refused, reverted or rolled back.
+//   - With -drills.harm=rollback, at least 90% of the harmful changes are refused, reverted or rolled back.
 //   - With warn, that floor is 88% with traffic, and 70% after a restart or an idle hour. Cases that
 //     did not run count as stopped.
 //   - With traffic, a trial itself reverts at least one harmful change, unless ONLY selects cases.
@@ -36,7 +36,7 @@
 //
 //	-v                 print the reason for each refusal and rollback
 //	-drills.seed=N     select other traffic and neighbours; runs still vary
-//	-drills.harm=X     set on_bake_harm; the default is warn
+//	-drills.harm=X     warn, the default, or rollback, which sets the cluster's bake to 30m
 //	-drills.bake       watch the whole bake
 //	-drills.unguarded  check a new case: without safeguards, exactly the harmful ones fail visits
 package drill

@@ -152,7 +152,7 @@ func checkStopped(table table, s situation, results []result) error {
 	}
 	stopped := len(slices.DeleteFunc(slices.Clone(results), func(r result) bool { return !r.stopped() }))
 	named := len(slices.DeleteFunc(slices.Clone(results), func(r result) bool { return r.state != warned }))
-	fmt.Printf("on_bake_harm=%s: %d stopped, %d warned, %d missed\n", *onHarm, stopped, named, len(results)-stopped-named)
+	fmt.Printf("harm=%s: %d stopped, %d warned, %d missed\n", *onHarm, stopped, named, len(results)-stopped-named)
 	if *onHarm == "rollback" && stopped*10 < len(results)*9 {
 		return fmt.Errorf("%d of %d harmful changes were stopped, want at least 90%%", stopped, len(results))
 	}

@@ -14,16 +14,24 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
 
-var onHarm = flag.String("drills.harm", "warn", "the cluster setting on_bake_harm: warn or rollback")
+var onHarm = flag.String("drills.harm", "warn", "what bakes do about late harm: warn or rollback")
+
+// bakesThat returns the cluster settings for a value of -drills.harm.
+func bakesThat(onHarm string) (settings client.ClusterSettingsEdit) {
+	if onHarm == "rollback" {
+		settings.Bake = new("30m")
+	}
+	return settings
+}
 
 const (
 	webhookAddress = "127.0.0.1:3998"
 	webhookSecret  = "c2VjcmV0IG9mIHRoZSBkcmlsbHMnIHdlYmhvb2s="
 )
 
-// awaitWarnings sets on_bake_harm, and records the changes that the webhook reports as failing.
+// awaitWarnings applies -drills.harm, and records the changes that the webhook reports as failing.
 func (d *drill) awaitWarnings() {
-	_, _, err := d.API.PutClusterSettings(d.ctx, client.ClusterSettingsEdit{OnBakeHarm: onHarm}, client.WriteOptions{})
+	_, _, err := d.API.PutClusterSettings(d.ctx, bakesThat(*onHarm), client.WriteOptions{})
 	d.Must(nil, err)
 	d.Serve(webhookAddress, func(_ http.ResponseWriter, r *http.Request) {
 		var event struct {

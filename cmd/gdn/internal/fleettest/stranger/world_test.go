@@ -84,7 +84,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 		private:  newSecrets(),
 	}
 	if seed%4 != 0 { // late rollbacks have more chances to open a page than the default
-		_, _, err := w.API.PutClusterSettings(t.Context(), client.ClusterSettingsEdit{OnBakeHarm: new("rollback")}, client.WriteOptions{})
+		_, _, err := w.API.PutClusterSettings(t.Context(), client.ClusterSettingsEdit{PolicyEdit: client.PolicyEdit{TrialEdit: client.TrialEdit{Bake: new("30m")}}}, client.WriteOptions{})
 		w.Must(nil, err)
 	}
 	w.operator = person{"operator", w.Token}

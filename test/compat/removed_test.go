@@ -1,0 +1,33 @@
+package compat
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// This file lists what the last release had, and the working tree has removed on purpose. Whatever a
+// user could rely on has its step in the changelog. Empty the lists when you record a release.
+
+// removedFlags has the flags by the start of their commands.
+var removedFlags = map[string][]string{
+	"gdn site ":  {"--publish"},
+	"gdn check ": {"--publish"},
+}
+
+// withoutRemovedFlags edits a line of commands.txt.
+func withoutRemovedFlags(line string) string {
+	words := strings.Fields(line)
+	for command, flags := range removedFlags {
+		if strings.HasPrefix(line, command) {
+			words = slices.DeleteFunc(words, func(word string) bool { return slices.Contains(flags, word) })
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// removedFields matches items of flattenAPI.
+var removedFields = regexp.MustCompile(`/v1/cluster/settings .* on_bake_harm\b`)
+
+// removedDeclarations has lines of declarations.txt.
+var removedDeclarations = [][]string{}
