@@ -24,6 +24,13 @@ type Runner interface {
 	// Status returns the status of each running session and route.
 	Status() Status
 
+	// Harm describes each route that the running trial has harmed. healthyFor is how much of the
+	// soak period has passed. Weaker evidence is sufficient near the end of it.
+	Harm(soak, healthyFor time.Duration) []string
+
+	// Confirm ends the trial. Routes then process their held messages as usual.
+	Confirm()
+
 	// Drain stops intake on every session. It waits until each in-flight message is delivered or
 	// dead-lettered, and acknowledged to its source. If ctx ends first, the error describes the
 	// remaining messages, which their sources will redeliver. Sessions stay connected, but accept
@@ -37,13 +44,17 @@ type Runner interface {
 	Stop(ctx context.Context) error
 }
 
-// Prepared is a document that has been built but is not running. Call either Swap or Discard, once.
+// Prepared is a document that has been built but is not running. Call one of its methods, once.
 type Prepared interface {
 	// Swap activates the document. It drains and stops changed and removed sessions and routes,
 	// then starts the new ones. Unchanged ones stay connected and lose no messages. Swap does not
 	// wait for sessions to connect; use Status for that. It respects ctx. On error, the previous
 	// document keeps running.
 	Swap(ctx context.Context) error
+
+	// SwapOnTrial is like Swap, but changed routes hold failed messages unacknowledged. A Swap
+	// before Runner.Confirm reverts the trial and passes those messages to the restored routes.
+	SwapOnTrial(ctx context.Context) error
 
 	// Discard releases the prepared resources without activating the document.
 	Discard()

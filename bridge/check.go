@@ -4,17 +4,18 @@ import (
 	"context"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
 )
 
 // Checker evaluates a change of a Runner's document by whether messages still flow. A cohort acts on its
 // findings, and a single bridge reports them. Its methods may be called at any time.
 type Checker interface {
 	// Check evaluates d before it runs. It may open temporary connections, but sends no messages. It
-	// leaves out what it has not found when ctx ends.
-	Check(ctx context.Context, d *document.Document, purpose Purpose) Findings
+	// leaves out what it has not found when ctx ends. The findings in accepted are not problems.
+	Check(ctx context.Context, d *document.Document, purpose Purpose, accepted consent.Set) Findings
 
 	// Observed returns the findings since the latest swap. During a trial they have only notes,
-	// because TrialRunner.Harm reports the problems.
+	// because Runner.Harm reports the problems.
 	Observed() Findings
 }
 

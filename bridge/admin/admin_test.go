@@ -37,6 +37,11 @@ func (s *still) Prepare(_ context.Context, d *document.Document) (bridge.Prepare
 	return ready{s, d}, nil
 }
 
+func (*still) Harm(_, _ time.Duration) []string { return nil }
+func (*still) Confirm()                         {}
+
+func (r ready) SwapOnTrial(ctx context.Context) error { return r.Swap(ctx) }
+
 func (s *still) Status() bridge.Status {
 	return bridge.Status{Sessions: []bridge.SessionStatus{{
 		ID: "s", Converged: true, Lost: 2, Loss: "its queue is gone",

@@ -78,11 +78,6 @@ func (c *Client) Abort(ctx context.Context, reason string) (barrier.Outcome, err
 	return ended, err
 }
 
-// Undo reverses the last change, as host.Host.Undo does.
-func (c *Client) Undo(ctx context.Context) (host.Outcome, error) {
-	return c.UndoWith(ctx, host.UndoOptions{})
-}
-
 // UndoWith reverses the last change, as host.Host.UndoWith does.
 func (c *Client) UndoWith(ctx context.Context, o host.UndoOptions) (host.Outcome, error) {
 	path := fmt.Sprintf("/v1/bridge/undo?accept_disruption=%t&again=%t", o.AcceptDisruption, o.Again)

@@ -11,7 +11,7 @@ import (
 )
 
 // acceptsMark separates the member from the accepted findings in a rollout's Proposer, as in
-// "node-a accepts 5f01c2". It has no plus sign, which earlier releases would take for the mark of an undo.
+// "node-a accepts 5f01c2". It has no plus sign, which is the mark of an undo.
 const acceptsMark = " accepts "
 
 // splitProposer returns the two parts of a rollout's Proposer.

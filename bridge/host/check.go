@@ -7,6 +7,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
 )
 
 // adviceTimeout limits a check that only warns, because a plan or a change waits for it.
@@ -19,11 +20,11 @@ type checked struct {
 }
 
 // check evaluates d, and keeps the findings of a change for its Outcome and for Status.
-func (h *Host) check(ctx context.Context, d *document.Document, purpose bridge.Purpose) bridge.Findings {
+func (h *Host) check(ctx context.Context, d *document.Document, purpose bridge.Purpose, accepted consent.Set) bridge.Findings {
 	if h.cfg.Checker == nil {
 		return bridge.Findings{}
 	}
-	result := checked{d.Digest(), h.cfg.Checker.Check(ctx, d, purpose)}
+	result := checked{d.Digest(), h.cfg.Checker.Check(ctx, d, purpose, accepted)}
 	if purpose != bridge.ForPlan {
 		h.checked.Store(&result)
 	}
@@ -34,7 +35,7 @@ func (h *Host) check(ctx context.Context, d *document.Document, purpose bridge.P
 func (h *Host) advise(ctx context.Context, d *document.Document, purpose bridge.Purpose) bridge.Findings {
 	limited, cancel := context.WithTimeout(ctx, adviceTimeout)
 	defer cancel()
-	return h.check(limited, d, purpose)
+	return h.check(limited, d, purpose, "")
 }
 
 // findingsOn returns what this member has found about the running document, before and after its swap.

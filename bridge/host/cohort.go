@@ -15,10 +15,10 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/document"
 )
 
-// bootPrefix begins the boot ID of each member that checks flow and knows an undo. Earlier releases have none.
+// bootPrefix begins each boot ID. Members of 0.9.0 take one without it for a sign of an outdated member.
 const bootPrefix = "v2-"
 
-// cohort connects this member to the rollout barrier. It implements barrier.Host.
+// cohort connects this member to the rollout barrier.
 type cohort struct {
 	h       *Host
 	member  *barrier.Member
@@ -27,8 +27,6 @@ type cohort struct {
 	ended   chan error // receives the error that stopped the member
 	startup startup
 }
-
-var _ barrier.Host = (*cohort)(nil)
 
 // callTimeout returns the timeout for the host's own calls to the rollout store.
 func (r *Rollouts) callTimeout() time.Duration {
@@ -60,16 +58,11 @@ func (h *Host) join(ctx context.Context, d *document.Document) error {
 	}
 	id := barrier.MemberID(h.cfg.Process.MemberID)
 	c := &cohort{h: h, ended: make(chan error, 1), startup: startup{doc: d, found: time.Now()}}
-	var voter barrier.Host = c
 	noting := notingSlots{r.Slots, h}
 	noting.note(ctx, memory.Confirmed)
-	var slots barrier.Slots = noting
-	if runner, ok := h.cfg.Runner.(bridge.TrialRunner); ok {
-		t := &trialHost{cohort: c, Slots: slots, runner: runner}
-		voter, slots = t, t
-	}
+	t := &trialHost{cohort: c, Slots: noting, runner: h.cfg.Runner}
 	c.member, err = barrier.NewMember(ctx, barrier.MemberOptions{
-		ID: id, Store: r.Store, Artefacts: r.Artefacts, Host: voter, Slots: slots, Timing: timing, Logger: h.cfg.Logger,
+		ID: id, Store: r.Store, Artefacts: r.Artefacts, Host: t, Slots: t, Timing: timing, Logger: h.cfg.Logger,
 		Boot: barrier.BootID(bootPrefix + rand.Text()),
 	})
 	if err != nil {
@@ -155,7 +148,7 @@ func (c *cohort) Digest(artefact []byte) (barrier.Digest, error) {
 	return barrier.Digest(document.DigestOf(artefact)), nil
 }
 
-// Classify implements barrier.Host.
+// Classify lets a proposer refuse a change before it starts a rollout.
 func (c *cohort) Classify(_ context.Context, _ barrier.Pointer, artefact []byte) (barrier.Class, error) {
 	d, err := document.Parse(artefact)
 	if err != nil {
@@ -175,11 +168,6 @@ func classify(running, next *document.Document) barrier.Class {
 		why = append(why, f.Path+": "+f.Why)
 	}
 	return barrier.Class{Refused: true, Name: string(document.Replacement), Reason: strings.Join(why, "; ") + ": " + replaceCoordinated}
-}
-
-// Prepare implements barrier.Host.
-func (c *cohort) Prepare(ctx context.Context, p barrier.Pointer, artefact []byte) (barrier.Prepared, error) {
-	return c.prepare(ctx, p, artefact, func() bool { return false })
 }
 
 // prepare builds an artefact. onTrial reports, at the time of the swap, whether it starts a trial.
@@ -227,8 +215,8 @@ func (p *prepared) BuildDigest() string { return string(p.doc.Digest()) }
 func (p *prepared) Swap(ctx context.Context) error {
 	p.h.work.Lock()
 	defer p.h.work.Unlock()
-	if inner, ok := p.inner.(bridge.TrialPrepared); ok && p.onTrial() {
-		return p.h.swap(ctx, barrier.SwapFunc(inner.SwapOnTrial), p.doc, p.withheld)
+	if p.onTrial() {
+		return p.h.swap(ctx, barrier.SwapFunc(p.inner.SwapOnTrial), p.doc, p.withheld)
 	}
 	return p.h.swap(ctx, p.inner, p.doc, p.withheld)
 }
@@ -238,11 +226,6 @@ func (p *prepared) Discard() {
 	p.h.work.Lock()
 	defer p.h.work.Unlock()
 	p.inner.Discard()
-}
-
-// Converged implements barrier.Host.
-func (c *cohort) Converged(context.Context) (barrier.Health, error) {
-	return c.health(c.h.cfg.Runner.Status()), nil
 }
 
 func (c *cohort) health(s bridge.Status) barrier.Health {

@@ -28,7 +28,7 @@ type Config struct {
 	// forgets that.
 	StateDir string
 
-	// Checker evaluates the changes of Runner. If it is nil, a cohort only replays recent messages.
+	// Checker evaluates the changes of Runner. If it is nil, changes are not checked.
 	Checker bridge.Checker
 	// Leases is the store of Runner's exclusive sessions, through which their holders report problems.
 	// It may be nil.

@@ -26,8 +26,6 @@ type progress struct {
 	overdue    bool     // the vote has lasted at least slowVote
 	notes      []string // from the members' health reports
 	undo       bool
-	// earlierRefusers lists the members that have refused, if all of them run an earlier release.
-	earlierRefusers []string
 }
 
 func progressOf(row barrier.Row) progress {
@@ -35,7 +33,7 @@ func progressOf(row barrier.Row) progress {
 		return progress{}
 	}
 	ro := *row.Rollout
-	p := progress{generation: ro.Generation, state: ro.State, reason: ro.Reason, undo: markOf(ro.Proposer) != "", earlierRefusers: earlierRefusers(row.Seats)}
+	p := progress{generation: ro.Generation, state: ro.State, reason: ro.Reason, undo: markOf(ro.Proposer) != ""}
 	if ro.State == barrier.Proposed {
 		ro.State = barrier.Staging // votes count before a coordinator has claimed the rollout
 	}
@@ -51,19 +49,6 @@ func progressOf(row barrier.Row) progress {
 		}
 	}
 	return p
-}
-
-func earlierRefusers(seats []barrier.Seat) (members []string) {
-	for _, seat := range seats {
-		if seat.Ballot.Vote != barrier.Nacked {
-			continue
-		}
-		if strings.HasPrefix(string(seat.Ballot.Boot), bootPrefix) {
-			return nil
-		}
-		members = append(members, string(seat.Member))
-	}
-	return members
 }
 
 // followRollout reads the row while a rollout is open, and once after it has ended.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
@@ -81,48 +80,16 @@ func (c considered) explain(ended *barrier.Outcome) string {
 	if c.progress.generation == ended.Generation {
 		p = c.progress
 	}
-	retry := "save the document again"
-	if p.undo {
-		retry = "run gdn bridge undo again"
-	}
-	var refused []document.FieldChange
-	if len(p.earlierRefusers) > 0 {
-		refused = document.Compare(c.running, c.want).Fields
-	}
-	for _, f := range refused {
-		// Earlier releases check an undo like any change, and some advise a new cohort for a live one.
-		if p.undo || concernsDurable(c.running, f.Path) || concernsDurable(c.want, f.Path) {
-			return fmt.Sprintf("refused by %s, which runs an earlier release and may not support this change of %s "+
-				"(gdn bridge status has its reason): upgrade it, and %s", strings.Join(p.earlierRefusers, ", "), f.Path, retry)
-		}
-	}
 	if ended.State == barrier.Reverted {
 		return explainRevert(c.want, ended.Reason, p.undo)
 	}
 	if p.undo {
-		return ended.Reason + ": to retry, " + retry
+		return ended.Reason + ": to retry, run gdn bridge undo again"
 	}
 	if len(consent.Offered(ended.Reason)) > 0 { // the reason has the advice
 		return ended.Reason + "; to drop it, run gdn bridge undo"
 	}
 	return ended.Reason + ": to retry, save it again as a new version; to drop it, run gdn bridge undo"
-}
-
-// concernsDurable reports whether a changed field belongs to a durable session of d, or to one of its
-// subscriptions.
-func concernsDurable(d *document.Document, path string) bool {
-	for _, s := range d.Sessions {
-		if s.Durable() && strings.HasPrefix(path+".", "sessions."+s.ID+".") {
-			return true
-		}
-	}
-	for _, r := range d.Routes {
-		from, _ := d.Session(r.From.Session)
-		if from.Durable() && (path == "routes."+r.ID || strings.HasPrefix(path, "routes."+r.ID+".from.")) {
-			return true
-		}
-	}
-	return false
 }
 
 // ending returns the outcome of the current or previous rollout if it aborted or reverted the given

@@ -93,9 +93,6 @@ func (h *Host) Running() *document.Document {
 	return h.running
 }
 
-// Source returns this member's configuration source.
-func (h *Host) Source() source.Source { return h.cfg.Source }
-
 // Status returns the member's current status without blocking.
 func (h *Host) Status() Status {
 	h.mu.Lock()

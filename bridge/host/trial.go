@@ -10,17 +10,15 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
-	"github.com/guardyn-edge/guardyn/bridge/internal/consent"
 	"github.com/guardyn-edge/guardyn/bridge/internal/letters"
 )
 
-// trialHost extends cohort for a runner that protects messages. It implements barrier.Host. It also
-// wraps the member's barrier.Slots, because the saved state shows when a trial starts and when it
-// is confirmed.
+// trialHost implements barrier.Host for a cohort. It also wraps the member's barrier.Slots, because the
+// saved state shows when a trial starts and when it is confirmed.
 type trialHost struct {
 	*cohort
 	barrier.Slots
-	runner bridge.TrialRunner
+	runner bridge.Runner
 
 	mu           sync.Mutex
 	trial        barrier.Pointer // the latest trial, until it is confirmed
@@ -71,18 +69,12 @@ func (t *trialHost) objection(ctx context.Context, d *document.Document) string 
 	proposer := h.watched.proposerOf(t.member.Status().Generation)
 	mark := markOf(proposer)
 	_, accepted := splitProposer(proposer)
-	ctx = consent.NewContext(ctx, accepted)
-	switch {
-	case mark == urgentUndo || mark == acceptedUndo:
-		if problems := h.check(ctx, d, bridge.ForUndo).Problems; len(problems) > 0 && mark == urgentUndo {
-			return firstFew(problems) + "; to undo anyway, add --accept-disruption"
-		}
-	case h.cfg.Checker != nil:
-		return firstFew(h.check(ctx, d, bridge.ForChange).Problems)
-	default:
-		if err := t.runner.Replay(ctx, d); err != nil {
-			return err.Error()
-		}
+	if mark != urgentUndo && mark != acceptedUndo {
+		return firstFew(h.check(ctx, d, bridge.ForChange, accepted).Problems)
+	}
+	problems := h.check(ctx, d, bridge.ForUndo, accepted).Problems
+	if len(problems) > 0 && mark == urgentUndo {
+		return firstFew(problems) + "; to undo anyway, add --accept-disruption"
 	}
 	return ""
 }

@@ -30,9 +30,6 @@ type UndoOptions struct {
 	Again            bool // act even within two minutes of another undo
 }
 
-// Undo is UndoWith without options.
-func (h *Host) Undo(ctx context.Context) (Outcome, error) { return h.UndoWith(ctx, UndoOptions{}) }
-
 // UndoWith reverses the last change, and waits for the outcome as Put does.
 //
 // If the source holds a document that has not become final, it ends that one's rollout and restores the

@@ -16,7 +16,7 @@ import (
 // undoes undoes a change through m, and checks what the source then holds and the running members run.
 func (w *world) undoes(m *member, want string, running ...*member) {
 	w.t.Helper()
-	out, err := m.host.Undo(w.t.Context())
+	out, err := m.host.UndoWith(w.t.Context(), host.UndoOptions{})
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -67,7 +67,7 @@ func TestUndoInACohort(t *testing.T) {
 		w.home.write(text(1, windowed, "s"))
 		w.start()
 		w.run(1, time.Minute, w.members...)
-		if _, err := a.host.Undo(w.t.Context()); err == nil || !strings.Contains(err.Error(), "earlier document") {
+		if _, err := a.host.UndoWith(w.t.Context(), host.UndoOptions{}); err == nil || !strings.Contains(err.Error(), "earlier document") {
 			t.Errorf("without a change, Undo gives %v", err)
 		}
 		w.home.write(text(2, windowed, "s", "x"))
@@ -131,7 +131,7 @@ func TestRespondersUndoOnlyOneChange(t *testing.T) {
 			var responders sync.WaitGroup
 			for _, m := range slices.Repeat(w.members, 2) {
 				responders.Go(func() {
-					if _, err := m.host.Undo(w.t.Context()); err != nil {
+					if _, err := m.host.UndoWith(w.t.Context(), host.UndoOptions{}); err != nil {
 						w.t.Error(err)
 					}
 				})
@@ -149,7 +149,7 @@ func TestUndoBesideADeadMember(t *testing.T) {
 		if err := dead.end(); err != nil {
 			w.t.Fatal(err)
 		}
-		if _, err := a.host.Undo(w.t.Context()); err != nil {
+		if _, err := a.host.UndoWith(w.t.Context(), host.UndoOptions{}); err != nil {
 			w.t.Fatal(err)
 		}
 		w.rest(15 * time.Second)

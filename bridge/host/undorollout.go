@@ -12,7 +12,7 @@ import (
 )
 
 // Every member must know that a rollout is an undo, so its Proposer has a mark: node-a+urgent-undo.
-// No member ID has a plus sign, and earlier releases only display the name.
+// No member ID has a plus sign.
 //
 // A member that sees a new document in a shared source proposes it without a mark. An undo is therefore
 // proposed first, and saved second. Of two responders, only one can open that rollout. Its member votes

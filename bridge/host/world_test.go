@@ -196,6 +196,11 @@ func (b *build) Swap(ctx context.Context) error {
 	return nil
 }
 
+func (*recorder) Harm(_, _ time.Duration) []string { return nil }
+func (*recorder) Confirm()                         {}
+
+func (b *build) SwapOnTrial(ctx context.Context) error { return b.Swap(ctx) }
+
 func (r *recorder) Status() bridge.Status {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -11,8 +11,9 @@ import (
 )
 
 // Replay evaluates next, the route of d that would replace r, on r's recent messages. It returns an
-// error if next fails on significantly more of them, or if its filter excludes them all.
-func (r *Route) Replay(ctx context.Context, d *document.Document, next document.Route) error {
+// error if next fails on significantly more of them, or if its filter excludes them all
+// without consent.
+func (r *Route) Replay(ctx context.Context, d *document.Document, next document.Route, accepted consent.Set) error {
 	was, _ := r.cfg.Document.Session(r.cfg.Route.From.Session)
 	is, _ := d.Session(next.From.Session)
 	if sameBroker := was.Kind != document.HTTP && was.Endpoint() == is.Endpoint(); was.ID != is.ID && !sameBroker {
@@ -39,8 +40,7 @@ func (r *Route) Replay(ctx context.Context, d *document.Document, next document.
 			return fmt.Errorf("route %s: %s; %s", next.ID, c.describeBroken(), correctRoute)
 		}
 	}
-	accepted := consent.FromContext(ctx).Has(consent.Excluded, next.ID)
-	if !accepted && c.excludesAll(candidate) == verdict.Clear {
+	if !accepted.Has(consent.Excluded, next.ID) && c.excludesAll(candidate) == verdict.Clear {
 		return fmt.Errorf("route %s: %s", next.ID, c.describeExcluded(d, next.ID))
 	}
 	r.mu.Lock()

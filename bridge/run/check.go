@@ -3,7 +3,6 @@ package run
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -35,8 +34,7 @@ func (r *Runner) editsTo(d *document.Document, accepted consent.Set) ([]edit, ma
 }
 
 // Check implements bridge.Checker.
-func (r *Runner) Check(ctx context.Context, d *document.Document, purpose bridge.Purpose) (found bridge.Findings) {
-	accepted := consent.FromContext(ctx)
+func (r *Runner) Check(ctx context.Context, d *document.Document, purpose bridge.Purpose, accepted consent.Set) (found bridge.Findings) {
 	edits, routes := r.editsTo(d, accepted)
 	if purpose != bridge.ForUndo {
 		for _, e := range edits {
@@ -140,24 +138,13 @@ func describeGaps(edits []edit) (problems []string) {
 	return slices.Compact(problems)
 }
 
-// Replay implements bridge.TrialRunner.
-func (r *Runner) Replay(ctx context.Context, d *document.Document) error {
-	edits, routes := r.editsTo(d, consent.FromContext(ctx))
-	var errs []error
-	for _, e := range edits {
-		_, err := r.replay(ctx, e, routes[e.was.ID])
-		errs = append(errs, err)
-	}
-	return errors.Join(errs...)
-}
-
 // replay passes the recent messages of the running route, which may be nil, through the whole edited one.
 // Unless that finds a mistake, it describes the result.
 func (r *Runner) replay(ctx context.Context, e edit, running *route.Route) (note string, err error) {
 	if running == nil {
 		return "", nil
 	}
-	if err := running.Replay(ctx, e.next, e.is); err != nil {
+	if err := running.Replay(ctx, e.next, e.is, e.accepted); err != nil {
 		return "", err
 	}
 	recent := running.Recent()

@@ -171,14 +171,14 @@ func TestUndoWithAFileOnEachMember(t *testing.T) {
 		settlesOn("second/{1}")
 		must(c.put(0, 2, "target", "wrong"))
 		c.decided(barrier.Reverted, "session b")
-		if _, err := c.hosts[1].Undo(t.Context()); err == nil || !strings.Contains(err.Error(), "on member m0") {
+		if _, err := c.hosts[1].UndoWith(t.Context(), host.UndoOptions{}); err == nil || !strings.Contains(err.Error(), "on member m0") {
 			t.Fatalf("a member without the reverted document gives %v", err)
 		}
-		must(c.hosts[0].Undo(t.Context()))
+		must(c.hosts[0].UndoWith(t.Context(), host.UndoOptions{}))
 		settlesOn("second/{1}")
 		must(c.put(1, 2, "out/", "third/")) // the restored file must not compete with it
 		settlesOn("third/{1}")
-		must(c.hosts[2].Undo(t.Context()))
+		must(c.hosts[2].UndoWith(t.Context(), host.UndoOptions{}))
 		settlesOn("second/{1}")
 	})
 }
@@ -196,7 +196,7 @@ func TestUndoOfALoosenedFilter(t *testing.T) {
 			n.send(100)
 			c.skipped.Store(int64(age))
 			for _, responder := range c.hosts[1:] {
-				if _, err := responder.Undo(t.Context()); err != nil {
+				if _, err := responder.UndoWith(t.Context(), host.UndoOptions{}); err != nil {
 					t.Fatal(err)
 				}
 				c.decided(want, "")

@@ -134,7 +134,7 @@ func TestConsentServesOneChange(t *testing.T) {
 					p.n.publish("works/x", numbered(0))
 					p.n.flush()
 				}
-				if _, err := p.hosts[0].Undo(t.Context()); err != nil {
+				if _, err := p.hosts[0].UndoWith(t.Context(), host.UndoOptions{}); err != nil {
 					t.Fatal(err)
 				}
 				p.work(10 * time.Second)

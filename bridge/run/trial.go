@@ -16,11 +16,6 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/route"
 )
 
-var (
-	_ bridge.TrialRunner   = (*Runner)(nil)
-	_ bridge.TrialPrepared = (*prepared)(nil)
-)
-
 // connectGrace is the least time that a trial's messages may wait for a session to connect.
 const connectGrace = 5 * time.Second
 
@@ -31,7 +26,7 @@ func (r *Runner) running() (*document.Document, map[string]*route.Route) {
 	return r.doc, maps.Clone(r.routes)
 }
 
-// Harm implements bridge.TrialRunner.
+// Harm implements bridge.Runner.
 func (r *Runner) Harm(soak, healthyFor time.Duration) []string {
 	r.mu.Lock()
 	doc, routes, excused := cmp.Or(r.final, r.doc), maps.Clone(r.routes), r.excused
@@ -62,7 +57,7 @@ func (r *Runner) Harm(soak, healthyFor time.Duration) []string {
 	return all
 }
 
-// Confirm implements bridge.TrialRunner.
+// Confirm implements bridge.Runner.
 func (r *Runner) Confirm() {
 	if r.onTrial.Swap(false) {
 		r.watch.Swap(nil).end()
@@ -145,7 +140,7 @@ func sameRoute(sessions []document.Session, a, b document.Route) bool {
 	return document.Same(alone(a), alone(b))
 }
 
-// SwapOnTrial implements bridge.TrialPrepared.
+// SwapOnTrial implements bridge.Prepared.
 func (p *prepared) SwapOnTrial(ctx context.Context) error {
 	p.onTrial = true
 	return p.Swap(ctx)

@@ -358,7 +358,7 @@ func TestIntegrationNoWitnessWhereAUserHasOneConnection(t *testing.T) {
 			l.apply("%s", text("old")).connect()
 			next, err := document.Parse([]byte(text("new")))
 			check(t, err)
-			problems := slices.Concat(l.Check(t.Context(), next, bridge.ForUndo).Problems, l.Check(t.Context(), next, bridge.ForChange).Problems)
+			problems := slices.Concat(l.Check(t.Context(), next, bridge.ForUndo, "").Problems, l.Check(t.Context(), next, bridge.ForChange, "").Problems)
 			l.apply("%s", text("new"))
 			until(t, "the watch ends", func() bool { return !l.Observed().Pending })
 			if s := l.Status().Sessions[0]; len(problems) > 0 || s.Connects != 1 || s.Lost > 0 {
@@ -397,7 +397,7 @@ func TestIntegrationProbesOfEachKind(t *testing.T) {
 		} {
 			next, err := document.Parse([]byte(strings.Replace(text, tt.old, tt.next, 1)))
 			check(t, err)
-			if problems := l.Check(t.Context(), next, tt.purpose).Problems; (len(problems) > 0) != tt.fails {
+			if problems := l.Check(t.Context(), next, tt.purpose, "").Problems; (len(problems) > 0) != tt.fails {
 				t.Errorf("%s with %s: the problems are %q", kind, tt.next, problems)
 			}
 		}

@@ -233,7 +233,7 @@ routes: [{id: r, from: {session: %[2]s, topic: in}, to: {session: b, topic: out}
 				edited := strings.Replace(text, "topic: out", "topic: other", 1)
 				next, err := document.Parse(fmt.Appendf(nil, edited, tt.roster, tt.session, durableAt(second.Addr, "plant"), mqttAt(second.Addr)))
 				check(t, err)
-				if found := west.Check(t.Context(), next, bridge.ForPlan); !strings.Contains(fmt.Sprint(found.Problems), "--accept: down:"+tt.session) {
+				if found := west.Check(t.Context(), next, bridge.ForPlan, ""); !strings.Contains(fmt.Sprint(found.Problems), "--accept: down:"+tt.session) {
 					t.Errorf("an edit of the route has the problems %q", found.Problems)
 				}
 				if n := east.Status().Sessions[1].Connects; n != 1 {

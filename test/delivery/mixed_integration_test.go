@@ -21,6 +21,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/bridge"
+	"github.com/guardyn-edge/guardyn/bridge/host"
 	"github.com/guardyn-edge/guardyn/internal/testing/testmosquitto"
 	"github.com/guardyn-edge/guardyn/internal/testing/testwait"
 )
@@ -332,7 +333,7 @@ func (m *mixer) undoLast() {
 func (m *mixer) undoTwice(first *member) uint64 {
 	version := m.undo(first)
 	second, _ := m.anyMember().current()
-	if out, err := second.Undo(m.t.Context()); err != nil || !out.Repeated || out.Version != version {
+	if out, err := second.UndoWith(m.t.Context(), host.UndoOptions{}); err != nil || !out.Repeated || out.Version != version {
 		m.t.Errorf("after the undo with version %d, a second one gives %+v, %v", version, out, err)
 	}
 	return version

@@ -109,7 +109,7 @@ func TestIntegrationNewClientIDIsReported(t *testing.T) {
 	l.apply(text, durableAt(b.Addr, "first")).connect()
 	next, err := document.Parse(fmt.Appendf(nil, text, durableAt(b.Addr, "second")))
 	check(t, err)
-	if found := l.Check(t.Context(), next, bridge.ForPlan); len(found.Problems) != 1 {
+	if found := l.Check(t.Context(), next, bridge.ForPlan, ""); len(found.Problems) != 1 {
 		t.Errorf("the plan has the problems %q", found.Problems)
 	}
 	l.apply("%s", next.Canonical())

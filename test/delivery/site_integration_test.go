@@ -13,7 +13,6 @@ import (
 
 	"github.com/eclipse/paho.golang/paho"
 
-	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/run"
 	"github.com/guardyn-edge/guardyn/bridge/session"
@@ -40,7 +39,7 @@ func (l *ledger) applyOnTrial(text string) {
 	check(l.t, err)
 	p, err := l.Prepare(l.t.Context(), next)
 	check(l.t, err)
-	check(l.t, p.(bridge.TrialPrepared).SwapOnTrial(l.t.Context()))
+	check(l.t, p.SwapOnTrial(l.t.Context()))
 }
 
 // problems returns what would make the bridge degraded.

@@ -7,7 +7,6 @@
 package consent
 
 import (
-	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -93,17 +92,4 @@ func hashOf(id string) string { return fmt.Sprintf("%.3x", sha256.Sum256([]byte(
 // Has reports whether a finding is accepted.
 func (s Set) Has(k Kind, subject string) bool {
 	return strings.Contains(string(s), hashOf(k.id(subject)))
-}
-
-type contextKey struct{}
-
-// NewContext passes s through bridge.Checker, whose released methods have no parameter for it.
-func NewContext(ctx context.Context, s Set) context.Context {
-	return context.WithValue(ctx, contextKey{}, s)
-}
-
-// FromContext returns the Set of NewContext, or an empty one.
-func FromContext(ctx context.Context) Set {
-	s, _ := ctx.Value(contextKey{}).(Set)
-	return s
 }

@@ -55,6 +55,11 @@ func (o onPath) Swap(context.Context) error {
 	return nil
 }
 
+func (*path) Harm(_, _ time.Duration) []string { return nil }
+func (*path) Confirm()                         {}
+
+func (o onPath) SwapOnTrial(ctx context.Context) error { return o.Swap(ctx) }
+
 func (p *path) Status() bridge.Status {
 	p.mu.Lock()
 	defer p.mu.Unlock()
