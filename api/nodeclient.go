@@ -17,7 +17,6 @@ import (
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/seal"
 )
@@ -41,7 +40,8 @@ const headerTrustedKeys = "x-guardyn-config-trusted-keys"
 // maxRejectedBytes keeps a forged, oversized envelope from making every later poll too large.
 const maxRejectedBytes = 2048
 
-// These poll fields are headers because older control planes reject unknown query parameters.
+// These poll fields are headers, which a control plane ignores if it does not know them. It rejects
+// unknown query parameters.
 const (
 	headerHaveHash  = "X-Guardyn-Config-Have-Hash"
 	headerRejected  = "X-Guardyn-Config-Rejected"
@@ -138,9 +138,7 @@ func (n *NodeClient) poll(ctx context.Context, p nodeproto.Poll) (nodeproto.Answ
 	if p.Trial != "" {
 		q.Set("trial", p.Trial)
 	}
-	// The signature covers the compressed payload, so intermediaries must not re-encode it. The
-	// dictionary is offered in headers because older control planes reject unknown query
-	// parameters.
+	// The signature covers the compressed payload, so intermediaries must not re-encode it.
 	h := http.Header{"Accept-Encoding": {"identity"}}
 	if p.Dictionary != (seal.DictionaryID{}) {
 		h = dictionaryHeaders(p.Dictionary)
@@ -293,17 +291,13 @@ func (n *NodeClient) refused(err error) error {
 }
 
 // SendBack offers an artefact to a control plane whose database has lost or damaged it. A control
-// plane that does not need it, or is too old to accept it, does not read the payload.
+// plane that does not need it does not read the payload.
 func (n *NodeClient) SendBack(ctx context.Context, a seal.Artefact) error {
 	h := http.Header{"Expect": {"100-continue"}}
 	seal.WriteHeader(h, a)
-	err := n.evidenceCall(ctx, transferTime(int64(len(a.Payload))), httpapi.Request{
+	return n.evidenceCall(ctx, transferTime(int64(len(a.Payload))), httpapi.Request{
 		Method: http.MethodPut, Path: servedPath, Header: h, ContentType: "application/octet-stream", Body: bytes.NewReader(a.Payload),
 	}, nil)
-	if errors.Is(err, evidence.ErrUnsupported) {
-		return nil
-	}
-	return err
 }
 
 // paced counts the bytes read from a body.

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -60,8 +58,7 @@ func (n *NodeClient) TrialIsLimited(ctx context.Context, rollout string) (bool, 
 }
 
 // CompareBudget returns the number of URLs that this node may request from both the old and the new
-// backends of a rollout or preview. It is 0 if the control plane is too old to set one, and -1 for the
-// preview of an undo.
+// backends of a rollout or preview. It is -1 for the preview of an undo.
 func (n *NodeClient) CompareBudget(ctx context.Context, id string) (int, error) {
 	if last := n.lastBudget.Load(); last != nil && last.id == id {
 		return last.urls, nil
@@ -95,14 +92,11 @@ func (n *NodeClient) PendingPreviews(ctx context.Context, seen string, wait time
 	return pending, err
 }
 
-// evidenceCall sends a request to a route that returns 404 only if the control plane lacks it.
+// evidenceCall sends a request that the control plane may hold for up to wait.
 func (n *NodeClient) evidenceCall(ctx context.Context, wait time.Duration, r httpapi.Request, out any) error {
 	ctx, cancel := context.WithTimeout(ctx, wait+answerSlack)
 	defer cancel()
 	_, err := n.c.Do(ctx, r, out)
-	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound {
-		return evidence.ErrUnsupported
-	}
 	return err
 }
 
@@ -111,7 +105,7 @@ func (n *NodeClient) Preview(ctx context.Context, id string) (string, error) {
 	return n.downloadPreview(ctx, id, nil)
 }
 
-// With this header and value, a node accepts a preview as a delta. Earlier control planes ignore it.
+// With this header and value, a node accepts a preview as a delta.
 const headerPreview, previewDelta = "X-Guardyn-Preview", "delta"
 
 // PreviewDelta is like Preview, but the caller must pass the result to [seal.ExpandPreview].

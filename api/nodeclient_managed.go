@@ -2,12 +2,9 @@ package api
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"io"
 	"net/http"
 
-	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
 )
@@ -18,9 +15,6 @@ func (n *NodeClient) PollManaged(ctx context.Context, q managed.Poll) ([]byte, e
 	ctx, cancel := context.WithTimeout(ctx, managed.MaxWait+answerSlack)
 	defer cancel()
 	resp, err := n.c.Send(ctx, httpapi.Request{Method: http.MethodPost, Path: managedPath, Body: q})
-	if e, ok := errors.AsType[*client.Error](err); ok && e.NothingHere() {
-		return nil, fmt.Errorf("%w: %w", managed.ErrUnsupported, err)
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -59,14 +59,7 @@ func killedAfter(t *testing.T, versions ...uint64) (left string) {
 		return fails(p)
 	})
 	run(t, dir, testSigner(1).trust(), &host{}, src)
-	if format := formatOf(t, left); format != 4 {
-		t.Fatalf("a running node has state format %d, want 4", format)
-	}
 	return left
-}
-
-func formatOf(t *testing.T, dir string) int {
-	return (&member{c: &cluster{t: t}, dir: dir}).saved().Format
 }
 
 // served returns the versions that a node serves from dir when it is offered the given ones.
@@ -127,9 +120,6 @@ func TestCoordinatedChangeWritesLittle(t *testing.T) {
 			t.Error(err)
 		}
 		m.stop()
-		if format := m.saved().Format; format != 2 {
-			t.Errorf("stopped during a trial, it left format %d", format)
-		}
 		m.start()
 		c.ends(barrier.Reverted, "")
 		c.serves(3, m)
@@ -156,29 +146,51 @@ func TestDeltaDoesNotReadTheStoredPayload(t *testing.T) {
 	}
 }
 
-func TestStopLeavesTheReleasedFormat(t *testing.T) {
-	dir := killedAfter(t, 1, 2)
-	served(t, dir)
-	if format := formatOf(t, dir); format != 1 {
-		t.Errorf("format %d, want 1", format)
-	}
-	for _, v := range []uint64{1, 2} {
-		raw, err := os.ReadFile(filepath.Join(dir, fmt.Sprint("slot-1-", v)))
-		head, payload, _ := bytes.Cut(raw, []byte("\n"))
-		if err != nil || bytes.Contains(head, []byte("chunked")) || !bytes.Equal(payload, chunkedArtefact(v).Payload) {
-			t.Errorf("slot %d is not whole: %s, %v", v, head, err)
+// leftWhole returns the directory that release 0.9.0 leaves when it stops: the state has format 1, and
+// the slot file holds the payload of version 1.
+func leftWhole(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	served(t, dir, 1)
+	rewrite := func(name string, edit func(firstLine []byte) []byte) {
+		raw, err := os.ReadFile(filepath.Join(dir, name))
+		if err != nil {
+			t.Fatal(err)
 		}
+		firstLine, _, _ := bytes.Cut(raw, []byte("\n"))
+		if err := os.WriteFile(filepath.Join(dir, name), edit(firstLine), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	rewrite("state.json", func(text []byte) []byte {
+		return withSum(strings.Replace(string(text), `"format":4`, `"format":1`, 1))
+	})
+	rewrite("slot-1-1", func(head []byte) []byte {
+		head = bytes.Replace(head, []byte(`,"chunked":true`), nil, 1)
+		return slices.Concat(head, []byte("\n"), chunkedArtefact(1).Payload)
+	})
+	if err := os.RemoveAll(filepath.Join(dir, "chunks")); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+func TestStopKeepsTheChunks(t *testing.T) {
+	dir := t.TempDir()
+	served(t, dir, 1)
+	slot, err := os.Stat(filepath.Join(dir, "slot-1-1"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if payload := len(chunkedArtefact(1).Payload); slot.Size() >= int64(payload) {
+		t.Errorf("the slot file has %d bytes for a payload of %d", slot.Size(), payload)
 	}
 }
 
-// The node starts with whole files, as a release leaves them. It is killed while it writes its first
-// chunks, while it adds to them, and while it stops.
+// The node starts with a whole file. It is killed while it writes its first chunks, and while it adds
+// to them.
 func TestKilledAtEveryEventWithChunks(t *testing.T) {
-	start := t.TempDir()
-	served(t, start, 1)
-	if err := os.RemoveAll(filepath.Join(start, "chunks")); err != nil {
-		t.Fatal(err)
-	}
+	start := leftWhole(t)
 	stride := 1
 	if testing.Short() {
 		stride = 7 // still reaches each of a write's four steps
@@ -194,9 +206,6 @@ func TestKilledAtEveryEventWithChunks(t *testing.T) {
 			t.Fatalf("event %d: served %v", event, got)
 		}
 		booted = append(booted, got[0])
-		if format := formatOf(t, dir); format != 1 {
-			t.Errorf("event %d: the next stop left format %d", event, format)
-		}
 	}
 	if !slices.IsSorted(booted) || !slices.Equal(slices.Compact(slices.Clone(booted)), []uint64{1, 2, 3}) {
 		t.Errorf("booted %v, want each version in turn", booted)
@@ -286,8 +295,5 @@ func TestNodeWithoutItsChunksKeepsItsMark(t *testing.T) {
 	run(t, dir, testSigner(1).trust(), h, src)
 	if !slices.Equal(h.served, []uint64{2}) || !strings.Contains(src.acks[0].Error.Message, "damaged or missing") {
 		t.Errorf("served %v and reported %+v", h.served, src.acks[0].Error)
-	}
-	if format := formatOf(t, dir); format != 1 {
-		t.Errorf("the stop left format %d", format)
 	}
 }

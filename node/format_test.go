@@ -1,10 +1,7 @@
 package node_test
 
 import (
-	"bytes"
 	"encoding/hex"
-	"encoding/json"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -20,86 +17,40 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// before is how a build from before rollouts reads a state: strictly, by its first line.
-func before(raw []byte) error {
-	text, _, _ := bytes.Cut(raw, []byte{'\n'})
-	var s struct {
-		Format            int             `json:"format"`
-		Marks             json.RawMessage `json:"marks"`
-		Current, Previous string
-		Loading           map[string]int `json:"loading"`
-		Rebuilt           bool           `json:"rebuilt"`
-	}
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.DisallowUnknownFields()
-	err := d.Decode(&s)
-	var format struct{ Format int }
-	if json.Unmarshal(text, &format) == nil && format.Format > 1 {
-		return fmt.Errorf("node state has format %d, this build reads 1; run the newer build", format.Format)
-	}
-	return err
-}
-
 // withSum is a state file.
 func withSum(text string) []byte {
 	sum := blake3.Sum256([]byte(text))
 	return []byte(text + "\n" + hex.EncodeToString(sum[:]) + "\n")
 }
 
-// TestStateFormats: a node that never took part in a rollout can go back to a build from before them; one that did is refused there
-// by its format and not by a rebuilt state, which would forget the trial.
-func TestStateFormats(t *testing.T) {
-	inCluster(t, 1, sealed, func(c *cluster, nodes []*member) {
-		m := nodes[0]
-		read := func() []byte {
-			raw, err := os.ReadFile(filepath.Join(m.dir, "state.json"))
-			if err != nil {
+func TestStateOfEveryFormatIsRead(t *testing.T) {
+	for _, format := range []string{`"format":1`, `"format":2`, `"format":3,"no_downgrade":true`, `"format":4`} {
+		inBubble(t, func(t *testing.T) {
+			s, dir := testSigner(1), t.TempDir()
+			run(t, dir, s.trust(), &host{}, &source{answers: []answer{offers(s, s.artefact(1, 1))}})
+			path := filepath.Join(dir, "state.json")
+			read := func() string {
+				raw, err := os.ReadFile(path)
+				if err != nil {
+					t.Fatal(err)
+				}
+				text, _, _ := strings.Cut(string(raw), "\n")
+				return text
+			}
+			stored := strings.Replace(read(), `"format":4`, format, 1)
+			if err := os.WriteFile(path, withSum(stored), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			return raw
-		}
-		if err := before(read()); err == nil || err.Error() != "node state has format 2, this build reads 1; run the newer build" {
-			t.Errorf("an older build says %v to a member of a cohort", err)
-		}
-		// What that build wrote, this one reads.
-		m.stop()
-		old := bytes.Replace(read(), []byte(`"format":2`), []byte(`"format":1`), 1)
-		text, _, _ := bytes.Cut(old, []byte{'\n'})
-		var members map[string]json.RawMessage
-		if err := json.Unmarshal(text, &members); err != nil {
-			t.Fatal(err)
-		}
-		delete(members, "rollout")
-		plain, err := json.Marshal(members)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := before(withSum(string(plain))); err != nil {
-			t.Fatalf("the older build's own state: %v", err)
-		}
-		if err := os.WriteFile(filepath.Join(m.dir, "state.json"), withSum(string(plain)), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		m.start()
-		c.serves(1, m)
-		c.propose(2, testWindow)
-		c.ends(barrier.Confirmed, "")
-		c.serves(2, m)
-	})
-}
-
-func TestStateWithoutRolloutsIsOfTheOldFormat(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		s, path := testSigner(1), t.TempDir()
-		run(t, path, s.trust(), &host{}, &source{answers: []answer{offers(s, s.artefact(1, 1)), offers(s, s.artefact(2, 2))}})
-		raw, err := os.ReadFile(filepath.Join(path, "state.json"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := before(raw); err != nil || !bytes.Contains(raw, []byte(`"format":1`)) {
-			t.Errorf("%s: %v", raw, err)
-		}
-	})
+			h := &host{}
+			run(t, dir, s.trust(), h, &source{answers: []answer{offers(s, s.artefact(2, 2))}})
+			if got := h.versions(); !slices.Equal(got, []uint64{1, 2}) {
+				t.Errorf("%s: served %v", format, got)
+			}
+			if got := read(); !strings.Contains(got, `"format":4`) || strings.Contains(got, `"rebuilt":true`) {
+				t.Errorf("%s: the next state is %s", format, got)
+			}
+		})
+	}
 }
 
 func TestStateThatIsNotOfItsFormat(t *testing.T) {

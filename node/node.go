@@ -378,7 +378,7 @@ func (e *diskError) Error() string { return e.err.Error() }
 func (e *diskError) Unwrap() error { return e.err }
 
 func (a *Agent) save(s state) error {
-	if err := writeState(a.files, s); err != nil {
+	if err := writeState(a.files.dir, s); err != nil {
 		a.unsaved = true
 		return &diskError{err}
 	}

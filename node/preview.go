@@ -74,7 +74,7 @@ func (a *Agent) RunPreviews(ctx context.Context, source PreviewSource, replay Re
 		endedEarly := unchanged && time.Since(began) < limit.Truncate(time.Second) // as at a shutdown
 		var pause time.Duration
 		switch {
-		case errors.Is(err, evidence.ErrUnsupported), pending.Standby:
+		case pending.Standby:
 			pause = max(a.cfg.Interval, a.cfg.Wait)
 		case err != nil, endedEarly:
 			if !reconnecting {

@@ -131,7 +131,7 @@ func TestWindowConfirmed(t *testing.T) {
 		c.onTrial(ro, nodes...)
 		c.until("the trial is acknowledged", func() bool { return nodes[0].lastAck().Generation == 2 })
 		for _, m := range nodes {
-			if s := m.saved(); s.Current != "slot-1-1" || s.Trial != "trial-1-2" || s.Candidate != "" || s.Format != 2 ||
+			if s := m.saved(); s.Current != "slot-1-1" || s.Trial != "trial-1-2" || s.Candidate != "" || s.Format != 4 ||
 				s.Marks[c.s.key.ID()].Kind != seal.KindProvisional || s.Rollout.Trial == nil {
 				t.Errorf("on trial it remembers %+v", s)
 			}

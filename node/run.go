@@ -38,10 +38,8 @@ const deferralPause = 250 * time.Millisecond
 var errNudged = errors.New("poll interrupted by a local state change")
 
 // Run polls the control plane until ctx is done, then returns nil. Failed polls are retried. Before it
-// returns, it tells the control plane that the node is stopping, and converts the stored snapshots to
-// the form that earlier releases read.
+// returns, it tells the control plane that the node is stopping.
 func (a *Agent) Run(ctx context.Context) error {
-	defer a.leaveWhole()
 	if a.cfg.Build != nil {
 		a.Report()
 	}
@@ -58,7 +56,7 @@ func (a *Agent) Run(ctx context.Context) error {
 			failures = 0
 		case outcomeCurrent, outcomeSkipped:
 			if result == outcomeSkipped && !deferredUntil.IsZero() {
-				pause = max(0, deferredUntil.Sub(a.cfg.Now())) // an older control plane does not wait
+				pause = max(0, deferredUntil.Sub(a.cfg.Now())) // a busy control plane does not wait
 				break
 			}
 			failures = 0
@@ -235,7 +233,7 @@ func (a *Agent) poll(ctx context.Context) outcome {
 	a.update(func(s *Status) { s.LastPoll = a.cfg.Now() })
 	a.purges.end = answer.Purges
 	if answer.AckFormat > a.ackFormat {
-		// An older control plane may have dropped fields of the last acknowledgement.
+		// A control plane with a lower format may have dropped fields of the last acknowledgement.
 		a.reportAgain()
 		signal(a.wake)
 		signal(a.news) // this one may expect heartbeats

@@ -20,7 +20,7 @@ func TestLoadAfterAFailedSave(t *testing.T) {
 	after := barrier.Memory{Confirmed: barrier.Pointer{Generation: 2, Digest: "content:b", Version: 2}, Highest: 2}
 	a := &Agent{cfg: Config{Dir: dir}, state: state{Marks: seal.Marks{}, Rollout: before}}
 	c := &cohort{a: a}
-	if err := writeState(newSlotFiles(dir, nil), state{Marks: seal.Marks{}, Rollout: after}); err != nil {
+	if err := writeState(dir, state{Marks: seal.Marks{}, Rollout: after}); err != nil {
 		t.Fatal(err)
 	}
 	for _, tc := range []struct {

@@ -23,7 +23,6 @@ type slotFiles struct {
 	chunks *chunks.Store
 	// infos caches what open has found. A corrupt or missing file has no list and no proof.
 	infos map[string]*slotInfo
-	whole bool // store even large payloads in their files
 }
 
 // slotInfo describes a slot file.
@@ -40,12 +39,10 @@ func newSlotFiles(dir *durable.Dir, log *slog.Logger) *slotFiles {
 
 // write stores a file durably, after the chunks that it lists.
 func (f *slotFiles) write(name string, e envelope, payload []byte) (err error) {
-	if !f.whole {
-		defer f.sweepChunks() // also after a failure, to return the space of a full disk
-	}
+	defer f.sweepChunks() // also after a failure, to return the space of a full disk
 	var list chunks.List
 	body := payload
-	if e.Chunked = !f.whole && len(payload) > maxWhole; e.Chunked {
+	if e.Chunked = len(payload) > maxWhole; e.Chunked {
 		if list, err = f.chunks.Put(payload); err != nil {
 			return fmt.Errorf("slot %s: %w", name, err)
 		}
@@ -100,11 +97,6 @@ func (f *slotFiles) info(name string) *slotInfo {
 	return f.infos[name]
 }
 
-func (f *slotFiles) isChunked(name string) bool {
-	info := f.info(name)
-	return info != nil && info.list != nil
-}
-
 // activation returns a file's activation, unless it is damaged or its key is not trusted. keys must be
 // the same in every call.
 func (f *slotFiles) activation(name string, keys seal.TrustedKeys) (seal.Activation, bool) {
@@ -137,24 +129,6 @@ func (f *slotFiles) bytesBeyond(required, extra []string) (total int64) {
 	}
 	f.chunks.Use(lists)
 	return total + f.chunks.BytesBeyond(required)
-}
-
-// makeWhole rewrites the named files to contain their payloads instead of lists of chunks. f.whole
-// must be set. It keeps the chunks, so that the next process need not write them again.
-func (f *slotFiles) makeWhole(names []string) (failed error) {
-	for _, name := range names {
-		if !f.isChunked(name) {
-			continue
-		}
-		e, payload, err := f.read(name)
-		if err == nil {
-			err = f.write(name, e, payload)
-		} else {
-			f.infos[name] = &slotInfo{} // no build can load it, so it is no reason to exclude earlier ones
-		}
-		failed = errors.Join(failed, err)
-	}
-	return failed
 }
 
 // sweep deletes the slot files other than keep, which it sorts. Leftover files are harmless.

@@ -20,9 +20,8 @@ import (
 
 const (
 	stateFile = "state.json"
-	// stateFormat is the highest state file format that this build reads. Format 2 adds rollout
-	// state, format 3 adds NoDowngrade, and format 4 names a file whose payload is in chunks. A state
-	// is written in the lowest format that can hold it, so that older builds can read it.
+	// stateFormat is the state file format that this build writes, and the highest that it reads. Format
+	// 2 adds rollout state, format 3 adds NoDowngrade, and format 4 allows payloads in chunks.
 	stateFormat = 4
 
 	maxState = 1 << 20
@@ -54,6 +53,7 @@ type state struct {
 	Trial     string         `json:"trial,omitempty"`
 	Candidate string         `json:"candidate,omitempty"`
 
+	// NoDowngrade has no effect. Stored files have it, and an unknown field would mark them as damaged.
 	NoDowngrade bool `json:"no_downgrade,omitzero"`
 }
 
@@ -176,47 +176,11 @@ func rebuildState(files *slotFiles, keys seal.TrustedKeys, damaged *damagedState
 	return s, nil
 }
 
-func writeState(files *slotFiles, s state) error {
-	s.Format = 1
-	if s.tookPart() {
-		s.Format = 2
-	}
-	if s.NoDowngrade {
-		s.Format = 3
-	}
-	if slices.ContainsFunc(s.files(), files.isChunked) {
-		s.Format = 4
-	}
+func writeState(dir *durable.Dir, s state) error {
+	s.Format = stateFormat
 	raw, err := json.Marshal(s, json.Deterministic(true))
 	if err != nil {
 		return fmt.Errorf("node state: %w", err)
 	}
-	return files.dir.Write(stateFile, raw, []byte("\n"+stateSum(raw)))
-}
-
-// ForbidDowngrade sets whether earlier releases must refuse the state directory. A host forbids it
-// while it holds data without which it would serve wrong answers, such as DNSSEC keys.
-func (a *Agent) ForbidDowngrade(forbid bool) error {
-	a.work.Lock()
-	defer a.work.Unlock()
-	if a.state.NoDowngrade == forbid {
-		return nil
-	}
-	s := a.state
-	s.NoDowngrade = forbid
-	return a.save(s)
-}
-
-// leaveWhole copies the payloads of the slot files back into them, so that an earlier release can
-// use the directory next.
-func (a *Agent) leaveWhole() {
-	a.work.Lock()
-	defer a.work.Unlock()
-	a.files.whole = true // a rollout may still store a file
-	if !slices.ContainsFunc(a.state.files(), a.files.isChunked) {
-		return
-	}
-	if err := errors.Join(a.files.makeWhole(a.state.files()), a.save(a.state)); err != nil {
-		a.log.Warn("could not store the snapshots as whole files, so earlier releases may refuse the state directory", "error", err)
-	}
+	return dir.Write(stateFile, raw, []byte("\n"+stateSum(raw)))
 }

@@ -13,8 +13,6 @@ import (
 // still checks the signature over the whole payload and the content hash over all zones.
 type Opener struct {
 	Base *Candidate // the earlier payload; may be nil
-	// Sealer is ignored. Even its own signatures are verified, because signing can be faulty.
-	Sealer *Sealer
 }
 
 // Open is like the function Open.

@@ -53,7 +53,7 @@ func TestOpenerAgreesWithFullParse(t *testing.T) {
 	}
 }
 
-func TestOpenerRejectsAFaultySignatureOfItsSealer(t *testing.T) {
+func TestOpenerRejectsAFaultySignature(t *testing.T) {
 	k := key(t, 1)
 	faulty := func(payload []byte) string { return k.sign(flip(payload, 0)) }
 	var sealer Sealer
@@ -61,7 +61,7 @@ func TestOpenerRejectsAFaultySignatureOfItsSealer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = Opener{Sealer: &sealer}.OpenCandidate(own, trust(t, k), nil)
+	_, err = Opener{}.OpenCandidate(own, trust(t, k), nil)
 	if code(err) != CodeSignatureInvalid {
 		t.Errorf("got %v, want %s", err, CodeSignatureInvalid)
 	}
@@ -74,7 +74,7 @@ func TestOpenerRejectsChangesAfterSealing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	opener := Opener{Sealer: &sealer}
+	opener := Opener{}
 	if _, err := opener.OpenCandidate(own, trust(t, k), nil); err != nil {
 		t.Fatal(err)
 	}

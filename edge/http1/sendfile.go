@@ -12,29 +12,13 @@ import (
 // minProgress is how much of a file a client must accept within each write timeout.
 const minProgress = 256 << 10
 
-// SendFile sends the next n bytes of f as part of the body, without copying them into the process. It
-// sends fewer only with an error or if the file ends. It returns [errors.ErrUnsupported], having sent
-// nothing, unless the connection is plain TCP and the response has declared its length.
-func (w *Response) SendFile(f *os.File, n int64) (sent int64, err error) {
-	return w.sendFile(n, func(conn net.Conn, done int64) (int64, error) {
-		return io.Copy(conn, io.LimitReader(f, n-done))
-	})
-}
-
-// SendFileAt is like SendFile for the bytes from offset on. On Linux it does not use the position of f,
-// and lets the kernel queue up to 4 MiB. Any other write limits that queue to 128 KiB.
+// SendFileAt sends n bytes of f, from offset on, as part of the body, without copying them into the
+// process. It sends fewer only with an error or if the file ends. It returns [errors.ErrUnsupported],
+// having sent nothing, unless the connection is plain TCP and the response has declared its length.
+//
+// On Linux it does not use the position of f, and lets the kernel queue up to 4 MiB. Any other write
+// limits that queue to 128 KiB.
 func (w *Response) SendFileAt(f *os.File, offset, n int64) (sent int64, err error) {
-	return w.sendFile(n, func(conn net.Conn, done int64) (int64, error) {
-		// The kernel queues only references to the file's pages, and the limit would double the CPU time.
-		if !w.conn.unsentAllowed.Swap(true) {
-			socket.AllowUnsent(conn)
-		}
-		return socket.SendFile(conn, f, offset+done, n-done)
-	})
-}
-
-// sendFile calls send until it has written n bytes, or stops making progress.
-func (w *Response) sendFile(n int64, send func(conn net.Conn, done int64) (int64, error)) (sent int64, err error) {
 	conn, ok := w.conn.tcp.(fileConn)
 	if !ok || w.status == 0 || w.bodyless || n > w.length-w.written {
 		return 0, errors.ErrUnsupported
@@ -49,7 +33,11 @@ func (w *Response) sendFile(n int64, send func(conn net.Conn, done int64) (int64
 		if w.err = w.conn.extendWriteDeadline(); w.err != nil {
 			break
 		}
-		part, err := send(conn, sent)
+		// The kernel queues only references to the file's pages, and the limit would double the CPU time.
+		if !w.conn.unsentAllowed.Swap(true) {
+			socket.AllowUnsent(conn)
+		}
+		part, err := socket.SendFile(conn, f, offset+sent, n-sent)
 		sent += part
 		if errors.Is(err, os.ErrDeadlineExceeded) && part >= minProgress {
 			w.conn.writeUntil.Store(0) // the timeout limits a pause, not the whole download

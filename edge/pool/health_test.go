@@ -453,7 +453,7 @@ func TestHistogram(t *testing.T) {
 			t.Errorf("up to %g s: %d, want %d", bound, got, want)
 		}
 	}
-	if v.Count != 9 || h.Count() != 9 || len(v.Buckets) != histogramBuckets {
+	if v.Count != 9 || len(v.Buckets) != histogramBuckets {
 		t.Errorf("%+v", v)
 	}
 	other.ObserveEach(time.Second/2, 2)

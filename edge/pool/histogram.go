@@ -32,14 +32,6 @@ func (h *Histogram) ObserveEach(d time.Duration, n int) {
 	h.sum.Add(int64(d) * int64(n))
 }
 
-// Count returns the number of observations.
-func (h *Histogram) Count() (n uint64) {
-	for i := range h.buckets {
-		n += h.buckets[i].Load()
-	}
-	return n
-}
-
 // HistogramValues is a snapshot of a Histogram in Prometheus form.
 type HistogramValues struct {
 	Count   uint64

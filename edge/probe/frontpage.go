@@ -111,7 +111,7 @@ func (p *frontPage) leadsToOtherProbe(v *edge.View, r *traffic.Request) bool {
 
 // canAskAuthor reports whether an effect that a probe finds can be matched against the author's
 // consent. Blanket consent has accepted it already.
-func (s *session) canAskAuthor() bool { return !s.terms.AcceptImpact && !s.alone }
+func (s *session) canAskAuthor() bool { return !s.terms.AcceptImpact }
 
 func hasBackend(v *edge.View, host string) bool {
 	z := v.Host(host)

@@ -21,22 +21,21 @@ import (
 
 var loopback = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
 
-// node is a DNS and an HTTP server on loopback over views that a test serves, and their prober.
+// node is a DNS and an HTTP server on loopback over views that a test serves.
 type node struct {
-	*Prober
+	c       Config
 	t       *testing.T
-	live    edge.Live // of the HTTP server and the prober
+	live    edge.Live // of the HTTP server and the probes
 	dnsLive edge.Live
 	states  zonedns.Table
 	web     *web.Server
 	version uint64
 	traffic *Traffic
-	now     time.Time
 }
 
 func startNode(t *testing.T, change ...func(*Config)) *node {
 	t.Helper()
-	n := &node{t: t, now: time.Unix(1e9, 0), traffic: NewTraffic(time.Now)}
+	n := &node{t: t, traffic: NewTraffic(time.Now)}
 	d, err := dns.NewServer(dns.Config{Live: &n.dnsLive, State: &n.states, Addr: "127.0.0.1:0", RateLimit: -1, Traffic: n.traffic})
 	if err != nil {
 		t.Fatal(err)
@@ -62,21 +61,11 @@ func startNode(t *testing.T, change ...func(*Config)) *node {
 	}
 	c := Config{
 		Live: n.live.Load, State: &n.states, DNS: d.Addr().String(), HTTP: n.web.Addr().String(), AllowedOrigins: loopback,
-		Now: func() time.Time { return n.now },
-		Requests: func() Requests {
-			var r Requests
-			classes := n.web.Metrics().Requests
-			for _, k := range classes[1:] {
-				r.All += k
-			}
-			r.Failed = classes[5]
-			return r
-		},
 	}
 	for _, f := range change {
 		f(&c)
 	}
-	n.Prober = New(c)
+	n.c = c
 	return n
 }
 
@@ -107,20 +96,6 @@ func (n *node) serve(s *snapshot.Snapshot) {
 	}
 	n.live.Store(v)
 	n.dnsLive.Store(v)
-}
-
-// try takes the node from before, which is served, to after, as an agent does.
-func (n *node) try(before, after *snapshot.Snapshot) {
-	n.t.Helper()
-	n.Prepare(n.t.Context(), before, after)
-	n.Begin(before, after, 100)
-	n.serve(after)
-}
-
-// check judges as if a while had passed since the last judgement.
-func (n *node) check() Report {
-	n.now = n.now.Add(2 * time.Second)
-	return n.Check(n.t.Context())
 }
 
 // site is the i-th zone, zone-i.example, with a note that tells versions apart. Its host www is served by the pool main.

@@ -1,6 +1,7 @@
 package probe
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"io"
@@ -96,32 +97,29 @@ func TestHostsOverTLS(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			var secure edge.Live
-			n := startSecureNode(t, f, &secure)
-			one, two := n.snapshot(secured("a", first)), n.snapshot(secured("a", second))
 			fails.Store(false)
-			n.serve(one)
-			secure.Store(n.live.Load())
-			n.Prepare(t.Context(), one, two)
+			m := monitorNode(startSecureNode(t, f, &secure), secured("a", first))
+			secure.Store(m.live.Load())
+			v, err := m.vote(secured("a", second))
+			m.ok(err)
 			fails.Store(tc.fails)
-			n.Begin(one, two, 100)
-			n.serve(two)
 			if !tc.stale {
-				secure.Store(n.live.Load())
+				secure.Store(v)
 			}
-			n.wants(tc.converged, tc.says)
+			m.dnsLive.Store(v)
+			m.swap(v)
+			m.wants(tc.converged, tc.says)
 		})
 	}
 	t.Run("no certificate yet", func(t *testing.T) {
 		fails.Store(false)
 		var secure edge.Live
-		n := startSecureNode(t, f, &secure)
-		one, two := n.snapshot(site(2, "a")), n.snapshot(secured("a", first))
-		n.serve(one)
-		secure.Store(n.live.Load())
-		n.try(one, two)
-		n.wants(false, "host "+host+" over https: ", "unrecognized name")
-		secure.Store(n.live.Load())
-		n.wants(true, "hosts 1/1")
+		m := monitorNode(startSecureNode(t, f, &secure), site(2, "a")).requireAll()
+		secure.Store(m.live.Load())
+		m.ok(m.propose(secured("a", first)))
+		m.wants(false, "host "+host, "unrecognized name")
+		secure.Store(m.live.Load())
+		m.wants(true, "hosts 1/1")
 	})
 }
 
@@ -162,10 +160,9 @@ func TestOriginsAreTrustedAsByTheNode(t *testing.T) {
 			n := startNode(t, func(c *Config) { c.OriginRoots = tc.roots })
 			z := site(1, "a")
 			z.Pools = map[string]zone.Pool{"p": {Origins: []zone.Origin{tc.origin}, Health: tc.health}}
-			one, two := n.snapshot(site(1, "a")), n.snapshot(z)
-			n.serve(one)
-			n.try(one, two)
-			n.wants(tc.fails == "", tc.fails)
+			m := monitorNode(n, site(1, "a")).requireAll()
+			m.ok(m.propose(z))
+			m.wants(tc.fails == "", cmp.Or(tc.fails, "pools 1/1"))
 		})
 	}
 }

@@ -48,7 +48,7 @@ type Collector interface {
 	ReportEvidence(ctx context.Context, rollout string, e *Evidence) (Terms, error)
 }
 
-// MonitorConfig configures a Monitor. Config.Requests is not used.
+// MonitorConfig configures a Monitor.
 type MonitorConfig struct {
 	Config
 	Traffic   *Traffic
@@ -189,7 +189,6 @@ func (m *Monitor) Preview(ctx context.Context, id string, before, after *edge.Vi
 	call, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	terms, err := m.c.Collector.TrialTerms(call, id)
-	// A control plane without terms asks only for replays.
 	if err == nil && terms.BakeMS > 0 && m.watchDirect(ctx, id, terms, before, after) == nil {
 		return nil
 	}
@@ -269,7 +268,7 @@ func (m *Monitor) Vote(ctx context.Context, ro Rollout, candidate *edge.View) er
 		s.terms, err = m.c.Collector.TrialTerms(ctx, ro.ID)
 		return err
 	})
-	if s.alone = errors.Is(err, evidence.ErrUnsupported); err != nil && !s.alone {
+	if err != nil {
 		return fmt.Errorf("read the terms of the rollout: %w", err)
 	}
 	var refusal error
@@ -300,7 +299,7 @@ func (m *Monitor) Vote(ctx context.Context, ro Rollout, candidate *edge.View) er
 	if refusal != nil || ro.Window == 0 {
 		return refusal
 	}
-	if m.c.TrialIsLimited != nil && !s.alone && !s.terms.Replay {
+	if m.c.TrialIsLimited != nil && !s.terms.Replay {
 		err := retry(ctx, func(ctx context.Context) (err error) {
 			s.limited, err = m.c.TrialIsLimited(ctx, ro.ID)
 			return err
@@ -330,13 +329,13 @@ func (m *Monitor) begin(ctx context.Context, s *session, live, candidate *edge.V
 // callTimeout limits a call to the Collector.
 const callTimeout = 2 * time.Second
 
-// retry calls f until it succeeds or returns evidence.ErrUnsupported, or until ctx is done.
+// retry calls f until it succeeds or ctx is done.
 func retry(ctx context.Context, f func(context.Context) error) error {
 	for {
 		call, cancel := context.WithTimeout(ctx, callTimeout)
 		err := f(call)
 		cancel()
-		if err == nil || errors.Is(err, evidence.ErrUnsupported) || !wait.Sleep(ctx, retryInterval) {
+		if err == nil || !wait.Sleep(ctx, retryInterval) {
 			return err
 		}
 	}

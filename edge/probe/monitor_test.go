@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -29,15 +30,14 @@ const firstHost = "www.zone-001.example"
 // monitored is a node with a Monitor. It is the Monitor's Collector.
 type monitored struct {
 	*node
-	monitor     *Monitor
-	terms       Terms
-	budget      int
-	header      http.Header // of visits
-	unsupported error
-	report      atomic.Pointer[Evidence]
+	monitor *Monitor
+	terms   Terms
+	budget  int
+	header  http.Header // of visits
+	report  atomic.Pointer[Evidence]
 }
 
-func (m *monitored) TrialTerms(context.Context, string) (Terms, error) { return m.terms, m.unsupported }
+func (m *monitored) TrialTerms(context.Context, string) (Terms, error) { return m.terms, nil }
 
 func (m *monitored) ReportEvidence(_ context.Context, _ string, e *Evidence) (Terms, error) {
 	m.report.Store(e)
@@ -45,12 +45,14 @@ func (m *monitored) ReportEvidence(_ context.Context, _ string, e *Evidence) (Te
 }
 
 func startMonitored(t *testing.T, zones ...*zone.Zone) *monitored {
-	m := &monitored{node: startNode(t)}
+	return monitorNode(startNode(t), zones...)
+}
+
+func monitorNode(n *node, zones ...*zone.Zone) *monitored {
+	t, m := n.t, &monitored{node: n}
 	m.serve(m.snapshot(zones...))
-	c := m.c
-	c.Now = nil
 	budget := func(context.Context, string) (int, error) { return m.budget, nil }
-	m.monitor = NewMonitor(MonitorConfig{Config: c, Traffic: m.traffic, Collector: m, CompareBudget: budget})
+	m.monitor = NewMonitor(MonitorConfig{Config: m.c, Traffic: m.traffic, Collector: m, CompareBudget: budget})
 	var running sync.WaitGroup
 	running.Go(func() { m.monitor.Run(t.Context()) })
 	t.Cleanup(running.Wait)
@@ -59,17 +61,37 @@ func startMonitored(t *testing.T, zones ...*zone.Zone) *monitored {
 
 // propose votes on the zones and, if the vote passes, starts their trial.
 func (m *monitored) propose(zones ...*zone.Zone) error {
+	v, err := m.vote(zones...)
+	if err != nil {
+		return err
+	}
+	m.dnsLive.Store(v)
+	m.swap(v)
+	return nil
+}
+
+func (m *monitored) vote(zones ...*zone.Zone) (*edge.View, error) {
 	s := m.snapshot(zones...)
 	v, err := edge.Compile(m.live.Load(), s, m.version, edge.Options{})
-	if err == nil {
-		err = m.monitor.Vote(m.t.Context(), Rollout{Members: 1, Deadline: time.Minute, Window: time.Minute, Margin: 100}, v)
+	if err != nil {
+		return nil, err
 	}
-	if err == nil {
-		m.traffic.Swapping(m.live.Load(), v)
-		m.dnsLive.Store(v)
-		m.live.Store(v)
-	}
-	return err
+	return v, m.monitor.Vote(m.t.Context(), Rollout{Members: 1, Deadline: time.Minute, Window: time.Minute, Margin: 100}, v)
+}
+
+// swap starts the trial of v. It leaves the DNS server's view as it is.
+func (m *monitored) swap(v *edge.View) {
+	m.traffic.Swapping(m.live.Load(), v)
+	m.live.Store(v)
+}
+
+// wants waits for a status whose detail contains all the texts.
+func (m *monitored) wants(converged bool, texts ...string) {
+	m.t.Helper()
+	m.await(fmt.Sprintf("converged %t with %q", converged, texts), func(s Status) bool {
+		lacks := func(text string) bool { return !strings.Contains(s.Detail, text) }
+		return s.Converged == converged && !slices.ContainsFunc(texts, lacks)
+	})
 }
 
 func (m *monitored) ok(err error) {
@@ -328,22 +350,6 @@ func TestTrialCapsLifetimes(t *testing.T) {
 	m.traffic.Settled(m.live.Load())
 	if got, want := lifetimes(), "300; 300; 300; private, max-age=3600; private, max-age=3600"; got != want {
 		t.Errorf("confirmed: %q, want %q", got, want)
-	}
-}
-
-func TestNodeAssessesItselfWithoutCollector(t *testing.T) {
-	t.Parallel()
-	o := startOrigin(t, 200).zone()
-	m := startMonitored(t, site(1, "a", o))
-	m.unsupported = evidence.ErrUnsupported
-	next := withRule(site(1, "a", o), zone.PhaseOrigin, "/api", zone.ActionRoute, zone.Parameters{Pool: "api"})
-	next.Pools["api"] = zone.Pool{Origins: []zone.Origin{startOrigin(t, 500).zone()}}
-	m.ok(m.propose(next))
-	for i := range 18 {
-		m.visitFrom(i, "/api")
-	}
-	if s := m.await("the failure", func(s Status) bool { return s.Failed }); !strings.Contains(s.Detail, "returned 5xx") {
-		t.Errorf("status %+v", s)
 	}
 }
 

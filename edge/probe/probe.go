@@ -25,11 +25,11 @@ const (
 
 	timeout   = time.Second // per probe
 	atOnce    = 64          // concurrent probes
-	recheck   = time.Second // how long a report is reused
+	recheck   = time.Second // pause before a probe is repeated
 	maxDetail = 900         // bytes
 )
 
-// Config describes the node to probe. Live and HTTP are required. Only a Prober needs Requests.
+// Config describes the node to probe. Live and HTTP are required.
 type Config struct {
 	Live func() *edge.View
 	// State must match the DNS server's setting, because it determines SOA serials.
@@ -38,8 +38,7 @@ type Config struct {
 	// loopback. If DNS is empty, zones are not probed.
 	DNS, HTTP string
 	// HTTPS is the TLS listen address. If empty, certificates are not checked.
-	HTTPS    string
-	Requests func() Requests
+	HTTPS string
 	// ProxyProtocolFrom must match the proxy's setting. If it includes the node's own address,
 	// probes must send a PROXY header.
 	ProxyProtocolFrom []netip.Prefix

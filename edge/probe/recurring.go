@@ -146,7 +146,7 @@ func (s *session) planProbes(ctx context.Context, live, candidate *edge.View) {
 	for _, p := range s.probes {
 		// A rollout that the operator chose has its replay in the vote. It requires even a new host
 		// to work.
-		p.onlyWarns = p.unvisited && !s.alone && !s.terms.Replay
+		p.onlyWarns = p.unvisited && !s.terms.Replay
 	}
 	limit := len(s.probes) + maxChecks
 	for _, c := range traffic.Changes(live, candidate) {
@@ -407,7 +407,7 @@ func (s *session) probeFindings() (failed []evidence.HealthFinding) {
 			// Like a shared failure, it neither stops the change nor makes it wait.
 			f.Shared, f.Effect = true, nil
 			f.Message += " (a warning, because it has no earlier visitors)"
-		case p.unvisited && !s.alone:
+		case p.unvisited:
 			f.Effect = nil // accepting the host would not excuse its pool
 			f.Message += " (it has no earlier visitors, so gdn apply --safe only warns)"
 		}

@@ -16,11 +16,8 @@ import (
 
 // session follows one rollout from the vote to the end of its trial or bake.
 type session struct {
-	m       *Monitor
-	rollout Rollout
-	// alone is set if the control plane does not pool evidence. The node then assesses its own
-	// counts.
-	alone    bool
+	m        *Monitor
+	rollout  Rollout
 	direct   bool // there is no trial to take part in
 	resumed  bool // an earlier process began the bake
 	limited  bool // the trial has a time limit
@@ -147,17 +144,14 @@ func (s *session) showsHarm(e *Evidence) bool {
 
 // report sends the current evidence and updates the status. It reports whether the rollout is over.
 func (s *session) report(ctx context.Context) (done bool) {
-	e, terms := s.evidence(ctx), s.terms
+	e := s.evidence(ctx)
 	// In the middle of a bake, a node that sees no harm only shows that it is still watching.
 	midBake, now := s.midBake(), s.m.c.Now()
 	suspicious := midBake && s.showsHarm(e)
 	if midBake && !suspicious && !s.suspicious && now.Sub(s.sentAt) < evidence.QuietInterval(s.rollout.Members) {
 		return false
 	}
-	sent := s.alone
-	if !s.alone {
-		terms, sent = s.send(ctx, e)
-	}
+	terms, sent := s.send(ctx, e)
 	if !slices.Equal(terms.Excused, s.terms.Excused) {
 		s.watch.Release(func(zone string) bool { return slices.Contains(terms.Excused, "*."+zone) })
 	}
@@ -181,14 +175,6 @@ func (s *session) report(ctx context.Context) (done bool) {
 	}
 	if !harmful {
 		failures = nil
-	}
-	if s.alone && failures == nil {
-		// A control plane that does not pool evidence has no --accept-impact either, so intended
-		// blocks and removals must pass.
-		criteria := evidence.Criteria{Margin: s.margin(), AcceptDecisions: true, Assessors: s.rollout.Members}
-		if a := evidence.Assess(criteria, []evidence.Member{{Report: e}}); a.Verdict == verdict.Harmful {
-			failures = append(failures, a.Summary)
-		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

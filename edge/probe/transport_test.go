@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"time"
 
 	"filippo.io/age"
 
@@ -41,13 +42,16 @@ func TestProbesUseProxyProtocolAndOriginTLS(t *testing.T) {
 	defer server.Close()
 	go server.Serve(t.Context())
 
-	p := New(Config{Live: live, HTTP: server.Addr().String(), AllowedOrigins: loopback, ProxyProtocolFrom: loopback})
-	p.origin.timeout *= 30
+	m := NewMonitor(MonitorConfig{
+		Config:  Config{Live: live, HTTP: server.Addr().String(), AllowedOrigins: loopback, ProxyProtocolFrom: loopback},
+		Traffic: NewTraffic(time.Now),
+	})
 	changed := subjectsOf(nil, view.Snapshot())
-	if err := p.askHost(t.Context(), changed.hosts[0]); err != nil {
+	page := frontPage{m: m, host: changed.hosts[0], schemes: []schemeProbe{{scheme: "http"}}}
+	if err := page.ask(t.Context()); err != nil {
 		t.Error(err)
 	}
-	if err := p.askPool(t.Context(), changed.pools[0]); err != nil {
+	if err := m.client.askPool(t.Context(), changed.pools[0]); err != nil {
 		t.Error(err)
 	}
 }

@@ -26,11 +26,6 @@ func (a *Alias) Serves(rrtype uint16) bool { return a.only == 0 || a.only == rrt
 // IsAlias reports whether a node has an [Alias].
 func (z *Zone) IsAlias(node int) bool { return z.nodes[node].flags&flagAlias != 0 }
 
-// Alias returns the first alias of a node for which IsAlias is true.
-func (z *Zone) Alias(node int) *Alias {
-	return &z.aliases[z.firstAlias(node)]
-}
-
 // AliasFor returns the alias that supplies a node's A or AAAA records, or nil.
 func (z *Zone) AliasFor(node int, rrtype uint16) *Alias {
 	if !z.IsAlias(node) {

@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -80,7 +81,7 @@ func TestIndexSkipsNothingThatMatches(t *testing.T) {
 			r.Host, r.Path, r.Method = host, path, method
 			for rule := range s.Matching(zone.PhaseCustom, r) {
 				if out = append(out, rule.Index); len(out) == after {
-					r.Rewrite("/b/c", "")
+					r.rewrite(requesttarget.Target{Path: "/b/c"})
 				}
 			}
 			return out, r.Errors

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/guardyn-edge/guardyn/internal/syntax/expr"
+	"github.com/guardyn-edge/guardyn/internal/syntax/requesttarget"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -115,7 +116,7 @@ func TestRulesRunInOrderOverWhatEarlierOnesChanged(t *testing.T) {
 	var got []int
 	for rule := range s.Matching(zone.PhaseCustom, r) {
 		if got = append(got, rule.Index); rule.Index == 0 {
-			r.Rewrite("/new", "q=1")
+			r.rewrite(requesttarget.Target{Path: "/new", Query: "q=1"})
 		}
 	}
 	if fmt.Sprint(got) != "[0 1 2]" {

@@ -61,11 +61,6 @@ func (r *Request) RewriteTarget(target string) error {
 	return err
 }
 
-// Rewrite replaces the target with a normalised path and query.
-func (r *Request) Rewrite(path, query string) {
-	r.rewrite(requesttarget.Target{Path: path, Query: query})
-}
-
 func (r *Request) rewrite(t requesttarget.Target) {
 	// A rule that leads /shop to /app.php/shop has named the application's front script.
 	if script, _, ok := filepaths.SplitScript(t.Path); ok && r.FrontScript != "" && !strings.Contains(r.Path, script) {

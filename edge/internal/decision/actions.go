@@ -47,21 +47,6 @@ func ChangeRequest(h http.Header, action zone.Action, p *zone.Parameters) bool {
 	return true
 }
 
-// Rewritten returns the normalised path and query produced by a rewrite rule.
-func Rewritten(p zone.Parameters, path, query string) (newPath, newQuery string, err error) {
-	if p.Path != "" {
-		if path, err = zone.NormalizePath(p.Path); err != nil {
-			return "", "", err
-		}
-	}
-	if p.Query != nil {
-		if query, err = zone.NormalizeQuery(*p.Query); err != nil {
-			return "", "", err
-		}
-	}
-	return path, query, nil
-}
-
 // challengePath is the prefix for ACME HTTP-01 challenges, which use plain HTTP (RFC 8555 §8.3).
 const challengePath = "/.well-known/acme-challenge/"
 

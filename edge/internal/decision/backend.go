@@ -52,15 +52,6 @@ func (d *Decision) ReachesOrigin() bool {
 	return d.Function == "" && d.Fixed == nil && !onlyFiles
 }
 
-// ServedFiles returns the value of d.Files, or zero. Programs can reach it through a released API.
-// Use SameFiles to compare two decisions.
-func (d *Decision) ServedFiles() zone.Files {
-	if d.Files == nil {
-		return zone.Files{}
-	}
-	return *d.Files
-}
-
 // FilesOwner returns the site and the prefix that have the option in d.Files or [PHP].
 func (d *Decision) FilesOwner() (host, prefix string) { return d.site.Host, d.route.FilesPrefix }
 

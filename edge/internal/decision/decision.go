@@ -97,9 +97,6 @@ type Decision struct {
 	Timeouts zone.ClientTimeouts
 	// OriginTimeout, if not 0, replaces the pool's response header timeout.
 	OriginTimeout time.Duration
-	// Failed makes TransformResponse treat the response as an error, whatever the request's Status.
-	// Programs can reach it through a released API.
-	Failed bool
 
 	site          *sites.Site // nil unless a load balancer of the zone has options
 	route         *sites.Route
@@ -188,7 +185,7 @@ func (d *Decision) TransformResponse(z *edge.Zone, r *Request, h http.Header, o 
 	if r.Status == 0 {
 		r.Status, r.FromFile = http.StatusOK, d.Files != nil
 	}
-	succeeded := !d.Failed && r.Status < http.StatusBadRequest
+	succeeded := r.Status < http.StatusBadRequest
 	d.editResponse(r, h, succeeded)
 	if z.Rules != nil {
 		d.run(zone.PhaseTransformResponse, z, r, h, o)

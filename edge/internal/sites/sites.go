@@ -252,14 +252,10 @@ func (s *Site) RouteOfPool(pool string) *Route {
 	return nil
 }
 
-// Readings returns the other paths that origins could take a request to mean, if that matters to the
+// ReadingsOn returns the other paths that origins could take a request to mean, if that matters to the
 // site. path is in normal form, and sent is its spelling in the request. If there are too many to
 // list, the result includes every prefix.
-func (s *Site) Readings(path, sent string) []string {
-	return s.ReadingsOn(s.Route(path), path, sent)
-}
-
-// ReadingsOn is like Readings for a request whose route is known. A rewrite does not change it.
+// r is the route of the request, which a rewrite does not change.
 func (s *Site) ReadingsOn(r *Route, path, sent string) []string {
 	if len(s.prefixes) == 0 || requesttarget.Plain(sent) {
 		return nil

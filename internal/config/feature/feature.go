@@ -31,9 +31,6 @@ const Compression = settings.FeatureCompression
 // SiteOptions is the feature of nodes that apply a load balancer's options for its host and paths.
 const SiteOptions = settings.FeatureSiteOptions
 
-// SiteFiles is the feature of nodes that serve directories, and enforce their grants.
-const SiteFiles = settings.FeatureSiteFiles
-
 // OriginGrants is the feature of nodes that enforce grants of private ranges. No zone needs it.
 const OriginGrants = "origin_grants"
 

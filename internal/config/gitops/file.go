@@ -45,7 +45,6 @@ func (s *Zone) Document(modules map[string][]byte) (text []byte, err error) {
 }
 
 // Export is like Document, but writes a site under sites if it has site options and nothing is lost.
-// Earlier releases cannot read the result in that case.
 func (s *Zone) Export(modules map[string][]byte) ([]byte, error) {
 	sites, rest, err := s.splitSites()
 	if err != nil {

@@ -186,7 +186,6 @@ func (c *checker) list(test expr.Comparison, q Quantifier) (never, corrected str
 
 // review returns the messages for one literal, either of which may be empty.
 func (c *checker) review(test expr.Comparison, q Quantifier) (never, corrected string) {
-	const older = "; nodes of earlier releases"
 	r, literal := test.Review(), quote(test.Literal)
 	if r.Never == "" && r.RepeatedSlash && (q != AnyReading || c.zone.Settings.NormalizeURLs) {
 		r.Never = "repeated slashes are merged before this rule runs"
@@ -203,17 +202,15 @@ func (c *checker) review(test expr.Comparison, q Quantifier) (never, corrected s
 	}
 	switch {
 	case r.Unescapes:
-		corrected = fmt.Sprintf("the pattern %s is also applied to the decoded form of %s"+older+
-			" do not decode it, so write percent escapes until all are upgraded", literal, test.Subject)
+		corrected = fmt.Sprintf("the pattern %s is also applied to the decoded form of %s", literal, test.Subject)
 	case r.Spellings != nil:
 		spellings := make([]string, len(r.Spellings))
 		for i, s := range r.Spellings {
 			spellings[i] = quote(s)
 		}
-		corrected = fmt.Sprintf("%s is compared with %s as %s"+older+" do not convert it, so write that instead",
-			literal, test.Subject, strings.Join(spellings, " or "))
+		corrected = fmt.Sprintf("%s is compared with %s as %s", literal, test.Subject, strings.Join(spellings, " or "))
 	case r.Decodes && q != NormalForm:
-		corrected = fmt.Sprintf("%s is also compared with the decoded form of %s"+older+" compare only this spelling", literal, test.Subject)
+		corrected = fmt.Sprintf("%s is also compared with the decoded form of %s", literal, test.Subject)
 		if r.InQuery {
 			corrected += "; to test one parameter, use http.query_params"
 		}

@@ -112,7 +112,7 @@ func TestAdvice(t *testing.T) {
 		`http.query_params.r == "%2Fwp"`:    `write "/wp"`,
 		`http.query.contains("?debug=1")`:   `the "?" before it`,
 		`http.uri.contains("route=/wp")`:    "use http.query_params",
-		`http.uri.contains("/%40me")`:       "only this spelling",
+		`http.uri.contains("/%40me")`:       "the decoded form of http.uri",
 	} {
 		if _, findings := codes(zone.ActionBlock, condition); len(findings) != 1 || !strings.HasSuffix(findings[0].Message, ending) {
 			t.Errorf("%s: got %v, want one finding that ends with %s", condition, findings, ending)

@@ -208,9 +208,6 @@ func (z *Zone) ruleset(served []zone.Rule) []*Rule {
 // Matched counts a match.
 func (r *Rule) Matched() { r.matches.Add(1) }
 
-// Count is CountTimed for a request that took no time.
-func (z *Zone) Count(host string, status int) { z.CountTimed(host, status, 0, false) }
-
 // CountTimed counts a request. Pass an empty host unless the zone names it, so that clients cannot fill
 // the table.
 func (z *Zone) CountTimed(host string, status int, waited time.Duration, cacheHit bool) {

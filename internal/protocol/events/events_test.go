@@ -14,7 +14,6 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/guardyn-edge/guardyn/internal/protocol/fair"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -33,7 +32,7 @@ func blocks(n int) (rules []zone.Rule) {
 func block(z *Zone, rules []zone.Rule, i int, at time.Time) {
 	r := z.Rule(zone.PhaseCustom, rules, i)
 	r.Matched()
-	z.Count("www.example.com", 403)
+	z.CountTimed("www.example.com", 403, 0, false)
 	if z.Sample(Blocked, r, at) {
 		z.Record(Event{ID: NewID(at, r).String(), Time: at, Kind: Blocked}, r)
 	}
@@ -123,7 +122,7 @@ func TestReportsAreBoundedAndLoseNoRequests(t *testing.T) {
 	c, quotes := NewCollector(nil), strings.Repeat(`"`, 5000)
 	for z := range zones {
 		for h := range hosts {
-			c.Zone(zoneID(z)).Count(fmt.Sprintf("%0253d", h), 200+h%300)
+			c.Zone(zoneID(z)).CountTimed(fmt.Sprintf("%0253d", h), 200+h%300, 0, false)
 		}
 		for range 100 {
 			c.Zone(zoneID(z)).Record(Event{
@@ -163,7 +162,7 @@ func TestCountsSurviveReportsAndIdleness(t *testing.T) {
 			c.Take(epoch.Add(time.Hour)) // drops the zone
 		}
 		for _, status := range []int{200, 404, 200} {
-			c.CachedZone(cache, zoneID(1)).Count("www", status)
+			c.CachedZone(cache, zoneID(1)).CountTimed("www", status, 0, false)
 		}
 		if got := fmt.Sprint(c.Take(epoch.Add(at)).Counts[zoneID(1)].Requests); got != "[{www 200 2} {www 404 1}]" {
 			t.Errorf("at %s: %s", at, got)
@@ -199,30 +198,25 @@ func TestNormalizeRejectsOrDropsBadInput(t *testing.T) {
 	}
 }
 
-func TestRunSurvivesOldAndFailingControlPlanes(t *testing.T) {
-	for failure, want := range map[error]struct{ attempts, delivered int }{
-		evidence.ErrUnsupported:   {1, 0},
-		errors.New("unavailable"): {12, 1},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			c, start := NewCollector(nil), time.Now()
-			block(c.Zone(zoneID(1)), blocks(1), 0, start)
-			ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
-			defer cancel()
-			attempts, delivered := 0, 0
-			c.Run(ctx, func(_ context.Context, r Report) error {
-				if time.Since(start) < time.Minute {
-					attempts++
-					return failure
-				}
-				delivered += len(r.Events[zoneID(1)])
-				return nil
-			}, slog.New(slog.DiscardHandler))
-			if attempts != want.attempts || delivered != want.delivered {
-				t.Errorf("%v: %d failed attempts and %d delivered events, want %+v", failure, attempts, delivered, want)
+func TestRunRetriesAFailedReport(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, start := NewCollector(nil), time.Now()
+		block(c.Zone(zoneID(1)), blocks(1), 0, start)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		attempts, delivered := 0, 0
+		c.Run(ctx, func(_ context.Context, r Report) error {
+			if time.Since(start) < time.Minute {
+				attempts++
+				return errors.New("unavailable")
 			}
-		})
-	}
+			delivered += len(r.Events[zoneID(1)])
+			return nil
+		}, slog.New(slog.DiscardHandler))
+		if attempts != 12 || delivered != 1 {
+			t.Errorf("%d failed attempts and %d delivered events, want 12 and 1", attempts, delivered)
+		}
+	})
 }
 
 func TestWorkspacesShareAReport(t *testing.T) {
@@ -250,7 +244,7 @@ func TestPathsAreBoundedAndEstimated(t *testing.T) {
 		if i%2 == 1 {
 			group = fmt.Sprint("/rare", i)
 		}
-		z.Count("a.example", 200)
+		z.CountTimed("a.example", 200, 0, false)
 		if weight := z.SamplePath(); weight > 0 {
 			z.CountPath("a.example", group, weight)
 		}

@@ -2,27 +2,21 @@ package events
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"time"
-
-	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 )
 
 const (
 	reportInterval = time.Second
-	// After a failed report, a node sends nothing for retryPause. It waits for unsupportedPause if the
-	// control plane does not collect events.
-	retryPause       = 5 * time.Second
-	unsupportedPause = 10 * time.Minute
+	// After a failed report, a node sends nothing for retryPause.
+	retryPause = 5 * time.Second
 )
 
-// Run sends reports until ctx is done. send returns evidence.ErrUnsupported if the control plane is
-// too old.
+// Run sends reports until ctx is done.
 func (c *Collector) Run(ctx context.Context, send func(context.Context, Report) error, log *slog.Logger) {
 	tick := time.NewTicker(reportInterval)
 	defer tick.Stop()
-	for retry, resume := time.Now(), time.Now(); ; {
+	for retry := time.Now(); ; {
 		select {
 		case <-ctx.Done():
 			return
@@ -37,12 +31,10 @@ func (c *Collector) Run(ctx context.Context, send func(context.Context, Report) 
 		if empty && c.zoneCount.Load() == 0 {
 			c.awaitUse(ctx, tick)
 		}
-		if empty || now.Before(resume) {
+		if empty {
 			continue
 		}
-		if err := send(ctx, report); errors.Is(err, evidence.ErrUnsupported) {
-			resume = now.Add(unsupportedPause)
-		} else if err != nil {
+		if err := send(ctx, report); err != nil {
 			log.Debug("could not report events", "error", err)
 			c.Retry(report)
 			retry = time.Now().Add(retryPause)

@@ -25,8 +25,6 @@ const (
 	// challengeWait shortens long polls during a challenge. Each poll reports the challenges that
 	// the node serves, so a report that a delayed older poll overwrote is soon sent again.
 	challengeWait = 3 * time.Second
-	// unsupportedPause separates the polls of a control plane that has no managed state.
-	unsupportedPause = 15 * time.Second
 )
 
 // Sink is the data plane that uses the records. It must be safe for concurrent use.
@@ -159,8 +157,6 @@ func (f *Follower) step(ctx context.Context) time.Duration {
 	switch {
 	case <-woken, stopped, more:
 		return 0
-	case f.unsupported(err):
-		return unsupportedPause
 	case err != nil:
 		f.cfg.Logger.Warn("could not update managed state, such as certificates and DNS keys; still using the current ones", "error", err)
 		return wait.Jitter(wait.Backoff(minPause, f.status.Failures, f.cfg.Interval))
@@ -176,7 +172,7 @@ func (f *Follower) step(ctx context.Context) time.Duration {
 // while the node serves a snapshot.
 func (f *Follower) Sync(ctx context.Context) (more bool, err error) {
 	more, err = f.sync(ctx)
-	if errors.Is(err, context.Canceled) || f.unsupported(err) {
+	if errors.Is(err, context.Canceled) {
 		return false, err
 	}
 	if f.status.Failures++; err == nil {
@@ -184,12 +180,6 @@ func (f *Follower) Sync(ctx context.Context) (more bool, err error) {
 	}
 	f.publishStatus()
 	return more, err
-}
-
-// unsupported reports whether err comes from an older control plane. That is no failure unless the
-// node has had managed state.
-func (f *Follower) unsupported(err error) bool {
-	return errors.Is(err, ErrUnsupported) && len(f.replica.items) == 0
 }
 
 func (f *Follower) sync(ctx context.Context) (more bool, err error) {
@@ -239,8 +229,7 @@ func (f *Follower) Absent(ctx context.Context) func(kind string) bool {
 		b, err = f.verify(q, response, nil)
 	}
 	return func(kind string) bool {
-		return errors.Is(err, ErrUnsupported) ||
-			err == nil && !b.More && !slices.ContainsFunc(b.records, func(r record) bool { return r.Kind == kind })
+		return err == nil && !b.More && !slices.ContainsFunc(b.records, func(r record) bool { return r.Kind == kind })
 	}
 }
 

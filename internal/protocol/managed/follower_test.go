@@ -315,11 +315,3 @@ func TestStartWithWrongIdentityKeepsStoredRecords(t *testing.T) {
 	r.restart()
 	r.want("a", "good")
 }
-
-func TestOlderControlPlaneIsNoFailure(t *testing.T) {
-	r := newRig(t)
-	r.fetch = func(context.Context, Poll) ([]byte, error) { return nil, ErrUnsupported }
-	if pause := r.step(t.Context()); pause != unsupportedPause || r.Status().Failures != 0 {
-		t.Errorf("the next poll is in %s, after %d failures", pause, r.Status().Failures)
-	}
-}

@@ -5,7 +5,6 @@ package managed
 
 import (
 	"encoding/hex"
-	"errors"
 	"time"
 
 	"github.com/zeebo/blake3"
@@ -55,9 +54,6 @@ const (
 	// NonceLength is the length of Poll.Nonce.
 	NonceLength = 32
 )
-
-// ErrUnsupported reports a control plane that is too old to serve managed state.
-var ErrUnsupported = errors.New("the control plane does not serve managed state")
 
 // Key identifies an item of managed state.
 type Key struct {

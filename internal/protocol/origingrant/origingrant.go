@@ -33,8 +33,7 @@ type Grant struct {
 	terms Terms
 }
 
-// Terms qualify the grant of a directory. They are apart from Grant, whose exported members are fixed
-// because a release exposed them.
+// Terms qualify the grant of a directory.
 type Terms struct {
 	// Zone is set in an inherited grant, which records that the zone served the directory before that
 	// needed a grant. It reserves nothing, and its workspace is the zone's current one.

@@ -2,7 +2,6 @@ package evidence
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
@@ -194,13 +193,11 @@ func (a *assessor) expect(r *NodeEvidence) {
 	if r.Impact == nil {
 		return
 	}
-	for _, effects := range [][]ImpactEffect{r.Impact.Effects, r.FrontPages} {
-		for _, e := range effects {
-			if e.Cause != "" && a.AcceptImpact {
-				a.expected[[2]string{e.Zone, e.Cause}] = true
-			} else if !e.Harmful {
-				a.followed[[2]string{e.Zone, e.Cause}] = true
-			}
+	for _, e := range r.Impact.Effects {
+		if e.Cause != "" && a.AcceptImpact {
+			a.expected[[2]string{e.Zone, e.Cause}] = true
+		} else if !e.Harmful {
+			a.followed[[2]string{e.Zone, e.Cause}] = true
 		}
 	}
 	if !a.AcceptImpact {
@@ -256,24 +253,6 @@ func (a *assessor) addNodeFindings(members []Member) {
 				add(f)
 			default:
 				add(f)
-			}
-		}
-		// A rollback could reopen a restricted site, so a bake needs more evidence than a probe.
-		if a.Bake {
-			continue
-		}
-		for _, e := range m.Report.FrontPages {
-			// A rule may reject only the probe, based on its address or headers. Count the
-			// rejection only if the host had no successful requests from real clients.
-			s := a.index[[2]string{e.Zone, e.Name}]
-			visited := s != nil && s.Before.Requests > s.Before.failures()
-			e.ID = cmp.Or(e.ID, EffectID(e.Zone, e.Name, string(ProbeFailed), FrontPage, e.Cause))
-			e.Example, e.Samples, e.Share, e.Accept = FrontPage, 0, 0, e.ID
-			if !visited && !a.AcceptImpact && !a.AcceptDecisions && !a.accepts(&e) && !a.predicted(e.Zone, e.Name, e.Cause).accepted {
-				add(HealthFinding{
-					Verdict: verdict.Harmful, Signal: ProbeFailed, Zone: e.Zone, Host: e.Name, Effect: &e,
-					Message: fmt.Sprintf("%s: GET /: %s (if this is intended, use --accept=%s with --safe, or --accept-impact)", e.Name, e.Text(), e.Accept),
-				})
 			}
 		}
 	}

@@ -47,9 +47,6 @@ func TestAssess(t *testing.T) {
 	waiting := func(c counts) Member {
 		return switched(good, counts{}, func(r *NodeEvidence, s *TrafficSubject) { r.Switched, s.Waiting = false, c })
 	}
-	frontPage := func(r *NodeEvidence, _ *TrafficSubject) {
-		r.FrontPages = []ImpactEffect{{Zone: "example.com", Name: "www.example.com", Harmful: true}}
-	}
 	asDNS := func(_ *NodeEvidence, s *TrafficSubject) { s.Host = "" }
 	accept := Criteria{AcceptImpact: true}
 	for name, c := range map[string]struct {
@@ -102,8 +99,6 @@ func TestAssess(t *testing.T) {
 		"another rule was accepted":  {accept, one(good, blocked, predicts("custom rule 2")), "blocked"},
 		"only the first stage fails": {members: append(one(good, failing(40, 40)), waiting(counts{Requests: 8})), want: "server_errors"},
 		"all stages fail":            {members: append(one(good, failing(40, 80)), waiting(failing(7, 16))), want: "inconclusive"},
-		"unvisited front page":       {members: one(counts{}, counts{}, frontPage), want: "probe"},
-		"only the probe is blocked":  {members: one(good, good, frontPage), want: "healthy"},
 		"block looked harmless": {want: "blocked", members: one(good, blocked, func(r *NodeEvidence, _ *TrafficSubject) {
 			r.Impact.Effects = []ImpactEffect{{Zone: "example.com", Cause: "custom rule 1"}}
 		})},

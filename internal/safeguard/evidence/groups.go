@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
 )
@@ -22,7 +21,7 @@ const (
 // TrafficGroup holds the counts of one kind of request.
 type TrafficGroup struct {
 	Name    string `json:"name"` // such as "POST /checkout"
-	Variant string `json:"variant,omitempty" doc:"anonymous, cookie or token, followed by websocket for a handshake. Older nodes count all of these together."`
+	Variant string `json:"variant,omitempty" doc:"anonymous, cookie or token, followed by websocket for a handshake."`
 	// Before holds the usual outcomes. Its Blame counts the unusable responses among them as Examined.
 	Before TrafficCounts    `json:"before,omitzero"`
 	After  TrafficCounts    `json:"after,omitzero"`
@@ -36,32 +35,9 @@ type pooledGroup struct {
 	courses       courses
 }
 
-// listedVariant is the variant of the result of listedGroup.
-const listedVariant = "listed"
-
-// listedGroup returns, as a separate kind, the failures that an older node reports for requests
-// that its list shows to have worked. Such a node has no baseline for them.
-func listedGroup(g *TrafficGroup) (listed TrafficGroup, ok bool) {
-	listed = TrafficGroup{Name: g.Name, Variant: listedVariant, Trends: map[string]Trend{}}
-	listed.Before = TrafficCounts{Requests: max(g.Before.Requests, thinBaseline), ClientErrors: g.Before.ClientErrors}
-	listed.After = TrafficCounts{Requests: g.After.Requests, Blame: map[string]Blame{}}
-	for known, blame := range g.After.Blame {
-		if key, isKnown := strings.CutPrefix(known, "known "); isKnown {
-			listed.After.Blame[key], listed.Trends[key] = blame, g.Trends[known]
-		}
-	}
-	return listed, len(listed.Trends) > 0
-}
-
 func (s *pooled) addGroups(groups []TrafficGroup, m *Member) {
 	for _, g := range limit(groups, MaxGroups) {
 		s.addGroup(&g, m)
-		if g.Variant != "" {
-			continue
-		}
-		if listed, ok := listedGroup(&g); ok {
-			s.addGroup(&listed, m)
-		}
 	}
 }
 
@@ -111,7 +87,7 @@ func (a *assessor) attribute(s *pooled, m *measure) (main *pooledGroup, accepted
 	byName := map[string]uint64{}
 	for _, g := range s.groups {
 		failed := m.lenient().of(&g.after).Failed
-		if failed == 0 || g.variant == listedVariant {
+		if failed == 0 {
 			continue
 		}
 		byName[g.name] += failed
@@ -136,8 +112,8 @@ func testOfKinds(t verdict.Test) verdict.Test {
 // testOf returns the test for the failures of a kind since the change.
 func (a *assessor) testOf(g *pooledGroup, key string) verdict.Test {
 	t := testOfKinds(a.test)
-	// A few failures are enough only if they are of distinct clients, and an older node has not chosen them.
-	if g.variant != "" && g.after.Blame[key].Crowded == 0 && !a.Rollback {
+	// A few failures are enough only if they are of distinct clients.
+	if g.after.Blame[key].Crowded == 0 && !a.Rollback {
 		t.Share = undoShare
 	}
 	return t
@@ -170,12 +146,8 @@ func (a *assessor) compareGroups(s *pooled, m *measure) (found []HealthFinding) 
 		if level == verdict.None || a.acceptsRise(&f) {
 			continue
 		}
-		before := share(f.Baseline)
-		if g.variant == listedVariant {
-			before = "such requests worked"
-		}
 		f.Verdict = a.verdictOf(level)
-		f.Message = fmt.Sprintf("%s: %s: %s %s (before: %s)", s.Host, g.name, share(f.Trial), m.phrase, before)
+		f.Message = fmt.Sprintf("%s: %s: %s %s (before: %s)", s.Host, g.name, share(f.Trial), m.phrase, share(f.Baseline))
 		a.confirm(&f, course, t.Failing(f.Baseline, run) >= verdict.Likely)
 		found = append(found, f)
 	}

@@ -17,12 +17,10 @@ func TestFewFailuresOfAKindNeedGoodWitnesses(t *testing.T) {
 		blame        Blame
 		harmful      bool
 	}{
-		"four clients":                  {"token", key, 40, four, true},
-		"one client":                    {"token", key, 40, Blame{Examined: 4, Clients: ClientCounts{4}}, false},
-		"one shared address":            {"token", key, 40, crowded, false},
-		"a kind that never worked":      {"token", key, 0, four, false},
-		"an older node's rates":         {"", key, 40, four, false},
-		"an older node's known failure": {"", "known " + key, 0, four, true},
+		"four clients":             {"token", key, 40, four, true},
+		"one client":               {"token", key, 40, Blame{Examined: 4, Clients: ClientCounts{4}}, false},
+		"one shared address":       {"token", key, 40, crowded, false},
+		"a kind that never worked": {"token", key, 0, four, false},
 	} {
 		member := switched(counts{Requests: 300}, counts{Requests: 300}, func(_ *NodeEvidence, s *TrafficSubject) {
 			after := counts{Requests: 8, ServerErrors: 4, Blame: map[string]Blame{c.key: c.blame}}

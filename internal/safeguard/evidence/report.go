@@ -2,7 +2,6 @@ package evidence
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"time"
 
@@ -19,9 +18,6 @@ const (
 
 // RecentPeriod is the shortest period that TrafficSubject.Recent covers.
 const RecentPeriod = 30 * time.Second
-
-// ErrUnsupported means that the control plane does not collect evidence.
-var ErrUnsupported = errors.New("the control plane does not collect traffic evidence")
 
 // TrialTerms tells a member how to evaluate a rollout. It is also the response to each report.
 type TrialTerms struct {
@@ -73,9 +69,6 @@ type NodeEvidence struct {
 	// Findings holds failing probes and overload.
 	Findings []HealthFinding `json:"findings,omitempty"`
 	Impact   *Impact         `json:"impact,omitempty"`
-	// FrontPages lists the hosts where "/" worked before the change and is now rejected by the
-	// node. Only older nodes report it. Newer ones predict that in their replay.
-	FrontPages []ImpactEffect `json:"front_pages,omitempty"`
 	// OldOrigins is set during a bake, for the zones whose rollback would restore an origin.
 	OldOrigins map[string]OldOrigins `json:"old_origins,omitempty" doc:"By zone, whether the origins that a rollback would restore respond as they did before the change."`
 	// Error says why the node could not replay a preview.

@@ -38,8 +38,6 @@ type Response struct {
 	// Wait is the time that the origin took to send its headers, and Idle the longest time without
 	// data in the body or tunnel.
 	Wait, Idle time.Duration
-	// Deprecated: Needs is always empty, because nodes do not scan bodies.
-	Needs needList
 }
 
 // interpreted reports whether replay needs the value of a response header.

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -45,9 +44,6 @@ func (u *unreported) countRequest(inUse *atomic.Int64, status int, waited time.D
 		h.hits.Add(1)
 	}
 }
-
-// CountQuery counts a DNS query for z in the next summary.
-func (r *Recorder) CountQuery(z *edge.Zone) { r.state(z).unreported.queries.Add(1) }
 
 func (u *unreported) volume() uint64 {
 	n := uint64(u.queries.Load())

@@ -2,7 +2,6 @@ package edgehost
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -44,7 +43,7 @@ func (e *Edge) newManagedState() *managedState {
 	m := &managedState{e: e, dns: newDNSState(e)}
 	m.grants = originGrants{Gate: origingrant.NewGate(m.state.Owners()), e: e}
 	m.Follower = managed.NewFollower(managed.FollowerConfig{
-		Fetch: m.fetch, OnCurrent: m.current, Sink: m, Keys: e.cfg.PublicKeys, Dir: e.state,
+		Fetch: e.source.PollManaged, OnCurrent: m.current, Sink: m, Keys: e.cfg.PublicKeys, Dir: e.state,
 		Interval: e.cfg.Interval, Wait: e.cfg.Wait, Logger: e.cfg.Logger,
 	})
 	return m
@@ -59,15 +58,6 @@ func (m *managedState) boot() {
 	m.grants.applyRule()
 	m.dns.boot()
 	m.booted = true
-}
-
-// fetch polls for managed state. A control plane of the first release has none.
-func (m *managedState) fetch(ctx context.Context, q managed.Poll) ([]byte, error) {
-	response, err := m.e.source.PollManaged(ctx, q)
-	if errors.Is(err, managed.ErrUnsupported) {
-		m.current()
-	}
-	return response, err
 }
 
 // current is called when the node has every record of the control plane.

@@ -2,7 +2,6 @@ package edgehost
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"github.com/guardyn-edge/guardyn/api"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/sys/idle"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 )
@@ -89,9 +87,6 @@ func (p *problemReporter) update(ctx context.Context) bool {
 		return true
 	}
 	delay := wait.Backoff(problemScan, p.failed, nodeproto.MaxBackoff/2)
-	if errors.Is(err, evidence.ErrUnsupported) {
-		delay = problem.Heartbeat
-	}
 	p.sent, p.sendAt, p.failed = nil, time.Now().Add(delay), p.failed+1
 	p.log.logger.Debug("could not report problems", "error", err)
 	return true

@@ -36,7 +36,6 @@ type dnsState struct {
 	mu     sync.Mutex
 	held   map[zone.Name]heldState
 	failed map[zone.Name]error // why the newest state was rejected or is incomplete
-	signed int                 // the number of signed zones in held
 	// marked is the content of dnsMarker: -1 if it is empty, and 0 if it is absent.
 	marked int
 }
@@ -45,7 +44,6 @@ type dnsState struct {
 type heldState struct {
 	record   string // in its signed form
 	checksum uint64
-	signed   bool
 }
 
 func newDNSState(e *Edge) *dnsState {
@@ -102,14 +100,14 @@ func (d *dnsState) current() {
 	d.releaseUpdates()
 	d.mu.Lock()
 	d.mark(len(d.held))
-	signed, inUse := d.signed > 0, len(d.held)+len(d.failed) > 0
+	inUse := len(d.held)+len(d.failed) > 0
 	d.mu.Unlock()
 	if d.table.Awaiting() {
 		d.table.SetAwaiting(false)
 		d.table.Touch()
 	}
 	if inUse {
-		d.e.dnsReports.current(signed, d.e.managed.Status().Stored)
+		d.e.dnsReports.current(d.e.managed.Status().Stored)
 	}
 }
 
@@ -156,13 +154,7 @@ func (d *dnsState) put(k managed.Key, value map[string]string) error {
 	if d.failed[name] = err; err != nil {
 		return err
 	}
-	if d.held[name].signed {
-		d.signed--
-	}
-	if s.DNSSEC.Signed() {
-		d.signed++
-	}
-	d.held[name] = heldState{checksum: s.Checksum(), signed: s.DNSSEC.Signed()}
+	d.held[name] = heldState{checksum: s.Checksum()}
 	if d.failed[name] = d.table.Get(zonedns.Apex(name)).Err; d.failed[name] == nil {
 		delete(d.failed, name)
 	} else {

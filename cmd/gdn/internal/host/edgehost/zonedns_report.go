@@ -11,7 +11,6 @@ import (
 
 	"github.com/guardyn-edge/guardyn/edge"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
-	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -29,17 +28,14 @@ const (
 
 // dnsReporter tells the control plane which DNS states the node holds, and what it has observed.
 type dnsReporter struct {
-	e     *Edge
-	wake  chan struct{}
-	fleet atomic.Int64 // live zones that answer with the fleet's addresses
-	// signing is nil until the node has every record, and then tells whether a zone is signed.
-	signing atomic.Pointer[bool]
-	stored  atomic.Uint64
+	e      *Edge
+	wake   chan struct{}
+	fleet  atomic.Int64 // live zones that answer with the fleet's addresses
+	stored atomic.Uint64
 
 	// Only run uses these fields.
 	unsent   []zone.Name // the zones whose records the control plane has asked for
 	sentBack time.Time
-	forbade  *bool // the value of signing that the agent has stored
 }
 
 func (r *dnsReporter) nudge() {
@@ -50,8 +46,8 @@ func (r *dnsReporter) nudge() {
 }
 
 // current is called when the node has every record up to the sequence number stored.
-func (r *dnsReporter) current(signing bool, stored uint64) {
-	if r.signing.Store(&signing); r.stored.Swap(stored) != stored {
+func (r *dnsReporter) current(stored uint64) {
+	if r.stored.Swap(stored) != stored {
 		r.nudge()
 	}
 }
@@ -77,8 +73,6 @@ func (r *dnsReporter) run(ctx context.Context) {
 		pause := zonedns.ReportInterval
 		err := r.send(ctx, report)
 		switch {
-		case errors.Is(err, evidence.ErrUnsupported) && !inUse:
-			pause = time.Minute // the control plane may be upgraded
 		case err != nil:
 			if failures++; failures == 3 && inUse {
 				r.e.cfg.Logger.Warn("cannot report DNS state; DNSSEC key changes wait for this node", "error", err)
@@ -111,12 +105,6 @@ func (r *dnsReporter) run(ctx context.Context) {
 
 func (r *dnsReporter) send(ctx context.Context, report *zonedns.Report) error {
 	d := r.e.managed.dns
-	if signing := r.signing.Load(); signing != nil && (r.forbade == nil || *r.forbade != *signing) {
-		if err := r.e.agent.ForbidDowngrade(*signing); err != nil {
-			return err
-		}
-		r.forbade = signing
-	}
 	size, sent := 0, 0
 	d.mu.Lock()
 	for ; sent < len(r.unsent) && size < maxListBytes && len(report.Records) < zonedns.MaxReportItems; sent++ {
