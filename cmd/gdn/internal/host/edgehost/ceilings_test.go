@@ -145,6 +145,10 @@ func (c *lyingControlPlane) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}
+	if strings.HasSuffix(r.URL.Path, "/node/managed") {
+		serveNoManagedState(c.t, c.key, w, r)
+		return
+	}
 	if !strings.HasSuffix(r.URL.Path, "/node/config") {
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.WriteHeader(http.StatusNotFound)

@@ -19,6 +19,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/edgehost"
+	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -241,10 +242,8 @@ func (c *playedControlPlane) served(version uint64) {
 func (c *playedControlPlane) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p := c.now.Load()
 	switch {
-	case r.URL.Path == "/v1/node/managed": // as in the first release, which has no origin grants
-		w.Header().Set("Content-Type", "application/problem+json")
-		w.WriteHeader(http.StatusNotFound)
-		_, _ = io.WriteString(w, `{"status":404,"code":"not_found","detail":"There is nothing at this path."}`)
+	case r.URL.Path == "/v1/node/managed":
+		serveNoManagedState(c.t, c.key, w, r)
 		return
 	case r.Method == http.MethodPost:
 		var ack struct {
@@ -282,4 +281,25 @@ func (c *playedControlPlane) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	seal.WriteHeader(w.Header(), p.artefact)
 	w.Header().Set("Content-Type", "application/octet-stream")
 	_, _ = w.Write(p.artefact.Payload)
+}
+
+// noRecords is a database without managed state.
+type noRecords struct{}
+
+func (noRecords) RecordsAfter(context.Context, uint64, int) (managed.Page, error) {
+	return managed.Page{Platform: "0190f6a0-0000-7000-8000-000000000000", Epoch: 1}, nil
+}
+
+// serveNoManagedState tells a node that it need not wait for grants or DNS keys.
+func serveNoManagedState(t *testing.T, key seal.SigningKey, w http.ResponseWriter, r *http.Request) {
+	var poll managed.Poll
+	if err := json.NewDecoder(r.Body).Decode(&poll); err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	response, err := managed.NewFeed(noRecords{}, key, time.Now).Poll(r.Context(), poll)
+	if err != nil {
+		t.Error(err)
+	}
+	_, _ = w.Write(response)
 }
