@@ -136,7 +136,7 @@ func (h *Handler) configStatus(c *call) (client.ConfigStatus, error) {
 	return status, err
 }
 
-func (c *call) configStatusOf(st status.StatusReport, err error) (client.ConfigStatus, error) {
+func (c *call) configStatusOf(st status.ConfigStatus, err error) (client.ConfigStatus, error) {
 	if err != nil {
 		return client.ConfigStatus{}, err
 	}
@@ -200,13 +200,13 @@ func (h *Handler) apply(c *call, in client.ApplyRequest) (*client.ApplyResult, e
 	// Finish the apply even if the client disconnects. A retry with the same idempotency key
 	// returns the outcome.
 	ctx := context.WithoutCancel(c.r.Context())
-	submission := publish.Submission{Queue: in.Queue, AcceptRolledBack: in.AcceptRolledBack, Safe: in.Safe, Accept: model.Given(in.Accept, nil)}
-	submission.ApplyRequest = publish.ApplyRequest{
+	request := publish.ApplyRequest{
 		Message: in.Message, AcceptDisruption: in.AcceptDisruption, Reseal: in.Reseal, LiveOnly: in.LiveOnly, Scope: scopeOf(in.Scope),
 		ExpectedContentHash: in.ExpectedContentHash, HoldBroken: in.HoldBroken, DryRun: in.DryRun, IdempotencyKey: key,
 		Rollout: rolloutRequest(in.Rollout),
+		Queue:   in.Queue, AcceptRolledBack: in.AcceptRolledBack, Safe: in.Safe, Accept: model.Given(in.Accept, nil),
 	}
-	res, queued, err := h.plane.Publish().Applier.Submit(ctx, c.principal, submission)
+	res, queued, err := h.plane.Publish().Applier.Submit(ctx, c.principal, request)
 	if err != nil {
 		if !in.DryRun {
 			h.metrics.apply(c.failure(err).Code)
@@ -245,12 +245,12 @@ func (h *Handler) rollback(c *call, in client.RollbackRequest) (*client.Rollback
 	}
 	// Finish the rollback even if the client disconnects.
 	ctx := context.WithoutCancel(c.r.Context())
-	options := publish.RollbackOptions{Queue: in.Queue, Safe: in.Safe, Accept: model.Given(in.Accept, nil)}
-	res, queued, err := h.plane.Publish().Rollbacks.Submit(ctx, c.principal, options, publish.RollbackRequest{
+	res, queued, err := h.plane.Publish().Rollbacks.Submit(ctx, c.principal, publish.RollbackRequest{
 		Version: in.Version, Message: in.Message, AcceptDisruption: in.AcceptDisruption,
 		Scope: scopeOf(in.Scope), Discard: in.Discard, AllowExpired: in.AllowExpired, Emergency: in.Emergency,
 		ExpectedContentHash: in.ExpectedContentHash, ExpectedGeneration: in.ExpectedGeneration, DryRun: in.DryRun, IdempotencyKey: key,
 		Rollout: rolloutRequest(in.Rollout),
+		Queue:   in.Queue, Safe: in.Safe, Accept: model.Given(in.Accept, nil),
 	})
 	if err != nil {
 		if !in.DryRun {
@@ -281,9 +281,9 @@ func (h *Handler) rollback(c *call, in client.RollbackRequest) (*client.Rollback
 }
 
 func (h *Handler) recover(c *call, in client.RecoverRequest) (client.RecoverResult, error) {
-	options := publish.RecoverOptions{AcceptDisruption: in.AcceptDisruption, DryRun: in.DryRun}
-	options.RecoverRequest = publish.RecoverRequest{BumpEpoch: in.BumpEpoch, Message: in.Message, Adopt: in.Adopt}
-	res, ended, err := h.plane.Publish().Recovery.RecoverAndList(c.r.Context(), c.principal, options)
+	res, ended, err := h.plane.Publish().Recovery.Recover(c.r.Context(), c.principal, publish.RecoverRequest{
+		BumpEpoch: in.BumpEpoch, Message: in.Message, Adopt: in.Adopt, AcceptDisruption: in.AcceptDisruption, DryRun: in.DryRun,
+	})
 	if err != nil {
 		return client.RecoverResult{}, err
 	}

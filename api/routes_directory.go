@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -284,7 +286,7 @@ func tokenOf(t model.Token) client.Token {
 func nodeOf(n fleet.NodeStatus) client.Node {
 	out := client.Node{
 		ID: n.ID, Name: n.Name, Labels: n.Labels, Cohort: n.Cohort, Address: n.Address, VersionsBehind: n.VersionsBehind, GenerationsBehind: n.GenerationsBehind,
-		Unreachable: n.Unreachable, Presence: string(fleet.PresenceOf(n)),
+		Unreachable: n.Unreachable, Presence: string(cmp.Or(n.Presence, nodeproto.NotStarted)),
 		LastError: n.LastError, Freshness: n.Freshness, FreshnessStale: n.FreshnessStale, TrustedKeys: n.TrustedKeys, CreatedAt: n.CreatedAt.UTC(),
 		Duplicated: n.Duplicated, Hold: fleet.HoldOf(&n.Node),
 	}

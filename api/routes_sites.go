@@ -84,9 +84,9 @@ func (h *Handler) siteRoutes() []*route {
 	}
 }
 
-func replaceSite(c *call, sites *edit.Sites, sent client.SiteConfig, w edit.SiteWrite) (edit.SiteOutcome, error) {
+func replaceSite(c *call, sites *edit.Sites, sent client.SiteConfig, w edit.SiteWrite) (edit.SiteResult, error) {
 	ctx, host := c.r.Context(), c.param("host")
-	var out edit.SiteOutcome
+	var out edit.SiteResult
 	err := replacement[client.SiteConfig]{
 		get: func() (client.SiteConfig, int64, error) {
 			saved, err := sites.Get(ctx, c.principal, host)
@@ -114,7 +114,7 @@ func (c *call) siteWrite() (w edit.SiteWrite, err error) {
 	return w, err
 }
 
-func siteOf(s edit.SiteOutcome) client.Site {
+func siteOf(s edit.SiteResult) client.Site {
 	out := client.Site{Host: s.Host, Zone: s.Zone, Pool: s.Pool, Origins: s.Origins, ZoneCreated: s.ZoneCreated, Changed: s.Changed, Saved: &s.Saved}
 	for _, w := range s.Warnings {
 		out.Warnings = append(out.Warnings, problemOf(w))

@@ -72,9 +72,7 @@ func TestCursorsSurviveDeletedRows(t *testing.T) {
 		var first, both client.Page[struct{ ID string }]
 		p.must(json.Unmarshal([]byte(p.expect("admin", "GET "+path+"?limit=1", 200).body), &first))
 		p.must(json.Unmarshal([]byte(p.expect("admin", "GET "+path+"?limit=2", 200).body), &both))
-		for _, cursor := range []string{first.Next, base64.RawURLEncoding.EncodeToString([]byte(first.Items[0].ID))} {
-			p.expect("admin", "GET "+path+"?limit=1&cursor="+cursor, 200, both.Items[1].ID)
-		}
+		p.expect("admin", "GET "+path+"?limit=1&cursor="+first.Next, 200, both.Items[1].ID)
 	}
 	purges, err := op.Purges(ctx, "example.com", client.PageOptions{Limit: 1})
 	p.must(err)

@@ -10,7 +10,7 @@ import (
 )
 
 // tokenScope lists the actions that give access to a route. A scoped token needs any one of them.
-// The route's handler must access only the token's zones. Package control enforces this whenever it
+// The route's handler must access only the token's zones. The control plane enforces this whenever it
 // resolves a zone reference.
 type tokenScope []model.TokenAction
 

@@ -39,17 +39,12 @@ func (q querier) appendAudit(ctx context.Context, a model.AuditEntry) error {
 
 // ListAudit implements autopublish.Store. It orders entries by insertion, not by timestamp.
 func (db *DB) ListAudit(ctx context.Context, ws string, p model.Page) ([]model.AuditEntry, error) {
-	return db.SearchAudit(ctx, ws, access.AuditFilter{}, p)
+	l, err := index{db}.AuditPage(ctx, ws, access.AuditFilter{}, p)
+	return l.Items, err
 }
 
 // aboutZone excludes audit entries whose target is not a zone but could have the same name as one.
 const aboutZone = `workspace <> '' AND action NOT LIKE 'workspace.%'`
-
-// SearchAudit implements control.AuditSearchStore.
-func (db *DB) SearchAudit(ctx context.Context, ws string, f access.AuditFilter, p model.Page) ([]model.AuditEntry, error) {
-	l, err := index{db}.AuditPage(ctx, ws, f, p)
-	return l.Items, err
-}
 
 // AuditPage implements access.Index.
 func (x index) AuditPage(ctx context.Context, ws string, f access.AuditFilter, p model.Page) (none model.Listing[model.AuditEntry], err error) {
@@ -82,10 +77,7 @@ func (x index) AuditPage(ctx context.Context, ws string, f access.AuditFilter, p
 		if position, ok := sortKeyOf[int64](p); ok {
 			w.and(`position < ?`, position)
 		} else if p.After != "" {
-			if err := q.hasRow(ctx, `edge.audit`, w, p.After); err != nil {
-				return err
-			}
-			w.and(`position < (SELECT position FROM edge.audit WHERE id = ?)`, p.After)
+			return unknownPageKey(p)
 		}
 		return q.each(ctx, func(rows *sql.Rows) error {
 			var a model.AuditEntry
@@ -118,16 +110,4 @@ func (db *DB) ZoneEditors(ctx context.Context, ws string, name zone.Name, since 
 			SELECT coalesce(max(position), 0) FROM recent WHERE workspace = $3 AND action IN ('zone.create', 'zone.discard'))
 		ORDER BY actor LIMIT 100`, name.String(), timeArg(cmp.Or(since, time.Unix(0, 0))), ws)
 	return actors, err
-}
-
-// hasRow returns ErrNotFound unless a row matching w has the given ID. This stops an unknown page
-// key from looking like the end of a listing.
-func (q querier) hasRow(ctx context.Context, table string, w where, id string) error {
-	w = where{append([]string(nil), w.conditions...), append([]any(nil), w.args...)}
-	w.and(`id = ?`, id)
-	var one int
-	if err := q.row(ctx, `SELECT 1 FROM `+table+w.String(), w.args...).Scan(&one); err != nil {
-		return fmt.Errorf("page after %s: %w", id, missing(err))
-	}
-	return nil
 }

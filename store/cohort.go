@@ -43,7 +43,7 @@ func (db *DB) JoinCohort(in func(tx *sql.Tx) CohortTx) { db.cohort = in }
 
 var errNoCohort = errors.New("the store is not set up for coordinated rollouts: call JoinCohort first")
 
-// withCohort runs f with the cohort locked and converts barrier errors to those of package control.
+// withCohort runs f with the cohort locked and converts barrier errors to those of package model.
 func (q querier) withCohort(ctx context.Context, f func(CohortTx) error) error {
 	if q.cohort == nil {
 		return errNoCohort

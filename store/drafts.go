@@ -138,7 +138,7 @@ func (q querier) noteChange(ctx context.Context, ch model.ZoneChange, revision i
 	case ch.Delete:
 		return q.noteDeletion(ctx, id, last)
 	case last.Action == model.ActionDiscard:
-		return q.forEditsExcept(ctx, `DELETE FROM edge.draft_edit`, id, `TRUE`, *model.KeptItems(&ch))
+		return q.forEditsExcept(ctx, `DELETE FROM edge.draft_edit`, id, `TRUE`, ch.Kept)
 	case last.Action != model.ActionDrop:
 		return q.noteEdits(ctx, id, revision, last, items...)
 	case inBulk || len(items) == 0: // the remaining edits may be among those of the bulk

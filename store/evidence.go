@@ -23,7 +23,7 @@ func (q querier) insertObservation(ctx context.Context, o *rollout.Observation, 
 		return nil
 	}
 	_, err := q.exec(ctx, `INSERT INTO edge.observation (id, created_at, terms, preview, only_warns) VALUES ($1, $2, $3, $4, $5)`,
-		o.ID, timeArg(o.CreatedAt), jsonColumn{o}, preview, *rollout.OnlyWarns(o))
+		o.ID, timeArg(o.CreatedAt), jsonColumn{o}, preview, o.OnlyWarns)
 	return err
 }
 
@@ -44,7 +44,7 @@ func (db *DB) DeletePreview(ctx context.Context, id string) error {
 const observationColumns = `terms, id, created_at, open, only_warns`
 
 func observationFields(o *rollout.Observation) []any {
-	return []any{jsonColumn{o}, &o.ID, timeColumn{&o.CreatedAt}, &o.Open, rollout.OnlyWarns(o)}
+	return []any{jsonColumn{o}, &o.ID, timeColumn{&o.CreatedAt}, &o.Open, &o.OnlyWarns}
 }
 
 // Observation implements publish.Store.

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/go-json-experiment/json"
@@ -9,8 +10,7 @@ import (
 )
 
 // index implements controlplane.Index. Its page keys hold the sort key of the last row as JSON, so
-// that a listing continues after that row has changed or been deleted. It also accepts the ID of an
-// existing row, which is the page key of the methods of DB.
+// that a listing continues after that row has changed or been deleted.
 type index struct{ *DB }
 
 // listing returns a page of rows whose next page starts after the given sort key.
@@ -23,9 +23,15 @@ func listing[Row, Key any](rows []Row, p model.Page, sortKey func(last Row) Key)
 	return l, err
 }
 
-// sortKeyOf returns the sort key in p. It returns false for the first page and for a row ID.
+// sortKeyOf returns the sort key in p. It returns false for the first page and for a malformed key.
 func sortKeyOf[Key any](p model.Page) (Key, bool) {
 	var key [1]Key
 	ok := strings.HasPrefix(p.After, "[") && json.Unmarshal([]byte(p.After), &key) == nil
 	return key[0], ok
+}
+
+// unknownPageKey returns the error for a key that holds no sort key. An empty page would look like the
+// end of the listing.
+func unknownPageKey(p model.Page) error {
+	return fmt.Errorf("page after %s: %w", p.After, model.ErrNotFound)
 }

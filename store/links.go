@@ -185,7 +185,7 @@ func (q querier) startLogin(ctx context.Context, l access.Link, s access.Session
 }
 
 func (s logins) AcceptLink(ctx context.Context, link [32]byte, p model.Principal, a model.AuditEntry) error {
-	session := model.SourceOf(&p).Session
+	session := p.Source.Session
 	return s.db.writeDirectory(ctx, func(q querier) error {
 		login, err := q.lockSession(ctx, session, p.UserID)
 		if err != nil {

@@ -17,9 +17,9 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/sys/sqlconn"
 )
 
-// DefaultMaxConns is the default size of the Postgres connection pool. SQLite uses one write
+// maxConns is the size of the Postgres connection pool. SQLite uses one write
 // connection and up to max(4, GOMAXPROCS) read connections.
-const DefaultMaxConns = 16
+const maxConns = 16
 
 // idleTimeout is how long a Postgres transaction may be idle before the server closes the
 // connection. It stops a suspended process from holding locks indefinitely.
@@ -52,16 +52,12 @@ type DB struct {
 type Option func(*options)
 
 type options struct {
-	maxConns       int
 	requirePrimary bool
 }
 
 // RequirePrimary makes Open fail if the PostgreSQL URL names no server that accepts writes. Without
 // it, Open falls back to a read-only server, which is enough for a backup.
 func RequirePrimary() Option { return func(o *options) { o.requirePrimary = true } }
-
-// MaxConns overrides DefaultMaxConns. n must be at least 2.
-func MaxConns(n int) Option { return func(o *options) { o.maxConns = n } }
 
 // Open connects to the database at rawURL, which is "sqlite:PATH" or "postgres://…". It returns a
 // *SchemaError if the schema version does not match this build. Open never creates or upgrades a
@@ -94,12 +90,9 @@ func (db *DB) Close() error {
 // connect opens a database without checking its schema. If create is set, it creates a missing
 // SQLite file.
 func connect(ctx context.Context, rawURL string, create bool, opts ...Option) (*DB, error) {
-	o := options{maxConns: DefaultMaxConns}
+	var o options
 	for _, opt := range opts {
 		opt(&o)
-	}
-	if o.maxConns < 2 {
-		return nil, fmt.Errorf("open database: at least 2 connections are needed, not %d", o.maxConns)
 	}
 	scheme, rest, ok := strings.Cut(rawURL, ":")
 	if !ok {
@@ -151,7 +144,7 @@ func connectSQLite(ctx context.Context, path string, create bool) (*DB, error) {
 
 func connectPostgres(ctx context.Context, rawURL string, o options) (*DB, error) {
 	pool, cfg, err := sqlconn.Postgres(ctx, rawURL, sqlconn.PostgresOptions{
-		MaxConns: o.maxConns, Name: "gdn", IdleInTransaction: idleTimeout, AllowReadOnly: !o.requirePrimary,
+		MaxConns: maxConns, Name: "gdn", IdleInTransaction: idleTimeout, AllowReadOnly: !o.requirePrimary,
 	})
 	switch {
 	case errors.Is(err, sqlconn.ErrURL):

@@ -31,7 +31,7 @@ func (q querier) lockSession(ctx context.Context, session [32]byte, userID strin
 
 func (s logins) SessionOwner(ctx context.Context, hash [32]byte, now time.Time) (p model.Principal, err error) {
 	var everywhere, adminPublish bool
-	source := model.SourceOf(&p)
+	source := &p.Source
 	err = s.db.single().row(ctx, `
 		SELECT u.id, u.email, u.operator AND l.everywhere, l.everywhere, w.id, w.name, coalesce(m.role, ''),
 			coalesce(w.admin_publish, false), coalesce(w.require_review, false), l.id, o.issuers, o.operators

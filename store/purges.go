@@ -36,7 +36,7 @@ func scanPurge(scan func(...any) error) (model.PurgeRow, error) {
 	return r, nil
 }
 
-// AddPurge implements model.PurgeStore.
+// AddPurge implements fleet.Store.
 func (db *DB) AddPurge(ctx context.Context, n model.NewPurge) (uint64, error) {
 	r := n.Row
 	values, err := json.Marshal(r.Values, json.FormatNilSliceAsNull(true))
@@ -128,7 +128,7 @@ func (q querier) dropPurges(ctx context.Context, n model.NewPurge, head, floor i
 // errEnough is a sentinel that stops row iteration early.
 var errEnough = errors.New("stop reading rows")
 
-// PurgesAfter implements model.PurgeStore.
+// PurgesAfter implements fleet.Store.
 func (db *DB) PurgesAfter(ctx context.Context, after seal.PurgeMark, most, bytes int) (model.PurgeBatch, error) {
 	var b model.PurgeBatch
 	err := db.read(ctx, func(q querier) error {
@@ -179,7 +179,7 @@ func (db *DB) PurgesAfter(ctx context.Context, after seal.PurgeMark, most, bytes
 	return b, nil
 }
 
-// Purge implements model.PurgeStore.
+// Purge implements fleet.Store.
 func (db *DB) Purge(ctx context.Context, ws string, of zone.Name, purge string) (model.PurgeRow, error) {
 	r, err := scanPurge(db.single().row(ctx, `SELECT `+purgeColumns+` FROM edge.purge WHERE id = $1 AND zone = $2 AND workspace_id = $3`,
 		purge, of.String(), ws).Scan)
@@ -187,12 +187,6 @@ func (db *DB) Purge(ctx context.Context, ws string, of zone.Name, purge string) 
 		return model.PurgeRow{}, fmt.Errorf("purge %.80q: %w", purge, missing(err))
 	}
 	return r, nil
-}
-
-// ListPurges implements model.PurgeStore.
-func (db *DB) ListPurges(ctx context.Context, ws string, of zone.Name, p model.Page) ([]model.PurgeRow, error) {
-	l, err := index{db}.PurgePage(ctx, ws, of, p)
-	return l.Items, err
 }
 
 // PurgePage implements fleet.PurgeIndex.
@@ -208,10 +202,7 @@ func (x index) PurgePage(ctx context.Context, ws string, of zone.Name, p model.P
 		if sequence, ok := sortKeyOf[int64](p); ok {
 			w.and(`sequence < ?`, sequence)
 		} else if p.After != "" {
-			if err := q.hasRow(ctx, `edge.purge`, w, p.After); err != nil {
-				return err
-			}
-			w.and(`sequence < (SELECT sequence FROM edge.purge WHERE id = ?)`, p.After)
+			return unknownPageKey(p)
 		}
 		return q.each(ctx, func(rows *sql.Rows) error {
 			r, err := scanPurge(rows.Scan)
@@ -225,7 +216,7 @@ func (x index) PurgePage(ctx context.Context, ws string, of zone.Name, p model.P
 	return listing(all, p, func(r model.PurgeRow) int64 { return int64(r.Sequence) })
 }
 
-// PurgeIDs implements model.PurgeStore.
+// PurgeIDs implements fleet.Store.
 func (db *DB) PurgeIDs(ctx context.Context, numbers []uint64) (map[uint64]string, error) {
 	ids := make(map[uint64]string, len(numbers))
 	for len(numbers) > 0 {

@@ -40,13 +40,6 @@ func contentKey(content string) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// ListRecords implements control.EditStore. It returns ErrNotFound if the page key is not an
-// existing record of the zone.
-func (db *DB) ListRecords(ctx context.Context, ws string, id zone.ID, f model.RecordFilter, p model.Page) ([]model.RecordRow, error) {
-	l, err := index{db}.RecordPage(ctx, ws, id, f, p)
-	return l.Items, err
-}
-
 // recordKey is the sort key of a record. Content that is too long for a cursor is cut short, and
 // Hash then identifies the whole of it.
 type recordKey struct {
@@ -76,8 +69,7 @@ func (q querier) pageStart(ctx context.Context, id zone.ID, p model.Page, update
 	switch {
 	case p.After == "":
 	case !ok:
-		err = q.row(ctx, `SELECT name, type, content FROM edge.record WHERE zone_id = $1 AND id = $2`,
-			string(id), p.After).Scan(&k.Name, &k.Type, &k.Content)
+		return k, unknownPageKey(p)
 	case k.Hash != "":
 		// If the record is gone, the page repeats those that share its prefix, and skips none.
 		err = q.row(ctx, `SELECT coalesce((SELECT content FROM edge.record
@@ -131,7 +123,7 @@ func (x index) RecordPage(ctx context.Context, ws string, id zone.ID, f model.Re
 	return listing(records, p, recordKeyOf)
 }
 
-// ReadRecords implements edit.Store. It uses the same order as ListRecords.
+// ReadRecords implements edit.Store. It uses the same order as RecordPage.
 func (db *DB) ReadRecords(ctx context.Context, ws string, id zone.ID) ([]model.RecordRow, int64, error) {
 	return db.readRecords(ctx, ws, id, inZone(id))
 }

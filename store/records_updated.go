@@ -161,7 +161,7 @@ func (k recordKey) compare(r model.RecordRow) int {
 // resolve returns a page key that the saved rows may not explain, because it names a row of u.
 func (u updatedSets) resolve(p model.Page) (recordKey, bool) {
 	k, _ := sortKeyOf[recordKey](p)
-	found := u.applyTo(nil, func(r model.RecordRow) bool { return r.ID == p.After || recordKeyOf(r) == k })
+	found := u.applyTo(nil, func(r model.RecordRow) bool { return recordKeyOf(r) == k })
 	if len(found) == 0 {
 		return k, false
 	}

@@ -48,7 +48,7 @@ func (b batch) ProposeRollout(ctx context.Context, n rollout.NewRollout) (barrie
 				}
 				p.Seen = after.Generation
 			}
-			if err := q.seat(ctx, c, before, &p, rollout.RosterOf(n)); err != nil {
+			if err := q.seat(ctx, c, before, &p, n.Roster); err != nil {
 				return err
 			}
 			ro, err = c.Propose(ctx, p)
@@ -63,7 +63,7 @@ func (b batch) ProposeRollout(ctx context.Context, n rollout.NewRollout) (barrie
 		if err := q.keepCandidate(ctx, n, ro); err != nil {
 			return err
 		}
-		if rollout.IsPresentOnly(n) {
+		if n.PresentOnly {
 			if err := q.flagRollout(ctx, ro.ID, rollout.PresentOnly); err != nil {
 				return err
 			}

@@ -59,7 +59,7 @@ func (q querier) noteSignIn(ctx context.Context, s sessionRow) error {
 	return err
 }
 
-// SessionOwner implements access.PersonStore.
+// SessionOwner implements access.LoginStore.
 func (db *DB) SessionOwner(ctx context.Context, hash [32]byte, link bool, now time.Time) (t model.Token, p model.Principal, err error) {
 	var token []byte
 	var adminPublish sql.NullBool
@@ -72,7 +72,7 @@ func (db *DB) SessionOwner(ctx context.Context, hash [32]byte, link bool, now ti
 		LEFT JOIN edge.membership m ON m.user_id = s.user_id AND m.workspace_id = s.workspace_id
 		WHERE s.hash = $1 AND s.link = $2 AND NOT s.personal AND s.expires_at > $3 AND (s.token_id IS NULL OR t.id IS NOT NULL)`, hash[:], link, timeArg(now)).
 		Scan(&token, &p.UserID, &p.Email, &p.Operator, textColumn{&p.Workspace}, textColumn{&p.WorkspaceName}, &p.Role, &adminPublish,
-			&model.SourceOf(&p).ReviewRequired)
+			&p.Source.ReviewRequired)
 	if err == nil && token != nil {
 		return db.TokenByHash(ctx, [32]byte(token))
 	}

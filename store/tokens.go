@@ -28,8 +28,8 @@ func tokenTargets(t *model.Token, hash *[]byte) []any {
 		textColumn{&t.GrantedBy},
 		textColumn{&t.Parent},
 		&t.Delegated,
-		textColumn{&model.TokenIssuer(t).Email},
-		textColumn{&model.TokenIssuer(t).First},
+		textColumn{&t.Issuer.Email},
+		textColumn{&t.Issuer.First},
 	}
 }
 
@@ -63,7 +63,7 @@ func (q querier) insertToken(ctx context.Context, t model.Token) error {
 	if err := failpoint.Hit(failpoint.TokenInsert); err != nil {
 		return err
 	}
-	issuer := model.TokenIssuer(&t)
+	issuer := &t.Issuer
 	_, err := q.exec(ctx, `
 		INSERT INTO edge.token (id, name, hash, user_id, node_id, workspace_id, created_at, expires_at, revoked_at,
 			scope, granted_by, parent_id, delegated, issuer, first_issuer)
@@ -75,11 +75,10 @@ func (q querier) insertToken(ctx context.Context, t model.Token) error {
 	if err != nil {
 		return q.identity(err)
 	}
-	return q.insertOrigin(ctx, t.ID, t.UserID, *model.TokenOrigin(&t))
+	return q.insertOrigin(ctx, t.ID, t.UserID, t.Origin)
 }
 
-// ListTokens implements access.BootstrapStore. It includes revoked tokens and returns ErrNotFound
-// for an unknown page key.
+// ListTokens implements access.BootstrapStore. It includes revoked tokens.
 func (db *DB) ListTokens(ctx context.Context, ws string, p model.Page) ([]model.Token, error) {
 	l, err := index{db}.TokenPage(ctx, ws, "", p)
 	return l.Items, err
@@ -105,10 +104,7 @@ func (x index) TokenPage(ctx context.Context, ws, userID string, p model.Page) (
 		if k, ok := sortKeyOf[tokenKey](p); ok {
 			w.and(`(created_at, id) < (?, ?)`, timeArg(k.CreatedAt), k.ID)
 		} else if p.After != "" {
-			if err := q.hasRow(ctx, `edge.token`, w, p.After); err != nil {
-				return err
-			}
-			w.and(`(created_at, id) < (SELECT created_at, id FROM edge.token WHERE id = ?)`, p.After)
+			return unknownPageKey(p)
 		}
 		return q.each(ctx, func(rows *sql.Rows) error {
 			t, err := scanToken(rows.Scan)
@@ -196,7 +192,7 @@ func (db *DB) TokenByHash(ctx context.Context, hash [32]byte) (model.Token, mode
 
 		adminPublish sql.NullBool
 	)
-	source := model.SourceOf(&p)
+	source := &p.Source
 	targets := append(tokenTargets(&t, &sum),
 		textColumn{&p.Email}, &oper, textColumn{&p.WorkspaceName}, textColumn{&role}, textColumn{&p.NodeName}, &adminPublish,
 		textColumn{&source.Issuers}, textColumn{&source.Operators}, &source.ReviewRequired, &source.ReviewExempt)

@@ -38,7 +38,7 @@ func (q querier) recordZones(ctx context.Context, version uint64, rollout barrie
 	if err := q.insertAll(ctx, `edge.zone_version (zone_id, version, action, restored_from)`, changed); err != nil {
 		return err
 	}
-	if err := q.recordCredits(ctx, version, rollout, model.CreditsOf(r)); err != nil {
+	if err := q.recordCredits(ctx, version, rollout, &r.Credits); err != nil {
 		return err
 	}
 	if err := q.verifyPublished(ctx, added); err != nil {
@@ -70,10 +70,10 @@ func (q querier) recordZones(ctx context.Context, version uint64, rollout barrie
 func (q querier) recordAttempts(ctx context.Context, rollout barrier.RolloutID, r *model.ZoneRecord) error {
 	var attempts [][]any
 	for _, a := range r.Proposed {
-		attempts = append(attempts, []any{a.ID, string(a.Zone), int64(a.Version), string(rollout), a.Edits, int64(a.Version), a.Reason, *model.AttemptValues(&a)})
+		attempts = append(attempts, []any{a.ID, string(a.Zone), int64(a.Version), string(rollout), a.Edits, int64(a.Version), a.Reason, a.Values})
 	}
 	for _, a := range r.RolledBack {
-		attempts = append(attempts, []any{a.ID, string(a.Zone), int64(a.Version), "", a.Edits, int64(a.Version), a.Reason, *model.AttemptValues(&a)})
+		attempts = append(attempts, []any{a.ID, string(a.Zone), int64(a.Version), "", a.Edits, int64(a.Version), a.Reason, a.Values})
 	}
 	return q.insertAll(ctx, `edge.zone_attempt (id, zone_id, version, rollout, edits, cleared_by, reason, item_values)`, attempts)
 }
@@ -249,7 +249,7 @@ func (db *DB) zoneVersions(ctx context.Context, w where, limit int) (found []mod
 func (db *DB) ZoneAttempts(ctx context.Context, ids []zone.ID) (found []model.ZoneAttempt, err error) {
 	err = db.single().eachIn(ctx, func(r *sql.Rows) error {
 		var a model.ZoneAttempt
-		err := r.Scan(&a.ID, &a.Zone, &a.Version, &a.Rollout, &a.Edits, &a.Reason, &a.Withheld, model.AttemptValues(&a))
+		err := r.Scan(&a.ID, &a.Zone, &a.Version, &a.Rollout, &a.Edits, &a.Reason, &a.Withheld, &a.Values)
 		found = append(found, a)
 		return err
 	}, `SELECT id, zone_id, version, rollout, edits, reason, withheld, item_values FROM edge.zone_attempt WHERE zone_id IN (?) ORDER BY version, id`, textArgs(ids))

@@ -63,7 +63,7 @@ func TestPlanOfTheExample(t *testing.T) {
 		}
 
 		var disruptive *model.DisruptiveError
-		if _, err := w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{}); !errors.As(err, &disruptive) {
+		if _, err := resultOf(w.svc.Publish().Applier.Submit(ctx, w.operator, publish.ApplyRequest{})); !errors.As(err, &disruptive) {
 			t.Fatalf("apply of a disruptive plan: %v", err)
 		}
 		if got := disruptive.Plan.Text(true); got != want {
@@ -120,7 +120,7 @@ func TestApplyReseals(t *testing.T) {
 	if err != nil || report.Plan.Changes != 1 || report.Plan.SigningKey == nil || len(report.Plan.Zones) != 0 {
 		t.Fatalf("plan: %+v, %v", report, err)
 	}
-	res, err := svc.Publish().Applier.Apply(t.Context(), w.operator, publish.ApplyRequest{Reseal: true})
+	res, err := resultOf(svc.Publish().Applier.Submit(t.Context(), w.operator, publish.ApplyRequest{Reseal: true}))
 	if err != nil || !res.Applied || res.Version != 2 {
 		t.Fatalf("reseal: %+v, %v", res, err)
 	}
@@ -144,7 +144,7 @@ func TestApplyPublishesWhatWasConsentedTo(t *testing.T) {
 	}
 	w.record(t, w.editor, "example.com", "@", "TXT", `"not reviewed"`)
 	var changed *model.PlanChangedError
-	_, err = w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{ExpectedContentHash: report.Plan.ContentHash})
+	_, err = resultOf(w.svc.Publish().Applier.Submit(ctx, w.operator, publish.ApplyRequest{ExpectedContentHash: report.Plan.ContentHash}))
 	if !errors.As(err, &changed) || changed.Plan.Changes != 2 || changed.Plan.ContentHash == report.Plan.ContentHash {
 		t.Fatalf("apply of what changed: %v", err)
 	}
@@ -173,7 +173,7 @@ func TestApplyPublishesWhatWasConsentedTo(t *testing.T) {
 			t.Fatal(err)
 		}
 		consented[report.Plan.ContentHash] = true
-		res, err := w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{ExpectedContentHash: report.Plan.ContentHash})
+		res, err := resultOf(w.svc.Publish().Applier.Submit(ctx, w.operator, publish.ApplyRequest{ExpectedContentHash: report.Plan.ContentHash}))
 		switch {
 		case errors.As(err, &changed):
 		case err != nil:
@@ -223,7 +223,7 @@ func TestConcurrentAppliesMakeOneLine(t *testing.T) {
 							t.Error(err)
 							return
 						}
-						res, err := svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{Message: in.Name})
+						res, err := resultOf(svc.Publish().Applier.Submit(ctx, w.operator, publish.ApplyRequest{Message: in.Name}))
 						mu.Lock()
 						switch {
 						case errors.Is(err, model.ErrConflict):
@@ -294,7 +294,7 @@ func TestApplyWithAForeignKeyStoresNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	svc := w.service(t, w.store, func(c *controlplane.Config) { c.TrustedKeys = trusted })
-	_, err = svc.Publish().Applier.Apply(t.Context(), w.operator, publish.ApplyRequest{})
+	_, err = resultOf(svc.Publish().Applier.Submit(t.Context(), w.operator, publish.ApplyRequest{}))
 	wantError(t, "apply", err, model.ErrKeyMismatch)
 	if got := w.audited(t, "config.apply")[0].Outcome; got != "key_mismatch" {
 		t.Errorf("audited as %q", got)
@@ -331,7 +331,7 @@ func TestApplyWhenTheAnswerToTheCommitIsLost(t *testing.T) {
 			w.published(t)
 			w.record(t, w.editor, "example.com", "@", "TXT", `"x"`)
 			svc := w.service(t, unsure{w.store, takesPlace}, nil)
-			res, err := svc.Publish().Applier.Apply(t.Context(), w.operator, publish.ApplyRequest{})
+			res, err := resultOf(svc.Publish().Applier.Submit(t.Context(), w.operator, publish.ApplyRequest{}))
 			if takesPlace {
 				if err != nil || !res.Applied || res.Version != 2 {
 					t.Errorf("apply: %+v, %v", res, err)
@@ -364,7 +364,7 @@ func TestApplyReportsAllProblems(t *testing.T) {
 	if len(ps) != 2 || ps[0].Zone != z.Name.String() || ps[0].Object == "" || ps[0].Message == "" {
 		t.Errorf("problems: %+v", ps)
 	}
-	_, err = w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{AcceptDisruption: true})
+	_, err = resultOf(w.svc.Publish().Applier.Submit(ctx, w.operator, publish.ApplyRequest{AcceptDisruption: true}))
 	if got := problems(t, "apply", err); len(got) != 2 {
 		t.Errorf("problems: %+v", got)
 	}
@@ -386,7 +386,7 @@ func TestApplyRefusesMalformedRequests(t *testing.T) {
 		{"hash in capitals", publish.ApplyRequest{ExpectedContentHash: fmt.Sprintf("%064X", 0xABC)}},
 	}
 	for _, r := range rows {
-		_, err := w.svc.Publish().Applier.Apply(t.Context(), w.operator, r.r)
+		_, err := resultOf(w.svc.Publish().Applier.Submit(t.Context(), w.operator, r.r))
 		problems(t, r.name, err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/autopublish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/edit"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 )
@@ -95,7 +96,7 @@ func TestAutoPublishNeverRetriesARevertedChange(t *testing.T) {
 		f.settle(t, auto)
 		f.wantUndone(t, "reverted")
 
-		got(f.svc.History().ZoneHistory.Restore(t.Context(), f.editor, "example.com", 0, false))(t)
+		got(f.svc.History().ZoneHistory.Load(t.Context(), f.editor, "example.com", history.LoadRequest{}))(t)
 		f.world.record(t, f.editor, "example.com", "unrelated", "TXT", "text")
 		f.settle(t, auto)
 		if next := f.row().Rollout; next.Version != trial.Version+1 || !next.Open() {

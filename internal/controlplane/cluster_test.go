@@ -171,10 +171,10 @@ func TestPublishMeetsPropose(t *testing.T) {
 				errs   [2]error
 			)
 			both.Go(func() {
-				direct, errs[0] = f.svc.Publish().Applier.Apply(ctx, f.operator, publish.ApplyRequest{AcceptDisruption: true})
+				direct, errs[0] = resultOf(f.svc.Publish().Applier.Submit(ctx, f.operator, publish.ApplyRequest{AcceptDisruption: true}))
 			})
 			both.Go(func() {
-				voted, errs[1] = f.svc.Publish().Applier.Apply(ctx, f.operator, publish.ApplyRequest{AcceptDisruption: true, Rollout: coordinated(0)})
+				voted, errs[1] = resultOf(f.svc.Publish().Applier.Submit(ctx, f.operator, publish.ApplyRequest{AcceptDisruption: true, Rollout: coordinated(0)}))
 			})
 			both.Wait()
 			switch {
@@ -307,9 +307,9 @@ func TestRecoverRaisesTheCohort(t *testing.T) {
 		signed, err := seal.Activate(f.key, sealed, act)
 		f.ok(err)
 		wantError(f.t, "ahead", f.svc.Fleet().Delivery.Ack(ctx, f.members[0], f.ackOf(act, signed)), model.ErrNodeAhead)
-		_, err = f.svc.Publish().Applier.Apply(ctx, f.operator, publish.ApplyRequest{Reseal: true, Rollout: coordinated(0)})
+		_, err = resultOf(f.svc.Publish().Applier.Submit(ctx, f.operator, publish.ApplyRequest{Reseal: true, Rollout: coordinated(0)}))
 		wantError(f.t, "a proposal", err, model.ErrNodeAhead)
-		_, err = f.svc.Publish().Recovery.Recover(ctx, f.operator, publish.RecoverRequest{BumpEpoch: true})
+		_, err = resultOf(f.svc.Publish().Recovery.Recover(ctx, f.operator, publish.RecoverRequest{BumpEpoch: true}))
 		f.ok(err)
 		if g := f.row().Generation; g != 57 {
 			f.t.Errorf("the cohort's generation is %d", g)
@@ -370,7 +370,7 @@ func TestFirstPublicationIsDirect(t *testing.T) {
 		if _, err := svc.Fleet().Nodes.CreateMember(t.Context(), w.operator, "edge"); err != nil {
 			t.Fatal(err)
 		}
-		_, err := svc.Publish().Applier.Apply(t.Context(), w.operator, publish.ApplyRequest{Rollout: &rollout.RolloutRequest{Mode: rollout.RolloutCoordinated}})
+		_, err := resultOf(svc.Publish().Applier.Submit(t.Context(), w.operator, publish.ApplyRequest{Rollout: &rollout.RolloutRequest{Mode: rollout.RolloutCoordinated}}))
 		if ps := problems(t, "first", err); len(ps) != 1 || ps[0].Code != "nothing_live" {
 			t.Errorf("a first publication that is coordinated: %v", ps)
 		}
@@ -386,7 +386,7 @@ func TestCohortAdoptsWhatIsLive(t *testing.T) {
 		f.svc, f.store = svc, st
 		_, err := svc.Fleet().Nodes.CreateMember(t.Context(), w.operator, "edge")
 		f.ok(err)
-		res, err := svc.Publish().Applier.Apply(t.Context(), w.operator, publish.ApplyRequest{Reseal: true, Rollout: coordinated(time.Minute)})
+		res, err := resultOf(svc.Publish().Applier.Submit(t.Context(), w.operator, publish.ApplyRequest{Reseal: true, Rollout: coordinated(time.Minute)}))
 		f.ok(err)
 		if res.Generation != 2 {
 			t.Errorf("%+v", res)

@@ -60,7 +60,7 @@ func TestPollCoded(t *testing.T) {
 		if _, err := svc.Importer().Import(ctx, w.editor, "small.example", strings.NewReader(content), edit.ImportOptions{Replace: true}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{AcceptDisruption: true}); err != nil {
+		if _, err := resultOf(svc.Publish().Applier.Submit(ctx, w.operator, publish.ApplyRequest{AcceptDisruption: true})); err != nil {
 			t.Fatal(err)
 		}
 		payloads = append(payloads, ask(svc, nodeproto.Poll{}).Artefact.Payload)
@@ -117,7 +117,7 @@ func TestPollCoded(t *testing.T) {
 		}
 	}
 	// Back to the version before: those who hold the newer one are sent the difference to it.
-	if _, err := w.svc.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{AcceptDisruption: true}); err != nil {
+	if _, err := resultOf(w.svc.Publish().Rollbacks.Submit(ctx, w.operator, publish.RollbackRequest{AcceptDisruption: true})); err != nil {
 		t.Fatal(err)
 	}
 	if a := ask(w.svc, nodeproto.Poll{Dictionary: seal.DictionaryOf(payloads[len(payloads)-1])}); a.Coding == nil {

@@ -77,7 +77,7 @@ func TestNothingIsPublishedWithoutConsent(t *testing.T) {
 				consent[who] = report.Plan.ContentHash
 				continue
 			case "dry rollback":
-				res, err := svc.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{DryRun: true, Version: 1})
+				res, err := resultOf(svc.Publish().Rollbacks.Submit(ctx, w.operator, publish.RollbackRequest{DryRun: true, Version: 1}))
 				if err == nil {
 					consent[who] = res.ContentHash
 				}
@@ -87,16 +87,16 @@ func TestNothingIsPublishedWithoutConsent(t *testing.T) {
 					continue
 				}
 				var res publish.ApplyResult
-				res, err = svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{AcceptDisruption: true, ExpectedContentHash: given})
+				res, err = resultOf(svc.Publish().Applier.Submit(ctx, w.operator, publish.ApplyRequest{AcceptDisruption: true, ExpectedContentHash: given}))
 				hash, did = res.ContentHash, res.Applied
 			case "rollback":
 				if given == "" {
 					continue
 				}
 				var res publish.RollbackResult
-				res, err = svc.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{
+				res, err = resultOf(svc.Publish().Rollbacks.Submit(ctx, w.operator, publish.RollbackRequest{
 					AcceptDisruption: true, ExpectedContentHash: given, Version: rapid.SampledFrom([]uint64{0, 1, 2}).Draw(rt, "version"),
-				})
+				}))
 				hash, did = res.ContentHash, res.RolledBack
 			}
 			after := w.liveRow(t)

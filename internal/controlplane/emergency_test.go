@@ -88,7 +88,7 @@ func TestEmergencyRollbackKeepsZoneRollbacks(t *testing.T) {
 				t.Errorf("got %+v, want a rollback of %s", zones, want)
 			}
 		}
-		_, err := w.svc.Publish().Rollbacks.Rollback(t.Context(), w.operator, publish.RollbackRequest{Emergency: true})
+		_, err := resultOf(w.svc.Publish().Rollbacks.Submit(t.Context(), w.operator, publish.RollbackRequest{Emergency: true}))
 		wantTargetError(t, err, model.CodeNoParent)
 	})
 }

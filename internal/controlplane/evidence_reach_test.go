@@ -18,7 +18,7 @@ func TestMemberThatNeverConnectedIsNamed(t *testing.T) {
 		absent := got(f.svc.Fleet().Nodes.CreateMember(t.Context(), f.operator, "absent"))(t)
 		f.edit()
 		dryRun := func() error {
-			_, err := f.svc.Publish().Applier.Apply(t.Context(), f.operator, publish.ApplyRequest{DryRun: true, Rollout: coordinated(0)})
+			_, err := resultOf(f.svc.Publish().Applier.Submit(t.Context(), f.operator, publish.ApplyRequest{DryRun: true, Rollout: coordinated(0)}))
 			return err
 		}
 		testwait.Until(f.t, "the control plane has listened for long enough", func() bool {

@@ -112,7 +112,7 @@ func TestEvidenceInconclusive(t *testing.T) {
 				f.t.Errorf("evidence: %+v", f.evidenceOf(ro.ID).Trial)
 			}
 		}
-		back, err := f.svc.Publish().Rollbacks.Rollback(f.t.Context(), f.operator, publish.RollbackRequest{AcceptDisruption: true, Rollout: coordinated(time.Minute)})
+		back, err := resultOf(f.svc.Publish().Rollbacks.Submit(f.t.Context(), f.operator, publish.RollbackRequest{AcceptDisruption: true, Rollout: coordinated(time.Minute)}))
 		f.ok(err)
 		f.commit(back.Rollout.Ref)
 		if r := f.reviewed(barrier.Confirm, time.Second); r != (barrier.Review{}) || !f.evidenceOf(back.RolloutID).ImpactAccepted {
@@ -210,7 +210,7 @@ func TestEvidencePreviews(t *testing.T) {
 		f.edit()
 		for _, code := range []string{"impact_harmful", "impact_unknown"} {
 			err := replayed(func(ctx context.Context) error {
-				_, err := f.svc.Publish().Applier.Apply(ctx, f.operator, publish.ApplyRequest{AcceptDisruption: true})
+				_, err := resultOf(f.svc.Publish().Applier.Submit(ctx, f.operator, publish.ApplyRequest{AcceptDisruption: true}))
 				return err
 			}, func() {})
 			if p := problems(f.t, "a direct apply", err); p[0].Code != code {
@@ -219,7 +219,7 @@ func TestEvidencePreviews(t *testing.T) {
 			impact = &rollout.Impact{Unreplayed: []string{"example.com"}}
 		}
 		f.apply(f.t, publish.ApplyRequest{AcceptDisruption: true, Rollout: &rollout.RolloutRequest{AcceptImpact: true}})
-		_, err := f.svc.Publish().Rollbacks.Rollback(ctx, f.operator, publish.RollbackRequest{AcceptDisruption: true})
+		_, err := resultOf(f.svc.Publish().Rollbacks.Submit(ctx, f.operator, publish.RollbackRequest{AcceptDisruption: true}))
 		f.ok(err)
 		if f.ack(f.propose(0).Ref); f.reviewed(barrier.Commit, 0).Fail == "" {
 			f.t.Error("a rollout that no member replayed may commit")
@@ -241,7 +241,7 @@ func TestEvidenceUnreachableMember(t *testing.T) {
 			return !nodes[0].Unreachable && nodes[1].Unreachable
 		})
 		f.edit()
-		_, err := f.svc.Publish().Applier.Apply(t.Context(), f.operator, publish.ApplyRequest{DryRun: true, Rollout: coordinated(0)})
+		_, err := resultOf(f.svc.Publish().Applier.Submit(t.Context(), f.operator, publish.ApplyRequest{DryRun: true, Rollout: coordinated(0)}))
 		if p := problems(t, "a dry run", err); p[0].Code != "cohort_unreachable" || !strings.HasSuffix(p[0].Message, "gdn node drain edge-2") {
 			t.Errorf("problems: %+v", p)
 		}

@@ -34,7 +34,7 @@ func TestMovingALiveZoneToAnotherWorkspaceIsDisruptive(t *testing.T) {
 		w.apply(t, publish.ApplyRequest{})
 		succeeds(t, w.svc.Edit().Zones.DeleteZone(t.Context(), w.operator, "example.org"))
 		w.zone(t, w.stranger, "example.org")
-		_, err := w.svc.Publish().Applier.Apply(t.Context(), w.operator, publish.ApplyRequest{})
+		_, err := resultOf(w.svc.Publish().Applier.Submit(t.Context(), w.operator, publish.ApplyRequest{}))
 		if _, ok := errors.AsType[*model.DisruptiveError](err); !ok {
 			t.Errorf("apply returned %v, want a disruptive plan", err)
 		}
@@ -44,10 +44,10 @@ func TestMovingALiveZoneToAnotherWorkspaceIsDisruptive(t *testing.T) {
 func TestPublishingTokenCannotCompleteARecovery(t *testing.T) {
 	databases(t, func(t *testing.T, w *world) {
 		w.published(t)
-		got(w.svc.Publish().Recovery.Recover(t.Context(), w.operator, publish.RecoverRequest{BumpEpoch: true}))(t)
+		got(resultOf(w.svc.Publish().Recovery.Recover(t.Context(), w.operator, publish.RecoverRequest{BumpEpoch: true})))(t)
 		token := w.editor
 		token.Scope, token.InScope = &model.TokenScope{Actions: []model.TokenAction{model.TokenPublish}}, true
-		_, err := w.svc.Publish().Applier.Apply(t.Context(), token, publish.ApplyRequest{})
+		_, err := resultOf(w.svc.Publish().Applier.Submit(t.Context(), token, publish.ApplyRequest{}))
 		if e, ok := errors.AsType[*model.ProblemsError](err); !ok || e.Problems[0].Code != "operator_required" {
 			t.Errorf("apply returned %v, want operator_required", err)
 		}
@@ -59,12 +59,12 @@ func TestPlanHashCoversTheLiveContent(t *testing.T) {
 		w.versions(t, 2)
 		w.zone(t, w.stranger, "example.net")
 		review := func() publish.ApplyRequest {
-			plan := got(w.svc.Publish().Applier.Apply(t.Context(), w.operator, publish.ApplyRequest{DryRun: true}))(t).Plan
+			plan := got(resultOf(w.svc.Publish().Applier.Submit(t.Context(), w.operator, publish.ApplyRequest{DryRun: true})))(t).Plan
 			return publish.ApplyRequest{ExpectedContentHash: plan.PlanHash, AcceptDisruption: true}
 		}
 		reviewed := review()
 		w.rollback(t, publish.RollbackRequest{AcceptDisruption: true})
-		_, err := w.svc.Publish().Applier.Apply(t.Context(), w.operator, reviewed)
+		_, err := resultOf(w.svc.Publish().Applier.Submit(t.Context(), w.operator, reviewed))
 		if _, ok := errors.AsType[*model.PlanChangedError](err); !ok {
 			t.Fatalf("apply returned %v, want a changed plan", err)
 		}
@@ -93,7 +93,7 @@ func TestDiscardAfterZoneRollbackKeepsDescriptions(t *testing.T) {
 			w.apply(t, publish.ApplyRequest{AcceptDisruption: true})
 		}
 		w.rollback(t, publish.RollbackRequest{Scope: only("example.com"), Discard: true, AcceptDisruption: true})
-		if r := got(w.svc.History().ZoneHistory.Restore(t.Context(), w.editor, "example.com", 0, true))(t); len(r.Zones) > 0 {
+		if r := got(w.svc.History().ZoneHistory.Load(t.Context(), w.editor, "example.com", history.LoadRequest{DryRun: true}))(t); len(r.Zones) > 0 {
 			t.Errorf("discard would make the edits %+v", r.Zones[0].Edits)
 		}
 	})
@@ -104,8 +104,8 @@ func TestEmergencyRollbackToTheLiveVersionEndsATrial(t *testing.T) {
 		t := f.t
 		f.world.record(t, f.editor, "example.com", "bad", "TXT", "text")
 		trial := &rollout.RolloutRequest{Mode: rollout.RolloutCoordinated, ConfirmWindow: new(time.Minute)}
-		f.commit(got(f.svc.Publish().Applier.Apply(t.Context(), f.operator, publish.ApplyRequest{Rollout: trial}))(t).Rollout.Ref)
-		res := got(f.svc.Publish().Rollbacks.Rollback(t.Context(), f.operator, publish.RollbackRequest{Version: 1, Emergency: true}))(t)
+		f.commit(got(resultOf(f.svc.Publish().Applier.Submit(t.Context(), f.operator, publish.ApplyRequest{Rollout: trial})))(t).Rollout.Ref)
+		res := got(resultOf(f.svc.Publish().Rollbacks.Submit(t.Context(), f.operator, publish.RollbackRequest{Version: 1, Emergency: true})))(t)
 		if ro := f.row().Rollout; !res.RolledBack || res.Version != 1 || !strings.Contains(ro.Reason, "emergency") {
 			t.Errorf("got %+v with rollout %+v", res, ro)
 		}
@@ -117,7 +117,7 @@ func TestPruneRetainsTheRollbackTargetOfABake(t *testing.T) {
 		t, method := f.t, coordinated(time.Minute)
 		method.Trial.Bake = new("2h")
 		f.edit()
-		ref := got(f.svc.Publish().Applier.Apply(t.Context(), f.operator, publish.ApplyRequest{AcceptDisruption: true, Rollout: method}))(t).Rollout.Ref
+		ref := got(resultOf(f.svc.Publish().Applier.Submit(t.Context(), f.operator, publish.ApplyRequest{AcceptDisruption: true, Rollout: method})))(t).Rollout.Ref
 		f.commit(ref)
 		f.confirm(ref)
 		for range 3 {
@@ -136,7 +136,7 @@ func TestDefaultRollbackDoesNotUndoAZoneRollback(t *testing.T) {
 	databases(t, func(t *testing.T, w *world) {
 		w.versions(t, 2)
 		w.rollback(t, publish.RollbackRequest{Scope: only("example.com"), AcceptDisruption: true})
-		_, err := w.svc.Publish().Rollbacks.Rollback(t.Context(), w.operator, publish.RollbackRequest{})
+		_, err := resultOf(w.svc.Publish().Rollbacks.Submit(t.Context(), w.operator, publish.RollbackRequest{}))
 		wantTargetError(t, err, model.CodeParentUndone)
 		w.rollback(t, publish.RollbackRequest{Version: 2, AcceptDisruption: true})
 	})
@@ -148,7 +148,7 @@ func TestRollbackOfANameThatAnotherWorkspaceHoldsIsDisruptive(t *testing.T) {
 		succeeds(t, w.svc.Edit().Zones.DeleteZone(t.Context(), w.operator, "example.com"))
 		w.apply(t, publish.ApplyRequest{AcceptDisruption: true})
 		w.zone(t, w.stranger, "example.com")
-		_, err := w.svc.Publish().Rollbacks.Rollback(t.Context(), w.operator, publish.RollbackRequest{Scope: only("example.com")})
+		_, err := resultOf(w.svc.Publish().Rollbacks.Submit(t.Context(), w.operator, publish.RollbackRequest{Scope: only("example.com")}))
 		if _, ok := errors.AsType[*model.DisruptiveError](err); !ok {
 			t.Errorf("rollback returned %v, want a disruptive plan", err)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/seal"
@@ -40,10 +41,10 @@ func TestForgedVersionIsNeverSigned(t *testing.T) {
 		for _, forger := range []seal.SigningKey{got(seal.GenerateSigningKey())(t), first} {
 			svc := w.service(t, forgedStore{w.store, got(seal.Seal(forger, other))(t)}, nil)
 			for _, scope := range []*build.Scope{nil, only("example.com")} {
-				_, err := svc.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{Version: 1, Scope: scope, AcceptDisruption: true})
+				_, err := resultOf(svc.Publish().Rollbacks.Submit(ctx, w.operator, publish.RollbackRequest{Version: 1, Scope: scope, AcceptDisruption: true}))
 				wantTargetError(t, err, model.CodeVersionUnverified)
 			}
-			_, err := svc.History().ZoneHistory.Restore(ctx, w.editor, "example.com", 1, false)
+			_, err := svc.History().ZoneHistory.Load(ctx, w.editor, "example.com", history.LoadRequest{Version: 1})
 			wantTargetError(t, err, model.CodeVersionUnverified)
 		}
 		// The genuine version is two rotations old.
@@ -62,7 +63,7 @@ func TestUnverifiedLiveContentIsNeverSigned(t *testing.T) {
 	w.key = got(seal.GenerateSigningKey())(t)
 	w.svc = w.service(t, w.store, nil)
 	for _, r := range []publish.ApplyRequest{{Reseal: true, LiveOnly: true}, {HoldBroken: true}, {Scope: only("example.net")}} {
-		_, err := w.svc.Publish().Applier.Apply(t.Context(), w.operator, r)
+		_, err := resultOf(w.svc.Publish().Applier.Submit(t.Context(), w.operator, r))
 		wantTargetError(t, err, model.CodeVersionUnverified)
 	}
 	w.svc = w.service(t, w.store, func(c *controlplane.Config) { c.RetiredKeys = trust(t, old) })

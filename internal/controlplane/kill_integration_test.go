@@ -40,14 +40,14 @@ func (f *fleet) deed(name string, ref barrier.Ref) error {
 	ctx := f.t.Context()
 	switch name {
 	case "direct":
-		_, err := f.svc.Publish().Applier.Apply(ctx, f.operator, publish.ApplyRequest{AcceptDisruption: true})
+		_, err := resultOf(f.svc.Publish().Applier.Submit(ctx, f.operator, publish.ApplyRequest{AcceptDisruption: true}))
 		return err
 	case "propose", "propose a trial":
 		window := time.Duration(0)
 		if name != "propose" {
 			window = time.Hour
 		}
-		_, err := f.svc.Publish().Applier.Apply(ctx, f.operator, publish.ApplyRequest{AcceptDisruption: true, Rollout: coordinated(window)})
+		_, err := resultOf(f.svc.Publish().Applier.Submit(ctx, f.operator, publish.ApplyRequest{AcceptDisruption: true, Rollout: coordinated(window)}))
 		return err
 	case "abort":
 		return f.cohort.Abort(ctx, ref, barrier.ByClaim(1), "no")

@@ -29,7 +29,7 @@ func TestApplyHoldsBrokenZones(t *testing.T) {
 			t.Fatalf("plan: %v", err)
 		}
 		problems(t, "apply", func() error {
-			_, err := w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{})
+			_, err := resultOf(w.svc.Publish().Applier.Submit(ctx, w.operator, publish.ApplyRequest{}))
 			return err
 		}())
 
@@ -158,11 +158,11 @@ func TestRecovery(t *testing.T) {
 		for _, svc := range []*controlplane.Plane{w.svc, restarted} {
 			w.listedAhead(t, svc, &nodes.NodeAhead{Epoch: 1, Generation: 40, Proven: true})
 			var ahead *model.AheadNodeError
-			_, err := svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{Reseal: true})
+			_, err := resultOf(svc.Publish().Applier.Submit(ctx, w.operator, publish.ApplyRequest{Reseal: true}))
 			if !errors.As(err, &ahead) || ahead.Ahead.Node != "fra1" || ahead.Ahead.Generation != 40 || ahead.Ahead.Version != 90 {
 				t.Errorf("apply: %v", err)
 			}
-			_, err = svc.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{Version: 1, AcceptDisruption: true})
+			_, err = resultOf(svc.Publish().Rollbacks.Submit(ctx, w.operator, publish.RollbackRequest{Version: 1, AcceptDisruption: true}))
 			if !errors.As(err, &ahead) {
 				t.Errorf("rollback: %v", err)
 			}
@@ -182,12 +182,12 @@ func TestRecovery(t *testing.T) {
 		}
 
 		problems(t, "unspecified", func() error {
-			_, err := restarted.Publish().Recovery.Recover(ctx, w.operator, publish.RecoverRequest{})
+			_, err := resultOf(restarted.Publish().Recovery.Recover(ctx, w.operator, publish.RecoverRequest{}))
 			return err
 		}())
-		_, err = restarted.Publish().Recovery.Recover(ctx, w.stranger, publish.RecoverRequest{BumpEpoch: true})
+		_, err = resultOf(restarted.Publish().Recovery.Recover(ctx, w.stranger, publish.RecoverRequest{BumpEpoch: true}))
 		wantError(t, "no operator", err, model.ErrNoRoute)
-		res, err := restarted.Publish().Recovery.Recover(ctx, w.operator, publish.RecoverRequest{BumpEpoch: true, Message: "restored"})
+		res, err := resultOf(restarted.Publish().Recovery.Recover(ctx, w.operator, publish.RecoverRequest{BumpEpoch: true, Message: "restored"}))
 		if err != nil || res.EpochBefore != 1 || res.Epoch != 2 || res.Ahead == nil || res.Ahead.Node != "fra1" {
 			t.Fatalf("recovery: %+v, %v", res, err)
 		}
@@ -236,7 +236,7 @@ func TestRepeatedRequestGetsTheFirstAnswer(t *testing.T) {
 		first := w.apply(t, r)
 		w.address(t, id, 51) // what a repetition must not publish
 		for name, svc := range map[string]*controlplane.Plane{"the same process": w.svc, "another": other} {
-			again, err := svc.Publish().Applier.Apply(ctx, w.operator, r)
+			again, err := resultOf(svc.Publish().Applier.Submit(ctx, w.operator, r))
 			if err != nil || !again.Replayed || again.Version != first.Version || again.Generation != first.Generation ||
 				again.Plan.Text(true) != first.Plan.Text(true) {
 				t.Errorf("%s: %+v, %v, want %+v", name, again, err, first)
@@ -244,9 +244,9 @@ func TestRepeatedRequestGetsTheFirstAnswer(t *testing.T) {
 		}
 		changed := r
 		changed.Message = "n"
-		_, err := other.Publish().Applier.Apply(ctx, w.operator, changed)
+		_, err := resultOf(other.Publish().Applier.Submit(ctx, w.operator, changed))
 		wantError(t, "another body", err, model.ErrKeyReused)
-		_, err = other.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{IdempotencyKey: r.IdempotencyKey})
+		_, err = resultOf(other.Publish().Rollbacks.Submit(ctx, w.operator, publish.RollbackRequest{IdempotencyKey: r.IdempotencyKey}))
 		wantError(t, "another operation", err, model.ErrKeyReused)
 		if row := w.liveRow(t); row.Version != first.Version {
 			t.Fatalf("live is %+v", row)
@@ -254,7 +254,7 @@ func TestRepeatedRequestGetsTheFirstAnswer(t *testing.T) {
 
 		back := publish.RollbackRequest{AcceptDisruption: true, IdempotencyKey: "back-1"}
 		one := w.rollback(t, back)
-		two, err := other.Publish().Rollbacks.Rollback(ctx, w.operator, back)
+		two, err := resultOf(other.Publish().Rollbacks.Submit(ctx, w.operator, back))
 		if err != nil || !two.Replayed || two.Version != one.Version || two.Generation != one.Generation {
 			t.Errorf("rollback: %+v, then %+v, %v", one, two, err)
 		}
@@ -269,7 +269,7 @@ func TestRepeatedRequestGetsTheFirstAnswer(t *testing.T) {
 		shy := publish.ApplyRequest{IdempotencyKey: "shy"}
 		var disruptive *model.DisruptiveError
 		for range 2 {
-			if _, err := w.svc.Publish().Applier.Apply(ctx, w.operator, shy); !errors.As(err, &disruptive) {
+			if _, err := resultOf(w.svc.Publish().Applier.Submit(ctx, w.operator, shy)); !errors.As(err, &disruptive) {
 				t.Errorf("refused: %v", err)
 			}
 		}
@@ -291,7 +291,7 @@ func TestOneRequestSentManyTimesAtOnce(t *testing.T) {
 		for i := range results {
 			wg.Go(func() {
 				var err error
-				results[i], err = services[i%3].Publish().Applier.Apply(t.Context(), w.operator, publish.ApplyRequest{Reseal: true, IdempotencyKey: "k"})
+				results[i], err = resultOf(services[i%3].Publish().Applier.Submit(t.Context(), w.operator, publish.ApplyRequest{Reseal: true, IdempotencyKey: "k"}))
 				if err != nil {
 					t.Error(err)
 				}

@@ -201,11 +201,11 @@ func operate(t *testing.T, w *world, st *store.DB, svc *controlplane.Plane, in m
 		}
 	case in.rollback:
 		var res publish.RollbackResult
-		res, err = svc.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{AcceptDisruption: true})
+		res, err = resultOf(svc.Publish().Rollbacks.Submit(ctx, w.operator, publish.RollbackRequest{AcceptDisruption: true}))
 		out = moved{res.Generation, res.Version, "ok"}
 	default:
 		var res publish.ApplyResult
-		res, err = svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{AcceptDisruption: true, Reseal: true})
+		res, err = resultOf(svc.Publish().Applier.Submit(ctx, w.operator, publish.ApplyRequest{AcceptDisruption: true, Reseal: true}))
 		out = moved{res.Generation, res.Version, "ok"}
 	}
 	var target *model.TargetError

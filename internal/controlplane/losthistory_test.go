@@ -40,13 +40,13 @@ func TestServiceDetectsLostHistory(t *testing.T) {
 				replica.apply(t, publish.ApplyRequest{Reseal: true})
 			}
 
-			_, err := w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{Reseal: true})
+			_, err := resultOf(w.svc.Publish().Applier.Submit(ctx, w.operator, publish.ApplyRequest{Reseal: true}))
 			wantError(t, "apply", err, model.ErrNodeAhead)
 			wantError(t, "readiness", w.svc.Ready(ctx), live.ErrHistoryLost)
-			_, err = replica.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{Reseal: true})
+			_, err = resultOf(replica.svc.Publish().Applier.Submit(ctx, w.operator, publish.ApplyRequest{Reseal: true}))
 			wantError(t, "apply through another control plane", err, model.ErrNodeAhead)
 
-			if _, err := replica.svc.Publish().Recovery.Recover(ctx, w.operator, publish.RecoverRequest{BumpEpoch: true}); err != nil {
+			if _, err := resultOf(replica.svc.Publish().Recovery.Recover(ctx, w.operator, publish.RecoverRequest{BumpEpoch: true})); err != nil {
 				t.Fatal(err)
 			}
 			if res := w.apply(t, publish.ApplyRequest{AcceptDisruption: true}); !res.Applied || res.Version < 3 {
@@ -84,6 +84,6 @@ func TestLostVersionIsNotTakenForAnExpiredOne(t *testing.T) {
 		wantError(t, "the proof", w.svc.Fleet().Delivery.Ack(ctx, node, ack), model.ErrNodeAhead)
 		poll := nodeproto.Poll{Have: 2, Generation: 2, Epoch: 1, ContentHash: lost.ContentHash}
 		wantError(t, "a poll", errorOf(w.svc.Fleet().Delivery.Poll(ctx, node, poll)), model.ErrNodeAhead)
-		wantError(t, "an apply", errorOf(w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{Reseal: true})), model.ErrNodeAhead)
+		wantError(t, "an apply", errorOf(resultOf(w.svc.Publish().Applier.Submit(ctx, w.operator, publish.ApplyRequest{Reseal: true}))), model.ErrNodeAhead)
 	})
 }

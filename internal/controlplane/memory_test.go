@@ -53,7 +53,7 @@ func TestDraftsBeyondMemoryHoldUpNobodyElse(t *testing.T) {
 		w.saveList(t, w.editor, "b.example", 120)
 		w.withMemory(t, 8) // for one of them
 		for range 2 {      // the second read uses the cache
-			_, err := w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{})
+			_, err := resultOf(w.svc.Publish().Applier.Submit(ctx, w.operator, publish.ApplyRequest{}))
 			wantNoMemory(t, err, "a.example", "the limit is 4 MiB on the control plane")
 		}
 		w.wantState(t, w.editor, "b.example", "held")
@@ -65,7 +65,7 @@ func TestDraftsBeyondMemoryHoldUpNobodyElse(t *testing.T) {
 		// The zone itself still takes change sets and rollbacks.
 		changed := w.addText(t, w.svc.Publish(), "a.example", "x")
 		w.awaitChange(t, changed.ID, change.Published)
-		got(w.svc.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{Scope: only("a.example"), AcceptDisruption: true}))(t)
+		got(resultOf(w.svc.Publish().Rollbacks.Submit(ctx, w.operator, publish.RollbackRequest{Scope: only("a.example"), AcceptDisruption: true})))(t)
 
 		// One at a time they fit, and nothing was lost.
 		w.apply(t, publish.ApplyRequest{Scope: only("a.example"), AcceptDisruption: true})
@@ -85,14 +85,14 @@ func TestShrinkingAndRollingBackNeedNoMemory(t *testing.T) {
 		w.apply(t, publish.ApplyRequest{})
 		w.withMemory(t, 1)
 		w.saveList(t, w.editor, "example.com", 410)
-		_, err := w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{})
+		_, err := resultOf(w.svc.Publish().Applier.Submit(ctx, w.operator, publish.ApplyRequest{}))
 		wantNoMemory(t, err, "example.com", "on the control plane")
 
 		w.saveList(t, w.editor, "example.com", 300)
 		w.apply(t, publish.ApplyRequest{AcceptDisruption: true})
 		for _, r := range []publish.RollbackRequest{{Scope: only("example.com")}, {Version: 1}, {Version: 2}} {
 			r.AcceptDisruption = true
-			got(w.svc.Publish().Rollbacks.Rollback(ctx, w.operator, r))(t)
+			got(resultOf(w.svc.Publish().Rollbacks.Submit(ctx, w.operator, r)))(t)
 		}
 	})
 }
@@ -139,7 +139,7 @@ func TestPublicationMustFitTheSmallestNode(t *testing.T) {
 		}
 		w.saveList(t, w.stranger, "other.example", 300)
 		w.saveList(t, w.editor, "example.com", 10)
-		_, err := w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{})
+		_, err := resultOf(w.svc.Publish().Applier.Submit(ctx, w.operator, publish.ApplyRequest{}))
 		wantNoMemory(t, err, "other.example", "on node small")
 		if n := len(problems(t, "publishing", err)); n != 1 {
 			t.Errorf("%d zones are blamed, want only the larger one", n)

@@ -94,7 +94,7 @@ func (s *simulation) respond(m choice) {
 	}
 	dryRun := r
 	dryRun.DryRun = true
-	further, err := s.svc.Publish().Rollbacks.Rollback(s.t.Context(), s.operator, dryRun)
+	further, err := resultOf(s.svc.Publish().Rollbacks.Submit(s.t.Context(), s.operator, dryRun))
 	_, hasBothZones := s.versions[cmp.Or(further.RestoredFrom, further.Version)]
 	if m.b < 6 || err != nil || !hasBothZones { // going further back can need a target
 		return

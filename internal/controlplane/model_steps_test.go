@@ -125,7 +125,7 @@ func (s *simulation) draft(m choice) {
 // applyDraft saves a draft, and has the operator publish its zone or all zones in one of several ways.
 func (s *simulation) applyDraft(m choice) {
 	s.draft(m)
-	r := publish.Submission{Queue: true, AcceptRolledBack: true}
+	r := publish.ApplyRequest{Queue: true, AcceptRolledBack: true}
 	r.AcceptDisruption = true
 	if m.b%2 == 1 {
 		r.Scope = only(chooseItem(m.a).zone)
@@ -142,7 +142,7 @@ func (s *simulation) applyDraft(m choice) {
 	}
 }
 
-func (s *simulation) sendApply(r publish.Submission) (*change.Change, error) {
+func (s *simulation) sendApply(r publish.ApplyRequest) (*change.Change, error) {
 	res, c, err := s.plane.Publish().Applier.Submit(s.t.Context(), s.operator, r)
 	s.logf("the operator applies %v, safe %t, override %t: v%d %s %v", r.Scope, r.Safe, r.Rollout != nil, res.Version, res.Reason, err)
 	if err == nil && c == nil && res.Reason != publish.ReasonNoChanges {
@@ -179,7 +179,7 @@ func (s *simulation) rollBack(m choice) {
 
 func (s *simulation) sendRollback(r publish.RollbackRequest) error {
 	live := s.liveRow(s.t).Version
-	res, c, err := s.plane.Publish().Rollbacks.Submit(s.t.Context(), s.operator, publish.RollbackOptions{}, r)
+	res, c, err := s.plane.Publish().Rollbacks.Submit(s.t.Context(), s.operator, r)
 	s.logf("the operator rolls %v back to v%d, emergency %t, discard %t: v%d %v", r.Scope, r.Version, r.Emergency, r.Discard, res.Version, err)
 	if err == nil && c == nil {
 		target := cmp.Or(r.Version, res.RestoredFrom, res.Version)
@@ -355,7 +355,7 @@ func (s *simulation) restore(m choice) {
 		s.pause()
 	}
 	adopt := ahead && m.a%2 == 0 && !maps.Equal(served, s.live)
-	res, err := s.svc.Publish().Recovery.Recover(ctx, s.operator, publish.RecoverRequest{BumpEpoch: true, Adopt: adopt})
+	res, err := resultOf(s.svc.Publish().Recovery.Recover(ctx, s.operator, publish.RecoverRequest{BumpEpoch: true, Adopt: adopt}))
 	s.logf("the backup is restored, and recovered with adopt %t: v%d", adopt, res.Version)
 	s.must("the recovery", err)
 	if !ahead {
@@ -378,7 +378,7 @@ func (s *simulation) restore(m choice) {
 		s.add(&request{id: fmt.Sprint("v", res.Version), zones: modelZones, writes: writes, version: res.Version, generation: generation, recovers: true})
 		return
 	}
-	var r publish.Submission
+	var r publish.ApplyRequest
 	r.AcceptDisruption, r.Rollout = true, &rollout.RolloutRequest{Mode: rollout.RolloutDirect, Override: "recovery"}
 	_, err = s.sendApply(r)
 	s.must("the apply after a recovery", err)

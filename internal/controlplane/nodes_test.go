@@ -347,7 +347,7 @@ func TestAckAcrossEpochs(t *testing.T) {
 		n := w.node(t, "fra1")
 		w.versions(t, 2)
 		live := w.liveRow(t)
-		if _, err := w.svc.Publish().Recovery.Recover(ctx, w.operator, publish.RecoverRequest{BumpEpoch: true}); err != nil {
+		if _, err := resultOf(w.svc.Publish().Recovery.Recover(ctx, w.operator, publish.RecoverRequest{BumpEpoch: true})); err != nil {
 			t.Fatal(err)
 		}
 		says := func(epoch, generation, version uint64, hash string) error {

@@ -16,7 +16,7 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-func TestPoolStatusReportsOverdueChecks(t *testing.T) {
+func TestPoolConfigStatussOverdueChecks(t *testing.T) {
 	w := newWorld(t)
 	z := w.zone(t, w.editor, "example.com")
 	pool := zone.Pool{Origins: []zone.Origin{{Name: "a", Address: "192.0.2.1:80"}}}

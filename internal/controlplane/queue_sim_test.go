@@ -182,11 +182,11 @@ func (s *queueSim) interfere(n int) {
 	case 1:
 		input.Name = "edit"
 		_, _ = s.svc.Edit().Records.AddRecord(ctx, s.editor, simZones[3], input)
-		_, _, _ = p.Applier.Submit(ctx, s.operator, publish.Submission{
-			Queue: n%2 == 0, ApplyRequest: publish.ApplyRequest{Scope: only(simZones[3]), AcceptDisruption: true},
+		_, _, _ = p.Applier.Submit(ctx, s.operator, publish.ApplyRequest{
+			Queue: n%2 == 0, Scope: only(simZones[3]), AcceptDisruption: true,
 		})
 	case 2:
-		_, _ = p.Rollbacks.Rollback(ctx, s.operator, publish.RollbackRequest{Emergency: true, Scope: only(simZones[3]), Version: 2})
+		_, _ = resultOf(p.Rollbacks.Submit(ctx, s.operator, publish.RollbackRequest{Emergency: true, Scope: only(simZones[3]), Version: 2}))
 	case 3:
 		settings, _ := s.svc.Rollout().Settings.ClusterSettings(ctx, s.operator)
 		edit := rollout.ClusterSettingsEdit{Revision: settings.Revision}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
@@ -72,7 +73,7 @@ func TestUnpublishableChangeDoesNotBlockTheQueue(t *testing.T) {
 
 		wait.Sleep(t.Context(), time.Minute)
 		w.record(t, w.editor, "example.com", "other", "TXT", "text")
-		_, err := s.Applier.Apply(t.Context(), w.operator, publish.ApplyRequest{Message: "poison", Scope: only("example.com")})
+		_, err := resultOf(s.Applier.Submit(t.Context(), w.operator, publish.ApplyRequest{Message: "poison", Scope: only("example.com")}))
 		wantError(t, "an apply that cannot be published", err, errInjected)
 		w.wantState(t, w.viewer, "example.com", model.ZonePending)
 	})
@@ -97,7 +98,7 @@ func TestEmergencyTakesTheTurnFromASlowPublisher(t *testing.T) {
 		wait.Sleep(t.Context(), 100*time.Millisecond)
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
-		res := got(two.Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{Emergency: true, Scope: only("example.com")}))(t)
+		res := got(resultOf(two.Rollbacks.Submit(ctx, w.operator, publish.RollbackRequest{Emergency: true, Scope: only("example.com")})))(t)
 		wg.Wait()
 		w.awaitChange(t, interrupted.ID, change.Published)
 		if live := w.liveRow(t).Version; res.Version != 3 || live != 4 {
@@ -114,7 +115,7 @@ func TestAutoPublishSkipsAnEditDiscardedInTheQueue(t *testing.T) {
 		got(changes.SetFreeze(t.Context(), w.operator, true, ""))(t)
 		w.record(t, w.editor, "example.com", "oops", "TXT", "text")
 		w.settle(t, auto)
-		got(w.svc.History().ZoneHistory.Restore(t.Context(), w.editor, "example.com", 0, false))(t)
+		got(w.svc.History().ZoneHistory.Load(t.Context(), w.editor, "example.com", history.LoadRequest{}))(t)
 		got(changes.SetFreeze(t.Context(), w.operator, false, ""))(t)
 		w.settle(t, auto)
 		if list := got(changes.List(t.Context(), w.viewer, publish.ChangeQuery{}, model.Page{}))(t).Items; len(list) != 1 || list[0].State != change.Failed {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/config/gitops"
 	"github.com/guardyn-edge/guardyn/internal/controlplane"
+	"github.com/guardyn-edge/guardyn/internal/controlplane/history"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/store"
 )
@@ -36,6 +37,6 @@ func TestSyncAndRestoreOutlastAWriteOfOtherRecords(t *testing.T) {
 		}
 		wantError(t, "a sync that would now remove more", syncEmptyFile(racedBy("managed")), model.ErrConflict)
 		succeeds(t, syncEmptyFile(racedBy("lease")))
-		got(racedBy("later").History().ZoneHistory.Restore(t.Context(), w.editor, "example.com", 1, false))(t)
+		got(racedBy("later").History().ZoneHistory.Load(t.Context(), w.editor, "example.com", history.LoadRequest{Version: 1}))(t)
 	})
 }

@@ -87,7 +87,7 @@ func TestRetentionKeepsTenVersionsOfEachZone(t *testing.T) {
 		}
 
 		back := func(name string, version uint64) error {
-			return errorOf(w.svc.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{Scope: only(name), Version: version, AcceptDisruption: true}))
+			return errorOf(resultOf(w.svc.Publish().Rollbacks.Submit(ctx, w.operator, publish.RollbackRequest{Scope: only(name), Version: version, AcceptDisruption: true})))
 		}
 		succeeds(t, back("quiet.example", 0))
 		for range 9 {
@@ -105,7 +105,7 @@ func TestRetentionLetsARecentRollbackBeUndone(t *testing.T) {
 		w.published(t)
 		w.editTimes(t, "example.com", 13)
 		w.clock.advance(40 * day)
-		got(w.svc.Publish().Rollbacks.Rollback(t.Context(), w.operator, publish.RollbackRequest{Version: 1, AcceptDisruption: true}))(t)
+		got(resultOf(w.svc.Publish().Rollbacks.Submit(t.Context(), w.operator, publish.RollbackRequest{Version: 1, AcceptDisruption: true})))(t)
 		w.expireAfter(t, day)
 		w.wantStored(t, "[1 5 6 7 8 9 10 11 12 13 14] [4]")
 		w.expireAfter(t, 30*day)

@@ -45,7 +45,7 @@ func TestRollbackSkipsVersionsThatHaveNotBaked(t *testing.T) {
 		if strings.Count(text, "goes back to version 2, because version 3 has not finished its bake; to undo only version 5, run gdn rollback 4") != 2 {
 			f.t.Errorf("want the two zones that go back beyond the parent to be marked:\n%s", text)
 		}
-		_, err := f.svc.Publish().Rollbacks.Rollback(f.t.Context(), f.operator, publish.RollbackRequest{})
+		_, err := resultOf(f.svc.Publish().Rollbacks.Submit(f.t.Context(), f.operator, publish.RollbackRequest{}))
 		if _, ok := errors.AsType[*model.DisruptiveError](err); !ok {
 			f.t.Errorf("got %v, want a disruptive plan", err)
 		}

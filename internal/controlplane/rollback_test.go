@@ -44,7 +44,7 @@ func (w *world) address(t testing.TB, id string, octet int) {
 
 func (w *world) rollback(t testing.TB, r publish.RollbackRequest) publish.RollbackResult {
 	t.Helper()
-	res, err := w.svc.Publish().Rollbacks.Rollback(context.Background(), w.operator, r)
+	res, err := resultOf(w.svc.Publish().Rollbacks.Submit(context.Background(), w.operator, r))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,19 +101,19 @@ func TestRollbackGoesToTheRecordedParent(t *testing.T) {
 			t.Errorf("plan:\n%s", got)
 		}
 		var disruptive *model.DisruptiveError
-		if _, err := w.svc.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{}); !errors.As(err, &disruptive) || disruptive.Plan.ContentHash != dry.ContentHash {
+		if _, err := resultOf(w.svc.Publish().Rollbacks.Submit(ctx, w.operator, publish.RollbackRequest{})); !errors.As(err, &disruptive) || disruptive.Plan.ContentHash != dry.ContentHash {
 			t.Fatalf("without consent: %v", err)
 		}
 		var changed *model.PlanChangedError
-		if _, err := w.svc.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{
+		if _, err := resultOf(w.svc.Publish().Rollbacks.Submit(ctx, w.operator, publish.RollbackRequest{
 			AcceptDisruption: true, ExpectedContentHash: strings.Repeat("0", 64),
-		}); !errors.As(err, &changed) || changed.Plan.ContentHash != dry.ContentHash {
+		})); !errors.As(err, &changed) || changed.Plan.ContentHash != dry.ContentHash {
 			t.Fatalf("another hash: %v", err)
 		}
 		changed = nil
-		if _, err := w.svc.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{
+		if _, err := resultOf(w.svc.Publish().Rollbacks.Submit(ctx, w.operator, publish.RollbackRequest{
 			AcceptDisruption: true, Version: 1, ExpectedGeneration: dry.Generation - 1,
-		}); !errors.As(err, &changed) {
+		})); !errors.As(err, &changed) {
 			t.Fatalf("compared with another generation: %v", err)
 		}
 		r := publish.RollbackRequest{
@@ -160,7 +160,7 @@ func TestRollbackWithNowhereToGo(t *testing.T) {
 			t.Helper()
 			var target *model.TargetError
 			for _, dry := range []bool{true, false} {
-				_, err := w.svc.Publish().Rollbacks.Rollback(t.Context(), w.operator, publish.RollbackRequest{Version: version, DryRun: dry, AcceptDisruption: true})
+				_, err := resultOf(w.svc.Publish().Rollbacks.Submit(t.Context(), w.operator, publish.RollbackRequest{Version: version, DryRun: dry, AcceptDisruption: true}))
 				if !errors.As(err, &target) || target.Code != code {
 					t.Errorf("to version %d: %v, want %s", version, err, code)
 				}
@@ -178,14 +178,14 @@ func TestRollbackWithNowhereToGo(t *testing.T) {
 		refused(2, model.CodeVersionUnknown)
 		refused(1<<63+1, model.CodeVersionUnknown)
 		for name, p := range map[string]model.Principal{"admin": w.stranger, "editor": w.editor, "node": w.node(t, "fra1")} {
-			_, err := w.svc.Publish().Rollbacks.Rollback(t.Context(), p, publish.RollbackRequest{})
+			_, err := resultOf(w.svc.Publish().Rollbacks.Submit(t.Context(), p, publish.RollbackRequest{}))
 			wantError(t, name, err, model.ErrNoRoute)
 		}
 		if row := w.liveRow(t); len(row.Generations) != 1 {
 			t.Errorf("refusals moved the live row: %+v", row)
 		}
 		bad := publish.RollbackRequest{Message: "a\x00b", ExpectedContentHash: "A", IdempotencyKey: "a b"}
-		_, err := w.svc.Publish().Rollbacks.Rollback(t.Context(), w.operator, bad)
+		_, err := resultOf(w.svc.Publish().Rollbacks.Submit(t.Context(), w.operator, bad))
 		if ps := problems(t, "malformed", err); len(ps) != 3 {
 			t.Errorf("problems: %+v", ps)
 		}
@@ -297,9 +297,9 @@ func TestAppliesAndRollbacksAtOnce(t *testing.T) {
 			for i, svc := range services {
 				wg.Go(func() {
 					if i == 2 {
-						_, errs[i] = svc.Publish().Rollbacks.Rollback(context.Background(), w.operator, publish.RollbackRequest{AcceptDisruption: true})
+						_, errs[i] = resultOf(svc.Publish().Rollbacks.Submit(context.Background(), w.operator, publish.RollbackRequest{AcceptDisruption: true}))
 					} else {
-						_, errs[i] = svc.Publish().Applier.Apply(context.Background(), w.operator, publish.ApplyRequest{AcceptDisruption: true})
+						_, errs[i] = resultOf(svc.Publish().Applier.Submit(context.Background(), w.operator, publish.ApplyRequest{AcceptDisruption: true}))
 					}
 				})
 			}
@@ -363,7 +363,7 @@ func TestRollbackWhenTheAnswerToTheCommitIsLost(t *testing.T) {
 	w := newWorld(t)
 	w.versions(t, 2)
 	svc := w.service(t, unsure{w.store, true}, nil)
-	res, err := svc.Publish().Rollbacks.Rollback(t.Context(), w.operator, publish.RollbackRequest{AcceptDisruption: true})
+	res, err := resultOf(svc.Publish().Rollbacks.Submit(t.Context(), w.operator, publish.RollbackRequest{AcceptDisruption: true}))
 	if err != nil || res.Generation != 3 {
 		t.Fatalf("%+v, %v", res, err)
 	}

@@ -47,12 +47,12 @@ func TestRolloutIsCommitted(t *testing.T) {
 
 		// Nothing else is published meanwhile.
 		for _, how := range []*rollout.RolloutRequest{nil, coordinated(0)} {
-			_, err = f.svc.Publish().Applier.Apply(ctx, f.operator, publish.ApplyRequest{Reseal: true, Rollout: how})
+			_, err = resultOf(f.svc.Publish().Applier.Submit(ctx, f.operator, publish.ApplyRequest{Reseal: true, Rollout: how}))
 			f.openError("an apply", err, ro.ID)
-			_, err = f.svc.Publish().Rollbacks.Rollback(ctx, f.operator, publish.RollbackRequest{Version: 2, Rollout: how})
+			_, err = resultOf(f.svc.Publish().Rollbacks.Submit(ctx, f.operator, publish.RollbackRequest{Version: 2, Rollout: how}))
 			f.openError("a rollback", err, ro.ID)
 		}
-		_, err = f.svc.Publish().Recovery.Recover(ctx, f.operator, publish.RecoverRequest{BumpEpoch: true})
+		_, err = resultOf(f.svc.Publish().Recovery.Recover(ctx, f.operator, publish.RecoverRequest{BumpEpoch: true}))
 		f.openError("a recovery", err, ro.ID)
 
 		// Its nodes fetch it.
@@ -357,11 +357,11 @@ func TestRolloutRefusals(t *testing.T) {
 		} {
 			for what, do := range map[string]func() error{
 				"apply": func() error {
-					_, err := f.svc.Publish().Applier.Apply(ctx, f.operator, publish.ApplyRequest{Rollout: &tc.r})
+					_, err := resultOf(f.svc.Publish().Applier.Submit(ctx, f.operator, publish.ApplyRequest{Rollout: &tc.r}))
 					return err
 				},
 				"rollback": func() error {
-					_, err := f.svc.Publish().Rollbacks.Rollback(ctx, f.operator, publish.RollbackRequest{Version: 1, Rollout: &tc.r})
+					_, err := resultOf(f.svc.Publish().Rollbacks.Submit(ctx, f.operator, publish.RollbackRequest{Version: 1, Rollout: &tc.r}))
 					return err
 				},
 			} {
@@ -385,7 +385,7 @@ func TestRolloutRefusals(t *testing.T) {
 		if _, err := f.svc.Fleet().Nodes.DrainNode(ctx, f.operator, "edge-1"); err != nil {
 			f.t.Fatal(err)
 		}
-		_, err := f.svc.Publish().Applier.Apply(ctx, f.operator, publish.ApplyRequest{AcceptDisruption: true, Rollout: coordinated(0)})
+		_, err := resultOf(f.svc.Publish().Applier.Submit(ctx, f.operator, publish.ApplyRequest{AcceptDisruption: true, Rollout: coordinated(0)}))
 		if ps := problems(f.t, "empty", err); len(ps) != 1 || ps[0].Code != "cohort_empty" {
 			f.t.Errorf("an empty cohort: %+v", ps)
 		}
@@ -418,7 +418,7 @@ func TestRolloutRefusals(t *testing.T) {
 			"drain":   func(p model.Principal) error { _, err := f.svc.Fleet().Nodes.DrainNode(ctx, p, "edge-1"); return err },
 			"undrain": func(p model.Principal) error { _, err := f.svc.Fleet().Nodes.UndrainNode(ctx, p, "edge-1"); return err },
 			"apply": func(p model.Principal) error {
-				_, err := f.svc.Publish().Applier.Apply(ctx, p, publish.ApplyRequest{Rollout: coordinated(0)})
+				_, err := resultOf(f.svc.Publish().Applier.Submit(ctx, p, publish.ApplyRequest{Rollout: coordinated(0)}))
 				return err
 			},
 		} {

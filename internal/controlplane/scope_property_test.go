@@ -97,7 +97,7 @@ func (m *scopeModel) step(auto *autopublish.Publisher) {
 			selected = slices.DeleteFunc(slices.Clone(m.names), func(n string) bool { return m.owner(n) != m.owner(name) })
 		}
 		wantErr = wantErr || slices.ContainsFunc(selected, broken)
-		if _, err = m.svc.Publish().Applier.Apply(ctx, m.operator, r); err == nil {
+		if _, err = resultOf(m.svc.Publish().Applier.Submit(ctx, m.operator, r)); err == nil {
 			for _, n := range selected {
 				live[n] = rows[n]
 			}
@@ -110,7 +110,7 @@ func (m *scopeModel) step(auto *autopublish.Publisher) {
 		if wantErr = want == ""; !wantErr {
 			rows[name] = want
 		}
-		_, err = m.svc.History().ZoneHistory.Restore(ctx, m.owner(name), name, uint64(version), false)
+		_, err = m.svc.History().ZoneHistory.Load(ctx, m.owner(name), name, history.LoadRequest{Version: uint64(version)})
 	case "rollback", "rollback all":
 		version = max(version, 1)
 		r := publish.RollbackRequest{Version: uint64(version), AcceptDisruption: true}
@@ -122,7 +122,7 @@ func (m *scopeModel) step(auto *autopublish.Publisher) {
 		} else if r.Scope, live[name] = only(name), m.versions[version][name]; live[name] != "" && m.random.IntN(2) == 0 {
 			r.Discard, rows[name] = true, live[name]
 		}
-		_, err = m.svc.Publish().Rollbacks.Rollback(ctx, m.operator, r)
+		_, err = resultOf(m.svc.Publish().Rollbacks.Submit(ctx, m.operator, r))
 	case "auto":
 		for _, n := range m.names {
 			if report, err := m.svc.History().Reviewer.Plan(ctx, m.operator, history.PlanRequest{Scope: only(n), HoldBroken: false}); err == nil && !report.Plan.Disruptive &&

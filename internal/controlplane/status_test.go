@@ -34,7 +34,7 @@ func (c *countedReads) ReadConfiguration(ctx context.Context) ([]snapshot.ZoneIn
 	return c.DB.ReadConfiguration(ctx)
 }
 
-func statusOf(t *testing.T, svc *controlplane.Plane, p model.Principal, ref string) (status.StatusReport, error) {
+func statusOf(t *testing.T, svc *controlplane.Plane, p model.Principal, ref string) (status.ConfigStatus, error) {
 	return svc.Status().ZoneStatus(t.Context(), p, ref)
 }
 
@@ -146,7 +146,7 @@ func (w *world) randomEdit(t *testing.T, random *rand.Rand) {
 	case 9:
 		_, _ = w.store.Tables().Consents.Withdraw(ctx, caller, zone.MustName(name))
 	case 10:
-		_, _ = w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{AcceptDisruption: true, HoldBroken: true})
+		_, _ = resultOf(w.svc.Publish().Applier.Submit(ctx, w.operator, publish.ApplyRequest{AcceptDisruption: true, HoldBroken: true}))
 	case 11:
 		for _, r := range got(w.store.ReadConfiguration(ctx))(t) {
 			if rows, _, _ := w.store.ReadRecords(ctx, r.Workspace, r.Zone.ID); r.Zone.Name.String() == name && len(rows) > 0 {

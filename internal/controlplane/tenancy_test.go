@@ -248,7 +248,7 @@ func TestAuthorisation(t *testing.T) {
 			return err
 		}},
 		{"apply", "---y--", func(p model.Principal) error {
-			_, err := w.svc.Publish().Applier.Apply(ctx, p, publish.ApplyRequest{})
+			_, err := resultOf(w.svc.Publish().Applier.Submit(ctx, p, publish.ApplyRequest{}))
 			return err
 		}},
 		{"history", "---y--", func(p model.Principal) error {

@@ -52,11 +52,11 @@ func TestTextThatNoColumnHolds(t *testing.T) {
 		long := strings.Repeat("a", 120) + "\x00@example.com"
 		for name, deed := range map[string]func() error{
 			"message": func() error {
-				_, err := w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{Message: bad})
+				_, err := resultOf(w.svc.Publish().Applier.Submit(ctx, w.operator, publish.ApplyRequest{Message: bad}))
 				return err
 			},
 			"rollback message": func() error {
-				_, err := w.svc.Publish().Rollbacks.Rollback(ctx, w.operator, publish.RollbackRequest{Message: bad})
+				_, err := resultOf(w.svc.Publish().Rollbacks.Submit(ctx, w.operator, publish.RollbackRequest{Message: bad}))
 				return err
 			},
 			"workspace": func() error {

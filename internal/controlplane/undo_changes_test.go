@@ -227,7 +227,7 @@ func TestAdminEndsAPipelinesTrialButNotAnOperators(t *testing.T) {
 		u.undo(u.stranger, u.put(u.b.pipeline, otherWWW, "pipeline").ID, undo.EndTrial)
 
 		u.save(otherWWW, "operator")
-		_, c, err := u.plane.Publish().Applier.Submit(ctx, u.operator, publish.Submission{Safe: true})
+		_, c, err := u.plane.Publish().Applier.Submit(ctx, u.operator, publish.ApplyRequest{Safe: true})
 		u.ok(err)
 		_, err = u.plane.Undo().Undo(ctx, u.stranger, undo.Request{Change: c.ID, DryRun: true})
 		wantError(u.t, "an admin's undo", err, model.ErrForbidden)
@@ -335,7 +335,7 @@ func TestWhatIsLeftOfAChangeCanBeUndone(t *testing.T) {
 	undoTest(t, func(u undoing) {
 		u.save(www, "a")
 		u.save(otherWWW, "b")
-		r := publish.Submission{ApplyRequest: publish.ApplyRequest{Scope: only(modelZones...)}}
+		r := publish.ApplyRequest{Scope: only(modelZones...)}
 		_, c, err := u.plane.Publish().Applier.Submit(u.t.Context(), u.operator, r)
 		u.ok(err)
 		u.rollback(u.t, publish.RollbackRequest{Scope: only(modelZones[0])})
@@ -460,7 +460,7 @@ func TestRecoveryEndsOnlyTheChangesFromBeforeTheLoss(t *testing.T) {
 		got(u.store.RecordAhead(ctx, ahead, model.AuditEntry{ID: old.ID, At: ahead.SeenAt, Action: "test"}))(u.t)
 		u.pause()
 		fresh := u.put(u.a.pipeline, home, "fresh")
-		_, ended, err := u.plane.Publish().Recovery.RecoverAndList(ctx, u.operator, publish.RecoverOptions{RecoverRequest: publish.RecoverRequest{BumpEpoch: true}})
+		_, ended, err := u.plane.Publish().Recovery.Recover(ctx, u.operator, publish.RecoverRequest{BumpEpoch: true})
 		u.ok(err)
 		if len(ended) != 1 || ended[0].ID != old.ID || ended[0].Reason.Code != change.CodeHistoryLost || u.state(fresh.ID).State != change.Queued {
 			u.t.Errorf("the recovery ended %+v", ended)

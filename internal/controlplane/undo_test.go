@@ -68,7 +68,7 @@ func wantTargetError(t *testing.T, err error, code string) {
 
 func (w *world) wantUndone(t *testing.T, how string) {
 	t.Helper()
-	_, err := w.svc.Publish().Applier.Apply(t.Context(), w.operator, publish.ApplyRequest{})
+	_, err := resultOf(w.svc.Publish().Applier.Submit(t.Context(), w.operator, publish.ApplyRequest{}))
 	if e, ok := errors.AsType[*model.DisruptiveError](err); !ok || e.Plan.Zones[0].Undone != how {
 		t.Fatalf("apply returned %v, want a plan marked %s", err, how)
 	}
@@ -118,12 +118,12 @@ func TestZoneRollbackWalksBack(t *testing.T) {
 				t.Fatalf("got %s, want both zones and %s", snap.JSON(), want)
 			}
 		}
-		_, err := w.svc.Publish().Rollbacks.Rollback(t.Context(), w.operator, r)
+		_, err := resultOf(w.svc.Publish().Rollbacks.Submit(t.Context(), w.operator, r))
 		wantTargetError(t, err, model.CodeNoParent)
 
-		history := w.svc.History().ZoneHistory
-		first := got(history.Versions(t.Context(), w.viewer, "example.com", false, model.Page{Limit: 2}))(t)
-		rest := got(history.Versions(t.Context(), w.viewer, "example.com", false, model.Page{After: first.Next}))(t)
+		zones := w.svc.History().ZoneHistory
+		first := got(zones.Versions(t.Context(), w.viewer, "example.com", false, model.Page{Limit: 2}))(t)
+		rest := got(zones.Versions(t.Context(), w.viewer, "example.com", false, model.Page{After: first.Next}))(t)
 		if v := first.Items[0]; v.Version != 7 || !v.Live || v.RestoredFrom != 1 || v.CreatedBy != "" || len(rest.Items) != 4 {
 			t.Errorf("history: %+v, then %+v", first, rest)
 		}
@@ -156,20 +156,20 @@ func TestRollbackDiscardsOnlyAffectedZones(t *testing.T) {
 
 func TestHistoryStaysWithTheFormerOwner(t *testing.T) {
 	databases(t, func(t *testing.T, w *world) {
-		ctx, history := t.Context(), w.svc.History().ZoneHistory
+		ctx, zones := t.Context(), w.svc.History().ZoneHistory
 		old := w.published(t)
 		succeeds(t, w.svc.Edit().Zones.DeleteZone(ctx, w.editor, "example.com"))
 		w.zone(t, w.stranger, "example.com")
-		_, _, err := history.Export(ctx, w.stranger, "example.com", 1)
+		_, _, err := zones.Export(ctx, w.stranger, "example.com", 1)
 		wantTargetError(t, err, model.CodeZoneAbsent)
-		_, err = history.Restore(ctx, w.stranger, string(old.ID), 1, true)
+		_, err = zones.Load(ctx, w.stranger, string(old.ID), history.LoadRequest{Version: 1, DryRun: true})
 		wantError(t, "restore by ID", err, model.ErrNotFound)
-		_, err = history.Restore(ctx, w.editor, "example.com", 1, false)
+		_, err = zones.Load(ctx, w.editor, "example.com", history.LoadRequest{Version: 1})
 		if p := problems(t, "restore", err); p[0].Code != "zone_taken" {
 			t.Errorf("restore: %+v", p)
 		}
 		// The combined result would serve the name twice.
-		_, err = w.svc.Publish().Applier.Apply(ctx, w.operator, publish.ApplyRequest{Scope: &build.Scope{Workspace: "Other"}})
+		_, err = resultOf(w.svc.Publish().Applier.Submit(ctx, w.operator, publish.ApplyRequest{Scope: &build.Scope{Workspace: "Other"}}))
 		if p := problems(t, "apply", err); p[0].Code != "host_duplicate" || p[0].Workspace != "Other" {
 			t.Errorf("apply: %+v", p)
 		}
@@ -180,7 +180,7 @@ func TestScopeLimits(t *testing.T) {
 	w := newWorld(t)
 	w.published(t)
 	for _, scope := range []*build.Scope{{}, only(slices.Repeat([]string{"example.com"}, build.MaxScopeZones+1)...)} {
-		_, err := w.svc.Publish().Applier.Apply(t.Context(), w.operator, publish.ApplyRequest{Scope: scope})
+		_, err := resultOf(w.svc.Publish().Applier.Submit(t.Context(), w.operator, publish.ApplyRequest{Scope: scope}))
 		if p := problems(t, "apply", err); p[0].Code != "scope_invalid" {
 			t.Errorf("apply: %+v", p)
 		}
@@ -190,7 +190,7 @@ func TestScopeLimits(t *testing.T) {
 		names = append(names, w.zone(t, w.editor, fmt.Sprintf("z%d.example", i)).Name.String())
 		w.apply(t, publish.ApplyRequest{})
 	}
-	_, err := w.svc.Publish().Rollbacks.Rollback(t.Context(), w.operator, publish.RollbackRequest{Scope: only(names...)})
+	_, err := resultOf(w.svc.Publish().Rollbacks.Submit(t.Context(), w.operator, publish.RollbackRequest{Scope: only(names...)}))
 	if p := problems(t, "rollback", err); p[0].Code != "scope_invalid" {
 		t.Errorf("rollback: %+v", p)
 	}
@@ -234,7 +234,7 @@ func TestRollbackToExpiredCertificate(t *testing.T) {
 	}
 	w.clock.advance(2 * time.Hour)
 	for _, scope := range []*build.Scope{nil, only("example.com")} {
-		_, err := w.svc.Publish().Rollbacks.Rollback(t.Context(), w.operator, publish.RollbackRequest{Scope: scope, AcceptDisruption: true})
+		_, err := resultOf(w.svc.Publish().Rollbacks.Submit(t.Context(), w.operator, publish.RollbackRequest{Scope: scope, AcceptDisruption: true}))
 		if p := problems(t, "rollback", err); p[0].Code != "tls_expired" || p[0].Object != "TLS host www.example.com" {
 			t.Errorf("rollback: %+v", p)
 		}
@@ -272,7 +272,7 @@ func TestPruneRetainsVersionsInUse(t *testing.T) {
 			f.rollback(t, publish.RollbackRequest{Version: version, AcceptDisruption: true})
 			f.opens(t, trust(t, f.key))
 		}
-		_, err = f.svc.Publish().Rollbacks.Rollback(t.Context(), f.operator, publish.RollbackRequest{})
+		_, err = resultOf(f.svc.Publish().Rollbacks.Submit(t.Context(), f.operator, publish.RollbackRequest{}))
 		wantTargetError(t, err, model.CodeVersionPruned)
 	})
 }

@@ -268,7 +268,7 @@ func (w *world) record(t testing.TB, p model.Principal, ref, name, rrtype, conte
 
 func (w *world) apply(t testing.TB, r publish.ApplyRequest) publish.ApplyResult {
 	t.Helper()
-	res, err := w.svc.Publish().Applier.Apply(context.Background(), w.operator, r)
+	res, err := resultOf(w.svc.Publish().Applier.Submit(context.Background(), w.operator, r))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -278,7 +278,7 @@ func (w *world) apply(t testing.TB, r publish.ApplyRequest) publish.ApplyResult 
 // applyAfterLoss publishes after a recovery in which no node has sent back the version it serves.
 func (w *world) applyAfterLoss(t testing.TB) publish.ApplyResult {
 	t.Helper()
-	_, err := w.svc.Publish().Applier.Apply(context.Background(), w.operator, publish.ApplyRequest{})
+	_, err := resultOf(w.svc.Publish().Applier.Submit(context.Background(), w.operator, publish.ApplyRequest{}))
 	if _, ok := errors.AsType[*model.DisruptiveError](err); !ok {
 		t.Fatalf("apply with an unknown effect: %v, want a disruptive plan", err)
 	}
@@ -344,3 +344,6 @@ func rule(path string) zone.Rule {
 func lines(s ...string) string { return strings.Join(s, "\n") + "\n" }
 
 func errorOf[T any](_ T, err error) error { return err }
+
+// resultOf drops the changes that a request returns beside its result.
+func resultOf[Result, Changes any](res Result, _ Changes, err error) (Result, error) { return res, err }

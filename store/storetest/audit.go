@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
@@ -43,13 +44,14 @@ var auditClauses = []clause{
 				mine = append(mine, e)
 			}
 		}
-		key := func(e model.AuditEntry) string { return e.ID }
-		list := func(ws string) func(model.Page) ([]model.AuditEntry, error) {
-			return func(p model.Page) ([]model.AuditEntry, error) { return f.store.ListAudit(f.ctx, ws, p) }
+		list := func(ws string) func(model.Page) (model.Listing[model.AuditEntry], error) {
+			return func(p model.Page) (model.Listing[model.AuditEntry], error) {
+				return f.index.AuditPage(f.ctx, ws, access.AuditFilter{}, p)
+			}
 		}
 		for _, limit := range []int{1, 2, 5, 1000} {
-			f.same("all", pages(f, limit, key, list("")), all)
-			f.same("mine", pages(f, limit, key, list(f.ws)), mine)
+			f.same("all", listed(f, limit, list("")), all)
+			f.same("mine", listed(f, limit, list(f.ws)), mine)
 		}
 		refusesLimits(f, list(f.ws))
 	}},

@@ -19,7 +19,7 @@ func (f *fixture) configuration() []snapshot.ZoneInput {
 	return inputs
 }
 
-// body encodes an object as package control stores it.
+// body encodes an object as the control plane stores it.
 func body(v any) string {
 	b, err := json.Marshal(v, json.Deterministic(true))
 	if err != nil {

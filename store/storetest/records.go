@@ -214,14 +214,13 @@ var recordClauses = []clause{
 		f.insert(z, all...)
 		all = sortRecords(all)
 		f.same("read", f.records(z), all)
-		list := func(filter model.RecordFilter) func(model.Page) ([]model.RecordRow, error) {
-			return func(p model.Page) ([]model.RecordRow, error) {
-				return f.store.ListRecords(f.ctx, f.ws, z.ID, filter, p)
+		list := func(filter model.RecordFilter) func(model.Page) (model.Listing[model.RecordRow], error) {
+			return func(p model.Page) (model.Listing[model.RecordRow], error) {
+				return f.index.RecordPage(f.ctx, f.ws, z.ID, filter, p)
 			}
 		}
-		key := func(r model.RecordRow) string { return r.ID }
 		for _, limit := range []int{1, 2, 5, 1000} {
-			f.same(fmt.Sprint("pages of ", limit), pages(f, limit, key, list(model.RecordFilter{})), all)
+			f.same(fmt.Sprint("pages of ", limit), listed(f, limit, list(model.RecordFilter{})), all)
 		}
 		for _, filter := range []model.RecordFilter{
 			{Name: zone.MustName("a.b.order.example")},
@@ -235,17 +234,20 @@ var recordClauses = []clause{
 					want = append(want, r)
 				}
 			}
-			f.same(fmt.Sprint("filter ", filter), pages(f, 3, key, list(filter)), want)
+			f.same(fmt.Sprint("filter ", filter), listed(f, 3, list(filter)), want)
 		}
 		refusesLimits(f, list(model.RecordFilter{}))
 	}},
-	{name: "a page key that is gone is ErrNotFound, not the end", run: func(f *fixture) {
+	{name: "a listing continues after a record that is gone", run: func(f *fixture) {
 		z := f.zone("gonekey.example")
 		a, b := record("gonekey.example", "a"), record("gonekey.example", "b")
 		f.insert(z, a, b)
+		first, err := f.index.RecordPage(f.ctx, f.ws, z.ID, model.RecordFilter{}, model.Page{Limit: 1})
+		f.ok(err)
 		f.ok(f.change(z, model.RecordChange{Delete: []string{a.ID}}))
-		_, err := f.store.ListRecords(f.ctx, f.ws, z.ID, model.RecordFilter{}, model.Page{After: a.ID, Limit: 5})
-		f.fails(err, model.ErrNotFound)
+		rest, err := f.index.RecordPage(f.ctx, f.ws, z.ID, model.RecordFilter{}, model.Page{After: first.Next, Limit: 5})
+		f.ok(err)
+		f.same("the rest", rest.Items, []model.RecordRow{b})
 	}},
 	{name: "records and revision come from one read", run: func(f *fixture) {
 		z := f.zone("oneread.example")

@@ -1,4 +1,4 @@
-// Package storetest provides conformance tests for implementations of *store.DB. Each guarantee
+// Package storetest provides conformance tests that store.DB must pass on each database. Each guarantee
 // of the store interfaces has a named subtest.
 package storetest
 
@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/uuid"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/store"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -81,13 +82,14 @@ type fixture struct {
 	*testing.T
 	ctx   context.Context
 	store *store.DB
+	index controlplane.Index
 	ws    string // the workspace under test
 	other string // a second workspace, for isolation checks
 	clock atomic.Int64
 }
 
 func newFixture(t *testing.T, s *store.DB) *fixture {
-	f := &fixture{T: t, ctx: t.Context(), store: s}
+	f := &fixture{T: t, ctx: t.Context(), store: s, index: s.Tables().Index}
 	f.clock.Store(time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC).UnixMicro())
 	f.ws, f.other = f.workspace(), f.workspace()
 	return f
@@ -245,12 +247,34 @@ func pages[T any](f *fixture, limit int, key func(T) string, list func(model.Pag
 	}
 }
 
+// listed reads a whole listing of the index, limit rows at a time.
+func listed[T any](f *fixture, limit int, list func(model.Page) (model.Listing[T], error)) []T {
+	f.Helper()
+	var all []T
+	p := model.Page{Limit: limit}
+	for {
+		l, err := list(p)
+		f.ok(err)
+		if len(l.Items) > limit {
+			f.Fatalf("a page of %d has %d rows", limit, len(l.Items))
+		}
+		all = append(all, l.Items...)
+		if l.Next == "" {
+			return all
+		}
+		if l.Next == p.After {
+			f.Fatalf("the listing does not advance past %s", l.Next)
+		}
+		p.After = l.Next
+	}
+}
+
 // refusesLimits asserts that list rejects out-of-range page limits.
-func refusesLimits[T any](f *fixture, list func(model.Page) ([]T, error)) {
+func refusesLimits[T any](f *fixture, list func(model.Page) (T, error)) {
 	f.Helper()
 	for _, limit := range []int{-1, 0, 1001} {
-		if rows, err := list(model.Page{Limit: limit}); err == nil {
-			f.Errorf("limit %d returned %d rows, want an error", limit, len(rows))
+		if _, err := list(model.Page{Limit: limit}); err == nil {
+			f.Errorf("limit %d returned a page, want an error", limit)
 		}
 	}
 }

@@ -117,16 +117,15 @@ var tokenClauses = []clause{
 		}
 		slices.SortFunc(mine, newest)
 		slices.SortFunc(all, newest)
-		key := func(t model.Token) string { return t.ID }
-		list := func(ws string) func(model.Page) ([]model.Token, error) {
-			return func(p model.Page) ([]model.Token, error) { return f.store.ListTokens(f.ctx, ws, p) }
+		list := func(ws string) func(model.Page) (model.Listing[model.Token], error) {
+			return func(p model.Page) (model.Listing[model.Token], error) { return f.index.TokenPage(f.ctx, ws, "", p) }
 		}
 		for _, limit := range []int{1, 3, 5, 1000} {
-			f.same("mine", pages(f, limit, key, list(f.ws)), mine)
-			f.same("all", pages(f, limit, key, list("")), all)
+			f.same("mine", listed(f, limit, list(f.ws)), mine)
+			f.same("all", listed(f, limit, list("")), all)
 		}
 		theirs := all[slices.IndexFunc(all, func(t model.Token) bool { return t.Workspace == f.other })]
-		_, err := f.store.ListTokens(f.ctx, f.ws, model.Page{After: theirs.ID, Limit: 5})
+		_, err := f.index.TokenPage(f.ctx, f.ws, "", model.Page{After: theirs.ID, Limit: 5})
 		f.fails(err, model.ErrNotFound)
 		refusesLimits(f, list(f.ws))
 	}},

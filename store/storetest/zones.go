@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/controlplane/access"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -34,22 +35,22 @@ var tenancyClauses = []clause{
 			f.Errorf("listed %v", zones)
 		}
 	}},
-	{name: "a page key from another workspace returns ErrNotFound", run: func(f *fixture) {
+	{name: "a page key that the listing did not give returns ErrNotFound", run: func(f *fixture) {
 		z := f.zone("pagekey.example")
 		r := record("pagekey.example", "x")
 		f.insert(z, r)
 		entry := f.auditOf(f.ws)[0]
-		_, err := f.store.ListAudit(f.ctx, f.other, model.Page{After: entry.ID, Limit: 10})
+		_, err := f.index.AuditPage(f.ctx, f.other, access.AuditFilter{}, model.Page{After: entry.ID, Limit: 10})
 		f.fails(err, model.ErrNotFound)
-		_, err = f.store.ListAudit(f.ctx, f.other, model.Page{After: id(), Limit: 10})
+		_, err = f.index.AuditPage(f.ctx, f.other, access.AuditFilter{}, model.Page{After: id(), Limit: 10})
 		f.fails(err, model.ErrNotFound)
 		second := f.zone("pagekey2.example")
-		_, err = f.store.ListRecords(f.ctx, f.ws, second.ID, model.RecordFilter{}, model.Page{After: r.ID, Limit: 10})
+		_, err = f.index.RecordPage(f.ctx, f.ws, second.ID, model.RecordFilter{}, model.Page{After: r.ID, Limit: 10})
 		f.fails(err, model.ErrNotFound)
 	}},
 }
 
-// everyMethodNotFound asserts that each per-zone EditStore method returns ErrNotFound for z in
+// everyMethodNotFound asserts that each per-zone method of edit.Store returns ErrNotFound for z in
 // workspace ws.
 func (f *fixture) everyMethodNotFound(ws string, z model.ZoneRow) {
 	f.Helper()
@@ -68,7 +69,7 @@ func (f *fixture) everyMethodNotFound(ws string, z model.ZoneRow) {
 		"ZoneByName":  func() error { _, err := f.store.ZoneByName(f.ctx, ws, z.Name); return err },
 		"ZoneByID":    func() error { _, err := f.store.ZoneByID(f.ctx, ws, z.ID); return err },
 		"ReadRecords": func() error { _, _, err := f.store.ReadRecords(f.ctx, ws, z.ID); return err },
-		"ListRecords": func() error { _, err := f.store.ListRecords(f.ctx, ws, z.ID, model.RecordFilter{}, page); return err },
+		"RecordPage":  func() error { _, err := f.index.RecordPage(f.ctx, ws, z.ID, model.RecordFilter{}, page); return err },
 		"Object":      func() error { _, err := f.store.Object(f.ctx, ws, z.ID, model.KindPool, "main"); return err },
 		"ListObjects": func() error { _, err := f.store.ListObjects(f.ctx, ws, z.ID, model.KindPool); return err },
 		"DeleteZone":  func() error { return f.store.DeleteZone(f.ctx, ws, z.ID, entry()) },

@@ -31,13 +31,12 @@ var layers = map[string][]string{
 	"node":   {"barrier", "seal", "snapshot", "zone"},
 
 	"internal/controlplane": {"barrier", "seal", "snapshot", "zone"},
-	"control":               {"internal/controlplane", "barrier", "seal", "snapshot", "zone"},
-	"store":                 {"control", "internal/controlplane", "barrier", "seal", "snapshot", "zone"},
+	"store":                 {"internal/controlplane", "barrier", "seal", "snapshot", "zone"},
 
 	"api/internal/httpapi": {},
 	"api/client":           {"api/internal/httpapi", "snapshot", "zone"},
 	"api": {
-		"api/client", "api/internal/httpapi", "control", "internal/controlplane",
+		"api/client", "api/internal/httpapi", "internal/controlplane",
 		"barrier", "seal", "snapshot", "zone",
 	},
 
@@ -52,7 +51,7 @@ var layers = map[string][]string{
 
 // product lists the layers that gdn is built from.
 var product = []string{
-	"api", "api/client", "api/internal/httpapi", "barrier", "bridge", "control", "edge",
+	"api", "api/client", "api/internal/httpapi", "barrier", "bridge", "edge",
 	"internal/controlplane", "node", "seal", "snapshot", "store", "zone",
 }
 
@@ -85,7 +84,6 @@ var never = map[string][]string{
 	},
 	"zone":                  {"database/sql", "net/http"},
 	"snapshot":              {"database/sql", "net/http"},
-	"control":               {"database/sql"},
 	"internal/controlplane": {"database/sql"},
 	"node":                  {"database/sql"},
 	"edge":                  {"database/sql"},
@@ -268,14 +266,14 @@ func TestViolationsAreSeen(t *testing.T) {
 		{"edge/dns imports web", p("edge/dns", module+"/edge/web"), true},
 		{"edge/dns imports the view", p("edge/dns", module+"/edge"), false},
 		{"edge reaches seal", p("edge", module+"/seal"), true},
-		{"control opens a database", p("control", "database/sql"), true},
-		{"yaml in control", p("control", "go.yaml.in/yaml/v3"), true},
-		{"store's suite", p("store/storetest", module+"/control"), false},
+		{"the control plane opens a database", p("internal/controlplane/edit", "database/sql"), true},
+		{"yaml in the control plane", p("internal/controlplane/edit", "go.yaml.in/yaml/v3"), true},
+		{"store's suite", p("store/storetest", module+"/internal/controlplane"), false},
 		{"a new shared package", p("internal/config/new", module+"/zone", module+"/internal/durable"), false},
 		{"a shared package imports an adapter", p("internal/config/new", module+"/store"), true},
 		{"a shared package imports the control plane", p("internal/config/new", module+"/internal/controlplane/model"), true},
 		{"the barrier reaches zone", p("barrier/slotfile", module+"/internal/durable", module+"/zone"), true},
-		{"the control plane imports its wrapper", p("internal/controlplane/edit", module+"/control"), true},
+		{"the control plane imports its store", p("internal/controlplane/edit", module+"/store"), true},
 		{"the control plane imports backwards", p("internal/controlplane/edit", module+"/internal/controlplane/fleet"), true},
 		{"server commands import publishing ones", p(cli+"servercmd", module+"/"+cli+"publishcmd"), true},
 		{"site commands import server ones", p(cli+"sitecmd", module+"/"+cli+"servercmd"), true},

@@ -92,7 +92,7 @@ type manager struct {
 }
 
 func (s *Credentials) managerOf(ctx context.Context, p model.Principal) (manager, error) {
-	m := manager{Principal: p, source: *model.SourceOf(&p), reach: []SessionWorkspace{{ID: p.Workspace}}}
+	m := manager{Principal: p, source: p.Source, reach: []SessionWorkspace{{ID: p.Workspace}}}
 	if model.RequireOperator(p) == nil {
 		return m, nil
 	}
@@ -222,7 +222,7 @@ func (s *Credentials) Issued(ctx context.Context, p model.Principal, issuer stri
 
 // EndIssued ends what Issued lists, and returns what remains. It spares the caller's own token or login.
 func (s *Credentials) EndIssued(ctx context.Context, p model.Principal, issuer string) ([]Credential, error) {
-	ownLogin := model.SourceOf(&p).Login
+	ownLogin := p.Source.Login
 	// A credential can issue another until it has ended.
 	const passes = 3
 	for pass := 0; ; pass++ {

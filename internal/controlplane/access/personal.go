@@ -161,7 +161,7 @@ func (c *Sessions) DeviceLink(ctx context.Context, secret, from string) (NewLink
 	a := c.audit.Entry(p, p.Workspace, "device.link", p.Email)
 	session, code := newPersonalSession(p.UserID, "", a.At, linkLifetime)
 	session.Link = true
-	l := Link{SignInLink: SignInLink{Session: session, IssuerID: p.UserID}, Via: ViaDevice, OriginID: model.SourceOf(&p).Login}
+	l := Link{SignInLink: SignInLink{Session: session, IssuerID: p.UserID}, Via: ViaDevice, OriginID: p.Source.Login}
 	if err := c.logins.IssueLink(ctx, l, a); err != nil {
 		return NewLink{}, unauthenticatedIfMissing(err)
 	}

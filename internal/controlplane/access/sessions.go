@@ -148,7 +148,7 @@ func (c *Sessions) owner(ctx context.Context, secret string, link bool) (model.P
 	if isLocal && c.needsProvider(p) { // it began before the provider was required, or its user was demoted
 		return model.Principal{}, model.ErrUnauthenticated
 	}
-	model.SourceOf(&p).Session = HashSecret(secret)
+	p.Source.Session = HashSecret(secret)
 	c.auth.uses.note(p)
 	return p, nil
 }
@@ -194,7 +194,7 @@ func (c *Sessions) Workspaces(ctx context.Context, p model.Principal) ([]Session
 	}
 	if p.Delegated { // its login is confined
 		account, err := c.logins.Account(ctx, p.UserID)
-		return account.login(model.SourceOf(&p).Login).Workspaces, err
+		return account.login(p.Source.Login).Workspaces, err
 	}
 	return c.store.UserWorkspaces(ctx, p.UserID)
 }

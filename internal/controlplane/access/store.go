@@ -37,6 +37,7 @@ type Store interface {
 	// check expiry.
 	TokenByHash(ctx context.Context, hash [32]byte) (model.Token, model.Principal, error)
 
+	// Append writes an audit entry that belongs to no other write.
 	Append(ctx context.Context, a model.AuditEntry) error
 
 	// SetOperator and DeleteUser return ErrInUse if no operator would remain.
@@ -62,6 +63,8 @@ type Store interface {
 
 	// NodeTokens returns the principals of all unrevoked node tokens, by hash.
 	NodeTokens(ctx context.Context) (map[[32]byte]model.Principal, error)
+
+	// The methods that take the hash of a session return ErrNotFound if it is unknown.
 
 	// CreateSession also deletes expired sessions and those beyond MaxSessions.
 	CreateSession(ctx context.Context, s Session, a model.AuditEntry) error

@@ -152,14 +152,14 @@ func (s *Tokens) issueToken(ctx context.Context, p model.Principal, owner model.
 		return NewToken{}, err
 	}
 	if t.Delegated {
-		*model.TokenIssuer(&t.Token) = model.NextIssuer(p, email)
+		t.Token.Issuer = model.NextIssuer(p, email)
 	}
 	origin := model.SharedOriginFrom(p, email)
 	if len(origin.All()) > maxHolders {
 		return NewToken{}, model.Malformed("", "token", "too_many_issuers",
 			"the token would count as more than %d people; create it after signing in with a passkey or single sign-on", maxHolders)
 	}
-	*model.TokenOrigin(&t.Token) = origin
+	t.Token.Origin = origin
 	if restricted(&t.Token) {
 		t.Secret += restrictedSuffix
 	}

@@ -58,7 +58,7 @@ func needsGrant(a model.TokenAction) bool {
 
 // limitedBy applies the restrictions of t to its user's principal.
 func limitedBy(p model.Principal, t model.Token) model.Principal {
-	p = model.IssuedBy(p, *model.TokenIssuer(&t))
+	p = model.IssuedBy(p, t.Issuer)
 	p.Delegated = t.Delegated
 	p.Operator = p.Operator && !t.Delegated
 	if t.Scope == nil {

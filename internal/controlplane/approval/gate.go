@@ -23,7 +23,7 @@ type Gate struct {
 //
 // The caller must have checked that p may perform the action.
 func (g *Gate) Run(ctx context.Context, p model.Principal, a Action, do func(other string) error) error {
-	if model.SourceOf(&p).ReviewExempt && a.Kind != KindStop {
+	if p.Source.ReviewExempt && a.Kind != KindStop {
 		return do("")
 	}
 	required, err := g.store.Required(ctx, a.Workspace)

@@ -16,6 +16,7 @@ import (
 //
 // A method without a comment is described in the first package that uses it.
 type Store interface {
+	// ListAudit lists the audit entries of a workspace, or all if ws is empty, newest first.
 	ListAudit(ctx context.Context, ws string, p model.Page) ([]model.AuditEntry, error)
 	// AutoPublishOverrides returns the modes other than "inherit", by workspace ID.
 	AutoPublishOverrides(ctx context.Context) (map[string]string, error)

@@ -115,7 +115,7 @@ func AttemptsOf(before, after *snapshot.Snapshot) (attempts []model.ZoneAttempt,
 		if a.Edits, err = edits.Fingerprints(model.ZoneIn(before, c.Zone), after.Zone(c.Zone)); err != nil {
 			return nil, err
 		}
-		if *model.AttemptValues(&a), err = valuesAfter(model.ZoneIn(before, c.Zone), after.Zone(c.Zone)); err != nil {
+		if a.Values, err = valuesAfter(model.ZoneIn(before, c.Zone), after.Zone(c.Zone)); err != nil {
 			return nil, err
 		}
 		attempts = append(attempts, a)
@@ -139,7 +139,7 @@ func (s *Builder) Leftovers(ctx context.Context, ref change.ZoneRef) (change.Lef
 	}
 	leftovers := change.Leftovers{}
 	for _, a := range attempts {
-		leftovers.Add(*model.AttemptValues(&a))
+		leftovers.Add(a.Values)
 	}
 	return leftovers, nil
 }

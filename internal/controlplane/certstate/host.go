@@ -22,9 +22,6 @@ type Declaration struct {
 	ZoneName  zone.Name
 	Workspace string
 	Challenge string
-	// NameServers has the targets of the zone's apex NS records, separated by spaces, for dns-01.
-	// It remains because a release exposed it.
-	NameServers string
 	// Shadowed is set if the name is inside a child zone, which may have another owner.
 	Shadowed bool
 	// UploadedUntil is when the last uploaded certificate that covers the name expires. It is zero if

@@ -11,6 +11,4 @@ import (
 type Accessor[T any] interface {
 	List(ctx context.Context, p model.Principal, ref string) ([]Object[T], error)
 	Get(ctx context.Context, p model.Principal, ref, name string) (Object[T], error)
-	Put(ctx context.Context, p model.Principal, ref, name string, v T, ifRevision int64) (Object[T], error)
-	Delete(ctx context.Context, p model.Principal, ref, name string, ifRevision int64) error
 }

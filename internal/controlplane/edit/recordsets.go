@@ -63,13 +63,8 @@ type RecordSet struct {
 	ZeroTTL  bool // serve a TTL of 0
 }
 
-// Set atomically creates or replaces the records of one name and type, and returns them. It
-// requires the editor role.
-func (s *Records) Set(ctx context.Context, p model.Principal, ref string, set RecordSet) ([]model.RecordRow, error) {
-	return s.SetIf(ctx, p, ref, set, model.Any)
-}
-
-// SetIf is like Set, but returns ErrConflict unless ifTag is Any or the SetTag of the saved records.
+// SetIf atomically creates or replaces the records of one name and type, and returns them. It requires
+// the editor role, and returns ErrConflict unless ifTag is Any or the SetTag of the saved records.
 func (s *Records) SetIf(ctx context.Context, p model.Principal, ref string, set RecordSet, ifTag int64) (rows []model.RecordRow, err error) {
 	z, err := s.resolver.ZoneFor(ctx, p, model.RoleEditor, ref)
 	if err != nil {

@@ -68,11 +68,6 @@ type SiteResult struct {
 	Origins              []string
 	ZoneCreated, Changed bool
 	Warnings             []model.Problem
-}
-
-// SiteOutcome is a SiteResult with the site as it now is. Package control freezes SiteResult.
-type SiteOutcome struct {
-	SiteResult
 
 	Saved site.Saved
 	File  *gitops.Zone // the whole zone with the site
@@ -91,18 +86,18 @@ type SiteWrite struct {
 
 // Add saves everything that a site needs. It returns ErrExists if that would overwrite configuration
 // and req.Replace is not set. It requires the editor role.
-func (s *Sites) Add(ctx context.Context, p model.Principal, req SiteRequest) (SiteOutcome, error) {
+func (s *Sites) Add(ctx context.Context, p model.Principal, req SiteRequest) (SiteResult, error) {
 	if err := model.Require(p, model.RoleEditor); err != nil {
-		return SiteOutcome{}, err
+		return SiteResult{}, err
 	}
 	host, origins, err := s.parseRequest(p, req)
 	if err != nil {
-		return SiteOutcome{}, err
+		return SiteResult{}, err
 	}
-	return retrySite(host, req.Zone, func() (SiteOutcome, error) {
+	return retrySite(host, req.Zone, func() (SiteResult, error) {
 		row, err := s.zoneOf(ctx, p, host, req.Zone)
 		if err != nil {
-			return SiteOutcome{}, err
+			return SiteResult{}, err
 		}
 		return s.write(ctx, p, row, host, SiteWrite{Replace: req.Replace}, func(z *zone.Zone, o site.Options) (site.Result, error) {
 			return site.Add(z, host, origins, !req.NoTLS, o)
@@ -129,21 +124,21 @@ func (s *Sites) parseRequest(p model.Principal, req SiteRequest) (zone.Name, []z
 
 // Put creates a site or replaces its description. Its errors are those of Add and of Objects.Put. It
 // requires the editor role.
-func (s *Sites) Put(ctx context.Context, p model.Principal, name string, c site.Config, w SiteWrite) (SiteOutcome, error) {
+func (s *Sites) Put(ctx context.Context, p model.Principal, name string, c site.Config, w SiteWrite) (SiteResult, error) {
 	if err := model.Require(p, model.RoleEditor); err != nil {
-		return SiteOutcome{}, err
+		return SiteResult{}, err
 	}
 	host, problems := parseSiteHost(name, w.Zone)
 	if problems != nil {
-		return SiteOutcome{}, &model.ProblemsError{Problems: problems}
+		return SiteResult{}, &model.ProblemsError{Problems: problems}
 	}
-	return retrySite(host, w.Zone, func() (SiteOutcome, error) {
+	return retrySite(host, w.Zone, func() (SiteResult, error) {
 		row, _, err := s.find(ctx, p, model.RoleEditor, name)
 		if errors.Is(err, model.ErrNotFound) || err == nil && w.Zone != "" {
 			row, err = s.zoneOf(ctx, p, host, w.Zone)
 		}
 		if err != nil {
-			return SiteOutcome{}, err
+			return SiteResult{}, err
 		}
 		return s.write(ctx, p, row, host, w, func(z *zone.Zone, o site.Options) (site.Result, error) {
 			return site.Write(z, host, c, o)
@@ -265,7 +260,7 @@ func (s *Sites) refusalOf(addrs []netip.Addr) (first *originguard.RefusedError) 
 // write runs an edit that creates or changes a site, checks the result and saves it.
 func (s *Sites) write(ctx context.Context, p model.Principal, row model.ZoneRow, host zone.Name, w SiteWrite,
 	edit func(*zone.Zone, site.Options) (site.Result, error),
-) (out SiteOutcome, _ error) {
+) (out SiteResult, _ error) {
 	d, err := s.open(ctx, p, row, host, w.IfRevision)
 	if err != nil {
 		return out, err
@@ -287,7 +282,7 @@ func (s *Sites) write(ctx context.Context, p model.Principal, row model.ZoneRow,
 // editIn runs the edit of a site on z, which is a copy of the saved or the live zone, and checks the result.
 func (s *Sites) editIn(ctx context.Context, p model.Principal, row model.ZoneRow, z *zone.Zone, host zone.Name, w SiteWrite,
 	edit func(*zone.Zone, site.Options) (site.Result, error),
-) (out SiteOutcome, _ error) {
+) (out SiteResult, _ error) {
 	supported, err := s.FleetSupports(ctx, feature.SiteOptions)
 	if err != nil {
 		return out, err

@@ -61,10 +61,10 @@ func (s *Sites) findLive(ctx context.Context, p model.Principal, published Publi
 }
 
 // AddLive is like Add, but only edits in.Next.
-func (s *Sites) AddLive(ctx context.Context, p model.Principal, in LiveSite, req SiteRequest) (SiteOutcome, error) {
+func (s *Sites) AddLive(ctx context.Context, p model.Principal, in LiveSite, req SiteRequest) (SiteResult, error) {
 	host, origins, err := s.parseRequest(p, req)
 	if err != nil {
-		return SiteOutcome{}, err
+		return SiteResult{}, err
 	}
 	return s.editIn(ctx, p, in.Row, in.Next, host, SiteWrite{Replace: req.Replace, fixFlag: " --now"}, func(z *zone.Zone, o site.Options) (site.Result, error) {
 		return site.Add(z, host, origins, !req.NoTLS, o)
@@ -72,7 +72,7 @@ func (s *Sites) AddLive(ctx context.Context, p model.Principal, in LiveSite, req
 }
 
 // PutLive is like Put, but only edits in.Next.
-func (s *Sites) PutLive(ctx context.Context, p model.Principal, in LiveSite, c site.Config, replace bool) (SiteOutcome, error) {
+func (s *Sites) PutLive(ctx context.Context, p model.Principal, in LiveSite, c site.Config, replace bool) (SiteResult, error) {
 	return s.editIn(ctx, p, in.Row, in.Next, in.Host, SiteWrite{Replace: replace, fixFlag: " --now"}, func(z *zone.Zone, o site.Options) (site.Result, error) {
 		return site.Write(z, in.Host, c, o)
 	})

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -184,7 +183,6 @@ func (c *Certificates) declarations(ctx context.Context, snapshots ...*snapshot.
 		}
 		c.index.moveTo(snap)
 		for _, z := range c.index.withHosts {
-			nameServers := sync.OnceValue(func() string { return apexNameServers(z) })
 			uploaded := sync.OnceValue(func() uploadExpiries { return uploadsOf(z) })
 			for name, h := range z.TLSHosts {
 				if !h.Managed {
@@ -196,9 +194,6 @@ func (c *Certificates) declarations(ctx context.Context, snapshots ...*snapshot.
 				}
 				k := certstate.Key{Zone: z.ID, Name: name.String()}
 				d := certstate.Declaration{Key: k, ZoneName: z.Name, Challenge: h.ChallengeFor(name), Shadowed: closest != z.Name}
-				if d.Challenge == zone.ChallengeDNS {
-					d.NameServers = nameServers()
-				}
 				if c.target.Directory == "" && !d.Shadowed {
 					d.UploadedUntil = uploaded().covering(name)
 				}
@@ -217,14 +212,4 @@ func (c *Certificates) declarations(ctx context.Context, snapshots ...*snapshot.
 		all[i].Workspace = owners[all[i].Zone]
 	}
 	return all, err
-}
-
-func apexNameServers(z *zone.Zone) string {
-	var names []string
-	for _, r := range z.Records {
-		if r.Type == zone.TypeNS && r.Name == z.Name {
-			names = append(names, r.Content)
-		}
-	}
-	return strings.Join(names, " ")
 }

@@ -70,7 +70,7 @@ func New(c Config, a access.Services, l live.Services, zones *edit.Zones) Servic
 	s.Unknown = &UnknownNodes{store: c.Unknown, nodes: s.Nodes, written: map[string]time.Time{}}
 	s.PurgeLog = &PurgeLog{store: c.Store, clock: c.Clock, count: c.Counters, keys: l.Keys, state: l.State}
 	s.Delivery = &Delivery{
-		store: c.Store, cohort: c.Cohort, clock: c.Clock, log: c.Log, count: c.Counters, audit: a.Audit,
+		store: c.Store, clock: c.Clock, log: c.Log, count: c.Counters, audit: a.Audit,
 		keys: l.Keys, state: l.State, waiters: l.Waiters, reports: c.Reports, purgeLog: s.PurgeLog,
 	}
 	s.Purges = &Purges{

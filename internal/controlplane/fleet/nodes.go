@@ -39,13 +39,9 @@ type NodeStatus struct {
 	// Ahead is non-nil if the node reports an activation newer than any in the database.
 	Ahead  *NodeAhead
 	Labels map[string]string
-
-	presence nodeproto.Presence
+	// Presence is set only by ListNodes.
+	Presence nodeproto.Presence
 }
-
-// PresenceOf returns the presence of a node from ListNodes. It is not a field, because package control
-// exports the type.
-func PresenceOf(n NodeStatus) nodeproto.Presence { return cmp.Or(n.presence, nodeproto.NotStarted) }
 
 // NodeAhead identifies an activation that this database never issued. Proven means that it is
 // signed by the control plane's own key, in which case signing stops until the epoch is raised. An
@@ -116,7 +112,7 @@ func (s *Nodes) ListNodes(ctx context.Context, p model.Principal) ([]NodeStatus,
 	now := s.clock.DatabaseNow()
 	out := make([]NodeStatus, len(census.Nodes))
 	for i, n := range census.Nodes {
-		st := NodeStatus{Node: n.Node, TrustedKeys: n.TrustedKeys, Labels: labels[n.ID], presence: n.Presence}
+		st := NodeStatus{Node: n.Node, TrustedKeys: n.TrustedKeys, Labels: labels[n.ID], Presence: n.Presence}
 		s.markAhead(&st, platform)
 		fromBackup := st.Ahead == nil && s.state.Restore.Unreported(n.ID)
 		if a := st.Acked; a != nil && !fromBackup {
@@ -160,8 +156,8 @@ func (s *Nodes) markAhead(st *NodeStatus, platform model.Platform) {
 		return // resolved by raising the epoch
 	}
 	st.Ahead = ahead
-	if hold := s.reports.holdOf(st.ID); hold != nil && st.presence.InContact() {
-		st.presence, st.LastError = nodeproto.Held, hold
+	if hold := s.reports.holdOf(st.ID); hold != nil && st.Presence.InContact() {
+		st.Presence, st.LastError = nodeproto.Held, hold
 	}
 	if !ahead.Proven {
 		return

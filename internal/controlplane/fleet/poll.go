@@ -23,7 +23,6 @@ type PollAnswer struct {
 // Delivery serves configuration to nodes and records their acknowledgements.
 type Delivery struct {
 	store    Store
-	cohort   model.Cohort
 	clock    *model.Clock
 	log      *slog.Logger
 	count    *model.Counters

@@ -20,6 +20,8 @@ type Store interface {
 	RecordAhead(ctx context.Context, n model.AheadNode, a model.AuditEntry) (recorded bool, err error)
 	History(ctx context.Context, p model.Page) ([]model.SnapshotRow, error)
 
+	// CreateNode adds the node to the cohort if n.Cohort is set, and DeleteNode removes it. During a
+	// trial, they leave the roster as it is.
 	CreateNode(ctx context.Context, n model.Node, t model.Token, a model.AuditEntry) error
 	ListNodes(ctx context.Context) ([]model.Node, error)                 // sorted by name
 	DeleteNode(ctx context.Context, id string, a model.AuditEntry) error // also deletes its tokens
@@ -29,7 +31,7 @@ type Store interface {
 
 	// SetCohort adds a node to the cohort or removes it. It writes the audit entry only if
 	// membership changed. It returns ErrNotFound for an unknown node, and barrier.ErrInvalid if the
-	// cohort is full. A store that is no MemberStore returns a *RolloutOpenError during a trial.
+	// cohort is full.
 	SetCohort(ctx context.Context, nodeID string, member bool, a model.AuditEntry) (changed bool, err error)
 
 	ZoneOwners(ctx context.Context, ids []zone.ID) (map[zone.ID]string, error)

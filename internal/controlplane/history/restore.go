@@ -51,20 +51,7 @@ func (r *Restored) Fingerprint() string {
 	return fmt.Sprintf("%.16x", h.Sum(nil))
 }
 
-// Restore loads a zone of a version into the saved rows, and creates the zone again if it was
-// deleted. Version 0 selects the live version, which discards the pending edits that are not on trial.
-// Restore publishes nothing. It requires the editor role.
-func (h *ZoneHistory) Restore(ctx context.Context, p model.Principal, ref string, version uint64, dryRun bool) (*Restored, error) {
-	return h.RestoreIf(ctx, p, ref, version, dryRun, "")
-}
-
-// RestoreIf is like Restore, but returns a *ZoneChangedError if fingerprint is neither empty nor
-// that of the result.
-func (h *ZoneHistory) RestoreIf(ctx context.Context, p model.Principal, ref string, version uint64, dryRun bool, fingerprint string) (*Restored, error) {
-	return h.Load(ctx, p, ref, LoadRequest{Version: version, DryRun: dryRun, Fingerprint: fingerprint})
-}
-
-// LoadRequest holds the arguments of RestoreIf.
+// LoadRequest holds the arguments of Load.
 type LoadRequest struct {
 	Version     uint64
 	DryRun      bool
@@ -73,7 +60,10 @@ type LoadRequest struct {
 	Parts []string
 }
 
-// Load is RestoreIf with all its options.
+// Load loads a zone of a version into the saved rows, and creates the zone again if it was
+// deleted. Version 0 selects the live version, which discards the pending edits that are not on trial.
+// Load publishes nothing. It requires the editor role. It returns a *ZoneChangedError if the
+// fingerprint is neither empty nor that of the result.
 func (h *ZoneHistory) Load(ctx context.Context, p model.Principal, ref string, in LoadRequest) (*Restored, error) {
 	for attempt := 1; ; attempt++ {
 		r, err := h.planRestore(ctx, p, ref, in)
@@ -271,7 +261,7 @@ func (r *Restoration) add(ctx context.Context, p model.Principal, have savedCont
 	a := r.audit.Entry(p, p.Workspace, r.action, diff.Zone)
 	a.Detail = model.AuditDetail(map[string]any{"version": version, "edits": len(diff.Edits)})
 	change.Audit = append(change.Audit, a)
-	*model.KeptItems(&change) = r.kept
+	change.Kept = r.kept
 	if r.objects != nil {
 		r.objects[diff] = review.Edits(diff)
 	}

@@ -83,6 +83,6 @@ func RightsOf(p Principal, own bool) remedy.Rights {
 		Edit:     RoleRank(p.Role) >= RoleRank(RoleEditor) && ScopeAllows(p.Scope, TokenEdit),
 		Publish:  p.Operator || PublishesAsAdmin(p) || (p.Scope != nil && ScopeAllows(p.Scope, TokenPublish)),
 		Operator: p.Operator, AdminsPublish: AdminsPublish(p), Outsider: !own,
-		Review: own && ReviewRequired(p) && !p.source.ReviewExempt,
+		Review: own && ReviewRequired(p) && !p.Source.ReviewExempt,
 	}
 }

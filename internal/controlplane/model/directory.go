@@ -63,8 +63,9 @@ type Token struct {
 	// Delegated marks a token that an admin issued for another member. It never has operator rights.
 	Delegated bool
 
-	issuer Issuer
-	origin Origin
+	Issuer Issuer
+	// Origin is that of a new token. The store does not read it back.
+	Origin Origin
 }
 
 // Principal is the authenticated user or node behind a request.
@@ -87,12 +88,11 @@ type Principal struct {
 	Delegated    bool
 	// InScope is set by For.
 	InScope bool
+	Source  Source
 
-	// These fields are unexported because package control, which gains no names, aliases this type.
-	issuer        Issuer
-	source        Source
-	vouches       bool // see Vouches
-	adminsPublish bool // see PublishesAsAdmin
+	issuer        Issuer // see IssuerOf
+	vouches       bool   // see Vouches
+	adminsPublish bool   // see PublishesAsAdmin
 }
 
 // Node is a registered edge node and its last reported state.

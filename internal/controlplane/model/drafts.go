@@ -85,10 +85,6 @@ const (
 	CodeZoneLeftOut  = "zone_left_out"
 )
 
-// KeptItems gives access to the items whose edits, and editors, outlast the discard ch. They are not a
-// field, because package control aliases ZoneChange.
-func KeptItems(ch *ZoneChange) *[]string { return &ch.kept }
-
 // Credits is what a publication records about its people.
 type Credits struct {
 	// Drafts has an entry for each apply of a zone.
@@ -99,9 +95,6 @@ type Credits struct {
 	// Audit holds the entries for the logs of workspaces. Those of a rollout wait for its outcome.
 	Audit []AuditEntry
 }
-
-// CreditsOf gives access to the credits of r. They are not a field, because package control aliases ZoneRecord.
-func CreditsOf(r *ZoneRecord) *Credits { return &r.credits }
 
 // Audit log actions for a workspace's view of publications.
 const (

@@ -49,7 +49,6 @@ type Problem struct {
 	// EditedBy lists who has edited the zone since it was last published, separated by commas.
 	EditedBy string `json:"edited_by,omitempty"`
 
-	// This field is unexported because package control, which gains no names, aliases this type.
 	detail ProblemDetail
 }
 

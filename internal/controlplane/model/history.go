@@ -19,7 +19,7 @@ type ZoneRecord struct {
 	Retried []string
 	Edits   []ZoneChange // changes to saved rows, each in its Zone.Workspace
 
-	credits Credits
+	Credits Credits
 }
 
 // ChangedZone is a zone in which a version differs from its parent.
@@ -86,12 +86,9 @@ type ZoneAttempt struct {
 	// Withheld means that automatic publishing left the edits out. Version was live at the time.
 	Withheld bool
 
-	values []byte
+	// Values holds opaque fingerprints of the values that the edits gave to their items.
+	Values []byte
 }
-
-// AttemptValues gives access to opaque fingerprints of the values that an attempt's edits gave to their
-// items. They are not a field, because ZoneAttempt is part of the public API.
-func AttemptValues(a *ZoneAttempt) *[]byte { return &a.values }
 
 // VersionZones describes the zones that a version changed.
 type VersionZones struct {

@@ -61,16 +61,13 @@ type Source struct {
 	ReviewRequired, ReviewExempt bool
 }
 
-// SourceOf gives access to the source of p. It is not a field, because package control aliases Principal.
-func SourceOf(p *Principal) *Source { return &p.source }
-
 // HoldersOf returns the holders of p's credential.
 func HoldersOf(p Principal) Holders {
-	return Holders{User: p.Email, Issuers: p.source.Issuers, Operators: p.source.Operators}
+	return Holders{User: p.Email, Issuers: p.Source.Issuers, Operators: p.Source.Operators}
 }
 
 // ReviewRequired reports whether p's workspace requires a second person for its changes.
-func ReviewRequired(p Principal) bool { return p.source.ReviewRequired }
+func ReviewRequired(p Principal) bool { return p.Source.ReviewRequired }
 
 // Origin records where a token, a link or a login came from.
 type Origin struct {
@@ -83,7 +80,7 @@ type Origin struct {
 // OriginFrom returns the origin of a credential that p issues for the user with this address. p is not
 // among its holders, unless it is p's own.
 func OriginFrom(p Principal, email string) Origin {
-	o := Origin{Parent: cmp.Or(p.TokenID, p.source.Login), Issuer: p.Email, Holders: Holders{User: email}}
+	o := Origin{Parent: cmp.Or(p.TokenID, p.Source.Login), Issuer: p.Email, Holders: Holders{User: email}}
 	if email == p.Email {
 		o.Holders = HoldersOf(p)
 	}
@@ -93,9 +90,9 @@ func OriginFrom(p Principal, email string) Origin {
 // SharedOriginFrom is like OriginFrom for a credential that also counts as all the holders of p's.
 func SharedOriginFrom(p Principal, email string) Origin {
 	o := OriginFrom(p, email)
-	issuers, operators := p.source.Issuers+" "+p.Email, p.source.Operators
+	issuers, operators := p.Source.Issuers+" "+p.Email, p.Source.Operators
 	if p.Operator {
-		issuers, operators = p.source.Issuers, operators+" "+p.Email
+		issuers, operators = p.Source.Issuers, operators+" "+p.Email
 	}
 	o.Issuers, o.Operators = addressesExcept(issuers, email), addressesExcept(operators, email)
 	return o
@@ -105,9 +102,6 @@ func addressesExcept(list, email string) string {
 	addresses := slices.Compact(slices.Sorted(strings.FieldsSeq(list)))
 	return strings.Join(slices.DeleteFunc(addresses, func(a string) bool { return a == email }), " ")
 }
-
-// TokenOrigin gives access to the origin of a new token. The store does not read it back.
-func TokenOrigin(t *Token) *Origin { return &t.origin }
 
 // EntryHolders gives access to the holders of the credential that made a new audit entry. The store
 // records them for the entries that edit a zone.

@@ -3,16 +3,12 @@ package model
 import "cmp"
 
 // Issuer names the admins who have seen a delegated token, and so can act under its user's name.
-// Token and Principal hold it in an unexported field, because package control aliases them.
 type Issuer struct {
 	// Email is empty if the issuer is unknown.
 	Email string `json:"email,omitempty"`
 	// First is set if the issuer used a delegated token too. It is the admin who began that chain.
 	First string `json:"first,omitempty"`
 }
-
-// TokenIssuer returns the issuer field of t.
-func TokenIssuer(t *Token) *Issuer { return &t.issuer }
 
 // IssuerOf returns the issuer of p's token, or the zero value if the token is not delegated.
 func IssuerOf(p Principal) Issuer {

@@ -16,7 +16,8 @@ type ZoneChange struct {
 	DeleteObjects  []ObjectRow // only Kind and Name are used
 	Audit          []AuditEntry
 
-	kept []string // see KeptItems
+	// Kept lists the items whose edits, and editors, outlast a discard.
+	Kept []string
 }
 
 // ZoneChangedError reports that a zone changed after a sync compared it. It matches ErrConflict.

@@ -58,7 +58,7 @@ var conditions = map[string]condition{
 	}},
 	"rolled back": {first: func(s *scene) {
 		s.force(s.operator, ownZone, s.edit)
-		must(s.Plane.Publish().Rollbacks.Rollback(s.t.Context(), s.operator, publish.RollbackRequest{AcceptDisruption: true, Discard: true}))(s.platform)
+		must(resultOf(s.Plane.Publish().Rollbacks.Submit(s.t.Context(), s.operator, publish.RollbackRequest{AcceptDisruption: true, Discard: true})))(s.platform)
 	}},
 	"plan changed": {first: func(s *scene) { s.reviewed = true }},
 	// The edit hides a wildcard that returns, so it becomes disruptive only after its review.
@@ -69,7 +69,7 @@ var conditions = map[string]condition{
 		},
 		last: func(s *scene) {
 			request := publish.RollbackRequest{Version: s.wildcard, AcceptDisruption: true}
-			must(s.Plane.Publish().Rollbacks.Rollback(s.t.Context(), s.operator, request))(s.platform)
+			must(resultOf(s.Plane.Publish().Rollbacks.Submit(s.t.Context(), s.operator, request)))(s.platform)
 		},
 	},
 	// With a draft, a damaged version cannot be built again from the saved zones.
@@ -77,7 +77,7 @@ var conditions = map[string]condition{
 	"node ahead": {last: (*scene).loseHistory},
 	"recovered": {last: func(s *scene) {
 		s.loseHistory()
-		must(s.Plane.Publish().Recovery.Recover(s.t.Context(), s.operator, publish.RecoverRequest{BumpEpoch: true}))(s.platform)
+		must(resultOf(s.Plane.Publish().Recovery.Recover(s.t.Context(), s.operator, publish.RecoverRequest{BumpEpoch: true})))(s.platform)
 	}},
 	"damaged version": {last: func(s *scene) {
 		s.db.damaged = s.live().Version
@@ -99,7 +99,7 @@ var conditions = map[string]condition{
 	"open rollout": {last: func(s *scene) {
 		method := &rollout.RolloutRequest{Mode: rollout.RolloutCoordinated, Override: "test"}
 		request := publish.ApplyRequest{LiveOnly: true, Reseal: true, Rollout: method}
-		must(s.Plane.Publish().Applier.Apply(s.t.Context(), s.operator, request))(s.platform)
+		must(resultOf(s.Plane.Publish().Applier.Submit(s.t.Context(), s.operator, request)))(s.platform)
 	}},
 	"coordinated": {last: func(s *scene) {
 		s.configure(rollout.ClusterSettingsEdit{Rollout: new(rollout.RolloutCoordinated)})
@@ -159,7 +159,7 @@ func (s *scene) arrange() {
 func (s *scene) changeOtherZone() {
 	s.save(s.stranger, otherZone, set("other", "TXT", "text"))
 	request := publish.ApplyRequest{Scope: &build.Scope{Zones: []string{otherZone}}}
-	must(s.Publish().Applier.Apply(s.t.Context(), s.operator, request))(s.platform)
+	must(resultOf(s.Publish().Applier.Submit(s.t.Context(), s.operator, request)))(s.platform)
 }
 
 // loseHistory records that the node serves a version that the database does not have.

@@ -50,7 +50,7 @@ func (a applying) send(s *scene) string {
 	s.each(later)
 	s.save(s.operator, ownZone, s.edit)
 	by := s.operator
-	r := publish.Submission{Safe: a.safe, Queue: a.waits}
+	r := publish.ApplyRequest{Safe: a.safe, Queue: a.waits}
 	r.AcceptDisruption = s.accepted
 	if a.scoped {
 		r.Scope = ownScope
@@ -174,10 +174,11 @@ func (b rollingBack) send(s *scene) string {
 	if s.reviewed {
 		dryRun := r
 		dryRun.DryRun = true
-		r.ExpectedGeneration = must(s.Plane.Publish().Rollbacks.Rollback(ctx, s.operator, dryRun))(s.platform).Generation
+		r.ExpectedGeneration = must(resultOf(s.Plane.Publish().Rollbacks.Submit(ctx, s.operator, dryRun)))(s.platform).Generation
 	}
 	return s.submit(b.waits, func() (bool, *change.Change, error) {
-		res, c, err := s.Publish().Rollbacks.Submit(ctx, s.operator, publish.RollbackOptions{Queue: b.waits}, r)
+		r.Queue = b.waits
+		res, c, err := s.Publish().Rollbacks.Submit(ctx, s.operator, r)
 		return res.RolloutID != "", c, err
 	})
 }
@@ -190,7 +191,7 @@ func sendAdoption(s *scene) string {
 	s.arrange()
 	s.loseHistory()
 	s.check(s.Archive().Offer(ctx, lost, func(int64) ([]byte, error) { return lost.Payload, nil }))
-	if _, err := s.Plane.Publish().Recovery.Recover(ctx, s.operator, publish.RecoverRequest{Adopt: true}); err != nil {
+	if _, err := resultOf(s.Plane.Publish().Recovery.Recover(ctx, s.operator, publish.RecoverRequest{Adopt: true})); err != nil {
 		return refusalOf(err)
 	}
 	return "published"

@@ -16,7 +16,7 @@ import (
 
 // adopt publishes the lost version that nodes serve as a new version. The same transaction loads
 // the zones in which it differs from the database's live version into the saved rows.
-func (s *Recovery) adopt(ctx context.Context, p model.Principal, r RecoverOptions) (res RecoverResult, err error) {
+func (s *Recovery) adopt(ctx context.Context, p model.Principal, r RecoverRequest) (res RecoverResult, err error) {
 	done, err := s.builder.BuildSlot(ctx)
 	if err != nil {
 		return res, err

@@ -24,7 +24,7 @@ type ApplyRequest struct {
 	AcceptDisruption bool
 	// Reseal publishes with the current signing key even if the content is unchanged.
 	Reseal bool
-	// ExpectedContentHash, if set, is the content hash of the reviewed plan. Apply refuses to
+	// ExpectedContentHash, if set, is the content hash of the reviewed plan. Submit refuses to
 	// publish any other content. With the plan's PlanHash, other zones and record sets can be
 	// published in between. Dynamic updates of other record sets affect neither hash. The hash of an
 	// open review request selects only the edits of that request.
@@ -46,6 +46,17 @@ type ApplyRequest struct {
 	LiveOnly bool
 	// Scope limits the apply to some zones. Nil selects all of them.
 	Scope *build.Scope
+
+	// Queue makes the request wait in the queue if a rollout is open or publishing is frozen.
+	Queue bool
+	// AcceptRolledBack lets a safe apply, or a token with the republish action, repeat an edit that
+	// was rolled back.
+	AcceptRolledBack bool
+	// Safe and Accept are as in change.Request. Accept implies Safe, which implies Queue.
+	Safe   bool     `json:",omitzero"`
+	Accept []string `json:",omitempty"`
+
+	recorded map[zone.ID]*zone.Zone // set by changeOf; see recordedSources
 }
 
 // Values of ApplyResult.Reason.
@@ -71,22 +82,7 @@ type ApplyResult struct {
 	RolloutID barrier.RolloutID `json:",omitzero"`
 }
 
-// Submission is an ApplyRequest with the options of the queue.
-type Submission struct {
-	ApplyRequest
-	// Queue makes the request wait in the queue if a rollout is open or publishing is frozen.
-	Queue bool
-	// AcceptRolledBack lets a safe apply, or a token with the republish action, repeat an edit that
-	// was rolled back.
-	AcceptRolledBack bool
-	// Safe and Accept are as in change.Request. Accept implies Safe, which implies Queue.
-	Safe   bool     `json:",omitzero"`
-	Accept []string `json:",omitempty"`
-
-	recorded map[zone.ID]*zone.Zone // set by changeOf; see recordedSources
-}
-
-// ReasonQueued is the ApplyResult.Reason of a Submission whose change has no outcome yet.
+// ReasonQueued is the ApplyResult.Reason of a request whose change has no outcome yet.
 const ReasonQueued = "queued"
 
 // Applier publishes the saved configuration.
@@ -104,8 +100,9 @@ type Applier struct {
 	sources build.RecordedSources
 }
 
-// Apply publishes the saved configuration, directly or by starting a coordinated rollout. The
+// Submit publishes the saved configuration, directly or by starting a coordinated rollout. The
 // caller must be an operator or an admin who may publish, or have a token with the publish action.
+// It also returns the request's change, if it went through the queue.
 //
 // It returns a *ProblemsError if the configuration does not build. Other errors include
 // *PlanChangedError, *DisruptiveError, *StaleError (matches ErrConflict), *AheadNodeError (matches
@@ -113,13 +110,7 @@ type Applier struct {
 //
 // An error means that nothing was published, unless the store's commit response was lost and the
 // follow-up query also failed. In that case, check History.
-func (s *Applier) Apply(ctx context.Context, p model.Principal, r ApplyRequest) (ApplyResult, error) {
-	res, _, err := s.Submit(ctx, p, Submission{ApplyRequest: r})
-	return res, err
-}
-
-// Submit is like Apply. It also returns the request's change, if it went through the queue.
-func (s *Applier) Submit(ctx context.Context, p model.Principal, r Submission) (ApplyResult, *change.Change, error) {
+func (s *Applier) Submit(ctx context.Context, p model.Principal, r ApplyRequest) (ApplyResult, *change.Change, error) {
 	if model.IsTenant(p) {
 		return s.applyAsTenant(ctx, p, r)
 	}
@@ -130,7 +121,7 @@ func (s *Applier) Submit(ctx context.Context, p model.Principal, r Submission) (
 }
 
 // applyAs is Submit without authorisation.
-func (s *Applier) applyAs(ctx context.Context, p model.Principal, r Submission) (res ApplyResult, c *change.Change, err error) {
+func (s *Applier) applyAs(ctx context.Context, p model.Principal, r ApplyRequest) (res ApplyResult, c *change.Change, err error) {
 	if err := cmp.Or(rollout.MayOverride(p, r.Rollout), r.check()); err != nil {
 		return res, nil, err
 	}
@@ -162,7 +153,7 @@ func (s *Applier) applyAs(ctx context.Context, p model.Principal, r Submission) 
 }
 
 // applyAndFollow is like apply, and also submits the request's change and adds what became of it.
-func (s *Applier) applyAndFollow(ctx context.Context, p model.Principal, r *Submission, keep keeper[ApplyResult]) (ApplyResult, *change.Change, error) {
+func (s *Applier) applyAndFollow(ctx context.Context, p model.Principal, r *ApplyRequest, keep keeper[ApplyResult]) (ApplyResult, *change.Change, error) {
 	res, out, err := throughQueue(ctx, s.queue, s.store, keep, func() (ApplyResult, *change.Change, error) {
 		return s.apply(ctx, p, r, keep)
 	})
@@ -183,7 +174,7 @@ func (s *Applier) applyAndFollow(ctx context.Context, p model.Principal, r *Subm
 
 // apply carries out a valid request. If the request goes through the queue, it returns a change to
 // submit instead of publishing.
-func (s *Applier) apply(ctx context.Context, p model.Principal, r *Submission, keep keeper[ApplyResult]) (ApplyResult, *change.Change, error) {
+func (s *Applier) apply(ctx context.Context, p model.Principal, r *ApplyRequest, keep keeper[ApplyResult]) (ApplyResult, *change.Change, error) {
 	publishesAll := r.Scope == nil && !r.DryRun
 	done, err := s.queue.begin(ctx, p, publishesAll, false)
 	if err != nil {
@@ -235,7 +226,7 @@ func (s *Applier) apply(ctx context.Context, p model.Principal, r *Submission, k
 }
 
 // terms returns the terms on which r asks to publish d, or to queue it.
-func (r *Submission) terms(d *draft, queued bool) terms {
+func (r *ApplyRequest) terms(d *draft, queued bool) terms {
 	t := terms{
 		rules: applyRules, kind: change.KindApply, source: savedEdits, zones: d.Plan.Zones, author: change.AuthorOf(d.author), accept: r.Accept,
 		safe: r.Safe && queued, expectedHash: r.ExpectedContentHash, drafts: d.drafts, dryRun: r.DryRun,
@@ -253,7 +244,7 @@ func (r *Submission) terms(d *draft, queued bool) terms {
 }
 
 // publish publishes an admitted draft as the request's own version, and completes res.
-func (s *Applier) publish(ctx context.Context, d *draft, r *Submission, res ApplyResult, keep keeper[ApplyResult]) (ApplyResult, error) {
+func (s *Applier) publish(ctx context.Context, d *draft, r *ApplyRequest, res ApplyResult, keep keeper[ApplyResult]) (ApplyResult, error) {
 	sources, recorded, err := s.sources.Of(&d.Preview)
 	if err != nil {
 		return ApplyResult{}, err
@@ -288,11 +279,11 @@ func (r ApplyRequest) check() error {
 }
 
 // identity returns the fields that must match when an idempotency key is reused.
-func (r Submission) identity() any {
+func (r ApplyRequest) identity() any {
 	how := rollout.IdentityOf(r.Rollout)
 	r.IdempotencyKey, r.Rollout = "", nil
 	return struct {
-		Submission
+		ApplyRequest
 		How *rollout.RequestIdentity
 	}{r, how}
 }
@@ -300,7 +291,7 @@ func (r Submission) identity() any {
 // draftOf builds the saved zones of a request. It combines the problems of the rollout options and of
 // the zones in one *ProblemsError. blocked means that the request must wait in the queue. The caller
 // must hold a build slot.
-func (s *Applier) draftOf(ctx context.Context, p model.Principal, r *Submission) (_ *draft, blocked bool, err error) {
+func (s *Applier) draftOf(ctx context.Context, p model.Principal, r *ApplyRequest) (_ *draft, blocked bool, err error) {
 	method, obstacle, err := s.methodFor(ctx, r)
 	badOptions, hasBadOptions := errors.AsType[*model.ProblemsError](err)
 	if err != nil && !hasBadOptions {
@@ -335,7 +326,7 @@ func (s *Applier) draftOf(ctx context.Context, p model.Principal, r *Submission)
 
 // methodFor resolves the rollout options of a request. obstacle is an open rollout or a freeze, for
 // which the request could wait in the queue.
-func (s *Applier) methodFor(ctx context.Context, r *Submission) (method *rollout.Method, obstacle, err error) {
+func (s *Applier) methodFor(ctx context.Context, r *ApplyRequest) (method *rollout.Method, obstacle, err error) {
 	options := r.Rollout
 	if r.Safe {
 		options = rollout.Floor(options)

@@ -7,7 +7,7 @@ import (
 )
 
 // changeOf returns the change that publishes the pending edits of a preview as they are now.
-func (s *Applier) changeOf(p model.Principal, pre *build.Preview, r *Submission) (c *change.Change, err error) {
+func (s *Applier) changeOf(p model.Principal, pre *build.Preview, r *ApplyRequest) (c *change.Change, err error) {
 	c = newChange(s.clock, p, change.KindApply, r.Message, r.Rollout)
 	c.Immediate, c.Reseal, c.Scope = !r.Queue, r.Reseal, r.Scope.String()
 	c.Consent = change.Consent{Disruption: r.AcceptDisruption, RolledBack: r.AcceptRolledBack || p.Operator && r.AcceptDisruption}

@@ -29,7 +29,7 @@ func mayConsent(p model.Principal, method *rollout.RolloutRequest, consent chang
 }
 
 // applyAsTenant is Submit for a scoped token or an admin, who cannot bypass the cluster's rollout settings.
-func (s *Applier) applyAsTenant(ctx context.Context, p model.Principal, r Submission) (res ApplyResult, c *change.Change, err error) {
+func (s *Applier) applyAsTenant(ctx context.Context, p model.Principal, r ApplyRequest) (res ApplyResult, c *change.Change, err error) {
 	if r.Scope, err = build.PublishScope(p, model.TokenPublish, r.Scope); err != nil {
 		return res, nil, err
 	}

@@ -26,7 +26,7 @@ func (r RollbackRequest) withDefaults(p model.Principal) (RollbackRequest, error
 		if options.Mode == rollout.RolloutCoordinated {
 			return r, model.Malformed("", "emergency", "emergency_coordinated", "an emergency rollback is always direct: remove --coordinated")
 		}
-		if r.options.Safe {
+		if r.Safe {
 			return r, model.Malformed("", "emergency", "safe_conflict", "an emergency rollback does not wait for replay: remove --safe and --accept")
 		}
 		options.Mode, r.AcceptDisruption = rollout.RolloutDirect, true

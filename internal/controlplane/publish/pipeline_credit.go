@@ -14,7 +14,7 @@ import (
 // credit records the editors of c's zones, and describes the publication in the audit log of each zone's
 // workspace. The platform's own entry can name other workspaces.
 func (s *pipeline) credit(ctx context.Context, c *candidate) error {
-	credits := model.CreditsOf(&c.record)
+	credits := &c.record.Credits
 	*credits = model.Credits{Drafts: map[zone.ID][]model.Draft{}, Checked: c.rejections.Checked}
 	planned := make(map[zone.ID]snapshot.ZoneChange, len(c.Plan.Zones))
 	ids := make([]zone.ID, len(c.Plan.Zones))

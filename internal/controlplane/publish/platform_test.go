@@ -236,7 +236,7 @@ func (p *platform) force(by model.Principal, zone string, ops ...change.OpText) 
 		p.save(by, zone, ops...)
 	}
 	request := publish.ApplyRequest{AcceptDisruption: true, Reseal: true}
-	return must(p.Plane.Publish().Applier.Apply(p.t.Context(), p.operator, request))(p).Version
+	return must(resultOf(p.Plane.Publish().Applier.Submit(p.t.Context(), p.operator, request)))(p).Version
 }
 
 func (p *platform) live() model.SnapshotRow { return must(p.db.Live(p.t.Context()))(p) }
@@ -250,3 +250,6 @@ func (p *platform) configure(edit rollout.ClusterSettingsEdit) {
 	}
 	must(p.Plane.Rollout().Settings.PutClusterSettings(p.t.Context(), p.operator, edit))(p)
 }
+
+// resultOf drops the changes that a request returns beside its result.
+func resultOf[Result, Changes any](res Result, _ Changes, err error) (Result, error) { return res, err }

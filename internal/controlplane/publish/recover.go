@@ -24,11 +24,6 @@ type RecoverRequest struct {
 	// publishes that content as a new version, and replaces the saved zones in which it differs from
 	// the database's live version.
 	Adopt bool
-}
-
-// RecoverOptions is a RecoverRequest with the operator's consent.
-type RecoverOptions struct {
-	RecoverRequest
 	// AcceptDisruption lets Adopt take a lost version whose generation the database has passed.
 	AcceptDisruption bool
 	// DryRun makes Adopt only describe its edits.
@@ -66,15 +61,24 @@ type Recovery struct {
 // Recover raises the epoch after the database is restored from an old backup, which clears
 // AheadNodeError. Later activations supersede all those of earlier epochs, and version numbers that
 // a node proved are not reused. Nodes move to the new epoch at the next apply, which publishes even
-// if nothing else changed. The changes that were unfinished in the restored database end.
+// if nothing else changed. The changes that were unfinished in the restored database end, and
+// Recover returns up to a page of them.
 //
 // The caller must be an operator. Recover returns ErrConflict if a concurrent recovery commits
 // first, and a *RolloutOpenError while a rollout is open.
-func (s *Recovery) Recover(ctx context.Context, p model.Principal, r RecoverRequest) (RecoverResult, error) {
-	return s.recoverWith(ctx, p, RecoverOptions{RecoverRequest: r})
+func (s *Recovery) Recover(ctx context.Context, p model.Principal, r RecoverRequest) (_ RecoverResult, ended []*change.Change, _ error) {
+	res, err := s.recoverWith(ctx, p, r)
+	if err != nil || res.Epoch == res.EpochBefore {
+		return res, nil, err
+	}
+	ended, err = s.queue.recent(ctx, change.Filter{LostIn: res.Epoch})
+	if err != nil { // the recovery stands
+		s.log.Warn("could not list the changes that the recovery ended; see gdn change list", "error", err)
+	}
+	return res, ended, nil
 }
 
-func (s *Recovery) recoverWith(ctx context.Context, p model.Principal, r RecoverOptions) (RecoverResult, error) {
+func (s *Recovery) recoverWith(ctx context.Context, p model.Principal, r RecoverRequest) (RecoverResult, error) {
 	if err := model.RequireOperator(p); err != nil {
 		return RecoverResult{}, err
 	}
@@ -110,20 +114,7 @@ func (s *Recovery) recoverWith(ctx context.Context, p model.Principal, r Recover
 	return res, nil
 }
 
-// RecoverAndList is like Recover, and also returns up to a page of the changes that it has ended.
-func (s *Recovery) RecoverAndList(ctx context.Context, p model.Principal, r RecoverOptions) (_ RecoverResult, ended []*change.Change, _ error) {
-	res, err := s.recoverWith(ctx, p, r)
-	if err != nil || res.Epoch == res.EpochBefore {
-		return res, nil, err
-	}
-	ended, err = s.queue.recent(ctx, change.Filter{LostIn: res.Epoch})
-	if err != nil { // the recovery stands
-		s.log.Warn("could not list the changes that the recovery ended; see gdn change list", "error", err)
-	}
-	return res, ended, nil
-}
-
-func (s *Recovery) recoverEpoch(ctx context.Context, p model.Principal, r RecoverOptions) (RecoverResult, error) {
+func (s *Recovery) recoverEpoch(ctx context.Context, p model.Principal, r RecoverRequest) (RecoverResult, error) {
 	// A restore that is noticed only afterwards would hold the new epoch.
 	if err := s.state.Restore.Update(ctx); err != nil {
 		return RecoverResult{}, err

@@ -55,22 +55,17 @@ type RollbackRequest struct {
 	// Just after a change has been undone, it undoes nothing more unless it is repeated. It completes
 	// an undo whose rollout is open. Operators only.
 	Emergency bool `json:",omitzero"`
-
-	options       *RollbackOptions
-	undone        uint64         // the version that an emergency rollback of single zones undoes, or 0
-	alreadyUndone string         // explains an empty plan; see afterUndo
-	completes     *change.Change // the undo whose rollout an emergency rollback cuts short, or nil
-	sparesRollout bool           // the open rollout is not what an emergency rollback is meant for
-}
-
-// RollbackOptions holds the options that RollbackRequest lacks.
-type RollbackOptions struct {
 	// Queue makes a rollback of single zones wait for an open rollout.
 	Queue bool `json:"-"`
 	// Safe replaces AcceptDisruption with replay, which must predict no harm but the effects in Accept.
 	// Accept implies Safe.
 	Safe   bool     `json:",omitzero"`
 	Accept []string `json:",omitempty"`
+
+	undone        uint64         // the version that an emergency rollback of single zones undoes, or 0
+	alreadyUndone string         // explains an empty plan; see afterUndo
+	completes     *change.Change // the undo whose rollout an emergency rollback cuts short, or nil
+	sparesRollout bool           // the open rollout is not what an emergency rollback is meant for
 }
 
 // RollbackResult describes the outcome of a rollback or its dry run.
@@ -119,31 +114,24 @@ type Rollbacks struct {
 	queue    *Queue
 }
 
-// Rollback publishes a stored version under the next generation, directly or by starting a
+// Submit publishes a stored version under the next generation, directly or by starting a
 // coordinated rollout. The target can be any readable version, even one that was never live. If
-// another key signed it, Rollback signs it again without changing its version or content. The
-// caller must be an operator.
+// another key signed it, Submit signs it again without changing its version or content. The
+// caller must be an operator. It also returns the change of a rollback of single zones.
 //
 // What dynamic updates and renewals have written since stays. The result is then a new version.
 //
 // Errors include *TargetError, *PlanChangedError, *DisruptiveError, *StaleError (matches
 // ErrConflict), *AheadNodeError (matches ErrNodeAhead), *RolloutOpenError (matches ErrRolloutOpen),
 // ErrKeyMismatch and ErrKeyReused. An error means that the live version is unchanged, except in the
-// case described for Apply.
-func (s *Rollbacks) Rollback(ctx context.Context, p model.Principal, r RollbackRequest) (RollbackResult, error) {
-	res, _, err := s.Submit(ctx, p, RollbackOptions{}, r)
-	return res, err
-}
-
-// Submit is like Rollback, and also returns the change of a rollback of single zones.
-func (s *Rollbacks) Submit(ctx context.Context, p model.Principal, o RollbackOptions, r RollbackRequest) (_ RollbackResult, queued *change.Change, _ error) {
+// case described for Applier.Submit.
+func (s *Rollbacks) Submit(ctx context.Context, p model.Principal, r RollbackRequest) (_ RollbackResult, queued *change.Change, _ error) {
 	if err := model.RequireOperator(p); err != nil {
 		return RollbackResult{}, nil, err
 	}
-	o.Queue = o.Queue && r.Scope != nil && !r.Emergency
-	o.Safe = o.Safe || len(o.Accept) > 0
-	r.options = &o
-	if err := model.JoinProblems(model.CheckMessage(r.Message), checkExpected(r.ExpectedContentHash), checkKey(r.IdempotencyKey), rollout.CheckAccepted(o.Accept)); err != nil {
+	r.Queue = r.Queue && r.Scope != nil && !r.Emergency
+	r.Safe = r.Safe || len(r.Accept) > 0
+	if err := model.JoinProblems(model.CheckMessage(r.Message), checkExpected(r.ExpectedContentHash), checkKey(r.IdempotencyKey), rollout.CheckAccepted(r.Accept)); err != nil {
 		return RollbackResult{}, nil, err
 	}
 	identity := r.identity()
@@ -188,9 +176,8 @@ func (r RollbackRequest) identity() any {
 	r.IdempotencyKey, r.Rollout = "", nil
 	return struct {
 		RollbackRequest
-		RollbackOptions
 		How *rollout.RequestIdentity
-	}{r, *r.options, how}
+	}{r, how}
 }
 
 // target returns the audit log target for a refused request.
@@ -204,7 +191,7 @@ func (r RollbackRequest) target() string {
 // aim finds the target of a request and admits it. The caller must hold a build slot.
 func (s *Rollbacks) aim(ctx context.Context, p model.Principal, r RollbackRequest) (*target, error) {
 	method, err := s.settings.Resolve(ctx, r.Rollout)
-	passesRollout := r.Emergency || r.options.Queue
+	passesRollout := r.Emergency || r.Queue
 	if passesRollout && errors.Is(err, model.ErrRolloutOpen) {
 		err = nil
 	}
@@ -240,7 +227,7 @@ func (s *Rollbacks) aim(ctx context.Context, p model.Principal, r RollbackReques
 	if err := s.pipeline.check(ctx, &t.draft, r.terms(t)); err != nil {
 		return nil, err
 	}
-	if r.DryRun && r.options.Safe {
+	if r.DryRun && r.Safe {
 		if err := s.pipeline.replay(ctx, &t.draft, false); err != nil {
 			return nil, err
 		}
@@ -269,7 +256,7 @@ func (r RollbackRequest) terms(t *target) terms {
 	}
 	return terms{
 		rules: rollbackRules, kind: change.KindRollback, source: stated, zones: t.Plan.Zones, consent: consent,
-		safe: r.options.Safe && !r.DryRun, accept: r.options.Accept,
+		safe: r.Safe && !r.DryRun, accept: r.Accept,
 		expectedHash: r.ExpectedContentHash, expectedGeneration: r.ExpectedGeneration,
 	}
 }

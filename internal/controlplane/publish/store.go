@@ -10,12 +10,14 @@ import (
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// Store publishes versions. When it is joined to a cohort, it updates both in one transaction and
+// Store publishes versions. It updates itself and the cohort in one transaction, and
 // takes the cohort's lock first:
 //
 //   - Publish sets the cohort's committed pointer. It returns ErrConflict unless the activation's
 //     generation is greater than the cohort's.
 //   - Publish and BumpEpoch return a *RolloutOpenError while a rollout is open.
+//
+// Publish and ProposeRollout also save the ZoneRecord that they are given.
 //
 // It retains the newest MaxReplays results of requests for up to ReplayAge.
 //
@@ -44,7 +46,8 @@ type Store interface {
 	PutReplay(ctx context.Context, r model.Replay) error
 	Append(ctx context.Context, a model.AuditEntry) error
 	// ProposeRollout proposes a candidate to the cohort without making it live. The same
-	// transaction stores n.Insert or n.Reseal, n.Row and the results of n.Complete.
+	// transaction stores n.Insert or n.Reseal, n.Row, n.Observation, n.Stages and the results of
+	// n.Complete.
 	//
 	// It returns ErrConflict if the generation, epoch or roster has changed since n was built. It
 	// can also return ErrNodeAhead, *RolloutOpenError, barrier.ErrNoBaseline and

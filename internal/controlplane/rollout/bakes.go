@@ -382,7 +382,7 @@ func (s *bake) rollbackFor(o *observed, results *RolloutEvidence) evidence.BakeR
 }
 
 func (s *bake) mayRollBack(o *observed, results *RolloutEvidence, zone string) bool {
-	isNeverAwaited := o.onlyWarns && s.ofUndo
+	isNeverAwaited := o.OnlyWarns && s.ofUndo
 	return !isNeverAwaited && o.mayRollBack(results, zone)
 }
 
@@ -402,7 +402,7 @@ func (b *Bakes) update(ctx context.Context, o *observed, state *bake, replaced [
 			status.Rollbacks = append(status.Rollbacks, r)
 		}
 		status.Warnings = state.nextWarnings(o, results)
-		if o.onlyWarns {
+		if o.OnlyWarns {
 			stored.Terms.BakeMS = o.periodFor(status).Milliseconds()
 		}
 		stored.Terms.Excused = state.excused(stored.Terms, status)

@@ -20,8 +20,7 @@ type RolloutEvent struct {
 	Timestamp time.Time      `json:"timestamp"`
 	Data      RolloutOutcome `json:"data"`
 
-	// This field is unexported because package control, which gains no names, aliases this type. It is
-	// a pointer so that events stay comparable.
+	// details is a pointer so that events stay comparable.
 	details *EventDetails
 }
 

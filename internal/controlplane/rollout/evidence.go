@@ -51,12 +51,10 @@ type Observation struct {
 	// Event, if a change sets it, is queued in the transaction of UpdateObservation.
 	Event *RolloutEvent `json:"-"`
 
-	// onlyWarns means that the bake rolls back only while its author waits; see bakes_wait.go.
-	onlyWarns bool
+	// OnlyWarns means that the bake rolls back only while its author waits; see bakes_wait.go. It has its
+	// own column.
+	OnlyWarns bool `json:"-"`
 }
-
-// OnlyWarns gives the store a field that cannot be exported, because package control aliases the type.
-func OnlyWarns(o *Observation) *bool { return &o.onlyWarns }
 
 // EvidenceReport is a stored report.
 type EvidenceReport struct {
@@ -89,7 +87,7 @@ func (e *Evidence) NewRollout(h *Method, row model.RolloutRow, generation uint64
 	row.Trial = h.Policy.Trial
 	n := NewRollout{
 		Row: row, SeenGeneration: generation, Stages: h.stages, Observation: e.observe(h, &row),
-		roster: h.roster.Members, presentOnly: h.presentOnly,
+		Roster: h.roster.Members, PresentOnly: h.presentOnly,
 		Proposal: barrier.Proposal{
 			ID: row.ID, Proposer: safetext.Clip(row.By, barrier.MaxNameBytes),
 			Digest: barrier.Digest(nodeproto.CandidateDigest(row.ContentHash)), Version: row.Version,
@@ -114,7 +112,7 @@ func (e *Evidence) observe(h *Method, row *model.RolloutRow) *Observation {
 		ID: string(row.ID), CreatedAt: e.clock.DatabaseNow(), Open: true, Margin: row.Margin, Base: h.head.Committed.Version,
 		Terms:              TrialTerms{Replay: !h.Safe, AcceptImpact: h.AcceptImpact || rollback, BakeMS: row.Trial.BakeTime().Milliseconds()},
 		RevertInconclusive: row.Trial.RevertsInconclusive(), RequireReplay: h.Policy.RequiresReplay() && !h.Safe, Rollback: rollback,
-		onlyWarns: h.onlyWarns,
+		OnlyWarns: h.onlyWarns,
 	}
 	for _, m := range h.roster.Members {
 		o.Nodes = append(o.Nodes, string(m))

@@ -167,7 +167,7 @@ func (o *observed) assessBake(results *RolloutEvidence, members []evidence.Membe
 	c.Watched = func(zone, host string) bool {
 		return evidence.WatchesHost(results.Bake, zone, host) && (host == "" || !o.dnsOnly[zone])
 	}
-	c.Awaited = func(zone string) bool { return o.onlyWarns && o.mayRollBack(results, zone) }
+	c.Awaited = func(zone string) bool { return o.OnlyWarns && o.mayRollBack(results, zone) }
 	a := evidence.Assess(c, members)
 	a.Waiting = false
 	return a

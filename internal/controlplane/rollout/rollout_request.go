@@ -9,8 +9,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 )
 
-// RolloutRequest is part of the public API, so its helpers are functions instead of methods.
-
 // RequestIdentity holds the RolloutRequest fields that must match when an idempotency key is
 // reused. Durations are in nanoseconds.
 type RequestIdentity struct {

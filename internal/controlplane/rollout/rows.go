@@ -23,16 +23,12 @@ type NewRollout struct {
 	Complete func(barrier.Rollout) (model.AuditEntry, *model.Replay, error)
 	Zones    *model.ZoneRecord // may be nil
 
-	roster      []barrier.MemberID
-	presentOnly bool
+	// Roster holds the sorted members that the store must put on the roster before it proposes. It is
+	// nil if the roster is to stay.
+	Roster []barrier.MemberID
+	// PresentOnly makes the store give the rollout the flag of that name.
+	PresentOnly bool
 }
-
-// RosterOf returns the sorted members that the store must put on the roster before it proposes n. It
-// returns nil if the roster is to stay.
-func RosterOf(n NewRollout) []barrier.MemberID { return n.roster }
-
-// IsPresentOnly reports whether the store must give n the flag PresentOnly.
-func IsPresentOnly(n NewRollout) bool { return n.presentOnly }
 
 // StoredSeal holds the fields of a stored snapshot that are needed to sign an activation.
 type StoredSeal struct {

@@ -35,7 +35,7 @@ func WatchedVersion(id string) uint64 {
 // whether any will.
 func (s *Previews) AnnounceWatch(ctx context.Context, h *Method, change Sides, base uint64) (watching bool, err error) {
 	o := Observation{ID: watchID(change.Next.Meta().Version), Base: base, Margin: h.Margin, Terms: TrialTerms{BakeMS: h.Watch.Milliseconds()}}
-	o.onlyWarns = h.onlyWarns
+	o.OnlyWarns = h.onlyWarns
 	members, err := s.ask(ctx, o, change, maxWatchers)
 	if errors.Is(err, seal.ErrPreviewTooLarge) {
 		return false, nil

@@ -23,10 +23,7 @@ const (
 	MessagePublished   = "Everything you have saved is being served."
 	MessageNotServed   = "Your saved configuration is published, but nodes do not serve all of it."
 	MessageBlocked     = "Some of your saved changes need attention before they can go live."
-)
 
-// The messages that package control does not export.
-const (
 	messageProblems  = "Your saved configuration is published, but some of it does not work."
 	messageFailing   = "Your saved configuration is published, but some requests have been failing since a change."
 	messageEmpty     = "Nothing is saved or published yet."
@@ -46,13 +43,8 @@ type ConfigStatus struct {
 	// NotServed is nil unless nodes fail to serve the live configuration of the workspace.
 	NotServed *build.NotServed
 	Zones     *ZoneStates
-}
-
-// StatusReport is a ConfigStatus with the facts that package control does not expose.
-type StatusReport struct {
-	ConfigStatus
-	Delivery Delivery
-	Progress Progress
+	Delivery  Delivery
+	Progress  Progress
 	Observations
 	// Reactivation is nil if the caller may not know who published the live version.
 	Reactivation *Reactivation
@@ -86,19 +78,19 @@ type Status struct {
 // ZoneStatus compares the caller's saved zones with the live snapshot, or only the zone ref unless
 // that is empty. An operator can name a zone of any workspace; the result then names that
 // workspace. It requires the viewer role.
-func (s *Status) ZoneStatus(ctx context.Context, p model.Principal, ref string) (StatusReport, error) {
+func (s *Status) ZoneStatus(ctx context.Context, p model.Principal, ref string) (ConfigStatus, error) {
 	if err := model.Require(p, model.RoleViewer); err != nil {
-		return StatusReport{}, err
+		return ConfigStatus{}, err
 	}
 	ctx = fleet.WithOneCensus(ctx)
 	open, err := s.openChanges(ctx)
 	if err != nil {
-		return StatusReport{}, err
+		return ConfigStatus{}, err
 	}
 	var only *build.Selection
 	if ref != "" {
 		if only, err = s.lookUpZone(ctx, p, ref); err != nil {
-			return StatusReport{}, err
+			return ConfigStatus{}, err
 		}
 	}
 	saved, err := s.readFor(ctx, p, only)
@@ -106,40 +98,40 @@ func (s *Status) ZoneStatus(ctx context.Context, p model.Principal, ref string) 
 		err = s.locateZone(ctx, &p, saved, only, ref)
 	}
 	if err != nil {
-		return StatusReport{}, err
+		return ConfigStatus{}, err
 	}
-	st := StatusReport{ConfigStatus: ConfigStatus{Live: saved.Live, Workspace: p.WorkspaceName}}
+	st := ConfigStatus{Live: saved.Live, Workspace: p.WorkspaceName}
 	if st.Observations, err = s.readReports(ctx, p, fleet.ProblemQuery{Zone: ref}); err != nil {
-		return StatusReport{}, err
+		return ConfigStatus{}, err
 	}
 	done, err := s.builder.BuildSlotFor(ctx, p)
 	if err != nil {
-		return StatusReport{}, err
+		return ConfigStatus{}, err
 	}
 	defer done()
 	sharesPlatform := model.RequireOperator(p) != nil && saved.HasOtherThan(p.Workspace)
 	if p.Scope != nil || sharesPlatform {
 		st.Live = build.ConcealLive(st.Live)
 	} else if st.Reactivation, err = s.reactivation(ctx, st.Live); err != nil {
-		return StatusReport{}, err
+		return ConfigStatus{}, err
 	}
 	if st.Zones, err = s.zoneStates(ctx, p, saved, only, &st.Observations, open); err != nil {
-		return StatusReport{}, err
+		return ConfigStatus{}, err
 	}
 	if err := s.assess(ctx, &st.Observations, saved, idsOf(st.Zones.Items)); err != nil {
-		return StatusReport{}, err
+		return ConfigStatus{}, err
 	}
 	if st.Progress, err = s.progress(ctx, p, saved, only, st.Zones.drafts, open); err != nil {
-		return StatusReport{}, err
+		return ConfigStatus{}, err
 	}
 	if st.Delivery, err = s.delivery(ctx, p, saved, only); err != nil {
-		return StatusReport{}, err
+		return ConfigStatus{}, err
 	}
 	problems := saved.ServingProblems(p)
 	if p.Operator {
 		unknown, err := s.unknown.Problems(ctx)
 		if err != nil {
-			return StatusReport{}, err
+			return ConfigStatus{}, err
 		}
 		problems = append(unknown, problems...) // a recovery should wait for their versions
 	}
@@ -152,7 +144,7 @@ func (s *Status) ZoneStatus(ctx context.Context, p model.Principal, ref string) 
 }
 
 // message summarises the report, starting with what needs someone to act.
-func (st *StatusReport) message() string {
+func (st *ConfigStatus) message() string {
 	needsApply := false
 	for id := range st.Zones.drafts {
 		needsApply = needsApply || !st.Progress[id].Saved
