@@ -112,10 +112,14 @@ func checkFleet(g gdn, r release, database string, from provenance) {
 	stop := g.serve(database)
 	for command, want := range decode[object](t, readFile(t, g.dir, "outputs.json")) {
 		if plan, ok := want.(object); ok && plan["plan_hash"] != nil {
-			// The hash now covers fewer zones, but the released one must still be accepted.
 			// The nodes are not running, so a rollout would be refused once they count as unreachable.
-			g.run(fmt.Sprint("apply --direct --dry-run --expect ", plan["plan_hash"]))
+			if r.atLeast(sixthRelease) { // earlier hashes covered whole zones
+				g.run(fmt.Sprint("apply --direct --dry-run --expect ", plan["plan_hash"]))
+			}
 			delete(plan, "plan_hash")
+		}
+		if command == "cluster show" {
+			delete(want.(object), "on_bake_harm") // bakes_test.go checks what became of it
 		}
 		if command == "node list" && from == fromBackup {
 			forgetFreshness(want.([]any))

@@ -20,9 +20,6 @@ const apidiffVersion = "v0.0.0-20261211212107-2c960c75c82f"
 var promised = regexp.MustCompile(
 	`^((api/client|node|barrier(/\w+)*|zone|snapshot(/plan)?|seal)\.|api\.(\(\*)?(New)?NodeClient\b)`)
 
-// removedNames matches what the working tree has removed on purpose; see removed_test.go.
-var removedNames = regexp.MustCompile(`^api/client\.ClusterSettings(Edit)?\.OnBakeHarm:`)
-
 func TestIntegrationGoAPI(t *testing.T) {
 	t.Parallel()
 	bin, err := lastRelease.cached("apidiff-"+apidiffVersion, func(path string) error {

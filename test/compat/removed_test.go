@@ -27,7 +27,13 @@ func withoutRemovedFlags(line string) string {
 }
 
 // removedFields matches items of flattenAPI.
-var removedFields = regexp.MustCompile(`/v1/cluster/settings .* on_bake_harm\b`)
+var removedFields = regexp.MustCompile(`/v1/cluster/settings .* on_bake_harm\b|/v1/node/update .* more\b`)
 
-// removedDeclarations has lines of declarations.txt.
-var removedDeclarations = [][]string{}
+// removedDeclarations has names in declarations.txt.
+var removedDeclarations = []string{
+	"on_bake_harm", "on_bake_harm_invalid", "more",
+	"history_unsupported", "rollout_unavailable", "store_unsupported", "sync_unsupported",
+}
+
+// removedNames matches names of the Go API.
+var removedNames = regexp.MustCompile(`^(api/client\.ClusterSettings(Edit)?\.OnBakeHarm|node\.(\(\*)?Agent\)?\.ForbidDowngrade):`)

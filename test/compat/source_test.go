@@ -18,9 +18,9 @@ import (
 // whatever its Go name or package.
 func TestDeclaredNames(t *testing.T) {
 	t.Parallel()
-	declared := append(declarations(t, moduleRoot), removedDeclarations...)
+	declared := declarations(t, moduleRoot)
 	for _, line := range releasedLines(t, "declarations.txt") {
-		want := strings.Fields(line)
+		want := slices.DeleteFunc(strings.Fields(line), func(name string) bool { return slices.Contains(removedDeclarations, name) })
 		missing := want
 		for _, have := range declared {
 			if have[0] != want[0] { // another kind
