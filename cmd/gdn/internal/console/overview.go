@@ -109,9 +109,7 @@ func readActivity(r *request) (a zoneActivity, err error) {
 	if err != nil {
 		return a, err
 	}
-	if a.sites, err = r.siteViews(found.Items); err != nil {
-		return a, err
-	}
+	a.sites = siteViews(found.Items)
 	traffic, err := r.api.TrafficHistory(r.ctx, r.zone, "day")
 	if err != nil {
 		return a, err

@@ -88,6 +88,18 @@ func putRules(r *request, phase string, rules []zone.Rule) error {
 	return err
 }
 
+// customRules returns the rules of a zone's custom phase.
+func customRules(r *request, zoneName string) ([]zone.Rule, error) {
+	set, _, err := r.api.Ruleset(r.ctx, zoneName, string(zone.PhaseCustom))
+	if isStatus(err, http.StatusNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return set.Rules, nil
+}
+
 // writeRules saves or publishes the rules of a phase, in place of those that the form showed.
 func (p *publication) writeRules(phase zone.Phase, shown, rules []zone.Rule) (err error) {
 	if !p.isRequested() {

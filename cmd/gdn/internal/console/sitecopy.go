@@ -55,7 +55,7 @@ func copySite(r *request) error {
 		form.Bind("host", "New host name", &host).Require().Stretch(),
 		form.Bind("rename", "Remove "+original.Host+" afterwards", &rename).Hint("Its redirecting names are removed with it."))
 	f.Revision, f.Cancel = fingerprint(original.Revision), r.zoneURL("/sites")
-	rules, _, err := customRules(r, r.zone)
+	rules, err := customRules(r, r.zone)
 	if err != nil {
 		return err
 	}

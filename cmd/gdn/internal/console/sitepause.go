@@ -1,44 +1,18 @@
 package console
 
 import (
-	"net/http"
-	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/console/form"
-	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/config/site"
-	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// A site is paused by its maintenance option, which is published and undone like any other. Earlier
-// releases added a rule instead, which resuming still deletes.
-
-// pauses returns a test for the rules with which earlier releases paused a site.
-func pauses(host string) func(zone.Rule) bool {
-	return func(rule zone.Rule) bool {
-		blocksHost := rule.Expression == "http.host == "+strconv.Quote(host) && rule.Action == zone.ActionBlock
-		return blocksHost && rule.Parameters.Status == http.StatusServiceUnavailable && enabled(rule.Enabled)
-	}
-}
-
-// customRules returns the rules of a zone's custom phase, and their revision.
-func customRules(r *request, zoneName string) ([]zone.Rule, int64, error) {
-	set, revision, err := r.api.Ruleset(r.ctx, zoneName, string(zone.PhaseCustom))
-	if isStatus(err, http.StatusNotFound) {
-		return nil, 0, nil
-	}
-	if err != nil {
-		return nil, 0, err
-	}
-	return set.Rules, revision, nil
-}
+// A site is paused by its maintenance option, which is published and undone like any other.
 
 // resumes reports whether to offer Resume instead of Pause. Those who can only save act on the draft.
 func (r *request) resumes(s siteView) bool {
-	if r.publishesEdits() && s.isLive() && !s.hasPauseRule {
+	if r.publishesEdits() && s.isLive() {
 		return s.isPaused()
 	}
 	return s.isPausedInDraft()
@@ -67,17 +41,6 @@ func pauseSite(r *request) error {
 		p.draft = "This site is only a draft."
 	}
 	save := func() error { return p.setMaintenance(s, pausing) }
-	if s.hasPauseRule {
-		rules, revision, err := customRules(r, r.zone)
-		if err != nil {
-			return err
-		}
-		f.Revision = strconv.FormatInt(revision, 10)
-		p.checkDraft(kinds.Ruleset.ID, string(zone.PhaseCustom), "The phase of its rule")
-		effect = "This deletes the rule that pauses " + s.Host + "."
-		rest := slices.DeleteFunc(slices.Clone(rules), pauses(s.Host))
-		save = func() error { return p.writeRules(zone.PhaseCustom, rules, rest) }
-	}
 	if r.submit(f, save) {
 		if p.isRequested() {
 			return p.showResult("sites")

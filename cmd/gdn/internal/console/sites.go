@@ -27,10 +27,7 @@ func listSites(r *request) error {
 	if err != nil {
 		return err
 	}
-	sites, err := r.siteViews(found.Items)
-	if err != nil {
-		return err
-	}
+	sites := siteViews(found.Items)
 	var reviews []client.Review
 	if r.zone == "" {
 		if reviews, err = r.waitingReviews(); err != nil {

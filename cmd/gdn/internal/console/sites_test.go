@@ -295,15 +295,6 @@ func TestSiteConflictReportsChangesThatNoFieldShows(t *testing.T) {
 func TestSiteIsPausedAndResumed(t *testing.T) {
 	p := newPlane(t)
 	p.addApp(client.SiteConfig{})
-	allow := zone.Rule{Expression: "true", Action: zone.ActionAllow}
-	putRules := func(rules ...zone.Rule) {
-		_, _, err := p.client.PutRuleset(t.Context(), "example.com", "custom", client.Ruleset{Rules: rules}, client.WriteOptions{})
-		check(err)
-	}
-	savedRules := func() []zone.Rule {
-		set, _, err := p.client.Ruleset(t.Context(), "example.com", "custom")
-		return must(set, err).Rules
-	}
 	const pausePage = example + "/sites/pause?host=app.example.com"
 	v := p.signIn("editor")
 	v.get("/sites").want(200, "Pause…", "!Paused")
@@ -321,15 +312,6 @@ func TestSiteIsPausedAndResumed(t *testing.T) {
 	v.get(pausePage).want(200, "Resume site").submit("pause").want(303)
 	if inMaintenance() {
 		t.Error("the resumed site is in maintenance")
-	}
-
-	// Earlier releases paused a site with this rule.
-	putRules(zone.Rule{Expression: `http.host == "app.example.com"`, Action: zone.ActionBlock, Parameters: zone.Parameters{Status: 503}}, allow)
-	p.apply()
-	v.get("/sites").want(200, "Paused", "Resume…")
-	v.get(pausePage).want(200, "Resume site").submit("pause").want(303)
-	if rules := savedRules(); len(rules) != 1 || rules[0].Action != allow.Action {
-		t.Errorf("the rules of a resumed site are %+v", rules)
 	}
 }
 

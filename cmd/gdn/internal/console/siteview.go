@@ -9,7 +9,6 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/config/ruletest"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
-	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // A siteView describes a site as visitors get it, and how its draft differs.
@@ -17,25 +16,14 @@ type siteView struct {
 	// SavedSite is the live site, or the draft of one that is not live.
 	client.SavedSite
 	state client.SiteState
-	// hasPauseRule reports whether the saved zone has the rule with which earlier releases paused it.
-	hasPauseRule bool
 }
 
-func (r *request) siteViews(states []client.SiteState) (views []siteView, err error) {
-	byZone := map[string][]zone.Rule{}
+func siteViews(states []client.SiteState) (views []siteView) {
 	for _, state := range states {
-		s := state.Site
-		rules, known := byZone[s.Zone]
-		if !known {
-			if rules, _, err = customRules(r, cmp.Or(r.zone, s.Zone)); err != nil {
-				return nil, err
-			}
-			byZone[s.Zone] = rules
-		}
-		shown := cmp.Or(state.Live, &s)
-		views = append(views, siteView{*shown, state, slices.ContainsFunc(rules, pauses(s.Host))})
+		shown := cmp.Or(state.Live, &state.Site)
+		views = append(views, siteView{*shown, state})
 	}
-	return views, nil
+	return views
 }
 
 // findSite returns a saved site of a zone.
@@ -48,12 +36,9 @@ func (r *request) findSite(zoneName, host string) (siteView, error) {
 		}
 		// The search also finds longer hosts.
 		exact := slices.DeleteFunc(found.Items, func(s client.SiteState) bool { return s.Site.Host != host })
-		views, err := r.siteViews(exact)
 		switch {
-		case err != nil:
-			return siteView{}, err
-		case len(views) > 0:
-			return views[0], nil
+		case len(exact) > 0:
+			return siteViews(exact)[0], nil
 		case found.Next == "":
 			return siteView{}, errNoPage
 		}
@@ -65,12 +50,9 @@ func (s siteView) hasDraft() bool { return s.state.State != model.ZoneLive }
 
 func (s siteView) isLive() bool { return !s.hasDraft() || s.state.Live != nil }
 
-func (s siteView) isPaused() bool {
-	isPausedByRule := s.hasPauseRule && s.state.Restricted
-	return s.isLive() && (s.Config.Maintenance || isPausedByRule)
-}
+func (s siteView) isPaused() bool { return s.isLive() && s.Config.Maintenance }
 
-func (s siteView) isPausedInDraft() bool { return s.state.Site.Config.Maintenance || s.hasPauseRule }
+func (s siteView) isPausedInDraft() bool { return s.state.Site.Config.Maintenance }
 
 // badge returns the state of the live site.
 func (s siteView) badge() (tone, string) {
