@@ -46,7 +46,7 @@ func New(baseURL, token string, hc *http.Client) (*Client, error) {
 
 // WithIdempotencyKey returns a client for one call that creates or publishes something. Repeating
 // the call with the same key and token within 24 hours returns the first result, and changes
-// nothing. Older control planes ignore the key when they create something.
+// nothing.
 func (c *Client) WithIdempotencyKey(key string) *Client { return &Client{conn: c.conn, key: key} }
 
 // ResponseError reads the body of an unsuccessful API response and returns it as an *[Error].

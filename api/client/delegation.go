@@ -12,8 +12,7 @@ type Delegation struct {
 	Reason    string            `json:"reason" doc:"What was observed, or why the zone was not checked."`
 	CheckedAt time.Time         `json:"checked_at,omitzero" doc:"When the check began."`
 	Servers   []DelegatedServer `json:"servers" doc:"Each address of each name server in the parent's NS set and in the zone's own."`
-	// Problems is empty if the control plane is of an earlier release.
-	Problems []string `json:"problems,omitempty" doc:"The codes of the delegation's open problems."`
+	Problems  []string          `json:"problems,omitempty" doc:"The codes of the delegation's open problems."`
 }
 
 // DelegatedServer is one address of a name server in a delegation.

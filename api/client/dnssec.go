@@ -8,13 +8,12 @@ import (
 
 // DNSSEC describes the signing of a zone.
 type DNSSEC struct {
-	Zone   string    `json:"zone" doc:"The zone's name."`
-	Phase  string    `json:"phase" enum:"off,publishing,awaiting_ds,moving_in,moving_out,secure,introducing,switching_ds,retiring,removing_ds,unsigning" doc:"The current step. The zone is signed in every phase but off."`
-	Since  time.Time `json:"since,omitzero" doc:"When the phase began."`
-	Next   string    `json:"next" doc:"What the phase waits for, or what the user must do."`
-	Action string    `json:"action,omitempty" enum:"wait,vouch,repair_name_servers,change_name_servers,correct_ns_records,add_provider_keys,share_key,add_ds,add_provider_ds,replace_ds,remove_ds,remove_provider_ds,remove_provider_keys,disable" doc:"The same step for programs. Absent if there is none, or if the progress of a move cannot be observed."`
-	// NextPlain is empty if the control plane is of an earlier release.
-	NextPlain string `json:"next_plain,omitempty" doc:"The same as next, without naming commands."`
+	Zone      string    `json:"zone" doc:"The zone's name."`
+	Phase     string    `json:"phase" enum:"off,publishing,awaiting_ds,moving_in,moving_out,secure,introducing,switching_ds,retiring,removing_ds,unsigning" doc:"The current step. The zone is signed in every phase but off."`
+	Since     time.Time `json:"since,omitzero" doc:"When the phase began."`
+	Next      string    `json:"next" doc:"What the phase waits for, or what the user must do."`
+	Action    string    `json:"action,omitempty" enum:"wait,vouch,repair_name_servers,change_name_servers,correct_ns_records,add_provider_keys,share_key,add_ds,add_provider_ds,replace_ds,remove_ds,remove_provider_ds,remove_provider_keys,disable" doc:"The same step for programs. Absent if there is none, or if the progress of a move cannot be observed."`
+	NextPlain string    `json:"next_plain,omitempty" doc:"The same as next, without naming commands."`
 	// DS is empty until it is safe to enter.
 	DS           string      `json:"ds,omitempty" doc:"The DS record that the parent zone should have now."`
 	Keys         []DNSSECKey `json:"keys" doc:"The zone's own keys."`

@@ -44,7 +44,7 @@ type Installation struct {
 	Warnings     []Problem            `json:"warnings,omitempty" doc:"The problems of the control plane itself, such as a failing webhook."`
 	Nodes        []InstallationNode   `json:"nodes" doc:"The connected nodes, by name."`
 	ACME         *ACMEAccount         `json:"acme,omitzero" doc:"The result of looking up the ACME account. Absent if ACME is disabled."`
-	Queue        *InstallationQueue   `json:"queue,omitzero" doc:"The state of the queue of changes. Absent if the store has none, or the control plane is of an earlier release."`
+	Queue        *InstallationQueue   `json:"queue,omitzero" doc:"The state of the queue of changes."`
 	Backups      *InstallationBackups `json:"backups,omitzero" doc:"The automatic backups. Only a standalone server has them."`
 	NoWebhook    bool                 `json:"no_webhook,omitzero" doc:"This control plane has no webhook for its warnings."`
 }

@@ -5,8 +5,7 @@ import (
 	"net/url"
 )
 
-// Health says whether the published version of a zone or site works, whatever is saved for it. It is
-// zero if the control plane is of an earlier release.
+// Health says whether the published version of a zone or site works, whatever is saved for it.
 type Health struct {
 	State  string `json:"state" enum:"failing,serving,unknown" doc:"It is serving only if the nodes were seen to serve it."`
 	Reason string `json:"reason" doc:"What was observed."`
@@ -28,11 +27,7 @@ type StateFilter struct {
 }
 
 func (f StateFilter) values(o PageOptions) url.Values {
-	q := url.Values{"search": {f.Search}, "state": {f.State}}
-	if f.Health != "" { // earlier releases reject the parameter
-		q.Set("health", f.Health)
-	}
-	return o.values(q)
+	return o.values(url.Values{"search": {f.Search}, "state": {f.State}, "health": {f.Health}})
 }
 
 // FindZones lists the publication and health of the workspace's zones.

@@ -76,8 +76,7 @@ func (c *Client) HistoryInRuns(ctx context.Context, o PageOptions) (*Page[Histor
 }
 
 // ViewWorkspace returns a client with which an operator reads the zones of the workspace with this
-// ID as its viewers do. It can change nothing. Older control planes ignore the workspace, and use
-// the token's own.
+// ID as its viewers do. It can change nothing.
 func (c *Client) ViewWorkspace(id string) *Client {
 	return &Client{conn: c.conn.WithHeader(httpapi.HeaderViewWorkspace, id), key: c.key}
 }

@@ -20,8 +20,7 @@ type (
 	StrangerResult = ruletest.StrangerResult
 )
 
-// TestRules simulates a request against a zone's saved rules and changes nothing. If the control
-// plane is too old to support it, [Error.NothingHere] is true for the error.
+// TestRules simulates a request against a zone's saved rules and changes nothing.
 func (c *Client) TestRules(ctx context.Context, zone string, r RuleTestRequest) (*RuleTestResult, error) {
 	return exchange[RuleTestResult](ctx, c, http.MethodPost, path("v1", "zones", zone, "rule-test"), r)
 }

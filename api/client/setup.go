@@ -16,15 +16,14 @@ type NewSite struct {
 
 // Site is the result of [Client.AddSite] and [Client.PutSite].
 type Site struct {
-	Host        string    `json:"host"`
-	Zone        string    `json:"zone"`
-	Pool        string    `json:"pool"`
-	Origins     []string  `json:"origins" doc:"The origins' URLs in normal form."`
-	ZoneCreated bool      `json:"zone_created" doc:"Whether the request created the zone."`
-	Changed     bool      `json:"changed" doc:"False if the site was already saved."`
-	Warnings    []Problem `json:"warnings,omitempty" doc:"Reasons why the site may not work once published."`
-	// Saved is nil if the control plane is too old to report it.
-	Saved *SavedSite `json:"saved,omitzero" doc:"The site with all its options."`
+	Host        string     `json:"host"`
+	Zone        string     `json:"zone"`
+	Pool        string     `json:"pool"`
+	Origins     []string   `json:"origins" doc:"The origins' URLs in normal form."`
+	ZoneCreated bool       `json:"zone_created" doc:"Whether the request created the zone."`
+	Changed     bool       `json:"changed" doc:"False if the site was already saved."`
+	Warnings    []Problem  `json:"warnings,omitempty" doc:"Reasons why the site may not work once published."`
+	Saved       *SavedSite `json:"saved,omitzero" doc:"The site with all its options."`
 }
 
 // AddSite saves a proxied record, a pool, a load balancer, a managed TLS host and, if necessary, a

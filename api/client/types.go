@@ -82,10 +82,8 @@ type ConfigStatus struct {
 	// Certificates is absent unless the workspace has published managed hosts.
 	Certificates *CertificateSummary `json:"certificates,omitempty" doc:"The state of the managed certificates, if there are any."`
 	// Zones gives the state of the workspace's zones.
-	Zones *ZoneStates `json:"zones,omitempty"`
-	// Delivery is absent if the control plane is of an earlier release.
-	Delivery *Delivery `json:"delivery,omitzero" doc:"How many nodes serve the published zones."`
-	// Problems is absent if the control plane is of an earlier release.
+	Zones    *ZoneStates      `json:"zones,omitempty"`
+	Delivery *Delivery        `json:"delivery,omitzero" doc:"How many nodes serve the published zones."`
 	Problems *RuntimeProblems `json:"problems,omitzero" doc:"The published objects that do not work."`
 	Database *DatabaseStatus  `json:"database,omitzero" doc:"The size and growth of the database. Only operators get it."`
 	Reviews  *[]Review        `json:"reviews,omitzero" doc:"The review requests that someone must act on. A scoped token does not get them."`

@@ -119,10 +119,10 @@ type Node struct {
 	// Duplicated reports that several processes use this node's token.
 	Duplicated bool `json:"duplicated,omitzero"`
 	// Presence is "present", "unknown" just after an outage of the control plane, or why the node is absent:
-	// "not_started", "stopped", "silent", "outdated" or "held". Older control planes omit it.
+	// "not_started", "stopped", "silent", "outdated" or "held".
 	Presence string `json:"presence,omitempty"`
 	// Hold is nil unless the node is on hold. Version is then the one before the held-back edits.
-	Hold *Hold `json:"hold,omitzero" doc:"What a held node serves. Older nodes and control planes omit it."`
+	Hold *Hold `json:"hold,omitzero" doc:"What a held node serves."`
 }
 
 // Absence describes the nodes that publications do not wait for. They catch up when they return.

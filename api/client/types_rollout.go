@@ -133,7 +133,7 @@ type Rollout struct {
 	DecidedAt       time.Time `json:"decided_at,omitzero"`       // time of the latest decision
 	DecidedBy       string    `json:"decided_by,omitempty"`
 	Reason          string    `json:"reason,omitempty"` // why it was aborted or reverted
-	// ReasonCode classifies Reason. Older control planes omit it, and scoped tokens do not receive it.
+	// ReasonCode classifies Reason. Scoped tokens do not receive it.
 	ReasonCode string `json:"reason_code,omitempty" doc:"Why it was aborted or reverted: nack, deadline, restarted, roster, build, failed, operator, deadman or other. Absent for scoped tokens."`
 
 	// Members are the nodes that must agree, by id; absent in listings and in errors.

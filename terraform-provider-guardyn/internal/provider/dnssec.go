@@ -62,8 +62,7 @@ func (r *dnssecResource) Update(ctx context.Context, req resource.UpdateRequest,
 	resp.Diagnostics.Append(req.State.Get(ctx, &prior)...)
 	if len(prior.ProviderKeys) > 0 && len(next.ProviderKeys) == 0 {
 		_, err := r.session.API.RemoveDNSSECProviderKeys(ctx, next.Zone.ValueString())
-		// An earlier control plane lacks the route, and drops the keys by itself.
-		if !session.IsNotFound(err) && failed(&resp.Diagnostics, "Cannot remove the provider's keys", err) {
+		if failed(&resp.Diagnostics, "Cannot remove the provider's keys", err) {
 			return
 		}
 	}

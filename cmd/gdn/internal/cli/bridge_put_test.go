@@ -111,7 +111,7 @@ func TestBridgePutOffersConsent(t *testing.T) {
 func TestBridgePutPrintsTheCauseOfARevertAndOneRemedy(t *testing.T) {
 	for reason, want := range map[string]string{
 		"the cause (remedy: guard it with has()); to drop it, undo": "is not applied: the cause\nhint: guard it with has()\n",
-		"the cause of an earlier release: to retry, save it":        "is not applied: the cause of an earlier release: to retry, save it\nhint: a busy source's queue can overflow during a trial; gdn bridge status reports that within 15 seconds\n",
+		"a cause without a remedy":                                  "is not applied: a cause without a remedy\n",
 	} {
 		member := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.Method == http.MethodPut {

@@ -127,28 +127,27 @@ func TestChangeWait(t *testing.T) {
 	}
 }
 
-func TestApplyWithoutQueue(t *testing.T) {
-	for plan, hash := range map[string]string{`{"content_hash":"content"}`: "content", `{"content_hash":"content","plan_hash":"plan"}`: "plan"} {
-		var accepted string
-		exit, output, _ := runAgainst(t, "apply --wait --accept-rolled-back", func(w http.ResponseWriter, r *http.Request) {
-			switch {
-			case r.URL.Path == "/v1/config/impact":
-				respond(w, 404, `{"code":"not_found"}`)
-				return
-			case r.Method == http.MethodGet:
-				respond(w, 200, plan)
+// A retry without the rejected option could publish without the checks that it asks for.
+func TestUnknownInputAsksForAnUpgradeAndIsNotRetried(t *testing.T) {
+	for _, tt := range []struct {
+		path    string
+		status  int
+		refusal string
+	}{
+		{"/v1/config/impact", 400, `{"code":"bad_query","errors":[{"code":"unknown_parameter"}]}`},
+		{"/v1/config/apply", 422, `{"code":"problems","errors":[{"code":"unknown_member"}]}`},
+	} {
+		refused := 0
+		exit, output, _ := runAgainst(t, "apply --safe", func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == tt.path {
+				refused++
+				respond(w, tt.status, tt.refusal)
 				return
 			}
-			body, _ := io.ReadAll(r.Body)
-			if strings.Contains(string(body), "queue") || strings.Contains(string(body), "rolled_back") {
-				respond(w, 422, `{"code":"problems","errors":[{"code":"unknown_member"}]}`)
-				return
-			}
-			accepted = string(body)
-			respond(w, 200, `{"applied":true,"version":2}`)
+			respond(w, 200, `{"content_hash":"content","plan_hash":"plan"}`)
 		})
-		if want := `{"expected_content_hash":"` + hash + `"}`; exit != 0 || accepted != want {
-			t.Errorf("exit %d after sending %s, want 0 and %s\n%s", exit, accepted, want, output)
+		if exit != 1 || refused != 1 || !strings.Contains(output, "upgrade the control plane") {
+			t.Errorf("%s: exit %d after %d refusals, want 1 after 1, and a hint\n%s", tt.path, exit, refused, output)
 		}
 	}
 }

@@ -105,29 +105,23 @@ func TestSyncMeetsAnotherEdit(t *testing.T) {
 	}
 }
 
-func TestSyncExplainsAMissingRoute(t *testing.T) {
+func TestSyncExplainsAHiddenRoute(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "a.yaml"), []byte("zone: a.example\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for hasRole, want := range map[bool]string{true: "hint: upgrade the control plane", false: "this token does not have the required permission"} {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if hasRole && r.URL.Path == "/v1/zones" {
-				w.Header().Set("Content-Type", "application/json")
-				fmt.Fprint(w, `{"items":[]}`)
-				return
-			}
-			w.Header().Set("Content-Type", "application/problem+json")
-			w.WriteHeader(http.StatusNotFound)
-			fmt.Fprint(w, `{"code":"not_found","detail":"There is nothing at this path."}`)
-		}))
-		t.Cleanup(server.Close)
-		var out bytes.Buffer
-		code := cli.Run(t.Context(), []string{"sync", "-f", dir}, cli.Env{
-			Stdout: &out, Stderr: &out, Environ: []string{"GUARDYN_API_URL=" + server.URL},
-		})
-		if code != 1 || !strings.Contains(out.String(), want) {
-			t.Errorf("exit %d, want 1 and %q in:\n%s", code, want, &out)
-		}
+	const want = "this token does not have the required permission"
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(http.StatusNotFound)
+		fmt.Fprint(w, `{"code":"not_found","detail":"There is nothing at this path."}`)
+	}))
+	t.Cleanup(server.Close)
+	var out bytes.Buffer
+	code := cli.Run(t.Context(), []string{"sync", "-f", dir}, cli.Env{
+		Stdout: &out, Stderr: &out, Environ: []string{"GUARDYN_API_URL=" + server.URL},
+	})
+	if code != 1 || !strings.Contains(out.String(), want) {
+		t.Errorf("exit %d, want 1 and %q in:\n%s", code, want, &out)
 	}
 }

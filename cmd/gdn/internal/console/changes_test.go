@@ -62,7 +62,7 @@ func TestFreezeAndUndo(t *testing.T) {
 	admin.get(kept+"/undo").want(200, "operator or a token", `!value="undo"`)
 	whileQueued.submit("undo").want(200, "nothing was published", "What the undo publishes")
 	operator.get(kept).want(200, ">Published<", "Undo…")
-	p.decided(operator.get(kept+"/revert").want(200, "<ins>", "!Only a summary").submit("undo")).want(200, "Undo of example.com", "<del>", kept)
+	p.decided(operator.get(kept+"/undo").want(200, "<ins>", "!Only a summary").submit("undo")).want(200, "Undo of example.com", "<del>", kept)
 	operator.get(kept).want(200, ">Undone<", "!Undo…")
 
 	must(p.client.CreateWorkspace(ctx, client.NewWorkspace{Name: "Other", Plan: "standard"}))

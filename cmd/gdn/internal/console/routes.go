@@ -86,7 +86,6 @@ func routes() []route {
 		{"/changes", signedIn, operator, listChanges},
 		{"/changes/{change}", signedIn, nobody, showChange},
 		{"/changes/{change}/undo", signedIn, signedIn, undoEntry},
-		{"/changes/{change}/revert", signedIn, signedIn, undoEntry}, // its URL in earlier releases
 
 		{"/reviews", signedIn, admin, listReviewRequests},
 		{"/reviews/{request}", signedIn, signedIn, showReviewRequest},

@@ -203,17 +203,6 @@ func TestNowPrintsNoCredential(t *testing.T) {
 	})
 }
 
-// withoutEditRoutes makes a control plane look like one of an earlier release.
-type withoutEditRoutes struct{ http.RoundTripper }
-
-func (old withoutEditRoutes) RoundTrip(r *http.Request) (*http.Response, error) {
-	if r.URL.Path == "/v1/edits" || strings.HasSuffix(r.URL.Path, "/live") {
-		r = r.Clone(r.Context())
-		r.URL.Path = "/v1/unknown"
-	}
-	return old.RoundTripper.RoundTrip(r)
-}
-
 func TestUnavailableNowOffersThePlainEdit(t *testing.T) {
 	withSharedWiki(t, func(w sharedWiki) {
 		editor := w.colleague("eve", "editor")
@@ -226,8 +215,6 @@ func TestUnavailableNowOffersThePlainEdit(t *testing.T) {
 			w.succeeds("discard example.com")
 		}
 		wantOnlySaves(editor, editor.refusal(headerNow+" -m why"), "publishing needs")
-		_, refusal := w.attempt(w.t.Context(), headerNow, func(env *cli.Env) { env.Transport = withoutEditRoutes{env.Transport} })
-		wantOnlySaves(w.fleet, refusal, "too old")
 		w.succeeds("review require on")
 		_, err := w.API.PublishEdit(w.t.Context(), client.Edit{Zone: rig.Zone, Settings: map[string]string{"no_compare": "on"}})
 		wantCode(w.t, err, "review_required")

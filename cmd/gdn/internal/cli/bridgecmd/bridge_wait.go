@@ -236,8 +236,6 @@ func bridgeOutcome(s host.Status, saved *host.Outcome) (final bool, err error) {
 		e.Code, e.Exit = "rollout_aborted", cmdutil.ExitAborted
 	case r.State == barrier.Reverted:
 		e.Code, e.Exit = "rollout_reverted", cmdutil.ExitReverted
-		// Only a member of an earlier release gives no remedy. Nor does it say whether an overflow is plausible.
-		advice = cmp.Or(advice, "a busy source's queue can overflow during a trial; gdn bridge status reports that within 15 seconds")
 	case r.State != barrier.Confirmed && (r.State != barrier.Committed || r.ConfirmPending):
 		return false, nil // the member's view of the rollout is a moment behind
 	}

@@ -79,8 +79,6 @@ verdict is ok, warning, not_confirmed or failed. A run takes at most %s, and cha
 				return cmd.Context().Err()
 			case errors.Is(err, doctor.ErrNotOperator):
 				return cmdutil.Hint(err, "run gdn doctor ZONE or gdn doctor HOST; gdn zone list shows your zones")
-			case cmdutil.RefusalOf(err).NothingHere():
-				return cmdutil.Hint(errors.New("the control plane does not support gdn doctor"), "upgrade it, and use a user's token")
 			case err != nil:
 				return err
 			}

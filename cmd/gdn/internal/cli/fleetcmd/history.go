@@ -92,7 +92,7 @@ func (a *Commands) platformHistory(ctx context.Context, c *client.Client, limit 
 			o.Limit = min(limit, o.Limit)
 		}
 		page, err := list(ctx, o)
-		// An earlier release has no summaries, and a damaged version must not hide the list.
+		// A damaged version must not hide the list.
 		if cmdutil.RefusalOf(err).Status != 0 {
 			return c.History(ctx, o)
 		}

@@ -80,10 +80,6 @@ On a server that is only a node, the command describes that node and its control
 
 // printStatus prints what needs attention, then the live version, and then the zones. platform may be nil.
 func (a *Commands) printStatus(ctx context.Context, c *client.Client, s *client.ConfigStatus, platform *client.Attention, oneZone bool) {
-	// A control plane of an earlier release can omit these.
-	s.Zones = cmp.Or(s.Zones, new(client.ZoneStates))
-	s.Problems = cmp.Or(s.Problems, new(client.RuntimeProblems))
-
 	a.printNeedsAttention(s, cmp.Or(platform, new(client.Attention)).Warnings, oneZone)
 	if platform != nil && platform.OtherZones > 0 {
 		a.PrintAttention(*platform, s.Workspace)
@@ -101,9 +97,7 @@ func (a *Commands) printStatus(ctx context.Context, c *client.Client, s *client.
 	a.printDatabase(s.Database)
 	a.printCertificateSummary(s.Certificates, s.Problems.Items)
 	a.Printf("%s\n", statusSentence(s))
-	if s.Delivery != nil {
-		a.NoteAbsent(s.Delivery.Absent)
-	}
+	a.NoteAbsent(s.Delivery.Absent)
 	a.printZoneStates(s.Zones, oneZone)
 	if s.Reviews != nil {
 		a.PrintWaitingReviews(*s.Reviews)
@@ -124,7 +118,7 @@ func statusSentence(s *client.ConfigStatus) string {
 	isUnsettled := func(z client.ZoneState) bool {
 		return z.Progress != nil || slices.ContainsFunc(z.Warnings, describe.IsRegression)
 	}
-	onEveryNode := s.Live != nil && s.Delivery != nil && s.Delivery.Nodes > 0 && s.Delivery.Serving == s.Delivery.Nodes
+	onEveryNode := s.Live != nil && s.Delivery.Nodes > 0 && s.Delivery.Serving == s.Delivery.Nodes
 	if onEveryNode && len(s.Problems.Items) == 0 && !slices.ContainsFunc(s.Zones.Items, isUnsettled) {
 		return "Everything you have saved is live."
 	}
@@ -149,7 +143,7 @@ func (a *Commands) printActivation(l *client.LiveVersion) {
 	a.Printf("           created %s by %s\n", cmdutil.Moment(l.CreatedAt), author)
 }
 
-// printFreeze says whether publishing is frozen. An older control plane has no freeze to report.
+// printFreeze says whether publishing is frozen.
 func (a *Commands) printFreeze(ctx context.Context, c *client.Client) {
 	if f, err := c.Freeze(ctx); err == nil && f.Frozen {
 		a.Printf("frozen     since %s; an operator can run gdn change resume, or publish with --override REASON\n", cmdutil.Moment(f.Since))

@@ -45,11 +45,10 @@ func (a *Commands) readAccepted(ctx context.Context, c *client.Client, zone stri
 	return acceptedHarm{entries: page.Items}
 }
 
-// isRefusedRead reports whether a valid read has failed because the control plane runs an earlier
-// release, or because the token may not make it.
+// isRefusedRead reports whether a valid read has failed because the token may not make it.
 func isRefusedRead(err error) bool {
 	switch cmdutil.RefusalOf(err).Status {
-	case http.StatusBadRequest, http.StatusForbidden, http.StatusNotFound, http.StatusNotImplemented:
+	case http.StatusForbidden, http.StatusNotFound:
 		return true
 	}
 	return false

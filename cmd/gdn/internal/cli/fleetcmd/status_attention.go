@@ -45,7 +45,7 @@ func nodeFindings(s *client.ConfigStatus) (all []describe.Finding) {
 			}
 			f := describe.FindingOf(p)
 			f.Zone = ""
-			if p.Remedy == nil { // it has no declaration, or comes from an earlier release
+			if p.Remedy == nil { // it has no declaration
 				f.Severity = problem.Failing
 			}
 			all = append(all, f)

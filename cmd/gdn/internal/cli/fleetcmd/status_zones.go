@@ -64,12 +64,8 @@ func (a *Commands) printZoneStates(s *client.ZoneStates, withReasons bool) {
 // printZoneState pads the zone's name to width. It leaves out the reasons that need attention, which
 // are printed first.
 func (a *Commands) printZoneState(z client.ZoneState, width int, withReasons bool) {
-	if z.Health.State == "" { // from an earlier release
-		a.Printf("%-12s %s\n", publishcmd.StateText(z.State), publishcmd.ZoneLabel(z))
-	} else {
-		name := fmt.Sprintf("%-*s", width, publishcmd.ZoneLabel(z))
-		a.Printf("%-12s %s  health: %-7s  delegation: %s\n", publishcmd.StateText(z.State), name, z.Health.State, publishcmd.StateText(z.Delegation.State))
-	}
+	name := fmt.Sprintf("%-*s", width, publishcmd.ZoneLabel(z))
+	a.Printf("%-12s %s  health: %-7s  delegation: %s\n", publishcmd.StateText(z.State), name, z.Health.State, publishcmd.StateText(z.Delegation.State))
 	if p := z.Progress; p != nil {
 		a.Printf("  %s\n", safetext.Visible(describe.ZoneProgress(z)))
 		if p.Change != "" {

@@ -3,9 +3,7 @@ package fleetcmd
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
@@ -21,18 +19,8 @@ func (a *Commands) timeline(ctx context.Context, c *client.Client, zone string, 
 		if limit > 0 {
 			o.Limit = min(limit, o.Limit)
 		}
-		options := client.TimelineOptions{PageOptions: o, Zone: zone, Runs: a.joinsRuns(limit)}
-		page, err := c.Timeline(ctx, options)
-		if options.Runs && cmdutil.RefusalOf(err).Status == http.StatusBadRequest { // from an earlier release
-			options.Runs = false
-			return c.Timeline(ctx, options)
-		}
-		return page, err
+		return c.Timeline(ctx, client.TimelineOptions{PageOptions: o, Zone: zone, Runs: a.joinsRuns(limit)})
 	})
-	// A control plane of an earlier release has no timeline.
-	if problem, ok := errors.AsType[*client.Error](err); ok && problem.NothingHere() && !a.JSON {
-		return a.zoneVersions(ctx, c, zone, limit)
-	}
 	if err != nil {
 		return err
 	}

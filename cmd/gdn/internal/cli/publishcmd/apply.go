@@ -23,8 +23,6 @@ type ApplyFlags struct {
 	shownBefore string
 	// waitGiven means that the command line has --wait, which may be false.
 	waitGiven bool
-	// safeByDefault means that only the terminal has made the apply a safe one.
-	safeByDefault bool
 }
 
 // choosesMethod reports whether a flag says how to publish. --override alone only passes a freeze.
@@ -97,8 +95,8 @@ its members. A direct apply waits for the nodes that are present, and names the 
 				return err
 			}
 			f.Queue, f.waitGiven = f.How.wait, cmd.Flags().Changed("wait")
-			f.safeByDefault = a.Interactive() && !cmd.Flags().Changed("safe") && !f.choosesMethod()
-			if f.Safe || f.safeByDefault || len(f.accept) > 0 {
+			safeByDefault := a.Interactive() && !cmd.Flags().Changed("safe") && !f.choosesMethod()
+			if f.Safe || safeByDefault || len(f.accept) > 0 {
 				f.takeSafePath()
 			}
 			a.detailed = !f.Safe
@@ -136,18 +134,6 @@ its members. A direct apply waits for the nodes that are present, and names the 
 func (a *Publisher) apply(ctx context.Context, c *client.Client, f ApplyFlags) (err error) {
 	options := client.PlanOptions{HoldBroken: f.HoldBroken, Scope: f.Scope, Verbose: a.IsBrief() && !f.dryRun, ForApply: true, Expect: f.ExpectedContentHash}
 	plan, skipped, err := replayedPlan(ctx, c, options)
-	if cmdutil.RefusalOf(err).Code == "bad_query" {
-		options.ForApply, options.Expect = false, "" // an earlier control plane applies the whole plan
-		plan, skipped, err = replayedPlan(ctx, c, options)
-	}
-	if namesSite := f.Scope != nil && f.Scope.Site != ""; namesSite && cmdutil.RefusalOf(err).Code == "bad_query" {
-		f.Scope.Site = "" // an earlier control plane remembers no refusal
-		plan, skipped, err = replayedPlan(ctx, c, options)
-	}
-	if options.Verbose && cmdutil.RefusalOf(err).Code == "bad_query" {
-		options.Verbose = false // an early control plane has no verbose plans
-		plan, skipped, err = replayedPlan(ctx, c, options)
-	}
 	safeOnly := err == nil && plan.SafeOnly
 	if safeOnly {
 		f.takeSafePath()
@@ -158,7 +144,7 @@ func (a *Publisher) apply(ctx context.Context, c *client.Client, f ApplyFlags) (
 		// A dry run reports invalid zones and invalid rollout options together.
 		trial := f.ApplyRequest
 		trial.DryRun = true
-		checked, refusal = f.send(ctx, c, trial)
+		checked, refusal = c.Apply(ctx, trial)
 		if hasProblems(refusal) || cmdutil.RefusalOf(refusal).Code == codeSafeOnly {
 			return refusal
 		}
@@ -212,7 +198,7 @@ func (a *Publisher) apply(ctx context.Context, c *client.Client, f ApplyFlags) (
 	if len(f.accept) > 0 {
 		f.Accept = &f.accept
 	}
-	f.ExpectedContentHash = cmp.Or(f.ExpectedContentHash, plan.PlanHash, plan.ContentHash)
+	f.ExpectedContentHash = cmp.Or(f.ExpectedContentHash, plan.PlanHash)
 	return a.Publish(ctx, c, f, plan)
 }
 
@@ -261,16 +247,16 @@ func (f *ApplyFlags) checkExpected(ctx context.Context, c *client.Client, plan *
 	// Only the control plane can recognise a hash from before a dynamic update.
 	trial := f.ApplyRequest
 	trial.DryRun = true
-	checked, err := f.send(ctx, c, trial)
+	checked, err := c.Apply(ctx, trial)
 	switch {
 	case err == nil && checked.Reason == "dry_run": // an apply without changes ignores the hash
 		return nil
-	case err != nil && cmdutil.RefusalOf(err).Code != "plan_changed" && !HasUnknownField(err):
+	case err != nil && cmdutil.RefusalOf(err).Code != "plan_changed":
 		return err
 	}
 	return &client.Error{
 		Status: http.StatusConflict, Code: "plan_changed", Plan: plan,
-		Detail: "The plan has hash " + cmp.Or(plan.PlanHash, plan.ContentHash) + ", not the expected one; nothing was published." +
+		Detail: "The plan has hash " + plan.PlanHash + ", not the expected one; nothing was published." +
 			endOfRequest(ctx, c, f.ExpectedContentHash),
 	}
 }
@@ -281,14 +267,11 @@ func (a *Publisher) Publish(ctx context.Context, c *client.Client, f ApplyFlags,
 	w := a.NewChangeWait(c, waitLimit(f.How.rollout))
 	var result *client.ApplyResult
 	err := w.submit(ctx, f.How.wait, func() (err error) {
-		result, err = f.send(ctx, c, f.ApplyRequest)
+		result, err = c.Apply(ctx, f.ApplyRequest)
 		return err
 	})
 	if blocking := cmdutil.RefusalOf(err).Rollout; blocking != nil && blocking.Open && !f.How.wait && !f.LiveOnly {
 		return cmdutil.Hint(err, "pass --wait to wait for your turn, or run %s", endVerb(blocking, ""))
-	}
-	if f.Safe && HasUnknownField(err) {
-		return cmdutil.Hint(err, "this control plane has no safe path; upgrade it, or use --accept-disruption")
 	}
 	if err != nil {
 		return a.applyError(err)

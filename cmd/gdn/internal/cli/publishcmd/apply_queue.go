@@ -4,32 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 )
-
-// send sends r. An earlier control plane rejects the options that it lacks, so it gets r without those
-// that the command can do without.
-func (f *ApplyFlags) send(ctx context.Context, c *client.Client, r client.ApplyRequest) (*client.ApplyResult, error) {
-	result, err := c.Apply(ctx, r)
-	if f.safeByDefault && HasUnknownField(err) {
-		r.Safe = false
-		result, err = c.Apply(ctx, r)
-	}
-	if (r.Queue || r.AcceptRolledBack) && HasUnknownField(err) {
-		r.Queue, r.AcceptRolledBack = false, false
-		return c.Apply(ctx, r)
-	}
-	return result, err
-}
-
-// HasUnknownField reports whether the control plane rejected a field that it does not know.
-func HasUnknownField(err error) bool {
-	return slices.ContainsFunc(cmdutil.RefusalOf(err).Errors, func(p client.Problem) bool { return p.Code == "unknown_member" })
-}
 
 // followApply waits until the nodes serve the change of an apply. Operators see its rollouts and the
 // individual nodes. Other callers can only follow the change.

@@ -18,7 +18,7 @@ import (
 func replayedPlan(ctx context.Context, c *client.Client, o client.PlanOptions) (plan *client.Plan, skipped string, err error) {
 	plan, err = c.PlanImpact(ctx, o)
 	switch e := cmdutil.RefusalOf(err); {
-	case e.Status == http.StatusNotFound, e.Status == http.StatusMethodNotAllowed, e.Status == http.StatusForbidden:
+	case e.Status == http.StatusNotFound, e.Status == http.StatusForbidden:
 		skipped = "the control plane does not offer it to this token"
 	case e.Status >= http.StatusInternalServerError:
 		skipped = e.Error()

@@ -32,7 +32,7 @@ func (w *changeWait) awaitBake(ctx context.Context) error {
 	if w.change.FailuresRose != "" && w.change.Undone { // the rollback was quicker than the command
 		return w.undoneError(ctx)
 	}
-	if !w.mustAwaitBake(ctx) {
+	if !w.change.Unsettled {
 		return nil
 	}
 	// The control plane ends the wait. The limit is for one that cannot be reached.
@@ -53,24 +53,13 @@ func (w *changeWait) awaitBake(ctx context.Context) error {
 		if describe.IsTakenBack(now) {
 			return w.undoneError(ctx)
 		}
-		if !w.mustAwaitBake(ctx) {
+		if !w.change.Unsettled {
 			return nil
 		}
 	}
 	offer := w.a.Offer(remedy.AwaitOutcome, "gdn change wait "+shortid.Of(w.change.ID))
 	w.a.Notef("warning: stopped waiting while a rollback is still possible; %s\n", offer)
 	return nil
-}
-
-func (w *changeWait) mustAwaitBake(ctx context.Context) bool {
-	ch := w.change
-	if ch.Bake != nil {
-		return ch.Unsettled
-	}
-	// A control plane of an earlier release leaves the wait to the client.
-	isRecent := time.Since(ch.UpdatedAt).Abs() < bakeWait
-	mayRollBack := ch.FailuresRose != "" && ch.Reverts == ""
-	return mayRollBack && isRecent && w.bakes(ctx)
 }
 
 // noteWrites says whether the new origin of a move that is taken back has accepted writes.
@@ -192,12 +181,4 @@ func (a *Publisher) oldOriginNote(res liveResult) string {
 		return "keep the old origin running in case you undo this; if the new one does worse, nodes only warn"
 	}
 	return "keep the old origin running " + period + "; nodes return to it if the new one does worse"
-}
-
-func (w *changeWait) bakes(ctx context.Context) bool {
-	r, err := w.c.Rollout(ctx, w.change.Rollout)
-	if err != nil || r.Evidence == nil { // not every caller may read it
-		return w.change.Safe
-	}
-	return r.Evidence.Bake != nil
 }

@@ -106,8 +106,6 @@ func refusalHint(code string) string {
 // explainChange replaces the hints that are written for gdn apply.
 func explainChange(err error) error {
 	switch e := cmdutil.RefusalOf(err); {
-	case e.NothingHere():
-		return cmdutil.Hint(err, "this control plane has no queue of changes; upgrade it, or save the edit and run gdn apply")
 	case e.Code == "disruptive", e.Code == codeSafeOnly:
 		return cmdutil.Hint(err, "%s", refusalHint(e.Code))
 	case e.Code == "rolled_back":

@@ -102,9 +102,6 @@ func (a *Publisher) checkReplacement(ctx context.Context, c *client.Client, e cl
 	e.DryRun = true
 	n := a.NewNowEdit(c, e, *f)
 	result, err := c.PublishEdit(ctx, n.edit)
-	if cmdutil.RefusalOf(err).NothingHere() { // an earlier control plane cannot check past a draft
-		return nil
-	}
 	if err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ func (f *StateFlags) Register(cmd *cobra.Command) {
 func (f *StateFlags) Filters() bool { return f.State != "" || f.Health != "" }
 
 // Tolerate handles an error from reading the states. Without a filter, the saved objects can still be
-// listed, for example by a control plane of an earlier release.
+// listed.
 func (f *StateFlags) Tolerate(a *Publisher, err error) error {
 	if err == nil || f.Filters() {
 		return err
@@ -90,25 +90,13 @@ func Explained(state, reason string) string {
 	return strings.TrimSuffix(StateText(state)+": "+reason, ": ")
 }
 
-// PlatformAttention returns what needs an operator, or nil for other callers and earlier releases.
+// PlatformAttention returns what needs an operator, or nil for other callers.
 func PlatformAttention(ctx context.Context, c *client.Client) (*client.Attention, error) {
 	me, err := c.Whoami(ctx)
 	if err != nil || !me.Operator || me.Scope != nil {
 		return nil, err
 	}
-	attention, err := c.Attention(ctx)
-	if !cmdutil.RefusalOf(err).NothingHere() {
-		return attention, err
-	}
-	// An earlier release may report it with the list of zones.
-	page, err := c.FindAllZones(ctx, "", client.StateFilter{}, client.PageOptions{Limit: 1})
-	switch {
-	case cmdutil.RefusalOf(err).NothingHere():
-		return nil, nil
-	case err != nil || page.HealthCounts == nil:
-		return nil, err
-	}
-	return &page.Attention, nil
+	return c.Attention(ctx)
 }
 
 func (a *Publisher) PrintAttention(all client.Attention, own string) {

@@ -66,19 +66,6 @@ func hidePartsOfSites(p *client.Plan) {
 	}
 }
 
-// fetchPlan returns a plan. With --json it is verbose, if the control plane supports that.
-func (a *Publisher) fetchPlan(ctx context.Context, c *client.Client, o client.PlanOptions) (*client.Plan, error) {
-	if a.JSON && !o.Verbose {
-		verbose := o
-		verbose.Verbose = true
-		p, err := c.Plan(ctx, verbose)
-		if problem, ok := errors.AsType[*client.Error](err); !ok || problem.Code != "bad_query" {
-			return p, err
-		}
-	}
-	return c.Plan(ctx, o)
-}
-
 // PrintDetails prints the objects of a verbose plan.
 func (a *Publisher) PrintDetails(p *client.Plan) error {
 	omitted := 0

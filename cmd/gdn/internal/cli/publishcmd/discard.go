@@ -80,9 +80,6 @@ func (a *Publisher) discard(ctx context.Context, c *client.Client, zoneName stri
 		return c.Discard(ctx, zoneName, r)
 	}
 	preview, err := c.Discard(ctx, zoneName, client.DiscardRequest{Only: r.Only, DryRun: true})
-	if HasUnknownField(err) {
-		return nil, cmdutil.Hint(err, "this control plane can discard only a whole zone; upgrade it, or correct the edit by hand")
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -146,6 +146,8 @@ func explainAPI(err error) (message, next string) {
 	case e.Code == "unexpected_answer":
 		return "", "check the host and port in GUARDYN_API_URL (or --api-url), and use https:// if the control " +
 			"plane serves TLS"
+	case slices.ContainsFunc(e.Errors, isUnknownInput):
+		return "", "the control plane may be older than this gdn; upgrade the control plane"
 	case e.Code == standalone.CodeOutage:
 		return "", "the control plane starts by itself after the repair; until then, gdn node hold on each node takes back the last change"
 	case e.Code == "plan_changed":
@@ -194,4 +196,9 @@ func explainAPI(err error) (message, next string) {
 		return "", "see the control plane's log for details"
 	}
 	return "", ""
+}
+
+// isUnknownInput reports whether p rejects a field or a query parameter that the control plane lacks.
+func isUnknownInput(p client.Problem) bool {
+	return p.Code == "unknown_member" || p.Code == "unknown_parameter"
 }

@@ -124,7 +124,7 @@ func (a *Publisher) publishSync(ctx context.Context, c *client.Client, request c
 		return err
 	})
 	if err != nil {
-		return a.withSyncResult(result, explainSync(ctx, c, err))
+		return a.withSyncResult(result, explainSync(err))
 	}
 	if sent.Change == nil { // another run has published the same files
 		result.Zones = nil

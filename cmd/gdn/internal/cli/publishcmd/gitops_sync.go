@@ -190,11 +190,8 @@ func (a *Publisher) sync(ctx context.Context, f syncFlags) (*syncResult, error) 
 		return nil, err
 	}
 	diff, err := c.SyncDiff(ctx, request)
-	if a.Now && HasUnknownField(err) {
-		return nil, cmdutil.Hint(err, "this control plane is too old for --now; upgrade it, or use --publish")
-	}
 	if err != nil {
-		return nil, explainSync(ctx, c, err)
+		return nil, explainSync(err)
 	}
 	err = a.reviewSync(ctx, c, request, diff, f)
 	if err == nil {
@@ -216,7 +213,7 @@ func (a *Publisher) sync(ctx context.Context, f syncFlags) (*syncResult, error) 
 	}
 	saved, err := c.Sync(ctx, request)
 	if err != nil {
-		return result, explainSync(ctx, c, err)
+		return result, explainSync(err)
 	}
 	for _, w := range saved.Warnings {
 		if !a.JSON && diff.States == nil { // States has them
@@ -262,7 +259,7 @@ func (a *Publisher) reviewSync(ctx context.Context, c *client.Client, request cl
 			a.Notef("note: zone %s has no file and is left alone; --prune deletes it\n", name)
 		}
 	}
-	if err := cmp.Or(a.reportSyncStates(diff.States, diff.Zones, mustBeValid), explainSync(ctx, c, refusalError(diff.Refusal))); err != nil {
+	if err := cmp.Or(a.reportSyncStates(diff.States, diff.Zones, mustBeValid), explainSync(refusalError(diff.Refusal))); err != nil {
 		if unusableDirectory(diff.Plan) != nil && !a.JSON { // the next run would stop at that
 			a.Write(a.PaintPlan(effectLines(harmOf(diff.Plan))))
 		}
@@ -312,7 +309,7 @@ func (a *Publisher) finishSync(result *syncResult, f syncFlags) error {
 }
 
 // explainSync adds the fix to an error from a sync route.
-func explainSync(ctx context.Context, c *client.Client, err error) error {
+func explainSync(err error) error {
 	problem, ok := errors.AsType[*client.Error](err)
 	switch {
 	case !ok:
@@ -322,13 +319,6 @@ func explainSync(ctx context.Context, c *client.Client, err error) error {
 		return cmdutil.Hint(err, "correct the files; to publish the same edit again, use a token with the action republish")
 	case problem.Status == http.StatusRequestEntityTooLarge:
 		return cmdutil.Hint(err, "sync fewer zones at a time without --prune, or raise the body limit of any proxy in front of the API")
-	case problem.NothingHere():
-		// The route is also hidden from tokens without a role, but those cannot list zones either.
-		if _, err := c.Zones(ctx, client.PageOptions{Limit: 1}); err != nil {
-			return err
-		}
-		return cmdutil.Hint(errors.New("the control plane is too old for this version of gdn sync; nothing was changed"),
-			"upgrade the control plane, or use the gdn binary that matches it")
 	}
 	return err
 }

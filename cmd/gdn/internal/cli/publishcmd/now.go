@@ -291,7 +291,7 @@ func doubtOf(fact string) doubt {
 // that version, because a script may be repeating a command whose wait has failed.
 func (n *nowEdit) concludeUnchanged(ctx context.Context) error {
 	status, err := n.c.ZoneStatus(ctx, n.result.Zone)
-	if err == nil && status.Delivery != nil && !n.edit.DryRun {
+	if err == nil && !n.edit.DryRun {
 		d := status.Delivery
 		if d.Serving < awaitedNodes(d) || (n.NeedsNode && d.Nodes == 0) {
 			behind := fmt.Errorf("the live version has this edit already, but it has reached only %d of %s", d.Serving, cmdutil.Count(d.Nodes, "node"))

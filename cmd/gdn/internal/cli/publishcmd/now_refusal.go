@@ -74,19 +74,14 @@ func (n *nowEdit) explain(ctx context.Context, err error) error {
 	return a.ExplainUnavailable(ctx, n.c, err)
 }
 
-// ExplainUnavailable offers the plain edit if the caller or the control plane cannot publish one.
+// ExplainUnavailable offers the plain edit if the caller may not publish one.
 func (a *Publisher) ExplainUnavailable(ctx context.Context, c *client.Client, err error) error {
-	refusal := cmdutil.RefusalOf(err)
-	isMissing := refusal.NothingHere() || refusal.Status == http.StatusMethodNotAllowed
-	if !isMissing && refusal.Status != http.StatusForbidden {
+	if cmdutil.RefusalOf(err).Status != http.StatusForbidden {
 		return err
 	}
 	me, unknown := c.Whoami(ctx)
 	if unknown != nil || me.Role == "" || me.Role == string(model.RoleViewer) { // the plain edit would fail too
 		return err
-	}
-	if isMissing {
-		return cmdutil.Hint(cmdutil.NotFoundError("this control plane is too old for --now; nothing was changed"), "upgrade it; %s", a.SaveInstead())
 	}
 	if me.Scope != nil {
 		return cmdutil.Hint(err, "gdn token show prints what this token may do; without --now, the command only saves the edit")

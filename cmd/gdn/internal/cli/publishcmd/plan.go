@@ -42,11 +42,11 @@ With --detailed-exitcode, the exit code is 0 for no changes, 2 for changes and 1
 			}
 			var p *client.Plan
 			a.Verbose = o.Verbose
+			o.Verbose = o.Verbose || a.JSON
 			if impact {
-				o.Verbose = o.Verbose || a.JSON
 				p, err = c.PlanImpact(cmd.Context(), o)
 			} else {
-				p, err = a.fetchPlan(cmd.Context(), c, o)
+				p, err = c.Plan(cmd.Context(), o)
 			}
 			if err != nil {
 				return err

@@ -124,7 +124,7 @@ func (a *Publisher) fixLines(fix remedy.Offer) (lines []string) {
 func (a *Publisher) warnProblems(ctx context.Context, read func(context.Context) (*client.RuntimeProblems, error), zones []string, res liveResult) {
 	list, err := read(ctx)
 	if e := cmdutil.RefusalOf(err); err != nil {
-		if !e.NothingHere() { // an older control plane has no such route
+		if !e.NothingHere() { // the route is hidden from an operator without a role
 			a.Notef("could not check whether the published zones work: %s\n", safetext.Terminal(err.Error()))
 		}
 		return

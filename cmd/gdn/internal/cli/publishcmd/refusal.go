@@ -39,7 +39,7 @@ func (a *Publisher) advise(err error, message, general string) (_, hints string)
 	if fix := fixOf(cmdutil.RefusalOf(err)); fix != "" {
 		message = strings.Replace(message, "; "+fix, "", 1)
 		fix = a.ForThisTarget(fix)
-		if cmdutil.RefusalOf(err).Code == change.CodeDraft && strings.HasPrefix(fix, string(remedy.DropDraft)) && a.canPrintCommand() { // an earlier control plane has other advice
+		if cmdutil.RefusalOf(err).Code == change.CodeDraft && strings.HasPrefix(fix, string(remedy.DropDraft)) && a.canPrintCommand() {
 			fix = remedy.Then(fix, a.CommandWith(nil, nil))
 		}
 		ways = append(ways, remedy.Alternatives(fix)...)
@@ -193,7 +193,7 @@ func wasReverted(err error) bool {
 // discardOfStopped returns the discard that the status of a zone offers, or "".
 func discardOfStopped(ctx context.Context, c *client.Client, zoneName string) string {
 	status, err := c.ZoneStatus(ctx, zoneName)
-	if err != nil || status.Zones == nil || len(status.Zones.Items) != 1 {
+	if err != nil || len(status.Zones.Items) != 1 {
 		return ""
 	}
 	return describe.DiscardCommand(status.Zones.Items[0])

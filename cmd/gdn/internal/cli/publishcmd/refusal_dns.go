@@ -87,9 +87,6 @@ func (a *Publisher) repairDiverted(effects []client.ImpactEffect) string {
 // waitAdvice asks for a pause after a repair. A resolver that still has "mail CNAME @" would follow it to
 // the nodes as soon as the address of the apex expires (RFC 1035 §3.2.1).
 func waitAdvice(ttl uint32) string {
-	if ttl == 0 { // an earlier control plane may not have reported it
-		return "then wait for the TTL of the replaced records, because resolvers keep them for that long"
-	}
 	wait := zone.Duration(time.Duration(ttl) * time.Second)
 	return fmt.Sprintf("then wait %s, because resolvers keep the replaced records for that long", wait)
 }

@@ -80,9 +80,7 @@ With --dry-run, the command prints and validates the plan without publishing, li
 			rollBack := func() error { return a.rollback(cmd.Context(), c, f) }
 			err = a.repair(cmd.Context(), c, rollBack)
 			if f.Queue = f.how.wait && f.Scope != nil && cmdutil.RefusalOf(err).Code == "rollout_open"; f.Queue {
-				if queued := a.repair(cmd.Context(), c, rollBack); !HasUnknownField(queued) {
-					return queued
-				}
+				return a.repair(cmd.Context(), c, rollBack)
 			}
 			return err
 		},
@@ -109,9 +107,6 @@ func (a *Publisher) rollback(ctx context.Context, c *client.Client, f rollbackFl
 	trial := f.RollbackRequest
 	trial.DryRun = true
 	target, err := c.Rollback(ctx, trial)
-	if f.Safe && HasUnknownField(err) && !f.Queue {
-		return cmdutil.Hint(err, "this control plane has no safe rollback; upgrade it, or use --accept-disruption")
-	}
 	if err != nil {
 		return err
 	}
@@ -281,18 +276,13 @@ func (a *Publisher) printRollbackEdits(ctx context.Context, c *client.Client, ta
 // rollBackTo carries out the rollback whose dry run returned target. Publications of other zones in
 // between do not stop a rollback of single zones, and none stops an emergency with a version.
 func rollBackTo(ctx context.Context, c *client.Client, r client.RollbackRequest, target *client.RollbackResult) (*client.RollbackResult, error) {
-	switch planHash := target.Plan.PlanHash; {
+	switch {
 	case r.Emergency && r.Version != 0:
-		return c.Rollback(ctx, r)
-	case planHash != "":
-		r.ExpectedContentHash = planHash
-		result, err := c.Rollback(ctx, r)
-		// An older control plane returns a plan hash, but does not accept one.
-		if e, ok := errors.AsType[*client.Error](err); !ok || e.Code != "plan_changed" || e.Plan == nil || e.Plan.PlanHash != planHash {
-			return result, err
-		}
+	case target.Plan.PlanHash != "":
+		r.ExpectedContentHash = target.Plan.PlanHash
+	default:
+		r.ExpectedContentHash, r.ExpectedGeneration = target.ContentHash, target.Generation
 	}
-	r.ExpectedContentHash, r.ExpectedGeneration = target.ContentHash, target.Generation
 	return c.Rollback(ctx, r)
 }
 

@@ -279,9 +279,7 @@ func (a *Publisher) waitForLive(ctx context.Context, c *client.Client, timeout t
 // explainUndo replaces the hints that are written for other commands.
 func explainUndo(err error) error {
 	switch e := cmdutil.RefusalOf(err); {
-	case e.NothingHere():
-		return cmdutil.Hint(err, "this control plane has no undo; upgrade it, or use gdn change revert or gdn rollback")
-	case e.Code == "not_found":
+	case e.Code == "not_found" && !e.NothingHere():
 		return cmdutil.Hint(err, "gdn history --zone ZONE lists the changes of a zone")
 	case e.Code == "disruptive":
 		return cmdutil.Hint(err, "replay cannot judge this undo; an operator can use gdn rollback --accept-disruption")

@@ -103,7 +103,7 @@ func refusedBy(n client.Node, p published, ro *client.Rollout) error {
 		message: fmt.Sprintf("node %s refused version %d: %s", n.Name, p.version, n.LastError.Message),
 		hint:    "the node still serves its previous version; gdn node list shows all nodes", code: "node_refused", rollout: ro,
 	}
-	if onlyHeld(n) { // it or the control plane runs an earlier release
+	if onlyHeld(n) {
 		e.message = fmt.Sprintf("v%d is published, but node %s is on hold, and may serve only part of it: %s", p.version, n.Name, n.LastError.Message)
 		e.hint = nodeproto.HowToEndHold
 	}

@@ -17,7 +17,7 @@ func (a *Commands) ConsoleCommand() *cobra.Command {
 	cmd := a.APICommand("console", "Print a one-time link that signs in to the web console", 0, func(ctx context.Context, c *client.Client, _ []string) error {
 		link, err := c.ConsoleLink(ctx)
 		if e, ok := errors.AsType[*client.Error](err); ok && e.NothingHere() {
-			return cmdutil.Hint(errors.New("the control plane offers no web console for this token"), "use a user's token, or upgrade the control plane")
+			return cmdutil.Hint(errors.New("the control plane offers no web console for this token"), "use a user's token")
 		}
 		if err != nil {
 			return err

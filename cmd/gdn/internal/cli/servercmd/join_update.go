@@ -125,9 +125,6 @@ func (j *joiner) askFleet(ctx context.Context, stored map[string]string, trusted
 	}
 	request := nodejoin.Request{Secret: j.token.Secret, NodeToken: stored[cmdutil.EnvNodeToken], DryRun: true}
 	address, fleet, err := findControlPlane(ctx, addresses, request, pinned)
-	if refusal, ok := errors.AsType[*nodejoin.Refusal](err); ok && refusal.Code == nodejoin.CodeUnknown && !j.hasToken() {
-		err = cmdutil.Hint(errors.New("the control plane is too old to update a node"), "upgrade it, or edit %s", j.home.EnvFile)
-	}
 	if err == nil && fleet.Registered == "" && !trusted.Has(j.token.Signer.ID()) {
 		err = cmdutil.Hint(errors.New("the token is from another fleet: its control plane does not know this node, and has another signing key"),
 			"this node may have the only copy of its zones, so save them with gdn export -o DIR; "+

@@ -25,7 +25,7 @@ import (
 // LauncherOf returns the launcher, such as systemd, that started the server in dir.
 func LauncherOf(ctx context.Context, dir string) launcher.Launcher {
 	l, err := edgehost.RequestLauncher(ctx, dir)
-	if err != nil { // it is stopped, or of an earlier release
+	if err != nil { // it is stopped
 		l = launcher.OfDirectory(dir)
 		l.Standalone = datadir.Exists(dir)
 	}

@@ -161,23 +161,16 @@ func (a *Commands) changeHold(ctx context.Context, dir string, req node.HoldRequ
 	case req.Release && !res.WasHeld:
 		a.Printf("this node is not on hold; it serves version %d\n", res.To)
 	case !req.Release && !changes:
-		a.Printf("this node is already on hold%s; to choose another change, see gdn node hold --list\n", servesClause(res))
+		a.Printf("this node is already on hold, and serves %s; to choose another change, see gdn node hold --list\n", res.Serves)
 	case req.DryRun:
 		a.Printf("dry run: nothing was changed\n")
 	case req.Release:
 		a.Printf("✓ released; this node serves version %d\n", res.To)
 	default:
-		a.Printf("✓ this node is on hold%s\n", servesClause(res))
+		a.Printf("✓ this node is on hold, and serves %s\n", res.Serves)
 		a.Notef("It holds back these edits until they are undone with gdn undo, or you run gdn node release.\n")
 	}
 	return nil
-}
-
-func servesClause(res node.HoldResult) string {
-	if res.Serves == "" { // an older server
-		return ""
-	}
-	return ", and serves " + res.Serves
 }
 
 // pinHold makes a request for the newest change name the one in its preview, because another may be
@@ -187,7 +180,7 @@ func pinHold(req node.HoldRequest, preview node.HoldResult) node.HoldRequest {
 	case req != node.HoldRequest{}, preview.WasHeld:
 	case len(preview.Changes) > 0:
 		req.Undo = preview.Changes[0].Version
-	default: // an older server
+	default: // no stored version has edits
 		req.Version = preview.To
 	}
 	return req

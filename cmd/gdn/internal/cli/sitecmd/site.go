@@ -94,7 +94,7 @@ A zone's first proxied host also turns on its compression setting, if all active
 			if err := a.printSavedSite(added, !noTLS, output); err != nil || o.DryRun {
 				return err
 			}
-			isManaged := added.Saved != nil && added.Saved.Config.TLS == site.TLSManaged
+			isManaged := added.Saved.Config.TLS == site.TLSManaged
 			if noTLS && isManaged && !a.JSON {
 				a.Notef("note: the site keeps its managed certificate; to remove that: gdn site set %s --no-tls\n", publishcmd.ShellHost(added.Host))
 			}
@@ -299,12 +299,9 @@ func isMissingSite(err error) bool {
 	return e.Code == "not_found" && !e.NothingHere()
 }
 
-// explainSite explains an error of a route that earlier control planes lack.
+// explainSite names the host of a missing site.
 func explainSite(err error, host zone.Name) error {
-	switch e := cmdutil.RefusalOf(err); {
-	case e.NothingHere(), e.Status == http.StatusMethodNotAllowed:
-		return cmdutil.Hint(cmdutil.NotFoundError("the control plane cannot read or change whole sites"), "upgrade it, and use a user's token")
-	case isMissingSite(err) && !host.IsZero():
+	if isMissingSite(err) {
 		return cmdutil.Hint(cmdutil.NotFoundError("there is no site "+host.String()), "gdn site list shows the sites that this token can read")
 	}
 	return err
@@ -315,10 +312,8 @@ func (a *Commands) printSavedSite(s *client.Site, awaitsCertificate bool, o publ
 		return a.PrintSiteJSON(s, o)
 	}
 	if o.Publishes && a.IsBrief() { // the plan describes the edit
-		if s.Saved != nil {
-			a.NoteUnstripped(s.Saved.Config)
-			a.WarnOfPHP(s.Saved.Config)
-		}
+		a.NoteUnstripped(s.Saved.Config)
+		a.WarnOfPHP(s.Saved.Config)
 		a.WarnOfSite(s, o)
 		return nil
 	}
@@ -328,25 +323,23 @@ func (a *Commands) printSavedSite(s *client.Site, awaitsCertificate bool, o publ
 		a.Printf("created zone %s\n", s.Zone)
 	}
 	switch {
-	case s.Saved != nil && s.Saved.Config.Redirect != "":
+	case s.Saved.Config.Redirect != "":
 		a.Printf("%s → a redirect\n", s.Host)
-	case s.Saved != nil && s.Saved.Config.PHPRoot != "":
+	case s.Saved.Config.PHPRoot != "":
 		a.Printf("%s → a PHP application\n", s.Host)
-	case s.Pool == "" && s.Saved != nil && site.HasOnlyPaths(s.Saved.Config):
+	case s.Pool == "" && site.HasOnlyPaths(s.Saved.Config):
 		a.Printf("%s → only its paths; other requests get 404\n", s.Host)
 	case s.Pool == "":
 		a.Printf("%s → files on the nodes\n", s.Host)
 	default:
 		a.Printf("%s → %s\n", s.Host, strings.Join(s.Origins, ", "))
 	}
-	if s.Saved != nil {
-		for _, row := range optionRows(s.Saved.Config) {
-			a.Printf("  %s: %s\n", safetext.Terminal(row[0]), safetext.Terminal(row[1]))
-		}
-		a.NoteUnstripped(s.Saved.Config)
-		a.WarnOfPHP(s.Saved.Config)
+	for _, row := range optionRows(s.Saved.Config) {
+		a.Printf("  %s: %s\n", safetext.Terminal(row[0]), safetext.Terminal(row[1]))
 	}
-	if s.Saved != nil && s.Pool != "" && isOn(s.Saved.Config.Cache) { // files are never cached
+	a.NoteUnstripped(s.Saved.Config)
+	a.WarnOfPHP(s.Saved.Config)
+	if s.Pool != "" && isOn(s.Saved.Config.Cache) { // files are never cached
 		a.Printf("responses are cached as the zone's policy allows; to stop that: gdn site set %s --cache=false\n", publishcmd.ShellHost(s.Host))
 	}
 	if !s.Changed {
@@ -357,7 +350,7 @@ func (a *Commands) printSavedSite(s *client.Site, awaitsCertificate bool, o publ
 		a.PrintNotLive(s.Zone, o)
 	}
 	awaitsApply := s.Changed && !o.DryRun && !o.Publishes
-	usesWildcard := s.Saved != nil && s.Saved.TLSHost != "" && s.Saved.TLSHost != s.Host
+	usesWildcard := s.Saved.TLSHost != "" && s.Saved.TLSHost != s.Host
 	if awaitsCertificate && usesWildcard {
 		a.Printf("HTTPS uses the certificate of %s; to order one for this host: gdn tls add %s %s --managed\n",
 			s.Saved.TLSHost, s.Zone, publishcmd.ShellHost(s.Host))
@@ -369,7 +362,7 @@ func (a *Commands) printSavedSite(s *client.Site, awaitsCertificate bool, o publ
 
 // ordersCertificate reports whether publishing a site with TLS makes the server order its certificate.
 func ordersCertificate(s *client.Site) bool {
-	isUploaded := s.Saved != nil && s.Saved.Config.TLS == site.TLSUploaded
+	isUploaded := s.Saved.Config.TLS == site.TLSUploaded
 	lacksACME := slices.ContainsFunc(s.Warnings, func(w client.Problem) bool { return w.Code == "acme_disabled" })
 	return !isUploaded && !lacksACME
 }

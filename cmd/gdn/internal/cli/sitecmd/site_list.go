@@ -19,7 +19,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
-	"github.com/guardyn-edge/guardyn/zone"
 )
 
 // listedSite is the JSON form of a site in gdn site list.
@@ -37,7 +36,7 @@ func (a *Commands) siteListCommand() *cobra.Command {
 		func(ctx context.Context, c *client.Client, _ []string) error {
 			found, err := a.findSites(ctx, c, only, flags)
 			if err != nil {
-				return explainSite(err, zone.Name{})
+				return err
 			}
 			problems, err := c.Problems(ctx, only)
 			if err != nil {

@@ -131,9 +131,6 @@ func (a *Commands) editCheck(ctx context.Context, zoneRef, name string, check zo
 		return err
 	}
 	previous, err := saveCheck(ctx, c, z.Name, name, check, edit.dryRun)
-	if publishcmd.HasUnknownField(err) {
-		return cmdutil.Hint(err, "this control plane does not support headers in checks; upgrade it, or leave them out")
-	}
 	if err != nil {
 		return err
 	}

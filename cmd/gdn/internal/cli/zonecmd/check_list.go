@@ -3,7 +3,6 @@ package zonecmd
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -40,9 +39,6 @@ The exit code is 0 even if an entry fails, and 1 if no node could run the list. 
 
 func (a *Commands) listChecks(ctx context.Context, c *client.Client, zoneRef string, q client.CheckQuery) error {
 	list, err := c.RunChecks(ctx, zoneRef, q)
-	if cmdutil.RefusalOf(err).NothingHere() {
-		return cmdutil.Hint(errors.New("the control plane cannot run checks for this token"), "use a user's token with a control plane of this release; gdn settings show prints the declared checks")
-	}
 	if err != nil {
 		return err
 	}

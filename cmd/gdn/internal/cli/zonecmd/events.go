@@ -64,16 +64,8 @@ out. With --follow, events are printed oldest first, and --json prints one on ea
 	return cmd
 }
 
-func searchEvents(ctx context.Context, c *client.Client, zone string, q client.EventQuery) (*client.RequestEvents, error) {
-	found, err := c.RequestEvents(ctx, zone, q)
-	if e, ok := errors.AsType[*client.Error](err); ok && e.NothingHere() {
-		return nil, fmt.Errorf("the control plane does not collect events, or this token may not read zones: %w", err)
-	}
-	return found, err
-}
-
 func (a *Commands) listEvents(ctx context.Context, c *client.Client, zone string, q client.EventQuery) error {
-	found, err := searchEvents(ctx, c, zone, q)
+	found, err := c.RequestEvents(ctx, zone, q)
 	if err != nil {
 		return err
 	}
@@ -119,7 +111,7 @@ func (a *Commands) followEvents(ctx context.Context, c *client.Client, zone stri
 	var seen map[identity]bool // in the last response, which the next one overlaps
 	show, failing := q.Limit, false
 	for q.Limit = events.MaxStored; seen == nil || wait.Sleep(ctx, eventPollInterval); {
-		found, err := searchEvents(ctx, c, zone, q)
+		found, err := c.RequestEvents(ctx, zone, q)
 		if e, ok := errors.AsType[*client.Error](err); err != nil && (seen == nil || ok && e.Status < 500 && e.Status != http.StatusTooManyRequests) {
 			return err
 		}

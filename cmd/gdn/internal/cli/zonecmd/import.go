@@ -101,9 +101,6 @@ func (a *Commands) importSource(ctx context.Context, c *client.Client, name stri
 			return err
 		}
 		o.DryRun, o.IfFingerprint = false, preview.Fingerprint
-		if preview.Fingerprint == "" { // an older control plane
-			o.IfRevision = preview.Revision
-		}
 	}
 	report, err := a.sendImport(ctx, c, name, src, o)
 	if err != nil {
@@ -118,24 +115,12 @@ func (a *Commands) sendImport(ctx context.Context, c *client.Client, name string
 	progress.Done()
 	problem, ok := errors.AsType[*client.Error](err)
 	switch {
-	case !ok:
+	case !ok, problem.Code == "bad_query":
 		return report, err
 	case problem.Status == http.StatusPreconditionFailed:
 		return nil, cmdutil.Hint(err, "the zone was edited after the preview; run the import again")
-	case problem.Code != "bad_query":
-		return nil, importError(src, problem, o.Strict)
-	case !o.Create || o.Strict || o.DryRun:
-		return nil, cmdutil.Hint(errors.New("the control plane is too old for these flags; nothing was imported"),
-			"upgrade the control plane, or use the gdn binary that matches it")
 	}
-	// An older control plane cannot create the zone as part of the import.
-	if _, err := c.Zone(ctx, name); err != nil {
-		if _, err := c.CreateZone(ctx, client.NewZone{Name: name}); err != nil {
-			return nil, err
-		}
-	}
-	o.Create = false
-	return a.sendImport(ctx, c, name, src, o)
+	return nil, importError(src, problem, o.Strict)
 }
 
 // confirmRemoval shows a preview and returns an error unless the user accepts it.

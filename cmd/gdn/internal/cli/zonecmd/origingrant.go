@@ -98,7 +98,7 @@ func (a *Commands) consentToGrant(ctx context.Context, c *client.Client, g *clie
 	if g.AcceptDisruption || g.DryRun {
 		return false, nil
 	}
-	// The real request reports any error. An earlier control plane has no dry run.
+	// The real request reports any error.
 	predicted, _ := c.GrantOrigins(ctx, client.NewOriginGrant{Range: g.Range, Workspaces: g.Workspaces, DryRun: true})
 	if predicted == nil || len(predicted.CutOff) == 0 {
 		return false, nil

@@ -13,7 +13,7 @@ import (
 func (a *Commands) warnAboutRecords(ctx context.Context, c *client.Client, zoneRef, name, rrtype string) {
 	t, _ := zone.ParseRRType(rrtype) // the control plane has accepted it
 	status, err := c.ZoneStatus(ctx, zoneRef)
-	if err != nil || status.Zones == nil {
+	if err != nil {
 		return
 	}
 	for _, z := range status.Zones.Items {

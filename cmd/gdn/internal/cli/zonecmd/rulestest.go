@@ -56,13 +56,9 @@ FILE describes the request in YAML or JSON. Use - for standard input.
 	return cmd
 }
 
-// ruleTestError attributes a failed simulation to the request file, the zone or an old server.
+// ruleTestError attributes a failed simulation to the request file or the zone.
 func ruleTestError(err error, file string) error {
 	e, ok := errors.AsType[*client.Error](err)
-	if ok && e.NothingHere() {
-		return cmdutil.Hint(errors.New("the control plane does not support rule simulation"),
-			"upgrade the control plane to this version of gdn, and check that the token is a user's, not a node's")
-	}
 	if !ok || len(e.Errors) == 0 {
 		return err
 	}

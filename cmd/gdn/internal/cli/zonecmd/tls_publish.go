@@ -123,7 +123,7 @@ func nodesServe(ctx context.Context, c *client.Client, zoneName, host string, h 
 		return false
 	}
 	status, err := c.ZoneStatus(ctx, zoneName)
-	if err != nil || status.Delivery == nil {
+	if err != nil {
 		return false
 	}
 	return status.Delivery.Nodes > 0 && status.Delivery.Serving == status.Delivery.Nodes

@@ -57,7 +57,7 @@ func (a *Commands) ZoneCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			signing, unknown := c.DNSSEC(cmd.Context(), args[0]) // an older control plane signs no zone
+			signing, unknown := c.DNSSEC(cmd.Context(), args[0])
 			if err := c.DeleteZone(cmd.Context(), args[0]); err != nil {
 				return err
 			}

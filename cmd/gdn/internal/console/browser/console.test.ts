@@ -248,7 +248,7 @@ step("a tenant follows a queued change, and an operator undoes it", async () => 
   await tenant.page.getByText("A change is").waitFor({ state: "detached" });
   await operator.page.goto(change);
   await operator.sees("6 of 6 nodes");
-  await operator.open(`${new URL(change).pathname.replace("/console", "")}/revert`);
+  await operator.open(`${new URL(change).pathname.replace("/console", "")}/undo`);
   await operator.inspect("revert");
   await operator.click("Back to the change");
   await operator.click("Undo…");

@@ -8,7 +8,7 @@ import (
 	"github.com/go-json-experiment/json"
 )
 
-// commandSocket is separate from socketName, where earlier releases take any message for a restart.
+// commandSocket is separate from socketName, where any message requests a restart.
 const commandSocket = "command.sock"
 
 // Command passes in to [Server.Command] of the process that uses dir, and decodes its result into
@@ -20,7 +20,7 @@ func Command(ctx context.Context, dir string, in, out any) error {
 	}
 	conn, err := dial(dir, commandSocket)
 	if errors.Is(err, ErrNotRunning) && Ping(dir) == nil {
-		return errors.New("the server does not accept this command; upgrade it with gdn restart " + dir)
+		return errors.New("the server does not accept this command; see its log, or run gdn restart " + dir)
 	}
 	if err != nil {
 		return err

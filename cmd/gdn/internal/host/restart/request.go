@@ -30,7 +30,7 @@ var ErrNotRunning = errors.New("no server is running")
 // ErrDeclined means that Change.Confirm has stopped a restart.
 var ErrDeclined = errors.New("not confirmed; the server keeps running as before")
 
-// Change describes how the new process differs from the old one. Earlier releases know only Environ.
+// Change describes how the new process differs from the old one.
 type Change struct {
 	// Environ, if not empty, replaces the environment.
 	Environ []string

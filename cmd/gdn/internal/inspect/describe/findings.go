@@ -35,23 +35,9 @@ func (f Finding) Title() string {
 	return f.Zone + ": " + f.Summary
 }
 
-// SummaryOf returns the summary of p, which a control plane of an earlier release does not send.
-func SummaryOf(p client.RuntimeProblem) string {
-	return cmp.Or(p.Summary, p.Zone+": "+p.Object+": "+p.Cause)
-}
-
-// RemedyOf is like SummaryOf for the fix.
-func RemedyOf(p client.RuntimeProblem) remedy.Offer {
-	if p.Remedy == nil {
-		return remedy.Offer{Text: p.Fix}
-	}
-	return remedy.Offer(*p.Remedy)
-}
-
 // RuntimeFinding converts a runtime problem.
 func RuntimeFinding(p client.RuntimeProblem) Finding {
-	severity := cmp.Or(problem.Severity(p.Severity), problem.Failing)
-	return Finding{Zone: p.Zone, Severity: severity, Summary: SummaryOf(p), Fix: RemedyOf(p), Runtime: &p}
+	return Finding{Zone: p.Zone, Severity: problem.Severity(p.Severity), Summary: p.Summary, Fix: remedy.Offer(*p.Remedy), Runtime: &p}
 }
 
 // FindingOf converts a problem or warning of a zone's state. Its summary leaves out the zone.

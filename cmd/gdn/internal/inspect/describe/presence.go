@@ -10,18 +10,8 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 )
 
-// Presence returns a node's presence. For an older control plane, it derives it from other fields.
-func Presence(n client.Node) nodeproto.Presence {
-	switch {
-	case n.Presence != "":
-		return nodeproto.Presence(n.Presence)
-	case n.LastSeen.IsZero():
-		return nodeproto.NotStarted
-	case n.Unreachable:
-		return nodeproto.Silent
-	}
-	return nodeproto.Present
-}
+// Presence returns a node's presence.
+func Presence(n client.Node) nodeproto.Presence { return nodeproto.Presence(n.Presence) }
 
 // AbsentAmong returns the absent ones of the given nodes, or nil.
 func AbsentAmong(nodes []client.Node) *client.Absence {
@@ -52,7 +42,7 @@ func Absence(a *client.Absence) string {
 		switch held := n.Presence == string(nodeproto.Held); {
 		case held && n.Serves != "":
 			text += " and serves " + n.Serves
-		case held: // an earlier release does not report whether it follows later versions
+		case held: // its stored report may lack the hold
 			text += fmt.Sprintf(" and lacks some edits after v%d", n.Version)
 		case n.Serves != "":
 			text += " and last served " + n.Serves

@@ -22,7 +22,7 @@ func TestTextDependsOnTheCodeAndTheMembers(t *testing.T) {
 		want string
 	}{
 		{"an operator's text", client.Rollout{ReasonCode: "operator", Members: members{nack("a", "full")}}, stored},
-		{"an older control plane", client.Rollout{Members: members{nack("a", "full")}}, stored},
+		{"no reason code", client.Rollout{Members: members{nack("a", "full")}}, stored},
 		{"a listing", client.Rollout{ReasonCode: "nack"}, stored},
 		{"the pooled verdict", client.Rollout{ReasonCode: "failed", Members: members{{Name: "a", Vote: "ack"}}}, stored},
 		{"a restart during the vote", client.Rollout{ReasonCode: "restarted", State: "aborted", Members: members{{Name: "a", Restarted: true}}}, stored},

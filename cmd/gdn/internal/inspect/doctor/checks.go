@@ -82,10 +82,7 @@ func (r *Report) explains(i client.CheckItem) bool {
 }
 
 func whyNoList(all *client.CheckList, err error) string {
-	refusal, _ := errors.AsType[*client.Error](err)
 	switch {
-	case refusal != nil && refusal.NothingHere():
-		return "the control plane runs an older gdn, or the token cannot use this route"
 	case isStatus(err, http.StatusForbidden):
 		return "only an editor can have the nodes request a URL with its scripts and styles"
 	case err != nil:

@@ -19,7 +19,6 @@ func (z *zoneRun) checkDNSSEC(ctx context.Context) Step {
 	if err != nil {
 		return unchecked(err)
 	}
-	// An older control plane, which lacks the route, signs no zone.
 	signing, err := z.API.DNSSEC(ctx, apex)
 	if _, err := found(err); err != nil {
 		return unchecked(err)

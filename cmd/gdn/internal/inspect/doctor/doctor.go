@@ -20,7 +20,6 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
 )
@@ -128,7 +127,7 @@ func (s Step) by(a remedy.Action) Step {
 
 // fixProblem sets the fix of a runtime problem.
 func (s Step) fixProblem(p client.RuntimeProblem) Step {
-	return s.remedy(describe.RemedyOf(p))
+	return s.remedy(remedy.Offer(*p.Remedy))
 }
 
 // remedy sets a declared fix. Its commands are part of the text, because they are only one of the ways

@@ -46,8 +46,8 @@ func (e *entrance) port(scheme string) *port {
 	return &e.http
 }
 
-// open reports whether the port accepts requests. A node of an earlier release may pass the probe on
-// to a slow origin, so the response need not have arrived.
+// open reports whether the port accepts requests. A proxy at that address may pass the probe on to
+// a slow origin, so the response need not have arrived.
 func (p *port) open() bool {
 	return p.probe.stage > awaitingHeader || (p.probe.stage == awaitingHeader && p.probe.timedOut())
 }

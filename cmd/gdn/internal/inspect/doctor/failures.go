@@ -45,7 +45,7 @@ func (h *host) readFailures(ctx context.Context) (all []failure) {
 	q := client.EventQuery{Host: h.name.String(), Since: h.began.Add(-failureWindow), Limit: events.MaxStored}
 	found, err := h.API.RequestEvents(ctx, h.zone.String(), q)
 	if err != nil {
-		return nil // an older control plane has no events
+		return nil // the other steps do not need the events
 	}
 	failed := filter(found.Items, func(e client.RequestEvent) bool { return e.Kind != events.Logged && e.Status >= http.StatusBadRequest })
 	for _, same := range groupBy(failed, func(e client.RequestEvent) string { return fmt.Sprint(e.Method, e.Path, e.Status) }) {
@@ -162,7 +162,7 @@ func (h *host) checkWrite(ctx context.Context, f failure, via *entrance, u *url.
 func (h *host) checkRefusedWrites() (steps []Step) {
 	counts, err := h.counts()
 	if err != nil {
-		return nil // an older control plane has no counts
+		return nil // the other steps do not need the counts
 	}
 	for _, w := range counts.Writes {
 		group, ofHost := strings.CutPrefix(w.Path, h.name.String()+"/")

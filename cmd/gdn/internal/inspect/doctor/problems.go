@@ -25,7 +25,7 @@ const (
 )
 
 func showProblem(p client.RuntimeProblem) string {
-	text := describe.SummaryOf(p)
+	text := p.Summary
 	if p.Detail != "" {
 		text += " (" + p.Detail + ")"
 	}
@@ -226,6 +226,6 @@ func (c *Checker) countProblems(ctx context.Context) Step {
 	slices.Sort(zones)
 	observed := fmt.Sprint(plural.Count(len(all.Items)+all.Omitted, "runtime problem"), " in ", list(slices.Compact(zones), ", "))
 	first := all.Items[0]
-	return Warning.saying("%s, such as %s", observed, describe.SummaryOf(first)).
+	return Warning.saying("%s, such as %s", observed, first.Summary).
 		fix("show each zone's problems and their fixes").run("gdn status --zone %s", first.Zone)
 }

@@ -20,10 +20,7 @@ const waitsForOperator = "operator_required"
 
 // checkQueue reports whether changes are being published. now is the database's time.
 func checkQueue(q *client.InstallationQueue, now time.Time) Step {
-	switch {
-	case q == nil:
-		return Skipped.saying("the control plane does not report its queue; see gdn change list")
-	case q.Unreadable:
+	if q.Unreadable {
 		return Failed.saying("the control plane cannot read the queue of changes").fix("check the database; the control plane's log has the error")
 	}
 	waiting := describeWaiting(q, now)

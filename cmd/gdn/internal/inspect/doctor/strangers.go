@@ -25,7 +25,7 @@ func (z *zoneRun) addStrangers(r *Report, sites []client.SavedSite) {
 		return !slices.ContainsFunc(items, func(i client.CheckItem) bool { return i.Subject == name })
 	})
 	if len(untested) > 0 {
-		reason := cmp.Or(whyNoList(all, err), "it is not live yet, or the nodes run an older gdn")
+		reason := cmp.Or(whyNoList(all, err), "it is not live yet")
 		r.add("auth", Skipped.saying("the authentication of %s was not tested: %s", list(untested, ", "), reason))
 	}
 }

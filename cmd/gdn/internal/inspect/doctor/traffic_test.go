@@ -239,7 +239,7 @@ func TestFailingDeclaredCheckFailsTheRun(t *testing.T) {
 	})
 }
 
-// withoutRoute hides a route, as an older control plane would.
+// withoutRoute makes the requests for a route fail.
 type withoutRoute struct {
 	http.RoundTripper
 	suffix string
@@ -253,7 +253,7 @@ func (w withoutRoute) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.RoundTripper.RoundTrip(r)
 }
 
-func TestOlderControlPlaneLeavesOnlyDeclaredChecksInDoubt(t *testing.T) {
+func TestFailedCheckRunLeavesOnlyDeclaredChecksInDoubt(t *testing.T) {
 	withSite(t, func(s *site) {
 		api, err := client.New(s.URL, s.token, &http.Client{Transport: withoutRoute{s.HTTP.Transport, "/check-run"}})
 		s.Must(api, err)
@@ -265,7 +265,7 @@ func TestOlderControlPlaneLeavesOnlyDeclaredChecksInDoubt(t *testing.T) {
 			}
 			r, err := checker.Name(s.t.Context(), zone.MustName(www))
 			s.Must(r, err)
-			if step := s.want(*r, "checks", doctor.Skipped, "older gdn"); step.Optional == declared {
+			if step := s.want(*r, "checks", doctor.Skipped, "nothing at this path"); step.Optional == declared {
 				t.Errorf("with a declared check: %t, optional: %t", declared, step.Optional)
 			}
 		}

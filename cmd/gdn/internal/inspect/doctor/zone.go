@@ -301,7 +301,7 @@ func (z *zoneRun) checkPublished(ctx context.Context) Step {
 		return unchecked(err)
 	}
 	i := slices.IndexFunc(status.Zones.Items, func(s client.ZoneState) bool { return !s.Deleted })
-	if i < 0 || status.Delivery == nil {
+	if i < 0 {
 		return Skipped.saying("the control plane does not report the zone's state")
 	}
 	state, d := status.Zones.Items[i], status.Delivery
