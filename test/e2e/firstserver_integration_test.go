@@ -174,7 +174,7 @@ func TestIntegrationSettingsOfTwoServers(t *testing.T) {
 		defer l.keepChecking(first.wantStatus(siteHost, http.StatusOK))()
 		defer l.keepChecking(node.wantStatus(siteHost, http.StatusOK))()
 
-		add := "gdn site add " + laterHost + " --origin " + lanOtherOrigin + " --publish"
+		add := "gdn site add " + laterHost + " --origin " + lanOtherOrigin + " --now"
 		advice := regexp.MustCompile(`gdn restart --allow-origins \S+`).FindString(first.follow(false, add))
 		first.follow(true, advice, "remove --allow-origins=10.0.0.1", "gdn join")
 		first.follow(false, add, "node second", "gdn join")

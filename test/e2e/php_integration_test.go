@@ -125,7 +125,8 @@ func TestIntegrationPHPRecipeKeepsDeniedFilesPrivate(t *testing.T) {
 	}
 
 	// Serving the whole root needs consent, and then fails the verification.
-	out := s.wantExposure("site", "set", siteHost, "--files", s.root, "--fallback", "origin", "--publish")
+	s.gdn("site", "set", siteHost, "--files", s.root, "--fallback", "origin")
+	out := s.wantExposure("apply", "--safe")
 	if log := s.accessLog(); strings.Contains(log, "config.php") {
 		t.Errorf("the copy of a script was requested:\n%s", log)
 	}

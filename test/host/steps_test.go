@@ -83,7 +83,7 @@ func (g *guest) checkVisits(counts string, mayFail downtime) {
 }
 
 // secondSite has an origin that the manual's settings do not allow.
-const secondSite = "gdn site add app.example.com --origin 10.0.0.9:3000 --publish"
+const secondSite = "gdn site add app.example.com --origin 10.0.0.9:3000 --now"
 
 // awaitSecondSite waits for its certificate, and adds it to the pages of every later step.
 func (g *guest) awaitSecondSite() {

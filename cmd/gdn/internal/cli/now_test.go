@@ -62,12 +62,12 @@ func TestEveryEditHasNowOrAReason(t *testing.T) {
 
 func TestNowRejectsContradictoryFlags(t *testing.T) {
 	for command, want := range map[string]string{
-		"site rm www.example.com --now --publish":             "--now cannot be combined with --publish",
+		"record rm example.com a A --now --publish":           "--now cannot be combined with --publish",
 		"sync -f zones --now --publish":                       "--now cannot be combined with --publish",
 		"record rm example.com a A --now --accept-disruption": "--now cannot be combined with --accept-disruption",
 		"record rm example.com a A --now --wait=false":        "--now always waits",
 		"rules rm example.com custom --accept=3f9a2c1b":       "--accept needs --now",
-		"site rm www.example.com --publish --timeout 1m":      "--timeout needs --now",
+		"site rm www.example.com --timeout 1m":                "--timeout needs --now",
 	} {
 		if code, _, stderr := run(nil, strings.Fields(command)...); code != cmdutil.ExitUsage || !strings.Contains(stderr, want) {
 			t.Errorf("gdn %s: exit code %d, want %q in:\n%s", command, code, want, stderr)

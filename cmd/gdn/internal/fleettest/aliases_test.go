@@ -37,11 +37,11 @@ func startAliasFleet(t *testing.T) fleet {
 func TestNewZoneThatBreaksAnAliasNeedsConsent(t *testing.T) {
 	for name, proceed := range map[string]func(f fleet, add, accept string){
 		"narrower zone": func(f fleet, add, _ string) {
-			f.succeeds("zone rm example.net")
 			f.succeeds(add + " --zone app.example.net")
 			f.answers("shop.example.com", dns.TypeA, "192.0.2.7")
 		},
 		"copied records": func(f fleet, add, _ string) {
+			f.succeeds("zone create example.net")
 			f.succeeds("record add example.net lb A 192.0.2.8 --publish")
 			f.succeeds(add)
 			f.answers("shop.example.com", dns.TypeA, "192.0.2.8")
@@ -61,7 +61,7 @@ func TestNewZoneThatBreaksAnAliasNeedsConsent(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				f := startAliasFleet(t)
-				add := "site add app.example.net --no-tls --publish --origin " + f.Origin("page")
+				add := "site add app.example.net --no-tls --now --origin " + f.Origin("page")
 				accept := f.isRefused(add, "shop.example.com", "lb.example.net", "--zone")
 				f.answers("shop.example.com", dns.TypeA, "192.0.2.7")
 				proceed(f, add, accept)

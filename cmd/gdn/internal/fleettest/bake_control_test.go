@@ -82,7 +82,7 @@ func TestBakeReturnsOnlyToAnUnchangedOrigin(t *testing.T) {
 					options = passwordFlag(t)
 				}
 				f, blue, green := startMembersSite(t, options)
-				wantText(t, f.succeeds(setShop+"--publish --origin "+green.url), "keep the old origin running for 30 minutes")
+				wantText(t, f.succeeds(setShop+"--now --origin "+green.url), "keep the old origin running for 30 minutes")
 				f.membersVisit(10 * time.Second)
 				blue.status.Store(c.status)
 				if c.restart {
@@ -107,7 +107,7 @@ func TestHarmToOneSiteReturnsNoOtherToARetiredOrigin(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f, _, green := startMembersSite(t, "")
 		oldWiki := f.membersOrigin("old wiki")
-		f.succeeds("site add wiki.example.com --no-tls --publish --origin " + oldWiki.url)
+		f.succeeds("site add wiki.example.com --no-tls --now --origin " + oldWiki.url)
 		f.membersVisit(20 * time.Second)
 		f.succeeds("site set wiki.example.com --origin " + f.membersOrigin("new wiki").url)
 		f.succeeds(setShop + "--origin " + green.url)
@@ -123,7 +123,7 @@ func TestHarmToOneSiteReturnsNoOtherToARetiredOrigin(t *testing.T) {
 func TestInferredRollbackOffersAPlainRetry(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f, _, green := startMembersSite(t, "")
-		f.succeeds(setShop + "--publish --origin " + green.url)
+		f.succeeds(setShop + "--now --origin " + green.url)
 		for range 2 { // the retry accepts no harm, so the same failures undo it again
 			green.membersStatus.Store(http.StatusInternalServerError)
 			f.membersVisit(time.Minute)
@@ -139,7 +139,7 @@ func TestInferredRollbackOffersAPlainRetry(t *testing.T) {
 
 func TestSharedOutageBlamesNoChange(t *testing.T) {
 	for name, change := range map[string]func(fleet, *membersOrigin){
-		"move":           func(f fleet, green *membersOrigin) { f.succeeds(setShop + "--publish --origin " + green.url) },
+		"move":           func(f fleet, green *membersOrigin) { f.succeeds(setShop + "--now --origin " + green.url) },
 		"longer timeout": func(f fleet, _ *membersOrigin) { f.force(setShop + "--origin-timeout 2m") },
 		"undone block": func(f fleet, _ *membersOrigin) {
 			f.block(`http.path == "/feed"`)
@@ -190,7 +190,7 @@ func TestRepairEndsTheRefusalOfAMembersSite(t *testing.T) {
 func TestCreationOfASiteIsNoSuspect(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f, _, wiki := startMembersSite(t, "")
-		f.succeeds("site add wiki.example.com --no-tls --publish --origin " + wiki.url)
+		f.succeeds("site add wiki.example.com --no-tls --now --origin " + wiki.url)
 		for _, status := range []int32{0, http.StatusInternalServerError} {
 			wiki.status.Store(status)
 			for range 60 {

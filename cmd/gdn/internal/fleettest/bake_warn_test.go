@@ -113,7 +113,7 @@ func TestLateHarmOnlyWarns(t *testing.T) {
 			c.WebhookURL, c.WebhookSecret = "http://"+webhookAddress, webhookSecret
 		}))
 		events := receiveEvents(t, s.fleet)
-		s.matches(setShop+"--publish --origin "+s.green.url, "keep the old origin running .* nodes only warn")
+		s.matches(setShop+"--now --origin "+s.green.url, "keep the old origin running .* nodes only warn")
 		undo := "undo " + shortid.Of(s.lastChange().ID)
 		s.succeeds("record add example.com note TXT a --publish")
 		elapse(2 * time.Second)
@@ -238,7 +238,7 @@ func TestFleetWithoutACohortIsOnlyWarned(t *testing.T) {
 		s := startBusyShop(t)
 		s.succeeds("node drain edge-1")
 		s.green.broken.Store(customers)
-		s.matches(setShop+"--publish --origin "+s.green.url, "it had no trial, so nodes watch it and only warn")
+		s.matches(setShop+"--now --origin "+s.green.url, "it had no trial, so nodes watch it and only warn")
 		elapse(time.Minute)
 		s.wantFailure("nodes counted no write that the new origin accepted")
 		s.wantOrigin("green")
@@ -248,7 +248,8 @@ func TestFleetWithoutACohortIsOnlyWarned(t *testing.T) {
 func TestFailingProbeWarnsUntilTheRepair(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f, _, green := startMembersSite(t, "")
-		f.succeeds(setShop + "--publish --origin " + green.url)
+		f.succeeds("cluster set bake=0") // nodes then only warn
+		f.succeeds(setShop + "--now --origin " + green.url)
 		elapse(28 * time.Minute)
 		green.status.Store(http.StatusNotFound)
 		elapse(20 * time.Minute)
@@ -271,7 +272,7 @@ func TestUnrepairedBakeEndsAfterADay(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		s := startBusyShop(t)
 		s.succeeds("node drain edge-1") // the start of a direct publication's bake can be edited
-		s.succeeds(setShop + "--publish --origin " + s.green.url)
+		s.succeeds(setShop + "--now --origin " + s.green.url)
 		s.green.delay.Store(int64(2 * time.Second))
 		elapse(time.Minute)
 		s.wantFailure("waited over")
@@ -284,11 +285,11 @@ func TestUnrepairedBakeEndsAfterADay(t *testing.T) {
 func TestRepairByALaterChangeEndsTheWarning(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		s := startBusyShop(t)
-		s.succeeds(setShop + "--publish --origin " + s.green.url)
+		s.succeeds(setShop + "--now --origin " + s.green.url)
 		s.green.broken.Store(customers)
 		elapse(time.Minute)
 		s.wantFailure("POST /order")
-		s.succeeds(setShop + "--path /order --publish --origin " + s.tills("red").url)
+		s.succeeds(setShop + "--path /order --now --origin " + s.tills("red").url)
 		elapse(90 * time.Second)
 		s.wantNoFailure()
 	})
@@ -379,7 +380,7 @@ func TestEarlierProtectionIsNoRiseInFailures(t *testing.T) {
 				for range 3 { // the refused clients try harder
 					defer s.keepVisiting(shopHome + "admin")()
 				}
-				s.matches(setShop+"--publish --origin "+s.green.url, "✓", "!waiting", "!failures rose")
+				s.matches(setShop+"--now --origin "+s.green.url, "✓", "!waiting", "!failures rose")
 			})
 		})
 	}
@@ -399,7 +400,7 @@ func TestHostAndKindShareTheirControlRequests(t *testing.T) {
 		defer f.keepVisiting(shopHome + "ring")()
 		elapse(20 * time.Second)
 		green, failing := f.flakyOrigin()
-		f.succeeds(setShop + "--publish --origin http://" + green)
+		f.succeeds(setShop + "--now --origin http://" + green)
 		repeats.Store(0)
 		failing.Store(true)
 		elapse(20 * time.Second)

@@ -32,8 +32,8 @@ func TestChangesPrintEditsChecksAndOneResult(t *testing.T) {
 		f.crowd(5, "GET", "http://www.example.com/api/")
 		const result = " is live on 1 node; to undo it: gdn undo *"
 
-		f.wantLines("site set www.example.com --path /api --origin "+second+" --publish",
-			"www.example.com: /api origin "+first+" → "+second,
+		f.wantLines("site set www.example.com --path /api --origin "+second+" --now",
+			"! www.example.com: /api origin "+first+" → "+second,
 			"trying v2 on 1 node",
 			"checked: 5 recent requests, * on the old and the new backend, health probes in a trial",
 			"note: keep the old origin running in case you undo this; if the new one does worse, nodes only warn",
@@ -58,13 +58,13 @@ func TestChangesPrintEditsChecksAndOneResult(t *testing.T) {
 
 		// The site's record holds a placeholder, and its redirect is a second effect of one removal.
 		out := f.atTerminal(exitGood, strings.NewReader(""),
-			strings.Fields("site add old.example.com --redirect http://www.example.com --redirect-from o.example.com --no-tls --publish")...)
+			strings.Fields("site add old.example.com --redirect http://www.example.com --redirect-from o.example.com --no-tls --now")...)
 		for range 5 {
 			for _, host := range []string{"old.example.com", "o.example.com"} {
 				_, _, _ = f.Nodes[0].Request("http://" + host + "/") // it cannot follow the redirect
 			}
 		}
-		out += f.atTerminal(exitGood, strings.NewReader("y\n"), "site", "rm", "old.example.com", "--publish")
+		out += f.atTerminal(exitGood, strings.NewReader("y\n"), "site", "rm", "old.example.com", "--now")
 		wantText(t, out, "old.example.com: added site, redirect to http://www.example.com, redirect from o.example.com\n",
 			"old.example.com: removed site", "Are these effects intended?")
 		if strings.Contains(out, "192.0.2.1") || strings.Contains(out, "warning") {
@@ -109,7 +109,7 @@ func TestANewPageNeedsNoWarningButANewRefusalDoes(t *testing.T) {
 		f.crowd(5, "GET", "http://www.example.com/")
 		for path, status := range map[string]string{"/robots.txt": "200", "/admin": "403"} {
 			out := f.atTerminal(exitGood, strings.NewReader(""),
-				"site", "set", "www.example.com", "--path", path, "--respond", "text", "--status", status, "--publish")
+				"site", "set", "www.example.com", "--path", path, "--respond", "text", "--status", status, "--now")
 			if warns := strings.Contains(out, "warning:"); warns != (status == "403") {
 				t.Errorf("status %s:\n%s", status, out)
 			}
@@ -133,8 +133,8 @@ func TestListsOfEditsHideThePartsOfASite(t *testing.T) {
 		f.matches("change show -v "+id, "site-docs")
 
 		later := f.Origin("docs")
-		f.matches("site add replicas.example.com --no-tls --publish --origin " + later)
-		f.matches("site set replicas.example.com --publish --origin "+first+" --origin "+later, append(plain, "added origin "+first+"\n")...)
+		f.matches("site add replicas.example.com --no-tls --now --origin " + later)
+		f.matches("site set replicas.example.com --now --origin "+first+" --origin "+later, append(plain, "added origin "+first+"\n")...)
 	})
 }
 
@@ -142,7 +142,7 @@ func TestLearnedURLsSpareAWarningAfterARestart(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startWiki(t)
 		f.restartNodes()
-		f.matches("site set wiki.example.com --publish --origin "+f.Origin("wiki"), "on the old and the new backend", "!was not checked")
+		f.matches("site set wiki.example.com --now --origin "+f.Origin("wiki"), "on the old and the new backend", "!was not checked")
 		f.restartNodes()
 		f.block(`http.path == "/unused"`)
 		f.matches("apply --safe", "warning: .*custom rule 1")
@@ -152,7 +152,8 @@ func TestLearnedURLsSpareAWarningAfterARestart(t *testing.T) {
 func TestEveryViewShowsARefusalAndAnOutage(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startWiki(t)
-		f.gdn(exitError, "site", "set", "wiki.example.com", "--origin", closedOrigin, "--publish")
+		f.succeeds(setWiki + "--origin " + closedOrigin)
+		f.refusal(applyWiki)
 		f.matches("doctor wiki.example.com", "needs consent", "gdn discard example.com", "!proxied to", "!gdn apply")
 		f.gdn(exitGood, "discard", rig.Zone)
 

@@ -93,20 +93,24 @@ func (f fleet) addSiteCommand(host string) string {
 }
 
 func TestSiteThatDivertsOtherNamesOffersARepair(t *testing.T) {
-	for _, flag := range []string{"--now", "--publish"} {
-		t.Run(flag, func(t *testing.T) {
+	for name, saves := range map[string]bool{"now": false, "apply": true} {
+		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
 				f := startVendorFleet(t, "@ A 192.0.2.10", "www 86400 CNAME @", "ftp 3600 CNAME @", "@ 600 MX 0 @")
-				add := f.addSiteCommand(rig.Zone) + " " + flag
-				refusal := f.refusal(add)
+				publish := f.addSiteCommand(rig.Zone) + " --now"
+				if saves {
+					f.succeeds(f.addSiteCommand(rig.Zone))
+					publish = "apply --safe --zone example.com"
+				}
+				refusal := f.refusal(publish)
 				wantText(t, refusal, "3 harmful effects", "no site of that name", "accept no mail", "hint: "+string(remedy.KeepNames), "--accept=")
 				f.answers(rig.Zone, dns.TypeA, "192.0.2.10")
 
 				f.takes(remedy.KeepNames, refusal)
 				f.answers(rig.Zone, dns.TypeA, "192.0.2.10")
 				wantText(t, refusal, "then wait 1h,") // www gets a redirect, so its TTL does not count
-				if flag == "--publish" {
-					f.succeeds(add)
+				if saves {
+					f.succeeds(publish)
 				} else {
 					f.takes(remedy.AfterWait, refusal)
 				}

@@ -112,7 +112,7 @@ func TestDeclaringACheckStopsNoBake(t *testing.T) {
 		f.gdn(exitGood, "settings", "set", rig.Zone, "compression=on")
 		f.gdn(exitGood, "apply", "--wait", "--coordinated", "--confirm-window=1m", "--soak=1s", "--bake=30m")
 		id := f.Rollout(client.CurrentRollout).ID
-		f.gdn(exitGood, "check", "add", rig.Zone, "home", homePage, "--publish")
+		f.gdn(exitGood, "check", "add", rig.Zone, "home", homePage, "--now")
 		elapse(2 * time.Second)
 		if state := f.Rollout(id).Evidence.Bake.State; state != "watching" {
 			t.Errorf("the bake is %s", state)

@@ -203,7 +203,7 @@ func TestEditOfAWorkingAuthenticationService(t *testing.T) {
 		f := startOldShop(t, "")
 		service := f.authService()
 		f.force(setShop + "--forward-auth " + service + "/verify")
-		const edit = setShop + "--publish --forward-auth "
+		const edit = setShop + "--now --forward-auth "
 		if accept := f.isRefused(edit+closedOrigin+"/verify", "every visitor gets 502"); accept != "" {
 			t.Errorf("consent to a dead service is offered:%s", accept)
 		}

@@ -67,7 +67,8 @@ func TestBakeRollsBackAMoveAndKeepsItsPassword(t *testing.T) {
 		f.crowd(20, "GET", "http://shop.example.com/")
 		address, failing := f.flakyOrigin()
 		f.succeeds(setShop + "--origin http://" + address)
-		f.succeeds(setShop + "--path /reports --publish" + passwordFlag(t))
+		f.succeeds(setShop + "--path /reports" + passwordFlag(t))
+		f.succeeds("apply --safe")
 		mistake := f.lastChange()
 		failing.Store(true)
 		for range 60 {
@@ -177,7 +178,9 @@ func TestNewSiteWaitsForTheRuleThatClosesIt(t *testing.T) {
 		f.block(`ip.src != ip("192.0.2.1")`)
 		f.isRefused("apply --safe")
 		const together = "apply --safe --zone example.com"
-		f.isRefused("site add admin.example.com --no-tls --publish --origin http://"+f.Origin("private"), "ruleset custom", "gdn "+together)
+		f.succeeds("site add admin.example.com --no-tls --origin http://" + f.Origin("private"))
+		_, err := f.applyForSite("admin.example.com")
+		wantText(t, wantCode(t, err, "exposure").Error(), "ruleset custom", "gdn "+together)
 		f.strangerGets("http://admin.example.com/", http.StatusNotFound)
 		f.consents(together)
 		f.strangerGets("http://admin.example.com/", http.StatusForbidden)

@@ -48,9 +48,9 @@ func TestASafeChangeSaysWhatAStrangerGets(t *testing.T) {
 			{"/f" + forward + "/hang", "/f was not tested .*did not respond in time.* gdn doctor shop.example.com"},
 			{"/g --forward-auth http://127.0.2.1/verify", "warning: .*/g: every visitor gets 508"},
 		} {
-			f.matches(setShop+"--publish --path "+c.options, c.want, "is live")
+			f.matches(setShop+"--now --path "+c.options, c.want, "is live")
 		}
-		f.matches(setShop+"--origin-timeout 90s --publish", "!stranger", "!not tested")
+		f.matches(setShop+"--origin-timeout 90s --now", "!stranger", "!not tested")
 		f.matches("check list example.com", `passed +2/2 +auth .*shop.example.com/a\b`, `failed +2/2 +auth .*shop.example.com/c\b`)
 		if n := reached.Load(); n != 0 {
 			t.Errorf("the application got %d requests for protected paths", n)
@@ -63,10 +63,10 @@ func TestAGuardThatNoNodeTestsIsNamed(t *testing.T) {
 		f := startFleet(t, 2)
 		origin, password := " --no-tls --origin "+f.Origin("page"), passwordFlag(t)
 		forward := " --forward-auth " + f.authService() + "/verify"
-		f.matches("site add shop.example.com --publish"+origin+" --path /a"+password+" --path /z --forward-auth "+f.authService(),
+		f.matches("site add shop.example.com --now"+origin+" --path /a"+password+" --path /z --forward-auth "+f.authService(),
 			"/a, shop.example.com/z was not tested .*first version.*/z has no path.* gdn doctor shop.example.com", "!stranger gets")
-		f.matches("site add *.example.org --publish"+origin+forward, `\*.example.org/: a stranger gets 401`, "!not tested")
-		f.matches("site add www.example.net --publish"+origin+" --path /a --forward-auth "+closedOrigin+"/verify",
+		f.matches("site add *.example.org --now"+origin+forward, `\*.example.org/: a stranger gets 401`, "!not tested")
+		f.matches("site add www.example.net --now"+origin+" --path /a --forward-auth "+closedOrigin+"/verify",
 			"/a: every visitor gets 502, because the authentication service failed", "!the site's origin")
 
 		f.force("settings set example.com no_compare=on")
@@ -88,7 +88,7 @@ func TestAServiceBehindTheNodesIsRefusedWithItsAddress(t *testing.T) {
 		f := startOldShop(t, "")
 		service := f.authService()
 		f.force("site add auth.example.com --no-tls --origin " + service)
-		const protect = setShop + "--publish --path /a "
+		const protect = setShop + "--now --path /a "
 		fix := "--forward-auth " + service + "/verify"
 		f.isRefused(protect+"--forward-auth https://auth.example.com/verify", fix)
 		f.matches(protect+fix, "/a: a stranger gets 401")
@@ -114,27 +114,29 @@ func TestFilesAreTestedHoweverTheirSiteWasBuilt(t *testing.T) {
 				w.WriteHeader(http.StatusForbidden)
 			}
 		})
-		wanted := origin + " --files " + dir + " --fallback origin --publish"
-		f.matches("site add first.example.com --no-tls"+wanted, "not tested for exposure .*first version")
+		wanted := origin + " --files " + dir + " --fallback origin"
+		f.matches("site add first.example.com --no-tls --now"+wanted, "not tested for exposure .*first version")
 		f.force(
 			"site add same.example.com --no-tls"+origin,
 			"site add moved.example.com --no-tls --origin "+f.Origin(""),
 			"site add static.example.com --no-tls --files "+dir,
 		)
 		for _, command := range []string{"set same.example.com", "set moved.example.com", "set static.example.com", "add new.example.com --no-tls"} {
-			f.isRefused("site "+command+wanted, "403 → served to anyone", "/data/private.txt")
-			f.succeeds("discard example.com")
+			f.isRefused("site "+command+" --now"+wanted, "403 → served to anyone", "/data/private.txt")
 		}
-		f.matches("site add new.example.com --no-tls"+wanted+" --path /data"+passwordFlag(t), "is live", "!not tested")
+		f.matches("site add new.example.com --no-tls --now"+wanted+" --path /data"+passwordFlag(t), "is live", "!not tested")
 		for host, repair := range map[string]string{
 			"a.example.net":  "--path /data" + origin,
 			"b.example.info": "--unset files --path /assets --files " + dir + " --fallback origin",
 			"c.example.biz":  "--unset files",
 		} {
-			f.isRefused("site add "+host+" --no-tls"+wanted, "403 → served to anyone")
-			f.matches("site set "+host+" --publish "+repair, "is live", "!not tested")
+			f.succeeds("site add " + host + " --no-tls" + wanted)
+			f.isRefused("apply --safe", "403 → served to anyone")
+			f.succeeds("site set " + host + " " + repair)
+			f.matches("apply --safe", "is live", "!not tested")
 		}
-		f.isRefused("site add www.example.org --no-tls"+wanted, "403 → served to anyone")
+		f.succeeds("site add www.example.org --no-tls" + wanted)
+		f.isRefused("apply --safe", "403 → served to anyone")
 		f.Must(nil, os.RemoveAll(filepath.Join(dir, "data")))
 		f.matches("apply --safe", "is live", "!not tested")
 	})
@@ -145,6 +147,6 @@ func TestTurningOffCleanURLsOpensAProtectedPage(t *testing.T) {
 		f, dir := startWithFiles(t)
 		f.force("site add shop.example.com --no-tls --clean-urls --files " + dir + " --path /handbook" + passwordFlag(t))
 		f.strangerGets("http://shop.example.com/handbook.html", http.StatusUnauthorized)
-		f.isRefused(setShop+"--unset clean-urls --publish", "served to anyone", "/handbook.html")
+		f.isRefused(setShop+"--unset clean-urls --now", "served to anyone", "/handbook.html")
 	})
 }

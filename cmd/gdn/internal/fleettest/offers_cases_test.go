@@ -51,7 +51,8 @@ var offerCases = []struct {
 		o.shell(exitGood, command) // nothing is left to publish
 	}},
 	{"a colleague publishes after the refusal", remedy.AcceptOne, func(o *office) {
-		refusal := o.refusal("site rm wiki.example.com --publish")
+		o.succeeds("site rm wiki.example.com")
+		refusal := o.refusal(applyWiki)
 		o.succeeds("workspace admin-publish Acme on")
 		o.ann.succeeds("record add example.com late TXT hers --publish --wait")
 		o.follow(refusal)
@@ -93,13 +94,15 @@ var offerCases = []struct {
 	}},
 	{"site is refused", remedy.DropRefused, func(o *office) {
 		o.annDraftsInZone()
-		o.follow(o.refusal("site rm wiki.example.com --publish"))
+		o.succeeds("site rm wiki.example.com")
+		o.follow(o.refusal(applyWiki))
 		o.matches("plan -v", "!wiki")
 	}},
 	{"trial reverts", remedy.DropRefused, func(o *office) {
 		o.succeeds("settings set example.com no_compare=on")
 		o.succeeds(applyWiki)
-		_, hints := o.gdn(exitReverted, strings.Fields(setWiki+"--publish --origin "+rig.Refused)...)
+		o.succeeds(setWiki + "--origin " + rig.Refused)
+		_, hints := o.gdn(exitReverted, strings.Fields(applyWiki)...)
 		o.annDraftsInZone()
 		o.follow(hints)
 		o.matches("plan -v", "!wiki")
@@ -108,13 +111,15 @@ var offerCases = []struct {
 		o.succeeds("settings set example.com no_compare=on")
 		o.succeeds(applyWiki)
 		empty := o.Serve(":0", http.NotFound)
-		_, hints := o.gdn(exitReverted, strings.Fields(setWiki+"--publish --origin "+empty)...)
+		o.succeeds(setWiki + "--origin " + empty)
+		_, hints := o.gdn(exitReverted, strings.Fields(applyWiki)...)
 		o.follow(hints)
 		o.strangerGets(wikiURL, http.StatusNotFound)
 	}},
 	{"move to an origin that has not started", remedy.AfterRepair, func(o *office) {
 		const address = "127.0.0.1:8099"
-		refusal := o.refusal(setWiki + "--publish --origin " + address)
+		o.succeeds(setWiki + "--origin " + address)
+		refusal := o.refusal(applyWiki)
 		if strings.Contains(refusal, "--accept") {
 			o.t.Errorf("consent cannot help, but is offered:\n%s", refusal)
 		}
@@ -124,7 +129,7 @@ var offerCases = []struct {
 		o.wikiServes("moved")
 	}},
 	{"only one of two origins is down", remedy.AcceptOne, func(o *office) {
-		o.follow(o.refusal(setWiki + "--publish --origin " + rig.Refused + " --origin " + o.Origin("moved")))
+		o.follow(o.refusal(setWiki + "--now --origin " + rig.Refused + " --origin " + o.Origin("moved")))
 		o.wikiServes("moved")
 	}},
 	{"status has a refused rule", "gdn discard {zone} {parts}", func(o *office) {
@@ -186,8 +191,9 @@ var offerCases = []struct {
 		o.matches("site list", "wiki.example.com")
 	}},
 	{"move fails a check", remedy.DropCheck, func(o *office) {
-		o.succeeds("check add example.com home " + wikiURL + " 200 wiki --publish")
-		refusal := o.refusal(setWiki + "--publish --origin " + o.Origin("moved"))
+		o.succeeds("check add example.com home " + wikiURL + " 200 wiki --now")
+		o.succeeds(setWiki + "--origin " + o.Origin("moved"))
+		refusal := o.refusal(applyWiki)
 		if strings.Contains(refusal, "--accept") {
 			o.t.Errorf("consent cannot help, but is offered:\n%s", refusal)
 		}
@@ -204,10 +210,13 @@ var offerCases = []struct {
 		o.answers("third.example", dns.TypeTXT, "third")
 		o.answers("v.example.com", dns.TypeTXT, "1")
 	}},
-	{"site leaves out its protection", remedy.ApplyWhole, func(o *office) {
+	{"request leaves out the protection of its site", remedy.ApplyWhole, func(o *office) {
 		o.block("true")
-		o.refusal(applyWiki)
-		refusal := o.refusal("site add admin.example.com --no-tls --publish --origin " + o.Origin("private"))
+		o.ann.succeeds("site add admin.example.com --no-tls --origin " + o.Origin("private"))
+		o.ann.succeeds("review request example.com")
+		requests, err := o.API.Reviews(o.t.Context(), client.PageOptions{})
+		o.Must(requests, err)
+		refusal := o.refusal(applyWiki + " --expect " + requests.Items[0].PlanHash)
 		if n := strings.Count(refusal, "would serve pages without"); n != 1 {
 			o.t.Errorf("the reason is printed %d times:\n%s", n, refusal)
 		}
@@ -251,9 +260,9 @@ var offerCases = []struct {
 		o.matches("plan -v", "!wiki")
 	}},
 	{"undo removes only the first site of a zone", remedy.AcceptOne, func(o *office) {
-		o.succeeds("site add a.third.example --no-tls --publish --origin " + o.Origin("a"))
+		o.succeeds("site add a.third.example --no-tls --now --origin " + o.Origin("a"))
 		first := o.lastChange().ID
-		o.succeeds("site add b.third.example --no-tls --publish --origin " + o.Origin("b"))
+		o.succeeds("site add b.third.example --no-tls --now --origin " + o.Origin("b"))
 		o.follow(o.refusal("undo", first))
 		o.matches("site list", "!a.third.example")
 		o.strangerGets("http://b.third.example/", http.StatusOK)
@@ -307,7 +316,7 @@ var offerCases = []struct {
 		o.matches("record list third.example", `\*.*two words`)
 	}},
 	{"site exists", remedy.ReplaceSite, func(o *office) {
-		o.follow(o.refusal("site add wiki.example.com --publish --origin " + o.Origin("moved")))
+		o.follow(o.refusal("site add wiki.example.com --now --origin " + o.Origin("moved")))
 		o.matches("tls list example.com", "!wiki")
 		o.wikiServes("moved")
 	}},

@@ -197,7 +197,7 @@ var readingFixes = []string{
 func TestOfferedReadsChangeNothing(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startKeyedFleet(t, 1)
-		f.succeeds("site add wiki.example.com --no-tls --publish --origin " + f.Origin("wiki"))
+		f.succeeds("site add wiki.example.com --no-tls --now --origin " + f.Origin("wiki"))
 		f.succeeds("record add example.com draft TXT 1")
 		target := remedy.Target{Zone: rig.Zone, Host: "wiki.example.com", Name: f.lastChange().ID}
 		before := f.savedPlan()
@@ -218,8 +218,9 @@ func TestNoOfferRemovesTheCheckOfAClosedPage(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startWiki(t)
 		f.force(setWiki + passwordFlag(t))
-		f.succeeds("check add example.com closed " + wikiURL + " 401 --publish")
-		refusal := f.refusal(setWiki + "--unset user --publish")
+		f.succeeds("check add example.com closed " + wikiURL + " 401 --now")
+		f.succeeds(setWiki + "--unset user")
+		refusal := f.refusal(applyWiki)
 		wantText(t, refusal, "may guard a private page")
 		if strings.Contains(refusal, "check rm") || strings.Contains(refusal, "--accept") {
 			t.Errorf("a command that opens the page is offered:\n%s", refusal)

@@ -96,7 +96,7 @@ func (f fleet) keepVisiting(urls ...string) (stop func()) {
 func TestOneQuestionCoversEffectsAndColleagues(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		o := startOffice(t)
-		o.matches(setWiki+"--body-limit 1MiB --publish", "!declare")
+		o.matches(setWiki+"--body-limit 1MiB --now", "!declare")
 		o.matches("diff 2 3", "wiki.example.com", "!load_balancer")
 		o.agrees(1, "undo", o.moveWithRecord(""))
 		o.wikiServes("wiki")

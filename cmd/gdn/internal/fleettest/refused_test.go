@@ -3,6 +3,7 @@ package fleettest_test
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -62,39 +63,19 @@ func (f fleet) savedPlan() string {
 	return out
 }
 
-func TestDecliningTakesTheEditOfASiteBack(t *testing.T) {
+func TestDecliningTheEditOfASiteLeavesTheDraft(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startWiki(t)
 		f.gdn(exitGood, "record", "add", rig.Zone, "draft", "TXT", "unpublished")
-		f.gdn(exitGood, "site", "set", "wiki.example.com", "--response-header", "X-Draft: 1")
 		before := f.savedPlan()
 		lock := "set wiki.example.com --origin " + f.Origin("moved") + " --unset redirect-from " + passwordFlag(t)
 		for _, command := range []string{"rm wiki.example.com", lock} {
-			out := f.atTerminal(exitError, strings.NewReader("n\n"), strings.Fields("site "+command+" --publish")...)
-			wantText(t, out, "[y/N]", "the edit of wiki.example.com was taken back")
+			out := f.atTerminal(exitError, strings.NewReader("n\n"), strings.Fields("site "+command+" --now")...)
+			wantText(t, out, "[y/N]", "nothing was published")
 			if after := f.savedPlan(); after != before {
 				t.Fatalf("after site %s, the plan is\n%s\nwant\n%s", command, after, before)
 			}
 		}
-	})
-}
-
-// readerFunc lets a test act while a command waits for an answer.
-type readerFunc func([]byte) (int, error)
-
-func (r readerFunc) Read(b []byte) (int, error) { return r(b) }
-
-func TestDecliningLeavesALaterEditOfTheSameSite(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		f := startWiki(t)
-		colleagues := f.Origin("new wiki")
-		keyboard := readerFunc(func(b []byte) (int, error) {
-			_, err := f.API.AddSite(t.Context(), client.NewSite{Host: "wiki.example.com", Origins: []string{colleagues}, NoTLS: true})
-			return copy(b, "n\n"), err
-		})
-		out := f.atTerminal(exitError, keyboard, "site", "rm", "wiki.example.com", "--publish")
-		wantText(t, out, "could not be taken back", "gdn discard example.com")
-		wantText(t, f.savedPlan(), colleagues)
 	})
 }
 
@@ -132,27 +113,41 @@ func TestRefusedEditNeedsConsentAfterItsSamplesAreLost(t *testing.T) {
 	}
 }
 
+// applyForSite applies the zone with the API's scope.site, and waits for the nodes. It returns the
+// warnings of the plan.
+func (f fleet) applyForSite(host string) (warnings string, _ error) {
+	f.t.Helper()
+	scope := &client.Scope{Zones: []string{rig.Zone}, Site: host}
+	result, err := f.API.Apply(f.t.Context(), client.ApplyRequest{Safe: true, Scope: scope})
+	if err != nil {
+		return "", err
+	}
+	f.gdn(exitGood, "change", "wait", result.Change.ID)
+	return fmt.Sprint(result.Plan.Warnings), nil
+}
+
 func TestAnotherSiteIsPublishedWithoutARefusedEdit(t *testing.T) {
 	onEachDatabase(t, func(t *testing.T, database rig.Option) {
 		f := startWiki(t, database)
-		_, hint := f.gdn(exitError, "site", "rm", "wiki.example.com", "--publish")
-		_, command, _ := strings.Cut(hint, "run: gdn ")
-		command, _, _ = strings.Cut(command, "\n")
+		f.succeeds("site rm wiki.example.com")
+		accept := f.isRefused(applyWiki)
 		f.RestartControl()
 		f.loseSamples()
 		f.matches("status", "the saved edit of wiki.example.com needs consent", "!goes live on the next apply")
 
 		f.gdn(exitGood, "record", "add", rig.Zone, "draft", "TXT", "included")
-		out, notes := f.gdn(exitGood, "site", "add", "docs.example.com", "--origin", f.Origin("docs"), "--no-tls", "--publish")
-		wantText(t, out+notes, "left out the saved edit of wiki.example.com", "gdn discard example.com wiki.example.com")
+		f.gdn(exitGood, "site", "add", "docs.example.com", "--origin", f.Origin("docs"), "--no-tls")
+		warnings, err := f.applyForSite("docs.example.com")
+		f.Must(nil, err)
+		wantText(t, warnings, "left out the saved edit of wiki.example.com", "gdn discard example.com wiki.example.com")
 		f.answers("draft.example.com", dns.TypeTXT, "included")
 		if wiki, docs := f.crowd(1, "GET", wikiURL), f.crowd(1, "GET", "http://docs.example.com/"); wiki != "wiki" || docs != "docs" {
 			t.Fatalf("the wiki responds with %q, and the docs with %q", wiki, docs)
 		}
 
-		f.gdn(exitGood, strings.Fields(command)...)
+		f.succeeds(applyWiki + accept)
 		if f.crowd(1, "GET", wikiURL) == "wiki" {
-			t.Errorf("gdn %s did not remove the wiki", command)
+			t.Errorf("an apply with%s did not remove the wiki", accept)
 		}
 	})
 }
@@ -165,29 +160,15 @@ func TestAnotherSiteIsPublishedWithoutARolledBackEdit(t *testing.T) {
 		f.gdn(exitGood, "apply", "--direct", "--accept-disruption", "--wait")
 		f.gdn(exitGood, "rollback", "--accept-disruption", "--wait")
 
-		out, notes := f.gdn(exitGood, "site", "add", "docs.example.com", "--origin", f.Origin("docs"), "--no-tls", "--publish")
-		wantText(t, out+notes, "left out the saved edit of wiki.example.com")
+		f.gdn(exitGood, "site", "add", "docs.example.com", "--origin", f.Origin("docs"), "--no-tls")
+		warnings, err := f.applyForSite("docs.example.com")
+		f.Must(nil, err)
+		wantText(t, warnings, "left out the saved edit of wiki.example.com")
 		f.answers("v.example.com", dns.TypeTXT, "1")
 		if wiki, docs := f.crowd(1, "GET", wikiURL), f.crowd(1, "GET", "http://docs.example.com/"); wiki != "wiki" || docs != "docs" {
 			t.Fatalf("the wiki responds with %q, and the docs with %q", wiki, docs)
 		}
 		f.rejects([]string{"apply", "--safe"}, "rolled back")
-	})
-}
-
-func TestHintOfASiteLeavesOutTheSameEdits(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		f := startWiki(t)
-		f.gdn(exitGood, "site", "add", "docs.example.com", "--origin", f.Origin("docs"), "--no-tls", "--publish")
-		f.crowd(5, "GET", "http://docs.example.com/")
-		f.gdn(exitError, "site", "rm", "wiki.example.com", "--publish")
-		_, hint := f.gdn(exitError, "site", "rm", "docs.example.com", "--publish")
-		_, command, _ := strings.Cut(hint, "run: gdn ")
-		command, _, _ = strings.Cut(command, "\n")
-		f.gdn(exitGood, strings.Fields(command)...)
-		if wiki, docs := f.crowd(1, "GET", wikiURL), f.crowd(1, "GET", "http://docs.example.com/"); wiki != "wiki" || docs == "docs" {
-			t.Errorf("after gdn %s, the wiki responds with %q, and the docs with %q", command, wiki, docs)
-		}
 	})
 }
 
@@ -208,7 +189,8 @@ func TestCorrectedEditNeedsNoConsent(t *testing.T) {
 			_, _ = io.WriteString(w, "wiki")
 		})
 		f.crowd(5, "GET", wikiURL)
-		f.gdn(exitError, "site", "set", "wiki.example.com", "--origin", origin, "--publish")
+		f.succeeds(setWiki + "--origin " + origin)
+		f.refusal(applyWiki)
 		repaired.Store(true)
 		elapse(2 * time.Minute) // nodes reuse a recent comparison
 		f.gdn(exitGood, "apply", "--safe")

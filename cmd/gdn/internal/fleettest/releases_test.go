@@ -280,7 +280,7 @@ func TestFileLinksNeedTheOptionAndAGrant(t *testing.T) {
 		f.write(shared+"/uploads/a.txt", "upload")
 		f.write(f.dir(2)+"/admin/index.php", "<?php")
 		f.Must(nil, os.Symlink(shared+"/uploads", link))
-		out, errs := f.gdn(0, "site", "set", releaseHost, "--files", f.dir(2), "--publish")
+		out, errs := f.gdn(0, "site", "set", releaseHost, "--files", f.dir(2), "--now")
 		f.Must(nil, hasTexts(out+errs, "link "+link, "--file-links", "neither run nor send PHP files", "/admin/index.php"))
 		want("without the option", http.StatusNotFound)
 		time.Sleep(3 * time.Second)

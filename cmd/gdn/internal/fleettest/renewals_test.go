@@ -262,7 +262,7 @@ func TestOnlyOperatorsAddSitesWithOneLabel(t *testing.T) {
 		f := startFleet(t, 1)
 		tenant, _ := f.pipelines(1)[0].as("admin", "admin", nil)
 		options := " --no-tls --origin " + f.Origin("page")
-		f.succeeds("site add localhost --publish" + options)
+		f.succeeds("site add localhost --now" + options)
 		f.visit("http://localhost/", http.StatusOK, f.Nodes...)
 		f.isRefused("site add dev"+options, "public top-level domain", "dev.internal")
 		tenant.isRefused("site add nas"+options, "only an operator", "nas.internal")

@@ -35,7 +35,7 @@ func TestSiteCommandPassesAFreeze(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startSite(t, 1)
 		f.Must(f.API.SetFreeze(t.Context(), client.Freeze{Frozen: true}))
-		out, _ := f.gdn(exitGood, "site", "add", "new.example.com", "--origin", f.Origin("page"), "--no-tls", "--publish", "--override", "urgent")
+		out, _ := f.gdn(exitGood, "site", "add", "new.example.com", "--origin", f.Origin("page"), "--no-tls", "--now", "--override", "urgent")
 		wantText(t, out, "is live on 1 node")
 	})
 }

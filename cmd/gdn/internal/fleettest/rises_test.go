@@ -167,7 +167,7 @@ func TestApplyWarnsOfSplitSessions(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startFleet(t, 1)
 		first := f.Origin("page")
-		f.gdn(exitGood, "site", "add", "www.example.com", "--origin", first, "--no-tls", "--publish", "--wait")
+		f.gdn(exitGood, "site", "add", "www.example.com", "--origin", first, "--no-tls", "--now")
 		f.crowd(5, "GET", homePage, "Cookie", "session=1")
 		f.gdn(exitGood, "site", "set", "www.example.com", "--origin", first, "--origin", f.Origin("page"))
 		f.prints(applySafely, "warning: www.example.com: requests are split between origins")

@@ -37,7 +37,7 @@ func TestResultInDoubtShowsTheFirstVisitorsFailure(t *testing.T) {
 		{"first version", "--now", true},
 		{"edit", "--now", false},
 		{"edit with JSON", "--now --json", false},
-		{"apply", "--publish", false},
+		{"apply", "", false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
@@ -46,6 +46,10 @@ func TestResultInDoubtShowsTheFirstVisitorsFailure(t *testing.T) {
 					f.Publish()
 				}
 				command := "site add www.example.org --no-tls --origin 127.0.0.1:3999 " + test.flags
+				if test.flags == "" {
+					f.succeeds(command)
+					command = "apply --safe --zone example.org"
+				}
 				f.printsWithLateVisitor(command, "! www.example.org: origin: 127.0.0.1:3999: connection refused")
 			})
 		})
@@ -59,7 +63,8 @@ func TestOriginThatOnlyConnectsIsInDoubt(t *testing.T) {
 				f := startFleet(t, 1)
 				f.succeeds("site add " + earlierHost + " --no-tls --now --origin " + f.Origin("page"))
 				closing := f.Serve(":0", func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
-				f.printsWithLateVisitor("site add www.example.org --no-tls --publish --origin "+closing, "without a usable response")
+				f.succeeds("site add www.example.org --no-tls --origin " + closing)
+				f.printsWithLateVisitor("apply --safe --zone example.org", "without a usable response")
 			})
 		})
 	}

@@ -53,7 +53,7 @@ func TestPlanAndBareApplyShowNewSitesBriefly(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		f := startFleet(t, 1, withoutDNS)
 		first, second := f.Origin("page"), f.Origin("page")
-		f.gdn(exitGood, "site", "add", "www.example.com", "--origin", first, "--no-tls", "--publish")
+		f.gdn(exitGood, "site", "add", "www.example.com", "--origin", first, "--no-tls", "--now")
 		f.gdn(exitGood, "site", "add", "a.example.com", "--origin", second, "--no-tls", "--body-limit", "1MiB", "--path", "/api", "--origin", first)
 		f.gdn(exitGood, "site", "add", "b.example.com", "--redirect", "http://a.example.com", "--redirect-from", "c.example.com", "--no-tls")
 		a := "a.example.com: added site, origin " + second + ", /api origin " + first

@@ -12,7 +12,7 @@ import (
 
 // ZoneFlag adds a repeatable --zone flag. *scope stays nil unless the flag is given.
 func ZoneFlag(cmd *cobra.Command, scope **client.Scope, usage string) {
-	ScopeFlag(cmd, scope, "zone", usage+" (repeatable)", func(s *client.Scope, v string) error {
+	scopeFlag(cmd, scope, "zone", usage+" (repeatable)", func(s *client.Scope, v string) error {
 		s.Zones = append(s.Zones, strings.Split(v, ",")...)
 		return nil
 	})
@@ -21,7 +21,7 @@ func ZoneFlag(cmd *cobra.Command, scope **client.Scope, usage string) {
 // PublishScopeFlags adds --zone and --workspace.
 func PublishScopeFlags(cmd *cobra.Command, scope **client.Scope) {
 	ZoneFlag(cmd, scope, "include only this `ZONE`; others stay as published")
-	ScopeFlag(cmd, scope, "workspace", "include only the zones of this `WORKSPACE`", func(s *client.Scope, v string) error {
+	scopeFlag(cmd, scope, "workspace", "include only the zones of this `WORKSPACE`", func(s *client.Scope, v string) error {
 		if s.Workspace != "" {
 			return errors.New("name only one workspace")
 		}
@@ -30,7 +30,7 @@ func PublishScopeFlags(cmd *cobra.Command, scope **client.Scope) {
 	})
 }
 
-func ScopeFlag(cmd *cobra.Command, scope **client.Scope, name, usage string, set func(*client.Scope, string) error) {
+func scopeFlag(cmd *cobra.Command, scope **client.Scope, name, usage string, set func(*client.Scope, string) error) {
 	cmd.Flags().Func(name, usage, func(v string) error {
 		if v == "" {
 			return errors.New("the name is empty")

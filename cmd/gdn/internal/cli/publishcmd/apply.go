@@ -88,9 +88,6 @@ its members. A direct apply waits for the nodes that are present, and names the 
   gdn apply --safe --accept=3f9a2c1b`,
 		Args: cmdutil.Args(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			if cmd.Flags().Changed("site") && !cmd.Flags().Changed("zone") {
-				return cmdutil.Usagef(cmd, "--site needs --zone")
-			}
 			if f.Rollout, err = f.How.Options(cmd); err != nil {
 				return err
 			}
@@ -118,14 +115,9 @@ its members. A direct apply waits for the nodes that are present, and names the 
 	flags.BoolVar(&f.dryRun, "dry-run", false, "print and validate the plan without publishing")
 	flags.Func("expect", "fail unless the plan has this `HASH`: plan_hash or content_hash from gdn plan --json, or as a hint prints it", f.setExpected)
 	cmdutil.PublishScopeFlags(cmd, &f.Scope)
-	cmdutil.ScopeFlag(cmd, &f.Scope, "site", "with --zone, leave out the saved edits that need consent, except those of this `HOST`",
-		func(s *client.Scope, host string) error {
-			s.Site = host
-			return nil
-		})
 	f.How.Add(cmd)
 	a.VerboseFlag(cmd)
-	cmdutil.MarkAdvanced(cmd, "accept-disruption", "accept-rolled-back", "reseal", "site", "expect")
+	cmdutil.MarkAdvanced(cmd, "accept-disruption", "accept-rolled-back", "reseal", "expect")
 	return cmd
 }
 
@@ -157,7 +149,6 @@ func (a *Publisher) apply(ctx context.Context, c *client.Client, f ApplyFlags) (
 		a.shownPlan = []string{describe.ExpectFlag(plan)}
 		defer func() { a.offerAlternatives(ctx, c, plan, err) }()
 	}
-	a.keepOmitting(plan, f.Scope)
 	if err := f.checkExpected(ctx, c, plan); err != nil {
 		return a.applyError(err)
 	}

@@ -56,9 +56,6 @@ func (a *Publisher) noteDrafts(ctx context.Context, c *client.Client, p *client.
 		return nil, nil
 	}
 	next := "to publish only your edit, repeat the command that made it with --now"
-	if a.Command.Flags().Changed("publish") {
-		next += " instead of --publish"
-	}
 	if me.RequireReview {
 		next = "gdn review list shows the requests, which you can approve one at a time"
 	}

@@ -61,13 +61,11 @@ func (a *Publisher) NoteDraft(zoneName string) {
 }
 
 // PrintNotLive ends a command that edits a site or check.
-func (a *Publisher) PrintNotLive(zoneName string, o SiteOutput) {
+func (a *Publisher) PrintNotLive(zoneName string, dryRun bool) {
 	c, err := a.Client()
 	switch {
-	case o.DryRun:
+	case dryRun:
 		a.Notef("dry run: nothing was changed\n")
-	case o.Publishes:
-		a.Printf("\n")
 	case err == nil && requiresReview(a.Command.Context(), c):
 		a.Printf("not live yet; %s\n", a.Offer(remedy.RequestReview, remedy.ReviewCommand(zoneName)))
 	default:

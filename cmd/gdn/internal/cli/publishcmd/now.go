@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
+	"github.com/guardyn-edge/guardyn/internal/config/sitecheck"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
@@ -45,6 +46,12 @@ func (f *ChangeFlags) AddNow(a *Publisher, cmd *cobra.Command) {
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		return NeedPublish(cmd, a.Now, "message", "accept", "override", "timeout")
 	}
+}
+
+// AddNowAndDryRun is like AddNow, for the commands that edit a site or a check.
+func (f *ChangeFlags) AddNowAndDryRun(a *Publisher, cmd *cobra.Command, dryRun *bool) {
+	f.AddNow(a, cmd)
+	cmd.Flags().BoolVar(dryRun, "dry-run", false, "check and print the changes without saving them")
 }
 
 // CheckNow returns a usage error if --now has a flag that contradicts it.
@@ -182,7 +189,11 @@ func (n *nowEdit) warnOfSite() {
 	}
 	n.a.NoteUnstripped(n.result.Site.Config)
 	n.a.WarnOfPHP(n.result.Site.Config)
-	n.a.WarnOfSite(&client.Site{Warnings: n.result.Warnings}, SiteOutput{Publishes: true})
+	for _, w := range n.result.Warnings {
+		if !sitecheck.IsCode(w.Code) {
+			n.a.Notef("warning: %s\n", safetext.Terminal(w.Message))
+		}
+	}
 }
 
 // warnOfLosses prints the Losses of the edited object. A token that may not read gets none.

@@ -13,8 +13,10 @@ import (
 func TestDeadNameServerIsListedOnce(t *testing.T) {
 	list := &client.RuntimeProblems{Nodes: 2}
 	for i, server := range []string{"ns1", "ns2", "ns1", "ns1"} {
+		name, cause := fmt.Sprintf("z%d.example", i), server+" did not respond"
 		list.Items = append(list.Items, client.RuntimeProblem{
-			Zone: fmt.Sprintf("z%d.example", i), Code: string(problem.PartlyDelegated), Cause: server + " did not respond", Nodes: 2,
+			Zone: name, Code: string(problem.PartlyDelegated), Cause: cause, Nodes: 2,
+			Severity: string(problem.Failing), Summary: name + ": " + cause, Remedy: &client.Remedy{},
 		})
 	}
 	var out strings.Builder

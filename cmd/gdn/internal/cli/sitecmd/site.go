@@ -37,7 +37,7 @@ func (a *Commands) siteAddCommand() *cobra.Command {
 	var flags siteFlags
 	var o client.SiteWriteOptions
 	var noTLS bool
-	var publishing publishcmd.SitePublishFlags
+	var publishing publishcmd.ChangeFlags
 	cmd := a.JSONFlag(&cobra.Command{
 		Use:   "add HOST {--origin URL | --files DIR | --php ADDRESS --php-root DIR | --redirect URL}",
 		Short: "Proxy a host to its origins or serve its files, with an automatic certificate",
@@ -72,12 +72,7 @@ A zone's first proxied host also turns on its compression setting, if all active
 			}
 			request := client.NewSite{Host: args[0], Origins: origins, Zone: o.Zone, NoTLS: noTLS, Replace: o.Replace}
 			if a.Now {
-				return a.addSiteNow(cmd, c, request, flags, o.DryRun, publishing.ForNow())
-			}
-			output := publishing.Output(o.DryRun)
-			before, err := a.ZoneBeforeEdit(cmd.Context(), c, args[0], o.Zone, output)
-			if err != nil {
-				return err
+				return a.addSiteNow(cmd, c, request, flags, o.DryRun, publishing)
 			}
 			var added *client.Site
 			if len(flags) == len(origins) && !o.DryRun {
@@ -91,23 +86,14 @@ A zone's first proxied host also turns on its compression setting, if all active
 			if err != nil {
 				return err
 			}
-			if err := a.printSavedSite(added, !noTLS, output); err != nil || o.DryRun {
+			if err := a.printSavedSite(added, !noTLS, o.DryRun); err != nil || o.DryRun || a.JSON {
 				return err
 			}
-			isManaged := added.Saved.Config.TLS == site.TLSManaged
-			if noTLS && isManaged && !a.JSON {
+			if noTLS && added.Saved.Config.TLS == site.TLSManaged {
 				a.Notef("note: the site keeps its managed certificate; to remove that: gdn site set %s --no-tls\n", publishcmd.ShellHost(added.Host))
 			}
-			if added.ZoneCreated && !a.JSON {
+			if added.ZoneCreated {
 				a.NoteUnverified(cmd.Context(), c, added.Zone)
-			}
-			edit := publishcmd.SavedEdit{Host: added.Host, Zone: added.Zone, Created: added.ZoneCreated, Before: before}
-			if err := a.PublishSite(cmd.Context(), c, edit, &publishing, output); err != nil || a.JSON {
-				return err
-			}
-			if output.Publishes {
-				a.Printf("next: gdn doctor %s checks it and shows the DNS records to set\n", publishcmd.ShellHost(added.Host))
-				return nil
 			}
 			a.Printf("once it is live, gdn doctor %s checks it and shows the DNS records to set\n", publishcmd.ShellHost(added.Host))
 			return nil
@@ -117,7 +103,7 @@ A zone's first proxied host also turns on its compression setting, if all active
 	cmd.Flags().StringVar(&o.Zone, "zone", "", "use or create this `ZONE`")
 	cmd.Flags().BoolVar(&noTLS, "no-tls", false, "do not request a certificate")
 	cmd.Flags().BoolVar(&o.Replace, "replace", false, "replace the host's address records and origins")
-	publishing.Add(a.Publisher, cmd, &o.DryRun)
+	publishing.AddNowAndDryRun(a.Publisher, cmd, &o.DryRun)
 	return cmd
 }
 
@@ -183,7 +169,7 @@ func (a *Commands) additionOf(cmd *cobra.Command, c *client.Client, s client.New
 func (a *Commands) siteSetCommand() *cobra.Command {
 	var flags siteFlags
 	var o client.SiteWriteOptions
-	var publishing publishcmd.SitePublishFlags
+	var publishing publishcmd.ChangeFlags
 	cmd := a.JSONFlag(&cobra.Command{
 		Use:   "set HOST OPTION...",
 		Short: "Change a site's origins, redirects, protection and other options",
@@ -221,26 +207,18 @@ Everything else is kept, including health checks, weights, further pools and sti
 				if err != nil {
 					return err
 				}
-				return a.PublishNow(cmd.Context(), c, e, publishing.ForNow())
-			}
-			output := publishing.Output(o.DryRun)
-			before, err := a.ZoneBeforeEdit(cmd.Context(), c, args[0], "", output)
-			if err != nil {
-				return err
+				return a.PublishNow(cmd.Context(), c, e, publishing)
 			}
 			saved, err := editSite(cmd.Context(), c, host, o, false, edit)
 			if err != nil {
 				return err
 			}
-			if err := a.printSavedSite(saved, false, output); err != nil {
-				return err
-			}
-			return a.PublishSite(cmd.Context(), c, publishcmd.SavedEdit{Host: saved.Host, Zone: saved.Zone, Before: before}, &publishing, output)
+			return a.printSavedSite(saved, false, o.DryRun)
 		},
 	})
 	flags.register(cmd, append(siteOptions(), noTLSOption()))
 	cmd.Flags().BoolVar(&o.Replace, "replace", false, "replace the address records of the host and of the names that redirect to it")
-	publishing.Add(a.Publisher, cmd, &o.DryRun)
+	publishing.AddNowAndDryRun(a.Publisher, cmd, &o.DryRun)
 	return cmd
 }
 
@@ -307,17 +285,11 @@ func explainSite(err error, host zone.Name) error {
 	return err
 }
 
-func (a *Commands) printSavedSite(s *client.Site, awaitsCertificate bool, o publishcmd.SiteOutput) error {
+func (a *Commands) printSavedSite(s *client.Site, awaitsCertificate bool, dryRun bool) error {
 	if a.JSON {
-		return a.PrintSiteJSON(s, o)
+		return a.PrintJSON(s)
 	}
-	if o.Publishes && a.IsBrief() { // the plan describes the edit
-		a.NoteUnstripped(s.Saved.Config)
-		a.WarnOfPHP(s.Saved.Config)
-		a.WarnOfSite(s, o)
-		return nil
-	}
-	if s.ZoneCreated && o.DryRun {
+	if s.ZoneCreated && dryRun {
 		a.Printf("would create zone %s\n", s.Zone)
 	} else if s.ZoneCreated {
 		a.Printf("created zone %s\n", s.Zone)
@@ -345,11 +317,13 @@ func (a *Commands) printSavedSite(s *client.Site, awaitsCertificate bool, o publ
 	if !s.Changed {
 		a.Printf("the site was already saved; nothing changed\n")
 	}
-	a.WarnOfSite(s, o)
-	if s.Changed {
-		a.PrintNotLive(s.Zone, o)
+	for _, w := range s.Warnings {
+		a.Notef("warning: %s\n", safetext.Terminal(w.Message))
 	}
-	awaitsApply := s.Changed && !o.DryRun && !o.Publishes
+	if s.Changed {
+		a.PrintNotLive(s.Zone, dryRun)
+	}
+	awaitsApply := s.Changed && !dryRun
 	usesWildcard := s.Saved.TLSHost != "" && s.Saved.TLSHost != s.Host
 	if awaitsCertificate && usesWildcard {
 		a.Printf("HTTPS uses the certificate of %s; to order one for this host: gdn tls add %s %s --managed\n",

@@ -14,25 +14,17 @@ import (
 
 func (a *Commands) siteRemoveCommand() *cobra.Command {
 	var o client.SiteWriteOptions
-	var publishing publishcmd.SitePublishFlags
+	var publishing publishcmd.ChangeFlags
 	cmd := a.siteHostCommand("rm", "Remove a site's records, pools, load balancer and managed certificates",
 		func(ctx context.Context, c *client.Client, host string) error {
 			if a.Now {
-				return a.PublishNow(ctx, c, client.Edit{RemoveSite: host, DryRun: o.DryRun}, publishing.ForNow())
-			}
-			output := publishing.Output(o.DryRun)
-			before, err := a.ZoneBeforeEdit(ctx, c, host, "", output)
-			if err != nil {
-				return err
+				return a.PublishNow(ctx, c, client.Edit{RemoveSite: host, DryRun: o.DryRun}, publishing)
 			}
 			removal, err := c.DeleteSite(ctx, host, o)
 			if err != nil {
 				return err
 			}
-			if err := a.printSiteRemoval(removal, output); err != nil {
-				return err
-			}
-			return a.PublishSite(ctx, c, publishcmd.SavedEdit{Host: removal.Host, Zone: removal.Zone, Before: before}, &publishing, output)
+			return a.printSiteRemoval(removal, o.DryRun)
 		})
 	cmd.Long = `Remove a site in one transaction: its load balancer and pools, and the proxied records and managed TLS
 hosts of the host and of the names that redirect to it.
@@ -42,19 +34,16 @@ The command lists what it keeps: a pool with another name, a pool or wildcard ce
 in use, and an uploaded certificate. The zone, its settings, its rules and the host's other records are
 unchanged.`
 	cmd.Example = "  gdn site rm www.example.com --now"
-	publishing.Add(a.Publisher, cmd, &o.DryRun)
+	publishing.AddNowAndDryRun(a.Publisher, cmd, &o.DryRun)
 	return cmd
 }
 
-func (a *Commands) printSiteRemoval(r *client.SiteRemoval, o publishcmd.SiteOutput) error {
+func (a *Commands) printSiteRemoval(r *client.SiteRemoval, dryRun bool) error {
 	if a.JSON {
-		return a.PrintSiteJSON(r, o)
-	}
-	if o.Publishes && a.IsBrief() { // the plan describes the edit, or fails with its problems
-		return nil
+		return a.PrintJSON(r)
 	}
 	removed, kept := "removed", "kept"
-	if o.DryRun {
+	if dryRun {
 		removed, kept = "would remove", "would keep"
 	}
 	if a.IsBrief() {
@@ -70,7 +59,7 @@ func (a *Commands) printSiteRemoval(r *client.SiteRemoval, o publishcmd.SiteOutp
 	for _, p := range r.Problems {
 		a.Notef("warning: %s cannot be published without this site: %s\n", r.Zone, safetext.Terminal(strings.TrimPrefix(p.Object+": "+p.Message, ": ")))
 	}
-	a.PrintNotLive(r.Zone, o)
+	a.PrintNotLive(r.Zone, dryRun)
 	return nil
 }
 

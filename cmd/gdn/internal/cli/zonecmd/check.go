@@ -25,7 +25,7 @@ func (a *Commands) CheckCommand() *cobra.Command {
 // checkEdit is an edit of one declared check.
 type checkEdit struct {
 	dryRun     bool
-	publishing publishcmd.SitePublishFlags
+	publishing publishcmd.ChangeFlags
 }
 
 func (a *Commands) checkAddCommand() *cobra.Command {
@@ -56,7 +56,7 @@ Checks are anonymous, and do not follow redirects. To keep a page closed, expect
 	})
 	cmd.Flags().StringArrayVar(&sent, "request-header", nil, "send this `HEADER`, written as 'Name: value' (repeatable)")
 	cmd.Flags().StringArrayVar(&expected, "response-header", nil, "expect this `HEADER`, written as 'Name' or 'Name: part of its value' (repeatable)")
-	edit.publishing.Add(a.Publisher, cmd, &edit.dryRun)
+	edit.publishing.AddNowAndDryRun(a.Publisher, cmd, &edit.dryRun)
 	return cmd
 }
 
@@ -71,7 +71,7 @@ func (a *Commands) checkRemoveCommand() *cobra.Command {
 			return a.editCheck(cmd.Context(), args[0], args[1], zone.Check{}, &edit)
 		},
 	})
-	edit.publishing.Add(a.Publisher, cmd, &edit.dryRun)
+	edit.publishing.AddNowAndDryRun(a.Publisher, cmd, &edit.dryRun)
 	return cmd
 }
 
@@ -123,21 +123,13 @@ func (a *Commands) editCheck(ctx context.Context, zoneRef, name string, check zo
 	}
 	if a.Now {
 		e := client.Edit{Zone: z.Name, Checks: map[string]zone.Check{name: check}, DryRun: edit.dryRun}
-		return a.PublishNow(ctx, c, e, edit.publishing.ForNow())
-	}
-	output := edit.publishing.Output(edit.dryRun)
-	before, err := a.ZoneBeforeEdit(ctx, c, z.Name, z.Name, output)
-	if err != nil {
-		return err
+		return a.PublishNow(ctx, c, e, edit.publishing)
 	}
 	previous, err := saveCheck(ctx, c, z.Name, name, check, edit.dryRun)
 	if err != nil {
 		return err
 	}
-	if err := a.printCheckEdit(z.Name, name, previous, check, output); err != nil {
-		return err
-	}
-	return a.PublishSite(ctx, c, publishcmd.SavedEdit{Zone: z.Name, Before: before}, &edit.publishing, output)
+	return a.printCheckEdit(z.Name, name, previous, check, edit.dryRun)
 }
 
 // saveCheck reads, edits and writes a zone's settings, and starts again if somebody else changed them
@@ -182,16 +174,13 @@ func withCheck(checks map[string]zone.Check, name string, check zone.Check) (map
 	return edited, nil
 }
 
-func (a *Commands) printCheckEdit(zoneName, name string, previous, now zone.Check, o publishcmd.SiteOutput) error {
+func (a *Commands) printCheckEdit(zoneName, name string, previous, now zone.Check, dryRun bool) error {
 	if a.JSON {
-		return a.PrintSiteJSON(struct {
+		return a.PrintJSON(struct {
 			Name     string     `json:"name"`
 			Check    zone.Check `json:"check,omitzero"`
 			Previous zone.Check `json:"previous,omitzero"`
-		}{name, now, previous}, o)
-	}
-	if o.Publishes && a.IsBrief() { // the plan describes the edit
-		return nil
+		}{name, now, previous})
 	}
 	verb, wouldVerb, text := "added", "would add", now.String()
 	switch {
@@ -202,10 +191,10 @@ func (a *Commands) printCheckEdit(zoneName, name string, previous, now zone.Chec
 	case previous != zone.Check{}:
 		verb, wouldVerb, text = "replaced", "would replace", previous.String()+" → "+now.String()
 	}
-	if o.DryRun {
+	if dryRun {
 		verb = wouldVerb
 	}
 	a.Printf("%s check %s: %s\n", verb, name, text)
-	a.PrintNotLive(zoneName, o)
+	a.PrintNotLive(zoneName, dryRun)
 	return nil
 }
