@@ -161,7 +161,8 @@ func (c *call) failure(err error) *client.Error {
 	case errors.As(err, &state):
 		set(http.StatusConflict, "rollout_state", upper(state.Error()))
 		e.Rollout = rolloutPointer(&rollout.Rollout{Rollout: state.Rollout})
-	case c.condition.given() && (errors.Is(err, model.ErrConflict) || errors.Is(err, model.ErrExists) && !errors.As(err, &overwrite)):
+	case c.condition.given() && errors.Is(err, model.ErrConflict),
+		c.condition.given() && errors.Is(err, model.ErrExists) && !errors.As(err, &overwrite):
 		set(http.StatusPreconditionFailed, "precondition_failed", "The object's revision does not match the "+
 			"precondition; read it again and retry.")
 	case errors.As(err, &edited):

@@ -156,7 +156,8 @@ func (c *call) page() (model.Page, error) {
 	p := model.Page{Limit: model.DefaultPage}
 	if v, ok := c.args["limit"]; ok {
 		n, err := strconv.Atoi(v)
-		if err != nil || n < 1 || n > model.MaxPage || strconv.Itoa(n) != v {
+		isPlainNumber := err == nil && strconv.Itoa(n) == v
+		if !isPlainNumber || n < 1 || n > model.MaxPage {
 			return p, badQuery([]client.Problem{{
 				Object: "parameter limit", Code: "bad_parameter",
 				Message: fmt.Sprintf("%q is not a number from 1 to %d", clip(v), model.MaxPage),

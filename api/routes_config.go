@@ -336,7 +336,8 @@ func (c *call) idempotencyKey() (string, error) {
 		return "", nil
 	}
 	bad := func(r rune) bool { return r <= ' ' || r >= 0x7f }
-	if len(keys) > 1 || keys[0] == "" || len(keys[0]) > model.MaxIdempotencyKey || strings.ContainsFunc(keys[0], bad) {
+	fits := keys[0] != "" && len(keys[0]) <= model.MaxIdempotencyKey
+	if len(keys) > 1 || !fits || strings.ContainsFunc(keys[0], bad) {
 		return "", &client.Error{
 			Type: "about:blank", Status: http.StatusBadRequest, Code: "bad_idempotency_key",
 			Detail: fmt.Sprintf("Send one Idempotency-Key of 1 to %d printable ASCII characters.", model.MaxIdempotencyKey),

@@ -104,11 +104,14 @@ func (c *call) viewWorkspace(rt *route, p model.Principal) (model.Principal, err
 	if err != nil {
 		return p, err
 	}
-	reads := slices.Equal(rt.scope, scopeRead) || rt.method == http.MethodGet && (rt.access == forOperators || slices.Contains(rt.scope, model.TokenRead))
+	openToReaders := rt.access == forOperators || slices.Contains(rt.scope, model.TokenRead)
+	reads := slices.Equal(rt.scope, scopeRead) || (rt.method == http.MethodGet && openToReaders)
 	if !reads {
 		return p, fmt.Errorf("%w: %s only allows reading zones", model.ErrForbidden, httpapi.HeaderViewWorkspace)
 	}
-	p.Workspace, p.WorkspaceName, p.Role = w.ID, w.Name, model.RoleViewer
+	p.Workspace = w.ID
+	p.WorkspaceName = w.Name
+	p.Role = model.RoleViewer
 	p.Operator = rt.access == forOperators // operators find a zone's name in every workspace
 	return p, nil
 }

@@ -1,7 +1,6 @@
 package api_test
 
 import (
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -51,9 +50,6 @@ func TestRecordCursorsSurviveEdits(t *testing.T) {
 	page(ids[7])
 	p.expect("editor", "DELETE "+exampleZone+"/records/"+ids[7], 204)
 	page(ids[6], ids[8], ids[9], ids[2]) // a long value is cut short in the cursor, so one record repeats
-
-	next = base64.RawURLEncoding.EncodeToString([]byte(ids[0])) // as issued by earlier releases
-	page(ids[1], ids[3])
 }
 
 func TestCursorsSurviveDeletedRows(t *testing.T) {

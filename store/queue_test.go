@@ -152,3 +152,28 @@ func TestChangeIsNotCommittedAfterItsDeadline(t *testing.T) {
 		})
 	}
 }
+
+func TestChangeWithFieldsOfEarlierReleasesIsRead(t *testing.T) {
+	for _, database := range databases {
+		t.Run(database.name, func(t *testing.T) {
+			url, table := database.made(t), "change"
+			if database.name == "Postgres" {
+				table = "edge.change"
+			}
+			queue, now := open(t, url).Tables().Queue, time.Now()
+			added := &change.Change{
+				ID: "old", Workspace: "a", CreatedAt: now, Content: new(change.Content),
+				Progress: change.Progress{State: change.Queued, UpdatedAt: now},
+			}
+			must(0, queue.Add(t.Context(), added))
+			must(database.raw(t, url).Exec(`UPDATE ` + table + ` SET
+				request = '{"reopens":true,"partial":true}', content = '{"zones":[{"causes":["timeout"],"harm":"errors"}]}'`))
+
+			c := must(queue.Get(t.Context(), added.ID))
+			must(0, queue.LoadContent(t.Context(), []*change.Change{c}))
+			if !c.Partial || len(c.Content.Zones) != 1 || c.Content.Zones[0].Harm != "errors" {
+				t.Errorf("got %+v with %+v", c.Request, c.Content)
+			}
+		})
+	}
+}

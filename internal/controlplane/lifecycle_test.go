@@ -199,7 +199,8 @@ func TestRecovery(t *testing.T) {
 		_ = shows(w.svc, proof)
 		w.listedAhead(t, w.svc, nil)
 		got := w.applyAfterLoss(t)
-		if !got.Applied || got.Version != 91 || got.Generation != live.Generations[0]+1 {
+		// Both numbers continue after those of the proof.
+		if !got.Applied || got.Version != 91 || got.Generation != 41 {
 			t.Errorf("apply: %+v", got)
 		}
 		act := w.opens(t, trust(t, w.key)).Activation()

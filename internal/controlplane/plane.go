@@ -190,8 +190,8 @@ func New(cfg Config) (*Plane, error) {
 
 	reports := fleet.NewReports(db.Core, clock)
 	p.access = access.New(access.Config{
-		Store: db.Core, Index: db.Index, People: db.People,
-		Logins: db.Logins, RequireSSO: cfg.RequireSSO, Clock: clock, Log: log,
+		Store: db.Core, Index: db.Index, People: db.People, Logins: db.Logins,
+		RequireSSO: cfg.RequireSSO, Clock: clock, Log: log,
 	})
 	p.live = live.New(live.Config{
 		Store: db.Core, Cohort: cfg.Cohort, Archive: p.archive, Keys: keys, Clock: clock, Log: log,
@@ -203,8 +203,7 @@ func New(cfg Config) (*Plane, error) {
 	p.fleet = fleet.New(fleet.Config{
 		Store: db.Core, Index: db.Index, Certificates: db.Certificates, Cohort: cfg.Cohort, Reports: reports,
 		TrafficHistory: db.TrafficHistory, CountHistory: db.Counts, Members: db.Members,
-		Unknown:  db.Unknown,
-		Problems: db.Problems, Grants: db.OriginGrants,
+		Unknown: db.Unknown, Problems: db.Problems, Grants: db.OriginGrants,
 		Events: db.Events, Clock: clock, Log: log, Counters: &p.count,
 		AllowedOrigins: cfg.AllowedOrigins, SecretRecipient: cfg.SecretRecipient, ACMEDirectory: cfg.ACMEDirectory,
 	}, p.access, p.live, p.edit.Zones)

@@ -197,8 +197,8 @@ func (s *Applier) apply(ctx context.Context, p model.Principal, r *ApplyRequest,
 	}
 
 	// The queue builds on the live version, so it can neither publish the first one nor repair one.
-	canBeSafe := d.Live != nil && !d.Repairs
-	queued := r.Scope != nil || blocked || (r.Safe && canBeSafe)
+	takesSafePath := r.Safe && d.Live != nil && !d.Repairs
+	queued := r.Scope != nil || blocked || takesSafePath
 	if err := s.pipeline.check(ctx, d, r.terms(d, queued)); err != nil {
 		return ApplyResult{}, nil, err
 	}

@@ -15,7 +15,10 @@ import (
 // even if they are published again before its turn.
 func (s *Rollbacks) changeOf(p model.Principal, t *target, r RollbackRequest) *change.Change {
 	c := newChange(s.clock, p, change.KindRollback, r.Message, r.Rollout)
-	c.Immediate, c.Urgent, c.Discard, c.Scope = !r.Queue, r.Emergency, r.Discard, r.Scope.String()
+	c.Immediate = !r.Queue
+	c.Urgent = r.Emergency
+	c.Discard = r.Discard
+	c.Scope = r.Scope.String()
 	// Replay has already judged a safe rollback, and Base keeps its zones from changing.
 	c.Consent = change.Consent{Disruption: r.AcceptDisruption || r.Safe, Expired: r.AllowExpired}
 	if !r.Emergency && (r.ExpectedGeneration != 0 || r.ExpectedContentHash == t.Snap.ContentHash()) {

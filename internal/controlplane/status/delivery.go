@@ -56,8 +56,9 @@ func (s *Status) delivery(ctx context.Context, p model.Principal, saved *build.S
 			}
 		case ack.ContentHash == live.ContentHash:
 			d.Serving++
-		case ack.Version != 0 && ack.Version != live.Version && ack.Epoch == live.Epoch && !saved.Recovering():
-			others[ack.Version]++ // the history describes this version
+		case ack.Epoch != live.Epoch || saved.Recovering(): // the history may not describe its version
+		case ack.Version != 0 && ack.Version != live.Version:
+			others[ack.Version]++
 		}
 	}
 	for version, n := range others {
