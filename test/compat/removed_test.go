@@ -11,6 +11,7 @@ import (
 
 // removedFlags has the flags by the start of their commands.
 var removedFlags = map[string][]string{
+	"gdn apply ": {"--site=0"},
 	"gdn site ":  {"--publish"},
 	"gdn check ": {"--publish"},
 }
