@@ -292,13 +292,9 @@ func (c *call) decodeJSON(v any, limit int64, o ...json.Options) error {
 }
 
 func decodeBody(body io.Reader, v any, o ...json.Options) error {
-	raw, err := io.ReadAll(body)
+	raw, err := io.ReadAll(textfile.NewReader(body))
 	if err != nil {
 		return bodyError(err)
-	}
-	// Damaged UTF-16 is left for the JSON decoder to reject.
-	if text, err := textfile.ToUTF8(raw); err == nil {
-		raw = text
 	}
 	return json.Unmarshal(raw, v, o...)
 }

@@ -8,6 +8,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
 
 // word is a zone file token, with quotes removed and escapes intact.
@@ -176,6 +178,14 @@ func (r *entryReader) split(e *entry, line string, open []word) []word {
 			}
 			add(word{text: line[i+1 : i+1+n], quoted: true, column: i + 2}, i, i+n+2)
 			i += n + 1
+		case c == 0:
+			r.report(r.line, i+1, `%v, or escape it as \000`, textfile.ErrNUL)
+			e.bad = true
+			return open
+		case i == 0 && strings.HasPrefix(line, textfile.Mark):
+			r.report(r.line, 1, "%v", textfile.ErrMark)
+			e.bad = true
+			return open
 		case c < ' ' || c == 0x7f:
 			r.report(r.line, i+1, `a control character must be escaped as \%03d`, c)
 			e.bad = true

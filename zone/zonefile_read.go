@@ -3,7 +3,6 @@ package zone
 import (
 	"bufio"
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/guardyn-edge/guardyn/internal/text/newline"
 	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
 
@@ -24,8 +24,8 @@ import (
 // zone are left out. The comment "; proxied" marks a record as proxied if its type allows that. The
 // SOA serial is discarded.
 //
-// The file may be UTF-8 or UTF-16 with any line endings. Provider exports are recognized and
-// translated; see [Translations].
+// The file may be UTF-8, or UTF-16 with a byte order mark. Lines end in CR, LF or CRLF. Provider
+// exports are recognized and translated; see [Translations].
 func ReadZoneFile(r io.Reader, zone Name) (*ZoneFile, error) { return ReadZoneFileFunc(r, zone, nil) }
 
 // ReadZoneFileFunc is like [ReadZoneFile], but lets the caller limit its memory. Unless admit is
@@ -36,12 +36,10 @@ func ReadZoneFileFunc(r io.Reader, zone Name, admit func(record Record, count in
 		zone: zone, origin: zone.s, ttl: noTTL, lastTTL: noTTL, admit: admit,
 		seen: map[recordKey]int{}, warned: map[string]int{}, notes: map[string]int{},
 	}
-	entries := entryReader{in: bufio.NewReader(textfile.NewReader(r)), report: f.report, comment: f.inspectComment}
+	text := newline.NewReader(textfile.NewReader(r))
+	entries := entryReader{in: bufio.NewReader(text), report: f.report, comment: f.inspectComment}
 	for e, err := entries.next(); err == nil && !f.full; e, err = entries.next() {
 		f.entry(e)
-	}
-	if damaged, ok := errors.AsType[*textfile.DamagedError](entries.err); ok {
-		return nil, LineErrors{{Line: 1, Message: damaged.Error()}}
 	}
 	if err := cmp.Or(f.refusal, entries.err); err != nil {
 		return nil, err

@@ -3,6 +3,7 @@ package document
 import (
 	"bytes"
 	"fmt"
+	"regexp"
 	"strconv"
 	"unicode/utf8"
 
@@ -50,8 +51,8 @@ func versionIn(d *strictyaml.Document) (uint64, *Problem) {
 }
 
 // WithVersion returns data with its version set to v, inserting the field at the top if it is
-// absent. All other text, including comments, is preserved. It fails if VersionOf fails or the
-// result exceeds MaxBytes.
+// absent. The result is UTF-8, and keeps all other text, including comments. It fails if VersionOf
+// fails or the result exceeds MaxBytes.
 func WithVersion(data []byte, v uint64) ([]byte, error) {
 	out, err := withVersion(data, v)
 	if err == nil && len(out) > MaxBytes {
@@ -64,12 +65,8 @@ func withVersion(data []byte, v uint64) ([]byte, error) {
 	if _, err := VersionOf(data); err != nil {
 		return nil, err
 	}
-	// UTF-8 with LF or CRLF is edited in place. Any other form is converted first.
-	plain := bytes.ReplaceAll(bytes.TrimPrefix(data, []byte("\uFEFF")), []byte("\r\n"), []byte("\n"))
+	data = textfile.Decode(data)
 	d := read(data, lenient)
-	if text, err := textfile.Decode(data); err == nil && !bytes.Equal(text, plain) {
-		data = text
-	}
 	number := strconv.FormatUint(v, 10)
 	if line, column, old, ok := d.Scalar("version"); ok {
 		at := offset(data, line, column)
@@ -88,14 +85,13 @@ func withVersion(data []byte, v uint64) ([]byte, error) {
 	return splice(data, begin, 0, indent+"version: "+number+"\n"), nil
 }
 
+var lineEnding = regexp.MustCompile(`\r\n?|\n`)
+
 // offset converts a 1-based line and a 0-based character position to a byte offset.
 func offset(data []byte, line, character int) int {
 	at := 0
-	for ; line > 1; line-- {
-		at += bytes.IndexByte(data[at:], '\n') + 1
-	}
-	if at == 0 && bytes.HasPrefix(data, []byte("\uFEFF")) {
-		at = len("\uFEFF")
+	for _, ending := range lineEnding.FindAllIndex(data, line-1) {
+		at = ending[1]
 	}
 	for ; character > 0 && at < len(data); character-- {
 		_, size := utf8.DecodeRune(data[at:])

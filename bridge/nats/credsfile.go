@@ -4,16 +4,17 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/guardyn-edge/guardyn/bridge/session"
+	"github.com/guardyn-edge/guardyn/internal/text/newline"
 	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
 
-// credentialsFile is like nats.UserCredentials, but accepts any text encoding. It reads the file
+// credentialsFile is like nats.UserCredentials, but accepts the encodings of textfile. It reads the file
 // for each connection, so that a renewed JWT takes effect.
 func credentialsFile(path string) nats.Option {
 	load := func() (o nats.Options, err error) {
 		text, err := textfile.ReadFile(path, session.MaxSecretBytes)
 		if err == nil {
-			err = nats.UserCredentialBytes(text)(&o)
+			err = nats.UserCredentialBytes(newline.ToLF(text))(&o)
 		}
 		return o, err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/internal/text/certfile"
+	"github.com/guardyn-edge/guardyn/internal/text/newline"
 	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
 	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
@@ -61,7 +62,7 @@ func (c Credentials) IsZero() bool { return c == Credentials{} }
 var natsMark = []byte("-----BEGIN NATS USER JWT-----")
 
 // nkeySeed matches an NKey seed on a line of its own, which no YAML credentials file contains.
-var nkeySeed = regexp.MustCompile(`(?m)^\x{FEFF}?(S[A-Z2-7]{57})\s*$`)
+var nkeySeed = regexp.MustCompile(`(?m)^(S[A-Z2-7]{57})\s*$`)
 
 // Credentials loads a session's credentials, or returns the zero value if it has none. Errors
 // include the file's path but never its contents.
@@ -75,6 +76,10 @@ func (s Secrets) Credentials(session document.Session) (Credentials, error) {
 	if err != nil {
 		return c, fmt.Errorf("credentials: %w", err)
 	}
+	if bytes.IndexByte(data, 0) >= 0 {
+		return c, fmt.Errorf("credentials: %s: %w", path, textfile.ErrNUL)
+	}
+	data = newline.ToLF(data)
 	if hasJWT, seed := bytes.Contains(data, natsMark), nkeySeed.FindSubmatch(data); hasJWT || seed != nil {
 		if session.Kind != document.NATS {
 			return c, fmt.Errorf("credentials: %s is a NATS credentials file, but session %s is of kind %s", path, session.ID, session.Kind)

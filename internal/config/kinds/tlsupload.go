@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/text/certfile"
+	"github.com/guardyn-edge/guardyn/internal/text/newline"
 	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -20,9 +21,8 @@ const emptyAgeFile = "-----BEGIN AGE ENCRYPTED FILE-----\nYWdlLWVuY3J5cHRpb24ub3
 // normalizeTLSHost accepts a certificate without a key, as a viewer exports it. Such a host can
 // only replace one whose key it inherits.
 func normalizeTLSHost(name string, h zone.TLSHost) (zone.TLSHost, error) {
-	if text, err := textfile.Decode([]byte(h.Certificate)); err == nil {
-		h.Certificate = string(text)
-	}
+	text := textfile.Decode([]byte(h.Certificate))
+	h.Certificate = string(newline.ToLF(text))
 	omitted := h.Certificate != "" && h.SealedKey == ""
 	if omitted {
 		h.SealedKey = emptyAgeFile

@@ -8,7 +8,9 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/text/newline"
 	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
+	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -16,7 +18,7 @@ import (
 func entries(text string) iter.Seq2[int, string] {
 	return func(yield func(int, string) bool) {
 		number := 0
-		for line := range strings.Lines(text) {
+		for line := range strings.Lines(newline.ToLF(text)) {
 			number++
 			if comment := strings.IndexAny(line, ";#"); comment >= 0 {
 				line = line[:comment]
@@ -39,12 +41,24 @@ func IsPlain(text string) bool {
 	return true
 }
 
+func checkEntry(item string) error {
+	_, err := zone.ParsePrefix(item)
+	switch {
+	case err == nil:
+		return nil
+	case strings.Contains(item, "\x00"):
+		return textfile.ErrNUL
+	case strings.HasPrefix(item, textfile.Mark):
+		return textfile.ErrMark
+	}
+	return fmt.Errorf("%w; write one on each line, and start comments with ; or #", err)
+}
+
 // Parse returns the addresses and prefixes in decoded text, and a problem for each invalid line.
 func Parse(text string) (items []string, problems []strictyaml.Problem) {
 	for line, item := range entries(text) {
-		if _, err := zone.ParsePrefix(item); err != nil {
-			message := fmt.Sprintf("%v; write one on each line, and start comments with ; or #", err)
-			if problems = append(problems, strictyaml.Problem{Line: line, Message: message}); len(problems) == strictyaml.MaxProblems {
+		if err := checkEntry(item); err != nil {
+			if problems = append(problems, strictyaml.Problem{Line: line, Message: err.Error()}); len(problems) == strictyaml.MaxProblems {
 				break
 			}
 			continue

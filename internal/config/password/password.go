@@ -8,6 +8,8 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
+	"github.com/guardyn-edge/guardyn/internal/text/newline"
+	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -35,7 +37,7 @@ func Matches(hash, password string) bool {
 // and comments, and ignores a third field. Errors never quote a hash, which may be a password.
 func ParseHtpasswd(text string) (map[string]string, error) {
 	users := map[string]string{}
-	for i, line := range strings.Split(text, "\n") {
+	for i, line := range strings.Split(newline.ToLF(text), "\n") {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
 		}
@@ -44,6 +46,10 @@ func ParseHtpasswd(text string) (map[string]string, error) {
 		name, hash = strings.TrimSpace(name), strings.TrimSpace(hash)
 		var err error
 		switch {
+		case strings.Contains(line, "\x00"):
+			err = textfile.ErrNUL
+		case strings.HasPrefix(line, textfile.Mark): // it would become a part of the name
+			err = textfile.ErrMark
 		case !ok || hash == "":
 			err = errors.New("write NAME:HASH, as htpasswd -B does")
 		case users[name] != "":

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/guardyn-edge/guardyn/internal/text/newline"
 	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -28,7 +29,7 @@ type File struct {
 // Read parses an export in any supported format and encoding, without holding all of its text. admit
 // is as in [zone.ReadZoneFileFunc]. Unless r or admit fails, the error is a [zone.LineErrors].
 func Read(r io.Reader, apex zone.Name, admit func(zone.Record, int) error) (*File, error) {
-	text := bufio.NewReader(textfile.NewReader(r))
+	text := bufio.NewReader(newline.NewReader(textfile.NewReader(r)))
 	var c converter
 	var file *zone.ZoneFile
 	head, err := text.Peek(text.Size())
@@ -42,9 +43,6 @@ func Read(r io.Reader, apex zone.Name, admit func(zone.Record, int) error) (*Fil
 		file, err = c.parse(func() error { return c.readYAML(text) }, apex, admit)
 	default:
 		file, err = zone.ReadZoneFileFunc(text, apex, admit)
-	}
-	if damaged, ok := errors.AsType[*textfile.DamagedError](err); ok {
-		err = errorAt(1, "%v", damaged)
 	}
 	if err != nil {
 		return nil, err

@@ -106,7 +106,7 @@ func TestErrorsNameLineAndCause(t *testing.T) {
 		"zone: example.org\n":                                             "import a zone file",
 		"; <<>> DiG 9 <<>> axfr a\n; Transfer failed.\n":                  "line 2: the zone transfer failed",
 		"www.example.net. 60 A 192.0.2.1\n":                               "check the zone's name",
-		"\xff\xfe@\x00 ":                                                  "UTF-16 text is damaged",
+		"@\x00 \x00":                                                      "save the file as UTF-8",
 		"$INCLUDE testdata/azure.txtar\n@ 1 A 192.0.2.1\n":                "$INCLUDE is not supported",
 	} {
 		if got := describe([]byte(export)); !strings.Contains(got, want) {

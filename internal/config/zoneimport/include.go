@@ -14,6 +14,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/guardyn-edge/guardyn/internal/text/newline"
 	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
 
@@ -95,7 +96,7 @@ func (x *expander) expand(text []byte, chain []string, origin, owner string) {
 	file := chain[len(chain)-1]
 	x.mark(file, 1)
 	number, depth, restoreOwner := 0, 0, true
-	for line := range strings.Lines(string(text)) {
+	for line := range strings.Lines(string(newline.ToLF(text))) {
 		number++
 		words, opened := scanLine(line)
 		switch {

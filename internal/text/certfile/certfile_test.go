@@ -33,19 +33,20 @@ func TestLoadPair(t *testing.T) {
 	key, padding := armor("PRIVATE KEY", keyDER), strings.Repeat("\x00", 40)
 	type files struct{ cert, key, problem string }
 	tests := map[string]files{
-		"reversed":      {root + middle + leaf, key, ""},
-		"repeated":      {leaf + root + leaf + middle, key, ""},
-		"DER":           {middleDER + rootDER + leafDER, keyDER, ""},
-		"joined":        {strings.TrimSpace(leaf) + middle + "\uFEFF" + root, strings.ReplaceAll(key, "\n", "\n  "), ""},
-		"no leaf":       {middle + root, key, "does not match"},
-		"swapped":       {key, leaf, "swapped"},
-		"truncated":     {root + leaf[:100], key, "truncated"},
-		"request":       {armor("CERTIFICATE REQUEST", "x"), key, "signing request"},
-		"encrypted":     {leaf, armor("ENCRYPTED PRIVATE KEY", "x"), "openssl pkey"},
-		"encrypted DER": {leaf, "\x30\x08\x30\x03\x06\x01\x2a\x04\x01x", "openssl pkey"},
-		"PKCS#12":       {"\x30\x80\x02\x01\x03" + padding, key, "openssl pkcs12"},
-		"PKCS#12 key":   {leaf, "\x30\x82\x01\x00\x02\x01\x03" + padding, "openssl pkcs12"},
-		"PKCS#7":        {armor("PKCS7", "x"), key, "openssl pkcs7"},
+		"reversed":           {root + middle + leaf, key, ""},
+		"repeated":           {leaf + root + leaf + middle, key, ""},
+		"DER":                {middleDER + rootDER + leafDER, keyDER, ""},
+		"joined":             {strings.TrimSpace(leaf) + middle + root, strings.ReplaceAll(key, "\n", "\n  "), ""},
+		"joined with a mark": {leaf + middle + "\uFEFF" + root, key, "byte order mark"},
+		"no leaf":            {middle + root, key, "does not match"},
+		"swapped":            {key, leaf, "swapped"},
+		"truncated":          {root + leaf[:100], key, "truncated"},
+		"request":            {armor("CERTIFICATE REQUEST", "x"), key, "signing request"},
+		"encrypted":          {leaf, armor("ENCRYPTED PRIVATE KEY", "x"), "openssl pkey"},
+		"encrypted DER":      {leaf, "\x30\x08\x30\x03\x06\x01\x2a\x04\x01x", "openssl pkey"},
+		"PKCS#12":            {"\x30\x80\x02\x01\x03" + padding, key, "openssl pkcs12"},
+		"PKCS#12 key":        {leaf, "\x30\x82\x01\x00\x02\x01\x03" + padding, "openssl pkcs12"},
+		"PKCS#7":             {armor("PKCS7", "x"), key, "openssl pkcs7"},
 	}
 	for name, data := range testtext.Encodings(middle + key + "a note\n" + leaf + root) {
 		tests["combined "+name] = files{string(data), string(data), ""}

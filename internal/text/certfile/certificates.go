@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/text/newline"
 	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
 
@@ -29,14 +30,14 @@ var (
 
 	indentation = regexp.MustCompile(`(?m)^[ \t]+`)
 	// joined matches where cat joined two files, the first of which had no final newline.
-	joined = regexp.MustCompile(`-----\x{feff}?-----BEGIN`)
+	joined = regexp.MustCompile(`----------BEGIN`)
 )
 
 // blocks returns the PEM blocks in data. With errDamaged, it also returns the intact ones.
 func blocks(data []byte) (all []*pem.Block, err error) {
-	text, err := textfile.Decode(data)
-	if err != nil {
-		return nil, err
+	text := newline.ToLF(textfile.Decode(data))
+	if bytes.Contains(text, []byte(textfile.Mark+"-----BEGIN")) { // package pem would skip that block
+		return nil, textfile.ErrMark
 	}
 	text = joined.ReplaceAll(indentation.ReplaceAll(text, nil), []byte("-----\n-----BEGIN"))
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {

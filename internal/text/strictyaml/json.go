@@ -11,17 +11,12 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 	"go.yaml.in/yaml/v3"
-
-	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
 
 // ReadJSON is like Read for JSON (RFC 8259). It is needed because the YAML parser rejects some
 // valid JSON layouts.
 func ReadJSON(data []byte) *Document {
-	source, err := textfile.Decode(data)
-	if err != nil {
-		return only(Problem{0, err.Error()})
-	}
+	source := sourceOf(data).text
 	return readJSON(source, limitsFor(source, MaxValues))
 }
 

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"regexp"
 
+	"github.com/guardyn-edge/guardyn/internal/text/newline"
 	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
 
@@ -14,6 +15,10 @@ type Source struct {
 	linesBefore int
 }
 
+// sourceOf decodes a file. The YAML library accepts every line ending, but this package also counts
+// lines and splits documents.
+func sourceOf(data []byte) Source { return Source{text: newline.ToLF(textfile.Decode(data))} }
+
 // documentStart matches the lines that can begin a document. YAML forbids "---" at the start of a line
 // within a value, so finding it needs no parser.
 var documentStart = regexp.MustCompile(`^(---(\s|$)|%YAML[ \t]+1\.\d\s)`)
@@ -21,11 +26,7 @@ var documentStart = regexp.MustCompile(`^(---(\s|$)|%YAML[ \t]+1\.\d\s)`)
 // Split yields the documents of a file, and at least one. An empty document stays with its neighbour.
 func Split(data []byte) iter.Seq[Source] {
 	return func(yield func(Source) bool) {
-		text, err := textfile.Decode(data)
-		if err != nil { // reading it reports that
-			yield(Source{text: data})
-			return
-		}
+		text := sourceOf(data).text
 		var start, linesBefore int // of the current document
 		next := 0                  // the start of the following one, once its marker has been seen
 		hasContent := false

@@ -4,6 +4,7 @@
 package strictyaml
 
 import (
+	"bytes"
 	"encoding"
 	"errors"
 	"fmt"
@@ -61,7 +62,7 @@ func Read(data []byte) *Document { return ReadLimited(data, MaxValues, maxExpans
 // ReadLimited is like Read, with limits on the number of values and on the bytes that aliases add.
 // The latter applies in addition to the default limit.
 func ReadLimited(data []byte, maxValues, maxExpanded int) *Document {
-	return Source{text: data}.Read(maxValues, maxExpanded)
+	return sourceOf(data).Read(maxValues, maxExpanded)
 }
 
 // Read is like ReadLimited. Its line numbers are those of the whole file.
@@ -79,13 +80,15 @@ func (s Source) Read(maxValues, maxExpanded int) *Document {
 // ReadLenient is Read for documents that are already stored. It accepts syntax that silently alters
 // a value, such as a leading "! " or the number 010, and returns it as warnings.
 func ReadLenient(data []byte) (d *Document, warnings []Problem) {
-	return Source{text: data}.read(MaxValues, maxExpansion)
+	return sourceOf(data).read(MaxValues, maxExpansion)
 }
 
 func (s Source) read(maxValues, maxExpanded int) (*Document, []Problem) {
-	source, err := textfile.Decode(s.text)
-	if err != nil {
-		return only(Problem{0, err.Error()}), nil
+	source := s.text
+	// The parser would take the mark for a part of a key.
+	if before, _, found := bytes.Cut(source, []byte("\n"+textfile.Mark)); found {
+		line := s.linesBefore + bytes.Count(before, []byte("\n")) + 2
+		return only(Problem{line, textfile.ErrMark.Error()}), nil
 	}
 	l := limitsFor(source, maxValues)
 	l.expansion = min(l.expansion, maxExpanded)

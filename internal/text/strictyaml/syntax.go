@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
 
 const (
@@ -60,6 +62,8 @@ func characterProblem(source []byte) *Problem {
 		switch source = source[size:]; {
 		case r == '\n':
 			line++
+		case r == 0:
+			return &Problem{line, textfile.ErrNUL.Error()}
 		case r == utf8.RuneError && size == 1:
 			return &Problem{line, "the text is not valid UTF-8; save the file as UTF-8"}
 		case unicode.IsControl(r) && r != '\t' && r != '\u0085', r == 0xFFFE, r == 0xFFFF:

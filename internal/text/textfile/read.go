@@ -40,7 +40,7 @@ func Read(r io.Reader, limit int64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return Decode(data)
+	return Decode(data), nil
 }
 
 // ReadRawFile is like ReadRaw for the file at path. Errors are of type *fs.PathError.

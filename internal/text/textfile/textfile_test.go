@@ -6,38 +6,21 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/guardyn-edge/guardyn/internal/testing/testtext"
 )
 
-func TestDecodeEncodings(t *testing.T) {
-	for _, want := range []string{"", "x", "a\n\nb\n", "一覧: café 🙂\nnext: 1"} {
-		for name, data := range testtext.Encodings(want) {
-			if got, err := Decode(data); err != nil || string(got) != want {
-				t.Errorf("%s: got %q, %v; want %q", name, got, err, want)
-			}
-		}
-	}
-}
-
-func TestDecodeOctets(t *testing.T) {
+func TestDecode(t *testing.T) {
 	for data, want := range map[string]string{
-		"caf\xe9 \xff\r\n":     "caf\xe9 \xff\n",
-		"a\x00b TXT x":         "a\x00b TXT x",
-		"\uFEFFa\r\n\uFEFFb\r": "a\nb\n",
-		"a\uFEFFb":             "a\uFEFFb",
+		"":                      "",
+		"x":                     "x",
+		"caf\xe9 \xff\r\n":      "caf\xe9 \xff\r\n",
+		"\uFEFFcaf\xe9\n\uFEFF": "caf\xe9\n\uFEFF",
+		"a\x00b\x00":            "a\x00b\x00",
+		"\xff\xfea\x00\xe9\x00": "aé",
+		"\xfe\xff\x00a\x00\xe9": "aé",
+		"\xff\xfea\x00\x3d\xd8": "a\uFFFD",
 	} {
-		if got, err := Decode([]byte(data)); err != nil || string(got) != want {
-			t.Errorf("%q: got %q, %v; want %q", data, got, err, want)
-		}
-	}
-}
-
-func TestDecodeRejectsDamagedUTF16(t *testing.T) {
-	for _, tail := range []string{"b", "\x00\xd8", "\x00\xd8b\x00", "\x00\xdc"} {
-		_, err := Decode([]byte("\xff\xfea\x00\n\x00" + tail))
-		if err == nil || !strings.Contains(err.Error(), "line 2") {
-			t.Errorf("%q: got %v, want an error at line 2", tail, err)
+		if got := Decode([]byte(data)); string(got) != want {
+			t.Errorf("%q: got %q, want %q", data, got, want)
 		}
 	}
 }

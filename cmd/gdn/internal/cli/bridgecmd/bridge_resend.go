@@ -10,6 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/bridge/admin"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
+	"github.com/guardyn-edge/guardyn/internal/text/newline"
 )
 
 // maxDeadLetterFile is the size of the largest file that gdn bridge resend reads.
@@ -48,7 +49,7 @@ The admin API's token comes from ` + cmdutil.EnvBridgeToken + ` or --token-file.
 func (a *Commands) resendLetters(ctx context.Context, c *admin.Client, name string, text []byte) error {
 	var stopped error
 	number, total, delivered := 0, 0, 0
-	for line := range bytes.Lines(text) {
+	for line := range bytes.Lines(newline.ToLF(text)) {
 		number++
 		if line = bytes.TrimSpace(line); len(line) == 0 {
 			continue

@@ -54,7 +54,7 @@ func (a *Invocation) Confirm(err error, format string, args ...any) error {
 
 // FileToken reads the token that --token-file names.
 func (a *Invocation) FileToken() (string, error) {
-	data, _, err := a.ReadText(a.TokenFile, maxToken)
+	data, _, err := a.ReadLines(a.TokenFile, maxToken)
 	// The kubelet mounts a directory in place of a missing key, and keeps it for the life of the pod.
 	if errors.Is(err, syscall.EISDIR) && launcher.InPod(a.Getenv) {
 		return "", Hint(fmt.Errorf("token file: %w", err),

@@ -84,10 +84,7 @@ func (a *Invocation) ReadContexts() (*SavedContexts, error) {
 		return saved, nil
 	}
 	if err == nil {
-		text, err = textfile.Decode(text)
-	}
-	if err == nil {
-		err = json.Unmarshal(text, saved)
+		err = json.Unmarshal(textfile.Decode(text), saved)
 	}
 	if err != nil {
 		return nil, Hint(fmt.Errorf("read %s: %w", path, err), "repair the file, or delete it and run gdn login again")

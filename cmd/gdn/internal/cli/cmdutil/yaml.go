@@ -1,12 +1,14 @@
 package cmdutil
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 
 	"github.com/guardyn-edge/guardyn/internal/text/certfile"
+	"github.com/guardyn-edge/guardyn/internal/text/newline"
 	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
 	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
@@ -26,6 +28,16 @@ func (a *Invocation) ReadFile(path string, limit int64) (data []byte, name strin
 // ReadText is like ReadFile, but decodes the text.
 func (a *Invocation) ReadText(path string, limit int64) (text []byte, name string, err error) {
 	return a.readWith(textfile.Read, path, limit)
+}
+
+// ReadLines is ReadText for a file that has little or no grammar, such as a token or a password. Its
+// lines end in LF. A NUL is refused, because it would become a part of the value.
+func (a *Invocation) ReadLines(path string, limit int64) (text []byte, name string, err error) {
+	text, name, err = a.ReadText(path, limit)
+	if bytes.IndexByte(text, 0) >= 0 {
+		return nil, name, fmt.Errorf("%s: %w", name, textfile.ErrNUL)
+	}
+	return newline.ToLF(text), name, err
 }
 
 func (a *Invocation) readWith(read ReadFunc, path string, limit int64) (data []byte, name string, err error) {

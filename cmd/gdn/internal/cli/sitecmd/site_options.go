@@ -52,7 +52,7 @@ func (in *optionInput) required(value string) (string, error) {
 }
 
 func (in *optionInput) file(path string) (string, error) {
-	text, name, err := in.ReadText(path, maxSiteFile)
+	text, name, err := in.ReadLines(path, maxSiteFile)
 	switch {
 	case err != nil:
 		return "", err

@@ -98,7 +98,7 @@ func (in *optionInput) password(prompt string) (string, error) {
 
 func (in *optionInput) nextLine() (string, error) {
 	if in.passwords == nil {
-		text, _, err := in.ReadText("-", maxSiteFile)
+		text, _, err := in.ReadLines("-", maxSiteFile)
 		if err != nil {
 			return "", err
 		}

@@ -55,10 +55,8 @@ func (a *Commands) functionSecretCommand() *cobra.Command {
 
 // secretValue decodes a secret and removes its final newline. Inner line endings are preserved.
 func secretValue(data []byte) (string, error) {
-	text, err := textfile.ToUTF8(data)
-	// Binary data can resemble UTF-16, and a wrong guess would go unnoticed in a hidden value.
-	guessed := bytes.IndexByte(data, 0) >= 0 && !textfile.HasBOM(data)
-	if err != nil || guessed || !utf8.Valid(text) {
+	text := textfile.Decode(data)
+	if !utf8.Valid(text) || bytes.IndexByte(text, 0) >= 0 {
 		return "", cmdutil.Hint(errors.New("the secret is not valid UTF-8 text"), "save it as UTF-8, or encode a binary value, for example as base64")
 	}
 	return strings.TrimSuffix(strings.TrimSuffix(string(text), "\n"), "\r"), nil

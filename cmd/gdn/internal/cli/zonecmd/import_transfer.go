@@ -64,7 +64,7 @@ func (a *Commands) transferZone(ctx context.Context, c *client.Client, name stri
 func (a *Commands) tsigKey(path string) (*nameserver.Key, error) {
 	text, source := a.Getenv(cmdutil.EnvTSIGKey), cmdutil.EnvTSIGKey
 	if path != "" {
-		data, name, err := a.ReadText(path, maxKeyFile)
+		data, name, err := a.ReadLines(path, maxKeyFile)
 		if err != nil {
 			return nil, fmt.Errorf("TSIG key file: %w", err)
 		}

@@ -96,7 +96,7 @@ keep a key from another server, pass its file with --secret-file.`
 }
 
 func (a *Commands) readTSIGSecret(path, keyName string) (secret, algorithm string, err error) {
-	data, source, err := a.ReadText(path, maxKeyFile)
+	data, source, err := a.ReadLines(path, maxKeyFile)
 	if err != nil {
 		return "", "", fmt.Errorf("--secret-file: %w", err)
 	}

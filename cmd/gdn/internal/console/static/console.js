@@ -58,7 +58,7 @@ document.addEventListener("htmx:after:settle", () => [...document.forms].forEach
 
 /**
  * Returns a file as text. This runs in the browser so that a private key is never sent. It detects
- * UTF-16 as package textfile does, and converts a DER certificate to PEM.
+ * UTF-16 by its byte order mark, and converts a DER certificate to PEM.
  * @param {Uint8Array} bytes
  */
 function fileText(bytes) {
@@ -67,14 +67,12 @@ function fileText(bytes) {
     const base64 = btoa(String.fromCharCode(...bytes)).replace(/.{1,64}/g, "$&\n");
     return `-----BEGIN CERTIFICATE-----\n${base64}-----END CERTIFICATE-----\n`;
   }
-  const units = start.match(/[^]{2}/g) ?? [];
-  const common = (/** @type {RegExp} */ ascii) => 4 * units.filter((unit) => ascii.test(unit)).length > units.length;
   let encoding = "utf-8";
-  if (start.startsWith("\xff\xfe") || common(/[\t\n\r -~]\0/)) encoding = "utf-16le";
-  if (start.startsWith("\xfe\xff") || common(/\0[\t\n\r -~]/)) encoding = "utf-16be";
+  if (start.startsWith("\xff\xfe")) encoding = "utf-16le";
+  if (start.startsWith("\xfe\xff")) encoding = "utf-16be";
   const text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
   if (text.includes("\0")) throw new TypeError("not text");
-  return text.replace(/^\ufeff/gm, "");
+  return text;
 }
 
 on("change", "[data-fill]", HTMLInputElement, async (input) => {

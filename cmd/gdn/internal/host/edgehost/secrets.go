@@ -13,6 +13,7 @@ import (
 	"filippo.io/age/armor"
 
 	"github.com/guardyn-edge/guardyn/edge"
+	"github.com/guardyn-edge/guardyn/internal/text/newline"
 	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
 
@@ -86,7 +87,10 @@ func readIdentityFile(path string) (string, error) {
 		}
 		return "", fmt.Errorf("the value is neither an identity (AGE-SECRET-KEY-1…) nor a readable file: %w", err)
 	}
-	return string(text), nil
+	if bytes.IndexByte(text, 0) >= 0 {
+		return "", textfile.ErrNUL
+	}
+	return string(newline.ToLF(text)), nil
 }
 
 // Has reports whether one of the identities belongs to recipient.

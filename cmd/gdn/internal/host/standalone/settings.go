@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/sys/durable"
+	"github.com/guardyn-edge/guardyn/internal/text/newline"
 	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
 
@@ -68,7 +69,7 @@ func ReadEnvFile(path string, known []string) (map[string]string, error) {
 }
 
 func (s *Settings) parse(text []byte, known []string, command string) error {
-	for raw := range strings.Lines(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text))) {
+	for raw := range strings.Lines(string(newline.ToLF(text))) {
 		line, err := parseSettingsLine(strings.TrimSuffix(raw, "\n"))
 		switch earlier := s.index(line.name); {
 		case err != nil, line.name == "":
@@ -95,6 +96,9 @@ func parseSettingsLine(text string) (settingsLine, error) {
 	line, trimmed := settingsLine{text: text}, strings.TrimSpace(text)
 	if trimmed == "" || trimmed[0] == '#' {
 		return line, nil
+	}
+	if strings.Contains(trimmed, "\x00") {
+		return line, textfile.ErrNUL
 	}
 	m := assignment.FindStringSubmatch(trimmed)
 	if m == nil {

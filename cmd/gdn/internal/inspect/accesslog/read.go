@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/guardyn-edge/guardyn/internal/text/newline"
 	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
 
@@ -33,6 +34,8 @@ const (
 type Entry struct {
 	Line int // counts from 1
 	Kind Kind
+	// HasNUL marks an unreadable line that may be in an unsupported encoding.
+	HasNUL bool
 	// Host is in lower case and has no port. It is empty if the format has none.
 	Host   string
 	Method string
@@ -69,7 +72,8 @@ func NewReader(r io.Reader) (*Reader, error) {
 			return nil, fmt.Errorf("read the gzip header: %w", err)
 		}
 	}
-	return &Reader{text: bufio.NewReaderSize(textfile.NewReader(r), maxLine)}, nil
+	text := newline.NewReader(textfile.NewReader(r))
+	return &Reader{text: bufio.NewReaderSize(text, maxLine)}, nil
 }
 
 // Next returns the entry of the next line that is not blank, or io.EOF.
@@ -92,6 +96,7 @@ func (r *Reader) Next() (Entry, error) {
 		if len(line) > 0 {
 			e := parse(string(line))
 			e.Line = r.line
+			e.HasNUL = e.Kind == Unreadable && bytes.IndexByte(line, 0) >= 0
 			return e, nil
 		}
 		if err != nil {

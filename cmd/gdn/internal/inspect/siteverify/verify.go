@@ -148,6 +148,7 @@ func (v *verification) admit(r *Report, file string, e *accesslog.Entry) bool {
 		r.Unreadable++
 		if r.Unreadable == 1 {
 			r.FirstUnreadable = fmt.Sprintf("%s:%d", file, e.Line)
+			r.FirstHasNUL = e.HasNUL
 		}
 	case e.Method != http.MethodGet && e.Method != http.MethodHead, !canSend(e.Target):
 		r.OtherMethods++
