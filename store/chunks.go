@@ -6,13 +6,12 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"hash/maphash"
 	"slices"
-	"sync/atomic"
 
 	"github.com/zeebo/blake3"
 
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
+	"github.com/guardyn-edge/guardyn/internal/sys/chunker"
 )
 
 // A payload is stored as a tree. Its root lists the hashes of indexes, and each index lists the
@@ -20,11 +19,11 @@ import (
 // A writer must hold the platform's lock, and set the version's column written to nextWritten.
 const (
 	hashSize      = 32
-	minChunk      = 2 << 10
 	maxChunk      = 32 << 10
-	boundaryBits  = 11 // a chunk ends on average 2^11 bytes after minChunk
 	meanIndexSize = 64 // hashes
 )
+
+var chunkSizes = chunker.Sizes{Min: 2 << 10, Gap: 2 << 10, Max: maxChunk}
 
 // SQL expressions for the column edge.snapshot.written.
 const (
@@ -38,71 +37,29 @@ const (
 	indexChunk
 )
 
-func chunkHash(kind byte, data []byte) []byte {
-	sum := blake3.Sum256(data)
+func chunkHash(kind byte, data []byte) []byte { return withKind(blake3.Sum256(data), kind) }
+
+func withKind(sum [hashSize]byte, kind byte) []byte {
 	sum[hashSize-1] = kind
 	return sum[:]
 }
 
-// chunkSize returns the length of the first chunk of data, using a rolling hash of 64 bytes.
-func chunkSize(data []byte) int {
-	end := min(len(data), maxChunk)
-	var h uint64
-	for i := minChunk - 64; i < end; i++ {
-		if h = h<<1 + (uint64(data[i])+1)*0x9e3779b97f4a7c15; h>>(64-boundaryBits) == 0 && i >= minChunk {
-			return i + 1
-		}
-	}
-	return end
-}
-
-// chunkMemo remembers the data chunks of the last payload by their first bytes, so that the next one
-// need not scan and hash them again. It holds none of their data.
-type chunkMemo struct {
-	last atomic.Pointer[map[[memoKeySize]byte]memoChunk]
-}
-
-const memoKeySize = 32
-
-type memoChunk struct {
-	size        int
-	fingerprint uint64
-	hash        []byte
-}
-
-var memoSeed = maphash.MakeSeed()
-
-// split returns the root of a payload's tree, and all its chunks by hash.
-func (m *chunkMemo) split(payload []byte) (root []byte, chunks map[string][]byte) {
-	var known map[[memoKeySize]byte]memoChunk
-	if last := m.last.Load(); last != nil {
-		known = *last
-	}
-	next := make(map[[memoKeySize]byte]memoChunk, len(known))
-	root, chunks = []byte{}, make(map[string][]byte, len(known))
+// chunkTree returns the root of a payload's tree, and all its chunks by hash.
+func chunkTree(memo *chunker.Memo, payload []byte) (root []byte, chunks map[string][]byte) {
+	parts := memo.Split(payload, chunkSizes)
+	root, chunks = []byte{}, make(map[string][]byte, len(parts))
 	var index []byte
-	for len(payload) > 0 {
-		var key [memoKeySize]byte
-		copy(key[:], payload)
-		c, ok := known[key]
-		if !ok || c.size > len(payload) || c.fingerprint != maphash.Bytes(memoSeed, payload[:c.size]) {
-			data := payload[:chunkSize(payload)]
-			c = memoChunk{len(data), maphash.Bytes(memoSeed, data), chunkHash(dataChunk, data)}
-		}
-		chunks[string(c.hash)] = payload[:c.size]
-		index = append(index, c.hash...)
-		payload = payload[c.size:]
-		if len(payload) > 0 { // otherwise its content did not decide where it ends
-			next[key] = c
-		}
-		if c.hash[0]%meanIndexSize == 0 || len(index) >= maxChunk || len(payload) == 0 {
-			hash := chunkHash(indexChunk, index)
-			chunks[string(hash)] = index
-			root = append(root, hash...)
+	for i, part := range parts {
+		hash := withKind(part.Sum, dataChunk)
+		chunks[string(hash)] = part.Data
+		index = append(index, hash...)
+		if hash[0]%meanIndexSize == 0 || len(index) >= maxChunk || i == len(parts)-1 {
+			indexHash := chunkHash(indexChunk, index)
+			chunks[string(indexHash)] = index
+			root = append(root, indexHash...)
 			index = nil
 		}
 	}
-	m.last.Store(&next)
 	return root, chunks
 }
 
@@ -120,7 +77,7 @@ func (q querier) putPayload(ctx context.Context, payload []byte) (root []byte, e
 	if err := q.allowWork(ctx, len(payload), payloadBytesPerSecond); err != nil {
 		return nil, err
 	}
-	root, chunks := cmp.Or(q.chunks, new(chunkMemo)).split(payload)
+	root, chunks := chunkTree(cmp.Or(q.chunks, new(chunker.Memo)), payload)
 	var hashes, damaged []any
 	for hash := range chunks {
 		hashes = append(hashes, []byte(hash))

@@ -14,6 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/guardyn-edge/guardyn/internal/sys/chunker"
 	"github.com/guardyn-edge/guardyn/internal/sys/sqlconn"
 )
 
@@ -40,7 +41,7 @@ type DB struct {
 	// lastRead caches the zones from the last ReadConfiguration call.
 	lastRead   atomic.Pointer[zonesRead]
 	oversized  sync.Map // the measuredZone of each zone.ID that the last read of it omitted
-	lastChunks chunkMemo
+	lastChunks chunker.Memo
 	outcomes   outcomes
 	diskFailed atomic.Bool // see noteDiskFault
 	announces  atomic.Bool // see webhookQueue.FollowAudit

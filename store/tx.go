@@ -11,6 +11,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/idempotency"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/sys/chunker"
 	"github.com/guardyn-edge/guardyn/internal/sys/sqlconn"
 )
 
@@ -29,7 +30,7 @@ type querier struct {
 	dialect dialect
 	touched *bool           // set when Revisions changes; nil outside write
 	cohort  func() CohortTx // binds the cohort to this transaction; may be nil
-	chunks  *chunkMemo      // nil outside write
+	chunks  *chunker.Memo   // nil outside write
 	ended   *endings        // nil outside write and DecideIn
 	conn    interface {
 		ExecContext(context.Context, string, ...any) (sql.Result, error)

@@ -16,6 +16,7 @@ import (
 	"github.com/zeebo/blake3"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/guardyn-edge/guardyn/internal/sys/chunker"
 	"github.com/guardyn-edge/guardyn/internal/sys/durable"
 )
 
@@ -46,11 +47,11 @@ func (c id) files() [2]string {
 // Store holds chunks in a subdirectory, which it creates on first use. It is not safe for concurrent
 // use.
 type Store struct {
-	dir      *durable.Dir
-	log      *slog.Logger
-	intact   map[id]bool // the chunks whose copies this process has written or checked
-	puts     int
-	splitter splitter
+	dir    *durable.Dir
+	log    *slog.Logger
+	intact map[id]bool // the chunks whose copies this process has written or checked
+	puts   int
+	memo   chunker.Memo
 
 	lists map[string]List // from the last call of Use
 	used  map[id]*usage
@@ -71,7 +72,7 @@ func (s *Store) Put(payload []byte) (List, error) {
 			return nil, err
 		}
 	}
-	parts := s.splitter.split(payload)
+	parts := split(&s.memo, payload)
 	s.puts++
 	var (
 		list    List
@@ -80,7 +81,7 @@ func (s *Store) Put(payload []byte) (List, error) {
 	writing.SetLimit(writers)
 	seen := make(map[id]bool, len(parts))
 	for i, p := range parts {
-		c, chunk := p.id, p.data
+		c, chunk := id(p.Sum[:idSize]), p.Data
 		if list = append(list, c[:]...); seen[c] {
 			continue
 		}
