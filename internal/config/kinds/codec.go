@@ -107,21 +107,11 @@ func (c codec[T]) AddTo(z *zone.Zone, name string, body []byte) error {
 	if err != nil {
 		return err
 	}
-	return c.of.set(z, name, v)
-}
-
-func put[K comparable, V any](m *map[K]V, key K, v V) error {
-	if *m == nil {
-		*m = map[K]V{}
+	if c.of.Naming == ByHost {
+		if _, err := zone.ParseName(name); err != nil {
+			return err
+		}
 	}
-	(*m)[key] = v
+	c.of.Field.Set(z, name, v)
 	return nil
-}
-
-func putHost[V any](m *map[zone.Name]V, host string, v V) error {
-	name, err := zone.ParseName(host)
-	if err != nil {
-		return err
-	}
-	return put(m, name, v)
 }

@@ -38,6 +38,7 @@ type Kind struct {
 	Naming   Naming
 	Envelope string // the field that wraps the value in API bodies, if any
 	MaxBytes int    // defaults to DefaultBytes
+	Field    Field
 	JSON     Codec
 	Type     reflect.Type // of an object
 }
@@ -89,14 +90,13 @@ type Of[T any] struct {
 	review func(v T, other *T, hide hider) any
 	// Describe summarises an object. It is nil for singletons.
 	Describe func(T) string
-	set      func(z *zone.Zone, name string, v T) error
 }
 
 func define[T any](k Kind, of Of[T]) Of[T] {
 	k.MaxBytes = cmp.Or(k.MaxBytes, DefaultBytes)
-	k.JSON = codec[T]{of}
 	k.Type = reflect.TypeFor[T]()
 	of.Kind = &k
+	k.JSON = codec[T]{of}
 	return of
 }
 

@@ -2,13 +2,14 @@ package kinds
 
 import (
 	"cmp"
-	"net/http"
+	"crypto/sha256"
+	"fmt"
+	"net/textproto"
 	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
 	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -55,7 +56,7 @@ func reviewRules(rules []zone.Rule, other *[]zone.Rule, hide hider) any {
 	}
 	for i := range rules {
 		p := &rules[i].Parameters
-		name := http.CanonicalHeaderKey(p.Name)
+		name := textproto.CanonicalMIMEHeaderKey(p.Name)
 		if !credential.Header(name) || strings.HasPrefix(name, "Access-Control-") || name == "Expires" {
 			continue
 		}
@@ -90,7 +91,7 @@ func reviewTLSHost(h zone.TLSHost, other *zone.TLSHost, hide hider) any {
 		return h
 	}
 	shown := map[string]any{
-		"certificate": zonediff.Digest([]byte(h.Certificate)),
+		"certificate": Digest([]byte(h.Certificate)),
 		"sealed_key":  hide(other == nil || other.SealedKey != h.SealedKey),
 	}
 	if h.Managed {
@@ -109,7 +110,7 @@ func reviewPool(p zone.Pool, other *zone.Pool, hide hider) any {
 	}
 	for _, text := range []*string{&p.TLS.CA, &p.TLS.Certificate} {
 		if *text != "" {
-			*text = zonediff.Digest([]byte(*text))
+			*text = Digest([]byte(*text))
 		}
 	}
 	return p
@@ -129,5 +130,11 @@ func reviewFunction(f zone.Function, other *zone.Function, hide hider) any {
 	return struct {
 		Module string `json:"module"`
 		zone.Function
-	}{zonediff.Digest(f.Module), f}
+	}{Digest(f.Module), f}
 }
+
+// DigestFormat is the format of a Digest.
+const DigestFormat = "%d bytes, SHA-256 %x"
+
+// Digest returns what a verbose plan has in place of a module or certificate.
+func Digest(data []byte) string { return fmt.Sprintf(DigestFormat, len(data), sha256.Sum256(data)) }

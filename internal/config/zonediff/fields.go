@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -76,7 +77,7 @@ func (es *Edits) addFields(at Edit, keyPrefix string, before, after Value) {
 	}
 	for _, name := range namesIn(before, after) {
 		was, now := child(before, name), child(after, name)
-		if equal(was, now) {
+		if kinds.Equal(was, now) {
 			continue
 		}
 		e := at.below(name).with(was, now)

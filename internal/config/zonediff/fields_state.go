@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -49,7 +50,7 @@ func (t fieldTracker) stateAt(e Edit, path []string) State {
 		return setState(field)
 	}
 	if partner := partnerOf(either(t.before, t.after), path[0]); state == Live && partner != "" {
-		if p := t.into(partner); !equal(p.after, p.later) {
+		if p := t.into(partner); !kinds.Equal(p.after, p.later) {
 			return Unclear
 		}
 	}
@@ -114,7 +115,7 @@ func (t fieldTracker) revert(live Edits) Value {
 // revertAt returns the later value without e, whose field is at path below it.
 func (t fieldTracker) revertAt(e Edit, path []string) Value {
 	if len(path) == 0 {
-		if e.isSet() && !equal(t.after, t.later) {
+		if e.isSet() && !kinds.Equal(t.after, t.later) {
 			return revertSet(t)
 		}
 		return t.before

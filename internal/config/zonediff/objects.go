@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"encoding/base64"
 	"fmt"
-	"maps"
-	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/guardyn-edge/guardyn/internal/config/deep"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/config/pair"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -23,119 +21,51 @@ type Object struct {
 	Type zone.RRType // of a record set
 }
 
-// The kinds of objects. Those that package kinds lists have the same IDs there.
-const (
-	Records      = ""
-	Ruleset      = "ruleset"
-	List         = "list"
-	Pool         = "pool"
-	LoadBalancer = "load_balancer"
-	CachePolicy  = "cache_policy"
-	TLSHost      = "tls_host"
-	Function     = "function"
-	Settings     = "settings"
-	Ceilings     = "ceilings"
+// Records is the kind of a record set.
+const Records = ""
+
+// The other kinds of objects.
+var (
+	Ruleset      = kinds.Ruleset.ID
+	List         = kinds.List.ID
+	Pool         = kinds.Pool.ID
+	LoadBalancer = kinds.LoadBalancer.ID
+	CachePolicy  = kinds.CachePolicy.ID
+	TLSHost      = kinds.TLSHost.ID
+	Function     = kinds.Function.ID
+	Settings     = kinds.Settings.ID
+	Ceilings     = kinds.Ceilings.ID
 )
 
 // Singleton is the name of a zone's cache policy, settings and ceilings.
-const Singleton = "zone"
+const Singleton = kinds.SingletonName
 
-// A kind gives access to one field of zone.Zone.
-type kind struct {
-	id        string
-	singleton bool
-	get       func(z *zone.Zone, name string) Value
-	set       func(z *zone.Zone, name string, v Value)
-	// unshare gives z its own map, so that set changes no other zone. It is nil for a singleton.
-	unshare func(z *zone.Zone)
-	// differing visits the objects that are not identical in both zones.
-	differing func(before, after *zone.Zone, visit visitor)
-	decode    func(text []byte) (Value, error)
-}
+var objectKinds = kinds.InZone()
 
 type visitor func(o Object, before, after Value)
 
-var kinds = []kind{
-	named(Ruleset, plainKey, equalAs, func(z *zone.Zone) *map[zone.Phase][]zone.Rule { return &z.Rulesets }),
-	named(List, plainKey, equalAs, func(z *zone.Zone) *map[string]zone.List { return &z.Lists }),
-	named(Pool, plainKey, deep.EqualPools, func(z *zone.Zone) *map[string]zone.Pool { return &z.Pools }),
-	named(LoadBalancer, hostKey, deep.EqualSites, func(z *zone.Zone) *map[zone.Name]zone.LoadBalancer { return &z.LoadBalancers }),
-	singleton(CachePolicy, func(z *zone.Zone) *zone.CachePolicy { return &z.CachePolicy }),
-	named(TLSHost, hostKey, identical, func(z *zone.Zone) *map[zone.Name]zone.TLSHost { return &z.TLSHosts }),
-	named(Function, plainKey, equalAs, func(z *zone.Zone) *map[string]zone.Function { return &z.Functions }),
-	singleton(Settings, func(z *zone.Zone) *zone.Settings { return &z.Settings }),
-	singleton(Ceilings, func(z *zone.Zone) *zone.Ceilings { return &z.Ceilings }),
-}
-
-func plainKey[K ~string](name string) K { return K(name) }
-
-func hostKey(name string) zone.Name {
-	host, _ := zone.ParseName(name) // no zone has an object with an invalid name
-	return host
-}
-
-func equalAs[V any](a, b V) bool { return equal(a, b) }
-
-func identical[V comparable](a, b V) bool { return a == b }
-
-func named[K comparable, V any](id string, key func(string) K, same func(a, b V) bool, field func(*zone.Zone) *map[K]V) kind {
-	lookup := func(z *zone.Zone, k K) Value {
-		if v, ok := (*field(z))[k]; ok {
-			return v
-		}
-		return nil
-	}
-	k := kind{id: id, decode: decode[V]}
-	k.get = func(z *zone.Zone, name string) Value { return lookup(z, key(name)) }
-	k.set = func(z *zone.Zone, name string, v Value) {
-		objects := field(z)
-		switch {
-		case v == nil:
-			delete(*objects, key(name))
-		case *objects == nil:
-			*objects = map[K]V{key(name): v.(V)}
-		default:
-			(*objects)[key(name)] = v.(V)
-		}
-		if len(*objects) == 0 {
-			*objects = nil
-		}
-	}
-	k.unshare = func(z *zone.Zone) { *field(z) = maps.Clone(*field(z)) }
-	k.differing = func(before, after *zone.Zone, visit visitor) {
-		keys := map[string]K{}
-		pair.Differing(*field(before), *field(after), same, func(k K) { keys[fmt.Sprint(k)] = k })
-		for _, name := range slices.Sorted(maps.Keys(keys)) {
-			visit(Object{Kind: id, Name: name}, lookup(before, keys[name]), lookup(after, keys[name]))
-		}
-	}
-	return k
-}
-
-func singleton[V any](id string, field func(*zone.Zone) *V) kind {
-	k := kind{id: id, singleton: true, decode: decode[V]}
-	k.get = func(z *zone.Zone, _ string) Value { return *field(z) }
-	k.set = func(z *zone.Zone, _ string, v Value) { *field(z) = as[V](v) }
-	k.differing = func(before, after *zone.Zone, visit visitor) {
-		if !equal(field(before), field(after)) {
-			visit(Object{Kind: id, Name: Singleton}, *field(before), *field(after))
-		}
-	}
-	return k
-}
-
-// kind returns the zero value for a record set and an unknown kind.
-func (o Object) kind() kind {
-	for _, k := range kinds {
-		if k.id == o.Kind {
+// kind returns nil for a record set and an unknown kind.
+func (o Object) kind() *kinds.Kind {
+	for _, k := range objectKinds {
+		if k.ID == o.Kind {
 			return k
 		}
 	}
-	return kind{}
+	return nil
+}
+
+// differing visits the objects of one kind that are not identical in both zones.
+func differing(k *kinds.Kind, before, after *zone.Zone, visit visitor) {
+	k.Field.Differing(before, after, func(name string, was, now Value) {
+		visit(Object{Kind: k.ID, Name: name}, was, now)
+	})
 }
 
 // IsSingleton reports whether each zone has exactly one object of the kind.
-func (o Object) IsSingleton() bool { return o.kind().singleton }
+func (o Object) IsSingleton() bool {
+	k := o.kind()
+	return k != nil && k.Singleton()
+}
 
 // In returns the object's value in z, which may be nil. A record set is a []zone.Record, and a ruleset
 // a []zone.Rule.
@@ -144,7 +74,7 @@ func (o Object) In(z *zone.Zone) Value {
 		return nil
 	}
 	if o.Kind != Records {
-		return o.kind().get(z, o.Name)
+		return o.kind().Field.Get(z, o.Name)
 	}
 	start, _ := slices.BinarySearchFunc(z.Records, o, compareSet)
 	end := start
@@ -155,15 +85,15 @@ func (o Object) In(z *zone.Zone) Value {
 }
 
 // RemoveFrom removes an object other than a record set from z, or resets a singleton. See [ShallowCopy].
-func (o Object) RemoveFrom(z *zone.Zone) { o.kind().set(z, o.Name, nil) }
+func (o Object) RemoveFrom(z *zone.Zone) { o.kind().Field.Set(z, o.Name, nil) }
 
 // ShallowCopy returns a copy of z with its own maps. Its objects can be replaced or removed, but still
 // share their content with those of z.
 func ShallowCopy(z *zone.Zone) *zone.Zone {
 	out := new(*z)
-	for _, k := range kinds {
-		if !k.singleton {
-			k.unshare(out)
+	for _, k := range objectKinds {
+		if !k.Singleton() {
+			k.Field.Unshare(out)
 		}
 	}
 	return out
@@ -177,16 +107,20 @@ func compareSet(r zone.Record, set Object) int {
 
 // Decode returns the value of an object's JSON, or nil if text is empty. It ignores unknown fields.
 func (o Object) Decode(text []byte) (Value, error) {
-	decoder := o.kind().decode
-	switch {
+	var v Value
+	var err error
+	switch k := o.kind(); {
 	case len(text) == 0:
 		return nil, nil
 	case o.Kind == Records:
-		decoder = decode[[]zone.Record]
-	case decoder == nil:
+		var records []zone.Record
+		err = json.Unmarshal(text, &records)
+		v = records
+	case k == nil:
 		return nil, fmt.Errorf("unknown kind of object %q", o.Kind)
+	default:
+		v, err = k.Field.Decode(text, moduleOrSummary)
 	}
-	v, err := decoder(text)
 	if err != nil {
 		return nil, fmt.Errorf("decoding %s %s: %w", cmp.Or(o.Kind, "records"), o.Name, err)
 	}
@@ -206,12 +140,6 @@ var moduleOrSummary = json.WithUnmarshalers(json.UnmarshalFunc(func(quoted []byt
 	*module = decoded
 	return nil
 }))
-
-func decode[V any](text []byte) (Value, error) {
-	var v V
-	err := json.Unmarshal(text, &v, moduleOrSummary)
-	return v, err
-}
 
 var emptyZone zone.Zone
 
@@ -238,21 +166,9 @@ func eachDiffering(before, after *zone.Zone, visit visitor) {
 		// Without the copies, an edit would keep all records of both zones in memory.
 		visit(setOf(either[0]), listValue(slices.Clone(was)), listValue(slices.Clone(now)))
 	})
-	for _, k := range kinds {
-		k.differing(before, after, visit)
+	for _, k := range objectKinds {
+		differing(k, before, after, visit)
 	}
-}
-
-// equal is reflect.DeepEqual, but fast for the items of a list, of which there can be millions.
-func equal(a, b Value) bool {
-	x, isList := a.(zone.List)
-	y, bothAre := b.(zone.List)
-	if !isList || !bothAre {
-		return reflect.DeepEqual(a, b)
-	}
-	sameItems := slices.Equal(x.Items, y.Items)
-	x.Items, y.Items = nil, nil
-	return sameItems && reflect.DeepEqual(x, y)
 }
 
 // normalize validates an object that a revert has put together.

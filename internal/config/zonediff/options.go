@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/syntax/settings"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -42,8 +43,8 @@ func (all Options) In(scopes settings.Scope) Options {
 // OptionsBetween compares two normalised zones. A site or pool that one of them lacks counts as having
 // no option set. It reads every site and pool, so call it for a change and never for a request.
 func OptionsBetween(was, now *zone.Zone) (all Options) {
-	for _, id := range []string{Settings, Pool, LoadBalancer} {
-		Object{Kind: id}.kind().differing(was, now, func(o Object, before, after Value) {
+	for _, k := range []*kinds.Kind{kinds.Settings.Kind, kinds.Pool.Kind, kinds.LoadBalancer.Kind} {
+		differing(k, was, now, func(o Object, before, after Value) {
 			all = append(all, optionsOf(o, before, after)...)
 		})
 	}
@@ -74,7 +75,7 @@ func optionsOf(object Object, before, after Value) (all Options) {
 		case Pool:
 			o.Pool = object.Name
 		case LoadBalancer:
-			o.Site = hostKey(object.Name)
+			o.Site = kinds.HostKey(object.Name)
 		}
 		if o.Scope == settings.Prefix || o.Scope == settings.FixedResponse {
 			o.Path = e.Path[1]

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -128,7 +129,7 @@ func (t originTracker) state(e Edit) State {
 		return Replaced
 	case isRemoval:
 		return Reversed
-	case equal(origin, t.later[i]):
+	case kinds.Equal(origin, t.later[i]):
 		return Live
 	}
 	return Unclear
@@ -164,5 +165,5 @@ func (t originTracker) revert(live Edits) (result []zone.Origin) {
 }
 
 func inSiteOrder(origins []zone.Origin) bool {
-	return equal(origins, balancer.Numbered(slices.Clone(origins)))
+	return kinds.Equal(origins, balancer.Numbered(slices.Clone(origins)))
 }

@@ -3,6 +3,7 @@ package zonediff
 import (
 	"slices"
 
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -86,7 +87,7 @@ func (es Edits) Revert(z *zone.Zone) (result *zone.Zone, conflicts Edits) {
 		if o.Kind == Records {
 			sets[o] = as[[]zone.Record](reverted)
 		} else {
-			o.kind().set(result, o.Name, reverted)
+			o.kind().Field.Set(result, o.Name, reverted)
 		}
 	}
 	if len(sets) == 0 {
@@ -164,9 +165,9 @@ func (es Edits) UndoneBy(current, next *zone.Zone) bool {
 // compare returns the state of an edit of a value that cannot be divided.
 func compare(before, after, later Value) State {
 	switch {
-	case equal(later, after):
+	case kinds.Equal(later, after):
 		return Live
-	case equal(later, before):
+	case kinds.Equal(later, before):
 		return Reversed
 	}
 	return Replaced

@@ -11,6 +11,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -198,8 +199,8 @@ func TestStatesOfFields(t *testing.T) {
 
 func TestEveryFieldOfAZoneHasAKind(t *testing.T) {
 	for _, name := range layoutOf(reflect.TypeFor[zone.Zone]()).names {
-		isKind := func(k kind) bool { return name == k.id || name == k.id+"s" }
-		if !slices.ContainsFunc(kinds, isKind) && !slices.Contains([]string{"id", "name", "records"}, name) {
+		isKind := func(k *kinds.Kind) bool { return name == k.ID || name == k.ID+"s" }
+		if !slices.ContainsFunc(objectKinds, isKind) && !slices.Contains([]string{"id", "name", "records"}, name) {
 			t.Errorf("add %s to the kinds", name)
 		}
 	}

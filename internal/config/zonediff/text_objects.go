@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/syntax/credential"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -121,7 +122,7 @@ func Certificate(o Object, h zone.TLSHost) string {
 	if !h.Managed {
 		return "certificate" + until(h.Certificate)
 	}
-	text := "managed certificate (" + h.ChallengeFor(hostKey(o.Name)) + ")"
+	text := "managed certificate (" + h.ChallengeFor(kinds.HostKey(o.Name)) + ")"
 	if h.Certificate != "" {
 		text += " with a fallback" + until(h.Certificate)
 	}
@@ -162,12 +163,7 @@ func moduleSize(v Value) string {
 	return zone.Size(size).String()
 }
 
-const digestFormat = "%d bytes, SHA-256 %x"
-
-// Digest returns what a verbose plan has in place of a module or certificate. Phrases understand it.
-func Digest(data []byte) string { return fmt.Sprintf(digestFormat, len(data), sha256.Sum256(data)) }
-
 func parseDigest(text string) (size int, sum []byte, ok bool) {
-	_, err := fmt.Sscanf(text, digestFormat, &size, &sum)
+	_, err := fmt.Sscanf(text, kinds.DigestFormat, &size, &sum)
 	return size, sum, err == nil
 }

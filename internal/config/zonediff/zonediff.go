@@ -101,8 +101,8 @@ func OnlyEdited(before, after *zone.Zone) (_, _ *zone.Zone) {
 			b.Records = append(b.Records, as[[]zone.Record](now)...)
 			return
 		}
-		o.kind().set(a, o.Name, was)
-		o.kind().set(b, o.Name, now)
+		o.kind().Field.Set(a, o.Name, was)
+		o.kind().Field.Set(b, o.Name, now)
 	})
 	return a, b
 }
