@@ -27,6 +27,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/sys/dberr"
 	"github.com/guardyn-edge/guardyn/internal/sys/memory"
+	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
@@ -296,3 +297,6 @@ func upper(s string) string {
 	}
 	return strings.ToUpper(s[:1]) + s[1:]
 }
+
+// clip shortens text from a request or response for an error or a log.
+func clip(s string) string { return safetext.Shorten(s, 64) }

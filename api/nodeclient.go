@@ -33,35 +33,8 @@ const (
 	maxNodeProblem = 64 << 10
 )
 
-// headerTrustedKeys carries the ids of the keys that a node trusts, separated by commas, with each
-// poll.
-const headerTrustedKeys = "x-guardyn-config-trusted-keys"
-
 // maxRejectedBytes keeps a forged, oversized envelope from making every later poll too large.
 const maxRejectedBytes = 2048
-
-// These poll fields are headers, which a control plane ignores if it does not know them. It rejects
-// unknown query parameters.
-const (
-	headerHaveHash  = "X-Guardyn-Config-Have-Hash"
-	headerRejected  = "X-Guardyn-Config-Rejected"
-	headerAckFormat = "X-Guardyn-Ack-Format"
-	// headerSignsZones is absent from the polls of releases that would serve a signed zone unsigned.
-	headerSignsZones = "X-Guardyn-Signs-Zones"
-)
-
-// headerRecheck carries nodeproto.Answer.Recheck.
-const headerRecheck = "X-Guardyn-Recheck"
-
-// ackFormat returns the value of headerAckFormat, or 0 if it is absent or malformed.
-func ackFormat(h http.Header) int {
-	if v := h[headerAckFormat]; len(v) == 1 {
-		if n, err := strconv.ParseUint(v[0], 10, 16); err == nil {
-			return int(n)
-		}
-	}
-	return 0
-}
 
 // ErrTooSlow is returned when a transfer averages less than 1 KiB/s over 30 seconds.
 var ErrTooSlow = errors.New("download aborted: it was slower than 1 KiB/s for 30 s")
@@ -141,28 +114,28 @@ func (n *NodeClient) poll(ctx context.Context, p nodeproto.Poll) (nodeproto.Answ
 	// The signature covers the compressed payload, so intermediaries must not re-encode it.
 	h := http.Header{"Accept-Encoding": {"identity"}}
 	if p.Dictionary != (seal.DictionaryID{}) {
-		h = dictionaryHeaders(p.Dictionary)
+		h = nodeproto.DictionaryHeaders(p.Dictionary)
 	}
 	if len(p.TrustedKeys) > 0 {
 		ids := make([]string, len(p.TrustedKeys))
 		for i, id := range p.TrustedKeys {
 			ids[i] = string(id)
 		}
-		h.Set(headerTrustedKeys, strings.Join(ids, ","))
+		h.Set(nodeproto.HeaderTrustedKeys, strings.Join(ids, ","))
 	}
 
 	if p.ContentHash != "" {
-		h.Set(headerHaveHash, p.ContentHash)
+		h.Set(nodeproto.HeaderHaveHash, p.ContentHash)
 	}
 	if p.Rejected != "" && len(p.Rejected) <= maxRejectedBytes {
-		h.Set(headerRejected, p.Rejected)
+		h.Set(nodeproto.HeaderRejected, p.Rejected)
 	}
-	h.Set(headerSignsZones, "1")
+	h.Set(nodeproto.HeaderSignsZones, "1")
 	if p.AckFormat != 0 {
-		h.Set(headerAckFormat, strconv.Itoa(p.AckFormat))
+		h.Set(nodeproto.HeaderAckFormat, strconv.Itoa(p.AckFormat))
 	}
 	if p.Purged != "" {
-		h.Set(headerPurges, p.Purged)
+		h.Set(nodeproto.HeaderPurges, p.Purged)
 	}
 
 	limit := p.Wait + answerSlack
@@ -189,15 +162,15 @@ func (n *NodeClient) read(ctx context.Context, cancel context.CancelCauseFunc, r
 	if err != nil {
 		return nodeproto.Answer{}, err
 	}
-	ans := nodeproto.Answer{Freshness: freshness, Purges: resp.Header.Get(headerPurges), AckFormat: ackFormat(resp.Header)}
-	ans.Recheck = resp.Header.Get(headerRecheck) != ""
+	ans := nodeproto.Answer{Freshness: freshness, Purges: resp.Header.Get(nodeproto.HeaderPurges), AckFormat: nodeproto.AckFormatIn(resp.Header)}
+	ans.Recheck = resp.Header.Get(nodeproto.HeaderRecheck) != ""
 	switch resp.StatusCode {
 	case http.StatusNoContent:
 		v, err := oneHeader(resp.Header, seal.HeaderVersion)
 		if err != nil || v == "" {
 			return ans, err
 		}
-		if ans.Version, err = parseDecimal(v); err != nil {
+		if ans.Version, err = nodeproto.ParseDecimal(v); err != nil {
 			return ans, fmt.Errorf("%s: %w", seal.HeaderVersion, err)
 		}
 		return ans, nil
@@ -295,8 +268,8 @@ func (n *NodeClient) refused(err error) error {
 func (n *NodeClient) SendBack(ctx context.Context, a seal.Artefact) error {
 	h := http.Header{"Expect": {"100-continue"}}
 	seal.WriteHeader(h, a)
-	return n.evidenceCall(ctx, transferTime(int64(len(a.Payload))), httpapi.Request{
-		Method: http.MethodPut, Path: servedPath, Header: h, ContentType: "application/octet-stream", Body: bytes.NewReader(a.Payload),
+	return n.evidenceCall(ctx, nodeproto.TransferTime(int64(len(a.Payload))), httpapi.Request{
+		Method: http.MethodPut, Path: nodeproto.ServedPath, Header: h, ContentType: "application/octet-stream", Body: bytes.NewReader(a.Payload),
 	}, nil)
 }
 
@@ -353,14 +326,18 @@ func oneHeader(h http.Header, name string) (string, error) {
 	}
 }
 
-// parseDecimal reads digits without a sign or leading zeros.
-func parseDecimal(s string) (uint64, error) {
-	n, err := strconv.ParseUint(s, 10, 64)
-	if err != nil || s[0] == '+' || len(s) > 1 && s[0] == '0' {
-		return 0, fmt.Errorf("%q must be a plain decimal integer between 0 and 18446744073709551615", clip(s))
+// isCoded reports whether a response is compressed with the offered dictionary. Any other content
+// coding is an error.
+func isCoded(h http.Header, offered seal.DictionaryID) (bool, error) {
+	v := h["Content-Encoding"]
+	switch {
+	case len(v) == 0:
+		return false, nil
+	case len(v) == 1 && v[0] == nodeproto.CodingName && offered != (seal.DictionaryID{}):
+		return true, nil
 	}
-	return n, nil
+	return false, fmt.Errorf("the payload has unexpected content coding %q", httpapi.Inert(excerpt(strings.Join(v, ", "))))
 }
 
-// clip shortens text from a request or response for an error or a log.
-func clip(s string) string { return safetext.Shorten(s, 64) }
+// excerpt shortens text from a response for an error.
+func excerpt(s string) string { return safetext.Shorten(s, 64) }

@@ -13,14 +13,9 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/seal"
-)
-
-// Paths of the node routes for evidence and previews.
-const (
-	evidencePath = "/v1/node/evidence"
-	previewsPath = "/v1/node/previews"
 )
 
 // TrialTerms returns how this node should evaluate a rollout.
@@ -38,15 +33,8 @@ type compareBudget struct {
 	urls int
 }
 
-// nodeTerms is the response to a node's request for its terms.
-type nodeTerms struct {
-	evidence.TrialTerms
-	CompareURLs int  `json:"compare_urls,omitzero"`
-	Limited     bool `json:"limited,omitzero"`
-}
-
-func (n *NodeClient) nodeTerms(ctx context.Context, id string) (terms nodeTerms, err error) {
-	err = n.evidenceCall(ctx, 0, httpapi.Request{Method: http.MethodGet, Path: evidencePath + "/" + url.PathEscape(id)}, &terms)
+func (n *NodeClient) nodeTerms(ctx context.Context, id string) (terms nodeproto.NodeTerms, err error) {
+	err = n.evidenceCall(ctx, 0, httpapi.Request{Method: http.MethodGet, Path: nodeproto.EvidencePath + "/" + url.PathEscape(id)}, &terms)
 	return terms, err
 }
 
@@ -78,7 +66,7 @@ func (n *NodeClient) ReportEvidence(ctx context.Context, id string, e *evidence.
 		report.Subjects = report.Subjects[:len(report.Subjects)/2]
 		report.Omitted = e.Omitted + len(e.Subjects) - len(report.Subjects)
 	}
-	err = n.evidenceCall(ctx, 0, httpapi.Request{Method: http.MethodPut, Path: evidencePath + "/" + url.PathEscape(id), Body: &report}, &terms)
+	err = n.evidenceCall(ctx, 0, httpapi.Request{Method: http.MethodPut, Path: nodeproto.EvidencePath + "/" + url.PathEscape(id), Body: &report}, &terms)
 	return terms, err
 }
 
@@ -88,7 +76,7 @@ func (n *NodeClient) PendingPreviews(ctx context.Context, seen string, wait time
 	if seen != "" {
 		q.Set("seen", seen)
 	}
-	err = n.evidenceCall(ctx, wait, httpapi.Request{Method: http.MethodGet, Path: previewsPath, Query: q}, &pending)
+	err = n.evidenceCall(ctx, wait, httpapi.Request{Method: http.MethodGet, Path: nodeproto.PreviewsPath, Query: q}, &pending)
 	return pending, err
 }
 
@@ -105,18 +93,15 @@ func (n *NodeClient) Preview(ctx context.Context, id string) (string, error) {
 	return n.downloadPreview(ctx, id, nil)
 }
 
-// With this header and value, a node accepts a preview as a delta.
-const headerPreview, previewDelta = "X-Guardyn-Preview", "delta"
-
 // PreviewDelta is like Preview, but the caller must pass the result to [seal.ExpandPreview].
 func (n *NodeClient) PreviewDelta(ctx context.Context, id string) (string, error) {
-	return n.downloadPreview(ctx, id, http.Header{headerPreview: {previewDelta}})
+	return n.downloadPreview(ctx, id, http.Header{nodeproto.HeaderPreview: {nodeproto.PreviewDelta}})
 }
 
 func (n *NodeClient) downloadPreview(ctx context.Context, id string, h http.Header) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerSlack)
 	defer cancel()
-	resp, err := n.c.Send(ctx, httpapi.Request{Method: http.MethodGet, Path: previewsPath + "/" + url.PathEscape(id), Header: h})
+	resp, err := n.c.Send(ctx, httpapi.Request{Method: http.MethodGet, Path: nodeproto.PreviewsPath + "/" + url.PathEscape(id), Header: h})
 	if err != nil {
 		return "", fmt.Errorf("download the preview: %w", err)
 	}
@@ -129,5 +114,5 @@ func (n *NodeClient) downloadPreview(ctx context.Context, id string, h http.Head
 
 // ReportTraffic sends the counts since this node's previous report.
 func (n *NodeClient) ReportTraffic(ctx context.Context, r evidence.TrafficReport) error {
-	return n.evidenceCall(ctx, 0, httpapi.Request{Method: http.MethodPost, Path: trafficPath, Body: r}, nil)
+	return n.evidenceCall(ctx, 0, httpapi.Request{Method: http.MethodPost, Path: nodeproto.TrafficPath, Body: r}, nil)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 )
 
 // PollManaged returns the unverified response to a poll for managed state. It truncates an oversized
@@ -14,7 +15,7 @@ import (
 func (n *NodeClient) PollManaged(ctx context.Context, q managed.Poll) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, managed.MaxWait+answerSlack)
 	defer cancel()
-	resp, err := n.c.Send(ctx, httpapi.Request{Method: http.MethodPost, Path: managedPath, Body: q})
+	resp, err := n.c.Send(ctx, httpapi.Request{Method: http.MethodPost, Path: nodeproto.ManagedPath, Body: q})
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"net/url"
 
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -20,7 +21,7 @@ func (n *NodeClient) Purges(ctx context.Context, after *seal.PurgeMark) (string,
 	if after != nil {
 		q.Set("after", after.String())
 	}
-	resp, err := n.c.Send(ctx, httpapi.Request{Method: http.MethodGet, Path: purgesPath, Query: q})
+	resp, err := n.c.Send(ctx, httpapi.Request{Method: http.MethodGet, Path: nodeproto.PurgesPath, Query: q})
 	if err != nil {
 		return "", err
 	}

@@ -15,10 +15,6 @@ import (
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
-// headerMargin carries the allowed increase in the 5xx rate during a trial, in hundredths of a
-// percentage point.
-const headerMargin = "x-guardyn-rollout-margin"
-
 // maxMargin is 100 percentage points.
 const maxMargin = 100 * 100
 
@@ -27,7 +23,7 @@ func (n *NodeClient) Self(ctx context.Context) (nodeproto.Self, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerSlack)
 	defer cancel()
 	var self nodeproto.Self
-	_, err := n.c.Do(ctx, httpapi.Request{Method: http.MethodGet, Path: selfPath}, &self)
+	_, err := n.c.Do(ctx, httpapi.Request{Method: http.MethodGet, Path: nodeproto.SelfPath}, &self)
 	return self, err
 }
 
@@ -44,7 +40,7 @@ func (n *NodeClient) Candidate(ctx context.Context, digest string) (nodeproto.Ca
 func (n *NodeClient) CandidateDelta(ctx context.Context, digest string, have seal.DictionaryID) (nodeproto.Candidate, *seal.Coding, error) {
 	header := http.Header{"Accept-Encoding": {"identity"}}
 	if have != (seal.DictionaryID{}) {
-		header = dictionaryHeaders(have)
+		header = nodeproto.DictionaryHeaders(have)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -63,7 +59,7 @@ func (n *NodeClient) CandidateDelta(ctx context.Context, digest string, have sea
 	}
 	var e *client.Error
 	if errors.As(err, &e) && e.Status == http.StatusNotFound {
-		return nodeproto.Candidate{}, nil, fmt.Errorf("%w: the control plane at %s has no open rollout for this node with candidate digest %s", barrier.ErrNoArtefact, n.c.Base, clip(digest))
+		return nodeproto.Candidate{}, nil, fmt.Errorf("%w: the control plane at %s has no open rollout for this node with candidate digest %s", barrier.ErrNoArtefact, n.c.Base, excerpt(digest))
 	}
 	if err != nil {
 		return nodeproto.Candidate{}, nil, causeOf(ctx, err)
@@ -100,13 +96,13 @@ func candidateHeader(resp *http.Response) (nodeproto.Candidate, error) {
 	if err != nil {
 		return nodeproto.Candidate{}, err
 	}
-	text, err := oneHeader(h, headerMargin)
+	text, err := oneHeader(h, nodeproto.HeaderMargin)
 	if err != nil {
 		return nodeproto.Candidate{}, err
 	}
-	margin, err := parseDecimal(text)
+	margin, err := nodeproto.ParseDecimal(text)
 	if err != nil || margin > maxMargin {
-		return nodeproto.Candidate{}, fmt.Errorf("%s: %q is not a number from 0 to %d", headerMargin, clip(text), maxMargin)
+		return nodeproto.Candidate{}, fmt.Errorf("%s: %q is not a number from 0 to %d", nodeproto.HeaderMargin, excerpt(text), maxMargin)
 	}
 	return nodeproto.Candidate{Sealed: a.Sealed, Margin: int(margin)}, nil
 }

@@ -69,7 +69,7 @@ func TestNodeClientCandidate(t *testing.T) {
 	edit := func(f func(http.Header)) http.Header {
 		h := artefactHeader()
 		h.Del(seal.HeaderActivation)
-		h.Set(headerMargin, "150")
+		h.Set(nodeproto.HeaderMargin, "150")
 		f(h)
 		return h
 	}
@@ -88,9 +88,9 @@ func TestNodeClientCandidate(t *testing.T) {
 		{name: "activated", status: 200, header: edit(func(h http.Header) { h.Set(seal.HeaderActivation, "x") }), code: seal.CodeEnvelopeMismatch},
 		{name: "empty activation", status: 200, header: edit(func(h http.Header) { h[http.CanonicalHeaderKey(seal.HeaderActivation)] = []string{""} }), code: seal.CodeEnvelopeMismatch},
 		{name: "unsigned", status: 200, header: edit(func(h http.Header) { h.Del(seal.HeaderSignature) }), code: seal.CodeUnsigned},
-		{name: "no margin", status: 200, header: edit(func(h http.Header) { h.Del(headerMargin) }), says: headerMargin},
-		{name: "margin over all", status: 200, header: edit(func(h http.Header) { h.Set(headerMargin, "10001") }), says: headerMargin},
-		{name: "two margins", status: 200, header: edit(func(h http.Header) { h.Add(headerMargin, "1") }), code: seal.CodeEnvelopeMismatch},
+		{name: "no margin", status: 200, header: edit(func(h http.Header) { h.Del(nodeproto.HeaderMargin) }), says: nodeproto.HeaderMargin},
+		{name: "margin over all", status: 200, header: edit(func(h http.Header) { h.Set(nodeproto.HeaderMargin, "10001") }), says: nodeproto.HeaderMargin},
+		{name: "two margins", status: 200, header: edit(func(h http.Header) { h.Add(nodeproto.HeaderMargin, "1") }), code: seal.CodeEnvelopeMismatch},
 		{name: "something else", status: 200, header: http.Header{"Content-Type": {"text/html"}}, says: "text/html"},
 		{name: "too large", status: 200, header: edit(func(http.Header) {}), body: strings.Repeat("x", 65), code: seal.CodeTooLarge},
 	} {

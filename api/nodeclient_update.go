@@ -5,12 +5,13 @@ import (
 	"net/http"
 
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 )
 
 // ForwardUpdate passes a dynamic update to the control plane.
 func (n *NodeClient) ForwardUpdate(ctx context.Context, u zonedns.Update) (res zonedns.UpdateResult, err error) {
-	request := httpapi.Request{Method: http.MethodPost, Path: updatePath, Body: u}
+	request := httpapi.Request{Method: http.MethodPost, Path: nodeproto.UpdatePath, Body: u}
 	err = n.evidenceCall(ctx, zonedns.UpdateWait, request, &res)
 	return res, err
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -225,7 +226,7 @@ func describeResponses(op *huma.Operation, rt *route, reg huma.Registry) {
 		for _, name := range []string{seal.HeaderActivation, seal.HeaderGeneration, seal.HeaderFreshness} {
 			delete(ok.Headers, name)
 		}
-		ok.Headers[headerMargin] = &huma.Param{
+		ok.Headers[nodeproto.HeaderMargin] = &huma.Param{
 			Description: "The allowed increase in the 5xx rate during the trial, in hundredths of a percentage point.", Schema: &huma.Schema{Type: huma.TypeString},
 		}
 	}
@@ -239,17 +240,17 @@ func describeResponses(op *huma.Operation, rt *route, reg huma.Registry) {
 	}
 	if rt.pattern == pollPath {
 		ok.Headers = envelopeHeaders()
-		ok.Headers[headerPurges] = &huma.Param{
+		ok.Headers[nodeproto.HeaderPurges] = &huma.Param{
 			Description: "The latest purge log position. Sent only if the request has this header.", Schema: &huma.Schema{Type: huma.TypeString},
 		}
 		op.Responses["204"] = &huma.Response{
 			Description: "The node already serves the live configuration. The version header is absent when " +
 				"nothing was published yet.",
 			Headers: map[string]*huma.Param{
-				seal.HeaderVersion:    ok.Headers[seal.HeaderVersion],
-				seal.HeaderGeneration: ok.Headers[seal.HeaderGeneration],
-				seal.HeaderFreshness:  ok.Headers[seal.HeaderFreshness],
-				headerPurges:          ok.Headers[headerPurges],
+				seal.HeaderVersion:     ok.Headers[seal.HeaderVersion],
+				seal.HeaderGeneration:  ok.Headers[seal.HeaderGeneration],
+				seal.HeaderFreshness:   ok.Headers[seal.HeaderFreshness],
+				nodeproto.HeaderPurges: ok.Headers[nodeproto.HeaderPurges],
 			},
 		}
 	}
@@ -296,17 +297,17 @@ func pathParameters() map[string]string {
 // headerParameters describes every request header that a route takes.
 func headerParameters() map[string]string {
 	return map[string]string{
-		headerHaveHash:    "The content hash of the snapshot that the node serves.",
-		headerRejected:    "The envelope of an offer that the node cannot install. A long poll waits for another offer.",
-		headerSignsZones:  "1 if the node supports DNSSEC. Required while any zone is signed.",
-		headerAckFormat:   "The acknowledgement format that the control plane last announced to the node.",
-		"If-Match":        "Return 412 unless the object has this ETag.",
-		"If-None-Match":   "If set to *, return 412 when the object exists.",
-		"Idempotency-Key": "A unique key of 1 to 128 characters. A retry with the same key returns the original response.",
-		headerTrustedKeys: "The ids of the keys that the node trusts, separated by commas.",
-		headerPurges: "The last purge log position that the node has applied, or none. The poll returns " +
+		nodeproto.HeaderHaveHash:    "The content hash of the snapshot that the node serves.",
+		nodeproto.HeaderRejected:    "The envelope of an offer that the node cannot install. A long poll waits for another offer.",
+		nodeproto.HeaderSignsZones:  "1 if the node supports DNSSEC. Required while any zone is signed.",
+		nodeproto.HeaderAckFormat:   "The acknowledgement format that the control plane last announced to the node.",
+		"If-Match":                  "Return 412 unless the object has this ETag.",
+		"If-None-Match":             "If set to *, return 412 when the object exists.",
+		"Idempotency-Key":           "A unique key of 1 to 128 characters. A retry with the same key returns the original response.",
+		nodeproto.HeaderTrustedKeys: "The ids of the keys that the node trusts, separated by commas.",
+		nodeproto.HeaderPurges: "The last purge log position that the node has applied, or none. The poll returns " +
 			"when the log advances. Nodes without a cache omit this header.",
-		headerDictionary: "The SHA-256 of the node's current payload (RFC 9842). With Accept-Encoding: dcz, the " +
+		nodeproto.HeaderDictionary: "The SHA-256 of the node's current payload (RFC 9842). With Accept-Encoding: dcz, the " +
 			"response may use that payload as a compression dictionary.",
 		httpapi.HeaderKnownFields: "The fields that the client knows, such as origins,auth.users. " +
 			"Other fields keep their saved values if the body omits them.",

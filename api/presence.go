@@ -10,9 +10,6 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 )
 
-// selfPath is the route of a node's heartbeat.
-const selfPath = "/v1/node/self"
-
 // absence returns the absent nodes for the result of a request, or nil. The request may have taken
 // effect, so a failure to read them does not fail it.
 func (c *call) absence() *client.Absence {
@@ -36,7 +33,7 @@ func absenceOf(a fleet.Absence) *client.Absence {
 
 // explainRemoval adds the cause to the authentication error of a removed node's heartbeat.
 func (h *Handler) explainRemoval(r *http.Request, token string, refusal error) error {
-	if r.URL.Path != selfPath || !errors.Is(refusal, model.ErrUnauthenticated) {
+	if r.URL.Path != nodeproto.SelfPath || !errors.Is(refusal, model.ErrUnauthenticated) {
 		return refusal
 	}
 	removed, err := h.plane.Fleet().Nodes.WasRemoved(r.Context(), token)

@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/text/textfile"
 )
 
@@ -265,15 +266,10 @@ func (c *call) body(limit int64, types ...string) (io.ReadCloser, error) {
 			}
 		}
 		// Connection deadlines use real time, not the handler's clock.
-		_ = http.NewResponseController(c.w).SetReadDeadline(time.Now().Add(readTimeout + transferTime(limit)))
-		_ = http.NewResponseController(c.w).SetWriteDeadline(time.Now().Add(writeTimeout + transferTime(limit)))
+		_ = http.NewResponseController(c.w).SetReadDeadline(time.Now().Add(readTimeout + nodeproto.TransferTime(limit)))
+		_ = http.NewResponseController(c.w).SetWriteDeadline(time.Now().Add(writeTimeout + nodeproto.TransferTime(limit)))
 	}
 	return http.MaxBytesReader(c.w, c.r.Body, limit), nil
-}
-
-// transferTime returns the time allowed for transferring n bytes.
-func transferTime(n int64) time.Duration {
-	return time.Duration(n/transferRate) * time.Second
 }
 
 // readJSON decodes one JSON value (RFC 8259, I-JSON names) into v. Unknown or duplicate fields,

@@ -8,11 +8,9 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/archive"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 )
-
-// servedPath is where a node sends a version that the database has lost or damaged.
-const servedPath = "/v1/node/served"
 
 func (h *Handler) archiveRoutes() []*route {
 	return []*route{
@@ -28,7 +26,7 @@ func (h *Handler) archiveRoutes() []*route {
 			return out, err
 		}),
 		{
-			method: http.MethodPut, pattern: servedPath, access: forNodes, status: http.StatusNoContent,
+			method: http.MethodPut, pattern: nodeproto.ServedPath, access: forNodes, status: http.StatusNoContent,
 			summary: "Send back the version that this node serves, with the headers of a poll's response",
 			inType:  "application/octet-stream", limit: seal.MaxPayload, serve: h.receiveServed,
 		},

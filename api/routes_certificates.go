@@ -11,10 +11,8 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/protocol/managed"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 )
-
-// managedPath is the route from which nodes fetch managed state.
-const managedPath = "/v1/node/managed"
 
 // maxAttention limits CertificateSummary.Attention.
 const maxAttention = 20
@@ -45,7 +43,7 @@ func (h *Handler) certificateRoutes() []*route {
 			return client.Certificate(status), err
 		}),
 		{
-			method: http.MethodPost, pattern: managedPath, access: forNodes, summary: "Poll for signed certificates and ACME challenges",
+			method: http.MethodPost, pattern: nodeproto.ManagedPath, access: forNodes, summary: "Poll for signed certificates and ACME challenges",
 			in: reflect.TypeFor[managed.Poll](), limit: maxAckBody, outType: "text/plain", status: http.StatusOK, serve: h.serveManaged,
 		},
 	}

@@ -8,9 +8,8 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 )
-
-const trafficPath = "/v1/node/traffic"
 
 // ServeSession is like ServeHTTP, but the bearer token is the secret of a console session. The web
 // console calls it in-process. ServeHTTP never accepts such a secret.
@@ -52,7 +51,7 @@ func (h *Handler) consoleRoutes() []*route {
 			return h.plane.Fleet().Traffic.Zone(c.r.Context(), c.principal, c.param("zone"))
 		}),
 		{
-			method: http.MethodPost, pattern: trafficPath, access: forNodes, status: http.StatusNoContent, limit: MaxBody,
+			method: http.MethodPost, pattern: nodeproto.TrafficPath, access: forNodes, status: http.StatusNoContent, limit: MaxBody,
 			summary: "Report the traffic since this node's previous report", in: reflect.TypeFor[fleet.TrafficReport](), serve: h.reportTraffic,
 		},
 	}

@@ -2,16 +2,13 @@ package api
 
 import (
 	"cmp"
-	"context"
 	"net/http"
 	"reflect"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/internal/protocol/events"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 )
-
-const eventsPath = "/v1/node/events"
 
 func (h *Handler) eventRoutes() []*route {
 	service := h.plane.Fleet().Events
@@ -37,7 +34,7 @@ func (h *Handler) eventRoutes() []*route {
 			return service.Breakdown(c.r.Context(), c.principal, c.param("zone"), cmp.Or(c.args["period"], "hour"), c.args["host"])
 		}),
 		{
-			method: http.MethodPost, pattern: eventsPath, access: forNodes, status: http.StatusNoContent, limit: events.MaxReportBytes,
+			method: http.MethodPost, pattern: nodeproto.EventsPath, access: forNodes, status: http.StatusNoContent, limit: events.MaxReportBytes,
 			summary: "Report the events and request counts since this node's previous report", in: reflect.TypeFor[events.Report](), serve: h.reportEvents,
 		},
 	}
@@ -53,9 +50,4 @@ func (h *Handler) reportEvents(c *call) error {
 		return err
 	}
 	return c.noContent()
-}
-
-// ReportEvents sends the events and request counts since this node's previous report.
-func (n *NodeClient) ReportEvents(ctx context.Context, r events.Report) error {
-	return n.evidenceCall(ctx, 0, httpapi.Request{Method: http.MethodPost, Path: eventsPath, Body: r}, nil)
 }

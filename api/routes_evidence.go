@@ -25,22 +25,22 @@ func (h *Handler) evidenceRoutes() []*route {
 			summary: "Return the results of a rollout's replay, trial and bake, with the counts of each host",
 		}, h.rolloutEvidence),
 		read(route{
-			pattern: evidencePath + "/{id}", access: forNodes, summary: "Return how this node should evaluate a rollout",
-		}, func(c *call) (nodeTerms, error) {
+			pattern: nodeproto.EvidencePath + "/{id}", access: forNodes, summary: "Return how this node should evaluate a rollout",
+		}, func(c *call) (nodeproto.NodeTerms, error) {
 			terms, err := h.plane.Rollout().Evidence.NodeTerms(c.r.Context(), c.principal, c.param("id"))
-			return nodeTerms(terms), err
+			return nodeproto.NodeTerms(terms), err
 		}),
 		{
-			method: http.MethodPut, pattern: evidencePath + "/{id}", access: forNodes, status: http.StatusOK,
+			method: http.MethodPut, pattern: nodeproto.EvidencePath + "/{id}", access: forNodes, status: http.StatusOK,
 			summary: "Replace this node's report on a rollout or preview", limit: evidence.MaxReportBytes,
 			in: reflect.TypeFor[rollout.NodeEvidence](), out: reflect.TypeFor[rollout.TrialTerms](), serve: h.reportEvidence,
 		},
 		read(route{
-			pattern: previewsPath, access: forNodes, query: []string{"wait", "seen"},
+			pattern: nodeproto.PreviewsPath, access: forNodes, query: []string{"wait", "seen"},
 			summary: "Wait for previews that this node should replay traffic against",
 		}, h.pendingPreviews),
 		{
-			method: http.MethodGet, pattern: previewsPath + "/{id}", access: forNodes, status: http.StatusOK, slow: true,
+			method: http.MethodGet, pattern: nodeproto.PreviewsPath + "/{id}", access: forNodes, status: http.StatusOK, slow: true,
 			summary: "Download a signed preview", outType: "application/octet-stream", serve: h.signedPreview,
 		},
 	}
@@ -102,7 +102,7 @@ func (h *Handler) pendingPreviews(c *call) (rollout.PendingPreviews, error) {
 func (h *Handler) signedPreview(c *call) error {
 	previews := h.plane.Rollout().Previews
 	read := previews.SignedPreview
-	if c.r.Header.Get(headerPreview) == previewDelta {
+	if c.r.Header.Get(nodeproto.HeaderPreview) == nodeproto.PreviewDelta {
 		read = previews.PreviewDelta
 	}
 	signed, err := read(c.r.Context(), c.principal, c.param("id"))

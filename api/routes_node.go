@@ -30,7 +30,7 @@ func (h *Handler) nodeRoutes() []*route {
 		{
 			method: http.MethodGet, pattern: pollPath, access: forNodes,
 			query:   []string{"have", "generation", "epoch", "nonce", "wait", "held", "trial"},
-			headers: []string{headerTrustedKeys, headerDictionary, headerPurges, headerHaveHash, headerRejected, headerAckFormat, headerSignsZones},
+			headers: []string{nodeproto.HeaderTrustedKeys, nodeproto.HeaderDictionary, nodeproto.HeaderPurges, nodeproto.HeaderHaveHash, nodeproto.HeaderRejected, nodeproto.HeaderAckFormat, nodeproto.HeaderSignsZones},
 			summary: "Poll for configuration: 200 with a newer snapshot, 204 if unchanged, 409 if the node is ahead",
 			outType: "application/octet-stream", status: http.StatusOK,
 			// Polls bypass the router. Only a non-canonical spelling of the path gets here.
@@ -75,7 +75,7 @@ func (h *Handler) servePoll(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		a, err = h.poll(w, r, p, q)
 	}
-	if dns := h.plane.Authority(); err == nil && dns != nil && dns.Keeper.AnySigned() && a.Artefact != nil && r.Header.Get(headerSignsZones) == "" {
+	if dns := h.plane.Authority(); err == nil && dns != nil && dns.Keeper.AnySigned() && a.Artefact != nil && r.Header.Get(nodeproto.HeaderSignsZones) == "" {
 		err = model.Malformed("", "node "+p.NodeName, "node_too_old", "zones are signed with DNSSEC, which this node does not support; upgrade gdn on it")
 	}
 	if err != nil {
@@ -90,10 +90,10 @@ func (h *Handler) servePoll(w http.ResponseWriter, r *http.Request) {
 		hd.Set(seal.HeaderFreshness, a.Freshness)
 	}
 	if a.AckFormat != 0 {
-		hd[headerAckFormat] = []string{strconv.Itoa(a.AckFormat)}
+		hd[nodeproto.HeaderAckFormat] = []string{strconv.Itoa(a.AckFormat)}
 	}
 	if a.Recheck {
-		hd[headerRecheck] = []string{"1"}
+		hd[nodeproto.HeaderRecheck] = []string{"1"}
 	}
 	if a.Purges != "" {
 		hd[canonicalPurges] = []string{a.Purges}
@@ -112,12 +112,12 @@ func (h *Handler) servePoll(w http.ResponseWriter, r *http.Request) {
 	hd["Vary"] = varyByDictionary
 	if a.Coding != nil {
 		payload = a.Coding.Body
-		hd["Content-Encoding"] = []string{codingName}
+		hd["Content-Encoding"] = []string{nodeproto.CodingName}
 		hd.Set(seal.HeaderCoding, a.Coding.Signature)
 	}
 	hd["Content-Type"] = []string{"application/octet-stream"}
 	hd["Content-Length"] = []string{strconv.Itoa(len(payload))}
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(writeTimeout + transferTime(int64(len(payload)))))
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(writeTimeout + nodeproto.TransferTime(int64(len(payload)))))
 	w.WriteHeader(http.StatusOK)
 	_, _ = w.Write(payload)
 	h.metrics.poll(http.StatusOK)
@@ -169,7 +169,7 @@ func (f *headerCache) write(hd http.Header, version, generation uint64) {
 var (
 	canonicalVersion     = http.CanonicalHeaderKey(seal.HeaderVersion)
 	canonicalGeneration  = http.CanonicalHeaderKey(seal.HeaderGeneration)
-	canonicalTrustedKeys = http.CanonicalHeaderKey(headerTrustedKeys)
+	canonicalTrustedKeys = http.CanonicalHeaderKey(nodeproto.HeaderTrustedKeys)
 )
 
 // rolloutIDs lists the characters allowed in a rollout ID.
@@ -186,7 +186,7 @@ func parsePoll(r *http.Request) (nodeproto.Poll, error) {
 		problems = append(problems, client.Problem{Object: "parameter " + clip(name), Code: code, Message: fmt.Sprintf(format, args...)})
 	}
 	number := func(name, v string) uint64 {
-		n, err := parseDecimal(v)
+		n, err := nodeproto.ParseDecimal(v)
 		if err != nil {
 			bad(name, "bad_parameter", "%v", err)
 		}
@@ -244,17 +244,17 @@ func parsePoll(r *http.Request) (nodeproto.Poll, error) {
 	}
 	var err error
 	if q.TrustedKeys, err = trustedKeys(r.Header[canonicalTrustedKeys]); err != nil {
-		problems = append(problems, client.Problem{Object: "header " + headerTrustedKeys, Code: "bad_header", Message: err.Error()})
+		problems = append(problems, client.Problem{Object: "header " + nodeproto.HeaderTrustedKeys, Code: "bad_header", Message: err.Error()})
 	}
 	if q.Purged, err = purgedUpTo(r.Header[canonicalPurges]); err != nil {
-		problems = append(problems, client.Problem{Object: "header " + headerPurges, Code: "bad_header", Message: err.Error()})
+		problems = append(problems, client.Problem{Object: "header " + nodeproto.HeaderPurges, Code: "bad_header", Message: err.Error()})
 	}
 	if len(problems) > 0 {
 		return q, badQuery(problems)
 	}
-	q.Rejected = r.Header.Get(headerRejected)
-	q.Dictionary = heldDictionary(r.Header)
-	q.ContentHash, q.AckFormat = r.Header.Get(headerHaveHash), ackFormat(r.Header)
+	q.Rejected = r.Header.Get(nodeproto.HeaderRejected)
+	q.Dictionary = nodeproto.HeldDictionary(r.Header)
+	q.ContentHash, q.AckFormat = r.Header.Get(nodeproto.HeaderHaveHash), nodeproto.AckFormatIn(r.Header)
 	return q, nil
 }
 
@@ -302,3 +302,6 @@ func isHex(s string) bool {
 	}
 	return true
 }
+
+// varyByDictionary is the Vary header of poll responses. It must not be modified.
+var varyByDictionary = []string{"Accept-Encoding, " + nodeproto.HeaderDictionary}

@@ -1,29 +1,19 @@
 package api
 
 import (
-	"context"
 	"maps"
 	"net/http"
 	"reflect"
 	"slices"
 
 	"github.com/guardyn-edge/guardyn/api/client"
-	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/zone"
 )
-
-const (
-	problemsPath  = "/v1/node/problems"
-	checkTurnPath = "/v1/node/check-turn"
-)
-
-type checkTurn struct {
-	Granted bool `json:"granted" doc:"Whether the node should request the URLs of the checks that are due."`
-}
 
 func (h *Handler) problemRoutes() []*route {
 	return []*route{
@@ -39,14 +29,14 @@ func (h *Handler) problemRoutes() []*route {
 			return c.runtimeProblemsOf(list), err
 		}),
 		{
-			method: http.MethodPut, pattern: problemsPath, access: forNodes, status: http.StatusNoContent, limit: problem.MaxBytes,
+			method: http.MethodPut, pattern: nodeproto.ProblemsPath, access: forNodes, status: http.StatusNoContent, limit: problem.MaxBytes,
 			summary: "Replace this node's report of runtime problems", in: reflect.TypeFor[problem.Report](), serve: h.reportProblems,
 		},
 		read(route{
-			pattern: checkTurnPath, access: forNodes, summary: "Find out whether this node runs the scheduled checks in this minute",
-		}, func(c *call) (*checkTurn, error) {
+			pattern: nodeproto.CheckTurnPath, access: forNodes, summary: "Find out whether this node runs the scheduled checks in this minute",
+		}, func(c *call) (*nodeproto.CheckTurn, error) {
 			granted, err := h.plane.Fleet().Problems.TakeCheckTurn(c.principal)
-			return &checkTurn{granted}, err
+			return &nodeproto.CheckTurn{granted}, err
 		}),
 	}
 }
@@ -129,16 +119,4 @@ func (h *Handler) reportProblems(c *call) error {
 		return err
 	}
 	return c.noContent()
-}
-
-// ReportProblems replaces this node's report of runtime problems.
-func (n *NodeClient) ReportProblems(ctx context.Context, r *problem.Report) error {
-	return n.evidenceCall(ctx, 0, httpapi.Request{Method: http.MethodPut, Path: problemsPath, Body: r}, nil)
-}
-
-// TakeCheckTurn reports whether this node should request the URLs of the checks that are due in this minute.
-func (n *NodeClient) TakeCheckTurn(ctx context.Context) (bool, error) {
-	var turn checkTurn
-	err := n.evidenceCall(ctx, 0, httpapi.Request{Method: http.MethodGet, Path: checkTurnPath}, &turn)
-	return turn.Granted, err
 }

@@ -5,21 +5,15 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/fleet"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/seal"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
-// purgesPath is the route from which nodes fetch new purge log entries.
-const purgesPath = "/v1/node/purges"
-
-// headerPurges carries a purge log position: the last one the node applied in a poll request, and
-// the latest one in the response.
-const headerPurges = "x-guardyn-purges"
-
 // purgesType is the content type of a signed purge statement.
 const purgesType = "text/plain; charset=us-ascii"
 
-var canonicalPurges = http.CanonicalHeaderKey(headerPurges)
+var canonicalPurges = http.CanonicalHeaderKey(nodeproto.HeaderPurges)
 
 func (h *Handler) purgeRoutes() []*route {
 	return []*route{
@@ -48,7 +42,7 @@ func (h *Handler) purgeRoutes() []*route {
 			return c.purge(st), err
 		}),
 		{
-			method: http.MethodGet, pattern: purgesPath, access: forNodes, query: []string{"after"},
+			method: http.MethodGet, pattern: nodeproto.PurgesPath, access: forNodes, query: []string{"after"},
 			summary: "Return a signed list of the cache purges after a given position in the purge log",
 			outType: "text/plain", status: http.StatusOK,
 			serve: func(c *call) error {

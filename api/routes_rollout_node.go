@@ -25,7 +25,7 @@ const (
 func (h *Handler) selfRoutes() []*route {
 	return []*route{
 		read(route{
-			pattern: selfPath, access: forNodes, summary: "Return the node's identity and cohort membership",
+			pattern: nodeproto.SelfPath, access: forNodes, summary: "Return the node's identity and cohort membership",
 		}, func(c *call) (nodeproto.Self, error) {
 			return h.plane.Fleet().Nodes.NodeSelf(c.r.Context(), c.principal)
 		}),
@@ -54,13 +54,13 @@ func (h *Handler) candidate(c *call) error {
 	seal.WriteHeader(hd, seal.Artefact{Sealed: got.Sealed})
 	hd.Del(seal.HeaderActivation)
 	hd["Vary"] = varyByDictionary
-	if delta := h.plane.Fleet().Delivery.CandidateDelta(got.Sealed, heldDictionary(c.r.Header)); delta != nil {
+	if delta := h.plane.Fleet().Delivery.CandidateDelta(got.Sealed, nodeproto.HeldDictionary(c.r.Header)); delta != nil {
 		got.Payload = delta.Body
-		hd.Set("Content-Encoding", codingName)
+		hd.Set("Content-Encoding", nodeproto.CodingName)
 		hd.Set(seal.HeaderCoding, delta.Signature)
 	}
-	hd.Set(headerMargin, strconv.Itoa(got.Margin))
-	_ = http.NewResponseController(c.w).SetWriteDeadline(time.Now().Add(writeTimeout + transferTime(int64(len(got.Payload)))))
+	hd.Set(nodeproto.HeaderMargin, strconv.Itoa(got.Margin))
+	_ = http.NewResponseController(c.w).SetWriteDeadline(time.Now().Add(writeTimeout + nodeproto.TransferTime(int64(len(got.Payload)))))
 	c.answer(http.StatusOK, "application/octet-stream", got.Payload)
 	return nil
 }

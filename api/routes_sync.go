@@ -21,6 +21,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/publish"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/review"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/status"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/sys/memory"
 	"github.com/guardyn-edge/guardyn/internal/text/strictyaml"
 )
@@ -94,7 +95,7 @@ func (s *syncHandler) serve(c *call, dryRun bool) error {
 	}
 	done() // the client may be slow to read the response
 	// However long the transaction took, the client must learn that it committed.
-	_ = http.NewResponseController(c.w).SetWriteDeadline(time.Now().Add(slowTimeout + transferTime(limit)))
+	_ = http.NewResponseController(c.w).SetWriteDeadline(time.Now().Add(slowTimeout + nodeproto.TransferTime(limit)))
 	c.answer(http.StatusOK, "application/json", body)
 	return nil
 }

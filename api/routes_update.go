@@ -4,18 +4,18 @@ import (
 	"net/http"
 	"reflect"
 
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 )
 
 const (
-	updatePath = "/v1/node/update"
 	// maxUpdateBody fits the largest DNS message in base64.
 	maxUpdateBody = 96 << 10
 )
 
 func (h *Handler) updateRoutes() []*route {
 	return []*route{{
-		method: http.MethodPost, pattern: updatePath, access: forNodes, status: http.StatusOK, limit: maxUpdateBody,
+		method: http.MethodPost, pattern: nodeproto.UpdatePath, access: forNodes, status: http.StatusOK, limit: maxUpdateBody,
 		summary: "Run a dynamic update whose signature this node has verified",
 		in:      reflect.TypeFor[zonedns.Update](), out: reflect.TypeFor[zonedns.UpdateResult](), serve: h.runUpdate,
 	}}

@@ -1,19 +1,16 @@
 package api
 
 import (
-	"context"
 	"net/http"
 	"reflect"
 
-	"github.com/guardyn-edge/guardyn/api/internal/httpapi"
+	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/protocol/zonedns"
 )
 
-const dnsReportPath = "/v1/node/dns"
-
 func (h *Handler) zoneDNSRoutes() []*route {
 	return []*route{{
-		method: http.MethodPost, pattern: dnsReportPath, access: forNodes, status: http.StatusOK, limit: zonedns.MaxReportBytes,
+		method: http.MethodPost, pattern: nodeproto.DNSReportPath, access: forNodes, status: http.StatusOK, limit: zonedns.MaxReportBytes,
 		summary: "Report the DNS state that this node holds", in: reflect.TypeFor[zonedns.Report](), out: reflect.TypeFor[zonedns.Answer](),
 		serve: h.reportDNS,
 	}}
@@ -29,10 +26,4 @@ func (h *Handler) reportDNS(c *call) error {
 		return err
 	}
 	return c.json(http.StatusOK, answer)
-}
-
-// ReportDNS reports the serials and keys that this node holds.
-func (n *NodeClient) ReportDNS(ctx context.Context, r *zonedns.Report) (a zonedns.Answer, err error) {
-	err = n.evidenceCall(ctx, 0, httpapi.Request{Method: http.MethodPost, Path: dnsReportPath, Body: r}, &a)
-	return a, err
 }

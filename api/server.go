@@ -34,9 +34,6 @@ const (
 	// slowTimeout is the write timeout for routes that build the whole configuration or export a
 	// zone.
 	slowTimeout = 5 * time.Minute
-	// transferRate is the minimum rate, in bytes per second, assumed when setting deadlines for
-	// large transfers.
-	transferRate = 64 << 10
 	// maxStreams limits concurrent requests on one HTTP/2 connection.
 	maxStreams = 64
 	// maxToken is the maximum length of the Authorization header value.
