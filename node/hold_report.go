@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/seal"
 )
@@ -116,7 +117,7 @@ func firstOf(names []string) string {
 	if len(names) <= listed {
 		return strings.Join(names, " and ")
 	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:listed], ", "), len(names)-listed)
+	return plural.FirstNames(names, listed)
 }
 
 // describeHold makes ack name the held snapshot instead of the installed one.

@@ -1,12 +1,12 @@
 package document
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/barrier"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
 // Defaults for omitted fields.
@@ -229,9 +229,5 @@ func (v *validator) process(d *Document, p Process) {
 
 // list joins the first ten names and counts the rest.
 func list(names []string) string {
-	const most = 10
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-	}
-	return strings.Join(names, ", ")
+	return plural.FirstNames(names, 10)
 }

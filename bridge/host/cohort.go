@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/barrier"
 	"github.com/guardyn-edge/guardyn/bridge"
 	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
 // bootPrefix begins each boot ID. Members of 0.9.0 take one without it for a sign of an outdated member.
@@ -266,9 +267,5 @@ func converged(want document.Digest, s bridge.Status) barrier.Health {
 
 // firstFew joins the first five problems and counts the rest.
 func firstFew(problems []string) string {
-	const most = 5
-	if n := len(problems); n > most {
-		return fmt.Sprintf("%s; and %d more", strings.Join(problems[:most], "; "), n-most)
-	}
-	return strings.Join(problems, "; ")
+	return strings.Join(plural.FirstLines(problems, 5), "; ")
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/guardyn-edge/guardyn/bridge/document"
 	"github.com/guardyn-edge/guardyn/bridge/internal/statefile"
 	"github.com/guardyn-edge/guardyn/bridge/source"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
 // Config configures a Host. Source and Runner are required. The caller closes them after Run
@@ -398,17 +399,9 @@ func (h *Host) whyRefused(d *document.Document) string {
 
 // summary lists the first five changed paths and counts the rest.
 func summary(c document.Change) string {
-	fields := c.Fields
-	const most = 5
-	text := ""
-	for i, f := range fields {
-		if i == most {
-			return fmt.Sprintf("%s and %d more", text, len(fields)-most)
-		}
-		if i > 0 {
-			text += ", "
-		}
-		text += f.Path
+	var paths []string
+	for _, f := range c.Fields {
+		paths = append(paths, f.Path)
 	}
-	return text
+	return plural.FirstNames(paths, 5)
 }

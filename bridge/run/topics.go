@@ -3,10 +3,10 @@ package run
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/bridge/document"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
 // namedTopics is how many topics a finding names. A member's whole report has 1,000 bytes.
@@ -32,14 +32,10 @@ func reads(r document.Route, topic string) bool {
 // listTopics names the first few topics, and counts the rest.
 func listTopics(topics []string) string {
 	var names []string
-	for _, name := range topics[:min(len(topics), namedTopics)] {
+	for _, name := range topics {
 		names = append(names, fmt.Sprintf("%.60q", name))
 	}
-	text := strings.Join(names, ", ")
-	if len(topics) > namedTopics {
-		text += fmt.Sprintf(" and %d more", len(topics)-namedTopics)
-	}
-	return text
+	return plural.FirstNames(names, namedTopics)
 }
 
 // describeUnseen names the route's earlier topics on which nothing has arrived since the swap, or returns "".

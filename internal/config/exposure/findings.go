@@ -189,9 +189,5 @@ func (fs Findings) describe(text func(f Finding, otherHosts int) string) (texts 
 }
 
 func firstFew(texts []string, separator string) string {
-	const few = 5
-	if more := len(texts) - few; more > 0 {
-		texts = append(texts[:few], fmt.Sprintf("and %d more", more))
-	}
-	return strings.Join(texts, separator)
+	return strings.Join(plural.FirstLines(texts, 5), separator)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/config/outline"
 	"github.com/guardyn-edge/guardyn/internal/config/pair"
 	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -127,7 +128,7 @@ func (c *comparison) describeObject(put Put) bool {
 			c.add(Change, title, text)
 		}
 	case k.ID == zonediff.Ruleset && len(texts) > shownRuleEdits:
-		c.add(Change, title, fmt.Sprintf("%s; and %d more", strings.Join(texts[:shownRuleEdits], "; "), len(texts)-shownRuleEdits))
+		c.add(Change, title, strings.Join(plural.FirstLines(texts, shownRuleEdits), "; "))
 	case len(texts) > 0:
 		c.add(signOf(put), title, strings.Join(texts, "; "))
 	}

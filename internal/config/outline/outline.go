@@ -6,10 +6,10 @@ package outline
 
 import (
 	"cmp"
-	"fmt"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/config/zonediff"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -116,8 +116,5 @@ func (o *Outline) lines(title func(subject string) string) (lines []string) {
 
 // some joins the first n items, and counts the others.
 func some(items []string, n int, separator string) string {
-	if len(items) <= n {
-		return strings.Join(items, separator)
-	}
-	return fmt.Sprintf("%s%sand %d more", strings.Join(items[:n], separator), separator, len(items)-n)
+	return strings.Join(plural.FirstLines(items, n), separator)
 }

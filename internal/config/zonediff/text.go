@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -114,10 +115,7 @@ func Some(values []string) string {
 	for _, v := range values[:min(len(values), shownValues)] {
 		shown = append(shown, safetext.Shorten(v, shownBytes))
 	}
-	if more := len(values) - len(shown); more > 0 {
-		shown = append(shown, fmt.Sprintf("and %d more", more))
-	}
-	return strings.Join(shown, ", ")
+	return strings.Join(plural.WithRest(shown, len(values)), ", ")
 }
 
 // memberWords describes the members that came and went. noun is empty or ends with a space.

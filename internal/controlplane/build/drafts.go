@@ -12,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/refused"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -236,7 +237,7 @@ func thirdPersonFix(name zone.Name, d model.Draft, user string) string {
 		return ""
 	}
 	slices.Sort(users)
-	fix := fmt.Sprintf("%s has edits by %s, so only a third person can publish it", change.FirstNames(items), change.FirstNames(slices.Compact(users)))
+	fix := fmt.Sprintf("%s has edits by %s, so only a third person can publish it", plural.FirstNames(items, change.ShownNames), plural.FirstNames(slices.Compact(users), change.ShownNames))
 	if parts := d.SafeDiscard(items); parts != nil {
 		fix += "; " + remedy.SeparateEdits.Run(remedy.DiscardCommand(name.String(), parts...))
 	}

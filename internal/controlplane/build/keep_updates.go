@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -179,11 +180,8 @@ func (k *kept) addSets(target *zone.Zone, values map[change.Item][]zone.Record) 
 func nameSets(edits []change.Edit) string {
 	const shown = 3
 	var names []string
-	for _, e := range edits[:min(len(edits), shown)] {
+	for _, e := range edits {
 		names = append(names, e.Name+" "+e.Type.String())
 	}
-	if len(edits) > shown {
-		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(edits)-shown)
-	}
-	return strings.Join(names, ", ")
+	return plural.FirstNames(names, shown)
 }

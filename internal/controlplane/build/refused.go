@@ -9,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/refused"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -99,10 +100,7 @@ func (s *Builder) FindRefused(ctx context.Context, c *snapshot.Composition) (map
 		if len(subjects) == 0 {
 			continue
 		}
-		what := subjects[0]
-		if more := len(subjects) - 1; more > 0 {
-			what += fmt.Sprintf(" and %d more", more)
-		}
+		what := plural.FirstNames(subjects, 1)
 		warning := model.Problem{Zone: z.Name().String(), Code: CodeImpactHarmful, Message: "the saved edit of " + what + " needs consent or a repair, because replay predicts harm"}
 		found[z.ID] = model.WithDeclaredFix(model.AboutParts(warning, refused.SafeDiscard(z.Live, z.Served, subjects)))
 	}

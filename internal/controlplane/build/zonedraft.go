@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/refused"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -131,10 +131,7 @@ const maxSubjects = 3
 // Describe names the subjects of some edits.
 func (d *ZoneDraft) Describe(edits ItemEdits) string {
 	subjects := slices.Sorted(maps.Keys(d.BySubject(edits)))
-	if more := len(subjects) - maxSubjects; more > 0 {
-		return fmt.Sprintf("%s and %d more", strings.Join(subjects[:maxSubjects], ", "), more)
-	}
-	return strings.Join(subjects, ", ")
+	return plural.FirstNames(subjects, maxSubjects)
 }
 
 // ID returns the ID that the zone has in a plan.

@@ -74,10 +74,7 @@ func (c *Change) describe(withValues bool) (lines []string) {
 			}
 		}
 	}
-	if total > maxLines {
-		lines = append(lines, fmt.Sprintf("and %d more", total-maxLines))
-	}
-	return lines
+	return plural.WithRest(lines, total)
 }
 
 // phrases describes what e does to an item that stays, after prefix. It returns "" if that is unknown.
@@ -150,11 +147,5 @@ func (c *Change) ExplainUpdate(why *Reason) *Reason {
 	return why
 }
 
-// FirstNames joins the first few of some items or people for a message, and counts the rest.
-func FirstNames(names []string) string {
-	const shown = 5
-	if len(names) > shown {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
-	}
-	return strings.Join(names, ", ")
-}
+// ShownNames is how many items or people a message names before it counts the rest.
+const ShownNames = 5

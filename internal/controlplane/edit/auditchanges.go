@@ -10,6 +10,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/internal/config/kinds"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -78,10 +79,7 @@ func auditRecords(rows []model.RecordRow, total int) (lines []string) {
 	for _, r := range rows[:min(len(rows), maxAuditRecords)] {
 		lines = append(lines, recordDetail(r.Record))
 	}
-	if total > maxAuditRecords {
-		lines = append(lines, fmt.Sprintf("and %d more", total-maxAuditRecords))
-	}
-	return lines
+	return plural.WithRest(lines, total)
 }
 
 // maxDetailContent is the length in bytes at which record content is truncated in the audit log.

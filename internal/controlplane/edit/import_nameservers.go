@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -63,7 +64,7 @@ func (r *importRun) replaceNameServers(listed []string, wanted []zone.Record) {
 		file.Notes = append(file.Notes, "the file has no NS records for the apex; the zone's name servers are "+names)
 		return
 	}
-	file.Notes = append(file.Notes, fmt.Sprintf("replaced the file's name servers (%s) with %s", listNames(listed), names))
+	file.Notes = append(file.Notes, fmt.Sprintf("replaced the file's name servers (%s) with %s", plural.FirstNames(listed, maxNameServers), names))
 	if file.SOA != nil {
 		file.SOA.MName = zone.Name{} // it named the old provider, and now follows the NS records
 	}
@@ -86,14 +87,6 @@ func (r *importRun) warnOfNameServers(saved []string) []model.Problem {
 	if added == nil {
 		return nil
 	}
-	imported := model.Problem{Zone: apex.String(), Code: "ns_imported", Line: line, Message: "the NS records name " + listNames(added)}
+	imported := model.Problem{Zone: apex.String(), Code: "ns_imported", Line: line, Message: "the NS records name " + plural.FirstNames(added, maxNameServers)}
 	return []model.Problem{model.WithFix(imported, fmt.Sprintf("if that is the old provider, name the nodes with gdn record set %s @ NS NAME...", apex))}
-}
-
-// listNames joins the first names of a list from a file, which can have any length.
-func listNames(names []string) string {
-	if len(names) > maxNameServers {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNameServers], ", "), len(names)-maxNameServers)
-	}
-	return strings.Join(names, ", ")
 }

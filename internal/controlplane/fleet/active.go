@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/guardyn-edge/guardyn/internal/config/feature"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -59,11 +59,7 @@ func NameNodes(names []string) string {
 	if len(names) == 1 {
 		return "node " + names[0]
 	}
-	text := "nodes " + strings.Join(names[:min(len(names), maxNamedNodes)], ", ")
-	if more := len(names) - maxNamedNodes; more > 0 {
-		text += fmt.Sprintf(" and %d more", more)
-	}
-	return text
+	return "nodes " + plural.FirstNames(names, maxNamedNodes)
 }
 
 // ZoneCheck is the type of snapshot.Input.Check.

@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/refused"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -26,7 +27,7 @@ func describeUnprotected(lost exposure.Findings) string {
 	for _, host := range lost.Hosts() {
 		hosts = append(hosts, host.String())
 	}
-	return fmt.Sprintf("the next publication would serve %s without %s", change.FirstNames(hosts), lost.Names())
+	return fmt.Sprintf("the next publication would serve %s without %s", plural.FirstNames(hosts, change.ShownNames), lost.Names())
 }
 
 func errUnprotected(lost exposure.Findings, fix string) error {
@@ -81,7 +82,7 @@ func (h *ZoneHistory) droppedWork(ctx context.Context, p model.Principal, r *Res
 	for _, user := range slices.Sorted(maps.Keys(lost)) {
 		slices.Sort(lost[user])
 		subjects := slices.Compact(lost[user])
-		warnings = append(warnings, fmt.Sprintf("%s loses the saved edit of %s", user, change.FirstNames(subjects)))
+		warnings = append(warnings, fmt.Sprintf("%s loses the saved edit of %s", user, plural.FirstNames(subjects, change.ShownNames)))
 	}
 	return warnings, nil
 }

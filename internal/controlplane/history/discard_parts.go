@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/refused"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -100,7 +101,7 @@ func errNoEdit(apex zone.Name, part string, edited []string) error {
 		for i := range edited {
 			edited[i] = remedy.Quote(edited[i])
 		}
-		others = "these parts have one: " + change.FirstNames(edited)
+		others = "these parts have one: " + plural.FirstNames(edited, change.ShownNames)
 	}
 	return model.Malformed(apex.String(), "", "edit_unknown", "%.300q has no saved edit to discard; %s", part, others)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/config/site"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -76,7 +77,7 @@ func exceptUnder(prefixes []string) string {
 	if prefixes == nil {
 		return ""
 	}
-	return ", except under " + change.FirstNames(prefixes)
+	return ", except under " + plural.FirstNames(prefixes, change.ShownNames)
 }
 
 func rulesMayRestrict(z *zone.Zone, host zone.Name) bool {

@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/refused"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -273,13 +274,13 @@ func (l leftBehind) editorsOf(items ...change.Item) []string {
 
 // describe names some drafts, as in "the saved edit of www.example.com by ann@example.com".
 func (l leftBehind) describe(items []change.Item) string {
-	text := "the saved edit of " + change.FirstNames(subjectsOf(items, l.live, l.saved))
+	text := "the saved edit of " + plural.FirstNames(subjectsOf(items, l.live, l.saved), change.ShownNames)
 	editors := l.editorsOf(items...)
 	if len(editors) == 0 {
 		return text
 	}
 	slices.Sort(editors)
-	return text + " by " + change.FirstNames(slices.Compact(editors))
+	return text + " by " + plural.FirstNames(slices.Compact(editors), change.ShownNames)
 }
 
 // subjectsOf names the sites, record sets and objects that the items belong to.

@@ -7,6 +7,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/build"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/snapshot"
 	"github.com/guardyn-edge/guardyn/zone"
 )
@@ -118,7 +119,7 @@ func (mg *merged) partialZoneWarnings(z *mergedZone) []snapshot.Problem {
 	for _, e := range drafts {
 		items = append(items, e.Item)
 	}
-	message := "this new zone goes live without the saved " + change.FirstNames(subjectsOf(items, z.Live, z.Saved)) +
+	message := "this new zone goes live without the saved " + plural.FirstNames(subjectsOf(items, z.Live, z.Saved), change.ShownNames) +
 		"; gdn plan -v shows what remains to be published"
 	return []snapshot.Problem{{Zone: z.Ref.Name, ID: z.Ref.ID, Code: change.CodeUnpublished, Message: message}}
 }
@@ -150,7 +151,7 @@ func (mg *merged) savedWarnings(c *change.Change) (warnings []snapshot.Problem, 
 				items = append(items, e.Item)
 			}
 			if items != nil {
-				message := "the rolled-back edit of " + change.FirstNames(subjectsOf(items, z.Live, savedBefore)) + fate
+				message := "the rolled-back edit of " + plural.FirstNames(subjectsOf(items, z.Live, savedBefore), change.ShownNames) + fate
 				warnings = append(warnings, snapshot.Problem{Zone: ref.Name, ID: ref.ID, Code: code, Message: message})
 			}
 		}

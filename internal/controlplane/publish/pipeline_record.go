@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/change"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/snapshot"
 )
@@ -93,18 +94,11 @@ func (c *candidate) auditDetail(generation uint64) map[string]any {
 const maxHeldNames = 100
 
 func heldNames(plan *snapshot.Plan) string {
-	var b strings.Builder
-	for i, h := range plan.Held {
-		if i == maxHeldNames {
-			fmt.Fprintf(&b, " and %d more", len(plan.Held)-i)
-			break
-		}
-		if i > 0 {
-			b.WriteByte(' ')
-		}
-		b.WriteString(h.Name.String())
+	var names []string
+	for _, h := range plan.Held {
+		names = append(names, h.Name.String())
 	}
-	return b.String()
+	return strings.Join(plural.FirstLines(names, maxHeldNames), " ")
 }
 
 func (s *pipeline) commitEntry(c *candidate, generation uint64) model.AuditEntry {

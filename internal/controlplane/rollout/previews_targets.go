@@ -10,6 +10,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/config/mailpolicy"
 	"github.com/guardyn-edge/guardyn/internal/protocol/dnstarget"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -273,7 +274,7 @@ func (c *targetCheck) addCoverage(impact *Impact) {
 func uncheckedSPF(live, next *zone.Zone) (warnings []evidence.ImpactEffect) {
 	uncounted := mailpolicy.UncountedLookups(live, next)
 	for _, u := range uncounted[:min(len(uncounted), listedTargetWarnings)] {
-		text := fmt.Sprintf("the SPF lookups inside %s were not checked; use an SPF validator to confirm that the policy needs at most 10", firstNames(u.Targets))
+		text := fmt.Sprintf("the SPF lookups inside %s were not checked; use an SPF validator to confirm that the policy needs at most 10", plural.FirstNames(u.Targets, 3))
 		warnings = append(warnings, evidence.DNSWarning(next.Name.String(), u.Name.String(), "SPF policy", text))
 	}
 	return warnings

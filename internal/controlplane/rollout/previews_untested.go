@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/config/balancer"
 	"github.com/guardyn-edge/guardyn/internal/config/exposure"
 	"github.com/guardyn-edge/guardyn/internal/config/guards"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/model"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -71,9 +71,9 @@ func untestedGuards(change Sides, impact *Impact, live, z *zone.Zone) []evidence
 	if isHost && len(slices.Compact(hosts)) == 1 {
 		subject = host
 	}
-	text := fmt.Sprintf("the authentication of %s was not tested (%s)", firstNames(names), reason)
+	text := fmt.Sprintf("the authentication of %s was not tested (%s)", plural.FirstNames(names, 3), reason)
 	if withoutPath != nil {
-		text += "; the service's URL for " + firstNames(withoutPath) + " has no path, so its front page may admit everyone"
+		text += "; the service's URL for " + plural.FirstNames(withoutPath, 3) + " has no path, so its front page may admit everyone"
 	}
 	text += "; once it is live, run gdn doctor " + subject.String()
 	return untestedWarning(z, evidence.CauseAuth, text)
@@ -100,16 +100,8 @@ func untestedFiles(change Sides, impact *Impact, live, z *zone.Zone) []evidence.
 		return nil
 	}
 	text := fmt.Sprintf("the files in %s were not tested for exposure (%s); nodes serve them even if the origin denies them, "+
-		"so remove or protect any that are private, which gdn site verify finds", firstNames(names), whyUntested(change, impact))
+		"so remove or protect any that are private, which gdn site verify finds", plural.FirstNames(names, 3), whyUntested(change, impact))
 	return untestedWarning(z, evidence.CauseFiles, text)
-}
-
-func firstNames(names []string) string {
-	const shown = 3
-	if len(names) <= shown {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
 }
 
 func untestedWarning(z *zone.Zone, cause, text string) []evidence.ImpactEffect {

@@ -2,7 +2,6 @@ package status
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -100,9 +99,9 @@ func (e evidence) health() Health {
 		return Health{State: Unknown, Reason: e.doubt}
 	case erratic != nil:
 		// Counts outlast a repair, so only the nodes' reports can show that it fails now.
-		return Health{State: Unknown, Reason: "recent requests for " + firstOf(erratic) + " got server errors"}
+		return Health{State: Unknown, Reason: "recent requests for " + plural.FirstNames(erratic, 1) + " got server errors"}
 	case rejecting != nil:
-		return Health{State: Unknown, Reason: "most recent requests for " + firstOf(rejecting) + " got a 4xx response"}
+		return Health{State: Unknown, Reason: "most recent requests for " + plural.FirstNames(rejecting, 1) + " got a 4xx response"}
 	case e.dnsOnly && e.delegated:
 		return Health{State: Serving, Reason: "every delegated name server has the current records"}
 	case e.dnsOnly:
@@ -111,13 +110,6 @@ func (e evidence) health() Health {
 		return Health{State: Unknown, Reason: "no recent success was observed"}
 	}
 	return Health{State: Serving, Reason: "recent requests succeeded at the nodes"}
-}
-
-func firstOf(hosts []string) string {
-	if len(hosts) == 1 {
-		return hosts[0]
-	}
-	return fmt.Sprintf("%s and %d more", hosts[0], len(hosts)-1)
 }
 
 // latestResponses sums up each host's last minute. Redirects and abandoned requests are ignored,

@@ -14,6 +14,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/controlplane/refused"
 	"github.com/guardyn-edge/guardyn/internal/controlplane/rollout"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/zone"
 )
 
@@ -65,7 +66,7 @@ func (s *Undo) partOf(ctx context.Context, c *change.Change) (*partialRevert, er
 	id := evidence.EffectID(slices.Concat([]string{evidence.KindPartial, c.Reverts}, zones, kept)...)
 	return &partialRevert{&part, evidence.ImpactEffect{
 		ID: id, Accept: id, Kind: evidence.KindPartial, Zone: zones[0], Name: zones[0], Harmful: true,
-		Before: "the change", After: "undone except for " + change.FirstNames(kept),
+		Before: "the change", After: "undone except for " + plural.FirstNames(kept, change.ShownNames),
 	}}, nil
 }
 

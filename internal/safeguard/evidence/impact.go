@@ -241,11 +241,7 @@ func (i *Impact) Gap() string {
 }
 
 func firstFew(lines []string) string {
-	const shown = 3
-	if len(lines) > shown {
-		lines = append(lines[:shown:shown], fmt.Sprintf("and %d more", len(lines)-shown))
-	}
-	return strings.Join(lines, "; ")
+	return strings.Join(plural.FirstLines(lines, 3), "; ")
 }
 
 // TrafficText formats a number of requests and queries.

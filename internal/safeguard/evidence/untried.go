@@ -1,11 +1,11 @@
 package evidence
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/guardyn-edge/guardyn/internal/config/affected"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
 // Nodes cannot repeat a write or a signed-in request, so only visitors test those. But any ten requests
@@ -81,10 +81,5 @@ func UntriedText(a *HealthAssessment, selects func(zone string) bool, hosts affe
 		}
 	}
 	const shown = 3
-	names := slices.Concat(writes, reads)
-	text := strings.Join(limit(names, shown), ", ")
-	if len(names) > shown {
-		text += fmt.Sprintf(" and %d more", len(names)-shown)
-	}
-	return text
+	return plural.FirstNames(slices.Concat(writes, reads), shown)
 }

@@ -1,8 +1,7 @@
 package filesample
 
 import (
-	"fmt"
-	"strings"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
 // namesShown is the number of files that a warning names.
@@ -13,9 +12,6 @@ const DoubtfulScripts = "scripts in the served directory were not tested, becaus
 
 // Warning returns the warning about some files that may be private, with the fix.
 func Warning(finding string, paths []string) string {
-	names := strings.Join(paths[:min(len(paths), namesShown)], ", ")
-	if more := len(paths) - namesShown; more > 0 {
-		names += fmt.Sprintf(" and %d more", more)
-	}
+	names := plural.FirstNames(paths, namesShown)
 	return finding + ": " + names + "; remove or protect any that are private"
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
@@ -73,8 +74,7 @@ func excerpt(s string) string {
 
 // some lists the first names and counts the rest.
 func some(names []string) string {
-	const most = 8
-	return strings.Join(first(names, most), ", ") + pick(len(names) > most, fmt.Sprintf(" and %d more", len(names)-most), "")
+	return plural.FirstNames(names, 8)
 }
 
 // relative describes t as in "3 hours ago" or "in 20 days".

@@ -19,6 +19,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/restart"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/host/standalone"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/seal"
 )
 
@@ -141,7 +142,7 @@ func (r keyRotation) refuseDuringHold(ctx context.Context) error {
 	if held == nil {
 		return nil
 	}
-	return cmdutil.Hint(fmt.Errorf("the old key is still trusted, because removing it would end the hold of %s", publishcmd.FirstNames(held)),
+	return cmdutil.Hint(fmt.Errorf("the old key is still trusted, because removing it would end the hold of %s", plural.FirstNames(held, publishcmd.WaitNames)),
 		"undo the mistake, or run gdn node release there; then repeat this command")
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 )
@@ -58,7 +59,7 @@ func (a *Publisher) changeListCommand() (cmd *cobra.Command) {
 			if ch.Reason != nil {
 				reason = safetext.Shorten(cmp.Or(ch.Reason.Cause, ch.Reason.Message), maxListedReason)
 			}
-			t.Row(shortid.Of(ch.ID), state, version, ch.Kind, FirstNames(ch.Zones), cmdutil.Moment(ch.CreatedAt), ch.Author, ch.Message, reason)
+			t.Row(shortid.Of(ch.ID), state, version, ch.Kind, plural.FirstNames(ch.Zones, WaitNames), cmdutil.Moment(ch.CreatedAt), ch.Author, ch.Message, reason)
 		}
 		return a.PrintTable(t, changes)
 	}))

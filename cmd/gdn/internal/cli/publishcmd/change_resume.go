@@ -12,6 +12,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
 func (a *Publisher) resumeCommand() *cobra.Command {
@@ -76,7 +77,7 @@ func (a *Publisher) printWaiting(ctx context.Context, c *client.Client, waiting 
 	updates := map[string]int{} // by key and zone
 	for _, ch := range waiting {
 		if isUpdate := strings.HasPrefix(ch.Author, "tsig:"); isUpdate && !a.Verbose && !a.JSON {
-			updates[ch.Author+" in "+FirstNames(ch.Zones)]++
+			updates[ch.Author+" in "+plural.FirstNames(ch.Zones, WaitNames)]++
 		} else {
 			listed = append(listed, ch)
 		}
@@ -104,7 +105,7 @@ func (a *Publisher) printChanges(ctx context.Context, c *client.Client, changes 
 	for _, ch := range changes {
 		a.Printf("  %s\n", changeHeading(&ch))
 		if len(ch.Edits) == 0 {
-			a.Printf("    in %s\n", FirstNames(ch.Zones))
+			a.Printf("    in %s\n", plural.FirstNames(ch.Zones, WaitNames))
 		}
 		for _, line := range a.itemsOf(ctx, c, &ch) {
 			a.Printf("    %s\n", line)

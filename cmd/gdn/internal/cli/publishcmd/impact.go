@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/verdict"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
@@ -129,12 +130,7 @@ func firstLines(lines []string) []string {
 func groupedLines(names map[string][]string) (lines []string) {
 	const shown = 5
 	for _, remark := range slices.Sorted(maps.Keys(names)) {
-		all := names[remark]
-		line := strings.Join(all[:min(len(all), shown)], ", ")
-		if len(all) > shown {
-			line += fmt.Sprintf(" and %d more", len(all)-shown)
-		}
-		lines = append(lines, line+": "+remark)
+		lines = append(lines, plural.FirstNames(names[remark], shown)+": "+remark)
 	}
 	return lines
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/internal/config/affected"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/safeguard/evidence"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
@@ -77,5 +78,5 @@ func withoutOtherSites(list *client.RuntimeProblems, ch *client.Change) string {
 		return ""
 	}
 	slices.Sort(sites)
-	return cmdutil.Count(others, "problem") + " of other sites (" + FirstNames(slices.Compact(sites)) + "); gdn status has the details"
+	return cmdutil.Count(others, "problem") + " of other sites (" + plural.FirstNames(slices.Compact(sites), WaitNames) + "); gdn status has the details"
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/problem"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
@@ -43,7 +44,7 @@ func (a *Publisher) PrintWithFixes(printf func(string, ...any), all []describe.F
 			others = append(others, f.Zone)
 		}
 		if others != nil {
-			printf("  the same applies to %s\n", safetext.Terminal(FirstNames(others)))
+			printf("  the same applies to %s\n", safetext.Terminal(plural.FirstNames(others, WaitNames)))
 		}
 		more -= len(group)
 	}
@@ -87,7 +88,7 @@ func (a *Publisher) FindingLines(f describe.Finding, nodes int) []string {
 			seen = "  found by the periodic check of the delegation"
 		}
 		if len(p.NodeNames) > 0 {
-			seen += " (" + FirstNames(p.NodeNames) + ")"
+			seen += " (" + plural.FirstNames(p.NodeNames, WaitNames) + ")"
 		}
 		if !p.Since.IsZero() {
 			seen += " since " + cmdutil.Moment(p.Since)

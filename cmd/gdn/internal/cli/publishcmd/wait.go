@@ -13,6 +13,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
 	"github.com/guardyn-edge/guardyn/internal/sys/wait"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/safetext"
 )
 
@@ -176,7 +177,7 @@ func (a *Publisher) awaitArrival(ctx context.Context, c *client.Client, res live
 				arrived(state.serving)
 				a.NoteAbsent(describe.AbsentAmong(nodes))
 				if state.untried != nil {
-					a.Notef("  not in the rollout because of a recent start or a disk failure: %s\n", FirstNames(state.untried))
+					a.Notef("  not in the rollout because of a recent start or a disk failure: %s\n", plural.FirstNames(state.untried, WaitNames))
 				}
 				a.WarnDuplicated(nodes)
 				if len(state.skipped) > 0 {
@@ -229,16 +230,7 @@ func waitLine(all int, behind []string, version uint64, took time.Duration) stri
 	there := all - len(behind)
 	full := width * there / max(all, 1)
 	return fmt.Sprintf("v%d  [%s%s] %d of %s  %ds  waiting for %s", version, strings.Repeat("=", full), strings.Repeat(" ", width-full),
-		there, cmdutil.Count(all, "node"), int(took.Seconds()), safetext.Terminal(FirstNames(behind)))
-}
-
-// FirstNames lists the first few names and counts the rest.
-func FirstNames(all []string) string {
-	names := strings.Join(all[:min(WaitNames, len(all))], ", ")
-	if more := len(all) - WaitNames; more > 0 {
-		names += fmt.Sprintf(" and %d more", more)
-	}
-	return names
+		there, cmdutil.Count(all, "node"), int(took.Seconds()), safetext.Terminal(plural.FirstNames(behind, WaitNames)))
 }
 
 // WaitProgress replaces the progress line on a terminal. Empty text clears it.

@@ -8,6 +8,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 	"github.com/guardyn-edge/guardyn/internal/text/shortid"
 	"github.com/guardyn-edge/guardyn/snapshot/plan"
 )
@@ -48,7 +49,7 @@ func (a *Publisher) reportWithheld(r arrival, p published, ro *client.Rollout) e
 	if r.withholding == nil {
 		return nil
 	}
-	message := fmt.Sprintf("v%d is published, but %s", p.version, r.holdEffect.Explain(FirstNames(r.withholding)))
+	message := fmt.Sprintf("v%d is published, but %s", p.version, r.holdEffect.Explain(plural.FirstNames(r.withholding, WaitNames)))
 	if r.serving == 0 {
 		return &servedError{message: message, hint: nodeproto.HowToEndHold, code: "nodes_behind", rollout: ro}
 	}

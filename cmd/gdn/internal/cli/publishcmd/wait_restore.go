@@ -9,6 +9,7 @@ import (
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/cli/cmdutil"
 	"github.com/guardyn-edge/guardyn/cmd/gdn/internal/inspect/describe"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
 // A restored database gives out its numbers again. If the backup ends at v165, nodes may serve a lost
@@ -56,7 +57,7 @@ func refuseLostVersions(nodes []client.Node, p published, ro *client.Rollout) er
 		return nil
 	}
 	return &servedError{
-		message: fmt.Sprintf("version %d is published, but these nodes keep a version that the database has lost: %s", p.version, FirstNames(ahead)),
+		message: fmt.Sprintf("version %d is published, but these nodes keep a version that the database has lost: %s", p.version, plural.FirstNames(ahead, WaitNames)),
 		hint:    "repeat the recovery: run gdn recover --bump-epoch and apply again, or gdn recover --adopt to keep their version",
 		code:    "nodes_behind", rollout: ro,
 	}
@@ -79,6 +80,6 @@ func unreportedNodes(ctx context.Context, c *client.Client) (names []string) {
 func (a *Publisher) warnOfUnreported(nodes []string) {
 	if nodes != nil {
 		a.Notef("warning: these nodes have not reported since the restore, and may serve a lost version: %s; "+
-			"if gdn node list shows one as AHEAD, repeat the recovery\n", FirstNames(nodes))
+			"if gdn node list shows one as AHEAD, repeat the recovery\n", plural.FirstNames(nodes, WaitNames))
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/protocol/nodeproto"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
 // Presence returns a node's presence.
@@ -51,10 +52,7 @@ func Absence(a *client.Absence) string {
 		}
 		parts = append(parts, text)
 	}
-	if more := a.Count - len(parts); more > 0 {
-		parts = append(parts, fmt.Sprintf("and %d more", more))
-	}
-	return strings.Join(parts, "; ")
+	return strings.Join(plural.WithRest(parts, a.Count), "; ")
 }
 
 // IsHeld reports whether n is on hold.

@@ -22,6 +22,7 @@ import (
 	"github.com/guardyn-edge/guardyn/api/client"
 	"github.com/guardyn-edge/guardyn/internal/protocol/remedy"
 	"github.com/guardyn-edge/guardyn/internal/sys/network"
+	"github.com/guardyn-edge/guardyn/internal/text/plural"
 )
 
 const (
@@ -203,10 +204,7 @@ func list[T any](items []T, separator string) string {
 	for _, item := range items[:min(len(items), maxListed)] {
 		texts = append(texts, fmt.Sprint(item))
 	}
-	if more := len(items) - maxListed; more > 0 {
-		texts = append(texts, fmt.Sprintf("and %d more", more))
-	}
-	return strings.Join(texts, separator)
+	return strings.Join(plural.WithRest(texts, len(items)), separator)
 }
 
 func messages(problems []client.Problem) string {
